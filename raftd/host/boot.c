@@ -407,11 +407,14 @@ init_directory(struct host *h, struct replay *rp, struct errtext *et)
 static int
 move_own_log(struct host *h, struct errtext *et)
 {
+	const struct identity *id = &h->identity;
 	char name[64];
 	int error;
 
-	(void)snprintf(name, sizeof(name), "old-copy-%llu",
-	    (unsigned long long)h->identity.boot);
+	/* The boot counter repeats if the same copy is restored twice. */
+	(void)snprintf(name, sizeof(name), "old-copy-%llu-%08x",
+	    (unsigned long long)id->boot,
+	    (unsigned)(id->nonce[id->boot % IDENTITY_NONCES_MAX] >> 32));
 	error = recover_move_away(h->disk, name);
 	if (error < 0)
 		return errtext(et, error,

@@ -406,6 +406,9 @@ struct host {
 	/* Commit index at which the doubt may end, as reported by the core; 0:
 	 * the doubt may not end yet. */
 	uint64_t cleared;
+	/* The server has lost data, and still has the log that it wrote as the
+	 * only voter. */
+	bool wrote_alone;
 	/* index of the newest configuration in hellos, and the size of its
 	 * majority */
 	uint64_t hello_config, hello_quorum;

@@ -209,4 +209,21 @@ for copy in copy running; do
 	ok "$copy: all servers have the same state" wait_for 20 same_digest
 done
 
+# Restore the same copy again, and keep quarantine/ from the last time.
+raftlab pause 2 3
+raftlab kill 1
+mv "$RAFT_LAB/1/quarantine" "$T/quarantine"
+rm -rf "${RAFT_LAB:?}/1"
+cp -r "$T/running" "$RAFT_LAB/1"
+mv "$T/quarantine" "$RAFT_LAB/1"
+forget_log 1
+raftlab start 1
+ok "a copy that is restored twice leads alone again" \
+    wait_for 10 raftctl -t 2s -s "$(client_of 1)" put alone x
+raftlab resume 2 3
+ok "a copy that is restored twice follows the others again" \
+    wait_for 20 is_trusted 1
+is "quarantine keeps the log of each restore of a copy" \
+    "$(find "$RAFT_LAB/1/quarantine" -name '*01.wal' | wc -l)" 2
+
 end

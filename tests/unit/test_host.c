@@ -1104,8 +1104,9 @@ START_TEST(test_crash_while_moving_the_log_away_is_harmless)
 	(void)refuse_unknown(&h);
 	server_close(&server);
 	ck_assert_int_eq(identity_read(&disk, &before, &et), 0);
-	(void)snprintf(name, sizeof(name), "old-copy-%llu",
-	    (unsigned long long)before.boot);
+	(void)snprintf(name, sizeof(name), "old-copy-%llu-%08x",
+	    (unsigned long long)before.boot,
+	    (unsigned)(before.nonce[before.boot % IDENTITY_NONCES_MAX] >> 32));
 	(void)snprintf(
 	    kept, sizeof(kept), "quarantine/%s/wal/0000000000000001.wal", name);
 	ck_assert_int_eq(recover_move_away(&disk, name), 0);
@@ -1144,13 +1145,34 @@ START_TEST(test_copy_of_a_running_single_server_is_recognised)
 END_TEST
 
 /*
- * A cluster that was created again with the same name and members has the same
- * ID. A server that was added to the earlier cluster may still run.
+ * Case 0: the server rejoined with an empty directory before the copy was
+ * restored, so the others know another uuid.  Case 1: they never met it.
+ */
+START_TEST(test_old_copy_is_recognised_without_its_uuid)
+{
+	struct host_hello h = hello_of_unknown();
+
+	send_put(1);
+	turn(&server);
+	h.known.uuid[0] ^= 1;
+	if (_i == 1)
+		h.known = (struct host_peer_record){0};
+	h.config = server.host->config[0].index + 1;
+	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "old copy"));
+	restart_old_copy();
+}
+END_TEST
+
+/*
+ * The single server is the last of several founding members.  An earlier
+ * cluster with the same name and members had the same ID, and one of its
+ * servers still runs.
  */
 START_TEST(test_unrelated_server_does_not_stop_a_single_server)
 {
 	struct host_hello h = hello_of_unknown();
 
+	server.host->config[0].e.removed_floor = 3;
 	h.known.boot += 9;
 	h.config += 100;
 	h.known.uuid[0] ^= 1;
@@ -1165,8 +1187,9 @@ START_TEST(test_unrelated_server_does_not_stop_a_single_server)
 }
 END_TEST
 
-/* No other server could become leader and send it a log. */
-START_TEST(test_only_voter_keeps_its_log_if_a_learner_has_more)
+/* Let a learner report that the only voter has lost data. */
+static void
+hear_of_loss_from_learner(void)
 {
 	struct host_hello h;
 
@@ -1178,7 +1201,43 @@ START_TEST(test_only_voter_keeps_its_log_if_a_learner_has_more)
 	ck_assert_ptr_null(host_hello_check(server.host, &h, time_of(&server)));
 	turn(&server);
 	ck_assert(is_quarantined() && !becomes_leader(&server));
+}
+
+/* No other server could become leader and send it a log. */
+START_TEST(test_only_voter_keeps_its_log_if_a_learner_has_more)
+{
+	hear_of_loss_from_learner();
 	ck_assert(!host_needs_restart(server.host));
+}
+END_TEST
+
+/*
+ * The learner lagged, and did not know that the cluster has other voters.  In
+ * case 1, the server restarts before their leader contacts it.
+ */
+START_TEST(test_old_copy_discards_its_log_when_a_leader_appears)
+{
+	struct raft_msg m = {.type = RAFT_HEARTBEAT, .term = 9};
+	struct errtext et = {""};
+	struct host_hello h;
+	struct mp_buf b;
+
+	hear_of_loss_from_learner();
+	if (_i == 1) {
+		server_close(&server);
+		ck_assert_int_eq(server_open(&server, mem, &et), 0);
+		h = hello_of_unknown();
+		ck_assert_ptr_null(
+		    host_hello_check(server.host, &h, time_of(&server)));
+	}
+	mp_buf_init(&b);
+	message_put(&b, 1, &m);
+	send_from(4, &b);
+	mp_buf_release(&b);
+	turn(&server);
+	ck_assert(host_needs_restart(server.host));
+	ck_assert_uint_ne(server.host->st.leader, 4);
+	restart_old_copy();
 }
 END_TEST
 
@@ -2345,8 +2404,12 @@ main(void)
 	    t, test_old_copy_of_a_single_server_restarts_without_log);
 	tcase_add_test(t, test_crash_while_moving_the_log_away_is_harmless);
 	tcase_add_test(t, test_copy_of_a_running_single_server_is_recognised);
+	tcase_add_loop_test(
+	    t, test_old_copy_is_recognised_without_its_uuid, 0, 2);
 	tcase_add_test(t, test_unrelated_server_does_not_stop_a_single_server);
 	tcase_add_test(t, test_only_voter_keeps_its_log_if_a_learner_has_more);
+	tcase_add_loop_test(
+	    t, test_old_copy_discards_its_log_when_a_leader_appears, 0, 2);
 	tcase_add_test(t, test_unknown_server_does_not_stop_a_majority);
 	tcase_add_test(t, test_a_removed_server_neither_votes_nor_campaigns);
 	tcase_add_test(t, test_paused_leader_ignores_earlier_responses);

@@ -42,12 +42,12 @@
  *  6. A server that can elect itself does not wait for others.  If it starts
  *     with an old copy of its directory, it leads until another server
  *     connects.  The other server may have joined after the copy was made, and
- *     is then unknown here.  The server therefore also checks records of
- *     unknown servers if they contain the uuid of its directory.  If it has
- *     lost data, it stops leading immediately and starts again with an empty
- *     log.  Otherwise its entries could have the same index and term as
- *     different entries in the cluster, and no server would notice the
- *     difference.  The server keeps its log if no other server can lead.
+ *     is then unknown here.  The server therefore also checks the hellos of
+ *     unknown servers.  If it has lost data, it stops leading immediately and
+ *     starts again with an empty log.  Otherwise its entries could have the
+ *     same index and term as different entries in the cluster, and no server
+ *     would notice the difference.  If only its own learners have connected,
+ *     the server keeps its log until a leader contacts it.
  *
  * Safety: A server that has lost data must find that out before its vote counts
  * for a majority.  This is guaranteed if more than half of the other voters
@@ -157,15 +157,27 @@ has_heard_quorum(const struct host *h)
 
 /* ---- records about this server ----------------------------------------- */
 
+/* Return true if this server has always been the only member of its cluster. */
+static bool
+was_always_alone(const struct host *h)
+{
+	const struct config_entry *e = group_config(h);
+
+	return e->config.count == 1 && e->removed_count == 0 &&
+	       e->removed_floor == 0;
+}
+
 /*
- * Return true if the record in a hello proves that this server has lost data.
+ * Return true if a hello proves that this server has lost data.
  *
  * A server that can elect itself has every configuration in its log, because no
  * configuration is committed without this server.  A later configuration
  * therefore proves a loss, even if the copy was made while the server ran.
- * This proof counts only if the sender knows this directory.  Clusters that
- * were created with the same name and members have the same ID, and a server of
- * an earlier cluster may still run.
+ *
+ * The sender must belong to this cluster, and the cluster ID does not always
+ * prove that.  Two clusters that begin with the same name and the same list of
+ * several members have the same ID.  An unknown sender must then know the uuid
+ * of this directory.  A cluster that begins with one member has a unique ID.
  */
 static bool
 has_lost_data(
@@ -176,15 +188,15 @@ has_lost_data(
 	uint64_t nonce = id->nonce[m->boot % IDENTITY_NONCES_MAX];
 	struct raft_status st;
 
-	if (m->boot == 0)
-		return false; /* the sender has no record */
 	if (group_config_self_is_quorum(h)) {
-		if (!is_known_here &&
+		if (!is_known_here && !was_always_alone(h) &&
 		    memcmp(m->uuid, id->uuid, IDENTITY_ID_LEN) != 0)
 			return false;
 		if (hello->config > h->config[h->config_count - 1].index)
 			return true;
 	}
+	if (m->boot == 0)
+		return false; /* the sender has no record */
 	if (m->life > id->life)
 		return true;
 	/* A server that was linked when this life began does not know the
@@ -210,19 +222,24 @@ has_lost_data(
 		   (st.hard.term == m->term && st.durable < m->last));
 }
 
+/* Return true if this server may have committed entries without any other. */
+static bool
+may_have_written_alone(const struct host *h)
+{
+	return group_config_self_is_quorum(h) && h->log_last > 1;
+}
+
 /*
- * Return true if this server may have written entries that a new leader does
- * not have.  If the other servers know of no later configuration, only this
- * server can lead, and its log is all that the cluster has.
+ * Return true if a hello shows that the members have changed since the copy was
+ * made.  Otherwise this server may still be the only voter, and its log is all
+ * that the cluster has.
  */
 static bool
-has_own_entries(
+members_have_changed(
     const struct host *h, const struct host_hello *hello, bool is_known_here)
 {
-	uint64_t newest = h->config[h->config_count - 1].index;
-
-	return group_config_self_is_quorum(h) && h->log_last > 1 &&
-	       (!is_known_here || hello->config > newest);
+	return !is_known_here ||
+	       hello->config > h->config[h->config_count - 1].index;
 }
 
 void
@@ -235,7 +252,9 @@ data_loss_check_hello(
 	if (id.forgetful || !has_lost_data(h, hello, is_known_here))
 		return;
 	id.forgetful = true;
-	id.has_own_entries = has_own_entries(h, hello, is_known_here);
+	h->wrote_alone = may_have_written_alone(h);
+	id.has_own_entries =
+	    h->wrote_alone && members_have_changed(h, hello, is_known_here);
 	host_save_identity(h, &id);
 	/* Use a new number.  A leader may have allowed the end of the previous
 	 * doubt, but not the end of this one. */
@@ -248,9 +267,23 @@ data_loss_check_hello(
 	    h->group_id, ULL(by), ULL(by));
 }
 
+bool
+data_loss_may_follow(struct host *h)
+{
+	struct identity id;
+
+	if (h->wrote_alone && !h->identity.has_own_entries) {
+		id = h->identity;
+		id.has_own_entries = true;
+		host_save_identity(h, &id);
+	}
+	return !h->wrote_alone;
+}
+
 uint64_t
 data_loss_start(struct host *h)
 {
+	h->wrote_alone = h->identity.forgetful && may_have_written_alone(h);
 	h->doubt = h->identity.forgetful || !has_heard_quorum(h) ? h->nonce : 0;
 	return h->doubt;
 }

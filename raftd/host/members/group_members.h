@@ -30,6 +30,12 @@ void data_loss_put_quorum(const struct host *, struct host_hello *);
  */
 void data_loss_check_hello(
     struct host *, const struct host_hello *, bool is_known_here);
+/*
+ * Return false if this server must ignore the message of a leader, because its
+ * log may conflict with the leader's log.  The server then restarts without its
+ * log, see host_needs_restart().
+ */
+bool data_loss_may_follow(struct host *);
 /* Update the record about a peer with the data in its accepted hello. */
 void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
