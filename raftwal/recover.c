@@ -607,10 +607,13 @@ move_away(struct disk *disk, const struct recover_job *job)
 
 	if (error < 0)
 		return error;
-	if (disk->ops->open(disk->ctx, path, DISK_READ, &f) == 0) {
+	error = disk->ops->open(disk->ctx, path, DISK_READ, &f);
+	if (error == 0) {
 		disk->ops->close(disk->ctx, f);
 		return empty_dir(disk, "wal", NULL);
 	}
+	if (error != -ENOENT)
+		return error;
 	error = empty_dir(disk, "wal", job);
 	if (error == 0)
 		error = empty_dir(disk, "snap", job);
@@ -663,6 +666,24 @@ write_empty_log(struct disk *disk, const struct recover_plan *p,
 	return error;
 }
 
+/*
+ * Remove the file MOVED.  An operator may move the old data back, and a second
+ * recovery must not delete that data as an unfinished log.
+ */
+static int
+end_quarantine(
+    struct disk *disk, const struct recover_job *job, struct errtext *et)
+{
+	char path[RECOVER_PATH_LEN + FILE_NAME_LEN];
+	int error = quarantine_path(job, MOVED, path, sizeof(path));
+
+	if (error == 0)
+		error = disk_unlink_tmp(disk, path, job->quarantine);
+	return error == 0 ? 0
+			  : errtext(et, error, "cannot remove '%s': %s", path,
+				strerror(-error));
+}
+
 static int
 run_member(struct disk *disk, const struct recover_plan *p,
     const struct wal_options *opt, const uint8_t *uuid, struct recover_job *job,
@@ -677,7 +698,9 @@ run_member(struct disk *disk, const struct recover_plan *p,
 		    "cannot move the old data to '%s': %s", job->quarantine,
 		    strerror(-error));
 	error = write_empty_log(disk, p, opt, et);
-	return error == 0 ? set_cluster(disk, p, uuid, et) : error;
+	if (error == 0)
+		error = set_cluster(disk, p, uuid, et);
+	return error == 0 ? end_quarantine(disk, job, et) : error;
 }
 
 int

@@ -446,6 +446,29 @@ test_damaged_donor(void)
 	mem_free(m);
 }
 
+/* An operator undoes the recovery of a member, and then recovers it again. */
+static void
+test_recovery_after_undo(void)
+{
+	struct memdisk *m = make_directory(2), *before = make_directory(2);
+	struct disk disk = mem_disk(m);
+	struct errtext et = {""};
+	struct recover_job job;
+
+	if (recover_run(&disk, &plan, &options, uuid, NOW, &job, &et) != 0)
+		fail(0, 0, et.text);
+	if (mem_rename(m, KEPT SEGMENT1, SEGMENT1) != 0 ||
+	    mem_rename(m, KEPT "identity", "identity") != 0)
+		fail(0, 0, "cannot undo the recovery");
+	if (recover_run(&disk, &plan, &options, uuid, NOW, &job, &et) != 0)
+		fail(0, 0, et.text);
+	if (!same_file(
+		m, KEPT SEGMENT1, before, mem_find(before, SEGMENT1)->file))
+		fail(0, 0, "the second recovery deleted the old log");
+	mem_free(m);
+	mem_free(before);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -468,6 +491,7 @@ main(int argc, char **argv)
 	plan.len = sizeof(plan_text) - 1;
 	test_refusals();
 	test_damaged_donor();
+	test_recovery_after_undo();
 	test_crashes(true, samples == 0 ? 1 : samples);
 	test_crashes(false, samples == 0 ? 1 : samples);
 	printf("crash_recover: %" PRIu64 " crash states, %" PRIu64
