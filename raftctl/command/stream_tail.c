@@ -24,6 +24,7 @@
 
 struct part {
 	uint64_t number, start, end;
+	uint64_t gap;  /* offsets before end that a recovery has skipped */
 	uint64_t next; /* offset to read next */
 };
 
@@ -172,12 +173,13 @@ read_topics(struct tail *t, const struct client_answer *a)
 			continue;
 		t->exists = true;
 		while (status < 0 && partitions-- > 0) {
-			struct part p;
+			struct part p = {.gap = 0};
 
 			if (mp_read_mapping(&parts, &m) < 0 ||
 			    mp_get_u64(&m, "partition", &p.number) < 0 ||
 			    mp_get_u64(&m, "start", &p.start) < 0 ||
-			    mp_get_u64(&m, "end", &p.end) < 0)
+			    mp_get_u64(&m, "end", &p.end) < 0 ||
+			    mp_opt_u64(&m, "gap", &p.gap) < 0)
 				return fail_bad_response(t);
 			p.next = p.start;
 			status = add_part(t, &p);
@@ -498,9 +500,12 @@ find_first_records(struct tail *t)
 		t->is_unsaved = true;
 	} else if (!t->options->all && (!stored || lines != 0)) {
 		lines = lines != 0 ? lines : LINES_DEFAULT;
-		for (size_t i = 0; i < t->parts; i++)
-			if (t->part[i].end - t->part[i].start > lines)
-				t->part[i].next = t->part[i].end - lines;
+		for (size_t i = 0; i < t->parts; i++) {
+			struct part *p = &t->part[i];
+
+			if (p->end - p->gap - p->start > lines)
+				p->next = p->end - p->gap - lines;
+		}
 	}
 	if (status < 0 && t->options->reader != NULL)
 		status = read_reader_offsets(t);

@@ -269,14 +269,16 @@ apply_stream_trim(struct fsm *f, const struct stream_args *a,
 {
 	struct stream_part *p =
 	    stream_part(stream_topic(f, a->topic), a->partition);
+	uint64_t next;
 
 	if (p == NULL)
 		return stream_no_partition(a->topic, a->partition, err);
-	if (a->offset > p->end)
+	next = p->end + stream_gap(f, p);
+	if (a->offset > next)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "offset %llu is yet to come, the next one is %llu",
-		    (unsigned long long)a->offset, (unsigned long long)p->end);
-	stream_trim_to(f, p, a->offset);
+		    (unsigned long long)a->offset, (unsigned long long)next);
+	stream_trim_to(f, p, a->offset < p->end ? a->offset : p->end);
 	if (reply != NULL) {
 		put_stream_result(f, reply, 1, true);
 		mp_put_kv_u64(reply, "start", p->start);
@@ -504,7 +506,7 @@ put_number(struct mp_buf *b, const char *key, uint64_t n, bool given)
 }
 
 static void
-put_topic(struct mp_buf *b, const struct stream_topic *t)
+put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
 {
 	mp_put_map(b, 4);
 	mp_put_kv_bin(b, "topic", t->name, t->len);
@@ -515,12 +517,16 @@ put_topic(struct mp_buf *b, const struct stream_topic *t)
 	mp_put_array(b, t->parts);
 	for (uint32_t i = 0; i < t->parts; i++) {
 		const struct stream_part *p = t->part[i];
+		uint64_t gap = stream_gap(f, p);
 		bool any = p->marks > 0;
 
-		mp_put_map(b, 6);
+		mp_put_map(b, 6 + (gap != 0));
 		mp_put_kv_u64(b, "partition", p->number);
 		mp_put_kv_u64(b, "start", p->start);
-		mp_put_kv_u64(b, "end", p->end);
+		/* Include the gap: raftctl discards a position after `end`. */
+		mp_put_kv_u64(b, "end", p->end + gap);
+		if (gap != 0)
+			mp_put_kv_u64(b, "gap", gap);
 		mp_put_kv_u64(b, "bytes", stream_bytes(p));
 		put_number(b, "first_time", any ? p->mark[0].time : 0, any);
 		put_number(
@@ -577,7 +583,7 @@ query_topics(const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
 	mp_put_str(b, "topics");
 	mp_put_array(b, i - first);
 	for (uint32_t k = first; k < i; k++)
-		put_topic(b, f->topic[k]);
+		put_topic(f, b, f->topic[k]);
 }
 
 static void

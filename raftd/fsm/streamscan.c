@@ -75,7 +75,7 @@ needs_more_records(const struct stream_part *p, const struct stream_args *a)
 
 	if (a->wait == 0)
 		return false;
-	return a->offset == p->end || m == NULL ||
+	return a->offset >= p->end || m == NULL ||
 	       bytes_from(p, m, a->offset) < a->bytes_min;
 }
 
@@ -108,7 +108,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 		s->from = p->start;
 		m = mark_by_time(p, s->time);
 	} else {
-		if (a.offset < p->start || a.offset > p->end)
+		if (a.offset < p->start || a.offset > p->end + stream_gap(f, p))
 			return no_offset(p, a.offset, err);
 		/* There may be a gap before the first mark.  Begin after the
 		 * gap. */

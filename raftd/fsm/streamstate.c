@@ -290,17 +290,16 @@ is_segment_full(const struct fsm *f, const struct stream_part *p)
 	       (ms != 0 && f->time - p->since > ms / SEGMENTS_PER_AGE);
 }
 
-/*
- * Return true if the next append must skip the offsets that may have been lost
- * in a recovery.  This is necessary for the first append after the recovery,
- * unless the partition was created later.
- */
-static bool
-must_skip_offsets(const struct fsm *f, const struct stream_part *p)
+uint64_t
+stream_gap(const struct fsm *f, const struct stream_part *p)
 {
-	return f->recovery.offsets != 0 && p->born < f->recovery.index &&
-	       p->opened < f->recovery.log_bytes &&
-	       f->recovery.offsets < FSM_NUMBER_MAX - p->end;
+	/* A partition that was created after the recovery has a gap, too.  The
+	 * lost entries may have created the same partition. */
+	bool has_new_records = p->opened >= f->recovery.log_bytes;
+
+	if (has_new_records || f->recovery.offsets >= FSM_NUMBER_MAX - p->end)
+		return 0;
+	return f->recovery.offsets;
 }
 
 void
@@ -326,12 +325,11 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
     uint64_t bytes, uint64_t time, uint64_t *offset)
 {
 	uint64_t n[] = {p->chain, f->applied, count, bytes, time}, ms;
-	bool skips_offsets = must_skip_offsets(f, p);
+	uint64_t gap = stream_gap(f, p);
 	struct stream_mark *m;
 
-	if (skips_offsets)
-		p->end += f->recovery.offsets;
-	if ((skips_offsets || is_segment_full(f, p)) && begin_segment(f, p) < 0)
+	p->end += gap;
+	if ((gap != 0 || is_segment_full(f, p)) && begin_segment(f, p) < 0)
 		return -ENOMEM;
 	m = &p->mark[p->marks - 1];
 	*offset = p->end;

@@ -10,7 +10,8 @@
  * records, so `skip` lists the indexes of these entries.
  *
  * After a recovery, a partition skips the offsets that may have been lost.
- * This leaves a gap before a mark.
+ * This leaves a gap before a mark.  Until the next append, the gap follows
+ * `end`, see stream_gap().
  *
  * Invariants: marks ascend in offset, index and sum.  The first mark is at or
  * before `start`, unless there is a gap between them.  Records of the first
@@ -132,8 +133,8 @@ struct fsm {
 	uint64_t due;
 	uint64_t producers; /* last producer number that was assigned */
 	/* A recovery may have lost records whose offsets clients have seen.
-	 * Therefore the next append to a partition that is older than the
-	 * recovery skips `offsets` offsets. */
+	 * Therefore the next append to each partition skips `offsets`
+	 * offsets. */
 	struct {
 		uint64_t offsets; /* 0: no recovery */
 		uint64_t index, log_bytes;
@@ -200,6 +201,11 @@ int stream_add_records(struct fsm *, struct stream_part *, uint64_t count,
  * numbers and offsets that lost entries may have used.
  */
 void stream_recover(struct fsm *, uint64_t start_ms);
+/*
+ * Return the number of offsets that the next append to a partition skips.
+ * Only the first append after a recovery skips offsets.
+ */
+uint64_t stream_gap(const struct fsm *, const struct stream_part *);
 /*
  * Record the fact that the entry at this index added no records.  Return 0 or
  * -ENOMEM.

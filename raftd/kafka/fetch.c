@@ -322,11 +322,17 @@ fetch_start(struct request *r)
 static void
 put_fetched(struct request *r, const struct part *p)
 {
+	int64_t end = p->end;
+
+	/* After a recovery, a consumer can be at a lost offset after the last
+	 * record.  It detects the end only if the end equals its offset. */
+	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
+		end = p->offset;
 	kt_put_i16(&r->out, (int16_t)p->error);
-	kt_put_i64(&r->out, p->end);
+	kt_put_i64(&r->out, end);
 	if (r->version >= 4)
 		/* last stable offset: the end */
-		kt_put_i64(&r->out, p->end);
+		kt_put_i64(&r->out, end);
 	if (r->version >= 5)
 		kt_put_i64(&r->out, p->start);
 	if (r->version >= 4)

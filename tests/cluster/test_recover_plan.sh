@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_recover_plan.sh: recover plan selects the survivor with the most entries
 # and names a repair that restores more of them.  The new cluster reuses no
-# revision and no lock token of the lost entries.
+# revision, no lock token and no stream offset of the lost entries.
 . "$(dirname "$0")/../cli/lib.sh"
 
 lab -n 5
@@ -142,4 +142,64 @@ ok "recover plan does not count the emptied servers for a majority" \
     plan "$RAFT_LAB/1" "$RAFT_LAB/2" "$RAFT_LAB/3"
 is "the donor is the server with the old data, not the longer log" \
     "$(jq .donor.id "$T/plan")" 1
+
+# ---- offsets of lost records ------------------------------------------------
+
+raftlab down
+lab -n 1 -- --kafka 127.0.0.1:0
+logs() { # RAFTCTL'S ARGUMENTS
+	raftctl -t 20s -g streams "$@"
+}
+consume() { # TOPIC OFFSET: fail if the offset is out of range
+	timeout 20 kcat -b "$(raftctl status -j | jq -r .kafka)" -C -e -q \
+	    -X auto.offset.reset=error -t "$1" -o "$2" >"$T/consumed" &&
+	    xargs <"$T/consumed"
+}
+is_consumed() { # NAME TOPIC OFFSET WANT
+	if command -v kcat >/dev/null; then
+		is "$1" "$(consume "$2" "$3" 2>&1 || echo failed)" "$4"
+	else
+		skip "$1" "kcat is not installed"
+	fi
+}
+ok "the stream group starts" wait_for 30 logs status
+dir=$RAFT_LAB/1/groups/$(logs status -j | jq .group)
+seq 1 3 | logs append web
+raftlab kill 1
+cp -r "$dir" "$T/backup"
+raftlab start 1
+seq 4 6 | logs append web
+seq 1 2 | logs append lost
+for topic in web lost; do
+	logs tail --cursor "$T/$topic" "$topic" >/dev/null
+done
+raftlab kill 1
+rm -r "$dir"
+mv "$T/backup" "$dir"
+# A single voter is a majority, so recover plan prints no plan for it.
+raftwal stat -j "$dir" | jq '.identity as $i | .groups[0] | {format: 1,
+    cluster: $i.cluster, new_cluster: ("ab" * 16), epoch: 1, group,
+    term: (.term + 1), donor: {id: 1, uuid: $i.uuid, last, last_term},
+    members: [.config.members[] | {id, address}], removed: []}' >"$T/plan"
+ok "raftwal recover continues a stream group from a backup" \
+    raftwal recover --plan "$T/plan" --write \
+    --confirm "$(jq -r .cluster "$T/plan")" "$dir"
+raftlab start 1
+is "tail prints the last records of a recovered topic" \
+    "$(logs tail -n 2 web | xargs)" "2 3"
+is "a cursor at a lost offset replays no record" \
+    "$(logs tail --cursor "$T/web" web 2>&1)" ""
+is_consumed "a Kafka consumer reaches the end of a recovered topic" \
+    web beginning "1 2 3"
+is_consumed "a Kafka consumer at a lost offset is at the end" web 6 ""
+seq 7 9 | logs append web
+seq 7 9 | logs append lost
+for topic in web lost; do
+	is "a cursor at a lost offset of '$topic' gets all new records" \
+	    "$(logs tail --cursor "$T/$topic" "$topic" | xargs)" "7 8 9"
+done
+is_consumed "a Kafka consumer at a lost offset gets all new records" \
+    web 6 "7 8 9"
+is_consumed "a Kafka consumer of a lost topic gets all new records" \
+    lost 2 "7 8 9"
 end

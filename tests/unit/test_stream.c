@@ -783,6 +783,18 @@ reload(void)
 	mp_buf_release(&im.b);
 }
 
+static void
+recover(void)
+{
+	mp_put_array(&params, 4);
+	mp_put_u64(&params, FSM_LEVEL_RECOVERED);
+	mp_put_u64(&params, 0);
+	mp_put_u64(&params, stamp + 10);
+	mp_put_bool(&params, true);
+	ck_assert_int_eq(apply(FSM_RULES), WIRE_OK);
+	reload();
+}
+
 /*
  * After a recovery, offsets and producer IDs must not repeat numbers that the
  * donor of the data never had, but that readers and producers remember.
@@ -804,13 +816,7 @@ START_TEST(test_recovery_issues_no_offset_twice)
 	ck_assert_int_eq(apply("stream.producer"), WIRE_OK);
 	producer = reply_number("producer");
 	for (int i = 0; i < 3; i++) {
-		mp_put_array(&params, 4);
-		mp_put_u64(&params, FSM_LEVEL_RECOVERED);
-		mp_put_u64(&params, 0);
-		mp_put_u64(&params, stamp + 10);
-		mp_put_bool(&params, true);
-		ck_assert_int_eq(apply(FSM_RULES), WIRE_OK);
-		reload();
+		recover();
 		p = stream_part(stream_topic(f, mp_span("t", 1)), 0);
 		ck_assert_uint_eq(p->end, end);
 		/* The second recovery follows the first one directly. */
@@ -837,13 +843,88 @@ START_TEST(test_recovery_issues_no_offset_twice)
 	append("unused", 1, 10);
 	ck_assert_uint_eq(scan("stream.read", "unused", 0, 0, found, 8), 1);
 	ck_assert_uint_ge(found[0].offset, 1000000000);
-	/* Topics that are created after the recovery begin with offset 0. */
-	append("new", 1, 10);
-	ck_assert_uint_eq(reply_number("offset"), 0);
 	mp_put_array(&params, 0);
 	ck_assert_int_eq(apply("stream.producer"), WIRE_OK);
 	ck_assert_uint_gt(reply_number("producer"), producer + 1000000);
 	ck_assert_uint_eq(reply_number("producer") >> 32, producer >> 32);
+}
+END_TEST
+
+/* Begin a long poll on topic "t".  If the poll is valid, it must wait. */
+static enum wire_status
+poll_at(uint64_t offset)
+{
+	enum wire_status st;
+	struct fsm_scan s;
+
+	mp_put_array(&params, 4);
+	mp_put_str(&params, "t");
+	mp_put_u64(&params, 0);
+	mp_put_u64(&params, offset);
+	mp_put_map(&params, 1);
+	mp_put_kv_u64(&params, "wait", 1000);
+	st = stream_ops.log->scan_begin(f, mp_span("stream.read", 11),
+	    mp_span(params.data, params.len), false, &s, &err);
+	mp_buf_reset(&params);
+	ck_assert(st != WIRE_OK || s.waits);
+	return st;
+}
+
+START_TEST(test_reader_at_a_lost_offset_waits_for_the_next_record)
+{
+	uint64_t next = 5 + fsm_issued_max(stamp, stamp + 10);
+	struct found found[1];
+
+	append("t", 5, 10);
+	ck_assert_int_eq(poll_at(50), WIRE_ABSENT);
+	recover();
+	ck_assert_int_eq(poll_at(5), WIRE_OK);
+	ck_assert_int_eq(poll_at(50), WIRE_OK);
+	ck_assert_int_eq(poll_at(next), WIRE_OK);
+	ck_assert_int_eq(poll_at(next + 1), WIRE_ABSENT);
+	ck_assert_uint_eq(scan("stream.read", "t", 0, 50, found, 1), 0);
+	append("t", 1, 10);
+	ck_assert_uint_eq(scan("stream.read", "t", 0, 50, found, 1), 1);
+	ck_assert_uint_eq(found[0].offset, next);
+	ck_assert_int_eq(poll_at(next + 2), WIRE_ABSENT);
+}
+END_TEST
+
+START_TEST(test_trim_accepts_a_lost_offset)
+{
+	struct found found[1];
+
+	append("t", 5, 10);
+	recover();
+	mp_put_array(&params, 3);
+	mp_put_str(&params, "t");
+	mp_put_u64(&params, 0);
+	mp_put_u64(&params, 50);
+	ck_assert_int_eq(apply("stream.trim"), WIRE_OK);
+	reload();
+	append("t", 1, 10);
+	ck_assert_uint_eq(scan("stream.read", "t", 0, 50, found, 1), 1);
+}
+END_TEST
+
+/* The lost entries may have created any topic that the donor lacks. */
+START_TEST(test_lost_topic_reuses_no_offset)
+{
+	struct found found[1];
+	uint64_t first;
+
+	recover();
+	append("lost", 100, 10);
+	first = reply_number("offset");
+	ck_assert_uint_ge(first, 1000000000);
+	reload();
+	for (uint64_t from = 0; from <= 50; from += 50) {
+		ck_assert_uint_eq(
+		    scan("stream.read", "lost", 0, from, found, 1), 1);
+		ck_assert_uint_eq(found[0].offset, first);
+	}
+	append("lost", 1, 10);
+	ck_assert_uint_eq(reply_number("offset"), first + 100);
 }
 END_TEST
 
@@ -982,6 +1063,10 @@ main(void)
 	tcase_add_test(tc, test_repeated_batch_is_stored_once);
 	tcase_add_test(tc, test_repeated_session_request_is_stored_once);
 	tcase_add_test(tc, test_recovery_issues_no_offset_twice);
+	tcase_add_test(
+	    tc, test_reader_at_a_lost_offset_waits_for_the_next_record);
+	tcase_add_test(tc, test_trim_accepts_a_lost_offset);
+	tcase_add_test(tc, test_lost_topic_reuses_no_offset);
 	tcase_add_test(tc, test_size_limit_deletes_the_oldest_records);
 	tcase_add_test(tc, test_oldest_records_are_deleted_first);
 	tcase_add_test(tc, test_age_limit_deletes_old_records);
