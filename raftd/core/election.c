@@ -5,16 +5,17 @@
  * expired, or the connection to the leader closed, or the leader invited the
  * server to take over.
  *
- * Pre-vote and the lease prevent an isolated server from disturbing the others.
- * Check-quorum prevents an isolated leader from blocking the others.  The three
- * mechanisms together could stall the cluster.  To prevent this, each refusal
- * contains the term of the server that refuses (bugs 8, 10, 12, 13).
+ * Pre-vote and the leader's lease (lease_holds()) prevent an isolated server
+ * from disturbing the others.  Check-quorum prevents an isolated leader from
+ * blocking the others.  The three mechanisms together could stall the cluster.
+ * To prevent this, each refusal contains the term of the server that refuses
+ * (bugs 8, 10, 12, 13).
  *
  * If leases for reads are in use (raft_lease()), a server promises its leader
- * not to vote for another candidate for some time.  The server keeps this
- * promise even if the connection to the leader closes, or if the server itself
- * restarts.  After a restart, it therefore assumes that it heard from the
- * leader immediately before it started.
+ * that, for some time, it will not vote for another candidate.  The server
+ * keeps this promise even if the connection to the leader closes, or if the
+ * server itself restarts.  A restarted server therefore assumes that it heard
+ * from the leader just before the restart.
  */
 #include "raftd/core/raft_internal.h"
 
@@ -36,8 +37,8 @@ is_alone(const struct raft *r)
 }
 
 /*
- * Return the latest time at which a promise of this server to a leader can
- * end.  Until a promise ends, this server does not vote for another candidate.
+ * Return the time by which all promises of this server to a leader have
+ * expired.  Until then, this server does not vote for another candidate.
  */
 static struct raft_time
 promise_end(const struct raft *r)
@@ -62,8 +63,8 @@ election_promise(const struct raft *r)
 }
 
 /*
- * Return the current time plus `ns`.  If the promise to the leader is still
- * valid at that time, return the end of the promise plus `ns`.
+ * Return now + `ns`.  If that is earlier than promise_end(), return
+ * promise_end() + `ns` instead.
  */
 static struct raft_time
 unbound_at(const struct raft *r, uint64_t ns)
@@ -100,9 +101,9 @@ election_start(struct raft *r)
 }
 
 /*
- * Return the interval between the campaigns of servers that want to replace a
- * lost leader.  The interval is long enough for a pre-vote to arrive, so that
- * the first campaign wins.
+ * After the leader is lost, the servers campaign one after another.  Return the
+ * delay between two of these campaigns.  A pre-vote request can arrive within
+ * this delay, so the first campaign wins.
  */
 static uint64_t
 rush_step(const struct raft *r)
@@ -110,7 +111,10 @@ rush_step(const struct raft *r)
 	return r->opt.election.ns / 64;
 }
 
-/* Return the number of voters with lower IDs.  Do not count the lost leader. */
+/*
+ * Return the number of voters whose ID is lower than this server's.  Do not
+ * count the lost leader.
+ */
 static uint64_t
 rush_rank(const struct raft *r)
 {
@@ -355,8 +359,8 @@ election_peer_down(struct raft *r, uint64_t peer)
 	if (r->role == RAFT_LEADER || peer == RAFT_NONE)
 		return;
 	led = r->leader == peer;
-	/* The candidate that got this server's vote may have failed before it
-	 * could lead. */
+	/* This server may have voted for the peer, and the peer may have failed
+	 * before it became leader. */
 	hoped = r->leader == RAFT_NONE && r->hard.vote == peer &&
 		r->role == RAFT_FOLLOWER;
 	if (!led && !hoped)
@@ -421,8 +425,8 @@ has_vote(const struct raft *r)
 
 /*
  * Return true if this server may have voted in this term and forgotten its
- * vote.  It then neither grants nor refuses a vote: the doubt may end soon, and
- * the candidate repeats its request.
+ * vote.  The server then ignores a request that it would otherwise grant: the
+ * doubt may end soon, and the candidate repeats its request.
  */
 static bool
 in_doubt(const struct raft *r)
@@ -457,11 +461,11 @@ election_prevote(struct raft *r, const struct raft_msg *m)
 		return;
 	}
 	/*
-	 * Adopt the higher term: the sender cannot return to a lower one, and
-	 * this server has no leader.  Otherwise the cluster could stall.  The
-	 * servers with the higher term might have shorter logs, so that they
-	 * cannot win.  The other servers would refuse them, but would never
-	 * learn the higher term.
+	 * Adopt the sender's higher term: the sender cannot return to a lower
+	 * term, and this server has no leader.  Keeping the lower term could
+	 * stall the cluster.  The servers with the higher term might have logs
+	 * that are too short to win.  The other servers would refuse to vote
+	 * for them, but would never learn the higher term.
 	 */
 	if (m->term > r->hard.term)
 		raft_follow(r, m->term, RAFT_NONE);
@@ -513,8 +517,8 @@ election_prevote_reply(struct raft *r, const struct raft_msg *m)
 		raft_follow(r, m->term, RAFT_NONE);
 		return;
 	}
-	/* A voter that lags sends a grant with its own, lower term.  Compare
-	 * the term of the request instead. */
+	/* The reply of a lagging voter carries that voter's own, lower term.
+	 * Therefore check the term that the reply copied from the request. */
 	if (r->role != RAFT_PRECANDIDATE ||
 	    m->u.vote_reply.term != r->hard.term + 1)
 		return;

@@ -1,36 +1,35 @@
 /*
  * forgotten_votes.c - servers that may have forgotten their promises, because
- * they came back with an empty data directory, or with an old copy of it.
+ * they came back with an empty data directory, or with an old copy of the
+ * directory.
  *
  * Such a server may have granted a vote that it no longer knows of.  It may
  * also have acknowledged entries that it no longer has.  The host, which is the
  * code around this core, detects this (raftd/host/members/data_loss.c).  The
- * server is then "in doubt".  Only this host can put the server in doubt, never
- * another server.  The host gives each doubt a number that is never used
- * again.  The rules:
+ * server is then "in doubt".  Only the server's own host can put it in doubt;
+ * other servers cannot.  The host gives each doubt an ID that is never reused.
+ * The rules:
  *
- *  1. A server in doubt only follows.  It neither campaigns nor votes, and
- *     each of its replies to a leader contains the number.
- *  2. A leader does not count a reply that contains such a number: not for
- *     commits, not for read rounds, and not for its lease.  When a new number
- *     arrives, the leader forgets which entries the server has acknowledged
- *     before.
- *  3. The doubt can end after the leader has committed an entry that was
- *     written after the leader first received the number.  The leader must
- *     commit this entry without counting the server in doubt.  Once that server
- *     has acknowledged the entry, the leader repeats the number in its
- *     heartbeats.  The server may still lack later entries, because under load
- *     there are always new ones.
- *  4. The server receives its own number from the leader of its term.  If the
- *     server does not know of any vote that it gave in this term, it votes for
- *     that leader.  Once this vote is durable, the core reports it to the host
- *     (raft_output.cleared), and the host ends the doubt.
+ *  1. A server in doubt only follows.  It neither campaigns nor votes, and each
+ *     of its replies to a leader contains the doubt ID.
+ *  2. A leader does not count a reply that contains a doubt ID: not for
+ *     commits, not for read rounds, and not for its lease.  When a new ID
+ *     arrives, the leader discards the server's earlier acknowledgements.
+ *  3. After the leader first receives the ID, it must append an entry and
+ *     commit it without counting the server in doubt.  Once that server has
+ *     also acknowledged the entry, the doubt may end.  The leader signals this
+ *     by sending the ID back in its heartbeats.  The server may still lack
+ *     later entries, because under load there are always new ones.
+ *  4. The server receives its doubt ID back from the leader of the current
+ *     term.  If the server does not know of any vote that it gave in this term,
+ *     it votes for that leader.  Once this vote is durable, the core sets
+ *     raft_output.cleared, and the host ends the doubt.
  *
  * After that, nothing that the server has forgotten can do harm:
  *
- *  - A candidate of a later term that still holds a forgotten vote lacks the
- *    entry of rule 3.  It needs the vote of a server that has this entry, and
- *    does not get it.
+ *  - A candidate of a later term may still hold a forgotten vote, but it lacks
+ *    the entry of rule 3.  To win, the candidate needs the vote of a server
+ *    that has this entry, and such a server refuses.
  *  - All entries that were ever committed with the help of the server are
  *    before the entry of rule 3, so the server has them again.
  *  - The current term has a leader, and the server votes for no other
@@ -38,16 +37,16 @@
  *
  * These rules require that (index, term) identifies the same entry on all
  * servers.  A server that started with an old copy of its directory and elected
- * itself may have written other entries.  Its host therefore replaces the log
- * by an empty one before the server follows a leader
- * (raftd/host/members/data_loss.c).
+ * itself may have written different entries with the same (index, term).  Its
+ * host therefore replaces the log with an empty one before the server follows a
+ * leader (raftd/host/members/data_loss.c).
  *
- * Each reply repeats the number, and each heartbeat repeats that the doubt may
- * end.  The loss of one of these messages therefore does no harm.  A late reply
- * from the time before the doubt does no harm either, because a leader begins a
- * read round when it receives a new number.  Only a reply to this round or a
- * later round can show that the doubt has ended.  A leader remembers doubts
- * only during its own term, so a mistake ends with that term.
+ * Each reply repeats the ID, and each heartbeat repeats that the doubt may end.
+ * The loss of one of these messages therefore does no harm.  A late reply from
+ * the time before the doubt does no harm either, because a leader begins a read
+ * round when it receives a new ID.  Only a reply to this round or a later round
+ * can show that the doubt has ended.  A leader remembers doubts only during its
+ * own term, so a wrongly recorded doubt disappears when the term ends.
  */
 #include "raftd/core/raft_internal.h"
 
@@ -119,8 +118,8 @@ trust_redeemed(const struct raft *r, const struct progress *p)
 }
 
 /*
- * Send heartbeats that say that a doubt may end.  This is also needed under
- * load, when appends replace the regular heartbeats.
+ * Send a heartbeat to each server whose doubt may end.  The regular heartbeats
+ * are not enough, because appends replace them under load.
  *
  * A server in doubt may already have all entries, but the doubt cannot end
  * without a new entry (rule 3).  If clients write nothing, the leader writes an

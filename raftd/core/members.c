@@ -134,10 +134,10 @@ members_is_voter(const struct raft_config *c, uint64_t id)
 }
 
 /*
- * Return true if this server may campaign.  Until its removal is committed, the
- * server can have the longest log.  It may then be the only server that can win
- * an election (diss. 4.2.2).  Once the removal is committed, the server must
- * not disturb the others.
+ * Return true if this server may campaign.  A server that is being removed can
+ * have the longest log until the removal is committed.  In that case, possibly
+ * no other server can win an election (diss. 4.2.2).  Once the removal is
+ * committed, the server must not disturb the others.
  */
 bool
 members_may_lead(const struct raft *r)

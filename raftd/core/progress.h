@@ -37,21 +37,21 @@ struct progress {
 	bool poke;
 	/* time of the last message from the peer in this term */
 	struct raft_time heard;
-	struct raft_time sent;	    /* last message that needs a reply */
-	struct raft_time append_at; /* last append that needs a reply */
-	uint64_t commit_sent;	    /* highest commit index sent */
+	/* time of the last message that needs a reply */
+	struct raft_time sent;
+	/* time of the last append that needs a reply */
+	struct raft_time append_at;
+	uint64_t commit_sent; /* highest commit index sent */
 	/* length of the peer's last promise, see raft_lease(); 0: no promise */
 	uint64_t promise_ns;
 	struct raft_time promised_at; /* start of that promise */
-	/* ID of the doubt that the peer reports, see forgotten_votes.c, or 0 */
+	/* doubt ID that the peer reports (see forgotten_votes.c), or 0 */
 	uint64_t doubt;
-	/* last index of the leader's log when the leader first received this
-	 * ID */
+	/* last index of the leader's log when `doubt` first arrived */
 	uint64_t doubt_since;
-	/* read round that began when the leader first received this ID */
+	/* read round that began when `doubt` first arrived */
 	uint64_t doubt_round;
-	/* time of the last heartbeat which told the peer that its doubt may
-	 * end */
+	/* when a heartbeat last told the peer that its doubt may end */
 	struct raft_time doubt_told;
 	struct progress_flight flight[RAFT_INFLIGHT_MAX];
 };
@@ -75,8 +75,8 @@ bool progress_full(const struct progress *, uint64_t bytes_max);
  */
 bool progress_acked(struct progress *, uint64_t match);
 /*
- * Record that the peer refused an append whose entries follow prev_index.
- * Continue to probe at `next`, which the leader derived from the hint in the
+ * Record that the peer refused an append whose entries follow prev_index.  The
+ * next probe starts at `next`, which the leader derived from the hint in the
  * reply.  Return false if the reply is outdated.
  */
 bool progress_refused(struct progress *, uint64_t prev_index, uint64_t next);

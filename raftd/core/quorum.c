@@ -1,5 +1,5 @@
 /*
- * quorum.c - majorities of a configuration, joint or not.
+ * quorum.c - majorities of a plain or joint configuration.
  */
 #include "raftd/core/quorum.h"
 

@@ -193,8 +193,9 @@ raft_init(struct raft *r, const struct raft_options *o,
 		return error;
 	memset(r, 0, sizeof(*r));
 	r->opt = *o;
-	/* Mix in the ID, because operators may give all servers the same seed.
-	 * Equal timeouts would then split the votes in each election. */
+	/* Mix the server ID into the seed, because operators may give all
+	 * servers the same seed.  Equal timeouts would then split the votes in
+	 * each election. */
 	r->random = o->seed ^ o->id * UINT64_C(0xd6e8feb86659fd93) ^
 		    o->boot * UINT64_C(0xa0761d6478bd642f);
 	r->now = now;
@@ -303,8 +304,8 @@ reply_received(struct raft *r, const struct raft_msg *m)
 
 	if (from < 0)
 		return;
-	/* election_prevote_reply() compares the terms itself, because a granted
-	 * pre-vote may carry the lower term of a voter that lags. */
+	/* Leave the term check to election_prevote_reply(): a lagging voter may
+	 * grant a pre-vote in a reply with a lower term. */
 	if (m->type != RAFT_PREVOTE_REPLY) {
 		if (m->term > r->hard.term) {
 			raft_follow(r, m->term, RAFT_NONE);
@@ -461,8 +462,8 @@ persisted(struct raft *r, const struct raft_event *ev)
 	uint64_t index = ev->u.persisted.index, term = ev->u.persisted.term;
 	struct raft_hard hard = ev->u.persisted.hard;
 
-	/* Ignore a hard state that the core never gave to the host: a newer
-	 * term, or another vote in the current term. */
+	/* Ignore a hard state that the core never gave to the host: a term
+	 * above the current term, or a different vote in the current term. */
 	if (hard_newer(hard, r->saved) && !hard_newer(hard, r->hard) &&
 	    (hard.term < r->hard.term || hard.vote == RAFT_NONE ||
 		hard.vote == r->hard.vote))
@@ -471,9 +472,9 @@ persisted(struct raft *r, const struct raft_event *ev)
 	 * Ignore a write that began before the end of the log was last
 	 * replaced.  An entry can be replaced, and then be written again with
 	 * the same (index, term).  The log in memory then contains this entry,
-	 * while the disk may still contain its replacement.  If hard.term is
-	 * not below rewrite_term, the write began after the replacement, or its
-	 * entries were not replaced.
+	 * while the disk may still contain its replacement.  If hard.term >=
+	 * rewrite_term, either the write began after the replacement, or the
+	 * replacement did not affect the written entries.
 	 */
 	if (hard.term >= r->rewrite_term && index > r->durable &&
 	    index <= r->trail.last && trail_term(&r->trail, index) == term)

@@ -1,10 +1,10 @@
 /*
  * raft.h - Raft for one group, as a state machine without I/O.
  *
- * The code that uses the core is called the host.  It passes events to the
- * core: messages, clock ticks, proposals and completed writes.  The output of
- * each step contains the entries to write, the messages to send and the commit
- * index:
+ * The code that uses the core is called the host.  The host passes events to
+ * the core: messages, clock ticks, proposals and completed writes.  The output
+ * of each step contains the entries to write, the messages to send and the
+ * commit index:
  *
  *	for (;;) {
  *		ev = next_event();	// or RAFT_EV_TICK at out.deadline
@@ -22,32 +22,33 @@
  * produce the same outputs, byte for byte.  `make lint` checks which symbols
  * this folder links to.
  *
- * The core does not see the content of entries.  It knows their indexes and
- * terms, as runs of equal terms (trail.h).  The host keeps the payloads and
- * puts them into the messages.
+ * The core does not see the content of entries.  It knows only their indexes
+ * and terms, which it stores as runs: ranges of entries with the same term
+ * (trail.h).  The host keeps the payloads and puts them into the messages.
  *
  * The contract: the host must follow these rules.
  *
  *   1. The host carries out the output of a step before the next step.  The
- *      host writes new entries (persist_first .. persist_last) and changed
- *      hard state to the log in the order of the steps.  One batch may contain
- *      any number of steps.
+ *      host writes new entries (persist_first .. persist_last) and changed hard
+ *      state to the log in the order of the steps.  The host may combine the
+ *      writes of any number of steps into one batch.
  *   2. When a batch is durable, the host passes RAFT_EV_PERSISTED to the core,
  *      with the last (index, term) of the batch and the hard state of its last
  *      step.  These events may arrive late, out of order, or for entries that
- *      were replaced in the meantime.  (index, term) also identifies all
- *      entries before it.  An entry that was replaced and then written again
- *      has the same (index, term).  The core uses the term of the hard state to
- *      find out which of the two writes has completed.
- *   3. The host sends a message with `wait` set only when all log entries and
- *      hard state of this step and of all earlier steps are durable.  The host
- *      sends other messages immediately.
- *   4. The host asks the core which entries to send.  After the steps of a turn
- *      it calls raft_append_wanted() for each peer, builds a message within the
- *      returned limits, and reports its size with raft_appended().  One message
- *      therefore contains the entries of a whole turn.
- *   5. `commit` never decreases.  The host may apply the entries up to it, and
- *      reports the applied index with RAFT_EV_APPLIED.
+ *      were replaced in the meantime.  The pair (index, term) identifies an
+ *      entry and all entries before that entry.  An entry that was replaced and
+ *      then written again has the same (index, term).  The core uses the term
+ *      of the hard state to find out which of the two writes has completed.
+ *   3. If `wait` is set in a message, the host holds the message until all log
+ *      entries and hard state of this step and of all earlier steps are
+ *      durable.  The host sends other messages immediately.
+ *   4. The host asks the core which entries to send.  At the end of each turn
+ *      of its event loop, the host calls raft_append_wanted() for each peer.
+ *      It builds a message within the returned limits, and reports the size
+ *      with raft_appended().  One message therefore contains the entries of a
+ *      whole turn.
+ *   5. `commit` never decreases.  The host may apply the entries up to
+ *      `commit`, and reports the applied index with RAFT_EV_APPLIED.
  *   6. The host passes RAFT_EV_TICK to the core when `deadline` is reached, or
  *      earlier.
  *
@@ -57,7 +58,7 @@
  * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus
  * Algorithm (Extended Version)", called "paper" below; Ongaro's dissertation,
  * called "diss."; Howard and Abraham, "Raft does not Guarantee Liveness in the
- * face of Network Faults" (pre-vote needs check-quorum).  Numbers of bugs in
+ * face of Network Faults" (pre-vote needs check-quorum).  Bug numbers in
  * comments refer to tests/cluster/bugs.txt.
  */
 #ifndef RAFTD_CORE_RAFT_H
@@ -67,7 +68,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* No server.  IDs start at 1. */
+/* The ID that means "no server".  Real IDs start at 1. */
 #define RAFT_NONE 0
 /*
  * Maximum number of members: voters and learners, including both halves of a
@@ -165,11 +166,11 @@ struct raft_msg {
 	uint64_t term;
 	bool wait; /* see rule 3 of the contract */
 	/*
-	 * ID of a doubt; 0: none.  A server is in doubt if it may have
-	 * forgotten its votes, see forgotten_votes.c.  In a reply to a
-	 * heartbeat or an append, this is the doubt of the sender, and the
-	 * leader does not count the reply.  In a heartbeat, this is the doubt
-	 * of the receiver: the doubt may now end.
+	 * A server is "in doubt" if it may have forgotten its votes; see
+	 * forgotten_votes.c.  Each doubt has an ID, and 0 means no doubt.  In a
+	 * reply to a heartbeat or an append, an ID means that the sender is in
+	 * doubt, so the leader does not count the reply.  In a heartbeat, an ID
+	 * means that the receiver may now end its doubt.
 	 */
 	uint64_t doubt;
 	union {
@@ -200,8 +201,9 @@ struct raft_msg {
 			/* the runs cover prev_index+1..last */
 			uint32_t run_count;
 			struct raft_run run[RAFT_RUNS_MAX];
-			/* Configurations among the entries, sorted by index.
-			 * The receiving host reads them from the payloads. */
+			/* The configuration entries of this append, sorted by
+			 * index.  The receiving host reads them from the
+			 * payloads. */
 			uint32_t config_count;
 			uint64_t config_index[RAFT_APPEND_CONFIGS_MAX];
 			struct raft_config config[RAFT_APPEND_CONFIGS_MAX];
@@ -227,8 +229,8 @@ struct raft_msg {
 		} heartbeat;
 		struct {
 			uint64_t round;
-			/* the follower knows that its log equals the log of
-			 * this term's leader up to this index */
+			/* highest index at which the follower's log is known to
+			 * match the log of the current leader */
 			uint64_t last;
 			uint64_t promise_ns;
 		} heartbeat_reply;
@@ -238,8 +240,8 @@ struct raft_msg {
 			/* request ID of that follower, unique together with
 			 * nonce */
 			uint64_t id;
-			/* apply the log up to this index before reading; only
-			 * in the reply */
+			/* reply only: the follower must apply the log up to
+			 * this index before it serves the reads */
 			uint64_t index;
 			/* In a request: the leader may count the request as a
 			 * confirmation of its term.  In a reply: the index is
@@ -274,19 +276,21 @@ enum raft_event_type {
 	 */
 	RAFT_EV_PEER_DOWN,
 	RAFT_EV_PEER_UP,
-	/* This server may have forgotten its votes (u.doubt is not 0), or this
-	 * doubt has ended (u.doubt is 0).  See forgotten_votes.c. */
+	/* If u.doubt is not 0, this server is now in doubt: it may have
+	 * forgotten its votes.  If u.doubt is 0, the doubt has ended.  See
+	 * forgotten_votes.c. */
 	RAFT_EV_DOUBT,
 	/*
 	 * Propose a configuration.  A change of voters takes two steps.  First,
 	 * the host proposes a joint configuration, whose old half is the
 	 * configuration in force.  When the joint configuration is committed,
-	 * the host proposes a plain one with the voters of the new half.  A
-	 * change of learners takes only one step.
+	 * the host proposes a non-joint configuration with the voters of the
+	 * new half.  A change of learners takes only one step.
 	 *
-	 * After a change of leaders, the new leader's host must complete the
-	 * change.  It proposes the second step if the configuration in force is
-	 * joint and committed, and raft_status.ready is set.
+	 * If the leader changes between the two steps, the host of the new
+	 * leader must complete the change.  That host proposes the second step
+	 * if the configuration in force is joint and committed, and
+	 * raft_status.ready is set.
 	 */
 	RAFT_EV_CHANGE,
 	/* transfer leadership to id; RAFT_NONE: the core chooses */
@@ -312,13 +316,13 @@ struct raft_event {
 			uint64_t bytes; /* total size of the records */
 		} propose;
 		struct {
-			/* Chosen by the host, ascending.  One raft_read_done
-			 * completes all reads up to its ID. */
+			/* Read ID.  The host chooses ascending IDs.  One
+			 * raft_read_done completes all reads up to its ID. */
 			uint64_t id;
 		} read;
 		struct {
-			/* last entry of the batch; 0, 0: there are no entries
-			 * yet */
+			/* last entry of the batch; both are 0 if there are no
+			 * entries yet */
 			uint64_t index, term;
 			struct raft_hard hard;
 		} persisted;
@@ -328,12 +332,12 @@ struct raft_event {
 		struct {
 			uint64_t id;
 		} peer; /* PEER_DOWN, PEER_UP, TRANSFER */
-		/* DOUBT: ID that was never used before; 0: no doubt */
+		/* DOUBT: a new, unique doubt ID, or 0 to end the doubt */
 		uint64_t doubt;
 		struct raft_config config; /* CHANGE */
 		struct {
 			uint64_t index, term;
-			/* RECEIVED only: the configuration in force at
+			/* SNAPSHOT_RECEIVED only: the configuration in force at
 			 * `index` */
 			uint64_t config_index;
 			struct raft_config config;
@@ -354,14 +358,14 @@ struct raft_output {
 	struct raft_hard hard; /* current value, even if it did not change */
 	/*
 	 * Entries to write to the log; none if last < first.  For PROPOSE and
-	 * CHANGE these are the new entries, with term hard.term.  For an append
-	 * they are the last entries of the message, because the log already has
-	 * the others.  If persist_first is not above the previous last index,
-	 * the entries replace the end of the log.
+	 * CHANGE these are the new entries, with term hard.term.  For a
+	 * received append, they are the entries at the end of the message that
+	 * the log does not have yet.  If persist_first is not above the
+	 * previous last index, the entries replace the end of the log.
 	 *
 	 * If noop is set, the host writes one empty entry, and persist_first ==
-	 * persist_last.  The core requests it at the start of a term, and to
-	 * end the doubt of a server (forgotten_votes.c).
+	 * persist_last.  The core requests such an entry at the start of a
+	 * term, and to end the doubt of a server (forgotten_votes.c).
 	 */
 	uint64_t persist_first, persist_last;
 	bool noop;
@@ -378,11 +382,11 @@ struct raft_output {
 	uint64_t snapshot_to;
 	/* after RAFT_SNAPSHOT: the host must store the bytes of the message */
 	bool snapshot_wanted;
-	/* RECEIVED: the log now begins after the snapshot.  The host must load
-	 * the snapshot into the state machine. */
+	/* SNAPSHOT_RECEIVED: the log now begins after the snapshot.  The host
+	 * must load the snapshot into the state machine. */
 	bool snapshot_installed;
-	/* The host may end the doubt of this server: this index is committed,
-	 * and this server has the entries up to it.  0: the doubt remains. */
+	/* If not 0, the host may end this server's doubt.  The value is a
+	 * committed index, and this server has all entries up to that index. */
 	uint64_t cleared;
 	bool leader_changed;	   /* the role, leader or term changed */
 	struct raft_time deadline; /* the next TICK is due at this time */
@@ -392,16 +396,16 @@ struct raft_output {
 
 struct raft_options {
 	uint64_t id;
-	/* boot counter; gives read rounds higher numbers than in earlier
-	 * boots */
+	/* boot counter; keeps read round numbers increasing across restarts */
 	uint64_t boot;
-	/* Unique number of this start, to identify its read requests.  The boot
-	 * counter is not enough: a server that starts with an old copy of its
-	 * directory uses the same boot counter again. */
+	/* Number that is unique to this start of the server.  It identifies the
+	 * server's read requests.  The boot counter is not enough: a server
+	 * that starts with an old copy of its directory uses the same boot
+	 * counter again. */
 	uint64_t nonce;
 	uint64_t seed;
 	struct raft_time heartbeat; /* interval between two heartbeats */
-	/* each timeout is random: [1, 2) times this value */
+	/* each election timeout is random, from 1 to 2 times this value */
 	struct raft_time election;
 	/* limit of unacknowledged bytes to one peer */
 	uint64_t inflight_bytes_max;
@@ -412,14 +416,15 @@ struct raft_options {
 	bool pre_vote, check_quorum; /* true except in tests */
 	/*
 	 * Use leases for reads, see raft_lease().  After each message from the
-	 * leader, a follower promises not to vote for another candidate for one
-	 * election timeout.  The clocks may gain or lose at most drift_ppm
-	 * millionths.
+	 * leader, a follower promises to vote for no other candidate until one
+	 * election timeout has passed.  The clocks may gain or lose at most
+	 * drift_ppm millionths.
 	 */
 	bool lease;
 	uint32_t drift_ppm;
-	/* Deliberately wrong, to demonstrate the consequences: learners count
-	 * in elections; voters change without a joint configuration. */
+	/* Deliberate bugs, for demonstrations.  unsafe_early_vote counts the
+	 * votes of learners.  unsafe_no_joint allows voters to change without a
+	 * joint configuration. */
 	bool unsafe_early_vote, unsafe_no_joint;
 };
 
@@ -433,19 +438,21 @@ struct raft_boot {
 	const struct raft_run *run;
 	uint32_t run_count;
 	uint64_t last;
-	/* Configurations and the indexes from which they are in force,
-	 * ascending.  The first one is in force at index first - 1.  If none
-	 * was in force there, it is the first one in the log. */
+	/* The configurations and the indexes at which they take effect, in
+	 * ascending order.  config[0] is the configuration in force at index
+	 * `first` - 1.  If there was none, config[0] is the first configuration
+	 * in the log. */
 	const struct raft_config *config;
 	const uint64_t *config_index;
 	uint32_t config_count;
-	/* The log has lost entries: only follow, without campaigning or voting,
-	 * until this server has caught up. */
+	/* The log has lost entries.  The server neither campaigns nor votes
+	 * until it has caught up. */
 	bool damaged;
 	uint64_t doubt; /* as in RAFT_EV_DOUBT */
-	/* Longest remaining time of promises that this server gave before its
-	 * restart.  Only needed if the election timeout was longer before the
-	 * restart.  0: at most the current timeout. */
+	/* How long a lease promise from before the restart can still last, see
+	 * raft_lease().  Only needed if the election timeout was longer before
+	 * the restart.  0 means that no promise lasts longer than the current
+	 * election timeout. */
 	uint64_t promise_ns;
 };
 
@@ -457,10 +464,10 @@ struct raft;
  */
 size_t raft_sizeof(void);
 /*
- * Initialize a core.  The core stores the terms of the log in runs[runs_cap]
- * until raft_runs_give() replaces the array.  runs_cap must be at least
- * boot->run_count + 2 * RAFT_RUNS_MAX.  Return 0, or -EINVAL if the options or
- * the struct raft_boot are invalid or inconsistent.
+ * Initialize a core.  The core stores the terms of the log in the array `runs`,
+ * which has runs_cap elements, until raft_runs_give() replaces the array.
+ * runs_cap must be at least boot->run_count + 2 * RAFT_RUNS_MAX.  Return 0, or
+ * -EINVAL if the options or the struct raft_boot are invalid or inconsistent.
  */
 int raft_init(struct raft *, const struct raft_options *,
     const struct raft_boot *, struct raft_run *runs, uint32_t runs_cap,
@@ -514,15 +521,17 @@ struct raft_status {
 	uint64_t leader; /* RAFT_NONE: unknown */
 	struct raft_hard hard;
 	uint64_t first, last, last_term, durable, commit, applied;
-	uint64_t term_start; /* leader: index of its no-op */
-	bool ready;	     /* leader: an entry of its own term is committed */
+	/* leader: index of the no-op that began its term */
+	uint64_t term_start;
+	bool ready; /* leader: an entry of its own term is committed */
 	uint64_t uncommitted_bytes;
 	/* leader: target of a transfer; RAFT_NONE: no transfer */
 	uint64_t transfer_to;
-	/* this server only follows until it has caught up: raft_boot.damaged */
+	/* this server neither campaigns nor votes until it has caught up, see
+	 * raft_boot.damaged */
 	bool damaged;
-	/* not 0: this server only follows, because it may have forgotten its
-	 * votes */
+	/* not 0: this server neither campaigns nor votes, because it may have
+	 * forgotten its votes */
 	uint64_t doubt;
 	uint64_t config_index;
 	struct raft_config config;
@@ -549,7 +558,7 @@ struct raft_peer_status {
 	struct raft_time heard;
 	/* not 0: the peer is in doubt, so its acknowledgements do not count */
 	uint64_t doubt;
-	bool redeemed; /* the doubt may end now */
+	bool redeemed; /* the peer may now end its doubt */
 };
 /*
  * Get the leader's view of a peer.  Return 0, or -ENOENT if this server does
@@ -564,15 +573,15 @@ int raft_peer_status(
  * covers every write that was acknowledged to a client.
  *
  * The lease holds while a majority has promised not to vote for another
- * candidate.  Each promise begins at the time when this leader sent the message
- * that the peer replied to.  The promise is shortened by the largest possible
- * drift between two clocks.  A reader must call the function again, with the
- * current time, after it has read the state.
+ * candidate.  A peer makes its promise in a reply, and the promise counts from
+ * the time when this leader sent the request.  The promise is shortened by the
+ * largest possible drift between two clocks.  A reader must call the function
+ * again, with the current time, after it has read the state.
  *
- * The result is false during a leadership transfer.  If the target was already
- * invited to take over, the result stays false until the end of the term.  The
- * result is also false for a leader that has no vote in the configuration in
- * force.
+ * The result is false during a leadership transfer.  Once the leader has sent
+ * RAFT_TIMEOUT_NOW to the target, the result stays false until the end of the
+ * term.  The result is also false if this leader is not a voter in the
+ * configuration in force.
  */
 bool raft_lease(const struct raft *, struct raft_time now);
 
@@ -581,7 +590,7 @@ uint64_t raft_term_at(const struct raft *, uint64_t index);
 
 /*
  * Return why the last CHANGE was refused, for example "a change is in flight".
- * NULL: it was accepted.
+ * Return NULL if the CHANGE was accepted.
  */
 const char *raft_change_refusal(const struct raft *);
 

@@ -42,8 +42,8 @@
 #define RAFT_PENDING_MAX 256
 
 /*
- * Number of recent read rounds whose start time is kept.  Replies to older
- * rounds arrive too late to be useful for a lease.
+ * The leader keeps the start times of this many recent read rounds.  Replies to
+ * older rounds arrive too late to be useful for a lease.
  */
 #define RAFT_ROUNDS_KEPT 16
 
@@ -52,10 +52,13 @@ struct pending {
 	uint64_t bytes;
 };
 
-/* Reads that share a round: own reads and requests from followers. */
+/*
+ * Reads that share a round: the leader's local reads and requests from
+ * followers.
+ */
 struct read_set {
 	bool has_local;
-	uint64_t local; /* the set contains all own reads up to this ID */
+	uint64_t local; /* the set contains all local reads up to this ID */
 	uint32_t count;
 	struct {
 		uint64_t from, nonce, id;
@@ -89,7 +92,8 @@ struct raft {
 	struct raft_config config[1 + RAFT_CONFIGS_MAX];
 	uint64_t config_index[1 + RAFT_CONFIGS_MAX];
 	uint32_t config_count;
-	/* own position in the configuration in force; -1: not a member */
+	/* this server's position in the configuration in force; -1: not a
+	 * member */
 	int self;
 	const char *change_refusal;
 
@@ -103,7 +107,8 @@ struct raft {
 	/* bit masks of the members that granted or refused their vote */
 	uint32_t yes, no;
 	bool transfer; /* the leader requested this candidacy */
-	/* Leader whose connection closed, so that its lease is void. */
+	/* ID of the leader whose connection closed.  The lease of that leader
+	 * is void. */
 	uint64_t lost;
 	struct raft_time lost_at;
 	uint32_t lost_tries;
@@ -116,7 +121,7 @@ struct raft {
 	uint64_t round_seen; /* highest read round received */
 	struct {
 		bool busy, more;
-		uint64_t id; /* ID of the current request */
+		uint64_t id; /* ID of the pending RAFT_READ_INDEX request */
 		/* highest ID of the reads that wait for the next request */
 		uint64_t more_id;
 		struct raft_time at;
@@ -143,8 +148,9 @@ struct raft {
 	uint64_t round_index;
 	uint32_t round_yes;
 	struct read_set reads_now, reads_next;
-	uint64_t snapshot_to;	 /* peer to name in the next output */
-	uint64_t snapshot_named; /* peer that snapshot_name_next() named last */
+	/* value for the next raft_output.snapshot_to */
+	uint64_t snapshot_to;
+	uint64_t snapshot_named; /* last peer that snapshot_name_next() chose */
 	/* Progress of each member, in the order of the configuration in
 	 * force. */
 	struct progress progress[RAFT_MEMBERS_MAX];
@@ -249,9 +255,9 @@ void election_vote(struct raft *, const struct raft_msg *);
 void election_vote_reply(struct raft *, const struct raft_msg *);
 struct raft_time election_deadline(const struct raft *);
 /*
- * After each message from the leader, this server promises not to vote for
- * another candidate for some time.  Return this time, or 0 if the server makes
- * no such promise.
+ * Return the duration of a promise, or 0 if this server makes no promises.
+ * After each message from the leader, the server promises not to vote for
+ * another candidate during that time.
  */
 uint64_t election_promise(const struct raft *);
 
@@ -270,8 +276,8 @@ void replicate_heartbeat(struct raft *, const struct raft_msg *);
 void replicate_heartbeat_reply(struct raft *, const struct raft_msg *);
 void replicate_beat(struct raft *, struct progress *);
 /*
- * Return the set of members that sent a message within the last election
- * timeout, and this server.  Bit i is member i of the configuration.
+ * Return a bit mask of this server and all members that sent a message within
+ * the last election timeout.  Bit i is member i of the configuration.
  */
 uint32_t replicate_heard(const struct raft *);
 /*
@@ -287,8 +293,8 @@ replicate_ready(const struct raft *r)
 /* ---- snapshot.c -------------------------------------------------------- */
 
 /*
- * Leader: choose the next peer that needs a snapshot, and name it in the
- * output.
+ * Leader: choose the next peer that needs a snapshot, and report it in
+ * raft_output.snapshot_to.
  */
 void snapshot_name_next(struct raft *);
 void snapshot_piece(struct raft *, const struct raft_msg *);
@@ -300,7 +306,7 @@ void snapshot_received(struct raft *, const struct raft_event *);
 
 void read_event(struct raft *, uint64_t id);
 void read_tick(struct raft *);
-/* start a round if reads wait and no round is open */
+/* start a round if reads are waiting and no round is in progress */
 void read_begin(struct raft *);
 void read_acked(struct raft *, int member, uint64_t round, uint64_t promise_ns);
 void read_renew(struct raft *); /* start a round if the lease needs one */
@@ -315,8 +321,8 @@ void read_index_reply(struct raft *, const struct raft_msg *);
 /* ---- forgotten_votes.c -------------------------------------------------- */
 
 /*
- * Return false if this server knows that server `id` is in doubt, so that its
- * replies do not count.  Only a leader knows about the doubts of other servers.
+ * Return true if the replies of server `id` count, or false if that server is
+ * known to be in doubt.  Only a leader knows about the doubts of other servers.
  */
 bool trust_is(const struct raft *, uint64_t id);
 /* Set the ID of this server's own doubt.  0: the doubt has ended. */
@@ -325,8 +331,8 @@ void trust_doubt(struct raft *, uint64_t doubt);
 void trust_cleared(struct raft *, const struct raft_msg *);
 /*
  * Leader: record the doubt that a peer reports in its reply to a read round.
- * Return false if the reply must be ignored, because the peer sent it before
- * its doubt began.
+ * Return false if the reply is older than the peer's current doubt and must be
+ * ignored.
  */
 bool trust_heard(
     struct raft *, struct progress *, uint64_t doubt, uint64_t round);
@@ -353,11 +359,11 @@ void transfer_acked(struct raft *, const struct progress *);
  * voter.
  */
 uint64_t transfer_best(const struct raft *);
-/* Stop leading and invite the best voter to take over. */
+/* Stop leading and invite the voter from transfer_best() to take over. */
 void transfer_step_down(struct raft *);
 /*
- * Stop leading because a quorum is missing.  Invite a voter that was not heard
- * from to take over.
+ * Stop leading because the quorum is lost.  Send RAFT_TIMEOUT_NOW to a voter
+ * that has been silent recently.
  */
 void transfer_resign(struct raft *);
 void transfer_timeout_now(struct raft *, const struct raft_msg *);

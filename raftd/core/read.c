@@ -2,22 +2,22 @@
  * read.c - linearizable reads without log writes (diss. 6.4).
  *
  * A leader uses a read round to confirm that it was still the leader when the
- * round began.  For this, it sends heartbeats and waits until a majority has
+ * round began.  The leader sends heartbeats and waits until a majority has
  * replied.  All reads that arrive during a round share the next round.  Any
  * number of readers therefore costs only one exchange of heartbeats at a time.
- * Each round has a new number, and only replies with this number count
- * (bug 74).
+ * Each round has a new number, and only replies with that number count (see bug
+ * 74).
  *
  * A follower sends one request at a time to its leader, for all its readers
- * together.  The request can confirm the leader in the same way as a reply to a
- * round, because the follower sent it after the reads began.  In a cluster of
+ * together.  The follower sent the request after the reads began, so the
+ * request confirms the leader just as a reply to a round does.  In a cluster of
  * three servers, the leader and one follower are a majority, so the leader
  * replies immediately.
  *
- * Leases (diss. 6.4.1) use the same rounds.  A server that replies to a round
- * has heard from the leader after the round began.  In its reply, the server
- * promises not to vote for another candidate for a certain time.  election.c
- * keeps this promise.
+ * Leases (diss. 6.4.1) use the same rounds.  A reply to a round proves that the
+ * server heard from the leader after the round began.  In its reply, the server
+ * promises that, for a certain time, it will not vote for another candidate.
+ * election.c enforces this promise.
  */
 #include <assert.h>
 
@@ -139,7 +139,7 @@ promised(struct raft *r, int member, uint64_t round, uint64_t ns)
 }
 
 /*
- * Start a round if the lease needs one.  If a round of reads is open, do
+ * Start a round if the lease needs one.  If a read round is in progress, do
  * nothing: its replies also renew the lease.
  */
 void
@@ -220,8 +220,8 @@ read_recount(struct raft *r)
 {
 	if (!r->round_open)
 		return;
-	/* Replies that arrived before the change no longer count: they were
-	 * stored by position in the configuration, and the quorum is
+	/* Replies that arrived before the configuration change no longer count:
+	 * they were stored by position in the configuration, and the quorum is
 	 * different. */
 	round_ask(r);
 	if (round_confirmed(r))
@@ -255,10 +255,11 @@ read_fail_leading(struct raft *r)
 }
 
 /*
- * Return true if the request of a follower confirms this leader.  When the
- * follower sent the request, neither of the two servers had voted for a leader
- * of a later term.  If the two servers are a majority, there was no such
- * leader.  This server then knows all entries that were committed by that time.
+ * Return true if a follower's request alone confirms that this server is still
+ * the leader.  When the follower sent the request, neither of the two servers
+ * had voted for a leader of a later term.  If the two servers are a majority,
+ * there was no such leader.  This server then knows all entries that were
+ * committed by that time.
  */
 static bool
 is_confirmed_by(const struct raft *r, int member, const struct raft_msg *m)

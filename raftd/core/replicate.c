@@ -1,12 +1,12 @@
 /*
  * replicate.c - appends, acknowledgements, heartbeats, commit (paper 5.3,
- * 5.4.2; diss. 10.2.1 for writing while sending).
+ * 5.4.2; diss. 10.2.1 for writing and sending in parallel).
  *
  * An acknowledgement means "durable and equal to your log up to this index".
- * The log is equal up to `verified`: this covers entries that the leader of
- * this term has sent or compared, and entries that were committed before.  The
- * log is durable up to the index that the host reported.  Neither index is ever
- * derived from the length of the log.
+ * The two logs are equal up to the index `verified`.  This index covers the
+ * entries that the current leader has sent or compared, and the entries that
+ * were already committed.  The log is durable up to the index `durable`, which
+ * the host reports.  Neither index is ever derived from the length of the log.
  */
 #include <assert.h>
 #include <string.h>
@@ -72,8 +72,9 @@ replicate_commit(struct raft *r)
 
 	trust_matches(r, match);
 	index = quorum_index(c, match);
-	/* Paper 5.4.2: a leader counts copies only for entries of its own term.
-	 * The commit of such an entry also commits all entries before it. */
+	/* Paper 5.4.2: a leader counts replicas only for entries of its own
+	 * term.  The commit of such an entry also commits all entries before
+	 * it. */
 	if (index <= r->commit || index < r->term_start)
 		return;
 	assert(index <= r->trail.last);
@@ -204,7 +205,7 @@ replicate_propose(struct raft *r, uint32_t count, uint64_t bytes)
 	if (r->role != RAFT_LEADER || r->handover.to != RAFT_NONE ||
 	    count == 0 || bytes > RAFT_NUMBER_MAX ||
 	    first > RAFT_NUMBER_MAX - count ||
-	    /* Accept a proposal above the limit if no other is pending. */
+	    /* The limit does not apply if no other proposal is pending. */
 	    (r->pending_bytes > 0 &&
 		r->pending_bytes + bytes > r->opt.uncommitted_bytes_max)) {
 		r->out->rejected = true;
@@ -216,9 +217,9 @@ replicate_propose(struct raft *r, uint32_t count, uint64_t bytes)
 }
 
 /*
- * End the damaged state when this server has all entries that the leader
- * reported as committed.  By then, the server again has all lost entries that
- * it had helped to commit (see raft_boot.damaged).
+ * Clear `damaged` when this server has all entries that the leader reported as
+ * committed.  These include every lost entry that the server had helped to
+ * commit (see raft_boot.damaged).
  */
 static void
 recovered(struct raft *r)
@@ -313,8 +314,9 @@ choose(struct raft *r, struct progress *p, struct raft_want *w, bool *notice)
 		break;
 	case RAFT_REPLICATE:
 		/* The log no longer has the entries that the peer lacks.
-		 * Appends in flight cannot help the peer, and the leader no
-		 * longer knows the term for a probe before these entries. */
+		 * Appends in flight cannot help the peer.  A probe is
+		 * impossible too, because the term of the preceding entry is no
+		 * longer known. */
 		if (p->next <= r->trail.prev_index)
 			break;
 		if (p->next <= last &&
@@ -415,16 +417,17 @@ replicate_append_reply(struct raft *r, const struct raft_msg *m)
 	    r, at, m->u.append_reply.round, m->u.append_reply.promise_ns);
 	if (!m->u.append_reply.ok) {
 		/* Find the last common entry quickly by skipping whole terms.
-		 * The follower has skipped the terms above the term in the
-		 * append.  Now skip the terms above the term in the hint. */
+		 * The follower has already skipped its entries with a term
+		 * above the append's prev_term.  Now skip the leader's entries
+		 * with a term above hint_term. */
 		if (hint >= r->trail.prev_index)
 			hint = trail_floor(
 			    &r->trail, hint, m->u.append_reply.hint_term);
 		progress_refused(p, m->u.append_reply.prev_index, hint + 1);
 		return;
 	}
-	/* The match is beyond the leader's log, so this is not a reply to any
-	 * of its appends. */
+	/* The match index is beyond the leader's log, so this cannot be a reply
+	 * to an append from this leader. */
 	if (m->u.append_reply.match > r->trail.last)
 		return;
 	if (!progress_acked(p, m->u.append_reply.match))
@@ -497,8 +500,8 @@ first_new(const struct raft *r, const struct raft_msg *m, uint64_t prev)
 	}
 	ours_n = trail_slice(&r->trail, prev + 1, least(last, r->trail.last),
 	    ours, RAFT_RUNS_MAX, &have);
-	/* The two logs can first differ only where a run of one of them
-	 * begins. */
+	/* The first difference between the two logs must be at the start of a
+	 * run in one of the logs. */
 	for (i = 0; i < ours_n && i < theirs_n; i++) {
 		a = ours[i].first;
 		b = most(theirs[i].first, prev + 1);
@@ -528,7 +531,8 @@ take(struct raft *r, const struct raft_msg *m, uint64_t first)
 	    !trail_room(&r->trail, m->u.append.run_count))
 		return false;
 	/* If the entry at prev was compacted, its term was not compared.
-	 * Refuse terms that decrease: no leader can have such a log. */
+	 * Refuse the entries if the term would decrease: no leader can have
+	 * such a log. */
 	for (i = n - 1; i > 0 && run[i].first > first; i--)
 		;
 	if (run[i].term < trail_term(&r->trail, first - 1))

@@ -2,8 +2,8 @@
  * snapshot.c - snapshots instead of entries (paper 7, diss. 5).
  *
  * The host transfers the data.  The core decides which peers need a snapshot,
- * whether to accept an incoming one, and which part of the log remains after
- * it.
+ * whether to accept an incoming one, and which part of the log to keep after
+ * accepting it.
  */
 #include <assert.h>
 
@@ -12,8 +12,9 @@
 /* ---- leader ------------------------------------------------------------ */
 
 /*
- * Name the next peer that needs a snapshot.  An output has room for only one
- * peer, so each tick names the next such peer, in the order of their IDs.
+ * Choose the next peer that needs a snapshot.  An output can report only one
+ * peer, so successive ticks report these peers in turn, in the order of their
+ * IDs.
  */
 void
 snapshot_name_next(struct raft *r)
@@ -82,16 +83,17 @@ snapshot_piece(struct raft *r, const struct raft_msg *m)
 }
 
 /*
- * Replace the whole log by the snapshot.  This also discards entries after the
- * snapshot, because they follow an entry of another term (bug 52).
+ * Replace the whole log with the snapshot.  Also discard the entries after the
+ * snapshot's last index, because the log does not match the snapshot at that
+ * index (bug 52).
  */
 static void
 install(struct raft *r, const struct raft_event *ev)
 {
 	uint64_t index = ev->u.snapshot.index;
 
-	/* End a candidacy, because its votes are no longer valid.  They were
-	 * requested with the old log, and are stored by position in the
+	/* End a candidacy, because its votes are no longer valid.  The votes
+	 * were requested with the old log, and are stored by position in the
 	 * configuration, which changes now. */
 	raft_follow(r, r->hard.term, r->leader);
 	trail_init(

@@ -120,7 +120,8 @@ trail_floor(const struct trail *t, uint64_t index, uint64_t term)
 	at = run_of(t, index);
 	if (t->run[at].term <= term)
 		return index;
-	/* The last run with an acceptable term ends where the next begins. */
+	/* Find the last run whose term is at most `term`.  It ends just before
+	 * the next run begins. */
 	while (at > 0 && t->run[at - 1].term > term)
 		at--;
 	return t->run[at].first - 1;

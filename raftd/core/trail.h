@@ -1,9 +1,11 @@
 /*
  * trail.h - index and term of the log's entries, stored as runs of equal terms.
  *
- * Invariants: runs ascend in both index and term; run[0].first is prev_index +
- * 1 unless there are no entries; `last` is not below `first` of the last run;
- * last == prev_index if and only if count is 0.
+ * Invariants:
+ *  - runs ascend in both index and term
+ *  - run[0].first == prev_index + 1, unless there are no entries
+ *  - the last run begins at or before `last`
+ *  - last == prev_index if and only if count is 0
  *
  * The caller owns the array of runs.
  */
@@ -50,8 +52,8 @@ void trail_compact(struct trail *, uint64_t prev_index);
 void trail_truncate(struct trail *, uint64_t last);
 
 /*
- * Return the largest index, at most `index`, whose term is at most `term`.
- * Return trail.prev_index if there is no such entry.
+ * Return the index of the last entry at or before `index` that has a term of at
+ * most `term`.  Return trail.prev_index if there is no such entry.
  */
 uint64_t trail_floor(const struct trail *, uint64_t index, uint64_t term);
 

@@ -19,9 +19,9 @@ invite(struct raft *r, uint64_t to)
 }
 
 /*
- * Return the other voter that has acknowledged the highest index.  If `heard`
- * is true, consider only voters that were heard from recently.  Otherwise
- * consider only voters that were not heard from recently.
+ * Return the voter, other than this server, that has acknowledged the highest
+ * index.  If `heard` is true, consider only voters that were heard from
+ * recently.  Otherwise consider only voters that were not heard from recently.
  */
 static uint64_t
 best_of(const struct raft *r, bool heard)
@@ -106,14 +106,12 @@ transfer_step_down(struct raft *r)
 }
 
 /*
- * Stop leading because a quorum is missing, and invite a voter that was not
- * heard from to take over.  The voters that were heard from are too few to
- * elect a leader.
- *
- * The invited voter may still receive messages from this leader, although its
- * replies are lost.  In this case, heartbeats have prevented an election so
- * far.  Without the invitation, this voter would wait for an election timeout
- * after the last heartbeat.
+ * Stop leading because the quorum is lost, and invite a silent voter to take
+ * over.  The voters that still reply are too few to elect a leader.  The silent
+ * voter may still receive this leader's messages, although its own replies are
+ * lost.  In that case, the heartbeats have so far kept it from starting an
+ * election.  Without the invitation, this voter would wait for an election
+ * timeout after the last heartbeat.
  */
 void
 transfer_resign(struct raft *r)
