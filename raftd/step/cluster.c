@@ -76,8 +76,8 @@ cluster_add_batch(struct cluster_node *n)
 }
 
 /*
- * Write the entries of a step to memory.  Start to write them and the hard
- * state to disk.
+ * Append the entries of a step to the log in memory.  Start a disk write of
+ * these entries and the hard state.
  */
 static void
 node_write(struct cluster *c, struct cluster_node *n,
@@ -549,8 +549,8 @@ cluster_read(struct cluster *c, unsigned id, uint64_t read)
 
 	if (read >= CLUSTER_READS_MAX)
 		errx(70, "too many reads");
-	/* The response to a later read also answers this read.  Later reads
-	 * therefore need at least the same result. */
+	/* The response to a later read also answers this read.  The lower bound
+	 * for this read therefore also applies to all higher IDs. */
 	for (i = read; i < CLUSTER_READS_MAX; i++)
 		c->node[id]->read_floor[i] = c->committed;
 	ev.u.read.id = read;

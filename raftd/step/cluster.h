@@ -9,11 +9,11 @@
  * After each step, the cluster checks these guarantees:
  *   - the invariants of each core (raft_check)
  *   - election safety, leader completeness and state machine safety
- *   - an entry is committed only if a majority of disks contains it
- *   - votes and acknowledgements are sent only after they are durable
+ *   - an entry is committed only if it is on the disks of a majority
+ *   - votes and acknowledgements are sent only after their disk write
  *   - a read includes all entries that were committed before the read
  *
- * `broken` contains the first violation.
+ * The field `broken` describes the first violation.
  */
 #ifndef RAFTD_STEP_CLUSTER_H
 #define RAFTD_STEP_CLUSTER_H
@@ -37,8 +37,9 @@
 
 struct cluster_entry {
 	uint64_t term;
-	uint64_t tag;	 /* unique for each entry */
-	unsigned config; /* number of the configuration, or 0 */
+	uint64_t tag; /* unique for each entry */
+	/* index into cluster.config; 0: not a configuration entry */
+	unsigned config;
 };
 
 struct cluster_msg {
@@ -86,13 +87,15 @@ struct cluster_node {
 	/* last index of a snapshot that is being received, or 0 */
 	uint64_t loading;
 	struct cluster_entry load[CLUSTER_LOG_MAX + 1];
-	/* ID of the doubt for the next start, see cluster_erase_disk() */
+	/* doubt ID with which the server starts next time, see
+	 * cluster_erase_disk() */
 	uint64_t doubt;
 	bool cleared; /* the core reports that the doubt can end */
 	struct cluster_batch batch[CLUSTER_BATCHES_MAX];
 	unsigned batch_count;
-	/* Indexed by read ID.  read_floor is the lowest valid result.
-	 * read_index is the result plus 1; 0: no result yet; UINT64_MAX:
+	/* Both arrays are indexed by read ID.  read_floor is the lowest log
+	 * index that the read may return.  read_index is the returned index
+	 * plus 1, or 0 if the read is pending, or UINT64_MAX if it was
 	 * refused. */
 	uint64_t read_floor[CLUSTER_READS_MAX];
 	uint64_t read_index[CLUSTER_READS_MAX];
@@ -143,7 +146,7 @@ struct cluster_options {
 struct cluster *cluster_new(const struct cluster_options *, FILE *trace);
 void cluster_free(struct cluster *);
 
-/* Pass an event to a server, and execute its output. */
+/* Pass an event to a server's core, and carry out the core's output. */
 void cluster_step(struct cluster *, unsigned id, struct raft_event *);
 void cluster_tick(struct cluster *, unsigned id, uint64_t ns);
 /* Advance the clock of a server to its next timeout. */
@@ -173,12 +176,12 @@ void cluster_set_hard(
 void cluster_erase_disk(struct cluster *, unsigned id, uint64_t name);
 /* Save a snapshot of all committed entries, and truncate the log. */
 void cluster_save(struct cluster *, unsigned id);
-/* Complete the snapshot that the server receives, and make it durable. */
+/* Finish receiving a snapshot, and write it to the server's disk. */
 void cluster_load(struct cluster *, unsigned id);
 /*
  * Return true if the log lacks the last entry of the snapshot, or has a
  * different entry at the same index.  In these cases, the next start replaces
- * the log by the snapshot.
+ * the log with the snapshot.
  */
 bool cluster_replaces_log(const struct cluster_disk *);
 
@@ -188,7 +191,7 @@ bool cluster_replaces_log(const struct cluster_disk *);
  */
 void cluster_persist(struct cluster *, unsigned id, unsigned nth);
 
-/* Messages to select; 0 matches all servers and types. */
+/* A filter for messages.  A field that is 0 matches any server or type. */
 struct cluster_match {
 	unsigned from, to;
 	int type;
@@ -203,7 +206,8 @@ unsigned cluster_hold(struct cluster *, const struct cluster_match *);
 void cluster_release(struct cluster *);
 /*
  * Deliver all messages and complete all writes until nothing is left.  Return
- * false if servers send new messages without end, or after a violation.
+ * false if a guarantee is violated, or if the servers never stop sending
+ * messages.
  */
 bool cluster_settle(struct cluster *);
 /* Advance all clocks in steps, and call cluster_settle() after each step. */

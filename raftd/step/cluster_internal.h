@@ -9,7 +9,7 @@
 /* Exit the program if the pointer is NULL. */
 void *cluster_check_alloc(void *);
 /*
- * Send a message.  If its member `wait` is set, send it only when all earlier
+ * Send a message.  If the message has `wait` set, hold it until all earlier
  * writes are durable.
  */
 void cluster_send(struct cluster *, struct cluster_node *, struct cluster_msg);
@@ -34,7 +34,7 @@ void cluster_check_server(struct cluster *, unsigned id);
 void cluster_snapshot_step(
     struct cluster *, struct cluster_node *, const struct cluster_msg *x);
 /*
- * Replace the log on the disk by the snapshot.  Call this when the write that
+ * Replace the log on the disk with the snapshot.  Call this when the write that
  * replaces the log is durable.
  */
 void cluster_snapshot_to_disk(struct cluster_disk *, uint64_t index);

@@ -20,7 +20,7 @@ copy_entries(
 	memcpy(to, from, (index + 1) * sizeof(*to));
 }
 
-/* Set the configuration in the event to the last one in these entries. */
+/* Copy the last configuration among these entries into the event. */
 static void
 set_config(const struct cluster *c, const struct cluster_entry *entry,
     struct raft_event *ev)

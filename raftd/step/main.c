@@ -83,7 +83,7 @@ main(int argc, char *argv[])
 			   ? usage_error("--echo cannot be used with files")
 			   : run_files(argv + optind, given[OPT_REWRITE]);
 	if (given[OPT_REWRITE])
-		return usage_error("--rewrite requires files");
+		return usage_error("--rewrite requires at least one FILE");
 	return isatty(STDIN_FILENO) ? prompt_terminal()
 				    : prompt_pipe(given[OPT_ECHO]);
 }

@@ -25,11 +25,12 @@ struct prompt {
 static void
 print_help(void)
 {
-	(void)puts("The servers are 1, 2, 3 and so on.  A command with A->B "
-		   "TYPE NTH applies to all\nmessages, unless you select some "
-		   "of them: \"deliver 1->2 vote\" delivers the vote\nrequests "
-		   "from server 1 to server 2, and \"deliver 3\" delivers "
-		   "message 3 in the\noutput of \"look\".\n");
+	(void)puts("The servers are 1, 2, 3 and so on.  The arguments A->B, "
+		   "TYPE and NTH select\nmessages; without them, a command "
+		   "applies to all messages.  For example,\n\"deliver 1->2 "
+		   "vote\" delivers the vote requests from server 1 to server "
+		   "2,\nand \"deliver 3\" delivers message 3 in the output of "
+		   "\"look\".\n");
 	script_help(stdout);
 	(void)puts("  help\n\tprint this help\n  quit\n\texit");
 }
@@ -139,7 +140,9 @@ get_prompt(EditLine *el)
 	return text;
 }
 
-/* Complete the first word as far as the completion is unique. */
+/*
+ * Extend the first word to the longest common prefix of the matching commands.
+ */
 static unsigned char
 complete_word(EditLine *el, int ch)
 {

@@ -1,8 +1,9 @@
 /*
  * scenario.c - run files of scenarios and compare their traces.
  *
- * A file consists of blocks: commands, a line with four dashes, and the
- * expected trace up to an empty line. raftstep(1) describes the format.
+ * A file consists of blocks.  Each block has commands, then a line of four
+ * dashes, then the expected trace.  An empty line ends the block. raftstep(1)
+ * describes the format.
  */
 #include <err.h>
 #include <errno.h>

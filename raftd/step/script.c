@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* longest time in a command; the election timeout is one second */
+/* Largest time argument of a command.  The election timeout is 1000 ms. */
 #define RUN_MAX_MS 100000
 #define COUNT_MAX 1000
 #define TERM_MAX 500
@@ -76,7 +76,7 @@ is_number(const char *text, uint64_t max)
 
 /* ---- commands ---------------------------------------------------------- */
 
-/* An option NAME=NUMBER, or a switch NAME. */
+/* An option of the command `cluster`: NAME=NUMBER, or only NAME. */
 struct setting {
 	const char *name;
 	uint64_t max;
@@ -99,7 +99,9 @@ parse_setting(struct script *s, const struct setting *list, const char *word)
 		    strncmp(word, list->name, len) != 0 || word[len] != '=')
 			continue;
 		if (!is_number(word + len + 1, list->max))
-			return set_error(s, "'%s' is not a number up to %llu",
+			return set_error(s,
+			    "'%s': the value must be a number no greater than "
+			    "%llu",
 			    word, P(list->max));
 		*list->number = strtoull(word + len + 1, NULL, 10);
 		return 0;
@@ -137,8 +139,8 @@ cmd_cluster(struct script *s)
 	members = members == 0 ? voters : members;
 	if (voters == 0 || voters > members)
 		return set_error(s,
-		    "invalid number of voters, %llu: use 1 to %llu, the number "
-		    "of members",
+		    "cannot have %llu voters: use 1 to %llu (the number of "
+		    "members)",
 		    P(voters), P(members));
 	o.voters = (unsigned)voters;
 	o.members = (unsigned)members;
@@ -193,8 +195,8 @@ static int
 cmd_read(struct script *s)
 {
 	if (get_arg(s, 2) >= CLUSTER_READS_MAX)
-		return set_error(s, "'%s' is not a number up to %d", s->arg[2],
-		    CLUSTER_READS_MAX - 1);
+		return set_error(s, "'%s' is not a number from 0 to %d",
+		    s->arg[2], CLUSTER_READS_MAX - 1);
 	cluster_read(s->cluster, get_server(s, 1), get_arg(s, 2));
 	return 0;
 }
@@ -263,8 +265,10 @@ parse_member(struct script *s, const char *word, struct raft_config *c)
 		    (word[1] != '\0' && word[2] != '\0'))
 			continue;
 		if (c->count > 0 && c->member[c->count - 1].id >= id)
-			return set_error(
-			    s, "'%s': sort the members by their ids", word);
+			return set_error(s,
+			    "'%s': list the members in ascending order of "
+			    "their ids",
+			    word);
 		c->member[c->count].id = id;
 		c->member[c->count++].voter = kinds[i].voter;
 		c->joint = c->joint || (kinds[i].voter & RAFT_VOTER_OLD) != 0;
@@ -434,8 +438,9 @@ parse_type(struct script *s, const char *word)
 		len += (size_t)snprintf(known + len, sizeof(known) - len,
 		    "%s%s", len > 0 ? " " : "", name);
 	}
-	return set_error(
-	    s, "'%s' is not a number, A->B or one of: %s", word, known);
+	return set_error(s,
+	    "'%s' is not a message number, A->B or a message type (%s)", word,
+	    known);
 }
 
 /* Parse [FROM->TO] [TYPE] [NTH]. FROM and TO can be *. */
@@ -819,10 +824,10 @@ static const struct command {
     {"up", "ID PEER ...", "rs+",
 	"report to a server that its connections to PEER are open", cmd_up},
     {"doubt", "ID NAME", "rn",
-	"mark a server as possibly outdated; NAME 0: remove the mark",
+	"report that a server may have lost votes and entries; NAME 0: undo",
 	cmd_doubt},
     {"change", "ID MEMBER[l|o|b] ...", "rx",
-	"propose new members; l: learner, o: only old voter, b: old and new "
+	"propose a member list; l: learner, o: outgoing voter, b: staying "
 	"voter",
 	cmd_change},
     {"crash", "ID ...", "r+", "stop servers; everything not on disk is lost",
@@ -831,20 +836,20 @@ static const struct command {
 	"start stopped servers with the data on their disks", cmd_restart},
     {"save", "ID", "r",
 	"save a snapshot and delete the log entries that it covers", cmd_save},
-    {"load", "ID", "r", "complete the snapshot that the server receives",
+    {"load", "ID", "r", "finish receiving the snapshot that a leader has sent",
 	cmd_load},
     {"lose", "ID LAST", "dn",
 	"delete the entries after LAST from the log of a stopped server",
 	cmd_lose},
     {"write", "ID TERM [N]", "dtN",
 	"append entries to the log of a stopped server", cmd_write},
-    {"hard", "ID TERM VOTE", "dtn", "set term and vote of a stopped server",
+    {"hard", "ID TERM VOTE", "dtn", "set the term and vote of a stopped server",
 	cmd_hard},
-    {"manual", "ID", "s", "complete disk writes only with `persist`",
+    {"manual", "ID", "s", "delay a server's disk writes until `persist`",
 	cmd_manual},
     {"auto", "ID", "s", "complete disk writes immediately", cmd_auto},
     {"persist", "ID [NTH]", "rN",
-	"complete the first NTH disk writes, and report only the last of them",
+	"complete disk writes 1 to NTH; report only the last one to the server",
 	cmd_persist},
     {"deliver", "[A->B] [TYPE] [NTH]", "x", "deliver messages", cmd_deliver},
     {"drop", "[A->B] [TYPE] [NTH]", "x", "discard messages", cmd_drop},
@@ -852,7 +857,7 @@ static const struct command {
     {"hold", "[A->B] [TYPE] [NTH]", "x", "delay messages until `release`",
 	cmd_hold},
     {"release", "", "", "release delayed messages", cmd_release},
-    {"settle", "", "", "deliver all messages, including new ones", cmd_settle},
+    {"settle", "", "", "deliver messages until none are left", cmd_settle},
     {"cut", "A B", "ss", "block messages between two servers", cmd_cut},
     {"oneway", "A B", "ss", "block messages from A to B", cmd_oneway},
     {"isolate", "ID", "s", "block all messages from and to a server",
@@ -904,7 +909,7 @@ check_arg(struct script *s, const char *word, char takes)
 		return check_server(s, word, takes);
 	if (!is_number(word, max))
 		return set_error(
-		    s, "'%s' is not a number up to %llu", word, P(max));
+		    s, "'%s' is not a number from 0 to %llu", word, P(max));
 	return 0;
 }
 

@@ -35,8 +35,8 @@ void script_release(struct script *);
 /* Print the name, arguments and purpose of each command. */
 void script_help(FILE *);
 /*
- * Find up to `max` names of commands that begin with this text.  Return their
- * number.
+ * Find up to `max` names of commands that begin with this text.  Return the
+ * number of names found.
  */
 unsigned script_complete(const char *begin, const char **name, unsigned max);
 
