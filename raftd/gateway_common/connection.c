@@ -1,5 +1,5 @@
 /*
- * connection.c - connections of clients: read and write bytes.
+ * connection.c - read and write the bytes of client connections.
  */
 #include "raftd/gateway_common/connection.h"
 
@@ -20,8 +20,8 @@
 #define ROUNDS_MAX 8 /* writes to one connection per turn */
 /*
  * Interval of TCP keep-alives.  A client that waits for a lock or a change
- * sends nothing, so this is the only way to notice that its machine has
- * vanished.
+ * sends nothing, so only a keep-alive can detect that the client's machine is
+ * gone.
  */
 #define KEEPALIVE_S 60
 

@@ -1,14 +1,14 @@
 /*
- * connection.h - connections of clients: read and write bytes.
+ * connection.h - read and write the bytes of client connections.
  *
  * A struct conn_protocol interprets the bytes.  Output is collected and written
  * once per turn of the loop (conn_flush_all).
  *
  * Limits: the head of a request has at most CONN_HEAD_MAX bytes and must arrive
  * within CONN_HEAD_NS.  A client that reads nothing of its response for
- * CONN_STALL_NS is disconnected.  If the limit of connections is reached or
- * much output is unread, this happens after CONN_STALL_SHORT_NS.  At the limit
- * of connections, a new connection replaces the connection that was idle
+ * CONN_STALL_NS is disconnected.  If the connection limit is reached or the
+ * total unread output is large, the timeout is CONN_STALL_SHORT_NS instead.  At
+ * the connection limit, a new connection replaces the one that has been idle
  * longest.
  */
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
@@ -21,14 +21,14 @@
 #define CONN_HEAD_MAX 32768
 #define CONN_HEAD_NS 10000000000ull
 /*
- * Disconnect a client that reads nothing of its response for this time.  The
- * time is long, because a debugger or the machine can suspend the client.  etcd
- * would wait for such a client, too.
+ * Disconnect a client that reads nothing of its response for this long.  The
+ * timeout is generous, because a debugger or the machine can suspend the
+ * client.  etcd would wait for such a client, too.
  */
 #define CONN_STALL_NS 600000000000ull
 /*
- * Use this shorter time at the limit of connections, or if much output is
- * unread.
+ * Use this shorter timeout at the connection limit, or if the unread output of
+ * all clients exceeds half of PROCESS_OUTPUT_MAX.
  */
 #define CONN_STALL_SHORT_NS 30000000000ull
 /*
@@ -51,22 +51,21 @@ struct conn_protocol {
 	void (*output)(struct conn *);
 	/* Return true if the head of a request is incomplete. */
 	bool (*has_partial_head)(const struct conn *);
-	/* Return true if there are responses that are not in conn->out yet,
-	 * because the client does not read.  NULL: the protocol has no
-	 * such responses. */
+	/* Return true if there are responses that cannot be moved to conn->out
+	 * until the client reads.  NULL: the protocol has no such responses. */
 	bool (*has_unsent)(const struct conn *);
 	/* Return true if no request is open. */
 	bool (*is_idle)(const struct conn *);
 	/*
 	 * Called when the client has closed its sending side.  Return true if
-	 * the client can still be reading its responses.  NULL: assume that the
+	 * the client may still be reading its responses.  NULL: assume that the
 	 * client has disconnected.
 	 */
 	bool (*may_still_read)(const struct conn *);
 	/*
 	 * Called when the client has disconnected, or does not read its
-	 * responses.  Drop requests that only read data.  Other requests are
-	 * completed before the connection is closed.  NULL: close the
+	 * responses.  Drop the read-only requests.  The other requests still
+	 * run to completion before the connection is closed.  NULL: close the
 	 * connection immediately.
 	 */
 	void (*on_disconnect)(struct conn *);
@@ -82,7 +81,7 @@ struct conn {
 	struct event read_ev, write_ev;
 	struct mp_buf out;
 	size_t out_sent;
-	/* bytes of out that are counted in the total output */
+	/* bytes of `out` that are included in process.output_bytes */
 	size_t output_counted;
 	uint64_t active_ns;  /* time of the last read or write */
 	uint64_t head_ns;    /* start of the wait for a request head */

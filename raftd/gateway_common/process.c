@@ -20,7 +20,7 @@
 #define SETTINGS_MAX 4096
 #define ACCEPT_MAX 64
 #define RESERVED_FDS 128
-/* descriptors per TLS connection: its own, and a socket pair */
+/* descriptors per TLS connection: the client's socket and a socket pair */
 #define TLS_FDS 3
 
 uint64_t
@@ -69,7 +69,7 @@ read_tls(struct process *d, const struct mp_map *m)
 			     : tls_renew(d->tls, &f, &et);
 	if (ret < 0)
 		print_error(d, "cannot load the TLS files", et.text);
-	/* Never serve without TLS if it was requested. */
+	/* If TLS was requested, never fall back to plain text. */
 	if (d->tls == NULL)
 		_exit(EX_CONFIG);
 }

@@ -1,11 +1,11 @@
 /*
- * process.h - common parts of the gateway processes: an address that raftd has
- * opened, connections of clients, and calls to raftd.
+ * process.h - code that all gateway processes share: the listening socket from
+ * raftd, client connections, and calls to raftd.
  *
  * raftd starts such a process (raftd/start_gateways.h) with a listening socket
  * on PROCESS_FD_LISTENER and settings on PROCESS_FD_CHANNEL.  The process exits
- * when raftd closes this channel.  It has no permanent state: if the process is
- * killed, raftd starts it again, and clients reconnect.
+ * when raftd closes this channel.  The process has no persistent state: if it
+ * is killed, raftd starts it again, and clients reconnect.
  *
  *	connection.h	connections: read and write bytes, for any protocol
  *	upstream.h	calls to raftd, with the rights of a client
@@ -30,7 +30,8 @@
 #define PROCESS_FD_CHANNEL 3
 #define PROCESS_FD_LISTENER 4
 /*
- * Limit of the output for all clients; above it, large responses are refused.
+ * Limit on the total buffered output for all clients; above it, large responses
+ * are refused.
  */
 #define PROCESS_OUTPUT_MAX (512u << 20)
 

@@ -1,9 +1,9 @@
 /*
  * upstream.h - calls to raftd with the rights of a client.
  *
- * An upstream is a set of connections to raftd.  Each pair of a client identity
- * and a group has its own upstream.  raftd therefore checks each request as if
- * the client itself had sent it.
+ * An upstream is a set of connections to raftd.  Each combination of client
+ * identity and group has its own upstream.  raftd therefore checks each request
+ * as if the client itself had sent it.
  */
 #ifndef RAFTD_GATEWAY_COMMON_UPSTREAM_H
 #define RAFTD_GATEWAY_COMMON_UPSTREAM_H
@@ -11,18 +11,20 @@
 #include "raftctl/client/client.h"
 #include "raftd/gateway_common/process.h"
 
-/* Above this number, upstreams without a client are freed. */
+/* If there are more upstreams than this, unused ones are freed. */
 #define UPSTREAM_IDLE_MAX 64
-#define UPSTREAM_GROUP_MAX 40 /* length of a name, with its NUL */
+#define UPSTREAM_GROUP_MAX 40 /* size of a group name, including NUL */
 
 struct upstream {
 	struct process *process;
-	char *who; /* "": an unknown client; NULL: the process itself */
+	/* identity of the client; "": unknown; NULL: the process itself */
+	char *who;
 	char group[UPSTREAM_GROUP_MAX];
 	unsigned refs;
 	struct client_set *set;
 	struct client *client;
-	LIST_HEAD(, feed) feeds; /* belongs to the service, like struct feed */
+	/* the service owns this list and defines struct feed */
+	LIST_HEAD(, feed) feeds;
 	TAILQ_ENTRY(upstream) link;
 };
 
@@ -34,8 +36,8 @@ struct upstream *upstream_get(
     struct process *, const char *who, const char *group);
 void upstream_release(struct upstream *);
 /*
- * Free upstreams without a client.  Do not call this function while handling a
- * response of raftd, because the response can belong to such an upstream.
+ * Free unused upstreams.  Do not call this function while handling a response
+ * of raftd, because the response can belong to such an upstream.
  */
 void upstream_free_idle(struct process *);
 void upstream_free_all(struct process *);
