@@ -13,8 +13,8 @@
 #define HEAD_LEN 16u	/* length of the header of a page */
 #define ELEMENT_LEN 16u /* length of the header of an item in a node */
 /*
- * Length limit of a leaf that has several items.  It is large enough that one
- * root can list all leaves of a bucket of 1 GiB.
+ * Maximum length of a leaf with more than one item.  With this length, one root
+ * can list all leaves of a 1 GiB bucket.
  */
 #define LEAF_LEN 32768u
 /* length of the value that describes a bucket: root page and sequence number */
@@ -43,7 +43,7 @@ struct leaf {
 };
 
 struct tree {
-	/* array of leaves + 1 elements; the last element marks the end */
+	/* array with `leaves` + 1 elements; the last element marks the end */
 	struct leaf *leaf;
 	size_t leaves, room;
 	/* length of the root; 0: the only leaf is the root */

@@ -1,6 +1,6 @@
 /*
- * bbolt_file.h - write a bbolt file, the format in which etcd stores its keys,
- * from beginning to end.
+ * bbolt_file.h - write a bbolt file sequentially.  bbolt is the format in which
+ * etcd stores its keys.
  *
  * The file consists of buckets.  Each bucket is a list of keys and values,
  * sorted by key.  All sizes must be known before the first byte is written,
@@ -13,8 +13,8 @@
  *			is the root
  *
  * Pages have 4096 bytes.  A node (a root or a leaf) takes as many pages as it
- * needs.  Numbers are little-endian.  A root lists all leaves of its bucket, at
- * most BOLT_LEAVES_MAX.
+ * needs.  Numbers are little-endian.  A root lists all leaves of its bucket,
+ * and there can be at most BOLT_LEAVES_MAX of them.
  *
  * Source: bbolt's db.go, page.go and bucket.go.
  */

@@ -20,8 +20,8 @@
 #define KEYS "/v1/kv"
 #define PAGE_RECORDS 1000
 /*
- * If a stream has no events for this time, send a comment to detect a
- * disconnected client.
+ * If an event stream is idle for this long, send an SSE comment line to detect
+ * a disconnected client.
  */
 #define STREAM_WAIT_MS 15000
 
@@ -58,7 +58,7 @@ free_kv_request(struct exchange *x)
 
 /* ---- parse the request --------------------------------------------------- */
 
-/* Parse the header of a condition: a revision in quotes, as in ETag, or "*". */
+/* Parse If-Match or If-None-Match: a revision in quotes, as in ETag, or "*". */
 static bool
 parse_etag(const char *text, bool *is_any, uint64_t *rev)
 {
@@ -111,8 +111,8 @@ parse_wait(struct kv_request *p, const char *text)
 }
 
 /*
- * Parse a parameter of the query.  Refuse unknown parameters: a client may mean
- * them as conditions, which must not be ignored.
+ * Parse a parameter of the query.  Refuse unknown parameters: a client may
+ * intend one as a condition, and a condition must not be ignored.
  */
 static bool
 parse_parameter(
@@ -331,9 +331,10 @@ wait_for_change(struct exchange *x, uint64_t rev, exchange_reply_cb *cb)
 
 /*
  * Return the content type of a value.  Values are stored without a type.
- * Return JSON only if the client accepts nothing else: some programs, such as
- * Prometheus, refuse other types.  Never return any other type that a client
- * requests, because a browser might execute the value as a page.
+ * Return application/json only if the client accepts nothing else: some
+ * programs, such as Prometheus, refuse other types.  In all other cases, return
+ * application/octet-stream, so that a browser does not run the value as a web
+ * page.
  */
 static const char *
 content_type(const struct exchange *x)
@@ -574,9 +575,9 @@ event_rev(struct mp_cur event)
 }
 
 /*
- * Handle an error of raftd.  A browser reconnects when a stream ends, but never
- * again if the reconnect gets an error status.  After a temporary error,
- * therefore send an empty stream to a client that reconnects.
+ * Handle an error of raftd.  A browser reconnects when a stream ends, but gives
+ * up permanently if the new request gets an error status.  If the error is
+ * temporary, a reconnecting client therefore gets an empty stream instead.
  */
 static void
 send_event_error(struct exchange *x, const struct client_reply *r)
@@ -615,9 +616,9 @@ on_events(struct exchange *x, const struct client_reply *r)
 		exchange_set_status(x, 200, "text/event-stream");
 		exchange_disable_buffering(x);
 	}
-	/* Send a comment to detect a disconnected client.  Also send an ID: a
-	 * client that has not received any event yet can then reconnect without
-	 * missing an event. */
+	/* Send an SSE comment line to detect a disconnected client.  Also send
+	 * an event ID: a client that has not received any event yet can then
+	 * reconnect without missing an event. */
 	if (count == 0) {
 		put_event_id(x, p->since);
 		exchange_put(x, ":\n\n", 3);
@@ -913,9 +914,9 @@ handle_readyz(struct exchange *x)
 }
 
 /*
- * Check only whether this server responds, even without a leader.  A supervisor
- * would restart a server that fails this check, but a restart does not elect a
- * leader.
+ * Check only whether this server responds; a leader is not required.  A
+ * supervisor would restart a server that fails this check, but a restart does
+ * not elect a leader.
  */
 static void
 handle_livez(struct exchange *x)

@@ -44,10 +44,10 @@ on_first_revision(const struct client_reply *r, void *ctx)
 }
 
 /*
- * Take a lock to increase the revision of an empty store from 0 to 1, without
- * changing a key.  An empty etcd has revision 1, and some clients expect a
- * certain revision for their first put.  Return false if the store has a
- * revision already, or if the call could not be sent.
+ * Increase the revision of an empty store from 0 to 1.  Acquiring a lock does
+ * this without changing a key.  An empty etcd has revision 1, and some clients
+ * expect a certain revision for their first put.  Return false if the revision
+ * is already above 0, or if the call could not be sent.
  */
 static bool
 write_first_revision(struct gateway *g, uint64_t rev)
@@ -270,8 +270,8 @@ etcd_member_promote(struct exchange *x, struct pb m)
 /* ---- Status, Alarm ------------------------------------------------------- */
 
 /*
- * Return the size of the store.  Older servers do not report this size; for
- * these, return the size of the newest snapshot.
+ * Return the size of the store.  Older versions of raftd do not report this
+ * size; in that case, return the size of the newest snapshot.
  */
 static uint64_t
 store_size(const struct mp_map *status)
@@ -330,8 +330,9 @@ etcd_status(struct exchange *x, struct pb m)
 }
 
 /*
- * Convert a word in raftd's status to the matching alarm of etcd.  Newer
- * servers report a list of alarms, older servers only the state of their disk.
+ * Convert a word in raftd's status to the matching alarm of etcd.  Current
+ * versions of raftd report a list of alarms; older versions report only the
+ * state of the disk.
  */
 static uint64_t
 alarm_of(struct mp_span word)

@@ -1,10 +1,10 @@
 /*
  * etcd_election.c - etcd's service v3election: leader elections for clients
- * without such a function in their library.
+ * whose etcd library does not implement them.
  *
- * Candidates wait in a queue (lock_queue.h), and the client that has its turn
- * is the leader.  The leader proclaims a value, which becomes the value of its
- * key.
+ * Candidates wait in a queue (lock_queue.h), and the first client in the queue
+ * is the leader.  When the leader proclaims a value, the value is stored in the
+ * leader's key.
  */
 #include <event2/event.h>
 #include <event2/event_struct.h>
@@ -235,8 +235,8 @@ handle_leader_event(struct observer *o, uint64_t rev, struct pb event)
 
 	if (pb_u64(event, EVENT_TYPE) == EVENT_DELETE) {
 		if (o->leader.len == 0)
-			/* the deleted key belongs to another candidate, which
-			 * did not lead */
+			/* the deleted key belonged to a candidate that was not
+			 * the leader */
 			return false;
 		mp_buf_reset(&o->leader);
 		return true;

@@ -15,7 +15,7 @@
 #include "raftd/gateway_common/reply.h"
 
 #define PAGE_RECORDS 1000
-/* number of attempts to read a range whose revision is compacted meanwhile */
+/* maximum attempts to read a range if compactions interrupt the read */
 #define RANGE_TRIES 10
 /* limit for each list of a transaction: compare, success and failure */
 #define OPERATIONS_MAX 128
@@ -27,8 +27,8 @@
 /* ---- ranges -------------------------------------------------------------- */
 
 /*
- * The keys from `from` up to, but not including, `to`.  If is_single is true,
- * only the key `from`.  If has_to is false, all keys from `from` on.
+ * The keys in [from, to).  If is_single is true, the range contains only the
+ * key `from`.  If has_to is false, the range has no upper bound.
  */
 struct range {
 	struct mp_span from, to;
@@ -54,9 +54,10 @@ range_pairs(const struct range *r)
 }
 
 /*
- * Write the next possible key after `key` to `next`, and return its length.
- * This is the same key with an additional zero byte.  If `key` already has the
- * maximum length, write the first key that does not begin with `key`.
+ * Store the successor of `key` in `next`, and return the successor's length.
+ * The successor is `key` followed by a zero byte.  If `key` already has the
+ * maximum length, the successor is the smallest greater key that does not begin
+ * with `key`.
  */
 static size_t
 next_key(struct mp_span key, uint8_t next[WIRE_KEY_LEN_MAX + 1])
@@ -88,7 +89,7 @@ put_range(struct mp_buf *b, const struct range *r)
 
 /*
  * Filters of a Range.  raftd uses the same names in its method `list`, and in
- * the operation `range` of transactions.  In the following functions, f
+ * the operation `range` of transactions.  In the following functions, `f`
  * contains the fields of the request.
  */
 static const struct filter {
@@ -197,8 +198,8 @@ put_kvs(
 
 /*
  * A read-only transaction whose ranges request past revisions.  A transaction
- * of raftd can read only the current revision.  Therefore read the ranges one
- * after the other, which gives the same result because past revisions do not
+ * of raftd can read only the current revision.  The gateway therefore reads the
+ * ranges one by one.  The result is the same, because past revisions do not
  * change.
  */
 struct past_txn {
@@ -233,8 +234,8 @@ end_range(struct exchange *x, uint64_t total, bool more)
 
 /*
  * Read a range again from its first page if its revision was compacted before
- * the last page was read.  Return false if this is not possible, because the
- * client has requested this revision, or after too many attempts.
+ * the last page was read.  Return false if the client asked for that specific
+ * revision, or after too many attempts.
  */
 static bool
 restart_range(struct exchange *x, const struct client_reply *reply)
@@ -307,11 +308,12 @@ on_range_page(struct exchange *x, const struct client_reply *reply)
 			end_range(x, total, more);
 		return;
 	}
-	/* raftd returns only one page if a range is not sorted by key. */
+	/* raftd cannot return further pages unless the result is sorted by
+	 * key. */
 	if (sort_of(pb_u64(r->request, RANGE_TARGET)) != NULL) {
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
-		    "result too large: above 1000 keys or 1 MiB, results can "
-		    "be sorted only by key");
+		    "result too large: a result with more than 1000 keys or "
+		    "1 MiB can be sorted only by key");
 		return;
 	}
 	mp_buf_reset(&r->after);
@@ -530,9 +532,9 @@ put_comparison(struct mp_buf *b, struct pb m)
 	    COMPARE_MOD, COMPARE_VALUE, COMPARE_LEASE};
 	static const char *const ops[] = {"=", ">", "<", "!="};
 	/* raftd compares unsigned numbers, so a negative operand would be
-	 * larger than any number in the store.  Use operators that give the
-	 * result of a signed comparison: for a negative operand, "!=" is always
-	 * true, and "=" is always false. */
+	 * larger than any number in the store.  Such an operand never equals a
+	 * stored number, so "!=" is always true and "=" is always false.
+	 * Choose the operator that gives the result of a signed comparison. */
 	static const char *const negative[] = {"=", "!=", "=", "!="};
 	const struct range range =
 	    range_of(pb_bytes(m, COMPARE_KEY), pb_bytes(m, COMPARE_END));
@@ -554,7 +556,8 @@ put_comparison(struct mp_buf *b, struct pb m)
 		mp_put_kv_bin(b, names[target], value.p, value.len);
 	else
 		mp_put_kv_u64(b, names[target], n);
-	/* with the operator "!=", this condition means that the key exists */
+	/* "!=" also applies here, and exists != false means that the key
+	 * exists */
 	if (exists)
 		mp_put_kv_bool(b, "exists", false);
 }
@@ -850,8 +853,8 @@ etcd_begin_txn(struct mp_buf *b, uint32_t operations)
 
 /*
  * Return true if raftd's method put can execute the request.  A put costs half
- * as much as a transaction.  It cannot return the previous value, because raftd
- * may no longer know this value when a put is retried.
+ * as much as a transaction.  However, a put cannot return the previous value,
+ * because raftd may no longer know this value when a put is retried.
  */
 static bool
 is_simple_put(const struct pb_field f[PUT_FIELDS])
@@ -930,8 +933,8 @@ etcd_txn(struct exchange *x, struct pb m)
  * Return true if a compaction at revision 0 failed because the store was never
  * compacted.  In such a store, raftd reports 0 as the oldest revision, and
  * refuses revision 0 as already compacted.  etcd accepts revision 0.  Some
- * programs compact up to the revision of their last run, and begin with
- * revision 0.
+ * programs compact up to the revision that they saw in their previous run, and
+ * use 0 in their first run.
  */
 static bool
 is_first_compaction(const struct exchange *x, const struct client_reply *r)

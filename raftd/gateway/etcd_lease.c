@@ -1,5 +1,6 @@
 /*
- * etcd_lease.c - leases for etcd clients, which specify TTLs in seconds.
+ * etcd_lease.c - leases for etcd clients.  etcd's API specifies TTLs in
+ * seconds.
  */
 #include <errno.h>
 #include <string.h>

@@ -18,7 +18,7 @@
 #include "raftd/gateway/pbjson.h"
 #include "raftd/gateway_common/reply.h"
 
-/* length of the flag and the length field before a gRPC message */
+/* size of the prefix of a gRPC message: a flag and a length */
 #define PREFIX_LEN 5
 /* Timeout for calls.  etcd has the same timeout, and clients rely on it. */
 #define CALL_MS 7000
@@ -28,14 +28,14 @@
  */
 #define CALL_LEADERLESS_MS 500
 /*
- * After this error message, etcd's Go client also retries a write on another
- * server.  After the error messages that etcd itself sends, the client never
- * retries a write.
+ * This error message makes etcd's Go client retry a request on another server,
+ * even a write.  The client never retries a write after the error messages that
+ * etcd itself sends.
  *
- * The client uses its servers in turn.  The API server of Kubernetes, for
+ * The client picks its servers round-robin.  The API server of Kubernetes, for
  * example, makes three calls for each action.  If there are three servers,
  * every write could go to the same one.  Without a retry, all writes would then
- * fail if this server has no leader.
+ * fail while that server has no leader.
  */
 #define TRY_OTHER_SERVER "there is no connection available"
 
@@ -164,8 +164,8 @@ rpc_method_at(size_t i)
 }
 
 /*
- * Count a completed call.  A request that was refused before its method was
- * found is not counted.
+ * Count a completed call.  Do not count a request that was refused before the
+ * method lookup.
  */
 static void
 count_call(const struct exchange *x, enum grpc_code code)
@@ -485,9 +485,9 @@ is_future(const struct wire_error *e, const char **message)
 }
 
 /*
- * NOTE: clients compare these texts with the texts of etcd, so both must be
- * identical.  Some errors of raftd can be recognized only by the text of their
- * message.
+ * NOTE: clients compare these texts with the texts of etcd, so the texts must
+ * match exactly.  Some errors of raftd can be recognized only by the text of
+ * their message.
  */
 enum grpc_code
 rpc_convert_error(const struct wire_error *e, const char **message)

@@ -2,8 +2,8 @@
  * etcd_methods.h - the methods of etcd, over gRPC or as JSON.
  *
  * A method receives a validated message and responds with messages.  If a
- * client uses JSON, pbjson.h converts its requests to messages, and the
- * responses to JSON.
+ * client uses JSON, pbjson.h converts the client's requests to messages, and
+ * the responses to JSON.
  *
  *	etcd_kv.c		Range, Put, DeleteRange, Txn, Compact
  *	etcd_lease.c		leases
@@ -26,7 +26,7 @@
 /* The gRPC status codes that the gateway uses. */
 enum grpc_code {
 	GRPC_OK = 0,
-	/* not sent, only counted in metrics: the client has disconnected */
+	/* the client has disconnected; this code appears only in metrics */
 	GRPC_CANCELED = 1,
 	GRPC_UNKNOWN = 2,
 	GRPC_INVALID_ARGUMENT = 3,
@@ -42,11 +42,12 @@ enum grpc_code {
 
 struct rpc_method {
 	const char *name; /* such as "/etcdserverpb.KV/Range" */
-	/* paths after /v3 for JSON, such as "/kv/range", or NULL */
+	/* URL paths for JSON requests without the leading /v3, such as
+	 * "/kv/range", or NULL */
 	const char *json[2];
 	const struct pb_schema *request, *response;
-	/* Handle a message.  The next message of a stream waits until no call
-	 * to raftd is outstanding. */
+	/* Handle a message.  In a stream, the next message is handled only
+	 * after the pending call to raftd has completed. */
 	void (*call)(struct exchange *, struct pb);
 	void (*resume)(struct exchange *);
 	void (*close)(struct exchange *);
@@ -54,9 +55,9 @@ struct rpc_method {
 	/* the method continues after the client has closed its sending side */
 	bool outlives_input;
 	bool takes_many; /* the client can send several messages */
-	/* etcd executes these methods through an internal client.  This client
-	 * passes on the text of an error, but not its code, so the code is
-	 * always Unknown. */
+	/* etcd executes this method through an internal client, which passes on
+	 * the text of an error but not the code.  The code is therefore always
+	 * Unknown. */
 	bool is_indirect;
 };
 
@@ -67,15 +68,17 @@ struct rpc {
 	struct mp_buf text; /* a JSON request, converted to a message */
 	/* the last request message; valid until the end of a unary call */
 	struct pb request;
-	struct mp_buf answer;  /* a response that consists of several parts */
-	size_t answer_counted; /* bytes of `answer` that count as output */
+	struct mp_buf answer; /* a response that consists of several parts */
+	/* bytes of `answer` included in process.output_bytes */
+	size_t answer_counted;
 	uint64_t count, revision, now, id; /* used by the method */
 	unsigned tries;
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;
 	/* for etcd_watch.c, etcd_snapshot.c and health_service.c */
 	void *stream;
-	/* for lock_queue.c and etcd_election.c, whose watches use `stream` */
+	/* state of lock_queue.c and etcd_election.c; their watches already
+	 * occupy `stream` */
 	void *waiter;
 	struct past_txn *past_txn; /* used by etcd_kv.c; freed with the call */
 	/* Callback of etcd_get_all(), called when `answer` contains all keys of
@@ -118,8 +121,8 @@ void rpc_reply_header(struct exchange *, uint64_t revision);
 void rpc_reply_or_fail(struct exchange *, struct mp_buf *, int ret);
 
 /*
- * Count the growth of rpc.answer as output.  If the limit for output is
- * exceeded, end the call and return false.
+ * Add the growth of rpc.answer to process.output_bytes.  If the total exceeds
+ * the limit, end the call and return false.
  */
 bool rpc_count_answer(struct exchange *);
 /* Append rpc.answer to this message, send the message, and end the call. */
@@ -155,8 +158,8 @@ void rpc_call(struct exchange *, const char *method, struct mp_buf *params,
     unsigned flags, exchange_reply_cb *);
 
 /*
- * Append a record from raftd as a KeyValue with this field number.  If the
- * record is nil, append nothing.  Return 0 or -EPROTO.
+ * Convert a record from raftd to a KeyValue, and append it as field `number`.
+ * If the record is nil, append nothing.  Return 0 or -EPROTO.
  */
 int rpc_put_record(struct mp_buf *, uint32_t number, struct mp_span record);
 
@@ -185,7 +188,7 @@ void etcd_lease_revoke(struct exchange *, struct pb);
 void etcd_lease_keep_alive(struct exchange *, struct pb);
 void etcd_lease_time_to_live(struct exchange *, struct pb);
 void etcd_lease_list(struct exchange *, struct pb);
-/* Request the next page of leases, after the lease with this ID. */
+/* Request the page of leases that follows the lease with ID `after`. */
 void etcd_query_leases(struct exchange *, uint64_t after, exchange_reply_cb *);
 
 /*
@@ -231,8 +234,8 @@ void etcd_snapshot_resume(struct exchange *);
 void etcd_snapshot_close(struct exchange *);
 
 /*
- * Request the state of raftd, because the headers of responses contain a part
- * of it.  Called once per second.
+ * Request raftd's status, which provides values for the response headers.
+ * Called once per second.
  */
 void gateway_poll_raftd(struct gateway *);
 

@@ -16,9 +16,9 @@
 
 #define STATUS_MS 5000 /* less than the 10 seconds that Prometheus waits */
 /*
- * raftd's histogram of sync times: the number of buckets, the upper bound of
- * the first bucket in seconds, and the index of the first bucket that etcd has,
- * too.  Each bound is twice the previous one.
+ * raftd's histogram of sync times has SYNCS buckets.  The first upper bound is
+ * SYNC_BOUND seconds, and each further bound is twice the previous one.  etcd's
+ * histogram begins at bucket SYNC_FIRST.
  */
 #define SYNCS 18
 #define SYNC_BOUND 0.000125
@@ -47,7 +47,10 @@ struct number {
 	const char *key, *name, *type, *help;
 };
 
-/* These are etcd's types, even if a different type would be more suitable. */
+/*
+ * The metric types are the same as in etcd, even where a different type would
+ * be more suitable.
+ */
 static const struct number numbers[] = {
     {"leader_changes", "etcd_server_leader_changes_seen_total", "counter",
 	"Number of leader changes that this server has seen."},
@@ -187,7 +190,7 @@ static const char *const codes[CALLS_CODES] = {"OK", "Canceled", "Unknown",
 
 /*
  * Write the labels of a method such as "/etcdserverpb.KV/Range" to buf, in the
- * order of etcd.
+ * same order as etcd does.
  */
 static const char *
 labels_of(const struct rpc_method *m, char buf[LABELS_MAX])

@@ -1,9 +1,9 @@
 /*
  * etcd_metrics.h - the page /metrics, with the metric names of etcd.
  *
- * Metrics of etcd that raftkit does not have are omitted, because dashboards
- * and alerts would treat a 0 as a real value.  raftkit-etcd(7) describes the
- * existing metrics.
+ * If raftkit has no equivalent of an etcd metric, the page omits the metric,
+ * because dashboards and alerts would treat a 0 as a real value.
+ * raftkit-etcd(7) describes the supported metrics.
  */
 #ifndef RAFTD_GATEWAY_ETCD_METRICS_H
 #define RAFTD_GATEWAY_ETCD_METRICS_H

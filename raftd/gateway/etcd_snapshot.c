@@ -28,7 +28,7 @@ enum { STORED_ID = 1, STORED_TTL };
 
 struct key {
 	uint64_t revision;
-	/* SUB: index of the key among the keys of the revision */
+	/* SUB in "MAIN_SUB": position among the keys with this revision */
 	uint32_t part;
 	uint32_t len;
 	const uint8_t *record; /* a KeyValue in rpc.answer */
@@ -46,7 +46,7 @@ struct snapshot {
 	size_t keys;
 	struct lease *lease;
 	size_t leases;
-	size_t output_counted; /* bytes that count as output */
+	size_t output_counted; /* bytes included in process.output_bytes */
 	struct bolt_bucket bucket[3];
 	uint8_t compacted[REVISION_LEN];
 	struct bolt *file;
@@ -108,7 +108,7 @@ meta_item(const void *ctx, size_t i, struct bolt_item *it)
 
 /*
  * Compare by revision, and then by key.  The records are in memory in the order
- * of their keys, so compare their addresses.
+ * of their keys, so comparing the addresses compares the keys.
  */
 static int
 compare_keys(const void *a, const void *b)
@@ -130,8 +130,8 @@ compare_lease(const void *id, const void *lease)
 }
 
 /*
- * Return false for keys that the file does not contain.  These are the keys of
- * raftkit itself, which are useless in etcd, and keys whose lease has expired
+ * Return true if the key belongs in the file.  The file omits raftkit's
+ * internal keys, which are useless in etcd, and keys whose lease has expired
  * since they were read.
  */
 static bool
@@ -160,8 +160,8 @@ count_keys(struct pb answer)
 }
 
 /*
- * Allocate memory for count elements, and count it as output.  Return NULL if
- * the limit for output is exceeded, or if out of memory.
+ * Allocate memory for count elements, and add the size to process.output_bytes.
+ * Return NULL if the total would exceed the limit, or if out of memory.
  */
 static void *
 alloc_counted(struct exchange *x, struct snapshot *s, size_t count, size_t size)

@@ -1,17 +1,17 @@
 /*
  * etcd_watch.c - watches for etcd clients.
  *
- * A call of Watch is a stream with any number of watches.  Each watch uses a
- * watch of raftd.  Many watches share one connection to raftd, which is called
- * a feed.  A watch stores the revision up to which its client has all events.
- * After an interruption, it continues after this revision.  The client
- * therefore does not notice if raftd lost its leader, the connection broke, or
- * the client itself was too slow.
+ * A call of Watch is a stream with any number of watches.  For each of them,
+ * the gateway starts a watch in raftd.  Many watches share one connection to
+ * raftd; such a connection is called a feed.  A watch stores the revision up to
+ * which its client has all events.  After an interruption, the watch resumes
+ * from this revision.  The client therefore does not notice if raftd lost its
+ * leader, the connection broke, or the client itself was too slow.
  *
  * Limits: FEED_WATCHES_MAX per connection and STREAM_WATCHES_MAX per call.  If
  * a client leaves more than STREAM_UNREAD_MAX bytes unread, its watches pause
- * until the client has read these bytes.  While the output for all clients is
- * large, this limit is STREAM_UNREAD_MIN.
+ * until the client has read these bytes.  While the total output for all
+ * clients is large, STREAM_UNREAD_MIN applies instead.
  */
 #include <bsd/sys/tree.h>
 #include <errno.h>
@@ -67,7 +67,7 @@ struct watch {
 	bool takes_fragments;
 	bool is_starting, is_created, is_due;
 	bool is_paused; /* the client must read its output first */
-	/* drop the events of raftd's watch, and start a new watch of raftd */
+	/* drop the events of the current watch in raftd, and start a new one */
 	bool is_restarting;
 	bool is_catching_up; /* the watch is receiving past events */
 	/* unsent events: of one revision, or of several past revisions */
@@ -86,12 +86,14 @@ struct stream {
 	struct watch_tree watches; /* sorted by ID */
 	unsigned count, paused;
 	int64_t next_id;
-	/* A progress request, which needs a response from each feed. */
+	/* State of a progress request.  It needs a response from each feed. */
 	struct event *retry;
 	unsigned open_calls, tries;
 	uint64_t progress;
 	bool is_synced; /* false: a watch may lack an event before `progress` */
-	bool is_closed; /* the client has left; freed after the last response */
+	/* the client has disconnected; the stream is freed after raftd's last
+	 * response */
+	bool is_closed;
 };
 
 struct feed {
@@ -102,7 +104,7 @@ struct feed {
 	struct watch_list slot[FEED_SLOTS]; /* hash table by `remote` */
 	/* watches to be started or canceled in raftd; some can be paused */
 	struct watch_list due;
-	/* ID of an unknown watch of raftd that must be canceled, or 0 */
+	/* ID of a watch to cancel in raftd because it is unknown here, or 0 */
 	uint64_t stray;
 	LIST_ENTRY(feed) link;
 };
@@ -389,8 +391,8 @@ on_watch_started(const struct client_reply *r, void *ctx)
 	w->remote = remote;
 	w->is_catching_up = w->has_sent_rev;
 	TAILQ_INSERT_TAIL(slot_of(w->feed, remote), w, slot);
-	/* A watch without a start revision gets this response later, when raftd
-	 * reports the first revision. */
+	/* A watch without a start revision gets its "created" response later,
+	 * when raftd reports the first revision. */
 	if (w->has_sent_rev)
 		send_created(w, 0);
 }
@@ -575,8 +577,8 @@ has_much_unread(const struct exchange *x)
 }
 
 /*
- * Pause a watch.  Drop the events from raftd until the watch continues, because
- * raftd then sends them again.
+ * Pause a watch.  Drop its events in the meantime: raftd sends them again when
+ * the watch resumes.
  */
 static void
 pause_watch(struct watch *w)
@@ -610,8 +612,8 @@ on_notification(const struct frame *frame, void *ctx)
 	w = find_watch(f, remote);
 	if (w == NULL) {
 		/*
-		 * This watch is unknown here.  For example, raftd has started
-		 * it after our call timed out.
+		 * This watch is unknown here.  For example, raftd may have
+		 * started it after our call timed out.
 		 */
 		f->stray = remote;
 		schedule_wake(f, RETRY_MS);
@@ -722,7 +724,7 @@ find_watch_by_id(struct stream *s, int64_t id)
 	return RB_FIND(watch_tree, &s->watches, &probe);
 }
 
-/* Return the length of the longest prefix that all keys of the range have. */
+/* Return the length of the longest common prefix of all keys in the range. */
 static size_t
 common_prefix(struct mp_span key, struct mp_span end)
 {
@@ -730,8 +732,9 @@ common_prefix(struct mp_span key, struct mp_span end)
 
 	while (n < key.len && n < end.len && key.p[n] == end.p[n])
 		n++;
-	/* If a client watches a prefix, the end of the range is the prefix
-	 * without trailing bytes 0xff, and with its last byte incremented. */
+	/* To watch a prefix, a client computes the end of the range: it removes
+	 * trailing 0xff bytes from the prefix and increments the last remaining
+	 * byte. */
 	while (len > 0 && key.p[len - 1] == 0xff)
 		len--;
 	if (len > 0 && end.len == len && n == len - 1 &&
@@ -962,7 +965,8 @@ is_active(const struct watch *w)
 
 /*
  * Request the progress of all watches.  If an earlier request is outstanding,
- * retry later, because its response does not cover the new request.
+ * retry later, because the response to the earlier request does not cover the
+ * new one.
  */
 static void
 try_progress(struct stream *s)

@@ -18,8 +18,8 @@
 #include "raftd/gateway_common/upstream.h"
 
 /*
- * Largest length of a message to raftd without its parameters: number, method
- * and session.
+ * Maximum size of the fields that a call to raftd has in addition to its
+ * parameters: request number, method and session.
  */
 #define CALL_HEAD_MAX 128
 
@@ -164,7 +164,8 @@ save_header(struct exchange *x, enum header i, const char *value, size_t len)
 	size_t old_len = old != NULL ? strlen(old) : 0;
 	size_t at = old != NULL ? old_len + 2 : 0;
 
-	/* A repeated condition would become a list, which is not supported. */
+	/* A repeated If-Match or If-None-Match would become a list, which is
+	 * not supported. */
 	if (old != NULL && (i == HEADER_IF_MATCH || i == HEADER_IF_NONE_MATCH))
 		return -E2BIG;
 	if (len + old_len > EXCHANGE_HEADER_MAX)
@@ -198,10 +199,10 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 }
 
 /*
- * Return true for a write that a page of another site has caused.  A browser
- * can reach addresses on this machine that are closed to other machines.  It
- * sends a POST to them if any page requests that.  The browser marks such a
- * request with the header Sec-Fetch-Site.
+ * Return true for a write that a browser sends on behalf of a web page from
+ * another site.  A browser on this machine can reach addresses that other
+ * machines cannot, and any web page can make the browser send a POST there.
+ * The browser marks such a request with the header Sec-Fetch-Site.
  */
 static bool
 is_cross_site(const struct exchange *x)
@@ -330,9 +331,9 @@ exchange_put(struct exchange *x, const void *p, size_t len)
 	if (x->conn == NULL)
 		return;
 	/* Discard output that was sent.  Otherwise the buffer would keep the
-	 * whole output of a stream whose client always lags a little.  Moving
-	 * the rest costs no more than sending did, because the rest is not
-	 * longer than the sent part. */
+	 * whole output of a stream whose client always lags a little.  The
+	 * unsent part is no longer than the sent part, so moving it costs no
+	 * more than the sending did. */
 	if (x->out_sent > 0 && x->out_sent >= x->out.len - x->out_sent) {
 		x->out.len -= x->out_sent;
 		memmove(x->out.data, x->out.data + x->out_sent, x->out.len);

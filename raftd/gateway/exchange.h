@@ -3,7 +3,7 @@
  *
  * A connection (connection.h) creates an exchange for each request, over
  * HTTP/1.1 or HTTP/2.  The path and the content type determine the handler.
- * The handler reads the body while it arrives, and writes the response.
+ * The handler reads the body as it arrives, and writes the response.
  *
  * Ownership: reference counted.  The connection holds a reference until the
  * response is sent or the client disconnects.  After that, conn is NULL, and
@@ -11,7 +11,7 @@
  * reference.
  *
  * Limits: a body has at most in_max bytes (gateway.h).  The body must be
- * complete after EXCHANGE_BODY_NS, unless the handler accepts a stream.
+ * complete within EXCHANGE_BODY_NS, unless the handler accepts a stream.
  */
 #ifndef RAFTD_GATEWAY_EXCHANGE_H
 #define RAFTD_GATEWAY_EXCHANGE_H
@@ -32,7 +32,7 @@
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
 #define EXCHANGE_STATE_MAX 224
-/* buffer for path and headers; those of a gRPC call need 50 bytes */
+/* size of the buffer for path and headers; a gRPC call needs 50 bytes */
 #define EXCHANGE_TEXT_LEN 128
 /*
  * Limit for unsent output.  Above it, a handler stops writing, and continues in
@@ -63,9 +63,9 @@ typedef void exchange_ready_cb(struct conn *, struct exchange *);
 typedef void exchange_reply_cb(struct exchange *, const struct client_reply *);
 
 struct handler {
-	/* Called at the start of the request, and at the end of the body, when
-	 * in_ended is true.  For a stream, also called after each part of the
-	 * body. */
+	/* Called at the start of the request, and again with in_ended set at
+	 * the end of the body.  For a stream, also called after each part of
+	 * the body. */
 	void (*input)(struct exchange *);
 	/* Called when all output was sent, so that the handler can write more.
 	 * NULL: not needed. */
@@ -95,10 +95,12 @@ struct exchange {
 	size_t call_len; /* length of the parameters of the outstanding call */
 
 	char method[16];
-	/* percent-encoded, as received; query is "" if it is missing */
+	/* percent-encoded, as received; `query` is "" if the URL has no
+	 * query */
 	char *path, *query;
 	char *header[HEADER_COUNT]; /* NULL: not in the request */
-	/* Buffer for path and headers; texts that do not fit are allocated. */
+	/* Buffer for path and headers; strings that do not fit go on the
+	 * heap. */
 	char text[EXCHANGE_TEXT_LEN];
 	size_t text_len;
 	bool is_grpc; /* the content type is that of gRPC */
@@ -109,7 +111,8 @@ struct exchange {
 	 * event */
 	bool is_endless;
 	bool is_unfinished; /* the exchange is in the list gateway.unfinished */
-	bool is_accepted;   /* exchange_check_limits() has accepted it */
+	/* exchange_check_limits() has accepted the request */
+	bool is_accepted;
 	uint64_t began_ns;
 	TAILQ_ENTRY(exchange) unfinished;
 
@@ -165,8 +168,8 @@ void exchange_input_end(struct exchange *);
 void exchange_detach(struct exchange *);
 
 /*
- * Called by handlers to set the HTTP status and the content type, which is a
- * string literal or NULL.
+ * Called by handlers to set the HTTP status and the content type.  `type` must
+ * be a string literal or NULL.
  */
 void exchange_set_status(struct exchange *, int status, const char *type);
 __attribute__((format(printf, 3, 4))) void exchange_add_header(
@@ -184,8 +187,8 @@ void exchange_flush(struct exchange *);
 void exchange_end(struct exchange *);
 /*
  * Check the limits for outstanding calls to raftd.  If a limit is exceeded,
- * refuse the request and return false.  Do not check an accepted request again,
- * because it may already have changed something.
+ * refuse the request and return false.  Once a request is accepted, it is not
+ * checked again, because it may already have changed data.
  */
 bool exchange_check_limits(struct exchange *);
 /*

@@ -11,14 +11,14 @@
 #include "raftd/gateway_common/upstream.h"
 
 #define BODY_SPARE 65536
-/* requests per second from which SCHED_BATCH is used */
+/* use SCHED_BATCH at or above this many requests per second */
 #define BATCH_REQUESTS 2000
 
 static bool
 set_body_limit(struct process *d, const struct mp_map *m)
 {
 	(void)m;
-	/* JSON requests contain values in base64, which is a third longer. */
+	/* Values in JSON requests are in base64, and thus a third longer. */
 	gateway_of(d)->in_max = d->value_len_max / 3 * 4 + BODY_SPARE;
 	return true;
 }

@@ -1,6 +1,6 @@
 /*
- * gateway.h - the process raftd-gateway, which serves HTTP and etcd clients of
- * one raftd.
+ * gateway.h - the process raftd-gateway, which serves HTTP and etcd clients on
+ * behalf of one raftd.
  *
  * raftd/gateway_common/ contains the code that this process shares with the
  * processes for other protocols.
@@ -31,9 +31,10 @@
  */
 #define GATEWAY_INPUT_MAX (256u << 20)
 /*
- * Limit of open calls per client name.  Above it, new requests are refused.  A
- * call is open until raftd responds or the call times out, even if the client
- * cancels the call or disconnects.  Each call needs 1.5 KiB of memory.
+ * Limit on open calls to raftd per client identity.  Above it, new requests are
+ * refused.  A call is open until raftd responds or the call times out, even if
+ * the client cancels the call or disconnects.  Each call needs 1.5 KiB of
+ * memory.
  */
 #define GATEWAY_CALLS_MAX 65536
 /*
@@ -58,15 +59,16 @@ struct gateway {
 	bool uses_batch;
 	size_t input_bytes;
 	size_t call_bytes; /* size of the parameters of all open calls */
-	/* number of watches that raftd is starting for clients that left */
+	/* number of watches that raftd is still starting although their clients
+	 * have disconnected */
 	size_t orphaned_watches;
 	/* the last state that raftd reported, see etcd_cluster.c */
 	uint64_t cluster, member, term, leader, revision;
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
 	bool is_polling;
-	/* the revision is above 0, or this process cannot change the store; see
-	 * write_first_revision() */
+	/* write_first_revision() has nothing to do: the revision is above 0, or
+	 * this process cannot change the store */
 	bool has_revision;
 	struct upstream *self;
 	struct calls calls;

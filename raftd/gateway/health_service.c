@@ -61,8 +61,8 @@ on_health_check(struct exchange *x, const struct client_reply *r)
 }
 
 /*
- * Report the health of the whole server.  Like etcd, refuse requests for a
- * single service.
+ * Report the health of the whole server.  Like etcd, refuse requests that name
+ * a specific service.
  */
 void
 health_check(struct exchange *x, struct pb m)

@@ -1,6 +1,6 @@
 /*
- * health_service.h - check that raftd serves requests, for /health and for
- * gRPC's health service (grpc.health.v1.Health), which clients and proxies use.
+ * health_service.h - check that raftd serves requests.  The check is used by
+ * /health and by gRPC's health service (grpc.health.v1.Health).
  */
 #ifndef RAFTD_GATEWAY_HEALTH_SERVICE_H
 #define RAFTD_GATEWAY_HEALTH_SERVICE_H

@@ -20,7 +20,7 @@
 
 enum state {
 	HEAD,	    /* waiting for request headers */
-	BODY,	    /* the body: `left` more bytes */
+	BODY,	    /* reading the body; `left` bytes remain */
 	CHUNK_SIZE, /* a line with the length of the next chunk */
 	CHUNK_DATA, /* the bytes of a chunk, and a line end */
 	TRAILER,    /* trailer lines, up to an empty one */
@@ -129,8 +129,8 @@ read_connection(const char *value, size_t len, struct http1_head *h)
 
 /*
  * Parse a header about the connection or the length of the body.  Refuse an
- * ambiguous length.  Otherwise, a proxy in front of the gateway could divide
- * the input into other requests than the gateway does (request smuggling).
+ * ambiguous length.  Otherwise, a proxy in front of the gateway could disagree
+ * with the gateway about where each request ends (request smuggling).
  */
 static int
 read_header(const char *name, size_t n, const char *value, size_t len,
@@ -188,8 +188,8 @@ http1_parse(const char *p, size_t len, struct http1_head *out,
 	const char *eol;
 	int ret;
 
-	/* Wait for all headers, so that the callback is not called for a part
-	 * of them. */
+	/* Wait for all headers, so that the callback never sees an incomplete
+	 * set. */
 	if (memmem(p, len, "\r\n\r\n", 4) == NULL &&
 	    memmem(p, len, "\n\n", 2) == NULL)
 		return 0;
@@ -494,8 +494,8 @@ put_head(struct conn *c, struct exchange *x)
 	else if (has_body)
 		/* the end of the connection marks the end of the body */
 		h->is_last = true;
-	/* Confirm keep-alive to a client of HTTP/1.0.  Such a client has
-	 * requested keep-alive, and waits for this header. */
+	/* Confirm keep-alive to an HTTP/1.0 client.  If is_last is false, such
+	 * a client has requested keep-alive, and waits for this header. */
 	mp_put_fmt(&c->out, "%s\r\n",
 	    h->is_last	? "Connection: close\r\n"
 	    : h->is_old ? "Connection: keep-alive\r\n"
@@ -570,7 +570,7 @@ http1_has_partial_head(const struct conn *c)
 }
 
 /*
- * Return true if the client can still be reading its response after closing its
+ * Return true if the client may still be reading its response after closing its
  * sending side.  Some clients close that side after their last request.  For an
  * endless response, assume that the client has disconnected.
  */

@@ -10,7 +10,7 @@
 
 struct http1_head {
 	char method[16];
-	const char *target; /* refers to the parsed text */
+	const char *target; /* points into the parsed text */
 	size_t target_len;
 	size_t len;	 /* length of the request line and all headers */
 	uint64_t length; /* Content-Length, or 0 */

@@ -31,7 +31,8 @@
 struct http2 {
 	nghttp2_session *session;
 	struct exchange_list open; /* exchanges in progress, one per stream */
-	/* exchanges whose output was sent completely; they can write more */
+	/* exchanges that have sent all their output so far and can write
+	 * more */
 	struct exchange_list drained;
 	bool is_pinged; /* the last ping was not answered yet */
 	/* exchange whose headers are incomplete */
@@ -79,8 +80,8 @@ on_header(nghttp2_session *session, const nghttp2_frame *f, const uint8_t *name,
     size_t name_len, const uint8_t *value, size_t len, uint8_t flags, void *arg)
 {
 	const struct http2 *h = ((struct conn *)arg)->state;
-	/* These headers belong to `heading`, because no other frame can
-	 * interrupt them. */
+	/* These headers belong to h->heading, because HTTP/2 allows no other
+	 * frame within a header block. */
 	struct exchange *x = h->heading;
 	int ret = 0;
 
@@ -109,8 +110,8 @@ on_header(nghttp2_session *session, const nghttp2_frame *f, const uint8_t *name,
  * gRPC clients send a ping after a response, to measure the connection.  An
  * immediate answer would cost both sides nearly as much as a call.  Therefore
  * send the answer with the next output, or after PING_WAIT_NS if there is no
- * output.  The timer continues after an answer, because another ping follows
- * soon.
+ * output.  Do not cancel ping_timer after an answer, because the next ping will
+ * soon need it.
  */
 static int
 ack_ping(struct http2 *h)
@@ -266,8 +267,8 @@ make_header(const char *name, const char *value, uint8_t flags)
 }
 
 /*
- * Return a header with the number n.  For the usual number, the text is a
- * literal.  Write any other number to `text`.
+ * Return a header whose value is the number n.  If n equals `usual`, use a
+ * string literal.  Otherwise format n into `text`.
  */
 static nghttp2_nv
 make_number_header(
@@ -280,8 +281,8 @@ make_number_header(
 }
 
 /*
- * Write the trailers with the status of a gRPC call to `nv`, and return their
- * number.  `text` is a buffer for the status code.
+ * Write the trailers with the status of a gRPC call to `nv`, and return the
+ * number of trailers.  `text` is a buffer for the status code.
  */
 static size_t
 put_trailers(const struct exchange *x, nghttp2_nv *nv, char text[12])
@@ -452,7 +453,7 @@ http2_output(struct conn *c)
 
 /*
  * Return true if request headers are incomplete.  No other request can begin
- * before their end.
+ * until these headers are complete.
  */
 static bool
 http2_has_partial_head(const struct conn *c)
@@ -534,11 +535,12 @@ open_session(struct conn *c, struct http2 *h)
 		nghttp2_option_set_no_http_messaging(option, 1);
 		nghttp2_option_set_no_auto_ping_ack(option, 1);
 		/*
-		 * Disable the limit for canceled calls.  If a client cancels
-		 * many calls, the library sends a GOAWAY, but still delivers
-		 * requests that this GOAWAY reports as not processed.  Clients
-		 * send these again, so they would be executed twice.
-		 * GATEWAY_CALLS_MAX limits the load instead.
+		 * Disable the library's rate limit on canceled calls.  If a
+		 * client cancels many calls, the library sends a GOAWAY, but
+		 * still delivers requests that this GOAWAY reports as not
+		 * processed.  Clients retry those requests, so the gateway
+		 * would execute them twice.  GATEWAY_CALLS_MAX limits the load
+		 * instead.
 		 */
 		nghttp2_option_set_stream_reset_rate_limit(
 		    option, UINT64_MAX, 0);

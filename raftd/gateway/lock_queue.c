@@ -18,8 +18,9 @@
 
 #define RETRY_MS 200
 /*
- * Timeout for writing and deleting a key.  It is longer than an election.  If a
- * key was not deleted, it blocks the queue as long as its lease is renewed.
+ * Timeout for writing and deleting a key.  The timeout outlasts an election,
+ * because a key that is not deleted blocks the queue for as long as its lease
+ * is renewed.
  */
 #define KEY_MS 60000
 #define LEASE_LEN 18 /* size of "/", 16 digits and a NUL */
@@ -89,8 +90,8 @@ lock_queue_delete(struct mp_buf *b, struct mp_span key)
 }
 
 /*
- * Append an operation that reads the first key of the queue.  The client of
- * this key has its turn.
+ * Append an operation that reads the first key of the queue.  The owner of this
+ * key holds the lock or is the leader.
  */
 static void
 put_first(struct mp_buf *b, const struct queued_client *t)
@@ -235,7 +236,7 @@ check_reply(struct queued_client *t, const struct client_reply *r)
 
 /*
  * Begin the turn of this client, because no key is before its own.  First check
- * that its own key still exists: the lease of the key may have expired.
+ * that the client's key still exists: the lease of the key may have expired.
  */
 static void
 on_own_key(struct exchange *x, const struct client_reply *r)
@@ -356,8 +357,8 @@ on_entry_written(const struct client_reply *r, void *ctx)
 	bool is_read = r->status == WIRE_OK && read_entry(t, r->result, &first);
 
 	t->is_writing = false;
-	/* If the key existed before this call and already has the turn, an
-	 * earlier call may have given the lock to its client.  Do not delete
+	/* If the key existed before this call and is first in the queue, the
+	 * client may already hold the lock from an earlier call.  Do not delete
 	 * such a key. */
 	t->owns_key =
 	    is_read && (t->created == t->entered || first != t->created);
@@ -381,9 +382,9 @@ on_entry_written(const struct client_reply *r, void *ctx)
 }
 
 /*
- * Write the key of this client.  The client can disconnect before the response,
- * but the key must then be deleted.  This call therefore does not use
- * exchange_call() or the client's timeout.
+ * Write the key of this client.  If the client disconnects before raftd
+ * responds, the gateway still needs the response in order to delete the key.
+ * This call therefore does not use exchange_call() or the client's timeout.
  */
 static void
 write_entry(struct exchange *x, uint64_t lease)

@@ -1,15 +1,15 @@
 /*
  * lock_queue.h - the queue of waiting clients for v3lock and v3election.
  *
- * Each client that wants a lock or leadership has a key NAME/LEASE, with its
- * lease in hexadecimal.  The client with the oldest key has its turn: it has
- * the lock, or it is the leader.  Each other client waits until the key before
- * its own key is deleted.  Go's package concurrency and etcdctl use the same
- * keys, so all clients wait in one queue.
+ * Each client that wants a lock or leadership has a key NAME/LEASE, where LEASE
+ * is its lease ID in hexadecimal.  It is the turn of the client with the oldest
+ * key: that client holds the lock or is the leader.  Every other client waits
+ * until the key just before its own is deleted.  etcdctl and the Go package
+ * clientv3/concurrency use the same keys, so all clients wait in one queue.
  *
- * Limits: a waiting client costs its key and one watch, but no repeated work.
- * If a client leaves before its turn, the gateway deletes its key.  If the
- * gateway exits, the key exists until the lease expires.
+ * Limits: a waiting client costs one key and one watch; there is no polling.
+ * If a client leaves before its turn, the gateway deletes the client's key.  If
+ * the gateway exits, the key exists until the lease expires.
  */
 #ifndef RAFTD_GATEWAY_LOCK_QUEUE_H
 #define RAFTD_GATEWAY_LOCK_QUEUE_H
@@ -33,7 +33,7 @@ struct queued_client {
 	lock_queue_cb *on_turn;
 	struct event retry; /* checks the queue again */
 	struct mp_buf key;
-	size_t name_len; /* the key begins with the name */
+	size_t name_len; /* length of NAME, with which the key begins */
 	uint64_t lease;
 	uint64_t created; /* revision at which the key was created */
 	uint64_t entered; /* revision at which this call wrote the key */
@@ -47,9 +47,9 @@ struct queued_client {
 };
 
 /*
- * Wait in the queue of this name, and call the callback once when it is the
- * client's turn.  Errors end the call.  Lease 0 means a new lease.  `value` is
- * the value for the key, or NULL.
+ * Wait in the queue for `name`.  When it is the client's turn, call the
+ * callback exactly once.  Errors end the call.  Lease 0 means a new lease.
+ * `value` is the value for the key, or NULL.
  */
 void lock_queue_wait(struct exchange *, struct mp_span name, uint64_t lease,
     const struct mp_span *value, lock_queue_cb *);

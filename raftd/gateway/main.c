@@ -12,8 +12,8 @@ main(void)
 	streams_init();
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
-	/* Ignore SIGUSR1: if it is sent to all processes of the service, it is
-	 * meant for raftd. */
+	/* Ignore SIGUSR1: the signal is meant for raftd, but may be sent to all
+	 * processes of the service. */
 	(void)signal(SIGUSR1, SIG_IGN);
 	return gateway_run();
 }

@@ -48,7 +48,7 @@ struct pb_rule {
 };
 
 struct pb_schema {
-	/* array of rules; the last one has the name NULL */
+	/* array of rules; ends with a rule whose name is NULL */
 	const struct pb_rule *rule;
 };
 
@@ -95,8 +95,8 @@ int pb_next(struct pb *, struct pb_field *);
 int pb_next_number(struct pb *, uint64_t *);
 
 /*
- * Return the last field with this number from a validated message.  If it is
- * missing, return 0, an empty span or false.
+ * Return the last field with this number from a validated message.  If the
+ * field is missing, return 0, an empty span or false.
  */
 uint64_t pb_u64(struct pb, uint32_t number);
 struct mp_span pb_bytes(struct pb, uint32_t number);

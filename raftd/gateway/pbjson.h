@@ -7,7 +7,7 @@
  * numbers, and field names in camelCase.  It refuses unknown fields.
  *
  * The text is parsed in one pass, with limits: at most PB_DEPTH_MAX objects are
- * nested, and the message is at most as long as the text.
+ * nested, and the resulting message is never longer than the JSON text.
  */
 #ifndef RAFTD_GATEWAY_PBJSON_H
 #define RAFTD_GATEWAY_PBJSON_H

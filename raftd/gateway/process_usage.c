@@ -21,9 +21,9 @@ open_proc_file(pid_t pid, const char *name)
 
 /*
  * Return the boot time in seconds since 1970, or -1.  Read btime, which is
- * constant.  The difference of two clocks would vary, and with it the start
- * time of the process.  Monitoring would treat each change of this time as a
- * restart.
+ * constant.  A boot time computed from two clocks would vary, and so would the
+ * start time of the process.  Monitoring would treat each change of the start
+ * time as a restart.
  */
 static double
 boot_time(void)
@@ -58,7 +58,7 @@ read_stat(pid_t pid, struct process_usage *p)
 	len = fread(text, 1, sizeof(text) - 1, f);
 	(void)fclose(f);
 	text[len] = '\0';
-	/* Start after the program name, which can contain blanks and
+	/* Start after the program name, which can contain spaces and
 	 * parentheses. */
 	end = strrchr(text, ')');
 	if (end == NULL ||
