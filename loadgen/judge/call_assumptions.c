@@ -1,14 +1,14 @@
 /*
  * call_assumptions.c - try other assumptions about calls with unknown outcome.
  *
- * If several calls can have made a change, a replay selects one of them.  Later
- * calls may contradict this selection.  Each replay therefore lists the
+ * If several calls could have made a change, a replay selects one of them.
+ * Later calls may contradict this selection.  Each replay therefore lists the
  * alternatives.  After a violation, each alternative that is related to the
- * violation is tried in a separate replay.  The alternatives of the replay that
- * explained the largest part of the history are tried first.
+ * violation is tried in a separate replay.  The more of the history a replay
+ * explained, the earlier its alternatives are tried.
  *
- * A history is correct if one replay explains all of it.  The history is wrong
- * if no replay explains it and no alternative is left.
+ * A history is correct if one replay explains all of it.  The history is
+ * incorrect if no replay explains it and no alternative is left.
  */
 #include "loadgen/judge/callreplay.h"
 

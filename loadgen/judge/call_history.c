@@ -14,8 +14,8 @@
 #define TOPIC_LEN_MAX 4096u
 /*
  * If several threads write a history, an event can have an earlier time than
- * the previous event.  If the difference exceeds this limit, the clock was set
- * back.
+ * the previous event.  If the difference exceeds this limit, assume that the
+ * clock was set back.
  */
 #define CLOCK_BACK_NS 5000000u
 
@@ -429,7 +429,7 @@ read_txn(const struct event *e, json_t *params)
 	return err;
 }
 
-/* Read the request of a call without parts: for a lock, a lease or a watch. */
+/* Read a lock, lease or watch request.  These requests have no parts. */
 static int
 read_partless_call(const struct event *e, json_t *params)
 {
@@ -744,9 +744,9 @@ find_open_slot(
 }
 
 /*
- * Return the slot of a process.  The slot contains the index of the last call
- * of the process plus 1, or 0 if there is no such call.  Return NULL if the
- * memory budget is used up.
+ * Return the slot of a process.  The slot contains 1 + the index of the
+ * process's last call, or 0 if the process has made no call.  Return NULL if
+ * the memory budget is used up.
  */
 static uint64_t *
 get_open_slot(struct calls *h, uint64_t process)
@@ -848,7 +848,7 @@ complete_call(struct event *e, uint64_t process, uint64_t time_ns,
 
 /*
  * Detect that the clock was set back.  Times before and after that moment
- * cannot be compared, so they get different clock numbers.
+ * cannot be compared, so they get different values of call_clock and ret_clock.
  */
 static void
 detect_clock_change(struct calls *h, uint64_t time_ns)

@@ -2,8 +2,8 @@
  * call_history.h - a history of whole calls, that is, of complete requests and
  * responses.
  *
- * A call is a request with a method of raftrpc(5), and its response.  In
- * contrast, history.h only stores the keys, values and revisions of operations.
+ * A call is a raftrpc(5) request together with its response.  In contrast,
+ * history.h only stores the keys, values and revisions of operations.
  *
  * The parser splits each call into parts.  A part is a condition, a change or a
  * read, for a single key or a range.  A part also contains the records from the
@@ -11,8 +11,8 @@
  * methods.  The parser refuses calls that cannot be checked, and reports their
  * line.
  *
- * Invariants: calls are sorted by their invocation.  Parts are in the order of
- * the request, and the records of a part in the order of the response.
+ * Invariants: calls are sorted by their invocation.  Parts are in request
+ * order.  The records of a part are in response order.
  */
 #ifndef LOADGEN_JUDGE_CALL_HISTORY_H
 #define LOADGEN_JUDGE_CALL_HISTORY_H
@@ -54,9 +54,10 @@ enum part_kind {
 	PART_IF_REV,
 	/* `number` is the number of changes since the key was created */
 	PART_IF_VERSION,
-	PART_IF_VALUE,	/* the key has the value */
-	PART_IF_EXISTS, /* `number` 1: the key exists; 0: it does not */
-	PART_IF_LOCK,	/* `number` is the token of the lock's holder */
+	PART_IF_VALUE, /* the key has `value` */
+	/* the key must exist if `number` is 1, and must not if it is 0 */
+	PART_IF_EXISTS,
+	PART_IF_LOCK, /* `number` is the token of the lock's holder */
 	/* changes and reads; `number` is the TTL of a put in ms */
 	PART_PUT,
 	PART_DELETE,
@@ -82,7 +83,7 @@ struct call_part {
 	uint32_t records, records_n;
 	uint8_t kind, branch;
 	bool is_after; /* the list starts after `from` */
-	/* the response contains the records of this part, possibly none */
+	/* the response has a result for this part, possibly with no records */
 	bool is_reported;
 	bool has_more;
 	uint64_t deleted; /* for a delete: number of deleted keys */
@@ -108,8 +109,8 @@ struct call {
 };
 
 /*
- * Additional data for a history of a stream group.  Element i of `calls`
- * belongs to element i of `calls` in struct calls.
+ * Additional data for a history of a stream group.  The array `calls` is
+ * parallel to the array of the same name in struct calls.
  */
 struct streams {
 	struct stream_call *calls;
@@ -142,7 +143,7 @@ struct event {
 	struct errtext *et;
 };
 
-/* Store `what` as the reason of the error, and return -EBADMSG. */
+/* Store `what` as the error message, and return -EBADMSG. */
 int event_bad(const struct event *, const char *what);
 /* Set *id to the ID of the bytes in a JSON string or in {"b64": string}. */
 int event_bytes(
@@ -157,10 +158,7 @@ int event_number(
 void calls_init(struct calls *, struct membudget *);
 void calls_release(struct calls *);
 
-/*
- * Return true if this object is an event of a history of complete requests and
- * responses.
- */
+/* Return true if this JSON object is an event from a history of whole calls. */
 bool calls_detect(const char *text, size_t len);
 /*
  * Add the event in this line.  Return 0, -EBADMSG with the reason, or -ENOMEM.
@@ -172,7 +170,7 @@ int calls_add(struct calls *, const char *text, size_t len, uint64_t line,
 int calls_add_event(struct calls *, json_t *, uint64_t line, struct errtext *);
 
 /*
- * The server creates the key of a record in a topic from the revision of the
+ * In a topic, the server derives each record's key from the revision of the
  * append.  Add to `keys` the keys of all records that were appended or may have
  * been appended.  Return 0 or -ENOMEM.
  */

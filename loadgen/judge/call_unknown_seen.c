@@ -1,8 +1,8 @@
 /*
- * call_unknown_seen.c - find the calls with unknown outcome that made the
- * changes which other calls saw.
+ * call_unknown_seen.c - attribute observed changes to calls with unknown
+ * outcome.
  *
- * The replay does this in the order of the revisions.  If several calls can
+ * The replay attributes the changes in revision order.  If several calls could
  * have made a change, the replay selects one of them.  If these calls have the
  * same request, the choice does not matter, because the others can still
  * explain later changes.  If their requests differ and the choice leads to a
@@ -13,7 +13,7 @@
 
 #include "loadgen/judge/callreplay.h"
 
-/* Compare at most this number of calls that can have made a change. */
+/* Maximum number of candidate calls to compare for one change. */
 #define CHOICES_MAX 64u
 
 static const struct call_record *
@@ -44,8 +44,8 @@ replay_sort_unknowns(struct replay *r)
 }
 
 /*
- * Return the first entry of r->unknowns that is not before this key, value and
- * call in the order of compare_unknowns().
+ * Return the first entry of r->unknowns that is not less than (key, value,
+ * call), according to compare_unknowns().
  */
 static struct unknown *
 find_unknown(const struct replay *r, uint32_t key, uint32_t value, size_t call)
@@ -113,8 +113,8 @@ reserve_unknown(struct replay *r, const struct call_record *rec, int n)
 }
 
 /*
- * After a revision was assigned to a call, subtract its changes from spare_n,
- * because they cannot explain other revisions.
+ * Once a call has a revision, subtract the call's changes from spare_n, because
+ * they cannot explain other revisions.
  */
 static void
 mark_assigned(struct replay *r, size_t call)
@@ -216,8 +216,8 @@ replay_reset_unknowns(struct replay *r)
 /* ---- select a call ------------------------------------------------------- */
 
 /*
- * A call that can have made the seen changes, and the branch that it would have
- * executed.
+ * A call that could have made the seen changes, and the branch that it would
+ * have executed.
  */
 struct candidate {
 	size_t call;
@@ -281,15 +281,15 @@ is_better(const struct candidate *a, const struct candidate *b)
 	if (a->condition != CONDITION_TRUE || b->condition != CONDITION_TRUE)
 		return a->condition == CONDITION_TRUE &&
 		       b->condition != CONDITION_TRUE;
-	/* Prefer the call with conditions.  These may be false at a later
-	 * revision, whereas the call without conditions can still explain a
-	 * later change. */
+	/* Prefer the call with conditions.  Its conditions may be false at a
+	 * later revision, whereas the call without conditions can still explain
+	 * a later change. */
 	return a->has_conditions && !b->has_conditions;
 }
 
 /*
- * Report a violation, because no call can have made the change.  Explain why
- * the most similar call is not possible.
+ * Report a violation, because no call could have made the change.  Explain why
+ * the closest candidate is ruled out.
  */
 static int
 report_no_writer(struct replay *r, const struct call_record *rec, uint32_t key)
@@ -363,7 +363,7 @@ replay_is_same_request(const struct replay *r, size_t call, size_t other)
 }
 
 /*
- * List up to CHOICES_MAX calls that can have made the n changes at this
+ * List up to CHOICES_MAX calls that could have made the n changes at this
  * revision.  If with_conditions is set, omit calls with a false condition.
  */
 static uint32_t
@@ -427,8 +427,8 @@ list_alternatives(struct replay *r, const struct candidate *candidates,
 }
 
 /*
- * Return the key under which r->unknowns lists the changes that can have
- * written the record.  For an append to a topic, this is the name of the topic.
+ * Return the key to look up in r->unknowns to find the possible writers of the
+ * record.  For an append to a topic, this is the name of the topic.
  */
 static uint32_t
 find_unknown_key(const struct replay *r, const struct call_record *rec)
@@ -443,8 +443,8 @@ find_unknown_key(const struct replay *r, const struct call_record *rec)
 }
 
 /*
- * Of the records at this revision, return the one that the fewest calls can
- * have written.
+ * Of the records at this revision, return the one with the fewest possible
+ * writers.
  */
 static const struct call_record *
 find_rarest(struct replay *r, size_t first, size_t n)
@@ -492,8 +492,8 @@ replay_find_writer(struct replay *r, size_t first, size_t *call)
 		r->effects[pin->call].is_reserved = false;
 	}
 	able = list_candidates(r, rec, n, from, end, pin, true, candidates);
-	/* If the conditions exclude every call, ignore them here.  The replay
-	 * then reports which condition was false. */
+	/* If every call is ruled out by its conditions, ignore the conditions
+	 * here.  The replay then reports which condition was false. */
 	if (able == 0)
 		able = list_candidates(
 		    r, rec, n, from, end, pin, false, candidates);

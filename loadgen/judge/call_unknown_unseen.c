@@ -3,19 +3,19 @@
  *
  * Such a change can explain why a key is missing.  The change has a revision
  * that belongs to no other change.  This revision is higher than the revisions
- * in all responses before its request.  The call made all requested changes at
- * this revision.  The call can therefore explain a missing key only under two
- * conditions:
+ * in all responses that arrived before the change was requested.  The call made
+ * all requested changes at this revision.  The call can therefore explain a
+ * missing key only under two conditions:
  *
  * - such a revision exists after the last revision at which the key existed;
- * - the other keys that the call deletes can have disappeared at the same
+ * - the other keys that the call deletes could have disappeared at the same
  *   revision.
  */
 #include "loadgen/judge/callreplay.h"
 
 #include <errno.h>
 
-/* Compare at most this number of deletes that can have removed a key. */
+/* Maximum number of candidate deletes to compare for one missing key. */
 #define CHOICES_MAX 64u
 
 /* ---- possible revisions -------------------------------------------------- */
@@ -36,7 +36,7 @@ count_taken_revs(const struct replay *r, uint64_t rev)
 	return lo;
 }
 
-/* Return the lowest revision above this one that no known change has. */
+/* Return the lowest revision after `above` that no known change uses. */
 static uint64_t
 next_free_rev(const struct replay *r, uint64_t above)
 {
@@ -69,9 +69,9 @@ last_known_rev(const struct replay *r, const struct cell *cell)
 }
 
 /*
- * Return true if a change with unknown outcome can have affected the key since
- * its state was last known.  `since` is the highest revision in all responses
- * that arrived before the request of this change.
+ * Return true if a change with unknown outcome could have affected the key
+ * since its state was last known.  `since` is the highest revision in all
+ * responses that arrived before the request of this change.
  */
 static bool
 may_have_changed(
@@ -117,10 +117,10 @@ replay_end_key(struct replay *r, size_t observer, uint32_t key)
 }
 
 /*
- * Return true if a change with unknown outcome can have taken effect before
+ * Return true if a change with unknown outcome could have taken effect before
  * `observer` completed.  The request of the change must precede the response of
- * `observer`.  All responses before this request must have a lower revision
- * than the current one.
+ * `observer`.  Every response that arrived before this request must have a
+ * revision below the replay's current revision.
  */
 static bool
 can_precede(const struct replay *r, const struct unknown *m, size_t observer)
@@ -133,8 +133,8 @@ can_precede(const struct replay *r, const struct unknown *m, size_t observer)
 }
 
 /*
- * Return true if the call puts the key with a TTL that can have expired when
- * `observer` completes.
+ * Return true if the call puts the key with a TTL that could have expired
+ * before `observer` completed.
  */
 static bool
 has_expired_put(
@@ -153,8 +153,8 @@ has_expired_put(
 }
 
 /*
- * Return true if a put with unknown outcome can have replaced the record, and
- * if the new record can have expired with its own lease.
+ * Return true if a put with unknown outcome could have replaced the record, and
+ * the lease of the new record could then have expired.
  */
 static bool
 find_expired_put(struct replay *r, size_t observer, uint32_t key)
@@ -204,12 +204,12 @@ find_other_key(const struct replay *r, const struct call_part *p,
 }
 
 /*
- * Return the first revision at which the call can have deleted the key, or 0.
+ * Return the first revision at which the call could have deleted the key, or 0.
  * The call also deleted its other keys at this revision.  Later responses must
  * therefore not contain these keys, unless a client has written them again.
  *
  * Set *ended to the number of other keys that the call deleted and that were
- * not written again.  A later revision would not make this number smaller.
+ * not written again.  Choosing a later revision would not reduce *ended.
  */
 static uint64_t
 find_unseen_rev(
@@ -265,7 +265,9 @@ end_other_keys(struct replay *r, size_t observer, size_t call, uint32_t key)
 	return err;
 }
 
-/* Return true if this delete with unknown outcome can have removed the key. */
+/*
+ * Return true if this delete with unknown outcome could have removed the key.
+ */
 static bool
 can_have_ended(const struct replay *r, const struct unknown *m, size_t observer,
     const struct pin *pin, uint32_t *ended)
@@ -279,8 +281,8 @@ can_have_ended(const struct replay *r, const struct unknown *m, size_t observer,
 }
 
 /*
- * If several changes can have removed the key, select the one that removed the
- * fewest other keys.
+ * If several changes could have removed the key, select the one that removed
+ * the fewest other keys.
  */
 int
 replay_find_unseen_end(struct replay *r, size_t observer, uint32_t key)

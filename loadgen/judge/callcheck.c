@@ -12,9 +12,9 @@
 #include "loadgen/judge/callstream.h"
 
 /*
- * Tolerances for the duration of leases.  The clock of a leader can be too fast
- * by DRIFT_PERCENT.  ROUND_MS is for rounding, because responses contain times
- * in whole milliseconds.
+ * Tolerances for the duration of leases.  The clock of a leader can run fast by
+ * up to DRIFT_PERCENT.  ROUND_MS is for rounding, because responses contain
+ * times in whole milliseconds.
  */
 #define DRIFT_PERCENT 5u
 #define ROUND_MS 5u
@@ -216,8 +216,8 @@ add_end(struct replay *r, const struct call_record *rec)
 }
 
 /*
- * List the records that no successful call wrote.  The replay finds the calls
- * with unknown outcome that wrote these records.
+ * List the records that no successful call wrote.  The replay later attributes
+ * these records to calls with unknown outcome.
  */
 static int
 list_seen(struct replay *r)
@@ -329,8 +329,8 @@ sort_steps(struct replay *r)
 }
 
 /*
- * Store the fact that a response at the current revision has shown which keys
- * exist in a range.  The range contains the ranks from `from` to `end` - 1.
+ * Record that a response at the current revision showed which keys exist in a
+ * range.  The range contains the ranks from `from` to `end` - 1.
  */
 static void
 set_listed(struct replay *r, uint32_t from, uint32_t end)
@@ -492,7 +492,7 @@ replay_may_expire(
 }
 
 /*
- * Return true if the key can have expired with its lease before `observer`
+ * Return true if the key's lease could have expired before `observer`
  * completed.
  */
 static bool
@@ -518,7 +518,7 @@ may_lease_be_over(
 }
 
 /*
- * Return the number of renewals that can have taken effect between two
+ * Return the number of renewals that could have taken effect between two
  * responses.
  */
 static uint64_t
@@ -668,7 +668,8 @@ next_live(const struct replay *r, uint32_t rank)
 }
 
 /*
- * Return the rank after the last key of a range, which begins at rank `first`.
+ * Return the rank just past the last key of the range that begins at rank
+ * `first`.
  */
 static uint32_t
 range_end(const struct replay *r, uint32_t first, const struct call_part *p)
@@ -769,9 +770,8 @@ check_part(struct replay *r, size_t observer, const struct call_part *p)
 /* ---- conditions ---------------------------------------------------------- */
 
 /*
- * Return true if the condition compares the number of changes of the key, but
- * this number is unknown.  This is possible for a key that existed before the
- * history began.
+ * Return true if the condition compares the key's version, but the version is
+ * unknown.  This can happen for a key that existed before the history began.
  */
 static bool
 is_uncounted(const struct cell *cell, const struct call_part *p)
@@ -786,7 +786,7 @@ is_condition_true(const struct cell *cell, const struct call_part *p)
 	switch (p->kind) {
 	case PART_IF_REV:
 		return (cell->exists ? cell->rev : 0) == p->number;
-	case PART_IF_VERSION: /* version 0 of an existing key: unknown */
+	case PART_IF_VERSION: /* for an existing key, 0 means unknown */
 		return (cell->exists ? cell->version : 0) == p->number &&
 		       (p->number == 0) != cell->exists;
 	case PART_IF_EXISTS:
@@ -808,8 +808,8 @@ check_condition(
 	if (p->kind == PART_IF_LOCK || cell->is_unknown ||
 	    (replay_is_state_unsure(r, cell) && cell->seen_rev != r->rev))
 		return CONDITION_UNSURE;
-	/* The key may have expired with its lease, unless a response shows
-	 * the key at this revision. */
+	/* The key's lease may have expired, unless a response shows the key at
+	 * this revision. */
 	if (is_condition_true(cell, p))
 		return cell->exists && cell->seen_rev != r->rev &&
 			       (cell->ttl_ms != 0 || cell->lease != 0) &&
@@ -839,7 +839,9 @@ check_conditions(const struct replay *r, size_t call)
 	return all;
 }
 
-/* Return true if a change that no call saw can have made the condition true. */
+/*
+ * Return true if a change that no call saw could have made the condition true.
+ */
 static bool
 may_be_true(
     const struct replay *r, const struct cell *cell, const struct call_part *p)
@@ -885,7 +887,7 @@ replay_check_branch(const struct replay *r, size_t call,
 	return all;
 }
 
-/* Check that the conditions of a successful call can have been true. */
+/* Check that the conditions of a successful call could have been true. */
 static int
 check_success(struct replay *r, size_t observer)
 {
@@ -919,9 +921,9 @@ check_refusal(struct replay *r, size_t observer)
 	uint32_t i;
 	int err = 0;
 
-	/* The reported parts show the state when the conditions were
-	 * evaluated.  Parts after the first change of the call can show this
-	 * change instead, so do not check them. */
+	/* The results in the response show the state at the time the conditions
+	 * were evaluated.  Results that follow the call's first change may
+	 * include that change, so do not check them. */
 	for (i = 0; i < c->parts_n && err == 0; i++) {
 		p = replay_part(r, c, i);
 		if (p->branch == BRANCH_ELSE &&
@@ -947,8 +949,8 @@ apply_put(
 	bool is_new = !cell->exists && !cell->is_unknown,
 	     is_unsure = replay_is_state_unsure(r, cell) || cell->is_unknown;
 
-	/* The previous record may have expired with its lease.  In this case,
-	 * the version started again at 1. */
+	/* The lease of the previous record may have expired.  In this case, the
+	 * version started again at 1. */
 	if (cell->exists && (cell->ttl_ms != 0 || cell->lease != 0) &&
 	    may_lease_be_over(r, cell, call))
 		cell->version = 0;
@@ -1178,7 +1180,7 @@ replay_all(struct replay *r)
 /* ---- run the check ------------------------------------------------------- */
 
 /*
- * Prepare the next replay: remove the revisions of all calls with unknown
+ * Prepare the next replay: clear the revisions assigned to calls with unknown
  * outcome, and reserve the calls in `pins`.
  */
 static void

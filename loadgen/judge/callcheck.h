@@ -7,17 +7,17 @@
  * The check replays all changes in this order.  Each response must match the
  * state of the replay at its revision.  In detail:
  *
- * - real time: a change has a higher revision than every response that arrived
- *   before its request; a read has at least the revision of each of these
- *   responses;
+ * - real time: consider the responses that arrived before a request was sent.
+ *   If the request is a change, its revision is higher than all of theirs.  If
+ *   it is a read, its revision is at least as high;
  * - conditions: all were true if the call succeeded, and at least one was false
  *   if it was refused;
  * - a transaction changed all of its keys or none;
  * - a range contains every record once and in order.  This includes topics,
  *   which are ranges whose keys the server creates;
  * - a key with a lease expires neither earlier nor later than the lease;
- * - a watch reports each change after its first revision once and in order
- *   (callwatch.c);
+ * - a watch reports all changes after its start revision, exactly once and in
+ *   order (callwatch.c);
  * - a lock has only one holder, and only the token of the holder permits writes
  *   (calllock.c).
  *
@@ -28,16 +28,16 @@
  * belongs to no other change.
  *
  * Clients should write distinct values, so that a value shows which call wrote
- * it.  If several calls can have made a change, the replay selects one of
+ * it.  If several calls could have made a change, the replay selects one of
  * them.  If later responses contradict this selection, call_assumptions.c tries
  * the other calls.
  *
- * The check takes as long as sorting the calls, plus a time that is
- * proportional to the number of records in responses.
+ * The running time is that of sorting the calls, plus time linear in the number
+ * of records in the responses.
  *
- * Some wrong histories are accepted.  If no call saw a put with unknown
- * outcome, each of its keys is checked separately.  The same applies to a
- * delete of several keys, because its response contains only the number of
+ * The check accepts some incorrect histories.  If no call saw a put with
+ * unknown outcome, each of its keys is checked separately.  The same applies to
+ * a delete of several keys, because its response contains only the number of
  * deleted keys.  If no response shows a delete with unknown outcome, the check
  * ignores the conditions of this delete.
  */
@@ -48,7 +48,7 @@
 #include "loadgen/judge/lincheck.h"
 
 struct callcheck_opts {
-	/* The store can have had any content at the start of the history. */
+	/* The store may contain any data at the start of the history. */
 	bool initial_any;
 	/* Called regularly; can be NULL.  If this function returns true, the
 	 * check stops. */
@@ -61,8 +61,7 @@ struct callcheck_result {
 	/* the limit that was reached, if undecided */
 	enum lincheck_limit limit;
 	const char *why;
-	/* key of the violation; HISTORY_NULL: it does not concern a single
-	 * key */
+	/* key of the violation, or HISTORY_NULL if no single key is involved */
 	uint32_t key;
 	size_t window[2]; /* calls that show the violation, in order */
 	size_t window_n;

@@ -10,8 +10,8 @@
 /* A client that acquired a lock. */
 struct holder {
 	uint64_t token, lease;
-	/* `call` acquired the lock, and `unlock` released it; CALL_NONE: not
-	 * released */
+	/* the calls that acquired and released the lock; `unlock` is CALL_NONE
+	 * if the lock was not released */
 	size_t call, unlock;
 	uint32_t name;
 };
@@ -41,7 +41,7 @@ compare_leases(const void *va, const void *vb)
 }
 
 /*
- * Return true if the lease of the lock can have expired before this call
+ * Return true if the lease of the lock could have expired before this call
  * completed.
  */
 static bool
@@ -53,7 +53,7 @@ may_have_expired(const struct locks *l, const struct holder *t, size_t call)
 }
 
 /*
- * Return true if the client can have released the lock before this call
+ * Return true if the client could have released the lock before this call
  * completed.
  */
 static bool
@@ -112,7 +112,7 @@ find_holder(const struct locks *l, uint32_t name, uint64_t rev)
 	return lo > 0 && l->all[lo - 1].name == name ? &l->all[lo - 1] : NULL;
 }
 
-/* Check a write with the condition that a lock is held with a certain token. */
+/* Check a write that is conditional on a lock token. */
 static int
 check_token(const struct locks *l, size_t call, const struct call_part *p)
 {
@@ -178,7 +178,8 @@ list_holders(struct locks *l)
 			continue;
 		t = bsearch(
 		    &want, l->all, l->n, sizeof(*l->all), compare_leases);
-		/* If an unlock has failed, use the next one. */
+		/* If an unlock call failed, use the next unlock call
+		 * instead. */
 		if (t != NULL && t->name == c->key &&
 		    (t->unlock == CALL_NONE ||
 			h->calls[t->unlock].result == HISTORY_FAIL))

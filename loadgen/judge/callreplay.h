@@ -12,7 +12,7 @@
 /* The state of a key at the current revision of the replay. */
 struct cell {
 	uint64_t rev, create_rev, version;
-	uint64_t lease, ttl_ms; /* lease 0: the lease ID is unknown */
+	uint64_t lease, ttl_ms; /* `lease` is 0 if the lease ID is unknown */
 	/* latest replicated time at which the key can expire; 0: unknown */
 	uint64_t latest_ms;
 	size_t seen;   /* the call whose response determined latest_ms */
@@ -22,7 +22,7 @@ struct cell {
 	uint64_t seen_rev;
 	/* last revision at which a response showed whether the key exists */
 	uint64_t known_rev;
-	/* A change with unknown outcome can have written the key after
+	/* A change with unknown outcome could have written the key after
 	 * unknown_put_rev, or removed it after unknown_end_rev. */
 	uint64_t unknown_put_rev, unknown_end_rev;
 	bool exists;
@@ -67,12 +67,12 @@ struct unknown {
 	/* the change can remove the key: a delete, or a put with a TTL */
 	bool is_end;
 	bool is_used;
-	/* Several entries can have the same key and value.  Only the first of
-	 * these entries uses the following members.  The first spent_n of these
-	 * entries cannot explain any more changes. */
+	/* Entries with the same key and value form a run.  The following
+	 * members are valid only in the first entry of a run.  The first
+	 * spent_n entries of the run cannot explain any more changes. */
 	uint32_t spent_n;
-	/* number of usable entries, minus the number of entries that changes
-	 * at later revisions need */
+	/* number of usable entries, minus those reserved for changes at later
+	 * revisions */
 	int64_t spare_n;
 };
 
@@ -81,8 +81,9 @@ enum condition { CONDITION_FALSE, CONDITION_TRUE, CONDITION_UNSURE };
 
 /* How a call with unknown outcome took effect. */
 struct effect {
-	uint8_t branch;	  /* enum part_branch; BRANCH_IF: unknown */
-	bool is_reserved; /* a pin reserves the call for a later revision */
+	uint8_t branch; /* enum part_branch; BRANCH_IF: unknown */
+	/* a struct pin reserves the call for a later revision */
+	bool is_reserved;
 };
 
 /*
@@ -168,8 +169,8 @@ struct replay {
 	size_t alternatives_n, alternatives_cap;
 	bool lists_alternatives;
 	/* Number of steps, records and events that agree with this replay so
-	 * far.  The order of these checks is always the same, so this number
-	 * shows which replay explains most. */
+	 * far.  Every replay checks them in the same order, so a higher number
+	 * means that the replay got further. */
 	uint64_t explained_n;
 };
 
@@ -213,9 +214,9 @@ void replay_reset_unknowns(struct replay *);
 struct unknown *replay_find_unknowns(
     struct replay *, uint32_t key, uint32_t value, const struct unknown **end);
 /*
- * Use a change to explain why a key is missing, although no response shows this
- * change.  Return false if all remaining changes with this key and value are
- * needed to explain later revisions.
+ * Explain a missing key with a change that no response shows.  Return false if
+ * all remaining changes with this key and value are needed to explain later
+ * revisions.
  */
 bool replay_use_unknown(struct replay *, struct unknown *);
 void replay_sort_seen(struct replay *);
@@ -230,8 +231,8 @@ int replay_find_writer(struct replay *, size_t first, size_t *call);
 const struct pin *replay_find_pin(
     const struct replay *, uint64_t rev, uint32_t key);
 /*
- * Add an alternative to the call `selected`.  If `pin` is NULL, store the fact
- * that some calls were not compared.  Return 0 or -ENOMEM.
+ * Add an alternative to the call `selected`.  If `pin` is NULL, record that
+ * some calls were not compared.  Return 0 or -ENOMEM.
  */
 int replay_add_alternative(
     struct replay *, const struct pin *, size_t selected);
@@ -239,13 +240,13 @@ int replay_add_alternative(
 bool replay_is_same_request(const struct replay *, size_t call, size_t other);
 /*
  * Return true if a response shows that the key got this value at this revision,
- * although no successful call wrote it.  If `value` is HISTORY_NULL, return
+ * and no successful call wrote the value.  If `value` is HISTORY_NULL, return
  * true if a response shows that the key was deleted at this revision.
  */
 bool replay_was_seen(
     const struct replay *, uint64_t rev, uint32_t key, uint32_t value);
 /*
- * callcheck.c: check whether the call can have executed this branch at the
+ * callcheck.c: check whether the call could have executed this branch at the
  * current revision and thereby written the record.
  */
 enum condition replay_check_branch(const struct replay *, size_t call,
@@ -280,7 +281,7 @@ bool replay_is_state_unsure(const struct replay *, const struct cell *);
  */
 int replay_end_key(struct replay *, size_t observer, uint32_t key);
 /*
- * Check whether a change with unknown outcome can have removed the key.  Each
+ * Check whether a change with unknown outcome could have removed the key.  Each
  * change can explain only one missing key.  Return 1 if this is possible, 0 if
  * it is not, or -ENOMEM.
  */
@@ -304,8 +305,8 @@ int replay_watches(struct replay *);
 int replay_locks(struct replay *);
 
 /*
- * Return true if a TTL that starts with the call `from` can have expired before
- * the call `until` took effect.  This is always possible if the outcome of
+ * Return true if a TTL that was started by call `from` could have expired
+ * before call `until` took effect.  This is always possible if the outcome of
  * `until` is unknown, because `until` can then take effect at any later time.
  */
 bool replay_may_expire(

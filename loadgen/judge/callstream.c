@@ -38,8 +38,8 @@ add_partition_name(
 }
 
 /*
- * Set the ID of the content of an entry.  The content is either a block of data
- * with the number of its records, or a list of values.
+ * Get the ID for the content of an entry.  The content is either a block of
+ * data plus a record count, or a list of values.
  */
 static int
 add_content(const struct event *e, const json_t *data, const json_t *values,
@@ -154,8 +154,8 @@ stream_request(const struct event *e, json_t *params)
 		err = read_stream_append(e, params, &s);
 	if (err == 0 && (m == CALL_TRIM || m == CALL_READ))
 		err = read_number(e, params, 2, "offset", &s.offset);
-	/* If the request has the option "after", the response possibly lacks
-	 * the topic of the request. */
+	/* If the request has the option "after", the response may omit the
+	 * requested topic. */
 	if (m == CALL_TOPICS && json_object_get(options, "after") != NULL)
 		s.topic = HISTORY_NULL;
 	if (err == 0)

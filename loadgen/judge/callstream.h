@@ -8,16 +8,17 @@
  *
  * - each record is at the offset that its writer received, once and unchanged;
  *   there are no other records, and no offset is missing;
- * - real time: a record has a higher offset than all records that were known in
- *   its partition when it was sent.  The records of a writer stay in order;
+ * - real time: a new record gets a higher offset than every record of its
+ *   partition that clients had seen before the append was sent.  The records of
+ *   a writer stay in order;
  * - the first and the last offset of a partition never decrease;
- * - a batch with a producer number, or with unknown outcome, exists once or
- *   never, even if it was sent several times;
+ * - a batch with a producer number, or with unknown outcome, is stored at most
+ *   once, even if it was sent several times;
  * - records that were trimmed, or removed because of their age or the size of
  *   the partition, do not count as lost.  If a listing shows that there are no
  *   limits for age and size, only a trim may remove records.
  *
- * The check takes as long as sorting the calls and the entries that were read.
+ * The running time is that of sorting the calls and the entries that were read.
  */
 #ifndef LOADGEN_JUDGE_CALLSTREAM_H
 #define LOADGEN_JUDGE_CALLSTREAM_H
@@ -34,9 +35,9 @@ struct stream_span {
 };
 
 /*
- * The additional data of a call.  `topic` and `part` are IDs of keys of the
- * history.  The keys are the names of a topic and of a partition such as
- * "topic/3".
+ * The additional data of a call.  `topic` and `part` are IDs in the history's
+ * table of keys.  `topic` refers to the topic name, and `part` to a partition
+ * name such as "topic/3".
  */
 struct stream_call {
 	uint32_t topic, part; /* HISTORY_NULL: none */

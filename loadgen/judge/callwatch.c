@@ -183,9 +183,9 @@ compare_ends(const void *va, const void *vb)
 }
 
 /*
- * Return true if a watch of the keys in `cover` reported that the key was
- * deleted between the two revisions of the gap.  r->ends contains only
- * deletions that happened before the history began.
+ * Return true if a watch on the keys in `cover` reported a deletion of the
+ * gap's key within the gap.  r->ends contains only deletions that happened
+ * before the history began.
  */
 static bool
 is_end_reported(
@@ -218,8 +218,8 @@ is_end_reported(
 
 /*
  * Check the keys that disappeared between two revisions.  If the watches of a
- * key cover all revisions between these two, one of the watches must have
- * reported the deletion.
+ * key cover that whole interval, one of the watches must have reported the
+ * deletion.
  */
 static int
 check_gaps(struct replay *r, const struct cover *covers, size_t n)

@@ -1,6 +1,6 @@
 /*
- * edn.c - parse EDN, the data format of Clojure, as far as recorded histories
- * need it.
+ * edn.c - parse EDN, the data format of Clojure, to the extent that recorded
+ * histories use it.
  */
 #include "loadgen/judge/edn.h"
 

@@ -1,6 +1,6 @@
 /*
- * edn.h - parse EDN, the data format of Clojure, as far as recorded histories
- * need it.
+ * edn.h - parse EDN, the data format of Clojure, to the extent that recorded
+ * histories use it.
  *
  * A form is a value of any type, such as a number or a map.  Each call of
  * edn_read() parses one form into a small tree.  The nodes and texts of the
@@ -40,7 +40,7 @@ struct edn_node {
 
 struct edn {
 	const char *p, *end;
-	uint64_t line; /* line of p, from 1 */
+	uint64_t line; /* line number of p, starting at 1 */
 	struct membudget *budget;
 	struct edn_node *nodes;
 	uint32_t nodes_n, nodes_cap;
@@ -51,8 +51,8 @@ void edn_init(struct edn *, const char *text, size_t len, struct membudget *);
 void edn_release(struct edn *);
 
 /*
- * Skip blanks, commas and comments.  Return false at the end of the text.  With
- * in_line, also return false at the end of the line.
+ * Skip whitespace, commas and comments.  Return false at the end of the text.
+ * With in_line, also return false at the end of the line.
  */
 bool edn_skip(struct edn *, bool in_line);
 
@@ -70,7 +70,7 @@ const struct edn_node *edn_get(
 /* Return child i of a list, or NULL. */
 const struct edn_node *edn_at(
     const struct edn *, const struct edn_node *list, uint32_t i);
-/* Read a whole number that is not negative.  Return false for anything else. */
+/* Read a non-negative integer.  Return false for anything else. */
 bool edn_number(const struct edn_node *, uint64_t *);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * etcdreport.c - read reports of etcd's robustness tests, and convert them to
- * calls of raftkit.
+ * raftkit calls.
  */
 #include "loadgen/judge/etcdreport.h"
 
@@ -15,7 +15,7 @@
 
 #define OBJECT_LEN_MAX (64u * 1024 * 1024)
 /*
- * First process number for watches, which have no process number in a report.
+ * Reports give watches no process number.  Number them starting at this value.
  */
 #define WATCHERS_FROM (UINT64_C(1) << 40)
 

@@ -1,15 +1,15 @@
 /*
  * etcdreport.h - read reports of etcd's robustness tests, and convert them to
- * calls of raftkit.
+ * raftkit calls.
  *
  * A report is a directory with a subdirectory client-N for each client.  Each
  * subdirectory contains operations.json and watch.json.  These files contain
  * JSON objects of etcd's test model, one after the other.
  *
- * Each operation is converted to the corresponding call of raftkit.  If etcd
- * has replaced a value by its hash, the check compares hashes.  A key with a
- * lease can disappear at any time, because the report does not show which lease
- * was revoked.
+ * Each operation is converted to the corresponding raftkit call.  If etcd has
+ * replaced a value by its hash, the check compares hashes.  A key with a lease
+ * can disappear at any time, because the report does not show which lease was
+ * revoked.
  */
 #ifndef LOADGEN_JUDGE_ETCDREPORT_H
 #define LOADGEN_JUDGE_ETCDREPORT_H

@@ -319,8 +319,7 @@ parse_number(struct cursor *c, uint64_t *out)
 	}
 	if (c->p == start || (*start == '0' && c->p - start > 1) ||
 	    (c->p < c->end && (*c->p == '.' || *c->p == 'e' || *c->p == 'E')))
-		return parse_error(
-		    c, "expected an integer that is not negative");
+		return parse_error(c, "expected an integer >= 0");
 	*out = v;
 	return 0;
 }
@@ -388,8 +387,8 @@ skip_number(struct cursor *c)
 }
 
 /*
- * Skip a JSON value of any type.  Instead of a recursion, `closers` contains
- * the end character of each open array or object.
+ * Skip a JSON value of any type.  To avoid recursion, the stack `closers` holds
+ * the closing character of each open array or object.
  */
 static int
 skip_value(struct cursor *c)

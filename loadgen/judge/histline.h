@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #define HISTLINE_DEPTH_MAX 16
-/* Numbers in JSON are exact up to this limit, also in jq and other programs. */
+/* Largest integer that jq and other JSON tools represent exactly. */
 #define HISTLINE_NUMBER_MAX ((UINT64_C(1) << 53) - 1)
 
 enum histline_field {
@@ -57,8 +57,8 @@ struct histline {
 };
 
 /*
- * A buffer for decoded strings, which had escapes or were in base64.  The
- * parser extends the buffer if necessary.
+ * A buffer for decoding strings that contain escapes or base64.  The parser
+ * extends the buffer if necessary.
  */
 struct histline_scratch {
 	uint8_t *data;

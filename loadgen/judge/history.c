@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define READ_LEN (64u * 1024)
-#define DETECT_LEN 4096u /* bytes that are sufficient to detect the format */
+#define DETECT_LEN 4096u /* bytes needed to detect the format */
 #define OPEN_MIN 64u
 #define EXPIRED_EVERY 4096u /* events between calls of expired_cb() */
 

@@ -24,9 +24,9 @@
 #include <stdint.h>
 
 /*
- * Longest line in bytes.  The store limits a value to 1M, but appended values
- * can become many times longer.  JSON can need six bytes for each byte, and a
- * cas has two values.
+ * Longest line in bytes.  The store limits a value to 1M, but appends can make
+ * a value many times longer.  JSON can need six bytes for each byte, and a cas
+ * has two values.
  */
 #define HISTORY_LINE_LEN_MAX (64u * 1024 * 1024)
 
@@ -42,9 +42,9 @@ enum history_f {
 	HISTORY_DELETE,
 	HISTORY_CAS,
 	HISTORY_F_N,
-	/* A transaction: atomic reads and writes of several keys.  Only
-	 * histories in a format of jepsen.h have transactions, and they have
-	 * no other operations. */
+	/* A transaction: atomic reads and writes of several keys.  Transactions
+	 * occur only in the formats described in jepsen.h.  A history with
+	 * transactions has no other operations. */
 	HISTORY_TXN
 };
 
@@ -124,8 +124,8 @@ struct history_done {
 	uint64_t rev;
 	uint32_t group;
 	struct history_bytes out; /* the value that a successful get returned */
-	/* successful txn: number of steps, which the caller must have added
-	 * again, with the results of the reads */
+	/* for a successful txn: number of steps.  The caller must have added
+	 * the steps again, this time with the results of the reads. */
 	uint32_t steps_n;
 	enum history_result result;
 	bool swapped; /* for a successful cas */
@@ -159,7 +159,7 @@ struct history_read_opts {
 	/* lines can omit "key"; they then refer to the empty key */
 	bool keyless;
 	bool register_only; /* refuse append and delete */
-	/* For histories in a format of jepsen.h: the initial value of every
+	/* For the formats described in jepsen.h: the initial value of every
 	 * key.  A key with this value is treated as absent.  `data` can be
 	 * NULL. */
 	struct history_bytes initial;
@@ -173,9 +173,10 @@ struct history_read_opts {
 	void *expired_arg;
 };
 /*
- * Read all events from a descriptor, and add them to the history.  The format
- * is that of loadgen-history(5) or one of jepsen.h.  Return 0, -EBADMSG with a
- * text such as "line 12: ...", -ENOMEM, -ETIMEDOUT, or -errno of read(2).
+ * Read all events from a descriptor, and add them to the history.
+ * loadgen-history(5) and jepsen.h describe the accepted formats.  Return 0,
+ * -EBADMSG with a text such as "line 12: ...", -ENOMEM, -ETIMEDOUT, or -errno
+ * of read(2).
  */
 int history_read(struct history *, int fd, const struct history_read_opts *,
     struct errtext *);

@@ -3,9 +3,9 @@
  * allocate memory from a budget.
  *
  * A history of a million operations has few distinct keys, and most of its
- * values are repeated.  The checks compare IDs instead of bytes.  IDs are
- * assigned from 0 in the order of the first use, so that results do not depend
- * on hashes or addresses.
+ * values are repeated.  The checks compare IDs instead of bytes.  IDs start at
+ * 0 and are assigned in order of first use, so that results do not depend on
+ * hashes or addresses.
  */
 #ifndef LOADGEN_JUDGE_INTERN_H
 #define LOADGEN_JUDGE_INTERN_H
@@ -15,15 +15,15 @@
 #include <stdint.h>
 #include <string.h>
 
-/* A memory limit.  All users of the same limit share a budget. */
+/* A memory limit.  Several data structures can share one budget. */
 struct membudget {
 	size_t used, max;
 };
 
 /*
- * Allocate memory with calloc or realloc, and subtract it from the budget.
- * Return NULL if the budget or the memory is used up.  The caller must pass the
- * same size to membudget_free().
+ * Allocate memory with calloc or realloc, and subtract the size from the
+ * budget.  Return NULL if the budget or the memory is used up.  The caller must
+ * pass the same size to membudget_free().
  */
 void *membudget_alloc(struct membudget *, size_t len);
 void *membudget_grow(

@@ -250,7 +250,7 @@ complete_op(struct reading *r, struct event *e, uint64_t process, int type,
 	if (f == HISTORY_APPEND && e->value != NULL &&
 	    e->value->type == EDN_STRING && e->value->len == 0)
 		done.result = HISTORY_UNKNOWN;
-	/* In a log, a cas that found another value has the type :fail and
+	/* In a log, a cas that found a different value has the type :fail and
 	 * repeats its arguments. */
 	if (r->is_log && type == TYPE_FAIL && f == HISTORY_CAS &&
 	    e->value != NULL && e->value->type == EDN_LIST) {
@@ -325,8 +325,8 @@ read_maps(struct reading *r, struct errtext *et)
 }
 
 /*
- * Read a line with process, type, function and value.  Skip other lines of a
- * log.
+ * Read a line with process, type, function and value.  In a log, skip all other
+ * lines.
  */
 static int
 read_line(struct reading *r, struct errtext *et)

@@ -6,16 +6,16 @@
  * log, after "INFO jepsen.util - ".
  *
  * The operations are those of a register (read, write, cas), of a store of
- * strings (get, put, append) or of a mutex (acquire, release).  With values
- * such as [key value], there can be several of these objects.  Transactions
- * read and write several registers: [[:read :x 1] [:write :y 2]].
+ * strings (get, put, append) or of a mutex (acquire, release).  If the values
+ * are [key value] pairs, each key names a separate object.  Transactions read
+ * and write several registers: [[:read :x 1] [:write :y 2]].
  *
  * The parser follows the conventions of these projects:
  *
  * - A read can return nil.  In EDN, the result of this read is unknown, as in
  *   Knossos.  In a log, the register was empty, as in Porcupine.
- * - A cas can fail.  In EDN, the cas did not happen.  In a log, the cas found
- *   another value.
+ * - A cas can fail.  In EDN, the cas did not happen.  In a log, the cas found a
+ *   different value.
  * - In a store of strings, a read of an absent key returns the empty string.
  */
 #ifndef LOADGEN_JUDGE_JEPSEN_H

@@ -2,13 +2,13 @@
  * lin_observers.c - find the operations that saw a value.  linmodel.h explains
  * states, targets and junk.
  *
- * For each operation with unknown outcome, find the last event at which it can
- * matter whether the operation took effect.  The result can be later than
+ * For each operation with unknown outcome, find the last event that can depend
+ * on whether the operation took effect.  The result can be later than
  * necessary, but never too early.
  *
- * Most of these events are found with the help of values that are created only
- * once.  If only one operation can create the beginning of a value, this
- * beginning exists only during one period.
+ * The analysis relies mostly on values that are created only once.  If only one
+ * operation can create a prefix of a value, the key has this prefix during a
+ * single interval.
  */
 #include "loadgen/judge/compare.h"
 #include "loadgen/judge/linbuild.h"
@@ -22,25 +22,24 @@
 
 /*
  * Search the targets for appended values only if the total length of all
- * targets is at most this number of bytes.  Otherwise assume that each target
- * can contain each appended value.
+ * targets is at most this many bytes.  Otherwise assume that each target can
+ * contain each appended value.
  */
 #define SCAN_BYTES_MAX (UINT64_C(64) * 1024 * 1024)
 /*
- * Search only for appended values with the first LENGTHS_MAX different lengths,
- * because each length needs a separate scan.
+ * Each distinct length of appended values needs a separate scan.  Scan only for
+ * the first LENGTHS_MAX lengths.
  */
 #define LENGTHS_MAX 16
 /*
- * Examine at most this number of operations to find one that shows that a value
- * has been replaced.
+ * Maximum number of operations to examine for proof that a value was replaced.
  */
 #define ENDS_MAX 64
 /*
- * Cas operations with unknown outcome can form a chain, in which each operation
+ * CAS operations with unknown outcome can form a chain, in which each operation
  * expects the value that the previous operation created.  Follow such chains
- * for this number of rounds.  Treat the remaining operations as relevant until
- * the end of the history.
+ * for this many rounds.  Treat the remaining operations as relevant until the
+ * end of the history.
  */
 #define CHAIN_ROUNDS_MAX 32
 
@@ -132,10 +131,7 @@ find_shared_prefixes(struct lin_builder *b)
 	}
 }
 
-/*
- * Count for each target the operations that can create a beginning of the
- * target.
- */
+/* For each target, count the operations that can create a prefix of it. */
 static void
 count_starters(struct lin_builder *b)
 {
@@ -348,8 +344,8 @@ lin_find_observations(struct lin_builder *b)
 /* --- end of a value --- */
 
 /*
- * Return true if an operation with the effect e shows that the key had another
- * value than the target at some time during the operation.
+ * Return true if an operation with the effect e shows that the key had a value
+ * other than the target at some time during the operation.
  */
 static bool
 excludes(const struct lin_effect *e, uint32_t target)
@@ -371,9 +367,9 @@ excludes(const struct lin_effect *e, uint32_t target)
 
 /*
  * For each value that is created only once, find the event after which the key
- * no longer has this value.  This event is the return of an operation with
- * known outcome that began after the value existed, and that found or created
- * another value.
+ * no longer has this value.  This event is the return of an operation that has
+ * a known outcome, began after the value was created, and found or created a
+ * different value.
  */
 static int
 find_value_ends(struct lin_builder *b)
@@ -420,8 +416,8 @@ find_value_ends(struct lin_builder *b)
 }
 
 /*
- * Return the last completion that can depend on whether the key had this state,
- * or a value that begins with it.
+ * Return the last completion that can depend on whether the key's value was
+ * equal to this state or began with it.
  */
 static uint64_t
 last_observation(const struct lin_builder *b, uint64_t state)
@@ -484,9 +480,8 @@ lin_find_ends(struct lin_builder *b)
 
 	if (find_value_ends(b) < 0)
 		return -ENOMEM;
-	/* A cas with unknown outcome can see a value and create another
-	 * value, which is seen later.  The first value then matters until
-	 * that time, too. */
+	/* A cas with unknown outcome may replace value A with value B.  If an
+	 * operation sees B later, A also matters until that time. */
 	for (round = 0; changed; round++) {
 		changed = false;
 		for (i = 0; i < b->raws_n; i++) {

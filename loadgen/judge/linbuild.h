@@ -2,10 +2,10 @@
  * linbuild.h - create a struct lin_problem.  Only linmodel.c and
  * lin_observers.c use these functions.
  *
- * An operation with unknown outcome may have taken effect or not, and the
+ * An operation with unknown outcome may or may not have taken effect, and the
  * search must try both possibilities.  lin_observers.c finds the last event at
- * which this can matter.  Without this event, the search would have to try both
- * possibilities until the end of the history.
+ * which the difference can matter.  Without this event, the search would have
+ * to try both possibilities until the end of the history.
  */
 #ifndef LOADGEN_JUDGE_LINBUILD_H
 #define LOADGEN_JUDGE_LINBUILD_H
@@ -30,17 +30,17 @@ struct lin_observation {
 	/* first completion that saw the target, or HISTORY_NEVER */
 	uint64_t first;
 	uint64_t last;	     /* last completion that saw the target, or 0 */
-	uint64_t last_nread; /* last completion that found another value */
+	uint64_t last_nread; /* last completion that found a different value */
 	/* The maximum of last_nread for this target and for the following
 	 * targets that share more than lcp bytes with this one. */
 	uint64_t nread_shared;
-	/* after this event, the key certainly has another value */
+	/* after this event, the key certainly has a different value */
 	uint64_t over;
 	/* length of the prefix shared with the previous target */
 	uint32_t lcp;
 	/* first following target that shares at most lcp bytes with this one */
 	uint32_t next;
-	/* number of operations that can create a beginning of this target */
+	/* number of operations that can create a prefix of this target */
 	uint32_t starters;
 };
 
@@ -84,9 +84,9 @@ struct lin_operand *lin_find_operand(
  * For an operation with this effect and an unknown outcome, return the last
  * completion that can depend on whether the operation took effect.
  *
- * Set *turns_junk if the operation can also matter later, like any write whose
- * value no operation sees.  Such a write can explain why a cas found another
- * value.
+ * Set *turns_junk if, after that completion, the operation still counts as
+ * junk: a write whose value no operation sees.  Such a write can explain why a
+ * cas found a different value.
  */
 uint64_t lin_last_effect(
     const struct lin_builder *, const struct lin_effect *, bool *turns_junk);

@@ -161,9 +161,9 @@ list_events(
 
 /*
  * Find the shortest range of events that cannot be explained.  The range ends
- * with the first completion at which the history has no explanation.  The range
- * begins with the last event from which the operations have no explanation,
- * whatever value the key had before.
+ * at the first completion that no order of the operations can explain.  The
+ * range starts as late as possible while remaining unexplainable for every
+ * initial value of the key.
  *
  * A binary search finds both events, because additional events only add
  * constraints.  If out of memory, the range is the whole history of the key.
@@ -254,7 +254,7 @@ list_values_seen(const struct lincheck *j, uint32_t *values)
 /*
  * Return true if the operation has an unknown outcome and writes a value that
  * was seen in the window.  Even if such an operation was invoked before the
- * window, it can have taken effect in the window.
+ * window, it could have taken effect in the window.
  */
 static bool
 may_be_delayed(const struct history_op *op, const uint32_t *values, size_t n)
@@ -267,7 +267,7 @@ may_be_delayed(const struct history_op *op, const uint32_t *values, size_t n)
 }
 
 /*
- * Add the operations that were invoked before the window, but can have taken
+ * Add the operations that were invoked before the window, but could have taken
  * effect in the window.  If out of memory, add none.  Return the new size of
  * the window.
  */
@@ -347,8 +347,9 @@ check_key(struct lincheck *j, struct part *part, uint64_t configs_max)
 	case LIN_OUT_OF_CONFIGS:
 		return true;
 	case LIN_OUT_OF_MEMORY:
-		/* Do not check this key again, because further rounds need
-		 * more memory.  Other keys may need less. */
+		/* Do not check this key again, because further rounds need even
+		 * more memory.  Continue with the other keys, which may need
+		 * less. */
 		set_undecided(res, LINCHECK_MEMORY);
 		res->keys_undecided++;
 		part->is_open = false;

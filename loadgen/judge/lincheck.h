@@ -14,7 +14,7 @@
  * invocation, or never.  A failed operation never took effect.
  *
  * These functions use no clock and do no input or output.  The same history
- * always causes the same result and the same number of configurations.  The
+ * always gives the same result and the same number of configurations.  The
  * history is not changed.
  */
 #ifndef LOADGEN_JUDGE_LINCHECK_H
@@ -51,9 +51,9 @@ struct lincheck_result {
 	size_t keys_undecided;
 	uint64_t configs; /* number of visited configurations */
 	/* For a violation: the key, and the shortest range of events that
-	 * cannot be explained, whatever value the key had before.  The range
-	 * includes `from` and `to`.  `from` is 0 if the violation depends on
-	 * the whole beginning of the history. */
+	 * cannot be explained, regardless of the key's earlier value.  The
+	 * range includes `from` and `to`.  `from` is 0 if the violation depends
+	 * on all events since the start of the history. */
 	uint32_t key;
 	uint64_t from, to;
 	/* The relevant operations of the key in this range, as indexes in ops,

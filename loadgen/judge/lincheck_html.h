@@ -14,8 +14,7 @@
 
 /*
  * The window contains the operations that conflict.  The page also shows up to
- * this number of operations on the same key before the window, and as many
- * after it.
+ * this many operations on the same key before the window, and as many after it.
  */
 #define LINHTML_CONTEXT_MAX 50
 /* Maximum number of operations on the page. */

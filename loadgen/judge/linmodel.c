@@ -80,10 +80,10 @@ lin_begins(const struct lin_problem *p, uint64_t state, uint32_t target)
 }
 
 /*
- * Compare the beginning of a target with a text.  The text is the first len
- * bytes of `head`, followed by `tail`.  Return 0 if the target begins with the
- * text.  Otherwise return < 0 if the target is less than the text, and > 0 if
- * it is greater.
+ * Compare a prefix of a target with a text.  The text is the first len bytes of
+ * `head`, followed by `tail`.  Return 0 if the target begins with the text.
+ * Otherwise return < 0 if the target is less than the text, and > 0 if it is
+ * greater.
  */
 static int
 compare_start(const struct intern_item *t, const struct intern_item *head,
@@ -214,7 +214,7 @@ compare_bytes(const void *va, const void *vb, void *arg)
 
 /*
  * List the targets: all values that operations saw or compared.  With appends,
- * sort the targets by their bytes, so that targets with the same beginning are
+ * sort the targets by their bytes, so that targets with a common prefix are
  * neighbours.  Otherwise sort them by the index of the value.
  */
 static int
@@ -291,8 +291,8 @@ resolve_states(struct lin_builder *b)
 
 /*
  * If no operation sees an appended value, treat the append as a write of junk.
- * If no other appends remain, the beginnings of targets do not matter.  In this
- * case, each written value that is not a target is junk, too.
+ * If no other appends remain, prefixes of targets do not matter.  In this case,
+ * each written value that is not a target is junk, too.
  */
 static void
 simplify_appends(struct lin_builder *b)
@@ -337,8 +337,7 @@ compare_events(const void *va, const void *vb)
 
 /*
  * Link the events of all operations with known outcome in the order of time.
- * Assign each operation a bit that no other operation uses between its call and
- * its return.
+ * Assign each operation a bit that is not shared with any concurrent operation.
  */
 static int
 link_events(struct lin_problem *p)
@@ -421,7 +420,7 @@ returns_until(const struct lin_problem *p, uint64_t event)
 /*
  * Add a class for n operations with the same effect.  Omit operations whose
  * effect no completion can see.  If such an operation can explain why a cas
- * found another value, add it to the junk.
+ * found a different value, add it to the junk.
  */
 static void
 add_class(struct lin_builder *b, const struct lin_raw *raws, uint32_t n,
@@ -462,8 +461,8 @@ add_class(struct lin_builder *b, const struct lin_raw *raws, uint32_t n,
 }
 
 /*
- * Create a list of the classes by birth and another one by death, and assign a
- * slot to each class.  Two classes can use the same slot if they do not exist
+ * Create two lists of the classes, sorted by `birth` and by `death`, and assign
+ * a slot to each class.  Two classes can use the same slot if they do not exist
  * at the same time.
  */
 static int

@@ -8,13 +8,14 @@
  *	(rank << 32 | len)  the first len bytes of target rank, where rank is
  *			    the first target that begins with them;
  *	LIN_ABSENT	    no value;
- *	LIN_JUNK	    a value that is not the beginning of a target: no
+ *	LIN_JUNK	    a value that is not a prefix of any target: no
  *			    operation sees it, but it explains why a cas found
- *			    another value;
+ *			    a different value;
  *	LIN_ANY		    an unknown value, only at the start of the search.
  *
- * Equal states therefore have equal numbers.  An append is a search among the
- * sorted targets, so that values need not be concatenated.
+ * Equal states therefore have equal numbers.  To apply an append, the search
+ * looks up the result among the sorted targets, so that values need not be
+ * concatenated.
  *
  * Operations with unknown outcome and the same effect form a class.  Within a
  * class, the search first uses the operation that was invoked first.  A class
@@ -103,10 +104,11 @@ struct lin_problem {
 	 * operation sees */
 	uint64_t *junk;
 	uint32_t junk_n;
-	/* next_reset[i] is the first return, starting at return i, at which a
-	 * class exists that can replace the value. */
+	/* next_reset[i] is the first return, at or after return i, at which an
+	 * operation from some class can replace the value. */
 	uint32_t *next_reset;
-	/* indexes of values, sorted; the target number targets_n means null */
+	/* sorted indexes of values; the extra target with index targets_n is
+	 * null */
 	uint32_t *targets;
 	uint32_t targets_n;
 	/* indexed by target: number of operations that see or create the target
@@ -125,7 +127,7 @@ struct lin_problem {
 /*
  * Prepare the search for these operations on one key.  The operations must be
  * sorted by invocation.  Only operations in the range are included.  An
- * operation that is open at the start or end of the range can have taken effect
+ * operation that is open at the start or end of the range may have taken effect
  * inside or outside the range.
  *
  * Return 0 or -ENOMEM.  Also after an error, the caller must call

@@ -5,9 +5,9 @@
  * This is a depth-first search over configurations.  The events are in a doubly
  * linked list.  An operation can be the next one if its call precedes the first
  * return in the list.  When the search executes an operation, it removes the
- * operation from the list.  When the search goes back, it inserts the operation
- * again.  Operations are therefore executed only when the next completion needs
- * them.  A configuration consists of
+ * operation from the list.  When the search backtracks, it inserts the
+ * operation again.  Operations are therefore executed only when the next
+ * completion needs them.  A configuration consists of
  *
  * - the first return that the search has not passed,
  * - the executed operations with a later return (one bit each),
@@ -16,26 +16,26 @@
  *
  * The search remembers configurations without a solution.  The fewer operations
  * with unknown outcome a configuration has used, the more possibilities it has
- * left.  If a configuration has failed, a configuration that differs only in
- * more used operations fails, too.
+ * left.  If a configuration fails, it therefore also fails with more of these
+ * operations used.
  *
  * The following rules exclude some orders from the search.  If there is a
- * solution, the rules leave at least one:
+ * solution, at least one solution remains:
  *
  * - An operation that matches the state and does not change it is executed
  *   immediately.
- * - A value that an operation still has to see is not replaced if no operation
- *   can create this value again.
- * - If an operation needs a value that no operation can create, the search goes
- *   back.
+ * - The search does not replace a value if an operation still has to see it and
+ *   no operation can create it again.
+ * - If an operation needs a value that no operation can create, the search
+ *   backtracks.
  * - An operation with unknown outcome is used only if the next operation
  *   depends on its effect.  Otherwise the search assumes that the operation
  *   never took effect.
  * - Writes whose value no operation sees are equivalent.  Of these writes, the
- *   search executes the one that returns first.  If no cas found another value,
- *   the search executes such a write directly before another write.
- * - With appends, the state must be the beginning of the next value that an
- *   operation saw, unless a write can replace the state before that.
+ *   search executes the one that returns first.  If no cas found a different
+ *   value, the search executes such a write directly before another write.
+ * - With appends, the state must be a prefix of the next observed value, unless
+ *   a write can replace the state first.
  */
 #include "loadgen/judge/linmodel.h"
 
@@ -48,11 +48,11 @@
 #define EXPIRED_EVERY 1024u /* configurations between calls of expired_cb() */
 /*
  * Many remembered configurations can differ in one thing only: the operations
- * with unknown outcome that they have applied.  Compare at most this number of
- * such configurations.  Beyond this limit, the search may repeat work.
+ * with unknown outcome that they have applied.  Compare at most DOMINANCE_MAX
+ * of these configurations.  Beyond this limit, the search may repeat work.
  */
 #define DOMINANCE_MAX 256
-/* Examine at most this number of events to find the next read. */
+/* Examine at most this many events to find the next read. */
 #define SCAN_MAX 256
 #define MEMO_CHUNK_LEN ((size_t)1024 * 1024)
 #define MEMO_CHUNK_SMALL_LEN ((size_t)4096)
@@ -116,7 +116,7 @@ struct search {
 	struct memo memo;
 	struct frame *frames;
 	size_t frames_n, frames_cap;
-	/* the only one of several equivalent writes to try, or LIN_NONE */
+	/* of several equivalent writes, the only one to try; or LIN_NONE */
 	uint32_t only_set;
 };
 
@@ -318,8 +318,7 @@ make_key(struct search *q)
 		used[i] = q->class_at[i] == LIN_NONE
 			      ? 0
 			      : q->p->classes[q->class_at[i]].used;
-	/* The hash does not include fields in which dominates() accepts
-	 * differences. */
+	/* The hash omits the fields that dominates() allows to differ. */
 	k[0] = XXH3_64bits_withSeed(k + 3, q->bits_words * sizeof(*k),
 		   k[1] ^ (k[2] & UINT64_C(0xffffffff00000001)) *
 			      UINT64_C(0x9e3779b97f4a7c15)) >>
@@ -470,8 +469,8 @@ can_replace_state(const struct search *q, enum lin_kind kind, uint32_t seen)
 }
 
 /*
- * Return true if some operation can create this target, which is not the
- * current state.
+ * Return true if some operation can create this target.  The target must differ
+ * from the current state.
  */
 static bool
 can_create(const struct search *q, uint32_t target)
@@ -486,8 +485,8 @@ can_create(const struct search *q, uint32_t target)
 }
 
 /*
- * With appends: return true if the next value that an operation saw begins with
- * the current state, or if a write can replace the state before that.
+ * With appends: return true if the next observed value begins with the current
+ * state, or if a write can replace the state first.
  */
 static bool
 is_next_read_possible(const struct search *q)
@@ -529,7 +528,7 @@ changes_nothing(const struct search *q, const struct lin_effect *e)
 }
 
 /*
- * Examine all operations that can be the next one.  If one of them does not
+ * Examine all operations that can be executed next.  If one of them does not
  * change the state, choose it as the next move.  Return false if this
  * configuration has no solution.
  */

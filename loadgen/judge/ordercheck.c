@@ -110,7 +110,8 @@ order_next_free(const struct order *o, uint32_t group, uint64_t rev)
 /*
  * Check the writes that report the same revision.  At most one of them can be a
  * write other than a delete.  Several deletes are possible: a delete that found
- * nothing reports the revision of the store, which belongs to another write.
+ * nothing reports the store's current revision, and another write created that
+ * revision.
  *
  * If one of the writes is not a delete, treat the deletes as reads of an absent
  * key.  If all writes are deletes, at most one of them removed a value.
@@ -274,8 +275,8 @@ check_floors(struct order *o)
 			g->rev = op->rev;
 			g->item = (uint32_t)it->op;
 		}
-		/* A refused cas reports the revision of the store.  A later
-		 * get can report the revision of the record, which is lower. */
+		/* A refused cas reports the revision of the store.  A later get
+		 * can report the lower revision of the record. */
 		if (op->rev > o->floor[op->key] && !order_is_refused(op))
 			o->floor[op->key] = op->rev;
 	}
@@ -283,10 +284,10 @@ check_floors(struct order *o)
 }
 
 /*
- * Find the highest possible revision of each operation without a revision.
- * Later operations limit this revision, so process the events backwards.  A
- * later write has a higher revision than the operation, except for a delete of
- * an absent key.  A later read of the same key has at least the same revision.
+ * For each operation that reported no revision, find an upper bound.  The bound
+ * comes from later operations, so process the events backwards.  A later write
+ * has a higher revision than the operation, unless that write deletes an absent
+ * key.  A later read of the same key has at least the same revision.
  */
 static void
 find_ceilings(struct order *o)

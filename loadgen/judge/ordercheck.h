@@ -5,13 +5,14 @@
  * check replays the writes in the order of their revisions, and verifies that
  *
  * - two writes that took effect never have the same revision in a group;
- * - a write has a higher revision than all responses before its invocation;
+ * - a write has a higher revision than all responses that arrived before its
+ *   invocation;
  * - a read has at least the revision of all earlier responses for its key, and
  *   returns the value of the replay at its revision; the same applies to a cas
- *   that found another value;
+ *   that found a different value;
  * - an operation without a revision, such as a read of an absent key, has a
- *   possible position between the others.  If it is a write, a revision that
- *   belongs to no other write must exist at this position.
+ *   possible position between the others.  A write also needs an unused
+ *   revision at this position.
  *
  * A get can report the revision of the store or the revision of the record.
  * For an absent key, a get reports the revision of the store.  A write with
@@ -22,15 +23,15 @@
  * need the same revision.
  *
  * callcheck() cannot replace this check, because callcheck() needs the revision
- * of the store in every response.  In histories of single keys, a response can
- * have no revision, or the revision of the record.  This check cannot replace
- * callcheck(), because this check replays each key separately, without
- * transactions, leases and locks.
+ * of the store in every response.  In histories of single keys, a response may
+ * contain no revision at all, or only the revision of the record.  Conversely,
+ * ordercheck() cannot replace callcheck(), because ordercheck() replays each
+ * key separately, without transactions, leases and locks.
  *
  * This check shares no code with lincheck.h, so each of the two checks can
  * verify the other.  If all responses contain revisions, one pass over the
  * history is sufficient.  For operations without a revision, ordersearch.c
- * searches possible positions.  The maximum number of its steps is proportional
+ * searches possible positions.  The limit on the search steps is proportional
  * to the size of the history.
  */
 #ifndef LOADGEN_JUDGE_ORDERCHECK_H
@@ -46,8 +47,8 @@ struct ordercheck_result {
 	size_t with_rev; /* number of completions with a revision */
 	size_t keys;
 	/* For a violation: the key, the reason, and the operations that show
-	 * the violation, sorted by invocation.  If the check is undecided, the
-	 * first reason and its operations. */
+	 * the violation, sorted by invocation.  If the check is undecided,
+	 * these members describe the first reason for that verdict. */
 	uint32_t key;
 	const char *why;
 	size_t window[3];

@@ -146,7 +146,7 @@ last_before_next(const struct search *s, const struct loose *l)
 	const struct point *p = &s->points[s->now.at];
 
 	/* If the delete at the next point found nothing, it reported the
-	 * revision of another delete, which can be `l`. */
+	 * revision of another delete.  `l` may be that other delete. */
 	if (p->kind != POINT_WRITE || p->rev == 0 ||
 	    (l->op->f == HISTORY_DELETE &&
 		s->o->h->ops[p->it->op].f == HISTORY_DELETE))
@@ -231,7 +231,7 @@ search_insert(struct search *s, size_t loose)
 
 /*
  * Check a delete that removed a value and has the same revision as other
- * deletes.  Only one of these deletes can have removed a value.
+ * deletes.  At most one of these deletes is allowed to remove a value.
  */
 static bool
 check_shared_delete(struct search *s, const struct item *it)
@@ -242,8 +242,8 @@ check_shared_delete(struct search *s, const struct item *it)
 		return set_failure(s, it->op, s->now.writer,
 		    "two deletes with the same revision both removed a value");
 	/* If the key has operations without revisions, one of them may have
-	 * deleted the value before this delete.  In this case, this check is
-	 * not possible. */
+	 * deleted the value before this delete.  Skip the check in that
+	 * case. */
 	if (s->all_n == 0)
 		c->item = UINT32_MAX;
 	return true;

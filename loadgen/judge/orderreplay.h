@@ -4,7 +4,7 @@
  *
  * ordercheck() first creates an item for each operation.  Then ordercheck()
  * checks that the revisions do not contradict each other or real time.  This
- * also limits the possible revisions of operations without a revision.
+ * step also finds bounds for the operations that reported no revision.
  * order_replay() then checks the results of all operations.
  */
 #ifndef LOADGEN_JUDGE_ORDERREPLAY_H
@@ -12,7 +12,7 @@
 
 #include "loadgen/judge/ordercheck.h"
 
-/* The group of a key if no response for this key contains a group. */
+/* Group number for a key whose responses report no group. */
 #define ORDER_NO_GROUP UINT32_MAX
 
 enum role {
@@ -73,13 +73,13 @@ int order_violation(struct order *, size_t op, size_t other, const char *why);
  * Set the result to "undecided", unless it was already set to another verdict.
  */
 void order_set_undecided(struct order *, size_t op, const char *why);
-/* Return true if the operation is a cas that found another value. */
+/* Return true if the operation is a cas that found a different value. */
 bool order_is_refused(const struct history_op *);
 
 /* Return the first claim in the group that has at least this revision. */
 struct claim *order_find_claim(
     const struct order *, uint32_t group, uint64_t rev);
-/* Return the lowest revision above this one that is free in the group. */
+/* Return the lowest revision after `rev` that is unused in the group. */
 uint64_t order_next_free(const struct order *, uint32_t group, uint64_t rev);
 
 /*

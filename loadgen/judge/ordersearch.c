@@ -1,14 +1,14 @@
 /*
- * ordersearch.c - find positions for writes without revisions, so that the key
- * has every value that operations saw.  ordersearch.h explains points and loose
+ * ordersearch.c - find positions for writes without revisions, so that the
+ * order explains every observed value.  ordersearch.h explains points and loose
  * operations.
  *
  * The search proceeds from point to point, and inserts no writes while all
  * results match.  If a result does not match, or a write must come before the
- * next point, the search goes back to the last point with another choice.
- * There it inserts a write that completed, or a write with unknown outcome that
- * creates a needed value.  The search remembers positions without a solution,
- * and does not try them again.
+ * next point, the search backtracks to the last point that has an untried
+ * choice.  There it inserts a write that completed, or a write with unknown
+ * outcome that creates a needed value.  The search remembers positions without
+ * a solution, and does not try them again.
  */
 #include "loadgen/judge/ordersearch.h"
 
@@ -24,7 +24,7 @@
  */
 #define WANTED_MAX 256u
 
-/* Number of examined elements that count as one step. */
+/* Examining this many elements counts as one step. */
 #define ELEMENTS_PER_STEP 256u
 /* Interval for checking the time, in steps. */
 #define EXPIRED_EVERY 4096u
@@ -170,7 +170,10 @@ add_wanted(struct wanted *w, uint32_t value)
 		w->is_any = true;
 }
 
-/* Return true if the text is the value, or can become it by later appends. */
+/*
+ * Return true if `text` equals the value, or if later appends can turn `text`
+ * into the value.
+ */
 static bool
 can_become(struct search *s, struct text text, uint32_t value)
 {
@@ -249,8 +252,8 @@ is_wanted(const struct wanted *w, const struct loose *l)
 }
 
 /*
- * Return the index of the first operation with unknown outcome whose result has
- * at least the number `value`.  These operations are sorted by result.
+ * The operations with unknown outcome are sorted by `result`.  Return the index
+ * of the first one with result >= `value`.
  */
 static size_t
 find_unknowns(const struct search *s, uint32_t value)
@@ -327,11 +330,10 @@ choose_unknowns(const struct wanted *w, size_t from, size_t end)
 }
 
 /*
- * Select a write for the case that any other value is sufficient.  A put of a
+ * Select a write when any value except the current one will do.  A put of a
  * value that no operation needs is best, because other writes may be needed
- * later.  The put that was called first can be at every position that is
- * possible for a put that was called later.  Return false if there is no such
- * put, or no revision for it.
+ * later.  Take the put that was called first, because it fits wherever a later
+ * put would fit.  Return false if there is no such put, or no revision for it.
  */
 static bool
 choose_spare(struct search *s, uint64_t until)
@@ -349,8 +351,9 @@ choose_spare(struct search *s, uint64_t until)
 }
 
 /*
- * List the values that are needed by the points up to the next decider, and by
- * the completed loose operations that can come before this decider.
+ * List the values needed by the points up to the next decider (see struct
+ * point).  Also list the values needed by completed loose operations that can
+ * come before the decider.
  */
 static void
 list_wanted(struct wanted *w)
@@ -394,8 +397,8 @@ list_wanted(struct wanted *w)
 }
 
 /*
- * List the writes that can come before the next point.  The best write is the
- * last in the list, because the search tries it first.
+ * List the writes that can come before the next point.  The search tries the
+ * list from its end, so put the best write last.
  */
 static bool
 list_choices(struct search *s)
@@ -451,8 +454,8 @@ restore_frame(struct search *s, const struct frame *f)
 }
 
 /*
- * Return to the last position with another choice, and try this choice.  Return
- * false if no choice is left.
+ * Backtrack to the last position that has an untried choice, and try that
+ * choice.  Return false if no choice is left.
  */
 static bool
 try_another(struct search *s)

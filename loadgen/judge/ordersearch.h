@@ -2,10 +2,10 @@
  * ordersearch.h - the state of the replay of a key, for orderreplay.c and
  * ordersearch.c.
  *
- * The writes and reads with a known revision are points, sorted by their
- * revisions.  The replay proceeds from point to point.  Operations without a
- * revision are loose.  If a result requires a loose write, the replay inserts
- * this write between two points.
+ * A "point" is a write or read with a known revision.  Points are sorted by
+ * revision.  The replay proceeds from point to point.  An operation without a
+ * revision is called "loose".  If a result requires a loose write, the replay
+ * inserts this write between two points.
  *
  * A loose read is complete when the current value matches its result.  If the
  * replay later inserts a write that comes before this read, the read must match
@@ -21,7 +21,7 @@
  * because values are compared often and can be long.
  */
 struct text {
-	uint64_t hash, len; /* len TEXT_NULL: the key is absent */
+	uint64_t hash, len; /* `len` is TEXT_NULL if the key is absent */
 };
 #define TEXT_NULL UINT64_MAX
 
@@ -29,7 +29,7 @@ struct point {
 	enum point_kind {
 		POINT_WRITE,
 		POINT_READ,
-		/* a loose operation is possible from this revision on */
+		/* the first possible revision of a loose operation */
 		POINT_PASS,
 		POINT_END
 	} kind;
@@ -67,7 +67,7 @@ struct position {
 	/* all loose operations before this index are complete */
 	size_t head;
 	size_t due;  /* no loose operation before this index is due */
-	size_t tail; /* all loose operations from this index on are due */
+	size_t tail; /* all loose operations at or after this index are due */
 	/* used operations with unknown outcome, as a sum of hashes */
 	uint64_t used;
 	size_t spare; /* the spare puts before this index are in use */
@@ -118,7 +118,7 @@ struct search {
 	size_t steps; /* remaining steps */
 	size_t
 	    next_check; /* check the time when this number of steps remains */
-	/* The last point that the search has reached, and the reason why it
+	/* The furthest point that the search has reached, and the reason why it
 	 * could not pass this point. */
 	size_t far;
 	size_t culprit, other;
@@ -130,8 +130,8 @@ struct search {
 struct text text_of(const struct intern_item *);
 struct text text_join(struct text, struct text);
 /*
- * Return true if v begins with the text.  An absent text is the beginning of
- * each value.  The time is proportional to the length of the text.
+ * Return true if v begins with the text.  An absent text counts as a prefix of
+ * every value.  The time is proportional to the length of the text.
  */
 bool text_begins(struct text, const struct intern_item *);
 static inline bool

@@ -1,6 +1,6 @@
 /*
- * ordertext.c - represent values by their length and a hash.  Two values can be
- * concatenated without their bytes.
+ * ordertext.c - represent values by their length and a hash.  The hash of a
+ * concatenation can be computed from the lengths and hashes of its two parts.
  *
  * The hash is a polynomial modulo the prime 2^61 - 1.  The coefficients are the
  * bytes.

@@ -15,7 +15,10 @@
  */
 #define SEQ_STEP_MAX (UINT64_C(1) << 30)
 
-/* A response shows that records with this content are at this offset. */
+/*
+ * A claim, made by a response, that records with this content are at this
+ * offset.
+ */
 struct claim {
 	uint64_t offset, count;
 	size_t call;
@@ -34,7 +37,7 @@ struct batch {
 	size_t first;	/* call with the first attempt */
 	uint64_t place; /* offset + 1; 0: unknown */
 	/* Other batches with unknown outcome have the same content, so the
-	 * offset can belong to one of them. */
+	 * offset may belong to one of those batches. */
 	bool is_guess;
 	/* the records may exist, although no client has read them */
 	bool may_be_unread;
@@ -54,7 +57,7 @@ struct partition_state {
 	/* lowest possible values, according to the responses so far */
 	uint64_t start, end;
 	size_t start_call, end_call;
-	/* records before this offset can be older than the history */
+	/* records before this offset may predate the history */
 	uint64_t base;
 	/* number of records that may exist, although no client has read them */
 	uint64_t hidden;
@@ -72,8 +75,8 @@ struct streamcheck {
 	struct membudget *budget;
 	struct batch *batches;	  /* indexed by call */
 	struct attempt *attempts; /* sorted by partition and content */
-	/* indexed by the first attempt with some content: number of attempts
-	 * with the same content that have an assigned offset */
+	/* for each run of attempts with equal content: how many of them have an
+	 * offset; indexed by the first attempt of the run */
 	size_t *used;
 	struct partition_state *states; /* indexed by key */
 	size_t *order;
@@ -111,7 +114,7 @@ has_succeeded(const struct streamcheck *j, size_t call)
 	return c->result == HISTORY_OK && c->succeeded;
 }
 
-/* Return true if the call never takes effect. */
+/* Return true if the call was refused and had no effect. */
 static bool
 is_refused(const struct streamcheck *j, size_t call)
 {
@@ -369,7 +372,7 @@ compare_offsets(const void *va, const void *vb)
 /*
  * Find the append that wrote the records of a claim.  This is necessary if no
  * response to an append contains their offset.  Set *writer to CALL_NONE if the
- * records may be older than the history.
+ * records may predate the history.
  */
 static int
 find_writer(struct streamcheck *j, const struct claim *c, size_t *writer)
@@ -412,7 +415,10 @@ find_writer(struct streamcheck *j, const struct claim *c, size_t *writer)
 	    j, c->call, CALL_NONE, c->part, "no client wrote this record");
 }
 
-/* Check all claims for one offset: from `first` to the one before `end`. */
+/*
+ * Check all claims for one offset: from `first` up to, but not including,
+ * `end`.
+ */
 static int
 check_offset(
     struct streamcheck *j, const struct claim *first, const struct claim *end)
@@ -446,9 +452,9 @@ check_offset(
 }
 
 /*
- * Return the first offset that the check covers.  Calls of the history must
- * have written all records from this offset on.  Earlier records can be older
- * than the history.
+ * Return the first offset that the check covers.  Every record at or after this
+ * offset must come from a call in the history.  Records at lower offsets may
+ * predate the history.
  */
 static uint64_t
 first_checked_offset(const struct streamcheck *j, uint32_t part)
@@ -549,8 +555,8 @@ compare_stream_rets(const void *va, const void *vb, void *arg)
 
 /*
  * Update the known start and end of a partition with a response.  Responses to
- * later requests must not show lower values.  If no response contains some
- * offsets, appends with unknown outcome must have written the records there.
+ * later requests must not show lower values.  If some offsets appear in no
+ * response, their records must come from appends with unknown outcome.
  */
 static int
 update_bounds(struct streamcheck *j, size_t call, uint32_t part, uint64_t start,

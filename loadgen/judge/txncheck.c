@@ -277,8 +277,8 @@ list_txn_events(struct search *s)
 }
 
 /*
- * Assign each operation a bit that no other operation uses while this one is
- * open.  s->open temporarily contains the free bits.
+ * Assign each operation a bit that is not shared with any concurrent operation.
+ * s->open temporarily contains the free bits.
  */
 static void
 assign_slots(struct search *s)
