@@ -76,7 +76,7 @@ lab_config_json(const struct lab_config *c, json_t *conditions)
 
 /*
  * Find raftlab and raftctl.  If RAFTLAB_BIN is not set, set it to the directory
- * of raftctl, so that raftlab starts the raftd from there.
+ * of raftctl, so that raftlab starts raftd from the same directory.
  */
 static void
 find_programs(struct lab *lab)
@@ -93,9 +93,9 @@ find_programs(struct lab *lab)
 }
 
 /*
- * Start a program.  `out` becomes its standard output; -1: discard the output.
- * The program gets its own process group, so that ^C reaches only loadgen.
- * loadgen then stops the program at the right time.
+ * Start a program.  `out` becomes its standard output.  If `out` is -1, the
+ * output is discarded.  The program gets its own process group, so that ^C
+ * reaches only loadgen.  loadgen then stops the program at the right time.
  */
 static pid_t
 start_program(char **argv, int out)
@@ -462,7 +462,7 @@ read_cpu_ticks(long pid)
 		return 0;
 	p = fgets(line, sizeof(line), f);
 	(void)fclose(f);
-	/* skip the process name, which can contain blanks and parentheses */
+	/* skip the process name, which can contain spaces and parentheses */
 	p = p != NULL ? strrchr(line, ')') : NULL;
 	if (p == NULL ||
 	    sscanf(p, ") %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %llu %llu",

@@ -4,7 +4,8 @@
  *
  * A supervisor process starts the cluster.  A pipe connects the supervisor with
  * loadgen.  When loadgen closes the pipe or exits, the supervisor removes the
- * servers and their files.  This also works if loadgen is killed.
+ * servers and their files.  The cleanup therefore also happens if loadgen is
+ * killed.
  */
 #ifndef LOADGEN_BENCH_CLUSTER_H
 #define LOADGEN_BENCH_CLUSTER_H
@@ -37,8 +38,8 @@ struct lab_config {
 void lab_config_init(struct lab_config *);
 /*
  * Parse argv[i] if it is the option --servers or --dir.  Return the number of
- * arguments that the option uses, or 0 if argv[i] is another option.  If the
- * value is invalid, print an error and set *status to the exit status.
+ * arguments that the option uses, or 0 if argv[i] is neither of these options.
+ * If the value is invalid, print an error and set *status to the exit status.
  */
 int lab_config_parse(
     struct lab_config *, unsigned servers_max, char **argv, int i, int *status);
@@ -92,7 +93,7 @@ int lab_wait_healthy(struct lab *);
 double lab_cpu_s(struct lab *);
 
 /*
- * Measure the time for pwrite() and fdatasync() of an existing file in the
+ * Measure how long pwrite() and fdatasync() take on an existing file in the
  * temporary directory.  Return {"p50", "p99", ...} in milliseconds.
  */
 json_t *lab_fsync(struct lab *);

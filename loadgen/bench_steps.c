@@ -1,9 +1,9 @@
 /*
  * bench_steps.c - loadgen bench snapshot and reconfigure.
  *
- * The same load runs twice: first on an idle cluster, then while a thread
- * executes the steps one after the other.  The difference shows the cost of the
- * steps.
+ * The same load runs twice: first on its own, then while a thread executes
+ * steps such as taking a snapshot or adding a server.  The difference shows the
+ * cost of the steps.
  */
 #include "loadgen/bench_steps.h"
 
@@ -32,7 +32,7 @@ struct bench {
 	struct lab lab;
 	struct run_options run;
 	json_t *steps; /* results of the executed steps */
-	char why[400]; /* reason of a failure */
+	char why[400]; /* reason for a failure */
 };
 
 struct kind {
@@ -93,8 +93,8 @@ run_raftctl_step(struct bench *b, const char *what, const char *const words[])
 }
 
 /*
- * Call a method of one server, and read the numbers under `keys` from the
- * response.
+ * Call a method on one server, and read the numeric response fields named in
+ * `keys`.
  */
 static int
 call_server(struct bench *b, const char *endpoint, const char *method,

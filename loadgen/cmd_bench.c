@@ -31,8 +31,8 @@
 #define ARGS_MAX 256
 #define PUT_MS 30000
 /*
- * Time limit for a put in ms, if the faulty leader can stay connected but does
- * not respond.
+ * Time limit in ms for a put, for faults in which the leader stays connected
+ * but does not respond.
  */
 #define PUT_SILENT_MS 2000
 #define FAILOVER_MS 30000 /* each client must complete a put in this time */
@@ -58,19 +58,18 @@ bench_stop_cb(int sig)
 
 static const struct program_option bench_options[] = {
     {"servers", 0, "N", "number of servers; default 3"},
-    {"dir", 0, "DIR", "create the cluster in DIR; default TMPDIR or /tmp"},
+    {"dir", 0, "DIR", "put the cluster in DIR; default $TMPDIR or /tmp"},
     {"help", 0, NULL, "print this help"},
     {0},
 };
 
 static const struct program_option failover_options[] = {
-    {"kills", 0, "N", "inject the fault into N leaders; default 10"},
-    {"vanish", 0, "N", "after the faults, suspend N leaders; default 3"},
-    {"fault", 0, "KIND", "pause, isolate, oneway, deaf, stall; default kill"},
+    {"kills", 0, "N", "kill the current leader N times; default 10"},
+    {"vanish", 0, "N", "then suspend the leader N times; default 3"},
+    {"fault", 0, "KIND", "inject this fault instead of killing the leader"},
     {"clients", 0, "N", "number of clients; default 4"},
     {"value-size", 0, "SIZE", "size of each value; default 256 bytes"},
-    {"progress", 0, "FORMAT",
-	"progress messages: text (default), json or none"},
+    {"progress", 0, "FORMAT", "progress output: text (default), json or none"},
     {0},
 };
 
@@ -85,7 +84,15 @@ bench_usage(FILE *to)
 	      "run'.\n",
 	    to);
 	options_print(to, bench_options);
-	fputs("Options of 'loadgen bench failover':\n", to);
+	fputs("Faults that 'loadgen bench failover' can inject (KIND):\n"
+	      "  kill     kill the leader (default)\n"
+	      "  pause    suspend the leader\n"
+	      "  isolate  block packets between the leader and its peers\n"
+	      "  oneway   block packets from the leader to its peers\n"
+	      "  deaf     block packets from the peers to the leader\n"
+	      "  stall    block writes to the leader's disk\n"
+	      "Options of 'loadgen bench failover':\n",
+	    to);
 	options_print(to, failover_options);
 }
 
@@ -98,8 +105,8 @@ is_failover(const struct bench *b)
 }
 
 /*
- * The faults that a leader can have, with the raftlab options that each fault
- * needs.
+ * The faults that can be injected into a leader, with the raftlab options that
+ * each fault needs.
  */
 static const struct {
 	const char *name, *lab_args[3];
@@ -132,7 +139,7 @@ choose_fault(struct bench *b, const char *name)
 
 /*
  * Parse argv[i] if it is an option of `loadgen bench`.  Return the number of
- * arguments that the option uses, or 0 if argv[i] is another option.  Set
+ * arguments that the option uses, or 0 if argv[i] is not such an option.  Set
  * *status to -1, or to the exit status after an error.
  */
 static int
@@ -472,9 +479,9 @@ failover_conditions(struct bench *b)
 }
 
 /*
- * Let `times` leaders fail with b->fault, one after the other, while clients
- * write.  Then check that all acknowledged values exist.  Return 0, or the exit
- * status after printing the reason.
+ * Inject b->fault into the current leader `times` times while clients write.
+ * Then check that all acknowledged values exist.  Return 0, or the exit status
+ * after printing the reason.
  */
 static int
 fail_leaders(struct bench *b, unsigned times, struct outages *h)
@@ -487,9 +494,9 @@ fail_leaders(struct bench *b, unsigned times, struct outages *h)
 	*h = (struct outages){.failover = json_array(),
 	    .all = json_array(),
 	    .outage = json_array()};
-	/* Except after "kill", the faulty server can stay connected without
-	 * responding.  Use a session, so that clients can retry a put at
-	 * another server. */
+	/* With any fault other than "kill", the faulty server can stay
+	 * connected without responding.  Use a session, so that clients can
+	 * retry a put on another server. */
 	if (writers_new(b->lab.endpoints, b->fault, b->run.clients,
 		b->run.value_size, is_kill ? PUT_MS : PUT_SILENT_MS,
 		is_kill ? 0 : CLIENT_SESSION, &stop, &w, &et) < 0) {
@@ -570,8 +577,8 @@ run_failover(struct bench *b)
 	    (int)(stop != 0));
 	free_outages(&outages);
 	free_outages(&gone);
-	/* After an interruption, omit the numbers of puts, because the
-	 * stored values were not checked. */
+	/* After an interruption, omit the put counts, because the stored values
+	 * were not checked. */
 	if (b->result != NULL && stop == 0)
 		json_object_update_new(b->result,
 		    json_pack("{s:I,s:I,s:I,s:I}", "acknowledged",

@@ -144,16 +144,16 @@ enum {
 static const struct program_option check_options[] = {
     [OPT_JSON] = {"json", 'j', NULL, "same as -o json"},
     [OPT_OUTPUT] = {"output", 'o', "FORMAT",
-	"output format: text or json; default RAFT_OUTPUT"},
+	"output format: text or json; default $RAFT_OUTPUT"},
     [OPT_HTML] = {"html", 0, "FILE",
-	"write an HTML page that shows the violation"},
+	"write an HTML page that shows any violation found"},
     [OPT_INITIAL] = {"initial", 0, "STATE",
-	"initial values: absent (default), any or =VALUE"},
+	"initial state of all keys; default absent"},
     [OPT_MAX_MEM] = {"max-mem", 0, "SIZE", "memory limit; default 2G"},
     [OPT_MAX_TIME] = {"max-time", 0, "D", "time limit; default 5m"},
     [OPT_MODEL] = {"model", 0, "NAME", "data model: kv (default) or register"},
     [OPT_ORDER] = {"order", 0, NULL,
-	"check the order of revisions in the responses"},
+	"verify the order given by the recorded revisions"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -161,7 +161,10 @@ static const struct program_option check_options[] = {
 static void
 check_usage(FILE *to)
 {
-	fprintf(to, "usage: loadgen check [options] HISTORY\n");
+	fprintf(to,
+	    "usage: loadgen check [options] HISTORY\n"
+	    "For --initial, STATE is 'absent' (no key exists), 'any' (keys\n"
+	    "can have any value), or '=VALUE' (registers start with VALUE).\n");
 	options_print(to, check_options);
 }
 
@@ -207,7 +210,7 @@ parse_check_options(struct check *c, int argc, char **argv)
 	int opt, err;
 
 	c->json = !isatty(STDOUT_FILENO);
-	/* Ignore formats that only other programs support. */
+	/* Ignore the formats that only raftctl supports. */
 	if (output != NULL &&
 	    (output[0] == '\0' || strcmp(output, "raw") == 0 ||
 		strcmp(output, "fields") == 0))
@@ -254,8 +257,8 @@ is_utf8(const struct intern_item *it)
 }
 
 /*
- * Convert an item to a JSON string, which contains the text itself or base64.
- * If the item is NULL, return null.
+ * Convert an item to a JSON string, in base64 if as_b64 is set.  If the item is
+ * NULL, return null.
  */
 static json_t *
 item_json(const struct intern_item *it, bool as_b64)
@@ -687,12 +690,12 @@ check_calls(struct check *c)
 		a.culprit = res.window[res.window_n - 1];
 	/* If a.limit is set, print_result() prints the limit instead. */
 	if (res.verdict == LINCHECK_UNDECIDED)
-		a.why = "too many explanations are possible for calls with "
-			"unknown outcome";
+		a.why = "the calls with unknown outcome allow too many "
+			"combinations to check";
 	return print_result(c, &a);
 }
 
-/* Read and check a folder with a report of etcd's robustness tests. */
+/* Read and check a report directory from etcd's robustness tests. */
 static int
 read_report(struct check *c, int fd)
 {

@@ -24,7 +24,7 @@ static const struct program_option report_options[] = {
     [OPT_OUTPUT] = {"output", 'o', "FILE",
 	"write the page to FILE; '-' is standard output"},
     [OPT_FAULTS] = {"faults", 0, "FILE",
-	"mark the faults that FILE lists (JSON lines)"},
+	"mark the faults from FILE (JSON lines) in charts"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -37,8 +37,8 @@ report_usage(FILE *to)
 }
 
 /*
- * Read the JSON objects of a file, and pass each of them to add().  Error
- * messages call such an object `kind`.
+ * Read the JSON objects of a file, and pass each of them to add().  `kind` is
+ * the name for these objects in error messages.
  */
 static int
 read_values(const char *path, const char *kind, struct report *r,

@@ -29,7 +29,8 @@ struct sweep {
 	/* arguments of --clients, --rate and --html, or NULL */
 	const char *clients, *rate, *html;
 	const char *over; /* the quantity that increases: "clients" or "rate" */
-	/* the page goes to standard output, so print nothing else there */
+	/* true if the HTML page goes to standard output; print nothing else
+	 * there */
 	bool is_page;
 	unsigned count;
 	char step[STEPS_MAX][STEP_LEN_MAX];
@@ -46,11 +47,11 @@ sweep_stop_cb(int sig)
 }
 
 static const struct program_option sweep_options[] = {
-    {"clients", 0, "N,...", "clients per step; default " DEFAULT_CLIENTS},
+    {"clients", 0, "N,...", "client counts; default " DEFAULT_CLIENTS},
     {"rate", 0, "R,...",
-	"operations/s in each step, with " RATE_CLIENTS " clients"},
-    {"html", 0, "FILE", "also write an HTML page, as 'loadgen report' does"},
-    {"time", 0, "D", "length of each measurement; default 3s"},
+	"rates to test, in ops/s; " RATE_CLIENTS " clients by default"},
+    {"html", 0, "FILE", "also write the results to FILE as an HTML page"},
+    {"time", 0, "D", "duration of each measurement; default 3s"},
     {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -59,7 +60,8 @@ static void
 sweep_usage(FILE *to)
 {
 	fputs("usage: loadgen sweep [--clients N,... | --rate R,...] [options]"
-	      "\nsweep also accepts the options of 'loadgen run'.\n",
+	      "\nMeasure once for each client count or rate in the list."
+	      "\nThis command also accepts the options of 'loadgen run'.\n",
 	    to);
 	options_print(to, sweep_options);
 }
@@ -77,8 +79,8 @@ parse_steps(struct sweep *s, const char *list)
 		item = units_item(&rest, &len);
 		if (len == 0 || len >= STEP_LEN_MAX || s->count == STEPS_MAX) {
 			fprintf(stderr,
-			    "loadgen: --%s must be up to %d numbers, separated "
-			    "by commas, not '%s'\n",
+			    "loadgen: --%s must be a comma-separated list of "
+			    "at most %d numbers, not '%s'\n",
 			    s->over, STEPS_MAX, list);
 			return EX_USAGE;
 		}

@@ -17,7 +17,7 @@
 
 #define STATUS_MS 1000
 
-static char *command_line; /* with quotes for a shell; never freed */
+static char *command_line; /* shell-quoted; never freed */
 
 /* Print a word of the command line, with quotes if a shell needs them. */
 static void

@@ -14,7 +14,7 @@
  * options are parsed, because getopt(3) changes the order of the arguments.
  */
 void conditions_save_command(int argc, char **argv);
-/* Return the saved command line with quotes for a shell. */
+/* Return the saved command line, quoted for a shell. */
 json_t *conditions_command(void);
 /* Return the status of each server: an array of {"endpoint", "ok", ...}. */
 json_t *conditions_servers(const char *endpoints);

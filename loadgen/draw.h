@@ -25,9 +25,7 @@
  * number is missing, negative, infinite or at least 1e15.
  */
 double draw_value(const json_t *object, const char *key);
-/*
- * Return a round number that is suitable as the end of a scale for this value.
- */
+/* Round a value up to a number that is suitable as the end of a scale. */
 double draw_round_up(double);
 
 /* Return the position of a value on an axis from 0 to max. */

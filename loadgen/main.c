@@ -18,16 +18,16 @@ struct command {
 };
 
 static const struct command commands[] = {
-    {"run", "[-s ADDR,...] [options]", "put load on a cluster and measure it",
-	cmd_run},
+    {"run", "[-s ADDR,...] [options]",
+	"put load on a cluster and measure throughput and latency", cmd_run},
     {"sweep", "[--clients N,... | --rate R,...] [options]",
-	"measure the latency at increasing load, and draw a curve", cmd_sweep},
+	"measure the latency under increasing load, and plot it", cmd_sweep},
     {"check", "[options] HISTORY",
 	"check whether recorded operations are linearizable", cmd_check},
     {"bench", "steady|failover|snapshot|reconfigure [options]",
-	"start a cluster on this machine and measure it", cmd_bench},
+	"start a cluster on this machine and benchmark it", cmd_bench},
     {"report", "[--faults FILE] -o FILE RUN ...",
-	"draw results of loadgen on an HTML page", cmd_report},
+	"plot the results of run, sweep or bench on an HTML page", cmd_report},
     {NULL, NULL, NULL, NULL},
 };
 

@@ -20,9 +20,9 @@ struct measure {
 /*
  * Put load on the cluster, and write the history and percentile files if the
  * options name them.  Return the result as described in loadgen(1), and set
- * *status to the exit status.  If only writing a file has failed, the result is
- * valid but *status is not 0.  After any other error, print the reason and
- * return NULL.
+ * *status to the exit status.  If the only error is that a file could not be
+ * written, the result is valid but *status is not 0.  After any other error,
+ * print the reason and return NULL.
  */
 json_t *measure(const struct measure *, int *status);
 

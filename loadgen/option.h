@@ -32,10 +32,9 @@ int option_number(const char *name, const char *text, unsigned min,
 FILE *option_create(const char *file);
 
 /*
- * Flush standard output, and print an error if the result could not be
- * written.  If printing has failed, the caller must pass a negative value in
- * `failed`.  Return the exit status.  This is 0 even if the reader has closed
- * the pipe.
+ * Flush standard output, and print an error if the result could not be written.
+ * If printing has failed, the caller must pass a negative value in `failed`.
+ * Return the exit status, which is 0 if the reader has closed the pipe.
  */
 int option_end_output(int failed);
 

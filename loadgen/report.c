@@ -140,8 +140,8 @@ draw_faults(const struct page *g, const json_t *run)
 }
 
 /*
- * Print how long no write succeeded during a fault: the sum and the longest
- * period.  The longest period can extend beyond the fault.
+ * Print the total and the longest time without a successful write during a
+ * fault.  The longest period can extend beyond the fault.
  */
 static void
 put_outage(const struct page *g, const json_t *run, const json_t *f,
@@ -377,7 +377,8 @@ draw_latency(const struct page *g, const json_t *run)
 	draw_axis_x(g->out, g->scale.seconds, " s");
 	draw_faults(g, run);
 	for (size_t i = 0; i < PERCENTILES; i++) {
-		/* results of older versions have only two percentiles */
+		/* results from older versions of loadgen have only two
+		 * percentiles */
 		if (!has_percentile(run, percentiles[i].key))
 			continue;
 		draw_line(g, run, percentiles[i].key, percentiles[i].of, true);

@@ -8,7 +8,9 @@
 
 #define WORD sizeof(uint64_t)
 
-/* Return word i of the filler for this number: the splitmix64 hash of both. */
+/*
+ * Return the i-th word of the filler: the splitmix64 hash of `number` and `i`.
+ */
 static uint64_t
 filler_word(uint64_t number, uint64_t i)
 {

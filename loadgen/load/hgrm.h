@@ -11,7 +11,9 @@
 
 #include "loadgen/load/hist.h"
 
-/* Number of lines from 0 to 50 percent, from 50 to 75, from 75 to 87.5, etc. */
+/*
+ * Number of output lines in each percentile range: 0-50, 50-75, 75-87.5, etc.
+ */
 #define HGRM_TICKS 5
 
 /* Write the histogram with values in milliseconds. */

@@ -137,8 +137,8 @@ hist_steps(const struct hist *h, struct hist_step steps[HIST_STEPS_MAX])
 			assert(n < HIST_STEPS_MAX);
 			steps[n++] = (struct hist_step){.from = from};
 		}
-		/* `from` has HIST_STEPS_BITS + 1 significant bits.  The
-		 * lowest of these bits is the width of the step. */
+		/* `from` has HIST_STEPS_BITS + 1 significant bits.  The value
+		 * of the lowest of these bits is the width of the step. */
 		steps[n - 1].to =
 		    from < 1u << (HIST_STEPS_BITS + 1)
 			? from + 1

@@ -48,7 +48,7 @@ void hist_add(struct hist *, uint64_t ns);
 uint64_t hist_quantile(const struct hist *, double q);
 double hist_mean(const struct hist *);
 
-/* Return the limits of bucket i.  The bucket contains `from`, but not `to`. */
+/* Return the limits of bucket i.  `from` is inclusive and `to` is exclusive. */
 void hist_bucket(unsigned i, uint64_t *from, uint64_t *to);
 
 /*
@@ -63,8 +63,8 @@ struct hist_step {
 	uint64_t count;
 };
 /*
- * Store the steps that are not empty in the array, in ascending order.  Return
- * the number of these steps.
+ * Fill the array with the non-empty steps, in ascending order.  Return the
+ * number of these steps.
  */
 unsigned hist_steps(const struct hist *, struct hist_step[HIST_STEPS_MAX]);
 

@@ -2,8 +2,8 @@
  * load_results.h - count the results of a load, and convert them to a JSON
  * object.
  *
- * Only operations that were due after the warm-up are counted.  Latencies
- * include successful operations only.
+ * Only operations that were scheduled to start after the warm-up are counted.
+ * Latencies include successful operations only.
  */
 #ifndef LOADGEN_LOAD_LOAD_RESULTS_H
 #define LOADGEN_LOAD_LOAD_RESULTS_H
@@ -54,8 +54,8 @@ void tally_release(struct tally *);
 
 void tally_ok(struct tally *, enum work_op, uint64_t latency_ns);
 /*
- * Record a successful write at t seconds.  Call this function also at the end
- * of the run, to record an outage that lasts until then.
+ * Record a successful write at t seconds.  Also call this function at the end
+ * of the run, to record an outage that is still in progress.
  */
 void tally_write(struct tally *, double t);
 void tally_error(struct tally *, enum wire_status);

@@ -12,7 +12,7 @@
 
 #define ID_LEN_MAX 22 /* length of a number and the separator after it */
 
-/* Return letter i of each value that `--values text` creates. */
+/* Return the i-th letter of the filler for `--values text`. */
 static uint8_t
 text_letter(uint32_t i)
 {

@@ -21,7 +21,7 @@
 
 struct op {
 	enum work_op kind;
-	bool second;  /* this is the put of an rmw */
+	bool second;  /* true for the put of a read-modify-write */
 	uint64_t key; /* number of the key */
 	uint64_t id;  /* number of the value to write */
 	uint64_t old; /* cas: number of the expected value */
@@ -35,9 +35,10 @@ struct ops {
 	struct recorder *recorder; /* NULL: no history */
 	uint64_t next_id;
 	uint64_t absent; /* number of gets of missing keys */
-	/* number of cas operations that found another value */
+	/* number of cas operations that found a different value */
 	uint64_t not_swapped;
-	/* for cas: number of the last known value of each key; or NULL */
+	/* for cas: the number in the last known value of each key; can be
+	 * NULL */
 	uint64_t *known;
 	uint8_t *value;	     /* buffer for a value with its filler */
 	uint8_t *old;	     /* buffer for the expected value of a cas */
@@ -68,8 +69,8 @@ void ops_put_request(struct ops *, struct op *, uint32_t msgid,
 /*
  * Interpret the result in a response.  Return WIRE_OK, or WIRE_PROTOCOL_ERROR
  * if the result is invalid.  Set *has_second_part if the operation needs a
- * second request, such as the put of an rmw.  The caller must then call
- * ops_put_request() again.
+ * second request, such as the put of a read-modify-write.  The caller must then
+ * call ops_put_request() again.
  */
 enum wire_status ops_read_response(struct ops *, struct op *,
     struct mp_span result, uint64_t time_ns, bool *has_second_part);
@@ -80,8 +81,8 @@ enum wire_status ops_read_response(struct ops *, struct op *,
 void ops_failed(struct ops *, struct op *, enum wire_status, uint64_t time_ns);
 
 /*
- * Return the value with this number and its filler.  The value is valid until
- * the next call.
+ * Return the value for this number, including the filler.  The value is valid
+ * until the next call.
  */
 struct mp_span ops_value(struct ops *, uint64_t id);
 /* Return the key with this number.  The key is valid until the next call. */

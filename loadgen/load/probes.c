@@ -29,7 +29,7 @@
  */
 #define WAIT_MS 700
 #define NAME_LEN_MAX 128
-/* Maximum number of open puts. */
+/* Maximum number of puts in flight. */
 #define OPEN_MAX 1024
 
 static_assert(OPEN_MAX > CALL_MS / PROBES_EVERY_MS, "each has a place");
@@ -71,12 +71,12 @@ struct probes {
 	unsigned watcher_count, locker_count;
 	pthread_t thread;
 	bool has_thread;
-	/* start and end of the measurement; 0: not yet */
+	/* start and end of the measurement; 0 until that time */
 	_Atomic uint64_t begin_ns, end_ns;
 	/* is_ready: all watches have begun */
 	atomic_bool stop, is_ready;
 
-	/* While the thread is running, only the thread uses the following
+	/* While the thread is running, no other thread uses the following
 	 * members. */
 	struct event_base *base;
 	struct client_set *set;
@@ -239,8 +239,8 @@ watch_cb(const struct client_reply *reply, void *ctx)
 }
 
 /*
- * Start the watch, or continue it after the last reported revision.  The server
- * then reports the changes since this revision late, but none is lost.
+ * Start the watch, or continue it after the last reported revision.  The
+ * changes since that revision then arrive late, but none is lost.
  */
 static void
 restart_watch(struct watcher *w)
@@ -272,8 +272,8 @@ check_watcher(struct watcher *w, uint64_t now)
 static void request_lock(struct locker *);
 
 /*
- * Handle a failed request.  At the next tick, check_locker() releases the lock
- * before it requests the lock again, because the client may still be in the
+ * Handle a failed request.  At the next tick, the locker releases the lock
+ * before requesting it again, because the locker may still be in the lock's
  * queue.
  */
 static void
@@ -414,7 +414,7 @@ lock_cb(const struct client_reply *reply, void *ctx)
 }
 
 /*
- * Request the lock.  If the lease is missing or old, get or renew it first.
+ * Request the lock.  First get a lease if there is none, or renew an old one.
  * lease_cb() then calls this function again.
  */
 static void
@@ -582,8 +582,8 @@ probes_new(const char *endpoints, const char *prefix, unsigned watchers,
 	p->locker_count = lockers;
 	p->zero_ns = now_ns();
 	(void)snprintf(p->key, sizeof(p->key), "%swatched", prefix);
-	/* Each run uses a new lock.  Clients of an earlier run that was killed
-	 * may still be in the queue of their lock. */
+	/* Each run uses a new lock.  If an earlier run was killed, its clients
+	 * may still be queued for the old lock. */
 	(void)snprintf(p->lock, sizeof(p->lock), "%slocked.%llx", prefix,
 	    (unsigned long long)p->zero_ns);
 	p->watcher = calloc(watchers + 1, sizeof(*p->watcher));

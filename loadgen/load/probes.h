@@ -8,11 +8,10 @@
  *
  * Lockers: several clients compete for one lock.  Each client holds the lock
  * for PROBES_EVERY_MS, releases it, and requests it again.  The latency is the
- * time from the release until the next client receives the response that it has
- * the lock.
+ * time from the release until the next client learns that it holds the lock.
  *
- * All these clients run in a thread of their own.  The thread that runs the
- * load calls the functions below.
+ * All these clients share one dedicated thread.  The thread that runs the load
+ * calls the functions below.
  */
 #ifndef LOADGEN_LOAD_PROBES_H
 #define LOADGEN_LOAD_PROBES_H
@@ -24,7 +23,7 @@
 #include "raftctl/wire/errtext.h"
 
 /*
- * Limit for watchers and for lockers.  Each watcher or locker needs a
+ * Maximum number of watchers, and of lockers.  Each watcher or locker needs a
  * connection, and processes can often open only 1024 files.
  */
 #define PROBES_CLIENTS_MAX 500
@@ -47,8 +46,8 @@ int probes_new(const char *endpoints, const char *prefix, unsigned watchers,
  */
 void probes_await(struct probes *, uint32_t limit_ms, const volatile int *stop);
 /*
- * Begin and end the measurement.  The results include the changes that were due
- * and the locks that were released between these two calls.
+ * Begin and end the measurement.  The results cover the puts that were due
+ * between these two calls, and the lock releases in the same period.
  */
 void probes_begin(struct probes *);
 void probes_end(struct probes *);

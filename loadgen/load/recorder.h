@@ -39,7 +39,7 @@ struct record_line {
 	enum record_value kind;
 	struct mp_span value[2];
 	uint64_t rev;	  /* 0: unknown */
-	bool not_swapped; /* a cas found another value */
+	bool not_swapped; /* a cas found a different value */
 };
 
 /*
@@ -49,28 +49,25 @@ struct record_line {
 int recorder_open(const char *path, struct recorder **);
 void recorder_write(struct recorder *, const struct record_line *);
 /*
- * Record a request in a history of complete requests and responses.  `request`
- * is the array that was sent: type, msgid, method and parameters.  Strings that
- * JSON would have to escape are written as {"b64": ...}.
+ * Record a request, for a history of whole calls (see call_history.h).
+ * `request` is the array that was sent: type, msgid, method and parameters.
+ * Strings that JSON would have to escape are written as {"b64": ...}.
  */
 void recorder_request(struct recorder *, uint64_t process, uint64_t time_ns,
     struct mp_span request);
-/*
- * Record the result of a response in a history of complete requests and
- * responses.
- */
+/* Record the result in a response, for a history of whole calls. */
 void recorder_result(struct recorder *, uint64_t process, uint64_t time_ns,
     struct mp_span result);
 /*
- * Record the end of a request without a result in a history of complete
- * requests and responses.  The type is RECORD_FAIL or RECORD_INFO.
+ * Record that a request ended without a result, for a history of whole calls.
+ * The type is RECORD_FAIL or RECORD_INFO.
  */
 void recorder_end(
     struct recorder *, uint64_t process, uint64_t time_ns, enum record_type);
 
 /*
- * Write the rest of the buffer, and free the recorder, which can be NULL.
- * Return 0, or the first error since recorder_open().
+ * Flush the buffer and free the recorder.  The recorder can be NULL.  Return 0,
+ * or the first error since recorder_open().
  */
 int recorder_close(struct recorder *);
 

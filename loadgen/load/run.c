@@ -138,7 +138,7 @@ slot_end(struct run *r, struct run_slot *s, enum wire_status st, uint64_t now)
 			    &r->tally, (double)(now - r->begin_ns) / 1e9);
 	}
 	/* The operation may still take effect, so it remains open in the
-	 * history.  The client therefore continues with another process
+	 * history.  The client therefore continues with a new process
 	 * number. */
 	if (st == WIRE_UNKNOWN || st == WIRE_PROTOCOL_ERROR)
 		s->op.process += r->slot_count;
@@ -325,8 +325,8 @@ pump_closed(struct run *r, uint64_t now)
 }
 
 /*
- * Return a free slot, or NULL.  Use the links in turn, to distribute the load
- * over the servers.
+ * Return a free slot, or NULL.  Use the links round-robin, to distribute the
+ * load over the servers.
  */
 static struct run_slot *
 slot_get_any(struct run *r)
@@ -515,7 +515,7 @@ run_timers(struct run *r, uint64_t now)
 		end_interval(r, now);
 }
 
-/* Give up all open operations. */
+/* Abandon all operations in flight. */
 static void
 abandon_operations(struct run *r, uint64_t now)
 {
@@ -539,8 +539,8 @@ may_finish(struct run *r, uint64_t now)
 }
 
 /*
- * If the run ends during an outage of writes, record this outage.  The outage
- * ends with the measurement, or later if a write was still open then.
+ * If the run ends during a write outage, record this outage.  The outage ends
+ * with the measurement, or later if a write was still in flight at that time.
  */
 static void
 end_outage(struct run *r)

@@ -2,10 +2,10 @@
  * run.h - the engine of `loadgen run`: many clients on a few connections, in
  * one thread.
  *
- * A client can have several operations open at the same time.  Each of them
- * uses a slot of the client.  In a closed loop, a slot sends its next request
- * after each response.  In an open loop, operation k is due at begin + k /
- * rate, even if earlier operations are not complete.  If no slot is free at
+ * A client can have several operations in flight ("open").  Each open operation
+ * uses one of the client's slots.  In a closed loop, a slot sends its next
+ * request after each response.  In an open loop, operation k is due at begin +
+ * k / rate, even if earlier operations are not complete.  If no slot is free at
  * that time, the operation waits.  The latency is measured from the due time,
  * so it includes this wait.
  *
@@ -27,15 +27,15 @@
 /* after a signal, wait up to this time for the responses to open requests */
 #define RUN_FINISH_NS 1000000000u
 /*
- * An open loop starts the due operations together at this interval.  One system
+ * An open loop starts due operations in batches, at this interval.  One system
  * call per operation would take too much processor time from the servers.
  */
 #define RUN_TICK_NS 50000u
 
 struct run_slot {
 	struct op op;
-	/* start of the latency: when the operation was due, or in a closed
-	 * loop, when the slot became free */
+	/* the latency is measured from this time: when the operation was due,
+	 * or in a closed loop, when the slot became free */
 	uint64_t start_ns;
 	uint64_t sent_ns; /* time when the open request was sent */
 	uint64_t end;	  /* end of the request in the stream, see link_end() */
@@ -93,7 +93,7 @@ struct run {
 	 * after run_init(), which clears the structure. */
 	void (*phase_cb)(enum run_phase, void *ctx);
 	void *phase_ctx;
-	char why[128]; /* why the last failed link was closed */
+	char why[128]; /* reason for the last link failure */
 };
 
 /*
@@ -113,10 +113,7 @@ int run_go(struct run *, const volatile int *stop);
 
 /* Return the length of the measurement in seconds. */
 double run_seconds(const struct run *);
-/*
- * Return the number of operations of an open loop that were due but never
- * started.
- */
+/* Return how many operations were due in an open loop but never started. */
 uint64_t run_late(const struct run *);
 
 #endif

@@ -61,50 +61,51 @@ enum {
 
 static const struct program_option run_options[] = {
     [OPT_ENDPOINTS] = {"endpoints", 's', "ADDR,...",
-	"addresses of the servers; default RAFT_ENDPOINTS"},
+	"server addresses; default $RAFT_ENDPOINTS"},
     [OPT_GROUP] = {"group", 'g', "GROUP",
-	"name or number of the group; default RAFT_GROUP"},
+	"Raft group name or number; default $RAFT_GROUP"},
     [OPT_CLIENTS] = {"clients", 0, "N", "number of clients; default 1"},
     [OPT_PIPELINE] = {"pipeline", 0, "N",
-	"maximum unanswered requests per client; default 1"},
+	"maximum requests in flight per client; default 1"},
     [OPT_CONNECTIONS] = {"connections", 0, "N",
-	"connections that the clients share; default 16"},
+	"connections shared by all clients; default 16"},
     [OPT_RATE] = {"rate", 0, "R", "start R operations per second (open loop)"},
-    [OPT_TIME] = {"time", 0, "D", "length of the measurement; default 10s"},
-    [OPT_OPS] = {"ops", 0, "N", "measure N operations instead of a fixed time"},
+    [OPT_TIME] = {"time", 0, "D", "duration of the measurement; default 10s"},
+    [OPT_OPS] = {"ops", 0, "N",
+	"measure exactly N operations; overrides --time"},
     [OPT_WARMUP] = {"warmup", 0, "D",
-	"length of warm-up; default 1s, or 0s with --ops"},
+	"warm-up time; default 1s, or 0s with --ops"},
     [OPT_TIMEOUT] = {"timeout", 0, "D",
 	"time limit for each operation; default 5s"},
     [OPT_MIX] = {"mix", 0, "OP=N,...",
-	"operations and shares; default put=50,get=50"},
+	"weight of each operation; default put=50,get=50"},
     [OPT_PRESET] = {"preset", 0, "NAME",
 	"YCSB workload, ycsb-a to ycsb-f; implies --load"},
     [OPT_DIST] = {"dist", 0, "NAME",
-	"key choice: uniform (default), zipf, seq, latest"},
+	"key distribution (see below); default uniform"},
     [OPT_KEYS] = {"keys", 0, "N", "number of keys; default 100000"},
     [OPT_PREFIX] = {"prefix", 0, "TEXT",
-	"beginning of each key, before its number"},
+	"prefix of the generated keys; default empty"},
     [OPT_VALUE_SIZE] = {"value-size", 0, "SIZE",
 	"size of each value; default 256 bytes"},
     [OPT_VALUES] = {"values", 0, "KIND",
 	"content of the values: random (default) or text"},
     [OPT_WATCHERS] = {"watchers", 0, "N",
-	"also measure how fast N watchers receive changes"},
+	"also measure watch latency with N watchers"},
     [OPT_LOCKERS] = {"lockers", 0, "N",
-	"also measure how fast N clients take over a lock"},
+	"also measure lock handover time among N clients"},
     [OPT_LOAD] = {"load", 0, NULL, "store every key once before the warm-up"},
     [OPT_READ] = {"read", 0, "MODE",
-	"reads: linearizable (default), lease or stale"},
+	"read mode: linearizable (default), lease or stale"},
     [OPT_TARGET] = {"target", 0, "WHICH",
 	"servers to connect to: any (default) or leader"},
     [OPT_SEED] = {"seed", 0, "N", "seed of all random choices; default 1"},
     [OPT_HISTORY] = {"history", 0, "FILE",
-	"record all operations for 'loadgen check'"},
+	"record all operations in FILE for 'loadgen check'"},
     [OPT_HGRM] = {"hgrm", 0, "FILE",
-	"write latencies in the format of HdrHistogram"},
+	"write latencies to FILE in HdrHistogram format"},
     [OPT_PROGRESS] = {"progress", 0, "FORMAT",
-	"progress messages: text (default), json or none"},
+	"progress output: text (default), json or none"},
     [OPT_JSON] = {"json", 'j', NULL, "same as -o json"},
     [OPT_OUTPUT] = {"output", 'o', "FORMAT",
 	"format of the result: text or json"},
@@ -117,9 +118,12 @@ run_usage(FILE *to)
 {
 	fprintf(to, "usage: loadgen run [-s ADDR,...] [-g GROUP] [options]\n");
 	options_print(to, run_options);
-	fputs("Operations of --mix: put get delete cas append insert scan rmw\n"
-	      "  ifrev range txn publish consume lock lease watch\n"
-	      "Operations of --mix for stream groups: produce fetch trim\n",
+	fputs(
+	    "Operations for --mix: put get delete cas append insert scan rmw\n"
+	    "  ifrev range txn publish consume lock lease watch\n"
+	    "Operations for --mix on stream groups: produce fetch trim\n"
+	    "Distributions for --dist: uniform, zipf (a few hot keys),\n"
+	    "  seq (sequential), latest (mostly the newest keys)\n",
 	    to);
 }
 
@@ -445,8 +449,10 @@ check_files(const struct run_options *o)
 		return EX_USAGE;
 	}
 	if (o->watchers + o->lockers > 0 && work_needs_calls(&o->work)) {
-		fprintf(stderr, "loadgen: with this --mix, --history cannot be "
-				"combined with --watchers or --lockers\n");
+		fprintf(stderr,
+		    "loadgen: --history cannot be combined with --watchers or "
+		    "--lockers if --mix contains ifrev, range, txn, publish, "
+		    "consume, lock, lease or watch\n");
 		return EX_USAGE;
 	}
 	return -1;

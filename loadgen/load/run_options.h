@@ -27,7 +27,7 @@ enum run_output { RUN_OUTPUT_TEXT, RUN_OUTPUT_JSON, RUN_OUTPUT_AUTO };
 struct run_options {
 	const char *endpoints;
 	uint32_t clients;
-	uint32_t pipeline;    /* maximum number of open operations per client */
+	uint32_t pipeline;    /* maximum operations in flight per client */
 	uint32_t connections; /* number of connections that all clients share */
 	double rate;	      /* operations per second, 0: closed loop */
 	uint64_t time_ms;
@@ -59,8 +59,8 @@ extern const char *const run_values_names[RUN_VALUES_KINDS];
  */
 int run_options_parse(int argc, char **argv, struct run_options *);
 /*
- * Return true if the history or the percentile file is standard output.  In
- * this case, the caller must not print the result to standard output.
+ * Return true if the history or the percentiles go to standard output.  In this
+ * case, the caller must not print the result to standard output.
  */
 bool run_options_fill_stdout(const struct run_options *);
 /*

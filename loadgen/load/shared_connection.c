@@ -206,8 +206,8 @@ finish_connect(struct link *l)
 }
 
 /*
- * Check the response to hello.  An older server has only group 1 and does not
- * report the group.
+ * Check the response to hello.  A server version without support for groups
+ * does not report the group.
  */
 static void
 check_group(struct link *l, const struct frame *f)

@@ -2,11 +2,11 @@
  * shared_connection.h - a connection that several clients of a load share.
  *
  * A load does not use the client library.  The library allocates memory for
- * each call, copies the parameters, and manages deadlines and retries.  This
- * would take too much processor time from servers on the same machine.  A link
- * writes requests directly into its output buffer, and sends the buffer once
- * per iteration of the loop.  The link passes responses to a callback without
- * copying them.
+ * each call, copies the parameters, and manages deadlines and retries.  That
+ * overhead would take too much processor time from servers on the same machine.
+ * A link (one such connection) writes requests directly into its output buffer,
+ * and sends the buffer once per iteration of the loop.  The link passes
+ * responses to a callback without copying them.
  *
  * When a connection fails, the link calls down_cb once, and then connects to
  * the next address.  With leader_only, the link requests the role of each
@@ -67,16 +67,16 @@ struct link {
 	int fd;
 	unsigned endpoint; /* index of the current address */
 	unsigned failures; /* number of consecutive failures */
-	/* LINK_CLOSED: time to connect; while connecting: time to give up */
+	/* in LINK_CLOSED, when to connect; while connecting, when to give up */
 	uint64_t retry_ns;
-	bool wants_write; /* the buffer of the kernel is full */
+	bool wants_write; /* the socket's send buffer is full */
 	struct frame_reader in;
 	struct mp_buf out;
 	size_t out_sent;
 	/* number of bytes that the kernel has accepted on this and all earlier
 	 * connections */
 	uint64_t sent;
-	char why[128]; /* reason of the last failure */
+	char why[128]; /* reason for the last failure */
 };
 
 void link_init(struct link *, struct link_set *, unsigned index);
@@ -89,8 +89,8 @@ void link_tick(struct link *, uint64_t now_ns);
 /* Send the output buffer. */
 void link_flush(struct link *);
 /*
- * Return the end of the output buffer as a position in the stream of all bytes
- * of this link.
+ * Return the position of the end of the output buffer, counted in bytes over
+ * all connections of this link.
  */
 uint64_t link_end(const struct link *);
 /*

@@ -13,8 +13,9 @@
 #define CONSUME_MAX 50u
 
 /*
- * Return a pointer to the last known revision of a key.  Inserted keys share
- * the entries of the initial keys, because the array has only these entries.
+ * Return a pointer to the last known revision of a key.  The array has entries
+ * only for the initial keys, so keys that are inserted later share these
+ * entries.
  */
 static uint64_t *
 rev_of(struct ops *o, uint64_t key)
@@ -213,8 +214,8 @@ put_lock(struct ops *o, struct op *op, uint32_t msgid, struct mp_buf *out)
 }
 
 /*
- * Write the next step of a lease.  Each lease has a new key that no other
- * client uses, because a second put of the key would end the lease.
+ * Write the next request of a lease operation.  Each lease has a new key that
+ * no other client uses, because a second put of the key would end the lease.
  */
 static void
 put_lease(struct ops *o, struct op *op, uint32_t msgid, struct mp_buf *out)
@@ -325,7 +326,7 @@ save_txn_rev(struct ops *o, const struct op *op, const struct mp_map *m)
 
 /*
  * Save the key of the last record as the position in the topic.  At the end of
- * the topic, sometimes change to another topic.
+ * the topic, sometimes switch to another topic.
  */
 static int
 save_position(struct ops *o, struct op *op, const struct mp_map *m)

@@ -2,10 +2,10 @@
  * store_ops.h - operations that concern several keys, topics, locks or leases:
  * conditions on revisions, ranges, transactions, and watches.
  *
- * Each operation is one request with its response.  Several operations are
- * necessary to take, use and release a lock.  The same applies to leases,
- * topics and watches.  Between these operations, struct call_state stores the
- * lock, the lease and the read positions of the client.
+ * Each operation is one request with its response.  Taking, using and releasing
+ * a lock needs several operations, and so does using a lease, a topic or a
+ * watch.  Between these operations, struct call_state stores the lock, the
+ * lease and the read positions of the client.
  */
 #ifndef LOADGEN_LOAD_STORE_OPS_H
 #define LOADGEN_LOAD_STORE_OPS_H
@@ -37,7 +37,8 @@ struct call_hold {
 	uint64_t key;
 	uint64_t token; /* token of the lock */
 	uint64_t lease; /* number of the lease, 0: unknown */
-	/* remaining writes with the lock, or renewals of the lease */
+	/* number of remaining writes under the lock, or of remaining lease
+	 * renewals */
 	unsigned uses;
 };
 

@@ -132,8 +132,8 @@ advance_producer(struct ops *o, struct op *op, const struct mp_map *m)
 	w->is_open = false;
 	w->seq += w->count;
 	w->left--;
-	/* The server expected another sequence number, so get a new producer
-	 * number. */
+	/* The server expected a different sequence number, so get a new
+	 * producer number. */
 	if (!succeeded) {
 		o->not_swapped++;
 		w->producer = 0;
@@ -224,7 +224,8 @@ choose_start(struct ops *o, struct stream_reader *r, struct mp_cur *topics)
 	    mp_get(&topic, "partitions", &parts) < 0 ||
 	    mp_read_array(&parts, &n) < 0)
 		return -1;
-	/* The server lists topics by prefix, so this can be another topic. */
+	/* The server lists topics by prefix, so the result can be a different
+	 * topic. */
 	if (n == 0 || name.len != want.len ||
 	    memcmp(name.p, want.p, want.len) != 0)
 		return 0;
@@ -243,7 +244,7 @@ choose_start(struct ops *o, struct stream_reader *r, struct mp_cur *topics)
 
 /*
  * Save the offset after the last entry as the position.  At the end of the
- * partition, sometimes change to another partition.
+ * partition, sometimes switch to another partition.
  */
 static int
 save_offset(struct ops *o, struct stream_reader *r, struct mp_cur *entries)

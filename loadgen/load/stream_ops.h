@@ -28,9 +28,10 @@ struct stream_writer {
 	enum stream_mode mode;
 	unsigned left; /* remaining appends to this partition */
 	uint64_t topic, partition;
-	uint64_t producer, epoch, seq; /* producer 0: not assigned yet */
-	/* number of the first value of the current batch, and number of its
-	 * records */
+	/* `producer` is 0 until it is assigned */
+	uint64_t producer, epoch, seq;
+	/* for the current batch: the ID of its first value, and its record
+	 * count */
 	uint64_t id, count;
 	/* the outcome of the current batch is unknown: repeat it */
 	bool is_open;

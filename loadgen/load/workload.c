@@ -13,9 +13,9 @@
 
 #define SHARE_MAX 1000000u
 /*
- * zeta(n) is a sum of n terms.  Only this number of terms is added exactly.  An
- * integral approximates the rest, because billions of terms would take too
- * long.
+ * zeta(n) is a sum of n terms.  Only the first ZETA_TERMS terms are added
+ * exactly.  An integral approximates the rest, because billions of terms would
+ * take too long.
  */
 #define ZETA_TERMS 1000000u
 
@@ -182,7 +182,7 @@ work_parse_preset(const char *text, struct work_options *o, struct errtext *et)
 	return errtext(et, -EINVAL, "no such preset: '%s'", text);
 }
 
-/* Return the next number of splitmix64, which fills the initial state. */
+/* Return the next splitmix64 number.  These numbers seed the main generator. */
 static uint64_t
 splitmix64(uint64_t *x)
 {

@@ -49,7 +49,7 @@ enum work_dist {
 #define WORK_SCAN_MAX 100
 #define WORK_RANGE_MAX 20
 #define WORK_KEYS_MAX 10000000000u
-#define WORK_ZIPF_THETA 0.99 /* the exponent of YCSB */
+#define WORK_ZIPF_THETA 0.99 /* the exponent that YCSB uses */
 
 struct work_options {
 	unsigned share[WORK_OPS]; /* relative frequency of each operation */
@@ -73,7 +73,7 @@ bool work_writes(const struct work_options *);
 bool work_op_writes(enum work_op);
 /* Return true if the mix has operations for stream groups. */
 bool work_has_streams(const struct work_options *);
-/* Return true if the mix has operations for groups with keys. */
+/* Return true if the mix has operations for key-value groups. */
 bool work_has_keys(const struct work_options *);
 /*
  * Return true if the history must contain complete requests and responses.

@@ -26,10 +26,11 @@ struct writer {
 	pthread_t thread;
 	bool runs;
 	uint32_t stall_ms; /* 0: the default of the client library */
-	char *endpoints;   /* each writer begins with another address */
+	char *endpoints;   /* each writer starts with a different address */
 	uint8_t *acked;	   /* one bit per key: the put was acknowledged */
 	uint64_t cap, next;
-	/* when the first put that began after the mark succeeded, or 0 */
+	/* time of the first success among the puts that began after the mark
+	 * (see writers_mark()), or 0 */
 	uint64_t after_ns;
 	struct writers_count count;
 };
@@ -44,8 +45,8 @@ struct writers {
 	pthread_mutex_t lock;
 	bool end;
 	uint64_t mark_ns;
-	/* time of the last acknowledged put of all writers, and longest time
-	 * between two of these puts */
+	/* over all writers: time of the last acknowledged put, and longest gap
+	 * between two acknowledged puts */
 	uint64_t last_ok_ns, gap_ns;
 	struct writer writer[];
 };

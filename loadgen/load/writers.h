@@ -2,9 +2,9 @@
  * writers.h - clients that write while leaders fail, and a check that no
  * acknowledged write is lost.
  *
- * Each writer is a thread with its own client.  The writer puts one new key
- * after the other, and records which puts were acknowledged.  writers_check()
- * reads all keys again.
+ * Each writer is a thread with its own client.  The writer puts new keys, one
+ * at a time, and records which puts were acknowledged.  writers_check() reads
+ * all keys again.
  */
 #ifndef LOADGEN_LOAD_WRITERS_H
 #define LOADGEN_LOAD_WRITERS_H
@@ -15,7 +15,7 @@
 
 #define WRITERS_MAX 256
 #define WRITERS_PROBE_MS 100
-#define WRITERS_READ_MS 30000 /* limit for the check */
+#define WRITERS_READ_MS 30000 /* time limit for writers_check() */
 
 struct writers;
 
