@@ -168,14 +168,14 @@ fault_begin(const struct lab *lab, int argc, char *const argv[],
 	s.next_id++;
 	ret = journal_put(&s, f, et);
 	if (ret < 0) {
-		/* the file in the journal can exist even if its sync failed, so
+		/* the journal file may exist even though its sync failed, so
 		 * delete it */
 		(void)journal_drop(&s, f, NULL);
 		goto out;
 	}
 	ret = f->kind->apply(&s, f, et);
-	/* apply() has stored in the fault what undo() needs, so write the fault
-	 * to the journal again */
+	/* apply() has added the data for undo() to the fault, so update the
+	 * journal */
 	if (ret == 0)
 		ret = journal_put(&s, f, et);
 	if (ret < 0) {

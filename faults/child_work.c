@@ -26,8 +26,9 @@ signal_cb(int number)
 }
 
 /*
- * Run the work in the child; does not return.  The child has a session of its
- * own, so that the terminal sends ^C only to the parent, which forwards it.
+ * Run the work in the child; does not return.  The child runs in its own
+ * session, so that the terminal sends ^C only to the parent.  The parent
+ * forwards the signal.
  */
 static void
 do_work(int (*work)(void *), void *ctx, pid_t parent, const sigset_t *mask)

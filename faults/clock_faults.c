@@ -105,10 +105,10 @@ end_server(pid_t pid, uint64_t start)
 }
 
 /*
- * Write the environment that loads the library.  The loader splits LD_PRELOAD
- * at blanks and colons, but LD_LIBRARY_PATH only at colons.  If the path of the
- * library contains a blank, write the directory to LD_LIBRARY_PATH and only the
- * file name to LD_PRELOAD.
+ * Write the environment variables that preload the library.  The loader splits
+ * LD_PRELOAD at spaces and colons, but LD_LIBRARY_PATH only at colons.  If the
+ * path of the library contains a space, write the directory to LD_LIBRARY_PATH
+ * and only the file name to LD_PRELOAD.
  */
 static int
 print_env(FILE *to, const char *shim, const char *word)

@@ -3,11 +3,12 @@
  * of all steps and their results.
  *
  * The cluster is a lab of raftlab(1) in a temporary directory, with three
- * voters and two learners.  Another process, the keeper, is connected to this
- * process by a pipe.  When this process exits, or is killed, the pipe closes,
- * and the keeper removes the servers and files.
+ * voters and two learners.  A pipe connects the calling process to a cleanup
+ * process, the keeper.  When the calling process exits or is killed, the pipe
+ * closes, and the keeper removes the servers and files.
  *
- * Reads and writes of the key are recorded in the format of loadgen-history(5).
+ * The demonstration uses a single key.  Its reads and writes are recorded in
+ * the format of loadgen-history(5).
  */
 #ifndef FAULTS_DEMO_CLUSTER_H
 #define FAULTS_DEMO_CLUSTER_H
@@ -38,7 +39,8 @@ struct demo_cluster {
 	pid_t keeper;
 	FILE *history;
 	unsigned ops, count;
-	unsigned failed; /* number of the failed step, from 1; 0: none failed */
+	/* number of the failed step, starting at 1; 0 if no step failed */
+	unsigned failed;
 	struct demo_step step[DEMO_STEPS_MAX];
 	char acknowledged[32]; /* last acknowledged value */
 	char read[32];	       /* last value that was read */
@@ -48,7 +50,7 @@ struct demo_cluster {
 struct demo_verdict {
 	bool is_linearizable;
 	char why[256];	 /* reason that `loadgen check` gives for a violation */
-	unsigned states; /* number of different states at the end */
+	unsigned states; /* number of distinct server states at the end */
 	uint64_t term;	 /* term with two leaders, or 0 */
 	unsigned leader[2];
 };
@@ -61,7 +63,7 @@ int demo_open(
     struct demo_cluster *, const char *const raftd_args[], struct errtext *);
 void demo_close(struct demo_cluster *);
 
-/* Run a command of raftlab such as "kill 3 4 5".  Return 0 or -EIO. */
+/* Run a raftlab command such as "kill 3 4 5".  Return 0 or -EIO. */
 int demo_raftlab(struct demo_cluster *, const char *words);
 /*
  * Make this server the leader, and wait until all servers have its log.  Return
@@ -69,14 +71,15 @@ int demo_raftlab(struct demo_cluster *, const char *words);
  */
 int demo_make_leader(struct demo_cluster *, unsigned id);
 /*
- * Let raftctl send a command to server `at`, and return the exit status of
+ * Run raftctl to send a command to server `at`, and return the exit status of
  * raftctl.  `words` are the arguments, and `what` describes the step.
  */
 int demo_raftctl(struct demo_cluster *, unsigned at, const char *what,
     const char *const words[]);
 /*
- * Wait up to a few seconds until one of the servers `ids` is the leader and all
- * of them have its log.  Return the ID of the leader, or 0 after a timeout.
+ * Wait up to a few seconds until one of the servers `ids` is the leader and the
+ * others have the leader's log.  Return the ID of the leader, or 0 after a
+ * timeout.
  */
 unsigned demo_leader(struct demo_cluster *, const char *ids);
 void demo_put(struct demo_cluster *, const char *ids, const char *value);

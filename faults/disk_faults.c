@@ -2,8 +2,9 @@
  * disk_faults.c - faults of a server's disk.
  *
  * With `raftlab up --disk`, the disk of each server is a FUSE file system that
- * accepts orders: see faults/disk/disk_orders.h.  Without such disks, the
- * faults `slow` and `eio` use strace(1) to change system calls of the server.
+ * accepts commands, see faults/disk/disk_orders.h.  Without such disks, the
+ * faults `slow` and `eio` use strace(1) to delay the server's system calls or
+ * make them fail.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -277,8 +278,8 @@ lose_power(struct lab_faults *s, struct fault *f, enum disk_what what)
 	ret = journal_put(s, f, NULL);
 	if (ret < 0)
 		return ret;
-	/* Suspend the server before its disk fails, so that it cannot report
-	 * the errors to clients or other servers. */
+	/* Suspend the server before its disk fails, so that the server cannot
+	 * report the errors to clients or other servers. */
 	if (kill(f->target, SIGSTOP) < 0)
 		return -errno;
 	ret = send_order(s, f, &o);
@@ -357,7 +358,8 @@ strace_body(const struct lab_faults *s, const struct fault *f)
 		    child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR)
 			continue;
 		/* helper_stop() also sends SIGTERM to strace, which then
-		 * detaches from the server.  end_cb() waits for this. */
+		 * detaches from the server.  end_cb() waits for strace to
+		 * exit. */
 	} while (!proc_is(target, start));
 }
 

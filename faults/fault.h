@@ -4,14 +4,14 @@
  * struct lab_faults contains a lab and its active faults.  A fault is written
  * to the journal before it begins, and removed from the journal after it has
  * ended.  Any process that reads the journal can therefore end all faults, even
- * if the process that caused them has died.  Undo functions are idempotent, and
- * do nothing for a fault that did not begin.
+ * if the process that injected them has died.  Undo functions are idempotent,
+ * and do nothing for a fault that did not begin.
  *
  * Each kind of fault has a row in the table of kinds.c.  Network faults are
  * applied together: net_render() creates all firewall rules from the journal.
  *
- * Threads: one.  faults_lock() prevents other processes from changing the
- * faults of the lab.
+ * These functions are not thread-safe.  faults_lock() prevents other processes
+ * from changing the faults of the lab.
  */
 #ifndef FAULTS_FAULT_H
 #define FAULTS_FAULT_H
@@ -49,13 +49,13 @@ struct kind {
 	const char *args;
 	const char *help;
 	enum undo_order order;
-	/* affects the process of fault.server; a server can have only one such
-	 * fault */
+	/* the fault affects the process of fault.server; a server can have only
+	 * one such fault */
 	bool hits_process;
 	int (*parse)(const struct lab *, struct fault *, int argc,
 	    char *const argv[], struct errtext *);
-	/* apply() can be called again for an active fault, and undo() for a
-	 * fault that has ended. */
+	/* apply() can be called again for an active fault, and undo() can be
+	 * called for a fault that has ended. */
 	int (*apply)(struct lab_faults *, struct fault *, struct errtext *);
 	int (*undo)(struct lab_faults *, struct fault *, struct errtext *);
 };
@@ -67,7 +67,7 @@ struct fault {
 	unsigned server;    /* ID of the affected server, or 0 */
 	uint64_t since_ms, until_ms;
 	uint64_t delay_us, jitter_us, ppm, rate_bits;
-	bool by_port;	/* affects only packets to the port for servers */
+	bool by_port;	/* affects only packets to the peer port */
 	bool same_boot; /* the fault began after the last boot of the machine */
 	bool ending;	/* the fault is ending; net_render() ignores it */
 	pid_t target;	/* process of the affected server */
@@ -99,17 +99,17 @@ void faults_unlock(struct lab_faults *);
 
 /*
  * Begin the fault "KIND ARGS...", and print its event.  for_ms is the planned
- * duration; 0: no end.  is_owned means that this process will end the fault.
- * After an error, nothing has changed.  -EINVAL: invalid arguments.  -EPERM:
- * needs root or --really.  -EBUSY: not possible now.  -ENOTSUP: not supported
- * by this lab or kernel.
+ * duration, or 0 if the fault has no planned end.  is_owned means that this
+ * process will end the fault.  After an error, nothing has changed.  -EINVAL:
+ * invalid arguments.  -EPERM: needs root or --really.  -EBUSY: not possible
+ * now.  -ENOTSUP: not supported by this lab or kernel.
  */
 int fault_begin(const struct lab *, int argc, char *const argv[],
     uint64_t for_ms, bool is_owned, uint64_t *id, struct errtext *);
 /* Check the arguments of a fault without beginning it. */
 int fault_check(
     const struct lab *, int argc, char *const argv[], struct errtext *);
-/* End a fault.  Return 0 also if it has already ended. */
+/* End a fault.  If the fault has already ended, return 0. */
 int fault_end(const struct lab *, uint64_t id, struct errtext *);
 /* Select faults by these fields; 0 and NULL match all. */
 struct fault_filter {
@@ -124,8 +124,8 @@ int fault_end_all(const struct lab *, const struct fault_filter *, bool sweep,
 /* Remove the firewall rules of a deleted lab, see lab_open_deleted(). */
 int fault_remove_rules(const struct lab *, struct errtext *);
 /*
- * Return the JSON object that users see.  If until_ms is 0, its member "until"
- * is null.
+ * Return the fault as a JSON object for output.  If until_ms is 0, the member
+ * "until" is null.
  */
 json_t *fault_json(const struct fault *, uint64_t until_ms);
 
@@ -140,7 +140,10 @@ int journal_drop(
 /* Print an event and append it to DIR/faults/events. */
 void journal_event(
     const struct lab_faults *, const struct fault *, uint64_t until);
-/* Set `path` to DIR/faults/ID.fault, which exists until the fault has ended. */
+/*
+ * Set `path` to DIR/faults/ID.fault.  This file exists until the fault has
+ * ended.
+ */
 void fault_path(
     const struct lab_faults *, const struct fault *, char path[PATH_MAX]);
 /* Set `path` to DIR/faults/NAME. */
@@ -154,25 +157,25 @@ const struct kind *kind_by_name(const char *);
 /* Parse a percentage such as "0.5%" into parts per million. */
 int parse_percent(const char *, uint64_t *ppm, struct errtext *);
 /*
- * Return -EINVAL with the syntax of the fault if the number of arguments is
- * wrong.
+ * If the number of arguments is wrong, return -EINVAL with a message that shows
+ * the syntax of the fault.
  */
 int parse_count(
     const struct fault *, int argc, int least, int most, struct errtext *);
 
 /*
  * Reset the connections between the servers.  Otherwise, a connection that was
- * blocked for a long time recovers only when TCP tries again.  This function
- * and the following ones are in network_faults.c.
+ * blocked for a long time recovers only at the next TCP retransmission.  This
+ * function and the following ones are in network_faults.c.
  */
 int net_reset(const struct lab *, struct errtext *);
-/* Replace the firewall rules of the lab by those for its active faults. */
+/* Regenerate the lab's firewall rules from the active faults. */
 int net_render(struct lab_faults *, struct errtext *);
 /* Check that network faults are possible in this lab. */
 int net_usable(const struct lab *, struct errtext *);
 /* Check that firewall rules affect packets between the servers. */
 int net_filters(const struct lab *, struct errtext *);
-/* Check that firewall rules affect packets of clients. */
+/* Check that firewall rules affect client traffic. */
 int net_clients(const struct lab *, struct errtext *);
 /*
  * Remove all firewall rules of this lab, even those that are not in the
@@ -209,8 +212,9 @@ int helper_start(struct lab_faults *, struct fault *,
     struct errtext *);
 void helper_stop(struct fault *);
 /*
- * Wait until the server is running, and return its PID.  Only helpers call this
- * function: it exits if the fault has ended.
+ * Wait until the server is running, and return its PID.  If the fault has
+ * ended, the calling process exits, so only helper processes may call this
+ * function.
  */
 pid_t helper_wait_server(
     const struct lab_faults *, const struct fault *, uint64_t *start);

@@ -48,34 +48,35 @@ static int cmd_nemesis(struct options *, int, char **);
 static int cmd_repro(struct options *, int, char **);
 
 static const struct command commands[] = {
-    {"resume", "N", "continue a suspended server", cmd_resume},
+    {"resume", "N", "resume server N if it is paused", cmd_resume},
     {"restart", "N",
 	"start server N if it was killed or stopped, otherwise restart it",
 	cmd_restart},
     {"heal", "[--reset] [--all | ID ...]",
 	"end all faults, or only the faults with these IDs", cmd_heal},
-    {"list", "", "list active faults; exit status 1 if there are any",
+    {"list", "", "list the active faults; exit with status 1 if there are any",
 	cmd_list},
-    {"probe", "", "show which faults this lab supports, and their mechanisms",
+    {"probe", "", "show which faults the lab supports and how each is injected",
 	cmd_probe},
-    {"run", "[--dry-run] FILE", "run a scenario from a file", cmd_run},
+    {"run", "[--dry-run] FILE",
+	"run the scenario (a timed list of faults) in FILE", cmd_run},
     {"nemesis", "--seed S --for D [--kinds K,...] [--dry-run]",
-	"generate a random scenario and run it", cmd_nemesis},
+	"generate a random scenario of duration D and run it", cmd_nemesis},
     {"repro", "early-vote|no-joint [--rounds N] [-j]",
-	"show how an unsafe mode of raftd loses a write", cmd_repro},
+	"demonstrate how raftd loses a write with an unsafe option", cmd_repro},
     {NULL, NULL, NULL, NULL},
 };
 
 static const struct program_option options[] = {
     {"lab", 'd', "DIR", "directory of the lab (default $RAFT_LAB)"},
     {"for", 0, "TIME", "end the fault after this time, such as 10s"},
-    {"really", 0, NULL, "allow faults at addresses other than loopback"},
-    {"all", 0, NULL, "heal: also remove firewall rules without a fault"},
-    {"reset", 0, NULL, "heal: reset connections between the servers"},
-    {"seed", 0, "NUMBER", "nemesis: seed of the random scenario"},
-    {"kinds", 0, "KINDS", "nemesis: kinds of faults, see below"},
-    {"dry-run", 0, NULL, "print the scenario, do not run it"},
-    {"rounds", 0, "N", "repro: number of repetitions (default 1)"},
+    {"really", 0, NULL, "allow network faults on non-loopback addresses"},
+    {"all", 0, NULL, "with heal: also remove leftover firewall rules"},
+    {"reset", 0, NULL, "with heal: also reset inter-server connections"},
+    {"seed", 0, "NUMBER", "with nemesis: random seed (default 0)"},
+    {"kinds", 0, "KINDS", "with nemesis: faults to choose from (see below)"},
+    {"dry-run", 0, NULL, "print the scenario instead of running it"},
+    {"rounds", 0, "N", "with repro: number of repetitions (default 1)"},
     {"json", 'j', NULL, "print JSON even on a terminal"},
     {"help", 'h', NULL, "print this help"},
     {"version", 0, NULL, "print the version"},
@@ -105,11 +106,14 @@ usage(FILE *to)
 	    to);
 	options_print(to, options);
 	(void)fputs(
-	    "\nWithout --for, a fault lasts until 'faults heal'.\n"
-	    "KINDS: network, process, disk, members, clients, or names of\n"
-	    "faults, separated by commas.\n"
-	    "LINKS: N (all packets that N sends), A>B (one direction), or\n"
-	    "A,B|C,D (both directions). One side can be 'clients'.\n\n",
+	    "\nA lab is a test cluster that was started with 'raftlab up'.\n"
+	    "Without --for, a fault lasts until you run 'faults heal'.\n"
+	    "KINDS is a comma-separated list of fault names or categories.\n"
+	    "The categories are network, process, disk, members and clients.\n"
+	    "LINKS selects packets: N (sent by server N), A>B (from A to B),\n"
+	    "or A,B|C,D (between two groups of servers, in both directions).\n"
+	    "In LINKS, the word 'clients' can replace the servers on one "
+	    "side.\n\n",
 	    to);
 	for (const struct kind *k = kinds; k->name != NULL; k++)
 		(void)fprintf(
@@ -159,8 +163,7 @@ open_lab(struct options *o, const char *command, int *status)
 	struct errtext et = {""};
 	int ret = lab_open(&o->lab, o->lab_dir, &et);
 
-	/* The lab may have been deleted although its firewall rules still
-	 * exist. */
+	/* The firewall rules of a deleted lab may still exist. */
 	if (ret == -ENOENT && o->all && strcmp(command, "heal") == 0 &&
 	    lab_open_deleted(&o->lab, o->lab_dir) == 0)
 		ret = 0;
@@ -493,8 +496,8 @@ check_action(const struct lab *lab, const struct action *a, struct errtext *et)
 }
 
 /*
- * Add the server that a member change will create, so that later actions can
- * use its ID.
+ * Add the server that a membership change will create, so that later actions
+ * can use its ID.
  */
 static void
 expect_server(struct lab *lab, const char *kind)
@@ -532,7 +535,7 @@ cmd_run(struct options *o, int argc, char **argv)
 
 	if (argc != 1)
 		return fail_usage(
-		    "run: expected one file with a scenario", NULL);
+		    "run: expected exactly one scenario file", NULL);
 	ret = text_load(argv[0], PLAN_TEXT_MAX, &text, &len, &et);
 	if (ret < 0 && ret != -EBADMSG && ret != -EIO && ret != -EFBIG) {
 		(void)fprintf(stderr, "faults: %s\n", et.text);
@@ -595,8 +598,8 @@ do_repro(void *ctx)
 }
 
 /*
- * Run the demonstration in a child process.  Its cluster is removed when the
- * child exits.
+ * Run the demonstration in a child process.  The demonstration's cluster is
+ * removed when the child exits.
  */
 static int
 cmd_repro(struct options *o, int argc, char **argv)
@@ -630,8 +633,8 @@ run_fault(struct options *o, int argc, char **argv)
 	/* "pause N TIME" is the same as "--for TIME pause N" */
 	if (strcmp(argv[0], "pause") == 0 && argc == 3) {
 		if (o->for_ms > 0)
-			return fail_usage(
-			    "pause: --for cannot be combined with the time",
+			return fail_usage("pause: the duration is given twice, "
+					  "with --for and as",
 			    argv[2]);
 		if (units_duration_ms(argv[2], &o->for_ms) < 0 ||
 		    o->for_ms == 0)
@@ -683,8 +686,9 @@ take_option(struct options *o, int option)
 	case ROUNDS:
 		if (units_u64(optarg, &o->rounds) < 0 || o->rounds == 0 ||
 		    o->rounds > ROUNDS_MAX)
-			return fail_usage(
-			    "--rounds: not a number from 1 to 1000:", optarg);
+			return fail_usage("--rounds: expected a number from 1 "
+					  "to 1000, but found",
+			    optarg);
 		return -1;
 	case JSON:
 		o->json = true;
@@ -701,8 +705,8 @@ take_option(struct options *o, int option)
 }
 
 /*
- * Return the name of an option that the user has set but the command does not
- * support, or NULL.
+ * If the user gave an option that the command does not support, return the name
+ * of the option.  Otherwise return NULL.
  */
 static const char *
 stray_option(const struct options *o, const char *name)

@@ -1,8 +1,8 @@
 /*
  * holder.c - hold packets of an NFQUEUE and release them when they are due.
  *
- * Packets of one link stay in order, as on a wire: a packet is never released
- * before an earlier one.  Only the fault `reorder` makes exceptions.
+ * Packets on one link stay in order, as on a wire.  Only the fault `reorder`
+ * releases a packet before an earlier one.
  */
 #include "faults/holder.h"
 
@@ -28,7 +28,8 @@
 
 #include "faults/queue.h"
 
-#define HELD_MAX 65536 /* limit for held packets; others pass immediately */
+/* maximum number of held packets; further packets pass immediately */
+#define HELD_MAX 65536
 /* length of the kernel's queue; the default of 1024 is too short for bursts */
 #define KERNEL_QUEUE_MAX 65536
 #define BUFFER_LEN (8u << 20) /* buffer of the netlink socket */
@@ -166,7 +167,7 @@ add_words(uint32_t sum, const unsigned char *p, size_t len)
 
 /*
  * Change one byte of the data of a TCP or UDP packet and correct the checksum,
- * so that the kernel of the receiver accepts it.  Return false if the packet
+ * so that the receiver's kernel accepts the packet.  Return false if the packet
  * has no data.
  */
 static bool
@@ -322,8 +323,8 @@ read_conf(struct holder *h, const char *conf)
 }
 
 /*
- * Tell the kernel how much of each packet to copy.  If it copies whole packets,
- * it must also complete their checksums, and must not merge packets.
+ * Tell the kernel how much of each packet to copy.  If the kernel copies whole
+ * packets, it must also complete their checksums, and must not merge packets.
  */
 static int
 set_mode(struct holder *h)

@@ -1,6 +1,6 @@
 /*
- * holder.h - main loop of the process that queue.h starts.  This process serves
- * one NFQUEUE.
+ * holder.h - main loop of the process that holds packets, see queue.h.  This
+ * process serves one NFQUEUE.
  */
 #ifndef FAULTS_HOLDER_H
 #define FAULTS_HOLDER_H

@@ -3,9 +3,9 @@
  *
  * Each active fault has a file DIR/faults/N.fault with a JSON object.  The file
  * is written atomically (temporary file, fsync, rename, fsync of the directory)
- * before the fault begins, and deleted after it has ended.  DIR/faults/events
- * has one line for the beginning and one line for the end of each fault.
- * DIR/faults/next contains the next ID.
+ * before the fault begins, and deleted after the fault has ended.
+ * DIR/faults/events has one line for the beginning and one line for the end of
+ * each fault.  DIR/faults/next contains the next ID.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -245,7 +245,7 @@ proc_start(pid_t pid, char *state, uint64_t *start)
 		return -ESRCH;
 	p = fgets(line, sizeof(line), f);
 	(void)fclose(f);
-	/* the process name can contain blanks and parentheses */
+	/* the process name can contain spaces and parentheses */
 	p = p == NULL ? NULL : strrchr(line, ')');
 	if (p == NULL || p[1] == '\0')
 		return -ESRCH;
@@ -260,7 +260,7 @@ proc_start(pid_t pid, char *state, uint64_t *start)
 	}
 	at = strtoull(p + 1, NULL, 10);
 	/* Threads of an exiting process still hold its sockets and its
-	 * directory.  Wait for these threads, like raftlab(1). */
+	 * directory.  Wait for these threads, as raftlab(1) does. */
 	if ((*state == 'Z' && threads <= 1) || *state == 'X')
 		return -ESRCH;
 	*start = at;

@@ -3,7 +3,8 @@
  *
  * These functions do not change the lab.  Like raftlab, they identify the
  * process of a server by its PID and its start time within one boot of the
- * machine.  No other process ever receives a signal.
+ * machine.  An unrelated process that reuses the PID therefore never receives a
+ * signal.
  *
  * raftlab(1) documents the files.
  */
@@ -21,7 +22,8 @@
 #define LAB_MEMBERS_MAX 16 /* highest number of members in a group */
 
 struct lab_server {
-	char host[64]; /* address for other servers; empty: a Unix socket */
+	/* peer address; empty if the server uses a Unix socket */
+	char host[64];
 	/* address for `raftctl -s`; empty: the server was removed */
 	char client[256];
 	unsigned port;
@@ -30,22 +32,22 @@ struct lab_server {
 struct lab {
 	char dir[PATH_MAX];
 	char boot[64];	/* ID of the machine's current boot */
-	bool same_boot; /* the lab was started during that boot */
+	bool same_boot; /* the lab was started during the current boot */
 	unsigned count; /* highest ID; some servers may have been removed */
 	struct lab_server server[LAB_SERVERS_MAX + 1]; /* indexed by ID */
 	/* prefix for the names of the lab's network namespaces; empty: the lab
 	 * has no namespaces */
 	char netns[32];
 	bool disk; /* each server has its own file system */
-	/* hash of dir, a part of the names of firewall chains and control
+	/* hash of `dir`; used in the names of firewall chains and control
 	 * groups */
 	char run[16];
-	bool really; /* allow addresses outside of the lab */
+	bool really; /* allow non-loopback addresses */
 };
 
 /*
- * Open a lab; dir NULL means $RAFT_LAB.  -ENOENT: there is no lab; -EBADMSG:
- * its files are invalid.
+ * Open a lab.  If `dir` is NULL, use $RAFT_LAB.  -ENOENT: there is no lab;
+ * -EBADMSG: its files are invalid.
  */
 int lab_open(struct lab *, const char *dir, struct errtext *);
 
@@ -62,7 +64,7 @@ void lab_endpoints(const struct lab *, char text[LAB_ENDPOINTS_MAX]);
 
 /*
  * Prepare the removal of the firewall rules of a deleted lab.  Set lab->count
- * to 0.  -ENOENT: the parent directory does not exist either.
+ * to 0.  Return -ENOENT if the parent of `dir` does not exist.
  */
 int lab_open_deleted(struct lab *, const char *dir);
 
@@ -79,7 +81,8 @@ int proc_wait_gone(pid_t, uint64_t start, unsigned limit_ms);
 
 void sleep_ms(unsigned);
 /*
- * Return the wall clock in milliseconds since 1970, for times that users see.
+ * Return the wall clock in milliseconds since 1970, for timestamps in the
+ * output.
  */
 uint64_t wall_ms(void);
 uint64_t mono_ms(void);

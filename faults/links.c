@@ -129,7 +129,9 @@ links_partition(
 		return ret;
 	if (groups < 2)
 		return errtext(et, -EINVAL,
-		    "'%s' is only one group: use '|' between groups", word);
+		    "'%s' names only one group, expected at least two, such as "
+		    "1,2|3",
+		    word);
 	memset(l, 0, sizeof(*l));
 	for (unsigned i = 0; i < groups; i++)
 		for (unsigned j = i + 1; j < groups; j++)

@@ -6,8 +6,8 @@
  *	A>B	one direction of one link
  *	A,B|C,D	both directions between the groups
  *
- * One side can be the word "clients", which means all clients and has the
- * number LINKS_CLIENTS.  Servers that are in no group keep all their links.
+ * One side can be the word "clients", which means all clients.  Their ID is
+ * LINKS_CLIENTS.  Servers that are in no group keep all their links.
  */
 #ifndef FAULTS_LINKS_H
 #define FAULTS_LINKS_H
@@ -20,7 +20,7 @@
 #include "raftctl/wire/errtext.h"
 
 #define LINKS_CLIENTS 0
-/* size of a text with all links, each written as "31>30," */
+/* buffer size for a list of all links, each written as "31>30," */
 #define LINKS_TEXT_MAX 8192
 
 struct links {
@@ -54,7 +54,7 @@ int links_oneway(struct links *, unsigned count, const char *from,
     const char *to, struct errtext *);
 void links_isolate(struct links *, unsigned count, unsigned id);
 
-/* Write links as a text such as "1>2,2>1", which the journal contains. */
+/* Format links for the journal, such as "1>2,2>1". */
 void links_text(const struct links *, char text[LINKS_TEXT_MAX]);
 /* Parse a text that links_text() has written. */
 int links_from_text(struct links *, unsigned count, const char *);

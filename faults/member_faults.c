@@ -1,8 +1,8 @@
 /*
  * member_faults.c - faults that change the members of a cluster.
  *
- * These faults use raftctl(1) and raftlab(1) like an operator.  Each change,
- * and its reversal, therefore uses a joint configuration.
+ * These faults run raftctl(1) and raftlab(1), as an operator would.  Each
+ * change, and its reversal, therefore uses a joint configuration.
  */
 #include <errno.h>
 #include <jansson.h>
@@ -18,8 +18,8 @@
 #define LIMIT "30s"
 
 /*
- * Return true if a majority is running.  Without a majority, a member change
- * would only wait.
+ * Return true if a majority is running.  Without a majority, a membership
+ * change would block.
  */
 static bool
 has_majority(const struct lab *lab)
@@ -33,7 +33,7 @@ has_majority(const struct lab *lab)
 	return running * 2 > lab_size(lab);
 }
 
-/* Parse the error of `raftctl -j`, which is printed after progress messages. */
+/* Parse the error that `raftctl -j` prints after its progress messages. */
 static void
 read_error(const char *out, int status, struct wire_error *e)
 {
@@ -230,8 +230,8 @@ add_undo(struct lab_faults *s, struct fault *f, struct errtext *et)
 int
 remove_apply(struct lab_faults *s, struct fault *f, struct errtext *et)
 {
-	/* the end of this fault adds a new server, so check now that this
-	 * works */
+	/* ending this fault adds a new server, so check now that a server can
+	 * be added */
 	int ret = check_join(s, et);
 
 	if (ret < 0)

@@ -3,11 +3,12 @@
  *
  * All rules of a lab are in one chain, FAULTS-RUN, in the tables filter and
  * mangle.  RUN is a hash of the lab's directory.  A single rule with a comment
- * jumps to this chain.  The rule is in the chain INPUT for a lab on the
- * loopback interface, and in the chain FORWARD of the hub for a lab with
- * namespaces.  Each change replaces the whole chain with iptables-restore.
- * iptables-restore changes a table atomically, so that an interrupted change
- * leaves either the old or the new rules.
+ * jumps to this chain.  In a lab on the loopback interface, this rule is in the
+ * chain INPUT.  In a lab with namespaces, the rule is in the chain FORWARD of
+ * the hub, the namespace that contains the bridge.  Each change replaces the
+ * whole chain with iptables-restore.  iptables-restore changes a table
+ * atomically, so that an interrupted change leaves either the old or the new
+ * rules.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -97,7 +98,7 @@ check_address(const struct lab *lab, unsigned id, struct errtext *et)
 	    !lab->really)
 		return errtext(et, -EPERM,
 		    "%s is not a loopback address: use --really to allow "
-		    "faults at this address",
+		    "network faults on it",
 		    s->host);
 	return 0;
 }
@@ -112,7 +113,7 @@ net_usable(const struct lab *lab, struct errtext *et)
 			return ret;
 	if (geteuid() != 0)
 		return errtext(et, -EPERM,
-		    "network faults need root: without root, run raftlab and "
+		    "network faults need root: run as root, or run raftlab and "
 		    "faults inside 'unshare -Urn'");
 	if (!have_program("iptables-restore"))
 		return errtext(et, -ENOTSUP, "iptables is not installed");
@@ -121,7 +122,7 @@ net_usable(const struct lab *lab, struct errtext *et)
 
 /*
  * Check that iptables sees the packets of a lab with namespaces.  These packets
- * pass a bridge, so iptables needs the kernel module br_netfilter.  Without
+ * cross a bridge, so iptables needs the kernel module br_netfilter.  Without
  * this module, rules are accepted but have no effect.
  */
 static int
@@ -204,8 +205,8 @@ is_queued(const struct fault *f)
 }
 
 /*
- * Write the condition that selects the packets of a link.  Packets of clients
- * are recognised by the server's port for clients.
+ * Write the condition that selects the packets of a link.  The server's client
+ * port identifies client traffic.
  */
 static void
 format_match(
@@ -403,7 +404,8 @@ net_render(struct lab_faults *s, struct errtext *et)
 	table_text(&out, s, "mangle", &w.mangle);
 	if (out.len >= RULES_LEN - 1)
 		return errtext(et, -ENOBUFS, "too many firewall rules");
-	/* start the process of the queue before packets are sent to it */
+	/* start the process that serves the queue before the rules send packets
+	 * there */
 	if (w.queued)
 		ret = queue_set(&s->lab, s->lock_fd, &w.table, et);
 	if (ret == 0 && out.len > 0) {
@@ -471,7 +473,8 @@ net_undo(struct lab_faults *s, struct fault *f, struct errtext *et)
 {
 	struct errtext why;
 
-	/* a reboot has removed the rules; unsupported faults never had any */
+	/* there are no rules after a reboot, or if the lab does not support
+	 * network faults */
 	if (!f->same_boot || net_usable(&s->lab, &why) == -ENOTSUP)
 		return 0;
 	return net_render(s, et);

@@ -26,8 +26,10 @@
 #define PLAN_WORD_LEN 128
 
 struct action {
-	uint64_t at_ms, for_ms; /* for_ms 0: until the next heal or the end */
-	unsigned line;		/* line number in the file */
+	/* if for_ms is 0, the fault lasts until the next heal or the end of the
+	 * scenario */
+	uint64_t at_ms, for_ms;
+	unsigned line; /* line number in the file */
 	int argc;
 	char word[PLAN_WORDS_MAX][PLAN_WORD_LEN];
 };
@@ -58,7 +60,7 @@ struct nemesis {
 };
 
 /*
- * Parse names of faults and of groups of faults, such as "network,kill,disk".
+ * Parse a list of fault names and categories, such as "network,kill,disk".
  * Return -EINVAL if a name is unknown.
  */
 #define NEMESIS_KINDS_MAX 64

@@ -16,7 +16,7 @@
 #include "raftctl/program/program_files.h"
 
 #define GONE_MAX_MS 10000
-#define FOLLOW_MS 20 /* interval for detecting a started server */
+#define FOLLOW_MS 20 /* how often to check if the server started */
 #define CGROUP_CPU "/sys/fs/cgroup/cpu"
 #define CGROUP_PERIOD_US 20000
 #define DUTY_PERIOD_US 20000
@@ -24,9 +24,9 @@
 /* ---- raftlab ----------------------------------------------------------- */
 
 /*
- * raftlab inherits the lock of the lab, but the servers that it starts do not.
- * If this process is killed, the next process that needs the lock therefore
- * waits for raftlab, but not for a server.
+ * raftlab inherits the lab's lock, but does not pass it on to the servers.  If
+ * this process is killed, the lock therefore stays held until raftlab exits,
+ * and no longer.
  */
 int
 raftlab_run(const struct lab_faults *s, const char *command, unsigned id,
@@ -196,10 +196,7 @@ cpu_mechanism(void)
 							     : "sigstop";
 }
 
-/*
- * Set `path` to the directory of the control group that the process has in the
- * cpu controller.
- */
+/* Set `path` to the directory of the process's cpu control group. */
 static int
 cgroup_of(pid_t pid, char *path, size_t size)
 {
@@ -237,8 +234,8 @@ cpu_remove_groups(const struct lab *lab)
 {
 	char above[PATH_MAX], path[PATH_MAX + 64];
 
-	/* a server starts in the same group as this process, and the groups of
-	 * the lab are subdirectories of this group */
+	/* a server starts in the control group of this process, so the lab's
+	 * control groups are subdirectories of that group */
 	if (cgroup_of(getpid(), above, sizeof(above)) < 0)
 		return;
 	for (unsigned id = 1; id <= LAB_SERVERS_MAX; id++) {

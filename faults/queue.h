@@ -2,11 +2,12 @@
  * queue.h - delay, duplicate, reorder and change packets in a process that
  * receives them from an NFQUEUE of the kernel.
  *
- * network_faults.c creates the rules that send packets to the queue, marked
- * with their link.  The rules have the option --queue-bypass, so that packets
- * pass if the process is not running.  The process reads its settings from
- * DIR/faults/queue.conf.  It reads this file again after SIGHUP, and exits when
- * the file is deleted.  DIR/faults/queue.pid contains its PID and start time.
+ * network_faults.c creates the rules that mark each packet with its link and
+ * send it to the queue.  The rules have the option --queue-bypass, so that
+ * packets pass if the process is not running.  The process reads its settings
+ * from DIR/faults/queue.conf.  It reads this file again after SIGHUP, and exits
+ * when the file is deleted.  DIR/faults/queue.pid contains its PID and start
+ * time.
  */
 #ifndef FAULTS_QUEUE_H
 #define FAULTS_QUEUE_H
@@ -27,10 +28,7 @@ struct queue_link {
 	uint32_t dup_ppm, reorder_ppm, corrupt_ppm;
 };
 
-/*
- * Indexed by sender and receiver, with the numbers of links.h.  Clients have a
- * number, too.
- */
+/* Indexed by sender and receiver, with server IDs or LINKS_CLIENTS. */
 struct queue_table {
 	struct queue_link link[LAB_SERVERS_MAX + 1][LAB_SERVERS_MAX + 1];
 };

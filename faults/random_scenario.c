@@ -131,7 +131,7 @@ init_servers(struct roll *r, const struct nemesis *n)
 	r->first = r->id[0];
 }
 
-/* Update the list of servers to the state after the end of a fault. */
+/* Add or remove the servers that this fault changes permanently. */
 static void
 update_servers(struct roll *r, const struct action *a)
 {
@@ -166,8 +166,8 @@ shuffle_servers(
 }
 
 /*
- * Write groups such as 3,1|2,5,4.  A '|' follows after `cut` servers, and
- * another one after `cut2` servers.  0 means no '|'.
+ * Write groups such as 3,1|2,5,4.  Insert a '|' after the first `cut` servers
+ * and after the first `cut2` servers.  A value of 0 inserts nothing.
  */
 static void
 add_groups(struct action *a, const unsigned *order, unsigned n, unsigned cut,
@@ -206,7 +206,8 @@ fill_action(
 	if (strcmp(kind, "add") == 0)
 		return;
 	if (strcmp(kind, "remove") == 0 || strcmp(kind, "replace") == 0) {
-		/* Clients know only the first server, so do not remove it. */
+		/* Never remove the first server, because clients may know only
+		 * the initial servers. */
 		add_word(a, "%u", order[order[0] == r->first]);
 		return;
 	}
@@ -224,8 +225,8 @@ fill_action(
 			add_word(a, "%ums", delay);
 			add_word(a, "%ums", random_between(seed, 1, delay));
 		} else if (strcmp(kind, "clock") == 0) {
-			/* the drift of a bad quartz clock, or up to five times
-			 * as much */
+			/* add an offset, and one to five times the drift of a
+			 * poor quartz clock */
 			add_word(
 			    a, "%c%us", share % 2 == 0 ? '+' : '-', delay * 10);
 			add_word(a, "%c0.0%u%%", delay % 2 == 0 ? '+' : '-',

@@ -1,8 +1,9 @@
 /*
  * repro.c - two scenarios in which an unsafe mode loses a write.
  *
- * The scenarios use only crashes and pauses.  For the servers, these have the
- * same effect as network faults, but they need no root and are deterministic.
+ * The scenarios use only crashes and pauses.  To the servers, crashes and
+ * pauses look like network faults, but they are deterministic and do not need
+ * root.
  */
 #include "faults/repro.h"
 
@@ -20,7 +21,7 @@ struct repro {
 	const char *story; /* introduction for the reader */
 	unsigned kept;	   /* number of the step that acknowledges a write */
 	unsigned lost;	   /* number of the step that reads an older value */
-	const char *why;   /* reason of the loss */
+	const char *why;   /* why the write was lost */
 	const char *safe;  /* behaviour of the safe cluster */
 	int (*drive)(struct demo_cluster *);
 };
@@ -57,8 +58,8 @@ drive_early_vote(struct demo_cluster *s)
 
 /*
  * Server 3 alone decides that all five servers vote, so 3, 4 and 5 become a
- * majority.  Servers 1 and 2 do not know this: they are a majority of the three
- * voters that they know.
+ * majority.  Servers 1 and 2 miss this change, and are still a majority of the
+ * three old voters.
  */
 static int
 drive_no_joint(struct demo_cluster *s)
@@ -97,8 +98,9 @@ drive_no_joint(struct demo_cluster *s)
 
 /* Background for both scenarios. */
 static const char basics[] =
-    "Five servers keep copies of the same data, here of one value, x.  Some "
-    "of them are voters.  They elect a leader, which receives all writes.  "
+    "Five servers keep copies of the same data, in this case a single value, "
+    "x.  Some of the servers are voters.  They elect a leader, which receives "
+    "all writes.  "
     "Each election begins a new term.  A write is acknowledged when a "
     "majority of the voters has it on disk.  After that, the write must never "
     "be lost, regardless of crashes: a restarted server still has the data "
@@ -124,8 +126,9 @@ static const struct repro repros[] = {
 	drive_early_vote},
     {"no-joint", "from three voters to five in one step", "--unsafe-no-joint",
 	"Servers 1, 2 and 3 are voters.  Servers 4 and 5 are learners and have "
-	"all the data.  Now all five become voters, with --unsafe-no-joint in "
-	"one step.  Servers 1 and 2 do not receive this change, because they "
+	"all the data.  Now all five become voters.  With --unsafe-no-joint, "
+	"this takes a single step.  Servers 1 and 2 do not receive this "
+	"change, because they "
 	"are suspended and then killed.",
 	6, 10,
 	"Three of five voters are a majority, and so are two of three voters.  "
@@ -133,7 +136,7 @@ static const struct repro repros[] = {
 	"Servers 1 and 2 still know only three voters, so they decide without "
 	"servers 3, 4 and 5.  The two majorities have no server in common.  "
 	"Each majority elects a leader and acknowledges writes, without "
-	"knowing about the other one.",
+	"knowing about the other majority.",
 	"Here the servers change the voters in two steps.  The first step, the "
 	"joint configuration, needs a majority of the old voters and also a "
 	"majority of the new voters.  Without servers 1 and 2, there is no "

@@ -1,6 +1,6 @@
 /*
- * repro.h - `faults repro`: show why two rules of Raft are necessary, with a
- * cluster that breaks them and one that follows them.
+ * repro.h - `faults repro`: show why two rules of Raft are necessary, by
+ * comparing a cluster that breaks a rule with a cluster that follows it.
  */
 #ifndef FAULTS_REPRO_H
 #define FAULTS_REPRO_H

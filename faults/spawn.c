@@ -97,7 +97,7 @@ exec_program(const struct spawn *s, const char *const argv[], int in, int out,
 
 /*
  * Write the whole input before reading any output.  This cannot block forever,
- * because programs that get input print little.
+ * because the programs that receive input here produce little output.
  */
 static void
 write_input(int fd, const char *input)

@@ -1,9 +1,8 @@
 /*
  * spawn.h - run other programs and wait for them.
  *
- * A program can inherit the lock of the lab.  If this process is killed, the
- * next process that needs the lock therefore waits until the program has
- * exited.
+ * A program can inherit the lock of the lab.  If the calling process is killed,
+ * the lock then stays held until the program has exited.
  */
 #ifndef FAULTS_SPAWN_H
 #define FAULTS_SPAWN_H
@@ -20,7 +19,7 @@ struct spawn {
 	const char *netns; /* network namespace, NULL: the current one */
 	const char *input; /* standard input, NULL: empty */
 	int hold_fd;	   /* descriptor that the program inherits, or -1 */
-	/* number of this descriptor in the program, 0: unchanged */
+	/* descriptor number of hold_fd in the program; 0: keep the number */
 	int hold_as;
 	bool is_ours; /* kill the program when this process dies */
 	char *out;    /* buffer for stdout and stderr, NULL: discard */

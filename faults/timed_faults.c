@@ -1,6 +1,4 @@
-/*
- * timed_faults.c - run faults and scenarios, and end them at their time.
- */
+/* timed_faults.c - run faults and scenarios, and end each fault on schedule. */
 #include "faults/timed_faults.h"
 
 #include <errno.h>
@@ -19,8 +17,8 @@
 #include "raftctl/program/program_files.h"
 
 /*
- * Time limit for the beginning or the end of a fault, which may include the
- * start of a server on a busy machine.
+ * Time limit for beginning or ending a fault.  Either step may have to start a
+ * server on a busy machine.
  */
 #define STEP_MS 60000
 
@@ -62,8 +60,8 @@ wait_until(const sigset_t *set, uint64_t end_ms)
 /*
  * A process that ends the faults if its parent dies or hangs.  Each message
  * from the parent contains a time in milliseconds.  If no other message follows
- * within this time, the watchdog ends the faults.  0 means that no fault is
- * active, and the watchdog exits.
+ * within this time, the watchdog ends the faults.  A time of 0 means that no
+ * fault is active; the watchdog then exits.
  */
 struct watchdog {
 	int fd; /* the parent's end of the socket */
@@ -247,7 +245,7 @@ begin_action(const struct lab *lab, const struct action *a, uint64_t *id,
 struct timed_fault {
 	uint64_t id;
 	uint64_t end_ms;  /* planned end; UINT64_MAX: at the next heal */
-	uint64_t late_ms; /* delay of the beginning */
+	uint64_t late_ms; /* how late the fault began */
 };
 
 struct scenario {
@@ -326,10 +324,9 @@ end_timed_fault(struct scenario *p, unsigned which)
 }
 
 /*
- * Return the earliest time for an action that is planned for at_ms.  If faults
- * are still active that should have ended before the action, wait until they
- * end.  A heal also waits until faults that began late have lasted as long as
- * planned.
+ * Return the earliest time for an action that is planned for at_ms.  The action
+ * must wait for all faults that were planned to end before it.  A heal also
+ * waits until faults that began late have lasted as long as planned.
  */
 static uint64_t
 action_time(const struct scenario *p, uint64_t at_ms, bool heals)

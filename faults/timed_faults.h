@@ -1,7 +1,7 @@
 /*
  * timed_faults.h - run faults for a limited time.  The calling process ends
- * each fault when its time has passed, or after a signal.  If this process
- * dies, a watchdog ends the faults.
+ * each fault when its time has passed, or after a signal.  If the calling
+ * process dies, a watchdog ends the faults.
  */
 #ifndef FAULTS_TIMED_FAULTS_H
 #define FAULTS_TIMED_FAULTS_H

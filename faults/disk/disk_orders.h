@@ -1,5 +1,6 @@
 /*
- * disk_orders.h - orders that faults(8) sends to the disk of a server.
+ * disk_orders.h - commands ("orders") that faults(8) sends to the disk of a
+ * server.
  *
  * An order is an ioctl(2) on the mount point.  Only root can send orders.  A
  * disk has at most one rule; a new rule replaces the old one.
@@ -26,7 +27,7 @@ enum order_rule {
 	RULE_CORRUPT, /* flip one bit of the data that is read or written */
 };
 
-/* Bits of order.calls, named after the system calls that cause them. */
+/* Bits of disk_order.calls, named after the corresponding system calls. */
 enum disk_call {
 	CALL_OTHER = 0, /* rules never affect these calls */
 	CALL_FSYNC = 1 << 0,
@@ -51,13 +52,13 @@ struct disk_order {
 	uint32_t calls; /* affected calls: bits of enum disk_call */
 	uint32_t ppm;	/* share of these calls that the rule affects */
 	uint64_t delay_us;
-	/* ORDER_LOSE keeps sectors_ppm of the unsynced sectors, and
-	 * names_ppm of the unsynced names.  The seed determines which of
-	 * them it keeps. */
+	/* ORDER_LOSE keeps sectors_ppm of the unsynced sectors, and names_ppm
+	 * of the unsynced names.  The seed determines which sectors and names
+	 * are kept. */
 	uint64_t seed;
 	uint32_t sectors_ppm, names_ppm;
-	/* Response: the numbers of unsynced sectors (512 bytes each) and
-	 * unsynced names, and how many of each were kept. */
+	/* The disk returns the number of unsynced sectors (512 bytes each), the
+	 * number of unsynced names, and how many of each it kept. */
 	uint32_t sectors, sectors_kept, names, names_kept;
 };
 

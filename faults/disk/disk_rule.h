@@ -1,7 +1,7 @@
 /*
  * disk_rule.h - apply the current rule to calls before they are executed.
  *
- * Threads: any.
+ * Any thread can call these functions.
  */
 #ifndef FAULTS_DISK_DISK_RULE_H
 #define FAULTS_DISK_DISK_RULE_H

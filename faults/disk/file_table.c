@@ -15,15 +15,15 @@ node_stat(const struct node *n, struct stat *st)
 {
 	if (fstatat(n->path_fd, "", st, AT_EMPTY_PATH) < 0)
 		return -errno;
-	/* st_nlink also counts the name in KEPT, which programs must not see */
+	/* st_nlink includes the link in KEPT; hide that link from programs */
 	if (!n->is_dir && n->kept > 0 && st->st_nlink > 0)
 		st->st_nlink--;
 	return 0;
 }
 
 /*
- * Find or create the node of an open file.  After a success, the caller must
- * not use path_fd any more.
+ * Find or create the node of an open file.  On success, the caller must not use
+ * path_fd any more.
  */
 static int
 node_of(struct disk *d, int path_fd, struct node **out)
@@ -130,6 +130,6 @@ disk_open(struct disk *d, int root_fd)
 	d->kept_fd = openat(root_fd, KEPT, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (d->kept_fd < 0)
 		return -errno;
-	/* Delete files that a killed process has left in KEPT. */
+	/* Delete files that a killed faults-disk process left in KEPT. */
 	return names_lose(d, &(struct disk_order){0});
 }

@@ -4,12 +4,13 @@
  * The underlying file system contains the current state, which programs see.  A
  * node contains the state that a power loss restores.  For a file, this is the
  * synced size, and the synced content of all blocks that changed after the last
- * fsync(2).  For a directory, these are the changed names, with the files that
- * they referred to at the last sync.  If a file has lost its last name, but
- * this change is not synced, the file keeps a name in the directory KEPT.
+ * fsync(2).  For a directory, the node lists each changed name and the file
+ * that the name referred to at the last sync.  If a file has lost its last
+ * name, but this change is not synced, the file keeps a name in the directory
+ * KEPT.
  *
- * Threads: one at a time; the caller holds a lock.  Functions return 0 or
- * -errno.
+ * These functions are not thread-safe: the caller must hold a lock.  Functions
+ * return 0 or -errno.
  */
 #ifndef FAULTS_DISK_FILE_TABLE_H
 #define FAULTS_DISK_FILE_TABLE_H
@@ -22,8 +23,8 @@
 #include "faults/disk/disk_orders.h"
 
 /*
- * Directory for deleted files that a power loss can restore.  It is in the root
- * of the underlying file system, and programs do not see it.
+ * Directory for deleted files that a power loss can restore.  This directory is
+ * in the root of the underlying file system, hidden from programs.
  */
 #define KEPT ".unsynced"
 #define NODE_BUCKETS 1024u
@@ -34,7 +35,8 @@ struct node {
 	int path_fd;	  /* O_PATH, valid after renames */
 	int data_fd;	  /* for reading and writing; -1: not open */
 	uint64_t lookups; /* references that the kernel holds */
-	unsigned kept;	  /* removed names that a power loss can restore */
+	/* number of removed names that a power loss can restore */
+	unsigned kept;
 	bool is_dir;
 	/* for files */
 	bool is_changed;
@@ -69,7 +71,10 @@ int node_find(struct disk *, struct node *dir, const char *name, struct node **,
 int node_stat(const struct node *, struct stat *);
 /* Open data_fd if it is not open yet. */
 int node_open(struct node *);
-/* Free the node, unless the kernel or a power loss may still need it. */
+/*
+ * Free the node, unless the kernel references it or a power loss could restore
+ * it.
+ */
 void node_drop(struct disk *, struct node *);
 
 /* ---- content: synced_data.c --------------------------------------------- */
@@ -81,8 +86,8 @@ void node_drop(struct disk *, struct node *);
 int data_save(struct disk *, struct node *, uint64_t from, uint64_t to);
 void data_synced(struct disk *, struct node *);
 /*
- * Restore the synced content, except for the unsynced parts that the order
- * keeps.
+ * Restore the synced content, except for the unsynced parts that the disk_order
+ * says to keep.
  */
 int data_lose(struct disk *, struct node *, struct disk_order *);
 

@@ -1,10 +1,11 @@
 /*
- * fuse_requests.c - execute requests of the kernel on the underlying file
+ * fuse_requests.c - execute the kernel's FUSE requests on the underlying file
  * system.
  *
  * The kernel can cache the content of an open file.  The kernel must not cache
  * names, and must send a request for each open(2), because a power loss changes
- * names and contents.  A power loss does not change owners, modes and times.
+ * names and contents.  A power loss does not change owners, modes or
+ * timestamps.
  */
 #define FUSE_USE_VERSION 312
 
@@ -669,8 +670,8 @@ static void
 serve_init(void *ctx, struct fuse_conn_info *conn)
 {
 	(void)ctx;
-	/* Let the kernel truncate a file with a separate request, and not with
-	 * O_TRUNC in the request to open the file. */
+	/* Make the kernel send a separate truncate request instead of passing
+	 * O_TRUNC in the open request. */
 	conn->want &= ~(unsigned)FUSE_CAP_ATOMIC_O_TRUNC;
 }
 
@@ -701,8 +702,8 @@ static const struct fuse_lowlevel_ops ops = {
 };
 
 /*
- * Unmount the disk and exit when the file `alive` is deleted.  The raftd server
- * of a deleted lab then exits at its next write.
+ * Unmount the disk and exit when the file `alive` is deleted.  If the lab was
+ * deleted, its raftd server then exits at its next write.
  */
 static void *
 wait_until_deleted(void *ctx)

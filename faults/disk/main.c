@@ -5,11 +5,12 @@
  *	faults-disk DIR ALIVE
  *
  * raftlab(1) starts one process for each server of a lab with disks.  The
- * process takes over the file system that is mounted on DIR, mounts its own
- * file system there, prints its PID, and continues in the background.  The
- * process exits when DIR is unmounted or the file ALIVE is deleted.  Only this
- * process uses the underlying file system.  The kernel therefore unmounts the
- * underlying file system when the process exits for any reason.
+ * process detaches the underlying file system from DIR and mounts a FUSE file
+ * system there instead.  It then prints its PID and continues in the
+ * background.  The process exits when DIR is unmounted or the file ALIVE is
+ * deleted.  Only this process uses the underlying file system.  The kernel
+ * therefore releases the underlying file system when the process exits for any
+ * reason.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -49,8 +50,8 @@ main(int argc, char **argv)
 		    strerror(errno));
 		return EX_OSERR;
 	}
-	/* Raise the limit, because each open file or directory needs one or two
-	 * descriptors. */
+	/* Raise the descriptor limit, because each open file or directory needs
+	 * one or two descriptors. */
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
 		(void)setrlimit(RLIMIT_NOFILE, &files);

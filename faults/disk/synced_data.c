@@ -15,7 +15,7 @@
 /*
  * Limit for saved blocks: 256 MB per disk.  If a change would exceed this
  * limit, treat all earlier changes of the file as synced.  A real kernel also
- * writes data early if memory is short.
+ * writes data early when memory is low.
  */
 #define BLOCKS_MAX 65536u
 
@@ -200,7 +200,7 @@ data_lose(struct disk *d, struct node *n, struct disk_order *o)
 		data_synced(d, n);
 		return ftruncate(n->data_fd, 0) < 0 ? -errno : 0;
 	}
-	/* Choose whether the old or the new size remains. */
+	/* Choose whether the file keeps its old or its new size. */
 	size = (uint64_t)st.st_size;
 	if (draw(o->seed, n->ino) % ORDER_PPM >= o->sectors_ppm)
 		size = n->size;

@@ -57,8 +57,8 @@ release_file(struct disk *d, struct node *n)
 	if (--n->kept > 0)
 		return;
 	kept_path(n, path);
-	/* A directory is in KEPT only if it was deleted.  When it is removed
-	 * from KEPT, its changed names are useless. */
+	/* A directory is in KEPT only if it was deleted.  Once the directory is
+	 * removed from KEPT, forget its changed names. */
 	if (unlinkat(d->kept_fd, path, n->is_dir ? AT_REMOVEDIR : 0) == 0 &&
 	    n->is_dir)
 		names_synced(d, n);
@@ -107,7 +107,7 @@ names_save(struct disk *d, struct node *dir_a, const char *a,
 	ret = save_name(d, dir_b, b, &y);
 	if (ret < 0)
 		return ret;
-	/* Earlier renames can have changed the same names.  Give all these
+	/* Earlier renames may have changed the same names.  Give all these
 	 * changes the same ID, because a power loss must undo all of them or
 	 * none. */
 	old = y->change;

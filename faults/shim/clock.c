@@ -3,8 +3,8 @@
  * LD_PRELOAD.
  *
  * FAULTS_CLOCK is "OFFSET,RATE".  OFFSET in nanoseconds is added to the wall
- * clock.  All clocks run faster by RATE parts per million from the start of the
- * process on.  Timeouts change by the same rate, as with a real clock that runs
+ * clock.  Once the process starts, all clocks run faster by RATE parts per
+ * million.  Timeouts change by the same rate, as with a real clock that runs
  * fast or slow.
  *
  * The library replaces only the functions that raftd and libevent use.
@@ -23,7 +23,7 @@
 
 #define NS 1000000000ll
 #define PPM 1000000ll
-#define CLOCKS 8 /* highest ID is CLOCK_BOOTTIME, 7 */
+#define CLOCKS 8 /* the highest clock ID is CLOCK_BOOTTIME, 7 */
 
 static int64_t offset_ns, rate_ppm, start_ns[CLOCKS];
 
@@ -40,7 +40,8 @@ ts_of(int64_t ns)
 }
 
 /*
- * Read the real clock with a system call: this library replaces the C function.
+ * Read the real clock with a system call, because this library replaces
+ * clock_gettime().
  */
 static int64_t
 true_ns(clockid_t clock)
@@ -142,8 +143,8 @@ epoll_wait(int fd, struct epoll_event *events, int max, int timeout_ms)
 }
 
 /*
- * The function does not know to which clock the deadline `until` belongs.
- * Assume that it is the clock whose current time is closer to the deadline.
+ * The clock of the deadline `until` is not known here.  Assume the clock whose
+ * current time is closer to the deadline.
  */
 int
 pthread_cond_timedwait(pthread_cond_t *restrict cond,

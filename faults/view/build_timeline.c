@@ -1,8 +1,8 @@
 /*
  * build_timeline.c - create the timeline of a lab from its files.
  *
- * A killed server does not log its end.  The timeline then uses the first of
- * these times that is known:
+ * A killed server does not log its exit.  The timeline then uses the first
+ * available time from this list:
  *
  * - the time of the fault or action that killed the server,
  * - the time when another server lost its connection to the server,
@@ -19,10 +19,7 @@
 #include "faults/view/lab_actions.h"
 #include "faults/view/lab_logs.h"
 
-/*
- * After a pause, a former leader notices within this time that there is a new
- * leader.
- */
+/* Time that a former leader may need after a pause to notice the new leader. */
 #define WAKE_MS 1000
 
 /* A closed connection to a server. */
@@ -141,8 +138,8 @@ add_closed_link(struct builder *t, const struct logs_file *l)
 }
 
 /*
- * Add the end of a server that exited without a log message.  The server exited
- * between the times `after` and `before`.
+ * Add the exit of a server that did not log it.  The server exited between the
+ * times `after` and `before`.
  */
 static void
 add_unknown_end(
@@ -379,7 +376,8 @@ find_loss(const struct builder *t, size_t i, const struct timeline_moment *next,
 }
 
 /*
- * Return a fault of the links or of this server that was active at this time.
+ * Return a fault that was active at this time: a network fault, or a fault of
+ * this server.
  */
 static const struct actions_fault *
 fault_at(const struct actions *p, unsigned server, int64_t at)
@@ -512,7 +510,7 @@ read_lab(struct builder *t, const struct lab *lab, struct errtext *et)
 	if (is_running)
 		s->end = (int64_t)wall_ms();
 	timeline_sort(s);
-	/* Omit the ends of servers that `raftlab down` caused. */
+	/* Omit the server exits caused by `raftlab down`. */
 	if (t->actions.down_at > s->moment[0].at) {
 		s->end = t->actions.down_at;
 		while (s->moment[s->count - 1].at > s->end)

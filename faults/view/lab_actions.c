@@ -13,8 +13,8 @@
 #include "raftctl/wire/units.h"
 
 /*
- * The time of a log line can be lower than that of the previous line by up to
- * this limit, because several processes write to the same log.
+ * Several processes write to the same log, so a line's timestamp can be up to
+ * this much earlier than that of the previous line.
  */
 #define SLACK_MS 100
 
@@ -69,8 +69,8 @@ read_clock(struct actions_fault *f)
 }
 
 /*
- * Add an event.  If the list contains a fault without an end that has the same
- * start time and kind, the event is the end of this fault.
+ * Add an event.  If an unfinished fault in the list has the same start time and
+ * kind, the event marks the end of that fault.
  */
 static int
 add_event(struct actions *p, const json_t *j)
@@ -225,7 +225,7 @@ actions_time(
 {
 	int64_t best = shown, least = before - SLACK_MS;
 
-	/* If the clock was wrong, `shown` can belong to several real times.
+	/* If the clock was wrong, `shown` can correspond to several real times.
 	 * Choose the one that is closest to the time of the previous line. */
 	for (size_t i = 0; before != 0 && i < p->count; i++) {
 		const struct actions_fault *f = &p->fault[i];

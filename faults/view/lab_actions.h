@@ -1,8 +1,8 @@
 /*
  * lab_actions.h - read the faults and actions of a lab.
  *
- * faults(8) writes its faults to the file faults/events in the lab.  raftlab(1)
- * writes its commands for single servers to the file actions.
+ * faults(8) records its faults in DIR/faults/events.  raftlab(1) records the
+ * commands that affect a single server in DIR/actions.
  */
 #ifndef FAULTS_VIEW_LAB_ACTIONS_H
 #define FAULTS_VIEW_LAB_ACTIONS_H
@@ -18,7 +18,7 @@
 struct actions_fault {
 	int64_t since, until; /* milliseconds since 1970 */
 	char kind[24];	      /* "kill", "isolate" */
-	unsigned server;      /* 0: a fault of links */
+	unsigned server;      /* 0 for a network fault */
 	char detail[160];     /* "2 +1h": the arguments of the fault */
 	/* an action of raftlab(1), not a fault of faults(8) */
 	bool by_hand;

@@ -196,8 +196,8 @@ logs_print(
 			ret = errtext(et, -ENOENT, "no log of server %u", id);
 	if (ret == 0 && follow)
 		ret = follow_all(&m, servers, et);
-	/* The lab may be deleted, but the open files still contain the last
-	 * lines. */
+	/* The lab may have been deleted, but the open files still contain the
+	 * last lines. */
 	if (ret == 0)
 		print_until(&m, INT64_MAX, false);
 	if (ret == 0 && (ret = flush_output()) < 0)

@@ -39,8 +39,9 @@ uint64_t logs_number(const char *line, const char *key);
 
 /*
  * Print the merged logs of a set of servers, with "server=N " at the start of
- * each line.  0 means all servers, including servers that are added later.  If
- * `follow` is set, continue until the lab is removed.
+ * each line.  If `servers` is 0, print the logs of all servers, including
+ * servers that are added later.  If `follow` is set, continue until the lab is
+ * removed.
  */
 int logs_print(
     const struct lab *, uint32_t servers, bool follow, struct errtext *);

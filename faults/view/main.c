@@ -210,7 +210,8 @@ cmd_timeline(int argc, char **argv)
 		    "give --clients once, or once for each run; unexpected:",
 		    o.clients[o.clients_count - 1]);
 	else if (count > RUNS_MAX)
-		ret = bad_usage("more than eight runs:", path[RUNS_MAX]);
+		ret = bad_usage("at most eight runs are allowed; unexpected:",
+		    path[RUNS_MAX]);
 	else if ((ret = read_all(&o, s, path, count, &et)) < 0)
 		ret = report_error(ret, &et);
 	else

@@ -53,8 +53,8 @@ print_timeline(FILE *to, const struct timeline *s)
 		char server[16] = "-";
 
 		timeline_describe(m, text, sizeof(text));
-		/* the texts of the two excluded events already name the
-		 * server */
+		/* the texts of TIMELINE_LOST and TIMELINE_FAULT already name
+		 * the server */
 		if (m->server != 0 && m->what != TIMELINE_LOST &&
 		    m->what != TIMELINE_FAULT)
 			(void)snprintf(server, sizeof(server), "%u", m->server);

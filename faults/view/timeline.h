@@ -1,9 +1,9 @@
 /*
  * timeline.h - the events of a cluster, sorted by time.
  *
- * A timeline is created from the logs of the servers, the faults and actions of
- * lab_actions.h, and the results of loadgen(1).  A timeline can be saved as
- * JSON, with one event per line, and read again.  raftlab(1) documents the
+ * A timeline is created from the logs of the servers, the faults and actions
+ * (see lab_actions.h), and the results of loadgen(1).  A timeline can be saved
+ * as JSON, with one event per line, and read again.  raftlab(1) documents the
  * keys.
  *
  * TIMELINE_UP to TIMELINE_DOWN are the states of a server.  Each state lasts
@@ -33,10 +33,10 @@ enum timeline_what {
 	TIMELINE_REPLACED,
 	TIMELINE_SNAPSHOT, /* a snapshot replaced the log up to `last` */
 	TIMELINE_FAULT,	   /* `text`: name of the fault */
-	/* `server` lost its leadership at `at`; `peer` is the leader from
-	 * `until` on */
+	/* `server` lost its leadership at `at`; `peer` became leader at
+	 * `until` */
 	TIMELINE_LOST,
-	TIMELINE_OUTAGE, /* no write of a client succeeded */
+	TIMELINE_OUTAGE, /* no client write succeeded */
 	TIMELINE_END,	 /* the recording ends */
 	TIMELINE_WHATS
 };
@@ -58,9 +58,9 @@ struct timeline {
 };
 
 /*
- * Read the directory of a lab, or a file of timeline_save().  `group` is the
- * Raft group whose log messages are used.  -ENOENT: the path does not exist;
- * -EBADMSG: it is neither a lab nor a timeline.
+ * Read the directory of a lab, or a file that timeline_save() wrote.  `group`
+ * is the Raft group whose log messages are used.  -ENOENT: the path does not
+ * exist; -EBADMSG: it is neither a lab nor a timeline.
  */
 int timeline_read(
     struct timeline *, const char *path, uint32_t group, struct errtext *);

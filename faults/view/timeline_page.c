@@ -1,5 +1,5 @@
 /*
- * timeline_page.c - draw timelines on an HTML page without scripts and external
+ * timeline_page.c - draw timelines on an HTML page without scripts or external
  * files.
  *
  * Time runs from left to right, with one lane per server.  Positions are
@@ -16,7 +16,7 @@
 
 #define SECOND_PX 4 /* minimum width of one second */
 #define LANES_MIN_PX 280
-#define NAMES_PX 460 /* minimum width of lanes with names of faults */
+#define NAMES_PX 460 /* minimum lane width for showing fault names */
 #define LANES_MAX_PX 30000
 #define LETTER_PX 6.5
 #define FAULT_ROWS 8
@@ -326,8 +326,8 @@ fault_bars(const struct page *g, bool draw)
 		letters = LETTER_PX * (double)(strlen(name) + 1);
 		x = percent_of(g, m->at) / 100 * width;
 		end = percent_of(g, timeline_until(g->s, m)) / 100 * width;
-		/* the name is to the right of the bar, or to its left if the
-		 * right edge of the page is too close */
+		/* put the name to the right of the bar, or to the left if the
+		 * bar is too close to the right edge */
 		is_before = end + letters > width && x > letters;
 		while (row + 1 < FAULT_ROWS &&
 		       full[row] > (is_before ? x - letters : x))
@@ -445,8 +445,8 @@ put_losses(const struct page *g)
 		any = true;
 		(void)fprintf(g->to,
 		    "<li>At %.3f s: ", (double)(m->at - g->s->begin) / 1e3);
-		/* omit these words, because the heading of the list contains
-		 * them */
+		/* omit "LEADER LOST: ", because the heading of the list says
+		 * the same */
 		html_cstr(g->to, strncmp(m->text, "LEADER LOST: ", 13) == 0
 				     ? m->text + 13
 				     : m->text);
