@@ -1,5 +1,5 @@
 /*
- * await_answer.c - wait for the answers of a replicated program:
+ * await_answer.c - wait for the answers of a replicated program, see
  * replicated_program.h.
  */
 #include <inttypes.h>
@@ -10,8 +10,8 @@
 #include "raftctl/command/watch_changes.h"
 
 /*
- * If there is no answer after this time, the client writes a "?" to request
- * it.  Normally, the cluster and the program need less time.
+ * If there is no answer after this time, the client requests one by writing a
+ * "?".  Answers normally arrive sooner.
  */
 #define FIRST_WAIT_MS 300
 #define WATCH_MS 1000
@@ -94,8 +94,8 @@ print_answers(struct questions *a, const struct client_answer *page)
 }
 
 /*
- * Report that an answer is missing.  Its question has an unknown outcome: the
- * question is in the log, so the program will process it.
+ * Report that an answer is missing.  The outcome is unknown: the question is
+ * already in the log, so the program will still process it.
  */
 static int
 fail_missing(const struct questions *a, const char *why)
@@ -144,7 +144,7 @@ read_answers(struct questions *a)
 }
 
 /*
- * Wait for a change of the next answer's key.  Return true if the key has
+ * Wait until the key of the next answer changes.  Return true if the key has
  * changed.
  */
 static bool
@@ -177,8 +177,8 @@ wait_for_change(struct questions *a)
 }
 
 /*
- * Write a "?" for the next answer.  Ignore errors, because the caller repeats
- * this until the answer arrives.
+ * Write a "?" for the next answer.  Ignore errors, because the caller retries
+ * until the answer arrives.
  */
 static void
 request_answer(struct questions *a)

@@ -1,5 +1,5 @@
 /*
- * change_members.c - change the members of the cluster, for several commands.
+ * change_members.c - membership changes, shared by several commands.
  */
 #include "raftctl/command/change_members.h"
 
@@ -16,22 +16,21 @@
 #define POLL_MS 50
 #define RETRY_MS 50
 /*
- * longest time that a leader waits for a response of a new server, plus a
- * reserve
+ * longest time that a leader waits for a new server to respond, plus a margin
  */
 #define LINK_MS 2500
 #define POLLS_PER_MESSAGE 20 /* polls between two progress messages */
 
 enum { CHANGE_WAIT, CHANGE_DRY_RUN, CHANGE_KEEP };
 const struct program_option cmd_change_options[] = {
-    {"wait", 'w', NULL, "wait until the change is safe instead of failing"},
+    {"wait", 'w', NULL, "if the change would risk quorum, wait and retry"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
     {0},
 };
 const struct program_option cmd_leave_options[] = {
-    {"wait", 'w', NULL, "wait until the change is safe instead of failing"},
+    {"wait", 'w', NULL, "if the change would risk quorum, wait and retry"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
-    {"keep-replicas", 0, NULL, "remove a server even if other groups use it"},
+    {"keep-replicas", 0, NULL, "remove a server even if it hosts other groups"},
     {0},
 };
 
@@ -89,7 +88,8 @@ put_json_value(struct mp_buf *b, const json_t *v)
 /*
  * Return true if a failed change should be repeated.  Do not repeat a change
  * that the new server has refused.  If the new server does not respond, it may
- * still be starting, so retry while there is time for a response.
+ * still be starting, so retry as long as enough time is left for another
+ * attempt.
  */
 static bool
 may_retry_change(const struct cli *cli, const struct client_answer *a)
@@ -225,8 +225,8 @@ member_parse_attribute(struct cli *cli, const char *option, json_t *change)
 	} else {
 		if (units_u64(optarg, &n) < 0 || n > 1000000)
 			return cli_usage(cli,
-			    "--priority must be a number up to 1000000, not "
-			    "'%s'",
+			    "--priority must be a number from 0 to 1000000, "
+			    "not '%s'",
 			    optarg);
 		value = json_integer((json_int_t)n);
 	}
@@ -284,8 +284,8 @@ change_run(
 		if (!cli->quiet && polls++ % POLLS_PER_MESSAGE == 0)
 			fprintf(stderr, "raftctl: waiting: %s\n", e.message);
 		cli_sleep(POLL_MS);
-		/* Another request would have no time for a response, and its
-		 * outcome would be unknown. */
+		/* Do not retry if no time is left: the request would time out,
+		 * and its outcome would be unknown. */
 		if (cli_timed_out(cli))
 			break;
 	}

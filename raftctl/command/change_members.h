@@ -1,10 +1,9 @@
 /*
- * change_members.h - change the members of the cluster, for the commands that
- * do this.
+ * change_members.h - membership changes, shared by several commands.
  *
  * The leader checks and performs each change.  Some commands need several
  * changes, or wait until a server has caught up.  Each step of such a command
- * is a call that can be repeated.
+ * is idempotent.
  */
 #ifndef RAFTCTL_COMMAND_CHANGE_MEMBERS_H
 #define RAFTCTL_COMMAND_CHANGE_MEMBERS_H
@@ -20,7 +19,7 @@
 int member_parse_id(struct cli *, const char *text, uint64_t *id);
 /* Read ID=ADDR. */
 int member_parse(struct cli *, const char *text, struct member *);
-/* Read the value of option --name, --zone or --priority into the change. */
+/* Store the argument of --name, --zone or --priority in `change`. */
 int member_parse_attribute(struct cli *, const char *option, json_t *change);
 
 struct change_args {
@@ -53,24 +52,23 @@ int change_check_leaving(
     struct cli *, bool keep, const uint64_t *leaving, unsigned count);
 
 /*
- * Call member.change, raftrpc(5).  The object may contain integers, booleans,
- * texts and lists of integers.  On success, return 0 and set *answer, which the
- * caller releases.  After an error, print it and return the exit status.
+ * Call member.change, see raftrpc(5).  `change` may contain integers, booleans,
+ * strings and lists of integers.  On success, return 0 and set *answer, which
+ * the caller releases.  After an error, print it and return the exit status.
  */
 int change_members(struct cli *, const json_t *change, json_t **answer);
 /* Same as change_members(), but return the error instead of printing it. */
 enum wire_status try_change_members(
     struct cli *, const json_t *change, json_t **answer, struct wire_error *);
 
-/* How long to repeat a change that the leader refuses. */
+/* How long to retry a change that the leader refuses. */
 enum retry_limit {
 	RETRY_NEVER,
-	/* Repeat the change until the members that the command has added are in
-	 * sync.  These members were in sync before, but a new leader might not
-	 * know this yet. */
+	/* Retry until the leader reports the newly added members as in sync.
+	 * They have already caught up, but a new leader might not know this
+	 * yet. */
 	RETRY_NEW_MEMBERS,
-	/* Repeat the change until no member is missing or lags behind (option
-	 * -w). */
+	/* Retry until the leader considers the change safe (option -w). */
 	RETRY_UNTIL_SAFE,
 };
 enum retry_limit change_retry_limit(const struct change_args *);
@@ -81,8 +79,8 @@ enum retry_limit change_retry_limit(const struct change_args *);
 int change_run(
     struct cli *, json_t *change, enum retry_limit retry, bool dry_run);
 /*
- * Change one member.  The command and the operation of member.change have the
- * same name.
+ * Change one member.  The name of the command is used as the operation of
+ * member.change.
  */
 int change_run_one(struct cli *, uint64_t id, const struct change_args *);
 /*

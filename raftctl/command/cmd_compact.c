@@ -1,6 +1,6 @@
 /*
  * cmd_compact.c - compact: take a snapshot on one server and delete the log
- * entries that it contains, or discard old history.
+ * entries that the snapshot covers, or discard old history.
  */
 #include <getopt.h>
 

@@ -13,15 +13,15 @@
 
 /* largest number of keys that a server accepts in a delete request */
 #define DELETE_KEYS_MAX 1000
-/* total size of the keys at which a delete request is sent */
+/* send a delete request once its keys total this many bytes */
 #define DELETE_BYTES_MAX (512u * 1024)
 
 const struct program_option cmd_del_options[] = {
     {"prefix", 0, "P", "delete all keys that begin with P"},
-    {"range", 0, NULL, "delete keys from A up to but not including B"},
-    {"all", 0, NULL, "delete all keys; required for an empty prefix"},
-    {"dry-run", 'n', NULL, "print the number of keys without deleting them"},
-    {"if-rev", 0, "N", "delete one key only if its revision is N"},
+    {"range", 0, NULL, "delete keys from A (inclusive) to B (exclusive)"},
+    {"all", 0, NULL, "delete all keys (an empty --prefix is refused)"},
+    {"dry-run", 'n', NULL, "only print how many keys would be deleted"},
+    {"if-rev", 0, "N", "delete a single KEY only if its revision is N"},
     {"if-lock", 0, "NAME=TOKEN",
 	"delete only if TOKEN is still valid for lock NAME"},
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
@@ -45,7 +45,8 @@ struct del_args {
 	const char *request_id;
 	uint64_t deleted;
 	uint64_t rev;
-	/* revision of the key if a condition was false; 0: no such key */
+	/* revision of the key if a condition was false, or 0 if the key does
+	 * not exist */
 	uint64_t found_rev;
 	json_t *outcome; /* last response, for -j */
 };
@@ -154,8 +155,8 @@ static int
 add_to_batch(
     struct cli *cli, struct del_args *a, struct batch *b, struct mp_span key)
 {
-	/* Refuse the records of the group registry here, because servers of
-	 * earlier releases would delete them. */
+	/* Refuse to delete records of the group registry.  The client checks
+	 * this because servers of earlier releases would delete them. */
 	if (registry_is_ours(key))
 		return cli_fail(cli, WIRE_DENIED,
 		    "'%.*s' is reserved for the cluster: use 'raftctl group "
@@ -163,8 +164,8 @@ add_to_batch(
 		    (int)key.len, (const char *)key.p);
 	mp_put_bin(&b->keys, key.p, key.len);
 	b->count++;
-	/* The servers apply only one request with this ID, so send all keys in
-	 * one request.  check_del_args() has limited their number. */
+	/* The servers apply only one request per --request-id, so send all keys
+	 * in one request.  check_del_args() has limited their number. */
 	if (a->request_id != NULL)
 		return -1;
 	if (b->count < DELETE_KEYS_MAX && b->keys.len < DELETE_BYTES_MAX)
@@ -228,7 +229,9 @@ count_matching(struct cli *cli, struct del_args *a, struct pages *p)
 	return status;
 }
 
-/* Store the revision of the state, and return true if the record exists. */
+/*
+ * Store the current revision in a->rev, and return true if the record exists.
+ */
 static bool
 read_exists(struct del_args *a, const struct mp_buf *result)
 {
@@ -247,8 +250,7 @@ compare_keys(const void *a, const void *b)
 }
 
 /*
- * Count the existing keys among `keys`, and each key only once.  This sorts
- * `keys`.
+ * Count how many of `keys` exist, ignoring duplicates.  Sorts `keys` in place.
  */
 static int
 count_named(struct cli *cli, struct del_args *a, int count, char **keys)

@@ -1,5 +1,5 @@
 /*
- * cmd_demote.c - demote: make a voter a learner.
+ * cmd_demote.c - demote: turn a voter into a learner.
  */
 #include "raftctl/command/change_members.h"
 #include "raftctl/command/commands.h"

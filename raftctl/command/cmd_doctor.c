@@ -13,8 +13,8 @@
 #define CLOCK_WRONG_MS 2000
 
 /*
- * Check that a server uses the address that the configuration of the cluster
- * contains.  The other servers connect to the configured address.
+ * Check that a server's address matches the cluster configuration.  The other
+ * servers connect to the configured address.
  */
 static void
 check_address(struct findings *f, const char *what, json_t *status)
@@ -32,8 +32,8 @@ check_address(struct findings *f, const char *what, json_t *status)
 		    is != NULL && configured != NULL &&
 		    strcmp(is, configured) != 0)
 			add_finding(f, what, false,
-			    "its address is %s, but the configuration has %s; "
-			    "if all addresses changed, see "
+			    "its address is %s, but the cluster configuration "
+			    "lists %s; if all addresses changed, see "
 			    "raftkit-operations(7)",
 			    is, configured);
 	}
@@ -61,8 +61,8 @@ check_certificate(struct findings *f, const char *what, json_t *status,
 }
 
 /*
- * Report slow requests only if there were at least this many, because a few
- * requests may have waited for an election.
+ * Report slow requests only if the average covers at least this many requests.
+ * A few requests may be slow just because they waited for an election.
  */
 #define REQUESTS_MIN 10
 
@@ -78,9 +78,9 @@ check_request_times(
 	if (part != NULL && mean > WIRE_SLOW_MS &&
 	    json_integer_value(json_object_get(spent, "count")) >= REQUESTS_MIN)
 		add_finding(f, what, false,
-		    "slow %ss: recently %.0f ms on average, including %.0f ms "
-		    "for '%s'; 'raftctl --explain' shows the times of a single "
-		    "request",
+		    "slow %ss: the recent average is %.0f ms, with %.0f ms "
+		    "spent in '%s'; 'raftctl --explain' shows the breakdown "
+		    "for a single request",
 		    kind, mean, most, part);
 }
 
@@ -210,7 +210,7 @@ check_network(struct cli *cli, struct findings *f)
 		(void)snprintf(what, sizeof(what), "member %lld",
 		    (long long)jsontext_integer(m, "id"));
 		add_finding(f, what, false,
-		    "slow network, or a busy server: its response to the "
+		    "slow network, or a busy server: the round trip from the "
 		    "leader takes %.0f ms",
 		    json_number_value(trip));
 	}
@@ -259,18 +259,18 @@ check_clusters(struct findings *f, const struct member_answers *s)
 		if (json_equal(json_object_get(first->status, "cluster"),
 			json_object_get(row->status, "cluster")) != 1)
 			add_finding(f, "cluster", false,
-			    "server %llu is in another cluster than server "
+			    "server %llu is not in the same cluster as server "
 			    "%llu: they were created or restored with "
 			    "different members, cluster name, snapshot, "
-			    "--start or --advance; empty the directory of the "
-			    "wrong server, and create it again with the same "
-			    "options",
+			    "--start or --advance; empty the wrong server's "
+			    "directory, and set that server up again with "
+			    "matching options",
 			    (unsigned long long)row->id,
 			    (unsigned long long)first->id);
 	}
 }
 
-/* Compare the number of responding servers with the majority. */
+/* Check that a majority of the servers responds. */
 static void
 check_quorum(struct findings *f, const struct member_answers *s)
 {
@@ -290,8 +290,9 @@ check_quorum(struct findings *f, const struct member_answers *s)
 	/* A server that was never added to a cluster knows no members. */
 	if (members == 0)
 		return;
-	/* If a server is ready, a majority works, and only this client cannot
-	 * reach the majority, for example because it has no certificate. */
+	/* A ready server proves that a majority is working.  This client just
+	 * cannot reach that majority, for example because the client has no
+	 * certificate. */
 	if (serves && up * 2 <= members)
 		add_finding(f, "quorum", true,
 		    "%u of %u servers respond to this client, but a majority "
@@ -334,7 +335,9 @@ check_group(
 		    f, what, true, "%u members in sync", g->members.count);
 }
 
-/* Check the other groups of the cluster, unless the user has selected one. */
+/*
+ * Check the other groups of the cluster, unless the user has selected a group.
+ */
 static void
 check_groups(
     struct cli *cli, struct findings *f, const struct member_answers *s)

@@ -63,7 +63,7 @@ write_value_file(struct cli *cli, const char *path, struct mp_span value)
 	return cli_fail_file(cli, CLI_EXIT_IO, "write", path);
 }
 
-/* Return true if the file exists and contains anything but this value. */
+/* Return true if the file exists and its content differs from `value`. */
 static bool
 file_differs(const char *path, struct mp_span value)
 {
@@ -85,9 +85,9 @@ file_differs(const char *path, struct mp_span value)
 }
 
 /*
- * Run the editor on the file.  A shell parses VISUAL and EDITOR, because they
- * may contain arguments, as for crontab(1).  The shell ignores ^C, which is
- * meant for the editor.
+ * Run the editor on the file.  As in crontab(1), VISUAL and EDITOR may contain
+ * arguments, so a shell parses them.  The shell ignores ^C, which is meant for
+ * the editor.
  */
 static int
 run_editor(struct cli *cli, char *path)
@@ -179,7 +179,7 @@ store_edited_file(struct cli *cli, const char *key, const char *path,
 	if (status == 1 && !cli_wants_record(cli))
 		fprintf(stderr,
 		    "raftctl: key '%s' was not stored: another client changed "
-		    "it meanwhile\n",
+		    "it while you were editing\n",
 		    key);
 	return status;
 }

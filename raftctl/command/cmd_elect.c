@@ -10,28 +10,27 @@
 #include "raftctl/wire/units.h"
 
 /*
- * Longest wait for a change of the leader in one request.  It is shorter than
- * the time after which the client switches from a silent server to another one.
+ * Longest time that one request waits for a leader change.  It is shorter than
+ * the timeout after which the client abandons a silent server.
  */
 #define OBSERVE_MS 700
 
 const struct program_option cmd_elect_options[] = {
-    {"nonblock", 'n', NULL, "exit with status 1 if there is a leader"},
-    {"wait", 'w', "TIME", "wait at most TIME, then exit with status 124"},
-    {"conflict-exit-code", 'E', "STATUS",
-	"use this exit status if there is a leader"},
-    {"close", 0, NULL, "resign when COMMAND exits, even if children run"},
-    {"ttl", 0, "TIME", "expire after TIME without renewal; default 10s"},
-    {"grace", 0, "TIME", "time from SIGTERM to SIGKILL if the lead is lost"},
-    {"observe", 0, NULL, "print the leader now and after each change"},
-    {"since", 0, "CHANGE", "with --observe: continue after this change"},
+    {"nonblock", 'n', NULL, "exit with status 1 if NAME already has a leader"},
+    {"wait", 'w', "TIME", "exit with status 124 if not elected within TIME"},
+    {"conflict-exit-code", 'E', "STATUS", "exit with STATUS if not elected"},
+    {"close", 0, NULL, "resign without waiting for COMMAND's children"},
+    {"ttl", 0, "TIME", "time to live of the leader's lease; default 10s"},
+    {"grace", 0, "TIME", "SIGTERM-to-SIGKILL delay if leadership is lost"},
+    {"observe", 0, NULL, "print the current leader and each leader change"},
+    {"since", 0, "CHANGE", "resume --observe after this change number"},
     {0},
 };
 enum { NONBLOCK, WAIT, CONFLICT_EXIT_CODE, CLOSE, TTL, GRACE, OBSERVE, SINCE };
 
 /*
- * Request the current leader.  If has_since is true, wait instead for a change
- * of the leader that follows change number `since`.
+ * Request the current leader.  If has_since is true, wait instead for leader
+ * changes with a number above `since`.
  */
 static enum wire_status
 request_leaders(struct cli *cli, const char *name, bool has_since,
@@ -54,7 +53,8 @@ request_leaders(struct cli *cli, const char *name, bool has_since,
 }
 
 /*
- * Print the leader as an object with all keys. j is NULL if there is no leader.
+ * Print the leader as a JSON object that always has the same keys.  `j` is NULL
+ * if there is no leader.
  */
 static void
 print_leader(struct cli *cli, const char *name, json_t *j, uint64_t changed)
@@ -88,9 +88,9 @@ print_leader(struct cli *cli, const char *name, json_t *j, uint64_t changed)
 
 /*
  * Print the leaders in a response.  If has_since is true, the response contains
- * changes of the leader.  Otherwise, it contains the current leader.  Return
- * false if the response is malformed.  If only the record of the current leader
- * is unreadable, print nothing and return true.
+ * leader changes.  Otherwise, it contains the current leader.  Return false if
+ * the response is malformed.  If only the record of the current leader is
+ * unreadable, print nothing and return true.
  */
 static bool
 print_leaders(struct cli *cli, const char *name, bool has_since,
@@ -130,7 +130,7 @@ print_leaders(struct cli *cli, const char *name, bool has_since,
 	return true;
 }
 
-/* Print the leader and all changes until the reader closes the output. */
+/* Print the leader and all changes until standard output is closed. */
 static int
 observe_leaders(
     struct cli *cli, const char *name, bool has_since, uint64_t since)
@@ -212,7 +212,7 @@ cmd_elect(struct cli *cli, int argc, char **argv)
 		return observe_leaders(cli, o.name, view.has_since, view.since);
 	o.holder = argv[optind + 1];
 	if (strlen(o.holder) > 1024)
-		return cli_usage(cli, "the value must have at most 1024 bytes");
+		return cli_usage(cli, "VALUE must be at most 1024 bytes long");
 	status = cli_read_command(cli, argc, argv, optind + 2, &o.command);
 	if (status < 0)
 		status = lock_check_options(cli, &o);

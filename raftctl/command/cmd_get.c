@@ -10,8 +10,8 @@
 
 const struct program_option cmd_get_options[] = {
     {"read", 0, "MODE", "consistency: linearizable (default), lease, stale"},
-    {"max-stale", 0, "TIME", "allow stale data that is at most this old"},
-    {"rev", 0, "[=N]", "print the whole record; with N: at revision N"},
+    {"max-stale", 0, "TIME", "accept data that is out of date by at most TIME"},
+    {"rev", 0, "[=N]", "also print metadata; with N, read at revision N"},
     {0},
 };
 enum { GET_READ, GET_MAX_STALE, GET_REV };
@@ -56,7 +56,7 @@ put_get_params(struct mp_buf *b, const char *key, const struct get_args *a)
 }
 
 /*
- * Extract the record and the revision of the state from the response to a stale
+ * Extract the record and the store's revision from the response to a stale
  * read.
  */
 static int
@@ -72,7 +72,7 @@ read_stale_record(struct cli *cli, struct mp_span *raw, uint64_t *rev)
 	return -1;
 }
 
-/* Print the response to get: the value or the record. */
+/* Print the response to `get`: the value or the record. */
 static int
 print_get(struct cli *cli, const struct get_args *a, const char *key,
     struct mp_span raw)
@@ -133,7 +133,8 @@ cmd_get(struct cli *cli, int argc, char **argv)
 		return cli->status;
 	if (argc - optind == 2 && a.show_record && a.rev == 0 &&
 	    units_u64(argv[optind], &a.rev) == 0)
-		return cli_usage(cli, "write the revision after '=': --rev=%s",
+		return cli_usage(cli,
+		    "--rev requires '=' before the revision: use --rev=%s",
 		    argv[optind]);
 	if (argc - optind != 1)
 		return cli_usage(cli, "'get' takes one key");

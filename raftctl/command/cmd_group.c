@@ -1,5 +1,6 @@
 /*
- * cmd_group.c - group: the command, its options, and the verbs ls, keep and rm.
+ * cmd_group.c - group: option parsing, and the subcommands `ls`, `keep` and
+ * `rm`.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -20,12 +21,12 @@ enum {
 	GROUP_KEEP_SIZE
 };
 const struct program_option cmd_group_options[] = {
-    {"on", 0, "ID,...", "add: create replicas on these servers"},
-    {"replicas", 'r', "N", "add: number of replicas; default 3 if possible"},
+    {"on", 0, "ID,...", "put the new group's replicas on these servers"},
+    {"replicas", 'r', "N", "replicas in the new group; default 3 if possible"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
-    {"streams", 0, NULL, "add: create a stream group, for topics only"},
-    {"keep", 0, "TIME", "maximum age of stream records, or 'forever'"},
-    {"keep-size", 0, "SIZE", "maximum size of all stream records, or 'all'"},
+    {"streams", 0, NULL, "make the new group a stream group (topics only)"},
+    {"keep", 0, "TIME", "keep stream records for TIME, or 'forever'"},
+    {"keep-size", 0, "SIZE", "keep at most SIZE of stream records, or 'all'"},
     {0},
 };
 
@@ -270,13 +271,14 @@ parse_group_option(struct cli *cli, int option, struct group_args *a)
 		if (units_u64(optarg, &a->replicas) < 0 || a->replicas == 0 ||
 		    a->replicas > MEMBERS_MAX)
 			return cli_usage(cli,
-			    "--replicas must be 1 to %d, not '%s'", MEMBERS_MAX,
-			    optarg);
+			    "--replicas must be a number from 1 to %d, not "
+			    "'%s'",
+			    MEMBERS_MAX, optarg);
 	}
 	return -1;
 }
 
-/* Read options, which may come before or after the verb. */
+/* Read options, which may come before or after the subcommand. */
 static int
 parse_group_options(
     struct cli *cli, int argc, char **argv, struct group_args *a)

@@ -1,5 +1,6 @@
 /*
- * cmd_hash.c - hash: print a digest of the state of one server, or compare all.
+ * cmd_hash.c - hash: print a digest of one server's state, or compare all
+ * members.
  */
 #include "raftctl/command/commands.h"
 #include "raftctl/command/query_members.h"
@@ -37,7 +38,7 @@ is_equal(const struct member_answer_row *a, const struct member_answer_row *b,
 }
 
 /*
- * Return the object with the digest of a server's state after the entry
+ * Return the JSON object that holds a server's state digest as of entry
  * `index`.  Return NULL if the server no longer knows this digest.  The result
  * belongs to `answer`.
  */
@@ -93,7 +94,7 @@ common_index(const struct member_answers *s)
 }
 
 /*
- * Replace the revision and the digest in each response by the values after the
+ * Replace the revision and the digest in each response with their values as of
  * entry `index`.
  */
 static void
@@ -169,10 +170,9 @@ hash_all(struct cli *cli)
 
 	while (status < 0) {
 		answered = query_members(cli, "hash", &s, &e) == WIRE_OK;
-		/* If no server responds, report the error.  But do not report
-		 * it if servers responded before and the time limit has passed,
-		 * because the last request probably only had too little
-		 * time. */
+		/* If no server responds, report the error, unless an earlier
+		 * round got responses and the time limit has passed.  In that
+		 * case, the last request probably just ran out of time. */
 		if (!answered && !(before && cli_timed_out(cli)))
 			status = cli_error(cli, &e);
 		else if (answered &&

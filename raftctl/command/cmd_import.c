@@ -1,9 +1,9 @@
 /*
- * cmd_import.c - import: store the keys and values of an export or of another
- * store.
+ * cmd_import.c - import: load keys and values from an export or from another
+ * key-value store.
  *
  * Each JSON object has a key and a value.  Several objects are stored in one
- * transaction, so that the speed depends on the disks and not on round trips.
+ * transaction, so that disk speed, not round trips, limits the import.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +21,7 @@
 
 /* largest number of operations in a transaction */
 #define BATCH_OPS 128
-#define BATCH_BYTES (256 * 1024) /* size at which a transaction is sent */
+#define BATCH_BYTES (256 * 1024) /* send a transaction at this size */
 /*
  * Limit for the length of a JSON object.  It is sufficient for the longest
  * value, even if each byte is written as an escape sequence.
@@ -42,8 +42,8 @@ struct import {
 };
 
 /*
- * Choose the operations for the next transaction, beginning with number
- * `from`.  Return their number, and set *len to their size.
+ * Choose the operations for the next transaction, starting at index `from`.
+ * Return their count, and set *len to their total size.
  */
 static unsigned
 choose_operations(const struct import *im, unsigned from, size_t *len)
@@ -114,8 +114,8 @@ write_queue(struct cli *cli, struct import *im)
 	if (st != WIRE_OK) {
 		status = wire_status_info(st)->exit;
 		fprintf(stderr,
-		    "raftctl: %llu keys are stored; keys from line %llu on may "
-		    "be missing\n",
+		    "raftctl: %llu keys were stored; keys on line %llu and "
+		    "later may be missing\n",
 		    (unsigned long long)im->keys,
 		    (unsigned long long)im->line[from]);
 	}
@@ -190,9 +190,9 @@ fail_invalid_object(struct cli *cli, struct import *im, json_t *j, int error)
 
 /*
  * Return true for a record of the group registry.  An export contains the
- * registry of its cluster.  If these records were imported into another
- * cluster, or later into the same one, they could replace the records of
- * existing groups, or list groups that do not exist.
+ * registry of its cluster.  Importing these records, even into the same
+ * cluster, could overwrite the records of existing groups or register groups
+ * that do not exist.
  */
 static bool
 is_of_registry(const struct mp_buf *op)
@@ -268,7 +268,7 @@ import_objects(struct cli *cli, struct import *im)
 		errno = -got;
 		status = cli_fail_file(cli, CLI_EXIT_IO, "read", im->name);
 	}
-	/* Store all valid objects, even if an error follows them. */
+	/* After an error, still store the valid objects that came before it. */
 	last = write_queue(cli, im);
 	return status < 0 ? last : status;
 }

@@ -1,5 +1,5 @@
 /*
- * cmd_incr.c - incr: add to the number in a key.
+ * cmd_incr.c - incr: add to the number stored in a key.
  */
 #include <errno.h>
 #include <getopt.h>

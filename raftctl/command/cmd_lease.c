@@ -1,5 +1,6 @@
 /*
- * cmd_lease.c - lease: keys that expire together unless renewed.
+ * cmd_lease.c - lease: manage leases.  A lease and its keys expire unless the
+ * lease is renewed.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -9,7 +10,7 @@
 #include "raftctl/wire/units.h"
 
 const struct program_option cmd_lease_options[] = {
-    {"id", 0, "N", "grant: use this ID for the new lease"},
+    {"id", 0, "N", "with 'grant', use N as the ID of the new lease"},
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
     {0},
 };
@@ -25,9 +26,9 @@ static const struct output_column columns[] = {
 
 struct lease_args {
 	const char *verb;
-	const char *operand; /* operand after the verb; NULL: not given */
+	const char *operand; /* operand of the subcommand, or NULL */
 	const char *request_id;
-	uint64_t chosen; /* number of the new lease; 0: chosen by the server */
+	uint64_t chosen; /* ID from --id, or 0 to let the server choose */
 };
 
 /* ---- writes ----------------------------------------------------------- */
@@ -91,8 +92,8 @@ lease_grant(struct cli *cli, const struct lease_args *a)
 }
 
 /*
- * Read the number of the lease.  Return a negative number if the command should
- * continue, else the exit status.
+ * Read the lease ID.  Return a negative number if the command should continue,
+ * else the exit status.
  */
 static int
 read_lease_id(struct cli *cli, const struct lease_args *a, uint64_t *id)
@@ -150,9 +151,8 @@ lease_show(struct cli *cli, const struct lease_args *a)
 }
 
 /*
- * Print the leases of a page, and set *id to the number of the last one.
- * Return a negative number if the command should continue, else the exit
- * status.
+ * Print the leases of a page, and set *id to the ID of the last lease.  Return
+ * a negative number if the command should continue, else the exit status.
  */
 static int
 print_lease_page(struct cli *cli, struct output_table *t, struct mp_span raw,
@@ -224,7 +224,7 @@ static const struct verb {
     {"revoke", lease_revoke},
 };
 
-/* Read options, which may come before or after the verb. */
+/* Read options, which may come before or after the subcommand. */
 static int
 parse_lease_options(
     struct cli *cli, int argc, char **argv, struct lease_args *a)

@@ -11,16 +11,15 @@
 #define SHARED_OR_SLOTS "-s cannot be combined with --slots"
 
 const struct program_option cmd_lock_options[] = {
-    {"nonblock", 'n', NULL,
-	"exit with status 1 if another client has the lock"},
-    {"wait", 'w', "TIME", "wait at most TIME, then exit with status 124"},
+    {"nonblock", 'n', NULL, "exit with status 1 at once if the lock is taken"},
+    {"wait", 'w', "TIME", "exit with status 124 if not acquired within TIME"},
     {"conflict-exit-code", 'E', "STATUS",
-	"exit status if another client has the lock"},
-    {"close", 0, NULL, "release when COMMAND exits, even if children run"},
+	"exit with STATUS if the lock is not acquired"},
+    {"close", 0, NULL, "unlock without waiting for COMMAND's children"},
     {"shared", 's', NULL, "share the lock with other clients that use -s"},
     {"slots", 0, "N", "allow up to N holders at a time"},
-    {"ttl", 0, "TIME", "expire after TIME without renewal; default 10s"},
-    {"grace", 0, "TIME", "time from SIGTERM to SIGKILL if the lock is lost"},
+    {"ttl", 0, "TIME", "time to live of the lock's lease; default 10s"},
+    {"grace", 0, "TIME", "SIGTERM-to-SIGKILL delay if the lock is lost"},
     {"list", 0, NULL, "list locks, holders and the number of waiters"},
     {0},
 };

@@ -11,7 +11,7 @@
 
 const struct program_option cmd_ls_options[] = {
     {"limit", 0, "N", "list at most N keys"},
-    {"after", 0, "KEY", "start after this key; with -r: before it"},
+    {"after", 0, "KEY", "list only keys after KEY, or before KEY with -r"},
     {"reverse", 'r', NULL, "list in reverse order"},
     {"sort", 0, "FIELD", "sort by version, create_rev, mod_rev or value"},
     {"since", 0, "REV", "list only keys changed after this revision"},
@@ -145,8 +145,8 @@ print_keys(struct cli *cli, const struct ls_args *a, struct pages *p)
 			status = print_page(cli, a, p, &t, &records, count);
 		if (status < 0 && p->sort != NULL && p->more && p->left > 0)
 			status = cli_fail(cli, WIRE_TOO_LARGE,
-			    "there are more keys than can be sorted: use "
-			    "--limit");
+			    "too many keys for --sort, so the list is "
+			    "incomplete: use --limit");
 	}
 	if (cli_wants_record(cli))
 		output_end(&t);

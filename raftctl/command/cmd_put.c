@@ -12,9 +12,9 @@
 
 const struct program_option cmd_put_options[] = {
     {"if-absent", 0, NULL, "store only if the key does not exist"},
-    {"if-rev", 0, "N", "store only if the revision is N; 0: no such key"},
-    {"if-value", 0, "VALUE", "store only if this is the current value"},
-    {"if-changed", 0, NULL, "create no revision if the value is unchanged"},
+    {"if-rev", 0, "N", "store only if at revision N; 0 means --if-absent"},
+    {"if-value", 0, "OLD", "store only if the current value is OLD"},
+    {"if-changed", 0, NULL, "create no new revision if the value is unchanged"},
     {"if-lock", 0, "NAME=TOKEN",
 	"write only if TOKEN is still valid for lock NAME"},
     {"append", 0, NULL, "append to the existing value"},
@@ -204,8 +204,8 @@ put_value(struct cli *cli, const struct put_args *a,
 
 /*
  * Check the options of `put KEY VALUE -- COMMAND...`.  Most conditions are
- * refused, because the key may have to be put several times.  Return a negative
- * number if the command should continue, else the exit status.
+ * refused, because raftctl may have to store the key several times.  Return a
+ * negative number if the command should continue, else the exit status.
  */
 static int
 check_temporary_args(struct cli *cli, const struct put_args *a)
@@ -218,7 +218,7 @@ check_temporary_args(struct cli *cli, const struct put_args *a)
 	if (a->ttl_ms != 0 &&
 	    (a->ttl_ms < KEY_TTL_MS_MIN || a->ttl_ms > KEY_TTL_MS_MAX))
 		return cli_usage(
-		    cli, "with a command, --ttl must be 100ms to 24h");
+		    cli, "with a command, --ttl must be between 100ms and 24h");
 	return -1;
 }
 

@@ -1,6 +1,6 @@
 /*
- * cmd_reconcile.c - reconcile: change the members of a cluster to a declared
- * state.
+ * cmd_reconcile.c - reconcile: change the membership of a cluster to match a
+ * declaration.
  *
  * Each round reads the current members, finds the first difference, and
  * performs one step.  A round needs no data from earlier rounds.  After a
@@ -33,7 +33,7 @@
 
 enum { RECONCILE_WATCH, RECONCILE_DRY_RUN };
 const struct program_option cmd_reconcile_options[] = {
-    {"watch", 'w', NULL, "keep running, and reconcile after each change"},
+    {"watch", 'w', NULL, "keep running and reconcile continuously"},
     {"dry-run", 'n', NULL, "print the first step without taking it"},
     {0},
 };
@@ -48,9 +48,10 @@ struct declaration {
 	struct declared member[MEMBERS_MAX];
 	unsigned count;
 	uint64_t cooldown_ms; /* shortest time between two changes */
-	/* at most `rate` changes in rate_ms; 0: no limit */
+	/* allow at most `rate` changes per rate_ms; a rate of 0 means no
+	 * limit */
 	uint64_t rate, rate_ms;
-	/* largest lag of a learner that has caught up */
+	/* a learner counts as caught up if its lag is at most this */
 	uint64_t lag_max;
 	const char *mode; /* option of member.change, see raftrpc(5) */
 };
@@ -73,7 +74,7 @@ enum phase {
 
 struct step {
 	enum phase phase;
-	json_t *change;	   /* parameters of member.change; NULL: only wait */
+	json_t *change;	   /* parameters of member.change, or NULL to wait */
 	uint64_t transfer; /* the new leader, or 0 */
 	char reason[200];
 };
@@ -114,7 +115,7 @@ copy_number(json_t *o, const char *key, uint64_t *out, struct errtext *et)
 	return 0;
 }
 
-/* Refuse unknown keys, because they may be important. */
+/* Refuse unknown keys, because ignoring a setting could do harm. */
 static int
 check_keys(
     json_t *o, const char *what, const char *const *keys, struct errtext *et)
@@ -171,7 +172,7 @@ read_rate(json_t *rate, struct declaration *d, struct errtext *et)
 		return -EINVAL;
 	return d->rate == 0 || d->rate > RATE_MAX || d->rate_ms == 0
 		   ? errtext(et, -EINVAL,
-			 "\"rate\" requires 1 to %d \"changes\" and a "
+			 "\"rate\" must contain \"changes\" (1 to %d) and "
 			 "\"window_ms\"",
 			 RATE_MAX)
 		   : 0;
@@ -293,8 +294,8 @@ plan_missing_member(
 			s->phase = REFUSED;
 			(void)snprintf(s->reason, sizeof(s->reason),
 			    "the address of member %llu differs from the "
-			    "declaration: declare a moved server under a new "
-			    "ID",
+			    "declaration: if the server has moved, declare it "
+			    "with a new ID",
 			    (unsigned long long)m->id);
 			return true;
 		}
@@ -348,9 +349,10 @@ voters_differ(const struct declaration *d, const struct members *now)
 }
 
 /*
- * If the leader will lose its vote, first move leadership to a voter that
- * stays, so that clients still get the responses to their requests.  If no
- * voter stays, the leader steps down at the end of the change.
+ * If the change demotes or removes the leader, first move leadership to a
+ * remaining voter, so that clients still get the responses to their requests.
+ * If none of the current voters remains, the leader steps down at the end of
+ * the change.
  */
 static bool
 plan_transfer(
@@ -375,7 +377,8 @@ plan_transfer(
 	s->phase = TRANSFER;
 	s->transfer = best->id;
 	(void)snprintf(s->reason, sizeof(s->reason),
-	    "the leader will lose its vote, so voter %llu becomes the leader",
+	    "the leader will no longer be a voter, so voter %llu becomes the "
+	    "leader",
 	    (unsigned long long)best->id);
 	return true;
 }
@@ -401,7 +404,7 @@ plan_voter_change(
 		    s->phase == ENTER_JOINT ? "entered" : "complete");
 		(void)snprintf(s->reason, sizeof(s->reason),
 		    voters ? "the voters differ from the declaration"
-			   : "a learner is not declared");
+			   : "a learner is not in the declaration");
 	}
 	json_decref(ids);
 	json_decref(learners);
@@ -433,8 +436,8 @@ plan_tune(
 			(void)json_object_set_new(s->change, "priority",
 			    json_integer((json_int_t)m->priority));
 		(void)snprintf(s->reason, sizeof(s->reason),
-		    "name, zone or priority of member %llu differ from the "
-		    "declaration",
+		    "the name, zone or priority of member %llu differs from "
+		    "the declaration",
 		    (unsigned long long)m->id);
 		return true;
 	}
@@ -516,7 +519,7 @@ struct reconcile {
 	bool has_last_phase;
 	/* index of the joint configuration that we began, or 0 */
 	uint64_t entered;
-	enum phase joint; /* last known phase of this change */
+	enum phase joint; /* last known phase of that joint change */
 };
 
 static void
@@ -555,7 +558,8 @@ print_joint_steps(struct reconcile *rc, const struct members *now)
 		rc->joint++;
 		print_phase(now, rc->joint, "done",
 		    rc->joint == COMMIT_NEW
-			? "both majorities have the joint configuration"
+			? "majorities of the old and new voters have the joint "
+			  "configuration"
 			: "the new voters decide alone");
 	}
 	if (rc->joint == LEAVE_JOINT)
@@ -626,9 +630,9 @@ has_id(json_t *ids, uint64_t id)
 }
 
 /*
- * Check that the servers that a change removes have no replicas of other
- * groups.  Return a negative number if the command should continue, else the
- * exit status.
+ * Check that a change removes no server that has replicas of other groups.
+ * Return a negative number if the command should continue, else the exit
+ * status.
  */
 static int
 check_removed_servers(
@@ -661,7 +665,8 @@ run_step(struct cli *cli, struct reconcile *rc, const struct members *now,
 
 	if (refused >= 0) {
 		print_phase(now, s->phase, "failed",
-		    "a server to remove has replicas of other groups");
+		    "a server that would be removed has replicas of other "
+		    "groups");
 		return refused;
 	}
 	if (s->transfer != 0)
@@ -670,8 +675,8 @@ run_step(struct cli *cli, struct reconcile *rc, const struct members *now,
 		status = try_change_members(cli, s->change, &answer, &e);
 	if (status != WIRE_OK) {
 		print_phase(now, s->phase, "failed", e.message);
-		/* Retry a transfer later, because the new leader may not have
-		 * caught up yet. */
+		/* Retry a failed transfer later, because its target may not
+		 * have caught up yet. */
 		return status == WIRE_CONDITION && s->transfer == 0
 			   ? cli_error(cli, &e)
 			   : -1;
@@ -703,8 +708,8 @@ run_round(struct cli *cli, struct reconcile *rc)
 		return rc->watch && rc->has_last_phase ? -1 : status;
 	if (read_members(cli, &now, &e) != WIRE_OK) {
 		/* If earlier requests were successful, the last request
-		 * probably only had too little time.  In this case, return
-		 * without printing the error, because the caller reports the
+		 * probably just ran out of time.  In this case, return without
+		 * printing the error, because the caller reports the
 		 * timeout. */
 		if (!cli_timed_out(cli) || (rc->has_last_phase && !rc->watch))
 			return -1;
@@ -757,8 +762,8 @@ cmd_reconcile(struct cli *cli, int argc, char **argv)
 			return status;
 		if (cli_timed_out(cli))
 			return cli_fail(cli, WIRE_TIMEOUT,
-			    "timeout: the cluster does not have the declared "
-			    "state yet");
+			    "timeout: the cluster does not match the "
+			    "declaration yet");
 		cli_sleep(rc.entered != 0 ? CLOSE_MS : ROUND_MS);
 	}
 }

@@ -3,7 +3,7 @@
  * majority.
  *
  * The plan names the donor, which is the survivor with the most data.  It also
- * names the lost entries, and the servers that must never start again:
+ * names the lost entries, and the servers that must never start again, see
  * raftkit-recover(5).  The command changes nothing.
  */
 #include <dirent.h>
@@ -42,8 +42,8 @@ struct recovery {
 /* ---- donor ------------------------------------------------------------ */
 
 /*
- * Return true if log a is better than log b.  Compare them as in an election:
- * first the last terms, then the last entries.
+ * Return true if the log of `a` is more up to date than the log of `b`.  As in
+ * an election, compare the last terms first, then the last indexes.
  */
 static bool
 is_better(const struct survivor *a, const struct survivor *b)
@@ -80,11 +80,11 @@ find_config_member(json_t *config, uint64_t id)
 }
 
 /*
- * Add the server to its own last configuration again, without a vote, so that
- * it can be the donor.  This is necessary if a leader has carried out its own
- * removal, because such a leader may have entries that no other server has.
- * The address of the server comes from the log of another survivor or from the
- * server itself.  Return false if the address is unknown.
+ * If the survivor is missing from its own last configuration, add it back as a
+ * non-voter, so that it can be the donor.  This is necessary if a leader has
+ * carried out its own removal, because such a leader may have entries that no
+ * other server has.  The address of the server comes from the log of another
+ * survivor or from the server itself.  Return false if the address is unknown.
  */
 static bool
 restore_membership(const struct recovery *r, struct survivor *s)
@@ -138,8 +138,8 @@ can_lead(const struct survivor *s)
 static struct survivor *
 find_best(struct recovery *r)
 {
-	/* [0]: the best normal server; [1]: the best server that restarted with
-	 * an empty or old directory */
+	/* [0]: the best server that kept its data; [1]: the best server that
+	 * restarted with an empty or old directory */
 	struct survivor *best[2] = {NULL, NULL};
 
 	for (unsigned i = 0; i < r->count; i++) {
@@ -154,7 +154,7 @@ find_best(struct recovery *r)
 		return best[1];
 	(void)snprintf(best[1]->detail, sizeof(best[1]->detail),
 	    "server %llu restarted with an empty or old directory, and its log "
-	    "does not continue the log of server %llu",
+	    "is not a continuation of the log of server %llu",
 	    ULL(best[1]->id), ULL(best[0]->id));
 	return best[0];
 }
@@ -339,7 +339,7 @@ check_donor(struct cli *cli, const struct recovery *r)
 	print_repairs(cli, r);
 	return cli_fail(cli, WIRE_CONDITION,
 	    "server %llu has the most entries, but cannot start without its "
-	    "snapshot: run the command above, then repeat this one",
+	    "snapshot: run the command above, then run 'recover plan' again",
 	    ULL(r->donor->id));
 }
 
@@ -397,8 +397,8 @@ compare_ids(const void *a, const void *b)
 }
 
 /*
- * List the IDs of the lost servers, and of the servers that were removed
- * earlier according to the donor's log.
+ * List the IDs of the lost servers, and the IDs that the donor's log already
+ * records as removed.
  */
 static json_t *
 plan_removed(const struct recovery *r)
@@ -462,7 +462,7 @@ plan_range(uint64_t from, uint64_t to)
 
 /*
  * List the directories of other groups on the donor.  Each group has a separate
- * log, and may have lost its majority as well.
+ * log, and may also have lost its majority.
  */
 static json_t *
 plan_groups(const struct recovery *r)
@@ -534,7 +534,8 @@ print_survivor(const struct recovery *r, const struct survivor *s)
 	    s == r->donor ? "donor" : "survivor", s->where, ULL(s->id),
 	    ULL(s->last), ULL(s->last_term));
 	if (s->damaged && s->last_known > s->last)
-		printf("; its log is damaged, and once had entries up to %llu",
+		printf(
+		    "; its log is damaged, and used to have entries up to %llu",
 		    ULL(s->last_known));
 	else if (s->damaged)
 		printf("; its log is damaged");
@@ -627,8 +628,8 @@ print_command(const char *dir, const char *cluster)
 }
 
 /*
- * Print the next commands.  The user must check the data of the donor before
- * the other servers are emptied.
+ * Print the commands that the user must run next.  The user must check the data
+ * of the donor before the other servers are emptied.
  */
 static void
 print_next(const struct recovery *r)
@@ -647,8 +648,7 @@ print_next(const struct recovery *r)
 	    (int)b.len, (const char *)b.data);
 	mp_buf_release(&b);
 	print_command(d->where, d->cluster);
-	printf(
-	    "      4. start server %llu and look at your data\n", ULL(d->id));
+	printf("      4. start server %llu and check your data\n", ULL(d->id));
 	for (unsigned i = 0, step = 5; i < r->count; i++) {
 		const struct survivor *s = &r->s[i];
 
@@ -689,7 +689,7 @@ print_plan_text(const struct recovery *r, json_t *plan)
 
 /* ---- the command ------------------------------------------------------- */
 
-/* Print a note if a repair can restore entries that are missing in the plan. */
+/* Print a note if a repair can restore entries that the plan treats as lost. */
 static void
 print_warning(const struct cli *cli, const struct recovery *r)
 {

@@ -1,5 +1,5 @@
 /*
- * cmd_replace.c - replace: replace a server by another one.
+ * cmd_replace.c - replace: replace one server with another.
  */
 #include <getopt.h>
 

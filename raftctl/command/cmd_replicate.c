@@ -15,37 +15,37 @@
 #include "raftctl/program/child.h"
 
 const struct program_option cmd_replicate_options[] = {
-    {"cursor", 0, "FILE", "store the position in FILE, and resume from it"},
-    {"id", 0, NULL, "put the ID and a space before each question"},
+    {"cursor", 0, "FILE", "save progress in FILE; resume there on restart"},
+    {"id", 0, NULL, "prefix each question with its ID and a space"},
     {0},
 };
 enum { CURSOR, ID };
 
 /*
- * Number of recent questions that are stored here.  No client waits for answers
- * to older questions.
+ * Number of recent questions that a replica keeps in memory.  No client waits
+ * for answers to older questions.
  */
 #define QUESTIONS_MAX 4096u
-/* largest number of questions that the program has not answered */
+/* largest number of unanswered questions sent to the program */
 #define AHEAD_MAX 1024u
 #define WRITE_OPS_MAX 128u /* largest number of answers in a transaction */
 #define WRITE_BYTES_MAX (512u * 1024)
 #define LEASE_KEYS_MAX 4096u
-/* shortest time between two writes while questions arrive */
+/* shortest time between two writes of answers while questions keep arriving */
 #define WRITE_MS 20
 #define CALL_MS 1000
 /*
- * longest wait for an answer of the program before this replica does other work
+ * longest time that this replica waits for the program before doing other work
  */
 #define THINK_MS 20
 #define SILENT_MS 5000 /* warn if the program is silent for this long */
 
 struct question {
 	char id[ENTRY_ID_LEN + 1];
-	char *answer; /* answer of this or another replica; NULL: unknown */
+	char *answer; /* answer from any replica, or NULL if not known yet */
 	size_t len;
-	/* revision at which this replica wrote the answer; 0: not written by
-	 * this replica */
+	/* revision at which this replica wrote the answer, or 0 if it has
+	 * not */
 	uint64_t rev;
 	bool is_answered; /* our program has answered the question */
 	bool is_stored;	  /* the answer is in the store */
@@ -62,9 +62,9 @@ struct replica {
 	 * `written` are in the store. */
 	struct question question[QUESTIONS_MAX];
 	uint64_t asked, answered, written;
-	/* This replica writes its answers to the store.  No replica does this
-	 * from the beginning, so that the answers of a changed program are
-	 * first compared with those of other replicas. */
+	/* True if this replica writes its answers to the store.  It starts as
+	 * false, so that the answers of a modified program are first compared
+	 * with the answers of other replicas. */
 	bool is_writer;
 	uint32_t batch_max; /* largest number of answers in a transaction */
 	uint64_t lease, lease_keys;
@@ -80,7 +80,7 @@ question_at(struct replica *r, uint64_t i)
 
 /*
  * Find a question by its ID.  The IDs are in ascending order.  Return false if
- * the question is not stored here.
+ * the question is not in memory.
  */
 static bool
 find_question(struct replica *r, const char *id, uint64_t *i)
@@ -114,7 +114,8 @@ end_program(struct replica *r, int why)
 	r->program.pid = 0;
 	if (why == -EMSGSIZE)
 		return cli_fail(r->watch.cli, WIRE_DATA,
-		    "an answer of '%s' is longer than 1 MiB, or has no newline",
+		    "an answer from '%s' is longer than 1 MiB, or does not end "
+		    "with a newline",
 		    r->argv[0]);
 	fprintf(stderr, "raftctl: '%s' exited with status %d\n", r->argv[0],
 	    status);
@@ -122,8 +123,8 @@ end_program(struct replica *r, int why)
 }
 
 /*
- * Compare the answer with the known answer to this question.  If no answer is
- * known, store this one.
+ * Compare `answer` with the recorded answer to the question.  If there is none
+ * yet, record `answer`.
  */
 static int
 check_answer(struct replica *r, struct question *q, struct mp_span answer)
@@ -141,15 +142,15 @@ check_answer(struct replica *r, struct question *q, struct mp_span answer)
 	if (q->len == answer.len && memcmp(q->answer, answer.p, q->len) == 0)
 		return -1;
 	return cli_fail(r->watch.cli, WIRE_CONDITION,
-	    "'%s' answers question %s in two ways, '%.60s' and '%.*s': the "
-	    "replicas have different states",
+	    "'%s' gave different answers to question %s, '%.60s' and '%.*s': "
+	    "the replicas have different states",
 	    r->argv[0], q->id, q->answer,
 	    answer.len < 60 ? (int)answer.len : 60, (const char *)answer.p);
 }
 
 /*
- * Read answers until at most `left` questions are open, or until no answer
- * arrives within wait_ms.
+ * Read answers until at most `left` questions are unanswered, or until no
+ * answer arrives within wait_ms.
  */
 static int
 read_program_answers(struct replica *r, uint64_t left, int wait_ms)
@@ -247,7 +248,7 @@ put_answer(struct replica *r, struct mp_buf *b, const struct question *q)
 
 /*
  * Collect the answers for one transaction, beginning with question r->written.
- * Set *end to the first question after them.
+ * Set *end to the first question that was not collected.
  */
 static uint32_t
 collect_answers(struct replica *r, struct mp_buf *operations, uint64_t *end)
@@ -406,7 +407,7 @@ handle_question(struct watch *w, json_t *event)
 	return status;
 }
 
-/* Handle an answer in the store, or the request of a client for an answer. */
+/* Handle an answer in the store, or a client's request for an answer. */
 static int
 handle_stored_answer(struct watch *w, json_t *event)
 {
@@ -441,7 +442,7 @@ handle_stored_answer(struct watch *w, json_t *event)
 	return check_answer(r, q, mp_span(value.p + 1, value.len - 1));
 }
 
-/* Wait for the program and write its answers, because no other work is left. */
+/* While the watch is idle, wait for the program and write its answers. */
 static int
 work_while_idle(struct watch *w, uint64_t *wait_ms)
 {
@@ -474,9 +475,9 @@ static struct coproc *running;
 
 /*
  * Close the program's input, so that the program exits, and wait for it.  Then
- * exit by the same signal.  If this process exited first, a restarted replica
- * could run a second program on the same files.  A second signal ends this
- * process immediately.
+ * terminate this process with the signal that it received.  If this process
+ * exited first, a restarted replica could run a second instance of the program
+ * on the same files.  A second signal ends this process immediately.
  */
 static void
 termination_cb(int sig)

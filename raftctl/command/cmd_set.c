@@ -1,5 +1,6 @@
 /*
- * cmd_set.c - set: make a list of servers the voters, and remove all others.
+ * cmd_set.c - set: make the listed servers voters, and remove all other
+ * members.
  */
 #include <getopt.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "raftctl/wire/units.h"
 
 /*
- * Read ID=ADDR,..., possibly with blanks after the commas.  Return a negative
+ * Read ID=ADDR,..., with optional spaces after the commas.  Return a negative
  * number if the command should continue, else the exit status.
  */
 static int

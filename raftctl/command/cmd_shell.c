@@ -1,9 +1,9 @@
 /*
  * cmd_shell.c - shell: run commands from a prompt or from standard input.
  *
- * A child process runs each line like a command of raftctl, with the options of
- * this process.  Therefore, ^C ends only the command, and no command can change
- * the state of the shell.
+ * Each line runs as a raftctl command in a child process, which inherits the
+ * options of this process.  Therefore, ^C ends only the command, and no command
+ * can change the state of the shell.
  */
 #include <errno.h>
 #include <histedit.h>
@@ -20,7 +20,7 @@
 #include "raftctl/program/child.h"
 #include "raftctl/wire/text_file.h"
 
-#define LINE_LEN_MAX (2u << 20) /* enough for a value */
+#define LINE_LEN_MAX (2u << 20) /* enough for a line with a value */
 #define HISTORY_LINES 1000
 
 struct shell {
@@ -152,7 +152,7 @@ get_prompt(EditLine *el)
 	return s->prompt;
 }
 
-/* The candidates, their number, and the length of their common beginning. */
+/* The candidates, their number, and the length of their common prefix. */
 struct found {
 	char *text[COMPLETE_MAX];
 	size_t count, common;
@@ -201,7 +201,7 @@ insert_completion(EditLine *el, const struct found *f, size_t len)
 		list_candidates(f);
 		return CC_REDISPLAY;
 	}
-	/* Insert no blank after '=', because a value must follow. */
+	/* Insert no space after '=', because a value must follow. */
 	if (is_complete && f->text[0][f->common - 1] == '=')
 		is_complete = false;
 	(void)snprintf(rest, sizeof(rest), "%.*s%s", (int)(f->common - len),
@@ -277,9 +277,9 @@ open_terminal(struct shell *s)
 
 /*
  * Save the history.  Only the user may read the file, because values may be
- * secret.  A user can turn the history off with a link to /dev/null.  In this
- * case, do not call the library, because it would change the permissions of the
- * device.
+ * secret.  A user can turn the history off by linking the file to /dev/null.
+ * In this case, do not call the library, because it would change the
+ * permissions of /dev/null.
  */
 static void
 save_history(struct shell *s)
@@ -324,7 +324,7 @@ read_terminal_lines(struct shell *s)
 /*
  * Read a line byte by byte, as sh(1) does, because the command in the line may
  * read the data after the line.  Return false if there are no more lines.  If a
- * line is too long, skip its rest, and set *is_complete to false.
+ * line is too long, skip the rest of it, and set *is_complete to false.
  */
 static bool
 next_line(struct shell *s, struct mp_buf *b, bool *is_complete)

@@ -1,5 +1,5 @@
 /*
- * cmd_status.c - status: print the state of one server or of all.
+ * cmd_status.c - status: print the status of one server or of all members.
  */
 #include "raftctl/command/commands.h"
 #include "raftctl/command/query_members.h"

@@ -12,13 +12,13 @@
 
 const struct program_option cmd_tail_options[] = {
     {"follow", 'f', NULL, "wait for new entries and print them, too"},
-    {"lines", 'n', "N", "print the last N entries; default 10; 0: none"},
-    {"from", 0, "ID", "start at this ID (stream groups: offset or time)"},
+    {"lines", 'n', "N", "start with the last N entries; default 10"},
+    {"from", 0, "ID", "start at this entry ID, stream offset or time"},
     {"all", 0, NULL, "start with the first entry"},
-    {"cursor", 0, "FILE", "store the position in FILE, and resume from it"},
-    {"reader", 0, "NAME", "store the position in key TOPIC@NAME, and resume"},
+    {"cursor", 0, "FILE", "save progress in FILE; resume there on restart"},
+    {"reader", 0, "NAME", "like --cursor, but save in the key TOPIC@NAME"},
     {"count", 0, "N", "exit after N entries"},
-    {"partition", 'p', "N", "read only this partition of a stream group"},
+    {"partition", 'p', "N", "in a stream group, read only partition N"},
     {0},
 };
 enum { FOLLOW, LINES, FROM, ALL, CURSOR, READER, COUNT, PARTITION };
@@ -28,7 +28,7 @@ enum { FOLLOW, LINES, FROM, ALL, CURSOR, READER, COUNT, PARTITION };
 
 struct tail {
 	struct watch watch; /* must be the first member */
-	uint64_t lines;	    /* number of last entries to print; 0: not given */
+	uint64_t lines;	    /* argument of -n, or 0 if not given */
 	bool only_new;	    /* option -n 0: skip all existing entries */
 	const char *from, *reader;
 	bool all, follow;
@@ -46,8 +46,8 @@ parse_tail_option(struct cli *cli, int option, struct tail *t)
 	case LINES:
 		if (units_u64(optarg, &t->lines) < 0 || t->lines > LINES_MAX)
 			return cli_usage(cli,
-			    "-n must be a number up to %d, not '%s'", LINES_MAX,
-			    optarg);
+			    "-n must be a number from 0 to %d, not '%s'",
+			    LINES_MAX, optarg);
 		t->only_new = t->lines == 0;
 		break;
 	case FROM:
@@ -123,8 +123,8 @@ print_entry(struct watch *w, json_t *event)
 }
 
 /*
- * Set watch.from to the first of the last `lines` entries.  It stays NULL if
- * the topic has no entries.
+ * Set watch.from to the first of the last `lines` entries.  watch.from stays
+ * NULL if the topic has no entries.
  */
 static int
 find_last_entries(struct tail *t, uint64_t lines)

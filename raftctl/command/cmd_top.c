@@ -1,14 +1,13 @@
 /*
- * cmd_top.c - top: show the servers of a cluster and their load periodically.
+ * cmd_top.c - top: periodically show the servers of a cluster and their load.
  *
- * A rate is the number of requests between two responses of a server, divided
- * by the difference of its uptimes.  Therefore, delays in the network or in
- * this program do not distort the rate.
+ * Rates come from two status responses of the same server: the increase in its
+ * request count is divided by the increase in its uptime.  Therefore, delays in
+ * the network or in this program do not distort the rate.
  *
- * On a terminal, each update replaces the previous one, and the key q ends the
- * program without Enter.  To make this possible, the terminal passes on single
- * characters while this program runs.  Signal handlers restore the settings of
- * the terminal.
+ * On a terminal, each update replaces the previous one, and pressing q quits
+ * without Enter.  For this purpose, the program puts the terminal into
+ * non-canonical mode.  Signal handlers restore the settings of the terminal.
  */
 #include <getopt.h>
 #include <math.h>
@@ -27,11 +26,11 @@
 #define INTERVAL_MS_DEFAULT 1000
 #define INTERVAL_MS_MIN 100
 
-/* ECMA-48: move to the first line, erase all after it */
+/* ECMA-48: move the cursor home, and erase the screen */
 #define CLEAR "\033[H\033[J"
 
 const struct program_option cmd_top_options[] = {
-    {"interval", 'i', "TIME", "set the time between two updates; default 1s"},
+    {"interval", 'i', "TIME", "refresh at this interval; default 1s"},
     {"count", 0, "N", "exit after N updates"},
     {0},
 };
@@ -73,7 +72,7 @@ struct top {
 	struct cli *cli;
 	struct member_answers seen, before;
 	uint64_t interval_ms;
-	uint64_t left; /* number of updates; UINT64_MAX: no end */
+	uint64_t left; /* remaining updates, or UINT64_MAX for no limit */
 	bool screen;   /* each update replaces the previous one */
 	bool any;      /* an update was printed */
 };
@@ -122,7 +121,8 @@ prepare_terminal(void)
 }
 
 /*
- * Wait until the next update is due.  Return false after q or the end of input.
+ * Wait until the next update is due.  Return false if the user presses q or the
+ * input ends.
  */
 static bool
 wait_for_update(const struct top *t, const struct timespec *since)
@@ -207,8 +207,8 @@ highest_commit(const struct member_answers *s)
 }
 
 /*
- * Add the name of the part that took the most time in the latest requests.
- * `kind` is "write" or "read".
+ * Add the name of the slowest processing stage of recent requests.  `kind` is
+ * "write" or "read".
  */
 static void
 set_slowest_part(json_t *j, const char *key, const char *kind)
@@ -279,8 +279,7 @@ print_summary(const struct top *t)
 }
 
 /*
- * Print an update.  Return the exit status of the command, which applies if
- * this is the last update.
+ * Print an update.  Return the exit status to use if this update is the last.
  */
 static int
 print_update(struct top *t)

@@ -196,8 +196,8 @@ wait_for_goal(struct cli *cli, const struct goal *g, const char *what)
 	while (!g->reached(cli, g, &e)) {
 		if (e.status == WIRE_OK)
 			seen = e;
-		/* If the last request had no time for a response, report the
-		 * earlier reason. */
+		/* If the last request timed out, report the reason from the
+		 * previous response. */
 		else if (e.status == WIRE_TIMEOUT && seen.message[0] != '\0')
 			e = seen;
 		if (e.status == WIRE_USAGE || e.status == WIRE_DENIED ||

@@ -1,5 +1,5 @@
 /*
- * cmd_watch.c - watch: print changes, or run a command for each.
+ * cmd_watch.c - watch: print each change, or run a command for each change.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,15 +12,15 @@
 
 const struct program_option cmd_watch_options[] = {
     {"prefix", 0, NULL, "watch all keys that begin with KEY"},
-    {"since", 0, "REV", "start after this revision"},
-    {"cursor", 0, "FILE", "store the position in FILE, and resume from it"},
+    {"since", 0, "REV", "report only changes after revision REV"},
+    {"cursor", 0, "FILE", "save progress in FILE; resume there on restart"},
     {"initial", 0, NULL, "report the existing keys first"},
     {"once", 0, NULL, "exit after the first event"},
     {"count", 0, "N", "exit after N events"},
-    {"stall", 0, "TIME", "exit with status 124 if no event comes in TIME"},
+    {"stall", 0, "TIME", "exit with status 124 after TIME without events"},
     {"progress", 0, "TIME", "report the current revision at this interval"},
     {"on-compacted", 0, "fail|resync",
-	"if history is missing: exit, or report all keys"},
+	"if events were compacted, exit or list all keys"},
     {0},
 };
 enum {

@@ -2,8 +2,8 @@
  * complete.c - complete a word on the command line, for shells and for `raftctl
  * shell`.
  *
- * The names of commands and options come from their tables.  The servers are
- * asked for keys, members and leases, and must respond within COMPLETE_MS.
+ * Command and option names are looked up in their tables.  Keys, members and
+ * leases are fetched from the servers, which must respond within COMPLETE_MS.
  * Candidates that a shell would have to quote are omitted.
  */
 #include "raftctl/command/complete.h"
@@ -20,8 +20,8 @@
 enum kind { NOTHING, KEYS, MEMBERS, LEASES, LOCKS, GROUPS, COMMANDS };
 
 /*
- * The operands of a command.  The third entry also applies to all later
- * operands.
+ * The kinds of a command's operands.  kind[2] applies to the third operand and
+ * all later ones.
  */
 static const struct operands {
 	const char *command;
@@ -60,7 +60,7 @@ static const struct words {
     {"group", NULL, "add ls keep rm grow move drain balance"},
 };
 
-/* Second operands that depend on the first one. */
+/* Commands in which the first operand determines the kind of the second. */
 static const struct second {
 	const char *command, *first;
 	enum kind kind;
@@ -76,7 +76,7 @@ static const struct second {
     {"group", "move", GROUPS},
 };
 
-/* Options with values that the servers know. */
+/* Options that take a value from the cluster, such as a key or a lease. */
 static const struct option_kind {
 	const char *option;
 	enum kind kind;
@@ -392,7 +392,7 @@ offer_operand(struct completion *st, const struct command *c, int place,
 			offer_kind(st, seconds[i].kind);
 }
 
-/* Use the servers and the group that earlier options select. */
+/* Apply an option on the command line that selects the servers or the group. */
 static void
 apply_connection_option(
     struct cli *cli, const struct program_option *o, const char *value)

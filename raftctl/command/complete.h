@@ -12,8 +12,8 @@ typedef void complete_cb(const char *candidate, void *ctx);
 
 /*
  * Complete the last word of argv, which may be empty.  argv contains the words
- * after the name of the program.  If necessary, ask the servers that argv or
- * *cli selects, but only for a short time.  Ignore failures.
+ * after the name of the program.  If necessary, query the servers that argv or
+ * *cli selects, with a short timeout.  Ignore failures.
  */
 void complete_words(
     struct cli *, int argc, char **argv, complete_cb *, void *ctx);

@@ -88,8 +88,8 @@ read_output(struct coproc *p)
 }
 
 /*
- * Transfer data in both directions.  Return 1, or 0 if no data was transferred
- * within wait_ms.
+ * Transfer data in both directions.  Return 1 if data was transferred within
+ * wait_ms, else 0.
  */
 static int
 transfer_data(struct coproc *p, int wait_ms)

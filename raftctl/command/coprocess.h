@@ -3,8 +3,7 @@
  * output.
  *
  * The answers come in the order of the input.  Neither side blocks the other,
- * because this module stores the input that the program has not read, and the
- * answers that the caller has not read.
+ * because this module buffers unread input and unread answers.
  */
 #ifndef RAFTCTL_COMMAND_COPROCESS_H
 #define RAFTCTL_COMMAND_COPROCESS_H
@@ -27,7 +26,7 @@ struct coproc {
 	struct mp_buf input;
 	size_t input_sent; /* bytes of `input` that were sent */
 	struct mp_buf output;
-	/* bytes of `output` that the caller has read, and bytes that were
+	/* how many bytes of `output` the caller has read, and how many were
 	 * searched for a newline */
 	size_t output_read, output_searched;
 };
@@ -35,22 +34,22 @@ struct coproc {
 /* Start the program.  Return 0, or -errno if it cannot be run. */
 int coproc_start(struct coproc *, char **argv);
 /*
- * Send a line, which must not contain a newline.  If id is not empty, write it
- * and a space before the line.  Wait while too much input is unread.  Return 0
- * or -errno.
+ * Send a line, which must not contain a newline.  If `id` is not empty, prefix
+ * the line with `id` and a space.  Wait while too much input is unread.  Return
+ * 0 or -errno.
  */
 int coproc_write_line(
     struct coproc *, const char *id, const void *, size_t len);
 /*
- * Read the next answer, without its newline.  It is valid until the next call.
- * Return 1, or 0 if no answer has arrived in time.  Return -EPIPE if the
- * program has ended, and -EMSGSIZE if the answer is longer than
- * COPROC_LINE_MAX.
+ * Read the next answer, without its newline.  The answer is valid until the
+ * next call.  Return 1 on success, or 0 if no answer has arrived in time.
+ * Return -EPIPE if the program has ended, and -EMSGSIZE if the answer is longer
+ * than COPROC_LINE_MAX.
  */
 int coproc_read_answer(struct coproc *, int wait_ms, struct mp_span *answer);
 /*
- * Close the standard input of the program and wait for its end.  Return its
- * exit status, or 128 plus the signal that ended it.
+ * Close the program's standard input, and wait for the program to exit.  Return
+ * its exit status, or 128 plus the number of the signal that killed it.
  */
 int coproc_end(struct coproc *);
 

@@ -8,10 +8,10 @@
 #include <sys/types.h>
 
 /*
- * Send a signal to all descendants of root, but not to root.  A process that is
- * forked meanwhile may be missed, so repeat the call until there are no more
- * descendants.  Processes of other users, such as those that sudo(8) starts, do
- * not get the signal.
+ * Send a signal to all descendants of the process `root`, but not to `root`
+ * itself.  A process that is forked during the call may be missed, so repeat
+ * the call until there are no more descendants.  Processes of other users, such
+ * as those that sudo(8) starts, do not get the signal.
  */
 void descendants_signal(pid_t root, int sig);
 

@@ -1,6 +1,6 @@
 /*
- * find_problems.c - find the problems of a cluster, for health, doctor and
- * wait.
+ * find_problems.c - find the problems of a cluster, for `health`, `doctor` and
+ * `wait`.
  */
 #include "raftctl/command/find_problems.h"
 
@@ -69,8 +69,8 @@ check_member(struct findings *f, json_t *m)
 
 	(void)snprintf(what, sizeof(what), "member %lld",
 	    (long long)jsontext_integer(m, "id"));
-	/* Check the connection first, because the leader still reports a
-	 * stopped member as in sync for a moment. */
+	/* Check the connection first, because the leader briefly keeps
+	 * reporting a stopped member as in sync. */
 	if (broken != NULL)
 		add_finding(f, what, false,
 		    "the leader cannot connect to it: %s", broken);
@@ -88,8 +88,8 @@ check_member(struct findings *f, json_t *m)
 }
 
 /*
- * Check for a leader that serves requests.  Return false if further checks are
- * useless.
+ * Check for a leader that serves requests.  Return false if there is no point
+ * in further checks.
  */
 static bool
 check_leader(struct findings *f, json_t *status)

@@ -1,6 +1,6 @@
 /*
- * find_problems.h - find the problems of a cluster, for health, doctor and
- * wait.
+ * find_problems.h - find the problems of a cluster, for `health`, `doctor` and
+ * `wait`.
  */
 #ifndef RAFTCTL_COMMAND_FIND_PROBLEMS_H
 #define RAFTCTL_COMMAND_FIND_PROBLEMS_H
@@ -21,19 +21,19 @@ int findings_print(struct cli *, struct findings *);
 /* Check that the leader serves requests and that the members follow it. */
 void check_leadership(struct cli *, struct findings *, struct wire_error *);
 /*
- * Add the problems that a server reports about itself, as on its page /health.
+ * Add the problems that a server reports about itself, as on its /health page.
  */
 void add_server_problems(struct findings *, const struct member_answer_row *);
 /*
- * Add the problems of all servers that respond.  Ignore the other servers,
- * because perhaps only this client cannot reach them.  check_leadership()
- * reports whether they follow the leader.
+ * Add the problems of all servers that respond.  Ignore servers that do not
+ * respond, because they may be unreachable only from this client.
+ * check_leadership() reports whether such servers follow the leader.
  */
 void check_servers(struct cli *, struct findings *);
 
 /*
- * Call a method that returns a status or a list of members.  Return NULL and
- * the reason in *e after an error.
+ * Call a method that returns a status or a list of members.  On error, return
+ * NULL and store the reason in *e.
  */
 json_t *call_for_json(struct cli *, const char *method, struct wire_error *e);
 const char *error_reason(const struct wire_error *);

@@ -1,6 +1,6 @@
 /*
- * group_commands.h - `raftctl group`: manage further groups on the servers of a
- * cluster, and the placement of their replicas.
+ * group_commands.h - `raftctl group`: manage additional Raft groups and the
+ * placement of their replicas on the servers.
  *
  * raftctl writes the registry (registry.h), and the servers start and stop the
  * groups accordingly.  Settings of a single group, such as its members, are
@@ -12,7 +12,10 @@
 #include "raftctl/command/placement.h"
 
 #define GROUP_OPERANDS_MAX 64 /* largest number of groups on a server */
-/* attempts to write the registry if other clients change it at the same time */
+/*
+ * largest number of attempts to write the registry when other clients change it
+ * concurrently
+ */
 #define GROUP_TRIES_MAX 20
 #define GROUP_POLL_MS 20
 
@@ -35,7 +38,10 @@ struct group_args {
  */
 int group_set_keep(struct cli *, const char *group, const struct group_args *);
 
-/* Run the verbs that are in other files.  Return the exit status. */
+/*
+ * Run the subcommands that are implemented outside cmd_group.c.  Return the
+ * exit status.
+ */
 int group_add(struct cli *, const struct group_args *);
 int group_grow(struct cli *, const struct group_args *);
 int group_move(struct cli *, const struct group_args *);

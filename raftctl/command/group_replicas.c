@@ -12,8 +12,8 @@
 #include "raftctl/wire/units.h"
 
 /*
- * Prepare to run another command of raftctl in a group, so that the errors of
- * the command mention the group.  The buffer `number` must stay valid while the
+ * Prepare to run another raftctl command in a group.  Error messages of that
+ * command will name the group.  The buffer `number` must stay valid while the
  * command runs.
  */
 static struct cli
@@ -86,9 +86,9 @@ assign_member_id(struct cli *cli, int to, uint64_t *member)
 }
 
 /*
- * Add the new member as a learner, so that `replace` finds it.  The server
- * refuses this until it knows the group and has deleted its previous replica.
- * Repeat the change until the server accepts it.
+ * Add the new member as a learner, so that `replace` finds it.  The target
+ * server refuses to join until it knows the group and has deleted its previous
+ * replica.  Retry until the server accepts.
  */
 static int
 add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
@@ -243,8 +243,8 @@ group_grow(struct cli *cli, const struct group_args *a)
 	if (status < 0 &&
 	    (to == PLACEMENT_NOWHERE || placement_has_replica(g, to)))
 		status = id == 0 ? cli_fail(cli, WIRE_CONDITION,
-				       "no server in sync is left for another "
-				       "replica of group '%s'",
+				       "no in-sync server is available for "
+				       "another replica of group '%s'",
 				       a->operand[0])
 				 : cli_fail(cli, WIRE_CONDITION,
 				       "server %llu does not exist, or already "
@@ -262,7 +262,8 @@ group_grow(struct cli *cli, const struct group_args *a)
 }
 
 /*
- * Report why no server can take a replica of this group, and how to solve this.
+ * Report why no server can take a replica of this group, and what the user can
+ * do.
  */
 static int
 fail_no_server(struct cli *cli, const struct placement *p,
@@ -305,8 +306,8 @@ drain_group(struct cli *cli, struct placement *p, struct placed_group *g,
 }
 
 /*
- * After a failed move, find out again which servers can take a replica.  Return
- * a negative number if the command should continue, else the exit status.
+ * After a failed move, check again which servers can take a replica.  Return a
+ * negative number if the command should continue, else the exit status.
  */
 static int
 update_placement(struct cli *cli, struct placement *p)
@@ -338,9 +339,9 @@ group_drain(struct cli *cli, const struct group_args *a)
 	if (status < 0)
 		status = placement_wait_in_sync(cli, &p, from);
 	for (unsigned i = 0; i < p.count && status < 0; i++) {
-		/* Do not skip a group that does not respond.  Its replica may
-		 * have moved to this server, and the registry does not show
-		 * this. */
+		/* Do not skip a group that does not respond.  The registry may
+		 * be out of date, so the group may have a replica on the
+		 * drained server. */
 		if (p.group[i].members.count > 0 &&
 		    !placement_has_replica(&p.group[i], from))
 			continue;
@@ -374,9 +375,9 @@ find_most_and_fewest(
 }
 
 /*
- * Find a group with a replica on the first server but not on the second one.
- * Prefer a group whose leader is on another server, because clients notice the
- * move of a leader.  Return NULL if there is no such group.
+ * Find a group that has a replica on server `from` but not on server `to`.
+ * Prefer a group whose leader is not on `from`, because moving a leader
+ * disturbs clients.  Return NULL if there is no such group.
  */
 static struct placed_group *
 choose_group(struct placement *p, int from, int to)

@@ -24,21 +24,21 @@
 #define GUARD_NAME "lock-guard" /* name in ps(1) and for killall(1) */
 #define SECOND_NS UINT64_C(1000000000)
 /*
- * Time from SIGTERM to SIGKILL for the remaining processes of a command without
- * time limits.
+ * Time from SIGTERM to SIGKILL for leftover processes, if the command has no
+ * deadline.
  */
 #define GRACE_NS (5 * SECOND_NS)
 /*
  * The guard sends SIGKILL repeatedly, at growing intervals, until all processes
- * have ended.  This is necessary because processes can be forked meanwhile, and
- * some cannot be killed yet.
+ * have ended.  This is necessary because new processes can be forked in the
+ * meantime, and some processes cannot be killed immediately.
  */
 #define KILL_MS_MIN 1	/* first interval */
 #define KILL_MS_MAX 100 /* longest interval */
 
-/* A message to the guard: new times, or a signal for the command. */
+/* A message to the guard: new deadlines, or a signal for the command. */
 struct guard_request {
-	int sig; /* signal for the command; 0: the request sets new times */
+	int sig; /* signal for the command, or 0 to set new deadlines */
 	uint64_t term_ns, kill_ns;
 };
 
@@ -67,7 +67,7 @@ struct guard_state {
 	uint64_t term_ns, kill_ns;
 	bool wait_for_all; /* wait for all processes that the command started */
 	bool sigterm_sent; /* term_ns has passed, and SIGTERM was sent */
-	/* a signal that asks for termination was passed on */
+	/* a termination signal was forwarded to the command */
 	bool end_requested;
 	bool is_terminating; /* the remaining processes are being terminated */
 	bool is_killing;     /* all processes are being killed */
@@ -86,8 +86,8 @@ send_event(struct guard_state *w, enum guard_event event, int status)
 }
 
 /*
- * Send a signal to all processes.  With SIGTERM, also continue stopped
- * processes, because otherwise they could not handle it.
+ * Send a signal to all processes.  With SIGTERM, also send SIGCONT, so that
+ * stopped processes can handle the SIGTERM.
  */
 static void
 signal_all(int sig)
@@ -146,8 +146,8 @@ check_deadlines(struct guard_state *w)
 
 /*
  * After the command has ended, set the time at which the remaining processes
- * are killed.  They have already got SIGTERM.  They get as much time to exit as
- * after the loss of a lock.
+ * are killed.  They have already received SIGTERM, and get the same grace
+ * period as when a lock is lost.
  */
 static void
 terminate_rest(struct guard_state *w)
@@ -165,8 +165,8 @@ terminate_rest(struct guard_state *w)
 
 /*
  * Return true for a signal that asks for termination.  SIGHUP does not count
- * while the command runs in a group of its own, because many servers then only
- * reload their configuration.
+ * while the command runs in its own process group, because many daemons treat
+ * SIGHUP as a request to reload their configuration.
  */
 static bool
 is_termination(const struct guard_state *w, int sig)
@@ -225,8 +225,8 @@ reap_children(struct guard_state *w)
 		w->has_ended = true;
 		w->status = status;
 	}
-	/* The guard adopts orphaned processes.  Without children, it therefore
-	 * has no other descendants either. */
+	/* The guard adopts orphaned processes.  Therefore, if it has no
+	 * children, it has no descendants at all. */
 	w->has_children = pid == 0;
 	if (!w->has_ended || !w->has_children || !w->wait_for_all)
 		return;
@@ -270,8 +270,8 @@ run_guard_loop(struct guard_state *w)
 {
 	struct pollfd p[3];
 
-	/* Check the clock also after the end of the command.  If the guard was
-	 * stopped, it is unknown whether the command has ended in time. */
+	/* Check the deadlines even after the command has exited.  If the guard
+	 * was suspended, it cannot tell whether the command exited in time. */
 	for (check_deadlines(w); !has_finished(w); check_deadlines(w)) {
 		p[0] = (struct pollfd){.fd = w->signals, .events = POLLIN};
 		p[1] = (struct pollfd){.fd = w->timer, .events = POLLIN};
@@ -321,8 +321,8 @@ exec_command(const struct guard_state *w, pid_t guard, bool has_terminal)
 /* ---- start of the guard ----------------------------------------------- */
 
 /*
- * Close all descriptors except these, because another program may wait until a
- * pipe is closed.
+ * Close all descriptors except those in `keep`, because another program may be
+ * waiting for a pipe to close.
  */
 static void
 close_others(const int *keep, size_t count)
@@ -343,8 +343,9 @@ close_others(const int *keep, size_t count)
 
 /*
  * Prepare the guard or its parent process.  Orphaned descendants become
- * children of this process.  The new name protects it from `killall raftctl`,
- * and the new process group from signals for the process group of raftctl.
+ * children of this process.  A new name protects this process from `killall
+ * raftctl`.  A new process group protects it from signals sent to raftctl's
+ * process group.
  */
 static void
 init_guard_process(void)
@@ -382,8 +383,9 @@ run_guard(struct guard_state *w, bool has_terminal)
 
 /*
  * Run the parent process of the guard.  If the guard was killed, this process
- * kills the remaining processes.  It keeps fd open until they have ended,
- * because the caller waits until fd is closed.  Does not return.
+ * kills the remaining processes.  It keeps w->fd open until they have exited,
+ * because the guard's owner waits for that descriptor to close.  Does not
+ * return.
  */
 static void
 run_outer_guard(struct guard_state *w, bool has_terminal)
@@ -479,8 +481,8 @@ guard_signal(struct guard *g, int sig)
 }
 
 /*
- * Give the terminal to a process group.  Block SIGTTOU meanwhile, because
- * otherwise it would stop this process if it is in the background.
+ * Give the terminal to a process group.  Block SIGTTOU during the call, because
+ * that signal would stop a background process.
  */
 static void
 set_terminal_group(pid_t group)
@@ -533,7 +535,7 @@ continued_cb(int sig)
 
 /*
  * Stop the whole job, as the terminal would.  Return false if this had no
- * effect.  The kernel ignores the signal if no shell can continue the job.
+ * effect.  The kernel ignores the signal if no shell can resume the job.
  */
 static bool
 stop_job(int sig)
@@ -557,13 +559,14 @@ guard_suspend(struct guard *g, int status)
 	if (sig == SIGSTOP && !g->has_terminal)
 		return;
 	take_back_terminal(g);
-	/* Stop the job, unless the command only needs the terminal and the
-	 * shell has moved the job to the foreground meanwhile. */
+	/* Stop the job.  Exception: the command stopped only because it needs
+	 * the terminal, and the job is now in the foreground. */
 	if (!(wants_terminal && has_tty &&
 		tcgetpgrp(STDIN_FILENO) == getpgrp()) &&
 	    !stop_job(sig) && wants_terminal) {
-		/* No shell can continue the job.  Without raftctl, the command
-		 * could not have used the terminal either, so terminate it. */
+		/* No shell can resume the job, so terminate the command.  Even
+		 * without raftctl, the command could not have used the
+		 * terminal. */
 		guard_signal(g, g->got_sighup ? SIGKILL : SIGHUP);
 		g->got_sighup = true;
 	}

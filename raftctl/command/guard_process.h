@@ -1,20 +1,21 @@
 /*
  * guard_process.h - run a command, and kill all its processes at a deadline.
  *
- * The command runs below a separate process, the guard.  All processes that the
- * command starts stay below the guard, even if their parents have ended
- * (PR_SET_CHILD_SUBREAPER) or if they change their process group or session.
- * Therefore, the guard finds each of them.
+ * The command is a child of a separate process, the guard.  All processes that
+ * the command starts remain descendants of the guard, even if their parents
+ * have ended (PR_SET_CHILD_SUBREAPER) or if they change their process group or
+ * session.  Therefore, the guard finds each of them.
  *
  * The owner of the guard is the process that talks to the cluster.  The owner
  * sets the times at which the guard sends SIGTERM and then SIGKILL.  After each
- * renewal of the lock, the owner postpones these times.  The times are on the
- * boot clock, which also runs while the machine sleeps.
+ * renewal of the lock, the owner postpones these times.  The times use
+ * CLOCK_BOOTTIME, which keeps running while the machine sleeps.
  *
  * If the owner is stopped, the guard still acts in time.  If the owner dies,
  * the guard immediately kills all processes.  If the guard itself is killed,
- * the kernel kills the command (PR_SET_PDEATHSIG), and a third process kills
- * the rest.  guard_read_event() reports when all processes have ended.
+ * the kernel kills the command (PR_SET_PDEATHSIG), and the guard's parent
+ * process kills the rest.  guard_read_event() reports when all processes have
+ * ended.
  *
  * The guard cannot kill processes of other users, such as those that sudo(8)
  * starts.  It waits for them.
@@ -32,16 +33,17 @@ struct guard_job {
 	char **command;
 	/* standard input of the command; negative: the command inherits ours */
 	int in;
-	/* variable to omit if the environment is too large, or NULL */
+	/* environment variable to omit if the environment is too large, or
+	 * NULL */
 	const char *omissible;
-	/* If true, run the command in a new process group.  The group gets the
-	 * terminal if we have it, and the signals of guard_signal().  If false,
-	 * the command runs in our process group, so that it also gets ^C.
-	 * guard_signal() then sends signals to all processes that the command
-	 * has started. */
+	/* If true, run the command in a new process group.  That group receives
+	 * the signals from guard_signal(), and gets the terminal if we have it.
+	 * If false, the command runs in our process group, so that it also gets
+	 * ^C.  In that case, guard_signal() sends signals to all processes that
+	 * the command has started. */
 	bool own_group;
-	/* Report GUARD_ENDED only after all processes that the command has
-	 * started have ended. */
+	/* Report GUARD_ENDED only when no process started by the command is
+	 * left. */
 	bool wait_for_all;
 	uint64_t term_ns, kill_ns; /* GUARD_NEVER: no limit */
 };
@@ -56,7 +58,7 @@ struct guard {
 
 enum guard_event {
 	GUARD_NOTHING,
-	GUARD_TIME_UP, /* the time for SIGTERM has come */
+	GUARD_TIME_UP, /* the SIGTERM deadline has passed */
 	/* The command has ended, and *status is its status from waitpid(2).
 	 * But processes that the command started are still running. */
 	GUARD_COMMAND_EXITED,
@@ -65,7 +67,7 @@ enum guard_event {
 	GUARD_TERMINATING,
 	/* the job has ended; *status is that of the command */
 	GUARD_ENDED,
-	/* the guard was killed, and all processes of the job as well */
+	/* the guard and all processes of the job were killed */
 	GUARD_DIED,
 	/* the command was stopped, as by ^Z: call guard_suspend() */
 	GUARD_STOPPED,
@@ -89,19 +91,19 @@ enum guard_event guard_read_event(struct guard *, int *status);
 /*
  * Handle GUARD_STOPPED.  `status` comes from guard_read_event().  If the
  * terminal has stopped the command, also stop this process, because the shell
- * expects that the whole job stops.  When the shell continues the job, continue
- * the command and return.  The deadlines of the guard still apply while the job
- * is stopped.
+ * expects the whole job to stop.  When the shell resumes the job, resume the
+ * command and return.  The deadlines of the guard still apply while the job is
+ * stopped.
  */
 void guard_suspend(struct guard *, int status);
 /* Release the guard after GUARD_ENDED or GUARD_DIED. */
 void guard_close(struct guard *);
 /*
- * Start a process that replaces this one as the owner of the guard.  Return
- * like fork(2).  The new process has no terminal, and keeps only the descriptor
- * of the guard open.  Therefore, it does not delay programs that wait until a
- * pipe is closed or a session ends.  Signals for the caller's process group do
- * not reach it.
+ * Start a process that replaces this one as the owner of the guard.  The return
+ * value is that of fork(2).  The new process has no terminal, and keeps only
+ * the descriptor of the guard open.  Therefore, it does not delay programs that
+ * wait until a pipe is closed or a session ends.  Signals for the caller's
+ * process group do not reach it.
  */
 pid_t guard_fork(struct guard *);
 

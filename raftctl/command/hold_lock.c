@@ -19,9 +19,9 @@
 #define MS_NS UINT64_C(1000000)
 #define RESPONSE_MS 1000 /* shortest time limit for the first response */
 /*
- * After the command has exited, wait this long for processes that it has left
- * running, such as `yes` in `yes | head`.  If they end in time, the lock is
- * free when raftctl returns.
+ * After the command has exited, wait this long for its leftover processes, such
+ * as `yes` in `yes | head`.  If they end in time, the lock is free when raftctl
+ * returns.
  */
 #define RETURN_MS 100
 #define STALL_MS_MAX 1000
@@ -54,7 +54,7 @@ struct held_lock {
 	struct client *client;
 	enum hold_lock_state state;
 	uint64_t lease, token, order;
-	/* time at which the request that created the lease was sent */
+	/* send time of the request that created the lease */
 	uint64_t requested_ns;
 	/* time at which the pending renewal was sent, or 0 */
 	uint64_t sent_ns;
@@ -93,7 +93,7 @@ revoked_cb(const struct client_reply *reply, void *ctx)
 {
 	struct held_lock *h = ctx;
 
-	/* If no server got the request, the lease expires. */
+	/* Ignore errors: if the lease was not revoked, it will expire. */
 	(void)reply;
 	(void)event_base_loopbreak(h->base);
 }
@@ -142,7 +142,10 @@ report_loss(struct held_lock *h)
 	h->is_lost = true;
 }
 
-/* Stop everything, because another client may have the lock. */
+/*
+ * Handle the loss of the lock: stop all work, because another client may hold
+ * the lock now.
+ */
 static void
 handle_loss(struct held_lock *h)
 {
@@ -239,9 +242,9 @@ renew_cb(evutil_socket_t fd, short what, void *ctx)
 }
 
 /*
- * The time of expiry_timer is over.  In the state HOLDING, this means that a
- * lock without a command is lost.  Otherwise, release_lock() got no response in
- * time.
+ * Handle expiry_timer.  In the state HOLDING, the timer runs only if there is
+ * no command, and means that the lock is lost.  In other states, release_lock()
+ * got no response in time.
  */
 static void
 expiry_cb(evutil_socket_t fd, short what, void *ctx)
@@ -424,8 +427,8 @@ static void
 request_again(struct held_lock *h)
 {
 	fprintf(stderr,
-	    "raftctl: the place in the queue for lock '%s' expired; queueing "
-	    "again\n",
+	    "raftctl: the lease expired during the wait for lock '%s'; "
+	    "rejoining the queue\n",
 	    h->options->name);
 	(void)event_del(&h->renew_timer);
 	request_lock(h);
@@ -502,9 +505,7 @@ wait_in_queue(struct held_lock *h)
 
 /* ---- requesting the lock ---------------------------------------------- */
 
-/*
- * Start the timer of --wait, whose time counts from the start of the program.
- */
+/* Start the timer for --wait.  `ms` counts from h->started_ns, not from now. */
 static void
 start_limit_timer(struct held_lock *h, uint64_t ms)
 {
@@ -608,8 +609,8 @@ request_lock(struct held_lock *h)
 
 /*
  * Return true if this signal must stay ignored, for example because of
- * nohup(1).  Never ignore SIGINT and SIGQUIT.  A shell ignores them for every
- * background process, but a script may use them later to terminate this
+ * nohup(1).  SIGINT and SIGQUIT never stay ignored: a shell ignores them in
+ * every background process, but a script may still send them to terminate this
  * process.
  */
 static bool
@@ -735,7 +736,7 @@ close_events(struct held_lock *h)
 	close_client(h);
 }
 
-/* Keep the lock until all processes that the command started have ended. */
+/* Keep the lock until no process started by the command is left. */
 static void
 hold_until_exit(struct held_lock *h)
 {
@@ -756,7 +757,7 @@ hold_until_exit(struct held_lock *h)
 /*
  * Let the caller of raftctl continue, as flock(1) does, while a fork of this
  * process keeps the lock.  The fork opens a new connection to the cluster,
- * because the threads of the old one do not exist in a fork.
+ * because the old connection's threads do not survive fork(2).
  */
 static void
 hold_in_background(struct held_lock *h)
@@ -784,8 +785,8 @@ run_with_lock(struct cli *cli, const struct lock_options *o)
 		close_client(&h);
 		return status;
 	}
-	/* Allow enough time for the first response, even if the wait for the
-	 * lock may only be short. */
+	/* Allow enough time for the first response, even if --wait is very
+	 * short. */
 	h.started_ns = guard_now();
 	if (o->has_wait)
 		start_limit_timer(

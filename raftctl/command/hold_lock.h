@@ -1,14 +1,14 @@
 /*
- * hold_lock.h - take a lock and keep it, for lock and elect.
+ * hold_lock.h - take a lock and keep it, for `lock` and `elect`.
  *
- * The lock belongs to a lease, which is renewed after each third of its time to
- * live.  If the renewals fail, the lease expires, and another client can get
- * the lock.  The lease cannot expire before one time to live has passed since
- * the last successful renewal was sent.
+ * The lock belongs to a lease, which is renewed three times per time to live
+ * (TTL).  If the renewals fail, the lease expires, and another client can get
+ * the lock.  The earliest possible expiry is one TTL after the last successful
+ * renewal was sent.
  *
- * Before that time, the guard (guard_process.h) kills the command and all
- * processes that it has started.  It does this a twentieth of the time to live
- * earlier, to allow for clock differences and slow exits.
+ * The guard (guard_process.h) kills the command and all its descendants TTL/20
+ * before the earliest possible expiry, to allow for clock differences and slow
+ * exits.
  *
  * run_with_lock() returns when the command has ended.  If processes that the
  * command has started are still running, another process keeps the lock until
@@ -21,7 +21,7 @@
 
 struct lock_options {
 	const char *name;
-	/* name that other clients see; NULL: the name of the user */
+	/* holder name shown to other clients, or NULL for the user name */
 	const char *holder;
 	char **command; /* NULL: hold the lock until a signal arrives */
 	bool nonblock;	/* do not wait if the lock is taken */
@@ -30,8 +30,8 @@ struct lock_options {
 	uint64_t ttl_ms;
 	bool has_grace;
 	uint64_t grace_ms; /* time from SIGTERM to SIGKILL */
-	/* exit status if the lock is taken; negative: 1, or 124 after a
-	 * timeout */
+	/* exit status if another client holds the lock; a negative value
+	 * selects the default: 1, or 124 after a timeout */
 	int busy_status;
 	/* do not wait for processes that the command left running */
 	bool no_leftovers;

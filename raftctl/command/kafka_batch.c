@@ -24,7 +24,7 @@ read_be32(const uint8_t *p)
 	return be32toh(v);
 }
 
-/* Read a number with 7 bits per byte, in zigzag encoding. */
+/* Read a zigzag-encoded varint (7 bits per byte). */
 static bool
 read_varint(struct mp_cur *c, int64_t *out)
 {
@@ -42,8 +42,8 @@ read_varint(struct mp_cur *c, int64_t *out)
 }
 
 /*
- * Read a length, and then this number of bytes.  The length -1 means null,
- * which is returned as an empty span.
+ * Read a length, followed by that many bytes.  The length -1 means null, which
+ * is returned as an empty span.
  */
 static bool
 read_varbytes(struct mp_cur *c, struct mp_span *out)
@@ -57,7 +57,10 @@ read_varbytes(struct mp_cur *c, struct mp_span *out)
 	return true;
 }
 
-/* Read a record: length, attributes, age, index, key, value, headers. */
+/*
+ * Read a record: length, attributes, timestamp delta, offset delta, key, value,
+ * headers.
+ */
 static bool
 read_kafka_record(struct mp_cur *c, int64_t *place, struct mp_span *value)
 {

@@ -1,8 +1,8 @@
 /*
  * kafka_batch.h - read the records of a Kafka client's batch.
  *
- * Stream groups store batches unchanged, in format 2 of the Kafka protocol,
- * section "Record Batch".
+ * Stream groups store batches unchanged, in message format 2, see "Record
+ * Batch" in the Kafka documentation.
  */
 #ifndef RAFTCTL_COMMAND_KAFKA_BATCH_H
 #define RAFTCTL_COMMAND_KAFKA_BATCH_H
@@ -14,7 +14,7 @@
 /*
  * Call each() for every record, with the index of the record in the batch.  If
  * each() returns 0 or more, stop and return that value.  Return -1 after the
- * last record.  Return -EBADMSG if the data is not such a batch, and -ENOTSUP
+ * last record.  Return -EBADMSG if the data is not a valid batch, and -ENOTSUP
  * if its compression is not supported.  In these cases, each() is not called.
  */
 typedef int (*kafka_record_fn)(void *ctx, uint64_t place, struct mp_span value);

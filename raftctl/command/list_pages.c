@@ -117,7 +117,7 @@ pages_next(
 	return -1;
 }
 
-/* Return true if the listing omits the records of the cluster itself. */
+/* Return true if the listing omits the cluster's internal records. */
 static bool
 omits_cluster_records(const struct pages *p)
 {

@@ -10,19 +10,20 @@
  * The state of a listing.
  *
  * All pages show the keys at the revision of the first page.  The servers may
- * compact this revision before the last page, for example because `del` of
- * large values writes much data.  The listing then continues at the newest
- * revision, but omits keys that were created after the listing began.  A key
- * that exists during the whole listing is listed exactly once.
+ * compact this revision before the last page is read, for example because
+ * deleting large values writes a lot of data.  The listing then continues at
+ * the newest revision, but omits keys that were created after the listing
+ * began.  A key that exists during the whole listing is listed exactly once.
  */
 struct pages {
 	const char *prefix;
-	/* range of keys; p is NULL for a limit that is not set */
+	/* key range; a bound that is not set has a NULL pointer */
 	struct mp_span from, to;
 	bool reverse, keys_only, count;
-	/* sort order; NULL: by key.  Any other order has only one page. */
+	/* Field to sort by, or NULL to sort by key.  A listing sorted by a
+	 * field has only one page. */
 	const char *sort;
-	uint64_t since; /* only keys changed after this revision; 0: all */
+	uint64_t since; /* if not 0, only keys changed after this revision */
 	/* the user has requested `rev`, so use no other revision */
 	bool has_rev;
 	struct cli_read read;
@@ -50,13 +51,13 @@ int pages_next(
 /*
  * Read the next record of a page and its key.  Return 1, or a negative number
  * if the record is malformed.  Return 0 if the caller must skip the record.
- * Such a record was created after the listing began, or it is a record of the
- * cluster itself, which only servers of earlier releases list.
+ * This applies to records created after the listing began, and to the cluster's
+ * internal records, which servers of earlier releases include.
  */
 int pages_next_record(struct pages *, struct mp_cur *records,
     struct mp_span *raw, struct mp_span *key);
 /*
- * Set `total` to the number of keys, without the records of the cluster itself.
+ * Set `total` to the number of keys, excluding the cluster's internal records.
  */
 int pages_count(struct cli *, struct pages *);
 /* Report that a response is malformed, and return the exit status. */

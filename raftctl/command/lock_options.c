@@ -1,5 +1,5 @@
 /*
- * lock_options.c - options of lock and elect.
+ * lock_options.c - options of `lock` and `elect`.
  */
 #include "raftctl/command/lock_options.h"
 
@@ -25,7 +25,8 @@ parse_lock_time(struct cli *cli, const char *name, uint64_t *ms)
 	double seconds;
 	char *end;
 
-	/* Accept seconds without a unit, such as 0.5, like flock(1). */
+	/* Like flock(1), accept a number without a unit, such as 0.5, as
+	 * seconds. */
 	if (strcmp(name, "wait") == 0 && optarg[0] != '\0' &&
 	    strspn(optarg, "0123456789.") == strlen(optarg)) {
 		seconds = strtod(optarg, &end);
@@ -77,16 +78,16 @@ int
 lock_check_options(struct cli *cli, struct lock_options *o)
 {
 	if (o->ttl_ms < TTL_MS_MIN || o->ttl_ms > TTL_MS_MAX)
-		return cli_usage(cli, "--ttl must be 100ms to 24h");
+		return cli_usage(cli, "--ttl must be between 100ms and 24h");
 	if (!o->has_grace)
 		o->grace_ms = o->ttl_ms / 4;
-	/* The lock is renewed after each third of --ttl.  SIGTERM must not be
-	 * sent before the first renewal. */
+	/* The lock is renewed three times per --ttl.  SIGTERM must not be sent
+	 * before the first renewal. */
 	if (o->grace_ms > o->ttl_ms / 2)
 		return cli_usage(cli, "--grace must be at most half of --ttl");
 	if (o->nonblock && o->has_wait)
 		return cli_usage(cli, "-n cannot be combined with -w");
 	if (o->name[0] == '\0' || strlen(o->name) > WIRE_KEY_LEN_MAX)
-		return cli_usage(cli, "NAME must have 1 to 4096 bytes");
+		return cli_usage(cli, "NAME must be 1 to 4096 bytes long");
 	return -1;
 }

@@ -1,5 +1,5 @@
 /*
- * lock_options.h - read the options that lock and elect share.
+ * lock_options.h - read the options that `lock` and `elect` share.
  */
 #ifndef RAFTCTL_COMMAND_LOCK_OPTIONS_H
 #define RAFTCTL_COMMAND_LOCK_OPTIONS_H

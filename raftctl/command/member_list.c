@@ -28,8 +28,8 @@ read_member_row(json_t *row, struct member *m)
 	copy_member_text(m->name, sizeof(m->name), row, "name");
 	copy_member_text(m->zone, sizeof(m->zone), row, "zone");
 	m->voter = json_is_true(json_object_get(row, "voter"));
-	/* Also check the connection, because the leader still reports a stopped
-	 * member as in sync for a moment. */
+	/* Also check the connection, because the leader briefly keeps reporting
+	 * a stopped member as in sync. */
 	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
 		     !json_is_string(json_object_get(row, "link_error"));
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
@@ -49,7 +49,8 @@ read_config(json_t *row, struct members *m)
 	m->config_age_ms = json_is_integer(age)
 			       ? (uint64_t)json_integer_value(age)
 			       : UINT64_MAX;
-	/* Only the row of the leader contains the times of changes. */
+	/* Only the row of the leader contains the times of membership
+	 * changes. */
 	json_array_foreach(json_object_get(row, "changes_ms"), i, change)
 	{
 		if (i == MEMBERS_CHANGES_MAX)

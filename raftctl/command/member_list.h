@@ -8,7 +8,7 @@
 
 #define MEMBERS_MAX 16
 #define MEMBERS_CHANGES_MAX 64
-#define MEMBERS_LAG_MAX 256 /* largest lag of a learner that gets a vote */
+#define MEMBERS_LAG_MAX 256 /* largest lag that counts as caught up */
 
 struct member {
 	uint64_t id, lag, priority;
@@ -22,10 +22,10 @@ struct members {
 	unsigned count;
 	bool joint;
 	/* The newest configuration: its index, its age, and whether it is
-	 * committed.  UINT64_MAX: the age is not known. */
+	 * committed.  The age is UINT64_MAX if unknown. */
 	uint64_t config_index, config_age_ms;
 	bool config_committed;
-	/* Time since each of the last changes began, newest first. */
+	/* Time since each recent membership change began, newest first. */
 	uint64_t change_ms[MEMBERS_CHANGES_MAX];
 	unsigned changes;
 };

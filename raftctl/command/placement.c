@@ -1,5 +1,5 @@
 /*
- * placement.c - the groups of a cluster, and the servers with their replicas.
+ * placement.c - the groups of a cluster, and which servers host their replicas.
  */
 #include "raftctl/command/placement.h"
 
@@ -20,8 +20,8 @@ placement_select_group(const struct cli *cli, const char *group)
 {
 	struct cli in = *cli;
 
-	/* Connect to the current server first, because the servers before it in
-	 * the list might not respond. */
+	/* Connect to the current server first, because the servers listed
+	 * before it may be down. */
 	if (cli->sync != NULL)
 		in.first = client_sync_server(cli->sync);
 	in.sync = NULL;
@@ -84,8 +84,8 @@ placement_has_replica(const struct placed_group *g, int server)
 /* ---- registry --------------------------------------------------------- */
 
 /*
- * Read the last assigned number.  Return a negative number if the command
- * should continue, else the exit status.
+ * Read the last number that the registry has assigned.  Return a negative
+ * number if the command should continue, else the exit status.
  */
 static int
 read_last_number(struct cli *cli, struct placement *p)
@@ -117,7 +117,8 @@ add_group(struct cli *cli, struct placement *p, const struct registry_group *g)
 	struct placed_group *all;
 
 	/* Also consider the numbers of all groups, so that no number is
-	 * assigned twice if the record of the last number was lost. */
+	 * assigned twice if the record with the last assigned number was
+	 * lost. */
 	if (g->id > p->last)
 		p->last = g->id;
 	if (g->removed)
@@ -236,8 +237,8 @@ read_group(struct cli *cli, struct placement *p, struct placed_group *g)
 	g->leader = PLACEMENT_NOWHERE;
 	if (read_members(&in, &g->members, &g->error) != WIRE_OK) {
 		g->members.count = 0;
-		/* Do not count the time that was spent on this group, so that
-		 * enough time is left for the other groups and for the
+		/* Exclude the time spent on this group from the time limit, so
+		 * that enough time is left for the other groups and for the
 		 * command. */
 		cli_set_time_left(cli, left_ms);
 	}
@@ -381,8 +382,8 @@ placement_update_sync(struct cli *cli, struct placement *p)
 	const struct member *m;
 	struct members now;
 
-	/* If the time limit has passed, the last request had too little time
-	 * for a response.  In this case, keep the earlier result. */
+	/* If the time limit has passed, the request probably just ran out of
+	 * time, so keep the previous result. */
 	if (read_members(cli, &now, &e) != WIRE_OK)
 		return cli_timed_out(cli) ? -1 : cli_error(cli, &e);
 	for (unsigned i = 0; i < p->servers.count; i++) {

@@ -1,5 +1,5 @@
 /*
- * placement.h - the groups of a cluster, and the servers with their replicas.
+ * placement.h - the groups of a cluster, and which servers host their replicas.
  *
  * The servers are the members of group 1.  A member of another group belongs to
  * the server with the same address.  The members of a group come from the group
@@ -18,7 +18,7 @@ struct placed_group {
 	/* `count` is 0 if the group does not respond */
 	struct members members;
 	struct wire_error error; /* reason if the group does not respond */
-	int server[MEMBERS_MAX]; /* index of each member in placement.servers */
+	int server[MEMBERS_MAX]; /* each member's index in placement.servers */
 	int leader;		 /* index in placement.servers */
 	bool stays;		 /* a replica could not be moved */
 };
@@ -35,16 +35,16 @@ struct placement {
 };
 
 /*
- * Return a copy of the settings that connects to another group.  The caller
- * closes the `sync` of the copy.
+ * Return a copy of the cli with `group` selected.  The caller must close the
+ * copy's connection, `sync`.
  */
 struct cli placement_select_group(const struct cli *, const char *group);
 
 /*
  * Read all groups and their members.  The cli must have group 1 selected.  Wait
- * at most one second for each group that does not respond, in addition to the
- * time limit.  Return a negative number if the command should continue, else
- * the exit status.
+ * at most one second for each group.  Time spent on a group that does not
+ * respond does not count against the time limit.  Return a negative number if
+ * the command should continue, else the exit status.
  */
 int placement_load(struct cli *, struct placement *);
 /* Read only the servers and the registry, without requests to the groups. */
@@ -58,8 +58,8 @@ struct placed_group *placement_find(struct placement *, const char *group);
 /*
  * Check that a server may leave the cluster.  The server must not have replicas
  * of other groups, because they would be lost when the server is switched off.
- * If the user has selected another group than the first one, the change removes
- * only a replica, and is always allowed.
+ * If the user has selected a group other than group 1, the change removes only
+ * a replica, and is always allowed.
  *
  * Return a negative number if the server may leave.  Otherwise, print the
  * reason and return the exit status.
@@ -73,14 +73,14 @@ int64_t placement_server_id(const struct placement *, int server);
  * Choose a server for another replica of a group.  `has` marks the servers that
  * already have a replica.  The new server must be in sync.  Prefer a zone
  * without a replica, then the server with the fewest replicas.  Ignore the
- * server `but`.  Return PLACEMENT_NOWHERE if no server is suitable.
+ * server with index `but`.  Return PLACEMENT_NOWHERE if no server is suitable.
  */
 int placement_choose(
     const struct placement *, const bool has[MEMBERS_MAX], int but);
 /*
  * Choose a server like placement_choose(), but wait for servers that are not in
  * sync yet.  They may lag, or a new leader might not have received a message
- * from them yet.  After a wait, the time limit starts again.
+ * from them yet.  Waiting restarts the time limit.
  *
  * On success, set *to to the server or to PLACEMENT_NOWHERE, and return a
  * negative number.  Otherwise, return the exit status.
@@ -94,9 +94,9 @@ int placement_wait_for_server(
 int placement_update_sync(struct cli *, struct placement *);
 /*
  * Wait up to one second until all servers except `but` are in sync.  A new
- * leader reports a server as in sync only after the leader has received a
- * message from this server.  Return a negative number if the command should
- * continue, else the exit status.
+ * leader reports a server as in sync only after receiving a message from that
+ * server.  Return a negative number if the command should continue, else the
+ * exit status.
  */
 int placement_wait_in_sync(struct cli *, struct placement *, int but);
 bool placement_has_replica(const struct placed_group *, int server);

@@ -9,8 +9,8 @@
 #include "raftctl/cli.h"
 
 /*
- * Replace the text of the file.  After a crash, the file has the old or the new
- * text.  Return a negative number on success.  After an error, print it and
+ * Replace the content of the file.  After a crash, the file has the old or the
+ * new text.  Return a negative number on success.  After an error, print it and
  * return the exit status.
  */
 int write_position_text(

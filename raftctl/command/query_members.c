@@ -22,8 +22,8 @@
 #include "raftctl/command/commands.h"
 #include "raftctl/wire/jsontext.h"
 
-#define MEMBERS_MS_MAX 2000 /* timeout for the leader */
-/* timeout for all addresses of one server together */
+#define MEMBERS_MS_MAX 2000 /* timeout for the list of members */
+/* total timeout for trying all addresses of one server */
 #define STATUS_MS_MAX 1500
 #define ROWS_MAX (ENDPOINTS_MAX + 64)
 /* space for the comma-separated addresses of one member */
@@ -101,7 +101,10 @@ pop_address(char *list, char address[ENDPOINT_TEXT_MAX])
 	return address[0] != '\0';
 }
 
-/* Remove the Unix sockets, unless the list contains nothing else. */
+/*
+ * Remove the Unix sockets from an address list, unless the list contains
+ * nothing else.
+ */
 static void
 remove_paths(char *list)
 {
@@ -179,11 +182,11 @@ is_listed(const struct query *queries, unsigned count, const char *text)
 }
 
 /*
- * Add the servers that the user has named, except known addresses of members.
- * Always add a Unix socket, because the member with this address may be on
- * another machine.  Add nothing if DNS no longer finds the servers.  Return
- * true if the user has named a Unix socket, which means that the cluster has a
- * server on this machine.
+ * Add a row for each address that the user has named, unless it is a known
+ * member address.  Always add a row for a Unix socket, because a member with
+ * the same path may be on another machine.  Add nothing if DNS no longer finds
+ * the servers.  Return true if the user has named a Unix socket, which means
+ * that the cluster has a server on this machine.
  */
 static bool
 add_named(struct cli *cli, struct member_answers *s, struct query *queries)
@@ -220,9 +223,8 @@ clock_difference_ms(json_t *status)
 }
 
 /*
- * Store the error of the current address.  If an earlier address has failed,
- * too, ignore the error of a Unix socket, because the socket may belong to
- * another machine.
+ * Store the error of the current address.  An error from a Unix socket does not
+ * replace an earlier error, because the socket may belong to another machine.
  */
 static void
 set_row_error(struct query *p, const struct wire_error *e)
@@ -319,7 +321,7 @@ query_all(struct cli *cli, const char *method, struct member_answers *s,
     struct query *queries, struct event_base *base)
 {
 	struct wire_error unknown = {.status = WIRE_UNREACHABLE,
-	    .message = "its address for clients is unknown"};
+	    .message = "its client address is unknown"};
 	uint32_t left = cli_left_ms(cli);
 	uint32_t end = left > STATUS_MS_MAX ? left - STATUS_MS_MAX : 0;
 	unsigned pending;
@@ -355,9 +357,9 @@ row_id(const struct member_answer_row *row)
 }
 
 /*
- * The user may have named the address of a member that has a row already. Move
- * the result to that row.  Return false if no earlier row belongs to this
- * member.
+ * Merge row `at` into an earlier row for the same member.  Such duplicates
+ * arise when the user names a member's address.  Return false if there is no
+ * such row.
  */
 static bool
 merge_row(struct member_answers *s, unsigned at)
@@ -438,8 +440,8 @@ query_members(struct cli *cli, const char *method, struct member_answers *s,
 			   add_members(s, queries,
 			       mp_span(answer.result.data, answer.result.len));
 	mp_buf_release(&answer.result);
-	/* If the user reaches the cluster only by TCP, a Unix socket with the
-	 * path of a member may belong to another cluster on this machine. */
+	/* If the user reaches the cluster only by TCP, a member's socket path
+	 * may lead to a different cluster on this machine. */
 	if (!add_named(cli, s, queries))
 		for (unsigned i = 0; i < s->count; i++)
 			remove_paths(queries[i].addresses);

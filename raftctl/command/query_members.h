@@ -27,12 +27,12 @@ struct member_answers {
 	struct member_answer_row *rows;
 	unsigned count;
 	bool members_known;
-	/* reason if the members are not known */
+	/* why the list of members is unavailable */
 	struct wire_error members_error;
 };
 
 /*
- * Query all members.  `method` is "status" or "hash", which return maps with an
+ * Query all members.  `method` is "status" or "hash"; both return a map with an
  * `id`.  Return WIRE_OK, or the reason why no server could be queried.
  */
 enum wire_status query_members(struct cli *, const char *method,
@@ -40,9 +40,9 @@ enum wire_status query_members(struct cli *, const char *method,
 void member_answers_release(struct member_answers *);
 
 /*
- * Find the slowest part of the latest requests that a server has answered.
- * `kind` is "write" or "read".  Return the name of the part, and set *ms to its
- * mean time.  Return NULL if there were no such requests.
+ * Find the slowest processing stage of a server's recent requests.  `kind` is
+ * "write" or "read".  Return the name of the stage, and set *ms to its mean
+ * time.  Return NULL if there were no such requests.
  */
 const char *slowest_request_part(json_t *status, const char *kind, double *ms);
 

@@ -1,6 +1,5 @@
 /*
- * recover_survivor.c - the remaining data of a server after the loss of a
- * majority.
+ * recover_survivor.c - inspect a server that survived the loss of a majority.
  *
  * To read the data directories, this file runs the programs raftwal and
  * raftsnap.
@@ -23,7 +22,7 @@
 #include "raftctl/program/program_files.h"
 #include "raftctl/wire/jsontext.h"
 
-#define OUTPUT_MAX (4u << 20) /* output of raftwal */
+#define OUTPUT_MAX (4u << 20) /* limit for the output of raftwal */
 #define ARGS_MAX 10
 #define ASK_MS_MAX 2000
 #define SNAPSHOTS_MAX 16
@@ -117,7 +116,8 @@ run_tool(const char *program, const char *const *args, json_t **lines)
 	(void)close(fd[1]);
 	if (status == 0) {
 		len = read_output(fd[0], buf, OUTPUT_MAX - 1);
-		/* the program must not wait until we read further output */
+		/* close the pipe, so that the program cannot block on further
+		 * output */
 		(void)close(fd[0]);
 		status = child_wait(pid);
 	} else {
@@ -174,8 +174,8 @@ find_snapshot(const char *folder, uint64_t group, uint64_t index, uint64_t last,
 /*
  * If the log does not begin with the first entry, check that a snapshot
  * contains the earlier entries.  If there is no such snapshot, search the
- * folder `quarantine`.  It contains snapshots that the server could not read at
- * an earlier start, but that may be valid.
+ * folder `quarantine`.  That folder holds snapshots that the server once failed
+ * to read at startup.  They may still be valid.
  */
 static void
 check_snapshots(struct survivor *s)
@@ -321,8 +321,9 @@ query_server(struct cli *cli, struct survivor *s)
 /* ---- comparison of survivors ------------------------------------------ */
 
 /*
- * Return true if another server knows a later state of this server than its own
- * directory contains. raftd uses the same rule: raftd/host/members/data_loss.c.
+ * Return true if the directory of `s` is older than the state that another
+ * server remembers for `s`.  raftd uses the same rule, see
+ * raftd/host/members/data_loss.c.
  */
 static bool
 has_lost_data(const struct survivor *s, json_t *peers)

@@ -1,6 +1,6 @@
 /*
- * recover_survivor.h - the remaining data of a server after the loss of a
- * majority, from its data directory or from the running server.
+ * recover_survivor.h - inspect a server that survived the loss of a majority.
+ * The information comes from its data directory or from the running server.
  */
 #ifndef RAFTCTL_COMMAND_RECOVER_SURVIVOR_H
 #define RAFTCTL_COMMAND_RECOVER_SURVIVOR_H
@@ -25,7 +25,7 @@ struct survivor {
 	uint64_t commit;    /* last committed entry in the log */
 	uint64_t committed; /* last committed entry, even if the log lacks it */
 	char cluster[40], uuid[40];
-	/* address for other servers, if a running server reports it */
+	/* peer address, if a running server reports it */
 	char address[128];
 	json_t *config; /* last configuration in the log; NULL: none */
 	/* information about the other servers, from the log of this server */
@@ -51,9 +51,9 @@ struct survivor {
 void read_survivors(struct cli *, struct survivor *, unsigned count);
 void survivors_release(struct survivor *, unsigned count);
 /*
- * Return true if the log of `with` contains all committed entries of `s`, as
- * far as both can be compared.  Return false if `with` belongs to a new cluster
- * that began with empty directories.
+ * Return true if the log of `with` contains all committed entries of `s`.  Only
+ * the range where the two logs overlap is compared.  Return false if `with`
+ * belongs to a new cluster that began with empty directories.
  */
 bool survivor_continues(const struct survivor *with, const struct survivor *s);
 

@@ -1,5 +1,5 @@
 /*
- * replicated_program.h - a replicated program, for ask and replicate.
+ * replicated_program.h - a replicated program, for `ask` and `replicate`.
  *
  * The questions to the program are the entries of a topic.  Each replica passes
  * all questions on to its program in the same order, so that all programs are
@@ -11,9 +11,9 @@
  *
  * The replicas do not elect a writer.  Each replica stops writing answers when
  * it sees that another replica was faster.  If a client has waited for some
- * time, it writes a "?".  Every replica then writes the answer, and all except
- * the first one stop again.  Two equal answers do no harm, and each replica
- * compares all answers with the output of its program.
+ * time, it writes a "?".  Every replica then writes the answer, and all but the
+ * fastest stop writing again.  Writing the same answer twice does no harm.
+ * Each replica compares all stored answers with the output of its own program.
  */
 #ifndef RAFTCTL_COMMAND_REPLICATED_PROGRAM_H
 #define RAFTCTL_COMMAND_REPLICATED_PROGRAM_H
@@ -22,13 +22,13 @@
 
 #define REPLICA_ANSWER '='
 #define REPLICA_WANTED '?'
-/* longest lifetime of an answer; the shortest is half of it */
+/* an answer is kept for 50% to 100% of this time */
 #define REPLICA_ANSWER_MS 30000
 
 /*
- * Print the answers to the `count` questions of revision rev, one per line.
- * Return a negative number if the command should continue, else the exit
- * status.
+ * Print the answers to the `count` questions that were appended at revision
+ * `rev`, one per line.  Return a negative number if the command should
+ * continue, else the exit status.
  */
 int print_replica_answers(
     struct cli *, const char *topic, uint64_t rev, uint32_t count);

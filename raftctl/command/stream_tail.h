@@ -1,5 +1,5 @@
 /*
- * stream_tail.h - tail for stream groups, raftkit-streams(7).
+ * stream_tail.h - `tail` for stream groups, see raftkit-streams(7).
  *
  * It prints records by offset, from one partition or all partitions of a topic.
  */
@@ -12,23 +12,23 @@ struct stream_tail_options {
 	struct cli *cli;
 	const char *topic;
 	/* The position is stored on the servers under the name `reader`, or in
-	 * the file `cursor`.  NULL: not stored there. */
+	 * the file `cursor`.  Each is NULL if not used. */
 	const char *reader, *cursor;
 	const char *from; /* an offset, an age or a time; NULL: not given */
-	uint64_t lines;	  /* number of last records to print; 0: not given */
+	uint64_t lines;	  /* argument of -n, or 0 if not given */
 	bool only_new;	  /* skip all existing records */
 	bool all;
 	bool follow;	    /* wait for new records */
 	uint64_t partition; /* UINT64_MAX: all */
-	/* number of records until the end; UINT64_MAX: no end */
+	/* records still to print, or UINT64_MAX for no limit */
 	uint64_t left;
 	char **handler; /* command to run for each record, or NULL */
 };
 
 /*
- * Return 1 if the selected group is a stream group, and 0 if it has keys.
- * After an error, print it, set cli->status to the exit status, and return a
- * negative number.
+ * Return 1 if the selected group is a stream group, and 0 if it is a key-value
+ * group.  After an error, print it, set cli->status to the exit status, and
+ * return a negative number.
  */
 int is_stream_group(struct cli *);
 /* Print the records, and return the exit status. */

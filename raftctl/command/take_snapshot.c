@@ -1,5 +1,5 @@
 /*
- * take_snapshot.c - take a snapshot, for snapshot and compact.
+ * take_snapshot.c - take a snapshot, for `snapshot` and `compact`.
  */
 #include "raftctl/command/take_snapshot.h"
 

@@ -1,5 +1,5 @@
 /*
- * take_snapshot.h - take a snapshot, for snapshot and compact.
+ * take_snapshot.h - take a snapshot, for `snapshot` and `compact`.
  */
 #ifndef RAFTCTL_COMMAND_TAKE_SNAPSHOT_H
 #define RAFTCTL_COMMAND_TAKE_SNAPSHOT_H

@@ -17,8 +17,8 @@
 
 #define MS_NS UINT64_C(1000000)
 /*
- * Timeout of one request.  It is short, because this process handles signals
- * and the end of the command only after the response.
+ * Timeout of one request.  It is short, because this process cannot handle
+ * signals or the command's exit while it waits for a response.
  */
 #define ASK_MS_MAX 1000
 #define RETRY_MS 200
@@ -30,7 +30,7 @@ static const int signals[] = {
 struct temporary_key {
 	struct cli *cli;
 	const struct temporary_key_options *options;
-	/* lease of the key; 0: the key is missing, or another client has
+	/* lease of the key, or 0 if the key is missing or another client has
 	 * changed it */
 	uint64_t lease;
 	uint64_t renewal_ns; /* time of the next renewal or put */
@@ -63,7 +63,7 @@ call_with_lease(struct temporary_key *k, const char *method)
 }
 
 /*
- * Read the lease of the key from its record.  Set it to 0 if the key was
+ * Read the key's lease from its record into k->lease.  Use 0 if the key was
  * changed after revision `rev`.
  */
 static enum wire_status
@@ -129,7 +129,10 @@ set_next_renewal(struct temporary_key *k, uint64_t ms)
 	k->renewal_ns = guard_now() + ms * MS_NS;
 }
 
-/* Put the key after it has disappeared or another client has changed it. */
+/*
+ * Store the key again after it has disappeared or another client has changed
+ * it.
+ */
 static void
 put_key_again(struct temporary_key *k)
 {
@@ -139,7 +142,7 @@ put_key_again(struct temporary_key *k)
 	mp_buf_release(&a.result);
 	if (st == WIRE_OK && k->lease != 0) {
 		if (k->is_lost)
-			fprintf(stderr, "raftctl: key '%s' is stored again\n",
+			fprintf(stderr, "raftctl: key '%s' was stored again\n",
 			    k->options->key);
 		k->is_lost = false;
 		set_next_renewal(k, k->options->ttl_ms / 3);
@@ -263,13 +266,14 @@ run_with_temporary_key(struct cli *cli, const struct temporary_key_options *o)
 	int status;
 
 	if (st == WIRE_CONDITION)
-		status = cli_fail(cli, st, "key '%s' exists already", o->key);
+		status = cli_fail(cli, st, "key '%s' already exists", o->key);
 	else if (st != WIRE_OK)
 		status = cli_error(cli, &a.error);
 	else {
 		set_next_renewal(&k, o->ttl_ms / 3);
 		status = run_guarded_command(&k);
-		/* If no server gets this request, the key expires. */
+		/* Ignore errors: if the lease is not revoked, the key will
+		 * expire. */
 		if (k.lease != 0)
 			(void)call_with_lease(&k, "lease.revoke");
 	}

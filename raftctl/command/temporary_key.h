@@ -1,11 +1,11 @@
 /*
  * temporary_key.h - keep a key while a command runs.
  *
- * The key has a time to live, and is renewed after each third of this time.
+ * The key has a time to live, and is renewed three times within that period.
  * When the command has ended, the key is deleted.  If this process dies or
  * cannot reach a server, the key expires.  Unlike a lock, the key gives no
- * exclusive right: the command continues without it, and the key is put again
- * as soon as possible.
+ * exclusive right: if the key is lost, the command continues, and raftctl
+ * stores the key again as soon as possible.
  *
  * This requires only the permission to write this key.
  */
@@ -27,7 +27,8 @@ struct temporary_key_options {
 };
 
 /*
- * Return the exit status of the command, or that of an error before its start.
+ * Run the command, and return its exit status.  If an error prevents the start,
+ * return the exit status for that error.
  */
 int run_with_temporary_key(struct cli *, const struct temporary_key_options *);
 

@@ -37,8 +37,8 @@ elapsed_ms(const struct timespec *then)
 }
 
 /*
- * Return true if the watch should wait until a server responds again.  Only a
- * watch that has begun waits.
+ * Return true if the watch should wait until a server responds again.  A watch
+ * waits only if a server has accepted it before.
  */
 static bool
 wait_for_server(struct watch *w, enum wire_status status)
@@ -123,7 +123,9 @@ parse_position(struct watch *w, const char *text, const char *from)
 	 * but a crash can also leave an empty file. */
 	if (text[0] == '\0')
 		return cli_fail(w->cli, WIRE_DATA,
-		    "'%s' is empty: delete it to start with new changes", from);
+		    "'%s' is empty: delete it to start without a saved "
+		    "position",
+		    from);
 	if (units_u64(text, &w->since) < 0)
 		return cli_fail(w->cli, WIRE_DATA,
 		    "'%s' does not contain a revision", from);
@@ -271,7 +273,7 @@ static int
 write_position(struct watch *w)
 {
 	/* Write only after new entries.  Otherwise, each write would cause the
-	 * next one, because it creates a revision. */
+	 * next one, because a write creates a revision. */
 	if (w->is_topic && !w->is_unsaved)
 		return -1;
 	w->is_unsaved = false;
@@ -325,7 +327,7 @@ set_handler_environment(const struct watch *w, json_t *event)
 static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
 
 /*
- * Wait for the handler, which must end before this process.  Otherwise, a
+ * Wait for the handler, which must exit before this process does.  Otherwise, a
  * restarted watch could run a second handler for the same event.
  */
 static int
@@ -342,8 +344,8 @@ wait_for_handler(struct watch *w, struct guard *g, int signals)
 		if (p[1].revents != 0 &&
 		    read(signals, &info, sizeof(info)) == sizeof(info)) {
 			w->end_signal = (int)info.ssi_signo;
-			/* Pass the signal on, unless it is from the terminal,
-			 * which has sent it to the whole process group. */
+			/* Pass the signal on, unless it came from the terminal.
+			 * The terminal signals the whole process group. */
 			if (info.ssi_code != SI_KERNEL)
 				guard_signal(g, w->end_signal);
 		}
@@ -395,9 +397,9 @@ start_handler(struct watch *w, int in)
 
 /*
  * Run the handler with the event on its standard input.  The input is a file,
- * because a handler that does not read a pipe could block us.  The file is in
- * memory, because a full disk must not end the watch.  Return the exit status
- * of the handler, or EXIT_OS.
+ * because writing to a pipe could block if the handler does not read it.  The
+ * file is in memory, because a full disk must not end the watch.  Return the
+ * exit status of the handler, or EXIT_OS.
  */
 static int
 run_handler(struct watch *w, json_t *event)
@@ -469,7 +471,7 @@ handle_event(struct watch *w, json_t *event)
 	json_decref(event);
 	if (status < 0 && w->left != UINT64_MAX && --w->left == 0)
 		status = 0;
-	/* The position of printed entries is stored once per page. */
+	/* Without a handler, the position is stored only once per page. */
 	if (w->is_topic && status <= 0 && (w->handler != NULL || status == 0)) {
 		written = write_position(w);
 		status = written >= 0 ? written : status;
@@ -497,7 +499,7 @@ report_event(struct watch *w, const char *type)
 
 /* ---- subscription ----------------------------------------------------- */
 
-/* Start a watch at the current position.  Store its number in w->id. */
+/* Start a watch at the current position.  Store its ID in w->id. */
 static enum wire_status
 subscribe(struct watch *w, struct client_answer *a)
 {
@@ -535,7 +537,10 @@ subscribe(struct watch *w, struct client_answer *a)
 	return WIRE_OK;
 }
 
-/* Move the position to a revision of which all changes were handled. */
+/*
+ * Advance the position to `rev`.  All changes up to `rev` must have been
+ * handled.
+ */
 static int
 advance_position(struct watch *w, uint64_t rev)
 {
@@ -614,7 +619,8 @@ handle_end(struct watch *w, const char *type, uint64_t rev)
 		return -1;
 	}
 	(void)snprintf(e.message, sizeof(e.message),
-	    "revision %llu is no longer kept, the oldest is %llu",
+	    "revision %llu is no longer kept; the oldest available revision is "
+	    "%llu",
 	    (unsigned long long)w->since, (unsigned long long)rev);
 	return handle_compaction(w, &e);
 }
@@ -660,7 +666,7 @@ handle_notice(struct watch *w, const struct client_notice *n)
 struct listing {
 	uint64_t rev; /* 0: not begun */
 	bool more;
-	struct mp_buf from, after; /* keys; empty: not set */
+	struct mp_buf from, after; /* key bounds; empty if not set */
 };
 
 static enum wire_status
@@ -752,8 +758,8 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 		}
 		status = handle_record(w, raw);
 	}
-	/* If the user wants no more events after the last existing key, move
-	 * the position to the revision of the listing.  The next run then
+	/* If the last existing key was also the last event that the user wants,
+	 * move the position to the revision of the listing.  The next run then
 	 * reports only later changes. */
 	if (status == 0 && !w->is_topic &&
 	    (!w->prefix || (count == 0 && !l->more)))
@@ -764,8 +770,8 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 }
 
 /*
- * Deliver all keys at one revision as changes.  The watch continues after that
- * revision.
+ * Report each key that exists at one revision as a change.  The watch continues
+ * after that revision.
  */
 static int
 report_all_keys(struct watch *w)

@@ -1,14 +1,15 @@
 /*
  * watch_changes.h - report changes of keys, each once and in order, from any
- * server. watch and tail are based on this.
+ * server.  The commands `watch` and `tail` use this module.
  *
- * A position is a revision up to which all changes were handled, and the number
- * of handled changes of the next revision.  It may be stored in a file or under
- * a key.  The position moves past a change only after the change was printed,
- * or after the command that got the change has exited with status 0.
+ * A position has two parts: the last completely handled revision, and the
+ * number of changes already handled in the next revision.  The position may be
+ * stored in a file or under a key.  The position moves past a change only after
+ * the change was printed, or after the handler for the change has exited with
+ * status 0.
  *
  * The first line of the file contains the revision.  The second line contains
- * the number of changes and exists only if that is not 0.  Earlier releases
+ * the number of changes and is omitted if that number is 0.  Earlier releases
  * ignore this line, and handle all changes of the revision again.
  */
 #ifndef RAFTCTL_COMMAND_WATCH_CHANGES_H
@@ -26,22 +27,22 @@ struct watch {
 	struct cli *cli;
 	const char *key;
 	bool prefix;
-	const char *cursor;	  /* file of the position, or NULL */
-	const char *position_key; /* key of the position, or NULL */
-	/* command to run for each change; NULL: handle_change() */
+	const char *cursor;	  /* file that stores the position, or NULL */
+	const char *position_key; /* key that stores the position, or NULL */
+	/* command to run for each change, or NULL to call handle_change() */
 	char **handler;
 	bool initial; /* report existing keys first */
 	/* report all keys again if changes were compacted */
 	bool resync;
 	bool only_existing; /* stop after the existing keys */
-	/* `key` is the name of a topic, followed by '/'.  New entries are only
-	 * those that `append` has written, and the position is the ID of an
-	 * entry. */
+	/* If true, `key` is the name of a topic, followed by '/'.  Only records
+	 * written by `append` count as new entries, and the position is the ID
+	 * of an entry. */
 	bool is_topic;
-	const char *from; /* first key if there is no position, or NULL */
+	const char *from; /* start key if no position is stored, or NULL */
 	bool has_since;	  /* `since` is set */
 	uint64_t since;
-	/* number of changes until the end; UINT64_MAX: no end */
+	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
 	uint64_t stall_ms, progress_ms;
 	/* Process a change.  With type "sync", "progress" or "compacted", the
@@ -49,8 +50,8 @@ struct watch {
 	 * negative number if the command should continue, else the exit
 	 * status. */
 	int (*handle_change)(struct watch *, json_t *event);
-	/* With is_topic, process changes under the topic that are not new
-	 * entries, like handle_change().  NULL: ignore them. */
+	/* Like handle_change(), but for changes in a topic that are not new
+	 * entries.  If NULL, such changes are ignored. */
 	int (*handle_other)(struct watch *, json_t *event);
 	/* Called when no other notification is available.  It may reduce
 	 * *wait_ms, the time until the next call.  NULL: not used. */
@@ -65,9 +66,9 @@ struct watch {
 	bool synced; /* "sync" was reported */
 	/* changes were handled since the position was stored */
 	bool is_unsaved;
-	/* These numbers count changes of the revision `since` + 1: the changes
-	 * that were handled, and those that the current server has sent.  A
-	 * server always begins with the first change of the revision. */
+	/* How many changes of revision `since` + 1 were handled, and how many
+	 * the current server has sent.  A server always begins with the first
+	 * change of the revision. */
 	uint64_t handled, received;
 	/* signal that ends this process, or 0 */
 	int end_signal;
@@ -75,7 +76,7 @@ struct watch {
 	bool subscribed;		/* a server sends the changes */
 	bool begun;	      /* a server has accepted the watch before */
 	bool outage_reported; /* no server responds, and this was reported */
-	uint64_t id;	      /* number of the watch at its server */
+	uint64_t id;	      /* ID that the server assigned to the watch */
 	/* times of the last message, the last reported progress and the last
 	 * change */
 	struct timespec received_at, progress_at, event_at;
@@ -86,9 +87,9 @@ uint64_t elapsed_ms(const struct timespec *);
 /* Watch the changes, and return the exit status. */
 int watch_run(struct watch *);
 /*
- * Run the handler for an event until it succeeds, so that later events wait for
- * it.  Return a negative number if the command should continue, else the exit
- * status.
+ * Run the handler for an event, and retry until the handler succeeds.  Later
+ * events wait.  Return a negative number if the command should continue, else
+ * the exit status.
  */
 int watch_run_handler(struct watch *, json_t *event);
 /*
@@ -96,7 +97,7 @@ int watch_run_handler(struct watch *, json_t *event);
  * the position was stored.
  */
 void watch_raise_signal(const struct watch *);
-/* Return a field of the current change, such as "key", or no bytes. */
+/* Return a field of the current change, such as "key", or an empty span. */
 struct mp_span watch_get_bytes(const struct watch *, const char *name);
 /*
  * Write the value of the current change and a newline, as the standard input of

@@ -1,6 +1,5 @@
 /*
- * write_in_parts.c - writes of many records, which a server may reject as too
- * long.
+ * write_in_parts.c - multi-record writes that a server may reject as too long.
  */
 #include "raftctl/command/write_in_parts.h"
 

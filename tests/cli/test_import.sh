@@ -92,13 +92,13 @@ must_fail "import of an empty key exits with 64" 64 \
 must_fail "import without a server exits with 69" 69 \
     raftctl -t 300ms -s "unix:$T/none" import "$T/lines"
 like "the error gives the line to continue from" \
-    "$(cat "$T/err")" '*0 keys are stored; keys from line 1 on*'
+    "$(cat "$T/err")" '*0 keys were stored; keys on line 1 and later*'
 printf '\n\n{"key":"a","value":"1"}\n\n{"key":"b","value":"2"}\n' >"$T/lines"
 must_fail "import of a file with blank lines exits with 69 without a server" \
     69 \
     raftctl -t 300ms -s "unix:$T/none" import "$T/lines"
 like "the line to continue from counts blank lines" \
-    "$(cat "$T/err")" '*keys from line 3 on*'
+    "$(cat "$T/err")" '*keys on line 3 and later*'
 
 # ---- servers with a small request limit --------------------------------------
 
@@ -125,7 +125,7 @@ must_fail "import of a value above the limit exits with 64" 64 \
 like "the error gives the size of the value and the limit" \
     "$(cat "$T/err")" '*value too long: 5000 bytes, the limit is 4096*'
 like "the error gives the line of the long value" \
-    "$(cat "$T/err")" '*50 keys are stored; keys from line 51 on*'
+    "$(cat "$T/err")" '*50 keys were stored; keys on line 51 and later*'
 is "import stores the lines before the long value" \
     "$(raftctl ls --count s/)" 451
 knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }

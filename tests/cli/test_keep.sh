@@ -22,7 +22,7 @@ ok "put with a command creates the key" wait_for 20 there up/web 10.0.0.1
 must_fail "put --if-absent of a kept key exits with 1" 1 \
     raftctl put --if-absent up/web 10.0.0.2 -- true
 like "the error says that the key exists" \
-    "$(cat "$T/err" "$T/out")" "*'up/web' exists already*"
+    "$(cat "$T/err" "$T/out")" "*'up/web' already exists*"
 raftctl del up/web
 ok "put with a command creates a deleted key again" \
     wait_for 20 there up/web 10.0.0.1

@@ -87,7 +87,7 @@ wait_for 10 test -S "$T/apart1/raftd.sock" -a -S "$T/apart2/raftd.sock"
 must_fail "doctor exits with 1 for servers of different clusters" 1 \
     raftctl -t 3s -s "$apart" doctor
 like "doctor reports servers of different clusters" \
-    "$(cat "$T/out")" '*is in another cluster than*'
+    "$(cat "$T/out")" '*is not in the same cluster as*'
 
 # ---- output formats ---------------------------------------------------------
 

@@ -87,7 +87,7 @@ must_fail "a replica with different responses exits with 1" 1 \
     timeout 20 raftctl replicate sum -- \
     sh -c 'while read -r n; do echo $((sum += n + 1)); done'
 like "the error for different responses gives the cause" \
-    "$(cat "$T/err")" "*in two ways*"
+    "$(cat "$T/err")" "*gave different answers*"
 
 # Send requests of any length and content, and invalid requests.
 replica 2 echo -- cat
