@@ -13,6 +13,8 @@
 #include "raftctl/wire/text_file.h"
 #include "raftctl/wire/units.h"
 
+#define TOPIC_RECORDS REGISTRY_OURS "topics/" /* see raftkit-kafka(7) */
+
 /*
  * Each right includes the rights before it in this list.  Exception: `read` and
  * `write` do not include `backup`.
@@ -44,6 +46,8 @@ struct grant {
 	enum right right;
 	const char *keys;
 	size_t len;
+	/* allows only to get the records of the Kafka topics in `keys` */
+	bool for_topic_records;
 };
 
 struct access_grants {
@@ -268,12 +272,16 @@ access_warning(const struct access *a)
 /* ---- rights of a client ------------------------------------------------ */
 
 static bool
-applies_to(
-    const struct rule *l, const char *who, const char *number, const char *name)
+applies_to_client(const struct rule *l, const char *who)
 {
-	return (strcmp(l->who, "*") == 0 || strcmp(l->who, who) == 0) &&
-	       (strcmp(l->group, "*") == 0 || strcmp(l->group, number) == 0 ||
-		   (name != NULL && strcmp(l->group, name) == 0));
+	return strcmp(l->who, "*") == 0 || strcmp(l->who, who) == 0;
+}
+
+static bool
+applies_to_group(const struct rule *l, const char *number, const char *name)
+{
+	return strcmp(l->group, "*") == 0 || strcmp(l->group, number) == 0 ||
+	       (name != NULL && strcmp(l->group, name) == 0);
 }
 
 /*
@@ -307,19 +315,27 @@ access_grants_new(
 	(void)snprintf(g->who, sizeof(g->who), "%s", who);
 	(void)snprintf(number, sizeof(number), "%u", group);
 	if (strcmp(who, WIRE_SERVER) == 0 || is_unlisted_root(a, who))
-		g->grant[g->count++] = (struct grant){RIGHT_ADMIN, "", 0};
+		g->grant[g->count++] =
+		    (struct grant){RIGHT_ADMIN, "", 0, false};
 	for (size_t i = 0; i < a->count; i++) {
 		const struct rule *l = &a->rule[i];
 
-		if (!applies_to(l, who, number, name))
+		if (!applies_to_client(l, who))
+			continue;
+		/* The first group has the records of the topics of all
+		 * groups. */
+		if (group == 1 && l->right >= RIGHT_READ)
+			g->grant[g->count++] = (struct grant){
+			    RIGHT_NONE, l->keys, strlen(l->keys), true};
+		if (!applies_to_group(l, number, name))
 			continue;
 		g->grant[g->count++] =
-		    (struct grant){l->right, l->keys, strlen(l->keys)};
+		    (struct grant){l->right, l->keys, strlen(l->keys), false};
 		/* Also allow the client to read the list of groups, because a
 		 * backup of all groups needs this list. */
 		if (l->right == RIGHT_BACKUP)
-			g->grant[g->count++] = (struct grant){
-			    RIGHT_READ, REGISTRY_OURS, strlen(REGISTRY_OURS)};
+			g->grant[g->count++] = (struct grant){RIGHT_READ,
+			    REGISTRY_OURS, strlen(REGISTRY_OURS), false};
 	}
 	return g;
 }
@@ -578,6 +594,33 @@ need_topic(struct need *n, enum right right, struct mp_span params)
 	need_key(n, right, mp_span(text, topic.len + 1));
 }
 
+/*
+ * Return true if the request gets the record of a Kafka topic, and the client
+ * may read this topic in any group.  raftctl needs the record to refuse an
+ * append to the wrong group.
+ */
+static bool
+gets_own_topic_record(const struct need *n, const struct frame *f)
+{
+	struct mp_span key = first_key(f->params);
+	size_t skip = strlen(TOPIC_RECORDS);
+	char text[WIRE_KEY_LEN_MAX + 1];
+
+	if (!mp_span_eq(f->method, "get") || key.len > WIRE_KEY_LEN_MAX ||
+	    !begins_with(key, TOPIC_RECORDS, skip))
+		return false;
+	memcpy(text, key.p, key.len);
+	text[key.len] = '/';
+	key = mp_span(text + skip, key.len + 1 - skip); /* TOPIC/ */
+	for (size_t i = 0; i < n->grants->count; i++) {
+		const struct grant *g = &n->grants->grant[i];
+
+		if (g->for_topic_records && begins_with(key, g->keys, g->len))
+			return true;
+	}
+	return false;
+}
+
 static void
 need_keys(struct need *n, struct mp_span params)
 {
@@ -798,7 +841,7 @@ need_for_method(struct need *n, enum fsm_right right, const struct frame *f)
 	case FSM_RIGHT_READ:
 		if (mp_span_eq(f->method, "list"))
 			need_list(n, f->params);
-		else
+		else if (!gets_own_topic_record(n, f))
 			need_first(n, RIGHT_READ, f->params);
 		break;
 	case FSM_RIGHT_WRITE:

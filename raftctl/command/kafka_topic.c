@@ -11,46 +11,38 @@
 #include "raftctl/command/placement.h"
 
 #define TOPICS REGISTRY_OURS "topics/"
-#define READ_MS 2000 /* timeout for the leader of the first group */
+#define READ_MS 2000 /* timeout for a server that does not respond */
 
 /*
- * Read a value of the first group.  Return 1 if the key exists, 0 if it does
- * not, or a negative number after an error.  The caller releases *a.  Without a
- * leader, read a stale value.
+ * Read a value of the first group, and return true if the key exists.  The
+ * caller releases *a.
+ *
+ * A failure of the first group must not delay or stop the other groups.
+ * Therefore the read is stale, which needs no leader, and is not retried.  An
+ * error counts as a missing key.
  */
-static int
+static bool
 read_first_group(struct cli *cli, struct mp_span key, struct client_answer *a,
     struct mp_span *value)
 {
 	struct cli first = placement_select_group(cli, "1");
-	enum wire_status st = WIRE_BUSY;
+	enum wire_status st;
 	struct mp_map m;
 	struct mp_buf b;
 	struct mp_cur c;
 
-	for (int stale = 0; stale < 2 && st != WIRE_OK && st != WIRE_DENIED;
-	     stale++) {
-		mp_buf_init(&b);
-		mp_put_array(&b, 2);
-		mp_put_bin(&b, key.p, key.len);
-		mp_put_map(&b, (uint32_t)stale);
-		if (stale)
-			mp_put_kv_str(&b, "read", "stale");
-		if (stale)
-			mp_buf_release(&a->result);
-		st = cli_try_call(&first, "get", &b, CLIENT_READ, READ_MS, a);
-		mp_buf_release(&b);
-	}
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, key.p, key.len);
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", "stale");
+	st = cli_try_call(
+	    &first, "get", &b, CLIENT_READ | CLIENT_ONCE, READ_MS, a);
+	mp_buf_release(&b);
 	client_sync_close(first.sync);
 	cli_restart_timeout(cli);
-	if (st == WIRE_DENIED) /* the user has no permission to read the key */
-		return 0;
-	if (st != WIRE_OK) {
-		cli->status = cli_error(cli, &a->error);
-		return -1;
-	}
 	c = mp_cur(a->result.data, a->result.len);
-	return mp_read_mapping(&c, &m) == 0 &&
+	return st == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
 	       mp_get_bytes(&m, "value", value, SIZE_MAX) == 0;
 }
 
@@ -142,32 +134,29 @@ is_in_other_group(struct cli *cli, const char *topic, uint64_t partition,
 	struct mp_buf key;
 	char id[48];
 	uint32_t own, group = 0;
-	int found;
 
 	/* The default is the first group, which is not a stream group. */
 	if (client_group(cli->group) == NULL)
 		return 0;
+	if (get_stream_group(cli, &own) < 0)
+		return -1;
+	if (own == 0)
+		return 0;
 	mp_buf_init(&key);
 	mp_put_raw(&key, TOPICS, strlen(TOPICS));
 	mp_put_raw(&key, topic, strlen(topic));
-	found = read_first_group(cli, mp_span(key.data, key.len), &a, &value);
-	if (found > 0)
+	if (read_first_group(cli, mp_span(key.data, key.len), &a, &value))
 		group = find_partition_group(value, partition);
 	mp_buf_release(&key);
 	mp_buf_release(&a.result);
-	if (found < 0 || group == 0)
-		return found < 0 ? -1 : 0;
-	if (get_stream_group(cli, &own) < 0)
-		return -1;
-	if (own == 0 || own == group)
+	if (group == 0 || group == own)
 		return 0;
 	(void)snprintf(id, sizeof(id), REGISTRY_PREFIX "%u", group);
-	found = read_first_group(cli, mp_span(id, strlen(id)), &a, &value);
-	if (found <= 0 ||
+	if (!read_first_group(cli, mp_span(id, strlen(id)), &a, &value) ||
 	    registry_read(mp_span(id, strlen(id)), value, home) < 0)
 		(void)snprintf(home->name, sizeof(home->name), "%u", group);
 	mp_buf_release(&a.result);
-	return found < 0 ? -1 : 1;
+	return 1;
 }
 
 int

@@ -15,9 +15,9 @@
 /*
  * Check whether the partition is in another stream group than the selected one.
  * If it is, return 1 and set *home to that other group.  Return 0 if the
- * partition is in the selected group, or if this is not a Kafka topic.  After
- * an error, print it, set cli->status to the exit status, and return a negative
- * number.
+ * partition is in the selected group, or if the server returns no record of a
+ * Kafka topic.  After an error of the selected group, print it, set cli->status
+ * to the exit status, and return a negative number.
  */
 int is_in_other_group(struct cli *, const char *topic, uint64_t partition,
     struct registry_group *home);

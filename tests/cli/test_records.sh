@@ -66,9 +66,13 @@ like "the error for existing data names the group" \
 
 ok "group add --streams creates two groups" \
     raftctl -t 20s group add --streams here there
-there=$(raftctl -j group ls | jq 'select(.name == "there").group')
-RAFT_WHO=raftd "$python" "$top/tests/cli/rpc.py" "$(client_of 1)" call put \
-    "[\"raftkit/topics/t\", \"0 0 1=$there\"]" >/dev/null
+# Store the record of a Kafka topic t with one partition in the group 'there'.
+store_topic() {
+	there=$(raftctl -j group ls | jq 'select(.name == "there").group')
+	RAFT_WHO=raftd "$python" "$top/tests/cli/rpc.py" "$(client_of 1)" \
+	    call put "[\"raftkit/topics/t\", \"0 0 1=$there\"]" >/dev/null
+}
+store_topic
 must_fail "append to the wrong group of a Kafka topic exits with 1" 1 \
     raftctl -t 10s -g here append t lost
 like "the error for the wrong group names the right group" \
@@ -81,4 +85,51 @@ must_fail "tail from the wrong group of a Kafka topic exits with 1" 1 \
     raftctl -t 10s -g here tail t
 ok "a topic unknown to Kafka may be in any group" \
     raftctl -t 10s -g here append u x
+raftlab down
+
+# ---- group 1 without a leader -----------------------------------------------
+
+echo "uid:$(id -u) admin" >"$T/access"
+lab -n 2 -- --access "$T/access"
+RAFT_ENDPOINTS=$(client_of 1)
+export RAFT_ENDPOINTS
+raftctl -t 20s group add --on 1 keys >/dev/null
+raftctl -t 20s group add --on 1 --streams here there >/dev/null
+store_topic
+raftlab kill 2
+has_no_leader() {
+	raftctl -t 10s -j status | jq -e '.leader == null'
+}
+ok "group 1 loses its leader" wait_for 30 has_no_leader
+# Print the reads and appends that a command sends, and its exit status.
+requests() { # GROUP ARGS...
+	raftctl --explain -t 10s -g "$@" >"$T/out" 2>"$T/err"
+	echo "exit $?" | cat "$T/err" - |
+	    sed -nE 's/^(get|append) took .*/\1/p; /^exit /p' | xargs
+}
+is "append to a key group does not read group 1" \
+    "$(requests keys append t kept)" "append exit 0"
+is "append to a stream group does not wait for a leader of group 1" \
+    "$(requests there append t kept)" "get append exit 0"
+is "tail of a stream group does not wait for a leader of group 1" \
+    "$(requests there tail t) $(cat "$T/out")" "get exit 0 kept"
+is "append to a topic unknown to Kafka does not wait for a leader of group 1" \
+    "$(requests here append u x)" "get append exit 0"
+must_fail "append to the wrong group is refused without a leader of group 1" 1 \
+    raftctl -t 10s -g here append t lost
+
+# ---- a user with the right to only one topic --------------------------------
+
+echo "uid:$(id -u) write here t/" >"$T/access"
+kill -s HUP "$(pid_of 1)"
+is_refused() {
+	raftctl -t 10s status
+	[ $? -eq 77 ]
+}
+ok "a user with the right to one topic has no right in group 1" \
+    wait_for 30 is_refused
+must_fail "a user with the right to one topic cannot use its wrong group" 1 \
+    raftctl -t 10s -g here append t lost
+like "the error for a user with few rights has the right group's number" \
+    "$(cat "$T/err")" "*use -g $there"
 end
