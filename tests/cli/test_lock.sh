@@ -194,13 +194,13 @@ kill "$(cat "$T/left")"
 
 # A job that starts a daemon.  The daemon closes descriptor 9, so the pipe stays
 # open only if a process of raftctl keeps it open.
-daemon() { # ARGS...: print the status; store the daemon's pid
-	timeout 20 raftctl lock "$@" 9>&1 -- sh -c \
+daemon() { # VERB ARGS...: print the status; store the daemon's pid
+	timeout 20 raftctl "$@" 9>&1 -- sh -c \
 	    'sleep 60 >/dev/null 2>&1 9>&- & echo $! >"$0"; exit 3' "$T/daemon"
 	echo $?
 }
 is "lock returns the status of its command while a daemon runs" \
-    "$(daemon --ttl 1s m)" 3
+    "$(daemon lock --ttl 1s m)" 3
 child "$(cat "$T/daemon")"
 guards=$(pgrep -f "$T/daemon")
 must_fail "the lock is held while the daemon runs" 124 \
@@ -221,7 +221,7 @@ wait $pid
 is "lock ignores SIGHUP if its caller ignored it" $? 5
 
 # All servers are stopped, so the lock cannot be renewed.
-daemon --ttl 4s left >/dev/null
+daemon lock --ttl 4s left >/dev/null
 child "$(cat "$T/daemon")"
 raftctl lock --ttl 4s m -- sh -c "trap 'echo term' TERM
     echo \$\$ >$T/sh; echo up
@@ -255,6 +255,14 @@ child $observer
 wait_for 10 test -s "$T/seen"
 is "elect runs its command as the leader" "$(raftctl elect boss me -- sh -c \
     'raftctl lock --list boss' | jq -r .holder)" me
+is "elect returns the status of its command while a daemon runs" \
+    "$(daemon elect chief me)" 3
+child "$(cat "$T/daemon")"
+must_fail "no other client is elected while the daemon runs" 1 \
+    raftctl elect -n chief other -- true
+kill "$(cat "$T/daemon")"
+ok "another client is elected after the daemon has exited" \
+    raftctl elect -w 10s chief other -- true
 : >"$T/token"
 raftctl elect -j boss two >"$T/token" &
 pid=$!
