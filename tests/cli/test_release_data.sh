@@ -29,9 +29,8 @@ differing() { # FOLDER FOLDER
 		keeps "$told" "$2/${told##*/}" || echo "${told##*/}"
 	done
 }
-# Release 682571c reported a log as damaged after its repair.
 mended() { # FOLDER
-	grep -l '"mended"' "$1"/*-check.json | sed 's/-check.json$//'
+	grep -l '"mended"' "$1"/lab-*-check.json | sed 's/-check.json$//'
 }
 
 for release in "$top"/tests/release/*.tar.zst; do
@@ -47,7 +46,11 @@ for release in "$top"/tests/release/*.tar.zst; do
 	    "$top/tests/release/told" "$data" "$data/today"
 	log=$(mended "$data/today")
 	like "$name: raftwal check reports a repaired log" "$log" '*lab-[1-3]'
-	rm "$data/told/${log##*/}-check.json" "$data/told/${log##*/}-stat.json"
+	# Release 682571c reported a log as damaged after its repair.
+	[ "$name" != 682571c ] || rm "$data/told/${log##*/}-check.json" \
+	    "$data/told/${log##*/}-stat.json"
+	# The description of a problem is a message, and its wording can change.
+	sed -i 's/,"detail":"[^"]*"//' "$data"/told/*-check.json
 	is "$name: logs, states and digests are unchanged" \
 	    "$(differing "$data/told" "$data/today")" ""
 	like "$name: the archive has at least 30 files to compare" \
@@ -98,9 +101,24 @@ for release in "$top"/tests/release/*.tar.zst; do
 	    --cursor "$data/cursor" --count 1 jobs)" two
 	is "$name: the second group has its data" \
 	    "$(raftctl -t 20s -g orders get item)" 2
+	if [ "$name" != 682571c ]; then # the first release has no stream groups
+		is "$name: the stream group has its records" \
+		    "$(raftctl -t 20s -g events tail --all web | xargs)" \
+		    "one two three four"
+		is "$name: a stream reader resumes at its position in a snapshot" \
+		    "$(raftctl -t 10s -g events tail --reader early web | xargs)" \
+		    "two three four"
+		is "$name: a stream reader resumes at its position in the log" \
+		    "$(raftctl -t 10s -g events tail --reader late web)" four
+		raftctl -t 10s -g events append web five >/dev/null
+		is "$name: a new record of the stream gets the next offset" \
+		    "$(raftctl -t 10s -g events tail --from 4 web)" five
+	fi
 	ok "$name: the cluster accepts a write" raftctl -t 10s put new 1
 	raftlab down
 
+	# Only the creation of the data needed a long election timeout.
+	sed -i '/^--election$/,+1d' "$data/joint/args"
 	lab -d "$data/joint"
 	ok "$name: a cluster completes an archived change of voters" \
 	    wait_for 60 raftctl -t 10s wait healthy
