@@ -1,19 +1,18 @@
 /*
- * access.h - access control: check requests against the file of --access.
+ * access.h - access control: check requests against the --access file.
  *
- * The connection determines the name of the client.  Over TLS, it is the name
- * in the client's certificate.  Over a Unix socket, it is the user ID.  Over
+ * A client's name depends on how it connects.  Over TLS, the name comes from
+ * the client's certificate.  Over a Unix socket, the name is the user ID.  Over
  * TCP without TLS, the client has no name.
  *
  * Each line of the file grants a right to a client, in one group or in all
- * groups.  The right is for all keys, or for the keys with a prefix.  A request
- * without a matching line is refused.  If --access is not set, all requests are
- * allowed.  Root on this machine could change the file, and is therefore an
- * administrator unless a line names root.
+ * groups.  The right covers all keys, or only the keys with a given prefix.  A
+ * request without a matching line is refused.  If --access is not set, all
+ * requests are allowed.  The local root user is an administrator unless the
+ * file has a line for root, because root could edit the file anyway.
  *
- * The server that receives a request from a client checks the request before
- * anything else.  The other servers trust this check, so all servers need the
- * same file.
+ * A server checks each request as soon as it arrives from the client.  The
+ * other servers trust this check, so all servers need the same file.
  *
  * Format: raftd.access(5).
  *
@@ -30,7 +29,7 @@
 #include "raftctl/wire/wire.h"
 #include "raftd/fsm/fsm.h"
 
-#define ACCESS_WHO_MAX 72 /* size of "cn:", a name of 64 letters, and the NUL */
+#define ACCESS_WHO_MAX 72 /* size of "cn:", a name of 64 bytes, and the NUL */
 #define ACCESS_FILE_MAX (1u << 20)
 #define ACCESS_LINES_MAX 4096
 
@@ -41,7 +40,7 @@ struct access_grants;
 /*
  * Read the file into *out, which the caller frees with access_free().  Return
  * 0, -EINVAL if a line is invalid, or another -errno.  The error text contains
- * the number of the line.
+ * the line number.
  */
 int access_read_file(const char *path, struct access **out, struct errtext *);
 /* Read access rules from memory, in the format of raftd.access(5). */
@@ -68,12 +67,15 @@ void access_grants_free(struct access_grants *); /* the argument can be NULL */
 bool access_is_admin(const struct access_grants *);
 
 /*
- * Read the options of a request.  They are a map in its last parameter.  Return
- * false if the request has no options.
+ * Read the options map, which is the last parameter of a request.  Return false
+ * if the request has no options.
  */
 bool access_read_options(struct mp_span params, struct mp_map *);
 
-/* Access to the keys and locks of a lease, see fsm_ops.visit_client_lease. */
+/*
+ * Callback that visits the keys and locks of a lease, see
+ * fsm_ops.visit_client_lease.
+ */
 struct access_leases {
 	const void *ctx;
 	int (*holds)(const void *ctx, uint64_t lease,

@@ -1,8 +1,9 @@
 /*
  * certificates.h - check the server's own certificates, and log problems.
  *
- * A server starts even if its certificate has expired.  Clients on Unix sockets
- * need no certificate, and the file can be renewed while the server runs.
+ * A server starts even if its certificate has expired.  It can still serve
+ * clients on Unix sockets, and the certificate can be renewed without a
+ * restart.
  */
 #ifndef RAFTD_CERTIFICATES_H
 #define RAFTD_CERTIFICATES_H
@@ -14,17 +15,17 @@
 
 /*
  * Purpose of a certificate: connections with clients, or with other servers.
- * The certificates of this server and of its clients can be signed by different
- * authorities.  The certificates for connections between servers must all be
- * signed by the same authority.
+ * For client connections, the two sides can have certificates from different
+ * CAs.  For connections between servers, the same CA must sign all
+ * certificates.
  */
 enum certificate_for { CERTIFICATE_CLIENTS, CERTIFICATE_PEERS };
 
 #define CERTIFICATE_TEXT_MAX 80
 
 /*
- * Describe how long the certificate is valid, or the problem with it.  Return
- * true if there is a problem, or if the certificate expires in less than
+ * Describe in `text` when the certificate expires, or what is wrong with it.
+ * Return true if there is a problem, or if the certificate expires in less than
  * WIRE_CERT_DAYS days.
  */
 bool certificate_describe(

@@ -1,9 +1,9 @@
 /*
  * clocks.h - read the current time from the clocks that the host uses.
  *
- * The host uses the boot clock, which continues while the machine is suspended.
- * After the machine resumes, the server therefore notices how long it was
- * suspended.
+ * The host uses the boot clock, which keeps running while the machine is
+ * suspended.  When the machine resumes, the server therefore sees how much time
+ * has passed.
  */
 #ifndef RAFTD_CLOCKS_H
 #define RAFTD_CLOCKS_H

@@ -69,11 +69,11 @@ static const char *const words_reads[] = {
 
 const struct conf_setting conf_settings[] = {
     {"id", 'n', "RAFT_ID", CONF_NUMBER, AT(id), .min = 1, .max = INT64_MAX,
-	.argument = "ID", .help = "number of this server (required)"},
+	.argument = "ID", .help = "numeric ID of this server (required)"},
     {"dir", 'd', "RAFT_DIR", CONF_TEXT, TEXT(dir), .argument = "DIR",
 	.help = "data directory; created if missing (required)"},
     {"peer", 'p', "RAFT_PEER", CONF_ADDRESS, TEXT(peer), .argument = "ADDR",
-	.help = "listen for other servers; default: see --bootstrap"},
+	.help = "listen here for peers; default: from --bootstrap"},
     {"advertise", 0, "RAFT_ADVERTISE", CONF_ADDRESS, TEXT(advertise),
 	.argument = "ADDR",
 	.help = "address that other servers use to reach this one"},
@@ -82,7 +82,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "listen for clients; default unix:DIR/raftd.sock"},
     {"client-users", 0, "RAFT_CLIENT_USERS", CONF_WORD, AT(client_users),
 	.value = "auto", .words = words_users, .argument = "WHO",
-	.help = "Unix socket users: owner, group, all"},
+	.help = "socket access: auto|owner|group|all"},
     {"http", 0, "RAFT_HTTP", CONF_ADDRESS, TEXT(http), .argument = "ADDR",
 	.help = "listen here for metrics and health checks"},
     {"gateway", 0, "RAFT_GATEWAY", CONF_ADDRESS, TEXT(gateway),
@@ -102,9 +102,9 @@ const struct conf_setting conf_settings[] = {
     {"join", 0, "RAFT_JOIN", CONF_JOIN, AT(join), .argument = "ADDR,...",
 	.help = "join the cluster of these servers"},
     {"cluster", 0, "RAFT_CLUSTER", CONF_TEXT, TEXT(cluster), .argument = "NAME",
-	.help = "name of a new cluster; becomes part of its id"},
+	.help = "name of a new cluster, used in the cluster ID"},
     {"name", 0, "RAFT_NAME", CONF_TEXT, TEXT(name), .argument = "NAME",
-	.help = "readable name of this server; default: its id"},
+	.help = "display name of this server; default: its ID"},
     {"config", 'f', "RAFT_CONFIG", CONF_TEXT, TEXT(file), .argument = "FILE",
 	.help = "read settings from this file, see raftd.conf(5)",
 	.flag_only = true},
@@ -117,22 +117,22 @@ const struct conf_setting conf_settings[] = {
     {"request-timeout", 0, "RAFT_REQUEST_TIMEOUT", CONF_DURATION,
 	AT(host.request_timeout_ns), .min = 10 * MS, .max = 600 * SEC,
 	.value = "10s", .argument = "D",
-	.help = "time limit of a client's request"},
+	.help = "time limit for a client request"},
     {"grace", 0, "RAFT_GRACE", CONF_DURATION, AT(grace_ns), .min = MS,
 	.max = 600 * SEC, .value = "5s", .argument = "D",
 	.help = "time to finish requests after SIGTERM", .reload = true},
     {"key-max", 0, "RAFT_KEY_MAX", CONF_SIZE, AT(host.key_len_max), .min = 1,
 	.max = WIRE_KEY_LEN_MAX, .value = "4K", .argument = "SIZE",
-	.help = "longest key"},
+	.help = "maximum key size"},
     {"value-max", 0, "RAFT_VALUE_MAX", CONF_SIZE, AT(host.value_len_max),
 	.min = 1, .max = WIRE_VALUE_LEN_MAX, .value = "1M", .argument = "SIZE",
-	.help = "longest value"},
+	.help = "maximum value size"},
     {"store-max", 0, "RAFT_STORE_MAX", CONF_SIZE, AT(host.store_max), .min = MB,
 	.max = 1024 * 1024 * GB, .argument = "SIZE",
 	.help = "maximum store size; default: 2/5 of the memory"},
     {"history", 0, "RAFT_HISTORY", CONF_DURATION, AT(host.history_ns),
 	.max = 8760 * 3600 * SEC, .value = "10m", .argument = "D",
-	.help = "keep old revisions for this time"},
+	.help = "keep old revisions for this long"},
     {"history-size", 0, "RAFT_HISTORY_SIZE", CONF_SIZE, AT(host.history_bytes),
 	.min = 16 * MB, .max = 1024 * GB, .argument = "SIZE",
 	.help = "memory for old revisions; default: at most 256M"},
@@ -141,11 +141,11 @@ const struct conf_setting conf_settings[] = {
 	.help = "memory for recent log entries"},
     {"inflight", 0, "RAFT_INFLIGHT", CONF_SIZE, AT(host.inflight_bytes_max),
 	.min = 64 * KB, .max = GB, .value = "8M", .argument = "SIZE",
-	.help = "limit of bytes in flight to a server"},
+	.help = "max. unacknowledged bytes per peer"},
     {"uncommitted", 0, "RAFT_UNCOMMITTED", CONF_SIZE,
 	AT(host.uncommitted_bytes_max), .min = 64 * KB, .max = 16 * GB,
 	.value = "64M", .argument = "SIZE",
-	.help = "limit of uncommitted bytes in the log"},
+	.help = "max. uncommitted bytes in the log"},
     {"append-entries", 0, "RAFT_APPEND_ENTRIES", CONF_NUMBER,
 	AT(host.append_entries_max), .min = 1, .max = 65536, .value = "4096",
 	.argument = "N", .help = "maximum log entries in one message"},
@@ -154,39 +154,39 @@ const struct conf_setting conf_settings[] = {
 	.value = "16M", .argument = "SIZE", .help = "size of a log segment"},
     {"snapshot-size", 0, "RAFT_SNAPSHOT_SIZE", CONF_SIZE,
 	AT(host.snapshot_bytes), .min = 0, .max = 1024 * GB, .value = "64M",
-	.argument = "SIZE", .help = "log size between snapshots; 0: off"},
+	.argument = "SIZE", .help = "log growth between snapshots; 0: off"},
     {"snapshot-entries", 0, "RAFT_SNAPSHOT_ENTRIES", CONF_NUMBER,
 	AT(host.snapshot_entries), .min = 0, .max = UINT64_C(1) << 40,
 	.value = "0", .argument = "N",
 	.help = "log entries between snapshots; 0: off"},
     {"snapshot-rate", 0, "RAFT_SNAPSHOT_RATE", CONF_SIZE,
 	AT(host.snapshot_rate), .min = 0, .max = 1024 * GB, .value = "0",
-	.argument = "SIZE", .help = "snapshot bytes sent per s; 0: no limit"},
+	.argument = "SIZE", .help = "snapshot send rate in B/s; 0: no limit"},
     {"archive", 0, "RAFT_ARCHIVE", CONF_SIZE, AT(host.archive_bytes), .min = 0,
 	.max = 1024 * GB, .value = "0", .argument = "SIZE",
-	.help = "bytes of old log and snapshots to keep"},
+	.help = "archive size for point-in-time recovery"},
     {"scrub", 0, "RAFT_SCRUB", CONF_DURATION, AT(scrub_ns), .min = 0,
 	.max = 8760 * 3600 * SEC, .value = "24h", .argument = "D",
-	.help = "interval of the disk check; 0s: off"},
+	.help = "verify data files every D; 0s: never"},
     {"scrub-rate", 0, "RAFT_SCRUB_RATE", CONF_SIZE, AT(scrub_rate),
 	.min = 64 * KB, .max = 1024 * GB, .value = "8M", .argument = "SIZE",
-	.help = "disk check: bytes read per second"},
+	.help = "bytes per second that --scrub reads"},
     {"connections", 0, "RAFT_CONNECTIONS", CONF_NUMBER, AT(connections_max),
 	.min = 1, .max = 1000000, .value = "10000", .argument = "N",
-	.help = "limit of client connections", .reload = true},
+	.help = "max. number of client connections", .reload = true},
     {"client-requests", 0, "RAFT_CLIENT_REQUESTS", CONF_NUMBER,
 	AT(client_requests_max), .min = 1, .max = HOST_REQUESTS_MAX,
 	.value = "4096", .argument = "N",
 	.help = "max. pending requests per connection", .reload = true},
     {"client-output", 0, "RAFT_CLIENT_OUTPUT", CONF_SIZE, AT(client_output_max),
 	.min = 64 * KB, .max = GB, .value = "64M", .argument = "SIZE",
-	.help = "limit of a client's unread output", .reload = true},
+	.help = "max. unread response bytes per client", .reload = true},
     {"peer-backlog", 0, "RAFT_PEER_BACKLOG", CONF_SIZE, AT(peer_backlog_max),
 	.min = MB, .max = 4 * GB, .value = "64M", .argument = "SIZE",
-	.help = "limit of unsent bytes to a server", .reload = true},
+	.help = "max. unsent bytes queued per peer", .reload = true},
     {"storage", 0, "RAFT_STORAGE", CONF_WORD, AT(storage), .value = "auto",
 	.words = words_storage, .argument = "MODE",
-	.help = "log writer: thread, inline or auto"},
+	.help = "WAL writer: thread, inline or auto"},
     {"log-level", 0, "RAFT_LOG_LEVEL", CONF_WORD, AT(log_level),
 	.value = "info", .words = words_level, .argument = "LEVEL",
 	.help = "log level: error, warn, info, debug", .reload = true},
@@ -200,59 +200,59 @@ const struct conf_setting conf_settings[] = {
 	.help = "highest feature level to accept"},
     {"priority", 0, "RAFT_PRIORITY", CONF_NUMBER, AT(host.priority),
 	.max = 1000000, .value = "0", .argument = "N",
-	.help = "priority of this server as leader"},
+	.help = "higher priority is preferred as leader"},
     {"min-insync", 0, "RAFT_MIN_INSYNC", CONF_NUMBER, AT(host.min_insync),
 	.max = HOST_MEMBERS_MAX, .value = "0", .argument = "N",
 	.help = "require N in-sync voters for writes"},
     {"lease-drift", 0, "RAFT_LEASE_DRIFT", CONF_NUMBER,
 	AT(host.lease_drift_ppm), .max = RAFT_DRIFT_PPM_MAX, .value = "0",
-	.argument = "PPM", .help = "lease reads: max. clock drift; 0: off"},
+	.argument = "PPM", .help = "max. clock drift; 0: lease reads off"},
     {"follower-reads", 0, "RAFT_FOLLOWER_READS", CONF_WORD,
 	AT(host.follower_reads), .value = "local", .words = words_reads,
 	.argument = "POLICY", .help = "read policy: local, forward, refuse"},
     {"in-sync-entries", 0, "RAFT_IN_SYNC_ENTRIES", CONF_NUMBER,
 	AT(host.in_sync_entries), .min = 1, .max = UINT64_C(1) << 40,
 	.value = "1024", .argument = "N",
-	.help = "in sync if at most N entries behind"},
+	.help = "entries an in-sync member may lag by"},
     {"in-sync-bytes", 0, "RAFT_IN_SYNC_BYTES", CONF_SIZE,
 	AT(host.in_sync_bytes), .max = 1024 * GB, .value = "0",
-	.argument = "SIZE", .help = "in sync if at most SIZE behind; 0: any"},
+	.argument = "SIZE", .help = "lag limit of in-sync members; 0: off"},
     {"in-sync-time", 0, "RAFT_IN_SYNC_TIME", CONF_DURATION, AT(host.in_sync_ns),
 	.max = 600 * SEC, .value = "10s", .argument = "D",
-	.help = "in sync if at most D behind; 0s: any"},
+	.help = "lag limit of in-sync members; 0s: off"},
     {"client-tls-ca", 0, "RAFT_CLIENT_TLS_CA", CONF_TEXT, TEXT(client_tls.ca),
 	.argument = "FILE", .help = "CA that signs client certificates"},
     {"client-tls-cert", 0, "RAFT_CLIENT_TLS_CERT", CONF_TEXT,
 	TEXT(client_tls.cert), .argument = "FILE",
-	.help = "certificate shown to clients"},
+	.help = "certificate presented to clients"},
     {"client-tls-key", 0, "RAFT_CLIENT_TLS_KEY", CONF_TEXT,
 	TEXT(client_tls.key), .argument = "FILE",
-	.help = "key of the certificate for clients"},
+	.help = "private key for --client-tls-cert"},
     {"peer-tls-ca", 0, "RAFT_PEER_TLS_CA", CONF_TEXT, TEXT(peer_tls.ca),
 	.argument = "FILE", .help = "CA that signs server certificates"},
     {"peer-tls-cert", 0, "RAFT_PEER_TLS_CERT", CONF_TEXT, TEXT(peer_tls.cert),
-	.argument = "FILE", .help = "certificate shown to other servers"},
+	.argument = "FILE", .help = "certificate presented to other servers"},
     {"peer-tls-key", 0, "RAFT_PEER_TLS_KEY", CONF_TEXT, TEXT(peer_tls.key),
-	.argument = "FILE", .help = "key of the certificate for other servers"},
+	.argument = "FILE", .help = "private key for --peer-tls-cert"},
     {"access", 0, "RAFT_ACCESS", CONF_TEXT, TEXT(access), .argument = "FILE",
-	.help = "access rules, raftd.access(5); default: allow all"},
+	.help = "access rules (raftd.access(5)); default: allow all"},
     {"insecure", 0, "RAFT_INSECURE", CONF_BOOL, AT(insecure),
-	.help = "allow TCP from other machines without TLS"},
+	.help = "allow remote TCP connections without TLS"},
     {"insecure-http", 0, "RAFT_INSECURE_HTTP", CONF_BOOL, AT(insecure_http),
-	.help = "allow --http from other machines without TLS"},
+	.help = "allow remote access to --http, which has no TLS"},
     {"unsafe-no-fsync", 0, "RAFT_UNSAFE_NO_FSYNC", CONF_BOOL, AT(host.no_fsync),
-	.help = "never sync: a crash of the machine loses writes"},
+	.help = "skip fsync; a machine crash can lose writes"},
     {"unsafe-early-vote", 0, "RAFT_UNSAFE_EARLY_VOTE", CONF_BOOL,
 	AT(host.early_vote),
-	.help = "count votes of learners: can lose writes"},
+	.help = "let lagging learners vote; can lose writes"},
     {"unsafe-no-joint", 0, "RAFT_UNSAFE_NO_JOINT", CONF_BOOL, AT(host.no_joint),
-	.help = "skip joint configurations: can lose writes"},
+	.help = "skip joint consensus; can lose writes"},
     {"ready-fd", 0, "RAFT_READY_FD", CONF_NUMBER, AT(ready_fd), .max = 65535,
 	.argument = "FD",
-	.help = "write \"ready\" to this descriptor when serving",
+	.help = "write \"ready\" to FD when startup is complete",
 	.flag_only = true},
     {"group", 0, NULL, CONF_NUMBER, AT(group), .min = 2, .max = UINT32_MAX,
-	.argument = "ID", .help = "for internal use: the group to serve",
+	.argument = "ID", .help = "Raft group to serve (internal use only)",
 	.flag_only = true},
     {"check-config", 0, NULL, CONF_BOOL, AT(check),
 	.help = "check the configuration and exit", .flag_only = true},
@@ -569,8 +569,8 @@ set_setting(struct conf *c, size_t i, const char *value,
 	int ret;
 
 	if (source < c->source[i]) {
-		/* A source with a higher priority has set this setting, so only
-		 * check the value. */
+		/* A source with a higher priority overrides this value, so only
+		 * validate it. */
 		other = *c;
 		clear_list(&other, s);
 		return parse_value(&other, s, value, et);
@@ -708,9 +708,8 @@ conf_tls(const struct conf *c, struct tls_files *client, struct tls_files *peer)
 	*client = *peer = (struct tls_files){.authority = NULL};
 	if (cl->ca[0] != '\0')
 		*client = (struct tls_files){cl->ca, cl->cert, cl->key, NULL};
-	/* For connections with other servers, refuse the authority that signs
-	 * the certificates of clients.  Otherwise a client could act as a
-	 * server. */
+	/* On connections between servers, reject certificates from the client
+	 * CA.  Otherwise a client could act as a server. */
 	if (p->ca[0] != '\0')
 		*peer = (struct tls_files){
 		    p->ca, p->cert, p->key, client->authority};
@@ -733,8 +732,8 @@ check_tls_complete(
 
 /*
  * Check that other servers can connect to the advertised address.  The address
- * needs a port.  It cannot be 0.0.0.0 or [::], because these are only for
- * listening.
+ * needs a port.  It cannot be 0.0.0.0 or [::], because wildcard addresses are
+ * only for listening.
  */
 static int
 check_advertised(const char *text, struct errtext *et)
@@ -753,15 +752,16 @@ check_advertised(const char *text, struct errtext *et)
 			     : IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
 	return is_any || addr.port == 0
 		   ? errtext(et, -EINVAL,
-			 "advertise: other servers cannot connect to '%.64s'",
+			 "advertise: other servers cannot connect to '%.64s': "
+			 "use a specific host and a nonzero port",
 			 text)
 		   : 0;
 }
 
 /*
  * Check the address of --http, which does not support TLS.  The HTTP pages
- * contain no keys and values.  Therefore connections from other machines need
- * only the option --insecure-http.
+ * contain no keys or values, so --insecure-http is enough to allow connections
+ * from other machines.
  */
 static int
 check_http(const struct conf *c, struct errtext *et)
@@ -873,7 +873,7 @@ complete_settings(struct conf *c, struct errtext *et)
 	int n;
 
 	if (c->id == 0)
-		return errtext(et, -EINVAL, "no server number: set -n ID");
+		return errtext(et, -EINVAL, "no server ID: set -n ID");
 	if (c->dir[0] == '\0')
 		return errtext(et, -EINVAL, "no data directory: set -d DIR");
 	for (i = 0; i < c->bootstrap_count; i++)
@@ -881,15 +881,16 @@ complete_settings(struct conf *c, struct errtext *et)
 			break;
 	if (c->bootstrap_count > 0 && i == c->bootstrap_count)
 		return errtext(et, -EINVAL,
-		    "the list 'bootstrap' does not contain this server, %llu",
+		    "the 'bootstrap' list does not contain this server (ID "
+		    "%llu)",
 		    (unsigned long long)c->id);
 	if (c->bootstrap_count > 0 && c->join_count > 0)
 		return errtext(et, -EINVAL,
 		    "'bootstrap' creates a cluster and 'join' joins an "
 		    "existing cluster: set only one of them");
 	if (c->peer[0] == '\0' && c->bootstrap_count == 0)
-		return errtext(
-		    et, -EINVAL, "no address for other servers: set -p ADDR");
+		return errtext(et, -EINVAL,
+		    "no address to listen on for other servers: set -p ADDR");
 	if (c->peer[0] == '\0')
 		memcpy(c->peer, c->bootstrap[i].address, sizeof(c->peer));
 	if (c->name[0] == '\0')
@@ -908,8 +909,8 @@ complete_settings(struct conf *c, struct errtext *et)
 		    "unix:%s/raftd.sock", c->dir);
 	if (n < 0 || (size_t)n >= sizeof(c->client[0]))
 		return errtext(et, -EINVAL,
-		    "the path of the directory '%s' is too long for a socket "
-		    "in it: set -c ADDR",
+		    "the path '%s' is too long for the default client socket: "
+		    "set -c ADDR",
 		    c->dir);
 	c->client_count = 1;
 	return 0;
@@ -929,16 +930,16 @@ conf_validate(struct conf *c, struct errtext *et)
 	if (c->host.uncommitted_bytes_max <
 	    c->host.value_len_max + WIRE_OVERHEAD_MAX)
 		return errtext(et, -EINVAL,
-		    "uncommitted: too small for a value of the length "
+		    "uncommitted: too small to hold a value of size "
 		    "'value-max'");
 	if (c->client_output_max < c->host.value_len_max + WIRE_OVERHEAD_MAX)
 		return errtext(et, -EINVAL,
-		    "client-output: too small for a value of the length "
+		    "client-output: too small to hold a value of size "
 		    "'value-max'");
 	if (c->peer_backlog_max <
 	    2 * (c->host.value_len_max + WIRE_OVERHEAD_MAX))
 		return errtext(et, -EINVAL,
-		    "peer-backlog: too small for two values of the length "
+		    "peer-backlog: too small to hold two values of size "
 		    "'value-max'");
 	return 0;
 }
@@ -1080,8 +1081,8 @@ add_name(char *list, size_t size, const char *name)
 }
 
 /*
- * Return true if a changed limit is too low for the setting `value-max` of the
- * running server.
+ * Return true if the new client-output or peer-backlog is too low for the
+ * value-max of the running server.
  */
 static bool
 is_too_low(const struct conf *running, const struct conf *new,
@@ -1121,8 +1122,8 @@ conf_reload(struct conf *running, int argc, char **argv, char *restart_for,
 		}
 		if (!s->reload)
 			continue;
-		/* Do not change texts and lists, because the running server has
-		 * pointers to them. */
+		/* Strings and lists cannot be reloaded, because the running
+		 * server holds pointers to them. */
 		assert(s->type == CONF_BOOL ||
 		       (s->type >= CONF_NUMBER && s->type <= CONF_WORD));
 		memcpy((char *)running + s->offset,

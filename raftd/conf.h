@@ -1,11 +1,11 @@
 /*
  * conf.h - the configuration of raftd: options, environment and file.
  *
- * The table conf_settings contains all settings, for the parsers, the usage
- * text and the reload.  If several sources set the same setting, options have
- * priority over the environment, and the environment over the file.  The order
- * in which the sources are read does not matter.  A value must be valid even if
- * another source overrides it.
+ * The table conf_settings lists all settings.  Parsing, reloading and the usage
+ * text are all based on this table.  If several sources set the same setting,
+ * options override the environment, and the environment overrides the file.
+ * The order in which the sources are read does not matter.  A value must be
+ * valid even if another source overrides it.
  *
  * Documentation: raftd(8) and raftd.conf(5).
  */
@@ -49,13 +49,14 @@ enum conf_source {
 enum conf_storage {
 	CONF_STORAGE_THREAD, /* a separate thread writes and syncs the log */
 	CONF_STORAGE_INLINE, /* the event thread writes and syncs the log */
-	/* one of these threads, chosen for each batch, see storage.h */
+	/* the thread is chosen for each batch, see storage.h */
 	CONF_STORAGE_AUTO,
 };
 
 /* Users that can connect to the Unix sockets for clients. */
 enum conf_users {
-	CONF_USERS_AUTO, /* all if there are access rules, else the owner */
+	/* all users if there are access rules, else only the owner */
+	CONF_USERS_AUTO,
 	CONF_USERS_OWNER,
 	CONF_USERS_GROUP,
 	CONF_USERS_ALL,
@@ -88,8 +89,8 @@ struct conf {
 		char ca[256], cert[256], key[256];
 	} client_tls, peer_tls;
 
-	/* Options of the host.  Some of them have their own settings, and
-	 * server.c derives the others from the members above. */
+	/* Options of the host.  Some are set directly by settings; server.c
+	 * derives the rest from the fields above. */
 	struct host_options host;
 	uint64_t grace_ns;
 	uint64_t scrub_ns, scrub_rate;
@@ -120,12 +121,13 @@ enum conf_type {
 };
 
 struct conf_setting {
-	const char *name; /* --name, and name in the file */
-	char letter;	  /* letter of the short option, or 0 */
+	/* name of the long option and of the setting in the file */
+	const char *name;
+	char letter; /* letter of the short option, or 0 */
 	const char *env;
 	enum conf_type type;
-	size_t offset;	   /* offset of the member in struct conf */
-	size_t size;	   /* size of the member, if it is a text */
+	size_t offset;	   /* offset of the field in struct conf */
+	size_t size;	   /* size of the field, if it is a string */
 	uint64_t min, max; /* limits of a number, duration (in ns) or size */
 	const char *value; /* default as text, or NULL */
 	const char *const *words;
@@ -180,8 +182,8 @@ void conf_tls(
 
 /*
  * Read all sources and check the configuration.  Return -1 if the server can
- * start.  Otherwise return the exit status, because an error was printed, or
- * because --help, --version or --check-config was given.
+ * start.  Return an exit status after printing an error, or after handling
+ * --help, --version or --check-config.
  */
 int conf_load(struct conf *, int argc, char **argv);
 /*

@@ -16,8 +16,8 @@
 #define CONF_CHECK_USER "raftkit"
 
 /*
- * If root checks a file in CONF_CHECK_DIR, switch this process permanently to
- * the user of the service.  The check therefore also reports files that the
+ * If this process runs as root and `file` is in CONF_CHECK_DIR, switch
+ * permanently to CONF_CHECK_USER.  The check then also reports files that the
  * service cannot read.  Return 0, or -errno with the reason.
  */
 int conf_check_switch_user(const char *file, struct errtext *);

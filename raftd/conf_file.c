@@ -105,7 +105,7 @@ is_path(const struct conf_setting *s)
 					   strcmp(s->argument, "FILE") == 0);
 }
 
-/* Return the first '#' after a blank, or NULL. */
+/* Return the first '#' that follows a space or tab, or NULL. */
 static char *
 find_comment(char *value)
 {
@@ -121,8 +121,8 @@ find_comment(char *value)
  *
  * A path can contain '#' and quotes.  If the file or directory exists, use the
  * path unchanged.  If it does not exist, refuse a path with a comment or
- * quotes.  Otherwise the comment or the quotes could become part of the data
- * directory's name, and the server would start without its data.
+ * quotes.  These characters could otherwise end up in the name of the data
+ * directory, and the server would start without its data.
  */
 static bool
 strip_value(struct file_reader *r, const struct conf_setting *s, char *value)

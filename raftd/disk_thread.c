@@ -16,8 +16,8 @@
 #define REST_NS_MAX 50000000
 
 /*
- * Handle one call of disk_thread_wake(), even if there were several.  The event
- * loop can then handle other events before the next one.
+ * Handle only one wake-up, even if several are pending, so that the event loop
+ * can handle other events in between.
  */
 static void
 wake_cb(evutil_socket_t fd, short what, void *arg)

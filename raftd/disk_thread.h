@@ -2,8 +2,8 @@
  * disk_thread.h - a thread that uses the data directory and can wake the event
  * thread.
  *
- * The struct contains no lock.  The two threads therefore need a separate lock
- * for other data that they share.
+ * struct disk_thread has no lock.  If the two threads share data, the caller
+ * must provide one.
  */
 #ifndef RAFTD_DISK_THREAD_H
 #define RAFTD_DISK_THREAD_H
@@ -19,11 +19,12 @@ struct event;
 struct event_base;
 
 struct disk_thread {
-	struct disk disk;	  /* data directory, for use by the thread */
-	void *(*run)(void *ctx);  /* main function of the thread */
-	void (*woken)(void *ctx); /* called by the event thread for each wake */
+	struct disk disk;	 /* data directory, for use by the thread */
+	void *(*run)(void *ctx); /* main function of the thread */
+	/* called by the event thread for each wake-up */
+	void (*woken)(void *ctx);
 	void *ctx;
-	/* members that only disk_thread.c uses */
+	/* fields that only disk_thread.c uses */
 	struct event *wake;
 	pthread_t thread;
 	int efd;
@@ -31,10 +32,10 @@ struct disk_thread {
 };
 
 /*
- * Start the thread.  The caller must have set run, woken and ctx, and cleared
- * the other members.  At first, the event thread calls woken() `wakes` times,
- * as if the new thread had called disk_thread_wake().  Return 0, or -errno
- * after releasing everything.
+ * Start the thread.  The caller must have set run, woken and ctx, and zeroed
+ * the other fields.  `wakes` is the initial number of pending wake-ups; each
+ * causes one call of woken() on the event thread.  Return 0, or -errno after
+ * releasing everything.
  */
 int disk_thread_start(
     struct disk_thread *, struct event_base *, const char *dir, unsigned wakes);
@@ -48,8 +49,8 @@ void disk_thread_wake(struct disk_thread *); /* called by the thread */
 void disk_thread_pause(uint64_t took_ns);
 /*
  * Return the time that is `ns` nanoseconds from now, for
- * pthread_cond_timedwait(3) on CLOCK_MONOTONIC.  Time while the machine is
- * suspended does not count.  CLOCK_BOOTTIME would include this time, but
+ * pthread_cond_timedwait(3) on CLOCK_MONOTONIC.  This clock stops while the
+ * machine is suspended.  CLOCK_BOOTTIME would keep running, but
  * pthread_cond_timedwait(3) does not support that clock.
  */
 struct timespec disk_thread_deadline(uint64_t ns);

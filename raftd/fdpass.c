@@ -48,7 +48,7 @@ write_all(int fd, const uint8_t *p, size_t len)
 	return 0;
 }
 
-/* Write the bytes to a file in memory.  Return its descriptor or -errno. */
+/* Write the bytes to an in-memory file.  Return its descriptor or -errno. */
 static int
 create_memory_file(const void *p, size_t len)
 {
@@ -123,8 +123,8 @@ fdpass_send(
 }
 
 /*
- * Copy the received descriptors, which the caller now owns.  Return their
- * number.
+ * Copy the received descriptors, which the caller now owns.  Return how many
+ * there are.
  */
 static size_t
 get_descriptors(struct msghdr *m, int fds[FDS_MAX])

@@ -2,15 +2,15 @@
  * fdpass.h - pass connections between the processes of a server.
  *
  * Each group except the first has a separate process (start_groups.h), but all
- * groups share the same addresses.  The first message of a client or server
- * names the group.  The process that accepted the connection then passes it to
- * the process of that group, with all bytes that it has read, and closes its
- * own descriptor.
+ * groups share the same addresses.  The first message on a connection names the
+ * group.  The accepting process then passes the connection and the bytes read
+ * so far to that group's process, and closes its own descriptor.
  *
  * A channel is one end of a pair of SOCK_SEQPACKET sockets.  A message on a
- * channel is a letter and up to two descriptors: a file in memory with the data
- * of the message, and the connection.  The data is in a file because it can be
- * too long for a packet.
+ * channel consists of one letter (enum fdpass_kind) and up to two descriptors.
+ * One descriptor is an in-memory file with the payload; the other is the
+ * connection.  The payload is in a file because it can be too long for a
+ * packet.
  *
  * No function here blocks.
  */
@@ -26,7 +26,7 @@ enum fdpass_kind {
 	FDPASS_PEER = 'p',
 	FDPASS_HTTP = 'h',
 	FDPASS_REMOVE = 'r', /* the group was removed; no data */
-	FDPASS_SHARE = 'm',  /* data: uint32_t, number of groups that run */
+	FDPASS_SHARE = 'm',  /* data: number of running groups, as uint32_t */
 };
 
 /*

@@ -1,5 +1,5 @@
 /*
- * group_process.c - the start and the end of a process that serves one group.
+ * group_process.c - startup and cleanup of a process that serves one group.
  */
 #include "raftd/group_process.h"
 
@@ -164,8 +164,8 @@ remove_identity(const char *dir)
 
 /*
  * Delete the files in a directory, except for the file `but`.  Delete the file
- * `identity` last: if a crash interrupts the deletion, the next start finds
- * this file, and deletes the remaining ones.
+ * `identity` last.  If a crash interrupts the deletion, the server finds
+ * `identity` when it restarts, and deletes the remaining files.
  */
 static void
 delete_files(const char *dir, const char *but)
@@ -175,7 +175,7 @@ delete_files(const char *dir, const char *but)
 	remove_identity(dir);
 }
 
-/* Return whether the replica with this number was removed. */
+/* Return whether the replica with this member ID was removed. */
 static bool
 was_removed(struct disk *disk, uint64_t id)
 {
@@ -227,7 +227,7 @@ write_registry_note(
 
 /*
  * Record that this member was removed.  Call this before any file is deleted,
- * so that the next start can complete the deletion after a crash.
+ * so that the server can complete the deletion after a crash.
  */
 static int
 record_removal(struct disk *disk, uint64_t id)
@@ -300,9 +300,9 @@ set_directory(struct conf *c, uint32_t group)
 
 	if (n < 0 || (size_t)n >= sizeof(dir))
 		return -ENAMETOOLONG;
-	/* Open the directory of all groups, because disk_real_open() also syncs
-	 * the name of the directory.  This is necessary even if the directory
-	 * exists: start_groups.c creates it without a sync. */
+	/* Open GROUPS_DIR only to make its directory entry durable;
+	 * disk_real_open() syncs the entry.  This is necessary even if the
+	 * directory exists: start_groups.c creates it without a sync. */
 	error = disk_real_open(dir, true, false, &disk, NULL);
 	if (error < 0)
 		return error;
@@ -327,7 +327,7 @@ clear_server_settings(struct conf *c)
 }
 
 /*
- * Set the first members of a new group.  Return -1 if this server is one of
+ * Set the initial members of a new group.  Return -1 if this server is one of
  * them, else the exit status of this process.
  */
 static int
@@ -386,10 +386,10 @@ group_process_is_same_group(const char *dir, const struct registry_group *g)
 }
 
 /*
- * Return true if a crash has interrupted the deletion of a removed member.  In
- * this case, the directory contains files, but not the file `identity`.  The
- * registry note shows which member the files belong to, because each member
- * writes this note first.
+ * Return true if a crash interrupted the deletion of a removed member's files.
+ * In this case, the directory contains files, but not the file `identity`.  The
+ * file REGISTRY_NOTE identifies the member, because each member writes this
+ * file first.
  */
 static bool
 is_partly_deleted(const char *dir, struct disk *disk)
@@ -456,7 +456,7 @@ prepare_directory(struct conf *c, const struct setup *s)
 		    "the same number");
 	} else if (ret < 0 && ret != -ENOENT) {
 		/* Return EXIT_DATA only for real damage, because this status
-		 * allows start_groups.c to replace the files by a new
+		 * allows start_groups.c to replace the files with a new
 		 * replica. */
 		status = log_start_failed(
 		    ret == -EBADMSG ? EXIT_DATA : EXIT_IO, et.text);
@@ -467,9 +467,9 @@ prepare_directory(struct conf *c, const struct setup *s)
 			status = EXIT_OK;
 		}
 	} else {
-		/* If the file `identity` contains no cluster ID, no member has
-		 * added this replica yet.  Delete its files and create the
-		 * replica again. */
+		/* If the file `identity` contains no cluster ID, this replica
+		 * has not been added to the group yet.  Delete its files and
+		 * create the replica again. */
 		if (ret == 0 || is_partly_deleted(c->dir, &disk))
 			delete_files(c->dir, GROUP_PROCESS_LEFT);
 		status = begin_replica(c, s, &disk);
@@ -487,7 +487,7 @@ group_process_begin(struct group_process *w, struct conf *c)
 
 	*w = (struct group_process){
 	    .channel = GROUP_PROCESS_FD, .group = (uint32_t)c->group};
-	/* Let the kernel kill this process when the first process exits,
+	/* Have the kernel kill this process when the first process exits,
 	 * because only the first process accepts connections. */
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	ret = receive_setup(w, &s);

@@ -1,22 +1,23 @@
 /*
- * group_process.h - the start and the end of a process that serves one group.
+ * group_process.h - startup and cleanup of a process that serves one group.
  *
  * start_groups.c starts such a process for each group except the first.  The
  * process is raftd with the arguments of the server, followed by --group ID.
  * Its descriptor GROUP_PROCESS_FD is a channel to the first process (fdpass.h).
- * The first message on this channel contains the addresses and members of the
- * group, which replace the ones in the arguments.  The message is a map:
+ * The first message on this channel contains the group's addresses and members.
+ * They override the command line.  The message is a map:
  *	group		number of the group
- *	address		address of this server for other servers
+ *	address		peer address of this server
  *	record		record of the group in the registry, or "".  If the
  *			group was removed, the process only deletes the files
  *			of the group.
- *	client		addresses of this server for clients, comma-separated
- *	to, join	if another member adds a new replica here: number of
- *			the replica, and address of that member; else 0 and ""
- *	moved		servers that had another address than in the
- *			configuration of the first group when this server
- *			started: old address, new address, old, new ...
+ *	client		client addresses of this server, comma-separated
+ *	to, join	if a member is adding a new replica on this server,
+ *			"to" is the replica's member ID and "join" is the
+ *			address of the adding member; otherwise 0 and ""
+ *	moved		pairs of old and new address, one pair for each server
+ *			whose address differed from the first group's
+ *			configuration when this server started
  *	share		number of groups that share the memory; FDPASS_SHARE
  *			reports changes
  */
@@ -31,10 +32,10 @@
 
 #define GROUPS_DIR "groups" /* directory of all groups, in the data directory */
 #define GROUP_PROCESS_FD 3
-#define GROUP_PROCESS_SETUP_S 10 /* timeout of the first message */
+#define GROUP_PROCESS_SETUP_S 10 /* seconds to wait for the first message */
 /*
- * File in DIR/groups/ID with the numbers of the members that were removed from
- * this server, one on each line.
+ * File in DIR/groups/ID that lists the member IDs of the replicas removed from
+ * this server, one per line.
  */
 #define GROUP_PROCESS_LEFT "left"
 
@@ -50,9 +51,9 @@ struct group_process {
 };
 
 /*
- * Read the first message, and change the configuration to that of the group.
- * Return -1 if the server can start.  Otherwise return the exit status, because
- * there is nothing to serve, or because an error was logged.
+ * Read the first message, and adapt the configuration to the group.  Return -1
+ * if the server can start.  Return an exit status if there is nothing to serve,
+ * or after logging an error.
  */
 int group_process_begin(struct group_process *, struct conf *);
 /*
@@ -62,7 +63,7 @@ int group_process_begin(struct group_process *, struct conf *);
 bool group_process_is_same_group(
     const char *dir, const struct registry_group *);
 /*
- * Return true if a replica with this number was removed from this server.
+ * Return true if the replica with this member ID was removed from this server.
  * `dir` is the directory of the group.
  */
 bool group_process_was_removed(const char *dir, uint64_t member);
@@ -70,7 +71,7 @@ bool group_process_was_removed(const char *dir, uint64_t member);
 enum erase_reason {
 	ERASE_GROUP_REMOVED,
 	ERASE_MEMBER_REMOVED, /* record the removal in GROUP_PROCESS_LEFT */
-	ERASE_NEVER_ADDED     /* no member has added this replica */
+	ERASE_NEVER_ADDED     /* the replica was never added to the group */
 };
 /* Delete the files of the group after the server has stopped. */
 void group_process_erase(const struct conf *, enum erase_reason);

@@ -16,16 +16,18 @@
 
 enum conn_state {
 	CONN_FREE,
-	CONN_READING, /* reads the request */
-	CONN_WRITING, /* writes the answer */
-	/* discards input, because a reset could lose the answer */
+	CONN_READING, /* reading the request */
+	CONN_WRITING, /* writing the response */
+	/* discarding input: unread input would cause a TCP reset, and the
+	 * client could lose the response */
 	CONN_DRAINING
 };
 
 struct conn {
 	struct http *http;
 	enum conn_state state;
-	uint64_t number; /* lower numbers are older */
+	/* sequence number; the oldest connection has the lowest */
+	uint64_t number;
 	int fd;
 	struct event io, timer;
 	char head[HTTP_HEAD_LEN_MAX];
@@ -39,7 +41,7 @@ struct http {
 	struct event *accept, *retry;
 	http_page_cb page;
 	void *ctx;
-	http_pass_cb pass; /* NULL: no other groups */
+	http_pass_cb pass; /* NULL if there are no other groups */
 	void *pass_ctx;
 	unsigned time_ms;
 	struct http_stat stat;
@@ -87,8 +89,8 @@ http_parse(const char *data, size_t len, struct http_request *out)
 	const char *end = data + len, *eol = memchr(data, '\n', len), *p, *next;
 	struct http_request r;
 
-	/* Refuse other protocols immediately, because such a client may never
-	 * send a newline. */
+	/* Reject non-HTTP input immediately, because the client may never send
+	 * a newline. */
 	if (len > 0 && (*data < 'A' || *data > 'Z'))
 		return -EPROTO;
 	if (eol == NULL)
@@ -124,8 +126,8 @@ static void io_cb(evutil_socket_t fd, short what, void *arg);
 
 /*
  * Change the state, and let the event loop wait until the socket is readable
- * (`what` is EV_READ) or writable (EV_WRITE).  Return false if the connection
- * was closed after an error.
+ * (`what` is EV_READ) or writable (EV_WRITE).  On error, close the connection
+ * and return false.
  */
 static bool
 conn_set_state(struct conn *c, enum conn_state state, short what)
@@ -327,7 +329,7 @@ get_free_conn(struct http *h)
 	return oldest;
 }
 
-/* Add a connection.  Return NULL if it was closed after an error. */
+/* Add a connection.  On error, close it and return NULL. */
 static struct conn *
 conn_open(struct http *h, int fd)
 {

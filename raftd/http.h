@@ -1,12 +1,12 @@
 /*
  * http.h - a small HTTP server for the metrics and health pages.
  *
- * Each page is generated for its request.  A connection serves one request: GET
- * or HEAD, HTTP/1.0 or 1.1.
+ * Pages are generated on demand.  A connection serves one request: GET or HEAD,
+ * HTTP/1.0 or 1.1.
  *
- * This server does not use evhttp of libevent, because evhttp limits neither
- * the number of connections nor the time to receive a request.  Idle clients
- * could take all descriptors, and then other servers could not connect.
+ * This server does not use libevent's evhttp, because evhttp limits neither the
+ * number of connections nor the time to receive a request.  Idle clients could
+ * use up all descriptors and keep other Raft servers from connecting.
  *
  * Limits: HTTP_CONNECTIONS_MAX connections, HTTP_HEAD_LEN_MAX bytes for a
  * request, and HTTP_TIME_MS for a connection.  If there are too many
@@ -31,9 +31,9 @@
 #define HTTP_DRAIN_MAX 65536 /* limit of discarded bytes per request */
 
 struct http_request {
-	/* path without the query; "": it was too long */
+	/* path without the query string; "" if the path was too long */
 	char path[HTTP_PATH_LEN_MAX];
-	bool is_get, is_head; /* both false: neither GET nor HEAD */
+	bool is_get, is_head; /* both false for any other method */
 };
 
 /*
@@ -79,13 +79,13 @@ int http_new(struct event_base *, struct net_listener *, http_page_cb,
     void *ctx, struct http **);
 void http_set_pass(struct http *, http_pass_cb, void *ctx);
 /*
- * Serve a connection that another process has accepted.  The bytes are those
- * that the other process has already read.
+ * Serve a connection that another process has accepted.  The buffer contains
+ * the bytes that were already read from the connection.
  */
 void http_add_connection(struct http *, int fd, const void *, size_t len);
 void http_free(struct http *); /* the argument can be NULL */
 void http_stat(const struct http *, struct http_stat *);
-/* Set another time limit, for tests. */
+/* Override HTTP_TIME_MS, for tests. */
 void http_set_time_limit(struct http *, unsigned ms);
 
 #endif

@@ -4,10 +4,10 @@
  *	ts=2031-01-31T12:00:00.123Z level=info event=leader group=1 term=7
  *
  * Each line is one write of at most LOG_LINE_MAX bytes, and is written only if
- * this cannot block.  If the reader stops reading, lines are lost, but the
- * event thread never waits.  Lost lines are counted, and reported when the
- * reader resumes.  In the systemd journal, each line has the priority of its
- * level.
+ * the write cannot block.  If the process that reads stderr stalls, lines are
+ * lost, but the event thread never waits.  Lost lines are counted, and reported
+ * when the reader resumes.  In the systemd journal, each line has the priority
+ * of its level.
  *
  * Threads: the event thread.
  */
@@ -41,7 +41,7 @@ void log_event(enum host_log_level, const char *fmt, ...)
 /*
  * Write the value of a field to `buf`, and return `buf`.  A single plain word
  * is copied unchanged.  Other values are quoted, with \" \\ \n and \xHH as
- * escapes.  Long values are truncated to the buffer.
+ * escapes.  Long values are truncated to fit the buffer.
  */
 const char *log_quote(char *buf, size_t size, const char *value);
 
@@ -49,7 +49,7 @@ const char *log_quote(char *buf, size_t size, const char *value);
 int log_start_failed(int status, const char *cause);
 
 /*
- * Limit the lines per second that unknown clients can cause.  Lines above the
+ * Rate limit for log lines that untrusted clients can trigger.  Lines above the
  * limit are dropped.
  */
 struct log_limit {
@@ -63,12 +63,13 @@ struct log_limit {
 bool log_limit_count(struct log_limit *, unsigned max, uint64_t now_ns);
 
 #define LOG_RECENT_LINES 16 /* number of lines in struct log_recent */
-/* Minimum interval between two equal lines of log_once_per_minute(). */
+/* Minimum interval between two identical lines from log_once_per_minute(). */
 #define LOG_RECENT_NS 60000000000ull
 /*
- * Recent lines that clients or other servers can cause repeatedly.
- * log_once_per_minute() writes the same line at most once a minute.  The next
- * such line then contains the number of omitted lines.
+ * Recently logged lines of the kind that clients or other servers can trigger
+ * repeatedly.  log_once_per_minute() writes the same line at most once a
+ * minute.  When it writes the line again, it adds the number of suppressed
+ * repeats.
  */
 struct log_recent {
 	struct {
@@ -79,7 +80,10 @@ struct log_recent {
 void log_once_per_minute(struct log_recent *, enum host_log_level,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 
-/* Format a line without writing it, and return its length with the newline. */
+/*
+ * Format a line without writing it, and return its length including the
+ * newline.
+ */
 size_t log_format(char *buf, size_t size, uint64_t time_ms, enum host_log_level,
     const char *fields);
 

@@ -17,7 +17,7 @@ min_limit(uint64_t a, uint64_t b)
 }
 
 /*
- * Return the number in a file.  Return 0 if the file is missing or contains
+ * Read a number from a file.  Return 0 if the file is missing or contains
  * "max".
  */
 static uint64_t
@@ -85,8 +85,8 @@ get_group_limit(const char *root, const char *top, const char *group,
 
 /*
  * Return the smallest limit of this process's control groups.  They are listed
- * in /proc/self/cgroup, in lines such as "NUMBER:CONTROLLERS:/GROUP".  In
- * version 2 of control groups, CONTROLLERS is empty.
+ * in /proc/self/cgroup, in lines such as "NUMBER:CONTROLLERS:/GROUP".  With
+ * cgroup v2, CONTROLLERS is empty.
  */
 static uint64_t
 get_cgroup_limit(const char *root)
@@ -133,7 +133,7 @@ memory_limit(void)
 	struct rlimit r;
 
 	/* Also use sysinfo(2), because a service with ProcSubset=
-	 * (systemd.exec(5)) can lack /proc/meminfo. */
+	 * (systemd.exec(5)) may not see /proc/meminfo. */
 	if (sysinfo(&machine_is) == 0)
 		limit = min_limit(
 		    limit, (uint64_t)machine_is.totalram * machine_is.mem_unit);

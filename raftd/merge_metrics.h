@@ -3,13 +3,12 @@
  * sample has a label with the name of its group.
  *
  * The process of the first group requests the metrics pages of the other
- * groups.  A group can take long to respond.  Therefore a separate thread waits
- * for the pages, merges them, and responds to the client.  A group that does
- * not respond in time is left out, and its raftd_group_up is 0.
+ * groups.  A group can be slow to respond, so a separate thread waits for the
+ * pages, merges them, and responds to the client.  A group that does not
+ * respond in time is left out, and its raftd_group_up is 0.
  *
- * Limits: MERGE_METRICS_AT_ONCE merged pages at the same time,
- * MERGE_METRICS_TIME_MS for the responses of all groups, and
- * MERGE_METRICS_PAGE_MAX bytes for each group.
+ * Limits: MERGE_METRICS_AT_ONCE concurrent merges, MERGE_METRICS_TIME_MS for
+ * the responses of all groups, and MERGE_METRICS_PAGE_MAX bytes for each group.
  */
 #ifndef RAFTD_MERGE_METRICS_H
 #define RAFTD_MERGE_METRICS_H
@@ -40,8 +39,8 @@ int merge_metrics_request(int channel);
 /*
  * Merge the parts on a separate thread, and send the page to the client on
  * `fd`.  The caller still owns `fd`.  The parts are freed, even after an error.
- * Return false if too many such pages are in progress, or if no memory,
- * descriptor or thread is left.
+ * Return false if too many merges are in progress, or if no memory, descriptor
+ * or thread is left.
  */
 bool merge_metrics_send(
     int fd, bool with_body, struct merge_metrics_part *, unsigned count);

@@ -39,7 +39,7 @@ time_ns(struct timeval tv)
 	return (uint64_t)tv.tv_sec * 1000000000 + (uint64_t)tv.tv_usec * 1000;
 }
 
-/* Append metrics of the process, with the names that all exporters use. */
+/* Append the process metrics under their standard Prometheus names. */
 static void
 put_process(struct mp_buf *b)
 {
@@ -64,10 +64,11 @@ put_clients(const struct service *s, struct mp_buf *b)
 	metric_counter(b, "raftd_clients_accepted_total",
 	    "Number of accepted client connections.", st.accepted);
 	metric_counter(b, "raftd_clients_refused_total",
-	    "Number of client connections refused because of the limit.",
+	    "Number of client connections refused at the connection limit.",
 	    st.refused);
 	metric_counter(b, "raftd_clients_slow_total",
-	    "Number of connections closed because the client did not read.",
+	    "Number of connections closed because the client did not read its "
+	    "responses.",
 	    st.slow);
 	metric_counter(b, "raftd_requests_received_total",
 	    "Number of messages from clients.", st.requests);
@@ -93,8 +94,7 @@ put_peers(const struct peers *p, struct mp_buf *b)
 	metric_counter(b, "raftd_peer_links_total",
 	    "Number of successful connections to other servers.", st.links);
 	metric_counter(b, "raftd_peer_refused_total",
-	    "Number of connections refused from servers that are not members.",
-	    st.refused);
+	    "Number of connections refused at the peer address.", st.refused);
 	metric_counter(b, "raftd_peer_messages_total",
 	    "Number of messages received from other servers.", st.messages);
 }
@@ -105,8 +105,8 @@ put_storage(struct storage *s, struct mp_buf *b)
 	struct storage_stat st;
 
 	storage_stat(s, &st);
-	/* Start a measurement of the disk space for the next page.  Do not wait
-	 * for the result, because the disk may hang. */
+	/* Start measuring the disk space for the next scrape.  Do not wait for
+	 * the result, because the disk may hang. */
 	storage_measure(s);
 	metric_counter(b, "raftd_storage_syncs_total",
 	    "Number of times that the log was written and synced.", st.runs);
@@ -191,7 +191,7 @@ put_status_page(struct monitor *m, struct mp_buf *b)
 	mp_buf_init(&members);
 	host_put_status(m->host, &status, &members);
 	storage_stat(m->storage, &disk);
-	/* the next request for the page shows the result */
+	/* the result appears when the page is next loaded */
 	storage_measure(m->storage);
 	service_stat(m->service, &clients);
 	facts = (struct page_facts){.status = mp_span(status.data, status.len),
@@ -232,7 +232,7 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		return;
 	}
 	/* merge_metrics_send() has refused this request, because too many
-	 * such pages are in progress. */
+	 * merges are in progress. */
 	if (strcmp(path, MERGE_METRICS_PATH) == 0 && !m->is_group_process) {
 		a->status = 503;
 		return;

@@ -21,7 +21,7 @@ struct service;
 struct storage;
 
 /*
- * Sources of the numbers on the pages.  They must exist as long as the HTTP
+ * Objects that supply the data for the pages.  They must outlive the HTTP
  * server.
  */
 struct monitor {

@@ -21,7 +21,7 @@
  * still exists.  A machine can disappear without closing its connections.
  */
 #define NET_KEEPALIVE_S 60
-/* highest limit of open descriptors that is useful */
+/* never raise the limit of open descriptors above this */
 #define NET_DESCRIPTORS_MAX 1048576
 
 static int
@@ -53,8 +53,8 @@ parse_tcp(const char *text, struct net_addr *a, struct errtext *et)
 	len = (size_t)(colon - text);
 	if (text[0] == '[') {
 		if (len < 3 || text[len - 1] != ']')
-			return errtext(
-			    et, -EINVAL, "address '%s' has no ']'", text);
+			return errtext(et, -EINVAL,
+			    "address '%s' has no closing ']'", text);
 		host++;
 		len -= 2;
 	} else if (memchr(text, ':', len) != NULL)
@@ -342,8 +342,8 @@ net_dial(const struct net_sock *to, const struct net_sock *from, bool *done)
 	if (from != NULL) {
 		(void)setsockopt(
 		    fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof(one));
-		/* Ignore errors, because only packet filters need this
-		 * address. */
+		/* Ignore errors, because the source address matters only to
+		 * packet filters. */
 		(void)bind(fd, &from->sa, from->len);
 	}
 	*done = true;

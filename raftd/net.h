@@ -22,7 +22,8 @@ struct net_addr {
 	char text[HOST_ADDR_MAX]; /* original text */
 	bool is_unix;
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
-	char host[HOST_ADDR_MAX]; /* name or number, without brackets */
+	/* host name or IP address, without brackets */
+	char host[HOST_ADDR_MAX];
 	uint16_t port;
 };
 
@@ -52,16 +53,16 @@ int net_addr_numeric(const struct net_addr *, struct net_sock *);
 
 struct net_listener {
 	int fd;
-	struct net_addr addr; /* if the port was 0: with the actual port */
-	dev_t dev;	      /* dev, ino: file of our own Unix socket */
+	struct net_addr addr; /* port 0 is replaced with the actual port */
+	dev_t dev;	      /* dev and ino identify our Unix socket file */
 	ino_t ino;
 };
 
 /*
- * Bind and listen.  Call this function only during the start, because it can
- * wait for the resolver.  If the file of a Unix socket exists but no server
- * listens there, replace the file.  If the address is in use, wait for a while,
- * see raftctl/wire/wait_for_kernel.h.  Return 0, -EADDRINUSE if the address is
+ * Bind and listen.  Call this function only at startup, because it can wait for
+ * the resolver.  If the file of a Unix socket exists but no server listens
+ * there, replace the file.  If the address is in use, wait for a while, see
+ * raftctl/wire/wait_for_kernel.h.  Return 0, -EADDRINUSE if the address is
  * still in use after this wait, or another -errno.
  */
 int net_listen(
@@ -76,7 +77,7 @@ void net_listener_close(struct net_listener *);
 int net_accept(const struct net_listener *);
 
 /*
- * Start to connect to the address `to`.  If `from` is not NULL, first bind the
+ * Start connecting to the address `to`.  If `from` is not NULL, first bind the
  * socket to that address.  Return the descriptor or -errno.  Set *done to true
  * if the connection is complete, and to false if it is in progress.
  */
@@ -85,7 +86,7 @@ int net_dial(
 /* Return the result of a connection attempt: 0 or -errno. */
 int net_get_dial_result(int fd);
 /*
- * Let the kernel close a TCP connection if the other side does not acknowledge
+ * Have the kernel close a TCP connection if the other side does not acknowledge
  * data within this time.
  */
 void net_set_user_timeout(int fd, uint64_t ns);

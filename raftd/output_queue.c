@@ -47,7 +47,7 @@ reserve_copy(struct outq *q, size_t len)
 		return true;
 	used = (size_t)(first_needed(q) - q->copy_base);
 	/* Move the unwritten bytes to the start of the buffer, but only if at
-	 * least half of the bytes were written. */
+	 * least half of the buffered bytes have been written. */
 	if (used > 0 && used >= q->copy_len / 2) {
 		memmove(q->copy, q->copy + used, q->copy_len - used);
 		q->copy_len -= used;

@@ -1,8 +1,8 @@
 /*
- * output_queue.h - output queue of a connection.  It contains copied bytes and
- * references to blobs in the order of sending, and writes them with writev(2).
+ * output_queue.h - output queue of a connection.  The queue holds copied bytes
+ * and references to blobs, in send order, and writes them with writev(2).
  *
- * Invariants: `bytes` is the number of bytes in the queue.  Successive copied
+ * Invariants: `bytes` is the number of bytes in the queue.  Consecutive copied
  * bytes form one item.  Short pieces of blobs are copied, since this is cheaper
  * than an iovec entry.
  *
@@ -24,7 +24,7 @@
 #define OUTQ_KEEP_MAX 16384 /* largest buffer that an empty queue keeps */
 
 struct outq_item {
-	struct blob *blob; /* NULL: copied bytes */
+	struct blob *blob; /* NULL if the item consists of copied bytes */
 	uint64_t at;	   /* for copied bytes: their position in the stream */
 	const uint8_t *p;  /* for a blob: address of its bytes */
 	size_t len;
@@ -33,7 +33,7 @@ struct outq_item {
 struct outq {
 	struct outq_item *item;
 	uint32_t head, end, cap; /* the items are item[head..end) */
-	uint8_t *copy;		 /* copy[0] has position copy_base */
+	uint8_t *copy;		 /* copy[0] is at stream position copy_base */
 	size_t copy_len, copy_cap;
 	uint64_t copy_base;
 	size_t bytes;

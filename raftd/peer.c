@@ -27,7 +27,7 @@
 /* Delay before accepting again if no descriptors are left. */
 #define PEER_ACCEPT_RETRY_NS 100000000ull
 
-/* Socket of a connection in either direction. */
+/* Socket of an outgoing or incoming connection. */
 struct chan {
 	int fd; /* -1: closed */
 	struct frame_reader reader;
@@ -38,7 +38,7 @@ struct chan {
 
 enum link_state {
 	LINK_DOWN, /* no connection attempt before redial_ns */
-	/* this state and the next two have a timeout, deadline_ns */
+	/* this state and the next two time out at deadline_ns */
 	LINK_RESOLVING,
 	LINK_CONNECTING,
 	LINK_HELLO,
@@ -49,11 +49,11 @@ enum link_state {
 struct named {
 	struct link *link;
 	struct lookup *lookup;	 /* NULL: no lookup in progress */
-	struct net_sock last;	 /* last resolved address; len 0: none */
+	struct net_sock last;	 /* last resolved address, if len > 0 */
 	struct net_sock dialled; /* address of the last attempt */
 	struct net_sock linked;	 /* address of the last successful link */
 	unsigned answers;	 /* number of successful lookups */
-	unsigned guesses;	 /* attempts without the resolver */
+	unsigned guesses;	 /* attempts with a cached address */
 	bool is_new;		 /* `last` was resolved, but not tried yet */
 };
 
@@ -78,14 +78,14 @@ struct link {
 	bool has_moved; /* connect to the new address at the next tick */
 };
 
-/* Connection of another server to us. */
+/* Incoming connection from another server. */
 struct inbound {
 	struct peers *peers;
 	struct chan chan;
-	uint64_t id; /* 0: a stranger, before the handshake */
+	uint64_t id; /* 0 until the handshake is complete */
 	uint64_t boot, nonce;
 	uint64_t deadline_ns;
-	char from[USERS_NAME_MAX]; /* "": unknown */
+	char from[USERS_NAME_MAX]; /* origin of the connection; "" if unknown */
 	bool closing;		   /* refused: close after sending the error */
 	TAILQ_ENTRY(inbound) link;
 };
@@ -104,7 +104,8 @@ struct peers {
 	struct inbound_list strangers, linked;
 	unsigned strangers_count;
 	struct log_recent refusals; /* recent log lines about refusals */
-	uint64_t accept_retry_ns;   /* 0: accepting */
+	/* when to resume accepting; 0 if not paused */
+	uint64_t accept_retry_ns;
 	bool is_set; /* members may have changed since the last tick */
 	struct peers_stat stat;
 };
@@ -124,7 +125,7 @@ handshake_ns(const struct peers *ps)
 	return ps->opt.election_ns;
 }
 
-/* Return whether TLS has refused the connection, and set the reason. */
+/* Return true, and set `why`, if the TLS layer refused the connection. */
 static bool
 is_refused(struct peers *ps, int fd, char why[TLS_REASON_MAX])
 {
@@ -401,10 +402,10 @@ resolved_cb(
 
 	n->lookup = NULL;
 	if (count > 0) {
-		/* After each lookup, try the next address of the host. */
+		/* Rotate through the resolved addresses, one per lookup. */
 		n->last = found[n->answers++ % count];
-		/* The address is for the next attempt.  If the link is up, the
-		 * address may be outdated by then. */
+		/* Keep the address for the next attempt, unless the link is up:
+		 * the address could be stale by the time the link fails. */
 		n->is_new = p->state != LINK_UP;
 	}
 	if (p->state == LINK_DOWN && count > 0)
@@ -419,9 +420,9 @@ resolved_cb(
 
 /*
  * Resolve the host name of a link.  Do this for each attempt, because a member
- * can have another address after a restart.  If the resolver does not respond
- * soon, link_resolve_timeout() tries a known address.  If the resolver responds
- * later, the next attempt uses the result.
+ * can have a different address after a restart.  If the resolver does not
+ * respond soon, link_resolve_timeout() tries a known address.  A late result
+ * from the resolver is used for the next attempt.
  */
 static void
 link_resolve(struct link *p)
@@ -635,8 +636,8 @@ inbound_end(struct inbound *in, const char *cause)
 }
 
 /*
- * Log a refused connection.  `peer` is the number that the other server has
- * sent, or 0.
+ * Log a refused connection.  `peer` is the ID that the other server claimed, or
+ * 0.
  */
 static void
 log_refusal(const struct inbound *in, uint64_t peer, const char *why)
@@ -688,10 +689,9 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 	TAILQ_INSERT_TAIL(&ps->linked, in, link);
 	chan_set_frame_max(&in->chan, ps->opt.frame_len_max);
 	if (old != NULL) {
-		/* There are two cases.  The same process has connected again,
-		 * or the server has restarted before its old connection was
-		 * closed.  Only in the second case, the host must know that the
-		 * old process is gone. */
+		/* Either the same process has reconnected, or the peer has
+		 * restarted before its old connection was closed.  Call
+		 * host_peer_gone() only after a restart. */
 		is_same = old->boot == h->boot && old->nonce == h->nonce;
 		inbound_free(old);
 		if (!is_same)
@@ -754,8 +754,8 @@ inbound_hello(struct inbound *in, const struct frame *f)
 	if (f->type != FRAME_REQUEST || !mp_span_eq(f->method, "hello") ||
 	    mp_read_array(&cur, &count) < 0 || count != 1 ||
 	    mp_read_raw(&cur, &map) < 0 || host_hello_read(map, &h) < 0) {
-		/* Answer with message ID 0, as after invalid input, because
-		 * clients show such an error to their user. */
+		/* Use message ID 0, as for malformed input, because clients
+		 * show errors with this ID to the user. */
 		inbound_refuse(in, 0, 0, WIRE_PROTOCOL_ERROR,
 		    "this address is for other servers: clients must use an "
 		    "address of --client");
@@ -776,8 +776,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 
 /*
  * Handle the complete messages in the buffer.  Return 0 if `in` still exists.
- * Return -1 if `in` was possibly freed, so that the caller does not use `in`
- * again.
+ * Return -1 if `in` may have been freed; the caller must not use it again.
  */
 static int
 inbound_read_frames(struct inbound *in)
@@ -842,7 +841,10 @@ inbound_write_cb(evutil_socket_t fd, short what, void *arg)
 		inbound_end(in, "cannot write");
 }
 
-/* Add a connection as a stranger.  After an error, close fd and return NULL. */
+/*
+ * Add a connection that has not done its handshake yet (a stranger).  After an
+ * error, close fd and return NULL.
+ */
 static struct inbound *
 inbound_new(struct peers *ps, int fd, const char *from)
 {
@@ -863,7 +865,7 @@ inbound_new(struct peers *ps, int fd, const char *from)
 	}
 	in->deadline_ns = boot_ns() + handshake_ns(ps);
 	/* If there are too many strangers, close the oldest one, because real
-	 * servers complete the handshake soon. */
+	 * servers complete the handshake quickly. */
 	if (ps->strangers_count == PEER_STRANGERS_MAX)
 		inbound_free(TAILQ_FIRST(&ps->strangers));
 	TAILQ_INSERT_TAIL(&ps->strangers, in, link);
@@ -1110,8 +1112,8 @@ peers_set_members(struct peers *ps, const struct host_member *m, unsigned count)
 			ps->peer[kept++] = p;
 			continue;
 		}
-		/* Send the last messages, such as the answer to a change that
-		 * this member requested. */
+		/* Flush the remaining messages, such as the answer to a
+		 * membership change that the removed member requested. */
 		if (p->state == LINK_UP)
 			(void)outq_flush(&p->chan.out, p->chan.fd);
 		link_free(p);

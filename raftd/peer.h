@@ -1,29 +1,29 @@
 /*
  * peer.h - the connections between servers.
  *
- * Each server connects to every other server.  This connection is called the
- * link, and the server sends its messages on it.  The accepting side answers
- * the handshake, and then only reads.  Two servers therefore have two
- * connections.  If one process exits, both connections are closed, and the
- * other process immediately reports this to its host (host_peer_gone).
+ * Each server opens a connection, called a link, to every other server and
+ * sends its messages over that link.  The accepting side answers the handshake,
+ * and then only reads.  Two servers therefore have two connections.  If one
+ * process exits, both connections are closed, and the surviving server
+ * immediately calls host_peer_gone().
  *
- * Handshake: the connecting side sends the request hello [map].  The accepting
- * side checks the request, and answers with its own map or with an error.  The
- * connecting side checks the answer.  A connection before its handshake is
- * called a stranger.  Its messages are limited to PEER_HELLO_LEN_MAX bytes, and
- * the handshake has a timeout.  There are at most PEER_STRANGERS_MAX strangers;
- * a new one replaces the oldest.
+ * Handshake: the connecting side sends a "hello" request with a map as its
+ * parameter.  The accepting side checks the request, and answers with its own
+ * map or with an error.  The connecting side checks the answer.  An incoming
+ * connection that has not completed the handshake is called a stranger.  Its
+ * messages are limited to PEER_HELLO_LEN_MAX bytes, and the handshake has a
+ * timeout.  There are at most PEER_STRANGERS_MAX strangers; a new one replaces
+ * the oldest.
  *
- * After a failure, the server connects again immediately, and then with growing
- * delays of up to a quarter of the election timeout.  It resolves host names
- * for each attempt.  If the resolver does not respond, the server uses the last
- * known address.  If a member has two possible addresses, the server tries them
- * alternately.
+ * After a failure, the server reconnects immediately, and then backs off, up to
+ * a quarter of the election timeout.  It resolves host names for each attempt.
+ * If the resolver does not respond, the server uses the last known address.  If
+ * a member has two possible addresses, the server tries them alternately.
  *
- * Limits: at most backlog_bytes_max bytes, plus the longest message, wait in
- * the queue for one server.  If the server reads too slowly and this limit is
- * exceeded, its link is closed and the queue is discarded.  A single message
- * can be longer than the limit.
+ * Limits: the send queue of a link holds at most backlog_bytes_max bytes plus
+ * the longest message.  If a peer reads so slowly that the queue exceeds this
+ * limit, the link is closed and the queue is discarded.  A single message can
+ * be longer than the limit.
  *
  * Threads: the event thread.
  *
@@ -59,7 +59,7 @@ typedef bool (*peers_pass_cb)(
 struct peers_options {
 	uint64_t id;	/* number of this server */
 	uint32_t group; /* group that this process serves */
-	/* passes connections to other groups; NULL: no other groups */
+	/* passes connections to other groups; NULL if there are none */
 	peers_pass_cb pass;
 	void *pass_ctx;
 	uint64_t election_ns;
@@ -80,21 +80,21 @@ struct peers_stat {
 /*
  * Create the object that manages all connections between servers.  It owns the
  * listener, even after an error.  If the listener has no descriptor,
- * peers_add_connection() adds the connections from other servers.  The address
- * of the listener must be valid even then, because links can use it as their
- * local address.
+ * peers_add_connection() is the only source of incoming connections.  The
+ * address of the listener must be valid even then, because links can use it as
+ * their local address.
  */
 int peers_new(struct event_base *, const struct peers_options *,
     struct net_listener *, struct peers **);
-/* Start to accept connections and to connect.  The host must be open. */
+/* Start accepting and opening connections.  The host must be open. */
 int peers_start(struct peers *, struct host *);
 void peers_free(struct peers *);
 void peers_set_backlog_max(struct peers *, size_t backlog_bytes_max);
 
 /*
  * Add a connection that another process has accepted, with the bytes that were
- * already read from it.  The struct peers owns `fd` and the bytes, which must
- * be from malloc().
+ * already read from it.  This function takes ownership of `fd` and of the
+ * buffer, which must come from malloc().
  */
 void peers_add_connection(struct peers *, int fd, uint8_t *, size_t len);
 

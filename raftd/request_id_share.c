@@ -15,7 +15,7 @@
 
 struct user {
 	RB_ENTRY(user) node;
-	/* sorted by the time of the last ID, oldest first */
+	/* users are sorted by when they last took an ID, oldest first */
 	TAILQ_ENTRY(user) link;
 	char who[ACCESS_WHO_MAX];
 	uint64_t hour; /* hour in which the last ID was taken */

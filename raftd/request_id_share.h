@@ -2,15 +2,15 @@
  * request_id_share.h - limit how many new request IDs each user can take.
  *
  * The cluster remembers a limited number of request IDs for a day
- * (raftd/fsm/session.h).  Within a day, a user can take SHARES_PART times as
- * many IDs as are still free.  A single user can therefore take nearly all IDs,
- * but some are always left for the next user.
+ * (raftd/fsm/session.h).  A user gets no new ID after taking, within a day,
+ * SHARES_PART times the number of IDs that are still free.  A single user can
+ * therefore take nearly all IDs, but some are always left for the next user.
  *
- * The limit applies only if there are access rules (access.h), because users
- * are unknown without them.
+ * Without access rules (access.h), the server does not identify users, so the
+ * limit does not apply.
  *
- * Limits: SHARES_USERS_MAX users.  A new user replaces the one that has taken
- * no ID for the longest time.
+ * Limits: SHARES_USERS_MAX users.  A new user evicts the user that least
+ * recently took an ID.
  *
  * Threads: the event thread.
  */

@@ -2,9 +2,9 @@
  * resolve_host.h - find the addresses of a host name with the system's
  * resolver.
  *
- * getaddrinfo(3) uses the same files and name servers as all programs of the
- * machine.  If a name server does not respond, getaddrinfo(3) tries the next
- * one.  This can take many seconds, so each lookup has a separate thread.
+ * getaddrinfo(3) uses the same files and name servers as every other program on
+ * the machine.  If a name server does not respond, getaddrinfo(3) tries the
+ * next one.  This can take many seconds, so each lookup has a separate thread.
  */
 #ifndef RAFTD_RESOLVE_HOST_H
 #define RAFTD_RESOLVE_HOST_H
@@ -14,16 +14,16 @@
 struct event_base;
 struct lookup;
 
-#define LOOKUP_SOCKS_MAX 16 /* addresses of one name; more are ignored */
+#define LOOKUP_SOCKS_MAX 16 /* addresses per name; the rest are ignored */
 
 /* Resolver with the interface of getaddrinfo(3).  Tests replace it. */
 struct addrinfo;
 typedef int (*resolve_name)(const char *host, const char *port,
     const struct addrinfo *hints, struct addrinfo **);
 /*
- * Receive the addresses.  If there are no addresses, `cause` contains the
- * reason; otherwise `cause` is NULL.  The event thread calls this function
- * once, and then frees the lookup.
+ * Callback that receives the addresses.  If there are no addresses, `cause`
+ * contains the reason; otherwise `cause` is NULL.  The event thread calls this
+ * function once, and then frees the lookup.
  */
 typedef void (*resolve_cb)(
     const struct net_sock *, unsigned count, const char *cause, void *ctx);

@@ -16,7 +16,7 @@
 
 #define AGAIN_NS 200000000 /* delay before the second read of damaged data */
 #define SLICE_NS 50000000  /* longest pause; scrub_free() waits for its end */
-#define ATTEMPTS 3	   /* attempts if a segment is removed meanwhile */
+#define ATTEMPTS 3 /* attempts if a segment is removed during the check */
 /*
  * Delay before the next attempt to repair the remaining damage.  The delay
  * doubles after each attempt, from RETRY_FIRST_NS up to RETRY_MAX_NS.
@@ -126,8 +126,8 @@ store_problem(const struct wal_problem *p, void *ctx)
 {
 	struct scrub_result *r = ctx;
 
-	/* Ignore problems that are not damage: the end of a log can look
-	 * damaged while it is being written. */
+	/* Report only real damage: the end of the log can look incomplete while
+	 * it is being written. */
 	if (!wal_is_damage(p) || r->log_damaged)
 		return 0;
 	r->log_damaged = true;
@@ -202,10 +202,10 @@ check_snapshots(struct disk *disk, uint32_t group, const struct scrub_limit *l,
 /* ---- archived segments of a stream group ------------------------------- */
 
 /*
- * Find the range of segments to check.  By default, these are all segments.  If
- * l->from is set, these are the segments with the entries [from..to] and their
- * neighbours.  If l->segment is set, these are the segment with this number and
- * its neighbours.
+ * Find the range of segments to check.  By default, check all segments.  If
+ * l->from is set, check the segments that contain the entries [from..to], and
+ * their neighbours.  If l->segment is set, check that segment and its
+ * neighbours.
  */
 static int
 find_segments(struct disk *disk, const struct scrub_limit *l, uint32_t group,
@@ -232,7 +232,8 @@ find_segments(struct disk *disk, const struct scrub_limit *l, uint32_t group,
 }
 
 /*
- * Find the next damaged segment.  Try again if a segment was removed meanwhile.
+ * Find the next damaged segment.  Try again if a segment was removed during the
+ * search.
  */
 static int
 find_damage(struct disk *slow, const struct rebuild_options *o, uint64_t first,
@@ -257,9 +258,8 @@ update_terms(const struct scrub_limit *l, struct rebuild_options *o)
 
 /*
  * Repair a segment.  Return the number of the first new segment, or 0 if the
- * damage remains.  `made_before` is the result of the previous repair.  If the
- * new segment has the same number, the previous repair has not helped, and the
- * damage remains.
+ * damage remains.  `made_before` is the return value of the previous call.  If
+ * this repair yields the same number, repairing does not help, so return 0.
  */
 static uint64_t
 repair_segment(struct disk *disk, const struct rebuild_options *o,
@@ -294,8 +294,8 @@ repair_segments(struct disk *slow, struct disk *disk, struct rebuild_options *o,
 	       (error = find_damage(slow, o, first, last, &number, &p)) > 0 &&
 	       !is_stopped(l)) {
 		/* Get the terms again, because a check can take hours.
-		 * Segments that were archived meanwhile contain entries that
-		 * were not committed when the check started. */
+		 * Segments archived during the check can contain entries that
+		 * were not yet committed when it started. */
 		error = update_terms(l, o);
 		if (error < 0)
 			break;
@@ -327,8 +327,8 @@ void
 scrub_check(struct disk *disk, uint32_t group, struct scrub_limit *l,
     struct scrub_result *out)
 {
-	/* Treat read errors as damage, because the server has the state in
-	 * memory and can write a new copy. */
+	/* Treat read errors as damage: the server has the state in memory, so
+	 * it can write a new copy. */
 	struct disk all = {
 	    .ops = disk->ops, .ctx = disk->ctx, .eio_is_damage = true};
 	struct slow s = {&all, l};
@@ -353,7 +353,7 @@ scrub_check(struct disk *disk, uint32_t group, struct scrub_limit *l,
 
 /* ---- the thread -------------------------------------------------------- */
 
-/* Information that the thread requests from the event thread. */
+/* Information that the scrub thread requests from the event thread. */
 enum want { WANT_NOTHING, WANT_TERMS, WANT_ENTRIES };
 
 struct scrub {
@@ -362,11 +362,11 @@ struct scrub {
 	uint64_t interval_ns;
 	struct scrub_limit limit;
 	struct scrub_calls calls;
-	/* members that only the thread uses */
-	uint64_t segment; /* remaining damaged segment, or 0 */
+	/* fields that only the scrub thread uses */
+	uint64_t segment; /* segment that is still damaged, or 0 */
 	uint64_t retry_ns;
 	uint8_t *given; /* received entries */
-	/* members that both threads use, protected by `lock` */
+	/* fields that both threads use, protected by `lock` */
 	pthread_mutex_t lock;
 	pthread_cond_t change;
 	bool stop, fresh;
@@ -530,8 +530,8 @@ schedule_retry(struct scrub *s, const struct scrub_result *r)
 		s->retry_ns = RETRY_FIRST_NS;
 		return NEVER;
 	}
-	/* Double the delay only after a retry.  Failed reads also start checks,
-	 * and these must not double it. */
+	/* Double the delay only if this check was a retry, not if a failed read
+	 * triggered it. */
 	if (s->limit.segment != 0 && s->retry_ns < RETRY_MAX_NS)
 		s->retry_ns *= 2;
 	return boot_ns() + s->retry_ns;

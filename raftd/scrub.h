@@ -3,9 +3,9 @@
  * and report damage.
  *
  * The check runs on a separate thread, opens the data directory itself, and
- * reads slowly.  It shares only its results with the server.  The server writes
- * and truncates the log during the check.  Therefore damage is reported only if
- * a second read confirms it.
+ * reads at a limited rate.  It shares only its results with the server.  The
+ * server writes and truncates the log during the check.  Therefore damage is
+ * reported only if a second read confirms it.
  *
  * In a stream group, the check also repairs archived segments.  It gets missing
  * entries from other members, see raftwal/rebuild_segment.h.
@@ -26,8 +26,8 @@ struct scrub;
 /* Functions that the check calls on the event thread. */
 struct scrub_calls {
 	void (*done)(void *ctx, const struct scrub_result *);
-	/* Only for stream groups: set the members `last`, `term` and `terms` of
-	 * the options.  `term` must be from malloc().  Return 0 or -errno. */
+	/* Only for stream groups: set the fields `last`, `term` and `terms` of
+	 * the options.  `term` must come from malloc().  Return 0 or -errno. */
 	int (*terms)(void *ctx, struct rebuild_options *);
 	/* Request the committed entries [from..to] from other members.  Pass
 	 * the result to scrub_put_entries(). */
@@ -37,8 +37,8 @@ struct scrub_calls {
 
 /*
  * Start a thread that runs a check every interval_ns and reads `rate` bytes per
- * second.  If interval_ns is 0, the thread checks only the entries that
- * scrub_check_entries() requests.
+ * second.  If interval_ns is 0, the thread checks only the entries passed to
+ * scrub_check_entries().
  */
 int scrub_start(struct event_base *, const char *dir, uint64_t interval_ns,
     uint64_t rate, uint32_t group, const struct scrub_calls *, struct scrub **);
@@ -56,7 +56,8 @@ void scrub_put_entries(
 void scrub_check_entries(struct scrub *, uint64_t from, uint64_t to);
 
 /*
- * Parameters of one check.  The thread of scrub_start() and the tests use them.
+ * Parameters of one check.  Both the scrub thread and the tests use this
+ * struct.
  */
 struct scrub_limit {
 	uint64_t rate;	   /* bytes per second; 0: no limit */

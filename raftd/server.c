@@ -2,9 +2,9 @@
  * server.c - run one raftd server.
  *
  * The event loop waits until a socket, a timer or another thread needs
- * attention.  The callbacks read and decode the input, and queue it.  After the
- * callbacks, there is one turn: the host handles all queued input, storage gets
- * one batch of jobs, and each connection has at most one write.
+ * attention.  The callbacks read and decode the input, and queue it.  Then the
+ * server runs one turn: the host handles all queued input, storage gets one
+ * batch of jobs, and each connection is written to at most once.
  */
 #include "raftd/server.h"
 
@@ -44,7 +44,7 @@
 #include "raftd/start_groups.h"
 #include "raftd/storage.h"
 
-/* descriptors of a TLS connection: its own, and a socket pair */
+/* descriptors per TLS connection: the TCP socket and a socket pair */
 #define TLS_DESCRIPTORS 3
 #define ADMIN_CONNECTIONS 16
 /*
@@ -54,10 +54,10 @@
  */
 #define SERVER_RESERVED_FDS 160
 /*
- * Longest message from another server.  This is the answer to a request that
- * was forwarded to that server, with its envelope.  Entries and results of
- * reading old entries are shorter.  The limit does not depend on value-max,
- * because the other server may have a larger value-max.
+ * Size limit for messages from other servers.  The longest message is the
+ * answer to a forwarded request, including its envelope.  Messages that carry
+ * log entries, new or old, are shorter.  The limit does not depend on
+ * value-max, because the other server may have a larger value-max.
  */
 #define SERVER_PEER_LEN_MAX (WIRE_ANSWER_LEN_MAX + WIRE_OVERHEAD_MAX)
 static_assert(SERVER_PEER_LEN_MAX >=
@@ -71,16 +71,17 @@ static_assert(SERVER_PEER_LEN_MAX >=
 #define SERVER_SIGNALS 5
 #define SERVER_STOP_SIGNALS 2 /* the first two signals: SIGTERM and SIGINT */
 /*
- * The event thread may sync the log itself while no more than this number of
- * requests and messages arrive per millisecond.  Only few of them then wait for
- * the sync.  The rate is measured every SERVER_COUNT_NS.
+ * The event thread may sync the log itself if at most this many requests and
+ * messages arrive per millisecond.  At that rate, the sync delays only a few of
+ * them.  The rate is measured every SERVER_COUNT_NS.
  */
 #define SERVER_QUIET_MAX 20
 #define SERVER_COUNT_NS 5000000
 /*
- * When the server stops, it keeps connections open until no request has arrived
- * for SERVER_SILENCE_NS, but at most for SERVER_SILENCE_MAX_NS.  A late request
- * therefore gets an error, and the client can send it to another server.
+ * When the server stops, it keeps connections open until clients have been
+ * silent for SERVER_SILENCE_NS, but no longer than SERVER_SILENCE_MAX_NS.  A
+ * late request therefore gets an error response, and the client can retry it on
+ * another server.
  */
 #define SERVER_SILENCE_NS 30000000ull
 #define SERVER_SILENCE_MAX_NS 200000000ull
@@ -114,15 +115,17 @@ struct server {
 	struct tls *client_tls, *peer_tls; /* NULL: no TLS */
 	struct access *access;		   /* NULL: everything is allowed */
 	unsigned access_version;
-	struct shares *shares; /* request IDs of each user */
-	/* the last one is a copy of `internal` */
+	/* number of request IDs that each user has taken */
+	struct shares *shares;
+	/* client listeners; the last one is a copy of `internal` */
 	struct net_listener client[CONF_CLIENTS_MAX + 1];
-	unsigned clients; /* listeners that `service` does not own yet */
+	/* number of listeners that `service` does not own yet */
+	unsigned clients;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];
 	struct gateway_process *gateway[GATEWAYS]; /* NULL: not started */
-	/* The gateways connect to this listener.  After the start, `service`
-	 * owns it. */
+	/* The gateways connect to this listener.  After startup, `service` owns
+	 * it. */
 	struct net_listener internal;
 	char internal_address[HOST_ADDR_MAX];
 	struct event *timer;
@@ -130,10 +133,11 @@ struct server {
 	bool due;	   /* run the next turn without waiting for an event */
 	struct event *signal[SERVER_SIGNALS];
 	bool stopping, done;
-	uint64_t stop_ns;	  /* end of the grace period */
-	uint64_t stopping_ns;	  /* start of the grace period */
-	uint64_t input, input_ns; /* last count of messages, and its time */
-	uint64_t input_rate;	  /* messages per millisecond */
+	uint64_t stop_ns;     /* end of the grace period */
+	uint64_t stopping_ns; /* start of the grace period */
+	/* message count at the last measurement, and when it was taken */
+	uint64_t input, input_ns;
+	uint64_t input_rate; /* messages per millisecond */
 	/* while stopping: number of requests, and when it last changed */
 	uint64_t requests, request_ns;
 	struct saver *snapshot; /* NULL: no snapshot is being written */
@@ -145,15 +149,15 @@ struct server {
 	struct event *channel; /* channel to the first process */
 	uint32_t share;	       /* number of groups that share the memory */
 	bool is_group_removed;
-	bool is_unneeded; /* this replica was never added */
+	bool is_unneeded; /* this replica was never added to its group */
 	bool is_restart;  /* not the first start in this process */
 	bool restarts;	  /* start the server again, see host_needs_restart() */
 };
 
 /*
  * Return how much memory old revisions may use in this process.  By default,
- * all groups of the server share a tenth of the memory, which leaves enough for
- * a full store.
+ * all groups of the server share a tenth of the memory.  This leaves enough
+ * memory for a full store.
  */
 static uint64_t
 history_bytes(const struct server *s)
@@ -400,7 +404,7 @@ set_limits(struct server *s)
 	opt.admins_max = ADMIN_CONNECTIONS;
 	service_set_options(s->service, &opt);
 	/* The host itself can queue HOST_BACKLOG_MAX bytes for each server.
-	 * Add them to the limit, because peers_flush() closes a link when its
+	 * Add them to the limit, because peers_flush() closes a link whose
 	 * queue exceeds the limit. */
 	peers_set_backlog_max(s->peers, c->peer_backlog_max + HOST_BACKLOG_MAX);
 	host_set_slow(s->host, c->host.slow_ns);
@@ -410,7 +414,7 @@ set_limits(struct server *s)
 
 /*
  * Create the TLS context, or read its files again.  Existing connections keep
- * their certificates.
+ * using the old certificates.
  */
 static int
 load_tls(const struct tls_files *f, struct tls **tls, struct errtext *et)
@@ -517,8 +521,8 @@ reload_conf(struct server *s)
 	ret = conf_reload(
 	    s->conf, s->argc, s->argv, restart_for, sizeof(restart_for), &et);
 	/* In the process of a group, group_process_begin() has changed some
-	 * settings.  They always differ from the file, so do not report
-	 * them. */
+	 * settings.  These always differ from the file, so do not report that
+	 * they need a restart. */
 	if (ret == 0 && s->group_process == NULL) {
 		host_set_restart_for(s->host, restart_for);
 		if (restart_for[0] != '\0')
@@ -621,8 +625,8 @@ stop_server(struct server *s)
 }
 
 /*
- * Stop, and then serve again in the same process.  Do not report this to the
- * service manager, because it would wait until the process exits.
+ * Stop, and then serve again in the same process.  Do not notify the service
+ * manager, which would wait for the process to exit.
  */
 static void
 restart_server(struct server *s)
@@ -673,8 +677,8 @@ add_client(struct server *s, struct fdpass_message *h)
 }
 
 /*
- * Set the number of groups that share the memory, and adjust the limit of this
- * process.
+ * Set the number of groups that share the memory, and adjust this process's
+ * memory limit for old revisions.
  */
 static void
 set_share(struct server *s, uint32_t groups)
@@ -730,9 +734,9 @@ channel_cb(evutil_socket_t fd, short what, void *arg)
 		handle_message(s, &h);
 	if (ret != -EPIPE)
 		return;
-	/* The first process has exited.  Usually the kernel then kills this
-	 * process, but group_process_begin() had not requested this early
-	 * enough. */
+	/* The first process has exited.  Normally the kernel would have killed
+	 * this process, but the exit came before group_process_begin() set
+	 * PR_SET_PDEATHSIG. */
 	(void)event_del(s->channel);
 	if (!s->stopping)
 		stop_server(s);
@@ -762,8 +766,8 @@ open_groups(struct server *s)
 }
 
 /*
- * Pass a connection from another server to the process of its group.  During
- * the start, s->groups does not exist yet, and the result is false.
+ * Pass a connection from another server to the process of its group.  Return
+ * false during startup, when s->groups does not exist yet.
  */
 static bool
 pass_peer(
@@ -789,7 +793,7 @@ timer_cb(evutil_socket_t fd, short what, void *arg)
 
 /*
  * Set the timer to this time.  If the timer is already set to an earlier time,
- * keep that time, because an additional turn costs little.
+ * keep that time, because an extra turn is cheap.
  */
 static void
 set_timer(struct server *s, uint64_t at_ns, uint64_t now_ns)
@@ -859,8 +863,8 @@ report_disk_space(struct server *s)
 }
 
 /*
- * Stop the server if this replica was never added.  Return the time of the next
- * check.
+ * Stop the server if this replica was never added to its group.  Return the
+ * time of the next check.
  */
 static uint64_t
 stop_if_unneeded(struct server *s, struct host_time t)
@@ -877,8 +881,8 @@ stop_if_unneeded(struct server *s, struct host_time t)
 }
 
 /*
- * Handle all queued input and output.  Return false if another thread is the
- * event thread now.
+ * Handle all queued input and output.  Return false if another thread has taken
+ * over as the event thread.
  */
 static bool
 run_turn(struct server *s)
@@ -897,7 +901,7 @@ run_turn(struct server *s)
 		writes = storage_open_jobs(s->storage) > open;
 		s->monitor.turns++;
 		/* The disk is slower than the network, so pass the writes to
-		 * the disk first.  Both then work at the same time.  If there
+		 * the disk first.  Disk and network I/O then overlap.  If there
 		 * are writes, send the entries to other servers before sending
 		 * answers to clients. */
 		here = storage_kick(s->storage, is_quiet(s, t.mono_ns));
@@ -969,12 +973,12 @@ open_base(struct server *s)
 	return s->timer == NULL ? -ENOMEM : 0;
 }
 
-/* a signal during the start has requested a stop */
+/* a signal during startup has requested a stop */
 static volatile sig_atomic_t stop_requested;
 
 /*
- * Handle a signal during the start: stop the server as soon as it has started.
- * After another signal or a timeout, exit immediately.
+ * Handle a signal during startup: stop the server as soon as startup is
+ * complete.  After a second signal or a timeout, exit immediately.
  */
 static void
 start_signal_cb(int sig)
@@ -994,8 +998,8 @@ open_signals(struct server *s)
 	int i;
 
 	(void)sigemptyset(&ready);
-	/* If these signals are ignored, a write returns an error when the
-	 * client has disconnected or the file is too long. */
+	/* Ignore these signals, so that write(2) returns an error when a client
+	 * has disconnected or a file exceeds its size limit. */
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
 	for (i = 0; i < SERVER_SIGNALS && which[i] != 0; i++) {
@@ -1014,7 +1018,7 @@ open_signals(struct server *s)
 	return -pthread_sigmask(SIG_UNBLOCK, &ready, NULL);
 }
 
-/* After the start, let the event loop handle SIGTERM and SIGINT. */
+/* After startup, let the event loop handle SIGTERM and SIGINT. */
 static int
 handle_stop_signals(struct server *s)
 {
@@ -1098,7 +1102,7 @@ start_gateways(struct server *s, struct errtext *et)
 }
 
 /*
- * Open the listeners.  Do this before reading the log, which can take long, so
+ * Open the listeners.  Do this before reading the log, which can be slow, so
  * that errors are reported immediately.
  */
 static int
@@ -1376,7 +1380,7 @@ start_server(struct server *s)
 	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
 	    fcntl((int)c->ready_fd, F_GETFD) < 0)
 		return log_start_failed(EXIT_CONFIG,
-		    "the file descriptor in --ready-fd is not open");
+		    "the file descriptor given with --ready-fd is not open");
 	ret = open_base(s);
 	if (ret == 0)
 		ret = open_signals(s);
@@ -1454,8 +1458,8 @@ report_ready(struct server *s)
 }
 
 /*
- * Close all connections.  The host must still exist, because it is informed
- * about each closed connection.
+ * Close all connections.  The host must still exist, because it is notified of
+ * each closed connection.
  */
 static void
 close_connections(struct server *s)

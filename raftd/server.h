@@ -8,8 +8,8 @@
 #include "raftd/conf.h"
 
 /*
- * Serve until the server stops, and return the exit status.  After SIGHUP, read
- * argc and argv again.
+ * Serve until the server stops, and return the exit status.  argc and argv are
+ * parsed again on SIGHUP.
  */
 int server_run(struct conf *, int argc, char **argv);
 

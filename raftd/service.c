@@ -28,13 +28,13 @@
 /* limit of log lines about refused requests, per second */
 #define LOG_DENIALS_MAX 50
 #define GROUP_TEXT_MAX 64 /* longest name of a group, with its NUL */
-#define TIMES_MAX 4096	  /* limit of struct answer_times per connection */
+#define TIMES_MAX 4096	  /* maximum answer_times records per connection */
 /*
- * Name of a TLS client whose certificate contains no name.  It is used only
- * when a connection is passed to the process of another group.
+ * Placeholder name for a TLS client whose certificate contains no name.  It is
+ * used only when a connection is passed to the process of another group.
  */
 #define NAMELESS "cn:"
-#define SERVICE_ACCEPT_MAX 64 /* connections to accept per listener and turn */
+#define SERVICE_ACCEPT_MAX 64 /* maximum accepts per listener in one turn */
 /* Delay before accepting again if no descriptors are left. */
 #define SERVICE_ACCEPT_RETRY_NS 100000000ull
 
@@ -45,12 +45,12 @@
 enum conn_state {
 	CONN_OPEN,
 	CONN_ENDED,   /* end of input; answers are still sent */
-	CONN_REFUSED, /* malformed input: closed after the error */
+	CONN_REFUSED, /* malformed input: send the error, then close */
 	CONN_LINGER,  /* the error was sent; input is discarded */
 	CONN_DEAD,    /* freed at the next flush */
 };
 
-/* How the time of a request was spent until its answer was queued. */
+/* Timing breakdown of a request, up to the moment its answer was queued. */
 struct answer_times {
 	STAILQ_ENTRY(answer_times) link;
 	uint64_t msgid;
@@ -65,21 +65,23 @@ struct conn {
 	unsigned pause;	   /* reasons for a pause, PAUSE_CONN_* */
 	uint32_t requests; /* number of open requests */
 	uint64_t requests_total, since_ns;
-	/* both false: an error is sent as [0, text] */
+	/* if both are false, errors are sent as [0, text] */
 	bool errors_as_map, errors_as_string;
-	/* the client requested explanations in its hello */
+	/* the client's hello asked for the timing of each request */
 	bool explains;
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
 	struct user *user;
-	uint64_t request_ns; /* start of the turn with the last request */
+	/* start of the turn in which the last request arrived */
+	uint64_t request_ns;
 	bool watches;	     /* the client has received events of a watch */
 	bool must_leave;     /* will be closed to make room for another user */
 	bool is_admin_place; /* an extra connection for administrators */
-	bool is_unix, is_secure; /* both false: TCP without TLS */
-	/* the client acts for `who`, which its hello has named */
+	bool is_unix, is_secure; /* both false for TCP without TLS */
+	/* the client is a gateway that acts on behalf of `who` */
 	bool represents;
-	char who[ACCESS_WHO_MAX]; /* "": not known yet, or no name */
+	/* client's name; "" if none or not known yet */
+	char who[ACCESS_WHO_MAX];
 	struct access_grants *grants;
 	unsigned grants_version;
 	char *wanted_group; /* group that is being looked up, or NULL */
@@ -108,18 +110,19 @@ struct service {
 	struct service_options opt;
 	struct listening listening[SERVICE_LISTENERS_MAX];
 	unsigned listeners;
-	uint64_t accept_retry_ns; /* 0: accepting */
+	/* when to resume accepting; 0 if not paused */
+	uint64_t accept_retry_ns;
 	struct users *users;
 	struct conn **slot;
 	uint32_t slots;	     /* number of allocated slots */
 	uint32_t *free_slot; /* stack of free slots */
 	uint32_t free_slots;
 	uint32_t number; /* number of the last connection */
-	/* number of connections, and of those over TLS */
+	/* number of all connections, and of TLS connections */
 	uint32_t open, secure;
 	uint32_t admins_open; /* extra connections of administrators */
 	struct conn_list dirty, paused, linger;
-	/* connections with a buffer; longest silence first */
+	/* connections that hold a buffer, least recently active first */
 	struct conn_list holding;
 	/* connections with must_leave set, see make_room() */
 	struct conn_list leaving;
@@ -127,7 +130,7 @@ struct service {
 	uint64_t turn_ns;	    /* start of this turn */
 	struct frame_reader shared; /* lends its buffer to connections */
 	struct mp_buf head;	    /* start of the answer being queued */
-	size_t output_bytes;	    /* sum of all connections */
+	size_t output_bytes;	    /* queued output of all connections */
 	size_t input_bytes;
 	struct service_stat stat;
 	struct log_limit denials;
@@ -200,8 +203,8 @@ mark_dirty(struct conn *c)
 }
 
 /*
- * Mark a connection as dead.  The next flush frees it, because the caller may
- * still use it now.
+ * Mark a connection as dead.  The caller may still be using the connection, so
+ * it is not freed until the next flush.
  */
 static void
 conn_kill(struct conn *c)
@@ -288,8 +291,8 @@ close_slow_client(struct conn *c)
 	log_event(HOST_WARN, "event=client.slow client=%llu unread=%zu",
 	    (unsigned long long)c->id, c->out.bytes);
 	conn_kill(c);
-	/* Release the memory now.  Otherwise other clients may be disconnected
-	 * to free memory. */
+	/* Release the memory now.  Otherwise it would count against the total
+	 * limit, and more clients could be disconnected. */
 	s->output_bytes -= c->out.bytes;
 	outq_release(&c->out);
 }
@@ -376,8 +379,8 @@ pack_reply(const struct conn *c, const struct host_reply *reply,
 }
 
 /*
- * Store how the time of a request was spent.  The client or the log gets these
- * times after the answer was sent.
+ * Store the timing breakdown of a request.  After the answer is sent,
+ * explain_answers() reports the breakdown to the client or logs it.
  */
 static void
 store_times(struct conn *c, const struct host_reply *reply)
@@ -530,8 +533,8 @@ log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
 }
 
 /*
- * Log a request that can change the state.  If its first parameter is a text,
- * log this text as the key.
+ * Log a request that can change the state.  If its first parameter is a string,
+ * log that string as the key.
  */
 static void
 log_change(struct conn *c, const struct frame *f)
@@ -654,8 +657,8 @@ handle_lookup_answer(struct conn *c, const struct host_reply *reply)
 
 /*
  * Return the name of the client, to pass it to the process of another group.
- * If hello has set the name, return "": the other process gets the same hello,
- * and sets the name from it.
+ * If the name came from the hello request, return "", because the other process
+ * reads the name from the same request.
  */
 static const char *
 get_passed_name(struct conn *c)
@@ -798,8 +801,8 @@ answer_hello(struct conn *c, uint64_t msgid)
  * Set the name of the client that this connection acts for.  A gateway does
  * this for clients of other protocols.
  *
- * Return false if the gateway runs as another user than this server.  A process
- * with the server's own user could read the data files anyway.
+ * Return false unless the gateway runs as the same user as this server.  That
+ * user is trusted because it can read the data files anyway.
  */
 static bool
 set_represented_client(struct conn *c, struct mp_span who)
@@ -947,7 +950,10 @@ close_client(struct conn *c, const struct frame *f)
 	send_answer(c, &b);
 }
 
-/* Handle a method about connections.  Return false for all other methods. */
+/*
+ * Handle the methods that list or close client connections.  Return false for
+ * all other methods.
+ */
 static bool
 handle_clients_method(struct conn *c, const struct frame *f)
 {
@@ -967,9 +973,9 @@ handle_clients_method(struct conn *c, const struct frame *f)
 /*
  * Return true if new requests must be refused.  Usually, the server only stops
  * reading from a client that sends too fast.  But if the oldest requests have
- * already waited too long, the server is overloaded.  It must then read new
- * requests to refuse them.  Otherwise they would wait in the socket, and the
- * client could not distinguish them from lost requests.
+ * already waited too long, the server is overloaded.  It must then keep
+ * reading, so that it can refuse the new requests.  Otherwise they would wait
+ * in the socket, and the client could not distinguish them from lost requests.
  */
 static bool
 is_overloaded(const struct conn *c)
@@ -992,8 +998,8 @@ handle_frame(struct conn *c, const struct frame *f)
 	c->request_ns = s->turn_ns;
 	if (c->must_leave && f->type == FRAME_REQUEST) {
 		send_error(c, f->msgid, WIRE_BUSY,
-		    "too many connections: this one is closed for another "
-		    "user");
+		    "too many connections: closing this connection to make "
+		    "room for another user");
 		if (c->requests == 0)
 			stop_reading(c);
 		return;
@@ -1056,7 +1062,7 @@ refuse_malformed(struct conn *c, int err)
 	if (err == -E2BIG)
 		send_error(c, get_partial_msgid(&c->reader), WIRE_TOO_LARGE,
 		    "the message is too large: the limits are %zu bytes, %d "
-		    "objects and %d levels",
+		    "objects and %d nesting levels",
 		    c->service->opt.frame_len_max, MP_OBJECTS_MAX,
 		    MP_DEPTH_MAX);
 	else
@@ -1138,7 +1144,8 @@ return_buffer(struct conn *c)
 }
 
 /*
- * Update the sum of used memory after the buffer of a connection has changed.
+ * Update the total size of all input buffers after the buffer of a connection
+ * has changed.
  */
 static void
 count_input(struct conn *c)
@@ -1154,9 +1161,10 @@ count_input(struct conn *c)
 }
 
 /*
- * Limit the memory of all incomplete messages.  Above the limit, the connection
- * that has been silent for the longest time gets an error.  Therefore clients
- * that never complete their requests do not block other clients.
+ * Limit the total memory used by incomplete messages.  Above the limit, the
+ * connection that has been silent for the longest time gets an error.
+ * Therefore clients that never complete their requests do not block other
+ * clients.
  */
 static void
 limit_input(struct conn *c)
@@ -1275,8 +1283,8 @@ start_linger(struct conn *c)
 
 /*
  * Send [2, "explain", [msgid, {...}]] for each answer that was sent.  `sent_ns`
- * is the time before the last write.  The time after it would be too late,
- * because the kernel may run the client before the write returns.
+ * is the time before the last write.  A timestamp taken after the write would
+ * be too late, because the kernel may run the client before write returns.
  */
 static void
 explain_answers(struct conn *c, uint64_t sent_ns)
@@ -1348,8 +1356,7 @@ write_cb(evutil_socket_t fd, short what, void *arg)
 }
 
 /*
- * Resume reading from the paused connections that have no reason for a pause
- * any more.
+ * Resume reading from the connections that no longer need to be paused.
  */
 static void
 resume_paused(struct service *s)
@@ -1365,8 +1372,9 @@ resume_paused(struct service *s)
 	for (c = TAILQ_FIRST(&s->paused); c != NULL; c = next) {
 		next = TAILQ_NEXT(c, paused);
 		c->pause &= ~(unsigned)PAUSE_CONN_HOST;
-		/* Resume only when half of the requests are complete.
-		 * Otherwise there would be a pause after each request. */
+		/* Resume only when the open requests have dropped to half the
+		 * limit.  Otherwise the connection would pause after each
+		 * request. */
 		if (c->requests <= s->opt.requests_max / 2 || flooded)
 			c->pause &= ~(unsigned)PAUSE_CONN_REQUESTS;
 		if (c->out.bytes <= s->opt.output_bytes_max / 32)
@@ -1390,8 +1398,8 @@ resume_paused(struct service *s)
 }
 
 /*
- * Write the output of all connections in the list.  Connections that are added
- * meanwhile wait for the next call.
+ * Write the output of all connections in the list `dirty`.  Connections that
+ * are added meanwhile wait for the next call.
  */
 static void
 flush_dirty(struct service *s)
@@ -1505,9 +1513,9 @@ pause_accepting(struct service *s, int err)
 }
 
 /*
- * Return the number of connections that use descriptors of this process.  Some
- * TLS clients were passed to other groups.  They also count, because this
- * process still encrypts and decrypts their data.
+ * Return the number of connections that use descriptors of this process.  TLS
+ * connections that were passed to other groups also count, because this process
+ * still encrypts and decrypts their data.
  */
 static uint32_t
 count_connections(const struct service *s)
@@ -1518,8 +1526,8 @@ count_connections(const struct service *s)
 }
 
 /*
- * Return true if the user of a Unix socket is an administrator.  The right to
- * administer only this group is enough.
+ * Return true if the user of a Unix socket is an administrator.  Admin rights
+ * for this group are enough.
  */
 static bool
 is_admin(const struct service *s, const char *user)
@@ -1581,13 +1589,13 @@ find_least_used(const struct service *s, const struct user *u)
 }
 
 /*
- * Make room for a new connection of this user.  The user with the most
- * connections loses one, if it has at least two more than this user.  Return
- * false if there is no room.
+ * Make room for a new connection of `user`.  Close a connection of the user
+ * with the most connections, provided that this top user has at least two more
+ * than `user`.  Return false if no room can be made.
  *
- * An idle connection is closed immediately.  If a busy connection were closed,
- * the client might just have sent a request, which would get no answer.  Such a
- * connection is closed when it is idle, or after its next request was refused.
+ * An idle connection is closed immediately.  A busy connection stays open for
+ * now, because a request in transit would get no answer.  It is closed once it
+ * becomes idle, or after the server has refused its next request.
  */
 static bool
 make_room(struct service *s, const char *user)
@@ -1706,9 +1714,9 @@ service_add_connection(
 	struct conn *c;
 	bool is_unix;
 
-	/* The data of a TLS client comes from the first process, which decrypts
-	 * it.  The user of this socket is then the server's own user, so use
-	 * the name of the client instead. */
+	/* The first process decrypts and relays the data of a TLS client.  The
+	 * socket's credentials are therefore those of the server itself, so use
+	 * the client's name instead. */
 	if (strncmp(who, NAMELESS, strlen(NAMELESS)) == 0)
 		(void)snprintf(user, sizeof(user), "%s", who);
 	else

@@ -4,29 +4,29 @@
  *
  * A read callback reads at most one buffer and splits it into messages.  It
  * passes the messages to host_client_request(), which queues them.  Answers are
- * queued at the connection, and service_flush() writes them with one writev(2)
- * per connection and turn.
+ * queued per connection, and service_flush() writes them with one writev(2) per
+ * connection in each turn.
  *
  * Each connection has a unique number, which the host uses as the ID of the
  * client.
  *
- * The service stops reading from a connection for four reasons, which are the
- * PAUSE_CONN_* bits.  It resumes reading when no bit is set.  If the oldest
- * requests have already waited too long, the service continues to read, but
- * refuses the new requests.
+ * The PAUSE_CONN_* bits are the four reasons to stop reading from a connection.
+ * The service resumes reading when no bit is set.  If the oldest requests have
+ * already waited too long, the service continues to read, but refuses the new
+ * requests.
  *
  * An idle connection has no buffer.  All connections read into one shared
- * buffer, and only an incomplete message is stored at its connection.
+ * buffer, and a connection needs its own buffer only for an incomplete message.
  *
  * The hello request of a client can name a group.  If another process on this
  * server serves that group, the service passes the connection to that process.
  * Otherwise the service looks up the group in the cluster, and sends the client
  * an error that contains the result.
  *
- * A user can have all connections while no other user needs them.  If the limit
- * is reached and a user with fewer connections connects, the user with the most
- * connections loses one.  An idle connection is closed immediately.  A busy
- * client gets an error for its next request.
+ * One user may use up the connection limit as long as no other user needs a
+ * connection.  If a user with fewer connections then connects, the user with
+ * the most connections loses one.  An idle connection is closed immediately.  A
+ * busy client gets an error for its next request.
  *
  * The answer to a malformed message is [1, 0, error, nil].  After sending this
  * answer, the service closes the connection.
@@ -50,13 +50,12 @@
 
 #define SERVICE_LISTENERS_MAX 5
 /*
- * Limit of answers that clients have not read yet, in bytes, for all clients
- * together.  Above this limit, the client with the most unread bytes is
- * disconnected.
+ * Maximum total bytes of answers that clients have not read yet.  Above this
+ * limit, the client with the most unread bytes is disconnected.
  */
 #define SERVICE_OUTPUT_TOTAL_MAX (1024u << 20)
 /*
- * Limit of incomplete messages, in bytes, for all clients together.  Above this
+ * Maximum total bytes of incomplete messages from all clients.  Above this
  * limit, the client that has been silent for the longest time gets an error.
  */
 #define SERVICE_INPUT_TOTAL_MAX (512u << 20)
@@ -64,9 +63,9 @@
  * for another user. */
 #define SERVICE_IDLE_NS 1000000000ull
 /*
- * Maximum number of clients that the server has decided to disconnect, but that
- * are still busy, see make_room(). New clients have already replaced them.
- * Therefore up to this number of connections can exist above the normal limit.
+ * Maximum number of busy connections that are waiting to be closed, see
+ * make_room().  New clients have already taken their places, so the server can
+ * exceed its connection limit by this number.
  */
 #define SERVICE_LEAVING_MAX 16
 /*
@@ -93,9 +92,9 @@ enum {
 struct service_route {
 	void *ctx;
 	/* Pass a connection to another group, with the name of the client and
-	 * the bytes that were read.  Return 1 after success, and 0 if this
-	 * server does not know the group.  After an error, return a negative
-	 * value with the reason in *why. */
+	 * the bytes that were read.  Return 1 on success, and 0 if this server
+	 * does not know the group.  After an error, return a negative value
+	 * with the reason in *why. */
 	int (*pass)(void *ctx, const char *group, const char *who, int fd,
 	    const void *, size_t len, struct wire_error *why);
 	/* Look up a group in the list of the cluster's groups, which can have
@@ -114,17 +113,18 @@ struct service_options {
 	uint32_t connections_max;
 	uint32_t admins_max;   /* extra connections for local administrators */
 	uint32_t requests_max; /* limit of open requests per connection */
-	/* limit of unread answers per connection; at 1/16 of it, the service
-	 * stops reading requests */
+	/* maximum bytes of unread answers per connection; the service stops
+	 * reading requests at 1/16 of this limit */
 	size_t output_bytes_max;
-	/* limit of incomplete messages, in bytes, for all clients */
+	/* maximum total bytes of incomplete messages from all clients */
 	size_t input_bytes_max;
-	struct tls *tls;		   /* for TCP; NULL: no TLS */
-	uint32_t group;			   /* group that this process serves */
-	const char *group_name;		   /* its name, or NULL */
-	const struct service_route *route; /* NULL: no other groups */
-	const struct access *access;	   /* NULL: everything is allowed */
-	unsigned access_version;	   /* increased for each new `access` */
+	struct tls *tls;	/* for TCP; NULL: no TLS */
+	uint32_t group;		/* group that this process serves */
+	const char *group_name; /* its name, or NULL */
+	/* NULL if there are no other groups */
+	const struct service_route *route;
+	const struct access *access; /* NULL: everything is allowed */
+	unsigned access_version;     /* increased for each new `access` */
 	struct shares *shares; /* limits request IDs if access is not NULL */
 	bool log_changes;      /* log each change and its client */
 };
@@ -149,8 +149,8 @@ void service_set_options(struct service *, const struct service_options *);
 
 /*
  * Add a connection that another process has accepted, with the name of the
- * client and the bytes that were already read.  The service owns `fd` and the
- * bytes, which must be from malloc().
+ * client and the bytes that were already read.  The service takes ownership of
+ * `fd` and of the buffer, which must come from malloc().
  */
 void service_add_connection(
     struct service *, int fd, const char *who, uint8_t *, size_t len);

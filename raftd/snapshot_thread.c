@@ -38,7 +38,7 @@ struct saver {
 
 /*
  * Wait until piece i is full.  Return false if there are no more pieces.  In
- * this case, set *end to 0 if the state is complete, or to -errno.
+ * that case, set *end to 0 if the whole state was read, otherwise to -errno.
  */
 static bool
 wait_for_piece(struct saver *s, unsigned i, int *end)

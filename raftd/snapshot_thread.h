@@ -3,13 +3,14 @@
  * changes.
  *
  * The event thread reads the state in pieces of SAVER_PIECE_LEN bytes, at most
- * one in each turn.  The other thread compresses and writes the pieces.
+ * one in each turn.  A second thread, the saver, compresses and writes the
+ * pieces.
  *
  * fork(2) would be an alternative, because the child has an unchanged copy of
  * the state.  But it has three disadvantages.  Clients wait for milliseconds
  * while the kernel copies the page tables of a large process.  Afterwards, the
- * first write to each page causes a page fault.  The large pages of the store
- * are split permanently.
+ * first write to each page causes a page fault.  Finally, the kernel
+ * permanently splits the store's huge pages.
  *
  * Limits: two pieces in memory.
  *
@@ -36,9 +37,9 @@ struct snapshot_thread_calls {
 };
 
 /*
- * Start to write a snapshot into the data directory `dir`.  The caller must not
- * change or free the snap_meta before done() is called.  The saver is freed
- * just before that call.
+ * Start writing a snapshot into the data directory `dir`.  The caller must not
+ * change or free the snap_meta before done() is called.  The struct saver is
+ * freed just before done() is called.
  */
 int snapshot_thread_start(struct event_base *, const char *dir,
     const struct snap_meta *, const struct snapshot_thread_calls *,

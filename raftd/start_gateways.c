@@ -24,7 +24,7 @@ struct gateway_process {
 	const char *name;
 	char path[PATH_MAX];
 	int listener;
-	struct mp_buf settings; /* packet for the program */
+	struct mp_buf settings; /* encoded settings to send to the program */
 	pid_t pid;		/* 0: not running */
 	int channel;
 	uint64_t started_ns;

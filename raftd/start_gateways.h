@@ -5,13 +5,14 @@
  *
  * These gateways are separate programs, so that raftd does not parse other
  * protocols.  A gateway is a client of raftd, over a Unix socket that only the
- * user of the server can use.  In its hello request, the gateway names the
+ * server's own user can access.  In its hello request, the gateway names the
  * client that it acts for.  raftd keeps the listening socket open while a
  * gateway restarts.  Clients therefore only wait, and the port stays the same.
  *
- * The program has its channel on descriptor GATEWAY_FD_CHANNEL, and the
- * listening socket on GATEWAY_FD_LISTENER.  Each packet on the channel is a map
- * of settings.  raftd sends one at the start, and one after each change:
+ * A gateway inherits a control channel to raftd as descriptor
+ * GATEWAY_FD_CHANNEL, and the listening socket as GATEWAY_FD_LISTENER.  Each
+ * packet on the channel is a map of settings.  raftd sends one at the start,
+ * and one after each change:
  *	socket		address of raftd for this program
  *	value_max	longest value
  *	connections	limit of connected clients
@@ -37,8 +38,8 @@
 #define GATEWAY_RETRY_MIN_MS 100
 #define GATEWAY_RETRY_MAX_MS 10000
 /*
- * If a program exits after running for at least this time, restart it after the
- * shortest delay.
+ * If a program has run for at least this long when it exits, reset its restart
+ * delay to the minimum.
  */
 #define GATEWAY_SETTLED_NS 30000000000ull
 
@@ -57,8 +58,8 @@ struct gateway_process;
 
 /*
  * Start the program.  The listener and the name must stay valid until
- * gateway_process_free(), the other texts only during the call.  Return 0,
- * -ENOENT if the program is not installed, or another -errno.
+ * gateway_process_free().  The other strings are needed only during this call.
+ * Return 0, -ENOENT if the program is not installed, or another -errno.
  */
 int gateway_process_new(struct event_base *, const struct gateway_options *,
     struct gateway_process **, struct errtext *);

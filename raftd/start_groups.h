@@ -1,27 +1,28 @@
 /*
- * start_groups.h - start and restart the processes of the other groups.
+ * start_groups.h - start and restart the processes of all groups except the
+ * first.
  *
  * The first process serves group 1 and listens on all addresses.  The store of
- * group 1 contains the registry of groups (raftctl/wire/registry.h).  For each
- * group with a replica on this server, the first process starts another raftd
- * process, which uses the directory DIR/groups/ID (group_process.h).  The first
- * process passes new connections for a group to the process of that group
- * (fdpass.h).
+ * group 1 contains the registry of groups (raftctl/wire/registry.h).  For every
+ * other group with a replica on this server, the first process starts a
+ * separate raftd process, which uses the directory DIR/groups/ID
+ * (group_process.h).  The first process passes new connections for a group to
+ * the process of that group (fdpass.h).
  *
  * Separate processes have three advantages.  A group with a damaged log, a
  * failing disk or a large state does not stop or delay other groups.  Each
- * group can have its own processor.  Every tool can read the directory of a
- * group, because it is an ordinary data directory.
+ * group can run on its own CPU.  Every tool can read the directory of a group,
+ * because it is an ordinary data directory.
  *
  * Invariants: a group whose directory contains the file `identity` is served
  * until the registry marks the group as removed.  If this file is missing, a
- * replica is created only in two cases: the record of the group names this
- * server as a first member, or another member connects in order to add the
- * replica.  A removed replica leaves the file GROUP_PROCESS_LEFT, so that it is
- * not created again.
+ * replica is created only in two cases: the record of the group lists this
+ * server as an initial member, or another member connects in order to add the
+ * replica.  A removed replica is recorded in the file GROUP_PROCESS_LEFT, so
+ * that the replica is not created again.
  *
- * All these processes exit with the first process, even if it is killed.  If
- * one of them exits earlier, it is restarted.
+ * All group processes exit when the first process exits or is killed.  A group
+ * process that exits on its own is restarted.
  *
  * Limits: GROUPS_MAX other groups.
  *
@@ -39,17 +40,17 @@
 #include "raftd/service.h"
 
 #define GROUPS_MAX 64
-#define GROUPS_READ_NS 100000000ull /* minimum interval of registry reads */
+#define GROUPS_READ_NS 100000000ull /* minimum time between registry reads */
 #define GROUPS_RETRY_MIN_NS 100000000ull
 #define GROUPS_RETRY_MAX_NS 30000000000ull
 
 struct groups_options {
 	const char *dir; /* data directory of the server */
-	/* address of this server for other servers */
+	/* peer address of this server */
 	char address[HOST_ADDR_MAX];
 	/* addresses for clients, comma-separated */
 	char client[CONF_CLIENTS_MAX * HOST_ADDR_MAX];
-	char **argv; /* arguments of this process, to start the others */
+	char **argv; /* our command line, reused for the group processes */
 	struct host_move moved[HOST_MEMBERS_MAX]; /* see group_process.h */
 	unsigned moved_count;
 	/* the address of this server has changed, and another server may have
@@ -61,8 +62,8 @@ struct event_base;
 struct groups;
 
 /*
- * Start the groups that have files on this server.  The host must exist longer
- * than the struct groups.  Return 0 or -errno.
+ * Start the groups that have files on this server.  The host must outlive the
+ * struct groups.  Return 0 or -errno.
  */
 int groups_new(struct event_base *, struct host *,
     const struct groups_options *, struct groups **);
@@ -86,7 +87,7 @@ void groups_stop(struct groups *);
 bool groups_exited(const struct groups *);
 /* Return the number of groups that run here, including the first. */
 uint32_t groups_count(const struct groups *);
-/* Return whether no other group runs here or waits for its start. */
+/* Return whether no other group runs here or is waiting to start. */
 bool groups_unused(const struct groups *);
 /* Send SIGHUP or SIGUSR1 to all processes. */
 void groups_signal(struct groups *, int signal);

@@ -39,7 +39,7 @@ static const char head[] =
 /* ---- writing ----------------------------------------------------------- */
 
 /*
- * Append a text from outside, such as a name or an address, escaped for HTML.
+ * Append an untrusted string, such as a name or an address, escaped for HTML.
  */
 static void
 put_escaped(struct mp_buf *b, struct mp_span s)
@@ -183,7 +183,7 @@ find_member_problems(struct problems *t, const struct mp_map *m)
 	if (!get_bool(m, "in_sync")) {
 		begin_problem(t);
 		/* The lag is unknown while this server cannot connect to the
-		 * other one. */
+		 * member. */
 		if (cause.len > 0)
 			mp_put_fmt(&t->list,
 			    "this server cannot connect to server %" PRIu64
@@ -198,7 +198,7 @@ find_member_problems(struct problems *t, const struct mp_map *m)
 		begin_problem(t);
 		mp_put_fmt(&t->list,
 		    "server %" PRIu64
-		    " responds after %.0f ms: slow network or busy server",
+		    " takes %.0f ms to respond: slow network or busy server",
 		    get_number(m, "id"), trip);
 	}
 }
@@ -238,8 +238,8 @@ starts_with(struct mp_span s, const char *start)
 }
 
 /*
- * Append the link to a server's status page.  If the server listens for HTTP on
- * all addresses, use the host in its address for other servers.
+ * Append the link to a server's status page.  If the server's HTTP address is a
+ * wildcard, take the host from its peer address.
  */
 static void
 put_href(struct mp_buf *b, const struct mp_map *m)
@@ -262,7 +262,7 @@ put_href(struct mp_buf *b, const struct mp_map *m)
 	mp_put_fmt(b, "/\"");
 }
 
-/* Append the number of a server, and its name if that is different. */
+/* Append a server's ID, and its name if the name differs from the ID. */
 static void
 put_server_name(struct mp_buf *b, const struct mp_map *m)
 {

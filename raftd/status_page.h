@@ -13,7 +13,7 @@
 #include "raftctl/wire/mp.h"
 
 /*
- * Values of the counters on the previous page.  The difference from the current
+ * Counter values from the previous page load.  The difference from the current
  * values gives the rates.
  */
 struct page_rates {
@@ -22,7 +22,7 @@ struct page_rates {
 };
 
 struct page_facts {
-	/* results of the methods status and members */
+	/* results of the methods "status" and "members" */
 	struct mp_span status, members;
 	uint64_t disk_free, disk_size; /* bytes; 0: unknown */
 	uint64_t clients, now_ns;

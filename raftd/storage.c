@@ -23,11 +23,12 @@
 
 /*
  * While the log grows, the used and the free space are measured repeatedly.
- * The pause after each measurement is this factor times the duration of the
- * measurement.
+ * After each measurement, pause for its duration multiplied by this factor.
  */
 #define STORAGE_MEASURE_REST 9
-/* After this time without jobs, write a mark to the log. */
+/*
+ * After this time without jobs, write a sync mark to the log, see wal_mark().
+ */
 #define STORAGE_IDLE_NS 20000000
 
 struct storage {
@@ -36,7 +37,7 @@ struct storage {
 	struct wal *wal;
 	void (*done_cb)(struct job *, void *);
 	void *ctx;
-	/* members that only the event thread uses */
+	/* fields that only the event thread uses */
 	struct job_queue fresh; /* jobs that no thread has received yet */
 	uint64_t open;		/* number of jobs that were not returned yet */
 	uint64_t open_apart;	/* number of open jobs for the helper */
@@ -45,13 +46,13 @@ struct storage {
 	pthread_t thread, helper, signal_thread;
 	/* these threads are running */
 	bool has_thread, has_helper, has_signal_thread;
-	uint64_t last_ns; /* duration of the last returned write */
-	/* members that are set before another thread can become the event
+	uint64_t last_ns; /* duration of the last completed write */
+	/* fields that are set before another thread can become the event
 	 * thread */
-	bool (*serve)(void *); /* or NULL */
+	bool (*serve)(void *); /* runs the event loop; can be NULL */
 	void *serve_ctx;
 	sigset_t signals; /* signal mask of storage_new()'s caller */
-	/* members that several threads use, protected by `lock` */
+	/* fields that several threads use, protected by `lock` */
 	pthread_mutex_t lock;
 	pthread_cond_t thread_work;	  /* wakes the storage thread */
 	pthread_cond_t helper_work;	  /* wakes the helper */
@@ -59,12 +60,13 @@ struct storage {
 	struct job_queue todo, done;	  /* jobs for the log; finished jobs */
 	struct job_queue apart;		  /* jobs for the helper */
 	bool busy;			  /* a thread uses the log */
-	bool sleeping;	     /* the storage thread waits for work */
-	bool woken;	     /* efd is readable already */
-	bool stop;	     /* the storage thread and the helper must exit */
-	bool is_over;	     /* serve() has returned true */
-	bool closed;	     /* the signal thread must exit */
-	uint64_t inline_ns;  /* start of jobs on the event thread, or 0 */
+	bool sleeping; /* the storage thread waits for work */
+	bool woken;    /* efd is readable already */
+	bool stop;     /* the storage thread and the helper must exit */
+	bool is_over;  /* serve() has returned true */
+	bool closed;   /* the signal thread must exit */
+	/* when the event thread began its current jobs, or 0 */
+	uint64_t inline_ns;
 	bool is_watched;     /* the storage thread checks inline_ns */
 	uint64_t wrote_ns;   /* end of the last write */
 	bool dirty;	     /* there were writes after the last mark */
@@ -72,16 +74,17 @@ struct storage {
 	uint64_t measure_ns; /* time of the next automatic measurement */
 	/* state of the next segment of the log */
 	bool has_segment;    /* the helper owns the segment */
-	bool is_preparing;   /* the helper works on the segment now */
+	bool is_preparing;   /* the helper is working on the segment */
 	bool is_prepared;    /* the helper has finished the segment */
 	bool helper_awaited; /* a thread waits until is_preparing is false */
-	bool is_pausing;     /* the helper pauses, and resumes by itself */
+	/* the helper is in a timed pause and needs no wake-up */
+	bool is_pausing;
 	struct storage_stat stat;
 };
 
 /*
- * Move up to JOB_JOBS_MAX jobs from the queue to the array.  Return their
- * number.
+ * Move up to JOB_JOBS_MAX jobs from the queue to the array.  Return how many
+ * were moved.
  */
 static size_t
 take_jobs(struct job_queue *q, struct job **jobs)
@@ -97,8 +100,8 @@ take_jobs(struct job_queue *q, struct job **jobs)
 }
 
 /*
- * Run the jobs together, and store the total duration in the member `sync_ns`
- * of each write job.  Return true if there were write jobs.
+ * Run the jobs together, and store the total duration in the field `sync_ns` of
+ * each write job.  Return true if there were write jobs.
  */
 static bool
 run_timed(struct wal *wal, struct job **jobs, size_t n)
@@ -140,8 +143,8 @@ log_len(struct job **jobs, size_t n)
 }
 
 /*
- * Return whether the jobs need the next segment while the helper works on it.
- * Call this only while no thread uses the log.
+ * Return whether the jobs need the next segment while the helper is still
+ * preparing it.  Call this only while no thread uses the log.
  */
 static bool
 must_wait(const struct storage *s, uint64_t len)
@@ -150,7 +153,7 @@ must_wait(const struct storage *s, uint64_t len)
 }
 
 /*
- * Take the next segment from the helper, unless the helper works on it now.
+ * Take the next segment from the helper, unless the helper is working on it.
  * Return true if the segment was taken.
  */
 static bool
@@ -173,9 +176,9 @@ return_next_segment(struct storage *s)
 
 /*
  * Run jobs that use the log.  The caller has set `busy`.  If the helper owns
- * the next segment but does not work on it now, take the segment away while the
- * jobs run.  Afterwards, let the helper continue with it, or prepare another
- * segment.
+ * the next segment but is not working on it, take the segment back while the
+ * jobs run.  Afterwards, have the helper resume that segment or start a new
+ * one.
  */
 static void
 run_with_log(struct storage *s, struct job **jobs, size_t n)
@@ -248,8 +251,8 @@ write_mark(struct storage *s)
 }
 
 /*
- * Wait for jobs.  Wake up earlier if it is time to check the event thread or to
- * write a mark.
+ * Wait for jobs.  Also wake up when it is time to check whether the event
+ * thread is blocked, or to write a mark.
  */
 static void
 sleep_for_work(struct storage *s)
@@ -273,8 +276,8 @@ sleep_for_work(struct storage *s)
 /* ---- change of the event thread ---------------------------------------- */
 
 /*
- * Receive the signals.  Any other thread may be blocked by a disk that hangs.
- * If such a thread received the signals, they could not stop the server.
+ * Receive signals on a dedicated thread.  Any other thread can block on a hung
+ * disk, and a signal delivered to a blocked thread could not stop the server.
  */
 static void *
 signal_main(void *arg)
@@ -289,7 +292,10 @@ signal_main(void *arg)
 	return NULL;
 }
 
-/* Run the event loop until the server stops or another thread continues it. */
+/*
+ * Run the event loop until the server stops or another thread takes over the
+ * loop.
+ */
 static void
 run_event_loop(struct storage *s)
 {
@@ -435,7 +441,7 @@ pause_helper(struct storage *s, uint64_t ns)
 
 /*
  * Prepare a piece of the next segment, and update the free space immediately.
- * The next measurement can take so long that the log fills the disk meanwhile.
+ * The log could fill the disk before the next full measurement is done.
  */
 static void
 prepare_segment(struct storage *s)
@@ -599,7 +605,8 @@ storage_new(struct event_base *base, const char *dir, enum conf_storage mode,
 	s->has_signal_thread =
 	    thread_start(&s->signal_thread, signal_main, s) == 0;
 	/* If the signal thread did not start, let this thread receive the
-	 * signals.  They are then not handled while the disk hangs. */
+	 * signals.  In that case, signals are not handled while the disk
+	 * hangs. */
 	if (!s->has_signal_thread)
 		(void)pthread_sigmask(SIG_SETMASK, &s->signals, NULL);
 	*out = s;
@@ -687,8 +694,9 @@ reserve_log(struct storage *s, struct job **jobs, size_t n)
 	s->busy = true;
 	if (s->serve != NULL)
 		s->inline_ns = boot_ns();
-	/* Wake the storage thread only for the first batch.  From then on, it
-	 * checks the event thread at intervals. */
+	/* Wake the storage thread only for the first batch.  From then on, the
+	 * storage thread periodically checks whether the event thread is
+	 * blocked. */
 	if (!s->is_watched && s->sleeping)
 		pthread_cond_signal(&s->thread_work);
 	s->is_watched = true;

@@ -2,25 +2,25 @@
  * storage.h - run the storage jobs of the host: on a separate thread, or on the
  * event thread if that is cheaper than two wake-ups.
  *
- * The server continues even if the disk hangs while the event thread uses it.
- * If jobs on the event thread take longer than STORAGE_PATIENCE_NS, the two
- * threads exchange their roles: the storage thread continues the event loop,
- * and the blocked thread becomes the storage thread.  (Go's scheduler does the
- * same with a thread that stays in a system call.)
+ * The server keeps running even if the event thread blocks on a hung disk.  If
+ * jobs on the event thread take longer than STORAGE_PATIENCE_NS, the two
+ * threads swap roles: the storage thread takes over the event loop, and the
+ * blocked thread becomes the storage thread.  (Go's scheduler does the same
+ * with a thread that stays in a system call.)
  *
  * In one turn, the event thread submits any number of jobs.  storage_kick()
  * passes them to the storage thread together, with at most one wake-up.  The
  * storage thread runs all waiting jobs in one job_run(), with one write and one
  * sync.  Then it returns the jobs together, with at most one wake-up.  When the
- * storage thread becomes idle, it writes a mark to the log, which confirms the
- * last sync.
+ * storage thread becomes idle, it appends a mark to the log to record that the
+ * last batch is synced.
  *
  * A third thread, the helper, does work that would delay writes.  It prepares
  * the next segment, and runs jobs that do not use the log (job_is_apart), such
  * as pieces of snapshots.
  *
  * Invariants: jobs that use the log are returned in the order of submission.
- * Only one thread at a time uses the log; meanwhile, `busy` is set.
+ * Only one thread at a time uses the log, and sets `busy` while it does.
  *
  * Limits: the host submits at most JOB_JOBS_MAX jobs.
  */
@@ -34,8 +34,8 @@
 #include "raftd/host/disk/job.h"
 
 /*
- * With storage = auto, the event thread writes a batch of up to this length
- * itself if no other job is open.
+ * With storage = auto, the event thread does a write itself if the batch has at
+ * most this many bytes and no other job is pending.
  */
 #define STORAGE_INLINE_BYTES_MAX 16384
 /*
@@ -45,7 +45,8 @@
 #define STORAGE_INLINE_NS_MAX 2000000
 /*
  * If the event thread is blocked for this time, the storage thread replaces it.
- * This can take twice as long, because the storage thread checks at intervals.
+ * The takeover can take up to twice this time, because the storage thread
+ * checks only periodically.
  */
 #define STORAGE_PATIENCE_NS 5000000
 
@@ -54,9 +55,9 @@ struct storage;
 
 struct storage_stat {
 	uint64_t jobs, runs; /* number of jobs, and of calls of job_run() */
-	uint64_t in_place;   /* number of these calls on the event thread */
+	uint64_t in_place;   /* job_run() calls made on the event thread */
 	uint64_t wakes_thread, wakes_event;
-	uint64_t replaced; /* how often the threads exchanged their roles */
+	uint64_t replaced; /* how often the threads swapped roles */
 	uint64_t marks, prepares;
 	/* Values of the last measurement; 0: not measured yet.
 	 * storage_measure() starts a measurement, and the helper repeats it
@@ -75,21 +76,22 @@ struct storage_stat {
  */
 int storage_new(struct event_base *, const char *dir, enum conf_storage,
     void (*done_cb)(struct job *, void *ctx), void *ctx, struct storage **);
-/* Start to run jobs.  The log must be open. */
+/* Start running jobs.  The log must be open. */
 int storage_start(struct storage *, struct wal *);
 void storage_submit(struct storage *, struct job *);
 /*
- * Pass the submitted jobs to the storage thread, and return false.  If the
- * event thread should run the jobs itself, do not pass them, and return true.
+ * Decide which thread runs the submitted jobs.  Either pass them to the storage
+ * thread and return false, or leave them to the event thread and return true.
  *
- * If the result is true, the caller must first send the messages that other
- * servers wait for, and then call storage_run_inline().  `quiet` means that few
- * requests arrive, so that few of them wait while the event thread runs jobs.
+ * In the second case, the caller must first send the messages that other
+ * servers wait for, and then call storage_run_inline().  `quiet` means that the
+ * request rate is low, so running jobs on the event thread delays few requests.
  */
 bool storage_kick(struct storage *, bool quiet);
 enum storage_result {
-	STORAGE_DONE,	  /* the jobs were returned */
-	STORAGE_LATER,	  /* log in use: the storage thread runs the jobs */
+	STORAGE_DONE, /* the jobs ran and were passed to done_cb */
+	/* the log is in use, so the storage thread will run the jobs */
+	STORAGE_LATER,
 	STORAGE_REPLACED, /* this thread is no longer the event thread */
 };
 enum storage_result storage_run_inline(struct storage *);
@@ -109,9 +111,9 @@ void storage_stat(struct storage *, struct storage_stat *);
  */
 void storage_measure(struct storage *);
 /*
- * Finish the jobs that a thread has received, and wait until the threads exit.
- * Then return all jobs, including those that never ran.  The argument can be
- * NULL.
+ * Finish the jobs that were already passed to a thread, and wait until the
+ * threads exit.  Then return all jobs, including those that never ran.  The
+ * argument can be NULL.
  */
 void storage_free(struct storage *);
 

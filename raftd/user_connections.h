@@ -1,8 +1,8 @@
 /*
  * user_connections.h - count the connections of each user.
  *
- * Over a Unix socket, a user is a user ID of this machine.  Over TCP, a user is
- * the machine that the client runs on.
+ * Over a Unix socket, users are identified by their user ID.  Over TCP, all
+ * clients on the same machine count as one user.
  *
  * Threads: the event thread.
  */
@@ -44,7 +44,7 @@ struct user *users_add(struct users *, const char *name);
 void users_remove(struct users *, struct user *); /* the user can be NULL */
 const char *users_get_name(
     const struct user *); /* see users_name_of_socket() */
-/* Return a number that is unique for each user, and never 0. */
+/* Return the user's unique number, which is never 0. */
 uint64_t users_get_number(const struct user *);
 
 #endif
