@@ -31,9 +31,8 @@
  * An older group that existed before this server started must have files here.
  * If they are missing, they were lost.  For a younger group, there is another
  * explanation: all members may have stopped before the new group had any files.
- * The age depends on the clock of the client that created the group, because no
- * other clock recorded the creation.  If that clock was wrong, the group does
- * not start.
+ * The creation time comes from the clock of one server; an older raftctl uses
+ * its own clock.  If that clock was wrong, such a group does not start.
  */
 #define LOST_MS 600000
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "raftctl/command/group_commands.h"
 #include "raftctl/command/query_members.h"
+#include "raftctl/wire/clock.h"
 #include "raftctl/wire/units.h"
 
 /* default number of replicas of a new group, if there are enough servers */
@@ -71,16 +71,29 @@ choose_servers(struct cli *cli, struct placement *p, const struct group_args *a,
 	return -1;
 }
 
+/*
+ * Read a server's clock.  Servers compare the creation time of a group with
+ * their own clocks, and the clock of this machine may be wrong.  Return a
+ * negative number on success, else the exit status.
+ */
+static int
+read_server_time(struct cli *cli, uint64_t *ms)
+{
+	int status = -1;
+	json_t *j = cli_call_object(cli, "status", &status);
+	json_int_t reported = json_integer_value(json_object_get(j, "time_ms"));
+
+	*ms = reported > 0 ? (uint64_t)reported : wall_ms();
+	json_decref(j);
+	return status;
+}
+
 static void
 fill_record(const struct placement *p, const bool has[MEMBERS_MAX],
     const char *name, struct registry_group *g)
 {
-	struct timespec ts;
-
 	memset(g, 0, sizeof(*g));
 	(void)snprintf(g->name, sizeof(g->name), "%s", name);
-	(void)clock_gettime(CLOCK_REALTIME, &ts);
-	g->born = (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
 	for (unsigned i = 0; i < p->servers.count; i++) {
 		if (!has[i])
 			continue;
@@ -264,7 +277,7 @@ try_add_group(struct cli *cli, const struct group_args *a, const char *name,
 {
 	bool has[MEMBERS_MAX] = {false};
 	struct placement p;
-	uint64_t number;
+	uint64_t number, now_ms = 0;
 	int r = -1;
 
 	cli->status = placement_load(cli, &p);
@@ -276,8 +289,11 @@ try_add_group(struct cli *cli, const struct group_args *a, const char *name,
 		cli->status = choose_servers(cli, &p, a, has);
 	if (cli->status < 0 && a->streams)
 		cli->status = wait_for_level(cli);
+	if (cli->status < 0)
+		cli->status = read_server_time(cli, &now_ms);
 	if (cli->status < 0) {
 		fill_record(&p, has, name, g);
+		g->born = now_ms;
 		g->streams = a->streams;
 		r = a->dry_run ? 0
 			       : placement_assign_number(cli, &p, g, &number);

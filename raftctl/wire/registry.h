@@ -13,11 +13,10 @@
  *				stream group, which older servers ignore
  *
  * The record contains the first members.  Later changes are stored only in the
- * group itself.  BORN is the creation time in ms, by the clock of the client
- * that created the group.  BORN distinguishes the group from an older group
- * with the same name and number.  Such a group can remain from an earlier
- * cluster, or from the time before the registry was lost.  Do not compute the
- * age of a group from BORN.
+ * group itself.  BORN is the creation time in ms, by the clock of a server;
+ * an older raftctl uses its own clock.  BORN distinguishes the group from an
+ * older group with the same name and number.  Such a group can remain from an
+ * earlier cluster, or from the time before the registry was lost.
  *
  * Documented in raftkit-groups(7).
  */

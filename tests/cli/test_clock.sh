@@ -53,6 +53,25 @@ is "tail --from uses the clock of the server" "$(slow raftctl -g logs tail \
 ok "a client with a slow clock adds a group" slow raftctl -t 20s group add slow
 ok "a group that was added with a slow clock accepts writes" \
     raftctl -t 10s -g slow put k v
+# Without files, the server looks as if it had stopped before it created them.
+id=$(slow raftctl -t 20s group add young)
+raftlab stop 1
+rm -r "$RAFT_LAB/1/groups/${id:?}"
+raftlab start 1
+ok "a group from a client with a slow clock starts after an early restart" \
+    raftctl -t 10s -g young put k v
+# An older raftctl writes the time of its own clock into the record.
+python=$(find_python msgpack)
+check="a new group starts even if its record has a wrong time"
+if [ -n "$python" ]; then
+	address=$(raftctl members -j | jq -r .address)
+	"$python" "$top/tests/cli/rpc.py" "$(client_of 1)" call put \
+	    "[\"raftkit/groups/77\", \"old 1234567890123 1=$address\"]" \
+	    >/dev/null
+	ok "$check" wait_for 10 raftctl -t 2s -g old put k v
+else
+	skip "$check" "python3-msgpack is missing"
+fi
 
 raftctl compact >/dev/null
 write last
