@@ -13,10 +13,15 @@
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/archive_view.h"
 #include "raftwal/identity.h"
+#include "raftwal/scan.h"
 
 #define SNAPSHOTS_MAX 4096 /* maximum number of snapshots per group */
 #define MINUTE 60
-#define REACHED 1 /* return value that stops a replay */
+#define REACHED 1	  /* return value that stops a replay */
+#define CANDIDATES_MAX 5  /* number of candidates that fit into a warning */
+#define PRECISION_MS 1000 /* precision of the time of an entry */
+/* A time is in the future if it is this far ahead of the local clock. */
+#define FUTURE_MS 60000
 
 /* ---- parsing ----------------------------------------------------------- */
 
@@ -307,19 +312,75 @@ report_oldest(const struct snap_meta *since, struct errtext *et)
 
 /* ---- times ------------------------------------------------------------- */
 
-/* A search for the last entry that is not later than a given time. */
+/*
+ * A search for the last entry up to a given time.
+ *
+ * An entry matches if its time is not after the given time.  A candidate is the
+ * last of consecutive matching entries.  If a clock was set back, there can be
+ * several candidates.  The log does not show which clock was wrong, so the
+ * search selects the first candidate.  Only entries with a time in the future
+ * are known to be wrong, and the search continues after them.
+ */
 struct search {
-	uint64_t to;	/* the time, in ms since 1970 */
-	uint64_t until; /* ignore entries after this index */
-	uint64_t index; /* index of the entry; 0: not found yet */
-	bool is_beyond; /* a later entry was seen */
+	uint64_t to;	 /* the given time, in ms since 1970 */
+	uint64_t future; /* times after this one are wrong */
+	uint64_t last;	 /* index of the last entry that was checked */
+	uint64_t until;	 /* stop reading the log at this index */
+
+	uint64_t index, time; /* the selected entry; index 0: none */
+	bool is_final;	      /* no further entry can be selected */
+	bool is_after;	      /* the last entry did not match */
+	uint64_t candidate[CANDIDATES_MAX];
+	uint64_t count; /* number of candidates; can exceed CANDIDATES_MAX */
+
+	/* reason why the entries after the selected entry are unreadable */
+	int gap;
+	struct errtext gap_text;
+
 	/* Wall clock minus stamp, modulo 2^64.  `ahead` is the current value.
-	 * `first` is the value of the first clock in the log, and also applies
-	 * to all entries before it. */
+	 * `first` applies to all entries before the first clock in the log. */
 	uint64_t ahead, first;
 	bool is_noted; /* a clock was read from the log */
 	bool again;    /* repeat the search, because `first` has changed */
 };
+
+static void
+check_time(struct search *s, uint64_t index, uint64_t time)
+{
+	if (time > s->to) {
+		s->is_after = true;
+		s->is_final |= time <= s->future;
+		return;
+	}
+	/* After entries from the future, a correct clock cannot be behind the
+	 * selected entry. */
+	s->is_final |= s->is_after && time < s->time;
+	if (s->is_after || s->count == 0)
+		s->count++;
+	if (s->count <= CANDIDATES_MAX)
+		s->candidate[s->count - 1] = index;
+	s->is_after = false;
+	if (!s->is_final) {
+		s->index = index;
+		s->time = time;
+		s->gap = 0;
+	}
+}
+
+/*
+ * Use a new difference between wall clock and stamp.  The first clock also
+ * dates all earlier entries, but never before their stamps: it may be slow.
+ */
+static void
+set_clock(struct search *s, uint64_t ahead)
+{
+	if (!s->is_noted && s->first == 0 && (int64_t)ahead > 0) {
+		s->first = ahead;
+		s->again = true;
+	}
+	s->ahead = ahead;
+	s->is_noted = true;
+}
 
 static int
 check_entry_time(const struct record *r, void *ctx)
@@ -329,108 +390,175 @@ check_entry_time(const struct record *r, void *ctx)
 	struct search *s = ctx;
 	uint64_t wall_ms;
 
-	if (snaptool_signal != 0 || r->index > s->until)
-		return REACHED;
 	if (r->kind == RECORD_COMMAND && mp_read_bytes(&cur, &c.method) == 0)
 		c.params = mp_span(cur.p, (size_t)(cur.end - cur.p));
-	if (fsm_read_clock(&c, &wall_ms)) {
-		s->ahead = wall_ms - r->stamp;
-		s->again = !s->is_noted && s->ahead != s->first;
-		if (s->again) {
-			s->first = s->ahead;
-			return REACHED;
-		}
-		s->is_noted = true;
-	}
-	if (r->stamp == 0 || r->stamp + s->ahead <= s->to)
-		s->index = r->index;
-	else
-		s->is_beyond = true;
-	return 0;
+	if (fsm_read_clock(&c, &wall_ms))
+		set_clock(s, wall_ms - r->stamp);
+	/* The first entry of a cluster and the entries of a recovery have no
+	 * stamp.  Only a matching successor selects the entries of a recovery.
+	 * After them, the stamps start again at the wall clock. */
+	if (r->stamp != 0)
+		check_time(s, r->index, r->stamp + s->ahead);
+	else if (r->index == 1)
+		check_time(s, r->index, 0);
+	else if (s->is_noted)
+		s->ahead = 0;
+	s->last = r->index;
+	return snaptool_signal != 0 || s->again || r->index >= s->until
+		   ? REACHED
+		   : 0;
 }
 
-/* Return the wall time minus the stamp of a snapshot, modulo 2^64. */
-static uint64_t
-ahead_at(const struct snap_meta *m, const struct search *s)
+/* Check the entries up to index `until`.  Return true if all were readable. */
+static bool
+search_entries(
+    struct archive_view *past, uint32_t group, uint64_t until, struct search *s)
 {
-	return m->level < FSM_LEVEL_CLOCK ? s->first : m->created_ms - m->stamp;
-}
-
-/*
- * Search the entries after a snapshot.  If m->index is 0, search all entries.
- */
-static int
-search_after(struct archive_view *past, const struct snap_meta *m,
-    struct search *s, uint32_t group, struct errtext *et)
-{
+	struct errtext why = {""};
 	int error;
 
-	s->is_noted = m->level >= FSM_LEVEL_CLOCK;
-	s->ahead = ahead_at(m, s);
-	s->is_beyond = m->index != 0 && m->stamp + s->ahead > s->to;
-	if (m->index != 0 && !s->is_beyond)
-		s->index = m->index;
+	s->until = until;
 	error = archive_view_replay(
-	    past, group, m->index + 1, check_entry_time, s, et);
-	if (error < 0 && !s->is_beyond)
-		return error;
-	if (et != NULL)
-		et->text[0] = '\0';
-	if (error == 0 && s->until == UINT64_MAX && past->open_index != 0 &&
-	    past->open_stamp + s->ahead <= s->to)
-		(void)errtext(et, 0,
-		    "omitted the entries from index %llu on, because it is not "
-		    "known whether they are committed",
-		    (unsigned long long)past->open_index);
-	return 0;
+	    past, group, s->last + 1, check_entry_time, s, &why);
+	if (error < 0 && !s->is_final && !s->is_after) {
+		s->gap = error;
+		s->gap_text = why;
+	}
+	return error >= 0;
+}
+
+/* Check the time of a snapshot instead of the entries before it. */
+static void
+check_snapshot_time(struct search *s, const struct snap_meta *m)
+{
+	uint64_t by_old_clock = m->stamp + s->ahead;
+
+	if (m->level >= FSM_LEVEL_CLOCK) {
+		/* If the snapshot is behind the previous clock, this clock was
+		 * set back in an entry that the search has not read. */
+		if (by_old_clock > m->created_ms + PRECISION_MS &&
+		    by_old_clock > s->to && by_old_clock <= s->future)
+			s->is_after = s->is_final = true;
+		set_clock(s, m->created_ms - m->stamp);
+	}
+	check_time(s, m->index, m->stamp + s->ahead);
+	s->last = m->index;
+}
+
+/* Return true if the log has been truncated, so that entry 1 is missing. */
+static bool
+is_truncated(struct archive_view *past, uint32_t group)
+{
+	struct disk view = archive_view_disk(past);
+	uint64_t index = 0;
+	struct scan scan;
+
+	if (scan_init(&scan, &view, NULL) < 0)
+		return false;
+	if (scan.count > 0)
+		(void)archive_view_first(
+		    past, group, scan.segments[0].number, &index);
+	scan_release(&scan);
+	return index > 1;
 }
 
 /*
- * First, search the entries after the newest snapshot.  If all of these entries
- * are later than the given time, search the entries after the newest snapshot
- * that is not later than this time.
- *
- * The order matters if a clock was wrong and was then set back: entries and
- * snapshots can then look later than their successors.
+ * Return true if the search can skip the entries between two snapshots.  This
+ * requires the same leader and the same clock in both snapshots, and the given
+ * time must not be between them.
+ */
+static bool
+can_skip(const struct search *s, const struct snap_meta *older,
+    const struct snap_meta *newer)
+{
+	return older->term == newer->term && older->level == newer->level &&
+	       older->created_ms - older->stamp ==
+		   newer->created_ms - newer->stamp &&
+	       (s->is_after || newer->stamp + s->ahead <= s->to);
+}
+
+/*
+ * Search all snapshots and entries, oldest first.  Set *oldest to the oldest
+ * snapshot, if there is one.
  */
 static int
 search_log(struct archive_view *past, uint32_t group, struct search *s,
-    struct errtext *et)
+    struct snap_meta *oldest, struct errtext *et)
 {
 	struct snap_file *file = calloc(SNAPSHOTS_MAX, sizeof(*file));
 	struct disk view = archive_view_disk(past);
 	int n = file != NULL ? snap_list(&view, group, file, SNAPSHOTS_MAX)
 			     : -ENOMEM;
 	int error = n < 0 ? errtext(et, n, "cannot list the snapshots") : 0;
-	struct snap_meta m = {0}, since = {0};
-	struct snap_sum sum;
+	struct snap_meta m, older = {0};
 
-	s->index = 0;
-	s->until = UINT64_MAX;
-	s->again = false;
-	for (int i = 0; i < n && error == 0 && s->index == 0 && !s->again;
-	     i++) {
-		error = snap_peek(&view, file[i].path, &m, &sum, et);
-		if (error == -EBADMSG || error == -ENOENT) {
-			error = 0;
+	while (n-- > 0 && error == 0 && !s->again && snaptool_signal == 0) {
+		struct errtext why = {""};
+		struct snap_sum sum;
+		int peeked = snap_peek(&view, file[n].path, &m, &sum, &why);
+
+		if (peeked < 0 && peeked != -EBADMSG && peeked != -ENOENT)
+			error = errtext(et, peeked, "%s", why.text);
+		if (peeked < 0 || m.index <= s->last)
 			continue;
-		}
-		if (error == 0 && (s->until == UINT64_MAX ||
-				      m.stamp + ahead_at(&m, s) <= s->to))
-			error = search_after(past, &m, s, group, et);
-		s->until = m.index;
-		since = m;
+		if (older.index == 0)
+			*oldest = m;
+		if (older.index == 0 ? !is_truncated(past, group)
+				     : !can_skip(s, &older, &m))
+			(void)search_entries(past, group, m.index, s);
+		if (s->last < m.index && !s->again)
+			check_snapshot_time(s, &m);
+		older = m;
 	}
 	free(file);
-	if (error < 0 || s->index != 0 || s->again)
+	if (error < 0 || s->again)
 		return error;
-	m = (struct snap_meta){0};
-	error = search_after(past, &m, s, group, et);
-	if (since.index != 0 && (error == -EBADMSG || error == -ENOENT)) {
-		report_oldest(&since, et);
-		error = -ENOENT;
+	if (!search_entries(past, group, UINT64_MAX, s))
+		past->open_index = 0;
+	return 0;
+}
+
+/* Append a remark to the text in `et`. */
+static void
+add_remark(struct errtext *et, const char *separator, const char *remark)
+{
+	size_t len = et != NULL ? strlen(et->text) : 0;
+
+	if (et != NULL)
+		(void)snprintf(et->text + len, sizeof(et->text) - len, "%s%s",
+		    len > 0 ? separator : "", remark);
+}
+
+/* Name the candidates, if the search did not select the only one. */
+static void
+report_candidates(const struct search *s, bool is_used, struct errtext *et)
+{
+	const char *separator = " ";
+	struct errtext part;
+
+	if (s->count <= (s->index != 0 ? 1 : 0))
+		return;
+	add_remark(et, "; ", "a clock was set back, so the time is ambiguous:");
+	if (is_used) {
+		(void)errtext(&part, 0, "using --at index:%llu, not",
+		    (unsigned long long)s->index);
+		add_remark(et, " ", part.text);
+	} else {
+		add_remark(et, " ", "see");
 	}
-	return error;
+	for (uint64_t i = 0; i < s->count && i < CANDIDATES_MAX; i++) {
+		if (is_used && s->candidate[i] == s->index)
+			continue;
+		(void)errtext(&part, 0, "--at index:%llu",
+		    (unsigned long long)s->candidate[i]);
+		add_remark(et, separator, part.text);
+		separator = ", ";
+	}
+	if (s->count > CANDIDATES_MAX) {
+		(void)errtext(&part, 0, "(%llu candidates in total)",
+		    (unsigned long long)s->count);
+		add_remark(et, " ", part.text);
+	}
 }
 
 /* Convert a time to the index of the last entry up to that time. */
@@ -439,13 +567,39 @@ find_time(
     struct disk *disk, uint32_t group, struct moment *to, struct errtext *et)
 {
 	struct archive_view past = {.under = *disk, .last = UINT64_MAX};
-	struct search s = {.to = to->n};
-	int error = search_log(&past, group, &s, et);
+	struct search start = {
+	    .to = to->n, .future = state_wall_ms() + FUTURE_MS};
+	struct search s = start;
+	struct snap_meta oldest = {0};
+	int error = search_log(&past, group, &s, &oldest, et);
 
-	if (error == 0 && s.again)
-		error = search_log(&past, group, &s, et);
-	if (error == 0 && snaptool_signal != 0)
-		error = errtext(et, -EINTR, "interrupted");
+	if (error == 0 && s.again) {
+		start.ahead = start.first = s.first;
+		s = start;
+		error = search_log(&past, group, &s, &oldest, et);
+	}
+	if (error < 0)
+		return error;
+	if (snaptool_signal != 0)
+		return errtext(et, -EINTR, "interrupted");
+	if (s.index == 0 && oldest.index != 0) {
+		report_oldest(&oldest, et);
+		error = -ENOENT;
+	} else {
+		error =
+		    errtext(et, s.gap, "%s", s.gap < 0 ? s.gap_text.text : "");
+	}
+	report_candidates(&s, error == 0, et);
+	if (error == 0 && !s.is_final && past.open_index != 0 &&
+	    past.open_stamp + s.ahead <= s.to) {
+		struct errtext omitted;
+
+		(void)errtext(&omitted, 0,
+		    "omitted the entries from index %llu on, because it is not "
+		    "known whether they are committed",
+		    (unsigned long long)past.open_index);
+		add_remark(et, "; ", omitted.text);
+	}
 	*to = (struct moment){MOMENT_INDEX, s.index};
 	return error;
 }

@@ -38,8 +38,8 @@ struct state;
  * directory may be running.
  *
  * After success, the caller must release `s`.  If the error text is not empty,
- * it describes entries that were omitted because they are not known to be
- * committed.
+ * it is a warning: the time is ambiguous, or entries were omitted because they
+ * are not known to be committed.
  *
  * Return -ENOENT if the log ends before the moment, or no longer reaches back
  * to it.  Return -EBADMSG if necessary data is damaged.

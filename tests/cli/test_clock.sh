@@ -1,7 +1,8 @@
 #!/bin/sh
 # test_clock.sh: raftsnap --at and stream records use the correct time of day,
 # even after hours without a server or with a wrong clock.  A client with a
-# wrong clock can read records and add groups.
+# wrong clock can read records and add groups.  If a clock was set back, --at
+# selects the earliest candidate and names the others.
 . "$(dirname "$0")/lib.sh"
 
 if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
@@ -10,7 +11,24 @@ if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
 	exit
 fi
 at() { # MOMENT
-	raftsnap -d "$RAFT_LAB/1" --at "$1" cat config
+	raftsnap -d "$RAFT_LAB/1" --at "$1" cat config 2>"$T/warning"
+}
+candidates() { # print the value of each candidate in the last warning
+	for moment in $(grep -o 'index:[0-9]*' "$T/warning"); do
+		at "$moment"
+		echo
+	done | xargs
+}
+restart() { # ID...
+	for server; do raftlab stop "$server"; done
+	for server; do raftlab start "$server"; done
+}
+# Create a cluster whose log begins an hour ago.
+old_lab() { # ARGUMENT...
+	export LD_PRELOAD="$build/lib/raftkit/faults-clock.so"
+	export FAULTS_CLOCK=-3600000000000,0
+	lab "$@"
+	unset LD_PRELOAD FAULTS_CLOCK
 }
 write() { # VALUE
 	raftctl -t 10s put config "$1"
@@ -26,18 +44,19 @@ is_newest() { # VALUE
 
 # One server runs with several clocks in turn.  Its log looks like two hours
 # without a server, followed by a clock that was set back.
-lab -n 1
-faults clock 1 -1h >/dev/null
+old_lab -n 1
 raftctl -t 30s group add --streams logs >/dev/null
 write "an hour ago"
-faults heal >/dev/null
 faults clock 1 +1h >/dev/null
 write "in an hour"
 faults heal >/dev/null
 write now
 is "--at finds the value of an hour ago" "$(at 30m)" "an hour ago"
+is "--at prints no warning for a time that occurs once" "$(candidates)" ""
 ok "--at finds the newest value after the clock was set back" \
     wait_for 5 is_newest now
+is "--at warns if it includes entries with a time in the future" \
+    "$(candidates)" "now an hour ago"
 is "records have the time at which the server received them" "$(hours)" "-1 1 0"
 is "tail --from selects records by their time" \
     "$(raftctl -g logs tail --from 30m logs | xargs)" \
@@ -81,6 +100,55 @@ is "the header of a snapshot has the correct time" \
     jq '((.created / 1000 - now) / 60 | round) + 0')" 0
 raftlab down
 
+# A leader with a slow clock follows a mistake.
+old_lab -n 1 -- --archive 64M
+raftctl -t 10s put config good
+restart 1
+raftctl -t 10s put config mistake
+faults clock 1 -2h >/dev/null
+raftctl -t 10s put config slow
+faults heal >/dev/null
+raftctl -t 10s put config last
+wait_for 5 is_newest last
+is "--at ignores the later entries of a slow clock" "$(at 30m)" good
+is "--at names all candidates for a time that occurs twice" "$(candidates)" \
+    "good slow"
+faults clock 1 -2h >/dev/null
+for value in slower slowest; do
+	raftctl -t 10s put config $value
+	raftctl snapshot >/dev/null
+done
+is "--at ignores the later snapshots of a slow clock" "$(at 30m)" good
+is "--at finds candidates in snapshots" "$(candidates)" "good slow slowest"
+raftlab stop 1
+mkdir "$T/cut"
+cp -R "$RAFT_LAB/1/identity" "$RAFT_LAB/1/snap" "$RAFT_LAB/1/wal" "$T/cut"
+rm "$T/cut"/wal/*.wal
+must_fail "--at fails if only snapshots of a slow clock remain" 66 \
+    raftsnap -d "$T/cut" --at 90m cat config
+like "the error of --at names the candidate of the slow clock" \
+    "$(cat "$T/err")" "*too early*--at index:*"
+raftlab down
+
+# A recovery follows a mistake.  The entries of a recovery have no stamp.
+old_lab -n 2
+raftctl -t 10s put config good
+restart 1 2
+raftctl -t 10s put config mistake
+wait_for 5 is_newest mistake
+raftlab stop 1
+raftlab stop 2
+raftctl recover plan "$RAFT_LAB/1" >"$T/plan"
+ok "raftwal recovers the cluster from one server" raftwal recover --write \
+    --plan "$T/plan" --confirm "$(jq -r .cluster "$T/plan")" "$RAFT_LAB/1"
+is "--at ignores a later recovery" "$(at 30m)" good
+raftlab start 1
+raftctl -t 10s put config recovered
+ok "--at finds the newest value after a recovery" \
+    wait_for 5 is_newest recovered
+is "a recovery does not make a time ambiguous" "$(candidates)" ""
+raftlab down
+
 # At level 3 servers do not log their clock, like earlier releases.
 RAFT_LEVEL_MAX=3
 export RAFT_LEVEL_MAX
@@ -92,8 +160,7 @@ faults heal >/dev/null
 write "before the upgrade"
 is "at level 3 the time of new records can be an hour behind" "$(hours)" "-1 -1"
 unset RAFT_LEVEL_MAX
-raftlab stop 1
-raftlab start 1
+restart 1
 is_raised() {
 	[ "$(raftctl -t 5s -g "$1" status -j | jq .level)" -ge 4 ]
 }
@@ -105,4 +172,16 @@ write "after the upgrade"
 is "new records have the correct time after an upgrade" "$(hours)" "-1 -1 0"
 ok "--at finds the newest value after an upgrade" \
     wait_for 5 is_newest "after the upgrade"
+raftlab down
+
+# The first clock in the log is slow.
+export RAFT_LEVEL_MAX=3
+old_lab -n 1
+raftctl -t 10s put config "before the upgrade"
+unset RAFT_LEVEL_MAX
+faults clock 1 -3h >/dev/null
+wait_for 20 is_raised 1
+raftctl -t 10s put config slow
+wait_for 5 is_newest slow
+must_fail "a slow clock at an upgrade does not backdate older entries" 1 at 2h
 end
