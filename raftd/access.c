@@ -305,8 +305,9 @@ struct access_grants *
 access_grants_new(
     const struct access *a, const char *who, uint32_t group, const char *name)
 {
+	/* Each rule results in at most three grants, and root has one more. */
 	struct access_grants *g =
-	    malloc(sizeof(*g) + (2 * a->count + 1) * sizeof(g->grant[0]));
+	    malloc(sizeof(*g) + (3 * a->count + 1) * sizeof(g->grant[0]));
 	char number[12];
 
 	if (g == NULL)

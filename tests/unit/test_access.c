@@ -556,6 +556,8 @@ static const struct {
     {"", "", true, false},
     {"# nothing\n\n", "", true, false},
     {"cn:web write\n", "", true, true},
+    /* each of these rules results in the maximum number of grants */
+    {"* backup\n* backup\n* backup\n* backup\n", "", true, false},
     {"uid:0 read\ncn:web write", "", false, true},
     {"user:no-such-user-here write\ncn:web write",
 	"line 1: no such user 'no-such-user-here'", true, true},
