@@ -24,13 +24,13 @@
 /* longest pause before a retry; much shorter than an election */
 #define BACKOFF_MAX_NS (250 * MS)
 /*
- * If the user has no permission to connect, the client gives up after this
- * number of attempts per endpoint.  These attempts take about 250 ms.  They are
- * necessary because raftd gives other users the permission a moment after it
- * has created the socket.
+ * Number of attempts per endpoint before the client gives up on "permission
+ * denied".  The attempts take about 250 ms in total.  The client retries
+ * because raftd grants other users access to its socket shortly after creating
+ * it.
  */
 #define DENIED_ROUNDS 6
-/* largest part of a write's timeout that is reserved for canceling the write */
+/* cancel a write at most this long before its deadline */
 #define LAST_NS_MAX (250 * MS)
 
 uint64_t
@@ -50,8 +50,8 @@ start_timer(struct client_set *set, uint64_t at_ns)
 	uint64_t now = client_now(), us;
 	struct timeval tv;
 
-	/* With a shorter timer, the event loop would spin, because its clock is
-	 * coarse. */
+	/* Wait at least 1 ms.  The event loop has a coarse clock and would spin
+	 * with a shorter timer. */
 	us = at_ns > now + MS ? (at_ns - now + 999) / 1000 : 1000;
 	tv.tv_sec = (time_t)(us / 1000000);
 	tv.tv_usec = (suseconds_t)(us % 1000000);
@@ -104,7 +104,8 @@ random_backoff_ns(struct client_set *set, uint32_t tries)
 
 	if (ns > BACKOFF_MAX_NS)
 		ns = BACKOFF_MAX_NS;
-	/* xorshift: random enough to prevent clients from retrying together */
+	/* xorshift: random enough to prevent clients from retrying in
+	 * lockstep */
 	set->rng ^= set->rng << 13;
 	set->rng ^= set->rng >> 7;
 	set->rng ^= set->rng << 17;
@@ -142,8 +143,9 @@ has_others(const struct client *cl)
 static void
 switch_server(struct client *cl)
 {
-	/* Use the next address only if the addresses belong to several
-	 * servers.  Otherwise, keep the current address, because it works. */
+	/* Advance to the endpoint's next address only if its addresses belong
+	 * to several servers.  Otherwise, keep the address that is known to
+	 * work. */
 	if (endpoint_has_alternatives(&cl->set->endpoints[cl->current]))
 		cl->conns[cl->current].addr++;
 	cl->reconnects |= cl->set->endpoint_count == 1 && has_others(cl);
@@ -245,11 +247,11 @@ call_give_up(struct call *call)
 
 	if (call->maybe_applied) {
 		call_end_unknown(call, NULL,
-		    "request sent, but no server reports the outcome");
+		    "request sent, but no server reported the outcome");
 		return;
 	}
 	/* Report the server's last error for this call, because it is more
-	 * precise than a later failure of a connection. */
+	 * informative than a later connection failure. */
 	if (status != WIRE_OK && status != e.status) {
 		e.status = status;
 		e.message[0] = '\0';
@@ -302,7 +304,7 @@ call_retry(struct call *call, enum wire_status status)
 {
 	call->last_status = (uint8_t)status;
 	/* The server may refuse this call for a long time.  Release the call's
-	 * number, so that the session has room for other calls. */
+	 * sequence number, so that the session has room for other calls. */
 	if (status == WIRE_BUSY && !call->maybe_applied)
 		session_remove_call(call);
 	if (call->flags & CLIENT_ONCE)
@@ -325,7 +327,7 @@ another_server_may_help(enum wire_status status)
 
 /*
  * Record that this attempt may have been applied.  The response to the next
- * attempt will show whether this is true.
+ * attempt will reveal the outcome.
  */
 static void
 call_mark_uncertain(struct call *call)
@@ -409,10 +411,10 @@ call_handle_response(struct call *call, const struct frame *f)
 
 /*
  * Return how long the server of this call can be silent before the client
- * switches to another one.  If the server has responded before, it is probably
- * slow, not dead.  In this case, a write gets more time than a read, because a
- * write waits for disks.  In case all servers are slow, the time doubles after
- * each switch.
+ * switches to another one.  A server that has responded before is probably
+ * slow, not dead.  Such a server gets more time for a write than for a read,
+ * because a write waits for disks.  The limit doubles after each switch,
+ * because all servers may be slow.
  */
 static uint64_t
 silence_limit_ns(const struct call *call, const struct conn *c)
@@ -459,9 +461,9 @@ call_expired(struct call *call)
 	if (call->place != CALL_SENT) {
 		call_give_up(call);
 	} else if (call->flags & CLIENT_READ) {
-		/* If servers have refused this read several times, and only the
-		 * last attempt got no response in time, report the last
-		 * refusal.  It is the better explanation. */
+		/* If a server refused an earlier attempt and the last attempt
+		 * merely ran out of time, report the refusal.  It explains the
+		 * failure better than a timeout. */
 		if (ignored || call->last_status == WIRE_OK ||
 		    call->last_status == WIRE_UNREACHABLE) {
 			call->last_status = WIRE_UNREACHABLE;
@@ -472,7 +474,7 @@ call_expired(struct call *call)
 	} else if (c->written_total < call->out_end && TAILQ_EMPTY(&c->calls)) {
 		/* Close the connection, so that the rest of the request is not
 		 * sent. */
-		conn_abandon(c, "does not accept requests");
+		conn_abandon(c, "the server is not reading requests");
 		call_give_up(call);
 	} else
 		call_end_unknown(
@@ -482,8 +484,8 @@ call_expired(struct call *call)
 }
 
 /*
- * Return the time at which the server of a sent call has been silent for too
- * long.
+ * Return the time at which a sent call counts as stalled if its server stays
+ * silent.
  */
 static uint64_t
 stall_at(const struct call *call)
@@ -511,9 +513,9 @@ next_action_ns(const struct call *call, uint64_t now)
 
 /*
  * Cancel a write that was sent, so that its outcome is known at the deadline.
- * If the server has not begun the write, for example because there is no
- * leader, it responds that the write was not applied.  If the server has begun
- * the write, it sends the normal response.
+ * A server that has not begun the write, for example for lack of a leader,
+ * responds that the write was not applied.  If the server has begun the write,
+ * it sends the normal response.
  */
 static void
 call_cancel(struct call *call, uint64_t wake_ns)
@@ -525,10 +527,10 @@ call_cancel(struct call *call, uint64_t wake_ns)
 }
 
 /*
- * Check whether the server of this call has been silent for too long.  If it
- * has, first cancel the call.  If the server remains silent, switch to the next
- * server.  Repeatable calls move to the next server.  Other writes continue to
- * wait for a response.
+ * Check whether the server of this call has been silent for too long.  If so,
+ * cancel the call first.  If the server still does not respond, switch to the
+ * next server and resend repeatable calls there.  Other writes continue to wait
+ * for a response.
  */
 static void
 call_stalled(struct call *call, uint64_t now)
@@ -612,8 +614,8 @@ client_server_silent(struct client *cl, struct conn *c)
 void
 client_connection_lost(struct client *cl, struct conn *c, enum wire_status why)
 {
-	/* If a server sends an error before its first response, it has not read
-	 * the requests.  It has too many connections, or it is not raftd. */
+	/* If a server's first message is an error, the server has not read the
+	 * requests.  Either it has too many connections, or it is not raftd. */
 	bool refused = !c->has_responded && why != WIRE_UNREACHABLE;
 	struct call *call;
 	bool sent;
@@ -645,7 +647,7 @@ client_refused(struct client *cl, struct conn *c, const struct wire_error *e)
 	    cl, e->status, "%s: %s", c->endpoint->text, e->message);
 	if (wire_status_info(e->status)->retry)
 		/* the server will disconnect, and the client will try the next
-		 * one */
+		 * server */
 		return;
 	/* End only the calls that are queued now.  Their callbacks can queue
 	 * new calls, which the client refuses later. */
@@ -682,8 +684,8 @@ close_idle_conns(struct client *cl)
 }
 
 /*
- * Delay the calls in the list, because all servers have just failed.  End the
- * calls for which waiting does not help.
+ * Delay the calls in the list, because all servers have just failed.  Fail a
+ * call instead if it has CLIENT_ONCE or if access was denied.
  */
 static void
 delay_calls(struct client *cl, struct call_list *list, bool is_denied)
@@ -721,8 +723,7 @@ must_be_held(const struct client *cl, const struct call *call)
 }
 
 /*
- * Move as many held calls to the front of the queue as the session has room
- * for.
+ * Move held calls to the front of the queue while the session has room.
  */
 static void
 requeue_held(struct client *cl)
@@ -1006,8 +1007,8 @@ client_leave(struct client *cl)
 	const struct conn *c = &cl->conns[cl->current];
 
 	switch_server(cl);
-	/* If there is only one server, connect to it again.  Its name, or a
-	 * proxy, may lead to another machine by now, and the old connection
+	/* If there is only one server, connect to it again.  Its host name or a
+	 * proxy may now point to a different machine, and the old connection
 	 * might never be closed. */
 	cl->reconnects |= c == &cl->conns[cl->current] &&
 			  c->state == CONN_OPEN &&

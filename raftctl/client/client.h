@@ -7,26 +7,26 @@
  * another server, it keeps the old connection open until all outstanding
  * responses have arrived.
  *
- * Every call ends exactly once, through its callback, at its deadline or
- * before.  There are three results:
+ * Every call ends exactly once, through its callback, no later than its
+ * deadline.  There are three possible outcomes:
  *	done		WIRE_OK, or a final response of the server
  *	not applied	any other status except WIRE_UNKNOWN
  *	unknown		WIRE_UNKNOWN: a write was sent, but no response came
  *
- * To avoid an unknown outcome, the client sends the notification `cancel`
- * before the deadline of a write.  It does this in the last quarter of the
- * timeout, and at most 250 ms before the deadline.
+ * To avoid an unknown outcome, the client sends a `cancel` notification shortly
+ * before the deadline of a write.  The margin is a quarter of the timeout, but
+ * at most 250 ms.
  *
  * Until the deadline, the client retries each read, and each write that was
- * certainly not applied.  This is certain if the write was never sent, or if
- * the server has refused it.  If another server can help, the client switches
- * to it.
+ * certainly not applied.  A write was certainly not applied if the client never
+ * sent it or the server refused it.  If another server can help, the client
+ * switches to it.
  *
  * The client also retries a write in a session (CLIENT_SESSION) if its outcome
- * is unknown.  Such a write contains the session and a number, so that the
- * servers apply it only once.  Its outcome remains unknown only if no server
- * reports it before the deadline.  Any other write with an unknown outcome is
- * never sent again.
+ * is unknown.  Such a write carries the session name and a sequence number, so
+ * that the servers apply it only once.  The outcome remains unknown only if no
+ * server reports it before the deadline.  Any other write with an unknown
+ * outcome is never sent again.
  *
  * Calls can go to any server: a follower forwards them to the leader.
  *
@@ -52,9 +52,10 @@ struct client;
 struct client_set;
 
 struct client_config {
-	const char *endpoints; /* "host:port,/path": endpoint.h, discover.h */
-	/* name or number of the group; NULL: the group in RAFT_GROUP, or the
-	 * first group */
+	/* list such as "host:port,/path"; see endpoint.h and discover.h */
+	const char *endpoints;
+	/* name or number of the group; if NULL, use RAFT_GROUP, or group 1 if
+	 * RAFT_GROUP is unset */
 	const char *group;
 	/* user on whose behalf the client sends requests, see raftrpc(5); or
 	 * NULL */
@@ -64,28 +65,29 @@ struct client_config {
 	/* timeout of the DNS lookup in discover.h; 0: 2000 ms */
 	uint32_t lookup_ms;
 	uint32_t connect_ms; /* timeout of one attempt to connect; 0: 1000 ms */
-	/* switch servers if this one is silent for this long; 0: 1000 ms */
+	/* switch to another server after this much silence; 0: 1000 ms */
 	uint32_t stall_ms;
 	/* same as stall_ms, but for hello and for reads; 0: use stall_ms */
 	uint32_t greet_ms;
-	/* largest length of a response; 0: limit of the protocol */
+	/* maximum length of a response; 0: the protocol's limit */
 	size_t frame_len_max;
 	/* ask the servers to report the time of each part of a call */
 	bool explain;
-	/* TCP connections use TLS if the environment configures it:
+	/* TCP connections use TLS if the environment configures it; see
 	 * tls_environment.h */
 };
 
 enum client_flags {
 	/* the call changes nothing, so the client can safely repeat it */
 	CLIENT_READ = 1,
-	CLIENT_ONCE = 2, /* no retry after the first failure */
+	CLIENT_ONCE = 2, /* make one attempt; never retry */
 	/* A write in a session.  Its last parameter must be a map of options.
 	 * The client adds the options of the session to this map.  If the
 	 * servers do not support sessions, the client sends the params
 	 * unchanged, and treats the call like any other write. */
 	CLIENT_SESSION = 4,
-	/* A write whose params already contain a session and a number. */
+	/* A write whose params already contain a session name and a sequence
+	 * number. */
 	CLIENT_IDEMPOTENT = 8,
 };
 
@@ -108,7 +110,10 @@ struct client_reply {
 
 typedef void client_cb(const struct client_reply *, void *ctx);
 
-/* Return 0; -EINVAL or -EHOSTUNREACH with a reason for the user; or -ENOMEM. */
+/*
+ * Return 0, -ENOMEM, -EINVAL or -EHOSTUNREACH.  For the last two errors, the
+ * errtext contains a message for the user.
+ */
 int client_set_new(struct event_base *, const struct client_config *,
     struct client_set **, struct errtext *);
 void client_set_free(struct client_set *); /* free its clients first */
@@ -117,7 +122,7 @@ uint32_t client_set_group(const struct client_set *);
 
 /*
  * Return `given`, or the value of RAFT_GROUP if `given` is NULL.  Return NULL
- * if the result is the first group, which clients need not select.
+ * for group 1, because clients use it by default.
  */
 const char *client_group(const char *given);
 
@@ -128,8 +133,8 @@ const char *client_group(const char *given);
  */
 struct client *client_new(struct client_set *, unsigned first);
 /*
- * Return the index of the current server.  Another client that gets it as
- * `first` begins with the same server.
+ * Return the index of the current server.  Pass the index as `first` to start
+ * another client on the same server.
  */
 unsigned client_server(const struct client *);
 /* Free the client.  The callbacks of its pending calls are not called. */
@@ -147,16 +152,16 @@ int client_call(struct client *, const char *method, struct mp_span params,
 size_t client_pending(const struct client *);
 
 /*
- * Receive a notification of the server.  The frame is valid during the
- * callback.  If an open connection is closed, the client runs the callback with
- * NULL, because notifications that are still expected on this connection will
- * not arrive.  The callback must not make calls.
+ * Receive a notification from the server.  The frame is valid during the
+ * callback.  When a connection closes, the client runs the callback with NULL,
+ * because no further notifications will arrive on that connection.  The
+ * callback must not make calls.
  */
 typedef void client_notify_cb(const struct frame *, void *ctx);
 void client_on_notify(struct client *, client_notify_cb *, void *ctx);
 /*
- * Switch to the next server.  If there is only one server, and this server has
- * been silent, connect to it again.
+ * Switch to the next server.  With only one server, reconnect if that server
+ * has been silent for stall_ms.
  */
 void client_leave(struct client *);
 
@@ -177,8 +182,8 @@ struct client_times {
 	uint64_t connecting_ns;
 	/* time before the last attempt: earlier attempts and pauses */
 	uint64_t trying_ns;
-	/* time of each part of the call, as reported by the server: raftrpc(5);
-	 * empty: not received */
+	/* time of each part of the call, as reported by the server, see
+	 * raftrpc(5); empty if no report arrived */
 	struct mp_span spent;
 	/* a server has responded, even if with an error */
 	bool is_answered;
@@ -212,9 +217,9 @@ const struct client_times *client_sync_times(const struct client_sync *);
  * Return the next notification, in order of arrival:
  *	1	*notice is set; the caller releases its two buffers
  *	0	no notification arrived within wait_ms
- *	-EPIPE	all notifications were returned, and a connection was closed
- *		since the last client_sync_reset_lost(), so some may be
- *		missing; or memory ran out
+ *	-EPIPE	the queue is empty, and notifications may have been lost:
+ *		either a connection has closed since the last
+ *		client_sync_reset_lost(), or memory ran out
  */
 int client_sync_next(
     struct client_sync *, uint64_t wait_ms, struct client_notice *);

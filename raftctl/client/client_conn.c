@@ -114,7 +114,7 @@ slots_grow(struct conn *c)
 }
 
 /*
- * Assign a msgid.  Half of the slots stay free, so a free msgid is found soon.
+ * Assign a msgid.  At least half of the slots are free, so the search is short.
  */
 static int
 slot_assign(struct conn *c, struct call *call)
@@ -166,8 +166,7 @@ conn_fail(struct conn *c, enum wire_status status, const char *why)
 		c->written_total = 0;
 		tls_environment_renew(c->client->set->tls);
 	}
-	/* if the server has sent an error, report this error, because `why` is
-	 * less precise */
+	/* Prefer an error from the server to `why`, which is less precise. */
 	if (c->sent_error)
 		status = c->client->last.status;
 	else
@@ -418,8 +417,8 @@ conn_cancel(struct conn *c, const struct call *call)
 }
 
 /*
- * Handle a server that no longer accepts data.  Read its last message first,
- * because it may contain the reason.
+ * Handle a server that no longer accepts data.  First read the server's last
+ * message, which may contain the reason.
  */
 static void
 conn_write_failed(struct conn *c, int err)
@@ -525,7 +524,7 @@ check_group_response(struct conn *c, const struct frame *f)
 
 /*
  * Record whether the server reports the times of calls.  A server that does not
- * know the option omits it from the response.
+ * support the option `explain` omits it from the response to hello.
  */
 static void
 read_explain_support(struct conn *c, const struct frame *f)
@@ -568,9 +567,9 @@ handle_response(struct conn *c, const struct frame *f)
 		session_hello(c->client, f->result);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0)
 		return;
-	/* This error concerns hello, or a malformed request if the msgid is 0.
-	 * After an error for hello, the server still responds to each call.
-	 * After a malformed request, it disconnects. */
+	/* This error is the response to hello or, if the msgid is 0, to a
+	 * malformed request.  After a failed hello, the server still responds
+	 * to each call.  After a malformed request, the server disconnects. */
 	wire_read_error(f->error, &e);
 	c->sent_error = f->msgid == 0;
 	client_set_error(c->client, e.status, "%s: %s: %s", c->endpoint->text,
@@ -604,8 +603,7 @@ static const struct other_service other_services[] = {
 	"the server requires TLS: set RAFT_TLS_CA, RAFT_TLS_CERT and "
 	"RAFT_TLS_KEY",
 	WIRE_UNREACHABLE},
-    {"HTTP/",
-	"this is an HTTP server: use the address in raftd's option --client",
+    {"HTTP/", "this is an HTTP server: use raftd's --client address instead",
 	WIRE_PROTOCOL_ERROR},
     {"", "this is not a raftd server", WIRE_PROTOCOL_ERROR},
 };

@@ -4,9 +4,9 @@
  * A call is in exactly one place:
  *	queued	in client.queue, until a connection is open
  *	held	in client.held, until its session has room for it
- *	waiting	in client.waiting, until its deadline entry wakes it
- *	sent	in conn.calls and conn.slots, until a response, the end of
- *		the connection, or its deadline entry
+ *	waiting	in client.waiting, until the timer call.wake expires
+ *	sent	in conn.calls and conn.slots, until a response arrives, the
+ *		connection closes, or call.wake expires
  */
 #ifndef RAFTCTL_CLIENT_CLIENT_INTERNAL_H
 #define RAFTCTL_CLIENT_CLIENT_INTERNAL_H
@@ -32,7 +32,7 @@ enum call_place {
 };
 
 struct call {
-	struct deadline wake; /* next action, at limit_ns or before */
+	struct deadline wake; /* time of the next action; at most limit_ns */
 	uint64_t limit_ns;    /* deadline given by the caller */
 	/* do not send a write after this time */
 	uint64_t last_ns;
@@ -50,8 +50,7 @@ struct call {
 	uint32_t attempts;
 	uint8_t flags;
 	uint8_t place; /* enum call_place */
-	/* number of servers that the client has given up for this call because
-	 * they were silent */
+	/* number of times that this call has moved away from a silent server */
 	uint8_t silent_servers;
 	/* status of the last failed attempt; WIRE_OK: no failure */
 	uint8_t last_status;
@@ -61,8 +60,8 @@ struct call {
 	bool cancelled;
 	bool answered;			/* the last attempt got a response */
 	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
-	/* `seq` is the number of the call in the session `epoch`.  `since` is
-	 * the start of this session. */
+	/* `epoch` identifies the call's session, and `since` is the start time
+	 * of that session.  `seq` is the call's sequence number. */
 	uint64_t seq, since;
 	uint32_t epoch;
 	size_t len;
@@ -71,7 +70,8 @@ struct call {
 TAILQ_HEAD(call_list, call);
 
 enum session_state {
-	SESSION_WANTED, /* waiting for hello, which returns the start time */
+	/* waiting for the session's start time, which hello returns */
+	SESSION_WANTED,
 	SESSION_READY,
 	SESSION_NONE, /* the servers do not support sessions */
 };
@@ -93,7 +93,8 @@ struct conn {
 	bool sent_error; /* the server has sent an error and will disconnect */
 	/* the server has responded to hello or to a call */
 	bool has_responded;
-	/* the connection uses TLS, and the server can refuse our certificate */
+	/* the connection uses TLS, so the server might reject our
+	 * certificate */
 	bool uses_tls;
 	bool explains; /* the server reports the times of calls */
 	/* times at which connecting began and the first response arrived */
@@ -106,8 +107,8 @@ struct conn {
 	struct frame_reader reader;
 	struct mp_buf out; /* out.data[out_sent..len) is unsent */
 	size_t out_sent;
-	uint64_t out_total;	/* bytes ever appended to out */
-	uint64_t written_total; /* bytes ever accepted by the kernel */
+	uint64_t out_total;	/* total bytes appended to `out` */
+	uint64_t written_total; /* total bytes written to the socket */
 	uint64_t received_ns;
 	uint32_t next_msgid;
 	uint32_t hello_msgid;
@@ -132,14 +133,14 @@ struct client {
 	/* number of attempts in a row that failed with EACCES */
 	unsigned denied;
 	uint64_t connect_after_ns;
-	/* last failure, reported by calls that give up */
+	/* most recent failure; a call that gives up reports this error */
 	struct wire_error last;
 	client_notify_cb *notify; /* or NULL */
 	void *notify_ctx;
 	/* session: client_session.c */
 	enum session_state session_state;
 	char session_base[20], session_name[32];
-	/* epoch that session_name contains, unless session_name is empty */
+	/* epoch for which session_name was built, if session_name is set */
 	uint32_t named_epoch;
 	uint32_t epoch; /* epoch of the current session */
 	uint64_t since; /* start of this session, in replicated time */
@@ -162,7 +163,7 @@ struct client_set {
 	struct event timer, flush;
 	uint64_t timer_ns; /* expiry of the timer; UINT64_MAX: not armed */
 	struct deadlines deadlines;
-	size_t deadline_users; /* number of deadlines with reserved room */
+	size_t deadline_users; /* number of reserved slots in `deadlines` */
 	unsigned client_count;
 	struct client_list scheduled;
 	uint64_t rng;
@@ -179,13 +180,13 @@ __attribute__((format(printf, 3, 4))) void client_set_error(
     struct client *, enum wire_status, const char *fmt, ...);
 void client_server_failed(struct client *, struct conn *);
 /*
- * Switch to the next server, because this one has sent nothing for greet_ns.
- * Calls that wait for its response to hello go to the next server.
+ * Switch to the next server, because this server has not responded to hello
+ * within greet_ns.  The queued calls move to the next server.
  */
 void client_server_silent(struct client *, struct conn *);
 /*
- * Handle a server that does not serve our group.  If the error is final, fail
- * the queued calls; otherwise, they go to the next server.
+ * Handle a server that does not serve our group.  If the error is retryable,
+ * the queued calls move to the next server.  Otherwise, they fail.
  */
 void client_refused(struct client *, struct conn *, const struct wire_error *);
 /*
@@ -203,9 +204,9 @@ void session_init(struct client *);
  * error.
  */
 void session_hello(struct client *, struct mp_span result);
-/* If the call can be sent now, assign its number and return true. */
+/* If the call can be sent now, assign its sequence number and return true. */
 bool session_assign_number(struct client *, struct call *);
-/* Return the number of further calls that the session has room for. */
+/* Return how many more calls fit in the session. */
 uint64_t session_free_slots(const struct client *);
 /* Append method and params, with the options of the session. */
 void session_put_call(struct mp_buf *, struct call *);
@@ -223,7 +224,7 @@ void conn_send_hello(struct conn *); /* send hello again */
 void conn_init(struct conn *, struct client *, struct endpoint *);
 void conn_release(struct conn *);
 void conn_open(struct conn *);
-/* Close the connection although a request was sent only in part. */
+/* Close the connection in the middle of sending a request. */
 void conn_abandon(struct conn *, const char *why);
 void conn_close(struct conn *); /* c->calls must be empty */
 /*
@@ -233,8 +234,8 @@ void conn_close(struct conn *); /* c->calls must be empty */
 bool conn_send(struct conn *, struct call *);
 void conn_flush(struct conn *);
 /*
- * Ask the server to cancel a call that it has received but not begun.  This can
- * close the connection and end calls.
+ * Ask the server to cancel a call, unless execution has already begun.  If
+ * sending fails, this function closes the connection and may end calls.
  */
 void conn_cancel(struct conn *, const struct call *);
 void conn_remove_call(struct conn *, struct call *); /* remove a sent call */

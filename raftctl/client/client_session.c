@@ -1,11 +1,11 @@
 /*
  * client_session.c - sessions, which make writes safe to retry.
  *
- * A session has a unique name and a start time, which is the replicated time in
- * the response to hello.  Each call in a session has a number.  It gets this
- * number when it is first sent, and keeps it for all retries.  If the servers
- * have forgotten the session, the client begins another one with the next epoch
- * in its name.
+ * A session has a unique name and a start time.  The start time is the
+ * cluster's replicated time, taken from the response to hello.  Each call in a
+ * session gets a sequence number when it is first sent, and keeps that number
+ * for all retries.  If the servers have forgotten the session, the client
+ * begins a new session with the next epoch in its name.
  */
 #include <assert.h>
 #include <stdio.h>
@@ -16,9 +16,9 @@
 
 #define OPTIONS 4 /* session, seq, ack, since */
 /*
- * Limit for the number of calls from the oldest open call to the newest.  The
- * servers remember the outcomes of this number of calls per session, see
- * raftrpc(5).  With more calls, they would forget the oldest outcome.
+ * Maximum span of sequence numbers from the oldest pending call to the newest.
+ * The servers remember this many outcomes per session, see raftrpc(5).  With a
+ * larger span, they would forget the outcome of the oldest call.
  */
 #define OPEN_MAX 1024
 

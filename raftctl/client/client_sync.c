@@ -22,7 +22,7 @@ struct queued {
  */
 struct client_sync {
 	bool explain;
-	/* number of the last call whose times a server has reported */
+	/* msgid of the last call for which a server has reported times */
 	uint64_t explained;
 	struct mp_buf spent;
 	struct client_times times;
@@ -210,7 +210,7 @@ expired_cb(evutil_socket_t fd, short what, void *ctx)
 /*
  * The server measures how long each part of a call takes, and reports these
  * times in a notification after the response.  Wait for the notification with
- * the number `explained_as`, but at most EXPLAIN_MS_MAX.
+ * the number `explained_as`.  Give up after EXPLAIN_MS_MAX.
  */
 static void
 wait_for_explanation(struct client_sync *s, uint64_t explained_as)
@@ -254,7 +254,8 @@ client_sync_call(struct client_sync *s, const char *method,
 	}
 	while (!w.done)
 		if (event_base_loop(s->base, EVLOOP_ONCE) != 0 && !w.done)
-			abort(); /* cannot happen: the deadline is an event */
+			/* cannot happen: the call's timer is still pending */
+			abort();
 	if (w.explained_as != 0)
 		wait_for_explanation(s, w.explained_as);
 	return a->status;

@@ -1,10 +1,10 @@
 /*
  * deadline.h - many deadlines, one timer.
  *
- * The deadlines are in a binary heap, and each is a member of the object that
- * it belongs to.  Setting a deadline that is later than most is O(1) in
- * practice.  Removing one is O(log n).  Only deadlines_reserve() allocates
- * memory.
+ * The deadlines form a binary heap.  Each deadline is embedded in the object
+ * that it belongs to.  Setting a deadline is O(1) in practice if it is later
+ * than most others.  Removing a deadline is O(log n).  Only deadlines_reserve()
+ * allocates memory.
  */
 #ifndef RAFTCTL_CLIENT_DEADLINE_H
 #define RAFTCTL_CLIENT_DEADLINE_H

@@ -204,8 +204,8 @@ compare_priority(const void *a, const void *b)
 }
 
 /*
- * Choose one of these records at random, by weight, and move it to the front:
- * RFC 2782, page 4.  Records with weight 0 have a small chance.
+ * Choose a record at random, by weight, and move it to the front; see RFC 2782,
+ * page 4.  Even a record with weight 0 has a small chance of being chosen.
  */
 static void
 choose_first(const struct ares_srv_reply **record, size_t count)

@@ -16,10 +16,10 @@
 
 /*
  * Replace each srv: entry of a list by the servers in its SRV records.  Set
- * *out to the new list, which the caller frees, or to NULL if the list has no
- * such entries.  Servers are sorted by priority.  Servers of the same priority
- * are in random order, according to their weights.  Wait at most limit_ms.
- * Return 0, -ENOMEM, or -EHOSTUNREACH with the reason.
+ * *out to the new list, which the caller frees.  If there are no srv: entries,
+ * set *out to NULL.  Servers are sorted by priority.  Servers of the same
+ * priority are in random order, according to their weights.  Wait at most
+ * limit_ms.  Return 0, -ENOMEM, or -EHOSTUNREACH with the reason.
  */
 int discover(
     const char *endpoints, uint32_t limit_ms, char **out, struct errtext *);

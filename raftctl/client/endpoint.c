@@ -25,11 +25,11 @@
 #define RESOLVER_MS 200
 #define DNS_MS_MAX 10000 /* time limit of these DNS queries */
 /*
- * After the start of a lookup, check this number of times for its result.  This
- * is sufficient for a name that the system can resolve without the network.
+ * Number of times to poll for the result right after starting a lookup.  This
+ * is enough for names that the system resolves without the network.
  */
 #define POLLS 10
-#define POLL_NS 200000 /* pause before each of these checks */
+#define POLL_NS 200000 /* pause before each poll */
 
 /*
  * State of a lookup.  Its threads may outlive the endpoint.  One thread calls
@@ -40,7 +40,7 @@ struct lookup {
 	char host[ENDPOINT_TEXT_MAX], port[8];
 	struct timespec begun;
 	bool asks_dns;
-	/* number of users; the last one frees this struct */
+	/* reference count; the last owner frees this struct */
 	atomic_uint owners;
 	atomic_flag found; /* set by the first thread with a result */
 	atomic_bool done;  /* the members below are valid */
@@ -73,9 +73,8 @@ parse_path(struct endpoint *e, const char *path, struct errtext *et)
 		return errtext(et, -EINVAL, "'%s' has no path", e->text);
 	if (strlen(path) >= sizeof(un->sun_path))
 		return errtext(et, -EINVAL,
-		    "'%s' is too long for the path of a socket: limit %zu "
-		    "bytes",
-		    e->text, sizeof(un->sun_path) - 1);
+		    "socket path '%s' is too long: limit %zu bytes", e->text,
+		    sizeof(un->sun_path) - 1);
 	un->sun_family = AF_UNIX;
 	memcpy(un->sun_path, path, strlen(path) + 1);
 	memcpy(e->host, path, strlen(path) + 1);
@@ -302,7 +301,7 @@ start_lookup(struct endpoint *e, struct errtext *et)
 	return 0;
 }
 
-/* Return true if the resolver has taken longer than a normal response needs. */
+/* Return true if the lookup has been running for at least RESOLVER_MS. */
 static bool
 is_slow(const struct lookup *l, const struct timespec *now)
 {
@@ -322,7 +321,7 @@ copy_result(struct endpoint *e, struct errtext *et)
 		    e->host, gai_strerror(l->error));
 	if (l->count == 0)
 		return errtext(et, -EHOSTUNREACH,
-		    "cannot resolve '%s': it has no address", e->host);
+		    "cannot resolve '%s': no address found", e->host);
 	memcpy(e->addr, l->addr, l->count * sizeof(l->addr[0]));
 	e->count = l->count;
 	return 0;

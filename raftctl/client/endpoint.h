@@ -4,8 +4,8 @@
  *	unix:/path	/path	host:port	[::1]:port
  *
  * Lists are separated by commas.  The parser checks only the text.  Host names
- * are resolved only when the program connects, because the server might not
- * exist earlier.
+ * are resolved only when the program connects, because a name might not exist
+ * yet when the list is parsed.
  */
 #ifndef RAFTCTL_CLIENT_ENDPOINT_H
 #define RAFTCTL_CLIENT_ENDPOINT_H
@@ -18,8 +18,8 @@
 #include "raftctl/wire/errtext.h"
 
 #define ENDPOINT_TEXT_MAX 256 /* including the NUL */
-#define ENDPOINTS_MAX 64      /* entries of one list */
-#define ENDPOINT_ADDRS_MAX 8  /* addresses of one host name */
+#define ENDPOINTS_MAX 64      /* maximum entries per list */
+#define ENDPOINT_ADDRS_MAX 8  /* maximum addresses per host name */
 
 struct endpoint_addr {
 	struct sockaddr_storage sa;
@@ -45,28 +45,30 @@ int endpoint_parse(
     const char *text, size_t len, struct endpoint *, struct errtext *);
 
 /*
- * Parse a list of addresses.  The caller frees *list with free().  An empty
- * list is -EINVAL.
+ * Parse a list of addresses.  The caller frees *list with free().  Return
+ * -EINVAL if the list is empty.
  */
 int endpoint_parse_list(const char *text, struct endpoint **list,
     unsigned *count, struct errtext *);
 
 /*
  * Resolve the addresses if they are unknown, without waiting for the resolver.
- * Return 0; -EHOSTUNREACH with the reason of the resolver; or -EINPROGRESS
- * while the lookup is running: call again after a moment.
+ * Return 0, or -EHOSTUNREACH with the resolver's error message.  While the
+ * lookup is running, return -EINPROGRESS; the caller should then try again
+ * shortly.
  *
- * If no address responds, the caller sets `failed`, because the name may have
- * other addresses by now.  A later call then resolves the name again.  The old
- * addresses stay valid until that lookup succeeds.
+ * If no address responds, the caller sets `failed`, because the name may now
+ * resolve to different addresses.  A later call then resolves the name again.
+ * The old addresses stay valid until that lookup succeeds.
  */
 int endpoint_look_up(struct endpoint *, struct errtext *);
 /* Release the lookup.  This call is required after endpoint_look_up(). */
 void endpoint_release(struct endpoint *);
 
 /*
- * Return true if the addresses probably belong to several servers: two are of
- * the same family.  A single server may have one address of each family.
+ * Return true if two addresses have the same address family, which suggests
+ * that they belong to different servers.  A single server may have both an IPv4
+ * and an IPv6 address.
  */
 bool endpoint_has_alternatives(const struct endpoint *);
 

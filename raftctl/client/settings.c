@@ -1,5 +1,5 @@
 /*
- * settings.c - read the settings of clients: raftkit-client(5).
+ * settings.c - read the client settings; see raftkit-client(5).
  */
 #include "raftctl/client/settings.h"
 
@@ -66,9 +66,7 @@ check_group(const char *value, struct errtext *et)
 					      id > 0 && id <= UINT32_MAX)
 		   ? 0
 		   : errtext(et, -EINVAL,
-			 "'%.64s' is neither the name nor the number of a "
-			 "group",
-			 value);
+			 "'%.64s' is not a valid group name or number", value);
 }
 
 static int
@@ -105,8 +103,8 @@ check_path(const char *value, struct errtext *et)
 }
 
 /*
- * Return a copy of the value.  A relative path is relative to the directory of
- * the file.
+ * Return a copy of the value.  Resolve a relative path against the directory of
+ * the settings file.
  */
 static char *
 copy_value(const struct setting *s, const char *file, const char *value)
@@ -132,7 +130,7 @@ find_setting(const char *name)
 	return NULL;
 }
 
-/* Remove surrounding blanks and a trailing comment. */
+/* Remove surrounding whitespace and a trailing comment. */
 static char *
 trim_line(char *text)
 {

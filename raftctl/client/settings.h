@@ -16,19 +16,22 @@
 #include "raftctl/wire/errtext.h"
 
 #define SETTINGS_SYSTEM "/etc/raftkit/client.conf"
-/* settings of the user; the path is relative to XDG_CONFIG_HOME */
+/* the user's settings file, relative to XDG_CONFIG_HOME */
 #define SETTINGS_USER "raftkit/client.conf"
-/* environment variable with the path of a file that replaces both files */
+/*
+ * If this environment variable names a file, read that file instead of the
+ * system file and the user's file.
+ */
 #define SETTINGS_VARIABLE "RAFT_CLIENT_CONFIG"
 
 /*
- * Read the files.  Return 0, or -errno with the file, the line and the cause.
+ * Read the files.  Return 0 or -errno.  The error text contains the file name,
+ * the line number and the cause.
  */
 int settings_read(struct errtext *);
 /*
- * Read settings from a text in the format of these files.  `name` is the path
- * of the file.  It appears in messages, and relative paths in the text are
- * relative to its directory.
+ * Parse `text` as the contents of the settings file `name`.  Error messages
+ * mention `name`, and relative paths are resolved against its directory.
  */
 int settings_text(
     const char *name, const char *text, size_t len, struct errtext *);

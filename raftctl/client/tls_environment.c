@@ -1,6 +1,5 @@
 /*
- * tls_environment.c - TLS with the certificate files that the environment
- * names.
+ * tls_environment.c - set up TLS from environment variables.
  */
 #include "raftctl/client/tls_environment.h"
 
@@ -20,8 +19,8 @@ has_tcp(const struct endpoint *e, unsigned count)
 }
 
 /*
- * Get the names of the files from their variables.  Return the number of unset
- * variables, and store the name of the first unset one in *first.
+ * Get the TLS file names from the RAFT_TLS_* variables.  Return the number of
+ * unset variables, and store the name of the first unset one in *first.
  */
 static unsigned
 find_tls_files(struct tls_files *files, const char **first)

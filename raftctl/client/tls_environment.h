@@ -1,6 +1,5 @@
 /*
- * tls_environment.h - TLS with the certificate files that the environment
- * names.
+ * tls_environment.h - set up TLS from environment variables.
  */
 #ifndef RAFTCTL_CLIENT_TLS_ENVIRONMENT_H
 #define RAFTCTL_CLIENT_TLS_ENVIRONMENT_H
@@ -19,8 +18,9 @@ int tls_from_environment(const struct endpoint *, unsigned count,
     struct tls **out, struct errtext *);
 
 /*
- * Read the files again after a server has refused the client, because the user
- * may have renewed them.  If the new files are invalid, keep the old ones.
+ * Reload the TLS files after a server has refused the client, because the user
+ * may have renewed the certificates.  If the new files are invalid, keep the
+ * old ones.
  */
 void tls_environment_renew(struct tls *);
 
