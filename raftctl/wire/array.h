@@ -11,10 +11,10 @@
 
 /*
  * Reallocate the array if it has no space for `count` elements of `size` bytes.
- * *cap is the number of elements for which there is space.  Double *cap until
- * there is enough space.  Return the array, which may have moved.  If memory
- * runs out, return NULL, and leave the array and *cap unchanged.  If the array
- * is NULL, *cap must be 0.  `count` must not be 0.
+ * *cap is the capacity in elements; it doubles until it is large enough.
+ * Return the array, which may have moved.  If memory runs out, return NULL, and
+ * leave the array and *cap unchanged.  If the array is NULL, *cap must be 0.
+ * `count` must not be 0.
  */
 static inline void *
 array_grow(void *array, size_t *cap, size_t count, size_t size)

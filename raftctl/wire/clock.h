@@ -16,7 +16,7 @@ clock_ns(clockid_t id)
 	return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
 }
 
-/* Return the time since boot, without suspended time. */
+/* Return the time since boot, excluding time spent in suspend. */
 static inline uint64_t
 mono_ns(void)
 {
@@ -29,7 +29,7 @@ mono_ms(void)
 	return mono_ns() / 1000000;
 }
 
-/* Return the time since boot, including suspended time. */
+/* Return the time since boot, including time spent in suspend. */
 static inline uint64_t
 boot_ns(void)
 {

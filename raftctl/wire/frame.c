@@ -10,8 +10,7 @@
 #include <string.h>
 
 /*
- * If a large message has made the buffer larger than this, free the buffer when
- * it is empty.
+ * A buffer that has grown beyond this size is freed as soon as it is empty.
  */
 #define FRAME_CAP_KEEP_MAX (1024 * 1024)
 
@@ -50,8 +49,9 @@ frame_room(struct frame_reader *r, size_t *room)
 	size_t cap_max, cap;
 	uint8_t *p;
 
-	/* The buffer needs space for a whole message and one read.  The read
-	 * that ends a message can contain the beginning of the next one. */
+	/* The buffer must hold a whole message plus FRAME_READ_SIZE bytes.  The
+	 * read that ends a message can contain the beginning of the next
+	 * one. */
 	if (__builtin_add_overflow(
 		r->frame_len_max, (size_t)FRAME_READ_SIZE, &cap_max))
 		cap_max = SIZE_MAX;

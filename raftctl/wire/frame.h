@@ -5,12 +5,13 @@
  * In the MessagePack-RPC specification, messages have no length prefix.  Each
  * message is a MessagePack array, directly followed by the next one.  A
  * frame_reader stores the input in a buffer.  If a message arrives in parts,
- * the reader still scans each byte only once.  It returns each complete message
- * once, without copying it.
+ * the reader still scans each byte only once.  The reader returns each complete
+ * message once, without copying it.
  *
  * Limits: frame_len_max is set before the first byte is read.  A longer message
- * causes -E2BIG. A message that is not an array of 3 or 4 elements with a known
- * type causes -EPROTO. After an error, the stream is unusable.
+ * causes -E2BIG.  A message must be an array of 3 or 4 elements and have a
+ * known message type; anything else causes -EPROTO.  After an error, the stream
+ * is unusable.
  *
  * Format: raftrpc(5).
  */
@@ -42,7 +43,7 @@ struct frame {
 	struct mp_span params;
 	/* bytes of the message that contain method and params */
 	struct mp_span call;
-	/* only in responses: not decoded, nil after success */
+	/* only in responses: not decoded; nil on success */
 	struct mp_span error;
 	struct mp_span result; /* only in responses: not decoded */
 	/* the message contains an ext value, see frame_reader_lenient() */
@@ -77,7 +78,7 @@ void frame_reader_lenient(struct frame_reader *);
  * frames that frame_next() has returned become invalid.
  *
  * Return NULL if memory runs out or if the buffer is full.  To prevent a full
- * buffer, the caller must first call frame_next() until that returns 0.
+ * buffer, first call frame_next() repeatedly until the result is 0.
  */
 uint8_t *frame_room(struct frame_reader *, size_t *room);
 /* Add len bytes that were read into the space from frame_room(). */

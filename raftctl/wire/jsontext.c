@@ -35,15 +35,15 @@ may_open(const struct jsonsplit *s)
 }
 
 /*
- * Process the next byte of an object.  Return true if the end of the object is
- * missing, and the object stops before this byte.
+ * Process the next byte of an object.  Return true if this byte shows that the
+ * object is unterminated.  The byte is then not part of the object.
  */
 static bool
 process_char(struct jsonsplit *s, char ch)
 {
 	if (s->in_string) {
-		/* A string cannot contain a newline, so its closing quote is
-		 * missing. */
+		/* A JSON string cannot contain a newline, so a newline here
+		 * means that the closing quote is missing. */
 		if (ch == '\n')
 			return true;
 		s->in_string = s->escaped || ch != '"';
@@ -65,7 +65,7 @@ process_char(struct jsonsplit *s, char ch)
 	return false;
 }
 
-/* Process a byte between objects.  Return true if it begins an object. */
+/* Process a byte between objects.  Return true if an object starts here. */
 static bool
 pass_between(struct jsonsplit *s, char ch)
 {
@@ -133,7 +133,7 @@ jsonsplit_next(struct jsonsplit *s, const char *text, size_t len, bool ended,
 			   ? 0
 			   : errtext(et, -EBADMSG,
 				 "line %llu: the array that begins here has "
-				 "no end",
+				 "no closing ']'",
 				 (unsigned long long)s->array);
 	if (s->scanned == 0)
 		s->begin = s->line + 1;
@@ -242,8 +242,8 @@ jsontext_parse(const char *text, size_t len, uint64_t line, size_t flags,
 	if (j != NULL)
 		return j;
 	if (json_error_code(&why) == json_error_invalid_utf8)
-		cause = "not UTF-8: save the file as UTF-8, or give the bytes "
-			"in base64 under a name that ends with _b64";
+		cause = "not UTF-8: save the file as UTF-8, or put binary data "
+			"as base64 in a field whose name ends in _b64";
 	else if (memchr(text, '\0', len) != NULL)
 		cause = "contains a NUL byte";
 	if (why.line > 0)

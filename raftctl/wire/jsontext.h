@@ -3,8 +3,8 @@
  *
  * A file can contain one object per line, objects that extend over several
  * lines, or an array of objects.  The reader detects the format.  If it finds
- * text that is not an object, it returns the rest of the line as an object.
- * The caller's parser then refuses this text and reports the reason.
+ * text that is not an object, it returns the rest of that line in place of an
+ * object.  The caller's parser then refuses this text and reports the reason.
  */
 #ifndef RAFTCTL_WIRE_JSONTEXT_H
 #define RAFTCTL_WIRE_JSONTEXT_H
@@ -20,12 +20,15 @@
 /* ---- text in memory ------------------------------------------------------ */
 
 struct jsonsplit {
-	uint64_t line; /* line of the next byte; 0 is the first line */
-	/* line in which the last object begins; 1 is the first line */
+	uint64_t line; /* line of the next byte, counted from 0 */
+	/* line on which the most recent object begins, counted from 1 */
 	uint64_t begin;
-	uint64_t array;	 /* line in which the open array begins; 0: no array */
-	size_t scanned;	 /* bytes of the object that were processed */
-	uint64_t arrays; /* one bit per level: 1 is an array, 0 an object */
+	/* line on which the top-level array begins; 0: not inside such an
+	 * array */
+	uint64_t array;
+	size_t scanned; /* bytes of the object that were processed */
+	/* one bit per nesting level: 1 for an array, 0 for an object */
+	uint64_t arrays;
 	unsigned depth;
 	char before; /* last byte that was not whitespace */
 	bool begun, in_string, escaped;
@@ -56,7 +59,7 @@ typedef ssize_t jsonreader_fill_cb(void *buf, size_t len, void *ctx);
 struct jsonreader {
 	jsonreader_fill_cb *fill;
 	void *ctx;
-	size_t len_max; /* limit for an object */
+	size_t len_max; /* maximum length of an object */
 	struct jsonsplit split;
 	char *buf;
 	size_t cap, at, len;
@@ -71,12 +74,12 @@ jsonreader_fill_cb jsonreader_from_fd;
  * next call.  The caller must set `fill`, ctx and len_max before the first
  * call.
  *
- * Errors are -EBADMSG, see jsonsplit_next(); -E2BIG if the object is longer
- * than len_max; -ENOMEM; and those of fill().
+ * Return -E2BIG if the object is longer than len_max.  Other possible errors
+ * are -ENOMEM, -EBADMSG from jsonsplit_next(), and any error from fill().
  */
 int jsonreader_next(
     struct jsonreader *, struct jsonsplit_object *, struct errtext *);
-/* Return the line in which the last object begins. */
+/* Return the line on which the most recent object begins. */
 uint64_t jsonreader_line(const struct jsonreader *);
 void jsonreader_release(struct jsonreader *);
 
@@ -91,9 +94,9 @@ json_t *jsontext_parse(const char *text, size_t len, uint64_t line,
     size_t flags, struct errtext *);
 
 /*
- * Return a JSON string with text for users, such as a message or a file name.
- * Bytes that are not UTF-8 become '?', because json_string(3) would refuse the
- * whole text.
+ * Convert human-readable text, such as a message or a file name, to a JSON
+ * string.  Bytes that are not UTF-8 become '?', because json_string(3) would
+ * refuse the whole text.
  */
 json_t *jsontext_string(const char *);
 

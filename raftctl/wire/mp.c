@@ -14,14 +14,14 @@
 
 /*
  * A MessagePack value begins with a head, which contains its type and often a
- * number, such as the length of a string.  This table contains the type and the
- * length of the head for each first byte.  If the first byte itself contains
- * the number, `zero` is the first byte for the number 0.
+ * number, such as the length of a string.  The table below maps the first byte
+ * to the type and to the head's length.  Some first bytes contain the number
+ * themselves.  For these, `zero` is the byte that encodes 0.
  *
- * In this table, MP_INT means a signed encoding, even of a number that is not
- * negative.  MP_INVALID with a head of several bytes means an ext value, which
- * only a scan can accept.  The last byte of such a head is the type that the
- * application has chosen, and is not part of the number.
+ * In this table, MP_INT means a signed encoding, even if the number is not
+ * negative.  MP_INVALID with a multi-byte head means an ext value; only a scan
+ * can accept these.  The last byte of such a head is the application-defined
+ * ext type, and is not part of the number.
  */
 struct head {
 	uint8_t type;
@@ -69,8 +69,8 @@ static const struct head heads[256] = {
 };
 
 /*
- * Return the head at p.  If it is incomplete, return the head of the unused
- * byte 0xc1, so that callers need to check only the type.
+ * Return the head at p.  If the head is incomplete, return the MP_INVALID entry
+ * for the unused byte 0xc1, so that callers need to check only the type.
  */
 static inline const struct head *
 head_at(const uint8_t *p, const uint8_t *end)
@@ -137,8 +137,8 @@ head_signed(const struct head *h, const uint8_t *p)
 
 /*
  * In this file, -EMSGSIZE means that a value is longer than len_max, and -E2BIG
- * that it has too many objects or levels.  mp_scan() treats only the first case
- * as a truncated value.
+ * means that it has too many objects or nesting levels.  mp_scan() needs this
+ * distinction: it treats -EMSGSIZE as a truncated value.
  */
 
 void
@@ -185,7 +185,7 @@ scan_run(struct mp_scan *s, const uint8_t *data, size_t len, size_t *value_len)
 	while (missing > 0 && pos < len) {
 		p = data + pos;
 		if (*p < 0x80 && missing > 1 && objects_left > 0) {
-			/* an integer of one byte that does not complete a
+			/* a one-byte integer that is not the last object in its
 			 * container */
 			pos++;
 			missing--;
@@ -248,8 +248,8 @@ mp_scan_feed(
 }
 
 /*
- * Replace a float 64 that is a whole number by a uint 64 or an int 64.  Each of
- * these encodings has 9 bytes.
+ * If a float64 is a whole number, rewrite it in place as a uint64 or an int64.
+ * All three encodings are 9 bytes long.
  */
 static void
 whole_float(uint8_t *p, uint64_t bits)
@@ -454,7 +454,7 @@ mp_read_map(struct mp_cur *c, uint32_t *count)
 	return read_count(c, MP_MAP, count);
 }
 
-/* Skip `pending` values. */
+/* Skip the given number of values. */
 static int
 skip_values(struct mp_cur *c, uint64_t pending)
 {
@@ -653,7 +653,8 @@ mp_tree(
 	r = mp_scan(data, len);
 	if (r < 0)
 		return r;
-	/* All other results mean invalid data, for example extra bytes. */
+	/* Any result not listed below means invalid data, such as trailing
+	 * bytes. */
 	switch (msgpack_unpack((const char *)data, len, &off, zone, &o)) {
 	case MSGPACK_UNPACK_SUCCESS:
 		*tree = o;

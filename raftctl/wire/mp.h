@@ -6,17 +6,17 @@
  * too many objects, and a count that exceeds the number of remaining bytes.  If
  * a value arrives in parts, mp_scan_feed() checks each byte only once.
  *
- * After the scan, the other functions read one value after the other at a
+ * After the scan, the other functions read the values in sequence through a
  * cursor, struct mp_cur.  They do not copy bytes or allocate memory.  A cursor
  * never moves past the end of its bytes, even if they were not scanned.
  *
- * msgpack-c writes values into a struct mp_buf.  Only mp_tree() calls
- * msgpack_unpack(), and scans the bytes first.  Without the scan, five bytes
- * can make msgpack_unpack() request 128 GiB (msgpack-c issue 1013).
+ * msgpack-c writes values into a struct mp_buf.  mp_tree() is the only caller
+ * of msgpack_unpack(), and it scans the bytes first.  Without the scan, five
+ * bytes can make msgpack_unpack() request 128 GiB (msgpack-c issue 1013).
  *
  * Ownership: spans and cursors borrow their bytes.
- * Errors: 0 or -errno; outputs are unchanged after an error.
- *	-EPROTO	another type than expected, or not MessagePack
+ * Errors: functions return 0 or -errno; outputs are unchanged after an error.
+ *	-EPROTO	unexpected type, or invalid MessagePack
  *	-E2BIG	a limit of this module is exceeded
  *	-ENOENT	no such key
  * Threads: no shared state; use each object in only one thread.
@@ -62,7 +62,7 @@ enum mp_type {
 	MP_UINT, /* an integer >= 0, in any encoding */
 	MP_INT,	 /* an integer < 0 */
 	MP_FLOAT,
-	MP_STR, /* this type and the following ones have contents */
+	MP_STR, /* from here to MP_MAP, data or elements follow the head */
 	MP_BIN,
 	MP_ARRAY,
 	MP_MAP,
@@ -73,7 +73,8 @@ enum mp_type {
  * The first byte of most values contains a small number, length or count.  Such
  * a byte is the sum of the number and one of these constants.  Inline functions
  * read these values with a few instructions.  For all other values, they call
- * functions with `long` in their names, which only this header uses.
+ * the functions with `long` in their names.  Do not call those from outside
+ * this header.
  */
 enum mp_short_head {
 	MP_SHORT_UINT = 0,
@@ -95,11 +96,11 @@ enum mp_short_head {
 struct mp_scan {
 	size_t pos;	       /* bytes of the value that were checked */
 	size_t len_max;	       /* limit for the length of the value */
-	uint32_t objects_left; /* number of further objects that are allowed */
-	/* missing objects in the innermost open container */
+	uint32_t objects_left; /* how many more objects are allowed */
+	/* objects still to come in the innermost open container */
 	uint32_t missing;
 	uint32_t depth; /* number of open containers */
-	/* missing objects in each outer container */
+	/* objects still to come in each outer container */
 	uint32_t left[MP_DEPTH_MAX];
 	bool takes_ext;		 /* set this to accept ext values */
 	bool has_ext, has_float; /* the value contains an ext or a float */
@@ -123,8 +124,8 @@ int mp_scan_feed(
 /*
  * Replace each 64-bit float that is a whole number by an integer, in place.
  * Encoders in JavaScript send integers of more than 32 bits as floats.  Floats
- * beyond 2^53 are not changed, because they may be rounded.  `data` must be one
- * value that was scanned.
+ * beyond 2^53 are not changed, because they may have lost precision.  `data`
+ * must be a single value that has passed the scan.
  */
 void mp_whole_floats(uint8_t *data, size_t len);
 
@@ -227,8 +228,8 @@ int mp_read_raw(struct mp_cur *, struct mp_span *);
 
 /*
  * A map that is read by key.  Keys are str or bin.  Unknown keys are ignored.
- * A missing key causes -ENOENT, and a duplicate key -EPROTO. If a key is
- * missing or nil, the functions mp_opt_*() return 0 and leave the output
+ * A missing key causes -ENOENT, and a duplicate key causes -EPROTO.  If a key
+ * is missing or nil, the functions mp_opt_*() return 0 and leave the output
  * unchanged.
  */
 struct mp_map {
@@ -248,9 +249,9 @@ int mp_opt_bytes(
     const struct mp_map *, const char *key, struct mp_span *, size_t len_max);
 
 /*
- * Scan a value, and convert it to an object tree of msgpack-c, for code that
- * need not be fast.  The tree refers to `data` and to memory in the zone.  The
- * caller destroys the zone.
+ * Scan a value, and convert it to a msgpack-c object tree.  Use this only where
+ * speed does not matter.  The tree refers to `data` and to memory in the zone.
+ * The caller destroys the zone.
  */
 int mp_tree(const uint8_t *data, size_t len, msgpack_zone *, msgpack_object *);
 
@@ -272,9 +273,9 @@ void mp_buf_init(struct mp_buf *);
 void mp_buf_release(struct mp_buf *);
 void mp_buf_reset(struct mp_buf *); /* make it empty, but keep the memory */
 /*
- * Return space for len more bytes.  The caller writes up to len bytes, and adds
- * their number to the `len` of the buffer.  If memory runs out, return NULL and
- * set `failed`.
+ * Return space for len more bytes.  The caller writes up to len bytes, and
+ * increases the buffer's `len` by the number of bytes written.  If memory runs
+ * out, return NULL and set `failed`.
  */
 uint8_t *mp_buf_reserve(struct mp_buf *, size_t len);
 
@@ -291,8 +292,7 @@ void mp_put_map(struct mp_buf *, uint32_t count);
 /* Append bytes that are already MessagePack. */
 void mp_put_raw(struct mp_buf *, const void *, size_t len);
 /*
- * Append formatted text, like printf(3), for buffers that contain other
- * formats.
+ * Append printf(3)-style text to a buffer that does not hold MessagePack.
  */
 __attribute__((format(printf, 2, 3))) void mp_put_fmt(
     struct mp_buf *, const char *fmt, ...);

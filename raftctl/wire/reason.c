@@ -7,10 +7,11 @@
 #include "raftctl/wire/wire.h"
 
 /*
- * The texts of errors that have a reason.  Each text begins with `begin`.  If
- * `rest` is not NULL, a number and then `rest` follow.  Never change these
- * texts, because all releases use the same ones.  The texts come before any
- * part that a user can choose, such as a key.
+ * The error texts that identify each reason.  A text starts with `begin`.  If
+ * `rest` is not NULL, a number follows `begin`, and `rest` occurs somewhere
+ * after the number.  Never change these texts, because all releases must agree
+ * on them.  In a message, these texts precede any user-supplied part, such as a
+ * key.
  */
 static const struct {
 	const char *name, *begin, *rest;
@@ -30,14 +31,14 @@ static const struct {
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");
 
-/* Other beginnings of errors with the reason UNKNOWN_WORD. */
+/* Further message prefixes that indicate the reason UNKNOWN_WORD. */
 static const char *const unknown[] = {"no such method: '", "no method '",
     "a comparison has no '", "an operation has no '", "a transaction has no '",
     "put has no '", "del has no '", "get has no '", "range has no '"};
 
 /*
- * Errors of the first release about words of transactions that it did not
- * know.  Later releases know these words and do not send these errors.
+ * Errors that the first release returns for transaction keywords that were
+ * added later.  Later releases accept these keywords.
  */
 static const char *const later[] = {"a comparison has no 'lease'",
     "a comparison has no 'prefix'", "a comparison has no 'from'",
@@ -83,8 +84,8 @@ wire_reason_of(const struct wire_error *e)
 }
 
 /*
- * Return true if the message refuses a word of a transaction that this release
- * knows.
+ * Return true if the message rejects a transaction keyword, although this
+ * release supports the keyword.
  */
 static bool
 is_later_word(const char *message)
@@ -93,7 +94,8 @@ is_later_word(const char *message)
 	const char *word = strstr(message, has_no);
 
 	/* The first release writes "an operation" instead of the name of the
-	 * operation.  Accept the word if any operation has it. */
+	 * operation.  In that case, compare only the keyword with the entries
+	 * of later[]. */
 	if (word == NULL || strncmp(message, first, strlen(first)) != 0)
 		return begins_with_any(
 		    message, later, sizeof(later) / sizeof(later[0]));
@@ -111,9 +113,9 @@ wire_is_older(const char *method, const struct wire_error *e)
 		return false;
 	if (strcmp(method, "txn") == 0)
 		return is_later_word(e->message);
-	/* Three errors do not depend on the release.  Groups of keys have no
-	 * partitions and no methods of streams, and stream groups have no
-	 * methods for keys. */
+	/* Three errors do not indicate an earlier release.  A key-value group
+	 * rejects the option 'partition' and the stream methods, and a stream
+	 * group rejects the key-value methods. */
 	return strcmp(e->message, "no such option: 'partition'") != 0 &&
 	       strncmp(method, "stream.", strlen("stream.")) != 0 &&
 	       strstr(e->message, ": this is a stream group") == NULL;

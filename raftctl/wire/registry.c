@@ -33,8 +33,7 @@ registry_group_text(const char *s)
 }
 
 /*
- * Read the word before the next character `end`, and advance *text past that
- * character.
+ * Read a word up to the delimiter `end`, and advance *text past the delimiter.
  */
 static int
 parse_word(char **text, char end, char *word, size_t size)

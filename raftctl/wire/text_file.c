@@ -28,7 +28,8 @@ text_mark(const char *head, size_t len, struct errtext *et)
 	if (begins_with(head, len, "\xff\xfe\0\0", 4) ||
 	    begins_with(head, len, "\0\0\xfe\xff", 4))
 		name = "UTF-32";
-	/* UTF-16 without a byte-order mark: letters have a zero byte. */
+	/* UTF-16 without a byte-order mark: each ASCII character includes a
+	 * zero byte. */
 	else if (begins_with(head, len, "\xff\xfe", 2) ||
 		 begins_with(head, len, "\xfe\xff", 2) ||
 		 (len >= 4 && head[0] != '\0' && head[1] == '\0' &&

@@ -19,9 +19,9 @@ int units_duration_ms(const char *, uint64_t *);
 int units_size(const char *, uint64_t *);
 
 /*
- * Return the first item of a list that is separated by commas, without the
- * blanks around the item.  Set *len to its length, and advance *list to the
- * comma after the item, or to the end.
+ * Return the first item of a comma-separated list, without surrounding
+ * whitespace.  Set *len to its length, and advance *list to the comma after the
+ * item, or to the end.
  */
 const char *units_item(const char **list, size_t *len);
 

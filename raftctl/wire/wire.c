@@ -23,7 +23,7 @@ static const struct wire_status_info infos[] = {
     [WIRE_BUSY] = {"BUSY", 75, true},
     [WIRE_NOSPACE] = {"NOSPACE", 75, true},
     [WIRE_STOPPING] = {"STOPPING", 75, true},
-    /* a retry fails again: the client must request another revision */
+    /* a retry would fail again: the client must request a newer revision */
     [WIRE_COMPACTED] = {"COMPACTED", 75, false},
     [WIRE_NOT_APPLIED] = {"NOT_APPLIED", 75, true},
     [WIRE_PROTOCOL_ERROR] = {"PROTOCOL", 76, false},
@@ -132,9 +132,8 @@ void
 wire_put_error(struct mp_buf *b, const struct wire_error *e, bool as_map)
 {
 	const struct wire_status_info *info = wire_status_info(e->status);
-	/* The status METHOD needs no reason, because it has only one.  Omit the
-	 * reason, so that the error has the same bytes as in earlier
-	 * releases. */
+	/* The status METHOD always has the same reason.  Omit the reason, so
+	 * that the error has the same bytes as in earlier releases. */
 	const char *reason = e->status == WIRE_METHOD
 				 ? NULL
 				 : wire_reason_name(wire_reason_of(e));
@@ -177,7 +176,7 @@ read_pair(struct mp_cur c, struct wire_error *e)
 	colon = text.len == 0 ? NULL : memchr(text.p, ':', text.len);
 	name = colon == NULL ? text : mp_span(text.p, (size_t)(colon - text.p));
 	if (!status_find(name, &e->status)) {
-		/* The server is another program: keep its whole text. */
+		/* The server is not raftd: keep the whole error text. */
 		text_copy(e->message, sizeof(e->message), text.p, text.len);
 		return true;
 	}

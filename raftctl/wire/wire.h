@@ -29,28 +29,31 @@
  */
 #define WIRE_SERVER "raftd"
 
-/* Fixed limits; raftd can be configured to use smaller ones. */
+/* Hard limits; raftd can be configured with lower limits. */
 #define WIRE_KEY_LEN_MAX 4096
 #define WIRE_VALUE_LEN_MAX (64u * 1024 * 1024)
 #define WIRE_VALUE_LEN_DEFAULT (1024u * 1024)
-/* Space for an envelope, a key and options in addition to a value. */
+/* Extra space that a message needs for its envelope, key and options. */
 #define WIRE_OVERHEAD_MAX (64u * 1024)
-#define WIRE_LIST_LIMIT_MAX 1000 /* records in a response to list */
-/* after a response to `list` exceeds this length, no record is added */
+/* maximum number of records in a response to `list` */
+#define WIRE_LIST_LIMIT_MAX 1000
+/*
+ * A server stops adding records once a `list` response exceeds this length.
+ */
 #define WIRE_LIST_BYTES_MAX (1u << 20)
 /*
- * Limit for the length of a response.  The longest responses belong to
- * transactions.  They contain single values with a total of up to 64 MiB, and
- * ranges whose last record can have up to 64 MiB.  The second term of the sum
- * is for the keys and the other records of the ranges.
+ * Maximum length of a response.  Transactions have the longest responses.
+ * Their single-key results can hold 64 MiB of values in total, and the last
+ * record of a range can add another 64 MiB.  The second term of the sum covers
+ * the keys and the remaining range records.
  */
 #define WIRE_ANSWER_LEN_MAX \
 	(2 * (size_t)WIRE_VALUE_LEN_MAX + 16 * (size_t)WIRE_LIST_BYTES_MAX)
 
 /*
- * The result of a request.  Each comment contains the name of the result in the
- * protocol and in JSON, and the exit status of raftctl.  Each result belongs to
- * exactly one class: done, not applied (safe to retry), or unknown.
+ * The result of a request.  Each comment below starts with the name used in the
+ * protocol and in JSON, followed by raftctl's exit status.  Each result belongs
+ * to exactly one class: done, not applied (safe to retry), or unknown.
  */
 enum wire_status {
 	WIRE_OK = 0,
@@ -63,20 +66,20 @@ enum wire_status {
 	WIRE_DATA,	/* DATA 65: malformed content */
 	WIRE_NO_LEADER, /* NO_LEADER 69: no known leader; not applied */
 	WIRE_NO_QUORUM, /* NO_QUORUM 69: the leader has no majority */
-	/* UNREACHABLE 69: no server responded; not sent */
+	/* UNREACHABLE 69: no server responded; request not sent */
 	WIRE_UNREACHABLE,
 	WIRE_BUG,	/* BUG 70: internal error */
 	WIRE_BUSY,	/* BUSY 75: queue full, not applied */
 	WIRE_NOSPACE,	/* NOSPACE 75: disk full, not applied */
 	WIRE_STOPPING,	/* STOPPING 75: the server is stopping */
 	WIRE_COMPACTED, /* COMPACTED 75: the revision was compacted */
-	/* NOT_APPLIED 75: discarded before it was in any log */
+	/* NOT_APPLIED 75: discarded before it reached any log */
 	WIRE_NOT_APPLIED,
 	/* PROTOCOL 76: invalid message, or unsupported version */
 	WIRE_PROTOCOL_ERROR,
 	WIRE_METHOD,  /* METHOD 76: no such method */
 	WIRE_DENIED,  /* DENIED 77: not allowed */
-	WIRE_TIMEOUT, /* TIMEOUT 124: time limit of a wait */
+	WIRE_TIMEOUT, /* TIMEOUT 124: a wait timed out */
 	WIRE_STATUS_COUNT
 };
 
@@ -95,13 +98,13 @@ enum wire_status wire_status_by_name(struct mp_span name);
 
 /*
  * A reason describes an error more precisely than its status, so that programs
- * can react to it.  When servers store an error or send it to each other, it
- * has only a status and a text.  The server that responds to the client derives
- * the reason from the text with wire_reason_of().
+ * can handle specific cases.  Errors that servers store or exchange have only a
+ * status and a text.  The server that responds to the client derives the reason
+ * from the text with wire_reason_of().
  */
 enum wire_reason {
 	WIRE_REASON_NONE,
-	/* REUSED: the session number belongs to another request */
+	/* REUSED: a different request already used this sequence number */
 	WIRE_REASON_REUSED,
 	WIRE_REASON_BEHIND, /* BEHIND: the new voter has not caught up */
 	/* UNSAFE: after the change, no majority might be available */
@@ -111,20 +114,20 @@ enum wire_reason {
 	/* NOT_ADDED: the server cannot be added for another reason */
 	WIRE_REASON_NOT_ADDED,
 	WIRE_REASON_NO_MEMBER, /* NO_MEMBER: no such member */
-	WIRE_REASON_VOTES,     /* VOTES: the member already is a voter */
+	WIRE_REASON_VOTES,     /* VOTES: the member is already a voter */
 	WIRE_REASON_UNKNOWN,   /* UNKNOWN_WORD: no such method or option */
 	WIRE_REASON_COUNT
 };
 
 /*
- * An error. wire_put_error() encodes it in the format that the client has
- * selected with hello: [0, "CODE: text"], or a map of code, message, retry,
- * leader, cause and, if known, reason.
+ * An error.  wire_put_error() encodes it in the format that the client selected
+ * with hello.  One format is [0, "CODE: text"].  The other is a map with the
+ * keys "code", "message", "retry", "leader", "cause" and, if known, "reason".
  */
 struct wire_error {
 	enum wire_status status;
 	char message[256];
-	char leader[128]; /* the leader's address for clients; "": unknown */
+	char leader[128]; /* client address of the leader; "" if unknown */
 	/* The original cause, or "".  It is often the address of a server,
 	 * followed by the error that this server has sent. */
 	char cause[256 + 128];
@@ -138,9 +141,9 @@ struct wire_error {
  */
 enum wire_reason wire_reason_of(const struct wire_error *);
 /*
- * Return true if the error shows that the server runs an earlier release, which
- * does not know a method, an option or a word of a transaction that this
- * release knows.
+ * Return true if the error shows that the server runs an earlier release.  Such
+ * a server rejects methods, options or transaction keywords that were added
+ * later.
  */
 bool wire_is_older(const char *method, const struct wire_error *);
 /* Return a name such as "REUSED", or NULL for NONE. */
@@ -150,14 +153,14 @@ enum wire_reason wire_reason_by_name(struct mp_span name);
 
 void wire_put_error(struct mp_buf *, const struct wire_error *, bool as_map);
 /*
- * Decode an error in either format.  If the bytes have neither format, the
- * status is WIRE_BUG, and the message describes the bytes.
+ * Decode an error in either format of wire_put_error().  If neither format
+ * matches, the status is WIRE_BUG, and the message describes the bytes.
  */
 void wire_read_error(struct mp_span raw, struct wire_error *);
 
 /*
- * Join the message and the cause of an error for users.  If one contains the
- * other, write only the longer one.  Return `text`.
+ * Combine an error's message and cause into one text for the user.  If one
+ * contains the other, write only the longer one.  Return `text`.
  */
 #define WIRE_ERROR_TEXT_MAX 644
 const char *wire_error_text(
