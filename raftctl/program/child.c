@@ -13,13 +13,12 @@
 
 extern char **environ;
 
-static sigset_t ignored; /* signals that were ignored at the start */
+static sigset_t ignored; /* signals that were ignored at startup */
 static struct rlimit files;
 
 /*
  * Save the initial state of signals and limits.  This function runs before
- * main(), so that no program can forget to call it, and before any program
- * changes the state.
+ * main(), so no program can forget to call it or change the state first.
  */
 __attribute__((constructor)) static void
 save_initial_state(void)
@@ -34,9 +33,9 @@ save_initial_state(void)
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	if (child_was_ignored(SIGCHLD))
 		(void)signal(SIGCHLD, SIG_DFL);
-	/* Leave SIGHUP and SIGUSR1 as they are.  raftd starts the processes of
-	 * its groups with both signals blocked, see raftd/start_groups.c.  Each
-	 * process unblocks them when it is ready. */
+	/* Leave SIGHUP and SIGUSR1 as they are.  raftd starts a process for
+	 * each Raft group with both signals blocked, see raftd/start_groups.c.
+	 * The process unblocks them once it can handle them. */
 	(void)sigfillset(&set);
 	(void)sigdelset(&set, SIGHUP);
 	(void)sigdelset(&set, SIGUSR1);
@@ -63,8 +62,8 @@ do_nothing(int sig)
 }
 
 /*
- * Set a handler that does nothing, instead of SIG_IGN.  A new program would
- * inherit SIG_IGN, but execve(2) resets a handler to the default action.
+ * Set a handler that does nothing, instead of SIG_IGN.  A child program would
+ * inherit SIG_IGN, whereas execve(2) resets a handler to the default action.
  * signal(2) sets SA_RESTART, so that the handler does not interrupt system
  * calls.
  */

@@ -5,15 +5,15 @@
  * if the user had started it directly.  To make this possible, this module
  * saves the initial state before main().
  *
- * The module then makes two changes that raftkit's programs need.  SIGCHLD gets
- * its default action, because a process that ignores SIGCHLD cannot read the
- * exit status of its children.  All signals except SIGHUP and SIGUSR1 are
- * unblocked, because a parent process with threads may have blocked them by
- * accident.
+ * The module then makes two changes that raftkit's programs need.  First,
+ * SIGCHLD gets its default action, because a process that ignores SIGCHLD
+ * cannot read the exit status of its children.  Second, all signals except
+ * SIGHUP and SIGUSR1 are unblocked, because a multithreaded parent may have
+ * blocked them by accident.
  *
  * child_restore() undoes these two changes and all later ones.  Signals that
  * were ignored are ignored again, and all others get their default action.  No
- * signal is blocked, and the limit of open files is the original one.
+ * signal is blocked, and the limit on open files has its original value.
  *
  * All descriptors that raftkit's programs open are close-on-exec.
  */
@@ -32,8 +32,8 @@ bool child_was_ignored(int sig);
  */
 void child_catch(int sig, void (*handler)(int));
 /*
- * Ignore a signal in this process only.  Programs that this process starts do
- * not ignore it, even if a library starts them, as libedit starts an editor.
+ * Ignore a signal in this process only.  Child programs do not inherit this
+ * setting, even those that a library starts, such as libedit's editor.
  */
 void child_ignore(int sig);
 
@@ -58,49 +58,50 @@ struct child {
 int child_start(const struct child *, pid_t *);
 
 /*
- * A program for child_spawn(), which is for processes that use too much memory
- * for fork(2).
+ * A program to start with child_spawn().  Use child_spawn() if this process has
+ * too much memory to fork(2).
  */
 struct child_program {
-	const char *path; /* or a name to search in PATH */
+	const char *path; /* a path, or a name to look up in PATH */
 	char *const *argv;
 	struct {
 		int ours, theirs;
 		/* Copy descriptor `ours` of this process to descriptor `theirs`
-		 * of the program.  The caller must choose each `ours` above all
+		 * of the program.  Every `ours` must be greater than every
 		 * `theirs`, so that no copy overwrites a descriptor that is
 		 * still needed. */
 	} fd[3];
 	unsigned fds;
-	/* signals that the program unblocks when it is ready, or NULL */
+	/* signals that stay blocked until the new program unblocks them, or
+	 * NULL */
 	const sigset_t *late;
 	bool own_group;
 };
 
 /*
- * Start a program with the same initial state as after child_restore().  There
- * are two exceptions, because posix_spawn(3) cannot set them: the limit of open
- * files, and an ignored SIGCHLD.  Return 0 or -errno.
+ * Start a program with the same initial state as after child_restore().  The
+ * exceptions are the limit on open files and an ignored SIGCHLD, which
+ * posix_spawn(3) cannot restore.  Return 0 or -errno.
  */
 int child_spawn(const struct child_program *, pid_t *);
 /*
  * Start a program and wait for it, as system(3) does.  Meanwhile, ^C and ^\ do
- * not kill this process, because they are meant for the child, which can be an
- * editor.  Return the result of child_wait().
+ * not kill this process, because the user intends them for the child, such as
+ * an editor.  Return the result of child_wait().
  */
 int child_run(const struct child *);
 /* Wait for the child and return child_status(), or -errno. */
 int child_wait(pid_t);
-/* Return the exit status for a status of waitpid(2): 128+n for signal n. */
+/* Convert a waitpid(2) status to an exit status; signal n yields 128+n. */
 int child_status(int status);
 /*
  * Kill this process with SIGINT or SIGQUIT, which users type as ^C or ^\. For
- * any other signal, and for 0, do nothing.  An exit status of 130 is not
- * sufficient: a shell stops its script only if the signal has killed the child.
+ * any other signal, and for 0, do nothing.  Exiting with status 130 is not
+ * enough: a shell aborts its script only if its child died from the signal.
  *
- * had_terminal means that only a command of this process was in the foreground,
- * so only that command got the signal.  In this case, send the signal to the
- * whole process group of the caller, as the terminal would have done.
+ * had_terminal means that a child of this process was in the foreground, so
+ * only the child got the signal.  In this case, send the signal to our whole
+ * process group, as the terminal would have done.
  */
 void child_end_by(int sig, bool had_terminal);
 

@@ -1,5 +1,5 @@
 /*
- * flush_output.c - write the rest of standard output before the program exits.
+ * flush_output.c - flush standard output before the program exits.
  */
 #include "raftctl/program/flush_output.h"
 

@@ -1,5 +1,5 @@
 /*
- * flush_output.h - write the rest of standard output before the program exits.
+ * flush_output.h - flush standard output before the program exits.
  */
 #ifndef RAFTCTL_PROGRAM_FLUSH_OUTPUT_H
 #define RAFTCTL_PROGRAM_FLUSH_OUTPUT_H

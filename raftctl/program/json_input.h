@@ -1,8 +1,8 @@
 /*
  * json_input.h - convert JSON input to MessagePack.
  *
- * output.h converts in the opposite direction.  In JSON, a field NAME with
- * bytes that are not UTF-8 is written as NAME_b64, with a value in base64.
+ * output.h converts in the opposite direction.  If the value of a field NAME is
+ * not valid UTF-8, the JSON field is called NAME_b64 and contains base64.
  */
 #ifndef RAFTCTL_PROGRAM_JSON_INPUT_H
 #define RAFTCTL_PROGRAM_JSON_INPUT_H

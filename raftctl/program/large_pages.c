@@ -19,9 +19,9 @@ heap_init(char **argv)
 {
 	const char *path = (const char *)getauxval(AT_EXECFN);
 
-	/* glibc removes this variable from the environment of a program that
-	 * has more rights than its caller.  Do not restart such a program,
-	 * because it would restart itself forever. */
+	/* glibc removes GLIBC_TUNABLES from the environment of a privileged
+	 * program, such as a setuid one.  Do not re-execute such a program,
+	 * because it would loop forever. */
 	if (getenv(TUNABLES) == NULL && getauxval(AT_SECURE) == 0 &&
 	    path != NULL &&
 	    setenv(TUNABLES, "glibc.malloc.hugetlb=1", 1) == 0) {

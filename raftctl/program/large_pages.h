@@ -5,14 +5,14 @@
  * restore`.
  *
  * Requests access random addresses of the store, so address translation takes a
- * large part of the time of a put.  The processor can cache translations for
- * only a few pages, and even a small store has more pages of 4 KiB.  In
- * addition, when a server starts, it accesses each page for the first time.
- * With small pages, these first accesses take longer than reading the snapshot.
+ * large part of the time of a put.  With 4 KiB pages, even a small store has
+ * more pages than the TLB can hold.  In addition, a starting server takes a
+ * page fault for every page.  With small pages, these faults take longer than
+ * reading the snapshot.
  *
  * Therefore, heap_init() makes malloc request pages of 2 MiB.  malloc reads
- * this setting from the environment before main().  If the system has no large
- * pages, or with another malloc, the setting has no effect.
+ * this setting from the environment before main().  The setting has no effect
+ * without large pages or without glibc's malloc.
  */
 #ifndef RAFTCTL_PROGRAM_LARGE_PAGES_H
 #define RAFTCTL_PROGRAM_LARGE_PAGES_H
@@ -20,8 +20,8 @@
 /*
  * Call this first in main().  It sets the environment for malloc and executes
  * the program again, with the same arguments and process ID.  If the
- * environment already contains settings for malloc, the program continues with
- * them.
+ * environment already contains settings for malloc, the program keeps those
+ * settings and is not executed again.
  */
 void heap_init(char **argv);
 

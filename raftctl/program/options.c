@@ -7,11 +7,11 @@
 #include <getopt.h>
 #include <string.h>
 
-/* getopt_long() returns the base of a table plus the index of the option. */
+/* getopt_long() returns one of these values plus the option's table index. */
 #define OWN_BASE 256
 #define COMMON_BASE 512
 
-/* The options of both tables, for getopt_long(). */
+/* The command's options and the common options, in getopt_long() format. */
 struct getopt_tables {
 	struct option longs[2 * OPTIONS_MAX + 1];
 	char shorts[4 * OPTIONS_MAX + 4];

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#define OPTIONS_MAX 80	      /* in one table */
+#define OPTIONS_MAX 80	      /* maximum number of options per table */
 #define OPTIONS_ERROR_MAX 256 /* length of a message, with its NUL */
 
 /* An option: --name, and also -letter unless `letter` is 0. */

@@ -14,10 +14,10 @@
 #include "raftctl/wire/jsontext.h"
 
 #define NAME_MAX_LEN 64 /* field name, including a suffix such as _b64 */
-#define CELL_MAX 255	/* bytes of a cell in text output */
+#define CELL_MAX 255	/* maximum bytes per cell in text output */
 #define DUMP_FLAGS (JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(6))
 
-static int write_errno; /* first error of standard output */
+static int write_errno; /* first error writing to standard output */
 
 /* ---- formats and encodings ----------------------------------------------- */
 
@@ -534,8 +534,8 @@ print_row(enum output_format format, const struct shown *s, json_t *row)
 }
 
 /*
- * Add the columns of a text table that contain a value.  If `errors` is true,
- * add only columns with errors, else only the other columns.
+ * Select the nonempty columns for text output.  If `errors` is true, add only
+ * the "error.*" columns; otherwise, add all the others.
  */
 static void
 show_columns(struct shown *s, const struct output_table *t, bool errors)

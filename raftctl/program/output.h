@@ -6,10 +6,11 @@
  * reader of a pipe exits, that is not an error: output_ok() returns false, and
  * the command exits with 0.
  *
- * A field "name" with bytes that are UTF-8 is printed as a string.  Other bytes
- * are printed in base64, under "name_b64".  The option --encoding selects
- * "name_b64" or "name_hex" for all bytes.  This applies only to MessagePack
- * values of type bin, because values of type str are always text.
+ * A byte string in a field NAME is printed as a string if it is valid UTF-8.
+ * Otherwise, it is printed in base64, in a field NAME_b64.  The option
+ * --encoding can force NAME_b64 or NAME_hex for all byte strings.  These rules
+ * apply only to MessagePack values of type bin, because values of type str are
+ * always text.
  */
 #ifndef RAFTCTL_PROGRAM_OUTPUT_H
 #define RAFTCTL_PROGRAM_OUTPUT_H
@@ -59,16 +60,18 @@ struct output_column {
 };
 
 /*
- * Records of the same kind.  JSON and fields are printed immediately.  A table
- * is printed by output_end(), when the width of all columns is known.
+ * A series of records of the same kind.  In the formats "json" and "fields",
+ * each record is printed immediately.  A table is printed by output_end(), when
+ * the width of all columns is known.
  *
  * Raw output contains all columns in the order of the array.  Scripts select
- * them by number, so add new columns at the end; tests/release/columns lists
- * them.  Text output omits columns without values, and prints errors last.
+ * columns by number, so add new ones at the end.  tests/release/columns lists
+ * the existing columns.  Text output omits columns without values, and puts the
+ * error columns last.
  */
 struct output_table {
 	enum output_format format;
-	/* ends with a NULL title */
+	/* the last column's title is NULL */
 	const struct output_column *columns;
 	json_t *rows;
 	bool any;
@@ -90,13 +93,13 @@ bool output_ok(void);
 bool output_flush(void);
 /*
  * Return false if output_ok() returns false, or if the reader of a pipe has
- * exited.  This is for commands that may print nothing for a long time, because
- * output_ok() notices the exit only after a write.
+ * exited.  Use this function in commands that may print nothing for a long
+ * time: output_ok() detects the reader's exit only after a write.
  */
 bool output_is_read(void);
 /*
- * Write the remaining output.  Return 0.  If some output could not be written,
- * print the reason, but only in the first call, and return the exit status.
+ * Flush the output and return 0.  If some output could not be written, return
+ * the exit status for that error.  Only the first call prints the error.
  */
 int output_close(void);
 

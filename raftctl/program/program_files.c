@@ -38,9 +38,9 @@ self_program(const char *name, char path[PATH_MAX])
 bool
 self_library(const char *name, char path[PATH_MAX])
 {
-	/* Paths from the directory of this program.  The first one is for an
-	 * installed or built program, the second one for a program in bin of
-	 * the source tree, and the third one for a test. */
+	/* These paths are relative to the directory of this program.  They
+	 * apply, in order, to an installed or built program, to a program in
+	 * the source tree's bin/, and to a test. */
 	static const char *const places[] = {"../lib/raftkit/",
 	    "../.build/gcc/lib/raftkit/", "../../lib/raftkit/", NULL};
 

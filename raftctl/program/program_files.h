@@ -8,10 +8,9 @@
 #include <stdbool.h>
 
 /*
- * Find another program of raftkit in the directory of this program, or in bin
- * of the source tree from which this program was built.  If the program is in
- * neither of them, copy only the name to path, and return false.  execvp(3)
- * searches such a name in PATH.
+ * Find another raftkit program.  Look in the directory of this program, then in
+ * bin/ of the source tree.  If the program is not found, copy `name` to `path`
+ * and return false.  execvp(3) then searches PATH for the name.
  */
 bool self_program(const char *name, char path[PATH_MAX]);
 /* Get the path of a file in lib/raftkit.  Return false if it does not exist. */

@@ -2,7 +2,7 @@
  * progress_meter.h - show the progress of long operations on standard error.
  *
  * On a terminal, the meter updates a single line.  With the format "json", it
- * prints JSON lines.  After each SIGUSR1, it prints a line in any case.  A
+ * prints JSON lines.  SIGUSR1 makes it print one line, whatever the format.  A
  * process has only one meter.
  */
 #ifndef RAFTCTL_PROGRAM_PROGRESS_METER_H

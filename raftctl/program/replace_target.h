@@ -8,12 +8,12 @@
 #include <stdbool.h>
 
 /*
- * Get the name that rename(2) must give to a new file which replaces `path`.
- * If `path` is a symbolic link, the name is the target of the link, so that the
- * link is preserved.  Otherwise, the name is `path`.
+ * Get the destination for a rename(2) that replaces `path`.  If `path` is a
+ * symbolic link, the destination is the link's target, so that the link is
+ * preserved.  Otherwise, the destination is `path`.
  *
  * Return false if `path` is a device, a pipe or an open stream such as
- * /dev/stdout.  The caller must write to `path` directly, because a rename
+ * /dev/stdout.  The caller must then write to `path` directly, because a rename
  * would replace the device or pipe.
  */
 bool target_file(const char *path, char file[PATH_MAX]);

@@ -6,9 +6,9 @@
 
 /*
  * Open /dev/null for each of the descriptors 0, 1 and 2 that is closed, as
- * after ssh(1) or `>&-`.  Call this first in main().  Otherwise, the next file
- * that the program opens, such as a log or a socket, would get the number of a
- * standard stream, and other code would use it as this stream.
+ * after ssh(1) or `>&-`.  Call this first in main().  Otherwise, the next log
+ * file or socket would get the descriptor of a standard stream, and other code
+ * would mistake it for that stream.
  *
  * Standard input is opened only for writing, and the other two only for
  * reading.  Therefore, a program that uses a missing stream still gets an

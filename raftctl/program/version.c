@@ -1,8 +1,8 @@
 /*
  * version.c - release and commit from which this program was built.
  *
- * The Makefile passes the commit only to this file, so that no other file must
- * be compiled again after a commit.
+ * The Makefile passes the commit only to this file, so that no other file needs
+ * recompiling after a commit.
  */
 #include "raftctl/program/version.h"
 
