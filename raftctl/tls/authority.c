@@ -96,8 +96,8 @@ find_issuer(const STACK_OF(X509) * known, X509 *x)
 }
 
 /*
- * Return true if a certificate of `some`, or an authority above it, is in
- * `others`.
+ * Return true if `others` contains a certificate from `some`, or any authority
+ * in the issuer chain of such a certificate.
  */
 static bool
 has_common_authority(const STACK_OF(X509) * some, const STACK_OF(X509) * others,
@@ -117,7 +117,10 @@ has_common_authority(const STACK_OF(X509) * some, const STACK_OF(X509) * others,
 
 /* ---- verification ------------------------------------------------------ */
 
-/* index at which an SSL_CTX stores the foreign authorities */
+/*
+ * Index at which an SSL_CTX stores the foreign authorities.  These are the
+ * authorities to refuse, from tls_files.strangers.
+ */
 static int strangers_at = -1;
 
 static void
@@ -140,10 +143,10 @@ init_context_index(void)
 }
 
 /*
- * Return true if the error only means that there is no current revocation
- * list.  Such an error is ignored: an authority need not have a list, and an
- * expired list is still used.  Otherwise, all servers would lose their
- * connections if the list was not renewed in time.
+ * Return true if the error only means that there is no current revocation list.
+ * Such an error is ignored: an authority need not have a list, and an expired
+ * list is still used.  Otherwise, a late renewal of the list would disconnect
+ * all servers.
  */
 static bool
 is_about_missing_list(int error)
@@ -156,8 +159,8 @@ is_about_missing_list(int error)
 /*
  * OpenSSL calls this function for each certificate in the chain from the peer
  * to one of our authorities.  Refuse the peer if a foreign authority is in the
- * chain.  refuse_foreign() cannot find all foreign authorities below ours,
- * because the files might not contain the certificates between them.
+ * chain.  The check in refuse_foreign() can miss a foreign authority below
+ * ours, because the files might lack the intermediate certificates.
  */
 static int
 verify_cb(int is_good, X509_STORE_CTX *store)
@@ -181,8 +184,9 @@ verify_cb(int is_good, X509_STORE_CTX *store)
 
 /*
  * Make the context refuse foreign authorities.  Return an error if one of them
- * is above or below one of our authorities.  To find this out, also use the
- * intermediate certificates in the file of our own certificate.
+ * is above or below one of our authorities in a certificate chain.  To build
+ * the chains, also use the intermediate certificates from our own certificate
+ * file.
  */
 static int
 refuse_foreign(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)

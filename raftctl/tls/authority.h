@@ -1,15 +1,15 @@
 /*
  * authority.h - verify certificates, for relay.c.
  *
- * An authority in the file tls_files.authority is trusted even if a higher
- * authority has signed it.  Therefore, it is possible to trust only a part of a
- * larger hierarchy.
+ * An authority in the file tls_files.authority is trusted even if it is not a
+ * root authority.  Users can therefore trust just one branch of a larger
+ * hierarchy.
  *
  * Servers and clients can have different authorities.  A server's certificate
  * is refused if its chain contains an authority for clients.  A client's
  * certificate is refused if its chain contains an authority for servers.
- * Therefore, an authority for clients must not be above or below an authority
- * for servers.
+ * Therefore, an authority for clients must be neither an ancestor nor a
+ * descendant of an authority for servers.
  */
 #ifndef RAFTCTL_TLS_AUTHORITY_H
 #define RAFTCTL_TLS_AUTHORITY_H

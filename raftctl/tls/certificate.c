@@ -37,7 +37,8 @@ static bool
 is_signed_by_ours(SSL_CTX *ctx, X509 *own, STACK_OF(X509) * chain)
 {
 	X509_STORE_CTX *store = X509_STORE_CTX_new();
-	bool is_ours = true; /* prevents a warning if memory runs out */
+	/* if memory runs out, do not report the certificate as foreign */
+	bool is_ours = true;
 
 	if (store != NULL &&
 	    X509_STORE_CTX_init(

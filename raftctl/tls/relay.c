@@ -3,8 +3,8 @@
  *
  * A relay forwards data between two sockets.  `far` is the connection to the
  * other machine.  `near` is our end of a socket pair; the caller of tls_wrap()
- * has the other end.  A thread runs all relays, and receives new ones through
- * the list `new_relays`.
+ * has the other end.  A single thread runs all relays.  New relays reach the
+ * thread through the list `new_relays`.
  */
 #include <errno.h>
 #include <event2/buffer.h>
@@ -59,8 +59,9 @@ struct name {
 };
 
 struct refusal {
-	/* inode of the caller's socket; 0: this entry is unused.  The number
-	 * of a descriptor would not be unique, because it is reused soon. */
+	/* inode of the caller's socket; 0: this entry is unused.  A descriptor
+	 * number cannot identify the socket, because such numbers are quickly
+	 * reused. */
 	ino_t inode;
 	char reason[TLS_REASON_MAX];
 };
@@ -137,8 +138,8 @@ context_new(const struct tls_files *f, SSL_CTX **out, struct errtext *et)
 		return errtext(et, -ENOMEM, "out of memory");
 	(void)SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
 	SSL_CTX_set_alpn_select_cb(ctx, choose_protocol, NULL);
-	/* There are few connections with long lifetimes, so session resumption
-	 * is unnecessary. */
+	/* Connections are few and long-lived, so session resumption is
+	 * unnecessary. */
 	(void)SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
 	(void)SSL_CTX_set_num_tickets(ctx, 0);
 	(void)SSL_CTX_set_options(
@@ -253,7 +254,7 @@ common_name(const X509 *cert, char text[TLS_NAME_MAX])
 
 /*
  * Read the name from the peer's certificate and add it to the list `names`, so
- * that tls_name() can return it.  Ignore a name with blanks or newlines,
+ * that tls_name() can return it.  Ignore a name that contains whitespace,
  * because a configuration file cannot contain such a name as one word.
  */
 static void
@@ -324,10 +325,9 @@ is_about_certificate(unsigned long e)
 }
 
 /*
- * Forward the data that the other machine has sent before `far` was closed.
- * After a failed write, libevent does not read any more, although a response or
- * the reason for the error may have arrived.  Return OpenSSL's error after the
- * last byte, or 0.
+ * Forward the data that the peer sent before `far` was closed.  After a failed
+ * write, libevent stops reading, although a response or an error report may
+ * have arrived.  Return the OpenSSL error that ended the reading, or 0.
  */
 static unsigned long
 read_rest(struct relay *r)
@@ -348,7 +348,7 @@ read_rest(struct relay *r)
 /*
  * After `far` was closed, check whether the handshake has failed.  If it has,
  * record the reason for tls_refused().  If OpenSSL reports no reason, record
- * `otherwise`.
+ * the text in `otherwise`.
  */
 static void
 store_handshake_error(struct relay *r, const char *otherwise)
@@ -516,9 +516,9 @@ near_event_cb(struct bufferevent *b, short what, void *ctx)
 		shut_down_far(r);
 		return;
 	}
-	/* Continue while the peer accepts data.  The watermark makes libevent
-	 * call write_cb() after each write, and write_cb() restarts the
-	 * timer. */
+	/* Keep the connection open as long as the peer accepts data.  The
+	 * watermark makes libevent call write_cb() after each write, and
+	 * write_cb() restarts the timer. */
 	bufferevent_setwatermark(r->far, EV_WRITE, SIZE_MAX, 0);
 	start_limit_timer(r, TLS_LINGER_S);
 }
@@ -566,8 +566,9 @@ send_alert(int fd)
 
 /*
  * Check that the first byte belongs to a TLS handshake, so that a client
- * without TLS gets an error immediately.  OpenSSL could interpret the client's
- * data as an old protocol, and wait for thousands of bytes.
+ * without TLS gets an error immediately.  Without this check, OpenSSL could
+ * mistake the client's data for an old SSL version, and wait for thousands of
+ * bytes.
  */
 static void
 first_byte_cb(evutil_socket_t fd, short what, void *ctx)
@@ -707,8 +708,8 @@ set_expected_name(SSL *ssl, const char *name)
 
 	if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name) == 1)
 		return true;
-	/* The macro of OpenSSL needs a pointer to non-const, but does not
-	 * write. */
+	/* The OpenSSL macro takes a non-const pointer, although it does not
+	 * modify the name. */
 	(void)snprintf(host, sizeof(host), "%s", name);
 	return SSL_set1_host(ssl, name) == 1 &&
 	       SSL_set_tlsext_host_name(ssl, host) == 1;

@@ -1,8 +1,8 @@
 /*
  * tls.c - load tls.so when TLS is needed.
  *
- * If OpenSSL were linked into raftctl, each start would take 50 percent longer.
- * Most scripts run on the machine of the server and do not need TLS.
+ * If OpenSSL were linked into raftctl, startup would take 50 percent longer.
+ * Most scripts run on the same machine as the server and do not need TLS.
  */
 #include "raftctl/tls/tls.h"
 

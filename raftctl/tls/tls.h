@@ -1,25 +1,25 @@
 /*
  * tls.h - TLS connections with certificates on both sides.
  *
- * The caller passes a connected socket to tls_wrap(), and gets another
- * descriptor for the same data without encryption.  This descriptor is one end
- * of a socket pair.  A thread forwards data between the other end and the
- * connection, and encrypts and decrypts the data.  Therefore, the caller can
- * use the same code with and without TLS, and encryption does not block its
- * event loop.
+ * The caller passes a connected socket to tls_wrap(), and gets back a
+ * descriptor that carries the plaintext.  This descriptor is one end of a
+ * socket pair.  A thread relays data between the pair's other end and the
+ * connected socket, encrypting and decrypting as it goes.  Therefore, the
+ * caller can use the same code with and without TLS, and encryption does not
+ * block its event loop.
  *
  * Each side has a certificate and accepts only certificates that its authority
  * has signed.  The connecting side also checks the name or IP address in the
  * certificate.
  *
  * If a peer closes the connection, the caller can still read all data that the
- * peer has sent before.  NOTE: if a client closes only its sending side, both
- * directions end, and outstanding responses are lost.
+ * peer sent before closing.  NOTE: if a client closes only its sending side,
+ * the whole connection closes, and outstanding responses are lost.
  *
  * Limits: at most TLS_HOLD_MAX bytes are buffered in each direction.  A
- * handshake takes at most TLS_HANDSHAKE_S. After the caller has closed its
- * descriptor, the connection is closed if the peer accepts none of the
- * remaining bytes for TLS_LINGER_S.
+ * handshake takes at most TLS_HANDSHAKE_S.  After the caller closes its
+ * descriptor, the thread sends the remaining bytes.  It gives up if the peer
+ * accepts nothing for TLS_LINGER_S.
  *
  * Threads: any thread can call these functions, but only one at a time for each
  * struct tls.
@@ -59,7 +59,7 @@ int tls_new(const struct tls_files *, struct tls **, struct errtext *);
  * Read the files again, for new connections.  After an error, nothing changes.
  */
 int tls_renew(struct tls *, const struct tls_files *, struct errtext *);
-/* Close all connections.  NULL does nothing. */
+/* Close all connections.  Do nothing if the argument is NULL. */
 void tls_free(struct tls *);
 
 /*
@@ -68,7 +68,7 @@ void tls_free(struct tls *);
  */
 struct tls_about {
 	int64_t from, until;
-	bool is_foreign; /* none of our authorities has signed it */
+	bool is_foreign; /* not signed by any of our authorities */
 };
 void tls_about(const struct tls *, struct tls_about *);
 
@@ -84,21 +84,21 @@ int tls_wrap(struct tls *, int fd, enum tls_side, const char *name);
 /*
  * Return true, with the reason in `why`, if the connection was closed because
  * the handshake failed.  In this case, the peer has received none of the data
- * that was written to fd.  fd is a result of tls_wrap().  Call this function
- * only once, and before closing fd.
+ * that was written to fd.  fd is a descriptor from tls_wrap().  Call this
+ * function only once, and before closing fd.
  */
 bool tls_refused(struct tls *, int fd, char why[TLS_REASON_MAX]);
 
 /*
- * Get the common name in the peer's certificate.  fd is a result of tls_wrap(),
- * and the caller must have read data of the peer from fd.  Return false if
- * there is no name.
+ * Get the common name in the peer's certificate.  fd is a descriptor from
+ * tls_wrap(), and the caller must already have read some data from fd.  Return
+ * false if there is no name.
  */
 bool tls_name(struct tls *, int fd, char name[TLS_NAME_MAX]);
 
 /*
- * Return the number of open connections.  Each connection uses descriptors of
- * this process, even if this process has passed the result of tls_wrap() to
+ * Return the number of open connections.  Each connection occupies descriptors
+ * in this process, even after the descriptor from tls_wrap() was passed to
  * another process.
  */
 unsigned tls_open(const struct tls *);
