@@ -1,5 +1,5 @@
 /*
- * unpack.c - decompress records of Kafka clients.
+ * unpack.c - decompress records from Kafka clients.
  */
 #include "raftctl/unpack/unpack.h"
 
@@ -116,8 +116,8 @@ unpack_snappy(struct unpacking *u, struct mp_span packed)
 /* ---- LZ4 ---------------------------------------------------------------- */
 
 /*
- * Copy the header of a frame and correct its checksum.  The checksum of old
- * clients is wrong, because it includes the first four bytes.  Return the
+ * Copy the header of a frame and correct its checksum.  Old Kafka clients
+ * wrongly include the four-byte magic number in the checksum.  Return the
  * length of the header, or 0 if it is invalid.
  */
 static size_t

@@ -1,15 +1,13 @@
 /*
- * unpack.h - decompress records of Kafka clients, for `raftctl tail` and for
+ * unpack.h - decompress records from Kafka clients, for `raftctl tail` and for
  * clients that do not support batches.
  *
- * Snappy data is one block, or has the format of the Java library.  In that
- * format, a header is followed by several blocks, and the length of each block
- * comes before the block.  The checksum in the header of an LZ4 frame is
- * ignored, because old clients compute it incorrectly.
+ * Snappy data is either a single block or in the snappy-java format: a header
+ * followed by length-prefixed blocks.  The checksum in the header of an LZ4
+ * frame is ignored, because old clients compute it incorrectly.
  *
  * raftctl loads this module, unpack.so, only when it reads compressed records.
- * Linking it would make each start of raftctl slower, because of the libraries
- * for decompression.
+ * Linking the decompression libraries into raftctl would slow down its startup.
  */
 #ifndef RAFTCTL_UNPACK_UNPACK_H
 #define RAFTCTL_UNPACK_UNPACK_H
@@ -19,7 +17,8 @@
 #include "raftctl/wire/mp.h"
 
 /*
- * The codec is in the bits CODEC_BITS of the attributes of a batch or message.
+ * The mask CODEC_BITS selects the codec from the attributes of a Kafka batch or
+ * message.
  */
 enum codec { CODEC_NONE, CODEC_GZIP, CODEC_SNAPPY, CODEC_LZ4, CODEC_ZSTD };
 #define CODEC_BITS 7
