@@ -17,14 +17,15 @@
 #include "raftctl/wire/array.h"
 #include "raftctl/wire/units.h"
 
-#define WAIT_MS 500  /* longest wait of a server for new records */
+#define WAIT_MS 500  /* how long a server may wait for new records */
 #define RETRY_MS 100 /* pause before a retry */
 #define LINES_DEFAULT 10
 #define PARTS_MAX 65536
 
 struct part {
 	uint64_t number, start, end;
-	uint64_t gap;  /* offsets before end that a recovery has skipped */
+	/* number of offsets directly before `end` that a recovery skipped */
+	uint64_t gap;
 	uint64_t next; /* offset to read next */
 };
 
@@ -47,8 +48,9 @@ struct tail {
 /* ---- calls ------------------------------------------------------------- */
 
 /*
- * Return true if a failed request should be repeated.  Once tail has begun,
- * neither an election nor the loss of a majority ends it.
+ * Return true if a failed request should be repeated.  After the first
+ * response, tail waits out elections and the loss of a majority, see
+ * cli_should_retry().
  */
 static bool
 wait_for_retry(struct tail *t, enum wire_status status)
@@ -148,8 +150,8 @@ add_part(struct tail *t, const struct part *p)
 }
 
 /*
- * Read the partitions of the topic.  Skip topics whose names only begin with
- * the name of this topic.
+ * Read the partitions of the topic.  The server matches by prefix, so skip
+ * topics with longer names.
  */
 static int
 read_topics(struct tail *t, const struct client_answer *a)
@@ -201,7 +203,7 @@ find_parts(struct tail *t)
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
 	mp_put_map(&b, 1);
-	mp_put_kv_u64(&b, "limit", 1); /* the topic itself comes first */
+	mp_put_kv_u64(&b, "limit", 1); /* an exact match sorts first */
 	status = call_stream(t, "stream.topics", &b, &a);
 	if (status < 0)
 		status = read_topics(t, &a);
@@ -241,10 +243,11 @@ read_offsets_file(struct tail *t)
 			set_next_offset(t, partition, offset);
 	}
 	fclose(f);
-	return n == EOF ? -1
-			: cli_fail(t->cli, WIRE_DATA,
-			      "'%s' does not contain offsets of partitions",
-			      t->options->cursor);
+	return n == EOF
+		   ? -1
+		   : cli_fail(t->cli, WIRE_DATA,
+			 "'%s' must contain lines of the form PARTITION OFFSET",
+			 t->options->cursor);
 }
 
 static int
@@ -377,8 +380,8 @@ store_offsets(struct tail *t)
 /* ---- first records ---------------------------------------------------- */
 
 /*
- * Return the time of a server's clock, because records get their times from the
- * clocks of the servers.
+ * Return the current time on a server.  Record timestamps come from the
+ * servers' clocks, which may differ from ours.
  */
 static uint64_t
 server_time_ms(struct tail *t)
@@ -522,8 +525,8 @@ struct entry {
 };
 
 /*
- * Build a key for a record, so that records have the same fields as the entries
- * of other groups.
+ * Build the key TOPIC/OFFSET, so that a stream record has the same fields as an
+ * entry in a key-value group.
  */
 static void
 print_record_key(char key[512], const struct tail *t, uint64_t offset)
@@ -605,7 +608,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	return t->options->handler != NULL ? store_offsets(t) : -1;
 }
 
-/* A batch of a Kafka client. */
+/* A record batch that a Kafka client has written. */
 struct batch {
 	struct tail *tail;
 	struct part *part;
@@ -710,9 +713,9 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 
 /*
  * Find the partitions again, and keep the offsets that are still valid.  If the
- * next records were discarded meanwhile, continue with the first existing one.
- * Do the same if the topic was deleted and created again, and the new topic has
- * not reached the old offset.
+ * next records were discarded meanwhile, continue with the oldest remaining
+ * record.  Do the same if the topic was deleted and recreated, and the saved
+ * offset is beyond its end.
  */
 static int
 update_parts(struct tail *t)
@@ -772,8 +775,8 @@ read_parts(struct tail *t)
 
 /*
  * Check that the requested partition exists.  Partition 0 of a missing topic is
- * valid, because the first record creates it.  With -f, wait for any other
- * partition.
+ * valid, because the first record creates it.  With -f, a missing partition is
+ * not an error: wait for it to appear.
  */
 static int
 check_partition(struct tail *t)
@@ -794,9 +797,9 @@ check_partition(struct tail *t)
 }
 
 /*
- * Check whether Kafka clients use another group for this partition.  If they
- * do, print an error if this group has no records of the topic.  If this group
- * has such records, which earlier releases have appended, print a note and
+ * Check whether Kafka clients use a different group for this partition.  If so,
+ * fail, unless the selected group also has records of the topic.  An earlier
+ * release may have appended such records.  In that case, print a note and
  * continue.
  */
 static int
@@ -813,8 +816,9 @@ check_kafka_group(struct tail *t)
 		return fail_other_group(t->cli, t->options->topic, n, &home);
 	if (t->part[0].number == n)
 		fprintf(stderr,
-		    "raftctl: Kafka clients do not see these records, but use "
-		    "partition %" PRIu64 " of topic '%s' in group '%s'\n",
+		    "raftctl: Kafka clients do not see these records: they "
+		    "read partition %" PRIu64
+		    " of topic '%s' from group '%s'\n",
 		    n, t->options->topic, home.name);
 	return -1;
 }
