@@ -20,13 +20,14 @@
 #include "raftctl/wire/units.h"
 
 #define TIMEOUT_MS_DEFAULT 5000
-#define SERVER_WAIT_MS 1000 /* longest wait for a response of one server */
+#define SERVER_WAIT_MS 1000 /* longest wait for one server to respond */
 
-/* Options of raftctl itself, before or after the name of the command. */
+/* Global options.  They can precede or follow the command name. */
 static const struct program_option globals[] = {
     {"endpoints", 's', "ADDR,...", "connect to these servers (RAFT_ENDPOINTS)"},
     {"group", 'g', "GROUP", "name or number of the Raft group (RAFT_GROUP)"},
-    {"output", 'o', "FORMAT", "print text, json, raw or fields (RAFT_OUTPUT)"},
+    {"output", 'o', "FORMAT",
+	"format: text, json, raw or fields (RAFT_OUTPUT)"},
     {"json", 'j', NULL, "print JSON, like -o json"},
     {"timeout", 't', "TIMEOUT",
 	"time limit for COMMAND; default 5s (RAFT_TIMEOUT)"},
@@ -51,9 +52,8 @@ enum {
 /* ---- usage ------------------------------------------------------------ */
 
 /*
- * Print the operands of a command.  If the line becomes too long, break it
- * between two alternatives, before " | ".  The line already contains `column`
- * characters.
+ * Print the operands of a command, starting at `column`.  If the line becomes
+ * too long, break it before the " | " between two alternatives.
  */
 static void
 print_args(const char *args, int column)
@@ -270,8 +270,8 @@ set_format(struct cli *cli, const char *from, const char *value)
 }
 
 /*
- * Apply an option of raftctl itself.  Return a negative number if the command
- * should continue, else the exit status.
+ * Apply a global option.  Return a negative number if the command should
+ * continue, else the exit status.
  */
 static int
 apply_global_option(struct cli *cli, int option, const char *value)
@@ -308,8 +308,9 @@ apply_global_option(struct cli *cli, int option, const char *value)
 }
 
 /*
- * Return an option that follows the operands, as in `put KEY VALUE --ttl 5s`,
- * or NULL.  Users try this order because many other programs accept it.
+ * Return an option that follows the operands, as in `put KEY VALUE --ttl 5s`.
+ * Return NULL if there is no such option.  Users try this order because many
+ * other programs accept it.
  */
 static const char *
 find_misplaced_option(int argc, char **argv)
@@ -383,8 +384,9 @@ cli_read_command(
 	if (at == argc)
 		return -1;
 	if (strcmp(argv[at], "--") != 0) {
-		/* The user has probably typed a command without "--".  The
-		 * options after its name are not misplaced. */
+		/* The user has probably typed a command without "--".  Any
+		 * later options belong to that command, so they are not
+		 * misplaced. */
 		if (argv[at][0] != '-')
 			cli->late = NULL;
 		return cli_usage(cli, "put '--' before the command to run");
@@ -495,8 +497,8 @@ connect_cli(struct cli *cli, struct client_answer *a)
 	    .group = cli->group,
 	    .first = cli->first,
 	    .lookup_ms = left,
-	    /* If a server does not respond, there must be time to try the next
-	     * server. */
+	    /* Leave time to try the next server if the first does not
+	     * respond. */
 	    .connect_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
 							  : SERVER_WAIT_MS,
 	    .greet_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
@@ -518,10 +520,10 @@ connect_cli(struct cli *cli, struct client_answer *a)
 }
 
 /*
- * Replace the error of a server that runs an earlier release.  Such a server
- * reports a usage error for an option or a method that it does not know,
- * although the request is valid.  The new error says that a retry can succeed,
- * because the request will succeed when all servers run this release.
+ * Replace an error from a server that runs an earlier release.  Such a server
+ * rejects an option or method that it does not know, although the request is
+ * valid.  Report a retryable error instead, because the request will succeed
+ * after all servers are upgraded.
  */
 static void
 correct_old_server_error(const char *method, struct client_answer *a)
@@ -614,7 +616,7 @@ int
 cli_check_request_id(struct cli *cli, const char *id)
 {
 	if (id[0] == '\0' || strlen(id) > CLI_REQUEST_ID_MAX)
-		return cli_usage(cli, "--request-id must have 1 to %d bytes",
+		return cli_usage(cli, "--request-id must be 1 to %d bytes long",
 		    CLI_REQUEST_ID_MAX);
 	return -1;
 }
@@ -663,8 +665,8 @@ cli_write(struct cli *cli, const char *method, const struct mp_buf *params,
 		UINT32_MAX, a) == WIRE_OK)
 		return WIRE_OK;
 	/* Replace the server's message, because it mentions a session number.
-	 * The user does not know this number: the client sends --request-id as
-	 * a session in which the only number is 1. */
+	 * The user never sees session numbers: the client sends the
+	 * --request-id as the session name, always with number 1. */
 	if (request_id != NULL && a->error.reason == WIRE_REASON_REUSED)
 		(void)snprintf(a->error.message, sizeof(a->error.message),
 		    "--request-id '%s' was already used for a different "
@@ -754,8 +756,8 @@ cli_find_command(const char *name)
 }
 
 /*
- * Return true if the word differs from the name only by one wrong, missing or
- * additional letter, or by two swapped letters.
+ * Return true if `word` is `name` with one typo: a wrong, missing or extra
+ * letter, or two swapped letters.
  */
 static bool
 is_typo(const char *word, const char *name)
@@ -777,8 +779,9 @@ is_typo(const char *word, const char *name)
 static int
 fail_unknown_command(struct cli *cli, const char *word)
 {
-	/* Names that other programs use for these commands.  A user who gets no
-	 * hint for 'rm' might try 'remove', which removes a server. */
+	/* Command names from other programs, with their raftctl equivalents.
+	 * Without a hint, a user who typed 'rm' might try 'remove', which
+	 * removes a server. */
 	static const char *const known[][2] = {{"rm", "del"}, {"delete", "del"},
 	    {"cat", "get"}, {"list", "ls"}, {"keys", "ls"}};
 	const char *name = NULL;

@@ -3,10 +3,11 @@
  * limit and errors.
  *
  * A command is a row of the table in raftctl/command/command_list.c.  Its
- * options come before its operands.  Options of raftctl itself come before or
- * after the name of the command.
+ * options come before its operands.  Global options can precede or follow the
+ * command name.
  *
- * raftctl(1) documents the commands.  The usage is printed from the table.
+ * raftctl(1) documents the commands.  The usage text is generated from the
+ * table.
  */
 #ifndef RAFTCTL_CLI_H
 #define RAFTCTL_CLI_H
@@ -25,27 +26,27 @@ struct cli {
 	const char *group; /* name or number of the group; NULL: not given */
 	uint64_t timeout_ms;
 	bool has_timeout; /* the user has set a time limit */
-	/* start of the time limit, which is for the whole command */
+	/* when the time limit began; the limit covers the whole command */
 	uint64_t started_ns;
 	enum output_format format;
 	enum output_encoding encoding;
 	unsigned first;		  /* index of the endpoint to try first */
 	struct client_sync *sync; /* opened by the first call */
 	int status;		  /* exit status, valid after CLI_EXIT */
-	const char *subject;	  /* group that errors mention, or NULL */
-	bool quiet;	  /* print only JSON to stderr, and no progress */
-	bool explain;	  /* print how long each part of a call took */
-	const char *late; /* misplaced option, for usage errors */
+	const char *subject;	  /* group to name in error messages, or NULL */
+	bool quiet;		  /* print errors as JSON; print no progress */
+	bool explain;		  /* print how long each part of a call took */
+	const char *late;	  /* misplaced option, for usage errors */
 };
 
 struct command {
 	const char *name;
-	const char *args; /* operands, for the usage */
+	const char *args; /* operands, for the usage text */
 	const char *help;
 	/* Run the command and return its exit status.  argv[0] is the name of
 	 * the command.  Its options and operands follow. */
 	int (*run)(struct cli *, int argc, char **argv);
-	const struct program_option *options; /* ends with a NULL name */
+	const struct program_option *options; /* the last row's name is NULL */
 };
 
 /* Run raftctl and return its exit status. */
@@ -58,13 +59,13 @@ int cli_main(int argc, char **argv);
  */
 int cli_run_line(const struct cli *, int argc, char **argv);
 /*
- * All commands, in the order in which the help lists them:
+ * All commands, in the order of the help text.  The table is defined in
  * raftctl/command/command_list.c.
  */
 extern const struct command cli_command_table[];
 /*
  * cli_commands() returns the table of all commands.  cli_globals() returns the
- * options of raftctl itself.  Both tables end with a NULL name.
+ * global options.  Both tables end with a NULL name.
  */
 const struct command *cli_commands(void);
 const struct command *cli_find_command(const char *name); /* or NULL */
@@ -72,8 +73,8 @@ const struct program_option *cli_globals(void);
 
 /*
  * Read the next option of the command.  Return its index in command->options,
- * with the value of the option in optarg.  Options of raftctl itself are
- * applied here, and not returned.
+ * and store its argument in optarg.  Global options are applied here and are
+ * not returned.
  *
  * Return CLI_OPERANDS if there are no more options: the operands begin at
  * argv[optind].  Return CLI_EXIT if the command must exit with cli->status.
@@ -87,11 +88,10 @@ int cli_next_option(struct cli *, int argc, char **argv);
 uint32_t cli_left_ms(const struct cli *);
 bool cli_timed_out(const struct cli *);
 /*
- * Return true if a command that runs until it is stopped should try again after
- * this error.  An election or the loss of a majority ends such a command only
- * if the user has set a time limit.  Print a message about the outage if
- * *reported is false, and set *reported.  The caller clears *reported when a
- * server responds again.
+ * Return true if a long-running command should retry after this error.  Such a
+ * command waits out an election or the loss of a majority, unless the user has
+ * set a time limit.  If *reported is false, print a message about the outage
+ * and set *reported.  The caller clears *reported when a server responds again.
  */
 bool cli_should_retry(const struct cli *, enum wire_status, bool *reported);
 /* restart the time limit with its full duration */
@@ -127,9 +127,9 @@ enum wire_status cli_try_get(
 
 /*
  * Refuse operands that begin with '-', because they are probably misplaced
- * options.  Accept them if "--" comes before all operands.  Commands that can
- * do harm and accept any number of operands call this function.  Return a
- * negative number if the command should continue, else the exit status.
+ * options.  Accept them if "--" comes before all operands.  This check is for
+ * destructive commands that accept any number of operands.  Return a negative
+ * number if the command should continue, else the exit status.
  */
 int cli_check_operands(struct cli *, int argc, char **argv);
 
@@ -149,34 +149,34 @@ int cli_read_command(
     struct cli *, int argc, char **argv, int at, char ***command);
 
 /*
- * Return the first operand of a command such as `lease`.  This operand is a
- * verb, such as `grant`.  Return NULL if there is no operand.  Move *argc and
- * *argv to the verb, so that cli_next_option() can read the options after the
- * verb.
+ * Return the first operand, which is a verb such as `grant` in `lease grant`.
+ * Return NULL if there is no operand.  Move *argc and *argv to the verb, so
+ * that cli_next_option() can read the options after the verb.
  */
 const char *cli_verb(int *argc, char ***argv);
 /* Return the number of the group if a server has reported it, else 1. */
 uint32_t cli_group(const struct cli *);
 
 /*
- * cli_put_write_options() begins the map of options of a write.  The caller
- * then appends `count` pairs.  cli_write() sends the write like cli_call().
+ * cli_put_write_options() begins the options map for a write.  The caller then
+ * appends `count` pairs.  cli_write() sends the write like cli_call().
  *
  * If request_id is NULL, the write belongs to the session of this command.
  * Otherwise, the servers apply only the first write with this ID, even if
- * several clients send one.
+ * several clients use the same ID.
  */
 void cli_put_write_options(
     struct mp_buf *, uint32_t count, const char *request_id);
 enum wire_status cli_write(struct cli *, const char *method,
     const struct mp_buf *params, const char *request_id,
     struct client_answer *);
-#define CLI_REQUEST_ID_MAX 60			      /* bytes */
-int cli_check_request_id(struct cli *, const char *); /* negative: valid */
+#define CLI_REQUEST_ID_MAX 60 /* bytes */
+/* Return a negative number if the ID is valid, else the exit status. */
+int cli_check_request_id(struct cli *, const char *);
 
 /* The consistency of a read: --read and --max-stale. */
 struct cli_read {
-	const char *mode; /* NULL: linearizable, the default of the servers */
+	const char *mode; /* NULL: the server default, linearizable */
 	bool bounded;
 	uint64_t max_stale_ms;
 };
@@ -206,7 +206,7 @@ void cli_print_times(
 
 /* ---- errors ----------------------------------------------------------- */
 
-/* Return the status for an error of client_set_new(). */
+/* Convert an error from client_set_new() to a wire status. */
 enum wire_status cli_client_status(int error);
 /* Print an error and return its exit status. */
 int cli_error(struct cli *, const struct wire_error *);
@@ -254,9 +254,8 @@ int cli_read_json(struct cli *, const char *name, size_t flags, json_t **out);
 bool cli_wants_record(const struct cli *);
 extern const struct output_column cli_record_columns[];
 /*
- * Convert a record of the store, the outcome of a write, or the outcome of a
- * transaction to JSON.  Never return NULL: damaged bytes become an empty
- * object.
+ * Convert a key-value record, a write result or a transaction result to JSON.
+ * These functions never return NULL: invalid input yields an empty object.
  */
 json_t *cli_record_json(struct cli *, struct mp_span raw);
 json_t *cli_outcome_json(struct cli *, struct mp_span raw);
@@ -269,7 +268,10 @@ void cli_print_outcome(struct cli *, struct mp_span raw);
  * NULL.
  */
 json_t *cli_call_object(struct cli *, const char *method, int *status);
-/* Print a record in the selected format, or as a table, and release it. */
+/*
+ * Print a record in the selected format and release it.  Text and raw output
+ * use the given columns.
+ */
 void cli_print_record(struct cli *, json_t *, const struct output_column *);
 
 #endif

@@ -2,8 +2,8 @@
  * print_times.c - --explain: print how long each part of a request took.
  *
  * The servers report how they spent the time between receiving the request and
- * responding.  This program adds the times that it has measured itself.  The
- * rest, which neither side can measure, is printed as left over.
+ * responding.  This program adds the times that it has measured itself.
+ * Neither side can measure the remaining time, which is printed as "left over".
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,8 +13,8 @@
 #include "raftctl/wire/jsontext.h"
 
 /*
- * The text that is printed for each part.  The ID of the server follows the
- * text.
+ * The label of each part.  print_part() appends the server ID, if the part has
+ * one.
  */
 static const struct {
 	const char *part, *text;
@@ -24,11 +24,11 @@ static const struct {
     {"queueing", "queueing at server"},
     {"gathering", "waiting for more writes at server"},
     {"waiting", "waiting for the requested event, at server"},
-    {"forwarding", "forwarded to server"},
+    {"forwarding", "processing the forwarded request at server"},
     {"confirming", "confirming the leader; the last response came from server"},
-    {"leader_sync", "sync of the leader, server"},
+    {"leader_sync", "disk sync on the leader, server"},
     {"network", "network to and from server"},
-    {"follower_sync", "sync of the follower, server"},
+    {"follower_sync", "disk sync on the follower, server"},
     {"majority", "waiting for a majority, at server"},
     {"applying", "applying at server"},
     {"answering", "answering at server"},
@@ -189,11 +189,11 @@ print_times_text(json_t *j, const struct client_times *t, const char *endpoint)
 	if (t->is_answered)
 		fprintf(stderr,
 		    "raftctl: %s runs an earlier release without --explain: "
-		    "its time is part of 'left over'\n",
+		    "'left over' includes the time on that server\n",
 		    endpoint);
 	else
-		fprintf(stderr, "raftctl: no server responded, so the time on "
-				"the servers is unknown\n");
+		fprintf(stderr, "raftctl: no server responded, so server-side "
+				"times are unknown\n");
 }
 
 void

@@ -20,7 +20,7 @@ const struct output_column cli_record_columns[] = {
 };
 
 /*
- * Replace the lease ID by a string, because JSON programs round 64-bit
+ * Replace the lease ID by a string, because many JSON parsers round 64-bit
  * numbers.  Replace the ID 0, which means no lease, by null.
  */
 static void
