@@ -40,8 +40,8 @@ fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
  */
 #define COUNTS_A_MS 1000
 /*
- * Additional revisions, offsets or leases, in case the clocks of the servers
- * differ.
+ * Safety margin in revisions, offsets or leases, for clock skew between
+ * servers.
  */
 #define COUNTS_EXTRA UINT64_C(1000000000)
 

@@ -1,14 +1,14 @@
 /*
  * fsm.h - the interface between a replicated state machine and its host.
  *
- * The host is the part of raftd that replicates the log (raftd/host).  It
+ * The host is the part of raftd that replicates the log (raftd/host).  The host
  * applies the entries of the log to the state machine.
  *
  * A state machine is deterministic.  The same entries in the same order produce
  * the same state, results and digest on every server.  Therefore a state
  * machine uses no clock, no I/O and no random numbers.  Its time is the largest
- * time stamp of all applied entries.  Memory addresses and the order of queries
- * have no influence on the state.
+ * time stamp of all applied entries.  The state does not depend on memory
+ * addresses or on the order of queries.
  *
  * Memory comes from malloc and slab.h.  If memory runs out, apply() returns
  * WIRE_BUG and raftd stops, because a replica must not skip an entry.
@@ -16,8 +16,8 @@
  * apply() returns a result for every committed command, even if the bytes of
  * the command are invalid.  The result is the same on all servers.
  *
- * Ownership: a span that is passed to a function points to memory of the
- * caller.  The function does not keep the pointer after it returns.
+ * Ownership: a span that is passed to a function points to memory that the
+ * caller owns.  The function does not keep the pointer after it returns.
  */
 #ifndef RAFTD_FSM_FSM_H
 #define RAFTD_FSM_FSM_H
@@ -77,9 +77,8 @@ struct fsm_term {
 
 /*
  * A query that reads the log.  The host reads the entries from `index` to
- * `last`.  If the host knows which entry contains a later offset, it can skip
- * the entries before it: it sets `index` to that entry and `next` to that
- * offset.
+ * `last`.  The host can skip ahead if it knows which entry contains a later
+ * offset: it sets `index` to that entry and `next` to that offset.
  */
 struct fsm_scan {
 	uint64_t index, last; /* entries to read; none if index is 0 */
@@ -100,9 +99,9 @@ struct fsm_scan {
 };
 
 /*
- * Functions of a state machine whose records stay in the log.  The host does
- * not truncate the entries that the state machine still needs, and reads them
- * for queries.
+ * Functions of a state machine whose records stay in the log.  The host keeps
+ * the entries that the state machine still needs, and reads them to answer
+ * queries.
  *
  * scan_begin() sets the entries to read.  If `over` is set, the query has
  * waited long enough and must be answered now.  scan_take() processes the
@@ -132,9 +131,9 @@ struct fsm_log_ops {
 };
 
 /*
- * Senders that are allowed to use a command.  This depends on how the command
- * changes the cluster's own records (raftctl/wire/registry.h).  Later values
- * are more restrictive.
+ * Class of senders that may submit a command.  The class depends on how the
+ * command changes the cluster's own records (raftctl/wire/registry.h).  Higher
+ * enum values are more restrictive.
  */
 enum fsm_writer {
 	/* any client: the command changes none of these records, or changes
@@ -184,8 +183,8 @@ struct fsm_ops {
 	uint32_t (*ids_left)(const struct fsm *, struct mp_span id);
 	/*
 	 * Check a command before it enters the log, and return its traits.
-	 * This is stricter than admit(), which must accept all commands that
-	 * earlier versions wrote to the log.  This function reads only the
+	 * This check is stricter than admit(), which must accept all commands
+	 * that earlier versions wrote to the log.  This function reads only the
 	 * bytes of the command, never the state.
 	 */
 	enum wire_status (*accept)(const struct fsm_command *,
@@ -203,7 +202,7 @@ struct fsm_ops {
 	 * WIRE_BUG. */
 	enum wire_status (*advance)(
 	    struct fsm *, uint64_t index, uint64_t stamp);
-	/* Execute a read.  Results and errors are returned as in apply(). */
+	/* Execute a read.  Results and errors are returned as by apply(). */
 	enum wire_status (*query)(struct fsm *, struct mp_span method,
 	    struct mp_span params, struct mp_buf *reply,
 	    struct wire_error *err);
@@ -212,14 +211,14 @@ struct fsm_ops {
 	 * scan.  The limit applies to the total of all queries and watches,
 	 * until the next call of allow().  Before the first call there is no
 	 * limit.  A query that reaches the limit returns WIRE_NOT_APPLIED, and
-	 * resumes when the host calls query() again.  This function is NULL if
-	 * no query takes long.
+	 * resumes when the host calls query() again.  `allow` is NULL if the
+	 * state machine has no long-running queries.
 	 */
 	void (*allow)(struct fsm *, uint64_t scans);
 	/*
-	 * Pack the changes after revision *since that match `params`.  If
-	 * *since is UINT64_MAX, begin at the revision in `params`.  Set *since
-	 * to the revision up to which changes were scanned.
+	 * Pack the changes that match `params` and are newer than revision
+	 * *since.  If *since is UINT64_MAX, begin at the revision in `params`.
+	 * Set *since to the revision up to which changes were scanned.
 	 *
 	 * If no change matches and `now` is set, pack an empty reply.  If no
 	 * change matches and `now` is not set, return WIRE_ABSENT, or
@@ -260,17 +259,19 @@ struct fsm_ops {
 	uint64_t (*floor)(const struct fsm *);
 	/*
 	 * Set *rev to the revision after which a watch begins.  This is
-	 * want->since, or a later revision if no matching change is in between.
-	 * If the history no longer reaches back to want->since, return false
-	 * and set *rev to the oldest possible revision.
+	 * want->since, or a later revision if starting there skips no matching
+	 * change.  If the watch could miss changes because they are no longer
+	 * in the history, return false and set *rev to the oldest possible
+	 * revision.
 	 */
 	bool (*resume)(
 	    const struct fsm *, const struct fsm_watch *want, uint64_t *rev);
 	/*
-	 * Return the total weight of all changes so far.  A change is certainly
-	 * still in the history while all later changes together weigh less than
-	 * FSM_HISTORY_WEIGHT.  The history is trimmed only before an entry is
-	 * applied, so that the changes of the last entry are complete.
+	 * Return the total weight of all changes so far.  A change is
+	 * guaranteed to stay in the history as long as the total weight of all
+	 * later changes is less than FSM_HISTORY_WEIGHT.  The history is
+	 * trimmed only before an entry is applied, so that the changes of the
+	 * last entry are complete.
 	 */
 	uint64_t (*weight)(const struct fsm *);
 	struct fsm_digest (*digest)(const struct fsm *);
@@ -278,10 +279,11 @@ struct fsm_ops {
 	uint64_t (*applied)(const struct fsm *);
 	uint64_t (*time)(const struct fsm *); /* replicated, ms */
 	/*
-	 * image() begins to read the current state while the host continues to
-	 * apply entries.  It returns -EBUSY if another image is being read.
-	 * image_read() appends about `want` bytes.  It returns 1 if there is
-	 * more, 0 at the end, or -errno.
+	 * An image is the serialized state at one point in time.  image()
+	 * starts an image of the current state; the host can continue to apply
+	 * entries while it reads the image.  image() returns -EBUSY if another
+	 * image is being read.  image_read() appends about `want` bytes.  It
+	 * returns 1 if there is more, 0 at the end, or -errno.
 	 */
 	int (*image)(struct fsm *);
 	int (*image_read)(struct fsm *, struct mp_buf *, size_t want);
@@ -299,17 +301,17 @@ struct fsm_ops {
  * request, payload.p is NULL.  fsm_run() sets the members `method` and `params`
  * of the command.
  *
- * A command that admit() refuses was accepted by a newer leader, and this
- * version does not know the effect of the command.  fsm_run() then returns
- * WIRE_BUG, because a replica must not skip an entry.  Therefore admit() must
- * accept all commands that any earlier version accepted.
+ * If admit() refuses the command, a leader with a newer version must have
+ * accepted it, and this version does not know its effect.  fsm_run() then
+ * returns WIRE_BUG, because a replica must not skip an entry.  Therefore
+ * admit() must accept all commands that any earlier version accepted.
  */
 enum wire_status fsm_run(const struct fsm_ops *, struct fsm *,
     struct fsm_command *, struct mp_span payload, struct mp_buf *reply,
     struct wire_error *err);
 
 /*
- * Information about the start of a cluster with the state of another cluster.
+ * Start of a cluster that was restored or recovered from existing data.
  */
 struct fsm_start {
 	uint64_t ms;	/* time since 1970; FSM_NO_START: unknown */
@@ -326,24 +328,23 @@ enum wire_status fsm_read_rules(struct mp_span params, struct fsm_rules *,
 /*
  * Return an upper limit for the number of revisions, offsets or lease IDs that
  * a cluster can have issued in a period.  The period begins at the replicated
- * time `time` and ends at the wall clock `now`, both in ms.  A cluster that
- * increases its counters by this limit never issues a number twice.
+ * time `time` and ends at the wall-clock time `now`, both in ms.  A cluster
+ * that increases its counters by this limit never issues a number twice.
  */
 uint64_t fsm_issued_max(uint64_t time, uint64_t now);
 
 /*
- * Read the wall clock that an entry contains: the clock of the leader that
- * wrote it, in ms since 1970.  Return false if the entry contains no clock.
+ * Read the wall-clock time that the leader stored in an entry, in ms since
+ * 1970.  Return false if the entry contains no such time.
  *
- * The difference between this clock and the stamp of the entry applies to this
- * and the following entries.  Their wall time is their stamp plus this
- * difference.
+ * Let D be this time minus the stamp of the entry.  The wall time of this
+ * entry, and of each following entry, is its stamp plus D.
  */
 bool fsm_read_clock(const struct fsm_command *, uint64_t *wall_ms);
 
 /*
  * The right that a client needs to call a method, if the server has access
- * rules (raftd.access(5)).  A method without a right is only for
+ * rules (raftd.access(5)).  A method that specifies no right is restricted to
  * administrators.  FIRST is the first parameter of the method.
  */
 enum fsm_right {
@@ -378,16 +379,18 @@ enum fsm_method_kind {
  */
 #define FSM_TICK "tick"
 /*
- * Command that changes the rules: [level, value_max].  From FSM_LEVEL_CLOCK on,
- * and at the start of a restored cluster, a third element has the wall clock in
- * ms since 1970.  If there is a fourth element and it is true, the cluster was
- * recovered (raftkit-recover(5)).
+ * Command that changes the rules: [level, value_max].  At FSM_LEVEL_CLOCK or
+ * higher, and at the start of a restored cluster, a third element contains the
+ * wall-clock time in ms since 1970.  If there is a fourth element and it is
+ * true, the cluster was recovered (raftkit-recover(5)).
  */
 #define FSM_RULES "rules"
 #define FSM_NO_START UINT64_MAX /* the entry has no clock */
 #define FSM_LEVEL_FIRST 1	/* level of a server that reports no level */
 #define FSM_LEVEL_CLOCK 4	/* leaders write the wall clock to the log */
-/* from this level on, a recovery increases revisions and IDs, see level.h */
+/*
+ * first level at which a recovery increases revisions and IDs (level.h)
+ */
 #define FSM_LEVEL_RECOVERED 4
 #define FSM_LEVEL_LAST 4 /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */

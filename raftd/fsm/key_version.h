@@ -2,9 +2,9 @@
  * key_version.h - one version of a key, in one block of memory (slab.h).
  *
  * A store has millions of records, so the header before the key is as short as
- * possible.  The values in the header determine which of three forms is used.
- * All integers are little-endian.  For each form, the table shows the offset
- * and the size of each field:
+ * possible.  The header has three forms; the values to be stored determine the
+ * form.  All integers are little-endian.  For each form, the table shows the
+ * offset and the size of each field:
  *
  *	short		changed		wide
  *	0  1		0  1		0  1	flags
@@ -27,8 +27,9 @@
  *
  * While a record is in the tree, only three parts of it change.  The link to
  * the older version is removed when the history is trimmed.  RECORD_REPLACED is
- * set when a newer version replaces the record.  The attachment to a lease is
- * then removed, because only the newest version of a key has one.
+ * set when a newer version replaces the record.  At the same time, the record
+ * loses its attachment to a lease, because only the newest version of a key is
+ * attached.
  */
 #ifndef RAFTD_FSM_KEY_VERSION_H
 #define RAFTD_FSM_KEY_VERSION_H
@@ -257,8 +258,8 @@ struct record_info record_info(const struct record *);
 /* Return the size that a new record needs. */
 size_t record_size_for(const struct record_info *);
 /*
- * Write the header.  If the record has parts for an older version or a lease,
- * set them to zero.  The caller then writes key and value.
+ * Write the header.  Set the pointer to the older version and the lease fields
+ * to zero, if the record has them.  The caller then writes key and value.
  */
 void record_init(struct record *, const struct record_info *);
 

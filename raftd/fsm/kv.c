@@ -93,10 +93,10 @@ const struct fsm_method kv_methods[] = {
 };
 
 /*
- * Methods and the feature level that each of them needs.  A server of an older
- * release does not know a new method, and stops at an entry that contains it.
- * Therefore a new method needs a new level, see level.h.  The levels of queries
- * have no effect, because queries are not in the log.
+ * Methods and the feature level that each of them needs.  A server with an
+ * older release stops when it finds an unknown method in an entry.  Therefore a
+ * new method needs a new level, see level.h.  The levels of queries have no
+ * effect, because queries are not in the log.
  */
 static const struct name {
 	uint32_t level;
@@ -235,8 +235,8 @@ key_lease(const struct record *cur)
 }
 
 /*
- * Find or create the lease for a put.  An append that has neither the option
- * `lease` nor `ttl` keeps the current lease of the key.
+ * Find or create the lease for a put.  With the option `append`, the key keeps
+ * its current lease unless `lease` or `ttl` is given.
  */
 static enum wire_status
 get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
@@ -259,8 +259,8 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 
 /*
  * Return true if a put only has to renew the lease of the key.  This is the
- * case if the key already has the value and the time to live of the put, and if
- * no other key or lock uses the lease.
+ * case if the put changes neither the value nor the time to live, and if no
+ * other key or lock uses the lease.
  */
 static bool
 is_renewal(
@@ -367,8 +367,8 @@ read_number(const struct record *r, int64_t *number)
 		    __builtin_sub_overflow(n, digit, &n))
 			return false;
 	}
-	/* The loop computes the negative number, because -2^63 has no positive
-	 * counterpart. */
+	/* The loop accumulates the number as a negative value, because -2^63
+	 * has no positive counterpart. */
 	if (!negative && __builtin_sub_overflow(0, n, &n))
 		return false;
 	*number = n;
@@ -678,8 +678,8 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	if (f->rules.unstarted)
 		return kvargs_fail(
 		    err, WIRE_BUSY, "the restored cluster has not started yet");
-	/* Neither this release nor an earlier one writes such a command to the
-	 * log. */
+	/* This should not happen: no release lets a command into the log before
+	 * the cluster has the required level. */
 	if (a.level > f->rules.level)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "this needs feature level %u", a.level);
@@ -701,7 +701,8 @@ check_rev(const struct fsm *f, struct kv_args *a, struct wire_error *err)
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "revision %llu is no longer kept, the oldest is %llu",
 		    (unsigned long long)a->rev, (unsigned long long)oldest);
-	/* The server of a stale read may not have applied this revision yet. */
+	/* For a stale read, this server may not have applied the revision
+	 * yet. */
 	if (a->rev > f->rev)
 		return kvargs_fail(err,
 		    mp_span_eq(a->read, "stale") ? WIRE_BUSY : WIRE_USAGE,

@@ -8,18 +8,18 @@
  *
  * The store also keeps old versions of the keys, called the history.  By
  * default, the history has up to KV_HISTORY_REVS_MAX revisions and
- * KV_HISTORY_BYTES_MAX bytes.  kvstore_set_history() can raise this limit.  The
- * history always includes all versions that the last entry replaced.
+ * KV_HISTORY_BYTES_MAX bytes.  kvstore_set_history() can raise these limits.
+ * The history always includes all versions that the last entry replaced.
  *
  * A client can therefore read many pages of a list at the revision of the first
  * page.  A query for a revision that is older than the history returns
  * WIRE_COMPACTED.
  *
  * Parameters of the type bytes can also be strings.  The map of options can be
- * missing.  An option that is nil is ignored.  An unknown option causes
- * WIRE_USAGE, because a write with a misspelt condition would otherwise be
- * unconditional.  The host handles the options "read", "max_stale" and "group".
- * This module ignores them.
+ * omitted.  An option that is nil is ignored, but the server refuses a nil
+ * condition (if_...).  An unknown option causes WIRE_USAGE, because a write
+ * with a misspelt condition would otherwise be unconditional.  The host handles
+ * the options "read", "max_stale" and "group".  This module ignores them.
  *
  * Methods:
  *
@@ -36,14 +36,14 @@
  *	nothing and succeed.
  *   delete [key | [key, ...], {if_rev: n, prev: bool, if_lock, if_token}]
  *	-> as put, and "deleted": count.  All keys are deleted in one revision.
- *	if_rev and prev require a single key.  If no key exists, "succeeded" is
- *	true and "deleted" is 0.
+ *	if_rev and prev require a single key.  If none of the keys exists,
+ *	"succeeded" is true and "deleted" is 0.
  *   incr [key, n, {if_rev: n, if_lock, if_token}]
  *	-> as put, and "value": the new number
  *   append [topic, [value, ...], {ttl: ms, if_lock: name, if_token: n}]
  *	-> as put.  Each value becomes a record with the new key TOPIC/ID.  All
  *	records have the same revision.  The ID consists of the revision (16
- *	digits), '-', and a counter from 0 on (4 digits).  IDs always grow,
+ *	digits), '-', and a zero-based counter (4 digits).  IDs always grow,
  *	even if earlier records were deleted.
  *   get [key, {rev: n, state: bool}]
  *	-> record or nil; with state: {"rev", "group", "time", "record"}
@@ -53,11 +53,12 @@
  *	-> {"rev", "current_rev", "group", "more": bool, "count": n,
  *	    "total": n, "records": [record...]}
  *	Return a page of at most `limit` records and about WIRE_LIST_BYTES_MAX
- *	bytes.  The limit is 1..WIRE_LIST_LIMIT_MAX; the maximum is the
- *	default.  For the next page, set `after` to the last key of this page,
- *	and `rev` to "rev".  `from` is inclusive, and `to` is exclusive.  The
- *	list begins with the first key that follows `after` in the direction of
- *	the list.  count: return only the number of all matching records.
+ *	bytes.  `limit` is 1..WIRE_LIST_LIMIT_MAX and defaults to the maximum.
+ *	For the next page, set `after` to the last key of this page, and `rev`
+ *	to the "rev" of this reply.  `from` is inclusive, and `to` is
+ *	exclusive.  The list begins with the first key that follows `after` in
+ *	the direction of the list.
+ *	count: return only the total number of matching records.
  *	keys_only: return nil as the values.
  *   record: {"key": bin, "value": bin, "create_rev", "mod_rev", "version",
  *	"lease": n or 0, "group"}

@@ -23,10 +23,10 @@ enum option_type {
 };
 
 /*
- * Options and the feature level that each of them needs.  A server of an older
- * release does not know a new option, and stops at an entry that contains it.
- * Therefore a new option needs a new level, see level.h.  The levels of options
- * of queries have no effect, because queries are not in the log.
+ * Options and the feature level that each of them needs.  A server with an
+ * older release stops when it finds an unknown option in an entry.  Therefore a
+ * new option needs a new level, see level.h.  The levels of query options have
+ * no effect, because queries are not in the log.
  */
 static const struct option {
 	uint32_t level;
@@ -37,7 +37,7 @@ static const struct option {
 	size_t at;
 } options[] = {
 #define AT(field) offsetof(struct kv_args, field)
-    /* Options of sessions, which all commands accept. */
+    /* Session options.  All commands accept them. */
     {1, "session", KV_COMMANDS, KV_OPT_SESSION, OPT_NAME, AT(session)},
     {1, "seq", KV_COMMANDS, KV_OPT_SEQ, OPT_U64, AT(seq)},
     {1, "ack", KV_COMMANDS, KV_OPT_ACK, OPT_U64, AT(ack)},
@@ -144,7 +144,7 @@ text_put_bytes(struct text *t, const char *s, size_t len)
 
 /*
  * Format a text with a subset of printf: %s %.*s %u %zu %llu.  A state machine
- * does not use stdio, because its output may depend on the locale.
+ * does not use stdio, because stdio output may depend on the locale.
  */
 static void
 text_format(struct text *t, const char *fmt, va_list ap)
@@ -390,9 +390,9 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 		seen |= bit;
 		if (mp_read_nil(c) == 0) {
 			/*
-			 * Ignore an option with the value nil.  Earlier
-			 * releases wrote such conditions to the log, but
-			 * kv_accept() now refuses them.
+			 * Ignore an option with the value nil.  kv_accept()
+			 * refuses a nil condition, but earlier releases wrote
+			 * such conditions to the log.
 			 */
 			if (strncmp(o->name, "if_", 3) == 0)
 				a->nil_condition = o->name;

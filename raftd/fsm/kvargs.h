@@ -12,7 +12,8 @@
 #include "raftctl/wire/mp.h"
 #include "raftctl/wire/wire.h"
 
-enum kv_method { /* bits, for tables of the methods that accept an option */
+/* bit flags, so that an option can list the methods that accept it */
+enum kv_method {
 	KV_PUT = 1,
 	KV_DELETE = 2,
 	KV_GET = 4,
@@ -116,8 +117,9 @@ struct kv_args {
 	uint64_t lease, ttl, if_token, slots, pid, order, changed;
 	struct mp_span if_lock, holder, host, read;
 	bool shared, queue;
-	const char *nil_condition; /* a condition whose value is nil, or NULL */
-	uint32_t level;		   /* feature level that the options need */
+	/* name of a condition that was given as nil; NULL if there is none */
+	const char *nil_condition;
+	uint32_t level;	    /* feature level that the options need */
 	uint32_t nil_level; /* level that options with a nil value need */
 };
 

@@ -149,7 +149,7 @@ int kvform_read_section(
     const struct kvform_input *, enum kvform_section, uint64_t *items);
 /* Read the fixed part of a session.  Its ID and its outcomes follow. */
 int kvform_read_session(const struct kvform_input *, struct kvform_session *);
-/* Read the fixed part of an outcome.  Its data follow. */
+/* Read the fixed part of an outcome.  Its data follows. */
 int kvform_read_outcome(const struct kvform_input *, struct kvform_outcome *);
 /*
  * Read the first `len` bytes of a lease or a lock.  Set *left to the number of

@@ -40,9 +40,9 @@ kvlist_put_record(const struct fsm *f, struct mp_buf *b, const struct record *r,
 /* ---- pages ------------------------------------------------------------- */
 
 /*
- * The server reads a page of an older revision only if queries may still scan
- * at least this number of records in the current turn.  Otherwise the query
- * waits for the next turn.
+ * A page at a past revision is read only if the scan limit still allows this
+ * many records in the current turn (long_queries.h).  Otherwise the query waits
+ * for the next turn.
  */
 #define PAGE_SCANS (4 * WIRE_LIST_LIMIT_MAX)
 
@@ -188,8 +188,8 @@ page_insert(struct page *p, uint64_t limit, const struct kv_args *a,
 }
 
 /*
- * Subtract the size of a record from *room.  Return false if *room was
- * already 0.  The last record can be larger than *room.
+ * Subtract the size of a record from *room.  Return false if *room was already
+ * 0.  The last record may exceed the remaining room.
  */
 static bool
 use_room(const struct kv_args *a, const struct record *r, size_t *room)
@@ -241,7 +241,7 @@ next_in_page(const struct fsm *f, const struct kv_args *a, struct range_walk *w,
 }
 
 /*
- * Read a page.  At an older revision, the scan may have to skip any number of
+ * Read a page.  At a past revision, the scan may have to skip any number of
  * records that did not exist at that revision, and the server handles no other
  * request meanwhile.  Therefore the number of scanned records is limited, and
  * the page can be short.  If the limit is reached and the page is still empty,
@@ -312,8 +312,8 @@ put_records(
 }
 
 /*
- * Read a page or a count.  A count includes the cluster's own records, and
- * raftctl subtracts them.  Return false if the query must be repeated.
+ * Read a page or a count.  A count includes the cluster's own records; raftctl
+ * subtracts them itself.  Return false if the query must be repeated.
  */
 static bool
 read_result(const struct fsm *f, const struct kv_args *a, bool skips_own,
@@ -335,8 +335,8 @@ read_result(const struct fsm *f, const struct kv_args *a, bool skips_own,
 }
 
 /*
- * The method `list` skips the cluster's own records.  Set g to their range.
- * Return false if the prefix of the list excludes these records.
+ * Set g to the range of the cluster's own records, which the method `list`
+ * skips.  Return false if the prefix of the list excludes these records.
  */
 static bool
 get_own_range(const struct kv_args *a, struct range *g)

@@ -10,14 +10,13 @@
 
 /*
  * Maximum number of records that a list may scan if it has a filter or a sort
- * order.  Such a list scans each record of its range.  To scan this number of
+ * order.  Such a list scans each record of its range.  Scanning this many
  * records takes about 10 ms.
  */
 #define KVLIST_SCAN_MAX 65536
 /*
- * Maximum number of records that a list with a filter or a sort order may scan
- * at an older revision.  It is higher than KVLIST_SCAN_MAX, because the list
- * also scans records that did not exist at that revision.
+ * The same limit for a list at a past revision.  This limit is higher, because
+ * the list also scans records that did not exist at that revision.
  */
 #define KVLIST_OLD_SCAN_MAX (4 * KVLIST_SCAN_MAX)
 
@@ -53,8 +52,8 @@ enum wire_status kvlist_query(const struct fsm *, const struct kv_args *args,
 /*
  * Pack the records of a range inside a transaction, and return their number.
  * *room is the number of bytes that the reply may still use.  The function
- * subtracts the size of the records from *room.  The last record can be larger
- * than *room.
+ * subtracts the size of the records from *room.  The last record may exceed the
+ * remaining room.
  */
 uint32_t kvlist_range(const struct fsm *, const struct kv_args *args,
     size_t *room, struct mp_buf *reply);

@@ -50,8 +50,8 @@ load_record(
 }
 
 /*
- * Return true if an outcome is valid: its data must be a reply that can be
- * repeated, or an error text.
+ * Return true if an outcome is valid: its data must be an error text, or a
+ * reply that the server can send again when the client retries.
  */
 static bool
 is_valid_outcome(const struct kvform_outcome *o, struct mp_span data)
@@ -320,7 +320,9 @@ load_lock(
 	return r;
 }
 
-/* Return true if each automatic lease holds a key, or a place at a lock. */
+/*
+ * Return true if each automatic lease has a key, or holds or waits for a lock.
+ */
 static bool
 automatic_leases_hold(const struct fsm *f)
 {

@@ -11,8 +11,8 @@
  *    If a record changes before it was read, the image keeps a copy of the old
  *    record.
  *
- * An image therefore needs at most as much additional memory as the state, and
- * none while there are no writes.
+ * An image therefore at most doubles the memory of the state, and needs no
+ * copies if there are no writes.
  */
 #include <endian.h>
 #include <errno.h>
@@ -44,7 +44,7 @@ struct kv_image {
 	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
 	size_t head_len;
 	bool has_leases;    /* the image has sections for leases and locks */
-	struct mp_buf rest; /* content after the leases */
+	struct mp_buf rest; /* part of the image that follows the leases */
 	size_t rest_at;
 	/* Copies of records that changed after the image began, but before they
 	 * were read. */
@@ -200,7 +200,7 @@ is_before(const struct record *a, const struct record *b)
 		   record_key_len(b)) <= 0;
 }
 
-/* Append records until b has `want` bytes.  Return true if more are left. */
+/* Append records until b has `want` bytes.  Return true if records remain. */
 static bool
 read_records(struct fsm *f, struct mp_buf *b, size_t want)
 {

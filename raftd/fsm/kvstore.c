@@ -21,10 +21,10 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
     "watchers find all changes that they have not received");
 
 /*
- * Maximum number of old or compacted changes that are removed before an entry
- * is applied, if the history does not exceed its size limit.  A compaction can
- * make millions of changes removable at once, and removing them all would delay
- * the entry.
+ * Maximum number of expired or compacted changes that are removed per applied
+ * entry.  This maximum does not apply while the history exceeds its size limit.
+ * A compaction can make millions of changes removable at once, and removing
+ * them all would delay the entry.
  */
 #define TRIM_MAX 1024
 
@@ -39,7 +39,7 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
 
 /*
  * Compute the digest of the state.  At level 1, until the first lease is
- * created, the digest is the same as in releases without leases.
+ * created, the digest is the same as in releases that did not support leases.
  */
 static struct fsm_digest
 state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
@@ -120,8 +120,8 @@ kvstore_reset(struct fsm *f)
 	uint32_t group = f->group;
 
 	kvsave_end(f);
-	/* Free records until no record from malloc is left.  slab_release()
-	 * frees the other records. */
+	/* Free records one by one until all records allocated with malloc are
+	 * freed.  slab_release() frees the rest. */
 	while (f->slab.others > 0 && (r = tree_next(&pos)) != NULL) {
 		for (; r != NULL; r = older) {
 			older = record_older(r);
@@ -258,8 +258,8 @@ find_old_changes(struct fsm *f)
 		h->old_rev = f->rev;
 		return;
 	}
-	/* Replace the last mark until it is far enough from the previous
-	 * mark. */
+	/* Keep overwriting the newest mark until enough time has passed since
+	 * the mark before it. */
 	if (h->marks >= 2 && (f->time == h->mark[h->marks - 1].time ||
 				 f->time - h->mark[h->marks - 2].time <
 				     h->ms_max / (KV_HISTORY_MARKS - 2)))
@@ -545,8 +545,8 @@ kvstore_advance(struct fsm *f, uint64_t revs)
 		f->leases.last_id += revs;
 	if (has_leases && revs <= INT64_MAX - f->locks.changes)
 		f->locks.changes += revs;
-	/* A client may still wait for a place that was lost.  A new place must
-	 * not get the same order number. */
+	/* A client may still be waiting with a place (lock.h) that was lost.  A
+	 * new place must not get the same order number. */
 	if (f->rules.level >= FSM_LEVEL_RECOVERED &&
 	    revs <= INT64_MAX - f->locks.last_order)
 		f->locks.last_order += revs;

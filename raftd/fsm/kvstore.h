@@ -16,17 +16,17 @@
  *    keys and values.
  *
  * Neither the results of commands nor the digest depend on the length of the
- * history, because a server has no history after kvload().  But the state
- * includes the revision `compacted`, before which a client has compacted the
- * history.
+ * history, because a server has no history after kvload().  However,
+ * `compacted` is part of the state: a client has discarded the history before
+ * that revision.
  *
- * The saved form has little-endian integers:
+ * The saved form (the snapshot format) uses little-endian integers:
  *
  *	offset	size
  *	0	8	"raftkv2\n", or "raftkv3\n" after the first lease,
- *			or "raftkv4\n" from feature level 2 on
+ *			or "raftkv4\n" at feature level 2 or higher
  *	8	4	group
- *	12	4	0, in raftkv4 the feature level
+ *	12	4	feature level in raftkv4, otherwise 0
  *	16	8	revision
  *	24	8	replicated time, ms
  *	32	8	applied index
@@ -121,8 +121,7 @@
 #define KV_HISTORY_MARKS 64
 
 /*
- * Recent changes with the versions that they replaced, in the order of their
- * revisions.
+ * Recent changes in revision order, each with the version that it replaced.
  */
 struct kv_history {
 	struct ring changes; /* the versions that these changes created */
@@ -130,9 +129,9 @@ struct kv_history {
 	/* total weight of all changes so far, see fsm_ops.weight */
 	uint64_t weight;
 	uint64_t bytes_max, ms_max; /* see kvstore_set_history() */
-	/* target value of bytes_max, which is lowered in steps */
+	/* bytes_max is lowered in steps until it reaches this value */
 	uint64_t bytes_goal;
-	/* Some revisions of the last ms_max milliseconds, with their times.
+	/* Samples of revision and time from the last ms_max milliseconds.
 	 * old_rev is the last revision before that period. */
 	struct {
 		uint64_t time, rev;
@@ -178,9 +177,9 @@ struct record *kvstore_find(
 /*
  * Store a value with the revision `rev`.  If `append` is set, add the value to
  * the end of the current value.  Detach the key from its previous lease, and
- * attach it to the given lease unless that is NULL.  `path` is the result of
- * kvstore_find() for this key, and is invalid afterwards.  Return 0, or -ENOMEM
- * without a change.
+ * attach it to the given lease, if any.  `path` is the result of kvstore_find()
+ * for this key, and is invalid afterwards.  Return 0 or -ENOMEM.  After an
+ * error, the store is unchanged.
  */
 int kvstore_put(struct fsm *, uint64_t rev, struct tree_path *path,
     struct mp_span key, struct mp_span value, bool append, struct lease *);
@@ -208,22 +207,25 @@ void kvstore_set_history(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
 void kvstore_trim(struct fsm *);
 
 /*
- * Access the changes after `floor` by their number.  kvstore_since() returns
- * the number of the first change after a revision.  kvstore_change() returns
- * the record that a change created, or NULL after the last change.  For this
- * record, record_older() returns the version that the change replaced.
+ * Access the changes after revision `floor` by change number.  kvstore_since()
+ * returns the number of the first change after a revision.  kvstore_change()
+ * returns the record that a change created, or NULL after the last change.  For
+ * this record, record_older() returns the version that the change replaced.
  */
 size_t kvstore_since(const struct fsm *, uint64_t rev);
 const struct record *kvstore_change(const struct fsm *, size_t i);
 
-/* Return the version of a key at revision rev, or NULL if it did not exist. */
+/*
+ * Return the version of a key at revision rev, or NULL if the key did not exist
+ * at that revision.
+ */
 const struct record *kvstore_version_at(
     const struct record *newest, uint64_t rev);
 
 struct fsm_digest kvstore_digest(const struct fsm *);
 /*
- * Compute the digest of the state from all records.  Tests compare it with
- * kvstore_digest().
+ * Compute the digest of the state from all records.  Tests compare the result
+ * with kvstore_digest().
  */
 struct fsm_digest kvstore_recount(const struct fsm *);
 bool kvstore_check(const struct fsm *);
@@ -283,14 +285,14 @@ void kvstore_reset(struct fsm *);
 void kvstore_drop_history(struct fsm *);
 /*
  * Increase the revision, the last lease ID and the change number of locks by
- * `revs`, so that the cluster does not use the skipped numbers.  This is for a
- * cluster that starts with the state of another cluster.
+ * `revs`, so that the cluster never issues the numbers in between.  Used when a
+ * cluster is restored or recovered.
  */
 void kvstore_advance(struct fsm *, uint64_t revs);
 /*
- * Replace the value of a record, but keep its revisions.  This is also for a
- * cluster that starts with the state of another cluster.  There must be no
- * history.  Return -ENOENT if the record does not exist or has a lease.
+ * Replace the value of a record, but keep its revisions.  Used when a cluster
+ * is restored from the state of another cluster.  The history must be empty.
+ * Return -ENOENT if the record does not exist or has a lease.
  */
 int kvstore_rewrite(struct fsm *, struct mp_span key, struct mp_span value);
 

@@ -151,7 +151,7 @@ lease_add(
 	return l;
 }
 
-/* Return the deadline for a time to live, limited to the largest valid time. */
+/* Return the deadline for a time to live, capped at the largest valid time. */
 static uint64_t
 deadline_after(const struct fsm *f, uint64_t ttl)
 {

@@ -9,27 +9,28 @@
  * A lease has a time to live, and a deadline in replicated time.
  * raftd/host/lease_clock.c describes how this time continues after a change of
  * the leader.  When a lease ends, the keys that were put with it are deleted.
- * Its locks are released, and it leaves the queues of other locks (lock.h).  A
- * record with a lease stores the lease ID and a pointer to the attachment
+ * The lease also releases its locks and stops waiting for other locks (lock.h).
+ * A record with a lease stores the lease ID and a pointer to the attachment
  * (key_version.h).  A record without a lease needs no memory for this.
  *
  * Before an entry is applied, all expired leases end, in the order of their
- * deadlines.  A lease has expired if its deadline is not after the time stamp
- * of the entry.  It therefore ends at the same entry on every server.
+ * deadlines.  A lease has expired if its deadline is at or before the time
+ * stamp of the entry.  The lease therefore ends at the same entry on every
+ * server.
  *
- * If there are more than about LEASE_WORK_MAX expired leases and keys, the rest
- * ends before the next entries.  Commands already treat these leases as
- * expired, because lease_find() does not return them.
+ * If there are more than about LEASE_WORK_MAX expired leases and keys, the
+ * remaining leases end before later entries are applied.  Commands already
+ * treat these leases as expired, because lease_find() does not return them.
  *
  * Lease IDs are assigned in ascending order from 1, and are never reused.
- * Clients can also choose an ID.  A put or a lock with a time to live creates
- * an automatic lease, which ends when it no longer holds a key or a place at a
- * lock.
+ * Clients can also choose an ID.  A put or a lock request with a time to live
+ * creates an automatic lease.  Such a lease ends as soon as it has no key and
+ * neither holds nor waits for a lock.
  *
  * Invariants (leases_check): both trees contain the same leases.  `due` is the
- * earliest deadline.  The key tree of a lease contains exactly the newest
- * versions of keys that refer to the lease.  An automatic lease holds at least
- * one key or place.  `sum` is the sum of the digests of all leases.
+ * earliest deadline.  The key tree of a lease contains exactly those live
+ * records that refer to the lease.  An automatic lease has at least one key or
+ * one place in a lock (lock.h).  `sum` is the sum of the digests of all leases.
  *
  * Ownership: the table owns the leases, and a lease owns its attachments.
  */
@@ -45,7 +46,7 @@
 #define LEASE_COUNT_MAX (1u << 20)
 #define LEASE_KEYS_MAX 4096 /* maximum number of keys per lease */
 #define LEASE_TTL_MAX_MS (366u * 24 * 3600 * 1000ull)
-/* approximate number of leases and keys that can end before one entry */
+/* approximate limit on the leases and keys that expire per applied entry */
 #define LEASE_WORK_MAX 4096
 
 struct lease;
@@ -113,14 +114,17 @@ const struct lease *lease_find_above(const struct fsm *, uint64_t id);
 /* Return the lease with the next higher ID, or NULL. */
 const struct lease *lease_next(const struct lease *);
 bool lease_is_live(const struct fsm *, const struct lease *);
-/* Set the deadline to the current time plus ttl, unless it is already later. */
+/* Set the deadline to the current time plus ttl, but never move it earlier. */
 void lease_renew(struct fsm *, struct lease *);
 /*
- * End a lease: delete its keys, and remove its places at locks.  Return the
- * number of keys, or -ENOMEM.
+ * End a lease: delete its keys, and remove it from all locks, as a holder or a
+ * waiter.  Return the number of keys, or -ENOMEM.
  */
 int lease_end(struct fsm *, struct lease *, bool expired);
-/* End an automatic lease if it no longer holds a key or a place at a lock. */
+/*
+ * End an automatic lease if it has no key and neither holds nor waits for a
+ * lock.
+ */
 void lease_end_unused(struct fsm *, struct lease *);
 /*
  * End leases whose deadline has passed, up to about LEASE_WORK_MAX leases and

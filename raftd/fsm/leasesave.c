@@ -1,13 +1,12 @@
 /*
- * leasesave.c - read the leases while they change.
+ * leasesave.c - write an image of the leases while they continue to change.
  *
  * The image contains the leases in the order of their IDs, except leases that
  * were created after the image began.  Before an unread lease changes, a packed
  * copy of it is stored.  The image later contains this copy.
  *
- * The leases are not all packed at the beginning, because this would delay
- * other requests too much: if many keys have a time to live, there are as many
- * leases as keys.
+ * Packing all leases at the beginning would delay other requests too much: each
+ * key with a time to live can have its own lease.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -59,8 +58,8 @@ put_saved_lease(struct mp_buf *b, const struct lease *l)
 
 /*
  * Starting with `l`, return the first lease that belongs to the image.
- * im->next must not point to a newer lease, because leases_image_copy() ignores
- * such a lease when it is freed.
+ * im->next must never point to a lease outside the image: if that lease were
+ * freed, leases_image_copy() would not update the pointer.
  */
 static const struct lease *
 skip_newer(const struct lease_image *im, const struct lease *l)
@@ -113,8 +112,8 @@ leases_image_copy(struct fsm *f, const struct lease *l)
 
 	if (im == NULL || l->born > im->limit || l->id <= im->read)
 		return;
-	/* Move im->next even if the lease was packed before, because the caller
-	 * may free the lease. */
+	/* Advance im->next even if the lease is already packed, because the
+	 * caller may free the lease. */
 	if (im->next == l)
 		im->next = skip_newer(im, lease_next(l));
 	if (packed_has(&im->copies, 0, l->id))

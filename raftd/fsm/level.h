@@ -1,9 +1,9 @@
 /*
  * level.h - the feature level, which selects the rules for applying entries.
  *
- * The members of a cluster can have different releases, but must compute the
+ * The members of a cluster can run different releases, but must compute the
  * same state from the same log.  If a release changes the effect of an entry,
- * the change is therefore active only from a certain feature level on.
+ * the change therefore applies only at a certain feature level or higher.
  *
  * The level is part of the state.  The entry FSM_RULES raises the level.  The
  * leader proposes this entry when all members support the new level
@@ -11,21 +11,22 @@
  *
  *	1	first release
  *	2	A transaction can delete the last key of a lease and then put
- *		another key into this lease.  Its puts can have a time to live.
+ *		another key into this lease.  The puts of a transaction can have
+ *		a time to live.
  *		If a transaction appends to a value, the existing value counts
  *		towards the limit for reads.
  *		Appends respect fsm_rules.value_max.
- *		A session does not store the status BUSY.  The limit in bytes
- *		for request IDs also applies to IDs in use.
+ *		A session does not store the status BUSY.  The size limit for
+ *		request IDs also applies to new writes under a stored ID.
  *		The digest ignores the text of errors.  A restored state can
  *		wait for the start of its cluster.
- *		If a key already has the value and the time to live of a put
- *		with if_changed, the put only renews the lease.
+ *		If the key already has the same value and time to live, a put
+ *		with if_changed does nothing but renew the lease.
  *		Clients can compact revisions and choose lease IDs.
  *		Transactions delete and compare ranges, sort and filter them,
  *		keep values and leases, return previous records, and nest.
  *
- *	3	The store is the same as at level 2.  All servers know stream
+ *	3	The store is the same as at level 2.  All servers support stream
  *		groups (raftctl/wire/registry.h).
  *
  *	4	The first entry of a recovered cluster increases revisions,
@@ -36,26 +37,29 @@
  *		Leaders write their wall clock to the log (raftd/host/tick.c),
  *		and the saved state of a stream group contains these clocks.
  *
- * A new method, option or word of a transaction needs a new level.  The tables
+ * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of
  * them.
  *
  * At level 1, the state, its digest and its saved form are identical to those
- * of the first release, bit by bit (tests/unit/test_level.c).
+ * of the first release, bit for bit (tests/unit/test_level.c).
  */
 #ifndef RAFTD_FSM_LEVEL_H
 #define RAFTD_FSM_LEVEL_H
 
 #include "raftd/fsm/kvstore.h"
 
-/* Some rules are active from this level on. */
+/* The level at which the rules listed under 2 above take effect. */
 #define LEVEL_2 2
 
-/* Set the rules of a state.  This program must support their level. */
+/*
+ * Set the rules of a state.  The level in the rules must be one that this
+ * program supports.
+ */
 void level_enter(struct fsm *, struct fsm_rules);
 /*
- * Apply the entry FSM_RULES.  Return WIRE_BUG if only a newer release supports
- * its level.
+ * Apply the entry FSM_RULES.  Return WIRE_BUG if the level in the entry is too
+ * high for this release.
  */
 enum wire_status level_apply(
     struct fsm *, struct mp_span params, struct wire_error *err);

@@ -139,7 +139,7 @@ lock_turns_after(const struct fsm *f, uint64_t changed)
 {
 	const struct lock_turn *n, *first = NULL;
 
-	/* Search from the end, because clients that follow a lock usually need
+	/* Search from the end, because clients that watch a lock usually need
 	 * only the last turns. */
 	TAILQ_FOREACH_REVERSE(n, &f->locks.history, lock_turn_list, link)
 	{
@@ -328,7 +328,7 @@ lock_find_place(const struct lock *l, const struct lease *lease)
 }
 
 /*
- * Return true if the slots of all holders, and those of the new client, allow
+ * Return true if the `slots` limits of the holders and of the new client allow
  * another holder.
  */
 static bool
@@ -362,7 +362,10 @@ lock_has_token(const struct fsm *f, struct mp_span name, uint64_t token)
 
 /* ---- changes ----------------------------------------------------------- */
 
-/* Give the lock to the first waiters while the slots allow it. */
+/*
+ * Give the lock to the first waiters as long as the `slots` limits allow more
+ * holders.
+ */
 static void
 grant_to_waiters(struct fsm *f, struct lock *l)
 {

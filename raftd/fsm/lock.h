@@ -1,31 +1,32 @@
 /*
  * lock.h - locks with one or more holders, and the queues for them.
  *
- * A lock has a name, holders and waiters.  It exists while it has a holder.
- * Each holder and each waiter has a place, which belongs to a lease.
+ * A lock has a name, holders and waiters, and exists only while it has a
+ * holder.  A "place" (struct lock_place) represents one holder or waiter, and
+ * belongs to a lease.
  *
- * Each client also sets a limit called slots: the lock can have at most this
- * number of holders while the client is one of them.  The limit is 1 for an
+ * Each client also sets a limit called `slots`: while the client holds the
+ * lock, the lock can have at most that many holders.  The limit is 1 for an
  * exclusive lock, N for up to N holders, or LOCK_SHARED for any number.  The
- * number of holders never exceeds the slots of any holder.
+ * number of holders never exceeds the limit of any holder.
  *
  * Waiters get the lock in the order of arrival.  No client overtakes another,
- * so that shared holders cannot block an exclusive holder permanently.  A new
- * holder gets a new revision as its token.  This token is higher than all
+ * so shared holders cannot starve a client that waits for exclusive access.  A
+ * new holder gets a new revision as its token.  This token is higher than all
  * earlier tokens of all locks, so clients can use it as a fencing token.
  *
  * When a lease ends, all its places are removed.  The same log entry gives the
  * locks to the next waiters.
  *
  * The history of locks contains the recent holders, and the times at which a
- * lock became free.  A client that follows a lock can therefore see every
+ * lock became free.  A client that watches a lock can therefore see every
  * holder.  This history is not part of the state: it is not saved, and no
  * result of a command depends on it.
  *
- * Invariants (locks_check): a lock has a holder.  Holders ascend by token, and
- * waiters by order of arrival.  The first waiter cannot hold the lock yet,
- * because of its slots or those of a holder.  `limit` is the smallest number of
- * slots of all holders.  The counts and `sum` match the places.  The history
+ * Invariants (locks_check): a lock has a holder.  Holders are sorted by token,
+ * and waiters by order of arrival.  The first waiter is blocked by its own
+ * `slots` limit or by that of a holder.  `limit` is the lowest `slots` value
+ * among the holders.  The counts and `sum` match the places.  The history
  * contains all changes after its floor, in order.
  */
 #ifndef RAFTD_FSM_LOCK_H
@@ -33,7 +34,7 @@
 
 #include "raftd/fsm/lease.h"
 
-#define LOCK_PLACES_MAX 16384 /* places of all locks together */
+#define LOCK_PLACES_MAX 16384 /* total holders and waiters of all locks */
 #define LOCK_HOLDER_LEN_MAX 1024
 #define LOCK_HOST_LEN_MAX 255
 #define LOCK_SHARED UINT32_MAX /* value of slots for shared locks */
@@ -52,7 +53,8 @@ struct lock_place {
 	TAILQ_ENTRY(lock_place) lease_link;
 	struct lock *lock;
 	struct lease *lease;
-	uint64_t order; /* arrival number, from 1 on, unique among all locks */
+	/* arrival number, starting at 1, unique among all locks */
+	uint64_t order;
 	uint64_t token; /* 0: waiting */
 	/* time of arrival; for a holder, the time when it got the lock */
 	uint64_t since;
@@ -119,7 +121,7 @@ const struct lock *lock_find(const struct fsm *, struct mp_span name);
 const struct lock *lock_seek(
     const struct fsm *, struct mp_span name, bool after);
 const struct lock *lock_next(const struct fsm *, const struct lock *);
-/* Return the place that a lease has at a lock, or NULL. */
+/* Return the place with which a lease holds or waits for a lock, or NULL. */
 struct lock_place *lock_find_place(const struct lock *, const struct lease *);
 /*
  * Return true if a client with this number of slots would get the lock
@@ -130,14 +132,16 @@ bool lock_is_free(const struct lock *, uint32_t slots);
 bool lock_has_token(const struct fsm *, struct mp_span name, uint64_t token);
 
 /*
- * Return the first turn of any lock after this change number, or NULL.  If the
- * number is at least locks.floor, the history contains all later turns.
+ * Return the first turn (struct lock_turn) whose change number is above
+ * `changed`, or NULL.  The turn can belong to any lock.  If `changed` is at
+ * least locks.floor, the history contains all later turns.
  */
 const struct lock_turn *lock_turns_after(const struct fsm *, uint64_t changed);
 
 /*
- * Add a place for a lease.  If no waiter is earlier and the slots allow it, the
- * place gets the lock immediately.  Return NULL if out of memory.
+ * Add a place for a lease.  If the lock has no waiters and the `slots` limits
+ * allow another holder, the place gets the lock immediately.  Return NULL if
+ * out of memory.
  */
 struct lock_place *lock_enqueue(struct fsm *, struct mp_span name,
     struct lease *, const struct lock_request *);

@@ -100,7 +100,7 @@ put_holder(const struct fsm *f, struct mp_buf *b, const struct lock_place *e)
 	mp_put_kv_u64(b, "waiters", e->lock->waiter_count);
 }
 
-/* Return the number of waiters before this place. */
+/* Return the number of waiters ahead of this place in the queue. */
 static uint64_t
 queue_position(const struct lock_place *e)
 {
@@ -397,8 +397,8 @@ query_locks(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
 	uint64_t rows = 0, limit = page_limit(a);
 	uint32_t locks = 0;
 
-	/* Ignore `after` if it is less than the prefix, because all locks with
-	 * the prefix are after it. */
+	/* Ignore `after` if it is less than the prefix, because all lock names
+	 * with the prefix are then greater than `after`. */
 	if ((a->given & KV_OPT_AFTER) != 0 &&
 	    tree_compare(a->after.p, a->after.len, a->key.p, a->key.len) >= 0)
 		first = lock_seek(f, a->after, true);
@@ -443,8 +443,8 @@ lockmethods_wait_counter(const struct fsm *f)
 }
 
 /*
- * Pack a turn in the format of a holder.  This holder may have released the
- * lock after the turn.
+ * Pack a turn (struct lock_turn) in the same format as a holder.  The client
+ * may have released the lock since then.
  */
 static void
 put_turn(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
@@ -470,7 +470,7 @@ put_turn(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
 	mp_put_kv_u64(b, "waiters", lock == NULL ? 0 : lock->waiter_count);
 }
 
-/* Return the first turn of this lock from n on, or NULL. */
+/* Starting at n, return the first turn of the lock `name`, or NULL. */
 static const struct lock_turn *
 find_turn(const struct lock_turn *n, struct mp_span name)
 {

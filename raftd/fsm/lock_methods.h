@@ -29,7 +29,7 @@
  *		With `changed`: return when the change number of the lock
  *		differs from `changed`.
  *		With `since`: return the turns after this change number.  A
- *		turn is a new holder, or a time at which the lock became free.
+ *		turn records that the lock got a new holder or became free.
  *		The status is COMPACTED if the server no longer has the turns.
  *		-> {"rev", "group", "held", "waiting", "token", "order",
  *		    "position", "changed", "holders": [holder...],
@@ -61,14 +61,13 @@ int lockmethods_visit_lease(const struct fsm *, uint64_t lease,
 uint64_t lockmethods_fingerprint(unsigned method, const struct kv_args *);
 
 /*
- * Set an error that says that LEASE_COUNT_MAX leases already exist, and return
- * its status.
+ * Set the error for too many leases (LEASE_COUNT_MAX), and return its status.
  */
 enum wire_status lockmethods_leases_full(struct wire_error *);
 /*
  * Find the lease to which a key will be attached.  `cur` is the current record
  * of the key, or NULL.  Return WIRE_ABSENT if there is no such lease, or
- * WIRE_BUSY if it has too many keys.
+ * WIRE_BUSY if the lease has too many keys.
  */
 enum wire_status lockmethods_find_lease(const struct fsm *, uint64_t id,
     const struct record *cur, struct lease **, struct wire_error *);

@@ -1,5 +1,6 @@
 /*
- * long_queries.c - state that long queries keep between turns.
+ * long_queries.c - state that long queries keep between turns of the host's
+ * event loop.
  */
 #include "raftd/fsm/long_queries.h"
 
@@ -235,8 +236,8 @@ progress_resume(const struct fsm *f, struct range_walk *w)
 	const struct listing *l = find_listing(f->progress,
 	    w->reverse ? SKIPPED_DOWN : SKIPPED_UP, w->range, w->rev);
 
-	/* A forward walk scans this key again, or the next key if this one was
-	 * removed. */
+	/* A forward walk resumes at the stored key, or at the next key if the
+	 * stored key was removed. */
 	if (l != NULL)
 		w->pos = tree_seek(&f->tree, l->key, l->key_len);
 }

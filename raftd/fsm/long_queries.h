@@ -1,12 +1,14 @@
 /*
- * long_queries.h - state that long queries keep between turns.
+ * long_queries.h - state that long queries keep between turns of the host's
+ * event loop.
  *
  * Each page of a list reports how many keys the range had at the revision of
- * the list.  For an older revision, the server must scan all later changes to
- * compute this number.  This would take too long for each page, because a list
- * of a million keys has a thousand pages.  But the number is the same for all
- * pages, so the server stores it when it reads the first page.  That page is
- * read at the current revision, where the number is available at no cost.
+ * the list.  For a past revision, the server must scan all later changes to
+ * compute this number.  Doing so for every page would take too long, because a
+ * list of a million keys has a thousand pages.  But the number is the same for
+ * all pages, so the server stores the number when it reads the first page.
+ * That page is read at the current revision, where the number is available at
+ * no cost.
  *
  * The server handles no other request while a query scans millions of changes
  * or records.  The host therefore limits the number of scans per turn
@@ -21,8 +23,8 @@
 
 #include "raftd/fsm/range.h"
 
-#define PROGRESS_MAX 32 /* stored listings */
-/* bytes of a bound; ranges with longer bounds are not stored */
+#define PROGRESS_MAX 32 /* maximum number of stored counts and positions */
+/* maximum length of a range bound; ranges with longer bounds are not stored */
 #define PROGRESS_KEY_MAX 128
 
 struct progress;
@@ -36,7 +38,7 @@ struct progress *progress_new(void); /* NULL if out of memory */
 void progress_clear(struct progress *);
 
 /*
- * Limit the number of changes and records that all queries together may scan
+ * Limit the number of changes and records that all queries may scan in total
  * from now on.  Before the first call there is no limit.
  */
 void progress_set_limit(struct progress *, uint64_t scans);
@@ -57,9 +59,9 @@ void progress_store_count(
 /*
  * progress_store_position() stores the progress of a walk that has not found a
  * key yet: at revision w->rev, no key existed between the beginning of the
- * range and w->last.  It returns false if the position cannot be stored.
- * progress_resume() lets a later walk through the same range continue at this
- * position.
+ * range and w->last.  The function returns false if the position cannot be
+ * stored.  progress_resume() lets a later walk through the same range continue
+ * at this position.
  */
 bool progress_store_position(struct progress *, const struct range_walk *w);
 void progress_resume(const struct fsm *, struct range_walk *w);

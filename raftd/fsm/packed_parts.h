@@ -1,9 +1,10 @@
 /*
  * packed_parts.h - items that were packed before an image reached them.
  *
- * sessionsave.c and leasesave.c read sessions and leases while they change.
- * If an item changes before it was read, its old content is packed and stored
- * here.  The image takes this content when it reaches the position of the item.
+ * sessionsave.c and leasesave.c write an image of the sessions and leases while
+ * these items continue to change.  If an item changes before the image has
+ * reached it, its old content is packed and stored here.  The image uses the
+ * stored content when it reaches the item.
  */
 #ifndef RAFTD_FSM_PACKED_PARTS_H
 #define RAFTD_FSM_PACKED_PARTS_H

@@ -8,9 +8,9 @@
 #include "raftctl/wire/registry.h"
 
 /*
- * If more changes than this must be scanned, range_old_count_continue() first
- * tries to count the records of the range one by one.  It gives up after the
- * same number of records.
+ * If a count would scan more than RECOUNT_EACH changes,
+ * range_old_count_continue() first tries to count the records of the range one
+ * by one.  It gives up after RECOUNT_EACH records.
  */
 #define RECOUNT_EACH 1024
 
@@ -48,9 +48,9 @@ lower_high(struct range *g, struct mp_span high)
 }
 
 /*
- * Limit the range to keys with this prefix.  The upper bound is the first key
- * after all keys with the prefix.  If there is no such key, keep the current
- * upper bound.
+ * Limit the range to keys with this prefix.  The upper bound is the smallest
+ * key that is greater than all keys with the prefix.  If there is no such key,
+ * keep the current upper bound.
  */
 static void
 limit_to_prefix(struct range *g, struct mp_span prefix)

@@ -28,15 +28,15 @@ struct range {
 void range_init(struct range *, const struct kv_args *, bool with_after);
 bool range_contains(const struct range *, struct mp_span key);
 /*
- * Let walks skip the cluster's own records, unless the range begins with these
- * records.
+ * Make walks skip the cluster's own records, unless the lower bound of the
+ * range lies within those records.
  */
 void range_skip_own(struct range *);
 
 #define RANGE_NOW UINT64_MAX /* current revision, read without history */
 
 /*
- * A walk over the records that a range had at revision `rev`.  At an older
+ * A walk over the records that a range had at revision `rev`.  At a past
  * revision, the walk may have to skip any number of records that did not exist
  * at that revision.
  */
@@ -60,7 +60,7 @@ const struct record *range_next(struct range_walk *);
 uint64_t range_count(const struct fsm *, const struct range *);
 
 /*
- * An unfinished count of the records at the older revision `rev`, which must
+ * An unfinished count of the records at the past revision `rev`, which must
  * still be in the history.  The count scans all changes after this revision.
  */
 struct range_old_count {

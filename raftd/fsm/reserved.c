@@ -74,8 +74,9 @@ is_registry_record(struct mp_span key, struct mp_span value)
 }
 
 /*
- * Return true if the key was packed as a string, not as bytes.  For a string of
- * less than 32 bytes, the byte before it contains its type and its length.
+ * Return true if the key was packed as a string, not as bytes.  MessagePack
+ * stores the type and length of a string shorter than 32 bytes in the byte that
+ * precedes the string.
  */
 static bool
 is_packed_text(struct mp_span key)
@@ -84,8 +85,8 @@ is_packed_text(struct mp_span key)
 }
 
 /*
- * Return the senders that may use a put.  `is_plain` means that the put has no
- * options that affect the record.
+ * Return the class of senders that may submit this put.  `is_plain` means that
+ * the put has no options that affect the record.
  */
 static enum fsm_writer
 writer_of_put(struct mp_span key, struct mp_span value, bool is_plain)
@@ -143,8 +144,8 @@ writer_of_list(struct mp_cur c, uint32_t count)
 }
 
 /*
- * Return the senders that may use a transaction.  This function is recursive,
- * but txn_check() has limited the depth of nested transactions.
+ * Return the class of senders that may submit this transaction.  This function
+ * is recursive, but txn_check() has limited the depth of nested transactions.
  */
 static enum fsm_writer
 writer_of_txn(struct mp_cur c)

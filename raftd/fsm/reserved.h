@@ -7,14 +7,14 @@
  * longer be reached.
  *
  * Therefore each server checks commands before they enter the log.  The check
- * reads only the bytes of a command.  It therefore also works for commands that
- * a server of an earlier release forwards.
+ * reads only the bytes of a command.  It therefore also works for a command
+ * that was forwarded by a server with an older release.
  *
- *	registry	written by raftctl group, which packs its keys as text;
- *			all other commands of raftctl and the gateways pack keys
- *			as bytes.  A record must be well-formed, and is never
- *			deleted.
- *	others		written only by the processes of a server
+ *	registry	written by `raftctl group`, which packs its keys as
+ *			text.  The gateways and all other raftctl commands pack
+ *			keys as bytes.  A record must be well-formed, and is
+ *			never deleted.
+ *	other keys	written only by the processes of a server
  */
 #ifndef RAFTD_FSM_RESERVED_H
 #define RAFTD_FSM_RESERVED_H
@@ -23,8 +23,8 @@
 #include "raftd/fsm/kvargs.h"
 
 /*
- * Return the senders that may use this command.  The caller must have parsed
- * the command without an error.
+ * Return the class of senders that may submit this command.  The caller must
+ * have parsed the command without an error.
  */
 enum fsm_writer reserved_writer(unsigned method, const struct kv_args *);
 

@@ -1,11 +1,12 @@
 /*
- * restored_cluster.h - start of a cluster with the state of another cluster.
+ * restored_cluster.h - start a cluster from the state of another cluster.
  *
  * A client remembers the last revision that it has seen, and continues after
- * it.  It may have seen this revision in another cluster at the same address.
- * Therefore the revision of a restored cluster must be higher than in every
- * cluster that started earlier with the same state.  The first new revision of
- * a restored cluster is the time of its start, in microseconds.
+ * it.  The client may have seen this revision in another cluster at the same
+ * address.  Therefore the revision of a restored cluster must be higher than
+ * the revision of any cluster that started from the same state before.  The
+ * first new revision of a restored cluster is the time of its start, in
+ * microseconds.
  *
  * If the data directories of the members are created one by one, their states
  * cannot contain the same start time.  Therefore each state is marked as
@@ -14,7 +15,7 @@
  * (level.h).  Until then, all other commands are refused, and no lease ends.
  *
  * After a recovery (raftkit-recover(5)), clients may remember revisions, lease
- * IDs and lock tokens that the surviving data does not contain.  Therefore
+ * IDs and lock tokens that are missing from the surviving data.  Therefore
  * `raftwal recover` writes an entry that increases these numbers on each
  * server.
  */

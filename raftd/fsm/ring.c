@@ -93,7 +93,7 @@ block_set(struct ring_block *b, size_t at, void *p)
 }
 
 /*
- * Replace *b by a block with the next longer form (enum ring_form).  Copy the
+ * Replace *b by a block with the next wider form (enum ring_form).  Copy the
  * `count` pointers of the old block.
  */
 static int

@@ -17,7 +17,7 @@
  */
 #define SESSION_CHARGE 256
 #define OUTCOME_CHARGE 64
-/* size of the longest error text, charged for each error */
+/* each error is charged the size of the longest possible error text */
 #define ERROR_CHARGE 256
 /* a shortened reply contains only values up to this length */
 #define SHORT_LEN 256
@@ -178,8 +178,8 @@ full_reply_free(struct sessions *t, struct outcome *o)
 }
 
 /*
- * Store the complete copy of a reply.  If memory is short, a retry gets only
- * the shortened form.
+ * Store the complete copy of a reply.  If there is not enough memory for the
+ * copy, a retry gets only the shortened form.
  */
 static void
 full_reply_store(struct sessions *t, struct outcome *o, struct mp_span reply)
@@ -273,7 +273,7 @@ is_table_full(const struct sessions *t, enum session_kind kind)
 
 /*
  * Remove timed sessions until the table is within its limits.  Begin with the
- * session that was idle longest.  Never remove `keep`.  If `keep` is NULL, also
+ * least recently used session.  Never remove `keep`.  If `keep` is NULL, also
  * make space for a new session.
  */
 static void
@@ -490,7 +490,7 @@ outcome_find(const struct session *s, uint64_t seq)
  * Check whether the session can store another outcome.  If the table is full,
  * refuse a write in a lasting session, because lasting sessions are not
  * removed.  Accept a write in a timed session, because remove_idle() later
- * removes sessions that were idle longer.
+ * makes room by removing idle timed sessions.
  */
 static enum wire_status
 check_room(
@@ -541,8 +541,8 @@ session_begin(struct sessions *t, uint64_t now, const struct kv_args *a,
 	}
 	mark_used(t, s, now, a->ack);
 	if (o != NULL && is_temporary(t, (enum wire_status)o->status)) {
-		/* The outcome was stored before the feature level rose.  Remove
-		 * it, and apply the write. */
+		/* This BUSY outcome was stored at feature level 1.  Remove it,
+		 * and apply the write. */
 		outcome_remove(t, s, o);
 		o = NULL;
 	}

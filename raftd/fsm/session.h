@@ -14,7 +14,7 @@
  *
  *  - timed: the write also contains the start time of the session, in
  *    replicated time as reported by a server.  An idle session is removed after
- *    SESSION_IDLE_MS.  If the table is full, the session that was idle longest
+ *    SESSION_IDLE_MS.  If the table is full, the least recently used session
  *    is removed.  The latest start time of all removed sessions is stored as
  *    the horizon.  An unknown session that started before the horizon is
  *    refused.
@@ -26,14 +26,15 @@
  * Sessions expire by the time stamps of entries.  They are therefore removed at
  * the same entry on every server.
  *
- * The text of an error is for users, and each release may change it.  From
- * feature level 2 on (level.h), the digest and the limits in bytes do not
- * depend on this text: SESSION_WITHOUT_TEXT.  Digest and size are always
- * maintained in both forms, so that the level can rise at any entry.
+ * The text of an error is for users, and each release may change it.  At
+ * feature level 2 or higher (level.h), the digest and the size limits ignore
+ * this text (SESSION_WITHOUT_TEXT).  The digest and the size are always
+ * computed both with and without the text, so that the level can rise at any
+ * entry.
  *
- * Invariants (sessions_check): each list ascends by `used`.  Outcomes ascend by
- * `seq`, and none is below `ack`.  The counts, the bytes and the sum of digests
- * match the content of the table.
+ * Invariants (sessions_check): each list is sorted by `used`.  Outcomes are
+ * sorted by `seq`, and none is below `ack`.  The counts, the bytes and the sum
+ * of digests match the content of the table.
  */
 #ifndef RAFTD_FSM_SESSION_H
 #define RAFTD_FSM_SESSION_H
@@ -55,26 +56,27 @@
  */
 #define SESSION_FULL_REPLIES_MAX (64u * 1024 * 1024)
 /*
- * Approximate limit for the reply of a transaction if no client of this server
- * waits for the reply.
+ * Approximate size limit for the reply to a transaction.  It applies only when
+ * no client of this server is waiting for the reply.
  */
 #define SESSION_FULL_TXN_MAX (64u * 1024)
 #define SESSION_IDLE_MS (3600u * 1000)	       /* for timed sessions */
 #define SESSION_LASTING_MS (24u * 3600 * 1000) /* for lasting sessions */
 
 enum session_kind { SESSION_TIMED, SESSION_LASTING, SESSION_KINDS };
-/* Only with SESSION_WITH_TEXT, digest and limits include the text of errors. */
+/* The digest and the limits include error texts only with SESSION_WITH_TEXT. */
 enum session_form { SESSION_WITH_TEXT, SESSION_WITHOUT_TEXT, SESSION_FORMS };
 
 struct outcome {
 	TAILQ_ENTRY(outcome) link;
 	uint64_t seq;
-	/* fingerprint of the write, to detect another write with the same
+	/* fingerprint of the write, to detect a different write with the same
 	 * seq */
 	uint64_t fingerprint;
 	uint8_t status; /* enum wire_status */
 	TAILQ_ENTRY(outcome) full_replies;
-	/* complete reply if `data` contains a shortened reply, or NULL */
+	/* complete copy of a reply that `data` holds in shortened form, or
+	 * NULL */
 	uint8_t *full_reply;
 	size_t full_reply_len;
 	uint32_t len;
@@ -170,8 +172,8 @@ struct session *session_add(struct sessions *, enum session_kind,
 struct outcome *session_add_outcome(struct sessions *, struct session *,
     uint64_t seq, uint64_t fingerprint, enum wire_status, struct mp_span data);
 /*
- * Find the value of "duplicate" in a reply.  The value must be false.  Set *at
- * to its position and return 0, or return -EPROTO.
+ * Find the field "duplicate" in a reply, set *at to the position of its value,
+ * and return 0.  Return -EPROTO if the field is missing or not false.
  */
 int session_reply_flag(struct mp_span reply, size_t *at);
 

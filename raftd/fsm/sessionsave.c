@@ -1,5 +1,5 @@
 /*
- * sessionsave.c - read the sessions while they change.
+ * sessionsave.c - write an image of the sessions while they continue to change.
  *
  * Each list is sorted by the last use of the sessions, because a session moves
  * to the end of the list when it is used.  When an image begins, it stores the
@@ -54,9 +54,9 @@ put_session(struct mp_buf *b, const struct session *s)
 }
 
 /*
- * Return `s`, or NULL if it is not in the image.  im->next must not point to a
- * later session, because sessions_image_copy() ignores such a session when it
- * is freed.
+ * Return `s`, or NULL if it is not in the image.  im->next must never point to
+ * a session outside the image: if that session were freed,
+ * sessions_image_copy() would not update the pointer.
  */
 static const struct session *
 if_in_image(const struct session_image *im, const struct session *s)

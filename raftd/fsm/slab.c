@@ -25,7 +25,8 @@
 #endif
 
 struct slab_page {
-	/* list of open or of empty pages; a full page is in neither */
+	/* link in the list of open pages or of empty pages; unused for a full
+	 * page */
 	LIST_ENTRY(slab_page) link;
 	void *free_blocks; /* freed blocks; each points to the next */
 	uint16_t used;	   /* number of allocated blocks */
@@ -34,10 +35,12 @@ struct slab_page {
 };
 
 /*
- * Header of a region.  It is in the first page, after the header of the page.
+ * Header of a region.  It is stored in the first page of the region, after the
+ * page header.
  */
 struct slab_region {
-	/* list of partial or of idle regions; a full region is in neither */
+	/* link in the list of partial regions or of idle regions; unused for a
+	 * full region */
 	LIST_ENTRY(slab_region) link;
 	LIST_ENTRY(slab_region) all;
 	struct slab_pages empty;
@@ -50,8 +53,8 @@ static_assert(SLAB_PAGE_LEN <= UINT16_MAX + 1, "offsets are short");
 #define REGION_LEN ((size_t)SLAB_REGION_PAGES * SLAB_PAGE_LEN)
 
 /*
- * Up to 1/SPARE_SHARE of all pages remain as empty spare pages, in addition to
- * the pages of one region.
+ * The allocator keeps empty pages as spares: up to one region, plus
+ * 1/SPARE_SHARE of all pages.
  */
 #define SPARE_SHARE 16
 
@@ -181,7 +184,7 @@ page_put_empty(struct slab *s, struct slab_page *p)
 		return;
 	LIST_REMOVE(r, link);
 	LIST_INSERT_HEAD(&s->idle, r, link);
-	/* The number of spare pages shrinks with the number of pages. */
+	/* The limit on spare pages falls as regions are freed. */
 	while (s->empties > SLAB_REGION_PAGES + s->pages / SPARE_SHARE &&
 	       (r = LIST_FIRST(&s->idle)) != NULL)
 		region_free(s, r);

@@ -5,13 +5,13 @@
  * 16.  For a record of 100 bytes, this wastes a tenth of the memory.  Here,
  * blocks of equal size share a page, and the caller passes the size when it
  * frees a block.  Blocks of more than SLAB_PIECE_MAX bytes come from malloc.  A
- * block can begin at any even address, so it is suitable for bytes only.
+ * block can begin at any even address, so it must not hold data that needs
+ * alignment.
  *
- * An empty page is reused for blocks of another size.  Pages come from the
+ * An empty page can be reused for blocks of any size.  Pages come from the
  * kernel in regions.  A region without blocks is returned to the kernel, except
- * for some spare regions.  With malloc, this memory would often remain in use:
- * its heap shrinks only from the end, and other objects are between the
- * records.
+ * for some spare regions.  malloc often cannot return such memory: its heap
+ * shrinks only from the end, and other objects lie between the records.
  */
 #ifndef RAFTD_FSM_SLAB_H
 #define RAFTD_FSM_SLAB_H

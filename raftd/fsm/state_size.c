@@ -8,9 +8,9 @@
  * Overhead of a record: its header, its entry in the tree, and malloc.
  *
  * The value was measured in an early release, with 10 million records.  Records
- * now have less than half of this overhead.  The value remains the same,
- * because a cluster may still have servers of that release.  Their memory must
- * also be sufficient for a store at the limit.
+ * now have less than half of this overhead.  The value is unchanged, because a
+ * cluster may still have servers that run that release.  A store at the size
+ * limit must fit into their memory, too.
  */
 #define KEY_OVERHEAD 96
 /* Size of a lease in bytes, with its entries in both trees and one key. */

@@ -2,9 +2,10 @@
  * state_size.h - the memory size of the state, and the commands that enlarge
  * it.
  *
- * Only leaders check the limit, before a command enters the log
- * (raftd/host/disk/store_limit.c).  Every server applies all commands in the
- * log, even beyond its own limit.
+ * Only the leader checks the size limit of the store, and it does so before a
+ * command enters the log (raftd/host/disk/store_limit.c).  Every server applies
+ * all commands in the log, even if they exceed the limit configured on that
+ * server.
  */
 #ifndef RAFTD_FSM_STATE_SIZE_H
 #define RAFTD_FSM_STATE_SIZE_H

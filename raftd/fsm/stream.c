@@ -353,8 +353,8 @@ stream_fingerprint(const struct stream_args *a)
 }
 
 /*
- * Record the fact that this entry added no records: its session has refused the
- * request or has already applied it.
+ * Mark this entry as having added no records: its session refused the request
+ * or recognized it as a retry.
  */
 static enum wire_status
 note_repeated_append(struct fsm *f, const struct fsm_command *c,
@@ -523,7 +523,8 @@ put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
 		mp_put_map(b, 6 + (gap != 0));
 		mp_put_kv_u64(b, "partition", p->number);
 		mp_put_kv_u64(b, "start", p->start);
-		/* Include the gap: raftctl discards a position after `end`. */
+		/* Include the gap, because raftctl discards a reader position
+		 * that is greater than `end`. */
 		mp_put_kv_u64(b, "end", p->end + gap);
 		if (gap != 0)
 			mp_put_kv_u64(b, "gap", gap);
@@ -682,7 +683,7 @@ stream_ids_left(const struct fsm *f, struct mp_span id)
 	return sessions_room(&f->sessions, id);
 }
 
-/* Refuse a watch.  Clients read the records instead. */
+/* Refuse a watch.  In a stream group, clients must read the records instead. */
 static enum wire_status
 no_watch(const struct fsm *f, struct mp_span params, uint64_t *since, bool now,
     struct mp_buf *reply, struct wire_error *err)

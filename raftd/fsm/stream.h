@@ -5,11 +5,11 @@
  * The state does not contain the records.  For each partition, it contains the
  * range of existing offsets, the size and age of the records, and marks.  A
  * mark locates a segment of records in the log.  The state therefore stays
- * small, whatever the size of the topics.  It also determines which entries of
- * the log are still needed (fsm_log_ops.needs).
+ * small, whatever the size of the topics.  The state also determines which
+ * entries of the log are still needed (fsm_log_ops.needs).
  *
- * Records are removed in whole segments, and only for these reasons: the
- * configured age or size, stream.trim or stream.delete.
+ * Records are removed in whole segments, and only by the configured age or size
+ * limit, by stream.trim, or by stream.delete.
  *
  * Commands:
  *
@@ -48,8 +48,8 @@
 #define STREAM_PRODUCERS_MAX 4096 /* producers per partition */
 #define STREAM_BATCHES 5	  /* stored batches per producer */
 /*
- * The positions of a reader, and the state of a producer, are removed after
- * this time without use.
+ * The positions of a reader, and the state of a producer, are removed when they
+ * have not been used for this long.
  */
 #define STREAM_IDLE_MS (7ull * 24 * 3600 * 1000)
 

@@ -18,10 +18,9 @@ enum shape { NUMBER, BYTES };
 
 /*
  * Options and methods, and the feature level that each of them needs.  A server
- * of an older release does not know a new option or method, and stops at an
- * entry that contains it.  Therefore a new option or method needs a new level,
- * see level.h.  The levels of queries have no effect, because queries are not
- * in the log.
+ * with an older release stops when it finds an unknown option or method in an
+ * entry.  Therefore a new option or method needs a new level, see level.h.  The
+ * levels of queries have no effect, because queries are not in the log.
  */
 static const struct option {
 	uint32_t level;

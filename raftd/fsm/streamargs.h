@@ -69,8 +69,8 @@ enum stream_method streamargs_method(struct mp_span name);
  * Return the name of option i.  Set *methods to the methods that accept the
  * option, and *level to the feature level that it needs.
  *
- * For the numbers after the last option, return the names of the methods, and
- * set *methods to 0.  Return NULL if i is after the last method.
+ * The methods are numbered after the options: for such an i, return the name of
+ * the method and set *methods to 0.  Return NULL if i is after the last method.
  */
 const char *streamargs_name(size_t i, unsigned *methods, uint32_t *level);
 /*

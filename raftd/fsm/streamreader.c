@@ -43,8 +43,8 @@ stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 }
 
 /*
- * Compute the digest of a reader.  It does not include the time stamp, because
- * the states of two servers cannot differ only in this time stamp.
+ * Compute the digest of a reader.  The digest omits the time stamp, because the
+ * time stamp can never be the only difference between two servers.
  */
 static struct fsm_digest
 reader_digest(const struct stream_reader *r)

@@ -3,8 +3,8 @@
  *
  * The saved form begins with "raftst1\n" and the length of the rest (8 bytes,
  * little-endian).  The rest is MessagePack: numbers, byte strings, and arrays
- * for repeated items.  The order is that of the functions below.  The state is
- * small, so it is packed in one step.
+ * for repeated items.  The items appear in the same order as the functions
+ * below.  The state is small, so it is packed in one step.
  */
 #include <endian.h>
 #include <errno.h>
@@ -513,7 +513,7 @@ get_state(struct input *input, struct fsm *f)
 	n = get_count(input, 2 * SESSION_COUNT_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_session(input, &f->sessions);
-	/* Only the state of a recovered cluster has more data. */
+	/* More data follows only if the cluster was recovered. */
 	if (input->error == 0 && !mp_done(&input->c)) {
 		f->recovery.offsets = get_number(input);
 		f->recovery.index = get_number(input);

@@ -51,9 +51,9 @@ mark_by_time(const struct stream_part *p, uint64_t time)
 }
 
 /*
- * Estimate the size of all records from an offset on.  `m` is the mark of the
- * segment that contains this offset.  The estimate assumes that all records of
- * the segment have equal sizes.
+ * Estimate the total size of the records at or after an offset.  `m` is the
+ * mark of the segment that contains this offset.  The estimate assumes that all
+ * records of the segment have equal sizes.
  */
 static uint64_t
 bytes_from(
@@ -218,8 +218,8 @@ streamscan_take(const struct fsm *f, struct fsm_scan *s,
 	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK &&
 	    a.partition == s->partition) {
 		p = find_scanned_part(f, s);
-		/* Stop if the segment was removed.  The state no longer knows
-		 * which of its entries had no records. */
+		/* Stop if the segment was removed.  The state then no longer
+		 * shows which entries of the segment added no records. */
 		s->is_late =
 		    p != NULL && (p->marks == 0 || c->index < p->mark[0].index);
 		if (p == NULL || s->is_late)

@@ -62,8 +62,9 @@ remove_age(struct fsm *f, struct stream_part *p)
 }
 
 /*
- * Return the partition whose first segment ended first.  Ages in the tree can
- * be out of date and too low.  The function corrects the ages that it finds.
+ * Return the partition whose first segment ends at the lowest log index.  The
+ * `age` values in the tree can be stale (too low), so correct them along the
+ * way.
  */
 static struct stream_part *
 oldest_part(struct fsm *f)
@@ -293,8 +294,8 @@ is_segment_full(const struct fsm *f, const struct stream_part *p)
 uint64_t
 stream_gap(const struct fsm *f, const struct stream_part *p)
 {
-	/* A partition that was created after the recovery has a gap, too.  The
-	 * lost entries may have created the same partition. */
+	/* A partition that was created after the recovery has a gap, too,
+	 * because the lost entries may have created the same partition. */
 	bool has_new_records = p->opened >= f->recovery.log_bytes;
 
 	if (has_new_records || f->recovery.offsets >= FSM_NUMBER_MAX - p->end)
@@ -307,8 +308,8 @@ stream_recover(struct fsm *f, uint64_t start_ms)
 {
 	uint64_t skipped = fsm_issued_max(f->time, start_ms);
 
-	/* After two recoveries without an append in between, the offsets of
-	 * both must be skipped. */
+	/* Add to the previous gap: a partition may have had no append since the
+	 * previous recovery. */
 	f->recovery.offsets += skipped;
 	f->recovery.index = f->applied;
 	f->recovery.log_bytes = f->log_bytes;

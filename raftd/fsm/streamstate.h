@@ -4,20 +4,20 @@
  *
  * The records of a partition are divided into segments (SEGMENT_ constants).  A
  * mark contains the first offset of a segment, and the index of its first entry
- * in the log.  The same part of the log also has entries of other partitions,
- * and appends to this partition that added no records, for example repeated
- * appends.  The content of such an append does not show that it added no
- * records, so `skip` lists the indexes of these entries.
+ * in the log.  The log range of a segment also contains entries of other
+ * partitions.  It can also contain appends that added no records, such as
+ * retries.  Such an append cannot be recognized by its content, so `skip` lists
+ * the indexes of these entries.
  *
  * After a recovery, a partition skips the offsets that may have been lost.
  * This leaves a gap before a mark.  Until the next append, the gap follows
  * `end`, see stream_gap().
  *
- * Invariants: marks ascend in offset, index and sum.  The first mark is at or
- * before `start`, unless there is a gap between them.  Records of the first
- * segment before `start` are no longer needed.  There is a mark if and only if
- * start < end.  `bytes` is the total size of the records from the first mark of
- * each partition on.  Topics and readers ascend by name, and partitions and
+ * Invariants: marks are sorted by offset, index and sum.  The first mark is at
+ * or before `start`, unless there is a gap between them.  The first segment may
+ * contain records before `start`; they are no longer needed.  There is a mark
+ * if and only if start < end.  `bytes` is the total size of all segments of all
+ * partitions.  Topics and readers are sorted by name, and partitions and
  * producers by number, so that equal states have equal saved forms.
  */
 #ifndef RAFTD_FSM_STREAMSTATE_H
@@ -31,7 +31,7 @@
 #include "raftd/fsm/streamargs.h"
 
 #define SEGMENT_BYTES (512u * 1024) /* maximum size of a segment's records */
-/* maximum part of the log that a segment covers */
+/* maximum number of log bytes that a segment spans */
 #define SEGMENT_LOG (64u << 20)
 #define SEGMENTS_PER_AGE 32  /* segments per retention time */
 #define ENTRY_EXTRA 48	     /* overhead of an entry in the log, in bytes */
@@ -115,8 +115,9 @@ struct stream_reader {
 };
 
 /*
- * A wall clock that a leader wrote to the log.  For each entry from this index
- * on, the wall time is the stamp of the entry plus `ahead` ms, modulo 2^64.
+ * A wall-clock time that a leader wrote to the log.  For each entry at or after
+ * this index, the wall time is the stamp of the entry plus `ahead` ms, modulo
+ * 2^64.
  */
 struct stream_clock {
 	uint64_t index, ahead;
@@ -133,8 +134,8 @@ struct fsm {
 	uint64_t due;
 	uint64_t producers; /* last producer number that was assigned */
 	/* A recovery may have lost records whose offsets clients have seen.
-	 * Therefore the next append to each partition skips `offsets`
-	 * offsets. */
+	 * Therefore the next append to each partition leaves a gap; `offsets`
+	 * is the size of the gap. */
 	struct {
 		uint64_t offsets; /* 0: no recovery */
 		uint64_t index, log_bytes;
@@ -152,7 +153,7 @@ struct fsm {
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the state. */
-	/* all partitions with records, and some without */
+	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
 	/* element i % CHANGES: the topic that revision i + 1 changed */
 	struct stream_topic *change[CHANGES];
@@ -186,8 +187,8 @@ struct stream_part *stream_part_new(
 void stream_topic_free(struct fsm *, struct stream_topic *);
 
 /*
- * Add a partition with records to fsm.ages, so that stream_retain() can find
- * the oldest records.
+ * Add a non-empty partition to fsm.ages, so that stream_retain() can find the
+ * oldest records.
  */
 void stream_add_age(struct fsm *, struct stream_part *);
 /*
@@ -207,7 +208,7 @@ void stream_recover(struct fsm *, uint64_t start_ms);
  */
 uint64_t stream_gap(const struct fsm *, const struct stream_part *);
 /*
- * Record the fact that the entry at this index added no records.  Return 0 or
+ * Mark the entry at this index as having added no records.  Return 0 or
  * -ENOMEM.
  */
 int stream_skip_entry(struct stream_part *, uint64_t index);
@@ -234,8 +235,8 @@ void stream_trim_to(struct fsm *, struct stream_part *, uint64_t offset);
 uint64_t stream_first_needed(const struct fsm *);
 /*
  * Store a wall clock that a leader wrote to the log.  If there are already
- * CLOCKS_MAX clocks, remove the oldest.  The next clock then also applies to
- * the entries of the removed clock.
+ * CLOCKS_MAX clocks, remove the oldest.  The oldest remaining clock then also
+ * applies to all entries before it.
  */
 void stream_add_clock(struct fsm *, uint64_t index, uint64_t ahead);
 /* Return the wall time of the entry with this index and stamp. */
@@ -247,7 +248,7 @@ uint64_t stream_wall_time(const struct fsm *, uint64_t index, uint64_t stamp);
  */
 void stream_changed(struct fsm *, struct stream_part *);
 void stream_update_digest(
-    struct fsm *, struct stream_part *); /* only the digest */
+    struct fsm *, struct stream_part *); /* update only the digest */
 
 /*
  * Check the sequence number of a batch.  Return NULL if the batch is the next

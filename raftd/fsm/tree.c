@@ -10,8 +10,8 @@
 #include <string.h>
 
 /*
- * A node with fewer than MERGE_BELOW records is merged with a neighbour, if
- * both together have at most MERGED_MAX.
+ * A node with fewer than MERGE_BELOW records is merged with a neighbour, if the
+ * merged node would have at most MERGED_MAX records.
  */
 #define MERGE_BELOW (TREE_FANOUT / 4)
 #define MERGED_MAX (TREE_FANOUT * 3 / 4)
@@ -52,8 +52,8 @@ static_assert(TREE_FANOUT % LEAF_STEP == 0, "a leaf grows to its limit");
 #define SLOT_SHIFT (8 * (sizeof(uint64_t) - SLOT))
 
 /*
- * Return an integer whose upper six bytes are the value of the slot.  Its lower
- * two bytes are a copy of the memory before the slot.
+ * Return an integer whose upper six bytes are the value of the slot.  The lower
+ * two bytes are the two bytes that precede the slot in memory.
  */
 static uint64_t
 slot_high(const uint8_t *slot)
@@ -234,13 +234,13 @@ record_compare(const struct record *r, const uint8_t *key, size_t len)
 }
 
 /*
- * Return the first position whose key is at least this one.
+ * Return the first position whose key is >= `key`.
  *
- * This function needs more time than any other code of the store.  With a
+ * The store spends more time in this function than anywhere else.  With a
  * million keys, each access to a record is a cache miss.  Therefore the search
  * first looks up only the prefix of the key, and reads the record at that
- * position.  If this record has another key, the search also compares the bytes
- * that all keys of the node share.
+ * position.  If this record has a different key, the search also compares the
+ * bytes that all keys of the node share.
  */
 static unsigned
 node_search(
@@ -410,7 +410,7 @@ node_move(struct tree_node *to, struct tree_node *n, unsigned from, bool inner)
 		node_update_prefixes(to);
 }
 
-/* Replace leaf *at by a copy with another capacity.  Return 0 or -ENOMEM. */
+/* Replace leaf *at by a copy with the given capacity.  Return 0 or -ENOMEM. */
 static int
 leaf_resize(struct tree_node **at, unsigned capacity)
 {
@@ -588,7 +588,7 @@ new_nodes(const struct tree *t, const struct tree_path *p, unsigned capacity,
 
 /*
  * Insert a record into a full node, and split the node.  Move its second half
- * to `right`.  If `append` is set, move only the new record there.
+ * to `right`.  If `append` is set, put only the new record into `right`.
  */
 static void
 node_split(struct tree_node *n, struct tree_node *right, unsigned at,
@@ -678,8 +678,8 @@ tree_insert(struct tree *t, struct tree_path *p, struct record *r)
 	at = p->at[d];
 	if (at == 0) {
 		/*
-		 * The record is the smallest of all, so all nodes above begin
-		 * with it.
+		 * The new record is the smallest in the tree, so it becomes the
+		 * first record of each ancestor node.
 		 */
 		unsigned i;
 

@@ -4,11 +4,12 @@
  * A node holds up to TREE_FANOUT records in order.  All keys of a node begin
  * with the same bytes.  For each record, the node also stores the next six
  * bytes of the key.  A search inside a node therefore reads one array, and
- * hardly ever a record.
+ * rarely needs to read a record.
  *
- * A binary tree would be slower and larger.  With a million keys, a search
- * takes twenty steps, and nearly each step is a cache miss.  The three pointers
- * per key need more memory than the 12 bytes that a leaf needs here.
+ * A binary tree would be slower and larger.  With a million keys, it would need
+ * twenty steps per search, nearly all of them cache misses.  It would also need
+ * three pointers per key, compared with 12 bytes per key in a leaf of this
+ * tree.
  *
  * Invariants (tree_check):
  *  - record[i] of an inner node is the smallest record below child[i].
@@ -71,8 +72,8 @@ void tree_find(
 /* Return the record at the path of a key that was found. */
 struct record *tree_record(const struct tree *, const struct tree_path *);
 /*
- * Insert a record at the path of a key that was not found.  Return 0, or
- * -ENOMEM without a change.
+ * Insert a record at the path of a key that was not found.  Return 0 or
+ * -ENOMEM.  After an error, the tree is unchanged.
  */
 int tree_insert(struct tree *, struct tree_path *, struct record *);
 /* Replace the record at a path by another record with the same key. */
@@ -80,7 +81,7 @@ void tree_replace(struct tree *, struct tree_path *, struct record *);
 void tree_remove(struct tree *, struct tree_path *);
 
 /*
- * Return the position before the first record whose key is at least this one.
+ * Return the position before the first record whose key is >= `key`.
  */
 struct tree_pos tree_seek(const struct tree *, const uint8_t *key, size_t len);
 /* Return the position after the last record. */
@@ -92,7 +93,7 @@ struct record *tree_prev(struct tree_pos *);
 struct record *tree_next_live(struct tree_pos *);
 struct record *tree_prev_live(struct tree_pos *);
 
-/* Return the number of live records with smaller keys. */
+/* Return the number of live records whose key is less than `key`. */
 uint64_t tree_rank(const struct tree *, const uint8_t *key, size_t len);
 
 /* Compare like memcmp(3); a shorter key comes first. */

@@ -189,7 +189,7 @@ delete_range(
  */
 #define RECORD_OVERHEAD 47
 
-/* Parts of the limits that earlier operations have used. */
+/* Running totals for the operations of a transaction, to check the limits. */
 struct usage {
 	uint64_t read_bytes;   /* size of the values of single keys */
 	uint64_t deleted;      /* keys that ranges delete */
@@ -486,7 +486,7 @@ apply_op(struct fsm *f, struct txn_op *o, struct execution *w)
 }
 
 /*
- * Until the end of the transaction, keep each lease that a put needs.  An
+ * If a put needs a lease, keep that lease alive until the transaction ends.  An
  * automatic lease ends when its last key is deleted.  But a later operation may
  * put another key into this lease.  Without the lease, this key would never
  * expire.  kvstore_put() resets `ending`.
@@ -531,8 +531,8 @@ check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
 	struct usage t = {.puts = nests ? TXN_ALL_OPS_MAX : TXN_OPS_MAX};
 	enum wire_status st = WIRE_OK;
 
-	/* Without nested transactions, txn_check() has already checked the
-	 * written keys. */
+	/* If there are no nested transactions, txn_check() has already checked
+	 * for conflicting writes. */
 	if (nests)
 		st = txn_check_writes(ops, count, choice, &twice, err);
 	if (st == WIRE_OK)

@@ -9,8 +9,8 @@
  *
  * If all comparisons are true, `then` is executed, otherwise `else`.  The
  * default of "op" is "=".  If a key does not exist, its revisions, version and
- * lease are 0.  Its value counts as different from every value, but neither
- * less nor greater.
+ * lease are 0.  For the value of a missing key, "!=" is always true, and "=",
+ * "<" and ">" are always false.
  *
  * Instead of a key, a comparison can have a range, given by one or more of
  * "prefix", "from" and "to".  The comparison must then be true for each
@@ -35,9 +35,9 @@
  * failures are checked before the first change, so a transaction is executed
  * completely or not at all.
  *
- * All ranges together return at most WIRE_LIST_LIMIT_MAX records and about
- * TXN_RANGE_BYTES_MAX bytes.  If this limit truncates a range, even to no
- * records, `more` is true.
+ * In total, the ranges of a transaction return at most WIRE_LIST_LIMIT_MAX
+ * records and about TXN_RANGE_BYTES_MAX bytes.  If these limits cut a range
+ * short, `more` is true, even if the range returns no records.
  */
 #ifndef RAFTD_FSM_TXN_H
 #define RAFTD_FSM_TXN_H
@@ -51,10 +51,10 @@
 
 /*
  * Execute a transaction that txn_check() accepted.  The function packs results
- * into `reply` until it contains reply_max bytes.  All further results are nil.
- * The limit saves time if only a session needs the reply, because a session
- * does not store the whole of a long reply.  If `reply` is NULL, the
- * transaction reads no results.
+ * into `reply` until `reply` contains reply_max bytes.  All further results are
+ * nil.  The limit saves time when the reply is needed only for a session,
+ * because sessions store long replies in shortened form.  If `reply` is NULL,
+ * no results are produced.
  */
 enum wire_status txn_apply(struct fsm *, struct mp_cur, struct mp_buf *reply,
     size_t reply_max, struct wire_error *);

@@ -13,16 +13,17 @@
 /* ---- words ------------------------------------------------------------- */
 
 /*
- * Places where a word is allowed: in one kind of operation, or in a comparison.
+ * Contexts in which a keyword is allowed: one kind of operation, or a
+ * comparison.
  */
 #define IN(kind) (1u << (kind))
 #define IN_COMPARE IN(TXN_NESTED + 1)
 
 /*
- * Words, and the feature level that each of them needs.  A server of an older
- * release does not know a new word, and stops at an entry that contains it.
- * Therefore a new word needs a new level, see level.h.  The operation "range"
- * also accepts options from kvargs.c.
+ * Keywords, and the feature level that each of them needs.  A server with an
+ * older release stops when it finds an unknown keyword in an entry.  Therefore
+ * a new keyword needs a new level, see level.h.  The operation "range" also
+ * accepts options from kvargs.c.
  */
 static const struct word {
 	uint32_t level;
@@ -87,7 +88,10 @@ raise_level(uint32_t *needs, uint32_t level)
 		*needs = level;
 }
 
-/* Return true if the word is allowed here, and raise *needs to its level. */
+/*
+ * Return true if the keyword is allowed in this context, and raise *needs to
+ * its level.
+ */
 static bool
 is_word(struct mp_span name, unsigned in, uint32_t *needs)
 {
@@ -301,7 +305,7 @@ read_op_pair(struct mp_cur *c, struct mp_span name, struct txn_op *o,
 	return read_range_pair(c, name, &o->range, err);
 }
 
-/* Check whether the pairs of an operation fit together. */
+/* Check that the fields of an operation are a valid combination. */
 static enum wire_status
 check_op_pairs(const struct txn_op *o, bool has_value, struct wire_error *err)
 {
@@ -426,7 +430,7 @@ struct keys {
 	uint32_t count;
 };
 
-/* Return the position of the first key that is at least this one. */
+/* Return the position of the first key that is >= `key`. */
 static uint32_t
 keys_seek(const struct keys *k, struct mp_span key, bool *found)
 {
@@ -447,7 +451,7 @@ keys_seek(const struct keys *k, struct mp_span key, bool *found)
 	return low;
 }
 
-/* Add a key.  Return false if the set contains it or is full. */
+/* Add a key.  Return false if the set already contains it or is full. */
 static bool
 keys_add(struct keys *k, struct mp_span key)
 {

@@ -49,16 +49,16 @@ struct txn_op {
 	uint32_t needs;	   /* feature level that the operation needs */
 };
 
-/* The three lists, each positioned at its first element. */
+/* The lists `if`, `then` and `else`, each positioned at its first element. */
 struct txn_lists {
 	struct mp_cur cond, yes, no;
 	uint32_t conds, yes_ops, no_ops;
 };
 
 /*
- * Return word i of the language of transactions.  Set *in to the places where
- * the word is allowed, and *level to the feature level that it needs.  Return
- * NULL if i is after the last word.
+ * Return keyword i of the transaction syntax.  Set *in to the contexts in which
+ * the keyword is allowed, and *level to the feature level that it needs.
+ * Return NULL if i is after the last keyword.
  */
 const char *txn_word(size_t i, unsigned *in, uint32_t *level);
 
@@ -75,8 +75,9 @@ enum wire_status txn_read_op(
 enum wire_status txn_check(struct mp_cur, uint32_t *needs, struct wire_error *);
 
 /*
- * Results of the comparisons: first that of the outermost transaction, then
- * those of the nested transactions, in the order of execution.
+ * Branch (`then` or `else`) that the comparisons chose for each transaction.
+ * The outermost transaction is first; the nested ones follow in execution
+ * order.
  */
 struct txn_choice {
 	bool holds[1 + TXN_ALL_OPS_MAX];
@@ -93,8 +94,8 @@ uint32_t txn_next_list(
 /*
  * Check that each key is put only once, and that no key is both put and
  * deleted.  If the choice is not NULL, include the chosen lists of nested
- * transactions.  Set *twice if a key is deleted twice, which needs feature
- * level 2.
+ * transactions.  Set *twice if a key is deleted twice; such a transaction needs
+ * feature level 2.
  */
 enum wire_status txn_check_writes(struct mp_cur ops, uint32_t count,
     struct txn_choice *, bool *twice, struct wire_error *);

@@ -184,8 +184,8 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
 	now = now || (a.given & KV_OPT_SINCE) == 0;
 	want.since = from;
-	/* After its first call, a watch can continue even if a client has
-	 * compacted the next changes, as long as this server still has them. */
+	/* A watch that has already started ignores compaction, as long as this
+	 * server still has the changes that the watch needs. */
 	if (begins ? !watch_resume(f, &want, &rev) : from < f->floor)
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "revision %llu is no longer kept, the oldest is %llu",
