@@ -3,7 +3,7 @@
  *
  * One transaction in the first group of the cluster stores the stream group of
  * each partition.  If two servers create the same topic, the second transaction
- * fails, and the server that has sent it uses the existing topic.  After the
+ * fails, and the server that sent it uses the existing topic.  After the
  * transaction, the stream groups create their partitions.
  */
 #include <string.h>
@@ -23,8 +23,8 @@ static void write_topic(struct request *, struct part *);
 /*
  * Find the last group in the list that has the leader `by`.  Return its
  * distance from the end of the list, which is 1 for the last group.  If no
- * group in the list has this leader, return a larger distance than any group
- * has.
+ * group in the list has this leader, return a value greater than any possible
+ * distance.
  */
 static unsigned
 leader_distance(
@@ -74,8 +74,8 @@ order_groups(const struct kafka *k, uint32_t group[CLUSTER_STREAMS_MAX])
 
 /*
  * Choose the groups for new partitions, starting with partition `from`.  The
- * first group depends on the topic, so that topics with one partition are also
- * distributed.
+ * first group depends on the topic, so that single-partition topics are spread
+ * over the groups, too.
  */
 static unsigned
 choose_groups(const struct kafka *k, struct mp_span topic, uint32_t from,
@@ -132,8 +132,8 @@ on_existing_topic(
 		return;
 	if (found > 0 || p->attempts++ == TOPICS_ATTEMPTS_MAX) {
 		topics_set_error(p, KAFKA_TOPIC_EXISTS,
-		    found > 0 ? "the topic exists already"
-			      : "an earlier topic of this name is still being "
+		    found > 0 ? "the topic already exists"
+			      : "a deleted topic with this name is still being "
 				"removed");
 		return;
 	}
@@ -180,7 +180,7 @@ write_topic(struct request *r, struct part *p)
 	/* another request has created the topic meanwhile */
 	if (p->is_new && t != NULL) {
 		topics_set_error(
-		    p, KAFKA_TOPIC_EXISTS, "the topic exists already");
+		    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
 		return;
 	}
 	count = choose_groups(

@@ -13,7 +13,7 @@
 #define OF_TOPIC 2
 #define UNCHANGED (-2) /* the request does not change the limit */
 
-enum { SET, RESET }; /* operations; Kafka has further ones for lists */
+enum { SET, RESET }; /* Kafka also has operations for lists */
 
 static void
 read_setting(struct request *r, struct part *p, bool is_incremental)
@@ -30,8 +30,8 @@ read_setting(struct request *r, struct part *p, bool is_incremental)
 		topics_apply_setting(r, p, name, value);
 	else if (how != RESET)
 		topics_set_error(p, KAFKA_INVALID_CONFIG,
-		    "the settings of a topic are not lists: use the operation "
-		    "SET or DELETE");
+		    "unsupported operation on a topic setting: use SET or "
+		    "DELETE");
 }
 
 static bool

@@ -1,11 +1,11 @@
 /*
  * api.c - supported requests of Kafka clients, and their versions.
  *
- * Clients select their features by this list.  Each request is offered from
- * version 0 on, because some clients would otherwise disable compression.  A
- * request is refused if it needs a feature that its version does not have.
- * Versions above the listed ones use the compact encoding, which is supported
- * only where clients need it.
+ * Clients use this list to decide which features to enable.  The version range
+ * of each request starts at 0, because some clients would otherwise disable
+ * compression.  A request is refused if it needs a feature that its version
+ * does not have.  Higher versions than those listed use the compact encoding.
+ * This process supports that encoding only where clients need it.
  */
 #include "raftd/kafka/api.h"
 

@@ -9,9 +9,9 @@
 #include "raftd/kafka/kafka_request.h"
 
 /*
- * Request the offset of the first record whose time is at least time_ms.  For
- * UINT64_MAX, request the end of the partition.  cb gets a reply whose member
- * "offset" is the result.
+ * Request the offset of the first record whose time is at least time_ms.  If
+ * time_ms is UINT64_MAX, request the end of the partition.  cb gets a reply
+ * whose member "offset" is the result.
  */
 void offsets_query(
     struct request *, struct part *, uint64_t time_ms, request_cb *cb);

@@ -98,7 +98,7 @@ count_offsets(
 	return count;
 }
 
-/* Commit the offsets of all parts that are due. */
+/* Commit the offsets of all parts that have is_due set. */
 static void
 commit_offsets(struct request *r)
 {
@@ -181,8 +181,8 @@ offset_commit_respond(struct request *r)
 
 /*
  * A committed offset in the reply of raftd.  The reply contains all offsets of
- * the group.  If the client sent a list of partitions, it gets only the offsets
- * of these partitions.  Otherwise, it gets all offsets.
+ * the group.  If the client sent a list of partitions, the response includes
+ * only these partitions.
  */
 struct committed_offset {
 	struct mp_span topic, metadata;

@@ -148,8 +148,9 @@ find_instance(const struct group *g, struct mp_span instance)
 
 /*
  * Find the member that has sent a request, and check its instance and
- * generation.  An instance has only one member at a time.  If a client uses the
- * ID of an earlier member of the instance, return FENCED_INSTANCE.
+ * generation.  An instance ID (group.instance.id) belongs to only one member at
+ * a time.  If a client uses a member ID that previously had this instance ID,
+ * return FENCED_INSTANCE.
  */
 static enum kafka_error
 check_member(const struct group *g, struct mp_span id, struct mp_span instance,
@@ -259,7 +260,10 @@ choose_protocol(
 	return false;
 }
 
-/* Return true if a new member has a protocol in common with all others. */
+/*
+ * Return true if a new member supports a protocol that all other members
+ * support.
+ */
 static bool
 has_common_protocol(const struct group *g, const struct join *j)
 {
@@ -328,8 +332,8 @@ have_all_joined(const struct group *g)
 }
 
 /*
- * Remove members that have not joined again.  A member with an instance may be
- * restarting, so it remains until its session expires.
+ * Remove members that have not joined again.  A static member (one with an
+ * instance ID) may be restarting, so it remains until its session expires.
  */
 static void
 remove_absent(struct groups *gs, struct group *g)
@@ -419,8 +423,8 @@ update_member(struct groups *gs, struct member *m, const struct join *j)
 
 /*
  * Return the part of a consumer's metadata that contains its topics.  The rest
- * of the metadata lists the previous partitions of the consumer, which differ
- * after a restart.
+ * of the metadata lists the partitions that the consumer owned before, and this
+ * list changes after a restart.
  */
 static struct mp_span
 subscribed_topics(struct mp_span metadata)
@@ -455,11 +459,11 @@ has_same_topics(const struct member *m, const struct join *j)
 }
 
 /*
- * Replace the member of an instance that was restarted.  If the new member
- * subscribes to the same topics, no rebalance is necessary.  If the instance
- * was the leader, the response names the old member ID as the leader.  The
- * client therefore does not assign partitions again, but fetches its assignment
- * like any other member.
+ * Replace a static member (one with an instance ID) after its restart.  If the
+ * new member subscribes to the same topics, no rebalance is necessary.  If the
+ * old member was the leader, the response names the old member ID as the
+ * leader.  The client therefore does not assign partitions again, but fetches
+ * its assignment like any other member.
  */
 static void
 replace_instance(struct groups *gs, struct group *g, struct member *m,
@@ -741,7 +745,8 @@ groups_tick(struct groups *gs, uint64_t now_ms)
 			remove_member(gs, g, g->leader, now_ms);
 		else
 			start_if_ready(gs, g, now_ms);
-		/* Groups are freed only here, where no caller uses them. */
+		/* Free groups only here, where no caller holds a pointer to
+		 * them. */
 		if (g->count == 0)
 			group_free(gs, g);
 	}

@@ -14,8 +14,8 @@
  *	STABLE		a member joins, changes or leaves	PREPARING
  *
  * This state is only in memory.  If another server becomes the coordinator, the
- * members join again there.  This module uses no clock and no socket.  A waiter
- * is a pointer by which the caller identifies a request that needs a response.
+ * members rejoin on that server.  This module uses no clock and no socket.  A
+ * waiter is an opaque pointer that identifies a pending request of the caller.
  * Each waiter gets one response, unless the caller removes it with
  * groups_remove_waiter().  The functions in struct groups_events must not call
  * functions of this module.
@@ -53,7 +53,7 @@ enum group_state {
 };
 
 struct member {
-	struct mp_buf id, instance; /* instance: "" if there is none */
+	struct mp_buf id, instance; /* member ID, and group.instance.id or "" */
 	struct mp_buf client;	    /* client ID of the member's program */
 	/* Protocols as received: names, each with metadata for the leader. */
 	struct mp_buf protocols;
@@ -77,7 +77,7 @@ struct group {
 	 * members.  COMPLETING: the group waits for the leader. */
 	uint64_t end_ms;
 	bool was_empty; /* PREPARING: the group was empty before */
-	/* number of the last DescribeGroups reply that contains the group */
+	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
 	TAILQ_ENTRY(group) link;
@@ -123,13 +123,14 @@ enum kafka_error groups_heartbeat(struct groups *, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
     uint64_t now_ms);
 /*
- * Remove a member, identified by its ID, or by its instance if the ID is empty.
+ * Remove a member.  If the member ID is empty, find the member by its instance
+ * ID.
  */
 enum kafka_error groups_leave(struct groups *, struct mp_span group,
     struct mp_span member, struct mp_span instance, uint64_t now_ms);
 /*
- * Check whether this member may commit offsets.  A client without a member ID
- * and a generation may do so while the group has no members.
+ * Check whether this member may commit offsets.  A client that has neither a
+ * member ID nor a generation may commit while the group has no members.
  */
 enum kafka_error groups_check_commit(struct groups *, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
@@ -152,9 +153,9 @@ void groups_remove_moved(struct groups *,
 /* Return the group, or NULL if it has no members. */
 const struct group *groups_find(const struct groups *, struct mp_span group);
 /*
- * Do the same as groups_find(), for a reply that describes each group only
- * once.  Also return NULL if the reply with the number list_id already contains
- * the group.
+ * Like groups_find(), but also return NULL if the response identified by
+ * list_id already contains the group.  A response thus describes each group
+ * only once.
  */
 const struct group *groups_find_unlisted(
     struct groups *, struct mp_span group, uint64_t list_id);

@@ -19,8 +19,9 @@
 
 #define TICK_US 100000
 /*
- * After a change of the coordinator, treat unknown members as members of the
- * previous one for this time.  It is the session timeout of most clients.
+ * For this long after the coordinator changes, assume that unknown members
+ * joined at the previous coordinator.  The value is the session timeout of most
+ * clients.
  */
 #define OLD_MEMBERS_MS 45000
 #define CLOSED_MS 2000 /* longest wait until a closed slot opens */
@@ -89,7 +90,7 @@ coordinator_mark_slots(const struct kafka *k, bool *slots)
 
 /*
  * Update the list of stream groups that this server leads.  If the leader of a
- * group is unknown, keep the previous entry of the group.
+ * group is unknown, leave the entry for that group unchanged.
  */
 static void
 update_leads(struct coordinator *co)
@@ -145,9 +146,9 @@ coordinator_recheck(struct request *r)
  * Return true if a member gets this error only because the coordinator has
  * changed recently.  This server does not know the members of the previous
  * coordinator.  If such a member is refused, it assumes that it has lost its
- * partitions, and stops committing.  Other members would then read its records
- * again, from the last commit on.  Therefore accept its commits, and answer its
- * heartbeat with a request to join again.
+ * partitions, and stops committing.  Other members would then read the same
+ * records again, starting at the last commit.  Therefore accept the commits of
+ * such a member, and respond to its heartbeat by asking it to rejoin.
  */
 static bool
 is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
@@ -285,8 +286,8 @@ new_member_id(const struct request *r)
 }
 
 /*
- * Skip a list of names that are each followed by bytes.  Return the bytes of
- * the request that contain the list.
+ * Skip a list of names that are each followed by bytes.  Return the raw bytes
+ * of the list.
  */
 static struct mp_span
 read_pairs(struct request *r, int32_t *count, size_t name_len_min)
@@ -450,8 +451,8 @@ leave_group_start(struct request *r)
 
 /*
  * Refuse consumers with group.protocol=consumer.  The request must be in the
- * list of versions, because some clients would otherwise search permanently for
- * a server that supports this request.
+ * list of versions, because some clients would otherwise search endlessly for a
+ * server that supports this request.
  */
 void
 consumer_group_heartbeat_start(struct request *r)
@@ -516,8 +517,8 @@ query_readers(struct request *r, struct part *p, uint32_t group,
 }
 
 /*
- * Types of filters in ListGroups.  Each requested state or type is a part,
- * whose `number` is the type of the filter.
+ * Types of filters in ListGroups.  Each requested group state or group type is
+ * stored as a part, with the filter type in `number`.
  */
 enum { BY_STATE, BY_TYPE };
 
@@ -632,7 +633,8 @@ list_groups_start(struct request *r)
 			request_reject(r);
 		return;
 	}
-	/* Clients ask each server for its own groups, and merge the lists. */
+	/* Clients ask each server for the groups that it coordinates, and merge
+	 * the lists. */
 	put_error(r, KAFKA_NONE);
 	r->list_at = r->out.len;
 	for (g = groups_first(r->kafka->coordinator->groups); g != NULL;
@@ -761,7 +763,7 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 
 /*
  * Describe each group only once, and refuse repeated names.  Otherwise a small
- * request could produce a response that exceeds the memory.
+ * request could produce a response that exhausts memory.
  */
 void
 describe_groups_respond(struct request *r)

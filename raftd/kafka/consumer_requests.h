@@ -19,8 +19,8 @@ bool coordinator_open(struct kafka *); /* false if out of memory */
 void coordinator_close(struct kafka *);
 
 /*
- * Return true if this server coordinates a consumer group.  While the stream
- * group has no known leader, the result does not change.
+ * Return true if this server coordinates a consumer group.  While the assigned
+ * stream group has no known leader, return the previous result.
  */
 bool coordinator_is_here(const struct kafka *, struct mp_span group);
 /* Return the group, or NULL if it has no members. */
@@ -29,7 +29,7 @@ const struct group *coordinator_find_group(
 /*
  * Check again whether this server coordinates the consumer group of a request.
  * The request must begin with the name of the group.  Return true if the
- * request waits for the result.
+ * request now has to wait for the check.
  */
 bool coordinator_recheck(struct request *);
 /* Mark the slots (coordinator_slots.h) of all consumer groups with members. */

@@ -267,8 +267,9 @@ has_no_open_commits(const struct coordinator_slots *cs)
 }
 
 /*
- * If this server has too many slots, close the empty ones.  A later call checks
- * whether these slots are still empty, after all open commits have finished.
+ * If a stream group that this server leads has too many slots, close its empty
+ * slots.  Once all open commits have finished, a later call checks whether
+ * these slots are still empty.
  */
 void
 slots_rebalance(struct kafka *k)

@@ -1,17 +1,17 @@
 /*
- * coordinator_slots.h - assignment of consumer groups to stream groups.  The
- * stream group stores the offsets of the consumer group, and the leader of the
- * stream group is the coordinator.
+ * coordinator_slots.h - assignment of consumer groups to stream groups.  Each
+ * consumer group is assigned to one stream group, which stores its offsets.
+ * The leader of that stream group is the coordinator.
  *
  * The names of consumer groups are hashed to COORDINATOR_SLOTS slots, and each
  * slot belongs to a stream group.  The assignment is stored in the first group
- * of the cluster, with the key OWN_KEYS_READERS: COORDINATOR_SLOTS group
- * numbers, separated by commas.  If there is no such record, all slots belong
- * to the first stream group.  The slots of a deleted stream group belong to the
- * first stream group, too.
+ * of the cluster, under the key OWN_KEYS_READERS.  The value is a
+ * comma-separated list with one group number per slot.  If there is no such
+ * record, all slots belong to the first stream group.  The slots of a deleted
+ * stream group belong to the first stream group, too.
  *
  * A slot moves only while it is empty.  The leader of the stream group first
- * refuses consumers in the empty slots.  Then it checks that these slots are
+ * closes the empty slots to new consumers.  Then it checks that these slots are
  * still empty, and assigns them to stream groups that have fewer slots.
  */
 #ifndef RAFTD_KAFKA_COORDINATOR_SLOTS_H
@@ -24,7 +24,7 @@
 #include "raftd/kafka/own_calls.h"
 
 #define COORDINATOR_SLOTS \
-	120 /* can be divided evenly by 2, 3, 4, 5, 6, 8 or 10 groups */
+	120 /* divides evenly among 2, 3, 4, 5, 6, 8 or 10 groups */
 
 struct streams;
 
@@ -70,7 +70,10 @@ void slots_read(struct kafka *, struct mp_span record, uint64_t rev);
 void slots_put_reader_query(
     struct mp_buf *, struct mp_span reader, struct mp_span after);
 
-/* Move slots to other groups if this server has too many.  Called regularly. */
+/*
+ * Move slots to other stream groups if a group that this server leads has too
+ * many.  Called regularly.
+ */
 void slots_rebalance(struct kafka *);
 void slots_close(struct kafka *);
 

@@ -16,7 +16,8 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/own_keys.h"
 
-#define NAMES 64 /* number of names to try; no server has more groups */
+/* number of names to try; a server has at most this many groups */
+#define NAMES 64
 
 /* Content of the registry. */
 struct registry_state {
@@ -26,7 +27,7 @@ struct registry_state {
 	bool is_taken[NAMES];
 };
 
-/* Write the n-th possible name of a group, from 0 on. */
+/* Write the n-th candidate name for a group, counting from 0. */
 static void
 group_name(unsigned n, char name[REGISTRY_NAME_MAX + 1])
 {
@@ -109,8 +110,8 @@ list_servers(
 }
 
 /*
- * Choose the members of the n-th group, starting with the n-th server.  All
- * servers then have the same number of groups.
+ * Choose the members of the n-th group, starting with the n-th server.  This
+ * spreads the replicas evenly over the servers.
  */
 static void
 choose_members(struct registry_group *g, const struct broker *list[],

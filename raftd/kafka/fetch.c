@@ -8,9 +8,9 @@
  * timeout, partitions with new records are read again.
  *
  * Records are read from this server without asking the leader, because all
- * entries that this server has applied are committed.  If it does not have the
- * requested offset, it may not have applied the entry yet.  In this case, the
- * records are read from the leader.
+ * entries that this server has applied are committed.  If this server does not
+ * have the requested offset, it may be lagging.  In this case, the records are
+ * read from the leader.
  */
 #include <event2/event.h>
 #include <stdlib.h>
@@ -25,9 +25,12 @@
 #include "raftd/kafka/wait_for_records.h"
 
 #define PARALLEL_MAX 16 /* partitions that are read in parallel */
-/* size limit for a response; no read starts if the open reads may reach it */
+/*
+ * Size limit for a response.  No further read starts if the open reads could
+ * fill the response.
+ */
 #define BYTES_MAX (16u << 20)
-/* the same limit while responses use more than half of the output memory */
+/* replaces BYTES_MAX while responses use more than half of the output memory */
 #define BYTES_MAX_SHORT (1u << 20)
 #define WAIT_MS_MAX 60000
 #define PAUSE_MS 20 /* delay to collect more records in one read */
@@ -44,9 +47,9 @@ struct fetch {
 
 /* ---- reading ------------------------------------------------------------- */
 
-/* From this version of the request on, clients support batches. */
+/* First Fetch version in which clients support batches. */
 #define BATCHES_VERSION 4
-/* From this version of the request on, messages contain times. */
+/* First Fetch version in which messages contain time stamps. */
 #define TIMES_VERSION 2
 
 /*
@@ -148,8 +151,8 @@ append_records(
 }
 
 /*
- * Find the reason why a read has found no records.  If the partition exists,
- * the reason is that it does not have the requested offset.
+ * Determine why a read found no records.  If the partition exists, the
+ * requested offset is out of range.
  */
 static void
 on_start_offset(
@@ -324,8 +327,9 @@ put_fetched(struct request *r, const struct part *p)
 {
 	int64_t end = p->end;
 
-	/* After a recovery, a consumer can be at a lost offset after the last
-	 * record.  It detects the end only if the end equals its offset. */
+	/* After a recovery, the offset of a consumer can lie beyond the last
+	 * record, because records were lost.  The consumer detects the end of
+	 * the partition only if the reported end equals its offset. */
 	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
 		end = p->offset;
 	kt_put_i16(&r->out, (int16_t)p->error);
@@ -418,8 +422,8 @@ wait_for_more(struct request *r, uint64_t now)
 }
 
 /*
- * Start to read some of the partitions that are due.  Return true if the
- * request has open calls, so that the caller must wait.
+ * Start to read some of the partitions that have is_due set.  Return true if
+ * the request has open calls, so that the caller must wait.
  */
 static bool
 read_due(struct request *r)

@@ -16,7 +16,7 @@
 
 /*
  * Number of additional attempts to create the partitions of a topic.  They are
- * necessary if other servers create the same partitions.
+ * necessary if other servers create the same partitions concurrently.
  */
 #define TRIES_MAX 8
 
@@ -26,7 +26,7 @@ is_same_topic(const struct part *p, const struct part *q)
 	return kt_equal(p->topic, q->topic);
 }
 
-/* Copy the error of a topic to all its parts, which are adjacent. */
+/* Copy an error to all parts of the same topic.  These parts are adjacent. */
 static void
 share_error(struct request *r, const struct part *p)
 {
@@ -63,7 +63,7 @@ on_partitions_created(
 }
 
 /*
- * Set has[] for the partitions of a group that a reply of stream.topics lists.
+ * Set has[] for each partition that is listed in a stream.topics reply.
  */
 static int
 mark_existing(struct mp_span topic, const struct client_reply *reply,
@@ -162,9 +162,8 @@ is_group_wanted(const struct request *r, const struct part *p,
 }
 
 /*
- * Create the missing partitions in the next group that possibly lacks some.
- * The callback on_existing_partitions() then continues with the following
- * group.
+ * Find the next group in which partitions may be missing, and create them.  The
+ * callback on_existing_partitions() then continues with the following group.
  */
 static void
 create_missing(struct request *r, struct part *p)
@@ -266,7 +265,7 @@ on_topic_search(
 	struct mp_buf b, record;
 	struct mp_map topic;
 
-	/* Continue with the other groups if one does not respond. */
+	/* If a group does not respond, continue with the next group. */
 	p->error = KAFKA_NONE;
 	mp_buf_init(&record);
 	if (reply->status == WIRE_OK && topics_find(reply, p->topic, &topic) &&
@@ -279,7 +278,7 @@ on_topic_search(
 	mp_buf_release(&record);
 }
 
-/* Search for the topic in the next group that this server can ask. */
+/* Search for the topic in the next group that has a replica on this server. */
 static void
 search_topic(struct request *r, struct part *p)
 {

@@ -22,8 +22,8 @@
 
 /*
  * Length limit for a request, which can contain batches for many partitions.
- * The limit is Kafka's default, or higher if a request could not contain
- * KAFKA_REQUEST_VALUES batches of the maximum length.
+ * The limit is Kafka's default.  If necessary, it is raised so that
+ * KAFKA_REQUEST_VALUES batches of the maximum length fit into a request.
  */
 #define KAFKA_REQUEST_LEN (100u << 20)
 #define KAFKA_REQUEST_VALUES 8
@@ -38,11 +38,12 @@ struct kafka {
 	struct process process; /* must be first, see kafka_of() */
 	size_t in_max;		/* size limit for a request */
 	uint64_t partitions;	/* default number of partitions of a topic */
-	bool creates_topics;	/* create topics that a client mentions */
+	bool creates_topics;	/* auto-create missing topics */
 	size_t input_bytes;
-	/* request that is read although the memory limit is reached */
+	/* the one request that may still be received at the memory limit */
 	struct request *allowed_request;
-	/* number of the last reply that lists each topic or group only once */
+	/* last ID given to a response; used to detect duplicate topics or
+	 * groups in that response */
 	uint64_t last_list_id;
 	LIST_HEAD(, call) calls; /* open calls, see kafka_request.c */
 	struct cluster cluster;
@@ -64,8 +65,8 @@ kafka_of(struct process *d)
 /* Run the whole process, and return its exit status. */
 int kafka_run(void);
 /*
- * Create only the event loop, for tests.  The caller must first set the struct
- * to zero.  Return false if out of memory.
+ * Create only the event loop, for tests.  The caller must first zero the
+ * struct.  Return false if out of memory.
  */
 bool kafka_open(struct kafka *);
 

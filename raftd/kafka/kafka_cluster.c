@@ -19,12 +19,13 @@
 #include "raftd/kafka/own_keys.h"
 #include "raftd/kafka/remove_topics.h"
 
-#define FULL_POLLS 10 /* request stable information only in every tenth poll */
-#define DEAD_MS 5000  /* a server without contact for this time is down */
+/* request rarely changing data only in every tenth poll */
+#define FULL_POLLS 10
+#define DEAD_MS 5000 /* a server that is silent this long counts as down */
 
 /* ---- names --------------------------------------------------------------- */
 
-/* Convert a server ID to the node number that clients use, with 31 bits. */
+/* Convert a server ID to the 31-bit node number that clients use. */
 static int32_t
 node_of(uint64_t id)
 {
@@ -40,8 +41,7 @@ copy_text(char *out, size_t size, struct mp_span s)
 
 /*
  * Read the address for Kafka clients.  Clients cannot connect to a wildcard
- * address.  Instead of a wildcard, use the host from the address for other
- * servers.
+ * address.  Replace a wildcard with the host from the server's peer address.
  */
 static void
 read_address(struct broker *b, struct mp_span kafka)
@@ -183,7 +183,7 @@ is_started(const struct streams *s)
 /*
  * Return true if all groups have had a leader.  If there are several groups,
  * the slots of the consumer groups must also be assigned.  This assignment is
- * the last step of the start.
+ * the last step of startup.
  */
 static bool
 are_all_started(const struct kafka *k)
@@ -320,7 +320,7 @@ add_streams(struct cluster *c, uint32_t group)
 		s->is_listed = true;
 }
 
-/* Mark the groups that were in no page of the registry as deleted. */
+/* Mark a group as deleted if no page of the registry listed it. */
 static void
 finish_registry(struct cluster *c)
 {
@@ -423,7 +423,7 @@ read_note(struct kafka *k, struct streams *s)
 	}
 }
 
-/* Process a reply of status. */
+/* Process the reply to the method `status`. */
 static void
 read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 {
@@ -479,7 +479,8 @@ on_note_written(
 }
 
 /*
- * Write the leader's note, which is for servers without a replica of the group.
+ * Write the group's note (kafka_cluster.h) for servers that have no replica of
+ * the group.
  */
 static void
 write_note(struct kafka *k, struct streams *s)
@@ -628,7 +629,7 @@ query_replicas(struct kafka *k, struct streams *s)
 
 /*
  * Request the records with this prefix, after the key `after`.  A stale read
- * from this server is new enough, and also works without a leader.
+ * from this server is recent enough, and works even if there is no leader.
  */
 static void
 query_list(struct kafka *k, struct own_call *call, const char *prefix,
@@ -666,8 +667,8 @@ poll_streams(struct kafka *k, struct streams *s, bool all)
 }
 
 /*
- * Accept clients when the stream groups are known.  Earlier clients would get
- * an empty list of topics.
+ * Start accepting clients once the stream groups are known.  A client that
+ * connected before then would get an empty list of topics.
  */
 static void
 accept_if_ready(struct kafka *k)
@@ -744,7 +745,8 @@ cluster_refresh(struct request *r, uint32_t group)
 	struct mp_buf b;
 
 	/* Also ask about groups without a replica on this server, but less
-	 * often: the server may just have got a replica that leads. */
+	 * often: this server may just have received a replica and become the
+	 * leader. */
 	if (s == NULL || s->is_deleted ||
 	    now - s->refreshed_ns < (s->has_replica
 					    ? CLUSTER_FRESH_NS

@@ -1,23 +1,25 @@
 /*
  * kafka_cluster.h - servers and leaders, as Kafka clients see them.
  *
- * Each server of the cluster is a broker, with the address from its option
- * --kafka.  Topics are stored in stream groups, raftkit-streams(7).  The leader
+ * Each server of the cluster is a broker, at the address given by its --kafka
+ * option.  Topics are stored in stream groups, raftkit-streams(7).  The leader
  * of a group leads its partitions and coordinates its consumer groups.  The
- * members of the group are the replicas.  In a cluster without stream groups,
- * this process creates some.
+ * members of the group are the replicas.  If the cluster has no stream groups,
+ * this process creates them.
  *
  * This process polls its raftd every CLUSTER_POLL_MS, so its view can be
  * outdated.  This is harmless, because raftd forwards a request if another
- * server leads.  However, the view is refreshed for clients that ask for the
- * leader, and for clients that send a request to a server that does not lead.
- * Otherwise such clients could be sent back to a leader that has just failed.
+ * server is the leader.  However, the view is refreshed for clients that ask
+ * for the leader, and for clients that send a request to a server that is not
+ * the leader.  Otherwise such clients could be sent back to a leader that has
+ * just failed.
  *
- * A server can ask only the groups of which it has a replica.  For other
- * groups, it reads notes in the first group of the cluster, of which all
- * servers have a replica (own_keys.h).  The note of a group is written by the
- * server that clients use as the leader of this group.  The note contains the
- * leader, and all servers with a replica:
+ * A server can query a group only if it has a replica of that group.  If it has
+ * no replica, it reads a record called the group's note (own_keys.h).  Notes
+ * are stored in the first group of the cluster, which is replicated on all
+ * servers.  The server that clients use as the leader of a group writes the
+ * group's note.  The note names the leader, followed by all servers that have a
+ * replica:
  *
  *	SERVER SERVER,SERVER,...
  */
@@ -37,10 +39,13 @@
 #define CLUSTER_NEW_NS 10000000000ull
 /*
  * After a change of the leader, clients may still write to the old leader for
- * this time.
+ * this long.
  */
 #define CLUSTER_MOVED_NS 10000000000ull
-/* after this number of failures, assume that this server has no replica */
+/*
+ * After this many failed status calls for a group, assume that this server has
+ * no replica of the group.
+ */
 #define CLUSTER_FAILURES 3
 /* longest wait for the first leaders */
 #define CLUSTER_READY_NS 10000000000ull
@@ -69,7 +74,9 @@ struct replica {
 	bool is_voter, is_insync;
 };
 
-/* A stream group.  Its address does not change while the process runs. */
+/*
+ * A stream group.  Pointers to this struct stay valid while the process runs.
+ */
 struct streams {
 	uint32_t group;
 	bool is_listed; /* found in the current pass through the registry */
@@ -82,11 +89,11 @@ struct streams {
 	uint64_t member;    /* member ID of the leader in the group */
 	struct replica replica[REGISTRY_MEMBERS_MAX];
 	unsigned replicas;
-	/* an operator has set priorities for the leader */
+	/* an operator has set leader election priorities */
 	bool has_priorities;
 	/* consecutive failed status calls to this server */
 	unsigned failures;
-	/* time of the last request for the leader */
+	/* time when raftd was last asked for the leader */
 	uint64_t refreshed_ns;
 	char note[CLUSTER_NOTE_MAX]; /* the group's note in the first group */
 	struct own_call status_call, members_call, note_call;
@@ -109,13 +116,13 @@ struct cluster {
 	bool is_read;
 	struct mp_buf after;   /* last key of the registry that was read */
 	uint64_t removals;     /* revision of the key OWN_KEYS_REMOVALS */
-	uint64_t refreshed_ns; /* time of the last request for the notes */
+	uint64_t refreshed_ns; /* time when the notes were last read */
 	struct own_call status, servers, registry, notes;
 };
 
 /*
- * Start to poll raftd.  The process accepts clients when it knows the ID and
- * the stream groups of its server.
+ * Start to poll raftd.  The process accepts clients as soon as it knows the ID
+ * and the stream groups of its server.
  */
 bool cluster_open(struct kafka *);
 void cluster_close(struct kafka *);
@@ -124,8 +131,8 @@ void cluster_poll_now(struct kafka *);
 
 const struct broker *cluster_broker(const struct kafka *, int32_t node);
 /*
- * Return true if this server has no replica, so that clients must use other
- * servers.
+ * Return true if this server has no replica of any stream group.  Clients must
+ * then use other servers.
  */
 bool cluster_has_no_replica(const struct kafka *);
 /*
@@ -149,8 +156,8 @@ const struct streams *cluster_streams(const struct kafka *, uint32_t group);
 /* Return the group with the lowest number, or NULL. */
 const struct streams *cluster_first(const struct kafka *);
 /*
- * Return a group that this server can ask, or NULL.  Prefer a group with a
- * leader.
+ * Return a group that has a replica on this server, or NULL.  Prefer a group
+ * with a leader.
  */
 const struct streams *cluster_local(const struct kafka *);
 /*
@@ -165,7 +172,7 @@ bool cluster_accepts_partitions(const struct streams *);
 bool cluster_leads(const struct kafka *, const struct streams *);
 /*
  * Return true if this server can forward requests to the leader, and the leader
- * is so new that clients may not know it.
+ * changed so recently that clients may not know about the change.
  */
 bool cluster_forwards(const struct streams *);
 

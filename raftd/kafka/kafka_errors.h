@@ -1,10 +1,10 @@
 /*
  * kafka_errors.h - error codes of the Kafka protocol.
  *
- * Clients act on these codes.  After some codes, they search for another
- * leader; after others, they retry.  After NOT_LEADER and NOT_ENOUGH_REPLICAS,
- * a producer assumes that the record was not written.  Therefore use
- * REQUEST_TIMED_OUT if it is unknown whether the record was written.
+ * Clients act on these codes.  Some codes make them look up the leader again;
+ * others make them retry.  After NOT_LEADER and NOT_ENOUGH_REPLICAS, a producer
+ * assumes that the record was not written.  Therefore use REQUEST_TIMED_OUT if
+ * it is unknown whether the record was written.
  */
 #ifndef RAFTD_KAFKA_KAFKA_ERRORS_H
 #define RAFTD_KAFKA_KAFKA_ERRORS_H
@@ -60,9 +60,9 @@ enum kafka_error {
 	KAFKA_INVALID_RECORD = 87,
 };
 
-/* Convert an error of raftd about a topic. */
+/* Convert a raftd error to a Kafka error code for a topic. */
 enum kafka_error kafka_error_of(const struct wire_error *);
-/* Convert an error of raftd about a consumer group. */
+/* Convert a raftd error to a Kafka error code for a consumer group. */
 enum kafka_error kafka_group_error_of(const struct wire_error *);
 
 #endif

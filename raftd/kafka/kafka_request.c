@@ -26,7 +26,7 @@ struct call {
 	struct part *part;
 	struct upstream *upstream;
 	request_cb *cb;
-	/* timer of a delay, which does not use part, upstream and cb */
+	/* timer of a delay; a delay does not use `part`, `upstream` or `cb` */
 	struct event *timer;
 	LIST_ENTRY(call) link;
 };
@@ -150,7 +150,7 @@ start_requests(struct request_queue *q)
 	struct request *r;
 
 	TAILQ_FOREACH (r, &q->open, entry) {
-		/* Start no more requests if the client does not read the
+		/* Start no more requests while the client is not reading its
 		 * responses. */
 		if (q->conn->is_dead || unsent >= CONN_OUT_HIGH)
 			break;
@@ -262,9 +262,9 @@ read_header(struct request *r)
 }
 
 /*
- * Return true if the connection may be read.  At the memory limit, one request
- * is still received completely.  Otherwise incomplete requests could use all
- * memory, and none could finish.
+ * Return true if the connection may be read.  Even at the memory limit, one
+ * request is allowed to arrive in full.  Otherwise incomplete requests could
+ * use all memory, and none could finish.
  */
 static bool
 may_read(const struct request_queue *q)
@@ -307,8 +307,8 @@ accept_request(struct request_queue *q)
 }
 
 /*
- * Return the number of bytes to read next for the request.  Return 0 if its
- * length is invalid.
+ * Return the number of bytes to read next for the request.  Return 0 if the
+ * request length is invalid.
  */
 static size_t
 count_missing(struct request *r)
@@ -421,8 +421,9 @@ queue_is_idle(const struct conn *c)
 
 /*
  * Free the requests of a client that has disconnected, except for writes.  A
- * producer without acknowledgements may disconnect after its last batch, and a
- * consumer after its last commit.  These writes are completed.
+ * producer with acks=0 may disconnect right after sending its last batch, and a
+ * consumer right after sending its last commit.  These writes must still be
+ * executed.
  */
 static void
 queue_on_disconnect(struct conn *c)
@@ -612,8 +613,8 @@ request_call_len_max(const struct kafka *k)
 
 /*
  * Call raftd with the identity of the client `who`, or of this process if `who`
- * is NULL.  Refuse long messages here: raftd would close the connection, which
- * other clients also use.
+ * is NULL.  Refuse oversized calls here: raftd would close its connection to
+ * this process, and other clients share that connection.
  */
 static void
 call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,

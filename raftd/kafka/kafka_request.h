@@ -4,23 +4,25 @@
  * Requests have a length prefix.  A connection gets the responses in the order
  * of the requests.  The requests of a connection are processed one after the
  * other, because some clients send a commit directly followed by LeaveGroup,
- * and the commit must be processed first.  Only appends overlap.
+ * and the commit must be processed first.  Only appends are processed
+ * concurrently.
  *
  * Many requests refer to partitions: they contain a list of topics, each with a
  * list of partitions.  Such a request is divided into parts, one for each
  * partition.
  *
- * A request can make any number of calls to raftd.  When none of its calls is
- * open, respond() of its API runs.  This function sends the response, makes
- * further calls, or waits for another event.
+ * A request can make any number of calls to raftd.  A call is open until raftd
+ * replies.  When the request has no open calls, the respond() function of its
+ * API runs.  This function sends the response, makes further calls, or waits
+ * for another event.
  *
  * Ownership: a request belongs to its connection until its response was sent.
  * If the client disconnects earlier, `queue` is NULL, and the request is freed
  * after the last open call has returned.
  *
  * Limits: the length of a request (in_max in kafka.h), REQUEST_PARTS_MAX, and
- * the memory per connection and for all connections.  Beyond these memory
- * limits, the connection is not read.
+ * the memory per connection and for all connections.  When a memory limit is
+ * reached, the process stops reading from the connection.
  */
 #ifndef RAFTD_KAFKA_KAFKA_REQUEST_H
 #define RAFTD_KAFKA_KAFKA_REQUEST_H
@@ -59,7 +61,7 @@ struct api {
 	const char *name;
 	int16_t key, version_max;
 	/* First version with the compact encoding (kt_compact()).  0: no
-	 * supported version has it; COMPACT_ALWAYS: all versions. */
+	 * supported version uses it; COMPACT_ALWAYS: all versions use it. */
 	int16_t compact_from;
 	bool overlaps; /* requests of this kind may run in parallel */
 	bool changes;  /* a write: it continues if the client disconnects */
@@ -99,7 +101,8 @@ struct part {
 	int64_t offset, time;
 	int64_t start, end; /* offsets of the partition; -1: unknown */
 	enum kafka_error error;
-	uint32_t group; /* its stream group, see partitions_check() */
+	/* stream group of the partition, see partitions_check() */
+	uint32_t group;
 	/* For find_partitions.c: number of groups that were searched for the
 	 * topic, number of attempts to create its partitions, and the revision
 	 * of the last removal. */
@@ -110,21 +113,22 @@ struct part {
 	/* For add_partitions.c: number of partitions that the topic gets. */
 	uint32_t parts_wanted;
 	bool is_new; /* the topic is to be created */
-	/* For add_partitions.c and find_partitions.c: how often the request has
-	 * waited for a removal, and a revision of the first group. */
+	/* For add_partitions.c and find_partitions.c: `attempts` counts the
+	 * waits for the removal of a deleted topic.  The next wait watches the
+	 * first group for changes after revision `rev`. */
 	unsigned attempts;
 	uint64_t rev;
-	bool is_no_topic; /* `topic` is the name of another resource */
-	/* For produce.c.  is_forwarded: this server does not lead, so it
+	bool is_no_topic; /* `topic` names a resource that is not a topic */
+	/* For produce.c.  is_forwarded: this server is not the leader, so it
 	 * forwards the append to the leader.  is_idempotent: the producer
-	 * numbers its batches, and retries itself. */
+	 * numbers its batches, and does its own retries. */
 	bool is_forwarded, is_idempotent;
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */
 	struct mp_buf records;
 	struct tail *tail;
 	TAILQ_ENTRY(part) waiting;
-	bool is_due; /* not yet sent to raftd; also used by other files */
+	bool is_due; /* not yet sent to raftd; also used outside fetch.c */
 	size_t bytes_asked; /* size limit of the open read call */
 };
 
@@ -187,9 +191,9 @@ void request_reject(struct request *);
 void request_count_output(struct request *, int64_t len);
 
 /*
- * Count `len` bytes that were decompressed from the request.  They use up the
- * memory limits for input until the request is freed.  Return an error if a
- * limit would be exceeded.
+ * Charge `len` decompressed bytes to the request.  They count towards the input
+ * memory limits until the request is freed.  Return an error if a limit would
+ * be exceeded.
  */
 enum kafka_error request_count_unpacked(struct request *, size_t len);
 
@@ -231,10 +235,10 @@ void request_put_parts(
     struct request *, void (*put)(struct request *, const struct part *));
 
 /*
- * Call a method of a group with the identity of the client.  The function
+ * Call a raftd method in a group on behalf of the client.  The function
  * releases `params`, which can have up to request_call_len_max() bytes.  cb
  * gets the reply before respond() runs, unless the client has disconnected.  If
- * there is a part, an error of raftd is stored in it.
+ * a part is given, any error from raftd is stored in the part.
  */
 size_t request_call_len_max(const struct kafka *);
 typedef void request_cb(
@@ -242,26 +246,26 @@ typedef void request_cb(
 void request_call(struct request *, struct part *, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags,
     uint32_t timeout_ms, request_cb *);
-/* Do the same as request_call(), but with the identity of this process. */
+/* Like request_call(), but with the identity of this process. */
 void request_call_internal(struct request *, struct part *, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags, request_cb *);
 /*
- * Do the same as request_call(), for a reply that is useless if it comes late.
- * The timeout is REQUEST_QUICK_MS, and cb must handle errors.
+ * Like request_call(), for cases where a late reply is useless.  The timeout is
+ * REQUEST_QUICK_MS, and cb must handle errors.
  */
 void request_call_quick(struct request *, uint32_t group, const char *method,
     struct mp_buf *params, request_cb *);
 /*
  * Write the first two parameters of a call about a partition: its topic and its
- * number.  The caller appends the other parameters.  `count` is the number of
- * all parameters.
+ * number.  The caller appends the other parameters.  `count` is the total
+ * number of parameters.
  */
 void request_put_partition(
     struct mp_buf *, const struct part *, uint32_t count);
 
 /*
- * Delay the request for this time.  The delay counts as an open call.  Return
- * false if out of memory.
+ * Delay the request by `ms` milliseconds.  The delay counts as an open call.
+ * Return false if out of memory.
  */
 bool request_delay(struct request *, uint32_t ms);
 /*
@@ -276,7 +280,8 @@ bool request_may_retry(const struct request *, uint32_t limit_ms);
 void request_continue(struct request *);
 
 /*
- * Free all open calls at the end of the process, when no client is connected.
+ * Free all open calls when the process exits.  All clients must have
+ * disconnected.
  */
 void request_free_calls(struct kafka *);
 

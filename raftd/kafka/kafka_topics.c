@@ -79,9 +79,9 @@ topics_convert_limit(int64_t n)
 /* ---- access rights ------------------------------------------------------- */
 
 /*
- * Process the reply to the test of topics_check_write().  WIRE_USAGE means that
- * the client has the right to write, because raftd checks the right before the
- * parameters.
+ * Process the reply to the probe that topics_check_write() sent.  WIRE_USAGE
+ * means that the client has the right to write, because raftd checks the right
+ * before the parameters.
  */
 static void
 on_write_check(
@@ -100,8 +100,9 @@ on_read_check(
 }
 
 /*
- * Check the right to write: request a new topic without partitions, which raftd
- * never creates.
+ * Check the right to write: ask raftd to create the topic with no partitions.
+ * raftd always refuses this request, and the error shows whether the client has
+ * the right.
  */
 void
 topics_check_write(struct request *r, struct part *p, uint32_t group)
@@ -223,9 +224,9 @@ topics_apply_setting(struct request *r, struct part *p, struct mp_span name,
 	} else if (mp_span_eq(name, "min.insync.replicas")) {
 		if (!read_limit(value, &n) || n > replicas / 2 + 1)
 			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "min.insync.replicas must be a number up to the "
-			    "majority of the replicas: for more, use raftd "
-			    "--min-insync");
+			    "min.insync.replicas must be a number no larger "
+			    "than a majority of the replicas: to require more "
+			    "replicas, use raftd --min-insync");
 	} else
 		topics_set_error(p, KAFKA_INVALID_CONFIG,
 		    "unsupported topic setting: use retention.ms or "
@@ -285,7 +286,7 @@ create_topics(struct request *r)
 			continue;
 		if (partitions_find(r->kafka, p->topic) != NULL)
 			topics_set_error(
-			    p, KAFKA_TOPIC_EXISTS, "the topic exists already");
+			    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
 		else if (!r->validates_only)
 			topics_create(r, p, (uint32_t)p->offset);
 	}

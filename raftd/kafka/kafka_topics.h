@@ -1,5 +1,5 @@
 /*
- * kafka_topics.h - functions that the requests about topics share.
+ * kafka_topics.h - helpers shared by the handlers of topic requests.
  */
 #ifndef RAFTD_KAFKA_KAFKA_TOPICS_H
 #define RAFTD_KAFKA_KAFKA_TOPICS_H
@@ -13,7 +13,7 @@
 /* Default retention time, as in Kafka. */
 #define TOPICS_RETENTION_MS (7ll * 24 * 3600 * 1000)
 
-/* Number of times that a request waits for the removal of a topic. */
+/* Maximum number of times that a request waits for the removal of a topic. */
 #define TOPICS_ATTEMPTS_MAX 20
 
 /* Return true if this is a valid topic name in Kafka. */
@@ -21,7 +21,8 @@ bool topics_is_name(struct mp_span);
 
 /*
  * Write the parameters of stream.topics: request the first topic with this
- * prefix.  If is_stale is true, read from this server, without a leader.
+ * prefix.  If is_stale is true, read from this server without contacting the
+ * leader.
  */
 void topics_put_query(struct mp_buf *, struct mp_span topic, bool is_stale);
 
@@ -36,10 +37,10 @@ bool topics_find(
     const struct client_reply *, struct mp_span name, struct mp_map *topic);
 
 /*
- * Check whether the client may access the topics of a request: write them if
- * `writes` is true, or else read them.  Skip parts that have an error already.
- * Then look the topics up with partitions_look_up().  The stream groups check
- * the access rights.
+ * Check the client's right to the topics of a request: write access if `writes`
+ * is true, otherwise read access.  Skip parts that have an error already.  Then
+ * look the topics up with partitions_look_up().  The stream groups check the
+ * access rights.
  */
 void topics_look_up(struct request *, bool writes, enum partitions_lookup,
     void (*next)(struct request *));
@@ -65,8 +66,8 @@ void topics_create(struct request *, struct part *, uint32_t parts);
  */
 void topics_add_partitions(struct request *, struct part *, uint32_t parts);
 /*
- * Wait until a deleted topic is removed from a group after revision p->rev, or
- * until a short timeout.  Then call cb.
+ * Wait until a removal note (remove_topics.h) changes after revision p->rev, or
+ * until a short timeout expires.  Then call cb.
  */
 void topics_wait_for_removal(struct request *, struct part *, request_cb *);
 /*
@@ -82,8 +83,8 @@ void topics_apply_setting(
 uint64_t topics_convert_limit(int64_t);
 
 /*
- * Store the first error of a part in `error`, and its reason for users in
- * `data`.
+ * Store an error in the part's `error`, and its message in `data`, unless the
+ * part already has an error.
  */
 void topics_set_error(struct part *, enum kafka_error, const char *why);
 /*

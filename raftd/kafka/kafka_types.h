@@ -8,8 +8,8 @@
  * kt_count() never returns more elements than fit into the remaining bytes,
  * so that a loop over them ends.
  *
- * Output goes into a struct mp_buf, whose member `failed` reports that the
- * memory was exhausted.
+ * Output goes into a struct mp_buf, whose member `failed` is set if memory runs
+ * out.
  *
  * Numbers are big-endian.  The format is defined in the Kafka protocol guide.
  * Threads: no shared state.
@@ -42,8 +42,9 @@ int16_t kt_i16(struct kt_reader *);
 int32_t kt_i32(struct kt_reader *);
 int64_t kt_i64(struct kt_reader *);
 /*
- * Read a string with a length of 16 bits, or bytes with a length of 32 bits.
- * Null is the span {NULL, 0}; an empty value has a pointer.
+ * Read a string with a 16-bit length prefix, or bytes with a 32-bit length
+ * prefix.  Null is returned as {NULL, 0}; an empty value has a non-NULL
+ * pointer.
  */
 struct mp_span kt_text(struct kt_reader *);
 struct mp_span kt_bytes(struct kt_reader *);
@@ -91,7 +92,7 @@ void kt_put_packed(struct mp_buf *, struct mp_span);
 void kt_put_compact(struct mp_buf *, struct mp_span);
 /* Write an empty list of tagged fields. */
 void kt_put_tags(struct mp_buf *);
-/* Replace a number that was written as 0 at position `at`. */
+/* Fill in a number at position `at`, where 0 was written as a placeholder. */
 void kt_set_i32(struct mp_buf *, size_t at, int32_t);
 void kt_set_i64(struct mp_buf *, size_t at, int64_t);
 

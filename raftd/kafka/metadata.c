@@ -14,7 +14,7 @@
 
 struct metadata {
 	bool creates_topics;  /* create missing topics */
-	bool is_stale;	      /* read from this server, without a leader */
+	bool is_stale;	      /* read locally, without contacting the leader */
 	struct mp_buf topics; /* in the format of the response */
 	int32_t count;
 };
@@ -97,8 +97,8 @@ static void query_topic_page(struct request *, struct mp_span after);
 
 /*
  * Start the list again with stale reads.  If this fails, too, close the
- * connection instead of sending an incomplete list.  Clients assume that a
- * topic that is missing in the list was deleted, and stop reading it.
+ * connection instead of sending an incomplete list.  If a topic is missing from
+ * the list, clients assume that it was deleted, and stop reading it.
  */
 static void
 restart_list(struct request *r)
@@ -152,7 +152,10 @@ on_topic_page(
 		query_topic_page(r, key);
 }
 
-/* Request the next page of topics.  Without a leader, read from this server. */
+/*
+ * Request the next page of topics.  If there is no leader, read from this
+ * server.
+ */
 static void
 query_topic_page(struct request *r, struct mp_span after)
 {
@@ -208,7 +211,8 @@ create_missing_topics(struct request *r)
 
 /*
  * Return true for internal topics of Kafka.  They are never created, because a
- * program that reads them would wait permanently at an empty topic.
+ * program that reads them would wait indefinitely for records in an empty
+ * topic.
  */
 static bool
 is_internal(struct mp_span topic)
@@ -287,8 +291,8 @@ metadata_start(struct request *r)
 
 /*
  * Write the result for each named topic.  Repeated names are written only once,
- * as in Kafka.  Otherwise a small request could produce a response that exceeds
- * the memory.
+ * as in Kafka.  Otherwise a small request could produce a response that
+ * exhausts memory.
  */
 static void
 put_requested(struct request *r)

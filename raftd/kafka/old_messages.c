@@ -60,8 +60,8 @@ add_packed(struct batch_maker *m, enum codec codec, struct mp_span packed,
 }
 
 /*
- * Add a message to the batch.  If is_packed is true, the message comes from a
- * compressed message, and must not be compressed itself.
+ * Add a message to the batch.  If is_packed is true, the message was extracted
+ * from a compressed message, and must not itself be compressed.
  */
 static enum kafka_error
 add_message(struct batch_maker *m, struct mp_span message, size_t len_max,
@@ -127,7 +127,10 @@ struct record {
 	struct mp_span key, value;
 };
 
-/* Read a record.  Its headers are skipped, because messages have none. */
+/*
+ * Read a record.  Skip its headers, because the old message format has no
+ * headers.
+ */
 static bool
 read_record(struct kt_reader *f, const struct batch *batch, uint64_t first,
     struct record *out)

@@ -1,6 +1,7 @@
 /*
- * old_messages.h - records for clients that do not support batches: clients
- * from before Kafka 0.11, and many libraries if no newer version is configured.
+ * old_messages.h - records for clients that do not support batches.  These are
+ * clients older than Kafka 0.11, and many libraries unless they are configured
+ * for a newer version.
  *
  * These clients write and read lists of messages.  A received list is converted
  * into a batch (record_batch.h), and a batch is converted into messages for a
@@ -35,7 +36,7 @@ enum kafka_error messages_to_batch(
 
 /*
  * Limit for the decompressed records of a batch.  Larger batches are not
- * served, because each request decompresses them again.
+ * served, because each request would have to decompress them again.
  */
 #define MESSAGES_UNPACKED_MAX (16u << 20)
 
@@ -43,7 +44,7 @@ enum kafka_error messages_to_batch(
 struct messages_wanted {
 	int8_t format;	/* 0 or 1 */
 	uint64_t from;	/* first requested offset */
-	size_t len_max; /* size limit, except for the first message */
+	size_t len_max; /* size limit; the first message may exceed it */
 	bool is_full;	/* the limit was reached */
 };
 
@@ -56,8 +57,9 @@ enum kafka_error messages_from_batch(struct mp_buf *b, struct mp_span batch,
 
 /*
  * Find the first record of a batch whose time is at least *time.  On entry,
- * *offset is the offset of the batch.  Set both to the values of the record.
- * Return false if there is no such record, or if the batch cannot be read.
+ * *offset is the offset of the batch.  Set *offset and *time to the offset and
+ * time of the record.  Return false if there is no such record, or if the batch
+ * cannot be read.
  */
 bool messages_find_time(struct mp_span batch, uint64_t *offset, int64_t *time);
 

@@ -3,8 +3,8 @@
  * client.
  *
  * A struct own_call is the state of one such call.  The caller provides its
- * memory, which must not move.  cb gets the reply once, or never if the process
- * ends.
+ * memory, which must not move.  cb is called once with the reply, unless the
+ * process exits first.
  */
 #ifndef RAFTD_KAFKA_OWN_CALLS_H
 #define RAFTD_KAFKA_OWN_CALLS_H
@@ -27,7 +27,7 @@ typedef void own_call_cb(
 struct own_call {
 	struct kafka *kafka;
 	struct upstream *upstream; /* NULL: no call is open */
-	uint32_t group;		   /* called group */
+	uint32_t group;		   /* group to which the call was sent */
 	own_call_cb *cb;
 };
 
@@ -39,8 +39,8 @@ own_call_is_open(const struct own_call *call)
 
 /*
  * Call a method of a group; flags can contain CLIENT_READ.  The function
- * releases params, which can be NULL.  Return false if the last call is still
- * open, or if out of memory.  In these cases, cb is not called.
+ * releases params, which can be NULL.  Return false if the previous call is
+ * still open, or if out of memory.  In these cases, cb is not called.
  */
 bool own_call_run(struct own_call *, struct kafka *, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags, own_call_cb *);

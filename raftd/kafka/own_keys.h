@@ -6,7 +6,7 @@
  *	raftkit/kafka/leader/GROUP		kafka_cluster.h
  *	raftkit/kafka/readers			coordinator_slots.h
  *	raftkit/kafka/removed/GROUP/TOPIC	remove_topics.h
- *	raftkit/kafka/removals			changes with each removed/ key
+ *	raftkit/kafka/removals			updated with each removal note
  */
 #ifndef RAFTD_KAFKA_OWN_KEYS_H
 #define RAFTD_KAFKA_OWN_KEYS_H
@@ -58,8 +58,8 @@ void own_keys_delete(struct mp_buf *, struct own_key);
 bool own_keys_succeeded(const struct client_reply *, uint64_t *rev);
 /*
  * Write the parameters of the method `list`: request the records with this
- * prefix, after the key `after`.  If is_stale is true, read from this server,
- * without a leader.
+ * prefix, after the key `after`.  If is_stale is true, read from this server
+ * without contacting the leader.
  */
 void own_keys_put_list(
     struct mp_buf *, const char *prefix, struct mp_span after, bool is_stale);

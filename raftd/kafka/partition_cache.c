@@ -177,8 +177,8 @@ on_adoption_record(
 }
 
 /*
- * Skip topics that are in the cache, and request the record of the first other
- * topic.  The topics after it are processed later.
+ * Request the record of the first uncached topic in the page.  The remaining
+ * topics are processed later.
  */
 static void
 on_adoption_page(

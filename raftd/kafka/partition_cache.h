@@ -3,17 +3,18 @@
  * records in the first group (partition_record.h).
  *
  * A topic is looked up when a request first names it, and then stays in the
- * cache, because a partition never changes its group.  An entry is wrong only
- * after the topic was deleted.  The stream group then reports that the
+ * cache, because a partition never moves to another group.  An entry is wrong
+ * only after the topic was deleted.  The stream group then reports that the
  * partition does not exist, and partitions_check_reply() removes the entry.
  *
- * A record is written before the stream groups have the partitions.  Before a
- * server handles the first request for a topic, it creates missing partitions.
- * If a server fails during this work, another one completes it.
+ * The record of a topic is written before the partitions are created in the
+ * stream groups.  Before a server handles its first request for a topic, it
+ * creates any missing partitions.  If one server fails midway, another server
+ * therefore creates the rest.
  *
  * Some topics have no record, because they were created directly in a group, by
- * raftctl(1) or by servers that supported only one stream group.  They get a
- * record when a client names them.  In addition, the leader of each group
+ * raftctl(1) or by a release that supported only one stream group.  Such topics
+ * get a record when a client names them.  In addition, the leader of each group
  * regularly searches for such topics.
  */
 #ifndef RAFTD_KAFKA_PARTITION_CACHE_H
@@ -39,7 +40,7 @@ struct topic {
 	struct mp_buf record;
 	struct partition_record layout; /* parsed record */
 	uint64_t rev;			/* revision of the record */
-	/* number of the last Metadata reply that contains the topic */
+	/* ID of the last Metadata response that included this topic */
 	uint64_t list_id;
 	/* is_created[i]: the group layout.group[i] has all of its partitions of
 	 * this topic */
@@ -50,7 +51,7 @@ struct topic {
 struct partition_cache {
 	LIST_HEAD(, topic) bucket[PARTITIONS_BUCKETS];
 	unsigned count;
-	/* Search for topics without a record. */
+	/* State of the search for topics that have no record. */
 	struct adoption {
 		uint64_t next_ns;
 		unsigned at;	   /* index in the cluster's list of groups */
@@ -99,15 +100,15 @@ bool partitions_add(
     struct kafka *, struct mp_span topic, struct mp_span record, uint64_t rev);
 void partitions_remove(struct kafka *, struct mp_span topic);
 /*
- * Create the missing partitions of a topic in all groups that this server can
- * ask.  Store an error in part.error.
+ * Create the missing partitions of a topic in all groups that have a replica on
+ * this server.  Store any error in part.error.
  */
 void partitions_create(struct request *, struct part *);
 
 /*
- * Write the record for a topic that exists only in this group.  `topic` is its
- * map in a reply of stream.topics.  Return false if the topic cannot have a
- * record, for example because it has no partitions.
+ * Write the record for a topic that exists only in this group.  `topic` is the
+ * map that describes the topic in a stream.topics reply.  Return false if the
+ * topic cannot have a record, for example because it has no partitions.
  */
 bool partitions_put_record(
     const struct mp_map *topic, uint32_t group, struct mp_buf *record);
@@ -119,7 +120,7 @@ bool partitions_put_record(
 void partitions_put_adoption(struct mp_buf *, uint32_t group,
     struct mp_span topic, const struct mp_buf *record, uint64_t removals);
 
-/* Create records for topics without one.  Called regularly. */
+/* Create records for topics that have none.  Called regularly. */
 void partitions_adopt_topics(struct kafka *);
 void partitions_close(struct kafka *);
 

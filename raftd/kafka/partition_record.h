@@ -4,11 +4,11 @@
  *
  *	RETENTION_MS RETENTION_BYTES COUNT=GROUP,GROUP,... ...
  *
- * COUNT partitions are assigned in turn to the stream groups of the list.  For
+ * COUNT partitions are assigned round-robin to the listed stream groups.  For
  * partitions that were added later, another COUNT and list follow.  A retention
  * of 0 means no limit.  A record is written in one transaction, so a topic
- * exists with all its partitions or not at all.  A partition never changes its
- * group.
+ * exists with all its partitions or not at all.  A partition never moves to
+ * another group.
  *
  * The functions only parse and write bytes.
  */
@@ -40,8 +40,8 @@ void partition_record_release(struct partition_record *);
 
 /*
  * partition_record_begin() writes a record without partitions.
- * partition_record_add() adds partitions, which are assigned to these groups in
- * turn.
+ * partition_record_add() adds partitions, and assigns them round-robin to the
+ * given groups.
  */
 void partition_record_begin(
     struct mp_buf *record, uint64_t retention_ms, uint64_t retention_bytes);

@@ -2,10 +2,11 @@
  * produce.c - append records of Kafka clients.
  *
  * A batch is written to the log as it was received.  raftd also gets the number
- * of records, and a sequence number from the producer.  By this number, raftd
- * detects repeated batches.  After an error, this process repeats an append
- * only if the append was certainly not written.  In all other cases, the client
- * must retry, because it knows the order of its batches.
+ * of records, and a sequence number from the producer.  raftd uses the sequence
+ * number to detect duplicate batches.  After an error, this process retries an
+ * append only if it is certain that nothing was written.  In all other cases,
+ * the client must retry, because only the client knows the order of its
+ * batches.
  */
 #include <string.h>
 
@@ -20,7 +21,7 @@
 #define APPEND_MS_MAX 60000
 #define RETRY_MS 50 /* delay before an append is repeated */
 /*
- * If there is no leader, retry for at most this time.  Then return an error, so
+ * If there is no leader, retry for at most this long.  Then return an error, so
  * that the client searches for the leader.
  */
 #define LEADERLESS_MS 5000
@@ -123,8 +124,8 @@ read_produce_partition(struct request *r, struct part *p)
 }
 
 /*
- * Called after partitions_look_up(): append the batches of all parts that are
- * due.
+ * Called after partitions_look_up(): append the batches of all parts that have
+ * is_due set.
  */
 static void
 append_due(struct request *r)
@@ -268,8 +269,8 @@ on_producer_id(
 	struct mp_map m;
 
 	(void)p;
-	/* After this error, clients give up.  After other errors, they would
-	 * retry permanently. */
+	/* CLUSTER_AUTHORIZATION_FAILED makes clients give up.  After any other
+	 * error, they would retry endlessly. */
 	if (reply->status == WIRE_DENIED)
 		respond_producer_id(r, KAFKA_CLUSTER_AUTHORIZATION_FAILED, 0);
 	else if (reply->status != WIRE_OK)

@@ -11,7 +11,7 @@
 #include "raftwal/crc32c.h"
 
 #define FORMAT 2
-#define LENGTH_FROM 12 /* first byte that the length includes */
+#define LENGTH_FROM 12 /* the length field counts from this byte */
 #define SUM_AT 17
 #define SUM_FROM 21
 #define LAST_AT 23

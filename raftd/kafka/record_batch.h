@@ -1,11 +1,11 @@
 /*
  * record_batch.h - record batches in the format of Kafka clients.
  *
- * A batch is stored as it was received.  Its checksum (CRC-32C) covers
- * everything from the attributes on.  The first offset and the leader epoch are
- * before the attributes, so they can change without a new checksum.  The offset
- * is set when the batch is served.  Batches are decompressed only for clients
- * that do not support batches (old_messages.h).
+ * A batch is stored as it was received.  Its checksum (CRC-32C) covers the
+ * attributes and everything after them.  The first offset and the leader epoch
+ * are before the attributes, so they can change without a new checksum.  The
+ * offset is set when the batch is served.  Batches are decompressed only for
+ * clients that do not support batches (old_messages.h).
  *
  *	offset size
  *	     0    8 offset of the first record
@@ -43,8 +43,8 @@ struct batch {
 };
 
 /*
- * Read and check the batch of a producer.  The input must contain exactly one
- * batch.
+ * Read and check a batch that a producer sent.  The input must contain exactly
+ * one batch.
  */
 enum kafka_error batch_read(struct mp_span, struct batch *);
 

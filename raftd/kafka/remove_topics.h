@@ -2,9 +2,10 @@
  * remove_topics.h - remove deleted topics from their stream groups.
  *
  * To delete a topic, a request deletes the record of the topic.  The same
- * transaction writes a note for each group that has partitions of the topic
- * (own_keys.h).  The leader of the group removes the partitions, and then the
- * note.  Until all notes are removed, no topic with this name can be created.
+ * transaction writes a removal note, which is a key (own_keys.h), for each
+ * group that has partitions of the topic.  The leader of the group removes the
+ * partitions, and then deletes the note.  Until all notes are removed, no topic
+ * with this name can be created.
  */
 #ifndef RAFTD_KAFKA_REMOVE_TOPICS_H
 #define RAFTD_KAFKA_REMOVE_TOPICS_H

@@ -20,9 +20,9 @@ count_led(const struct cluster *c, int32_t node)
 }
 
 /*
- * Return true if this server leads more groups than every other server.  Among
- * servers that lead the same number, this is true only for the server with the
- * lowest ID.  Return false while a group has no known leader.
+ * Return true if this server leads more groups than every other server.  In a
+ * tie, the server with the lowest ID wins.  Return false while a group has no
+ * known leader.
  */
 static bool
 leads_most(const struct kafka *k, unsigned ours)
@@ -44,7 +44,7 @@ leads_most(const struct kafka *k, unsigned ours)
 /*
  * Choose the member to which this server should transfer a group.  Return the
  * member that can lead and that leads the fewest groups.  Return NULL if no
- * member leads at least two groups fewer than this server.
+ * member leads at least two fewer groups than this server.
  */
 static const struct replica *
 choose_new_leader(const struct kafka *k, const struct streams *s, unsigned ours)

@@ -2,10 +2,11 @@
  * spread_leaders.h - distribute the leaders of stream groups evenly among the
  * servers.
  *
- * Elections do not consider how many groups a server leads, and a server leads
- * none after a restart.  Therefore the server that leads the most groups
- * regularly transfers a group to a server that leads at least two groups
- * fewer.  Groups with configured priorities are not changed.
+ * Elections do not consider how many groups a server leads, and a restarted
+ * server leads no groups.  Therefore the server that leads the most groups
+ * regularly transfers the leadership of one group to a server that leads at
+ * least two fewer groups.  Groups with configured leader priorities are never
+ * transferred.
  */
 #ifndef RAFTD_KAFKA_SPREAD_LEADERS_H
 #define RAFTD_KAFKA_SPREAD_LEADERS_H

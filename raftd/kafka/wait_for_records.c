@@ -190,8 +190,8 @@ tail_wait(struct part *p)
 		return false;
 	if (t->end > p->end)
 		return false;
-	/* Do not change the end while a poll is open.  If the poll started at
-	 * an earlier offset, it ends by itself. */
+	/* Do not change t->end while a poll is open.  A poll that started
+	 * before p->end returns anyway, because newer records exist. */
 	if (t->upstream == NULL)
 		t->end = p->end;
 	p->tail = t;

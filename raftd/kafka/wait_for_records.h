@@ -18,8 +18,8 @@ void tails_free(struct tails *);
 
 /*
  * Wait until the partition has records after p->end, and then call
- * fetch_continue().  Return false if it already has such records, or if out of
- * memory.  If the result is false, the caller must read the partition again.
+ * fetch_continue().  Return false if the partition already has such records, or
+ * if out of memory.  In both cases, the caller must read the partition again.
  */
 bool tail_wait(struct part *);
 void tail_cancel(struct part *); /* does nothing if the part does not wait */
