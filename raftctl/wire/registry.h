@@ -1,22 +1,25 @@
 /*
  * registry.h - the records that list the groups of a cluster.
  *
- * Group 1 always exists.  Each other group is a record in the store of group
+ * Group 1 always exists.  Every other group has a record in the store of group
  * 1.  raftctl(1) writes the records, and each server reads them from its own
  * store:
  *
- *	raftkit/groups		the last number that was assigned, in decimal
+ *	raftkit/groups		the last assigned group number, in decimal
  *	raftkit/groups/ID	NAME BORN MEMBER=ADDRESS,...
- *				or NAME BORN removed: the record remains, so
- *				that no number is assigned twice
- *				or NAME BORN streams MEMBER=ADDRESS,...: a
- *				stream group, which older servers ignore
+ *				or NAME BORN streams MEMBER=ADDRESS,...
+ *				or NAME BORN removed
  *
- * The record contains the first members.  Later changes are stored only in the
- * group itself.  BORN is the creation time in ms, by the clock of a server;
- * an older raftctl uses its own clock.  BORN distinguishes the group from an
- * older group with the same name and number.  Such a group can remain from an
- * earlier cluster, or from the time before the registry was lost.
+ * The word "streams" marks a stream group.  Servers without stream support
+ * ignore such a record.  The word "removed" marks a removed group.  Its record
+ * remains, so that the group number is never reused.
+ *
+ * A record lists the group's initial members.  Later membership changes are
+ * stored only in the group itself.  BORN is the creation time in ms, by the
+ * clock of a server; an older raftctl uses its own clock.  BORN distinguishes
+ * the group from an older group with the same name and number.  Such a group
+ * can remain from an earlier cluster, or from the time before the registry was
+ * lost.
  *
  * Documented in raftkit-groups(7).
  */
@@ -31,8 +34,8 @@
 #include "raftctl/wire/mp.h"
 
 /*
- * The keys of internal records begin with this prefix.  A range that a user
- * requests excludes them, unless the range itself begins with this prefix.
+ * The keys of internal records begin with this prefix.  A user's range request
+ * skips these keys, unless the range itself begins with the prefix.
  */
 #define REGISTRY_OURS "raftkit/"
 #define REGISTRY_OURS_LEN (sizeof(REGISTRY_OURS) - 1)
@@ -42,11 +45,11 @@
 #define REGISTRY_STREAMS "streams"
 /* group 1 reaches this feature level only if all servers support streams */
 #define REGISTRY_STREAMS_LEVEL 3
-#define REGISTRY_FIRST 2 /* lowest number that is assigned */
+#define REGISTRY_FIRST 2 /* lowest group number to assign */
 #define REGISTRY_NAME_MAX 32
 #define REGISTRY_MEMBERS_MAX 16
 #define REGISTRY_ADDRESS_MAX 128 /* includes the NUL */
-/* Size of a record, including the NUL. */
+/* Maximum size of a record, including the NUL. */
 #define REGISTRY_VALUE_MAX \
 	(72 + REGISTRY_MEMBERS_MAX * (REGISTRY_ADDRESS_MAX + 24))
 
@@ -105,9 +108,10 @@ size_t registry_print(
     const struct registry_group *, char value[REGISTRY_VALUE_MAX]);
 
 /*
- * The file REGISTRY_NOTE in the directory of a group contains "NAME BORN
- * MEMBER" and identifies the directory.  This is necessary because the registry
- * may have been lost, or may belong to a newer cluster.
+ * Each group directory contains a file REGISTRY_NOTE with the text "NAME BORN
+ * MEMBER".  The file identifies the group that owns the directory.  The
+ * registry is not enough for this, because it may have been lost or may belong
+ * to a newer cluster.
  */
 #define REGISTRY_NOTE "group"
 #define REGISTRY_NOTE_MAX 128
@@ -121,15 +125,16 @@ size_t registry_print_note(
     const struct registry_note *, char text[REGISTRY_NOTE_MAX]);
 
 /*
- * Read the groups in a response to list.  registry_page() begins to read the
- * response, and returns 0 or -EBADMSG.  registry_next() returns 1 and the next
- * group, or 0 at the end.  It skips records that do not describe a group.
+ * Read the groups from a response to the method `list`.  registry_page() begins
+ * to read the response, and returns 0 or -EBADMSG.  registry_next() returns 1
+ * and the next group, or 0 at the end.  It skips records that do not describe a
+ * group.
  */
 struct registry_page {
 	struct mp_cur at;
 	uint32_t left;
 	bool more;	     /* further records follow the last key */
-	struct mp_span last; /* the last key; refers to the response */
+	struct mp_span last; /* the last key; points into the response */
 };
 int registry_page(struct mp_span answer, struct registry_page *);
 int registry_next(struct registry_page *, struct registry_group *);
