@@ -362,7 +362,8 @@ struct need {
 	const struct access_grants *grants;
 	const struct access_leases *leases;
 	enum right right; /* if is_refused: the missing right */
-	struct mp_span key;
+	uint8_t key[64];  /* if is_refused: the beginning of the key */
+	size_t key_len;
 	uint64_t lease;	  /* lease that was checked last */
 	bool for_lease;	  /* the missing right is for a key of the lease */
 	bool for_any_key; /* a right for any one key would be enough */
@@ -416,7 +417,10 @@ need_key(struct need *n, enum right right, struct mp_span key)
 	}
 	if (!n->is_refused) {
 		n->right = right;
-		n->key = key;
+		n->key_len =
+		    key.len < sizeof(n->key) ? key.len : sizeof(n->key);
+		if (n->key_len > 0)
+			memcpy(n->key, key.p, n->key_len);
 	}
 	n->is_refused = true;
 }
@@ -896,12 +900,11 @@ describe_refusal(const struct need *n, struct wire_error *err)
 		(void)snprintf(err->message, sizeof(err->message),
 		    "%s is not allowed to write some keys of lease %llu", who,
 		    (unsigned long long)n->lease);
-	else if (n->key.len > 0)
+	else if (n->key_len > 0)
 		(void)snprintf(err->message, sizeof(err->message),
 		    "%s is not allowed to %s '%.*s'%s", who,
-		    n->right == RIGHT_ADMIN ? "write" : right,
-		    (int)(n->key.len < 64 ? n->key.len : 64),
-		    (const char *)n->key.p,
+		    n->right == RIGHT_ADMIN ? "write" : right, (int)n->key_len,
+		    (const char *)n->key,
 		    n->right == RIGHT_ADMIN ? ": the right 'admin' is needed"
 					    : "");
 	else

@@ -536,6 +536,7 @@ static const struct {
     {"snapshot", "", "cn:all",
 	"cn:all is not allowed to send this request, which requires the right "
 	"'backup'"},
+    {"append", "news", "cn:web", "cn:web is not allowed to write 'news/'"},
     {"put", "a", "", "a client without a name is not allowed to write 'a'"},
 };
 
