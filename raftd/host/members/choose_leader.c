@@ -5,7 +5,7 @@
 #include "raftd/host/host_internal.h"
 
 #define ULL(n) ((unsigned long long)(n))
-/* time between two transfers that priorities cause, in election timeouts */
+/* minimum time between priority-based transfers, in election timeouts */
 #define PREFER_INTERVAL 8
 
 /*

@@ -3,73 +3,76 @@
  * an empty data directory or with an old copy of its directory.
  *
  * Such a server has lost votes that it gave, or entries that it acknowledged.
- * It cannot detect this alone, because an old copy of a directory is intact.
- * Each server therefore keeps a record about each other server (struct
- * host_peer_record).  In its hello, it sends the record that it has about the
- * receiver.  The receiver compares the record with its own directory.  A server
- * decides only about itself.  It never decides that another server has lost
- * data.
+ * The server cannot detect the loss by itself, because an old copy of a
+ * directory looks intact.  Each server therefore keeps a record about each
+ * other server (struct host_peer_record).  Each hello contains the sender's
+ * record about the receiver.  The receiver compares the record with its own
+ * directory.  A server decides only about itself.  It never decides that
+ * another server has lost data.
  *
  * A server that may have lost data is "in doubt": it follows, but has no vote.
- * raftd/core/forgotten_votes.c has the rules between this server and its
- * leader.  The rules here are:
+ * raftd/core/forgotten_votes.c describes how such a server and its leader end
+ * the doubt.  This file implements the following rules:
  *
  *  1. The record contains the directory (uuid) and the last start (boot counter
- *     and nonce) of the other server.  It also contains the number of the other
- *     server's life (rule 4) and the last entry that the other server
+ *     and nonce) of the other server.  It also contains the other server's life
+ *     number (defined in rule 4) and the last entry that the other server
  *     acknowledged.  The record is saved in the log (RECORD_PEER).  A hello
- *     updates the record only if its sender has already received the old
- *     record.  The sender proves this with the nonce of the receiver
+ *     updates the record only if the hello's sender has already received the
+ *     old record.  As proof, the sender echoes the receiver's nonce
  *     (host_hello.heard).  A server therefore sees the record about itself
- *     before its own hello can replace it.  The number of the latest life never
- *     decreases.
+ *     before its own hello can replace that record.  The recorded life number
+ *     never decreases.
  *  2. A server has lost data if a record about it does not match its own
- *     directory.  The record has another uuid, a start that is not in the
- *     server's list of starts, or a longer log.  The server saves this result
- *     in its identity before it sends anything.  It is then in doubt until a
- *     leader ends the doubt.
+ *     directory.  A mismatch is a different uuid, a start that is not in the
+ *     server's list of starts, or an acknowledged entry beyond the end of the
+ *     server's log.  The server saves this result in its identity before it
+ *     sends anything.  The server then stays in doubt until a leader ends the
+ *     doubt.
  *  3. A server that has just started has not received any record yet.  It is
  *     therefore in doubt, too.  This doubt ends when the server has heard from
- *     enough others to form a majority with them.  A leader may end it earlier.
- *  4. When a leader ends a doubt, the server begins a new life.  The number of
- *     this life is the index that was committed at that time.  Records of
- *     earlier lives no longer count.  A record of a later life proves that the
- *     server has lost data.  The numbers increase, because a doubt can only end
- *     after the leader has written a new entry.
- *  5. A server that was removed from the cluster stays in doubt.  Otherwise two
- *     removed servers could elect each other for a term that already had a
- *     leader, if one of them has lost its vote.
+ *     enough other servers to form a majority with them.  A leader may end the
+ *     doubt sooner.
+ *  4. When a leader ends a doubt, the server begins a new "life".  The life
+ *     number is the commit index at that time.  Records of earlier lives no
+ *     longer count.  A record of a later life proves that the server has lost
+ *     data.  Life numbers always increase, because a doubt can only end after
+ *     the leader has written a new entry.
+ *  5. A server that was removed from the cluster stays in doubt.  Otherwise a
+ *     removed server that has lost the record of its vote could help to elect
+ *     another removed server, in a term that already had a leader.
  *  6. A server that can elect itself does not wait for others.  If it starts
  *     with an old copy of its directory, it leads until another server
- *     connects.  The other server may have joined after the copy was made, and
- *     is then unknown here.  The server therefore also checks the hellos of
- *     unknown servers.  If it has lost data, it stops leading immediately and
- *     starts again with an empty log.  Otherwise its entries could have the
- *     same index and term as different entries in the cluster, and no server
- *     would notice the difference.  If only its own learners have connected,
- *     the server keeps its log until a leader contacts it.
+ *     connects.  The connecting server may have joined after the copy was made,
+ *     and is then missing from the local configuration.  A server that can
+ *     elect itself therefore also checks the hellos of unknown servers.  If a
+ *     hello proves data loss, the server steps down immediately and restarts
+ *     with an empty log.  Otherwise it could hold entries that differ from the
+ *     cluster's entries with the same index and term, and no server would
+ *     notice.  If only learners from its own configuration have connected, the
+ *     server keeps its log until a leader contacts it.
  *
- * Safety: A server that has lost data must find that out before its vote counts
- * for a majority.  This is guaranteed if more than half of the other voters
- * have linked with the server since the copy was made.  This condition must
- * hold in each configuration that any server may still use.  Each majority with
- * this server then contains one of those voters.  If fewer voters have linked
- * with it, the loss is not detected: the server looks as if its peers had been
- * unreachable.
+ * Safety: A server that has lost data must detect the loss before its vote
+ * counts towards a majority.  This is guaranteed if more than half of the other
+ * voters have linked with the server since the copy was made.  This condition
+ * must hold in each configuration that any server may still use.  Every
+ * majority that includes this server then also includes one of those voters.
+ * If fewer voters have linked with the server, the loss is not detected.  The
+ * situation then looks the same as if the peers had been unreachable.
  *
- * With learners in the cluster, all other voters must have linked with the
- * server.  Rule 3 counts a learner like a voter, because the learner may have
- * become a voter.  It is possible that neither the server that has just started
- * nor the learner knows that yet.
+ * If the cluster has learners, the guarantee requires that all other voters
+ * have linked with the server.  The reason is that rule 3 counts a learner as a
+ * voter.  The learner may have been promoted, even if neither the learner nor
+ * the restarted server knows about the promotion yet.
  *
  * Rule 6 applies only to a server that can elect itself.  If a majority of the
- * servers starts with old copies, these servers ignore records of unknown
- * servers.  An operator may have restored the copies on purpose.
+ * servers starts with old copies, these servers ignore the records that unknown
+ * servers send, because an operator may have restored the copies on purpose.
  *
  * Liveness: An intact majority does not need a server in doubt.  If another
  * server is down, the server in doubt may be needed for a majority.  In this
- * case nothing is committed until the other server is back, because possibly
- * only the other server knows what was lost.
+ * case nothing is committed until the other server is back, because that server
+ * may be the only one that knows what was lost.
  */
 #include <string.h>
 
@@ -98,9 +101,9 @@ get_quorum(const struct raft_config *c)
 }
 
 /*
- * Replace *config and *quorum by the index `newer` and its quorum `its`, unless
- * `newer` is lower than *config.  If both indexes are equal, keep the smaller
- * quorum.
+ * Set *config to the configuration index `newer`, and *quorum to the quorum
+ * size `its`.  Do nothing if `newer` is lower than *config.  If both indexes
+ * are equal, keep the smaller quorum.
  */
 static void
 update_quorum(uint64_t *config, uint64_t *quorum, uint64_t newer, uint64_t its)
@@ -118,9 +121,9 @@ update_quorum(uint64_t *config, uint64_t *quorum, uint64_t newer, uint64_t its)
  * quorum.  This configuration may come from a hello, because this server's own
  * configuration may be outdated and name members that were removed long ago.
  *
- * The configuration after this one may be committed already, or may never be
- * committed.  It can lower the quorum but not raise it, so that no server waits
- * for servers that are not needed.
+ * The next configuration in the log may already be committed, or may never be.
+ * Use its quorum only if that quorum is smaller, so that no server waits for
+ * more peers than necessary.
  */
 void
 data_loss_put_quorum(const struct host *h, struct host_hello *hello)
@@ -171,13 +174,15 @@ was_always_alone(const struct host *h)
  * Return true if a hello proves that this server has lost data.
  *
  * A server that can elect itself has every configuration in its log, because no
- * configuration is committed without this server.  A later configuration
- * therefore proves a loss, even if the copy was made while the server ran.
+ * configuration is committed without this server.  A hello with a newer
+ * configuration therefore proves a loss, even if the directory was copied while
+ * the server was running.
  *
  * The sender must belong to this cluster, and the cluster ID does not always
  * prove that.  Two clusters that begin with the same name and the same list of
- * several members have the same ID.  An unknown sender must then know the uuid
- * of this directory.  A cluster that begins with one member has a unique ID.
+ * several members have the same ID.  If this cluster may have begun that way,
+ * an unknown sender must also know the uuid of this directory.  A cluster that
+ * begins with one member has a unique ID.
  */
 static bool
 has_lost_data(
@@ -199,8 +204,9 @@ has_lost_data(
 		return false; /* the sender has no record */
 	if (m->life > id->life)
 		return true;
-	/* A server that was linked when this life began does not know the
-	 * number of the life, but has recorded the boot counter. */
+	/* A peer that was already linked when this life began still has the old
+	 * life number.  Its record counts if the boot counter and the nonce
+	 * belong to this life. */
 	if (m->life < id->life &&
 	    (m->boot < id->life_boot || m->nonce != nonce))
 		return false;
@@ -209,20 +215,25 @@ has_lost_data(
 	if (m->boot > id->boot)
 		return true;
 	/*
-	 * An old copy can reach the same boot counter, but with another nonce.
+	 * An old copy can reach the same boot counter, but with a different
+	 * nonce.
 	 */
 	if (id->boot - m->boot < IDENTITY_NONCES_MAX && nonce != 0 &&
 	    m->nonce != 0 && m->nonce != nonce)
 		return true;
 	raft_status(h->raft, &st);
-	/* If the copy was made while the server ran, only its log shows that.
-	 * A damaged log lacks entries anyway, and the core handles that. */
+	/* If the directory was copied while the server was running, only the
+	 * log can reveal the loss.  Skip this check for a damaged log, because
+	 * the core already handles its missing entries. */
 	return !st.damaged &&
 	       (st.hard.term < m->term ||
 		   (st.hard.term == m->term && st.durable < m->last));
 }
 
-/* Return true if this server may have committed entries without any other. */
+/*
+ * Return true if this server may have committed entries without any other
+ * server.
+ */
 static bool
 may_have_written_alone(const struct host *h)
 {
@@ -230,9 +241,9 @@ may_have_written_alone(const struct host *h)
 }
 
 /*
- * Return true if a hello shows that the members have changed since the copy was
- * made.  Otherwise this server may still be the only voter, and its log is all
- * that the cluster has.
+ * Return true if a hello shows that the members have changed since the
+ * directory was copied.  If they have not, this server may still be the only
+ * voter, and no other server has a better log.
  */
 static bool
 members_have_changed(
@@ -256,8 +267,8 @@ data_loss_check_hello(
 	id.has_own_entries =
 	    h->wrote_alone && members_have_changed(h, hello, is_known_here);
 	host_save_identity(h, &id);
-	/* Use a new number.  A leader may have allowed the end of the previous
-	 * doubt, but not the end of this one. */
+	/* Use a new doubt ID, so that a leader's permission to end the previous
+	 * doubt does not end this one. */
 	h->doubt = h->nonce + ++h->doubts;
 	host_log(h, HOST_ERROR,
 	    "event=quarantine group=%u by=%llu text=\"server %llu reports that "
@@ -300,8 +311,8 @@ data_loss_update_peer(
 	    .term = p->known.term,
 	    .last = p->known.last};
 
-	/* Log this for each start of the peer, because no hello reports that
-	 * the peer has its vote again. */
+	/* Log this warning again after each restart of the peer, because no
+	 * hello announces the end of the previous doubt. */
 	if (hello->untrusted && (!p->untrusted || p->nonce != hello->nonce))
 		host_log(h, HOST_WARN,
 		    "event=quarantined group=%u peer=%llu text=\"the other "
@@ -317,8 +328,9 @@ data_loss_update_peer(
 		return;
 	memcpy(now.uuid, hello->uuid, IDENTITY_ID_LEN);
 	/*
-	 * In an empty directory the number of the life is 0, and in an old copy
-	 * it is low.  Keep the latest number, to detect the next old copy.
+	 * The life number is 0 in an empty directory, and outdated in an old
+	 * copy.  Keep the highest number seen, so that another old copy is
+	 * detected as well.
 	 */
 	if (now.life < p->known.life)
 		now.life = p->known.life;
@@ -332,8 +344,9 @@ data_loss_update_peer(
 }
 
 /*
- * Save the term in which a peer leads this server.  The peer has that term on
- * disk, even if it acknowledged nothing to this server.
+ * If the peer is this server's leader, save the current term in its record.
+ * The peer has that term on disk, even if it acknowledged nothing to this
+ * server.
  */
 static void
 save_leader_term(struct host *h, struct peer *p)

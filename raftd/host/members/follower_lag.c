@@ -60,8 +60,7 @@ members_lag_bytes(const struct host *h, uint64_t match)
 
 	if (last == NULL || match >= h->recent.last)
 		return 0;
-	/* If memory contains only later entries, count from the oldest of
-	 * them. */
+	/* If entry `match` is not in memory, count all cached entries. */
 	return last->total - (at != NULL ? at->total : h->recent.base_bytes);
 }
 
@@ -71,8 +70,8 @@ members_lag_ms(const struct host *h, uint64_t match)
 	uint64_t index = match + 1, now = replicated_now(h), stamp = 0;
 	const struct recent_slot *s;
 
-	/* If memory contains only later entries, use the oldest of them.  The
-	 * actual lag is then larger. */
+	/* If the first missing entry is not in memory, use the oldest cached
+	 * entry.  The actual lag is then larger. */
 	if (index < h->recent.first)
 		index = h->recent.first;
 	/* The first entry of a cluster has no stamp. */
@@ -87,7 +86,7 @@ members_lag_ms(const struct host *h, uint64_t match)
 
 /*
  * Return true if the member lacks few entries, or only recent ones.  Under
- * load, even a fast follower lacks many entries, because they or their
+ * load, even a fast follower lacks many entries, because entries and
  * acknowledgements are in transit.
  */
 bool
@@ -137,8 +136,8 @@ members_enough_in_sync(const struct host *h)
 }
 
 /*
- * Return the priority of a member.  If the configuration sets none, return the
- * priority that the member has reported.
+ * Return the priority of a member.  If the configuration has no priority for
+ * the member, return the priority that the member has reported.
  */
 uint64_t
 members_priority(const struct host *h, uint32_t at)

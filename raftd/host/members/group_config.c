@@ -25,9 +25,9 @@ group_config_self_is_quorum(const struct host *h)
 /*
  * Handle the members that the next configuration has removed.  `e` is the
  * configuration that was in force until now.  The links to these members stay
- * open for two election timeouts, for the answers to requests that they have
- * forwarded.  The leader informs them about the removal, and they exit when
- * they have no open requests.
+ * open for two election timeouts, so that their forwarded requests can still be
+ * answered.  The leader notifies the members of their removal.  Each of them
+ * exits once it has no open requests.
  */
 static void
 handle_removed_members(struct host *h, const struct config_entry *e)
@@ -161,8 +161,9 @@ struct links {
 };
 
 /*
- * Return the address that the command line, or the process that started this
- * group, gives for a member.  If there is none, return the configured address.
+ * Return the address that the options give for a member.  The options come from
+ * the command line or from the process that started this group.  If the options
+ * give no address, return the configured address.
  */
 static const char *
 get_given_address(const struct host *h, uint64_t id, const char *configured)
@@ -177,11 +178,11 @@ get_given_address(const struct host *h, uint64_t id, const char *configured)
 }
 
 /*
- * Set the addresses at which to dial a peer.  If the peer is linked to this
- * server, its hello contains the address.  Otherwise the configured address is
- * used first.  The second address is the last reported one, or the one from the
- * command line.  The command line is necessary after the addresses of all
- * servers have changed.
+ * Set the addresses at which to dial a peer.  If the peer is connected to this
+ * server, use the address from its hello.  Otherwise try the configured address
+ * first.  The fallback is the address that the peer last reported, or the one
+ * from the command line.  If all servers have moved, only the command line has
+ * valid addresses.
  */
 static void
 set_addresses(const struct host *h, const struct peer *p,
@@ -237,13 +238,13 @@ mark_dropped(struct host *h, const struct links *l)
 
 /*
  * Determine the servers to link with.  These are the members of all
- * configurations that may come into force again, the newest first, and the
- * server that is being added.  Servers that were removed stay in the list for a
- * while.
+ * configurations that are or may again be in force, newest configuration first.
+ * A server that is being added is included, too.  Servers that were removed
+ * stay in the list for a while.
  *
  * Servers that have linked to this server are also in the list, even if this
- * server does not know them.  Their configuration is newer, and one of them may
- * be the leader, which needs responses.
+ * server does not know them.  Their configuration is newer, and one of these
+ * servers may be the leader, which needs responses.
  */
 void
 host_update_links(struct host *h)

@@ -8,7 +8,7 @@
  *
  * The leader takes two steps without a request: it leaves a joint
  * configuration, and promotes learners that have caught up.  A new leader
- * therefore completes the change of an earlier one.
+ * therefore completes a change that its predecessor began.
  */
 #include <stdio.h>
 #include <string.h>
@@ -182,13 +182,15 @@ wait_for_link(struct host *h, struct request *r)
 }
 
 /*
- * If the change takes the vote from this leader, transfer leadership to a voter
- * that stays.  The new leader then executes the change, and this server can
- * still answer the requests that it has accepted.
+ * If this leader is not a voter in the target configuration, transfer
+ * leadership to a server that remains a voter.  The new leader then executes
+ * the change, and this server can still answer the requests that it has
+ * accepted.
  *
- * Return true if a transfer has begun.  Return false if there was an attempt
- * within the last four election timeouts.  This leader then removes itself
- * (Raft dissertation, 4.2.2).
+ * Return true if a transfer has begun.  Return false if a transfer is
+ * unnecessary or impossible, or was already tried within the last four election
+ * timeouts.  In these cases this leader executes the change, even if it thereby
+ * removes itself (Raft dissertation, 4.2.2).
  */
 static bool
 hand_over_change(struct host *h, const struct config_entry *target)
@@ -280,7 +282,7 @@ start_next_change(struct host *h)
 	}
 }
 
-/* Promote the first learner that should vote and has caught up. */
+/* Promote the first learner that is marked for promotion and has caught up. */
 static void
 promote_ready(struct host *h)
 {

@@ -2,8 +2,8 @@
  * group_members.h - the members of a group: their lag, changes of membership,
  * the choice of the leader, and servers that moved or lost data.
  *
- * The leader uses only its own data about the other members.  Each file below
- * calls only functions of the files above it.
+ * The leader relies only on what it already knows about the other members.
+ * Each file below calls only functions of the files above it.
  */
 #ifndef RAFTD_HOST_MEMBERS_GROUP_MEMBERS_H
 #define RAFTD_HOST_MEMBERS_GROUP_MEMBERS_H
@@ -17,31 +17,31 @@
 /* ---- data_loss.c ------------------------------------------------------ */
 
 /*
- * Return the number of the doubt with which the core starts, or 0 if this
- * server is not in doubt.
+ * Return the doubt ID to pass to the core at startup, or 0 if this server is
+ * not in doubt.  data_loss.c explains doubts.
  */
 uint64_t data_loss_start(struct host *);
 void data_loss_turn(struct host *);
 void data_loss_put_quorum(const struct host *, struct host_hello *);
 /*
- * Check the record about this server in a hello.  If it proves that this server
- * has lost data, put this server in doubt.  is_known_here means that the sender
- * is in this server's configuration.
+ * Check what the sender of a hello has recorded about this server.  If the
+ * record proves that this server has lost data, put this server in doubt.
+ * is_known_here means that the sender is in this server's configuration.
  */
 void data_loss_check_hello(
     struct host *, const struct host_hello *, bool is_known_here);
 /*
- * Return false if this server must ignore the message of a leader, because its
- * log may conflict with the leader's log.  The server then restarts without its
- * log, see host_needs_restart().
+ * Return false if this server must ignore the message of a leader, because the
+ * local log may conflict with the leader's log.  The server then restarts
+ * without its log, see host_needs_restart().
  */
 bool data_loss_may_follow(struct host *);
 /* Update the record about a peer with the data in its accepted hello. */
 void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
 /*
- * Save the last entry that a peer acknowledged to this server, and its term,
- * before the core forgets them.
+ * Save the index of the last entry that a peer has acknowledged, and the
+ * current term, before the core forgets the peer's progress.
  */
 void data_loss_save_acked(struct host *, uint64_t peer);
 /*
@@ -53,15 +53,15 @@ bool data_loss_peer_in_doubt(const struct host *, const struct peer *);
 /* ---- member_address.c --------------------------------------------------- */
 
 /*
- * Return the address at which other servers reach this server: the address in
- * its options.  If other servers cannot connect to that address, return the
- * address in the configuration.
+ * Return the address at which other servers reach this server.  This is
+ * normally the address from the options.  If that is a wildcard address or has
+ * port 0, return the address from the configuration.
  */
 const char *address_of_self(const struct host *);
 /*
- * Check a hello from member p whose address differs from the configuration.
- * Return NULL if a link with the member is allowed, otherwise the reason to
- * refuse it (static text).
+ * Check a hello in which member p reports an address other than its configured
+ * one.  Return NULL if a link with the member is allowed, or else the reason
+ * for the refusal as a static string.
  */
 const char *address_check_hello(const struct host *, const struct host_hello *,
     const struct peer *p, struct host_time);
@@ -72,7 +72,7 @@ const char *address_check_hello(const struct host *, const struct host_hello *,
 bool address_all_current(const struct host *);
 /*
  * Propose a configuration with the new addresses of members that moved.  Only
- * the leader calls this.  Return true if one was proposed.
+ * the leader calls this.  Return true if a configuration was proposed.
  */
 bool address_propose_moves(struct host *);
 
@@ -80,11 +80,12 @@ bool address_propose_moves(struct host *);
 
 /*
  * Return true if the leader heard from the member within the last election
- * timeout, and the member is not in doubt.  A leader always reaches itself.
+ * timeout, and the member is not in doubt.  The leader itself always counts as
+ * reachable.
  */
 bool members_is_reachable(const struct host *, uint64_t id);
 /*
- * Return the index of the last entry of this leader's log that the member has.
+ * Return the highest index at which the member's log matches this leader's log.
  * If the leader cannot reach the member, use the last acknowledgement in this
  * term.  Without an acknowledgement the result is 0, and the whole log counts
  * as lag.
@@ -100,8 +101,8 @@ bool members_lag_within(const struct host *, uint64_t id, uint64_t lag_max);
 /* Return true if the member lacks few entries, or only recent ones. */
 bool members_caught_up(const struct host *, uint64_t id);
 /*
- * Return true if the member is in sync according to the thresholds of the
- * operator, see in_sync_entries in struct host_options.
+ * Return true if the member is in sync according to the configured thresholds,
+ * see in_sync_entries in struct host_options.
  */
 bool members_in_sync(const struct host *, uint64_t id);
 /* Return true if enough voters are in sync to accept writes, see min_insync. */
@@ -118,8 +119,8 @@ uint64_t members_priority(const struct host *, uint32_t at);
 /* ---- quorums.c --------------------------------------------------------- */
 
 /*
- * Check that this server was started with the unsafe option that a change
- * requires.
+ * If a change requires an unsafe option, check that this server was started
+ * with that option.
  */
 enum wire_status quorums_check_mode(
     const struct host *, const struct change *, struct wire_error *err);
@@ -152,8 +153,8 @@ void quorums_log(struct host *, const struct config_entry *, const char *step);
  */
 void transfer_check(struct host *);
 /*
- * Start a requested transfer, or one to a member with a higher priority.  Only
- * the leader calls this.
+ * Start a leadership transfer if a client has requested one, or if another
+ * member has a higher priority.  Only the leader calls this.
  */
 void transfer_turn(struct host *);
 
@@ -161,7 +162,8 @@ void transfer_turn(struct host *);
 
 void members_turn(struct host *);
 /*
- * Record that this server was removed from the cluster, as server `by` reports.
+ * Record that this server was removed from the cluster.  `by` is the server
+ * that reported the removal.
  */
 void members_set_removed(struct host *, uint64_t by);
 

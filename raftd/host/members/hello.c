@@ -90,8 +90,7 @@ is_running(const struct host *h, const struct peer *p, struct host_time now)
 }
 
 /*
- * Return true if the sender is in the list of servers that this server should
- * join.
+ * Return true if the sender's address is in this server's --join list.
  */
 static bool
 is_invited(const struct host *h, const struct host_hello *hello)
@@ -128,11 +127,12 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 }
 
 /*
- * Return true if the sender of a hello may be a member, although the
- * configuration does not contain it.  A later configuration may contain the
- * sender.  The sender may be the leader and need responses, or may need the
- * vote of this server (bug 17 of tests/cluster/bugs.txt).  If this server knows
- * another leader, it will get the later configuration from that leader.
+ * Return true if the sender of a hello may be a member, although this server's
+ * configuration does not list it.  A newer configuration may list the sender.
+ * The sender may be the leader and need responses, or may need the vote of this
+ * server (bug 17 of tests/cluster/bugs.txt).  If this server knows a different
+ * leader, it can refuse the sender, because that leader will send the newer
+ * configuration.
  */
 static bool
 may_be_member(
@@ -194,7 +194,7 @@ check_hello(const struct host *h, const struct host_hello *hello,
 }
 
 /*
- * Save the ID of the cluster that adds this server.  This must be durable
+ * Save the ID of the cluster that adds this server.  The ID must be durable
  * before the server responds.
  */
 static const char *
@@ -223,9 +223,10 @@ host_hello_check(
 		why = "too many servers";
 	if (why == NULL && hello_is_unbound(h->identity.cluster))
 		why = adopt_cluster(h, hello);
-	/* This server may have started with an old copy of its directory,
-	 * from a time when it was the only member.  It then does not know
-	 * the members that joined later, but they have a record about it. */
+	/* This server may have started with an old copy of its directory, from
+	 * a time when it was the only member.  It then does not know the
+	 * members that joined later, but those members have a record about this
+	 * server. */
 	if (why == NULL ||
 	    (why == not_member && group_config_self_is_quorum(h)))
 		data_loss_check_hello(

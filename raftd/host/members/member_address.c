@@ -1,20 +1,20 @@
 /*
  * member_address.c - members whose address differs from the configuration.
  *
- * A server sends its address in its hello.  If the configuration has another
- * address, other servers link with the sender only if the sender proves that it
- * is this member.  The leader then writes a configuration in which only this
- * address changes.  Until then, the members link with the server at its new
- * address (group_config.c).  The change therefore needs no majority at the old
- * addresses.
+ * A server sends its address in its hello.  If the configuration has a
+ * different address for that ID, the other servers accept the link only if the
+ * sender proves its identity.  The leader then writes a configuration in which
+ * only this address changes.  Until then, the members link with the server at
+ * its new address (group_config.c).  The change therefore works even if no
+ * majority is reachable at the old addresses.
  *
- * The proof has three conditions.  The server has the last known data directory
- * of the member.  Its boot counter is not lower than the last known one.  The
- * member has sent nothing from its old address for two election timeouts.  A
- * copy of the directory can therefore not replace a server that still runs.
- * The leader also waits until the server is not in doubt (data_loss.c).  This
- * detects an old copy whose boot counter is high enough only because the copy
- * was started often.
+ * The proof has three conditions.  First, the sender has the member's last
+ * known data directory.  Second, the sender's boot counter is not lower than
+ * the last known one.  Third, the member has sent nothing from its old address
+ * for two election timeouts.  A copy of the directory therefore cannot replace
+ * a server that is still running.  The leader also waits until the sender is
+ * not in doubt (data_loss.c).  This wait catches an old copy that has been
+ * restarted often enough to pass the boot counter check.
  */
 #include <string.h>
 
@@ -69,8 +69,8 @@ address_check_hello(const struct host *h, const struct host_hello *hello,
 	if (hello->nonce == p->nonce)
 		return NULL;
 	heard = p->heard_ns > h->started_ns ? p->heard_ns : h->started_ns;
-	/* Followers send each other no messages, but a link proves that the
-	 * server runs. */
+	/* Followers send each other no messages, but an open link proves that
+	 * the member is still running. */
 	if ((p->linked_in && p->link_up) ||
 	    now.mono_ns - heard < 2 * h->opt.election_ns)
 		return DIFFERS "the member may still run at the old address";
@@ -192,8 +192,9 @@ get_new_addresses(const struct host *h, struct config_entry *e)
 			memcpy(e->address[i],
 			    get_confirmed_address(h, e->config.member[i].id),
 			    HOST_ADDR_MAX);
-	/* A member that must keep its old address may block the new address of
-	 * another member, so check again after each change. */
+	/* If a move is undone, the member's old address may collide with the
+	 * new address of another member.  Therefore check again after each
+	 * undo. */
 	while (moved > 0 && again) {
 		again = false;
 		for (uint32_t i = 0; i < e->config.count; i++) {

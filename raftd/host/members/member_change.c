@@ -88,7 +88,8 @@ add_removed_id(struct config_entry *e, uint64_t id)
 
 	if (config_was_removed(e, id))
 		return;
-	/* If the list is full, removed_floor replaces its smallest ID. */
+	/* If the list is full, drop the smallest ID and raise removed_floor to
+	 * that ID. */
 	if (e->removed_count == CONFIG_REMOVED_MAX) {
 		if (id < e->removed[0]) {
 			e->removed_floor = id;

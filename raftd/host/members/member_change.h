@@ -1,11 +1,12 @@
 /*
- * member_change.h - read a request for a change of members, and compute its
- * target configuration and the steps to it.  Pure.
+ * member_change.h - parse a request to change the members, and compute the
+ * target configuration and the steps that lead there.  All functions are pure.
  *
- * Voters change through a joint configuration.  change_enter() computes it, and
- * change_leave() computes the configuration that follows when the joint one is
- * committed.  The joint configuration contains everything that the second step
- * needs, so that any leader can take that step.
+ * Voters change through a joint configuration.  change_enter() computes the
+ * joint configuration.  change_leave() computes the final configuration, which
+ * is proposed after the joint one is committed.  The joint configuration
+ * contains everything that the second step needs, so that any leader can take
+ * that step.
  */
 #ifndef RAFTD_HOST_MEMBERS_MEMBER_CHANGE_H
 #define RAFTD_HOST_MEMBERS_MEMBER_CHANGE_H
@@ -30,8 +31,8 @@ enum change_op {
 };
 
 /*
- * Safety of a change.  By default, it depends on the unsafe options with which
- * the leader was started.
+ * Safety mode of a change.  The default depends on the unsafe options with
+ * which the leader was started.
  */
 enum change_mode {
 	CHANGE_AS_STARTED,
@@ -64,8 +65,8 @@ struct change {
 };
 
 /*
- * Decode the parameter of member.change, raftrpc(5).  Return WIRE_OK, or
- * WIRE_USAGE with the reason in the error.
+ * Decode the parameter of member.change, raftrpc(5).  Return WIRE_OK, or return
+ * WIRE_USAGE and store the reason in the wire_error.
  */
 enum wire_status change_read(
     struct mp_span params, struct change *, struct wire_error *);
@@ -78,8 +79,8 @@ enum wire_status change_target(const struct config_entry *now,
     const struct change *, struct config_entry *target, struct wire_error *);
 /*
  * Compute the first step to the target: the target itself or, if the voters
- * differ, a joint configuration.  Return -ENOBUFS if both halves together have
- * more than RAFT_MEMBERS_MAX members.
+ * differ, a joint configuration.  Return -ENOBUFS if the old and new
+ * configurations together have more than RAFT_MEMBERS_MAX members.
  */
 int change_enter(const struct config_entry *now,
     const struct config_entry *target, struct config_entry *step);

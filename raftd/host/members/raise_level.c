@@ -2,20 +2,21 @@
  * raise_level.c - raise the feature level of the cluster.
  *
  * The level determines how entries are applied (raftd/fsm/level.h).  A server
- * that does not support a level exits when it reads the entry that raises the
- * level.  Each server therefore sends two levels in its hello: the highest one
- * that it supports, and the highest one that its operator allows.  The leader
- * proposes the entry only while it is linked with all members and all of them
- * allow the level.  A server that sends no level supports only the first level.
+ * that does not support a level exits when it reads the entry that switches the
+ * cluster to that level.  Each server therefore sends two levels in its hello:
+ * the highest one that it supports, and the highest one that its operator
+ * allows.  The leader proposes the entry only while it is linked with all
+ * members and all of them allow the level.  A server that sends no level
+ * supports only the first level.
  *
- * The entry also contains the maximum length of a value that appends can
- * create, because this limit must be equal on all servers.  The limit is the
+ * The entry also sets the maximum length to which appends can grow a value,
+ * because this limit must be the same on all servers.  The limit is the
  * leader's value-max if an operator has set it.  Otherwise it is the limit of
  * the protocol, as in the first release.
  *
- * From FSM_LEVEL_CLOCK on, this entry also records the wall clock (tick.c).  A
- * restored cluster begins with such an entry: a leader writes it before it
- * accepts any command (raftd/fsm/restored_cluster.h).
+ * At level FSM_LEVEL_CLOCK and higher, this entry also records the wall clock
+ * (tick.c).  In a restored cluster, the leader writes such an entry before
+ * accepting any command (raftd/fsm/restored_cluster.h).
  */
 #include <stdio.h>
 
