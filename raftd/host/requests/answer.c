@@ -154,8 +154,8 @@ host_set_client_output(struct host *h, uint64_t max)
 
 /*
  * Return true if the result is too long for the connection of the client.  The
- * result of a write is sent in any case: after an error the client would assume
- * that nothing was written.
+ * result of a write is always sent, because an error would make the client
+ * assume that nothing was written.
  */
 static bool
 is_too_long(

@@ -48,8 +48,8 @@ set_kind(struct request *r)
 }
 
 /*
- * Read the options `read` and `max_stale` of a query.  Return NULL, or the
- * error.
+ * Read the options `read` and `max_stale` of a query.  Return NULL on success,
+ * or an error text.
  */
 static const char *
 read_query_options(struct request *r)
@@ -80,8 +80,8 @@ read_query_options(struct request *r)
 	if (max_ms == UINT64_MAX)
 		return NULL;
 	if (r->kind != REQUEST_STALE)
-		return "the option 'max_stale' requires the value 'stale' of "
-		       "the option 'read'";
+		return "the option 'max_stale' requires the option 'read' to "
+		       "be 'stale'";
 	/* Do not check the age of the data here: h->now is the time of the last
 	 * turn, which may have been long ago.  The turn that serves the read
 	 * checks the age. */
@@ -91,8 +91,8 @@ read_query_options(struct request *r)
 }
 
 /*
- * Check that the sender may change the cluster's own records.  A peer may do
- * this, because it also forwards requests of its own processes.
+ * Check that the sender may change the cluster's own records.  Peers may change
+ * them, because they also forward the internal requests of their own processes.
  */
 static enum wire_status
 check_writer(
@@ -104,8 +104,8 @@ check_writer(
 	(void)snprintf(err->message, sizeof(err->message),
 	    "keys that begin with " REGISTRY_OURS
 	    " are reserved for the cluster: "
-	    "change groups with 'raftctl group', and topics with a client of "
-	    "Kafka");
+	    "change groups with 'raftctl group', and topics with a Kafka "
+	    "client");
 	return WIRE_DENIED;
 }
 
@@ -140,7 +140,10 @@ check_request(struct host *h, struct request *r, struct wire_error *err)
 	return WIRE_OK;
 }
 
-/* Begin a long poll.  Its option `wait` limits the time until an event. */
+/*
+ * Begin a long poll.  The option `wait` limits how long the poll waits for an
+ * event.
+ */
 static void
 start_long_poll(struct host *h, struct request *r)
 {
@@ -363,8 +366,8 @@ refuse_full(struct host *h)
 }
 
 /*
- * Propose the waiting writes, or wait for more.  Waiting reads count as waiting
- * requests, too, so the batch begins a little earlier.
+ * Propose the waiting writes, or wait for more.  The count of waiting writes
+ * includes waiting reads, so a batch may be proposed slightly early.
  */
 static void
 gather_or_propose(struct host *h)
@@ -426,10 +429,10 @@ process_as_leader(struct host *h)
 /*
  * Refuse waiting requests if there is no leader.
  *
- * An election takes up to two election timeouts, and requests wait for its end.
- * If it takes longer, there is no quorum.  The client then gets an error, which
- * says that the request was not executed.  If the request timed out instead,
- * the client would not know that.
+ * Requests wait for an election to finish, which takes up to two election
+ * timeouts.  If there is still no leader after that time, there is no quorum.
+ * The client then gets an error that says that the request was not executed.
+ * After a timeout, the client would not know whether the request was executed.
  */
 static void
 refuse_waiting(struct host *h)
@@ -452,8 +455,9 @@ refuse_waiting(struct host *h)
 }
 
 /*
- * Return true if a command has a session.  It can then be sent again even if it
- * may have been applied, because the state machine recognizes the copy.
+ * Return true if a command has a session.  Such a command can be sent again
+ * even if it may have been applied, because the state machine detects the
+ * duplicate.
  */
 static bool
 has_session(const struct request *r)
@@ -516,9 +520,10 @@ retry_forwarded(struct host *h)
 }
 
 /*
- * Check the age of the data for stale reads that limit it.  The applied state
- * contains everything that was committed at fresh_ns.  If that is too long ago
- * for a read, the server asks the leader, which also updates fresh_ns.
+ * Check the age of the data for stale reads with the option `max_stale`.  The
+ * applied state contains everything that was committed at fresh_ns.  If
+ * fresh_ns is too old for a read, the read becomes a linearizable one.  Serving
+ * that read also updates fresh_ns.
  */
 static void
 check_ages(struct host *h)
@@ -716,8 +721,9 @@ dispatch_cancel(struct host *h, uint64_t client, struct mp_span params)
 	    mp_read_u64(&c, &msgid) < 0)
 		return;
 	/* Only waiting requests can be cancelled.  A leader may still execute
-	 * requests that were forwarded or are in a log.  Clients cancel the
-	 * oldest requests first, which are at the front of the queue. */
+	 * requests that were forwarded or are in a log.  The search is short,
+	 * because clients cancel their oldest requests first, and these are at
+	 * the front of the queue. */
 	TAILQ_FOREACH (r, &h->queue[REQUEST_WAITING], link) {
 		if (r->client != client || r->msgid != msgid)
 			continue;

@@ -1,9 +1,9 @@
 /*
  * fair_share.h - share a limited number of watches or long polls among users.
  *
- * A user can have at most SHARE_OF_FREE times as many watches or polls as are
- * still free.  A single user can therefore have nearly all of them, but some
- * always remain for the next user.
+ * Each watch or poll takes one slot.  A user may hold at most SHARE_OF_FREE
+ * times the number of free slots.  A single user can therefore take nearly all
+ * slots, but some always remain for the next user.
  *
  * Threads: the event thread.
  */
@@ -30,11 +30,12 @@ struct fair_share {
 
 void share_init(struct fair_share *, uint32_t max);
 /*
- * Take one watch or long poll for a user.  Return 0 and the entry of the user,
- * -EBUSY if the user already has its share, or -ENOMEM.
+ * Take one slot for a user.  On success, return 0 and store the user's entry in
+ * the last argument.  Return -EBUSY if the user already has its share, and
+ * -ENOMEM if out of memory.
  */
 int share_take(struct fair_share *, uint64_t user, struct share_user **);
-/* Release one watch or long poll. */
+/* Release one slot. */
 void share_give(struct fair_share *, struct share_user *);
 
 #endif

@@ -12,8 +12,8 @@ gather_is_complete(
 	if (waiting < ga->usual && waiting < GATHER_WRITES_MAX &&
 	    now_ns - ga->batch_ns < GATHER_NS)
 		return false;
-	/* Raise the usual number immediately, but lower it only by a part of
-	 * the difference: some clients have their answer, and their next
+	/* Raise the usual number immediately, but lower it gradually.  The
+	 * count misses clients that have received an answer and whose next
 	 * request has not arrived yet. */
 	if (seen >= ga->usual)
 		ga->usual = seen;

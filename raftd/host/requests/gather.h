@@ -2,8 +2,8 @@
  * gather.h - decide when the leader proposes the waiting writes.
  *
  * The leader waits a short time for more writes, because fewer and larger
- * batches are cheaper.  Each batch costs a disk sync and several wake-ups on
- * every server, whatever its size.
+ * batches are cheaper.  Each batch, however small, costs a disk sync and
+ * several wake-ups on every server.
  *
  * Clients that get their answers at the same time also send their next requests
  * at nearly the same time.  If the leader waits for all of these requests, it
@@ -11,13 +11,14 @@
  * immediately, the same requests are spread over several small batches.
  *
  * The leader waits while fewer writes are waiting than usual.  It learns the
- * usual number from earlier batches.  It never waits longer than GATHER_NS
- * after the previous batch.  A write of a single client, or after a pause, is
- * therefore proposed immediately.  The leader does not wait for more than
- * GATHER_WRITES_MAX writes, because they are a large batch.
+ * usual number from earlier batches.  The wait ends at most GATHER_NS after the
+ * previous batch.  The leader therefore proposes a write immediately if there
+ * is only one client, or if the write follows an idle period.  The wait also
+ * ends once GATHER_WRITES_MAX writes are waiting, because that batch is large
+ * enough.
  *
- * PostgreSQL's commit_delay has the same purpose.  There an operator configures
- * the number of simultaneous writes (commit_siblings).
+ * PostgreSQL's commit_delay has the same purpose.  In PostgreSQL, however, an
+ * operator configures the number of simultaneous writes (commit_siblings).
  *
  * Pure: no clock, no host.
  */

@@ -3,11 +3,11 @@
  *
  * A subscriber is interested in one key, or in all keys with a prefix.  A
  * search for the subscribers of a key takes one lookup for the key, and one for
- * each length of prefixes in use.  It does not become slower with subscribers
- * to other keys.
+ * each distinct prefix length in use.  Subscribers to other keys do not slow
+ * down the search.
  *
- * Ownership: struct interested, which represents a subscriber, is a member of
- * the caller's struct and must not move.
+ * Ownership: struct interested represents a subscriber.  The caller embeds it
+ * in its own struct and must not move it in memory.
  */
 #ifndef RAFTD_HOST_REQUESTS_INTERESTS_H
 #define RAFTD_HOST_REQUESTS_INTERESTS_H
@@ -28,7 +28,8 @@ struct interested {
 
 struct interests *interests_new(void); /* returns NULL if out of memory */
 /*
- * Free the table.  The caller must have removed all subscribers.  Accept NULL.
+ * Free the table.  The caller must have removed all subscribers.  The argument
+ * may be NULL.
  */
 void interests_free(struct interests *);
 
@@ -44,7 +45,7 @@ void interests_remove(struct interests *, struct interested *);
 /*
  * Return true if the subscriber is interested in the key.  A prefix does not
  * match the cluster's own records (raftctl/wire/registry.h), unless the prefix
- * itself begins like these records.
+ * itself begins with REGISTRY_OURS.
  */
 bool interests_match(const struct interested *, struct mp_span key);
 /*

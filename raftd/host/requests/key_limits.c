@@ -1,13 +1,14 @@
 /*
  * key_limits.c - the longest keys and values that this server accepts.
  *
- * --key-max and --value-max can be lower than the limits of the protocol.  They
- * apply to everything that a write would store: put, incr, append, and the puts
- * of a transaction, including nested ones.  They are not part of the state:
- * entries in the log are applied even if the limits are lower now.
+ * --key-max and --value-max can be lower than the limits of the protocol.
+ * These options apply to everything that a write would store: put, incr,
+ * append, and the puts of a transaction, including nested ones.  The limits are
+ * not part of the replicated state: entries in the log are applied even if the
+ * limits are lower now.
  *
- * The cluster's own records, of groups and topics, have no such limits, because
- * an operator limits only what users store.
+ * The limits do not apply to the cluster's own records about groups and topics,
+ * only to data that users store.
  *
  * A malformed write passes this check.  The state machine's accept() refuses
  * it.

@@ -323,8 +323,8 @@ find_scan(struct scans *t, uint64_t request)
 }
 
 /*
- * Continue with entries that another member has sent, because they cannot be
- * read here.
+ * Continue a scan with entries that were fetched from another member after the
+ * local read failed.
  */
 static void
 fetch_done(
@@ -422,8 +422,8 @@ wait_for_more(struct host *h, struct request *r, const struct fsm_scan *is)
 bool
 scans_begin(struct host *h, struct request *r)
 {
-	/* If a peer has forwarded the query, do not let the query wait here,
-	 * because it waits at that peer. */
+	/* A forwarded query never waits.  Its answer contains the records that
+	 * exist now. */
 	bool over = r->client == 0 || r->since == HAS_WAITED;
 	struct scans *t = h->scans;
 	struct wire_error err = {0};
@@ -478,7 +478,7 @@ scans_check_poll(struct host *h, struct request *r, bool over)
 			answer_error(h, r, WIRE_BUSY, "out of memory");
 		return;
 	}
-	/* Start the scan in a later turn, when fewer scans run. */
+	/* Queue the query, so that its scan starts once a slot is free. */
 	polls_remove(h->polls, r);
 	r->since = over ? HAS_WAITED : 0;
 	r->arrived_ns = h->now.mono_ns;

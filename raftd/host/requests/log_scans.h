@@ -9,7 +9,7 @@
  * time, in small pieces.
  *
  * At most SCANS_MAX scans run at the same time; other queries wait.  The host
- * records where the last scans ended, so that a reader that continues does not
+ * records where the last scans ended, so that a reader's next query does not
  * scan the same entries again.
  */
 #ifndef RAFTD_HOST_REQUESTS_LOG_SCANS_H
@@ -23,7 +23,7 @@
 #define SCANS_TURN_BYTES (4u << 20) /* bytes of entries scanned in one turn */
 /* bytes of entries scanned in one turn while new entries arrive */
 #define SCANS_BUSY_BYTES (256u << 10)
-/* after a new entry, assume for this time that more entries will arrive */
+/* the log counts as busy for this long after each new entry */
 #define SCANS_BUSY_NS UINT64_C(20000000)
 /* while new entries arrive, scans get 1/10 of the time */
 #define SCANS_BUSY_DIVISOR 10
@@ -35,7 +35,7 @@ void scans_free(struct scans *); /* accepts NULL */
 /*
  * scans_is_query() returns true if a request is a query that reads the log.
  * scans_begin() starts a query that is ready, and returns false if too many
- * scans run.
+ * scans are running.
  */
 bool scans_is_query(const struct host *, const struct request *);
 bool scans_begin(struct host *, struct request *);
@@ -47,8 +47,7 @@ void scans_check_poll(struct host *, struct request *, bool over);
 /* Continue all scans.  Return true if there is more to do immediately. */
 bool scans_turn(struct host *);
 /*
- * Return the time (mono_ns) by which the next turn must run, because of the
- * scans.
+ * Return the time (mono_ns) at which the scans need the next turn.
  */
 uint64_t scans_deadline(const struct host *);
 void scans_read_done(struct host *, struct job *);

@@ -120,8 +120,8 @@ polls_set_key(
 void
 polls_set_due(struct polls *p, struct request *r, uint64_t rev)
 {
-	/* A poll that is already due was not checked for the earlier change
-	 * yet: keep `since`. */
+	/* If the poll is already due, an earlier change is still unchecked, so
+	 * keep `since`. */
 	if (r->poll.is_due)
 		return;
 	if (r->since < rev)

@@ -7,9 +7,10 @@
  * There are at most HOST_POLLS_MAX polls, and each user has a limited share of
  * them, see fair_share.h.
  *
- * request.since is the revision up to which a poll was checked.  Polls that are
- * not due were also checked up to the revision of the last search for changes,
- * which is `rev` below.
+ * request.since is the revision up to which a poll was checked.  A poll is
+ * "due" if it needs another check.  A poll that is not due counts as checked up
+ * to the revision of the last search for changes, even if its `since` is lower.
+ * The functions below call that revision `rev`.
  */
 #ifndef RAFTD_HOST_REQUESTS_LONG_POLLS_H
 #define RAFTD_HOST_REQUESTS_LONG_POLLS_H
@@ -24,7 +25,8 @@ void polls_free(struct polls *); /* accepts NULL */
 /*
  * Add a poll.  The caller must have set `until_ns` and `client` of the request.
  * Return 0, -ENOMEM, or -EBUSY if the user already has its share.
- * polls_remove() removes the poll, and does nothing for other requests.
+ * polls_remove() removes the poll, and does nothing if the request is not a
+ * poll.
  */
 int polls_add(struct polls *, struct request *, uint64_t user);
 void polls_remove(struct polls *, struct request *);
@@ -36,8 +38,8 @@ void polls_remove(struct polls *, struct request *);
 void polls_set_due(struct polls *, struct request *, uint64_t rev);
 /*
  * Mark a poll as due again, because its check is not finished.  The poll was
- * only checked up to its own `since`.  It no longer waits for its key, so that
- * a later change does not raise `since`.
+ * only checked up to its own `since`.  The poll stops waiting for its key, so
+ * that a later change does not raise `since`.
  */
 void polls_recheck(struct polls *, struct request *);
 /*
@@ -51,7 +53,10 @@ bool polls_set_key(
  * Mark all polls that wait for this key as due.  For `rev` see polls_set_due().
  */
 void polls_key_changed(struct polls *, struct mp_span key, uint64_t rev);
-/* Return the next poll that is due, and mark it as not due.  NULL: no more. */
+/*
+ * Return the next poll that is due, and mark it as not due.  Return NULL if no
+ * poll is due.
+ */
 struct request *polls_next_due(struct polls *);
 
 /* Return a poll whose timeout has expired, or NULL. */

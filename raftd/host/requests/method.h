@@ -1,9 +1,9 @@
 /*
  * method.h - the table of all methods that a client may call.
  *
- * The methods of the state machine are defined with the state machine (struct
- * fsm_ops), the methods of the server in method.c.  Request dispatch, the
- * permission check, rpc.discover and the test of the manual all use this table.
+ * Each state machine defines its own methods (struct fsm_ops), and method.c
+ * defines those of the server.  Request dispatch, the permission check,
+ * rpc.discover and the test of the manual all use this table.
  *
  * To add a method to the server, add a row in method.c and the function that
  * the row names.
@@ -24,8 +24,8 @@ struct method {
 	struct fsm_method is;
 	enum request_kind kind;
 	bool always; /* the method is also allowed while the server stops */
-	/* Take over a request when it arrives.  NULL: the request waits in the
-	 * queue of its kind. */
+	/* Handle a request as soon as it arrives.  If this function is NULL,
+	 * the request is queued according to its kind. */
 	void (*begin)(struct host *, struct request *);
 	/* Append the result when the host answers the request. */
 	void (*put)(struct host *, struct mp_buf *);
@@ -47,7 +47,7 @@ const struct fsm_method *method_find(struct mp_span name);
  */
 enum fsm_right method_right(struct mp_span name);
 /*
- * Return the server's own part of a method, or NULL if the state machine
+ * Return the server's table row for a method, or NULL if the state machine
  * implements the method.
  */
 const struct method *method_own(const struct fsm_method *);

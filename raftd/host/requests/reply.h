@@ -2,7 +2,7 @@
  * reply.h - the data that the host sends to a client: the answer to a request,
  * or an event of a watch.
  *
- * reply_pack() encodes it for MessagePack-RPC, raftrpc(5).
+ * reply_pack() encodes a reply for MessagePack-RPC, raftrpc(5).
  *
  * All pointers are valid until host_env.client_send returns.  That function may
  * take a reference to value.blob.
@@ -33,8 +33,9 @@ struct host_reply {
 	bool errors_as_map;
 	uint64_t watch; /* EVENT: the ID that the watch request returned */
 	bool more;	/* EVENT: more events of this revision follow */
-	/* Where the time went.  NULL: neither the client nor the log needs it.
-	 * raftd/service.c adds the time until the reply is sent. */
+	/* Where the time went.  NULL if neither the client nor the slow-request
+	 * log needs the times.  raftd/service.c adds the time that it takes to
+	 * send the reply. */
 	const struct request_times *spent;
 };
 
@@ -42,8 +43,8 @@ struct host_reply {
 
 /*
  * Encode a frame of MessagePack-RPC as pieces.  The pieces refer to the reply
- * and to b.  The previous content of b is lost.  Return the number of pieces,
- * or 0 if out of memory.
+ * and to b.  The function overwrites b.  Return the number of pieces, or 0 if
+ * out of memory.
  */
 unsigned reply_pack(const struct host_reply *, struct mp_buf *b,
     struct piece piece[REPLY_PIECES_MAX]);

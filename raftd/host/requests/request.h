@@ -1,8 +1,8 @@
 /*
  * request.h - requests between arrival and answer.
  *
- * A request is always in exactly one queue of its group.  Its state names the
- * queue.  Allowed transitions:
+ * A request is always in exactly one queue of its group.  There is one queue
+ * for each state.  Allowed transitions:
  *
  *	WAITING   -> PENDING | FORWARDED | READING | READY | CHANGING | answered
  *	PENDING   -> WAITING (certainly not applied) | answered
@@ -24,8 +24,9 @@
  * WATCHING	waits for a change, up to a time limit
  * AWAITING	waits for a lock, up to a time limit
  *
- * The call is copied once, with free space before it for the header of a
- * record.  A command can therefore go into the log without another copy.
+ * The call (method and parameters) is copied once, into a buffer that leaves
+ * room in front for a record header.  A command can therefore go into the log
+ * without another copy.
  *
  * Requests come from a pool, which has room for HOST_REQUESTS_MAX requests and
  * HOST_POLLS_MAX long polls.  The ID of a request contains its slot in the pool
@@ -101,14 +102,14 @@ struct request {
 	enum request_kind kind;
 	/* row of the method in method.c; NULL: a method of the state machine */
 	const struct method *own;
-	uint64_t id; /* generation and slot; see the top */
+	uint64_t id; /* generation and slot in the pool */
 	/* the sender: a client, or a peer that has forwarded the request */
 	uint64_t client; /* ID of the client; 0: sent by a peer */
 	uint64_t msgid;	 /* ID of the request, chosen by the sender */
 	uint64_t peer, peer_nonce;
 	bool as_map;	/* return errors as maps */
 	bool is_notify; /* the sender expects no answer */
-	bool is_server; /* sent by a process of this server for itself */
+	bool is_server; /* internal request from a process of this server */
 	bool grows;	/* a command that may add to the store */
 	/* the call: method and params, at blob->data + offset */
 	struct blob *blob;
@@ -128,25 +129,26 @@ struct request {
 	/* READING: ID under which the core confirms the read */
 	uint64_t read_id;
 	bool leased; /* a read for which a lease is sufficient */
-	/* a read: the result includes everything committed at this time */
+	/* for reads: the result includes everything committed by this time */
 	uint64_t asked_ns;
 	/* STALE: max_stale_ms limits the age of the state */
 	bool is_bounded;
 	uint64_t max_stale_ms;
 	uint64_t sent_to; /* FORWARDED: server to which the request was sent */
 	/*
-	 * For request_times.h: when the server began to process the request (0:
-	 * not yet), how long the request waited for other writes before that,
-	 * and when the read index was known.
+	 * Times for request_times.h.  work_ns is when the server began to
+	 * process the request (0: not yet).  gathered_ns is how long the
+	 * request had waited for other writes by then.  confirmed_ns is when
+	 * the read index became known.
 	 */
 	uint64_t work_ns, gathered_ns, confirmed_ns;
 	/* ID of the server whose answer confirmed the read index */
 	uint64_t confirmed_by;
-	bool explains;	/* the answer should contain these times */
+	bool explains;	/* the answer should report the times */
 	uint64_t since; /* WATCHING: the poll was checked up to this revision */
-	/* WATCHING, AWAITING: time limit of the answer.  FORWARDED: only set if
-	 * another server leads now, or if the answer may have been lost;
-	 * otherwise 0. */
+	/* Deadline for the answer in the states WATCHING and AWAITING.  In
+	 * FORWARDED, there is a deadline only if the leader has changed or the
+	 * answer may have been lost; otherwise the field is 0. */
 	uint64_t until_ns;
 	struct poll poll; /* used by long_polls.c */
 };
@@ -172,8 +174,8 @@ struct request_pool {
 int request_pool_init(struct request_pool *, uint32_t requests_max);
 void request_pool_release(struct request_pool *);
 /*
- * Return an unused request in state REQUEST_FREE.  Return NULL if requests_max
- * are in use, or if out of memory.
+ * Return an unused request in state REQUEST_FREE.  Return NULL if the pool is
+ * exhausted, or if out of memory.
  */
 struct request *request_new(struct request_pool *);
 /* Release a request and its blob.  The request must not be in a queue. */

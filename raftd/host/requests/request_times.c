@@ -9,8 +9,9 @@
 #include "raftd/host/host_internal.h"
 
 /*
- * Return the time between two moments, or 0 if `to` is before `from`.  The time
- * of a turn can be earlier than that of events during the turn.
+ * Return the time between two moments, or 0 if `to` is before `from`.  The
+ * order can be reversed because some times are taken at the start of a turn,
+ * and others during the turn.
  */
 static uint64_t
 time_between(uint64_t from, uint64_t to)
@@ -67,8 +68,8 @@ explain_committed(struct host *h, uint64_t index)
 /* ---- the parts of one request ------------------------------------------ */
 
 /*
- * Add the parts after the proposal: the disk that completed the majority, the
- * network, and applying.
+ * Add the parts that follow the proposal: the sync that completed the majority,
+ * the network, and applying the entry.
  */
 static void
 add_majority(struct host *h, const struct request *r, struct request_times *s)
@@ -175,8 +176,9 @@ add_stores(
 	const struct stored_at *a;
 	uint64_t i = time_between(EXPLAIN_STORED_MAX, x->stored_count);
 
-	/* Only the first acknowledgement of a server counts.  Add no server if
-	 * the ring buffer may have lost first acknowledgements. */
+	/* Only the first acknowledgement of a server counts.  If the ring
+	 * buffer may have overwritten some of these acknowledgements, list no
+	 * servers at all. */
 	if (i > 0 && x->stored[i % EXPLAIN_STORED_MAX].at_ns > r->work_ns)
 		return;
 	for (; i < x->stored_count && s->stores < REQUEST_STORES_MAX; i++) {
@@ -352,7 +354,8 @@ explain_copy_counters(struct host *h)
 		return;
 	x->older = x->newer;
 	get_sums(h, &x->newer);
-	/* After a long pause, the saved counters are too old as well. */
+	/* After a long pause, even the newer copy was too old, so use the
+	 * current counters for both copies. */
 	if (age >= 2 * EXPLAIN_RECENT_NS)
 		x->older = x->newer;
 }

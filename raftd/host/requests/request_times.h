@@ -1,12 +1,12 @@
 /*
- * request_times.h - measure where the time of a request went, in the parts that
- * time_report.h defines.
+ * request_times.h - measure where the time of a request went.  time_report.h
+ * defines the parts into which the time is split.
  *
  * Each request contains its arrival time, the time when the server began to
  * work on it, and its state.  Other times are recorded for all requests
- * together: when each server had entries on disk, and which server completed
- * the majority.  A follower reports in its acknowledgement how long it took to
- * store the entries.
+ * together: when each server had entries on disk, and which server's
+ * acknowledgement completed the majority.  A follower reports in its
+ * acknowledgement how long it took to store the entries.
  *
  * All times come from the clock of the turn, from env.clock, or from jobs.
  */
@@ -33,8 +33,8 @@ struct stored_at {
 
 struct commit_at {
 	uint64_t index;
-	/* the disk that completed the majority; server 0: unknown, as on a
-	 * follower */
+	/* The acknowledgement that completed the majority.  by.server is 0 if
+	 * it is unknown, as it is on a follower. */
 	struct stored_at by;
 };
 
@@ -49,9 +49,10 @@ struct explain {
 	struct commit_at commit[EXPLAIN_COMMITS_MAX]; /* ring buffer */
 	/* commits that are not fully applied */
 	uint64_t commit_first, commit_end;
-	/* start of waiting for more writes; 0: not waiting */
+	/* when the leader began to wait for more writes; 0: not waiting */
 	uint64_t gather_ns;
-	uint64_t second_ns; /* start of the second for which `logged` counts */
+	/* start of the one-second interval that `logged` covers */
+	uint64_t second_ns;
 	unsigned logged;
 	/* slow requests that were not logged since the last logged one */
 	uint64_t left_out;
@@ -59,7 +60,8 @@ struct explain {
 	/* Times of the completed write that is being reported to the core,
 	 * or NULL. */
 	const struct message_times *times;
-	/* Times from the leader's answer that is being processed, or NULL. */
+	/* While an answer from the leader is being processed: the times in that
+	 * answer.  Otherwise NULL. */
 	const struct request_times *leader_times;
 };
 
@@ -97,7 +99,10 @@ bool explain_has(enum request_class, enum request_part);
  * mean times cover only recent requests.
  */
 void explain_copy_counters(struct host *);
-/* Put the mean times of recent requests, as one value of the status. */
+/*
+ * Append the mean times of recent requests as one MessagePack value, for the
+ * status.
+ */
 void explain_put_recent(struct host *, struct mp_buf *);
 
 #endif

@@ -3,12 +3,13 @@
  * server.
  *
  * The parts follow one another without gaps.  Their sum is the time since the
- * request arrived at the client's server.  The servers that had a write on disk
- * by then are listed separately, because they wrote it in parallel.
+ * request arrived at the client's server.  For a write, the report also lists
+ * the servers that have stored it so far.  Their times are listed separately,
+ * because the servers write in parallel.
  *
- * raftrpc(5) describes the form in which clients get these times.  A leader
- * uses the same form to report them to the follower that has forwarded the
- * request.
+ * raftrpc(5) describes the form in which clients get these times.  For a
+ * forwarded request, the leader reports the times to the follower in the same
+ * form.
  *
  * Pure: no clock, no host.
  */
@@ -23,17 +24,18 @@
 enum request_part {
 	/* time until the server began to process the request */
 	TIME_QUEUEING,
-	/* time until more writes joined the batch: gather.h */
+	/* time spent waiting for more writes to join the batch, see gather.h */
 	TIME_GATHERING,
-	TIME_WAITING,	 /* wait for the requested event: a lock, a change */
-	TIME_FORWARDING, /* time at a leader that reported no parts */
+	TIME_WAITING, /* wait for the requested event: a lock, a change */
+	/* time at the leader, if the leader sent no breakdown */
+	TIME_FORWARDING,
 	TIME_CONFIRMING, /* a read: the round that confirms the leader */
-	/* time until the leader's disk completed the majority */
+	/* wait for the leader's sync, if that sync completed the majority */
 	TIME_LEADER_SYNC,
 	TIME_NETWORK, /* time on the network to a server and back */
-	/* time until this follower's disk completed the majority */
+	/* wait for the follower whose sync completed the majority */
 	TIME_FOLLOWER_SYNC,
-	/* waiting for a majority that was not reached, or not measured */
+	/* wait for a majority, if none was reached or no details are known */
 	TIME_MAJORITY,
 	TIME_APPLYING,	/* time to apply the entry, and the entries before it */
 	TIME_ANSWERING, /* execute a read; send the answer */
@@ -75,7 +77,10 @@ uint64_t request_times_total_ns(const struct request_times *);
 
 /* Append the times as one MessagePack value. */
 void request_times_put(struct mp_buf *, const struct request_times *);
-/* Decode times and stores.  Return 0, or -EPROTO if the value is invalid. */
+/*
+ * Decode a value written by request_times_put().  Return 0, or -EPROTO if the
+ * value is invalid.
+ */
 int request_times_read(struct mp_span, struct request_times *);
 
 #endif

@@ -13,7 +13,7 @@
 #include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
 
-/* bytes queued to a watcher that lags */
+/* limit on the unread bytes of a watcher that is catching up */
 #define CATCH_UNREAD_MAX (256u << 10)
 #define CATCH_SCAN_MAX 20000 /* changes scanned in one turn */
 /* interval of the checks of slow clients */
@@ -27,13 +27,14 @@ struct watcher {
 	struct share_user *taker; /* user who owns the watcher */
 	uint64_t client, id;
 	uint64_t pos;  /* all changes up to here were sent, see watchers.h */
-	uint32_t part; /* number of sent events of the next revision */
+	uint32_t part; /* events of the next revision that were already sent */
 	uint64_t progress_ns, progress_at;
 	/* when the client began to read too slowly; 0: it is fast enough */
 	uint64_t slow_since;
 	struct blob *pending;
 	bool live, synced, prev;
-	/* 0, or the oldest possible start if the requested one is too old */
+	/* oldest possible start revision if the requested one is too old,
+	 * otherwise 0 */
 	uint64_t too_old;
 };
 RB_HEAD(watcher_tree, watcher);
@@ -355,10 +356,10 @@ cancel_watch(struct host *h, struct request *r)
 	answer_ok(h, r);
 }
 
-/* The common progress of some watches of a client. */
+/* The combined progress of a set of watches of one client. */
 struct progress {
-	uint64_t rev; /* all changes up to here were sent to all of them */
-	bool synced;  /* all of them are live */
+	uint64_t rev; /* every watch has all changes up to this revision */
+	bool synced;  /* every watch is live */
 };
 
 static void
@@ -431,7 +432,7 @@ watchers_request(struct host *h, struct request *r)
 	 * get the ID of the watch. */
 	if (r->client == 0 || r->is_notify) {
 		answer_error(h, r, WIRE_USAGE,
-		    "methods of watches must be called as requests, not as "
+		    "watch methods must be called as requests, not as "
 		    "notifications");
 		return;
 	}
@@ -499,9 +500,9 @@ fall_behind(struct watchers *ws, struct watcher *w, uint64_t pos)
 }
 
 /*
- * Make this event the pending one of a watcher whose key or prefix matches.  If
- * another event was pending, send that event now, because it is not the last
- * one of its revision.
+ * Store this event as the pending event of a matching watcher.  If the watcher
+ * already has a pending event, send the older event now, because it cannot be
+ * the last of its revision.
  */
 static void
 add_event(void *ctx, struct interested *interested)
@@ -637,8 +638,8 @@ send_old_event(struct host *h, struct watcher *w, size_t i, bool more)
 
 /*
  * Send complete revisions until no revision is left, or until enough bytes are
- * queued.  If a revision is too large, its rest is sent after the client has
- * read the first part.
+ * queued.  If a revision is too large, the remainder is sent after the client
+ * has read the first part.
  */
 static void
 catch_up(struct host *h, struct watcher *w, uint32_t *scan)
@@ -650,8 +651,8 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 	bool holds;
 
 	while (h->ops->event(h->fsm, i, &e)) {
-		/* Send an event only when it is known whether it is the last
-		 * one of its revision. */
+		/* Hold back each event until the scan shows whether it is the
+		 * last of its revision. */
 		rev = e.rev;
 		holds = false;
 		do {
@@ -680,7 +681,7 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 			return;
 	}
 	if (h->ops->rev(h->fsm) < w->pos)
-		return; /* another server has already sent later changes */
+		return; /* the watch starts after this server's revision */
 	w->pos = h->ops->rev(h->fsm);
 	TAILQ_REMOVE(&h->watchers->behind, w, wait);
 	w->live = true;

@@ -1,24 +1,25 @@
 /*
- * watchers.h - send changes to the clients that watch them, as they are applied
- * here.
+ * watchers.h - send each change to the clients that watch its key, as soon as
+ * this server applies the change.
  *
- * A watcher is live or behind.  For each new change, one search by key and
- * prefix length finds all live watchers that match.  The event is encoded once,
- * or twice if some watchers want the previous value, and all connections share
- * it.  A watcher is behind at its start, and after its client has not read for
- * a while.  It then gets the changes from the history, as fast as the client
- * reads.
+ * A watcher is in one of two states: "live" or "behind".  For each new change,
+ * one search by key and prefix length finds all live watchers that match.  The
+ * event is encoded once, or twice if some watchers want the previous value, and
+ * all connections share the encoded bytes.  A watcher is behind when it is new,
+ * or when its client has not read for a while.  Such a watcher gets the changes
+ * from the history, as fast as the client reads them.
  *
  * Invariants: Each watcher gets every matching change after its start revision,
  * exactly once and in order, revision by revision.  A live watcher has received
- * all changes up to revision max(pos, watchers.rev).  At most WATCH_UNREAD_MAX
- * bytes and one revision are queued for the watchers of a connection.  A
- * revision that is too large for that is sent in parts.
+ * all changes up to revision max(pos, watchers.rev).  The events queued on one
+ * connection are limited to WATCH_UNREAD_MAX bytes plus one revision.  A
+ * revision that is too large to queue at once is sent in parts.
  *
  * A watcher is dropped if its events stay unread for WATCH_SLOW_NS, or if the
  * history no longer has its next change.  All watchers are dropped when this
- * server has lost its leader or stops.  Each client first gets the revision up
- * to which it has all changes, and can continue from there on any server.
+ * server has lost its leader or stops.  A dropped watcher's last event contains
+ * a revision.  Unless the history lacks the next change, the client has all
+ * changes up to that revision, and can resume from it on any server.
  *
  * Memory: at most WATCHERS_MAX watchers and their keys.
  *
@@ -40,16 +41,16 @@
  */
 #define WATCH_UNREAD_TOTAL_MAX (256u << 20)
 /*
- * Number of unread bytes of all connections above which no more events are
- * queued.  At 1 GiB (SERVICE_OUTPUT_TOTAL_MAX) connections would be closed,
- * even if their clients read.
+ * No more events are queued while all connections together have more unread
+ * bytes than this.  At 1 GiB (SERVICE_OUTPUT_TOTAL_MAX), the server would close
+ * even connections whose clients are reading.
  */
 #define WATCH_UNREAD_STOP (768u << 20)
 #define WATCH_SLOW_NS (10 * UINT64_C(1000000000))
 /*
- * Send changes before the end of a turn if their weight exceeds this limit.
- * The history always keeps changes of twice this weight, so that live watchers
- * miss no change.
+ * If the weight of the unsent changes (fsm_ops.weight) exceeds this limit, send
+ * them without waiting for the end of the turn.  The history always keeps
+ * changes of twice this weight, so that live watchers miss no change.
  */
 #define WATCH_PASS_WEIGHT (FSM_HISTORY_WEIGHT / 2)
 
@@ -69,7 +70,10 @@ void watchers_client_gone(struct host *, uint64_t client);
  * sent before the next entry is applied.
  */
 bool watchers_pass_is_due(const struct host *);
-/* Send the changes since the last pass to the live watchers. */
+/*
+ * Send the live watchers all changes made since the last call.  Each call is
+ * one "pass".
+ */
 void watchers_send_changes(struct host *);
 /*
  * Serve all watchers once per turn.  Return the time (mono_ns) by which this
