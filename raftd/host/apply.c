@@ -12,7 +12,7 @@
 
 /*
  * Maximum number of records and changes that all queries together read in one
- * turn.  Reading so many takes a few ms.  Long polls have a separate limit of
+ * turn.  Reading this many takes a few ms.  Long polls have a separate limit of
  * the same size.
  */
 #define TURN_READS_MAX (1u << 15)
@@ -40,10 +40,10 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 }
 
 /*
- * Save the digest of the state in h->mark.  Its position there depends only on
- * the index.  Servers that have applied different numbers of entries therefore
- * have digests for some common indexes, which can be compared.  The smaller the
- * lag between two servers, the newer are their common digests.
+ * Save the digest of the state in h->mark.  The slot depends only on the
+ * applied index.  Two servers therefore have digests for some of the same
+ * indexes, even if one lags behind the other.  The smaller the lag, the more
+ * recent the digests that can be compared.
  */
 static void
 save_digest(struct host *h)
@@ -177,9 +177,9 @@ apply_committed(struct host *h)
 /* ---- reads ------------------------------------------------------------- */
 
 /*
- * Return true if the result of a read is not older than the request.  If the
- * lease has expired in the meantime, return false, and move the request to
- * WAITING, so that the read is confirmed without a lease.
+ * Return true if the result of a read is still valid.  If the lease has expired
+ * in the meantime, return false, and move the request to WAITING, so that the
+ * read is confirmed without a lease.
  */
 static bool
 confirm_read(struct host *h, struct request *r)
@@ -202,7 +202,8 @@ serve_read(struct host *h, struct request *r)
 	struct mp_buf *reply = answer_begin(h);
 	enum wire_status status = WIRE_OK;
 
-	/* A scan uses the state at its start, even if the scan takes long. */
+	/* A scan sees the state as it was when the scan began, however long it
+	 * runs. */
 	if (r->own == NULL && scans_is_query(h, r)) {
 		if (confirm_read(h, r))
 			(void)scans_begin(h, r);
@@ -263,7 +264,7 @@ apply_reads(struct host *h)
 /* ---- long polls -------------------------------------------------------- */
 
 /*
- * Let a long poll wait for its key or prefix.  Return false if out of memory.
+ * Make a long poll wait for its key or prefix.  Return false if out of memory.
  * The parameters are valid, because the poll was checked before.
  */
 static bool
@@ -355,8 +356,9 @@ end_polls(struct host *h, enum wire_status status, const char *why)
 }
 
 /*
- * Check the long polls.  Without a leader, this server gets no new entries.  It
- * then ends the long polls, so that clients can ask another server.
+ * Check the long polls.  Without a leader, this server gets no new entries.  In
+ * that case the function ends the long polls, so that clients can ask another
+ * server.
  */
 bool
 apply_polls(struct host *h, bool late)

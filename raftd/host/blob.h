@@ -5,9 +5,9 @@
  * share its bytes.
  *
  * Only the event thread adds and drops references.  It holds references to the
- * bytes of a job until the storage thread has completed the job.  Bytes below
- * len do not change while another reference exists, but the code that fills the
- * blob may still append bytes after them.
+ * bytes of a job until the storage thread has completed the job.  While a blob
+ * is shared, its first `len` bytes do not change, but the code that fills the
+ * blob may still append to it.
  */
 #ifndef RAFTD_HOST_BLOB_H
 #define RAFTD_HOST_BLOB_H
@@ -26,9 +26,8 @@ struct blob *blob_new(size_t cap);
 struct blob *blob_ref(struct blob *);
 void blob_unref(struct blob *); /* accepts NULL */
 /*
- * Enlarge an unused blob, which has one reference and len 0, to `cap` bytes.
- * Return its new address, or NULL if out of memory.  The old blob is then still
- * valid.
+ * Enlarge an unused blob (one reference, len 0) to `cap` bytes.  Return its new
+ * address.  If out of memory, return NULL and leave the old blob valid.
  */
 struct blob *blob_widen(struct blob *, size_t cap);
 

@@ -2,10 +2,10 @@
  * boot.c - open a data directory: identity, bootstrap, replay.
  *
  * In a new directory, the server writes the first log entry before the
- * identity.  This entry is the configuration that the command line names.  A
- * directory with an identity is therefore complete, and a directory without an
- * identity is initialized again.  The entry is the same on every server, byte
- * for byte, and counts as committed: no other entry can ever have index 1.
+ * identity.  This entry contains the configuration given on the command line.
+ * A directory with an identity is therefore complete, and a directory without
+ * an identity is initialized again.  The entry is the same on every server,
+ * byte for byte, and counts as committed: no other entry can ever have index 1.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -28,7 +28,7 @@ struct replay {
 	uint64_t entries;
 	struct config_at start_config;
 	bool has_start;
-	/* length of the promise that was given before the restart */
+	/* duration of the last run's promise, see get_promise_ns() */
 	uint64_t promise_ns;
 	/* configuration from the snapshot; index 0: there is no snapshot */
 	struct config_at snapshot;
@@ -109,8 +109,8 @@ replay_entry(struct replay *rp, struct host *h, const struct record *r)
 	h->log_last = r->index;
 	h->log_last_term = r->term;
 	replicated_set_stamp(h, r->stamp);
-	/* This entry replaces all known configurations from its index on.  The
-	 * configuration of the snapshot can be one of them. */
+	/* This entry replaces all known configurations at its index or higher.
+	 * The configuration of the snapshot can be one of them. */
 	while (h->config_count > 0 &&
 	       h->config[h->config_count - 1].index >= r->index)
 		h->config_count--;
@@ -138,7 +138,8 @@ replay_peer(struct host *h, const struct record *r)
 		return -EBADMSG;
 	id = get_le64(r->payload);
 	if (id == h->identity.id) {
-		/* Older versions stored this flag here, not in the identity. */
+		/* Older releases stored `forgetful` in this record, not in the
+		 * identity. */
 		if (h->identity.format < IDENTITY_FORMAT_STARTED)
 			h->identity.forgetful = get_le64(r->payload + 8) != 0;
 		return 0;
@@ -152,7 +153,7 @@ replay_peer(struct host *h, const struct record *r)
 	}
 	p->known = (struct host_peer_record){.boot = get_le64(r->payload + 8)};
 	memcpy(p->known.uuid, r->payload + 16, IDENTITY_ID_LEN);
-	/* Older logs have shorter records. */
+	/* Older releases wrote shorter records. */
 	if (r->len >= PEER_RECORD_LEN - 8) {
 		p->known.nonce = get_le64(r->payload + 32);
 		p->known.term = get_le64(r->payload + 40);
@@ -164,7 +165,7 @@ replay_peer(struct host *h, const struct record *r)
 }
 
 /*
- * Save the configuration that was in force where the log begins.  This
+ * Save the configuration that was in force at the start of the log.  This
  * configuration is used if neither the snapshot nor the log has one.
  */
 static int
@@ -191,7 +192,7 @@ replay_cb(const struct record *r, void *ctx)
 
 	if (r->group != h->group_id)
 		return errtext(rp->et, -EBADMSG,
-		    "the log has a record of another group, %u", r->group);
+		    "the log has a record of a different group (%u)", r->group);
 	if (record_is_entry(r->kind))
 		return replay_entry(rp, h, r);
 	if (r->kind == RECORD_PEER)
@@ -345,8 +346,8 @@ write_first_entry(
 }
 
 /*
- * Write the first record of a server that joins a cluster and has no entries
- * yet.  If a later start finds no record at all, the log was lost.
+ * Write the first log record of a joining server, which has no entries yet.  If
+ * a later start finds no record at all, the log was lost.
  */
 static int
 write_empty_state(struct host *h, struct replay *rp)
@@ -399,10 +400,10 @@ init_directory(struct host *h, struct replay *rp, struct errtext *et)
 /* ---- entries that the cluster does not have ----------------------------- */
 
 /*
- * Begin with an empty log.  Entries of the old log may have the same index and
- * term as different entries on the other servers.  The servers would not notice
- * the difference.  The files are kept in quarantine/, because they may be the
- * only copy of some writes.
+ * Move the old log away and begin with an empty one.  An entry in the old log
+ * may differ from an entry on another server that has the same index and term.
+ * Raft would not detect this conflict.  The files are kept in quarantine/,
+ * because they may be the only copy of some writes.
  */
 static int
 move_own_log(struct host *h, struct errtext *et)
@@ -411,7 +412,8 @@ move_own_log(struct host *h, struct errtext *et)
 	char name[64];
 	int error;
 
-	/* The boot counter repeats if the same copy is restored twice. */
+	/* Include the nonce, because the boot counter repeats if the same
+	 * backup is restored twice. */
 	(void)snprintf(name, sizeof(name), "old-copy-%llu-%08x",
 	    (unsigned long long)id->boot,
 	    (unsigned)(id->nonce[id->boot % IDENTITY_NONCES_MAX] >> 32));
@@ -573,9 +575,10 @@ start_core(struct host *h, const struct replay *rp, struct errtext *et)
 }
 
 /*
- * After each message of the leader, this server promises to vote for no other
- * server for some time.  Return this time, or 0 if leases are not in use.  It
- * is saved, because the election timeout may be shorter after the next start.
+ * After each message from the leader, this server promises not to vote for
+ * another server for a while.  Return the duration of this promise, or 0 if
+ * leases are not in use.  The identity stores the duration, because the
+ * election timeout may be shorter after a restart.
  */
 static uint64_t
 get_promise_ns(const struct host *h)
@@ -584,8 +587,8 @@ get_promise_ns(const struct host *h)
 }
 
 /*
- * Update the length of the promise in the identity.  Return the length that was
- * saved before.
+ * Update the duration of the promise in the identity.  Return the previously
+ * saved duration.
  */
 static uint64_t
 update_promise(struct host *h)
@@ -618,7 +621,8 @@ check_identity(struct host *h, bool fresh, struct errtext *et)
 		    "%llu",
 		    (unsigned long long)h->identity.id,
 		    (unsigned long long)h->opt.id);
-	/* No member could add this server, so it would never serve requests. */
+	/* Without --join, no member could add this server, so it would never
+	 * serve requests. */
 	if (!fresh && h->opt.group == HOST_GROUP_DEFAULT &&
 	    h->opt.join_count == 0 && hello_is_unbound(h->identity.cluster))
 		return errtext(et, -EINVAL,

@@ -2,13 +2,14 @@
  * commit_notice.h - decide when the leader sends the commit index in a separate
  * message.
  *
- * Each append also contains the commit index.  If the last commit was soon
- * followed by new entries, the leader therefore waits for the next entries, but
- * at most NOTICE_NS.  After a longer pause between entries, it sends a separate
- * message immediately.
+ * Each append also contains the commit index.  If new entries arrived soon
+ * after the previous commit, the leader therefore waits up to NOTICE_NS for the
+ * next append.  If they took longer, the leader sends a separate message
+ * immediately.
  *
- * A separate message wakes each follower one more time.  This takes processor
- * time from the next request, which matters most for a single client.
+ * A separate message wakes each follower one more time.  These wake-ups take
+ * CPU time from the next request.  The effect is largest when there is only one
+ * client.
  *
  * Pure: no clock, no host.
  */

@@ -38,8 +38,8 @@ hold_message(struct host *h, uint64_t seq, uint64_t peer)
 }
 
 /*
- * Count a heartbeat to a peer.  Its answer measures the round-trip time, unless
- * a measurement is in progress.
+ * Count a heartbeat to a peer.  Use it to measure the round-trip time, unless a
+ * measurement is already in progress.
  */
 static void
 count_heartbeat(struct host *h, uint64_t to)
@@ -55,7 +55,10 @@ count_heartbeat(struct host *h, uint64_t to)
 	}
 }
 
-/* Handle the answer to a heartbeat, which may end a measurement. */
+/*
+ * Handle the answer to a heartbeat, which may complete a round-trip
+ * measurement.
+ */
 static void
 measure_rtt(struct host *h, uint64_t from)
 {
@@ -196,7 +199,10 @@ log_vote(const struct host *h, const struct raft_hard *now)
 	    (unsigned long long)now->vote);
 }
 
-/* Log that entries of another leader replace the entries from `first` on. */
+/*
+ * Log that a new leader's entries replace the entries at index `first` and
+ * higher.
+ */
 static void
 log_replaced(const struct host *h, uint64_t first, const struct raft_msg *m)
 {
@@ -309,9 +315,10 @@ step_core(struct host *h, const struct raft_event *ev)
 	raft_step(h->raft, ev, o);
 	h->dirty = true;
 	if (o->hard_changed) {
-		/* Write the record before changing h->hard.  Writing may submit
-		 * a full job, which must not report the hard state of the next
-		 * job as durable. */
+		/* Write the record before changing h->hard.  Adding the record
+		 * may first submit the current job, if that job is full.  That
+		 * job does not contain the new hard state, so it must not
+		 * report this state as durable. */
 		records_put_number(h, RECORD_STATE, o->hard.term, o->hard.vote);
 		log_vote(h, &o->hard);
 		h->hard = o->hard;
@@ -331,7 +338,10 @@ core_handle_event(struct host *h, const struct raft_event *ev)
 	handle_output(h);
 }
 
-/* Write the records of an append to the log, beginning with index `first`. */
+/*
+ * Write the records of an append message to the log, beginning with index
+ * `first`.
+ */
 static void
 append_records(struct host *h, uint64_t first, struct blob *b, const uint8_t *p,
     const struct raft_msg *m)
@@ -391,7 +401,7 @@ ends_with_noop(const uint8_t *p, uint64_t bytes)
 /*
  * Turn an append into a heartbeat if there is no room for its entries.  Some
  * space is reserved for the first entry of a new leader, because nothing can be
- * committed without it.
+ * committed without that entry.
  */
 static void
 drop_entries_without_space(
@@ -490,7 +500,8 @@ core_refresh_status(struct host *h)
 /* ---- proposals --------------------------------------------------------- */
 
 /*
- * Write a proposed command to the log.  The log uses the memory of the request.
+ * Write a proposed command to the log.  The record is built in the request's
+ * buffer, without a copy.
  */
 static void
 append_command(struct host *h, struct request *r, uint64_t index)
@@ -626,9 +637,9 @@ core_start_reads(struct host *h)
 	uint64_t id = h->read_id + 1;
 	bool any = false;
 
-	/* All reads of this turn share one ID.  Change their state before the
-	 * step, because a server that is the only voter gets the result in the
-	 * output of this step. */
+	/* All reads of this turn share one ID.  Change their state before
+	 * stepping the core: if this server is the only voter, the same step
+	 * already confirms the reads. */
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind != REQUEST_QUERY)
 			continue;

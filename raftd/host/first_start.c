@@ -1,12 +1,12 @@
 /*
  * first_start.c - check if a directory without an identity is new.
  *
- * A first start writes the first batch of the log, and then the identity.
- * After a crash between these two writes, no other server knows this server,
- * and the next start may name other members.  The next start therefore empties
- * the log and begins again.  Any other file in the directory belongs to a
- * server that has run.  In this case the start is refused, and nothing is
- * changed.
+ * A first start writes the first batch of the log, and then the identity.  If
+ * the server crashes between these two writes, no other server knows about it
+ * yet, and the operator may restart it with a different member list.  The next
+ * start therefore empties the log and begins again.  If the directory has a
+ * snapshot, or log records beyond that first batch, a server has already run in
+ * it.  In this case the start is refused, and nothing is changed.
  */
 #include <errno.h>
 #include <string.h>

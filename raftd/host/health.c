@@ -51,8 +51,8 @@ host_health(const struct host *h, struct host_health *out)
 		? "the server is the leader, but cannot reach a majority"
 		: "the leader cannot be reached");
 	add_problem(out, strcmp(disk, "full") == 0, "the disk is full");
-	/* Without this check, a leader that has free space itself would seem
-	 * healthy while it refuses every write. */
+	/* Without this check, a leader would seem healthy as long as its own
+	 * disk has space, although it refuses every write. */
 	add_problem(out,
 	    leads && !h->pressure.is_short &&
 		pressure_write_gate(h) != GATE_OPEN,

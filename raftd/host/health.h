@@ -1,6 +1,6 @@
 /*
- * health.h - whether a server can serve requests, and its current problems: for
- * its status, its metrics, and the pages of --http.
+ * health.h - whether a server can serve requests, and which problems it has.
+ * The status, the metrics and the --http pages report this information.
  */
 #ifndef RAFTD_HOST_HEALTH_H
 #define RAFTD_HOST_HEALTH_H
@@ -18,7 +18,7 @@ struct host_health {
 	uint64_t leader; /* ID of the leader; 0: unknown */
 	const char *problem[HEALTH_PROBLEMS_MAX]; /* current problems */
 	unsigned problems;
-	const char *warning; /* an approaching problem, or NULL */
+	const char *warning; /* a problem that will occur soon, or NULL */
 };
 void host_health(const struct host *, struct host_health *);
 

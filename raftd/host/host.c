@@ -45,7 +45,8 @@ inbox_add(struct host *h)
 }
 
 /*
- * Queue an event about a peer for the core, after the peer's earlier messages.
+ * Queue a link event for the core, after the messages already received from
+ * that peer.
  */
 static void
 queue_event(struct host *h, enum raft_event_type type, uint64_t peer)
@@ -111,8 +112,8 @@ host_peer_gone(struct host *h, uint64_t peer, struct host_time now)
 
 /*
  * Save why the link failed.  A peer refuses this server with HELLO_REMOVED only
- * if the committed configuration no longer contains this server.  The members
- * then need no messages from this server, so it can stop.
+ * if the committed configuration no longer contains this server.  In that case
+ * the members no longer need this server, so it can stop.
  */
 void
 host_link_failed(struct host *h, uint64_t peer, const char *cause)
@@ -122,8 +123,8 @@ host_link_failed(struct host *h, uint64_t peer, const char *cause)
 	if (p == NULL)
 		return;
 	(void)snprintf(p->link_error, sizeof(p->link_error), "%s", cause);
-	/* Without the prefix "refused: ", the text means that this server
-	 * refuses the peer. */
+	/* The prefix "refused: " means that the peer refused this server.
+	 * Without the prefix, this server refused the peer. */
 	if (strcmp(cause, "refused: " HELLO_REMOVED) == 0)
 		members_set_removed(h, peer);
 }
@@ -220,9 +221,9 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	}
 	/*
 	 * Copy the message into a blob.  The log, the cache and the state
-	 * machine use the entries of an append directly from this blob.  The
-	 * whole blob stays in memory as long as these entries, so other
-	 * messages go to another blob.
+	 * machine use the entries of an append directly from this blob.  These
+	 * entries keep the whole blob in memory, so other messages use a
+	 * separate blob.
 	 */
 	len = f->call.len;
 	b = arena_reserve(
@@ -343,8 +344,8 @@ release_pieces(struct job *j)
 }
 
 /*
- * Pass on the entries that were read for a client, either to serve_log.c or to
- * the query that searches them.
+ * Pass the entries that were read for a client either to serve_log.c or to the
+ * query that searches them.
  */
 static void
 handle_client_read(struct host *h, struct job *j)
@@ -538,8 +539,9 @@ send_tick(struct host *h)
 }
 
 /*
- * Return true if the commit index must be written alone.  An idle server has no
- * other write that could contain it, so a reader of the log would not know it.
+ * Return true if the commit index must be written on its own.  An idle server
+ * has no other write that could carry the index, so tools that read the log
+ * would see a stale commit index.
  */
 static bool
 is_commit_due(struct host *h)
@@ -572,7 +574,7 @@ host_turn(struct host *h, struct host_time now)
 	h->now = now;
 	h->done_ns = now.mono_ns;
 	h->input_ns = 0;
-	/* After a pause of the process, messages in the inbox can be older than
+	/* If the process was paused, the inbox may hold messages from before
 	 * the pause.  They do not prove that other servers still follow this
 	 * leader.  Step the core first, so that a leader without recent
 	 * messages steps down. */
@@ -595,9 +597,9 @@ host_turn(struct host *h, struct host_time now)
 	tick_turn(h);
 	level_turn(h);
 	store_limit_update(h);
-	/* Submit the write before sending messages, so that the disk starts
-	 * earlier.  The write contains the commit index, so that a replay does
-	 * not depend on other servers. */
+	/* Submit the write before sending messages, so that the disk can work
+	 * in parallel.  The write contains the commit index, so that a replay
+	 * does not depend on other servers. */
 	if (h->next_write != NULL || is_commit_due(h))
 		records_put_commit(h);
 	if (h->next_write != NULL && host_can_submit(h))
@@ -728,8 +730,8 @@ free_jobs(struct job_queue *q)
 }
 
 /*
- * Free the host.  The caller must first return the jobs that storage still has,
- * with host_stored().
+ * Free the host.  The caller must first call host_stored() for each job that
+ * storage still has.
  */
 void
 host_close(struct host *h)

@@ -1,23 +1,24 @@
 /*
- * host.h - one member of one Raft group, without sockets, clock or threads: the
- * core, the state machine, the log, the requests of clients and the messages of
- * peers.
+ * host.h - one member of one Raft group.  The host combines the Raft core, the
+ * state machine, the log, client requests and peer messages.  It has no
+ * sockets, clock or threads of its own.
  *
  * The host is deterministic.  The caller passes the time with each call.  The
  * host uses the disk through struct disk and storage jobs, and the network
- * through struct host_env.  raftd provides the real functions (raftd/server.c),
- * and the simulator provides its own.  A server with several groups runs one
- * process for each group, and each process has one host (raftd/start_groups.h).
+ * through struct host_env.  raftd/server.c implements these interfaces for a
+ * real server, and the simulator has its own implementation.  A server with
+ * several groups runs one process for each group, and each process has one host
+ * (raftd/start_groups.h).
  *
- * In each turn, the process first passes all input to the host, which only
- * queues it (host_client_request, host_peer_message, host_stored ...).  Then
- * the process calls host_turn() once.  This function steps the core, submits
- * one batch to storage, sends messages, applies committed entries and answers
- * requests.
+ * A turn is one iteration of the event loop.  The process first passes all
+ * input to the host (host_client_request, host_peer_message, host_stored ...).
+ * The host only queues this input.  Then the process calls host_turn() once.
+ * This function steps the core, submits one batch to storage, sends messages,
+ * applies committed entries and answers requests.
  *
  * Threads: only the event thread uses the host.
  *
- * Limits: HOST_* below, and those in struct host_options.
+ * Limits: see the HOST_* constants below and struct host_options.
  */
 #ifndef RAFTD_HOST_HOST_H
 #define RAFTD_HOST_HOST_H
@@ -80,7 +81,7 @@ enum follower_reads {
 	FOLLOWER_READS_REFUSE,	/* refuse, and name the leader */
 };
 
-/* Settings of raftd.conf(5) are 64 bits wide, because conf.c needs that. */
+/* conf.c requires 64-bit fields for the numeric settings of raftd.conf(5). */
 struct host_options {
 	uint64_t id;
 	uint32_t group; /* group to serve; 0: HOST_GROUP_DEFAULT */
@@ -96,7 +97,7 @@ struct host_options {
 	uint64_t heartbeat_ns, election_ns;
 	uint64_t request_timeout_ns; /* longest wait of a request */
 	uint64_t key_len_max, value_len_max;
-	/* longest value that appends create; 0: value_len_max */
+	/* maximum length to which appends can grow a value; 0: value_len_max */
 	uint64_t append_len_max;
 	uint64_t history_ns, history_bytes; /* old revisions to keep */
 	uint64_t cache_bytes_max;	    /* recent entries in memory */
@@ -110,35 +111,37 @@ struct host_options {
 	/* Disconnect a client that leaves more than this many bytes unread; 0:
 	 * no limit. */
 	uint64_t client_output_max;
-	/* Limit on the state in memory, in bytes, and the default that applies
-	 * if the limit is 0.  Both 0: no limit.  See store_limit.c. */
+	/* store_max limits the size of the state in memory, in bytes.  If it is
+	 * 0, store_default applies.  If both are 0, there is no limit.  See
+	 * store_limit.c. */
 	uint64_t store_max, store_default;
-	/* size of the archive, see archive.h, or 0 */
+	/* size limit of the archive (archive.h); 0: no archive */
 	uint64_t archive_bytes;
 	/* The next fields, up to bootstrap_count, are only used if the
-	 * directory is empty.  Later, the addresses in `bootstrap` only help to
-	 * find members. */
+	 * directory is empty.  On later starts, the addresses in `bootstrap`
+	 * are only used to find members. */
 	bool streams;	     /* stream group, see raftd/fsm/stream.h */
 	const char *cluster; /* name, part of the cluster ID; may be NULL */
 	struct host_member bootstrap[HOST_MEMBERS_MAX];
 	unsigned bootstrap_count;
-	/* Second addresses of members.  `from` is the address in the
-	 * configuration. */
+	/* Alternative addresses to try for members.  `from` is the configured
+	 * address. */
 	struct host_move moved[HOST_MEMBERS_MAX];
 	unsigned moved_count;
-	/* Instead of `bootstrap`: members of the cluster that will add this
-	 * server. */
+	/* Alternative to `bootstrap`: addresses of the members of the cluster
+	 * that this server will join. */
 	char join[HOST_MEMBERS_MAX][HOST_ADDR_MAX];
 	unsigned join_count;
-	uint64_t level_max; /* highest accepted feature level; 0: the first */
-	uint64_t priority;  /* priority if the configuration sets none */
+	/* highest feature level that this server allows; 0: FSM_LEVEL_FIRST */
+	uint64_t level_max;
+	uint64_t priority; /* priority if the configuration sets none */
 	/* number of in-sync voters that writes require; 0: off */
 	uint64_t min_insync;
 	/* Largest drift between clocks, in millionths; 0: no lease reads. */
 	uint64_t lease_drift_ppm;
 	uint64_t follower_reads; /* enum follower_reads */
-	/* Largest lag of an in-sync follower.  0: 1024 entries, and no limit in
-	 * bytes and time. */
+	/* Largest lag of an in-sync follower.  For in_sync_entries, 0 means
+	 * 1024.  For the other two fields, 0 means no limit. */
 	uint64_t in_sync_entries, in_sync_bytes, in_sync_ns;
 	uint64_t slow_ns; /* log requests that take longer than this; 0: off */
 	bool early_vote;  /* --unsafe-early-vote */
@@ -153,8 +156,8 @@ enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
  */
 struct host_env {
 	void *ctx;
-	/* Take over a job and run it.  host_stored() returns the job to the
-	 * host. */
+	/* Take ownership of a job and run it.  host_stored() returns the job to
+	 * the host. */
 	void (*job_submit)(void *ctx, struct job *);
 	/* Queue a message (whole frames) for a peer.  Drop it if there is no
 	 * link. */
@@ -164,10 +167,11 @@ struct host_env {
 	 * passed to the kernel.  SIZE_MAX: there is no link. */
 	size_t (*peer_backlog)(void *ctx, uint64_t peer);
 	/*
-	 * Link with these servers and drop all other links, in both directions.
-	 * Called after the start, and when the members have changed.  The list
-	 * can also contain a server that is being added, and servers that
-	 * connected before this server knew them as members.
+	 * Connect to these servers, and close all incoming and outgoing links
+	 * with other servers.  Called after the start, and when the members
+	 * have changed.  The list can also contain a server that is being
+	 * added, and servers that connected before this server knew them as
+	 * members.
 	 */
 	void (*peers_changed)(
 	    void *ctx, const struct host_member *, unsigned count);
@@ -182,22 +186,22 @@ struct host_env {
 	 * a share of the common limits.  NULL: each client is a separate
 	 * user. */
 	uint64_t (*client_user)(void *ctx, uint64_t client);
-	/* Return the current value of mono_ns, not that of the start of the
-	 * turn. */
+	/* Read the monotonic clock now, instead of using the time at which the
+	 * turn started. */
 	uint64_t (*clock)(void *ctx);
-	/* Log one event, such as "event=leader term=7".  The fields ts and
-	 * level are not included. */
+	/* Log one event, such as "event=leader term=7".  `fields` does not
+	 * include the timestamp or the log level. */
 	void (*log)(void *ctx, enum host_log_level, const char *fields);
 	/*
-	 * Begin to write a snapshot with this header.  host_snapshot_read()
-	 * returns the content of the snapshot from now on.  The header is valid
-	 * until host_snapshot_done() reports the result.  Return 0 or -errno.
-	 * NULL: no snapshots are taken.
+	 * Begin to write a snapshot with this header.  The process can then get
+	 * the content from host_snapshot_read().  The header is valid until
+	 * host_snapshot_done() reports the result.  Return 0 or -errno.  NULL:
+	 * no snapshots are taken.
 	 */
 	int (*snapshot_start)(void *ctx, const struct snap_meta *);
 	/* Check these old entries soon, because some of them cannot be read.
-	 * host_scrubbed() reports the result.  NULL: entries are only checked
-	 * at regular intervals. */
+	 * host_scrubbed() reports the result.  If this function is NULL, only
+	 * the periodic scrub checks entries. */
 	void (*check_entries)(void *ctx, uint64_t from, uint64_t to);
 	/* Stop with this exit status after a fatal error, for example if the
 	 * log can no longer be trusted. */
@@ -209,10 +213,11 @@ struct host;
 /*
  * Open the data directory: identity, log and state machine.  In an empty
  * directory, first write an identity and the bootstrap configuration.  This
- * function blocks on the disk, so call it only at the start.
+ * function does blocking disk I/O, so call it only at startup.
  *
- * Return 0, -EBADMSG if the data is damaged, -EINVAL if the options contradict
- * the directory, or -errno of the disk.  The errtext then contains the details.
+ * Return 0 on success.  Return -EBADMSG if the data is damaged, -EINVAL if the
+ * options do not match the directory, or -errno after a disk error.  On
+ * failure, the errtext contains the details.
  */
 int host_open(const struct host_options *, struct disk *,
     const struct host_env *, struct host_time, struct host **,
@@ -221,7 +226,7 @@ void host_close(struct host *);
 
 /*
  * Find the members whose address in the bootstrap list differs from the one in
- * the configuration.  Return their number.
+ * the configuration.  Return how many were found.
  */
 unsigned host_find_moved(
     const struct host *, struct host_move[HOST_MEMBERS_MAX]);
@@ -252,7 +257,10 @@ enum host_request_flags {
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);
 void host_client_gone(struct host *, uint64_t client);
-/* Reasons to stop reading from clients, until host_pause() returns 0. */
+/*
+ * Reasons to stop reading from clients.  Reading resumes when host_pause()
+ * returns 0.
+ */
 enum host_pause {
 	PAUSE_REQUESTS = 1, /* too many waiting requests or bytes */
 	PAUSE_STORE = 2,    /* storage is overloaded */
@@ -266,8 +274,8 @@ unsigned host_pause(const struct host *);
 bool host_is_overloaded(const struct host *);
 
 /*
- * The record that a server keeps about another server, see data_loss.c.  boot
- * 0: there is no record.
+ * The record that a server keeps about another server, see data_loss.c.  If
+ * `boot` is 0, there is no record.
  */
 struct host_peer_record {
 	uint64_t life, boot, nonce;
@@ -276,14 +284,15 @@ struct host_peer_record {
 };
 
 /*
- * The handshake message of a peer.  host_hello_check() returns NULL if a link
- * with the peer is allowed.  Otherwise it returns the reason (static text),
- * which is sent back and logged.  A refused hello changes nothing, with one
- * exception: it may prove that this server has lost data (data_loss.c).
+ * A hello is the handshake message of a peer.  host_hello_check() returns NULL
+ * if a link with the peer is allowed.  Otherwise it returns the reason as a
+ * static string, which the caller logs and sends to the peer.  A refused hello
+ * changes nothing, with one exception: it may prove that this server has lost
+ * data (data_loss.c).
  *
  * A server that was started to join a cluster gets the cluster ID from the
- * first accepted hello.  Its sender is the member that adds this server.  The
- * server saves the ID before it responds.
+ * first accepted hello.  That hello comes from the member that is adding this
+ * server.  The server saves the ID before it responds.
  */
 struct host_hello {
 	uint64_t protocol_min, protocol_max;
@@ -292,19 +301,21 @@ struct host_hello {
 	uint32_t group;
 	uint64_t id, to; /* IDs of the sender and of the expected receiver */
 	uint64_t boot;	 /* boot counter */
-	uint64_t nonce;	 /* random number of this start */
-	/* To detect lost and old directories, see data_loss.c. */
+	uint64_t nonce;	 /* random number that the sender chose at startup */
+	/* data_loss.c uses the next fields to detect lost or outdated data
+	 * directories. */
 	uint64_t heard; /* nonce in the receiver's last hello; 0: no hello */
 	uint64_t life;
-	/* Index of the newest committed configuration that the sender knows,
-	 * and the size of its majority, or 0. */
+	/* Index and quorum size of the newest committed configuration that the
+	 * sender knows; 0: unknown. */
 	uint64_t config, quorum;
 	/* the sender's record about the receiver */
 	struct host_peer_record known;
-	/* the sender may have lost data: it follows, without a vote */
+	/* the sender may have lost data, so it follows but does not vote */
 	bool untrusted;
-	/* The sender does not know if the receiver is the member `to`.  A
-	 * server that is in no cluster yet must refuse such a hello. */
+	/* The sender is trying an alternative address of member `to`, so the
+	 * receiver may be a different server.  A server that has not joined a
+	 * cluster yet must refuse such a hello. */
 	bool seeks;
 	uint64_t priority;
 	uint64_t store_max; /* limit of the sender's store, or 0 */
@@ -326,14 +337,15 @@ void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);
 const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
 /*
- * Append the message "removed" if a peer was removed from the cluster.  `why`
- * is the reason for which host_hello_check() has refused the peer's answer to
- * this server's hello.
+ * Append the message "removed" if `why` says that the peer was removed from the
+ * cluster.  Call this when the peer has answered this server's hello and
+ * host_hello_check() has refused the answer.  `why` is the result of that
+ * check.
  *
  * Without this message, the peer would treat this server's hello as an
- * invitation to join.  Possibly the peer knows no other server that could
- * report its removal.  The process of the peer would then continue to run, and
- * block the next replica of the group on the same machine.
+ * invitation to join.  The peer may know no other server that could report the
+ * removal.  Its process would then keep running, and no new replica of the
+ * group could start on that machine.
  */
 void host_hello_put_removed(
     const struct host *, const char *why, struct mp_buf *b);
@@ -341,8 +353,8 @@ void host_hello_put(struct mp_buf *, const struct host_hello *);
 int host_hello_read(struct mp_span params, struct host_hello *);
 
 /*
- * Report that the link from a peer to this server is up: its handshake was
- * accepted.
+ * Report that the peer's handshake was accepted, so the link from the peer to
+ * this server is up.
  */
 void host_peer_linked(struct host *, uint64_t peer, struct host_time);
 /*
@@ -390,16 +402,16 @@ void host_stop(struct host *);
 /* Return true if this server was removed from its cluster and can exit. */
 bool host_removed(const struct host *);
 /*
- * Return true if the caller must close this host and open it again.  Its log
- * has entries that the cluster does not have, and the next start moves the log
- * away.
+ * Return true if the caller must close this host and open it again.  This
+ * happens if the local log has entries that the cluster does not have.  Opening
+ * the host again moves the log to quarantine/.
  */
 bool host_needs_restart(const struct host *);
 /*
  * Return the time (mono_ns) at which an unused replica should exit.  Return
  * UINT64_MAX if this server is a member or may still become one.  A replica is
- * unused if a member has started it but never added it, and its files contain
- * no data.  The first group has no such replicas.
+ * unused if it has no data, and was started for a member change that never
+ * added it.  The default group has no unused replicas.
  */
 uint64_t host_unused_exit_ns(const struct host *);
 /*
@@ -437,8 +449,8 @@ int host_snapshot_read(struct host *, struct mp_buf *, size_t want);
 void host_snapshot_done(struct host *, int error);
 
 /*
- * Set the free bytes on the disk and the size of the log there.  The host takes
- * a snapshot early enough to have room for it.
+ * Report the free disk space and the size of the log on disk.  The host uses
+ * these values to take a snapshot while the disk still has room for one.
  */
 void host_set_space(struct host *, uint64_t free_bytes, uint64_t log_bytes);
 
@@ -476,21 +488,21 @@ struct scrub_result {
 void host_scrubbed(struct host *, const struct scrub_result *);
 
 /*
- * Fill in the terms of the committed entries, and the index of the last
- * committed entry, for the rebuild of a segment.  Return 0 or -errno.  The
- * caller must free the table of terms.
+ * Prepare the rebuild of a segment: fill in the commit index and the terms of
+ * the committed entries.  Return 0 or -errno.  The caller must free the table
+ * of terms.
  */
 int host_log_terms(const struct host *, struct rebuild_options *);
 
 /*
- * host_fetch_entries() gets the committed entries [from..to], from another
- * member, to replace entries that are damaged here.  The result may contain
- * only the first part of these entries.  Term and checksum prove that they are
- * the committed entries.
+ * host_fetch_entries() fetches the committed entries [from..to] from another
+ * member, to replace damaged local entries.  The result may contain only the
+ * first part of these entries.  The host verifies the term and the checksum of
+ * each fetched entry.
  *
  * The callback is called once, possibly before host_fetch_entries() returns.
- * It is not called if the host is closed first. -ENOENT: no member that can be
- * reached has the entries.
+ * It is not called if the host is closed first.  The error -ENOENT means that
+ * no reachable member has the entries.
  */
 typedef void (*host_entries_cb)(
     void *ctx, uint64_t name, int error, const uint8_t *records, size_t len);
@@ -506,8 +518,8 @@ struct raft_status;
 uint64_t host_replicated_ms(const struct host *);
 /*
  * Call fsm_ops.visit_client_lease on the applied state, and return its result.
- * Return -ENOENT instead of -EAGAIN if this server leads and has applied all
- * committed entries, because it then knows all leases.
+ * A leader that has applied all committed entries knows all leases, so it
+ * returns -ENOENT instead of -EAGAIN.
  */
 int host_lease_holds(const struct host *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);
@@ -521,8 +533,8 @@ uint64_t host_applied(const struct host *);
 uint32_t host_level(const struct host *); /* feature level of the state */
 struct fsm_digest host_digest(const struct host *);
 /*
- * Query the state machine.  The answer comes from the applied state.  It
- * remains valid until host_rev(), the revision of this state, changes.
+ * Query the state machine.  The answer comes from the applied state.  The
+ * answer remains valid until the revision of this state (host_rev()) changes.
  */
 enum wire_status host_query(const struct host *, const char *method,
     struct mp_span params, struct mp_buf *reply);
@@ -530,27 +542,27 @@ uint64_t host_rev(const struct host *);
 /*
  * Return the revision that the cluster had soon after the first call of this
  * function.  Records with a higher revision are newer than that call, even if
- * clocks differ.  UINT64_MAX: no leader has answered yet, or this server has
- * not caught up.
+ * clocks differ.  Return UINT64_MAX if no leader has answered yet, or if this
+ * server has not caught up.
  */
 uint64_t host_current_rev(struct host *);
-/* Return true if records wait until storage accepts more jobs. */
+/* Return true if log records are waiting for storage to accept more jobs. */
 bool host_has_queued_records(const struct host *);
 /*
  * Return the core of a group for raft_check().  NULL: there is no such group.
  */
 const struct raft *host_core(const struct host *, uint32_t group);
 /*
- * Check the data that the host keeps for each member.  Return NULL, or the
- * error.  There is only space for the current members, so data of a removed
- * server is an error.  Call this between turns.
+ * Check the data that the host keeps for each member.  Return NULL on success,
+ * or an error text.  The tables have room only for the current members, so
+ * leftover data of a removed server is an error.  Call this between turns.
  */
 const char *host_check(const struct host *);
 /* Describe the host as one JSON object.  SIGUSR1 makes raftd log this text. */
 void host_describe(const struct host *, char *buf, size_t size);
 /*
- * Put the answers to the methods `status` and `members`, as this server sees
- * them.
+ * Append the results of the methods `status` and `members` to the two buffers.
+ * The results show this server's view.
  */
 void host_put_status(
     struct host *, struct mp_buf *status, struct mp_buf *members);

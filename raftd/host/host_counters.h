@@ -1,6 +1,6 @@
 /*
- * host_counters.h - counters of the host for the metrics and the status.
- * Nothing in raftd/host depends on them.
+ * host_counters.h - counters of the host for the metrics and the status.  They
+ * do not affect the behaviour of the host.
  *
  * Threads: the event thread.
  */
@@ -50,11 +50,11 @@ struct host_counters {
 	uint64_t answered[CLASS_COUNT][WIRE_STATUS_COUNT];
 	struct histogram took[CLASS_OTHER]; /* time from arrival to answer */
 	uint64_t measured[CLASS_OTHER];	    /* number of requests in `took` */
-	/* Parts of the time from arrival until the answer was sent. */
+	/* Time from arrival until the answer was sent, split into parts. */
 	struct histogram part[CLASS_OTHER][TIME_PARTS];
-	/* Number of answers of this turn that are possibly not sent yet.
-	 * unsent_ns is the sum of the times from the beginning of the turn to
-	 * each of these answers. */
+	/* Number of answers created in this turn that may not have been sent
+	 * yet.  unsent_ns is the sum of their creation times, measured from the
+	 * start of the turn. */
 	uint64_t unsent[CLASS_OTHER], unsent_ns[CLASS_OTHER];
 	struct histogram fsync;
 	/* number of times that this server has seen a new leader */

@@ -1,12 +1,13 @@
 /*
  * host_internal.h - declarations that the files of raftd/host share.  Only the
- * files below include it; all others use host.h.  host_state.h defines the
- * state of a group, and group_members.h declares the functions for its members.
+ * files listed below include this header; all other files use host.h.
+ * host_state.h defines the state of a group, and group_members.h declares the
+ * functions that manage the members.
  *
  * Calls go in one direction: a file may call the files above it in this list,
  * but not those below it (tests/lint looks for cycles).
  *
- *	base.c			messages for the log, fatal errors, peers
+ *	base.c			logging, fatal errors, peers
  *	disk/write_records.c	records and jobs for storage
  *	lease_clock.c	replicated time
  *	members/group_config.c	configurations, and the servers to link with
@@ -42,7 +43,7 @@
  *	boot.c			open a data directory: first start, replay
  *	host.c			input, the turn, completed jobs
  *
- * Only the event thread uses all this.
+ * Only the event thread calls these functions.
  */
 #ifndef RAFTD_HOST_HOST_INTERNAL_H
 #define RAFTD_HOST_HOST_INTERNAL_H
@@ -60,8 +61,8 @@
 /* Do not start a read for a client while storage has this many jobs. */
 #define CLIENT_JOBS_MAX (JOB_JOBS_MAX / 2)
 /*
- * Delay after which the commit index is written alone, if there is no other
- * record to write.
+ * If there is no other record to write, the commit index is written on its own
+ * after this delay.
  */
 #define COMMIT_IDLE_NS 1000000000ull
 #define WATCH_WAIT_DEFAULT_MS 1000
@@ -74,15 +75,15 @@ void host_log(const struct host *, enum host_log_level, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 void host_fail(struct host *, int status, const char *cause);
 /*
- * Return an empty state machine that keeps as much history as the options say.
- * NULL: out of memory.
+ * Return an empty state machine with the history limits from the options, or
+ * NULL if out of memory.
  */
 struct fsm *host_new_fsm(const struct host *);
 struct peer *host_peer(struct host *, uint64_t id);
 const struct peer *host_find_peer(const struct host *, uint64_t id);
 /*
- * Return a number for the user of a client.  Some limits are shared among
- * users.
+ * Return a number that identifies the user of a client.  Some limits are shared
+ * among users.
  */
 static inline uint64_t
 host_client_user(const struct host *h, uint64_t client)
@@ -105,9 +106,10 @@ bool host_disk_is_full(const struct host *, uint64_t peer);
 
 /* write_records.c */
 /*
- * Return a blob with room for len bytes at *offset, aligned for a record.  This
- * is *arena, or a new blob that replaces it.  The caller sets blob->len to the
- * end of the bytes that it has used.  NULL: out of memory.
+ * Return a blob with room for len bytes at *offset, aligned for a record.  The
+ * result is *arena if that blob has room; otherwise a new blob replaces *arena.
+ * The caller sets blob->len to the end of the bytes that it has used.  NULL:
+ * out of memory.
  */
 struct blob *arena_reserve(struct blob **arena, size_t len, size_t *offset);
 /* Return a job for this group, or NULL if out of memory. */
@@ -116,8 +118,8 @@ struct job *host_new_job(struct host *, enum job_kind);
 struct job *host_new_read(struct host *, enum job_kind, size_t len);
 void host_submit_job(struct host *, struct job *);
 /*
- * Add a sealed record to the next write.  The log has the records in the order
- * of the calls.  Takes a reference to the blob.
+ * Add a sealed record to the next write.  Records are written in the order of
+ * the calls.  The function takes a reference to the blob.
  */
 void host_put_record(struct host *, struct blob *, size_t offset, size_t size);
 /* Submit a write of the records that were added since the last write. */
@@ -128,8 +130,8 @@ bool host_can_submit(const struct host *);
 uint32_t host_count_polls(const struct host *);
 /*
  * Return true if there is room for entries of this many bytes.  `leads` means
- * that the last entry is the first one of a new leader, for which some space is
- * reserved.
+ * that the last entry is a new leader's first entry, which may use reserved
+ * space.
  */
 bool host_has_entry_space(const struct host *, uint64_t bytes, bool leads);
 
@@ -156,7 +158,7 @@ bool group_config_self_is_quorum(const struct host *);
 const struct config_at *group_config_at(const struct host *, uint64_t index);
 /*
  * Add the configuration of the entry at `index`.  First remove the
- * configurations from this index on, because their entries were replaced.
+ * configurations at this index or higher, because their entries were replaced.
  * Return 0, or -ENOBUFS if too many configurations are uncommitted.
  */
 int group_config_add(
@@ -177,8 +179,9 @@ void host_update_links(struct host *);
 void request_move(struct host *, struct request *, enum request_state);
 /*
  * answer_ok(), answer_error() and answer_failed() send an answer, remove the
- * request from its queue and free it.  answer_ok() sends the result in
- * host->reply, which answer_begin() has emptied for it.
+ * request from its queue and free it.  answer_ok() sends the content of
+ * host->reply.  To build that content, call answer_begin(), which clears and
+ * returns the buffer.
  */
 struct mp_buf *answer_begin(struct host *);
 void answer_ok(struct host *, struct request *);
@@ -196,8 +199,8 @@ void answer_send_error(
 #define BOOT_TERM 1 /* term of the entry that a first start writes */
 int boot_open(struct host *, struct errtext *);
 /*
- * Save that the promises of earlier starts have expired, so that the next start
- * need not keep them.
+ * Record in the identity that the lease promises made before this start have
+ * expired.  The next start then does not have to honour them.
  */
 void boot_end_promise(struct host *);
 void boot_free(struct host *);
@@ -205,7 +208,7 @@ void boot_free(struct host *);
 /* first_start.c */
 /*
  * Prepare a directory without an identity for a first start.  Return -EBADMSG
- * if the directory contains files of a server that has run.
+ * if the files show that a server has already run in this directory.
  */
 int first_start_prepare(
     struct host *, const struct wal_options *, struct errtext *);
@@ -217,19 +220,20 @@ void records_put_number(
     struct host *, enum record_kind, uint64_t term, uint64_t number);
 /* Write the commit index to the log, unless the log already has it. */
 void records_put_commit(struct host *);
-/* Write the data about a peer that must survive a restart. */
+/* Write the persistent fields of a peer to the log. */
 void records_put_peer(struct host *, const struct peer *);
 /*
- * Write the record that defines where the log begins.  Then repeat the records
- * that are still needed when older segments are deleted.  RECORD_RESET replaces
- * a log that was kept because its snapshot is missing (keeps_log).
+ * Write the record that defines where the log begins.  Then write new copies of
+ * the records that must survive the deletion of older segments.  If the old log
+ * was kept because its snapshot is missing (keeps_log), RECORD_RESET discards
+ * that log.
  */
 void records_put_start(struct host *, enum record_kind);
 
 /* core_events.c */
 int core_create(struct host *, const struct raft_boot *, struct errtext *);
 /*
- * Pass an event to the core and process its output.  The event may not append
+ * Pass an event to the core and process its output.  The event must not append
  * entries, except for the first entry of a new leader.
  */
 void core_handle_event(struct host *, const struct raft_event *);
@@ -246,7 +250,7 @@ void core_receive(
     struct host *, struct raft_msg *, struct blob *, const uint8_t *records);
 /* Propose the waiting commands. */
 void core_propose_waiting(struct host *);
-/* Ask the core to confirm the leader for the waiting reads. */
+/* Ask the core for a read index for the waiting reads. */
 void core_start_reads(struct host *);
 /* Ask the leader for the commit index that host_current_rev() needs. */
 void core_request_current_rev(struct host *);
@@ -262,13 +266,14 @@ void core_write_done(struct host *, const struct job *);
 /* Update host->st if the core has changed. */
 void core_refresh_status(struct host *);
 /*
- * Propose a command of the host itself.  `call` contains its method and
- * parameters.  Return false if that is not possible now.
+ * Propose a command that comes from the host, not from a client.  `call`
+ * contains its method and parameters.  Return false if that is not possible
+ * now.
  */
 bool core_propose_own(struct host *, const struct mp_buf *call);
 /*
- * Propose an entry without a command.  It has a stamp and, if wall_ms is not 0,
- * a note of the wall clock.
+ * Propose an entry without a command.  The entry has a stamp.  If wall_ms is
+ * not 0, the entry also records that wall-clock time.
  */
 bool core_propose_tick(struct host *, uint64_t wall_ms);
 /*
@@ -295,21 +300,22 @@ int apply_committed(struct host *);
 /* Apply one entry during replay, when no request waits for it. */
 int apply_entry(struct host *, const struct record *);
 /*
- * Answer the reads that are ready.  Return true if one of them takes too long
- * for a turn and continues in the next one.
+ * Answer the reads that are ready.  Return true if a read is unfinished and
+ * continues in the next turn.
  */
 bool apply_reads(struct host *);
 /*
  * Answer the long polls for which something has changed.  If `late` is true,
- * also answer those that have timed out.  Return true if a poll takes too long
- * for a turn and continues in the next one.
+ * also answer those that have timed out.  Return true if the check of a poll is
+ * unfinished and continues in the next turn.
  */
 bool apply_polls(struct host *, bool late);
 
 /* tick.c */
 /*
- * Write a note of the wall clock to the log if the last note is no longer
- * correct.  Call this before commands are proposed.
+ * Record the wall-clock time in the log if the last recorded offset between
+ * wall clock and stamps is no longer correct.  Call this before commands are
+ * proposed.
  */
 void tick_note_clock(struct host *);
 void tick_turn(struct host *);
@@ -339,8 +345,8 @@ void level_turn(struct host *);
  */
 void level_start_restored(struct host *);
 /*
- * Return WIRE_OK if the cluster has the feature level that a command needs, or
- * an error.
+ * Return WIRE_OK if the cluster has the feature level that a command needs.
+ * Otherwise return an error.
  */
 enum wire_status level_check_command(
     const struct host *, uint32_t needs, struct wire_error *err);
@@ -359,8 +365,8 @@ void serve_log_done(struct host *, struct job *);
 
 /* dispatch.c */
 /*
- * Process a new request.  The caller must have set its method and params, which
- * point into `call`.
+ * Process a new request.  The caller must have set the request's method and
+ * params to point into `call`.
  */
 void dispatch_call(struct host *, struct request *, struct mp_span call);
 /*
@@ -372,9 +378,9 @@ void dispatch_turn(struct host *);
 void dispatch_check_timeouts(struct host *);
 void dispatch_peer_lost(struct host *, uint64_t peer);
 /*
- * Handle the loss of answers from a peer that still runs.  Requests that are
- * safe to repeat are sent again.  Other writes fail if no answer arrives within
- * an election timeout.
+ * Handle the case that a peer is still running, but its answers may have been
+ * lost.  Requests that are safe to repeat are sent again.  Other writes fail if
+ * no answer arrives within an election timeout.
  */
 void dispatch_answers_lost(struct host *, uint64_t peer);
 /*
@@ -387,7 +393,9 @@ void dispatch_handle_answer(
 
 /* store_limit.c */
 enum quota_state { QUOTA_OK, QUOTA_LOW, QUOTA_FULL };
-/* Return the smallest known limit of all members, in bytes; 0: no limit. */
+/*
+ * Return the smallest store limit known for any member, in bytes; 0: no limit.
+ */
 uint64_t store_limit(const struct host *);
 /*
  * Raise the default limit if the store has outgrown it.  Call this in each

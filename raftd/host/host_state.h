@@ -1,5 +1,5 @@
 /*
- * host_state.h - the state of a server and its group, and its data about the
+ * host_state.h - the state of a server: its group, and what it knows about the
  * other servers.
  */
 #ifndef RAFTD_HOST_HOST_STATE_H
@@ -23,18 +23,18 @@
 #define GROUP_CHANGES_KEPT 64 /* recorded changes of members */
 /*
  * The digest of the state is saved every HASH_MARK_EVERY entries, in one
- * element of host.mark[].  Element i has the digest of the last index that is
- * an odd multiple of HASH_MARK_EVERY * 2^i.
+ * element of host.mark[].  Element i holds the digest taken at the latest index
+ * that is an odd multiple of HASH_MARK_EVERY * 2^i.
  */
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
 /*
- * The reason to refuse the hello of a removed server.  Other releases compare
- * this text, so it must not change.
+ * Error text for refusing the hello of a removed server.  Other releases
+ * compare this text, so it must not change.
  */
 #define HELLO_REMOVED "removed from the cluster"
 /*
- * The reason to refuse a server with another cluster ID.  The cluster ID
+ * Error text for refusing a server with a different cluster ID.  The cluster ID
  * depends on everything that this text lists.
  */
 #define HELLO_FOREIGN                                                         \
@@ -65,8 +65,8 @@ struct peer {
 	/* limit of the peer's store, or 0; see store_limit.c */
 	uint64_t store_max;
 	bool store_is_default;
-	/* For a removed peer: the link to it stays open until this time, for
-	 * the last answers. */
+	/* The link to a removed peer stays open until this time, so that
+	 * outstanding answers can still be sent. */
 	uint64_t linger_until;
 	/* the peer's disk counts as full until this time */
 	uint64_t full_until;
@@ -76,7 +76,7 @@ struct peer {
 	/* Round trips of heartbeats.  A peer answers each heartbeat
 	 * immediately, and in order. */
 	uint64_t rtt_ns; /* last round trip; 0: unknown */
-	/* when the measured heartbeat was sent; 0: no measurement runs */
+	/* when the measured heartbeat was sent; 0: none is being measured */
 	uint64_t rtt_start_ns;
 	uint32_t unanswered; /* heartbeats without an answer */
 	/* unanswered heartbeats up to and including the measured one */
@@ -98,8 +98,8 @@ struct config_at {
 };
 
 /*
- * A change of members.  The status shows when these changes were made, for
- * clients that limit how often members change.
+ * A change of members.  The status reports the times of these changes, so that
+ * clients can limit the rate of changes.
  */
 struct changed_at {
 	uint64_t index, stamp;
@@ -144,19 +144,17 @@ struct transfer_state {
 	/* requested new leader; RAFT_NONE: any server */
 	uint64_t to;
 	uint64_t term; /* term of the request */
-	/* time of the last attempt to transfer leadership to a member with a
-	 * higher priority */
+	/* time of the last check for a member with a higher priority */
 	uint64_t preferred_ns;
 };
 
 /*
- * The entry with which this leader raises the feature level, if it has written
- * one.
+ * The entry that this leader has written to raise the feature level, if any.
  */
 struct level_raise {
 	uint64_t index, term;
 	uint32_t level;
-	/* last level that a log message has reported */
+	/* level in the last "event=level" log message */
 	uint32_t logged;
 };
 
@@ -171,8 +169,8 @@ struct current_rev {
 };
 
 /*
- * A message from a peer, or an event of its link.  The order of arrival is
- * kept, so the core gets no message of a link after the event that the link has
+ * A message from a peer, or an event of its link.  Messages and events stay in
+ * arrival order, so the core never gets a message from a link that it considers
  * closed.
  */
 struct peer_event {
@@ -183,14 +181,14 @@ struct peer_event {
 };
 
 /*
- * Number of writes whose start time is recorded.  Storage never has more
- * writes.
+ * Number of writes whose start time is recorded.  Storage never has more writes
+ * in progress than this.
  */
 #define PRESSURE_WRITES_MAX (4 * JOB_JOBS_MAX)
 
 /* State of disk_pressure.c. */
 struct disk_pressure {
-	/* writes that failed because of no space, in order */
+	/* writes that failed because the disk was full, in order */
 	struct job_queue parked;
 	unsigned parked_count;
 	unsigned writes_out;
@@ -218,13 +216,13 @@ struct online_repair {
 	uint64_t snapshot_min;
 	/* the damaged segments contain the entries after this index */
 	uint64_t from;
-	/* First entry of the log if the start found damage in it, otherwise
-	 * 0. */
+	/* If damage was found in the log at startup: index of the first entry
+	 * of the log.  Otherwise 0. */
 	uint64_t planned_from;
 	uint64_t next_ns;
 	uint64_t scrubs, problems; /* scrubs, and problems that they found */
-	/* Some damaged records in the archive were not replaced from another
-	 * member yet. */
+	/* The archive has damaged records that still need to be fetched from
+	 * another member. */
 	bool archive_damaged;
 };
 
@@ -245,7 +243,7 @@ struct host {
 	struct host_env env;
 	struct disk *disk;
 	struct identity identity;
-	uint64_t nonce; /* random number of this start */
+	uint64_t nonce; /* random number chosen at startup */
 	uint32_t group_id;
 	const struct fsm_ops *ops;
 
@@ -273,9 +271,11 @@ struct host {
 	 * received */
 	uint64_t stamp_ns;
 	/* Difference between the wall clock and the stamp, in ms, modulo 2^64.
-	 * It comes from the last applied note of the clock. */
+	 * The value comes from the last applied entry that recorded the
+	 * wall-clock time. */
 	uint64_t clock_offset;
-	uint64_t clock_note_ns; /* earliest time of the next note */
+	/* earliest time to record the wall clock again */
+	uint64_t clock_note_ns;
 	/* last entry that was created only for its stamp */
 	uint64_t tick_index;
 	uint64_t tick_retry_ns;
@@ -292,9 +292,10 @@ struct host {
 	struct raft_msg *msg;	 /* reused for each message */
 	/* sender of the message that is being processed; 0: no message */
 	uint64_t message_from;
-	/* End of the promise that this server gave to a leader before its
-	 * restart.  Only set if the election timeout was longer before the
-	 * restart; 0: the promise has expired. */
+	/* Before its restart, this server may have promised a leader not to
+	 * vote for another server.  This field is the time at which that
+	 * promise expires.  It is set only if the election timeout was longer
+	 * before the restart, and is 0 after the promise has expired. */
 	uint64_t promise_until;
 
 	/* ---- the log ---- */
@@ -303,16 +304,16 @@ struct host {
 	uint64_t log_last, log_last_term; /* last entry passed to storage */
 	uint64_t commit;
 	uint64_t commit_logged; /* last commit index written to the log */
-	/* Time at which the commit index is written alone, if no other write
-	 * has contained it by then; 0: not set. */
+	/* Time at which the commit index is written on its own, unless another
+	 * write includes it first; 0: not set. */
 	uint64_t commit_ns;
-	bool damaged; /* the log has a note that it is damaged */
-	/* The log on disk begins after a snapshot that is missing.  The
-	 * server keeps the log until a leader sends a replacement, see
+	bool damaged; /* the log is marked as damaged */
+	/* The snapshot that precedes the log on disk is missing.  The server
+	 * keeps the log until a leader sends a replacement, see
 	 * snapshot_boot.c. */
 	bool keeps_log;
-	/* last index of the log that is kept; 0: the log is marked as
-	 * damaged */
+	/* If keeps_log is set: the last index of the kept log, or 0 if that log
+	 * is marked as damaged. */
 	uint64_t kept_last;
 	struct online_repair repair;
 	struct fetch fetch[FETCHES_MAX];
@@ -353,7 +354,7 @@ struct host {
 	uint64_t applied;
 	uint64_t applied_bytes; /* bytes of records applied since the start */
 	uint64_t applied_stamp; /* latest stamp of the applied entries */
-	/* index of the snapshot that the start loaded */
+	/* index of the snapshot that was loaded at startup */
 	uint64_t applied_at_boot;
 	struct hash_mark mark[HASH_MARKS];
 	/* The applied state contains everything that was committed at this
@@ -367,8 +368,8 @@ struct host {
 	bool store_warned; /* store_limit.c has logged its warning */
 
 	/* ---- members ---- */
-	/* Configurations, ascending.  The first one is in force at the commit
-	 * index. */
+	/* Configurations, sorted by index.  The first one is in force at the
+	 * commit index. */
 	struct config_at config[GROUP_CONFIGS_MAX];
 	unsigned config_count;
 	struct changed_at changed[GROUP_CHANGES_KEPT]; /* oldest first */
@@ -376,16 +377,16 @@ struct host {
 	struct change_state change;
 	struct transfer_state transfer;
 	struct level_raise raise;
-	/* start of this leadership; 0: this server does not lead */
+	/* when this server became leader; 0: this server does not lead */
 	uint64_t leads_ns;
-	/* All members have the addresses of the configuration, see
-	 * member_address.c.  Reset when a configuration or a hello arrives. */
+	/* Each member is at its configured address, see member_address.c.  The
+	 * flag is cleared when a configuration or a hello arrives. */
 	bool addresses_current;
 
 	/* ---- peers ---- */
 	struct peer peer[HOST_MEMBERS_MAX];
 	unsigned peer_count;
-	bool links_stale; /* the list of servers to link with may be old */
+	bool links_stale; /* the list of servers to link with may be stale */
 	/* latest linger_until of a removed server, or 0 */
 	uint64_t linger_until;
 	struct peer_event *inbox;
@@ -398,19 +399,19 @@ struct host {
 	struct mp_buf wire; /* message to a peer, reused */
 
 	/* ---- lost data: see data_loss.c ---- */
-	/* Number that identifies the doubt of this server to the core: the
-	 * server may have lost votes or entries that it had confirmed; 0: no
-	 * doubt. */
+	/* A server is "in doubt" if it may have forgotten a vote or lost
+	 * entries that it had acknowledged.  This ID identifies the current
+	 * doubt to the core; 0: not in doubt. */
 	uint64_t doubt;
 	uint64_t doubts; /* doubts since the start */
 	/* Commit index at which the doubt may end, as reported by the core; 0:
 	 * the doubt may not end yet. */
 	uint64_t cleared;
-	/* The server has lost data, and still has the log that it wrote as the
-	 * only voter. */
+	/* The server has lost data, and its log still has entries that it wrote
+	 * as the only voter. */
 	bool wrote_alone;
-	/* index of the newest configuration in hellos, and the size of its
-	 * majority */
+	/* index and quorum size of the newest configuration that a hello has
+	 * reported */
 	uint64_t hello_config, hello_quorum;
 
 	/* ---- requests ---- */

@@ -1,24 +1,25 @@
 /*
- * lease_clock.c - replicated time: the clock by which leases expire, and the
- * stamps of entries.
+ * lease_clock.c - replicated time, the clock by which leases expire.  Each
+ * entry carries a replicated time, called its stamp.
  *
- * Replicated time continues from the last stamp in the log.  It advances with
- * the leader's boot clock, beginning when the entry with this stamp reached the
- * leader.  Replicated time therefore never advances faster than the clocks: the
- * difference of two stamps is at most the time between the creation of the two
- * entries.
+ * Replicated time continues from the last stamp in the log.  The leader adds
+ * the time that has passed on its boot clock since it created or received the
+ * entry with that stamp.  Replicated time therefore never runs faster than the
+ * servers' clocks.  The stamps of two entries differ by at most the time that
+ * passed between their creation.
  *
- * A new leader continues the time from the moment when its last entry arrived.
- * The time of the election therefore counts, but not the time that this entry
- * took to reach the new leader.  No lease expires before the new leader writes
- * an entry.  The time while all servers are stopped does not count.
+ * A new leader counts from the moment when it received its last entry.  The
+ * duration of the election therefore counts, but the transit time of that entry
+ * does not.  No lease expires before the new leader writes an entry.  Time
+ * during which all servers are stopped does not count.
  *
  * The wall clock provides only the first stamp of a cluster.  For readers that
  * need the time of day, the log contains the difference between the wall clock
  * and the stamps (tick.c).
  *
- * A step of the clock that is longer than any turn of a working server does not
- * count.  In this case the server was paused, or someone has set the clock.
+ * A clock jump does not count if it is longer than any turn of a healthy
+ * server.  Such a jump means that the server was paused, or that someone has
+ * set the clock.
  */
 #include "raftd/host/host_internal.h"
 

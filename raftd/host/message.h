@@ -12,19 +12,19 @@
  *	[2, "removed", [group, sum]]
  *	[2, "space", [group, full, sum]]
  *
- * `sum` is the checksum (message_checksum.h) of the parameters before it, from
- * the first byte of their array on.  Parameters after `sum` contain measured
- * times and have no other effect.  A server that does not know them ignores
- * them:
+ * `sum` is a checksum (message_checksum.h) that covers the header of the
+ * parameter array and all parameters before `sum`.  The parameters after `sum`
+ * are used only to report timings.  A server that does not know these
+ * parameters ignores them:
  *
  *	"raft", the answer to an append		[took_ns, sync_ns]
  *	"forward"				true: return the times, too
  *	"answer"				a value of time_report.h
  *
- * `records` is a bin of complete sealed records (raftwal/record.h), one after
- * the other: the bytes that the leader wrote to its own log.  The receiver
- * reads the terms and configurations from these records.  The handshake of the
- * link identifies the sender and the receiver.
+ * `records` is a MessagePack bin with consecutive, complete, sealed records
+ * (raftwal/record.h).  These are the same bytes that the leader wrote to its
+ * own log.  The receiver reads the terms and configurations from these records.
+ * The handshake of the link identifies the sender and the receiver.
  *
  * The functions that decode a message also check it.  A decoded message has
  * contiguous indexes, terms that do not decrease, valid checksums, and counts
@@ -55,9 +55,9 @@ struct member_info {
 };
 
 /*
- * Maximum number of removed members that a configuration lists, because their
- * IDs must never be used again.  All IDs up to removed_floor are also treated
- * as removed unless they are members.
+ * A configuration lists the IDs of removed members, because they must never be
+ * used again.  This is the maximum length of that list.  All IDs up to
+ * removed_floor are also treated as removed unless they are members.
  */
 #define CONFIG_REMOVED_MAX 64
 
@@ -113,9 +113,9 @@ void message_put_append(struct mp_buf *, uint32_t group,
 /*
  * Decode a message of type "raft" or "append".  The caller must pass the sender
  * (`from`) and the receiver (`to`), which it knows from the link.  For an
- * append, *records refers to its records in the frame; for other messages, to
- * the bytes after their checksum.  Return -EPROTO if the message is invalid:
- * the caller must close the link.
+ * append, *records is set to the records in the frame.  For other messages, it
+ * is set to the bytes after the checksum.  Return -EPROTO if the message is
+ * invalid: the caller must close the link.
  */
 int message_read(const struct frame *, uint64_t from, uint64_t to,
     uint32_t *group, struct raft_msg *, struct mp_span *records);
@@ -136,9 +136,9 @@ int removed_read(const struct frame *, uint32_t *group);
 
 struct forward {
 	uint32_t group;
-	/* Random number of the sender's start, and the sender's ID for the
-	 * request.  Because of this number, an answer never matches a request
-	 * of a later start. */
+	/* `nonce` is the random number that the sender chose at startup, and
+	 * `id` is the sender's ID for the request.  The nonce keeps a late
+	 * answer from matching a request made after a restart. */
 	uint64_t nonce, id;
 	struct mp_span call;
 	bool explains; /* the answer should contain the times */

@@ -99,7 +99,10 @@ metric_label(char buf[METRIC_LABEL_MAX], const char *key, const char *value)
 
 /* ---- the group --------------------------------------------------------- */
 
-/* Append a sample for each word: 1 for the current one, 0 for the others. */
+/*
+ * Append one sample for each label value in `words`.  The sample is 1 if the
+ * value equals `is`, and 0 otherwise.
+ */
 static void
 put_one_of(struct mp_buf *b, const char *name, const char *key,
     const char *const *words, const char *is)
@@ -180,8 +183,8 @@ static const struct {
     [PEER_LAG_ENTRIES] = {"raftd_peer_lag_entries",
 	"Leader only: number of entries that the member lacks.", false},
     [PEER_LAG_BYTES] = {"raftd_peer_lag_bytes",
-	"Leader only: size of the entries that the member lacks and the leader "
-	"has in memory.",
+	"Leader only: size of the entries that the member lacks (counts only "
+	"entries in memory).",
 	false},
     [PEER_LAG_SECONDS] = {"raftd_peer_lag_seconds",
 	"Leader only: age of the oldest entry that the member lacks.", false},
@@ -263,9 +266,10 @@ put_request_metrics(const struct host *h, struct mp_buf *b)
 	for (int k = 0; k < CLASS_COUNT; k++) {
 		n = h->counters.answered[k];
 		for (int s = 0; s < WIRE_STATUS_COUNT; s++) {
-			/* Report these four codes even if their count is 0,
-			 * because Prometheus cannot compute a rate from a
-			 * series that begins with its first event. */
+			/* Report OK, UNKNOWN, NO_LEADER and BUSY even if their
+			 * count is 0.  Prometheus would miss the first increase
+			 * of a series that appears only with its first
+			 * event. */
 			if (n[s] == 0 && s != WIRE_OK && s != WIRE_UNKNOWN &&
 			    s != WIRE_NO_LEADER && s != WIRE_BUSY)
 				continue;
@@ -366,11 +370,10 @@ put_disk(const struct host *h, struct mp_buf *b)
 	metric_counter(b, "raftd_snapshot_received_bytes_total",
 	    "Bytes of snapshots received.", s->received_bytes);
 	metric_counter(b, "raftd_scrubs_total",
-	    "Number of checks of log and snapshots for damage.",
+	    "Number of scrubs (checks for damage in the log and snapshots).",
 	    h->repair.scrubs);
 	metric_counter(b, "raftd_scrub_damaged_total",
-	    "Number of checks that found damage in log or snapshots.",
-	    h->repair.problems);
+	    "Number of scrubs that found damage.", h->repair.problems);
 }
 
 static void
@@ -398,7 +401,8 @@ put_unsafe(const struct host *h, struct mp_buf *b)
 	metric_u64(b, name, "mode=\"early-vote\"", h->opt.early_vote);
 	metric_u64(b, name, "mode=\"no-joint\"", h->opt.no_joint);
 	metric_gauge(b, "raftd_quarantined",
-	    "1 while the server has no vote: it started with old or no data.",
+	    "1 while the server cannot vote because it started with an empty "
+	    "or outdated data directory.",
 	    h->identity.forgetful);
 }
 

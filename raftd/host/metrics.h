@@ -36,7 +36,7 @@ void metric_gauge(
     struct mp_buf *, const char *name, const char *help, uint64_t);
 void metric_counter(
     struct mp_buf *, const char *name, const char *help, uint64_t);
-/* Write key="value" to buf with escapes, and return buf. */
+/* Write key="value" to buf, escaping the value.  Return buf. */
 const char *metric_label(
     char buf[METRIC_LABEL_MAX], const char *key, const char *value);
 

@@ -1,16 +1,17 @@
 /*
- * recent_entries.h - the recent entries of one group, in memory.  The state
- * machine, the followers and the log get their bytes from here.
+ * recent_entries.h - the recent entries of one group, in memory.  Entries are
+ * applied, sent to followers and written to the log from this cache.
  *
  * The entries have consecutive indexes.  Each refers to a sealed record in a
  * blob.  The newest entries are always in memory.  The oldest entries are
  * released when the state machine and the log no longer need them
- * (recent_trim).  A peer that lags further gets its entries from the log.
+ * (recent_trim).  If a peer needs entries that were released, they are read
+ * from the log.
  *
  * Invariants: first <= last + 1, and the ring contains the entries first..last.
  * `total` of entry i is base_bytes plus the sizes of the entries first..i.
- * `pinned` contains the capacity of a blob once for each series of neighbouring
- * entries in the blob.
+ * `pinned` is the sum of the blob capacities, counted once for each run of
+ * consecutive entries in the same blob.
  *
  * Ownership: each entry has a reference to its blob.
  */
@@ -49,7 +50,7 @@ void recent_release(struct recent_entries *);
 /*
  * Add entry `index`, whose record has `size` bytes at `offset` in the blob, and
  * take a reference to the blob.  `index` must be at most last + 1.  First
- * remove the existing entries from this index on.  Return 0 or -ENOMEM.
+ * remove any existing entries at this index or higher.  Return 0 or -ENOMEM.
  */
 int recent_append(struct recent_entries *, uint64_t index, struct blob *,
     size_t offset, size_t size);
@@ -66,15 +67,15 @@ const struct recent_slot *recent_at(
  */
 void recent_trim(
     struct recent_entries *, size_t bytes_max, uint64_t keep_after);
-/* Remove all entries.  The next one will be `first`. */
+/* Remove all entries.  The next entry will have index `first`. */
 void recent_reset(struct recent_entries *, uint64_t first);
 
 /*
  * Return the entries `from`..`to` as pieces, and merge neighbouring entries of
  * the same blob into one piece.  Fill at most piece_max pieces and bytes_max
- * bytes, but always one entry.  Return the last index that is included.  *count
- * is the number of pieces, *bytes their size.  All entries `from`..`to` must be
- * in memory.
+ * bytes, but always include at least one entry.  Return the last index that is
+ * included.  *count is the number of pieces, *bytes their size.  All entries
+ * `from`..`to` must be in memory.
  */
 uint64_t recent_pieces(const struct recent_entries *, uint64_t from,
     uint64_t to, size_t bytes_max, struct piece *, unsigned piece_max,

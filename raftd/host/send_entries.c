@@ -1,6 +1,6 @@
 /*
  * send_entries.c - send entries to the peers: from memory, or from the log on
- * disk if a peer lags far.
+ * disk if a peer needs older entries.
  */
 #include <assert.h>
 #include <errno.h>
@@ -144,12 +144,12 @@ send_read_done(struct host *h, struct job *j)
 			c->last = j->last;
 			j->out = NULL;
 		} else if (j->error != -ENOENT || j->from >= h->st.first) {
-			/* Missing entries are no error if they were deleted
-			 * from the log in the meantime. */
+			/* This is a real error: the entries were not simply
+			 * compacted away in the meantime. */
 			c->retry_ns = h->now.mono_ns + h->opt.election_ns;
 			/* The state in memory is intact.  The repair takes a
 			 * snapshot of this state, and deletes the log entries
-			 * that it contains.  The peer then gets the
+			 * that the snapshot covers.  The peer then gets the
 			 * snapshot. */
 			if (j->error == -EBADMSG && j->stream_log == NULL)
 				repair_log(h);

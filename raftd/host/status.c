@@ -56,8 +56,8 @@ compare_durations(const void *a, const void *b)
 
 /*
  * Get the durations of the latest syncs, in ascending order, and return their
- * number.  Ignore old durations, because a slow disk may have recovered.  If
- * all are old, use the last one.
+ * number.  Ignore old samples, because a slow disk may have recovered.  If all
+ * samples are old, use the most recent one.
  */
 static size_t
 latest_syncs(const struct host *h, uint64_t took[FSYNC_SAMPLES])
@@ -96,8 +96,7 @@ put_fsync(const struct host *h, struct mp_buf *b)
 }
 
 /*
- * For histograms, append the number of syncs since the start in each range of
- * durations.
+ * Append a histogram of the durations of all syncs since startup.
  */
 static void
 put_syncs(const struct histogram *took, struct mp_buf *b)
@@ -126,8 +125,8 @@ put_requests(const struct host *h, struct mp_buf *b)
 	for (int k = 0; k < CLASS_COUNT; k++)
 		for (int s = 0; s < WIRE_STATUS_COUNT; s++) {
 			all[k] += t->answered[k][s];
-			/* Exit status 0 means success or yes, and 1 means no.
-			 * Neither is a failure. */
+			/* Codes that map to raftctl's exit status 0 (success)
+			 * or 1 (a negative answer) are not failures. */
 			if (wire_status_info((enum wire_status)s)->exit > 1)
 				failed += t->answered[k][s];
 		}
@@ -433,8 +432,8 @@ put_config(const struct host *h, struct mp_buf *b)
 }
 
 /*
- * Append how long ago the last changes of members began, newest first.  The
- * leader reports them only in its own row.
+ * Append how long ago the last changes of members began, newest first.  Only
+ * the leader's own row of the member list contains these times.
  */
 static void
 put_changes(const struct host *h, struct mp_buf *b, bool self)
