@@ -1,5 +1,5 @@
 /*
- * access.c - access control: check requests against the file of --access.
+ * access.c - access control: check requests against the --access file.
  */
 #include "raftd/access.h"
 
@@ -46,7 +46,8 @@ struct grant {
 	enum right right;
 	const char *keys;
 	size_t len;
-	/* allows only to get the records of the Kafka topics in `keys` */
+	/* if true, the grant only allows reading the metadata of the Kafka
+	 * topics that the prefix `keys` covers */
 	bool for_topic_records;
 };
 
@@ -145,7 +146,7 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 
 	while (len > 0 && strchr(" \t", keys[len - 1]) != NULL)
 		keys[--len] = '\0';
-	/* Keys can contain blanks and '#', so a comment after the keys would be
+	/* A key prefix can contain spaces and '#', so a comment here would be
 	 * ambiguous. */
 	if (keys[0] == '#' || strstr(keys, " #") != NULL ||
 	    strstr(keys, "\t#") != NULL)
@@ -176,7 +177,7 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 	    keys[0] != '\0')
 		return errtext(et, -EINVAL,
 		    "the right '%s' applies to the whole group: remove the "
-		    "keys",
+		    "key prefix",
 		    right_name[l->right]);
 	l->group = strdup(registry_group_text(group));
 	l->keys = strdup(keys);
@@ -285,10 +286,9 @@ applies_to_group(const struct rule *l, const char *number, const char *name)
 }
 
 /*
- * Return true if the client is root and no line of the file names root.  Root
- * then gets all rights, because it could change the file and read the disk
- * anyway.  Without these rights, a file that does not name root would lock out
- * the administrator.
+ * Return true if the client is root and no rule names root.  Root then gets all
+ * rights, because root could edit the file and read the disk anyway.
+ * Otherwise, forgetting a rule for root would lock out the administrator.
  */
 static bool
 is_unlisted_root(const struct access *a, const char *who)
@@ -322,8 +322,8 @@ access_grants_new(
 
 		if (!applies_to_client(l, who))
 			continue;
-		/* The first group has the records of the topics of all
-		 * groups. */
+		/* Group 1 stores the metadata of every Kafka topic, even if the
+		 * partitions are in other groups. */
 		if (group == 1 && l->right >= RIGHT_READ)
 			g->grant[g->count++] = (struct grant){
 			    RIGHT_NONE, l->keys, strlen(l->keys), true};
@@ -364,7 +364,7 @@ struct need {
 	struct mp_span key;
 	uint64_t lease;	  /* lease that was checked last */
 	bool for_lease;	  /* the missing right is for a key of the lease */
-	bool for_any_key; /* a right for any one key would be enough */
+	bool for_any_key; /* a right for at least one key is enough */
 	bool admin;
 	bool is_refused;
 	bool is_early; /* this server does not know the lease yet */
@@ -378,9 +378,9 @@ begins_with(struct mp_span key, const char *prefix, size_t len)
 }
 
 /*
- * Return true if the key is TOPIC@NAME, the position of a reader, and the right
- * is for the keys with the prefix TOPIC/.  A right for the entries of a topic
- * includes the positions of its readers.
+ * Return true if `key` is TOPIC@NAME and the grant is for the prefix TOPIC/.
+ * Such a key stores the position of a reader, and a grant for a topic also
+ * covers the positions of its readers.
  */
 static bool
 is_reader_position(struct mp_span key, const struct grant *g)
@@ -394,8 +394,8 @@ is_reader_position(struct mp_span key, const struct grant *g)
 
 /*
  * Require a right for one key, or for all keys of a range.  For a range, `key`
- * is the common prefix of its keys.  Only administrators can write raftkit's
- * own keys.
+ * is the common prefix of its keys.  Only administrators can write the internal
+ * keys under REGISTRY_OURS.
  */
 static void
 need_key(struct need *n, enum right right, struct mp_span key)
@@ -421,8 +421,8 @@ need_key(struct need *n, enum right right, struct mp_span key)
 }
 
 /*
- * Require a right for all keys.  Requests about the group itself also need this
- * right.
+ * Require a right for all keys.  This check is also used for requests that
+ * concern the whole group.
  */
 static void
 need_all(struct need *n, enum right right)
@@ -465,8 +465,8 @@ has_right_for_all(const struct need *n, enum right right)
 }
 
 /*
- * Return true if every key before `to` has this prefix, or sorts before all
- * keys with this prefix.
+ * Return true if a range with the exclusive end `to` does not extend past the
+ * keys that begin with `prefix`.
  */
 static bool
 ends_within(struct mp_span to, const char *prefix, size_t len)
@@ -486,10 +486,10 @@ ends_within(struct mp_span to, const char *prefix, size_t len)
 }
 
 /*
- * Require a right for a range of keys.  With the options `from` and `to`, a
- * right for the keys between them is enough.  Without these options, the client
- * needs the right for all keys with this prefix.  The range includes raftkit's
- * own keys only if `from` begins with their prefix.
+ * Require a right for a range of keys.  If `args` has the options `from` and
+ * `to`, a right for the keys in [from, to) is enough.  Otherwise the client
+ * needs the right for all keys that begin with `prefix`.  A range includes the
+ * internal keys only if `from` begins with REGISTRY_OURS.
  */
 static void
 need_range(struct need *n, enum right right, struct mp_span prefix,
@@ -531,9 +531,9 @@ need_held_key(void *ctx, struct mp_span name)
  * Require the right to write all keys and locks of a lease.
  *
  * If the lease is empty, there are no keys to check, and the owner of the lease
- * is unknown.  A client can renew such a lease or put a key with it
- * (may_be_empty) if it has the right to write at least one key.  All other
- * requests for an empty lease need the right to write all keys.
+ * is unknown.  The client then needs the right to write all keys.  If
+ * may_be_empty is true, the right to write at least one key is enough.  Callers
+ * set may_be_empty to renew a lease or to attach a key or lock to it.
  */
 static void
 need_lease(struct need *n, uint64_t lease, bool may_be_empty)
@@ -555,9 +555,9 @@ need_lease(struct need *n, uint64_t lease, bool may_be_empty)
 }
 
 /*
- * Return the first parameter, a key.  If it is invalid, return "", so that the
- * client needs the right for all keys.  A client with that right gets the error
- * from the state machine.
+ * Return the key in the first parameter.  If the parameter is invalid, return
+ * "", so that the client needs the right for all keys.  If the client has that
+ * right, the state machine later reports the invalid parameter.
  */
 static struct mp_span
 first_key(struct mp_span params)
@@ -595,9 +595,9 @@ need_topic(struct need *n, enum right right, struct mp_span params)
 }
 
 /*
- * Return true if the request gets the record of a Kafka topic, and the client
- * may read this topic in any group.  raftctl needs the record to refuse an
- * append to the wrong group.
+ * Return true if the request reads the metadata record of a Kafka topic, and
+ * the client may read this topic in at least one group.  raftctl needs the
+ * record to detect an append to the wrong group.
  */
 static bool
 gets_own_topic_record(const struct need *n, const struct frame *f)
@@ -722,9 +722,9 @@ need_first_lease(struct need *n, const struct frame *f)
 }
 
 /*
- * Require a right for the key or the range in a part of a transaction.  A part
- * without a key and without a range applies to all keys.  The state machine
- * refuses a part with both.
+ * Require a right for the key or range in one part of a transaction, that is, a
+ * comparison or an operation.  A part with neither a key nor a range applies to
+ * all keys.  The state machine refuses a part that has both.
  */
 static void
 need_part(struct need *n, enum right right, const struct mp_map *m)
@@ -787,9 +787,9 @@ need_comparison(struct need *n, struct mp_cur *c)
 }
 
 /*
- * Check the comparisons and operations of a transaction, and those of the
- * transactions in it.  The recursion is limited, because the nesting depth of
- * messages is limited.
+ * Check the comparisons and operations of a transaction, including nested
+ * transactions.  The limit on the nesting depth of messages bounds the
+ * recursion.
  */
 static void
 need_lists(struct need *n, const struct mp_map *m)
