@@ -1,5 +1,6 @@
 /*
- * append_entries.c - append entries to a topic, for append and ask.
+ * append_entries.c - append entries to a topic.  The commands `append` and
+ * `ask` share this code.
  */
 #include "raftctl/command/append_entries.h"
 
@@ -30,8 +31,9 @@ const struct program_option cmd_append_options[] = {
     {0},
 };
 /*
- * The options of `append`, except --partition and --ttl.  Questions must not
- * expire, because a replica that restarts needs all of them.
+ * `ask` has the options of `append`, except --partition and --ttl.  Its
+ * entries, the questions, must not expire: a replicated program reads all of
+ * them again after a restart.
  */
 const struct program_option cmd_ask_options[] = {
     {"if-lock", 0, "NAME=TOKEN",
@@ -53,8 +55,8 @@ enum {
 /* limit for the size of a request; servers accept far larger requests */
 #define BATCH_BYTES_MAX (64u * 1024)
 /*
- * Limits for a request to a stream group.  They are higher, because stream
- * groups do not parse the entries.
+ * Limits for a request to a stream group.  They are higher than the limits
+ * above, because stream groups do not parse the entries.
  */
 #define STREAM_ENTRIES_MAX 10000
 #define STREAM_BYTES_MAX (512u * 1024)
@@ -69,12 +71,12 @@ struct append {
 	bool has_partition;
 	uint64_t partition;
 	bool raw_value;
-	bool asks; /* the entries are questions */
-	/* queued entries, packed */
+	bool asks; /* the command is `ask`, not `append` */
+	/* queued entries, encoded as MessagePack */
 	struct mp_buf values;
 	uint32_t count, entries_max;
-	/* limit for the size of a request; reduced if the server accepts
-	 * less */
+	/* limit for the size of a request; reduced when the server refuses a
+	 * request as too large */
 	size_t bytes_max;
 	/* standard input: bytes after the last complete line */
 	char *data;
@@ -236,8 +238,8 @@ queue_entry(struct append *a, const void *value, size_t len)
 }
 
 /*
- * Queue the complete lines of the input.  At the end, also queue a last line
- * without a newline.
+ * Queue the complete lines of the input.  If at_end is true, also queue a last
+ * line that has no newline.
  */
 static int
 queue_lines(struct append *a, bool at_end)

@@ -14,12 +14,12 @@
 #define READ_MS 2000 /* timeout for a server that does not respond */
 
 /*
- * Read a value of the first group, and return true if the key exists.  The
- * caller releases *a.
+ * Read a key from group 1, and return true if the key exists.  The caller
+ * releases *a.
  *
- * A failure of the first group must not delay or stop the other groups.
- * Therefore the read is stale, which needs no leader, and is not retried.  An
- * error counts as a missing key.
+ * A failure of group 1 must not delay or stop commands for other groups.
+ * Therefore use a stale read, which needs no leader, and do not retry.  Treat
+ * an error as a missing key.
  */
 static bool
 read_first_group(struct cli *cli, struct mp_span key, struct client_answer *a,
@@ -48,7 +48,7 @@ read_first_group(struct cli *cli, struct mp_span key, struct client_answer *a,
 
 /*
  * Return the number at the beginning of the text, or 0 if there is no number.
- * Remove the number and the next byte from the text, and set *end to this byte.
+ * Set *end to the byte that follows the number, and advance *s past that byte.
  */
 static uint64_t
 parse_next_number(struct mp_span *s, char *end)
@@ -66,11 +66,13 @@ parse_next_number(struct mp_span *s, char *end)
 }
 
 /*
- * Return the group of a partition, or 0.  The record has this form:
+ * Return the group that stores a partition, or 0 if the partition is not
+ * listed.  `record` is the topic's metadata, in this form:
  *
  *	RETENTION_MS RETENTION_BYTES COUNT=GROUP,GROUP,... ...
  *
- * The partitions are assigned to the groups in turn.
+ * Each COUNT=... field assigns the next COUNT partitions round-robin to the
+ * listed groups.
  */
 static uint32_t
 find_partition_group(struct mp_span record, uint64_t partition)
@@ -98,8 +100,8 @@ find_partition_group(struct mp_span record, uint64_t partition)
 }
 
 /*
- * Set *group to the number of the selected group, or to 0 if it is not a stream
- * group.
+ * If the group selected with -g is a stream group, set *group to its number.
+ * Otherwise set *group to 0.
  */
 static int
 get_stream_group(struct cli *cli, uint32_t *group)
@@ -135,7 +137,7 @@ is_in_other_group(struct cli *cli, const char *topic, uint64_t partition,
 	char id[48];
 	uint32_t own, group = 0;
 
-	/* The default is the first group, which is not a stream group. */
+	/* The default is group 1, which is not a stream group. */
 	if (client_group(cli->group) == NULL)
 		return 0;
 	if (get_stream_group(cli, &own) < 0)

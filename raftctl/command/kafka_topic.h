@@ -2,9 +2,9 @@
  * kafka_topic.h - find the stream group that contains a partition of a Kafka
  * topic.
  *
- * Kafka clients find the group of a partition in a record of the first group,
- * see raftkit-kafka(7).  If another group also has records of this partition,
- * Kafka clients never see them.
+ * The metadata of a topic, stored in group 1, assigns each partition to a
+ * stream group, see raftkit-kafka(7).  Kafka clients never see records that
+ * were appended to the partition in any other group.
  */
 #ifndef RAFTCTL_COMMAND_KAFKA_TOPIC_H
 #define RAFTCTL_COMMAND_KAFKA_TOPIC_H
@@ -13,11 +13,11 @@
 #include "raftctl/wire/registry.h"
 
 /*
- * Check whether the partition is in another stream group than the selected one.
- * If it is, return 1 and set *home to that other group.  Return 0 if the
- * partition is in the selected group, or if the server returns no record of a
- * Kafka topic.  After an error of the selected group, print it, set cli->status
- * to the exit status, and return a negative number.
+ * Check whether -g selects the wrong stream group for the partition.  If so,
+ * return 1 and set *home to the correct group.  Return 0 if the selected group
+ * is correct, or if the server returns no metadata for the topic.  If the
+ * request to the selected group fails, print the error, set cli->status to the
+ * exit status, and return a negative number.
  */
 int is_in_other_group(struct cli *, const char *topic, uint64_t partition,
     struct registry_group *home);
