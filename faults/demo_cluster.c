@@ -22,9 +22,9 @@
 #define WORD_LEN 32
 #define OUT_LEN 16384
 #define ENDPOINTS_LEN (DEMO_SERVERS * 260)
-#define LEADER_MAX_MS 4000  /* time for several elections */
-#define STATES_MAX_MS 3000  /* time until all servers have equal states */
-#define SETTLE_MAX_MS 20000 /* time until the cluster is healthy */
+#define LEADER_MAX_MS 4000  /* long enough for several elections */
+#define STATES_MAX_MS 3000  /* timeout for the states to converge */
+#define SETTLE_MAX_MS 20000 /* timeout for demo_make_leader() */
 #define ANSWER_MAX "2s"
 #define KEY "x"
 
@@ -59,7 +59,7 @@ spawn_words(
 	return spawn_wait(&with, args);
 }
 
-/* Split a text at blanks into words. */
+/* Split a text into words at spaces, and return the number of words. */
 static unsigned
 split_words(const char *text, char word[WORDS_MAX][WORD_LEN])
 {
@@ -77,9 +77,10 @@ split_words(const char *text, char word[WORDS_MAX][WORD_LEN])
 }
 
 /*
- * Run "raftlab -d LAB WORDS... [-- MORE...]".  If this process dies, the keeper
- * waits until raftlab has exited, because raftlab may have started a server
- * that is not in the files of the lab yet.
+ * Run "raftlab -d LAB WORDS... [-- MORE...]".  raftlab inherits the pipe to the
+ * keeper (the cleanup process), so the keeper waits for raftlab even if this
+ * process dies.  Otherwise the keeper could miss a server that raftlab has
+ * started but not yet recorded in the lab's files.
  */
 static int
 run_raftlab(const struct demo_cluster *s, const char *words,
@@ -155,8 +156,8 @@ add_step(struct demo_cluster *s, const char *what, const char *fmt, ...)
 }
 
 /*
- * Return the first line of the output, without the program's name and
- * addresses.
+ * Return the first line of the output, with the program name and any socket
+ * addresses removed.
  */
 static const char *
 first_line(char *out)
@@ -238,8 +239,8 @@ read_state(const struct demo_cluster *s, unsigned id, struct state *st)
 }
 
 /*
- * Return the ID of the leader if all servers in `ids` follow this leader and
- * have its whole log.  Otherwise return 0.
+ * If all servers in `ids` agree that one of them is the leader, and have that
+ * leader's whole log, return the leader's ID.  Otherwise return 0.
  */
 static unsigned
 find_agreed_leader(
@@ -309,8 +310,8 @@ demo_make_leader(struct demo_cluster *s, unsigned id)
 /* ---- reads and writes ---------------------------------------------------- */
 
 /*
- * Record an event of the history.  Each operation has a process number
- * of its own, because the operations do not wait for each other.
+ * Append an event to the history.  Each operation gets its own process number,
+ * because an earlier operation with an unknown outcome may still be pending.
  */
 static void
 record_event(
@@ -423,8 +424,8 @@ find_two_leaders(const struct demo_cluster *s, struct demo_verdict *v)
 }
 
 /*
- * Count the different states of the servers.  In a healthy cluster, the states
- * become equal, so wait some time for this.
+ * Count the distinct states among the servers.  In a healthy cluster the states
+ * converge, so poll for up to STATES_MAX_MS until only one state remains.
  */
 static unsigned
 count_states(const struct demo_cluster *s)
@@ -479,8 +480,8 @@ demo_check(struct demo_cluster *s, struct demo_verdict *v, struct errtext *et)
 /* ---- open and close ------------------------------------------------------ */
 
 /*
- * Wait until all processes that hold the other end of the pipe have exited, and
- * remove the cluster.
+ * Wait until all processes have closed the write end of the pipe.  Then remove
+ * the cluster.
  */
 static void
 run_keeper(const struct demo_cluster *s, int fd)
@@ -545,8 +546,8 @@ keeper_start(struct demo_cluster *s, struct errtext *et)
 }
 
 /*
- * Unset all variables that begin with RAFT_, because they can contain options
- * of raftd.
+ * Unset all environment variables that begin with RAFT_, because raftd would
+ * read settings from them.
  */
 static void
 clear_environment(void)
