@@ -91,8 +91,8 @@ archive_open(
 		error = disk->ops->list(disk->ctx, path, add_file_size, &l);
 	}
 	a->bytes = l.bytes;
-	/* Find out whether the archive is on another file system.  The kernel
-	 * checks this first, even if the renamed file does not exist. */
+	/* Find out whether the archive is on another file system.  If so,
+	 * rename() fails with EXDEV even if the source does not exist. */
 	a->is_other_fs = disk->ops->rename(disk->ctx, ARCHIVE_VIEW_DIR "-probe",
 			     ARCHIVE_VIEW_DIR "/probe") == -EXDEV;
 	/* The server may have stopped during a deletion. */
@@ -103,9 +103,9 @@ archive_open(
 /* ---- copying ----------------------------------------------------------- */
 
 /*
- * Copy up to `max` bytes, beginning at an offset, and sync them.  Return the
- * number of bytes, or 0 at the end of the file.  This delays writes to the log,
- * because this thread also writes the log.
+ * Copy up to `max` bytes, starting at offset `at`, and sync them.  Return the
+ * number of bytes, or 0 at the end of the file.  Log writes wait during the
+ * copy, because they run in the same thread.
  */
 static int64_t
 copy_part(struct archive *a, const char *from, const char *to, uint64_t at,
@@ -141,8 +141,8 @@ copy_part(struct archive *a, const char *from, const char *to, uint64_t at,
 }
 
 /*
- * Move a complete copy to its final name, under which archive_view.h finds it.
- * Then delete the original.
+ * Rename a finished copy to its final name, so that readers of the archive can
+ * find it.  Then delete the original.
  */
 static int
 copy_end(struct archive *a, const char *from, const char *copy_path)
@@ -154,8 +154,8 @@ copy_end(struct archive *a, const char *from, const char *copy_path)
 	(void)snprintf(to, sizeof(to), ARCHIVE_VIEW_DIR "/%s", from);
 	(void)snprintf(dir, sizeof(dir), ARCHIVE_VIEW_DIR "/%.*s", len, from);
 	/* Sync the directory first, because earlier files were copied under the
-	 * same temporary name.  After a crash, the rename could otherwise find
-	 * one of these files. */
+	 * same temporary name.  Without the sync, a crash could leave an
+	 * earlier file under the new name. */
 	error = ops->sync_dir(a->disk.ctx, ARCHIVE_VIEW_DIR);
 	if (error == 0)
 		error = ops->rename(a->disk.ctx, copy_path, to);
@@ -246,7 +246,7 @@ archive_take(void *archive, const char *path)
 	(void)snprintf(to, sizeof(to), ARCHIVE_VIEW_DIR "/%s", path);
 	(void)snprintf(dir, sizeof(dir), ARCHIVE_VIEW_DIR "/%.*s", len, path);
 	(void)file_size(&a->disk, path, &size);
-	/* After a crash, the file can be in the archive, too. */
+	/* After a crash, the archive may already contain the file. */
 	(void)file_size(&a->disk, to, &had);
 	error = ops->rename(a->disk.ctx, path, to);
 	if (error == -ENOENT) {
@@ -259,8 +259,8 @@ archive_take(void *archive, const char *path)
 	if (error < 0)
 		return error;
 	a->bytes += size - had;
-	/* Sync the new directory first.  A crash then leaves the file in one of
-	 * the two directories or in both. */
+	/* Sync the destination directory first.  A crash then leaves the file
+	 * in one of the two directories or in both. */
 	error = ops->sync_dir(a->disk.ctx, dir);
 	if (error == 0)
 		error = ops->sync_dir(
@@ -344,9 +344,9 @@ delete_step(struct archive *a)
 		a->deleting = true;
 	}
 	error = disk_shorten(&a->disk, DELETING, STEP_MAX, &left);
-	/* Sync the directory before the next file gets this name.  Otherwise a
-	 * crash could restore the older file and lose the newer one, which
-	 * leaves a gap. */
+	/* Sync the directory before the next file is renamed to DELETING.
+	 * Otherwise a crash could undo this deletion but not the next one, and
+	 * leave a gap in the log. */
 	if (error == 0 && left == 0)
 		error = a->disk.ops->sync_dir(a->disk.ctx, ARCHIVE_VIEW_DIR);
 	a->deleting = error < 0 || left > 0;

@@ -2,17 +2,18 @@
  * archive.h - keep old log segments and snapshots of a server, up to a size
  * limit.
  *
- * Segments that the log no longer needs go to archive/wal, and replaced
- * snapshots to archive/snap.  raftwal/archive_view.h reads them.
+ * Segments that the log no longer needs go to archive/wal.  Superseded
+ * snapshots go to archive/snap.  To read the archive, use
+ * raftwal/archive_view.h.
  *
  * Files are moved, not copied, so the archive costs only disk space.  If the
- * disk is full, files of the archive are deleted before any other files.  The
- * oldest segment is deleted first, and then the snapshot that is useless
- * without this segment.
+ * disk is full, archived files are deleted before any other files, starting
+ * with the oldest segment.  A snapshot is deleted when the log entries that
+ * follow it have been deleted.
  *
  * If the archive is on another file system, files are copied: a segment in one
- * call, a snapshot in steps.  In this case, files are deleted only to make
- * space for newer archived files.
+ * call, a snapshot in steps.  In this case, archived files are deleted only to
+ * make room for newer archived files.
  *
  * Threads: only one thread at a time may use an archive.  In a running raftd,
  * this is the storage thread.
@@ -41,18 +42,18 @@ struct archive {
 	uint64_t copied;
 };
 
-/* Create the directories and calculate the size of their files. */
+/* Create the archive directories, and add up the sizes of the files in them. */
 int archive_open(
     struct archive *, const struct disk *, uint32_t group, uint64_t limit);
 
 /*
- * Move a file wal/NAME or snap/NAME to the archive, and sync both directories.
- * This is a callback of struct wal_keeper.
+ * Move a file wal/NAME or snap/NAME to the archive, and sync the source and
+ * destination directories.  This is a callback of struct wal_keeper.
  */
 int archive_take(void *archive, const char *path);
 /*
- * Move a snapshot to the archive in steps, because it can be large.  Return 1
- * if the caller must repeat the call, and 0 if the file has moved.
+ * Move a snapshot to the archive in steps, because snapshots can be large.
+ * Return 1 if the caller must repeat the call, and 0 if the file has moved.
  */
 int archive_take_step(struct archive *, const char *path);
 

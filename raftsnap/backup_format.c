@@ -1,6 +1,6 @@
 /*
- * backup_format.c - headers of the entries in a backup, in the ustar format of
- * POSIX that tar(1) reads.
+ * backup_format.c - headers of the entries in a backup, in the POSIX ustar
+ * format.
  */
 #include "raftsnap/backup_format.h"
 
@@ -78,8 +78,8 @@ put_size(uint8_t *block, uint64_t len)
 }
 
 /*
- * Write the checksum: the sum of all bytes, with blanks in place of the
- * checksum.
+ * Write the checksum: the sum of all header bytes, with the checksum field
+ * counted as spaces.
  */
 static void
 put_sum(uint8_t *block)
@@ -137,7 +137,8 @@ get_size(const uint8_t *block)
 }
 
 /*
- * Parse a name N.snap or N-NAME.snap.  For any other name, the group stays 0.
+ * Parse a name of the form N.snap or N-NAME.snap.  For any other name, the
+ * group stays 0.
  */
 static void
 read_name(const char *text, struct backup_entry *e)

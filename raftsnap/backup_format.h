@@ -1,6 +1,6 @@
 /*
- * backup_format.h - the format of a backup: a file that contains a snapshot of
- * each group of a cluster.  tar(1) can unpack this file.
+ * backup_format.h - the format of a backup.  A backup is a tar(1) file with a
+ * snapshot of each group of a cluster:
  *
  *	1.snap		group 1, whose store lists the other groups
  *	N-NAME.snap	group N
@@ -30,15 +30,18 @@
 #define BACKUP_FIRST 1 /* number of the first group */
 
 struct backup_entry {
-	uint32_t group; /* 0: last entry */
+	uint32_t group; /* 0 for the last entry, "complete" */
 	/* name of the group; "" for group 1 */
 	char name[REGISTRY_NAME_MAX + 1];
 	uint64_t len;	 /* length of the snapshot */
-	uint64_t time_s; /* time of writing */
+	uint64_t time_s; /* when the entry was written */
 };
 
 void backup_print(const struct backup_entry *, uint8_t block[BACKUP_BLOCK_LEN]);
-/* Parse a header.  Return -EBADMSG if backup_print() cannot have written it. */
+/*
+ * Parse a header.  Return -EBADMSG unless it is exactly as backup_print() would
+ * write it.
+ */
 int backup_read(const uint8_t block[BACKUP_BLOCK_LEN], struct backup_entry *);
 /* Return true if this is the first block of a backup, and not of a snapshot. */
 bool backup_is(const uint8_t block[BACKUP_BLOCK_LEN]);
@@ -53,10 +56,7 @@ bool backup_may_be(const uint8_t *, size_t len);
  */
 size_t backup_padding(uint64_t len);
 
-/*
- * Append the line of a group to the text of `complete`, the last entry of a
- * backup.
- */
+/* Append a line for one group to the text of the last entry, "complete". */
 void backup_note(struct mp_buf *, const struct backup_entry *,
     const uint8_t id[SNAP_ID_LEN]);
 

@@ -5,9 +5,9 @@
  * A snapshot is a stream: a header, compressed blocks with one checksum each,
  * and a footer with a hash of all data before it.  The format is described in
  * raftsnap(5).  The stream is written and read sequentially, so it can go
- * through pipes.  The data is verified only when the footer was read.
- * snap_load() therefore reads the whole file twice: first to verify it, then to
- * use it.
+ * through pipes.  The data is not fully verified until the footer has been
+ * read.  snap_load() therefore reads the whole file twice: first to verify it,
+ * then to use it.
  *
  * Errors: functions return 0 or -errno.  -EBADMSG means that the snapshot is
  * damaged or truncated, and -EPROTO that its format is newer than this program.
@@ -49,8 +49,8 @@ struct snap_meta {
 };
 
 /*
- * Return the oldest format that can represent a state, so that older programs
- * can read the snapshot if possible.
+ * Return the oldest format that can represent the state, so that as many older
+ * releases as possible can read the snapshot.
  */
 static inline uint32_t
 snap_format(const struct snap_meta *m)
@@ -59,7 +59,7 @@ snap_format(const struct snap_meta *m)
 }
 
 /*
- * The content of the footer.  It is known only after the whole snapshot was
+ * The content of the footer.  It is not known until the whole snapshot has been
  * written or verified.
  */
 struct snap_sum {
@@ -138,8 +138,8 @@ int snap_list(struct disk *, uint32_t group, struct snap_file *, size_t max);
 typedef int (*snap_fill)(void *ctx, struct snap_writer *);
 /*
  * Write a snapshot to a new file: create it under a temporary name, sync it,
- * rename it, and sync the directory.  After an error the temporary file is
- * deleted, and nothing else has changed.
+ * rename it, and sync the directory.  On error, delete the temporary file and
+ * change nothing else.
  */
 int snap_save(struct disk *, const struct snap_meta *, int level, snap_fill,
     void *ctx, struct snap_sum *);
@@ -158,8 +158,8 @@ int snap_tidy_tmp(struct disk *);
 /* Reads the state with calls of snap_read(reader, ...). */
 typedef int (*snap_use)(void *ctx, struct snap_reader *);
 /*
- * Verify the whole file.  Then read it again with `use`, unless that is NULL.
- * The pointers to meta and sum can be NULL.  The returned meta has no
+ * Verify the whole file.  Then, if `use` is not NULL, call it to read the
+ * state.  The pointers to meta and sum can be NULL.  The returned meta has no
  * configuration.
  */
 int snap_load(struct disk *, const char *path, snap_use, void *ctx,
@@ -172,8 +172,8 @@ int snap_load(struct disk *, const char *path, snap_use, void *ctx,
 int snap_load_once(struct disk *, const char *path, snap_use, void *ctx,
     struct snap_meta *, struct errtext *);
 /*
- * Read only the header and the footer.  The state is not verified, so this is
- * sufficient to send the file, but not to load it.
+ * Read only the header and the footer.  This check is enough before sending the
+ * file, but not before loading it, because the state is not verified.
  */
 int snap_peek(struct disk *, const char *path, struct snap_meta *,
     struct snap_sum *, struct errtext *);

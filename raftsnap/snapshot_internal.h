@@ -25,8 +25,8 @@ struct block_head {
 size_t header_len(uint32_t config_len);
 void header_put(uint8_t *, const struct snap_meta *);
 /*
- * Read the length of a header of any format from its first bytes.  Return
- * -EBADMSG if this is not a snapshot.
+ * Read the header length from the first bytes of a snapshot.  This works for
+ * every format version.  Return -EBADMSG if this is not a snapshot.
  */
 int header_peek(const uint8_t fixed[HEADER_FIXED], size_t *len);
 /*

@@ -10,7 +10,7 @@
 
 #include "raftsnap/snapshot_internal.h"
 
-#define LEVEL_DEFAULT 1 /* compresses faster than disk and network */
+#define LEVEL_DEFAULT 1 /* fast enough to keep up with disk and network */
 
 struct snap_writer {
 	snap_put put;

@@ -2,8 +2,8 @@
  * backup_groups.c - save the snapshots of all groups of a cluster in one file,
  * and read such a file.
  *
- * The first group is saved first, because its store lists the other groups.
- * The backup therefore includes every group that existed when the backup began.
+ * Group 1 is saved first, because its store lists the other groups.  The backup
+ * therefore includes every group that existed when the backup began.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -61,8 +61,8 @@ skip_rest(struct tool_input *in)
 }
 
 /*
- * Read the header of the next entry.  The entry must be a group with a higher
- * number than the previous group, or the last entry.
+ * Read the header of the next entry.  Unless it is the last entry, its group
+ * number must be higher than that of the previous entry.
  */
 static int
 next_entry(struct tool_input *in)
@@ -95,8 +95,8 @@ report_damage(const struct tool_input *in, int error)
 }
 
 /*
- * Check that the last entry is equal to `list`, which describes the earlier
- * entries.  Check that the file ends after this entry.
+ * Check that the text of the last entry equals `list`, the list of the
+ * snapshots read so far.  Then check that the file ends there.
  */
 static int
 check_end(struct tool_input *in, const struct mp_buf *list)
@@ -187,7 +187,7 @@ struct saving {
 	unsigned count;
 };
 
-/* Add a group to s->other if this record of the first group describes one. */
+/* If `r` is the registry record of a group, add that group to s->other. */
 static int
 add_listed_group(struct saving *s, const struct image_record *r)
 {
@@ -198,7 +198,7 @@ add_listed_group(struct saving *s, const struct image_record *r)
 		mp_span(r->value, r->value_len), &g) < 0 ||
 	    g.removed)
 		return 0;
-	/* Snapshots of a stream group do not contain its records. */
+	/* The records of a stream group are not in its snapshots. */
 	if (g.streams) {
 		fprintf(stderr,
 		    "raftsnap: the backup does not include stream group '%s', "

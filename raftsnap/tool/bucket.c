@@ -13,8 +13,8 @@
 /* ---- URL --------------------------------------------------------------- */
 
 /*
- * Return the domain of a region.  AWS consists of several clouds with different
- * domains.
+ * Return the domain of a region.  Each AWS partition, such as China, has its
+ * own domain.
  */
 static const char *
 region_domain(const char *region)
@@ -31,8 +31,8 @@ region_domain(const char *region)
 }
 
 /*
- * Escape a key as the signature requires it: replace all bytes that are not in
- * `plain` by %XX.
+ * Escape an object key for signing: replace each byte that is not in `plain`
+ * with %XX.
  */
 static void
 escape_key(const char *key, char *to, const char *end)
@@ -90,8 +90,8 @@ bucket_url(const char *name, const char *endpoint, const char *region,
 		split_endpoint(endpoint, u);
 	} else {
 		/* A wildcard certificate does not match a bucket name that
-		 * contains a dot.  In this case, the URL contains the name in
-		 * its path. */
+		 * contains a dot.  Put such a name in the path of the URL
+		 * instead of the host name. */
 		in_path = memchr(bucket, '.', len) != NULL;
 		(void)snprintf(u->host, sizeof(u->host), "%.*s%ss3.%s.%s",
 		    in_path ? 0 : (int)len, bucket, in_path ? "" : ".", region,
@@ -139,8 +139,8 @@ hmac_sha256(const void *key, size_t key_len, const char *text,
 }
 
 /*
- * Derive the key for the day, the region and the service, and sign the text
- * with it.
+ * Derive the signing key from the date, region and service.  Then sign the
+ * text.
  */
 static void
 sign_text(const struct bucket_signer *s, const char *date, const char *text,

@@ -2,9 +2,9 @@
  * bucket.h - URL and signature of a request to a bucket.
  *
  * Requests are signed with AWS signature version 4, including the hash of the
- * content.  curl(1) can sign requests, too, but not in all versions that are in
- * use.  Versions before 7.87 omit the hash.  Versions from 8.14 on reject the
- * option path-as-is, which some keys need.
+ * content.  curl(1) can sign requests itself, but the feature is not usable in
+ * all common versions.  Versions before 7.87 omit the hash.  Versions 8.14 and
+ * later reject the option path-as-is, which some keys need.
  *
  * These functions use no clock, no environment and no network.
  */
@@ -26,7 +26,7 @@ struct bucket_url {
 
 /*
  * Create the URL for s3://BUCKET/KEY.  `endpoint` is the URL of a store, or ""
- * for AWS in this region.  Return false if the name is invalid.
+ * for AWS in `region`.  Return false if the name is invalid.
  */
 bool bucket_url(const char *name, const char *endpoint, const char *region,
     struct bucket_url *);

@@ -1,11 +1,11 @@
 /*
  * create_directories.c - raftsnap restore: create the data directories of a new
- * cluster, either all or none.
+ * cluster.  After any error, remove all new directories.
  *
  * A server may start in one of the directories at any time.  Each directory is
- * therefore locked before it is checked.  It stays locked until all directories
- * are complete, or until all changes are undone.  The program removes only
- * files that it has created itself.
+ * therefore locked before it is checked.  The locks are held until all
+ * directories are complete, or until all changes are undone.  The program
+ * removes only files that it has created itself.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -34,16 +34,17 @@ struct newdir {
 };
 
 struct new_directories {
-	const char *parent; /* created parent directory, or NULL */
-	json_t *reports;    /* output to print after success */
+	/* parent directory if this run created it, or NULL */
+	const char *parent;
+	json_t *reports; /* output to print after success */
 	unsigned count;
 	struct newdir dir[TOOL_MEMBERS_MAX];
 };
 
 /*
- * Return true if a directory that contains only this name counts as empty.  A
- * new volume has lost+found.  LOCK remains if a server stopped early in its
- * first start.
+ * Return true if the check for an empty directory ignores this name.  A new
+ * volume contains lost+found.  A server that exits early during its first start
+ * leaves LOCK in the directory.
  */
 static bool
 is_ignored_name(const char *name)
@@ -74,8 +75,8 @@ directories_check(const char *dir)
 
 /*
  * Sync the parent of a directory, so that the name of the directory is durable.
- * Ignore errors for an existing directory, because this process may have no
- * access to its parent.
+ * Ignore errors if the directory already existed, because this process may have
+ * no access to the parent.
  */
 static int
 sync_name(const char *dir, bool made)
@@ -136,7 +137,7 @@ write_state(
 }
 
 /*
- * Create the directory of another group, in the same way as raftd
+ * Create the directory of a group other than group 1, as raftd does
  * (raftd/group_process.h).
  */
 static int
@@ -199,8 +200,8 @@ newdir_undo(struct newdir *n)
 	if (d != NULL)
 		(void)closedir(d);
 	unlink_in(n, "snap");
-	/* The directory was empty and is locked, so this program has created
-	 * all of it. */
+	/* The directory was empty and is locked, so this program created
+	 * everything in it. */
 	(void)snprintf(path, sizeof(path), "%s/" GROUPS, n->path);
 	(void)nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 	if (n->existed)

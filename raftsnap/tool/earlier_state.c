@@ -188,9 +188,9 @@ apply_entry(const struct record *r, void *ctx)
 
 	if (snaptool_signal != 0)
 		return stop_replay(rp, -EINTR, "interrupted");
-	/* This check is not possible for a revision, because the number of
-	 * revisions that an entry adds is known only after the entry was
-	 * applied. */
+	/* Stop before an entry that is past the target.  A target revision is
+	 * checked below instead, because only applying an entry shows how many
+	 * revisions it adds. */
 	if (rp->to.kind != MOMENT_REV &&
 	    position_of(rp->to.kind, r->index, 0) > rp->to.n)
 		return REACHED;
@@ -258,8 +258,7 @@ start_empty(
 /*
  * Load the newest snapshot that is not after the moment.  Return 1 if it was
  * loaded, 0 if there is no such snapshot, or -errno.  Set *since to the oldest
- * snapshot after the moment.  If no snapshot is after the moment, leave
- * since->index at 0.
+ * snapshot after the moment, if there is one.  Otherwise since->index stays 0.
  */
 static int
 load_start(struct disk *view, uint32_t group, const struct moment *to,
@@ -316,10 +315,10 @@ report_oldest(const struct snap_meta *since, struct errtext *et)
  * A search for the last entry up to a given time.
  *
  * An entry matches if its time is not after the given time.  A candidate is the
- * last of consecutive matching entries.  If a clock was set back, there can be
- * several candidates.  The log does not show which clock was wrong, so the
- * search selects the first candidate.  Only entries with a time in the future
- * are known to be wrong, and the search continues after them.
+ * last entry in a run of matching entries.  If a clock was set back, there can
+ * be several candidates.  The log does not show which clock was wrong, so the
+ * search selects the first candidate.  The exception is an entry dated in the
+ * future: its time is certainly wrong, so the search continues past it.
  */
 struct search {
 	uint64_t to;	 /* the given time, in ms since 1970 */
@@ -337,10 +336,11 @@ struct search {
 	int gap;
 	struct errtext gap_text;
 
-	/* Wall clock minus stamp, modulo 2^64.  `ahead` is the current value.
-	 * `first` applies to all entries before the first clock in the log. */
+	/* Clock offsets: wall clock minus stamp, modulo 2^64.  `ahead` is the
+	 * current offset.  `first` is the offset for the entries before the
+	 * first clock reading in the log. */
 	uint64_t ahead, first;
-	bool is_noted; /* a clock was read from the log */
+	bool is_noted; /* the search has found a clock reading */
 	bool again;    /* repeat the search, because `first` has changed */
 };
 
@@ -352,8 +352,9 @@ check_time(struct search *s, uint64_t index, uint64_t time)
 		s->is_final |= time <= s->future;
 		return;
 	}
-	/* After entries from the future, a correct clock cannot be behind the
-	 * selected entry. */
+	/* This entry may follow entries dated in the future.  If it is dated
+	 * before the selected entry, a clock was set back, so keep the
+	 * selection. */
 	s->is_final |= s->is_after && time < s->time;
 	if (s->is_after || s->count == 0)
 		s->count++;
@@ -368,8 +369,9 @@ check_time(struct search *s, uint64_t index, uint64_t time)
 }
 
 /*
- * Use a new difference between wall clock and stamp.  The first clock also
- * dates all earlier entries, but never before their stamps: it may be slow.
+ * Switch to a new clock offset.  The first offset in the log also applies to
+ * all entries before it, but only if it is positive.  A negative offset may
+ * come from a slow clock.
  */
 static void
 set_clock(struct search *s, uint64_t ahead)
@@ -394,9 +396,9 @@ check_entry_time(const struct record *r, void *ctx)
 		c.params = mp_span(cur.p, (size_t)(cur.end - cur.p));
 	if (fsm_read_clock(&c, &wall_ms))
 		set_clock(s, wall_ms - r->stamp);
-	/* The first entry of a cluster and the entries of a recovery have no
-	 * stamp.  Only a matching successor selects the entries of a recovery.
-	 * After them, the stamps start again at the wall clock. */
+	/* Entry 1 and the entries written by a recovery have no stamp.
+	 * Recovery entries are included only if a later entry matches.  After a
+	 * recovery, stamps restart from the wall clock. */
 	if (r->stamp != 0)
 		check_time(s, r->index, r->stamp + s->ahead);
 	else if (r->index == 1)
@@ -434,8 +436,9 @@ check_snapshot_time(struct search *s, const struct snap_meta *m)
 	uint64_t by_old_clock = m->stamp + s->ahead;
 
 	if (m->level >= FSM_LEVEL_CLOCK) {
-		/* If the snapshot is behind the previous clock, this clock was
-		 * set back in an entry that the search has not read. */
+		/* If the snapshot's time is earlier than the previous offset
+		 * predicts, the clock was set back in an entry that the search
+		 * has not read. */
 		if (by_old_clock > m->created_ms + PRECISION_MS &&
 		    by_old_clock > s->to && by_old_clock <= s->future)
 			s->is_after = s->is_final = true;
@@ -463,9 +466,9 @@ is_truncated(struct archive_view *past, uint32_t group)
 }
 
 /*
- * Return true if the search can skip the entries between two snapshots.  This
- * requires the same leader and the same clock in both snapshots, and the given
- * time must not be between them.
+ * Return true if the search can skip the entries between two snapshots.  The
+ * snapshots must have the same term and clock offset, and the given time must
+ * not lie between them.
  */
 static bool
 can_skip(const struct search *s, const struct snap_meta *older,
@@ -529,7 +532,7 @@ add_remark(struct errtext *et, const char *separator, const char *remark)
 		    len > 0 ? separator : "", remark);
 }
 
-/* Name the candidates, if the search did not select the only one. */
+/* List the candidates in `et`, unless there is just one and it was selected. */
 static void
 report_candidates(const struct search *s, bool is_used, struct errtext *et)
 {
@@ -595,8 +598,8 @@ find_time(
 		struct errtext omitted;
 
 		(void)errtext(&omitted, 0,
-		    "omitted the entries from index %llu on, because it is not "
-		    "known whether they are committed",
+		    "omitted entry %llu and all later entries, because they "
+		    "are not known to be committed",
 		    (unsigned long long)past.open_index);
 		add_remark(et, "; ", omitted.text);
 	}
@@ -628,8 +631,7 @@ replay_log(struct disk *disk, uint32_t group, struct moment *to,
 		*et = rp.why;
 	if (rp.error < 0)
 		error = rp.error;
-	/* Without a snapshot, the log must contain all entries from the first
-	 * one on. */
+	/* Without a snapshot, the log must start at entry 1. */
 	if (found == 0 && s->meta.index == 0 && since.index != 0 &&
 	    (error == -EBADMSG || error == -ENOENT)) {
 		report_oldest(&since, et);

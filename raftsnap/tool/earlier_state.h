@@ -1,6 +1,6 @@
 /*
- * earlier_state.h - reconstruct the state of a server at an earlier moment,
- * from the newest snapshot before it and the following entries of the log
+ * earlier_state.h - reconstruct the state of a server at an earlier moment:
+ * load the newest snapshot before that moment, and replay the log from there
  * (raftwal/archive_view.h).
  */
 #ifndef RAFTSNAP_TOOL_EARLIER_STATE_H
@@ -13,7 +13,7 @@
 
 enum earlier_state_kind {
 	MOMENT_NOW,   /* the current state */
-	MOMENT_TIME,  /* n: ms since 1970, in the time of the entries */
+	MOMENT_TIME,  /* n: ms since 1970, by the clock in the log */
 	MOMENT_REV,   /* n: highest revision that the state may have */
 	MOMENT_INDEX, /* n: index of the last entry */
 };
@@ -34,12 +34,12 @@ int earlier_state_parse(const char *, uint64_t now_ms, struct moment *);
 struct state;
 
 /*
- * Reconstruct the state of a group from a data directory.  The server of this
- * directory may be running.
+ * Reconstruct the state of a group from a data directory.  This also works
+ * while a server is using the directory.
  *
- * After success, the caller must release `s`.  If the error text is not empty,
- * it is a warning: the time is ambiguous, or entries were omitted because they
- * are not known to be committed.
+ * On success, the caller must release `s`, and the error text may contain a
+ * warning: the time is ambiguous, or entries were omitted because they are not
+ * known to be committed.
  *
  * Return -ENOENT if the log ends before the moment, or no longer reaches back
  * to it.  Return -EBADMSG if necessary data is damaged.

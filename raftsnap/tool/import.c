@@ -84,7 +84,7 @@ import_record(struct fsm *f, const json_t *o, const uint8_t *key,
 
 	if (key_len == 0 || key_len > WIRE_KEY_LEN_MAX ||
 	    value_len > WIRE_VALUE_LEN_MAX)
-		return "the key or value is too long, or the key is empty";
+		return "the key is empty or too long, or the value is too long";
 	if (key_exists(f, key, key_len))
 		return "duplicate key";
 	why = set_revisions(f, &info, o);
@@ -101,7 +101,10 @@ import_record(struct fsm *f, const json_t *o, const uint8_t *key,
 	return "out of memory";
 }
 
-/* Add an object to the state.  Return NULL, or the error. */
+/*
+ * Add the record in a JSON object to the state.  Return NULL on success, or an
+ * error message.
+ */
 static const char *
 import_object(struct fsm *f, const json_t *o)
 {

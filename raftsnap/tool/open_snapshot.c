@@ -12,7 +12,7 @@
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/wal.h"
 
-#define GROUP_DEFAULT 1 /* group of a directory without snapshots or entries */
+#define GROUP_DEFAULT 1 /* group to assume if a directory has no data */
 #define LISTINGS_MAX 10 /* attempts to find a snapshot that still exists */
 
 bool
@@ -31,7 +31,7 @@ set_group_of_name(void *group, const char *name)
 	return 0;
 }
 
-/* Stop at the first record, because its group is sufficient. */
+/* Take the group from the first log record, and stop reading. */
 static int
 set_group_of_record(const struct record *r, void *group)
 {
@@ -40,7 +40,7 @@ set_group_of_record(const struct record *r, void *group)
 }
 
 /*
- * Return the group of a directory.  A directory belongs to a single group:
+ * Return the group of a directory.  Each directory holds only one group, see
  * raftkit-groups(7).
  */
 static uint32_t
@@ -111,8 +111,8 @@ open_newest_listed(
 		if (error != -ENOENT)
 			fprintf(
 			    stderr, "raftsnap: '%s': %s\n", in->path, et.text);
-		/* Stop after a read error.  The newer snapshot may be intact,
-		 * and must not be replaced silently by an older one. */
+		/* After a read error, do not fall back to an older snapshot,
+		 * because this one may be intact. */
 		if (error != -ENOENT && error != -EBADMSG)
 			break;
 	}
@@ -120,8 +120,8 @@ open_newest_listed(
 }
 
 /*
- * Return the exit status if a file cannot be opened.  The usual cause is a
- * wrong name.
+ * Return the exit status for a failure to open a file.  The usual cause is a
+ * wrong file name.
  */
 static int
 open_error_status(int error)
@@ -153,7 +153,7 @@ open_newest(struct tool_input *in, const char *dir)
 	if (status != TOOL_OK)
 		return status;
 	/* The server may have replaced all listed snapshots while they were
-	 * verified.  List them again. */
+	 * being verified.  List them again. */
 	error = -ENOENT;
 	for (int i = 0; i < LISTINGS_MAX && error == -ENOENT && seen > 0; i++)
 		error = open_newest_listed(in, &disk, dir, &seen);
@@ -279,8 +279,8 @@ open_dir(struct tool_input *in, const char *dir, bool at_moment)
 
 /*
  * Read the first bytes, which show whether the file is a backup.  Keep these
- * bytes, because a pipe delivers them only once.  The loop waits for a slow
- * writer.
+ * bytes, because a pipe delivers them only once.  Read in a loop, because the
+ * writer of the pipe may be slow.
  */
 static int
 read_head(struct tool_input *in)
@@ -362,9 +362,9 @@ snaptool_close(struct tool_input *in)
 }
 
 /*
- * Sync a large file in parts, see disk_ends_part(): a server may have its log
- * on the same disk.  Ignore outputs that have no offset or cannot be synced,
- * such as pipes.
+ * Sync a large file in parts (see disk_ends_part()).  One big sync could stall
+ * a server that has its log on the same disk.  Ignore outputs that have no
+ * offset or cannot be synced, such as pipes.
  */
 static int
 sync_part(int fd, size_t written)
@@ -465,8 +465,8 @@ snaptool_reader(
 	if (error == 0 && in->is_backup &&
 	    snap_reader_meta(*r)->group != in->entry.group)
 		error = errtext(et, -EBADMSG,
-		    "the entry of group %u contains a snapshot of another "
-		    "group",
+		    "the backup entry for group %u contains a snapshot of "
+		    "another group",
 		    in->entry.group);
 	return error;
 }

@@ -1,6 +1,6 @@
 /*
- * regroup.c - raftsnap restore: distribute the other groups, which the store of
- * the first group lists, over the servers of a new cluster.
+ * regroup.c - raftsnap restore: assign the groups other than group 1 to the
+ * servers of a new cluster.  The store of group 1 lists these groups.
  */
 #include <errno.h>
 #include <string.h>
@@ -112,9 +112,9 @@ regroup_rewrite(struct fsm *f, const struct registry_group *g)
 }
 
 /*
- * Make a group unreachable, because the snapshot does not contain it.
- * Otherwise the servers at the addresses in its record would create an empty
- * group with the same name.
+ * Make a group unreachable if its data is not being restored.  Otherwise the
+ * servers at the addresses in its record would create an empty group with the
+ * same name.
  */
 static int
 mark_group_lost(struct fsm *f, struct registry_group *g)

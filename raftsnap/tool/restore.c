@@ -38,8 +38,8 @@ parse_member(const char *text, struct new_member *m)
 }
 
 /*
- * Check the addresses under which members find each other.  A single member
- * publishes its own address when it starts.
+ * Check the peer addresses of the members.  Skip the check for a one-member
+ * cluster, because that member publishes its own address at startup.
  */
 static bool
 addresses_are_valid(const struct new_member *m, unsigned n)
@@ -57,8 +57,8 @@ addresses_are_valid(const struct new_member *m, unsigned n)
 }
 
 /*
- * Parse ID=ADDR of each --member, and sort the members by ID.  Return their
- * number, or 0 after an error was printed.
+ * Parse ID=ADDR of each --member, and sort the members by ID.  Return the
+ * number of members, or 0 after printing an error.
  */
 static unsigned
 read_members(struct new_member *m)
@@ -89,8 +89,8 @@ read_members(struct new_member *m)
 }
 
 /*
- * Return the ID in --id, or 0 without that option.  Return UINT64_MAX after an
- * error was printed.
+ * Return the argument of --id, or 0 if the option is not set.  Return
+ * UINT64_MAX after printing an error.
  */
 static uint64_t
 read_id(const struct new_member *m, unsigned n)
@@ -149,8 +149,9 @@ is_id_fixed(uint64_t self, unsigned members)
 }
 
 /*
- * Add the value of a newer option to the hash.  If no such option is used, the
- * ID is the same as in earlier releases.
+ * Hash a named value that earlier releases did not include in the cluster ID.
+ * Callers skip default values, so that the default ID stays the same as in
+ * those releases.
  */
 static void
 hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
@@ -194,7 +195,7 @@ cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
 }
 
 /*
- * Return true if the revision is increased only when the new cluster starts,
+ * Return true if the new cluster, rather than raftsnap, increases the revision,
  * see restored_cluster.h.
  */
 static bool
@@ -221,7 +222,7 @@ struct restoring {
 	uint64_t self; /* member whose directory is created; 0: all */
 	bool fixed_id;
 	struct new_directories *dirs;
-	/* state of group 1, updated for each other group */
+	/* state of group 1; restoring another group updates its record here */
 	struct state first;
 	/* numbers of the other restored groups */
 	uint32_t restored[BACKUP_GROUPS_MAX];
@@ -269,8 +270,8 @@ report_failure(const char *name, int error)
 }
 
 /*
- * Write the first state as group 1, because each cluster needs this group.  If
- * the snapshot is from another group, this group becomes group 1.
+ * Write r->first as group 1, which every cluster needs.  If a single snapshot
+ * of another group is restored, that group becomes group 1.
  */
 static int
 put_first(struct restoring *r, const char *name)
@@ -292,7 +293,7 @@ put_first(struct restoring *r, const char *name)
 
 /*
  * Write a group to the new directories.  `has` has an element for each member.
- * With --id, there is only the directory of this member.
+ * With --id, write only to the directory of the selected member.
  */
 static int
 put_group(struct restoring *r, const struct state *s,
@@ -307,8 +308,8 @@ put_group(struct restoring *r, const struct state *s,
 }
 
 /*
- * Restore another group of a backup: choose its members and write them to its
- * record in group 1.
+ * Restore a group other than group 1 from a backup.  Choose its members, and
+ * store them in its registry record.
  */
 static int
 add_group(struct restoring *r, struct state *s, const char *name)

@@ -1,17 +1,17 @@
 /*
  * s3.c - read and write snapshots in a bucket: s3://BUCKET/KEY.
  *
- * curl(1) transfers the data.  It reads its instructions, including signatures,
- * from standard input, because all users can see its arguments.
+ * curl(1) transfers the data.  It reads its options, including the signature,
+ * from standard input, because other users can see its command line.
  *
  * The content always goes through an unnamed temporary file.  For an upload,
  * this is necessary because the request begins with the length and the hash of
- * the content.  For a download, it allows curl to discard partial content
+ * the content.  For a download, the file allows curl to discard partial content
  * before a retry.
  *
  * The hashes allow the store to detect damage during the transfer.  SHA-256 is
- * a part of the signature.  MD5 is sent, too, because buckets that lock new
- * objects by default require it.
+ * a part of the signature.  MD5 is also sent, because a bucket requires it if
+ * Object Lock is on by default.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -34,8 +34,8 @@
 #define PROGRESS_MS 200 /* interval of progress reports */
 #define HEADER_MAX (BUCKET_URL_MAX + 64)
 /*
- * Time limit for retries.  It must be less than 15 minutes, because a signature
- * expires after this time.
+ * Time limit for retries.  It must be less than 15 minutes, the lifetime of a
+ * signature.
  */
 #define RETRY_S 600
 #define READ_LEN (256u * 1024)
@@ -50,8 +50,8 @@ s3_is(const char *name)
 }
 
 /*
- * Return the first of two environment variables that is not empty, or the
- * default.
+ * Return the value of environment variable `a`, else of `b`, else `otherwise`.
+ * An empty variable counts as unset.
  */
 static const char *
 get_setting(const char *a, const char *b, const char *otherwise)
@@ -180,7 +180,7 @@ put_url(FILE *f, const struct bucket_url *u, bool sends)
 }
 
 /*
- * Write the instructions to a temporary file, and return its descriptor or
+ * Write the options for curl to a temporary file, and return its descriptor or
  * -errno.  -EINVAL means that `name` is invalid.
  */
 static int
@@ -260,7 +260,9 @@ bytes_read(pid_t pid)
 	return line == NULL ? 0 : strtoull(line + strlen("rchar: "), NULL, 10);
 }
 
-/* Report the progress of an upload, or of a download if `sent` is 0. */
+/*
+ * Report the progress.  `sent` is the size of the upload, or 0 for a download.
+ */
 static void
 report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
 {

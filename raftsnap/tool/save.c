@@ -1,6 +1,5 @@
 /*
- * save.c - raftsnap save, and functions that write a file completely or not at
- * all.
+ * save.c - raftsnap save, and functions that write a file atomically.
  */
 #include <errno.h>
 #include <fcntl.h>

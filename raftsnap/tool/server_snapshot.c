@@ -2,12 +2,10 @@
  * server_snapshot.c - read a snapshot from a running server, in pieces with
  * checksums: raftrpc(5).
  *
- * The first request is a linearizable read.  After this read, the server has
- * applied all requests that any server had acknowledged before the read.  The
- * next request creates a snapshot that includes these requests.
- *
- * With --newest, the server instead sends an existing snapshot.  This needs no
- * leader.
+ * The first request is a linearizable read.  It makes the server apply all
+ * writes that any server has acknowledged so far.  raftsnap then requests a new
+ * snapshot, which includes these writes.  With --newest, the server sends an
+ * existing snapshot instead, which works without a leader.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -76,8 +74,8 @@ get_answer_map(struct remote *r, struct mp_map *m)
 
 /*
  * Do a linearizable read, so that the server applies all acknowledged requests.
- * Read only raftkit's own keys, because a client with the permission for
- * backups can lack the permission to read other keys.
+ * Read only raftkit's own keys, because a backup client might lack the
+ * permission to read other keys.
  */
 static int
 catch_up(struct remote *r, struct mp_buf *b)
@@ -280,7 +278,7 @@ fetch_piece(struct remote *r)
 	    (r->data.len == 0 && offset < total))
 		return set_protocol_error(
 		    r, "invalid response to 'snapshot.read'");
-	/* Detect damage by the network here, because no other check covers
+	/* Detect corruption in transit here, because no other check covers
 	 * these bytes. */
 	if (crc32c(0, r->data.p, r->data.len) != check)
 		return set_protocol_error(
@@ -308,8 +306,8 @@ remote_get(struct remote *r, void *buf, size_t len)
 }
 
 /*
- * Return true if the list in group 1 contains other groups.  Return false if
- * there are none, or if the client has no permission to read the list.
+ * Return true if the registry in group 1 lists other groups.  Return false if
+ * there are none, or if the client has no permission to read the registry.
  */
 bool
 remote_has_others(struct remote *r)

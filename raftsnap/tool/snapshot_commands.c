@@ -103,7 +103,7 @@ source_next(struct source *s)
 	return s->state;
 }
 
-/* Read the snapshot to its end, because the data is verified only there. */
+/* Read the rest of the snapshot, because verifying it requires the footer. */
 static int
 source_finish(struct source *s, struct snap_sum *sum)
 {
@@ -116,7 +116,7 @@ source_finish(struct source *s, struct snap_sum *sum)
 /*
  * Take the file name from the operands.  If an option sets the source, there is
  * no file name, and *file is NULL.  Return false if the number of remaining
- * operands is not min..max.
+ * operands is outside the range min..max.
  */
 static bool
 take_operands(int *argc, char ***argv, int min, int max, const char **file)
@@ -173,7 +173,7 @@ snapcmd_verify(int argc, char **argv)
 	return each_group(file, verify_snapshot);
 }
 
-/* Print each member of the object on a line, for a terminal. */
+/* Print a JSON object for a terminal, one field per line. */
 static void
 print_lines(json_t *o)
 {
@@ -216,8 +216,8 @@ info_json(const struct source *s, const struct snap_sum *sum)
 	for (int i = 0; i < IMAGE_TABLES; i++)
 		(void)json_object_set_new(o, image_table_name[i],
 		    json_integer((json_int_t)s->image.table[i].items));
-	/* The name of the group comes from the backup, because a snapshot does
-	 * not contain it. */
+	/* A snapshot does not contain the group's name, so take the name from
+	 * the backup. */
 	(void)json_object_set_new(o, "name",
 	    s->in->entry.name[0] != '\0' ? json_string(s->in->entry.name)
 					 : json_null());

@@ -25,7 +25,8 @@ static const struct command {
 	const char *name, *args, *help;
 	int (*run)(int argc, char **argv);
 } commands[] = {
-    {"save", "[FILE|-] FILE|-", "copy and verify a snapshot", snapcmd_save},
+    {"save", "[FILE|-] FILE|-", "verify a snapshot and copy it to a file",
+	snapcmd_save},
     {"verify", "FILE|-", "verify a snapshot", snapcmd_verify},
     {"info", "FILE|-", "verify and describe a snapshot", snapcmd_info},
     {"ls", "FILE|- [PREFIX]", "list the keys", snapcmd_ls},
@@ -68,22 +69,22 @@ snaptool_fail(int error, const char *name, const char *why)
 
 static const struct program_option options[] = {
     {"endpoints", 's', "ADDR,...",
-	"server to read; save: default $RAFT_ENDPOINTS"},
-    {"dir", 'd', "DIR", "read a data directory instead of FILE"},
-    {"group", 'g', "GROUP",
-	"select a group of the server, directory or backup"},
-    {"all", 'a', NULL, "save: include all groups of the cluster"},
-    {"at", 0, "MOMENT", "with --dir: read the state of 10m ago or of rev:5"},
-    {"newest", 0, NULL, "use the newest existing snapshot of the server"},
-    {"timeout", 't', "TIME", "time limit for a response; default 10s"},
-    {"member", 'm', "ID=ADDR", "restore: a member of the new cluster"},
-    {"id", 'n', "ID", "restore: create only the directory of this member"},
-    {"cluster", 0, "NAME", "restore: derive the new cluster ID from this name"},
-    {"start", 0, "MOMENT", "restore: compute the revision from this time"},
-    {"advance", 0, "N", "restore: add N to the revision, ignore the time"},
-    {"json", 'j', NULL, "info, ls: print JSON"},
-    {"zero", '0', NULL, "ls: end each key with NUL"},
-    {"progress", 0, "HOW", "report progress: text, json or none"},
+	"read from one of these servers instead of FILE"},
+    {"dir", 'd', "DIR", "read from this data directory instead of FILE"},
+    {"group", 'g', "GROUP", "select one Raft group by name or number"},
+    {"all", 'a', NULL, "with save: back up all groups of the cluster"},
+    {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
+    {"newest", 0, NULL, "do not create a snapshot; use the server's newest"},
+    {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
+    {"member", 'm', "ID=ADDR",
+	"with restore: add this member to the new cluster"},
+    {"id", 'n', "ID", "with restore: create only this member's directory"},
+    {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
+    {"start", 0, "MOMENT", "with restore: raise the revision to this time"},
+    {"advance", 0, "N", "with restore: raise the revision by N"},
+    {"json", 'j', NULL, "with info or ls: print JSON"},
+    {"zero", '0', NULL, "with ls: end each key with NUL instead of newline"},
+    {"progress", 0, "HOW", "progress format: text (default), json or none"},
     {"help", 'h', NULL, "print this help and exit"},
     {"version", 'V', NULL, "print the version and exit"},
     {0},
@@ -115,7 +116,13 @@ usage(FILE *f)
 	for (const struct command *c = commands; c->name != NULL; c++)
 		fprintf(f, "  %-8s %-26s %s\n", c->name, c->args, c->help);
 	fprintf(f,
-	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n");
+	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n"
+	    "  MOMENT is a time or an age such as 10m; --at also accepts rev:N "
+	    "or index:N\n"
+	    "  If no source is given, 'save' reads from the servers in "
+	    "$RAFT_ENDPOINTS\n"
+	    "  By default, 'restore' raises the revision to the current time "
+	    "in microseconds\n");
 	options_print(f, options);
 }
 
@@ -151,9 +158,10 @@ read_moment(const char *name, const char *arg, struct moment *m)
 	if (error == 0)
 		return -1;
 	fprintf(stderr,
-	    error == -ERANGE ? "raftsnap: --%s: '%s' is in the future\n"
-			     : "raftsnap: --%s: '%s' is not a moment such as "
-			       "10m, 2026-12-20T07:00:00Z or rev:5\n",
+	    error == -ERANGE
+		? "raftsnap: --%s: '%s' is in the future\n"
+		: "raftsnap: --%s: invalid moment '%s': expected a "
+		  "value such as 10m, 2026-12-20T07:00:00Z or rev:5\n",
 	    name, arg);
 	return TOOL_USAGE;
 }
@@ -294,10 +302,10 @@ signals_init(void)
 	(void)sigemptyset(&sa.sa_mask);
 	(void)sigaction(SIGINT, &sa, NULL);
 	(void)sigaction(SIGTERM, &sa, NULL);
-	/* Without SIGPIPE, a write to a closed pipe returns an error.  Only a
-	 * command that writes a copy reports this error. */
+	/* Ignore SIGPIPE, so that a write to a closed pipe returns an error.
+	 * Only commands that write a snapshot report this error. */
 	child_ignore(SIGPIPE);
-	/* Keep this signal ignored if nohup(1) has started the program. */
+	/* Leave SIGHUP ignored if nohup(1) has started the program. */
 	if (!child_was_ignored(SIGHUP))
 		(void)sigaction(SIGHUP, &sa, NULL);
 }

@@ -1,5 +1,5 @@
 /*
- * snaptool.h - the program raftsnap, which uses the library: raftsnap(8).
+ * snaptool.h - declarations shared by the files of raftsnap(8).
  *
  *	snaptool.c		options and table of commands
  *	open_snapshot.c		sources of snapshots
@@ -59,7 +59,7 @@ struct tool_options {
 	const char *group;   /* --group */
 	const char *id;	     /* --id */
 	const char *cluster; /* --cluster */
-	/* --member; the last one is NULL */
+	/* arguments of --member, terminated by NULL */
 	const char *member[TOOL_MEMBERS_MAX + 1];
 	uint64_t advance;    /* --advance */
 	uint64_t start_ms;   /* --start; 0: not set */
@@ -99,7 +99,7 @@ struct tool_input {
 	size_t head_len, head_at;
 	bool is_backup;		   /* false: a single snapshot */
 	struct backup_entry entry; /* current entry of a backup */
-	uint64_t left;		   /* unread bytes of that entry */
+	uint64_t left;		   /* unread bytes of the current entry */
 };
 
 /*
@@ -110,8 +110,8 @@ struct tool_input {
  */
 int snaptool_open(const char *name, struct tool_input *);
 /*
- * Open a source like snaptool_open().  But if it is a backup and --group is not
- * set, do not select a group: the caller reads all groups with backup_walk().
+ * Like snaptool_open(), but do not select a group of a backup unless --group is
+ * set.  The caller can then read all groups with backup_walk().
  */
 int snaptool_open_whole(const char *name, struct tool_input *);
 void snaptool_close(struct tool_input *);
@@ -125,8 +125,8 @@ int snaptool_reader(
 /* Read the next bytes of the file, including the headers of a backup. */
 int64_t snaptool_get_raw(struct tool_input *, void *, size_t);
 /*
- * Print an error of the source and return the exit status for it.  `why` can be
- * NULL or empty.
+ * Print an error about the source, and return the matching exit status.  `why`
+ * can be NULL or empty.
  */
 int snaptool_input_fail(const struct tool_input *, int error, const char *why);
 /* Return true if --dir or --endpoints replaces the first operand. */
@@ -157,8 +157,8 @@ int remote_open(const char *endpoints, const char *group, struct remote **,
     uint64_t *total);
 int64_t remote_get(struct remote *, void *, size_t);
 /*
- * Return true if the cluster has groups in addition to the first one.  The
- * remote snapshot must be that of the first group.
+ * Return true if the cluster has groups other than group 1.  The remote must
+ * have been opened for group 1.
  */
 bool remote_has_others(struct remote *);
 int remote_status(const struct remote *); /* exit status after an error */
@@ -176,8 +176,8 @@ int groups_dir(const char *dir, char *path, size_t size);
 /* ---- backup_groups.c ---------------------------------------------------- */
 
 /*
- * Reads one group of a backup to its end with snaptool_get().  Returns an exit
- * status.
+ * Reads the whole snapshot of one group from a backup, with snaptool_get().
+ * Returns an exit status.
  */
 typedef int (*backup_each)(void *ctx, struct tool_input *, struct snap_sum *);
 /*
@@ -198,8 +198,8 @@ int backup_save(int fd);
 bool s3_is(const char *name); /* s3://... */
 /*
  * s3_get() downloads an object to the empty file `fd`, and does not change the
- * file offset.  s3_put() uploads the whole file `fd`, and creates a complete
- * object or none.  Both return 0, or an exit status after the error was
+ * file offset.  s3_put() uploads the whole file `fd`, and never creates a
+ * partial object.  Both return 0, or an exit status after the error was
  * printed.
  */
 int s3_get(const char *name, int fd);
@@ -211,9 +211,9 @@ int s3_put(const char *name, int fd);
 /* Write BASE64_LEN(len) digits and a NUL. */
 void base64_encode(const uint8_t *, size_t len, char *to);
 /*
- * Add bytes to an object.  If the bytes are valid UTF-8, their key is `name`.
- * Otherwise they are encoded in base64, and their key is `name` with the suffix
- * "_b64".
+ * Add a byte string to a JSON object.  Valid UTF-8 is stored under the key
+ * `name`.  Other data is encoded in base64 and stored under `name` with the
+ * suffix "_b64".
  */
 void json_put_bytes(json_t *, const char *name, const uint8_t *, size_t);
 /*
@@ -270,7 +270,7 @@ unsigned tool_members(
 /* ---- create_directories.c ----------------------------------------------- */
 
 /*
- * Check that a directory does not exist or is empty except for lost+found and
+ * Check that a directory is empty or does not exist.  Ignore lost+found and
  * LOCK.  Return 0 or -errno.
  */
 int directories_check(const char *dir);
@@ -284,17 +284,20 @@ struct new_directories;
 int directories_open(const char *dir, const uint64_t *ids, unsigned count,
     bool below, struct new_directories **);
 /*
- * Write a group other than the first.  has[i] is true if the member ids[i] gets
- * a replica of the group.
+ * Write a group other than group 1.  has[i] is true if the member ids[i] gets a
+ * replica of the group.
  */
 int directories_write_group(struct new_directories *, const struct state *,
     const struct registry_group *, const bool *has);
 /*
- * Write the first group.  This must be the last write, because no server starts
- * without the first group.
+ * Write group 1.  Call this after writing all other groups, because a server
+ * can start as soon as group 1 exists.
  */
 int directories_write(struct new_directories *, const struct state *);
-/* Print the new directories, or remove them if the status is an error. */
+/*
+ * Print a report for each new directory.  If `status` is an error, remove the
+ * directories instead.
+ */
 void directories_close(struct new_directories *, int status);
 
 /* ---- regroup.c --------------------------------------------------------- */
@@ -321,8 +324,8 @@ void regroup_choose(struct regroup *, const struct snap_meta *first,
 int regroup_find(const struct fsm *, uint32_t group, struct registry_group *);
 int regroup_rewrite(struct fsm *, const struct registry_group *);
 /*
- * Make all groups unreachable that are not in the list `came`, by replacing the
- * addresses in their records.  Add the number of these groups to *lost.
+ * Make each group that is missing from `came` unreachable, by replacing the
+ * addresses in its record.  Add the number of missing groups to *lost.
  */
 int regroup_mark_lost(
     struct fsm *, const uint32_t *came, unsigned count, unsigned *lost);
@@ -341,7 +344,7 @@ int snapcmd_import(int argc, char **argv);
 
 /* Writes the content of a file.  Returns an exit status. */
 typedef int (*save_fill)(void *ctx, int fd);
-/* Write a file completely or not at all.  Return an exit status. */
+/* Write a file atomically.  Return an exit status. */
 int snaptool_save(const char *to, save_fill, void *ctx);
 
 #endif

@@ -2,8 +2,8 @@
  * state.c - load a snapshot into memory in the same way as raftd, and write a
  * state as a snapshot.
  *
- * All new states are created with the code of the state machine.  Therefore
- * they contain only data that raftd accepts, and no part of the state is lost.
+ * raftsnap builds every new state with raftd's own state machine code.  The
+ * result therefore contains only data that raftd accepts, and nothing is lost.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -25,8 +25,8 @@ get_digest(const struct fsm *f, uint8_t out[16])
 }
 
 /*
- * Load the state.  Check that no data follows it, and that it matches the
- * header.
+ * Load the state.  Check that the state matches the header and is not followed
+ * by extra data.
  */
 static int
 load_state(struct state *s, struct snap_reader *r, struct errtext *et)
