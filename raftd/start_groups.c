@@ -1,5 +1,6 @@
 /*
- * start_groups.c - start and restart the processes of the other groups.
+ * start_groups.c - start and restart the processes of all groups other than
+ * group 1.
  */
 #include "raftd/start_groups.h"
 
@@ -26,19 +27,21 @@
 
 #define ARGUMENTS_MAX 4096
 /*
- * Age up to which a group can start without files on this server.
+ * Maximum age at which a group may start although this server has no files for
+ * it.
  *
- * An older group that existed before this server started must have files here.
- * If they are missing, they were lost.  For a younger group, there is another
- * explanation: all members may have stopped before the new group had any files.
- * The creation time comes from the clock of one server; an older raftctl uses
- * its own clock.  If that clock was wrong, such a group does not start.
+ * If a group is older than this and existed before this server started, missing
+ * files mean data loss.  A younger group may never have had files, because all
+ * its members may have stopped before writing any.  The creation time comes
+ * from one server's clock, or from the client's clock with old releases of
+ * raftctl.  If that clock was wrong, a young group without files can look old,
+ * and then does not start.
  */
 #define LOST_MS 600000
 
 /* A group that runs on this server, or can start here. */
 struct local_group {
-	/* if its name is "", the registry has no record */
+	/* record.name is "" if the group's name is not known */
 	struct registry_group record;
 	pid_t pid;	/* 0: not running */
 	int channel;	/* channel to the process, see fdpass.h */
@@ -46,7 +49,7 @@ struct local_group {
 	bool wanted;	/* the process of the group should run */
 	bool damaged;	/* the process reported damaged files */
 	bool foreign; /* the files belong to another group: ignore the record */
-	bool lost;    /* the files are missing: wait for a member */
+	bool lost;    /* the files are missing: wait for a member to connect */
 	bool known;   /* the record of the group was read */
 	uint64_t retry_ns, backoff_ns, started_ns;
 };
@@ -63,7 +66,7 @@ struct groups {
 	unsigned count;
 	/* revision and time of the last read of the registry */
 	uint64_t rev, read_ns;
-	/* keep the record of this group even without a replica here */
+	/* group that find_in_registry() is looking for, or 0 */
 	uint32_t lookup_id;
 	bool stopping, full;
 };
@@ -146,9 +149,9 @@ has_file(const struct groups *gs, uint32_t id, const char *file)
 }
 
 /*
- * Create the directory of all groups.  Do not sync it, because a disk that
- * hangs must not block this process.  Instead, the process of each group syncs
- * the name of the directory.
+ * Create the parent directory of the group directories.  Do not sync here,
+ * because a hung disk must not block this process.  Each group's process makes
+ * the new directory durable instead.
  */
 static int
 create_groups_directory(const struct groups *gs)
@@ -180,8 +183,8 @@ groups_count(const struct groups *gs)
 }
 
 /*
- * Send the number of groups that share the memory to a process, if the number
- * has changed.
+ * Notify a group's process if the number of groups has changed.  The groups
+ * share the server's memory.
  */
 static void
 send_share(struct local_group *p, uint32_t share)
@@ -223,9 +226,9 @@ spawn_raftd(const struct groups *gs, uint32_t id, int channel, pid_t *pid)
 {
 	char *argv[ARGUMENTS_MAX + 3], number[12], option[] = "--group";
 	sigset_t late;
-	/* Use a separate process group, so that ^C stops only this process,
-	 * which then stops the others.  Otherwise, a second ^C would kill all
-	 * of them immediately. */
+	/* Use a separate process group, so that ^C reaches only the parent,
+	 * which then stops its children.  Otherwise a child would get two stop
+	 * signals, and the second would kill it immediately. */
 	const struct child_program program = {.path = "/proc/self/exe",
 	    .argv = argv,
 	    .fd = {{channel, GROUP_PROCESS_FD}},
@@ -242,8 +245,8 @@ spawn_raftd(const struct groups *gs, uint32_t id, int channel, pid_t *pid)
 	argv[n++] = option;
 	argv[n++] = number;
 	argv[n] = NULL;
-	/* Block the signals of groups_signal() until the process can handle
-	 * them. */
+	/* Block the signals that groups_signal() forwards until the child can
+	 * handle them. */
 	(void)sigemptyset(&late);
 	(void)sigaddset(&late, SIGHUP);
 	(void)sigaddset(&late, SIGUSR1);
@@ -251,9 +254,9 @@ spawn_raftd(const struct groups *gs, uint32_t id, int channel, pid_t *pid)
 }
 
 /*
- * Start the process of a group.  If another member adds a replica here, `to` is
- * the number of the new replica, and `join` is the address of that member.
- * Otherwise they are 0 and "".
+ * Start the process of a group.  If a member on another server is adding a
+ * replica here, `join` is that member's address, and `to` is the new replica's
+ * member ID.  Otherwise `join` is "" and `to` is 0.
  */
 static int
 start_process(
@@ -374,9 +377,9 @@ is_first_member(const struct groups *gs, const struct registry_group *g)
 }
 
 /*
- * Return true if this server should create its replica as a first member of the
- * group.  If the address of this server has changed, an old record with the new
- * address can refer to another server.
+ * Return true if this server should create its replica as an initial member of
+ * the group.  If this server has changed its address, ignore old records: they
+ * may refer to the previous owner of the address.
  */
 static bool
 should_begin(const struct groups *gs, const struct registry_group *g)
@@ -403,8 +406,8 @@ has_lost_files(const struct groups *gs, const struct registry_group *g)
 }
 
 /*
- * Handle a record that was read from the registry.  The record can be unchanged
- * since the last read.
+ * Handle a record that was read from the registry.  This is also called for
+ * records that have not changed.
  */
 static void
 handle_record(struct groups *gs, const struct registry_group *g)
@@ -416,7 +419,7 @@ handle_record(struct groups *gs, const struct registry_group *g)
 	if (p == NULL && !here && g->id != gs->lookup_id &&
 	    (g->removed || !is_first_member(gs, g)))
 		return;
-	/* Before the first answer from a leader, it is unknown whether the
+	/* Until a leader has responded, this server cannot tell whether the
 	 * group is new. */
 	if (!here && gs->start_rev == UINT64_MAX && !g->removed &&
 	    is_first_member(gs, g))
@@ -566,7 +569,7 @@ set_refusal(struct wire_error *why, enum wire_status status, const char *group,
 
 /*
  * Pass a client to the process of a group.  The message contains the client's
- * name with its NUL, and then the bytes that were read.
+ * NUL-terminated name, followed by the bytes already read from the connection.
  */
 static int
 send_client(const struct local_group *p, const char *who, int fd,
@@ -600,7 +603,7 @@ pass_client(void *ctx, const char *group, const char *who, int fd,
 		if (!p->wanted)
 			return 0;
 		(void)set_refusal(why, WIRE_NO_LEADER, group,
-		    "does not run on this server: see the server's log");
+		    "is not running on this server: see the server's log");
 		return -ECONNREFUSED;
 	}
 	if (send_client(p, who, fd, data, len) == 0)
@@ -674,13 +677,13 @@ move_damaged_files(struct groups *gs, struct local_group *p, uint64_t to)
 }
 
 /*
- * Return true if this server is allowed to create a replica because another
- * member connects to it.  Return false if the member is only searching for an
- * existing replica.
+ * Return true if a connection from another member allows this server to create
+ * a replica.  Return false if the member is only searching for an existing
+ * replica.
  *
- * Also return false if the address of this server has changed, and the member
- * already knows the replica.  The replica is then on the server that used this
- * address before.
+ * Also return false if this server has changed its address and the member has
+ * seen the replica before.  That replica is on the previous owner of the
+ * address.
  */
 static bool
 may_create_replica(const struct groups *gs, const struct host_hello *h)

@@ -2,31 +2,32 @@
  * tick.c - entries that the leader writes as time passes, and requests that
  * wait for a lock.
  *
- * These entries record the wall clock, or end leases that have expired.  The
- * leader writes one as soon as a lease expires.  While there are leases, it
- * also writes one at least every DUE_TICK_MS.  After a restart of all servers,
- * leases therefore last at most DUE_TICK_MS longer.
+ * A tick entry records the wall clock, or ends expired leases.  The leader
+ * writes a tick as soon as a lease expires.  While leases exist, the leader
+ * also writes a tick at least every DUE_TICK_MS.  A restart of all servers
+ * therefore adds at most DUE_TICK_MS to the remaining time of a lease.
  *
- * These entries must be committed like others.  A deposed leader that does not
- * know about its successor therefore cannot end a lease.
+ * A tick takes effect only when it is committed, like any other entry.  A
+ * deposed leader that does not know about its successor therefore cannot end a
+ * lease.
  */
 #include "raftd/host/host_internal.h"
 
-/* delay after a proposal was refused */
+/* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
 
 #define CLOCK_SLACK_MS 1000 /* precision of the wall time of entries */
-/* time between two notes of the wall clock */
+/* minimum interval between entries that record the wall clock */
 #define CLOCK_NOTE_NS 1000000000ull
 
 /*
- * Write a note of the wall clock to the log if the last note is no longer
- * correct.  This happens after all servers were down, or if an operator has set
- * the clock.
+ * Record the wall clock in the log if the last recorded clock offset is no
+ * longer correct.  This happens after all servers were down, or if an operator
+ * has set the clock.
  *
- * Readers of the log and of snapshots add the difference in this note to a
- * stamp to get the time of day.  Leases and the age of records do not depend on
- * the note, so a wrong clock cannot end a lease or delete a record.
+ * Readers of the log and of snapshots add this offset to a stamp to get the
+ * time of day.  Leases and the age of records do not depend on the offset, so a
+ * wrong clock cannot end a lease or delete a record.
  */
 void
 tick_note_clock(struct host *h)
@@ -44,9 +45,9 @@ tick_note_clock(struct host *h)
 }
 
 /*
- * Return true and the replicated time at which an entry is due.  Return false
- * if no entry is due, or if the log already has a sufficient entry that is not
- * applied yet.
+ * Set *at to the replicated time at which the next tick is due, and return
+ * true.  Return false if no tick is needed, or if an unapplied entry in the log
+ * will have the same effect.
  */
 static bool
 get_next_tick(const struct host *h, uint64_t *at)
@@ -84,7 +85,7 @@ tick_deadline(const struct host *h)
 
 	if (!get_next_tick(h, &at))
 		return UINT64_MAX;
-	/* Compute with steady time, which advances as fast as replicated
+	/* Use h->steady_ns, which advances at the same rate as replicated
 	 * time. */
 	if (at <= h->stamp ||
 	    __builtin_mul_overflow(at - h->stamp, MS_NS, &at_ns))
