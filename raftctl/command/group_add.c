@@ -15,8 +15,8 @@
 #define PROBE_MS 1000 /* timeout for asking a server whether it has a group */
 
 /*
- * Parse `list`, the servers in option --on.  Return a negative number if the
- * command should continue, else the exit status.
+ * Parse `list`, the server IDs given with --on.  Return a negative number if
+ * the command should continue, else the exit status.
  */
 static int
 parse_servers(struct cli *cli, const struct placement *p, const char *list,
@@ -72,9 +72,9 @@ choose_servers(struct cli *cli, struct placement *p, const struct group_args *a,
 }
 
 /*
- * Read a server's clock.  Servers compare the creation time of a group with
- * their own clocks, and the clock of this machine may be wrong.  Return a
- * negative number on success, else the exit status.
+ * Read a server's clock, to use as the creation time of a group.  Servers
+ * compare that time with their own clocks, and the client's clock may be wrong.
+ * Return a negative number on success, else the exit status.
  */
 static int
 read_server_time(struct cli *cli, uint64_t *ms)
@@ -157,9 +157,9 @@ wait_for_leader(struct cli *cli, const struct registry_group *g)
 /* ---- stream groups ----------------------------------------------------- */
 
 /*
- * Wait until all servers support stream groups.  An older server would ignore
- * the group, which would then lack a member.  After its start, a cluster needs
- * a moment to find out which features its servers support.
+ * Wait until all servers support stream groups.  A server without this support
+ * would ignore the new group, leaving it one member short.  A cluster that has
+ * just started needs a moment to learn which features its servers support.
  */
 static int
 wait_for_level(struct cli *cli)
@@ -191,7 +191,7 @@ check_name_free(struct cli *cli, struct placement *p, const char *name)
 {
 	return placement_find(p, name) == NULL
 		   ? -1
-		   : cli_fail(cli, WIRE_CONDITION, "group '%s' exists already",
+		   : cli_fail(cli, WIRE_CONDITION, "group '%s' already exists",
 			 name);
 }
 
@@ -239,10 +239,10 @@ find_group_at(struct cli *cli, const char *server, const char *name)
 }
 
 /*
- * Check that no server has files of an unregistered group with this name.
- * Either the record of that group was lost, or the group was removed, and the
- * server has not deleted the files yet.  In the first case, a new group with
- * this name would hide the old data.
+ * Check that no server has files of an unregistered group with this name.  If
+ * the group's record was lost, a new group with the same name would hide the
+ * old data.  Files of a removed group are no obstacle: the server just has not
+ * deleted them yet.
  */
 static int
 check_no_data(struct cli *cli, const char *name)
