@@ -5,6 +5,7 @@
 #include "raftwal/badblocks.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,13 +13,20 @@
 #include "raftwal/segment_format.h"
 
 #define READ_LEN (1u << 20)
+#define ADVICE                                                           \
+	"the error may be temporary, so nothing was changed; check the " \
+	"storage and try again; if the error persists, see --force in "  \
+	"raftwal(8)"
 
 struct search {
 	struct disk *disk;
 	struct badblocks *found;
 	const char *dir;
 	uint8_t *buf;
-	uint64_t readable; /* number of readable bytes */
+	uint64_t readable;  /* number of readable bytes */
+	uint64_t bad_count; /* number of unreadable blocks */
+	/* a file without a readable block, or "" */
+	char unreadable_path[BADBLOCK_PATH_LEN];
 };
 
 static int
@@ -62,8 +70,10 @@ read_part(struct search *s, const char *path, struct disk_file *f, uint64_t at,
 		s->readable += (uint64_t)n;
 	if (n != -EIO)
 		return n < 0 ? (int)n : 0;
-	if (len <= BLOCK)
+	if (len <= BLOCK) {
+		s->bad_count++;
 		return add_block(s->found, path, at, len);
+	}
 	for (size_t done = 0; done < len && error == 0; done += BLOCK)
 		error = read_part(s, path, f, at + done,
 		    len - done < BLOCK ? len - done : BLOCK);
@@ -75,7 +85,7 @@ read_file(struct search *s, const char *path)
 {
 	const struct disk_ops *ops = s->disk->ops;
 	struct disk_file *f;
-	uint64_t size = 0;
+	uint64_t size = 0, readable_before = s->readable;
 	int error = ops->open(s->disk->ctx, path, DISK_READ, &f);
 
 	if (error < 0)
@@ -85,6 +95,9 @@ read_file(struct search *s, const char *path)
 		error = read_part(s, path, f, at,
 		    size - at < READ_LEN ? (size_t)(size - at) : READ_LEN);
 	ops->close(s->disk->ctx, f);
+	if (size > 0 && s->readable == readable_before)
+		(void)snprintf(
+		    s->unreadable_path, sizeof(s->unreadable_path), "%s", path);
 	return error;
 }
 
@@ -100,7 +113,8 @@ read_named(void *ctx, const char *name)
 }
 
 int
-badblocks_find(struct disk *disk, struct badblocks *found, struct errtext *et)
+badblocks_find(
+    struct disk *disk, bool force, struct badblocks *found, struct errtext *et)
 {
 	static const char *const dirs[] = {"wal", "snap"};
 	struct search s = {
@@ -124,29 +138,56 @@ badblocks_find(struct disk *disk, struct badblocks *found, struct errtext *et)
 		return errtext(et, -EIO,
 		    "no file can be read, so the problem is not just a few bad "
 		    "sectors");
+	if (!force && s.unreadable_path[0] != '\0')
+		return errtext(et, -EIO,
+		    "no block of '%s' can be read: " ADVICE, s.unreadable_path);
+	if (!force && s.bad_count > BADBLOCKS_MAX)
+		return errtext(et, -EIO,
+		    "%" PRIu64 " blocks cannot be read, more than the limit of "
+		    "%d: " ADVICE,
+		    s.bad_count, BADBLOCKS_MAX);
 	return 0;
 }
 
+/* Overwrite one block.  Return 1 and write nothing if the block is readable. */
+static int
+overwrite_block(struct disk *disk, struct disk_file *f, uint64_t at, size_t len)
+{
+	uint8_t bytes[BLOCK];
+	int64_t n = disk->ops->read(disk->ctx, f, bytes, len, at);
+
+	if (n != -EIO)
+		return n < 0 ? (int)n : 1;
+	/* Do not use zeroes: they would look like unused space. */
+	memset(bytes, 0xff, len);
+	return disk->ops->write(disk->ctx, f, bytes, len, at);
+}
+
 int
-badblocks_overwrite(struct disk *disk, const struct badblock *b)
+badblocks_overwrite(
+    struct disk *disk, const struct badblock *b, struct errtext *et)
 {
 	const struct disk_ops *ops = disk->ops;
-	uint8_t bytes[BLOCK];
-	struct disk_file *f;
+	struct disk_file *f = NULL;
 	int error = ops->open(disk->ctx, b->path, DISK_WRITE, &f);
 
-	if (error < 0)
-		return error;
-	/* Do not use zeroes: they would look like unused space. */
-	memset(bytes, 0xff, sizeof(bytes));
 	for (uint64_t at = 0; at < b->len && error == 0; at += BLOCK)
-		error = ops->write(disk->ctx, f, bytes,
-		    b->len - at < BLOCK ? (size_t)(b->len - at) : BLOCK,
-		    b->offset + at);
+		error = overwrite_block(disk, f, b->offset + at,
+		    b->len - at < BLOCK ? (size_t)(b->len - at) : BLOCK);
 	if (error == 0)
 		error = ops->sync(disk->ctx, f);
-	ops->close(disk->ctx, f);
-	return error;
+	if (f != NULL)
+		ops->close(disk->ctx, f);
+	if (error > 0)
+		return errtext(et, -EIO,
+		    "a block of '%s' is readable again and was not "
+		    "overwritten: check the storage, then run this command "
+		    "again",
+		    b->path);
+	if (error < 0)
+		return errtext(et, error, "cannot overwrite '%s': %s", b->path,
+		    strerror(-error));
+	return 0;
 }
 
 void

@@ -287,7 +287,7 @@ static int
 overwrite_unreadable(struct repair *r)
 {
 	struct badblocks bad;
-	int error = badblocks_find(r->disk, &bad, r->et);
+	int error = badblocks_find(r->disk, r->opt->force, &bad, r->et);
 
 	for (size_t i = 0; i < bad.count && error == 0; i++) {
 		struct repair_step s = {
@@ -298,12 +298,9 @@ overwrite_unreadable(struct repair *r)
 		    "the disk cannot read these blocks; overwriting makes them "
 		    "readable, so that the log can be repaired");
 		error = report_step(r, &s, "overwrite");
-		if (error != 0 || !r->opt->write)
-			continue;
-		error = badblocks_overwrite(r->disk, &bad.block[i]);
-		if (error < 0)
-			(void)errtext(r->et, error, "cannot overwrite '%s': %s",
-			    s.file, strerror(-error));
+		if (error == 0 && r->opt->write)
+			error =
+			    badblocks_overwrite(r->disk, &bad.block[i], r->et);
 	}
 	badblocks_release(&bad);
 	return error;

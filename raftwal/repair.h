@@ -55,6 +55,8 @@ struct repair_step {
 struct repair_options {
 	struct wal_options wal;
 	bool write;
+	/* overwrite unreadable blocks even if the error looks temporary */
+	bool force;
 	repair_fetch fetch; /* NULL: no peer */
 	void *fetch_ctx;
 	/* Called before each step.  A value other than 0 stops the repair. */

@@ -70,6 +70,7 @@ static int
 repair_log(struct tool *t, const struct source *from)
 {
 	struct repair_options opt = {.write = t->write,
+	    .force = t->force,
 	    .fetch = from->remote != NULL    ? remote_fetch
 		     : from->offline != NULL ? offline_fetch
 					     : NULL,

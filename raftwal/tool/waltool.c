@@ -37,6 +37,7 @@ static const struct program_option options[] = {
     {"follow", 'f', NULL, "continue to print new records"},
     {"lines", 'n', "COUNT", "number of records that tail prints; default 10"},
     {"write", 0, NULL, "change the files; default: dry run"},
+    {"force", 0, NULL, "overwrite any number of unreadable blocks"},
     {"from-peer", 0, "ADDR",
 	"fetch missing entries from a server or directory"},
     {"server", 's', "ADDR", "send the command to a running server"},
@@ -60,6 +61,7 @@ enum {
 	FOLLOW,
 	LINES,
 	WRITE,
+	FORCE,
 	FROM_PEER,
 	SERVER,
 	HISTORY,
@@ -259,7 +261,8 @@ stray_option(unsigned stray)
 	    {OPTION_ENCODING, "--encoding"}, {OPTION_WRITE, "--write"},
 	    {OPTION_PLAN, "--plan or --confirm"}, {OPTION_PEER, "--from-peer"},
 	    {OPTION_SERVER, "--server"}, {OPTION_HISTORY, "--history"},
-	    {OPTION_GROUP, "--group"}, {OPTION_PROGRESS, "--progress"}};
+	    {OPTION_GROUP, "--group"}, {OPTION_PROGRESS, "--progress"},
+	    {OPTION_FORCE, "--force"}};
 
 	for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++)
 		if ((stray & groups[i].bit) != 0)
@@ -324,6 +327,10 @@ option_take(struct tool *t, int option, const char *arg, unsigned *used)
 	case WRITE:
 		t->write = true;
 		*used |= OPTION_WRITE;
+		break;
+	case FORCE:
+		t->force = true;
+		*used |= OPTION_FORCE;
 		break;
 	case SERVER:
 		t->server = arg;

@@ -29,6 +29,7 @@ enum tool_option {
 	OPTION_GROUP = 1024,
 	DIRS_TWO = 2048, /* takes two directories */
 	OPTION_PROGRESS = 4096,
+	OPTION_FORCE = 8192,
 };
 
 struct tool {
@@ -49,6 +50,7 @@ struct tool {
 	const char *peer;   /* --from-peer */
 	const char *server; /* -s */
 	bool history;
+	bool force;
 };
 
 struct tool_command {

@@ -59,8 +59,20 @@ must_fail "raftsnap does not replace an unreadable snapshot by an older one" \
     74 failing "$newest" raftsnap -d "$D" info
 must_fail "raftwal check does not report a read error as damage" 8 \
     failing "$segment" raftwal check "$D"
-must_fail "raftwal repair exits with 1 for an unreadable segment" 1 \
+must_fail "raftwal repair exits with 74 for a wholly unreadable segment" 74 \
     failing "$segment" raftwal repair -j "$D"
+must_fail "raftwal repair --force exits with 1 for an unreadable segment" 1 \
+    failing "$segment" raftwal repair --force -j "$D"
+cp "$newest" "$T/intact"
+must_fail "raftwal repair --write refuses a wholly unreadable snapshot" 74 \
+    failing "$newest" raftwal repair --write "$D"
+ok "a refused repair does not change the snapshot" cmp "$newest" "$T/intact"
+cp -a "$D" "$T/copy"
+small=$T/copy/snap/${newest##*/}
+ok "raftwal repair --force --write accepts a wholly unreadable snapshot" \
+    failing "$small" raftwal repair --force --write "$T/copy"
+must_fail "a forced repair overwrites the unreadable snapshot" 1 \
+    cmp -s "$small" "$T/intact"
 
 # ---- a group ----------------------------------------------------------------
 

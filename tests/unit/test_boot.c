@@ -1,7 +1,8 @@
 /*
  * test_boot.c - start a server with an incomplete directory.
  *
- * A part may be missing for a while, or files may be unreadable.
+ * A part may be missing for a while, or files may be unreadable.  The disk may
+ * also fail while the server runs.
  */
 #include <check.h>
 #include <errno.h>
@@ -110,9 +111,8 @@ can_lead(void)
 }
 
 static void
-send_request(const char *method, const char *key)
+submit_request(const char *method, const char *key)
 {
-	uint64_t before = server.replies;
 	struct frame f;
 	struct mp_buf b;
 
@@ -126,6 +126,16 @@ send_request(const char *method, const char *key)
 	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
 	host_client_request(server.host, 1, &f, false);
 	mp_buf_release(&b);
+}
+
+/* Submit a request, and wait until it succeeds. */
+static void
+send_request(const char *method, const char *key)
+{
+	uint64_t before = server.replies;
+	struct frame f;
+
+	submit_request(method, key);
 	for (int i = 0; i < TURNS && server.replies == before; i++) {
 		turn(&server);
 		if (members > 1)
@@ -335,6 +345,8 @@ START_TEST(test_repair_makes_a_bad_sector_readable)
 	struct repair_result result;
 	struct snap_file file[2];
 
+	/* The snapshot has only one block, so no part of it is readable. */
+	opt.force = _i == 1;
 	ck_assert_int_eq(snap_list(&disk, 1, file, 2), 2);
 	mem->rotten = _i == 0 ? "identity" : file[0].path;
 	ck_assert_int_eq(start(), -EIO);
@@ -345,6 +357,73 @@ START_TEST(test_repair_makes_a_bad_sector_readable)
 		ck_assert_int_eq(mem->rotten == NULL, opt.write);
 	}
 	must_start_whole(&before);
+	mem_free(mem);
+}
+END_TEST
+
+/* Run a repair that must fail without changing a file. */
+static void
+repair_must_stop(struct repair_options *opt, const char *reason)
+{
+	struct disk disk = mem_disk(mem);
+	struct repair_result result;
+
+	mem->recording = true;
+	ck_assert_int_eq(repair_run(&disk, opt, &result, &et), -EIO);
+	ck_assert_uint_eq(mem->ops, 0);
+	ck_assert_msg(strstr(et.text, reason) != NULL, "%s", et.text);
+}
+
+START_TEST(test_repair_keeps_a_file_without_a_readable_block)
+{
+	struct raft_status before = create_data(1, "compact");
+	struct repair_options opt = {.write = true};
+	struct disk disk = mem_disk(mem);
+	struct snap_file file[2];
+
+	ck_assert_int_eq(snap_list(&disk, 1, file, 2), 2);
+	mem->rotten = file[0].path;
+	repair_must_stop(&opt, file[0].path);
+	mem->rotten = NULL;
+	must_start_whole(&before);
+	mem_free(mem);
+}
+END_TEST
+
+START_TEST(test_repair_refuses_many_unreadable_blocks)
+{
+	struct repair_options opt = {.write = true};
+	struct snap_file file[2];
+	struct disk disk;
+
+	(void)create_data(1, "compact");
+	disk = mem_disk(mem);
+	ck_assert_int_eq(snap_list(&disk, 1, file, 2), 2);
+	mem->rotten = file[0].path;
+	mem_file_resize(&mem->file[mem_find(mem, mem->rotten)->file],
+	    2 * (BADBLOCKS_MAX + 1) * DISK_ALIGN);
+	repair_must_stop(&opt, "more than");
+	mem_free(mem);
+}
+END_TEST
+
+static int
+end_read_errors(const struct repair_step *s, void *ctx)
+{
+	(void)s;
+	(void)ctx;
+	mem->rotten = NULL;
+	return 0;
+}
+
+START_TEST(test_repair_keeps_a_block_that_is_readable_again)
+{
+	struct repair_options opt = {
+	    .write = true, .force = _i == 1, .step = end_read_errors};
+
+	(void)create_data(1, "compact");
+	mem->rotten = "identity";
+	repair_must_stop(&opt, "readable again");
 	mem_free(mem);
 }
 END_TEST
@@ -459,6 +538,10 @@ main(void)
 	tcase_add_test(t, test_leader_replaces_a_log_without_its_snapshot);
 	tcase_add_loop_test(t, test_start_keeps_an_unreadable_file, 0, 2);
 	tcase_add_loop_test(t, test_repair_makes_a_bad_sector_readable, 0, 2);
+	tcase_add_test(t, test_repair_keeps_a_file_without_a_readable_block);
+	tcase_add_test(t, test_repair_refuses_many_unreadable_blocks);
+	tcase_add_loop_test(
+	    t, test_repair_keeps_a_block_that_is_readable_again, 0, 2);
 	tcase_add_loop_test(
 	    t, test_damaged_record_without_an_entry_is_replaced, 0, 2);
 	tcase_add_loop_test(
