@@ -428,6 +428,40 @@ START_TEST(test_repair_keeps_a_block_that_is_readable_again)
 }
 END_TEST
 
+START_TEST(test_new_snapshot_is_quarantined_only_if_damaged)
+{
+	static const int errors[] = {0, -EIO, -EMFILE, -ENOMEM};
+	const struct snap_meta *m;
+	char path[SNAP_PATH_LEN];
+	struct mem_file *f;
+
+	(void)create_data(1, "compact");
+	ck_assert_int_eq(start(), 0);
+	ck_assert(can_lead());
+	submit_request("snapshot", NULL);
+	for (int i = 0; i < TURNS && server.snapshot == NULL; i++)
+		(void)host_turn(server.host, time_of(&server));
+	m = server.snapshot;
+	server.snapshot = NULL;
+	ck_assert_ptr_nonnull(m);
+	snap_path(m->group, m->term, m->index, path);
+	ck_assert_int_eq(
+	    snap_save(&server.disk, m, 0, snapshot_fill, &server, NULL), 0);
+	f = &mem->file[mem_find(mem, path)->file];
+	if (errors[_i] == 0)
+		f->data[f->size - 1] ^= 1;
+	mem->fail_read = errors[_i];
+	host_snapshot_done(server.host, 0);
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_int_eq(mem->fail_read, 0);
+	ck_assert_int_eq(mem_find(mem, path) == NULL, errors[_i] == 0);
+	send_request("snapshot", NULL);
+	ck_assert_ptr_nonnull(mem_find(mem, path));
+	server_close(&server);
+	mem_free(mem);
+}
+END_TEST
+
 struct search {
 	enum record_kind kind;
 	struct wal_place place; /* of the last match */
@@ -542,6 +576,8 @@ main(void)
 	tcase_add_test(t, test_repair_refuses_many_unreadable_blocks);
 	tcase_add_loop_test(
 	    t, test_repair_keeps_a_block_that_is_readable_again, 0, 2);
+	tcase_add_loop_test(
+	    t, test_new_snapshot_is_quarantined_only_if_damaged, 0, 4);
 	tcase_add_loop_test(
 	    t, test_damaged_record_without_an_entry_is_replaced, 0, 2);
 	tcase_add_loop_test(

@@ -491,9 +491,10 @@ handle_end(struct host *h)
 		error =
 		    snap_peek(h->disk, held.file.path, NULL, &held.sum, &et);
 	if (error < 0) {
-		/* The damaged file already has its final name, and no other
-		 * function would remove it. */
-		if (s->result == 0)
+		/* A damaged file already has its final name, and no other
+		 * function would remove it.  After any other error, the file
+		 * may be intact, and the next start can use it. */
+		if (s->result == 0 && error == -EBADMSG)
 			snapshot_quarantine(h, &held.file);
 		handle_failure(h, error);
 		return;
