@@ -745,6 +745,12 @@ wal_retry(struct wal *w)
 	return error;
 }
 
+int
+wal_error(const struct wal *w)
+{
+	return w->error;
+}
+
 /* Return the number of the first segment that any group needs. */
 static uint64_t
 first_needed(const struct wal *w)

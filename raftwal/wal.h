@@ -212,6 +212,8 @@ uint64_t wal_room(const struct wal *);
  * zeroes before it fails and frees the space again.
  */
 int wal_retry(struct wal *);
+/* Return the final error after which the log accepts no more data, or 0. */
+int wal_error(const struct wal *);
 
 /*
  * Delete the oldest segment if no group needs it.  Deleting takes time, so each

@@ -462,6 +462,38 @@ START_TEST(test_new_snapshot_is_quarantined_only_if_damaged)
 }
 END_TEST
 
+/* Drop the recorded writes, as a kernel may do after a failed sync. */
+static void
+drop_written_data(void)
+{
+	for (const struct mem_op *op = mem->op; op < mem->op + mem->ops; op++)
+		if (op->kind == MEM_WRITE)
+			memset(
+			    mem->file[op->file].data + op->offset, 0, op->len);
+}
+
+START_TEST(test_server_stops_if_a_full_disk_drops_written_data)
+{
+	struct raft_status before = create_data(1, "compact");
+
+	ck_assert_int_eq(start(), 0);
+	ck_assert(can_lead());
+	mem->recording = true;
+	mem->fail_sync = -ENOSPC;
+	submit_request("put", "d");
+	for (int i = 0; i < TURNS && mem->fail_sync != 0; i++)
+		turn(&server);
+	ck_assert(!server.fatal);
+	drop_written_data();
+	for (int i = 0; i < TURNS && !server.fatal; i++)
+		turn(&server);
+	ck_assert(server.fatal);
+	server_close(&server);
+	must_start_whole(&before);
+	mem_free(mem);
+}
+END_TEST
+
 struct search {
 	enum record_kind kind;
 	struct wal_place place; /* of the last match */
@@ -578,6 +610,7 @@ main(void)
 	    t, test_repair_keeps_a_block_that_is_readable_again, 0, 2);
 	tcase_add_loop_test(
 	    t, test_new_snapshot_is_quarantined_only_if_damaged, 0, 4);
+	tcase_add_test(t, test_server_stops_if_a_full_disk_drops_written_data);
 	tcase_add_loop_test(
 	    t, test_damaged_record_without_an_entry_is_replaced, 0, 2);
 	tcase_add_loop_test(

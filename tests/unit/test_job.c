@@ -197,6 +197,28 @@ START_TEST(test_late_disk_full_error_can_be_retried)
 }
 END_TEST
 
+/* The host would stop the server for any error other than a full disk. */
+START_TEST(test_retry_reports_a_temporary_error_as_a_full_disk)
+{
+	static uint8_t large[2 * WAL_SEGMENT_SIZE_MIN];
+	struct job retry = {.kind = JOB_RETRY}, *r = &retry;
+
+	write_job(0, 1);
+	job[0].iov[1].iov_base = large;
+	job[0].iov[1].iov_len = model_record(
+	    large, 1, RECORD_COMMAND, 2, 1, WAL_SEGMENT_SIZE_MIN, 1);
+	mem->space_left = WAL_SEGMENT_SIZE_MIN;
+	job_run(wal, jobs, 1);
+	ck_assert_int_eq(job[0].error, -ENOSPC);
+	mem->space_left = UINT64_MAX;
+	mem->fail_read = -EMFILE;
+	job_run(wal, &r, 1);
+	ck_assert_int_eq(retry.error, -ENOSPC);
+	job_run(wal, &r, 1);
+	ck_assert_int_eq(retry.error, 0);
+}
+END_TEST
+
 START_TEST(test_failed_write_fails_earlier_writes_of_the_batch)
 {
 	struct blob *out = malloc(sizeof(*out) + 4096);
@@ -338,6 +360,7 @@ main(void)
 	tcase_add_test(t, test_failed_sync_fails_all_writes);
 	tcase_add_test(t, test_no_write_overtakes_a_refused_one);
 	tcase_add_loop_test(t, test_late_disk_full_error_can_be_retried, 0, 2);
+	tcase_add_test(t, test_retry_reports_a_temporary_error_as_a_full_disk);
 	tcase_add_test(t, test_failed_write_fails_earlier_writes_of_the_batch);
 	tcase_add_test(t, test_received_snapshot_is_checked_and_loaded);
 	tcase_add_test(t, test_a_received_snapshot_is_synced_in_parts);

@@ -6,6 +6,7 @@
 #include "raftd/host/snapshots/snapshots.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #define RETRY_MAX_NS UINT64_C(1000000000)
@@ -90,10 +91,17 @@ void
 pressure_retry_done(struct host *h, const struct job *j)
 {
 	struct disk_pressure *s = &h->pressure;
+	char cause[64];
 
 	s->retrying = false;
-	if (j->error != 0)
+	if (job_is_nospace(j->error))
 		return;
+	if (j->error != 0) {
+		(void)snprintf(cause, sizeof(cause), "cannot write the log: %s",
+		    strerror(-j->error));
+		host_fail(h, 74, cause);
+		return;
+	}
 	s->is_short = false;
 	s->report_ns = h->now.mono_ns;
 	host_log(h, HOST_INFO, "event=space waiting=%u", s->parked_count);

@@ -36,7 +36,7 @@
  * be repeated later.
  */
 bool pressure_write_done(struct host *, struct job *);
-/* Handle the result of a JOB_RETRY. */
+/* Handle the result of a JOB_RETRY.  A final error stops the server. */
 void pressure_retry_done(struct host *, const struct job *);
 /*
  * Return true if a server that stops need not wait for writes, because no write

@@ -192,6 +192,22 @@ retry_after_cut(struct wal *wal, const struct job *j)
 	return error < 0 ? error : room;
 }
 
+/*
+ * Check for space.  Return 0, a final error of the log, or -ENOSPC if another
+ * check may succeed.
+ */
+static int
+job_retry(struct wal *wal, const struct job *j)
+{
+	int error = wal_retry(wal);
+
+	if (job_is_nospace(error) && j->iovcnt > 0)
+		error = retry_after_cut(wal, j);
+	if (wal_error(wal) < 0)
+		return wal_error(wal);
+	return error < 0 ? -ENOSPC : 0;
+}
+
 static void
 job_archive(struct job *j)
 {
@@ -232,9 +248,7 @@ run_other_job(struct wal *wal, struct job *j, int error)
 		j->last = wal_last_segment(wal);
 		return;
 	case JOB_RETRY:
-		j->error = error < 0 ? error : wal_retry(wal);
-		if (job_is_nospace(j->error) && j->iovcnt > 0)
-			j->error = retry_after_cut(wal, j);
+		j->error = error < 0 ? error : job_retry(wal, j);
 		return;
 	case JOB_SNAP_READ:
 		j->error = snap_read_piece(j);
