@@ -77,10 +77,23 @@ header_read(struct wal *w, struct disk_file *f, struct segment_header *h)
 	return error;
 }
 
+/* Delete the temporary segment, and make the deletion durable. */
+static int
+prepare_remove(struct wal *w)
+{
+	int error = disk_unlink_tmp(&w->disk, PREPARE_PATH, "wal");
+
+	/* The last call may have deleted the file, but failed to sync. */
+	if (error == 0 && w->remove_failed)
+		error = w->disk.ops->sync_dir(w->disk.ctx, "wal");
+	w->remove_failed = error < 0;
+	return error;
+}
+
 static int
 prepare_open(struct wal *w)
 {
-	int error = disk_unlink_tmp(&w->disk, PREPARE_PATH, "wal");
+	int error = prepare_remove(w);
 
 	if (error < 0)
 		return error;
@@ -146,8 +159,10 @@ prepare_failed(struct wal *w, int error)
 		w->error = error;
 		return error;
 	}
-	failed = disk_unlink_tmp(&w->disk, PREPARE_PATH, "wal");
-	if (failed < 0) {
+	/* Some file systems need space even to delete a file.  In that case,
+	 * prepare_open() repeats the deletion. */
+	failed = prepare_remove(w);
+	if (failed < 0 && !is_nospace(failed)) {
 		w->error = failed;
 		return failed;
 	}

@@ -54,6 +54,7 @@ struct wal {
 	uint64_t prepare_nonce;	   /* nonce for its header */
 	bool preparing;		   /* between wal_prepare_begin() and _end() */
 	int prepare_more;	   /* result of the last step */
+	bool remove_failed;	   /* the last deletion of the file failed */
 	bool is_short;		   /* no space for the next segment */
 	bool is_full;		   /* a batch was refused for lack of space */
 	uint64_t refused_len;	   /* length of that batch */

@@ -480,6 +480,53 @@ START_TEST(test_full_disk_is_not_a_permanent_error)
 }
 END_TEST
 
+static int
+unlink_without_space(void *ctx, const char *path)
+{
+	return mem_find(ctx, path) == NULL ? -ENOENT : -ENOSPC;
+}
+
+static int
+sync_dir_over_quota(void *ctx, const char *path)
+{
+	(void)ctx;
+	(void)path;
+	return -EDQUOT;
+}
+
+/* On btrfs, even the deletion of a file needs space. */
+START_TEST(test_full_disk_during_cleanup_is_not_a_permanent_error)
+{
+	struct disk_ops ops = mem_ops;
+	size_t create = 0;
+
+	wal_close(wal);
+	disk.ops = &ops;
+	open_with(NULL, NULL);
+	if (_i == 0)
+		ops.unlink = unlink_without_space;
+	else
+		ops.sync_dir = sync_dir_over_quota;
+	mem->space_left = 0;
+	ck_assert_int_lt(wal_prepare(wal), 0);
+	ck_assert(wal_is_short(wal));
+	ck_assert_int_eq(put(1, RECORD_STATE, 0, 1, 8), 0);
+	ck_assert_int_lt(wal_retry(wal), 0);
+	ops = mem_ops;
+	mem->space_left = UINT64_MAX;
+	mem->recording = true;
+	ck_assert_int_eq(wal_retry(wal), 0);
+	/* The deletion must be durable before the name is used again. */
+	while (create < mem->ops && mem->op[create].kind != MEM_CREATE)
+		create++;
+	ck_assert_uint_gt(create, 0);
+	ck_assert_int_eq(mem->op[create - 1].kind, MEM_SYNC_DIR);
+	ck_assert_int_eq(put(1, RECORD_COMMAND, 1, 1, 5000), 0);
+	wal_close(wal);
+	wal = NULL;
+}
+END_TEST
+
 START_TEST(test_prepare_creates_the_next_segment_in_steps)
 {
 	int more, steps = 0;
@@ -902,6 +949,8 @@ main(void)
 	tcase_add_test(t, test_failed_sync_of_the_next_segment_is_permanent);
 	tcase_add_test(t, test_failed_write_is_permanent);
 	tcase_add_test(t, test_full_disk_is_not_a_permanent_error);
+	tcase_add_loop_test(
+	    t, test_full_disk_during_cleanup_is_not_a_permanent_error, 0, 2);
 	tcase_add_test(t, test_prepare_creates_the_next_segment_in_steps);
 	tcase_add_test(t, test_reserved_space_is_only_for_votes);
 	tcase_add_test(t, test_small_segment_is_created_if_space_is_short);
