@@ -10,7 +10,8 @@ enum wire_status
 fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
     struct mp_span payload, struct mp_buf *reply, struct wire_error *err)
 {
-	static const char unknown[] = "an entry of a newer version";
+	static const char unknown[] =
+	    "the entry was written by a newer version";
 	static const char no_memory[] = "out of memory";
 	struct mp_cur cur = mp_cur_span(payload);
 	enum wire_status st;
@@ -67,8 +68,8 @@ fsm_read_rules(struct mp_span params, struct fsm_rules *out,
 	    mp_read_u64(&c, &level) < 0 || mp_read_u64(&c, &value_max) < 0 ||
 	    level > FSM_LEVEL_LAST)
 		return kvargs_fail(err, WIRE_BUG,
-		    "the cluster has a feature level that this version does "
-		    "not know, the last one here is %u",
+		    "the cluster's feature level is too high: this version "
+		    "supports levels up to %u",
 		    (unsigned)FSM_LEVEL_LAST);
 	if (value_max == 0 || value_max > WIRE_VALUE_LEN_MAX)
 		value_max = WIRE_VALUE_LEN_MAX;

@@ -562,7 +562,7 @@ kv_accept(
 		return st;
 	if (a.nil_condition != NULL)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "condition %s is nil: leave it out, or say what must hold",
+		    "condition %s is nil: give it a value or omit it",
 		    a.nil_condition);
 	t->level = a.level > a.nil_level ? a.level : a.nil_level;
 	t->grows = quota_grows(method, &a);
@@ -681,8 +681,8 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	/* This should not happen: no release lets a command into the log before
 	 * the cluster has the required level. */
 	if (a.level > f->rules.level)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "this needs feature level %u", a.level);
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the command needs feature level %u", a.level);
 	return (a.given & KV_OPT_SESSION) != 0
 		   ? apply_in_session(f, method, &a, reply, err)
 		   : apply_method(f, method, &a, reply, SIZE_MAX, err);

@@ -298,7 +298,8 @@ read_option_value(struct mp_cur *c, const struct option *o, struct kv_args *a,
 	case OPT_U64:
 		if (mp_read_u64(c, &n) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s must be a number, 0 or more", o->name);
+			    "option %s must be a non-negative integer",
+			    o->name);
 		memcpy(to, &n, sizeof(n));
 		break;
 	case OPT_KEY:
@@ -313,22 +314,22 @@ read_option_value(struct mp_cur *c, const struct option *o, struct kv_args *a,
 		if (mp_read_bytes(c, &s) < 0 || s.len == 0 ||
 		    s.len > SESSION_ID_LEN_MAX)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s must be 1 to %u bytes", o->name,
-			    (unsigned)SESSION_ID_LEN_MAX);
+			    "option %s must be a string of 1 to %u bytes",
+			    o->name, (unsigned)SESSION_ID_LEN_MAX);
 		memcpy(to, &s, sizeof(s));
 		break;
 	case OPT_SORT:
 		if (read_sort(c, &sort) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s is key, version, create_rev, mod_rev or "
-			    "value",
+			    "option %s must be one of: key, version, "
+			    "create_rev, mod_rev, value",
 			    o->name);
 		memcpy(to, &sort, sizeof(sort));
 		break;
 	case OPT_SKIP:
 		if (mp_skip(c) < 0)
 			return kvargs_fail(
-			    err, WIRE_USAGE, "option %s is cut", o->name);
+			    err, WIRE_USAGE, "option %s is truncated", o->name);
 		break;
 	}
 	a->given |= (unsigned)o->bit;
@@ -385,8 +386,8 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 			    (const char *)name.p);
 		bit = 1ull << (o - options);
 		if ((seen & bit) != 0)
-			return kvargs_fail(
-			    err, WIRE_USAGE, "option %s twice", o->name);
+			return kvargs_fail(err, WIRE_USAGE,
+			    "option %s is given twice", o->name);
 		seen |= bit;
 		if (mp_read_nil(c) == 0) {
 			/*
@@ -418,9 +419,11 @@ read_delete_keys(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	a->key_count = 1;
 	if (mp_peek(c) == MP_ARRAY) {
 		if (mp_read_array(c, &a->key_count) < 0)
-			return kvargs_fail(err, WIRE_USAGE, "keys are cut");
+			return kvargs_fail(
+			    err, WIRE_USAGE, "the array of keys is truncated");
 		if (a->key_count == 0)
-			return kvargs_fail(err, WIRE_USAGE, "no keys");
+			return kvargs_fail(
+			    err, WIRE_USAGE, "the array of keys is empty");
 		if (a->key_count > KV_DELETE_KEYS_MAX)
 			return kvargs_fail(err, WIRE_TOO_LARGE,
 			    "too many keys: %u, the limit is %u", a->key_count,
@@ -448,7 +451,8 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	if (mp_read_array(c, &a->key_count) < 0)
 		return kvargs_fail(err, WIRE_USAGE, "values must be an array");
 	if (a->key_count == 0)
-		return kvargs_fail(err, WIRE_USAGE, "no values");
+		return kvargs_fail(
+		    err, WIRE_USAGE, "the array of values is empty");
 	if (a->key_count > KV_APPEND_VALUES_MAX)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
 		    "too many values: %u, the limit is %u", a->key_count,
@@ -473,7 +477,8 @@ read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	a->txn = *c;
 	if (mp_peek(c) != MP_MAP || mp_skip(c) < 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "a transaction is a map of if, then and else");
+		    "a transaction must be a map with the fields 'if', 'then' "
+		    "and 'else'");
 	a->txn_len = (size_t)(c->p - a->txn.p);
 	return WIRE_OK;
 }
@@ -482,14 +487,15 @@ static enum wire_status
 check_session(const struct kv_args *a, struct wire_error *err)
 {
 	if ((a->given & KV_OPT_SESSION) == 0)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "seq, ack and since go with a session");
-	if ((a->given & KV_OPT_SEQ) == 0 || a->seq == 0 || a->seq > INT64_MAX)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "a session wants seq, a number from 1 on");
-	if (a->ack > a->seq)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "ack is the lowest number waited for, so not above seq");
+		    "options seq, ack and since require option session");
+	if ((a->given & KV_OPT_SEQ) == 0 || a->seq == 0 || a->seq > INT64_MAX)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option session requires option seq, an integer from 1 to "
+		    "2^63-1");
+	if (a->ack > a->seq)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "option ack must not be greater than seq");
 	return WIRE_OK;
 }
 
@@ -498,7 +504,7 @@ check_ttl(uint64_t ttl, struct wire_error *err)
 {
 	if (ttl == 0 || ttl > LEASE_TTL_MAX_MS)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "a time to live is 1 to %llu ms",
+		    "the time to live must be 1 to %llu ms",
 		    (unsigned long long)LEASE_TTL_MAX_MS);
 	return WIRE_OK;
 }
@@ -515,23 +521,26 @@ check_lock_options(
 	if (method == KV_LEASE_GRANT && (a->given & KV_OPT_LEASE) != 0 &&
 	    (a->lease == 0 || a->lease > INT64_MAX))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "the number of a lease is from 1 on, of 63 bits");
+		    "a lease ID must be an integer from 1 to 2^63-1");
 	if ((a->given & KV_OPT_TTL) != 0 && check_ttl(a->ttl, err) != WIRE_OK)
 		return WIRE_USAGE;
 	if (pair == (KV_OPT_LEASE | KV_OPT_TTL) ||
 	    (method == KV_LOCK && pair == 0))
-		return kvargs_fail(
-		    err, WIRE_USAGE, "either a lease or a ttl, not both");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options lease and ttl cannot be combined; a lock requires "
+		    "one of them");
 	if (method == KV_UNLOCK && pair == 0)
-		return kvargs_fail(err, WIRE_USAGE, "whose lease?");
+		return kvargs_fail(
+		    err, WIRE_USAGE, "unlock requires option lease");
 	if (((a->given & KV_OPT_IF_LOCK) == 0) !=
 	    ((a->given & KV_OPT_IF_TOKEN) == 0))
-		return kvargs_fail(
-		    err, WIRE_USAGE, "if_lock and if_token go together");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options if_lock and if_token must be given together");
 	if ((a->given & KV_OPT_SLOTS) != 0 &&
 	    (a->shared || a->slots == 0 || a->slots >= LOCK_SHARED))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "slots is a number from 1 on, and not of a shared lock");
+		    "option slots must be 1 to 2^32-2 and cannot be combined "
+		    "with option shared");
 	if (a->holder.len > LOCK_HOLDER_LEN_MAX)
 		return too_long(
 		    err, "holder", a->holder.len, LOCK_HOLDER_LEN_MAX);
@@ -549,7 +558,7 @@ kvargs_check_range(const struct kv_args *a, struct wire_error *err)
 		    WIRE_LIST_LIMIT_MAX);
 	if (a->sort != KV_SORT_KEY && (a->given & KV_OPT_AFTER) != 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "after goes with a list in the order of keys");
+		    "option 'after' requires a list that is sorted by key");
 	return WIRE_OK;
 }
 
@@ -568,8 +577,9 @@ check_combinations(
 		return WIRE_USAGE;
 	if (method == KV_DELETE && a->key_count > 1 &&
 	    ((a->given & KV_OPT_IF_REV) != 0 || a->prev))
-		return kvargs_fail(
-		    err, WIRE_USAGE, "if_rev and prev go with a single key");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options if_rev and prev cannot be used with more than one "
+		    "key");
 	if (method == KV_WATCH && a->key.len == 0 && !a->prefix)
 		return kvargs_fail(err, WIRE_USAGE, "key is empty");
 	return kvargs_check_range(a, err);
@@ -591,8 +601,9 @@ kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
 		return kvargs_fail(err, WIRE_USAGE, "params must be an array");
 	if (count < min || count > min + 1)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "%u parameters, and perhaps options, but %u came", min,
-		    count);
+		    "wrong number of parameters: expected %u plus an optional "
+		    "map of options, got %u",
+		    min, count);
 	if (method == KV_DELETE)
 		st = read_delete_keys(&c, a, err);
 	else if (method == KV_TXN)
@@ -601,7 +612,8 @@ kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
 		st = mp_read_u64(&c, &a->number) == 0
 			 ? WIRE_OK
 			 : kvargs_fail(err, WIRE_USAGE,
-			       "a number, 0 or more, comes first");
+			       "the first parameter must be a non-negative "
+			       "integer");
 	else
 		st = kvargs_key(&c,
 		    (method & (KV_LIST | KV_WATCH | KV_LOCK_LIST)) != 0 ? 0 : 1,
@@ -613,13 +625,14 @@ kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
 		st = read_values(&c, a, err);
 	if (st == WIRE_OK && method == KV_INCR &&
 	    mp_read_i64(&c, &a->increment) < 0)
-		st = kvargs_fail(
-		    err, WIRE_USAGE, "what to add must be a number of 64 bits");
+		st = kvargs_fail(err, WIRE_USAGE,
+		    "the increment must be a signed 64-bit integer");
 	if (st == WIRE_OK && count > min && mp_read_nil(&c) < 0)
 		st = read_kv_options(&c, method, a, err);
 	if (st != WIRE_OK)
 		return st;
 	if (!mp_done(&c))
-		return kvargs_fail(err, WIRE_USAGE, "bytes behind the params");
+		return kvargs_fail(
+		    err, WIRE_USAGE, "unexpected bytes after the parameters");
 	return check_combinations(method, a, err);
 }

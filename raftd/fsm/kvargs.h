@@ -5,6 +5,13 @@
  * reach the same result.
  *
  * The spans and cursors in struct kv_args point into the params.
+ *
+ * NOTE: never change an error text in raftd/fsm in these two cases:
+ *  - Applying a command of feature level 1 can produce the text.  Sessions
+ *    store such texts, and at level 1 the digest includes them (session.h).
+ *  - A program of any release recognizes the text or a part of it, or a manual
+ *    page promises the text.  See raftctl/wire/reason.c, and etcd_methods.c and
+ *    etcd_kv.c in raftd/gateway.  A new text must not match their patterns.
  */
 #ifndef RAFTD_FSM_KVARGS_H
 #define RAFTD_FSM_KVARGS_H

@@ -375,7 +375,8 @@ kvlist_query(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		return WIRE_NOT_APPLIED;
 	if (p.is_cut)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "too many keys have come or gone since revision %llu",
+		    "cannot sort or filter at revision %llu: too many keys "
+		    "have been created or deleted",
 		    (unsigned long long)a->rev);
 	if (p.more) /* the next page reports the same total */
 		progress_store_count(f->progress, &g, a->rev, total);

@@ -155,7 +155,7 @@ find_or_create_part(struct fsm *f, const struct stream_args *a,
 		return stream_no_partition(a->topic, a->partition, err);
 	if (f->parts == STREAM_PARTS_MAX)
 		return kvargs_fail(err, WIRE_BUSY,
-		    "there are %u partitions, the limit", STREAM_PARTS_MAX);
+		    "too many partitions: the limit is %u", STREAM_PARTS_MAX);
 	t = stream_topic_new(f, a->topic);
 	if (t != NULL)
 		*p = stream_part_new(f, t, 0);
@@ -224,8 +224,9 @@ apply_stream_create(struct fsm *f, const struct stream_args *a,
 	}
 	if (f->parts + a->list_count > STREAM_PARTS_MAX)
 		return kvargs_fail(err, WIRE_BUSY,
-		    "%u partitions are there, and the limit is %u", f->parts,
-		    STREAM_PARTS_MAX);
+		    "too many partitions: the group already has %u, the limit "
+		    "is %u",
+		    f->parts, STREAM_PARTS_MAX);
 	if (t == NULL) {
 		t = stream_topic_new(f, a->topic);
 		if (t == NULL)
@@ -306,7 +307,7 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 	}
 	if (error == -E2BIG)
 		return kvargs_fail(err, WIRE_BUSY,
-		    "too many readers, or positions of this one");
+		    "too many readers, or too many positions for this reader");
 	if (error < 0)
 		return kvargs_no_memory(err);
 	if (reply == NULL)

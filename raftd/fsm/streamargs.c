@@ -138,7 +138,8 @@ read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
 		o++;
 	if (o == end)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "option '%.*s' does not go with this in a stream group",
+		    "option '%.*s' is not valid for this method in a stream "
+		    "group",
 		    (int)(name.len < 64 ? name.len : 64), (const char *)name.p);
 	if (o->level > a->level)
 		a->level = o->level;
@@ -147,8 +148,8 @@ read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
 	if (o->shape == NUMBER
 		? mp_read_u64(c, &n) < 0 || n > o->max
 		: mp_read_bytes(c, &bytes) < 0 || bytes.len > o->max)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "option %s is out of range", o->name);
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option %s is out of range or has the wrong type", o->name);
 	a->given |= o->given;
 	a->session.given |= o->kv;
 	if (o->offset != 0 && o->shape == NUMBER)
@@ -167,11 +168,11 @@ read_stream_options(
 	uint32_t pairs;
 
 	if (mp_read_map(c, &pairs) < 0)
-		return kvargs_fail(err, WIRE_USAGE, "options are a map");
+		return kvargs_fail(err, WIRE_USAGE, "options must be a map");
 	while (st == WIRE_OK && pairs-- > 0) {
 		if (mp_read_bytes(c, &name) < 0)
-			return kvargs_fail(
-			    err, WIRE_USAGE, "an option has a name");
+			return kvargs_fail(err, WIRE_USAGE,
+			    "the name of an option must be str or bin");
 		st = read_stream_option(name, c, a, err);
 	}
 	return st;
@@ -248,9 +249,9 @@ static const struct {
 	const char *shape;
 	const char *help;
 } shapes[] = {
-    {STREAM_APPEND_VALUES, "tv", "topic, [value, ...], {}: up to 16384 values"},
+    {STREAM_APPEND_VALUES, "tv", "topic, [1 to 16384 values], {}"},
     {STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
-    {STREAM_CREATE, "tp", "topic, [partition, ...], {}: in ascending order"},
+    {STREAM_CREATE, "tp", "topic, [partitions in ascending order], {}"},
     {STREAM_DELETE, "t", "topic, {}"},
     {STREAM_TRIM, "tno", "topic, partition, offset, {}"},
     {STREAM_KEEP, "", "{retention_ms, retention_bytes}"},
@@ -297,21 +298,23 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 	    STREAM_HAS_PRODUCER | STREAM_HAS_EPOCH | STREAM_HAS_SEQ;
 
 	if ((a->given & numbered) != 0 && (a->given & numbered) != numbered)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "producer, epoch and seq go together");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options producer, epoch and seq must be given together");
 	if (a->method == STREAM_APPEND_VALUES)
 		a->count = a->list_count;
 	else if ((a->given & STREAM_HAS_COUNT) == 0)
 		a->count = 1;
 	if (a->count == 0)
-		return kvargs_fail(err, WIRE_USAGE, "count is at least 1");
+		return kvargs_fail(
+		    err, WIRE_USAGE, "option count must be at least 1");
 	if ((a->session.given & KV_OPT_SESSION) == 0)
 		return WIRE_OK;
 	if (a->session.session.len == 0 ||
 	    (a->session.given & KV_OPT_SEQ) == 0 || a->session.seq == 0 ||
 	    a->session.seq > INT64_MAX || a->session.ack > a->session.seq)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "a session has a name, seq from 1 on, and no ack above it");
+		    "a session requires a non-empty name, seq from 1 to "
+		    "2^63-1, and ack not greater than seq");
 	return WIRE_OK;
 }
 
@@ -340,12 +343,13 @@ streamargs_read(struct mp_span method, struct mp_span params,
 	shape = shapes[i].shape;
 	n = strlen(shape);
 	if (mp_read_array(&c, &count) < 0 || count < n || count > n + 1)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "parameters are [%s]", shapes[i].help);
+		return kvargs_fail(err, WIRE_USAGE,
+		    "invalid parameters: expected [%s]", shapes[i].help);
 	for (; *shape != '\0'; shape++)
 		if (!read_param(&c, *shape, a))
 			return kvargs_fail(err, WIRE_USAGE,
-			    "parameters are [%s]", shapes[i].help);
+			    "invalid parameters: expected [%s]",
+			    shapes[i].help);
 	if (count > n)
 		st = read_stream_options(&c, a, err);
 	return st == WIRE_OK ? check_stream_options(a, err) : st;

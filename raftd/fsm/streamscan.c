@@ -243,8 +243,9 @@ streamscan_end(const struct fsm *f, const struct fsm_scan *s,
 	if (p == NULL)
 		return stream_no_partition(s->topic, s->partition, err);
 	if (s->is_late && s->method == STREAM_FIND)
-		return kvargs_fail(
-		    err, WIRE_BUSY, "the first records are being given up");
+		return kvargs_fail(err, WIRE_BUSY,
+		    "the oldest records were deleted during the search; try "
+		    "again");
 	if (s->is_late && s->count == 0)
 		return no_offset(p, s->from, err);
 	if (s->method == STREAM_FIND) {

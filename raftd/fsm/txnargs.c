@@ -197,8 +197,8 @@ read_compare_pair(struct mp_cur *c, struct mp_span name, struct txn_compare *m,
 	}
 	if (r < 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "a comparison's '%.*s' is wrong", (int)name.len,
-		    (const char *)name.p);
+		    "field '%.*s' of a comparison is invalid or given twice",
+		    (int)name.len, (const char *)name.p);
 	return WIRE_OK;
 }
 
@@ -213,11 +213,13 @@ txn_read_compare(
 	memset(m, 0, sizeof(*m));
 	m->needs = FSM_LEVEL_FIRST;
 	if (mp_read_map(c, &count) < 0)
-		return kvargs_fail(err, WIRE_USAGE, "a comparison is a map");
+		return kvargs_fail(
+		    err, WIRE_USAGE, "a comparison must be a map");
 	for (i = 0; i < count; i++) {
 		if (mp_read_bytes(c, &name) < 0)
-			return kvargs_fail(
-			    err, WIRE_USAGE, "a comparison has names");
+			return kvargs_fail(err, WIRE_USAGE,
+			    "the field names of a comparison must be str or "
+			    "bin");
 		st = read_compare_pair(c, name, m, err);
 		if (st != WIRE_OK)
 			return st;
@@ -226,16 +228,18 @@ txn_read_compare(
 		if (m->lock.len == 0 || m->has != TXN_HAS_TOKEN ||
 		    m->key.len > 0 || m->is_range || m->relation > TXN_UNEQUAL)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "a lock is compared with a token, by = or !=");
+			    "a lock comparison requires 'lock' and 'token', "
+			    "and allows only the operators = and !=");
 		return WIRE_OK;
 	}
 	if ((m->key.len == 0) != m->is_range || m->has == 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "a comparison wants a key or a range, and something to "
-		    "compare");
+		    "a comparison requires either a key or a range, and a "
+		    "field to compare");
 	if ((m->has & TXN_HAS_EXISTS) != 0 && m->relation > TXN_UNEQUAL)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "exists is compared with = or !=");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "a comparison with 'exists' allows only the operators = "
+		    "and !=");
 	return WIRE_OK;
 }
 
@@ -261,15 +265,15 @@ read_put_pair(struct mp_cur *c, struct mp_span name, struct txn_op *o,
 	}
 	if (mp_span_eq(name, "lease")) {
 		if (mp_read_u64(c, &o->lease) < 0 || o->lease == 0)
-			return kvargs_fail(
-			    err, WIRE_USAGE, "lease is the number of one");
+			return kvargs_fail(err, WIRE_USAGE,
+			    "a lease ID must be a positive integer");
 		return WIRE_OK;
 	}
 	if (mp_span_eq(name, "ttl")) {
 		if (mp_read_u64(c, &o->ttl) < 0 || o->ttl == 0 ||
 		    o->ttl > LEASE_TTL_MAX_MS)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "a time to live is 1 to %llu ms",
+			    "the time to live must be 1 to %llu ms",
 			    (unsigned long long)LEASE_TTL_MAX_MS);
 		return WIRE_OK;
 	}
@@ -312,17 +316,21 @@ check_op_pairs(const struct txn_op *o, bool has_value, struct wire_error *err)
 	if (o->kind == TXN_RANGE)
 		return kvargs_check_range(&o->range, err);
 	if ((o->key.len == 0) != o->is_range)
-		return kvargs_fail(err, WIRE_USAGE, "%s wants a key%s",
-		    kinds[o->kind].name,
-		    o->kind == TXN_DEL ? " or a range" : "");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "operation '%s' requires a key%s", kinds[o->kind].name,
+		    o->kind == TXN_DEL ? " or a range, but not both" : "");
 	if (o->kind != TXN_PUT)
 		return WIRE_OK;
 	if (has_value == o->keep_value || (o->keep_value && o->append))
-		return kvargs_fail(err, WIRE_USAGE, "put wants a value%s",
-		    o->keep_value ? ", or keeps the one that is there" : "");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "operation 'put' requires a value%s",
+		    o->keep_value ? " or keep_value, but not both; append "
+				    "requires a value"
+				  : "");
 	if ((o->lease != 0) + (o->ttl != 0) + o->keep_lease > 1)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "either a lease or a ttl, not both");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "operation 'put' accepts only one of lease, ttl and "
+		    "keep_lease");
 	return WIRE_OK;
 }
 
@@ -339,7 +347,8 @@ txn_read_op(struct mp_cur *c, struct txn_op *o, struct wire_error *err)
 	if (mp_read_map(c, &count) < 0 || count != 1 ||
 	    mp_read_bytes(c, &name) < 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "an operation is a map of put, del, get, range or txn");
+		    "an operation must be a map with exactly one field: put, "
+		    "del, get, range or txn");
 	while (kind < KINDS && !mp_span_eq(name, kinds[kind].name))
 		kind++;
 	if (kind == KINDS)
@@ -350,14 +359,18 @@ txn_read_op(struct mp_cur *c, struct txn_op *o, struct wire_error *err)
 		o->txn = *c;
 		return mp_skip(c) == 0
 			   ? WIRE_OK
-			   : kvargs_fail(err, WIRE_USAGE, "txn is cut");
+			   : kvargs_fail(err, WIRE_USAGE,
+				 "the nested transaction is truncated");
 	}
 	if (mp_read_map(c, &count) < 0)
-		return kvargs_fail(err, WIRE_USAGE, "what %s takes is a map",
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the arguments of operation '%s' must be a map",
 		    kinds[kind].name);
 	for (i = 0; i < count; i++) {
 		if (mp_read_bytes(c, &name) < 0)
-			return kvargs_fail(err, WIRE_USAGE, "%s takes names",
+			return kvargs_fail(err, WIRE_USAGE,
+			    "the field names of operation '%s' must be str or "
+			    "bin",
 			    kinds[kind].name);
 		st = read_op_pair(c, name, o, &has_value, err);
 		if (st != WIRE_OK)
@@ -377,11 +390,13 @@ txn_read_lists(struct mp_cur c, struct txn_lists *l, struct wire_error *err)
 
 	memset(l, 0, sizeof(*l));
 	if (mp_read_map(&c, &pairs) < 0)
-		return kvargs_fail(err, WIRE_USAGE, "not a map");
+		return kvargs_fail(
+		    err, WIRE_USAGE, "a transaction must be a map");
 	for (i = 0; i < pairs; i++) {
 		if (mp_read_bytes(&c, &name) < 0)
-			return kvargs_fail(
-			    err, WIRE_USAGE, "a transaction has names");
+			return kvargs_fail(err, WIRE_USAGE,
+			    "the field names of a transaction must be str or "
+			    "bin");
 		if (mp_span_eq(name, "if")) {
 			at = &l->cond;
 			count = &l->conds;
@@ -396,12 +411,13 @@ txn_read_lists(struct mp_cur c, struct txn_lists *l, struct wire_error *err)
 		}
 		*at = c;
 		if (mp_skip(&c) < 0 || mp_read_array(at, count) < 0)
-			return kvargs_fail(
-			    err, WIRE_USAGE, "if, then and else are arrays");
+			return kvargs_fail(err, WIRE_USAGE,
+			    "'if', 'then' and 'else' must be arrays");
 		if (*count > TXN_OPS_MAX)
 			return kvargs_fail(err, WIRE_TOO_LARGE,
-			    "%u in one list, the limit is %u", *count,
-			    (unsigned)TXN_OPS_MAX);
+			    "too many elements in 'if', 'then' or 'else': %u, "
+			    "the limit is %u",
+			    *count, (unsigned)TXN_OPS_MAX);
 	}
 	return WIRE_OK;
 }
@@ -625,7 +641,8 @@ check_lists(struct mp_cur c, struct txn_check_state *t, struct wire_error *err)
 
 	if (t->depth > TXN_DEPTH_MAX)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "transactions nest no deeper than %u",
+		    "transactions are nested too deeply: the limit is %u "
+		    "levels",
 		    (unsigned)TXN_DEPTH_MAX);
 	t->depth++;
 	st = txn_read_lists(c, &l, err);

@@ -104,8 +104,9 @@ watch_args(
 	if (st != WIRE_OK)
 		return st;
 	if ((a.given & (KV_OPT_WAIT | KV_OPT_LIMIT)) != 0)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "wait and limit go with watch.next");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options wait and limit are valid for watch.next, but not "
+		    "for watch");
 	want->key = a.key;
 	want->prefix = a.prefix;
 	want->prev = a.prev;
@@ -178,8 +179,9 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	if (st != WIRE_OK)
 		return st;
 	if ((a.given & KV_OPT_PROGRESS) != 0)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "progress goes with watch alone");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option progress is valid for watch, but not for "
+		    "watch.next");
 	if (from == UINT64_MAX)
 		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
 	now = now || (a.given & KV_OPT_SINCE) == 0;

@@ -612,7 +612,7 @@ START_TEST(test_options_of_the_wrong_kind_are_refused)
 	assert_refused("put", WIRE_USAGE, "twice");
 	p = put_params("k", 1, "v", 1, 0);
 	mp_put_nil(p);
-	assert_refused("put", WIRE_USAGE, "behind");
+	assert_refused("put", WIRE_USAGE, "unexpected bytes");
 }
 END_TEST
 
@@ -625,7 +625,7 @@ START_TEST(test_params_of_the_wrong_shape_are_refused)
 	mp_buf_reset(&h.params);
 	mp_put_array(&h.params, 1);
 	mp_put_str(&h.params, "k");
-	assert_refused("put", WIRE_USAGE, "2 parameters");
+	assert_refused("put", WIRE_USAGE, "parameters: expected 2");
 	mp_buf_reset(&h.params);
 	mp_put_array(&h.params, 2);
 	mp_put_str(&h.params, "k");
@@ -634,7 +634,7 @@ START_TEST(test_params_of_the_wrong_shape_are_refused)
 	mp_buf_reset(&h.params);
 	mp_put_array(&h.params, 1);
 	mp_put_array(&h.params, 0);
-	assert_refused("delete", WIRE_USAGE, "no keys");
+	assert_refused("delete", WIRE_USAGE, "array of keys is empty");
 	mp_buf_reset(&h.params);
 	assert_refused("delete", WIRE_USAGE, "array");
 	key_params("k", 0);
@@ -661,7 +661,7 @@ START_TEST(test_delete_of_too_many_keys_is_refused)
 	mp_put_str(&h.params, "b");
 	mp_put_map(&h.params, 1);
 	mp_put_kv_u64(&h.params, "if_rev", 1);
-	assert_refused("delete", WIRE_USAGE, "single key");
+	assert_refused("delete", WIRE_USAGE, "more than one key");
 }
 END_TEST
 
