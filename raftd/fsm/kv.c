@@ -482,7 +482,7 @@ apply_compact(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 {
 	if (a->number > f->rev)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "revision %llu is yet to come, the last is %llu",
+		    "revision %llu does not exist yet, the latest is %llu",
 		    (unsigned long long)a->number, (unsigned long long)f->rev);
 	if (a->number <= f->compacted)
 		return kvargs_fail(err, WIRE_COMPACTED,
@@ -706,7 +706,7 @@ check_rev(const struct fsm *f, struct kv_args *a, struct wire_error *err)
 	if (a->rev > f->rev)
 		return kvargs_fail(err,
 		    mp_span_eq(a->read, "stale") ? WIRE_BUSY : WIRE_USAGE,
-		    "revision %llu is yet to come, the last is %llu",
+		    "revision %llu does not exist yet, the latest is %llu",
 		    (unsigned long long)a->rev, (unsigned long long)f->rev);
 	return WIRE_OK;
 }

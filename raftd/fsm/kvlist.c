@@ -83,7 +83,7 @@ kvlist_check_scan(uint64_t records, struct wire_error *err)
 	return records <= KVLIST_SCAN_MAX
 		   ? WIRE_OK
 		   : kvargs_fail(err, WIRE_TOO_LARGE,
-			 "this would look at %llu keys, the limit is %u",
+			 "too many keys to scan: %llu, the limit is %u",
 			 (unsigned long long)records,
 			 (unsigned)KVLIST_SCAN_MAX);
 }

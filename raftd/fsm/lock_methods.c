@@ -154,8 +154,7 @@ apply_lease(struct fsm *f, enum kv_method method, const struct kv_args *a,
 
 	if (same != NULL && same->id == a->lease)
 		return kvargs_fail(err, WIRE_CONDITION,
-		    "there is a lease %llu already",
-		    (unsigned long long)a->lease);
+		    "lease %llu already exists", (unsigned long long)a->lease);
 	if (method == KV_LEASE_GRANT) {
 		l = a->lease == 0
 			? lease_grant(f, a->number, false, &full)

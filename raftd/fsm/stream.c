@@ -277,7 +277,7 @@ apply_stream_trim(struct fsm *f, const struct stream_args *a,
 	next = p->end + stream_gap(f, p);
 	if (a->offset > next)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "offset %llu is yet to come, the next one is %llu",
+		    "offset %llu does not exist yet, the next offset is %llu",
 		    (unsigned long long)a->offset, (unsigned long long)next);
 	stream_trim_to(f, p, a->offset < p->end ? a->offset : p->end);
 	if (reply != NULL) {

@@ -229,7 +229,7 @@ check_put(const struct fsm *f, const struct txn_op *o, const struct record *r,
 
 	if (r == NULL && (o->keep_value || o->keep_lease))
 		return kvargs_fail(err, WIRE_CONDITION,
-		    "no such key, of which something could be kept: '%.*s'",
+		    "no such key for keep_value or keep_lease: '%.*s'",
 		    (int)(o->key.len < 64 ? o->key.len : 64),
 		    (const char *)o->key.p);
 	st = check_lease(f, o, t, err);
@@ -255,7 +255,7 @@ check_range_del(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	t->deleted += count;
 	if (t->deleted > TXN_DELETE_MAX)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "this would delete %llu keys at once, the limit is %u",
+		    "too many keys to delete at once: %llu, the limit is %u",
 		    (unsigned long long)t->deleted, (unsigned)TXN_DELETE_MAX);
 	if (!o->prev)
 		return WIRE_OK;
@@ -268,8 +268,8 @@ check_range_del(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	if (count > WIRE_LIST_LIMIT_MAX ||
 	    t->returned_bytes > TXN_RANGE_BYTES_MAX)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "too much is deleted to tell what was there: prev goes "
-		    "with %u keys and %u bytes",
+		    "too much deleted data for prev: the limit is "
+		    "%u keys and %u bytes",
 		    (unsigned)WIRE_LIST_LIMIT_MAX,
 		    (unsigned)TXN_RANGE_BYTES_MAX);
 	return WIRE_OK;

@@ -205,7 +205,8 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	 * seen all changes up to `from`. */
 	if (from > f->rev)
 		return kvargs_fail(err, WIRE_BUSY,
-		    "revision %llu is not here yet, the last is %llu",
+		    "revision %llu has not reached this server, its latest is "
+		    "%llu",
 		    (unsigned long long)from, (unsigned long long)f->rev);
 	mp_put_map(reply, 3);
 	mp_put_kv_u64(reply, "rev", rev);
