@@ -2,17 +2,18 @@
  * cut_when_full.c - cut the log while writes wait for disk space.
  *
  * A cut deletes the oldest entries of the log (snapshots.h).  A write that
- * found no space blocks all later writes.  One of the blocked writes contains
- * the record that says where the log begins after a cut.  No segment can be
- * deleted without this record, and without space the record cannot be written.
- * The job that checks for space therefore also writes a copy of the record.
+ * fails for lack of space blocks all later writes.  After a cut, one of the
+ * blocked writes contains the record that sets the log's new first index.  No
+ * segment can be deleted without this record, and without space the record
+ * cannot be written.  The job that checks for space therefore also writes a
+ * copy of the record.
  */
 #include "raftd/host/disk/retain_log.h"
 #include "raftwal/bytes.h"
 
 /*
- * Return the lowest index of the entries in a job, or `first` if `first` is
- * lower.  Return 0 if the job replaces the log.
+ * Return the minimum of `first` and the indexes of the job's entries.  Return 0
+ * if the job replaces the log.
  */
 static uint64_t
 find_lowest_entry(const struct job *j, uint64_t first)
@@ -34,8 +35,8 @@ find_lowest_entry(const struct job *j, uint64_t first)
 }
 
 /*
- * Return the lowest index of the entries in all waiting writes.  These writes
- * do not change entries on disk with lower indexes.
+ * Return the lowest index of the entries in all waiting writes.  The entries on
+ * disk below that index are not affected by these writes.
  */
 static uint64_t
 find_first_waiting(const struct host *h)
@@ -51,10 +52,9 @@ find_first_waiting(const struct host *h)
 }
 
 /*
- * Replace the records of earlier cuts in a waiting job, because the log does
- * not accept a first index that is lower than its present one.  Write records
- * of the commit index in their place, because all entries before a cut are
- * committed.
+ * In a waiting job, turn the START records of earlier cuts into COMMIT records.
+ * The log would reject a START record that lowers its first index.  The COMMIT
+ * records are correct, because a cut deletes only committed entries.
  */
 static void
 replace_cuts(const struct job *j, uint64_t first)
@@ -78,8 +78,8 @@ replace_cuts(const struct job *j, uint64_t first)
 }
 
 /*
- * Return a job with a copy of the records of the latest cut.  The original
- * records are still to be written, so the state of the host does not change.
+ * Return a job with a copy of the records of the latest cut.  Leave the state
+ * of the host unchanged, because the original records must still be written.
  */
 static struct job *
 copy_cut(struct host *h, uint64_t commit)

@@ -10,14 +10,14 @@
 #include <string.h>
 
 #define RETRY_MAX_NS UINT64_C(1000000000)
-/* delay of the next check while a snapshot needs space */
+/* time to postpone the check for space while a snapshot is retried */
 #define YIELD_NS UINT64_C(50000000)
 /*
- * largest lag of a successor, in entries; with a larger lag, it could not catch
- * up before the transfer times out
+ * Largest lag, in entries, of the target of a leadership transfer.  A voter
+ * that lags more could not catch up before the transfer times out.
  */
 #define SUCCESSOR_LAG_MAX 4096
-/* number of transfers to try before clients get an error */
+/* number of leadership transfers to try before clients get an error */
 #define HANDOVERS_MAX 3
 
 /* ---- incomplete writes ------------------------------------------------- */
@@ -71,7 +71,7 @@ pressure_write_done(struct host *h, struct job *j)
 	return true;
 }
 
-/* Submit the writes that found no space, in their original order. */
+/* Resubmit the writes that were waiting for space, in their original order. */
 static void
 submit_parked(struct host *h)
 {
@@ -144,8 +144,8 @@ report_space(struct host *h)
 }
 
 /*
- * Return true if a majority of the voters in `half` (the old or the new half of
- * the configuration) has space for an entry.
+ * Return true if a majority of the voters has space for an entry.  `half`
+ * selects the old or the new voters of a joint configuration.
  */
 static bool
 majority_has_space(const struct host *h, uint8_t half)
@@ -222,8 +222,8 @@ pressure_write_gate(const struct host *h)
 /* ---- the turn ---------------------------------------------------------- */
 
 /*
- * Move reads back to WAITING if they wait for entries that do not fit on this
- * disk.  They are then forwarded to the leader, which has these entries.
+ * If a read is waiting for entries that do not fit on this disk, move it back
+ * to WAITING.  The read is then forwarded to the leader, which has the entries.
  */
 static void
 requeue_reads(struct host *h)
@@ -253,12 +253,12 @@ handle_full_disk(struct host *h)
 		s->handover_ns = h->now.mono_ns + 2 * h->opt.election_ns;
 		s->handovers++;
 	}
-	/* Wait for the results of all writes, because more of them may find no
-	 * space. */
+	/* Wait for the results of all writes, because more of them may fail for
+	 * lack of space. */
 	if (s->retrying || s->writes_out > 0 || h->now.mono_ns < s->check_ns)
 		return;
-	/* The check uses free space for the next segment of the log.  A
-	 * snapshot that needs the space has priority. */
+	/* The check for space allocates the next log segment.  Postpone the
+	 * check while a snapshot needs that space. */
 	if (snapshot_retry_runs(h)) {
 		s->check_ns = h->now.mono_ns + YIELD_NS;
 		return;

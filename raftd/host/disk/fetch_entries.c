@@ -1,6 +1,6 @@
 /*
- * fetch_entries.c - get committed entries from another member, because they are
- * damaged on this server.
+ * fetch_entries.c - fetch committed entries from another member when the local
+ * copies are damaged.
  */
 #include "raftd/host/disk/fetch_entries.h"
 
@@ -8,9 +8,9 @@
 #include <string.h>
 
 /*
- * Return the ID that messages use for this fetch.  No client request has such
- * an ID: the lower 32 bits of a request ID are a slot in the pool of requests,
- * and are always less than UINT32_MAX.
+ * Return the request ID for this fetch.  It cannot collide with the ID of a
+ * client request: the lower 32 bits of such an ID are a slot number in the
+ * request pool, which is always less than UINT32_MAX.
  */
 static uint64_t
 get_request_id(uint32_t number)
@@ -23,8 +23,7 @@ end_fetch(struct host *h, struct fetch *f, int error, struct mp_span records)
 {
 	struct fetch was = *f;
 
-	/* Free the slot before the call, because the callback may start another
-	 * fetch. */
+	/* Free the slot first, because the callback may start another fetch. */
 	f->number = 0;
 	h->fetch_count--;
 	was.done(was.ctx, was.id, error, records.p, records.len);
@@ -54,8 +53,8 @@ send_fetch(struct host *h, const struct fetch *f)
 }
 
 /*
- * Ask the next linked member in the order of IDs.  End the fetch if there is no
- * such member.
+ * Send the request to the next connected member, in ID order.  End the fetch if
+ * no member is left.
  */
 static void
 ask_next_member(struct host *h, struct fetch *f)

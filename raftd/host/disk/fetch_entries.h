@@ -1,11 +1,11 @@
 /*
- * fetch_entries.h - get committed entries from another member, because they are
- * damaged on this server.
+ * fetch_entries.h - fetch committed entries from another member when the local
+ * copies are damaged.
  *
- * The server requests the entries like a client, with the method log.read.
- * Every release with stream groups supports this method.  The server checks
- * index, term and checksum of each entry, and accepts only committed ones.  It
- * asks one member after the other until one of them has the entries.
+ * The server requests the entries with the client method log.read.  Every
+ * release with stream groups supports this method.  The server checks index,
+ * term and checksum of each entry, and accepts only committed ones.  It tries
+ * the members in turn until one returns the entries.
  */
 #ifndef RAFTD_HOST_DISK_FETCH_ENTRIES_H
 #define RAFTD_HOST_DISK_FETCH_ENTRIES_H
@@ -20,8 +20,8 @@
  */
 bool fetch_handle_answer(struct host *, const struct answer *, uint64_t peer);
 /*
- * Ask the next member if a request has timed out.  Return the time (mono_ns) by
- * which this function must be called again.
+ * Ask the next member if a request has timed out.  Return the deadline
+ * (mono_ns) for the next call.
  */
 uint64_t fetch_turn(struct host *);
 

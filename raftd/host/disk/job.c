@@ -12,7 +12,7 @@
 #define BATCH_BYTES_MAX JOB_WRITE_MAX /* limits the log's batch buffer */
 
 /*
- * Return the end of the next batch.  Jobs [first..end) are writes that fit into
+ * Return the largest `end` such that jobs[first..end) are writes that fit into
  * one batch.
  */
 static size_t
@@ -39,8 +39,8 @@ batch_write(struct wal *wal, struct job **jobs, size_t first, size_t end)
 	for (size_t i = first; i < end; i++) {
 		assert(jobs[i]->iovcnt >= 0);
 		assert(jobs[i]->iovcnt <= JOB_PIECES_MAX);
-		/* This job was written before, and only the sync found no
-		 * space. */
+		/* An earlier attempt wrote these records; only its sync failed
+		 * for lack of space. */
 		if (jobs[i]->written)
 			continue;
 		for (int k = 0; k < jobs[i]->iovcnt; k++)
@@ -69,8 +69,8 @@ job_read(struct wal *wal, struct job *job)
 
 	job->out->len = 0;
 	job->error = read_entries(wal, job, job->out, &len, &last);
-	/* A single entry may be longer than the buffer.  Entries of older
-	 * releases may also be longer than the current limit. */
+	/* A single entry may be longer than the buffer.  An entry that an older
+	 * release wrote may even exceed the current size limit. */
 	if (job->error == -EMSGSIZE && len > job->out->cap) {
 		wide = blob_widen(job->out, len);
 		if (wide != NULL) {
@@ -128,7 +128,8 @@ is_same_state(const struct snap_meta *a, const struct snap_meta *b)
 
 /*
  * Check that a received file is intact and is the expected snapshot.  Then load
- * its state, and give the file the name under which the next start finds it.
+ * its state, and give the file its final name, so that the server finds it
+ * after a restart.
  */
 static int
 snap_finish(struct job *j)
@@ -173,8 +174,8 @@ job_compact(struct wal *wal, struct job *j)
 }
 
 /*
- * Write the records of a cut before the writes that found no space.  Then
- * delete old segments until there is space.
+ * Write the records of a log cut (cut_when_full.c) ahead of the writes that are
+ * waiting for space.  Then delete old segments until there is space.
  */
 static int
 retry_after_cut(struct wal *wal, const struct job *j)
@@ -193,8 +194,9 @@ retry_after_cut(struct wal *wal, const struct job *j)
 }
 
 /*
- * Check for space.  Return 0, a final error of the log, or -ENOSPC if another
- * check may succeed.
+ * Check for disk space.  Return 0 if there is space, and -ENOSPC if the caller
+ * should check again later.  If the log has failed permanently, return its
+ * error.
  */
 static int
 job_retry(struct wal *wal, const struct job *j)

@@ -1,12 +1,13 @@
 /*
  * job.h - the jobs that the host submits to storage.
  *
- * A job belongs to storage from job_submit() until host_stored() returns it to
- * the host.  Jobs that access the log are completed in the order of submission.
- * All other jobs run in parallel to these, also in the order of submission
- * (job_is_apart()).  raftd runs jobs on its storage thread, and combines all
- * waiting jobs into one write and one sync.  The simulator runs them at times
- * that it chooses.  Both use job_run().
+ * The storage layer owns a job from job_submit() until host_stored() returns
+ * the job to the host.  Jobs that access the log are completed in the order of
+ * submission.  The other jobs (job_is_apart()) use a second queue, which is
+ * also ordered and runs in parallel with the first.  raftd runs jobs on its
+ * storage thread, and combines all waiting jobs into one write and one sync.
+ * The simulator chooses when each job runs.  Both raftd and the simulator call
+ * job_run().
  */
 #ifndef RAFTD_HOST_DISK_JOB_H
 #define RAFTD_HOST_DISK_JOB_H
@@ -36,20 +37,21 @@ enum job_kind {
 	JOB_WRITE,   /* write records and make them durable */
 	JOB_READ,    /* read old entries, for a peer or a client */
 	JOB_COMPACT, /* delete segments that the log no longer needs */
-	/* Check if the log has space again.  If not, write the job's records,
-	 * which move the beginning of the log, and then delete old segments to
-	 * free space. */
+	/* Check whether there is disk space for the log again.  If not, write
+	 * the job's records to advance the first index of the log, and delete
+	 * old segments to free space. */
 	JOB_RETRY,
 	JOB_ROLL,	 /* begin a new segment */
 	JOB_SNAP_READ,	 /* read a piece of a snapshot */
 	JOB_SNAP_WRITE,	 /* write a piece of a received snapshot */
 	JOB_SNAP_FINISH, /* verify a received snapshot, load it, rename it */
 	JOB_SNAP_DROP,	 /* delete a part of an unneeded snapshot */
-	/* Move the file `path` to the archive.  Result: `last` is not 0 if the
-	 * move is not finished yet.  If `path` is empty, delete `from` bytes of
-	 * the archive.  Result: `last` is not 0 if something was deleted. */
+	/* Move the file `path` to the archive, and set `last` to nonzero if the
+	 * move needs another job.  If `path` is empty, delete `from` bytes of
+	 * the archive instead, and set `last` to nonzero if anything was
+	 * deleted. */
 	JOB_ARCHIVE,
-	JOB_RELEASE, /* free a large state, which takes long */
+	JOB_RELEASE, /* free a large state machine (slow) */
 	/* Delete archived segments that are no longer needed.  Result: `last`
 	 * is not 0 if there may be more such segments. */
 	JOB_DROP_ARCHIVED,
@@ -75,35 +77,39 @@ struct job {
 	bool written; /* the records of this job are in the log */
 	/* result: no space for the next segment */
 	bool is_short;
-	/* result: bytes left for entries if is_short */
+	/* result: if is_short is set, the bytes left for entries */
 	uint64_t room;
 	/* last entry of the log after this write */
 	uint64_t index, term;
 	uint64_t hard_term, hard_vote; /* hard state after this write */
 	/*
-	 * READ: entries `from`..`to`; result: `last`, the last entry that was
-	 * read.  COMPACT: results: `from`, the first remaining segment; `to`,
-	 * the number of segments still to be deleted; `last`, not 0 if there is
-	 * more to do.  ROLL: result: `last`, the segment that is being written.
+	 * READ reads the entries `from`..`to`, and sets `last` to the last
+	 * index that it read.
+	 * COMPACT sets `from` to the first remaining segment, `to` to the
+	 * number of segments still to be deleted, and `last` to nonzero if
+	 * there is more to do.
+	 * ROLL sets `last` to the segment that is now being written.
 	 */
 	uint64_t from, to, last;
 	/* Buffer for the bytes that are read, owned by the host.  The job reads
-	 * at most `cap` bytes, and enlarges the buffer only for a single longer
-	 * entry. */
+	 * at most `cap` bytes, and enlarges the buffer only if a single entry
+	 * does not fit. */
 	struct blob *out;
-	/* SNAP_*: the file `path` on this disk.  `from` is the offset, and
-	 * iov[0] contains the bytes to write. */
+	/* SNAP_*: the disk that contains the file `path`.  `from` is the offset
+	 * in the file, and iov[0] contains the bytes to write. */
 	struct disk *disk;
 	/* COMPACT, ARCHIVE: the archive, or NULL */
 	struct archive *archive;
-	/* Archived segments, or NULL.  READ reads entries of `term` from
-	 * them.  DROP_ARCHIVED deletes those that contain only entries up to
-	 * `to`.  Such a job does not access the log, see job_is_apart(). */
+	/* Archived segments, or NULL.  READ reads entries of `term` from them.
+	 * DROP_ARCHIVED deletes the segments that have no entry after index
+	 * `to`.  If this field is set, the job does not access the log, see
+	 * job_is_apart(). */
 	struct stream_log *stream_log;
 	uint64_t request; /* READ: ID of a client's request; 0: for a peer */
 	char path[SNAP_PATH_LEN];
-	/* SNAP_FINISH: the expected group, cluster, index and term of the
-	 * snapshot; result: its header, without the configuration. */
+	/* SNAP_FINISH: the expected group, cluster, index and term.  The job
+	 * replaces them with the snapshot's header, without the
+	 * configuration. */
 	struct snap_meta meta;
 	/* SNAP_FINISH: the expected hash; result: hash and sizes */
 	struct snap_sum sum;
@@ -121,8 +127,8 @@ STAILQ_HEAD(job_queue, job);
 
 /*
  * Return true if the job does not access the log.  Such jobs run one at a time,
- * in parallel to the others.  Otherwise a long job, such as freeing a large
- * state, would delay writes.
+ * in parallel with the log jobs, so that slow work such as freeing a large
+ * state does not delay writes.
  */
 static inline bool
 job_is_apart(const struct job *j)

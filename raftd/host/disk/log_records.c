@@ -71,8 +71,8 @@ records_put_peer(struct host *h, const struct peer *p)
 }
 
 /*
- * Plan to delete the segments before the new beginning of the log.  They can be
- * deleted when the records that define this beginning are on disk.
+ * Schedule the deletion of the segments before the log's new first index.  The
+ * deletion waits until the records that set this index are on disk.
  */
 static void
 plan_compaction(struct host *h)
@@ -97,8 +97,8 @@ records_put_start(struct host *h, enum record_kind kind)
 
 	if (h->keeps_log && kind == RECORD_START)
 		return; /* the log on disk stays as it is */
-	/* Write the record of the damage first.  Otherwise a crash could leave
-	 * an empty log that does not show that it was longer. */
+	/* Write the DAMAGE record first.  Otherwise a crash could leave an
+	 * empty log with no sign that entries were lost. */
 	if (h->kept_last != 0)
 		records_put_number(
 		    h, RECORD_DAMAGE, h->hard.term, h->kept_last);

@@ -2,20 +2,20 @@
  * repair_online.c - repair damaged files that the server finds while it runs.
  *
  * The state in memory is intact, so no other server is needed.  The log
- * continues in a new segment, and the server takes a snapshot of all earlier
- * entries.  Then it deletes the log entries that the snapshot contains, and
- * with them the damaged segment.  A damaged snapshot is moved to quarantine/
- * and replaced by a new one.
+ * continues in a new segment, and the server takes a snapshot that covers all
+ * entries before that segment.  It then deletes the covered segments, including
+ * the damaged one.  A damaged snapshot is moved to quarantine/ and replaced by
+ * a new one.
  *
- * If the server stops before the repair is complete, its next start finds the
- * damage.  The server then gets the lost entries from the other members
- * (snapshot_boot.c, raftwal(5)).  After that, it also takes a snapshot and
- * deletes the damaged segment.
+ * If the server stops before the repair is complete, it finds the damage at the
+ * next startup.  The server then gets the lost entries from the other members
+ * (snapshot_boot.c, raftwal(5)), takes a snapshot, and deletes the damaged
+ * segment.
  *
- * In a stream group, damaged segments are archived like all others.  They are
- * then repaired with copies from other members (raftwal/rebuild_segment.h).
- * This also applies to damage that a start finds: a leader resends only the
- * entries that the state lacks, not all records of the segment.
+ * In a stream group, the server archives a damaged segment as usual, and then
+ * repairs it with data from other members (raftwal/rebuild_segment.h).  Damage
+ * found at startup needs this repair, too, because a leader resends only the
+ * entries that the state machine lacks, not the whole segment.
  */
 #include <string.h>
 
@@ -67,8 +67,8 @@ repair_roll_done(struct host *h, const struct job *j)
 
 	m->rolling = false;
 	if (j->error < 0) {
-		/* There is probably no space.  The next check finds the
-		 * damage again, and the repair is repeated. */
+		/* There is probably no space.  The next scrub finds the damage
+		 * again and restarts the repair. */
 		m->segment = 0;
 		return;
 	}
@@ -106,7 +106,7 @@ can_cut_damage(const struct host *h)
 	return m->rolled && !h->snap->running && h->applied >= m->snapshot_min;
 }
 
-/* Return true if the damage that was found at the start can be repaired now. */
+/* Return true if the damage that was found at startup can be repaired now. */
 static bool
 can_repair_planned(const struct host *h)
 {

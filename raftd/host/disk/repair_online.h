@@ -1,6 +1,6 @@
 /*
  * repair_online.h - repair damaged files that the server finds while it runs.
- * Only for the files of raftd/host, like host_internal.h.
+ * This header is private to raftd/host.
  */
 #ifndef RAFTD_HOST_DISK_REPAIR_ONLINE_H
 #define RAFTD_HOST_DISK_REPAIR_ONLINE_H
@@ -8,7 +8,7 @@
 #include "raftd/host/snapshots/snapshots.h"
 
 /*
- * Plan the repair of a log in which the start found damage.  When the server
+ * Schedule the repair of log damage that was found at startup.  When the server
  * has all entries again, it takes a snapshot, and deletes the log entries that
  * the snapshot contains.
  */
@@ -16,8 +16,8 @@ void repair_plan(struct host *);
 /* Start the repair of the log after a read found damage in it. */
 void repair_log(struct host *);
 /*
- * Request a check of archived entries that cannot be read.  A stream group
- * needs these entries, because they contain its records.
+ * Request a check of archived entries after a failure to read them.  A stream
+ * group needs these entries, because they contain its records.
  */
 void repair_archived(struct host *, uint64_t from, uint64_t to);
 void repair_turn(struct host *);

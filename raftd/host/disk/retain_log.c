@@ -77,9 +77,9 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 		return 0;
 	if (reset && base == h->log_from)
 		return 0;
-	/* Otherwise the server may have stopped after it installed a snapshot
-	 * from the leader, and before it saved the new base.  The base then
-	 * advances when the state is new enough. */
+	/* The server may have stopped after it installed a snapshot from the
+	 * leader, but before it saved the new base.  In that case, start with
+	 * the old base; retain_turn() advances it later. */
 	if (h->keeps_log || base > boot->last)
 		return errtext(et, -EBADMSG,
 		    "the log lacks the records after index %llu, but the other "
@@ -100,8 +100,8 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 /* ---- the base ---------------------------------------------------------- */
 
 /*
- * Save the base in the identity.  The file is overwritten in place, which also
- * works on a full disk.
+ * Save the base in the identity.  The identity file is overwritten in place, so
+ * saving works even on a full disk.
  */
 static void
 save_base(struct host *h, uint64_t index, uint64_t term)
@@ -114,9 +114,10 @@ save_base(struct host *h, uint64_t index, uint64_t term)
 }
 
 /*
- * Return the newest snapshot that can be the next base.  It must end before the
- * first entry that is still needed, and the core must accept it.  Shortly after
- * a start, the core may not know yet which entries are applied.
+ * Return the newest snapshot that can be the next base.  The snapshot must end
+ * before the first entry that the state machine needs.  The core must also
+ * regard all of the snapshot's entries as applied and durable, which may not be
+ * true shortly after startup.
  */
 static const struct snap_held *
 find_next_base(const struct host *h)
@@ -212,9 +213,9 @@ retain_set_snapshot(struct host *h, const struct snap_meta *m)
 }
 
 /*
- * Choose the snapshot to delete: one that is older than the base.  If all are
- * newer, but there are too many, choose the snapshot whose neighbours are
- * closest to each other.  The other snapshots then remain spread over the log.
+ * Prefer to delete a snapshot that is older than the base.  Otherwise, if there
+ * are too many snapshots, choose the one whose two neighbours are closest
+ * together.  The remaining snapshots then stay spread across the log.
  */
 bool
 retain_needs_all(const struct host *h, unsigned *i)

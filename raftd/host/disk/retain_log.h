@@ -1,18 +1,19 @@
 /*
  * retain_log.h - keep old entries of a stream group.
  *
- * The log is the only place that contains the records of a stream group
- * (raftd/fsm/stream.h).  It therefore keeps entries that other groups would
- * delete after a snapshot.
+ * A stream group stores its records only in the log (raftd/fsm/stream.h).  The
+ * group therefore keeps entries that other groups would delete after a
+ * snapshot.
  *
- * For the core the log begins after the base: an old snapshot, or index 0.
- * Followers that lag can get all entries after the base.  A start reads only
- * wal/, which contains the entries after h->log_from, where a recent snapshot
- * ends.  Older segments are in the archive (raftwal/stream_log.h).
+ * The Raft core sees a log that begins after an index called the base.  The
+ * base is 0 or the last index of an old snapshot.  Followers that lag can get
+ * all entries after the base.  At startup, the server reads only the directory
+ * wal/, which contains the entries after h->log_from.  That index is the end of
+ * a recent snapshot.  Older segments are in the archive (raftwal/stream_log.h).
  *
  * The base advances to a later snapshot when the state machine needs no entry
- * before that snapshot.  Snapshots of a stream group are small.  Some older
- * ones are kept as future bases, spread over the log.  The new base is saved
+ * before that snapshot.  Snapshots of a stream group are small, so the server
+ * keeps several as future bases, spread across the log.  The new base is saved
  * before files are deleted.
  */
 #ifndef RAFTD_HOST_DISK_RETAIN_LOG_H
@@ -49,13 +50,11 @@ void retain_drop_done(struct host *, const struct job *);
  */
 bool retain_needs_all(const struct host *, unsigned *i);
 /*
- * Return the snapshot to send to a peer that needs deleted entries, or NULL if
- * there is no such snapshot.
+ * Return the snapshot for a peer that needs entries which this server has
+ * deleted.  Return NULL if there is no suitable snapshot.
  */
 const struct snap_held *retain_find_base(const struct host *);
-/*
- * Set the source of a read job: the archive, if wal/ no longer has the entries.
- */
+/* Make a read job use the archive if wal/ no longer has the entries. */
 void retain_set_source(const struct host *, struct job *);
 
 #endif

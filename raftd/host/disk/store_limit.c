@@ -3,29 +3,31 @@
  *
  * The store is in memory, and a server that runs out of memory exits.  A leader
  * at the limit therefore refuses new commands that add to the store.  The limit
- * does not affect entries in the log: servers apply each of them, also after a
- * restart.
+ * does not affect entries in the log: servers apply every entry, even when they
+ * replay the log after a restart.
  *
- * Servers send their limits in their hellos, and the smallest one is used.
- * This server does not know the limit of another server until the two have
- * connected.
+ * Each server sends its limit in its hello message, and the smallest limit
+ * applies.  This server does not know the limit of another server until the two
+ * have connected.
  *
- * An operator sets the limit.  The default depends on the memory.  The first
- * release had no limit, so the default is used only from feature level 2 on,
- * when all servers support it.  The default is at least identity.store_room:
- * the size of the store when the cluster reached that level, plus a quarter.
- * Servers also send that number, and the largest one is used.
+ * An operator can set the limit; the default depends on the amount of memory.
+ * The first release had no limit, so the default applies only at feature level
+ * 2 or higher, where all servers support it.  The default is at least
+ * identity.store_room, which starts at 1.25 times the size that the store had
+ * when the cluster reached level 2.  Servers also exchange store_room, and use
+ * the largest value.
  */
 #include "raftd/host/host_internal.h"
 
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
 #define DEFAULT_LEVEL 2
-/* rounding, so that all servers compute the same number */
+/* round store_room up to a multiple of this, so that all servers agree */
 #define ROOM_STEP (4u << 20)
 
 /*
  * Return the smallest limit that operators have set.  If is_default is true,
- * return the smallest default limit instead.  0: no limit.
+ * return the smallest default limit instead.  Return 0 if there is no such
+ * limit.
  */
 static uint64_t
 get_smallest_limit(const struct host *h, bool is_default)
@@ -78,8 +80,8 @@ save_room(struct host *h, uint64_t room)
 }
 
 /*
- * Log once that the store is larger than the default limit for this memory.
- * The limit then depends on the size of the store.
+ * Warn once if store_room exceeds `limit`, the default that is based on the
+ * amount of memory.  In that case, store_room is the effective default.
  */
 static void
 warn_once(struct host *h, uint64_t limit)
@@ -89,8 +91,8 @@ warn_once(struct host *h, uint64_t limit)
 	h->store_warned = true;
 	host_log(h, HOST_WARN,
 	    "event=store_limit group=%u limit=%llu default=%llu text=\"the "
-	    "store exceeded the default limit, which depends on the memory: "
-	    "set store-max\"",
+	    "store has approached or exceeded the default limit, which "
+	    "depends on the amount of memory: set store-max\"",
 	    h->group_id, (unsigned long long)h->identity.store_room,
 	    (unsigned long long)limit);
 }
@@ -105,8 +107,8 @@ store_limit_update(struct host *h)
 	    h->ops->rules(h->fsm).level < DEFAULT_LEVEL)
 		return;
 	/* Commands in flight can exceed the limit a little.  If the store
-	 * exceeds the limit by more than an eighth, the memory or the members
-	 * have changed, so raise the default limit. */
+	 * exceeds the limit by more than an eighth, the amount of memory or the
+	 * membership must have changed, so raise the default limit. */
 	if (limit == 0 || used > limit + limit / 8)
 		save_room(h, (used / 4 * 5 / ROOM_STEP + 1) * ROOM_STEP);
 	warn_once(h, usual);
@@ -120,7 +122,7 @@ store_limit_fill_hello(const struct host *h, struct host_hello *hello)
 		return;
 	hello->store_is_default = true;
 	hello->store_room = h->identity.store_room;
-	/* Older servers read only store_max. */
+	/* Servers of older releases read only store_max. */
 	hello->store_max = h->opt.store_default > hello->store_room
 			       ? h->opt.store_default
 			       : hello->store_room;

@@ -1,13 +1,13 @@
 /*
- * write_records.c - pass records to storage: their memory, the jobs that write
- * them, and the check whether there is room for more.
+ * write_records.c - allocate memory for records, submit the jobs that write
+ * them, and check whether storage can accept more.
  */
 #include <stdlib.h>
 
 #include "raftd/host/host_internal.h"
 
 #define BATCH_EXTRA 8192 /* header and footer of a batch, in whole blocks */
-/* reserve 1/8 of a segment for first entries of leaders */
+/* reserve 1/8 of a segment for the first entry of a new leader */
 #define LEADERS_PART 8
 
 struct blob *
@@ -16,8 +16,8 @@ arena_reserve(struct blob **arena, size_t len, size_t *offset)
 	struct blob *b = *arena;
 	size_t at;
 
-	/* No other reference exists: use the blob again from its start,
-	 * which is still in the processor's caches. */
+	/* No other reference exists: reuse the blob from offset 0, because that
+	 * memory is still in the CPU cache. */
 	if (b != NULL && b->refs == 1)
 		b->len = 0;
 	if (b != NULL) {
@@ -50,7 +50,8 @@ host_new_job(struct host *h, enum job_kind kind)
 		j = malloc(sizeof(*j));
 	if (j == NULL)
 		return NULL;
-	/* Set only these fields: clearing the long arrays would take time. */
+	/* Set the fields one by one, because clearing the large arrays would be
+	 * slow. */
 	j->kind = kind;
 	j->group = h->group_id;
 	j->disk = h->disk;
@@ -85,9 +86,9 @@ host_new_read(struct host *h, enum job_kind kind, size_t len)
 }
 
 /*
- * If earlier writes wait for space, queue this one after them and return true.
- * Otherwise record its start time, which disk_pressure.c uses to detect a slow
- * disk.
+ * If earlier writes are waiting for space, queue job `j` after them and return
+ * true.  Otherwise record the job's start time, which disk_pressure.c uses to
+ * detect a slow disk.
  */
 static bool
 park_write(struct host *h, struct job *j)
