@@ -6,15 +6,15 @@
  * log.  The snapshot therefore replaces the log.
  *
  * If the log begins after the end of the snapshot, a newer snapshot is missing.
- * It is lost, or its volume is not mounted yet.  The log cannot be used without
- * the entries in between, but it may be the only copy of some entries.  The
- * server therefore does not change it.  It starts with the older state, and
- * only follows.  When a leader sends entries or a snapshot, a majority has
- * everything that was committed, and the log is replaced.  If the missing
+ * That snapshot is lost, or its volume is not mounted yet.  The gap makes the
+ * log unusable, but the log may hold the only copy of some entries.  The server
+ * therefore leaves the log unchanged, starts with the older state, and acts
+ * only as a follower.  It replaces the log once a leader sends entries or a
+ * snapshot, because a majority then has all committed entries.  If the missing
  * snapshot is available again at the next start, nothing is lost.
  *
- * The only voter of a cluster does not start in this case, because no leader
- * could send anything.
+ * If a snapshot is missing and this server is the only voter, the server
+ * refuses to start, because no leader could send the missing data.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -124,8 +124,8 @@ rewrite_snapshot(void *ctx, struct snap_reader *r)
 }
 
 /*
- * Add a file to the kept snapshots, and load its state unless a newer one was
- * loaded.
+ * Add a file to the kept snapshots, and load its state unless a newer snapshot
+ * is already loaded.
  */
 static int
 add_file(
@@ -138,8 +138,8 @@ add_file(
 	if (error < 0)
 		return error;
 	held.is_former = identity_had_cluster(&h->identity, meta.cluster);
-	/* Peers also need the old snapshots of a stream group, to get all
-	 * records after them.  Write the file again for this cluster. */
+	/* In a stream group, a peer starts from an old snapshot so that it gets
+	 * all later records.  Rewrite the file with the current cluster ID. */
 	if (held.is_former && retains(h)) {
 		error = snap_load(
 		    h->disk, f->path, rewrite_snapshot, h, NULL, NULL, et);
@@ -158,8 +158,8 @@ add_file(
 		error = load_state(h, f, et);
 	if (error < 0)
 		return error;
-	/* Request a new snapshot, because peers accept only snapshots of this
-	 * cluster. */
+	/* If the loaded snapshot has a former cluster ID, request a new
+	 * snapshot, because peers accept only the current ID. */
 	h->snap->requested |= !loaded && held.is_former;
 	snapshot_add(h, &held);
 	return 0;
@@ -172,8 +172,8 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 	bool loaded = false;
 	int n;
 
-	/* The names of these files may not be durable after a crash.  Sync them
-	 * before the log entries that these snapshots contain are deleted. */
+	/* After a crash, the directory entries of the snapshots may not be
+	 * durable.  Sync the directory before the log is cut. */
 	n = h->disk->ops->sync_dir(h->disk->ctx, "snap");
 	if (n == -ENOENT)
 		return 0;
@@ -187,7 +187,8 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 		struct errtext why = {""};
 		int error = sync_file(h, &file[i]);
 
-		/* The content may be intact, and another start may succeed. */
+		/* The content may be intact, and the next startup may
+		 * succeed. */
 		if (error < 0)
 			return errtext(et, error, "cannot sync '%s': %s",
 			    file[i].path, strerror(-error));
@@ -196,8 +197,8 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 			loaded = true;
 			continue;
 		}
-		/* If memory or the disk fails, the content may be intact.  Keep
-		 * the file for the next start. */
+		/* After an I/O error or a failed allocation, the content may
+		 * still be intact.  Keep the file for the next start. */
 		if (error != -EBADMSG && error != -EINVAL)
 			return error == -EPROTO
 				   ? errtext(et, error, "%.200s", why.text)
@@ -320,8 +321,8 @@ is_only_voter(const struct host *h)
 }
 
 /*
- * Keep a log that begins after the end of the state.  `index` is the last entry
- * that the state contains.
+ * Keep the log although there is a gap between the loaded state and the log's
+ * first entry.  `index` is the last entry that the state contains.
  */
 static int
 keep_log(struct host *h, const struct wal_group *wg, uint64_t index,
@@ -334,8 +335,8 @@ keep_log(struct host *h, const struct wal_group *wg, uint64_t index,
 	if (is_only_voter(h))
 		return errtext(et, -EBADMSG,
 		    "the log begins with index %llu, but the snapshot with the "
-		    "earlier data is missing: it is not in 'snap', and there "
-		    "is no other voter",
+		    "earlier data is missing from the directory 'snap', and "
+		    "there is no other voter to send it",
 		    (unsigned long long)wg->first);
 	h->keeps_log = true;
 	h->kept_last = wg->damaged ? 0 : wg->last;

@@ -6,10 +6,10 @@
  *	    sum, data]]
  *	[2, "snapshot.ack", [group, index, id, offset, sum]]
  *
- * `id` is the hash of the whole file.  `index` and `log_term` belong to the
- * last entry in the snapshot.  A chunk without data asks how much the receiver
- * has.  The receiver answers every chunk with an ack, whose offset is the next
- * byte that it needs.
+ * `id` is the hash of the whole file.  `index` and `log_term` identify the last
+ * entry in the snapshot.  A chunk without data asks how many bytes the receiver
+ * already has.  The receiver answers every chunk with an ack that contains the
+ * offset of the next byte to send.
  */
 #ifndef RAFTD_HOST_SNAPSHOTS_SNAPSHOT_CHUNK_H
 #define RAFTD_HOST_SNAPSHOTS_SNAPSHOT_CHUNK_H

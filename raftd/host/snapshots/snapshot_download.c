@@ -1,5 +1,6 @@
 /*
- * snapshot_download.c - send snapshots to clients in pieces: raftsnap save -s.
+ * snapshot_download.c - send snapshots to clients in pieces, for the command
+ * "raftsnap save -s".
  *
  * A client requests a snapshot, gets its hash, and then requests one piece
  * after the other.  Snapshots that were read recently are kept, so that a slow
@@ -43,7 +44,7 @@ snapshot_read_id(const char *hex, uint8_t id[SNAP_ID_LEN])
 	return true;
 }
 
-/* Return true if the map has no other keys than these two. */
+/* Return true if the map has no keys other than `a` and `b`. */
 static bool
 has_only_keys(const struct mp_map *m, const char *a, const char *b)
 {

@@ -2,16 +2,17 @@
  * snapshot_send.c - send snapshots to peers that need entries which the log no
  * longer has, and receive snapshots from the leader.
  *
- * The sender first sends a chunk without data, and the receiver answers how
- * much it has.  The hash of the file identifies the snapshot, so a transfer can
- * continue after a restart of either server.  The receiver acknowledges each
- * chunk, and at most WINDOW bytes are unacknowledged.  If a receiver is silent,
- * the sender repeats the chunk without data.
+ * The sender first sends a chunk without data, and the receiver replies with
+ * the number of bytes that it already has.  The hash of the file identifies the
+ * snapshot, so a transfer can continue after a restart of either server.  The
+ * receiver acknowledges each chunk, and at most WINDOW bytes are
+ * unacknowledged.  If a receiver is silent, the sender repeats the chunk
+ * without data.
  *
  * A receiver may have a part of another snapshot, from an earlier leader.  It
  * then answers the first chunk with the hash of that snapshot.  If the current
- * leader took a snapshot at the same index, it has the same file, and continues
- * with that file.
+ * leader took a snapshot at the same index, its file is identical, and the
+ * leader resumes the interrupted transfer.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -27,7 +28,7 @@
 #define GIVE_UP_NS UINT64_C(10000000000)
 #define RETRY_NS UINT64_C(1000000000)
 #define MILLION UINT64_C(1000000)
-#define JOBS_MAX 16 /* writes of a received snapshot in storage */
+#define JOBS_MAX 16 /* maximum queued writes for an incoming snapshot */
 
 /* ---- sending ----------------------------------------------------------- */
 
@@ -122,9 +123,9 @@ send_chunk(struct host *h, struct snap_send *w, uint64_t offset, struct blob *b,
 }
 
 /*
- * Return true if the rate limit allows this many bytes now.  The limit is
- * counted in millionths of a byte, so that rounding errors do not add up at a
- * low rate or after many calls.
+ * Return true if the rate limit allows this many bytes now.  Tokens are counted
+ * in millionths of a byte, so that rounding errors do not add up at a low rate
+ * or after many calls.
  */
 static bool
 rate_allows(struct host *h, size_t len)
@@ -197,9 +198,9 @@ handle_piece(struct host *h, struct job *j)
 }
 
 /*
- * The receiver has a part of another snapshot.  Send that snapshot instead if
- * this server also has it, and the log has the entries after it.  Start the
- * transfer again, even if the snapshot remains the same.
+ * The receiver has a part of another snapshot.  Switch to that snapshot if this
+ * server has both the file and the log entries after it.  In either case,
+ * restart the transfer.
  */
 static void
 change_snapshot(struct host *h, struct snap_send *w, const uint8_t *id)
@@ -231,8 +232,8 @@ snapshot_send_ack(struct host *h, const struct chunk_ack *a, uint64_t peer)
 	if (a->offset > w->held.sum.file_len)
 		return;
 	w->heard_ns = h->now.mono_ns;
-	/* Continue at the offset from the receiver if this is its first answer,
-	 * or if it has lost data. */
+	/* If this is the receiver's first answer, or if the receiver has lost
+	 * data, continue at the offset that it reports. */
 	if (!w->is_known || a->offset < w->acked) {
 		w->is_known = true;
 		w->next = a->offset;
@@ -361,8 +362,8 @@ find_part(void *arg, const char *name)
 
 /*
  * Report to the sender that this server has a part of another snapshot.  Do
- * this only once for each snapshot that is offered.  Return true if it was
- * reported.
+ * this only once for each snapshot that is offered.  Return true if a report
+ * was sent.
  */
 static bool
 report_other_part(struct host *h, const struct chunk *c, uint64_t peer)
@@ -406,8 +407,9 @@ start_receive(struct host *h, const struct chunk *c)
 		r->active = false;
 		return false;
 	}
-	/* Delete the parts of other snapshots.  Do not do this while a snapshot
-	 * is being taken, because its file would also be deleted. */
+	/* Delete other partly received snapshots.  Skip this step while the
+	 * server is taking a snapshot, because snap_tidy() would delete that
+	 * temporary file, too. */
 	if (!h->snap->running)
 		(void)snap_tidy(d, r->path);
 	r->have = get_part_len(h, r->path);
@@ -480,9 +482,9 @@ snapshot_receive_chunk(struct host *h, const struct chunk *c, uint64_t peer,
 			return;
 	}
 	r->peer = peer;
-	/* Loading a large state takes long, so send an answer now.  Otherwise
-	 * the sender would give up, and delete the entries that follow the
-	 * snapshot from its log. */
+	/* Loading a large state is slow, so send an ack now.  Otherwise the
+	 * sender would give up, and cut its log beyond the end of this
+	 * snapshot. */
 	if (r->finishing) {
 		ack_received(h);
 		return;

@@ -8,8 +8,8 @@ bool
 snapshot_is_due(const struct pace *p, uint64_t grown, uint64_t now_ns)
 {
 	/* If the last snapshot is larger than the limit, wait until the log has
-	 * grown by the size of that snapshot.  Snapshots then write at most as
-	 * many bytes as the log. */
+	 * grown by the size of that snapshot.  The server then writes no more
+	 * bytes for snapshots than for the log. */
 	uint64_t limit = p->last > p->limit ? p->last : p->limit;
 	uint64_t took = p->ended_ns - p->began_ns;
 

@@ -2,17 +2,17 @@
  * snapshot_timing.h - decide when the log has grown enough for another
  * snapshot.
  *
- * A snapshot keeps the log and the next start short.  However, the server must
- * read, compress and write the whole state.  Under load the server therefore
- * pauses after each snapshot for SNAPSHOT_PAUSE_FACTOR times its duration.  It
- * does not pause if the log has grown to SNAPSHOT_GROWTH_MAX times its limit,
- * which bounds the size of the directory.
+ * A snapshot keeps the log short and the next startup fast.  However, the
+ * server must read, compress and write the whole state.  Under load the server
+ * therefore waits between snapshots, for SNAPSHOT_PAUSE_FACTOR times as long as
+ * the last one took.  To bound disk usage, the wait ends when the log has grown
+ * by SNAPSHOT_GROWTH_MAX times the limit.
  *
  * The servers of a cluster apply the same entries, but start their snapshots at
- * different sizes of the log.  A majority is therefore not busy with snapshots
- * at the same time.
+ * different log sizes.  That way, a majority is not busy with snapshots at the
+ * same time.
  *
- * Pure: no clock, no host.
+ * This module reads no clock and does not access the host.
  */
 #ifndef RAFTD_HOST_SNAPSHOTS_SNAPSHOT_TIMING_H
 #define RAFTD_HOST_SNAPSHOTS_SNAPSHOT_TIMING_H
@@ -24,10 +24,10 @@
 #define SNAPSHOT_GROWTH_MAX 3	 /* no pause above this multiple of the limit */
 
 struct pace {
-	uint64_t limit; /* bytes of log; 0: no snapshots */
+	uint64_t limit; /* snapshot threshold in log bytes; 0: no snapshots */
 	uint64_t last;	/* bytes of the last snapshot, or 0 */
 	uint64_t server;
-	/* times of the last snapshot; 0: none since the start */
+	/* start and end of the last snapshot; 0: none since startup */
 	uint64_t began_ns, ended_ns;
 };
 

@@ -14,7 +14,7 @@
 
 #define RETRY_FIRST_NS UINT64_C(5000000000)
 #define RETRY_DOUBLINGS_MAX 6
-#define ROOM_MIN (64u << 20) /* space to free for a first snapshot */
+#define ROOM_MIN (64u << 20) /* space to free if no snapshot exists yet */
 #define RUNNING_POLL_NS UINT64_C(50000000)
 /*
  * Longest pause between the deletion of one segment and the next.  The pause
@@ -27,9 +27,9 @@
 /*
  * Fill in the header of a snapshot of the current state.
  *
- * Servers that take a snapshot at the same index write the same bytes, so that
- * one of them can complete a transfer that another one began.  The header
- * therefore has no time of this server, only times from the log.
+ * Servers that take a snapshot at the same index must write the same bytes, so
+ * that one server can complete a transfer that another began.  The header
+ * therefore contains only times from the log, not from the local clock.
  */
 static void
 fill_meta(struct host *h, const struct config_at *c, struct snap_meta *m)
@@ -120,9 +120,8 @@ submit_drop(struct host *h, enum job_kind kind, const char *path)
 }
 
 /*
- * Delete a snapshot.  Rename the file first, so that it is no longer treated as
- * a snapshot, and the next start would delete it.  Storage then deletes it in
- * parts.
+ * Delete a snapshot.  First rename it to a temporary file, which startup would
+ * clean up after a crash.  Storage then deletes the file piece by piece.
  */
 static void
 remove_file(struct host *h, const char *path)
@@ -247,8 +246,8 @@ host_set_space(struct host *h, uint64_t free_bytes, uint64_t log_bytes)
 /*
  * Estimate the size of the next snapshot: a little more than the newest one,
  * plus the growth of the store since then.  The growth cannot be larger than
- * the log.  The estimate is usually too high, because a file is much smaller
- * than the store in memory.
+ * the log.  The estimate is usually too high, because a snapshot file is much
+ * smaller than the store in memory.
  */
 static uint64_t
 estimate_next_size(const struct host *h)
@@ -276,8 +275,8 @@ is_space_low(const struct host *h)
 
 /*
  * Return true if a snapshot should be taken now, while there is space for it.
- * The log must have grown since the last snapshot.  If other files fill the
- * disk, a snapshot would free nothing.
+ * Require that the log has grown since the last snapshot, because a snapshot
+ * frees nothing if unrelated files are filling the disk.
  */
 static bool
 is_urgent(const struct host *h)
@@ -289,8 +288,8 @@ is_urgent(const struct host *h)
 }
 
 /*
- * Return how large the log may get while a snapshot is written.  Reserve two
- * segments, which may already be in preparation.
+ * Return how large the log may get while a snapshot is written.  Leave room for
+ * two more segments, because storage may already be allocating them.
  */
 static uint64_t
 get_log_limit(const struct host *h)
@@ -326,9 +325,9 @@ cut_log(struct host *h, bool to_newest)
 	for (unsigned i = 0; i < SNAP_SENDS_MAX; i++)
 		if (s->send[i].peer != 0 && s->send[i].held.file.index < to)
 			to = s->send[i].held.file.index;
-	/* A follower may apply entries before they are on its own disk.  Do not
-	 * delete these entries from the log: their write may wait for the space
-	 * that the deletion frees. */
+	/* Cut only up to the last durable entry.  A follower may apply entries
+	 * before they are on its own disk, and their write may be waiting for
+	 * the space that this cut will free. */
 	if (to > h->st.durable)
 		to = h->st.durable;
 	if (to + 1 <= before)
@@ -345,9 +344,9 @@ cut_log(struct host *h, bool to_newest)
 }
 
 /*
- * Return the time at which the next segment may be deleted.  The more segments
- * wait, the shorter is the pause.  Most of them must be deleted before the next
- * cut, or the log grows without limit.
+ * Return the time at which the next segment may be deleted.  The pause between
+ * deletions shrinks as the backlog grows.  Most of the backlog must be deleted
+ * before the next cut, or the log grows without limit.
  */
 static uint64_t
 next_compact_ns(const struct host *h)
@@ -399,8 +398,8 @@ answer_waiting(struct host *h, int error)
 }
 
 /*
- * Delete snapshots from which this server can no longer start, because the log
- * no longer has the entries that follow them.
+ * Delete an old snapshot if there is a gap between its end and the first entry
+ * of the log.  The server could not start from such a snapshot.
  */
 static void
 drop_stale(struct host *h)
@@ -491,9 +490,10 @@ handle_end(struct host *h)
 		error =
 		    snap_peek(h->disk, held.file.path, NULL, &held.sum, &et);
 	if (error < 0) {
-		/* A damaged file already has its final name, and no other
-		 * function would remove it.  After any other error, the file
-		 * may be intact, and the next start can use it. */
+		/* Quarantine a damaged file here, because it already has its
+		 * final name and no other code would remove it.  After any
+		 * other error, the file may be intact, and the next start can
+		 * use it. */
 		if (s->result == 0 && error == -EBADMSG)
 			snapshot_quarantine(h, &held.file);
 		handle_failure(h, error);
@@ -521,11 +521,12 @@ handle_end(struct host *h)
 
 /*
  * Return true if the disk is full, and a new snapshot would allow this server
- * to delete entries from the log.  A new snapshot helps only if each existing
- * one lacks some of the entries that were in the log when the disk became full.
+ * to delete entries from the log.  A new snapshot helps only if no existing
+ * snapshot covers all entries that were durable when the disk became full.
  *
- * Do not use the number of applied bytes here.  A small entry that was written
- * alone takes as much disk space as forty such entries in one batch.
+ * Do not use the number of applied bytes here.  It is a poor measure of disk
+ * usage: a batch with one small entry takes as much space as a batch with
+ * forty.
  */
 static bool
 can_free_log(const struct host *h)
@@ -655,7 +656,8 @@ snapshot_turn(struct host *h)
 	if (s->done)
 		handle_end(h);
 	/* On a full disk, delete the log entries that the newest snapshot
-	 * contains, even if that snapshot is older than the shortage. */
+	 * contains, even if that snapshot was taken before the disk became
+	 * full. */
 	if (h->pressure.is_short)
 		cut_log(h, true);
 	if (is_space_low(h))
@@ -767,8 +769,8 @@ snapshot_take_and_cut(struct host *h)
 
 	if (s->count > 0 && h->applied <= s->held[0].file.index) {
 		cut_log(h, true);
-		/* The log may already begin there.  Record the start again,
-		 * so that old segments are deleted. */
+		/* The log may already begin after this snapshot.  Write the
+		 * START record again, so that old segments are deleted. */
 		if (!s->compact.wanted)
 			records_put_start(h, RECORD_START);
 		return;
@@ -816,7 +818,10 @@ fail_pending(struct host *h)
 		    (unsigned long long)r->index);
 }
 
-/* Let storage free a large state, because this takes as long as loading it. */
+/*
+ * Free the state in a storage job, because freeing a large state takes as long
+ * as loading it.
+ */
 static void
 release_state(struct host *h, struct snap_state *old)
 {
@@ -831,7 +836,7 @@ release_state(struct host *h, struct snap_state *old)
 	host_submit_job(h, j);
 }
 
-/* Replace the current state by the loaded one, and free the old state. */
+/* Replace the current state with the loaded one, and free the old state. */
 static void
 replace_state(struct host *h, struct snap_state *into)
 {

@@ -1,19 +1,19 @@
 /*
  * snapshots.h - the snapshots of one group.  The server takes snapshots and
- * keeps two of them.  It also cuts the log, which means that it deletes the
- * entries that a snapshot contains.  It loads a snapshot when it starts, and
- * sends snapshots to peers that need deleted entries.  Only for the files of
- * raftd/host, like host_internal.h.
+ * keeps two of them.  To "cut" the log means to delete the entries that a
+ * snapshot contains.  The server loads a snapshot at startup, and sends one to
+ * any peer that needs entries which were cut.  This header is private to
+ * raftd/host.
  *
  *	snapshots.c		take, keep and install; cut the log; requests
  *	snapshot_boot.c		start from a snapshot
  *	snapshot_send.c		send to peers, and receive
  *	snapshot_download.c	send to clients
- *	cut_when_full.c		cut the log when there is no space to record it
+ *	cut_when_full.c		cut the log when the disk is full
  *
  * Usually, a cut deletes only the entries that the older of the two snapshots
- * contains.  Slow followers then still get their entries from the log, and a
- * start succeeds even if the newest snapshot is damaged.  On request, a cut
+ * contains.  Slow followers then still get their entries from the log, and the
+ * server can start even if the newest snapshot is damaged.  On request, a cut
  * deletes all entries that the newest snapshot contains.
  */
 #ifndef RAFTD_HOST_SNAPSHOTS_SNAPSHOTS_H
@@ -29,7 +29,7 @@
 /* snapshots to keep in a stream group, see retain_log.h */
 #define SNAP_RETAINED_MAX 12
 #define SNAP_SENDS_MAX 2 /* peers that get a snapshot at the same time */
-/* A snapshot is kept for this time after a client has read a piece of it. */
+/* Keep a snapshot for this long after a client has read a piece of it. */
 #define SNAP_READ_KEEP_NS UINT64_C(30000000000)
 
 struct snap_held {
@@ -37,7 +37,9 @@ struct snap_held {
 	struct snap_sum sum;
 	/* time when a client last read a piece of this snapshot */
 	uint64_t read_ns;
-	bool is_former; /* taken before raftwal recover: no peer accepts it */
+	/* taken before "raftwal recover" changed the cluster ID, so peers
+	 * reject it */
+	bool is_former;
 };
 
 /* A snapshot that is being sent to a peer. */
@@ -59,8 +61,8 @@ struct snap_receive {
 	uint64_t peer;
 	uint64_t index, term;
 	uint8_t id[SNAP_ID_LEN];
-	/* Last offered snapshot for which this server reported that it has a
-	 * part of another snapshot. */
+	/* ID of the last snapshot that was offered.  report_other_part() uses
+	 * it to report at most once per offered snapshot. */
 	uint8_t reported[SNAP_ID_LEN];
 	uint64_t total;
 	uint64_t have, written;
@@ -72,7 +74,7 @@ struct snap_receive {
 /* The deletion of old log segments after a cut, one segment after the other. */
 struct compaction {
 	bool wanted;
-	/* number of a write that must be complete first */
+	/* sequence number of the write that must complete before deletion */
 	uint64_t seq;
 	uint64_t asked_ns;     /* when the last deletion began */
 	uint64_t left;	       /* segments still to delete */
@@ -104,24 +106,24 @@ struct snapshots {
 	/* cutting the log */
 	bool begun; /* the first turn since the start is over */
 	struct compaction compact;
-	/* Memory used by the store when the newest complete snapshot began, and
-	 * when the last snapshot began. */
+	/* Memory that the store used when a snapshot began: `used` for the
+	 * newest complete snapshot, `used_begun` for the latest attempt. */
 	uint64_t used, used_begun;
-	/* index of the last cut that was copied, see cut_when_full.c */
+	/* first index of the log after the last copied cut, see
+	 * cut_when_full.c */
 	uint64_t copied_cut;
 	/* values that host_set_space() has set */
 	uint64_t free_bytes, log_bytes; /* log_bytes 0: not known yet */
 	/* smallest size of the log since the last snapshot */
 	uint64_t log_least;
-	/* largest size of the log while a snapshot is written */
+	/* size limit for the log while a snapshot is being written */
 	uint64_t log_most;
 	/* time of the last search for a base, see retain_log.c */
 	uint64_t base_check_ns;
 	/* transfers */
 	struct snap_send send[SNAP_SENDS_MAX];
 	struct snap_receive receive;
-	/* number of bytes that the rate limit allows now, in millionths of a
-	 * byte */
+	/* token bucket of the rate limit, in millionths of a byte */
 	uint64_t tokens, tokens_ns;
 	uint64_t sent_bytes, received_bytes;
 };
@@ -129,10 +131,7 @@ struct snapshots {
 /* ---- snapshots.c -------------------------------------------------------- */
 
 void snapshot_turn(struct host *);
-/*
- * Return the time (mono_ns) by which the next turn must run, because of the
- * snapshots.
- */
+/* Return the deadline (mono_ns) for the next call of snapshot_turn(). */
 uint64_t snapshot_deadline(const struct host *);
 void snapshot_request(struct host *, struct request *);
 void snapshot_answer(struct host *, struct mp_buf *);
@@ -146,13 +145,14 @@ void snapshot_take_and_cut(struct host *);
 /* Move a damaged snapshot to quarantine/, and take a new one. */
 void snapshot_replace_damaged(struct host *, const char *path);
 /*
- * Add a file to the kept snapshots, newest first.  If there are too many,
- * delete the oldest one.
+ * Add a file to the list of kept snapshots, which is sorted newest first.  If
+ * there are too many, delete the oldest one.
  */
 void snapshot_add(struct host *, const struct snap_held *);
 /*
- * Return true if a snapshot is being written again after it found no space.
- * Until it is written, nothing else should use free space.
+ * Return true if a snapshot is being written after a failed attempt.  The
+ * attempt may have failed for lack of space, so nothing else should use free
+ * space meanwhile.
  */
 bool snapshot_retry_runs(const struct host *);
 /*
@@ -176,15 +176,15 @@ snapshot_is_sending(const struct host *h)
 	return false;
 }
 /*
- * Free space for the next attempt: delete snapshots that are no longer useful,
- * and `bytes` bytes of the archive.
+ * Make room for another attempt to write or receive a snapshot.  Delete
+ * obsolete snapshots and `bytes` bytes of the archive.
  */
 void snapshot_make_room(struct host *, uint64_t bytes);
 /* Handle the end of a job that archives a file or deletes a part of it. */
 void snapshot_drop_done(struct host *, const struct job *);
 /*
- * The state that is loaded from a snapshot.  snapshot_read_state() fills in
- * this struct.  It is a callback for snap_load_once(), with the struct as ctx.
+ * The state that is loaded from a snapshot.  To fill in this struct, pass
+ * snapshot_read_state() to snap_load_once(), with the struct as ctx.
  */
 struct snap_state {
 	const struct fsm_ops *ops;
@@ -193,7 +193,10 @@ struct snap_state {
 	struct snap_meta meta;
 };
 int snapshot_read_state(void *ctx, struct snap_reader *);
-/* Return this struct with an empty state machine, or NULL if out of memory. */
+/*
+ * Allocate a snap_state with an empty state machine.  Return NULL if out of
+ * memory.
+ */
 struct snap_state *snapshot_state_new(const struct host *);
 void snapshot_state_free(void *into); /* also frees the state, if any */
 /* Install a loaded state.  Return false if this server does not need it. */
@@ -207,11 +210,10 @@ void snapshot_quarantine(struct host *, const struct snap_file *);
 /* Load the newest valid snapshot.  Call this before the log is read. */
 int snapshot_boot_load(struct host *, struct errtext *);
 /*
- * Check whether the log continues the loaded state.  Call this after the log
- * was read.  If the log does not continue the state, the core starts without
- * the log (*reset), and with the configuration of the snapshot.  Also set
- * `first` and `prev_term` in the raft_boot, and set `damaged` if a snapshot is
- * missing.
+ * Check whether the log continues where the loaded snapshot ends.  Call this
+ * after reading the log.  If the check fails, set *reset: the core then starts
+ * with an empty log and the snapshot's configuration.  Also set `first` and
+ * `prev_term` in the raft_boot, and set `damaged` if a snapshot is missing.
  */
 int snapshot_boot_match(struct host *, const struct config_at *,
     const struct raft_run *, uint32_t runs, bool *reset, struct raft_boot *,
@@ -227,13 +229,13 @@ void snapshot_send_ack(struct host *, const struct chunk_ack *, uint64_t peer);
 void snapshot_job_done(struct host *, struct job *);
 bool snapshot_send_uses(const struct host *, uint64_t index);
 /*
- * Append "snapshot": how many bytes the peer has of the snapshot that is being
- * sent to it.  The value is nil if none is being sent.
+ * Append the key "snapshot" with the progress of the transfer to this peer.
+ * The value is nil if there is no transfer.
  */
 void snapshot_send_put(const struct host *, struct mp_buf *, uint64_t peer);
 /*
- * Append "receiving": how many bytes this server has of the snapshot that it
- * gets from the leader.  The value is nil if it gets none.
+ * Append the key "receiving" with the progress of the transfer from the leader.
+ * The value is nil if there is no transfer.
  */
 void snapshot_receive_put(const struct host *, struct mp_buf *);
 
@@ -248,8 +250,8 @@ struct job *cut_when_full(struct host *);
 /* ---- snapshot_download.c ------------------------------------------------ */
 
 /*
- * Decode the hash of a snapshot from lower-case hexadecimal digits.  Stop at
- * the first other character and return false.
+ * Decode the hash of a snapshot from lower-case hexadecimal digits.  Return
+ * false at the first invalid character.
  */
 bool snapshot_read_id(const char *hex, uint8_t id[SNAP_ID_LEN]);
 void snapshot_download_request(struct host *, struct request *);
@@ -259,7 +261,7 @@ void snapshot_download_done(struct host *, struct job *);
  * the options are invalid.
  */
 bool snapshot_download_options(struct mp_span params, bool *newest);
-/* Append "hash": the hash of the newest snapshot. */
+/* Append the key "hash" with the hash of the newest snapshot. */
 void snapshot_download_put_hash(struct host *, struct mp_buf *);
 /* Return true if a client has read the snapshot recently. */
 bool snapshot_download_uses(const struct host *, const struct snap_held *);
