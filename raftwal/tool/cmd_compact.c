@@ -1,8 +1,8 @@
 /*
  * cmd_compact.c - raftwal compact: delete the log entries that a snapshot
- * contains.  If the server is stopped, raftwal deletes the entries itself,
- * after raftsnap has verified the snapshot.  If the server is running, raftwal
- * sends it a request.
+ * covers.  If the server is stopped, raftwal deletes the entries itself, after
+ * raftsnap has verified the snapshot.  If the server is running, raftwal asks
+ * the server to compact its log.
  */
 #include <errno.h>
 #include <inttypes.h>

@@ -2,8 +2,8 @@
  * cmd_diff.c - raftwal diff: find the first difference between the logs of two
  * servers.
  *
- * An entry has the same bytes in every log.  The command therefore compares
- * bytes, from the first to the last index that both logs contain.
+ * An entry has the same bytes in every log.  The command therefore compares raw
+ * bytes, over the range of indexes that both logs contain.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -35,7 +35,9 @@ struct verdict {
 	uint64_t last[2], commit[2];
 	uint64_t at; /* index of the first difference, or 0 */
 	struct record r[2];
-	const char *only; /* the only directory with this group, or NULL */
+	/* If only one log has the group: the directory of that log.  Otherwise
+	 * NULL. */
+	const char *only;
 };
 
 static int
@@ -207,9 +209,9 @@ diff_group(struct tool *t, struct side side[2],
 }
 
 /*
- * Compare the groups of one log with the other log.  The caller does this for
- * both logs.  For log 1, skip the groups that log 0 also has, because they have
- * already been compared.
+ * Compare each group of log number `log` (0 or 1) with the same group in the
+ * other log.  The caller calls this function once per log.  For log 1, skip the
+ * groups that log 0 also has, because they have already been compared.
  */
 static int
 diff_groups(struct tool *t, struct side side[2], int log, bool *differs)

@@ -1,12 +1,13 @@
 /*
  * cmd_export.c - raftwal export: print the operations in the log as JSON, or as
- * a history for loadgen check.
+ * a history for 'loadgen check'.
  *
- * A history contains only writes.  Each write begins and ends at its position
- * in the log.  If the result of a write depends on the state, the outcome is
- * undecided (info).  Keys that 'incr' changed are omitted, because their values
- * cannot be calculated without the state.  If a session contains the same write
- * twice, the second one is omitted, because it had no effect.
+ * A history contains only writes.  The writes do not overlap, and have the same
+ * order as in the log.  If the result of a write depends on the state of the
+ * store, its outcome is unknown (event type "info").  Keys that 'incr' changed
+ * are omitted, because their values cannot be calculated without the state.  If
+ * a session contains the same write twice, the second one is omitted, because
+ * it had no effect.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -20,8 +21,8 @@
 #include "raftwal/tool/waltool.h"
 
 /*
- * Times are printed in ns.  JSON numbers are exact below 2^53, which is more
- * than 100 days in ns.
+ * Times are printed in ns.  JSON numbers are exact below 2^53, and 2^53 ns is
+ * more than 100 days.
  */
 #define NS_PER_MS 1000000
 /* maximum number of keys per delete, and of operations per transaction */
@@ -43,9 +44,10 @@ struct export
 	/* first pass: fill `counters` with the keys that 'incr' changed */
 	bool counting;
 	struct hashes counters;
-	struct hashes seen; /* writes in sessions */
+	struct hashes seen; /* hashes of the session writes seen so far */
 	uint64_t event, process;
-	uint64_t stamp; /* stamp of the first write, which has time 0 */
+	/* stamp of the first write; times in the history are relative to it */
+	uint64_t stamp;
 };
 
 static uint64_t
@@ -185,16 +187,16 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 	if (error == 0)
 		error =
 		    tool_print_json(event_json(e, r, w, sure ? "ok" : "info"));
-	/* A process whose last operation is undecided must not start another
-	 * one. */
+	/* After an operation with unknown outcome, a process must not start
+	 * another operation. */
 	if (!sure)
 		e->process++;
 	return error;
 }
 
 /*
- * Set *copy to true if the log already contained this write of the session.
- * Store the write for later calls.
+ * Set *copy to true if a write with the same session and sequence number
+ * occurred earlier in the log.  Remember the write for later calls.
  */
 static int
 is_copy(struct export *e, const struct mp_map *opts, bool *copy)
@@ -236,7 +238,7 @@ put_op(struct export *e, const struct record *r, struct mp_cur *c,
 	if (append)
 		w.f = "append";
 	if (mp_read_bytes(c, &w.key) < 0 || mp_read_bytes(c, &w.value) < 0)
-		return 0; /* the servers rejected it */
+		return 0; /* the servers rejected this malformed write */
 	w.has_value = true;
 	return put_write(e, r, &w);
 }
@@ -263,8 +265,8 @@ static int txn_list(struct export *, const struct record *,
     const struct mp_map *, const char *which);
 
 /*
- * Export both lists of a transaction, because the log does not say which list
- * was executed.
+ * Export both branches of a transaction, because the log does not record which
+ * branch was executed.
  */
 static int
 txn_lists(struct export *e, const struct record *r, const struct mp_map *m)
@@ -275,8 +277,8 @@ txn_lists(struct export *e, const struct record *r, const struct mp_map *m)
 }
 
 /*
- * Export one list of a transaction.  Deletes of a range are omitted, because
- * the log does not contain their keys.
+ * Export one branch of a transaction.  Range deletes are omitted, because the
+ * log does not list the deleted keys.
  */
 static int
 txn_list(struct export *e, const struct record *r, const struct mp_map *m,

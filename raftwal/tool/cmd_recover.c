@@ -44,7 +44,8 @@ print_result(const struct tool *t, const struct recover_plan *p,
 	else if (job->role == RECOVER_DONOR)
 		printf(
 		    "%s: nothing was changed; with --write, server %llu keeps "
-		    "its entries up to %llu and begins the new cluster %s\n",
+		    "its entries up to index %llu and starts the new cluster "
+		    "%s\n",
 		    t->dir, (unsigned long long)job->id,
 		    (unsigned long long)p->donor_last, to);
 	else

@@ -23,7 +23,7 @@
 #define CHECK_CLEAN 0
 #define CHECK_DAMAGE 4
 #define CHECK_ERROR 8
-/* maximum number of attempts while a server writes to the directory */
+/* maximum number of check attempts if a server is using the directory */
 #define CHECK_TRIES 5
 #define POLL_NS 100000000L
 
@@ -519,35 +519,40 @@ run_check(struct tool *t)
 }
 
 const struct tool_command tool_commands[] = {
-    {"ls", "[DIR]", "list the segments and their content", 0, run_ls},
-    {"stat", "[DIR]", "show statistics of the log and its groups", 0, run_stat},
-    {"dump", "[--from I] [--to I] [-t TYPE] [-g GROUP] [DIR]",
-	"print the decoded records",
+    {"ls", "[DIR]", "list the segment files of the log, with a summary of each",
+	0, run_ls},
+    {"stat", "[DIR]",
+	"show the server's identity, log statistics and each group's state", 0,
+	run_stat},
+    {"dump", "[--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
+	"print the records of the log in decoded form",
 	OPTION_RANGE | OPTION_GROUP | OPTION_ENCODING | OPTION_RAW, run_dump},
     {"tail", "[-f] [-n COUNT] [-t TYPE] [-g GROUP] [DIR]",
-	"print the last records; with -f also new ones",
+	"print the last records; with -f, keep printing new records",
 	OPTION_RANGE | OPTION_GROUP | OPTION_ENCODING | OPTION_RAW |
 	    OPTION_FOLLOW | OPTION_COUNT,
 	run_tail},
     {"check", "[--progress HOW] [DIR]",
-	"check the log; exit status 0: intact, 4: damaged, 8: unreadable",
+	"check the log; exit with 0 if intact, 4 if damaged, 8 if unreadable",
 	OPTION_PROGRESS, run_check},
     {"diff", "[-g GROUP] [--progress HOW] DIR1 DIR2",
-	"find the first difference; exit status 0: none, 1: found",
+	"find the first difference between two logs; exit with 1 if they "
+	"differ",
 	DIRS_TWO | OPTION_GROUP | OPTION_ENCODING | OPTION_PROGRESS, run_diff},
-    {"export", "[--history] [--from I] [--to I] [-t TYPE] [-g GROUP] [DIR]",
-	"print the operations, or a history for 'loadgen check'",
+    {"export",
+	"[--history] [--from INDEX] [--to INDEX] [-t TYPE] [-g GROUP] [DIR]",
+	"print the logged operations as JSON, or as input for 'loadgen check'",
 	OPTION_RANGE | OPTION_GROUP | OPTION_ENCODING | OPTION_HISTORY,
 	run_export},
     {"compact", "[-g GROUP] [--write] [DIR] | -s ADDR",
 	"delete the log entries that the newest snapshot covers",
 	OPTION_WRITE | OPTION_GROUP | OPTION_SERVER, run_compact},
     {"repair", "[--write] [--force] [--from-peer ADDR] [--progress HOW] [DIR]",
-	"repair damaged data if checksums prove that the result is correct",
+	"repair a damaged log; make only repairs that checksums prove correct",
 	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS,
 	run_repair},
     {"recover", "--plan FILE [--write --confirm CLUSTER] [DIR]",
-	"assign the directory to a new cluster after a majority was lost",
+	"make DIR part of a new cluster after a permanent loss of quorum",
 	OPTION_PLAN | OPTION_WRITE, run_recover},
     {NULL, NULL, NULL, 0, NULL},
 };

@@ -105,8 +105,8 @@ offline_fetch(void *ctx, uint32_t group, uint64_t from, uint64_t to,
 	struct record r;
 	size_t len;
 
-	/* The caller identifies a single entry by its checksum, so the entry
-	 * need not be committed. */
+	/* A single requested entry need not be committed, because the caller
+	 * verifies its checksum. */
 	if (g != NULL && to != from && to > g->commit)
 		to = g->commit;
 	if (g == NULL || from < g->log.first || from > to || from > g->log.last)

@@ -13,8 +13,8 @@ struct offline;
 int offline_open(const char *dir, struct offline **, struct errtext *);
 void offline_close(struct offline *); /* accepts NULL */
 /*
- * Write the id of the directory's cluster as 32 digits.  Return -errno if the
- * directory has no valid identity.
+ * Write the id of the directory's cluster as 32 hex digits.  Return -errno if
+ * the directory has no valid identity.
  */
 int offline_cluster(const struct offline *, char text[33], struct errtext *);
 /* Implements repair_fetch for a struct offline. */

@@ -1,5 +1,5 @@
 /*
- * remote.c - requests of raftwal to running servers.
+ * remote.c - requests that raftwal sends to running servers.
  */
 #include "raftwal/tool/remote.h"
 

@@ -1,5 +1,5 @@
 /*
- * remote.h - requests of raftwal to running servers: raftrpc(5).
+ * remote.h - requests that raftwal sends to running servers; see raftrpc(5).
  */
 #ifndef RAFTWAL_TOOL_REMOTE_H
 #define RAFTWAL_TOOL_REMOTE_H
@@ -13,14 +13,14 @@
 struct remote;
 
 /*
- * Connect to one of the servers "ADDR,...".  Return 0, or an exit status with
- * an error text.
+ * Connect to one of the servers in `endpoints`, a comma-separated list.  Return
+ * 0, or an exit status with an error text.
  */
 int remote_open(const char *endpoints, struct remote **, struct errtext *);
 void remote_close(struct remote *);
 /*
- * Read the id of the server's cluster, as 32 digits.  *status is set like in
- * remote_call().
+ * Read the id of the server's cluster, as 32 hex digits.  Set *status as
+ * remote_call() does.
  */
 int remote_cluster(
     struct remote *, char text[33], int *status, struct errtext *);

@@ -15,12 +15,12 @@
 #include "raftwal/directory_info.h"
 
 #define JSON_INT_MAX (UINT64_C(1) << 53) /* largest exact integer in jq */
-/* Print at most this number of characters of a key or value in a line. */
+/* Maximum number of characters of a key or value in one-line output. */
 #define WORD_LEN_MAX 40
 
 /*
  * Return true for the command that raises the feature level of the cluster.
- * The servers write this command themselves, without a request of a client.
+ * The servers write this command themselves, without a client request.
  */
 static bool
 is_level(const struct record *r)
@@ -109,8 +109,8 @@ hex_json(const uint8_t *p, size_t len)
 }
 
 /*
- * Encode bytes as a JSON string.  The caller appends *suffix to the key, to
- * name the encoding.
+ * Encode bytes as a JSON string.  *suffix names the encoding, and the caller
+ * appends it to the JSON key.
  */
 static json_t *
 encode_bytes(
@@ -155,9 +155,9 @@ number_json(uint64_t n)
 static json_t *value_json(struct mp_cur *, enum show_encoding);
 
 /*
- * Encode bytes that have no key.  No suffix of a key can then name the
- * encoding.  If the bytes are not UTF-8, the result is therefore an object such
- * as {"b64": ...}.
+ * Encode bytes that have no JSON key, such as an array element.  There is no
+ * key suffix to name the encoding, so wrap base64 or hex in an object such as
+ * {"b64": ...}.
  */
 static json_t *
 bytes_json(struct mp_span b, enum show_encoding how)
@@ -458,8 +458,8 @@ line_number(struct line *l, const char *before, uint64_t n)
 }
 
 /*
- * Print the ids of the members with one of these bits in `voter`.  If `bits` is
- * 0, print the members without a vote.
+ * Print the ids of the members whose `voter` field has any of `bits` set.  If
+ * `bits` is 0, print the learners.
  */
 static void
 line_ids(struct line *l, const char *title, const json_t *members, int bits)

@@ -23,16 +23,16 @@ enum show_encoding {
 const char *show_kind(const struct record *);
 
 /*
- * Add bytes to an object.  Their key is `key`, or `key` with the suffix "_b64"
- * or "_hex".  Return -1 if memory runs out.
+ * Add bytes to a JSON object under `key`.  If the bytes are encoded, append
+ * "_b64" or "_hex" to the key.  Return -1 if memory runs out.
  */
 int show_bytes(json_t *object, const char *key, const uint8_t *, size_t len,
     enum show_encoding);
 /* Convert any MessagePack value to JSON.  mp_scan() must have checked it. */
 json_t *show_value(struct mp_cur *, enum show_encoding);
 /*
- * Describe the operation of a record.  Return null if the record is damaged,
- * and only its copy in the batch's head is left.
+ * Describe the operation of a record.  Return null for a damaged record of
+ * which only the copy in the batch's head is left.
  */
 json_t *show_op(const struct record *, enum show_encoding);
 /* Return the object that 'raftwal dump' prints for a record. */

@@ -29,22 +29,24 @@ static const struct program_option options[] = {
     {"dir", 'd', "DIR", "data directory of a server"},
     {"output", 'o', "FORMAT", "output format: text, json, raw or fields"},
     {"json", 'j', NULL, "same as -o json"},
-    {"from", 0, "INDEX", "first entry to print"},
-    {"to", 0, "INDEX", "last entry to print"},
-    {"type", 't', "TYPE", "print only records of this type, see raftwal(8)"},
-    {"group", 'g', "GROUP", "print only records of this group"},
-    {"encoding", 0, "FORM", "print all bytes as base64 or hex"},
-    {"follow", 'f', NULL, "continue to print new records"},
+    {"from", 0, "INDEX", "index of the first entry to print"},
+    {"to", 0, "INDEX", "index of the last entry to print"},
+    {"type", 't', "TYPE", "print only records of this type; see raftwal(8)"},
+    {"group", 'g', "GROUP", "work only on the Raft group with this number"},
+    {"encoding", 0, "FORM", "print all keys and values in base64 or hex"},
+    {"follow", 'f', NULL, "keep running and print new records as they arrive"},
     {"lines", 'n', "COUNT", "number of records that tail prints; default 10"},
-    {"write", 0, NULL, "change the files; default: dry run"},
-    {"force", 0, NULL, "overwrite any number of unreadable blocks"},
+    {"write", 0, NULL, "write the changes to disk; default: dry run"},
+    {"force", 0, NULL, "ignore limits on overwriting unreadable blocks"},
     {"from-peer", 0, "ADDR",
-	"fetch missing entries from a server or directory"},
-    {"server", 's', "ADDR", "send the command to a running server"},
-    {"history", 0, NULL, "print a history for 'loadgen check'"},
-    {"plan", 0, "FILE", "recovery plan, printed by 'raftctl recover plan'"},
-    {"confirm", 0, "ID", "ID of the old cluster; required with --write"},
-    {"progress", 0, "HOW", "report progress: text, json or none"},
+	"fetch lost entries from this server or directory"},
+    {"server", 's', "ADDR",
+	"ask the running server at ADDR to compact its log"},
+    {"history", 0, NULL, "export the writes as input for 'loadgen check'"},
+    {"plan", 0, "FILE", "file with the output of 'raftctl recover plan'"},
+    {"confirm", 0, "CLUSTER",
+	"ID of the old cluster; recover --write needs it"},
+    {"progress", 0, "HOW", "format of progress reports: text, json or none"},
     {"help", 0, NULL, "print this help"},
     {"version", 0, NULL, "print the version"},
     {0},
@@ -420,8 +422,8 @@ options_read(struct tool *t, int argc, char **argv, unsigned *used)
 }
 
 /*
- * Read one or two directories from -d and the operands.  -EINVAL: the error was
- * printed.
+ * Read one or two directories from -d and the operands.  On failure, print a
+ * message and return -EINVAL.
  */
 static int
 dirs_read(struct tool *t, int argc, char **argv, bool two)
@@ -481,7 +483,7 @@ operands_read(struct tool *t, int argc, char **argv, unsigned used,
 		t->output = default_output();
 	}
 	if (type_check(t->type) < 0)
-		return fail_usage(t, "unknown type of record", t->type);
+		return fail_usage(t, "unknown record type", t->type);
 	*out = c;
 	return -1;
 }
@@ -502,8 +504,8 @@ metered_read(
 }
 
 /*
- * Run a command and report its progress in bytes read.  The command spends
- * nearly all of its time on reading.
+ * Run a command, and report the number of bytes read as its progress.  The
+ * command spends nearly all of its time reading.
  */
 static int
 run_metered(struct tool *t, const struct tool_command *c)
@@ -562,7 +564,7 @@ status_for(const struct tool_command *c, int status)
 
 /*
  * Reject a directory that is not a data directory.  A frequent mistake is to
- * specify the directory of a lab (raftlab(1)), or the directory wal itself.
+ * specify the directory of a lab (raftlab(1)), or the subdirectory wal/.
  */
 static int
 check_dirs(const struct tool *t, const struct tool_command *c)
@@ -573,7 +575,7 @@ check_dirs(const struct tool *t, const struct tool_command *c)
 		if (dir[i] != NULL && !is_data_dir(dir[i]))
 			return tool_fail(t, status_for(c, EX_NOINPUT),
 			    "'%s' is not the data directory of a server: it "
-			    "has no 'wal'",
+			    "has no 'wal' subdirectory",
 			    dir[i]);
 	return 0;
 }

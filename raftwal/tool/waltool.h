@@ -36,7 +36,7 @@ struct tool {
 	const char *dir, *dir2;
 	struct disk disk, disk2;
 	enum tool_output output;
-	bool chose_output; /* an option has set `output` */
+	bool chose_output; /* `output` was set by -o or -j */
 	bool json_errors;
 	enum show_encoding encoding;
 	uint64_t from, to;
@@ -73,7 +73,7 @@ int tool_main(int argc, char **argv);
 /* Print an error, as text or JSON, and return `status`. */
 int tool_fail(const struct tool *, int status, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
-/* Return the exit status for an error of the library. */
+/* Convert a negative errno value to an exit status. */
 int tool_status(int error);
 /*
  * Print the error of a command and return the exit status.  0 and -EPIPE are
