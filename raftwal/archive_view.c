@@ -26,8 +26,8 @@ archived_path(const char *path, char out[PATH_LEN])
 }
 
 /*
- * First try to open a file in the directory in use, then in the archive.  Files
- * may move to the archive at any time, but never back.
+ * Look for the file outside the archive first, then in the archive.  Files may
+ * move to the archive at any time, but never back.
  */
 static int
 archive_view_open(void *ctx, const char *path, int flags, struct disk_file **f)
@@ -118,8 +118,8 @@ is_outside(const struct archive_view *p, const char *path, const char *name)
 }
 
 /*
- * List the directory in use before the archive.  This order finds a file even
- * if the server moves it to the archive at the same time.
+ * List the live directory first, then the archive.  In this order, no file is
+ * missed even if the server archives it during the listing.
  */
 static int
 archive_view_list(void *ctx, const char *path,
@@ -280,12 +280,12 @@ archive_view_first(
 }
 
 /*
- * Find a segment at which a replay from index `from` on can begin.  Each
- * segment whose first entry has index `from` or a lower index is suitable: an
- * entry hides all earlier entries with the same or a higher index, so no
- * earlier segment is needed.  The binary search finds the last suitable segment
- * if the first indexes of the segments are ascending.  Otherwise, it may find
- * an earlier suitable segment.
+ * Find a segment in which to start a replay of the entries with index `from` or
+ * higher.  Any segment whose first entry has an index <= `from` is suitable.
+ * That entry hides all previously written entries with the same or a higher
+ * index, so no earlier segment is needed.  The binary search finds the last
+ * suitable segment if the first indexes of the segments are ascending.
+ * Otherwise, it may find an earlier suitable segment.
  */
 static int
 find_segment(
@@ -327,9 +327,10 @@ TAILQ_HEAD(waiting_list, waiting);
 
 struct replay {
 	uint32_t group;
-	uint64_t next;	 /* next index to deliver */
-	uint64_t end;	 /* index after the last waiting entry */
-	uint64_t commit; /* highest committed index, from earlier batches */
+	uint64_t next; /* next index to deliver */
+	uint64_t end;  /* index after the last waiting entry */
+	/* highest committed index, excluding the current batch */
+	uint64_t commit;
 	/* highest committed index, including the current batch */
 	uint64_t named;
 	uint64_t seen;	/* first index that was read */
@@ -342,7 +343,8 @@ struct replay {
 };
 
 /*
- * Drop the waiting entries from `index` on, because they were replaced or lost.
+ * Drop the waiting entry at `index` and all later ones, because they were
+ * replaced or lost.
  */
 static void
 drop_waiting(struct replay *rp, uint64_t index)
@@ -445,8 +447,8 @@ replay_record(void *ctx, const struct record *r, uint64_t pos,
 }
 
 /*
- * Called before the records of a batch.  Deliver the waiting entries that are
- * committed according to earlier batches.  A commit record takes effect only
+ * Called before the records of a batch.  Deliver the waiting entries that
+ * earlier batches have marked as committed.  A commit record takes effect only
  * after its whole batch was read, because later records of this batch may
  * replace waiting entries.
  */

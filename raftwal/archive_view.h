@@ -5,7 +5,8 @@
  * no longer needs.  Instead, it moves these files from wal and snap to
  * archive/wal and archive/snap in its data directory.  archive_view_disk()
  * presents each pair of directories as one.  archive_view_replay() reads
- * committed entries from both, even if the log has been truncated many times.
+ * committed entries from both, even if the server has truncated its log many
+ * times.
  *
  * The server may be running.  Nothing is changed unless is_writable is set.
  */
@@ -22,24 +23,24 @@
 #define ARCHIVE_VIEW_DIR "archive"
 
 /*
- * Context of a disk from archive_view_disk().  The caller owns the context and
- * the disk `under`.
+ * State of the disk that archive_view_disk() returns.  The caller owns this
+ * structure and the underlying disk, `under`.
  */
 struct archive_view {
 	struct disk under;
-	bool archived_only; /* hide the files in use */
-	bool is_writable;   /* for the repair of a log that is not in use */
-	/* Range of visible segments; 0 and UINT64_MAX: all. */
+	bool archived_only; /* hide the files that are not archived */
+	bool is_writable;   /* allow writes, to repair a stopped server */
+	/* Range of visible segments.  Use 0 and UINT64_MAX to show all. */
 	uint64_t first, last;
-	/* Result of archive_view_replay(): the first entry that is not known
-	 * to be committed; index 0: there is no such entry. */
+	/* Set by archive_view_replay() to the first entry that is not known to
+	 * be committed.  open_index is 0 if there is no such entry. */
 	uint64_t open_index, open_stamp;
 };
 
 /*
  * Return a disk that combines the directories.  All changes fail with -EROFS
- * unless is_writable is set.  If is_writable is set, a change goes to the
- * directory that contains the file, and a new file to the directory in use.
+ * unless is_writable is set.  If is_writable is set, an existing file is
+ * changed where it is, and a new file is created outside the archive.
  */
 struct disk archive_view_disk(struct archive_view *);
 
@@ -51,10 +52,11 @@ int archive_view_first(
     struct archive_view *, uint32_t group, uint64_t segment, uint64_t *index);
 
 /*
- * Call cb for each entry of a group that is known to be committed, from index
- * `from` on, without gaps.  If cb returns a value other than 0, stop and return
- * this value.  -ENOENT: the entries are missing or no longer stored.  -EBADMSG:
- * an entry is damaged; cb was called for the entries before it.
+ * Call cb for a group's entries in order and without gaps, starting at index
+ * `from`.  Include only entries that are known to be committed.  If cb returns
+ * a value other than 0, stop and return this value.  -ENOENT: the entries are
+ * missing or no longer stored.  -EBADMSG: an entry is damaged; cb was called
+ * for the entries before it.
  */
 int archive_view_replay(struct archive_view *, uint32_t group, uint64_t from,
     wal_replay_cb cb, void *ctx, struct errtext *);

@@ -25,7 +25,7 @@ struct search {
 	uint8_t *buf;
 	uint64_t readable;  /* number of readable bytes */
 	uint64_t bad_count; /* number of unreadable blocks */
-	/* a file without a readable block, or "" */
+	/* path of a file in which no block is readable, or "" */
 	char unreadable_path[BADBLOCK_PATH_LEN];
 };
 
@@ -108,7 +108,7 @@ read_named(void *ctx, const char *name)
 	char path[BADBLOCK_PATH_LEN];
 	int n = snprintf(path, sizeof(path), "%s/%s", s->dir, name);
 
-	/* raftkit creates no files with longer names. */
+	/* Skip a name that is too long: raftkit did not create this file. */
 	return n < 0 || (size_t)n >= sizeof(path) ? 0 : read_file(s, path);
 }
 

@@ -2,13 +2,15 @@
  * badblocks.h - unreadable disk blocks in the files that a server reads when it
  * starts.
  *
- * A server does not start while a read of one of these files returns -EIO,
- * because the next read may succeed.  If the sector is permanently bad,
- * 'raftwal repair' overwrites it.  The disk then returns a readable block with
- * wrong bytes, and the next start treats it like any other damage.
+ * If reading one of these files fails with -EIO, the server refuses to start.
+ * It does not treat the block as damaged, because a later read may succeed.  If
+ * the sector is permanently bad, 'raftwal repair' overwrites it.  The disk then
+ * returns a readable block with wrong bytes, and the next start treats it like
+ * any other damage.
  *
  * Overwriting destroys intact data if the read error is only temporary.  These
- * functions therefore refuse errors that do not look like bad sectors.
+ * functions therefore refuse to overwrite blocks unless the errors look like
+ * bad sectors.
  */
 #ifndef RAFTWAL_BADBLOCKS_H
 #define RAFTWAL_BADBLOCKS_H
@@ -21,7 +23,7 @@
 #include "raftwal/disk.h"
 
 #define BADBLOCK_PATH_LEN 96
-/* More unreadable blocks suggest an outage of the storage, not bad sectors. */
+/* Above this number of unreadable blocks, assume a storage outage. */
 #define BADBLOCKS_MAX 8
 
 struct badblock {
@@ -30,7 +32,7 @@ struct badblock {
 };
 
 struct badblocks {
-	struct badblock *block; /* adjacent blocks are joined */
+	struct badblock *block; /* adjacent blocks are merged into one item */
 	size_t count, cap;
 };
 
@@ -42,8 +44,9 @@ struct badblocks {
 int badblocks_find(
     struct disk *, bool force, struct badblocks *, struct errtext *);
 /*
- * Overwrite the blocks with bytes that no checksum accepts, and sync.  Read
- * each block again first, and stop with -EIO if the block is readable.
+ * Overwrite the blocks with bytes that fail every checksum, and sync.  Before
+ * overwriting a block, try to read it again.  If this read succeeds, keep the
+ * block and return -EIO.
  */
 int badblocks_overwrite(
     struct disk *, const struct badblock *, struct errtext *);

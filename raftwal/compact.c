@@ -1,6 +1,6 @@
 /*
  * compact.c - on a stopped server, delete the log entries that a snapshot
- * contains.
+ * covers.
  */
 #include "raftwal/compact.h"
 
@@ -24,7 +24,7 @@ struct collected {
 	uint64_t config_index;
 	struct mp_buf config; /* configuration at `index` */
 	uint64_t commit;
-	struct mp_buf peer[PEERS_MAX]; /* last record of each peer, sealed */
+	struct mp_buf peer[PEERS_MAX]; /* latest sealed record for each peer */
 	uint64_t peer_id[PEERS_MAX];
 	unsigned peers;
 	/* Segment of the entry after `index`, or 0. */
@@ -203,9 +203,9 @@ compact_name_read(
 }
 
 /*
- * Sync the snapshot and its name before the entries that it replaces are
- * deleted.  The snapshot may be a copy, or may have been created shortly before
- * a crash.
+ * Sync the snapshot and its directory before deleting the entries that the
+ * snapshot covers.  The snapshot may not be durable yet if it was copied here,
+ * or was created shortly before a crash.
  */
 static int
 sync_snapshot(struct disk *disk, const char *path, struct errtext *et)
@@ -218,8 +218,8 @@ sync_snapshot(struct disk *disk, const char *path, struct errtext *et)
 		error = ops->sync(disk->ctx, f);
 		ops->close(disk->ctx, f);
 	}
-	/* The name of the directory snap was synced together with the name of
-	 * wal. */
+	/* The parent of snap/ needs no sync here: it was already synced for
+	 * wal/. */
 	if (error == 0)
 		error = ops->sync_dir(disk->ctx, "snap");
 	return error == 0 ? 0

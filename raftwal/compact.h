@@ -1,9 +1,9 @@
 /*
  * compact.h - on a stopped server, delete the log entries that a snapshot
- * contains.
+ * covers.
  *
- * The caller has verified the snapshot.  compact_run() writes the start record
- * of raftwal(5), then deletes the segments that no group needs.
+ * The caller has verified the snapshot.  compact_run() writes a RECORD_START
+ * (see raftwal(5)), then deletes the segments that no group needs.
  */
 #ifndef RAFTWAL_COMPACT_H
 #define RAFTWAL_COMPACT_H
@@ -23,19 +23,19 @@ struct compact_snapshot {
 
 struct compact_result {
 	uint64_t first; /* first index of the truncated log */
-	/* number of deleted segments; in a dry run: of segments to delete */
+	/* number of segments that were deleted, or would be in a dry run */
 	uint64_t segments;
 };
 
 /*
- * Parse a file name of the form GROUP-TERM-INDEX.snap, raftsnap(5).  Return
+ * Parse a file name of the form GROUP-TERM-INDEX.snap; see raftsnap(5).  Return
  * false for any other name.
  */
 bool compact_name_read(
     const char *name, uint32_t *group, uint64_t *term, uint64_t *index);
 
 /*
- * Delete the entries that the snapshot contains.  If `write` is false, only
+ * Delete the entries that the snapshot covers.  If `write` is false, only
  * calculate the result.  The snapshot is synced before any segment is deleted.
  * -EBADMSG: the snapshot does not match the log, the group is damaged, or the
  * members at the snapshot's index are unknown.

@@ -12,7 +12,7 @@
 /*
  * The CRC instruction takes three cycles, but the processor can start a new one
  * in each cycle.  A block is therefore divided into three lanes, which are
- * processed in parallel.  Lanes are long or short.  Three long lanes cover a
+ * processed in parallel.  There are two lane lengths.  Three long lanes cover a
  * sector of the log.  Three short lanes cover most of a record of 300 bytes.
  */
 #define LANE_SHORT 64
@@ -89,8 +89,8 @@ skip_lane(uint32_t by[4][256], uint32_t c)
 }
 
 /*
- * Calculate the CRCs of three lanes, and combine them.  skip_lane() returns the
- * state after a further lane that contains only zeroes.
+ * Calculate the CRCs of three lanes, and combine them.  skip_lane() advances a
+ * CRC state over one lane of zeroes.
  */
 __attribute__((target("sse4.2"), always_inline)) static inline uint32_t
 crc_block(uint32_t c, const uint8_t *p, size_t lane, uint32_t by[4][256])

@@ -17,7 +17,7 @@
 uint32_t crc32c(uint32_t seed, const void *, size_t len);
 /*
  * Calculate the same result as crc32c(), but without the CRC instruction of the
- * processor.  Tests compare both functions.
+ * processor.  Tests compare the two functions.
  */
 uint32_t crc32c_portable(uint32_t seed, const void *, size_t len);
 

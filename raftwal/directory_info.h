@@ -24,8 +24,7 @@
 struct group_facts {
 	struct wal_group log;
 	uint64_t last_term; /* term of the last entry; 0: no entry */
-	/* Highest index that is known to be committed and is in the log; 0:
-	 * none. */
+	/* Highest index in the log that is known to be committed, or 0. */
 	uint64_t commit;
 	/* highest committed index, even if the entry is missing */
 	uint64_t committed;
@@ -35,7 +34,7 @@ struct group_facts {
 
 /* Facts about another server, from the peer records of the log: raftwal(5). */
 struct peer_facts {
-	uint64_t id, boot, life; /* boot 0: never connected */
+	uint64_t id, boot, life; /* `boot` is 0 if the peer never connected */
 	/* uuid of the data directory of the peer */
 	uint8_t uuid[IDENTITY_ID_LEN];
 };
@@ -62,8 +61,8 @@ const struct group_facts *directory_info_group(
     const struct facts *, uint32_t group);
 
 /*
- * Convert a configuration of raftwal(5) to JSON, with all keys.  Return NULL if
- * the payload is invalid.
+ * Convert the payload of a RECORD_CONFIG to JSON, with all keys.  Return NULL
+ * if the payload is invalid.
  */
 json_t *directory_info_config(struct mp_span payload);
 

@@ -1,5 +1,6 @@
 /*
- * disk.c - the real disk, and functions for all kinds of disks.
+ * disk.c - the struct disk for a real directory, and helpers that work on any
+ * struct disk.
  *
  * The real disk resolves names relative to the descriptor of its directory.
  * The names therefore stay valid if the directory is renamed or moved, or if
@@ -23,7 +24,7 @@
 #include "raftctl/wire/wait_for_kernel.h"
 #include "raftwal/owner.h"
 
-#define ZERO_STEP (256u * 1024) /* zero bytes per write */
+#define ZERO_STEP (256u * 1024) /* number of zeroes to write per call */
 #define NAMES_MAX 1000000	/* maximum number of names in a directory */
 
 struct disk_file {
@@ -369,8 +370,8 @@ static const struct disk_ops real_ops = {
 /*
  * Sync the parent directory, so that the name of the data directory survives a
  * crash.  If another user created the directory, this process may have no
- * access to the parent.  Ignore this error: the administrator is then
- * responsible for the name.
+ * access to the parent.  Ignore this error: the administrator must then make
+ * the name durable.
  */
 static int
 sync_parent(int dir, bool made)

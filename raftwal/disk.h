@@ -1,17 +1,17 @@
 /*
  * disk.h - disk access through a table of operations.
  *
- * All files of raftkit are read and written through this table.  The same log
- * and snapshot code therefore runs on a real directory, on the simulated disk,
- * and on the recorder of the crash tests.  Paths are relative to the directory
- * of the table, with '/' as separator and without "..".
+ * raftkit reads and writes all its files through this table.  The same log and
+ * snapshot code therefore runs on a real directory, on the simulated disk, and
+ * on the recorder of the crash tests.  Paths are relative to the disk's base
+ * directory, use '/' as separator, and must not contain "..".
  *
  * Durability: data is durable after sync() of the file.  A file name is durable
  * after sync_dir() of its directory.  No other operation guarantees durability.
  *
  * Errors: functions return 0 (or a count) or -errno.  After a failed sync, the
- * kernel may have dropped the written pages.  Another sync without a new write
- * would falsely succeed.
+ * kernel may have dropped the written pages.  Repeating the sync without
+ * rewriting the data would then falsely report success.
  *
  * Threads: only one thread at a time may use a file.
  */
@@ -37,8 +37,8 @@ enum disk_open_flags {
 	 * aligned to DISK_ALIGN. */
 	DISK_DIRECT = 4,
 	/* For a file that is read once from start to end.  While the file is
-	 * open, disk_shorten() does not truncate it.  When it is closed, its
-	 * pages are dropped from the cache. */
+	 * open, disk_shorten() does not truncate it.  When the file is closed,
+	 * its pages are dropped from the cache. */
 	DISK_ONCE = 8,
 	/* Fail with -EBUSY if the file is open with DISK_ONCE, or if another
 	 * process holds a shared flock(2) on it. */
@@ -48,9 +48,9 @@ enum disk_open_flags {
 struct disk {
 	const struct disk_ops *ops;
 	void *ctx;
-	/* If true, readers of the log and of the identity treat a block that
-	 * returns -EIO as damaged.  If false, they return -EIO, because another
-	 * attempt to read the block may succeed. */
+	/* If true, a block of the log or the identity file counts as damaged
+	 * when reading it fails with -EIO.  If false, the caller gets -EIO,
+	 * because a retry may succeed. */
 	bool eio_is_damage;
 };
 
@@ -84,13 +84,13 @@ struct disk_ops {
 /*
  * Open a real directory; create it if `create` is set.  With `lock`, also lock
  * the file LOCK in this directory.  -EWOULDBLOCK: another process still holds
- * the lock after KERNEL_WAIT_MS_MAX.
+ * the lock after a wait of KERNEL_WAIT_MS_MAX.
  */
 struct errtext;
 int disk_real_open(
     const char *dir, bool create, bool lock, struct disk *, struct errtext *);
 /*
- * Open and lock the directory of a stopped server for a tool.  If root runs the
+ * For tools: open and lock the directory of a stopped server.  If root runs the
  * tool, new files belong to the owner of the directory: see owner.h.
  */
 int disk_real_open_stopped(
@@ -98,10 +98,10 @@ int disk_real_open_stopped(
 void disk_real_close(struct disk *);
 
 /*
- * Return true if a write of len bytes at this offset completes a part of a
- * large file.  The caller then syncs the file.  A single sync at the end of a
- * large file would keep the disk busy for hundreds of milliseconds, and delay
- * every sync of a log on the same disk.
+ * Return true if a write of len bytes at this offset reaches or crosses a
+ * multiple of DISK_PART_LEN.  The caller then syncs the file.  A single sync at
+ * the end of a large file would keep the disk busy for hundreds of
+ * milliseconds, and delay every sync of a log on the same disk.
  */
 static inline bool
 disk_ends_part(uint64_t offset, size_t len)
@@ -109,8 +109,8 @@ disk_ends_part(uint64_t offset, size_t len)
 	return offset / DISK_PART_LEN != (offset + len) / DISK_PART_LEN;
 }
 /*
- * Write a piece of a large file, and sync the file if this completes a part.
- * The caller syncs the rest after the last complete part.
+ * Write to a large file, and sync the file if disk_ends_part() is true.  The
+ * caller must sync the file once more after the last write.
  */
 int disk_write_part(struct disk *, struct disk_file *, const void *, size_t len,
     uint64_t offset);
@@ -122,9 +122,9 @@ int disk_write_part(struct disk *, struct disk_file *, const void *, size_t len,
  */
 int disk_mkdir(struct disk *, const char *path);
 /*
- * Remove a temporary file that a crash has left, and sync the directory.
- * Without the sync, another crash could leave the old file under the final
- * name.
+ * Remove a temporary file left over from a crash, and sync the directory.
+ * Without the sync, another crash could leave the stale temporary file under
+ * the final name.
  */
 int disk_unlink_tmp(struct disk *, const char *path, const char *dir);
 /*
@@ -137,8 +137,8 @@ int disk_replace(struct disk *, const char *path, const void *, size_t len);
  * Remove up to max bytes from the end of a file, and delete the file when it is
  * empty.  Deleting a large file in one step would delay other writes for tens
  * of milliseconds.  Set *left to the remaining size; 0 if the file does not
- * exist.  If another process is reading the file, delete only the name, because
- * the reader would report missing bytes as damage.
+ * exist.  If another process is reading the file, unlink the file without
+ * truncating it, because the reader would report missing bytes as damage.
  */
 int disk_shorten(struct disk *, const char *path, uint64_t max, uint64_t *left);
 /*

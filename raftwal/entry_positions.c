@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define CAP_MIN 256
-#define TIGHT_MIN 65536 /* do not shrink smaller arrays */
+#define TIGHT_MIN 65536 /* do not shrink arrays below this size */
 
 void
 positions_release(struct positions *p)

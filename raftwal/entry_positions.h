@@ -3,12 +3,13 @@
  *
  * A log may contain many millions of entries, so positions are stored
  * compactly.  Most entries follow shortly after the previous one, so two bytes
- * are enough to store the distance.  Some entries have a mark instead, which
- * stores the full position: at least one entry in POSITIONS_ROW, and each entry
- * with a greater distance, for example in another segment.
+ * are enough to store the distance.  Some entries instead have a position_mark,
+ * which stores the full position.  An entry gets a mark if its distance does
+ * not fit in two bytes, for example at the start of a segment.  In addition, at
+ * least one in every POSITIONS_ROW entries has a mark.
  *
- * Private to raftwal/.  The first entry of the group has number 0.  Positions
- * can be any numbers.
+ * Private to raftwal/.  The first entry of the group has number 0.  This module
+ * does not interpret the positions.
  */
 #ifndef RAFTWAL_ENTRY_POSITIONS_H
 #define RAFTWAL_ENTRY_POSITIONS_H
@@ -43,7 +44,7 @@ int positions_reserve(struct positions *, size_t i, size_t more);
  * entry must exist.
  */
 void positions_put(struct positions *, size_t i, uint64_t pos);
-/* Return the position of entry i.  Calls are fastest if i increases by one. */
+/* Return the position of entry i.  Sequential access is fastest. */
 uint64_t positions_get(struct positions *, size_t i);
 /*
  * Drop the first n entries, and keep the `left` entries after them.  `left` is

@@ -42,8 +42,8 @@ place_add(struct heads *heads, uint64_t offset, const struct batch_head *h)
 }
 
 /*
- * Read all heads of the scan's segment from the scan's offset on, and find the
- * last byte that is not zero.
+ * Read all batch heads between the scan's offset and the end of the segment,
+ * and find the last nonzero byte.
  */
 static int
 heads_read(struct scan *s)

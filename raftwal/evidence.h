@@ -18,7 +18,7 @@
 struct scan;
 
 struct evidence {
-	/* End of the segment's last sector that is not zero.  If only zeroes
+	/* End of the last nonzero sector in the segment.  If only zeroes
 	 * follow, `end` is the scan's offset. */
 	uint64_t end;
 	uint64_t synced;    /* highest `synced` in all later heads */
@@ -39,7 +39,8 @@ struct head_place {
 
 /* The cached heads. */
 struct heads {
-	bool is_known; /* heads of `segment` after `from` are cached */
+	/* The cache holds the heads in `segment` after offset `from`. */
+	bool is_known;
 	size_t segment;
 	uint64_t from, end;
 	struct head_place *place; /* in ascending order */
@@ -58,8 +59,8 @@ struct heads {
  */
 int evidence_end(struct scan *, struct evidence *);
 /*
- * Find all evidence.  Search for later batches from offset `from` of the scan's
- * segment on.
+ * Find all evidence.  The search for later batches starts at offset `from` in
+ * the scan's current segment.
  */
 int evidence_find(struct scan *, uint64_t from, struct evidence *);
 /* Clear the cache, so that the next call reads the files again. */

@@ -30,10 +30,10 @@
  *
  * Copy 0 is at offset 0, copy 1 at offset IDENTITY_BLOCK_LEN.  An update
  * overwrites the older copy, so that a crash during the write leaves the newer
- * one.  Before it overwrites the older copy, the update writes the newer copy
- * again and syncs it.  This is necessary because the sync of the last update
- * may have failed: the newer copy can then be read, but may be missing on the
- * disk.
+ * copy intact.  Before it overwrites the older copy, the update writes the
+ * newer copy again and syncs it.  This is necessary because the sync of the
+ * last update may have failed: the newer copy can then be read, but may be
+ * missing on the disk.
  */
 #include "raftwal/identity.h"
 
@@ -56,8 +56,9 @@ struct copy {
 };
 
 /*
- * Return the lowest format that includes all fields in use.  An older version
- * that does not know a field would clear it at its next boot.
+ * Return the lowest format that includes all fields in use.  The format locks
+ * out older raftkit versions, which would clear unknown fields at their next
+ * boot.
  */
 static uint32_t
 format_of(const struct identity *id)
@@ -158,9 +159,9 @@ identity_set_cluster(
 	memcpy(id->former[id->former_count++], id->cluster, IDENTITY_ID_LEN);
 	memcpy(id->cluster, cluster, IDENTITY_ID_LEN);
 	id->epoch = epoch;
-	/* Servers of the new cluster know nothing about this server.  No server
-	 * of the new cluster could therefore end a quarantine that began in the
-	 * old cluster. */
+	/* Clear the quarantine state.  The servers of the new cluster know
+	 * nothing about this server, so they could never end a quarantine that
+	 * began in the old cluster. */
 	id->life = id->life_boot = 0;
 	id->forgetful = id->has_own_entries = false;
 }
@@ -178,8 +179,9 @@ newest_copy(const struct copy copies[COPIES])
 
 /*
  * Read one copy.  If the disk cannot read the copy, return an error instead of
- * treating the copy as damaged: it may be the newer one.  Without the last boot
- * number in the identity, the directory would look like an old copy of itself.
+ * treating the copy as damaged: it may be the newer one.  If the latest boot
+ * number were lost, the directory would look as if it had been restored from a
+ * backup.
  */
 static int
 copy_read(struct disk *disk, struct disk_file *f, int slot, struct copy *out)
@@ -223,8 +225,8 @@ identity_read(struct disk *disk, struct identity *id, struct errtext *et)
 		return disk_read_failed(et, error, PATH);
 	if (best < 0)
 		return errtext(et, -EBADMSG,
-		    "'%s': both copies are damaged: replace this server by a "
-		    "new server with a new ID",
+		    "'%s': both copies are damaged: replace this server with a "
+		    "new server that has a new ID",
 		    PATH);
 	if (copies[best].format < IDENTITY_FORMAT ||
 	    copies[best].format > IDENTITY_FORMAT_MAX)
@@ -299,7 +301,7 @@ identity_write(struct disk *disk, const struct identity *id, struct errtext *et)
 		error = identity_update(
 		    disk, 1 - best, copies[best].sequence + 1, id);
 	/* Write a new cluster id to both copies.  If one copy is lost, the
-	 * other must not name the old cluster. */
+	 * remaining copy must not contain the old cluster id. */
 	if (error == 0 && best >= 0 &&
 	    memcmp(copies[best].id.cluster, id->cluster, IDENTITY_ID_LEN) != 0)
 		error =

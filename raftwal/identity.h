@@ -2,13 +2,13 @@
  * identity.h - the identity of a data directory.
  *
  * The file DIR/identity contains two copies, in blocks of IDENTITY_BLOCK_LEN
- * bytes.  Each copy has a checksum and a sequence number, and the valid copy
- * with the higher number counts.  An update overwrites the older copy and syncs
- * it.  If both copies are damaged, the server does not start, and must be
+ * bytes.  Each copy has a checksum and a sequence number, and readers use the
+ * valid copy with the higher number.  An update overwrites the older copy and
+ * syncs it.  If both copies are damaged, the server does not start, and must be
  * replaced by a server with a new id.  The format is described in raftwal(5).
  *
  * A server increments its boot counter and syncs it before it sends its first
- * message.  Names that contain the boot counter are therefore unique.
+ * message.  Identifiers that contain the boot counter are therefore unique.
  */
 #ifndef RAFTWAL_IDENTITY_H
 #define RAFTWAL_IDENTITY_H
@@ -23,7 +23,7 @@
 #define IDENTITY_ID_LEN 16
 #define IDENTITY_BLOCK_LEN 4096
 #define IDENTITY_FORMAT 1
-#define IDENTITY_FORMAT_RECOVERED 2 /* after a recovery */
+#define IDENTITY_FORMAT_RECOVERED 2 /* set by 'raftwal recover' */
 #define IDENTITY_FORMAT_STARTED 3   /* after a server has run */
 #define IDENTITY_FORMAT_STREAMS 4   /* for a stream group */
 #define IDENTITY_FORMAT_MAX IDENTITY_FORMAT_STREAMS
@@ -40,27 +40,28 @@ struct identity {
 	 * damaged copy may have been newer, and other servers may know its boot
 	 * number.  This field is not stored. */
 	uint64_t boots_missed;
-	/* Number of times that 'raftwal recover' created the cluster again, and
-	 * the earlier cluster ids, latest last: raftkit-recover(5). */
+	/* `epoch` counts how often 'raftwal recover' has recreated the cluster.
+	 * `former` lists the previous cluster ids, oldest first.  See
+	 * raftkit-recover(5). */
 	uint64_t epoch;
 	uint32_t former_count;
 	uint8_t former[IDENTITY_FORMERS_MAX][IDENTITY_ID_LEN];
-	/* The next three fields distinguish the directory from an old copy of
-	 * it, and from a directory that replaced it: see
-	 * raftd/host/members/data_loss.c. */
-	/* Commit index at which a leader last trusted the server again after a
-	 * possible loss of data.  State from before this index may be lost.  0:
-	 * never. */
+	/* The next three fields help to detect that the directory was replaced,
+	 * or restored from an old copy: see raftd/host/members/data_loss.c. */
+	/* After a possible loss of data, a server is quarantined until a leader
+	 * trusts it again.  `life` is the commit index at which the last
+	 * quarantine ended, or 0 if there was none.  State from before this
+	 * index may be lost. */
 	uint64_t life;
-	uint64_t life_boot; /* boot in which that life began */
+	uint64_t life_boot; /* boot number at which `life` was set */
 	bool forgetful;	    /* the server may have lost more state since then */
 	/* The log may contain entries that no other server has, so the next
-	 * start moves the log away.  Older versions do not know this flag and
-	 * clear it. */
+	 * start moves the log to quarantine/.  Older raftkit versions do not
+	 * know this flag and clear it. */
 	bool has_own_entries;
 	/* The directory belongs to a stream group, and its log is the only copy
-	 * of the records.  Older versions would treat the log as a log of
-	 * keys. */
+	 * of the records.  Older raftkit versions would mistake it for the log
+	 * of a key-value group. */
 	bool streams;
 	/* For a stream group: all entries after index `kept` are stored.  The
 	 * entry at `kept` has term kept_term. */

@@ -33,7 +33,7 @@ groups_tighten(struct groups *gs)
 	}
 }
 
-/* Return the position of the first group with this number or a higher one. */
+/* Return the array position of the first group whose number is >= `group`. */
 static size_t
 lower_bound(const struct groups *gs, uint32_t group)
 {
@@ -178,8 +178,8 @@ clear_damage(struct wal_group *g, struct group_log *l)
  * Check whether the last known entry is the right predecessor of r.  If unknown
  * records were lost, they may have replaced this entry.  A replacement comes
  * from a leader with a higher term.  Terms never decrease along a log (section
- * 5.3 of the paper).  If r has the same term as the last known entry, the entry
- * was therefore not replaced.
+ * 5.3 of the Raft paper).  The last known entry was therefore not replaced if
+ * it has the same term as r.
  */
 static bool
 continues_log(const struct wal_group *g, const struct group_log *l,
@@ -198,7 +198,8 @@ continues_log(const struct wal_group *g, const struct group_log *l,
 static void
 guess_first(struct wal_group *g, struct group_log *l, uint64_t index)
 {
-	/* If the entry does not continue the START, the START is outdated. */
+	/* A gap between the START and this entry means that the START is
+	 * outdated. */
 	if (l->start_only && index > g->last + 1) {
 		l->started = false;
 		l->first_known = false;
@@ -215,10 +216,11 @@ guess_first(struct wal_group *g, struct group_log *l, uint64_t index)
  * Mark the group as intact if r proves that no entry is missing.
  *
  * Without a damage note, the server had all earlier entries in memory when it
- * wrote r.  The log is therefore complete if r continues it.
+ * wrote r.  The log is therefore complete if r follows without a gap.
  *
  * A damage note means that the server restarted with missing entries.  In this
- * case, r must meet the conditions of the note.
+ * case, r must reach the index in the note, or have a higher term than the
+ * note.
  */
 static void
 check_repaired(struct wal_group *g, struct group_log *l, const struct record *r)
@@ -237,8 +239,8 @@ is_early_entry(const struct group_log *l, const struct record *r)
 }
 
 /*
- * Process an entry before the beginning of the log.  Its only effect is that it
- * hides all entries that were read before, because their indexes are higher.
+ * Process an entry before the beginning of the log.  The entry is not stored,
+ * but it hides all entries read so far, because they have higher indexes.
  */
 static void
 add_early_entry(
@@ -307,7 +309,7 @@ set_note(
 		l->known = max64(l->known, known);
 }
 
-/* Return true if this START or RESET ends the damage of a group. */
+/* Return true if this START or RESET makes a damaged group intact again. */
 static bool
 start_repairs(
     const struct group_log *l, uint64_t prev, uint64_t term, bool reset)
@@ -421,7 +423,8 @@ groups_lost_record(struct groups *gs, const struct record *r, uint64_t sequence)
 		return 0;
 	l->term_max = max64(l->term_max, r->term);
 	l->known = max64(l->known, r->index);
-	/* The lost entry replaced all entries from its index on. */
+	/* The lost entry replaced all entries with the same or a higher
+	 * index. */
 	if (r->index <= g->last) {
 		g->last = r->index - 1;
 		l->last_term = 0;
@@ -545,9 +548,9 @@ groups_damage_note(
 	r->len = 8;
 	r->term = term;
 	*last_known = vague ? KNOWN_NOTHING : g->last_known;
-	/* Keep the existing note unless more was lost after it.  Entries after
-	 * the note are part of the repair, and must not raise its
-	 * conditions. */
+	/* Keep the existing note unless more data was lost after it.  Entries
+	 * after the note are part of the repair, and must not raise the index
+	 * or term that the repair has to reach. */
 	return !l->noted || l->lost_after_note;
 }
 

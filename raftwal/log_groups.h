@@ -3,11 +3,11 @@
  * entries.
  *
  * Private to raftwal/.  The caller passes each record in log order, both during
- * recovery and after a write.  The state of a group always describes the log up
- * to the last record.
+ * recovery and after a write.  The state of a group always reflects all records
+ * passed so far.
  *
- * An entry after a gap does not count: `last` is always the end of an unbroken
- * sequence from `first`.  The rules for damage are in raftwal(5).
+ * An entry after a gap does not count: the entries from `first` to `last` are
+ * always contiguous.  The rules for damage are in raftwal(5).
  */
 #ifndef RAFTWAL_LOG_GROUPS_H
 #define RAFTWAL_LOG_GROUPS_H
@@ -39,16 +39,17 @@ pos_offset(uint64_t pos)
 }
 
 struct group_log {
-	struct positions places; /* positions of entries from `first` on */
+	struct positions places; /* positions of entries `first` to `last` */
 	bool hole;		 /* an entry after `last` is missing */
 	bool suspect;		 /* lost bytes may have contained entries */
-	bool noted;		 /* a damage note is in force */
-	bool lost_after_note;	 /* more was lost after that note */
+	bool noted;		 /* a damage note still applies */
+	bool lost_after_note;	 /* more data was lost after that note */
 	uint64_t note_known, note_term;
 	uint64_t last_term; /* term of entry `last`; 0: unknown */
-	uint64_t known;	    /* highest index seen or mentioned */
-	uint64_t term_max;  /* highest term seen or mentioned */
-	uint64_t state_seq; /* batch of the last hard state, or 0 */
+	uint64_t known;	    /* highest index that any record refers to */
+	uint64_t term_max;  /* highest term that any record refers to */
+	/* sequence number of the batch with the last hard state, or 0 */
+	uint64_t state_seq;
 	uint64_t state_pos;
 	bool first_known; /* `first` is set by an entry or a START */
 	bool start_only;  /* a START was read, but no entry yet */
@@ -80,8 +81,8 @@ struct groups {
 
 void groups_release(struct groups *);
 /*
- * Free the memory for positions of dropped entries.  Call this only between two
- * writes.
+ * Free the memory that held the positions of dropped entries.  Call this only
+ * between two writes.
  */
 void groups_tighten(struct groups *);
 
@@ -106,15 +107,14 @@ int groups_admit(struct groups *, const struct record *, uint64_t admission);
 
 /*
  * Update the state of the group with the next record of the log.  Return 1 if
- * the record is an entry after a gap, because such an entry does not count.
- * Return -EINVAL if the index of the entry is before the start of the group, or
- * -ENOMEM.
+ * the record is an entry after a gap; such an entry does not count.  -EINVAL:
+ * the entry's index is below the group's first index.  -ENOMEM: out of memory.
  */
 int groups_record(
     struct groups *, const struct record *, uint64_t pos, uint64_t sequence);
 /*
- * Update the state of the group with a record whose fields are known, but whose
- * bytes are lost.
+ * Update the state of the group with a damaged record, of which only the header
+ * fields are known.
  */
 int groups_lost_record(
     struct groups *, const struct record *, uint64_t sequence);
@@ -127,17 +127,17 @@ void groups_lost_batches(
 
 /*
  * Return true if the log must be read a second time.  This is necessary if a
- * damaged group has a START, because the lost entries may be before the START
- * and thus unnecessary.  In this case, reset all state except the beginning of
- * each group.  The caller then reads the log again from its first record.  The
- * second call always returns false.
+ * damaged group has a START, because the lost entries may precede the START, in
+ * which case they are not needed.  Before returning true, reset all state
+ * except the beginning of each group.  The caller then reads the log again from
+ * its first record.  The second call always returns false.
  */
 bool groups_need_second_scan(struct groups *);
 /* Set `damaged` and `last_known` of each group. */
 void groups_find_damage(struct groups *);
 /* Return true if the hard state of a group may be lost. */
 bool groups_state_lost(const struct groups *);
-/* Return true unless a later record has replaced this one. */
+/* Return true unless the given record was replaced by a later one. */
 bool groups_is_in_force(struct groups *, const struct record *, uint64_t pos);
 /*
  * Prepare the damage note of group i.  Return false if the group needs no new

@@ -10,14 +10,14 @@
 
 #include "raftctl/wire/mp.h"
 
-/* The configuration without its members. */
+/* The fields of a configuration other than the member list. */
 struct membership {
 	bool joint;
 	uint32_t count;		 /* number of members */
 	const uint64_t *removed; /* ids of former members */
 	uint32_t removed_count;
-	/* All ids up to this one belong to former members, unless a current
-	 * member has the id.  0: none. */
+	/* Every id up to and including this value belongs to a current or
+	 * former member.  0: no such limit. */
 	uint64_t removed_floor;
 };
 
@@ -25,7 +25,7 @@ struct membership_member {
 	/* voter: the bits RAFT_VOTER_NEW and RAFT_VOTER_OLD, or 0 for no
 	 * vote */
 	uint64_t id, voter;
-	const char *address;	 /* for connections between servers */
+	const char *address;	 /* address for connections between servers */
 	const char *name, *zone; /* NULL or empty: none */
 	uint64_t priority;
 	bool promote, leaving;

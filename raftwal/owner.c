@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define DIRECTORY (-1) /* value of `flags` for a directory */
+#define DIRECTORY (-1) /* pass as `flags` to create a directory */
 
 static bool missed;
 

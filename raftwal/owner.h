@@ -4,14 +4,14 @@
  *
  * Root often runs the tools that work on the data of a stopped server.  The
  * server runs as another user, and could not open files that belong to root.
- * These functions therefore create a file or directory for the owner and group
- * of its parent directory.  If the parent belongs to root, or if the caller is
- * not root, the functions behave like openat(2) and mkdirat(2).
+ * These functions therefore give a new file or directory the owner and group of
+ * its parent directory.  If the parent belongs to root, or if the caller is not
+ * root, the functions behave like openat(2) and mkdirat(2).
  *
- * The functions do not change the owner afterwards.  They create the file with
- * the file system permissions of that owner.  An attacker may put a symbolic
- * link into the path, or replace a name at the same time.  This gives the
- * attacker no access that the owner does not have.
+ * The functions do not call chown(2).  Instead, they create the file while
+ * running with the file system permissions of the parent's owner.  An attacker
+ * may put a symbolic link into the path, or replace a path component during the
+ * call.  This gives the attacker no access that the owner does not have.
  *
  * Threads: other threads keep their permissions.
  */
@@ -28,15 +28,15 @@ int owner_open(int dir, const char *path, int flags);
 /* Create a directory with mode 0700.  Return 0, or -1 and errno. */
 int owner_mkdir(int dir, const char *path);
 /*
- * Create the data directory itself.  The directory belongs to root if all users
- * can write to its parent, such as /tmp.
+ * Create the data directory itself.  If the parent is world-writable, like
+ * /tmp, the new directory belongs to root.
  */
 int owner_mkdir_data(const char *path);
 
 /*
- * Return true if a new file or directory does not belong to the owner of its
- * parent, because the system did not permit it.  The content of the files is
- * complete.  The tool then prints OWNER_MISSED.
+ * Return true if the system refused to create a file or directory as the owner
+ * of its parent.  The file was then created as root, and its content is
+ * complete.  The tool should print OWNER_MISSED.
  */
 bool owner_missed(void);
 #define OWNER_MISSED                                                      \

@@ -86,10 +86,7 @@ window_get(struct wal *w, struct window *v, uint64_t number, uint64_t offset,
 	return 0;
 }
 
-/*
- * Read a record directly to its destination, because it is larger than the
- * buffer.
- */
+/* Read a record that is too large for the buffer directly into dst. */
 static int
 read_large(struct wal *w, uint64_t pos, uint8_t *dst, size_t size)
 {
@@ -186,8 +183,8 @@ wal_read(struct wal *w, uint32_t group, uint64_t from, uint64_t to,
 			*len = size;
 		return error;
 	}
-	/* Return the entries before the error.  The caller then requests the
-	 * remaining entries, and gets the error. */
+	/* Return the entries that were read before the error.  The caller then
+	 * requests the remaining entries, and gets the error. */
 	*last = error < 0 ? index - 1 : to;
 	*len = at;
 	return 0;

@@ -17,7 +17,7 @@
 #include "raftwal/stream_log.h"
 
 #define NEW_SEGMENT \
-	ARCHIVE_VIEW_DIR "/renewed" /* the new segment until it is complete */
+	ARCHIVE_VIEW_DIR "/renewed" /* temporary name of the new segment */
 #define READ_LEN (1u << 20)
 #define RUN_MAX 16 /* maximum number of new segments per call */
 
@@ -43,7 +43,8 @@ struct rebuild {
 	 * next segment refers to this checksum. */
 	bool must_fit;
 	uint32_t next_chain;
-	/* entries that another member sent, from index received_at on */
+	/* entries received from another member; the first has index
+	 * received_at */
 	const uint8_t *received, *received_end;
 	uint64_t received_at;
 	/* number of fetches since the last successful local read */
@@ -80,8 +81,9 @@ add_number(void *arg, const char *name)
 }
 
 /*
- * List all segments, and set *live to the first one in use.  List wal/ before
- * the archive, so that no segment is missed if it moves at the same time.
+ * List all segments, and set *live to the first one that is not archived.  List
+ * wal/ before the archive, so that no segment is missed if it is archived
+ * during the listing.
  */
 static int
 list_all(struct disk *disk, struct numbers *segments, uint64_t *live)
@@ -111,7 +113,7 @@ struct content {
 	bool is_damaged;
 	struct batch_head first, last;
 	uint64_t low, high; /* first and last committed entry, or 0 */
-	/* earlier entries from this index on were replaced */
+	/* previously written entries at or above this index were replaced */
 	uint64_t replaced;
 	/* highest index in a START or RESET; older entries may be archived */
 	uint64_t start;
@@ -230,15 +232,15 @@ store_problem(void *ctx, const struct wal_problem *p)
 	if (!wal_is_damage(p) ||
 	    sscanf(p->file, "wal/%16" SCNx64 ".wal", &number) != 1)
 		return 0;
-	/* The scan reports the segment after the missing ones, so the last
-	 * missing segment is the one before the reported segment. */
+	/* The scan reports the first segment after the gap.  Step back to the
+	 * last missing segment. */
 	if (strcmp(p->problem, "missing") == 0)
 		number--;
 	/* If the end of the last archived segment is missing, the scan reports
 	 * this problem at the start of the next segment. */
 	if (number == f->live && p->offset == SEGMENT_HEADER_LEN)
 		number--;
-	/* Ignore segments in use, and segments outside of the range. */
+	/* Ignore segments that are not archived or are out of range. */
 	if (number < f->live && number >= f->first) {
 		f->number = number;
 		*f->problem = *p;
@@ -316,7 +318,7 @@ rebuild_range(
 		i++;
 	*first = error == 0 && i > 0 ? segments.number[i - 1] : 0;
 	/* Include the next segment and two more, because only later segments
-	 * show which entries this segment should contain. */
+	 * show which entries segment `number` should contain. */
 	*last = error == 0 && i + 3 < segments.count ? segments.number[i + 3]
 						     : UINT64_MAX;
 	free(segments.number);
@@ -327,9 +329,9 @@ rebuild_range(
 
 /*
  * Find the last batch and the last valid entry before segment i.  A leader may
- * have replaced entries without committing the replacements.  The next leader
- * then sent the original entries again, and these second copies may be in the
- * segment that is rebuilt.
+ * have replaced entries without committing the replacements.  In that case, the
+ * next leader resent the original entries, and the resent copies may be in the
+ * segment that is being rebuilt.
  */
 static int
 find_previous(struct rebuild *r, size_t i, struct content *last)
@@ -356,8 +358,9 @@ find_previous(struct rebuild *r, size_t i, struct content *last)
 }
 
 /*
- * Find the next segment that can continue the new ones, and the first entry in
- * this segment or a later one.
+ * Find the existing segment that will follow the rebuilt ones: the next segment
+ * whose first batch is valid.  Also find the first entry in that segment or a
+ * later one.
  */
 static int
 find_next(struct rebuild *r, size_t i, struct content *next)
@@ -375,7 +378,8 @@ find_next(struct rebuild *r, size_t i, struct content *next)
 		return error;
 	if (!next->starts_valid || r->next > r->live)
 		return errtext(r->et, -EBADMSG,
-		    "the current segments of the log are damaged, too");
+		    "the log is damaged not only in the archive, but also in "
+		    "'wal'");
 	r->to = next->low;
 	start = next->start;
 	for (; i < r->segments.count && r->to == 0 && error == 0; i++) {
@@ -387,9 +391,9 @@ find_next(struct rebuild *r, size_t i, struct content *next)
 		if (content.start > start)
 			start = content.start;
 	}
-	/* A start record refers to entries after the caller's commit index.
-	 * Either the log has grown in the meantime, or this server has lost its
-	 * state and does not know the commit index yet. */
+	/* A RECORD_START may refer to entries beyond the caller's commit index.
+	 * Then either the log has grown in the meantime, or this server has
+	 * lost its state and does not know the commit index yet. */
 	if (r->to == 0 && start > r->opt->last)
 		return errtext(r->et, -EAGAIN,
 		    "this server may lack entries up to %" PRIu64
@@ -432,7 +436,7 @@ choose_numbers(struct rebuild *r, const struct content *next)
 	return 0;
 }
 
-/* Rebuild only RUN_MAX segments per call if more are missing. */
+/* If many segments are missing, rebuild only RUN_MAX of them per call. */
 static void
 limit_segments(struct rebuild *r)
 {
@@ -580,10 +584,10 @@ copy_fetched(struct rebuild *r, uint64_t *at)
 }
 
 /*
- * Collect entries [at..end) for a batch.  Reading an entry that is missing in
- * the local log takes as long as reading a whole segment.  After 1, 2, 4, 8 and
- * so on consecutive fetches from another member, the function therefore tries
- * the local log again.
+ * Collect entries [at..end) for a batch.  A failed search in the local log
+ * takes as long as reading a whole segment.  Therefore back off exponentially:
+ * retry the local log only after 1, 2, 4, 8, ... consecutive fetches from
+ * another member.
  */
 static int
 collect_entries(struct rebuild *r, uint64_t at, uint64_t end)
@@ -610,7 +614,10 @@ collect_entries(struct rebuild *r, uint64_t at, uint64_t end)
 
 /* ---- batches ----------------------------------------------------------- */
 
-/* Calculate the checksum of the batch with this filler in its first record. */
+/*
+ * Put `filler`, 8 arbitrary bytes, into the first record of the batch, and
+ * return the resulting checksum of the batch.
+ */
 static uint32_t
 try_filler(struct rebuild *r, struct batch_head *h, uint64_t filler)
 {
@@ -626,10 +633,10 @@ try_filler(struct rebuild *r, struct batch_head *h, uint64_t filler)
 }
 
 /*
- * Find the filler that gives the last batch the checksum that the next segment
- * expects.  A CRC is linear: each bit of the filler always flips the same bits
- * of the checksum.  Gaussian elimination finds the bits that produce the
- * difference.
+ * The next segment expects the last batch to have a certain checksum.  Find the
+ * filler that produces this checksum.  A CRC is linear: each bit of the filler
+ * always flips the same bits of the checksum.  Gaussian elimination finds the
+ * bits that produce the difference.
  *
  * The filler must be in the first record, because only the first sector of the
  * head determines the checksum, and this sector contains a copy of the first
@@ -728,8 +735,8 @@ write_batch(struct rebuild *r, struct disk_file *f, uint64_t nonce,
 /* ---- segments ---------------------------------------------------------- */
 
 /*
- * Return a nonce that no segment has used: it includes the random number of
- * this boot.
+ * Return a nonce that no segment has used.  The result is derived from the
+ * random nonce of the current boot.
  */
 static uint64_t
 nonce_of(const struct rebuild *r, uint64_t number)
@@ -743,8 +750,8 @@ static int
 write_entries(struct rebuild *r, struct disk_file *f, uint64_t nonce,
     uint64_t batches, uint64_t *offset)
 {
-	/* fit_checksum() encodes the last batch many times.  If possible, this
-	 * batch therefore contains no entries. */
+	/* fit_checksum() encodes the last batch many times.  Therefore put no
+	 * entries into the last batch if possible. */
 	uint64_t full = batches - (r->must_fit && batches > 1);
 	uint64_t each = (r->to - r->from) / full;
 	uint64_t more = (r->to - r->from) % full, at = r->from;
@@ -765,9 +772,9 @@ write_entries(struct rebuild *r, struct disk_file *f, uint64_t nonce,
 /*
  * Write the batches of one segment.  The last segment gets all entries.
  * Entries must not move to an earlier segment, because the server may be
- * deleting the oldest segments.  Each other segment gets one batch without
- * records.  If earlier segments are deleted later, this batch defines the first
- * sequence number of the log.
+ * deleting the oldest segments.  Each of the other segments gets one empty
+ * batch.  If such a segment becomes the oldest one, its empty batch defines the
+ * first sequence number of the log.
  */
 static int
 write_batches(struct rebuild *r, struct disk_file *f, uint64_t number,
@@ -822,9 +829,9 @@ write_segment(struct rebuild *r, uint64_t number)
 	if (error == 0)
 		error = ops->sync(r->disk->ctx, f);
 	ops->close(r->disk->ctx, f);
-	/* Sync the directory before the rename.  Earlier segments had the same
-	 * temporary name.  Without the sync, a crash could leave an earlier
-	 * segment under the final name. */
+	/* Sync the directory before the rename.  Previously rebuilt segments
+	 * used the same temporary name.  Without the sync, a crash could leave
+	 * one of them under this segment's final name. */
 	if (error == 0)
 		error = ops->sync_dir(r->disk->ctx, ARCHIVE_VIEW_DIR);
 	segment_path(number, path);

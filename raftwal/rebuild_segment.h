@@ -2,18 +2,19 @@
  * rebuild_segment.h - rebuild damaged or missing segments in the archive of a
  * stream group.
  *
- * The log of a stream group is the only copy of its records on a server, see
+ * A server stores the records of a stream group only in the log; see
  * stream_log.h.  A new segment contains the same committed entries as the
  * damaged or missing one.  Readable entries are copied, and the other entries
  * come from another member.  The new batches have the sequence numbers of the
- * lost ones, so that the next segment continues them.  The log is therefore
- * intact again by all rules of raftwal(5).
+ * lost ones, so that the numbering continues without a gap into the next
+ * segment.  The log is therefore intact again by all rules of raftwal(5).
  *
  * The new segment is complete and synced before it gets its final name, and it
  * contains all entries of the old one.  A crash leaves either the old or the
  * new segment.
  *
- * Threads: any thread with its own disk; the server may be running.
+ * Threads: any thread may call these functions with its own struct disk.  The
+ * server may be running.
  *
  * Errors: functions return 0 or -errno.
  */
@@ -28,7 +29,10 @@
 #include "raftwal/repair.h"
 #include "raftwal/wal.h"
 
-/* The term of all entries from `first` up to the next item. */
+/*
+ * A run of entries with the same term.  The run starts at index `first` and
+ * ends where the next run starts.
+ */
 struct rebuild_term {
 	uint64_t first, term;
 };
@@ -38,7 +42,7 @@ struct rebuild_options {
 	uint64_t last; /* last index that is known to be committed */
 	struct rebuild_term *term;
 	size_t terms;
-	repair_fetch fetch; /* for entries that are unreadable here */
+	repair_fetch fetch; /* fetches entries that are unreadable locally */
 	void *fetch_ctx;
 };
 
@@ -52,8 +56,9 @@ int rebuild_find(struct disk *, const struct rebuild_options *, uint64_t first,
     uint64_t last, uint64_t *number, struct wal_problem *);
 
 /*
- * Find the range of segments that rebuild_find() must check to find out whether
- * segment `number`, or missing segments after it, must be rebuilt.
+ * Set *first and *last to the range to pass to rebuild_find().  This range is
+ * large enough to detect damage in segment `number`, and missing segments
+ * directly after it.
  */
 int rebuild_range(
     struct disk *, uint64_t number, uint64_t *first, uint64_t *last);

@@ -17,7 +17,7 @@
  *	     8    4 group
  *	    12    1 kind   enum record_kind
  *	    13    3 zero
- *	    16    8 index  of the entry; 0 in records that are no entries
+ *	    16    8 index  of the entry; 0 if the record is not an entry
  *	    24    8 term   of the entry
  *	    32    8 stamp  milliseconds of replicated time; 0 if none
  */
@@ -43,9 +43,9 @@ enum record_kind {
 	/* Hard state.  `term` is the current term.  Payload: u64 vote, a server
 	 * id or 0 for no vote. */
 	RECORD_STATE = 16,
-	/* Known facts about a peer.  Payload: u64 id, u64 boot counter, 16
+	/* Information about a peer.  Payload: u64 id, u64 boot counter, 16
 	 * bytes uuid.  Four more u64 are optional: nonce, acknowledged term,
-	 * acknowledged index, and life. */
+	 * acknowledged index, and `life` (see identity.h). */
 	RECORD_PEER = 17,
 	/* The group lost durable entries, or is complete again: raftwal(5). */
 	RECORD_DAMAGE = 18,
@@ -56,7 +56,7 @@ enum record_kind {
 	 * snapshot's last entry.  Payload: u64 index of that entry, u64 index
 	 * of the configuration, and the configuration. */
 	RECORD_START = 20,
-	/* Same as RECORD_START, and all earlier entries are invalid. */
+	/* Like RECORD_START, but also invalidates all earlier entries. */
 	RECORD_RESET = 21,
 };
 

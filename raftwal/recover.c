@@ -2,11 +2,11 @@
  * recover.c - carry out the plan of a recovery in one data directory.
  *
  * The order of the steps makes every crash harmless.  The donor gets the new
- * cluster id before its log gets the new members.  Between these two steps, it
- * refuses the old members and has no majority, so it cannot lead.  Every other
- * member gets its new identity last.  Before this step, it has no log and does
- * not start, or it has an empty log and no vote: see
- * raftd/host/members/data_loss.c.
+ * cluster id before its log gets the new members.  Between these two steps, the
+ * donor rejects the old members and has no majority, so it cannot lead.  For
+ * all other members, writing the new identity is the last step.  Until then,
+ * such a member either has no log and does not start, or has an empty log and
+ * does not vote: see raftd/host/members/data_loss.c.
  */
 #include "raftwal/recover.h"
 
@@ -24,7 +24,7 @@
 #include "raftwal/membership.h"
 
 #define COPY_STEP (256u * 1024)
-#define MOVED "moved" /* exists when all old data is in quarantine */
+#define MOVED "moved" /* marker file: all old data is in quarantine */
 #define FILE_NAME_LEN 64
 #define FILES_MAX 1000000
 
@@ -212,9 +212,9 @@ begin_quarantine(
 }
 
 /*
- * The names of the last two segments, in byte order.  The recovery writes only
- * to these two segments: the last one can be a segment that is not in use yet
- * and contains only zeroes.
+ * The names of the last two segments.  The recovery writes only to these
+ * segments.  Two are needed because the last one may still be unused and
+ * contain only zeroes.
  */
 struct two {
 	char last[FILE_NAME_LEN], before[FILE_NAME_LEN];
@@ -299,8 +299,8 @@ removed_collect(
 	json_array_foreach(list, i, j) removed_add(
 	    r, p, (uint64_t)json_integer_value(json_object_get(j, "id")));
 	qsort(r->id, r->count, sizeof(r->id[0]), compare_ids);
-	/* The list has at most RECOVER_REMOVED_MAX ids.  If there are more, the
-	 * floor covers the lowest ones. */
+	/* The list has at most RECOVER_REMOVED_MAX ids.  If there are more,
+	 * drop the lowest ids and raise removed_floor to cover them. */
 	while (r->count > RECOVER_REMOVED_MAX) {
 		r->floor = r->id[0];
 		r->count--;
@@ -309,8 +309,8 @@ removed_collect(
 }
 
 /*
- * Write the configuration.  The donor has a vote.  The other members get a vote
- * after they have caught up.
+ * Write the configuration.  Only the donor is a voter.  The other members
+ * become voters after they have caught up.
  */
 static void
 put_config(struct mp_buf *b, const struct recover_plan *p, const json_t *config)
@@ -352,8 +352,8 @@ put_number(struct mp_buf *b, struct record r, uint64_t number)
 /*
  * Append the command `rules`.  Clients may remember revisions, stream offsets,
  * lease IDs and lock tokens that are not in this log.  When the state machine
- * applies the command, it increases its own numbers, so that no number is used
- * twice.  See feature level 4 in raftd/fsm/level.h.
+ * applies the command, it advances the counters for these numbers, so that no
+ * number is used twice.  See feature level 4 in raftd/fsm/level.h.
  */
 static int
 put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
@@ -378,7 +378,7 @@ put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
 	return error;
 }
 
-/* Encode the batch that begins the new cluster. */
+/* Encode the first batch of the new cluster. */
 static int
 put_beginning(struct mp_buf *b, const struct recover_plan *p, uint64_t index,
     const struct facts *f, uint64_t now_ms)
@@ -408,15 +408,16 @@ put_beginning(struct mp_buf *b, const struct recover_plan *p, uint64_t index,
 	r.term = 0;
 	r.kind = RECORD_COMMIT;
 	put_number(b, r, index + 1);
-	/* The plan accepts the loss of damaged entries.  Without this note, the
-	 * donor might wait for them and not vote. */
+	/* The plan accepts the loss of damaged entries, so declare the group
+	 * complete.  Otherwise, the donor might wait for these entries and not
+	 * vote. */
 	if (g->log.damaged) {
 		r.kind = RECORD_DAMAGE;
 		put_number(b, r, 0);
 	}
-	/* Clear the data about the directories of the peers.  Servers with the
-	 * same ids get new directories, which must not look like clones of the
-	 * old directories. */
+	/* Forget the data directories of the peers.  The peers keep their ids
+	 * but get new directories, which must not look like clones of the old
+	 * ones. */
 	for (size_t i = 0; i < f->peer_count; i++) {
 		uint8_t payload[16 + IDENTITY_ID_LEN] = {0};
 
@@ -594,9 +595,8 @@ move_archive(struct disk *disk, const struct recover_job *job)
 }
 
 /*
- * Move all old data to quarantine.  If an earlier call has completed this step,
- * wal/ contains an unfinished new log.  In this case, delete the unfinished
- * log.
+ * Move all old data to quarantine.  If an earlier call has already moved the
+ * data, wal/ contains only an unfinished new log: delete this log instead.
  */
 static int
 move_away(struct disk *disk, const struct recover_job *job)
@@ -667,8 +667,8 @@ write_empty_log(struct disk *disk, const struct recover_plan *p,
 }
 
 /*
- * Remove the file MOVED.  An operator may move the old data back, and a second
- * recovery must not delete that data as an unfinished log.
+ * Remove the file MOVED.  If an operator moves the old data back, a second
+ * recovery must not mistake that data for an unfinished log and delete it.
  */
 static int
 end_quarantine(

@@ -1,9 +1,9 @@
 /*
- * recover.h - make a data directory part of a new cluster, according to a plan
- * of raftkit-recover(5).
+ * recover.h - make a data directory part of a new cluster, following a recovery
+ * plan; see raftkit-recover(5).
  *
- * The donor keeps its log and becomes the only voter.  All other members start
- * without data.
+ * The plan names one server as the donor, which keeps its log and becomes the
+ * only voter.  All other members start without data.
  *
  * Every step can be repeated: after a crash or an error, the same call
  * continues the work.  Replaced data is kept in quarantine/recover-EPOCH/.
@@ -63,21 +63,21 @@ struct recover_job {
 	enum recover_role role;
 	bool done;   /* the directory needs no more changes */
 	uint64_t id; /* server id */
-	/* Donor: index of the first entry of the new cluster. */
+	/* For the donor only: index of the first entry in the new cluster. */
 	uint64_t index;
 	char quarantine[RECOVER_PATH_LEN];
 };
 
 /*
- * Find out what the plan requires in this directory, without changing it.
+ * Determine what the plan requires for this directory.  Change nothing on disk.
  * -EBADMSG: the plan does not match the directory; the error text says why.
  */
 int recover_check(struct disk *, const struct recover_plan *,
     struct recover_job *, struct errtext *);
 /*
- * Carry out the plan in this directory.  Only the nonce and the segment size of
- * the options are used.  `uuid` is a random number for a directory that starts
- * without data.  now_ms is the wall clock in ms since 1970.
+ * Carry out the plan in this directory.  From wal_options, only nonce and
+ * segment_size are used.  `uuid` must be random; it becomes the new uuid if the
+ * directory starts without data.  now_ms is the wall clock in ms since 1970.
  */
 int recover_run(struct disk *, const struct recover_plan *,
     const struct wal_options *, const uint8_t uuid[IDENTITY_ID_LEN],

@@ -53,8 +53,8 @@ get_number(const json_t *o, const char *key, uint64_t min, uint64_t *out,
 }
 
 /*
- * Read a string.  If the key is missing, the result is empty, or an error if
- * `needed` is set.
+ * Read a string.  A missing key is an error if `needed` is set, and otherwise
+ * yields an empty string.
  */
 static int
 get_text(const json_t *o, const char *key, bool needed, char *out, size_t size,

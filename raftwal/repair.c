@@ -223,8 +223,8 @@ repair_batch(struct repair *r, const struct place *p, uint8_t *now,
 	if (error < 0)
 		return error;
 	(void)snprintf(s->detail, sizeof(s->detail),
-	    "the original batch is restored: %u sectors with their checksums, "
-	    "%u from copies, and %u entries from the peer",
+	    "the original batch is restored: %u flipped bits corrected, %u "
+	    "parts taken from copies, %u entries fetched from the peer",
 	    m.bits, m.copies, m.fetched);
 	return 0;
 }
@@ -280,8 +280,8 @@ out:
 /* ---- bad sectors -------------------------------------------------------- */
 
 /*
- * Make every block readable, so that the next start finds damage instead of an
- * error.
+ * Overwrite the unreadable blocks, so that the next start finds damaged data
+ * instead of failing with an I/O error.
  */
 static int
 overwrite_unreadable(struct repair *r)
@@ -333,7 +333,7 @@ repair_places(struct repair *r, bool *torn)
 struct problems {
 	uint64_t places; /* number of damaged places */
 	bool beyond;	 /* a problem that this tool cannot repair */
-	/* the problem that sets `beyond`: lost votes, or no snapshot */
+	/* if `beyond` is set, the cause: lost votes or a missing snapshot */
 	struct wal_problem why;
 };
 
@@ -373,8 +373,8 @@ append_entries(struct wal *wal, const struct wal_group *g,
 }
 
 /*
- * Check that the response of the peer consists of complete, committed entries
- * of this group, in order, from index `from` on.
+ * Check that the peer's response consists of complete, committed entries of
+ * this group, in order and starting at index `from`.
  */
 static int
 check_entries(const struct repair_entries *e, uint32_t group, uint64_t from,
@@ -454,9 +454,10 @@ append_missing(
 }
 
 /*
- * Return true if only the damage note is left.  The absence of damaged places
- * does not prove this: the log may still end before the last index that it once
- * had.  For example, the server may have been started without its snapshot.
+ * Return true if the group is complete, and only its damage note remains.  It
+ * is not enough that no place is damaged: the log may still end before the
+ * highest index that it once had.  For example, the server may have been
+ * started without its snapshot.
  */
 static bool
 only_note_left(const struct wal_group *g, const struct problems *problems)
@@ -507,8 +508,8 @@ report_missing(struct repair *r, const struct wal_group *g, const char *why)
 }
 
 /*
- * For a dry run: report the entries that the peer can add, if they continue the
- * log.
+ * For a dry run: report the entries that the peer can add, if they directly
+ * follow the local log.
  */
 static int
 report_append(struct repair *r, const struct group_facts *g)
@@ -694,7 +695,7 @@ repair_run(struct disk *disk, const struct repair_options *opt,
 	if (error != 0)
 		return error;
 	all.eio_is_damage = !opt->write;
-	/* Do not change damage that a leader has repaired. */
+	/* Change nothing if a leader has already repaired all damage. */
 	error = wal_check(&all, count_places, &problems, &report, et);
 	if (error != 0 || (report.damaged == 0 && report.torn_bytes == 0))
 		return error;

@@ -2,17 +2,18 @@
  * repair.h - repair the log of a stopped server.
  *
  * The checksums of a batch prove that the repaired batch is identical to the
- * original.  There are three sources for a repair: second copies in the batch,
- * checksums (which can locate one flipped bit in a sector), and the entries of
- * a peer.  An entry of a peer must have the same index, term and checksum.  A
- * batch that cannot be repaired remains damaged.  Instead, committed entries of
- * the peer are appended if they continue the remaining log.
+ * original.  There are three sources for a repair: redundant copies within the
+ * batch, checksums (which can locate one flipped bit in a sector), and the
+ * entries of a peer.  A peer's entry must have the same index, term and
+ * checksum as the damaged entry.  A batch that cannot be repaired remains
+ * damaged.  In that case, the repair appends the peer's committed entries,
+ * provided that they follow the last intact entry.
  *
  * Unreadable disk blocks are overwritten first.  All further steps treat them
  * like damaged blocks.
  *
  * Before readable bytes are overwritten, they are copied to quarantine/ and the
- * copy is synced.  A crash at any point does not increase the damage.
+ * copy is synced.  A crash during the repair never makes the damage worse.
  */
 #ifndef RAFTWAL_REPAIR_H
 #define RAFTWAL_REPAIR_H
@@ -65,10 +66,10 @@ struct repair_options {
 };
 
 struct repair_result {
-	uint64_t steps; /* number of steps, without "leave" */
+	uint64_t steps; /* number of steps, not counting "leave" */
 	uint64_t left;	/* number of places and groups that remain damaged */
-	/* No group lacks entries.  In a dry run: no group would lack entries
-	 * after the repair. */
+	/* True if no group lacks entries after the repair.  A dry run predicts
+	 * this value. */
 	bool whole;
 };
 

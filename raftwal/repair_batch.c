@@ -11,8 +11,8 @@
 
 /*
  * Find the single flipped bit in a sector, and flip it back.  A wrong match
- * does no harm, because batch_repair() finally compares the checksums of the
- * whole batch.
+ * does no harm, because batch_repair() verifies the checksums of the whole
+ * batch at the end.
  */
 static bool
 repair_bit(uint8_t *s, uint32_t want, bool own)
@@ -27,8 +27,8 @@ repair_bit(uint8_t *s, uint32_t want, bool own)
 }
 
 /*
- * Repair the head sectors: the first sector with its copy in the foot, and the
- * other sectors with their own checksums.
+ * Repair the head sectors.  Restore the first sector from its copy in the foot.
+ * In each other sector, use the checksum to correct a flipped bit.
  */
 static void
 repair_head(uint8_t *base, struct batch_repair *m)
@@ -62,8 +62,8 @@ repair_sectors(uint8_t *base, struct batch_repair *m)
 }
 
 /*
- * Repair a record with its copy in the head, if the copy contains all of its
- * data.
+ * Restore a record from its copy in the head, if the copy contains all the
+ * record's data.
  */
 static bool
 repair_from_copy(uint8_t *dst, const struct record_copy *c)
@@ -145,7 +145,7 @@ batch_repair(uint8_t *base, struct batch_repair *m)
 	}
 	if (at != h.records_len)
 		return -ENODATA;
-	/* Create the table, the padding and the foot again from the records. */
+	/* Regenerate the table, the padding and the foot from the records. */
 	batch_seal(base, &h);
 	return h.check == m->head->check && h.rest == m->head->rest ? 0
 								    : -ENODATA;

@@ -14,7 +14,9 @@ struct batch_repair {
 	repair_fetch fetch;	       /* NULL: no peer */
 	void *fetch_ctx;
 	struct errtext *et;
-	unsigned bits, copies, fetched; /* numbers of repairs by source */
+	/* Counts of repairs by source: bits corrected by checksum, parts
+	 * restored from a copy, and entries fetched from the peer. */
+	unsigned bits, copies, fetched;
 };
 
 /*

@@ -1,6 +1,6 @@
 /*
- * repaired_places.c - find damaged places in the log that a leader has repaired
- * by sending the lost entries again.
+ * repaired_places.c - find damage in the log that no longer matters, because a
+ * leader has resent the lost entries.
  */
 #include "raftwal/repaired_places.h"
 

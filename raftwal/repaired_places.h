@@ -1,12 +1,12 @@
 /*
- * repaired_places.h - find damaged places in the log that a leader has repaired
- * by sending the lost entries again.
+ * repaired_places.h - find damage in the log that no longer matters, because a
+ * leader has resent the lost entries.
  *
- * Private to raftwal/.  At such a place, entries were lost, and the server
- * wrote a damage note.  The caller passes the results of a first scan to
- * repaired_add_problem(), repaired_add_loss() and repaired_add_record(), in log
- * order.  A second scan finds the same problems, and calls repaired_next() for
- * each of them.
+ * Private to raftwal/.  A damaged place can count as repaired only if entries
+ * were lost there, and the server then wrote a damage note.  The caller passes
+ * the results of a first scan to repaired_add_problem(), repaired_add_loss()
+ * and repaired_add_record(), in log order.  A second scan finds the same
+ * problems, and calls repaired_next() for each of them.
  */
 #ifndef RAFTWAL_REPAIRED_PLACES_H
 #define RAFTWAL_REPAIRED_PLACES_H
@@ -21,10 +21,11 @@ struct groups;
 struct wal_problem;
 
 struct repaired_places {
-	bool *is_lossy; /* per problem: entries were lost */
+	bool *is_lossy; /* for each problem: true if entries were lost */
 	size_t count, cap;
 	size_t noted; /* number of problems before the last damage note */
-	size_t outer; /* the damaged batch that contains the latest problems */
+	/* index of the problem that describes the current damaged batch */
+	size_t outer;
 	uint64_t outer_end;
 	char outer_file[32];
 	size_t next; /* next problem for repaired_next() */
@@ -36,14 +37,14 @@ void repaired_reset(struct repaired_places *);
 /* Add the next problem of the first scan.  Return 0 or -ENOMEM. */
 int repaired_add_problem(struct repaired_places *, const struct wal_problem *);
 /*
- * Record the fact that the last problem caused the loss of a record or of
- * unknown data.
+ * Remember that the last problem caused the loss of a record or of unknown
+ * data.
  */
 void repaired_add_loss(struct repaired_places *);
 void repaired_add_record(struct repaired_places *, const struct record *);
 /*
- * Return true if at least one problem is repaired.  Return false while entries
- * of any group, or a vote, may be missing.
+ * Return true if at least one problem is repaired.  Always return false if a
+ * vote or any group's entries may still be missing.
  */
 bool repaired_any(const struct repaired_places *, const struct groups *);
 /*

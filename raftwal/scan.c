@@ -65,7 +65,7 @@ deliver_record(struct scan *s, const struct record *r, uint64_t pos,
 		   : s->visitor->record(s->ctx, r, pos, b, ok);
 }
 
-/* Deliver a damaged record with the data from its copy in the head. */
+/* Deliver a damaged record, using the fields from its copy in the head. */
 static int
 deliver_copy(struct scan *s, const struct record_copy *c, uint64_t offset,
     const struct scan_batch *b)
@@ -129,7 +129,8 @@ deliver_records(struct scan *s, const uint8_t *base, const struct scan_batch *b)
 		}
 		if (size == 0) {
 			error = report_problem(s, offset, left, "damaged", NULL,
-			    "both the records and their copies are damaged");
+			    "both the records and their summaries in the batch "
+			    "head are damaged");
 			return error != 0 ? error
 					  : report_lost(s, h->sequence, true);
 		}
@@ -224,9 +225,9 @@ foot_find(struct scan *s, uint64_t end, struct batch_head *h, bool *found)
 }
 
 /*
- * Find out whether a completed batch can be at the scan's offset.  Each
- * completed batch has a foot in the last sector of one of its blocks.  If all
- * these sectors are zero, no batch was completed.  The other sectors prove
+ * Check whether a completely written batch might start at the scan's offset.
+ * Each completed batch has a foot in the last sector of one of its blocks.  If
+ * all these sectors are zero, no batch was completed.  The other sectors prove
  * nothing, because unused space can be damaged, too.
  */
 static int
@@ -321,8 +322,8 @@ read_damaged(struct scan *s, const struct evidence *e, struct batch_head *h,
 	error = report_problem(s, s->offset, len, "damaged", NULL, why);
 	if (error != 0)
 		return error;
-	/* Put the foot in place of the damaged head in the scan's buffer, until
-	 * the records are delivered. */
+	/* In the scan's buffer, temporarily replace the damaged head with the
+	 * foot while the records are delivered. */
 	memcpy(head, base, SECTOR);
 	if (from_foot)
 		memcpy(base, base + len - SECTOR, SECTOR);
@@ -333,7 +334,10 @@ read_damaged(struct scan *s, const struct evidence *e, struct batch_head *h,
 	return error;
 }
 
-/* Return true if later batches prove that a batch here was synced. */
+/*
+ * Return true if later batches prove that the batch at the scan's offset was
+ * synced.
+ */
 static bool
 is_proven(const struct scan *s, const struct evidence *e)
 {
@@ -482,7 +486,7 @@ set_end(struct scan *s)
 
 /*
  * Find the first sequence number of a log whose first segments were deleted.
- * If the head of the first batch is damaged, use its foot.
+ * If the head of the first batch is damaged, use the batch's foot.
  */
 static int
 sequence_begin(struct scan *s)
@@ -539,8 +543,8 @@ segment_begin(struct scan *s)
 
 /*
  * Read batches until the segment or the log ends.  read_batch() may return 0
- * without advancing.  It has then found the next valid batch, which the next
- * call reads, so the loop ends.
+ * without advancing, but only if it has found the next valid batch.  The next
+ * call reads that batch, so the loop always makes progress.
  */
 static int
 read_batches(struct scan *s)
@@ -582,7 +586,10 @@ read_more_batches(struct scan *s)
 								  : error;
 }
 
-/* Return true if the next segment contained data before this one was read. */
+/*
+ * Return true if the next segment already contained data before the scan read
+ * the current segment.
+ */
 static bool
 next_begun(const struct scan *s)
 {

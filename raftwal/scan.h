@@ -22,10 +22,10 @@
 
 struct segment {
 	uint64_t number;
-	uint64_t size; /* file size, rounded down to blocks */
+	uint64_t size; /* file size, rounded down to whole blocks */
 	uint64_t nonce;
 	unsigned copies; /* valid copies of the header: 0 to 2 */
-	bool changed;	 /* header block changed outside the copies */
+	bool changed;	 /* the padding between the copies is damaged */
 	bool truncated;	 /* shorter than its original size */
 	bool begun;   /* contains data, so the previous segment is complete */
 	bool written; /* evidence.c found data in it */
@@ -50,10 +50,10 @@ struct scan_visitor {
 	/*
 	 * Called for each record.  `pos` is the record's position: see
 	 * pos_make().  If the record is damaged, its fields come from the copy
-	 * in the batch's head, and `pos` is 0.  For hard state and other kinds
-	 * with a number in the copy, `ok` is still true, and the payload
-	 * contains only this number.  For all other damaged records, `ok` is
-	 * false and the payload is NULL.
+	 * in the batch's head, and `pos` is 0.  If record_has_number() is true,
+	 * the copy also holds the number at the start of the payload.  `ok` is
+	 * then still true, and the payload contains only this number.  For all
+	 * other damaged records, `ok` is false and the payload is NULL.
 	 */
 	int (*record)(void *ctx, const struct record *, uint64_t pos,
 	    const struct scan_batch *, bool ok);
@@ -83,7 +83,7 @@ struct scan {
 	bool follow; /* ignore unfinished writes at the end */
 	struct segment *segments;
 	size_t count, cap;
-	/* buffer with a part of one file */
+	/* read buffer, which holds part of one file */
 	struct disk_file *file;
 	size_t file_segment;
 	uint8_t *buf;
@@ -100,13 +100,13 @@ struct scan {
 	uint64_t batches;
 	size_t synced_segment; /* segment that synced_end belongs to */
 	uint64_t synced_end;
-	struct heads heads; /* cache of evidence.c */
+	struct heads heads; /* cache used by evidence.c */
 	struct scan_end end;
 };
 
 /*
- * List the segments and read their headers.  -ENOENT: there is no directory
- * wal.
+ * List the segments and read their headers.  -ENOENT: the directory wal/ does
+ * not exist.
  */
 int scan_init(struct scan *, struct disk *, struct errtext *);
 void scan_release(struct scan *);
@@ -128,7 +128,7 @@ int scan_bytes(
     struct scan *, size_t segment, uint64_t offset, size_t len, uint8_t **);
 /* Describe an error of scan_bytes(). */
 int scan_read_failed(const struct scan *, int error, struct errtext *);
-/* Close the file that the buffer belongs to. */
+/* Close the file whose data is in the read buffer. */
 void scan_close_file(struct scan *);
 
 #endif

@@ -12,7 +12,7 @@
 #include "raftwal/wal_private.h"
 
 /*
- * Number of zero bytes that one step writes.  The disk cannot serve the log
+ * Number of zeroes that one step writes.  Log writes must wait for the disk
  * during a step.
  */
 #define PREPARE_STEP (128u * 1024)
@@ -22,8 +22,7 @@
 #define QUARANTINE_PATH_LEN 96
 
 /*
- * Return a nonce that does not occur in payloads, or in data from an earlier
- * use of the disk space.
+ * Return a nonce that occurs neither in payloads nor in stale data on the disk.
  */
 static uint64_t
 nonce_make(const struct wal *w, uint64_t number)
@@ -131,7 +130,7 @@ prepare_finish(struct wal *w)
 	return error;
 }
 
-/* Ask the keeper to free space.  Return false if that is not possible. */
+/* Ask the wal_keeper to free space.  Return false if that is not possible. */
 static bool
 free_space(const struct wal *w)
 {
@@ -144,8 +143,8 @@ free_space(const struct wal *w)
  * Handle an error in the preparation of the next segment.  Never sync the file
  * again, because a successful sync after a failed one proves nothing.  If the
  * disk is full, delete the file; a later call creates a new file.  Return 1 if
- * the keeper has freed space, so that the caller can try again.  Any other
- * error is a disk fault and final.
+ * the wal_keeper has freed space, so that the caller can retry.  Any error
+ * other than a full disk is a fatal disk fault.
  */
 static int
 prepare_failed(struct wal *w, int error)
@@ -253,8 +252,8 @@ wal_needs_next(const struct wal *w, uint64_t len)
 {
 	uint64_t rest = w->size - w->offset;
 
-	/* The factor 2 includes heads and padding: they take less space than
-	 * the records. */
+	/* Double `len` to allow for batch heads and padding, which take less
+	 * space than the records. */
 	return !w->next_ready &&
 	       (len >= rest / 2 || rest - 2 * len <= w->size / 2 + 2 * BLOCK);
 }
@@ -381,7 +380,7 @@ segment_redo(struct wal *w)
 	return error;
 }
 
-/* Use this file for the next writes. */
+/* Make f the segment that the log writes to. */
 static void
 use_segment(struct wal *w, struct disk_file *f, uint64_t number, uint64_t nonce,
     uint64_t size, uint64_t offset)
@@ -453,7 +452,8 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 	if (error < 0 && !is_nospace(error))
 		w->error = error;
 	/* raftwal(5): a segment is synced before the next one is used.  Any
-	 * data in the next segment thus proves that this one is durable. */
+	 * data in a segment thus proves that the previous segment is
+	 * durable. */
 	if (error == 0 && w->file != NULL && w->dirty && !w->opt.no_sync)
 		error = segment_sync(w);
 	if (error < 0) {
@@ -468,8 +468,8 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 }
 
 /*
- * Delete the segments from index `from` on.  These segments are after the end
- * of the log and contain no data.
+ * Delete the segment at index `from` and all later ones.  These segments are
+ * after the end of the log and contain no data.
  */
 static int
 remove_unused(struct wal *w, struct scan *s, size_t from)
@@ -488,7 +488,7 @@ remove_unused(struct wal *w, struct scan *s, size_t from)
 /*
  * Rewrite all data that is not known to be synced.  If the server stopped after
  * a failed sync, the kernel treats the pages as clean.  The pages can be read,
- * but another sync alone would not write them to the disk.
+ * but a sync would not write them to the disk unless they are rewritten.
  */
 static int
 write_again(struct wal *w, struct scan *s)
@@ -604,8 +604,8 @@ segment_find(struct disk *disk, struct errtext *et)
 /* ---- removal of a torn tail -------------------------------------------- */
 
 /*
- * Return the path of the n-th quarantine file for bytes that were removed at
- * the current end of the log.
+ * Build the path of the n-th quarantine file for a torn tail at the current end
+ * of the log.
  */
 static void
 quarantine_path(const struct scan *s, int n, char path[QUARANTINE_PATH_LEN])
@@ -666,11 +666,11 @@ quarantine_copy(struct wal *w, struct scan *s)
 }
 
 /*
- * Set *len to the number of bytes that earlier starts removed at the current
- * end of the log.  If the sync of such a start failed, the kernel treats the
- * zeroes as clean, but the disk still has the torn bytes.  A crash during the
- * next write would then look like damage.  The copy in quarantine/ was synced
- * before, so its length shows where to write the zeroes again.  After a
+ * Set *len to the number of bytes that previous recoveries zeroed at the
+ * current end of the log.  If the sync of these zeroes failed, the kernel
+ * treats the zeroes as clean, but the disk still has the torn bytes.  A crash
+ * during the next write would then look like damage.  The copy in quarantine/
+ * was synced first, so its length shows how many bytes to zero again.  After a
  * successful start and more writes, the log ends at another place, and the copy
  * no longer matters.
  */

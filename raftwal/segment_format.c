@@ -178,8 +178,8 @@ batch_seal(uint8_t *base, struct batch_head *h)
 	copies_put(&pen, records, h->count);
 	for (uint32_t at = 0; at < h->records_len; at += SECTOR)
 		pen_put(&pen, crc32c(0, records + at, SECTOR));
-	/* Clear the rest of the last head sector.  The pen may be at the end of
-	 * the sector, or already after it. */
+	/* Clear the rest of the last head sector.  pen.at may already be at or
+	 * past the end of this sector. */
 	while (pen.at < head_len)
 		pen_put(&pen, 0);
 	for (uint32_t i = 1; i < h->sectors; i++)
@@ -301,8 +301,8 @@ batch_check(const uint8_t *base, const struct batch_head *h)
 	const uint8_t *records = base + head_len;
 	uint64_t word = (uint64_t)h->count * COPY_WORDS;
 
-	/* A missing foot means a torn batch.  batch_frame_ok() detects a
-	 * changed foot, which loses no data. */
+	/* A missing foot means a torn batch.  A corrupt foot causes no data
+	 * loss, and batch_frame_ok() detects it. */
 	if (sector_is_zero(
 		base + batch_len(h->sectors, h->records_len) - SECTOR))
 		state = BATCH_TORN;

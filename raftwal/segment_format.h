@@ -2,7 +2,7 @@
  * segment_format.h - encode and decode segments and batches: raftwal(5).
  *
  * Private to raftwal/.  These functions work on memory only.  They accept any
- * input and never read outside of it.
+ * input and never read out of bounds.
  */
 #ifndef RAFTWAL_SEGMENT_FORMAT_H
 #define RAFTWAL_SEGMENT_FORMAT_H
@@ -49,7 +49,10 @@ struct batch_head {
 	uint32_t check;
 };
 
-/* Return the number of head sectors for a batch of this size. */
+/*
+ * Return the number of head sectors that a batch needs for `count` records with
+ * a total length of records_len.
+ */
 uint32_t batch_head_sectors(uint32_t count, uint32_t records_len);
 /* Return the length of the whole batch in bytes, a multiple of BLOCK. */
 uint64_t batch_len(uint32_t head_sectors, uint32_t records_len);
@@ -63,8 +66,8 @@ bool batch_head_read(
 /* The fields of a record that the batch's head repeats. */
 struct record_copy {
 	uint32_t group, kind, len, crc;
-	/* For records without an index, such as hard state, index is the number
-	 * at the start of the payload. */
+	/* For a record without a log index, such as hard state, `index` holds
+	 * the number at the start of the payload. */
 	uint64_t index, term;
 };
 
@@ -82,7 +85,7 @@ bool head_sector_ok(const uint8_t *);
 
 /*
  * Read the copy of record i from the head of the batch at base.  Return false
- * if its sectors are damaged.
+ * if the sectors that hold the copy are damaged.
  */
 bool batch_copy(const uint8_t *base, const struct batch_head *, uint32_t i,
     struct record_copy *);
@@ -96,15 +99,15 @@ bool batch_sector_sum(
 
 enum batch_state {
 	BATCH_VALID,
-	BATCH_TORN,    /* sectors are missing, none has changed */
+	BATCH_TORN,    /* sectors are missing, but none is corrupt */
 	BATCH_CHANGED, /* a sector is neither valid nor zero */
 };
 
 /* Check the sectors of a batch whose head was read. */
 enum batch_state batch_check(const uint8_t *base, const struct batch_head *);
 /*
- * Return true if the padding and the foot are unchanged.  Damage to them loses
- * no data.
+ * Return true if the padding and the foot are unchanged.  Damage to these parts
+ * causes no data loss.
  */
 bool batch_frame_ok(const uint8_t *base, const struct batch_head *);
 

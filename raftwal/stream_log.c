@@ -16,11 +16,9 @@
 #include "raftwal/segment_format.h"
 
 #define WINDOW_LEN (1u << 20) /* bytes per read */
-/* number of earlier reads whose end is remembered */
+/* number of recent reads whose end position is cached */
 #define PLACES 64
-/*
- * Search at most this number of later segments for an intact copy of an entry.
- */
+/* Maximum number of later segments to search for an intact copy of an entry. */
 #define AGAIN_MAX 64
 
 struct kept_segment {
@@ -39,7 +37,7 @@ struct place {
 
 struct stream_log {
 	struct archive_view archive;
-	struct disk disk; /* disk of `archive` */
+	struct disk disk; /* result of archive_view_disk() */
 	uint32_t group;
 	struct kept_segment *segment; /* in ascending order */
 	size_t count, cap;
@@ -81,7 +79,7 @@ add_name(void *arg, const char *name)
 	return 0;
 }
 
-/* List all segments.  Keep the known data of segments that still exist. */
+/* List all segments.  Keep the cached data for segments that still exist. */
 static int
 list_segments(struct stream_log *k)
 {
@@ -144,7 +142,7 @@ read_window(struct stream_log *k, uint64_t offset, size_t len, uint8_t **out,
 	return 0;
 }
 
-/* Read the nonce from the first batch if the segment's header is damaged. */
+/* Read the nonce from the first batch, for a segment with a damaged header. */
 static int
 nonce_of_batch(struct stream_log *k)
 {
@@ -308,9 +306,9 @@ find_first_entry(struct stream_log *k, struct kept_segment *s)
 }
 
 /*
- * Use a binary search to find the last segment whose first entry has this index
- * or a lower one.  All valid entries from this index on are in this segment or
- * in later ones; archive_view.c explains why.
+ * Use a binary search to find the last segment whose first entry has an index
+ * <= `index`.  All valid entries at or above `index` are in that segment or in
+ * later ones; archive_view.c explains why.
  */
 static int
 find_segment(struct stream_log *k, uint64_t index, size_t *found)
@@ -321,7 +319,7 @@ find_segment(struct stream_log *k, uint64_t index, size_t *found)
 	while (high - low > 1 && error == 0) {
 		size_t mid = low + (high - low) / 2, look = mid;
 
-		/* A segment without entries cannot direct the search.  Use the
+		/* A segment without entries has no index to compare.  Use the
 		 * nearest earlier segment with entries. */
 		while ((error = find_first_entry(k, &k->segment[look])) == 0 &&
 		       k->segment[look].empty && look > low + 1)
@@ -348,9 +346,9 @@ struct reading {
 };
 
 /*
- * Copy the requested entries of a batch.  If the batch contains a later entry
- * of the same term instead of the next one, the next entry is damaged: return
- * -EBADMSG.
+ * Copy the requested entries of a batch.  Return -EBADMSG if the batch skips
+ * the expected entry and continues with a later entry of the same term.  The
+ * expected entry is then damaged.
  */
 static int
 copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
@@ -467,9 +465,9 @@ read_segments(struct stream_log *k, struct reading *rd, size_t i, size_t end,
 }
 
 /*
- * Search for another copy of a damaged entry.  If a segment was damaged while
- * it was in use, a leader has sent the lost entries again.  The new copy is
- * later in the same segment, or in a later one.
+ * Search for another copy of a damaged entry.  If the damage occurred before
+ * the segment was archived, a leader has resent the lost entries.  The new copy
+ * is later in the same segment, or in a later one.
  */
 static int
 read_again(struct stream_log *k, struct reading *rd, size_t i)
@@ -508,7 +506,7 @@ stream_log_read(struct stream_log *k, uint64_t from, uint64_t to, uint64_t term,
 	 * The server may move and create segments during a read.  If an entry
 	 * is not found, the second attempt lists the segments again.  The third
 	 * attempt also discards all cached data about the segments, because
-	 * some may have been rebuilt: rebuild_segment.h.
+	 * some segments may have been rebuilt; see rebuild_segment.h.
 	 */
 	for (int tries = 0; tries < 3 && rd.next == from &&
 			    (error == -ENOENT || error == -EBADMSG);

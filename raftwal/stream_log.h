@@ -2,17 +2,19 @@
  * stream_log.h - read entries of a stream group, including old entries that a
  * restart does not read.
  *
- * The log of a stream group is the only copy of its records.  wal/ contains
- * only the segments that a start must read, so that a start takes little time.
- * Older segments are moved unchanged to archive/wal (archive_view.h).  Entries
- * are read from both directories, by index and term.  Only the first indexes of
- * some segments, and the ends of the last reads, are in memory.
+ * The log of a stream group is the only copy of its records.  To keep startup
+ * fast, wal/ contains only the segments that the server must read when it
+ * starts.  Older segments are moved unchanged to archive/wal (archive_view.h).
+ * Entries are read from both directories, by index and term.  The cache in
+ * memory holds only the first index of some segments, and the positions where
+ * recent reads ended.
  *
  * The identity (identity.h) stores the index after which all entries are kept.
- * An update of this index needs no space on a full disk, and is synced before a
- * segment is deleted.
+ * Updating this index needs no free space, so it works on a full disk.  The
+ * update is synced before a segment is deleted.
  *
- * Threads: one; in a running raftd the storage thread.
+ * Threads: only one thread may use a stream_log.  In a running raftd, this is
+ * the storage thread.
  *
  * Errors: functions return 0 or -errno.
  */
@@ -25,8 +27,8 @@
 #include "raftwal/disk.h"
 
 /*
- * Search for an entry in at most this number of bytes after its expected
- * position.  Entries that former leaders failed to commit may come first.
+ * Maximum number of bytes to search beyond the expected position of an entry.
+ * Uncommitted entries from former leaders may precede the entry.
  */
 #define STREAM_LOG_SEEK_MAX (512u << 20)
 
@@ -38,7 +40,7 @@ void stream_log_close(struct stream_log *); /* NULL is allowed */
 
 /*
  * Read entries [from..to] like wal_read().  The entries must be committed, and
- * must all have this term.  -ENOENT: not found; -EBADMSG: damaged.
+ * must all have the given term.  -ENOENT: not found; -EBADMSG: damaged.
  */
 int stream_log_read(struct stream_log *, uint64_t from, uint64_t to,
     uint64_t term, uint8_t *buf, size_t cap, size_t *len, uint64_t *last);
@@ -51,7 +53,7 @@ int stream_log_segment(struct stream_log *, uint64_t index, uint64_t *number);
 
 /*
  * Delete one archived segment if it contains only entries up to `index`.
- * Return 1 if more segments may be deletable, otherwise 0.
+ * Return 1 if another call may delete a further segment, otherwise 0.
  */
 int stream_log_drop(struct stream_log *, uint64_t index);
 

@@ -53,8 +53,8 @@ found_record(void *ctx, const struct record *r, uint64_t pos,
 	repaired_add_record(&rec->repaired, r);
 	error = groups_record(gs, r, pos, b->head->sequence);
 	/* Only wal_write() writes entries, and it refuses an impossible index.
-	 * An entry with such an index is therefore damage, and counts as
-	 * lost. */
+	 * An entry with such an index therefore results from damage.  Skip the
+	 * entry and continue the scan. */
 	return error == -EINVAL || error == 1 ? 0 : error;
 }
 
@@ -142,7 +142,10 @@ static const struct scan_visitor replay_visitor = {
     .record = replay_record,
 };
 
-/* Create the directory wal, and remove the file of an interrupted start. */
+/*
+ * Create the directory wal/, and remove any partly prepared segment that an
+ * earlier run left there.
+ */
 static int
 prepare_dir(struct disk *disk)
 {
@@ -194,9 +197,10 @@ notes_write(struct wal *w)
 
 /*
  * If the last segment is truncated or has no header, start a new segment,
- * because the server does not write to such a segment.  Only a batch in the new
- * segment proves that no batch is missing at the end of the old one.  Write an
- * empty batch immediately, because the next regular write may come much later.
+ * because the server never writes to a segment in that state.  Only a batch in
+ * the new segment proves that no batch is missing at the end of the old one.
+ * Write an empty batch immediately, because the next regular write may come
+ * much later.
  */
 static int
 prove_end(struct wal *w, const struct scan *s)
@@ -282,7 +286,7 @@ recover_log(struct wal *w, wal_replay_cb replay, void *ctx,
 	    groups_state_lost(&w->groups)) {
 		error = errtext(et, -EBADMSG,
 		    "terms and votes may be lost (%.120s): replace this server "
-		    "by a new server with a new ID",
+		    "with a new server that has a new ID",
 		    report->text);
 		goto out;
 	}
@@ -368,7 +372,7 @@ wal_open(struct disk *disk, const struct wal_options *opt, wal_replay_cb replay,
 	*out = w;
 	return 0;
 fail:
-	w->error = -EBADMSG; /* prevents a mark in a log that did not open */
+	w->error = -EBADMSG; /* keep wal_close() from writing a mark */
 	wal_close(w);
 	return error;
 }
@@ -464,7 +468,10 @@ record_peek(const uint8_t *p, size_t avail, struct record *r)
 	return size;
 }
 
-/* Count the records of a batch, and check that each record can be appended. */
+/*
+ * Count the records of a batch, and check that each one can be appended to the
+ * log.
+ */
 static int
 check_batch(struct wal *w, const struct iovec *iov, int iovcnt,
     struct batch_head *h, bool *entries)
@@ -577,10 +584,10 @@ reserved_len(const struct wal *w)
 }
 
 /*
- * Find space for a batch.  When entries reach the second half of a segment,
- * prepare the next segment first.  If the disk is full, the caller thus learns
- * this early, while there is still space for requests in progress.  Entries
- * cannot use the reserved end of the segment until the next segment is ready.
+ * Find space for a batch.  Before writing entries to the second half of a
+ * segment, prepare the next segment.  The caller thus detects a full disk
+ * early, while there is still space for requests in progress.  Entries cannot
+ * use the reserved end of the segment until the next segment is ready.
  */
 static int
 find_room(struct wal *w, uint64_t len, bool entries)
@@ -663,8 +670,8 @@ wal_sync(struct wal *w)
 		return w->error;
 	if (w->opt.read_only)
 		return -EROFS;
-	/* Sync the very first records even with no_sync: without them, the
-	 * server could not start again. */
+	/* Sync the first records of a new log even if no_sync is set: without
+	 * them, the server could not start again. */
 	if (!w->dirty || (w->opt.no_sync && w->synced > 0))
 		return 0;
 	error = w->unsynced_lost ? segment_redo(w) : segment_sync(w);
@@ -730,9 +737,8 @@ wal_retry(struct wal *w)
 	error = segment_redo(w);
 	if (error == 0)
 		error = segment_prepare_all(w);
-	/* A batch larger than a segment needs a segment of its own size.
-	 * Create this segment now, to find out whether there is enough
-	 * space. */
+	/* A batch larger than a segment needs an enlarged segment.  Create that
+	 * segment now, to find out whether there is enough space. */
 	if (error == 0 && w->is_full &&
 	    w->refused_len > w->opt.segment_size - SEGMENT_HEADER_LEN &&
 	    w->refused_len > w->size - w->offset) {

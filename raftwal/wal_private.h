@@ -32,7 +32,7 @@ struct wal {
 	uint64_t number, nonce, size, offset;
 	uint64_t number_first;
 	uint64_t sequence, synced, state;
-	uint64_t admission; /* number of check_batch() calls */
+	uint64_t admission; /* count of calls to check_batch() */
 	uint32_t chain;
 	bool dirty; /* written since the last sync */
 	bool last_is_mark;
@@ -42,22 +42,23 @@ struct wal {
 	uint64_t synced_offset;
 	/* The kernel may have dropped the data after synced_offset. */
 	bool unsynced_lost;
-	/* bytes at `offset` that a failed write may have left */
+	/* length of the data that a failed write may have left at `offset` */
 	uint64_t torn_len;
 
 	/* the next segment */
 	/* segment `number` + 1 exists, and is empty */
 	bool next_ready;
 	struct disk_file *prepare; /* the file that is being filled, or NULL */
-	uint64_t prepared;	   /* bytes filled with zeroes */
+	uint64_t prepared;	   /* number of bytes zeroed so far */
 	uint64_t prepare_size;	   /* final size of the file */
 	uint64_t prepare_nonce;	   /* nonce for its header */
 	bool preparing;		   /* between wal_prepare_begin() and _end() */
 	int prepare_more;	   /* result of the last step */
-	bool remove_failed;	   /* the last deletion of the file failed */
-	bool is_short;		   /* no space for the next segment */
-	bool is_full;		   /* a batch was refused for lack of space */
-	uint64_t refused_len;	   /* length of that batch */
+	/* the last attempt to delete the file failed */
+	bool remove_failed;
+	bool is_short;	      /* no space for the next segment */
+	bool is_full;	      /* a batch was refused for lack of space */
+	uint64_t refused_len; /* length of that batch */
 
 	uint8_t *buf; /* one batch, aligned to DISK_ALIGN */
 	size_t buf_cap;
@@ -77,9 +78,9 @@ is_nospace(int error)
 /* ---- segment.c --------------------------------------------------------- */
 
 /*
- * Do one step to create segment number + 1: fill it, sync it, and give it its
- * name.  Return 1 if more steps are necessary, 0 if the segment is complete, or
- * an error.
+ * Do one step of creating the next segment: fill it with zeroes, sync it, and
+ * rename it to its final name.  Return 1 if more steps are necessary, 0 if the
+ * segment is complete, or an error.
  */
 int segment_prepare(struct wal *);
 /*
@@ -96,7 +97,7 @@ int segment_prepare_all(struct wal *);
 int segment_advance(struct wal *, uint64_t room, bool small);
 /*
  * Sync the current segment.  -ENOSPC, -EDQUOT: segment_redo() can repair this.
- * Any other error is final.
+ * Any other error is fatal.
  */
 int segment_sync(struct wal *);
 /*
@@ -112,8 +113,8 @@ int segment_redo(struct wal *);
  */
 int segment_resume(struct wal *, struct scan *);
 /*
- * The scan has found a torn tail.  Copy the tail to quarantine/, and overwrite
- * it with zeroes.
+ * If the scan found a torn tail, copy the tail to quarantine/, then overwrite
+ * the original with zeroes.
  */
 int segment_cut(struct wal *, struct scan *);
 

@@ -20,7 +20,7 @@ struct walk {
 	wal_walk_cb walk_cb;
 	wal_problem_cb problem_cb;
 	void *ctx;
-	size_t headers; /* number of segments with a reported header */
+	size_t headers; /* number of segment headers reported so far */
 };
 
 static int
@@ -200,8 +200,8 @@ find_newest(void *arg, const char *name)
 }
 
 /*
- * Report a group whose log is intact but useless, because no snapshot contains
- * the data before its first entry.
+ * Report a group whose log is intact but useless, because no snapshot covers
+ * the entries that precede the log.
  */
 static int
 check_snapshot(struct walk *w, const struct wal_group *g)
@@ -252,8 +252,8 @@ report_missing(struct walk *w)
 		struct wal_problem p = {.problem = "missing"};
 
 		(void)snprintf(p.detail, sizeof(p.detail),
-		    "terms and votes may be lost: replace this server by a new "
-		    "server with a new ID");
+		    "terms and votes may be lost: replace this server with a "
+		    "new server that has a new ID");
 		error = report_problem(w, &p);
 	}
 	return error;

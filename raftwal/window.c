@@ -97,8 +97,8 @@ file_open(struct scan *s, size_t segment)
 }
 
 /*
- * Read the blocks one by one.  Fill unreadable blocks with bytes that no
- * checksum accepts.
+ * Read the blocks one by one.  Fill unreadable blocks with bytes that fail
+ * every checksum.
  */
 static int
 window_fill_by_block(struct scan *s, size_t len)
