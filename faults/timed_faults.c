@@ -1,4 +1,6 @@
-/* timed_faults.c - run faults and scenarios, and end each fault on schedule. */
+/*
+ * timed_faults.c - run faults and scenarios, and end each fault on schedule.
+ */
 #include "faults/timed_faults.h"
 
 #include <errno.h>

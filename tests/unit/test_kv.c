@@ -1095,7 +1095,7 @@ START_TEST(test_get_of_a_future_revision_is_refused)
 	put("k", "v");
 	mp_put_kv_u64(key_params("k", 1), "rev", 2);
 	ck_assert_int_eq(kvhelp_query(&h, "get"), WIRE_USAGE);
-	ck_assert_ptr_nonnull(strstr(h.err.message, "the last is 1"));
+	ck_assert_ptr_nonnull(strstr(h.err.message, "the latest is 1"));
 }
 END_TEST
 

@@ -94,7 +94,7 @@ static const struct {
     {"endpoints = a:1,,b:2\n", "line 1: an address is empty"},
     {"endpoints =\n", "line 1: 'endpoints' has no value"},
     {"endpoints = # none\n", "line 1: 'endpoints' has no value"},
-    {"group = 0\n", "line 1: '0' is neither"},
+    {"group = 0\n", "line 1: '0' is not a valid group"},
     {"output = yaml\n", "line 1: 'output' must be text, json, raw or fields"},
     {"timeout = 5\n", "line 1: 'timeout' must be a time"},
     {"group = a\ngroup = b\n", "line 2: 'group' is set twice"},
