@@ -342,7 +342,7 @@ torture: all
 bench: all $(call exes_of,tests/bench)
 	@RAFTKIT_BUILD=$(B) tests/bench/run
 
-lint: $(foreach d,raftd/host raftd/core raftd/fsm,$(call lib_of,$(d)))
+lint: all
 	@RAFTKIT_BUILD=$(B) tests/lint
 
 format:

@@ -98,10 +98,7 @@ void peers_set_backlog_max(struct peers *, size_t backlog_bytes_max);
  */
 void peers_add_connection(struct peers *, int fd, uint8_t *, size_t len);
 
-/*
- * These functions implement peers_changed, peer_send and peer_backlog of struct
- * host_env.
- */
+/* Implement peers_changed, peer_send and peer_backlog of struct host_env. */
 void peers_set_members(
     struct peers *, const struct host_member *, unsigned count);
 void peers_send(

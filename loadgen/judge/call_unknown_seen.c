@@ -442,10 +442,7 @@ find_unknown_key(const struct replay *r, const struct call_record *rec)
 		   : rec->key;
 }
 
-/*
- * Of the records at this revision, return the one with the fewest possible
- * writers.
- */
+/* Return the record of this revision that has the fewest possible writers. */
 static const struct call_record *
 find_rarest(struct replay *r, size_t first, size_t n)
 {

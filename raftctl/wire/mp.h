@@ -42,8 +42,8 @@ struct mp_span {
 };
 
 /*
- * This function is inline, so that the compiler computes the length of a
- * literal.
+ * Compare a span with a string.  The function is inline, so that the compiler
+ * computes the length of a literal.
  */
 static inline bool
 mp_span_eq(struct mp_span s, const char *str)

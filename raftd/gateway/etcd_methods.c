@@ -28,7 +28,7 @@
  */
 #define CALL_LEADERLESS_MS 500
 /*
- * This error message makes etcd's Go client retry a request on another server,
+ * Error message that makes etcd's Go client retry a request on another server,
  * even a write.  The client never retries a write after the error messages that
  * etcd itself sends.
  *

@@ -8,7 +8,8 @@
 copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format Makefile tests/lint \
-    tests/layers.txt raftctl/wire/errtext.h raftctl/wire/mp.h raftwal/crc32c.h)
+    tests/cli/help tests/layers.txt raftctl/wire/errtext.h raftctl/wire/mp.h \
+    raftwal/crc32c.h)
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
 # planted NAME PATTERN FILE TEXT: append TEXT to FILE and expect lint to report
@@ -43,6 +44,21 @@ planted "a comment on a function that begins with a pronoun" \
 planted "a comment on a macro that begins with a pronoun" \
     "planted.c:5: comment begins with 'What'" $file \
     "$head\n/* What one costs. */\n#define COST 1\n"
+planted "a comment in a test that begins with a pronoun" \
+    "planted.c:5: comment begins with 'It'" tests/unit/planted.c \
+    "$head\n/* It is set. */\nint f(char *p);\n"
+# long_help NAME PATTERN TEXT: expect lint to refuse a program with this help.
+long_help() {
+	mkdir -p "$T/build/bin"
+	printf '#!/bin/sh\necho "%b"\n' "$3" >"$T/build/bin/planted"
+	chmod +x "$T/build/bin/planted"
+	RAFTKIT_BUILD=$T/build "$copy/tests/lint" >"$T/lint" 2>&1
+	like "lint finds $1" "$? $(grep -c -- "$2" "$T/lint")" "1 [1-9]"
+}
+long_help "option help of more than 80 columns" 'more than 80 columns' \
+    "  --size N  $(printf '%069d' 0)"
+long_help "option help of two lines" 'second line' \
+    '  --size N  size of\n            a block'
 planted "a banned function" banned $file \
     "${head}\nint\nf(char *p)\n{\n\treturn atoi(p);\n}\n"
 planted "an include that layers.txt forbids" \

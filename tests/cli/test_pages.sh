@@ -4,29 +4,12 @@
 # seconds: 600 on a busy machine
 . "$(dirname "$0")/lib.sh"
 
-# Print the help of the program and of its commands.
-help_of() { # PROGRAM
-	"$1" --help
-	for command in $(commands "$1"); do
-		"$1" "$command" --help </dev/null
-	done 2>/dev/null
-}
+print_help=$top/tests/cli/help
 
 # Print the options that --help shows, for the program and its commands.
 helped() { # PROGRAM
-	help_of "$1" | sed 's/[^A-Za-z0-9-]/ /g' | tr ' ' '\n' |
+	"$print_help" "$1" | sed 's/[^A-Za-z0-9-]/ /g' | tr ' ' '\n' |
 	    grep -xE -e '--[a-z][a-z0-9-]*|-[A-Za-z0-9]' | sort -u
-}
-
-# Print the commands: the first words in the table of --help.
-commands() { # PROGRAM
-	case $1 in
-	raftd | raftlab) ;;
-	*)
-		"$1" --help | sed -n 's/^  \([a-z][a-z]*\)\( .*\)\{0,1\}$/\1/p' |
-		    sort -u
-		;;
-	esac
 }
 
 # Print the options on a page: Fl j, Fl \-json, Fl -json.
@@ -46,9 +29,7 @@ for page in "$top"/man/*.[18]; do
 	    "$(comm -23 "$T/helped" "$T/paged" | tr '\n' ' ')" ""
 	is "$program: each option on its page is in --help" \
 	    "$(comm -13 "$T/helped" "$T/paged" | tr '\n' ' ')" ""
-	is "$program: each line of --help fits into 80 columns" \
-	    "$(help_of "$program" | expand | grep -E '^.{81}')" ""
-	for command in $(commands "$program"); do
+	for command in $("$print_help" -c "$program"); do
 		ok "the page of $program describes the command $command" \
 		    grep -qE \
 		    "(Cm|Ic|Sq|Nm) .*$command" "$page"
