@@ -111,8 +111,8 @@ parse_wait(struct kv_request *p, const char *text)
 }
 
 /*
- * Parse a parameter of the query.  Refuse unknown parameters: a client may
- * intend one as a condition, and a condition must not be ignored.
+ * Parse one query parameter.  Refuse an unknown parameter, because the client
+ * may have meant it as a condition, which must not be ignored.
  */
 static bool
 parse_parameter(
@@ -428,8 +428,8 @@ get_key(struct exchange *x)
 static void query_key_page(struct exchange *);
 
 /*
- * Write each record as a line.  After this page was sent, resume_output()
- * requests the next page.
+ * Write each record of a page as one line of JSON.  Once the page has been
+ * sent, resume_output() requests the next page.
  */
 static void
 on_key_page(struct exchange *x, const struct client_reply *r)
@@ -493,8 +493,8 @@ query_key_page(struct exchange *x)
 }
 
 /*
- * Send the keys if one of them has changed since the revision in the request.
- * If not, respond with status 304.
+ * Send all keys with the prefix if any of them has changed since the client's
+ * revision.  Otherwise respond with status 304.
  */
 static void
 on_prefix_change(struct exchange *x, const struct client_reply *r)
@@ -738,8 +738,8 @@ put_ttl_or_lease(struct mp_buf *b, const struct kv_request *p)
 }
 
 /*
- * Handle "If-Match: *": write the key only if it exists.  The method put has no
- * option for this condition, so use a transaction.
+ * Handle "If-Match: *": write the key only if it exists.  Use a transaction,
+ * because raftd's "put" method has no option for this condition.
  */
 static void
 replace_key(struct exchange *x)

@@ -100,8 +100,8 @@ etcd_proclaim(struct exchange *x, struct pb m)
 }
 
 /*
- * Resign.  The call also succeeds if another client has become the leader
- * meanwhile.
+ * Give up the leadership.  The call succeeds even if another client is already
+ * the leader.
  */
 void
 etcd_resign(struct exchange *x, struct pb m)
@@ -225,8 +225,8 @@ set_leader(struct observer *o, struct pb kv)
 }
 
 /*
- * Handle an event of the watch.  Return true if the leader has changed, so that
- * the caller must start another watch.
+ * Handle a watch event.  Return true if the leader has changed; the caller must
+ * then start a new watch.
  */
 static bool
 handle_leader_event(struct observer *o, uint64_t rev, struct pb event)

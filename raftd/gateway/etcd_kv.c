@@ -113,9 +113,10 @@ sort_of(uint64_t target)
 }
 
 /*
- * Read the fields of a request, and replace negative numbers.  A negative limit
- * means no limit, and a negative revision means the current revision.  A
- * negative minimum matches all keys, and a negative maximum matches none.
+ * Read the fields of a range request, and normalize negative numbers.  A
+ * negative limit means no limit, and a negative revision means the current
+ * revision.  In the revision filters, a negative minimum matches all keys, and
+ * a negative maximum matches none.
  */
 static void
 range_fields(struct pb m, struct pb_field f[RANGE_FIELDS])
@@ -233,9 +234,9 @@ end_range(struct exchange *x, uint64_t total, bool more)
 }
 
 /*
- * Read a range again from its first page if its revision was compacted before
- * the last page was read.  Return false if the client asked for that specific
- * revision, or after too many attempts.
+ * Restart a range read if a compaction removed its revision between two pages.
+ * Return false if the client asked for that specific revision, or if there were
+ * too many attempts.
  */
 static bool
 restart_range(struct exchange *x, const struct client_reply *reply)
@@ -442,8 +443,9 @@ etcd_get_all(struct exchange *x, void (*done)(struct exchange *, uint64_t rev))
 /* ---- convert a transaction for raftd ------------------------------------- */
 
 /*
- * The functions pack_*() convert a part of a request.  They return NULL, or the
- * reason why the part is invalid.
+ * Convert a put request to raftd's format.  Return NULL on success, or an error
+ * message if the request is invalid.  The other pack_*() functions return the
+ * same values.
  */
 static const char *
 pack_put(struct mp_buf *b, const struct pb_field f[PUT_FIELDS])
@@ -852,9 +854,9 @@ etcd_begin_txn(struct mp_buf *b, uint32_t operations)
 }
 
 /*
- * Return true if raftd's method put can execute the request.  A put costs half
- * as much as a transaction.  However, a put cannot return the previous value,
- * because raftd may no longer know this value when a put is retried.
+ * Return true if raftd's "put" method can execute the request.  This method
+ * costs half as much as a transaction, but cannot return the previous value: on
+ * a retry, raftd may no longer know that value.
  */
 static bool
 is_simple_put(const struct pb_field f[PUT_FIELDS])
@@ -930,11 +932,10 @@ etcd_txn(struct exchange *x, struct pb m)
 /* ---- Compact ------------------------------------------------------------- */
 
 /*
- * Return true if a compaction at revision 0 failed because the store was never
- * compacted.  In such a store, raftd reports 0 as the oldest revision, and
- * refuses revision 0 as already compacted.  etcd accepts revision 0.  Some
- * programs compact up to the revision that they saw in their previous run, and
- * use 0 in their first run.
+ * Return true if a compaction at revision 0 failed on a store that was never
+ * compacted.  raftd refuses this request as "already compacted", but etcd
+ * accepts it.  Some programs send the request in their first run, because they
+ * always compact up to the revision that their previous run saw.
  */
 static bool
 is_first_compaction(const struct exchange *x, const struct client_reply *r)

@@ -62,8 +62,9 @@ auth_login(struct exchange *x, struct pb m)
 }
 
 /*
- * Send a response with only a header.  Depending on the method, this means that
- * there is no authentication, no user or no role.
+ * Send a response that contains only a header.  Depending on the method, the
+ * client concludes that authentication is disabled, or that there are no users
+ * or no roles.
  */
 static void
 auth_status(struct exchange *x, struct pb m)
@@ -485,9 +486,11 @@ is_future(const struct wire_error *e, const char **message)
 }
 
 /*
- * NOTE: clients compare these texts with the texts of etcd, so the texts must
- * match exactly.  Some errors of raftd can be recognized only by the text of
- * their message.
+ * Convert a raftd error to a gRPC code and a message.  Some raftd errors can be
+ * recognized only by their text.
+ *
+ * NOTE: clients compare *message with etcd's messages, so the wording must
+ * match exactly.
  */
 enum grpc_code
 rpc_convert_error(const struct wire_error *e, const char **message)
@@ -809,7 +812,10 @@ refuse_without_post(struct exchange *x)
 	exchange_refuse(x, WIRE_METHOD, "methods of etcd require POST");
 }
 
-/* Find a path such as /v3/kv/range.  Older clients use /v3beta or /v3alpha. */
+/*
+ * Return the handler for a path such as /v3/kv/range.  Older clients use
+ * /v3beta or /v3alpha instead of /v3.
+ */
 const struct handler *
 rpc_find_json(struct exchange *x)
 {

@@ -76,8 +76,8 @@ static const struct number request_numbers[] = {
 };
 
 /*
- * Write the numbers that raftd reports.  Older versions of raftd report fewer
- * numbers.
+ * Write a metric for each entry of number[] that raftd has reported in `m`.
+ * Older versions of raftd do not report all entries.
  */
 static void
 put_numbers(struct mp_buf *b, const struct mp_map *m,

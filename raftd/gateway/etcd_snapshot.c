@@ -89,8 +89,8 @@ lease_item(const void *ctx, size_t i, struct bolt_item *it)
 }
 
 /*
- * Report a finished compaction at the last revision, because the file has no
- * history.
+ * Return item i of the "meta" bucket.  The file has no history, so the items
+ * say that it was compacted at its latest revision.
  */
 static void
 meta_item(const void *ctx, size_t i, struct bolt_item *it)
@@ -130,9 +130,9 @@ compare_lease(const void *id, const void *lease)
 }
 
 /*
- * Return true if the key belongs in the file.  The file omits raftkit's
- * internal keys, which are useless in etcd, and keys whose lease has expired
- * since they were read.
+ * Return true if the key belongs in the snapshot file.  Omit raftkit's internal
+ * keys, which are useless in etcd.  Also omit a key if its lease expired after
+ * the key was read.
  */
 static bool
 is_exported(const struct snapshot *s, struct pb record)

@@ -238,7 +238,10 @@ find_watch(struct feed *f, uint64_t remote)
 	return NULL;
 }
 
-/* Forget raftd's watch, because it has ended or will be canceled. */
+/*
+ * Detach `w` from the corresponding watch in raftd, which has ended or will be
+ * canceled.
+ */
 static void
 detach_remote(struct watch *w)
 {
@@ -267,8 +270,8 @@ cancel_remote(struct feed *f, uint64_t remote)
 }
 
 /*
- * Call wake_cb() later, because a callback for notifications must not call
- * raftd.
+ * Schedule wake_cb() to run in `ms` milliseconds.  Notification callbacks use
+ * this timer because they must not call raftd directly.
  */
 static void
 schedule_wake(struct feed *f, unsigned ms)
@@ -307,8 +310,8 @@ watch_free(struct watch *w)
 }
 
 /*
- * Remove a watch from its stream.  If has_ended is true, raftd's watch has
- * already ended.  Otherwise raftd's watch is canceled soon.
+ * Remove a watch from its stream.  has_ended is true if the corresponding watch
+ * in raftd has already ended.  Otherwise that watch will be canceled soon.
  */
 static void
 watch_end(struct watch *w, bool has_ended)
@@ -332,9 +335,9 @@ watch_end(struct watch *w, bool has_ended)
 /* ---- start watches of raftd ---------------------------------------------- */
 
 /*
- * Return true if the call must fail when there is no leader.  A client requests
- * this with a header.  Return false for unary calls, because etcd checks the
- * header only at their beginning.
+ * Return true if the call must fail when there is no leader.  The client
+ * enables this behavior with a request header.  Return false for a unary call,
+ * because etcd checks the header only when such a call starts.
  */
 static bool
 needs_leader(const struct watch *w)
@@ -896,7 +899,10 @@ stream_free(struct stream *s)
 		free(s);
 }
 
-/* Retry later, because a watch lacks events or was interrupted. */
+/*
+ * Schedule a retry of the progress request, because a watch is lagging or was
+ * interrupted.
+ */
 static void
 retry_progress(struct stream *s)
 {
@@ -964,9 +970,8 @@ is_active(const struct watch *w)
 }
 
 /*
- * Request the progress of all watches.  If an earlier request is outstanding,
- * retry later, because the response to the earlier request does not cover the
- * new one.
+ * Ask raftd for the progress of all watches.  If an earlier query is still
+ * pending, retry later, because the reply to that query may be outdated.
  */
 static void
 try_progress(struct stream *s)

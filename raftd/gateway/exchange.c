@@ -60,7 +60,7 @@ exchange_new(struct gateway *g, struct conn *c, exchange_ready_cb *ready)
 	return x;
 }
 
-/* Return memory for a text of this length and its NUL. */
+/* Allocate memory for a string of `len` bytes plus the terminating NUL. */
 static char *
 text_new(struct exchange *x, size_t len)
 {

@@ -35,8 +35,8 @@ health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
 }
 
 /*
- * Return true if raftd serves requests.  This is also true after WIRE_DENIED:
- * raftd works, but the client lacks the right to read the key.
+ * Return true if the reply shows that raftd is serving requests.  WIRE_DENIED
+ * counts as healthy: raftd works, but the client may not read the key.
  */
 bool
 health_is_served(const struct client_reply *r)

@@ -307,7 +307,10 @@ read_head(struct conn *c)
 	return 1;
 }
 
-/* Return a line without its end, or NULL if it is incomplete. */
+/*
+ * Return the first line of `in`, or NULL if that line is incomplete.  *len
+ * excludes the line terminator, and *used includes it.
+ */
 static const char *
 find_line(const struct mp_buf *in, size_t *len, size_t *used)
 {
@@ -323,7 +326,10 @@ find_line(const struct mp_buf *in, size_t *len, size_t *used)
 	return (const char *)in->data;
 }
 
-/* Process the line before a chunk.  Return the same values as read_head(). */
+/*
+ * Parse the line that gives the size of a chunk.  Return 1 on success, 0 if
+ * more input is needed, or -1 if the line is invalid.
+ */
 static int
 read_chunk_line(struct http1 *h)
 {
@@ -570,9 +576,10 @@ http1_has_partial_head(const struct conn *c)
 }
 
 /*
- * Return true if the client may still be reading its response after closing its
- * sending side.  Some clients close that side after their last request.  For an
- * endless response, assume that the client has disconnected.
+ * Return true if the client may still be reading the response after it has
+ * half-closed the connection.  Some clients half-close after their last
+ * request.  If the response is an endless stream, assume that the client has
+ * disconnected.
  */
 static bool
 http1_may_still_read(const struct conn *c)

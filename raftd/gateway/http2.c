@@ -267,8 +267,8 @@ make_header(const char *name, const char *value, uint8_t flags)
 }
 
 /*
- * Return a header whose value is the number n.  If n equals `usual`, use a
- * string literal.  Otherwise format n into `text`.
+ * Return a header whose value is the number n.  If n equals `usual`, use the
+ * string `usual_text`.  Otherwise format n into `text`.
  */
 static nghttp2_nv
 make_number_header(
@@ -378,8 +378,8 @@ http2_ready(struct conn *c, struct exchange *x)
 }
 
 /*
- * Reset a stream after its response, if the client is still sending the
- * request.
+ * Reset a stream if the response is complete but the client is still sending
+ * the request.
  */
 static int
 on_frame_sent(nghttp2_session *session, const nghttp2_frame *f, void *arg)
@@ -396,7 +396,7 @@ on_frame_sent(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 	return 0;
 }
 
-/* Let handlers write more after all of their output was sent. */
+/* Resume the handlers whose output has been sent, so they can write more. */
 static void
 resume_handlers(struct http2 *h)
 {

@@ -108,11 +108,12 @@ put_first(struct mp_buf *b, const struct queued_client *t)
 }
 
 /*
- * Write the key of this client, and read the first key.
+ * Build a transaction that writes this client's key and reads the first key of
+ * the queue.
  *
- * If the client has a key with this lease already, the key keeps its place, but
- * gets a new revision.  An earlier call whose client has disconnected can then
- * no longer delete the key (delete_entry()).
+ * If the client already has a key with this lease, the key keeps its position
+ * in the queue, but gets a new revision.  The new revision prevents an earlier,
+ * disconnected call from deleting the key in delete_entry().
  */
 static void
 put_entry(struct mp_buf *b, const struct queued_client *t)
@@ -126,7 +127,8 @@ put_entry(struct mp_buf *b, const struct queued_client *t)
 /* ---- leave the queue ----------------------------------------------------- */
 
 /*
- * Delete the key, unless a later call of the same client has written it again.
+ * Delete the client's key from the queue, unless a later call has rewritten the
+ * key.
  */
 static void
 delete_entry(const struct queued_client *t)
@@ -201,8 +203,8 @@ start_turn(struct queued_client *t, uint64_t now)
 }
 
 /*
- * Check the queue again if the key before ours was deleted or its watch was
- * canceled.
+ * Handle an event for the key that precedes this client's key in the queue.
+ * Check the queue again if that key was deleted or if the watch was canceled.
  */
 static void
 on_previous_key_event(struct exchange *x, struct pb m)
@@ -219,8 +221,9 @@ on_previous_key_event(struct exchange *x, struct pb m)
 }
 
 /*
- * Return true if raftd has responded without an error.  Retry after a temporary
- * error, such as during an election, as long as the client waits.
+ * Return true if raftd's reply is a success.  After a temporary error (during
+ * an election, for example), schedule a retry.  After any other error, fail the
+ * call.
  */
 static bool
 check_reply(struct queued_client *t, const struct client_reply *r)
@@ -235,8 +238,9 @@ check_reply(struct queued_client *t, const struct client_reply *r)
 }
 
 /*
- * Begin the turn of this client, because no key is before its own.  First check
- * that the client's key still exists: the lease of the key may have expired.
+ * Give the lock or the leadership to this client, which is now first in the
+ * queue.  Fail the call if the client's key no longer exists, for example
+ * because its lease expired.
  */
 static void
 on_own_key(struct exchange *x, const struct client_reply *r)
@@ -302,8 +306,9 @@ on_previous_key(struct exchange *x, const struct client_reply *r)
 }
 
 /*
- * Find the key directly before ours.  Each client waits only for the deletion
- * of this key, so the end of a turn wakes only one client.
+ * Find the key that directly precedes this client's key in the queue.  Each
+ * client watches only its predecessor, so releasing a lock wakes only one
+ * client.
  */
 static void
 query_previous_key(struct queued_client *t)

@@ -7,8 +7,9 @@
 #include <string.h>
 
 /*
- * Return the index of a key, or count if it is unknown.  The search starts at
- * `next`, which is the right index if the map has the expected order.
+ * Return the index of `key` in keys[], or `count` if it is not found.  The
+ * search starts at index `next`, which is the correct index if the map's keys
+ * are in the expected order.
  */
 static size_t
 find_key(

@@ -104,9 +104,9 @@ put_utf8(char *out, uint32_t c)
 }
 
 /*
- * Decode the escape sequence after a backslash, and set *p to its end.  Return
- * the number of bytes written to out, or -EINVAL.  The result is never longer
- * than the sequence.
+ * Decode the escape sequence that follows a backslash, and advance *p past the
+ * sequence.  Return the number of bytes written to `out`, or -EINVAL.  The
+ * result is never longer than the sequence.
  */
 static int
 read_escape(const char **p, const char *end, char *out)
@@ -206,8 +206,8 @@ read_word(struct reader *r, char *out, size_t size)
 /* ---- JSON to message ----------------------------------------------------- */
 
 /*
- * Return true if `given` means the field `name`.  For example, rangeEnd means
- * range_end.
+ * Return true if `given` equals `name` or its camelCase form.  For example,
+ * rangeEnd matches range_end.
  */
 static bool
 is_name(const char *name, const char *given)
@@ -515,8 +515,10 @@ write_items(
 }
 
 /*
- * NOTE: the elements of a list must be adjacent, as in all messages that this
- * program writes.
+ * Append the message `m` to `b` as JSON.
+ *
+ * NOTE: the elements of a repeated field must be adjacent in `m`.  This is true
+ * for all messages that this program writes.
  */
 void
 pbjson_write(struct pb m, const struct pb_schema *schema, struct mp_buf *b)

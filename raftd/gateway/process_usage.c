@@ -20,10 +20,10 @@ open_proc_file(pid_t pid, const char *name)
 }
 
 /*
- * Return the boot time in seconds since 1970, or -1.  Read btime, which is
- * constant.  A boot time computed from two clocks would vary, and so would the
- * start time of the process.  Monitoring would treat each change of the start
- * time as a restart.
+ * Return the boot time in seconds since 1970, or -1.  Use btime from
+ * /proc/stat, which is constant.  A boot time computed from two clocks would
+ * vary, and so would the start time of the process.  Monitoring would treat
+ * each change of the start time as a restart.
  */
 static double
 boot_time(void)
