@@ -136,8 +136,8 @@ find_identity(struct conn *c)
 }
 
 /*
- * Continue to read for CONN_LINGER_NS, because the client may still be sending
- * a refused request.
+ * Stop sending, but keep reading for CONN_LINGER_NS.  The client may still be
+ * sending a request that was already refused.
  */
 static void
 start_lingering(struct conn *c)
@@ -314,8 +314,8 @@ flush_conn(struct conn *c)
 }
 
 /*
- * Update the total output of all connections after the output of this
- * connection has changed.
+ * Update process->output_bytes, the total for all connections, after c->out has
+ * grown or shrunk.
  */
 static void
 count_output(struct conn *c)
