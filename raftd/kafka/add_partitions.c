@@ -21,10 +21,9 @@ static void write_topic(struct request *, struct part *);
 /* ---- choice of groups ---------------------------------------------------- */
 
 /*
- * Find the last group in the list that has the leader `by`.  Return its
- * distance from the end of the list, which is 1 for the last group.  If no
- * group in the list has this leader, return a value greater than any possible
- * distance.
+ * Find the last group in group[] that is led by the node `by`.  Return that
+ * group's position, counted from the end and starting at 1.  If there is no
+ * such group, return a value greater than any position.
  */
 static unsigned
 leader_distance(
@@ -37,9 +36,9 @@ leader_distance(
 }
 
 /*
- * List all groups that accept new partitions.  If no group accepts them, list
- * all groups.  In the list, groups with the same leader are as far apart as
- * possible.
+ * List the stream groups that accept new partitions.  If that list would be
+ * empty, list all stream groups.  Order the list so that groups with the same
+ * leader are as far apart as possible.
  */
 static unsigned
 order_groups(const struct kafka *k, uint32_t group[CLUSTER_STREAMS_MAX])

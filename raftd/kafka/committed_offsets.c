@@ -44,9 +44,9 @@ on_commit(struct request *r, struct part *p, const struct client_reply *reply)
 }
 
 /*
- * Write a committed offset.  Clients treat a negative offset as missing and
- * begin at their configured default; kafkajs resets a group in this way.
- * Negative offsets are stored modulo 2^64.
+ * Write a committed offset.  A negative offset is stored modulo 2^64.  Clients
+ * treat a negative offset as missing, and start at their default position.
+ * kafkajs relies on this behavior to reset a consumer group.
  */
 static void
 put_committed_offset(struct mp_buf *b, const struct part *p)
@@ -60,8 +60,8 @@ put_committed_offset(struct mp_buf *b, const struct part *p)
 }
 
 /*
- * Count the commit as finished.  r->state points to the number of open commits
- * in the slot of the consumer group.
+ * Decrement the counter of pending commits, which r->state points to.  Each
+ * coordinator slot has its own counter.
  */
 void
 offset_commit_release(struct request *r)
@@ -73,9 +73,8 @@ offset_commit_release(struct request *r)
 }
 
 /*
- * Return how many offsets fit into one call, beginning with part `from`.
- * `room` is the number of bytes for these offsets.  Set *next to the first part
- * after them.
+ * Return how many offsets fit into `room` bytes, starting at r->part[from].
+ * Set *next to the index at which the next call to raftd must start.
  */
 static uint32_t
 count_offsets(
@@ -98,7 +97,7 @@ count_offsets(
 	return count;
 }
 
-/* Commit the offsets of all parts that have is_due set. */
+/* Commit the offset of each partition in r->part[] whose is_due is true. */
 static void
 commit_offsets(struct request *r)
 {
@@ -253,7 +252,7 @@ compare_parts(const void *a, const void *b)
 			  : (p->number > q->number) - (p->number < q->number);
 }
 
-/* Copy each offset to the part that requests it. */
+/* Copy each offset in `list` to the matching partition in r->part[]. */
 static int
 copy_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 {
@@ -319,8 +318,8 @@ put_fetched_offset(struct request *r, const struct part *p)
 }
 
 /*
- * Send the response immediately, because the parts point into the reply of
- * raftd, which is valid only during the callback.
+ * Send the response immediately.  r->part[] contains pointers into raftd's
+ * reply, which is valid only during the callback.
  */
 static void
 respond_offset_fetch(struct request *r, enum kafka_error error)
@@ -411,8 +410,8 @@ is_subscribed(const struct group *g, struct mp_span topic)
 }
 
 /*
- * Delete the requested offsets.  raftd can only remove all offsets of a group,
- * so set the requested offsets to NO_OFFSET instead.
+ * Delete the requested offsets by setting them to NO_OFFSET.  raftd can remove
+ * all offsets of a consumer group at once, but not individual offsets.
  */
 static void
 on_offsets_to_delete(

@@ -147,10 +147,10 @@ find_instance(const struct group *g, struct mp_span instance)
 }
 
 /*
- * Find the member that has sent a request, and check its instance and
+ * Find the member that sent a request, and check its instance ID and
  * generation.  An instance ID (group.instance.id) belongs to only one member at
- * a time.  If a client uses a member ID that previously had this instance ID,
- * return FENCED_INSTANCE.
+ * a time.  Return FENCED_INSTANCE if `instance` now belongs to a different
+ * member.
  */
 static enum kafka_error
 check_member(const struct group *g, struct mp_span id, struct mp_span instance,
@@ -237,7 +237,10 @@ member_metadata(const struct group *g, const struct member *m)
 	return s;
 }
 
-/* Choose the first protocol of this member that all other members support. */
+/*
+ * Choose a protocol that all members support.  Try the protocols in the order
+ * that the member `first` prefers.
+ */
 static bool
 choose_protocol(
     const struct group *g, const struct member *first, struct mp_span *out)
@@ -405,7 +408,10 @@ remove_member(
 
 /* ---- JoinGroup ----------------------------------------------------------- */
 
-/* Store the properties of a join.  Return true if the protocols changed. */
+/*
+ * Copy the settings of a JoinGroup request to the member.  Return true if the
+ * member's protocols changed.
+ */
 static bool
 update_member(struct groups *gs, struct member *m, const struct join *j)
 {
@@ -422,9 +428,9 @@ update_member(struct groups *gs, struct member *m, const struct join *j)
 }
 
 /*
- * Return the part of a consumer's metadata that contains its topics.  The rest
- * of the metadata lists the partitions that the consumer owned before, and this
- * list changes after a restart.
+ * Return the part of a consumer's metadata that lists the subscribed topics.
+ * Omit the rest, which lists previously owned partitions and therefore changes
+ * when the consumer restarts.
  */
 static struct mp_span
 subscribed_topics(struct mp_span metadata)
@@ -560,9 +566,9 @@ add_member(struct groups *gs, struct group *g, const struct join *j,
 }
 
 /*
- * Process a JoinGroup request.  Unknown member IDs are accepted, because they
- * belong to members of the previous coordinator, or to clients that have just
- * received this ID.
+ * Process a JoinGroup request.  Accept an unknown member ID: either the
+ * previous coordinator issued it, or this coordinator has just sent it with
+ * MEMBER_ID_REQUIRED.
  */
 void
 groups_join(

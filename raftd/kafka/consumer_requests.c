@@ -143,12 +143,12 @@ coordinator_recheck(struct request *r)
 }
 
 /*
- * Return true if a member gets this error only because the coordinator has
- * changed recently.  This server does not know the members of the previous
- * coordinator.  If such a member is refused, it assumes that it has lost its
- * partitions, and stops committing.  Other members would then read the same
- * records again, starting at the last commit.  Therefore accept the commits of
- * such a member, and respond to its heartbeat by asking it to rejoin.
+ * Return true if `error` may be caused by a recent change of coordinator.  This
+ * server does not know the members of the previous coordinator.  If it refused
+ * such a member, the member would give up its partitions and stop committing.
+ * Other members would then read the same records again, starting at the last
+ * commit.  The callers therefore accept the member's commits, and answer its
+ * heartbeat by asking it to rejoin.
  */
 static bool
 is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
@@ -285,10 +285,7 @@ new_member_id(const struct request *r)
 	return id;
 }
 
-/*
- * Skip a list of names that are each followed by bytes.  Return the raw bytes
- * of the list.
- */
+/* Skip a list of (name, byte string) pairs, and return the raw list. */
 static struct mp_span
 read_pairs(struct request *r, int32_t *count, size_t name_len_min)
 {
@@ -404,8 +401,8 @@ heartbeat_start(struct request *r)
 }
 
 /*
- * Process LeaveGroup.  Before version 3, the request contains one member, and
- * in later versions a list of members.
+ * Process LeaveGroup.  Before version 3, the request names one member.  From
+ * version 3 onward, it contains a list of members.
  */
 void
 leave_group_start(struct request *r)
@@ -450,9 +447,9 @@ leave_group_start(struct request *r)
 /* ---- ConsumerGroupHeartbeat ---------------------------------------------- */
 
 /*
- * Refuse consumers with group.protocol=consumer.  The request must be in the
- * list of versions, because some clients would otherwise search endlessly for a
- * server that supports this request.
+ * Refuse consumers with group.protocol=consumer.  ApiVersions must still
+ * advertise ConsumerGroupHeartbeat.  Otherwise some clients would search
+ * endlessly for a server that supports it.
  */
 void
 consumer_group_heartbeat_start(struct request *r)
@@ -487,9 +484,9 @@ state_name(const struct group *g)
 }
 
 /*
- * Read a page from a reply of stream.positions: a list of groups with committed
- * offsets.  The list also includes groups without members, which
- * consumer_group.c does not know.
+ * Read one page of a stream.positions reply, which lists the consumer groups
+ * that have committed offsets.  The list includes groups without members, which
+ * consumer_group.c does not track.
  */
 static int
 read_reader_page(const struct client_reply *reply, struct mp_cur *list,
@@ -579,9 +576,8 @@ put_listed_group(struct request *r, struct mp_span id, struct mp_span type,
 }
 
 /*
- * List groups that have committed offsets, but no members.  A stream group may
- * also contain readers that are not consumer groups of this coordinator.  Skip
- * these readers.
+ * List the consumer groups that have committed offsets, but no members.  Skip a
+ * consumer group if it is assigned to a different stream group.
  */
 static void
 on_listed_readers(
@@ -687,7 +683,10 @@ read_group_name(struct request *r, struct part *p)
 		p->group = coordinator_streams(r->kafka, p->topic)->group;
 }
 
-/* Set is_due if a group without members has committed offsets. */
+/*
+ * Set p->is_due if the consumer group, which has no members, has committed
+ * offsets.
+ */
 static void
 on_described_reader(
     struct request *r, struct part *p, const struct client_reply *reply)

@@ -76,7 +76,10 @@ reopen_slots(struct coordinator_slots *cs)
 	cs->from = 0;
 }
 
-/* Count the slots of each group, in the order of cluster.streams. */
+/*
+ * Count the coordinator slots of each stream group.  count[i] is the result for
+ * cluster.streams[i].
+ */
 static void
 count_slots(const struct kafka *k, unsigned count[CLUSTER_STREAMS_MAX])
 {
@@ -98,8 +101,9 @@ find_emptiest(const struct kafka *k, const unsigned count[CLUSTER_STREAMS_MAX])
 }
 
 /*
- * Return a stream group that this server leads, and that has at least two slots
- * more than another group.  Return 0 if there is no such group.
+ * Return a stream group that this server leads and that has too many
+ * coordinator slots: at least two more than the emptiest group.  Return 0 if
+ * there is no such group.
  */
 static uint32_t
 find_overloaded(const struct kafka *k)
@@ -118,8 +122,8 @@ find_overloaded(const struct kafka *k)
 }
 
 /*
- * Process the result of the write.  The slots stay closed until this server has
- * applied the change.
+ * Process the reply to write_slots().  The closed slots accept no consumers
+ * until this server has applied the new assignment.
  */
 static void
 on_slots_written(
@@ -241,8 +245,8 @@ slots_put_reader_query(
 }
 
 /*
- * Request the readers of the stream group from its leader, so that the reply
- * includes all commits.
+ * Ask the stream group which consumer groups have committed offsets.  Read from
+ * the leader, so that the reply includes the latest commits.
  */
 static void
 query_slot_readers(struct kafka *k)
@@ -267,9 +271,10 @@ has_no_open_commits(const struct coordinator_slots *cs)
 }
 
 /*
- * If a stream group that this server leads has too many slots, close its empty
- * slots.  Once all open commits have finished, a later call checks whether
- * these slots are still empty.
+ * Rebalance the slots, the hash buckets that assign consumer groups to stream
+ * groups.  If this server leads a stream group with too many slots, close that
+ * group's empty slots to new consumers.  After the pending commits finish, a
+ * later call moves slots that are still empty.
  */
 void
 slots_rebalance(struct kafka *k)

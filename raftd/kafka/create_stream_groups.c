@@ -27,7 +27,7 @@ struct registry_state {
 	bool is_taken[NAMES];
 };
 
-/* Write the n-th candidate name for a group, counting from 0. */
+/* Store the n-th possible name for a new group in `name`; n starts at 0. */
 static void
 group_name(unsigned n, char name[REGISTRY_NAME_MAX + 1])
 {
@@ -87,8 +87,8 @@ read_registry(struct mp_span registry, struct registry_state *state)
 }
 
 /*
- * List the voting servers: first the running ones, then the others.  Return
- * their number, and set *has_majority if a majority of them is up.
+ * List the voters, with the running ones first, and return the number of
+ * voters.  Set *has_majority to true if a majority is running.
  */
 static unsigned
 list_servers(

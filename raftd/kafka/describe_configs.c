@@ -14,9 +14,9 @@ enum { OF_TOPIC = 2, OF_SERVER = 4 };
 enum { SOURCE_TOPIC = 1, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
 
 /*
- * Read one resource into a part.  `number` is the type of the resource.  `data`
- * contains the names of the requested settings, as received.  `count` is the
- * number of these names; 0 means all settings.
+ * Read one resource.  Store its type in p->number, and the raw list of
+ * requested setting names in p->data.  p->count is the number of names; 0 means
+ * all settings.
  */
 static void
 read_resource(struct request *r, struct part *p)
@@ -35,8 +35,8 @@ read_resource(struct request *r, struct part *p)
 }
 
 /*
- * Called after partitions_look_up(): copy the retention of each topic to `time`
- * and `end` of its part.  -1 means no limit.
+ * Called after partitions_look_up(): store each topic's retention time in
+ * p->time and its retention size in p->end.  A value of -1 means no limit.
  */
 static void
 load_settings(struct request *r)
@@ -95,10 +95,7 @@ is_setting_wanted(const struct part *p, const char *name)
 	return p->count == 0;
 }
 
-/*
- * Write one setting if it was requested.  Return the number of written
- * settings.
- */
+/* Write a setting and return 1, or return 0 if it was not requested. */
 static int32_t
 put_setting(struct request *r, const struct part *p, const char *name,
     const char *value, int8_t source)

@@ -53,9 +53,9 @@ struct fetch {
 #define TIMES_VERSION 2
 
 /*
- * Append the messages of a batch.  If the batch has an error, but there are
- * messages from earlier batches, ignore the error.  The next request begins at
- * the faulty batch, and gets the error.
+ * Append a batch to p->records in the old message format.  If the conversion
+ * fails and p->records already contains messages, ignore the error.  The
+ * client's next request starts at the faulty batch and gets the error.
  */
 static void
 append_messages(struct part *p, struct mp_span batch, uint64_t offset,
@@ -74,7 +74,9 @@ append_messages(struct part *p, struct mp_span batch, uint64_t offset,
 	}
 }
 
-/* Append values that raftctl has written. */
+/*
+ * Append plain values, as written by raftctl, to p->records in Kafka's format.
+ */
 static int
 append_values(struct part *p, struct mp_cur values, uint64_t offset,
     uint64_t time, struct messages_wanted *old)
@@ -93,7 +95,10 @@ append_values(struct part *p, struct mp_cur values, uint64_t offset,
 	return ret;
 }
 
-/* Append an entry.  `old` is NULL if the client supports batches. */
+/*
+ * Append the next entry of `list` to p->records.  `old` is NULL unless the
+ * client needs the old message format.
+ */
 static int
 append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
 {
@@ -422,8 +427,8 @@ wait_for_more(struct request *r, uint64_t now)
 }
 
 /*
- * Start to read some of the partitions that have is_due set.  Return true if
- * the request has open calls, so that the caller must wait.
+ * Start reading partitions whose is_due is true, up to the limits on parallel
+ * calls and bytes.  Return true if the caller must wait for replies from raftd.
  */
 static bool
 read_due(struct request *r)

@@ -26,7 +26,9 @@ is_same_topic(const struct part *p, const struct part *q)
 	return kt_equal(p->topic, q->topic);
 }
 
-/* Copy an error to all parts of the same topic.  These parts are adjacent. */
+/*
+ * Copy p->error to the following entries of r->part[] that have the same topic.
+ */
 static void
 share_error(struct request *r, const struct part *p)
 {
@@ -162,8 +164,8 @@ is_group_wanted(const struct request *r, const struct part *p,
 }
 
 /*
- * Find the next group in which partitions may be missing, and create them.  The
- * callback on_existing_partitions() then continues with the following group.
+ * Create the topic's missing partitions, one stream group at a time.  The
+ * callback on_existing_partitions() continues with the next group.
  */
 static void
 create_missing(struct request *r, struct part *p)
@@ -207,8 +209,8 @@ on_removal_written(
 }
 
 /*
- * The topic was deleted while its partitions were created.  Therefore write the
- * notes for their removal again.
+ * Repeat the request to remove the topic's partitions (remove_topics.h).  The
+ * topic was deleted while these partitions were being created.
  */
 static void
 write_removal(struct request *r, struct part *p, const struct topic *t)
@@ -237,10 +239,10 @@ on_topic_removed(
 }
 
 /*
- * Process the result of the transaction that writes the record of the topic.
- * The transaction fails if another server was faster, or if any topic was
- * deleted meanwhile.  If this topic was deleted, wait until its partitions are
- * removed.
+ * Process the result of the transaction that writes the topic's record.  The
+ * transaction fails if another server wrote the record first, or if any topic
+ * was deleted in the meantime.  If the deleted topic is p->topic, wait until
+ * its partitions are removed.
  */
 static void
 on_topic_adopted(
@@ -300,10 +302,7 @@ search_topic(struct request *r, struct part *p)
 
 /* ---- records ------------------------------------------------------------- */
 
-/*
- * Return false if the request names a partition that does not exist according
- * to the record.
- */
+/* Return true if the topic `t` has all the partitions that were requested. */
 static bool
 has_all_parts(
     const struct request *r, const struct part *p, const struct topic *t)

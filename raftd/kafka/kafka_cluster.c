@@ -181,8 +181,8 @@ is_started(const struct streams *s)
 }
 
 /*
- * Return true if all groups have had a leader.  If there are several groups,
- * the slots of the consumer groups must also be assigned.  This assignment is
+ * Return true if every stream group has had a leader.  If there are several
+ * stream groups, the coordinator slots must also have been assigned, which is
  * the last step of startup.
  */
 static bool
@@ -376,9 +376,7 @@ leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
 	return -1;
 }
 
-/*
- * Return the node of a member, or -1 if the list of members is not known yet.
- */
+/* Return a member's Kafka node ID, or -1 if the member is not known yet. */
 static int32_t
 node_of_member(const struct streams *s, uint64_t member)
 {
@@ -398,8 +396,8 @@ set_leader(struct streams *s, int32_t node)
 }
 
 /*
- * Read the leader and the replicas of a group from the note of the group.  This
- * is for groups that have no replica on this server.
+ * Parse s->note, which names the group's leader and replicas.  This server
+ * needs the note only if it has no replica of the group.
  */
 static void
 read_note(struct kafka *k, struct streams *s)
@@ -423,7 +421,7 @@ read_note(struct kafka *k, struct streams *s)
 	}
 }
 
-/* Process the reply to the method `status`. */
+/* Update the group's leader from raftd's reply to a "status" call. */
 static void
 read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 {
@@ -479,8 +477,8 @@ on_note_written(
 }
 
 /*
- * Write the group's note (kafka_cluster.h) for servers that have no replica of
- * the group.
+ * Publish the group's leader and replicas in a key, the group's "note"
+ * (kafka_cluster.h).  Servers without a replica of the group read this key.
  */
 static void
 write_note(struct kafka *k, struct streams *s)
@@ -628,8 +626,9 @@ query_replicas(struct kafka *k, struct streams *s)
 }
 
 /*
- * Request the records with this prefix, after the key `after`.  A stale read
- * from this server is recent enough, and works even if there is no leader.
+ * Request the records whose keys start with `prefix` and sort after `after`.  A
+ * stale read from this server is recent enough, and works even if there is no
+ * leader.
  */
 static void
 query_list(struct kafka *k, struct own_call *call, const char *prefix,
@@ -642,8 +641,8 @@ query_list(struct kafka *k, struct own_call *call, const char *prefix,
 }
 
 /*
- * Return true if the leader's note lists this server as a replica, or if there
- * is no note.
+ * Return true if the group's leader has listed this server as a replica in
+ * s->note, or has not published a list yet.
  */
 static bool
 is_replica_expected(const struct cluster *c, const struct streams *s)

@@ -73,8 +73,8 @@ request_free(struct request *r)
 }
 
 /*
- * Detach a request from its connection.  Free it now, or after its last open
- * call.
+ * Detach a request from its connection.  The request is freed as soon as it has
+ * no pending calls to raftd.
  */
 static void
 detach_request(struct request *r)
@@ -262,9 +262,9 @@ read_header(struct request *r)
 }
 
 /*
- * Return true if the connection may be read.  Even at the memory limit, one
- * request is allowed to arrive in full.  Otherwise incomplete requests could
- * use all memory, and none could finish.
+ * Return true if more input may be read from the connection.  Even at the
+ * memory limit, one request is allowed to arrive in full.  Otherwise incomplete
+ * requests could use up all memory, and no request could finish.
  */
 static bool
 may_read(const struct request_queue *q)
@@ -307,8 +307,9 @@ accept_request(struct request_queue *q)
 }
 
 /*
- * Return the number of bytes to read next for the request.  Return 0 if the
- * request length is invalid.
+ * Return the number of bytes that are still missing from the request.  While
+ * the length field is incomplete, count only that field.  Return 0 if the
+ * length is invalid.
  */
 static size_t
 count_missing(struct request *r)
@@ -612,9 +613,9 @@ request_call_len_max(const struct kafka *k)
 }
 
 /*
- * Call raftd with the identity of the client `who`, or of this process if `who`
- * is NULL.  Refuse oversized calls here: raftd would close its connection to
- * this process, and other clients share that connection.
+ * Call raftd on behalf of the client `who`.  If `who` is NULL, use the identity
+ * of this process.  Refuse oversized calls here, because raftd would close the
+ * connection, which other clients share.
  */
 static void
 call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,

@@ -79,9 +79,9 @@ topics_convert_limit(int64_t n)
 /* ---- access rights ------------------------------------------------------- */
 
 /*
- * Process the reply to the probe that topics_check_write() sent.  WIRE_USAGE
- * means that the client has the right to write, because raftd checks the right
- * before the parameters.
+ * Process the reply to topics_check_write().  WIRE_USAGE means that the client
+ * has write permission, because raftd checks permissions before it validates
+ * parameters.
  */
 static void
 on_write_check(
@@ -100,9 +100,9 @@ on_read_check(
 }
 
 /*
- * Check the right to write: ask raftd to create the topic with no partitions.
- * raftd always refuses this request, and the error shows whether the client has
- * the right.
+ * Check whether the client has write permission, by asking raftd to create the
+ * topic with zero partitions.  raftd always refuses this request, but the error
+ * code shows whether the client has permission.
  */
 void
 topics_check_write(struct request *r, struct part *p, uint32_t group)
@@ -356,8 +356,8 @@ topics_get(struct request *r, struct part *p)
 }
 
 /*
- * Delete the record of the topic, and write a note for each of its groups
- * (remove_topics.h).
+ * Delete the topic's record.  For each of the topic's stream groups, write a
+ * key that tells the leader to remove the partitions (remove_topics.h).
  */
 static void
 delete_topic(struct request *r, struct part *p, const struct topic *t)

@@ -96,9 +96,9 @@ put_topic(
 static void query_topic_page(struct request *, struct mp_span after);
 
 /*
- * Start the list again with stale reads.  If this fails, too, close the
- * connection instead of sending an incomplete list.  If a topic is missing from
- * the list, clients assume that it was deleted, and stop reading it.
+ * Restart the topic listing, this time with stale reads.  If stale reads have
+ * already failed, close the connection instead of sending an incomplete list.
+ * Clients assume that an unlisted topic was deleted, and stop reading it.
  */
 static void
 restart_list(struct request *r)
@@ -153,8 +153,8 @@ on_topic_page(
 }
 
 /*
- * Request the next page of topics.  If there is no leader, read from this
- * server.
+ * Request the next page of topics.  If there is no leader, use a stale read
+ * from the local replica.
  */
 static void
 query_topic_page(struct request *r, struct mp_span after)
@@ -169,7 +169,8 @@ query_topic_page(struct request *r, struct mp_span after)
 }
 
 /*
- * List all topics if the client may read all of them.  Otherwise list no topic.
+ * List all topics if the client has permission to read all of them.  Otherwise
+ * leave the list empty.
  */
 static void
 on_access_to_all(
@@ -195,7 +196,7 @@ look_up_created(struct request *r)
 	partitions_look_up(r, PARTITIONS_LOCAL, NULL);
 }
 
-/* Create the missing topics that the client may write. */
+/* Create each missing topic for which the client has write permission. */
 static void
 create_missing_topics(struct request *r)
 {

@@ -34,8 +34,8 @@ read_time(struct request *r, struct part *p)
 }
 
 /*
- * Find the first record in the batch that is not older than the requested time.
- * If the batch cannot be read, use its first record.
+ * Find the batch's first record with a timestamp at or after the requested
+ * time.  If the batch cannot be read, use its first record.
  */
 static void
 find_record(struct part *p, const struct mp_map *entry, uint64_t time)

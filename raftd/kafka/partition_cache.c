@@ -177,8 +177,9 @@ on_adoption_record(
 }
 
 /*
- * Request the record of the first uncached topic in the page.  The remaining
- * topics are processed later.
+ * Process a page of a stream group's topics.  Find the first topic that is not
+ * in the cache, and request its record.  The reply callback continues with the
+ * remaining topics.
  */
 static void
 on_adoption_page(

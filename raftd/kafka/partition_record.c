@@ -9,7 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Read a decimal number that is followed by `end`, and remove both from s. */
+/*
+ * Read a decimal number followed by the character `end`, and advance `s` past
+ * that character.
+ */
 static int
 read_decimal(struct mp_span *s, char end, uint64_t max, uint64_t *out)
 {

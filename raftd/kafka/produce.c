@@ -57,8 +57,8 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 }
 
 /*
- * Read the batch of a request.  Old messages are converted into a batch in
- * `made`.
+ * Parse the batch in *data.  If *data has the old message format, first convert
+ * it to a batch, which is stored in `made`.
  */
 static enum kafka_error
 convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
@@ -124,8 +124,8 @@ read_produce_partition(struct request *r, struct part *p)
 }
 
 /*
- * Called after partitions_look_up(): append the batches of all parts that have
- * is_due set.
+ * Called after partitions_look_up(): append the batch of each partition whose
+ * is_due is true.
  */
 static void
 append_due(struct request *r)
@@ -158,8 +158,8 @@ produce_look_up(struct request *r)
 }
 
 /*
- * Repeat the appends that failed for a temporary reason.  Return false if there
- * are no such appends, or after the timeout.
+ * Retry the appends that failed with a temporary error.  Return false if there
+ * is nothing to retry, or if the timeout has expired.
  */
 static bool
 retry_appends(struct request *r)

@@ -42,9 +42,9 @@ leads_most(const struct kafka *k, unsigned ours)
 }
 
 /*
- * Choose the member to which this server should transfer a group.  Return the
- * member that can lead and that leads the fewest groups.  Return NULL if no
- * member leads at least two fewer groups than this server.
+ * Choose a new leader for the group `s`: the eligible member that leads the
+ * fewest groups.  Return NULL unless that member leads at least two fewer
+ * groups than this server.
  */
 static const struct replica *
 choose_new_leader(const struct kafka *k, const struct streams *s, unsigned ours)

@@ -55,9 +55,9 @@ free_if_unused(struct tail *t)
 }
 
 /*
- * Wake the parts that have not read up to the last known end, or all parts if
- * `all` is true.  Start the search again after each part, because
- * fetch_continue() may add and remove parts.
+ * Wake the waiting fetches that have not read up to t->end, or all of them if
+ * `all` is true.  Restart the search after each wakeup, because
+ * fetch_continue() may change the list.
  */
 static void
 wake_parts(struct tail *t, bool all)
