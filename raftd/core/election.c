@@ -37,8 +37,8 @@ is_alone(const struct raft *r)
 }
 
 /*
- * Return the time by which all promises of this server to a leader have
- * expired.  Until then, this server does not vote for another candidate.
+ * Return the time until which this server has promised a leader not to vote for
+ * another candidate.
  */
 static struct raft_time
 promise_end(const struct raft *r)
@@ -75,7 +75,7 @@ unbound_at(const struct raft *r, uint64_t ns)
 }
 
 /*
- * Set the election timer after a start.  The server asks for pre-votes soon,
+ * Set the election timer at startup.  The server asks for pre-votes soon,
  * without waiting for an election timeout.  Pre-votes do not disturb other
  * servers, and are refused if there is a leader.  A server that is the only
  * voter campaigns immediately.
@@ -102,8 +102,8 @@ election_start(struct raft *r)
 
 /*
  * After the leader is lost, the servers campaign one after another.  Return the
- * delay between two of these campaigns.  A pre-vote request can arrive within
- * this delay, so the first campaign wins.
+ * delay between two of these campaigns.  The delay is long enough for a
+ * pre-vote request to arrive, so the first campaign wins.
  */
 static uint64_t
 rush_step(const struct raft *r)
@@ -135,8 +135,8 @@ rushing(const struct raft *r)
 }
 
 /*
- * Campaign soon.  Servers with a lower rank campaign first.  Wait longer after
- * each failed attempt.
+ * Schedule an early campaign after the leader was lost.  Voters with lower IDs
+ * campaign first.  Wait longer after each failed attempt.
  */
 static void
 rush(struct raft *r)
@@ -159,9 +159,10 @@ election_heard(struct raft *r)
 }
 
 /*
- * Return true if this server leads, or has recently heard from a leader.  In
- * this case, no other leader is needed (paper 6, diss. 4.2.3).  If check-quorum
- * is off, return false, because the leader may have lost its quorum.
+ * Return true if this server is the leader, or has recently heard from a
+ * leader.  In this case, no other leader is needed (paper 6, diss. 4.2.3).  If
+ * check-quorum is off, return false, because the leader may have lost its
+ * quorum.
  */
 static bool
 lease_holds(const struct raft *r)
@@ -424,9 +425,10 @@ has_vote(const struct raft *r)
 }
 
 /*
- * Return true if this server may have voted in this term and forgotten its
- * vote.  The server then ignores a request that it would otherwise grant: the
- * doubt may end soon, and the candidate repeats its request.
+ * Return true if this server is "in doubt": it may have voted in this term and
+ * forgotten its vote.  The server then ignores vote requests that it would
+ * otherwise grant.  It does not refuse them, because the doubt may end soon and
+ * the candidate will retry.
  */
 static bool
 in_doubt(const struct raft *r)
@@ -493,8 +495,9 @@ ballot(const struct raft *r, const struct raft_msg *m)
 }
 
 /*
- * Count a reply.  A grant is final.  A refusal may be followed by a grant, for
- * example when a lease has expired in the meantime.
+ * Count the reply to a vote or pre-vote request.  A granted vote is final.  A
+ * server that has refused may still grant its vote later, for example after the
+ * leader's lease has expired.
  */
 static void
 count(struct raft *r, uint32_t bit, bool granted)

@@ -118,12 +118,13 @@ trust_redeemed(const struct raft *r, const struct progress *p)
 }
 
 /*
- * Send a heartbeat to each server whose doubt may end.  The regular heartbeats
- * are not enough, because appends replace them under load.
+ * Send a heartbeat to each server that may now leave the state "in doubt" (it
+ * may have forgotten votes).  The regular heartbeats are not enough, because
+ * under load the leader sends appends instead.
  *
- * A server in doubt may already have all entries, but the doubt cannot end
- * without a new entry (rule 3).  If clients write nothing, the leader writes an
- * empty entry.
+ * A server cannot leave this state until the leader commits a new entry (rule 3
+ * at the top of this file).  If clients write nothing, the leader therefore
+ * appends an empty entry.
  */
 void
 trust_tick(struct raft *r)

@@ -134,9 +134,9 @@ members_is_voter(const struct raft_config *c, uint64_t id)
 }
 
 /*
- * Return true if this server may campaign.  A server that is being removed can
- * have the longest log until the removal is committed.  In that case, possibly
- * no other server can win an election (diss. 4.2.2).  Once the removal is
+ * Return true if this server may campaign.  A server that is being removed may
+ * campaign until the removal is committed.  It might have the longest log, and
+ * be the only server that can win (diss. 4.2.2).  Once the removal is
  * committed, the server must not disturb the others.
  */
 bool
@@ -148,7 +148,10 @@ members_may_lead(const struct raft *r)
 	return false;
 }
 
-/* Return true if half_a of `a` and half_b of `b` have the same voters. */
+/*
+ * Return true if two halves of configurations have the same voters.  `half_a`
+ * selects the old or new half of `a`, and `half_b` does so for `b`.
+ */
 static bool
 same_voters(const struct raft_config *a, unsigned half_a,
     const struct raft_config *b, unsigned half_b)

@@ -14,8 +14,8 @@ bits(uint32_t mask)
 }
 
 /*
- * Return the members that have a vote in `half`: either the old or the new half
- * of the configuration.
+ * Return a bit mask of the voters in `half`, which selects the old or the new
+ * half of the configuration.
  */
 static uint32_t
 voters(const struct raft_config *c, unsigned half)

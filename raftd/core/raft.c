@@ -224,8 +224,9 @@ raft_init(struct raft *r, const struct raft_options *o,
 /* ---- messages ---------------------------------------------------------- */
 
 /*
- * Check an append.  Its runs must ascend and cover exactly its entries, and its
- * configurations must be valid.
+ * Return true if an append message is well-formed.  A run is a range of entries
+ * with the same term.  The runs must be in ascending order and cover exactly
+ * the entries of the message.  All configurations in the message must be valid.
  */
 static bool
 append_sane(const struct raft_msg *m)
@@ -373,7 +374,7 @@ stale_leader(struct raft *r, const struct raft_msg *m)
 	}
 }
 
-/* Process a message that only the leader of its term sends. */
+/* Process a message of a type that only leaders send. */
 static void
 leader_received(struct raft *r, const struct raft_msg *m)
 {
@@ -556,8 +557,8 @@ dispatch(struct raft *r, const struct raft_event *ev)
 }
 
 /*
- * Return true if the message makes a promise that depends on durable hard state
- * (rule 3 of the contract).
+ * Return true if a message of this type must wait until the hard state is
+ * durable (rule 3 in raft.h).
  */
 static bool
 depends_on_hard(enum raft_msg_type type)

@@ -139,8 +139,9 @@ promised(struct raft *r, int member, uint64_t round, uint64_t ns)
 }
 
 /*
- * Start a round if the lease needs one.  If a read round is in progress, do
- * nothing: its replies also renew the lease.
+ * Start a read round (an exchange of heartbeats) if the leader's lease is due
+ * for renewal.  If a round is already in progress, do nothing: its replies also
+ * renew the lease.
  */
 void
 read_renew(struct raft *r)
@@ -155,7 +156,7 @@ read_renew(struct raft *r)
 		round_next(r);
 }
 
-/* Shorten a promise by the largest possible drift between two clocks. */
+/* Reduce the duration `ns` by the maximum drift between two clocks. */
 static struct raft_time
 shortened(const struct raft *r, uint64_t ns)
 {
@@ -165,8 +166,9 @@ shortened(const struct raft *r, uint64_t ns)
 }
 
 /*
- * Return true if the promise of a peer still holds.  The promise of a server in
- * doubt does not count: it may have voted for another leader and forgotten it.
+ * Return true if a peer is still bound by its promise not to vote for another
+ * candidate.  Return false if the peer is "in doubt": it may have voted for
+ * another leader and forgotten that vote.
  */
 static bool
 promise_holds(
@@ -255,11 +257,11 @@ read_fail_leading(struct raft *r)
 }
 
 /*
- * Return true if a follower's request alone confirms that this server is still
- * the leader.  When the follower sent the request, neither of the two servers
- * had voted for a leader of a later term.  If the two servers are a majority,
- * there was no such leader.  This server then knows all entries that were
- * committed by that time.
+ * Return true if a follower's read request is enough to confirm that this
+ * server is still the leader.  When the follower sent the request, neither of
+ * the two servers had voted for a leader of a later term.  If the two servers
+ * are a majority, there was no such leader.  This server then knows all entries
+ * that were committed by that time.
  */
 static bool
 is_confirmed_by(const struct raft *r, int member, const struct raft_msg *m)

@@ -28,8 +28,8 @@ most(uint64_t a, uint64_t b)
 /* ---- leader: commit ---------------------------------------------------- */
 
 /*
- * Add these bytes to the total of uncommitted proposals.  They are subtracted
- * when the entries are committed.
+ * Add `bytes` to the total size of uncommitted proposals.  The bytes are
+ * subtracted again when the entries are committed.
  */
 static void
 pending_add(struct raft *r, uint64_t last, uint64_t bytes)
@@ -157,8 +157,8 @@ replicate_tick(struct raft *r)
 /* ---- leader: start, proposals, completions ----------------------------- */
 
 /*
- * Count the leader's own entries when they are durable, as for any other
- * member.
+ * Count the leader's own durable entries towards the commit quorum, like those
+ * of any other member.
  */
 static void
 count_self(struct raft *r, uint64_t durable)
@@ -479,8 +479,9 @@ refuse(struct raft *r, const struct raft_msg *m)
 }
 
 /*
- * Return the first index after `prev` whose entry is missing here or has
- * another term.  Return last + 1 if this server has all entries.
+ * Return the index of the first entry after `prev` that is in the message but
+ * not in this server's log.  An entry with a different term counts as missing.
+ * If no entry is missing, return the message's last index + 1.
  */
 static uint64_t
 first_new(const struct raft *r, const struct raft_msg *m, uint64_t prev)

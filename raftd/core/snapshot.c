@@ -12,9 +12,9 @@
 /* ---- leader ------------------------------------------------------------ */
 
 /*
- * Choose the next peer that needs a snapshot.  An output can report only one
- * peer, so successive ticks report these peers in turn, in the order of their
- * IDs.
+ * Choose the next peer that needs a snapshot.  struct raft_output has room for
+ * only one peer.  If several peers need a snapshot, each tick chooses the next
+ * one in ID order.
  */
 void
 snapshot_name_next(struct raft *r)

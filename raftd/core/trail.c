@@ -22,8 +22,8 @@ trail_init(struct trail *t, struct raft_run *run, uint32_t cap,
 }
 
 /*
- * Return the position of the run that contains `index`, which must be in
- * (prev_index, last].
+ * Return the position in t->run[] of the run (a range of entries with the same
+ * term) that contains `index`.  `index` must be in (prev_index, last].
  */
 static uint32_t
 run_of(const struct trail *t, uint64_t index)
