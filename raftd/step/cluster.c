@@ -165,8 +165,8 @@ handle_reads(struct cluster *c, unsigned id)
 }
 
 /*
- * Send the entries that the core wants to send.  A host does the same at the
- * end of a turn.
+ * Send the entries that the core wants to send.  raftd does the same after each
+ * iteration of its event loop.
  */
 static void
 send_entries(struct cluster *c, unsigned id)

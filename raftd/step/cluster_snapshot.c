@@ -20,7 +20,7 @@ copy_entries(
 	memcpy(to, from, (index + 1) * sizeof(*to));
 }
 
-/* Copy the last configuration among these entries into the event. */
+/* Copy into `ev` the newest configuration that the snapshot covers. */
 static void
 set_config(const struct cluster *c, const struct cluster_entry *entry,
     struct raft_event *ev)

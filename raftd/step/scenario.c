@@ -92,8 +92,9 @@ print_difference(
 }
 
 /*
- * Run a block, and compare or replace its trace.  A violation is an error,
- * unless the cluster uses an unsafe option.
+ * Run a block of commands.  Compare the resulting trace with the expected
+ * trace, or replace the expected trace.  A violation of Raft's guarantees is an
+ * error, unless the cluster uses an unsafe option.
  */
 static int
 finish_block(struct scenario *s, char *commands, unsigned first,

@@ -33,8 +33,8 @@ set_error(struct script *s, const char *fmt, ...)
 /* ---- arguments --------------------------------------------------------- */
 
 /*
- * Return an argument as a number, or `otherwise` if it is missing.
- * check_args() has already checked the argument.
+ * Return argument `i` as a number.  If the argument is missing, return the
+ * default value `otherwise`.  check_args() has already checked the argument.
  */
 static uint64_t
 get_arg_or(const struct script *s, unsigned i, uint64_t otherwise)
@@ -439,8 +439,9 @@ parse_type(struct script *s, const char *word)
 		    "%s%s", len > 0 ? " " : "", name);
 	}
 	return set_error(s,
-	    "'%s' is not a message number, A->B or a message type (%s)", word,
-	    known);
+	    "'%s': expected a message number, a server pair (A->B), or a "
+	    "type (%s)",
+	    word, known);
 }
 
 /* Parse [FROM->TO] [TYPE] [NTH]. FROM and TO can be *. */
@@ -820,20 +821,20 @@ static const struct command {
     {"step-down", "ID", "r", "make a leader give up its leadership",
 	cmd_step_down},
     {"down", "ID PEER ...", "rs+",
-	"report to a server that its connections to PEER are closed", cmd_down},
+	"notify server ID that its connection to each PEER is closed",
+	cmd_down},
     {"up", "ID PEER ...", "rs+",
-	"report to a server that its connections to PEER are open", cmd_up},
+	"notify server ID that its connection to each PEER is open", cmd_up},
     {"doubt", "ID NAME", "rn",
-	"report that a server may have lost votes and entries; NAME 0: undo",
+	"notify server ID that it may have lost data; if NAME is 0, undo this",
 	cmd_doubt},
     {"change", "ID MEMBER[l|o|b] ...", "rx",
-	"propose a member list; l: learner, o: outgoing voter, b: staying "
-	"voter",
+	"propose members; l: learner, o: old voter, b: both old and new voter",
 	cmd_change},
-    {"crash", "ID ...", "r+", "stop servers; everything not on disk is lost",
+    {"crash", "ID ...", "r+", "stop servers and discard their unwritten data",
 	cmd_crash},
     {"restart", "ID ... [damaged]", "x",
-	"start stopped servers with the data on their disks", cmd_restart},
+	"restart crashed servers from the data on their disks", cmd_restart},
     {"save", "ID", "r",
 	"save a snapshot and delete the log entries that it covers", cmd_save},
     {"load", "ID", "r", "finish receiving the snapshot that a leader has sent",
@@ -845,17 +846,19 @@ static const struct command {
 	"append entries to the log of a stopped server", cmd_write},
     {"hard", "ID TERM VOTE", "dtn", "set the term and vote of a stopped server",
 	cmd_hard},
-    {"manual", "ID", "s", "delay a server's disk writes until `persist`",
-	cmd_manual},
-    {"auto", "ID", "s", "complete disk writes immediately", cmd_auto},
+    {"manual", "ID", "s",
+	"delay a server's disk writes until you enter `persist`", cmd_manual},
+    {"auto", "ID", "s",
+	"complete a server's pending disk writes, and stop delaying new ones",
+	cmd_auto},
     {"persist", "ID [NTH]", "rN",
-	"complete disk writes 1 to NTH; report only the last one to the server",
+	"complete pending disk writes 1 to NTH; notify the server only of NTH",
 	cmd_persist},
     {"deliver", "[A->B] [TYPE] [NTH]", "x", "deliver messages", cmd_deliver},
     {"drop", "[A->B] [TYPE] [NTH]", "x", "discard messages", cmd_drop},
     {"repeat", "[A->B] [TYPE] [NTH]", "x", "duplicate messages", cmd_repeat},
-    {"hold", "[A->B] [TYPE] [NTH]", "x", "delay messages until `release`",
-	cmd_hold},
+    {"hold", "[A->B] [TYPE] [NTH]", "x",
+	"delay messages until you enter `release`", cmd_hold},
     {"release", "", "", "release delayed messages", cmd_release},
     {"settle", "", "", "deliver messages until none are left", cmd_settle},
     {"cut", "A B", "ss", "block messages between two servers", cmd_cut},
@@ -864,7 +867,7 @@ static const struct command {
 	cmd_isolate},
     {"heal", "", "", "stop blocking messages", cmd_heal},
     {"quiet", "", "", "stop printing messages and state changes", cmd_quiet},
-    {"loud", "", "", "print messages and state changes again", cmd_loud},
+    {"loud", "", "", "resume printing messages and state changes", cmd_loud},
     {"status", "[ID]", "S", "show roles and logs in detail", cmd_status},
     {"members", "[ID]", "S", "show the configuration of each server",
 	cmd_members},
