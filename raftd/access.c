@@ -95,11 +95,10 @@ next_word(char **at)
 #define NO_CLIENT "-" /* name that matches no client */
 
 /*
- * Convert the name of a client, as written in the file, to the form that
- * connections use: replace "user:NAME" by "uid:NUMBER", and remove leading
- * zeros from a number.  If this machine has no such user, return NO_CLIENT,
- * with a warning in *et.  If the name is invalid, return NULL, with the reason
- * in *et.
+ * Normalize a client name from the access file: replace "user:NAME" by
+ * "uid:NUMBER", and remove leading zeros from a number.  If this machine has no
+ * such user, return NO_CLIENT, with a warning in *et.  If the name is invalid,
+ * return NULL, with the reason in *et.
  */
 static char *
 parse_client(const char *word, struct errtext *et)
@@ -286,9 +285,10 @@ applies_to_group(const struct rule *l, const char *number, const char *name)
 }
 
 /*
- * Return true if the client is root and no rule names root.  Root then gets all
- * rights, because root could edit the file and read the disk anyway.
- * Otherwise, forgetting a rule for root would lock out the administrator.
+ * Return true if the client is root and there is no rule for root.  Root then
+ * gets all rights, because root could edit the access file and read the disk
+ * anyway.  Otherwise, forgetting a rule for root would lock out the
+ * administrator.
  */
 static bool
 is_unlisted_root(const struct access *a, const char *who)
@@ -435,7 +435,7 @@ need_all(struct need *n, enum right right)
 	need_key(n, right, mp_span("", 0));
 }
 
-/* Require a right for at least one key. */
+/* Require that the client has `right` for at least one key. */
 static void
 need_any_key(struct need *n, enum right right)
 {
@@ -470,8 +470,8 @@ has_right_for_all(const struct need *n, enum right right)
 }
 
 /*
- * Return true if a range with the exclusive end `to` does not extend past the
- * keys that begin with `prefix`.
+ * Return true if the range that ends at `to` (exclusive) ends no later than the
+ * range of keys with `prefix`.
  */
 static bool
 ends_within(struct mp_span to, const char *prefix, size_t len)
@@ -493,8 +493,8 @@ ends_within(struct mp_span to, const char *prefix, size_t len)
 /*
  * Require a right for a range of keys.  If `args` has the options `from` and
  * `to`, a right for the keys in [from, to) is enough.  Otherwise the client
- * needs the right for all keys that begin with `prefix`.  A range includes the
- * internal keys only if `from` begins with REGISTRY_OURS.
+ * needs the right for all keys that begin with `prefix`.  The range includes
+ * the server's internal keys only if `from` begins with REGISTRY_OURS.
  */
 static void
 need_range(struct need *n, enum right right, struct mp_span prefix,
@@ -561,8 +561,8 @@ need_lease(struct need *n, uint64_t lease, bool may_be_empty)
 
 /*
  * Return the key in the first parameter.  If the parameter is invalid, return
- * "", so that the client needs the right for all keys.  If the client has that
- * right, the state machine later reports the invalid parameter.
+ * "".  The access check then requires the right for all keys.  If the check
+ * passes, the state machine reports the invalid parameter.
  */
 static struct mp_span
 first_key(struct mp_span params)
@@ -600,9 +600,9 @@ need_topic(struct need *n, enum right right, struct mp_span params)
 }
 
 /*
- * Return true if the request reads the metadata record of a Kafka topic, and
- * the client may read this topic in at least one group.  raftctl needs the
- * record to detect an append to the wrong group.
+ * Return true if the request reads the metadata record of a Kafka topic that
+ * the client may read.  The right to read the topic in any one Raft group is
+ * enough.  raftctl needs the record to detect an append to the wrong group.
  */
 static bool
 gets_own_topic_record(const struct need *n, const struct frame *f)
@@ -671,8 +671,8 @@ need_list(struct need *n, struct mp_span params)
 }
 
 /*
- * If the options of a new key or lock name a lease, require the right to use
- * this lease.
+ * If the options in `m` contain a lease ID, require the right to use that
+ * lease.  The options belong to a new key or lock.
  */
 static void
 need_named_lease(struct need *n, const struct mp_map *m)
@@ -793,8 +793,8 @@ need_comparison(struct need *n, struct mp_cur *c)
 
 /*
  * Check the comparisons and operations of a transaction, including nested
- * transactions.  The limit on the nesting depth of messages bounds the
- * recursion.
+ * transactions.  The recursion is bounded because messages have a maximum
+ * nesting depth.
  */
 static void
 need_lists(struct need *n, const struct mp_map *m)

@@ -84,7 +84,7 @@ const struct conf_setting conf_settings[] = {
 	.value = "auto", .words = words_users, .argument = "WHO",
 	.help = "socket access: auto|owner|group|all"},
     {"http", 0, "RAFT_HTTP", CONF_ADDRESS, TEXT(http), .argument = "ADDR",
-	.help = "listen here for metrics and health checks"},
+	.help = "serve metrics and health checks on ADDR"},
     {"gateway", 0, "RAFT_GATEWAY", CONF_ADDRESS, TEXT(gateway),
 	.argument = "ADDR", .help = "listen here for HTTP and etcd clients"},
     {"kafka", 0, "RAFT_KAFKA", CONF_ADDRESS, TEXT(kafka), .argument = "ADDR",
@@ -148,7 +148,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "max. uncommitted bytes in the log"},
     {"append-entries", 0, "RAFT_APPEND_ENTRIES", CONF_NUMBER,
 	AT(host.append_entries_max), .min = 1, .max = 65536, .value = "4096",
-	.argument = "N", .help = "maximum log entries in one message"},
+	.argument = "N", .help = "max. log entries per message"},
     {"wal-segment", 0, "RAFT_WAL_SEGMENT", CONF_SIZE, AT(host.wal_segment_size),
 	.min = WAL_SEGMENT_SIZE_MIN, .max = WAL_SEGMENT_SIZE_MAX,
 	.value = "16M", .argument = "SIZE", .help = "size of a log segment"},
@@ -170,7 +170,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "verify data files every D; 0s: never"},
     {"scrub-rate", 0, "RAFT_SCRUB_RATE", CONF_SIZE, AT(scrub_rate),
 	.min = 64 * KB, .max = 1024 * GB, .value = "8M", .argument = "SIZE",
-	.help = "bytes per second that --scrub reads"},
+	.help = "max. bytes/s for verifying data files"},
     {"connections", 0, "RAFT_CONNECTIONS", CONF_NUMBER, AT(connections_max),
 	.min = 1, .max = 1000000, .value = "10000", .argument = "N",
 	.help = "max. number of client connections", .reload = true},
@@ -186,7 +186,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "max. unsent bytes queued per peer", .reload = true},
     {"storage", 0, "RAFT_STORAGE", CONF_WORD, AT(storage), .value = "auto",
 	.words = words_storage, .argument = "MODE",
-	.help = "WAL writer: thread, inline or auto"},
+	.help = "WAL write mode: thread, inline, auto"},
     {"log-level", 0, "RAFT_LOG_LEVEL", CONF_WORD, AT(log_level),
 	.value = "info", .words = words_level, .argument = "LEVEL",
 	.help = "log level: error, warn, info, debug", .reload = true},
@@ -200,20 +200,20 @@ const struct conf_setting conf_settings[] = {
 	.help = "highest feature level to accept"},
     {"priority", 0, "RAFT_PRIORITY", CONF_NUMBER, AT(host.priority),
 	.max = 1000000, .value = "0", .argument = "N",
-	.help = "higher priority is preferred as leader"},
+	.help = "leader priority; highest N is preferred"},
     {"min-insync", 0, "RAFT_MIN_INSYNC", CONF_NUMBER, AT(host.min_insync),
 	.max = HOST_MEMBERS_MAX, .value = "0", .argument = "N",
 	.help = "require N in-sync voters for writes"},
     {"lease-drift", 0, "RAFT_LEASE_DRIFT", CONF_NUMBER,
 	AT(host.lease_drift_ppm), .max = RAFT_DRIFT_PPM_MAX, .value = "0",
-	.argument = "PPM", .help = "max. clock drift; 0: lease reads off"},
+	.argument = "PPM", .help = "max. clock drift; 0: no lease reads"},
     {"follower-reads", 0, "RAFT_FOLLOWER_READS", CONF_WORD,
 	AT(host.follower_reads), .value = "local", .words = words_reads,
 	.argument = "POLICY", .help = "read policy: local, forward, refuse"},
     {"in-sync-entries", 0, "RAFT_IN_SYNC_ENTRIES", CONF_NUMBER,
 	AT(host.in_sync_entries), .min = 1, .max = UINT64_C(1) << 40,
 	.value = "1024", .argument = "N",
-	.help = "entries an in-sync member may lag by"},
+	.help = "max. entry lag of in-sync members"},
     {"in-sync-bytes", 0, "RAFT_IN_SYNC_BYTES", CONF_SIZE,
 	AT(host.in_sync_bytes), .max = 1024 * GB, .value = "0",
 	.argument = "SIZE", .help = "lag limit of in-sync members; 0: off"},
@@ -314,7 +314,7 @@ units_of(enum conf_type type)
 				     : unit_none;
 }
 
-/* Write a number with the largest unit that divides it. */
+/* Format `n` in the largest unit that gives a whole number. */
 static const char *
 format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
 {
@@ -850,8 +850,8 @@ check_addresses(const struct conf *c, struct errtext *et)
 	if ((c->gateway[0] != '\0' || c->kafka[0] != '\0') &&
 	    strlen(c->dir) + sizeof(CONF_GATEWAY_SOCKET) > SOCKET_PATH_MAX)
 		return errtext(et, -EINVAL,
-		    "dir: the path is too long for the gateway's socket in "
-		    "this directory");
+		    "dir: the path is too long: the gateway needs a Unix "
+		    "socket in this directory");
 	for (i = 0; i < c->client_count; i++)
 		if (check_address(c, c->client[i], &c->client_tls, et) < 0)
 			return -EINVAL;
@@ -1081,8 +1081,9 @@ add_name(char *list, size_t size, const char *name)
 }
 
 /*
- * Return true if the new client-output or peer-backlog is too low for the
- * value-max of the running server.
+ * Return true if the new value of setting `s` is too low for the running
+ * server's `value-max`.  Only `client-output` and `peer-backlog` can be too
+ * low.
  */
 static bool
 is_too_low(const struct conf *running, const struct conf *new,

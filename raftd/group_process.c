@@ -163,9 +163,9 @@ remove_identity(const char *dir)
 }
 
 /*
- * Delete the files in a directory, except for the file `but`.  Delete the file
- * `identity` last.  If a crash interrupts the deletion, the server finds
- * `identity` when it restarts, and deletes the remaining files.
+ * Delete all files in `dir`.  The parameter `but` names one file to keep.
+ * Delete the file `identity` last.  If a crash interrupts the deletion, the
+ * server finds `identity` when it restarts, and deletes the remaining files.
  */
 static void
 delete_files(const char *dir, const char *but)
@@ -314,7 +314,7 @@ set_directory(struct conf *c, uint32_t group)
 	return 0;
 }
 
-/* Clear the settings that only the first process uses. */
+/* Clear the settings that only the main raftd process uses. */
 static void
 clear_server_settings(struct conf *c)
 {

@@ -25,7 +25,7 @@ outq_release(struct outq *q)
 	outq_init(q);
 }
 
-/* Return the position of the first copied byte that is still needed. */
+/* Return the position of the first unsent byte in the queue's copy buffer. */
 static uint64_t
 first_needed(const struct outq *q)
 {

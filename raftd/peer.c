@@ -165,8 +165,8 @@ chan_close(struct chan *w)
 }
 
 /*
- * Write the queued bytes.  Return 0 if all were written, 1 if the rest waits
- * for the write event, or -errno.
+ * Write the queued bytes.  Return 0 if all were written, 1 if some must wait
+ * until the socket is writable, or -errno.
  */
 static int
 chan_flush(struct chan *w)
@@ -377,8 +377,8 @@ link_dial_named(struct link *p, const struct net_sock *to)
 }
 
 /*
- * Connect without the resolver.  Alternate between the address of the last
- * successful link and the address that was resolved last.  Return false if no
+ * Connect without the resolver.  Alternate between two addresses: the last one
+ * that worked, and the last one that the resolver returned.  Return false if no
  * address is known.
  */
 static bool
@@ -714,8 +714,8 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 }
 
 /*
- * Pass a connection to the process of another group, with the hello request and
- * the bytes after it.
+ * Pass a connection to the process of another group.  Also pass the hello
+ * request and any bytes that were read after it.
  */
 static bool
 inbound_pass(
@@ -739,8 +739,9 @@ inbound_pass(
 }
 
 /*
- * Handle the first message.  This function can free `in`.  It therefore always
- * returns -1, so that the caller does not use `in` again.
+ * Handle the first message of an inbound connection.  This function can free
+ * `in`.  It therefore always returns -1, so that the caller does not use `in`
+ * again.
  */
 static int
 inbound_hello(struct inbound *in, const struct frame *f)
@@ -758,7 +759,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 		 * show errors with this ID to the user. */
 		inbound_refuse(in, 0, 0, WIRE_PROTOCOL_ERROR,
 		    "this address is for other servers: clients must use an "
-		    "address of --client");
+		    "address set with raftd --client");
 		return -1;
 	}
 	if (h.group != in->peers->opt.group && inbound_pass(in, f, &h)) {

@@ -47,7 +47,7 @@ pause_ns(uint64_t ns)
 	(void)nanosleep(&ts, NULL);
 }
 
-/* Sleep until the average read rate is not above its limit. */
+/* Sleep until the average read rate is within the limit. */
 static void
 limit_rate(struct scrub_limit *l)
 {
@@ -257,9 +257,10 @@ update_terms(const struct scrub_limit *l, struct rebuild_options *o)
 }
 
 /*
- * Repair a segment.  Return the number of the first new segment, or 0 if the
- * damage remains.  `made_before` is the return value of the previous call.  If
- * this repair yields the same number, repairing does not help, so return 0.
+ * Repair a log segment by rebuilding it as one or more new segments.  Return
+ * the number of the first new segment, or 0 if the damage remains.
+ * `made_before` is the result of the previous call.  If the number is the same
+ * again, the repair made no progress, so return 0.
  */
 static uint64_t
 repair_segment(struct disk *disk, const struct rebuild_options *o,

@@ -625,8 +625,8 @@ stop_server(struct server *s)
 }
 
 /*
- * Stop, and then serve again in the same process.  Do not notify the service
- * manager, which would wait for the process to exit.
+ * Restart the server within the same process.  Do not report the stop to the
+ * service manager, because the manager would wait for the process to exit.
  */
 static void
 restart_server(struct server *s)
@@ -792,8 +792,8 @@ timer_cb(evutil_socket_t fd, short what, void *arg)
 }
 
 /*
- * Set the timer to this time.  If the timer is already set to an earlier time,
- * keep that time, because an extra turn is cheap.
+ * Set the timer to `at_ns`, unless it is already set to an earlier time.  An
+ * early timer only causes an extra iteration of the event loop, which is cheap.
  */
 static void
 set_timer(struct server *s, uint64_t at_ns, uint64_t now_ns)
@@ -848,8 +848,8 @@ has_no_new_requests(struct server *s, uint64_t now_ns)
 }
 
 /*
- * Report the disk space to the host.  Archived files count as free space,
- * because they are removed when the space is needed.
+ * Report the free disk space and the log size to s->host.  Archived files count
+ * as free space, because they are removed when the space is needed.
  */
 static void
 report_disk_space(struct server *s)
@@ -1458,8 +1458,8 @@ report_ready(struct server *s)
 }
 
 /*
- * Close all connections.  The host must still exist, because it is notified of
- * each closed connection.
+ * Close all connections.  Call this before s->host is freed, because s->host is
+ * notified of each closed connection.
  */
 static void
 close_connections(struct server *s)
@@ -1514,8 +1514,8 @@ exit_cb(int sig)
 }
 
 /*
- * From now on, exit after a timeout or at the next signal.  The event loop no
- * longer handles signals, and the remaining work may wait for a disk that
+ * Make the process exit after a timeout or at the next signal.  The event loop
+ * no longer handles signals, and the remaining work may wait for a disk that
  * hangs.
  */
 static void

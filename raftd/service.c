@@ -165,9 +165,9 @@ slots_grow(struct service *s)
 }
 
 /*
- * Return the ID of a new connection: its number and its slot.  Slots are
- * reused, but a number is used again only after four billion connections.  The
- * ID is never 0.
+ * Return the ID of a new connection.  The ID combines a serial number with the
+ * slot index.  Slots are reused, but a serial number repeats only after four
+ * billion connections.  The ID is never 0.
  */
 static uint64_t
 conn_id(const struct service *s, uint32_t slot)
@@ -361,7 +361,10 @@ put_error(const struct conn *c, struct mp_buf *b, const struct wire_error *e)
 	mp_buf_release(&pair);
 }
 
-/* Pack a reply like reply_pack(), with errors in the requested form. */
+/*
+ * Pack a reply like reply_pack(), but use the error format that the client has
+ * requested.
+ */
 static unsigned
 pack_reply(const struct conn *c, const struct host_reply *reply,
     struct piece piece[REPLY_PIECES_MAX])
@@ -504,8 +507,9 @@ identify_client(struct conn *c)
 }
 
 /*
- * Log a request that was refused, or that only an administrator can send.
- * Quote the name of the method, because the client can send any bytes.
+ * Log a request if access was denied, or if the request requires the right
+ * `admin`.  Quote the name of the method, because the client can send any
+ * bytes.
  */
 static void
 log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
@@ -610,8 +614,8 @@ refuse_group(struct conn *c, const struct wire_error *why)
 }
 
 /*
- * Look up the group that the client has named in hello.  The request uses the
- * client's ID, so that service_send() passes the answer to
+ * Look up the group that the client has named in hello.  Send the lookup
+ * request under the client's ID, so that service_send() passes the answer to
  * handle_lookup_answer().
  */
 static void
@@ -656,9 +660,9 @@ handle_lookup_answer(struct conn *c, const struct host_reply *reply)
 }
 
 /*
- * Return the name of the client, to pass it to the process of another group.
- * If the name came from the hello request, return "", because the other process
- * reads the name from the same request.
+ * Return the client name to send to the process of another group.  If the name
+ * came from the hello request, return "", because the other process reads the
+ * name from the same request.
  */
 static const char *
 get_passed_name(struct conn *c)
@@ -670,8 +674,9 @@ get_passed_name(struct conn *c)
 }
 
 /*
- * Pass the connection to the process of another group, with the hello request
- * and the bytes after it.  Return the result of service_route.pass().
+ * Pass the connection to the process of another group.  Also pass the hello
+ * request and any bytes that were read after it.  Return the result of
+ * service_route.pass().
  */
 static int
 pass_connection(struct conn *c, const struct frame *f, const char *group,
@@ -1116,9 +1121,9 @@ borrow_buffer(struct conn *c)
 }
 
 /*
- * Give the shared buffer back to the service.  A short incomplete message is
- * copied out of the buffer first.  If the message is long, the connection keeps
- * the buffer instead.
+ * Give the shared read buffer back to the service.  If the buffer contains a
+ * short incomplete message, copy the message out first.  If the incomplete
+ * message is long, let the connection keep the buffer.
  */
 static void
 return_buffer(struct conn *c)
@@ -1282,9 +1287,11 @@ start_linger(struct conn *c)
 }
 
 /*
- * Send [2, "explain", [msgid, {...}]] for each answer that was sent.  `sent_ns`
- * is the time before the last write.  A timestamp taken after the write would
- * be too late, because the kernel may run the client before write returns.
+ * Report the timing of each answered request.  Log slow requests, and send
+ * [2, "explain", [msgid, {...}]] if the client has asked for timings.
+ * `sent_ns` is a timestamp taken just before the last write(2).  A timestamp
+ * taken afterwards would be too late, because the kernel may run the client
+ * before write(2) returns.
  */
 static void
 explain_answers(struct conn *c, uint64_t sent_ns)
@@ -1435,9 +1442,9 @@ service_flush(struct service *s)
 /* ---- accepting --------------------------------------------------------- */
 
 /*
- * Refuse a connection with an error.  The socket buffer is empty, so the error
- * is sent immediately or lost.  With TLS, the client gets no error, because
- * sending one would require a handshake.
+ * Send an error to a new connection, and close the connection.  The socket
+ * buffer is still empty, so try only one write.  With TLS, the client gets no
+ * error, because sending one would require a handshake.
  */
 static void
 refuse_connection(struct service *s, int fd, bool in_clear)
@@ -1526,8 +1533,8 @@ count_connections(const struct service *s)
 }
 
 /*
- * Return true if the user of a Unix socket is an administrator.  Admin rights
- * for this group are enough.
+ * Return true if the user of a Unix socket is an administrator.  The right
+ * `admin` for this process's Raft group is enough.
  */
 static bool
 is_admin(const struct service *s, const char *user)
@@ -1589,9 +1596,10 @@ find_least_used(const struct service *s, const struct user *u)
 }
 
 /*
- * Make room for a new connection of `user`.  Close a connection of the user
- * with the most connections, provided that this top user has at least two more
- * than `user`.  Return false if no room can be made.
+ * Make room for a new connection of `user`.  Find the user with the most
+ * connections, and close one of these connections.  Do so only if that user has
+ * at least two more connections than `user`.  Return false if no room can be
+ * made.
  *
  * An idle connection is closed immediately.  A busy connection stays open for
  * now, because a request in transit would get no answer.  It is closed once it
@@ -1636,9 +1644,9 @@ close_leaving(struct service *s)
 }
 
 /*
- * Decide whether the limits allow a new connection.  Above the normal limit,
- * there are extra connections for administrators, so that other users cannot
- * lock them out.
+ * Decide whether the limits allow a new connection.  Administrators may open
+ * extra connections beyond the normal limit, so that other users cannot lock
+ * them out.
  */
 static enum place
 find_place(struct service *s, const char *user, bool is_unix)

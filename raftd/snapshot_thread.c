@@ -37,8 +37,9 @@ struct saver {
 /* ---- the thread -------------------------------------------------------- */
 
 /*
- * Wait until piece i is full.  Return false if there are no more pieces.  In
- * that case, set *end to 0 if the whole state was read, otherwise to -errno.
+ * Wait until buffer `i` contains the next piece of the snapshot.  Return false
+ * if there are no more pieces.  In that case, set *end to 0 if the whole state
+ * was read, otherwise to -errno.
  */
 static bool
 wait_for_piece(struct saver *s, unsigned i, int *end)

@@ -150,8 +150,8 @@ has_file(const struct groups *gs, uint32_t id, const char *file)
 
 /*
  * Create the parent directory of the group directories.  Do not sync here,
- * because a hung disk must not block this process.  Each group's process makes
- * the new directory durable instead.
+ * because a hung disk must not block this process.  Instead, the process of
+ * each group syncs the new directory.
  */
 static int
 create_groups_directory(const struct groups *gs)
@@ -378,8 +378,9 @@ is_first_member(const struct groups *gs, const struct registry_group *g)
 
 /*
  * Return true if this server should create its replica as an initial member of
- * the group.  If this server has changed its address, ignore old records: they
- * may refer to the previous owner of the address.
+ * the group.  If this server has changed its address, ignore registry records
+ * that were written before the server started.  They may refer to another
+ * server that had this address before.
  */
 static bool
 should_begin(const struct groups *gs, const struct registry_group *g)
@@ -390,10 +391,10 @@ should_begin(const struct groups *gs, const struct registry_group *g)
 }
 
 /*
- * Return true if the files of a group are missing here because they were lost.
- * If a majority of members started without files, an empty store would replace
- * the old one.  After such a loss, this server therefore waits until another
- * member connects, and then joins like a new member.
+ * Return true if this server has lost the files of a group, as opposed to never
+ * having had them.  After a loss, the server waits until another member
+ * connects, and then joins like a new member.  Otherwise, a majority of members
+ * could start without files and replace the old store with an empty one.
  */
 static bool
 has_lost_files(const struct groups *gs, const struct registry_group *g)
@@ -469,8 +470,9 @@ pack_list_params(struct mp_span after, struct mp_buf *b)
 }
 
 /*
- * Read the page of records that starts after the key in *after.  If there are
- * more pages, set *after to the last key of this page, and return true.
+ * Read one page of records from the group registry, starting after the key
+ * *after.  If there are more pages, set *after to the last key of this page,
+ * and return true.
  */
 static bool
 read_registry_page(struct groups *gs, struct mp_buf *after)
@@ -513,8 +515,8 @@ read_registry(struct groups *gs)
 }
 
 /*
- * Read the registry, and return this group even if it has no replica here yet.
- * Return NULL if the registry has no record of the group.
+ * Read the group registry, and return the group `id`, even if it has no replica
+ * on this server yet.  Return NULL if the group is not in the registry.
  */
 static struct local_group *
 find_in_registry(struct groups *gs, uint32_t id)
@@ -681,9 +683,9 @@ move_damaged_files(struct groups *gs, struct local_group *p, uint64_t to)
  * a replica.  Return false if the member is only searching for an existing
  * replica.
  *
- * Also return false if this server has changed its address and the member has
- * seen the replica before.  That replica is on the previous owner of the
- * address.
+ * Also return false if this server has moved to a new address, and the member
+ * has already seen a replica at that address.  That replica belongs to the
+ * server that had the address before.
  */
 static bool
 may_create_replica(const struct groups *gs, const struct host_hello *h)

@@ -124,8 +124,8 @@ run_timed(struct wal *wal, struct job **jobs, size_t n)
 /* ---- use of the log; the caller holds the lock ------------------------- */
 
 /*
- * Return how many bytes the jobs can add to the log.  The result is the
- * argument of wal_needs_next().
+ * Return how many bytes the jobs can add to the log.  The caller passes the
+ * result to wal_needs_next().
  */
 static uint64_t
 log_len(struct job **jobs, size_t n)
@@ -143,8 +143,8 @@ log_len(struct job **jobs, size_t n)
 }
 
 /*
- * Return whether the jobs need the next segment while the helper is still
- * preparing it.  Call this only while no thread uses the log.
+ * Return whether the jobs need the next log segment, but the helper thread is
+ * still preparing it.  Call this only while no thread uses the log.
  */
 static bool
 must_wait(const struct storage *s, uint64_t len)
@@ -153,8 +153,8 @@ must_wait(const struct storage *s, uint64_t len)
 }
 
 /*
- * Take the next segment from the helper, unless the helper is working on it.
- * Return true if the segment was taken.
+ * Take the next log segment from the helper thread, unless that thread is
+ * working on it.  Return true if the segment was taken.
  */
 static bool
 take_next_segment(struct storage *s)
@@ -175,10 +175,10 @@ return_next_segment(struct storage *s)
 }
 
 /*
- * Run jobs that use the log.  The caller has set `busy`.  If the helper owns
- * the next segment but is not working on it, take the segment back while the
- * jobs run.  Afterwards, have the helper resume that segment or start a new
- * one.
+ * Run jobs that use the log.  The caller has set `busy`.  The helper thread
+ * prepares the next log segment.  If the helper is between two steps of that
+ * work, take the segment from it while the jobs run.  Afterwards, let the
+ * helper continue with that segment or start a new one.
  */
 static void
 run_with_log(struct storage *s, struct job **jobs, size_t n)
@@ -238,7 +238,10 @@ run_jobs(struct storage *s)
 		return_finished(s, jobs, n);
 }
 
-/* Write a mark to the log, which confirms the last sync. */
+/*
+ * Append a mark (an empty batch) to the log, to record that the last batch is
+ * synced.
+ */
 static void
 write_mark(struct storage *s)
 {
@@ -251,8 +254,8 @@ write_mark(struct storage *s)
 }
 
 /*
- * Wait for jobs.  Also wake up when it is time to check whether the event
- * thread is blocked, or to write a mark.
+ * Wait for jobs.  Wake up early if a periodic task is due: checking whether the
+ * event thread is blocked, or calling write_mark().
  */
 static void
 sleep_for_work(struct storage *s)
@@ -423,8 +426,8 @@ measure_space(struct storage *s)
 }
 
 /*
- * Pause like disk_thread_pause().  End the pause early if another thread or a
- * job waits for the helper.
+ * Pause like disk_thread_pause().  End the pause early if a job or another
+ * thread is waiting for the helper thread.
  */
 static void
 pause_helper(struct storage *s, uint64_t ns)
@@ -440,8 +443,9 @@ pause_helper(struct storage *s, uint64_t ns)
 }
 
 /*
- * Prepare a piece of the next segment, and update the free space immediately.
- * The log could fill the disk before the next full measurement is done.
+ * Prepare one piece of the next log segment.  Update the free-space statistic
+ * immediately, because the log could fill the disk before the next full
+ * measurement.
  */
 static void
 prepare_segment(struct storage *s)
@@ -510,7 +514,9 @@ helper_main(void *arg)
 	return NULL;
 }
 
-/* Move submitted jobs that do not use the log to the queue of the helper. */
+/*
+ * Move submitted jobs to the helper thread's queue if they do not use the log.
+ */
 static void
 move_helper_jobs(struct storage *s)
 {
