@@ -15,8 +15,8 @@ write_number(struct record *r, size_t offset, size_t len, uint64_t v)
 }
 
 /*
- * Return the flags of a record, including those that select the form of its
- * header.
+ * Return the flags for a new record, including the flags that select the layout
+ * of the record header.
  */
 static unsigned
 choose_flags(const struct record_info *i)

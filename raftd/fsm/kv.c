@@ -223,8 +223,8 @@ is_unchanged(const struct kv_args *a, const struct record *cur)
 }
 
 /*
- * Return the lease of a key, or NULL.  The method `incr`, and a put with the
- * option `append`, keep this lease.
+ * Return the lease of a key, or NULL.  The key keeps this lease after an
+ * `incr`, and after a put with the option `append`.
  */
 static struct lease *
 key_lease(const struct record *cur)
@@ -258,9 +258,9 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 }
 
 /*
- * Return true if a put only has to renew the lease of the key.  This is the
- * case if the put changes neither the value nor the time to live, and if no
- * other key or lock uses the lease.
+ * Return true if renewing the key's lease is all that a put must do.  This is
+ * the case if the value and the time to live stay the same, and no other key or
+ * lock uses the lease.
  */
 static bool
 is_renewal(
@@ -436,9 +436,9 @@ write_digits(uint8_t *p, unsigned width, uint64_t n)
 }
 
 /*
- * Add records with the keys TOPIC/RRRRRRRRRRRRRRRR-NNNN.  R is the revision,
- * and N is the position of the value in this request.  The new keys are higher
- * than all earlier keys of the topic, including deleted keys.
+ * Add one record per value.  Each key has the form TOPIC/RRRRRRRRRRRRRRRR-NNNN.
+ * R is the revision, and N is the position of the value in this request.  The
+ * new keys sort after all earlier keys of the topic, including deleted keys.
  */
 static enum wire_status
 apply_append(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,

@@ -408,7 +408,7 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 	return WIRE_OK;
 }
 
-/* Read the keys of delete: one key or an array. */
+/* Read the keys for the method `delete`: one key or an array. */
 static enum wire_status
 read_delete_keys(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
@@ -439,7 +439,7 @@ read_delete_keys(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return WIRE_OK;
 }
 
-/* Read the values of append. */
+/* Read the array of values for the method `append`. */
 static enum wire_status
 read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
@@ -468,8 +468,8 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 }
 
 /*
- * Store the position and the length of a transaction.  txnargs.c checks the
- * content.
+ * Store the position and the length of a transaction.  The content is checked
+ * later, in txnargs.c.
  */
 static enum wire_status
 read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)

@@ -151,10 +151,9 @@ sorts_before(
 }
 
 /*
- * Insert a record into a sorted page, after the records that have an equal sort
- * value.  Records with equal sort values remain in the order of their keys,
- * because the caller inserts records in this order.  If the page is full,
- * remove its last record.
+ * Insert a record into a sorted page, after all records with the same sort
+ * value.  The caller inserts records in key order, so ties stay in key order.
+ * If the page is full, remove its last record.
  */
 static void
 page_insert(struct page *p, uint64_t limit, const struct kv_args *a,
@@ -221,9 +220,9 @@ read_sorted(const struct fsm *f, const struct kv_args *a, const struct range *g,
 }
 
 /*
- * Return the next record of a page.  If the scan limit was reached before the
- * first record, store the position and set *again.  The repeated query then
- * continues at this position.
+ * Return the next record for a page.  If the scan limit is reached while the
+ * page is still empty, store the position and set *again.  The caller then
+ * repeats the query, which continues at this position.
  */
 static const struct record *
 next_in_page(const struct fsm *f, const struct kv_args *a, struct range_walk *w,
@@ -241,11 +240,12 @@ next_in_page(const struct fsm *f, const struct kv_args *a, struct range_walk *w,
 }
 
 /*
- * Read a page.  At a past revision, the scan may have to skip any number of
- * records that did not exist at that revision, and the server handles no other
- * request meanwhile.  Therefore the number of scanned records is limited, and
- * the page can be short.  If the limit is reached and the page is still empty,
- * return false.  The caller must then repeat the query in the next turn.
+ * Read a page.  At a past revision, the scan may have to skip many records that
+ * did not exist at that revision.  The server handles no other request during
+ * the scan.  Therefore the number of scanned records is limited, and the page
+ * can be short.  If the limit is reached and the page is still empty, return
+ * false.  The caller must then repeat the query in the next iteration of the
+ * event loop.
  */
 static bool
 read_page(const struct fsm *f, const struct kv_args *a, const struct range *g,
@@ -312,8 +312,9 @@ put_records(
 }
 
 /*
- * Read a page or a count.  A count includes the cluster's own records; raftctl
- * subtracts them itself.  Return false if the query must be repeated.
+ * Read a page of records, or count the records if a->count is set.  The count
+ * includes the cluster's internal records; raftctl subtracts them.  Return
+ * false if the query must be repeated.
  */
 static bool
 read_result(const struct fsm *f, const struct kv_args *a, bool skips_own,
@@ -335,8 +336,8 @@ read_result(const struct fsm *f, const struct kv_args *a, bool skips_own,
 }
 
 /*
- * Set g to the range of the cluster's own records, which the method `list`
- * skips.  Return false if the prefix of the list excludes these records.
+ * Set g to the range of the cluster's internal records, which the method `list`
+ * skips.  Return false if the requested prefix excludes these records.
  */
 static bool
 get_own_range(const struct kv_args *a, struct range *g)

@@ -148,7 +148,10 @@ load_sessions(const struct kvform_input *in, struct fsm *f)
 	return r;
 }
 
-/* Read the next bytes of an item.  *left is the number of its unread bytes. */
+/*
+ * Read the next `len` bytes of a snapshot item.  *left is the number of unread
+ * bytes in the item.
+ */
 static int
 read_item_part(
     const struct kvform_input *in, void *data, size_t len, uint64_t *left)

@@ -38,8 +38,9 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
 #define PREFETCH_DISTANCE 4
 
 /*
- * Compute the digest of the state.  At level 1, until the first lease is
- * created, the digest is the same as in releases that did not support leases.
+ * Compute the digest of the state.  At feature level 1, the digest stays
+ * compatible with releases that had no leases, until the first lease is
+ * created.
  */
 static struct fsm_digest
 state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
@@ -247,7 +248,7 @@ lower_bytes_max(struct kv_history *h)
 			   : h->bytes_goal;
 }
 
-/* Set old_rev: changes up to this revision are older than ms_max. */
+/* Update old_rev, the last revision whose changes are older than ms_max. */
 static void
 find_old_changes(struct fsm *f)
 {

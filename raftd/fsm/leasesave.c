@@ -57,7 +57,7 @@ put_saved_lease(struct mp_buf *b, const struct lease *l)
 }
 
 /*
- * Starting with `l`, return the first lease that belongs to the image.
+ * Starting with `l`, return the first lease that belongs to the snapshot image.
  * im->next must never point to a lease outside the image: if that lease were
  * freed, leases_image_copy() would not update the pointer.
  */
@@ -124,7 +124,7 @@ leases_image_copy(struct fsm *f, const struct lease *l)
 	im->failed |= p == NULL || p->bytes.failed;
 }
 
-/* Return the next lease without a packed copy, or NULL. */
+/* Return the next lease that has no copy in im->copies, or NULL. */
 static const struct lease *
 next_uncopied(struct lease_image *im)
 {

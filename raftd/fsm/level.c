@@ -14,9 +14,10 @@ level_enter(struct fsm *f, struct fsm_rules rules)
 }
 
 /*
- * Apply the first entry of a recovered cluster: raise the level if necessary,
- * and increase revisions and IDs.  Keep the other rules.  The entry does not
- * contain them, because no leader wrote it.
+ * Apply the first entry of a recovered cluster: raise the feature level if
+ * necessary, and increase revisions and IDs.  The other fields of f->rules stay
+ * unchanged.  The entry has no values for these fields, because it was not
+ * written by a leader.
  */
 static void
 apply_recovery(struct fsm *f, uint32_t level, uint64_t start_ms)

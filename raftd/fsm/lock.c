@@ -246,7 +246,7 @@ lock_add(struct locks *t, struct mp_span name, uint64_t changed)
 	return l;
 }
 
-/* Count a change of the holders. */
+/* Record that the holders of the lock have changed: update l->changed. */
 static void
 count_change(struct locks *t, struct lock *l)
 {
@@ -328,8 +328,9 @@ lock_find_place(const struct lock *l, const struct lease *lease)
 }
 
 /*
- * Return true if the `slots` limits of the holders and of the new client allow
- * another holder.
+ * Return true if the lock can have another holder.  Each client limits the
+ * number of holders, and the lowest limit applies.  `slots` is the limit of the
+ * new client.
  */
 static bool
 has_free_slot(const struct lock *l, uint32_t slots)
@@ -362,10 +363,7 @@ lock_has_token(const struct fsm *f, struct mp_span name, uint64_t token)
 
 /* ---- changes ----------------------------------------------------------- */
 
-/*
- * Give the lock to the first waiters as long as the `slots` limits allow more
- * holders.
- */
+/* Give the lock to waiters, in queue order, while has_free_slot() is true. */
 static void
 grant_to_waiters(struct fsm *f, struct lock *l)
 {
@@ -416,7 +414,9 @@ end_lock(struct locks *t, struct lock *l)
 	free(l);
 }
 
-/* Compute `limit` again after a holder has left. */
+/*
+ * Recompute the maximum number of holders (l->limit) after a holder has left.
+ */
 static void
 update_limit(struct lock *l)
 {

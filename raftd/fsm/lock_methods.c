@@ -100,7 +100,7 @@ put_holder(const struct fsm *f, struct mp_buf *b, const struct lock_place *e)
 	mp_put_kv_u64(b, "waiters", e->lock->waiter_count);
 }
 
-/* Return the number of waiters ahead of this place in the queue. */
+/* Return the number of waiters that are ahead of `e` in the queue. */
 static uint64_t
 queue_position(const struct lock_place *e)
 {
@@ -118,9 +118,9 @@ queue_position(const struct lock_place *e)
 }
 
 /*
- * Pack six key-value pairs that describe a place in the queue of a lock.  `e`
- * is NULL if the place does not exist.  `yet` is true if this server has not
- * yet applied the entry that creates the place.
+ * Pack six key-value pairs that describe `e`, a holder or waiter of the lock.
+ * `e` is NULL if the client neither holds the lock nor waits for it.  `yet` is
+ * true if this server has not yet applied the log entry that creates `e`.
  */
 static void
 put_place_pairs(struct mp_buf *b, const struct lock *l,
@@ -442,8 +442,8 @@ lockmethods_wait_counter(const struct fsm *f)
 }
 
 /*
- * Pack a turn (struct lock_turn) in the same format as a holder.  The client
- * may have released the lock since then.
+ * Pack an entry of the lock history in the same format as a current holder.
+ * The client in this entry may have released the lock already.
  */
 static void
 put_turn(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
@@ -469,7 +469,10 @@ put_turn(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
 	mp_put_kv_u64(b, "waiters", lock == NULL ? 0 : lock->waiter_count);
 }
 
-/* Starting at n, return the first turn of the lock `name`, or NULL. */
+/*
+ * Search the lock history, starting at `n`.  Return the first entry for the
+ * lock `name`, or NULL.
+ */
 static const struct lock_turn *
 find_turn(const struct lock_turn *n, struct mp_span name)
 {

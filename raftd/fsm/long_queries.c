@@ -112,9 +112,9 @@ copy_key(uint8_t *to, size_t *len, struct mp_span from)
 }
 
 /*
- * Return true if `a` must be replaced before `b`.  Unfinished work is replaced
- * last, because its query would have to begin again.  Among the other listings,
- * the least recently used one is replaced first.
+ * Return true if cache entry `a` should be evicted before `b`.  Entries with
+ * unfinished work are evicted last, because their queries would have to start
+ * again.  Otherwise, the less recently used entry is evicted first.
  */
 static bool
 is_replaced_before(const struct listing *a, const struct listing *b)
@@ -127,7 +127,8 @@ is_replaced_before(const struct listing *a, const struct listing *b)
 }
 
 /*
- * Find or create the listing of this kind.  Return NULL if it cannot be stored.
+ * Find or create the cache entry for a query with this kind, range and
+ * revision.  Return NULL if the query cannot be cached.
  */
 static struct listing *
 get_listing(
@@ -166,7 +167,10 @@ progress_store_count(
 		l->count = count;
 }
 
-/* Continue a count within the limit.  Return false if it is not finished. */
+/*
+ * Continue counting keys.  Return false if the scan limit is reached before the
+ * count is complete.
+ */
 static bool
 continue_count(const struct fsm *f, struct listing *l, const struct range *g,
     uint64_t *count)

@@ -54,8 +54,9 @@ take_word(struct mp_span *text)
 }
 
 /*
- * Check a record of the registry.  The key must end with a number.  The value
- * must contain a name, a number and more text.
+ * Return true if the key and value are a valid record of the group registry.
+ * The key must end with a number.  The value must contain a name, a number and
+ * more text.
  */
 static bool
 is_registry_record(struct mp_span key, struct mp_span value)
@@ -74,9 +75,9 @@ is_registry_record(struct mp_span key, struct mp_span value)
 }
 
 /*
- * Return true if the key was packed as a string, not as bytes.  MessagePack
- * stores the type and length of a string shorter than 32 bytes in the byte that
- * precedes the string.
+ * Return true if the key was packed as a string, not as bytes.  In MessagePack,
+ * a string shorter than 32 bytes has a one-byte header with its type and
+ * length.
  */
 static bool
 is_packed_text(struct mp_span key)
@@ -161,8 +162,9 @@ writer_of_txn(struct mp_cur c)
 }
 
 /*
- * Return true if the text contains the prefix of the cluster's own keys
- * anywhere.  Most transactions do not contain it and need no further check.
+ * Return true if REGISTRY_OURS, the prefix of the cluster's internal keys,
+ * occurs anywhere in the text.  Most transactions do not contain this prefix
+ * and need no further check.
  */
 static bool
 contains_own_prefix(const uint8_t *p, size_t len)

@@ -8,8 +8,9 @@
 #define REVS_A_MS 1000 /* the revision is the start time in microseconds */
 
 /*
- * The new revision is the start time.  If necessary, it is raised above any
- * revision that the original cluster could have issued.
+ * Use the start time in microseconds as the new revision.  If necessary, raise
+ * the new revision above any revision that the original cluster could have
+ * issued.
  */
 uint64_t
 restored_revs(const struct fsm *f, uint64_t start_ms)

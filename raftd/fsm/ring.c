@@ -93,8 +93,8 @@ block_set(struct ring_block *b, size_t at, void *p)
 }
 
 /*
- * Replace *b by a block with the next wider form (enum ring_form).  Copy the
- * `count` pointers of the old block.
+ * Replace *b by a block that has wider elements (the next enum ring_form).
+ * Copy the `count` pointers of the old block.
  */
 static int
 block_widen(struct ring_block **b, size_t count)

@@ -136,8 +136,9 @@ session_count(struct sessions *t, const struct session *s, bool in)
 }
 
 /*
- * Add an outcome to the sums of both forms (enum session_form), or subtract it.
- * The forms differ only for errors.
+ * Add an outcome to the digest and the size of the session table.  If `in` is
+ * false, subtract the outcome instead.  The table has both totals twice: with
+ * and without error texts (enum session_form).
  */
 static void
 outcome_count(struct sessions *t, const struct session *s,
@@ -239,8 +240,9 @@ sessions_release(struct sessions *t)
 }
 
 /*
- * Remove an idle session and its outcomes.  For a timed session, move the
- * horizon forward, so that a delayed write cannot start the session again.
+ * Remove an idle session and its outcomes.  For a SESSION_TIMED session, raise
+ * t->horizon above the session's start time, so that a delayed write cannot
+ * start the session again.
  */
 static void
 session_end_idle(struct sessions *t, struct session *s)
@@ -272,9 +274,9 @@ is_table_full(const struct sessions *t, enum session_kind kind)
 }
 
 /*
- * Remove timed sessions until the table is within its limits.  Begin with the
- * least recently used session.  Never remove `keep`.  If `keep` is NULL, also
- * make space for a new session.
+ * Evict SESSION_TIMED sessions until the table is within its limits.  Begin
+ * with the least recently used session.  Never evict `keep`.  If `keep` is
+ * NULL, also make space for a new session.
  */
 static void
 remove_idle(struct sessions *t, const struct session *keep)
@@ -409,7 +411,7 @@ is_temporary(const struct sessions *t, enum wire_status status)
 	return t->form == SESSION_WITHOUT_TEXT && status == WIRE_BUSY;
 }
 
-/* Return the stored outcome, and set "duplicate" in the reply. */
+/* Answer a retry with the stored outcome, and set "duplicate" in the reply. */
 static enum wire_status
 repeat_outcome(
     const struct outcome *o, struct mp_buf *reply, struct wire_error *err)
@@ -450,7 +452,7 @@ mark_used(struct sessions *t, struct session *s, uint64_t now, uint64_t ack)
 }
 
 /*
- * Start a session that is not in the table, unless it is too old or the table
+ * Add a new session to the table.  Fail if the session is too old or the table
  * is full.
  */
 static enum wire_status
@@ -487,10 +489,10 @@ outcome_find(const struct session *s, uint64_t seq)
 }
 
 /*
- * Check whether the session can store another outcome.  If the table is full,
- * refuse a write in a lasting session, because lasting sessions are not
- * removed.  Accept a write in a timed session, because remove_idle() later
- * makes room by removing idle timed sessions.
+ * Check whether the session can store the outcome of another write.  If the
+ * table is full, refuse the write in a SESSION_LASTING session, because
+ * sessions of this kind are never evicted.  Accept the write in a SESSION_TIMED
+ * session, because remove_idle() makes room later.
  */
 static enum wire_status
 check_room(

@@ -54,8 +54,8 @@ put_session(struct mp_buf *b, const struct session *s)
 }
 
 /*
- * Return `s`, or NULL if it is not in the image.  im->next must never point to
- * a session outside the image: if that session were freed,
+ * Return `s` if it belongs to the snapshot image, otherwise NULL.  im->next
+ * must never point to a session outside the image: if that session were freed,
  * sessions_image_copy() would not update the pointer.
  */
 static const struct session *

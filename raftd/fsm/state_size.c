@@ -25,7 +25,10 @@ quota_used(const struct fsm *f)
 
 static bool txn_grows(struct mp_cur);
 
-/* Check the operations of a list: [{"put": ...}, {"txn": ...}, ...]. */
+/*
+ * Return true if a list of operations may increase the size of the state.  The
+ * list has the form [{"put": ...}, {"txn": ...}, ...].
+ */
 static bool
 list_grows(const struct mp_map *txn, const char *list)
 {
@@ -47,7 +50,10 @@ list_grows(const struct mp_map *txn, const char *list)
 	return false;
 }
 
-/* Check the lists `then` and `else`.  MP_DEPTH_MAX limits the recursion. */
+/*
+ * Return true if the list `then` or `else` of a transaction may increase the
+ * size of the state.  MP_DEPTH_MAX limits the recursion.
+ */
 static bool
 txn_grows(struct mp_cur txn)
 {

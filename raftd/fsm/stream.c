@@ -139,8 +139,8 @@ put_appended(const struct fsm *f, const struct stream_part *p, uint64_t offset,
 }
 
 /*
- * Find the partition of a command.  If the topic does not exist, the method
- * `append` creates it with partition 0.
+ * Find the partition that a command refers to.  If the topic does not exist,
+ * the method `append` creates the topic with a single partition, number 0.
  */
 static enum wire_status
 find_or_create_part(struct fsm *f, const struct stream_args *a,
@@ -354,8 +354,8 @@ stream_fingerprint(const struct stream_args *a)
 }
 
 /*
- * Mark this entry as having added no records: its session refused the request
- * or recognized it as a retry.
+ * Mark log entry `c` as an append that added no records.  This happens if the
+ * session check refused the request or recognized it as a retry.
  */
 static enum wire_status
 note_repeated_append(struct fsm *f, const struct fsm_command *c,
@@ -546,9 +546,9 @@ topics_limit(const struct stream_args *a)
 }
 
 /*
- * Return the position of the first name that is greater than the value of the
- * option `after`.  Without this option, return the position of the first name
- * that can have the prefix.
+ * Return the position of the first name to list.  The name must be >= the
+ * prefix a->topic.  If the option `after` is given, the name must also be >
+ * a->after.
  */
 static uint32_t
 first_position(const struct fsm *f, const struct stream_args *a,
@@ -738,8 +738,8 @@ no_client_lease(const struct fsm *f, uint64_t lease,
 }
 
 /*
- * Return the number of the first change after a revision.  Each change has one
- * revision, so the number is the revision itself.
+ * Return the index of the first change after revision `rev`.  Each revision has
+ * exactly one change, so this index normally equals `rev`.
  */
 static size_t
 stream_since(const struct fsm *f, uint64_t rev)

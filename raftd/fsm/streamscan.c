@@ -51,9 +51,9 @@ mark_by_time(const struct stream_part *p, uint64_t time)
 }
 
 /*
- * Estimate the total size of the records at or after an offset.  `m` is the
- * mark of the segment that contains this offset.  The estimate assumes that all
- * records of the segment have equal sizes.
+ * Estimate the total size of the records at or after `offset`.  `m` describes
+ * the segment that contains this offset.  The estimate assumes that all records
+ * of the segment have equal sizes.
  */
 static uint64_t
 bytes_from(
@@ -167,8 +167,9 @@ put_entry(struct mp_buf *b, const struct stream_args *a, uint64_t offset,
 }
 
 /*
- * Process an entry with records.  `mark` is the mark of its segment.  Return
- * false if the entry does not fit into the reply.
+ * Process a log entry that contains stream records.  `mark` describes the
+ * segment that contains the entry.  Return false if the entry does not fit into
+ * the reply.
  */
 static bool
 take_records(const struct fsm *f, struct fsm_scan *s,

@@ -29,8 +29,8 @@ reserve_element(void *array, uint32_t count, uint32_t *cap, size_t size)
 /* ---- partitions by age -------------------------------------------------- */
 
 /*
- * Compare by age.  Two ages are never equal, because an entry belongs to only
- * one partition.
+ * Compare two partitions by `age`, which is a log index.  The values are never
+ * equal, because a log entry belongs to only one partition.
  */
 static int
 compare_age(const struct stream_part *a, const struct stream_part *b)
@@ -63,8 +63,8 @@ remove_age(struct fsm *f, struct stream_part *p)
 
 /*
  * Return the partition whose first segment ends at the lowest log index.  The
- * `age` values in the tree can be stale (too low), so correct them along the
- * way.
+ * tree is sorted by `age`, a cached copy of this index.  The copy can be too
+ * low, so correct stale values during the search.
  */
 static struct stream_part *
 oldest_part(struct fsm *f)

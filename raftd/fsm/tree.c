@@ -199,8 +199,9 @@ node_set_skip(struct tree_node *n, size_t skip)
 }
 
 /*
- * Skip the bytes that all keys share.  Because the keys are sorted, it is
- * enough to compare the first and the last key.
+ * Set n->skip to the number of leading bytes that all keys of the node share.
+ * Because the keys are sorted, it is enough to compare the first and the last
+ * key.
  */
 static void
 node_update_prefixes(struct tree_node *n)
@@ -210,7 +211,7 @@ node_update_prefixes(struct tree_node *n)
 			     record_at(n, n->count - 1), UINT16_MAX));
 }
 
-/* Return the first position whose prefix is at least p. */
+/* Return the position of the first key prefix in the node that is >= p. */
 static unsigned
 prefix_search(const struct tree_node *n, uint64_t p)
 {
@@ -387,8 +388,8 @@ node_delete(struct tree_node *n, unsigned i, bool inner)
 }
 
 /*
- * Move the record at position `from` and all later records.  Append them to the
- * node `to`.
+ * Move the records of node `n` to the end of node `to`, starting at position
+ * `from`.
  */
 static void
 node_move(struct tree_node *to, struct tree_node *n, unsigned from, bool inner)
@@ -508,7 +509,10 @@ tree_record(const struct tree *t, const struct tree_path *p)
 	return record_at(p->node[t->depth - 1], p->at[t->depth - 1]);
 }
 
-/* Add `more` to the number of live records in all nodes above depth d. */
+/*
+ * Add `more` to the count of live records in each node of the path above depth
+ * d.
+ */
 static void
 path_count(const struct tree_path *p, unsigned d, uint64_t more)
 {
@@ -543,7 +547,7 @@ tree_replace(struct tree *t, struct tree_path *p, struct record *r)
 	}
 }
 
-/* Change the capacity of the leaf of a path. */
+/* Change the capacity of the leaf at the end of the path. */
 static int
 path_resize_leaf(struct tree *t, struct tree_path *p, unsigned capacity)
 {
@@ -559,7 +563,8 @@ path_resize_leaf(struct tree *t, struct tree_path *p, unsigned capacity)
 
 /*
  * Allocate the nodes for all splits that an insertion needs.  spare[0] is a
- * leaf with this capacity.  If out of memory, allocate none and return -ENOMEM.
+ * leaf with room for `capacity` records.  If out of memory, allocate nothing
+ * and return -ENOMEM.
  */
 static int
 new_nodes(const struct tree *t, const struct tree_path *p, unsigned capacity,
@@ -626,7 +631,7 @@ root_grow(
 	t->depth++;
 }
 
-/* Return true if the leaf of a path is full, but can still grow. */
+/* Return true if the path ends at a full leaf whose capacity can still grow. */
 static bool
 must_leaf_grow(const struct tree *t, const struct tree_path *p)
 {
@@ -636,8 +641,9 @@ must_leaf_grow(const struct tree *t, const struct tree_path *p)
 }
 
 /*
- * Return true if the record comes after all others.  The last leaf is then not
- * split in the middle, so that keys in ascending order produce full leaves.
+ * Return true if the insertion position `p` is after the last record of the
+ * tree.  In this case, a split moves no records out of the last leaf, so
+ * inserting keys in ascending order produces full leaves.
  */
 static bool
 is_append(const struct tree *t, const struct tree_path *p)
@@ -843,8 +849,8 @@ tree_rank(const struct tree *t, const uint8_t *key, size_t len)
 }
 
 /*
- * Prefetch a record, so that a walk does not wait for the memory of each
- * record.
+ * Prefetch a record, so that iterating over a leaf does not cause a cache miss
+ * for each record.
  */
 static void
 prefetch_record(const struct tree_node *leaf, unsigned at)

@@ -109,8 +109,8 @@ check_comparison(const struct fsm *f, const struct txn_compare *m, bool *holds,
 }
 
 /*
- * Evaluate all comparisons, and choose the lists to execute.  This happens
- * before the first change.
+ * Evaluate all comparisons, and choose the branches to execute.  This happens
+ * before the transaction changes any key.
  */
 static enum wire_status
 choose_lists(const struct fsm *f, struct mp_cur txn, struct txn_choice *choice,
@@ -487,9 +487,10 @@ apply_op(struct fsm *f, struct txn_op *o, struct execution *w)
 
 /*
  * If a put needs a lease, keep that lease alive until the transaction ends.  An
- * automatic lease ends when its last key is deleted.  But a later operation may
- * put another key into this lease.  Without the lease, this key would never
- * expire.  kvstore_put() resets `ending`.
+ * automatic lease (created by the option `ttl`) ends when its last key is
+ * deleted.  But a later operation may attach another key to this lease.
+ * Without the lease, this key would never expire.  kvstore_put() resets
+ * `ending`.
  */
 static void
 keep_leases_alive(
@@ -522,7 +523,7 @@ apply_ops(struct fsm *f, struct mp_cur c, uint32_t count, struct execution *w)
 	return true;
 }
 
-/* Check that the chosen list can be executed completely. */
+/* Check that all operations in the chosen branch can be executed. */
 static enum wire_status
 check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
     struct txn_choice *choice, struct wire_error *err)

@@ -89,8 +89,9 @@ raise_level(uint32_t *needs, uint32_t level)
 }
 
 /*
- * Return true if the keyword is allowed in this context, and raise *needs to
- * its level.
+ * Return true if the keyword `name` is allowed in the context `in`.  In that
+ * case, also set *needs to at least the feature level that the keyword
+ * requires.
  */
 static bool
 is_word(struct mp_span name, unsigned in, uint32_t *needs)
@@ -146,7 +147,7 @@ read_relation(struct mp_cur *c, enum txn_relation *r)
 	return -1;
 }
 
-/* Read a number of a comparison, and set its bit in *has. */
+/* Read a numeric field of a comparison into *n, and set `bit` in *has. */
 static int
 read_compare_number(struct mp_cur *c, unsigned bit, uint64_t *n, unsigned *has)
 {

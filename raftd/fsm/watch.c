@@ -60,10 +60,10 @@ event_size(const struct record *r, bool prev)
 }
 
 /*
- * Select the changes for a reply, beginning with change i.  Select only whole
- * revisions, and as many as fit.  Set *end to the first change after the
- * selection, and *rev to the last selected revision.  Return the number of
- * selected changes that match the watch.
+ * Select the changes for a reply, beginning with change i.  Select as many
+ * whole revisions as fit.  Set *end to the first change after the selection,
+ * and *rev to the last selected revision.  Return the number of selected
+ * changes that match the watch.
  */
 static uint32_t
 select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
