@@ -239,8 +239,8 @@ read_state(const struct demo_cluster *s, unsigned id, struct state *st)
 }
 
 /*
- * If all servers in `ids` agree that one of them is the leader, and have that
- * leader's whole log, return the leader's ID.  Otherwise return 0.
+ * Return the leader's ID if all servers in `ids` agree on the leader and have
+ * its whole log.  The leader must be in `ids`, too.  Otherwise return 0.
  */
 static unsigned
 find_agreed_leader(
@@ -424,8 +424,9 @@ find_two_leaders(const struct demo_cluster *s, struct demo_verdict *v)
 }
 
 /*
- * Count the distinct states among the servers.  In a healthy cluster the states
- * converge, so poll for up to STATES_MAX_MS until only one state remains.
+ * Return the number of different state digests that the servers report.  In a
+ * healthy cluster the states converge, so poll for up to STATES_MAX_MS until
+ * all digests are equal.
  */
 static unsigned
 count_states(const struct demo_cluster *s)
@@ -508,7 +509,7 @@ run_keeper(const struct demo_cluster *s, int fd)
 	_exit(rmdir(s->dir) < 0 || err != 0);
 }
 
-/* Create the directory and start the keeper that will remove it. */
+/* Create the directory, and start the cleanup process that will remove it. */
 static int
 keeper_start(struct demo_cluster *s, struct errtext *et)
 {

@@ -89,8 +89,8 @@ what_of(const struct fault *f)
 }
 
 /*
- * Store an argument of the fault.  Return false if the fault does not accept
- * it.
+ * Parse `word` as an argument of the disk fault, and store its value in `f`.
+ * Return false if the argument is invalid for this fault.
  */
 static bool
 take_word(struct fault *f, enum disk_what what, const char *word)

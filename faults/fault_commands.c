@@ -49,8 +49,7 @@ static int cmd_repro(struct options *, int, char **);
 
 static const struct command commands[] = {
     {"resume", "N", "resume server N if it is paused", cmd_resume},
-    {"restart", "N",
-	"start server N if it was killed or stopped, otherwise restart it",
+    {"restart", "N", "start server N; if it is running, kill it first",
 	cmd_restart},
     {"heal", "[--reset] [--all | ID ...]",
 	"end all faults, or only the faults with these IDs", cmd_heal},
@@ -63,7 +62,7 @@ static const struct command commands[] = {
     {"nemesis", "--seed S --for D [--kinds K,...] [--dry-run]",
 	"generate a random scenario of duration D and run it", cmd_nemesis},
     {"repro", "early-vote|no-joint [--rounds N] [-j]",
-	"demonstrate how raftd loses a write with an unsafe option", cmd_repro},
+	"demonstrate how an unsafe option makes raftd lose a write", cmd_repro},
     {NULL, NULL, NULL, NULL},
 };
 
@@ -74,8 +73,8 @@ static const struct program_option options[] = {
     {"all", 0, NULL, "with heal: also remove leftover firewall rules"},
     {"reset", 0, NULL, "with heal: also reset inter-server connections"},
     {"seed", 0, "NUMBER", "with nemesis: random seed (default 0)"},
-    {"kinds", 0, "KINDS", "with nemesis: faults to choose from (see below)"},
-    {"dry-run", 0, NULL, "print the scenario instead of running it"},
+    {"kinds", 0, "KINDS", "with nemesis: fault names or categories to use"},
+    {"dry-run", 0, NULL, "with run or nemesis: only print the scenario"},
     {"rounds", 0, "N", "with repro: number of repetitions (default 1)"},
     {"json", 'j', NULL, "print JSON even on a terminal"},
     {"help", 'h', NULL, "print this help"},
@@ -479,10 +478,11 @@ check_with_leader(const struct lab *lab, const struct action *a, unsigned id,
 }
 
 /*
- * Reject an invalid action before the scenario begins.  "leader" can be any
- * server, so an action is valid if it is valid for one of the servers.  Faults
- * that this lab or machine does not support are reported only when the scenario
- * reaches them, because the rest of the scenario is still useful.
+ * Reject an invalid action before the scenario begins.  The word "leader" can
+ * mean any server, so accept the action if it is valid for at least one server.
+ * Accept faults that this lab or machine does not support, because the rest of
+ * the scenario is still useful.  These faults fail when the scenario reaches
+ * them.
  */
 static int
 check_action(const struct lab *lab, const struct action *a, struct errtext *et)
@@ -633,8 +633,8 @@ run_fault(struct options *o, int argc, char **argv)
 	/* "pause N TIME" is the same as "--for TIME pause N" */
 	if (strcmp(argv[0], "pause") == 0 && argc == 3) {
 		if (o->for_ms > 0)
-			return fail_usage("pause: the duration is given twice, "
-					  "with --for and as",
+			return fail_usage("pause: --for cannot be combined "
+					  "with the duration argument",
 			    argv[2]);
 		if (units_duration_ms(argv[2], &o->for_ms) < 0 ||
 		    o->for_ms == 0)
@@ -652,7 +652,7 @@ run_fault(struct options *o, int argc, char **argv)
 
 /* ---- options ------------------------------------------------------------- */
 
-/* Return -1 if the program must continue, otherwise the exit status. */
+/* Handle one option.  Return -1 to continue, or the program's exit status. */
 static int
 take_option(struct options *o, int option)
 {

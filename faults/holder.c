@@ -166,9 +166,9 @@ add_words(uint32_t sum, const unsigned char *p, size_t len)
 }
 
 /*
- * Change one byte of the data of a TCP or UDP packet and correct the checksum,
- * so that the receiver's kernel accepts the packet.  Return false if the packet
- * has no data.
+ * Change one payload byte of a TCP or UDP packet.  Correct the checksum, so
+ * that the receiver's kernel accepts the packet.  Return false if the packet
+ * has no payload.
  */
 static bool
 corrupt_packet(struct holder *h, unsigned char *p, size_t len)

@@ -206,8 +206,8 @@ links_oneway(struct links *l, unsigned count, const char *from, const char *to,
 	if (strchr(from, '|') != NULL || strchr(to, '|') != NULL ||
 	    (a[0] & b[0]) != 0)
 		return errtext(et, -EINVAL,
-		    "'%s' and '%s' are not two separate groups, such as 1 and "
-		    "2,3",
+		    "'%s' and '%s' must be two groups of servers that do not "
+		    "overlap, such as '1' and '2,3'",
 		    from, to);
 	memset(l, 0, sizeof(*l));
 	for (unsigned i = 0; i <= count; i++)

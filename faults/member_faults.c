@@ -60,8 +60,8 @@ read_error(const char *out, int status, struct wire_error *e)
 }
 
 /*
- * Run "raftctl COMMAND OPTION ID" for the first group.  If the change is
- * refused, set *reason, unless `reason` is NULL.
+ * Run "raftctl COMMAND OPTION ID" for Raft group 1.  If the change is refused,
+ * set *reason, unless `reason` is NULL.
  */
 static int
 change_member(const struct lab_faults *s, const char *command,
@@ -176,7 +176,7 @@ check_join(const struct lab_faults *s, struct errtext *et)
 
 /*
  * Add a new server.  Write its ID to the journal first, so that the undo
- * function finds a server that was added only partly.
+ * function can remove the server even if this function fails halfway.
  */
 static int
 add_server(struct lab_faults *s, struct fault *f, struct errtext *et)
@@ -270,7 +270,7 @@ replace_apply(struct lab_faults *s, struct fault *f, struct errtext *et)
 	return ret < 0 ? ret : raftlab_run(s, "replace", f->server, et);
 }
 
-/* A replacement is permanent. */
+/* Do nothing: the replacement of a server is permanent. */
 int
 replace_undo(struct lab_faults *s, struct fault *f, struct errtext *et)
 {

@@ -121,9 +121,10 @@ net_usable(const struct lab *lab, struct errtext *et)
 }
 
 /*
- * Check that iptables sees the packets of a lab with namespaces.  These packets
- * cross a bridge, so iptables needs the kernel module br_netfilter.  Without
- * this module, rules are accepted but have no effect.
+ * Check that iptables can filter the packets of a lab that uses network
+ * namespaces.  These packets cross a bridge, so iptables needs the kernel
+ * module br_netfilter.  Without this module, rules are accepted but have no
+ * effect.
  */
 static int
 check_bridge(const struct lab *lab, struct errtext *et)
@@ -170,8 +171,8 @@ net_filters(const struct lab *lab, struct errtext *et)
 }
 
 /*
- * Use another lock file if the system's lock file is not accessible, as in a
- * user namespace.
+ * Give iptables a lock file in the lab if its default lock file is not
+ * writable.  This happens in a user namespace, for example.
  */
 static void
 choose_lock_file(const struct lab *lab)
@@ -205,8 +206,8 @@ is_queued(const struct fault *f)
 }
 
 /*
- * Write the condition that selects the packets of a link.  The server's client
- * port identifies client traffic.
+ * Write the iptables options that match the packets of a link.  Client traffic
+ * is recognized by the server's client port.
  */
 static void
 format_match(
@@ -224,7 +225,10 @@ format_match(
 		    lab->server[from].host, lab->server[to].host);
 }
 
-/* Add the rule for one link of a fault to the table filter. */
+/*
+ * Add an iptables rule to the table "filter".  The rule applies fault `f` to
+ * the link between `from` and `to`.
+ */
 static void
 filter_rule(struct rules *r, const struct lab_faults *s, const struct fault *f,
     unsigned from, unsigned to)
@@ -281,7 +285,9 @@ struct wanted {
 	bool queued;
 };
 
-/* Return false for a removed server; clients always exist. */
+/*
+ * Return true if `side` is LINKS_CLIENTS, or a server that is still in the lab.
+ */
 static bool
 is_present(const struct lab *lab, unsigned side)
 {
@@ -341,8 +347,8 @@ collect_rules(const struct lab_faults *s, struct wanted *w)
 }
 
 /*
- * Return true if the table contains the lab's chain or, if is_jump is set, the
- * jump to this chain.
+ * Return true if the iptables table contains the lab's chain.  If is_jump is
+ * set, look for the rule that jumps to this chain instead.
  */
 static bool
 has_rule(const struct lab_faults *s, const char *table, bool is_jump)
@@ -360,7 +366,9 @@ has_rule(const struct lab_faults *s, const char *table, bool is_jump)
 	return spawn_wait(&with, is_jump ? jump : list) == 0;
 }
 
-/* Write the input of iptables-restore that replaces the rules of one table. */
+/*
+ * Write the iptables-restore commands that replace the lab's rules in `table`.
+ */
 static void
 table_text(struct rules *out, const struct lab_faults *s, const char *table,
     const struct rules *rules)

@@ -24,9 +24,9 @@
 /* ---- raftlab ----------------------------------------------------------- */
 
 /*
- * raftlab inherits the lab's lock, but does not pass it on to the servers.  If
- * this process is killed, the lock therefore stays held until raftlab exits,
- * and no longer.
+ * Run a raftlab command.  raftlab inherits the lab's lock, but the servers that
+ * it starts do not.  If this process is killed, the lock is therefore released
+ * when raftlab exits.
  */
 int
 raftlab_run(const struct lab_faults *s, const char *command, unsigned id,
@@ -263,7 +263,7 @@ put_number(const char *dir, const char *name, long number)
 	return ret;
 }
 
-/* Whenever the server restarts, move its new process to the group. */
+/* Whenever the server restarts, move its new process to the fault's cgroup. */
 static void
 group_body(const struct lab_faults *s, const struct fault *f)
 {
@@ -278,7 +278,7 @@ group_body(const struct lab_faults *s, const struct fault *f)
 	}
 }
 
-/* Move all processes of the group back to their previous group. */
+/* Move all processes from the fault's cgroup back to their previous cgroup. */
 static int
 leave_group(const struct fault *f)
 {

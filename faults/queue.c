@@ -75,8 +75,8 @@ write_table(const struct lab *lab, const struct queue_table *t)
 }
 
 /*
- * Become the process that holds packets.  Write its PID file before releasing
- * the lock.
+ * Turn this process into the daemon that delays and modifies packets.  Write
+ * the PID file before releasing the lock.
  */
 static void
 become_holder(const struct lab *lab, int lock_fd, int ready_fd)

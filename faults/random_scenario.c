@@ -131,7 +131,10 @@ init_servers(struct roll *r, const struct nemesis *n)
 	r->first = r->id[0];
 }
 
-/* Add or remove the servers that this fault changes permanently. */
+/*
+ * Update the server IDs in `r` if the action adds, removes or replaces a
+ * server.
+ */
 static void
 update_servers(struct roll *r, const struct action *a)
 {

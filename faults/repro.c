@@ -283,8 +283,9 @@ print_json(const struct repro *r, unsigned round, bool is_unsafe,
 }
 
 /*
- * Return true if the result is as expected.  A safe cluster must also end with
- * a single state, and with one leader per term.
+ * Return true if the result is as expected: not linearizable with the unsafe
+ * option, and linearizable without it.  Without the option, all servers must
+ * also have the same final state, and no term may have two leaders.
  */
 static bool
 is_right(bool is_unsafe, const struct demo_verdict *v)

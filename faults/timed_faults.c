@@ -131,8 +131,8 @@ watchdog_start(struct watchdog *w, const struct lab *lab, struct errtext *et)
 }
 
 /*
- * Tell the watchdog that this process waits for wait_ms milliseconds, and then
- * begins or ends a fault.
+ * Tell the watchdog that this process will wait for wait_ms milliseconds and
+ * will then begin or end a fault.
  */
 static void
 watchdog_allow(const struct watchdog *w, uint64_t wait_ms)
@@ -144,8 +144,8 @@ watchdog_allow(const struct watchdog *w, uint64_t wait_ms)
 }
 
 /*
- * Stop the watchdog.  If this process could not end a fault, the watchdog tries
- * again before it exits.
+ * Stop the watchdog process.  If this process failed to end a fault, the
+ * watchdog tries to end the fault before exiting.
  */
 static void
 watchdog_end(struct watchdog *w, bool is_healed)
@@ -326,9 +326,10 @@ end_timed_fault(struct scenario *p, unsigned which)
 }
 
 /*
- * Return the earliest time for an action that is planned for at_ms.  The action
- * must wait for all faults that were planned to end before it.  A heal also
- * waits until faults that began late have lasted as long as planned.
+ * Return the earliest start time for an action that is planned for at_ms.  The
+ * action must wait for all faults that were planned to end by then.  If the
+ * action is `heal`, it also waits until each delayed fault has lasted as long
+ * as planned.
  */
 static uint64_t
 action_time(const struct scenario *p, uint64_t at_ms, bool heals)

@@ -34,7 +34,7 @@ rule_set(const struct disk_order *o)
 	(void)pthread_mutex_unlock(&rules.lock);
 }
 
-/* Wait for `us` microseconds, or until the rule changes. */
+/* Wait for `us` microseconds, or until rule_set() is called. */
 static void
 wait_us(uint64_t us)
 {

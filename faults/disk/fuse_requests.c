@@ -53,8 +53,9 @@ node_at(fuse_ino_t ino)
 }
 
 /*
- * Apply the rule to a call.  If this function returns 0, it has locked
- * served.lock, and the caller must unlock it.
+ * Begin a file system call: delay it or fail it if the active fault requires
+ * this.  If this function returns 0, it has locked served.lock, and the caller
+ * must unlock the mutex.
  */
 static int
 begin_call(unsigned calls, bool *is_corrupt)
@@ -76,7 +77,7 @@ end_call(void)
 	(void)pthread_mutex_unlock(&served.lock);
 }
 
-/* Unlock, and respond to a call that returns no data. */
+/* Unlock served.lock, and respond to a call that returns no data. */
 static void
 end_with_status(fuse_req_t req, int ret)
 {
@@ -86,9 +87,7 @@ end_with_status(fuse_req_t req, int ret)
 
 /* ---- names --------------------------------------------------------------- */
 
-/*
- * Look up a name for the kernel, and count the reference that the kernel gets.
- */
+/* Look up a name for the kernel, and increment the node's reference count. */
 static int
 look_up(fuse_ino_t parent, const char *name, struct fuse_entry_param *e)
 {
@@ -702,8 +701,9 @@ static const struct fuse_lowlevel_ops ops = {
 };
 
 /*
- * Unmount the disk and exit when the file `alive` is deleted.  If the lab was
- * deleted, its raftd server then exits at its next write.
+ * Wait until the file `alive` is deleted, then unmount the disk and exit.  If
+ * the lab was deleted, the raftd server that uses this disk exits at its next
+ * write.
  */
 static void *
 wait_until_deleted(void *ctx)

@@ -164,7 +164,10 @@ lose_block(const void *node, VISIT when, int depth)
 	}
 }
 
-/* Discard data after the synced end of the file: lost sectors become zeros. */
+/*
+ * Simulate the loss of data that was appended since the last sync.  Overwrite
+ * each lost sector with zeros.
+ */
 static int
 lose_growth(struct node *n, struct disk_order *o, uint64_t end)
 {

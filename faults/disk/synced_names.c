@@ -33,8 +33,8 @@ kept_path(const struct node *n, char path[32])
 /* ---- one name ------------------------------------------------------------ */
 
 /*
- * Keep the file that has this name, even if the file loses its last name,
- * because a power loss can restore the name.
+ * Protect the file named `text` from deletion, even if its last link is
+ * removed.  A simulated power loss may have to restore the file.
  */
 static int
 keep_file(struct disk *d, struct node *dir, const char *text, struct node *n)
@@ -145,8 +145,9 @@ remove_change(struct disk *d, uint64_t change)
 }
 
 /*
- * Make all changed names of a directory permanent.  If a name was moved into
- * this directory, its removal from the old directory becomes permanent, too.
+ * Mark all name changes in a directory as synced, so that they survive a power
+ * loss.  If a file was moved into this directory, its removal from the old
+ * directory is marked as synced, too.
  */
 void
 names_synced(struct disk *d, struct node *dir)
@@ -188,7 +189,10 @@ next_entry(DIR *dir)
 	return e;
 }
 
-/* Move the directory to KEPT, because a power loss can restore it. */
+/*
+ * Move the directory into the hidden directory KEPT instead of deleting it.  A
+ * simulated power loss may have to restore it.
+ */
 int
 names_rmdir(struct disk *d, struct node *dir, const char *name)
 {
@@ -247,8 +251,8 @@ remove_all(int at, const char *name, unsigned depth)
 /* ---- power loss ---------------------------------------------------------- */
 
 /*
- * Remove a changed name.  The file itself remains in KEPT if its old name must
- * be restored.
+ * Remove a directory entry that has changed since the last sync.  If the file
+ * must be restored under its old name, it still exists in the directory KEPT.
  */
 static int
 remove_new_name(struct disk *d, const struct node *dir, const struct name *e)

@@ -92,7 +92,7 @@ shown_ns(clockid_t clock)
 	return is_wall(clock) ? t + offset_ns : t;
 }
 
-/* Convert a duration of the changed clock to a real duration. */
+/* Convert a duration on the simulated clock to a real duration. */
 static int64_t
 true_span(int64_t ns)
 {
@@ -143,8 +143,9 @@ epoll_wait(int fd, struct epoll_event *events, int max, int timeout_ms)
 }
 
 /*
- * The clock of the deadline `until` is not known here.  Assume the clock whose
- * current time is closer to the deadline.
+ * Guess which clock the deadline `until` refers to, because the arguments do
+ * not show this.  Choose the clock whose current time is closer to the
+ * deadline.
  */
 int
 pthread_cond_timedwait(pthread_cond_t *restrict cond,

@@ -138,8 +138,8 @@ add_closed_link(struct builder *t, const struct logs_file *l)
 }
 
 /*
- * Add the exit of a server that did not log it.  The server exited between the
- * times `after` and `before`.
+ * Add an event for a server that exited without a log message.  The server
+ * exited between the times `after` and `before`.
  */
 static void
 add_unknown_end(
@@ -316,9 +316,7 @@ is_cut_off(const struct actions_fault *f, unsigned server, unsigned servers)
 	}
 }
 
-/*
- * Return the moment when the next leader after moment i was elected, or NULL.
- */
+/* Return the first election of a new leader after s->moment[i], or NULL. */
 static const struct timeline_moment *
 find_next_leader(const struct timeline *s, size_t i)
 {
@@ -376,8 +374,8 @@ find_loss(const struct builder *t, size_t i, const struct timeline_moment *next,
 }
 
 /*
- * Return a fault that was active at this time: a network fault, or a fault of
- * this server.
+ * Return a fault that was active at time `at` and that affects the network or
+ * this server.  Return NULL if no such fault exists.
  */
 static const struct actions_fault *
 fault_at(const struct actions *p, unsigned server, int64_t at)
@@ -450,7 +448,8 @@ add_faults(struct builder *t)
 }
 
 /*
- * Add the initial voters: they have no fourth column in the file `addresses`.
+ * Add an event that lists the initial voters.  These are the servers whose
+ * lines in the file `addresses` have only three columns.
  */
 static void
 add_first_voters(struct builder *t, const char *dir)

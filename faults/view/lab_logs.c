@@ -126,7 +126,7 @@ open_files(struct merge *m, uint32_t servers)
 			(void)logs_open(&m->file[id], m->dir, id);
 }
 
-/* Print all lines up to this time. */
+/* Print all log lines with a time stamp <= `until`. */
 static void
 print_until(struct merge *m, int64_t until, bool whole_only)
 {

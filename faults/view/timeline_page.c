@@ -137,8 +137,9 @@ close_lane(const struct page *g)
 /* ---- lanes --------------------------------------------------------------- */
 
 /*
- * Draw a number for each loss of a leader, in the lowest row with free space.
- * If `draw` is false, draw nothing.  Return the number of rows that are needed.
+ * Draw a numbered marker wherever a leader was lost.  Use the lowest row with
+ * free space.  If `draw` is false, draw nothing.  Return the number of rows
+ * that are needed.
  */
 static int
 draw_pins(const struct page *g, int rows, bool draw)
@@ -199,7 +200,7 @@ put_lines(const struct page *g)
 	(void)fputs("</div>\n", g->to);
 }
 
-/* Return the time when the leader of moment i was lost. */
+/* Return the time when the leader elected at s->moment[i] was lost. */
 static int64_t
 leader_end(const struct timeline *s, size_t i)
 {
