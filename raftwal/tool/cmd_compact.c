@@ -60,8 +60,8 @@ newest_first(const void *a, const void *b)
 }
 
 /*
- * Verify a snapshot with raftsnap.  Only an intact snapshot may replace
- * entries.
+ * Verify a snapshot with raftsnap.  Log entries may be deleted only if the
+ * snapshot that covers them is intact.
  */
 static int
 verify_snapshot(const struct tool *t, const struct snap_name *s)

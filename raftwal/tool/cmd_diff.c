@@ -209,9 +209,9 @@ diff_group(struct tool *t, struct side side[2],
 }
 
 /*
- * Compare each group of log number `log` (0 or 1) with the same group in the
- * other log.  The caller calls this function once per log.  For log 1, skip the
- * groups that log 0 also has, because they have already been compared.
+ * Compare each group in side[log] with the same group in the other log.  Call
+ * this function for log 0 and then for log 1.  For log 1, skip the groups that
+ * log 0 also has, because they have already been compared.
  */
 static int
 diff_groups(struct tool *t, struct side side[2], int log, bool *differs)

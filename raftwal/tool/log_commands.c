@@ -548,7 +548,7 @@ const struct tool_command tool_commands[] = {
 	"delete the log entries that the newest snapshot covers",
 	OPTION_WRITE | OPTION_GROUP | OPTION_SERVER, run_compact},
     {"repair", "[--write] [--force] [--from-peer ADDR] [--progress HOW] [DIR]",
-	"repair a damaged log; make only repairs that checksums prove correct",
+	"repair a damaged log, but only where checksums can verify the result",
 	OPTION_WRITE | OPTION_FORCE | OPTION_PEER | OPTION_PROGRESS,
 	run_repair},
     {"recover", "--plan FILE [--write --confirm CLUSTER] [DIR]",

@@ -76,7 +76,10 @@ offline_cluster(const struct offline *o, char text[33], struct errtext *et)
 	return 0;
 }
 
-/* Read whole entries into the buffer, at least the first one. */
+/*
+ * Read whole entries into o->buf.  Enlarge the buffer if the first entry does
+ * not fit.
+ */
 static int
 read_entries(struct offline *o, uint32_t group, uint64_t from, uint64_t to,
     size_t *len, uint64_t *last)

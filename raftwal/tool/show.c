@@ -212,8 +212,8 @@ map_json(struct mp_cur *c, enum show_encoding how)
 }
 
 /*
- * Convert any value.  mp_scan() has checked the bytes and limited their
- * nesting.
+ * Convert any MessagePack value to JSON.  mp_scan() has already validated the
+ * value and its nesting depth.
  */
 static json_t *
 value_json(struct mp_cur *c, enum show_encoding how)
@@ -276,8 +276,8 @@ command_read(const struct record *r, struct command *out)
 }
 
 /*
- * Convert a command.  For put and delete, the key and the value get named
- * fields.
+ * Convert a command to JSON.  For "put" and "delete", show the key and the
+ * value as separate fields.
  */
 static json_t *
 command_json(const struct command *cmd, enum show_encoding how)

@@ -28,7 +28,7 @@
 static const struct program_option options[] = {
     {"dir", 'd', "DIR", "data directory of a server"},
     {"output", 'o', "FORMAT", "output format: text, json, raw or fields"},
-    {"json", 'j', NULL, "same as -o json"},
+    {"json", 'j', NULL, "print JSON; same as -o json"},
     {"from", 0, "INDEX", "index of the first entry to print"},
     {"to", 0, "INDEX", "index of the last entry to print"},
     {"type", 't', "TYPE", "print only records of this type; see raftwal(8)"},
@@ -37,15 +37,14 @@ static const struct program_option options[] = {
     {"follow", 'f', NULL, "keep running and print new records as they arrive"},
     {"lines", 'n', "COUNT", "number of records that tail prints; default 10"},
     {"write", 0, NULL, "write the changes to disk; default: dry run"},
-    {"force", 0, NULL, "ignore limits on overwriting unreadable blocks"},
-    {"from-peer", 0, "ADDR",
-	"fetch lost entries from this server or directory"},
+    {"force", 0, NULL, "overwrite unreadable blocks, no matter how many"},
+    {"from-peer", 0, "ADDR", "server or directory to fetch lost entries from"},
     {"server", 's', "ADDR",
 	"ask the running server at ADDR to compact its log"},
     {"history", 0, NULL, "export the writes as input for 'loadgen check'"},
     {"plan", 0, "FILE", "file with the output of 'raftctl recover plan'"},
     {"confirm", 0, "CLUSTER",
-	"ID of the old cluster; recover --write needs it"},
+	"old cluster's ID; required for 'recover --write'"},
     {"progress", 0, "HOW", "format of progress reports: text, json or none"},
     {"help", 0, NULL, "print this help"},
     {"version", 0, NULL, "print the version"},
@@ -273,7 +272,7 @@ stray_option(unsigned stray)
 }
 
 /*
- * Process one option, and add its bit of enum tool_option to *used.  Return 0,
+ * Process one option, and set its flag (enum tool_option) in *used.  Return 0,
  * or -EINVAL for an invalid value.
  */
 static int
@@ -504,8 +503,8 @@ metered_read(
 }
 
 /*
- * Run a command, and report the number of bytes read as its progress.  The
- * command spends nearly all of its time reading.
+ * Run a command, and report its progress in bytes read.  The command spends
+ * nearly all of its time reading.
  */
 static int
 run_metered(struct tool *t, const struct tool_command *c)
@@ -536,8 +535,8 @@ is_absent(const char *path)
 }
 
 /*
- * Return true for a data directory.  In any other directory, the tool must not
- * create a file, not even a lock file.
+ * Return true if `dir` is a server's data directory.  The tool may create
+ * files, including the lock file, only in a data directory.
  */
 static bool
 is_data_dir(const char *dir)
@@ -564,7 +563,7 @@ status_for(const struct tool_command *c, int status)
 
 /*
  * Reject a directory that is not a data directory.  A frequent mistake is to
- * specify the directory of a lab (raftlab(1)), or the subdirectory wal/.
+ * specify the top directory of a raftlab(1) cluster, or the subdirectory wal/.
  */
 static int
 check_dirs(const struct tool *t, const struct tool_command *c)
