@@ -104,7 +104,7 @@ names_compare(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Return true for a segment outside of the visible range. */
+/* Return true for a segment whose number is outside p->first..p->last. */
 static bool
 is_outside(const struct archive_view *p, const char *path, const char *name)
 {
@@ -280,12 +280,12 @@ archive_view_first(
 }
 
 /*
- * Find a segment in which to start a replay of the entries with index `from` or
- * higher.  Any segment whose first entry has an index <= `from` is suitable.
- * That entry hides all previously written entries with the same or a higher
- * index, so no earlier segment is needed.  The binary search finds the last
- * suitable segment if the first indexes of the segments are ascending.
- * Otherwise, it may find an earlier suitable segment.
+ * Find the segment where a replay can start.  The replay needs all entries with
+ * an index >= `from`.  Any segment whose first entry has an index <= `from` is
+ * suitable.  That first entry replaces all previously written entries with the
+ * same or a higher index, so no earlier segment is needed.  The binary search
+ * finds the last suitable segment if the first indexes of the segments are
+ * ascending.  Otherwise, it may find an earlier suitable segment.
  */
 static int
 find_segment(
@@ -343,7 +343,7 @@ struct replay {
 };
 
 /*
- * Drop the waiting entry at `index` and all later ones, because they were
+ * Drop the queued entry at `index` and all later ones, because they were
  * replaced or lost.
  */
 static void
@@ -410,8 +410,8 @@ replay_entry(struct replay *rp, const struct record *r, bool ok)
 }
 
 /*
- * Handle a RESET: the log continues after index `prev`, and earlier entries are
- * invalid.
+ * Handle a RECORD_RESET: the log continues after index `prev`, and earlier
+ * entries are invalid.
  */
 static int
 replay_reset(struct replay *rp, uint64_t prev)
@@ -447,10 +447,10 @@ replay_record(void *ctx, const struct record *r, uint64_t pos,
 }
 
 /*
- * Called before the records of a batch.  Deliver the waiting entries that
- * earlier batches have marked as committed.  A commit record takes effect only
- * after its whole batch was read, because later records of this batch may
- * replace waiting entries.
+ * Begin a new batch: deliver the queued entries that earlier batches have
+ * marked as committed.  A commit record takes effect only after its whole batch
+ * has been read, because later records in the same batch may replace queued
+ * entries.
  */
 static int
 replay_batch(void *ctx, const struct scan_batch *b)
@@ -462,7 +462,7 @@ replay_batch(void *ctx, const struct scan_batch *b)
 	return deliver_committed(rp);
 }
 
-/* Drop all waiting entries: the lost records may have replaced them. */
+/* Drop all queued entries, because lost records may have replaced them. */
 static int
 replay_lost(void *ctx, uint64_t last_sequence, bool state_lost)
 {

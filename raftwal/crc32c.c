@@ -26,8 +26,8 @@ static uint32_t table[8][256];
 static uint32_t short_by[4][256], long_by[4][256];
 
 /*
- * Fill the tables for a lane.  A CRC is linear: the result for a byte is the
- * XOR of the results for its bits.
+ * Fill the tables that advance a CRC over `lane` zero bytes.  A CRC is linear:
+ * the result for a byte is the XOR of the results for its bits.
  */
 static void
 lane_fill(uint32_t by[4][256], size_t lane)

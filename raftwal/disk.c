@@ -370,8 +370,8 @@ static const struct disk_ops real_ops = {
 /*
  * Sync the parent directory, so that the name of the data directory survives a
  * crash.  If another user created the directory, this process may have no
- * access to the parent.  Ignore this error: the administrator must then make
- * the name durable.
+ * access to the parent.  In that case, skip the sync and leave it to the
+ * administrator.
  */
 static int
 sync_parent(int dir, bool made)

@@ -54,7 +54,10 @@ positions_reserve(struct positions *p, size_t i, size_t more)
 	return error;
 }
 
-/* Return the last mark at or before entry i. */
+/*
+ * Return the index of the last mark at or before entry i.  A mark stores the
+ * full position of an entry.
+ */
 static size_t
 find_mark(const struct positions *p, size_t i)
 {

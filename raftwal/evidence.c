@@ -142,7 +142,7 @@ first_head(struct scan *s, size_t segment, struct batch_head *h, bool *found)
 	return 0;
 }
 
-/* Find the first head in the segments after the scan's segment. */
+/* Find the first batch head in the segments that follow segment s->at. */
 static int
 later_find(struct scan *s)
 {

@@ -56,9 +56,9 @@ struct copy {
 };
 
 /*
- * Return the lowest format that includes all fields in use.  The format locks
- * out older raftkit versions, which would clear unknown fields at their next
- * boot.
+ * Return the lowest format version that supports all fields in use.  Releases
+ * that do not know these fields then refuse the file.  If they accepted the
+ * file, they would clear these fields.
  */
 static uint32_t
 format_of(const struct identity *id)
@@ -178,10 +178,10 @@ newest_copy(const struct copy copies[COPIES])
 }
 
 /*
- * Read one copy.  If the disk cannot read the copy, return an error instead of
- * treating the copy as damaged: it may be the newer one.  If the latest boot
- * number were lost, the directory would look as if it had been restored from a
- * backup.
+ * Read one of the two copies of the identity.  If the read fails, return an
+ * error instead of treating the copy as damaged.  The unreadable copy may hold
+ * the latest boot number.  Without that number, the directory would look as if
+ * it had been restored from a backup.
  */
 static int
 copy_read(struct disk *disk, struct disk_file *f, int slot, struct copy *out)
@@ -241,8 +241,8 @@ identity_read(struct disk *disk, struct identity *id, struct errtext *et)
 }
 
 /*
- * Create the file under a temporary name and rename it, so that it is never
- * incomplete.  After a crash before the rename, the directory counts as new.
+ * Create the identity file atomically: write a temporary file and rename it.
+ * After a crash before the rename, the directory counts as new.
  */
 static int
 identity_create(struct disk *disk, const struct identity *id)

@@ -175,11 +175,11 @@ clear_damage(struct wal_group *g, struct group_log *l)
 }
 
 /*
- * Check whether the last known entry is the right predecessor of r.  If unknown
- * records were lost, they may have replaced this entry.  A replacement comes
- * from a leader with a higher term.  Terms never decrease along a log (section
- * 5.3 of the Raft paper).  The last known entry was therefore not replaced if
- * it has the same term as r.
+ * Check whether the last known entry really precedes r.  A lost record may have
+ * replaced the last known entry.  A replacement comes from a leader with a
+ * higher term.  Terms never decrease along a log (section 5.3 of the Raft
+ * paper).  The last known entry was therefore not replaced if it has the same
+ * term as r.
  */
 static bool
 continues_log(const struct wal_group *g, const struct group_log *l,
@@ -213,14 +213,14 @@ guess_first(struct wal_group *g, struct group_log *l, uint64_t index)
 }
 
 /*
- * Mark the group as intact if r proves that no entry is missing.
+ * Mark the group as intact if the entry r proves that no entry is missing.
  *
- * Without a damage note, the server had all earlier entries in memory when it
- * wrote r.  The log is therefore complete if r follows without a gap.
+ * A server that restarts with missing entries writes a damage note
+ * (RECORD_DAMAGE).  After such a note, the group is intact only if r reaches
+ * the note's index or exceeds the note's term.
  *
- * A damage note means that the server restarted with missing entries.  In this
- * case, r must reach the index in the note, or have a higher term than the
- * note.
+ * Without a note, the server had all earlier entries in memory when it wrote r.
+ * The log is then complete if r directly follows the previous entry.
  */
 static void
 check_repaired(struct wal_group *g, struct group_log *l, const struct record *r)
@@ -230,7 +230,7 @@ check_repaired(struct wal_group *g, struct group_log *l, const struct record *r)
 		clear_damage(g, l);
 }
 
-/* Return true for an entry before the known beginning of the log. */
+/* Return true if r is an entry with an index below the first needed index. */
 static bool
 is_early_entry(const struct group_log *l, const struct record *r)
 {
@@ -239,8 +239,9 @@ is_early_entry(const struct group_log *l, const struct record *r)
 }
 
 /*
- * Process an entry before the beginning of the log.  The entry is not stored,
- * but it hides all entries read so far, because they have higher indexes.
+ * Process an entry with an index below the first needed index.  The entry is
+ * not stored.  It still invalidates all entries read so far, because they have
+ * higher indexes.
  */
 static void
 add_early_entry(
@@ -309,7 +310,10 @@ set_note(
 		l->known = max64(l->known, known);
 }
 
-/* Return true if this START or RESET makes a damaged group intact again. */
+/*
+ * Return true if a RECORD_START or RECORD_RESET makes a damaged group intact
+ * again.
+ */
 static bool
 start_repairs(
     const struct group_log *l, uint64_t prev, uint64_t term, bool reset)

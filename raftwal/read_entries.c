@@ -104,8 +104,8 @@ read_large(struct wal *w, uint64_t pos, uint8_t *dst, size_t size)
 }
 
 /*
- * Copy entry `index` from the position `pos` to `dst`.  -EMSGSIZE: the entry
- * needs *size bytes.
+ * Read entry `index`, which is stored at `pos`, into `dst`.  If `dst` is too
+ * small, set *size to the required size and return -EMSGSIZE.
  */
 static int
 read_one(struct wal *w, struct window *v, uint32_t group, uint64_t index,

@@ -358,9 +358,9 @@ find_previous(struct rebuild *r, size_t i, struct content *last)
 }
 
 /*
- * Find the existing segment that will follow the rebuilt ones: the next segment
- * whose first batch is valid.  Also find the first entry in that segment or a
- * later one.
+ * Find the next segment whose first batch is valid.  The rebuilt segments will
+ * precede that segment.  Set r->to to the index of the first entry that follows
+ * the rebuilt segments.
  */
 static int
 find_next(struct rebuild *r, size_t i, struct content *next)
@@ -408,8 +408,9 @@ find_next(struct rebuild *r, size_t i, struct content *next)
 }
 
 /*
- * Choose sequence numbers if no earlier segment exists.  Each new segment gets
- * about as many entries and batches as the next existing one.
+ * Choose the segment numbers and batch sequence numbers when rebuilding the
+ * beginning of the log.  Assume that each lost segment had about as many
+ * entries and batches as the next existing segment.
  */
 static int
 choose_numbers(struct rebuild *r, const struct content *next)
@@ -633,15 +634,14 @@ try_filler(struct rebuild *r, struct batch_head *h, uint64_t filler)
 }
 
 /*
- * The next segment expects the last batch to have a certain checksum.  Find the
- * filler that produces this checksum.  A CRC is linear: each bit of the filler
- * always flips the same bits of the checksum.  Gaussian elimination finds the
- * bits that produce the difference.
+ * Give the last batch the checksum that the next segment expects, by choosing 8
+ * filler bytes.  A CRC is linear: each bit of the filler always flips the same
+ * bits of the checksum.  Gaussian elimination finds the filler bits to set.
  *
  * The filler must be in the first record, because only the first sector of the
- * head determines the checksum, and this sector contains a copy of the first
- * record.  Changes in the other head sectors have no effect: each of them ends
- * with its own CRC, and the CRC over data followed by its CRC is constant.
+ * batch head determines the checksum.  This sector contains a summary of the
+ * first record.  Changes in the other head sectors have no effect: each of them
+ * ends with its own CRC, and the CRC over data followed by its CRC is constant.
  */
 static bool
 fit_checksum(struct rebuild *r, struct batch_head *h)
@@ -675,9 +675,9 @@ fit_checksum(struct rebuild *r, struct batch_head *h)
 }
 
 /*
- * Encode the collected entries as the next batch in r->batch.  The last batch
- * also gets a first record with a filler, so that the batch has the checksum
- * that the next segment expects.
+ * Encode the collected entries as the next batch in r->batch.  If is_last is
+ * set, prepend a record with filler bytes.  These bytes give the batch the
+ * checksum that the next segment expects.
  */
 static int
 encode_batch(struct rebuild *r, uint64_t nonce, bool is_last, size_t *out)
@@ -770,11 +770,11 @@ write_entries(struct rebuild *r, struct disk_file *f, uint64_t nonce,
 }
 
 /*
- * Write the batches of one segment.  The last segment gets all entries.
- * Entries must not move to an earlier segment, because the server may be
- * deleting the oldest segments.  Each of the other segments gets one empty
- * batch.  If such a segment becomes the oldest one, its empty batch defines the
- * first sequence number of the log.
+ * Write the batches of one rebuilt segment.  If several segments are rebuilt,
+ * the last one gets all entries.  Entries must not move to an earlier segment,
+ * because the server may be deleting the oldest segments.  Each earlier rebuilt
+ * segment gets one empty batch.  If such a segment becomes the oldest one, its
+ * empty batch defines the first sequence number of the log.
  */
 static int
 write_batches(struct rebuild *r, struct disk_file *f, uint64_t number,

@@ -61,18 +61,18 @@ check_log(struct disk *disk, const struct recover_plan *p, bool is_new_cluster,
 	else if (g->log.last != p->donor_last ||
 		 g->last_term != p->donor_last_term)
 		error = errtext(et, -EBADMSG,
-		    "the server ran after the plan was made: its log ends with "
-		    "entry %llu (term %llu), but the plan expects entry %llu "
-		    "(term %llu); make a new plan",
+		    "the server has run since the plan was made: its log ends "
+		    "with entry %llu (term %llu), but the plan expects entry "
+		    "%llu (term %llu); make a new plan",
 		    (unsigned long long)g->log.last,
 		    (unsigned long long)g->last_term,
 		    (unsigned long long)p->donor_last,
 		    (unsigned long long)p->donor_last_term);
 	else if (g->log.term >= p->term)
 		error = errtext(et, -EBADMSG,
-		    "the server ran after the plan was made: its term is %llu, "
-		    "but the new cluster would begin with term %llu; make a "
-		    "new plan",
+		    "the server has run since the plan was made: its term is "
+		    "%llu, but the new cluster would begin with term %llu; "
+		    "make a new plan",
 		    (unsigned long long)g->log.term,
 		    (unsigned long long)p->term);
 	directory_info_release(&f);
@@ -156,8 +156,8 @@ copy_bytes(struct disk *disk, struct disk_file *from, struct disk_file *to)
 }
 
 /*
- * Copy a file to quarantine.  An existing copy is complete, because a copy is
- * written under a temporary name and then renamed.
+ * Copy a file to quarantine.  Keep an existing copy: it must be complete,
+ * because each copy is written under a temporary name and then renamed.
  */
 static int
 copy_to_quarantine(struct disk *disk, const struct recover_job *job,
@@ -278,8 +278,8 @@ removed_add(struct removed *r, const struct recover_plan *p, uint64_t id)
 }
 
 /*
- * Collect all former members: servers that the plan or the log mentions, but
- * that are not members in the plan.
+ * Collect all former members: servers that appear in the plan or the log but do
+ * not belong to the new cluster.
  */
 static void
 removed_collect(
@@ -350,10 +350,10 @@ put_number(struct mp_buf *b, struct record r, uint64_t number)
 }
 
 /*
- * Append the command `rules`.  Clients may remember revisions, stream offsets,
- * lease IDs and lock tokens that are not in this log.  When the state machine
- * applies the command, it advances the counters for these numbers, so that no
- * number is used twice.  See feature level 4 in raftd/fsm/level.h.
+ * Append the command `rules`, which makes the state machine advance its
+ * counters for revisions, stream offsets, lease IDs and lock tokens.  Clients
+ * may remember numbers that are missing in this log, and no number may be used
+ * twice.  See feature level 4 in raftd/fsm/level.h.
  */
 static int
 put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
@@ -529,8 +529,8 @@ name_add(void *arg, const char *name)
 }
 
 /*
- * Move all files of a directory to the directory of the same name in
- * quarantine.  If `job` is NULL, delete the files instead.
+ * Move all files from `dir` to <job->quarantine>/<dir>.  If `job` is NULL,
+ * delete the files instead.
  */
 static int
 empty_dir(struct disk *disk, const char *dir, const struct recover_job *job)
@@ -595,8 +595,8 @@ move_archive(struct disk *disk, const struct recover_job *job)
 }
 
 /*
- * Move all old data to quarantine.  If an earlier call has already moved the
- * data, wal/ contains only an unfinished new log: delete this log instead.
+ * Move all old data to quarantine.  If an interrupted recovery has already
+ * moved the data, only delete the unfinished new log in wal/.
  */
 static int
 move_away(struct disk *disk, const struct recover_job *job)
@@ -667,8 +667,9 @@ write_empty_log(struct disk *disk, const struct recover_plan *p,
 }
 
 /*
- * Remove the file MOVED.  If an operator moves the old data back, a second
- * recovery must not mistake that data for an unfinished log and delete it.
+ * Remove the file MOVED, the marker for a completed move to quarantine.  If an
+ * operator moves the old data back, a second recovery must not mistake that
+ * data for an unfinished log and delete it.
  */
 static int
 end_quarantine(

@@ -134,8 +134,8 @@ step_at(const struct repair *r, const struct place *p, struct repair_step *s)
 /* ---- repair in place --------------------------------------------------- */
 
 /*
- * Copy the current bytes to quarantine/ and sync the copy, before any of them
- * is overwritten.
+ * Save the bytes of the damaged range p in quarantine/, and sync the copy.
+ * Call this function before overwriting the range.
  */
 static int
 copy_to_quarantine(
@@ -229,7 +229,7 @@ repair_batch(struct repair *r, const struct place *p, uint8_t *now,
 	return 0;
 }
 
-/* Repair one place, or report that it stays damaged. */
+/* Repair the damaged byte range p, or report that it stays damaged. */
 static int
 repair_place(struct repair *r, const struct place *p)
 {
@@ -351,8 +351,9 @@ count_places(const struct wal_problem *p, void *ctx)
 }
 
 /*
- * Append the peer's sealed records.  If their term is higher than the term of
- * the hard state, write a new hard state first.
+ * Append the records that the peer sent, which already have checksums.  If
+ * their term is higher than the group's current term, first write a hard state
+ * with the higher term.
  */
 static int
 append_entries(struct wal *wal, const struct wal_group *g,
@@ -411,7 +412,7 @@ continues_log(uint64_t last, uint64_t last_term, const struct repair_entries *e)
 }
 
 /*
- * Append entries of the peer until the group is intact or the peer has no more
+ * Fetch and append entries until the group is intact or the peer has no more
  * entries.
  */
 static int
@@ -454,9 +455,9 @@ append_missing(
 }
 
 /*
- * Return true if the group is complete, and only its damage note remains.  It
- * is not enough that no place is damaged: the log may still end before the
- * highest index that it once had.  For example, the server may have been
+ * Return true if the group is still marked as damaged although its log is
+ * complete.  A complete log is undamaged and reaches the highest index that it
+ * once had.  An undamaged log can be too short, for example if the server was
  * started without its snapshot.
  */
 static bool
@@ -508,8 +509,8 @@ report_missing(struct repair *r, const struct wal_group *g, const char *why)
 }
 
 /*
- * For a dry run: report the entries that the peer can add, if they directly
- * follow the local log.
+ * For a dry run: report the entries that a repair would copy from the peer.
+ * Report nothing unless these entries directly follow the local log.
  */
 static int
 report_append(struct repair *r, const struct group_facts *g)
@@ -548,8 +549,8 @@ report_unrepairable(struct repair *r, const struct problems *problems)
 }
 
 /*
- * For a dry run: report the steps that would follow after the repair of damaged
- * places.
+ * For a dry run: report the final steps of a repair, such as appending missing
+ * entries.  These steps follow the repair of the damaged bytes.
  */
 static int
 report_end(struct repair *r)
@@ -575,9 +576,9 @@ report_end(struct repair *r)
 }
 
 /*
- * Write terms and votes again, without changes.  This adds a batch to the log.
- * If a torn tail was removed from a truncated file, only such a later batch
- * proves that nothing else is missing.
+ * Add a batch to the log by writing the current terms and votes again.  This
+ * batch matters if the repair removed a torn tail from a truncated file.  Only
+ * a later batch proves that the file lost nothing else.
  */
 static int
 rewrite_states(struct wal *wal)
@@ -653,7 +654,7 @@ repair_end(struct repair *r, const struct facts *f,
 }
 
 /*
- * Check the result as the next start will see it, and report the remaining
+ * Check the repaired log as a starting server would, and report the remaining
  * damage.
  */
 static int

@@ -27,8 +27,9 @@ repair_bit(uint8_t *s, uint32_t want, bool own)
 }
 
 /*
- * Repair the head sectors.  Restore the first sector from its copy in the foot.
- * In each other sector, use the checksum to correct a flipped bit.
+ * Repair the sectors of a batch head.  Restore the first sector from its copy
+ * at the end of the batch.  In each remaining sector, use the checksum to
+ * correct a flipped bit.
  */
 static void
 repair_head(uint8_t *base, struct batch_repair *m)
@@ -62,8 +63,8 @@ repair_sectors(uint8_t *base, struct batch_repair *m)
 }
 
 /*
- * Restore a record from its copy in the head, if the copy contains all the
- * record's data.
+ * Restore a record from c, its summary in the batch head.  This works only if
+ * the summary contains all of the record's data.
  */
 static bool
 repair_from_copy(uint8_t *dst, const struct record_copy *c)

@@ -65,7 +65,10 @@ deliver_record(struct scan *s, const struct record *r, uint64_t pos,
 		   : s->visitor->record(s->ctx, r, pos, b, ok);
 }
 
-/* Deliver a damaged record, using the fields from its copy in the head. */
+/*
+ * Report a damaged record, and pass a substitute to the visitor.  The
+ * substitute is built from c, the record's summary in the batch head.
+ */
 static int
 deliver_copy(struct scan *s, const struct record_copy *c, uint64_t offset,
     const struct scan_batch *b)
@@ -93,7 +96,8 @@ deliver_copy(struct scan *s, const struct record_copy *c, uint64_t offset,
 }
 
 /*
- * Deliver each record of a batch.  A damaged record does not affect the others.
+ * Pass each record of a batch to the visitor.  A damaged record does not affect
+ * the others.
  */
 static int
 deliver_records(struct scan *s, const uint8_t *base, const struct scan_batch *b)
@@ -144,8 +148,8 @@ deliver_records(struct scan *s, const uint8_t *base, const struct scan_batch *b)
 }
 
 /*
- * Deliver the valid or damaged batch at the scan's offset, and advance the
- * offset to its end.
+ * Pass the batch at s->offset to the visitor, even if the batch is damaged.
+ * Advance s->offset to the end of the batch.
  */
 static int
 deliver_batch(
@@ -199,8 +203,9 @@ fits_segment(
 /* ---- places without a valid batch -------------------------------------- */
 
 /*
- * Search for the foot of the batch that begins at the scan's offset, because
- * the head of this batch is damaged.  Decode the foot into *h.
+ * Recover the damaged head of the batch at s->offset.  The last sector of a
+ * batch (the foot) is a copy of the first sector.  Search for this copy, and
+ * decode it into *h.
  */
 static int
 foot_find(struct scan *s, uint64_t end, struct batch_head *h, bool *found)
@@ -225,10 +230,11 @@ foot_find(struct scan *s, uint64_t end, struct batch_head *h, bool *found)
 }
 
 /*
- * Check whether a completely written batch might start at the scan's offset.
- * Each completed batch has a foot in the last sector of one of its blocks.  If
- * all these sectors are zero, no batch was completed.  The other sectors prove
- * nothing, because unused space can be damaged, too.
+ * Check whether a completely written batch might start at s->offset.  A
+ * complete batch ends with a nonzero sector (the foot), which is also the last
+ * sector of a block.  If every block ends with a sector of zeroes, no batch was
+ * completed.  Nonzero bytes in other sectors prove nothing, because unused
+ * space can be damaged, too.
  */
 static int
 foot_possible(struct scan *s, uint64_t end, bool *possible)
@@ -362,8 +368,8 @@ find_evidence(struct scan *s, uint64_t from, struct evidence *e)
 }
 
 /*
- * Handle a place without a valid batch.  Return 0 if the scan can continue
- * after it.
+ * Handle an invalid or missing batch at s->offset.  Return 0 if the scan can
+ * continue with a later batch.
  */
 static int
 handle_invalid(
@@ -405,9 +411,9 @@ handle_invalid(
 }
 
 /*
- * Handle a place where batches may be missing completely: a truncated segment,
- * a segment without header and data, or a missing segment.  The sequence number
- * of the next batch shows whether any batch is lost.
+ * Handle a segment that is truncated, is missing, or has neither header nor
+ * data.  Whole batches may have been lost there.  The sequence number of the
+ * next batch shows whether any batch is lost.
  */
 static int
 handle_gap(struct scan *s, uint64_t from, const char *what, const char *why)
@@ -427,7 +433,7 @@ handle_gap(struct scan *s, uint64_t from, const char *what, const char *why)
 
 /*
  * Return true for a segment that has lost all of its data.  An unused segment
- * looks different: it has a header, and no segment follows.
+ * looks different: it has a header and is the last segment.
  */
 static bool
 is_wiped(const struct scan *s)
@@ -486,7 +492,8 @@ set_end(struct scan *s)
 
 /*
  * Find the first sequence number of a log whose first segments were deleted.
- * If the head of the first batch is damaged, use the batch's foot.
+ * If the head of the first batch is damaged, use the copy of the head at the
+ * end of that batch.
  */
 static int
 sequence_begin(struct scan *s)

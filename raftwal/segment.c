@@ -130,7 +130,10 @@ prepare_finish(struct wal *w)
 	return error;
 }
 
-/* Ask the wal_keeper to free space.  Return false if that is not possible. */
+/*
+ * Free disk space through a callback, which may delete archived files.  Return
+ * false if no space can be freed.
+ */
 static bool
 free_space(const struct wal *w)
 {
@@ -143,8 +146,8 @@ free_space(const struct wal *w)
  * Handle an error in the preparation of the next segment.  Never sync the file
  * again, because a successful sync after a failed one proves nothing.  If the
  * disk is full, delete the file; a later call creates a new file.  Return 1 if
- * the wal_keeper has freed space, so that the caller can retry.  Any error
- * other than a full disk is a fatal disk fault.
+ * free_space() succeeded and the caller can retry.  Any error other than a full
+ * disk is a fatal disk fault.
  */
 static int
 prepare_failed(struct wal *w, int error)
@@ -174,7 +177,8 @@ prepare_failed(struct wal *w, int error)
 /*
  * Do one step to prepare the next segment.  Return 1 if more steps are
  * necessary, otherwise 0.  Another thread may write to the log at the same
- * time, so access only the fields for the next segment.
+ * time, so this function accesses only the fields of w that describe the next
+ * segment.
  */
 static int
 prepare_step(struct wal *w)
@@ -397,8 +401,8 @@ use_segment(struct wal *w, struct disk_file *f, uint64_t number, uint64_t nonce,
 }
 
 /*
- * Extend the segment with zeroes if it has less than `room` bytes for batches.
- * Sync the new length before the segment is used.
+ * Make sure that the segment has `room` bytes for batches, and append zeroes if
+ * necessary.  Sync the new length before the segment is used.
  */
 static int
 extend_segment(
@@ -487,8 +491,8 @@ remove_unused(struct wal *w, struct scan *s, size_t from)
 
 /*
  * Rewrite all data that is not known to be synced.  If the server stopped after
- * a failed sync, the kernel treats the pages as clean.  The pages can be read,
- * but a sync would not write them to the disk unless they are rewritten.
+ * a failed sync, the kernel treats the unwritten pages as clean.  These pages
+ * are still readable, but a sync skips them until they are dirty again.
  */
 static int
 write_again(struct wal *w, struct scan *s)
@@ -604,8 +608,8 @@ segment_find(struct disk *disk, struct errtext *et)
 /* ---- removal of a torn tail -------------------------------------------- */
 
 /*
- * Build the path of the n-th quarantine file for a torn tail at the current end
- * of the log.
+ * Build the path of a file in quarantine/ that holds a copy of a torn tail.
+ * The file name contains the end position of the log and the counter n.
  */
 static void
 quarantine_path(const struct scan *s, int n, char path[QUARANTINE_PATH_LEN])
@@ -666,13 +670,15 @@ quarantine_copy(struct wal *w, struct scan *s)
 }
 
 /*
- * Set *len to the number of bytes that previous recoveries zeroed at the
- * current end of the log.  If the sync of these zeroes failed, the kernel
- * treats the zeroes as clean, but the disk still has the torn bytes.  A crash
- * during the next write would then look like damage.  The copy in quarantine/
- * was synced first, so its length shows how many bytes to zero again.  After a
- * successful start and more writes, the log ends at another place, and the copy
- * no longer matters.
+ * Set *len to the number of bytes that a previous run zeroed at the current end
+ * of the log, when it removed a torn tail.  The caller zeroes these bytes
+ * again, because the earlier sync may have failed.  In that case, the page
+ * cache has the zeroes, but the disk still has the torn bytes.  A crash during
+ * the next write would then look like damage.
+ *
+ * The length comes from the copy of the torn tail in quarantine/, which was
+ * synced before the zeroes.  Once the log has grown, it ends at a different
+ * offset, and that copy no longer matters.
  */
 static int
 cut_before(struct wal *w, const struct scan *s, uint64_t *len)

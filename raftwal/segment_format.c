@@ -95,7 +95,10 @@ batch_len(uint32_t head_sectors, uint32_t records_len)
 	    BLOCK);
 }
 
-/* Return the offset of word i of the table from the start of the batch. */
+/*
+ * Locate 4-byte word i of the table in a batch head.  Return the word's offset
+ * from the start of the batch.
+ */
 static size_t
 word_at(uint64_t i)
 {
@@ -276,7 +279,8 @@ batch_sector_sum(
 }
 
 /*
- * Classify a sector by the result of its checksum: valid, missing or changed.
+ * Classify a sector as valid, torn (all zeroes) or changed.  `ok` is true if
+ * its checksum matches.
  */
 static enum batch_state
 check_sector(const uint8_t *s, bool ok)

@@ -111,7 +111,10 @@ close_segment(struct stream_log *k)
 	k->buf_len = 0;
 }
 
-/* Return len bytes at an offset, and fewer only at the end of the file. */
+/*
+ * Read len bytes at `offset`.  *got is less than len only at the end of the
+ * file.
+ */
 static int
 read_window(struct stream_log *k, uint64_t offset, size_t len, uint8_t **out,
     size_t *got)
@@ -142,7 +145,10 @@ read_window(struct stream_log *k, uint64_t offset, size_t len, uint8_t **out,
 	return 0;
 }
 
-/* Read the nonce from the first batch, for a segment with a damaged header. */
+/*
+ * Read the segment's nonce from its first batch, because the segment header is
+ * damaged.
+ */
 static int
 nonce_of_batch(struct stream_log *k)
 {
@@ -346,9 +352,9 @@ struct reading {
 };
 
 /*
- * Copy the requested entries of a batch.  Return -EBADMSG if the batch skips
- * the expected entry and continues with a later entry of the same term.  The
- * expected entry is then damaged.
+ * Copy the requested entries of a batch.  Return -EBADMSG if the next expected
+ * entry is damaged.  The entry also counts as damaged if a later entry of the
+ * same term appears first.
  */
 static int
 copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
@@ -391,8 +397,8 @@ copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
 }
 
 /*
- * Find the position where the read starts: the end of an earlier read, or the
- * start of a segment.
+ * Find the position at which to start reading entry `index`: the end of an
+ * earlier read, or the start of a segment.
  */
 static int
 find_start(struct stream_log *k, uint64_t index, size_t *i, uint64_t *offset)

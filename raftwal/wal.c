@@ -109,8 +109,9 @@ static const struct scan_visitor problem_visitor = {
 };
 
 /*
- * If a leader has repaired some of the problems, scan again and report only the
- * others.  Otherwise, each start would report the repaired problems again.
+ * If a leader has resent some lost entries, scan again and report only the
+ * problems that remain.  Without this scan, each start would report the
+ * repaired problems again.
  */
 static int
 report_unrepaired(struct recovery *rec, struct scan *s, struct errtext *et)
@@ -160,7 +161,7 @@ prepare_dir(struct disk *disk)
 	return ops->sync_dir(disk->ctx, "wal");
 }
 
-/* Write a damage note for each group that has lost entries. */
+/* Write a damage note (RECORD_DAMAGE) for each group that has lost entries. */
 static int
 notes_write(struct wal *w)
 {
@@ -196,11 +197,11 @@ notes_write(struct wal *w)
 }
 
 /*
- * If the last segment is truncated or has no header, start a new segment,
- * because the server never writes to a segment in that state.  Only a batch in
- * the new segment proves that no batch is missing at the end of the old one.
- * Write an empty batch immediately, because the next regular write may come
- * much later.
+ * Start a new segment if the last segment is truncated or has no header,
+ * because the server never writes to such a segment.  Write an empty batch to
+ * the new segment immediately, because the next regular write may come much
+ * later.  The sequence number of this batch proves that the old segment lost no
+ * batches at its end.
  */
 static int
 prove_end(struct wal *w, const struct scan *s)
@@ -444,8 +445,8 @@ kind_may_be_written(uint32_t kind)
 }
 
 /*
- * Read the fields of a record that the caller has sealed.  Return its size, or
- * 0 if it is invalid.
+ * Read the fields of a record without verifying the checksum, which the caller
+ * has computed.  Return the size of the record, or 0 if the record is invalid.
  */
 static size_t
 record_peek(const uint8_t *p, size_t avail, struct record *r)
@@ -573,7 +574,8 @@ batch_write(struct wal *w, struct batch_head *h)
 }
 
 /*
- * Return the number of bytes at the end of a segment that entries must not use.
+ * Return the size of the reserved space at the end of a segment.  Entries must
+ * not use this space.
  */
 static uint64_t
 reserved_len(const struct wal *w)
