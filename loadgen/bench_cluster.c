@@ -209,7 +209,10 @@ is_pipe_closed(int control, int timeout_ms)
 	return poll(&p, 1, timeout_ms) > 0;
 }
 
-/* Run the supervisor.  This function does not return. */
+/*
+ * Start the cluster, wait until the `control` pipe closes, and then remove the
+ * cluster.  This function does not return.
+ */
 static void
 run_supervisor(struct lab *lab, char **up, int control, int out)
 {

@@ -290,7 +290,9 @@ steps_phase_cb(enum run_phase phase, void *ctx)
 	}
 }
 
-/* Select the members of a result that are printed for both loads. */
+/*
+ * Copy the result fields that the bench prints for each of its two load runs.
+ */
 static json_t *
 select_results(json_t *result)
 {
@@ -307,8 +309,8 @@ select_results(json_t *result)
 }
 
 /*
- * Run the load, and optionally execute the steps at the same time.  Return NULL
- * after an error.
+ * Run the load.  If with_steps is set, execute the steps of the bench during
+ * the load.  Return NULL after an error.
  */
 static json_t *
 run_load(struct bench *b, const struct run_options *opt, bool with_steps,
@@ -400,8 +402,8 @@ bench_steps_has(const char *name)
 }
 
 /*
- * Return -1 if the options are valid, or the exit status after --help or an
- * error.
+ * Parse the options.  Return -1 if they are valid.  After --help or an error,
+ * return the exit status.
  */
 static int
 parse_steps_options(struct bench *b, int argc, char **argv)
@@ -436,7 +438,7 @@ parse_steps_options(struct bench *b, int argc, char **argv)
 	if (status < 0 && (strcmp(b->run.endpoints, LAB_NO_ENDPOINTS) != 0 ||
 			      b->run.history != NULL || b->run.hgrm != NULL)) {
 		fprintf(stderr,
-		    "loadgen: bench %s does not support -s, --history and "
+		    "loadgen: bench %s does not support -s, --history or "
 		    "--hgrm\n",
 		    b->kind->name);
 		return EX_USAGE;

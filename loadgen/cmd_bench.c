@@ -65,7 +65,7 @@ static const struct program_option bench_options[] = {
 
 static const struct program_option failover_options[] = {
     {"kills", 0, "N", "kill the current leader N times; default 10"},
-    {"vanish", 0, "N", "then suspend the leader N times; default 3"},
+    {"vanish", 0, "N", "also measure N leader suspensions; default 3"},
     {"fault", 0, "KIND", "inject this fault instead of killing the leader"},
     {"clients", 0, "N", "number of clients; default 4"},
     {"value-size", 0, "SIZE", "size of each value; default 256 bytes"},
@@ -200,8 +200,8 @@ check_bench_options(struct bench *b)
 }
 
 /*
- * Return -1 if the options are valid, or the exit status after --help or an
- * error.
+ * Parse the options.  Return -1 if they are valid.  After --help or an error,
+ * return the exit status.
  */
 static int
 parse_bench_options(struct bench *b, int argc, char **argv)
@@ -270,7 +270,9 @@ steady_phase_cb(enum run_phase phase, void *ctx)
 		b->cpu_end_s = lab_cpu_s(&b->lab);
 }
 
-/* Add the conditions that all benches report. */
+/*
+ * Add the test conditions to `c`: the cluster configuration and the fsync time.
+ */
 static void
 add_conditions(struct bench *b, json_t *c)
 {
@@ -479,9 +481,9 @@ failover_conditions(struct bench *b)
 }
 
 /*
- * Inject b->fault into the current leader `times` times while clients write.
- * Then check that all acknowledged values exist.  Return 0, or the exit status
- * after printing the reason.
+ * Inject b->fault into the current leader while clients write.  `times` is the
+ * number of injections.  Then check that all acknowledged values exist.  Return
+ * 0 on success.  On failure, print the reason and return the exit status.
  */
 static int
 fail_leaders(struct bench *b, unsigned times, struct outages *h)

@@ -153,7 +153,7 @@ static const struct program_option check_options[] = {
     [OPT_MAX_TIME] = {"max-time", 0, "D", "time limit; default 5m"},
     [OPT_MODEL] = {"model", 0, "NAME", "data model: kv (default) or register"},
     [OPT_ORDER] = {"order", 0, NULL,
-	"verify the order given by the recorded revisions"},
+	"check the history in recorded revision order"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -200,8 +200,8 @@ set_check_option(struct check *c, int opt)
 }
 
 /*
- * Return -1 if the options are valid, or the exit status after --help or an
- * error.
+ * Parse the options.  Return -1 if they are valid.  After --help or an error,
+ * return the exit status.
  */
 static int
 parse_check_options(struct check *c, int argc, char **argv)
@@ -363,7 +363,7 @@ op_json(const struct history *h, const struct history_op *op)
 	return o;
 }
 
-/* Convert a call to an object with the same members as op_json() returns. */
+/* Convert a call to a JSON object in the format of op_json(). */
 static json_t *
 call_json(const struct call *c)
 {

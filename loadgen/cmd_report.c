@@ -24,7 +24,7 @@ static const struct program_option report_options[] = {
     [OPT_OUTPUT] = {"output", 'o', "FILE",
 	"write the page to FILE; '-' is standard output"},
     [OPT_FAULTS] = {"faults", 0, "FILE",
-	"mark the faults from FILE (JSON lines) in charts"},
+	"mark the faults listed in FILE (JSON lines)"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -108,9 +108,9 @@ add_run(struct report *r, const char *path, unsigned n, json_t *j)
 }
 
 /*
- * Return true if j reports the end of the fault whose beginning is in `begin`.
- * faults(8) prints one object for the beginning and one for the end, both with
- * the same ID.
+ * Return true if `j` reports the end of the fault that `begin` describes.
+ * faults(8) prints one object when a fault begins and one when it ends, both
+ * with the same ID.
  */
 static bool
 is_end_of(json_t *begin, json_t *j)

@@ -68,7 +68,10 @@ sweep_usage(FILE *to)
 
 /* ---- options ------------------------------------------------------------- */
 
-/* Split the list of steps; run_options_parse() checks the numbers. */
+/*
+ * Split the list of client counts or rates; run_options_parse() checks the
+ * numbers.
+ */
 static int
 parse_steps(struct sweep *s, const char *list)
 {
@@ -141,8 +144,8 @@ extract_own_options(struct sweep *s, int argc, char **argv, char **rest)
 }
 
 /*
- * Parse the options of a step: the common options in `rest`, and the number of
- * clients or the rate of this step.
+ * Parse the options for measurement i: the common options in `rest`, plus the
+ * client count or rate of this measurement.
  */
 static int
 parse_step(struct sweep *s, unsigned i, char **rest, int count)
@@ -174,8 +177,8 @@ parse_step(struct sweep *s, unsigned i, char **rest, int count)
 }
 
 /*
- * Return -1 if the options are valid, or the exit status after --help or an
- * error.
+ * Parse the options.  Return -1 if they are valid.  After --help or an error,
+ * return the exit status.
  */
 static int
 parse_sweep_options(struct sweep *s, int argc, char **argv)
@@ -201,7 +204,7 @@ parse_sweep_options(struct sweep *s, int argc, char **argv)
 	if (status < 0 &&
 	    (s->run[0].history != NULL || s->run[0].hgrm != NULL)) {
 		fprintf(stderr,
-		    "loadgen: sweep does not support --history and --hgrm\n");
+		    "loadgen: sweep does not support --history or --hgrm\n");
 		return EX_USAGE;
 	}
 	return status;

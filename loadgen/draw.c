@@ -20,9 +20,8 @@ draw_value(const json_t *o, const char *key)
 }
 
 /*
- * Return the distance between the ticks of a scale that runs from 0 to v.  This
- * distance is 1, 2 or 5 times a power of ten, and the scale has up to TICKS
- * steps.
+ * Return the tick spacing for an axis from 0 to v.  The spacing is 1, 2 or 5
+ * times a power of ten, and gives at most TICKS intervals.
  */
 static double
 tick_of(double v)

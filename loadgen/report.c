@@ -106,8 +106,8 @@ put_fault(const struct page *g, const json_t *f, double x1, double x2)
 }
 
 /*
- * Convert the start and the end of a fault to seconds since the start of a
- * run.  Return false if the fault and the run do not overlap.
+ * Set *since and *until to the start and end of a fault, in seconds after the
+ * run began.  Return false if the fault and the run do not overlap.
  */
 static bool
 get_fault_window(
@@ -140,8 +140,8 @@ draw_faults(const struct page *g, const json_t *run)
 }
 
 /*
- * Print the total and the longest time without a successful write during a
- * fault.  The longest period can extend beyond the fault.
+ * Print how long writes were unavailable during a fault: the total time and the
+ * longest outage.  The longest outage can extend beyond the fault.
  */
 static void
 put_outage(const struct page *g, const json_t *run, const json_t *f,

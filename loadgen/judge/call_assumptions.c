@@ -129,7 +129,8 @@ has_key(const struct replay *r, size_t call, uint32_t key)
 }
 
 /*
- * Return true if the call shows the violation, or uses a key of the violation.
+ * Return true if the call is part of the reported violation, or uses a key that
+ * is involved in the violation.
  */
 static bool
 is_related(const struct replay *r, size_t call)
@@ -155,8 +156,8 @@ is_related(const struct replay *r, size_t call)
 }
 
 /*
- * Add a trial for each alternative that the last replay has listed.  `parent`
- * is the trial of this replay.
+ * Queue a new replay (a trial) for each alternative assumption that the last
+ * replay found.  `parent` is the trial of the last replay.
  */
 static int
 push_alternatives(struct trials *a, size_t parent)

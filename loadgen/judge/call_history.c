@@ -62,7 +62,7 @@ event_bad(const struct event *e, const char *what)
 	return errtext(e->et, -EBADMSG, "%s", what);
 }
 
-/* Read bytes from a string, or from {"b64": string} if they are not text. */
+/* Read bytes from a JSON string, or from {"b64": string} for binary data. */
 int
 event_bytes(
     const struct event *e, struct intern *to, const json_t *v, uint32_t *id)
@@ -96,7 +96,8 @@ add_key(const struct event *e, const json_t *v, uint32_t *id)
 }
 
 /*
- * Read a number.  Histories contain numbers with more than 53 bits as strings.
+ * Read a number.  A history stores a number as a string if the number needs
+ * more than 53 bits.
  */
 int
 event_number(
@@ -263,8 +264,8 @@ read_delete(const struct event *e, json_t *params)
 }
 
 /*
- * Read an append to a topic.  The parts contain the name of the topic instead
- * of the keys of the records, because these keys depend on the revision.
+ * Read an append to a topic.  Store the name of the topic in place of each
+ * record's key, because the real keys depend on the revision.
  */
 static int
 read_topic_append(const struct event *e, json_t *params)
@@ -429,7 +430,10 @@ read_txn(const struct event *e, json_t *params)
 	return err;
 }
 
-/* Read a lock, lease or watch request.  These requests have no parts. */
+/*
+ * Read a lock, lease or watch request.  These requests contain no conditions,
+ * reads or writes.
+ */
 static int
 read_partless_call(const struct event *e, json_t *params)
 {
@@ -561,7 +565,9 @@ add_record(const struct event *e, const json_t *o)
 	return err;
 }
 
-/* Read the result of a part, with its records. */
+/*
+ * Read the result of one operation of a call, including the returned records.
+ */
 static int
 read_part_result(const struct event *e, struct call_part *p, json_t *result)
 {
@@ -847,8 +853,9 @@ complete_call(struct event *e, uint64_t process, uint64_t time_ns,
 }
 
 /*
- * Detect that the clock was set back.  Times before and after that moment
- * cannot be compared, so they get different values of call_clock and ret_clock.
+ * Increment h->clock if the clock was set back.  Times before and after such a
+ * jump cannot be compared.  The values of call_clock and ret_clock distinguish
+ * these times.
  */
 static void
 detect_clock_change(struct calls *h, uint64_t time_ns)

@@ -99,8 +99,8 @@ replay_use_unknown(struct replay *r, struct unknown *m)
 }
 
 /*
- * Reserve a change for a later revision (n = -1), or release it when the replay
- * has reached that revision (n = 1).
+ * Reserve (n = -1) or release (n = 1) a change with unknown outcome that could
+ * have written `rec`.  The reservation lasts until the replay reaches rec->rev.
  */
 static void
 reserve_unknown(struct replay *r, const struct call_record *rec, int n)
@@ -113,8 +113,8 @@ reserve_unknown(struct replay *r, const struct call_record *rec, int n)
 }
 
 /*
- * Once a call has a revision, subtract the call's changes from spare_n, because
- * they cannot explain other revisions.
+ * Subtract the changes of a call from spare_n.  The call now has a revision, so
+ * its changes cannot explain other revisions.
  */
 static void
 mark_assigned(struct replay *r, size_t call)
@@ -150,7 +150,7 @@ compare_seen(const void *va, const void *vb, void *arg)
 	return (x > y) - (x < y);
 }
 
-/* Sort the seen records by revision, and remove duplicates. */
+/* Sort the records in r->seen by revision, and remove duplicates. */
 void
 replay_sort_seen(struct replay *r)
 {
@@ -400,8 +400,8 @@ list_candidates(const struct replay *r, const struct call_record *rec, size_t n,
 }
 
 /*
- * Add an alternative for each candidate that was not selected.  If several
- * candidates have the same request, add only the first one.
+ * Record each candidate except `best` as an alternative for a later replay.  If
+ * several candidates have the same request, record only the first one.
  */
 static int
 list_alternatives(struct replay *r, const struct candidate *candidates,
@@ -427,8 +427,8 @@ list_alternatives(struct replay *r, const struct candidate *candidates,
 }
 
 /*
- * Return the key to look up in r->unknowns to find the possible writers of the
- * record.  For an append to a topic, this is the name of the topic.
+ * Return the key under which r->unknowns lists the possible writers of the
+ * record.  For an append to a topic, this key is the name of the topic.
  */
 static uint32_t
 find_unknown_key(const struct replay *r, const struct call_record *rec)
@@ -442,7 +442,10 @@ find_unknown_key(const struct replay *r, const struct call_record *rec)
 		   : rec->key;
 }
 
-/* Return the record of this revision that has the fewest possible writers. */
+/*
+ * Among n seen records of one revision, return the record that the fewest calls
+ * could have written.
+ */
 static const struct call_record *
 find_rarest(struct replay *r, size_t first, size_t n)
 {

@@ -20,7 +20,7 @@
 
 /* ---- possible revisions -------------------------------------------------- */
 
-/* Return the number of known changes up to this revision. */
+/* Count the revisions up to `rev` that belong to known changes. */
 static size_t
 count_taken_revs(const struct replay *r, uint64_t rev)
 {
@@ -70,8 +70,8 @@ last_known_rev(const struct replay *r, const struct cell *cell)
 
 /*
  * Return true if a change with unknown outcome could have affected the key
- * since its state was last known.  `since` is the highest revision in all
- * responses that arrived before the request of this change.
+ * after the key was last observed.  `since` is the highest revision that any
+ * client had received when the change was requested.
  */
 static bool
 may_have_changed(
@@ -118,9 +118,9 @@ replay_end_key(struct replay *r, size_t observer, uint32_t key)
 
 /*
  * Return true if a change with unknown outcome could have taken effect before
- * `observer` completed.  The request of the change must precede the response of
- * `observer`.  Every response that arrived before this request must have a
- * revision below the replay's current revision.
+ * the call `observer` completed.  The change must have been requested before
+ * `observer` completed.  All revisions that clients had received before this
+ * request must be below r->rev.
  */
 static bool
 can_precede(const struct replay *r, const struct unknown *m, size_t observer)
@@ -188,8 +188,8 @@ find_delete_branch(const struct replay *r, const struct call *c, uint32_t key)
 }
 
 /*
- * If this part deletes a key other than `key` in this branch, and that key
- * exists, return its cell.  Otherwise return NULL.
+ * Return the replay state of the key that `p` deletes.  Return NULL unless `p`
+ * is a delete in `branch`, and its key exists and differs from `key`.
  */
 static const struct cell *
 find_other_key(const struct replay *r, const struct call_part *p,
@@ -242,10 +242,7 @@ find_unseen_rev(
 	return rev <= r->rev ? rev : 0;
 }
 
-/*
- * The call has deleted `key` and possibly other keys.  Remove these other keys
- * from the replay, too.
- */
+/* Remove from the replay the keys that `call` deleted together with `key`. */
 static int
 end_other_keys(struct replay *r, size_t observer, size_t call, uint32_t key)
 {
@@ -281,8 +278,8 @@ can_have_ended(const struct replay *r, const struct unknown *m, size_t observer,
 }
 
 /*
- * If several changes could have removed the key, select the one that removed
- * the fewest other keys.
+ * Find a change with unknown outcome that explains why the key is missing.  If
+ * there are several, select the change that removes the fewest other keys.
  */
 int
 replay_find_unseen_end(struct replay *r, size_t observer, uint32_t key)

@@ -216,8 +216,8 @@ add_end(struct replay *r, const struct call_record *rec)
 }
 
 /*
- * List the records that no successful call wrote.  The replay later attributes
- * these records to calls with unknown outcome.
+ * List the records that appear in responses, but that no successful call wrote.
+ * The replay later attributes these records to calls with unknown outcome.
  */
 static int
 list_seen(struct replay *r)
@@ -329,8 +329,8 @@ sort_steps(struct replay *r)
 }
 
 /*
- * Record that a response at the current revision showed which keys exist in a
- * range.  The range contains the ranks from `from` to `end` - 1.
+ * Record that a response showed which keys of a range exist at the current
+ * revision.  The range is r->sorted[from] to r->sorted[end - 1].
  */
 static void
 set_listed(struct replay *r, uint32_t from, uint32_t end)
@@ -357,8 +357,8 @@ compare_rets(const void *va, const void *vb, void *arg)
 }
 
 /*
- * For each call, find the highest revision in all responses that arrived before
- * its request.
+ * Set r->floor[] for each call: the highest revision that any client had
+ * received when the call began.
  */
 static void
 find_floors(struct replay *r, size_t *rets)
@@ -541,9 +541,9 @@ renewals_between(
 
 /*
  * Check that the lease of an existing key has not expired.  The first response
- * that shows the key contains the replicated time.  The lease began no later
- * than this time, so it expires at most one TTL later, unless a client renews
- * it.
+ * that shows the key also contains the cluster's replicated time.  The lease
+ * began at or before that time.  Without a renewal, the lease therefore expires
+ * at most one TTL later.
  */
 static int
 check_lease(struct replay *r, size_t observer, uint32_t key, struct cell *cell)
@@ -632,7 +632,7 @@ check_absence(struct replay *r, size_t observer, uint32_t key)
 	return cell->exists ? replay_end_key(r, observer, key) : 0;
 }
 
-/* Return the rank of the first key that is not less than k. */
+/* Return the index in r->sorted of the first key that is not less than k. */
 static uint32_t
 rank_from(const struct replay *r, const struct intern_item *k)
 {
@@ -649,8 +649,8 @@ rank_from(const struct replay *r, const struct intern_item *k)
 }
 
 /*
- * Starting at `rank`, find the first rank whose key exists.  Return keys_n if
- * there is no such key.
+ * Return the index in r->sorted of the first existing key at or after index
+ * `rank`.  Return keys_n if there is no such key.
  */
 static uint32_t
 next_live(const struct replay *r, uint32_t rank)
@@ -668,8 +668,8 @@ next_live(const struct replay *r, uint32_t rank)
 }
 
 /*
- * Return the rank just past the last key of the range that begins at rank
- * `first`.
+ * Return the end (exclusive) of the key range that `p` requests.  `first` is
+ * the start of the range.  Both are indexes in r->sorted.
  */
 static uint32_t
 range_end(const struct replay *r, uint32_t first, const struct call_part *p)
@@ -839,9 +839,7 @@ check_conditions(const struct replay *r, size_t call)
 	return all;
 }
 
-/*
- * Return true if a change that no call saw could have made the condition true.
- */
+/* Return true if an unobserved change could have made the condition true. */
 static bool
 may_be_true(
     const struct replay *r, const struct cell *cell, const struct call_part *p)
@@ -1126,8 +1124,9 @@ apply_expiry(struct replay *r, const struct call_record *rec)
 }
 
 /*
- * Replay the changes at this revision that no successful call made.  Either a
- * call with unknown outcome made these changes, or leases expired.
+ * Replay the changes of the current revision when no successful call has this
+ * revision.  Either a call with unknown outcome made these changes, or leases
+ * expired.
  */
 static int
 apply_seen(struct replay *r, size_t first)
@@ -1180,8 +1179,9 @@ replay_all(struct replay *r)
 /* ---- run the check ------------------------------------------------------- */
 
 /*
- * Prepare the next replay: clear the revisions assigned to calls with unknown
- * outcome, and reserve the calls in `pins`.
+ * Prepare the next replay.  Clear the revisions that the last replay assigned
+ * to calls with unknown outcome.  Reserve each call for which r->pins has an
+ * assumption.
  */
 static void
 reset_replay(struct replay *r)

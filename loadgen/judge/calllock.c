@@ -93,9 +93,7 @@ check_next(
 		   : 0;
 }
 
-/*
- * Return the last client that acquired the lock up to this revision, or NULL.
- */
+/* Return the last client that acquired the lock at or before `rev`, or NULL. */
 static const struct holder *
 find_holder(const struct locks *l, uint32_t name, uint64_t rev)
 {

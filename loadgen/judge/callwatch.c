@@ -149,7 +149,7 @@ compare_covers(const void *va, const void *vb)
 	return (a->from > b->from) - (a->from < b->from);
 }
 
-/* Merge ranges that overlap or touch. */
+/* Merge the watched revision ranges that overlap or touch. */
 static size_t
 join_covers(struct cover *covers, size_t n)
 {
@@ -183,9 +183,10 @@ compare_ends(const void *va, const void *vb)
 }
 
 /*
- * Return true if a watch on the keys in `cover` reported a deletion of the
- * gap's key within the gap.  r->ends contains only deletions that happened
- * before the history began.
+ * Return true if a watch on the key or prefix of `cover` reported that gap->key
+ * was deleted.  Only revisions from gap->from + 1 to gap->until count.  The
+ * search uses r->ends, which contains only deletions from before the history
+ * began.
  */
 static bool
 is_end_reported(

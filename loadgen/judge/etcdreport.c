@@ -326,7 +326,8 @@ convert_event(const json_t *e)
 }
 
 /*
- * Convert a watch.  The events of all its responses become a single response.
+ * Convert a watch, and merge the events from all its responses into a single
+ * response.
  */
 static int
 add_watch(struct report *r, const json_t *watch)

@@ -193,9 +193,9 @@ is_plain_char(char ch)
 }
 
 /*
- * Parse a string after its opening quote.  An escape sequence is never shorter
- * than the character that it represents.  A scratch buffer with the length of
- * the line is therefore sufficient.
+ * Parse the rest of a string; the opening quote is already consumed.  A scratch
+ * buffer as long as the line is sufficient, because decoding an escape sequence
+ * never makes the text longer.
  */
 static int
 parse_string_rest(struct cursor *c, struct span *s)

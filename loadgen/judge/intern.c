@@ -96,7 +96,10 @@ intern_release(struct intern *in)
 	intern_init(in, in->budget);
 }
 
-/* Return the slot with these bytes, or the free slot for them. */
+/*
+ * Return the hash slot that holds `data`, or the free slot where `data`
+ * belongs.
+ */
 static uint32_t
 find_slot(const struct intern *in, const void *data, size_t len, uint32_t hash)
 {

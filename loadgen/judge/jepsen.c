@@ -325,8 +325,8 @@ read_maps(struct reading *r, struct errtext *et)
 }
 
 /*
- * Read a line with process, type, function and value.  In a log, skip all other
- * lines.
+ * Read a line that has the fields process, type, function and value.  Skip
+ * lines that are not events, such as other log messages.
  */
 static int
 read_line(struct reading *r, struct errtext *et)

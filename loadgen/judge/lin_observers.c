@@ -131,7 +131,10 @@ find_shared_prefixes(struct lin_builder *b)
 	}
 }
 
-/* For each target, count the operations that can create a prefix of it. */
+/*
+ * For each observed value in p->targets, count the operations that can create a
+ * prefix of that value.
+ */
 static void
 count_starters(struct lin_builder *b)
 {
@@ -276,8 +279,9 @@ record_match(const struct scan *s, struct lin_operand *o, uint32_t rank)
 }
 
 /*
- * Search a target for appended values with the length len.  Skip the prefix
- * that this target shares with the previous target.
+ * Find the appended values of length `len` that occur in the observed value
+ * p->targets[rank].  Skip the prefix that this value shares with the previous
+ * target.
  */
 static void
 scan_target(const struct scan *s, uint32_t rank, uint32_t len)
@@ -344,8 +348,8 @@ lin_find_observations(struct lin_builder *b)
 /* --- end of a value --- */
 
 /*
- * Return true if an operation with the effect e shows that the key had a value
- * other than the target at some time during the operation.
+ * Return true if the effect `e` proves that the key's value differed from
+ * `target` at some time during the operation.
  */
 static bool
 excludes(const struct lin_effect *e, uint32_t target)
@@ -366,10 +370,10 @@ excludes(const struct lin_effect *e, uint32_t target)
 }
 
 /*
- * For each value that is created only once, find the event after which the key
- * no longer has this value.  This event is the return of an operation that has
- * a known outcome, began after the value was created, and found or created a
- * different value.
+ * For each value that is created only once, find an event by which the value
+ * has certainly been replaced.  This event is the return of a later operation
+ * that found or created a different value.  That operation must have a known
+ * outcome, and must have begun after the value was created.
  */
 static int
 find_value_ends(struct lin_builder *b)
@@ -416,8 +420,8 @@ find_value_ends(struct lin_builder *b)
 }
 
 /*
- * Return the last completion that can depend on whether the key's value was
- * equal to this state or began with it.
+ * Return the last completion event of any operation that could observe `state`.
+ * Observing a value that begins with `state` counts, too.
  */
 static uint64_t
 last_observation(const struct lin_builder *b, uint64_t state)

@@ -214,7 +214,10 @@ is_read_only(const struct history_op *op)
 		   !op->swapped);
 }
 
-/* Return true if the operation is relevant in the window. */
+/*
+ * Return true if the operation is relevant to the events from res->from to
+ * res->to.
+ */
 static bool
 is_in_window(const struct lincheck_result *res, const struct history_op *op)
 {
@@ -229,8 +232,8 @@ is_in_window(const struct lincheck_result *res, const struct history_op *op)
 }
 
 /*
- * List the values that operations in the window saw, in ascending order.
- * Return the number of values.
+ * List the values that the operations in res->window saw.  Sort the values, and
+ * return their count.
  */
 static size_t
 list_values_seen(const struct lincheck *j, uint32_t *values)
@@ -252,9 +255,8 @@ list_values_seen(const struct lincheck *j, uint32_t *values)
 }
 
 /*
- * Return true if the operation has an unknown outcome and writes a value that
- * was seen in the window.  Even if such an operation was invoked before the
- * window, it could have taken effect in the window.
+ * Return true if the operation has an unknown outcome and writes one of the n
+ * `values`.  Such an operation can take effect long after its invocation.
  */
 static bool
 may_be_delayed(const struct history_op *op, const uint32_t *values, size_t n)
@@ -267,9 +269,9 @@ may_be_delayed(const struct history_op *op, const uint32_t *values, size_t n)
 }
 
 /*
- * Add the operations that were invoked before the window, but could have taken
- * effect in the window.  If out of memory, add none.  Return the new size of
- * the window.
+ * Extend res->window, the list of operations that show the violation.  Add the
+ * operations that were invoked earlier, but could have taken effect in the
+ * window.  If memory runs out, add nothing.  Return the new size of the window.
  */
 static size_t
 add_delayed_ops(struct lincheck *j, const size_t *numbers, size_t numbers_n)
@@ -326,7 +328,10 @@ set_undecided(struct lincheck_result *res, enum lincheck_limit limit)
 		res->limit = limit;
 }
 
-/* Check one key in one round.  Return false if the whole check is complete. */
+/*
+ * Check one key, trying at most `configs_max` configurations.  Return false if
+ * the whole check must stop, after a violation or a timeout.
+ */
 static bool
 check_key(struct lincheck *j, struct part *part, uint64_t configs_max)
 {

@@ -115,8 +115,9 @@ index_of(const uint64_t *v, size_t n, uint64_t x)
 }
 
 /*
- * Select the operations of the key that are shown: the window, and up to
- * LINHTML_CONTEXT_MAX operations before and after the window.
+ * Select the operations to show: the conflicting operations in view->window,
+ * and up to LINHTML_CONTEXT_MAX operations on the same key before and after
+ * them.
  */
 static int
 select_ops(struct page *g)

@@ -80,10 +80,9 @@ lin_begins(const struct lin_problem *p, uint64_t state, uint32_t target)
 }
 
 /*
- * Compare a prefix of a target with a text.  The text is the first len bytes of
- * `head`, followed by `tail`.  Return 0 if the target begins with the text.
- * Otherwise return < 0 if the target is less than the text, and > 0 if it is
- * greater.
+ * Compare the beginning of `t` with a text.  The text is the first len bytes of
+ * `head`, followed by `tail`.  Return 0 if `t` begins with the text.  Otherwise
+ * return < 0 if `t` is less than the text, and > 0 if `t` is greater.
  */
 static int
 compare_start(const struct intern_item *t, const struct intern_item *head,
@@ -141,8 +140,9 @@ lin_append(const struct lin_problem *p, uint64_t state, uint32_t value)
 }
 
 /*
- * Set *e to the effect of an operation, with indexes of values instead of
- * states.  Return false if the operation has no relevant effect.
+ * Set *e to the effect of an operation.  e->pre and e->post receive value
+ * indexes, not yet search states.  Return false if the operation has no
+ * relevant effect.
  */
 static bool
 effect_of(const struct history_op *op, bool is_unknown, struct lin_effect *e)
@@ -213,9 +213,9 @@ compare_bytes(const void *va, const void *vb, void *arg)
 }
 
 /*
- * List the targets: all values that operations saw or compared.  With appends,
- * sort the targets by their bytes, so that targets with a common prefix are
- * neighbours.  Otherwise sort them by the index of the value.
+ * List the "targets": all values that operations saw or compared.  If there are
+ * appends, sort the targets by their bytes, so that targets with a common
+ * prefix are neighbours.  Otherwise sort the targets by value index.
  */
 static int
 find_targets(struct lin_builder *b)
@@ -290,9 +290,9 @@ resolve_states(struct lin_builder *b)
 }
 
 /*
- * If no operation sees an appended value, treat the append as a write of junk.
- * If no other appends remain, prefixes of targets do not matter.  In this case,
- * each written value that is not a target is junk, too.
+ * Turn each append into a write of LIN_JUNK if no operation sees the appended
+ * value.  If no appends remain, prefixes of observed values do not matter.  In
+ * this case, also replace each unobserved written value with LIN_JUNK.
  */
 static void
 simplify_appends(struct lin_builder *b)
@@ -336,8 +336,9 @@ compare_events(const void *va, const void *vb)
 }
 
 /*
- * Link the events of all operations with known outcome in the order of time.
- * Assign each operation a bit that is not shared with any concurrent operation.
+ * Build a time-ordered list of the calls and returns of all operations with
+ * known outcome.  Assign a bit to each operation, so that concurrent operations
+ * have different bits.
  */
 static int
 link_events(struct lin_problem *p)
@@ -401,7 +402,7 @@ compare_raws(const void *va, const void *vb)
 	return c != 0 ? c : (a->call > b->call) - (a->call < b->call);
 }
 
-/* Return the number of operations that returned up to this event. */
+/* Count the operations that returned at or before `event`. */
 static uint32_t
 returns_until(const struct lin_problem *p, uint64_t event)
 {
@@ -418,9 +419,9 @@ returns_until(const struct lin_problem *p, uint64_t event)
 }
 
 /*
- * Add a class for n operations with the same effect.  Omit operations whose
- * effect no completion can see.  If such an operation can explain why a cas
- * found a different value, add it to the junk.
+ * Group n operations with unknown outcome and the same effect into a class.
+ * Omit an operation if no completed operation can see its effect.  Add an
+ * omitted operation to p->junk if it can explain why a cas was refused.
  */
 static void
 add_class(struct lin_builder *b, const struct lin_raw *raws, uint32_t n,
@@ -461,9 +462,9 @@ add_class(struct lin_builder *b, const struct lin_raw *raws, uint32_t n,
 }
 
 /*
- * Create two lists of the classes, sorted by `birth` and by `death`, and assign
- * a slot to each class.  Two classes can use the same slot if they do not exist
- * at the same time.
+ * Fill p->births and p->deaths with the class indexes, sorted by `birth` and by
+ * `death`.  Also assign a slot to each class.  Two classes can share a slot if
+ * their lifetimes do not overlap.
  */
 static int
 schedule_classes(struct lin_problem *p)
@@ -500,8 +501,8 @@ schedule_classes(struct lin_problem *p)
 }
 
 /*
- * Find the returns at which an operation with unknown outcome can replace the
- * value.
+ * Fill p->next_reset.  For each return event, find the next return event at
+ * which an operation with unknown outcome can replace the value.
  */
 static int
 find_resets(struct lin_problem *p)

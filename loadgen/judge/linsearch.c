@@ -326,8 +326,8 @@ make_key(struct search *q)
 }
 
 /*
- * Return true if the configuration e, which has failed, had at least the same
- * possibilities as k.  In this case, k fails, too.
+ * Return true if the failed configuration `e` allowed every move that `k`
+ * allows.  In this case, `k` fails, too.
  */
 static bool
 dominates(const struct search *q, const uint64_t *e, const uint64_t *k)
@@ -408,8 +408,8 @@ memo_add(struct search *q)
 }
 
 /*
- * Return true if the search has already visited this configuration, or one with
- * more possibilities.
+ * Return true if the search has already visited the current configuration, or a
+ * configuration that dominates it (see dominates()).
  */
 static bool
 memo_contains(struct search *q)
@@ -450,8 +450,8 @@ memo_release(struct search *q)
 /* --- possible moves --- */
 
 /*
- * Return true if a move may replace the state.  This is not allowed if an
- * operation still has to see the state, and no operation can create it again.
+ * Return true if a move may replace the current state.  The state must stay if
+ * a remaining operation has to see it and no operation can create it again.
  * `seen` is 1 if the move itself executes an operation that sees the state,
  * otherwise 0.
  */
@@ -469,8 +469,8 @@ can_replace_state(const struct search *q, enum lin_kind kind, uint32_t seen)
 }
 
 /*
- * Return true if some operation can create this target.  The target must differ
- * from the current state.
+ * Return true if a remaining operation can create the value `target`.  `target`
+ * must differ from the current state.
  */
 static bool
 can_create(const struct search *q, uint32_t target)
@@ -485,8 +485,9 @@ can_create(const struct search *q, uint32_t target)
 }
 
 /*
- * With appends: return true if the next observed value begins with the current
- * state, or if a write can replace the state first.
+ * Return true if the value of the next read begins with the current value, or
+ * if a write can replace the current value first.  This check is for histories
+ * with appends.
  */
 static bool
 is_next_read_possible(const struct search *q)
@@ -717,8 +718,8 @@ make_move(
 }
 
 /*
- * Undo the last move, and set *phase and *cursor to the position after this
- * move.  Return false if there was no move.
+ * Undo the last move.  Restore *phase and *cursor, so that the search continues
+ * with the next alternative.  Return false if there is no move to undo.
  */
 static bool
 undo_move(struct search *q, uint8_t *phase, uint32_t *cursor)

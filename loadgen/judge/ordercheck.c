@@ -204,8 +204,8 @@ list_groups(struct order *o)
 }
 
 /*
- * Check the revision of an operation at its invocation.  No earlier response
- * can have a higher revision.
+ * Check the revision of an operation against the responses that arrived before
+ * its invocation.  These responses must not have a higher revision.
  */
 static int
 check_floor(struct order *o, struct item *it)
@@ -284,10 +284,11 @@ check_floors(struct order *o)
 }
 
 /*
- * For each operation that reported no revision, find an upper bound.  The bound
- * comes from later operations, so process the events backwards.  A later write
- * has a higher revision than the operation, unless that write deletes an absent
- * key.  A later read of the same key has at least the same revision.
+ * Find the highest possible revision of each operation that reported no
+ * revision.  This bound comes from later operations, so process the events
+ * backwards.  A later write has a higher revision than the operation, unless
+ * that write deletes an absent key.  A later read of the same key has at least
+ * the same revision.
  */
 static void
 find_ceilings(struct order *o)

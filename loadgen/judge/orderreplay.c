@@ -35,8 +35,8 @@ matches_value(const struct search *s, const struct history_op *op)
 }
 
 /*
- * Store the reason for a failure, unless the search has already reached a later
- * point.  Return false.
+ * Store the reason for a failure, unless an earlier attempt got at least as
+ * far.  Return false.
  */
 static bool
 set_failure(struct search *s, size_t op, size_t other, const char *why)
@@ -98,10 +98,11 @@ is_too_late(const struct search *s, const struct loose *l)
 }
 
 /*
- * Find the operations without revisions that the current value explains.  These
- * are reads with this result, and deletes if the key is already absent.  Call
- * this function after each change of the value or the revision.  Return false
- * if the replay has passed the last possible revision of another operation.
+ * Match the current value against the operations that have no revision.  A read
+ * matches if it returned this value, and a delete matches if the key is absent.
+ * Call this function after each change of the value or the revision.  Return
+ * false if the replay is past the last possible revision of an unmatched
+ * operation.
  */
 static bool
 match_loose(struct search *s)
@@ -139,7 +140,10 @@ match_loose(struct search *s)
 	return true;
 }
 
-/* Return the highest revision that a write before the next point can have. */
+/*
+ * Return the highest revision that the write `l` can have if it precedes the
+ * next operation in s->points.
+ */
 static uint64_t
 last_before_next(const struct search *s, const struct loose *l)
 {
@@ -155,8 +159,8 @@ last_before_next(const struct search *s, const struct loose *l)
 }
 
 /*
- * Return an operation that must come before `op` but has no position yet, or
- * NULL.
+ * Return an operation that must precede `op` but is not yet placed in the
+ * order.  Return NULL if there is no such operation.
  */
 static const struct loose *
 due_before(struct search *s, const struct history_op *op)
@@ -416,8 +420,8 @@ link_deciders(struct search *s)
 }
 
 /*
- * List the points and the loose operations of a key.  The caller must have
- * sorted the items by their calls.
+ * Collect the operations of a key: in s->points if they have a revision,
+ * otherwise in s->loose.  The items must be sorted by invocation.
  */
 static void
 list_points(struct search *s, const struct item *first, const struct item *end)

@@ -191,10 +191,10 @@ can_become(struct search *s, struct text text, uint32_t value)
 }
 
 /*
- * Add the value that this operation needs.  `text` is the value that the
- * operation would see now.  A refused cas needs a value that differs from its
- * argument.  If `grows` is set, a later append may turn the text into this
- * argument.  Inserting another write before this append may then help.
+ * Add the value that `op` must see to s->wanted.  `text` is the current value.
+ * A refused cas instead needs any value other than op->arg.  Set w->is_any if
+ * such a cas would see op->arg, because inserting any write may then help.
+ * `grows` means that an append may extend `text` before `op`.
  */
 static void
 add_wanted_for(
@@ -212,8 +212,8 @@ add_wanted_for(
 }
 
 /*
- * Return true if a completed append has no position yet and can come before
- * this revision.
+ * Return true if a completed append is not yet placed in the order and can come
+ * before revision `rev`.
  */
 static bool
 has_due_append(struct search *s, uint64_t rev)
@@ -252,8 +252,8 @@ is_wanted(const struct wanted *w, const struct loose *l)
 }
 
 /*
- * The operations with unknown outcome are sorted by `result`.  Return the index
- * of the first one with result >= `value`.
+ * Return the index of the first operation with unknown outcome whose `result`
+ * is at least `value`.  These operations are sorted by `result`.
  */
 static size_t
 find_unknowns(const struct search *s, uint32_t value)
@@ -270,7 +270,10 @@ find_unknowns(const struct search *s, uint32_t value)
 	return lo;
 }
 
-/* If a cas creates a needed value, the value that it expects is needed, too. */
+/*
+ * For each cas that creates a value in s->wanted, add the expected value of the
+ * cas to s->wanted.
+ */
 static void
 add_wanted_causes(struct wanted *w, size_t window_end)
 {
@@ -309,8 +312,8 @@ is_same(const struct loose *a, const struct loose *b)
 }
 
 /*
- * Add useful operations with unknown outcome.  If several are equal, add only
- * the one that was called first.
+ * Add to s->choices the operations with unknown outcome that can create a
+ * needed value.  If several operations are equal, add only the earliest.
  */
 static void
 choose_unknowns(const struct wanted *w, size_t from, size_t end)
@@ -330,10 +333,10 @@ choose_unknowns(const struct wanted *w, size_t from, size_t end)
 }
 
 /*
- * Select a write when any value except the current one will do.  A put of a
- * value that no operation needs is best, because other writes may be needed
- * later.  Take the put that was called first, because it fits wherever a later
- * put would fit.  Return false if there is no such put, or no revision for it.
+ * Choose a write that only has to change the current value.  Use a put whose
+ * value no operation needs, because other writes may be needed later.  Take the
+ * earliest such put, because it fits wherever a later put would fit.  Return
+ * false if there is no such put, or no free revision for the put.
  */
 static bool
 choose_spare(struct search *s, uint64_t until)
@@ -351,9 +354,9 @@ choose_spare(struct search *s, uint64_t until)
 }
 
 /*
- * List the values needed by the points up to the next decider (see struct
- * point).  Also list the values needed by completed loose operations that can
- * come before the decider.
+ * Fill s->wanted with the values that the next operations must see.  Include
+ * the operations up to the next `decider` (see struct point).  Also include
+ * completed operations that have no revision and can precede the decider.
  */
 static void
 list_wanted(struct wanted *w)
@@ -397,8 +400,9 @@ list_wanted(struct wanted *w)
 }
 
 /*
- * List the writes that can come before the next point.  The search tries the
- * list from its end, so put the best write last.
+ * Add to s->choices the writes that can precede the next operation with a known
+ * revision.  The search tries the choices in reverse order, so put the best
+ * write last.
  */
 static bool
 list_choices(struct search *s)
@@ -480,7 +484,7 @@ try_another(struct search *s)
 	return false;
 }
 
-/* Save the position, to return to it later. */
+/* Save the search position for backtracking. */
 static bool
 push_frame(struct search *s)
 {
@@ -494,7 +498,10 @@ push_frame(struct search *s)
 	return true;
 }
 
-/* Check the time limit, but not at each step. */
+/*
+ * Return true if the time limit has expired.  Check only once per EXPIRED_EVERY
+ * steps.
+ */
 static bool
 is_expired(struct search *s)
 {

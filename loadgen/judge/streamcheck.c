@@ -279,8 +279,9 @@ add_claim(struct streamcheck *j, const struct claim *c)
 }
 
 /*
- * Update `base`, the lowest end of a partition in any response.  Ignore a stale
- * response, because it can show the state before the history began.
+ * Update `base`, the lowest end offset that any response reports for the
+ * partition.  Ignore a stale response, because it can show a state that
+ * predates the history.
  */
 static void
 update_base(struct streamcheck *j, size_t call, uint32_t part, uint64_t end)
@@ -315,7 +316,7 @@ check_entries(struct streamcheck *j, size_t call)
 		next = e->offset + e->count;
 		if (next > s->end)
 			return report_violation(j, call, CALL_NONE, s->part,
-			    "a record is after the end of its partition");
+			    "a record is beyond the end of its partition");
 		err = add_claim(j, &(struct claim){e->offset, e->count, call, 0,
 				       s->part, e->what, true});
 	}
@@ -370,9 +371,9 @@ compare_offsets(const void *va, const void *vb)
 }
 
 /*
- * Find the append that wrote the records of a claim.  This is necessary if no
- * response to an append contains their offset.  Set *writer to CALL_NONE if the
- * records may predate the history.
+ * Find the append that wrote the records at c->offset, when no append response
+ * contains this offset.  Set *writer to CALL_NONE if the records may predate
+ * the history.
  */
 static int
 find_writer(struct streamcheck *j, const struct claim *c, size_t *writer)
@@ -416,8 +417,8 @@ find_writer(struct streamcheck *j, const struct claim *c, size_t *writer)
 }
 
 /*
- * Check all claims for one offset: from `first` up to, but not including,
- * `end`.
+ * Check that all responses agree on the records at one offset.  `first` to
+ * `end` - 1 are the claims of these responses.
  */
 static int
 check_offset(
@@ -491,9 +492,10 @@ check_offsets(struct streamcheck *j)
 }
 
 /*
- * Mark the batches whose offset is a guess.  If several attempts with unknown
- * outcome have the same content, find_writer() assigns offsets to the first
- * attempts.  However, clients may have seen the records of the other attempts.
+ * Mark the batches whose offset is a guess.  If several appends with unknown
+ * outcome have the same content, find_writer() assigns the offsets to the
+ * earliest appends.  However, the records may really come from the later
+ * appends.
  */
 static void
 mark_guesses(struct streamcheck *j)
@@ -516,7 +518,7 @@ mark_guesses(struct streamcheck *j)
 	}
 }
 
-/* Return the number of offsets below this one that no response contains. */
+/* Count the offsets below `offset` that appear in no response. */
 static uint64_t
 gaps_before(const struct streamcheck *j, uint32_t part, uint64_t offset)
 {
@@ -554,9 +556,10 @@ compare_stream_rets(const void *va, const void *vb, void *arg)
 }
 
 /*
- * Update the known start and end of a partition with a response.  Responses to
- * later requests must not show lower values.  If some offsets appear in no
- * response, their records must come from appends with unknown outcome.
+ * Update the known start and end offsets of a partition from a response.
+ * Responses to later requests must not show lower values.  If some offsets
+ * appear in no response, their records must come from appends with unknown
+ * outcome.
  */
 static int
 update_bounds(struct streamcheck *j, size_t call, uint32_t part, uint64_t start,
@@ -579,8 +582,9 @@ update_bounds(struct streamcheck *j, size_t call, uint32_t part, uint64_t start,
 }
 
 /*
- * Compare the listing of a partition with the previous listing.  If the topic
- * has no limits for age and size, only trims can remove records.
+ * Compare the start offset in a stream.topics response with the start offset in
+ * earlier responses.  If the topic has no age or size limit, only trims can
+ * remove records.
  */
 static int
 update_listed(struct streamcheck *j, size_t call, const struct stream_span *p)

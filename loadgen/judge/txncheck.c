@@ -155,8 +155,8 @@ set_add(const struct search *s, struct set *set, const uint32_t *config)
 }
 
 /*
- * Execute the transaction in the configuration s->next.  Return false if the
- * transaction read a different value.
+ * Execute the transaction in the configuration s->next.  Return false if a
+ * recorded read does not match the value in s->next.
  */
 static bool
 execute_txn(struct search *s, const struct history_op *op)
@@ -177,8 +177,8 @@ execute_txn(struct search *s, const struct history_op *op)
 }
 
 /*
- * Add all configurations that result from configuration i by executing one more
- * open operation.
+ * Try each pending operation on configuration i, and add the resulting
+ * configurations.
  */
 static int
 add_next_configs(struct search *s, uint32_t i)
@@ -277,8 +277,8 @@ list_txn_events(struct search *s)
 }
 
 /*
- * Assign each operation a bit that is not shared with any concurrent operation.
- * s->open temporarily contains the free bits.
+ * Assign a bit to each operation, so that concurrent operations have different
+ * bits.  s->open temporarily contains the free bits.
  */
 static void
 assign_slots(struct search *s)
@@ -297,7 +297,10 @@ assign_slots(struct search *s)
 	}
 }
 
-/* Report a violation.  If out of memory, the window is empty. */
+/*
+ * Report a violation, and list the operations involved in res->window.  If
+ * memory runs out, leave the list empty.
+ */
 static void
 set_violation(struct search *s, uint32_t culprit)
 {

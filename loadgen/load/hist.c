@@ -15,8 +15,8 @@ hist_reset(struct hist *h)
 }
 
 /*
- * Return the index of the bucket for v.  The values in a bucket have the same
- * highest HIST_SUB_BITS + 1 bits.
+ * Return the index of the bucket for v.  All values in a bucket share their
+ * HIST_SUB_BITS + 1 most significant bits.
  */
 static unsigned
 bucket_of(uint64_t v)
@@ -111,7 +111,10 @@ hist_bucket(unsigned i, uint64_t *from, uint64_t *to)
 	*to = low_of(i + 1);
 }
 
-/* Return the first value of the step that contains v. */
+/*
+ * Round v down to the start of its step.  A step is a group of buckets that is
+ * printed as one.
+ */
 static uint64_t
 step_of(uint64_t v)
 {

@@ -109,8 +109,8 @@ key_text(struct ops *o, uint64_t key)
 }
 
 /*
- * Create the value with the number `id` in `scratch`.  Set *token to the part
- * of the value that the history contains.
+ * Build the value for `id` in `scratch`.  Set *token to the short prefix that
+ * identifies this value in the history.
  */
 static struct mp_span
 value_text(struct ops *o, uint8_t *scratch, uint64_t id, struct mp_span *token)

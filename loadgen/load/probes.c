@@ -148,8 +148,8 @@ put_cb(const struct client_reply *reply, void *ctx)
 
 /*
  * Send all puts that are due.  The puts belong to a session, so the client
- * library can retry them if a server fails.  The watchers then receive these
- * changes late.
+ * library can retry them if a server fails.  A retried put reaches the watchers
+ * late.
  */
 static void
 put_due(struct probes *p, uint64_t now)
@@ -414,8 +414,8 @@ lock_cb(const struct client_reply *reply, void *ctx)
 }
 
 /*
- * Request the lock.  First get a lease if there is none, or renew an old one.
- * lease_cb() then calls this function again.
+ * Request the lock.  If the lease is missing or due for renewal, first request
+ * or renew the lease.  lease_cb() then calls this function again.
  */
 static void
 request_lock(struct locker *l)

@@ -288,7 +288,7 @@ may_begin(const struct run *r)
 	return false;
 }
 
-/* Return the time when the next operation of an open loop is due. */
+/* Return the time when the next operation is due under --rate. */
 static uint64_t
 due_ns(const struct run *r)
 {
@@ -527,8 +527,8 @@ abandon_operations(struct run *r, uint64_t now)
 }
 
 /*
- * After a signal, start no new operations.  Return true while the loop may wait
- * for the responses to open requests.
+ * Stop starting operations, because a signal has arrived.  Return true as long
+ * as the loop may still wait for outstanding responses.
  */
 static bool
 may_finish(struct run *r, uint64_t now)

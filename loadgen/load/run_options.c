@@ -81,8 +81,7 @@ static const struct program_option run_options[] = {
 	"weight of each operation; default put=50,get=50"},
     [OPT_PRESET] = {"preset", 0, "NAME",
 	"YCSB workload, ycsb-a to ycsb-f; implies --load"},
-    [OPT_DIST] = {"dist", 0, "NAME",
-	"key distribution (see below); default uniform"},
+    [OPT_DIST] = {"dist", 0, "NAME", "key distribution; default uniform"},
     [OPT_KEYS] = {"keys", 0, "N", "number of keys; default 100000"},
     [OPT_PREFIX] = {"prefix", 0, "TEXT",
 	"prefix of the generated keys; default empty"},
@@ -261,8 +260,8 @@ parse_rate(const char *arg, double *rate)
 }
 
 /*
- * Check the prefix of the keys.  The recorder writes keys into a history
- * without escapes, so the prefix must not need escapes.
+ * Check the key prefix.  The prefix must not need JSON escapes, because the
+ * recorder writes keys to the history unescaped.
  */
 static int
 parse_prefix(const char *arg, const char **prefix)
@@ -459,8 +458,8 @@ check_files(const struct run_options *o)
 }
 
 /*
- * Check that the options fit the kind of the group.  Stream groups have no
- * keys.
+ * Reject options that need keys if the workload uses a stream group.  Stream
+ * groups have no keys.
  */
 static int
 check_work(const struct run_options *o)

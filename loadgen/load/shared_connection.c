@@ -206,8 +206,8 @@ finish_connect(struct link *l)
 }
 
 /*
- * Check the response to hello.  A server version without support for groups
- * does not report the group.
+ * Check the response to "hello".  If the response names no group, the server is
+ * too old to support groups.
  */
 static void
 check_group(struct link *l, const struct frame *f)
@@ -225,7 +225,7 @@ check_group(struct link *l, const struct frame *f)
 		try_next_address(l, "the server does not support groups");
 }
 
-/* Check the response to status. */
+/* Check the server's role in the response to "status". */
 static void
 check_role(struct link *l, const struct frame *f)
 {

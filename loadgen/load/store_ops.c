@@ -268,8 +268,8 @@ calls_put_request(
 /* ---- responses ---------------------------------------------------------- */
 
 /*
- * Read the revision of the record that the map contains under `key`.  Set *rev
- * to 0 if the record is nil.
+ * Set *rev to the revision of the record in m[key], or to 0 if that record is
+ * nil.
  */
 static int
 record_rev(const struct mp_map *m, const char *key, uint64_t *rev)
@@ -325,8 +325,8 @@ save_txn_rev(struct ops *o, const struct op *op, const struct mp_map *m)
 }
 
 /*
- * Save the key of the last record as the position in the topic.  At the end of
- * the topic, sometimes switch to another topic.
+ * Save the key of the last record as the read position.  At the end of the
+ * topic, sometimes switch to another topic.
  */
 static int
 save_position(struct ops *o, struct op *op, const struct mp_map *m)

@@ -157,7 +157,10 @@ produce_failed(struct ops *o, struct op *op, enum wire_status status)
 
 /* ---- readers ------------------------------------------------------------ */
 
-/* Request the partitions of the topic, with their first and last offsets. */
+/*
+ * Write a request that lists the partitions of the topic and their offset
+ * ranges.
+ */
 static void
 put_listing(struct ops *o, struct op *op, uint32_t msgid, struct mp_buf *out)
 {
@@ -243,8 +246,8 @@ choose_start(struct ops *o, struct stream_reader *r, struct mp_cur *topics)
 }
 
 /*
- * Save the offset after the last entry as the position.  At the end of the
- * partition, sometimes switch to another partition.
+ * Set the read position to the offset that follows the last entry.  At the end
+ * of the partition, sometimes switch to another partition.
  */
 static int
 save_offset(struct ops *o, struct stream_reader *r, struct mp_cur *entries)

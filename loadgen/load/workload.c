@@ -221,8 +221,8 @@ rand_unit(struct work *w)
 }
 
 /*
- * Return the upper half of the product of n and a random number.  This avoids a
- * division.
+ * Return a random number below n.  To avoid a division, multiply n by 64 random
+ * bits and take the upper half of the product.
  */
 uint64_t
 work_below(struct work *w, uint64_t n)
@@ -268,8 +268,9 @@ work_init(struct work *w, const struct work_options *o)
 }
 
 /*
- * Return the random rank of a key.  The hottest key has rank 0.  The formula is
- * from Gray et al., Quickly Generating Billion-Record Synthetic Databases.
+ * Pick a random popularity rank from the Zipf distribution.  The hottest key
+ * has rank 0.  The formula is from Gray et al., Quickly Generating
+ * Billion-Record Synthetic Databases.
  */
 static uint64_t
 zipf_rank(struct work *w)
@@ -286,9 +287,9 @@ zipf_rank(struct work *w)
 }
 
 /*
- * Return the key that has this rank.  The multiplication spreads the hot keys
- * over the key space.  The factor is a prime, so each rank gets a different
- * key.
+ * Return the key that has this popularity rank.  The multiplication spreads the
+ * hot keys over the key space.  The factor is a prime, so each rank gets a
+ * different key.
  */
 static uint64_t
 spread_rank(uint64_t rank, uint64_t n)

@@ -66,10 +66,7 @@ format_writer_key(const struct writer *w, uint64_t n, char key[KEY_LEN_MAX])
 	    w->number, (unsigned long long)n);
 }
 
-/*
- * Extend the bit set before the next put, so that the acknowledgement of the
- * put can be recorded.
- */
+/* Grow the bit set w->acked if it has no bit for the next put. */
 static int
 grow_acked(struct writer *w)
 {
@@ -329,8 +326,8 @@ struct walk {
 };
 
 /*
- * Return true if the writer has written this record, and set *n to the number
- * of the key.
+ * Return true if the key and the value match the writer's format.  Set *n to
+ * the number at the end of the key.
  */
 static bool
 is_as_written(
