@@ -157,7 +157,7 @@ choose_entries(const struct append *a, struct mp_cur *c)
 	return n;
 }
 
-/* Send packed entries in one request. */
+/* Send `count` MessagePack-encoded entries in one request. */
 static enum wire_status
 write_entries(struct append *a, struct mp_span values, uint32_t count,
     struct client_answer *answer)

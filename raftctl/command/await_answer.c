@@ -94,8 +94,9 @@ print_answers(struct questions *a, const struct client_answer *page)
 }
 
 /*
- * Report that an answer is missing.  The outcome is unknown: the question is
- * already in the log, so the program will still process it.
+ * Report that the replicated program has not answered a question.  The outcome
+ * is unknown: the question is already in the log, so the program will still
+ * process it.
  */
 static int
 fail_missing(const struct questions *a, const char *why)
@@ -144,8 +145,8 @@ read_answers(struct questions *a)
 }
 
 /*
- * Wait until the key of the next answer changes.  Return true if the key has
- * changed.
+ * Wait for a change to the key that will hold the next answer.  Return true if
+ * the key has changed.
  */
 static bool
 wait_for_change(struct questions *a)
@@ -177,8 +178,8 @@ wait_for_change(struct questions *a)
 }
 
 /*
- * Write a "?" for the next answer.  Ignore errors, because the caller retries
- * until the answer arrives.
+ * Ask the replicas for the next answer, by writing "?" to the answer's key.
+ * Ignore errors, because the caller retries until the answer arrives.
  */
 static void
 request_answer(struct questions *a)

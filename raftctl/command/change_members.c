@@ -86,9 +86,9 @@ put_json_value(struct mp_buf *b, const json_t *v)
 }
 
 /*
- * Return true if a failed change should be repeated.  Do not repeat a change
- * that the new server has refused.  If the new server does not respond, it may
- * still be starting, so retry as long as enough time is left for another
+ * Return true if a failed membership change should be retried.  Do not retry if
+ * the server being added has refused to join.  If that server does not respond,
+ * it may still be starting, so retry as long as enough time is left for another
  * attempt.
  */
 static bool

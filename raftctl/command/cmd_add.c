@@ -10,7 +10,7 @@ const struct program_option cmd_add_options[] = {
     {"learner", 0, NULL, "add the server as a learner, without a vote"},
     {"name", 0, "NAME", "give the server a descriptive name"},
     {"zone", 0, "ZONE", "set the server's location, such as a rack or site"},
-    {"priority", 0, "N", "set leader priority; the highest N is preferred"},
+    {"priority", 0, "N", "set election priority; a higher N is preferred"},
     {"wait", 'w', NULL, "wait until the server has caught up"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
     {0},

@@ -6,7 +6,7 @@
 #include "raftctl/command/commands.h"
 
 const struct program_option cmd_clients_options[] = {
-    {"close", 0, "CLIENT", "disconnect a listed client; it can reconnect"},
+    {"close", 0, "CLIENT", "disconnect CLIENT; the client can reconnect"},
     {0},
 };
 

@@ -19,9 +19,9 @@
 const struct program_option cmd_del_options[] = {
     {"prefix", 0, "P", "delete all keys that begin with P"},
     {"range", 0, NULL, "delete keys from A (inclusive) to B (exclusive)"},
-    {"all", 0, NULL, "delete all keys (an empty --prefix is refused)"},
+    {"all", 0, NULL, "delete all keys"},
     {"dry-run", 'n', NULL, "only print how many keys would be deleted"},
-    {"if-rev", 0, "N", "delete a single KEY only if its revision is N"},
+    {"if-rev", 0, "N", "delete KEY only if it has revision N (one key)"},
     {"if-lock", 0, "NAME=TOKEN",
 	"delete only if TOKEN is still valid for lock NAME"},
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
@@ -190,8 +190,8 @@ delete_keys(struct cli *cli, struct del_args *a, int count, char **keys)
 }
 
 /*
- * Delete the keys of a listing, but not the keys that were created after the
- * listing began.
+ * Delete the keys in the prefix or range that `p` selects.  Skip keys that were
+ * created after the first page was read.
  */
 static int
 delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
@@ -230,7 +230,8 @@ count_matching(struct cli *cli, struct del_args *a, struct pages *p)
 }
 
 /*
- * Store the current revision in a->rev, and return true if the record exists.
+ * Parse the response to a read.  Store the current revision in a->rev, and
+ * return true if the key exists.
  */
 static bool
 read_exists(struct del_args *a, const struct mp_buf *result)

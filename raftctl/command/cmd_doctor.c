@@ -119,8 +119,8 @@ check_server(struct findings *f, const struct member_answer_row *row)
 		    json_string_value(json_array_get(unsafe, 0)));
 	json_array_foreach(json_object_get(st, "restart_for"), i, setting)
 	    add_finding(f, what, false,
-		"its configuration file has a new value for '%s', which needs "
-		"a restart to take effect",
+		"the setting '%s' has changed in the configuration file and "
+		"needs a restart to take effect",
 		json_string_value(setting));
 	check_address(f, what, st);
 	check_certificate(f, what, st, "client_cert_days", "clients");
@@ -167,7 +167,7 @@ check_clocks(struct findings *f, const struct member_answers *s)
 	free(ahead);
 }
 
-/* Report different versions, which are normal during an upgrade. */
+/* Report servers that run different versions, which is normal in an upgrade. */
 static void
 check_versions(struct findings *f, const struct member_answers *s)
 {
@@ -295,8 +295,8 @@ check_quorum(struct findings *f, const struct member_answers *s)
 	 * certificate. */
 	if (serves && up * 2 <= members)
 		add_finding(f, "quorum", true,
-		    "%u of %u servers respond to this client, but a majority "
-		    "responds to the leader",
+		    "only %u of %u servers respond to this client, but a "
+		    "majority responds to the leader",
 		    up, members);
 	else
 		add_finding(f, "quorum", up * 2 > members,

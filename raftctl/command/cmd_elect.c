@@ -23,14 +23,14 @@ const struct program_option cmd_elect_options[] = {
     {"ttl", 0, "TIME", "time to live of the leader's lease; default 10s"},
     {"grace", 0, "TIME", "SIGTERM-to-SIGKILL delay if leadership is lost"},
     {"observe", 0, NULL, "print the current leader and each leader change"},
-    {"since", 0, "CHANGE", "resume --observe after this change number"},
+    {"since", 0, "CHANGE", "with --observe, print leader changes after CHANGE"},
     {0},
 };
 enum { NONBLOCK, WAIT, CONFLICT_EXIT_CODE, CLOSE, TTL, GRACE, OBSERVE, SINCE };
 
 /*
- * Request the current leader.  If has_since is true, wait instead for leader
- * changes with a number above `since`.
+ * Request the current leader of the election `name`.  If has_since is true,
+ * wait instead for leader changes that come after change number `since`.
  */
 static enum wire_status
 request_leaders(struct cli *cli, const char *name, bool has_since,
@@ -89,8 +89,8 @@ print_leader(struct cli *cli, const char *name, json_t *j, uint64_t changed)
 /*
  * Print the leaders in a response.  If has_since is true, the response contains
  * leader changes.  Otherwise, it contains the current leader.  Return false if
- * the response is malformed.  If only the record of the current leader is
- * unreadable, print nothing and return true.
+ * the response is malformed.  Exception: if the current leader's record is the
+ * only malformed part, print nothing and return true.
  */
 static bool
 print_leaders(struct cli *cli, const char *name, bool has_since,

@@ -56,8 +56,8 @@ put_get_params(struct mp_buf *b, const char *key, const struct get_args *a)
 }
 
 /*
- * Extract the record and the store's revision from the response to a stale
- * read.
+ * Parse the response to a stale read.  Set *raw to the record, and *rev to the
+ * store's revision.
  */
 static int
 read_stale_record(struct cli *cli, struct mp_span *raw, uint64_t *rev)

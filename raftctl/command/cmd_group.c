@@ -22,11 +22,11 @@ enum {
 };
 const struct program_option cmd_group_options[] = {
     {"on", 0, "ID,...", "put the new group's replicas on these servers"},
-    {"replicas", 'r', "N", "replicas in the new group; default 3 if possible"},
+    {"replicas", 'r', "N", "number of replicas; default 3 if possible"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
     {"streams", 0, NULL, "make the new group a stream group (topics only)"},
-    {"keep", 0, "TIME", "keep stream records for TIME, or 'forever'"},
-    {"keep-size", 0, "SIZE", "keep at most SIZE of stream records, or 'all'"},
+    {"keep", 0, "TIME", "retention time of stream records, or 'forever'"},
+    {"keep-size", 0, "SIZE", "size limit for stream records; 'all': no limit"},
     {0},
 };
 
@@ -144,8 +144,8 @@ limit_json(uint64_t limit)
 }
 
 /*
- * Print the limits that `group keep` would set.  Return a negative number on
- * success, else the exit status.
+ * Print the retention limits that `group keep` would set.  Return a negative
+ * number on success, else the exit status.
  */
 static int
 print_keep(struct cli *cli, const char *group, const struct group_args *a)

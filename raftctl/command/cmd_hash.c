@@ -69,8 +69,8 @@ all_have_digest(const struct member_answers *s, json_int_t index)
 }
 
 /*
- * Return the newest index for which all responding servers know their digest,
- * or 0 if there is no such index.
+ * Return the highest log index at which every responding server has a state
+ * digest, or 0 if there is no such index.
  */
 static json_int_t
 common_index(const struct member_answers *s)
@@ -94,8 +94,8 @@ common_index(const struct member_answers *s)
 }
 
 /*
- * Replace the revision and the digest in each response with their values as of
- * entry `index`.
+ * In each response, replace "rev" and "digest" with the values that the server
+ * had at log index `index`.
  */
 static void
 use_digests_at(struct member_answers *s, json_int_t index)
@@ -114,7 +114,10 @@ use_digests_at(struct member_answers *s, json_int_t index)
 	}
 }
 
-/* Return true if more than half of the responding servers have this digest. */
+/*
+ * Return true if more than half of the responding servers have the same digest
+ * as `row`.
+ */
 static bool
 has_majority_digest(
     const struct member_answers *s, const struct member_answer_row *row)
@@ -181,8 +184,8 @@ hash_all(struct cli *cli)
 			status = print_hashes(cli, &s);
 		} else if (cli_timed_out(cli))
 			status = cli_fail(cli, WIRE_TIMEOUT,
-			    "timeout: found no revision that all servers have "
-			    "in common");
+			    "timeout: the servers have no common revision at "
+			    "which to compare hashes");
 		before = true;
 		member_answers_release(&s);
 		if (status < 0)

@@ -141,7 +141,8 @@ is_queued(const struct import *im, const struct mp_buf *op, size_t end)
 }
 
 /*
- * Append {"put": {"key": k, "value": v}}, and set *end to the end of the key.
+ * Append {"put": {"key": k, "value": v}} to `b`.  Set *end to the offset in `b`
+ * at which the key ends.
  */
 static int
 put_operation(struct mp_buf *b, json_t *j, size_t *end)
@@ -159,8 +160,8 @@ put_operation(struct mp_buf *b, json_t *j, size_t *end)
 }
 
 /*
- * Return true if put_operation() has failed because of invalid base64, and not
- * because key or value is not a string.
+ * Return true if the key and the value in `j` are both strings.  If
+ * put_operation() has rejected such an object, the cause is invalid base64.
  */
 static bool
 has_bad_base64(json_t *j)

@@ -19,7 +19,7 @@ const struct program_option cmd_ls_options[] = {
     {"count", 0, NULL, "print only the number of keys"},
     {"null", '0', NULL, "end each key with a NUL byte, not a newline"},
     {"read", 0, "MODE", "consistency: linearizable (default), lease, stale"},
-    {"max-stale", 0, "TIME", "allow stale data that is at most this old"},
+    {"max-stale", 0, "TIME", "accept data that is out of date by at most TIME"},
     {0},
 };
 enum {

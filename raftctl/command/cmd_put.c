@@ -12,7 +12,7 @@
 
 const struct program_option cmd_put_options[] = {
     {"if-absent", 0, NULL, "store only if the key does not exist"},
-    {"if-rev", 0, "N", "store only if at revision N; 0 means --if-absent"},
+    {"if-rev", 0, "N", "store only if KEY has revision N (0: no such key)"},
     {"if-value", 0, "OLD", "store only if the current value is OLD"},
     {"if-changed", 0, NULL, "create no new revision if the value is unchanged"},
     {"if-lock", 0, "NAME=TOKEN",
@@ -203,22 +203,21 @@ put_value(struct cli *cli, const struct put_args *a,
 }
 
 /*
- * Check the options of `put KEY VALUE -- COMMAND...`.  Most conditions are
+ * Check the options of `put KEY VALUE -- COMMAND...`.  Most --if-* options are
  * refused, because raftctl may have to store the key several times.  Return a
- * negative number if the command should continue, else the exit status.
+ * negative number if the options are valid, else the exit status.
  */
 static int
 check_temporary_args(struct cli *cli, const struct put_args *a)
 {
 	if (a->has_rev || a->if_value != NULL || a->if_changed || a->append ||
 	    a->has_lease || a->if_lock.name != NULL || a->request_id != NULL)
-		return cli_usage(cli,
-		    "with a command, only --if-absent, --ttl and --raw-value "
-		    "are allowed");
+		return cli_usage(cli, "'put -- COMMAND' accepts only "
+				      "--if-absent, --ttl and --raw-value");
 	if (a->ttl_ms != 0 &&
 	    (a->ttl_ms < KEY_TTL_MS_MIN || a->ttl_ms > KEY_TTL_MS_MAX))
-		return cli_usage(
-		    cli, "with a command, --ttl must be between 100ms and 24h");
+		return cli_usage(cli,
+		    "--ttl must be between 100ms and 24h for 'put -- COMMAND'");
 	return -1;
 }
 

@@ -34,7 +34,7 @@
 enum { RECONCILE_WATCH, RECONCILE_DRY_RUN };
 const struct program_option cmd_reconcile_options[] = {
     {"watch", 'w', NULL, "keep running and reconcile continuously"},
-    {"dry-run", 'n', NULL, "print the first step without taking it"},
+    {"dry-run", 'n', NULL, "print the next step, but make no changes"},
     {0},
 };
 
@@ -247,8 +247,8 @@ read_declared_members(json_t *list, struct declaration *d, struct errtext *et)
 }
 
 /*
- * Read the declaration.  Return a negative number if the command should
- * continue, else the exit status.
+ * Read the desired membership from the file `path`.  Return a negative number
+ * if the command should continue, else the exit status.
  */
 static int
 read_declaration(struct cli *cli, const char *path, struct declaration *d)
@@ -334,7 +334,7 @@ plan_catch_up(
 	return false;
 }
 
-/* Return true if a member has a vote but should not, or the reverse. */
+/* Return true if a current member's role (voter or learner) must change. */
 static bool
 voters_differ(const struct declaration *d, const struct members *now)
 {
@@ -445,8 +445,8 @@ plan_tune(
 }
 
 /*
- * If a change has begun, wait until it is complete.  Any leader can complete
- * it.
+ * If a membership change is in progress, make `s` a step that waits for it, and
+ * return true.  Any leader can complete the change.
  */
 static bool
 plan_wait_for_change(const struct members *now, struct step *s)
@@ -540,8 +540,8 @@ print_new_phase(
 }
 
 /*
- * Report the completed steps of a joint change.  Include steps that no round
- * has observed, because each joint change goes through all steps.
+ * Report the completed steps of a joint-consensus change.  Include steps that
+ * happened between two polls, because such a change never skips a step.
  */
 static void
 print_joint_steps(struct reconcile *rc, const struct members *now)
@@ -558,9 +558,9 @@ print_joint_steps(struct reconcile *rc, const struct members *now)
 		rc->joint++;
 		print_phase(now, rc->joint, "done",
 		    rc->joint == COMMIT_NEW
-			? "majorities of the old and new voters have the joint "
-			  "configuration"
-			: "the new voters decide alone");
+			? "the joint configuration is committed by both the "
+			  "old and the new voters"
+			: "only the new voters count toward the quorum");
 	}
 	if (rc->joint == LEAVE_JOINT)
 		rc->entered = 0;
@@ -630,7 +630,7 @@ has_id(json_t *ids, uint64_t id)
 }
 
 /*
- * Check that a change removes no server that has replicas of other groups.
+ * Refuse a change that would remove a server with replicas of other groups.
  * Return a negative number if the command should continue, else the exit
  * status.
  */
@@ -651,8 +651,8 @@ check_removed_servers(
 }
 
 /*
- * Perform a step.  Return a negative number if the command should continue,
- * else the exit status.
+ * Perform one reconciliation step.  Return a negative number if the command
+ * should continue, else the exit status.
  */
 static int
 run_step(struct cli *cli, struct reconcile *rc, const struct members *now,
@@ -692,8 +692,9 @@ run_step(struct cli *cli, struct reconcile *rc, const struct members *now,
 }
 
 /*
- * Run one round.  Return a negative number if the command should continue, else
- * the exit status.
+ * Compare the membership with the declaration once, and take the next step.
+ * Return a negative number if the command should continue, else the exit
+ * status.
  */
 static int
 run_round(struct cli *cli, struct reconcile *rc)

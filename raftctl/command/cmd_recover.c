@@ -80,11 +80,11 @@ find_config_member(json_t *config, uint64_t id)
 }
 
 /*
- * If the survivor is missing from its own last configuration, add it back as a
- * non-voter, so that it can be the donor.  This is necessary if a leader has
- * carried out its own removal, because such a leader may have entries that no
- * other server has.  The address of the server comes from the log of another
- * survivor or from the server itself.  Return false if the address is unknown.
+ * If server `s` is missing from the last configuration in its own log, add it
+ * back as a non-voter.  The new cluster can then start from that log.  This
+ * matters if a leader has removed itself, because it may have entries that no
+ * other server has.  Take the address of `s` from another survivor's log or
+ * from `s` itself.  Return false if the address is unknown.
  */
 static bool
 restore_membership(const struct recovery *r, struct survivor *s)
@@ -121,7 +121,10 @@ restore_membership(const struct recovery *r, struct survivor *s)
 	return true;
 }
 
-/* Return true if the survivor can start alone, at least after its repair. */
+/*
+ * Return true if the surviving server can start alone, either now or after a
+ * repair.
+ */
 static bool
 can_lead(const struct survivor *s)
 {
@@ -130,10 +133,11 @@ can_lead(const struct survivor *s)
 }
 
 /*
- * Find the survivor with the most data.  Servers that restarted with empty
- * directories may have formed a new cluster.  Ignore the log of the new
- * cluster, even if it is longer.  But if a server restarted with an old copy of
- * its directory, that copy can contain the best remaining log.
+ * Find the surviving server with the most up-to-date log.  Servers that
+ * restarted with empty directories may have formed a new cluster.  Ignore the
+ * log of that cluster, even if it is longer.  Do consider a server that
+ * restarted with an old copy of its directory: the copy may contain the best
+ * remaining log.
  */
 static struct survivor *
 find_best(struct recovery *r)
@@ -203,7 +207,8 @@ check_identities(struct cli *cli, const struct recovery *r)
 }
 
 /*
- * Choose the donor.  Return a negative number on success, else the exit status.
+ * Choose the donor: the server whose log the new cluster starts from.  Return a
+ * negative number on success, else the exit status.
  */
 static int
 evaluate_survivors(struct cli *cli, struct recovery *r)
@@ -284,8 +289,9 @@ print_repairs(const struct cli *cli, const struct recovery *r)
 }
 
 /*
- * Refuse to make a plan if the old cluster can serve again.  Return a negative
- * number if the command should continue, else the exit status.
+ * Refuse to make a recovery plan if the old cluster can regain its quorum.
+ * Return a negative number if the command should continue, else the exit
+ * status.
  */
 static int
 check_quorum_lost(struct cli *cli, struct recovery *r)
@@ -307,8 +313,8 @@ check_quorum_lost(struct cli *cli, struct recovery *r)
 	for (unsigned k = 0; k < r->count; k++)
 		if (r->s[k].has_leader)
 			return cli_fail(cli, WIRE_CONDITION,
-			    "'%.100s' knows a leader, so a majority still "
-			    "works: no recovery is needed",
+			    "'%.100s' knows a leader, so the cluster still has "
+			    "a quorum: no recovery is needed",
 			    r->s[k].where);
 	if (is_majority(r->now.left, &r->now) &&
 	    is_majority(r->old.left, &r->old))
@@ -327,9 +333,9 @@ check_quorum_lost(struct cli *cli, struct recovery *r)
 }
 
 /*
- * Check that the donor can start.  It will be the only voter, and needs its
- * snapshot.  Return a negative number if the command should continue, else the
- * exit status.
+ * Check that server r->donor can start.  It will be the only voter of the new
+ * cluster, so it needs its snapshot.  Return a negative number if the command
+ * should continue, else the exit status.
  */
 static int
 check_donor(struct cli *cli, const struct recovery *r)
@@ -397,8 +403,8 @@ compare_ids(const void *a, const void *b)
 }
 
 /*
- * List the IDs of the lost servers, and the IDs that the donor's log already
- * records as removed.
+ * List the server IDs that the new cluster treats as removed: the lost servers,
+ * and the servers that the old cluster had already removed.
  */
 static json_t *
 plan_removed(const struct recovery *r)
@@ -451,7 +457,7 @@ plan_survivors(const struct recovery *r)
 	return list;
 }
 
-/* Return the range of entries from `from` to `to`, or null if it is empty. */
+/* Return the index range [from, to] as JSON, or null if the range is empty. */
 static json_t *
 plan_range(uint64_t from, uint64_t to)
 {
@@ -461,8 +467,8 @@ plan_range(uint64_t from, uint64_t to)
 }
 
 /*
- * List the directories of other groups on the donor.  Each group has a separate
- * log, and may also have lost its majority.
+ * List the directories of the other Raft groups on server r->donor.  Each group
+ * has a separate log, and may also have lost its majority.
  */
 static json_t *
 plan_groups(const struct recovery *r)
@@ -489,7 +495,7 @@ plan_groups(const struct recovery *r)
 	return list;
 }
 
-/* Return the plan, or NULL if the system has no random numbers. */
+/* Return the recovery plan, or NULL if getrandom(2) fails. */
 static json_t *
 make_plan(const struct recovery *r)
 {
@@ -590,7 +596,10 @@ print_losses(const struct recovery *r, json_t *plan)
 	}
 }
 
-/* Print the other possible donors, and the entries that they lack. */
+/*
+ * Print the other servers that could provide the log of the new cluster, and
+ * the entries that each server lacks.
+ */
 static void
 print_alternatives(const struct recovery *r)
 {
@@ -628,8 +637,8 @@ print_command(const char *dir, const char *cluster)
 }
 
 /*
- * Print the commands that the user must run next.  The user must check the data
- * of the donor before the other servers are emptied.
+ * Print the commands that the user must run next.  The user must check the
+ * recovered data before emptying the directories of the other servers.
  */
 static void
 print_next(const struct recovery *r)

@@ -15,7 +15,7 @@
 #include "raftctl/program/child.h"
 
 const struct program_option cmd_replicate_options[] = {
-    {"cursor", 0, "FILE", "save progress in FILE; resume there on restart"},
+    {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
     {"id", 0, NULL, "prefix each question with its ID and a space"},
     {0},
 };
@@ -123,8 +123,8 @@ end_program(struct replica *r, int why)
 }
 
 /*
- * Compare `answer` with the recorded answer to the question.  If there is none
- * yet, record `answer`.
+ * Compare `answer` with the answer already recorded for question `q`.  If `q`
+ * has no answer yet, record `answer`.
  */
 static int
 check_answer(struct replica *r, struct question *q, struct mp_span answer)
@@ -308,8 +308,8 @@ write_next_answers(
 }
 
 /*
- * Skip an answer that is too long for the servers.  The client that waits for
- * it gets no answer.
+ * Skip an answer that is too long for the servers.  The client that asked the
+ * question gets no answer.
  */
 static void
 skip_long_answers(struct replica *r, uint64_t end)
@@ -325,9 +325,9 @@ skip_long_answers(struct replica *r, uint64_t end)
 }
 
 /*
- * Write all answers that the store still needs.  After a failed write, the next
- * call writes the same answers again.  Return a negative number if the command
- * should continue, else the exit status.
+ * Write the program's pending answers to the key-value store.  After a failed
+ * write, the next call writes the same answers again.  Return a negative number
+ * if the command should continue, else the exit status.
  */
 static int
 write_answers(struct replica *r)
@@ -370,9 +370,9 @@ write_answers(struct replica *r)
 /* ---- questions ----------------------------------------------------------- */
 
 /*
- * Pass a question on to the program.  Ignore events of the watch itself, such
- * as "sync".  Also ignore entries that contain a newline.  All replicas ignore
- * the same entries.
+ * Send a topic entry to the replicated program as a question.  Ignore status
+ * events of the watch, such as "sync".  Also ignore entries that contain a
+ * newline.  All replicas ignore the same entries.
  */
 static int
 handle_question(struct watch *w, json_t *event)
@@ -407,7 +407,10 @@ handle_question(struct watch *w, json_t *event)
 	return status;
 }
 
-/* Handle an answer in the store, or a client's request for an answer. */
+/*
+ * Handle a write to an answer key.  The value is either a replica's answer or a
+ * client's request for the answer.
+ */
 static int
 handle_stored_answer(struct watch *w, json_t *event)
 {
@@ -474,10 +477,10 @@ work_while_idle(struct watch *w, uint64_t *wait_ms)
 static struct coproc *running;
 
 /*
- * Close the program's input, so that the program exits, and wait for it.  Then
- * terminate this process with the signal that it received.  If this process
- * exited first, a restarted replica could run a second instance of the program
- * on the same files.  A second signal ends this process immediately.
+ * Close the replicated program's input, and wait for the program to exit.  Then
+ * terminate raftctl with `sig`.  If raftctl exited first, a restarted replica
+ * could run a second instance of the program on the same files.  A second
+ * signal ends raftctl immediately.
  */
 static void
 termination_cb(int sig)

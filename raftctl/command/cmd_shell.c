@@ -83,7 +83,7 @@ run_words(struct shell *s, int argc, const char **argv)
 }
 
 /*
- * Convert quotes and backslashes from the syntax of sh(1) to that of the
+ * Convert quotes and backslashes from sh(1) syntax to the syntax of libedit's
  * tokenizer.  In double quotes, sh(1) removes a backslash before $ and `, and
  * keeps it before a single quote.  The tokenizer does the opposite.  The caller
  * frees the result.
@@ -278,8 +278,8 @@ open_terminal(struct shell *s)
 /*
  * Save the history.  Only the user may read the file, because values may be
  * secret.  A user can turn the history off by linking the file to /dev/null.
- * In this case, do not call the library, because it would change the
- * permissions of /dev/null.
+ * In this case, do not call libedit, which would change the permissions of
+ * /dev/null.
  */
 static void
 save_history(struct shell *s)
@@ -322,9 +322,10 @@ read_terminal_lines(struct shell *s)
 /* ---- from a file or a pipe -------------------------------------------- */
 
 /*
- * Read a line byte by byte, as sh(1) does, because the command in the line may
- * read the data after the line.  Return false if there are no more lines.  If a
- * line is too long, skip the rest of it, and set *is_complete to false.
+ * Read a command line byte by byte, as sh(1) does.  Reading ahead would consume
+ * input that is meant for the command.  Return false if there are no more
+ * lines.  If a line is too long, skip the rest of it, and set *is_complete to
+ * false.
  */
 static bool
 next_line(struct shell *s, struct mp_buf *b, bool *is_complete)

@@ -15,8 +15,8 @@ const struct program_option cmd_tail_options[] = {
     {"lines", 'n', "N", "start with the last N entries; default 10"},
     {"from", 0, "ID", "start at this entry ID, stream offset or time"},
     {"all", 0, NULL, "start with the first entry"},
-    {"cursor", 0, "FILE", "save progress in FILE; resume there on restart"},
-    {"reader", 0, "NAME", "like --cursor, but save in the key TOPIC@NAME"},
+    {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
+    {"reader", 0, "NAME", "save the read position in the key TOPIC@NAME"},
     {"count", 0, "N", "exit after N entries"},
     {"partition", 'p', "N", "in a stream group, read only partition N"},
     {0},
@@ -86,7 +86,10 @@ join_strings(struct mp_buf *b, const char *x, char between, const char *y)
 	mp_put_raw(b, y, strlen(y) + 1);
 }
 
-/* Return an entry as JSON, in the same form for existing and new entries. */
+/*
+ * Return a topic entry as JSON.  The fields are the same whether the entry was
+ * listed or came from a watch event.
+ */
 static json_t *
 entry_json(const struct watch *w, json_t *event)
 {
@@ -123,8 +126,8 @@ print_entry(struct watch *w, json_t *event)
 }
 
 /*
- * Set watch.from to the first of the last `lines` entries.  watch.from stays
- * NULL if the topic has no entries.
+ * Set watch.from so that the output starts `lines` entries before the end of
+ * the topic.  watch.from stays NULL if the topic has no entries.
  */
 static int
 find_last_entries(struct tail *t, uint64_t lines)

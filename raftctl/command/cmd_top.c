@@ -194,7 +194,7 @@ requests_per_s(const struct member_answer_row *before,
 	return round((double)n * 10000 / (double)ms) / 10;
 }
 
-/* Return the newest entry that any server knows to be committed. */
+/* Return the highest commit index that any server reports. */
 static json_int_t
 highest_commit(const struct member_answers *s)
 {
@@ -207,8 +207,8 @@ highest_commit(const struct member_answers *s)
 }
 
 /*
- * Add the name of the slowest processing stage of recent requests.  `kind` is
- * "write" or "read".
+ * Set j[key] to the name of the stage in which recent requests spent the most
+ * time.  `kind` is "write" or "read".
  */
 static void
 set_slowest_part(json_t *j, const char *key, const char *kind)
@@ -279,7 +279,8 @@ print_summary(const struct top *t)
 }
 
 /*
- * Print an update.  Return the exit status to use if this update is the last.
+ * Print the table of servers once.  Return the exit status to use if no further
+ * update follows.
  */
 static int
 print_update(struct top *t)

@@ -9,7 +9,7 @@
 const struct program_option cmd_tune_options[] = {
     {"name", 0, "NAME", "give the server a descriptive name"},
     {"zone", 0, "ZONE", "set the server's location, such as a rack or site"},
-    {"priority", 0, "N", "set leader priority; the highest N is preferred"},
+    {"priority", 0, "N", "set election priority; a higher N is preferred"},
     {0},
 };
 

@@ -158,8 +158,8 @@ static const struct goal goals[] = {
 };
 
 /*
- * Read the condition into *g.  Return a negative number if the command should
- * continue, else the exit status.
+ * Parse the condition of `raftctl wait` into *g.  Return a negative number if
+ * the command should continue, else the exit status.
  */
 static int
 read_goal(struct cli *cli, int argc, char **argv, struct goal *g)

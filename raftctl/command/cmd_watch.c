@@ -13,14 +13,14 @@
 const struct program_option cmd_watch_options[] = {
     {"prefix", 0, NULL, "watch all keys that begin with KEY"},
     {"since", 0, "REV", "report only changes after revision REV"},
-    {"cursor", 0, "FILE", "save progress in FILE; resume there on restart"},
-    {"initial", 0, NULL, "report the existing keys first"},
+    {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
+    {"initial", 0, NULL, "report the existing keys before any changes"},
     {"once", 0, NULL, "exit after the first event"},
     {"count", 0, "N", "exit after N events"},
     {"stall", 0, "TIME", "exit with status 124 after TIME without events"},
     {"progress", 0, "TIME", "report the current revision at this interval"},
     {"on-compacted", 0, "fail|resync",
-	"if events were compacted, exit or list all keys"},
+	"exit, or relist keys, if history was compacted"},
     {0},
 };
 enum {

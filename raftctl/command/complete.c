@@ -162,7 +162,10 @@ request_candidates(struct completion *st, const char *method,
 		   a) == WIRE_OK;
 }
 
-/* Offer a field of each map in an array as a candidate. */
+/*
+ * Add the value of `field` in each record to the completion candidates.
+ * `records` is an array of maps.
+ */
 static void
 offer_fields(struct completion *st, struct mp_cur records, const char *field)
 {
@@ -236,8 +239,9 @@ offer_members(struct completion *st)
 }
 
 /*
- * Request the first page of a list, and offer a field of each item.  Set
- * `number` if the method identifies the items by number, not by name.
+ * Request the first page of a list.  Add each item's `field` to the completion
+ * candidates.  Set `number` if the method identifies the items by number, not
+ * by name.
  */
 static void
 offer_named(struct completion *st, const char *method, bool number,
@@ -267,8 +271,8 @@ offer_named(struct completion *st, const char *method, bool number,
 }
 
 /*
- * Offer the names of all groups.  The first group stores them, so ask the first
- * group even if -g selects a different group.
+ * Add all group names to the completion candidates.  Group 1 stores the names,
+ * so query group 1 even if -g selects a different group.
  */
 static void
 offer_groups(struct completion *st)
@@ -336,10 +340,7 @@ find_option(const struct program_option *o, const char *word, size_t len)
 	return NULL;
 }
 
-/*
- * Return the option whose name is in this word, or NULL.  Ignore a value after
- * '='.
- */
+/* Return the option that `word` names, or NULL.  Ignore a value after '='. */
 static const struct program_option *
 parse_option_word(const struct command *c, const char *word)
 {
@@ -392,7 +393,7 @@ offer_operand(struct completion *st, const struct command *c, int place,
 			offer_kind(st, seconds[i].kind);
 }
 
-/* Apply an option on the command line that selects the servers or the group. */
+/* Apply the option -s or -g from the command line that is being completed. */
 static void
 apply_connection_option(
     struct cli *cli, const struct program_option *o, const char *value)

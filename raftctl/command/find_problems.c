@@ -88,8 +88,8 @@ check_member(struct findings *f, json_t *m)
 }
 
 /*
- * Check for a leader that serves requests.  Return false if there is no point
- * in further checks.
+ * Check that there is a leader and that it serves requests.  Return false if
+ * there is no point in further checks.
  */
 static bool
 check_leader(struct findings *f, json_t *status)

@@ -72,9 +72,9 @@ choose_servers(struct cli *cli, struct placement *p, const struct group_args *a,
 }
 
 /*
- * Read a server's clock, to use as the creation time of a group.  Servers
- * compare that time with their own clocks, and the client's clock may be wrong.
- * Return a negative number on success, else the exit status.
+ * Read a server's clock, to use as the creation time of a group.  The client's
+ * clock is unsuitable, because servers compare the creation time with their own
+ * clocks.  Return a negative number on success, else the exit status.
  */
 static int
 read_server_time(struct cli *cli, uint64_t *ms)
@@ -217,7 +217,7 @@ is_removed(struct cli *cli, uint32_t id)
 	return g.removed;
 }
 
-/* Return the number of the group that a server has under this name, or 0. */
+/* Ask `server` for the ID of its group `name`.  Return the ID, or 0. */
 static uint32_t
 find_group_at(struct cli *cli, const char *server, const char *name)
 {
@@ -239,10 +239,10 @@ find_group_at(struct cli *cli, const char *server, const char *name)
 }
 
 /*
- * Check that no server has files of an unregistered group with this name.  If
- * the group's record was lost, a new group with the same name would hide the
- * old data.  Files of a removed group are no obstacle: the server just has not
- * deleted them yet.
+ * Fail if a server has files for a group `name` that is missing from the
+ * registry.  If the registry record was lost, a new group with the same name
+ * would hide the old data.  Ignore the files of a removed group: the server
+ * just has not deleted them yet.
  */
 static int
 check_no_data(struct cli *cli, const char *name)
@@ -268,7 +268,7 @@ check_no_data(struct cli *cli, const char *name)
 }
 
 /*
- * Try to add a group once.  Return the same values as
+ * Make one attempt to add a group.  The return values are the same as for
  * placement_assign_number().
  */
 static int
@@ -346,7 +346,7 @@ group_add(struct cli *cli, const struct group_args *a)
 	int status = 0;
 
 	if (a->operands == 0)
-		return cli_usage(cli, "group add requires at least one NAME");
+		return cli_usage(cli, "'group add' requires at least one NAME");
 	for (int i = 0; i < a->operands; i++)
 		if (!registry_is_name(a->operand[i]))
 			return cli_usage(cli,

@@ -12,9 +12,9 @@
 #include "raftctl/wire/units.h"
 
 /*
- * Prepare to run another raftctl command in a group.  Error messages of that
- * command will name the group.  The buffer `number` must stay valid while the
- * command runs.
+ * Return a copy of `cli` that runs the raftctl command `command` in group `g`.
+ * The command's error messages will include the group's name.  The buffer
+ * `number` must stay valid while the command runs.
  */
 static struct cli
 prepare_command(const struct cli *cli, const struct placed_group *g,
@@ -52,10 +52,9 @@ member_index(const struct placed_group *g, int server)
 }
 
 /*
- * Choose the ID of a new member.  The ID of the server is not sufficient: the
- * server may have had a replica of this group before, and the ID of a member
- * must never be reused.  Therefore, the new ID begins with a unique number and
- * ends with the ID of the server.
+ * Choose the ID of a new member.  The ID consists of a unique number followed
+ * by the server's ID.  The server's ID alone is not enough: member IDs must
+ * never be reused, and the server may have hosted this group before.
  */
 static int
 assign_member_id(struct cli *cli, int to, uint64_t *member)
@@ -87,8 +86,8 @@ assign_member_id(struct cli *cli, int to, uint64_t *member)
 
 /*
  * Add the new member as a learner, so that `replace` finds it.  The target
- * server refuses to join until it knows the group and has deleted its previous
- * replica.  Retry until the server accepts.
+ * server refuses to join until it has learned of the group and deleted any old
+ * replica of that group.  Retry until the server accepts.
  */
 static int
 add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
@@ -110,8 +109,8 @@ add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
 }
 
 /*
- * Run `replace` in the group.  Return a negative number on success, else the
- * exit status.
+ * Move a replica by running `raftctl replace` in group `g`.  Return a negative
+ * number on success, else the exit status.
  */
 static int
 move_replica(struct cli *cli, struct placement *p, struct placed_group *g,
@@ -358,7 +357,10 @@ group_drain(struct cli *cli, const struct group_args *a)
 
 /* ---- balance ----------------------------------------------------------- */
 
-/* Find the servers with the highest and the lowest number in the array `n`. */
+/*
+ * Among the in-sync servers, find the two with the highest and the lowest
+ * count.  `n` holds one count per server.
+ */
 static void
 find_most_and_fewest(
     const struct placement *p, const unsigned *n, int *most, int *fewest)
@@ -376,8 +378,8 @@ find_most_and_fewest(
 
 /*
  * Find a group that has a replica on server `from` but not on server `to`.
- * Prefer a group whose leader is not on `from`, because moving a leader
- * disturbs clients.  Return NULL if there is no such group.
+ * Return NULL if there is no such group.  Prefer a group whose leader is not on
+ * `from`, because moving a leader disturbs clients.
  */
 static struct placed_group *
 choose_group(struct placement *p, int from, int to)
@@ -460,9 +462,9 @@ move_leader(struct cli *cli, struct placement *p, struct placed_group *g,
 }
 
 /*
- * Move leadership to the voter on the server that leads the fewest groups.
- * Return a negative number on success or if no move is necessary, else the exit
- * status.
+ * Transfer the leadership of `g`.  Among the servers with a voter of `g`,
+ * choose the server that leads the fewest groups.  Return a negative number on
+ * success or if no move is necessary, else the exit status.
  */
 static int
 balance_leader(

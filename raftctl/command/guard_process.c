@@ -86,7 +86,7 @@ send_event(struct guard_state *w, enum guard_event event, int status)
 }
 
 /*
- * Send a signal to all processes.  With SIGTERM, also send SIGCONT, so that
+ * Send a signal to all descendants.  With SIGTERM, also send SIGCONT, so that
  * stopped processes can handle the SIGTERM.
  */
 static void
@@ -145,9 +145,9 @@ check_deadlines(struct guard_state *w)
 }
 
 /*
- * After the command has ended, set the time at which the remaining processes
- * are killed.  They have already received SIGTERM, and get the same grace
- * period as when a lock is lost.
+ * Set the time at which to kill the processes that the command left running.
+ * These processes have already received SIGTERM.  Their grace period is the
+ * same as after the loss of a lock.
  */
 static void
 terminate_rest(struct guard_state *w)
@@ -251,7 +251,10 @@ has_finished(const struct guard_state *w)
 	       (!w->has_children || (!w->wait_for_all && !w->is_killing));
 }
 
-/* Kill all processes if necessary.  Return the timeout for poll(2). */
+/*
+ * If w->is_killing is set, send SIGKILL to all descendants.  Return the timeout
+ * for poll(2).
+ */
 static int
 kill_all(struct guard_state *w)
 {
@@ -264,7 +267,7 @@ kill_all(struct guard_state *w)
 	return w->kill_ms;
 }
 
-/* Watch the processes until all have ended, then exit. */
+/* Supervise the command's processes until all have ended, then exit. */
 static void
 run_guard_loop(struct guard_state *w)
 {
@@ -342,10 +345,10 @@ close_others(const int *keep, size_t count)
 }
 
 /*
- * Prepare the guard or its parent process.  Orphaned descendants become
- * children of this process.  A new name protects this process from `killall
- * raftctl`.  A new process group protects it from signals sent to raftctl's
- * process group.
+ * Set up the calling process, which is the guard or the guard's parent.  Adopt
+ * orphaned descendants.  Change the process name, so that `killall raftctl`
+ * does not match.  Start a new process group, to avoid signals sent to
+ * raftctl's process group.
  */
 static void
 init_guard_process(void)
@@ -382,10 +385,9 @@ run_guard(struct guard_state *w, bool has_terminal)
 }
 
 /*
- * Run the parent process of the guard.  If the guard was killed, this process
- * kills the remaining processes.  It keeps w->fd open until they have exited,
- * because the guard's owner waits for that descriptor to close.  Does not
- * return.
+ * Run the parent process of the guard.  If the guard is killed, kill the
+ * command's remaining processes.  Keep w->fd open until they have exited,
+ * because raftctl waits for that descriptor to close.  Does not return.
  */
 static void
 run_outer_guard(struct guard_state *w, bool has_terminal)
@@ -497,8 +499,8 @@ set_terminal_group(pid_t group)
 }
 
 /*
- * Take back the terminal, unless the shell has taken it and has put this job
- * into the background.
+ * Make our process group the terminal's foreground group again.  Do nothing if
+ * the shell has meanwhile moved this job to the background.
  */
 static void
 take_back_terminal(struct guard *g)

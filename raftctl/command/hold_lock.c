@@ -159,7 +159,10 @@ handle_loss(struct held_lock *h)
 
 /* ---- renewals --------------------------------------------------------- */
 
-/* Return the time at which the guard kills all remaining processes. */
+/*
+ * Return the time at which the guard process kills the command and its
+ * descendants.
+ */
 static uint64_t
 kill_time_ns(const struct held_lock *h)
 {
@@ -242,9 +245,9 @@ renew_cb(evutil_socket_t fd, short what, void *ctx)
 }
 
 /*
- * Handle expiry_timer.  In the state HOLDING, the timer runs only if there is
- * no command, and means that the lock is lost.  In other states, release_lock()
- * got no response in time.
+ * Handle the timeout of h->expiry_timer.  In the state HOLDING, the timeout
+ * means that the lock is lost; this happens only if no command was given.  In
+ * other states, it means that release_lock() got no response in time.
  */
 static void
 expiry_cb(evutil_socket_t fd, short what, void *ctx)
@@ -261,7 +264,7 @@ expiry_cb(evutil_socket_t fd, short what, void *ctx)
 
 /* ---- holding the lock ------------------------------------------------- */
 
-/* Store the status of the command from waitpid(2). */
+/* Set raftctl's exit status.  `status` is the command's waitpid(2) status. */
 static void
 set_exit_status(struct held_lock *h, int status)
 {
@@ -280,8 +283,10 @@ finish_command(struct held_lock *h, int status)
 	release_lock(h, h->status);
 }
 
-/* Return to the caller while processes of the command still run: see
- * hold_in_background(). */
+/*
+ * Leave the event loop, so that raftctl can exit while the command's
+ * descendants still run.  See hold_in_background().
+ */
 static void
 return_cb(evutil_socket_t fd, short what, void *ctx)
 {
@@ -422,7 +427,10 @@ fail_bad_response(struct held_lock *h)
 
 /* ---- waiting ---------------------------------------------------------- */
 
-/* Request the lock again after the lease has expired during the wait. */
+/*
+ * Request the lock again, because the lease expired while this client was in
+ * the queue.
+ */
 static void
 request_again(struct held_lock *h)
 {
@@ -659,8 +667,8 @@ limit_cb(evutil_socket_t fd, short what, void *ctx)
 }
 
 /*
- * Connect to the cluster.  Return a negative number if the command should
- * continue, else the exit status.
+ * Connect to the cluster.  Return a negative number on success, else the exit
+ * status.
  */
 static int
 open_client(struct held_lock *h)
@@ -699,8 +707,8 @@ close_client(struct held_lock *h)
 }
 
 /*
- * Connect to the cluster and prepare the events.  Return a negative number if
- * the command should continue, else the exit status.
+ * Connect to the cluster and set up the timers and signal handlers.  Return a
+ * negative number on success, else the exit status.
  */
 static int
 open_events(struct held_lock *h)
@@ -736,7 +744,7 @@ close_events(struct held_lock *h)
 	close_client(h);
 }
 
-/* Keep the lock until no process started by the command is left. */
+/* Keep the lock until all descendants of the command have exited. */
 static void
 hold_until_exit(struct held_lock *h)
 {
@@ -755,9 +763,9 @@ hold_until_exit(struct held_lock *h)
 }
 
 /*
- * Let the caller of raftctl continue, as flock(1) does, while a fork of this
- * process keeps the lock.  The fork opens a new connection to the cluster,
- * because the old connection's threads do not survive fork(2).
+ * Fork a child that keeps the lock, so that raftctl can exit, as flock(1) does.
+ * The child opens a new connection to the cluster, because the old connection's
+ * threads do not survive fork(2).
  */
 static void
 hold_in_background(struct held_lock *h)

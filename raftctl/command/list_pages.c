@@ -117,7 +117,10 @@ pages_next(
 	return -1;
 }
 
-/* Return true if the listing omits the cluster's internal records. */
+/*
+ * Return true if the cluster's internal keys match p->prefix, but must be left
+ * out of the result.
+ */
 static bool
 omits_cluster_records(const struct pages *p)
 {

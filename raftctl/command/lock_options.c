@@ -16,8 +16,8 @@ const struct lock_options lock_defaults = {
     .ttl_ms = 10000, .busy_status = -1, .slots = 1};
 
 /*
- * Read the time of option --NAME.  Return a negative number if the command
- * should continue, else the exit status.
+ * Parse optarg as a duration.  `name` is the name of the option.  Return a
+ * negative number if the command should continue, else the exit status.
  */
 static int
 parse_lock_time(struct cli *cli, const char *name, uint64_t *ms)

@@ -84,8 +84,9 @@ placement_has_replica(const struct placed_group *g, int server)
 /* ---- registry --------------------------------------------------------- */
 
 /*
- * Read the last number that the registry has assigned.  Return a negative
- * number if the command should continue, else the exit status.
+ * Read the registry's counter, from which group and member IDs are assigned.
+ * Return a negative number if the command should continue, else the exit
+ * status.
  */
 static int
 read_last_number(struct cli *cli, struct placement *p)
@@ -327,8 +328,8 @@ placement_check_removal(struct cli *cli, uint64_t server)
 	cli_restart_timeout(cli);
 	return status < 0 && len > 0
 		   ? cli_fail(cli, WIRE_CONDITION,
-			 "server %llu has replicas of other groups (%s): "
-			 "'raftctl group drain %llu' moves them",
+			 "server %llu has replicas of other groups (%s): move "
+			 "them first with 'raftctl group drain %llu'",
 			 (unsigned long long)server, names,
 			 (unsigned long long)server)
 		   : status;
@@ -337,8 +338,9 @@ placement_check_removal(struct cli *cli, uint64_t server)
 /* ---- choice of a server ----------------------------------------------- */
 
 /*
- * Return true if no other replica is in the zone of this server.  A server
- * without a zone counts as a separate zone.
+ * Return true if the zone of `server` has no replica yet.  Ignore the replica
+ * on the server with index `but`.  A server without a zone counts as a separate
+ * zone.
  */
 static bool
 is_new_zone(
@@ -394,8 +396,7 @@ placement_update_sync(struct cli *cli, struct placement *p)
 }
 
 /*
- * Return true if a server without a replica is not in sync yet, but can still
- * catch up.
+ * Return true if a lagging server could take a replica once it has caught up.
  */
 static bool
 may_get_in_sync(const struct placement *p, const bool has[MEMBERS_MAX], int but)

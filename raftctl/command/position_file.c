@@ -46,7 +46,8 @@ write_position_text(
 	}
 	if ((size_t)snprintf(new_file, sizeof(new_file), "%s.new", file) >=
 	    sizeof(new_file))
-		return cli_usage(cli, "the file name of --cursor is too long");
+		return cli_usage(
+		    cli, "the file name given with --cursor is too long");
 	fd = open(new_file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
 	if (fd < 0)
 		return cli_fail_file(cli, CLI_EXIT_IO, "create", new_file);

@@ -182,11 +182,11 @@ is_listed(const struct query *queries, unsigned count, const char *text)
 }
 
 /*
- * Add a row for each address that the user has named, unless it is a known
- * member address.  Always add a row for a Unix socket, because a member with
- * the same path may be on another machine.  Add nothing if DNS no longer finds
- * the servers.  Return true if the user has named a Unix socket, which means
- * that the cluster has a server on this machine.
+ * Add a row for each endpoint that the user gave, unless it is a known member
+ * address.  Always add a row for a Unix socket, because a member with the same
+ * path may be on another machine.  Add nothing if DNS discovery fails.  Return
+ * true if an endpoint is a Unix socket, which means that the cluster has a
+ * server on this machine.
  */
 static bool
 add_named(struct cli *cli, struct member_answers *s, struct query *queries)
@@ -223,8 +223,9 @@ clock_difference_ms(json_t *status)
 }
 
 /*
- * Store the error of the current address.  An error from a Unix socket does not
- * replace an earlier error, because the socket may belong to another machine.
+ * Record in the server's row why the query to p->address failed.  An error from
+ * a Unix socket does not replace an earlier error, because the socket may
+ * belong to another machine.
  */
 static void
 set_row_error(struct query *p, const struct wire_error *e)
@@ -255,7 +256,7 @@ query_cb(const struct client_reply *reply, void *ctx)
 	id = json_integer_value(json_object_get(status, "id"));
 	if (!json_is_object(status)) {
 		(void)snprintf(e.message, sizeof(e.message),
-		    "the response is not a status");
+		    "the response does not contain the server's status");
 	} else if (row->id != 0 && (uint64_t)id != row->id) {
 		e.status = WIRE_UNREACHABLE;
 		(void)snprintf(e.message, sizeof(e.message),
@@ -357,9 +358,9 @@ row_id(const struct member_answer_row *row)
 }
 
 /*
- * Merge row `at` into an earlier row for the same member.  Such duplicates
- * arise when the user names a member's address.  Return false if there is no
- * such row.
+ * Merge row `at` into an earlier row for the same member.  Return false if
+ * there is no such row.  Duplicates arise when the user gives a member's
+ * address as an endpoint.
  */
 static bool
 merge_row(struct member_answers *s, unsigned at)
@@ -384,7 +385,8 @@ merge_row(struct member_answers *s, unsigned at)
 }
 
 /*
- * Keep one row for each member, or for each server if the members are unknown.
+ * Remove duplicate rows.  Keep one row per member, or one row per server if the
+ * member list is unknown.
  */
 static void
 merge_rows(struct member_answers *s)

@@ -75,7 +75,10 @@ make_command(const char *words, const char *from, const char *to)
 
 /* ---- other programs ---------------------------------------------------- */
 
-/* Read until the end, but at most len_max bytes.  Return the length or -1. */
+/*
+ * Read `fd` until end of file, and return the length.  Return -1 after an
+ * error, or if the data fills all len_max bytes.
+ */
 static ssize_t
 read_output(int fd, char *buf, size_t len_max)
 {
@@ -138,8 +141,8 @@ out:
 /* ---- snapshots --------------------------------------------------------- */
 
 /*
- * Find a valid snapshot of this group in a folder.  It must contain all entries
- * up to `index`, and none after `last`.  Store its name in `path`.
+ * Search `folder` for a valid snapshot of `group`.  The snapshot's last entry
+ * must be in the range [index, last].  Store the snapshot's path in `path`.
  */
 static bool
 find_snapshot(const char *folder, uint64_t group, uint64_t index, uint64_t last,
@@ -172,10 +175,10 @@ find_snapshot(const char *folder, uint64_t group, uint64_t index, uint64_t last,
 }
 
 /*
- * If the log does not begin with the first entry, check that a snapshot
- * contains the earlier entries.  If there is no such snapshot, search the
- * folder `quarantine`.  That folder holds snapshots that the server once failed
- * to read at startup.  They may still be valid.
+ * If the log begins after index 1, check that a snapshot contains the earlier
+ * entries.  If there is no such snapshot, search the folder `quarantine`.  That
+ * folder holds snapshots that the server once failed to read at startup.  They
+ * may still be valid.
  */
 static void
 check_snapshots(struct survivor *s)
@@ -200,7 +203,10 @@ check_snapshots(struct survivor *s)
 	s->repair = make_command("mv", path, folder);
 }
 
-/* Find a snapshot of another server to use instead of the missing snapshot. */
+/*
+ * Search server `from` for a snapshot that can replace the missing snapshot of
+ * `s`.  If there is one, set s->repair to a command that copies it.
+ */
 static void
 find_peer_snapshot(struct survivor *s, const struct survivor *from)
 {
@@ -321,8 +327,8 @@ query_server(struct cli *cli, struct survivor *s)
 /* ---- comparison of survivors ------------------------------------------ */
 
 /*
- * Return true if the directory of `s` is older than the state that another
- * server remembers for `s`.  raftd uses the same rule, see
+ * Return true if server `s` has lost data: its directory is older than another
+ * server's record of `s` in `peers`.  raftd uses the same rule, see
  * raftd/host/members/data_loss.c.
  */
 static bool

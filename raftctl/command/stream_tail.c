@@ -48,9 +48,9 @@ struct tail {
 /* ---- calls ------------------------------------------------------------- */
 
 /*
- * Return true if a failed request should be repeated.  After the first
- * response, tail waits out elections and the loss of a majority, see
- * cli_should_retry().
+ * If a failed request should be retried, sleep briefly and return true.  Once a
+ * server has responded, `tail` keeps retrying during elections and while there
+ * is no quorum.  See cli_should_retry().
  */
 static bool
 wait_for_retry(struct tail *t, enum wire_status status)
@@ -556,7 +556,9 @@ stream_record_json(
 	return j;
 }
 
-/* Run the command for a record, as if the key TOPIC/OFFSET had changed. */
+/*
+ * Run the user's command on a record, as if the key TOPIC/OFFSET had changed.
+ */
 static int
 run_record_handler(struct tail *t, const struct part *p, const struct entry *e)
 {
@@ -580,8 +582,8 @@ run_record_handler(struct tail *t, const struct part *p, const struct entry *e)
 }
 
 /*
- * Print or handle a record.  Return a negative number if the command should
- * continue, else the exit status.
+ * Print a record, or pass it to the user's handler.  Return a negative number
+ * if the command should continue, else the exit status.
  */
 static int
 process_record(struct tail *t, struct part *p, const struct entry *e)
@@ -712,10 +714,10 @@ read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
 }
 
 /*
- * Find the partitions again, and keep the offsets that are still valid.  If the
- * next records were discarded meanwhile, continue with the oldest remaining
- * record.  Do the same if the topic was deleted and recreated, and the saved
- * offset is beyond its end.
+ * Reload the topic's partitions, and keep the read offsets that are still
+ * valid.  Continue with a partition's oldest record if its read offset is out
+ * of range.  This happens when records were discarded, or when the topic was
+ * deleted and recreated.
  */
 static int
 update_parts(struct tail *t)
@@ -797,10 +799,9 @@ check_partition(struct tail *t)
 }
 
 /*
- * Check whether Kafka clients use a different group for this partition.  If so,
- * fail, unless the selected group also has records of the topic.  An earlier
- * release may have appended such records.  In that case, print a note and
- * continue.
+ * Fail if Kafka clients read this partition from a different group than the
+ * selected group.  If the selected group also has records of the topic, only
+ * print a note.  An earlier release may have appended such records.
  */
 static int
 check_kafka_group(struct tail *t)

@@ -63,8 +63,8 @@ call_with_lease(struct temporary_key *k, const char *method)
 }
 
 /*
- * Read the key's lease from its record into k->lease.  Use 0 if the key was
- * changed after revision `rev`.
+ * Read the key, and store the ID of its lease in k->lease.  Store 0 if the key
+ * was changed after revision `rev`.
  */
 static enum wire_status
 find_lease(struct temporary_key *k, uint64_t rev, struct client_answer *a)
@@ -175,7 +175,10 @@ renew_key(struct temporary_key *k)
 
 /* ---- the command ------------------------------------------------------- */
 
-/* Read a report of the guard.  Return false if the command has ended. */
+/*
+ * Handle an event from the guard process.  Return false if the command has
+ * ended.
+ */
 static bool
 handle_guard_event(struct temporary_key *k)
 {

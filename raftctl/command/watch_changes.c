@@ -38,7 +38,7 @@ elapsed_ms(const struct timespec *then)
 
 /*
  * Return true if the watch should wait until a server responds again.  A watch
- * waits only if a server has accepted it before.
+ * that never started successfully does not wait.
  */
 static bool
 wait_for_server(struct watch *w, enum wire_status status)
@@ -133,7 +133,7 @@ parse_position(struct watch *w, const char *text, const char *from)
 	return -1;
 }
 
-/* Write the position to text, and return its length. */
+/* Format the watch position into `text`, and return the string's length. */
 static int
 print_position(const struct watch *w, char *text, size_t size)
 {
@@ -145,7 +145,10 @@ print_position(const struct watch *w, char *text, size_t size)
 			  : snprintf(text, size, "%llu\n%llu", since, dealt);
 }
 
-/* Read the position from the file.  A missing file is not an error. */
+/*
+ * Read the saved watch position from the --cursor file.  A missing file is not
+ * an error.
+ */
 static int
 read_position_file(struct watch *w)
 {
@@ -163,7 +166,8 @@ read_position_file(struct watch *w)
 	fclose(f);
 	if (!w->is_topic && next[0] != '\0' && units_u64(next, &w->handled) < 0)
 		return cli_fail(w->cli, WIRE_DATA,
-		    "the second line of '%s' is not a number of changes",
+		    "the second line of '%s' must be a number (the count of "
+		    "handled changes)",
 		    w->cursor);
 	return parse_position(w, line, w->cursor);
 }
@@ -178,7 +182,10 @@ write_position_file(struct watch *w)
 	return write_position_text(w->cli, w->cursor, text, (size_t)len);
 }
 
-/* Read the position from the key.  A missing key is not an error. */
+/*
+ * Read the saved watch position from the key w->position_key.  A missing key is
+ * not an error.
+ */
 static int
 read_position_key(struct watch *w)
 {
@@ -205,8 +212,8 @@ read_position_key(struct watch *w)
 }
 
 /*
- * Store the position under the key.  If this process runs under a lock, write
- * only while the lock is held.
+ * Save the watch position in the key w->position_key.  If this process runs
+ * under a lock, write only while the lock is held.
  */
 static int
 write_position_key(struct watch *w)
@@ -285,9 +292,9 @@ write_position(struct watch *w)
 /* ---- handlers --------------------------------------------------------- */
 
 /*
- * Set a variable to the exact bytes of a field.  Unset the variable if the
- * bytes contain a NUL, or if the field is nil.  The handler can read the bytes
- * from standard input.
+ * Set the environment variable `name` to the field `key` of the event.  Unset
+ * the variable if the field is nil or contains a NUL byte.  The handler can
+ * still read the field from standard input.
  */
 static void
 set_variable(const char *name, const struct mp_map *event, const char *key)
@@ -479,7 +486,10 @@ handle_event(struct watch *w, json_t *event)
 	return status;
 }
 
-/* Report an event of the watch itself.  Handlers do not get such events. */
+/*
+ * Report a status event of the watch, such as "sync".  Do nothing if the watch
+ * runs a handler command.
+ */
 static int
 report_event(struct watch *w, const char *type)
 {
@@ -693,9 +703,9 @@ request_page(struct watch *w, const struct listing *l, struct client_answer *a)
 }
 
 /*
- * Read the next page.  During a long listing, its revision may be compacted.
- * Topics only grow at the end, so their listing can continue at a later
- * revision.
+ * Read the next page of keys.  The servers may compact revision l->rev before
+ * the last page is read.  For a topic, continue at the newest revision in that
+ * case, because a topic only grows at the end.
  */
 static enum wire_status
 read_next_page(struct watch *w, struct listing *l, struct client_answer *a)
@@ -716,7 +726,7 @@ read_next_page(struct watch *w, struct listing *l, struct client_answer *a)
 	return st;
 }
 
-/* Handle an existing record in the same way as the change that created it. */
+/* Handle an existing record as if a "put" event had just written it. */
 static int
 handle_record(struct watch *w, struct mp_span raw)
 {
@@ -770,8 +780,8 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 }
 
 /*
- * Report each key that exists at one revision as a change.  The watch continues
- * after that revision.
+ * List the watched keys at a single revision, and report each key as a "put"
+ * event.  The watch continues after that revision.
  */
 static int
 report_all_keys(struct watch *w)

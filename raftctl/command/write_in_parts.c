@@ -6,9 +6,9 @@
 /*
  * Open a new connection after a server has rejected a message as too long.  The
  * server ignores all later messages on the old connection, and closes it.  If a
- * write were sent on this connection, its outcome would be unknown.  Therefore,
- * send a read first: if the read gets no response, the client repeats it on a
- * new connection.
+ * write were sent on the old connection, its outcome would be unknown.
+ * Therefore, send a read first: if the read gets no response, the client
+ * repeats it on a new connection.
  */
 static void
 replace_connection(struct cli *cli)
