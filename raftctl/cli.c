@@ -227,9 +227,9 @@ now_ns(void)
 }
 
 /*
- * Set the time limit.  `from` is "-t" or "RAFT_TIMEOUT", for the error
- * message.  Return a negative number if the command should continue, else the
- * exit status.
+ * Set the time limit.  The parameter `from` names the source of the value in
+ * error messages: "-t" or "RAFT_TIMEOUT".  Return an exit status, or a negative
+ * number if the command should continue.
  */
 static int
 set_timeout(struct cli *cli, const char *from, const char *value)
@@ -270,8 +270,8 @@ set_format(struct cli *cli, const char *from, const char *value)
 }
 
 /*
- * Apply a global option.  Return a negative number if the command should
- * continue, else the exit status.
+ * Apply a global option.  Return an exit status, or a negative number if the
+ * command should continue.
  */
 static int
 apply_global_option(struct cli *cli, int option, const char *value)
@@ -308,9 +308,9 @@ apply_global_option(struct cli *cli, int option, const char *value)
 }
 
 /*
- * Return an option that follows the operands, as in `put KEY VALUE --ttl 5s`.
- * Return NULL if there is no such option.  Users try this order because many
- * other programs accept it.
+ * Return the first option that is misplaced after an operand, as in `put KEY
+ * VALUE --ttl 5s`.  Return NULL if there is no such option.  Users try this
+ * order because many other programs accept it.
  */
 static const char *
 find_misplaced_option(int argc, char **argv)
@@ -398,8 +398,8 @@ cli_read_command(
 }
 
 /*
- * Read the environment and the settings files.  Return a negative number if the
- * command should continue, else the exit status.
+ * Read the environment and the settings files.  Return an exit status, or a
+ * negative number if the command should continue.
  */
 static int
 read_environment(struct cli *cli)
@@ -520,10 +520,9 @@ connect_cli(struct cli *cli, struct client_answer *a)
 }
 
 /*
- * Replace an error from a server that runs an earlier release.  Such a server
- * rejects an option or method that it does not know, although the request is
- * valid.  Report a retryable error instead, because the request will succeed
- * after all servers are upgraded.
+ * Make an error retryable if its cause is that the server runs an earlier
+ * release.  Such a server rejects valid options and methods that it does not
+ * know.  The request will succeed after all servers are upgraded.
  */
 static void
 correct_old_server_error(const char *method, struct client_answer *a)

@@ -14,8 +14,8 @@
 #define JSON_LEN_MAX ((size_t)4 * WIRE_VALUE_LEN_MAX)
 
 /*
- * Read a stream to its end.  Return a negative number if the command should
- * continue, else the exit status.
+ * Read a stream to its end.  Return an exit status, or a negative number if the
+ * command should continue.
  */
 static int
 read_stream(struct cli *cli, FILE *f, const char *name, struct cli_bytes *v)

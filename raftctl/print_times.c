@@ -60,7 +60,10 @@ get_us(json_t *object, const char *key)
 	       1000;
 }
 
-/* Add the parts that the server has reported, and return their sum. */
+/*
+ * Append the server's timings for each part of the request to `parts`.  Return
+ * the sum of these timings.
+ */
 static uint64_t
 add_server_parts(json_t *parts, json_t *explanation)
 {
@@ -83,9 +86,9 @@ add_server_parts(json_t *parts, json_t *explanation)
 }
 
 /*
- * List the servers that have the write on disk, and the time that each server
- * needed.  A time is null if the server runs an earlier release, which does not
- * report it.
+ * List the servers that have stored the write on disk, and how long each server
+ * took.  The duration is null for a server whose release is too old to report
+ * it.
  */
 static json_t *
 stores_json(json_t *explanation)
@@ -188,8 +191,8 @@ print_times_text(json_t *j, const struct client_times *t, const char *endpoint)
 		return;
 	if (t->is_answered)
 		fprintf(stderr,
-		    "raftctl: %s runs an earlier release without --explain: "
-		    "'left over' includes the time on that server\n",
+		    "raftctl: %s runs an earlier release that reports no "
+		    "timings: 'left over' includes the time on that server\n",
 		    endpoint);
 	else
 		fprintf(stderr, "raftctl: no server responded, so server-side "

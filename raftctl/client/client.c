@@ -218,8 +218,8 @@ call_fail(struct call *call, const struct wire_error *e, const char *endpoint)
 }
 
 /*
- * End a write with an unknown outcome.  c is the connection on which the write
- * was sent, or NULL.
+ * End a write, and report that its outcome is unknown.  `c` is the connection
+ * on which the write was sent, or NULL.
  */
 static void
 call_end_unknown(struct call *call, const struct conn *c, const char *message)
@@ -235,8 +235,8 @@ call_end_unknown(struct call *call, const struct conn *c, const char *message)
 }
 
 /*
- * End a call whose last attempt was certainly not applied.  An earlier attempt
- * may have been applied.
+ * Stop retrying a call and report its failure.  The last attempt was not
+ * applied, but an earlier attempt may have been.
  */
 static void
 call_give_up(struct call *call)
@@ -336,8 +336,8 @@ call_mark_uncertain(struct call *call)
 }
 
 /*
- * Return true if a server reports this error before it checks the log.  Such an
- * error says nothing about an earlier attempt.
+ * Return true for errors that a server detects before it checks the log.  Such
+ * an error does not show whether an earlier attempt of the call was applied.
  */
 static bool
 is_about_attempt(enum wire_status status)
@@ -413,7 +413,7 @@ call_handle_response(struct call *call, const struct frame *f)
  * Return how long the server of this call can be silent before the client
  * switches to another one.  A server that has responded before is probably
  * slow, not dead.  Such a server gets more time for a write than for a read,
- * because a write waits for disks.  The limit doubles after each switch,
+ * because a write must be synced to disk.  The limit doubles after each switch,
  * because all servers may be slow.
  */
 static uint64_t
@@ -429,9 +429,8 @@ silence_limit_ns(const struct call *call, const struct conn *c)
 
 /*
  * Return true if the client should switch to another server, because the
- * current one has been silent for too long.  The time counts from the last
- * message of the server or from the last attempt of the call, whichever was
- * later.
+ * current one has been silent for too long.  The silence is measured from the
+ * server's last message or the call's last attempt, whichever was later.
  */
 static bool
 server_is_silent(const struct call *call)
@@ -484,8 +483,8 @@ call_expired(struct call *call)
 }
 
 /*
- * Return the time at which a sent call counts as stalled if its server stays
- * silent.
+ * Return the deadline for the next message from the call's server.  After this
+ * deadline, the call counts as stalled.
  */
 static uint64_t
 stall_at(const struct call *call)
@@ -496,7 +495,10 @@ stall_at(const struct call *call)
 	       silence_limit_ns(call, call->conn);
 }
 
-/* Return the time of the next action for a sent call. */
+/*
+ * Return the time at which the client must next check a call that is waiting
+ * for its response.
+ */
 static uint64_t
 next_action_ns(const struct call *call, uint64_t now)
 {
@@ -513,9 +515,9 @@ next_action_ns(const struct call *call, uint64_t now)
 
 /*
  * Cancel a write that was sent, so that its outcome is known at the deadline.
- * A server that has not begun the write, for example for lack of a leader,
- * responds that the write was not applied.  If the server has begun the write,
- * it sends the normal response.
+ * If the server has already begun the write, it sends the normal response.
+ * Otherwise it responds that the write was not applied, for example when there
+ * is no leader.
  */
 static void
 call_cancel(struct call *call, uint64_t wake_ns)
@@ -529,8 +531,8 @@ call_cancel(struct call *call, uint64_t wake_ns)
 /*
  * Check whether the server of this call has been silent for too long.  If so,
  * cancel the call first.  If the server still does not respond, switch to the
- * next server and resend repeatable calls there.  Other writes continue to wait
- * for a response.
+ * next server and resend repeatable calls there.  A write that is not
+ * repeatable keeps waiting for its response.
  */
 static void
 call_stalled(struct call *call, uint64_t now)
@@ -684,8 +686,9 @@ close_idle_conns(struct client *cl)
 }
 
 /*
- * Delay the calls in the list, because all servers have just failed.  Fail a
- * call instead if it has CLIENT_ONCE or if access was denied.
+ * Delay the calls in the list, because all servers have just failed.  If a call
+ * has the flag CLIENT_ONCE or access was denied, end the call with an error
+ * instead.
  */
 static void
 delay_calls(struct client *cl, struct call_list *list, bool is_denied)
@@ -702,8 +705,8 @@ delay_calls(struct client *cl, struct call_list *list, bool is_denied)
 }
 
 /*
- * Return true while calls must wait for the response to hello.  When this
- * response arrives, handle_response() schedules the client again.
+ * Return true if calls must still wait for the response to the "hello" request.
+ * When this response arrives, handle_response() schedules the client again.
  */
 static bool
 waits_for_hello(const struct conn *c)
@@ -714,7 +717,9 @@ waits_for_hello(const struct conn *c)
 	       (c->uses_tls || set->group != NULL || set->explain);
 }
 
-/* Return true if a new write must wait, because its session has no room. */
+/*
+ * Return true if a new write must wait, because its session has no free slot.
+ */
 static bool
 must_be_held(const struct client *cl, const struct call *call)
 {
@@ -723,7 +728,8 @@ must_be_held(const struct client *cl, const struct call *call)
 }
 
 /*
- * Move held calls to the front of the queue while the session has room.
+ * Move calls from the list cl->held to the front of the send queue, one call
+ * for each free slot in the session.
  */
 static void
 requeue_held(struct client *cl)

@@ -71,7 +71,7 @@ conn_release(struct conn *c)
 	c->slots = NULL;
 }
 
-/* Return the text of a socket error for a message. */
+/* Return a short description of a socket error. */
 static const char *
 socket_error_text(int err, char *buf, size_t len)
 {
@@ -114,7 +114,8 @@ slots_grow(struct conn *c)
 }
 
 /*
- * Assign a msgid.  At least half of the slots are free, so the search is short.
+ * Find a msgid whose slot is free, and assign it to the call.  At least half of
+ * the slots are free, so the search is short.
  */
 static int
 slot_assign(struct conn *c, struct call *call)
@@ -494,8 +495,8 @@ write_cb(evutil_socket_t fd, short what, void *ctx)
 /* ---- input ------------------------------------------------------------ */
 
 /*
- * Check the response to hello, and return false if the server does not serve
- * our group.  No calls have been sent on this connection yet.
+ * Check the response to the "hello" request.  Return false if the server does
+ * not serve our group.  No calls have been sent on this connection yet.
  */
 static bool
 check_group_response(struct conn *c, const struct frame *f)
@@ -523,8 +524,8 @@ check_group_response(struct conn *c, const struct frame *f)
 }
 
 /*
- * Record whether the server reports the times of calls.  A server that does not
- * support the option `explain` omits it from the response to hello.
+ * Record whether the server can report the timings of calls.  Such a server
+ * includes the field "explain" in its response to the "hello" request.
  */
 static void
 read_explain_support(struct conn *c, const struct frame *f)
@@ -576,7 +577,10 @@ handle_response(struct conn *c, const struct frame *f)
 	    wire_status_info(e.status)->name, e.message);
 }
 
-/* Return 0, or a negative error if the connection can no longer be used. */
+/*
+ * Process all complete messages that were received.  Return 0, or a negative
+ * error if the connection can no longer be used.
+ */
 static int
 handle_frames(struct conn *c)
 {

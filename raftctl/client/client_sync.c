@@ -61,8 +61,8 @@ free_notices(struct client_sync *s)
 }
 
 /*
- * Store the times of a call.  The params of this notification are [msgid,
- * times].
+ * Store the timings that the server reports for a call.  `f` is a notification
+ * with the params [msgid, times].
  */
 static void
 store_explanation(struct client_sync *s, const struct frame *f)
@@ -208,9 +208,9 @@ expired_cb(evutil_socket_t fd, short what, void *ctx)
 }
 
 /*
- * The server measures how long each part of a call takes, and reports these
- * times in a notification after the response.  Wait for the notification with
- * the number `explained_as`.  Give up after EXPLAIN_MS_MAX.
+ * Wait up to EXPLAIN_MS_MAX for the server to report how long each part of a
+ * call took.  This report is a notification that follows the response.
+ * `explained_as` is the call's msgid.
  */
 static void
 wait_for_explanation(struct client_sync *s, uint64_t explained_as)

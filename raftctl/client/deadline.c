@@ -36,7 +36,7 @@ set_place(struct deadlines *ds, struct deadline *d, size_t place)
 	d->place = place;
 }
 
-/* Move d up or down to its correct position. */
+/* Move the deadline `d` up or down to its correct position in the heap. */
 static void
 sift(struct deadlines *ds, struct deadline *d)
 {

@@ -62,7 +62,7 @@ now_ms(void)
 	return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
 }
 
-/* Wait until a response arrives or the library wants to retry. */
+/* Wait until a DNS response arrives or c-ares is due to retry a query. */
 static void
 process_channel(ares_channel channel, int64_t left_ms)
 {
@@ -115,8 +115,8 @@ run_channel(ares_channel channel, const bool *ended, int64_t end_ms)
 }
 
 /*
- * Query the SRV records of a name.  Return ARES_SUCCESS, ARES_ETIMEOUT after
- * end_ms, or another error.
+ * Query the SRV records of a name.  Return ARES_SUCCESS or an error.  The error
+ * is ARES_ETIMEOUT if no response arrives by end_ms.
  */
 static int
 query_srv(const char *name, int64_t end_ms, struct service *l)
@@ -204,8 +204,9 @@ compare_priority(const void *a, const void *b)
 }
 
 /*
- * Choose a record at random, by weight, and move it to the front; see RFC 2782,
- * page 4.  Even a record with weight 0 has a small chance of being chosen.
+ * Make a weighted random choice among the SRV records, and move the chosen
+ * record to the front; see RFC 2782, page 4.  Even a record with weight 0 has a
+ * small chance of being chosen.
  */
 static void
 choose_first(const struct ares_srv_reply **record, size_t count)

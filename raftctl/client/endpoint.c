@@ -239,8 +239,8 @@ resolver_thread(void *arg)
 }
 
 /*
- * Query DNS. Ignore failures, because the system may know the name from another
- * source.
+ * Look up the host in DNS.  Ignore failures, because the system's resolver may
+ * find the host in another source, such as /etc/hosts.
  */
 static void *
 dns_thread(void *arg)

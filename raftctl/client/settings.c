@@ -204,8 +204,8 @@ settings_text(
 /* ---- files ------------------------------------------------------------- */
 
 /*
- * Read one file.  A file that the user has named must exist.  Any other file is
- * ignored if it does not exist, or if this user has no permission to read it.
+ * Read one settings file.  Ignore a missing file or a permission error, unless
+ * the user named the file explicitly.
  */
 static int
 read_settings_file(const char *path, bool is_named, struct errtext *et)

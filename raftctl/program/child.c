@@ -62,10 +62,10 @@ do_nothing(int sig)
 }
 
 /*
- * Set a handler that does nothing, instead of SIG_IGN.  A child program would
- * inherit SIG_IGN, whereas execve(2) resets a handler to the default action.
- * signal(2) sets SA_RESTART, so that the handler does not interrupt system
- * calls.
+ * Ignore a signal by installing an empty handler rather than SIG_IGN.  A child
+ * program would inherit SIG_IGN, whereas execve(2) resets a handler to the
+ * default action.  signal(2) sets SA_RESTART, so that the handler does not
+ * interrupt system calls.
  */
 void
 child_ignore(int sig)
@@ -145,9 +145,8 @@ child_spawn(const struct child_program *p, pid_t *pid)
 /* ---- start with fork(2) -------------------------------------------------- */
 
 /*
- * Return a descriptor above 2 for this file.  With a lower descriptor, dup2(2)
- * for one standard stream could close the file that is meant for another
- * stream.
+ * Return a descriptor above 2 for the file `from`.  A lower descriptor could be
+ * overwritten when dup2(2) sets up another standard stream.
  */
 static int
 open_stream(int from, int flags)

@@ -12,8 +12,8 @@
 #include "raftctl/wire/base64.h"
 
 /*
- * Decode a base64 string, which is the value of a field NAME_b64, and append
- * the bytes.  Return 0, -EINVAL or -ENOMEM.
+ * Decode the base64 value of a field whose name ends in _b64, and append the
+ * bytes to `b`.  Return 0, -EINVAL or -ENOMEM.
  */
 static int
 put_base64(struct mp_buf *b, json_t *text)

@@ -129,9 +129,9 @@ output_set_bytes(json_t *object, const char *name, struct mp_span s,
 static json_t *json_from_wire(struct mp_cur *, enum output_encoding);
 
 /*
- * Return text as a JSON string, or as base64 if it is not UTF-8.  This function
- * cannot mark base64 with the suffix _b64, because it does not know the name of
- * the field.
+ * Convert bytes to a JSON string.  Use base64 if the bytes are not valid UTF-8.
+ * This function does not know the field's name, so it cannot add the suffix
+ * _b64 to that name.
  */
 static json_t *
 string_of(struct mp_span s)
@@ -194,8 +194,8 @@ fail:
 }
 
 /*
- * Convert a value.  The recursion is limited, because mp_scan() has checked how
- * deeply the response is nested.
+ * Convert a MessagePack value to JSON.  The recursion is limited, because
+ * mp_scan() has checked how deeply the response is nested.
  */
 static json_t *
 json_from_wire(struct mp_cur *c, enum output_encoding encoding)
@@ -455,9 +455,7 @@ cell_text(json_t *v, enum output_format format)
 	return text;
 }
 
-/*
- * Return the number of characters, as an estimate for the width on a terminal.
- */
+/* Count the UTF-8 characters in `s`, to estimate its width on a terminal. */
 static size_t
 width_of(const char *s)
 {

@@ -78,8 +78,8 @@ has_authority(const STACK_OF(X509) * list, const X509 *x)
 }
 
 /*
- * Return the known authority that signed x, or NULL. Also return NULL if x has
- * signed itself.
+ * Return the authority in the list `known` that signed the certificate `x`.
+ * Return NULL if there is no such authority, or if `x` is self-signed.
  */
 static X509 *
 find_issuer(const STACK_OF(X509) * known, X509 *x)
@@ -96,8 +96,9 @@ find_issuer(const STACK_OF(X509) * known, X509 *x)
 }
 
 /*
- * Return true if `others` contains a certificate from `some`, or any authority
- * in the issuer chain of such a certificate.
+ * Follow the issuer chain of each certificate in the list `some`, starting with
+ * the certificate itself.  Return true if any authority in these chains is in
+ * the list `others`.
  */
 static bool
 has_common_authority(const STACK_OF(X509) * some, const STACK_OF(X509) * others,
@@ -144,9 +145,9 @@ init_context_index(void)
 
 /*
  * Return true if the error only means that there is no current revocation list.
- * Such an error is ignored: an authority need not have a list, and an expired
- * list is still used.  Otherwise, a late renewal of the list would disconnect
- * all servers.
+ * The caller ignores such an error, because a list is optional and an expired
+ * list is still used.  If an expired list were an error, a late renewal would
+ * disconnect all servers.
  */
 static bool
 is_about_missing_list(int error)
@@ -157,10 +158,11 @@ is_about_missing_list(int error)
 }
 
 /*
- * OpenSSL calls this function for each certificate in the chain from the peer
- * to one of our authorities.  Refuse the peer if a foreign authority is in the
- * chain.  The check in refuse_foreign() can miss a foreign authority below
- * ours, because the files might lack the intermediate certificates.
+ * Refuse a peer whose certificate chain contains an authority from
+ * tls_files.strangers.  OpenSSL calls this function for each certificate in the
+ * chain.  refuse_foreign() checks only the files, which may lack intermediate
+ * certificates.  It can therefore miss a refused authority that descends from a
+ * trusted one.
  */
 static int
 verify_cb(int is_good, X509_STORE_CTX *store)
@@ -183,10 +185,10 @@ verify_cb(int is_good, X509_STORE_CTX *store)
 }
 
 /*
- * Make the context refuse foreign authorities.  Return an error if one of them
- * is above or below one of our authorities in a certificate chain.  To build
- * the chains, also use the intermediate certificates from our own certificate
- * file.
+ * Make the context refuse the certificate authorities in the file f->strangers.
+ * Return an error if a refused authority and a trusted authority are in the
+ * same certificate chain.  To build the chains, also use the intermediate
+ * certificates from our own certificate file.
  */
 static int
 refuse_foreign(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)

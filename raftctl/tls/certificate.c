@@ -30,8 +30,8 @@ limit_validity(const X509 *x, struct tls_about *out)
 }
 
 /*
- * Return true if a peer with the same authorities would accept our
- * certificate.  Ignore the validity period.
+ * Return true if our own certificate chains up to an authority that we trust.
+ * Ignore the validity period.
  */
 static bool
 is_signed_by_ours(SSL_CTX *ctx, X509 *own, STACK_OF(X509) * chain)

@@ -236,9 +236,9 @@ calls_refused(struct tls *t, int fd, char why[TLS_REASON_MAX])
 /* ---- names of peers ------------------------------------------------------ */
 
 /*
- * Get the common name of a certificate.  Return its length, or -1 if it is
- * missing or too long.  OpenSSL would truncate a long name, and the result
- * could be the name of another client.
+ * Get the common name of a certificate.  Return the name's length, or -1 if the
+ * name is missing or too long.  OpenSSL would truncate a long name, and the
+ * result could be the name of another client.
  */
 static int
 common_name(const X509 *cert, char text[TLS_NAME_MAX])
@@ -255,7 +255,7 @@ common_name(const X509 *cert, char text[TLS_NAME_MAX])
 /*
  * Read the name from the peer's certificate and add it to the list `names`, so
  * that tls_name() can return it.  Ignore a name that contains whitespace,
- * because a configuration file cannot contain such a name as one word.
+ * because names in a configuration file are single words.
  */
 static void
 name_add(struct relay *r)
@@ -325,9 +325,10 @@ is_about_certificate(unsigned long e)
 }
 
 /*
- * Forward the data that the peer sent before `far` was closed.  After a failed
- * write, libevent stops reading, although a response or an error report may
- * have arrived.  Return the OpenSSL error that ended the reading, or 0.
+ * Forward the data that the peer sent before the TLS connection was closed.
+ * After a failed write, libevent stops reading, although a response or an error
+ * report may have arrived.  Return the OpenSSL error that ended the reading, or
+ * 0.
  */
 static unsigned long
 read_rest(struct relay *r)
@@ -346,9 +347,9 @@ read_rest(struct relay *r)
 }
 
 /*
- * After `far` was closed, check whether the handshake has failed.  If it has,
- * record the reason for tls_refused().  If OpenSSL reports no reason, record
- * the text in `otherwise`.
+ * If the TLS connection was closed because the handshake failed, record the
+ * reason, so that tls_refused() can return it.  The parameter `otherwise` is
+ * the reason to use if OpenSSL reports none.
  */
 static void
 store_handshake_error(struct relay *r, const char *otherwise)
@@ -424,8 +425,8 @@ is_empty(struct bufferevent *b)
 }
 
 /*
- * Close the sending direction of `far`, after all data from `near` was sent.
- * Then wait for the remaining data from the other machine.
+ * Shut down the TLS connection for writing, and wait for the peer's remaining
+ * data.  All local data must already have been sent.
  */
 static void
 shut_down_far(struct relay *r)
@@ -454,8 +455,8 @@ read_cb(struct bufferevent *from, void *ctx)
 }
 
 /*
- * libevent calls this function when half of an output buffer was sent, and when
- * all of it was sent.
+ * Resume reading, or continue to close the relay.  libevent calls this function
+ * when an output buffer has drained to half its limit, and when it is empty.
  */
 static void
 write_cb(struct bufferevent *to, void *ctx)
@@ -567,8 +568,8 @@ send_alert(int fd)
 /*
  * Check that the first byte belongs to a TLS handshake, so that a client
  * without TLS gets an error immediately.  Without this check, OpenSSL could
- * mistake the client's data for an old SSL version, and wait for thousands of
- * bytes.
+ * mistake the client's data for the handshake of an old SSL version, and wait
+ * for thousands of bytes.
  */
 static void
 first_byte_cb(evutil_socket_t fd, short what, void *ctx)
@@ -715,7 +716,7 @@ set_expected_name(SSL *ssl, const char *name)
 	       SSL_set_tlsext_host_name(ssl, host) == 1;
 }
 
-/* Return NULL if out of memory. */
+/* Create the SSL object for a connection.  Return NULL if out of memory. */
 static SSL *
 new_ssl(struct tls *t, enum tls_side side, const char *name)
 {

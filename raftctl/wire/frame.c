@@ -122,8 +122,9 @@ frame_next(struct frame_reader *r, struct frame *f)
 }
 
 /*
- * Read the last value of a message.  If the message was scanned, the value
- * consists of all remaining bytes.  Otherwise, find the end of the value.
+ * Read the last value of a message.  If mp_scan_feed() has already checked the
+ * message, the value consists of all remaining bytes.  Otherwise, find the end
+ * of the value.
  */
 static int
 read_last(struct mp_cur *c, bool scanned, struct mp_span *s)
@@ -137,7 +138,10 @@ read_last(struct mp_cur *c, bool scanned, struct mp_span *s)
 	return 0;
 }
 
-/* Read method and params, the last part of requests and notifications. */
+/*
+ * Read the fields `method` and `params`, which come last in a request or
+ * notification.
+ */
 static int
 parse_call(struct mp_cur *c, bool scanned, struct frame *f)
 {

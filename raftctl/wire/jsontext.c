@@ -23,9 +23,9 @@ is_blank(char ch)
 }
 
 /*
- * Return true if an object or array can begin here, inside the current object.
- * If not, the end of the current object is missing, and the next object begins
- * here.
+ * Return true if JSON allows a nested object or array at this position.  An
+ * opening bracket at any other position means that the current object is
+ * unterminated and the next one begins.
  */
 static bool
 may_open(const struct jsonsplit *s)
@@ -85,7 +85,8 @@ pass_between(struct jsonsplit *s, char ch)
 }
 
 /*
- * Return the length of the object at `text`, or 0 if its end was not read yet.
+ * Return the length of the JSON object at `text`, or 0 if more input is needed
+ * to find the object's end.
  */
 static size_t
 find_end(struct jsonsplit *s, const char *text, size_t len)
@@ -253,7 +254,10 @@ jsontext_parse(const char *text, size_t len, uint64_t line, size_t flags,
 	return NULL;
 }
 
-/* Return the length of the UTF-8 character at text, or 0 if it is invalid. */
+/*
+ * Return the length of the first UTF-8 character in `text`, or 0 if the
+ * character is invalid.
+ */
 static size_t
 json_char_len(const char *text)
 {

@@ -69,8 +69,9 @@ static const struct head heads[256] = {
 };
 
 /*
- * Return the head at p.  If the head is incomplete, return the MP_INVALID entry
- * for the unused byte 0xc1, so that callers need to check only the type.
+ * Return the entry of heads[] that describes the MessagePack header at `p`.  If
+ * the header is incomplete, return an entry of type MP_INVALID, so that callers
+ * only have to check the type.
  */
 static inline const struct head *
 head_at(const uint8_t *p, const uint8_t *end)
@@ -83,7 +84,7 @@ head_at(const uint8_t *p, const uint8_t *end)
 	return h->len <= end - p ? h : &heads[0xc1];
 }
 
-/* Return the number in a head of len bytes. */
+/* Decode the number in a MessagePack header that is `len` bytes long. */
 static inline uint64_t
 head_number(const struct head *h, const uint8_t *p, size_t len)
 {
@@ -107,8 +108,8 @@ head_number(const struct head *h, const uint8_t *p, size_t len)
 }
 
 /*
- * Return the number in a head: an integer >= 0, the bits of a float, a length
- * or a count.
+ * Return the number in the header of a MessagePack value.  This number is a
+ * nonnegative integer, the bits of a float, a length or a count.
  */
 static inline uint64_t
 head_value(const struct head *h, const uint8_t *p)
@@ -116,7 +117,7 @@ head_value(const struct head *h, const uint8_t *p)
 	return head_number(h, p, h->len);
 }
 
-/* Return the length of a str, a bin or an ext value. */
+/* Return the length of a MessagePack value of type str, bin or ext. */
 static inline uint64_t
 head_length(const struct head *h, const uint8_t *p)
 {
@@ -151,8 +152,8 @@ mp_scan_init(struct mp_scan *s, size_t len_max, uint32_t objects_max)
 }
 
 /*
- * Begin an array or a map with `count` objects.  Refuse a count that exceeds
- * len_left, because each object has at least one byte.
+ * Begin an array or a map with `count` objects.  Each object takes at least one
+ * byte, so fail if `count` exceeds the remaining bytes (len_left).
  */
 static int
 scan_open(struct mp_scan *s, uint64_t count, size_t len_left, uint32_t missing,
@@ -339,7 +340,8 @@ mp_read_bool(struct mp_cur *c, bool *v)
 }
 
 /*
- * Read an integer >= 0 in a signed encoding.  Few encoders write such integers.
+ * Read a nonnegative integer that is encoded as a signed type.  Few encoders
+ * use a signed type for such integers.
  */
 static int
 read_signed(struct mp_cur *c, uint64_t *v)
@@ -595,8 +597,8 @@ mp_get_bytes(
 }
 
 /*
- * Return 1 if the key has a value, 0 if it is missing or nil, or an error if
- * the map is invalid.
+ * Look up an optional key.  Return 1 if the key has a value, and 0 if the key
+ * is missing or its value is nil.  Return an error if the map is invalid.
  */
 static int
 get_optional(const struct mp_map *m, const char *key, struct mp_cur *c)
@@ -727,8 +729,8 @@ buf_write(void *ctx, const char *data, size_t len)
 }
 
 /*
- * Callers need not check the results of msgpack-c, because buf_write() sets
- * b->failed after an error.
+ * Return a msgpack-c packer that appends to `b`.  Callers can ignore the
+ * packer's return values, because buf_write() sets b->failed after an error.
  */
 static msgpack_packer
 new_packer(struct mp_buf *b)

@@ -84,8 +84,8 @@ wire_reason_of(const struct wire_error *e)
 }
 
 /*
- * Return true if the message rejects a transaction keyword, although this
- * release supports the keyword.
+ * Return true if this error message rejects a transaction keyword that was
+ * added after the first release.
  */
 static bool
 is_later_word(const char *message)

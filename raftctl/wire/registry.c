@@ -59,7 +59,7 @@ parse_number(char **text, char end, uint64_t *n)
 		   : 0;
 }
 
-/* Read a list of MEMBER=ADDRESS, each followed by a comma. */
+/* Read a list of MEMBER=ADDRESS pairs.  A comma follows each pair. */
 static int
 parse_members(char *text, struct registry_group *g)
 {

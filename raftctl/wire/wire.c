@@ -87,9 +87,9 @@ utf8_len(const uint8_t *p, size_t len)
 }
 
 /*
- * Copy text to a C string of at most cap - 1 bytes.  Replace control characters
- * and bytes that are not UTF-8 by '?', so that strict clients can decode the
- * text and terminals do not interpret it.  Truncate the text before the first
+ * Copy text to a C string of at most cap - 1 bytes.  Write '?' for each control
+ * character or invalid UTF-8 byte.  The result is then safe for terminals and
+ * for clients that require valid UTF-8.  Truncate the text before the first
  * character that does not fit.
  */
 static void
@@ -161,7 +161,7 @@ wire_put_error(struct mp_buf *b, const struct wire_error *e, bool as_map)
 	mp_put_str(b, clean);
 }
 
-/* Read [n, "CODE: text"]. */
+/* Read an error that has the form [n, "CODE: text"]. */
 static bool
 read_pair(struct mp_cur c, struct wire_error *e)
 {
