@@ -104,8 +104,8 @@ archive_open(
 
 /*
  * Copy up to `max` bytes, starting at offset `at`, and sync them.  Return the
- * number of bytes, or 0 at the end of the file.  Log writes wait during the
- * copy, because they run in the same thread.
+ * number of bytes, or 0 at the end of the file.  The copy delays writes to the
+ * log, which run in the same thread.
  */
 static int64_t
 copy_part(struct archive *a, const char *from, const char *to, uint64_t at,
@@ -172,8 +172,9 @@ copy_end(struct archive *a, const char *from, const char *copy_path)
 static bool free_space(struct archive *);
 
 /*
- * Copy the next part, which begins at *at.  Return 1 if there is more to copy,
- * and 0 if the file has moved.
+ * Copy the next part of a file to the archive, starting at offset *at.  Return
+ * 1 if there is more to copy.  Return 0 when the copy is complete and the
+ * original is deleted.
  */
 static int
 copy_step(struct archive *a, const char *path, uint64_t *at)
@@ -321,8 +322,8 @@ find_oldest(struct archive *a, char path[SNAP_PATH_LEN])
 }
 
 /*
- * Do one step to delete the oldest file.  Return 1 if more steps are necessary,
- * and 0 if the file is deleted.
+ * Do the next step in deleting the oldest file of the archive.  Return 1 if
+ * more steps are necessary, and 0 when the deletion is complete.
  */
 static int
 delete_step(struct archive *a)

@@ -137,8 +137,8 @@ get_size(const uint8_t *block)
 }
 
 /*
- * Parse a name of the form N.snap or N-NAME.snap.  For any other name, the
- * group stays 0.
+ * Parse a file name of the form N.snap or N-NAME.snap, where N is the group
+ * number.  For any other file name, e->group stays 0.
  */
 static void
 read_name(const char *text, struct backup_entry *e)

@@ -45,7 +45,7 @@ check_zeroes(struct tool_input *in, size_t len)
 	return error == 0 && memcmp(buf, zeroes, len) != 0 ? -EBADMSG : error;
 }
 
-/* Skip the unread rest of the current group. */
+/* Skip the remaining bytes of the current entry in a backup. */
 static int
 skip_rest(struct tool_input *in)
 {
@@ -61,8 +61,8 @@ skip_rest(struct tool_input *in)
 }
 
 /*
- * Read the header of the next entry.  Unless it is the last entry, its group
- * number must be higher than that of the previous entry.
+ * Read the header of the next entry in a backup.  Check that the group numbers
+ * ascend.  The last entry is exempt, because it belongs to no group.
  */
 static int
 next_entry(struct tool_input *in)
@@ -95,8 +95,8 @@ report_damage(const struct tool_input *in, int error)
 }
 
 /*
- * Check that the text of the last entry equals `list`, the list of the
- * snapshots read so far.  Then check that the file ends there.
+ * Check the last entry of a backup, which lists the backup's snapshots.  The
+ * entry's text must equal `list`, and the backup must end after this entry.
  */
 static int
 check_end(struct tool_input *in, const struct mp_buf *list)

@@ -42,9 +42,9 @@ struct new_directories {
 };
 
 /*
- * Return true if the check for an empty directory ignores this name.  A new
- * volume contains lost+found.  A server that exits early during its first start
- * leaves LOCK in the directory.
+ * Return true if a directory that contains this name still counts as empty.  A
+ * new volume contains lost+found.  A server that exits early during its first
+ * start leaves LOCK in the directory.
  */
 static bool
 is_ignored_name(const char *name)
@@ -137,8 +137,8 @@ write_state(
 }
 
 /*
- * Create the directory of a group other than group 1, as raftd does
- * (raftd/group_process.h).
+ * Create the directory of an additional group (not group 1).  Use the same
+ * layout as raftd, see raftd/group_process.h.
  */
 static int
 write_group(const char *path, uint64_t id, const struct state *s,

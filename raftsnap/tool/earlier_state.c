@@ -25,7 +25,10 @@
 
 /* ---- parsing ----------------------------------------------------------- */
 
-/* Parse a fraction such as ".5", and return it in ms.  *end points after it. */
+/*
+ * Parse a fraction of a second, such as ".5", and return milliseconds.  Set
+ * *end to the text after the fraction.
+ */
 static uint64_t
 parse_fraction(const char *s, const char **end)
 {
@@ -235,8 +238,8 @@ load_snapshot(void *ctx, struct snap_reader *r)
 }
 
 /*
- * Begin with an empty state.  This is for a server that has no snapshot from
- * before the requested moment.
+ * Create an empty state.  The replay starts from this state if no snapshot is
+ * older than the requested moment.
  */
 static int
 start_empty(
@@ -256,9 +259,9 @@ start_empty(
 }
 
 /*
- * Load the newest snapshot that is not after the moment.  Return 1 if it was
- * loaded, 0 if there is no such snapshot, or -errno.  Set *since to the oldest
- * snapshot after the moment, if there is one.  Otherwise since->index stays 0.
+ * Load the newest snapshot that was taken at or before the moment `to`.  Return
+ * 1 on success, 0 if there is no such snapshot, or -errno.  If there are later
+ * snapshots, set *since to the oldest of them.  Otherwise since->index stays 0.
  */
 static int
 load_start(struct disk *view, uint32_t group, const struct moment *to,
@@ -369,9 +372,9 @@ check_time(struct search *s, uint64_t index, uint64_t time)
 }
 
 /*
- * Switch to a new clock offset.  The first offset in the log also applies to
- * all entries before it, but only if it is positive.  A negative offset may
- * come from a slow clock.
+ * Set the offset that converts the stamps of log entries to wall clock time.
+ * If the first offset in the log is positive, apply it to all earlier entries
+ * too.  A negative offset may come from a slow clock.
  */
 static void
 set_clock(struct search *s, uint64_t ahead)
@@ -411,7 +414,10 @@ check_entry_time(const struct record *r, void *ctx)
 		   : 0;
 }
 
-/* Check the entries up to index `until`.  Return true if all were readable. */
+/*
+ * Compare the time of each log entry with the requested time, and stop at index
+ * `until`.  Return true if all these entries were readable.
+ */
 static bool
 search_entries(
     struct archive_view *past, uint32_t group, uint64_t until, struct search *s)
@@ -429,7 +435,10 @@ search_entries(
 	return error >= 0;
 }
 
-/* Check the time of a snapshot instead of the entries before it. */
+/*
+ * Compare a snapshot's time with the requested time.  This is a substitute for
+ * checking the entries that the snapshot covers.
+ */
 static void
 check_snapshot_time(struct search *s, const struct snap_meta *m)
 {
@@ -467,8 +476,8 @@ is_truncated(struct archive_view *past, uint32_t group)
 
 /*
  * Return true if the search can skip the entries between two snapshots.  The
- * snapshots must have the same term and clock offset, and the given time must
- * not lie between them.
+ * snapshots must have the same term and clock offset, and the requested time
+ * must not lie between the two snapshots.
  */
 static bool
 can_skip(const struct search *s, const struct snap_meta *older,
@@ -481,8 +490,8 @@ can_skip(const struct search *s, const struct snap_meta *older,
 }
 
 /*
- * Search all snapshots and entries, oldest first.  Set *oldest to the oldest
- * snapshot, if there is one.
+ * Look for the requested time in all snapshots and log entries, oldest first.
+ * Set *oldest to the oldest snapshot, if there is one.
  */
 static int
 search_log(struct archive_view *past, uint32_t group, struct search *s,
@@ -532,7 +541,10 @@ add_remark(struct errtext *et, const char *separator, const char *remark)
 		    len > 0 ? separator : "", remark);
 }
 
-/* List the candidates in `et`, unless there is just one and it was selected. */
+/*
+ * If the requested time is ambiguous, append the indexes of the matching log
+ * entries to the message in `et`.
+ */
 static void
 report_candidates(const struct search *s, bool is_used, struct errtext *et)
 {
@@ -564,7 +576,10 @@ report_candidates(const struct search *s, bool is_used, struct errtext *et)
 	}
 }
 
-/* Convert a time to the index of the last entry up to that time. */
+/*
+ * Find the last log entry that was written at or before the time in *to.
+ * Replace the time with that entry's index.
+ */
 static int
 find_time(
     struct disk *disk, uint32_t group, struct moment *to, struct errtext *et)
@@ -666,8 +681,8 @@ earlier_state_load(struct disk *disk, uint32_t group,
 	at = position_of(moment->kind, s->meta.index, s->meta.rev);
 	if (error == 0 && to.kind == moment->kind && at < moment->n)
 		error = errtext(et, -ENOENT,
-		    "the log does not reach this moment: the last entry that "
-		    "is known to be committed has index %llu and revision %llu",
+		    "the committed log ends before this moment: the last "
+		    "known commit has index %llu and revision %llu",
 		    (unsigned long long)s->meta.index,
 		    (unsigned long long)s->meta.rev);
 	if (error == 0 && s->meta.index == 0)

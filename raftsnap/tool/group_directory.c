@@ -10,7 +10,7 @@
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/registry_note.h"
 
-/* Return true if the directory belongs to the group of this name. */
+/* Return true if `dir` is the directory of the group called `name`. */
 static bool
 is_named(const char *dir, const char *name)
 {
@@ -21,7 +21,7 @@ is_named(const char *dir, const char *name)
 
 /*
  * Find the directory of a group.  Return -ENOENT if the server has no replica
- * of the group, or -ENAMETOOLONG.
+ * of the group.  Return -ENAMETOOLONG if the path does not fit.
  */
 static int
 find_group_directory(

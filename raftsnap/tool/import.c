@@ -102,8 +102,8 @@ import_record(struct fsm *f, const json_t *o, const uint8_t *key,
 }
 
 /*
- * Add the record in a JSON object to the state.  Return NULL on success, or an
- * error message.
+ * Convert a JSON object to a record, and add the record to the state.  Return
+ * NULL on success, or an error message.
  */
 static const char *
 import_object(struct fsm *f, const json_t *o)

@@ -31,7 +31,10 @@ set_group_of_name(void *group, const char *name)
 	return 0;
 }
 
-/* Take the group from the first log record, and stop reading. */
+/*
+ * Store the record's group number in *group.  Return 1, so that the caller
+ * stops after the first log record.
+ */
 static int
 set_group_of_record(const struct record *r, void *group)
 {
@@ -40,8 +43,8 @@ set_group_of_record(const struct record *r, void *group)
 }
 
 /*
- * Return the group of a directory.  Each directory holds only one group, see
- * raftkit-groups(7).
+ * Return the number of the Raft group whose data is in this directory.  Each
+ * directory holds only one group, see raftkit-groups(7).
  */
 static uint32_t
 group_of(struct disk *disk)
@@ -62,9 +65,9 @@ group_of(struct disk *disk)
  * Open a snapshot in a data directory and verify it.  Return -ENOENT if the
  * server has deleted the snapshot in the meantime.
  *
- * A running server renames old snapshots, and then truncates them in steps
- * (disk_shorten()).  This function locks the file with flock(2), so that the
- * server does not truncate the file while it is read.
+ * To delete an old snapshot, a running server renames the file and truncates it
+ * in steps (disk_shorten()).  This function locks the file with flock(2), so
+ * that the server does not truncate the file while it is read.
  */
 static int
 open_valid(struct tool_input *in, struct disk *disk, const char *path,
@@ -88,8 +91,8 @@ open_valid(struct tool_input *in, struct disk *disk, const char *path,
 }
 
 /*
- * Open the newest valid snapshot.  Return -ENOENT if there is none, or if the
- * server has deleted all of them in the meantime.
+ * Open the newest valid snapshot.  Return -ENOENT if there are no snapshots, or
+ * if the server deleted them all after they were listed.
  */
 static int
 open_newest_listed(
@@ -189,8 +192,8 @@ snaptool_temp_file(void)
 }
 
 /*
- * Reconstruct the state at the moment of --at, and save it as a temporary
- * snapshot.
+ * Reconstruct the earlier state that --at selects, and save this state as a
+ * temporary snapshot.
  */
 static int
 open_moment(struct tool_input *in, const char *dir)
@@ -265,7 +268,7 @@ is_dir(const char *name)
 	return stat(name, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* Open a data directory, or its subdirectory for --group. */
+/* Open a data directory.  With --group, open the subdirectory of that group. */
 static int
 open_dir(struct tool_input *in, const char *dir, bool at_moment)
 {

@@ -14,8 +14,8 @@
 /* ---- choice of members ------------------------------------------------- */
 
 /*
- * Find the old server with this address.  Return the position of the new member
- * that has the ID of the old server, or -1.
+ * Look up `address` among the servers of the old cluster.  Return the index of
+ * the new member with the same server ID, or -1.
  */
 static int
 find_same_server(const struct regroup *g, const struct tool_member *server,
@@ -33,8 +33,8 @@ find_same_server(const struct regroup *g, const struct tool_member *server,
 }
 
 /*
- * Among the members without a replica of this group, find the one that has the
- * fewest replicas of other groups.  Return its position, or -1.
+ * Return the index of the member with the fewest replicas, or -1.  Skip members
+ * that already have a replica of this group (has[i] is true).
  */
 static int
 least_used_member(const struct regroup *g, const bool *has)
@@ -112,9 +112,9 @@ regroup_rewrite(struct fsm *f, const struct registry_group *g)
 }
 
 /*
- * Make a group unreachable if its data is not being restored.  Otherwise the
- * servers at the addresses in its record would create an empty group with the
- * same name.
+ * Invalidate the member addresses of a group whose data is not restored.  With
+ * valid addresses, those servers would create an empty group with the same
+ * name.
  */
 static int
 mark_group_lost(struct fsm *f, struct registry_group *g)

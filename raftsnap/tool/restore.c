@@ -57,8 +57,8 @@ addresses_are_valid(const struct new_member *m, unsigned n)
 }
 
 /*
- * Parse ID=ADDR of each --member, and sort the members by ID.  Return the
- * number of members, or 0 after printing an error.
+ * Parse the ID=ADDR argument of each --member option, and sort the members by
+ * ID.  Return the number of members, or 0 after printing an error.
  */
 static unsigned
 read_members(struct new_member *m)
@@ -109,8 +109,8 @@ read_id(const struct new_member *m, unsigned n)
 }
 
 /*
- * Write a configuration with the members for which `has` is true.  If `has` is
- * NULL, include all members.
+ * Write a Raft configuration that includes member m[i] if has[i] is true.  If
+ * `has` is NULL, include all members.
  */
 static void
 put_config(
@@ -134,12 +134,12 @@ put_config(
 
 /*
  * Return true if each run of raftsnap must choose the same cluster ID.  This is
- * necessary if directories are created one by one, or with --cluster or
- * --start.
+ * necessary if the cluster has several members and --id, --cluster or --start
+ * is given.
  *
  * The ID is then calculated from all options that determine the initial state.
- * Therefore servers that were restored with different options refuse each
- * other.
+ * Servers that were restored with different options therefore refuse each
+ * other's connections.
  */
 static bool
 is_id_fixed(uint64_t self, unsigned members)
@@ -149,9 +149,9 @@ is_id_fixed(uint64_t self, unsigned members)
 }
 
 /*
- * Hash a named value that earlier releases did not include in the cluster ID.
- * Callers skip default values, so that the default ID stays the same as in
- * those releases.
+ * Add a name and a value to the hash for the cluster ID.  Earlier releases did
+ * not hash this value.  Callers skip it if it is the default, so that those
+ * releases calculate the same ID.
  */
 static void
 hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
@@ -161,8 +161,8 @@ hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
 }
 
 /*
- * Create the new cluster ID, which always differs from the old one.  `lost` is
- * the number of groups that the new cluster lacks.
+ * Create the new cluster ID, which always differs from the old one.  `lost`
+ * counts the groups whose data is not restored.
  */
 static int
 cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
@@ -195,8 +195,8 @@ cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
 }
 
 /*
- * Return true if the new cluster, rather than raftsnap, increases the revision,
- * see restored_cluster.h.
+ * Return true if raftsnap keeps the revision unchanged, so that the first
+ * leader of the new cluster must increase it.  See restored_cluster.h.
  */
 static bool
 starts_later(bool fixed_id)
@@ -230,7 +230,7 @@ struct restoring {
 	unsigned lost; /* number of groups that were not restored */
 };
 
-/* Convert a state to the initial state of the new cluster. */
+/* Turn the state from a snapshot into the initial state of the new cluster. */
 static int
 make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
     const struct restoring *r)
@@ -270,8 +270,8 @@ report_failure(const char *name, int error)
 }
 
 /*
- * Write r->first as group 1, which every cluster needs.  If a single snapshot
- * of another group is restored, that group becomes group 1.
+ * Write the state r->first as group 1, which every cluster needs.  If the input
+ * is the snapshot of just one other group, that group becomes group 1.
  */
 static int
 put_first(struct restoring *r, const char *name)
@@ -292,8 +292,9 @@ put_first(struct restoring *r, const char *name)
 }
 
 /*
- * Write a group to the new directories.  `has` has an element for each member.
- * With --id, write only to the directory of the selected member.
+ * Write a group to the new directories.  has[i] is true if member i gets a
+ * replica of the group.  With --id, write only to the directory of the selected
+ * member.
  */
 static int
 put_group(struct restoring *r, const struct state *s,
@@ -308,8 +309,8 @@ put_group(struct restoring *r, const struct state *s,
 }
 
 /*
- * Restore a group other than group 1 from a backup.  Choose its members, and
- * store them in its registry record.
+ * Restore one of the additional groups (not group 1) from a backup.  Choose the
+ * group's members, and store them in the group's registry record.
  */
 static int
 add_group(struct restoring *r, struct state *s, const char *name)

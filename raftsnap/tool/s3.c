@@ -50,8 +50,8 @@ s3_is(const char *name)
 }
 
 /*
- * Return the value of environment variable `a`, else of `b`, else `otherwise`.
- * An empty variable counts as unset.
+ * Return the value of the environment variable `a`.  If `a` is unset or empty,
+ * try `b`.  If that fails too, return the default in `otherwise`.
  */
 static const char *
 get_setting(const char *a, const char *b, const char *otherwise)
@@ -168,8 +168,9 @@ put_signature(
 }
 
 /*
- * Write the URL.  If an upload URL ends with a slash, curl appends a file name
- * to it.  The option request-target prevents this.
+ * Write the URL to curl's configuration.  If an upload URL ends with a slash,
+ * also set the option "request-target", so that curl does not append a file
+ * name.
  */
 static void
 put_url(FILE *f, const struct bucket_url *u, bool sends)
@@ -240,8 +241,8 @@ read_text(int fd, char *text, size_t size)
 }
 
 /*
- * Return the number of bytes that the process has read.  For an upload, this is
- * mostly the content.
+ * Return how many bytes the curl process has read.  During an upload, most of
+ * these bytes come from the uploaded file.
  */
 static uint64_t
 bytes_read(pid_t pid)
@@ -261,7 +262,8 @@ bytes_read(pid_t pid)
 }
 
 /*
- * Report the progress.  `sent` is the size of the upload, or 0 for a download.
+ * Report curl's progress.  The parameter `sent` is the total size of the
+ * upload, or 0 for a download.
  */
 static void
 report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
@@ -393,8 +395,9 @@ check_result(const char *name, int status, int output, int answer)
 }
 
 /*
- * Send a request.  `content` is a file with `len` bytes to upload, or -1 for a
- * download.  The response goes to the file `answer`.
+ * Send a request.  For an upload, `content` is the descriptor of a file with
+ * `len` bytes.  For a download, `content` is -1.  Write the response to the
+ * descriptor `answer`.
  */
 static int
 send_request(const char *name, int content, uint64_t len, int answer)

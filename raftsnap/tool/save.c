@@ -124,7 +124,10 @@ copy_snapshot(void *ctx, int fd)
 	return error < 0 ? snaptool_input_fail(in, error, et.text) : TOOL_OK;
 }
 
-/* Verify one group of a backup.  Reading the group also copies it. */
+/*
+ * Verify the snapshot of one group in a backup.  Reading from `in` also copies
+ * the bytes to the output file.
+ */
 static int
 verify_copied_group(void *ctx, struct tool_input *in, struct snap_sum *sum)
 {

@@ -136,7 +136,10 @@ read_snapshot_answer(struct remote *r, uint64_t *index)
 	return 0;
 }
 
-/* Request a snapshot that includes all entries up to index `from`. */
+/*
+ * Ask the server for a snapshot.  The parameter `from` is the lowest acceptable
+ * snapshot index.
+ */
 static int
 request_snapshot(struct remote *r, struct mp_buf *b, uint64_t from)
 {
@@ -181,7 +184,8 @@ begin_transfer(struct remote *r, struct mp_buf *b)
 }
 
 /*
- * Read the settings once.  The strings that settings_get() returns stay valid.
+ * Read the settings on the first call only, so that the strings from
+ * settings_get() stay valid.
  */
 static int
 read_settings(void)
@@ -251,7 +255,7 @@ remote_open(const char *endpoints, const char *group, struct remote **out,
 	return status;
 }
 
-/* Fetch the piece at r->offset. */
+/* Fetch the next piece of the snapshot, starting at r->offset. */
 static int
 fetch_piece(struct remote *r)
 {

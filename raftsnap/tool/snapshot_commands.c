@@ -41,8 +41,8 @@ struct source {
 };
 
 /*
- * Find the cause of an error.  If the file is damaged, report the damage.
- * Otherwise report that its content is not supported.
+ * Read the rest of the snapshot, and report any damage.  If the snapshot is
+ * intact but `error` is set, report that the content is not supported.
  */
 static int
 explain_error(struct source *s, int error, struct snap_sum *sum)
@@ -103,7 +103,10 @@ source_next(struct source *s)
 	return s->state;
 }
 
-/* Read the rest of the snapshot, because verifying it requires the footer. */
+/*
+ * Read the snapshot to its end and verify it.  The verification needs the
+ * footer.
+ */
 static int
 source_finish(struct source *s, struct snap_sum *sum)
 {
@@ -114,9 +117,9 @@ source_finish(struct source *s, struct snap_sum *sum)
 }
 
 /*
- * Take the file name from the operands.  If an option sets the source, there is
- * no file name, and *file is NULL.  Return false if the number of remaining
- * operands is outside the range min..max.
+ * Remove the first operand, which is the file name, and store it in *file.  If
+ * an option such as --dir selects the input, set *file to NULL instead.  Return
+ * false if the number of remaining operands is outside the range min..max.
  */
 static bool
 take_operands(int *argc, char ***argv, int min, int max, const char **file)
@@ -134,7 +137,10 @@ take_operands(int *argc, char ***argv, int min, int max, const char **file)
 
 /* ---- commands ---------------------------------------------------------- */
 
-/* Call `what` for a snapshot, or for each snapshot in a backup. */
+/*
+ * Open the file `name`, and run the callback on the snapshot in it.  If the
+ * file is a backup, run the callback on each snapshot.
+ */
 static int
 each_group(const char *name, backup_each what)
 {
@@ -258,7 +264,7 @@ snapcmd_info(int argc, char **argv)
 	return each_group(file, print_info);
 }
 
-/* Call `what` for each record. */
+/* Run the callback on each record of a snapshot. */
 static int
 each_record(const char *name, void (*what)(const struct image_record *, void *),
     void *ctx)
@@ -325,7 +331,7 @@ find_value(const struct image_record *r, void *ctx)
 	w->len = r->value_len;
 }
 
-/* Print the value only after the whole snapshot was verified. */
+/* Verify the whole snapshot, and then print the value of one key. */
 int
 snapcmd_cat(int argc, char **argv)
 {

@@ -74,13 +74,13 @@ static const struct program_option options[] = {
     {"group", 'g', "GROUP", "select one Raft group by name or number"},
     {"all", 'a', NULL, "with save: back up all groups of the cluster"},
     {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
-    {"newest", 0, NULL, "do not create a snapshot; use the server's newest"},
+    {"newest", 0, NULL, "use the server's newest existing snapshot"},
     {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
     {"member", 'm', "ID=ADDR",
 	"with restore: add this member to the new cluster"},
     {"id", 'n', "ID", "with restore: create only this member's directory"},
     {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
-    {"start", 0, "MOMENT", "with restore: raise the revision to this time"},
+    {"start", 0, "MOMENT", "with restore: base the new revision on MOMENT"},
     {"advance", 0, "N", "with restore: raise the revision by N"},
     {"json", 'j', NULL, "with info or ls: print JSON"},
     {"zero", '0', NULL, "with ls: end each key with NUL instead of newline"},
@@ -117,8 +117,8 @@ usage(FILE *f)
 		fprintf(f, "  %-8s %-26s %s\n", c->name, c->args, c->help);
 	fprintf(f,
 	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n"
-	    "  MOMENT is a time or an age such as 10m; --at also accepts rev:N "
-	    "or index:N\n"
+	    "  MOMENT is a time, or an age such as 10m; --at also accepts "
+	    "rev:N or index:N\n"
 	    "  If no source is given, 'save' reads from the servers in "
 	    "$RAFT_ENDPOINTS\n"
 	    "  By default, 'restore' raises the revision to the current time "
@@ -220,7 +220,10 @@ check_option(int i)
 	}
 }
 
-/* Process an option.  Return -1 to continue, or the exit status. */
+/*
+ * Process an option.  Return an exit status, or -1 if the program should
+ * continue.
+ */
 static int
 take_option(int i)
 {
@@ -255,7 +258,10 @@ take_option(int i)
 	return -1;
 }
 
-/* Read the options.  Return -1 to continue, or the exit status. */
+/*
+ * Read the options.  Return an exit status, or -1 if the program should
+ * continue.
+ */
 static int
 read_options(int argc, char **argv)
 {
