@@ -40,10 +40,10 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 }
 
 /*
- * Save the digest of the state in h->mark.  The slot depends only on the
- * applied index.  Two servers therefore have digests for some of the same
- * indexes, even if one lags behind the other.  The smaller the lag, the more
- * recent the digests that can be compared.
+ * Save the digest of the state in h->mark.  The array slot depends only on the
+ * applied index.  Two servers therefore have some indexes in common, even if
+ * one server lags.  The smaller the lag, the more recent the digests that can
+ * be compared.
  */
 static void
 save_digest(struct host *h)
@@ -81,8 +81,8 @@ apply_entry(struct host *h, const struct record *r)
 }
 
 /*
- * Move requests back to WAITING if another entry was committed at their index.
- * Their own entry can then never be committed.
+ * Move a request back to WAITING if a different entry was committed at its
+ * index.  The request's own entry can then never be committed.
  */
 static void
 requeue_replaced(struct host *h, const struct record *r)
@@ -177,9 +177,9 @@ apply_committed(struct host *h)
 /* ---- reads ------------------------------------------------------------- */
 
 /*
- * Return true if the result of a read is still valid.  If the lease has expired
- * in the meantime, return false, and move the request to WAITING, so that the
- * read is confirmed without a lease.
+ * Return true if the result of a read is still valid.  Return false if the read
+ * relied on a leader lease that has since expired.  In that case, move the
+ * request to WAITING, so that it is confirmed without a lease.
  */
 static bool
 confirm_read(struct host *h, struct request *r)
@@ -233,9 +233,9 @@ set_read_budget(struct host *h)
 }
 
 /*
- * Return true if the peer that has forwarded this read is slow to receive
- * earlier answers.  The server then delays the answer to this read, because the
- * answer can be long.
+ * Return true if a peer forwarded this read, and too much data is already
+ * queued for that peer.  The caller then delays the answer, which could be
+ * large.
  */
 static bool
 is_peer_slow(const struct host *h, const struct request *r)
@@ -356,9 +356,8 @@ end_polls(struct host *h, enum wire_status status, const char *why)
 }
 
 /*
- * Check the long polls.  Without a leader, this server gets no new entries.  In
- * that case the function ends the long polls, so that clients can ask another
- * server.
+ * Check the long polls.  If no leader is known, end them all, because this
+ * server gets no new entries.  The clients can then ask another server.
  */
 bool
 apply_polls(struct host *h, bool late)

@@ -165,7 +165,7 @@ replay_peer(struct host *h, const struct record *r)
 }
 
 /*
- * Save the configuration that was in force at the start of the log.  This
+ * Store in `rp` the configuration that was in force where the log begins.  This
  * configuration is used if neither the snapshot nor the log has one.
  */
 static int
@@ -259,9 +259,9 @@ get_first_config(struct host *h, struct config_entry *e, struct errtext *et)
  * Compute the cluster ID.  It is the same on all servers that start with the
  * same cluster name and members.
  *
- * If there is only one member, each bootstrap creates a different ID.  Such a
- * server leads immediately, so it must not rejoin its old cluster after it has
- * lost its directory.
+ * If there is only one member, each bootstrap creates a different ID.  A sole
+ * member becomes leader immediately.  If it has lost its directory, it must
+ * therefore not rejoin its old cluster.
  */
 static void
 get_cluster_id(const struct host *h, const struct mp_buf *config, uint8_t *id)
@@ -323,7 +323,10 @@ write_records(
 	return err;
 }
 
-/* Write the committed entry 1 and the state of a new server, and sync them. */
+/*
+ * Write and sync the first records of a new server: entry 1, which is already
+ * committed, and the hard state.
+ */
 static int
 write_first_entry(
     struct host *h, struct replay *rp, const struct mp_buf *config)
@@ -359,7 +362,9 @@ write_empty_state(struct host *h, struct replay *rp)
 	return write_records(h, rp, &rec, 1);
 }
 
-/* Create an identity without a cluster.  hello.c adds the cluster later. */
+/*
+ * Create the identity of a joining server.  hello.c sets the cluster ID later.
+ */
 static int
 create_joining(struct host *h, struct replay *rp)
 {
@@ -400,10 +405,10 @@ init_directory(struct host *h, struct replay *rp, struct errtext *et)
 /* ---- entries that the cluster does not have ----------------------------- */
 
 /*
- * Move the old log away and begin with an empty one.  An entry in the old log
- * may differ from an entry on another server that has the same index and term.
- * Raft would not detect this conflict.  The files are kept in quarantine/,
- * because they may be the only copy of some writes.
+ * Move the old log to quarantine/, and begin with an empty log.  An entry in
+ * the old log may differ from an entry on another server that has the same
+ * index and term.  Raft would not detect this conflict.  The old files are
+ * kept, because they may be the only copy of some writes.
  */
 static int
 move_own_log(struct host *h, struct errtext *et)
@@ -577,7 +582,7 @@ start_core(struct host *h, const struct replay *rp, struct errtext *et)
 /*
  * After each message from the leader, this server promises not to vote for
  * another server for a while.  Return the duration of this promise, or 0 if
- * leases are not in use.  The identity stores the duration, because the
+ * leases are not in use.  The identity file stores the duration, because the
  * election timeout may be shorter after a restart.
  */
 static uint64_t
@@ -587,8 +592,8 @@ get_promise_ns(const struct host *h)
 }
 
 /*
- * Update the duration of the promise in the identity.  Return the previously
- * saved duration.
+ * Update the identity's promise_ns: how long this server refuses to vote after
+ * a message from the leader.  Return the previous value.
  */
 static uint64_t
 update_promise(struct host *h)

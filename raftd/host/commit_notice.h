@@ -31,7 +31,10 @@ struct notice {
 	uint64_t due_ns;
 };
 
-/* Return true if the commit index should wait for the next entries. */
+/*
+ * Return true if the leader should delay sending the commit index, so that the
+ * next message with entries can carry it.
+ */
 bool notice_should_wait(struct notice *, uint64_t now_ns);
 /*
  * Record that entries were sent.  Their message also contains the commit index.

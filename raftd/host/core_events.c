@@ -17,7 +17,10 @@
 
 /* ---- sending messages --------------------------------------------------- */
 
-/* Keep the message in host->wire until write `seq` is durable. */
+/*
+ * Copy the message from h->wire, and hold the copy until write `seq` is
+ * durable.
+ */
 static void
 hold_message(struct host *h, uint64_t seq, uint64_t peer)
 {
@@ -200,8 +203,8 @@ log_vote(const struct host *h, const struct raft_hard *now)
 }
 
 /*
- * Log that a new leader's entries replace the entries at index `first` and
- * higher.
+ * Log a message if entries from a new leader replace local entries at index
+ * `first` and higher.
  */
 static void
 log_replaced(const struct host *h, uint64_t first, const struct raft_msg *m)
@@ -215,7 +218,9 @@ log_replaced(const struct host *h, uint64_t first, const struct raft_msg *m)
 	    (unsigned long long)m->from);
 }
 
-/* Write a new entry of this leader to the log. */
+/*
+ * Create an entry in the current term, and write it to the log.  Leader only.
+ */
 static void
 put_entry(struct host *h, enum record_kind kind, uint64_t index,
     const void *payload, size_t len)
@@ -399,9 +404,9 @@ ends_with_noop(const uint8_t *p, uint64_t bytes)
 }
 
 /*
- * Turn an append into a heartbeat if there is no room for its entries.  Some
- * space is reserved for the first entry of a new leader, because nothing can be
- * committed without that entry.
+ * Turn an append message into a heartbeat if the disk has no room for its
+ * entries.  Some space is reserved for the first entry of a new leader, because
+ * nothing can be committed without that entry.
  */
 static void
 drop_entries_without_space(

@@ -132,9 +132,8 @@ host_link_failed(struct host *h, uint64_t peer, const char *cause)
 /* ---- input ------------------------------------------------------------- */
 
 /*
- * Set method and parameters of a request that a peer has forwarded.  The frame
- * reader has not checked the call, so check it here.  Return false if it is
- * invalid.
+ * Set r->method and r->params from `call`, which a peer has forwarded.  Return
+ * false if `call` is invalid; the frame reader has not checked it.
  */
 static bool
 read_call(struct request *r, struct mp_span call)
@@ -344,8 +343,8 @@ release_pieces(struct job *j)
 }
 
 /*
- * Pass the entries that were read for a client either to serve_log.c or to the
- * query that searches them.
+ * Handle a job that has read log entries for a client.  Pass the entries to the
+ * query that scans them, or else to serve_log.c.
  */
 static void
 handle_client_read(struct host *h, struct job *j)

@@ -163,8 +163,10 @@ struct host_env {
 	 * link. */
 	void (*peer_send)(
 	    void *ctx, uint64_t peer, const struct piece *, unsigned count);
-	/* Return the number of bytes that are queued for a peer and not yet
-	 * passed to the kernel.  SIZE_MAX: there is no link. */
+	/*
+	 * Return the number of bytes that are queued for a peer and not yet
+	 * passed to the kernel.  Return SIZE_MAX if there is no link.
+	 */
 	size_t (*peer_backlog)(void *ctx, uint64_t peer);
 	/*
 	 * Connect to these servers, and close all incoming and outgoing links
@@ -179,12 +181,17 @@ struct host_env {
 	 * disconnected. */
 	void (*client_send)(
 	    void *ctx, uint64_t client, const struct host_reply *);
-	/* Return the number of bytes that are queued for a client, or for all
-	 * clients if `client` is 0.  NULL: no client is treated as slow. */
+	/*
+	 * Return the number of bytes that are queued for a client, or for all
+	 * clients if `client` is 0.  If this callback is NULL, no client is
+	 * treated as slow.
+	 */
 	size_t (*client_backlog)(void *ctx, uint64_t client);
-	/* Return a number that identifies the user of a client.  Each user gets
-	 * a share of the common limits.  NULL: each client is a separate
-	 * user. */
+	/*
+	 * Return a number that identifies the user of a client.  Each user gets
+	 * a share of the server-wide limits.  If this callback is NULL, each
+	 * client counts as a separate user.
+	 */
 	uint64_t (*client_user)(void *ctx, uint64_t client);
 	/* Read the monotonic clock now, instead of using the time at which the
 	 * turn started. */
@@ -195,8 +202,8 @@ struct host_env {
 	/*
 	 * Begin to write a snapshot with this header.  The process can then get
 	 * the content from host_snapshot_read().  The header is valid until
-	 * host_snapshot_done() reports the result.  Return 0 or -errno.  NULL:
-	 * no snapshots are taken.
+	 * host_snapshot_done() reports the result.  Return 0 or -errno.  If
+	 * this callback is NULL, no snapshots are taken.
 	 */
 	int (*snapshot_start)(void *ctx, const struct snap_meta *);
 	/* Check these old entries soon, because some of them cannot be read.
@@ -344,8 +351,8 @@ const char *host_hello_check(
  *
  * Without this message, the peer would treat this server's hello as an
  * invitation to join.  The peer may know no other server that could report the
- * removal.  Its process would then keep running, and no new replica of the
- * group could start on that machine.
+ * removal.  The peer would then keep running, and no new replica of the group
+ * could start on its machine.
  */
 void host_hello_put_removed(
     const struct host *, const char *why, struct mp_buf *b);
@@ -390,7 +397,7 @@ void host_set_slow(struct host *, uint64_t slow_ns);
  * result are refused.
  */
 void host_set_client_output(struct host *, uint64_t max);
-/* Set how much memory old revisions may take. */
+/* Set the memory limit for old revisions. */
 void host_set_history(struct host *, uint64_t bytes);
 /* Return true if there is input that a turn would process. */
 bool host_busy(const struct host *);
@@ -410,8 +417,8 @@ bool host_needs_restart(const struct host *);
 /*
  * Return the time (mono_ns) at which an unused replica should exit.  Return
  * UINT64_MAX if this server is a member or may still become one.  A replica is
- * unused if it has no data, and was started for a member change that never
- * added it.  The default group has no unused replicas.
+ * unused if it was started to join the group, but was never added and has no
+ * data.  The default group has no unused replicas.
  */
 uint64_t host_unused_exit_ns(const struct host *);
 /*
@@ -523,7 +530,10 @@ uint64_t host_replicated_ms(const struct host *);
  */
 int host_lease_holds(const struct host *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);
-/* Call fsm_ops.ids_left on the applied state. */
+/*
+ * Return how many more request IDs the applied state can store, see
+ * fsm_ops.ids_left.
+ */
 uint32_t host_ids_left(const struct host *, struct mp_span id);
 /*
  * host_applied() returns the index of the last applied entry.  host_digest()
@@ -534,22 +544,23 @@ uint32_t host_level(const struct host *); /* feature level of the state */
 struct fsm_digest host_digest(const struct host *);
 /*
  * Query the state machine.  The answer comes from the applied state.  The
- * answer remains valid until the revision of this state (host_rev()) changes.
+ * answer remains valid until host_rev() changes.
  */
 enum wire_status host_query(const struct host *, const char *method,
     struct mp_span params, struct mp_buf *reply);
 uint64_t host_rev(const struct host *);
 /*
- * Return the revision that the cluster had soon after the first call of this
- * function.  Records with a higher revision are newer than that call, even if
- * clocks differ.  Return UINT64_MAX if no leader has answered yet, or if this
- * server has not caught up.
+ * Return the cluster's revision, sampled once, shortly after the first call of
+ * this function.  Records with a higher revision are newer than that call, even
+ * if clocks differ.  Return UINT64_MAX if no leader has answered yet, or if
+ * this server has not caught up.
  */
 uint64_t host_current_rev(struct host *);
 /* Return true if log records are waiting for storage to accept more jobs. */
 bool host_has_queued_records(const struct host *);
 /*
- * Return the core of a group for raft_check().  NULL: there is no such group.
+ * Return a group's Raft core, for use with raft_check().  Return NULL if there
+ * is no such group.
  */
 const struct raft *host_core(const struct host *, uint32_t group);
 /*

@@ -108,8 +108,8 @@ bool host_disk_is_full(const struct host *, uint64_t peer);
 /*
  * Return a blob with room for len bytes at *offset, aligned for a record.  The
  * result is *arena if that blob has room; otherwise a new blob replaces *arena.
- * The caller sets blob->len to the end of the bytes that it has used.  NULL:
- * out of memory.
+ * The caller sets blob->len to the end of the bytes that it has used.  Return
+ * NULL if out of memory.
  */
 struct blob *arena_reserve(struct blob **arena, size_t len, size_t *offset);
 /* Return a job for this group, or NULL if out of memory. */
@@ -164,8 +164,8 @@ const struct config_at *group_config_at(const struct host *, uint64_t index);
 int group_config_add(
     struct host *, uint64_t index, uint64_t stamp, const struct config_entry *);
 /*
- * Remove the configurations that a committed one has replaced.  Return true if
- * there were any.
+ * Remove the configurations that are older than the newest committed
+ * configuration.  Return true if any were removed.
  */
 bool group_config_drop_old(struct host *);
 /*
@@ -199,8 +199,9 @@ void answer_send_error(
 #define BOOT_TERM 1 /* term of the entry that a first start writes */
 int boot_open(struct host *, struct errtext *);
 /*
- * Record in the identity that the lease promises made before this start have
- * expired.  The next start then does not have to honour them.
+ * Record in the identity file that the promises of the previous run have
+ * expired.  These were promises not to vote during a leader's lease.  After the
+ * next restart, the server need not honour them.
  */
 void boot_end_promise(struct host *);
 void boot_free(struct host *);
@@ -255,11 +256,15 @@ void core_start_reads(struct host *);
 /* Ask the leader for the commit index that host_current_rev() needs. */
 void core_request_current_rev(struct host *);
 /*
- * Save the result of host_current_rev() when the entry at the leader's commit
- * index is applied.  Call this function after each applied entry.
+ * Once this server has applied the entry at the leader's commit index, save the
+ * revision for host_current_rev().  Call this function after each applied
+ * entry.
  */
 void core_update_current_rev(struct host *);
-/* Return true if the lease is valid now, not only at the start of the turn. */
+/*
+ * Return true if the leader lease is still valid.  Read the clock for this
+ * check, instead of using the time at which the turn started.
+ */
 bool core_has_lease(struct host *);
 /* Report a completed write to the core. */
 void core_write_done(struct host *, const struct job *);
@@ -272,8 +277,8 @@ void core_refresh_status(struct host *);
  */
 bool core_propose_own(struct host *, const struct mp_buf *call);
 /*
- * Propose an entry without a command.  The entry has a stamp.  If wall_ms is
- * not 0, the entry also records that wall-clock time.
+ * Propose a tick: an entry that has a timestamp but no client command.  If
+ * wall_ms is not 0, the entry also records that wall-clock time.
  */
 bool core_propose_tick(struct host *, uint64_t wall_ms);
 /*
@@ -305,7 +310,7 @@ int apply_entry(struct host *, const struct record *);
  */
 bool apply_reads(struct host *);
 /*
- * Answer the long polls for which something has changed.  If `late` is true,
+ * Answer the long polls whose awaited change has happened.  If `late` is true,
  * also answer those that have timed out.  Return true if the check of a poll is
  * unfinished and continues in the next turn.
  */
@@ -321,7 +326,8 @@ void tick_note_clock(struct host *);
 void tick_turn(struct host *);
 uint64_t tick_deadline(const struct host *);
 /*
- * Answer a request that waits for a lock, if it gets the lock or has timed out.
+ * Check a request that is waiting for a lock.  Answer the request if it now has
+ * the lock or has timed out.
  */
 void tick_check_lock(struct host *, struct request *);
 /* Call tick_check_lock() for all waiting requests if a lock has changed. */
@@ -331,8 +337,8 @@ void tick_check_locks(struct host *);
 /* Put this server's feature levels into its hello. */
 void level_fill_hello(const struct host *, struct host_hello *);
 /*
- * Return NULL if the sender of a hello knows the feature level of the cluster,
- * otherwise the reason to refuse the hello.
+ * Check that the sender of a hello supports the cluster's feature level.
+ * Return NULL if it does, or else the reason for refusing the hello.
  */
 const char *level_check_hello(const struct host *, const struct host_hello *);
 /* Save the feature level that the hello of a peer contains. */
@@ -378,9 +384,10 @@ void dispatch_turn(struct host *);
 void dispatch_check_timeouts(struct host *);
 void dispatch_peer_lost(struct host *, uint64_t peer);
 /*
- * Handle the case that a peer is still running, but its answers may have been
- * lost.  Requests that are safe to repeat are sent again.  Other writes fail if
- * no answer arrives within an election timeout.
+ * Handle the requests that were forwarded to `peer`, when the peer is still
+ * running but its answers may have been lost.  Requests that are safe to repeat
+ * are sent again.  Other writes fail if no answer arrives within an election
+ * timeout.
  */
 void dispatch_answers_lost(struct host *, uint64_t peer);
 /*
@@ -394,7 +401,8 @@ void dispatch_handle_answer(
 /* store_limit.c */
 enum quota_state { QUOTA_OK, QUOTA_LOW, QUOTA_FULL };
 /*
- * Return the smallest store limit known for any member, in bytes; 0: no limit.
+ * Return the smallest known store limit among the members, in bytes.  Return 0
+ * if there is no limit.
  */
 uint64_t store_limit(const struct host *);
 /*
@@ -414,8 +422,8 @@ void store_limit_refuse_writes(struct host *);
 /* hello.c */
 void hello_peer_linked(struct host *, uint64_t peer, struct host_time);
 /*
- * Return true if a server with this cluster ID still waits to be added to a
- * cluster.
+ * Return true if the cluster ID is all zeros, which means that the server has
+ * not joined a cluster yet.
  */
 bool hello_is_unbound(const uint8_t *cluster);
 

@@ -55,9 +55,9 @@ replicated_next_stamp(struct host *h)
 }
 
 /*
- * The log has a new last entry: continue the replicated time from its stamp.
- * The stamp can be lower than the previous one, if the entry with the higher
- * stamp was replaced.
+ * Set the replicated time to `stamp`, the timestamp of the log's new last
+ * entry.  The time can go backwards if an entry with a later timestamp was
+ * replaced.
  */
 void
 replicated_set_stamp(struct host *h, uint64_t stamp)

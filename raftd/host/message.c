@@ -33,7 +33,10 @@ put_raft_head(
 
 /* ---- configurations ---------------------------------------------------- */
 
-/* Append a configuration.  If e is NULL, write only the fields of the core. */
+/*
+ * Append a configuration.  If `e` is NULL, include only the fields that the
+ * Raft core knows.
+ */
 static void
 put_config_fields(
     struct mp_buf *b, const struct raft_config *c, const struct config_entry *e)
@@ -291,7 +294,10 @@ message_put_append(struct mp_buf *b, uint32_t group, const struct raft_msg *m,
 
 /* ---- decode ------------------------------------------------------------ */
 
-/* Add one record of an append to its message. */
+/*
+ * Check one record of the append message `m`, and add the record's index, term
+ * and configuration to `m`.
+ */
 static int
 add_record(struct raft_msg *m, uint32_t group, const struct record *r)
 {

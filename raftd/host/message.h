@@ -96,12 +96,15 @@ struct message_times {
 	uint64_t took_ns, sync_ns;
 };
 /*
- * Append a whole frame with a RAFT_APPEND_REPLY, and the times unless they are
- * NULL.
+ * Append a whole frame with a RAFT_APPEND_REPLY.  Include the message_times
+ * unless that argument is NULL.
  */
 void message_put_reply(struct mp_buf *, uint32_t group, const struct raft_msg *,
     const struct message_times *);
-/* Decode the times after the checksum of a reply; all 0 if there are none. */
+/*
+ * Decode the durations that follow the checksum of a reply.  Return zeros if
+ * the reply has no durations.
+ */
 struct message_times message_read_times(struct mp_span times);
 /*
  * Append the frame of a RAFT_APPEND without its records.  The caller sends

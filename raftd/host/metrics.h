@@ -21,7 +21,7 @@
 
 struct host;
 
-/* Start a family.  `type` is "counter", "gauge" or "histogram". */
+/* Start a metric family.  `type` is "counter", "gauge" or "histogram". */
 void metric_begin(
     struct mp_buf *, const char *name, const char *type, const char *help);
 /* Append a sample.  `labels` is "" or, for example, "a=\"1\",b=\"2\"". */
@@ -31,7 +31,7 @@ void metric_seconds(
     struct mp_buf *, const char *name, const char *labels, uint64_t ns);
 void metric_histogram(struct mp_buf *, const char *name, const char *labels,
     const struct histogram *);
-/* Append a family with one sample and no labels. */
+/* Append a metric family with one sample and no labels. */
 void metric_gauge(
     struct mp_buf *, const char *name, const char *help, uint64_t);
 void metric_counter(

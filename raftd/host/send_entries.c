@@ -53,8 +53,8 @@ catchup_get(struct host *h, uint64_t peer)
 }
 
 /*
- * Free the catchup state of members that have left.  Free all of it if this
- * server does not lead.
+ * Free the catchup state of removed members.  If this server is not the leader,
+ * free the catchup state of all members.
  */
 static void
 free_catchups(struct host *h)
@@ -219,9 +219,8 @@ send_append(struct host *h, uint64_t peer, struct raft_msg *m, uint64_t last,
 }
 
 /*
- * Send the next message to a peer.  Return false if no further message is
- * needed now: nothing was sent, the message had no entries, or it reached the
- * end of the log.
+ * Send the next message to a peer.  Return true if the message had entries and
+ * more entries may remain to be sent.
  */
 static bool
 send_next(struct host *h, uint64_t peer)

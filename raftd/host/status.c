@@ -55,9 +55,9 @@ compare_durations(const void *a, const void *b)
 }
 
 /*
- * Get the durations of the latest syncs, in ascending order, and return their
- * number.  Ignore old samples, because a slow disk may have recovered.  If all
- * samples are old, use the most recent one.
+ * Store the durations of the latest syncs in `took`, in ascending order.
+ * Return how many were stored.  Ignore old samples, because a slow disk may
+ * have recovered.  If all samples are old, use the most recent one.
  */
 static size_t
 latest_syncs(const struct host *h, uint64_t took[FSYNC_SAMPLES])
@@ -112,8 +112,8 @@ put_syncs(const struct histogram *took, struct mp_buf *b)
 }
 
 /*
- * Append the numbers of client requests that this server has answered, and the
- * number of writes that wait.
+ * Append the request counters: answered reads and writes, failures, and pending
+ * writes.
  */
 static void
 put_requests(const struct host *h, struct mp_buf *b)
@@ -413,7 +413,8 @@ put_progress(struct host *h, struct mp_buf *b, uint64_t id)
 }
 
 /*
- * Append the position of the newest configuration, and whether it is committed.
+ * Append the log index of the newest configuration, and whether that
+ * configuration is committed.
  */
 static void
 put_config(const struct host *h, struct mp_buf *b)
@@ -432,8 +433,9 @@ put_config(const struct host *h, struct mp_buf *b)
 }
 
 /*
- * Append how long ago the last changes of members began, newest first.  Only
- * the leader's own row of the member list contains these times.
+ * Append the ages of the latest membership changes, newest first.  An age
+ * counts from the start of the change.  Only the leader's own row of the member
+ * list contains these times.
  */
 static void
 put_changes(const struct host *h, struct mp_buf *b, bool self)

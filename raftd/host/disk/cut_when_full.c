@@ -12,8 +12,8 @@
 #include "raftwal/bytes.h"
 
 /*
- * Return the minimum of `first` and the indexes of the job's entries.  Return 0
- * if the job replaces the log.
+ * Return the lowest entry index in the job, or `first` if that is lower.
+ * Return 0 if the job replaces the log.
  */
 static uint64_t
 find_lowest_entry(const struct job *j, uint64_t first)
@@ -35,8 +35,8 @@ find_lowest_entry(const struct job *j, uint64_t first)
 }
 
 /*
- * Return the lowest index of the entries in all waiting writes.  The entries on
- * disk below that index are not affected by these writes.
+ * Return the lowest entry index in any waiting write.  These writes do not
+ * affect entries with a lower index.
  */
 static uint64_t
 find_first_waiting(const struct host *h)
@@ -52,9 +52,10 @@ find_first_waiting(const struct host *h)
 }
 
 /*
- * In a waiting job, turn the START records of earlier cuts into COMMIT records.
- * The log would reject a START record that lowers its first index.  The COMMIT
- * records are correct, because a cut deletes only committed entries.
+ * Turn the outdated START records of a waiting job into COMMIT records.  A
+ * START record is outdated if it sets a first index below `first`; the log
+ * would reject it.  The COMMIT records are correct, because only committed
+ * entries are deleted from the start of the log.
  */
 static void
 replace_cuts(const struct job *j, uint64_t first)
@@ -78,8 +79,9 @@ replace_cuts(const struct job *j, uint64_t first)
 }
 
 /*
- * Return a job with a copy of the records of the latest cut.  Leave the state
- * of the host unchanged, because the original records must still be written.
+ * Copy the records that set the log's new first index into a new job, and
+ * return the job.  Leave the state of the host unchanged, because the original
+ * records must still be written.
  */
 static struct job *
 copy_cut(struct host *h, uint64_t commit)

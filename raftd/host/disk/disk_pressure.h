@@ -44,8 +44,8 @@ bool pressure_write_done(struct host *, struct job *);
  */
 void pressure_retry_done(struct host *, const struct job *);
 /*
- * Return true if shutdown need not wait for writes: either all writes were
- * submitted, or they are blocked by a full disk.
+ * Return true if shutdown can proceed: either all writes were submitted, or a
+ * full disk blocks them.
  */
 bool pressure_drained(const struct host *);
 

@@ -20,7 +20,7 @@
  */
 bool fetch_handle_answer(struct host *, const struct answer *, uint64_t peer);
 /*
- * Ask the next member if a request has timed out.  Return the deadline
+ * Send each fetch that has timed out to the next member.  Return the deadline
  * (mono_ns) for the next call.
  */
 uint64_t fetch_turn(struct host *);

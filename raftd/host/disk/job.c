@@ -153,8 +153,8 @@ snap_finish(struct job *j)
 }
 
 /*
- * Drop segments that the log no longer needs.  The result `last` is not 0 if
- * there is more to do.
+ * Drop segments that the log no longer needs.  Set j->last to a nonzero value
+ * if there is more to do.
  */
 static void
 job_compact(struct wal *wal, struct job *j)
@@ -174,8 +174,9 @@ job_compact(struct wal *wal, struct job *j)
 }
 
 /*
- * Write the records of a log cut (cut_when_full.c) ahead of the writes that are
- * waiting for space.  Then delete old segments until there is space.
+ * Write the records that set the log's new first index, bypassing the writes
+ * that are waiting for space (see cut_when_full.c).  Then delete old segments
+ * until there is space.
  */
 static int
 retry_after_cut(struct wal *wal, const struct job *j)

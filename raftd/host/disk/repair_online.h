@@ -16,8 +16,8 @@ void repair_plan(struct host *);
 /* Start the repair of the log after a read found damage in it. */
 void repair_log(struct host *);
 /*
- * Request a check of archived entries after a failure to read them.  A stream
- * group needs these entries, because they contain its records.
+ * Request a check of archived entries that could not be read.  A stream group
+ * needs these entries, because they contain its records.
  */
 void repair_archived(struct host *, uint64_t from, uint64_t to);
 void repair_turn(struct host *);

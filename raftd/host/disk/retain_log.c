@@ -31,7 +31,10 @@ retain_open(struct host *h, struct errtext *et)
 	return 0;
 }
 
-/* Join the terms of the archived part of the log with the terms in wal/. */
+/*
+ * Build one table of terms for the whole log: first the archived entries, then
+ * the entries in wal/.
+ */
 static int
 join_runs(struct host *h, uint64_t base, const struct raft_boot *boot,
     struct raft_run **out, uint32_t *count)
@@ -100,8 +103,9 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 /* ---- the base ---------------------------------------------------------- */
 
 /*
- * Save the base in the identity.  The identity file is overwritten in place, so
- * saving works even on a full disk.
+ * Save the base in the identity file.  The base is the index after which the
+ * log begins.  The file is overwritten in place, so saving works even on a full
+ * disk.
  */
 static void
 save_base(struct host *h, uint64_t index, uint64_t term)
@@ -114,10 +118,10 @@ save_base(struct host *h, uint64_t index, uint64_t term)
 }
 
 /*
- * Return the newest snapshot that can be the next base.  The snapshot must end
- * before the first entry that the state machine needs.  The core must also
- * regard all of the snapshot's entries as applied and durable, which may not be
- * true shortly after startup.
+ * Return the newest snapshot that can become the base, the point after which
+ * the log begins.  The snapshot must end before the first entry that the state
+ * machine needs.  The core must also regard all of the snapshot's entries as
+ * applied and durable, which may not be true shortly after startup.
  */
 static const struct snap_held *
 find_next_base(const struct host *h)
@@ -213,9 +217,11 @@ retain_set_snapshot(struct host *h, const struct snap_meta *m)
 }
 
 /*
- * Prefer to delete a snapshot that is older than the base.  Otherwise, if there
- * are too many snapshots, choose the one whose two neighbours are closest
- * together.  The remaining snapshots then stay spread across the log.
+ * Choose a snapshot to delete, or return true if all are needed.  Prefer a
+ * snapshot that is older than the base, the index after which the log begins.
+ * Otherwise, if there are too many snapshots, choose the one whose two
+ * neighbours are closest together.  The remaining snapshots then stay spread
+ * across the log.
  */
 bool
 retain_needs_all(const struct host *h, unsigned *i)

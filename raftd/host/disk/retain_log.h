@@ -33,8 +33,9 @@ retains(const struct host *h)
 /* Open the archive for old segments.  Call this before the log is opened. */
 int retain_open(struct host *, struct errtext *);
 /*
- * Make the core's log begin at the base.  `reset` means that the content of
- * wal/ was replaced.  The caller must free *runs.
+ * Make the Raft core's log begin after the base, the last index that is no
+ * longer kept.  `reset` means that the content of wal/ was replaced.  The
+ * caller must free *runs.
  */
 int retain_init_core(struct host *, bool reset, struct raft_boot *,
     struct raft_run **runs, struct errtext *);
@@ -50,7 +51,7 @@ void retain_drop_done(struct host *, const struct job *);
  */
 bool retain_needs_all(const struct host *, unsigned *i);
 /*
- * Return the snapshot for a peer that needs entries which this server has
+ * Return the snapshot to send when a peer needs entries that this server has
  * deleted.  Return NULL if there is no suitable snapshot.
  */
 const struct snap_held *retain_find_base(const struct host *);

@@ -80,8 +80,9 @@ save_room(struct host *h, uint64_t room)
 }
 
 /*
- * Warn once if store_room exceeds `limit`, the default that is based on the
- * amount of memory.  In that case, store_room is the effective default.
+ * Warn once if store_room exceeds `limit`.  `limit` is the default store limit,
+ * derived from the amount of memory.  A larger store_room overrides this
+ * default.
  */
 static void
 warn_once(struct host *h, uint64_t limit)

@@ -101,9 +101,9 @@ get_quorum(const struct raft_config *c)
 }
 
 /*
- * Set *config to the configuration index `newer`, and *quorum to the quorum
- * size `its`.  Do nothing if `newer` is lower than *config.  If both indexes
- * are equal, keep the smaller quorum.
+ * Store a configuration's index (`newer`) in *config, and its quorum size
+ * (`its`) in *quorum.  Do nothing if `newer` is lower than *config.  If both
+ * indexes are equal, keep the smaller quorum.
  */
 static void
 update_quorum(uint64_t *config, uint64_t *quorum, uint64_t newer, uint64_t its)
@@ -117,13 +117,13 @@ update_quorum(uint64_t *config, uint64_t *quorum, uint64_t newer, uint64_t its)
 }
 
 /*
- * Fill in the newest committed configuration that this server knows of, and its
- * quorum.  This configuration may come from a hello, because this server's own
- * configuration may be outdated and name members that were removed long ago.
+ * Put the index and the quorum size of the newest known committed configuration
+ * into `hello`.  These values may come from a peer's hello, because the local
+ * configuration may still list members that were removed long ago.
  *
- * The next configuration in the log may already be committed, or may never be.
- * Use its quorum only if that quorum is smaller, so that no server waits for
- * more peers than necessary.
+ * The log may have a later configuration that is not known to be committed.
+ * Use the quorum of that configuration only if it is smaller, so that no server
+ * waits for more peers than necessary.
  */
 void
 data_loss_put_quorum(const struct host *h, struct host_hello *hello)
@@ -173,16 +173,15 @@ was_always_alone(const struct host *h)
 /*
  * Return true if a hello proves that this server has lost data.
  *
- * A server that can elect itself has every configuration in its log, because no
- * configuration is committed without this server.  A hello with a newer
- * configuration therefore proves a loss, even if the directory was copied while
- * the server was running.
+ * A server that can elect itself has every configuration in its log, because
+ * every commit needs that server.  A hello with a newer configuration therefore
+ * proves a loss, even if the directory was copied while the server was running.
  *
- * The sender must belong to this cluster, and the cluster ID does not always
- * prove that.  Two clusters that begin with the same name and the same list of
- * several members have the same ID.  If this cluster may have begun that way,
- * an unknown sender must also know the uuid of this directory.  A cluster that
- * begins with one member has a unique ID.
+ * The sender must belong to this cluster, but the cluster ID does not always
+ * prove that.  Two clusters get the same ID if they are bootstrapped with the
+ * same name and the same two or more members.  If this cluster may have begun
+ * with several members, an unknown sender must also know the uuid of this
+ * directory.  A cluster that begins with one member has a unique ID.
  */
 static bool
 has_lost_data(
@@ -231,8 +230,8 @@ has_lost_data(
 }
 
 /*
- * Return true if this server may have committed entries without any other
- * server.
+ * Return true if this server may have committed entries on its own, as the only
+ * voter.
  */
 static bool
 may_have_written_alone(const struct host *h)
@@ -241,9 +240,10 @@ may_have_written_alone(const struct host *h)
 }
 
 /*
- * Return true if a hello shows that the members have changed since the
- * directory was copied.  If they have not, this server may still be the only
- * voter, and no other server has a better log.
+ * Return true if a hello shows a membership change that this server's log
+ * lacks.  This can happen if the data directory is an old copy.  Without such a
+ * change, this server may still be the only voter.  In that case, no other
+ * server has a better log.
  */
 static bool
 members_have_changed(
@@ -344,9 +344,9 @@ data_loss_update_peer(
 }
 
 /*
- * If the peer is this server's leader, save the current term in its record.
- * The peer has that term on disk, even if it acknowledged nothing to this
- * server.
+ * If the peer is this server's leader, save the current term in the record
+ * about that peer.  The peer has that term on disk, even if it acknowledged
+ * nothing to this server.
  */
 static void
 save_leader_term(struct host *h, struct peer *p)
@@ -417,9 +417,9 @@ report_doubt(struct host *h)
 }
 
 /*
- * Put a removed server in doubt permanently, so that it neither votes nor
- * campaigns.  No candidate needs the vote of this server: the configuration
- * without it is committed, so a majority of the remaining voters has that
+ * Mark this server as permanently "in doubt" after its removal, so that it
+ * neither votes nor campaigns.  No candidate needs this server's vote: the
+ * removal is committed, so a majority of the remaining voters has the new
  * configuration.
  */
 static void

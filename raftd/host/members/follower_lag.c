@@ -85,9 +85,9 @@ members_lag_ms(const struct host *h, uint64_t match)
 }
 
 /*
- * Return true if the member lacks few entries, or only recent ones.  Under
- * load, even a fast follower lacks many entries, because entries and
- * acknowledgements are in transit.
+ * Return true if the member's lag is small, measured either in entries or in
+ * time.  Under load, even a fast follower lags by many entries, because entries
+ * and acknowledgements are in transit.
  */
 bool
 members_caught_up(const struct host *h, uint64_t id)

@@ -23,11 +23,11 @@ group_config_self_is_quorum(const struct host *h)
 }
 
 /*
- * Handle the members that the next configuration has removed.  `e` is the
- * configuration that was in force until now.  The links to these members stay
- * open for two election timeouts, so that their forwarded requests can still be
- * answered.  The leader notifies the members of their removal.  Each of them
- * exits once it has no open requests.
+ * Handle the members that were removed from `e`, the configuration that was in
+ * force until now.  The links to these members stay open for two election
+ * timeouts, so that their forwarded requests can still be answered.  The leader
+ * notifies the members of their removal.  A removed member exits once it has no
+ * open requests.
  */
 static void
 handle_removed_members(struct host *h, const struct config_entry *e)
@@ -67,8 +67,9 @@ group_config_drop_old(struct host *h)
 }
 
 /*
- * Record when members were changed.  Do not record the step out of a joint
- * configuration (`leaves`), because it only ends a change.
+ * Record the time of a membership change.  `leaves` means that the entry ends a
+ * joint configuration.  Such an entry is not recorded, because it only
+ * completes an earlier change.
  */
 static void
 record_change(struct host *h, uint64_t index, uint64_t stamp, bool leaves)
@@ -220,9 +221,9 @@ add_link(struct host *h, struct links *l, uint64_t id, const char *address)
 }
 
 /*
- * If a linked server is not in the list, mark its link as down.  Such links are
- * about to be closed, and no event reports that.  Without this mark, the
- * servers would keep their slots in the table of peers.
+ * Mark the link to a peer as down if the peer is not in the list `l`.  Such a
+ * link is about to be closed, and no event will report the closing.  Without
+ * this mark, the peer would keep its slot in the peer table.
  */
 static void
 mark_dropped(struct host *h, const struct links *l)
@@ -237,14 +238,14 @@ mark_dropped(struct host *h, const struct links *l)
 }
 
 /*
- * Determine the servers to link with.  These are the members of all
- * configurations that are or may again be in force, newest configuration first.
- * A server that is being added is included, too.  Servers that were removed
- * stay in the list for a while.
+ * Build the list of servers to link with.  The list has the members of the
+ * current configuration, then those of older configurations that a rollback
+ * could restore.  A server that is being added is included, too.  Servers that
+ * were removed stay in the list for a while.
  *
  * Servers that have linked to this server are also in the list, even if this
- * server does not know them.  Their configuration is newer, and one of these
- * servers may be the leader, which needs responses.
+ * server does not know them.  Such a server has a newer configuration.  It may
+ * be the leader, and then it needs responses from this server.
  */
 void
 host_update_links(struct host *h)

@@ -34,8 +34,8 @@ members_set_removed(struct host *h, uint64_t by)
 }
 
 /*
- * End the reads of a removed server, because the members no longer answer its
- * requests and no longer send it entries.
+ * End the pending reads after this server was removed from the cluster.  The
+ * members no longer answer its requests or send it entries.
  */
 static void
 end_reads(struct host *h)
@@ -155,8 +155,8 @@ enter_change(struct host *h, struct request *r)
 }
 
 /*
- * Add the server when its link is up.  Fail if it refuses the link or does not
- * respond in time.
+ * Add the new server once the link to it is up.  Fail the request if that
+ * server refuses the link or does not respond in time.
  */
 static void
 wait_for_link(struct host *h, struct request *r)

@@ -17,36 +17,38 @@
 /* ---- data_loss.c ------------------------------------------------------ */
 
 /*
- * Return the doubt ID to pass to the core at startup, or 0 if this server is
- * not in doubt.  data_loss.c explains doubts.
+ * Check at startup whether this server is "in doubt", which means that it may
+ * have lost data (see data_loss.c).  Return the doubt ID for the core, or 0 if
+ * the server is not in doubt.
  */
 uint64_t data_loss_start(struct host *);
 void data_loss_turn(struct host *);
 void data_loss_put_quorum(const struct host *, struct host_hello *);
 /*
  * Check what the sender of a hello has recorded about this server.  If the
- * record proves that this server has lost data, put this server in doubt.
- * is_known_here means that the sender is in this server's configuration.
+ * record proves that this server has lost data, mark this server as "in doubt",
+ * so that it does not vote.  is_known_here means that the sender is in this
+ * server's configuration.
  */
 void data_loss_check_hello(
     struct host *, const struct host_hello *, bool is_known_here);
 /*
- * Return false if this server must ignore the message of a leader, because the
- * local log may conflict with the leader's log.  The server then restarts
- * without its log, see host_needs_restart().
+ * Return true if this server may process a message from a leader.  Return false
+ * if the local log may conflict with the leader's log.  In that case, the
+ * server restarts without its log, see host_needs_restart().
  */
 bool data_loss_may_follow(struct host *);
-/* Update the record about a peer with the data in its accepted hello. */
+/* Update the record about a peer after the peer's hello was accepted. */
 void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
 /*
- * Save the index of the last entry that a peer has acknowledged, and the
- * current term, before the core forgets the peer's progress.
+ * Save the current term and the last index that a peer has acknowledged.  Call
+ * this before the core forgets the peer's progress.
  */
 void data_loss_save_acked(struct host *, uint64_t peer);
 /*
- * Return true if a peer has reported that it may have lost data, and its
- * answers do not count yet.
+ * Return true if a peer is "in doubt": it has reported a possible data loss, so
+ * its answers do not count yet.
  */
 bool data_loss_peer_in_doubt(const struct host *, const struct peer *);
 
@@ -65,10 +67,7 @@ const char *address_of_self(const struct host *);
  */
 const char *address_check_hello(const struct host *, const struct host_hello *,
     const struct peer *p, struct host_time);
-/*
- * Return true if each member is at its address in the configuration, as far as
- * this server knows.
- */
+/* Return true if every member is known to use its configured address. */
 bool address_all_current(const struct host *);
 /*
  * Propose a configuration with the new addresses of members that moved.  Only
@@ -80,25 +79,28 @@ bool address_propose_moves(struct host *);
 
 /*
  * Return true if the leader heard from the member within the last election
- * timeout, and the member is not in doubt.  The leader itself always counts as
- * reachable.
+ * timeout, and the member is not "in doubt" after a possible data loss.  The
+ * leader itself always counts as reachable.
  */
 bool members_is_reachable(const struct host *, uint64_t id);
 /*
  * Return the highest index at which the member's log matches this leader's log.
- * If the leader cannot reach the member, use the last acknowledgement in this
- * term.  Without an acknowledgement the result is 0, and the whole log counts
- * as lag.
+ * If the member is unreachable, return the last index that it acknowledged in
+ * this term.  If it has acknowledged nothing, return 0, so that the whole log
+ * counts as lag.
  */
 uint64_t members_match(const struct host *, uint64_t id);
 /*
- * Return how many entries the member may lack.  If the leader cannot reach the
- * member, count all entries.
+ * Return the member's lag in entries.  If the leader cannot reach the member,
+ * count all entries.
  */
 uint64_t members_lag(const struct host *, uint64_t id);
 /* Return true if the member is reachable and lacks at most lag_max entries. */
 bool members_lag_within(const struct host *, uint64_t id, uint64_t lag_max);
-/* Return true if the member lacks few entries, or only recent ones. */
+/*
+ * Return true if the member's lag is small, measured either in entries or in
+ * time.
+ */
 bool members_caught_up(const struct host *, uint64_t id);
 /*
  * Return true if the member is in sync according to the configured thresholds,
@@ -125,8 +127,8 @@ uint64_t members_priority(const struct host *, uint32_t at);
 enum wire_status quorums_check_mode(
     const struct host *, const struct change *, struct wire_error *err);
 /*
- * Return true if --unsafe-early-vote allows this change to give a vote to a
- * learner that has not caught up.
+ * Return true if this change may promote a learner that has not caught up
+ * (--unsafe-early-vote).
  */
 bool quorums_early_vote(const struct host *, const struct change *);
 /*
@@ -143,13 +145,14 @@ enum wire_status quorums_check(struct host *, const struct change *,
 /* Append a map with the quorums before, during and after a change. */
 void quorums_put(struct mp_buf *, struct host *, const struct config_entry *now,
     const struct config_entry *target, bool at_once);
-/* Log a configuration that was proposed. */
+/* Log a message about a proposed configuration. */
 void quorums_log(struct host *, const struct config_entry *, const char *step);
 
 /* ---- choose_leader.c ---------------------------------------------------- */
 
 /*
- * Answer the request for a transfer when the transfer has succeeded or failed.
+ * Answer the pending request for a leadership transfer, once the transfer has
+ * succeeded or failed.
  */
 void transfer_check(struct host *);
 /*

@@ -79,7 +79,7 @@ host_hello_fill(const struct host *h, uint64_t to, struct host_hello *hello)
 }
 
 /*
- * Return true if a process with the ID of this peer is linked to this server
+ * Return true if a process that uses this peer's ID is connected to this server
  * and has sent a message recently.
  */
 static bool
@@ -129,10 +129,10 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 /*
  * Return true if the sender of a hello may be a member, although this server's
  * configuration does not list it.  A newer configuration may list the sender.
- * The sender may be the leader and need responses, or may need the vote of this
- * server (bug 17 of tests/cluster/bugs.txt).  If this server knows a different
- * leader, it can refuse the sender, because that leader will send the newer
- * configuration.
+ * The sender may be a leader that needs responses, or a candidate that needs
+ * this server's vote (bug 17 of tests/cluster/bugs.txt).  If this server knows
+ * a different leader, it can refuse the sender, because that leader will send
+ * the newer configuration.
  */
 static bool
 may_be_member(
@@ -194,8 +194,8 @@ check_hello(const struct host *h, const struct host_hello *hello,
 }
 
 /*
- * Save the ID of the cluster that adds this server.  The ID must be durable
- * before the server responds.
+ * Save the ID of the cluster that this server is joining.  The ID must be
+ * durable before the server responds.
  */
 static const char *
 adopt_cluster(struct host *h, const struct host_hello *hello)

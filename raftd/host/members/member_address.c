@@ -123,8 +123,8 @@ address_all_current(const struct host *h)
 }
 
 /*
- * Return the confirmed address of a member.  NULL: only the address in the
- * configuration is known.
+ * Return the confirmed address of a member, or NULL if only its configured
+ * address is known.
  */
 static const char *
 get_confirmed_address(const struct host *h, uint64_t id)
@@ -157,8 +157,8 @@ has_moved(const struct host *h, uint32_t at)
 }
 
 /*
- * Return true if another member has the same address.  That member may also
- * have moved, but not have sent a hello from its new address yet.
+ * Return true if another member has the same address.  This can happen if that
+ * member has moved too, but has not yet sent a hello from its new address.
  */
 static bool
 is_duplicate(const struct config_entry *e, uint32_t at)

@@ -116,8 +116,8 @@ print_ids(char *out, size_t size, const struct half *q)
 }
 
 /*
- * Return the status for a member that cannot be reached.  A new leader hears
- * from all members within an election timeout.  Until then the result is
+ * Return the error code to use when a member is unreachable.  A new leader may
+ * need one election timeout to hear from all members.  During that time, return
  * WIRE_BUSY, so that the client retries.
  */
 static enum wire_status

@@ -22,7 +22,7 @@
 
 #include "raftd/host/host_internal.h"
 
-/* Return the highest level that this server allows. */
+/* Return the highest feature level that this server allows. */
 static uint32_t
 get_allowed_level(const struct host *h)
 {
@@ -38,8 +38,8 @@ level_fill_hello(const struct host *h, struct host_hello *hello)
 }
 
 /*
- * Return the level of the state, or the higher level that an entry in the log
- * will set.
+ * Return the feature level of the applied state.  If an unapplied entry will
+ * raise the level, return the new level instead.
  */
 static uint32_t
 get_level_in_log(const struct host *h)
@@ -68,8 +68,8 @@ level_read_hello(struct peer *p, const struct host_hello *hello)
 }
 
 /*
- * Return the highest level that all members allow.  This includes the members
- * of each configuration that may be in force.
+ * Return the highest feature level that all members allow.  Consider the
+ * members of every configuration that may be in force.
  */
 static uint32_t
 get_common_level(const struct host *h)

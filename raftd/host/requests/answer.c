@@ -153,8 +153,8 @@ host_set_client_output(struct host *h, uint64_t max)
 }
 
 /*
- * Return true if the result is too long for the connection of the client.  The
- * result of a write is always sent, because an error would make the client
+ * Return true if the result exceeds the output limit of a client connection.
+ * The result of a write is always sent, because an error would make the client
  * assume that nothing was written.
  */
 static bool

@@ -91,8 +91,9 @@ read_query_options(struct request *r)
 }
 
 /*
- * Check that the sender may change the cluster's own records.  Peers may change
- * them, because they also forward the internal requests of their own processes.
+ * Check that the sender may change the records that are reserved for the
+ * cluster.  Peers have this right, because a peer forwards its own internal
+ * requests as well as client requests.
  */
 static enum wire_status
 check_writer(
@@ -174,7 +175,10 @@ start_long_poll(struct host *h, struct request *r)
 	polls_set_due(h->polls, r, 0);
 }
 
-/* Copy the call.  Leave space before the copy for the header of a record. */
+/*
+ * Copy the method and parameters (`call`) to a blob.  Leave room for a record
+ * header in front of the copy.
+ */
 static int
 copy_call(struct host *h, struct request *r, struct mp_span call)
 {
@@ -204,8 +208,8 @@ copy_call(struct host *h, struct request *r, struct mp_span call)
 }
 
 /*
- * Return true if the request is for this group.  The options are the last
- * parameter.  A request without the option `group` is for this group.
+ * Return true if the request's option `group` names this group or is missing.
+ * The options are the last parameter.
  */
 static bool
 is_for_group(const struct host *h, const struct request *r)
@@ -366,8 +370,8 @@ refuse_full(struct host *h)
 }
 
 /*
- * Propose the waiting writes, or wait for more.  The count of waiting writes
- * includes waiting reads, so a batch may be proposed slightly early.
+ * Propose the waiting writes, or wait for more.  Waiting reads are counted as
+ * if they were writes, so a batch may be proposed slightly early.
  */
 static void
 gather_or_propose(struct host *h)
@@ -429,10 +433,10 @@ process_as_leader(struct host *h)
 /*
  * Refuse waiting requests if there is no leader.
  *
- * Requests wait for an election to finish, which takes up to two election
- * timeouts.  If there is still no leader after that time, there is no quorum.
- * The client then gets an error that says that the request was not executed.
- * After a timeout, the client would not know whether the request was executed.
+ * Requests wait up to two election timeouts for an election to finish.  If
+ * there is still no leader after that time, there is no quorum.  The client
+ * then gets an error, and knows that the request was not executed.  If the
+ * request timed out instead, its outcome would be unknown to the client.
  */
 static void
 refuse_waiting(struct host *h)
@@ -455,9 +459,8 @@ refuse_waiting(struct host *h)
 }
 
 /*
- * Return true if a command has a session.  Such a command can be sent again
- * even if it may have been applied, because the state machine detects the
- * duplicate.
+ * Return true if a command has a session.  Resending such a command is safe,
+ * because the state machine detects duplicates.
  */
 static bool
 has_session(const struct request *r)
@@ -478,7 +481,10 @@ has_session(const struct request *r)
 	       session.p != NULL;
 }
 
-/* Return true if a request that is sent twice may be executed twice. */
+/*
+ * Return true if the request changes state, so that resending it could repeat
+ * the change.
+ */
 static bool
 changes_state(const struct request *r)
 {
@@ -520,10 +526,10 @@ retry_forwarded(struct host *h)
 }
 
 /*
- * Check the age of the data for stale reads with the option `max_stale`.  The
- * applied state contains everything that was committed at fresh_ns.  If
- * fresh_ns is too old for a read, the read becomes a linearizable one.  Serving
- * that read also updates fresh_ns.
+ * Enforce the option `max_stale` of stale reads.  The applied state contains
+ * everything that was committed by the time h->fresh_ns.  If that time is too
+ * long ago for a read, make the read linearizable.  Serving a linearizable read
+ * updates h->fresh_ns.
  */
 static void
 check_ages(struct host *h)

@@ -40,8 +40,8 @@ void scans_free(struct scans *); /* accepts NULL */
 bool scans_is_query(const struct host *, const struct request *);
 bool scans_begin(struct host *, struct request *);
 /*
- * Start a waiting query if records have arrived, or if its timeout has expired
- * (`over`).
+ * Start a waiting query if records have arrived or if `over` is true.  `over`
+ * means that the query's timeout has expired.
  */
 void scans_check_poll(struct host *, struct request *, bool over);
 /* Continue all scans.  Return true if there is more to do immediately. */

@@ -32,14 +32,14 @@ int polls_add(struct polls *, struct request *, uint64_t user);
 void polls_remove(struct polls *, struct request *);
 
 /*
- * Mark a poll as due.  All polls that are not due yet were checked up to
- * revision `rev`.
+ * Mark a poll as due for a check.  Unless the poll is already due, it counts as
+ * checked up to revision `rev`.
  */
 void polls_set_due(struct polls *, struct request *, uint64_t rev);
 /*
- * Mark a poll as due again, because its check is not finished.  The poll was
- * only checked up to its own `since`.  The poll stops waiting for its key, so
- * that a later change does not raise `since`.
+ * Schedule another check of a poll whose check is unfinished.  The next check
+ * resumes after the revision in request.since.  The poll stops waiting for its
+ * key, because a change of the key would raise request.since.
  */
 void polls_recheck(struct polls *, struct request *);
 /*
@@ -49,9 +49,7 @@ void polls_recheck(struct polls *, struct request *);
  */
 bool polls_set_key(
     struct polls *, struct request *, struct mp_span key, bool prefix);
-/*
- * Mark all polls that wait for this key as due.  For `rev` see polls_set_due().
- */
+/* Call polls_set_due() with `rev` for each poll that waits for this key. */
 void polls_key_changed(struct polls *, struct mp_span key, uint64_t rev);
 /*
  * Return the next poll that is due, and mark it as not due.  Return NULL if no

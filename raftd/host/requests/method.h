@@ -27,7 +27,7 @@ struct method {
 	/* Handle a request as soon as it arrives.  If this function is NULL,
 	 * the request is queued according to its kind. */
 	void (*begin)(struct host *, struct request *);
-	/* Append the result when the host answers the request. */
+	/* Append the method's result to the answer. */
 	void (*put)(struct host *, struct mp_buf *);
 };
 

@@ -68,8 +68,9 @@ explain_committed(struct host *h, uint64_t index)
 /* ---- the parts of one request ------------------------------------------ */
 
 /*
- * Add the parts that follow the proposal: the sync that completed the majority,
- * the network, and applying the entry.
+ * Add to *s the time that a write took after it was proposed.  Split this time
+ * into network, sync and applying.  Take the sync time from the server that
+ * completed the majority.
  */
 static void
 add_majority(struct host *h, const struct request *r, struct request_times *s)
@@ -140,8 +141,9 @@ add_parts(struct host *h, const struct request *r, struct request_times *s)
 }
 
 /*
- * Replace the time at the leader by the parts that the leader has reported.
- * The rest is the time on the network.
+ * Split up the time that a forwarded request waited for the leader.  Use the
+ * durations that the leader has reported, and count the remainder as network
+ * time.
  */
 static void
 add_leader_parts(struct request_times *s, const struct request_times *leader)

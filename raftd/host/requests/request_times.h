@@ -82,21 +82,25 @@ void explain_stored(struct host *, const struct stored_at *);
 void explain_committed(struct host *, uint64_t index);
 
 /*
- * Store in *s how much time a request spent in each part, and return s.  Call
- * this immediately before the answer.  Return NULL if neither the client nor
- * the log needs the times.  The counters of host_counters.h are updated in both
- * cases.
+ * Store in *s how much time a request spent in each processing phase, and
+ * return `s`.  Return NULL if the times are needed neither for the client nor
+ * for the slow-request log.  Always update the counters of host_counters.h.
+ * Call this immediately before sending the answer.
  */
 const struct request_times *explain_answer(struct host *,
     const struct request *, enum request_class, struct request_times *s);
 /* Log a slow request in one line. */
 void explain_log(struct host *, const struct request_times *);
 
-/* Return true if requests of this kind can spend time in this part. */
+/*
+ * Return true if requests of this class can spend time in this processing
+ * phase.
+ */
 bool explain_has(enum request_class, enum request_part);
 /*
- * Copy the counters if the latest copy is too old.  Called regularly, so that
- * mean times cover only recent requests.
+ * Save a copy of the request counters if the latest copy is too old.  Mean
+ * times are computed relative to a saved copy.  Call this regularly, so that
+ * the mean times cover only recent requests.
  */
 void explain_copy_counters(struct host *);
 /*

@@ -68,9 +68,12 @@ struct request_times {
 	struct request_store store[REQUEST_STORES_MAX];
 };
 
-/* Return the name of a part, for example "leader_sync". */
+/* Return the name of a processing phase, for example "leader_sync". */
 const char *request_times_name(enum request_part);
-/* Add a part, unless there are already REQUEST_TIMES_MAX parts. */
+/*
+ * Add the duration of one processing phase.  Do nothing if there are already
+ * REQUEST_TIMES_MAX durations.
+ */
 void request_times_add(
     struct request_times *, enum request_part, uint64_t server, uint64_t ns);
 uint64_t request_times_total_ns(const struct request_times *);

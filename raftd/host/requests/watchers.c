@@ -146,7 +146,10 @@ get_unread(struct host *h, uint64_t client)
 		   : 0;
 }
 
-/* Return true if too much output is unread to serve any watcher. */
+/*
+ * Return true if clients have so much unread output that no more events may be
+ * queued.
+ */
 static bool
 is_full(struct host *h)
 {
@@ -210,8 +213,8 @@ encode_event(struct host *h, size_t i, bool prev)
 }
 
 /*
- * Send an event about the watch itself.  `code` says why the watch ends; NULL:
- * the watch continues.
+ * Send an event about the watch itself.  `code` is the reason why the watch
+ * ends, or NULL if the watch continues.
  */
 static void
 send_notice(struct host *h, const struct watcher *w, const char *type,
@@ -541,7 +544,7 @@ add_event(void *ctx, struct interested *interested)
 
 /*
  * Send each watcher its pending event, which is the last one of the revision.
- * If too much output is unread, mark these watchers as behind instead.
+ * If too much output is unread, mark these watchers as lagging instead.
  */
 static void
 end_revision(struct host *h, uint64_t rev)
@@ -577,9 +580,9 @@ add_change(struct host *h, const struct fsm_event *e, size_t i)
 }
 
 /*
- * Mark all live watchers as behind, because the history now begins after the
- * last pass.  This happens after a snapshot has replaced the state.  Some
- * changes may be missing for these watchers.
+ * Mark all live watchers as lagging.  Call this when the history no longer has
+ * all changes after ws->rev, the last revision sent to them.  Such a gap
+ * appears when a snapshot replaces the state.
  */
 static void
 mark_all_behind(struct watchers *ws)
@@ -715,7 +718,10 @@ check_behind(struct host *h, struct watcher *w)
 	return false;
 }
 
-/* Return true if there is more to do immediately. */
+/*
+ * Send old events to lagging watchers.  Return true if there is more to do
+ * immediately.
+ */
 static bool
 serve_behind(struct host *h)
 {

@@ -66,13 +66,13 @@ void watchers_request(struct host *, struct request *);
 void watchers_client_gone(struct host *, uint64_t client);
 
 /*
- * Return true if the changes since the last watchers_send_changes() must be
- * sent before the next entry is applied.
+ * Return true if watchers_send_changes() must be called before the next entry
+ * is applied.
  */
 bool watchers_pass_is_due(const struct host *);
 /*
- * Send the live watchers all changes made since the last call.  Each call is
- * one "pass".
+ * Send all changes since the last call to the live watchers.  Each call is one
+ * "pass".
  */
 void watchers_send_changes(struct host *);
 /*

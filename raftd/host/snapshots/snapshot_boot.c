@@ -80,7 +80,7 @@ snapshot_quarantine(struct host *h, const struct snap_file *f)
 }
 
 /*
- * Sync a snapshot, because the log entries that it contains will be deleted.
+ * Sync a snapshot file, because the log entries that it covers will be deleted.
  * The directory may be a copy that was never synced.
  */
 static int

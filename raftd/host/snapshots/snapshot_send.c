@@ -198,9 +198,9 @@ handle_piece(struct host *h, struct job *j)
 }
 
 /*
- * The receiver has a part of another snapshot.  Switch to that snapshot if this
- * server has both the file and the log entries after it.  In either case,
- * restart the transfer.
+ * Restart a transfer, because the receiver already has part of a different
+ * snapshot, `id`.  Switch to that snapshot if this server has its file and the
+ * log entries that follow it.
  */
 static void
 change_snapshot(struct host *h, struct snap_send *w, const uint8_t *id)
@@ -305,7 +305,7 @@ ack_received(struct host *h)
 	send_ack(h, r->peer, &a);
 }
 
-/* Return the size of the part that was received before a restart. */
+/* Return how many bytes of a snapshot file were received before a restart. */
 static uint64_t
 get_part_len(struct host *h, const char *path)
 {
@@ -361,9 +361,9 @@ find_part(void *arg, const char *name)
 }
 
 /*
- * Report to the sender that this server has a part of another snapshot.  Do
- * this only once for each snapshot that is offered.  Return true if a report
- * was sent.
+ * If this server has partly received a snapshot other than the offered one,
+ * report that to the sender.  Report only once per offered snapshot.  Return
+ * true if a report was sent.
  */
 static bool
 report_other_part(struct host *h, const struct chunk *c, uint64_t peer)

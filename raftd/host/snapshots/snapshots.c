@@ -275,8 +275,8 @@ is_space_low(const struct host *h)
 
 /*
  * Return true if a snapshot should be taken now, while there is space for it.
- * Require that the log has grown since the last snapshot, because a snapshot
- * frees nothing if unrelated files are filling the disk.
+ * The log must have grown since the last snapshot: if unrelated files are
+ * filling the disk, a snapshot frees nothing.
  */
 static bool
 is_urgent(const struct host *h)
@@ -346,7 +346,7 @@ cut_log(struct host *h, bool to_newest)
 /*
  * Return the time at which the next segment may be deleted.  The pause between
  * deletions shrinks as the backlog grows.  Most of the backlog must be deleted
- * before the next cut, or the log grows without limit.
+ * before the log is compacted again, or the log grows without limit.
  */
 static uint64_t
 next_compact_ns(const struct host *h)
@@ -521,8 +521,8 @@ handle_end(struct host *h)
 
 /*
  * Return true if the disk is full, and a new snapshot would allow this server
- * to delete entries from the log.  A new snapshot helps only if no existing
- * snapshot covers all entries that were durable when the disk became full.
+ * to delete entries from the log.  A new snapshot is useless if an existing one
+ * covers the log as it was on disk when space ran out.
  *
  * Do not use the number of applied bytes here.  It is a poor measure of disk
  * usage: a batch with one small entry takes as much space as a batch with
@@ -819,8 +819,8 @@ fail_pending(struct host *h)
 }
 
 /*
- * Free the state in a storage job, because freeing a large state takes as long
- * as loading it.
+ * Submit a storage job that frees the state, because freeing a large state
+ * takes as long as loading it.
  */
 static void
 release_state(struct host *h, struct snap_state *old)

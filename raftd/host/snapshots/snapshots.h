@@ -150,14 +150,14 @@ void snapshot_replace_damaged(struct host *, const char *path);
  */
 void snapshot_add(struct host *, const struct snap_held *);
 /*
- * Return true if a snapshot is being written after a failed attempt.  The
- * attempt may have failed for lack of space, so nothing else should use free
- * space meanwhile.
+ * Return true if a failed snapshot is being retried.  The failure may have been
+ * caused by a full disk, so nothing else should use free space during the
+ * retry.
  */
 bool snapshot_retry_runs(const struct host *);
 /*
- * Return true if the log must not grow, because it would use the space that the
- * current snapshot needs.
+ * Return true if the log must not grow, because the snapshot that is being
+ * written needs the remaining disk space.
  */
 static inline bool
 snapshot_blocks_log(const struct host *h)
@@ -177,10 +177,10 @@ snapshot_is_sending(const struct host *h)
 }
 /*
  * Make room for another attempt to write or receive a snapshot.  Delete
- * obsolete snapshots and `bytes` bytes of the archive.
+ * obsolete snapshots, and shrink the archive by `bytes`.
  */
 void snapshot_make_room(struct host *, uint64_t bytes);
-/* Handle the end of a job that archives a file or deletes a part of it. */
+/* Handle a completed job that archived a file or deleted part of a file. */
 void snapshot_drop_done(struct host *, const struct job *);
 /*
  * The state that is loaded from a snapshot.  To fill in this struct, pass
@@ -211,9 +211,10 @@ void snapshot_quarantine(struct host *, const struct snap_file *);
 int snapshot_boot_load(struct host *, struct errtext *);
 /*
  * Check whether the log continues where the loaded snapshot ends.  Call this
- * after reading the log.  If the check fails, set *reset: the core then starts
- * with an empty log and the snapshot's configuration.  Also set `first` and
- * `prev_term` in the raft_boot, and set `damaged` if a snapshot is missing.
+ * after reading the log.  If the check fails, set *reset to true: the core then
+ * starts with an empty log and the snapshot's configuration.  In the raft_boot,
+ * always set `first` and `prev_term`, and set `damaged` if a snapshot is
+ * missing.
  */
 int snapshot_boot_match(struct host *, const struct config_at *,
     const struct raft_run *, uint32_t runs, bool *reset, struct raft_boot *,
@@ -242,8 +243,9 @@ void snapshot_receive_put(const struct host *, struct mp_buf *);
 /* ---- cut_when_full.c ---------------------------------------------------- */
 
 /*
- * Return a JOB_RETRY, or NULL if out of memory.  The job contains the records
- * of a cut if the cut could free space.
+ * Return a JOB_RETRY, or NULL if out of memory.  If deleting the oldest entries
+ * could free space, the job contains the records that set the log's new first
+ * index.
  */
 struct job *cut_when_full(struct host *);
 
