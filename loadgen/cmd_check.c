@@ -142,7 +142,7 @@ enum {
 };
 
 static const struct program_option check_options[] = {
-    [OPT_JSON] = {"json", 'j', NULL, "same as -o json"},
+    [OPT_JSON] = {"json", 'j', NULL, "print JSON; same as -o json"},
     [OPT_OUTPUT] = {"output", 'o', "FORMAT",
 	"output format: text or json; default $RAFT_OUTPUT"},
     [OPT_HTML] = {"html", 0, "FILE",

@@ -105,7 +105,7 @@ static const struct program_option run_options[] = {
 	"write latencies to FILE in HdrHistogram format"},
     [OPT_PROGRESS] = {"progress", 0, "FORMAT",
 	"progress output: text (default), json or none"},
-    [OPT_JSON] = {"json", 'j', NULL, "same as -o json"},
+    [OPT_JSON] = {"json", 'j', NULL, "print JSON; same as -o json"},
     [OPT_OUTPUT] = {"output", 'o', "FORMAT",
 	"format of the result: text or json"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
