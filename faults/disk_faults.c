@@ -363,7 +363,7 @@ strace_body(const struct lab_faults *s, const struct fault *f)
 	} while (!proc_is(target, start));
 }
 
-/* Return true if a tracer such as strace is attached to this process. */
+/* Return true if a tracer such as strace is attached to process `pid`. */
 static bool
 is_traced(pid_t pid)
 {

@@ -224,7 +224,7 @@ rate_parse(const struct lab *lab, struct fault *f, int argc, char *const argv[],
 	return 0;
 }
 
-/* Parse "clients N", optionally with one direction. */
+/* Parse "clients N", optionally followed by "requests" or "answers". */
 static int
 clients_parse(const struct lab *lab, struct fault *f, int argc,
     char *const argv[], struct errtext *et)

@@ -169,8 +169,9 @@ shuffle_servers(
 }
 
 /*
- * Write groups such as 3,1|2,5,4.  Insert a '|' after the first `cut` servers
- * and after the first `cut2` servers.  A value of 0 inserts nothing.
+ * Add a word that lists groups of servers, such as "3,1|2,5,4".  Insert a '|'
+ * after the first `cut` servers and after the first `cut2` servers.  A value of
+ * 0 inserts nothing.
  */
 static void
 add_groups(struct action *a, const unsigned *order, unsigned n, unsigned cut,

@@ -112,13 +112,13 @@ static const struct repro repros[] = {
 	"receive the writes, but they do not count for a majority, and have no "
 	"vote.  --unsafe-early-vote gives them a vote.",
 	3, 8,
-	"x=new was acknowledged when servers 1 and 2 had it, two of the three "
-	"voters.  Any two voters include server 1 or 2, and neither of these "
+	"x=new was acknowledged when two of the three voters had it: servers "
+	"1 and 2.  Any two voters include server 1 or 2, and neither of these "
 	"votes for a server without x=new.  As long as only the three voters "
 	"vote, every leader therefore has x=new.  If learners vote, too, "
 	"servers 3, 4 and 5 are a majority.  They never had x=new, so they "
-	"continue with x=old.  A server that knows that x=new is committed "
-	"keeps x=new, so its data differs permanently from the data of the "
+	"continue with x=old.  If a server knows that x=new is committed, it "
+	"keeps x=new.  Its data then differs permanently from the data of the "
 	"others.",
 	"Here only servers 1, 2 and 3 vote.  Server 3 alone is not a majority, "
 	"so there is no leader until server 1 runs again.  Server 1 still has "

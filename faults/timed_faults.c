@@ -144,8 +144,8 @@ watchdog_allow(const struct watchdog *w, uint64_t wait_ms)
 }
 
 /*
- * Stop the watchdog process.  If this process failed to end a fault, the
- * watchdog tries to end the fault before exiting.
+ * Stop the watchdog process.  If is_healed is false, the watchdog tries to end
+ * the remaining faults before it exits.
  */
 static void
 watchdog_end(struct watchdog *w, bool is_healed)
@@ -327,9 +327,9 @@ end_timed_fault(struct scenario *p, unsigned which)
 
 /*
  * Return the earliest start time for an action that is planned for at_ms.  The
- * action must wait for all faults that were planned to end by then.  If the
- * action is `heal`, it also waits until each delayed fault has lasted as long
- * as planned.
+ * action must wait for all faults that were planned to end by then.  A `heal`
+ * action also waits if a fault began late, so that the fault lasts as long as
+ * planned.
  */
 static uint64_t
 action_time(const struct scenario *p, uint64_t at_ms, bool heals)

@@ -251,8 +251,9 @@ remove_all(int at, const char *name, unsigned depth)
 /* ---- power loss ---------------------------------------------------------- */
 
 /*
- * Remove a directory entry that has changed since the last sync.  If the file
- * must be restored under its old name, it still exists in the directory KEPT.
+ * Remove a directory entry that has changed since the last sync.  A file that
+ * must get its old name back is not lost, because the directory KEPT holds a
+ * link to it.
  */
 static int
 remove_new_name(struct disk *d, const struct node *dir, const struct name *e)
@@ -303,7 +304,8 @@ for_each_lost(struct disk *d,
 }
 
 /*
- * Forget all changed names.  Do not free nodes: callers iterate over the table.
+ * Forget all changed names.  Do not free the nodes, because callers iterate
+ * over the table d->node.
  */
 static void
 forget_names(struct disk *d)
