@@ -597,8 +597,8 @@ print_losses(const struct recovery *r, json_t *plan)
 }
 
 /*
- * Print the other servers that could provide the log of the new cluster, and
- * the entries that each server lacks.
+ * Print the other servers whose log the new cluster could start from.  For each
+ * of these servers, also print which entries it lacks.
  */
 static void
 print_alternatives(const struct recovery *r)

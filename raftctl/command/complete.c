@@ -240,8 +240,8 @@ offer_members(struct completion *st)
 
 /*
  * Request the first page of a list.  Add each item's `field` to the completion
- * candidates.  Set `number` if the method identifies the items by number, not
- * by name.
+ * candidates.  The argument `number` is true if the method identifies the items
+ * by number, not by name.
  */
 static void
 offer_named(struct completion *st, const char *method, bool number,

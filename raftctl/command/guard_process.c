@@ -536,8 +536,9 @@ continued_cb(int sig)
 }
 
 /*
- * Stop the whole job, as the terminal would.  Return false if this had no
- * effect.  The kernel ignores the signal if no shell can resume the job.
+ * Suspend the whole job with signal `sig`, as the terminal would.  Return false
+ * if the job was not suspended.  The kernel ignores the signal if no shell can
+ * resume the job.
  */
 static bool
 stop_job(int sig)

@@ -223,9 +223,9 @@ clock_difference_ms(json_t *status)
 }
 
 /*
- * Record in the server's row why the query to p->address failed.  An error from
- * a Unix socket does not replace an earlier error, because the socket may
- * belong to another machine.
+ * Store the error of a failed query to p->address in the server's row.  An
+ * error from a Unix socket does not replace an earlier error, because the
+ * socket may belong to another machine.
  */
 static void
 set_row_error(struct query *p, const struct wire_error *e)

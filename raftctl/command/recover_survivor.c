@@ -327,8 +327,9 @@ query_server(struct cli *cli, struct survivor *s)
 /* ---- comparison of survivors ------------------------------------------ */
 
 /*
- * Return true if server `s` has lost data: its directory is older than another
- * server's record of `s` in `peers`.  raftd uses the same rule, see
+ * Return true if server `s` has lost data.  `peers` holds another server's
+ * records of its peers.  Data was lost if the record of `s` describes a newer
+ * or different directory than `s` has now.  raftd uses the same rule, see
  * raftd/host/members/data_loss.c.
  */
 static bool

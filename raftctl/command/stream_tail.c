@@ -404,9 +404,9 @@ server_time_ms(struct tail *t)
 }
 
 /*
- * Convert a time to milliseconds since 1970.  The text is a date such as
- * 2026-12-21, optionally with hours, minutes and seconds, or an age such as
- * 90m.
+ * Convert a time to milliseconds since 1970.  The text is either an age such as
+ * 90m or a date such as 2026-12-21.  A date may include hours, minutes and
+ * seconds.
  */
 static bool
 parse_time(struct tail *t, const char *s, uint64_t *ms)
