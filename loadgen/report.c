@@ -303,7 +303,7 @@ has_percentile(const json_t *run, const char *key)
 }
 
 /*
- * Draw a line over time.  With is_log, the values are latencies on the
+ * Plot a value against time.  If is_log is set, the values are latencies on the
  * logarithmic scale, and the line has gaps where no operation succeeded.
  */
 static void

@@ -853,9 +853,9 @@ complete_call(struct event *e, uint64_t process, uint64_t time_ns,
 }
 
 /*
- * Increment h->clock if the clock was set back.  Times before and after such a
- * jump cannot be compared.  The values of call_clock and ret_clock distinguish
- * these times.
+ * Increment the counter h->clock if the clock was set back.  Times before and
+ * after such a jump cannot be compared.  Each call therefore stores the counter
+ * with its times, in call_clock and ret_clock.
  */
 static void
 detect_clock_change(struct calls *h, uint64_t time_ns)

@@ -118,9 +118,9 @@ replay_end_key(struct replay *r, size_t observer, uint32_t key)
 
 /*
  * Return true if a change with unknown outcome could have taken effect before
- * the call `observer` completed.  The change must have been requested before
- * `observer` completed.  All revisions that clients had received before this
- * request must be below r->rev.
+ * the call `observer` completed.  This requires that the change was requested
+ * before `observer` completed.  Also, at the time of that request, clients must
+ * have received only revisions below r->rev.
  */
 static bool
 can_precede(const struct replay *r, const struct unknown *m, size_t observer)
@@ -188,8 +188,9 @@ find_delete_branch(const struct replay *r, const struct call *c, uint32_t key)
 }
 
 /*
- * Return the replay state of the key that `p` deletes.  Return NULL unless `p`
- * is a delete in `branch`, and its key exists and differs from `key`.
+ * Return the replay state of the key that `p` deletes.  Return NULL if `p` is
+ * not a delete in `branch`.  Also return NULL if the deleted key equals `key`
+ * or is not known to exist.
  */
 static const struct cell *
 find_other_key(const struct replay *r, const struct call_part *p,

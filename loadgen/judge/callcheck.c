@@ -459,7 +459,7 @@ add_change(struct replay *r, uint64_t rev, size_t call, uint32_t key,
 
 /*
  * Return the first renewal of this lease, or *end if there is none.  The
- * renewals of a lease are sorted by call.
+ * renewals of a lease are sorted in the order of their requests.
  */
 static const struct renewal *
 renewals_of(const struct replay *r, uint64_t lease, const struct renewal **end)

@@ -105,8 +105,8 @@ shared_bytes(const struct intern_item *a, const struct intern_item *b)
 
 /*
  * Find the shared prefixes of neighboring targets.  The sorted targets form a
- * trie.  `next` is the first target that is outside the subtree of the current
- * target.
+ * trie.  For each target, set the field `next` to the first target after its
+ * subtree.
  */
 static void
 find_shared_prefixes(struct lin_builder *b)

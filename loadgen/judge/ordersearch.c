@@ -191,10 +191,11 @@ can_become(struct search *s, struct text text, uint32_t value)
 }
 
 /*
- * Add the value that `op` must see to s->wanted.  `text` is the current value.
- * A refused cas instead needs any value other than op->arg.  Set w->is_any if
- * such a cas would see op->arg, because inserting any write may then help.
- * `grows` means that an append may extend `text` before `op`.
+ * Add to s->wanted the value that `op` must see.  A refused cas is an
+ * exception: it must see any value other than op->arg.  If such a cas could see
+ * op->arg, set w->is_any, because inserting any write may then help.  `text` is
+ * the current value.  `grows` means that an append may extend `text` before
+ * `op`.
  */
 static void
 add_wanted_for(
@@ -333,10 +334,10 @@ choose_unknowns(const struct wanted *w, size_t from, size_t end)
 }
 
 /*
- * Choose a write that only has to change the current value.  Use a put whose
- * value no operation needs, because other writes may be needed later.  Take the
- * earliest such put, because it fits wherever a later put would fit.  Return
- * false if there is no such put, or no free revision for the put.
+ * Choose a write when any change of the current value is sufficient.  Use a put
+ * whose value no operation needs, because other writes may be needed later.
+ * Take the earliest such put, because it fits wherever a later put would fit.
+ * Return false if there is no such put, or no free revision for the put.
  */
 static bool
 choose_spare(struct search *s, uint64_t until)

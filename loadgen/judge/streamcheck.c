@@ -417,8 +417,8 @@ find_writer(struct streamcheck *j, const struct claim *c, size_t *writer)
 }
 
 /*
- * Check that all responses agree on the records at one offset.  `first` to
- * `end` - 1 are the claims of these responses.
+ * Check that all responses agree on the records at one offset.  The claims of
+ * these responses begin at `first` and stop before `end`.
  */
 static int
 check_offset(

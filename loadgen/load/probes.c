@@ -239,8 +239,8 @@ watch_cb(const struct client_reply *reply, void *ctx)
 }
 
 /*
- * Start the watch, or continue it after the last reported revision.  The
- * changes since that revision then arrive late, but none is lost.
+ * Start the watch, or resume it after the last reported revision.  A resumed
+ * watch receives the missed changes late, but loses none.
  */
 static void
 restart_watch(struct watcher *w)

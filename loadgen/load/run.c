@@ -527,7 +527,7 @@ abandon_operations(struct run *r, uint64_t now)
 }
 
 /*
- * Stop starting operations, because a signal has arrived.  Return true as long
+ * Start no more operations, because a signal has arrived.  Return true as long
  * as the loop may still wait for outstanding responses.
  */
 static bool

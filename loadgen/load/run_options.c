@@ -458,7 +458,7 @@ check_files(const struct run_options *o)
 }
 
 /*
- * Reject options that need keys if the workload uses a stream group.  Stream
+ * If the workload uses a stream group, reject options that need keys.  Stream
  * groups have no keys.
  */
 static int

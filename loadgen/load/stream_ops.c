@@ -26,7 +26,8 @@ begin_topic_request(struct ops *o, uint32_t msgid, const char *method,
 
 /*
  * Return a pointer to a flag, which is 1 if the topic was created.  The flags
- * use the array of revisions, because streams do not need revisions.
+ * are stored in o->revs, because stream workloads do not otherwise use this
+ * array.
  */
 static uint64_t *
 created_flag(struct ops *o, uint64_t topic)
