@@ -514,10 +514,10 @@ next_action_ns(const struct call *call, uint64_t now)
 }
 
 /*
- * Cancel a write that was sent, so that its outcome is known at the deadline.
- * If the server has already begun the write, it sends the normal response.
- * Otherwise it responds that the write was not applied, for example when there
- * is no leader.
+ * Ask the server to cancel a write, so that the client learns the outcome
+ * before the deadline.  If the server has already begun the write, it sends the
+ * normal response.  Otherwise, for example if there is no leader, the server
+ * responds that the write was not applied.
  */
 static void
 call_cancel(struct call *call, uint64_t wake_ns)
@@ -686,9 +686,9 @@ close_idle_conns(struct client *cl)
 }
 
 /*
- * Delay the calls in the list, because all servers have just failed.  If a call
- * has the flag CLIENT_ONCE or access was denied, end the call with an error
- * instead.
+ * Delay the calls in the list, because all servers have just failed.  If access
+ * was denied, end all these calls with an error instead.  Also end any call
+ * that has the flag CLIENT_ONCE.
  */
 static void
 delay_calls(struct client *cl, struct call_list *list, bool is_denied)
