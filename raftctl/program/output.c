@@ -332,10 +332,7 @@ dump_line(const json_t *j)
 
 /* ---- fields ----------------------------------------------------------- */
 
-/*
- * Print a string.  Replace each character that would break the line by an
- * escape sequence.
- */
+/* Print a string on one line.  Escape backslashes and control characters. */
 static void
 print_escaped(const char *s, size_t len)
 {
