@@ -160,9 +160,9 @@ is_about_missing_list(int error)
 /*
  * Refuse a peer whose certificate chain contains an authority from
  * tls_files.strangers.  OpenSSL calls this function for each certificate in the
- * chain.  refuse_foreign() checks only the files, which may lack intermediate
- * certificates.  It can therefore miss a refused authority that descends from a
- * trusted one.
+ * chain.  The check in refuse_foreign() is not enough, because the local files
+ * may lack intermediate certificates.  That check can miss a refused authority
+ * that descends from a trusted one.
  */
 static int
 verify_cb(int is_good, X509_STORE_CTX *store)

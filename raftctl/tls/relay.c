@@ -348,8 +348,8 @@ read_rest(struct relay *r)
 
 /*
  * If the TLS connection was closed because the handshake failed, record the
- * reason, so that tls_refused() can return it.  The parameter `otherwise` is
- * the reason to use if OpenSSL reports none.
+ * reason, so that tls_refused() can return it.  If OpenSSL reports no reason,
+ * record the text in `otherwise`.
  */
 static void
 store_handshake_error(struct relay *r, const char *otherwise)
@@ -455,8 +455,10 @@ read_cb(struct bufferevent *from, void *ctx)
 }
 
 /*
- * Resume reading, or continue to close the relay.  libevent calls this function
- * when an output buffer has drained to half its limit, and when it is empty.
+ * Resume reading the data for `to` from the other side of the relay.  If that
+ * side has closed, shut down `to` once its output buffer is empty.  libevent
+ * calls this function when the buffer has drained to half its limit, and again
+ * when the buffer is empty.
  */
 static void
 write_cb(struct bufferevent *to, void *ctx)
