@@ -41,9 +41,10 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 
 /*
  * Save the digest of the state in h->mark.  The array slot depends only on the
- * applied index.  Two servers therefore have some indexes in common, even if
- * one server lags.  The smaller the lag, the more recent the digests that can
- * be compared.
+ * applied index, so all servers choose the same slot.  Some slots are rarely
+ * overwritten.  Two servers therefore keep some digests for the same indexes,
+ * even if one server lags.  The smaller the lag, the more recent the digests
+ * that can be compared.
  */
 static void
 save_digest(struct host *h)

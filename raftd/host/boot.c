@@ -260,8 +260,8 @@ get_first_config(struct host *h, struct config_entry *e, struct errtext *et)
  * same cluster name and members.
  *
  * If there is only one member, each bootstrap creates a different ID.  A sole
- * member becomes leader immediately.  If it has lost its directory, it must
- * therefore not rejoin its old cluster.
+ * member that has lost its directory would immediately become leader with an
+ * empty log.  The new ID keeps such a server out of its old cluster.
  */
 static void
 get_cluster_id(const struct host *h, const struct mp_buf *config, uint8_t *id)
@@ -405,10 +405,10 @@ init_directory(struct host *h, struct replay *rp, struct errtext *et)
 /* ---- entries that the cluster does not have ----------------------------- */
 
 /*
- * Move the old log to quarantine/, and begin with an empty log.  An entry in
- * the old log may differ from an entry on another server that has the same
- * index and term.  Raft would not detect this conflict.  The old files are
- * kept, because they may be the only copy of some writes.
+ * Move the old log to quarantine/, and begin with an empty log.  The old log
+ * and another server's log may have different entries with the same index and
+ * term.  Raft would not detect this conflict.  The old files are kept, because
+ * they may be the only copy of some writes.
  */
 static int
 move_own_log(struct host *h, struct errtext *et)

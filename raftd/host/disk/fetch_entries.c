@@ -9,8 +9,8 @@
 
 /*
  * Return the request ID for this fetch.  It cannot collide with the ID of a
- * client request: the lower 32 bits of such an ID are a slot number in the
- * request pool, which is always less than UINT32_MAX.
+ * client request.  The lower 32 bits of a client request's ID are a slot number
+ * in the request pool, and slot numbers are less than UINT32_MAX.
  */
 static uint64_t
 get_request_id(uint32_t number)

@@ -173,9 +173,9 @@ was_always_alone(const struct host *h)
 /*
  * Return true if a hello proves that this server has lost data.
  *
- * A server that can elect itself has every configuration in its log, because
- * every commit needs that server.  A hello with a newer configuration therefore
- * proves a loss, even if the directory was copied while the server was running.
+ * If this server is the only voter, it takes part in every commit, so its log
+ * has every configuration.  A hello with a newer configuration therefore proves
+ * a loss, even if the directory was copied while the server was running.
  *
  * The sender must belong to this cluster, but the cluster ID does not always
  * prove that.  Two clusters get the same ID if they are bootstrapped with the

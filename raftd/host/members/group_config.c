@@ -26,8 +26,8 @@ group_config_self_is_quorum(const struct host *h)
  * Handle the members that were removed from `e`, the configuration that was in
  * force until now.  The links to these members stay open for two election
  * timeouts, so that their forwarded requests can still be answered.  The leader
- * notifies the members of their removal.  A removed member exits once it has no
- * open requests.
+ * notifies each removed member.  A removed member exits once it has no open
+ * requests.
  */
 static void
 handle_removed_members(struct host *h, const struct config_entry *e)

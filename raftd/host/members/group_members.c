@@ -315,7 +315,10 @@ leave_joint(struct host *h)
 	(void)propose_step(h, &step, &err);
 }
 
-/* Advance the configuration by one step; called in each turn of the leader. */
+/*
+ * Do the next step of a membership change.  The leader calls this function in
+ * each turn of its event loop.
+ */
 static void
 lead_changes(struct host *h)
 {

@@ -526,10 +526,10 @@ retry_forwarded(struct host *h)
 }
 
 /*
- * Enforce the option `max_stale` of stale reads.  The applied state contains
- * everything that was committed by the time h->fresh_ns.  If that time is too
- * long ago for a read, make the read linearizable.  Serving a linearizable read
- * updates h->fresh_ns.
+ * Enforce the option `max_stale` of stale reads.  h->fresh_ns is the last time
+ * at which the applied state was known to be up to date.  If more than
+ * `max_stale` has passed since then, make the read linearizable.  Serving a
+ * linearizable read updates h->fresh_ns.
  */
 static void
 check_ages(struct host *h)

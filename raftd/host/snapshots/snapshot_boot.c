@@ -138,8 +138,9 @@ add_file(
 	if (error < 0)
 		return error;
 	held.is_former = identity_had_cluster(&h->identity, meta.cluster);
-	/* In a stream group, a peer starts from an old snapshot so that it gets
-	 * all later records.  Rewrite the file with the current cluster ID. */
+	/* A stream group sends an old snapshot to a peer, so that the peer gets
+	 * all later records from the log.  Peers accept only the current
+	 * cluster ID, so rewrite the file with that ID. */
 	if (held.is_former && retains(h)) {
 		error = snap_load(
 		    h->disk, f->path, rewrite_snapshot, h, NULL, NULL, et);

@@ -340,7 +340,7 @@ get_part_path(uint32_t group, const uint8_t *id, char path[SNAP_PATH_LEN])
 
 /*
  * If the file is a partly received snapshot of this group, save its ID and path
- * in the struct part at `arg`.
+ * in the `struct part` that `arg` points to.
  */
 static int
 find_part(void *arg, const char *name)

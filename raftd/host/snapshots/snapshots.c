@@ -522,7 +522,7 @@ handle_end(struct host *h)
 /*
  * Return true if the disk is full, and a new snapshot would allow this server
  * to delete entries from the log.  A new snapshot is useless if an existing one
- * covers the log as it was on disk when space ran out.
+ * covers all entries that were durable when the disk became full.
  *
  * Do not use the number of applied bytes here.  It is a poor measure of disk
  * usage: a batch with one small entry takes as much space as a batch with
