@@ -218,8 +218,8 @@ sync_snapshot(struct disk *disk, const char *path, struct errtext *et)
 		error = ops->sync(disk->ctx, f);
 		ops->close(disk->ctx, f);
 	}
-	/* The parent of snap/ needs no sync here: it was already synced for
-	 * wal/. */
+	/* The data directory, which contains snap/, was already synced when the
+	 * log was opened. */
 	if (error == 0)
 		error = ops->sync_dir(disk->ctx, "snap");
 	return error == 0 ? 0

@@ -421,7 +421,8 @@ choose_numbers(struct rebuild *r, const struct content *next)
 
 	if (error < 0)
 		return error;
-	/* `low` can be higher than `high` if earlier entries occur again. */
+	/* `high` can be less than `low` if the segment ends with resent
+	 * entries. */
 	each = like.high > like.low ? like.high - like.low + 1 : 1;
 	files += entries / each;
 	if (files >= r->next)

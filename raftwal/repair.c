@@ -456,9 +456,9 @@ append_missing(
 
 /*
  * Return true if the group is still marked as damaged although its log is
- * complete.  A complete log is undamaged and reaches the highest index that it
- * once had.  An undamaged log can be too short, for example if the server was
- * started without its snapshot.
+ * complete.  The log is complete if it has no damaged bytes and reaches the
+ * highest index that it once had.  Even without damaged bytes, the log can be
+ * too short, for example if the server was started without its snapshot.
  */
 static bool
 only_note_left(const struct wal_group *g, const struct problems *problems)

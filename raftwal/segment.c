@@ -676,9 +676,9 @@ quarantine_copy(struct wal *w, struct scan *s)
  * cache has the zeroes, but the disk still has the torn bytes.  A crash during
  * the next write would then look like damage.
  *
- * The length comes from the copy of the torn tail in quarantine/, which was
- * synced before the zeroes.  Once the log has grown, it ends at a different
- * offset, and that copy no longer matters.
+ * The length comes from the copy of the torn tail in quarantine/.  That copy
+ * was synced before the zeroes were written.  Once the log has grown, it ends
+ * at a different offset, and that copy no longer matters.
  */
 static int
 cut_before(struct wal *w, const struct scan *s, uint64_t *len)

@@ -445,8 +445,9 @@ kind_may_be_written(uint32_t kind)
 }
 
 /*
- * Read the fields of a record without verifying the checksum, which the caller
- * has computed.  Return the size of the record, or 0 if the record is invalid.
+ * Read the fields of a record.  Do not verify the checksum, because the caller
+ * has computed it.  Return the size of the record, or 0 if the record is
+ * invalid.
  */
 static size_t
 record_peek(const uint8_t *p, size_t avail, struct record *r)
