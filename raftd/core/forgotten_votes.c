@@ -118,13 +118,13 @@ trust_redeemed(const struct raft *r, const struct progress *p)
 }
 
 /*
- * Send a heartbeat to each server that may now leave the state "in doubt" (it
- * may have forgotten votes).  The regular heartbeats are not enough, because
- * under load the leader sends appends instead.
+ * Send a heartbeat to each server whose doubt may now end.  A server is "in
+ * doubt" if it may have forgotten votes.  The regular heartbeats are not
+ * enough, because under load the leader sends appends instead.
  *
- * A server cannot leave this state until the leader commits a new entry (rule 3
- * at the top of this file).  If clients write nothing, the leader therefore
- * appends an empty entry.
+ * The doubt cannot end until the leader commits a new entry (rule 3 at the top
+ * of this file).  If clients write nothing, the leader therefore appends an
+ * empty entry.
  */
 void
 trust_tick(struct raft *r)
