@@ -287,7 +287,7 @@ applies_to_group(const struct rule *l, const char *number, const char *name)
 /*
  * Return true if the client is root and there is no rule for root.  Root then
  * gets all rights, because root could edit the access file and read the disk
- * anyway.  Otherwise, forgetting a rule for root would lock out the
+ * anyway.  Without this exception, a forgotten rule for root would lock out the
  * administrator.
  */
 static bool
@@ -538,7 +538,7 @@ need_held_key(void *ctx, struct mp_span name)
  * If the lease is empty, there are no keys to check, and the owner of the lease
  * is unknown.  The client then needs the right to write all keys.  If
  * may_be_empty is true, the right to write at least one key is enough.  Callers
- * set may_be_empty to renew a lease or to attach a key or lock to it.
+ * pass true if the request renews the lease or attaches a key or lock to it.
  */
 static void
 need_lease(struct need *n, uint64_t lease, bool may_be_empty)

@@ -163,9 +163,10 @@ remove_identity(const char *dir)
 }
 
 /*
- * Delete all files in `dir`.  The parameter `but` names one file to keep.
- * Delete the file `identity` last.  If a crash interrupts the deletion, the
- * server finds `identity` when it restarts, and deletes the remaining files.
+ * Delete the files in `dir`.  If the parameter `but` is not NULL, keep the file
+ * with that name.  Delete the file `identity` last.  If a crash interrupts the
+ * deletion, the server finds `identity` when it restarts, and deletes the
+ * remaining files.
  */
 static void
 delete_files(const char *dir, const char *but)
@@ -387,9 +388,10 @@ group_process_is_same_group(const char *dir, const struct registry_group *g)
 
 /*
  * Return true if a crash interrupted the deletion of a removed member's files.
- * In this case, the directory contains files, but not the file `identity`.  The
- * file REGISTRY_NOTE identifies the member, because each member writes this
- * file first.
+ * The caller has found no `identity` file, so read the member ID from the file
+ * REGISTRY_NOTE.  A new member writes REGISTRY_NOTE before its other files.  If
+ * REGISTRY_NOTE is missing too, any remaining files therefore belong to a
+ * removed member.
  */
 static bool
 is_partly_deleted(const char *dir, struct disk *disk)

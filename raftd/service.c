@@ -829,8 +829,8 @@ set_represented_client(struct conn *c, struct mp_span who)
 }
 
 /*
- * Handle hello [{"errors": "map", "text" or "string", "protocol": N, "group":
- * G, "who": WHO, "explain": BOOL}].
+ * Handle the request "hello".  Its optional parameter is a map with the options
+ * "errors", "protocol", "group", "who" and "explain"; see raftrpc(5).
  */
 static void
 handle_hello(struct conn *c, const struct frame *f)

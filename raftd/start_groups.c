@@ -183,8 +183,8 @@ groups_count(const struct groups *gs)
 }
 
 /*
- * Notify a group's process if the number of groups has changed.  The groups
- * share the server's memory.
+ * Notify a group's process if the number of groups has changed.  The server's
+ * memory is divided among the groups.
  */
 static void
 send_share(struct local_group *p, uint32_t share)
@@ -245,8 +245,8 @@ spawn_raftd(const struct groups *gs, uint32_t id, int channel, pid_t *pid)
 	argv[n++] = option;
 	argv[n++] = number;
 	argv[n] = NULL;
-	/* Block the signals that groups_signal() forwards until the child can
-	 * handle them. */
+	/* groups_signal() forwards these signals.  Block them until the child
+	 * can handle them. */
 	(void)sigemptyset(&late);
 	(void)sigaddset(&late, SIGHUP);
 	(void)sigaddset(&late, SIGUSR1);
@@ -393,8 +393,9 @@ should_begin(const struct groups *gs, const struct registry_group *g)
 /*
  * Return true if this server has lost the files of a group, as opposed to never
  * having had them.  After a loss, the server waits until another member
- * connects, and then joins like a new member.  Otherwise, a majority of members
- * could start without files and replace the old store with an empty one.
+ * connects, and then joins like a new member.  If servers did not wait, a
+ * majority of members could start without files and replace the old store with
+ * an empty one.
  */
 static bool
 has_lost_files(const struct groups *gs, const struct registry_group *g)

@@ -143,7 +143,7 @@ log_len(struct job **jobs, size_t n)
 }
 
 /*
- * Return whether the jobs need the next log segment, but the helper thread is
+ * Return true if the jobs need the next log segment and the helper thread is
  * still preparing it.  Call this only while no thread uses the log.
  */
 static bool
