@@ -104,8 +104,8 @@ archive_open(
 
 /*
  * Copy up to `max` bytes, starting at offset `at`, and sync them.  Return the
- * number of bytes, or 0 at the end of the file.  The copy delays writes to the
- * log, which run in the same thread.
+ * number of bytes, or 0 at the end of the file.  The same thread also writes
+ * the log, so log writes must wait during this call.
  */
 static int64_t
 copy_part(struct archive *a, const char *from, const char *to, uint64_t at,

@@ -374,7 +374,8 @@ check_time(struct search *s, uint64_t index, uint64_t time)
 /*
  * Set the offset that converts the stamps of log entries to wall clock time.
  * If the first offset in the log is positive, apply it to all earlier entries
- * too.  A negative offset may come from a slow clock.
+ * too.  Do not do this with a negative offset, which may come from a slow
+ * clock.
  */
 static void
 set_clock(struct search *s, uint64_t ahead)
@@ -445,9 +446,9 @@ check_snapshot_time(struct search *s, const struct snap_meta *m)
 	uint64_t by_old_clock = m->stamp + s->ahead;
 
 	if (m->level >= FSM_LEVEL_CLOCK) {
-		/* If the snapshot's time is earlier than the previous offset
-		 * predicts, the clock was set back in an entry that the search
-		 * has not read. */
+		/* `by_old_clock` is the snapshot's time according to the
+		 * previous offset.  If the recorded time is earlier, the clock
+		 * was set back in an entry that the search has not read. */
 		if (by_old_clock > m->created_ms + PRECISION_MS &&
 		    by_old_clock > s->to && by_old_clock <= s->future)
 			s->is_after = s->is_final = true;

@@ -112,9 +112,9 @@ regroup_rewrite(struct fsm *f, const struct registry_group *g)
 }
 
 /*
- * Invalidate the member addresses of a group whose data is not restored.  With
- * valid addresses, those servers would create an empty group with the same
- * name.
+ * Invalidate the member addresses of a group whose data is not restored.
+ * Otherwise, the servers at these addresses would create an empty group with
+ * the same name.
  */
 static int
 mark_group_lost(struct fsm *f, struct registry_group *g)

@@ -195,8 +195,8 @@ cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
 }
 
 /*
- * Return true if raftsnap keeps the revision unchanged, so that the first
- * leader of the new cluster must increase it.  See restored_cluster.h.
+ * Return true if the revision is increased by the first leader of the new
+ * cluster, not by raftsnap.  See restored_cluster.h.
  */
 static bool
 starts_later(bool fixed_id)
