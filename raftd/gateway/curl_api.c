@@ -493,8 +493,8 @@ query_key_page(struct exchange *x)
 }
 
 /*
- * Send all keys with the prefix if any of them has changed since the client's
- * revision.  Otherwise respond with status 304.
+ * If any key under the prefix has changed since the client's revision, send all
+ * keys under the prefix.  Otherwise respond with status 304.
  */
 static void
 on_prefix_change(struct exchange *x, const struct client_reply *r)

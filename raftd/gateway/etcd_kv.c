@@ -854,9 +854,10 @@ etcd_begin_txn(struct mp_buf *b, uint32_t operations)
 }
 
 /*
- * Return true if raftd's "put" method can execute the request.  This method
- * costs half as much as a transaction, but cannot return the previous value: on
- * a retry, raftd may no longer know that value.
+ * Return true if raftd's "put" method can execute the request.  A "put" costs
+ * half as much as a transaction.  However, it cannot be used if the client
+ * wants the previous value, because raftd may no longer know that value on a
+ * retry.
  */
 static bool
 is_simple_put(const struct pb_field f[PUT_FIELDS])
@@ -934,8 +935,8 @@ etcd_txn(struct exchange *x, struct pb m)
 /*
  * Return true if a compaction at revision 0 failed on a store that was never
  * compacted.  raftd refuses this request as "already compacted", but etcd
- * accepts it.  Some programs send the request in their first run, because they
- * always compact up to the revision that their previous run saw.
+ * accepts it.  Some programs send the request in their first run, because each
+ * run compacts up to the revision from the previous run.
  */
 static bool
 is_first_compaction(const struct exchange *x, const struct client_reply *r)

@@ -239,8 +239,8 @@ find_watch(struct feed *f, uint64_t remote)
 }
 
 /*
- * Detach `w` from the corresponding watch in raftd, which has ended or will be
- * canceled.
+ * Detach `w` from the corresponding watch in raftd.  The raftd watch has ended
+ * or will be canceled.
  */
 static void
 detach_remote(struct watch *w)
@@ -336,8 +336,8 @@ watch_end(struct watch *w, bool has_ended)
 
 /*
  * Return true if the call must fail when there is no leader.  The client
- * enables this behavior with a request header.  Return false for a unary call,
- * because etcd checks the header only when such a call starts.
+ * enables this behavior with a request header.  For a unary call, return false,
+ * because etcd checks the header only at the start of the call.
  */
 static bool
 needs_leader(const struct watch *w)

@@ -463,10 +463,7 @@ http2_has_partial_head(const struct conn *c)
 	return h->heading != NULL;
 }
 
-/*
- * Return true if output waits because the client's flow control windows are
- * full.
- */
+/* Return true if HTTP/2 flow control is holding back some output. */
 static bool
 http2_has_unsent(const struct conn *c)
 {
