@@ -684,8 +684,8 @@ read_group_name(struct request *r, struct part *p)
 }
 
 /*
- * Set p->is_due if the consumer group, which has no members, has committed
- * offsets.
+ * Process the reply for a consumer group without members.  Set p->is_due if the
+ * group has committed offsets.
  */
 static void
 on_described_reader(

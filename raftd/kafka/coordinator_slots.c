@@ -271,10 +271,10 @@ has_no_open_commits(const struct coordinator_slots *cs)
 }
 
 /*
- * Rebalance the slots, the hash buckets that assign consumer groups to stream
- * groups.  If this server leads a stream group with too many slots, close that
- * group's empty slots to new consumers.  After the pending commits finish, a
- * later call moves slots that are still empty.
+ * Rebalance the coordinator slots.  Slots are hash buckets that map consumer
+ * groups to stream groups.  If this server leads a stream group with too many
+ * slots, close that group's empty slots to new consumers.  After the pending
+ * commits finish, a later call reassigns the slots that are still empty.
  */
 void
 slots_rebalance(struct kafka *k)

@@ -402,7 +402,10 @@ queue_output(struct conn *c)
 	start_requests(q);
 }
 
-/* Return true if an incomplete request uses memory that other requests need. */
+/*
+ * Return true if the connection has an incomplete request and the memory limit
+ * for input has been reached.
+ */
 static bool
 queue_has_partial_head(const struct conn *c)
 {

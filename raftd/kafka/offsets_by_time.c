@@ -121,9 +121,9 @@ query_all(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		p->error = partitions_check(r, p);
-		/* Refuse other negative times.  They have a meaning only in
-		 * newer versions of the request, but librdkafka sends them in
-		 * every version. */
+		/* Refuse times below EARLIEST (-2).  These values have a
+		 * meaning only in newer versions of the request, but librdkafka
+		 * sends them in every version. */
 		if (p->error == KAFKA_NONE && p->time < EARLIEST)
 			p->error = KAFKA_UNSUPPORTED_VERSION;
 		if (p->error == KAFKA_NONE)
