@@ -258,9 +258,9 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 }
 
 /*
- * Return true if renewing the key's lease is all that a put must do.  This is
- * the case if the value and the time to live stay the same, and no other key or
- * lock uses the lease.
+ * Return true if a put only needs to renew the key's lease.  This is the case
+ * if the value and the time to live stay the same, and no other key or lock
+ * uses the lease.
  */
 static bool
 is_renewal(

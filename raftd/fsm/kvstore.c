@@ -179,10 +179,10 @@ history_push(struct kv_history *h, struct record *r)
 }
 
 /*
- * Prefetch the memory that history_pop() will need soon: the record, the
- * pointer after its value, and the target of this pointer.  In a large store,
- * each of these accesses is a cache miss, and each needs the result of the
- * previous one.
+ * Prefetch the memory that history_pop() will need soon: a record, its pointer
+ * to the older version, and that older version.  In a large store, each of
+ * these accesses is a cache miss, and each needs the result of the previous
+ * one.
  */
 static void
 history_prefetch(const struct kv_history *h)
@@ -276,10 +276,9 @@ find_old_changes(struct fsm *f)
 }
 
 /*
- * Return true if the oldest change must be removed, because the history exceeds
- * its size limit, or because the change is too old or compacted.  *removable is
- * the number of changes that may still be removed because they are too old or
- * compacted.
+ * Return true if the oldest change must be removed.  There are two possible
+ * reasons: the history exceeds its size limit, or the change is too old or
+ * compacted.  *removable limits the number of removals for the second reason.
  */
 static bool
 must_remove_first(const struct fsm *f, unsigned *removable)

@@ -136,9 +136,9 @@ session_count(struct sessions *t, const struct session *s, bool in)
 }
 
 /*
- * Add an outcome to the digest and the size of the session table.  If `in` is
- * false, subtract the outcome instead.  The table has both totals twice: with
- * and without error texts (enum session_form).
+ * Add an outcome to the session table's two totals: its digest and its size.
+ * If `in` is false, subtract the outcome instead.  Each total is kept in two
+ * forms, with and without error texts (enum session_form).
  */
 static void
 outcome_count(struct sessions *t, const struct session *s,

@@ -51,8 +51,8 @@ list_grows(const struct mp_map *txn, const char *list)
 }
 
 /*
- * Return true if the list `then` or `else` of a transaction may increase the
- * size of the state.  MP_DEPTH_MAX limits the recursion.
+ * Return true if either branch of a transaction (`then` or `else`) may increase
+ * the size of the state.  MP_DEPTH_MAX limits the recursion.
  */
 static bool
 txn_grows(struct mp_cur txn)

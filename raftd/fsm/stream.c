@@ -546,9 +546,9 @@ topics_limit(const struct stream_args *a)
 }
 
 /*
- * Return the position of the first name to list.  The name must be >= the
- * prefix a->topic.  If the option `after` is given, the name must also be >
- * a->after.
+ * Return the position of the first name to list.  Skip names that sort before
+ * the prefix a->topic.  If the option `after` is given, also skip names up to
+ * and including a->after.
  */
 static uint32_t
 first_position(const struct fsm *f, const struct stream_args *a,

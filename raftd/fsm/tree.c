@@ -238,10 +238,10 @@ record_compare(const struct record *r, const uint8_t *key, size_t len)
  * Return the first position whose key is >= `key`.
  *
  * The store spends more time in this function than anywhere else.  With a
- * million keys, each access to a record is a cache miss.  Therefore the search
- * first looks up only the prefix of the key, and reads the record at that
- * position.  If this record has a different key, the search also compares the
- * bytes that all keys of the node share.
+ * million keys, each access to a record is a cache miss.  Therefore search the
+ * node's array of prefixes first, and read only the record with a matching
+ * prefix.  Compare the node's common leading bytes (n->skip) only if this first
+ * step does not find the key.
  */
 static unsigned
 node_search(
@@ -388,8 +388,8 @@ node_delete(struct tree_node *n, unsigned i, bool inner)
 }
 
 /*
- * Move the records of node `n` to the end of node `to`, starting at position
- * `from`.
+ * Remove the records at positions >= `from` from node `n`, and append them to
+ * node `to`.
  */
 static void
 node_move(struct tree_node *to, struct tree_node *n, unsigned from, bool inner)
@@ -509,10 +509,7 @@ tree_record(const struct tree *t, const struct tree_path *p)
 	return record_at(p->node[t->depth - 1], p->at[t->depth - 1]);
 }
 
-/*
- * Add `more` to the count of live records in each node of the path above depth
- * d.
- */
+/* Add `more` to the live record counts in the top `d` nodes of the path. */
 static void
 path_count(const struct tree_path *p, unsigned d, uint64_t more)
 {

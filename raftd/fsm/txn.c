@@ -489,8 +489,8 @@ apply_op(struct fsm *f, struct txn_op *o, struct execution *w)
  * If a put needs a lease, keep that lease alive until the transaction ends.  An
  * automatic lease (created by the option `ttl`) ends when its last key is
  * deleted.  But a later operation may attach another key to this lease.
- * Without the lease, this key would never expire.  kvstore_put() resets
- * `ending`.
+ * Without the lease, this key would never expire.  The flag l->ending keeps the
+ * lease alive; kvstore_put() clears this flag.
  */
 static void
 keep_leases_alive(
