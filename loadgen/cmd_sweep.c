@@ -49,7 +49,7 @@ sweep_stop_cb(int sig)
 static const struct program_option sweep_options[] = {
     {"clients", 0, "N,...", "client counts; default " DEFAULT_CLIENTS},
     {"rate", 0, "R,...",
-	"rates to test, in ops/s; " RATE_CLIENTS " clients by default"},
+	"rates to test with " RATE_CLIENTS " clients, in ops/s"},
     {"html", 0, "FILE", "also write the results to FILE as an HTML page"},
     {"time", 0, "D", "duration of each measurement; default 3s"},
     {"help", 0, NULL, "print this help"},

@@ -930,16 +930,19 @@ conf_validate(struct conf *c, struct errtext *et)
 	if (c->host.uncommitted_bytes_max <
 	    c->host.value_len_max + WIRE_OVERHEAD_MAX)
 		return errtext(et, -EINVAL,
-		    "uncommitted: too small to hold a value of size "
+		    "setting 'uncommitted' is too small to hold a value of "
+		    "size "
 		    "'value-max'");
 	if (c->client_output_max < c->host.value_len_max + WIRE_OVERHEAD_MAX)
 		return errtext(et, -EINVAL,
-		    "client-output: too small to hold a value of size "
+		    "setting 'client-output' is too small to hold a value of "
+		    "size "
 		    "'value-max'");
 	if (c->peer_backlog_max <
 	    2 * (c->host.value_len_max + WIRE_OVERHEAD_MAX))
 		return errtext(et, -EINVAL,
-		    "peer-backlog: too small to hold two values of size "
+		    "setting 'peer-backlog' is too small to hold two values of "
+		    "size "
 		    "'value-max'");
 	return 0;
 }

@@ -506,7 +506,7 @@ link_check_answer(struct link *p, const struct frame *f)
 
 	if (f->type != FRAME_RESPONSE) {
 		link_fail(
-		    p, "unexpected message instead of the answer to hello");
+		    p, "the peer sent an unexpected message in the handshake");
 		return;
 	}
 	if (mp_read_nil(&error) < 0) {

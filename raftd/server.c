@@ -156,8 +156,8 @@ struct server {
 
 /*
  * Return how much memory old revisions may use in this process.  By default,
- * all groups of the server share a tenth of the memory.  This leaves enough
- * memory for a full store.
+ * all groups of the server share a tenth of the memory.  The rest is enough for
+ * a store that has reached its size limit.
  */
 static uint64_t
 history_bytes(const struct server *s)

@@ -1533,8 +1533,8 @@ count_connections(const struct service *s)
 }
 
 /*
- * Return true if the user of a Unix socket is an administrator.  The right
- * `admin` for this process's Raft group is enough.
+ * Return true if the user of a Unix socket is an administrator.  The user needs
+ * `admin` access only to the Raft group of this process.
  */
 static bool
 is_admin(const struct service *s, const char *user)

@@ -670,8 +670,8 @@ quarantine_copy(struct wal *w, struct scan *s)
 }
 
 /*
- * Set *len to the number of bytes that a previous run zeroed at the current end
- * of the log, when it removed a torn tail.  The caller zeroes these bytes
+ * Check whether an earlier start removed a torn tail at the end of the log.  If
+ * so, set *len to the number of zeroed bytes.  The caller zeroes these bytes
  * again, because the earlier sync may have failed.  In that case, the page
  * cache has the zeroes, but the disk still has the torn bytes.  A crash during
  * the next write would then look like damage.

@@ -334,7 +334,7 @@ choose_unknowns(const struct wanted *w, size_t from, size_t end)
 }
 
 /*
- * Choose a write when any change of the current value is sufficient.  Use a put
+ * Choose a write whose only purpose is to replace the current value.  Use a put
  * whose value no operation needs, because other writes may be needed later.
  * Take the earliest such put, because it fits wherever a later put would fit.
  * Return false if there is no such put, or no free revision for the put.

@@ -21,7 +21,7 @@ const struct program_option cmd_del_options[] = {
     {"range", 0, NULL, "delete keys from A (inclusive) to B (exclusive)"},
     {"all", 0, NULL, "delete all keys"},
     {"dry-run", 'n', NULL, "only print how many keys would be deleted"},
-    {"if-rev", 0, "N", "delete KEY only if it has revision N (one key)"},
+    {"if-rev", 0, "N", "delete a single KEY only if it has revision N"},
     {"if-lock", 0, "NAME=TOKEN",
 	"delete only if TOKEN is still valid for lock NAME"},
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},

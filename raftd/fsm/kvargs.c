@@ -488,7 +488,8 @@ check_session(const struct kv_args *a, struct wire_error *err)
 {
 	if ((a->given & KV_OPT_SESSION) == 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options seq, ack and since require option session");
+		    "options 'seq', 'ack' and 'since' require option "
+		    "'session'");
 	if ((a->given & KV_OPT_SEQ) == 0 || a->seq == 0 || a->seq > INT64_MAX)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option session requires option seq, an integer from 1 to "

@@ -44,8 +44,8 @@ RB_GENERATE_INTERNAL(attachment_tree, attachment, node, compare_key,
 /* ---- digests ----------------------------------------------------------- */
 
 /*
- * Compute the digest of a lease, without its keys.  The digest of each record
- * includes the ID of its lease.
+ * Compute the digest of a lease.  Omit its keys, because the digest of each key
+ * already includes the lease ID.
  */
 static struct fsm_digest
 lease_digest(const struct lease *l)

@@ -101,9 +101,9 @@ skip_item(const struct kvform_input *in)
 }
 
 /*
- * Read a table of the state to its end, and hash the table's items.  In the
- * tables of leases and locks, the first item contains counters.  That item is
- * not hashed, because a restore changes the counters.
+ * Read and hash all items of one table.  In the tables of leases and locks, the
+ * first item contains counters.  That item is not hashed, because a restore
+ * changes the counters.
  */
 static int
 read_table(struct table *t, enum kvform_section type)

@@ -80,7 +80,7 @@ static const struct program_option options[] = {
 	"with restore: add this member to the new cluster"},
     {"id", 'n', "ID", "with restore: create only this member's directory"},
     {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
-    {"start", 0, "MOMENT", "with restore: base the new revision on MOMENT"},
+    {"start", 0, "MOMENT", "with restore: treat MOMENT as the current time"},
     {"advance", 0, "N", "with restore: raise the revision by N"},
     {"json", 'j', NULL, "with info or ls: print JSON"},
     {"zero", '0', NULL, "with ls: end each key with NUL instead of newline"},

@@ -35,7 +35,7 @@ static const struct program_option options[] = {
     {"group", 'g', "GROUP", "work only on the Raft group with this number"},
     {"encoding", 0, "FORM", "print all keys and values in base64 or hex"},
     {"follow", 'f', NULL, "keep running and print new records as they arrive"},
-    {"lines", 'n', "COUNT", "number of records that tail prints; default 10"},
+    {"lines", 'n', "COUNT", "with tail: print COUNT records; default 10"},
     {"write", 0, NULL, "write the changes to disk; default: dry run"},
     {"force", 0, NULL, "overwrite unreadable blocks, no matter how many"},
     {"from-peer", 0, "ADDR", "server or directory to fetch lost entries from"},

@@ -209,7 +209,7 @@ has_ready_leader(struct sim *sim)
 
 /*
  * Return the servers that have nearly caught up, or all if there are none.
- * Reads on the others would take too long.
+ * Reads on a lagging server would take too long.
  */
 static uint32_t
 nearly_caught_up(struct sim *sim, uint32_t servers)

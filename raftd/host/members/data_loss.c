@@ -241,9 +241,8 @@ may_have_written_alone(const struct host *h)
 
 /*
  * Return true if a hello shows a membership change that this server's log
- * lacks.  This can happen if the data directory is an old copy.  Without such a
- * change, this server may still be the only voter.  In that case, no other
- * server has a better log.
+ * lacks.  If the hello shows no such change, this server may be the only voter.
+ * In that case, no other server has a better log.
  */
 static bool
 members_have_changed(

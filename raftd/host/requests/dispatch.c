@@ -345,9 +345,9 @@ refuse_writes(struct host *h)
 }
 
 /*
- * Return true if the command may be written although the disk is full.  In a
- * stream group, only commands can free space, by reducing how many records are
- * kept.  Some space is reserved for such commands.
+ * Return true if the command may be written although the disk is full.  A
+ * stream group frees space only when a command deletes records or shortens
+ * their retention.  Some space is reserved for such commands.
  */
 static bool
 makes_room(const struct host *h, const struct request *r)

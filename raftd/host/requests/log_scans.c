@@ -18,7 +18,7 @@ struct scan {
 	uint64_t request; /* ID of the request; 0: unused */
 	struct fsm_scan fsm;
 	struct mp_buf entries;
-	/* entries that storage has read, and the position in them */
+	/* entries that were read from disk, and the position in them */
 	struct blob *blob;
 	size_t at;
 	bool reading;
@@ -166,7 +166,7 @@ scan_memory(struct host *h, struct scan *s, size_t *budget)
 	return STEP_DONE;
 }
 
-/* Scan entries that storage has read. */
+/* Scan the entries that were read from disk. */
 static enum step
 scan_blob(struct host *h, struct scan *s, size_t *budget)
 {
