@@ -33,7 +33,7 @@ is "the gateway of another server returns the key" \
 is "the gateway serves HTTP/2" \
     "$(curl -sf --http2-prior-knowledge "$kv/greeting")" hello
 is "the gateway answers HTTP/2 pings before any request" "$(python3 \
-    "$top/tests/interop/http2_ping.py" "$(gateway_of 1)")" "one two"
+    "$top/tests/interop/http2_ping.py" "$(gateway_of 1)")" "one two three"
 is "HEAD returns the length of the value" \
     "$(curl -sfI "$kv/greeting" | tr -d '\r' |
     sed -n 's/^Content-Length: //Ip')" 5

@@ -28,4 +28,6 @@ ok "the new replica on server 3 becomes a voter in sync" \
 	grep 'level=error' "$RAFT_LAB/3.log" | tail -n 3 >"$T/why"
 	show "$T/why"
 }
+is "server 3 does not keep the remains as a damaged replica" \
+    "$(ls "$RAFT_LAB/3/groups")" "$number"
 end

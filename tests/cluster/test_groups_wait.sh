@@ -51,4 +51,39 @@ for round in 1 2 3; do
 	    raftctl -t 30s group add --streams "logs$round"
 done
 
+# This socket accepts connections, counts them and never responds.
+"$(find_python socket)" -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.bind(sys.argv[1])
+s.listen()
+held = []
+for _ in range(1000):
+    held.append(s.accept())
+    print("connected", flush=True)' "$T/silent" >>"$T/connections" &
+child $!
+wait_for 10 test -S "$T/silent"
+connects_once() {
+	: >"$T/connections"
+	raftctl -t 10s -s "unix:$T/silent,$RAFT_ENDPOINTS" group ls &&
+	    [ "$(wc -l <"$T/connections")" -eq 1 ]
+}
+ok "group ls tries a server that hangs once, not once for each group" \
+    wait_for 20 connects_once
+
+# Each group gets one second to respond, even if the sum exceeds the timeout.
+for name in hangs1 hangs2 hangs3; do
+	raftctl -t 30s group add --on 1 $name >/dev/null
+done
+raftctl -t 30s group add --on 2 last >/dev/null
+raftlab pause 1
+lists_last_group() {
+	began_ms=$(date +%s%3N)
+	raftctl -t 1500ms -s "$(client_of 2),$(client_of 1)" group ls -j |
+	    jq -se 'any(.name == "last" and .ok)' &&
+	    [ $(($(date +%s%3N) - began_ms)) -ge 2900 ]
+}
+ok "group ls waits for each group that hangs, and lists the next group" \
+    wait_for 30 lists_last_group
+raftlab resume 1
+
 end

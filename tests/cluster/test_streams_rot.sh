@@ -47,6 +47,13 @@ with open(sys.argv[1], "r+b") as f:
 reads_all() { # SERVER
 	raftctl -t 30s -s "$(client_of "$1")" tail --all web | cmp - "$T/in"
 }
+# Read the first megabyte.  Unlike raftctl, rpc.py does not retry until the
+# repair is complete.
+reads_at_once() { # SERVER
+	"$python" "$rpc" "$(client_of "$1")" call stream.read \
+	    '["web", 0, 0, {"bytes": 1000000}]' >"$T/read" &&
+	    grep -q 008000 "$T/read"
+}
 disk_of() { # SERVER
 	raftctl -t 5s -s "$(client_of "$1")" status -j | jq -r .disk
 }
@@ -64,15 +71,21 @@ mended() { # SERVER: print the number of repairs
 # ---- damage on one member ---------------------------------------------------
 
 flip "$(old 1 5)" 9000
+ok "the first read of a changed byte gets the record from another member" \
+    reads_at_once 1
 ok "a server with a changed byte serves correct records" reads_all 1
 ok "the scrub repairs a changed byte in the archive" \
     wait_for 60 is_whole 1 || note "$(cat "$T/check")"
 ok "the server logs the repair of the archive" test "$(mended 1)" -ge 1
 truncate -s 20000 "$(old 2 3)"
+ok "the first read of a truncated file gets the records from another member" \
+    reads_at_once 2
 ok "a server with a truncated file serves correct records" reads_all 2
 ok "the scrub repairs a truncated file in the archive" \
     wait_for 60 is_whole 2 || note "$(cat "$T/check")"
 rm "$(old 3 7)" "$(old 3 1)"
+ok "the first read of a deleted file gets the records from another member" \
+    reads_at_once 3
 ok "a server with deleted files serves correct records" reads_all 3
 ok "the scrub restores deleted files of the archive" \
     wait_for 60 is_whole 3 || note "$(cat "$T/check")"

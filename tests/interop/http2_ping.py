@@ -1,5 +1,5 @@
-# http2_ping.py HOST:PORT: two pings over HTTP/2 without a request; prints what
-# their answers carry, in their order.
+# http2_ping.py HOST:PORT: send three pings over HTTP/2 without a request, and
+# print the payloads of their answers in order.
 import socket
 import sys
 
@@ -15,9 +15,12 @@ with socket.create_connection((host, int(port)), timeout=30) as s:
               frame(PING, b"one.....") + frame(PING, b"two....."))
     stream = s.makefile("rb")
     answers = []
-    while len(answers) < 2:
+    while len(answers) < 3:
         head = stream.read(9)
         payload = stream.read(int.from_bytes(head[:3], "big"))
         if head[3] == PING and head[4] & ACK:
             answers.append(payload.decode().rstrip("."))
+            # The server has no other output that could carry the last answer.
+            if len(answers) == 2:
+                s.sendall(frame(PING, b"three..."))
 print(*answers)

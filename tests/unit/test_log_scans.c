@@ -11,17 +11,19 @@
 
 #define RECORDS 60
 #define RECORD_LEN 3000
+#define PARTITIONS 128
 
 static struct memdisk *mem;
 static struct server server;
 
 static void
-begin_request(struct mp_buf *b, const char *method, uint32_t params)
+begin_request(
+    struct mp_buf *b, const char *method, const char *topic, uint32_t params)
 {
 	mp_buf_init(b);
 	frame_put_request(b, 7, method);
 	mp_put_array(b, params);
-	mp_put_str(b, "t");
+	mp_put_str(b, topic);
 }
 
 /* Each record has different bytes.  Only the last ones are in memory. */
@@ -42,7 +44,7 @@ setup(void)
 	ck_assert(becomes_leader(&server));
 	for (int i = 0; i < RECORDS; i++) {
 		memset(value, i, sizeof(value));
-		begin_request(&b, "append", 2);
+		begin_request(&b, "append", "t", 2);
 		mp_put_array(&b, 1);
 		mp_put_bin(&b, value, sizeof(value));
 		ck_assert(send_and_wait(&server, &b, &f));
@@ -114,7 +116,7 @@ START_TEST(test_scan_on_a_full_disk_returns_the_right_records)
 	const char *why;
 	struct mp_buf b;
 
-	begin_request(&b, "stream.read", 3);
+	begin_request(&b, "stream.read", "t", 3);
 	mp_put_u64(&b, 0);
 	mp_put_u64(&b, 0);
 	server.host->pressure.is_short = true;
@@ -134,12 +136,12 @@ START_TEST(test_scan_on_a_slow_disk_returns_the_right_records)
 	struct mp_buf b;
 	struct frame f;
 
-	begin_request(&b, "stream.read", 3);
+	begin_request(&b, "stream.read", "t", 3);
 	mp_put_u64(&b, 0);
 	mp_put_u64(&b, 0);
 	ck_assert(send_and_wait(&server, &b, &f));
 	mp_buf_release(&b);
-	begin_request(&b, "stream.read", 4);
+	begin_request(&b, "stream.read", "t", 4);
 	mp_put_u64(&b, 0);
 	mp_put_u64(&b, 0);
 	mp_put_map(&b, 2);
@@ -152,6 +154,64 @@ START_TEST(test_scan_on_a_slow_disk_returns_the_right_records)
 }
 END_TEST
 
+/* Read one record from a partition of topic "p", and return its first byte. */
+static uint8_t
+read_partition(uint64_t partition, uint64_t offset)
+{
+	struct mp_map m, entry;
+	struct mp_cur c, list;
+	struct mp_span data;
+	struct mp_buf b;
+	struct frame f;
+	uint32_t n;
+
+	begin_request(&b, "stream.read", "p", 4);
+	mp_put_u64(&b, partition);
+	mp_put_u64(&b, offset);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "bytes", 1);
+	ck_assert(send_and_wait(&server, &b, &f));
+	mp_buf_release(&b);
+	c = mp_cur_span(f.result);
+	ck_assert(mp_read_mapping(&c, &m) == 0 &&
+		  mp_get(&m, "entries", &list) == 0 &&
+		  mp_read_array(&list, &n) == 0 && n == 1 &&
+		  mp_read_mapping(&list, &entry) == 0 &&
+		  mp_get_bytes(&entry, "data", &data, 1) == 0);
+	return data.p[0];
+}
+
+/*
+ * A hash table remembers where each read ended.  With this many partitions,
+ * several of them share a slot of the table.
+ */
+START_TEST(test_read_continues_in_its_own_partition)
+{
+	struct mp_buf b;
+	struct frame f;
+
+	begin_request(&b, "stream.create", "p", 2);
+	mp_put_array(&b, PARTITIONS);
+	for (unsigned p = 0; p < PARTITIONS; p++)
+		mp_put_u64(&b, p);
+	ck_assert(send_and_wait(&server, &b, &f));
+	mp_buf_release(&b);
+	for (unsigned i = 0; i < 2 * PARTITIONS; i++) {
+		uint8_t value = (uint8_t)i;
+
+		begin_request(&b, "stream.append", "p", 3);
+		mp_put_u64(&b, i / 2);
+		mp_put_bin(&b, &value, 1);
+		ck_assert(send_and_wait(&server, &b, &f));
+		mp_buf_release(&b);
+	}
+	for (unsigned offset = 0; offset < 2; offset++)
+		for (unsigned p = 0; p < PARTITIONS; p++)
+			ck_assert_uint_eq(
+			    read_partition(p, offset), 2 * p + offset);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -161,6 +221,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_scan_on_a_full_disk_returns_the_right_records);
 	tcase_add_test(t, test_scan_on_a_slow_disk_returns_the_right_records);
+	tcase_add_test(t, test_read_continues_in_its_own_partition);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
