@@ -10,6 +10,8 @@ if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
 	end
 	exit
 fi
+# The loader splits LD_PRELOAD at blanks, so the folder is in the search path.
+export LD_LIBRARY_PATH="$build/lib/raftkit${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 at() { # MOMENT
 	raftsnap -d "$RAFT_LAB/1" --at "$1" cat config 2>"$T/warning"
 }
@@ -25,7 +27,7 @@ restart() { # ID...
 }
 # Create a cluster whose log begins an hour ago.
 old_lab() { # ARGUMENT...
-	export LD_PRELOAD="$build/lib/raftkit/faults-clock.so"
+	export LD_PRELOAD=faults-clock.so
 	export FAULTS_CLOCK=-3600000000000,0
 	lab "$@"
 	unset LD_PRELOAD FAULTS_CLOCK
@@ -64,7 +66,7 @@ is "tail --from selects records by their time" \
 
 # Run a command with a clock that is an hour slow.
 slow() { # COMMAND...
-	env LD_PRELOAD="$build/lib/raftkit/faults-clock.so" \
+	env LD_PRELOAD=faults-clock.so \
 	    FAULTS_CLOCK=-3600000000000,0 "$@"
 }
 is "tail --from uses the clock of the server" "$(slow raftctl -g logs tail \
