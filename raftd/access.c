@@ -13,8 +13,6 @@
 #include "raftctl/wire/text_file.h"
 #include "raftctl/wire/units.h"
 
-#define TOPIC_RECORDS REGISTRY_OURS "topics/" /* see raftkit-kafka(7) */
-
 /*
  * Each right includes the rights before it in this list.  Exception: `read` and
  * `write` do not include `backup`.
@@ -608,11 +606,11 @@ static bool
 gets_own_topic_record(const struct need *n, const struct frame *f)
 {
 	struct mp_span key = first_key(f->params);
-	size_t skip = strlen(TOPIC_RECORDS);
+	size_t skip = strlen(REGISTRY_TOPICS);
 	char text[WIRE_KEY_LEN_MAX + 1];
 
 	if (!mp_span_eq(f->method, "get") || key.len > WIRE_KEY_LEN_MAX ||
-	    !begins_with(key, TOPIC_RECORDS, skip))
+	    !begins_with(key, REGISTRY_TOPICS, skip))
 		return false;
 	memcpy(text, key.p, key.len);
 	text[key.len] = '/';

@@ -10,7 +10,6 @@
 
 #include "raftctl/command/placement.h"
 
-#define TOPICS REGISTRY_OURS "topics/"
 #define READ_MS 2000 /* timeout for a server that does not respond */
 
 /*
@@ -145,7 +144,7 @@ is_in_other_group(struct cli *cli, const char *topic, uint64_t partition,
 	if (own == 0)
 		return 0;
 	mp_buf_init(&key);
-	mp_put_raw(&key, TOPICS, strlen(TOPICS));
+	mp_put_raw(&key, REGISTRY_TOPICS, strlen(REGISTRY_TOPICS));
 	mp_put_raw(&key, topic, strlen(topic));
 	if (read_first_group(cli, mp_span(key.data, key.len), &a, &value))
 		group = find_partition_group(value, partition);

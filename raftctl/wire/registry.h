@@ -41,6 +41,8 @@
 #define REGISTRY_OURS_LEN (sizeof(REGISTRY_OURS) - 1)
 #define REGISTRY_LAST "raftkit/groups"
 #define REGISTRY_PREFIX "raftkit/groups/"
+/* prefix of the records of Kafka topics, see raftkit-kafka(7) */
+#define REGISTRY_TOPICS REGISTRY_OURS "topics/"
 #define REGISTRY_REMOVED "removed"
 #define REGISTRY_STREAMS "streams"
 /* group 1 reaches this feature level only if all servers support streams */

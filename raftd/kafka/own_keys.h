@@ -23,7 +23,7 @@
 #define OWN_KEYS_READERS OWN_KEYS_PREFIX "readers"
 #define OWN_KEYS_REMOVED OWN_KEYS_PREFIX "removed/"
 #define OWN_KEYS_REMOVALS OWN_KEYS_PREFIX "removals"
-#define OWN_KEYS_TOPICS REGISTRY_OURS "topics/"
+#define OWN_KEYS_TOPICS REGISTRY_TOPICS
 
 struct client_reply;
 
