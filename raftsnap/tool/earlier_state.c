@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/wire/clock.h"
 #include "raftctl/wire/units.h"
 #include "raftd/fsm/kv.h"
 #include "raftsnap/tool/snaptool.h"
@@ -187,7 +188,7 @@ apply_entry(const struct record *r, void *ctx)
 	    .index = r->index, .term = r->term, .stamp = r->stamp};
 	struct mp_span payload = mp_span(NULL, 0);
 	struct wire_error why = {0};
-	uint64_t ahead = s->meta.created_ms - s->meta.stamp, rev, wall_ms;
+	uint64_t ahead = s->meta.created_ms - s->meta.stamp, rev, clock_ms;
 
 	if (snaptool_signal != 0)
 		return stop_replay(rp, -EINTR, "interrupted");
@@ -211,8 +212,8 @@ apply_entry(const struct record *r, void *ctx)
 	s->meta.index = r->index;
 	s->meta.term = r->term;
 	s->meta.rev = rev;
-	if (fsm_read_clock(&c, &wall_ms))
-		ahead = wall_ms - r->stamp;
+	if (fsm_read_clock(&c, &clock_ms))
+		ahead = clock_ms - r->stamp;
 	if (r->stamp > s->meta.stamp)
 		s->meta.stamp = r->stamp;
 	s->meta.created_ms = s->meta.stamp + ahead;
@@ -394,12 +395,12 @@ check_entry_time(const struct record *r, void *ctx)
 	struct fsm_command c = {.index = r->index};
 	struct mp_cur cur = mp_cur(r->payload, r->len);
 	struct search *s = ctx;
-	uint64_t wall_ms;
+	uint64_t clock_ms;
 
 	if (r->kind == RECORD_COMMAND && mp_read_bytes(&cur, &c.method) == 0)
 		c.params = mp_span(cur.p, (size_t)(cur.end - cur.p));
-	if (fsm_read_clock(&c, &wall_ms))
-		set_clock(s, wall_ms - r->stamp);
+	if (fsm_read_clock(&c, &clock_ms))
+		set_clock(s, clock_ms - r->stamp);
 	/* Entry 1 and the entries written by a recovery have no stamp.
 	 * Recovery entries are included only if a later entry matches.  After a
 	 * recovery, stamps restart from the wall clock. */
@@ -586,8 +587,7 @@ find_time(
     struct disk *disk, uint32_t group, struct moment *to, struct errtext *et)
 {
 	struct archive_view past = {.under = *disk, .last = UINT64_MAX};
-	struct search start = {
-	    .to = to->n, .future = state_wall_ms() + FUTURE_MS};
+	struct search start = {.to = to->n, .future = wall_ms() + FUTURE_MS};
 	struct search s = start;
 	struct snap_meta oldest = {0};
 	int error = search_log(&past, group, &s, &oldest, et);

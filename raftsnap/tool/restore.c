@@ -10,6 +10,7 @@
 #include <xxhash.h>
 
 #include "raftctl/client/endpoint.h"
+#include "raftctl/wire/clock.h"
 #include "raftctl/wire/units.h"
 #include "raftd/fsm/restored_cluster.h"
 #include "raftsnap/tool/snaptool.h"
@@ -212,7 +213,7 @@ revs_to_add(const struct fsm *f)
 
 	if (snaptool.advance != ADVANCE_BY_TIME)
 		return snaptool.advance;
-	return restored_revs(f, now != 0 ? now : state_wall_ms());
+	return restored_revs(f, now != 0 ? now : wall_ms());
 }
 
 /* ---- the command ------------------------------------------------------- */

@@ -13,6 +13,7 @@
 #include "raftctl/program/flush_output.h"
 #include "raftctl/program/options.h"
 #include "raftctl/program/version.h"
+#include "raftctl/wire/clock.h"
 #include "raftctl/wire/registry.h"
 #include "raftctl/wire/units.h"
 
@@ -153,7 +154,7 @@ add_member(const char *arg)
 static int
 read_moment(const char *name, const char *arg, struct moment *m)
 {
-	int error = earlier_state_parse(arg, state_wall_ms(), m);
+	int error = earlier_state_parse(arg, wall_ms(), m);
 
 	if (error == 0)
 		return -1;

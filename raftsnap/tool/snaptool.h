@@ -241,7 +241,6 @@ struct state {
  */
 int state_load(const char *name, struct state *);
 int state_read(struct tool_input *, struct state *);
-uint64_t state_wall_ms(void); /* ms since 1970 */
 /* Create an empty state with the current time. */
 int state_new(struct state *);
 void state_release(struct state *);

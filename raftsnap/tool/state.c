@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "raftctl/wire/clock.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
 
@@ -102,15 +102,6 @@ state_load(const char *name, struct state *s)
 	return status;
 }
 
-uint64_t
-state_wall_ms(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_REALTIME, &ts);
-	return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
-}
-
 int
 state_new(struct state *s)
 {
@@ -118,7 +109,7 @@ state_new(struct state *s)
 	s->fsm = kv_ops.new(1);
 	if (s->fsm == NULL)
 		return -ENOMEM;
-	s->fsm->time = state_wall_ms();
+	s->fsm->time = wall_ms();
 	s->fsm->applied = 1;
 	s->meta.group = 1;
 	s->meta.index = s->meta.term = 1;

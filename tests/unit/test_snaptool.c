@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/wire/clock.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/identity.h"
@@ -280,7 +281,7 @@ restored_rev(const char *line, const char *path, uint8_t cluster[SNAP_ID_LEN])
  */
 START_TEST(test_later_restore_has_higher_revisions)
 {
-	uint64_t rev[3], before = state_wall_ms();
+	uint64_t rev[3], before = wall_ms();
 	uint8_t cluster[3][SNAP_ID_LEN];
 
 	import_some("a.snap");
