@@ -4,6 +4,7 @@
  */
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "raftd/host/host_internal.h"
 
@@ -26,6 +27,16 @@ host_fail(struct host *h, int status, const char *cause)
 		return;
 	h->broken = true;
 	h->env.fatal(h->env.ctx, status, cause);
+}
+
+void
+host_fail_log(struct host *h, int error)
+{
+	char cause[96];
+
+	(void)snprintf(
+	    cause, sizeof(cause), "cannot write the log: %s", strerror(-error));
+	host_fail(h, 74, cause);
 }
 
 void

@@ -361,7 +361,6 @@ static void
 handle_done_jobs(struct host *h)
 {
 	struct job *j;
-	char cause[64];
 
 	while ((j = STAILQ_FIRST(&h->stored)) != NULL) {
 		STAILQ_REMOVE_HEAD(&h->stored, link);
@@ -394,9 +393,7 @@ handle_done_jobs(struct host *h)
 		} else if (j->kind != JOB_WRITE) {
 			snapshot_job_done(h, j);
 		} else if (j->error != 0) {
-			(void)snprintf(cause, sizeof(cause),
-			    "cannot write the log: %s", strerror(-j->error));
-			host_fail(h, 74, cause);
+			host_fail_log(h, j->error);
 		} else {
 			h->stored_seq = j->seq;
 			if (j->sync_ns != 0) {

@@ -74,6 +74,8 @@
 void host_log(const struct host *, enum host_log_level, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 void host_fail(struct host *, int status, const char *cause);
+/* Stop the server because a write to the log failed with -errno `error`. */
+void host_fail_log(struct host *, int error);
 /*
  * Return an empty state machine with the history limits from the options, or
  * NULL if out of memory.

@@ -6,7 +6,6 @@
 #include "raftd/host/snapshots/snapshots.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <string.h>
 
 #define RETRY_MAX_NS UINT64_C(1000000000)
@@ -91,15 +90,12 @@ void
 pressure_retry_done(struct host *h, const struct job *j)
 {
 	struct disk_pressure *s = &h->pressure;
-	char cause[64];
 
 	s->retrying = false;
 	if (job_is_nospace(j->error))
 		return;
 	if (j->error != 0) {
-		(void)snprintf(cause, sizeof(cause), "cannot write the log: %s",
-		    strerror(-j->error));
-		host_fail(h, 74, cause);
+		host_fail_log(h, j->error);
 		return;
 	}
 	s->is_short = false;
