@@ -444,7 +444,7 @@ handle_chunk(struct host *h, const struct peer_event *in, const struct frame *f)
 	}
 	if (chunk_read(f, &c) < 0)
 		return -EPROTO;
-	if (c.group != h->group_id || !data_loss_may_follow(h))
+	if (c.group != h->group_id || !data_loss_check_leader(h))
 		return 0;
 	m.term = c.term;
 	m.u.snapshot.index = c.index;
@@ -486,7 +486,7 @@ handle_frame(struct host *h, const struct peer_event *in, const struct frame *f)
 	if (group != h->group_id)
 		return 0;
 	if ((h->msg->type == RAFT_APPEND || h->msg->type == RAFT_HEARTBEAT) &&
-	    !data_loss_may_follow(h))
+	    !data_loss_check_leader(h))
 		return 0;
 	if (h->msg->type == RAFT_APPEND_REPLY && h->msg->u.append_reply.ok)
 		record_stored(h, records);

@@ -101,19 +101,19 @@ get_quorum(const struct raft_config *c)
 }
 
 /*
- * Store a configuration's index (`newer`) in *config, and its quorum size
- * (`its`) in *quorum.  Do nothing if `newer` is lower than *config.  If both
- * indexes are equal, keep the smaller quorum.
+ * Store the index of a configuration in *config, and its quorum size in
+ * *quorum.  Do nothing if `index` is lower than *config.  If both indexes are
+ * equal, keep the smaller quorum.
  */
 static void
-update_quorum(uint64_t *config, uint64_t *quorum, uint64_t newer, uint64_t its)
+update_quorum(uint64_t *config, uint64_t *quorum, uint64_t index, uint64_t size)
 {
-	if (its == 0 ||
+	if (size == 0 ||
 	    (*quorum != 0 &&
-		(newer < *config || (newer == *config && its > *quorum))))
+		(index < *config || (index == *config && size > *quorum))))
 		return;
-	*config = newer;
-	*quorum = its;
+	*config = index;
+	*quorum = size;
 }
 
 /*
@@ -278,7 +278,7 @@ data_loss_check_hello(
 }
 
 bool
-data_loss_may_follow(struct host *h)
+data_loss_check_leader(struct host *h)
 {
 	struct identity id;
 

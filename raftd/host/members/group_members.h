@@ -37,7 +37,7 @@ void data_loss_check_hello(
  * if the local log may conflict with the leader's log.  In that case, the
  * server restarts without its log, see host_needs_restart().
  */
-bool data_loss_may_follow(struct host *);
+bool data_loss_check_leader(struct host *);
 /* Update the record about a peer after the peer's hello was accepted. */
 void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
