@@ -118,8 +118,7 @@ put_state(struct mp_buf *b, const struct fsm *f)
 		put_reader(b, f->reader[i]);
 	put_sessions(b, &f->sessions);
 	if (f->recovery.offsets != 0)
-		PUT(b, f->recovery.offsets, f->recovery.index,
-		    f->recovery.log_bytes);
+		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
 }
 
 static int
@@ -516,7 +515,6 @@ get_state(struct input *input, struct fsm *f)
 	/* More data follows only if the cluster was recovered. */
 	if (input->error == 0 && !mp_done(&input->c)) {
 		f->recovery.offsets = get_number(input);
-		f->recovery.index = get_number(input);
 		f->recovery.log_bytes = get_number(input);
 	}
 	if (input->error == 0 && !mp_done(&input->c))

@@ -311,7 +311,6 @@ stream_recover(struct fsm *f, uint64_t start_ms)
 	/* Add to the previous gap: a partition may have had no append since the
 	 * previous recovery. */
 	f->recovery.offsets += skipped;
-	f->recovery.index = f->applied;
 	f->recovery.log_bytes = f->log_bytes;
 	/* Producer numbers have only 32 bits, so skip only a part of the
 	 * remaining numbers. */

@@ -137,8 +137,8 @@ struct fsm {
 	 * Therefore the next append to each partition leaves a gap; `offsets`
 	 * is the size of the gap. */
 	struct {
-		uint64_t offsets; /* 0: no recovery */
-		uint64_t index, log_bytes;
+		uint64_t offsets;   /* 0: no recovery */
+		uint64_t log_bytes; /* value of log_bytes at the recovery */
 	} recovery;
 	uint64_t purged; /* time of the last search for expired readers */
 	struct stream_topic **topic;
