@@ -469,6 +469,36 @@ test_recovery_after_undo(void)
 	mem_free(before);
 }
 
+/*
+ * A recovery was interrupted before it changed the identity.  In the second
+ * attempt, the read operation with this number fails.  Return false if the
+ * attempt had fewer read operations.
+ */
+static bool
+continue_with_read_error(unsigned number)
+{
+	struct memdisk *m = make_directory(2), *before = make_directory(2);
+	struct disk disk = mem_disk(m);
+	struct errtext et = {""};
+	struct recover_job job;
+	bool has_failed;
+
+	if (recover_run(&disk, &plan, &options, uuid, NOW, &job, &et) != 0 ||
+	    mem_rename(m, KEPT "identity", "identity") != 0 ||
+	    disk_replace(&disk, KEPT "moved", "", 0) != 0)
+		fail(number, 0, "cannot prepare an interrupted recovery");
+	m->fail_read = -EIO;
+	m->fail_read_after = number;
+	(void)recover_run(&disk, &plan, &options, uuid, NOW, &job, &et);
+	has_failed = m->fail_read == 0;
+	if (!same_file(
+		m, KEPT SEGMENT1, before, mem_find(before, SEGMENT1)->file))
+		fail(number, 0, "the new log replaced the log in quarantine");
+	mem_free(m);
+	mem_free(before);
+	return has_failed;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -492,6 +522,8 @@ main(int argc, char **argv)
 	test_refusals();
 	test_damaged_donor();
 	test_recovery_after_undo();
+	for (unsigned n = 0; n < 1000 && continue_with_read_error(n); n++)
+		;
 	test_crashes(true, samples == 0 ? 1 : samples);
 	test_crashes(false, samples == 0 ? 1 : samples);
 	printf("crash_recover: %" PRIu64 " crash states, %" PRIu64

@@ -14,6 +14,7 @@
 #include "raftd/host/host_internal.h"
 #include "raftd/host/message.h"
 #include "raftd/host/metrics.h"
+#include "raftd/host/snapshots/snapshot_chunk.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftd/scrub.h"
 #include "raftwal/bytes.h"
@@ -1211,19 +1212,41 @@ START_TEST(test_only_voter_keeps_its_log_if_a_learner_has_more)
 }
 END_TEST
 
+/* Write a heartbeat (kind 0), an append (1) or a chunk of a snapshot (2). */
+static void
+put_message_of_leader(struct mp_buf *b, int kind)
+{
+	struct raft_msg m = {
+	    .type = kind == 0 ? RAFT_HEARTBEAT : RAFT_APPEND, .term = 9};
+	struct chunk c = {.group = 1,
+	    .term = 9,
+	    .index = 50,
+	    .log_term = 9,
+	    .total = 4096,
+	    .data = mp_span("x", 1)};
+
+	if (kind == 0) {
+		message_put(b, 1, &m);
+	} else if (kind == 1) {
+		message_put_append(b, 1, &m, 0);
+	} else {
+		chunk_put(b, &c);
+		mp_put_raw(b, c.data.p, c.data.len);
+	}
+}
+
 /*
  * The learner lagged, and did not know that the cluster has other voters.  In
- * case 1, the server restarts before their leader contacts it.
+ * the odd cases, the server restarts before their leader contacts it.
  */
 START_TEST(test_old_copy_discards_its_log_when_a_leader_appears)
 {
-	struct raft_msg m = {.type = RAFT_HEARTBEAT, .term = 9};
 	struct errtext et = {""};
 	struct host_hello h;
 	struct mp_buf b;
 
 	hear_of_loss_from_learner();
-	if (_i == 1) {
+	if (_i % 2 == 1) {
 		server_close(&server);
 		ck_assert_int_eq(server_open(&server, mem, &et), 0);
 		h = hello_of_unknown();
@@ -1231,7 +1254,7 @@ START_TEST(test_old_copy_discards_its_log_when_a_leader_appears)
 		    host_hello_check(server.host, &h, time_of(&server)));
 	}
 	mp_buf_init(&b);
-	message_put(&b, 1, &m);
+	put_message_of_leader(&b, _i / 2);
 	send_from(4, &b);
 	mp_buf_release(&b);
 	turn(&server);
@@ -2409,7 +2432,7 @@ main(void)
 	tcase_add_test(t, test_unrelated_server_does_not_stop_a_single_server);
 	tcase_add_test(t, test_only_voter_keeps_its_log_if_a_learner_has_more);
 	tcase_add_loop_test(
-	    t, test_old_copy_discards_its_log_when_a_leader_appears, 0, 2);
+	    t, test_old_copy_discards_its_log_when_a_leader_appears, 0, 6);
 	tcase_add_test(t, test_unknown_server_does_not_stop_a_majority);
 	tcase_add_test(t, test_a_removed_server_neither_votes_nor_campaigns);
 	tcase_add_test(t, test_paused_leader_ignores_earlier_responses);
