@@ -73,6 +73,7 @@ ok "bench failover --fault pause leaves no files or processes" nothing_left
 
 # End a running cluster by ^C, SIGTERM and SIGKILL.
 for how in INT TERM KILL; do
+	: >"$T/err"
 	setsid loadgen bench steady --servers 1 --time 1m \
 	    >"$T/out" 2>"$T/err" &
 	pid=$!

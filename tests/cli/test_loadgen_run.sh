@@ -148,6 +148,7 @@ loadgen run --load --keys 500 --ops 1000 --mix get=1 --target leader \
 is "run --load creates every key before the run" "$(jq .absent "$T/out")" 0
 is "--progress none prints no progress" "$(wc -c <"$T/err")" 0
 
+: >"$T/err"
 loadgen run --time 1m --warmup 0ms --mix put=1 >"$T/out" 2>"$T/err" &
 pid=$!
 child $pid
@@ -163,6 +164,7 @@ must_fail "run --history into a missing directory exits with 73" 73 \
 must_fail "run --history to a full disk exits with 74" 74 \
     loadgen run --ops 1 --history /dev/full
 
+: >"$T/err"
 loadgen run --clients 2 --time 4s --warmup 0s --watchers 3 >"$T/out" \
     2>"$T/err" &
 pid=$!

@@ -55,6 +55,7 @@ ok "bench reconfigure measures a load without errors" jq -e '.quiet.ops > 0 and
 ok "both benches leave no files or processes" nothing_left
 
 for how in TERM KILL; do
+	: >"$T/err"
 	setsid loadgen bench reconfigure --servers 1 --time 1m \
 	    >"$T/out" 2>"$T/err" &
 	pid=$!

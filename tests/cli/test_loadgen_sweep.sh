@@ -64,6 +64,7 @@ must_fail "sweep to a full disk exits with 74" 74 \
     sh -c 'loadgen sweep --clients 1,2 --time 100ms \
     --warmup 0s --progress none >/dev/full'
 
+: >"$T/err"
 loadgen sweep --clients 1,2,3 --time 1m --warmup 0s >"$T/out" 2>"$T/err" &
 pid=$!
 child $pid

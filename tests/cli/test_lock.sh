@@ -223,6 +223,7 @@ is "lock ignores SIGHUP if its caller ignored it" $? 5
 # All servers are stopped, so the lock cannot be renewed.
 daemon lock --ttl 4s left >/dev/null
 child "$(cat "$T/daemon")"
+: >"$T/sig"
 raftctl lock --ttl 4s m -- sh -c "trap 'echo term' TERM
     echo \$\$ >$T/sh; echo up
     while :; do sleep 0.05; done" >"$T/sig" 2>"$T/err" &

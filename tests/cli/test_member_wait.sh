@@ -17,6 +17,7 @@ lose() {
 }
 waits() { # COMMAND...
 	lose
+	: >"$T/waits"
 	raftctl -t 100s "$@" 2>"$T/waits" &
 	waiter=$!
 	child $waiter

@@ -173,6 +173,7 @@ while [ $n -lt 50 ]; do
 	raftctl put "big/$n" "@$T/v"
 	n=$((n + 1))
 done
+: >"$T/w"
 raftctl watch -j --prefix big/ >"$T/w" &
 child $!
 wait_for 10 grep -q sync "$T/w"

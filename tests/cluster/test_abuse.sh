@@ -25,6 +25,7 @@ abused() { # HOW ADDRESS-KEY
 		like "$1: the server answers invalid requests with PROTOCOL" \
 		    "$("$python" "$abuse" "$address" not-rpc)" '*PROTOCOL*'
 	fi
+	: >"$T/idle"
 	"$python" "$abuse" "$address" idle 1000 >"$T/idle" 2>&1 &
 	idle=$!
 	child $idle

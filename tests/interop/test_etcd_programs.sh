@@ -110,6 +110,7 @@ END
 	child $!
 	ok "nginx forwards a get" \
 	    wait_for 20 reads "$plain" || show "$T/nginx/out"
+	: >"$T/live"
 	curl -sN -H 'Accept: text/event-stream' "http://$plain/v1/kv/live" \
 	    >"$T/live" &
 	child $!

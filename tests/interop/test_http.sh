@@ -71,6 +71,7 @@ like "an event stream forbids caching and buffering by proxies" \
 kill $reader
 last=$(id_of)
 raftctl put news missed
+: >"$T/events"
 events -m 10 -H "Last-Event-ID: $last" >"$T/events" 2>"$T/curl" &
 child $!
 ok "a client that reconnects with Last-Event-ID gets missed events" \
