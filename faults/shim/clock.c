@@ -86,8 +86,8 @@ shown_ns(clockid_t clock)
 {
 	int64_t t = true_ns(clock);
 
-	/* the gain is at most the elapsed time, so this cannot overflow for
-	 * years */
+	/* this calculation cannot overflow for years, because the added drift
+	 * is at most the elapsed time */
 	t += (t - start_ns[clock]) / 1000 * rate_ppm / (PPM / 1000);
 	return is_wall(clock) ? t + offset_ns : t;
 }
