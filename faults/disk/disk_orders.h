@@ -57,8 +57,9 @@ struct disk_order {
 	 * are kept. */
 	uint64_t seed;
 	uint32_t sectors_ppm, names_ppm;
-	/* The disk returns the number of unsynced sectors (512 bytes each), the
-	 * number of unsynced names, and how many of each it kept. */
+	/* Results of ORDER_LOSE: the number of unsynced sectors (512 bytes
+	 * each), the number of unsynced names, and how many of each were
+	 * kept. */
 	uint32_t sectors, sectors_kept, names, names_kept;
 };
 

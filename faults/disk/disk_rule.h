@@ -16,9 +16,9 @@
  */
 void rule_set(const struct disk_order *);
 /*
- * Wait as long as the rule requires.  Return 0, or -EIO if the call must fail.
- * Set *is_corrupt if the caller must flip a bit of the data.  is_corrupt can be
- * NULL for calls without data.
+ * Delay the call if the rule requires a delay.  Return 0, or -EIO if the call
+ * must fail.  Set *is_corrupt if the caller must flip a bit of the data.
+ * is_corrupt can be NULL for calls without data.
  */
 int rule_apply(unsigned calls, bool *is_corrupt);
 

@@ -96,8 +96,9 @@ node_drop(struct disk *d, struct node *n)
 
 	if (n->lookups > 0 || n->kept > 0 || n == d->root)
 		return;
-	/* Keep the synced state while the file has a name.  A file without a
-	 * name no longer exists after a power loss. */
+	/* Keep the node and its synced state while the file has a name.  A file
+	 * without a name needs no synced state, because the file no longer
+	 * exists after a power loss. */
 	if ((n->is_changed || n->names != NULL) &&
 	    (node_stat(n, &st) < 0 || st.st_nlink > 0))
 		return;

@@ -2,12 +2,12 @@
  * file_table.h - files and directories, with their state at the last sync.
  *
  * The underlying file system contains the current state, which programs see.  A
- * node contains the state that a power loss restores.  For a file, this is the
- * synced size, and the synced content of all blocks that changed after the last
- * fsync(2).  For a directory, the node lists each changed name and the file
- * that the name referred to at the last sync.  If a file has lost its last
- * name, but this change is not synced, the file keeps a name in the directory
- * KEPT.
+ * struct node contains the state that a simulated power loss restores.  For a
+ * file, this is the synced size, and the synced content of all blocks that
+ * changed after the last fsync(2).  For a directory, the node lists each
+ * changed name and the file that the name referred to at the last sync.  If the
+ * last link to a file was removed and the removal is not synced yet, a link in
+ * the directory KEPT preserves the file.
  *
  * These functions are not thread-safe: the caller must hold a lock.  Functions
  * return 0 or -errno.
@@ -86,17 +86,17 @@ void node_drop(struct disk *, struct node *);
 int data_save(struct disk *, struct node *, uint64_t from, uint64_t to);
 void data_synced(struct disk *, struct node *);
 /*
- * Restore the synced content, except for the unsynced parts that the disk_order
- * says to keep.
+ * Restore the synced content of a file.  The disk_order determines which
+ * unsynced parts are kept.
  */
 int data_lose(struct disk *, struct node *, struct disk_order *);
 
 /* ---- names: synced_names.c ---------------------------------------------- */
 
 /*
- * Save the files that the names a and b refer to.  The caller must do this
- * before changing the names.  A power loss then restores both names or
- * neither.  b can be NULL.
+ * Record which files the names `a` and `b` refer to.  The caller must do this
+ * before changing the names.  A power loss then restores both names or neither.
+ * `b` can be NULL.
  */
 int names_save(struct disk *, struct node *dir_a, const char *a,
     struct node *dir_b, const char *b);

@@ -53,9 +53,9 @@ node_at(fuse_ino_t ino)
 }
 
 /*
- * Begin a file system call: delay it or fail it if the active fault requires
- * this.  If this function returns 0, it has locked served.lock, and the caller
- * must unlock the mutex.
+ * Begin a file system call.  Delay the call or make it fail, if the active
+ * fault requires this.  If the return value is 0, served.lock is locked, and
+ * the caller must unlock it.
  */
 static int
 begin_call(unsigned calls, bool *is_corrupt)

@@ -8,9 +8,8 @@
  * process detaches the underlying file system from DIR and mounts a FUSE file
  * system there instead.  It then prints its PID and continues in the
  * background.  The process exits when DIR is unmounted or the file ALIVE is
- * deleted.  Only this process uses the underlying file system.  The kernel
- * therefore releases the underlying file system when the process exits for any
- * reason.
+ * deleted.  When the process exits for any reason, the kernel releases the
+ * underlying file system, because no other process uses it.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -14,8 +14,9 @@
 #define BLOCK 4096u
 /*
  * Limit for saved blocks: 256 MB per disk.  If a change would exceed this
- * limit, treat all earlier changes of the file as synced.  A real kernel also
- * writes data early when memory is low.
+ * limit, treat the overwritten blocks and all earlier changes of the file as
+ * synced.  This is realistic, because a kernel also writes data early when
+ * memory is low.
  */
 #define BLOCKS_MAX 65536u
 

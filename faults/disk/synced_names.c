@@ -251,9 +251,9 @@ remove_all(int at, const char *name, unsigned depth)
 /* ---- power loss ---------------------------------------------------------- */
 
 /*
- * Remove a directory entry that has changed since the last sync.  A file that
- * must get its old name back is not lost, because the directory KEPT holds a
- * link to it.
+ * Remove a directory entry that has changed since the last sync.  If the file
+ * must get its old name back, it survives this removal, because the directory
+ * KEPT holds a link to the file.
  */
 static int
 remove_new_name(struct disk *d, const struct node *dir, const struct name *e)
@@ -285,7 +285,8 @@ restore_old_name(struct disk *d, const struct node *dir, const struct name *e)
 		ret = renameat(d->kept_fd, path, dir->path_fd, e->text);
 	else
 		ret = linkat(d->kept_fd, path, dir->path_fd, e->text, 0);
-	/* -ENOENT: the directory was renamed, and the new name is synced. */
+	/* Ignore ENOENT for a directory.  This error means that the directory
+	 * was renamed, and that its new name is synced. */
 	return ret < 0 && !(e->was->is_dir && errno == ENOENT) ? -errno : 0;
 }
 
