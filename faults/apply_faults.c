@@ -34,7 +34,8 @@ faults_lock(struct lab_faults *s, struct errtext *et)
 			ret = -errno;
 			goto fail;
 		}
-	/* members may have changed since the lab was opened */
+	/* read the lab again, because servers may have been added or removed
+	 * since it was opened */
 	ret = lab_read_again(&s->lab, et);
 	if (ret == 0)
 		ret = journal_open(s, et);
@@ -224,7 +225,8 @@ fault_end_all(const struct lab *lab, const struct fault_filter *filter,
 	ret = faults_lock(&s, et);
 	if (ret < 0)
 		return ret;
-	/* end all network faults in one step */
+	/* mark all matching faults first, so that one update of the firewall
+	 * rules ends all network faults among them */
 	for (unsigned i = 0; i < s.count; i++)
 		s.fault[i].ending = matches_filter(&s.fault[i], filter);
 	for (int order = 0; order < UNDO_ORDERS; order++)

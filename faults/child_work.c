@@ -1,5 +1,6 @@
 /*
- * child_work.c - run work in a child process that a signal can end.
+ * child_work.c - run a function in a child process.  A signal can end the
+ * child.
  */
 #include "faults/child_work.h"
 
@@ -86,7 +87,8 @@ child_work(int (*work)(void *ctx), void *ctx)
 	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
 	while (read(fd[0], &byte, 1) < 0 && errno == EINTR)
 		continue;
-	/* do not signal the child any more: waitpid() frees its PID */
+	/* stop forwarding signals to the child, because its PID can be reused
+	 * after waitpid() */
 	(void)sigprocmask(SIG_BLOCK, &set, NULL);
 	(void)close(fd[0]);
 	while (waitpid(worker, &status, 0) < 0)

@@ -1,5 +1,5 @@
 /*
- * child_work.h - run work in a child process that a signal can end.
+ * child_work.h - run a function in a child process.
  *
  * A signal can end the child at any point.  Use child_work() only if another
  * process cleans up after the work, as the keeper process does (see

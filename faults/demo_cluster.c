@@ -33,8 +33,8 @@ extern char **environ;
 /* ---- other programs ----------------------------------------------------- */
 
 /*
- * Run a program.  hold_fd is a descriptor that the program inherits, as in
- * struct spawn.  If hold_fd is -1, the program is killed when this process
+ * Run a program.  The program inherits the descriptor hold_fd, see struct
+ * spawn.  If hold_fd is -1, the program is killed when the calling process
  * dies.
  */
 static int

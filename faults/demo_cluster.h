@@ -25,7 +25,7 @@
 #define DEMO_VOTERS 3
 #define DEMO_STEPS_MAX 24
 #define DEMO_TERMS_MAX 64
-#define DEMO_ARGS_MAX 4 /* number of options for raftd */
+#define DEMO_ARGS_MAX 4 /* maximum number of options for raftd */
 
 struct demo_step {
 	char what[96], outcome[128];
@@ -56,8 +56,8 @@ struct demo_verdict {
 };
 
 /*
- * Start a cluster.  raftd_args are options for raftd, and end with NULL.  After
- * an error, all files and processes are removed.
+ * Start a cluster.  raftd_args is a NULL-terminated list of options for raftd.
+ * After an error, all files and processes are removed.
  */
 int demo_open(
     struct demo_cluster *, const char *const raftd_args[], struct errtext *);
@@ -66,8 +66,8 @@ void demo_close(struct demo_cluster *);
 /* Run a raftlab command such as "kill 3 4 5".  Return 0 or -EIO. */
 int demo_raftlab(struct demo_cluster *, const char *words);
 /*
- * Make this server the leader, and wait until all servers have its log.  Return
- * 0 or -ETIMEDOUT.
+ * Make server `id` the leader, and wait until all servers have the leader's
+ * log.  Return 0 or -ETIMEDOUT.
  */
 int demo_make_leader(struct demo_cluster *, unsigned id);
 /*

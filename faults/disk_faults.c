@@ -272,8 +272,8 @@ lose_power(struct lab_faults *s, struct fault *f, enum disk_what what)
 	    .names_ppm = with_names ? ORDER_PPM / 2 : 0};
 	int ret;
 
-	/* Store `undo` in the journal before the power loss, so that the undo
-	 * function starts the server again. */
+	/* Set f->undo and write it to the journal before the power loss, so
+	 * that the undo function knows that it must restart the server. */
 	(void)snprintf(f->undo, sizeof(f->undo), "serve");
 	ret = journal_put(s, f, NULL);
 	if (ret < 0)

@@ -49,8 +49,8 @@ struct kind {
 	const char *args;
 	const char *help;
 	enum undo_order order;
-	/* the fault affects the process of fault.server; a server can have only
-	 * one such fault */
+	/* true if the fault affects the process of its server; a server can
+	 * have only one fault with this flag at a time */
 	bool hits_process;
 	int (*parse)(const struct lab *, struct fault *, int argc,
 	    char *const argv[], struct errtext *);
@@ -99,10 +99,11 @@ void faults_unlock(struct lab_faults *);
 
 /*
  * Begin the fault "KIND ARGS...", and print its event.  for_ms is the planned
- * duration, or 0 if the fault has no planned end.  is_owned means that this
- * process will end the fault.  After an error, nothing has changed.  -EINVAL:
- * invalid arguments.  -EPERM: needs root or --really.  -EBUSY: not possible
- * now.  -ENOTSUP: not supported by this lab or kernel.
+ * duration, or 0 if the fault has no planned end.  is_owned means that the
+ * calling process will end the fault.  After an error, nothing has changed.
+ * -EINVAL: invalid arguments.  -EPERM: the fault needs root or --really.
+ * -EBUSY: the fault is not possible now.  -ENOTSUP: the lab or the kernel does
+ * not support the fault.
  */
 int fault_begin(const struct lab *, int argc, char *const argv[],
     uint64_t for_ms, bool is_owned, uint64_t *id, struct errtext *);
@@ -111,7 +112,7 @@ int fault_check(
     const struct lab *, int argc, char *const argv[], struct errtext *);
 /* End a fault.  If the fault has already ended, return 0. */
 int fault_end(const struct lab *, uint64_t id, struct errtext *);
-/* Select faults by these fields; 0 and NULL match all. */
+/* A filter for faults.  A field that is 0 or NULL matches every fault. */
 struct fault_filter {
 	uint64_t id;
 	unsigned server;
@@ -173,9 +174,9 @@ int net_reset(const struct lab *, struct errtext *);
 int net_render(struct lab_faults *, struct errtext *);
 /* Check that network faults are possible in this lab. */
 int net_usable(const struct lab *, struct errtext *);
-/* Check that firewall rules affect packets between the servers. */
+/* Check that firewall rules can filter the packets between the servers. */
 int net_filters(const struct lab *, struct errtext *);
-/* Check that firewall rules affect client traffic. */
+/* Check that firewall rules can filter client traffic. */
 int net_clients(const struct lab *, struct errtext *);
 /*
  * Remove all firewall rules of this lab, even those that are not in the
@@ -212,9 +213,8 @@ int helper_start(struct lab_faults *, struct fault *,
     struct errtext *);
 void helper_stop(struct fault *);
 /*
- * Wait until the server is running, and return its PID.  If the fault has
- * ended, the calling process exits, so only helper processes may call this
- * function.
+ * Wait until the server is running, and return its PID.  Only helper processes
+ * may call this function, because it exits the process if the fault has ended.
  */
 pid_t helper_wait_server(
     const struct lab_faults *, const struct fault *, uint64_t *start);

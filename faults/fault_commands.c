@@ -1,5 +1,5 @@
 /*
- * fault_commands.c - the commands of faults.
+ * fault_commands.c - the commands of the faults(8) program.
  */
 #include "faults/fault_commands.h"
 
@@ -496,8 +496,8 @@ check_action(const struct lab *lab, const struct action *a, struct errtext *et)
 }
 
 /*
- * Add the server that a membership change will create, so that later actions
- * can use its ID.
+ * If a fault of this kind will create a server, add that server to `lab` in
+ * memory, so that later actions of the scenario can use its ID.
  */
 static void
 expect_server(struct lab *lab, const char *kind)
@@ -747,7 +747,7 @@ mark_numbers(int argc, char **argv)
 		    (argv[i][1] != '.' &&
 			(argv[i][1] < '0' || argv[i][1] > '9')))
 			continue;
-		/* kept until the program exits */
+		/* the copy is never freed, because argv points to it */
 		if (asprintf(&marked, "%c%s", MARK, argv[i]) < 0)
 			return -ENOMEM;
 		argv[i] = marked;
@@ -786,7 +786,8 @@ faults_main(int argc, char **argv)
 		    why, sizeof(why), "%.32s does not accept", argv[0]);
 		return fail_usage(why, stray);
 	}
-	/* repro prints text even if standard output is not a terminal */
+	/* the `repro` command prints text instead of JSON even if standard
+	 * output is not a terminal */
 	if (c->run != cmd_repro && !isatty(STDOUT_FILENO))
 		o.json = true;
 	if (c->run != cmd_repro && open_lab(&o, argv[0], &status) < 0)

@@ -1,5 +1,5 @@
 /*
- * fault_commands.h - the program faults: options, commands, exit statuses.
+ * fault_commands.h - options, commands and exit statuses of faults(8).
  */
 #ifndef FAULTS_FAULT_COMMANDS_H
 #define FAULTS_FAULT_COMMANDS_H

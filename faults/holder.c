@@ -273,8 +273,8 @@ packet_cb(struct nfq_q_handle *queue, struct nfgenmsg *message,
 	if (h->whole && is_chosen(h, l->corrupt_ppm)) {
 		memcpy(h->copy, p, (size_t)len);
 		if (corrupt_packet(h, h->copy, (size_t)len))
-			/* release the changed packet now, because h->copy is
-			 * used for the next one */
+			/* release the changed packet now, because the next
+			 * packet will overwrite h->copy */
 			return nfq_set_verdict(
 			    queue, id, NF_ACCEPT, (uint32_t)len, h->copy);
 	}
@@ -423,6 +423,6 @@ holder_run(const char *conf, unsigned number, int ready_fd)
 	}
 	if (h->queue != NULL)
 		release_packets(h, true);
-	/* the process exits now and releases everything else */
+	/* no other cleanup is needed, because the process exits now */
 	return ret;
 }

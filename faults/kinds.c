@@ -132,9 +132,9 @@ oneway_parse(const struct lab *lab, struct fault *f, int argc,
 	set_description(f, "iptables", "");
 	(void)snprintf(
 	    f->detail, sizeof(f->detail), "%.56s>%.56s", argv[0], argv[1]);
-	/* Block only packets to the receiver's peer port.  Each server sends
-	 * its messages over connections that it has opened itself, so all
-	 * messages go to this port. */
+	/* Block only packets to the receiver's peer port.  All messages to the
+	 * receiver go to this port, because each server sends its messages over
+	 * connections that it has opened itself. */
 	f->by_port = true;
 	return 0;
 }
@@ -180,8 +180,8 @@ delay_parse(const struct lab *lab, struct fault *f, int argc,
 }
 
 /*
- * Parse the arguments of loss, dup, reorder, corrupt and reset.  For reset, the
- * default share is 100%.
+ * Parse the arguments of the faults `loss`, `dup`, `reorder`, `corrupt` and
+ * `reset`.  For `reset`, the percentage is optional and defaults to 100%.
  */
 static int
 share_parse(const struct lab *lab, struct fault *f, int argc,

@@ -259,8 +259,9 @@ proc_start(pid_t pid, char *state, uint64_t *start)
 			threads = strtoul(p + 1, NULL, 10);
 	}
 	at = strtoull(p + 1, NULL, 10);
-	/* Threads of an exiting process still hold its sockets and its
-	 * directory.  Wait for these threads, as raftlab(1) does. */
+	/* Treat a zombie as running until all its threads have exited, as
+	 * raftlab(1) does, because the threads still hold the sockets and the
+	 * directory of the server. */
 	if ((*state == 'Z' && threads <= 1) || *state == 'X')
 		return -ESRCH;
 	*start = at;

@@ -63,8 +63,9 @@ unsigned lab_size(const struct lab *);
 void lab_endpoints(const struct lab *, char text[LAB_ENDPOINTS_MAX]);
 
 /*
- * Prepare the removal of the firewall rules of a deleted lab.  Set lab->count
- * to 0.  Return -ENOENT if the parent of `dir` does not exist.
+ * Initialize the struct for a lab that was deleted, so that the caller can
+ * remove the lab's firewall rules.  Set lab->count to 0.  Return -ENOENT if the
+ * parent of `dir` does not exist.
  */
 int lab_open_deleted(struct lab *, const char *dir);
 

@@ -6,8 +6,9 @@
  *	A>B	one direction of one link
  *	A,B|C,D	both directions between the groups
  *
- * One side can be the word "clients", which means all clients.  Their ID is
- * LINKS_CLIENTS.  Servers that are in no group keep all their links.
+ * The word "clients" can replace a server's ID.  It means all clients, which
+ * share the ID LINKS_CLIENTS.  The set contains no links of servers that are in
+ * none of the groups.
  */
 #ifndef FAULTS_LINKS_H
 #define FAULTS_LINKS_H
@@ -24,7 +25,7 @@
 #define LINKS_TEXT_MAX 8192
 
 struct links {
-	/* to[N]: the servers to which N has a link, one bit per server */
+	/* to[N] has bit M set if the set contains the link from N to M */
 	uint32_t to[LAB_SERVERS_MAX + 1];
 };
 

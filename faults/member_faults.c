@@ -121,7 +121,8 @@ demote_undo(struct lab_faults *s, struct fault *f, struct errtext *et)
 	if (f->undo[0] == '\0')
 		return 0;
 	ret = change_member(s, "promote", "-w", f->server, &reason, &why);
-	/* The server is still a voter, so the demotion did not take place. */
+	/* This error means that the server is still a voter.  The demotion did
+	 * not take place, so there is nothing to undo. */
 	if (ret < 0 && reason == WIRE_REASON_VOTES)
 		return 0;
 	return ret < 0 ? errtext(et, ret, "%s", why.text) : 0;
@@ -256,7 +257,8 @@ remove_undo(struct lab_faults *s, struct fault *f, struct errtext *et)
 			return ret < 0 ? ret : 0;
 		ret = raftlab_run(s, "remove", f->server, et);
 	}
-	/* An earlier undo may have been killed after it added a server. */
+	/* An earlier attempt to undo this fault may have added a server before
+	 * it was killed.  Remove that server first. */
 	if (ret == 0)
 		ret = remove_added_server(s, f, et);
 	return ret < 0 ? ret : add_server(s, f, et);

@@ -171,8 +171,8 @@ net_filters(const struct lab *lab, struct errtext *et)
 }
 
 /*
- * Give iptables a lock file in the lab if its default lock file is not
- * writable.  This happens in a user namespace, for example.
+ * If the default lock file of iptables is not writable, for example in a user
+ * namespace, make iptables use a lock file in the lab.
  */
 static void
 choose_lock_file(const struct lab *lab)
@@ -308,7 +308,8 @@ collect_rules(const struct lab_faults *s, struct wanted *w)
 	for (unsigned k = 0; k < s->count; k++) {
 		const struct fault *f = &s->fault[k];
 
-		/* the mechanism tbf needs no firewall rule */
+		/* a rate limit that uses the tbf qdisc needs no firewall
+		 * rule */
 		if (!is_active(f) || strcmp(f->mechanism, "tbf") == 0)
 			continue;
 		if (is_kind(f, "clients"))
@@ -412,8 +413,8 @@ net_render(struct lab_faults *s, struct errtext *et)
 	table_text(&out, s, "mangle", &w.mangle);
 	if (out.len >= RULES_LEN - 1)
 		return errtext(et, -ENOBUFS, "too many firewall rules");
-	/* start the process that serves the queue before the rules send packets
-	 * there */
+	/* start the process that serves the queue first, because the new rules
+	 * send packets to the queue */
 	if (w.queued)
 		ret = queue_set(&s->lab, s->lock_fd, &w.table, et);
 	if (ret == 0 && out.len > 0) {
@@ -431,7 +432,8 @@ net_remove_all(struct lab_faults *s, struct errtext *et)
 {
 	struct errtext why;
 
-	/* If rules cannot be created here, no rules exist. */
+	/* If network faults are not possible in this lab, there are no rules to
+	 * remove. */
 	if (net_usable(&s->lab, &why) < 0)
 		return 0;
 	return net_render(s, et);

@@ -26,8 +26,8 @@
 #define PLAN_WORD_LEN 128
 
 struct action {
-	/* if for_ms is 0, the fault lasts until the next heal or the end of the
-	 * scenario */
+	/* if for_ms is 0, the fault lasts until the next "heal" action or the
+	 * end of the scenario */
 	uint64_t at_ms, for_ms;
 	unsigned line; /* line number in the file */
 	int argc;

@@ -234,8 +234,8 @@ cpu_remove_groups(const struct lab *lab)
 {
 	char above[PATH_MAX], path[PATH_MAX + 64];
 
-	/* a server starts in the control group of this process, so the lab's
-	 * control groups are subdirectories of that group */
+	/* the lab's control groups are subdirectories of this process's control
+	 * group, because the servers start in that group */
 	if (cgroup_of(getpid(), above, sizeof(above)) < 0)
 		return;
 	for (unsigned id = 1; id <= LAB_SERVERS_MAX; id++) {

@@ -17,10 +17,13 @@
 #include "faults/lab.h"
 #include "raftctl/wire/errtext.h"
 
-/* The two lowest bytes of a packet's mark are sender and receiver. */
+/* The two lowest bytes of a packet's mark identify its sender and receiver. */
 #define QUEUE_MARK 0xfa000000u
 #define QUEUE_MARK_MASK 0xff000000u
-/* marks packets that the process itself sends; the rules ignore them */
+/*
+ * mark for packets that the process itself sends; the firewall rules ignore
+ * these packets
+ */
 #define QUEUE_MARK_OURS 0xfb000000u
 
 struct queue_link {

@@ -114,7 +114,10 @@ add_word(struct action *a, const char *fmt, ...)
 	va_end(ap);
 }
 
-/* The servers that exist when a fault begins, and the next ID. */
+/*
+ * The servers that exist when a fault begins, and the ID that the next new
+ * server will get.
+ */
 struct roll {
 	unsigned id[SERVERS_MAX];
 	unsigned count, next;
@@ -210,8 +213,9 @@ fill_action(
 	if (strcmp(kind, "add") == 0)
 		return;
 	if (strcmp(kind, "remove") == 0 || strcmp(kind, "replace") == 0) {
-		/* Never remove the first server, because clients may know only
-		 * the initial servers. */
+		/* Never remove the first server.  One of the initial servers
+		 * must remain, because clients may not know the servers added
+		 * later. */
 		add_word(a, "%u", order[order[0] == r->first]);
 		return;
 	}
@@ -229,8 +233,8 @@ fill_action(
 			add_word(a, "%ums", delay);
 			add_word(a, "%ums", random_between(seed, 1, delay));
 		} else if (strcmp(kind, "clock") == 0) {
-			/* add an offset, and one to five times the drift of a
-			 * poor quartz clock */
+			/* add two arguments: a clock offset, and a drift of one
+			 * to five times that of a poor quartz clock */
 			add_word(
 			    a, "%c%us", share % 2 == 0 ? '+' : '-', delay * 10);
 			add_word(a, "%c0.0%u%%", delay % 2 == 0 ? '+' : '-',

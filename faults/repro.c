@@ -27,8 +27,9 @@ struct repro {
 };
 
 /*
- * Servers 1 and 2 have a write that 3, 4 and 5 do not have.  Server 3 cannot
- * win an election among the voters, but it can with the votes of two learners.
+ * Run the scenario "early-vote".  Servers 1 and 2 have a write that servers 3,
+ * 4 and 5 lack.  Server 3 cannot win an election among the voters, but it can
+ * win if the votes of the learners 4 and 5 count.
  */
 static int
 drive_early_vote(struct demo_cluster *s)
@@ -57,9 +58,9 @@ drive_early_vote(struct demo_cluster *s)
 }
 
 /*
- * Server 3 alone decides that all five servers vote, so 3, 4 and 5 become a
- * majority.  Servers 1 and 2 miss this change, and are still a majority of the
- * three old voters.
+ * Run the scenario "no-joint".  Server 3 alone makes all five servers voters,
+ * so servers 3, 4 and 5 become a majority.  Servers 1 and 2 miss this change,
+ * and are still a majority of the three old voters.
  */
 static int
 drive_no_joint(struct demo_cluster *s)
@@ -158,8 +159,8 @@ static int
 run_once(const struct repro *r, bool is_unsafe, struct demo_cluster *s,
     struct demo_verdict *v, struct errtext *et)
 {
-	/* use a long election timeout: the change must begin before the leader
-	 * notices that servers are suspended */
+	/* use a long election timeout, because the membership change must begin
+	 * before the leader notices that servers are suspended */
 	const char *const args[] = {
 	    "--election=2s", is_unsafe ? r->unsafe : NULL, NULL};
 	int ret = demo_open(s, args, et);

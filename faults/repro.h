@@ -13,8 +13,9 @@
 const char *repro_name(unsigned i);
 
 /*
- * Run both clusters `rounds` times, and print a report.  Return 1 if a result
- * was unexpected, or -errno if a cluster could not be started.
+ * Run the scenario `rounds` times on each of the two clusters, and print a
+ * report.  Return 1 if a result was unexpected, or -errno if a cluster could
+ * not be started.
  */
 int repro_run(
     const char *name, unsigned rounds, bool is_json, struct errtext *);
