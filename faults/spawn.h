@@ -12,7 +12,7 @@
 
 #include "raftctl/wire/errtext.h"
 
-/* Descriptor that raftlab(1) closes for the servers that it starts. */
+/* raftlab(1) does not pass this descriptor on to the servers that it starts. */
 #define RAFTLAB_FD 9
 
 struct spawn {
@@ -40,8 +40,8 @@ int netns_enter(const char *name);
 /* Return true if a program is in PATH. */
 bool have_program(const char *name);
 /*
- * Reset all signals in a forked process.  Before exec, use child_restore()
- * instead.
+ * Unblock all signals in a forked process, and restore the default action of
+ * SIGPIPE.  A process that will call exec must use child_restore() instead.
  */
 void signals_default(void);
 

@@ -240,9 +240,10 @@ begin_action(const struct lab *lab, const struct action *a, uint64_t *id,
 }
 
 /*
- * A fault with a planned end.  Beginning a fault takes time, and other
- * processes can lock the lab.  A fault that begins late also ends late, so that
- * it lasts as long as the scenario says.  Later actions wait for its end.
+ * A fault with a planned end.  A fault can begin late, because injecting it
+ * takes time and another process may hold the lock of the lab.  The fault then
+ * also ends late, so that it lasts as long as the scenario says.  Actions that
+ * are planned after the end of the fault wait until it has ended.
  */
 struct timed_fault {
 	uint64_t id;
