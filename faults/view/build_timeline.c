@@ -19,7 +19,9 @@
 #include "faults/view/lab_actions.h"
 #include "faults/view/lab_logs.h"
 
-/* Time that a former leader may need after a pause to notice the new leader. */
+/*
+ * After a pause, a former leader may need this long to notice the new leader.
+ */
 #define WAKE_MS 1000
 
 /* A closed connection to a server. */
@@ -448,8 +450,8 @@ add_faults(struct builder *t)
 }
 
 /*
- * Add an event that lists the initial voters.  These are the servers whose
- * lines in the file `addresses` have only three columns.
+ * Add an event that lists the initial voters.  A server is an initial voter if
+ * its line in the file `addresses` has no fourth column.
  */
 static void
 add_first_voters(struct builder *t, const char *dir)

@@ -13,8 +13,8 @@
 #include "raftctl/wire/units.h"
 
 /*
- * Several processes write to the same log, so a line's timestamp can be up to
- * this much earlier than that of the previous line.
+ * Several processes write to the same log, so the timestamps can be out of
+ * order.  A timestamp can be up to SLACK_MS earlier than the previous one.
  */
 #define SLACK_MS 100
 

@@ -35,9 +35,9 @@ struct actions {
 };
 
 /*
- * Read both files.  A missing file means that there were no faults.  Return 0,
- * -ENOMEM or -EIO.  Ignore invalid lines, because the end of a line may not
- * have been written yet.
+ * Read DIR/faults/events and DIR/actions.  A missing file means that there were
+ * no faults.  Return 0, -ENOMEM or -EIO.  Ignore invalid lines, because the end
+ * of a line may not have been written yet.
  */
 int actions_read(struct actions *, const char *dir, struct errtext *);
 void actions_release(struct actions *);

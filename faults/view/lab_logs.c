@@ -13,8 +13,8 @@
 
 #define POLL_MS 50
 /*
- * Print a line only when it is this old.  By then, the other servers have
- * written their earlier lines.
+ * When following the logs, delay each line until it is SETTLED_MS old.  By
+ * then, the other servers have written their earlier lines.
  */
 #define SETTLED_MS 100
 

@@ -25,8 +25,8 @@ int logs_open(struct logs_file *, const char *dir, unsigned server);
 void logs_close(struct logs_file *);
 /*
  * Read the next line into the members `line` and `at`.  Return 1, or 0 at the
- * end.  A line without a time gets the time of the previous line.  With
- * whole_only, leave an incomplete last line for the next call.
+ * end of the file.  A line without a timestamp gets the time of the previous
+ * line.  If whole_only is set, leave an incomplete last line for the next call.
  */
 int logs_next(struct logs_file *, const struct actions *, bool whole_only);
 

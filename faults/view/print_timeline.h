@@ -9,9 +9,9 @@
 #include "faults/view/timeline.h"
 
 /*
- * The number of lost leaders, and the total and the longest time in
- * milliseconds without a leader.  The time before the first leader does not
- * count.
+ * The number of lost leaders, the total time without a leader, and the longest
+ * period without a leader.  Times are in milliseconds.  The time before the
+ * first leader does not count.
  */
 struct losses {
 	unsigned lost;

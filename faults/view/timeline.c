@@ -199,7 +199,7 @@ get_number(const json_t *j, const char *key, uint64_t max)
 	return n < 0 || (uint64_t)n > max ? 0 : (uint64_t)n;
 }
 
-/* Highest server ID in a file. */
+/* Highest server ID that a saved timeline may contain. */
 #define SERVERS_MAX 64
 
 static int

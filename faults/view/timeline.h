@@ -33,8 +33,8 @@ enum timeline_what {
 	TIMELINE_REPLACED,
 	TIMELINE_SNAPSHOT, /* a snapshot replaced the log up to `last` */
 	TIMELINE_FAULT,	   /* `text`: name of the fault */
-	/* `server` lost its leadership at `at`; `peer` became leader at
-	 * `until` */
+	/* `server` lost its leadership at time `at`; `peer` became leader at
+	 * time `until` */
 	TIMELINE_LOST,
 	TIMELINE_OUTAGE, /* no client write succeeded */
 	TIMELINE_END,	 /* the recording ends */

@@ -81,7 +81,7 @@ static const char style[] =
 struct page {
 	FILE *to;
 	const struct timeline *s;
-	double span;	 /* longest timeline in ms */
+	double span;	 /* duration of the longest timeline in ms */
 	double width_px; /* minimum width of the lanes */
 };
 
