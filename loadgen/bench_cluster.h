@@ -43,7 +43,7 @@ void lab_config_init(struct lab_config *);
  */
 int lab_config_parse(
     struct lab_config *, unsigned servers_max, char **argv, int i, int *status);
-/* Add the configuration to the conditions of a result. */
+/* Add the cluster configuration to the "conditions" object of a result. */
 void lab_config_json(const struct lab_config *, json_t *conditions);
 
 struct lab {
@@ -69,8 +69,8 @@ int lab_start(struct lab *, const struct lab_config *, const volatile int *stop,
 int lab_stop(struct lab *);
 
 /*
- * Kill a server with SIGKILL.  Return the time on CLOCK_MONOTONIC, or 0 if the
- * server was not running.
+ * Kill a server with SIGKILL.  Return the time of the kill (CLOCK_MONOTONIC, in
+ * ns), or 0 if the server was not running.
  */
 uint64_t lab_kill(struct lab *, unsigned id);
 int lab_start_server(struct lab *, unsigned id);

@@ -1,5 +1,5 @@
 /*
- * bench_steps.c - loadgen bench snapshot and reconfigure.
+ * bench_steps.c - `loadgen bench snapshot` and `loadgen bench reconfigure`.
  *
  * The same load runs twice: first on its own, then while a thread executes
  * steps such as taking a snapshot or adding a server.  The difference shows the

@@ -1,6 +1,6 @@
 /*
- * bench_steps.h - loadgen bench snapshot and reconfigure: measure how snapshots
- * and member changes affect clients.
+ * bench_steps.h - `loadgen bench snapshot` and `loadgen bench reconfigure`:
+ * measure how snapshots and membership changes affect clients.
  */
 #ifndef LOADGEN_BENCH_STEPS_H
 #define LOADGEN_BENCH_STEPS_H

@@ -31,8 +31,8 @@
 #define ARGS_MAX 256
 #define PUT_MS 30000
 /*
- * Time limit in ms for a put, for faults in which the leader stays connected
- * but does not respond.
+ * Timeout of a put in ms, used if the fault can leave the leader connected but
+ * unresponsive.
  */
 #define PUT_SILENT_MS 2000
 #define FAILOVER_MS 30000 /* each client must complete a put in this time */
@@ -160,7 +160,7 @@ parse_bench_option(struct bench *b, char **argv, int i, int *status)
 		    option_number("--vanish", value, 0, KILLS_MAX, &b->vanish);
 	else if ((n = option_matches(argv, i, "--fault", &value)) > 0)
 		*status = choose_fault(b, value);
-	/* failover accepts only these options of `loadgen run` */
+	/* `bench failover` accepts only these options of `loadgen run` */
 	else if (option_matches(argv, i, "--clients", &value) == 0 &&
 		 option_matches(argv, i, "--value-size", &value) == 0 &&
 		 option_matches(argv, i, "--progress", &value) == 0) {
@@ -174,7 +174,8 @@ parse_bench_option(struct bench *b, char **argv, int i, int *status)
 static int
 check_bench_options(struct bench *b)
 {
-	/* By default, suspend additional leaders only if --fault is not set. */
+	/* --vanish is the number of leaders to suspend after the other faults.
+	 * Its default is 0 if --fault is set. */
 	if (b->vanish == UINT_MAX)
 		b->vanish = b->fault == NULL ? VANISH : 0;
 	if (b->fault == NULL)

@@ -470,7 +470,7 @@ print_call(const struct call *call)
 	if (call->ret != HISTORY_NEVER)
 		printf(
 		    ", response in line %llu", (unsigned long long)call->ret);
-	/* Reads of a stream group have no revision. */
+	/* In a stream group, the response to a read has no revision. */
 	if (call->result == HISTORY_OK && call->rev != 0)
 		printf(", revision %llu", (unsigned long long)call->rev);
 }

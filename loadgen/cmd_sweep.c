@@ -23,7 +23,7 @@
 #define STEP_LEN_MAX 24
 #define ARGS_MAX 256
 #define DEFAULT_CLIENTS "1,2,4,8,16,32,64,128"
-#define RATE_CLIENTS "256" /* number of clients with --rate */
+#define RATE_CLIENTS "256" /* default of --clients in a sweep over rates */
 
 struct sweep {
 	/* arguments of --clients, --rate and --html, or NULL */

@@ -10,8 +10,9 @@
 #include "loadgen/load/run.h"
 
 /*
- * Save the command line for the conditions.  Call this function before the
- * options are parsed, because getopt(3) changes the order of the arguments.
+ * Save the command line, which is one of the conditions of a measurement.  Call
+ * this function before the options are parsed, because getopt(3) changes the
+ * order of the arguments.
  */
 void conditions_save_command(int argc, char **argv);
 /* Return the saved command line, quoted for a shell. */

@@ -1,5 +1,5 @@
 /*
- * conditions_html.c - show the conditions of a result on a page.
+ * conditions_html.c - show the conditions of a result on an HTML page.
  */
 #include "loadgen/conditions_html.h"
 

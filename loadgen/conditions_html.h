@@ -1,6 +1,6 @@
 /*
- * conditions_html.h - show the conditions of a result on a page: command line,
- * time and settings.
+ * conditions_html.h - show the conditions of a result on an HTML page: command
+ * line, time and settings.
  */
 #ifndef LOADGEN_CONDITIONS_HTML_H
 #define LOADGEN_CONDITIONS_HTML_H

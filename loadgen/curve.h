@@ -25,7 +25,7 @@ struct curve {
 /*
  * Add the result of a step.  Set *first to true if this is the first step of a
  * sweep, which begins a new curve.  Return false if the result does not belong
- * to a sweep, or if the curve is full.
+ * to a sweep, or if the curve already has CURVE_POINTS_MAX points.
  */
 bool curve_add(struct curve *, const json_t *result, bool *first);
 void curve_text(const struct curve *, FILE *);
