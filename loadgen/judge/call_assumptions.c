@@ -4,8 +4,8 @@
  * If several calls could have made a change, a replay selects one of them.
  * Later calls may contradict this selection.  Each replay therefore lists the
  * alternatives.  After a violation, each alternative that is related to the
- * violation is tried in a separate replay.  The more of the history a replay
- * explained, the earlier its alternatives are tried.
+ * violation is tried in a separate replay.  The search begins with the
+ * alternatives of the replay that explained the largest part of the history.
  *
  * A history is correct if one replay explains all of it.  The history is
  * incorrect if no replay explains it and no alternative is left.
@@ -28,7 +28,7 @@
  * addition, `pin`.
  */
 struct trial {
-	uint64_t explained_n; /* explained_n after the replay of the parent */
+	uint64_t explained_n; /* how far the replay of the parent trial got */
 	/* hash of all assumptions; their order does not matter */
 	uint64_t hash;
 	/* parent: index in `all`; n: number of assumptions */

@@ -264,8 +264,8 @@ read_delete(const struct event *e, json_t *params)
 }
 
 /*
- * Read an append to a topic.  Store the name of the topic in place of each
- * record's key, because the real keys depend on the revision.
+ * Parse a request that appends records to a topic.  Store the name of the topic
+ * in place of each record's key, because the real keys depend on the revision.
  */
 static int
 read_topic_append(const struct event *e, json_t *params)
@@ -798,8 +798,8 @@ add_call(struct event *e, uint64_t process, uint64_t time_ns, uint64_t line)
 	e->c = &c;
 	err = membudget_reserve(
 	    h->budget, &h->calls, h->calls_n, &h->calls_cap, sizeof(c));
-	/* A call without parts refers to the end of the array, so the array
-	 * must exist. */
+	/* Allocate h->parts now, because even a call without parts refers to a
+	 * position in this array. */
 	if (err == 0)
 		err = membudget_reserve(h->budget, &h->parts, h->parts_n,
 		    &h->parts_cap, sizeof(*h->parts));
@@ -937,7 +937,7 @@ calls_topic_of(const struct calls *h, uint32_t key)
 
 /*
  * Write the key of a record in a topic.  Return false if the name of the topic
- * is too long for a server.
+ * is longer than a server accepts.
  */
 static bool
 format_key(const struct calls *h, uint32_t topic, uint64_t rev, uint32_t place,
@@ -989,8 +989,8 @@ calls_add_record_keys(struct calls *h)
 	size_t n = 0, cap = 0, i;
 	const struct call *c;
 	uint32_t k;
-	/* A part without records refers to the end of the array, so the
-	 * array must exist. */
+	/* Allocate h->records now, because even a part without records refers
+	 * to a position in this array. */
 	int err = membudget_reserve(h->budget, &h->records, h->records_n,
 	    &h->records_cap, sizeof(*h->records));
 

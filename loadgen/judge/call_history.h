@@ -7,9 +7,9 @@
  *
  * The parser splits each call into parts.  A part is a condition, a change or a
  * read, for a single key or a range.  A part also contains the records from the
- * response.  The checks use only these parts, so they do not depend on the
- * methods.  The parser refuses calls that cannot be checked, and reports their
- * line.
+ * response.  The checks use only the parts, and therefore do not depend on the
+ * method of a call.  The parser refuses a call that cannot be checked, and
+ * reports its line number.
  *
  * Invariants: calls are sorted by their invocation.  Parts are in request
  * order.  The records of a part are in response order.
@@ -78,8 +78,8 @@ struct call_record {
 
 struct call_part {
 	uint64_t number;
-	uint32_t key, value; /* for a list, `key` is the prefix */
-	uint32_t from, to;   /* limits of a list, or HISTORY_NULL */
+	uint32_t key, value; /* for PART_LIST, `key` is the prefix */
+	uint32_t from, to;   /* key range of PART_LIST, or HISTORY_NULL */
 	uint32_t records, records_n;
 	uint8_t kind, branch;
 	bool is_after; /* the list starts after `from` */
@@ -127,7 +127,7 @@ struct calls {
 	struct call_part *parts;
 	struct call_record *records;
 	size_t calls_n, calls_cap, parts_n, parts_cap, records_n, records_cap;
-	uint64_t *open; /* hash table by process: index of its last call + 1 */
+	uint64_t *open; /* hash table: process -> 1 + index of its last call */
 	size_t open_n, open_cap;
 	uint64_t index;
 	uint64_t latest_ns; /* latest time of all events */
@@ -171,13 +171,13 @@ int calls_add_event(struct calls *, json_t *, uint64_t line, struct errtext *);
 
 /*
  * In a topic, the server derives each record's key from the revision of the
- * append.  Add to `keys` the keys of all records that were appended or may have
- * been appended.  Return 0 or -ENOMEM.
+ * append.  Derive the keys of all records that were appended or may have been
+ * appended, and add them to the table `keys`.  Return 0 or -ENOMEM.
  */
 int calls_add_record_keys(struct calls *);
 /*
  * Return the key of a record in a topic, or HISTORY_NULL.  `place` is the
- * position of the record in its append.
+ * position of the record in the request that appended it.
  */
 uint32_t calls_topic_key(
     const struct calls *, uint32_t topic, uint64_t rev, uint32_t place);

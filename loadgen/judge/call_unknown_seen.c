@@ -113,8 +113,8 @@ reserve_unknown(struct replay *r, const struct call_record *rec, int n)
 }
 
 /*
- * Subtract the changes of a call from spare_n.  The call now has a revision, so
- * its changes cannot explain other revisions.
+ * Subtract the changes of a call from spare_n, because the call now has a
+ * revision and cannot explain the changes of other revisions.
  */
 static void
 mark_assigned(struct replay *r, size_t call)
@@ -216,8 +216,8 @@ replay_reset_unknowns(struct replay *r)
 /* ---- select a call ------------------------------------------------------- */
 
 /*
- * A call that could have made the seen changes, and the branch that it would
- * have executed.
+ * A call that could have made the observed changes, and the branch that this
+ * call would have executed.
  */
 struct candidate {
 	size_t call;
@@ -443,8 +443,8 @@ find_unknown_key(const struct replay *r, const struct call_record *rec)
 }
 
 /*
- * Among n seen records of one revision, return the record that the fewest calls
- * could have written.
+ * Return the record with the fewest possible writers among the n observed
+ * records of one revision.
  */
 static const struct call_record *
 find_rarest(struct replay *r, size_t first, size_t n)
