@@ -1,13 +1,15 @@
 /*
  * call_unknown_unseen.c - changes with unknown outcome that no call saw.
  *
- * Such a change can explain why a key is missing.  The change has a revision
- * that belongs to no other change.  This revision is higher than the revisions
- * in all responses that arrived before the change was requested.  The call made
- * all requested changes at this revision.  The call can therefore explain a
- * missing key only under two conditions:
+ * Such a change can explain why a key is missing.  If the change took effect,
+ * it has a revision that belongs to no other change.  This revision is higher
+ * than the revision of every response that arrived before the change was
+ * requested.  A call makes all its changes at a single revision.  A call with
+ * unknown outcome can therefore explain a missing key only under two
+ * conditions:
  *
- * - such a revision exists after the last revision at which the key existed;
+ * - a revision with these properties follows the last revision at which the key
+ *   existed;
  * - the other keys that the call deletes could have disappeared at the same
  *   revision.
  */
@@ -119,8 +121,8 @@ replay_end_key(struct replay *r, size_t observer, uint32_t key)
 /*
  * Return true if a change with unknown outcome could have taken effect before
  * the call `observer` completed.  This requires that the change was requested
- * before `observer` completed.  Also, at the time of that request, clients must
- * have received only revisions below r->rev.
+ * before `observer` completed.  Also, no client may have received r->rev or a
+ * higher revision before that request.
  */
 static bool
 can_precede(const struct replay *r, const struct unknown *m, size_t observer)
@@ -133,7 +135,7 @@ can_precede(const struct replay *r, const struct unknown *m, size_t observer)
 }
 
 /*
- * Return true if the call puts the key with a TTL that could have expired
+ * Return true if the call writes the key with a TTL that could have expired
  * before `observer` completed.
  */
 static bool
@@ -294,8 +296,9 @@ replay_find_unseen_end(struct replay *r, size_t observer, uint32_t key)
 	int err = 0;
 
 	from = replay_find_unknowns(r, key, HISTORY_NULL, &end);
-	/* Stop at the first call that was sent too late.  The calls are sorted,
-	 * so the following calls were sent even later. */
+	/* Stop at the first call that was sent too late to take effect by
+	 * r->rev.  The calls are sorted, so the following calls were sent even
+	 * later. */
 	for (m = from; m < end && fewest > 0 && able < CHOICES_MAX &&
 		       r->floor[m->call] < r->rev;
 	     m++) {

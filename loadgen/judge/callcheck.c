@@ -13,8 +13,8 @@
 
 /*
  * Tolerances for the duration of leases.  The clock of a leader can run fast by
- * up to DRIFT_PERCENT.  ROUND_MS is for rounding, because responses contain
- * times in whole milliseconds.
+ * up to DRIFT_PERCENT.  ROUND_MS allows for rounding errors, because responses
+ * contain times in whole milliseconds.
  */
 #define DRIFT_PERCENT 5u
 #define ROUND_MS 5u
@@ -128,7 +128,7 @@ list_changes(struct replay *r)
 	const struct call *c;
 	uint32_t k;
 	size_t i;
-	/* The arrays must exist even without elements. */
+	/* Allocate both arrays even if they stay empty. */
 	int err = membudget_reserve(r->budget, &r->unknowns, r->unknowns_n,
 	    &r->unknowns_cap, sizeof(*r->unknowns));
 
@@ -196,7 +196,7 @@ change_at(const struct replay *r, size_t n, uint64_t rev)
 
 /*
  * Store a deletion that happened before the history began.  Only watches report
- * such deletions.  Ignore puts.
+ * such deletions.  Do nothing if `rec` is a put.
  */
 static int
 add_end(struct replay *r, const struct call_record *rec)
@@ -216,8 +216,9 @@ add_end(struct replay *r, const struct call_record *rec)
 }
 
 /*
- * List the records that appear in responses, but that no successful call wrote.
- * The replay later attributes these records to calls with unknown outcome.
+ * List the records that appear in responses but were not written by a
+ * successful call.  The replay later attributes these records to calls with
+ * unknown outcome.
  */
 static int
 list_seen(struct replay *r)
@@ -518,8 +519,8 @@ may_lease_be_over(
 }
 
 /*
- * Return the number of renewals that could have taken effect between two
- * responses.
+ * Return the number of renewals that could have taken effect between the
+ * responses to the calls `seen` and `now`.
  */
 static uint64_t
 renewals_between(
@@ -771,7 +772,8 @@ check_part(struct replay *r, size_t observer, const struct call_part *p)
 
 /*
  * Return true if the condition compares the key's version, but the version is
- * unknown.  This can happen for a key that existed before the history began.
+ * unknown.  The version can be unknown if the key existed before the history
+ * began.
  */
 static bool
 is_uncounted(const struct cell *cell, const struct call_part *p)
@@ -804,7 +806,7 @@ check_condition(
 {
 	const struct cell *cell = &r->cells[p->key];
 
-	/* calllock.c checks conditions on locks. */
+	/* Lock conditions are checked in calllock.c. */
 	if (p->kind == PART_IF_LOCK || cell->is_unknown ||
 	    (replay_is_state_unsure(r, cell) && cell->seen_rev != r->rev))
 		return CONDITION_UNSURE;
@@ -1124,8 +1126,8 @@ apply_expiry(struct replay *r, const struct call_record *rec)
 }
 
 /*
- * Replay the changes of the current revision when no successful call has this
- * revision.  Either a call with unknown outcome made these changes, or leases
+ * Replay the changes at the current revision, which belongs to no successful
+ * call.  Either a call with unknown outcome made these changes, or leases
  * expired.
  */
 static int

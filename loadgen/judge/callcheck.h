@@ -15,7 +15,7 @@
  * - a transaction changed all of its keys or none;
  * - a range contains every record once and in order.  This includes topics,
  *   which are ranges whose keys the server creates;
- * - a key with a lease expires neither earlier nor later than the lease;
+ * - a key with a lease expires at the same time as its lease;
  * - a watch reports all changes after its start revision, exactly once and in
  *   order (callwatch.c);
  * - a lock has only one holder, and only the token of the holder permits writes
@@ -23,23 +23,23 @@
  *
  * Calls of a stream group are checked by their offsets, see callstream.h.
  *
- * A change with unknown outcome took effect if another call saw the new value,
- * or did not find a key that the change deletes.  The revision of such a change
- * belongs to no other change.
+ * A change with unknown outcome took effect if another call saw the new value.
+ * It also took effect if it deletes a key that another call then did not find.
+ * The revision of such a change belongs to no other change.
  *
  * Clients should write distinct values, so that a value shows which call wrote
  * it.  If several calls could have made a change, the replay selects one of
  * them.  If later responses contradict this selection, call_assumptions.c tries
  * the other calls.
  *
- * The running time is that of sorting the calls, plus time linear in the number
+ * The check first sorts the calls.  The remaining time is linear in the number
  * of records in the responses.
  *
- * The check accepts some incorrect histories.  If no call saw a put with
- * unknown outcome, each of its keys is checked separately.  The same applies to
- * a delete of several keys, because its response contains only the number of
- * deleted keys.  If no response shows a delete with unknown outcome, the check
- * ignores the conditions of this delete.
+ * The check accepts some incorrect histories.  If a put has an unknown outcome
+ * and no call saw its values, each key of the put is checked separately.  The
+ * same applies to a delete of several keys, because its response contains only
+ * the number of deleted keys.  If a delete has an unknown outcome and appears
+ * in no response, the check ignores the conditions of this delete.
  */
 #ifndef LOADGEN_JUDGE_CALLCHECK_H
 #define LOADGEN_JUDGE_CALLCHECK_H

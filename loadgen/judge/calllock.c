@@ -83,8 +83,8 @@ check_next(
 		    "a lock was granted while another client held it");
 	if (t->unlock == CALL_NONE)
 		return 0;
-	/* A successful unlock shows that the first client still held the lock
-	 * at the revision of the unlock. */
+	/* A successful unlock shows that holder `t` still held the lock at the
+	 * revision of the unlock. */
 	unlock = &l->r->h->calls[t->unlock];
 	return unlock->result == HISTORY_OK && unlock->succeeded &&
 		       unlock->rev > next->token
@@ -120,8 +120,8 @@ check_token(const struct locks *l, size_t call, const struct call_part *p)
 
 	if (at == 0) {
 		t = find_holder(l, p->key, c->rev);
-		/* The write may have been refused because of another
-		 * condition. */
+		/* A refusal is allowed if the write has another condition,
+		 * because that condition may have been false. */
 		if (c->result != HISTORY_OK || c->succeeded || c->parts_n > 2 ||
 		    t == NULL || t->token != p->number ||
 		    may_have_expired(l, t, call) || may_be_released(l, t, call))
@@ -140,8 +140,8 @@ check_token(const struct locks *l, size_t call, const struct call_part *p)
 		return replay_violation(l->r, call, t->call, p->key,
 		    "a write with an old lock token took effect");
 	if (t->token < p->number || t->unlock == CALL_NONE)
-		/* a lock call with unknown outcome may have received the
-		 * token */
+		/* A newer token may belong to a lock request with unknown
+		 * outcome. */
 		return 0;
 	unlock = &l->r->h->calls[t->unlock];
 	return unlock->result == HISTORY_OK && unlock->succeeded &&
@@ -176,8 +176,8 @@ list_holders(struct locks *l)
 			continue;
 		t = bsearch(
 		    &want, l->all, l->n, sizeof(*l->all), compare_leases);
-		/* If an unlock call failed, use the next unlock call
-		 * instead. */
+		/* Store the holder's first unlock call.  If that call failed,
+		 * replace it with the next one. */
 		if (t != NULL && t->name == c->key &&
 		    (t->unlock == CALL_NONE ||
 			h->calls[t->unlock].result == HISTORY_FAIL))

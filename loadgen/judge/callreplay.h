@@ -27,8 +27,8 @@ struct cell {
 	uint64_t unknown_put_rev, unknown_end_rev;
 	bool exists;
 	bool is_expired; /* the key was deleted because its lease expired */
-	/* The key can still have the state that it had before the history
-	 * began, and no response has shown this state. */
+	/* The key may be unchanged since before the history began, and no
+	 * response has shown its state yet. */
 	bool is_unknown;
 	bool is_counted; /* check_deleted_count() has counted this key */
 };
@@ -44,7 +44,7 @@ struct change {
 	size_t call;
 	uint32_t key, value;
 	bool is_put;
-	bool is_uncertain; /* a delete of a key that possibly did not exist */
+	bool is_uncertain; /* the deleted key may not have existed */
 };
 
 /*
@@ -82,14 +82,14 @@ enum condition { CONDITION_FALSE, CONDITION_TRUE, CONDITION_UNSURE };
 /* How a call with unknown outcome took effect. */
 struct effect {
 	uint8_t branch; /* enum part_branch; BRANCH_IF: unknown */
-	/* a struct pin reserves the call for a later revision */
+	/* an assumption (struct pin) reserves the call for a later revision */
 	bool is_reserved;
 };
 
 /*
  * An assumption about a call with unknown outcome.  If `key` is HISTORY_NULL,
- * the call made the change that was seen at this revision.  Otherwise the call
- * removed the key, which was missing at this revision.
+ * the call made the change that was seen at revision `rev`.  Otherwise the call
+ * removed `key`, which was missing at revision `rev`.
  */
 struct pin {
 	uint64_t rev;
@@ -128,15 +128,16 @@ struct replay {
 	/* indexed by call: revision of the call, or 0 */
 	uint64_t *at;
 	struct effect *effects; /* indexed by call */
-	/* lowest revision in all responses that are not stale */
+	/* lowest revision of any response, except for stale responses */
 	uint64_t base;
 	struct cell *cells; /* indexed by key */
 	uint32_t *sorted;   /* keys, sorted by their bytes */
 	uint32_t *rank;	    /* position of each key in `sorted` */
 	uint64_t *live;	    /* bitmap by rank: the key exists */
-	/* The last revision at which a list has shown whether a key exists.
-	 * This is a binary tree over the ranks.  The revision for a key is
-	 * the maximum on the path from its rank to the root. */
+	/* For each key, the last revision at which a range read showed whether
+	 * the key exists.  The array is a binary tree with one leaf for each
+	 * rank.  The revision for a key is the maximum on the path from its
+	 * leaf to the root. */
 	uint64_t *listed;
 	uint32_t keys_n;
 	struct unknown *unknowns;
@@ -181,8 +182,8 @@ replay_part(const struct replay *r, const struct call *c, uint32_t i)
 }
 
 /*
- * Store a violation in the result.  The calls `call` and `other` show the
- * violation; `other` can be CALL_NONE.  Return 1.
+ * Store a violation in the result.  `call` and `other` are the calls that show
+ * the violation; `other` can be CALL_NONE.  Return 1.
  */
 int callcheck_violation(struct callcheck_result *, size_t call, size_t other,
     uint32_t key, const char *why);
@@ -214,9 +215,9 @@ void replay_reset_unknowns(struct replay *);
 struct unknown *replay_find_unknowns(
     struct replay *, uint32_t key, uint32_t value, const struct unknown **end);
 /*
- * Explain a missing key with a change that no response shows.  Return false if
- * all remaining changes with this key and value are needed to explain later
- * revisions.
+ * Use an unobserved change to explain a missing key, and set its `is_used`
+ * flag.  Return false if all remaining changes with this key and value are
+ * needed to explain later revisions.
  */
 bool replay_use_unknown(struct replay *, struct unknown *);
 void replay_sort_seen(struct replay *);
@@ -287,9 +288,9 @@ int replay_end_key(struct replay *, size_t observer, uint32_t key);
  */
 int replay_find_unseen_end(struct replay *, size_t observer, uint32_t key);
 /*
- * Return true if the key may have disappeared before this call with unknown
- * outcome took effect.  Return false if a response shows that this call deleted
- * the key.
+ * Return true if the key may have disappeared before `call` took effect.
+ * Return false if the outcome of `call` is HISTORY_OK, or if a response shows
+ * that `call` deleted the key.
  */
 bool replay_may_have_ended(struct replay *, size_t call, uint32_t key);
 
@@ -305,9 +306,10 @@ int replay_watches(struct replay *);
 int replay_locks(struct replay *);
 
 /*
- * Return true if a TTL that was started by call `from` could have expired
- * before call `until` took effect.  This is always possible if the outcome of
- * `until` is unknown, because `until` can then take effect at any later time.
+ * Return true if a TTL could have expired before the call `until` took effect.
+ * `from` is the call that started the TTL.  Always return true if the outcome
+ * of `until` is unknown, because `until` can then take effect at any later
+ * time.
  */
 bool replay_may_expire(
     const struct call *from, const struct call *until, uint64_t ttl_ms);

@@ -31,7 +31,7 @@ add_partition_name(
 		return event_bad(e, "the name of a topic is too long");
 	len = snprintf(text, sizeof(text), "%.*s/%llu", (int)k->len,
 	    (const char *)k->data, (unsigned long long)number);
-	/* A name can contain NUL bytes. */
+	/* Copy the topic name again, because snprintf() stops at a NUL byte. */
 	if (k->len > 0)
 		memcpy(text, k->data, k->len);
 	return intern_add(&e->h->keys, text, (size_t)len, id);
@@ -161,8 +161,8 @@ stream_request(const struct event *e, json_t *params)
 	if (err == 0)
 		err = membudget_reserve(e->h->budget, &all->calls,
 		    e->h->calls_n, &all->calls_cap, sizeof(s));
-	/* A call without spans refers to the end of the array, so the array
-	 * must exist. */
+	/* Allocate all->spans now, because even a call without spans refers to
+	 * the end of this array. */
 	if (err == 0)
 		err = membudget_reserve(e->h->budget, &all->spans, all->spans_n,
 		    &all->spans_cap, sizeof(*all->spans));

@@ -6,11 +6,11 @@
  * The servers assign an offset to each record.  The check verifies that the
  * offsets in all responses are consistent:
  *
- * - each record is at the offset that its writer received, once and unchanged;
- *   there are no other records, and no offset is missing;
- * - real time: a new record gets a higher offset than every record of its
- *   partition that clients had seen before the append was sent.  The records of
- *   a writer stay in order;
+ * - each record is stored once and unchanged, at the offset that its writer
+ *   received; there are no other records, and no offset is missing;
+ * - real time: consider the records of a partition that clients had seen before
+ *   an append was sent.  The appended records get higher offsets than all of
+ *   them.  The records of a writer stay in order;
  * - the first and the last offset of a partition never decrease;
  * - a batch with a producer number, or with unknown outcome, is stored at most
  *   once, even if it was sent several times;
@@ -18,7 +18,7 @@
  *   the partition, do not count as lost.  If a listing shows that there are no
  *   limits for age and size, only a trim may remove records.
  *
- * The running time is that of sorting the calls and the entries that were read.
+ * Sorting the calls and the entries in the responses dominates the run time.
  */
 #ifndef LOADGEN_JUDGE_CALLSTREAM_H
 #define LOADGEN_JUDGE_CALLSTREAM_H
@@ -48,7 +48,8 @@ struct stream_call {
 	/* start and end of the partition in the response */
 	uint64_t start, end;
 	uint64_t producer, epoch, seq;
-	/* records in the response, as a range in struct streams */
+	/* records in the response, as a range in the `spans` array of struct
+	 * streams */
 	uint32_t spans, spans_n;
 	bool is_numbered;
 };

@@ -8,7 +8,7 @@
 #include <string.h>
 
 /*
- * A range of revisions that the watches of a key or prefix cover without a gap.
+ * A range of revisions in which a key or prefix was watched without a gap.
  */
 struct cover {
 	uint64_t from, until;
@@ -272,7 +272,7 @@ replay_watches(struct replay *r)
 	}
 	if (watches_n == 0)
 		return 0;
-	/* The array must exist even without changes. */
+	/* Allocate r->changes even if there are no changes. */
 	err = membudget_reserve(r->budget, &r->changes, r->changes_n,
 	    &r->changes_cap, sizeof(*r->changes));
 	if (err < 0)

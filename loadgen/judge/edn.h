@@ -22,7 +22,7 @@
 
 enum edn_type {
 	EDN_NIL,
-	/* a number, a symbol, true or a character; unchanged text */
+	/* a number, symbol, boolean or character; its text is not decoded */
 	EDN_ATOM,
 	EDN_KEYWORD, /* without the colon */
 	EDN_STRING,  /* without quotes and escape sequences */
@@ -52,7 +52,7 @@ void edn_release(struct edn *);
 
 /*
  * Skip whitespace, commas and comments.  Return false at the end of the text.
- * With in_line, also return false at the end of the line.
+ * If `in_line` is set, also return false at the end of the line.
  */
 bool edn_skip(struct edn *, bool in_line);
 

@@ -15,7 +15,8 @@
 
 #define OBJECT_LEN_MAX (64u * 1024 * 1024)
 /*
- * Reports give watches no process number.  Number them starting at this value.
+ * First process number for watches.  A report contains no process numbers for
+ * its watches, so the conversion assigns them.
  */
 #define WATCHERS_FROM (UINT64_C(1) << 40)
 
@@ -78,8 +79,8 @@ add_timed_event(struct report *r, json_int_t ns, bool is_end, json_t *event)
 /* ---- requests ------------------------------------------------------------ */
 
 /*
- * Convert a range: the single key Start, or all keys from Start up to, but not
- * including, End.
+ * Convert a range: either the single key `Start`, or all keys from `Start`
+ * (inclusive) to `End` (exclusive).
  */
 static json_t *
 range_options(const json_t *range)
@@ -385,7 +386,7 @@ read_report_file(struct report *r, int dir, const char *client,
 
 	(void)snprintf(path, sizeof(path), "%.255s/%s", client, name);
 	fd = openat(dir, path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0) /* this client did no such operations */
+	if (fd < 0) /* a missing file means that there is nothing to read */
 		return errno == ENOENT ? 0 : -errno;
 	reader.ctx = &fd;
 	while ((err = jsonreader_next(&reader, &object, &why)) == 1) {
@@ -414,8 +415,8 @@ compare_timed_events(const void *va, const void *vb)
 
 	if (a->ns != b->ns)
 		return a->ns < b->ns ? -1 : 1;
-	/* At equal times, sort calls before returns, so that the operations
-	 * overlap. */
+	/* If the times are equal, sort requests before responses, so that the
+	 * operations overlap. */
 	if (a->is_end != b->is_end)
 		return a->is_end ? 1 : -1;
 	return (a->order > b->order) - (a->order < b->order);

@@ -17,9 +17,9 @@
 #include "loadgen/judge/call_history.h"
 
 /*
- * Add all calls of the report in the directory with the descriptor `dir`.
- * Return 0; -EBADMSG with file and line; -ENOENT if there is no client
- * directory; -ENOMEM; or another errno.
+ * Add all calls of a report to the history.  `dir` is a descriptor of the
+ * report's directory.  Return 0; -EBADMSG with file and line; -ENOENT if there
+ * is no client directory; -ENOMEM; or another errno.
  */
 int etcdreport_read(struct calls *, int dir, struct errtext *);
 

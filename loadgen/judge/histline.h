@@ -3,9 +3,9 @@
  *
  * A history of a million operations has two million lines.  This parser is
  * faster than jansson, because it does not create a tree for each line.  The
- * parser is strict: invalid JSON, a field with the wrong type, a duplicate
- * field and an unknown word are errors.  Unknown fields are skipped, but must
- * be valid JSON.
+ * parser is strict: it rejects invalid JSON, fields with the wrong type,
+ * duplicate fields, and unknown values of "type" or "f".  Unknown fields are
+ * skipped, but must be valid JSON.
  */
 #ifndef LOADGEN_JUDGE_HISTLINE_H
 #define LOADGEN_JUDGE_HISTLINE_H

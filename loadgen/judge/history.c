@@ -125,8 +125,8 @@ history_add_step(struct history *h, enum history_step_kind kind,
 }
 
 /*
- * Return true if the last n added steps equal the steps of the operation.  Only
- * the results of reads can differ.
+ * Return true if the last n steps in h->steps equal the steps of the operation.
+ * The results of reads are not compared.
  */
 static bool
 has_same_steps(const struct history *h, const struct history_op *op, uint32_t n)
@@ -244,7 +244,7 @@ struct reading {
 	struct histline_scratch scratch;
 	struct errtext *et;
 	struct jsonsplit split;
-	uint64_t before; /* number of events before reading */
+	uint64_t before; /* value of h->events when reading began */
 	uint64_t line, index, seen;
 	bool has_index;
 	bool is_known, is_jepsen, is_calls; /* the detected format */
@@ -305,8 +305,8 @@ add_invocation(struct reading *r, const struct histline *l, struct errtext *et)
 }
 
 /*
- * A completion can repeat fields of its invocation.  Check that the repeated
- * fields have the same values.
+ * Check that a completion agrees with its invocation in all fields that the
+ * completion repeats.
  */
 static int
 check_repeated_fields(const struct history *h, const struct history_op *op,

@@ -8,8 +8,8 @@
  * one struct with the numbers of its two events.  Events are numbered from 1.
  * In a history from a file, the number of an event is its line number.
  *
- * Invariants: operations are sorted by their invocation; call < ret; a process
- * has at most one open operation; no two events have the same number.
+ * Invariants: operations are sorted by their invocation; `call` < `ret`; a
+ * process has at most one open operation; no two events have the same number.
  *
  * Ownership: the caller owns the history, and the history owns all its data.
  * Only history_read() does input and output; no function uses a clock.
@@ -30,7 +30,7 @@
  */
 #define HISTORY_LINE_LEN_MAX (64u * 1024 * 1024)
 
-/* value of ret if the operation did not complete */
+/* value of `ret` if the operation did not complete */
 #define HISTORY_NEVER UINT64_MAX
 #define HISTORY_NO_TIME UINT64_MAX
 #define HISTORY_NULL UINT32_MAX /* as a value: the key does not exist */
@@ -60,24 +60,25 @@ struct history_step {
 
 enum history_result {
 	HISTORY_UNKNOWN, /* can take effect at any later time, or never */
-	HISTORY_OK,	 /* took effect between call and ret */
+	HISTORY_OK,	 /* took effect between `call` and `ret` */
 	/* never took effect; gives no information about the state */
 	HISTORY_FAIL
 };
 
 struct history_op {
 	uint64_t process;
-	/* numbers of events; ret can be HISTORY_NEVER */
+	/* event numbers of the invocation and the completion; `ret` can be
+	 * HISTORY_NEVER */
 	uint64_t call, ret;
-	/* times of call and ret, or HISTORY_NO_TIME */
+	/* times of these two events, or HISTORY_NO_TIME */
 	uint64_t call_ns, ret_ns;
 	uint64_t rev;	/* revision in the response, if has_rev */
 	uint32_t group; /* the Raft group of rev */
 	uint32_t key;	/* index in keys */
-	/* arg is the index of the value that is put or appended, or that a
-	 * cas expects.  arg2 is the index of the new value of a cas.  For a
-	 * transaction, arg is the index of its first step, and arg2 is the
-	 * number of its steps. */
+	/* For a put or an append, `arg` is the index of the value.  For a cas,
+	 * `arg` is the index of the expected value, and `arg2` is the index of
+	 * the new value.  For a transaction, `arg` is the index of the first
+	 * step, and `arg2` is the number of steps. */
 	uint32_t arg, arg2;
 	uint32_t out;	/* successful get: index of the value that was read */
 	uint8_t f;	/* enum history_f */
@@ -158,7 +159,7 @@ int history_add_step(struct history *, enum history_step_kind,
 struct history_read_opts {
 	/* lines can omit "key"; they then refer to the empty key */
 	bool keyless;
-	bool register_only; /* refuse append and delete */
+	bool register_only; /* reject append and delete operations */
 	/* For the formats described in jepsen.h: the initial value of every
 	 * key.  A key with this value is treated as absent.  `data` can be
 	 * NULL. */

@@ -1,5 +1,5 @@
 /*
- * html.c - write text from users into HTML pages.
+ * html.c - write user-supplied text into HTML pages.
  */
 #include "loadgen/judge/html.h"
 

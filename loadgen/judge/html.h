@@ -1,5 +1,5 @@
 /*
- * html.h - write text from users into HTML pages.
+ * html.h - write user-supplied text into HTML pages.
  */
 #ifndef LOADGEN_JUDGE_HTML_H
 #define LOADGEN_JUDGE_HTML_H

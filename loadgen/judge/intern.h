@@ -3,9 +3,9 @@
  * allocate memory from a budget.
  *
  * A history of a million operations has few distinct keys, and most of its
- * values are repeated.  The checks compare IDs instead of bytes.  IDs start at
- * 0 and are assigned in order of first use, so that results do not depend on
- * hashes or addresses.
+ * values are repeated.  The checks therefore compare IDs instead of bytes.  IDs
+ * start at 0 and are assigned in order of first use, so that results do not
+ * depend on hashes or addresses.
  */
 #ifndef LOADGEN_JUDGE_INTERN_H
 #define LOADGEN_JUDGE_INTERN_H

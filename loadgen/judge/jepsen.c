@@ -59,8 +59,8 @@ static const struct word types[] = {{"invoke", TYPE_INVOKE}, {"ok", TYPE_OK},
     {"fail", TYPE_FAIL}, {"info", TYPE_INFO}, {NULL, 0}};
 
 /*
- * Return the bytes of a value.  Return null for the initial value, which is
- * treated as absent.
+ * Return the bytes of a value.  Set `data` to NULL for the initial value,
+ * because a key with this value is treated as absent.
  */
 static struct history_bytes
 bytes_of(const struct reading *r, const struct edn_node *n)
@@ -245,8 +245,9 @@ complete_op(struct reading *r, struct event *e, uint64_t process, int type,
 		if (err < 0)
 			return err;
 	}
-	/* An append of an empty string changes nothing.  invoke_op() may
-	 * have stored the append as a get, whose result is unknown. */
+	/* An append of an empty string changes nothing, so invoke_op() may have
+	 * stored it as a get.  Mark the result as unknown, because this get did
+	 * not read a value. */
 	if (f == HISTORY_APPEND && e->value != NULL &&
 	    e->value->type == EDN_STRING && e->value->len == 0)
 		done.result = HISTORY_UNKNOWN;

@@ -5,10 +5,10 @@
  * Jepsen's history.txt, such as "0 :invoke :read nil"; and the same lines in a
  * log, after "INFO jepsen.util - ".
  *
- * The operations are those of a register (read, write, cas), of a store of
- * strings (get, put, append) or of a mutex (acquire, release).  If the values
- * are [key value] pairs, each key names a separate object.  Transactions read
- * and write several registers: [[:read :x 1] [:write :y 2]].
+ * The operations act on a register (read, write, cas), a store of strings (get,
+ * put, append) or a mutex (acquire, release).  If the values are [key value]
+ * pairs, each key names a separate object.  Transactions read and write several
+ * registers: [[:read :x 1] [:write :y 2]].
  *
  * The parser follows the conventions of these projects:
  *
