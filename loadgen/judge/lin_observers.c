@@ -3,8 +3,8 @@
  * states, targets and junk.
  *
  * For each operation with unknown outcome, find the last event that can depend
- * on whether the operation took effect.  The result can be later than
- * necessary, but never too early.
+ * on whether the operation took effect.  The event found may be later than
+ * necessary, but is never too early.
  *
  * The analysis relies mostly on values that are created only once.  If only one
  * operation can create a prefix of a value, the key has this prefix during a
@@ -27,19 +27,19 @@
  */
 #define SCAN_BYTES_MAX (UINT64_C(64) * 1024 * 1024)
 /*
- * Each distinct length of appended values needs a separate scan.  Scan only for
- * the first LENGTHS_MAX lengths.
+ * Maximum number of different lengths of appended values to scan for.  There is
+ * a limit because each length needs a separate scan of the targets.
  */
 #define LENGTHS_MAX 16
 /*
- * Maximum number of operations to examine for proof that a value was replaced.
+ * Examine at most this many operations to prove that a value was replaced.
  */
 #define ENDS_MAX 64
 /*
  * CAS operations with unknown outcome can form a chain, in which each operation
- * expects the value that the previous operation created.  Follow such chains
- * for this many rounds.  Treat the remaining operations as relevant until the
- * end of the history.
+ * expects the value that the previous operation created.  Follow these chains
+ * for at most this many rounds.  If that is not enough, treat the CAS
+ * operations as relevant until the end of the history.
  */
 #define CHAIN_ROUNDS_MAX 32
 
@@ -269,8 +269,9 @@ record_match(const struct scan *s, struct lin_operand *o, uint32_t rank)
 	const struct lin_observation *t = &b->observations[rank];
 	uint64_t seen = b->last_seen_any;
 
-	/* If the target is created only once, it is complete when the first
-	 * operation sees it.  Later appends cannot be a part of the target. */
+	/* If the target is created only once, it is complete when an operation
+	 * first sees it.  Later appends therefore cannot be part of the
+	 * target. */
 	if (is_made_once(b, rank) && t->first != HISTORY_NEVER)
 		seen = t->first;
 	o->is_contained = true;
@@ -421,7 +422,7 @@ find_value_ends(struct lin_builder *b)
 
 /*
  * Return the last completion event of any operation that could observe `state`.
- * Observing a value that begins with `state` counts, too.
+ * Include operations that observed a longer value that begins with `state`.
  */
 static uint64_t
 last_observation(const struct lin_builder *b, uint64_t state)

@@ -14,8 +14,8 @@
 
 /* An operation that was not yet converted to a struct lin_op or lin_class. */
 struct lin_raw {
-	/* before the call of resolve_states(), pre and post are indexes of
-	 * values instead of states */
+	/* until resolve_states() has run, e.pre and e.post hold value indexes,
+	 * not states */
 	struct lin_effect e;
 	uint64_t call, ret;
 	size_t op;
@@ -72,9 +72,10 @@ void *lin_alloc(struct lin_problem *, size_t n, size_t size);
  */
 int lin_find_observations(struct lin_builder *);
 /*
- * Find the events after which the key no longer has certain values.  Also
- * follow chains of cas operations with unknown outcome.  The caller must have
- * set has_append and has_nread to their final values.  Return 0 or -ENOMEM.
+ * For each value that is created only once, find an event after which the key
+ * no longer has that value.  Also follow chains of cas operations with unknown
+ * outcome.  The caller must have set has_append and has_nread to their final
+ * values.  Return 0 or -ENOMEM.
  */
 int lin_find_ends(struct lin_builder *);
 /* Return the operand for a value, or NULL if the value was never appended. */
@@ -84,9 +85,9 @@ struct lin_operand *lin_find_operand(
  * For an operation with this effect and an unknown outcome, return the last
  * completion that can depend on whether the operation took effect.
  *
- * Set *turns_junk if, after that completion, the operation still counts as
- * junk: a write whose value no operation sees.  Such a write can explain why a
- * cas found a different value.
+ * Set *turns_junk if the operation counts as junk after that completion.  Junk
+ * is a write whose value no operation sees.  Junk matters because it can
+ * explain why a cas did not find the expected value.
  */
 uint64_t lin_last_effect(
     const struct lin_builder *, const struct lin_effect *, bool *turns_junk);

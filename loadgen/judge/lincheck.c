@@ -14,15 +14,16 @@
 #include <string.h>
 
 /*
- * Limit for the configurations of each key in the first round.  Each further
- * round multiplies this limit by ROUND_FACTOR.  A key that needs a long search
- * therefore does not delay the check of the other keys.
+ * Maximum number of configurations to try for each key in the first round.
+ * Each further round multiplies this limit by ROUND_FACTOR.  A key that needs a
+ * long search therefore does not delay the check of the other keys.
  */
 #define ROUND_CONFIGS UINT64_C(10000)
 #define ROUND_FACTOR 8
 /*
- * Limit for the configurations of each attempt to reduce the window.  If an
- * attempt reaches this limit, the window is not reduced.
+ * The window is the range of events that shows a violation.  Each attempt to
+ * shrink the window tries at most this many configurations.  An attempt that
+ * reaches this limit leaves the window unchanged.
  */
 #define WINDOW_CONFIGS UINT64_C(200000)
 
@@ -162,8 +163,8 @@ list_events(
 /*
  * Find the shortest range of events that cannot be explained.  The range ends
  * at the first completion that no order of the operations can explain.  The
- * range starts as late as possible while remaining unexplainable for every
- * initial value of the key.
+ * range starts at the latest event from which no initial value of the key can
+ * explain the range.
  *
  * A binary search finds both events, because additional events only add
  * constraints.  If out of memory, the range is the whole history of the key.

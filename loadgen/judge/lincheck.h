@@ -32,7 +32,7 @@ enum lincheck_limit {
 };
 
 struct lincheck_opts {
-	/* The keys can have any value when the history begins.  If this is
+	/* If true, the keys can have any value when the history begins.  If
 	 * false, no key exists at that time. */
 	bool initial_any;
 	/* Limit for the number of configurations; 0: no limit. */
@@ -56,11 +56,12 @@ struct lincheck_result {
 	 * on all events since the start of the history. */
 	uint32_t key;
 	uint64_t from, to;
-	/* The relevant operations of the key in this range, as indexes in ops,
-	 * sorted by invocation. */
+	/* The relevant operations of the key in this range, as indexes into the
+	 * history's `ops`, sorted by invocation. */
 	size_t *window;
 	size_t window_n, window_cap;
-	/* Index in ops of the completed operation that no order can explain. */
+	/* The completed operation that no order can explain, as an index into
+	 * the history's `ops`. */
 	size_t culprit;
 };
 

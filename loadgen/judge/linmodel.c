@@ -291,8 +291,9 @@ resolve_states(struct lin_builder *b)
 
 /*
  * Turn each append into a write of LIN_JUNK if no operation sees the appended
- * value.  If no appends remain, prefixes of observed values do not matter.  In
- * this case, also replace each unobserved written value with LIN_JUNK.
+ * value.  If no appends remain, also replace each written value that no
+ * operation sees with LIN_JUNK.  This is safe because prefixes of observed
+ * values matter only for appends.
  */
 static void
 simplify_appends(struct lin_builder *b)

@@ -17,10 +17,10 @@
  * looks up the result among the sorted targets, so that values need not be
  * concatenated.
  *
- * Operations with unknown outcome and the same effect form a class.  Within a
- * class, the search first uses the operation that was invoked first.  A class
- * exists from its first invocation until the last completion that can depend on
- * one of its operations.
+ * Operations with unknown outcome and the same effect form a class.  The search
+ * uses the operations of a class in the order of their invocation.  A class
+ * exists from the invocation of its first operation until the last completion
+ * that can depend on one of its operations.
  */
 #ifndef LOADGEN_JUDGE_LINMODEL_H
 #define LOADGEN_JUDGE_LINMODEL_H
@@ -45,11 +45,11 @@ struct lin_effect {
 	enum lin_kind kind;
 	uint32_t operand; /* index of the appended value */
 	uint64_t pre, post;
-	/* the targets that equal pre and post, or LIN_NONE */
+	/* the targets that equal `pre` and `post`, or LIN_NONE */
 	uint32_t sees, makes;
 };
 
-/* An operation that certainly took effect between call and ret. */
+/* An operation that certainly took effect between `call` and `ret`. */
 struct lin_op {
 	struct lin_effect e;
 	uint64_t call, ret; /* event numbers */
@@ -65,7 +65,7 @@ struct lin_class {
 	struct lin_effect e;
 	uint32_t first, n; /* members: p->calls[first..first+n) */
 	uint32_t used;
-	/* first and last return at which the class exists */
+	/* first and last return event at which the class exists */
 	uint32_t birth, death;
 	uint32_t slot;
 	/* when the class no longer exists, its unused operations count as
@@ -107,12 +107,12 @@ struct lin_problem {
 	/* next_reset[i] is the first return, at or after return i, at which an
 	 * operation from some class can replace the value. */
 	uint32_t *next_reset;
-	/* sorted indexes of values; the extra target with index targets_n is
-	 * null */
+	/* sorted indexes of values; the target number targets_n is not in the
+	 * array and means null (an absent key) */
 	uint32_t *targets;
 	uint32_t targets_n;
-	/* indexed by target: number of operations that see or create the target
-	 * and were not executed yet */
+	/* indexed by target: number of unexecuted operations that see the
+	 * target (sees_n) or create it (makes_n) */
 	uint32_t *sees_n, *makes_n;
 	uint32_t nreads_n, appends_n, resets_n;
 	bool has_append, has_nread;
@@ -130,8 +130,8 @@ struct lin_problem {
  * operation that is open at the start or end of the range may have taken effect
  * inside or outside the range.
  *
- * Return 0 or -ENOMEM.  Also after an error, the caller must call
- * lin_release().
+ * Return 0 or -ENOMEM.  The caller must call lin_release(), even after an
+ * error.
  */
 int lin_build(struct lin_problem *, const struct history *,
     const size_t *op_numbers, size_t n, const struct lin_range *);

@@ -3,24 +3,25 @@
  * linmodel.h explains states, targets, classes and junk.
  *
  * This is a depth-first search over configurations.  The events are in a doubly
- * linked list.  An operation can be the next one if its call precedes the first
- * return in the list.  When the search executes an operation, it removes the
- * operation from the list.  When the search backtracks, it inserts the
- * operation again.  Operations are therefore executed only when the next
- * completion needs them.  A configuration consists of
+ * linked list.  The search may execute an operation next if its call event
+ * precedes the first return event in the list.  When the search executes an
+ * operation, it removes the operation from the list.  When the search
+ * backtracks, it inserts the operation again.  Operations are therefore
+ * executed only when the next completion needs them.  A configuration consists
+ * of
  *
  * - the first return that the search has not passed,
  * - the executed operations with a later return (one bit each),
  * - the state,
  * - and the number of used operations with unknown outcome in each class.
  *
- * The search remembers configurations without a solution.  The fewer operations
- * with unknown outcome a configuration has used, the more possibilities it has
- * left.  If a configuration fails, it therefore also fails with more of these
- * operations used.
+ * The search remembers configurations that have no solution.  Using up an
+ * operation with unknown outcome leaves fewer possible moves.  If a
+ * configuration fails, the search therefore also skips configurations that
+ * differ only in having used more of these operations.
  *
- * The following rules exclude some orders from the search.  If there is a
- * solution, at least one solution remains:
+ * The following rules exclude some orders from the search, but they never
+ * exclude all solutions:
  *
  * - An operation that matches the state and does not change it is executed
  *   immediately.
@@ -80,10 +81,11 @@ struct frame {
 
 /*
  * The remembered configurations, in a hash table.  All entries have the same
- * length.  Word 0 contains the next entry and the hash, and word 1 the state.
- * Word 2 contains the first return, the number of unused junk writes, and
- * is_fresh.  The bits of the executed operations follow, and then the number of
- * used operations of each class.
+ * length.  Word 0 contains the link to the next entry, and the hash.  Word 1
+ * contains the state.  Word 2 contains the first return event that the search
+ * has not passed, the number of unused junk writes, and is_fresh.  The bits of
+ * the executed operations follow, and then the number of used operations of
+ * each class.
  */
 struct memo {
 	uint32_t *heads;
@@ -116,7 +118,8 @@ struct search {
 	struct memo memo;
 	struct frame *frames;
 	size_t frames_n, frames_cap;
-	/* of several equivalent writes, the only one to try; or LIN_NONE */
+	/* the only junk write to try, because all junk writes are equivalent;
+	 * or LIN_NONE */
 	uint32_t only_set;
 };
 
@@ -485,8 +488,8 @@ can_create(const struct search *q, uint32_t target)
 }
 
 /*
- * Return true if the value of the next read begins with the current value, or
- * if a write can replace the current value first.  This check is for histories
+ * Return true if the current value is a prefix of the next read's result, or if
+ * a write can replace the current value first.  This check is for histories
  * with appends.
  */
 static bool

@@ -109,9 +109,9 @@ order_next_free(const struct order *o, uint32_t group, uint64_t rev)
 
 /*
  * Check the writes that report the same revision.  At most one of them can be a
- * write other than a delete.  Several deletes are possible: a delete that found
- * nothing reports the store's current revision, and another write created that
- * revision.
+ * write other than a delete.  Several deletes can share a revision, because a
+ * delete that found nothing creates no revision.  That delete reports the
+ * store's current revision, which another write created.
  *
  * If one of the writes is not a delete, treat the deletes as reads of an absent
  * key.  If all writes are deletes, at most one of them removed a value.
@@ -236,9 +236,10 @@ check_floor(struct order *o, struct item *it)
 			return order_violation(o, it->op, SIZE_MAX,
 			    "the revision of a read is lower than that of an "
 			    "earlier response");
-		/* The read reported the revision of its record.  The record
-		 * was still current at the highest revision in the responses
-		 * so far. */
+		/* The read may report the revision of its record, not that of
+		 * the store.  In this case, replay the read at the highest
+		 * revision in any earlier response, because the record was
+		 * still current then. */
 		if (it->rev < g->rev)
 			it->rev = g->rev;
 		break;
@@ -260,7 +261,7 @@ check_floors(struct order *o)
 
 	for (e = 1; e <= h->events; e++) {
 		if (o->at[e] == 0)
-			continue; /* a line without an operation */
+			continue; /* a history line without an operation */
 		it = &o->items[o->at[e] - 1];
 		op = &h->ops[it->op];
 		if (e == op->call) {
@@ -275,8 +276,9 @@ check_floors(struct order *o)
 			g->rev = op->rev;
 			g->item = (uint32_t)it->op;
 		}
-		/* A refused cas reports the revision of the store.  A later get
-		 * can report the lower revision of the record. */
+		/* A refused cas does not raise the key's floor, because it
+		 * reports the revision of the store.  A later `get` may report
+		 * the revision of the record, which can be lower. */
 		if (op->rev > o->floor[op->key] && !order_is_refused(op))
 			o->floor[op->key] = op->rev;
 	}

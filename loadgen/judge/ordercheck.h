@@ -7,20 +7,23 @@
  * - two writes that took effect never have the same revision in a group;
  * - a write has a higher revision than all responses that arrived before its
  *   invocation;
- * - a read has at least the revision of all earlier responses for its key, and
- *   returns the value of the replay at its revision; the same applies to a cas
- *   that found a different value;
+ * - the revision of a read is not lower than that of any earlier response for
+ *   its key;
+ * - a read returns the value that the key has in the replay at the revision of
+ *   the read.  A cas that did not find the expected value counts as a read in
+ *   this rule and the previous rule;
  * - an operation without a revision, such as a read of an absent key, has a
  *   possible position between the others.  A write also needs an unused
  *   revision at this position.
  *
- * A get can report the revision of the store or the revision of the record.
- * For an absent key, a get reports the revision of the store.  A write with
- * unknown outcome took effect if the results of other operations require it.
+ * A `get` can report the revision of the store or the revision of the record.
+ * For an absent key, a `get` reports the revision of the store.  The check
+ * assumes that a write with unknown outcome took effect if this is necessary to
+ * explain the results of other operations.
  *
- * Each key is checked separately.  If the responses to two writes of different
- * keys contain no revision, the check does not notice that both writes would
- * need the same revision.
+ * Each key is checked separately.  The check therefore misses this case: two
+ * writes to different keys report no revision, and only one unused revision is
+ * available for both.
  *
  * callcheck() cannot replace this check, because callcheck() needs the revision
  * of the store in every response.  In histories of single keys, a response may
@@ -31,8 +34,8 @@
  * This check shares no code with lincheck.h, so each of the two checks can
  * verify the other.  If all responses contain revisions, one pass over the
  * history is sufficient.  For operations without a revision, ordersearch.c
- * searches possible positions.  The limit on the search steps is proportional
- * to the size of the history.
+ * searches for possible positions.  The maximum number of search steps is
+ * proportional to the size of the history.
  */
 #ifndef LOADGEN_JUDGE_ORDERCHECK_H
 #define LOADGEN_JUDGE_ORDERCHECK_H

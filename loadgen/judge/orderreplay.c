@@ -149,8 +149,9 @@ last_before_next(const struct search *s, const struct loose *l)
 {
 	const struct point *p = &s->points[s->now.at];
 
-	/* If the delete at the next point found nothing, it reported the
-	 * revision of another delete.  `l` may be that other delete. */
+	/* Two deletes can share a revision.  If the delete at the next point
+	 * found nothing, it may have reported the revision that the delete `l`
+	 * created. */
 	if (p->kind != POINT_WRITE || p->rev == 0 ||
 	    (l->op->f == HISTORY_DELETE &&
 		s->o->h->ops[p->it->op].f == HISTORY_DELETE))
@@ -196,8 +197,8 @@ search_insert(struct search *s, size_t loose)
 	struct loose *l = &s->loose[loose], *other;
 	const struct history_op *op = l->op;
 	struct text text = search_text(s, l->result);
-	/* This operation can be omitted if no other operation sees its
-	 * effect. */
+	/* True if the search may omit this write when no other operation sees
+	 * its effect. */
 	bool is_free = loose >= s->loose_n || l->state == LOOSE_FOUND;
 	uint64_t rev;
 	size_t i;
@@ -267,9 +268,9 @@ pass_write(struct search *s, const struct point *p)
 		return set_failure(s, p->it->op, s->now.writer,
 		    "a cas succeeded, although the key did not have the "
 		    "expected value");
-	/* A delete that found nothing has reported the revision of another
-	 * change.  Earlier operations come before the delete, but need not have
-	 * a lower revision. */
+	/* A delete that found nothing reports the revision of another write.
+	 * Operations that precede this delete can therefore have the same
+	 * revision as the delete. */
 	if (op->f == HISTORY_DELETE && s->now.text.len == TEXT_NULL) {
 		s->now.rev = p->rev;
 		if (!match_loose(s))

@@ -35,13 +35,13 @@ struct item {
 	bool is_shared; /* a delete with the same revision as other deletes */
 };
 
-/* The revision in the response to a write. */
+/* The revision that the server reported in its response to a write. */
 struct claim {
 	uint64_t rev;
 	uint32_t group;
 	uint32_t item;
-	/* Number of earlier claims that are not deletes.  The revision of a
-	 * delete may belong to another write. */
+	/* Number of earlier claims that are not deletes.  Deletes do not count,
+	 * because a delete may report the revision of another write. */
 	size_t before;
 };
 

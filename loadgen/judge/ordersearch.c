@@ -15,12 +15,15 @@
 #include <errno.h>
 #include <string.h>
 
-/* Limit for the steps of a key: STEPS_MIN, plus STEPS_EACH for each point. */
+/*
+ * The search of one key takes at most STEPS_MIN steps, plus STEPS_EACH steps
+ * for each point.
+ */
 #define STEPS_MIN 1000000u
 #define STEPS_EACH 64u
 /*
- * Maximum number of needed values in the list.  Above this limit, the search
- * tries writes of any value.
+ * Maximum length of s->wanted, the list of values that the next operations must
+ * see.  If they need more values, the search tries writes of any value.
  */
 #define WANTED_MAX 256u
 
@@ -37,8 +40,8 @@ search_spend(struct search *s, size_t n)
 }
 
 /*
- * Make space for n more elements in an array.  This can move the array, but no
- * other array contains pointers into it.
+ * Make space for n more elements in an array.  The array may move.  This is
+ * safe, because no other array contains pointers into it.
  */
 static bool
 make_room(struct search *s, void *array, size_t used, size_t n, size_t *cap,
@@ -192,10 +195,10 @@ can_become(struct search *s, struct text text, uint32_t value)
 
 /*
  * Add to s->wanted the value that `op` must see.  A refused cas is an
- * exception: it must see any value other than op->arg.  If such a cas could see
- * op->arg, set w->is_any, because inserting any write may then help.  `text` is
- * the current value.  `grows` means that an append may extend `text` before
- * `op`.
+ * exception: it must see any value other than op->arg.  If the key could have
+ * the value op->arg at this cas, set w->is_any, because inserting any write may
+ * then explain the refusal.  `text` is the current value.  `grows` means that
+ * an append may extend `text` before `op`.
  */
 static void
 add_wanted_for(

@@ -8,8 +8,8 @@
  * inserts this write between two points.
  *
  * A loose read is complete when the current value matches its result.  If the
- * replay later inserts a write that comes before this read, the read must match
- * again.
+ * replay later inserts a write that must precede this read, the replay has to
+ * find a new match for the read.
  */
 #ifndef LOADGEN_JUDGE_ORDERSEARCH_H
 #define LOADGEN_JUDGE_ORDERSEARCH_H
@@ -71,13 +71,13 @@ struct position {
 	/* used operations with unknown outcome, as a sum of hashes */
 	uint64_t used;
 	size_t spare; /* the spare puts before this index are in use */
-	/* No operation has seen the effect of the last inserted write yet.
-	 * The search must not overwrite the value before that, because the
-	 * write would then have no effect and could be omitted. */
+	/* No operation has seen the effect of the last inserted write yet.  The
+	 * search must not overwrite the value until an operation has seen it,
+	 * because the write would then have no effect and could be omitted. */
 	bool is_idle;
 };
 
-/* The earlier state of a loose operation, to restore it. */
+/* The earlier state of a loose operation, saved for backtracking. */
 struct undo {
 	size_t loose;
 	uint8_t state;
@@ -141,8 +141,9 @@ text_is(struct text a, struct text b)
 }
 
 /*
- * orderreplay.c: pass the next point.  Return false if this is impossible.  The
- * search must then restore the position.
+ * Advance the replay past the next point.  Return false if this is impossible.
+ * The search must then restore the position.  This function is defined in
+ * orderreplay.c.
  */
 bool search_pass_point(struct search *);
 /*
@@ -160,7 +161,7 @@ struct text search_text(const struct search *, uint32_t value);
 
 /* ordersearch.c */
 uint64_t search_mix(uint64_t hash, uint64_t n);
-/* Subtract steps from the limit, because the search has examined n elements. */
+/* Reduce the remaining steps by the cost of examining n elements. */
 void search_spend(struct search *, size_t n);
 /*
  * Replay a key.  Return 0 if the replay explains all results, or 1 if that is

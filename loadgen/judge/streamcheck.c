@@ -16,8 +16,7 @@
 #define SEQ_STEP_MAX (UINT64_C(1) << 30)
 
 /*
- * A claim, made by a response, that records with this content are at this
- * offset.
+ * One response's statement that records with this content are at this offset.
  */
 struct claim {
 	uint64_t offset, count;
@@ -30,8 +29,8 @@ struct claim {
 
 /*
  * The batch that a call appends.  Several calls can be attempts to append the
- * same batch.  In this case, only the element of the first call contains the
- * offset.
+ * same batch.  Each call has its own struct batch, but only that of the first
+ * attempt contains the offset.
  */
 struct batch {
 	size_t first;	/* call with the first attempt */
@@ -152,8 +151,9 @@ compare_numbered(const void *va, const void *vb, void *arg)
 }
 
 /*
- * List the appends with a producer number in j->order.  Sort them by partition,
- * producer, epoch and sequence number.  Return the number of these appends.
+ * Fill j->order with the appends that have a producer number.  Sort them by
+ * partition, producer, epoch and sequence number.  Return the number of these
+ * appends.
  */
 static size_t
 sort_numbered(struct streamcheck *j)
@@ -371,9 +371,9 @@ compare_offsets(const void *va, const void *vb)
 }
 
 /*
- * Find the append that wrote the records at c->offset, when no append response
- * contains this offset.  Set *writer to CALL_NONE if the records may predate
- * the history.
+ * Find the append that wrote the records at c->offset.  This is needed for
+ * offsets that no response to an append contains.  Set *writer to CALL_NONE if
+ * the records may predate the history.
  */
 static int
 find_writer(struct streamcheck *j, const struct claim *c, size_t *writer)
@@ -583,8 +583,8 @@ update_bounds(struct streamcheck *j, size_t call, uint32_t part, uint64_t start,
 
 /*
  * Compare the start offset in a stream.topics response with the start offset in
- * earlier responses.  If the topic has no age or size limit, only trims can
- * remove records.
+ * earlier responses.  If the topic has no age or size limit, only a trim
+ * request can raise the start offset.
  */
 static int
 update_listed(struct streamcheck *j, size_t call, const struct stream_span *p)
@@ -776,8 +776,8 @@ check_stream_calls(struct streamcheck *j)
 	if (err == 0)
 		mark_guesses(j);
 	/* Check the sequence numbers again, because find_writer() has found
-	 * more offsets.  If the store was not empty at the start, these offsets
-	 * can be wrong. */
+	 * more offsets.  Skip this check if records may predate the history,
+	 * because the offsets found can then be wrong. */
 	if (err == 0 && !j->opts->initial_any)
 		err = check_numbers(j);
 	return err == 0 ? check_stream_time(j) : err;

@@ -298,7 +298,7 @@ assign_slots(struct search *s)
 }
 
 /*
- * Report a violation, and list the operations involved in res->window.  If
+ * Report a violation, and fill res->window with the operations involved.  If
  * memory runs out, leave the list empty.
  */
 static void
