@@ -3,10 +3,11 @@
  * serializable.
  *
  * A history of transactions cannot be split by key, so the search covers all
- * keys together.  For each completion, the search keeps all possible states
- * and, for each state, the open transactions that have taken effect.  An open
- * transaction is executed only when the next completion needs it.  The cost
- * grows with the number of completions, and much faster with the number of
+ * keys together.  After each completion of a transaction, the search keeps all
+ * possible states of the registers.  For each state, it records which open (not
+ * yet completed) transactions have taken effect.  The search executes an open
+ * transaction only when this is necessary to explain the next completion.  The
+ * cost grows with the number of completions, and much faster with the number of
  * transactions that are open at the same time.  A write transaction with
  * unknown outcome stays open until the end.
  *
@@ -19,11 +20,12 @@
 #include "loadgen/judge/lincheck.h"
 
 /*
- * Check a history that contains only transactions.  For a violation, the
- * culprit is the transaction whose completion cannot be explained.  The window
- * contains the transactions that were open at that completion.  For each
- * register that the culprit used, the window also contains the last preceding
- * write.  The caller must free the window with lincheck_release().
+ * Check a history that contains only transactions.  After a violation,
+ * `culprit` in the result is the transaction whose completion cannot be
+ * explained.  `window` lists the transactions that were open at that
+ * completion.  For each register that the culprit used, `window` also lists the
+ * last preceding write.  The caller must free this list with
+ * lincheck_release().
  */
 void txncheck(const struct history *, const struct lincheck_opts *,
     struct lincheck_result *);
