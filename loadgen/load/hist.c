@@ -112,8 +112,8 @@ hist_bucket(unsigned i, uint64_t *from, uint64_t *to)
 }
 
 /*
- * Round v down to the start of its step.  A step is a group of buckets that is
- * printed as one.
+ * Round v down to the start of its step.  A step is a group of adjacent buckets
+ * that are combined for printing.
  */
 static uint64_t
 step_of(uint64_t v)

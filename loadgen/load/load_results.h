@@ -3,7 +3,7 @@
  * object.
  *
  * Only operations that were scheduled to start after the warm-up are counted.
- * Latencies include successful operations only.
+ * Latency is recorded only for successful operations.
  */
 #ifndef LOADGEN_LOAD_LOAD_RESULTS_H
 #define LOADGEN_LOAD_LOAD_RESULTS_H
@@ -16,7 +16,11 @@
 #include "loadgen/load/workload.h"
 #include "raftctl/wire/wire.h"
 
-#define TALLY_INTERVALS_MAX 1000000u /* one per second is enough for 11 days */
+/*
+ * Limit for the array of intervals.  The array grows by doubling, so it holds
+ * at most 524288 intervals.  At one per second, that is enough for 6 days.
+ */
+#define TALLY_INTERVALS_MAX 1000000u
 #define TALLY_OUTAGES_MAX 1000u
 #define TALLY_OUTAGE_S 0.1 /* minimum length of an outage */
 
@@ -69,7 +73,7 @@ const struct tally_interval *tally_end_interval(struct tally *, double t);
 json_t *tally_latency(const struct hist *);
 /*
  * Return {"ops", "seconds", "ops_per_s", ...} as described in loadgen(1), but
- * without the conditions.  Return NULL if out of memory.
+ * without the member "conditions".  Return NULL if out of memory.
  */
 json_t *tally_json(const struct tally *, double seconds);
 

@@ -333,9 +333,10 @@ read_record(
 /*
  * Read the response to a write, and choose the revision for the history.
  *
- * A successful write has its own revision.  A refused cas gets the revision of
- * the existing record.  A delete that found no key gets no revision: the
- * response contains the revision of the store, which belongs to another write.
+ * For a successful write, use the revision that it created.  For a refused
+ * `cas`, use the revision of the existing record.  For a `delete` that found no
+ * key, use no revision, because the revision in the response belongs to another
+ * write.
  */
 static int
 read_write_result(

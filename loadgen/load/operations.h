@@ -2,10 +2,10 @@
  * operations.h - single operations of a load: create requests, interpret
  * responses, and record both.
  *
- * Each value begins with a unique number.  Filler after the number extends the
- * value to the requested size.  When loadgen reads a value, it verifies the
- * filler and writes only the number into the history.  If the mix contains
- * append, values have no filler.
+ * Each value begins with a unique number.  Filler bytes follow the number, so
+ * that the value has the requested size.  When loadgen reads a value, it
+ * verifies the filler and writes only the number into the history.  If the mix
+ * of operations contains `append`, values have no filler.
  */
 #ifndef LOADGEN_LOAD_OPERATIONS_H
 #define LOADGEN_LOAD_OPERATIONS_H
@@ -34,11 +34,11 @@ struct ops {
 	struct work *work;
 	struct recorder *recorder; /* NULL: no history */
 	uint64_t next_id;
-	uint64_t absent; /* number of gets of missing keys */
+	uint64_t absent; /* number of reads that found no key */
 	/* number of cas operations that found a different value */
 	uint64_t not_swapped;
-	/* for cas: the number in the last known value of each key; can be
-	 * NULL */
+	/* for each key, the number at the start of its last known value; NULL
+	 * if the mix contains no `cas` */
 	uint64_t *known;
 	uint8_t *value;	     /* buffer for a value with its filler */
 	uint8_t *old;	     /* buffer for the expected value of a cas */

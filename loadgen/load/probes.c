@@ -24,8 +24,8 @@
 #define LEASE_MS 30000
 #define RENEW_MS 10000 /* renew a lease that is older than this */
 /*
- * Time limit for each wait for the lock.  After a longer silence, the client
- * library would connect to another server.
+ * Time limit for each `lock.wait` request.  The limit is short, because the
+ * client library connects to another server if a response takes too long.
  */
 #define WAIT_MS 700
 #define NAME_LEN_MAX 128
@@ -55,7 +55,8 @@ struct locker {
 };
 
 /*
- * The value of a put: the start of the run, and the time when the put was due.
+ * The value that each put writes.  It contains the start time of the run and
+ * the time when the put was due.
  */
 struct change {
 	uint64_t run, due_ns;
@@ -71,7 +72,7 @@ struct probes {
 	unsigned watcher_count, locker_count;
 	pthread_t thread;
 	bool has_thread;
-	/* start and end of the measurement; 0 until that time */
+	/* start and end of the measurement; 0: not reached yet */
 	_Atomic uint64_t begin_ns, end_ns;
 	/* is_ready: all watches have begun */
 	atomic_bool stop, is_ready;
@@ -240,7 +241,7 @@ watch_cb(const struct client_reply *reply, void *ctx)
 
 /*
  * Start the watch, or resume it after the last reported revision.  A resumed
- * watch receives the missed changes late, but loses none.
+ * watch receives all changes that it has missed, but with a delay.
  */
 static void
 restart_watch(struct watcher *w)
@@ -387,7 +388,7 @@ wait_for_lock(struct locker *l)
 	send_request(l->client, "lock.wait", &b, CLIENT_READ, lock_cb, l);
 }
 
-/* Handle a response to lock or lock.wait. */
+/* Handle the response to a `lock` or `lock.wait` request. */
 static void
 lock_cb(const struct client_reply *reply, void *ctx)
 {
@@ -582,8 +583,8 @@ probes_new(const char *endpoints, const char *prefix, unsigned watchers,
 	p->locker_count = lockers;
 	p->zero_ns = now_ns();
 	(void)snprintf(p->key, sizeof(p->key), "%swatched", prefix);
-	/* Each run uses a new lock.  If an earlier run was killed, its clients
-	 * may still be queued for the old lock. */
+	/* Each run uses a new lock, because the clients of a killed run may
+	 * still be queued for the old lock. */
 	(void)snprintf(p->lock, sizeof(p->lock), "%slocked.%llx", prefix,
 	    (unsigned long long)p->zero_ns);
 	p->watcher = calloc(watchers + 1, sizeof(*p->watcher));

@@ -1,10 +1,10 @@
 /*
  * probes.h - measure the latency of watches and locks during a load.
  *
- * Watchers: one client puts the same key every PROBES_EVERY_MS, even if earlier
- * puts are not complete.  All other clients watch this key.  The latency is the
- * time from the moment when a put was due until a watcher receives the change.
- * This includes the time for the write.
+ * Watchers: one client writes the same key every PROBES_EVERY_MS, even if
+ * earlier puts are not complete.  All other clients watch this key.  The
+ * latency starts when a put is due, and ends when a watcher receives the
+ * change.  It therefore includes the duration of the write.
  *
  * Lockers: several clients compete for one lock.  Each client holds the lock
  * for PROBES_EVERY_MS, releases it, and requests it again.  The latency is the
@@ -23,8 +23,9 @@
 #include "raftctl/wire/errtext.h"
 
 /*
- * Maximum number of watchers, and of lockers.  Each watcher or locker needs a
- * connection, and processes can often open only 1024 files.
+ * Maximum number of watchers, and of lockers.  The limit exists because each
+ * watcher or locker needs a connection, and a process can often open only 1024
+ * files.
  */
 #define PROBES_CLIENTS_MAX 500
 #define PROBES_EVERY_MS 10

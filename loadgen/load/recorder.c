@@ -272,8 +272,8 @@ append_json(struct recorder *r, struct mp_cur *c)
 		(void)mp_read_map(c, &n);
 		append_items(r, c, n, true);
 		return;
-	/* only nil is left: requests and responses have no negative numbers or
-	 * fractions */
+	/* the value must be nil, because requests and responses contain no
+	 * negative numbers or fractions */
 	default:
 		(void)mp_skip(c);
 		append_text(r, "null");

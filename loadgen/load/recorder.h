@@ -4,9 +4,9 @@
  * A history has one line for the start and one line for the end of each
  * operation.  Each line contains a JSON object.
  *
- * loadgen-history(5) describes the format.  Simple functions write the lines
- * into a buffer, so that recording an operation takes only a fraction of a
- * microsecond.
+ * loadgen-history(5) describes the format.  The recorder formats the lines
+ * itself and buffers them, so that recording an operation takes only a fraction
+ * of a microsecond.
  */
 #ifndef LOADGEN_LOAD_RECORDER_H
 #define LOADGEN_LOAD_RECORDER_H
@@ -34,7 +34,7 @@ struct record_line {
 	uint64_t time_ns;
 	uint64_t process;
 	enum record_type type;
-	const char *f;	 /* name: put, get, append, delete or cas */
+	const char *f;	 /* "put", "get", "append", "delete" or "cas" */
 	const char *key; /* needs no escapes in JSON */
 	enum record_value kind;
 	struct mp_span value[2];

@@ -137,12 +137,13 @@ slot_end(struct run *r, struct run_slot *s, enum wire_status st, uint64_t now)
 			tally_write(
 			    &r->tally, (double)(now - r->begin_ns) / 1e9);
 	}
-	/* The operation may still take effect, so it remains open in the
-	 * history.  The client therefore continues with a new process
-	 * number. */
+	/* If the outcome is unknown, the operation may still take effect, so it
+	 * remains open in the history.  The client therefore continues with a
+	 * new process number. */
 	if (st == WIRE_UNKNOWN || st == WIRE_PROTOCOL_ERROR)
 		s->op.process += r->slot_count;
-	/* This key may be missing, so continue loading from this key. */
+	/* The put may not have stored this key, so make --load continue from
+	 * this key. */
 	if (st != WIRE_OK && s->loading && s->op.key < r->loaded)
 		r->loaded = s->op.key;
 	if (st != WIRE_OK && !is_open_loop(r))
@@ -539,8 +540,9 @@ may_finish(struct run *r, uint64_t now)
 }
 
 /*
- * If the run ends during a write outage, record this outage.  The outage ends
- * with the measurement, or later if a write was still in flight at that time.
+ * If the run ends during a write outage, record this outage.  The outage lasts
+ * until the end of the measurement.  If writes were still in flight at that
+ * time, it lasts until the last of them has ended.
  */
 static void
 end_outage(struct run *r)

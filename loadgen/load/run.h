@@ -4,10 +4,10 @@
  *
  * A client can have several operations in flight ("open").  Each open operation
  * uses one of the client's slots.  In a closed loop, a slot sends its next
- * request after each response.  In an open loop, operation k is due at begin +
- * k / rate, even if earlier operations are not complete.  If no slot is free at
- * that time, the operation waits.  The latency is measured from the due time,
- * so it includes this wait.
+ * request after each response.  In an open loop, operation k is due k / rate
+ * seconds after the start, even if earlier operations are not complete.  If no
+ * slot is free at that time, the operation waits.  The latency is measured from
+ * the due time, so it includes this wait.
  *
  * Each slot belongs to one link, which is a connection.  While the link is
  * down, the operations of its slots wait.  Their latency includes this time,
@@ -27,8 +27,9 @@
 /* after a signal, wait up to this time for the responses to open requests */
 #define RUN_FINISH_NS 1000000000u
 /*
- * An open loop starts due operations in batches, at this interval.  One system
- * call per operation would take too much processor time from the servers.
+ * An open loop starts due operations in batches, at this interval.  It uses
+ * batches because one system call per operation would take too much processor
+ * time from the servers.
  */
 #define RUN_TICK_NS 50000u
 

@@ -313,7 +313,7 @@ set_run_option(int c, const char *name, const char *arg, struct run_options *o)
 	case OPT_ENDPOINTS:
 		o->endpoints = arg;
 		return -1;
-	case OPT_GROUP: /* functions that connect to servers read RAFT_GROUP */
+	case OPT_GROUP: /* the connection code gets the group from RAFT_GROUP */
 		return setenv("RAFT_GROUP", arg, 1) < 0 ? EX_OSERR : -1;
 	case OPT_CLIENTS:
 		return parse_count32(name, arg, 1, RUN_SLOTS_MAX, &o->clients);
@@ -458,8 +458,8 @@ check_files(const struct run_options *o)
 }
 
 /*
- * If the workload uses a stream group, reject options that need keys.  Stream
- * groups have no keys.
+ * If the workload uses a stream group, reject options that need keys, because
+ * stream groups have no keys.
  */
 static int
 check_work(const struct run_options *o)
@@ -511,8 +511,8 @@ check_run_options(struct run_options *o)
 	}
 	if (check_work(o) >= 0 || check_files(o) >= 0)
 		return EX_USAGE;
-	/* A history of complete requests contains whole values, so use readable
-	 * text. */
+	/* Choose the default for --values.  A history of complete requests
+	 * contains the whole values, so use readable text in that case. */
 	if (o->values == RUN_VALUES_KINDS)
 		o->values = o->history != NULL && work_needs_calls(&o->work)
 				? RUN_VALUES_TEXT

@@ -60,7 +60,8 @@ try_next_address(struct link *l, const char *why)
 	bool was_up = l->state == LINK_UP;
 	char refusal[TLS_REASON_MAX];
 
-	/* Look up the host name again, because it may have new addresses. */
+	/* Make the next attempt look up the host name again, because the host
+	 * may have new addresses. */
 	if (l->state == LINK_CONNECTING)
 		set->endpoints[l->endpoint].failed = true;
 	if (set->tls != NULL && tls_refused(set->tls, l->fd, refusal)) {
@@ -97,8 +98,8 @@ set_events(struct link *l, int op, uint32_t events)
 static int
 start_connect(struct link *l, struct endpoint *e)
 {
-	/* A host name can have several IP addresses.  Use another address in
-	 * each round. */
+	/* A host name can have several IP addresses.  Use the next IP address
+	 * in each pass through the list of endpoints. */
 	const struct endpoint_addr *a =
 	    &e->addr[l->failures / l->set->count % e->count];
 	int one = 1;

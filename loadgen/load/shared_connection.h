@@ -4,9 +4,9 @@
  * A load does not use the client library.  The library allocates memory for
  * each call, copies the parameters, and manages deadlines and retries.  That
  * overhead would take too much processor time from servers on the same machine.
- * A link (one such connection) writes requests directly into its output buffer,
- * and sends the buffer once per iteration of the loop.  The link passes
- * responses to a callback without copying them.
+ * Instead, a shared connection, called a link, writes requests directly into
+ * its output buffer, and sends the buffer once per iteration of the loop.  The
+ * link passes responses to a callback without copying them.
  *
  * When a connection fails, the link calls down_cb once, and then connects to
  * the next address.  With leader_only, the link requests the role of each
@@ -27,7 +27,10 @@
 
 #define LINK_RETRY_NS 20000000u	    /* pause after all addresses have failed */
 #define LINK_CONNECT_NS 1000000000u /* limit for one attempt to connect */
-/* maximum number of reads per event, of at least FRAME_READ_SIZE bytes each */
+/*
+ * Maximum number of reads per event.  Each read has room for at least
+ * FRAME_READ_SIZE bytes.
+ */
 #define LINK_READS_MAX 16
 /* The link uses this message ID and all higher ones for its own requests. */
 #define LINK_MSGID_OWN 0xfffffffeu
@@ -89,14 +92,15 @@ void link_tick(struct link *, uint64_t now_ns);
 /* Send the output buffer. */
 void link_flush(struct link *);
 /*
- * Return the position of the end of the output buffer, counted in bytes over
- * all connections of this link.
+ * Return the position at which the output buffer ends.  A position counts the
+ * bytes of the current connection and of all earlier connections of this link.
  */
 uint64_t link_end(const struct link *);
 /*
- * Return true if the kernel has accepted all bytes before this position.
- * Otherwise the server has not received the whole request that ends there, and
- * will never apply it.  down_cb can call this function, too.
+ * Return true if the kernel has accepted all bytes before the position `end`.
+ * If the connection fails before that, the server never applies the request
+ * that ends there, because the request is incomplete.  It is safe to call this
+ * function from down_cb.
  */
 bool link_has_sent(const struct link *, uint64_t end);
 /*

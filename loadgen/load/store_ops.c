@@ -84,7 +84,7 @@ put_range(struct ops *o, struct op *op, uint32_t msgid, struct mp_buf *out)
 
 /*
  * Begin an operation of a transaction: {name: {"key": key, ...}}.  The caller
- * must then add `pairs` further pairs to the inner map.
+ * must then add the remaining pairs to the inner map.  `pairs` is their number.
  */
 static void
 put_part(struct ops *o, struct mp_buf *out, const char *name, uint64_t key,

@@ -2,10 +2,10 @@
  * store_ops.h - operations that concern several keys, topics, locks or leases:
  * conditions on revisions, ranges, transactions, and watches.
  *
- * Each operation is one request with its response.  Taking, using and releasing
- * a lock needs several operations, and so does using a lease, a topic or a
- * watch.  Between these operations, struct call_state stores the lock, the
- * lease and the read positions of the client.
+ * Each operation is one request with its response.  A client needs several
+ * operations to take, use and release a lock.  The same applies to the use of a
+ * lease, a topic or a watch.  Between these operations, struct call_state
+ * stores the lock, the lease and the read positions of the client.
  */
 #ifndef LOADGEN_LOAD_STORE_OPS_H
 #define LOADGEN_LOAD_STORE_OPS_H
@@ -46,7 +46,7 @@ struct call_state {
 	struct call_hold lock, lease;
 	bool is_watching;
 	uint64_t since; /* last revision that the watch has reported */
-	/* number of the current topic + 1; 0: not chosen yet */
+	/* 1 + the number of the current topic; 0: not chosen yet */
 	uint64_t topic;
 	/* key of the last record that was read */
 	char last[CALL_TOPIC_KEY_MAX];

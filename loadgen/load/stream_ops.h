@@ -4,8 +4,8 @@
  *
  * A producer appends to one partition for some time, and then chooses another.
  * For each partition, the producer chooses one of three forms: single values,
- * opaque batches, or batches with a producer number.  If the outcome of a batch
- * with a producer number is unknown, the producer repeats this batch until the
+ * opaque batches, or batches with a producer number.  In the third form, if the
+ * outcome of a batch is unknown, the producer sends this batch again until the
  * outcome is known.
  */
 #ifndef LOADGEN_LOAD_STREAM_OPS_H
@@ -28,7 +28,7 @@ struct stream_writer {
 	enum stream_mode mode;
 	unsigned left; /* remaining appends to this partition */
 	uint64_t topic, partition;
-	/* `producer` is 0 until it is assigned */
+	/* `producer` is 0 until the server assigns a producer number */
 	uint64_t producer, epoch, seq;
 	/* for the current batch: the ID of its first value, and its record
 	 * count */

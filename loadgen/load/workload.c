@@ -13,9 +13,9 @@
 
 #define SHARE_MAX 1000000u
 /*
- * zeta(n) is a sum of n terms.  Only the first ZETA_TERMS terms are added
- * exactly.  An integral approximates the rest, because billions of terms would
- * take too long.
+ * zeta(n) is a sum of n terms.  The code adds only the first ZETA_TERMS terms
+ * one by one.  An integral approximates the rest, because billions of terms
+ * would take too long.
  */
 #define ZETA_TERMS 1000000u
 

@@ -30,7 +30,7 @@ enum work_op {
 	WORK_CONSUME, /* read the next records of a topic */
 	WORK_LOCK,    /* take a lock, write with its token, release it */
 	WORK_LEASE,   /* put a key with a lease, and renew the lease */
-	WORK_WATCH,   /* wait for the next changes of all keys */
+	WORK_WATCH,   /* wait for the next changes of any key */
 	/* The following operations are for stream groups; see stream_ops.h. */
 	WORK_PRODUCE, /* append records to a partition */
 	WORK_FETCH,   /* read the next records of a partition */

@@ -45,8 +45,8 @@ struct writers {
 	pthread_mutex_t lock;
 	bool end;
 	uint64_t mark_ns;
-	/* over all writers: time of the last acknowledged put, and longest gap
-	 * between two acknowledged puts */
+	/* time of the last acknowledged put, and longest gap between two
+	 * acknowledged puts; both cover the puts of all writers */
 	uint64_t last_ok_ns, gap_ns;
 	struct writer writer[];
 };
@@ -147,7 +147,8 @@ writer_main(void *ctx)
 			break;
 		format_writer_key(w, w->next, key);
 		filler_put(value, len, w->next << 16 | w->number);
-		/* the value begins with its key, for writers_check() */
+		/* begin the value with the key, so that writers_check() can
+		 * verify the value */
 		memcpy(value, key, strlen(key) < len ? strlen(key) : len);
 		mp_buf_reset(&params);
 		mp_put_array(&params, w->all->flags != 0 ? 3 : 2);

@@ -30,14 +30,17 @@ struct writers_count {
  * keep the strings and `stop` valid until writers_free().
  *
  * With CLIENT_SESSION, there is one additional writer.  This writer tries
- * another server after WRITERS_PROBE_MS without a response, to measure the
- * outage of the cluster.  The other writers wait longer, and may all be
- * connected to an isolated server.
+ * another server after WRITERS_PROBE_MS without a response.  It measures the
+ * outage of the cluster.  The other writers cannot measure this outage, because
+ * they wait longer and may all be connected to an isolated server.
  */
 int writers_new(const char *endpoints, const char *name, unsigned count,
     uint32_t value_size, uint32_t put_ms, unsigned flags,
     const volatile int *stop, struct writers **, struct errtext *);
-/* Set the mark for writers_await(), a time on CLOCK_MONOTONIC. */
+/*
+ * Set the mark that writers_await() uses.  The mark is a time on
+ * CLOCK_MONOTONIC.
+ */
 void writers_mark(struct writers *, uint64_t t_ns);
 /*
  * Wait until every writer has completed a put that began after the mark.  Set
