@@ -1,6 +1,6 @@
 /*
- * measure.h - put load on a cluster and return the results, for `loadgen run`,
- * sweep and bench.
+ * measure.h - put load on a cluster and return the results, for the commands
+ * `run`, `sweep` and `bench`.
  */
 #ifndef LOADGEN_MEASURE_H
 #define LOADGEN_MEASURE_H
@@ -19,10 +19,10 @@ struct measure {
 
 /*
  * Put load on the cluster, and write the history and percentile files if the
- * options name them.  Return the result as described in loadgen(1), and set
- * *status to the exit status.  If the only error is that a file could not be
- * written, the result is valid but *status is not 0.  After any other error,
- * print the reason and return NULL.
+ * options specify these files.  Return the result as described in loadgen(1),
+ * and set *status to the exit status.  If the only error is that a file could
+ * not be written, the result is valid but *status is not 0.  After any other
+ * error, print the reason and return NULL.
  */
 json_t *measure(const struct measure *, int *status);
 
@@ -34,7 +34,8 @@ json_t *measure(const struct measure *, int *status);
 void measure_catch_signals(void (*cb)(int));
 /*
  * Call cb after SIGHUP, too.  Commands that start servers need this, so that
- * they can stop the servers.  After nohup(1), SIGHUP stays ignored.
+ * they can stop the servers.  If SIGHUP is already ignored, as under nohup(1),
+ * it stays ignored.
  */
 void measure_catch_hangup(void (*cb)(int));
 

@@ -19,8 +19,8 @@
 int option_matches(char **argv, int i, const char *name, const char **value);
 
 /*
- * Parse the value of an option, a number from min to max.  Return -1 if the
- * value is valid.  Otherwise print an error and return the exit status.
+ * Parse the value of an option as a number from `min` to `max`.  Return -1 if
+ * the value is valid.  Otherwise print an error and return the exit status.
  */
 int option_number(const char *name, const char *text, unsigned min,
     unsigned max, unsigned *out);
@@ -34,7 +34,8 @@ FILE *option_create(const char *file);
 /*
  * Flush standard output, and print an error if the result could not be written.
  * If printing has failed, the caller must pass a negative value in `failed`.
- * Return the exit status, which is 0 if the reader has closed the pipe.
+ * Return the exit status.  It is not an error if the reader has closed the
+ * pipe.
  */
 int option_end_output(int failed);
 

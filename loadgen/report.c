@@ -50,7 +50,7 @@ static const char style[] =
 struct scale {
 	double seconds, ops; /* maximum of all runs */
 	struct draw_log ms;  /* scale of latencies */
-	double share;	     /* largest share of a histogram step, in percent */
+	double share;	     /* tallest bar of all histograms, in percent */
 	double kill_ms;
 };
 

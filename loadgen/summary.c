@@ -17,7 +17,7 @@ print_errors(const json_t *result, FILE *to)
 	const json_t *errors = json_object_get(result, "errors"), *value;
 	const char *key;
 	size_t i = 0;
-	/* jansson's loop needs a pointer that is not const */
+	/* json_object_foreach() needs a pointer that is not const */
 	union {
 		const json_t *from;
 		json_t *to;
