@@ -384,9 +384,9 @@ cli_read_command(
 	if (at == argc)
 		return -1;
 	if (strcmp(argv[at], "--") != 0) {
-		/* The user has probably typed a command without "--".  Any
-		 * later options belong to that command, so they are not
-		 * misplaced. */
+		/* The user has probably omitted the "--" before the command to
+		 * run.  Any later options belong to that command, so they are
+		 * not misplaced. */
 		if (argv[at][0] != '-')
 			cli->late = NULL;
 		return cli_usage(cli, "put '--' before the command to run");
@@ -520,9 +520,10 @@ connect_cli(struct cli *cli, struct client_answer *a)
 }
 
 /*
- * Make an error retryable if its cause is that the server runs an earlier
- * release.  Such a server rejects valid options and methods that it does not
- * know.  The request will succeed after all servers are upgraded.
+ * Mark an error as retryable if it occurred because the server runs an earlier
+ * release.  An old server rejects newer options and methods, although they are
+ * valid.  A retry makes sense, because the request will succeed after all
+ * servers are upgraded.
  */
 static void
 correct_old_server_error(const char *method, struct client_answer *a)
@@ -663,9 +664,9 @@ cli_write(struct cli *cli, const char *method, const struct mp_buf *params,
 		request_id == NULL ? CLIENT_SESSION : CLIENT_IDEMPOTENT,
 		UINT32_MAX, a) == WIRE_OK)
 		return WIRE_OK;
-	/* Replace the server's message, because it mentions a session number.
-	 * The user never sees session numbers: the client sends the
-	 * --request-id as the session name, always with number 1. */
+	/* Replace the server's message, because it mentions a sequence number,
+	 * which the user never sees.  The client sends the --request-id in the
+	 * session name, always with sequence number 1. */
 	if (request_id != NULL && a->error.reason == WIRE_REASON_REUSED)
 		(void)snprintf(a->error.message, sizeof(a->error.message),
 		    "--request-id '%s' was already used for a different "

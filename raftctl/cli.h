@@ -88,10 +88,11 @@ int cli_next_option(struct cli *, int argc, char **argv);
 uint32_t cli_left_ms(const struct cli *);
 bool cli_timed_out(const struct cli *);
 /*
- * Return true if a long-running command should retry after this error.  Such a
- * command waits out an election or the loss of a majority, unless the user has
- * set a time limit.  If *reported is false, print a message about the outage
- * and set *reported.  The caller clears *reported when a server responds again.
+ * Return true if a long-running command should retry after this error.  A
+ * long-running command keeps retrying during an election or while the cluster
+ * has no majority, unless the user has set a time limit.  If *reported is
+ * false, print a message about the outage and set *reported.  The caller clears
+ * *reported when a server responds again.
  */
 bool cli_should_retry(const struct cli *, enum wire_status, bool *reported);
 /* restart the time limit with its full duration */
@@ -150,8 +151,9 @@ int cli_read_command(
 
 /*
  * Return the first operand, which is a verb such as `grant` in `lease grant`.
- * Return NULL if there is no operand.  Move *argc and *argv to the verb, so
- * that cli_next_option() can read the options after the verb.
+ * Return NULL if there is no operand.  Adjust *argc and *argv so that the
+ * arguments begin with the verb.  Then cli_next_option() can read the options
+ * after the verb.
  */
 const char *cli_verb(int *argc, char ***argv);
 /* Return the number of the group if a server has reported it, else 1. */
@@ -239,8 +241,8 @@ int cli_read_value(struct cli *, const char *arg, bool raw, struct cli_bytes *);
 int cli_read_file(struct cli *, const char *name, struct cli_bytes *);
 /*
  * Read a file that contains one JSON value.  `flags` are those of
- * json_loadb(3).  On success, set *out, which the caller releases, and return a
- * negative number.  Otherwise, return the exit status.
+ * json_loadb(3).  On success, store the value in *out and return a negative
+ * number.  Otherwise, return the exit status.  The caller must release *out.
  */
 int cli_read_json(struct cli *, const char *name, size_t flags, json_t **out);
 
@@ -248,8 +250,8 @@ int cli_read_json(struct cli *, const char *name, size_t flags, json_t **out);
 
 /*
  * Return true if the user has selected the output format "json" or "fields".
- * In this case, commands that normally print only bytes, or nothing, print a
- * record.
+ * In this case, a command prints a record even if it normally prints only raw
+ * bytes or nothing.
  */
 bool cli_wants_record(const struct cli *);
 extern const struct output_column cli_record_columns[];
