@@ -24,13 +24,13 @@
 /* longest pause before a retry; much shorter than an election */
 #define BACKOFF_MAX_NS (250 * MS)
 /*
- * Number of attempts per endpoint before the client gives up on "permission
- * denied".  The attempts take about 250 ms in total.  The client retries
- * because raftd grants other users access to its socket shortly after creating
- * it.
+ * Number of connection attempts per endpoint before the client reports
+ * "permission denied".  The attempts take about 250 ms in total.  The client
+ * retries because raftd first creates its socket, and grants other users access
+ * to it a moment later.
  */
 #define DENIED_ROUNDS 6
-/* cancel a write at most this long before its deadline */
+/* longest time between the cancellation of a write and its deadline */
 #define LAST_NS_MAX (250 * MS)
 
 uint64_t
@@ -50,8 +50,8 @@ start_timer(struct client_set *set, uint64_t at_ns)
 	uint64_t now = client_now(), us;
 	struct timeval tv;
 
-	/* Wait at least 1 ms.  The event loop has a coarse clock and would spin
-	 * with a shorter timer. */
+	/* Wait at least 1 ms, because the event loop has a coarse clock and
+	 * would spin with a shorter timer. */
 	us = at_ns > now + MS ? (at_ns - now + 999) / 1000 : 1000;
 	tv.tv_sec = (time_t)(us / 1000000);
 	tv.tv_usec = (suseconds_t)(us % 1000000);
@@ -143,9 +143,9 @@ has_others(const struct client *cl)
 static void
 switch_server(struct client *cl)
 {
-	/* Advance to the endpoint's next address only if its addresses belong
-	 * to several servers.  Otherwise, keep the address that is known to
-	 * work. */
+	/* Advance to the endpoint's next address only if the endpoint's
+	 * addresses belong to different servers.  Otherwise, keep the address
+	 * that is known to work. */
 	if (endpoint_has_alternatives(&cl->set->endpoints[cl->current]))
 		cl->conns[cl->current].addr++;
 	cl->reconnects |= cl->set->endpoint_count == 1 && has_others(cl);
@@ -285,8 +285,8 @@ call_wait(struct call *call, uint64_t until_ns)
 {
 	struct client *cl = call->client;
 
-	/* Do not send a write after last_ns.  The server would have no time to
-	 * refuse the write, and the outcome would be unknown. */
+	/* Do not send a write after last_ns, because the server would have no
+	 * time to refuse the write, and the outcome would be unknown. */
 	if (until_ns >= call->last_ns)
 		until_ns = call->limit_ns;
 	call->place = CALL_WAITING;
@@ -303,8 +303,9 @@ static void
 call_retry(struct call *call, enum wire_status status)
 {
 	call->last_status = (uint8_t)status;
-	/* The server may refuse this call for a long time.  Release the call's
-	 * sequence number, so that the session has room for other calls. */
+	/* Release the call's sequence number, because a busy server may refuse
+	 * the call for a long time.  The session then has room for other
+	 * calls. */
 	if (status == WIRE_BUSY && !call->maybe_applied)
 		session_remove_call(call);
 	if (call->flags & CLIENT_ONCE)
@@ -348,8 +349,9 @@ is_about_attempt(enum wire_status status)
 }
 
 /*
- * Correct the status of an error.  The server reports only the outcome of the
- * last attempt, but an earlier attempt may have been applied.
+ * Adjust an error's status so that it describes the whole call.  The server
+ * reports only the outcome of the last attempt, but an earlier attempt may have
+ * been applied.
  */
 static void
 correct_call_error(struct call *call, struct wire_error *e)
@@ -389,7 +391,8 @@ call_handle_response(struct call *call, const struct frame *f)
 		(void)snprintf(e.cause, sizeof(e.cause), "%.120s: %s",
 		    c->endpoint->text, e.message);
 	correct_call_error(call, &e);
-	/* Do not retry if the disk is full, because it will still be full. */
+	/* Do not retry if the disk is full, because a retry would fail for the
+	 * same reason. */
 	again = wire_status_info(e.status)->retry && e.status != WIRE_NOSPACE;
 	if (e.status == WIRE_UNKNOWN && call_is_repeatable(call)) {
 		call_mark_uncertain(call);
@@ -402,7 +405,9 @@ call_handle_response(struct call *call, const struct frame *f)
 	cl->last = e;
 	if (another_server_may_help(e.status) && c == &cl->conns[cl->current])
 		switch_server(cl);
-	/* A read has no unknown outcome: treat the server as unreachable. */
+	/* Replace WIRE_UNKNOWN by WIRE_UNREACHABLE for this attempt.  A read
+	 * has no unknown outcome, and maybe_applied records that a write may
+	 * have been applied. */
 	call_retry(
 	    call, e.status == WIRE_UNKNOWN ? WIRE_UNREACHABLE : e.status);
 }
@@ -461,8 +466,8 @@ call_expired(struct call *call)
 		call_give_up(call);
 	} else if (call->flags & CLIENT_READ) {
 		/* If a server refused an earlier attempt and the last attempt
-		 * merely ran out of time, report the refusal.  It explains the
-		 * failure better than a timeout. */
+		 * merely ran out of time, report the refusal, because it
+		 * explains the failure better than a timeout. */
 		if (ignored || call->last_status == WIRE_OK ||
 		    call->last_status == WIRE_UNREACHABLE) {
 			call->last_status = WIRE_UNREACHABLE;
@@ -652,7 +657,7 @@ client_refused(struct client *cl, struct conn *c, const struct wire_error *e)
 		 * server */
 		return;
 	/* End only the calls that are queued now.  Their callbacks can queue
-	 * new calls, which the client refuses later. */
+	 * new calls, which must stay in the queue for a later attempt. */
 	TAILQ_FOREACH (call, &cl->queue, link)
 		count++;
 	for (; count > 0 && (call = TAILQ_FIRST(&cl->queue)) != NULL; count--) {
@@ -686,9 +691,9 @@ close_idle_conns(struct client *cl)
 }
 
 /*
- * Delay the calls in the list, because all servers have just failed.  If access
- * was denied, end all these calls with an error instead.  Also end any call
- * that has the flag CLIENT_ONCE.
+ * Delay the calls in the list, because the client has just tried all servers
+ * without success.  If access was denied, end all these calls with an error
+ * instead.  Also end any call that has the flag CLIENT_ONCE.
  */
 static void
 delay_calls(struct client *cl, struct call_list *list, bool is_denied)
@@ -705,8 +710,8 @@ delay_calls(struct client *cl, struct call_list *list, bool is_denied)
 }
 
 /*
- * Return true if calls must still wait for the response to the "hello" request.
- * When this response arrives, handle_response() schedules the client again.
+ * Return true if calls must wait for the response to the `hello` request.  When
+ * this response arrives, handle_response() schedules the client again.
  */
 static bool
 waits_for_hello(const struct conn *c)
@@ -1013,9 +1018,9 @@ client_leave(struct client *cl)
 	const struct conn *c = &cl->conns[cl->current];
 
 	switch_server(cl);
-	/* If there is only one server, connect to it again.  Its host name or a
-	 * proxy may now point to a different machine, and the old connection
-	 * might never be closed. */
+	/* If there is only one server, reconnect, because the server's host
+	 * name or a proxy may now point to a different machine.  In that case,
+	 * the old connection might stay open forever. */
 	cl->reconnects |= c == &cl->conns[cl->current] &&
 			  c->state == CONN_OPEN &&
 			  client_now() >= c->received_ns + cl->set->stall_ns;

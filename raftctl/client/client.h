@@ -1,11 +1,11 @@
 /*
  * client.h - the client library: calls to a cluster from one event loop.
  *
- * The clients of a client_set share its addresses and its timer.  Once per turn
- * of the event loop, the set sends the new calls of all its clients.  A client
- * uses one connection, with any number of calls in flight.  When it switches to
- * another server, it keeps the old connection open until all outstanding
- * responses have arrived.
+ * All clients in a client_set share one list of addresses and one timer.  Once
+ * per turn of the event loop, the set sends the new calls of all its clients.
+ * A client uses one connection, with any number of calls in flight.  When it
+ * switches to another server, it keeps the old connection open until all
+ * outstanding responses have arrived.
  *
  * Every call ends exactly once, through its callback, no later than its
  * deadline.  There are three possible outcomes:
@@ -30,7 +30,7 @@
  *
  * Calls can go to any server: a follower forwards them to the leader.
  *
- * Ownership: client_call() copies the spans that it gets.  Spans in a reply are
+ * Ownership: client_call() copies the spans passed to it.  Spans in a reply are
  * valid during the callback.  A callback may make calls, but must not free its
  * client or set.
  * Threads: a set and its clients belong to the thread of their event_base.
@@ -67,11 +67,12 @@ struct client_config {
 	uint32_t connect_ms; /* timeout of one attempt to connect; 0: 1000 ms */
 	/* switch to another server after this much silence; 0: 1000 ms */
 	uint32_t stall_ms;
-	/* same as stall_ms, but for hello and for reads; 0: use stall_ms */
+	/* like stall_ms, but for the `hello` request and for reads; 0: use
+	 * stall_ms */
 	uint32_t greet_ms;
 	/* maximum length of a response; 0: the protocol's limit */
 	size_t frame_len_max;
-	/* ask the servers to report the time of each part of a call */
+	/* ask the servers to report how long each part of a call takes */
 	bool explain;
 	/* TCP connections use TLS if the environment configures it; see
 	 * tls_environment.h */
@@ -103,8 +104,8 @@ struct client_reply {
 	 * the time at which the call was last sent; 0: never sent. */
 	uint64_t connecting_ns, sent_ns;
 	bool is_answered; /* a server has responded, even if with an error */
-	/* The server will report the times of this call in a notification with
-	 * this number, see raftrpc(5).  0: the server will not report them. */
+	/* The call's msgid if the server will report the call's timings in a
+	 * notification, see raftrpc(5).  Otherwise 0. */
 	uint64_t explained_as;
 };
 
@@ -121,8 +122,8 @@ void client_set_free(struct client_set *); /* free its clients first */
 uint32_t client_set_group(const struct client_set *);
 
 /*
- * Return `given`, or the value of RAFT_GROUP if `given` is NULL.  Return NULL
- * for group 1, because clients use it by default.
+ * Return the group to use: the argument `given`, or the value of RAFT_GROUP if
+ * that argument is NULL.  Return NULL for group 1, because it is the default.
  */
 const char *client_group(const char *given);
 
@@ -141,9 +142,9 @@ unsigned client_server(const struct client *);
 void client_free(struct client *);
 
 /*
- * Begin a call. params is a raw MessagePack array; an empty span means []. The
- * callback never runs before this function returns.  Return 0, or -ENOMEM if no
- * call was begun.
+ * Begin a call.  `params` is a raw MessagePack array; an empty span means [].
+ * The callback never runs before this function returns.  Return 0, or -ENOMEM
+ * if no call was begun.
  */
 int client_call(struct client *, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
@@ -152,7 +153,7 @@ int client_call(struct client *, const char *method, struct mp_span params,
 size_t client_pending(const struct client *);
 
 /*
- * Receive a notification from the server.  The frame is valid during the
+ * Handle a notification from the server.  The frame is valid during the
  * callback.  When a connection closes, the client runs the callback with NULL,
  * because no further notifications will arrive on that connection.  The
  * callback must not make calls.
@@ -182,7 +183,7 @@ struct client_times {
 	uint64_t connecting_ns;
 	/* time before the last attempt: earlier attempts and pauses */
 	uint64_t trying_ns;
-	/* time of each part of the call, as reported by the server, see
+	/* duration of each part of the call, as reported by the server, see
 	 * raftrpc(5); empty if no report arrived */
 	struct mp_span spent;
 	/* a server has responded, even if with an error */
@@ -209,8 +210,8 @@ enum wire_status client_sync_call(struct client_sync *, const char *method,
     struct mp_span params, unsigned flags, uint32_t timeout_ms,
     struct client_answer *);
 /*
- * Return the times of the last call.  The caller must have set
- * client_config.explain.  The times are valid until the next call.
+ * Return the timings of the last call.  The caller must have set
+ * client_config.explain.  The timings are valid until the next call.
  */
 const struct client_times *client_sync_times(const struct client_sync *);
 /*

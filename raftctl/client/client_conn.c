@@ -103,8 +103,8 @@ slots_grow(struct conn *c)
 	slots = calloc(count, sizeof(struct call *));
 	if (slots == NULL)
 		return -ENOMEM;
-	/* The msgids differ modulo the old size, so they also differ modulo the
-	 * new one. */
+	/* No two calls get the same slot: their msgids differ modulo the old
+	 * slot count, so they also differ modulo the new count. */
 	TAILQ_FOREACH (call, &c->calls, link)
 		slots[call->msgid & (count - 1)] = call;
 	free(c->slots);
@@ -167,7 +167,8 @@ conn_fail(struct conn *c, enum wire_status status, const char *why)
 		c->written_total = 0;
 		tls_environment_renew(c->client->set->tls);
 	}
-	/* Prefer an error from the server to `why`, which is less precise. */
+	/* If the server has sent an error, report that error, because it is
+	 * more precise than the argument `why`. */
 	if (c->sent_error)
 		status = c->client->last.status;
 	else
@@ -292,7 +293,7 @@ connect_done(struct conn *c)
 	}
 	c->state = CONN_OPEN;
 	c->received_ns = client_now();
-	/* Limit the time that calls wait for the response to hello. */
+	/* Limit the time that calls wait for the `hello` response. */
 	client_set_deadline(
 	    set, &c->connect_limit, c->received_ns + set->greet_ns);
 	event_add(&c->on_read, NULL);
@@ -378,7 +379,8 @@ conn_send(struct conn *c, struct call *call)
 	if (len - c->out_sent > CLIENT_OUT_MAX || slot_assign(c, call) < 0)
 		return false;
 	/*
-	 * Pack the envelope.  Method and params were packed by client_call().
+	 * Pack the start of the request.  client_call() has already packed the
+	 * method and the params.
 	 */
 	mp_put_array(&c->out, 4);
 	mp_put_u64(&c->out, FRAME_REQUEST);
@@ -495,7 +497,7 @@ write_cb(evutil_socket_t fd, short what, void *ctx)
 /* ---- input ------------------------------------------------------------ */
 
 /*
- * Check the response to the "hello" request.  Return false if the server does
+ * Check the response to the `hello` request.  Return false if the server does
  * not serve our group.  No calls have been sent on this connection yet.
  */
 static bool
@@ -525,7 +527,7 @@ check_group_response(struct conn *c, const struct frame *f)
 
 /*
  * Record whether the server can report the timings of calls.  Such a server
- * includes the field "explain" in its response to the "hello" request.
+ * includes the field "explain" in its response to the `hello` request.
  */
 static void
 read_explain_support(struct conn *c, const struct frame *f)
@@ -568,9 +570,10 @@ handle_response(struct conn *c, const struct frame *f)
 		session_hello(c->client, f->result);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0)
 		return;
-	/* This error is the response to hello or, if the msgid is 0, to a
-	 * malformed request.  After a failed hello, the server still responds
-	 * to each call.  After a malformed request, the server disconnects. */
+	/* This error is the response to the `hello` request or, if the msgid is
+	 * 0, to a malformed request.  After a failed `hello`, the server still
+	 * responds to each call.  After a malformed request, the server
+	 * disconnects. */
 	wire_read_error(f->error, &e);
 	c->sent_error = f->msgid == 0;
 	client_set_error(c->client, e.status, "%s: %s: %s", c->endpoint->text,

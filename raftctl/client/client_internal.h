@@ -55,8 +55,8 @@ struct call {
 	/* status of the last failed attempt; WIRE_OK: no failure */
 	uint8_t last_status;
 	bool maybe_applied; /* an attempt may have been applied */
-	/* the notification `cancel` was sent for the last attempt; always true
-	 * for a read */
+	/* the `cancel` notification was sent for the last attempt; always true
+	 * for a read, which needs no cancellation */
 	bool cancelled;
 	bool answered;			/* the last attempt got a response */
 	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
@@ -70,7 +70,7 @@ struct call {
 TAILQ_HEAD(call_list, call);
 
 enum session_state {
-	/* waiting for the session's start time, which hello returns */
+	/* waiting for the `hello` response with the session's start time */
 	SESSION_WANTED,
 	SESSION_READY,
 	SESSION_NONE, /* the servers do not support sessions */
@@ -91,13 +91,14 @@ struct conn {
 	bool write_armed;
 	bool answered;	 /* the server has responded to a call */
 	bool sent_error; /* the server has sent an error and will disconnect */
-	/* the server has responded to hello or to a call */
+	/* the server has responded to the `hello` request or to a call */
 	bool has_responded;
 	/* the connection uses TLS, so the server might reject our
 	 * certificate */
 	bool uses_tls;
-	bool explains; /* the server reports the times of calls */
-	/* times at which connecting began and the first response arrived */
+	bool explains; /* the server reports the timings of calls */
+	/* opened_ns is the time at which the client began to connect.
+	 * responded_ns is the time at which the first response arrived. */
 	uint64_t opened_ns, responded_ns;
 	int fd;
 	unsigned addr;	/* index of the address to try now or next */
@@ -155,7 +156,7 @@ struct client_set {
 	unsigned endpoint_count;
 	struct tls *tls; /* for connections over TCP; NULL: no TLS */
 	char *group;	 /* NULL: the first group, which always exists */
-	char *who;	 /* user whom the clients act for, or NULL */
+	char *who;	 /* clients act on behalf of this user; or NULL */
 	uint32_t group_id;
 	bool explain;
 	uint64_t connect_ns, greet_ns, stall_ns;
@@ -175,13 +176,16 @@ void client_set_deadline(
     struct client_set *, struct deadline *, uint64_t at_ns);
 /* Process the queue of the client in this turn of the event loop. */
 void client_schedule(struct client *);
-/* Store the cause of a failure, for calls that reach their deadline. */
+/*
+ * Store the cause of a failure.  A call that later gives up reports this
+ * cause.
+ */
 __attribute__((format(printf, 3, 4))) void client_set_error(
     struct client *, enum wire_status, const char *fmt, ...);
 void client_server_failed(struct client *, struct conn *);
 /*
- * Switch to the next server, because this server has not responded to hello
- * within greet_ns.  The queued calls move to the next server.
+ * Switch to the next server, because this server has not responded to the
+ * `hello` request within greet_ns.  The queued calls move to the next server.
  */
 void client_server_silent(struct client *, struct conn *);
 /*
@@ -200,15 +204,15 @@ void call_handle_response(struct call *, const struct frame *);
 /* client_session.c */
 void session_init(struct client *);
 /*
- * Process the response to hello.  `result` is empty if the response was an
- * error.
+ * Process the response to the `hello` request.  `result` is empty if the
+ * response was an error.
  */
 void session_hello(struct client *, struct mp_span result);
 /* If the call can be sent now, assign its sequence number and return true. */
 bool session_assign_number(struct client *, struct call *);
 /* Return how many more calls fit in the session. */
 uint64_t session_free_slots(const struct client *);
-/* Append method and params, with the options of the session. */
+/* Append the call's method and params, and add the session's options. */
 void session_put_call(struct mp_buf *, struct call *);
 void session_remove_call(struct call *);
 /*

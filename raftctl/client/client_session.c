@@ -2,10 +2,11 @@
  * client_session.c - sessions, which make writes safe to retry.
  *
  * A session has a unique name and a start time.  The start time is the
- * cluster's replicated time, taken from the response to hello.  Each call in a
- * session gets a sequence number when it is first sent, and keeps that number
- * for all retries.  If the servers have forgotten the session, the client
- * begins a new session with the next epoch in its name.
+ * cluster's replicated time, taken from the response to the `hello` request.
+ * Each call in a session gets a sequence number when it is first sent, and
+ * keeps that number for all retries.  If the servers have forgotten the
+ * session, the client increments its epoch counter and begins a new session.
+ * The epoch is part of the session's name.
  */
 #include <assert.h>
 #include <stdio.h>

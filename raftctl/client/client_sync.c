@@ -16,13 +16,13 @@ struct queued {
 };
 
 /*
- * NOTE: the queue of notifications needs no limit.  The event loop runs only
- * during a call or while the queue is empty, and a server stops sending if the
- * client does not read.
+ * NOTE: the queue of notifications needs no limit, because the client reads
+ * only during a call or while the queue is empty.  A server stops sending if
+ * the client does not read.
  */
 struct client_sync {
 	bool explain;
-	/* msgid of the last call for which a server has reported times */
+	/* msgid of the last call for which a server has reported timings */
 	uint64_t explained;
 	struct mp_buf spent;
 	struct client_times times;
@@ -35,7 +35,7 @@ struct client_sync {
 };
 
 /*
- * Longest wait for the notification that contains the times of a call.  The
+ * Longest wait for the notification that contains the timings of a call.  The
  * server sends this notification directly after the response.
  */
 #define EXPLAIN_MS_MAX 1000

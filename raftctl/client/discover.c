@@ -142,7 +142,7 @@ query_srv_with_retries(const char *name, int64_t end, struct service *l)
 
 	if (status != ARES_SUCCESS)
 		return status;
-	/* Retry: a DNS server that cannot be reached may be available soon. */
+	/* Retry, because an unreachable DNS server may be available soon. */
 	while ((status = query_srv(name, end, l)) == ARES_ECONNREFUSED ||
 	       status == ARES_ESERVFAIL || status == ARES_ETIMEOUT) {
 		if (now_ms() + AGAIN_MS >= end)

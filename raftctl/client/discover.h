@@ -25,9 +25,9 @@ int discover(
     const char *endpoints, uint32_t limit_ms, char **out, struct errtext *);
 
 /*
- * Resolve a host with the machine's hosts file and its DNS servers, and return
- * the number of addresses.  After half a second without a response, try the
- * next DNS server.  Return 0 if the host has no address, or if no response
+ * Resolve a host name using this machine's hosts file and DNS servers, and
+ * return the number of addresses.  After half a second without a response, try
+ * the next DNS server.  Return 0 if the host has no address, or if no response
  * arrives within limit_ms.  Any thread may call this.
  */
 unsigned discover_host(const char *host, const char *port, uint32_t limit_ms,

@@ -25,16 +25,17 @@
 #define RESOLVER_MS 200
 #define DNS_MS_MAX 10000 /* time limit of these DNS queries */
 /*
- * Number of times to poll for the result right after starting a lookup.  This
- * is enough for names that the system resolves without the network.
+ * Number of times to poll for the result right after starting a lookup.  If the
+ * system resolves the name without the network, the result arrives during these
+ * polls.
  */
 #define POLLS 10
 #define POLL_NS 200000 /* pause before each poll */
 
 /*
- * State of a lookup.  Its threads may outlive the endpoint.  One thread calls
- * the system's resolver.  If the resolver takes long, a second thread queries
- * DNS.
+ * State of a host name lookup.  One thread calls the system's resolver.  If the
+ * resolver is slow, a second thread queries DNS.  Both threads may outlive the
+ * endpoint.
  */
 struct lookup {
 	char host[ENDPOINT_TEXT_MAX], port[8];

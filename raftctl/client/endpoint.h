@@ -36,7 +36,7 @@ struct endpoint {
 	unsigned count;
 	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
 	struct lookup *lookup; /* running lookup, or NULL */
-	time_t looked_up;      /* start of the last lookup, monotonic */
+	time_t looked_up;      /* monotonic start time of the last lookup */
 	bool failed;	       /* no address has responded */
 };
 
@@ -52,23 +52,27 @@ int endpoint_parse_list(const char *text, struct endpoint **list,
     unsigned *count, struct errtext *);
 
 /*
- * Resolve the addresses if they are unknown, without waiting for the resolver.
- * Return 0, or -EHOSTUNREACH with the resolver's error message.  While the
- * lookup is running, return -EINPROGRESS; the caller should then try again
- * shortly.
+ * Resolve the host name if its addresses are unknown.  Do not wait for the
+ * resolver.  Return 0, or -EHOSTUNREACH with the resolver's error message.
+ * While the lookup is running, return -EINPROGRESS; the caller should then try
+ * again shortly.
  *
- * If no address responds, the caller sets `failed`, because the name may now
- * resolve to different addresses.  A later call then resolves the name again.
- * The old addresses stay valid until that lookup succeeds.
+ * If no address responds, the caller sets the field `failed`, because the name
+ * may now resolve to different addresses.  A later call then resolves the name
+ * again.  The old addresses stay valid until that lookup succeeds.
  */
 int endpoint_look_up(struct endpoint *, struct errtext *);
-/* Release the lookup.  This call is required after endpoint_look_up(). */
+/*
+ * Release the endpoint's lookup.  A caller of endpoint_look_up() must call this
+ * function before freeing the endpoint.
+ */
 void endpoint_release(struct endpoint *);
 
 /*
- * Return true if two addresses have the same address family, which suggests
- * that they belong to different servers.  A single server may have both an IPv4
- * and an IPv6 address.
+ * Return true if two of the endpoint's addresses have the same address family,
+ * which suggests that they belong to different servers.  Addresses of different
+ * families do not count, because a single server may have both an IPv4 and an
+ * IPv6 address.
  */
 bool endpoint_has_alternatives(const struct endpoint *);
 

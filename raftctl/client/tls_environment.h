@@ -9,10 +9,10 @@
 #include "raftctl/wire/errtext.h"
 
 /*
- * Set up TLS for connections to these servers, with the files in RAFT_TLS_CA,
- * RAFT_TLS_CERT and RAFT_TLS_KEY. *out is NULL if all three are unset, or if no
- * server uses TCP. Return 0; -EINVAL if only some are set; or an error of
- * tls_new().
+ * Set up TLS for connections to these servers, using the files named by
+ * RAFT_TLS_CA, RAFT_TLS_CERT and RAFT_TLS_KEY.  Set *out to NULL if all three
+ * variables are unset, or if no server uses TCP.  Return -EINVAL if only some
+ * of the variables are set.  Otherwise, return 0 or an error from tls_new().
  */
 int tls_from_environment(const struct endpoint *, unsigned count,
     struct tls **out, struct errtext *);
