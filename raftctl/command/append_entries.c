@@ -31,9 +31,9 @@ const struct program_option cmd_append_options[] = {
     {0},
 };
 /*
- * `ask` has the options of `append`, except --partition and --ttl.  Its
- * entries, the questions, must not expire: a replicated program reads all of
- * them again after a restart.
+ * The `ask` command has the same options as `append`, except --partition and
+ * --ttl.  The entries that `ask` writes are questions.  They must not expire,
+ * because a replicated program reads all of them again after a restart.
  */
 const struct program_option cmd_ask_options[] = {
     {"if-lock", 0, "NAME=TOKEN",

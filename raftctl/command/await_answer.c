@@ -10,8 +10,8 @@
 #include "raftctl/command/watch_changes.h"
 
 /*
- * If there is no answer after this time, the client requests one by writing a
- * "?".  Answers normally arrive sooner.
+ * If there is no answer after this time, the client requests the answer by
+ * writing "?" to the answer's key.  Answers normally arrive sooner.
  */
 #define FIRST_WAIT_MS 300
 #define WATCH_MS 1000
@@ -23,7 +23,7 @@ struct questions {
 	uint32_t next, count;
 	struct mp_buf key; /* key of the next answer */
 	uint64_t read_rev; /* revision at which the key was last read */
-	bool is_requested; /* this client has written a "?" */
+	bool is_requested; /* this client has written "?" to `key` */
 };
 
 static void
@@ -95,8 +95,8 @@ print_answers(struct questions *a, const struct client_answer *page)
 
 /*
  * Report that the replicated program has not answered a question.  The outcome
- * is unknown: the question is already in the log, so the program will still
- * process it.
+ * is unknown, because the question is already in the log and the program will
+ * process it later.
  */
 static int
 fail_missing(const struct questions *a, const char *why)
@@ -126,8 +126,8 @@ read_answers(struct questions *a)
 	mp_put_map(&b, 3);
 	mp_put_kv_bin(&b, "from", a->key.data, a->key.len);
 	mp_put_kv_bin(&b, "to", end.data, end.len);
-	/* a stale read is sufficient, because the watch then reports all
-	 * changes after the revision of this read */
+	/* A stale read misses no answer, because wait_for_change() then watches
+	 * for all changes after the revision of this read. */
 	mp_put_kv_str(&b, "read", "stale");
 	if (cli_try_call(a->cli, "list", &b, CLIENT_READ, UINT32_MAX, &page) !=
 	    WIRE_OK)

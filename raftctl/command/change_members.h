@@ -26,10 +26,10 @@ struct change_args {
 	bool wait, dry_run;
 	bool keep; /* remove servers even if they have replicas */
 };
-/* Read the options of cmd_change_options or cmd_leave_options. */
+/* Parse the options listed in cmd_change_options or cmd_leave_options. */
 int change_parse_options(
     struct cli *, int argc, char **argv, struct change_args *);
-/* Read options like change_parse_options(), and then the ID of a server. */
+/* Call change_parse_options(), and then parse the ID of a server. */
 int change_parse_args(
     struct cli *, int argc, char **argv, struct change_args *, uint64_t *id);
 
@@ -45,8 +45,8 @@ int member_wait(struct cli *, uint64_t id, bool voter);
 int member_add_learner(
     struct cli *, const struct members *now, const struct member *);
 /*
- * Unless `keep` is set, check that the leaving servers have no replicas of
- * other groups.
+ * Check that the servers being removed hold no replicas of other groups.  Skip
+ * this check if `keep` is true.
  */
 int change_check_leaving(
     struct cli *, bool keep, const uint64_t *leaving, unsigned count);
@@ -84,9 +84,9 @@ int change_run(
  */
 int change_run_one(struct cli *, uint64_t id, const struct change_args *);
 /*
- * Print the response of the server if the user wants records, or if the
- * response is the plan of a dry run.  Then release the response.  Return the
- * exit status.
+ * Print the response of the server if the user has asked for JSON or for
+ * selected fields, or if the response is the plan of a dry run.  Then release
+ * the response.  Return the exit status.
  */
 int change_print(struct cli *, json_t *answer, bool dry_run);
 

@@ -45,8 +45,8 @@ struct del_args {
 	const char *request_id;
 	uint64_t deleted;
 	uint64_t rev;
-	/* revision of the key if a condition was false, or 0 if the key does
-	 * not exist */
+	/* after a false condition: the key's current revision, or 0 if the key
+	 * does not exist */
 	uint64_t found_rev;
 	json_t *outcome; /* last response, for -j */
 };
@@ -251,7 +251,7 @@ compare_keys(const void *a, const void *b)
 }
 
 /*
- * Count how many of `keys` exist, ignoring duplicates.  Sorts `keys` in place.
+ * Count how many of `keys` exist, ignoring duplicates.  Sort `keys` in place.
  */
 static int
 count_named(struct cli *cli, struct del_args *a, int count, char **keys)
@@ -390,7 +390,8 @@ cmd_del(struct cli *cli, int argc, char **argv)
 	status = cli_check_operands(cli, argc, argv);
 	if (status >= 0)
 		return status;
-	/* xargs(1) runs `del --` without keys if `ls` has printed no keys. */
+	/* Accept `del --` without keys, because xargs(1) runs that command if
+	 * `raftctl ls` has printed no keys. */
 	if (argc == optind && strcmp(argv[optind - 1], "--") == 0 &&
 	    a.prefix == NULL && !a.range && !a.all && !a.has_rev)
 		return 0;

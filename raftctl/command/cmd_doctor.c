@@ -62,7 +62,8 @@ check_certificate(struct findings *f, const char *what, json_t *status,
 
 /*
  * Report slow requests only if the average covers at least this many requests.
- * A few requests may be slow just because they waited for an election.
+ * An average of fewer requests is unreliable, because they may all have waited
+ * for an election.
  */
 #define REQUESTS_MIN 10
 

@@ -49,8 +49,8 @@ write_value_file(struct cli *cli, const char *path, struct mp_span value)
 
 	if (f == NULL)
 		return cli_fail_file(cli, CLI_EXIT_IO, "create", path);
-	/* Check fwrite(), too, because fclose() reports only errors of buffered
-	 * data, and a large value is not buffered. */
+	/* Check the result of fwrite(), because a large value bypasses the
+	 * buffer.  fclose() reports only errors in writing buffered data. */
 	is_written = fwrite(value.p, 1, value.len, f) == value.len;
 	if (!is_written) {
 		int error = errno;
@@ -218,7 +218,7 @@ cmd_edit(struct cli *cli, int argc, char **argv)
 		if (status < 0)
 			status = store_edited_file(
 			    cli, argv[optind], path, value, rev, &keep);
-		else /* the editor may have failed after the user has saved */
+		else /* the user may have saved before the editor failed */
 			keep = file_differs(path, value);
 	}
 	if (keep)
