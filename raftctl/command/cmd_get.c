@@ -93,8 +93,8 @@ print_get(struct cli *cli, const struct get_args *a, const char *key,
 		    "no such key '%s' at revision %llu", key,
 		    (unsigned long long)rev);
 	if (mp_peek(&c) == MP_NIL) {
-		/* In text output, print no error, because the exit status is
-		 * sufficient. */
+		/* In text output, print no error message, because the exit
+		 * status already says that the key is missing. */
 		if (cli->format == OUTPUT_JSON)
 			return cli_fail(
 			    cli, WIRE_ABSENT, "no such key '%s'", key);

@@ -319,8 +319,8 @@ cmd_group(struct cli *cli, int argc, char **argv)
 	if (a.has_keep && strcmp(verb, "add") != 0 && strcmp(verb, "keep") != 0)
 		return cli_usage(cli, "--keep and --keep-size are only for "
 				      "'group add' and 'group keep'");
-	/* The registry is in the first group, even if the user has selected
-	 * another. */
+	/* Ignore the group that the user has selected, because the registry is
+	 * always in group 1. */
 	cli->group = "1";
 	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
 		if (strcmp(verb, verbs[i].name) == 0)

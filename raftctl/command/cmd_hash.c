@@ -173,9 +173,10 @@ hash_all(struct cli *cli)
 
 	while (status < 0) {
 		answered = query_members(cli, "hash", &s, &e) == WIRE_OK;
-		/* If no server responds, report the error, unless an earlier
-		 * round got responses and the time limit has passed.  In that
-		 * case, the last request probably just ran out of time. */
+		/* If no server responds, report the error.  Make an exception
+		 * if an earlier round got responses and the time limit has
+		 * passed, because then the last request probably just ran out
+		 * of time. */
 		if (!answered && !(before && cli_timed_out(cli)))
 			status = cli_error(cli, &e);
 		else if (answered &&

@@ -23,14 +23,14 @@
 #define BATCH_OPS 128
 #define BATCH_BYTES (256 * 1024) /* send a transaction at this size */
 /*
- * Limit for the length of a JSON object.  It is sufficient for the longest
- * value, even if each byte is written as an escape sequence.
+ * Limit for the length of a JSON object.  An object with the longest allowed
+ * value fits, even if each byte is written as an escape sequence.
  */
 #define OBJECT_LEN_MAX ((size_t)8 * WIRE_VALUE_LEN_MAX)
 
 struct import {
 	struct mp_buf op[BATCH_OPS]; /* {"put": {"key": k, "value": v}} */
-	/* length of the operation up to the end of its key */
+	/* offset in op[i] at which the key ends */
 	size_t key_end[BATCH_OPS];
 	uint64_t line[BATCH_OPS];
 	unsigned count;
@@ -127,8 +127,8 @@ write_queue(struct cli *cli, struct import *im)
 }
 
 /*
- * Return true if the queue already has this key.  A transaction can write each
- * key only once.
+ * Return true if a queued operation has the same key as `op`.  This matters
+ * because a transaction can write each key only once.
  */
 static bool
 is_queued(const struct import *im, const struct mp_buf *op, size_t end)
@@ -160,8 +160,9 @@ put_operation(struct mp_buf *b, json_t *j, size_t *end)
 }
 
 /*
- * Return true if the key and the value in `j` are both strings.  If
- * put_operation() has rejected such an object, the cause is invalid base64.
+ * Return true if the key and the value in `j` are both strings.  The caller
+ * passes an object that put_operation() has rejected, so true means that a
+ * string is invalid base64.
  */
 static bool
 has_bad_base64(json_t *j)
@@ -190,10 +191,10 @@ fail_invalid_object(struct cli *cli, struct import *im, json_t *j, int error)
 }
 
 /*
- * Return true for a record of the group registry.  An export contains the
- * registry of its cluster.  Importing these records, even into the same
- * cluster, could overwrite the records of existing groups or register groups
- * that do not exist.
+ * Return true if `op` writes a record of the group registry.  An export
+ * contains these records, but the import skips them.  Importing them, even into
+ * the same cluster, could overwrite the records of existing groups or register
+ * groups that do not exist.
  */
 static bool
 is_of_registry(const struct mp_buf *op)

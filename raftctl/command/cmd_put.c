@@ -127,7 +127,7 @@ put_put_params(struct cli *cli, struct mp_buf *b, const struct put_args *a,
 		mp_put_kv_bool(b, "prev", true);
 }
 
-/* Print why the condition was false. */
+/* Print why a conditional put did not store the key. */
 static void
 print_not_put(const struct put_args *a, const struct mp_map *m)
 {

@@ -48,10 +48,10 @@ struct declaration {
 	struct declared member[MEMBERS_MAX];
 	unsigned count;
 	uint64_t cooldown_ms; /* shortest time between two changes */
-	/* allow at most `rate` changes per rate_ms; a rate of 0 means no
-	 * limit */
+	/* allow at most `rate` changes within `rate_ms` milliseconds; a rate of
+	 * 0 means no limit */
 	uint64_t rate, rate_ms;
-	/* a learner counts as caught up if its lag is at most this */
+	/* largest lag, in entries, at which a learner counts as caught up */
 	uint64_t lag_max;
 	const char *mode; /* option of member.change, see raftrpc(5) */
 };
@@ -105,7 +105,7 @@ copy_number(json_t *o, const char *key, uint64_t *out, struct errtext *et)
 
 	if (v == NULL)
 		return 0;
-	/* Some programs write 3 as 3.0. */
+	/* Accept 3.0 for 3, because some programs write integers this way. */
 	if (!json_is_number(v) || n < 0 || n > (double)INT64_MAX / 2 ||
 	    (json_is_real(v) && n != (double)(uint64_t)n))
 		return errtext(et, -EINVAL,
@@ -540,8 +540,9 @@ print_new_phase(
 }
 
 /*
- * Report the completed steps of a joint-consensus change.  Include steps that
- * happened between two polls, because such a change never skips a step.
+ * Report the completed steps of a joint-consensus change.  Also report the
+ * steps that no poll has seen.  They must have happened, because a joint change
+ * never skips a step.
  */
 static void
 print_joint_steps(struct reconcile *rc, const struct members *now)
@@ -630,9 +631,8 @@ has_id(json_t *ids, uint64_t id)
 }
 
 /*
- * Refuse a change that would remove a server with replicas of other groups.
- * Return a negative number if the command should continue, else the exit
- * status.
+ * Refuse to remove a server that still hosts replicas of other groups.  Return
+ * a negative number if the command should continue, else the exit status.
  */
 static int
 check_removed_servers(

@@ -33,7 +33,7 @@ struct recovery {
 	struct survivor s[SURVIVORS_MAX];
 	unsigned count;
 	struct survivor *donor;
-	/* highest entry that is known to be committed */
+	/* highest log index that is known to be committed */
 	uint64_t committed;
 	/* `old` is used only in a joint configuration */
 	struct quorum now, old;
@@ -135,9 +135,9 @@ can_lead(const struct survivor *s)
 /*
  * Find the surviving server with the most up-to-date log.  Servers that
  * restarted with empty directories may have formed a new cluster.  Ignore the
- * log of that cluster, even if it is longer.  Do consider a server that
- * restarted with an old copy of its directory: the copy may contain the best
- * remaining log.
+ * log of that cluster, even if it is longer.  However, a server that restarted
+ * with an old copy of its directory is a candidate, because the copy may
+ * contain the best remaining log.
  */
 static struct survivor *
 find_best(struct recovery *r)
@@ -264,7 +264,7 @@ is_majority(unsigned n, const struct quorum *q)
 	return q->voters == 0 || n * 2 > q->voters;
 }
 
-/* Print the commands that restore entries. */
+/* Print the repair command of each survivor that can be repaired. */
 static void
 print_repairs(const struct cli *cli, const struct recovery *r)
 {
@@ -597,8 +597,8 @@ print_losses(const struct recovery *r, json_t *plan)
 }
 
 /*
- * Print the other servers whose log the new cluster could start from.  For each
- * of these servers, also print which entries it lacks.
+ * Print the other servers that could be the donor, and the entries that each of
+ * them lacks.
  */
 static void
 print_alternatives(const struct recovery *r)

@@ -44,8 +44,8 @@ struct question {
 	char id[ENTRY_ID_LEN + 1];
 	char *answer; /* answer from any replica, or NULL if not known yet */
 	size_t len;
-	/* revision at which this replica wrote the answer, or 0 if it has
-	 * not */
+	/* revision at which this replica wrote the answer, or 0 if this replica
+	 * has not written it */
 	uint64_t rev;
 	bool is_answered; /* our program has answered the question */
 	bool is_stored;	  /* the answer is in the store */
@@ -57,14 +57,15 @@ struct replica {
 	char **argv;
 	struct coproc program;
 	bool with_id;
-	/* Question number i is at index i % QUESTIONS_MAX.  The program works
-	 * on the questions from `answered` up to `asked`.  All answers before
-	 * `written` are in the store. */
+	/* Question number i is at index i % QUESTIONS_MAX.  The program has not
+	 * yet answered the questions from number `answered` to `asked` - 1.
+	 * This replica has no answers left to write for the questions before
+	 * number `written`. */
 	struct question question[QUESTIONS_MAX];
 	uint64_t asked, answered, written;
-	/* True if this replica writes its answers to the store.  It starts as
-	 * false, so that the answers of a modified program are first compared
-	 * with the answers of other replicas. */
+	/* True if this replica writes its answers to the store.  The flag is
+	 * false at startup, because the program may have been modified.  Its
+	 * answers are then first compared with those of the other replicas. */
 	bool is_writer;
 	uint32_t batch_max; /* largest number of answers in a transaction */
 	uint64_t lease, lease_keys;
@@ -185,7 +186,8 @@ call_store(struct replica *r, const char *method, const struct mp_buf *params,
 }
 
 /*
- * Get a new lease if necessary.  Many answers share a lease and expire with it.
+ * Make sure that r->lease is a usable lease for the next answers.  Many answers
+ * share one lease and expire with it.
  */
 static enum wire_status
 get_answer_lease(struct replica *r, struct wire_error *error)
@@ -308,8 +310,8 @@ write_next_answers(
 }
 
 /*
- * Skip an answer that is too long for the servers.  The client that asked the
- * question gets no answer.
+ * Skip an answer that the servers have rejected as too long.  The client that
+ * asked the question gets no answer.
  */
 static void
 skip_long_answers(struct replica *r, uint64_t end)
@@ -372,7 +374,7 @@ write_answers(struct replica *r)
 /*
  * Send a topic entry to the replicated program as a question.  Ignore status
  * events of the watch, such as "sync".  Also ignore entries that contain a
- * newline.  All replicas ignore the same entries.
+ * newline.  This is safe because all replicas ignore the same entries.
  */
 static int
 handle_question(struct watch *w, json_t *event)
@@ -398,8 +400,8 @@ handle_question(struct watch *w, json_t *event)
 	    &r->program, r->with_id ? q->id : "", line.p, line.len);
 	if (error < 0)
 		return end_program(r, error);
-	/* If the position is stored in a file, wait for the answer, because the
-	 * position must not move past an unanswered question. */
+	/* With --cursor, wait for the answer, because the read position in the
+	 * cursor file must not move past an unanswered question. */
 	status = read_program_answers(r, w->cursor != NULL ? 0 : AHEAD_MAX, -1);
 	if (status < 0 &&
 	    (w->cursor != NULL || elapsed_ms(&r->wrote_at) >= WRITE_MS))
@@ -478,9 +480,9 @@ static struct coproc *running;
 
 /*
  * Close the replicated program's input, and wait for the program to exit.  Then
- * terminate raftctl with `sig`.  If raftctl exited first, a restarted replica
- * could run a second instance of the program on the same files.  A second
- * signal ends raftctl immediately.
+ * terminate raftctl with `sig`.  If raftctl exited before the program, a
+ * restarted replica could run a second instance of the program on the same
+ * files.  A second signal ends raftctl immediately.
  */
 static void
 termination_cb(int sig)

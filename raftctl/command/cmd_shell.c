@@ -152,7 +152,10 @@ get_prompt(EditLine *el)
 	return s->prompt;
 }
 
-/* The candidates, their number, and the length of their common prefix. */
+/*
+ * The completion candidates, their count, and the length of their common
+ * prefix.
+ */
 struct found {
 	char *text[COMPLETE_MAX];
 	size_t count, common;
@@ -322,10 +325,10 @@ read_terminal_lines(struct shell *s)
 /* ---- from a file or a pipe -------------------------------------------- */
 
 /*
- * Read a command line byte by byte, as sh(1) does.  Reading ahead would consume
- * input that is meant for the command.  Return false if there are no more
- * lines.  If a line is too long, skip the rest of it, and set *is_complete to
- * false.
+ * Read a command line byte by byte, as sh(1) does, because reading ahead would
+ * consume input that is meant for the command.  Return false if there are no
+ * more lines.  If a line is too long, skip the rest of it, and set *is_complete
+ * to false.
  */
 static bool
 next_line(struct shell *s, struct mp_buf *b, bool *is_complete)

@@ -179,8 +179,8 @@ find_last_entries(struct tail *t, uint64_t lines)
 }
 
 /*
- * Begin after the last existing entry.  Set is_unsaved, so that this position
- * is stored even before the next entry arrives.
+ * Make the output start after the last existing entry.  Set watch.is_unsaved,
+ * so that this read position is saved without waiting for a new entry.
  */
 static int
 find_end(struct tail *t)
@@ -195,7 +195,10 @@ find_end(struct tail *t)
 	return status;
 }
 
-/* Find the first entry to print.  A stored position takes precedence. */
+/*
+ * Find the first entry to print.  If a read position was saved earlier, the
+ * output resumes there instead.
+ */
 static int
 find_first_entry(struct tail *t)
 {

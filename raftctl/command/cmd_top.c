@@ -163,8 +163,8 @@ request_count(const struct member_answer_row *row, const char *key)
 }
 
 /*
- * Return an earlier response of the same server, or NULL if this is the first
- * response since the server has started.
+ * Return the previous response of the server that sent `row`.  Return NULL if
+ * there is no previous response, or if the server has restarted since then.
  */
 static const struct member_answer_row *
 find_earlier_response(const struct top *t, const struct member_answer_row *row)
@@ -279,8 +279,8 @@ print_summary(const struct top *t)
 }
 
 /*
- * Print the table of servers once.  Return the exit status to use if no further
- * update follows.
+ * Print the table of servers once.  Return 0 if all servers have responded,
+ * else 1.  The result of the last update becomes the exit status.
  */
 static int
 print_update(struct top *t)

@@ -60,7 +60,9 @@ static const struct words {
     {"group", NULL, "add ls keep rm grow move drain balance"},
 };
 
-/* Commands in which the first operand determines the kind of the second. */
+/*
+ * Commands whose first operand determines how the second operand is completed.
+ */
 static const struct second {
 	const char *command, *first;
 	enum kind kind;
@@ -76,7 +78,9 @@ static const struct second {
     {"group", "move", GROUPS},
 };
 
-/* Options that take a value from the cluster, such as a key or a lease. */
+/*
+ * Options whose value names an object in the cluster, such as a key or a lease.
+ */
 static const struct option_kind {
 	const char *option;
 	enum kind kind;

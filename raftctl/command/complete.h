@@ -11,9 +11,10 @@
 typedef void complete_cb(const char *candidate, void *ctx);
 
 /*
- * Complete the last word of argv, which may be empty.  argv contains the words
- * after the name of the program.  If necessary, query the servers that argv or
- * *cli selects, with a short timeout.  Ignore failures.
+ * Complete the last word of argv.  That word may be empty.  argv contains the
+ * words after the name of the program.  If necessary, query the servers with a
+ * short timeout, and ignore failures.  Options in argv or the settings in *cli
+ * determine which servers are queried.
  */
 void complete_words(
     struct cli *, int argc, char **argv, complete_cb *, void *ctx);

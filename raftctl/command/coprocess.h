@@ -2,8 +2,9 @@
  * coprocess.h - a program that answers each line of input with a line of
  * output.
  *
- * The answers come in the order of the input.  Neither side blocks the other,
- * because this module buffers unread input and unread answers.
+ * The answers come in the order of the input.  The caller and the program do
+ * not block each other, because this module buffers unread input and unread
+ * answers.
  */
 #ifndef RAFTCTL_COMMAND_COPROCESS_H
 #define RAFTCTL_COMMAND_COPROCESS_H
@@ -15,7 +16,8 @@
 
 #define COPROC_LINE_MAX (1u << 20) /* longest answer */
 /*
- * coproc_write_line() waits while the program has more unread input than this
+ * coproc_write_line() blocks while more than this many bytes of input are
+ * queued for the program
  */
 #define COPROC_BACKLOG_MAX (1u << 20)
 
@@ -35,8 +37,8 @@ struct coproc {
 int coproc_start(struct coproc *, char **argv);
 /*
  * Send a line, which must not contain a newline.  If `id` is not empty, prefix
- * the line with `id` and a space.  Wait while too much input is unread.  Return
- * 0 or -errno.
+ * the line with `id` and a space.  Block while more than COPROC_BACKLOG_MAX
+ * bytes are queued for the program.  Return 0 or -errno.
  */
 int coproc_write_line(
     struct coproc *, const char *id, const void *, size_t len);

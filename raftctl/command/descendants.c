@@ -20,8 +20,8 @@ struct process {
 };
 
 /*
- * Read the parent from "PID (NAME) STATE PARENT ...".  NAME can contain any
- * character, even ')'.
+ * Read the parent's process ID from /proc/PID/stat, which has the format
+ * "PID (NAME) STATE PARENT ...".  NAME can contain any character, even ')'.
  */
 static bool
 read_parent(const char *pid, pid_t *parent)

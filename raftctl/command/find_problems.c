@@ -89,7 +89,7 @@ check_member(struct findings *f, json_t *m)
 
 /*
  * Check that there is a leader and that it serves requests.  Return false if
- * there is no point in further checks.
+ * not, because the remaining checks are then pointless.
  */
 static bool
 check_leader(struct findings *f, json_t *status)

@@ -21,13 +21,14 @@ int findings_print(struct cli *, struct findings *);
 /* Check that the leader serves requests and that the members follow it. */
 void check_leadership(struct cli *, struct findings *, struct wire_error *);
 /*
- * Add the problems that a server reports about itself, as on its /health page.
+ * Add the problems that a server reports about itself.  The server's /health
+ * page lists the same problems.
  */
 void add_server_problems(struct findings *, const struct member_answer_row *);
 /*
  * Add the problems of all servers that respond.  Ignore servers that do not
  * respond, because they may be unreachable only from this client.
- * check_leadership() reports whether such servers follow the leader.
+ * check_leadership() reports whether the ignored servers follow the leader.
  */
 void check_servers(struct cli *, struct findings *);
 

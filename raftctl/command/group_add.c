@@ -158,8 +158,9 @@ wait_for_leader(struct cli *cli, const struct registry_group *g)
 
 /*
  * Wait until all servers support stream groups.  A server without this support
- * would ignore the new group, leaving it one member short.  A cluster that has
- * just started needs a moment to learn which features its servers support.
+ * would ignore the new group, so the group would lack a member.  Do not fail at
+ * once, because a cluster that has just started needs a moment to learn which
+ * features its servers support.
  */
 static int
 wait_for_level(struct cli *cli)
@@ -239,10 +240,10 @@ find_group_at(struct cli *cli, const char *server, const char *name)
 }
 
 /*
- * Fail if a server has files for a group `name` that is missing from the
- * registry.  If the registry record was lost, a new group with the same name
- * would hide the old data.  Ignore the files of a removed group: the server
- * just has not deleted them yet.
+ * Fail if a server has files for a group called `name`, although the registry
+ * does not list that group.  The registry record may have been lost, and a new
+ * group with the same name would then hide the old data.  Ignore the files of a
+ * removed group, because the server just has not deleted them yet.
  */
 static int
 check_no_data(struct cli *cli, const char *name)

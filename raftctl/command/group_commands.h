@@ -3,8 +3,8 @@
  * placement of their replicas on the servers.
  *
  * raftctl writes the registry (registry.h), and the servers start and stop the
- * groups accordingly.  Settings of a single group, such as its members, are
- * changed in that group.
+ * groups accordingly.  To change the settings of one group, such as its
+ * members, raftctl sends the request to that group itself.
  */
 #ifndef RAFTCTL_COMMAND_GROUP_COMMANDS_H
 #define RAFTCTL_COMMAND_GROUP_COMMANDS_H

@@ -52,9 +52,10 @@ member_index(const struct placed_group *g, int server)
 }
 
 /*
- * Choose the ID of a new member.  The ID consists of a unique number followed
- * by the server's ID.  The server's ID alone is not enough: member IDs must
- * never be reused, and the server may have hosted this group before.
+ * Choose the ID of a new member.  In decimal, the ID consists of a unique
+ * number followed by the server's ID.  The server's ID alone is not enough:
+ * member IDs must never be reused, and the server may have hosted this group
+ * before.
  */
 static int
 assign_member_id(struct cli *cli, int to, uint64_t *member)
@@ -85,9 +86,10 @@ assign_member_id(struct cli *cli, int to, uint64_t *member)
 }
 
 /*
- * Add the new member as a learner, so that `replace` finds it.  The target
- * server refuses to join until it has learned of the group and deleted any old
- * replica of that group.  Retry until the server accepts.
+ * Add the new member as a learner, so that the `replace` or `promote` command
+ * finds it.  The target server refuses to join until it has learned of the
+ * group and deleted any old replica of that group.  Retry until the server
+ * accepts.
  */
 static int
 add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
@@ -358,8 +360,8 @@ group_drain(struct cli *cli, const struct group_args *a)
 /* ---- balance ----------------------------------------------------------- */
 
 /*
- * Among the in-sync servers, find the two with the highest and the lowest
- * count.  `n` holds one count per server.
+ * Set *most to the in-sync server with the highest count, and *fewest to the
+ * in-sync server with the lowest count.  n[i] is the count of server i.
  */
 static void
 find_most_and_fewest(
@@ -462,9 +464,9 @@ move_leader(struct cli *cli, struct placement *p, struct placed_group *g,
 }
 
 /*
- * Transfer the leadership of `g`.  Among the servers with a voter of `g`,
- * choose the server that leads the fewest groups.  Return a negative number on
- * success or if no move is necessary, else the exit status.
+ * Transfer the leadership of `g`.  Among the servers that host an in-sync voter
+ * of `g`, choose the server that leads the fewest groups.  Return a negative
+ * number on success or if no move is necessary, else the exit status.
  */
 static int
 balance_leader(
