@@ -24,8 +24,8 @@
 #define GUARD_NAME "lock-guard" /* name in ps(1) and for killall(1) */
 #define SECOND_NS UINT64_C(1000000000)
 /*
- * Time from SIGTERM to SIGKILL for leftover processes, if the command has no
- * deadline.
+ * Time from SIGTERM to SIGKILL for processes that the command left running.
+ * This default applies if the command has no deadline.
  */
 #define GRACE_NS (5 * SECOND_NS)
 /*
@@ -137,8 +137,8 @@ check_deadlines(struct guard_state *w)
 		if (now < w->kill_ns)
 			signal_all(SIGTERM);
 	}
-	/* If the command has ended after its deadline, kill the remaining
-	 * processes. */
+	/* Kill all processes at the SIGKILL deadline.  Kill them earlier if the
+	 * SIGTERM deadline has passed and the command has ended. */
 	if (now >= w->kill_ns || (w->sigterm_sent && w->has_ended))
 		w->is_killing = true;
 	set_timer(w);
@@ -147,7 +147,7 @@ check_deadlines(struct guard_state *w)
 /*
  * Set the time at which to kill the processes that the command left running.
  * These processes have already received SIGTERM.  Their grace period is the
- * same as after the loss of a lock.
+ * time between the SIGTERM and SIGKILL deadlines, as when a lock is lost.
  */
 static void
 terminate_rest(struct guard_state *w)
@@ -231,8 +231,8 @@ reap_children(struct guard_state *w)
 	if (!w->has_ended || !w->has_children || !w->wait_for_all)
 		return;
 	if (w->end_requested && !w->is_terminating) {
-		/* Until now, only the process group of the command got the
-		 * signal. */
+		/* Signal all descendants, because the forwarded signal reached
+		 * only the command's process group. */
 		if (w->job->own_group)
 			signal_all(SIGTERM);
 		terminate_rest(w);
@@ -273,8 +273,9 @@ run_guard_loop(struct guard_state *w)
 {
 	struct pollfd p[3];
 
-	/* Check the deadlines even after the command has exited.  If the guard
-	 * was suspended, it cannot tell whether the command exited in time. */
+	/* Check the deadlines even after the command has exited, because a
+	 * guard that was suspended cannot tell whether the command exited in
+	 * time. */
 	for (check_deadlines(w); !has_finished(w); check_deadlines(w)) {
 		p[0] = (struct pollfd){.fd = w->signals, .events = POLLIN};
 		p[1] = (struct pollfd){.fd = w->timer, .events = POLLIN};
@@ -304,7 +305,8 @@ exec_command(const struct guard_state *w, pid_t guard, bool has_terminal)
 	if (getppid() != guard)
 		_exit(125);
 	(void)setpgid(0, job->own_group ? 0 : w->group);
-	/* SIGTTOU is blocked.  Otherwise, it would stop this process here. */
+	/* tcsetpgrp() does not stop this background process, because SIGTTOU is
+	 * blocked. */
 	if (has_terminal)
 		(void)tcsetpgrp(STDIN_FILENO, getpid());
 	if (job->in >= 0)
@@ -557,8 +559,8 @@ guard_suspend(struct guard *g, int status)
 	bool wants_terminal = sig == SIGTTIN || sig == SIGTTOU;
 	bool has_tty = isatty(STDIN_FILENO);
 
-	/* Another process has stopped only the command.  Keep the lock, and do
-	 * nothing. */
+	/* Another process has stopped the command, but not the rest of the job.
+	 * Keep running, so that the lock stays held. */
 	if (sig == SIGSTOP && !g->has_terminal)
 		return;
 	take_back_terminal(g);
@@ -567,9 +569,9 @@ guard_suspend(struct guard *g, int status)
 	if (!(wants_terminal && has_tty &&
 		tcgetpgrp(STDIN_FILENO) == getpgrp()) &&
 	    !stop_job(sig) && wants_terminal) {
-		/* No shell can resume the job, so terminate the command.  Even
-		 * without raftctl, the command could not have used the
-		 * terminal. */
+		/* The command needs the terminal, but no shell can move the job
+		 * to the foreground, so terminate the command.  It could not
+		 * have used the terminal without raftctl either. */
 		guard_signal(g, g->got_sighup ? SIGKILL : SIGHUP);
 		g->got_sighup = true;
 	}

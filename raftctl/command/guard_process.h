@@ -42,8 +42,8 @@ struct guard_job {
 	 * ^C.  In that case, guard_signal() sends signals to all processes that
 	 * the command has started. */
 	bool own_group;
-	/* Report GUARD_ENDED only when no process started by the command is
-	 * left. */
+	/* Delay GUARD_ENDED until all processes that the command started have
+	 * ended. */
 	bool wait_for_all;
 	uint64_t term_ns, kill_ns; /* GUARD_NEVER: no limit */
 };
@@ -65,7 +65,7 @@ enum guard_event {
 	/* same as GUARD_COMMAND_EXITED, but the guard is terminating the
 	 * remaining processes */
 	GUARD_TERMINATING,
-	/* the job has ended; *status is that of the command */
+	/* the job has ended; *status is the command's status from waitpid(2) */
 	GUARD_ENDED,
 	/* the guard and all processes of the job were killed */
 	GUARD_DIED,
@@ -73,7 +73,7 @@ enum guard_event {
 	GUARD_STOPPED,
 };
 
-/* Return the nanoseconds of CLOCK_BOOTTIME. */
+/* Return the current time of CLOCK_BOOTTIME in nanoseconds. */
 uint64_t guard_now(void);
 
 /*
@@ -83,8 +83,8 @@ uint64_t guard_now(void);
 int guard_start(struct guard *, const struct guard_job *);
 void guard_set_times(struct guard *, uint64_t term_ns, uint64_t kill_ns);
 /*
- * Pass a signal on to the command.  After GUARD_COMMAND_EXITED, a signal that
- * asks for termination ends the remaining processes.
+ * Pass a signal on to the command.  After GUARD_COMMAND_EXITED, a termination
+ * signal such as SIGINT makes the guard terminate the remaining processes.
  */
 void guard_signal(struct guard *, int sig);
 enum guard_event guard_read_event(struct guard *, int *status);
@@ -103,7 +103,7 @@ void guard_close(struct guard *);
  * value is that of fork(2).  The new process has no terminal, and keeps only
  * the descriptor of the guard open.  Therefore, it does not delay programs that
  * wait until a pipe is closed or a session ends.  Signals for the caller's
- * process group do not reach it.
+ * process group do not reach the new process.
  */
 pid_t guard_fork(struct guard *);
 

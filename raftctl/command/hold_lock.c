@@ -54,7 +54,7 @@ struct held_lock {
 	struct client *client;
 	enum hold_lock_state state;
 	uint64_t lease, token, order;
-	/* send time of the request that created the lease */
+	/* time at which the request that created the lease was sent */
 	uint64_t requested_ns;
 	/* time at which the pending renewal was sent, or 0 */
 	uint64_t sent_ns;
@@ -500,7 +500,8 @@ wait_in_queue(struct held_lock *h)
 	mp_put_map(&b, 3);
 	mp_put_kv_u64(&b, "lease", h->lease);
 	mp_put_kv_u64(&b, "order", h->order);
-	/* The server must respond before the client treats it as silent. */
+	/* Keep `wait` below the stall timeout, so that the server responds
+	 * before the client gives up on it. */
 	mp_put_kv_u64(&b, "wait", stall * 7 / 10);
 	if (b.failed ||
 	    client_call(h->client, "lock.wait", mp_span(b.data, b.len),
@@ -617,9 +618,9 @@ request_lock(struct held_lock *h)
 
 /*
  * Return true if this signal must stay ignored, for example because of
- * nohup(1).  SIGINT and SIGQUIT never stay ignored: a shell ignores them in
- * every background process, but a script may still send them to terminate this
- * process.
+ * nohup(1).  SIGINT and SIGQUIT never stay ignored: a shell starts every
+ * background process with these signals ignored, but a script may send them to
+ * terminate this process.
  */
 static bool
 is_ignored(int sig)
@@ -775,7 +776,8 @@ hold_in_background(struct held_lock *h)
 
 	if (pid > 0)
 		return;
-	/* If fork(2) has failed, the caller has to wait. */
+	/* The child holds the lock.  If fork(2) has failed, raftctl itself
+	 * holds the lock and cannot exit early. */
 	hold_until_exit(h);
 	if (pid == 0)
 		_exit(0);

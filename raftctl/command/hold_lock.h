@@ -1,14 +1,14 @@
 /*
- * hold_lock.h - take a lock and keep it, for `lock` and `elect`.
+ * hold_lock.h - take and keep a lock, for the `lock` and `elect` commands.
  *
  * The lock belongs to a lease, which is renewed three times per time to live
  * (TTL).  If the renewals fail, the lease expires, and another client can get
  * the lock.  The earliest possible expiry is one TTL after the last successful
  * renewal was sent.
  *
- * The guard (guard_process.h) kills the command and all its descendants TTL/20
- * before the earliest possible expiry, to allow for clock differences and slow
- * exits.
+ * The guard (guard_process.h) kills the command and all its descendants shortly
+ * before the earliest possible expiry.  The margin is TTL/20, to allow for
+ * clock differences and for processes that exit slowly.
  *
  * run_with_lock() returns when the command has ended.  If processes that the
  * command has started are still running, another process keeps the lock until

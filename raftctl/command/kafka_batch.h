@@ -1,8 +1,8 @@
 /*
  * kafka_batch.h - read the records of a Kafka client's batch.
  *
- * Stream groups store batches unchanged, in message format 2, see "Record
- * Batch" in the Kafka documentation.
+ * Stream groups store batches unchanged, in Kafka's message format 2.  See
+ * "Record Batch" in the Kafka documentation.
  */
 #ifndef RAFTCTL_COMMAND_KAFKA_BATCH_H
 #define RAFTCTL_COMMAND_KAFKA_BATCH_H
@@ -15,7 +15,8 @@
  * Call each() for every record, with the index of the record in the batch.  If
  * each() returns 0 or more, stop and return that value.  Return -1 after the
  * last record.  Return -EBADMSG if the data is not a valid batch, and -ENOTSUP
- * if its compression is not supported.  In these cases, each() is not called.
+ * if its compression is not supported.  With either error, each() is never
+ * called.
  */
 typedef int (*kafka_record_fn)(void *ctx, uint64_t place, struct mp_span value);
 int read_kafka_batch(struct mp_span data, kafka_record_fn, void *ctx);

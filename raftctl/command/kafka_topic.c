@@ -136,7 +136,7 @@ is_in_other_group(struct cli *cli, const char *topic, uint64_t partition,
 	char id[48];
 	uint32_t own, group = 0;
 
-	/* The default is group 1, which is not a stream group. */
+	/* Without -g, group 1 is selected, which is not a stream group. */
 	if (client_group(cli->group) == NULL)
 		return 0;
 	if (get_stream_group(cli, &own) < 0)

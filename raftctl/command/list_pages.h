@@ -10,10 +10,11 @@
  * The state of a listing.
  *
  * All pages show the keys at the revision of the first page.  The servers may
- * compact this revision before the last page is read, for example because
- * deleting large values writes a lot of data.  The listing then continues at
- * the newest revision, but omits keys that were created after the listing
- * began.  A key that exists during the whole listing is listed exactly once.
+ * compact this revision before the last page is read.  For example, the
+ * deletion of large values writes a lot of data, which can trigger a
+ * compaction.  The listing then continues at the newest revision, but omits
+ * keys that were created after the listing began.  A key that exists during the
+ * whole listing is listed exactly once.
  */
 struct pages {
 	const char *prefix;
@@ -28,7 +29,7 @@ struct pages {
 	bool has_rev;
 	struct cli_read read;
 	uint64_t left; /* number of records still to list; UINT64_MAX: all */
-	uint64_t rev;  /* revision of the last page; 0: newest */
+	uint64_t rev;  /* revision of the previous page; 0: newest */
 	uint64_t first_rev; /* revision of the first page */
 	uint64_t total;
 	bool more;
@@ -39,7 +40,7 @@ struct pages {
 
 void pages_init(struct pages *, const char *prefix);
 void pages_release(struct pages *);
-/* Begin after this key or, in a reverse listing, before it. */
+/* Start the next page after `key`, or before `key` in a reverse listing. */
 void pages_start_after(struct pages *, const void *key, size_t len);
 /*
  * Read the next page.  Set *records to the first record, and *count to the
@@ -49,10 +50,11 @@ void pages_start_after(struct pages *, const void *key, size_t len);
 int pages_next(
     struct cli *, struct pages *, struct mp_cur *records, uint32_t *count);
 /*
- * Read the next record of a page and its key.  Return 1, or a negative number
- * if the record is malformed.  Return 0 if the caller must skip the record.
- * This applies to records created after the listing began, and to the cluster's
- * internal records, which servers of earlier releases include.
+ * Read the next record of a page into *raw, and set *key to the record's key.
+ * Return 1, or a negative number if the record is malformed.  Return 0 if the
+ * caller must skip the record, because it was created after the listing began
+ * or is internal to the cluster.  Servers of earlier releases include internal
+ * records in their responses.
  */
 int pages_next_record(struct pages *, struct mp_cur *records,
     struct mp_span *raw, struct mp_span *key);

@@ -81,8 +81,8 @@ lock_check_options(struct cli *cli, struct lock_options *o)
 		return cli_usage(cli, "--ttl must be between 100ms and 24h");
 	if (!o->has_grace)
 		o->grace_ms = o->ttl_ms / 4;
-	/* The lock is renewed three times per --ttl.  SIGTERM must not be sent
-	 * before the first renewal. */
+	/* Limit --grace, because SIGTERM must not be sent before the first
+	 * renewal, which is due after a third of --ttl. */
 	if (o->grace_ms > o->ttl_ms / 2)
 		return cli_usage(cli, "--grace must be at most half of --ttl");
 	if (o->nonblock && o->has_wait)

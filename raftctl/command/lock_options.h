@@ -9,8 +9,8 @@
 extern const struct lock_options lock_defaults;
 
 /*
- * Read the option with this name.  Return a negative number if the command
- * should continue, else the exit status.
+ * Parse the option `name` and its argument, if any.  Return a negative number
+ * if the command should continue, else the exit status.
  */
 int lock_parse_option(struct cli *, const char *name, struct lock_options *);
 /*

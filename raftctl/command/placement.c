@@ -20,8 +20,8 @@ placement_select_group(const struct cli *cli, const char *group)
 {
 	struct cli in = *cli;
 
-	/* Connect to the current server first, because the servers listed
-	 * before it may be down. */
+	/* Try the currently connected server first, because the servers before
+	 * it in the endpoint list may be down. */
 	if (cli->sync != NULL)
 		in.first = client_sync_server(cli->sync);
 	in.sync = NULL;
@@ -117,9 +117,8 @@ add_group(struct cli *cli, struct placement *p, const struct registry_group *g)
 {
 	struct placed_group *all;
 
-	/* Also consider the numbers of all groups, so that no number is
-	 * assigned twice if the record with the last assigned number was
-	 * lost. */
+	/* Raise the counter to the highest group ID, so that no ID is assigned
+	 * twice if the key that stores the counter was lost. */
 	if (g->id > p->last)
 		p->last = g->id;
 	if (g->removed)
@@ -384,8 +383,8 @@ placement_update_sync(struct cli *cli, struct placement *p)
 	const struct member *m;
 	struct members now;
 
-	/* If the time limit has passed, the request probably just ran out of
-	 * time, so keep the previous result. */
+	/* A failure after the time limit has passed is probably just a timeout.
+	 * In that case, keep the previous in_sync values. */
 	if (read_members(cli, &now, &e) != WIRE_OK)
 		return cli_timed_out(cli) ? -1 : cli_error(cli, &e);
 	for (unsigned i = 0; i < p->servers.count; i++) {

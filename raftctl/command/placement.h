@@ -2,8 +2,8 @@
  * placement.h - the groups of a cluster, and which servers host their replicas.
  *
  * The servers are the members of group 1.  A member of another group belongs to
- * the server with the same address.  The members of a group come from the group
- * itself, or from its record in the registry if the group does not respond.
+ * the server with the same address.  Each group reports its own members.  If a
+ * group does not respond, its members are read from its record in the registry.
  */
 #ifndef RAFTCTL_COMMAND_PLACEMENT_H
 #define RAFTCTL_COMMAND_PLACEMENT_H
@@ -15,7 +15,7 @@
 
 struct placed_group {
 	struct registry_group record;
-	/* `count` is 0 if the group does not respond */
+	/* members.count is 0 if the group does not respond */
 	struct members members;
 	struct wire_error error; /* reason if the group does not respond */
 	int server[MEMBERS_MAX]; /* each member's index in placement.servers */
@@ -29,8 +29,8 @@ struct placement {
 	struct placed_group *group; /* all groups except removed ones */
 	size_t cap;
 	unsigned count;
-	/* Last assigned number in the registry, and the revision of that
-	 * record. */
+	/* The registry's counter, which is the last assigned group or member
+	 * ID, and the revision at which the counter last changed. */
 	uint64_t last, last_rev;
 };
 
@@ -79,11 +79,11 @@ int placement_choose(
     const struct placement *, const bool has[MEMBERS_MAX], int but);
 /*
  * Choose a server like placement_choose(), but wait for servers that are not in
- * sync yet.  They may lag, or a new leader might not have received a message
- * from them yet.  Waiting restarts the time limit.
+ * sync yet.  These servers may be lagging, or a new leader may not have heard
+ * from them yet.  After a wait, restart the time limit.
  *
- * On success, set *to to the server or to PLACEMENT_NOWHERE, and return a
- * negative number.  Otherwise, return the exit status.
+ * On success, store the server's index or PLACEMENT_NOWHERE in *to, and return
+ * a negative number.  Otherwise, return the exit status.
  */
 int placement_wait_for_server(
     struct cli *, struct placement *, const bool has[MEMBERS_MAX], int *to);
@@ -93,19 +93,20 @@ int placement_wait_for_server(
  */
 int placement_update_sync(struct cli *, struct placement *);
 /*
- * Wait up to one second until all servers except `but` are in sync.  A new
- * leader reports a server as in sync only after receiving a message from that
- * server.  Return a negative number if the command should continue, else the
- * exit status.
+ * Wait up to one second until all servers are in sync, ignoring the server with
+ * index `but`.  The wait is needed because a new leader reports a server as in
+ * sync only after receiving a message from that server.  Return a negative
+ * number if the command should continue, else the exit status.
  */
 int placement_wait_in_sync(struct cli *, struct placement *, int but);
 bool placement_has_replica(const struct placed_group *, int server);
 
 /*
- * Assign the next number of the registry.  If a group is given, register it
- * under this number.  Return 0 on success.  Return 1 if another client has
- * changed the registry since it was loaded.  After an error, print it, set
- * cli->status to the exit status, and return a negative number.
+ * Take the next ID from the registry's counter, and store it in *number.  If a
+ * group is given, register the group under this ID.  Return 0 on success.
+ * Return 1 if another client has changed the registry since it was loaded.
+ * After an error, print it, set cli->status to the exit status, and return a
+ * negative number.
  */
 int placement_assign_number(struct cli *, const struct placement *,
     struct registry_group *, uint64_t *number);

@@ -2,9 +2,10 @@
  * query_members.c - query all members of a cluster in parallel.
  *
  * Each server publishes its addresses.  Some of them, such as a Unix socket or
- * a loopback address, are valid only on the machine of that server.  On this
- * machine, they may lead to another server.  Therefore, a response counts only
- * if it contains the ID of the expected member.
+ * a loopback address, are valid only on the machine of that server.  On the
+ * machine where raftctl runs, these addresses may lead to a different server.
+ * Therefore, a response counts only if it contains the ID of the expected
+ * member.
  */
 #include "raftctl/command/query_members.h"
 
@@ -121,7 +122,7 @@ remove_paths(char *list)
 		memcpy(list, kept, sizeof(kept));
 }
 
-/* List the addresses where a member serves clients, comma-separated. */
+/* Write a member's client addresses to `list`, separated by commas. */
 static void
 join_addresses(const struct mp_map *m, char *list)
 {
@@ -442,8 +443,9 @@ query_members(struct cli *cli, const char *method, struct member_answers *s,
 			   add_members(s, queries,
 			       mp_span(answer.result.data, answer.result.len));
 	mp_buf_release(&answer.result);
-	/* If the user reaches the cluster only by TCP, a member's socket path
-	 * may lead to a different cluster on this machine. */
+	/* If the user gave only TCP endpoints, avoid the members' Unix sockets,
+	 * because on this machine the same paths may belong to another
+	 * cluster. */
 	if (!add_named(cli, s, queries))
 		for (unsigned i = 0; i < s->count; i++)
 			remove_paths(queries[i].addresses);

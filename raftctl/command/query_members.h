@@ -46,7 +46,7 @@ void member_answers_release(struct member_answers *);
  */
 const char *slowest_request_part(json_t *status, const char *kind, double *ms);
 
-/* Return a row as a record to print. */
+/* Convert a row to a JSON record for output. */
 json_t *member_answer_record(const struct member_answer_row *);
 
 #endif

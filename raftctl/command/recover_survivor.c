@@ -40,7 +40,7 @@ survivor_quote(struct mp_buf *b, const char *word)
 {
 	mp_put_raw(b, "'", 1);
 	if (*word == '-')
-		/* otherwise, programs would treat the path as an option */
+		/* prepend "./", so that the path is not treated as an option */
 		mp_put_raw(b, "./", 2);
 	for (; *word != '\0'; word++)
 		if (*word == '\'')
@@ -327,9 +327,10 @@ query_server(struct cli *cli, struct survivor *s)
 /* ---- comparison of survivors ------------------------------------------ */
 
 /*
- * Return true if server `s` has lost data.  `peers` holds another server's
- * records of its peers.  Data was lost if the record of `s` describes a newer
- * or different directory than `s` has now.  raftd uses the same rule, see
+ * Return true if server `s` has lost data.  `peers` is the information that
+ * another server has stored about its peers.  Data was lost if the entry for
+ * `s` describes a data directory that is newer than, or different from, the
+ * current directory of `s`.  raftd uses the same rule, see
  * raftd/host/members/data_loss.c.
  */
 static bool

@@ -46,14 +46,15 @@ struct survivor {
 };
 
 /*
- * Read the data of the survivors without changing it.  The caller sets `where`.
+ * Read the data of the survivors without changing it.  The caller must first
+ * set each survivor's `where` field to a data directory or a server address.
  */
 void read_survivors(struct cli *, struct survivor *, unsigned count);
 void survivors_release(struct survivor *, unsigned count);
 /*
- * Return true if the log of `with` contains all committed entries of `s`.  Only
- * the range where the two logs overlap is compared.  Return false if `with`
- * belongs to a new cluster that began with empty directories.
+ * Return true if the log of survivor `with` contains all committed entries of
+ * survivor `s`.  Only the range where the two logs overlap is compared.  Return
+ * false if `with` belongs to a new cluster that began with empty directories.
  */
 bool survivor_continues(const struct survivor *with, const struct survivor *s);
 

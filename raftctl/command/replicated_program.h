@@ -1,5 +1,5 @@
 /*
- * replicated_program.h - a replicated program, for `ask` and `replicate`.
+ * replicated_program.h - definitions for the `ask` and `replicate` commands.
  *
  * The questions to the program are the entries of a topic.  Each replica passes
  * all questions on to its program in the same order, so that all programs are
@@ -7,13 +7,15 @@
  * clients wait for them:
  *
  *	TOPIC/ID	a question
- *	TOPIC/=ID	"=" and the answer, or "?": a client waits for it
+ *	TOPIC/=ID	"=" followed by the answer, or "?" if a client is
+ *			waiting for the answer
  *
  * The replicas do not elect a writer.  Each replica stops writing answers when
  * it sees that another replica was faster.  If a client has waited for some
- * time, it writes a "?".  Every replica then writes the answer, and all but the
- * fastest stop writing again.  Writing the same answer twice does no harm.
- * Each replica compares all stored answers with the output of its own program.
+ * time, it writes "?" to the key of the answer.  Every replica then resumes
+ * writing answers, until it sees again that another replica was faster.
+ * Writing the same answer twice does no harm.  Each replica compares all stored
+ * answers with the output of its own program.
  */
 #ifndef RAFTCTL_COMMAND_REPLICATED_PROGRAM_H
 #define RAFTCTL_COMMAND_REPLICATED_PROGRAM_H

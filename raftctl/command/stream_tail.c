@@ -1,5 +1,5 @@
 /*
- * stream_tail.c - tail for stream groups.
+ * stream_tail.c - the `tail` command for stream groups.
  */
 #include "raftctl/command/stream_tail.h"
 
@@ -24,7 +24,8 @@
 
 struct part {
 	uint64_t number, start, end;
-	/* number of offsets directly before `end` that a recovery skipped */
+	/* A recovery can skip offsets.  This is the number of skipped offsets
+	 * directly before `end`. */
 	uint64_t gap;
 	uint64_t next; /* offset to read next */
 };
@@ -109,7 +110,7 @@ is_stream_group(struct cli *cli)
 	struct mp_cur c;
 	int is = -1;
 
-	/* The default is the first group, which is not a stream group. */
+	/* Without -g, group 1 is selected, which is not a stream group. */
 	if (client_group(cli->group) == NULL)
 		return 0;
 	if (cli_call(cli, "status", NULL, CLIENT_READ, &a) == WIRE_OK) {
@@ -150,8 +151,8 @@ add_part(struct tail *t, const struct part *p)
 }
 
 /*
- * Read the partitions of the topic.  The server matches by prefix, so skip
- * topics with longer names.
+ * Read the partitions of the topic from a response.  Skip other topics, which
+ * can appear because the server treats the name as a prefix.
  */
 static int
 read_topics(struct tail *t, const struct client_answer *a)
@@ -357,7 +358,7 @@ write_reader_offsets(struct tail *t)
 		mp_put_bin(&b, "", 0);
 	}
 	mp_put_map(&b, 0);
-	/* Writing the same position twice does no harm. */
+	/* Retries are safe, because writing a position is idempotent. */
 	if (call_with_retries(t, "stream.commit", &b, CLIENT_SESSION, &a) !=
 	    WIRE_OK)
 		status = cli_error(t->cli, &a.error);
@@ -591,7 +592,8 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	int status = -1;
 
 	if (e->offset < p->next)
-		/* not requested, but in the same entry as a requested record */
+		/* Skip this record.  It was sent only because it is in the same
+		 * entry as a requested record. */
 		return -1;
 	if (t->options->handler != NULL) {
 		status = run_record_handler(t, p, e);
@@ -800,8 +802,9 @@ check_partition(struct tail *t)
 
 /*
  * Fail if Kafka clients read this partition from a different group than the
- * selected group.  If the selected group also has records of the topic, only
- * print a note.  An earlier release may have appended such records.
+ * selected group.  If the selected group also has records of the topic, print a
+ * note instead of failing, because an earlier release may have appended records
+ * to the wrong group.
  */
 static int
 check_kafka_group(struct tail *t)

@@ -1,7 +1,8 @@
 /*
  * stream_tail.h - `tail` for stream groups, see raftkit-streams(7).
  *
- * It prints records by offset, from one partition or all partitions of a topic.
+ * The command prints records in offset order, from one partition or from all
+ * partitions of a topic.
  */
 #ifndef RAFTCTL_COMMAND_STREAM_TAIL_H
 #define RAFTCTL_COMMAND_STREAM_TAIL_H
@@ -20,7 +21,7 @@ struct stream_tail_options {
 	bool all;
 	bool follow;	    /* wait for new records */
 	uint64_t partition; /* UINT64_MAX: all */
-	/* records still to print, or UINT64_MAX for no limit */
+	/* number of records left to print, or UINT64_MAX for no limit */
 	uint64_t left;
 	char **handler; /* command to run for each record, or NULL */
 };

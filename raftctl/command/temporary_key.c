@@ -86,8 +86,8 @@ find_lease(struct temporary_key *k, uint64_t rev, struct client_answer *a)
 }
 
 /*
- * Put the key, and find its lease.  Return WIRE_CONDITION if the key already
- * exists and the option if_absent is set.
+ * Store the key, and find its lease.  Return WIRE_CONDITION if the key already
+ * exists and the `if_absent` option is set.
  */
 static enum wire_status
 put_temporary_key(

@@ -7,7 +7,7 @@
  * exclusive right: if the key is lost, the command continues, and raftctl
  * stores the key again as soon as possible.
  *
- * This requires only the permission to write this key.
+ * The user needs no permission other than write access to the key.
  */
 #ifndef RAFTCTL_COMMAND_TEMPORARY_KEY_H
 #define RAFTCTL_COMMAND_TEMPORARY_KEY_H
@@ -27,8 +27,8 @@ struct temporary_key_options {
 };
 
 /*
- * Run the command, and return its exit status.  If an error prevents the start,
- * return the exit status for that error.
+ * Run the command, and return its exit status.  If an error prevents the
+ * command from starting, return the exit status for that error.
  */
 int run_with_temporary_key(struct cli *, const struct temporary_key_options *);
 

@@ -119,8 +119,8 @@ parse_position(struct watch *w, const char *text, const char *from)
 		(void)snprintf(w->last_id, sizeof(w->last_id), "%s", text);
 		return -1;
 	}
-	/* Refuse an empty file.  It may be new, because mktemp(1) creates it,
-	 * but a crash can also leave an empty file. */
+	/* Refuse an empty file, because it is ambiguous: mktemp(1) may have
+	 * just created it, or a crash may have destroyed its content. */
 	if (text[0] == '\0')
 		return cli_fail(w->cli, WIRE_DATA,
 		    "'%s' is empty: delete it to start without a saved "
@@ -242,7 +242,7 @@ write_position_key(struct watch *w)
 	cli_put_write_options(
 	    &b, lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0, NULL);
 	cli_put_if_lock(&b, &lock);
-	/* Writing the same position twice does no harm. */
+	/* Retries are safe, because writing a position is idempotent. */
 	while (cli_try_call(w->cli, "put", &b, CLIENT_SESSION, UINT32_MAX,
 		   &a) != WIRE_OK &&
 	       wait_for_server(w, a.status)) {
@@ -279,8 +279,9 @@ read_position(struct watch *w)
 static int
 write_position(struct watch *w)
 {
-	/* Write only after new entries.  Otherwise, each write would cause the
-	 * next one, because a write creates a revision. */
+	/* For a topic, write the position only after new entries were handled.
+	 * Otherwise, each write would trigger another write, because it creates
+	 * a new revision. */
 	if (w->is_topic && !w->is_unsaved)
 		return -1;
 	w->is_unsaved = false;
@@ -330,7 +331,10 @@ set_handler_environment(const struct watch *w, json_t *event)
 	set_variable("RAFT_WATCH_VALUE", &m, "value");
 }
 
-/* Signals that end this process.  The handler must get them first. */
+/*
+ * Signals that end this process.  A running handler command must receive the
+ * signal before this process exits.
+ */
 static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
 
 /*
@@ -351,8 +355,9 @@ wait_for_handler(struct watch *w, struct guard *g, int signals)
 		if (p[1].revents != 0 &&
 		    read(signals, &info, sizeof(info)) == sizeof(info)) {
 			w->end_signal = (int)info.ssi_signo;
-			/* Pass the signal on, unless it came from the terminal.
-			 * The terminal signals the whole process group. */
+			/* Pass the signal on, unless it came from the terminal,
+			 * which has already sent it to the whole process
+			 * group. */
 			if (info.ssi_code != SI_KERNEL)
 				guard_signal(g, w->end_signal);
 		}
@@ -613,8 +618,8 @@ handle_heartbeat(struct watch *w, const char *type, uint64_t rev)
 static int handle_compaction(struct watch *, const struct wire_error *);
 
 /*
- * Handle the end of the watch.  The server sends the last revision and the
- * reason.
+ * Handle the end of the watch.  `type` is the reason: "end" or "compacted".
+ * After a compaction, `rev` is the oldest available revision.
  */
 static int
 handle_end(struct watch *w, const char *type, uint64_t rev)
@@ -768,9 +773,9 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 		}
 		status = handle_record(w, raw);
 	}
-	/* If the last existing key was also the last event that the user wants,
-	 * move the position to the revision of the listing.  The next run then
-	 * reports only later changes. */
+	/* If the requested number of events was reached exactly at the last key
+	 * of the listing, move the position to the revision of the listing.
+	 * The next run then reports only later changes. */
 	if (status == 0 && !w->is_topic &&
 	    (!w->prefix || (count == 0 && !l->more)))
 		written = advance_position(w, l->rev);
