@@ -1,16 +1,18 @@
 /*
- * watch_changes.h - report changes of keys, each once and in order, from any
- * server.  The commands `watch` and `tail` use this module.
+ * watch_changes.h - report each change of the watched keys once and in order,
+ * even after switching to another server.  The commands `watch` and `tail` use
+ * this module.
  *
- * A position has two parts: the last completely handled revision, and the
- * number of changes already handled in the next revision.  The position may be
- * stored in a file or under a key.  The position moves past a change only after
- * the change was printed, or after the handler for the change has exited with
- * status 0.
+ * The position of a watch has two parts: the last completely handled revision,
+ * and the number of changes already handled in the next revision.  The position
+ * may be stored in a file or under a key.  The position moves past a change
+ * only after the change was printed, or after the handler for the change has
+ * exited with status 0.
  *
- * The first line of the file contains the revision.  The second line contains
- * the number of changes and is omitted if that number is 0.  Earlier releases
- * ignore this line, and handle all changes of the revision again.
+ * The first line of a position file contains the revision.  The second line
+ * contains the number of changes and is omitted if that number is 0.  Earlier
+ * releases ignore the second line, so they handle all changes of the unfinished
+ * revision again.
  */
 #ifndef RAFTCTL_COMMAND_WATCH_CHANGES_H
 #define RAFTCTL_COMMAND_WATCH_CHANGES_H
@@ -35,9 +37,9 @@ struct watch {
 	/* report all keys again if changes were compacted */
 	bool resync;
 	bool only_existing; /* stop after the existing keys */
-	/* If true, `key` is the name of a topic, followed by '/'.  Only records
-	 * written by `append` count as new entries, and the position is the ID
-	 * of an entry. */
+	/* If true, `key` is the name of a topic, followed by '/'.  In that
+	 * case, only the records that `append` has written count as new
+	 * entries, and the position is the ID of an entry. */
 	bool is_topic;
 	const char *from; /* start key if no position is stored, or NULL */
 	bool has_since;	  /* `since` is set */
@@ -45,30 +47,32 @@ struct watch {
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
 	uint64_t stall_ms, progress_ms;
-	/* Process a change.  With type "sync", "progress" or "compacted", the
-	 * event describes the watch itself.  The object is borrowed.  Return a
-	 * negative number if the command should continue, else the exit
-	 * status. */
+	/* Process a change.  An event of type "sync", "progress" or "compacted"
+	 * reports the status of the watch instead of a change.  The caller
+	 * keeps ownership of `event`.  Return a negative number if the command
+	 * should continue, else the exit status. */
 	int (*handle_change)(struct watch *, json_t *event);
 	/* Like handle_change(), but for changes in a topic that are not new
 	 * entries.  If NULL, such changes are ignored. */
 	int (*handle_other)(struct watch *, json_t *event);
-	/* Called when no other notification is available.  It may reduce
-	 * *wait_ms, the time until the next call.  NULL: not used. */
+	/* Do idle work when no notification from the server is pending.  The
+	 * callback may reduce *wait_ms, the time until its next call.  This
+	 * field may be NULL. */
 	int (*handle_idle)(struct watch *, uint64_t *wait_ms);
 	/* Write the standard input of a handler. */
 	bool (*write_input)(const struct watch *, json_t *event, FILE *);
-	/* The current change as received: a map with key and value.  It is not
-	 * valid during events of the watch itself. */
+	/* The current change as the server sent it: a map with the fields "key"
+	 * and "value".  `raw` is not valid during status events such as
+	 * "sync". */
 	struct mp_span raw;
 
 	/* ---- internal ---- */
 	bool synced; /* "sync" was reported */
 	/* changes were handled since the position was stored */
 	bool is_unsaved;
-	/* How many changes of revision `since` + 1 were handled, and how many
-	 * the current server has sent.  A server always begins with the first
-	 * change of the revision. */
+	/* Both fields count changes of revision `since` + 1: the changes that
+	 * were handled, and the changes that the current server has sent.  A
+	 * server always begins with the first change of the revision. */
 	uint64_t handled, received;
 	/* signal that ends this process, or 0 */
 	int end_signal;
@@ -82,14 +86,15 @@ struct watch {
 	struct timespec received_at, progress_at, event_at;
 };
 
-/* Return the milliseconds since a time of CLOCK_MONOTONIC. */
+/* Return the milliseconds elapsed since the given CLOCK_MONOTONIC time. */
 uint64_t elapsed_ms(const struct timespec *);
 /* Watch the changes, and return the exit status. */
 int watch_run(struct watch *);
 /*
  * Run the handler for an event, and retry until the handler succeeds.  Later
- * events wait.  Return a negative number if the command should continue, else
- * the exit status.
+ * events are delayed until then.  Do not retry after exit status 126 or 127, or
+ * after a signal that ends this process.  Return a negative number if the
+ * command should continue, else the exit status.
  */
 int watch_run_handler(struct watch *, json_t *event);
 /*

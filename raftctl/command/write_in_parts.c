@@ -7,8 +7,8 @@
  * Open a new connection after a server has rejected a message as too long.  The
  * server ignores all later messages on the old connection, and closes it.  If a
  * write were sent on the old connection, its outcome would be unknown.
- * Therefore, send a read first: if the read gets no response, the client
- * repeats it on a new connection.
+ * Therefore, send a read request first.  When that request gets no response,
+ * the client opens a new connection to retry it.
  */
 static void
 replace_connection(struct cli *cli)
