@@ -10,7 +10,10 @@
 #include "raftctl/wire/jsontext.h"
 #include "raftctl/wire/text_file.h"
 
-/* A transaction may contain several values in base64. */
+/*
+ * JSON input may be longer than the longest value, because a transaction may
+ * contain several values in base64.
+ */
 #define JSON_LEN_MAX ((size_t)4 * WIRE_VALUE_LEN_MAX)
 
 /*

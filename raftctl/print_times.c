@@ -2,8 +2,9 @@
  * print_times.c - --explain: print how long each part of a request took.
  *
  * The servers report how they spent the time between receiving the request and
- * responding.  This program adds the times that it has measured itself.
- * Neither side can measure the remaining time, which is printed as "left over".
+ * responding.  This program adds the times that it has measured itself.  Any
+ * time that neither the servers nor this program can measure is printed as
+ * "left over".
  */
 #include <stdio.h>
 #include <stdlib.h>
