@@ -33,9 +33,10 @@ save_initial_state(void)
 	(void)getrlimit(RLIMIT_NOFILE, &files);
 	if (child_was_ignored(SIGCHLD))
 		(void)signal(SIGCHLD, SIG_DFL);
-	/* Leave SIGHUP and SIGUSR1 as they are.  raftd starts a process for
-	 * each Raft group with both signals blocked, see raftd/start_groups.c.
-	 * The process unblocks them once it can handle them. */
+	/* Do not unblock SIGHUP and SIGUSR1, because raftd blocks them on
+	 * purpose when it starts the process of a Raft group, see
+	 * raftd/start_groups.c.  That process unblocks both signals once it can
+	 * handle them. */
 	(void)sigfillset(&set);
 	(void)sigdelset(&set, SIGHUP);
 	(void)sigdelset(&set, SIGUSR1);
@@ -145,8 +146,9 @@ child_spawn(const struct child_program *p, pid_t *pid)
 /* ---- start with fork(2) -------------------------------------------------- */
 
 /*
- * Return a descriptor above 2 for the file `from`.  A lower descriptor could be
- * overwritten when dup2(2) sets up another standard stream.
+ * Return a descriptor for the same file as the descriptor `from`, or for
+ * /dev/null if `from` is CHILD_NULL.  The result is above 2, because dup2(2)
+ * could overwrite a lower descriptor when it sets up another standard stream.
  */
 static int
 open_stream(int from, int flags)

@@ -11,9 +11,10 @@
  * SIGHUP and SIGUSR1 are unblocked, because a multithreaded parent may have
  * blocked them by accident.
  *
- * child_restore() undoes these two changes and all later ones.  Signals that
- * were ignored are ignored again, and all others get their default action.  No
- * signal is blocked, and the limit on open files has its original value.
+ * child_restore() undoes these two changes and all later changes to signals and
+ * to the limit on open files.  Signals that were ignored at startup are ignored
+ * again, and all others get their default action.  No signal is blocked, and
+ * the limit on open files has its original value.
  *
  * All descriptors that raftkit's programs open are close-on-exec.
  */
@@ -32,8 +33,8 @@ bool child_was_ignored(int sig);
  */
 void child_catch(int sig, void (*handler)(int));
 /*
- * Ignore a signal in this process only.  Child programs do not inherit this
- * setting, even those that a library starts, such as libedit's editor.
+ * Ignore a signal in this process only.  No child program inherits this
+ * setting, even if a library starts the child, as libedit does with an editor.
  */
 void child_ignore(int sig);
 
@@ -58,8 +59,8 @@ struct child {
 int child_start(const struct child *, pid_t *);
 
 /*
- * A program to start with child_spawn().  Use child_spawn() if this process has
- * too much memory to fork(2).
+ * A program to start with child_spawn().  Use child_spawn() if this process
+ * uses so much memory that fork(2) is not practical.
  */
 struct child_program {
 	const char *path; /* a path, or a name to look up in PATH */
@@ -86,8 +87,8 @@ struct child_program {
 int child_spawn(const struct child_program *, pid_t *);
 /*
  * Start a program and wait for it, as system(3) does.  Meanwhile, ^C and ^\ do
- * not kill this process, because the user intends them for the child, such as
- * an editor.  Return the result of child_wait().
+ * not kill this process, because the user intends these keys for the child,
+ * which may be an editor.  Return the result of child_wait().
  */
 int child_run(const struct child *);
 /* Wait for the child and return child_status(), or -errno. */
@@ -95,9 +96,10 @@ int child_wait(pid_t);
 /* Convert a waitpid(2) status to an exit status; signal n yields 128+n. */
 int child_status(int status);
 /*
- * Kill this process with SIGINT or SIGQUIT, which users type as ^C or ^\. For
- * any other signal, and for 0, do nothing.  Exiting with status 130 is not
- * enough: a shell aborts its script only if its child died from the signal.
+ * If `sig` is SIGINT (^C) or SIGQUIT (^\), kill this process with that signal.
+ * For any other signal, and for 0, do nothing.  Exiting with status 130 would
+ * not have the same effect, because a shell aborts its script only if its child
+ * died from the signal.
  *
  * had_terminal means that a child of this process was in the foreground, so
  * only the child got the signal.  In this case, send the signal to our whole

@@ -65,8 +65,8 @@ put_json(struct mp_buf *b, json_t *j, int depth)
 	json_t *v;
 	int r;
 
-	/* The params and the envelope of the message add two levels of
-	 * nesting. */
+	/* Reserve two levels of nesting for the message's envelope and its
+	 * `params` array. */
 	if (depth > MP_DEPTH_MAX - 2)
 		return -E2BIG;
 	switch (json_typeof(j)) {
@@ -96,8 +96,9 @@ put_json(struct mp_buf *b, json_t *j, int depth)
 		mp_put_nil(b);
 		return 0;
 	case JSON_REAL:
-		/* Some programs write 3 as 3.0.  A double represents all whole
-		 * numbers up to this limit exactly. */
+		/* Accept a float that is a whole number, because some programs
+		 * write 3 as 3.0.  The limit is 2^53: a double represents all
+		 * whole numbers up to that limit exactly. */
 		if (fabs(json_real_value(j)) > 9007199254740992.0 ||
 		    json_real_value(j) != floor(json_real_value(j)))
 			return -EINVAL;

@@ -25,8 +25,9 @@ heap_init(char **argv)
 	if (getenv(TUNABLES) == NULL && getauxval(AT_SECURE) == 0 &&
 	    path != NULL &&
 	    setenv(TUNABLES, "glibc.malloc.hugetlb=1", 1) == 0) {
-		/* Restore the initial signals and limits, because the restarted
-		 * program saves them again. */
+		/* Restore the initial signals and limits, because child.c in
+		 * the restarted program will save the state that it finds as
+		 * the initial state. */
 		child_restore();
 		(void)execv(path, argv);
 		(void)signal(SIGCHLD, SIG_DFL);

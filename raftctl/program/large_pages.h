@@ -1,18 +1,18 @@
 /*
  * large_pages.h - use large pages for memory.
  *
- * This is for programs with a whole store in memory: raftd, and `raftsnap
- * restore`.
+ * This module is for programs that keep the whole key-value store in memory:
+ * raftd, and `raftsnap restore`.
  *
- * Requests access random addresses of the store, so address translation takes a
- * large part of the time of a put.  With 4 KiB pages, even a small store has
- * more pages than the TLB can hold.  In addition, a starting server takes a
- * page fault for every page.  With small pages, these faults take longer than
- * reading the snapshot.
+ * Each request touches random addresses in the store, so a `put` spends much of
+ * its time on address translation.  With 4 KiB pages, even a small store has
+ * more pages than the TLB can hold.  In addition, a server takes a page fault
+ * for every page during startup.  With small pages, these faults take longer
+ * than reading the snapshot.
  *
- * Therefore, heap_init() makes malloc request pages of 2 MiB.  malloc reads
+ * Therefore, heap_init() configures malloc to use pages of 2 MiB.  malloc reads
  * this setting from the environment before main().  The setting has no effect
- * without large pages or without glibc's malloc.
+ * if the system has no large pages or does not use glibc's malloc.
  */
 #ifndef RAFTCTL_PROGRAM_LARGE_PAGES_H
 #define RAFTCTL_PROGRAM_LARGE_PAGES_H

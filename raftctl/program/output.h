@@ -8,9 +8,9 @@
  *
  * A byte string in a field NAME is printed as a string if it is valid UTF-8.
  * Otherwise, it is printed in base64, in a field NAME_b64.  The option
- * --encoding can force NAME_b64 or NAME_hex for all byte strings.  These rules
- * apply only to MessagePack values of type bin, because values of type str are
- * always text.
+ * --encoding can select the form NAME_b64 or NAME_hex for all byte strings.
+ * These rules apply only to MessagePack values of type bin, because values of
+ * type str are always text.
  */
 #ifndef RAFTCTL_PROGRAM_OUTPUT_H
 #define RAFTCTL_PROGRAM_OUTPUT_H
@@ -64,10 +64,10 @@ struct output_column {
  * each record is printed immediately.  A table is printed by output_end(), when
  * the width of all columns is known.
  *
- * Raw output contains all columns in the order of the array.  Scripts select
- * columns by number, so add new ones at the end.  tests/release/columns lists
- * the existing columns.  Text output omits columns without values, and puts the
- * error columns last.
+ * The format "raw" prints all columns in the order of the array `columns`.  Add
+ * new columns at the end, because scripts select columns by number.
+ * tests/release/columns lists the existing columns.  Text output omits columns
+ * without values, and puts the error columns last.
  */
 struct output_table {
 	enum output_format format;
@@ -80,7 +80,10 @@ struct output_table {
 /* OUTPUT_DEFAULT means text on a terminal, and JSON otherwise. */
 void output_begin(
     struct output_table *, enum output_format, const struct output_column *);
-/* Print or store a record, and take ownership of the reference. */
+/*
+ * Print a record, or keep it for output_end() if the output is a table.  Take
+ * ownership of the caller's reference to the record.
+ */
 void output_record(struct output_table *, json_t *);
 void output_end(struct output_table *);
 void output_drop(struct output_table *); /* end without printing */

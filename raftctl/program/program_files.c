@@ -38,9 +38,10 @@ self_program(const char *name, char path[PATH_MAX])
 bool
 self_library(const char *name, char path[PATH_MAX])
 {
-	/* These paths are relative to the directory of this program.  They
-	 * apply, in order, to an installed or built program, to a program in
-	 * the source tree's bin/, and to a test. */
+	/* These paths are relative to the directory of this program.  The first
+	 * path is for a program that is installed or in a build directory.  The
+	 * second is for a program in the source tree's bin/, and the third is
+	 * for a test. */
 	static const char *const places[] = {"../lib/raftkit/",
 	    "../.build/gcc/lib/raftkit/", "../../lib/raftkit/", NULL};
 

@@ -18,9 +18,9 @@
  */
 bool target_file(const char *path, char file[PATH_MAX]);
 /*
- * Copy owner, group and mode of the old file to the new file fd, so that the
- * same users can read and write it.  Do nothing if this process has no
- * permission to change the owner.
+ * Copy the owner, group and mode of the old file, `file`, to the new file,
+ * `fd`.  The same users can then read and write the new file.  Do nothing if
+ * this process has no permission to change the owner.
  */
 void target_inherit(int fd, const char *file);
 

@@ -5,14 +5,14 @@
 #define RAFTCTL_PROGRAM_STANDARD_STREAMS_H
 
 /*
- * Open /dev/null for each of the descriptors 0, 1 and 2 that is closed, as
- * after ssh(1) or `>&-`.  Call this first in main().  Otherwise, the next log
- * file or socket would get the descriptor of a standard stream, and other code
- * would mistake it for that stream.
+ * If descriptor 0, 1 or 2 is closed, open /dev/null in its place.  For example,
+ * ssh(1) or `>&-` can leave these descriptors closed.  Call this function first
+ * in main().  Otherwise, the next log file or socket would get the descriptor
+ * of a standard stream, and other code would mistake it for that stream.
  *
  * Standard input is opened only for writing, and the other two only for
- * reading.  Therefore, a program that uses a missing stream still gets an
- * error.
+ * reading.  Therefore, using one of these streams fails, as it would if the
+ * descriptor were closed.
  */
 void streams_init(void);
 
