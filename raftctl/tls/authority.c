@@ -145,9 +145,9 @@ init_context_index(void)
 
 /*
  * Return true if the error only means that there is no current revocation list.
- * The caller ignores such an error, because a list is optional and an expired
- * list is still used.  If an expired list were an error, a late renewal would
- * disconnect all servers.
+ * The caller ignores such an error, because revocation lists are optional and
+ * remain in use after they expire.  If an expired list were an error, renewing
+ * the list too late would disconnect all servers.
  */
 static bool
 is_about_missing_list(int error)
@@ -161,8 +161,9 @@ is_about_missing_list(int error)
  * Refuse a peer whose certificate chain contains an authority from
  * tls_files.strangers.  OpenSSL calls this function for each certificate in the
  * chain.  The check in refuse_foreign() is not enough, because the local files
- * may lack intermediate certificates.  That check can miss a refused authority
- * that descends from a trusted one.
+ * may lack intermediate certificates.  Without those certificates,
+ * refuse_foreign() cannot see that a refused authority descends from a trusted
+ * authority.
  */
 static int
 verify_cb(int is_good, X509_STORE_CTX *store)

@@ -2,8 +2,8 @@
  * authority.h - verify certificates, for relay.c.
  *
  * An authority in the file tls_files.authority is trusted even if it is not a
- * root authority.  Users can therefore trust just one branch of a larger
- * hierarchy.
+ * root authority.  Users can therefore limit their trust to one branch of a
+ * larger hierarchy.
  *
  * Servers and clients can have different authorities.  A server's certificate
  * is refused if its chain contains an authority for clients.  A client's
@@ -19,8 +19,9 @@
 #include "raftctl/tls/tls.h"
 
 /*
- * Configure this context so that its connections verify the peer's certificate
- * against these files.  Return 0, or -EINVAL or -ENOMEM with a reason.
+ * Configure the SSL_CTX so that its connections verify the peer's certificate
+ * against the files named in the struct tls_files.  Return 0, or -EINVAL or
+ * -ENOMEM with a reason.
  */
 int authority_use(SSL_CTX *, const struct tls_files *, struct errtext *);
 

@@ -237,8 +237,8 @@ calls_refused(struct tls *t, int fd, char why[TLS_REASON_MAX])
 
 /*
  * Get the common name of a certificate.  Return the name's length, or -1 if the
- * name is missing or too long.  OpenSSL would truncate a long name, and the
- * result could be the name of another client.
+ * name is missing or too long.  A long name is refused because OpenSSL would
+ * truncate it, and the result could be the name of another client.
  */
 static int
 common_name(const X509 *cert, char text[TLS_NAME_MAX])
@@ -326,9 +326,9 @@ is_about_certificate(unsigned long e)
 
 /*
  * Forward the data that the peer sent before the TLS connection was closed.
- * After a failed write, libevent stops reading, although a response or an error
- * report may have arrived.  Return the OpenSSL error that ended the reading, or
- * 0.
+ * This is necessary because libevent stops reading after a failed write,
+ * although a response or an error report may have arrived.  Return the OpenSSL
+ * error that ended the reading, or 0.
  */
 static unsigned long
 read_rest(struct relay *r)
@@ -455,10 +455,10 @@ read_cb(struct bufferevent *from, void *ctx)
 }
 
 /*
- * Resume reading the data for `to` from the other side of the relay.  If that
- * side has closed, shut down `to` once its output buffer is empty.  libevent
- * calls this function when the buffer has drained to half its limit, and again
- * when the buffer is empty.
+ * Resume reading from the side of the relay that supplies the data for `to`.
+ * If that side has closed, shut down `to` once its output buffer is empty.
+ * libevent calls this function when the buffer has drained to half its limit,
+ * and again when the buffer is empty.
  */
 static void
 write_cb(struct bufferevent *to, void *ctx)
@@ -718,7 +718,10 @@ set_expected_name(SSL *ssl, const char *name)
 	       SSL_set_tlsext_host_name(ssl, host) == 1;
 }
 
-/* Create the SSL object for a connection.  Return NULL if out of memory. */
+/*
+ * Create the SSL object for a connection.  Return NULL if memory runs out or if
+ * OpenSSL refuses `name`.
+ */
 static SSL *
 new_ssl(struct tls *t, enum tls_side side, const char *name)
 {

@@ -8,9 +8,9 @@
  * caller can use the same code with and without TLS, and encryption does not
  * block its event loop.
  *
- * Each side has a certificate and accepts only certificates that its authority
- * has signed.  The connecting side also checks the name or IP address in the
- * certificate.
+ * Each side has a certificate and accepts a peer's certificate only if a
+ * trusted authority has signed it.  The connecting side also checks the name or
+ * IP address in the certificate.
  *
  * If a peer closes the connection, the caller can still read all data that the
  * peer sent before closing.  NOTE: if a client closes only its sending side,
@@ -42,8 +42,8 @@
 struct tls;
 
 /*
- * PEM files.  The certificate can be followed by intermediate certificates up
- * to the authority.
+ * PEM files.  In the file `certificate`, our own certificate can be followed by
+ * the intermediate certificates that link it to the authority.
  */
 struct tls_files {
 	const char *authority, *certificate, *key;
@@ -56,7 +56,8 @@ struct tls_files {
  */
 int tls_new(const struct tls_files *, struct tls **, struct errtext *);
 /*
- * Read the files again, for new connections.  After an error, nothing changes.
+ * Read the files again, and use their contents for new connections.  After an
+ * error, keep the previous contents.
  */
 int tls_renew(struct tls *, const struct tls_files *, struct errtext *);
 /* Close all connections.  Do nothing if the argument is NULL. */
