@@ -1,13 +1,15 @@
 /*
- * unpack.h - decompress records from Kafka clients, for `raftctl tail` and for
- * clients that do not support batches.
+ * unpack.h - decompress records that Kafka clients have written.  `raftctl
+ * tail` needs the records uncompressed, and so do clients that do not support
+ * batches.
  *
  * Snappy data is either a single block or in the snappy-java format: a header
  * followed by length-prefixed blocks.  The checksum in the header of an LZ4
  * frame is ignored, because old clients compute it incorrectly.
  *
- * raftctl loads this module, unpack.so, only when it reads compressed records.
- * Linking the decompression libraries into raftctl would slow down its startup.
+ * raftctl loads this module, unpack.so, only when it reads compressed records,
+ * because linking the decompression libraries into raftctl would slow down its
+ * startup.
  */
 #ifndef RAFTCTL_UNPACK_UNPACK_H
 #define RAFTCTL_UNPACK_UNPACK_H
