@@ -40,7 +40,8 @@ base64_decode(const char *text, size_t len, uint8_t *out, size_t *out_len)
 		bits = bits << 6 | (uint32_t)d;
 		if (digits++ % 4 == 0)
 			continue;
-		/* After this byte, 4, 2 or 0 bits remain for the next one. */
+		/* Store one byte.  The lowest 4, 2 or 0 bits are left over for
+		 * the next byte. */
 		out[n++] = (uint8_t)(bits >> (6 - 2 * ((digits - 1) % 4)));
 	}
 	/* If the remaining bits are not zero, the text was truncated. */

@@ -49,9 +49,9 @@ frame_room(struct frame_reader *r, size_t *room)
 	size_t cap_max, cap;
 	uint8_t *p;
 
-	/* The buffer must hold a whole message plus FRAME_READ_SIZE bytes.  The
-	 * read that ends a message can contain the beginning of the next
-	 * one. */
+	/* The buffer must hold a whole message plus FRAME_READ_SIZE bytes,
+	 * because one read(2) can return both the end of a message and the
+	 * beginning of the next message. */
 	if (__builtin_add_overflow(
 		r->frame_len_max, (size_t)FRAME_READ_SIZE, &cap_max))
 		cap_max = SIZE_MAX;

@@ -85,8 +85,8 @@ uint8_t *frame_room(struct frame_reader *, size_t *room);
 void frame_filled(struct frame_reader *, size_t len);
 
 /*
- * Return 1 and the next message, 0 if more bytes are needed, or -E2BIG or
- * -EPROTO, see above.
+ * Get the next message and return 1.  Return 0 if more bytes are needed.  For
+ * the errors -E2BIG and -EPROTO, see the top of this file.
  */
 int frame_next(struct frame_reader *, struct frame *);
 

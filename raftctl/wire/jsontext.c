@@ -24,8 +24,8 @@ is_blank(char ch)
 
 /*
  * Return true if JSON allows a nested object or array at this position.  An
- * opening bracket at any other position means that the current object is
- * unterminated and the next one begins.
+ * opening bracket at any other position begins the next top-level object, which
+ * means that the current object is unterminated.
  */
 static bool
 may_open(const struct jsonsplit *s)

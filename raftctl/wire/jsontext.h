@@ -70,9 +70,9 @@ struct jsonreader {
 jsonreader_fill_cb jsonreader_from_fd;
 
 /*
- * Return 1 and the next object, or 0 at the end.  The object is valid until the
- * next call.  The caller must set `fill`, ctx and len_max before the first
- * call.
+ * Get the next object and return 1, or return 0 at the end of the input.  The
+ * object is valid until the next call.  The caller must set `fill`, ctx and
+ * len_max before the first call.
  *
  * Return -E2BIG if the object is longer than len_max.  Other possible errors
  * are -ENOMEM, -EBADMSG from jsonsplit_next(), and any error from fill().

@@ -15,13 +15,15 @@
 /*
  * A MessagePack value begins with a head, which contains its type and often a
  * number, such as the length of a string.  The table below maps the first byte
- * to the type and to the head's length.  Some first bytes contain the number
- * themselves.  For these, `zero` is the byte that encodes 0.
+ * to the type and to the head's length.  In some encodings, the number is part
+ * of the first byte.  For those encodings, `zero` is the value of that byte
+ * when the number is 0.
  *
  * In this table, MP_INT means a signed encoding, even if the number is not
- * negative.  MP_INVALID with a multi-byte head means an ext value; only a scan
- * can accept these.  The last byte of such a head is the application-defined
- * ext type, and is not part of the number.
+ * negative.  MP_INVALID with a multi-byte head means an ext value.  A scan can
+ * accept ext values, but the functions that read values refuse them.  The last
+ * byte of an ext value's head is the application-defined ext type, and is not
+ * part of the number.
  */
 struct head {
 	uint8_t type;
@@ -138,8 +140,9 @@ head_signed(const struct head *h, const uint8_t *p)
 
 /*
  * In this file, -EMSGSIZE means that a value is longer than len_max, and -E2BIG
- * means that it has too many objects or nesting levels.  mp_scan() needs this
- * distinction: it treats -EMSGSIZE as a truncated value.
+ * means that it has too many objects or nesting levels.  The two errors are
+ * distinct because mp_scan() treats -EMSGSIZE as a sign that the value is
+ * truncated.
  */
 
 void

@@ -3,8 +3,9 @@
  *
  * Bytes from other programs must pass mp_scan() before any other function reads
  * them.  The scan refuses ext values, more than MP_DEPTH_MAX nested containers,
- * too many objects, and a count that exceeds the number of remaining bytes.  If
- * a value arrives in parts, mp_scan_feed() checks each byte only once.
+ * too many objects, and an array or map that claims more elements than there
+ * are bytes left.  If a value arrives in parts, mp_scan_feed() checks each byte
+ * only once.
  *
  * After the scan, the other functions read the values in sequence through a
  * cursor, struct mp_cur.  They do not copy bytes or allocate memory.  A cursor
@@ -70,11 +71,11 @@ enum mp_type {
 };
 
 /*
- * The first byte of most values contains a small number, length or count.  Such
- * a byte is the sum of the number and one of these constants.  Inline functions
- * read these values with a few instructions.  For all other values, they call
- * the functions with `long` in their names.  Do not call those from outside
- * this header.
+ * Most values have a short form, whose first byte contains a small number: an
+ * integer, a length or a count.  That byte is the sum of the number and one of
+ * the constants below.  The inline functions read the short form with a few
+ * instructions.  For all other forms, they call the functions with `long` in
+ * their names.  Do not call the `long` functions from outside this header.
  */
 enum mp_short_head {
 	MP_SHORT_UINT = 0,
@@ -107,8 +108,8 @@ struct mp_scan {
 };
 
 /*
- * len_max limits the length of the value.  objects_max limits the number of
- * objects in the value; 0 means MP_OBJECTS_MAX.
+ * Initialize a scan.  len_max limits the length of the value.  objects_max
+ * limits the number of objects in the value; 0 means MP_OBJECTS_MAX.
  */
 void mp_scan_init(struct mp_scan *, size_t len_max, uint32_t objects_max);
 
@@ -166,8 +167,9 @@ mp_done(const struct mp_cur *c) /* return true at the end of the bytes */
 }
 
 /*
- * Return the number in the first byte of the next value, or -1 if the byte does
- * not contain a number of this kind.
+ * Return the number in the first byte of the next value.  Return a negative
+ * number if there is no such byte, or if the byte is outside the range from
+ * `zero` to `zero + max`.
  */
 static inline int
 mp_short(const struct mp_cur *c, enum mp_short_head zero, int max)
