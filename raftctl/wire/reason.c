@@ -31,7 +31,7 @@ static const struct {
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");
 
-/* Further message prefixes that indicate the reason UNKNOWN_WORD. */
+/* Prefixes that indicate UNKNOWN_WORD, in addition to the one in reasons[]. */
 static const char *const unknown[] = {"no such method: '", "no method '",
     "a comparison has no '", "an operation has no '", "a transaction has no '",
     "put has no '", "del has no '", "get has no '", "range has no '"};
@@ -113,9 +113,10 @@ wire_is_older(const char *method, const struct wire_error *e)
 		return false;
 	if (strcmp(method, "txn") == 0)
 		return is_later_word(e->message);
-	/* Three errors do not indicate an earlier release.  A key-value group
-	 * rejects the option 'partition' and the stream methods, and a stream
-	 * group rejects the key-value methods. */
+	/* In three cases UNKNOWN_WORD does not indicate an earlier release,
+	 * because the current release returns the same errors.  A key-value
+	 * group rejects the option `partition`, and it rejects the stream
+	 * methods.  A stream group rejects the key-value methods. */
 	return strcmp(e->message, "no such option: 'partition'") != 0 &&
 	       strncmp(method, "stream.", strlen("stream.")) != 0 &&
 	       strstr(e->message, ": this is a stream group") == NULL;

@@ -17,9 +17,8 @@
  * A record lists the group's initial members.  Later membership changes are
  * stored only in the group itself.  BORN is the creation time in ms, by the
  * clock of a server; an older raftctl uses its own clock.  BORN distinguishes
- * the group from an older group with the same name and number.  Such a group
- * can remain from an earlier cluster, or from the time before the registry was
- * lost.
+ * the group from an older group with the same name and number.  The older group
+ * may be left over from an earlier cluster, or from a registry that was lost.
  *
  * Documented in raftkit-groups(7).
  */
@@ -34,8 +33,9 @@
 #include "raftctl/wire/mp.h"
 
 /*
- * The keys of internal records begin with this prefix.  A user's range request
- * skips these keys, unless the range itself begins with the prefix.
+ * The keys of internal records begin with this prefix.  When a user requests a
+ * range of keys, the server skips these keys, unless the range itself begins
+ * with the prefix.
  */
 #define REGISTRY_OURS "raftkit/"
 #define REGISTRY_OURS_LEN (sizeof(REGISTRY_OURS) - 1)
@@ -79,8 +79,9 @@ registry_is_ours(struct mp_span key)
 }
 
 /*
- * Return true if a watch excludes this key, although the key begins with the
- * prefix of the watch.
+ * Return true if a watch on a prefix must skip this key, because the key is
+ * internal and the prefix is shorter than REGISTRY_OURS.  The caller checks
+ * that the key begins with the prefix.
  */
 static inline bool
 registry_is_spared(struct mp_span key, size_t prefix_len)
@@ -94,8 +95,8 @@ registry_is_spared(struct mp_span key, size_t prefix_len)
  */
 bool registry_is_name(const char *);
 /*
- * Return a name or number without leading zeros, for comparisons: 01 equals 1.
- * The result points into the argument.
+ * Normalize the name or number of a group for comparisons: skip the leading
+ * zeros of a number, so that 01 equals 1.  The result points into the argument.
  */
 const char *registry_group_text(const char *);
 
@@ -112,8 +113,8 @@ size_t registry_print(
 /*
  * Each group directory contains a file REGISTRY_NOTE with the text "NAME BORN
  * MEMBER".  The file identifies the group that owns the directory.  The
- * registry is not enough for this, because it may have been lost or may belong
- * to a newer cluster.
+ * registry alone cannot identify the owner, because the registry may have been
+ * lost or may belong to a newer cluster.
  */
 #define REGISTRY_NOTE "group"
 #define REGISTRY_NOTE_MAX 128

@@ -17,8 +17,9 @@
 
 /*
  * Sleep for a moment and return true, so that the caller tries again.  Return
- * false after KERNEL_WAIT_MS_MAX, because another process is probably using the
- * resource.  The caller must set *waited_ms to 0 before the first call.
+ * false once the total wait has reached KERNEL_WAIT_MS_MAX, because then a
+ * running process is probably using the resource.  The caller must set
+ * *waited_ms to 0 before the first call.
  */
 bool wait_for_kernel(unsigned *waited_ms);
 

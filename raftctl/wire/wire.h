@@ -24,8 +24,8 @@
 #define WIRE_PROTOCOL 1	    /* version of the client protocol */
 #define WIRE_PROTOCOL_MIN 1 /* oldest version that this build supports */
 /*
- * User name that raftd's own processes send in hello when they connect to a
- * server.  This user has all rights.
+ * When raftd's own processes connect to a server, they send this user name in
+ * the `hello` request.  This user has all rights.
  */
 #define WIRE_SERVER "raftd"
 
@@ -42,10 +42,10 @@
  */
 #define WIRE_LIST_BYTES_MAX (1u << 20)
 /*
- * Maximum length of a response.  Transactions have the longest responses.
- * Their single-key results can hold 64 MiB of values in total, and the last
- * record of a range can add another 64 MiB.  The second term of the sum covers
- * the keys and the remaining range records.
+ * Maximum length of a response.  Transactions have the longest responses.  In
+ * one transaction, the results for single keys can hold 64 MiB of values in
+ * total, and the last record of a range can add another 64 MiB.  The second
+ * term of the sum covers the keys and the remaining range records.
  */
 #define WIRE_ANSWER_LEN_MAX \
 	(2 * (size_t)WIRE_VALUE_LEN_MAX + 16 * (size_t)WIRE_LIST_BYTES_MAX)
@@ -90,7 +90,8 @@ struct wire_status_info {
 };
 
 /*
- * Never returns NULL. An unknown status returns the information for WIRE_BUG.
+ * Return the information about a status, never NULL.  For an unknown status,
+ * return the information about WIRE_BUG.
  */
 const struct wire_status_info *wire_status_info(enum wire_status);
 /* Return WIRE_BUG for an unknown name. */
@@ -107,9 +108,9 @@ enum wire_reason {
 	/* REUSED: a different request already used this sequence number */
 	WIRE_REASON_REUSED,
 	WIRE_REASON_BEHIND, /* BEHIND: the new voter has not caught up */
-	/* UNSAFE: after the change, no majority might be available */
+	/* UNSAFE: the change could leave no reachable majority */
 	WIRE_REASON_UNSAFE,
-	/* TURNED_AWAY: the server to be added has refused */
+	/* TURNED_AWAY: the server to be added refuses our connections */
 	WIRE_REASON_TURNED,
 	/* NOT_ADDED: the server cannot be added for another reason */
 	WIRE_REASON_NOT_ADDED,
@@ -121,8 +122,9 @@ enum wire_reason {
 
 /*
  * An error.  wire_put_error() encodes it in the format that the client selected
- * with hello.  One format is [0, "CODE: text"].  The other is a map with the
- * keys "code", "message", "retry", "leader", "cause" and, if known, "reason".
+ * in its `hello` request.  One format is [0, "CODE: text"].  The other is a map
+ * with the keys "code", "message", "retry", "leader", "cause" and, if known,
+ * "reason".
  */
 struct wire_error {
 	enum wire_status status;
