@@ -8,14 +8,14 @@
  * Pre-vote and the leader's lease (lease_holds()) prevent an isolated server
  * from disturbing the others.  Check-quorum prevents an isolated leader from
  * blocking the others.  The three mechanisms together could stall the cluster.
- * To prevent this, each refusal contains the term of the server that refuses
+ * To prevent this, a server includes its own term whenever it refuses a request
  * (bugs 8, 10, 12, 13).
  *
  * If leases for reads are in use (raft_lease()), a server promises its leader
- * that, for some time, it will not vote for another candidate.  The server
- * keeps this promise even if the connection to the leader closes, or if the
- * server itself restarts.  A restarted server therefore assumes that it heard
- * from the leader just before the restart.
+ * not to vote for another candidate for some time.  The server keeps this
+ * promise even if the connection to the leader closes, or if the server itself
+ * restarts.  A restarted server therefore assumes that it heard from the leader
+ * just before the restart.
  */
 #include "raftd/core/raft_internal.h"
 
@@ -76,9 +76,9 @@ unbound_at(const struct raft *r, uint64_t ns)
 
 /*
  * Set the election timer at startup.  The server asks for pre-votes soon,
- * without waiting for an election timeout.  Pre-votes do not disturb other
- * servers, and are refused if there is a leader.  A server that is the only
- * voter campaigns immediately.
+ * without waiting for an election timeout.  This is safe because pre-votes do
+ * not disturb other servers, and are refused if there is a leader.  A server
+ * that is the only voter campaigns immediately.
  */
 void
 election_start(struct raft *r)
@@ -262,9 +262,9 @@ tally(struct raft *r)
 		if (is_saved(r))
 			become_candidate(r);
 	} else if (vote == QUORUM_WON) {
-		/* Lead only when this server's own term and vote are durable.
-		 * Otherwise it could crash, and then request the same votes
-		 * again with another log. */
+		/* Become leader only when this server's own term and vote are
+		 * durable.  Otherwise the server could crash, and then request
+		 * the same votes again with a different log. */
 		if (r->saved.term == r->hard.term && r->saved.vote == r->opt.id)
 			replicate_lead(r);
 	} else if (vote == QUORUM_LOST) {
@@ -463,11 +463,12 @@ election_prevote(struct raft *r, const struct raft_msg *m)
 		return;
 	}
 	/*
-	 * Adopt the sender's higher term: the sender cannot return to a lower
-	 * term, and this server has no leader.  Keeping the lower term could
-	 * stall the cluster.  The servers with the higher term might have logs
-	 * that are too short to win.  The other servers would refuse to vote
-	 * for them, but would never learn the higher term.
+	 * Adopt the sender's higher term, because the sender cannot return to a
+	 * lower term, and this server has no leader.  Keeping the lower term
+	 * could stall the cluster as follows.  The servers with the higher term
+	 * might have logs that are too short to win an election.  The other
+	 * servers would refuse to vote for them, but would never learn the
+	 * higher term.
 	 */
 	if (m->term > r->hard.term)
 		raft_follow(r, m->term, RAFT_NONE);
@@ -533,8 +534,8 @@ election_vote(struct raft *r, const struct raft_msg *m)
 {
 	bool granted;
 
-	/* Grant the vote despite the lease if the leader itself asked the
-	 * candidate to take over (diss. 4.2.3). */
+	/* Ignore the request while the leader's lease holds, unless the leader
+	 * itself asked the candidate to take over (diss. 4.2.3). */
 	if (m->term > r->hard.term && lease_holds(r) && !m->u.vote.transfer)
 		return;
 	if (is_bound(r) && !m->u.vote.transfer)

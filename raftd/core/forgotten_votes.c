@@ -10,16 +10,17 @@
  * other servers cannot.  The host gives each doubt an ID that is never reused.
  * The rules:
  *
- *  1. A server in doubt only follows.  It neither campaigns nor votes, and each
- *     of its replies to a leader contains the doubt ID.
+ *  1. A server in doubt remains a follower.  It neither campaigns nor votes,
+ *     and each of its replies to a leader contains the doubt ID.
  *  2. A leader does not count a reply that contains a doubt ID: not for
  *     commits, not for read rounds, and not for its lease.  When a new ID
  *     arrives, the leader discards the server's earlier acknowledgements.
  *  3. After the leader first receives the ID, it must append an entry and
  *     commit it without counting the server in doubt.  Once that server has
  *     also acknowledged the entry, the doubt may end.  The leader signals this
- *     by sending the ID back in its heartbeats.  The server may still lack
- *     later entries, because under load there are always new ones.
+ *     by sending the ID back in its heartbeats.  The leader does not wait until
+ *     the server has all later entries, because under load there are always new
+ *     entries.
  *  4. The server receives its doubt ID back from the leader of the current
  *     term.  If the server does not know of any vote that it gave in this term,
  *     it votes for that leader.  Once this vote is durable, the core sets
@@ -27,26 +28,28 @@
  *
  * After that, nothing that the server has forgotten can do harm:
  *
- *  - A candidate of a later term may still hold a forgotten vote, but it lacks
- *    the entry of rule 3.  To win, the candidate needs the vote of a server
- *    that has this entry, and such a server refuses.
+ *  - A candidate of a later term may still count a vote that the server has
+ *    forgotten, but this candidate lacks the entry of rule 3.  To win, the
+ *    candidate needs the vote of a server that has this entry, and such a
+ *    server refuses.
  *  - All entries that were ever committed with the help of the server are
  *    before the entry of rule 3, so the server has them again.
  *  - The current term has a leader, and the server votes for no other
  *    candidate.
  *
  * These rules require that (index, term) identifies the same entry on all
- * servers.  A server that started with an old copy of its directory and elected
- * itself may have written different entries with the same (index, term).  Its
- * host therefore replaces the log with an empty one before the server follows a
- * leader (raftd/host/members/data_loss.c).
+ * servers.  Suppose that a server started with an old copy of its directory and
+ * elected itself.  It may then have written different entries with the same
+ * (index, term).  The server's host therefore replaces the log with an empty
+ * one before the server follows a leader (raftd/host/members/data_loss.c).
  *
- * Each reply repeats the ID, and each heartbeat repeats that the doubt may end.
- * The loss of one of these messages therefore does no harm.  A late reply from
- * the time before the doubt does no harm either, because a leader begins a read
- * round when it receives a new ID.  Only a reply to this round or a later round
- * can show that the doubt has ended.  A leader remembers doubts only during its
- * own term, so a wrongly recorded doubt disappears when the term ends.
+ * Each reply repeats the ID.  Once the doubt may end, each heartbeat repeats
+ * the ID too.  The loss of one of these messages therefore does no harm.  A
+ * late reply from the time before the doubt does no harm either, because a
+ * leader begins a read round when it receives a new ID.  Only a reply to this
+ * round or a later round can show that the doubt has ended.  A leader remembers
+ * doubts only during its own term, so a wrongly recorded doubt disappears when
+ * the term ends.
  */
 #include "raftd/core/raft_internal.h"
 
@@ -69,7 +72,7 @@ trust_doubt(struct raft *r, uint64_t doubt)
 	if (doubt != 0 && r->role != RAFT_FOLLOWER)
 		raft_follow(r, r->hard.term, RAFT_NONE);
 	/* This server did not campaign while it was in doubt, so there may be
-	 * no leader.  Set the timer as after a start. */
+	 * no leader.  Set the election timer in the same way as at startup. */
 	if (doubt == 0 && r->role == RAFT_FOLLOWER && r->leader == RAFT_NONE)
 		election_start(r);
 }

@@ -3,10 +3,10 @@
  * appended, and is rolled back together with its entry (paper 6, diss. 4.1).
  *
  * Voters change only through a joint configuration, and only one change is in
- * progress at a time.  A configuration in a log therefore implies that the one
- * before it is committed, even if this server does not know that yet.  Only the
- * last few configurations can be rolled back, so the oldest can be discarded if
- * there is no room.
+ * progress at a time.  If a log contains a configuration, the previous
+ * configuration is therefore committed, even if this server has not yet learned
+ * of the commit.  Only the last few configurations can be rolled back, so the
+ * oldest can be discarded if there is no room.
  */
 #include <string.h>
 
@@ -135,9 +135,9 @@ members_is_voter(const struct raft_config *c, uint64_t id)
 
 /*
  * Return true if this server may campaign.  A server that is being removed may
- * campaign until the removal is committed.  It might have the longest log, and
- * be the only server that can win (diss. 4.2.2).  Once the removal is
- * committed, the server must not disturb the others.
+ * campaign until the removal is committed.  This is necessary because it might
+ * have the longest log, and be the only server that can win (diss. 4.2.2).
+ * Once the removal is committed, the server must not disturb the others.
  */
 bool
 members_may_lead(const struct raft *r)
@@ -149,8 +149,9 @@ members_may_lead(const struct raft *r)
 }
 
 /*
- * Return true if two halves of configurations have the same voters.  `half_a`
- * selects the old or new half of `a`, and `half_b` does so for `b`.
+ * Return true if one half of configuration `a` has the same voters as one half
+ * of configuration `b`.  `half_a` selects the old or new half of `a`, and
+ * `half_b` does so for `b`.
  */
 static bool
 same_voters(const struct raft_config *a, unsigned half_a,

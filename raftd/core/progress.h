@@ -37,9 +37,9 @@ struct progress {
 	bool poke;
 	/* time of the last message from the peer in this term */
 	struct raft_time heard;
-	/* time of the last message that needs a reply */
+	/* when the leader last sent a message that needs a reply */
 	struct raft_time sent;
-	/* time of the last append that needs a reply */
+	/* when the leader last sent an append that needs a reply */
 	struct raft_time append_at;
 	uint64_t commit_sent; /* highest commit index sent */
 	/* length of the peer's last promise, see raft_lease(); 0: no promise */
@@ -65,7 +65,7 @@ void progress_probe(struct progress *, uint64_t next);
 void progress_replicate(struct progress *);
 void progress_snapshot(struct progress *);
 
-/* Record that an append up to `last` was sent. */
+/* Record that the leader sent an append with entries up to index `last`. */
 void progress_sent(struct progress *, uint64_t last, uint64_t bytes);
 bool progress_full(const struct progress *, uint64_t bytes_max);
 

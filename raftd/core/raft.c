@@ -162,7 +162,7 @@ boot_configs(struct raft *r, const struct raft_boot *b)
 		if (b->config_index[i] <= b->commit)
 			from = i;
 	}
-	/* A later configuration in the log implies that all earlier ones are
+	/* If the log contains a configuration, all earlier configurations are
 	 * committed. */
 	if (b->config_count - from > 1 + RAFT_CONFIGS_MAX)
 		from = b->config_count - 1 - RAFT_CONFIGS_MAX;
@@ -470,12 +470,12 @@ persisted(struct raft *r, const struct raft_event *ev)
 		hard.vote == r->hard.vote))
 		r->saved = hard;
 	/*
-	 * Ignore a write that began before the end of the log was last
-	 * replaced.  An entry can be replaced, and then be written again with
-	 * the same (index, term).  The log in memory then contains this entry,
-	 * while the disk may still contain its replacement.  If hard.term >=
-	 * rewrite_term, either the write began after the replacement, or the
-	 * replacement did not affect the written entries.
+	 * Ignore a write if entries at the end of the log were replaced after
+	 * the write began.  Comparing (index, term) is not enough, because
+	 * entry A can be replaced by entry B, and then be written again.  The
+	 * log in memory then contains A, while the disk may still contain B.
+	 * If hard.term >= rewrite_term, either the write began after the last
+	 * replacement, or that replacement did not affect the written entries.
 	 */
 	if (hard.term >= r->rewrite_term && index > r->durable &&
 	    index <= r->trail.last && trail_term(&r->trail, index) == term)

@@ -178,8 +178,8 @@ struct raft_msg {
 			/* term of the election; equals msg.term in RAFT_VOTE */
 			uint64_t term;
 			uint64_t last_index, last_term;
-			/* the leader requested this candidacy: ignore the
-			 * leader's lease */
+			/* the leader asked the candidate to take over, so
+			 * voters ignore the leader's lease */
 			bool transfer;
 		} vote;
 		/* RAFT_PREVOTE_REPLY, RAFT_VOTE_REPLY */
@@ -237,15 +237,15 @@ struct raft_msg {
 		struct {
 			/* raft_options.nonce of the follower that asks */
 			uint64_t nonce;
-			/* request ID of that follower, unique together with
-			 * nonce */
+			/* ID that the follower gave its request; the pair
+			 * (nonce, id) is unique */
 			uint64_t id;
 			/* reply only: the follower must apply the log up to
 			 * this index before it serves the reads */
 			uint64_t index;
-			/* In a request: the leader may count the request as a
-			 * confirmation of its term.  In a reply: the index is
-			 * valid. */
+			/* In a request: the leader may count the request as the
+			 * sender's confirmation of the leader's term.  In a
+			 * reply: `index` is valid. */
 			bool ok;
 		} read;
 		struct {
@@ -293,7 +293,7 @@ enum raft_event_type {
 	 * raft_status.ready is set.
 	 */
 	RAFT_EV_CHANGE,
-	/* transfer leadership to id; RAFT_NONE: the core chooses */
+	/* transfer leadership to `id`; RAFT_NONE: the core chooses */
 	RAFT_EV_TRANSFER,
 	/* stop leading immediately (failing disk, clock jump) */
 	RAFT_EV_STEP_DOWN,
@@ -316,7 +316,7 @@ struct raft_event {
 			uint64_t bytes; /* total size of the records */
 		} propose;
 		struct {
-			/* Read ID.  The host chooses ascending IDs.  One
+			/* ID of the read.  The host chooses ascending IDs.  One
 			 * raft_read_done completes all reads up to its ID. */
 			uint64_t id;
 		} read;
@@ -363,9 +363,9 @@ struct raft_output {
 	 * the log does not have yet.  If persist_first is not above the
 	 * previous last index, the entries replace the end of the log.
 	 *
-	 * If noop is set, the host writes one empty entry, and persist_first ==
-	 * persist_last.  The core requests such an entry at the start of a
-	 * term, and to end the doubt of a server (forgotten_votes.c).
+	 * If `noop` is set, persist_first equals persist_last, and the host
+	 * writes one empty entry.  The core requests such an entry at the start
+	 * of a term, and to end the doubt of a server (forgotten_votes.c).
 	 */
 	uint64_t persist_first, persist_last;
 	bool noop;
@@ -409,8 +409,8 @@ struct raft_options {
 	struct raft_time election;
 	/* limit of unacknowledged bytes to one peer */
 	uint64_t inflight_bytes_max;
-	/* limit of uncommitted proposals, in bytes; above it, proposals are
-	 * refused */
+	/* limit on the total size of uncommitted proposals, in bytes; the
+	 * leader refuses proposals above this limit */
 	uint64_t uncommitted_bytes_max;
 	uint32_t append_entries_max; /* limit of entries in one message */
 	bool pre_vote, check_quorum; /* true except in tests */
@@ -449,9 +449,10 @@ struct raft_boot {
 	 * until it has caught up. */
 	bool damaged;
 	uint64_t doubt; /* as in RAFT_EV_DOUBT */
-	/* How long a lease promise from before the restart can still last, see
-	 * raft_lease().  Only needed if the election timeout was longer before
-	 * the restart.  0 means that no promise lasts longer than the current
+	/* Longest time for which this server may still be bound by a promise
+	 * that it made before the restart, see raft_lease().  This field is
+	 * needed only if the election timeout was longer before the restart.
+	 * The value 0 means that no promise lasts longer than the current
 	 * election timeout. */
 	uint64_t promise_ns;
 };
@@ -476,14 +477,16 @@ int raft_init(struct raft *, const struct raft_options *,
 void raft_step(struct raft *, const struct raft_event *, struct raft_output *);
 
 /*
- * See rule 4 of the contract.  Return true if the host may send entries
- * first..last to the peer.  If last == first - 1, the append has no entries: it
- * probes the follower's log or carries the commit index.  Otherwise the host
- * sends at most bytes_max bytes of entries, but at least one entry.
+ * See rule 4 of the contract.  Return true if the host may send the entries
+ * first..last of struct raft_want to the peer.  If last == first - 1, the
+ * append has no entries: it probes the follower's log or carries the commit
+ * index.  Otherwise the host sends at most bytes_max bytes of entries, but at
+ * least one entry.
  *
- * The function fills in msg except for last, runs and bytes.  The host then
- * reports its choice with raft_appended(), which completes msg.  The host may
- * also do nothing and ask again in the next turn.
+ * The function fills in the message, except for `last`, `bytes` and the runs.
+ * The host then chooses how many entries to send, and reports its choice with
+ * raft_appended(), which completes the message.  The host may also do nothing
+ * and ask again in the next turn.
  */
 struct raft_want {
 	uint64_t first, last;
@@ -573,10 +576,11 @@ int raft_peer_status(
  * covers every write that was acknowledged to a client.
  *
  * The lease holds while a majority has promised not to vote for another
- * candidate.  A peer makes its promise in a reply, and the promise counts from
- * the time when this leader sent the request.  The promise is shortened by the
- * largest possible drift between two clocks.  A reader must call the function
- * again, with the current time, after it has read the state.
+ * candidate.  A peer makes its promise in a reply, but the promised period is
+ * measured from the time when this leader sent the request.  The leader
+ * shortens this period by the largest possible drift between two clocks.  After
+ * reading the state, the caller must call this function again with the current
+ * time.
  *
  * The result is false during a leadership transfer.  Once the leader has sent
  * RAFT_TIMEOUT_NOW to the target, the result stays false until the end of the
