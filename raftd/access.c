@@ -44,8 +44,8 @@ struct grant {
 	enum right right;
 	const char *keys;
 	size_t len;
-	/* if true, the grant only allows reading the metadata of the Kafka
-	 * topics that the prefix `keys` covers */
+	/* If true, the grant allows only one thing: reading the metadata of a
+	 * Kafka topic.  TOPIC/ must begin with the prefix in `keys`. */
 	bool for_topic_records;
 };
 
@@ -143,8 +143,8 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 
 	while (len > 0 && strchr(" \t", keys[len - 1]) != NULL)
 		keys[--len] = '\0';
-	/* A key prefix can contain spaces and '#', so a comment here would be
-	 * ambiguous. */
+	/* A key prefix can contain spaces and '#', so a comment after the
+	 * prefix would be ambiguous. */
 	if (keys[0] == '#' || strstr(keys, " #") != NULL ||
 	    strstr(keys, "\t#") != NULL)
 		return errtext(et, -EINVAL,
@@ -303,7 +303,8 @@ struct access_grants *
 access_grants_new(
     const struct access *a, const char *who, uint32_t group, const char *name)
 {
-	/* Each rule results in at most three grants, and root has one more. */
+	/* Each rule results in at most three grants.  Root and WIRE_SERVER can
+	 * get one additional grant. */
 	struct access_grants *g =
 	    malloc(sizeof(*g) + (3 * a->count + 1) * sizeof(g->grant[0]));
 	char number[12];
@@ -468,8 +469,9 @@ has_right_for_all(const struct need *n, enum right right)
 }
 
 /*
- * Return true if the range that ends at `to` (exclusive) ends no later than the
- * range of keys with `prefix`.
+ * Compare the ends of two ranges.  The first range ends just before the key
+ * `to`.  The second consists of all keys that begin with `prefix`.  Return true
+ * if the first range ends no later than the second.
  */
 static bool
 ends_within(struct mp_span to, const char *prefix, size_t len)
@@ -598,9 +600,9 @@ need_topic(struct need *n, enum right right, struct mp_span params)
 }
 
 /*
- * Return true if the request reads the metadata record of a Kafka topic that
- * the client may read.  The right to read the topic in any one Raft group is
- * enough.  raftctl needs the record to detect an append to the wrong group.
+ * Return true if the request reads the metadata record of a Kafka topic, and
+ * the client may read this topic in at least one Raft group.  raftctl needs the
+ * record to detect an append to the wrong group.
  */
 static bool
 gets_own_topic_record(const struct need *n, const struct frame *f)
@@ -704,7 +706,7 @@ need_options(struct need *n, const struct frame *f)
 		need_all(n, RIGHT_WRITE);
 	else if (lock.p != NULL)
 		need_key(n, RIGHT_READ, lock);
-	/* An unlock requires only the right for the lock, not for its lease. */
+	/* `unlock` requires a right for the lock, but none for its lease. */
 	if (!mp_span_eq(f->method, "unlock"))
 		need_named_lease(n, &m);
 }
@@ -736,8 +738,9 @@ need_part(struct need *n, enum right right, const struct mp_map *m)
 	struct mp_span key = {(const uint8_t *)"", 0};
 	struct mp_cur c;
 
-	/* If an option occurs twice, the state machine uses the last value.
-	 * mp_get() cannot return that value, so require all rights. */
+	/* If an option occurs twice, the state machine uses the last value, but
+	 * mp_get() fails.  The value cannot be checked here, so require all
+	 * rights. */
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (mp_get(m, names[i], &c) == -EPROTO)
 			need_all(n, RIGHT_ADMIN);
@@ -806,8 +809,9 @@ need_lists(struct need *n, const struct mp_map *m)
 		r = mp_get(m, lists[i], &list);
 		if (r == -ENOENT)
 			continue;
-		/* If a list occurs twice, the state machine uses the last one.
-		 * mp_get() cannot return that list, so require all rights. */
+		/* If a list occurs twice, the state machine uses the last one,
+		 * but mp_get() fails.  The list cannot be checked here, so
+		 * require all rights. */
 		if (r < 0 || mp_read_array(&list, &count) < 0) {
 			need_all(n, RIGHT_ADMIN);
 			continue;

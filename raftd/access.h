@@ -83,11 +83,11 @@ struct access_leases {
 };
 
 /*
- * Check whether the client may send this request.  The caller must pass the
- * right that method_right() returns for the method.  Return WIRE_OK, or
- * WIRE_DENIED with a reason.  Return WIRE_BUSY if the request names a lease
- * that this server does not know yet.  Set *admin if only an administrator may
- * send the request.
+ * Check whether the client may send this request.  The enum fsm_right argument
+ * must be the result of method_right() for the request's method.  Return
+ * WIRE_OK, or WIRE_DENIED with a reason.  Return WIRE_BUSY if the request names
+ * a lease that this server does not know yet.  Set *admin if only an
+ * administrator may send the request.
  */
 enum wire_status access_check(const struct access_grants *, enum fsm_right,
     const struct frame *, const struct access_leases *, bool *admin,

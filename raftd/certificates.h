@@ -1,9 +1,9 @@
 /*
  * certificates.h - check the server's own certificates, and log problems.
  *
- * A server starts even if its certificate has expired.  It can still serve
- * clients on Unix sockets, and the certificate can be renewed without a
- * restart.
+ * A server starts even if its certificate has expired, because the server can
+ * still serve clients on Unix sockets.  The certificate can be renewed without
+ * a restart.
  */
 #ifndef RAFTD_CERTIFICATES_H
 #define RAFTD_CERTIFICATES_H

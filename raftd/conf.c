@@ -759,9 +759,9 @@ check_advertised(const char *text, struct errtext *et)
 }
 
 /*
- * Check the address of --http, which does not support TLS.  The HTTP pages
- * contain no keys or values, so --insecure-http is enough to allow connections
- * from other machines.
+ * Check the address of --http, which does not support TLS.  Connections from
+ * other machines require --insecure or --insecure-http.  The narrower option
+ * --insecure-http is enough because the HTTP pages contain no keys or values.
  */
 static int
 check_http(const struct conf *c, struct errtext *et)
@@ -1084,9 +1084,9 @@ add_name(char *list, size_t size, const char *name)
 }
 
 /*
- * Return true if the new value of setting `s` is too low for the running
- * server's `value-max`.  Only `client-output` and `peer-backlog` can be too
- * low.
+ * Return true if the new value of setting `s` is too low for the largest values
+ * that the running server accepts (`value-max`).  Only `client-output` and
+ * `peer-backlog` can be too low.
  */
 static bool
 is_too_low(const struct conf *running, const struct conf *new,

@@ -89,8 +89,8 @@ struct conf {
 		char ca[256], cert[256], key[256];
 	} client_tls, peer_tls;
 
-	/* Options of the host.  Some are set directly by settings; server.c
-	 * derives the rest from the fields above. */
+	/* Options of the host.  Some correspond directly to a setting.
+	 * server.c derives the others from the fields above. */
 	struct host_options host;
 	uint64_t grace_ns;
 	uint64_t scrub_ns, scrub_rate;
@@ -142,7 +142,10 @@ size_t conf_settings_count(void);
 
 /* Set the defaults. */
 void conf_init(struct conf *);
-/* Return true if a source has set this setting, even to its default value. */
+/*
+ * Return true if an option, the environment or the file specifies this setting,
+ * even if the specified value is the default.
+ */
 bool conf_is_set(const struct conf *, const char *name);
 /*
  * Change a setting.  Return 0, -ENOENT if there is no such setting, or -EINVAL

@@ -120,9 +120,9 @@ find_comment(char *value)
  * if the value is refused.
  *
  * A path can contain '#' and quotes.  If the file or directory exists, use the
- * path unchanged.  Otherwise, refuse a path that has a comment or quotes.  If
- * these characters became part of the data directory's name, the server would
- * start without its data.
+ * path unchanged.  Otherwise, refuse a path that has a comment or quotes,
+ * because the path is ambiguous.  With the wrong path for its data directory,
+ * the server would start without its data.
  */
 static bool
 strip_value(struct file_reader *r, const struct conf_setting *s, char *value)
