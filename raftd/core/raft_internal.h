@@ -36,8 +36,9 @@
  */
 #define RAFT_PERIOD_MAX (UINT64_C(1) << 50)
 /*
- * Number of buckets that count the bytes of uncommitted proposals.  If all are
- * in use, the newest bucket also counts all further proposals.
+ * Number of buckets that count the bytes of uncommitted proposals.  If all
+ * buckets are in use, the bytes of each new proposal are added to the newest
+ * bucket.
  */
 #define RAFT_PENDING_MAX 256
 
@@ -53,8 +54,8 @@ struct pending {
 };
 
 /*
- * Reads that share a round: the leader's local reads and requests from
- * followers.
+ * A set of reads that share one read round.  It contains the leader's local
+ * reads and the read requests of followers.
  */
 struct read_set {
 	bool has_local;
@@ -82,13 +83,14 @@ struct raft {
 
 	struct trail trail;
 	uint64_t durable; /* the log is durable up to this index */
-	/* Term in which the end of the log was last replaced.  A write from an
-	 * earlier term does not show that the current entries are durable. */
+	/* Term in which the end of the log was last replaced.  A disk write
+	 * that began in an earlier term may contain the replaced entries, so it
+	 * does not prove that the current entries are durable. */
 	uint64_t rewrite_term;
 	uint64_t commit, applied;
 
-	/* Configurations, ascending.  The first is committed, the last is in
-	 * force. */
+	/* Configurations, oldest first.  The first one is committed, and the
+	 * last one is in force. */
 	struct raft_config config[1 + RAFT_CONFIGS_MAX];
 	uint64_t config_index[1 + RAFT_CONFIGS_MAX];
 	uint32_t config_count;
@@ -102,13 +104,14 @@ struct raft {
 	/* (pre-)candidate: time to repeat the vote requests */
 	struct raft_time retry_at;
 	struct raft_time leader_heard;
-	/* end of the promises that this server gave before its restart */
+	/* time at which the promises from before this server's restart expire,
+	 * see election_promise() */
 	struct raft_time promised_until;
 	/* bit masks of the members that granted or refused their vote */
 	uint32_t yes, no;
 	bool transfer; /* the leader requested this candidacy */
-	/* ID of the leader whose connection closed.  The lease of that leader
-	 * is void. */
+	/* ID of the leader whose connection closed.  This server no longer
+	 * follows that leader, and tries to campaign early. */
 	uint64_t lost;
 	struct raft_time lost_at;
 	uint32_t lost_tries;
@@ -116,7 +119,7 @@ struct raft {
 	/* Follower: state that concerns only the leader of the current term. */
 	/* up to this index, the log equals the leader's log */
 	uint64_t verified;
-	uint64_t acked;	     /* highest match sent to the leader */
+	uint64_t acked;	     /* highest index acknowledged to the leader */
 	uint64_t told;	     /* highest commit index from the leader */
 	uint64_t round_seen; /* highest read round received */
 	struct {
@@ -239,7 +242,7 @@ members_progress(struct raft *r, uint64_t id)
 
 /* ---- election.c -------------------------------------------------------- */
 
-/* call this after a start, or when a doubt ended */
+/* call this at startup, and when this server is no longer in doubt */
 void election_start(struct raft *);
 void election_reset(struct raft *); /* start a full random timeout */
 /* call this when a message from the leader has arrived */
@@ -281,8 +284,8 @@ void replicate_beat(struct raft *, struct progress *);
  */
 uint32_t replicate_heard(const struct raft *);
 /*
- * Return true if this server leads and an entry of its own term is committed
- * (paper 5.4.2, diss. 6.4).
+ * Return true if this server is the leader and has committed an entry of its
+ * own term (paper 5.4.2, diss. 6.4).
  */
 static inline bool
 replicate_ready(const struct raft *r)
@@ -321,8 +324,9 @@ void read_index_reply(struct raft *, const struct raft_msg *);
 /* ---- forgotten_votes.c -------------------------------------------------- */
 
 /*
- * Return true if the replies of server `id` count, or false if that server is
- * known to be in doubt.  Only a leader knows about the doubts of other servers.
+ * Return false if server `id` is known to be "in doubt", which means that it
+ * may have forgotten its votes.  The replies of a server in doubt do not count
+ * towards a quorum.  Only a leader knows whether other servers are in doubt.
  */
 bool trust_is(const struct raft *, uint64_t id);
 /* Set the ID of this server's own doubt.  0: the doubt has ended. */

@@ -9,10 +9,10 @@
  * 74).
  *
  * A follower sends one request at a time to its leader, for all its readers
- * together.  The follower sent the request after the reads began, so the
- * request confirms the leader just as a reply to a round does.  In a cluster of
- * three servers, the leader and one follower are a majority, so the leader
- * replies immediately.
+ * together.  The follower sends the request after the reads began.  Like a
+ * reply to a round, the request therefore confirms that its receiver is still
+ * the leader.  In a cluster of three servers, the leader and one follower are a
+ * majority, so the leader replies immediately.
  *
  * Leases (diss. 6.4.1) use the same rounds.  A reply to a round proves that the
  * server heard from the leader after the round began.  In its reply, the server
@@ -189,9 +189,9 @@ raft_lease(const struct raft *r, struct raft_time now)
 		return false;
 	if (r->lease_barred || r->handover.to != RAFT_NONE)
 		return false;
-	/* This leader is being removed.  If only one voter remains, that voter
-	 * can elect itself.  After a restart it does so immediately, regardless
-	 * of earlier promises. */
+	/* A leader that is being removed has no lease, because a single
+	 * remaining voter could elect itself.  After a restart, that voter does
+	 * so immediately, regardless of its earlier promises. */
 	if (!members_is_voter(c, r->opt.id))
 		return false;
 	for (i = 0; i < c->count; i++) {
@@ -247,8 +247,8 @@ read_fail_leading(struct raft *r)
 {
 	bool waits = r->reads_next.has_local;
 
-	/* One result completes all reads up to its ID, so report only the
-	 * highest ID. */
+	/* The result for a read ID also completes all reads with lower IDs, so
+	 * report only the highest ID. */
 	if (waits)
 		r->reads_now.has_local = false;
 	r->round_open = false;
@@ -260,8 +260,8 @@ read_fail_leading(struct raft *r)
  * Return true if a follower's read request is enough to confirm that this
  * server is still the leader.  When the follower sent the request, neither of
  * the two servers had voted for a leader of a later term.  If the two servers
- * are a majority, there was no such leader.  This server then knows all entries
- * that were committed by that time.
+ * are a majority, no later term had a leader at that time.  This server then
+ * knows all entries that were committed by that time.
  */
 static bool
 is_confirmed_by(const struct raft *r, int member, const struct raft_msg *m)

@@ -218,8 +218,8 @@ replicate_propose(struct raft *r, uint32_t count, uint64_t bytes)
 
 /*
  * Clear `damaged` when this server has all entries that the leader reported as
- * committed.  These include every lost entry that the server had helped to
- * commit (see raft_boot.damaged).
+ * committed.  If the server lost an entry that it had helped to commit, it then
+ * has that entry again (see raft_boot.damaged).
  */
 static void
 recovered(struct raft *r)
@@ -277,8 +277,8 @@ replicate_peer_down(struct raft *r, uint64_t peer)
 }
 
 /*
- * Probe the peer immediately, because messages sent before the connection
- * existed are lost.
+ * Probe the peer immediately, because it did not receive the messages that were
+ * sent while there was no connection.
  */
 void
 replicate_peer_up(struct raft *r, uint64_t peer)
@@ -313,10 +313,10 @@ choose(struct raft *r, struct progress *p, struct raft_want *w, bool *notice)
 			return false;
 		break;
 	case RAFT_REPLICATE:
-		/* The log no longer has the entries that the peer lacks.
-		 * Appends in flight cannot help the peer.  A probe is
-		 * impossible too, because the term of the preceding entry is no
-		 * longer known. */
+		/* The log no longer has the entries that the peer lacks.  The
+		 * appends in flight are not enough to bring the peer up to
+		 * date.  The leader cannot probe the peer, because the term of
+		 * the preceding entry is no longer known. */
 		if (p->next <= r->trail.prev_index)
 			break;
 		if (p->next <= last &&
@@ -531,9 +531,9 @@ take(struct raft *r, const struct raft_msg *m, uint64_t first)
 	if (first <= r->verified || first <= r->config_index[0] ||
 	    !trail_room(&r->trail, m->u.append.run_count))
 		return false;
-	/* If the entry at prev was compacted, its term was not compared.
-	 * Refuse the entries if the term would decrease: no leader can have
-	 * such a log. */
+	/* Refuse the entries if the terms in the log would decrease, because no
+	 * leader can have a log like that.  The caller cannot detect this if
+	 * the entry at the message's prev_index was compacted. */
 	for (i = n - 1; i > 0 && run[i].first > first; i--)
 		;
 	if (run[i].term < trail_term(&r->trail, first - 1))
@@ -577,8 +577,8 @@ replicate_append(struct raft *r, const struct raft_msg *m)
 	if (prev >= r->trail.prev_index &&
 	    (prev > r->trail.last ||
 		trail_term(&r->trail, prev) != m->u.append.prev_term)) {
-		/* All leaders have the same entries up to the commit index, so
-		 * ignore a difference there. */
+		/* All leaders have the same entries up to the commit index.  If
+		 * the mismatch is in that range, ignore the message. */
 		if (prev > r->commit)
 			refuse(r, m);
 		return;

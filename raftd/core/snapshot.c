@@ -65,7 +65,8 @@ reply_ok(struct raft *r, uint64_t index)
 
 /*
  * Return true if a snapshot ends at or before the commit index.  Such a
- * snapshot contains nothing new, and would undo later commits (bug 56).
+ * snapshot contains nothing new, and installing it would undo later commits
+ * (bug 56).
  */
 static bool
 is_stale(const struct raft *r, uint64_t index)
@@ -92,9 +93,10 @@ install(struct raft *r, const struct raft_event *ev)
 {
 	uint64_t index = ev->u.snapshot.index;
 
-	/* End a candidacy, because its votes are no longer valid.  The votes
-	 * were requested with the old log, and are stored by position in the
-	 * configuration, which changes now. */
+	/* If this server is a candidate, end its campaign, because the votes
+	 * that it received are no longer valid.  The votes were requested with
+	 * the old log, and are stored by position in the configuration, which
+	 * changes now. */
 	raft_follow(r, r->hard.term, r->leader);
 	trail_init(
 	    &r->trail, r->trail.run, r->trail.cap, index, ev->u.snapshot.term);

@@ -109,9 +109,9 @@ transfer_step_down(struct raft *r)
  * Stop leading because the quorum is lost, and invite a silent voter to take
  * over.  The voters that still reply are too few to elect a leader.  The silent
  * voter may still receive this leader's messages, although its own replies are
- * lost.  In that case, the heartbeats have so far kept it from starting an
- * election.  Without the invitation, this voter would wait for an election
- * timeout after the last heartbeat.
+ * lost.  In that case, the voter has not started an election, because it still
+ * receives heartbeats.  Without the invitation, this voter would wait for an
+ * election timeout after the last heartbeat.
  */
 void
 transfer_resign(struct raft *r)
