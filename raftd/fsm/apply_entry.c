@@ -41,8 +41,8 @@ fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
  */
 #define COUNTS_A_MS 1000
 /*
- * Safety margin in revisions, offsets or leases, for clock skew between
- * servers.
+ * Number of revisions, offsets or leases that fsm_issued_max() adds as a safety
+ * margin, because the clocks of the servers may differ.
  */
 #define COUNTS_EXTRA UINT64_C(1000000000)
 
@@ -92,8 +92,9 @@ fsm_read_clock(const struct fsm_command *c, uint64_t *wall_ms)
 	if (mp_span_eq(c->method, FSM_TICK))
 		return mp_read_array(&cur, &count) == 0 && count == 1 &&
 		       mp_read_u64(&cur, wall_ms) == 0;
-	/* The first entry of a recovered cluster has four elements.  Ignore the
-	 * wall clock in this entry, because the entry has no stamp. */
+	/* In the first entry of a recovered cluster, the params have four
+	 * elements.  Ignore the wall clock in this entry, because the entry has
+	 * no stamp. */
 	return mp_span_eq(c->method, FSM_RULES) &&
 	       mp_read_array(&cur, &count) == 0 && count == 3 &&
 	       mp_read_u64(&cur, &level) == 0 && level >= FSM_LEVEL_CLOCK &&

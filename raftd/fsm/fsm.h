@@ -132,8 +132,8 @@ struct fsm_log_ops {
 
 /*
  * Class of senders that may submit a command.  The class depends on how the
- * command changes the cluster's own records (raftctl/wire/registry.h).  Higher
- * enum values are more restrictive.
+ * command changes the cluster's internal records (raftctl/wire/registry.h).
+ * Higher enum values are more restrictive.
  */
 enum fsm_writer {
 	/* any client: the command changes none of these records, or changes
@@ -154,9 +154,9 @@ struct fsm_traits {
 struct fsm_ops {
 	const char *name;
 	/*
-	 * While a deadline is pending, the leader writes the time to the log
-	 * each second.  Therefore a restart of all servers delays deadlines by
-	 * no more than a second.
+	 * If this flag is set, the leader writes the time to the log each
+	 * second while a deadline is pending.  Therefore a restart of all
+	 * servers delays deadlines by no more than a second.
 	 */
 	bool keeps_time;
 	const struct fsm_log_ops *log;	  /* NULL: the log is not needed */
@@ -207,12 +207,12 @@ struct fsm_ops {
 	    struct mp_span params, struct mp_buf *reply,
 	    struct wire_error *err);
 	/*
-	 * Limit the number of records and changes that queries and watches
-	 * scan.  The limit applies to the total of all queries and watches,
-	 * until the next call of allow().  Before the first call there is no
-	 * limit.  A query that reaches the limit returns WIRE_NOT_APPLIED, and
-	 * resumes when the host calls query() again.  `allow` is NULL if the
-	 * state machine has no long-running queries.
+	 * Set a limit on how many records and changes may be scanned for
+	 * queries and watches.  The limit applies to the total of all queries
+	 * and watches, until the next call of allow().  Before the first call
+	 * there is no limit.  A query that reaches the limit returns
+	 * WIRE_NOT_APPLIED, and resumes when the host calls query() again.
+	 * `allow` is NULL if the state machine has no long-running queries.
 	 */
 	void (*allow)(struct fsm *, uint64_t scans);
 	/*
@@ -233,10 +233,10 @@ struct fsm_ops {
 	enum wire_status (*wait)(const struct fsm *, struct mp_span params,
 	    bool now, struct mp_buf *reply, struct wire_error *err);
 	uint64_t (*waits)(const struct fsm *);
-	/* Call `visit` for each key and lock name that a client's lease holds,
-	 * until `visit` returns false.  Return the number of calls, -ENOENT if
-	 * the lease has ended, or -EAGAIN if no applied entry has issued this
-	 * lease ID yet. */
+	/* Call `visit` with the name of each key and each lock that belongs to
+	 * a client's lease, until `visit` returns false.  Return the number of
+	 * calls, -ENOENT if the lease has ended, or -EAGAIN if no applied entry
+	 * has issued this lease ID yet. */
 	int (*visit_client_lease)(const struct fsm *, uint64_t lease,
 	    bool (*visit)(void *ctx, struct mp_span name), void *ctx);
 	/* Return the replicated time at which the next deadline expires, or
@@ -259,10 +259,10 @@ struct fsm_ops {
 	uint64_t (*floor)(const struct fsm *);
 	/*
 	 * Set *rev to the revision after which a watch begins.  This is
-	 * want->since, or a later revision if starting there skips no matching
-	 * change.  If the watch could miss changes because they are no longer
-	 * in the history, return false and set *rev to the oldest possible
-	 * revision.
+	 * normally want->since.  It can be a later revision if no matching
+	 * change lies between the two revisions.  If the watch could miss
+	 * changes because they are no longer in the history, return false and
+	 * set *rev to the oldest possible revision.
 	 */
 	bool (*resume)(
 	    const struct fsm *, const struct fsm_watch *want, uint64_t *rev);
@@ -315,7 +315,7 @@ enum wire_status fsm_run(const struct fsm_ops *, struct fsm *,
  */
 struct fsm_start {
 	uint64_t ms;	/* time since 1970; FSM_NO_START: unknown */
-	bool recovered; /* written by raftwal recover: entries may be lost */
+	bool recovered; /* by `raftwal recover`; entries may have been lost */
 };
 
 /*
@@ -326,10 +326,10 @@ enum wire_status fsm_read_rules(struct mp_span params, struct fsm_rules *,
     struct fsm_start *, struct wire_error *err);
 
 /*
- * Return an upper limit for the number of revisions, offsets or lease IDs that
- * a cluster can have issued in a period.  The period begins at the replicated
- * time `time` and ends at the wall-clock time `now`, both in ms.  A cluster
- * that increases its counters by this limit never issues a number twice.
+ * Return an upper bound on how many revisions, offsets or lease IDs a cluster
+ * may have issued in a period.  The period begins at the replicated time `time`
+ * and ends at the wall-clock time `now`, both in ms.  A cluster that increases
+ * its counters by this amount never issues a number twice.
  */
 uint64_t fsm_issued_max(uint64_t time, uint64_t now);
 
@@ -337,20 +337,22 @@ uint64_t fsm_issued_max(uint64_t time, uint64_t now);
  * Read the wall-clock time that the leader stored in an entry, in ms since
  * 1970.  Return false if the entry contains no such time.
  *
- * Let D be this time minus the stamp of the entry.  The wall time of this
- * entry, and of each following entry, is its stamp plus D.
+ * The difference between this time and the entry's stamp is the offset of the
+ * wall clock.  To get the wall-clock time of a later entry, add the offset to
+ * the stamp of that entry.
  */
 bool fsm_read_clock(const struct fsm_command *, uint64_t *wall_ms);
 
 /*
- * The right that a client needs to call a method, if the server has access
- * rules (raftd.access(5)).  A method that specifies no right is restricted to
- * administrators.  FIRST is the first parameter of the method.
+ * The permission that a client must have in order to call a method, if the
+ * server has access rules (raftd.access(5)).  A method that specifies no
+ * permission is restricted to administrators.  In the comments below, FIRST
+ * means the first parameter of the method.
  */
 enum fsm_right {
 	FSM_RIGHT_ADMIN,
 	FSM_RIGHT_BACKUP,    /* take and read snapshots */
-	FSM_RIGHT_ANY,	     /* any right in the group */
+	FSM_RIGHT_ANY,	     /* any permission in the group */
 	FSM_RIGHT_READ,	     /* read the key or prefix FIRST */
 	FSM_RIGHT_WRITE,     /* write the key FIRST */
 	FSM_RIGHT_KEYS,	     /* write each key of the array FIRST */

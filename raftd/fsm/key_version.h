@@ -2,8 +2,8 @@
  * key_version.h - one version of a key, in one block of memory (slab.h).
  *
  * A store has millions of records, so the header before the key is as short as
- * possible.  The header has three forms; the values to be stored determine the
- * form.  All integers are little-endian.  For each form, the table shows the
+ * possible.  The header has three forms; the form depends on the values of its
+ * fields.  All integers are little-endian.  For each form, the table shows the
  * offset and the size of each field:
  *
  *	short		changed		wide
@@ -15,7 +15,8 @@
  *	-		16 4		24 8	version
  *
  * The short form is for the first version of a key: mod_rev is equal to
- * create_rev, and the version is 1.  These parts follow the header, if present:
+ * create_rev, and the version is 1.  The header is followed by these parts,
+ * some of which are optional (sizes in bytes):
  *
  *	16	the digest, if key and value together have at least
  *		RECORD_DIGEST_MIN bytes.  It is needed when the record is

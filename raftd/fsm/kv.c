@@ -344,8 +344,8 @@ apply_delete(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 }
 
 /*
- * Read a decimal number as printf(3) writes it.  A newline may follow, because
- * echo(1) adds one.
+ * Parse a decimal number in the format that printf(3) produces.  A newline may
+ * follow, because echo(1) adds one.
  */
 static bool
 read_number(const struct record *r, int64_t *number)
@@ -678,8 +678,8 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	if (f->rules.unstarted)
 		return kvargs_fail(
 		    err, WIRE_BUSY, "the restored cluster has not started yet");
-	/* This should not happen: no release lets a command into the log before
-	 * the cluster has the required level. */
+	/* This should not happen, because every version of raftd refuses to log
+	 * a command until the cluster has the required level. */
 	if (a.level > f->rules.level)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "the command needs feature level %u", a.level);

@@ -28,15 +28,15 @@
  *	if_lock: name, if_token: n}]
  *	-> {"rev", "group", "duplicate": false, "succeeded": bool,
  *	    "prev": record|nil}
- *	All conditions must be true; if_rev 0 means that the key does not
- *	exist.  If a condition is false, nothing changes and "succeeded" is
- *	false.  "rev" is then the current revision, and "prev" the current
- *	record.  Otherwise "prev" is the replaced record, if the client set the
- *	option `prev`.  if_changed: if the key already has this value, change
- *	nothing and succeed.
+ *	All conditions must be true.  If `if_rev` is 0, the key must not exist.
+ *	If a condition is false, nothing changes and "succeeded" is false.
+ *	"rev" is then the current revision, and "prev" the current record.
+ *	Otherwise "prev" is the replaced record, if the client set the option
+ *	`prev`.  With `if_changed`, a put of the value that the key already has
+ *	succeeds and changes nothing.
  *   delete [key | [key, ...], {if_rev: n, prev: bool, if_lock, if_token}]
  *	-> as put, and "deleted": count.  All keys are deleted in one revision.
- *	if_rev and prev require a single key.  If none of the keys exists,
+ *	`if_rev` and `prev` require a single key.  If none of the keys exists,
  *	"succeeded" is true and "deleted" is 0.
  *   incr [key, n, {if_rev: n, if_lock, if_token}]
  *	-> as put, and "value": the new number
@@ -46,7 +46,7 @@
  *	digits), '-', and a zero-based counter (4 digits).  IDs always grow,
  *	even if earlier records were deleted.
  *   get [key, {rev: n, state: bool}]
- *	-> record or nil; with state: {"rev", "group", "time", "record"}
+ *	-> record or nil; with `state`: {"rev", "group", "time", "record"}
  *   list [prefix, {from: key, to: key, after: key, limit: n, reverse: bool,
  *	rev: n, keys_only: bool, count: bool, sort: name, min_mod_rev: n,
  *	max_mod_rev: n, min_create_rev: n, max_create_rev: n}]

@@ -9,9 +9,10 @@
  * NOTE: never change an error text in raftd/fsm in these two cases:
  *  - Applying a command of feature level 1 can produce the text.  Sessions
  *    store such texts, and at level 1 the digest includes them (session.h).
- *  - A program of any release recognizes the text or a part of it, or a manual
- *    page promises the text.  See raftctl/wire/reason.c, and etcd_methods.c and
- *    etcd_kv.c in raftd/gateway.  A new text must not match their patterns.
+ *  - A manual page documents the text, or a current or older program searches
+ *    for the text or a part of it.  See raftctl/wire/reason.c, and
+ *    etcd_methods.c and etcd_kv.c in raftd/gateway.  A new text must not match
+ *    the patterns in these files.
  */
 #ifndef RAFTD_FSM_KVARGS_H
 #define RAFTD_FSM_KVARGS_H
@@ -106,7 +107,7 @@ struct kv_args {
 	struct mp_span value; /* value of a put */
 	struct mp_cur keys;   /* keys of a delete, or values of an append */
 	uint32_t key_count;
-	int64_t increment; /* number that incr adds */
+	int64_t increment; /* number that `incr` adds */
 	struct mp_cur txn; /* cursor at the map of the transaction */
 	size_t keys_len, txn_len;
 	uint64_t number; /* lease ID, time to live in ms, or revision */
@@ -117,7 +118,7 @@ struct kv_args {
 	uint64_t if_rev, rev, limit;
 	struct mp_span if_value, from, to, after;
 	enum kv_sort sort;
-	/* filters of list, inclusive; 0: no filter */
+	/* inclusive bounds for the method `list`; 0: no bound */
 	uint64_t min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
 	struct mp_span session; /* see session.h */
 	uint64_t seq, ack, since, wait, progress;
@@ -127,7 +128,7 @@ struct kv_args {
 	/* name of a condition that was given as nil; NULL if there is none */
 	const char *nil_condition;
 	uint32_t level;	    /* feature level that the options need */
-	uint32_t nil_level; /* level that options with a nil value need */
+	uint32_t nil_level; /* level required by options that are nil */
 };
 
 /*
@@ -154,8 +155,8 @@ enum wire_status kvargs_check_range(
     const struct kv_args *, struct wire_error *);
 
 /*
- * Read a key of at least `min` bytes, or a value.  `what` is the name of the
- * parameter in error messages.
+ * Read a key (kvargs_key()) or a value (kvargs_value()).  A key must have at
+ * least `min` bytes.  `what` is the name of the parameter in error messages.
  */
 enum wire_status kvargs_key(struct mp_cur *, size_t min, const char *what,
     struct mp_span *key, struct wire_error *err);

@@ -131,8 +131,8 @@ struct kvform_outcome {
 
 /*
  * Read one part of a saved state.  Return 0, -EBADMSG if the part is invalid,
- * or the error of the input.  These functions check only the sizes of records
- * and the types of sections.  The caller must check all other values.
+ * or the error of the input.  The following functions check only the sizes of
+ * records and the types of sections.  The caller must check all other values.
  */
 int kvform_read(const struct kvform_input *, void *, size_t len);
 int kvform_read_header(const struct kvform_input *, struct kvform_header *);

@@ -40,9 +40,9 @@ kvlist_put_record(const struct fsm *f, struct mp_buf *b, const struct record *r,
 /* ---- pages ------------------------------------------------------------- */
 
 /*
- * A page at a past revision is read only if the scan limit still allows this
- * many records in the current turn (long_queries.h).  Otherwise the query waits
- * for the next turn.
+ * Each iteration of the event loop may scan only a limited number of records
+ * (long_queries.h).  A query reads a page at a past revision only if at least
+ * PAGE_SCANS scans are left.  Otherwise it waits for the next iteration.
  */
 #define PAGE_SCANS (4 * WIRE_LIST_LIMIT_MAX)
 
