@@ -42,9 +42,9 @@ int disk_thread_start(
 void disk_thread_wake(struct disk_thread *); /* called by the thread */
 /*
  * Sleep for took_ns, the duration of the last piece of work, but at most 50 ms.
- * Every thread that writes many bytes calls this function after each piece, so
- * that client requests can use the disk and the processor.  Without these
- * pauses, a sync of the log can take ten times as long.
+ * Every thread that writes a lot of data calls this function after each piece.
+ * The pause leaves the disk and the processor free for client requests.
+ * Without these pauses, a sync of the log can take ten times as long.
  */
 void disk_thread_pause(uint64_t took_ns);
 /*

@@ -2,9 +2,10 @@
  * fdpass.h - pass connections between the processes of a server.
  *
  * Each group except the first has a separate process (start_groups.h), but all
- * groups share the same addresses.  The first message on a connection names the
- * group.  The accepting process then passes the connection and the bytes read
- * so far to that group's process, and closes its own descriptor.
+ * groups share the same addresses.  The first message on a connection specifies
+ * which group the connection is for.  The accepting process then passes the
+ * connection and the bytes read so far to that group's process, and closes its
+ * own descriptor.
  *
  * A channel is one end of a pair of SOCK_SEQPACKET sockets.  A message on a
  * channel consists of one letter (enum fdpass_kind) and up to two descriptors.
