@@ -9,14 +9,15 @@
 #include "raftd/fsm/range.h"
 
 /*
- * Maximum number of records that a list may scan if it has a filter or a sort
- * order.  Such a list scans each record of its range.  Scanning this many
+ * A `list` query with a filter or a sort order scans each record of its range.
+ * This is the maximum number of records for such a query.  Scanning this many
  * records takes about 10 ms.
  */
 #define KVLIST_SCAN_MAX 65536
 /*
- * The same limit for a list at a past revision.  This limit is higher, because
- * the list also scans records that did not exist at that revision.
+ * Used instead of KVLIST_SCAN_MAX for a `list` query at a past revision.  This
+ * limit is higher, because the query also scans records that did not exist at
+ * that revision.
  */
 #define KVLIST_OLD_SCAN_MAX (4 * KVLIST_SCAN_MAX)
 
@@ -43,17 +44,17 @@ enum wire_status kvlist_check_scan(uint64_t records, struct wire_error *err);
 bool kvlist_scans_all(const struct kv_args *);
 
 /*
- * Answer the method `list`.  The caller must have checked that args->rev can be
- * read.
+ * Answer the method `list`.  The caller must have checked that the store can be
+ * read at revision args->rev.
  */
 enum wire_status kvlist_query(const struct fsm *, const struct kv_args *args,
     struct mp_buf *reply, struct wire_error *err);
 
 /*
- * Pack the records of a range inside a transaction, and return their number.
- * *room is the number of bytes that the reply may still use.  The function
- * subtracts the size of the records from *room.  The last record may exceed the
- * remaining room.
+ * Pack the records of a range for the reply to a transaction, and return their
+ * number.  *room is the number of bytes that the reply may still use.  The
+ * function subtracts the size of the records from *room.  The last record may
+ * exceed the remaining room.
  */
 uint32_t kvlist_range(const struct fsm *, const struct kv_args *args,
     size_t *room, struct mp_buf *reply);

@@ -11,8 +11,8 @@
  *    If a record changes before it was read, the image keeps a copy of the old
  *    record.
  *
- * An image therefore at most doubles the memory of the state, and needs no
- * copies if there are no writes.
+ * In the worst case, an image therefore needs as much memory as the state
+ * itself.  If there are no writes, the image needs no copies.
  */
 #include <endian.h>
 #include <errno.h>

@@ -22,9 +22,9 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
 
 /*
  * Maximum number of expired or compacted changes that are removed per applied
- * entry.  This maximum does not apply while the history exceeds its size limit.
- * A compaction can make millions of changes removable at once, and removing
- * them all would delay the entry.
+ * entry.  The maximum exists because a compaction can make millions of changes
+ * removable at once, and removing them all would delay the entry.  It does not
+ * apply while the history exceeds its size limit.
  */
 #define TRIM_MAX 1024
 
@@ -38,9 +38,9 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
 #define PREFETCH_DISTANCE 4
 
 /*
- * Compute the digest of the state.  At feature level 1, the digest stays
- * compatible with releases that had no leases, until the first lease is
- * created.
+ * Compute the digest of the state.  At feature level 1, the digest omits leases
+ * and locks until the first lease is created.  This keeps the digest compatible
+ * with releases that had no leases.
  */
 static struct fsm_digest
 state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
@@ -121,8 +121,8 @@ kvstore_reset(struct fsm *f)
 	uint32_t group = f->group;
 
 	kvsave_end(f);
-	/* Free records one by one until all records allocated with malloc are
-	 * freed.  slab_release() frees the rest. */
+	/* Free records one by one until no record from malloc is left.
+	 * slab_release() then frees all other records. */
 	while (f->slab.others > 0 && (r = tree_next(&pos)) != NULL) {
 		for (; r != NULL; r = older) {
 			older = record_older(r);
@@ -248,7 +248,7 @@ lower_bytes_max(struct kv_history *h)
 			   : h->bytes_goal;
 }
 
-/* Update old_rev, the last revision whose changes are older than ms_max. */
+/* Update old_rev: the last revision that is older than ms_max milliseconds. */
 static void
 find_old_changes(struct fsm *f)
 {
@@ -657,8 +657,9 @@ kvstore_check(const struct fsm *f)
 		last = record_mod_rev(r);
 		charge += history_charge(r);
 	}
-	/* `kept` can be larger than the number of changes, because the
-	 * successor of a trimmed tombstone may still link to the tombstone. */
+	/* `kept` can be larger than the number of changes: after a tombstone
+	 * has left the history, the next version of its key may still link to
+	 * the tombstone. */
 	return keys == f->keys && bytes == f->bytes && charge == h->bytes &&
 	       h->changes.count <= kept && tree_check(&f->tree) &&
 	       sessions_check(&f->sessions) && leases_are_complete(f, leased);

@@ -17,8 +17,8 @@
  *
  * Neither the results of commands nor the digest depend on the length of the
  * history, because a server has no history after kvload().  However,
- * `compacted` is part of the state: a client has discarded the history before
- * that revision.
+ * `compacted` is part of the state.  It is the revision before which the
+ * history was discarded at the request of a client.
  *
  * The saved form (the snapshot format) uses little-endian integers:
  *
@@ -131,8 +131,8 @@ struct kv_history {
 	uint64_t bytes_max, ms_max; /* see kvstore_set_history() */
 	/* bytes_max is lowered in steps until it reaches this value */
 	uint64_t bytes_goal;
-	/* Samples of revision and time from the last ms_max milliseconds.
-	 * old_rev is the last revision before that period. */
+	/* Pairs of time and revision, sampled during the last ms_max
+	 * milliseconds.  old_rev is the last revision before that period. */
 	struct {
 		uint64_t time, rev;
 	} mark[KV_HISTORY_MARKS];
@@ -161,7 +161,7 @@ struct fsm {
 	struct locks locks;
 	struct kv_image *image;	   /* image that is being read, or NULL */
 	struct progress *progress; /* progress of long queries, or NULL */
-	/* out of memory when a lease ended: apply no more entries */
+	/* ending a lease ran out of memory; no more entries may be applied */
 	bool broken;
 };
 
@@ -202,15 +202,17 @@ void kvstore_set_history(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
 /*
  * Remove changes that exceed the limits of kvstore_set_history(), or that a
  * client has compacted.  Call this before an entry is applied, never after it.
- * Watchers can therefore receive all changes of an entry, whatever their size.
+ * This order lets watchers receive all changes of an entry, even if these
+ * changes exceed the limits.
  */
 void kvstore_trim(struct fsm *);
 
 /*
- * Access the changes after revision `floor` by change number.  kvstore_since()
- * returns the number of the first change after a revision.  kvstore_change()
- * returns the record that a change created, or NULL after the last change.  For
- * this record, record_older() returns the version that the change replaced.
+ * Access the changes after revision `floor` by their position in the history.
+ * kvstore_since() returns the position of the first change after revision
+ * `rev`.  kvstore_change() returns the record that change `i` created, or NULL
+ * after the last change.  For this record, record_older() returns the version
+ * that the change replaced.
  */
 size_t kvstore_since(const struct fsm *, uint64_t rev);
 const struct record *kvstore_change(const struct fsm *, size_t i);
@@ -234,8 +236,8 @@ bool kvstore_check(const struct fsm *);
  * kvsave.c: read the saved form of the current state in pieces, while the
  * state continues to change.  kvsave_begin() returns -EBUSY if another image
  * is being read.  kvsave_read() appends whole records until `b` contains at
- * least `want` bytes, so `want` also limits the time of the call.  It returns 1
- * if there is more, 0 at the end, or -ENOMEM.
+ * least `want` bytes, so `want` also limits the duration of the call.  The
+ * function returns 1 if more data follows, 0 at the end, or -ENOMEM.
  */
 int kvsave_begin(struct fsm *);
 int kvsave_read(struct fsm *, struct mp_buf *b, size_t want);
@@ -244,16 +246,16 @@ void kvsave_end(struct fsm *);
 int kvsave_all(
     struct fsm *, int (*write)(void *ctx, const void *, size_t), void *ctx);
 /*
- * Keep a copy of a live record if the image that is being read still needs it.
- * kvstore.c calls this when it replaces the record.
+ * Keep a copy of a live record if the current image includes the record but has
+ * not reached it yet.  kvstore.c calls this when it replaces the record.
  */
 void kvsave_copy_record(struct fsm *, const struct record *);
 
 /*
  * kvload.c: load the saved form into an empty store.  The function `read` must
  * fill the whole buffer or fail.  Return 0, -EBADMSG if the state is invalid,
- * -EPROTO if a newer release has written it, -ENOMEM, or the error of `read`.
- * After an error, the store is empty.
+ * -EPROTO if the state was saved by a newer release, -ENOMEM, or the error of
+ * `read`.  After an error, the store is empty.
  */
 int kvload(struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
 

@@ -119,8 +119,9 @@ leases_release(struct leases *t)
 
 	while ((l = RB_ROOT(&t->by_id)) != NULL) {
 		while ((a = RB_ROOT(&l->keys)) != NULL) {
-			/* The record may already be freed.  RB_REMOVE compares
-			 * no keys, so it does not read the record. */
+			/* The record may already be freed.  This is safe,
+			 * because RB_REMOVE compares no keys and therefore does
+			 * not read the record. */
 			RB_REMOVE(attachment_tree, &l->keys, a);
 			free(a);
 		}

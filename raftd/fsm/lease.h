@@ -8,7 +8,7 @@
  *
  * A lease has a time to live, and a deadline in replicated time.
  * raftd/host/lease_clock.c describes how this time continues after a change of
- * the leader.  When a lease ends, the keys that were put with it are deleted.
+ * the leader.  When a lease ends, the keys that are attached to it are deleted.
  * The lease also releases its locks and stops waiting for other locks (lock.h).
  * A record with a lease stores the lease ID and a pointer to the attachment
  * (key_version.h).  A record without a lease needs no memory for this.
@@ -18,9 +18,9 @@
  * stamp of the entry.  The lease therefore ends at the same entry on every
  * server.
  *
- * If there are more than about LEASE_WORK_MAX expired leases and keys, the
- * remaining leases end before later entries are applied.  Commands already
- * treat these leases as expired, because lease_find() does not return them.
+ * At most about LEASE_WORK_MAX leases and keys are removed per entry.  The
+ * remaining expired leases end at later entries.  Until then, commands treat
+ * these leases as expired, because lease_find() does not return them.
  *
  * Lease IDs are assigned in ascending order from 1, and are never reused.
  * Clients can also choose an ID.  A put or a lock request with a time to live
@@ -69,7 +69,7 @@ struct lease {
 	uint64_t ttl, due; /* ms, in replicated time */
 	struct attachment_tree keys;
 	uint32_t key_count;
-	/* places in queues of locks, by order of arrival */
+	/* places of this lease in locks (lock.h), by order of arrival */
 	struct lock_place_list places;
 	bool automatic;
 	bool ending;

@@ -2,11 +2,12 @@
  * leasesave.c - write an image of the leases while they continue to change.
  *
  * The image contains the leases in the order of their IDs, except leases that
- * were created after the image began.  Before an unread lease changes, a packed
- * copy of it is stored.  The image later contains this copy.
+ * were created after the image began.  If a lease is about to change before the
+ * image has reached it, a packed copy of the lease is stored.  The image later
+ * uses this copy.
  *
- * Packing all leases at the beginning would delay other requests too much: each
- * key with a time to live can have its own lease.
+ * Packing all leases at the beginning would delay other requests too much,
+ * because each key with a time to live can have its own lease.
  */
 #include <errno.h>
 #include <stdlib.h>

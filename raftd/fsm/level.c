@@ -43,8 +43,8 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 		apply_recovery(f, rules.level, start.ms);
 		return WIRE_OK;
 	}
-	/* Ignore a lower level.  A former leader may have proposed it before
-	 * the level rose. */
+	/* Ignore an entry with a lower level.  Such an entry can occur because
+	 * a former leader may have proposed it before the level rose. */
 	if (rules.level < f->rules.level || rules.level < LEVEL_2)
 		return WIRE_OK;
 	if (f->rules.unstarted && start.ms != FSM_NO_START)

@@ -2,8 +2,8 @@
  * level.h - the feature level, which selects the rules for applying entries.
  *
  * The members of a cluster can run different releases, but must compute the
- * same state from the same log.  If a release changes the effect of an entry,
- * the change therefore applies only at a certain feature level or higher.
+ * same state from the same log.  Therefore, if a release changes the effect of
+ * an entry, the new behavior applies only at a certain feature level or higher.
  *
  * The level is part of the state.  The entry FSM_RULES raises the level.  The
  * leader proposes this entry when all members support the new level
@@ -17,14 +17,16 @@
  *		towards the limit for reads.
  *		Appends respect fsm_rules.value_max.
  *		A session does not store the status BUSY.  The size limit for
- *		request IDs also applies to new writes under a stored ID.
+ *		lasting sessions (session.h) also applies to new writes in an
+ *		existing session.
  *		The digest ignores the text of errors.  A restored state can
  *		wait for the start of its cluster.
  *		If the key already has the same value and time to live, a put
- *		with if_changed does nothing but renew the lease.
+ *		with `if_changed` does nothing but renew the lease.
  *		Clients can compact revisions and choose lease IDs.
- *		Transactions delete and compare ranges, sort and filter them,
- *		keep values and leases, return previous records, and nest.
+ *		Transactions can delete, compare, sort and filter ranges, return
+ *		previous records, and contain other transactions.  A put in a
+ *		transaction can keep the existing value or lease of its key.
  *
  *	3	The store is the same as at level 2.  All servers support stream
  *		groups (raftctl/wire/registry.h).
@@ -35,7 +37,7 @@
  *		The start of a restored cluster also increases the order
  *		numbers of lock places.
  *		Leaders write their wall clock to the log (raftd/host/tick.c),
- *		and the saved state of a stream group contains these clocks.
+ *		and the saved state of a stream group contains these times.
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of

@@ -328,9 +328,9 @@ lock_find_place(const struct lock *l, const struct lease *lease)
 }
 
 /*
- * Return true if the lock can have another holder.  Each client limits the
- * number of holders, and the lowest limit applies.  `slots` is the limit of the
- * new client.
+ * Return true if the lock can have another holder.  Each holder and the new
+ * client set a limit on the number of holders, and the lowest limit applies.
+ * `slots` is the limit of the new client.
  */
 static bool
 has_free_slot(const struct lock *l, uint32_t slots)

@@ -5,18 +5,18 @@
  * holder.  A "place" (struct lock_place) represents one holder or waiter, and
  * belongs to a lease.
  *
- * Each client also sets a limit called `slots`: while the client holds the
- * lock, the lock can have at most that many holders.  The limit is 1 for an
- * exclusive lock, N for up to N holders, or LOCK_SHARED for any number.  The
- * number of holders never exceeds the limit of any holder.
+ * Each client sets a limit called `slots`: while the client holds the lock, the
+ * lock can have at most that many holders.  The limit is 1 for an exclusive
+ * lock, N for up to N holders, or LOCK_SHARED for any number.  The number of
+ * holders never exceeds the limit of any holder.
  *
  * Waiters get the lock in the order of arrival.  No client overtakes another,
  * so shared holders cannot starve a client that waits for exclusive access.  A
  * new holder gets a new revision as its token.  This token is higher than all
  * earlier tokens of all locks, so clients can use it as a fencing token.
  *
- * When a lease ends, all its places are removed.  The same log entry gives the
- * locks to the next waiters.
+ * When a lease ends, all its places are removed.  The next waiters get the
+ * released locks while the same log entry is applied.
  *
  * The history of locks contains the recent holders, and the times at which a
  * lock became free.  A client that watches a lock can therefore see every
@@ -39,8 +39,8 @@
 #define LOCK_HOST_LEN_MAX 255
 #define LOCK_SHARED UINT32_MAX /* value of slots for shared locks */
 /*
- * Space for about 8000 turns (struct lock_turn).  This is also the maximum size
- * of a reply.
+ * Space for about 8000 turns (struct lock_turn).  This value also limits the
+ * size of a reply that lists turns.
  */
 #define LOCK_HISTORY_BYTES_MAX (1u << 20)
 
@@ -49,7 +49,7 @@ struct lock;
 /* A holder or a waiter of a lock. */
 struct lock_place {
 	TAILQ_ENTRY(lock_place) link; /* links the places of a lock */
-	/* links the places of a lease, by order */
+	/* links the places of a lease, sorted by `order` */
 	TAILQ_ENTRY(lock_place) lease_link;
 	struct lock *lock;
 	struct lease *lease;
@@ -121,10 +121,10 @@ const struct lock *lock_find(const struct fsm *, struct mp_span name);
 const struct lock *lock_seek(
     const struct fsm *, struct mp_span name, bool after);
 const struct lock *lock_next(const struct fsm *, const struct lock *);
-/* Return the place with which a lease holds or waits for a lock, or NULL. */
+/* Return the place of this lease in this lock, or NULL. */
 struct lock_place *lock_find_place(const struct lock *, const struct lease *);
 /*
- * Return true if a client with this number of slots would get the lock
+ * Return true if a client with the limit `slots` would get the lock
  * immediately.
  */
 bool lock_is_free(const struct lock *, uint32_t slots);

@@ -436,8 +436,9 @@ lockmethods_query(const struct fsm *f, enum kv_method method,
 uint64_t
 lockmethods_wait_counter(const struct fsm *f)
 {
-	/* Include last_order, because a client may wait for a place that this
-	 * server has only just created. */
+	/* Include last_order, so that a new place also changes the counter.  A
+	 * client may have called `lock.wait` for that place before this server
+	 * created it. */
 	return f->locks.changes + f->locks.last_order;
 }
 
@@ -535,8 +536,9 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
 		    (unsigned long long)f->locks.floor);
 	if ((a.given & KV_OPT_SINCE) != 0)
 		turn = find_turn(lock_turns_after(f, a.since), a.key);
-	/* Another server may have reported a change that this server has not
-	 * applied yet. */
+	/* Never return a lower `since` than the client sent, because another
+	 * server may have reported a change that this server has not applied
+	 * yet. */
 	if ((a.given & KV_OPT_SINCE) != 0 && a.since > since)
 		since = a.since;
 	/* This server may not have applied the entry that created the place. */

@@ -24,8 +24,8 @@
  *		-> {"rev", "group", "more", "locks": [holder...]}; all holders
  *		of a lock are in the same page
  *	lock.wait [name, {lease, order, changed, since, wait}]
- *		With a lease: return when the lease holds the lock, or when it
- *		has lost the place that was created with the number `order`.
+ *		With `lease`: return when the lease holds the lock, or when the
+ *		lease has lost its place.  `order` is the number of that place.
  *		With `changed`: return when the change number of the lock
  *		differs from `changed`.
  *		With `since`: return the turns after this change number.  A

@@ -2,8 +2,8 @@
  * long_queries.h - state that long queries keep between turns of the host's
  * event loop.
  *
- * Each page of a list reports how many keys the range had at the revision of
- * the list.  For a past revision, the server must scan all later changes to
+ * Each page of a `list` reply reports how many keys the range had at the listed
+ * revision.  For a past revision, the server must scan all later changes to
  * compute this number.  Doing so for every page would take too long, because a
  * list of a million keys has a thousand pages.  But the number is the same for
  * all pages, so the server stores the number when it reads the first page.
@@ -11,9 +11,9 @@
  * no cost.
  *
  * The server handles no other request while a query scans millions of changes
- * or records.  The host therefore limits the number of scans per turn
- * (host_turn()).  A query that reaches the limit stores its progress here, and
- * the host repeats the query in the next turn.
+ * or records.  The host therefore limits how many changes and records are
+ * scanned per turn (host_turn()).  A query that reaches the limit stores its
+ * progress here, and the host repeats the query in the next turn.
  *
  * This data is not part of the replicated state: only queries read and write
  * it.
@@ -38,12 +38,12 @@ struct progress *progress_new(void); /* NULL if out of memory */
 void progress_clear(struct progress *);
 
 /*
- * Limit the number of changes and records that all queries may scan in total
- * from now on.  Before the first call there is no limit.
+ * Set the scan limit: from now on, all queries together may scan at most
+ * `scans` changes and records.  Before the first call there is no limit.
  */
 void progress_set_limit(struct progress *, uint64_t scans);
 uint64_t progress_scans_left(const struct progress *);
-/* Subtract scanned changes and records from the limit. */
+/* Subtract the number of scanned changes and records from the scan limit. */
 void progress_add_scans(struct progress *, uint64_t scans);
 
 /*

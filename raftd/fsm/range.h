@@ -28,8 +28,9 @@ struct range {
 void range_init(struct range *, const struct kv_args *, bool with_after);
 bool range_contains(const struct range *, struct mp_span key);
 /*
- * Make walks skip the cluster's own records, unless the lower bound of the
- * range lies within those records.
+ * Set skips_own, so that a walk over the range skips the cluster's own records
+ * (reserved.h).  Do not skip these records if the lower bound of the range
+ * begins with their prefix.
  */
 void range_skip_own(struct range *);
 
@@ -53,15 +54,16 @@ struct range_walk {
 
 struct range_walk range_walk(
     const struct fsm *, const struct range *, bool reverse, uint64_t rev);
-/* Return the next record.  Return NULL at the end, or if scans is 0. */
+/* Return the next record.  Return NULL at the end, or if `scans` is 0. */
 const struct record *range_next(struct range_walk *);
 
 /* Return the number of current records.  This is as fast as finding a key. */
 uint64_t range_count(const struct fsm *, const struct range *);
 
 /*
- * An unfinished count of the records at the past revision `rev`, which must
- * still be in the history.  The count scans all changes after this revision.
+ * Progress of counting the records that existed at the past revision `rev`.
+ * This revision must still be in the history, because counting scans all later
+ * changes.
  */
 struct range_old_count {
 	uint64_t rev;

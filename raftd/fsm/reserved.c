@@ -200,7 +200,7 @@ reserved_writer(unsigned method, const struct kv_args *a)
 	case KV_INCR:
 		return registry_is_ours(a->key) ? FSM_WRITER_NONE
 						: FSM_WRITER_CLIENT;
-	case KV_APPEND: /* its keys begin with the topic and "/" */
+	case KV_APPEND: /* creates keys that begin with the topic and "/" */
 		return registry_is_ours(a->key) ||
 			       (a->key.len == REGISTRY_OURS_LEN - 1 &&
 				   memcmp(a->key.p, REGISTRY_OURS,

@@ -7,8 +7,8 @@
  * longer be reached.
  *
  * Therefore each server checks commands before they enter the log.  The check
- * reads only the bytes of a command.  It therefore also works for a command
- * that was forwarded by a server with an older release.
+ * reads only the bytes of a command.  This means that the check also works if a
+ * server with an older release has forwarded the command.
  *
  *	registry	written by `raftctl group`, which packs its keys as
  *			text.  The gateways and all other raftctl commands pack

@@ -8,9 +8,9 @@
 #define REVS_A_MS 1000 /* the revision is the start time in microseconds */
 
 /*
- * Use the start time in microseconds as the new revision.  If necessary, raise
- * the new revision above any revision that the original cluster could have
- * issued.
+ * Return the distance from the current revision to the new revision.  The new
+ * revision is the start time in microseconds, or a higher number if the
+ * original cluster could already have issued that revision.
  */
 uint64_t
 restored_revs(const struct fsm *f, uint64_t start_ms)

@@ -3,10 +3,9 @@
  *
  * A client remembers the last revision that it has seen, and continues after
  * it.  The client may have seen this revision in another cluster at the same
- * address.  Therefore the revision of a restored cluster must be higher than
- * the revision of any cluster that started from the same state before.  The
- * first new revision of a restored cluster is the time of its start, in
- * microseconds.
+ * address.  Therefore a restored cluster must have a higher revision than any
+ * earlier cluster that started from the same state.  The first new revision of
+ * a restored cluster is the time of its start, in microseconds.
  *
  * If the data directories of the members are created one by one, their states
  * cannot contain the same start time.  Therefore each state is marked as

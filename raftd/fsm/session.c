@@ -17,9 +17,9 @@
  */
 #define SESSION_CHARGE 256
 #define OUTCOME_CHARGE 64
-/* each error is charged the size of the longest possible error text */
+/* memory charged for each error: the size of the longest possible text */
 #define ERROR_CHARGE 256
-/* a shortened reply contains only values up to this length */
+/* in a shortened reply, values longer than this are replaced by nil */
 #define SHORT_LEN 256
 
 static int
@@ -161,11 +161,11 @@ outcome_count(struct sessions *t, const struct session *s,
  * Remove the complete copy of a reply.
  *
  * The state contains only a shortened form of long replies.  But a client that
- * lost the reply needs all of it: the reply may be the only copy of data that
- * the client took from a queue.  Therefore each server keeps the complete
- * replies of the commands that it has applied itself.  These copies are not
- * part of the state: snapshots do not contain them, and the digest ignores
- * them.
+ * retries needs the complete reply, because the reply may be the only copy of
+ * data that the client took from a queue.  Therefore each server keeps the
+ * complete replies of the commands that it has applied itself.  These copies
+ * are not part of the state: snapshots do not contain them, and the digest
+ * ignores them.
  */
 static void
 full_reply_free(struct sessions *t, struct outcome *o)
@@ -402,8 +402,8 @@ session_reply_flag(struct mp_span reply, size_t *at)
 }
 
 /*
- * Return true if the status is temporary.  The write had no effect and may
- * succeed later, so its outcome is not stored.
+ * Return true if the status is a temporary failure: the write had no effect and
+ * may succeed later.  The outcome of such a write is not stored.
  */
 static bool
 is_temporary(const struct sessions *t, enum wire_status status)

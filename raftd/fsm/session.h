@@ -3,10 +3,10 @@
  *
  * A write can contain the ID of a session, a sequence number in this session,
  * and the lowest number for which the client still expects a reply.  The first
- * write with a number is applied, and its outcome is stored.  Each later write
- * with the same number gets the stored outcome.  This works on any server,
- * because the sessions are part of the replicated state.  Outcomes below the
- * lowest expected number are removed.
+ * write with a given sequence number is applied, and its outcome is stored.
+ * Each later write with the same number gets the stored outcome.  This works on
+ * any server, because the sessions are part of the replicated state.  Outcomes
+ * below the lowest expected number are removed.
  *
  * A session starts with its first write.  After a session was removed, a
  * delayed copy of a write must not start it again.  Therefore there are two
@@ -20,13 +20,13 @@
  *    refused.
  *  - lasting: the write contains no start time.  For example, a script that was
  *    restarted knows only the name of its request.  These sessions are always
- *    kept for SESSION_LASTING_MS after their last use.  If the table is full of
- *    them, a new session is refused with BUSY.
+ *    kept for SESSION_LASTING_MS after their last use.  If the table has no
+ *    room for another lasting session, the write is refused with BUSY.
  *
  * Sessions expire by the time stamps of entries.  They are therefore removed at
  * the same entry on every server.
  *
- * The text of an error is for users, and each release may change it.  At
+ * Error texts are written for humans, and can differ between releases.  At
  * feature level 2 or higher (level.h), the digest and the size limits ignore
  * this text (SESSION_WITHOUT_TEXT).  The digest and the size are always
  * computed both with and without the text, so that the level can rise at any
@@ -56,8 +56,8 @@
  */
 #define SESSION_FULL_REPLIES_MAX (64u * 1024 * 1024)
 /*
- * Approximate size limit for the reply to a transaction.  It applies only when
- * no client of this server is waiting for the reply.
+ * Approximate size limit for the reply to a transaction.  The limit applies
+ * only on servers where no client is waiting for the reply.
  */
 #define SESSION_FULL_TXN_MAX (64u * 1024)
 #define SESSION_IDLE_MS (3600u * 1000)	       /* for timed sessions */
@@ -75,7 +75,7 @@ struct outcome {
 	uint64_t fingerprint;
 	uint8_t status; /* enum wire_status */
 	TAILQ_ENTRY(outcome) full_replies;
-	/* complete copy of a reply that `data` holds in shortened form, or
+	/* complete reply if `data` contains only a shortened form; can be
 	 * NULL */
 	uint8_t *full_reply;
 	size_t full_reply_len;
@@ -154,8 +154,8 @@ bool sessions_check(const struct sessions *);
 /*
  * sessionsave.c: read the saved form of the sessions in pieces, while the
  * sessions continue to change.  sessions_image_read() appends whole sessions
- * until `b` contains at least `want` bytes.  It returns 1 if there is more, 0
- * at the end, or -ENOMEM.
+ * until `b` contains at least `want` bytes.  It returns 1 if more data follows,
+ * 0 at the end, or -ENOMEM.
  */
 int sessions_image_begin(struct sessions *);
 int sessions_image_read(struct sessions *, struct mp_buf *b, size_t want);
@@ -173,7 +173,8 @@ struct outcome *session_add_outcome(struct sessions *, struct session *,
     uint64_t seq, uint64_t fingerprint, enum wire_status, struct mp_span data);
 /*
  * Find the field "duplicate" in a reply, set *at to the position of its value,
- * and return 0.  Return -EPROTO if the field is missing or not false.
+ * and return 0.  Return -EPROTO if the field is missing, or if its value is not
+ * `false`.
  */
 int session_reply_flag(struct mp_span reply, size_t *at);
 

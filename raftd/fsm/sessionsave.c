@@ -1,13 +1,15 @@
 /*
  * sessionsave.c - write an image of the sessions while they continue to change.
  *
- * Each list is sorted by the last use of the sessions, because a session moves
- * to the end of the list when it is used.  When an image begins, it stores the
- * last position that was assigned.  The image consists of the sessions up to
- * this position.
+ * There is one list for each kind of session.  When a session is used, it moves
+ * to the end of its list and gets a new, higher position.  Each list is
+ * therefore sorted by last use.  When an image begins, it stores the last
+ * position that was assigned.  The image consists of the sessions up to this
+ * position.
  *
- * Before an unread session changes, a packed copy of it is stored.  The image
- * later contains this copy at the old position of the session.
+ * If a session is about to change before the image has reached it, a packed
+ * copy of the session is stored.  The image later contains this copy at the old
+ * position of the session.
  */
 #include <errno.h>
 #include <stdlib.h>

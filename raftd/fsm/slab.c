@@ -1,5 +1,5 @@
 /*
- * slab.c - an allocator for millions of small blocks without a header for each.
+ * slab.c - an allocator for millions of small blocks that have no headers.
  */
 #include "raftd/fsm/slab.h"
 
@@ -53,8 +53,8 @@ static_assert(SLAB_PAGE_LEN <= UINT16_MAX + 1, "offsets are short");
 #define REGION_LEN ((size_t)SLAB_REGION_PAGES * SLAB_PAGE_LEN)
 
 /*
- * The allocator keeps empty pages as spares: up to one region, plus
- * 1/SPARE_SHARE of all pages.
+ * The allocator keeps empty pages as spares.  Their number is limited to the
+ * pages of one region plus 1/SPARE_SHARE of all pages.
  */
 #define SPARE_SHARE 16
 
@@ -184,7 +184,8 @@ page_put_empty(struct slab *s, struct slab_page *p)
 		return;
 	LIST_REMOVE(r, link);
 	LIST_INSERT_HEAD(&s->idle, r, link);
-	/* The limit on spare pages falls as regions are freed. */
+	/* Use a loop, because each freed region lowers the limit on spare
+	 * pages. */
 	while (s->empties > SLAB_REGION_PAGES + s->pages / SPARE_SHARE &&
 	       (r = LIST_FIRST(&s->idle)) != NULL)
 		region_free(s, r);

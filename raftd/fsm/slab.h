@@ -1,5 +1,5 @@
 /*
- * slab.h - an allocator for millions of small blocks without a header for each.
+ * slab.h - an allocator for millions of small blocks that have no headers.
  *
  * malloc adds 8 bytes to each block, and rounds the size up to a multiple of
  * 16.  For a record of 100 bytes, this wastes a tenth of the memory.  Here,
@@ -10,8 +10,9 @@
  *
  * An empty page can be reused for blocks of any size.  Pages come from the
  * kernel in regions.  A region without blocks is returned to the kernel, except
- * for some spare regions.  malloc often cannot return such memory: its heap
- * shrinks only from the end, and other objects lie between the records.
+ * for some spare regions.  malloc often cannot return freed memory to the
+ * kernel, because its heap shrinks only from the end, and other objects lie
+ * between the records.
  */
 #ifndef RAFTD_FSM_SLAB_H
 #define RAFTD_FSM_SLAB_H

@@ -5,12 +5,13 @@
 #include "raftd/fsm/state_size.h"
 
 /*
- * Overhead of a record: its header, its entry in the tree, and malloc.
+ * Overhead of a record: its header, its entry in the tree, and the bytes that
+ * malloc adds.
  *
  * The value was measured in an early release, with 10 million records.  Records
  * now have less than half of this overhead.  The value is unchanged, because a
- * cluster may still have servers that run that release.  A store at the size
- * limit must fit into their memory, too.
+ * cluster may still have servers that run that release.  A store that has
+ * reached the size limit must also fit into the memory of those servers.
  */
 #define KEY_OVERHEAD 96
 /* Size of a lease in bytes, with its entries in both trees and one key. */

@@ -19,9 +19,9 @@
  */
 uint64_t quota_used(const struct fsm *);
 /*
- * Return true if a valid command can add keys, longer values or leases.
- * Commands for locks are always allowed, because a job that deletes keys may
- * need a lock.
+ * Return true if a valid command can add keys or leases, or make values longer.
+ * Return false for all lock commands, because a job that deletes keys to free
+ * space may need a lock.
  */
 bool quota_grows(unsigned method, const struct kv_args *);
 /* see fsm_ops.ids_left */

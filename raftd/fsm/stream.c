@@ -524,8 +524,9 @@ put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
 		mp_put_map(b, 6 + (gap != 0));
 		mp_put_kv_u64(b, "partition", p->number);
 		mp_put_kv_u64(b, "start", p->start);
-		/* Include the gap, because raftctl discards a reader position
-		 * that is greater than `end`. */
+		/* Include the offsets that are skipped after a recovery,
+		 * because raftctl discards a reader position that is greater
+		 * than `end`. */
 		mp_put_kv_u64(b, "end", p->end + gap);
 		if (gap != 0)
 			mp_put_kv_u64(b, "gap", gap);
