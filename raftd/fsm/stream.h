@@ -2,11 +2,12 @@
  * stream.h - topics whose records stay in the replicated log: the state machine
  * of stream groups, raftkit-streams(7).
  *
- * The state does not contain the records.  For each partition, it contains the
- * range of existing offsets, the size and age of the records, and marks.  A
- * mark locates a segment of records in the log.  The state therefore stays
- * small, whatever the size of the topics.  The state also determines which
- * entries of the log are still needed (fsm_log_ops.needs).
+ * The state does not contain the records.  For each partition, the state
+ * contains the range of existing offsets, the size and age of the records, and
+ * a list of marks.  A mark is the position in the log where a segment of
+ * records begins.  The state therefore stays small, whatever the size of the
+ * topics.  The state also determines which entries of the log are still needed
+ * (fsm_log_ops.needs).
  *
  * Records are removed in whole segments, and only by the configured age or size
  * limit, by stream.trim, or by stream.delete.
@@ -48,8 +49,9 @@
 #define STREAM_PRODUCERS_MAX 4096 /* producers per partition */
 #define STREAM_BATCHES 5	  /* stored batches per producer */
 /*
- * The positions of a reader, and the state of a producer, are removed when they
- * have not been used for this long.
+ * The positions of a reader expire after this time without a commit.  Producers
+ * that were idle this long are removed when their partition needs room for
+ * another producer.
  */
 #define STREAM_IDLE_MS (7ull * 24 * 3600 * 1000)
 

@@ -25,7 +25,7 @@ enum shape { NUMBER, BYTES };
 static const struct option {
 	uint32_t level;
 	const char *name;
-	unsigned methods; /* methods that accept it */
+	unsigned methods; /* methods that accept the option */
 	enum shape shape;
 	uint64_t max;
 	unsigned given; /* enum stream_option */
@@ -244,8 +244,9 @@ are_positions(const struct stream_args *a)
 /* Number and types of the parameters before the options. */
 static const struct {
 	unsigned method;
-	/* t: name, e: name or empty, n: partition, o: offset, d: data,
-	 * v: values, p: partitions, c: positions */
+	/* One letter per parameter.  t: name, e: name that may be empty,
+	 * n: partition, o: offset, d: data, v: values, p: partitions,
+	 * c: positions */
 	const char *shape;
 	const char *help;
 } shapes[] = {

@@ -2,8 +2,9 @@
  * streamargs.h - parse and check the parameters of the methods of stream
  * groups.
  *
- * The functions read only the bytes of a command.  Therefore admit(), apply()
- * and readers of the log reach the same result.
+ * These functions depend only on the bytes of a command, not on the state.
+ * Therefore admit(), apply() and the code that scans the log all get the same
+ * result.
  *
  * The spans and cursors in struct stream_args point into the params.
  */
@@ -69,8 +70,9 @@ enum stream_method streamargs_method(struct mp_span name);
  * Return the name of option i.  Set *methods to the methods that accept the
  * option, and *level to the feature level that it needs.
  *
- * The methods are numbered after the options: for such an i, return the name of
- * the method and set *methods to 0.  Return NULL if i is after the last method.
+ * The numbers after the last option refer to methods.  If i refers to a method,
+ * return the name of the method and set *methods to 0.  Return NULL if i is
+ * greater than the number of the last method.
  */
 const char *streamargs_name(size_t i, unsigned *methods, uint32_t *level);
 /*

@@ -6,7 +6,7 @@
 
 #include "raftd/fsm/streamstate.h"
 
-#define PURGE_MS (3600u * 1000) /* interval of searches for expired readers */
+#define PURGE_MS (3600u * 1000) /* how often expired readers are removed */
 
 uint32_t
 stream_reader_search(const struct fsm *f, struct mp_span name)
@@ -43,8 +43,8 @@ stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 }
 
 /*
- * Compute the digest of a reader.  The digest omits the time stamp, because the
- * time stamp can never be the only difference between two servers.
+ * Compute the digest of a reader.  The digest omits the time stamp, because two
+ * servers that differ in the time stamp always differ in other state, too.
  */
 static struct fsm_digest
 reader_digest(const struct stream_reader *r)

@@ -3,8 +3,8 @@
  *
  * The saved form begins with "raftst1\n" and the length of the rest (8 bytes,
  * little-endian).  The rest is MessagePack: numbers, byte strings, and arrays
- * for repeated items.  The items appear in the same order as the functions
- * below.  The state is small, so it is packed in one step.
+ * for repeated items.  The items appear in the order in which put_state()
+ * writes them.  The state is small, so it is packed in one step.
  */
 #include <endian.h>
 #include <errno.h>
@@ -188,8 +188,8 @@ streamsave_all(
 /* ---- load -------------------------------------------------------------- */
 
 /*
- * Source of the bytes.  After the first error, the functions below return only
- * zeroes, empty strings and empty arrays.
+ * The saved form that is being parsed.  After the first error, the functions
+ * below return only zeroes, empty strings and empty arrays.
  */
 struct input {
 	struct mp_cur c;
@@ -535,8 +535,8 @@ stream_load(struct fsm *f, int (*read)(void *, void *, size_t), void *ctx)
 	len = le64toh(len);
 	if (memcmp(head, MAGIC, MAGIC_LEN) != 0 || len > LEN_MAX)
 		return -EBADMSG;
-	/* Allocate memory only as data arrives, because the length may be
-	 * wrong. */
+	/* Allocate memory only as data arrives, because the length in the
+	 * header may be wrong. */
 	while (error == 0 && have < len) {
 		uint8_t *more;
 

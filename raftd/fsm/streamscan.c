@@ -219,8 +219,9 @@ streamscan_take(const struct fsm *f, struct fsm_scan *s,
 	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK &&
 	    a.partition == s->partition) {
 		p = find_scanned_part(f, s);
-		/* Stop if the segment was removed.  The state then no longer
-		 * shows which entries of the segment added no records. */
+		/* Stop if the segment was removed, because its part of p->skip
+		 * was removed too.  Without p->skip, an append that added no
+		 * records looks like any other append. */
 		s->is_late =
 		    p != NULL && (p->marks == 0 || c->index < p->mark[0].index);
 		if (p == NULL || s->is_late)

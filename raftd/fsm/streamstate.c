@@ -63,8 +63,8 @@ remove_age(struct fsm *f, struct stream_part *p)
 
 /*
  * Return the partition whose first segment ends at the lowest log index.  The
- * tree is sorted by `age`, a cached copy of this index.  The copy can be too
- * low, so correct stale values during the search.
+ * tree is sorted by `age`, a cached copy of this index.  Because the copy can
+ * be too low, the search corrects each stale `age` that it finds.
  */
 static struct stream_part *
 oldest_part(struct fsm *f)
@@ -214,7 +214,7 @@ stream_topic_free(struct fsm *f, struct stream_topic *t)
 	f->parts -= t->parts;
 	free(t->part);
 	free(t);
-	/* Discard the earlier changes, because they may point to this topic. */
+	/* Invalidate f->change, because it may point to the freed topic. */
 	f->floor = f->rev;
 }
 
@@ -308,8 +308,8 @@ stream_recover(struct fsm *f, uint64_t start_ms)
 {
 	uint64_t skipped = fsm_issued_max(f->time, start_ms);
 
-	/* Add to the previous gap: a partition may have had no append since the
-	 * previous recovery. */
+	/* Add the new gap to the gap of the previous recovery, because a
+	 * partition without an append since then must skip both gaps. */
 	f->recovery.offsets += skipped;
 	f->recovery.log_bytes = f->log_bytes;
 	/* Producer numbers have only 32 bits, so skip only a part of the
@@ -351,8 +351,9 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 int
 stream_skip_entry(struct stream_part *p, uint64_t index)
 {
+	/* If the partition has no segment, no scan will reach this entry. */
 	if (p->marks == 0)
-		return 0; /* no read starts before the next mark */
+		return 0;
 	if (reserve_element(
 		&p->skip, p->skips, &p->skips_cap, sizeof(*p->skip)) < 0)
 		return -ENOMEM;

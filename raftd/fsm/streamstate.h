@@ -5,20 +5,21 @@
  * The records of a partition are divided into segments (SEGMENT_ constants).  A
  * mark contains the first offset of a segment, and the index of its first entry
  * in the log.  The log range of a segment also contains entries of other
- * partitions.  It can also contain appends that added no records, such as
- * retries.  Such an append cannot be recognized by its content, so `skip` lists
- * the indexes of these entries.
+ * partitions.  The range can also contain appends that added no records, such
+ * as retries.  The array `skip` lists the indexes of these appends, because
+ * their content looks like that of any other append.
  *
- * After a recovery, a partition skips the offsets that may have been lost.
- * This leaves a gap before a mark.  Until the next append, the gap follows
- * `end`, see stream_gap().
+ * After a recovery, a partition skips the offsets that may have been lost.  The
+ * skipped offsets form a gap before the mark of the next segment.  Until the
+ * next append creates that segment, the gap begins at `end`, see stream_gap().
  *
  * Invariants: marks are sorted by offset, index and sum.  The first mark is at
  * or before `start`, unless there is a gap between them.  The first segment may
- * contain records before `start`; they are no longer needed.  There is a mark
- * if and only if start < end.  `bytes` is the total size of all segments of all
- * partitions.  Topics and readers are sorted by name, and partitions and
- * producers by number, so that equal states have equal saved forms.
+ * contain records before `start`; they are no longer needed.  A partition has
+ * marks if and only if `start` < `end`.  `bytes` is the total size of all
+ * segments of all partitions.  Topics and readers are sorted by name, and
+ * partitions and producers by number, so that equal states have equal saved
+ * forms.
  */
 #ifndef RAFTD_FSM_STREAMSTATE_H
 #define RAFTD_FSM_STREAMSTATE_H
@@ -30,14 +31,14 @@
 #include "raftd/fsm/stream.h"
 #include "raftd/fsm/streamargs.h"
 
-#define SEGMENT_BYTES (512u * 1024) /* maximum size of a segment's records */
-/* maximum number of log bytes that a segment spans */
+#define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
+/* a segment is also full when the log has grown by this many bytes */
 #define SEGMENT_LOG (64u << 20)
 #define SEGMENTS_PER_AGE 32  /* segments per retention time */
 #define ENTRY_EXTRA 48	     /* overhead of an entry in the log, in bytes */
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
-#define CHANGES 1024	     /* number of stored changes, for long polls */
-#define CLOCKS_MAX 256	     /* maximum number of stored wall clocks */
+#define CHANGES 1024	     /* changes that are kept for long polls */
+#define CLOCKS_MAX 256	     /* maximum length of fsm.clock */
 
 struct stream_mark {
 	uint64_t offset, index;
@@ -71,7 +72,7 @@ struct stream_part {
 	uint32_t number;
 	uint64_t born; /* index of the entry that created the partition */
 	uint64_t start, end;
-	uint64_t sum;	 /* bytes of all records ever, including removed ones */
+	uint64_t sum;	 /* size of all records, including removed records */
 	uint64_t opened; /* fsm.log_bytes when the last segment began */
 	uint64_t since;	 /* time when the last segment began */
 	uint64_t chain;	 /* hash over everything that was appended */
@@ -89,7 +90,7 @@ RB_HEAD(stream_ages, stream_part);
 
 struct stream_retention {
 	uint64_t ms, bytes; /* maximum age and size of records; 0: no limit */
-	bool has_ms;	    /* the topic has its own value of ms */
+	bool has_ms;	    /* `ms` was set explicitly */
 };
 
 struct stream_topic {
@@ -115,9 +116,9 @@ struct stream_reader {
 };
 
 /*
- * A wall-clock time that a leader wrote to the log.  For each entry at or after
- * this index, the wall time is the stamp of the entry plus `ahead` ms, modulo
- * 2^64.
+ * A wall-clock time that a leader wrote to the log at `index`.  For each entry
+ * at or after `index`, the wall time is the entry's `stamp` plus `ahead` ms,
+ * modulo 2^64.
  */
 struct stream_clock {
 	uint64_t index, ahead;
@@ -152,10 +153,10 @@ struct fsm {
 	/* sum of the digests of partitions and readers */
 	struct fsm_digest sum;
 	struct sessions sessions;
-	/* The following members are not part of the state. */
+	/* The following members are not part of the replicated state. */
 	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
-	/* element i % CHANGES: the topic that revision i + 1 changed */
+	/* change[i % CHANGES] is the topic that changed in revision i + 1 */
 	struct stream_topic *change[CHANGES];
 	uint64_t floor; /* changes after this revision are available */
 	struct mp_buf image;
@@ -170,7 +171,7 @@ stream_bytes(const struct stream_part *p)
 	return p->marks > 0 ? p->sum - p->mark[0].sum : 0;
 }
 
-/* Compare like memcmp(3); a shorter string comes first. */
+/* Compare like memcmp(3); a string sorts after its own prefixes. */
 int stream_compare(struct mp_span, const uint8_t *, size_t len);
 struct stream_topic *stream_topic(const struct fsm *, struct mp_span name);
 /* Return the position of the first topic whose name is not less than `name`. */
@@ -234,26 +235,27 @@ void stream_trim_to(struct fsm *, struct stream_part *, uint64_t offset);
 /* Return the index of the first entry of the log that is still needed. */
 uint64_t stream_first_needed(const struct fsm *);
 /*
- * Store a wall clock that a leader wrote to the log.  If there are already
- * CLOCKS_MAX clocks, remove the oldest.  The oldest remaining clock then also
- * applies to all entries before it.
+ * Store a wall-clock time that a leader wrote to the log.  If fsm.clock is
+ * full, remove its oldest element.  The oldest remaining element then also
+ * applies to all earlier entries of the log.
  */
 void stream_add_clock(struct fsm *, uint64_t index, uint64_t ahead);
 /* Return the wall time of the entry with this index and stamp. */
 uint64_t stream_wall_time(const struct fsm *, uint64_t index, uint64_t stamp);
 
 /*
- * Call this after a change of a partition.  It updates the digest, and ends the
- * long polls that wait for a change of the partition.
+ * Update the digest, and end the long polls that wait for a change of the
+ * partition.  Call this function after each change of a partition.
  */
 void stream_changed(struct fsm *, struct stream_part *);
 void stream_update_digest(
     struct fsm *, struct stream_part *); /* update only the digest */
 
 /*
- * Check the sequence number of a batch.  Return NULL if the batch is the next
- * one.  Return "" if the batch was already appended, and set *offset to the
- * offset of its first record.  Otherwise return the reason for the refusal.
+ * Check the sequence number of a batch.  Return NULL if the batch has the next
+ * expected number.  Return "" if the batch was already appended, and set
+ * *offset to the offset of its first record.  Otherwise return the reason for
+ * the refusal.
  */
 const char *stream_check_batch(
     const struct stream_part *, const struct stream_args *, uint64_t *offset);

@@ -27,9 +27,9 @@ struct tree_child {
 #define LEAF_STEP 8
 
 /*
- * Header of a node.  It is followed by `capacity` prefixes of keys and
- * `capacity` pointers to records, with SLOT bytes each.  In inner nodes,
- * `capacity` elements of struct tree_child follow.
+ * Header of a node.  Two arrays follow the header: key prefixes, and pointers
+ * to records.  Each array has `capacity` slots of SLOT bytes.  An inner node
+ * has a third array, with `capacity` elements of struct tree_child.
  */
 struct tree_node {
 	uint16_t count;
@@ -44,8 +44,9 @@ static_assert(TREE_FANOUT % LEAF_STEP == 0, "a leaf grows to its limit");
 
 /*
  * A slot has six bytes instead of eight, which saves a quarter of the tree's
- * memory.  This is sufficient: addresses have at most 48 bits, and six bytes of
- * a key distinguish nearly as many keys as eight.
+ * memory.  Six bytes are enough for a pointer, because addresses have at most
+ * 48 bits.  A key prefix of six bytes distinguishes nearly as many keys as a
+ * prefix of eight bytes.
  */
 #define SLOT 6
 #define SLOT_MAX ((UINT64_C(1) << 8 * SLOT) - 1)
@@ -142,7 +143,7 @@ int
 tree_compare(const uint8_t *a, size_t a_len, const uint8_t *b, size_t b_len)
 {
 	size_t len = a_len < b_len ? a_len : b_len;
-	/* the bound of a range may be NULL */
+	/* Do not pass NULL to memcmp(): an empty range bound may be NULL. */
 	int c = len == 0 ? 0 : memcmp(a, b, len);
 
 	if (c != 0)
@@ -219,7 +220,7 @@ prefix_search(const struct tree_node *n, uint64_t p)
 	unsigned left = n->count, half;
 
 	p <<= SLOT_SHIFT;
-	/* Avoid branches, because mispredictions would be more expensive. */
+	/* Avoid branches, because the CPU would often mispredict them. */
 	while (left > 1) {
 		half = left / 2;
 		at += slot_high(at + (half - 1) * SLOT) < p ? half * SLOT : 0;
@@ -509,7 +510,7 @@ tree_record(const struct tree *t, const struct tree_path *p)
 	return record_at(p->node[t->depth - 1], p->at[t->depth - 1]);
 }
 
-/* Add `more` to the live record counts in the top `d` nodes of the path. */
+/* Add `more` to the number of live records in the top `d` nodes of a path. */
 static void
 path_count(const struct tree_path *p, unsigned d, uint64_t more)
 {
@@ -700,7 +701,8 @@ tree_insert(struct tree *t, struct tree_path *p, struct record *r)
 		node_split(n, spare[used], at, new, child, append);
 		right.node = spare[used++];
 		right.live = node_live(right.node, child != NULL);
-		/* If out of memory, the leaf keeps its capacity. */
+		/* Shrink the left leaf.  If there is no memory for the smaller
+		 * copy, the leaf keeps its capacity. */
 		if (child == NULL && !append &&
 		    path_resize_leaf(t, p, capacity_for(n->count)) == 0)
 			n = p->node[d];

@@ -1,10 +1,10 @@
 /*
  * tree.h - records ordered by key: a B+ tree in memory.
  *
- * A node holds up to TREE_FANOUT records in order.  All keys of a node begin
- * with the same bytes.  For each record, the node also stores the next six
- * bytes of the key.  A search inside a node therefore reads one array, and
- * rarely needs to read a record.
+ * A node holds up to TREE_FANOUT records in order.  The keys of a node usually
+ * begin with the same bytes.  For each record, the node also stores the six
+ * bytes of the key that follow these common bytes.  A search inside a node
+ * therefore reads one array, and rarely needs to read a record.
  *
  * A binary tree would be slower and larger.  With a million keys, it would need
  * twenty steps per search, nearly all of them cache misses.  It would also need
@@ -96,7 +96,7 @@ struct record *tree_prev_live(struct tree_pos *);
 /* Return the number of live records whose key is less than `key`. */
 uint64_t tree_rank(const struct tree *, const uint8_t *key, size_t len);
 
-/* Compare like memcmp(3); a shorter key comes first. */
+/* Compare like memcmp(3); a key sorts after its own prefixes. */
 int tree_compare(
     const uint8_t *a, size_t a_len, const uint8_t *b, size_t b_len);
 

@@ -185,14 +185,14 @@ delete_range(
 
 /*
  * Overhead of a record in a reply, in bytes.  All releases must use the same
- * number, because it decides whether a transaction is refused.
+ * number, because this number determines whether a transaction is refused.
  */
 #define RECORD_OVERHEAD 47
 
 /* Running totals for the operations of a transaction, to check the limits. */
 struct usage {
-	uint64_t read_bytes;   /* size of the values of single keys */
-	uint64_t deleted;      /* keys that ranges delete */
+	uint64_t read_bytes;   /* size of values read from single keys */
+	uint64_t deleted;      /* number of keys in deleted ranges */
 	size_t returned_bytes; /* size of deleted records in the reply */
 	uint32_t granted;      /* new leases */
 	uint32_t puts;	       /* upper limit for the number of puts */
@@ -295,7 +295,8 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	r = kvstore_find(f, o->key, &path);
 	if (o->kind == TXN_PUT)
 		st = check_put(f, o, r, t, err);
-	/* An append copies the existing value, so this value counts as read. */
+	/* A put with `append` copies the existing value, so add that value to
+	 * read_bytes. */
 	if (r != NULL && (o->kind == TXN_GET || o->prev ||
 			     (o->append && f->rules.level >= LEVEL_2)))
 		t->read_bytes += record_value_len(r);
@@ -335,8 +336,8 @@ check_ops(const struct fsm *f, struct mp_cur c, uint32_t count,
 
 struct execution {
 	uint64_t rev;  /* revision of all changes */
-	uint64_t left; /* records that ranges may still return */
-	size_t room;   /* bytes that ranges may still return */
+	uint64_t left; /* remaining number of records for range results */
+	size_t room;   /* remaining number of bytes for range results */
 	struct txn_choice *choice;
 	struct mp_buf *reply; /* NULL: no reply is needed */
 	size_t reply_max;
@@ -488,9 +489,9 @@ apply_op(struct fsm *f, struct txn_op *o, struct execution *w)
 /*
  * If a put needs a lease, keep that lease alive until the transaction ends.  An
  * automatic lease (created by the option `ttl`) ends when its last key is
- * deleted.  But a later operation may attach another key to this lease.
- * Without the lease, this key would never expire.  The flag l->ending keeps the
- * lease alive; kvstore_put() clears this flag.
+ * deleted.  But a later operation may attach another key to this lease.  If the
+ * lease had already ended, that key would never expire.  The flag l->ending
+ * keeps the lease alive; kvstore_put() clears this flag.
  */
 static void
 keep_leases_alive(

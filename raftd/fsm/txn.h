@@ -36,8 +36,8 @@
  * completely or not at all.
  *
  * In total, the ranges of a transaction return at most WIRE_LIST_LIMIT_MAX
- * records and about TXN_RANGE_BYTES_MAX bytes.  If these limits cut a range
- * short, `more` is true, even if the range returns no records.
+ * records and about TXN_RANGE_BYTES_MAX bytes.  If these limits truncate the
+ * result of a range, "more" is true, even if the result contains no records.
  */
 #ifndef RAFTD_FSM_TXN_H
 #define RAFTD_FSM_TXN_H
@@ -50,11 +50,11 @@
 #define TXN_DELETE_MAX 65536
 
 /*
- * Execute a transaction that txn_check() accepted.  The function packs results
- * into `reply` until `reply` contains reply_max bytes.  All further results are
- * nil.  The limit saves time when the reply is needed only for a session,
- * because sessions store long replies in shortened form.  If `reply` is NULL,
- * no results are produced.
+ * Execute a transaction that txn_check() accepted.  Append the results to
+ * `reply`.  Once `reply` contains reply_max bytes, append nil for each
+ * remaining result.  This limit saves time if the reply will only be stored in
+ * a session, because a session shortens long replies anyway.  If `reply` is
+ * NULL, no results are produced.
  */
 enum wire_status txn_apply(struct fsm *, struct mp_cur, struct mp_buf *reply,
     size_t reply_max, struct wire_error *);

@@ -90,8 +90,8 @@ raise_level(uint32_t *needs, uint32_t level)
 
 /*
  * Return true if the keyword `name` is allowed in the context `in`.  In that
- * case, also set *needs to at least the feature level that the keyword
- * requires.
+ * case, also raise *needs to the feature level of the keyword, if *needs is
+ * lower.
  */
 static bool
 is_word(struct mp_span name, unsigned in, uint32_t *needs)

@@ -56,9 +56,9 @@ struct txn_lists {
 };
 
 /*
- * Return keyword i of the transaction syntax.  Set *in to the contexts in which
- * the keyword is allowed, and *level to the feature level that it needs.
- * Return NULL if i is after the last keyword.
+ * Return the i-th keyword of the transaction syntax.  Set *in to the contexts
+ * in which the keyword is allowed, and *level to the feature level that it
+ * needs.  Return NULL if i is after the last keyword.
  */
 const char *txn_word(size_t i, unsigned *in, uint32_t *level);
 
@@ -93,9 +93,9 @@ uint32_t txn_next_list(
 
 /*
  * Check that each key is put only once, and that no key is both put and
- * deleted.  If the choice is not NULL, include the chosen lists of nested
- * transactions.  Set *twice if a key is deleted twice; such a transaction needs
- * feature level 2.
+ * deleted.  If the txn_choice argument is not NULL, also check the chosen
+ * branches of nested transactions.  Set *twice if a key is deleted twice; such
+ * a transaction needs feature level 2.
  */
 enum wire_status txn_check_writes(struct mp_cur ops, uint32_t count,
     struct txn_choice *, bool *twice, struct wire_error *);

@@ -60,10 +60,10 @@ event_size(const struct record *r, bool prev)
 }
 
 /*
- * Select the changes for a reply, beginning with change i.  Select as many
- * whole revisions as fit.  Set *end to the first change after the selection,
- * and *rev to the last selected revision.  Return the number of selected
- * changes that match the watch.
+ * Select the changes for a reply, beginning with the change at index i.  Select
+ * as many whole revisions as fit.  Set *end to the first change after the
+ * selection, and *rev to the last selected revision.  Return the number of
+ * selected changes that match the watch.
  */
 static uint32_t
 select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
@@ -201,8 +201,9 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	*since = rev;
 	if (count == 0 && !now)
 		return rev < f->rev ? WIRE_NOT_APPLIED : WIRE_ABSENT;
-	/* Do not send an empty reply.  The client would conclude that it has
-	 * seen all changes up to `from`. */
+	/* Fail instead of sending an empty reply, because the client would
+	 * conclude from an empty reply that it has seen all changes up to
+	 * `from`. */
 	if (from > f->rev)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "revision %llu has not reached this server, its latest is "
