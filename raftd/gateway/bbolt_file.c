@@ -31,8 +31,8 @@ enum page_type {
 };
 enum { ITEM_IS_BUCKET = 1 };
 /*
- * Page numbers of the list of free pages, the list of buckets, and the first
- * tree.
+ * Pages at which the list of free pages, the list of buckets and the first tree
+ * begin.
  */
 enum { AT_FREE = 2, AT_BUCKETS, AT_TREES };
 
@@ -46,7 +46,7 @@ struct tree {
 	/* array with `leaves` + 1 elements; the last element marks the end */
 	struct leaf *leaf;
 	size_t leaves, room;
-	/* length of the root; 0: the only leaf is the root */
+	/* length of the root node; 0: the tree is a single leaf */
 	size_t branch_len;
 	uint64_t root;
 	uint8_t value[ROOT_LEN];
@@ -57,8 +57,8 @@ struct bolt {
 	unsigned buckets;
 	struct tree tree[BOLT_BUCKETS_MAX];
 	uint64_t pages;
-	/* Progress of the output: first pages 0 to 3, then for each tree its
-	 * root and its leaves. */
+	/* Current position in the output.  Pages 0 to 3 are written first, then
+	 * the root and the leaves of each tree. */
 	bool is_started, has_branch;
 	unsigned at_tree;
 	size_t at_leaf;
@@ -256,8 +256,9 @@ put_meta(struct mp_buf *out, const struct bolt *b, uint64_t page)
 
 /*
  * Write a leaf with the items from `first` up to, but not including, `end`.
- * The elements come first, then the keys and values.  Each element contains the
- * distance from its own start to its key.
+ * The headers of the items ("elements" in bbolt) come first, then the keys and
+ * values.  Each header contains the distance from its own start to the item's
+ * key.
  */
 static void
 put_leaf(struct mp_buf *out, uint64_t page, size_t len, unsigned flags,

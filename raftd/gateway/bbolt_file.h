@@ -9,12 +9,12 @@
  *	page 0, 1	two copies of the meta page, which refers to page 3
  *	page 2		the list of free pages: empty
  *	page 3		the list of buckets
- *	page 4 ...	each bucket: its root, then its leaves; a single leaf
- *			is the root
+ *	page 4 ...	each bucket: its root, then its leaves; if there is
+ *			only one leaf, that leaf is the root
  *
  * Pages have 4096 bytes.  A node (a root or a leaf) takes as many pages as it
  * needs.  Numbers are little-endian.  A root lists all leaves of its bucket,
- * and there can be at most BOLT_LEAVES_MAX of them.
+ * and a bucket can have at most BOLT_LEAVES_MAX leaves.
  *
  * Source: bbolt's db.go, page.go and bucket.go.
  */

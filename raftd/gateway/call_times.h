@@ -1,6 +1,6 @@
 /*
- * call_times.h - counters that the page /metrics shows for the calls that
- * etcd_methods.c serves.  The counters never decrease.
+ * call_times.h - counters for the calls that etcd_methods.c serves.  The page
+ * /metrics shows these counters, which never decrease.
  *
  * A method is identified by its index in the table of etcd_methods.c.
  */

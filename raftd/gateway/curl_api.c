@@ -35,7 +35,7 @@ struct kv_request {
 	uint64_t rev;		    /* ?rev=; 0: the current revision */
 	uint64_t limit;		    /* ?limit=; 0: no limit */
 	uint64_t since;		    /* a watch continues after this revision */
-	uint64_t end_ns;	    /* end of ?wait=; 0: do not wait */
+	uint64_t end_ns;	    /* deadline of ?wait=; 0: do not wait */
 	uint64_t ttl_ms, lease;
 	bool is_reverse, keys_only, has_since;
 	char read[16]; /* ?read= */
@@ -331,7 +331,7 @@ wait_for_change(struct exchange *x, uint64_t rev, exchange_reply_cb *cb)
 
 /*
  * Return the content type of a value.  Values are stored without a type.
- * Return application/json only if the client accepts nothing else: some
+ * Return application/json if the client accepts only that type, because some
  * programs, such as Prometheus, refuse other types.  In all other cases, return
  * application/octet-stream, so that a browser does not run the value as a web
  * page.
@@ -347,9 +347,10 @@ content_type(const struct exchange *x)
 }
 
 /*
- * Send a key.  With ?wait=, first wait for a change if the client already knows
- * the current state.  The client knows the current state if it sent the current
- * revision, or if the key is missing and the client sent no revision.
+ * Send the value of a key.  With ?wait=, first wait for a change if the client
+ * already knows the current state.  The client knows the current state if it
+ * sent the current revision, or if the key is missing and the client sent no
+ * revision.
  */
 static void
 send_key(struct exchange *x, uint64_t now, struct mp_span record)
@@ -576,8 +577,9 @@ event_rev(struct mp_cur event)
 
 /*
  * Handle an error of raftd.  A browser reconnects when a stream ends, but gives
- * up permanently if the new request gets an error status.  If the error is
- * temporary, a reconnecting client therefore gets an empty stream instead.
+ * up permanently if the new request gets an error status.  Therefore, if the
+ * error is temporary, send an empty stream instead of the error status to a
+ * client that is reconnecting.
  */
 static void
 send_event_error(struct exchange *x, const struct client_reply *r)
@@ -617,8 +619,8 @@ on_events(struct exchange *x, const struct client_reply *r)
 		exchange_disable_buffering(x);
 	}
 	/* Send an SSE comment line to detect a disconnected client.  Also send
-	 * an event ID: a client that has not received any event yet can then
-	 * reconnect without missing an event. */
+	 * an event ID, so that a client can reconnect without missing events
+	 * even before it has received its first event. */
 	if (count == 0) {
 		put_event_id(x, p->since);
 		exchange_put(x, ":\n\n", 3);
@@ -914,9 +916,9 @@ handle_readyz(struct exchange *x)
 }
 
 /*
- * Check only whether this server responds; a leader is not required.  A
- * supervisor would restart a server that fails this check, but a restart does
- * not elect a leader.
+ * Check only whether this server responds; a leader is not required.  The
+ * reason is that a supervisor restarts a server that fails this check, and a
+ * restart does not help a cluster without a leader.
  */
 static void
 handle_livez(struct exchange *x)

@@ -9,7 +9,7 @@
 
 #include "raftd/gateway/exchange.h"
 
-#define CURL_API_WAIT_MAX_MS 60000 /* the limit of raftd's method watch.next */
+#define CURL_API_WAIT_MAX_MS 60000 /* longest `wait` in raftd's watch.next */
 
 /*
  * The etcd version that the gateway reports.  Clients use it to detect

@@ -45,9 +45,9 @@ on_first_revision(const struct client_reply *r, void *ctx)
 
 /*
  * Raise the revision of an empty store from 0 to 1.  Do this by acquiring a
- * lock, so that no key changes.  An empty etcd has revision 1, and some clients
- * expect their first put to get revision 2.  Return false if the revision is
- * already above 0, or if the call could not be sent.
+ * lock, so that no key changes.  Some clients expect their first put to get
+ * revision 2, because an empty etcd has revision 1.  Return false if the
+ * revision is already above 0, or if the call could not be sent.
  */
 static bool
 write_first_revision(struct gateway *g, uint64_t rev)

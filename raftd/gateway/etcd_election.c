@@ -3,8 +3,7 @@
  * whose etcd library does not implement them.
  *
  * Candidates wait in a queue (lock_queue.h), and the first client in the queue
- * is the leader.  When the leader proclaims a value, the value is stored in the
- * leader's key.
+ * is the leader.  The Proclaim call stores a value in the leader's key.
  */
 #include <event2/event.h>
 #include <event2/event_struct.h>

@@ -15,9 +15,9 @@
 #include "raftd/gateway_common/reply.h"
 
 #define PAGE_RECORDS 1000
-/* maximum attempts to read a range if compactions interrupt the read */
+/* maximum number of attempts to read a range if compactions interrupt it */
 #define RANGE_TRIES 10
-/* limit for each list of a transaction: compare, success and failure */
+/* maximum length of a transaction's lists `compare`, `success` and `failure` */
 #define OPERATIONS_MAX 128
 #define TXN_DEPTH_MAX 4
 #define RANGE_FIELDS (RANGE_MAX_CREATE + 1) /* array size for pb_fields() */
@@ -198,7 +198,7 @@ put_kvs(
 /* ---- Range --------------------------------------------------------------- */
 
 /*
- * A read-only transaction whose ranges request past revisions.  A transaction
+ * A read-only transaction that reads ranges at past revisions.  A transaction
  * of raftd can read only the current revision.  The gateway therefore reads the
  * ranges one by one.  The result is the same, because past revisions do not
  * change.
@@ -309,7 +309,7 @@ on_range_page(struct exchange *x, const struct client_reply *reply)
 			end_range(x, total, more);
 		return;
 	}
-	/* raftd cannot return further pages unless the result is sorted by
+	/* raftd can return more than one page only if the result is sorted by
 	 * key. */
 	if (sort_of(pb_u64(r->request, RANGE_TARGET)) != NULL) {
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
@@ -337,9 +337,8 @@ query_range_page(struct exchange *x)
 	limit = f[RANGE_LIMIT].n;
 	left = limit - r->count;
 	rev = r->revision != 0 ? r->revision : f[RANGE_REVISION].n;
-	/* In a transaction, a client can request a revision that this server
-	 * has not applied yet.  Therefore never read locally in a
-	 * transaction. */
+	/* Never use a stale read in a transaction, because the client can
+	 * request a revision that this server has not applied yet. */
 	is_stale = f[RANGE_SERIALIZABLE].n != 0 && r->past_txn == NULL;
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
@@ -533,10 +532,11 @@ put_comparison(struct mp_buf *b, struct pb m)
 	static const uint32_t fields[] = {COMPARE_VERSION, COMPARE_CREATE,
 	    COMPARE_MOD, COMPARE_VALUE, COMPARE_LEASE};
 	static const char *const ops[] = {"=", ">", "<", "!="};
-	/* raftd compares unsigned numbers, so a negative operand would be
-	 * larger than any number in the store.  Such an operand never equals a
-	 * stored number, so "!=" is always true and "=" is always false.
-	 * Choose the operator that gives the result of a signed comparison. */
+	/* Operators that replace ops[] if the operand is negative.  etcd
+	 * compares signed numbers, but raftd compares unsigned numbers and
+	 * would treat the operand as larger than any stored number.  The
+	 * operand never equals a stored number.  Therefore use "!=" where
+	 * etcd's result is always true, and "=" where it is always false. */
 	static const char *const negative[] = {"=", "!=", "=", "!="};
 	const struct range range =
 	    range_of(pb_bytes(m, COMPARE_KEY), pb_bytes(m, COMPARE_END));
@@ -558,8 +558,8 @@ put_comparison(struct mp_buf *b, struct pb m)
 		mp_put_kv_bin(b, names[target], value.p, value.len);
 	else
 		mp_put_kv_u64(b, names[target], n);
-	/* "!=" also applies here, and exists != false means that the key
-	 * exists */
+	/* Require that the key exists.  The operator "!=" also applies to the
+	 * field `exists`, so the condition is `exists != false`. */
 	if (exists)
 		mp_put_kv_bool(b, "exists", false);
 }
@@ -854,10 +854,10 @@ etcd_begin_txn(struct mp_buf *b, uint32_t operations)
 }
 
 /*
- * Return true if raftd's "put" method can execute the request.  A "put" costs
- * half as much as a transaction.  However, it cannot be used if the client
- * wants the previous value, because raftd may no longer know that value on a
- * retry.
+ * Return true if raftd's "put" method can execute the request.  This method
+ * costs half as much as a transaction.  However, the method cannot be used if
+ * the client wants the previous value, because raftd may no longer have that
+ * value when the request is retried.
  */
 static bool
 is_simple_put(const struct pb_field f[PUT_FIELDS])

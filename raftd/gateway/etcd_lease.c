@@ -168,7 +168,8 @@ on_renew(struct exchange *x, const struct client_reply *r)
 	struct mp_map m;
 	struct mp_buf b;
 
-	/* Report an expired lease with TTL 0. */
+	/* If the lease has expired (WIRE_ABSENT), respond with TTL 0 instead of
+	 * an error. */
 	if (r->status != WIRE_OK && r->status != WIRE_ABSENT) {
 		rpc_fail(x, r->error);
 		return;
