@@ -148,7 +148,9 @@ enum { UNLOCK_KEY = 1 };
 enum { CAMPAIGN_NAME = 1, CAMPAIGN_LEASE, CAMPAIGN_VALUE };
 enum { ELECTED_LEADER = 2 };
 enum { LEADER_NAME = 1, LEADER_KEY, LEADER_REV, LEADER_LEASE };
-/* ProclaimRequest and ResignRequest use the same number for the leader. */
+/*
+ * The field `leader` has the same number in ProclaimRequest and ResignRequest.
+ */
 enum { PROCLAIM_LEADER = 1, PROCLAIM_VALUE };
 enum { LEADS_NAME = 1 };
 enum { LEADS_KV = 2 };

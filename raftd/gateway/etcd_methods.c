@@ -29,8 +29,8 @@
 #define CALL_LEADERLESS_MS 500
 /*
  * Error message that makes etcd's Go client retry a request on another server,
- * even a write.  The client never retries a write after the error messages that
- * etcd itself sends.
+ * even a write.  None of etcd's own error messages makes the client retry a
+ * write.
  *
  * The client picks its servers round-robin.  The API server of Kubernetes, for
  * example, makes three calls for each action.  If there are three servers,
@@ -383,8 +383,8 @@ rpc_reply_answer(struct exchange *x, struct mp_buf *b)
 
 	mp_put_raw(b, r->answer.data, r->answer.len);
 	b->failed |= r->answer.failed;
-	/* Stop counting these bytes here, because rpc_reply() counts them
-	 * again. */
+	/* Subtract `answer` from output_bytes, because rpc_reply() adds the
+	 * same bytes again. */
 	x->gateway->process.output_bytes -= r->answer_counted;
 	r->answer_counted = 0;
 	mp_buf_release(&r->answer);

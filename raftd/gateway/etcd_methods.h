@@ -42,8 +42,8 @@ enum grpc_code {
 
 struct rpc_method {
 	const char *name; /* such as "/etcdserverpb.KV/Range" */
-	/* URL paths for JSON requests without the leading /v3, such as
-	 * "/kv/range", or NULL */
+	/* URL paths for JSON requests, such as "/kv/range", or NULL.  The
+	 * leading /v3 is omitted. */
 	const char *json[2];
 	const struct pb_schema *request, *response;
 	/* Handle a message.  In a stream, the next message is handled only
@@ -55,9 +55,9 @@ struct rpc_method {
 	/* the method continues after the client has closed its sending side */
 	bool outlives_input;
 	bool takes_many; /* the client can send several messages */
-	/* etcd executes this method through an internal client, which passes on
-	 * the text of an error but not the code.  The code is therefore always
-	 * Unknown. */
+	/* The error code of this method is always Unknown.  etcd behaves this
+	 * way because it executes the method through an internal client, which
+	 * keeps the text of an error but drops the code. */
 	bool is_indirect;
 };
 
@@ -77,8 +77,8 @@ struct rpc {
 	struct mp_buf after;
 	/* for etcd_watch.c, etcd_snapshot.c and health_service.c */
 	void *stream;
-	/* state of lock_queue.c and etcd_election.c; their watches already
-	 * occupy `stream` */
+	/* State of lock_queue.c and etcd_election.c.  They cannot use `stream`,
+	 * because their watches use that field. */
 	void *waiter;
 	struct past_txn *past_txn; /* used by etcd_kv.c; freed with the call */
 	/* Callback of etcd_get_all(), called when `answer` contains all keys of
@@ -121,15 +121,16 @@ void rpc_reply_header(struct exchange *, uint64_t revision);
 void rpc_reply_or_fail(struct exchange *, struct mp_buf *, int ret);
 
 /*
- * Add the growth of rpc.answer to process.output_bytes.  If the total exceeds
- * the limit, end the call and return false.
+ * Add the bytes that were appended to rpc.answer since the last check to
+ * process.output_bytes.  If the total exceeds the limit, end the call and
+ * return false.
  */
 bool rpc_count_answer(struct exchange *);
 /* Append rpc.answer to this message, send the message, and end the call. */
 void rpc_reply_answer(struct exchange *, struct mp_buf *);
 /*
- * Send a message that contains only the header, with the revision from the
- * response of raftd, and end the call.
+ * Send a message that contains only a header, and end the call.  The revision
+ * in the header comes from raftd's response.
  */
 void rpc_reply_revision(struct exchange *, const struct client_reply *);
 /* Free the request, which would otherwise use memory while the client waits. */
@@ -192,8 +193,8 @@ void etcd_lease_list(struct exchange *, struct pb);
 void etcd_query_leases(struct exchange *, uint64_t after, exchange_reply_cb *);
 
 /*
- * Call then() with this lease, or with a new lease if id is 0.  Errors end the
- * call.
+ * Call then() with the lease ID `id`.  If `id` is 0, grant a new lease and pass
+ * its ID instead.  An error ends the client's call.
  */
 void etcd_lease_get_or_grant(struct exchange *, uint64_t id,
     void (*then)(struct exchange *, uint64_t id));

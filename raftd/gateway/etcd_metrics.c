@@ -17,8 +17,8 @@
 #define STATUS_MS 5000 /* less than the 10 seconds that Prometheus waits */
 /*
  * raftd's histogram of sync times has SYNCS buckets.  The first upper bound is
- * SYNC_BOUND seconds, and each further bound is twice the previous one.  etcd's
- * histogram begins at bucket SYNC_FIRST.
+ * SYNC_BOUND seconds, and the bound doubles with each bucket.  The first bucket
+ * of etcd's histogram has the same bound as raftd's bucket SYNC_FIRST.
  */
 #define SYNCS 18
 #define SYNC_BOUND 0.000125
@@ -280,8 +280,8 @@ on_metrics_status(struct exchange *x, const struct client_reply *r)
 	struct mp_buf b;
 
 	mp_buf_init(&b);
-	/* raftd is the parent process, because the gateway exits when raftd
-	 * exits */
+	/* The parent process is always raftd, because the gateway exits when
+	 * raftd exits. */
 	process_usage_read(getppid(), &raftd);
 	if (metrics_put(&b, r->result, &x->gateway->calls, &raftd) < 0)
 		exchange_refuse(

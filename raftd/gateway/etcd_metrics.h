@@ -14,7 +14,7 @@ struct calls;
 struct exchange;
 struct process_usage;
 
-/* Respond to a GET; the input function of a struct handler. */
+/* Respond to a GET request.  This is the input() callback of a handler. */
 void metrics_input(struct exchange *);
 
 /* Write the page from raftd's response to "status".  Return 0 or -EPROTO. */

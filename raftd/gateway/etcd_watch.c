@@ -3,10 +3,11 @@
  *
  * A call of Watch is a stream with any number of watches.  For each of them,
  * the gateway starts a watch in raftd.  Many watches share one connection to
- * raftd; such a connection is called a feed.  A watch stores the revision up to
- * which its client has all events.  After an interruption, the watch resumes
- * from this revision.  The client therefore does not notice if raftd lost its
- * leader, the connection broke, or the client itself was too slow.
+ * raftd; such a connection is called a feed.  Each watch stores the last
+ * revision whose events were all sent to its client.  After an interruption,
+ * the watch resumes from this revision.  The client therefore does not notice
+ * if raftd lost its leader, the connection broke, or the client itself was too
+ * slow.
  *
  * Limits: FEED_WATCHES_MAX per connection and STREAM_WATCHES_MAX per call.  If
  * a client leaves more than STREAM_UNREAD_MAX bytes unread, its watches pause
@@ -36,13 +37,13 @@
 #define FRAGMENT_LEN (1536u << 10) /* largest part of a message, as in etcd */
 #define RETRY_MS 200
 /*
- * If the client requires a leader, wait at most this long until raftd has
- * started the watch.
+ * Timeout for starting a watch in raftd.  It applies if the client requires
+ * that the server has a leader.
  */
 #define LEADER_MS 3000
 /*
- * Before the response to a progress request, all earlier events must have been
- * sent.  Check this condition every PROGRESS_RETRY_MS, up to PROGRESS_TRIES
+ * The gateway responds to a progress request only after it has sent all earlier
+ * events.  Check this condition every PROGRESS_RETRY_MS, up to PROGRESS_TRIES
  * times.
  */
 #define PROGRESS_RETRY_MS 50
@@ -86,11 +87,14 @@ struct stream {
 	struct watch_tree watches; /* sorted by ID */
 	unsigned count, paused;
 	int64_t next_id;
-	/* State of a progress request.  It needs a response from each feed. */
+	/* State of a progress request, which needs a response from each
+	 * feed. */
 	struct event *retry;
 	unsigned open_calls, tries;
 	uint64_t progress;
-	bool is_synced; /* false: a watch may lack an event before `progress` */
+	/* false: a watch may not have sent all events up to revision
+	 * `progress` */
+	bool is_synced;
 	/* the client has disconnected; the stream is freed after raftd's last
 	 * response */
 	bool is_closed;
@@ -104,7 +108,8 @@ struct feed {
 	struct watch_list slot[FEED_SLOTS]; /* hash table by `remote` */
 	/* watches to be started or canceled in raftd; some can be paused */
 	struct watch_list due;
-	/* ID of a watch to cancel in raftd because it is unknown here, or 0 */
+	/* ID of a watch that raftd has but the gateway does not know.  The
+	 * gateway will cancel it.  0: no such watch. */
 	uint64_t stray;
 	LIST_ENTRY(feed) link;
 };
@@ -336,8 +341,8 @@ watch_end(struct watch *w, bool has_ended)
 
 /*
  * Return true if the call must fail when there is no leader.  The client
- * enables this behavior with a request header.  For a unary call, return false,
- * because etcd checks the header only at the start of the call.
+ * enables this behavior with a request header.  Return false for a unary call,
+ * because etcd checks the header of a unary call only when the call starts.
  */
 static bool
 needs_leader(const struct watch *w)
@@ -679,7 +684,7 @@ etcd_watch_free_feeds(struct upstream *u)
 	while ((f = LIST_FIRST(&u->feeds)) != NULL) {
 		LIST_REMOVE(f, link);
 		client_free(f->client);
-		/* Only watches without a client are left. */
+		/* All remaining watches have lost their clients. */
 		while ((w = TAILQ_FIRST(&f->due)) != NULL)
 			watch_free(w);
 		event_free(f->wake);

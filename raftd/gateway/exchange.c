@@ -46,8 +46,8 @@ static const struct {
 struct exchange *
 exchange_new(struct gateway *g, struct conn *c, exchange_ready_cb *ready)
 {
-	/* malloc() quickly reuses the block that was freed last; calloc() does
-	 * not. */
+	/* Use malloc(), because it quickly reuses the most recently freed
+	 * block.  calloc() does not. */
 	struct exchange *x = malloc(sizeof(*x) + EXCHANGE_STATE_MAX);
 
 	if (x == NULL)
@@ -154,7 +154,7 @@ exchange_set_target(struct exchange *x, const char *target, size_t len)
 }
 
 /*
- * Store a header.  A repeated header becomes one list, separated by commas (RFC
+ * Store a header.  If a header is repeated, join its values with commas (RFC
  * 9110, 5.3).
  */
 static int
@@ -331,9 +331,9 @@ exchange_put(struct exchange *x, const void *p, size_t len)
 	if (x->conn == NULL)
 		return;
 	/* Discard output that was sent.  Otherwise the buffer would keep the
-	 * whole output of a stream whose client always lags a little.  The
-	 * unsent part is no longer than the sent part, so moving it costs no
-	 * more than the sending did. */
+	 * whole output of a stream whose client always lags a little.  Do this
+	 * only if the unsent part is at most as long as the sent part, so that
+	 * memmove() costs no more than the sending did. */
 	if (x->out_sent > 0 && x->out_sent >= x->out.len - x->out_sent) {
 		x->out.len -= x->out_sent;
 		memmove(x->out.data, x->out.data + x->out_sent, x->out.len);

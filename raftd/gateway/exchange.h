@@ -35,8 +35,8 @@
 /* size of the buffer for path and headers; a gRPC call needs 50 bytes */
 #define EXCHANGE_TEXT_LEN 128
 /*
- * Limit for unsent output.  Above it, a handler stops writing, and continues in
- * resume().
+ * Limit for unsent output.  Above this limit, a handler stops writing until its
+ * resume() callback is called.
  */
 #define EXCHANGE_OUT_HIGH (256u * 1024)
 
@@ -107,8 +107,8 @@ struct exchange {
 	struct mp_buf in;
 	size_t in_read; /* bytes that the handler has processed */
 	bool in_ended;
-	/* the response can take unlimited time, because it waits for an
-	 * event */
+	/* the response waits for an event, and can therefore take unlimited
+	 * time */
 	bool is_endless;
 	bool is_unfinished; /* the exchange is in the list gateway.unfinished */
 	/* exchange_check_limits() has accepted the request */

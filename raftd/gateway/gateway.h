@@ -67,8 +67,8 @@ struct gateway {
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
 	bool is_polling;
-	/* write_first_revision() has nothing to do: the revision is above 0, or
-	 * this process cannot change the store */
+	/* write_first_revision() has nothing to do, because the revision is
+	 * above 0 or because this process may not write to the store */
 	bool has_revision;
 	struct upstream *self;
 	struct calls calls;

@@ -36,7 +36,8 @@ health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
 
 /*
  * Return true if the reply shows that raftd is serving requests.  WIRE_DENIED
- * counts as healthy: raftd works, but the client may not read the key.
+ * counts as healthy, because raftd works and the client merely lacks permission
+ * to read the key.
  */
 bool
 health_is_served(const struct client_reply *r)

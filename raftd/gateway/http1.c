@@ -32,7 +32,8 @@ struct http1 {
 	struct exchange *x; /* NULL in state HEAD */
 	struct mp_buf in;   /* unprocessed input */
 	uint64_t left;
-	/* HEAD request; HTTP/1.0 request; last request of the connection */
+	/* is_head: the method is HEAD.  is_old: the request uses HTTP/1.0.
+	 * is_last: the connection closes after the response. */
 	bool is_head, is_old, is_last;
 	bool is_chunked; /* the response is chunked */
 };
@@ -128,9 +129,9 @@ read_connection(const char *value, size_t len, struct http1_head *h)
 }
 
 /*
- * Parse a header about the connection or the length of the body.  Refuse an
- * ambiguous length.  Otherwise, a proxy in front of the gateway could disagree
- * with the gateway about where each request ends (request smuggling).
+ * Parse a header that controls the connection or gives the length of the body.
+ * Refuse an ambiguous length.  Otherwise, a proxy in front of the gateway could
+ * disagree with the gateway about where each request ends (request smuggling).
  */
 static int
 read_header(const char *name, size_t n, const char *value, size_t len,
@@ -423,8 +424,8 @@ process_buffer(struct conn *c)
 		case RESPONSE:
 			break;
 		}
-	/* If there is no exchange because memory was exhausted, no response is
-	 * possible, so close the connection. */
+	/* h->x is NULL if memory ran out.  No response is possible without an
+	 * exchange, so just close the connection. */
 	if (ret < 0 && h->state != RESPONSE && h->x != NULL)
 		return refuse_request(
 		    c, h->x, WIRE_USAGE, "malformed request body");
@@ -500,8 +501,9 @@ put_head(struct conn *c, struct exchange *x)
 	else if (has_body)
 		/* the end of the connection marks the end of the body */
 		h->is_last = true;
-	/* Confirm keep-alive to an HTTP/1.0 client.  If is_last is false, such
-	 * a client has requested keep-alive, and waits for this header. */
+	/* Confirm keep-alive to an HTTP/1.0 client, because the client waits
+	 * for this header.  With HTTP/1.0, is_last is false only if the client
+	 * has requested keep-alive. */
 	mp_put_fmt(&c->out, "%s\r\n",
 	    h->is_last	? "Connection: close\r\n"
 	    : h->is_old ? "Connection: keep-alive\r\n"
@@ -576,10 +578,9 @@ http1_has_partial_head(const struct conn *c)
 }
 
 /*
- * Return true if the client may still be reading the response after it has
- * half-closed the connection.  Some clients half-close after their last
- * request.  If the response is an endless stream, assume that the client has
- * disconnected.
+ * Return true if a client that has half-closed the connection may still be
+ * reading the response.  Some clients half-close after their last request.  If
+ * the response is an endless stream, assume that the client has disconnected.
  */
 static bool
 http1_may_still_read(const struct conn *c)

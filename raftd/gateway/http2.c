@@ -110,8 +110,8 @@ on_header(nghttp2_session *session, const nghttp2_frame *f, const uint8_t *name,
  * gRPC clients send a ping after a response, to measure the connection.  An
  * immediate answer would cost both sides nearly as much as a call.  Therefore
  * send the answer with the next output, or after PING_WAIT_NS if there is no
- * output.  Do not cancel ping_timer after an answer, because the next ping will
- * soon need it.
+ * output.  Leave ping_timer running after an answer, because the next ping will
+ * soon need the timer again.
  */
 static int
 ack_ping(struct http2 *h)
@@ -352,7 +352,7 @@ submit_response(struct http2 *h, struct exchange *x)
 		nv[n++] = make_header(p, value, NGHTTP2_NV_FLAG_NONE);
 		p = value + strlen(value) + 1;
 	}
-	/* Without a body, the headers contain the gRPC status. */
+	/* If the response has no body, put the gRPC status into the headers. */
 	if (!has_body && x->has_trailers)
 		n += put_trailers(x, nv + n, text);
 	x->is_started = true;
@@ -435,9 +435,9 @@ http2_output(struct conn *c)
 	struct http2 *h = c->state;
 	int ret = put_frames(c);
 
-	/* Answer a ping after the response, not before.  A gRPC client sends
-	 * its next ping only after this answer, so the response itself causes
-	 * no further ping. */
+	/* Answer a pending ping after the response, not before.  A gRPC client
+	 * sends no new ping while its last one is unanswered.  The response
+	 * therefore does not trigger another ping. */
 	if (ret == 0 && h->is_pinged && c->out.len > 0) {
 		ret = ack_ping(h);
 		if (ret == 0)
@@ -533,11 +533,11 @@ open_session(struct conn *c, struct http2 *h)
 		nghttp2_option_set_no_auto_ping_ack(option, 1);
 		/*
 		 * Disable the library's rate limit on canceled calls.  If a
-		 * client cancels many calls, the library sends a GOAWAY, but
-		 * still delivers requests that this GOAWAY reports as not
-		 * processed.  Clients retry those requests, so the gateway
-		 * would execute them twice.  GATEWAY_CALLS_MAX limits the load
-		 * instead.
+		 * client cancels many calls, the library sends a GOAWAY, which
+		 * reports some requests as not processed.  But the library
+		 * still delivers these requests to the gateway.  Clients retry
+		 * those requests, so the gateway would execute them twice.
+		 * GATEWAY_CALLS_MAX limits the load instead.
 		 */
 		nghttp2_option_set_stream_reset_rate_limit(
 		    option, UINT64_MAX, 0);

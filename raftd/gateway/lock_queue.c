@@ -18,9 +18,9 @@
 
 #define RETRY_MS 200
 /*
- * Timeout for writing and deleting a key.  The timeout outlasts an election,
- * because a key that is not deleted blocks the queue for as long as its lease
- * is renewed.
+ * Timeout for writing and deleting a key.  It is longer than a Raft election,
+ * so that an election does not leave a key undeleted.  An undeleted key would
+ * block the queue for as long as its lease is renewed.
  */
 #define KEY_MS 60000
 #define LEASE_LEN 18 /* size of "/", 16 digits and a NUL */
@@ -112,8 +112,9 @@ put_first(struct mp_buf *b, const struct queued_client *t)
  * the queue.
  *
  * If the client already has a key with this lease, the key keeps its position
- * in the queue, but gets a new revision.  The new revision prevents an earlier,
- * disconnected call from deleting the key in delete_entry().
+ * in the queue, but gets a new revision.  If an earlier call is disconnected,
+ * its delete_entry() then finds a different revision and does not delete the
+ * key.
  */
 static void
 put_entry(struct mp_buf *b, const struct queued_client *t)

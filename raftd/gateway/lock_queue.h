@@ -2,10 +2,11 @@
  * lock_queue.h - the queue of waiting clients for v3lock and v3election.
  *
  * Each client that wants a lock or leadership has a key NAME/LEASE, where LEASE
- * is its lease ID in hexadecimal.  It is the turn of the client with the oldest
- * key: that client holds the lock or is the leader.  Every other client waits
- * until the key just before its own is deleted.  etcdctl and the Go package
- * clientv3/concurrency use the same keys, so all clients wait in one queue.
+ * is its lease ID in hexadecimal.  The client with the oldest key holds the
+ * lock or is the leader; this is called the client's turn.  Every other client
+ * waits until the key just before its own is deleted.  etcdctl and the Go
+ * package clientv3/concurrency use the same keys, so all clients wait in one
+ * queue.
  *
  * Limits: a waiting client costs one key and one watch; there is no polling.
  * If a client leaves before its turn, the gateway deletes the client's key.  If
@@ -62,7 +63,7 @@ void lock_queue_close(struct exchange *);
  */
 void lock_queue_begin_txn(
     struct mp_buf *, struct mp_span key, uint64_t created);
-/* Append an operation to a transaction of lock_queue_begin_txn(). */
+/* Append a put operation to a transaction begun by lock_queue_begin_txn(). */
 void lock_queue_put(
     struct mp_buf *, struct mp_span key, struct mp_span value, uint64_t lease);
 void lock_queue_delete(struct mp_buf *, struct mp_span key);

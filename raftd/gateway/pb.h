@@ -3,9 +3,9 @@
  *
  * pb_check() validates bytes from clients before any other function reads them.
  * Each length must fit into the remaining bytes, each field must have the wire
- * type of the schema, and at most PB_DEPTH_MAX messages can be nested.  The
- * functions for reading allocate no memory.  Fields that the schema does not
- * contain are skipped.
+ * type that the schema specifies, and at most PB_DEPTH_MAX messages can be
+ * nested.  The functions for reading allocate no memory.  Fields that the
+ * schema does not contain are skipped.
  *
  * The functions for writing append to a struct mp_buf.  They omit default
  * values, as proto3 does.
@@ -102,8 +102,7 @@ uint64_t pb_u64(struct pb, uint32_t number);
 struct mp_span pb_bytes(struct pb, uint32_t number);
 bool pb_message(struct pb, uint32_t number, struct pb *out);
 /*
- * Read all fields with numbers less than count in one pass; field n goes to
- * out[n].
+ * Read the fields numbered below `count` in one pass.  Store field n in out[n].
  */
 void pb_fields(struct pb, struct pb_field *out, uint32_t count);
 

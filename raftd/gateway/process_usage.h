@@ -7,7 +7,7 @@
 
 #include <sys/types.h>
 
-/* Negative values are unknown. */
+/* A negative number means that the value is unknown. */
 struct process_usage {
 	double cpu_s;	/* processor time */
 	double began_s; /* start time in seconds since 1970 */
