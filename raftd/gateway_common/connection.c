@@ -405,8 +405,8 @@ conn_accept(struct process *d, int fd)
 }
 
 /*
- * Return the time after which a client is disconnected if it does not read its
- * response.
+ * Return how long a client may leave its response unread before it is
+ * disconnected.
  */
 static uint64_t
 stall_max(const struct process *d)

@@ -22,8 +22,8 @@
 #define CONN_HEAD_NS 10000000000ull
 /*
  * Disconnect a client that reads nothing of its response for this long.  The
- * timeout is generous, because a debugger or the machine can suspend the
- * client.  etcd would wait for such a client, too.
+ * timeout is generous, because the client may be stopped in a debugger, or its
+ * machine may be suspended.  etcd would wait for such a client, too.
  */
 #define CONN_STALL_NS 600000000000ull
 /*
@@ -32,9 +32,9 @@
  */
 #define CONN_STALL_SHORT_NS 30000000000ull
 /*
- * After refusing a request, continue to read the rest of this request for
- * CONN_LINGER_NS, but at most CONN_LINGER_BYTES.  Closing the connection
- * earlier would reset it, and the client would lose the response.
+ * After refusing a request, keep reading the rest of the request until
+ * CONN_LINGER_NS have passed or CONN_LINGER_BYTES have arrived.  Closing the
+ * connection earlier would reset it, and the client would lose the response.
  */
 #define CONN_LINGER_NS 2000000000ull
 #define CONN_LINGER_BYTES (8u << 20)
@@ -110,7 +110,7 @@ int conn_set_protocol(struct conn *, const struct conn_protocol *);
  */
 void conn_pause(struct conn *);
 void conn_resume(struct conn *);
-/* call this when there is output to write */
+/* Schedule a write.  Call this when the connection has new output. */
 void conn_mark_dirty(struct conn *);
 void conn_abort(struct conn *); /* close now, without writing the rest */
 void conn_flush_all(struct process *);

@@ -11,8 +11,8 @@
  *	upstream.h	calls to raftd, with the rights of a client
  *
  * The struct of each gateway process, such as struct gateway, begins with a
- * struct process.  A struct process_service contains the functions of the
- * gateway.
+ * struct process.  Each gateway provides its callbacks in a struct
+ * process_service.
  *
  * One thread, one event loop.
  */
@@ -89,8 +89,8 @@ uint64_t process_now(void); /* monotonic time in ns */
  */
 int process_run(struct process *, const struct process_service *);
 /*
- * Create the event loop.  Return false if out of memory.  Tests have no
- * descriptors, and pass -1 for both.
+ * Create the event loop.  Return false if out of memory.  Tests pass -1 for
+ * `listener` and `channel`, because they have neither.
  */
 bool process_open(struct process *, const struct process_service *,
     int listener, int channel);
