@@ -163,8 +163,8 @@ remove_identity(const char *dir)
 }
 
 /*
- * Delete the files in `dir`.  If the parameter `but` is not NULL, keep the file
- * with that name.  Delete the file `identity` last.  If a crash interrupts the
+ * Delete the files in `dir`.  If the parameter `but` is not NULL, it names a
+ * file to keep.  Delete the file `identity` last.  If a crash interrupts the
  * deletion, the server finds `identity` when it restarts, and deletes the
  * remaining files.
  */
@@ -388,10 +388,10 @@ group_process_is_same_group(const char *dir, const struct registry_group *g)
 
 /*
  * Return true if a crash interrupted the deletion of a removed member's files.
- * The caller has found no `identity` file, so read the member ID from the file
- * REGISTRY_NOTE.  A new member writes REGISTRY_NOTE before its other files.  If
- * REGISTRY_NOTE is missing too, any remaining files therefore belong to a
- * removed member.
+ * The member ID comes from the file REGISTRY_NOTE, because the caller has found
+ * no `identity` file.  A new member writes REGISTRY_NOTE before its other
+ * files.  Therefore, if REGISTRY_NOTE is missing too, the remaining files must
+ * belong to a removed member.
  */
 static bool
 is_partly_deleted(const char *dir, struct disk *disk)
