@@ -23,7 +23,8 @@ struct upstream {
 	unsigned refs;
 	struct client_set *set;
 	struct client *client;
-	/* the service owns this list and defines struct feed */
+	/* the service that uses the upstream owns this list and defines struct
+	 * feed */
 	LIST_HEAD(, feed) feeds;
 	TAILQ_ENTRY(upstream) link;
 };
@@ -37,7 +38,7 @@ struct upstream *upstream_get(
 void upstream_release(struct upstream *);
 /*
  * Free unused upstreams.  Do not call this function while handling a response
- * of raftd, because the response can belong to such an upstream.
+ * of raftd, because the response can belong to an upstream that would be freed.
  */
 void upstream_free_idle(struct process *);
 void upstream_free_all(struct process *);
