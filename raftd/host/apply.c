@@ -12,8 +12,8 @@
 
 /*
  * Maximum number of records and changes that all queries together read in one
- * turn.  Reading this many takes a few ms.  Long polls have a separate limit of
- * the same size.
+ * turn.  These reads take a few ms in total.  Long polls have a separate limit
+ * of the same size.
  */
 #define TURN_READS_MAX (1u << 15)
 
@@ -41,8 +41,8 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 
 /*
  * Save the digest of the state in h->mark.  The array slot depends only on the
- * applied index, so all servers choose the same slot.  Some slots are rarely
- * overwritten.  Two servers therefore keep some digests for the same indexes,
+ * applied index, so all servers choose the same slot.  Because some slots are
+ * rarely overwritten, two servers have digests for some of the same indexes,
  * even if one server lags.  The smaller the lag, the more recent the digests
  * that can be compared.
  */
@@ -140,8 +140,9 @@ int
 apply_committed(struct host *h)
 {
 	uint64_t before = h->applied, to = h->commit;
-	/* Also limit the time, because one entry may take as long as thousands
-	 * of others.  A leader that takes too long loses its leadership. */
+	/* Limit the time as well as the number of entries, because one entry
+	 * may take as long as thousands of others.  A leader that takes too
+	 * long loses its leadership. */
 	uint64_t until, keep;
 
 	h->done_ns = h->env.clock(h->env.ctx);
@@ -160,8 +161,8 @@ apply_committed(struct host *h)
 			return -1;
 		if (watchers_pass_is_due(h)) {
 			watchers_send_changes(h);
-			/* The next entry may delete the changes that long polls
-			 * wait for. */
+			/* Serve the long polls now, because the next entry may
+			 * delete the changes that they wait for. */
 			while (apply_polls(h, false))
 				;
 			h->done_ns = h->env.clock(h->env.ctx);
@@ -195,7 +196,7 @@ confirm_read(struct host *h, struct request *r)
 	return true;
 }
 
-/* Answer a read.  Return false if it continues in the next turn. */
+/* Answer a read.  Return false if the read must continue in the next turn. */
 static bool
 serve_read(struct host *h, struct request *r)
 {

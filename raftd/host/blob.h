@@ -4,10 +4,10 @@
  * An entry is encoded once.  The log, the peers and the cache of recent entries
  * share its bytes.
  *
- * Only the event thread adds and drops references.  It holds references to the
- * bytes of a job until the storage thread has completed the job.  While a blob
- * is shared, its first `len` bytes do not change, but the code that fills the
- * blob may still append to it.
+ * Only the event thread adds and drops references.  That thread holds
+ * references to the bytes of a job until the storage thread has completed the
+ * job.  While a blob is shared, its first `len` bytes do not change, but the
+ * code that fills the blob may still append to it.
  */
 #ifndef RAFTD_HOST_BLOB_H
 #define RAFTD_HOST_BLOB_H

@@ -28,7 +28,8 @@ struct replay {
 	uint64_t entries;
 	struct config_at start_config;
 	bool has_start;
-	/* duration of the last run's promise, see get_promise_ns() */
+	/* how long the previous run of the server promised not to vote, see
+	 * get_promise_ns() */
 	uint64_t promise_ns;
 	/* configuration from the snapshot; index 0: there is no snapshot */
 	struct config_at snapshot;
@@ -350,7 +351,8 @@ write_first_entry(
 
 /*
  * Write the first log record of a joining server, which has no entries yet.  If
- * a later start finds no record at all, the log was lost.
+ * the server finds no record at all when it restarts, it then knows that the
+ * log was lost.
  */
 static int
 write_empty_state(struct host *h, struct replay *rp)
@@ -675,8 +677,8 @@ boot_open(struct host *h, struct errtext *et)
 			  : write_empty_state(h, &rp);
 	h->identity.has_own_entries = false;
 	if (err == 0) {
-		/* If one copy of the identity is lost, the nonce of the last
-		 * start may be unknown. */
+		/* If one copy of the identity was lost, the other copy may lack
+		 * the nonce of the last start.  Mark that nonce as unknown. */
 		h->identity
 		    .nonce[(h->identity.boot + 1) % IDENTITY_NONCES_MAX] = 0;
 		h->identity.boot += 1 + h->identity.boots_missed;

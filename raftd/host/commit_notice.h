@@ -2,16 +2,16 @@
  * commit_notice.h - decide when the leader sends the commit index in a separate
  * message.
  *
- * Each append also contains the commit index.  If new entries arrived soon
- * after the previous commit, the leader therefore waits up to NOTICE_NS for the
- * next append.  If they took longer, the leader sends a separate message
- * immediately.
+ * Each APPEND message also contains the commit index, so a separate message is
+ * often unnecessary.  If new entries arrived soon after the previous commit,
+ * the leader waits up to NOTICE_NS for the next APPEND.  Otherwise the leader
+ * sends a separate message immediately.
  *
  * A separate message wakes each follower one more time.  These wake-ups take
  * CPU time from the next request.  The effect is largest when there is only one
  * client.
  *
- * Pure: no clock, no host.
+ * These functions do not read the clock or access the host.
  */
 #ifndef RAFTD_HOST_COMMIT_NOTICE_H
 #define RAFTD_HOST_COMMIT_NOTICE_H
@@ -22,7 +22,7 @@
 #define NOTICE_NS UINT64_C(300000)
 
 struct notice {
-	/* start of the wait; 0: no new commit index waits to be sent */
+	/* start of the wait; 0: there is no new commit index to send */
 	uint64_t since_ns;
 	/* length of the last wait that ended because entries were sent */
 	uint64_t gap_ns;

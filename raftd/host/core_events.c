@@ -26,7 +26,8 @@ hold_message(struct host *h, uint64_t seq, uint64_t peer)
 {
 	struct held_message *m = malloc(sizeof(*m) + h->wire.len);
 
-	/* Drop the message in these cases: Raft tolerates lost messages. */
+	/* Dropping the message is safe, because Raft tolerates lost
+	 * messages. */
 	if (m == NULL || h->wire.len > HELD_BYTES_MAX ||
 	    h->held_count == HELD_MAX) {
 		free(m);
@@ -41,8 +42,8 @@ hold_message(struct host *h, uint64_t seq, uint64_t peer)
 }
 
 /*
- * Count a heartbeat to a peer.  Use it to measure the round-trip time, unless a
- * measurement is already in progress.
+ * Count a heartbeat to a peer.  Use the heartbeat to measure the round-trip
+ * time, unless a measurement is already in progress.
  */
 static void
 count_heartbeat(struct host *h, uint64_t to)
@@ -320,10 +321,10 @@ step_core(struct host *h, const struct raft_event *ev)
 	raft_step(h->raft, ev, o);
 	h->dirty = true;
 	if (o->hard_changed) {
-		/* Write the record before changing h->hard.  Adding the record
-		 * may first submit the current job, if that job is full.  That
-		 * job does not contain the new hard state, so it must not
-		 * report this state as durable. */
+		/* Add the record before changing h->hard.  If the current job
+		 * is full, adding the record submits that job first.  The
+		 * submitted job lacks the new hard state, so it must not report
+		 * the new state as durable. */
 		records_put_number(h, RECORD_STATE, o->hard.term, o->hard.vote);
 		log_vote(h, &o->hard);
 		h->hard = o->hard;
@@ -344,7 +345,7 @@ core_handle_event(struct host *h, const struct raft_event *ev)
 }
 
 /*
- * Write the records of an append message to the log, beginning with index
+ * Write the records of an APPEND message to the log, beginning with index
  * `first`.
  */
 static void
@@ -404,7 +405,7 @@ ends_with_noop(const uint8_t *p, uint64_t bytes)
 }
 
 /*
- * Turn an append message into a heartbeat if the disk has no room for its
+ * Turn an APPEND message into a heartbeat if the disk has no room for its
  * entries.  Some space is reserved for the first entry of a new leader, because
  * nothing can be committed without that entry.
  */
@@ -643,8 +644,8 @@ core_start_reads(struct host *h)
 	bool any = false;
 
 	/* All reads of this turn share one ID.  Change their state before
-	 * stepping the core: if this server is the only voter, the same step
-	 * already confirms the reads. */
+	 * stepping the core, because that step already confirms the reads if
+	 * this server is the only voter. */
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind != REQUEST_QUERY)
 			continue;

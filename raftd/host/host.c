@@ -220,9 +220,9 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	}
 	/*
 	 * Copy the message into a blob.  The log, the cache and the state
-	 * machine use the entries of an append directly from this blob.  These
-	 * entries keep the whole blob in memory, so other messages use a
-	 * separate blob.
+	 * machine use the entries of an APPEND message directly from this blob.
+	 * Other kinds of messages use a separate blob, because the entries keep
+	 * their whole blob in memory.
 	 */
 	len = f->call.len;
 	b = arena_reserve(
@@ -281,8 +281,8 @@ host_client_gone(struct host *h, uint64_t client)
 	struct request *r, *tmp;
 
 	watchers_client_gone(h, client);
-	/* Cancel the requests that have not begun.  The answers to the others
-	 * are dropped. */
+	/* Cancel the requests that have not begun.  The other requests
+	 * continue, but their answers are dropped. */
 	TAILQ_FOREACH_SAFE (r, q, link, tmp) {
 		if (r->client != client)
 			continue;
@@ -300,8 +300,8 @@ host_pause(const struct host *h)
 {
 	unsigned bits = 0;
 
-	/* Do not count long polls.  They wait for writes, so the server must
-	 * continue to read requests from clients. */
+	/* Do not count long polls, because they wait for writes.  If the server
+	 * stopped reading from clients, these writes could not arrive. */
 	if (h->pool.open - host_count_polls(h) >= HOST_REQUESTS_MAX / 4 * 3 ||
 	    h->request_bytes >= HOST_REQUEST_BYTES_MAX)
 		bits |= PAUSE_REQUESTS;
@@ -535,9 +535,9 @@ send_tick(struct host *h)
 }
 
 /*
- * Return true if the commit index must be written on its own.  An idle server
- * has no other write that could carry the index, so tools that read the log
- * would see a stale commit index.
+ * Return true if the commit index needs a separate write.  An idle server has
+ * no other write that could carry the index.  Without the separate write, tools
+ * that read the log would see a stale commit index.
  */
 static bool
 is_commit_due(struct host *h)
@@ -727,7 +727,7 @@ free_jobs(struct job_queue *q)
 
 /*
  * Free the host.  The caller must first call host_stored() for each job that
- * storage still has.
+ * the storage layer has not returned yet.
  */
 void
 host_close(struct host *h)

@@ -97,7 +97,7 @@ struct host_options {
 	uint64_t heartbeat_ns, election_ns;
 	uint64_t request_timeout_ns; /* longest wait of a request */
 	uint64_t key_len_max, value_len_max;
-	/* maximum length to which appends can grow a value; 0: value_len_max */
+	/* maximum length of a value after appending to it; 0: value_len_max */
 	uint64_t append_len_max;
 	uint64_t history_ns, history_bytes; /* old revisions to keep */
 	uint64_t cache_bytes_max;	    /* recent entries in memory */
@@ -143,7 +143,7 @@ struct host_options {
 	/* Largest lag of an in-sync follower.  For in_sync_entries, 0 means
 	 * 1024.  For the other two fields, 0 means no limit. */
 	uint64_t in_sync_entries, in_sync_bytes, in_sync_ns;
-	uint64_t slow_ns; /* log requests that take longer than this; 0: off */
+	uint64_t slow_ns; /* log each request that takes longer; 0: off */
 	bool early_vote;  /* --unsafe-early-vote */
 	bool no_joint;	  /* --unsafe-no-joint */
 };
@@ -206,9 +206,9 @@ struct host_env {
 	 * this callback is NULL, no snapshots are taken.
 	 */
 	int (*snapshot_start)(void *ctx, const struct snap_meta *);
-	/* Check these old entries soon, because some of them cannot be read.
-	 * host_scrubbed() reports the result.  If this function is NULL, only
-	 * the periodic scrub checks entries. */
+	/* Check the old entries `from`..`to` soon, because the host could not
+	 * read some of them.  host_scrubbed() reports the result.  If this
+	 * function is NULL, only the periodic scrub checks entries. */
 	void (*check_entries)(void *ctx, uint64_t from, uint64_t to);
 	/* Stop with this exit status after a fatal error, for example if the
 	 * log can no longer be trusted. */
@@ -275,7 +275,7 @@ enum host_pause {
 unsigned host_pause(const struct host *);
 /*
  * A server is overloaded if its oldest requests have waited longer than this.
- * Further requests should then be refused instead of queued.
+ * New requests should then be refused instead of queued.
  */
 #define HOST_OVERLOAD_NS 250000000ull
 bool host_is_overloaded(const struct host *);
@@ -291,15 +291,15 @@ struct host_peer_record {
 };
 
 /*
- * A hello is the handshake message of a peer.  host_hello_check() returns NULL
- * if a link with the peer is allowed.  Otherwise it returns the reason as a
- * static string, which the caller logs and sends to the peer.  A refused hello
- * changes nothing, with one exception: it may prove that this server has lost
- * data (data_loss.c).
+ * HELLO is the handshake message of a peer.  host_hello_check() returns NULL if
+ * a link with the peer is allowed.  Otherwise it returns the reason as a static
+ * string, which the caller logs and sends to the peer.  A refused HELLO changes
+ * nothing, with one exception: it may prove that this server has lost data
+ * (data_loss.c).
  *
  * A server that was started to join a cluster gets the cluster ID from the
- * first accepted hello.  That hello comes from the member that is adding this
- * server.  The server saves the ID before it responds.
+ * first HELLO that it accepts.  That HELLO comes from the member that is adding
+ * this server.  The server saves the ID before it responds.
  */
 struct host_hello {
 	uint64_t protocol_min, protocol_max;
@@ -311,7 +311,7 @@ struct host_hello {
 	uint64_t nonce;	 /* random number that the sender chose at startup */
 	/* data_loss.c uses the next fields to detect lost or outdated data
 	 * directories. */
-	uint64_t heard; /* nonce in the receiver's last hello; 0: no hello */
+	uint64_t heard; /* nonce in the receiver's last HELLO; 0: no HELLO */
 	uint64_t life;
 	/* Index and quorum size of the newest committed configuration that the
 	 * sender knows; 0: unknown. */
@@ -322,7 +322,7 @@ struct host_hello {
 	bool untrusted;
 	/* The sender is trying an alternative address of member `to`, so the
 	 * receiver may be a different server.  A server that has not joined a
-	 * cluster yet must refuse such a hello. */
+	 * cluster yet must refuse a HELLO with this flag. */
 	bool seeks;
 	uint64_t priority;
 	uint64_t store_max; /* limit of the sender's store, or 0 */
@@ -344,15 +344,15 @@ void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);
 const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
 /*
- * Append the message "removed" if `why` says that the peer was removed from the
- * cluster.  Call this when the peer has answered this server's hello and
- * host_hello_check() has refused the answer.  `why` is the result of that
- * check.
+ * Append the message "removed" to `b` if `why` says that the peer was removed
+ * from the cluster.  Call this when the peer has answered this server's HELLO
+ * message and host_hello_check() has refused the answer.  `why` is the result
+ * of that check.
  *
- * Without this message, the peer would treat this server's hello as an
- * invitation to join.  The peer may know no other server that could report the
- * removal.  The peer would then keep running, and no new replica of the group
- * could start on its machine.
+ * Without this message, the peer would treat this server's HELLO as an
+ * invitation to join.  If no other server reported the removal to the peer, the
+ * peer would keep running, and no new replica of the group could start on its
+ * machine.
  */
 void host_hello_put_removed(
     const struct host *, const char *why, struct mp_buf *b);
@@ -422,8 +422,8 @@ bool host_needs_restart(const struct host *);
  */
 uint64_t host_unused_exit_ns(const struct host *);
 /*
- * Set the names of changed settings that need a restart, separated by commas.
- * The status reports these names.
+ * Record which changed settings need a restart.  `names` is a comma-separated
+ * list.  The status reports these names.
  */
 void host_set_restart_for(struct host *, const char *names);
 /*
@@ -525,8 +525,8 @@ struct raft_status;
 uint64_t host_replicated_ms(const struct host *);
 /*
  * Call fsm_ops.visit_client_lease on the applied state, and return its result.
- * A leader that has applied all committed entries knows all leases, so it
- * returns -ENOENT instead of -EAGAIN.
+ * On a leader that has applied all committed entries, return -ENOENT instead of
+ * -EAGAIN, because that leader knows all leases.
  */
 int host_lease_holds(const struct host *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);
@@ -550,10 +550,10 @@ enum wire_status host_query(const struct host *, const char *method,
     struct mp_span params, struct mp_buf *reply);
 uint64_t host_rev(const struct host *);
 /*
- * Return the cluster's revision, sampled once, shortly after the first call of
- * this function.  Records with a higher revision are newer than that call, even
- * if clocks differ.  Return UINT64_MAX if no leader has answered yet, or if
- * this server has not caught up.
+ * Return the revision that the cluster had shortly after the first call of this
+ * function.  The revision is sampled only once.  Records with a higher revision
+ * are newer than that call, even if clocks differ.  Return UINT64_MAX if no
+ * leader has answered yet, or if this server has not caught up.
  */
 uint64_t host_current_rev(struct host *);
 /* Return true if log records are waiting for storage to accept more jobs. */
