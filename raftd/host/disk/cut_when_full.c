@@ -4,9 +4,9 @@
  * A cut deletes the oldest entries of the log (snapshots.h).  A write that
  * fails for lack of space blocks all later writes.  After a cut, one of the
  * blocked writes contains the record that sets the log's new first index.  No
- * segment can be deleted without this record, and without space the record
- * cannot be written.  The job that checks for space therefore also writes a
- * copy of the record.
+ * segment can be deleted until this record is written, but the blocked write
+ * needs the space that the deletion would free.  The job that checks for space
+ * therefore writes a copy of the record ahead of the blocked writes.
  */
 #include "raftd/host/disk/retain_log.h"
 #include "raftwal/bytes.h"
@@ -111,8 +111,8 @@ cut_when_full(struct host *h)
 	struct job *j = NULL, *waiting;
 	uint64_t first;
 
-	/* Write only one copy for each cut, because there is little space.  In
-	 * a stream group, a cut frees no space. */
+	/* Write only one copy for each cut, because there is little space.
+	 * Write no copy in a stream group, where a cut frees no space. */
 	if (!retains(h) && !STAILQ_EMPTY(&h->pressure.parked) &&
 	    h->st.first > 1 && h->st.first > s->copied_cut) {
 		first = find_first_waiting(h);

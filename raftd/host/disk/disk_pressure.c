@@ -12,8 +12,9 @@
 /* time to postpone the check for space while a snapshot is retried */
 #define YIELD_NS UINT64_C(50000000)
 /*
- * Largest lag, in entries, of the target of a leadership transfer.  A voter
- * that lags more could not catch up before the transfer times out.
+ * Leadership is transferred only to a voter that lags by at most this many
+ * entries.  A voter with a larger lag could not catch up before the transfer
+ * times out.
  */
 #define SUCCESSOR_LAG_MAX 4096
 /* number of leadership transfers to try before clients get an error */
@@ -129,7 +130,8 @@ report_space(struct host *h)
 
 	if (h->now.mono_ns < s->report_ns)
 		return;
-	/* Repeat the report during a shortage, but report its end only once. */
+	/* Repeat the report while space is short.  When there is space again,
+	 * report that only once. */
 	s->report_ns =
 	    s->is_short ? h->now.mono_ns + h->opt.election_ns / 2 : UINT64_MAX;
 	mp_buf_reset(&h->wire);

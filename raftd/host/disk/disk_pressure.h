@@ -4,15 +4,16 @@
  *
  * Full disk: The log reports a shortage of space before all space is used up
  * (wal.h).  From then on the server accepts no entries.  Clients get NOSPACE,
- * and an append from the leader is treated as a heartbeat.  The remaining space
- * is reserved for the hard state, so that the server can still vote.
+ * and an APPEND message from the leader is treated as a heartbeat.  The
+ * remaining space is reserved for the hard state, so that the server can still
+ * vote.
  *
  * As an exception, a server still accepts a few entries from a leader if they
- * certainly fit.  The disks of several servers often fill up together, and a
- * new leader cannot commit its first entry until a majority has stored all
- * preceding entries.  The last part of the space is reserved for appends that
- * end with the first entry of a new leader.  The leader cannot serve reads
- * until that entry is committed.
+ * certainly fit.  The exception is needed because the disks of several servers
+ * often fill up together.  A new leader cannot commit its first entry until a
+ * majority has stored all preceding entries.  The last part of the space is
+ * reserved for APPEND messages that end with this first entry, because the
+ * leader cannot serve reads until the entry is committed.
  *
  * A leader with a full disk transfers leadership to a voter that has space.
  * Each server reports to the others whether it has space.  Writes that failed
@@ -21,8 +22,8 @@
  *
  * Slow disk: If the oldest incomplete write is older than half an election
  * timeout, a leader transfers its leadership.  If the write is older than a
- * whole timeout, the leader steps down.  A server that cannot write must not
- * prevent the election of a server that can.
+ * whole timeout, the leader steps down.  Otherwise a server that cannot write
+ * would prevent the election of a working server.
  *
  * Limits: Normally at most JOB_JOBS_MAX / 2 jobs are queued in storage.  At
  * that limit, new records accumulate in the next write job.  The server accepts

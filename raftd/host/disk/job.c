@@ -233,7 +233,8 @@ job_archive(struct job *j)
 static void
 run_other_job(struct wal *wal, struct job *j, int error)
 {
-	/* Other jobs can run after a write that found no space. */
+	/* A write that failed for lack of space does not prevent jobs of other
+	 * kinds from running. */
 	if (job_is_nospace(error))
 		error = 0;
 	switch (j->kind) {
@@ -314,8 +315,8 @@ job_run(struct wal *wal, struct job **jobs, size_t n)
 		int sync_error =
 		    error == 0 || job_is_nospace(error) ? wal_sync(wal) : error;
 
-		/* An earlier batch of this call is not durable either, so
-		 * report the error for all writes. */
+		/* Report the error for all writes, because even the batches
+		 * that this call wrote before the error are not durable. */
 		if (sync_error < 0)
 			for (size_t i = first_write; i < n; i++)
 				if (jobs[i]->kind == JOB_WRITE)

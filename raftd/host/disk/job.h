@@ -108,7 +108,7 @@ struct job {
 	uint64_t request; /* READ: ID of a client's request; 0: for a peer */
 	char path[SNAP_PATH_LEN];
 	/* SNAP_FINISH: the expected group, cluster, index and term.  The job
-	 * replaces them with the snapshot's header, without the
+	 * overwrites this field with the snapshot's header, but omits the
 	 * configuration. */
 	struct snap_meta meta;
 	/* SNAP_FINISH: the expected hash; result: hash and sizes */

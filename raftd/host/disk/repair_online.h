@@ -13,11 +13,13 @@
  * the snapshot contains.
  */
 void repair_plan(struct host *);
-/* Start the repair of the log after a read found damage in it. */
+/*
+ * Start to repair the log.  Call this when reading the log has revealed damage.
+ */
 void repair_log(struct host *);
 /*
  * Request a check of archived entries that could not be read.  A stream group
- * needs these entries, because they contain its records.
+ * needs these entries, because they contain the records of its streams.
  */
 void repair_archived(struct host *, uint64_t from, uint64_t to);
 void repair_turn(struct host *);

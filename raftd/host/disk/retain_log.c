@@ -171,7 +171,8 @@ retain_turn(struct host *h)
 		return;
 	s->base_check_ns = h->now.mono_ns;
 	held = find_next_base(h);
-	/* A peer that is receiving a snapshot needs the entries after it. */
+	/* Keep the current base while a peer is receiving a snapshot, because
+	 * the peer needs the entries after that snapshot. */
 	if (held == NULL || snapshot_is_sending(h))
 		return;
 	save_base(h, held->file.index, held->file.term);
@@ -284,8 +285,8 @@ retain_set_source(const struct host *h, struct job *j)
 		return;
 	j->stream_log = h->stream_log;
 	j->term = raft_term_at(h->raft, j->from);
-	/* Archived entries are found by index and term, so read only entries of
-	 * one term. */
+	/* Archived entries are found by index and term, so all entries of one
+	 * job must have the same term. */
 	low = j->from;
 	high = j->to < h->log_from ? j->to : h->log_from;
 	while (low < high) {

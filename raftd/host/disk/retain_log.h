@@ -13,8 +13,8 @@
  *
  * The base advances to a later snapshot when the state machine needs no entry
  * before that snapshot.  Snapshots of a stream group are small, so the server
- * keeps several as future bases, spread across the log.  The new base is saved
- * before files are deleted.
+ * keeps several snapshots, spread across the log, as future bases.  The new
+ * base is saved before files are deleted.
  */
 #ifndef RAFTD_HOST_DISK_RETAIN_LOG_H
 #define RAFTD_HOST_DISK_RETAIN_LOG_H
@@ -55,7 +55,7 @@ bool retain_needs_all(const struct host *, unsigned *i);
  * deleted.  Return NULL if there is no suitable snapshot.
  */
 const struct snap_held *retain_find_base(const struct host *);
-/* Make a read job use the archive if wal/ no longer has the entries. */
+/* Make a JOB_READ use the archive if wal/ no longer has the entries. */
 void retain_set_source(const struct host *, struct job *);
 
 #endif

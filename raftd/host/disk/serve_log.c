@@ -1,5 +1,5 @@
 /*
- * serve_log.c - send committed entries to clients, for raftwal repair.
+ * serve_log.c - send committed entries to clients, for `raftwal repair`.
  */
 #include <errno.h>
 #include <string.h>

@@ -1,20 +1,20 @@
 /*
  * store_limit.c - the limit on the size of the store.
  *
- * The store is in memory, and a server that runs out of memory exits.  A leader
- * at the limit therefore refuses new commands that add to the store.  The limit
- * does not affect entries in the log: servers apply every entry, even when they
- * replay the log after a restart.
+ * The store is in memory, and a server that runs out of memory exits.  When the
+ * store reaches the limit, the leader therefore refuses new commands that add
+ * data.  The limit does not affect entries in the log: servers apply every
+ * entry, even when they replay the log after a restart.
  *
- * Each server sends its limit in its hello message, and the smallest limit
+ * Each server sends its limit in its HELLO message, and the smallest limit
  * applies.  This server does not know the limit of another server until the two
  * have connected.
  *
  * An operator can set the limit; the default depends on the amount of memory.
  * The first release had no limit, so the default applies only at feature level
  * 2 or higher, where all servers support it.  The default is at least
- * identity.store_room, which starts at 1.25 times the size that the store had
- * when the cluster reached level 2.  Servers also exchange store_room, and use
+ * identity.store_room.  When the cluster reaches level 2, store_room is set to
+ * 1.25 times the size of the store.  Servers also exchange store_room, and use
  * the largest value.
  */
 #include "raftd/host/host_internal.h"
@@ -123,7 +123,8 @@ store_limit_fill_hello(const struct host *h, struct host_hello *hello)
 		return;
 	hello->store_is_default = true;
 	hello->store_room = h->identity.store_room;
-	/* Servers of older releases read only store_max. */
+	/* Include store_room in store_max, because servers of older releases
+	 * read only store_max. */
 	hello->store_max = h->opt.store_default > hello->store_room
 			       ? h->opt.store_default
 			       : hello->store_room;

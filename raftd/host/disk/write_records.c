@@ -139,8 +139,8 @@ host_put_record(struct host *h, struct blob *b, size_t offset, size_t size)
 	struct job *j;
 	struct iovec *v;
 
-	/* The log accepts no batch longer than WAL_BATCH_LEN_MAX, and a single
-	 * record may be nearly as long. */
+	/* Limit the size of a job, because the log accepts no batch longer than
+	 * WAL_BATCH_LEN_MAX.  A single record can nearly reach that length. */
 	if (h->next_write != NULL &&
 	    h->next_write->bytes + size > JOB_WRITE_MAX)
 		host_submit_write(h);
@@ -189,8 +189,8 @@ host_has_entry_space(const struct host *h, uint64_t bytes, bool leads)
 	uint64_t kept = leads ? 0 : h->opt.wal_segment_size / LEADERS_PART;
 
 	/* On a full disk, accept a few entries that certainly fit, one batch at
-	 * a time.  A new leader must commit its first entry before it can serve
-	 * reads. */
+	 * a time.  This is necessary because a new leader must commit its first
+	 * entry before it can serve reads. */
 	if (s->is_short &&
 	    (s->writes_out > 0 || h->next_write != NULL ||
 		!STAILQ_EMPTY(&s->parked) || bytes > s->room / 2 ||
