@@ -10,8 +10,8 @@
 
 /*
  * Return the voter with the highest priority among the voters that can take
- * over.  If `any` is false, this priority must be higher than that of this
- * server.  Return RAFT_NONE if no voter qualifies.
+ * over.  If `any` is false, a voter qualifies only if it has a higher priority
+ * than this server.  Return RAFT_NONE if no voter qualifies.
  */
 static uint64_t
 find_best_voter(struct host *h, bool any)

@@ -5,10 +5,11 @@
  * Such a server has lost votes that it gave, or entries that it acknowledged.
  * The server cannot detect the loss by itself, because an old copy of a
  * directory looks intact.  Each server therefore keeps a record about each
- * other server (struct host_peer_record).  Each hello contains the sender's
- * record about the receiver.  The receiver compares the record with its own
- * directory.  A server decides only about itself.  It never decides that
- * another server has lost data.
+ * other server (struct host_peer_record).  When two servers connect, each sends
+ * a HELLO message (a "hello"), which contains the sender's record about the
+ * receiver.  The receiver compares the record with its own directory.  A server
+ * decides only about itself.  It never decides that another server has lost
+ * data.
  *
  * A server that may have lost data is "in doubt": it follows, but has no vote.
  * raftd/core/forgotten_votes.c describes how such a server and its leader end
@@ -35,9 +36,9 @@
  *     doubt sooner.
  *  4. When a leader ends a doubt, the server begins a new "life".  The life
  *     number is the commit index at that time.  Records of earlier lives no
- *     longer count.  A record of a later life proves that the server has lost
- *     data.  Life numbers always increase, because a doubt can only end after
- *     the leader has written a new entry.
+ *     longer count.  A record with a higher life number than the server's own
+ *     proves that the server has lost data.  Life numbers always increase,
+ *     because a doubt can only end after the leader has written a new entry.
  *  5. A server that was removed from the cluster stays in doubt.  Otherwise a
  *     removed server that has lost the record of its vote could help to elect
  *     another removed server, in a term that already had a leader.
@@ -49,30 +50,33 @@
  *     hello proves data loss, the server steps down immediately and restarts
  *     with an empty log.  Otherwise it could hold entries that differ from the
  *     cluster's entries with the same index and term, and no server would
- *     notice.  If only learners from its own configuration have connected, the
- *     server keeps its log until a leader contacts it.
+ *     notice.  The restart has one exception: if only learners from its own
+ *     configuration have connected, the server keeps its log until a leader
+ *     contacts it.
  *
  * Safety: A server that has lost data must detect the loss before its vote
  * counts towards a majority.  This is guaranteed if more than half of the other
  * voters have linked with the server since the copy was made.  This condition
  * must hold in each configuration that any server may still use.  Every
- * majority that includes this server then also includes one of those voters.
- * If fewer voters have linked with the server, the loss is not detected.  The
- * situation then looks the same as if the peers had been unreachable.
+ * majority that includes this server then also includes a voter that has linked
+ * with it.  If fewer voters have linked with the server, the loss is not
+ * detected.  The situation then looks the same as if the peers had been
+ * unreachable.
  *
  * If the cluster has learners, the guarantee requires that all other voters
  * have linked with the server.  The reason is that rule 3 counts a learner as a
- * voter.  The learner may have been promoted, even if neither the learner nor
- * the restarted server knows about the promotion yet.
+ * voter.  It must do so because the learner may have been promoted, even if
+ * neither the learner nor the restarted server knows about the promotion yet.
  *
  * Rule 6 applies only to a server that can elect itself.  If a majority of the
  * servers starts with old copies, these servers ignore the records that unknown
  * servers send, because an operator may have restored the copies on purpose.
  *
- * Liveness: An intact majority does not need a server in doubt.  If another
- * server is down, the server in doubt may be needed for a majority.  In this
- * case nothing is committed until the other server is back, because that server
- * may be the only one that knows what was lost.
+ * Liveness: If a majority of the servers is intact and running, the cluster
+ * works without the server in doubt.  If a second server is down, the remaining
+ * servers may not form a majority.  In this case nothing is committed until the
+ * second server is back, because it may be the only one that knows what was
+ * lost.
  */
 #include <string.h>
 
@@ -101,9 +105,9 @@ get_quorum(const struct raft_config *c)
 }
 
 /*
- * Store the index of a configuration in *config, and its quorum size in
- * *quorum.  Do nothing if `index` is lower than *config.  If both indexes are
- * equal, keep the smaller quorum.
+ * Store the `index` of a configuration in *config, and the `size` of its quorum
+ * in *quorum.  Do nothing if `index` is lower than *config.  If `index` equals
+ * *config, keep the smaller quorum.
  */
 static void
 update_quorum(uint64_t *config, uint64_t *quorum, uint64_t index, uint64_t size)
@@ -154,7 +158,7 @@ has_heard_quorum(const struct host *h)
 		heard += h->peer[i].nonce != 0;
 	/* Without any configuration, stay in doubt.  This does no harm: no
 	 * candidate asks this server for its vote, and another server will send
-	 * the quorum. */
+	 * the quorum size in its hello. */
 	return now.quorum != 0 && heard >= now.quorum;
 }
 
@@ -180,8 +184,9 @@ was_always_alone(const struct host *h)
  * The sender must belong to this cluster, but the cluster ID does not always
  * prove that.  Two clusters get the same ID if they are bootstrapped with the
  * same name and the same two or more members.  If this cluster may have begun
- * with several members, an unknown sender must also know the uuid of this
- * directory.  A cluster that begins with one member has a unique ID.
+ * with several members, an unknown sender must therefore also know the uuid of
+ * this directory.  A cluster that began with one member needs no such check,
+ * because its ID is unique.
  */
 static bool
 has_lost_data(
@@ -266,8 +271,8 @@ data_loss_check_hello(
 	id.has_own_entries =
 	    h->wrote_alone && members_have_changed(h, hello, is_known_here);
 	host_save_identity(h, &id);
-	/* Use a new doubt ID, so that a leader's permission to end the previous
-	 * doubt does not end this one. */
+	/* Use a new doubt ID, so that the new doubt is not ended by a
+	 * permission that a leader gave for the previous doubt. */
 	h->doubt = h->nonce + ++h->doubts;
 	host_log(h, HOST_ERROR,
 	    "event=quarantine group=%u by=%llu text=\"server %llu reports that "

@@ -27,7 +27,7 @@ members_match(const struct host *h, uint64_t id)
 		return 0;
 	/* The core forgets the position of a member when the link closes.  In
 	 * that case use the last acknowledged position, unless the member has
-	 * rejected it since then. */
+	 * since rejected an append at that position. */
 	if (ps.match == 0 && p != NULL && p->known.term == h->hard.term &&
 	    p->known.last < ps.next)
 		return p->known.last;
@@ -86,8 +86,9 @@ members_lag_ms(const struct host *h, uint64_t match)
 
 /*
  * Return true if the member's lag is small, measured either in entries or in
- * time.  Under load, even a fast follower lags by many entries, because entries
- * and acknowledgements are in transit.
+ * time.  The number of entries alone would be too strict: under load, even a
+ * fast follower lags by many entries, because entries and acknowledgements are
+ * in transit.
  */
 bool
 members_caught_up(const struct host *h, uint64_t id)

@@ -120,9 +120,9 @@ group_config_at(const struct host *h, uint64_t index)
 }
 
 /*
- * Return true if any known configuration has this member.  An uncommitted
- * configuration may be rolled back, which restores the members of the previous
- * one.
+ * Return true if any known configuration has this member.  Older configurations
+ * count too, because an uncommitted configuration may be rolled back.  A
+ * rollback restores the members of the previous configuration.
  */
 static bool
 is_possible_member(const struct host *h, uint64_t id)
@@ -182,8 +182,8 @@ get_given_address(const struct host *h, uint64_t id, const char *configured)
  * Set the addresses at which to dial a peer.  If the peer is connected to this
  * server, use the address from its hello.  Otherwise try the configured address
  * first.  The fallback is the address that the peer last reported, or the one
- * from the command line.  If all servers have moved, only the command line has
- * valid addresses.
+ * from the command line.  The command line is needed because it is the only
+ * source of valid addresses if all servers have moved.
  */
 static void
 set_addresses(const struct host *h, const struct peer *p,

@@ -1,6 +1,6 @@
 /*
- * group_members.c - change the members if this server leads, and detect that
- * this server was removed.
+ * group_members.c - carry out membership changes while this server is the
+ * leader, and detect when this server has been removed from the cluster.
  *
  * The leader executes one change at a time.  It checks a change against the
  * committed configuration and the state of its links.  A new server must
@@ -35,7 +35,8 @@ members_set_removed(struct host *h, uint64_t by)
 
 /*
  * End the pending reads after this server was removed from the cluster.  The
- * members no longer answer its requests or send it entries.
+ * reads cannot complete, because the members no longer answer this server's
+ * requests or send it entries.
  */
 static void
 end_reads(struct host *h)

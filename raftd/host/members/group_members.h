@@ -10,7 +10,7 @@
 
 #include "raftd/host/host_state.h"
 
-/* largest lag of a learner that counts as up to date */
+/* a learner counts as up to date if it lags by at most this many entries */
 #define CATCH_UP_ENTRIES 256
 #define IN_SYNC_ENTRIES 1024 /* default lag limit of an in-sync member */
 
@@ -25,10 +25,10 @@ uint64_t data_loss_start(struct host *);
 void data_loss_turn(struct host *);
 void data_loss_put_quorum(const struct host *, struct host_hello *);
 /*
- * Check what the sender of a hello has recorded about this server.  If the
- * record proves that this server has lost data, mark this server as "in doubt",
- * so that it does not vote.  is_known_here means that the sender is in this
- * server's configuration.
+ * Check what the sender of a HELLO message has recorded about this server.  If
+ * the record proves that this server has lost data, mark this server as "in
+ * doubt", so that it does not vote.  `is_known_here` means that the sender is
+ * in this server's configuration.
  */
 void data_loss_check_hello(
     struct host *, const struct host_hello *, bool is_known_here);
@@ -38,12 +38,12 @@ void data_loss_check_hello(
  * server restarts without its log, see host_needs_restart().
  */
 bool data_loss_check_leader(struct host *);
-/* Update the record about a peer after the peer's hello was accepted. */
+/* Update the record about a peer after its HELLO message was accepted. */
 void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
 /*
- * Save the current term and the last index that a peer has acknowledged.  Call
- * this before the core forgets the peer's progress.
+ * Save the last index that a peer has acknowledged, together with the current
+ * term.  Call this before the core forgets the peer's progress.
  */
 void data_loss_save_acked(struct host *, uint64_t peer);
 /*
@@ -61,9 +61,9 @@ bool data_loss_peer_in_doubt(const struct host *, const struct peer *);
  */
 const char *address_of_self(const struct host *);
 /*
- * Check a hello in which member p reports an address other than its configured
- * one.  Return NULL if a link with the member is allowed, or else the reason
- * for the refusal as a static string.
+ * Check a HELLO message in which member `p` reports an address other than its
+ * configured one.  Return NULL if a link with the member is allowed, or else
+ * the reason for the refusal as a static string.
  */
 const char *address_check_hello(const struct host *, const struct host_hello *,
     const struct peer *p, struct host_time);
@@ -91,8 +91,8 @@ bool members_is_reachable(const struct host *, uint64_t id);
  */
 uint64_t members_match(const struct host *, uint64_t id);
 /*
- * Return the member's lag in entries.  If the leader cannot reach the member,
- * count all entries.
+ * Return the member's lag in entries.  If the core does not know the member's
+ * position, for example after the link has closed, count all entries.
  */
 uint64_t members_lag(const struct host *, uint64_t id);
 /* Return true if the member is reachable and lacks at most lag_max entries. */

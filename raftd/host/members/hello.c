@@ -129,10 +129,10 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 /*
  * Return true if the sender of a hello may be a member, although this server's
  * configuration does not list it.  A newer configuration may list the sender.
- * The sender may be a leader that needs responses, or a candidate that needs
- * this server's vote (bug 17 of tests/cluster/bugs.txt).  If this server knows
- * a different leader, it can refuse the sender, because that leader will send
- * the newer configuration.
+ * The link matters because the sender may be a leader that needs responses, or
+ * a candidate that needs this server's vote (bug 17 of tests/cluster/bugs.txt).
+ * If this server knows that another server is the leader, it can refuse the
+ * sender, because that leader will send the newer configuration.
  */
 static bool
 may_be_member(
@@ -404,7 +404,8 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 
 	if (mp_scan(params.p, params.len) < 0)
 		return -EPROTO;
-	/* A request contains an array with one map, an answer only a map. */
+	/* In a request, the map is wrapped in an array of one element.  In an
+	 * answer, the map is not wrapped. */
 	if (mp_peek(&cur) == MP_ARRAY &&
 	    (mp_read_array(&cur, &count) < 0 || count != 1))
 		return -EPROTO;
@@ -443,8 +444,8 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 	    group > UINT32_MAX)
 		return -EPROTO;
 	h.group = (uint32_t)group;
-	/* Version 1 had no checksum.  Such a hello is refused later because of
-	 * its version. */
+	/* A HELLO message of protocol version 1 has no checksum.  Such a
+	 * message is refused later because of its version. */
 	if (h.protocol_max >= 2 &&
 	    checksum_check(mp_span(start, (size_t)(cur.end - start))) < 0)
 		return -EPROTO;

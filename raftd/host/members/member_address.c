@@ -1,7 +1,7 @@
 /*
  * member_address.c - members whose address differs from the configuration.
  *
- * A server sends its address in its hello.  If the configuration has a
+ * A server sends its address in its HELLO message.  If the configuration has a
  * different address for that ID, the other servers accept the link only if the
  * sender proves its identity.  The leader then writes a configuration in which
  * only this address changes.  Until then, the members link with the server at
@@ -149,7 +149,7 @@ has_moved(const struct host *h, uint32_t at)
 	const struct peer *p = host_find_peer(h, id);
 	const char *address;
 
-	/* Check this first, to avoid a call of the core in every turn. */
+	/* Check this first, to avoid calling the core in every turn. */
 	if (p != NULL && strcmp(p->address, e->address[at]) == 0)
 		return false;
 	address = get_confirmed_address(h, id);

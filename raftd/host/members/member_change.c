@@ -1,5 +1,6 @@
 /*
- * member_change.c - compute the configurations of a change of members.
+ * member_change.c - compute the configurations that a membership change passes
+ * through.
  */
 #include "raftd/host/members/member_change.h"
 
@@ -389,7 +390,8 @@ read_text(
 }
 
 /*
- * Read one of the given words.  If the key is missing, choose the first word.
+ * Read the value of `key`, which must be one of `words`, and store its position
+ * in *out.  If the key is missing, choose the first word.
  */
 static int
 read_word(

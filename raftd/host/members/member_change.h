@@ -19,7 +19,7 @@
 #include "raftd/host/message.h"
 
 enum change_op {
-	/* add a learner; promote it later unless it should stay a learner */
+	/* add a learner; promote it later unless the field `learner` is set */
 	CHANGE_ADD,
 	CHANGE_PROMOTE, /* give a learner a vote */
 	CHANGE_DEMOTE,	/* make a voter a permanent learner */
@@ -58,7 +58,8 @@ struct change {
 	char address[HOST_ADDR_MAX]; /* ADD: address of the new member */
 	bool learner;		     /* ADD: never promote the new learner */
 	bool dry_run;
-	/* answer when the change has begun, not when it is complete */
+	/* send the answer as soon as the change has begun, without waiting for
+	 * it to complete */
 	bool entered;
 	bool has_name, has_zone, has_priority;
 	struct member_info info; /* ADD, TUNE: name, zone and priority */
