@@ -45,8 +45,8 @@ histogram_add(struct histogram *h, uint64_t ns)
 enum request_class { CLASS_WRITE, CLASS_READ, CLASS_OTHER, CLASS_COUNT };
 
 struct host_counters {
-	/* Requests of this server's clients, even if another server executed
-	 * them. */
+	/* Number of answered requests from this server's clients, including
+	 * requests that another server executed. */
 	uint64_t answered[CLASS_COUNT][WIRE_STATUS_COUNT];
 	struct histogram took[CLASS_OTHER]; /* time from arrival to answer */
 	uint64_t measured[CLASS_OTHER];	    /* number of requests in `took` */

@@ -84,8 +84,8 @@ struct fsm *host_new_fsm(const struct host *);
 struct peer *host_peer(struct host *, uint64_t id);
 const struct peer *host_find_peer(const struct host *, uint64_t id);
 /*
- * Return a number that identifies the user of a client.  Some limits are shared
- * among users.
+ * Return a number that identifies the user of a client.  The limits on long
+ * polls and watchers are divided among the users.
  */
 static inline uint64_t
 host_client_user(const struct host *h, uint64_t client)
@@ -97,7 +97,9 @@ host_client_user(const struct host *h, uint64_t client)
 
 /* Save the identity of this server.  Stop the server if that fails. */
 void host_save_identity(struct host *, const struct identity *);
-/* Send the message in host->wire to a peer, unless its encoding has failed. */
+/*
+ * Send the message in host->wire to a peer, unless encoding the message failed.
+ */
 void host_send_wire(struct host *, uint64_t peer);
 bool host_is_linked(const struct host *, uint64_t peer);
 /*
@@ -126,7 +128,7 @@ void host_submit_job(struct host *, struct job *);
 void host_put_record(struct host *, struct blob *, size_t offset, size_t size);
 /* Submit a write of the records that were added since the last write. */
 void host_submit_write(struct host *);
-/* Return true if storage accepts the next write in this turn. */
+/* Return true if the next write may be submitted to storage in this turn. */
 bool host_can_submit(const struct host *);
 /* Return the number of waiting long polls. */
 uint32_t host_count_polls(const struct host *);
@@ -138,7 +140,7 @@ uint32_t host_count_polls(const struct host *);
 bool host_has_entry_space(const struct host *, uint64_t bytes, bool leads);
 
 /* lease_clock.c */
-/* while leases exist, a leader writes an entry at least this often */
+/* while any lease exists, the leader writes an entry at least this often */
 #define DUE_TICK_MS 1000
 void replicated_time_advance(struct host *, uint64_t mono_ns);
 uint64_t replicated_now(const struct host *); /* replicated time in ms */
@@ -201,9 +203,9 @@ void answer_send_error(
 #define BOOT_TERM 1 /* term of the entry that a first start writes */
 int boot_open(struct host *, struct errtext *);
 /*
- * Record in the identity file that the promises of the previous run have
- * expired.  These were promises not to vote during a leader's lease.  After the
- * next restart, the server need not honour them.
+ * Record in the identity file that an old promise has expired.  Before its last
+ * restart, this server may have promised not to vote during a leader's lease.
+ * Once the expiry is recorded, later restarts need not honour that promise.
  */
 void boot_end_promise(struct host *);
 void boot_free(struct host *);
@@ -228,8 +230,8 @@ void records_put_peer(struct host *, const struct peer *);
 /*
  * Write the record that defines where the log begins.  Then write new copies of
  * the records that must survive the deletion of older segments.  If the old log
- * was kept because its snapshot is missing (keeps_log), RECORD_RESET discards
- * that log.
+ * was kept because its snapshot is missing (host->keeps_log), a call with
+ * RECORD_RESET discards that log.
  */
 void records_put_start(struct host *, enum record_kind);
 
@@ -246,14 +248,14 @@ void core_handle_event(struct host *, const struct raft_event *);
  */
 void core_reset_rtt(struct peer *);
 /*
- * Pass a message from a peer to the core.  For an append, `records` points to
- * its entries in the blob.
+ * Pass a message from a peer to the core.  If the message appends entries,
+ * `records` points to these entries in the blob.
  */
 void core_receive(
     struct host *, struct raft_msg *, struct blob *, const uint8_t *records);
 /* Propose the waiting commands. */
 void core_propose_waiting(struct host *);
-/* Ask the core for a read index for the waiting reads. */
+/* Ask the core for the read index that the waiting read requests need. */
 void core_start_reads(struct host *);
 /* Ask the leader for the commit index that host_current_rev() needs. */
 void core_request_current_rev(struct host *);
@@ -304,7 +306,7 @@ void send_release(struct host *);
  * or <0 if applying fails.
  */
 int apply_committed(struct host *);
-/* Apply one entry during replay, when no request waits for it. */
+/* Apply one entry during replay.  No request is waiting for the result. */
 int apply_entry(struct host *, const struct record *);
 /*
  * Answer the reads that are ready.  Return true if a read is unfinished and
@@ -312,9 +314,9 @@ int apply_entry(struct host *, const struct record *);
  */
 bool apply_reads(struct host *);
 /*
- * Answer the long polls whose awaited change has happened.  If `late` is true,
- * also answer those that have timed out.  Return true if the check of a poll is
- * unfinished and continues in the next turn.
+ * Answer each long poll if the change that it waits for has happened.  If
+ * `late` is true, also answer the polls that have timed out.  Return true if
+ * the check of a poll is unfinished and continues in the next turn.
  */
 bool apply_polls(struct host *, bool late);
 
@@ -336,14 +338,14 @@ void tick_check_lock(struct host *, struct request *);
 void tick_check_locks(struct host *);
 
 /* raise_level.c */
-/* Put this server's feature levels into its hello. */
+/* Put this server's feature levels into its HELLO message. */
 void level_fill_hello(const struct host *, struct host_hello *);
 /*
- * Check that the sender of a hello supports the cluster's feature level.
- * Return NULL if it does, or else the reason for refusing the hello.
+ * Check that the sender of a HELLO message supports the cluster's feature
+ * level.  Return NULL if it does, or else the reason for refusing the message.
  */
 const char *level_check_hello(const struct host *, const struct host_hello *);
-/* Save the feature level that the hello of a peer contains. */
+/* Save the feature level from a peer's HELLO message. */
 void level_read_hello(struct peer *, const struct host_hello *);
 /* Raise the feature level if all members agree. */
 void level_turn(struct host *);
@@ -373,8 +375,8 @@ void serve_log_done(struct host *, struct job *);
 
 /* dispatch.c */
 /*
- * Process a new request.  The caller must have set the request's method and
- * params to point into `call`.
+ * Process a new request.  The caller must have set the request's fields
+ * `method` and `params` to point into `call`.
  */
 void dispatch_call(struct host *, struct request *, struct mp_span call);
 /*
@@ -386,15 +388,15 @@ void dispatch_turn(struct host *);
 void dispatch_check_timeouts(struct host *);
 void dispatch_peer_lost(struct host *, uint64_t peer);
 /*
- * Handle the requests that were forwarded to `peer`, when the peer is still
- * running but its answers may have been lost.  Requests that are safe to repeat
- * are sent again.  Other writes fail if no answer arrives within an election
- * timeout.
+ * Handle the requests that were forwarded to `peer`.  Call this if the peer is
+ * still running but its answers may have been lost.  Requests that are safe to
+ * repeat are sent again.  Writes that are not safe to repeat fail if no answer
+ * arrives within an election timeout.
  */
 void dispatch_answers_lost(struct host *, uint64_t peer);
 /*
- * Return the approximate arrival time of the current input.  The clock is read
- * only once per turn.
+ * Return the approximate arrival time of the current input.  The time is
+ * approximate because the clock is read only once per turn.
  */
 uint64_t dispatch_input_ns(struct host *);
 void dispatch_handle_answer(
@@ -412,9 +414,9 @@ uint64_t store_limit(const struct host *);
  * turn.
  */
 void store_limit_update(struct host *);
-/* Put this server's limit into its hello. */
+/* Put this server's store limit into its HELLO message. */
 void store_limit_fill_hello(const struct host *, struct host_hello *);
-/* Save the limit that the hello of a peer contains. */
+/* Save the store limit from a peer's HELLO message. */
 void store_limit_read_hello(
     struct host *, struct peer *, const struct host_hello *);
 enum quota_state store_limit_state(const struct host *);

@@ -20,7 +20,8 @@
 
 /* maximum number of uncommitted configurations, plus the committed one */
 #define GROUP_CONFIGS_MAX 64
-#define GROUP_CHANGES_KEPT 64 /* recorded changes of members */
+/* number of membership changes that are remembered */
+#define GROUP_CHANGES_KEPT 64
 /*
  * The digest of the state is saved every HASH_MARK_EVERY entries, in one
  * element of host.mark[].  Element i holds the digest taken at the latest index
@@ -29,8 +30,9 @@
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
 /*
- * Error text for refusing the hello of a removed server.  Other releases
- * compare this text, so it must not change.
+ * Error text for refusing the HELLO message of a removed server.  The text must
+ * not change, because servers of other releases recognize the error by its
+ * text.
  */
 #define HELLO_REMOVED "removed from the cluster"
 /*
@@ -50,8 +52,10 @@ struct peer {
 	/* record about this peer, see data_loss.c */
 	struct host_peer_record known;
 	/* The fields below are not saved in the log. */
-	uint64_t nonce; /* nonce in the peer's last hello; 0: no hello yet */
-	bool untrusted; /* the peer's hello said that it may have lost data */
+	/* nonce in the peer's last HELLO message; 0: none received yet */
+	uint64_t nonce;
+	/* the peer reported in its HELLO message that it may have lost data */
+	bool untrusted;
 	/* highest feature level that the peer accepts, see raise_level.c */
 	uint32_t level;
 	char client[4 * HOST_ADDR_MAX];
@@ -59,7 +63,7 @@ struct peer {
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */
 	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
-	char address[HOST_ADDR_MAX]; /* address in the peer's last hello */
+	char address[HOST_ADDR_MAX]; /* address in the peer's last HELLO */
 	char link_error[128];	     /* last error of the link to the peer */
 	uint64_t priority;
 	/* limit of the peer's store, or 0; see store_limit.c */
@@ -98,8 +102,8 @@ struct config_at {
 };
 
 /*
- * A change of members.  The status reports the times of these changes, so that
- * clients can limit the rate of changes.
+ * A change of members.  The server includes the times of these changes in its
+ * status, so that clients can limit the rate of changes.
  */
 struct changed_at {
 	uint64_t index, stamp;
@@ -135,7 +139,7 @@ struct change_state {
 	uint64_t until_ns; /* deadline for the link to the new server */
 	/* time of the last attempt to transfer leadership for this change */
 	uint64_t handover_ns;
-	uint64_t index; /* last proposed configuration, or 0 */
+	uint64_t index; /* index of the last proposed configuration, or 0 */
 	uint64_t term;
 };
 
@@ -159,7 +163,8 @@ struct level_raise {
 };
 
 /*
- * The state of host_current_rev(): the commit index soon after its first call.
+ * The state of host_current_rev().  That function samples the leader's commit
+ * index once, soon after the first call.
  */
 struct current_rev {
 	bool is_wanted;	  /* host_current_rev() was called */
@@ -192,12 +197,12 @@ struct disk_pressure {
 	struct job_queue parked;
 	unsigned parked_count;
 	unsigned writes_out;
-	uint64_t oldest; /* number of the oldest write in storage */
+	uint64_t oldest; /* sequence number of the oldest unfinished write */
 	uint64_t begun_ns[PRESSURE_WRITES_MAX];
 	bool is_short; /* the log cannot grow */
 	uint64_t last; /* last entry on disk when is_short was set */
 	uint64_t room; /* if is_short: bytes left for entries */
-	bool retrying; /* a job checks for space */
+	bool retrying; /* a job is checking for free space */
 	bool is_stalled;
 	/* attempts to transfer leadership since is_short was set */
 	unsigned handovers;
@@ -210,7 +215,7 @@ struct disk_pressure {
 /* State of repair_online.c. */
 struct online_repair {
 	uint64_t segment; /* last segment that may be damaged, or 0 */
-	bool rolling;	  /* a job begins a new segment */
+	bool rolling;	  /* a job is starting a new segment */
 	bool rolled;
 	/* the new snapshot must contain the entries up to this index */
 	uint64_t snapshot_min;
@@ -220,7 +225,8 @@ struct online_repair {
 	 * of the log.  Otherwise 0. */
 	uint64_t planned_from;
 	uint64_t next_ns;
-	uint64_t scrubs, problems; /* scrubs, and problems that they found */
+	/* number of scrubs, and of the problems that they found */
+	uint64_t scrubs, problems;
 	/* The archive has damaged records that still need to be fetched from
 	 * another member. */
 	bool archive_damaged;
@@ -231,7 +237,8 @@ struct online_repair {
 struct fetch {
 	uint32_t number; /* number of the fetch; 0: unused */
 	uint64_t from, to;
-	uint64_t peer, until_ns; /* member that was asked, and its deadline */
+	/* member that was asked, and the deadline for its answer */
+	uint64_t peer, until_ns;
 	host_entries_cb done;
 	void *ctx;
 	uint64_t id;
@@ -276,7 +283,8 @@ struct host {
 	uint64_t clock_offset;
 	/* earliest time to record the wall clock again */
 	uint64_t clock_note_ns;
-	/* last entry that was created only for its stamp */
+	/* index of the last tick, an entry that only advances replicated
+	 * time */
 	uint64_t tick_index;
 	uint64_t tick_retry_ns;
 
@@ -334,13 +342,14 @@ struct host {
 	uint64_t log_from;
 
 	/* ---- storage jobs ---- */
-	struct job *next_write;	 /* write that collects records, or NULL */
+	/* job that collects the records for the next write, or NULL */
+	struct job *next_write;
 	struct job_queue stored; /* completed jobs that are not processed yet */
 	struct job_queue idle;	 /* unused jobs, to be used again */
 	uint64_t job_seq;	 /* number of the last submitted write */
 	uint64_t stored_seq;	 /* number of the last completed write */
 	unsigned jobs_out;	 /* jobs in storage */
-	size_t bytes_out;	 /* bytes in the jobs in storage */
+	size_t bytes_out;	 /* bytes in unfinished storage jobs */
 	struct disk_pressure pressure;
 	struct sync_sample {
 		uint64_t at_ns, took_ns;
@@ -357,8 +366,8 @@ struct host {
 	/* index of the snapshot that was loaded at startup */
 	uint64_t applied_at_boot;
 	struct hash_mark mark[HASH_MARKS];
-	/* The applied state contains everything that was committed at this
-	 * time; 0: unknown. */
+	/* The applied state contains every entry that was committed before the
+	 * time fresh_ns; 0: unknown. */
 	uint64_t fresh_ns;
 	struct current_rev current_rev;
 	struct snapshots *snap;
@@ -379,8 +388,9 @@ struct host {
 	struct level_raise raise;
 	/* when this server became leader; 0: this server does not lead */
 	uint64_t leads_ns;
-	/* Each member is at its configured address, see member_address.c.  The
-	 * flag is cleared when a configuration or a hello arrives. */
+	/* True if each member is at its configured address, see
+	 * member_address.c.  The flag is cleared when a configuration or a
+	 * HELLO message arrives. */
 	bool addresses_current;
 
 	/* ---- peers ---- */
@@ -410,8 +420,8 @@ struct host {
 	/* The server has lost data, and its log still has entries that it wrote
 	 * as the only voter. */
 	bool wrote_alone;
-	/* index and quorum size of the newest configuration that a hello has
-	 * reported */
+	/* index and quorum size of the newest configuration that a peer has
+	 * reported in a HELLO message */
 	uint64_t hello_config, hello_quorum;
 
 	/* ---- requests ---- */

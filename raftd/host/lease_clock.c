@@ -2,11 +2,11 @@
  * lease_clock.c - replicated time, the clock by which leases expire.  Each
  * entry carries a replicated time, called its stamp.
  *
- * Replicated time continues from the last stamp in the log.  The leader adds
- * the time that has passed on its boot clock since it created or received the
- * entry with that stamp.  Replicated time therefore never runs faster than the
- * servers' clocks.  The stamps of two entries differ by at most the time that
- * passed between their creation.
+ * Replicated time continues from the last stamp in the log.  The leader creates
+ * or receives the entry with that stamp, and from then on adds the time that
+ * passes on its boot clock.  Replicated time therefore never runs faster than
+ * the servers' clocks.  The stamps of two entries differ by at most the time
+ * that passed between their creation.
  *
  * A new leader counts from the moment when it received its last entry.  The
  * duration of the election therefore counts, but the transit time of that entry
