@@ -13,9 +13,9 @@
  *	[2, "space", [group, full, sum]]
  *
  * `sum` is a checksum (message_checksum.h) that covers the header of the
- * parameter array and all parameters before `sum`.  The parameters after `sum`
- * are used only to report timings.  A server that does not know these
- * parameters ignores them:
+ * parameter array and all parameters before `sum`.  Except for `records`, the
+ * parameters after `sum` are used only to report timings.  A server that does
+ * not know these parameters ignores them:
  *
  *	"raft", the answer to an append		[took_ns, sync_ns]
  *	"forward"				true: return the times, too
@@ -56,16 +56,17 @@ struct member_info {
 
 /*
  * A configuration lists the IDs of removed members, because they must never be
- * used again.  This is the maximum length of that list.  All IDs up to
- * removed_floor are also treated as removed unless they are members.
+ * used again.  This is the maximum length of that list.  An ID up to
+ * removed_floor also counts as removed, unless a current member has that ID.
  */
 #define CONFIG_REMOVED_MAX 64
 
 /*
  * The payload of a configuration entry, raftwal(5): {"joint", "members":
  * [{"id", "voter", "address", ...}, ...], ...}. Here address[i] and info[i]
- * belong to config.member[i]. The encoding omits optional keys whose value is
- * empty, 0 or false, and a missing key means that value.
+ * belong to config.member[i]. The encoder omits an optional key if its value is
+ * empty, 0 or false.  The decoder uses these values as defaults for missing
+ * keys.
  */
 struct config_entry {
 	struct raft_config config;
@@ -83,14 +84,14 @@ void config_put(struct mp_buf *, const struct config_entry *);
 int config_read(struct mp_span payload, struct config_entry *);
 
 /*
- * Append a whole frame.  For RAFT_APPEND use message_put_append(), for
- * RAFT_SNAPSHOT chunk_put().
+ * Append a whole frame.  For RAFT_APPEND, use message_put_append() instead.
+ * For RAFT_SNAPSHOT, use chunk_put().
  */
 void message_put(struct mp_buf *, uint32_t group, const struct raft_msg *);
 /*
- * Time that a follower needed for the entries of an append.  took_ns is the
- * time until they were durable.  sync_ns is the part of took_ns for writing and
- * syncing.
+ * Time that a follower needed to store the entries of an "append" message.
+ * took_ns is the time until the entries were durable.  sync_ns is the part of
+ * took_ns that was spent writing and syncing.
  */
 struct message_times {
 	uint64_t took_ns, sync_ns;
@@ -116,9 +117,9 @@ void message_put_append(struct mp_buf *, uint32_t group,
 /*
  * Decode a message of type "raft" or "append".  The caller must pass the sender
  * (`from`) and the receiver (`to`), which it knows from the link.  For an
- * append, *records is set to the records in the frame.  For other messages, it
- * is set to the bytes after the checksum.  Return -EPROTO if the message is
- * invalid: the caller must close the link.
+ * "append" message, *records is set to the records in the frame.  For other
+ * messages, *records is set to the bytes after the checksum.  Return -EPROTO if
+ * the message is invalid: the caller must close the link.
  */
 int message_read(const struct frame *, uint64_t from, uint64_t to,
     uint32_t *group, struct raft_msg *, struct mp_span *records);

@@ -17,8 +17,8 @@
 #include "raftctl/wire/mp.h"
 
 /*
- * Begin a notification with this many parameters and a checksum.  Return the
- * offset at which the checksummed bytes begin.
+ * Begin a notification that has `params` parameters in addition to its
+ * checksum.  Return the offset at which the checksummed bytes begin.
  */
 size_t checksum_begin(struct mp_buf *, const char *method, uint32_t params);
 /* Append the checksum of all bytes after offset `start`. */

@@ -267,9 +267,9 @@ put_request_metrics(const struct host *h, struct mp_buf *b)
 		n = h->counters.answered[k];
 		for (int s = 0; s < WIRE_STATUS_COUNT; s++) {
 			/* Report OK, UNKNOWN, NO_LEADER and BUSY even if their
-			 * count is 0.  Prometheus would miss the first increase
-			 * of a series that appears only with its first
-			 * event. */
+			 * count is 0.  Otherwise the series would be absent
+			 * until the first such answer, and Prometheus would
+			 * miss the increase from 0. */
 			if (n[s] == 0 && s != WIRE_OK && s != WIRE_UNKNOWN &&
 			    s != WIRE_NO_LEADER && s != WIRE_BUSY)
 				continue;

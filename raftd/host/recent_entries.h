@@ -1,6 +1,7 @@
 /*
- * recent_entries.h - the recent entries of one group, in memory.  Entries are
- * applied, sent to followers and written to the log from this cache.
+ * recent_entries.h - the recent entries of one group, in memory.  The host
+ * takes entries from this cache to apply them, to send them to followers, and
+ * to write them to the log.
  *
  * The entries have consecutive indexes.  Each refers to a sealed record in a
  * blob.  The newest entries are always in memory.  The oldest entries are
@@ -10,8 +11,8 @@
  *
  * Invariants: first <= last + 1, and the ring contains the entries first..last.
  * `total` of entry i is base_bytes plus the sizes of the entries first..i.
- * `pinned` is the sum of the blob capacities, counted once for each run of
- * consecutive entries in the same blob.
+ * `pinned` is the sum of the blob capacities.  Consecutive entries in the same
+ * blob add its capacity only once.
  *
  * Ownership: each entry has a reference to its blob.
  */
@@ -23,7 +24,7 @@
 
 #include "raftd/host/blob.h"
 
-/* room for some blobs, even if bytes_max is small */
+/* extra room for blobs in recent_trim(), in case bytes_max is small */
 #define RECENT_SLACK (1u << 20)
 
 struct recent_slot {

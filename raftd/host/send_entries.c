@@ -122,7 +122,7 @@ read_from_disk(struct host *h, struct catchup *c, const struct raft_want *w)
 		return;
 	j->from = w->first;
 	j->to = w->last < h->recent.first ? w->last : h->recent.first - 1;
-	/* a read has no sequence number, so this field can hold the peer */
+	/* a read job needs no sequence number, so `seq` holds the peer's ID */
 	j->seq = c->peer;
 	retain_set_source(h, j);
 	c->reading = true;
