@@ -3,20 +3,21 @@
  *
  * The level determines how entries are applied (raftd/fsm/level.h).  A server
  * that does not support a level exits when it reads the entry that switches the
- * cluster to that level.  Each server therefore sends two levels in its hello:
- * the highest one that it supports, and the highest one that its operator
- * allows.  The leader proposes the entry only while it is linked with all
- * members and all of them allow the level.  A server that sends no level
+ * cluster to that level.  Each server therefore sends two levels in its HELLO
+ * message: the highest one that it supports, and the highest one that its
+ * operator allows.  The leader proposes the entry only while it is linked with
+ * all members and all of them allow the level.  A server that sends no level
  * supports only the first level.
  *
  * The entry also sets the maximum length to which appends can grow a value,
  * because this limit must be the same on all servers.  The limit is the
- * leader's value-max if an operator has set it.  Otherwise it is the limit of
- * the protocol, as in the first release.
+ * leader's --value-max if an operator has set that option.  Otherwise it is the
+ * limit of the protocol, as in the first release.
  *
- * At level FSM_LEVEL_CLOCK and higher, this entry also records the wall clock
- * (tick.c).  In a restored cluster, the leader writes such an entry before
- * accepting any command (raftd/fsm/restored_cluster.h).
+ * At level FSM_LEVEL_CLOCK and higher, the entry also contains the wall-clock
+ * time (tick.c).  In a restored cluster, the leader writes an entry with the
+ * level and the time before it accepts any command
+ * (raftd/fsm/restored_cluster.h).
  */
 #include <stdio.h>
 
