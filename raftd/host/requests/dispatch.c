@@ -92,8 +92,8 @@ read_query_options(struct request *r)
 
 /*
  * Check that the sender may change the records that are reserved for the
- * cluster.  Peers have this right, because a peer forwards its own internal
- * requests as well as client requests.
+ * cluster.  A peer may change them, because the requests that it forwards
+ * include its own internal requests.
  */
 static enum wire_status
 check_writer(
@@ -301,9 +301,9 @@ forward_waiting(struct host *h)
 	struct request *r, *tmp;
 
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
-		/* Serve reads here if the options allow it.  With a full
-		 * disk, this server gets no new entries, so it forwards the
-		 * reads. */
+		/* Do not forward reads if this follower is configured to serve
+		 * them.  If its disk is full, forward them anyway, because it
+		 * gets no new entries. */
 		if (r->retry_ns > h->now.mono_ns ||
 		    (r->kind == REQUEST_QUERY && !h->pressure.is_short &&
 			h->opt.follower_reads == FOLLOWER_READS_LOCAL))
@@ -416,8 +416,8 @@ process_as_leader(struct host *h)
 	core_start_reads(h);
 	if (h->is_gathering)
 		return;
-	/* If too many bytes wait for a majority, the core has refused the
-	 * remaining writes.  Answer these with an error. */
+	/* The core refuses writes while too many bytes are uncommitted.  Answer
+	 * the refused writes with an error. */
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
 		raft_status(h->raft, &h->st);
 		if (h->st.role != RAFT_LEADER ||
@@ -499,8 +499,8 @@ may_repeat(const struct request *r)
 }
 
 /*
- * Handle forwarded requests after the leader has changed.  The old leader may
- * never answer, because it is paused or its messages are lost.
+ * Handle forwarded requests after the leader has changed.  The old leader might
+ * never answer, for example if it is paused or its messages are lost.
  *
  * Requests that are safe to repeat are sent again.  Other commands fail if no
  * answer arrives within an election timeout.  A server that has transferred its
@@ -726,10 +726,10 @@ dispatch_cancel(struct host *h, uint64_t client, struct mp_span params)
 	if (mp_read_array(&c, &count) < 0 || count == 0 ||
 	    mp_read_u64(&c, &msgid) < 0)
 		return;
-	/* Only waiting requests can be cancelled.  A leader may still execute
-	 * requests that were forwarded or are in a log.  The search is short,
-	 * because clients cancel their oldest requests first, and these are at
-	 * the front of the queue. */
+	/* Only waiting requests can be cancelled, because a leader may still
+	 * execute requests that were forwarded or are in a log.  The search is
+	 * short, because clients cancel their oldest requests first, and these
+	 * are at the front of the queue. */
 	TAILQ_FOREACH (r, &h->queue[REQUEST_WAITING], link) {
 		if (r->client != client || r->msgid != msgid)
 			continue;

@@ -1,9 +1,9 @@
 /*
  * fair_share.h - share a limited number of watches or long polls among users.
  *
- * Each watch or poll takes one slot.  A user may hold at most SHARE_OF_FREE
- * times the number of free slots.  A single user can therefore take nearly all
- * slots, but some always remain for the next user.
+ * Each watch or poll takes one slot.  The limit for one user is the number of
+ * free slots multiplied by SHARE_OF_FREE.  A single user can therefore take
+ * nearly all slots, but some always remain for the next user.
  *
  * Threads: the event thread.
  */

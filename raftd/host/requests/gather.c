@@ -12,9 +12,9 @@ gather_is_complete(
 	if (waiting < ga->usual && waiting < GATHER_WRITES_MAX &&
 	    now_ns - ga->batch_ns < GATHER_NS)
 		return false;
-	/* Raise the usual number immediately, but lower it gradually.  The
-	 * count misses clients that have received an answer and whose next
-	 * request has not arrived yet. */
+	/* Raise `usual` immediately, but lower it gradually, because `seen` can
+	 * be too low.  A client is not counted between an answer and the
+	 * arrival of its next request. */
 	if (seen >= ga->usual)
 		ga->usual = seen;
 	else

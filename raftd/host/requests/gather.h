@@ -10,12 +10,12 @@
  * needs one batch for each round of requests.  If it proposes the first of them
  * immediately, the same requests are spread over several small batches.
  *
- * The leader waits while fewer writes are waiting than usual.  It learns the
- * usual number from earlier batches.  The wait ends at most GATHER_NS after the
- * previous batch.  The leader therefore proposes a write immediately if there
- * is only one client, or if the write follows an idle period.  The wait also
- * ends once GATHER_WRITES_MAX writes are waiting, because that batch is large
- * enough.
+ * The leader delays a batch while the batch is smaller than usual.  The leader
+ * learns the usual number from earlier batches.  The wait ends at most
+ * GATHER_NS after the previous batch.  The leader therefore proposes a write
+ * immediately if there is only one client, or if the write follows an idle
+ * period.  The wait also ends once GATHER_WRITES_MAX writes are waiting,
+ * because that batch is large enough.
  *
  * PostgreSQL's commit_delay has the same purpose.  In PostgreSQL, however, an
  * operator configures the number of simultaneous writes (commit_siblings).
@@ -40,7 +40,7 @@ struct gather {
 /*
  * Return true if the leader should propose the waiting writes now.  `waiting`
  * is the number of writes that are not proposed yet.  `open` is the number of
- * proposed writes that clients still wait for.
+ * writes that are proposed but not answered yet.
  */
 bool gather_is_complete(
     struct gather *, unsigned waiting, unsigned open, uint64_t now_ns);

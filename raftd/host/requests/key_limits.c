@@ -2,16 +2,16 @@
  * key_limits.c - the longest keys and values that this server accepts.
  *
  * --key-max and --value-max can be lower than the limits of the protocol.
- * These options apply to everything that a write would store: put, incr,
- * append, and the puts of a transaction, including nested ones.  The limits are
- * not part of the replicated state: entries in the log are applied even if the
- * limits are lower now.
+ * These options apply to everything that a write would store.  They cover the
+ * methods `put`, `incr` and `append`, and each `put` in a transaction, even in
+ * a nested transaction.  The limits are not part of the replicated state:
+ * entries in the log are applied even if the limits are lower now.
  *
  * The limits do not apply to the cluster's own records about groups and topics,
  * only to data that users store.
  *
- * A malformed write passes this check.  The state machine's accept() refuses
- * it.
+ * This check lets a malformed write pass, because the state machine's accept()
+ * refuses such a write.
  */
 #include <stdio.h>
 #include <string.h>

@@ -92,7 +92,8 @@ end_scan(struct host *h, struct scan *s)
 {
 	blob_unref(s->blob);
 	s->blob = NULL;
-	/* Do not keep the memory of a long answer for all later scans. */
+	/* If a long answer has enlarged the buffer, free it instead of keeping
+	 * it for later scans. */
 	if (s->entries.cap > 2 * SCANS_READ_LEN) {
 		mp_buf_release(&s->entries);
 		mp_buf_init(&s->entries);

@@ -1,12 +1,12 @@
 /*
  * log_scans.h - queries that read the log: struct fsm_log_ops.
  *
- * The state machine determines which entries to read.  Recent ones are in
- * memory, and storage reads older ones in pieces.  A query that waits for
+ * The state machine determines which entries to read.  Recent entries are in
+ * memory.  Older entries are read from disk in pieces.  A query that waits for
  * records becomes a long poll.
  *
- * Writes have priority.  While new entries arrive, scans get a tenth of the
- * time, in small pieces.
+ * Writes have priority.  While new entries arrive, scans run in short steps and
+ * get only a tenth of the time.
  *
  * At most SCANS_MAX scans run at the same time; other queries wait.  The host
  * records where the last scans ended, so that a reader's next query does not

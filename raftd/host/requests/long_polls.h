@@ -1,16 +1,16 @@
 /*
  * long_polls.h - long polls: requests that wait for a change or for a lock.
  *
- * Long polls are indexed by key, by timeout and by client.  A write, a timeout
- * or a closed connection therefore only visits the polls that it concerns.
+ * Long polls are indexed by key, by timeout and by client.  After a write, a
+ * timeout or a disconnect, the host therefore visits only the affected polls.
  *
  * There are at most HOST_POLLS_MAX polls, and each user has a limited share of
  * them, see fair_share.h.
  *
  * request.since is the revision up to which a poll was checked.  A poll is
- * "due" if it needs another check.  A poll that is not due counts as checked up
- * to the revision of the last search for changes, even if its `since` is lower.
- * The functions below call that revision `rev`.
+ * "due" if it needs another check.  The argument `rev` of the functions below
+ * is the revision at which the host last searched for changed keys.  A poll
+ * that is not due counts as checked up to `rev`, even if its `since` is lower.
  */
 #ifndef RAFTD_HOST_REQUESTS_LONG_POLLS_H
 #define RAFTD_HOST_REQUESTS_LONG_POLLS_H
@@ -39,7 +39,8 @@ void polls_set_due(struct polls *, struct request *, uint64_t rev);
 /*
  * Schedule another check of a poll whose check is unfinished.  The next check
  * resumes after the revision in request.since.  The poll stops waiting for its
- * key, because a change of the key would raise request.since.
+ * key, because a change of the key would raise request.since and so skip
+ * unchecked revisions.
  */
 void polls_recheck(struct polls *, struct request *);
 /*

@@ -3,10 +3,10 @@
  *
  * Each state machine defines its own methods (struct fsm_ops), and method.c
  * defines those of the server.  Request dispatch, the permission check,
- * rpc.discover and the test of the manual all use this table.
+ * rpc.discover and the test that checks the manual pages all use this table.
  *
- * To add a method to the server, add a row in method.c and the function that
- * the row names.
+ * To add a method to the server, write a function for the method, and refer to
+ * that function in a new table row in method.c.
  */
 #ifndef RAFTD_HOST_REQUESTS_METHOD_H
 #define RAFTD_HOST_REQUESTS_METHOD_H
@@ -23,7 +23,7 @@ struct host;
 struct method {
 	struct fsm_method is;
 	enum request_kind kind;
-	bool always; /* the method is also allowed while the server stops */
+	bool always; /* the method is allowed even during shutdown */
 	/* Handle a request as soon as it arrives.  If this function is NULL,
 	 * the request is queued according to its kind. */
 	void (*begin)(struct host *, struct request *);
@@ -42,8 +42,8 @@ const struct fsm_method *method_at(size_t i);
 /* Return the method with this name, or NULL. */
 const struct fsm_method *method_find(struct mp_span name);
 /*
- * Return the right that a client needs to call the method.  Only administrators
- * may call an unknown method.
+ * Return the access right that a client needs to call the method.  Only
+ * administrators may call an unknown method.
  */
 enum fsm_right method_right(struct mp_span name);
 /*

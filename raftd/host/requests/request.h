@@ -122,13 +122,13 @@ struct request {
 	/* An earlier attempt may have been applied.  The request has a
 	 * session, so another attempt returns the same result. */
 	bool maybe_applied;
-	/* the bytes of the request count in host->request_bytes */
+	/* host->request_bytes includes the size of this request */
 	bool counted;
 	/* PENDING: position in the log; READY: only the index */
 	uint64_t index, term;
 	/* READING: ID under which the core confirms the read */
 	uint64_t read_id;
-	bool leased; /* a read for which a lease is sufficient */
+	bool leased; /* a read that may rely on the leader's lease */
 	/* for reads: the result includes everything committed by this time */
 	uint64_t asked_ns;
 	/* STALE: max_stale_ms limits the age of the state */
@@ -138,8 +138,8 @@ struct request {
 	/*
 	 * Times for request_times.h.  work_ns is when the server began to
 	 * process the request (0: not yet).  gathered_ns is how long the
-	 * request had waited for other writes by then.  confirmed_ns is when
-	 * the read index became known.
+	 * request waited before work_ns for other writes to join its batch.
+	 * confirmed_ns is when the read index became known.
 	 */
 	uint64_t work_ns, gathered_ns, confirmed_ns;
 	/* ID of the server whose answer confirmed the read index */

@@ -9,9 +9,9 @@
 #include "raftd/host/host_internal.h"
 
 /*
- * Return the time between two moments, or 0 if `to` is before `from`.  The
- * order can be reversed because some times are taken at the start of a turn,
- * and others during the turn.
+ * Return the time between two moments, or 0 if `to` is before `from`.  `to` can
+ * be the earlier one because some times are taken at the start of a turn, and
+ * others during the turn.
  */
 static uint64_t
 time_between(uint64_t from, uint64_t to)
@@ -69,8 +69,8 @@ explain_committed(struct host *h, uint64_t index)
 
 /*
  * Add to *s the time that a write took after it was proposed.  Split this time
- * into network, sync and applying.  Take the sync time from the server that
- * completed the majority.
+ * into network, sync and applying.  Use the sync time of the server whose
+ * acknowledgement completed the majority.
  */
 static void
 add_majority(struct host *h, const struct request *r, struct request_times *s)
@@ -178,8 +178,8 @@ add_stores(
 	const struct stored_at *a;
 	uint64_t i = time_between(EXPLAIN_STORED_MAX, x->stored_count);
 
-	/* Only the first acknowledgement of a server counts.  If the ring
-	 * buffer may have overwritten some of these acknowledgements, list no
+	/* The report needs each server's first acknowledgement of this write.
+	 * If one of these may have been overwritten in the ring buffer, list no
 	 * servers at all. */
 	if (i > 0 && x->stored[i % EXPLAIN_STORED_MAX].at_ns > r->work_ns)
 		return;

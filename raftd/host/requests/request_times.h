@@ -3,8 +3,8 @@
  * defines the parts into which the time is split.
  *
  * Each request contains its arrival time, the time when the server began to
- * work on it, and its state.  Other times are recorded for all requests
- * together: when each server had entries on disk, and which server's
+ * work on it, and its state.  Two more facts are recorded in tables that all
+ * requests share: when each server had entries on disk, and which server's
  * acknowledgement completed the majority.  A follower reports in its
  * acknowledgement how long it took to store the entries.
  *
@@ -57,8 +57,8 @@ struct explain {
 	/* slow requests that were not logged since the last logged one */
 	uint64_t left_out;
 	struct spent_sums older, newer;
-	/* Times of the completed write that is being reported to the core,
-	 * or NULL. */
+	/* While the core handles a completed disk write: the times of that
+	 * write.  Otherwise NULL. */
 	const struct message_times *times;
 	/* While an answer from the leader is being processed: the times in that
 	 * answer.  Otherwise NULL. */

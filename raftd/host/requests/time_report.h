@@ -4,8 +4,8 @@
  *
  * The parts follow one another without gaps.  Their sum is the time since the
  * request arrived at the client's server.  For a write, the report also lists
- * the servers that have stored it so far.  Their times are listed separately,
- * because the servers write in parallel.
+ * the servers that have stored it so far.  The times of these servers are not
+ * part of the sum, because the servers write in parallel.
  *
  * raftrpc(5) describes the form in which clients get these times.  For a
  * forwarded request, the leader reports the times to the follower in the same
@@ -55,7 +55,7 @@ struct request_store {
 	uint64_t server;
 	/* time until the leader knew that the write was on disk */
 	uint64_t after_ns;
-	uint64_t took_ns; /* part of after_ns that passed on that server */
+	uint64_t took_ns; /* part of after_ns spent on that server */
 	uint64_t sync_ns; /* part of took_ns for writing and syncing */
 };
 

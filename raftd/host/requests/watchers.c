@@ -16,7 +16,7 @@
 /* limit on the unread bytes of a watcher that is catching up */
 #define CATCH_UNREAD_MAX (256u << 10)
 #define CATCH_SCAN_MAX 20000 /* changes scanned in one turn */
-/* interval of the checks of slow clients */
+/* interval at which slow clients are checked */
 #define CHECK_NS (20u * 1000 * 1000)
 #define PROGRESS_MS_MIN 50
 
@@ -330,7 +330,7 @@ watcher_new(struct host *h, const struct request *r,
 
 /*
  * Return true if this server has had no leader for two election timeouts.
- * Other servers may have newer events, so the clients should connect to them.
+ * Clients should then connect to another server, which may have newer events.
  */
 static bool
 has_lost_leader(const struct host *h)
@@ -378,8 +378,8 @@ add_progress(
 
 /*
  * Answer a request for the progress of watches.  Events and answers are sent in
- * the order in which they are created.  The events that this answer covers
- * therefore arrive before the answer.
+ * the order in which they are created.  The client therefore gets all events up
+ * to the reported revision before it gets the answer.
  */
 static void
 answer_progress(struct host *h, struct request *r)
@@ -431,8 +431,8 @@ watchers_request(struct host *h, struct request *r)
 	int error;
 
 	/* A client must send these requests itself, because peers do not
-	 * forward them.  A notification has no answer, so the client would not
-	 * get the ID of the watch. */
+	 * forward them.  Refuse a notification, because without an answer the
+	 * client would not get the ID of the watch. */
 	if (r->client == 0 || r->is_notify) {
 		answer_error(h, r, WIRE_USAGE,
 		    "watch methods must be called as requests, not as "
@@ -504,8 +504,8 @@ fall_behind(struct watchers *ws, struct watcher *w, uint64_t pos)
 
 /*
  * Store this event as the pending event of a matching watcher.  If the watcher
- * already has a pending event, send the older event now, because it cannot be
- * the last of its revision.
+ * already has a pending event, send the older event now.  The new event shows
+ * that the older one is not the last of its revision.
  */
 static void
 add_event(void *ctx, struct interested *interested)

@@ -17,9 +17,10 @@
  *
  * A watcher is dropped if its events stay unread for WATCH_SLOW_NS, or if the
  * history no longer has its next change.  All watchers are dropped when this
- * server has lost its leader or stops.  A dropped watcher's last event contains
- * a revision.  Unless the history lacks the next change, the client has all
- * changes up to that revision, and can resume from it on any server.
+ * server loses its leader or shuts down.  A dropped watcher's last event
+ * contains a revision.  The client has all changes up to that revision, and can
+ * resume from there on any server.  This does not apply if the watcher was
+ * dropped because the history no longer has its next change.
  *
  * Memory: at most WATCHERS_MAX watchers and their keys.
  *
@@ -61,7 +62,7 @@ struct watchers *watchers_new(void);
 void watchers_free(struct watchers *);
 uint32_t watchers_count(const struct host *);
 
-/* Execute watch, watch.cancel or watch.progress, and answer the request. */
+/* Execute and answer a `watch`, `watch.cancel` or `watch.progress` request. */
 void watchers_request(struct host *, struct request *);
 void watchers_client_gone(struct host *, uint64_t client);
 
