@@ -9,9 +9,10 @@
  * That snapshot is lost, or its volume is not mounted yet.  The gap makes the
  * log unusable, but the log may hold the only copy of some entries.  The server
  * therefore leaves the log unchanged, starts with the older state, and acts
- * only as a follower.  It replaces the log once a leader sends entries or a
- * snapshot, because a majority then has all committed entries.  If the missing
- * snapshot is available again at the next start, nothing is lost.
+ * only as a follower.  The server replaces the log once a leader sends entries
+ * or a snapshot.  This is safe because a majority then has all committed
+ * entries.  If the missing snapshot is available again at the next start,
+ * nothing is lost.
  *
  * If a snapshot is missing and this server is the only voter, the server
  * refuses to start, because no leader could send the missing data.
@@ -81,7 +82,7 @@ snapshot_quarantine(struct host *h, const struct snap_file *f)
 
 /*
  * Sync a snapshot file, because the log entries that it covers will be deleted.
- * The directory may be a copy that was never synced.
+ * The file may not be durable yet if its directory was copied and never synced.
  */
 static int
 sync_file(struct host *h, const struct snap_file *f)
@@ -174,7 +175,7 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 	int n;
 
 	/* After a crash, the directory entries of the snapshots may not be
-	 * durable.  Sync the directory before the log is cut. */
+	 * durable.  Sync the directory before the log is truncated. */
 	n = h->disk->ops->sync_dir(h->disk->ctx, "snap");
 	if (n == -ENOENT)
 		return 0;
@@ -188,8 +189,8 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 		struct errtext why = {""};
 		int error = sync_file(h, &file[i]);
 
-		/* The content may be intact, and the next startup may
-		 * succeed. */
+		/* Fail but keep the file, because its content may be intact and
+		 * the next startup may succeed. */
 		if (error < 0)
 			return errtext(et, error, "cannot sync '%s': %s",
 			    file[i].path, strerror(-error));
@@ -207,8 +208,9 @@ snapshot_boot_load(struct host *h, struct errtext *et)
 		host_log(h, HOST_ERROR,
 		    "event=snapshot_damaged group=%u file=%s error=\"%s\"",
 		    h->group_id, file[i].path, why.text);
-		/* Continue: the older snapshot and the log may be sufficient.
-		 * Do not move a snapshot of another cluster. */
+		/* Continue, because an older snapshot and the log may be enough
+		 * to restore the state.  Quarantine a damaged file, but not a
+		 * snapshot of another cluster. */
 		if (error == -EBADMSG)
 			snapshot_quarantine(h, &file[i]);
 	}
