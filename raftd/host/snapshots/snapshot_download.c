@@ -158,7 +158,7 @@ snapshot_download_request(struct host *h, struct request *r)
 	j->sum = held->sum;
 	j->from = offset;
 	j->request = r->id;
-	r->index = UINT64_MAX; /* answered when the piece was read */
+	r->index = UINT64_MAX; /* answer after the disk read */
 	request_move(h, r, REQUEST_READY);
 	host_submit_job(h, j);
 }

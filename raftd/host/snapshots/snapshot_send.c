@@ -1,6 +1,6 @@
 /*
- * snapshot_send.c - send snapshots to peers that need entries which the log no
- * longer has, and receive snapshots from the leader.
+ * snapshot_send.c - send snapshots to peers that need deleted log entries, and
+ * receive snapshots from the leader.
  *
  * The sender first sends a chunk without data, and the receiver replies with
  * the number of bytes that it already has.  The hash of the file identifies the
@@ -83,7 +83,7 @@ snapshot_send_start(struct host *h, uint64_t peer)
 		s->requested = true; /* there is no snapshot to send yet */
 		return;
 	}
-	/* Other peers wait until one of these transfers ends. */
+	/* If SNAP_SENDS_MAX transfers are running, this peer must wait. */
 	w = find_send(h, 0);
 	if (w == NULL || !host_is_linked(h, peer))
 		return;
@@ -168,8 +168,7 @@ read_piece(struct host *h, struct snap_send *w)
 	memcpy(j->path, w->held.file.path, sizeof(j->path));
 	memcpy(j->sum.id, w->held.sum.id, sizeof(j->sum.id));
 	j->from = w->next;
-	/* only writes have a sequence number, so this field can hold the
-	 * peer */
+	/* A read job needs no sequence number, so `seq` holds the peer's ID. */
 	j->seq = w->peer;
 	w->reading = true;
 	host_submit_job(h, j);
@@ -339,8 +338,8 @@ get_part_path(uint32_t group, const uint8_t *id, char path[SNAP_PATH_LEN])
 }
 
 /*
- * If the file is a partly received snapshot of this group, save its ID and path
- * in the `struct part` that `arg` points to.
+ * Check whether the file is a partly received snapshot of this group.  If so,
+ * save its ID and path in the `struct part` that `arg` points to.
  */
 static int
 find_part(void *arg, const char *name)
@@ -408,8 +407,8 @@ start_receive(struct host *h, const struct chunk *c)
 		return false;
 	}
 	/* Delete other partly received snapshots.  Skip this step while the
-	 * server is taking a snapshot, because snap_tidy() would delete that
-	 * temporary file, too. */
+	 * server is taking a snapshot, because snap_tidy() would also delete
+	 * the temporary file of the new snapshot. */
 	if (!h->snap->running)
 		(void)snap_tidy(d, r->path);
 	r->have = get_part_len(h, r->path);

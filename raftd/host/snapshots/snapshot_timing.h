@@ -6,11 +6,11 @@
  * server must read, compress and write the whole state.  Under load the server
  * therefore waits between snapshots, for SNAPSHOT_PAUSE_FACTOR times as long as
  * the last one took.  To bound disk usage, the wait ends when the log has grown
- * by SNAPSHOT_GROWTH_MAX times the limit.
+ * by SNAPSHOT_GROWTH_MAX times the snapshot threshold (`limit`).
  *
  * The servers of a cluster apply the same entries, but start their snapshots at
- * different log sizes.  That way, a majority is not busy with snapshots at the
- * same time.
+ * different log sizes.  This keeps a majority of the servers from taking
+ * snapshots at the same time.
  *
  * This module reads no clock and does not access the host.
  */

@@ -1,6 +1,6 @@
 /*
- * snapshots.c - take snapshots, keep two, delete the log entries that they
- * contain, and install a snapshot from the leader.
+ * snapshots.c - take snapshots, keep the two newest, delete the log entries
+ * that the snapshots contain, and install a snapshot from the leader.
  */
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -120,8 +120,9 @@ submit_drop(struct host *h, enum job_kind kind, const char *path)
 }
 
 /*
- * Delete a snapshot.  First rename it to a temporary file, which startup would
- * clean up after a crash.  Storage then deletes the file piece by piece.
+ * Delete a snapshot.  First give it a temporary name, so that the server
+ * removes it at startup after a crash.  A storage job then deletes the file
+ * piece by piece.
  */
 static void
 remove_file(struct host *h, const char *path)
@@ -245,8 +246,8 @@ host_set_space(struct host *h, uint64_t free_bytes, uint64_t log_bytes)
 
 /*
  * Estimate the size of the next snapshot: a little more than the newest one,
- * plus the growth of the store since then.  The growth cannot be larger than
- * the log.  The estimate is usually too high, because a snapshot file is much
+ * plus the growth of the store since then.  Count at most the size of the log
+ * as growth.  The estimate is usually too high, because a snapshot file is much
  * smaller than the store in memory.
  */
 static uint64_t
@@ -275,8 +276,8 @@ is_space_low(const struct host *h)
 
 /*
  * Return true if a snapshot should be taken now, while there is space for it.
- * The log must have grown since the last snapshot: if unrelated files are
- * filling the disk, a snapshot frees nothing.
+ * The log must have grown since the last snapshot, because a snapshot frees
+ * nothing if unrelated files are filling the disk.
  */
 static bool
 is_urgent(const struct host *h)
@@ -289,7 +290,7 @@ is_urgent(const struct host *h)
 
 /*
  * Return how large the log may get while a snapshot is written.  Leave room for
- * two more segments, because storage may already be allocating them.
+ * two more segments, because the storage layer may already be allocating them.
  */
 static uint64_t
 get_log_limit(const struct host *h)
@@ -326,8 +327,8 @@ cut_log(struct host *h, bool to_newest)
 		if (s->send[i].peer != 0 && s->send[i].held.file.index < to)
 			to = s->send[i].held.file.index;
 	/* Cut only up to the last durable entry.  A follower may apply entries
-	 * before they are on its own disk, and their write may be waiting for
-	 * the space that this cut will free. */
+	 * before they are on its own disk.  The job that writes these entries
+	 * may be waiting for the space that this cut will free. */
 	if (to > h->st.durable)
 		to = h->st.durable;
 	if (to + 1 <= before)
@@ -346,7 +347,7 @@ cut_log(struct host *h, bool to_newest)
 /*
  * Return the time at which the next segment may be deleted.  The pause between
  * deletions shrinks as the backlog grows.  Most of the backlog must be deleted
- * before the log is compacted again, or the log grows without limit.
+ * before the next cut, because otherwise the log would grow without limit.
  */
 static uint64_t
 next_compact_ns(const struct host *h)
@@ -479,8 +480,8 @@ handle_end(struct host *h)
 	if (!s->superseded)
 		h->ops->image_end(h->fsm);
 	else if (error < 0) {
-		/* The snapshot from the leader is sufficient for the waiting
-		 * requests. */
+		/* This snapshot failed, but the one from the leader has
+		 * superseded it.  Report success to the waiting requests. */
 		s->requested = s->cut_requested = false;
 		answer_waiting(h, 0);
 		return;
@@ -492,8 +493,8 @@ handle_end(struct host *h)
 	if (error < 0) {
 		/* Quarantine a damaged file here, because it already has its
 		 * final name and no other code would remove it.  After any
-		 * other error, the file may be intact, and the next start can
-		 * use it. */
+		 * other error, keep the file, because it may be intact and
+		 * usable at the next startup. */
 		if (s->result == 0 && error == -EBADMSG)
 			snapshot_quarantine(h, &held.file);
 		handle_failure(h, error);
@@ -524,8 +525,8 @@ handle_end(struct host *h)
  * to delete entries from the log.  A new snapshot is useless if an existing one
  * covers all entries that were durable when the disk became full.
  *
- * Do not use the number of applied bytes here.  It is a poor measure of disk
- * usage: a batch with one small entry takes as much space as a batch with
+ * Do not use the number of applied bytes here, because it is a poor measure of
+ * disk usage: a batch with one small entry takes as much space as a batch with
  * forty.
  */
 static bool
@@ -585,7 +586,8 @@ start_snapshot(struct host *h)
 	if (c == NULL || raft_term_at(h->raft, h->applied) == 0)
 		return; /* try again in a later turn */
 	/*
-	 * After a crash there must be no gap between the snapshot and the log.
+	 * Wait until the applied entries are durable.  Otherwise a crash could
+	 * leave a gap between the end of the log and the snapshot.
 	 */
 	if (retains(h) && h->applied > h->st.durable)
 		return;
@@ -647,7 +649,7 @@ snapshot_turn(struct host *h)
 	if (h->broken)
 		return;
 	core_refresh_status(h);
-	/* Segments from before the last start may still have to be deleted. */
+	/* The previous run may have left old segments to delete. */
 	if (!s->begun && (retains(h) ? h->log_from > 0 : h->st.first > 1))
 		records_put_start(h, RECORD_START);
 	if (!s->begun && s->count > 0)
@@ -710,7 +712,8 @@ snapshot_request(struct host *h, struct request *r)
 		return;
 	}
 	if (s->running) {
-		/* The running snapshot is sufficient for this request. */
+		/* Answer when the running snapshot ends; do not take
+		 * another. */
 		s->cut_requested |= compact;
 		return;
 	}
@@ -769,8 +772,9 @@ snapshot_take_and_cut(struct host *h)
 
 	if (s->count > 0 && h->applied <= s->held[0].file.index) {
 		cut_log(h, true);
-		/* The log may already begin after this snapshot.  Write the
-		 * START record again, so that old segments are deleted. */
+		/* cut_log() does nothing if the log already begins after this
+		 * snapshot.  In that case, write the START record again, so
+		 * that old segments are deleted. */
 		if (!s->compact.wanted)
 			records_put_start(h, RECORD_START);
 		return;
@@ -793,8 +797,8 @@ snapshot_replace_damaged(struct host *h, const char *path)
 		s->count--;
 		memmove(s->held + i, s->held + i + 1,
 		    (s->count - i) * sizeof(s->held[0]));
-		/* The next start needs a snapshot that contains all entries
-		 * before the beginning of the log. */
+		/* Take a new snapshot, because at startup the server needs one
+		 * that contains all entries before the beginning of the log. */
 		s->requested = true;
 		return;
 	}

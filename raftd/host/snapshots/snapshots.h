@@ -1,8 +1,8 @@
 /*
  * snapshots.h - the snapshots of one group.  The server takes snapshots and
  * keeps two of them.  To "cut" the log means to delete the entries that a
- * snapshot contains.  The server loads a snapshot at startup, and sends one to
- * any peer that needs entries which were cut.  This header is private to
+ * snapshot contains.  The server loads a snapshot at startup, and sends a
+ * snapshot to any peer that needs deleted entries.  This header is private to
  * raftd/host.
  *
  *	snapshots.c		take, keep and install; cut the log; requests
@@ -49,7 +49,7 @@ struct snap_send {
 	uint64_t next;	/* next offset to read */
 	uint64_t acked; /* the peer has the snapshot up to this offset */
 	bool is_known;	/* the peer has reported how much it has */
-	bool reading;	/* a read job is in storage */
+	bool reading;	/* a disk read is in progress */
 	uint64_t heard_ns, offered_ns;
 	uint64_t sent; /* number of bytes sent */
 };
@@ -87,8 +87,8 @@ struct snapshots {
 	unsigned count;
 	/* State of the snapshot that is being taken: */
 	bool running, done;
-	/* a snapshot from the leader has replaced the state that is being
-	 * written */
+	/* while this snapshot was being written, a snapshot from the leader
+	 * replaced the state */
 	bool superseded;
 	int result;
 	struct snap_meta meta;
@@ -109,16 +109,16 @@ struct snapshots {
 	/* Memory that the store used when a snapshot began: `used` for the
 	 * newest complete snapshot, `used_begun` for the latest attempt. */
 	uint64_t used, used_begun;
-	/* first index of the log after the last copied cut, see
-	 * cut_when_full.c */
+	/* first index of the log when cut_when_full() last copied a START
+	 * record */
 	uint64_t copied_cut;
-	/* values that host_set_space() has set */
+	/* free disk space and size of the log, from host_set_space() */
 	uint64_t free_bytes, log_bytes; /* log_bytes 0: not known yet */
 	/* smallest size of the log since the last snapshot */
 	uint64_t log_least;
 	/* size limit for the log while a snapshot is being written */
 	uint64_t log_most;
-	/* time of the last search for a base, see retain_log.c */
+	/* when retain_log.c last looked for a new base index of the log */
 	uint64_t base_check_ns;
 	/* transfers */
 	struct snap_send send[SNAP_SENDS_MAX];
@@ -150,9 +150,9 @@ void snapshot_replace_damaged(struct host *, const char *path);
  */
 void snapshot_add(struct host *, const struct snap_held *);
 /*
- * Return true if a failed snapshot is being retried.  The failure may have been
- * caused by a full disk, so nothing else should use free space during the
- * retry.
+ * Return true if a failed snapshot is being retried.  Other writes should not
+ * use up free space during the retry, because a full disk may have caused the
+ * failure.
  */
 bool snapshot_retry_runs(const struct host *);
 /*
@@ -212,9 +212,9 @@ int snapshot_boot_load(struct host *, struct errtext *);
 /*
  * Check whether the log continues where the loaded snapshot ends.  Call this
  * after reading the log.  If the check fails, set *reset to true: the core then
- * starts with an empty log and the snapshot's configuration.  In the raft_boot,
- * always set `first` and `prev_term`, and set `damaged` if a snapshot is
- * missing.
+ * starts with an empty log and the snapshot's configuration.  In struct
+ * raft_boot, always set `first` and `prev_term`, and set `damaged` if a
+ * snapshot is missing.
  */
 int snapshot_boot_match(struct host *, const struct config_at *,
     const struct raft_run *, uint32_t runs, bool *reset, struct raft_boot *,
@@ -243,9 +243,9 @@ void snapshot_receive_put(const struct host *, struct mp_buf *);
 /* ---- cut_when_full.c ---------------------------------------------------- */
 
 /*
- * Return a JOB_RETRY, or NULL if out of memory.  If deleting the oldest entries
- * could free space, the job contains the records that set the log's new first
- * index.
+ * Return a job of kind JOB_RETRY, or NULL if out of memory.  If deleting the
+ * oldest entries could free space, the job contains the records that set the
+ * log's new first index.
  */
 struct job *cut_when_full(struct host *);
 
