@@ -187,7 +187,7 @@ put_name(struct mp_buf *b, struct host *h, uint64_t id)
 	mp_put_kv_str(b, "name", name);
 }
 
-/* Append the configuration in force, in the form that `raftwal stat` prints. */
+/* Append the current configuration, in the format of `raftwal stat`. */
 static void
 put_config_now(const struct host *h, struct mp_buf *b)
 {
@@ -594,8 +594,9 @@ host_lease_holds(const struct host *h, uint64_t lease,
 
 	if (count != -EAGAIN)
 		return count;
-	/* A leader that has applied all committed entries knows each lease that
-	 * was ever reported to a client. */
+	/* A leader that has applied all committed entries has seen every lease
+	 * that was ever reported to a client.  If the lease is unknown to such
+	 * a leader, it does not exist. */
 	raft_status(h->raft, &st);
 	return st.role == RAFT_LEADER && status_ready(h, &st) &&
 		       h->applied >= st.commit

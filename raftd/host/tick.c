@@ -47,7 +47,7 @@ tick_note_clock(struct host *h)
 /*
  * Set *at to the replicated time at which the next tick is due, and return
  * true.  Return false if no tick is needed, or if an unapplied entry in the log
- * will have the same effect.
+ * will have the same effect as a tick.
  */
 static bool
 get_next_tick(const struct host *h, uint64_t *at)
