@@ -125,9 +125,9 @@ conn_close(struct conn *c)
 static void io_cb(evutil_socket_t fd, short what, void *arg);
 
 /*
- * Change the state, and let the event loop wait until the socket is readable
- * (`what` is EV_READ) or writable (EV_WRITE).  On error, close the connection
- * and return false.
+ * Change the state of the connection, and let the event loop wait until the
+ * socket is readable (`what` is EV_READ) or writable (EV_WRITE).  On error,
+ * close the connection and return false.
  */
 static bool
 conn_set_state(struct conn *c, enum conn_state state, short what)

@@ -49,8 +49,8 @@ struct http_answer {
 };
 
 /*
- * Write the page with this path.  The answer initially has status 200 and is
- * empty.  If there is no such page, set the status to 404.
+ * Generate the page that `path` names.  The answer initially has status 200 and
+ * is empty.  If there is no such page, set the status to 404.
  */
 typedef void (*http_page_cb)(void *ctx, const char *path, struct http_answer *);
 
