@@ -1,10 +1,11 @@
 /*
  * add_partitions.c - create topics, and add partitions to them.
  *
- * One transaction in the first group of the cluster stores the stream group of
- * each partition.  If two servers create the same topic, the second transaction
- * fails, and the server that sent it uses the existing topic.  After the
- * transaction, the stream groups create their partitions.
+ * A single transaction records which stream group holds each partition.  The
+ * transaction runs in the first group of the cluster.  If two servers create
+ * the same topic, the second transaction fails, and the server that sent it
+ * uses the existing topic.  After the transaction, the stream groups create
+ * their partitions.
  */
 #include <string.h>
 
@@ -21,9 +22,9 @@ static void write_topic(struct request *, struct part *);
 /* ---- choice of groups ---------------------------------------------------- */
 
 /*
- * Find the last group in group[] that is led by the node `by`.  Return that
- * group's position, counted from the end and starting at 1.  If there is no
- * such group, return a value greater than any position.
+ * Find the last group in group[] whose leader has the node ID `by`.  Return
+ * that group's position, counted from the end and starting at 1.  If there is
+ * no such group, return a value greater than any position.
  */
 static unsigned
 leader_distance(
@@ -73,8 +74,8 @@ order_groups(const struct kafka *k, uint32_t group[CLUSTER_STREAMS_MAX])
 
 /*
  * Choose the groups for new partitions, starting with partition `from`.  The
- * first group depends on the topic, so that single-partition topics are spread
- * over the groups, too.
+ * choice for partition 0 depends on the name of the topic, so that
+ * single-partition topics are spread over the groups, too.
  */
 static unsigned
 choose_groups(const struct kafka *k, struct mp_span topic, uint32_t from,
@@ -116,8 +117,8 @@ on_removal_wait(
 }
 
 /*
- * Find the reason why a topic could not be created: it exists, or a deleted
- * topic with this name was not removed from all groups yet.
+ * Find the reason why a topic could not be created: either the topic exists, or
+ * a deleted topic with this name has not yet been removed from all groups.
  */
 static void
 on_existing_topic(

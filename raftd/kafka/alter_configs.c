@@ -11,7 +11,7 @@
 #include "raftd/kafka/kafka_topics.h"
 
 #define OF_TOPIC 2
-#define UNCHANGED (-2) /* the request does not change the limit */
+#define UNCHANGED (-2) /* the request omits this retention limit */
 
 enum { SET, RESET }; /* Kafka also has operations for lists */
 

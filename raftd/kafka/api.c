@@ -3,9 +3,10 @@
  *
  * Clients use this list to decide which features to enable.  The version range
  * of each request starts at 0, because some clients would otherwise disable
- * compression.  A request is refused if it needs a feature that its version
- * does not have.  Higher versions than those listed use the compact encoding.
- * This process supports that encoding only where clients need it.
+ * compression.  A request is refused if its version is too old for a feature
+ * that the request needs.  The ranges usually end before the first version with
+ * Kafka's compact encoding.  This process supports that encoding only for
+ * requests where clients need it.
  */
 #include "raftd/kafka/api.h"
 
@@ -164,9 +165,9 @@ const struct api api_table[] = {
 #define APIS (sizeof(api_table) / sizeof(api_table[0]) - 1)
 
 /*
- * Send the list of versions.  If the version of this request is unknown, use
- * the oldest format, which all clients understand.  The content of the request
- * is ignored.
+ * Send the list of versions.  If this ApiVersions request has an unsupported
+ * version, use the oldest format, which all clients understand.  The content of
+ * the request is ignored.
  */
 static void
 api_versions_start(struct request *r)

@@ -10,8 +10,8 @@
 
 /*
  * Request the offset of the first record whose time is at least time_ms.  If
- * time_ms is UINT64_MAX, request the end of the partition.  cb gets a reply
- * whose member "offset" is the result.
+ * time_ms is UINT64_MAX, request the end of the partition.  The callback `cb`
+ * gets a reply with the result under the key "offset".
  */
 void offsets_query(
     struct request *, struct part *, uint64_t time_ms, request_cb *cb);

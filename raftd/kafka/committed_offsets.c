@@ -318,8 +318,8 @@ put_fetched_offset(struct request *r, const struct part *p)
 }
 
 /*
- * Send the response immediately.  r->part[] contains pointers into raftd's
- * reply, which is valid only during the callback.
+ * Send the response immediately, because r->part[] contains pointers into
+ * raftd's reply, which is valid only during the callback.
  */
 static void
 respond_offset_fetch(struct request *r, enum kafka_error error)

@@ -197,7 +197,7 @@ respond_sync(struct groups *gs, struct member *m, enum kafka_error error)
 					: mp_span("", 0));
 }
 
-/* Respond to a join with the current generation. */
+/* Send the current generation in response to a JoinGroup request. */
 static void
 respond_generation(struct groups *gs, struct group *g, struct member *m)
 {
@@ -238,8 +238,8 @@ member_metadata(const struct group *g, const struct member *m)
 }
 
 /*
- * Choose a protocol that all members support.  Try the protocols in the order
- * that the member `first` prefers.
+ * Choose a protocol that all members support.  Try the protocols of the member
+ * `first`, in that member's order of preference.
  */
 static bool
 choose_protocol(
@@ -264,8 +264,8 @@ choose_protocol(
 }
 
 /*
- * Return true if a new member supports a protocol that all other members
- * support.
+ * Return true if the joining member and all other members have a protocol in
+ * common.
  */
 static bool
 has_common_protocol(const struct group *g, const struct join *j)
@@ -499,7 +499,7 @@ replace_instance(struct groups *gs, struct group *g, struct member *m,
 	release_buf(gs, &old);
 }
 
-/* Process a repeated join of an existing member. */
+/* Process a JoinGroup request from an existing member. */
 static void
 rejoin_member(struct groups *gs, struct group *g, struct member *m,
     const struct join *j, void *waiter, uint64_t now)
@@ -718,10 +718,10 @@ groups_remove_waiter(struct groups *gs, void *waiter)
 
 /*
  * Remove one member whose session has expired, and return true.  Return false
- * if no session has expired.  The removal can complete a rebalance, which
- * removes further members.  The caller must therefore search again from the
- * beginning.  A member sends nothing while it waits for a response, so its
- * session timeout starts after the response.
+ * if no session has expired.  Remove only one, because the removal can complete
+ * a rebalance, and that can remove other members from the list.  The caller
+ * must then search again from the beginning.  A member sends nothing while it
+ * waits for a response, so its session timeout starts after the response.
  */
 static bool
 expire_member(struct groups *gs, struct group *g, uint64_t now)

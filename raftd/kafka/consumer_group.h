@@ -55,7 +55,8 @@ enum group_state {
 struct member {
 	struct mp_buf id, instance; /* member ID, and group.instance.id or "" */
 	struct mp_buf client;	    /* client ID of the member's program */
-	/* Protocols as received: names, each with metadata for the leader. */
+	/* Raw list from the JoinGroup request: protocol names, each followed by
+	 * metadata for the leader. */
 	struct mp_buf protocols;
 	int32_t protocol_count;
 	struct mp_buf assignment;
@@ -93,9 +94,9 @@ struct join {
 };
 
 struct groups_events {
-	/* Result of a join.  After an error, the member is NULL.  After
-	 * MEMBER_ID_REQUIRED, the client must use the new ID.  `leader` is the
-	 * member ID of the leader. */
+	/* Report the result of a JoinGroup request.  After an error, the member
+	 * is NULL.  After MEMBER_ID_REQUIRED, the client must use the new ID.
+	 * `leader` is the member ID of the leader. */
 	void (*joined)(void *waiter, enum kafka_error, const struct group *,
 	    const struct member *, struct mp_span leader);
 	void (*synced)(

@@ -32,7 +32,7 @@
 
 /*
  * Allowed operations on a group, as bits: read, delete and describe.  raftd
- * checks the access rights when a client executes one of them.
+ * checks the access rights only when a client executes one of these operations.
  */
 #define ALLOWED (1 << 3 | 1 << 6 | 1 << 8)
 
@@ -144,11 +144,11 @@ coordinator_recheck(struct request *r)
 
 /*
  * Return true if `error` may be caused by a recent change of coordinator.  This
- * server does not know the members of the previous coordinator.  If it refused
- * such a member, the member would give up its partitions and stop committing.
- * Other members would then read the same records again, starting at the last
- * commit.  The callers therefore accept the member's commits, and answer its
- * heartbeat by asking it to rejoin.
+ * server does not know the members of the previous coordinator.  If this server
+ * refused one of those members, the member would give up its partitions and
+ * stop committing.  Other members would then read the same records again,
+ * starting at the last commit.  The callers therefore accept the member's
+ * commits, and answer its heartbeat by asking it to rejoin.
  */
 static bool
 is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
@@ -577,7 +577,7 @@ put_listed_group(struct request *r, struct mp_span id, struct mp_span type,
 
 /*
  * List the consumer groups that have committed offsets, but no members.  Skip a
- * consumer group if it is assigned to a different stream group.
+ * consumer group unless it is assigned to the stream group that sent the reply.
  */
 static void
 on_listed_readers(

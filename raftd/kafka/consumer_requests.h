@@ -19,8 +19,8 @@ bool coordinator_open(struct kafka *); /* false if out of memory */
 void coordinator_close(struct kafka *);
 
 /*
- * Return true if this server coordinates a consumer group.  While the assigned
- * stream group has no known leader, return the previous result.
+ * Return true if this server coordinates a consumer group.  If the leader of
+ * the assigned stream group is unknown, assume that the leader has not changed.
  */
 bool coordinator_is_here(const struct kafka *, struct mp_span group);
 /* Return the group, or NULL if it has no members. */

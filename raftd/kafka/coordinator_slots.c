@@ -50,8 +50,8 @@ slots_read(struct kafka *k, struct mp_span record, uint64_t rev)
 	char text[RECORD_MAX], *at = text;
 
 	/*
-	 * Ignore an outdated record: this server may not have applied the last
-	 * write of this process yet.
+	 * Ignore an outdated record.  A record can be outdated because the
+	 * local raftd may not yet have applied this process's last write.
 	 */
 	if (rev < cs->rev)
 		return;
@@ -170,8 +170,8 @@ move_slots(struct kafka *k)
 	uint32_t group[COORDINATOR_SLOTS];
 	bool is_changed = false;
 
-	/* If this server no longer leads the group, the new leader may already
-	 * accept consumers in these slots. */
+	/* Give up if this server no longer leads the stream group, because the
+	 * new leader may already accept consumers in these slots. */
 	if (from == NULL || from->leader != k->cluster.self) {
 		reopen_slots(cs);
 		return;

@@ -39,7 +39,7 @@ struct coordinator_slots {
 	bool is_closed[COORDINATOR_SLOTS], is_used[COORDINATOR_SLOTS];
 	unsigned commits[COORDINATOR_SLOTS]; /* open commits per slot */
 	uint32_t from;
-	struct mp_buf after; /* last reader in the previous page */
+	struct mp_buf after; /* last consumer group of the previous page */
 	uint64_t next_ns;    /* time of the next attempt */
 	struct own_call call;
 };
@@ -63,16 +63,16 @@ unsigned coordinator_slot(struct mp_span consumers);
  */
 void slots_read(struct kafka *, struct mp_span record, uint64_t rev);
 /*
- * Write the parameters of stream.positions.  Request the reader with this name,
- * or all readers if the name is empty.  The page begins after the reader
- * `after`.
+ * Write the parameters of stream.positions.  A reader is raftd's term for a
+ * consumer group.  Request the one named `reader`, or all readers if that name
+ * is empty.  The page begins after the reader `after`.
  */
 void slots_put_reader_query(
     struct mp_buf *, struct mp_span reader, struct mp_span after);
 
 /*
- * Move slots to other stream groups if a group that this server leads has too
- * many.  Called regularly.
+ * Move slots to other stream groups if this server leads a group with too many
+ * slots.  Call this function regularly.
  */
 void slots_rebalance(struct kafka *);
 void slots_close(struct kafka *);

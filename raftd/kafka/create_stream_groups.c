@@ -1,9 +1,9 @@
 /*
  * create_stream_groups.c - create the first stream groups of a cluster.
  *
- * The groups are registered in the same way as by `raftctl group add`.  One
- * transaction writes all records.  The transaction fails if another client has
- * used one of the group numbers meanwhile.
+ * This module registers the groups in the same way as `raftctl group add` does.
+ * One transaction writes all records.  The transaction fails if another client
+ * has used one of the group numbers meanwhile.
  */
 #include "raftd/kafka/create_stream_groups.h"
 
@@ -44,7 +44,7 @@ add_registered_group(
 {
 	char name[REGISTRY_NAME_MAX + 1];
 
-	/* Never issue a number twice, even if the record of the last number was
+	/* Never issue a number twice, even if the key REGISTRY_LAST was
 	 * lost. */
 	if (g->id > state->last)
 		state->last = g->id;

@@ -104,8 +104,8 @@ put_setting(struct request *r, const struct part *p, const char *name,
 		return 0;
 	kt_put_str(&r->out, name);
 	kt_put_str(&r->out, value);
-	/* Write the read-only flag.  Clients that create a topic send only
-	 * writable settings. */
+	/* Write the read-only flag.  The retention settings are reported as
+	 * writable, because some clients refuse to send read-only settings. */
 	kt_put_i8(&r->out, source != SOURCE_TOPIC);
 	kt_put_i8(&r->out, r->version >= 1 ? source : source == SOURCE_DEFAULT);
 	kt_put_i8(&r->out, 0); /* not sensitive */

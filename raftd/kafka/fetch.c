@@ -1,11 +1,11 @@
 /*
  * fetch.c - send records to Kafka clients.
  *
- * A request reads its partitions, a few at a time, until the response is full.
- * The response also lists the remaining partitions, because clients discard a
- * response in which a partition is missing.  A client can request a minimum
- * number of bytes.  Until the response has this number of bytes, or until the
- * timeout, partitions with new records are read again.
+ * The partitions of a Fetch request are read a few at a time, until the
+ * response is full.  The response also lists the remaining partitions, because
+ * clients discard a response in which a partition is missing.  A client can
+ * request a minimum number of bytes.  Partitions with new records are then read
+ * again, until the response reaches this minimum or the request times out.
  *
  * Records are read from this server without asking the leader, because all
  * entries that this server has applied are committed.  If this server does not
@@ -26,11 +26,11 @@
 
 #define PARALLEL_MAX 16 /* partitions that are read in parallel */
 /*
- * Size limit for a response.  No further read starts if the open reads could
- * fill the response.
+ * Size limit for a response.  Do not start another read if the reads in
+ * progress could fill the response.
  */
 #define BYTES_MAX (16u << 20)
-/* replaces BYTES_MAX while responses use more than half of the output memory */
+/* size limit for a response while over half of PROCESS_OUTPUT_MAX is in use */
 #define BYTES_MAX_SHORT (1u << 20)
 #define WAIT_MS_MAX 60000
 #define PAUSE_MS 20 /* delay to collect more records in one read */
@@ -38,7 +38,7 @@
 struct fetch {
 	uint64_t end_ns;
 	size_t bytes_min, bytes_max, bytes;
-	size_t bytes_asked;  /* bytes that open calls may return */
+	size_t bytes_asked;  /* bytes that pending reads may return */
 	struct event *timer; /* fires after the timeout or a delay */
 	/* the timer delays the next read, to collect more records */
 	bool is_delayed;
@@ -54,8 +54,8 @@ struct fetch {
 
 /*
  * Append a batch to p->records in the old message format.  If the conversion
- * fails and p->records already contains messages, ignore the error.  The
- * client's next request starts at the faulty batch and gets the error.
+ * fails and p->records already contains messages, ignore the error.  The client
+ * gets the error later, because its next request starts at the faulty batch.
  */
 static void
 append_messages(struct part *p, struct mp_span batch, uint64_t offset,
@@ -333,8 +333,9 @@ put_fetched(struct request *r, const struct part *p)
 	int64_t end = p->end;
 
 	/* After a recovery, the offset of a consumer can lie beyond the last
-	 * record, because records were lost.  The consumer detects the end of
-	 * the partition only if the reported end equals its offset. */
+	 * record, because records were lost.  Report the consumer's offset as
+	 * the end, because the consumer detects the end of the partition only
+	 * if the two are equal. */
 	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
 		end = p->offset;
 	kt_put_i16(&r->out, (int16_t)p->error);
@@ -427,8 +428,9 @@ wait_for_more(struct request *r, uint64_t now)
 }
 
 /*
- * Start reading partitions whose is_due is true, up to the limits on parallel
- * calls and bytes.  Return true if the caller must wait for replies from raftd.
+ * Start reading the partitions whose `is_due` is true.  Stop at PARALLEL_MAX
+ * calls, or when the replies could fill the response.  Return true if the
+ * caller must wait for replies from raftd.
  */
 static bool
 read_due(struct request *r)
