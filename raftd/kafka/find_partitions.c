@@ -43,10 +43,10 @@ share_error(struct request *r, const struct part *p)
 /* ---- missing partitions -------------------------------------------------- */
 
 /*
- * The cached record of a topic may be outdated.  The topic may also be deleted
- * while its partitions are created, and nothing would remove these partitions.
- * Therefore read the record from the leader before partitions are created, and
- * again afterwards.
+ * Read the topic's record.  Before partitions are created, the record must be
+ * read from the leader, because the cached record may be outdated.  It must be
+ * read again afterwards, because the topic may have been deleted in the
+ * meantime, and then nothing else would remove the new partitions.
  */
 static void query_topic_record(
     struct request *, struct part *, enum partitions_lookup);
@@ -209,8 +209,8 @@ on_removal_written(
 }
 
 /*
- * Repeat the request to remove the topic's partitions (remove_topics.h).  The
- * topic was deleted while these partitions were being created.
+ * Write the topic's removal notes (remove_topics.h) again, because the topic
+ * was deleted while its partitions were being created.
  */
 static void
 write_removal(struct request *r, struct part *p, const struct topic *t)
@@ -368,8 +368,8 @@ query_topic_record(
 }
 
 /*
- * If another server seems to lead the partition, ask for the current leader.
- * The client may have newer information than this server.
+ * If another server seems to lead the partition, ask raftd for the current
+ * leader, because the client may have newer information than this server.
  */
 static void
 refresh_leader(struct request *r, const struct part *p)

@@ -40,10 +40,10 @@ struct kafka {
 	uint64_t partitions;	/* default number of partitions of a topic */
 	bool creates_topics;	/* auto-create missing topics */
 	size_t input_bytes;
-	/* the one request that may still be received at the memory limit */
+	/* the only request that may be received beyond the memory limit */
 	struct request *allowed_request;
-	/* last ID given to a response; used to detect duplicate topics or
-	 * groups in that response */
+	/* Counter that gives a response a unique ID.  The ID is used to avoid
+	 * listing a topic or a consumer group twice in that response. */
 	uint64_t last_list_id;
 	LIST_HEAD(, call) calls; /* open calls, see kafka_request.c */
 	struct cluster cluster;

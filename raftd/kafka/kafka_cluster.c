@@ -19,7 +19,7 @@
 #include "raftd/kafka/own_keys.h"
 #include "raftd/kafka/remove_topics.h"
 
-/* request rarely changing data only in every tenth poll */
+/* only every tenth poll asks for the data that rarely changes */
 #define FULL_POLLS 10
 #define DEAD_MS 5000 /* a server that is silent this long counts as down */
 
@@ -40,8 +40,9 @@ copy_text(char *out, size_t size, struct mp_span s)
 }
 
 /*
- * Read the address for Kafka clients.  Clients cannot connect to a wildcard
- * address.  Replace a wildcard with the host from the server's peer address.
+ * Read the address for Kafka clients.  Replace a wildcard host with the host
+ * from the server's peer address, because clients cannot connect to a wildcard
+ * address.
  */
 static void
 read_address(struct broker *b, struct mp_span kafka)
@@ -451,7 +452,8 @@ on_leader_status(
 		return;
 	}
 	s->failures++;
-	/* Perhaps the server is only slow, and still has its replica. */
+	/* Tolerate a few failed calls, because raftd may have the replica and
+	 * just be slow. */
 	if (r->status != WIRE_NO_LEADER && r->status != WIRE_USAGE &&
 	    s->failures < CLUSTER_FAILURES)
 		return;

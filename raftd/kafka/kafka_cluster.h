@@ -3,9 +3,10 @@
  *
  * Each server of the cluster is a broker, at the address given by its --kafka
  * option.  Topics are stored in stream groups, raftkit-streams(7).  The leader
- * of a group leads its partitions and coordinates its consumer groups.  The
- * members of the group are the replicas.  If the cluster has no stream groups,
- * this process creates them.
+ * of a stream group is also the leader of the partitions in that group, and the
+ * coordinator of the consumer groups that are assigned to it.  The members of
+ * the stream group are the replicas of these partitions.  If the cluster has no
+ * stream groups, this process creates them.
  *
  * This process polls its raftd every CLUSTER_POLL_MS, so its view can be
  * outdated.  This is harmless, because raftd forwards a request if another
@@ -43,14 +44,14 @@
  */
 #define CLUSTER_MOVED_NS 10000000000ull
 /*
- * After this many failed status calls for a group, assume that this server has
- * no replica of the group.
+ * After this many failed `status` calls for a group, assume that this server
+ * has no replica of the group.
  */
 #define CLUSTER_FAILURES 3
-/* longest wait for the first leaders */
+/* maximum time to wait until every stream group has had a leader */
 #define CLUSTER_READY_NS 10000000000ull
 #define CLUSTER_BROKERS_MAX 64
-#define CLUSTER_STREAMS_MAX 64 /* further groups are ignored */
+#define CLUSTER_STREAMS_MAX 64 /* groups beyond this limit are ignored */
 #define CLUSTER_HOST_MAX 256
 
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
@@ -91,11 +92,11 @@ struct streams {
 	unsigned replicas;
 	/* an operator has set leader election priorities */
 	bool has_priorities;
-	/* consecutive failed status calls to this server */
+	/* number of consecutive `status` calls to raftd that failed */
 	unsigned failures;
 	/* time when raftd was last asked for the leader */
 	uint64_t refreshed_ns;
-	char note[CLUSTER_NOTE_MAX]; /* the group's note in the first group */
+	char note[CLUSTER_NOTE_MAX]; /* copy of the "note" described above */
 	struct own_call status_call, members_call, note_call;
 };
 
@@ -114,7 +115,7 @@ struct cluster {
 	unsigned polls;
 	/* the registry was read completely at least once */
 	bool is_read;
-	struct mp_buf after;   /* last key of the registry that was read */
+	struct mp_buf after;   /* last registry key that has been read */
 	uint64_t removals;     /* revision of the key OWN_KEYS_REMOVALS */
 	uint64_t refreshed_ns; /* time when the notes were last read */
 	struct own_call status, servers, registry, notes;

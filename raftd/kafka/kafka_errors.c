@@ -18,7 +18,7 @@ kafka_error_of(const struct wire_error *e)
 	case WIRE_STOPPING:
 	case WIRE_NOT_APPLIED:
 		return KAFKA_NOT_LEADER;
-	case WIRE_BUSY: /* also if min-insync is not reached */
+	case WIRE_BUSY: /* also if --min-insync is not satisfied */
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	case WIRE_NOSPACE:
 		return KAFKA_STORAGE_ERROR;

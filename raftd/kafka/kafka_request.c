@@ -97,7 +97,7 @@ request_count_unpacked(struct request *r, size_t len)
 	if (len > r->kafka->in_max - r->unpacked_len)
 		return KAFKA_MESSAGE_TOO_LARGE;
 	if (r->kafka->input_bytes + len > 2 * (size_t)REQUEST_INPUT_MAX)
-		/* after this temporary error, the client retries */
+		/* the client treats this error as temporary, and retries */
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	r->unpacked_len += len;
 	r->kafka->input_bytes += len;
@@ -163,8 +163,9 @@ start_requests(struct request_queue *q)
 		}
 		is_free = false;
 		only_overlapping &= r->api->overlaps;
-		/* While a request looks up its partitions, it has sent no
-		 * appends yet.  The next request must not overtake it. */
+		/* A request that is looking up its partitions has not sent its
+		 * appends yet.  Do not start the next request, because its
+		 * appends could reach raftd first. */
 		if (!r->is_started || !only_overlapping || r->next != NULL)
 			break;
 	}
@@ -424,10 +425,10 @@ queue_is_idle(const struct conn *c)
 }
 
 /*
- * Free the requests of a client that has disconnected, except for writes.  A
- * producer with acks=0 may disconnect right after sending its last batch, and a
- * consumer right after sending its last commit.  These writes must still be
- * executed.
+ * Free the requests of a client that has disconnected, except for writes.
+ * Writes must be executed anyway, because a producer with acks=0 may disconnect
+ * right after sending its last batch.  Likewise, a consumer may disconnect
+ * right after sending its last commit.
  */
 static void
 queue_on_disconnect(struct conn *c)

@@ -46,7 +46,7 @@
 #define REQUEST_QUEUE_BYTES (32u << 20)
 /* size limit for the open requests of all connections */
 #define REQUEST_INPUT_MAX (256u << 20)
-#define REQUEST_MS 10000 /* timeout for calls without their own limit */
+#define REQUEST_MS 10000 /* default timeout for calls to raftd */
 #define REQUEST_QUICK_MS 200
 
 struct conn;
@@ -69,12 +69,12 @@ struct api {
 	/* the request begins with the name of a consumer group */
 	bool names_group;
 	/* start() reads the request.  respond() runs after start(), and again
-	 * whenever no call is open.  respond can be NULL if another event sends
-	 * the response. */
+	 * whenever no call is open.  `respond` can be NULL if another event
+	 * sends the response. */
 	void (*start)(struct request *);
 	void (*respond)(struct request *);
 	/* Free the state of the API at the end of the request, with or without
-	 * a response.  release can be NULL. */
+	 * a response.  `release` can be NULL. */
 	void (*release)(struct request *);
 };
 
@@ -110,7 +110,7 @@ struct part {
 	uint64_t removals;
 	bool from_leader;
 	enum { CREATION_NONE, CREATION_DONE, CREATION_CHECKED } creation;
-	/* For add_partitions.c: number of partitions that the topic gets. */
+	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
 	bool is_new; /* the topic is to be created */
 	/* For add_partitions.c and find_partitions.c: `attempts` counts the
@@ -129,7 +129,7 @@ struct part {
 	struct tail *tail;
 	TAILQ_ENTRY(part) waiting;
 	bool is_due; /* not yet sent to raftd; also used outside fetch.c */
-	size_t bytes_asked; /* size limit of the open read call */
+	size_t bytes_asked; /* size limit of the open stream.read call */
 };
 
 struct request {
@@ -146,7 +146,7 @@ struct request {
 	/* error of the whole request, for committed_offsets.c */
 	enum kafka_error error;
 	struct mp_buf out;
-	/* size of the response, as counted for the limit of output memory */
+	/* bytes of the response that count towards the output memory limit */
 	size_t output_counted;
 	/* size of decompressed data, which counts as input */
 	size_t unpacked_len;
@@ -203,7 +203,7 @@ bool request_is_compact(const struct request *);
 /* Write the throttle time if the version of the request is at least `since`. */
 void request_put_throttle_time(struct request *, int16_t since);
 
-/* Return true if topic and number are valid for raftd. */
+/* Return true if the part's `topic` and `number` are valid for raftd. */
 bool part_is_valid(const struct part *);
 
 /*
@@ -214,9 +214,9 @@ bool part_is_valid(const struct part *);
 struct part *request_add_part(struct request *);
 /*
  * Read a list of topics with their partitions, and add a part for each
- * partition.  `read` reads the fields of a partition after its number.  Return
- * false if the request was rejected.  A null list has no parts, and r->part is
- * then NULL.
+ * partition.  The callback `read` reads the fields that follow the partition
+ * number.  Return false if the request was rejected.  A null list has no parts,
+ * and r->part is then NULL.
  */
 bool request_read_parts(struct request *, size_t part_len_min,
     void (*read)(struct request *, struct part *));
@@ -229,7 +229,7 @@ bool request_read_list(struct request *, size_t element_len_min,
 
 /*
  * Write the parts to the response, as a list of topics with their partitions.
- * `put` writes the fields of a partition after its number.
+ * The callback `put` writes the fields that follow the partition number.
  */
 void request_put_parts(
     struct request *, void (*put)(struct request *, const struct part *));
@@ -274,8 +274,8 @@ bool request_delay(struct request *, uint32_t ms);
  */
 bool request_may_retry(const struct request *, uint32_t limit_ms);
 /*
- * Continue after an event for which the request has waited: run respond() if no
- * call is open.
+ * Resume a request that was waiting for an event: run respond() if no call is
+ * open.
  */
 void request_continue(struct request *);
 

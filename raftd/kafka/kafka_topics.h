@@ -20,9 +20,9 @@
 bool topics_is_name(struct mp_span);
 
 /*
- * Write the parameters of stream.topics: request the first topic with this
- * prefix.  If is_stale is true, read from this server without contacting the
- * leader.
+ * Write the parameters of a stream.topics call that asks for the first topic
+ * whose name starts with `topic`.  If is_stale is true, read from this server
+ * without contacting the leader.
  */
 void topics_put_query(struct mp_buf *, struct mp_span topic, bool is_stale);
 
@@ -30,17 +30,17 @@ void topics_put_query(struct mp_buf *, struct mp_span topic, bool is_stale);
 bool topics_read(
     const struct client_reply *, struct mp_cur *list, uint32_t *, bool *more);
 /*
- * Find the topic with exactly this name.  The list may also contain longer
- * names.
+ * Find the topic with exactly this name in a stream.topics reply.  The reply
+ * may also list topics whose names merely start with `name`.
  */
 bool topics_find(
     const struct client_reply *, struct mp_span name, struct mp_map *topic);
 
 /*
- * Check the client's right to the topics of a request: write access if `writes`
- * is true, otherwise read access.  Skip parts that have an error already.  Then
- * look the topics up with partitions_look_up().  The stream groups check the
- * access rights.
+ * Ask a stream group whether the client may access the topics of a request.
+ * Check for write permission if `writes` is true, otherwise for read
+ * permission.  Skip parts that already have an error.  Then look up the topics
+ * with partitions_look_up().
  */
 void topics_look_up(struct request *, bool writes, enum partitions_lookup,
     void (*next)(struct request *));
@@ -71,8 +71,9 @@ void topics_add_partitions(struct request *, struct part *, uint32_t parts);
  */
 void topics_wait_for_removal(struct request *, struct part *, request_cb *);
 /*
- * Store the retention from a topic setting in the member `time` or `end` of the
- * part.  Refuse settings that would have no effect.
+ * Apply a topic setting: store retention.ms in the part's `time`, and
+ * retention.bytes in the part's `end`.  Refuse settings that would have no
+ * effect.
  */
 void topics_apply_setting(
     struct request *, struct part *, struct mp_span name, struct mp_span value);

@@ -1,6 +1,7 @@
 /*
- * metadata.c - Metadata: topics, and the leaders of their partitions.  If a
- * client names a missing topic, the topic can be created.
+ * metadata.c - handle the Metadata request, which lists topics and the leaders
+ * of their partitions.  If a client names a missing topic, the topic can be
+ * created.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -98,7 +99,8 @@ static void query_topic_page(struct request *, struct mp_span after);
 /*
  * Restart the topic listing, this time with stale reads.  If stale reads have
  * already failed, close the connection instead of sending an incomplete list.
- * Clients assume that an unlisted topic was deleted, and stop reading it.
+ * An incomplete list is harmful, because clients assume that an unlisted topic
+ * was deleted, and stop reading it.
  */
 static void
 restart_list(struct request *r)

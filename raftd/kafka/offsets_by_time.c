@@ -29,7 +29,8 @@ read_time(struct request *r, struct part *p)
 {
 	p->time = kt_i64(&r->reader);
 	if (r->version == 0)
-		/* number of offsets: one is sufficient */
+		/* ignore the maximum number of offsets: at most one is
+		 * returned */
 		(void)kt_i32(&r->reader);
 }
 

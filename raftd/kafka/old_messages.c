@@ -31,7 +31,7 @@ unpack_list(
 	case -EFBIG:
 		return KAFKA_MESSAGE_TOO_LARGE;
 	case -ENOMEM:
-		/* after this temporary error, the client retries */
+		/* the client treats this error as temporary, and retries */
 		return KAFKA_NOT_ENOUGH_REPLICAS;
 	default:
 		return KAFKA_CORRUPT_MESSAGE;

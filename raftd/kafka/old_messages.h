@@ -1,7 +1,7 @@
 /*
  * old_messages.h - records for clients that do not support batches.  These are
- * clients older than Kafka 0.11, and many libraries unless they are configured
- * for a newer version.
+ * the clients older than Kafka 0.11.  Many libraries also behave like such old
+ * clients, unless they are configured for a newer version.
  *
  * These clients write and read lists of messages.  A received list is converted
  * into a batch (record_batch.h), and a batch is converted into messages for a

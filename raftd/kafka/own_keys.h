@@ -57,9 +57,9 @@ void own_keys_delete(struct mp_buf *, struct own_key);
  */
 bool own_keys_succeeded(const struct client_reply *, uint64_t *rev);
 /*
- * Write the parameters of the method `list`: request the records with this
- * prefix, after the key `after`.  If is_stale is true, read from this server
- * without contacting the leader.
+ * Write the parameters of a `list` call that asks for the records whose keys
+ * start with `prefix` and sort after the key `after`.  If is_stale is true,
+ * read from this server without contacting the leader.
  */
 void own_keys_put_list(
     struct mp_buf *, const char *prefix, struct mp_span after, bool is_stale);

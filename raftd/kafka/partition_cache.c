@@ -1,6 +1,6 @@
 /*
- * partition_cache.c - a cache for the locations of partitions, and new records
- * for topics that have none.
+ * partition_cache.c - cache the locations of partitions, and create a record
+ * (partition_record.h) for each topic that lacks one.
  */
 #include "raftd/kafka/partition_cache.h"
 

@@ -13,9 +13,9 @@
  * therefore creates the rest.
  *
  * Some topics have no record, because they were created directly in a group, by
- * raftctl(1) or by a release that supported only one stream group.  Such topics
- * get a record when a client names them.  In addition, the leader of each group
- * regularly searches for such topics.
+ * raftctl(1) or by a release that supported only one stream group.  The missing
+ * record is created when a client names the topic.  In addition, the leader of
+ * each group regularly searches for topics without a record.
  */
 #ifndef RAFTD_KAFKA_PARTITION_CACHE_H
 #define RAFTD_KAFKA_PARTITION_CACHE_H
@@ -106,9 +106,9 @@ void partitions_remove(struct kafka *, struct mp_span topic);
 void partitions_create(struct request *, struct part *);
 
 /*
- * Write the record for a topic that exists only in this group.  `topic` is the
- * map that describes the topic in a stream.topics reply.  Return false if the
- * topic cannot have a record, for example because it has no partitions.
+ * Build the record for a topic whose partitions are all in `group`.  `topic` is
+ * the map that describes the topic in a stream.topics reply.  Return false if
+ * the topic cannot have a record, for example because it has no partitions.
  */
 bool partitions_put_record(
     const struct mp_map *topic, uint32_t group, struct mp_buf *record);

@@ -81,7 +81,8 @@ int
 partition_record_read(struct mp_span record, struct partition_record *out)
 {
 	struct partition_record p = {.parts = 0};
-	/* with a space at the end, so that a separator follows each number */
+	/* Copy of the record with a space appended, so that a separator follows
+	 * each number. */
 	struct mp_buf text;
 	struct mp_span s;
 	int ret = -EBADMSG;

@@ -10,7 +10,7 @@
  * exists with all its partitions or not at all.  A partition never moves to
  * another group.
  *
- * The functions only parse and write bytes.
+ * These functions parse and format records; they make no calls to raftd.
  */
 #ifndef RAFTD_KAFKA_PARTITION_RECORD_H
 #define RAFTD_KAFKA_PARTITION_RECORD_H

@@ -235,8 +235,9 @@ produce_respond(struct request *r)
 {
 	if (retry_appends(r))
 		return;
-	/* If the client wants no response, close the connection after an error.
-	 * Only a closed connection makes the client search for the leader. */
+	/* If the client wants no response, close the connection after an error,
+	 * because there is no other way to make the client search for the
+	 * leader. */
 	for (uint32_t i = 0; r->is_silent && i < r->parts; i++)
 		if (r->part[i].error != KAFKA_NONE) {
 			request_reject(r);
@@ -304,7 +305,8 @@ init_producer_id_start(struct request *r)
 		respond_producer_id(r, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
 		return;
 	}
-	/* Ask any group, because producer IDs contain the group number. */
+	/* Any group can issue a unique producer ID, because the ID contains the
+	 * group number. */
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
 	request_call(r, NULL, s->group, "stream.producer", &b, 0, REQUEST_MS,

@@ -11,8 +11,9 @@
 #include "raftd/kafka/own_keys.h"
 
 /*
- * Number of times that a group must be missing before it counts as deleted.  A
- * new group may not be in the list yet.
+ * Number of times that the lookup of a group must fail before the group counts
+ * as deleted.  One failure is not enough, because this process may not know
+ * about a new group yet.
  */
 #define MISSED_MAX 50
 
@@ -55,7 +56,7 @@ on_partitions_deleted(
 {
 	(void)call;
 	if (r->status == WIRE_OK)
-		/* otherwise the note remains, and the next poll finds it */
+		/* after an error, the note is kept for the next poll */
 		delete_note(k);
 }
 

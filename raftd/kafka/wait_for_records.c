@@ -190,8 +190,9 @@ tail_wait(struct part *p)
 		return false;
 	if (t->end > p->end)
 		return false;
-	/* Do not change t->end while a poll is open.  A poll that started
-	 * before p->end returns anyway, because newer records exist. */
+	/* Do not change t->end while a poll is open.  If that poll reads from
+	 * an offset below p->end, it returns without waiting, because records
+	 * exist at that offset. */
 	if (t->upstream == NULL)
 		t->end = p->end;
 	p->tail = t;
