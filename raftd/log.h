@@ -66,9 +66,9 @@ bool log_limit_count(struct log_limit *, unsigned max, uint64_t now_ns);
 /* Minimum interval between two identical lines from log_once_per_minute(). */
 #define LOG_RECENT_NS 60000000000ull
 /*
- * Recently logged lines of the kind that clients or other servers can trigger
- * repeatedly.  log_once_per_minute() writes the same line at most once a
- * minute.  When it writes the line again, it adds the number of suppressed
+ * A list of recently logged lines, for events that clients or other servers can
+ * trigger repeatedly.  log_once_per_minute() writes the same line at most once
+ * a minute.  When it writes the line again, it adds the number of suppressed
  * repeats.
  */
 struct log_recent {
