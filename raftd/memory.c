@@ -53,8 +53,8 @@ get_machine_memory(const char *root)
 }
 
 /*
- * Return the smallest limit of a control group and its parents, because the
- * limit of a parent also applies to its children.
+ * Return the smallest limit of a control group and its parents.  The parents
+ * matter because the limit of a parent also applies to its children.
  */
 static uint64_t
 get_group_limit(const char *root, const char *top, const char *group,
@@ -132,8 +132,8 @@ memory_limit(void)
 	struct sysinfo machine_is;
 	struct rlimit r;
 
-	/* Also use sysinfo(2), because a service with ProcSubset=
-	 * (systemd.exec(5)) may not see /proc/meminfo. */
+	/* Also use sysinfo(2), because the systemd setting ProcSubset= can hide
+	 * /proc/meminfo from a service, see systemd.exec(5). */
 	if (sysinfo(&machine_is) == 0)
 		limit = min_limit(
 		    limit, (uint64_t)machine_is.totalram * machine_is.mem_unit);

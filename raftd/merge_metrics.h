@@ -2,13 +2,14 @@
  * merge_metrics.h - one page with the metrics of all groups of a server.  Each
  * sample has a label with the name of its group.
  *
- * The process of the first group requests the metrics pages of the other
- * groups.  A group can be slow to respond, so a separate thread waits for the
- * pages, merges them, and responds to the client.  A group that does not
- * respond in time is left out, and its raftd_group_up is 0.
+ * The process of the first group asks each other group for its metrics page.  A
+ * group can be slow to respond, so a separate thread waits for the pages,
+ * merges them, and responds to the client.  A group that does not respond in
+ * time is left out, and its raftd_group_up is 0.
  *
- * Limits: MERGE_METRICS_AT_ONCE concurrent merges, MERGE_METRICS_TIME_MS for
- * the responses of all groups, and MERGE_METRICS_PAGE_MAX bytes for each group.
+ * Limits: at most MERGE_METRICS_AT_ONCE merges run at the same time.  All
+ * groups must respond within MERGE_METRICS_TIME_MS.  The page of each group is
+ * limited to MERGE_METRICS_PAGE_MAX bytes.
  */
 #ifndef RAFTD_MERGE_METRICS_H
 #define RAFTD_MERGE_METRICS_H

@@ -1,5 +1,5 @@
 /*
- * monitor.c - the pages of --http.
+ * monitor.c - the pages that raftd serves at its --http address.
  */
 #include "raftd/monitor.h"
 
@@ -191,7 +191,8 @@ put_status_page(struct monitor *m, struct mp_buf *b)
 	mp_buf_init(&members);
 	host_put_status(m->host, &status, &members);
 	storage_stat(m->storage, &disk);
-	/* the result appears when the page is next loaded */
+	/* Start measuring the disk space.  The result appears the next time
+	 * that the page is loaded. */
 	storage_measure(m->storage);
 	service_stat(m->service, &clients);
 	facts = (struct page_facts){.status = mp_span(status.data, status.len),
@@ -212,8 +213,8 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 	struct monitor *m = ctx;
 	struct host_health h;
 
-	/* The first process passes a request for /groups/NAME/PAGE without
-	 * changing the path.  Remove /groups/NAME from the path. */
+	/* Remove /groups/NAME from the path, because the first process forwards
+	 * a request for /groups/NAME/PAGE unchanged. */
 	if (m->is_group_process && strncmp(path, "/groups/", 8) == 0)
 		path += 8 + strcspn(path + 8, "/");
 
@@ -231,8 +232,8 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		mp_put_raw(&a->body, "ok\n", 3);
 		return;
 	}
-	/* merge_metrics_send() has refused this request, because too many
-	 * merges are in progress. */
+	/* A request for the merged metrics gets here only if the merge could
+	 * not start, usually because too many merges are in progress. */
 	if (strcmp(path, MERGE_METRICS_PATH) == 0 && !m->is_group_process) {
 		a->status = 503;
 		return;

@@ -3,9 +3,9 @@
  *
  *	/		state of the server and its cluster, for people
  *	/metrics	metrics for Prometheus, raftkit-metrics(7)
- *	/health		200 if the server has no problems, else 503 and why
+ *	/health		200 if there are no problems, else 503 with the reason
  *	/readyz		200 if the server accepts requests, else 503
- *	/livez		200; if there is no response, the server hangs
+ *	/livez		always 200; no response means that the server hangs
  *
  * Threads: the event thread.
  */

@@ -18,7 +18,8 @@
 #define NET_BACKLOG 1024
 /*
  * If a client sends no data for this time, the kernel checks whether the client
- * still exists.  A machine can disappear without closing its connections.
+ * still exists.  This check is needed because a machine can disappear without
+ * closing its connections.
  */
 #define NET_KEEPALIVE_S 60
 /* never raise the limit of open descriptors above this */

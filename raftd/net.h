@@ -46,8 +46,8 @@ int net_addr_parse(const char *text, struct net_addr *, struct errtext *);
  */
 bool net_addr_is_local(const struct net_addr *);
 /*
- * Convert an address without the resolver.  Return 0, or -EADDRNOTAVAIL if the
- * host is a name.
+ * Convert a parsed address to a socket address, without using the resolver.
+ * Return 0, or -EADDRNOTAVAIL if the host is a name.
  */
 int net_addr_numeric(const struct net_addr *, struct net_sock *);
 

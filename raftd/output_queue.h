@@ -3,8 +3,8 @@
  * and references to blobs, in send order, and writes them with writev(2).
  *
  * Invariants: `bytes` is the number of bytes in the queue.  Consecutive copied
- * bytes form one item.  Short pieces of blobs are copied, since this is cheaper
- * than an iovec entry.
+ * bytes form one item.  Short pieces of blobs are copied, because a short copy
+ * is cheaper than an extra iovec entry.
  *
  * Limits: none here; the caller checks `bytes`.
  *

@@ -24,7 +24,7 @@
 #include "raftd/resolve_host.h"
 #include "raftd/user_connections.h"
 
-/* Delay before accepting again if no descriptors are left. */
+/* Delay before accept(2) is retried when no descriptors are left. */
 #define PEER_ACCEPT_RETRY_NS 100000000ull
 
 /* Socket of an outgoing or incoming connection. */
@@ -404,8 +404,9 @@ resolved_cb(
 	if (count > 0) {
 		/* Rotate through the resolved addresses, one per lookup. */
 		n->last = found[n->answers++ % count];
-		/* Keep the address for the next attempt, unless the link is up:
-		 * the address could be stale by the time the link fails. */
+		/* Use this address for the next attempt.  Do not do so if the
+		 * link is up, because the address could be stale by the time
+		 * the link fails. */
 		n->is_new = p->state != LINK_UP;
 	}
 	if (p->state == LINK_DOWN && count > 0)
@@ -487,8 +488,8 @@ link_send_refusal(struct link *p, const char *why)
 
 	mp_buf_init(&b);
 	host_hello_put_removed(p->peers->host, why, &b);
-	/* This message fits into the socket buffer, because only a hello was
-	 * sent before. */
+	/* This message fits into the socket buffer, because only the HELLO
+	 * request was sent before it. */
 	if (b.len > 0 && !b.failed && write(p->chan.fd, b.data, b.len) < 0)
 		log_event(HOST_DEBUG, "event=link.untold peer=%llu",
 		    (unsigned long long)p->id);
@@ -557,7 +558,8 @@ link_read_cb(evutil_socket_t fd, short what, void *arg)
 	ret = frame_next(&p->chan.reader, &f);
 	if (ret == 0)
 		return;
-	/* The accepting side sends only the answer to hello. */
+	/* The accepting side sends only one message: the answer to the HELLO
+	 * request. */
 	if (ret < 0 || p->state != LINK_HELLO)
 		link_fail(p, "protocol error");
 	else
@@ -714,7 +716,7 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 }
 
 /*
- * Pass a connection to the process of another group.  Also pass the hello
+ * Pass a connection to the process of another group.  Also pass the HELLO
  * request and any bytes that were read after it.
  */
 static bool

@@ -15,10 +15,11 @@
  * timeout.  There are at most PEER_STRANGERS_MAX strangers; a new one replaces
  * the oldest.
  *
- * After a failure, the server reconnects immediately, and then backs off, up to
- * a quarter of the election timeout.  It resolves host names for each attempt.
- * If the resolver does not respond, the server uses the last known address.  If
- * a member has two possible addresses, the server tries them alternately.
+ * After a failure, the server reconnects immediately.  If that attempt fails,
+ * the delay between attempts grows up to a quarter of the election timeout.
+ * The server resolves host names for each attempt.  If the resolver does not
+ * respond, the server uses the last known address.  If a member has two
+ * possible addresses, the server tries them alternately.
  *
  * Limits: the send queue of a link holds at most backlog_bytes_max bytes plus
  * the longest message.  If a peer reads so slowly that the queue exceeds this
@@ -78,11 +79,11 @@ struct peers_stat {
 };
 
 /*
- * Create the object that manages all connections between servers.  It owns the
- * listener, even after an error.  If the listener has no descriptor,
- * peers_add_connection() is the only source of incoming connections.  The
- * address of the listener must be valid even then, because links can use it as
- * their local address.
+ * Create the object that manages all connections between servers.  This
+ * function takes ownership of the listener, even after an error.  If the
+ * listener has no descriptor, peers_add_connection() is the only source of
+ * incoming connections.  The address of the listener must be valid even then,
+ * because links can use it as their local address.
  */
 int peers_new(struct event_base *, const struct peers_options *,
     struct net_listener *, struct peers **);
@@ -98,7 +99,10 @@ void peers_set_backlog_max(struct peers *, size_t backlog_bytes_max);
  */
 void peers_add_connection(struct peers *, int fd, uint8_t *, size_t len);
 
-/* Implement peers_changed, peer_send and peer_backlog of struct host_env. */
+/*
+ * The next three functions implement the callbacks `peers_changed`, `peer_send`
+ * and `peer_backlog` of struct host_env.
+ */
 void peers_set_members(
     struct peers *, const struct host_member *, unsigned count);
 void peers_send(

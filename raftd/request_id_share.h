@@ -2,15 +2,16 @@
  * request_id_share.h - limit how many new request IDs each user can take.
  *
  * The cluster remembers a limited number of request IDs for a day
- * (raftd/fsm/session.h).  A user gets no new ID after taking, within a day,
- * SHARES_PART times the number of IDs that are still free.  A single user can
- * therefore take nearly all IDs, but some are always left for the next user.
+ * (raftd/fsm/session.h).  The server counts the IDs that each user has taken
+ * within the last day.  If this count reaches SHARES_PART times the number of
+ * free IDs, the user gets no new ID.  A single user can therefore take nearly
+ * all IDs, but some are always left for the next user.
  *
  * Without access rules (access.h), the server does not identify users, so the
  * limit does not apply.
  *
- * Limits: SHARES_USERS_MAX users.  A new user evicts the user that least
- * recently took an ID.
+ * Limits: SHARES_USERS_MAX users.  At this limit, a new user replaces the user
+ * that has not taken an ID for the longest time.
  *
  * Threads: the event thread.
  */

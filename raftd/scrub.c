@@ -16,7 +16,7 @@
 
 #define AGAIN_NS 200000000 /* delay before the second read of damaged data */
 #define SLICE_NS 50000000  /* longest pause; scrub_free() waits for its end */
-#define ATTEMPTS 3 /* attempts if a segment is removed during the check */
+#define ATTEMPTS 3 /* maximum tries when segments are removed during a check */
 /*
  * Delay before the next attempt to repair the remaining damage.  The delay
  * doubles after each attempt, from RETRY_FIRST_NS up to RETRY_MAX_NS.
@@ -153,8 +153,8 @@ check_live_log(
 
 	if (error < 0 || !first.log_damaged || is_stopped(l))
 		return error;
-	/* The log is written and truncated during the check.  Report damage
-	 * only if a second check finds it at the same position. */
+	/* Report damage only if a second check finds it at the same position,
+	 * because the server writes and truncates the log during the check. */
 	pause_ns(l->again_ns);
 	error = wal_check(disk, store_problem, &second, &report, NULL);
 	if (error == 0 && is_same_damage(&first, &second) && !is_stopped(l)) {
@@ -259,8 +259,8 @@ update_terms(const struct scrub_limit *l, struct rebuild_options *o)
 /*
  * Repair a log segment by rebuilding it as one or more new segments.  Return
  * the number of the first new segment, or 0 if the damage remains.
- * `made_before` is the result of the previous call.  If the number is the same
- * again, the repair made no progress, so return 0.
+ * `made_before` is the result of the previous call.  If this repair produces
+ * the same segment number, it has made no progress, so return 0.
  */
 static uint64_t
 repair_segment(struct disk *disk, const struct rebuild_options *o,
@@ -295,8 +295,8 @@ repair_segments(struct disk *slow, struct disk *disk, struct rebuild_options *o,
 	       (error = find_damage(slow, o, first, last, &number, &p)) > 0 &&
 	       !is_stopped(l)) {
 		/* Get the terms again, because a check can take hours.
-		 * Segments archived during the check can contain entries that
-		 * were not yet committed when it started. */
+		 * Segments that were archived meanwhile can contain entries
+		 * that were committed after the check started. */
 		error = update_terms(l, o);
 		if (error < 0)
 			break;
@@ -531,8 +531,8 @@ schedule_retry(struct scrub *s, const struct scrub_result *r)
 		s->retry_ns = RETRY_FIRST_NS;
 		return NEVER;
 	}
-	/* Double the delay only if this check was a retry, not if a failed read
-	 * triggered it. */
+	/* Double the delay only if this check was a retry.  Keep the delay if a
+	 * failed read triggered the check. */
 	if (s->limit.segment != 0 && s->retry_ns < RETRY_MAX_NS)
 		s->retry_ns *= 2;
 	return boot_ns() + s->retry_ns;

@@ -27,7 +27,8 @@ struct scrub;
 struct scrub_calls {
 	void (*done)(void *ctx, const struct scrub_result *);
 	/* Only for stream groups: set the fields `last`, `term` and `terms` of
-	 * the options.  `term` must come from malloc().  Return 0 or -errno. */
+	 * the struct rebuild_options.  `term` must come from malloc().  Return
+	 * 0 or -errno. */
 	int (*terms)(void *ctx, struct rebuild_options *);
 	/* Request the committed entries [from..to] from other members.  Pass
 	 * the result to scrub_put_entries(). */

@@ -3,8 +3,9 @@
  *
  * The event loop waits until a socket, a timer or another thread needs
  * attention.  The callbacks read and decode the input, and queue it.  Then the
- * server runs one turn: the host handles all queued input, storage gets one
- * batch of jobs, and each connection is written to at most once.
+ * server runs one turn: the host handles all queued input, the storage layer
+ * gets one batch of jobs, and the server writes to each connection at most
+ * once.
  */
 #include "raftd/server.h"
 
@@ -49,23 +50,23 @@
 #define ADMIN_CONNECTIONS 16
 /*
  * Descriptors that are reserved for the log, other servers, the resolver and
- * the process itself.  Connections of administrators also use them, as do
- * connections that are about to be closed.
+ * the process itself.  This reserve also covers the extra connections of
+ * administrators, and connections that are about to be closed.
  */
 #define SERVER_RESERVED_FDS 160
 /*
  * Size limit for messages from other servers.  The longest message is the
  * answer to a forwarded request, including its envelope.  Messages that carry
- * log entries, new or old, are shorter.  The limit does not depend on
- * value-max, because the other server may have a larger value-max.
+ * new or old log entries are shorter.  The limit does not depend on the setting
+ * `value-max`, because the other server may have set it higher.
  */
 #define SERVER_PEER_LEN_MAX (WIRE_ANSWER_LEN_MAX + WIRE_OVERHEAD_MAX)
 static_assert(SERVER_PEER_LEN_MAX >=
 		  WIRE_VALUE_LEN_MAX + JOB_READ_MAX + 2 * WIRE_OVERHEAD_MAX,
     "SERVER_PEER_LEN_MAX must cover an entry and a read of old entries");
 /*
- * If storage jobs run on the event thread, run up to this number of turns
- * before checking the sockets again.
+ * Maximum number of turns between two checks of the sockets, when storage jobs
+ * run on the event thread.
  */
 #define SERVER_TURNS_MAX 4
 #define SERVER_SIGNALS 5
@@ -78,16 +79,16 @@ static_assert(SERVER_PEER_LEN_MAX >=
 #define SERVER_QUIET_MAX 20
 #define SERVER_COUNT_NS 5000000
 /*
- * When the server stops, it keeps connections open until clients have been
- * silent for SERVER_SILENCE_NS, but no longer than SERVER_SILENCE_MAX_NS.  A
- * late request therefore gets an error response, and the client can retry it on
- * another server.
+ * When the server stops, it keeps the connections open until the clients have
+ * been silent for SERVER_SILENCE_NS.  It waits at most SERVER_SILENCE_MAX_NS.
+ * A late request therefore gets an error response, and the client can retry it
+ * on another server.
  */
 #define SERVER_SILENCE_NS 30000000ull
 #define SERVER_SILENCE_MAX_NS 200000000ull
-/* Lowest default of the setting `history-size`, see raftd.conf(5). */
+/* Lower bound for the default value of `history-size`, see raftd.conf(5). */
 #define SERVER_HISTORY_MIN (16ull << 20)
-/* Highest default of the setting `history-size`. */
+/* Upper bound for the default value of `history-size`. */
 #define SERVER_HISTORY_MAX (256ull << 20)
 #define SERVER_SEGMENTS_MIN 32 /* log segments that must fit on the disk */
 #define STOP_EXTRA_NS \
@@ -135,10 +136,10 @@ struct server {
 	bool stopping, done;
 	uint64_t stop_ns;     /* end of the grace period */
 	uint64_t stopping_ns; /* start of the grace period */
-	/* message count at the last measurement, and when it was taken */
+	/* the last measurement: its message count and its time */
 	uint64_t input, input_ns;
 	uint64_t input_rate; /* messages per millisecond */
-	/* while stopping: number of requests, and when it last changed */
+	/* while stopping: the request count, and the time of its last change */
 	uint64_t requests, request_ns;
 	struct saver *snapshot; /* NULL: no snapshot is being written */
 	struct scrub *scrub;
@@ -156,8 +157,8 @@ struct server {
 
 /*
  * Return how much memory old revisions may use in this process.  By default,
- * all groups of the server share a tenth of the memory.  The rest is enough for
- * a store that has reached its size limit.
+ * all groups of the server share a tenth of the memory.  This leaves enough
+ * memory for the key-value store, even at its size limit.
  */
 static uint64_t
 history_bytes(const struct server *s)
@@ -404,8 +405,8 @@ set_limits(struct server *s)
 	opt.admins_max = ADMIN_CONNECTIONS;
 	service_set_options(s->service, &opt);
 	/* The host itself can queue HOST_BACKLOG_MAX bytes for each server.
-	 * Add them to the limit, because peers_flush() closes a link whose
-	 * queue exceeds the limit. */
+	 * Add this amount to the limit, because peers_flush() closes a link
+	 * whose queue exceeds the limit. */
 	peers_set_backlog_max(s->peers, c->peer_backlog_max + HOST_BACKLOG_MAX);
 	host_set_slow(s->host, c->host.slow_ns);
 	host_set_client_output(s->host, c->client_output_max);
@@ -521,8 +522,8 @@ reload_conf(struct server *s)
 	ret = conf_reload(
 	    s->conf, s->argc, s->argv, restart_for, sizeof(restart_for), &et);
 	/* In the process of a group, group_process_begin() has changed some
-	 * settings.  These always differ from the file, so do not report that
-	 * they need a restart. */
+	 * settings.  These settings always differ from the configuration file,
+	 * so do not report that they need a restart. */
 	if (ret == 0 && s->group_process == NULL) {
 		host_set_restart_for(s->host, restart_for);
 		if (restart_for[0] != '\0')
@@ -578,7 +579,8 @@ log_counters(struct server *s)
 	    (unsigned long long)st.prepares);
 	host_describe(s->host, state, sizeof(state));
 	/*
-	 * The state is the last field of its line, so that it needs no quotes.
+	 * The state needs no quotes, because it is the last field of the log
+	 * line.
 	 */
 	log_event(HOST_INFO, "event=state state=%s", state);
 }
@@ -915,13 +917,13 @@ run_turn(struct server *s)
 		if (ran == STORAGE_REPLACED)
 			return false;
 	} while (here && ran == STORAGE_DONE && ++i < SERVER_TURNS_MAX);
-	/* A server that was removed from the first group can still serve other
-	 * groups. */
+	/* After its removal from the first group, the server stops only if it
+	 * serves no other group. */
 	if (host_removed(s->host) && !s->stopping &&
 	    (s->groups == NULL || groups_unused(s->groups))) {
 		stop_server(s);
-		/* read the time again: it must not be earlier than
-		 * stopping_ns */
+		/* Read the clock again, because `t` must not be earlier than
+		 * stopping_ns. */
 		t = now();
 	}
 	if (host_needs_restart(s->host) && !s->stopping) {
@@ -973,7 +975,7 @@ open_base(struct server *s)
 	return s->timer == NULL ? -ENOMEM : 0;
 }
 
-/* a signal during startup has requested a stop */
+/* set if a stop signal has arrived during startup */
 static volatile sig_atomic_t stop_requested;
 
 /*
@@ -1034,7 +1036,8 @@ handle_stop_signals(struct server *s)
 
 /*
  * Return the mode of the Unix sockets for clients.  By default, all users can
- * connect if there are access rules, else only the owner.
+ * connect if there are access rules.  Without rules, only the owner can
+ * connect.
  */
 static mode_t
 socket_mode(const struct server *s)
@@ -1102,8 +1105,8 @@ start_gateways(struct server *s, struct errtext *et)
 }
 
 /*
- * Open the listeners.  Do this before reading the log, which can be slow, so
- * that errors are reported immediately.
+ * Open the listeners.  Call this before the log is read: reading can be slow,
+ * and an error in a listener should be reported immediately.
  */
 static int
 open_sockets(struct server *s, struct errtext *et)
@@ -1225,8 +1228,8 @@ get_host_options(const struct server *s, struct host_options *o)
 		o->seed = boot_ns() ^ c->id;
 	o->cluster = c->cluster[0] != '\0' ? c->cluster : NULL;
 	/* A snapshot from the leader is loaded while the old state still
-	 * exists.  Both must fit into the memory, together with everything
-	 * else. */
+	 * exists.  The default size limit of the store must therefore leave
+	 * memory for two states and for the rest of the process. */
 	o->store_default = memory_limit() / 5 * 2;
 	o->history_bytes = history_bytes(s);
 }
@@ -1514,9 +1517,9 @@ exit_cb(int sig)
 }
 
 /*
- * Make the process exit after a timeout or at the next signal.  The event loop
- * no longer handles signals, and the remaining work may wait for a disk that
- * hangs.
+ * Make the process exit after a timeout or at the next signal.  This is needed
+ * because the event loop no longer handles signals, and the remaining work may
+ * wait for a disk that hangs.
  */
 static void
 limit_exit_time(void)
@@ -1552,7 +1555,7 @@ run_loop(void *ctx)
 	return false;
 }
 
-/* Return whether to delete the files of the group, and set the reason. */
+/* Return true, and set *reason, if the files of the group must be deleted. */
 static bool
 must_delete_files(const struct server *s, int status, enum erase_reason *reason)
 {
@@ -1600,9 +1603,9 @@ server_run(struct conf *c, int argc, char **argv)
 	bool is_restart = false;
 	int status;
 
-	/* Use a single arena for malloc(3).  The event loop moves between
-	 * threads (storage.h), and each thread must be able to reuse memory
-	 * that another one has freed. */
+	/* Use a single arena for malloc(3).  This is needed because the event
+	 * loop moves between threads (storage.h): each thread must be able to
+	 * reuse memory that another thread has freed. */
 	(void)mallopt(M_ARENA_MAX, 1);
 	log_level_set((enum host_log_level)c->log_level);
 	if (c->group != 0) {

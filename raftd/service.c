@@ -35,7 +35,7 @@
  */
 #define NAMELESS "cn:"
 #define SERVICE_ACCEPT_MAX 64 /* maximum accepts per listener in one turn */
-/* Delay before accepting again if no descriptors are left. */
+/* Delay before accept(2) is retried when no descriptors are left. */
 #define SERVICE_ACCEPT_RETRY_NS 100000000ull
 
 /* The ID of a client consists of a slot (24 bits) and a number (32 bits). */
@@ -67,7 +67,7 @@ struct conn {
 	uint64_t requests_total, since_ns;
 	/* if both are false, errors are sent as [0, text] */
 	bool errors_as_map, errors_as_string;
-	/* the client's hello asked for the timing of each request */
+	/* the client asked in its HELLO request for the timing of requests */
 	bool explains;
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
@@ -128,7 +128,7 @@ struct service {
 	struct conn_list leaving;
 	uint32_t leaving_count;
 	uint64_t turn_ns;	    /* start of this turn */
-	struct frame_reader shared; /* lends its buffer to connections */
+	struct frame_reader shared; /* owns the shared read buffer */
 	struct mp_buf head;	    /* start of the answer being queued */
 	size_t output_bytes;	    /* queued output of all connections */
 	size_t input_bytes;
@@ -507,9 +507,8 @@ identify_client(struct conn *c)
 }
 
 /*
- * Log a request if access was denied, or if the request requires the right
- * `admin`.  Quote the name of the method, because the client can send any
- * bytes.
+ * Log a request if access was denied, or if the request requires `admin`
+ * access.  Quote the name of the method, because the client can send any bytes.
  */
 static void
 log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
@@ -614,9 +613,9 @@ refuse_group(struct conn *c, const struct wire_error *why)
 }
 
 /*
- * Look up the group that the client has named in hello.  Send the lookup
- * request under the client's ID, so that service_send() passes the answer to
- * handle_lookup_answer().
+ * Look up the group that the client has named in its HELLO request.  Send the
+ * lookup request under the client's ID, so that service_send() passes the
+ * answer to handle_lookup_answer().
  */
 static void
 look_up_group(struct conn *c, struct mp_span after)
@@ -661,7 +660,7 @@ handle_lookup_answer(struct conn *c, const struct host_reply *reply)
 
 /*
  * Return the client name to send to the process of another group.  If the name
- * came from the hello request, return "", because the other process reads the
+ * came from the HELLO request, return "", because the other process reads the
  * name from the same request.
  */
 static const char *
@@ -674,7 +673,7 @@ get_passed_name(struct conn *c)
 }
 
 /*
- * Pass the connection to the process of another group.  Also pass the hello
+ * Pass the connection to the process of another group.  Also pass the HELLO
  * request and any bytes that were read after it.  Return the result of
  * service_route.pass().
  */
@@ -738,8 +737,8 @@ select_other_group(struct conn *c, const struct frame *f, const char *group)
 }
 
 /*
- * Read the name or number of the group as text, or "" if it is missing.  Return
- * 0 or -EINVAL.
+ * Copy the name or number in the option "group" to `text`.  If the option is
+ * missing, set `text` to "".  Return 0 or -EINVAL.
  */
 static int
 read_group(const struct mp_map *map, char *text, size_t size)
@@ -925,7 +924,7 @@ answer_clients(struct conn *c, uint64_t msgid)
 	send_answer(c, &b);
 }
 
-/* Handle clients.close [CLIENT]. */
+/* Handle the request "clients.close", whose parameter is a client ID. */
 static void
 close_client(struct conn *c, const struct frame *f)
 {
@@ -1206,8 +1205,8 @@ handle_read_end(struct conn *c, int err)
 		    users_get_name(c->user),
 		    log_quote(quoted, sizeof(quoted), why));
 	if (err == 0 && (c->requests > 0 || c->out.bytes > 0)) {
-		/* The client can still be reading, as in `printf ... | nc
-		 * -N`. */
+		/* Send the remaining answers, because the client may still be
+		 * reading, as in `printf ... | nc -N`. */
 		c->state = CONN_ENDED;
 		(void)event_del(&c->read_ev);
 		mark_dirty(c);
@@ -1287,8 +1286,10 @@ start_linger(struct conn *c)
 }
 
 /*
- * Report the timing of each answered request.  Log slow requests, and send
- * [2, "explain", [msgid, {...}]] if the client has asked for timings.
+ * Report the timing of each answered request.  Log the slow requests.  If the
+ * client has asked for timings, send it the notification
+ * [2, "explain", [msgid, {...}]].
+ *
  * `sent_ns` is a timestamp taken just before the last write(2).  A timestamp
  * taken afterwards would be too late, because the kernel may run the client
  * before write(2) returns.
@@ -1429,8 +1430,8 @@ flush_dirty(struct service *s)
 void
 service_flush(struct service *s)
 {
-	/* This function is called several times in a turn, and the list is
-	 * usually empty. */
+	/* Test the list before the call, because service_flush() runs several
+	 * times in a turn and the list is usually empty. */
 	if (!TAILQ_EMPTY(&s->dirty))
 		flush_dirty(s);
 	resume_paused(s);
@@ -1442,9 +1443,9 @@ service_flush(struct service *s)
 /* ---- accepting --------------------------------------------------------- */
 
 /*
- * Send an error to a new connection, and close the connection.  The socket
- * buffer is still empty, so try only one write.  With TLS, the client gets no
- * error, because sending one would require a handshake.
+ * Send an error to a new connection, and close the connection.  One write(2) is
+ * enough, because the socket buffer is still empty.  With TLS, the client gets
+ * no error, because sending one would require a handshake.
  */
 static void
 refuse_connection(struct service *s, int fd, bool in_clear)
@@ -1533,8 +1534,8 @@ count_connections(const struct service *s)
 }
 
 /*
- * Return true if the user of a Unix socket is an administrator.  The user needs
- * `admin` access only to the Raft group of this process.
+ * Return true if the user of a Unix socket is an administrator.  It is enough
+ * if the user has `admin` access to the Raft group of this process.
  */
 static bool
 is_admin(const struct service *s, const char *user)
@@ -1831,7 +1832,7 @@ service_free(struct service *s)
 void
 service_set_options(struct service *s, const struct service_options *opt)
 {
-	/* Existing readers cannot change their length limit. */
+	/* frame_len_max cannot change, because open connections use it. */
 	assert(opt->frame_len_max == s->opt.frame_len_max);
 	s->opt = *opt;
 }

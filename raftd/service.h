@@ -18,15 +18,15 @@
  * An idle connection has no buffer.  All connections read into one shared
  * buffer, and a connection needs its own buffer only for an incomplete message.
  *
- * The hello request of a client can name a group.  If another process on this
+ * The HELLO request of a client can name a group.  If another process on this
  * server serves that group, the service passes the connection to that process.
  * Otherwise the service looks up the group in the cluster, and sends the client
- * an error that contains the result.
+ * an error that contains the result of the lookup.
  *
- * One user may use up the connection limit as long as no other user needs a
- * connection.  If a user with fewer connections then connects, the user with
- * the most connections loses one.  An idle connection is closed immediately.  A
- * busy client gets an error for its next request.
+ * A single user may hold all allowed connections as long as no other user needs
+ * one.  If a user with fewer connections then connects, the service closes a
+ * connection of the user who has the most.  An idle connection is closed
+ * immediately.  A busy client gets an error for its next request.
  *
  * The answer to a malformed message is [1, 0, error, nil].  After sending this
  * answer, the service closes the connection.
@@ -74,9 +74,9 @@
  */
 #define SERVICE_STASH_MAX 4096
 /*
- * After sending an error, read and discard input for SERVICE_LINGER_NS, but at
- * most SERVICE_LINGER_BYTES.  Otherwise the kernel may reset the connection,
- * and the client would lose the error.
+ * After sending an error, read and discard input until SERVICE_LINGER_NS have
+ * passed or SERVICE_LINGER_BYTES have been read.  Otherwise the kernel may
+ * reset the connection, and the client would lose the error.
  */
 #define SERVICE_LINGER_NS 2000000000ull
 #define SERVICE_LINGER_BYTES (8u << 20)
@@ -84,7 +84,7 @@
 enum {
 	PAUSE_CONN_REQUESTS = 1, /* too many open requests */
 	PAUSE_CONN_OUTPUT = 2,	 /* the client does not read its answers */
-	PAUSE_CONN_HOST = 4,	 /* the host is overloaded, see host_pause() */
+	PAUSE_CONN_HOST = 4,	 /* host_pause() has returned a reason */
 	PAUSE_CONN_LOOKUP = 8,	 /* the group is being looked up */
 };
 
@@ -98,10 +98,10 @@ struct service_route {
 	int (*pass)(void *ctx, const char *group, const char *who, int fd,
 	    const void *, size_t len, struct wire_error *why);
 	/* Look up a group in the list of the cluster's groups, which can have
-	 * several pages.  put_lookup() writes the parameters of a list request
-	 * for the page after the key `after`.  read_lookup() reads the answer.
-	 * It sets *after and returns 1 if the next page is needed.  Otherwise
-	 * it returns 0, with the error for the client in *why. */
+	 * several pages.  put_lookup() writes the parameters of a "list"
+	 * request for the page after the key `after`.  read_lookup() reads the
+	 * answer.  It sets *after and returns 1 if the next page is needed.
+	 * Otherwise it returns 0, with the error for the client in *why. */
 	void (*put_lookup)(
 	    void *ctx, struct mp_span after, struct mp_buf *params);
 	int (*read_lookup)(void *ctx, const char *group, struct mp_span answer,
@@ -140,7 +140,10 @@ struct service_stat {
 	size_t output_bytes, input_bytes;
 };
 
-/* Create the service.  It owns the listeners, even after an error. */
+/*
+ * Create the service.  This function takes ownership of the listeners, even
+ * after an error.
+ */
 int service_new(struct event_base *, struct host *,
     const struct service_options *, struct net_listener *, unsigned count,
     struct service **);
