@@ -17,12 +17,12 @@
 struct saver {
 	struct snapshot_thread_calls calls;
 	const struct snap_meta *meta;
-	/* The event loop calls wake_cb() for each empty piece, and when the
-	 * thread has finished. */
+	/* The event loop calls wake_cb() once for each buffer that is ready to
+	 * be filled, and again when the saver thread has finished. */
 	struct disk_thread worker;
 	unsigned filled; /* number of pieces filled so far */
-	/* Shared by both threads.  The saver thread owns the full pieces, and
-	 * the event thread owns the others. */
+	/* Both threads use the following fields.  The saver thread owns the
+	 * full pieces, and the event thread owns the others. */
 	pthread_mutex_t lock;
 	pthread_cond_t change;
 	struct {

@@ -3,8 +3,8 @@
  * changes.
  *
  * The event thread reads the state in pieces of SAVER_PIECE_LEN bytes, at most
- * one in each turn.  A second thread, the saver, compresses and writes the
- * pieces.
+ * one piece in each turn of the event loop.  A second thread, the saver,
+ * compresses and writes the pieces.
  *
  * fork(2) would be an alternative, because the child has an unchanged copy of
  * the state.  But it has three disadvantages.  Clients wait for milliseconds
@@ -27,7 +27,7 @@
 struct event_base;
 struct saver;
 
-/* Functions that return the state and receive the result. */
+/* Callbacks: read() supplies the state, and done() receives the result. */
 struct snapshot_thread_calls {
 	/* Append about `want` bytes of the state.  Return 1 if more bytes
 	 * follow, 0 at the end, or -errno to cancel the snapshot. */

@@ -5,21 +5,23 @@
  *
  * These gateways are separate programs, so that raftd does not parse other
  * protocols.  A gateway is a client of raftd, over a Unix socket that only the
- * server's own user can access.  In its hello request, the gateway names the
+ * server's own user can access.  In its `hello` request, the gateway names the
  * client that it acts for.  raftd keeps the listening socket open while a
- * gateway restarts.  Clients therefore only wait, and the port stays the same.
+ * gateway restarts.  New clients therefore wait instead of being refused, and
+ * the port stays the same.
  *
  * A gateway inherits a control channel to raftd as descriptor
  * GATEWAY_FD_CHANNEL, and the listening socket as GATEWAY_FD_LISTENER.  Each
- * packet on the channel is a map of settings.  raftd sends one at the start,
- * and one after each change:
- *	socket		address of raftd for this program
- *	value_max	longest value
+ * packet on the channel is a map of settings.  raftd sends a packet when the
+ * gateway starts, and after each change of the settings:
+ *	socket		address at which the gateway connects to raftd
+ *	value_max	maximum length of a value
  *	connections	limit of connected clients
  *	partitions	default number of partitions of a Kafka topic
  *	creates		true: create a missing Kafka topic when a client uses it
  *	ca, cert, key	TLS files; missing without TLS
- * The program exits when the channel is closed, even if raftd was killed.
+ * The gateway exits when the channel is closed.  It therefore also exits if
+ * raftd is killed.
  *
  * Threads: the event thread.
  */

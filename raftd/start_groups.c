@@ -27,15 +27,15 @@
 
 #define ARGUMENTS_MAX 4096
 /*
- * Maximum age at which a group may start although this server has no files for
- * it.
+ * If a group is at most this old, this server may start it even though the
+ * server has no files for the group.
  *
  * If a group is older than this and existed before this server started, missing
  * files mean data loss.  A younger group may never have had files, because all
- * its members may have stopped before writing any.  The creation time comes
- * from one server's clock, or from the client's clock with old releases of
- * raftctl.  If that clock was wrong, a young group without files can look old,
- * and then does not start.
+ * its members may have stopped before writing any.  The group's creation time
+ * comes from one server's clock.  If an old release of raftctl created the
+ * group, the time comes from the client's clock.  If that clock was wrong, a
+ * young group without files can look old, and then does not start.
  */
 #define LOST_MS 600000
 
@@ -421,8 +421,8 @@ handle_record(struct groups *gs, const struct registry_group *g)
 	if (p == NULL && !here && g->id != gs->lookup_id &&
 	    (g->removed || !is_first_member(gs, g)))
 		return;
-	/* Until a leader has responded, this server cannot tell whether the
-	 * group is new. */
+	/* Until a leader has responded, `start_rev` is unknown, so this server
+	 * cannot tell whether the group is new. */
 	if (!here && gs->start_rev == UINT64_MAX && !g->removed &&
 	    is_first_member(gs, g))
 		return;
@@ -601,8 +601,8 @@ pass_client(void *ctx, const char *group, const char *who, int fd,
 	if (p == NULL || p->record.removed)
 		return 0;
 	if (p->pid == 0) {
-		/* Return 0, because the cluster can have another group with
-		 * this name or number. */
+		/* Return 0 (unknown group) and not an error, because the
+		 * cluster can have another group with this name or number. */
 		if (!p->wanted)
 			return 0;
 		(void)set_refusal(why, WIRE_NO_LEADER, group,

@@ -18,13 +18,13 @@
  * until the registry marks the group as removed.  If this file is missing, a
  * replica is created only in two cases: the record of the group lists this
  * server as an initial member, or another member connects in order to add the
- * replica.  A removed replica is recorded in the file GROUP_PROCESS_LEFT, so
+ * replica.  The file GROUP_PROCESS_LEFT records the removal of a replica, so
  * that the replica is not created again.
  *
  * All group processes exit when the first process exits or is killed.  A group
  * process that exits on its own is restarted.
  *
- * Limits: GROUPS_MAX other groups.
+ * Limits: GROUPS_MAX groups in addition to group 1.
  *
  * Threads: the event thread.
  */
@@ -87,7 +87,7 @@ void groups_stop(struct groups *);
 bool groups_exited(const struct groups *);
 /* Return the number of groups that run here, including the first. */
 uint32_t groups_count(const struct groups *);
-/* Return whether no other group runs here or is waiting to start. */
+/* Return true if no group except group 1 runs here or is waiting to start. */
 bool groups_unused(const struct groups *);
 /* Send SIGHUP or SIGUSR1 to all processes. */
 void groups_signal(struct groups *, int signal);
@@ -103,8 +103,8 @@ bool groups_pass_peer(
 bool groups_pass_http(
     void *ctx, const char *path, int fd, const void *, size_t len);
 /*
- * Request the metrics of the groups that run here.  Return the number of
- * initialized parts.
+ * Request the metrics of the groups that run here.  Initialize one element of
+ * the array for each group, and return the number of these elements.
  */
 unsigned groups_request_metrics(
     const struct groups *, struct merge_metrics_part *, unsigned max);

@@ -1,5 +1,5 @@
 /*
- * status_page.c - the status page for people: state of this server and its
+ * status_page.c - an HTML page that shows the state of this server and its
  * cluster.
  */
 #include "raftd/status_page.h"

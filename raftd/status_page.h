@@ -1,5 +1,5 @@
 /*
- * status_page.h - the status page for people: state of this server and its
+ * status_page.h - an HTML page that shows the state of this server and its
  * cluster.
  *
  * The page is generated for each request, and the browser reloads it every two

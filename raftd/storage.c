@@ -23,7 +23,8 @@
 
 /*
  * While the log grows, the used and the free space are measured repeatedly.
- * After each measurement, pause for its duration multiplied by this factor.
+ * The interval between two measurements is at least this factor times the
+ * duration of the earlier one.
  */
 #define STORAGE_MEASURE_REST 9
 /*
@@ -44,7 +45,7 @@ struct storage {
 	struct event *wake;
 	int efd;
 	pthread_t thread, helper, signal_thread;
-	/* these threads are running */
+	/* whether each of the three threads is running */
 	bool has_thread, has_helper, has_signal_thread;
 	uint64_t last_ns; /* duration of the last completed write */
 	/* fields that are set before another thread can become the event
@@ -65,11 +66,11 @@ struct storage {
 	bool stop;     /* the storage thread and the helper must exit */
 	bool is_over;  /* serve() has returned true */
 	bool closed;   /* the signal thread must exit */
-	/* when the event thread began its current jobs, or 0 */
+	/* time at which the event thread began its current jobs, or 0 */
 	uint64_t inline_ns;
 	bool is_watched;     /* the storage thread checks inline_ns */
 	uint64_t wrote_ns;   /* end of the last write */
-	bool dirty;	     /* there were writes after the last mark */
+	bool dirty;	     /* there were writes after the last sync mark */
 	bool must_measure;   /* measure the space on the disk */
 	uint64_t measure_ns; /* time of the next automatic measurement */
 	/* state of the next segment of the log */
@@ -217,7 +218,8 @@ return_finished(struct storage *s, struct job **jobs, size_t n)
 		return;
 	s->woken = true;
 	s->stat.wakes_event++;
-	/* This cannot fail: the counter is far from its limit. */
+	/* The write cannot fail, because the eventfd's counter is far from its
+	 * limit. */
 	(void)!write(s->efd, &one, sizeof(one));
 }
 
@@ -444,8 +446,8 @@ pause_helper(struct storage *s, uint64_t ns)
 
 /*
  * Prepare one piece of the next log segment.  Update the free-space statistic
- * immediately, because the log could fill the disk before the next full
- * measurement.
+ * immediately, because the log could fill the disk before measure_space() runs
+ * again.
  */
 static void
 prepare_segment(struct storage *s)
@@ -468,8 +470,8 @@ prepare_segment(struct storage *s)
 	s->is_prepared = !more;
 	/* measure the space again, because the log grows */
 	s->must_measure |= from >= s->measure_ns;
-	/* Wake all waiting threads: while the server stops, there can be
-	 * two. */
+	/* Use a broadcast, because two threads can be waiting while the server
+	 * stops. */
 	if (s->helper_awaited || s->is_prepared)
 		pthread_cond_broadcast(&s->thread_work);
 	else
@@ -515,7 +517,7 @@ helper_main(void *arg)
 }
 
 /*
- * Move submitted jobs to the helper thread's queue if they do not use the log.
+ * Move the submitted jobs that do not use the log to the helper's queue.
  */
 static void
 move_helper_jobs(struct storage *s)

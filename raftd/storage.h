@@ -1,6 +1,7 @@
 /*
- * storage.h - run the storage jobs of the host: on a separate thread, or on the
- * event thread if that is cheaper than two wake-ups.
+ * storage.h - run the storage jobs of the host: on a separate storage thread,
+ * or on the event thread if that is cheaper than waking the storage thread and
+ * being woken by it.
  *
  * The server keeps running even if the event thread blocks on a hung disk.  If
  * jobs on the event thread take longer than STORAGE_PATIENCE_NS, the two
@@ -8,16 +9,16 @@
  * blocked thread becomes the storage thread.  (Go's scheduler does the same
  * with a thread that stays in a system call.)
  *
- * In one turn, the event thread submits any number of jobs.  storage_kick()
- * passes them to the storage thread together, with at most one wake-up.  The
- * storage thread runs all waiting jobs in one job_run(), with one write and one
- * sync.  Then it returns the jobs together, with at most one wake-up.  When the
- * storage thread becomes idle, it appends a mark to the log to record that the
- * last batch is synced.
+ * In one turn of the event loop, the event thread submits any number of jobs.
+ * storage_kick() passes them to the storage thread together, with at most one
+ * wake-up.  The storage thread runs all waiting jobs in one job_run(), with one
+ * write and one sync.  Then it returns the jobs together, with at most one
+ * wake-up.  When the storage thread becomes idle, it appends a mark to the log
+ * to record that the last batch is synced.
  *
  * A third thread, the helper, does work that would delay writes.  It prepares
- * the next segment, and runs jobs that do not use the log (job_is_apart), such
- * as pieces of snapshots.
+ * the next log segment, and runs jobs that do not use the log (job_is_apart),
+ * such as writing a piece of a snapshot.
  *
  * Invariants: jobs that use the log are returned in the order of submission.
  * Only one thread at a time uses the log, and sets `busy` while it does.
@@ -34,8 +35,8 @@
 #include "raftd/host/disk/job.h"
 
 /*
- * With storage = auto, the event thread does a write itself if the batch has at
- * most this many bytes and no other job is pending.
+ * With the setting `storage = auto`, the event thread does a write itself if
+ * the batch has at most this many bytes and no other job is pending.
  */
 #define STORAGE_INLINE_BYTES_MAX 16384
 /*
@@ -68,8 +69,9 @@ struct storage_stat {
 };
 
 /*
- * Create the storage.  It accepts jobs immediately, and returns each job to
- * done_cb.  `dir` is the data directory, and the string must stay valid.
+ * Create the storage.  It accepts jobs immediately, and calls done_cb() to
+ * return each job.  `dir` is the data directory, and the string must stay
+ * valid.
  *
  * Until storage_free(), the caller's thread blocks signals, and a separate
  * thread receives them.  Signals therefore work even if the disk hangs.
@@ -97,9 +99,10 @@ enum storage_result {
 enum storage_result storage_run_inline(struct storage *);
 /*
  * Run the event loop by calling serve() on the thread that is currently the
- * event thread.  serve() returns true when the server has stopped, and false
- * immediately after storage_run_inline() has returned STORAGE_REPLACED.  When
- * the server has stopped, storage_serve() returns on the thread that called it.
+ * event thread.  serve() must return true when the server has stopped.  If
+ * storage_run_inline() returns STORAGE_REPLACED, serve() must return false
+ * immediately.  storage_serve() itself returns when the server has stopped, and
+ * always on the thread that called it.
  */
 void storage_serve(struct storage *, bool (*serve)(void *ctx), void *ctx);
 /* Return the number of jobs that were submitted and not returned. */

@@ -2,7 +2,7 @@
  * user_connections.h - count the connections of each user.
  *
  * Over a Unix socket, users are identified by their user ID.  Over TCP, all
- * clients on the same machine count as one user.
+ * clients with the same IP address count as one user.
  *
  * Threads: the event thread.
  */
@@ -20,20 +20,21 @@ struct users;
 
 struct users *users_new(void); /* return NULL if out of memory */
 /*
- * Free the struct after all its users were removed.  The argument can be NULL.
+ * Free the struct.  The caller must first remove all users.  The argument can
+ * be NULL.
  */
 void users_free(struct users *);
 
 /*
- * Set `name` to "uid:NUMBER" for a Unix socket, or to an address without its
- * port.  If the user is unknown, set it to "".
+ * Set `name` to "uid:NUMBER" for a Unix socket, or to the client's IP address
+ * for a TCP socket.  If the user is unknown, set it to "".
  */
 void users_name_of_socket(int fd, char name[USERS_NAME_MAX]);
 
 uint32_t users_count(const struct users *, const char *name);
 /*
- * Return the user with the most connections.  Return NULL if no user has more
- * than `than` connections.
+ * Return the user with the most connections.  Return NULL unless that user's
+ * connection count exceeds the argument `than`.
  */
 const struct user *users_largest(const struct users *, uint32_t than);
 /*
