@@ -358,8 +358,8 @@ node_boot(struct cluster *c, unsigned id, bool damaged)
 			run[b.run_count++].term = n->entry[i].term;
 		}
 		if (n->entry[i].config != 0) {
-			/* The core needs only the last configuration of the
-			 * snapshot. */
+			/* The snapshot can cover several configurations, but
+			 * the core needs only the last of them. */
 			if (i < b.first)
 				b.config_count = 0;
 			config[b.config_count] = c->config[n->entry[i].config];

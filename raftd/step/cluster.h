@@ -11,7 +11,7 @@
  *   - election safety, leader completeness and state machine safety
  *   - an entry is committed only if it is on the disks of a majority
  *   - votes and acknowledgements are sent only after their disk write
- *   - a read includes all entries that were committed before the read
+ *   - a read request sees all entries that were committed before the request
  *
  * The field `broken` describes the first violation.
  */
@@ -44,7 +44,8 @@ struct cluster_entry {
 
 struct cluster_msg {
 	struct raft_msg m;
-	/* entries of an append; in a snapshot, entry[i] has index i */
+	/* entries of an APPEND or SNAPSHOT message; in a SNAPSHOT message,
+	 * entry[i] has log index i */
 	struct cluster_entry *entry;
 };
 
@@ -87,16 +88,16 @@ struct cluster_node {
 	/* last index of a snapshot that is being received, or 0 */
 	uint64_t loading;
 	struct cluster_entry load[CLUSTER_LOG_MAX + 1];
-	/* doubt ID with which the server starts next time, see
+	/* doubt ID for the next start of the server, see
 	 * cluster_erase_disk() */
 	uint64_t doubt;
-	bool cleared; /* the core reports that the doubt can end */
+	bool cleared; /* the core reports that the server may vote again */
 	struct cluster_batch batch[CLUSTER_BATCHES_MAX];
 	unsigned batch_count;
 	/* Both arrays are indexed by read ID.  read_floor is the lowest log
 	 * index that the read may return.  read_index is the returned index
-	 * plus 1, or 0 if the read is pending, or UINT64_MAX if it was
-	 * refused. */
+	 * plus 1.  It is 0 while the read is pending, and UINT64_MAX if the
+	 * read was refused. */
 	uint64_t read_floor[CLUSTER_READS_MAX];
 	uint64_t read_index[CLUSTER_READS_MAX];
 };
@@ -120,7 +121,7 @@ struct cluster {
 	uint64_t leader_of[CLUSTER_TERMS_MAX];
 	uint64_t committed;
 	struct cluster_entry commit_entry[CLUSTER_LOG_MAX + 1];
-	/* term in which the commit was seen */
+	/* for each entry, the term of the first server that committed it */
 	uint64_t commit_term[CLUSTER_LOG_MAX + 1];
 	char broken[256];
 	struct raft_output out;
@@ -128,7 +129,8 @@ struct cluster {
 
 struct cluster_options {
 	unsigned count;
-	/* IDs 1..voters are voters, and voters+1..members are learners */
+	/* Servers 1 to `voters` are voters.  Servers `voters` + 1 to `members`
+	 * are learners. */
 	unsigned voters;
 	unsigned members;
 	uint64_t seed;
@@ -169,9 +171,10 @@ void cluster_set_hard(
 
 /*
  * Erase the disk of a stopped server.  The server has possibly forgotten
- * entries and votes.  It therefore starts in doubt, see core/forgotten_votes.c.
- * `name` is a number that identifies this doubt.  When `cleared` is set, the
- * caller can end the doubt with cluster_doubt().
+ * entries and votes.  It therefore starts "in doubt": it follows a leader but
+ * does not vote, see core/forgotten_votes.c.  `name` is the doubt ID.  Once
+ * cluster_node.cleared is true, the caller can end the doubt with
+ * cluster_doubt().
  */
 void cluster_erase_disk(struct cluster *, unsigned id, uint64_t name);
 /* Save a snapshot of all committed entries, and truncate the log. */

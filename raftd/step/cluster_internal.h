@@ -39,7 +39,8 @@ void cluster_snapshot_step(
  */
 void cluster_snapshot_to_disk(struct cluster_disk *, uint64_t index);
 /*
- * Replace the log when a server starts, if cluster_replaces_log() returns true.
+ * Replace the log with the snapshot if cluster_replaces_log() returns true.
+ * Call this when a server starts.
  */
 void cluster_snapshot_boot(struct cluster_disk *);
 

@@ -247,7 +247,8 @@ cmd_doubt(struct script *s)
 }
 
 /*
- * Parse a member: "4", "4l" (learner), "4o" (old configuration) or "4b" (both).
+ * Parse a member: "4" (voter), "4l" (learner), "4o" (voter only in the old
+ * configuration) or "4b" (voter in both configurations).
  */
 static int
 parse_member(struct script *s, const char *word, struct raft_config *c)
