@@ -10,7 +10,7 @@
 
 #include "raftwal/archive_view.h"
 
-/* Name of the file that is being deleted. */
+/* A file is renamed to this name, and then deleted in steps. */
 #define DELETING ARCHIVE_VIEW_DIR "/leaving"
 /* Prefix of the name of an unfinished copy: coming-wal, coming-snap. */
 #define COPYING ARCHIVE_VIEW_DIR "/coming-"
@@ -214,8 +214,8 @@ archive_take_step(struct archive *a, const char *path)
 	if (!a->is_other_fs)
 		return archive_take(a, path);
 	if (strcmp(a->copying, path) != 0) {
-		/* Finish the previous copy first, unless its original was
-		 * deleted. */
+		/* Do not start this copy until the previous copy is finished or
+		 * its source file has been deleted. */
 		if (a->copying[0] != '\0' &&
 		    file_size(&a->disk, a->copying, &size) == 0)
 			return 1;
@@ -307,8 +307,8 @@ find_oldest(struct archive *a, char path[SNAP_PATH_LEN])
 		error = archive_view_first(&past, a->group, l.segment, &index);
 	if (error < 0)
 		return error;
-	/* If the log has a gap after the oldest snapshot, the snapshot is
-	 * useless.  Delete it first. */
+	/* If the entries that follow the oldest snapshot are missing, delete
+	 * that snapshot first, because it is useless. */
 	if (l.snap.index != 0 && (l.segment == 0 || l.snap.index + 1 < index))
 		(void)snprintf(path, SNAP_PATH_LEN, ARCHIVE_VIEW_DIR "/%.80s",
 		    l.snap.path);

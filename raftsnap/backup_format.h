@@ -6,9 +6,9 @@
  *	N-NAME.snap	group N
  *	complete	last entry: hash and name of each snapshot
  *
- * A backup is written and read sequentially, so it can go through pipes.  If
- * the last entry is missing, groups may be missing.  The format is described in
- * raftsnap(5).
+ * A backup is written and read sequentially, so it can go through pipes.  A
+ * backup without the entry "complete" may lack some groups.  The format is
+ * described in raftsnap(5).
  *
  * These functions use no files and no clock.
  */

@@ -10,10 +10,10 @@
  * then to use it.
  *
  * Errors: functions return 0 or -errno.  -EBADMSG means that the snapshot is
- * damaged or truncated, and -EPROTO that its format is newer than this program.
- * Errors of the disk or of a callback are passed on.
+ * damaged or truncated.  -EPROTO means that the snapshot's format is too new
+ * for this program.  Errors of the disk or of a callback are passed on.
  *
- * Ownership: a writer uses the caller's memory for the configuration in struct
+ * Ownership: the caller of snap_writer_new() owns the configuration in struct
  * snap_meta.  A reader owns the configuration that it has read.
  *
  * Threads: each object belongs to one thread.
@@ -158,16 +158,16 @@ int snap_tidy_tmp(struct disk *);
 /* Reads the state with calls of snap_read(reader, ...). */
 typedef int (*snap_use)(void *ctx, struct snap_reader *);
 /*
- * Verify the whole file.  Then, if `use` is not NULL, call it to read the
- * state.  The pointers to meta and sum can be NULL.  The returned meta has no
- * configuration.
+ * Verify the whole file.  Then, if the callback `use` is not NULL, call it to
+ * read the state.  The pointers to struct snap_meta and struct snap_sum can be
+ * NULL.  In the returned snap_meta, `config` is NULL.
  */
 int snap_load(struct disk *, const char *path, snap_use, void *ctx,
     struct snap_meta *, struct snap_sum *, struct errtext *);
 /*
- * Read and verify the file in one pass.  `use` therefore receives data before
- * it is verified.  If the function fails, the caller must undo the effects of
- * `use`.
+ * Read and verify the file in one pass.  The callback `use` therefore receives
+ * data that is not verified yet.  If the function fails, the caller must undo
+ * the effects of `use`.
  */
 int snap_load_once(struct disk *, const char *path, snap_use, void *ctx,
     struct snap_meta *, struct errtext *);
@@ -179,8 +179,8 @@ int snap_peek(struct disk *, const char *path, struct snap_meta *,
     struct snap_sum *, struct errtext *);
 
 /*
- * A file as a stream.  Written data is synced in parts, see disk_write_part().
- * The caller must sync the last part.
+ * A file that is read or written sequentially.  Written data is synced in
+ * parts, see disk_write_part().  The caller must sync the last part.
  */
 struct snap_stream {
 	struct disk *disk;

@@ -155,8 +155,8 @@ snap_adopt(struct disk *d, const char *from, const struct snap_meta *m)
 	error = d->ops->sync(d->ctx, f);
 	d->ops->close(d->ctx, f);
 	snap_path(m->group, m->term, m->index, path);
-	/* Sync the parent of snap/.  The process that created snap/ may have
-	 * crashed before syncing the parent. */
+	/* Sync the parent directory of snap/, because the process that created
+	 * snap/ may have crashed before doing so. */
 	if (error == 0)
 		error = d->ops->sync_dir(d->ctx, ".");
 	if (error == 0)

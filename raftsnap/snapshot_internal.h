@@ -9,7 +9,7 @@
 
 #include "raftsnap/snapshot.h"
 
-#define HEADER_FIXED 128 /* length before the configuration */
+#define HEADER_FIXED 128 /* header bytes before the configuration */
 #define HEADER_MAX (HEADER_FIXED + SNAP_CONFIG_LEN_MAX + 16)
 #define BLOCK_HEAD 16
 #define FOOTER_LEN 64
@@ -30,9 +30,9 @@ void header_put(uint8_t *, const struct snap_meta *);
  */
 int header_peek(const uint8_t fixed[HEADER_FIXED], size_t *len);
 /*
- * Decode a header.  The configuration points into the input.  Return -EBADMSG
- * if the header is damaged, or -EPROTO if its format is newer than this
- * program.
+ * Decode a header.  The field `config` of the result points into the input.
+ * Return -EBADMSG if the header is damaged, or -EPROTO if its format is too new
+ * for this program.
  */
 int header_read(const uint8_t *, size_t len, struct snap_meta *);
 
