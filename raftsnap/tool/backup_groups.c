@@ -182,7 +182,7 @@ struct saving {
 	int fd;
 	uint64_t time_s;
 	struct mp_buf list; /* text of the last entry, see backup_note() */
-	/* groups that the store of the first group lists */
+	/* the other groups, as listed in the registry of group 1 */
 	struct backup_entry *other;
 	unsigned count;
 };
