@@ -36,7 +36,7 @@ write_bytes(struct snap_writer *w, const void *p, size_t len)
 	return 0;
 }
 
-/* Allocate memory to compress the current block. */
+/* Allocate memory for the compressed form of the current block. */
 static int
 reserve_packed(struct snap_writer *w)
 {

@@ -1,10 +1,11 @@
 /*
  * bucket.h - URL and signature of a request to a bucket.
  *
- * Requests are signed with AWS signature version 4, including the hash of the
- * content.  curl(1) can sign requests itself, but the feature is not usable in
- * all common versions.  Versions before 7.87 omit the hash.  Versions 8.14 and
- * later reject the option path-as-is, which some keys need.
+ * Requests are signed with AWS signature version 4.  The signature covers the
+ * hash of the content.  curl(1) can sign requests itself, but the feature is
+ * not usable in all common versions.  Versions before 7.87 omit the hash.
+ * Versions 8.14 and later reject the option --path-as-is, which some object
+ * keys need.
  *
  * These functions use no clock, no environment and no network.
  */
@@ -25,8 +26,9 @@ struct bucket_url {
 };
 
 /*
- * Create the URL for s3://BUCKET/KEY.  `endpoint` is the URL of a store, or ""
- * for AWS in `region`.  Return false if the name is invalid.
+ * Create the URL for `name`, which has the form s3://BUCKET/KEY.  `endpoint` is
+ * the URL of an object store, or "" for AWS in `region`.  Return false if
+ * `name` is invalid.
  */
 bool bucket_url(const char *name, const char *endpoint, const char *region,
     struct bucket_url *);

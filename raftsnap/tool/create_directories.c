@@ -34,7 +34,7 @@ struct newdir {
 };
 
 struct new_directories {
-	/* parent directory if this run created it, or NULL */
+	/* parent directory; NULL unless this run created it */
 	const char *parent;
 	json_t *reports; /* output to print after success */
 	unsigned count;
@@ -42,9 +42,10 @@ struct new_directories {
 };
 
 /*
- * Return true if a directory that contains this name still counts as empty.  A
- * new volume contains lost+found.  A server that exits early during its first
- * start leaves LOCK in the directory.
+ * Return true if the check for an empty directory ignores the file `name`.  The
+ * check ignores lost+found, because a new volume contains that directory.  It
+ * ignores LOCK, because a server leaves that file if it exits early during its
+ * first start.
  */
 static bool
 is_ignored_name(const char *name)
@@ -129,8 +130,8 @@ write_state(
 	memcpy(who.cluster, s->meta.cluster, sizeof(who.cluster));
 	if (getrandom(who.uuid, sizeof(who.uuid), 0) != sizeof(who.uuid))
 		return errtext(et, -EIO, "cannot get random numbers");
-	/* Write the identity last.  A directory without an identity counts as
-	 * new. */
+	/* Write the identity file last, because a directory without this file
+	 * counts as new. */
 	error = snap_save(
 	    disk, &s->meta, 0, state_fill, (void *)(uintptr_t)s, &sum);
 	return error < 0 ? error : identity_write(disk, &who, et);
@@ -206,8 +207,8 @@ newdir_undo(struct newdir *n)
 	(void)nftw(path, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 	if (n->existed)
 		return;
-	/* Keep LOCK if the directory stays.  A server may have just opened this
-	 * file, and would otherwise lock a deleted file. */
+	/* Remove LOCK only together with the directory, because a server may
+	 * have just opened LOCK and would then lock a deleted file. */
 	unlink_in(n, "LOCK");
 	(void)rmdir(n->path);
 }

@@ -192,9 +192,9 @@ apply_entry(const struct record *r, void *ctx)
 
 	if (snaptool_signal != 0)
 		return stop_replay(rp, -EINTR, "interrupted");
-	/* Stop before an entry that is past the target.  A target revision is
-	 * checked below instead, because only applying an entry shows how many
-	 * revisions it adds. */
+	/* Stop before an entry that is past the target.  If the target is a
+	 * revision, check it after the entry is applied, because the number of
+	 * revisions that an entry adds is not known in advance. */
 	if (rp->to.kind != MOMENT_REV &&
 	    position_of(rp->to.kind, r->index, 0) > rp->to.n)
 		return REACHED;
@@ -356,9 +356,9 @@ check_time(struct search *s, uint64_t index, uint64_t time)
 		s->is_final |= time <= s->future;
 		return;
 	}
-	/* This entry may follow entries dated in the future.  If it is dated
-	 * before the selected entry, a clock was set back, so keep the
-	 * selection. */
+	/* The search continues past entries dated in the future.  If the next
+	 * matching entry is dated before the selected entry, a clock was set
+	 * back.  In that case, make the selection final. */
 	s->is_final |= s->is_after && time < s->time;
 	if (s->is_after || s->count == 0)
 		s->count++;
@@ -375,8 +375,8 @@ check_time(struct search *s, uint64_t index, uint64_t time)
 /*
  * Set the offset that converts the stamps of log entries to wall clock time.
  * If the first offset in the log is positive, apply it to all earlier entries
- * too.  Do not do this with a negative offset, which may come from a slow
- * clock.
+ * too.  Do not apply a negative offset to earlier entries, because it may come
+ * from a slow clock.
  */
 static void
 set_clock(struct search *s, uint64_t ahead)
@@ -401,9 +401,10 @@ check_entry_time(const struct record *r, void *ctx)
 		c.params = mp_span(cur.p, (size_t)(cur.end - cur.p));
 	if (fsm_read_clock(&c, &clock_ms))
 		set_clock(s, clock_ms - r->stamp);
-	/* Entry 1 and the entries written by a recovery have no stamp.
-	 * Recovery entries are included only if a later entry matches.  After a
-	 * recovery, stamps restart from the wall clock. */
+	/* Entry 1 and the entries written by a recovery have no stamp.  The
+	 * reconstructed state includes the entries of a recovery only if a
+	 * later entry matches.  After a recovery, stamps restart from the wall
+	 * clock. */
 	if (r->stamp != 0)
 		check_time(s, r->index, r->stamp + s->ahead);
 	else if (r->index == 1)
@@ -448,8 +449,9 @@ check_snapshot_time(struct search *s, const struct snap_meta *m)
 
 	if (m->level >= FSM_LEVEL_CLOCK) {
 		/* `by_old_clock` is the snapshot's time according to the
-		 * previous offset.  If the recorded time is earlier, the clock
-		 * was set back in an entry that the search has not read. */
+		 * previous offset.  If the snapshot records an earlier time,
+		 * the clock was set back in an entry that the search has not
+		 * read. */
 		if (by_old_clock > m->created_ms + PRECISION_MS &&
 		    by_old_clock > s->to && by_old_clock <= s->future)
 			s->is_after = s->is_final = true;
@@ -673,8 +675,8 @@ earlier_state_load(struct disk *disk, uint32_t group,
 		error = find_time(disk, group, &to, et);
 	if (error == 0)
 		error = replay_log(disk, group, &to, s, et);
-	/* The state includes an entry that exceeded the revision.  Repeat the
-	 * replay without this entry. */
+	/* The last applied entry took the state past the requested revision.
+	 * Repeat the replay without this entry. */
 	if (error == 1) {
 		state_release(s);
 		error = replay_log(disk, group, &to, s, et);

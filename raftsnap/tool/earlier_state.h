@@ -37,9 +37,9 @@ struct state;
  * Reconstruct the state of a group from a data directory.  This also works
  * while a server is using the directory.
  *
- * On success, the caller must release `s`, and the error text may contain a
- * warning: the time is ambiguous, or entries were omitted because they are not
- * known to be committed.
+ * On success, the caller must release `s`.  Even on success, the error text may
+ * contain a warning: the time is ambiguous, or entries were omitted because
+ * they are not known to be committed.
  *
  * Return -ENOENT if the log ends before the moment, or no longer reaches back
  * to it.  Return -EBADMSG if necessary data is damaged.

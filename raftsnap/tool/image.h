@@ -1,7 +1,7 @@
 /*
  * image.h - read the records of a key-value store from a snapshot, in order.
  *
- * The state is not loaded, so this needs only the memory for one record.
+ * The state is not loaded, so reading needs memory for only one record.
  */
 #ifndef RAFTSNAP_TOOL_IMAGE_H
 #define RAFTSNAP_TOOL_IMAGE_H
@@ -35,8 +35,9 @@ struct image_record {
 };
 
 /*
- * Read the header.  Return -EBADMSG if this is not the state of a key-value
- * store, or -EPROTO if its format is newer than this program.
+ * Read the header.  Return -EBADMSG if the snapshot does not contain the state
+ * of a key-value store.  Return -EPROTO if the format of the state is too new
+ * for this program.
  */
 int image_open(struct image *, struct snap_reader *);
 /*

@@ -1,6 +1,6 @@
 /*
  * import.c - raftsnap import: create a snapshot from JSON lines in the format
- * of export.
+ * that the `export` command writes.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -163,7 +163,8 @@ write_all(void *ctx, int fd)
 int
 snapcmd_import(int argc, char **argv)
 {
-	/* A configuration without members.  A restore sets the members. */
+	/* A configuration without members.  The `restore` command sets the
+	 * members later. */
 	static const uint8_t nobody[] = {0x82, 0xa5, 'j', 'o', 'i', 'n', 't',
 	    0xc2, 0xa7, 'm', 'e', 'm', 'b', 'e', 'r', 's', 0x90};
 	struct tool_input in;

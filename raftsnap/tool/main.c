@@ -10,7 +10,8 @@ int
 main(int argc, char **argv)
 {
 	streams_init();
-	/* a restored state needs as much memory here as in raftd */
+	/* Set up the heap as raftd does, because a restored state needs as much
+	 * memory here as in raftd. */
 	heap_init(argv);
 	return snaptool_main(argc, argv);
 }

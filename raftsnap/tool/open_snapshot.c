@@ -124,7 +124,7 @@ open_newest_listed(
 
 /*
  * Return the exit status for a failure to open a file.  The usual cause is a
- * wrong file name.
+ * wrong file name, which counts as an input error, not as an I/O error.
  */
 static int
 open_error_status(int error)
@@ -365,9 +365,9 @@ snaptool_close(struct tool_input *in)
 }
 
 /*
- * Sync a large file in parts (see disk_ends_part()).  One big sync could stall
- * a server that has its log on the same disk.  Ignore outputs that have no
- * offset or cannot be synced, such as pipes.
+ * Sync a large file in parts (see disk_ends_part()), because one big sync could
+ * stall a server that has its log on the same disk.  Ignore outputs that have
+ * no offset or cannot be synced, such as pipes.
  */
 static int
 sync_part(int fd, size_t written)

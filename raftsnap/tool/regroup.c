@@ -1,6 +1,7 @@
 /*
- * regroup.c - raftsnap restore: assign the groups other than group 1 to the
- * servers of a new cluster.  The store of group 1 lists these groups.
+ * regroup.c - raftsnap restore: assign the additional groups to the servers of
+ * a new cluster.  These are all groups except group 1.  The key-value store of
+ * group 1 contains a record for each additional group.
  */
 #include <errno.h>
 #include <string.h>

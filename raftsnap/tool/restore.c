@@ -134,9 +134,9 @@ put_config(
 /* ---- id and revision of the new cluster -------------------------------- */
 
 /*
- * Return true if each run of raftsnap must choose the same cluster ID.  This is
- * necessary if the cluster has several members and --id, --cluster or --start
- * is given.
+ * Return true if separate runs of raftsnap must all choose the same cluster ID.
+ * This is necessary if the cluster has several members and --id, --cluster or
+ * --start is given.
  *
  * The ID is then calculated from all options that determine the initial state.
  * Servers that were restored with different options therefore refuse each
@@ -150,9 +150,9 @@ is_id_fixed(uint64_t self, unsigned members)
 }
 
 /*
- * Add a name and a value to the hash for the cluster ID.  Earlier releases did
- * not hash this value.  Callers skip it if it is the default, so that those
- * releases calculate the same ID.
+ * Add a name and a value to the hash for the cluster ID.  Callers do not add a
+ * value that is the default, because earlier releases did not hash these
+ * values.  With the defaults, all releases therefore calculate the same ID.
  */
 static void
 hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
@@ -196,8 +196,8 @@ cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
 }
 
 /*
- * Return true if the revision is increased by the first leader of the new
- * cluster, not by raftsnap.  See restored_cluster.h.
+ * Return true if the first leader of the new cluster advances the revision.
+ * Otherwise raftsnap advances it.  See raftd/fsm/restored_cluster.h.
  */
 static bool
 starts_later(bool fixed_id)
@@ -223,9 +223,10 @@ struct restoring {
 	uint64_t self; /* member whose directory is created; 0: all */
 	bool fixed_id;
 	struct new_directories *dirs;
-	/* state of group 1; restoring another group updates its record here */
+	/* State of group 1.  It contains a registry record for each other
+	 * group, which add_group() updates. */
 	struct state first;
-	/* numbers of the other restored groups */
+	/* IDs of the restored groups, except group 1 */
 	uint32_t restored[BACKUP_GROUPS_MAX];
 	unsigned count;
 	unsigned lost; /* number of groups that were not restored */
@@ -272,7 +273,8 @@ report_failure(const char *name, int error)
 
 /*
  * Write the state r->first as group 1, which every cluster needs.  If the input
- * is the snapshot of just one other group, that group becomes group 1.
+ * is the snapshot of a single group, that group becomes group 1, regardless of
+ * its old number.
  */
 static int
 put_first(struct restoring *r, const char *name)

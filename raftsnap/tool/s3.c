@@ -2,16 +2,16 @@
  * s3.c - read and write snapshots in a bucket: s3://BUCKET/KEY.
  *
  * curl(1) transfers the data.  It reads its options, including the signature,
- * from standard input, because other users can see its command line.
+ * from standard input, because other users could see them on the command line.
  *
  * The content always goes through an unnamed temporary file.  For an upload,
  * this is necessary because the request begins with the length and the hash of
  * the content.  For a download, the file allows curl to discard partial content
  * before a retry.
  *
- * The hashes allow the store to detect damage during the transfer.  SHA-256 is
- * a part of the signature.  MD5 is also sent, because a bucket requires it if
- * Object Lock is on by default.
+ * Two hashes of the content allow the object store to detect damage during the
+ * transfer.  SHA-256 is a part of the signature.  MD5 is also sent, because a
+ * bucket requires it if Object Lock is on by default.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -99,13 +99,16 @@ put_fd(FILE *f, const char *name, int fd)
 	fprintf(f, "%s = \"/dev/fd/%d\"\n", name, fd);
 }
 
-/* Hashes of the content, which the store verifies. */
+/* Hashes of the content.  The object store verifies them. */
 struct sums {
 	char sha256[SHA256_DIGEST_STRING_LENGTH];
 	char md5[BASE64_LEN(MD5_DIGEST_LENGTH) + 1]; /* in base64 */
 };
 
-/* Calculate the hashes of a whole file.  If `fd` is -1, hash no data. */
+/*
+ * Calculate the hashes of a whole file.  If `fd` is -1, calculate the hashes of
+ * empty content.
+ */
 static int
 hash_content(int fd, struct sums *s)
 {
@@ -135,8 +138,8 @@ hash_content(int fd, struct sums *s)
 }
 
 /*
- * Sign the request.  Without a key, the request stays unsigned, and works only
- * for a public bucket.
+ * Sign the request.  Without an AWS access key, the request stays unsigned, and
+ * works only for a public bucket.
  */
 static int
 put_signature(
@@ -314,8 +317,9 @@ run_curl(int instructions_fd, int output, int answer, uint64_t sent)
 {
 	char words[][5] = {"curl", "-q", "-K", "-"};
 	char *argv[] = {words[0], words[1], words[2], words[3], NULL};
-	/* Do not use child_start(), which forks: a restore may have the whole
-	 * store in memory. */
+	/* Do not use child_start(), because it forks.  During a restore, this
+	 * process may have the whole key-value store in memory, which makes a
+	 * fork expensive. */
 	const struct child_program program = {.path = argv[0],
 	    .argv = argv,
 	    .fd = {{instructions_fd, 0}, {output, 1}, {output, 2}},

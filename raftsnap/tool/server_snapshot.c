@@ -5,7 +5,7 @@
  * The first request is a linearizable read.  It makes the server apply all
  * writes that any server has acknowledged so far.  raftsnap then requests a new
  * snapshot, which includes these writes.  With --newest, the server sends an
- * existing snapshot instead, which works without a leader.
+ * existing snapshot instead, so no leader is needed.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -104,8 +104,8 @@ source_next(struct source *s)
 }
 
 /*
- * Read the snapshot to its end and verify it.  The verification needs the
- * footer.
+ * Verify the snapshot.  Read it to the end first, because the verification
+ * needs the footer.
  */
 static int
 source_finish(struct source *s, struct snap_sum *sum)
@@ -274,8 +274,8 @@ each_record(const char *name, void (*what)(const struct image_record *, void *),
 
 	while (status == TOOL_OK && !ferror(stdout) && source_next(&s) == 1)
 		what(&s.rec, ctx);
-	/* If standard output failed, run_command() decides whether this is an
-	 * error. */
+	/* If a write to standard output failed, run_command() decides whether
+	 * to report the failure. */
 	if (status == TOOL_OK && !ferror(stdout))
 		status = source_finish(&s, NULL);
 	source_close(&s);

@@ -129,7 +129,10 @@ int64_t snaptool_get_raw(struct tool_input *, void *, size_t);
  * can be NULL or empty.
  */
 int snaptool_input_fail(const struct tool_input *, int error, const char *why);
-/* Return true if --dir or --endpoints replaces the first operand. */
+/*
+ * Return true if --dir or --endpoints selects the source.  The command then has
+ * no operand for the input file.
+ */
 bool snaptool_has_source(void);
 /*
  * Create an unnamed temporary file, which is deleted when its descriptor is
@@ -176,12 +179,12 @@ int groups_dir(const char *dir, char *path, size_t size);
 /* ---- backup_groups.c ---------------------------------------------------- */
 
 /*
- * Reads the whole snapshot of one group from a backup, with snaptool_get().
- * Returns an exit status.
+ * A callback that reads the whole snapshot of one group from a backup.  It
+ * reads with snaptool_get() and returns an exit status.
  */
 typedef int (*backup_each)(void *ctx, struct tool_input *, struct snap_sum *);
 /*
- * Call `each` for each group of a backup, then check that the backup is
+ * Run the callback on each group of a backup, then check that the backup is
  * complete.  Return an exit status.
  */
 int backup_walk(struct tool_input *, backup_each, void *ctx);
@@ -208,7 +211,7 @@ int s3_put(const char *name, int fd);
 /* ---- json.c ------------------------------------------------------------ */
 
 #define BASE64_LEN(len) (((len) + 2) / 3 * 4)
-/* Write BASE64_LEN(len) digits and a NUL. */
+/* Write BASE64_LEN(len) characters and a NUL to `to`. */
 void base64_encode(const uint8_t *, size_t len, char *to);
 /*
  * Add a byte string to a JSON object.  Valid UTF-8 is stored under the key
@@ -236,8 +239,9 @@ struct state {
 };
 
 /*
- * Load a whole snapshot and verify it.  state_load() opens the source with this
- * name, and state_read() reads an open source.  Return 0 or an exit status.
+ * Load a whole snapshot and verify it.  state_load() opens the source `name`.
+ * state_read() reads from a source that is already open.  Return 0 or an exit
+ * status.
  */
 int state_load(const char *name, struct state *);
 int state_read(struct tool_input *, struct state *);
@@ -306,8 +310,9 @@ struct new_member {
 	const char *address;
 };
 /*
- * Choose the members that get a replica of a group.  Each run makes the same
- * choices if it calls regroup_choose() for all groups in the same order.
+ * Choose the members that get a replica of a group.  Separate runs of raftsnap
+ * make the same choices if they call regroup_choose() for all groups in the
+ * same order.
  */
 struct regroup {
 	const struct new_member *member;
@@ -323,8 +328,9 @@ void regroup_choose(struct regroup *, const struct snap_meta *first,
 int regroup_find(const struct fsm *, uint32_t group, struct registry_group *);
 int regroup_rewrite(struct fsm *, const struct registry_group *);
 /*
- * Make each group that is missing from `came` unreachable, by replacing the
- * addresses in its record.  Add the number of missing groups to *lost.
+ * Mark the groups that were not restored: replace the addresses in their
+ * records, so that these groups are unreachable.  The array `came` lists the
+ * restored groups.  Add the number of marked groups to *lost.
  */
 int regroup_mark_lost(
     struct fsm *, const uint32_t *came, unsigned count, unsigned *lost);
@@ -341,7 +347,7 @@ int snapcmd_diff(int argc, char **argv);
 int snapcmd_restore(int argc, char **argv);
 int snapcmd_import(int argc, char **argv);
 
-/* Writes the content of a file.  Returns an exit status. */
+/* A callback that writes the content of a file and returns an exit status. */
 typedef int (*save_fill)(void *ctx, int fd);
 /* Write a file atomically.  Return an exit status. */
 int snaptool_save(const char *to, save_fill, void *ctx);
