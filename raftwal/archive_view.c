@@ -26,8 +26,9 @@ archived_path(const char *path, char out[PATH_LEN])
 }
 
 /*
- * Look for the file outside the archive first, then in the archive.  Files may
- * move to the archive at any time, but never back.
+ * Look for the file outside the archive first, then in the archive.  This order
+ * cannot miss the file, because files may move to the archive at any time, but
+ * never back.
  */
 static int
 archive_view_open(void *ctx, const char *path, int flags, struct disk_file **f)
@@ -402,8 +403,8 @@ replay_entry(struct replay *rp, const struct record *r, bool ok)
 		return 0;
 	if (ok && r->index == rp->end)
 		return add_waiting(rp, r);
-	/* Ignore all later entries until another entry replaces the missing
-	 * one. */
+	/* The entry at index rp->end is missing or damaged.  Ignore all later
+	 * entries until the log contains a replacement for it. */
 	if (rp->lost == 0)
 		rp->lost = rp->end;
 	return 0;

@@ -2,11 +2,11 @@
  * archive_view.h - read the log including its archived segments.
  *
  * A server with an archive does not delete log segments and snapshots that it
- * no longer needs.  Instead, it moves these files from wal and snap to
- * archive/wal and archive/snap in its data directory.  archive_view_disk()
- * presents each pair of directories as one.  archive_view_replay() reads
- * committed entries from both, even if the server has truncated its log many
- * times.
+ * no longer needs.  Instead, it moves these files from wal/ to archive/wal/,
+ * and from snap/ to archive/snap/, within its data directory.
+ * archive_view_disk() presents each pair of directories as one.
+ * archive_view_replay() reads committed entries from wal/ and archive/wal/,
+ * even if the server has truncated its log many times.
  *
  * The server may be running.  Nothing is changed unless is_writable is set.
  */
@@ -38,9 +38,10 @@ struct archive_view {
 };
 
 /*
- * Return a disk that combines the directories.  All changes fail with -EROFS
- * unless is_writable is set.  If is_writable is set, an existing file is
- * changed where it is, and a new file is created outside the archive.
+ * Return a disk that shows live and archived files in the same directories.
+ * All changes fail with -EROFS unless is_writable is set.  If is_writable is
+ * set, an existing file is changed where it is, and a new file is created
+ * outside the archive.
  */
 struct disk archive_view_disk(struct archive_view *);
 

@@ -4,9 +4,9 @@
  *
  * If reading one of these files fails with -EIO, the server refuses to start.
  * It does not treat the block as damaged, because a later read may succeed.  If
- * the sector is permanently bad, 'raftwal repair' overwrites it.  The disk then
- * returns a readable block with wrong bytes, and the next start treats it like
- * any other damage.
+ * the sector is permanently bad, 'raftwal repair' overwrites it.  The block is
+ * then readable but contains wrong bytes.  At its next start, the server treats
+ * these bytes like any other damage.
  *
  * Overwriting destroys intact data if the read error is only temporary.  These
  * functions therefore refuse to overwrite blocks unless the errors look like
@@ -45,8 +45,8 @@ int badblocks_find(
     struct disk *, bool force, struct badblocks *, struct errtext *);
 /*
  * Overwrite the blocks with bytes that fail every checksum, and sync.  Before
- * overwriting a block, try to read it again.  If this read succeeds, keep the
- * block and return -EIO.
+ * overwriting a block, try to read it again.  If the block has become readable,
+ * do not overwrite it, and return -EIO.
  */
 int badblocks_overwrite(
     struct disk *, const struct badblock *, struct errtext *);

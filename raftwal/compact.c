@@ -27,9 +27,9 @@ struct collected {
 	struct mp_buf peer[PEERS_MAX]; /* latest sealed record for each peer */
 	uint64_t peer_id[PEERS_MAX];
 	unsigned peers;
-	/* Segment of the entry after `index`, or 0. */
+	/* segment that contains the entry at `index` + 1, or 0 */
 	uint64_t keep;
-	/* lowest: first segment; used: last segment with batches */
+	/* `lowest`: first segment; `used`: last segment with batches */
 	uint64_t lowest, used;
 };
 

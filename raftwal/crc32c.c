@@ -20,8 +20,8 @@
 
 static uint32_t table[8][256];
 /*
- * The effect of a lane of zeroes on a CRC state: one table for each byte of the
- * state.
+ * Tables that advance a CRC state over a short or a long lane of zero bytes.
+ * Each of the four bytes of the state has its own table.
  */
 static uint32_t short_by[4][256], long_by[4][256];
 
