@@ -26,13 +26,13 @@ struct group_facts {
 	uint64_t last_term; /* term of the last entry; 0: no entry */
 	/* Highest index in the log that is known to be committed, or 0. */
 	uint64_t commit;
-	/* highest committed index, even if the entry is missing */
+	/* Highest known commit index, even if the log lacks that entry. */
 	uint64_t committed;
 	uint64_t config_index;
 	json_t *config; /* configuration at the end of the log; NULL: unknown */
 };
 
-/* Facts about another server, from the peer records of the log: raftwal(5). */
+/* Facts about another server, from RECORD_PEER records: see raftwal(5). */
 struct peer_facts {
 	uint64_t id, boot, life; /* `boot` is 0 if the peer never connected */
 	/* uuid of the data directory of the peer */

@@ -62,7 +62,9 @@ real_open(void *ctx, const char *path, int flags, struct disk_file **out)
 		free(f);
 		return error;
 	}
-	/* Ignore other errors: some file systems do not support locks. */
+	/* Only a lock conflict with DISK_ALONE makes the open fail.  Ignore all
+	 * other errors of flock(), because some file systems do not support
+	 * locks. */
 	if ((flags & DISK_ONCE) != 0)
 		(void)flock(fd, LOCK_SH | LOCK_NB);
 	if ((flags & DISK_ALONE) != 0 && flock(fd, LOCK_EX | LOCK_NB) < 0 &&

@@ -24,7 +24,7 @@
 #include <sys/uio.h>
 
 #define DISK_ALIGN 4096 /* alignment of offset, length and memory */
-/* large files are synced after each part of this size */
+/* A large file is synced each time this many bytes have been written. */
 #define DISK_PART_LEN (1u << 20)
 
 struct disk_file; /* defined by the implementation */
@@ -66,8 +66,8 @@ struct disk_ops {
 	    uint64_t offset);
 	int (*sync)(void *ctx, struct disk_file *); /* fdatasync */
 	int (*size)(void *ctx, struct disk_file *, uint64_t *);
-	/* Shorten the file, or extend it with written zeroes, not with
-	 * holes. */
+	/* Shorten or extend the file.  To extend it, write zeroes, so that the
+	 * file has no holes. */
 	int (*truncate)(void *ctx, struct disk_file *, uint64_t size);
 	int (*rename)(void *ctx, const char *from, const char *to);
 	int (*unlink)(void *ctx, const char *path);
@@ -99,9 +99,9 @@ void disk_real_close(struct disk *);
 
 /*
  * Return true if a write of len bytes at this offset reaches or crosses a
- * multiple of DISK_PART_LEN.  The caller then syncs the file.  A single sync at
- * the end of a large file would keep the disk busy for hundreds of
- * milliseconds, and delay every sync of a log on the same disk.
+ * multiple of DISK_PART_LEN.  The caller then syncs the file.  This is better
+ * than a single sync at the end of a large file, which would keep the disk busy
+ * for hundreds of milliseconds, and delay every sync of a log on the same disk.
  */
 static inline bool
 disk_ends_part(uint64_t offset, size_t len)
@@ -136,14 +136,14 @@ int disk_replace(struct disk *, const char *path, const void *, size_t len);
 /*
  * Remove up to max bytes from the end of a file, and delete the file when it is
  * empty.  Deleting a large file in one step would delay other writes for tens
- * of milliseconds.  Set *left to the remaining size; 0 if the file does not
- * exist.  If another process is reading the file, unlink the file without
+ * of milliseconds.  Set *left to the remaining size, or to 0 if the file does
+ * not exist.  If another process is reading the file, unlink the file without
  * truncating it, because the reader would report missing bytes as damage.
  */
 int disk_shorten(struct disk *, const char *path, uint64_t max, uint64_t *left);
 /*
- * Describe a failed read of a file, with advice for a bad sector.  Return the
- * error.
+ * Write the error text for a failed read of a file.  For -EIO, add advice on
+ * how to repair a bad sector.  Return `error`.
  */
 int disk_read_failed(struct errtext *, int error, const char *path);
 /* Read a whole file of at most len_max bytes.  The caller frees *data. */

@@ -47,8 +47,8 @@ void positions_put(struct positions *, size_t i, uint64_t pos);
 /* Return the position of entry i.  Sequential access is fastest. */
 uint64_t positions_get(struct positions *, size_t i);
 /*
- * Drop the first n entries, and keep the `left` entries after them.  `left` is
- * at least 1.
+ * Drop the first n entries.  `left` is the number of entries that remain, and
+ * must be at least 1.
  */
 void positions_drop(struct positions *, size_t n, size_t left);
 /*

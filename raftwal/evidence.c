@@ -1,6 +1,6 @@
 /*
- * evidence.c - at a place without a valid batch, find out whether the log ends
- * there.
+ * evidence.c - find out whether a place without a valid batch is the end of the
+ * log.
  */
 #include "raftwal/evidence.h"
 

@@ -1,6 +1,6 @@
 /*
- * evidence.h - at a place without a valid batch, find out whether the log ends
- * there or whether batches were lost.
+ * evidence.h - find out whether a place without a valid batch is the end of the
+ * log, or whether batches were lost there.
  *
  * Private to raftwal/.  The evidence is the data in the rest of the log.  The
  * batch heads of a segment are read once and cached, so that a log with many
@@ -18,8 +18,8 @@
 struct scan;
 
 struct evidence {
-	/* End of the last nonzero sector in the segment.  If only zeroes
-	 * follow, `end` is the scan's offset. */
+	/* End of the last nonzero sector in the segment.  If the segment has
+	 * only zeroes after the scan's offset, `end` equals that offset. */
 	uint64_t end;
 	uint64_t synced;    /* highest `synced` in all later heads */
 	bool later_segment; /* a later segment contains data */
@@ -46,16 +46,16 @@ struct heads {
 	struct head_place *place; /* in ascending order */
 	size_t count, cap;
 	/* `later` is the first head in segment `begin` or a later segment.
-	 * `found` is the segment of this head, or the number of segments if
-	 * there is no such head. */
+	 * `found` is the index of the segment that contains `later`.  If no
+	 * head was found, `found` equals the number of segments. */
 	bool is_later_known;
 	size_t begin, found;
 	struct batch_head later;
 };
 
 /*
- * Set only `end` and `is_cached`.  Usually, the log simply ends at a place
- * without a batch, and no other evidence is needed.
+ * Set only the fields `end` and `is_cached`.  The other evidence is rarely
+ * needed, because a place without a batch is usually just the end of the log.
  */
 int evidence_end(struct scan *, struct evidence *);
 /*

@@ -32,8 +32,8 @@
  * overwrites the older copy, so that a crash during the write leaves the newer
  * copy intact.  Before it overwrites the older copy, the update writes the
  * newer copy again and syncs it.  This is necessary because the sync of the
- * last update may have failed: the newer copy can then be read, but may be
- * missing on the disk.
+ * last update may have failed: the newer copy may then exist only in the cache,
+ * not on the disk.
  */
 #include "raftwal/identity.h"
 
@@ -56,9 +56,9 @@ struct copy {
 };
 
 /*
- * Return the lowest format version that supports all fields in use.  Releases
- * that do not know these fields then refuse the file.  If they accepted the
- * file, they would clear these fields.
+ * Return the lowest format version that supports all fields in use.  An older
+ * release that does not know these fields then refuses the file.  This is
+ * intended, because that release would clear the fields in its next update.
  */
 static uint32_t
 format_of(const struct identity *id)
@@ -179,9 +179,9 @@ newest_copy(const struct copy copies[COPIES])
 
 /*
  * Read one of the two copies of the identity.  If the read fails, return an
- * error instead of treating the copy as damaged.  The unreadable copy may hold
- * the latest boot number.  Without that number, the directory would look as if
- * it had been restored from a backup.
+ * error instead of treating the copy as damaged, because the unreadable copy
+ * may hold the latest boot number.  Without that number, the directory would
+ * look as if it had been restored from a backup.
  */
 static int
 copy_read(struct disk *disk, struct disk_file *f, int slot, struct copy *out)
@@ -300,8 +300,8 @@ identity_write(struct disk *disk, const struct identity *id, struct errtext *et)
 	if (error == 0 && best >= 0)
 		error = identity_update(
 		    disk, 1 - best, copies[best].sequence + 1, id);
-	/* Write a new cluster id to both copies.  If one copy is lost, the
-	 * remaining copy must not contain the old cluster id. */
+	/* If the cluster id has changed, write both copies, so that the loss of
+	 * one copy cannot bring back the old cluster id. */
 	if (error == 0 && best >= 0 &&
 	    memcmp(copies[best].id.cluster, id->cluster, IDENTITY_ID_LEN) != 0)
 		error =

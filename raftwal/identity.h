@@ -60,20 +60,22 @@ struct identity {
 	 * know this flag and clear it. */
 	bool has_own_entries;
 	/* The directory belongs to a stream group, and its log is the only copy
-	 * of the records.  Older raftkit versions would mistake it for the log
-	 * of a key-value group. */
+	 * of the records.  Older raftkit versions would mistake this log for
+	 * the log of a key-value group. */
 	bool streams;
 	/* For a stream group: all entries after index `kept` are stored.  The
 	 * entry at `kept` has term kept_term. */
 	uint64_t kept, kept_term;
-	/* How long a promise to a leader can remain valid after the next
-	 * start.  raftd stores this duration before it gives the promise.  0:
-	 * no promise, or not stored. */
+	/* A server promises its leader not to vote for another server for some
+	 * time.  This field says how long such a promise can remain valid after
+	 * the next start.  raftd stores the duration before it gives the
+	 * promise.  0: no promise, or not stored. */
 	uint64_t promise_ns;
-	/* The default limit on the size of the store is at least this number of
-	 * bytes: see raftd/host/disk/store_limit.c.  0: not stored. */
+	/* Lower bound, in bytes, for the default size limit of the key-value
+	 * store: see raftd/host/disk/store_limit.c.  0: not stored. */
 	uint64_t store_room;
-	/* Nonce of boot b at index b % IDENTITY_NONCES_MAX, or 0. */
+	/* The nonce of boot number b is at index b % IDENTITY_NONCES_MAX.  An
+	 * unused slot contains 0. */
 	uint64_t nonce[IDENTITY_NONCES_MAX];
 };
 

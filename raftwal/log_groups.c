@@ -175,11 +175,10 @@ clear_damage(struct wal_group *g, struct group_log *l)
 }
 
 /*
- * Check whether the last known entry really precedes r.  A lost record may have
- * replaced the last known entry.  A replacement comes from a leader with a
- * higher term.  Terms never decrease along a log (section 5.3 of the Raft
- * paper).  The last known entry was therefore not replaced if it has the same
- * term as r.
+ * Check whether the last known entry really precedes r, because a lost record
+ * may have replaced that entry.  If the entry has the same term as r, it was
+ * not replaced: a replacement would have a higher term, and terms never
+ * decrease along a log (section 5.3 of the Raft paper).
  */
 static bool
 continues_log(const struct wal_group *g, const struct group_log *l,
@@ -216,8 +215,8 @@ guess_first(struct wal_group *g, struct group_log *l, uint64_t index)
  * Mark the group as intact if the entry r proves that no entry is missing.
  *
  * A server that restarts with missing entries writes a damage note
- * (RECORD_DAMAGE).  After such a note, the group is intact only if r reaches
- * the note's index or exceeds the note's term.
+ * (RECORD_DAMAGE).  After such a note, the group is intact only if r's index is
+ * at least the note's index, or if r's term is higher than the note's term.
  *
  * Without a note, the server had all earlier entries in memory when it wrote r.
  * The log is then complete if r directly follows the previous entry.
@@ -343,8 +342,8 @@ set_start(struct wal_group *g, struct group_log *l, const struct record *r,
 			clear_damage(g, l);
 		return;
 	}
-	/* Ignore an old START whose entries were deleted because of a later
-	 * START. */
+	/* Ignore an outdated START: the entries that followed its index were
+	 * deleted when a later START was written. */
 	if (!reset && l->first_known && !l->started && prev + 1 < g->first)
 		return;
 	if (!reset && prev <= g->last && prev + 1 >= g->first) {
@@ -505,8 +504,8 @@ groups_state_lost(const struct groups *gs)
 		return true;
 	if (!gs->lost_state)
 		return false;
-	/* A group is not in this list if all its records were lost.  If the
-	 * list is empty, hard state may therefore be lost. */
+	/* A group that lost all its records does not appear in `gs`.  If `gs`
+	 * has no groups, hard state may therefore have been lost. */
 	if (gs->count == 0)
 		return true;
 	for (size_t i = 0; i < gs->count; i++)

@@ -6,8 +6,9 @@
  * recovery and after a write.  The state of a group always reflects all records
  * passed so far.
  *
- * An entry after a gap does not count: the entries from `first` to `last` are
- * always contiguous.  The rules for damage are in raftwal(5).
+ * An entry after a gap is not added to the group's log, so the entries from
+ * `first` to `last` are always contiguous.  The rules for damage are in
+ * raftwal(5).
  */
 #ifndef RAFTWAL_LOG_GROUPS_H
 #define RAFTWAL_LOG_GROUPS_H
@@ -75,7 +76,8 @@ struct groups {
 	bool first_deleted;
 	bool second_scan; /* groups_need_second_scan() returned true */
 	bool lost_state;  /* groups_lost_batches() reported lost hard state */
-	/* Last batch that may have contained lost hard state. */
+	/* Sequence number of the last lost batch that may have contained hard
+	 * state. */
 	uint64_t lost_state_seq;
 };
 
@@ -99,16 +101,17 @@ int groups_find(struct groups *, uint32_t group, size_t *i);
 
 /*
  * Check whether a record can be appended after the earlier records of its
- * batch, and reserve memory for groups_record().  All records of a batch have
- * the same admission number.  Return 0, -EINVAL if the record would leave a
- * gap, or -ENOMEM.
+ * batch, and reserve memory for groups_record().  `admission` identifies the
+ * batch: pass the same number for all its records.  Return 0, -EINVAL if the
+ * record would leave a gap, or -ENOMEM.
  */
 int groups_admit(struct groups *, const struct record *, uint64_t admission);
 
 /*
  * Update the state of the group with the next record of the log.  Return 1 if
- * the record is an entry after a gap; such an entry does not count.  -EINVAL:
- * the entry's index is below the group's first index.  -ENOMEM: out of memory.
+ * the record is an entry after a gap; such an entry is not added to the group's
+ * log.  -EINVAL: the entry's index is below the group's first index.  -ENOMEM:
+ * out of memory.
  */
 int groups_record(
     struct groups *, const struct record *, uint64_t pos, uint64_t sequence);
@@ -127,10 +130,11 @@ void groups_lost_batches(
 
 /*
  * Return true if the log must be read a second time.  This is necessary if a
- * damaged group has a START, because the lost entries may precede the START, in
- * which case they are not needed.  Before returning true, reset all state
- * except the beginning of each group.  The caller then reads the log again from
- * its first record.  The second call always returns false.
+ * damaged group has a RECORD_START.  The lost entries may lie before the
+ * beginning that this record sets, and are then not needed.  Before returning
+ * true, reset all state except the beginning of each group.  The caller then
+ * reads the log again from its first record.  The second call always returns
+ * false.
  */
 bool groups_need_second_scan(struct groups *);
 /* Set `damaged` and `last_known` of each group. */

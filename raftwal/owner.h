@@ -13,7 +13,7 @@
  * may put a symbolic link into the path, or replace a path component during the
  * call.  This gives the attacker no access that the owner does not have.
  *
- * Threads: other threads keep their permissions.
+ * Threads: the temporary change of permissions affects only the calling thread.
  */
 #ifndef RAFTWAL_OWNER_H
 #define RAFTWAL_OWNER_H
@@ -28,8 +28,8 @@ int owner_open(int dir, const char *path, int flags);
 /* Create a directory with mode 0700.  Return 0, or -1 and errno. */
 int owner_mkdir(int dir, const char *path);
 /*
- * Create the data directory itself.  If the parent is world-writable, like
- * /tmp, the new directory belongs to root.
+ * Create the data directory itself.  If root calls this function and the parent
+ * is world-writable, like /tmp, the new directory belongs to root.
  */
 int owner_mkdir_data(const char *path);
 

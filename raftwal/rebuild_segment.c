@@ -43,8 +43,8 @@ struct rebuild {
 	 * next segment refers to this checksum. */
 	bool must_fit;
 	uint32_t next_chain;
-	/* entries received from another member; the first has index
-	 * received_at */
+	/* Entries that another member sent.  `received_at` is the index of the
+	 * first one. */
 	const uint8_t *received, *received_end;
 	uint64_t received_at;
 	/* number of fetches since the last successful local read */
@@ -317,8 +317,8 @@ rebuild_range(
 	while (error == 0 && i < segments.count && segments.number[i] < number)
 		i++;
 	*first = error == 0 && i > 0 ? segments.number[i - 1] : 0;
-	/* Include the next segment and two more, because only later segments
-	 * show which entries segment `number` should contain. */
+	/* Include the three segments after segment `number`, because only later
+	 * segments show which entries segment `number` should contain. */
 	*last = error == 0 && i + 3 < segments.count ? segments.number[i + 3]
 						     : UINT64_MAX;
 	free(segments.number);
@@ -773,9 +773,9 @@ write_entries(struct rebuild *r, struct disk_file *f, uint64_t nonce,
 /*
  * Write the batches of one rebuilt segment.  If several segments are rebuilt,
  * the last one gets all entries.  Entries must not move to an earlier segment,
- * because the server may be deleting the oldest segments.  Each earlier rebuilt
- * segment gets one empty batch.  If such a segment becomes the oldest one, its
- * empty batch defines the first sequence number of the log.
+ * because the server may be deleting the oldest segments.  Each of the other
+ * rebuilt segments gets one empty batch.  This batch defines the first sequence
+ * number of the log if its segment becomes the oldest one.
  */
 static int
 write_batches(struct rebuild *r, struct disk_file *f, uint64_t number,
@@ -830,9 +830,9 @@ write_segment(struct rebuild *r, uint64_t number)
 	if (error == 0)
 		error = ops->sync(r->disk->ctx, f);
 	ops->close(r->disk->ctx, f);
-	/* Sync the directory before the rename.  Previously rebuilt segments
-	 * used the same temporary name.  Without the sync, a crash could leave
-	 * one of them under this segment's final name. */
+	/* Sync the directory before the rename.  Without the sync, a crash
+	 * could leave a previously rebuilt segment under this segment's final
+	 * name, because all segments use the same temporary name. */
 	if (error == 0)
 		error = ops->sync_dir(r->disk->ctx, ARCHIVE_VIEW_DIR);
 	segment_path(number, path);
@@ -859,9 +859,9 @@ rebuild_run(struct disk *disk, const struct rebuild_options *opt,
 		error = disk_mkdir(disk, ARCHIVE_VIEW_DIR);
 	if (error == 0)
 		error = disk_mkdir(disk, ARCHIVE_VIEW_DIR "/wal");
-	/* Begin with the last segment, which contains all entries.  An old
-	 * segment is replaced only after its entries have been stored in the
-	 * last segment. */
+	/* Begin with the last segment, which contains all entries.  This order
+	 * ensures that an old segment is replaced only after its entries have
+	 * been stored in the last segment. */
 	for (uint64_t n = r.next; n > r.first && error == 0; n--)
 		error = write_segment(&r, n - 1);
 	if (error == 0)

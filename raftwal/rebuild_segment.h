@@ -56,9 +56,9 @@ int rebuild_find(struct disk *, const struct rebuild_options *, uint64_t first,
     uint64_t last, uint64_t *number, struct wal_problem *);
 
 /*
- * Set *first and *last to the range to pass to rebuild_find().  This range is
- * large enough to detect damage in segment `number`, and missing segments
- * directly after it.
+ * Set *first and *last to the range to pass to rebuild_find().  With this
+ * range, rebuild_find() detects whether segment `number` is damaged and whether
+ * segments are missing directly after it.
  */
 int rebuild_range(
     struct disk *, uint64_t number, uint64_t *first, uint64_t *last);

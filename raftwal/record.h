@@ -47,10 +47,12 @@ enum record_kind {
 	 * bytes uuid.  Four more u64 are optional: nonce, acknowledged term,
 	 * acknowledged index, and `life` (see identity.h). */
 	RECORD_PEER = 17,
-	/* The group lost durable entries, or is complete again: raftwal(5). */
+	/* Damage note: says that the group has lost durable entries, or that
+	 * its log is complete again.  See raftwal(5). */
 	RECORD_DAMAGE = 18,
-	/* Payload: u64 index that is known to be committed.  A restart can
-	 * apply entries up to this index during the replay. */
+	/* Payload: u64 index that is known to be committed.  After a restart,
+	 * the server can apply the entries up to this index while it replays
+	 * the log. */
 	RECORD_COMMIT = 19,
 	/* The log begins after a snapshot.  `term` is the term of the
 	 * snapshot's last entry.  Payload: u64 index of that entry, u64 index

@@ -351,9 +351,9 @@ put_number(struct mp_buf *b, struct record r, uint64_t number)
 
 /*
  * Append the command `rules`, which makes the state machine advance its
- * counters for revisions, stream offsets, lease IDs and lock tokens.  Clients
- * may remember numbers that are missing in this log, and no number may be used
- * twice.  See feature level 4 in raftd/fsm/level.h.
+ * counters for revisions, stream offsets, lease IDs and lock tokens.  This is
+ * necessary because clients may remember numbers from lost entries, and no
+ * number may be used twice.  See feature level 4 in raftd/fsm/level.h.
  */
 static int
 put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
@@ -474,8 +474,8 @@ set_cluster(struct disk *disk, const struct recover_plan *p,
 	if (memcmp(id.cluster, p->new_cluster, IDENTITY_ID_LEN) == 0)
 		return 0;
 	identity_set_cluster(&id, p->new_cluster, p->epoch);
-	/* A directory with a new uuid starts without data.  If it belongs to a
-	 * stream group, it has no records either. */
+	/* A directory with a new uuid starts without data.  For a stream group,
+	 * this includes the stream's records, so reset `kept`. */
 	if (uuid != NULL) {
 		memcpy(id.uuid, uuid, IDENTITY_ID_LEN);
 		id.kept = id.kept_term = 0;
@@ -667,9 +667,9 @@ write_empty_log(struct disk *disk, const struct recover_plan *p,
 }
 
 /*
- * Remove the file MOVED, the marker for a completed move to quarantine.  If an
- * operator moves the old data back, a second recovery must not mistake that
- * data for an unfinished log and delete it.
+ * Remove the file MOVED, the marker for a completed move to quarantine.  An
+ * operator may later move the old data back.  If the marker still existed, a
+ * second recovery would mistake that data for an unfinished log and delete it.
  */
 static int
 end_quarantine(

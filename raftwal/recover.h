@@ -75,9 +75,10 @@ struct recover_job {
 int recover_check(struct disk *, const struct recover_plan *,
     struct recover_job *, struct errtext *);
 /*
- * Carry out the plan in this directory.  From wal_options, only nonce and
- * segment_size are used.  `uuid` must be random; it becomes the new uuid if the
- * directory starts without data.  now_ms is the wall clock in ms since 1970.
+ * Carry out the plan in this directory.  Only the fields `nonce` and
+ * `segment_size` of wal_options are used.  `uuid` must be random; it becomes
+ * the new uuid if the directory starts without data.  now_ms is the wall clock
+ * in ms since 1970.
  */
 int recover_run(struct disk *, const struct recover_plan *,
     const struct wal_options *, const uint8_t uuid[IDENTITY_ID_LEN],
@@ -85,7 +86,8 @@ int recover_run(struct disk *, const struct recover_plan *,
 /*
  * Move the log, the snapshots and the archive to quarantine/NAME, and copy the
  * identity there.  Repeat the call after a crash or an error.  Once all data
- * has been moved, further calls delete an unfinished new log.
+ * has been moved, calling the function again only deletes the unfinished new
+ * log in wal/.
  */
 int recover_move_away(struct disk *, const char *name);
 

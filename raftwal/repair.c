@@ -457,8 +457,9 @@ append_missing(
 /*
  * Return true if the group is still marked as damaged although its log is
  * complete.  The log is complete if it has no damaged bytes and reaches the
- * highest index that it once had.  Even without damaged bytes, the log can be
- * too short, for example if the server was started without its snapshot.
+ * highest index that it once had.  The second condition is needed because an
+ * undamaged log can be too short, for example if the server was started without
+ * its snapshot.
  */
 static bool
 only_note_left(const struct wal_group *g, const struct problems *problems)
@@ -576,9 +577,9 @@ report_end(struct repair *r)
 }
 
 /*
- * Add a batch to the log by writing the current terms and votes again.  This
- * batch matters if the repair removed a torn tail from a truncated file.  Only
- * a later batch proves that the file lost nothing else.
+ * Add a batch to the log by writing the current terms and votes again.  The
+ * batch is needed if the repair removed a torn tail from a truncated file,
+ * because only a later batch proves that the file lost nothing else.
  */
 static int
 rewrite_states(struct wal *wal)

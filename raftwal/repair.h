@@ -28,7 +28,7 @@
 #include "raftwal/wal.h"
 
 struct repair_entries {
-	const uint8_t *records; /* valid until the next call */
+	const uint8_t *records; /* valid until the next fetch */
 	size_t len;
 	uint64_t from, to;
 	uint64_t prev_term; /* term of the previous entry; 0: unknown */
@@ -36,8 +36,9 @@ struct repair_entries {
 };
 
 /*
- * Fetch committed entries from a peer: at least the entry at `from`.  -ENOENT:
- * the peer does not have this entry; -EPROTO: invalid response; -errno.
+ * Fetch committed entries from a peer: at least the entry at index `from`.
+ * Return -ENOENT if the peer does not have this entry, -EPROTO if its response
+ * is invalid, or -errno for other errors.
  */
 typedef int (*repair_fetch)(void *ctx, uint32_t group, uint64_t from,
     uint64_t to, struct repair_entries *, struct errtext *);
@@ -60,7 +61,7 @@ struct repair_options {
 	bool force;
 	repair_fetch fetch; /* NULL: no peer */
 	void *fetch_ctx;
-	/* Called before each step.  A value other than 0 stops the repair. */
+	/* Called before each step.  A nonzero result stops the repair. */
 	int (*step)(const struct repair_step *, void *);
 	void *step_ctx;
 };

@@ -10,7 +10,7 @@
 #include "raftwal/segment_format.h"
 
 struct batch_repair {
-	const struct batch_head *head; /* from the head or the foot */
+	const struct batch_head *head; /* read from the batch's head or foot */
 	repair_fetch fetch;	       /* NULL: no peer */
 	void *fetch_ctx;
 	struct errtext *et;

@@ -37,14 +37,14 @@ void repaired_reset(struct repaired_places *);
 /* Add the next problem of the first scan.  Return 0 or -ENOMEM. */
 int repaired_add_problem(struct repaired_places *, const struct wal_problem *);
 /*
- * Remember that the last problem caused the loss of a record or of unknown
- * data.
+ * Remember that a record or unknown data was lost because of the most recently
+ * added problem.
  */
 void repaired_add_loss(struct repaired_places *);
 void repaired_add_record(struct repaired_places *, const struct record *);
 /*
- * Return true if at least one problem is repaired.  Always return false if a
- * vote or any group's entries may still be missing.
+ * Return true if at least one problem is repaired.  However, return false if a
+ * vote may be lost, or if any group may still lack entries.
  */
 bool repaired_any(const struct repaired_places *, const struct groups *);
 /*
