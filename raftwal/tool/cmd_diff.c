@@ -179,8 +179,8 @@ verdict_print(const struct tool *t, const struct verdict *v)
 }
 
 /*
- * Compare one group.  `has` contains the group's facts from both logs.  has[i]
- * is NULL if log i does not contain the group.
+ * Compare one group.  has[i] describes the group in log i, or is NULL if that
+ * log does not contain the group.
  */
 static int
 diff_group(struct tool *t, struct side side[2],

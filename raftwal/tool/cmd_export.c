@@ -2,12 +2,12 @@
  * cmd_export.c - raftwal export: print the operations in the log as JSON, or as
  * a history for 'loadgen check'.
  *
- * A history contains only writes.  The writes do not overlap, and have the same
- * order as in the log.  If the result of a write depends on the state of the
- * store, its outcome is unknown (event type "info").  Keys that 'incr' changed
- * are omitted, because their values cannot be calculated without the state.  If
- * a session contains the same write twice, the second one is omitted, because
- * it had no effect.
+ * A history contains only writes.  The writes do not overlap in time, and have
+ * the same order as in the log.  If the result of a write depends on the state
+ * of the store, its outcome is unknown (event type "info").  If an 'incr'
+ * operation changed a key, the key is omitted, because its values cannot be
+ * calculated without the state of the store.  If a session contains the same
+ * write twice, the second one is omitted, because it had no effect.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -46,7 +46,8 @@ struct export
 	struct hashes counters;
 	struct hashes seen; /* hashes of the session writes seen so far */
 	uint64_t event, process;
-	/* stamp of the first write; times in the history are relative to it */
+	/* timestamp of the first write; times in the history are relative to
+	 * it */
 	uint64_t stamp;
 };
 
@@ -187,8 +188,8 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 	if (error == 0)
 		error =
 		    tool_print_json(event_json(e, r, w, sure ? "ok" : "info"));
-	/* After an operation with unknown outcome, a process must not start
-	 * another operation. */
+	/* In a history, a process must not continue after an operation with
+	 * unknown outcome.  Use a new process number. */
 	if (!sure)
 		e->process++;
 	return error;

@@ -1,6 +1,6 @@
 /*
  * cmd_recover.c - raftwal recover: carry out a recovery plan after a majority
- * was lost.
+ * of the servers was lost.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -104,8 +104,8 @@ repair_log(struct tool *t, const struct source *from)
 }
 
 /*
- * Check that the peer belongs to the same cluster.  Entries of another cluster
- * could have matching indexes and terms.
+ * Check that the peer belongs to the same cluster, because entries of another
+ * cluster could have matching indexes and terms.
  */
 static int
 check_cluster(struct tool *t, const struct source *from)

@@ -1,5 +1,5 @@
 /*
- * log_commands.c - the commands ls, stat, dump, tail and check.
+ * log_commands.c - the commands `ls`, `stat`, `dump`, `tail` and `check`.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +23,7 @@
 #define CHECK_CLEAN 0
 #define CHECK_DAMAGE 4
 #define CHECK_ERROR 8
-/* maximum number of check attempts if a server is using the directory */
+/* maximum number of attempts to check a directory that a server is using */
 #define CHECK_TRIES 5
 #define POLL_NS 100000000L
 

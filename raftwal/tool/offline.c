@@ -108,8 +108,8 @@ offline_fetch(void *ctx, uint32_t group, uint64_t from, uint64_t to,
 	struct record r;
 	size_t len;
 
-	/* A single requested entry need not be committed, because the caller
-	 * verifies its checksum. */
+	/* Return only committed entries, unless the caller requests a single
+	 * entry.  In that case, the caller verifies the entry's checksum. */
 	if (g != NULL && to != from && to > g->commit)
 		to = g->commit;
 	if (g == NULL || from < g->log.first || from > to || from > g->log.last)

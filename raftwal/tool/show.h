@@ -31,8 +31,8 @@ int show_bytes(json_t *object, const char *key, const uint8_t *, size_t len,
 /* Convert any MessagePack value to JSON.  mp_scan() must have checked it. */
 json_t *show_value(struct mp_cur *, enum show_encoding);
 /*
- * Describe the operation of a record.  Return null for a damaged record of
- * which only the copy in the batch's head is left.
+ * Describe the operation of a record.  Return JSON null if the record is
+ * damaged and only its copy in the batch's head is left.
  */
 json_t *show_op(const struct record *, enum show_encoding);
 /* Return the object that 'raftwal dump' prints for a record. */

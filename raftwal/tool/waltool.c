@@ -503,8 +503,8 @@ metered_read(
 }
 
 /*
- * Run a command, and report its progress in bytes read.  The command spends
- * nearly all of its time reading.
+ * Run a command, and report its progress.  Progress is the number of bytes
+ * read, because the command spends nearly all of its time reading.
  */
 static int
 run_metered(struct tool *t, const struct tool_command *c)
@@ -535,8 +535,8 @@ is_absent(const char *path)
 }
 
 /*
- * Return true if `dir` is a server's data directory.  The tool may create
- * files, including the lock file, only in a data directory.
+ * Return true if `dir` is a server's data directory.  The tool must not create
+ * files in any other directory, not even the lock file.
  */
 static bool
 is_data_dir(const char *dir)
@@ -581,7 +581,8 @@ check_dirs(const struct tool *t, const struct tool_command *c)
 
 /*
  * Include the archived segments of a stream group, which are part of its log.
- * Refuse to compact such a log, because it is the only copy of the records.
+ * Refuse to compact the log of a stream group, because this log is the only
+ * copy of the records.
  */
 static int
 include_archive(struct tool *t, const struct tool_command *c,
@@ -592,15 +593,17 @@ include_archive(struct tool *t, const struct tool_command *c,
 	struct identity id;
 	int error;
 
-	/* treat unreadable blocks as damage, because repair overwrites them */
+	/* The `repair` command treats unreadable blocks as damage, because it
+	 * overwrites them. */
 	t->disk.eio_is_damage = c->run == run_repair;
 	for (int i = 0; i < 2 && disk[i] != NULL; i++) {
 		error = identity_read(disk[i], &id, &et);
 		if (error < 0 && error != -ENOENT && error != -EBADMSG)
 			return tool_fail(t, status_for(c, tool_status(error)),
 			    "'%s': %s", i == 0 ? t->dir : t->dir2, et.text);
-		/* raftwal recover reads only the end of the log, and moves the
-		 * archive away if necessary. */
+		/* The `recover` command needs no archived segments, because it
+		 * reads only the end of the log.  It moves the archive away if
+		 * necessary. */
 		if (error < 0 || !id.streams || c->run == run_recover)
 			continue;
 		if (c->run == run_compact)

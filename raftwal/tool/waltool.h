@@ -44,7 +44,7 @@ struct tool {
 	bool has_group;
 	const char *type; /* NULL: any */
 	bool follow;
-	uint64_t count; /* number of records for tail */
+	uint64_t count; /* number of records for the `tail` command */
 	bool write;	/* --write: the directory is locked */
 	const char *plan, *confirm;
 	const char *peer;   /* --from-peer */
