@@ -13,7 +13,10 @@
 #include "raftwal/bytes.h"
 #include "raftwal/log_groups.h"
 
-/* Results of a step, in addition to 0 and the results of visitors. */
+/*
+ * Return values of the functions below, in addition to 0, errors and the values
+ * that the visitor's callbacks return.
+ */
 enum {
 	SEGMENT_DONE = -1000001,
 	LOG_DONE = -1000002,
@@ -169,9 +172,9 @@ deliver_batch(
 	s->batches++;
 	if (h->state > s->state)
 		s->state = h->state;
-	/* All earlier data is synced if the batch says so, or if the batch is
-	 * the first one in its segment.  A segment is synced before the next
-	 * one is used. */
+	/* All earlier data is synced if h->synced has reached the previous
+	 * batch.  The same is true if this batch is the first in its segment,
+	 * because a segment is synced before the next one is used. */
 	if (h->synced + 1 >= h->sequence || s->synced_segment != s->at) {
 		s->synced_segment = s->at;
 		s->synced_end = b.offset;
@@ -259,7 +262,10 @@ report_torn(struct scan *s, const struct evidence *e)
 	    "an unfinished write; none of its data was acknowledged");
 }
 
-/* Report lost batches of unknown content, and continue after them. */
+/*
+ * Report batches that are lost and whose content is unknown.  Move the scan to
+ * the position after these batches.
+ */
 static int
 skip_lost(
     struct scan *s, const struct evidence *e, const char *what, const char *why)
@@ -357,8 +363,8 @@ find_evidence(struct scan *s, uint64_t from, struct evidence *e)
 
 	if (error == 0 && e->end != s->offset)
 		error = evidence_find(s, from, e);
-	/* A running server may have written more data after the cache was
-	 * filled. */
+	/* Search again without the cache, because a running server may have
+	 * written more data since the cache was filled. */
 	if (error == 0 && s->live && e->is_cached &&
 	    (e->end == s->offset || !is_proven(s, e))) {
 		evidence_clear(s);
@@ -512,8 +518,8 @@ sequence_begin(struct scan *s)
 		if (error < 0)
 			return error;
 		head = batch_head_read(p, g->nonce, &h);
-		/* This head belongs to the second batch, because the head and
-		 * the foot of the first batch are damaged. */
+		/* Both the head and the foot of the first batch are damaged, so
+		 * this head belongs to a later batch. */
 		if (head && at > s->offset)
 			return 0;
 		if (head ||
@@ -567,9 +573,9 @@ read_batches(struct scan *s)
 }
 
 /*
- * Read the end of a segment again.  A running server may have written more to
- * this segment, and then to the next one.  A segment is complete once the next
- * segment contains data, so check the next segment first.
+ * Read the end of a segment again, because a running server may have written
+ * more to this segment, and then to the next one.  A segment is complete once
+ * the next segment contains data, so check the next segment first.
  */
 static int
 read_more_batches(struct scan *s)

@@ -1,6 +1,6 @@
 /*
- * scan.h - read a whole log in order, and classify its parts by the rules of
- * raftwal(5) as valid, torn or damaged.
+ * scan.h - read a whole log in order, and classify its parts as valid, torn or
+ * damaged.  raftwal(5) defines these classes.
  *
  * Private to raftwal/.  A scan changes nothing on disk.
  */
@@ -51,9 +51,10 @@ struct scan_visitor {
 	 * Called for each record.  `pos` is the record's position: see
 	 * pos_make().  If the record is damaged, its fields come from the copy
 	 * in the batch's head, and `pos` is 0.  If record_has_number() is true,
-	 * the copy also holds the number at the start of the payload.  `ok` is
-	 * then still true, and the payload contains only this number.  For all
-	 * other damaged records, `ok` is false and the payload is NULL.
+	 * the copy also holds the number at the start of the payload.  In that
+	 * case, `ok` is true despite the damage, and the payload contains only
+	 * this number.  For all other damaged records, `ok` is false and the
+	 * payload is NULL.
 	 */
 	int (*record)(void *ctx, const struct record *, uint64_t pos,
 	    const struct scan_batch *, bool ok);
@@ -112,7 +113,7 @@ int scan_init(struct scan *, struct disk *, struct errtext *);
 void scan_release(struct scan *);
 /* Return true if the first segments were deleted or lost. */
 bool scan_first_deleted(const struct scan *);
-/* Read the whole log.  The caller can read the log several times. */
+/* Read the whole log.  This function may be called more than once. */
 int scan_run(
     struct scan *, const struct scan_visitor *, void *ctx, struct errtext *);
 /* Read the data that was written since the last call. */

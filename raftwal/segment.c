@@ -12,12 +12,12 @@
 #include "raftwal/wal_private.h"
 
 /*
- * Number of zeroes that one step writes.  Log writes must wait for the disk
- * during a step.
+ * Number of zero bytes that one step writes.  During a step, writes to the log
+ * must wait for the disk.
  */
 #define PREPARE_STEP (128u * 1024)
 #define CUT_STEP (256u * 1024)
-/* maximum number of files for the same position in the log */
+/* maximum number of files in quarantine/ for the same position in the log */
 #define QUARANTINE_NAMES_MAX 1000
 #define QUARANTINE_PATH_LEN 96
 
@@ -82,7 +82,7 @@ prepare_remove(struct wal *w)
 {
 	int error = disk_unlink_tmp(&w->disk, PREPARE_PATH, "wal");
 
-	/* The last call may have deleted the file, but failed to sync. */
+	/* The previous call may have deleted the file, but failed to sync. */
 	if (error == 0 && w->remove_failed)
 		error = w->disk.ops->sync_dir(w->disk.ctx, "wal");
 	w->remove_failed = error < 0;
@@ -345,8 +345,9 @@ segment_sync(struct wal *w)
 {
 	int error = w->disk.ops->sync(w->disk.ctx, w->file);
 
-	/* Never repeat a failed sync without a new write.  The kernel may have
-	 * dropped the pages, and the second sync would falsely succeed. */
+	/* After a failed sync, write the data again before the next sync.  The
+	 * kernel may have dropped the pages, so a second sync alone would
+	 * falsely succeed. */
 	if (is_nospace(error))
 		w->unsynced_lost = true;
 	else if (error < 0)
@@ -433,8 +434,8 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 	uint64_t size = 0;
 	int error;
 
-	/* Repair a failed write first.  Once the next segment has data,
-	 * recovery would treat the unfinished write as damage. */
+	/* Repair a failed write first, because recovery would treat the
+	 * unfinished write as damage once the next segment has data. */
 	error = segment_redo(w);
 	if (error < 0)
 		return error;
@@ -563,7 +564,8 @@ segment_resume(struct wal *w, struct scan *s)
 	/* Treat a truncated segment, or one without a header, as full. */
 	if (g->copies == 0 || g->truncated)
 		w->offset = w->size;
-	/* The last writes of a killed server may be only in the cache. */
+	/* If the server was killed, the data that it wrote last may be only in
+	 * the page cache. */
 	error = write_again(w, s);
 	if (error == 0)
 		error = ops->sync(w->disk.ctx, f);
@@ -670,11 +672,11 @@ quarantine_copy(struct wal *w, struct scan *s)
 }
 
 /*
- * Check whether an earlier start removed a torn tail at the end of the log.  If
- * so, set *len to the number of zeroed bytes.  The caller zeroes these bytes
- * again, because the earlier sync may have failed.  In that case, the page
- * cache has the zeroes, but the disk still has the torn bytes.  A crash during
- * the next write would then look like damage.
+ * Check whether an earlier run of the server removed a torn tail at the current
+ * end of the log.  If so, set *len to the number of zeroed bytes.  The caller
+ * zeroes these bytes again, because the earlier sync may have failed.  In that
+ * case, the page cache has the zeroes, but the disk still has the torn bytes.
+ * A crash during the next write would then look like damage.
  *
  * The length comes from the copy of the torn tail in quarantine/.  That copy
  * was synced before the zeroes were written.  Once the log has grown, it ends
@@ -730,8 +732,8 @@ segment_cut(struct wal *w, struct scan *s)
 		return 0;
 	if (s->end.torn_len > 0)
 		error = quarantine_copy(w, s);
-	/* Start even if the disk is too full for the copy: no data in a torn
-	 * tail was ever acknowledged. */
+	/* Continue even if the disk is too full for the copy, because no data
+	 * in a torn tail was ever acknowledged. */
 	if (error < 0 && !is_nospace(error))
 		return error;
 	segment_path(s->segments[s->end.segment].number, path);

@@ -316,7 +316,8 @@ batch_check(const uint8_t *base, const struct batch_head *h)
 		table = table && ok;
 		state = worse_state(state, check_sector(base + at, ok));
 	}
-	/* The table contains the checksums of the record sectors. */
+	/* If the table is damaged, the sectors with the records cannot be
+	 * checked, because the table contains their checksums. */
 	if (!table)
 		return state;
 	if (h->sectors > 1 &&

@@ -63,7 +63,10 @@ uint64_t batch_len(uint32_t head_sectors, uint32_t records_len);
 bool batch_head_read(
     const uint8_t sector[SECTOR], uint64_t nonce, struct batch_head *);
 
-/* The fields of a record that the batch's head repeats. */
+/*
+ * A copy of some fields of a record.  The copy is stored in the head of the
+ * batch.
+ */
 struct record_copy {
 	uint32_t group, kind, len, crc;
 	/* For a record without a log index, such as hard state, `index` holds
@@ -103,7 +106,7 @@ enum batch_state {
 	BATCH_CHANGED, /* a sector is neither valid nor zero */
 };
 
-/* Check the sectors of a batch whose head was read. */
+/* Check the sectors of a batch.  The caller has already decoded its head. */
 enum batch_state batch_check(const uint8_t *base, const struct batch_head *);
 /*
  * Return true if the padding and the foot are unchanged.  Damage to these parts

@@ -1,6 +1,6 @@
 /*
- * stream_log.c - read entries of a stream group, including old entries that a
- * restart does not read.
+ * stream_log.c - read entries of a stream group, including old entries that the
+ * server does not read at startup.
  */
 #include "raftwal/stream_log.h"
 
@@ -175,7 +175,7 @@ open_segment(struct stream_log *k, uint64_t number)
 	int error;
 
 	if (k->number == number) {
-		/* The file may have grown. */
+		/* Empty the buffer, because the file may have grown. */
 		k->buf_len = 0;
 		return 0;
 	}
@@ -204,7 +204,8 @@ open_segment(struct stream_log *k, uint64_t number)
 }
 
 /*
- * Read the whole batch at an offset.  Return 1, or 0 if no batch begins there.
+ * Read the whole batch at `offset`.  Return 1 on success, or 0 if no batch
+ * begins there.
  */
 static int
 batch_at(
@@ -352,9 +353,9 @@ struct reading {
 };
 
 /*
- * Copy the requested entries of a batch.  Return -EBADMSG if the next expected
- * entry is damaged.  The entry also counts as damaged if a later entry of the
- * same term appears first.
+ * Copy the requested entries from a batch to rd->buf.  Return -EBADMSG if the
+ * next expected entry is damaged.  The entry also counts as damaged if a later
+ * entry of the same term appears first.
  */
 static int
 copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
@@ -397,8 +398,8 @@ copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
 }
 
 /*
- * Find the position at which to start reading entry `index`: the end of an
- * earlier read, or the start of a segment.
+ * Find the position at which to start reading entry `index`: either the
+ * position where an earlier read ended, or the start of a segment.
  */
 static int
 find_start(struct stream_log *k, uint64_t index, size_t *i, uint64_t *offset)
@@ -533,7 +534,9 @@ stream_log_read(struct stream_log *k, uint64_t from, uint64_t to, uint64_t term,
 		if (error == -EBADMSG && tries == 1)
 			error = read_again(k, &rd, i);
 	}
-	if (rd.next > from) { /* the next call reports the error */
+	/* Return the entries that were read, even after an error.  The next
+	 * call reports the error. */
+	if (rd.next > from) {
 		*len = rd.len;
 		*last = rd.next - 1;
 		return 0;

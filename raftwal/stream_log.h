@@ -1,17 +1,17 @@
 /*
- * stream_log.h - read entries of a stream group, including old entries that a
- * restart does not read.
+ * stream_log.h - read entries of a stream group, including old entries that the
+ * server does not read at startup.
  *
  * The log of a stream group is the only copy of its records.  To keep startup
  * fast, wal/ contains only the segments that the server must read when it
  * starts.  Older segments are moved unchanged to archive/wal (archive_view.h).
- * Entries are read from both directories, by index and term.  The cache in
- * memory holds only the first index of some segments, and the positions where
- * recent reads ended.
+ * Entries are read from both directories, by index and term.  Only two things
+ * are cached in memory: the first index of some segments, and the positions
+ * where recent reads ended.
  *
- * The identity (identity.h) stores the index after which all entries are kept.
- * Updating this index needs no free space, so it works on a full disk.  The
- * update is synced before a segment is deleted.
+ * The identity file (identity.h) stores an index; all entries after this index
+ * are kept.  An update of this index needs no free space, so it works on a full
+ * disk.  The update is synced before a segment is deleted.
  *
  * Threads: only one thread may use a stream_log.  In a running raftd, this is
  * the storage thread.
@@ -28,13 +28,17 @@
 
 /*
  * Maximum number of bytes to search beyond the expected position of an entry.
- * Uncommitted entries from former leaders may precede the entry.
+ * The search is necessary because uncommitted entries from former leaders may
+ * precede the entry.
  */
 #define STREAM_LOG_SEEK_MAX (512u << 20)
 
 struct stream_log;
 
-/* Open the log of a group.  The disk is borrowed.  Return 0 or -ENOMEM. */
+/*
+ * Open the log of a group.  The caller keeps ownership of the disk.  Return 0
+ * or -ENOMEM.
+ */
 int stream_log_open(const struct disk *, uint32_t group, struct stream_log **);
 void stream_log_close(struct stream_log *); /* NULL is allowed */
 
@@ -52,8 +56,8 @@ int stream_log_read(struct stream_log *, uint64_t from, uint64_t to,
 int stream_log_segment(struct stream_log *, uint64_t index, uint64_t *number);
 
 /*
- * Delete one archived segment if it contains only entries up to `index`.
- * Return 1 if another call may delete a further segment, otherwise 0.
+ * Delete the oldest archived segment if it contains no entry after `index`.
+ * Return 1 if the next call may delete another segment, otherwise 0.
  */
 int stream_log_drop(struct stream_log *, uint64_t index);
 

@@ -110,8 +110,8 @@ static const struct scan_visitor problem_visitor = {
 
 /*
  * If a leader has resent some lost entries, scan again and report only the
- * problems that remain.  Without this scan, each start would report the
- * repaired problems again.
+ * problems that remain.  Without this scan, the server would report the
+ * repaired problems again each time it starts.
  */
 static int
 report_unrepaired(struct recovery *rec, struct scan *s, struct errtext *et)
@@ -302,7 +302,8 @@ recover_log(struct wal *w, wal_replay_cb replay, void *ctx,
 	if (replay != NULL) {
 		struct scan again;
 
-		/* The scan is outdated after the changes by make_writable(). */
+		/* Start a new scan, because make_writable() may have changed
+		 * the files. */
 		error = scan_init(&again, &w->disk, et);
 		if (error < 0)
 			goto out;
@@ -446,8 +447,8 @@ kind_may_be_written(uint32_t kind)
 
 /*
  * Read the fields of a record.  Do not verify the checksum, because the caller
- * has computed it.  Return the size of the record, or 0 if the record is
- * invalid.
+ * of wal_write() has computed it.  Return the size of the record, or 0 if the
+ * record is invalid.
  */
 static size_t
 record_peek(const uint8_t *p, size_t avail, struct record *r)
@@ -535,8 +536,8 @@ update_groups(struct wal *w, const uint8_t *records, const struct batch_head *h,
 		noted |= r.kind == RECORD_DAMAGE;
 		at += (uint32_t)size;
 	}
-	/* Entries can repair a damaged group, and a damage note marks a group
-	 * as damaged. */
+	/* A group's `damaged` flag can change in two ways: new entries can
+	 * repair the group, and a damage note marks it as damaged. */
 	if (w->any_damaged || noted)
 		update_damage(w);
 }
@@ -680,8 +681,8 @@ wal_sync(struct wal *w)
 	error = w->unsynced_lost ? segment_redo(w) : segment_sync(w);
 	if (error == 0)
 		w->stat.syncs++;
-	/* Refuse later batches until wal_retry() has made the written ones
-	 * durable. */
+	/* Refuse later batches until wal_retry() has rewritten and synced the
+	 * earlier batches. */
 	w->is_full |= is_nospace(error);
 	return error;
 }

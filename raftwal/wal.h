@@ -16,7 +16,7 @@
  * raftwal(5) describes this in detail.  In short: disk space is filled with
  * zeroes before it is used, so that after a crash each sector is either zero or
  * complete.  Each batch stores the sequence number of the newest batch known to
- * be synced.  The final batch has no successor to record its sync, so
+ * be synced.  No later batch records that the final batch was synced, so
  * wal_mark() appends an empty batch (a mark) for this purpose.  When wal_open()
  * finds an invalid batch, there are two cases:
  *
@@ -101,7 +101,7 @@ struct wal_options {
 	bool accept_lost_state;
 	/* written to each segment's header; 0 if read_only */
 	uint64_t server_id;
-	/* A random number, if possible.  The nonce prevents clients from
+	/* This number should be random.  The nonce prevents clients from
 	 * sending payloads that look like a batch. */
 	uint64_t nonce;
 	const struct wal_keeper *keeper; /* NULL, or valid until wal_close() */
@@ -151,8 +151,8 @@ int wal_open(struct disk *, const struct wal_options *, wal_replay_cb,
 void wal_close(struct wal *); /* writes a mark if all data is synced */
 
 /*
- * Return the number of groups.  Set the pointer to an array of the groups,
- * sorted by group number.
+ * Return the number of groups.  The second argument receives the address of an
+ * array of the groups, sorted by group number.
  */
 size_t wal_groups(const struct wal *, const struct wal_group **);
 /* Return the state of a group, or NULL if the log does not contain it. */
@@ -210,8 +210,8 @@ bool wal_needs_next(const struct wal *, uint64_t len);
  */
 bool wal_is_short(const struct wal *);
 /*
- * Return how long a batch that contains entries may be while wal_is_short() is
- * true.  The length includes the head of the batch.
+ * Return the maximum length of a batch with entries.  This limit applies while
+ * wal_is_short() is true, and includes the head of the batch.
  */
 uint64_t wal_room(const struct wal *);
 /*
@@ -227,12 +227,12 @@ int wal_error(const struct wal *);
  * Delete the oldest segment if no group needs it.  Deleting takes time, so each
  * call deletes one segment at most.  If *dropped is 1, call the function again.
  *
- * A group needs its last RECORD_START (or RESET), all entries after the index
- * in that record, its last hard state, and all records that follow these.  The
- * batch that contains a START must therefore also repeat any other records from
- * earlier segments that the caller still needs.  A damaged group, or a group
- * without a START, needs all segments.  After an error, the log is still
- * intact.
+ * A group needs its last RECORD_START (or RECORD_RESET), all entries after the
+ * index in that record, its last hard state, and all records that follow these.
+ * Other records in earlier segments may be deleted.  If the caller still needs
+ * them, it must write them again in the batch that contains the RECORD_START.
+ * A damaged group, or a group without a RECORD_START, needs all segments.
+ * After an error, the log is still intact.
  */
 int wal_compact(struct wal *, uint64_t *dropped);
 /* Return the number of segments that wal_compact() can still delete. */

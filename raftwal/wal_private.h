@@ -54,7 +54,7 @@ struct wal {
 	uint64_t prepare_nonce;	   /* nonce for its header */
 	bool preparing;		   /* between wal_prepare_begin() and _end() */
 	int prepare_more;	   /* result of the last step */
-	/* the last attempt to delete the file failed */
+	/* the last attempt to delete the temporary segment failed */
 	bool remove_failed;
 	bool is_short;	      /* no space for the next segment */
 	bool is_full;	      /* a batch was refused for lack of space */
@@ -96,8 +96,8 @@ int segment_prepare_all(struct wal *);
  */
 int segment_advance(struct wal *, uint64_t room, bool small);
 /*
- * Sync the current segment.  -ENOSPC, -EDQUOT: segment_redo() can repair this.
- * Any other error is fatal.
+ * Sync the current segment.  After -ENOSPC or -EDQUOT, segment_redo() can still
+ * make the data durable.  Any other error is fatal.
  */
 int segment_sync(struct wal *);
 /*

@@ -1,6 +1,6 @@
 /*
- * walk.c - list the content and the problems of a whole log for the tools.
- * Nothing on disk is changed.
+ * walk.c - functions that the tools use to list the content and the problems of
+ * a whole log.  Nothing on disk is changed.
  */
 #include <errno.h>
 #include <stdio.h>

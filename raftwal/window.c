@@ -228,7 +228,8 @@ segment_load(struct scan *s, size_t i, struct errtext *et)
 		g->truncated = g->size < h.size;
 		return 0;
 	}
-	/* The first batch is at a known offset, and also contains the nonce. */
+	/* The header is unusable, so read the nonce from the first batch, which
+	 * is at a known offset. */
 	if (g->size >= 2 * BLOCK) {
 		error = scan_bytes(s, i, BLOCK, BLOCK, &p);
 		if (error < 0)
