@@ -208,21 +208,25 @@ access_parse(
     const char *text, size_t len, struct access **out, struct errtext *et)
 {
 	struct access *a = calloc(1, sizeof(*a));
-	char *copy = strndup(text, len), *at = copy, *end;
+	char *copy = calloc(1, len + 1), *at = copy, *end;
 	struct errtext why = {""};
 	unsigned number = 1;
 	int error = a == NULL || copy == NULL ? -ENOMEM : 0;
 
-	if (error == 0 && strlen(copy) != len)
-		error = errtext(&why, -EINVAL, "the file contains a NUL byte");
-	for (; error == 0 && *at != '\0'; number++) {
+	if (error == 0)
+		memcpy(copy, text, len);
+	for (; error == 0 && at < copy + len; number++) {
 		end = at + strcspn(at, "\n");
-		if (*end != '\0')
-			*end++ = '\0';
+		if (*end == '\0' && end < copy + len) {
+			error = errtext(
+			    &why, -EINVAL, "the line contains a NUL byte");
+			break;
+		}
+		*end = '\0';
 		error = add_rule(a, at, &why);
 		if (error != 0)
-			continue;
-		at = end;
+			break;
+		at = end + 1;
 		if (why.text[0] != '\0' && a->note[0] == '\0')
 			(void)snprintf(a->note, sizeof(a->note),
 			    "line %u: %.100s", number, why.text);
@@ -234,8 +238,7 @@ access_parse(
 		return 0;
 	}
 	access_free(a);
-	return errtext(et, error, "line %u: %.200s",
-	    number - (why.text[0] != '\0' && number > 1), why.text);
+	return errtext(et, error, "line %u: %.200s", number, why.text);
 }
 
 int

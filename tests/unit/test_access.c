@@ -499,6 +499,18 @@ START_TEST(test_invalid_rule_is_refused)
 }
 END_TEST
 
+START_TEST(test_nul_byte_is_reported_with_its_line)
+{
+	static const char text[] = "cn:a read\n\ncn:b\0 read\ncn:c read\n";
+	struct errtext et = {""};
+	struct access *a;
+
+	ck_assert_int_eq(
+	    access_parse(text, sizeof(text) - 1, &a, &et), -EINVAL);
+	ck_assert_str_eq(et.text, "line 3: the line contains a NUL byte");
+}
+END_TEST
+
 START_TEST(test_unix_user_is_matched_by_uid)
 {
 	static const char text[] = "user:root write # him\n"
@@ -613,6 +625,7 @@ main(void)
 	tcase_add_test(t, test_malformed_request_requires_access_to_all_keys);
 	tcase_add_loop_test(
 	    t, test_invalid_rule_is_refused, 0, sizeof(bad) / sizeof(bad[0]));
+	tcase_add_test(t, test_nul_byte_is_reported_with_its_line);
 	tcase_add_test(t, test_unix_user_is_matched_by_uid);
 	suite_add_tcase(s, t);
 	failed = run_suite(s);
