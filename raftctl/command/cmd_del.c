@@ -365,8 +365,11 @@ check_del_args(struct cli *cli, const struct del_args *a, int count)
 		    cli, "an empty prefix matches all keys: use --all");
 	if (!listed && count == 0)
 		return cli_usage(cli, "no key given");
-	if (a->has_rev && (listed || count != 1 || a->dry_run))
+	if (a->has_rev && (listed || count != 1))
 		return cli_usage(cli, "--if-rev requires exactly one key");
+	if (a->has_rev && a->dry_run)
+		return cli_usage(
+		    cli, "--if-rev cannot be combined with --dry-run");
 	if (a->request_id != NULL && (listed || count > DELETE_KEYS_MAX))
 		return cli_usage(cli,
 		    "--request-id requires 1 to %d keys as operands",

@@ -143,6 +143,8 @@ must_fail "del --if-rev with the current revision deletes the key" 1 \
     raftctl get e
 must_fail "del --if-rev with a prefix exits with 64" 64 \
     raftctl del --if-rev 1 --prefix x
+like "del --if-rev with --dry-run names both options" \
+    "$(raftctl del -n --if-rev 1 x 2>&1)" '*--if-rev cannot be*--dry-run*'
 
 # ---- idempotency keys -------------------------------------------------------
 
