@@ -152,18 +152,21 @@ add_member(const char *arg)
 }
 
 static int
-read_moment(const char *name, const char *arg, struct moment *m)
+read_moment(
+    const char *name, const char *examples, const char *arg, struct moment *m)
 {
 	int error = earlier_state_parse(arg, wall_ms(), m);
 
 	if (error == 0)
 		return -1;
-	fprintf(stderr,
-	    error == -ERANGE
-		? "raftsnap: --%s: '%s' is in the future\n"
-		: "raftsnap: --%s: invalid moment '%s': expected a "
-		  "value such as 10m, 2026-12-20T07:00:00Z or rev:5\n",
-	    name, arg);
+	if (error == -ERANGE)
+		fprintf(stderr, "raftsnap: --%s: '%s' is in the future\n", name,
+		    arg);
+	else
+		fprintf(stderr,
+		    "raftsnap: --%s: invalid moment '%s': expected a value "
+		    "such as %s\n",
+		    name, arg, examples);
 	return TOOL_USAGE;
 }
 
@@ -171,7 +174,8 @@ static int
 read_start(const char *arg)
 {
 	struct moment m;
-	int status = read_moment("start", arg, &m);
+	int status =
+	    read_moment("start", "10m or 2026-12-20T07:00:00Z", arg, &m);
 
 	if (status >= 0)
 		return status;
@@ -200,7 +204,8 @@ check_option(int i)
 			   ? bad_value("advance", optarg)
 			   : -1;
 	case AT:
-		return read_moment("at", optarg, &snaptool.at);
+		return read_moment("at", "10m, 2026-12-20T07:00:00Z or rev:5",
+		    optarg, &snaptool.at);
 	case START:
 		return read_start(optarg);
 	case TIMEOUT:

@@ -330,6 +330,12 @@ START_TEST(test_separate_restores_with_the_same_start_agree)
 	ck_assert_mem_ne(cluster[2], cluster[1], SNAP_ID_LEN);
 	ck_assert_int_eq(
 	    run("restore a.snap four -m 1=h:1 --start rev:5"), TOOL_USAGE);
+	/* The error must not suggest a revision, which --start refuses. */
+	ck_assert_int_eq(
+	    run("restore a.snap four -m 1=h:1 --start soon"), TOOL_USAGE);
+	ck_assert_int_eq(fflush(stderr), 0);
+	ck_assert_ptr_nonnull(
+	    strstr(text_of("err"), "such as 10m or 2026-12-20T07:00:00Z\n"));
 }
 END_TEST
 
