@@ -17,10 +17,10 @@
 #include "raftctl/wire/wire.h"
 
 /*
- * Limit for the array of intervals.  The array grows by doubling, so it holds
- * at most 524288 intervals.  At one per second, that is enough for 6 days.
+ * Maximum number of intervals; at one per second, this is enough for 12 days.
+ * The limit is a power of two, because the array grows by doubling.
  */
-#define TALLY_INTERVALS_MAX 1000000u
+#define TALLY_INTERVALS_MAX (1u << 20)
 #define TALLY_OUTAGES_MAX 1000u
 #define TALLY_OUTAGE_S 0.1 /* minimum length of an outage */
 
