@@ -12,6 +12,9 @@
 
 #define SEND_MESSAGES_MAX 8 /* messages per peer and turn */
 
+static_assert(CATCHUP_READ_LEN <= JOB_READ_MAX,
+    "the entries of one read must fit into a message to a peer");
+
 static void
 release_blob(struct catchup *c)
 {

@@ -30,7 +30,8 @@
 #define JOB_PIECES_MAX 64	  /* pieces of one job */
 /* maximum size of one write, unless it has only one record */
 #define JOB_WRITE_MAX (16u << 20)
-#define JOB_READ_MAX (4u << 20)	 /* bytes of one read of old entries */
+/* upper bound for the size of one read of old entries for a peer */
+#define JOB_READ_MAX (4u << 20)
 #define JOB_DROP_MAX (16u << 20) /* bytes deleted from a file in one job */
 
 enum job_kind {
