@@ -329,11 +329,11 @@ int regroup_find(const struct fsm *, uint32_t group, struct registry_group *);
 int regroup_rewrite(struct fsm *, const struct registry_group *);
 /*
  * Mark the groups that were not restored: replace the addresses in their
- * records, so that these groups are unreachable.  The array `came` lists the
- * restored groups.  Add the number of marked groups to *lost.
+ * records, so that these groups are unreachable.  The array `restored` lists
+ * the other groups.  Add the number of marked groups to *lost.
  */
 int regroup_mark_lost(
-    struct fsm *, const uint32_t *came, unsigned count, unsigned *lost);
+    struct fsm *, const uint32_t *restored, unsigned count, unsigned *lost);
 
 /* ---- commands ---------------------------------------------------------- */
 
