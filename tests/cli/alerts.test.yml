@@ -1,9 +1,9 @@
-# Sample data for raftd/monitoring/alerts.yml: promtool test rules.
+# Tests of raftd/monitoring/alerts.yml.  Run them with "promtool test rules".
 rule_files:
 - alerts.yml
 evaluation_interval: 10s
 tests:
-- name: a cluster that is well says nothing
+- name: a healthy cluster fires no alert
   interval: 10s
   input_series:
   - series: raftd_has_leader{instance="a"}
@@ -54,7 +54,7 @@ tests:
   - alertname: RaftNetworkSlow
     eval_time: 9m
     exp_alerts: []
-- name: one trouble each
+- name: each problem fires its alert
   interval: 10s
   input_series:
   - series: raftd_has_leader{instance="a"}

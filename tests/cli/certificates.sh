@@ -1,12 +1,17 @@
 #!/bin/sh
-# certificates.sh: certificates for tests of TLS, made in the present folder.
-# Read behind lib.sh.
+# certificates.sh: create certificates for TLS tests.  Source it after lib.sh.
+# Each function writes NAME.pem and NAME.key to the current directory.
 #
-#	authority NAME [DAYS]			NAME.pem and NAME.key
-#	certificate AUTHORITY NAME WHERE [DAYS]	the same, of a server or client;
-#						WHERE as in IP:127.0.0.1
-#	titled AUTHORITY NAME SUBJECT		a client's, of any length
-#	below AUTHORITY NAME			of another authority
+#	authority NAME [DAYS]
+#		create a self-signed CA
+#	certificate AUTHORITY NAME WHERE [DAYS]
+#		create a server or client certificate; WHERE is its
+#		subjectAltName, for example IP:127.0.0.1
+#	titled AUTHORITY NAME SUBJECT
+#		create a client certificate with this subject; the common name
+#		may exceed the usual limit of 64 characters
+#	below AUTHORITY NAME
+#		create an intermediate CA
 
 authority() {
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 \

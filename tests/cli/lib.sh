@@ -1,39 +1,44 @@
 #!/bin/sh
-# lib.sh: what the tests in POSIX sh share; a test reads it first.
+# lib.sh: shared functions for the tests in POSIX sh.  Source it first:
 #
 #	. "$(dirname "$0")/../cli/lib.sh"
 #
-# Each check prints one line of TAP.  $T is a scratch directory with a short
-# path; it and every process that was made known go away at the end, however
-# that comes.  The programs under test are those of .build/gcc, or of the
-# variant that RAFTKIT_BUILD names, and are first on the path.
+# Each check prints one line of TAP.  $T is a temporary directory with a short
+# path.  When the test exits, even on a signal, a trap kills the registered
+# processes and removes $T.  The programs under test come first in PATH.  They
+# are from .build/gcc, or from the build directory in RAFTKIT_BUILD.
 #
-#	ok NAME COMMAND...		the command succeeds
-#	is NAME GOT WANT		two texts are the same
-#	like NAME GOT PATTERN		a pattern of case(1) matches
+#	ok NAME COMMAND...		check that the command succeeds
+#	is NAME GOT WANT		check that two strings are equal
+#	like NAME GOT PATTERN		check that GOT matches a shell pattern
 #	must_fail NAME STATUS COMMAND...
-#					it ends with this very status, which
-#					the program's page documents; above 1
-#					it says why, in $T/err or $T/out
-#	wait_for SECONDS COMMAND...	until it succeeds; fails when time is up
-#	skip NAME WHY
-#	needs NAME RIGHT...		skip the rest of the test, and name the
-#					missing right, unless the test has all of
+#					check that the command exits with STATUS
+#					and that its manual page lists STATUS;
+#					for a STATUS above 1 it must also print
+#					a reason, saved in $T/err or $T/out
+#	wait_for SECONDS COMMAND...	retry the command until it succeeds;
+#					fail after SECONDS
+#	skip NAME WHY			report a check as skipped
+#	needs NAME RIGHT...		if a RIGHT is missing, name it and skip
+#					the rest of the test; the rights are
 #					root, mount, network, iptables, disk
 #	own_network [-m] NAME		run the rest of the test in a network
 #					namespace, with -m in a mount namespace,
 #					too; skip it without that right
-#	lab [raftlab up's arguments]	a cluster, ended with the test
-#	leader				the leader's id
-#	gone PID...			none of these processes runs
-#	complaints			the doctor's, but for what is slow
-#	child PID			a process to be killed at the end
-#	end				the plan; the last line of each test
+#	lab [ARGUMENT...]		start a cluster with "raftlab up" and
+#					stop it when the test exits
+#	leader				print the id of the leader
+#	gone PID...			succeed if all the processes have exited
+#	complaints			print the problems that raftctl doctor
+#					finds, except for slowness
+#	child PID			register a process to kill at exit
+#	end				print the TAP plan and exit; call it on
+#					the last line of each test
 
 set -u
 LC_ALL=C.UTF-8
 export LC_ALL
-RAFT_CLIENT_CONFIG= # settings of this machine's users are none of the tests'
+RAFT_CLIENT_CONFIG= # ignore the client configuration of this machine
 export RAFT_CLIENT_CONFIG
 unset RAFT_LAB RAFT_ENDPOINTS RAFT_OUTPUT RAFT_GROUP RAFT_TIMEOUT
 top=$(cd "$(dirname "$0")/../.." && pwd)
@@ -42,14 +47,14 @@ case $build in /*) ;; *) build=$top/$build ;; esac
 RAFTLAB_BIN=$build/bin
 PATH=$build/bin:$top/bin:$PATH
 export RAFTLAB_BIN PATH
-# A finding of a sanitizer must not look like a documented status.
+# Sanitizers exit with 99, which no test can mistake for a documented status.
 ASAN_OPTIONS=exitcode=99:detect_leaks=1
 LSAN_OPTIONS=exitcode=99
 UBSAN_OPTIONS=print_stacktrace=1
 TSAN_OPTIONS=exitcode=99:halt_on_error=1
 export ASAN_OPTIONS LSAN_OPTIONS UBSAN_OPTIONS TSAN_OPTIONS
 
-# Other users read files that a test makes for them.
+# Some tests create files that other users must read.
 umask 022
 T=$(mktemp -d /tmp/rk.XXXXXX) || exit 71
 tap_n=0
@@ -114,7 +119,7 @@ is() { # NAME GOT WANT
 }
 
 like() { # NAME GOT PATTERN
-	# shellcheck disable=SC2254 # a pattern is wanted
+	# shellcheck disable=SC2254 # $3 is a pattern
 	case $2 in
 	$3) tap 0 "$1" && return 0 ;;
 	esac
@@ -141,10 +146,10 @@ must_fail() { # NAME STATUS COMMAND...
 	*) return 0 ;;
 	esac
 	documented "$1" "$tap_want" && return 0
-	tap 1 "$tap_name: status $tap_want is on the page of $1"
+	tap 1 "$tap_name: the manual page of $1 lists status $tap_want"
 }
 
-# Whether EXIT STATUS of a program's page has this number.
+# Succeed if the program's manual page lists STATUS under EXIT STATUS.
 documented() { # PROGRAM STATUS
 	cat "$top/man/$1".[18] 2>/dev/null | awk -v status="$2" '
 	/^\.Sh/ { here = /EXIT STATUS/ }
@@ -170,8 +175,8 @@ skip() { # NAME WHY
 	echo "ok $tap_n - $1 # SKIP $2"
 }
 
-# Print the right that this user or container lacks, if any, for one of root,
-# mount, network, iptables and disk, which is `raftlab up --disk`.
+# Print the first requirement of RIGHT that this user or container lacks, if
+# any.  RIGHT is root, mount, network, iptables or disk (`raftlab up --disk`).
 missing() { # RIGHT
 	{
 		[ "$(id -u)" = 0 ] || echo root
@@ -201,7 +206,8 @@ needs() { # NAME RIGHT...
 	done
 }
 
-# The test starts again from its first line: call this before the first check.
+# Restart the test from its first line in a new namespace.  Call this function
+# before the first check.
 own_network() {
 	tap_views=-n tap_right=network
 	if [ "$1" = -m ]; then
@@ -235,7 +241,7 @@ lab() {
 	labs="$labs $RAFT_LAB"
 }
 
-# Whether no such process runs; what nobody has waited for yet does not.
+# Succeed if all the processes have exited.  A zombie counts as exited.
 gone() { # PID...
 	for tap_pid; do
 		case $(sed 's/.*) //' "/proc/$tap_pid/stat" 2>/dev/null) in
@@ -245,17 +251,18 @@ gone() { # PID...
 	done
 }
 
-# Where a server is served, as raftctl -s wants it.
+# Print the client address of a server, in the form for raftctl -s.
 client_of() { # ID
 	raftlab ps -j | jq -r "select(.id == $1).client"
 }
 
-# Where its gateway is, if it has one.
+# Print the address of a server's gateway, if the server has one.
 gateway_of() { # ID
 	raftctl -t 5s -s "$(client_of "$1")" status -j | jq -r .gateway
 }
 
-# The disk and the servers of a busy machine may be slow for a while.
+# Print the problems that raftctl doctor finds.  Ignore slowness, because the
+# disk and the servers of a busy machine may be slow for a while.
 complaints() {
 	raftctl -t 10s -j doctor | jq -rs 'if . == [] then "no finding" else .[] |
 	    select(.ok or (.detail | startswith("slow ")) | not) |
@@ -274,30 +281,30 @@ term() {
 	raftctl -t 10s status -j | jq .term
 }
 
-# Has the cluster kept its leader since TERM?  One whose disk is stuck for a
-# moment hands over, which is no loss.
+# Succeed if the cluster has kept its leader since TERM.  Also succeed if a
+# leader handed over voluntarily because its disk stalled for a moment.
 kept_leader() { # TERM
 	[ "$(term)" = "$1" ] ||
 	    grep -q 'event=handover .*reason="stalled disk"' "$RAFT_LAB"/*.log
 }
 
-# Some server but the leader.
+# Print the id of a running server other than the leader.
 follower() {
 	tap_leader=$(leader)
 	raftlab ps -j | jq -r "select(.running and .id != $tap_leader).id" |
 	    head -n 1
 }
 
-# Whether all running servers have applied the same and have one digest.
+# Succeed if all running servers have the same applied index and digest.
 same_digest() {
 	raftctl -t 5s status --all -j >"$T/tap.all" 2>/dev/null || return 1
 	jq -s -e 'length > 0 and all(.[]; .ok) and
 	    (map([.applied, .digest]) | unique | length) == 1' "$T/tap.all"
 }
 
-# A python that has the module; empty if there is none.  That of the system
-# comes first: what stands before it on the path may be a script that looks for
-# a python at each start, and takes many times as long.
+# Print a Python interpreter that has the module, or fail without output.  Try
+# /usr/bin/python3 first: python3 in PATH may be a much slower wrapper script
+# that searches for an interpreter at each start.
 find_python() { # MODULE
 	for tap_python in /usr/bin/python3 python3; do
 		if "$tap_python" -c "import $1" 2>/dev/null; then
@@ -308,7 +315,7 @@ find_python() { # MODULE
 	return 1
 }
 
-# Nothing that a sanitizer or an assertion would say stands in a log.
+# Succeed if no server log has a sanitizer report or a failed assertion.
 clean_logs() {
 	! grep -lE 'Sanitizer|runtime error:|Assertion .* failed' \
 	    "$RAFT_LAB"/*.log
@@ -316,7 +323,7 @@ clean_logs() {
 
 end() {
 	if [ -n "$labs" ] && [ -d "$RAFT_LAB" ]; then
-		ok "no server complains of our own mistakes" clean_logs ||
+		ok "no server logs a sanitizer or assertion error" clean_logs ||
 		    grep -hE -A 12 'Sanitizer|runtime error|Assertion' \
 			"$RAFT_LAB"/*.log | head -n 60
 	fi

@@ -138,7 +138,7 @@ must_fail "a certificate without rights in a group cannot get its keys" 77 \
     as web raftctl -g jobs get any
 must_fail "a certificate without a common name has no rights" 77 \
     as somebody raftctl get site/a
-must_fail "a name of 65 characters has no rights of its first 64" 77 \
+must_fail "a 65-character name does not match a rule for its first 64" 77 \
     as longer raftctl get site/a
 must_fail "a certificate without a common name has no rights in a group" 77 \
     as somebody raftctl -g jobs get any

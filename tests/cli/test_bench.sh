@@ -23,7 +23,7 @@ is "the result file has all parts" "$(jq -r '.figures | keys |
 ok "the result file has all 37 figures" \
     jq -e '.short and (.figures | length == 37 and
     all(.[]; type == "number" and . >= 0))' "$T/results/$first"
-sleep 1 # a result file is named after the second
+sleep 1 # the name of a result file is a timestamp in seconds
 ok "bench/run measures a single part" "$top/tests/bench/run" micro
 cp "$T/tap.out" "$T/second"
 ok "the second run compares with the first result" \

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_calls.sh: loadgen check judges histories of whole calls.  These
-# guarantees span several keys.
+# test_calls.sh: loadgen check verifies histories of complete requests and
+# responses.  Such histories can show violations that span several keys.
 . "$(dirname "$0")/lib.sh"
 
 # Write a history from a short form.  "1 put PARAMS" is a request of process 1
@@ -276,7 +276,7 @@ END
 txn='[{"if":[{"key":"a","rev":2}],"then":[{"put":{"key":"a","value":"p"}},
 {"put":{"key":"b","value":"q"}}]}]'
 txn=$(printf %s "$txn" | tr -d '\n')
-bad "a transaction that was applied by half" \
+bad "a partly applied transaction" \
     "a response treats an existing key as absent" <<END
 $two
 1 txn $txn
@@ -423,7 +423,7 @@ bad "a list without the second record of an append" \
 2 list ["t/"]
 2 = {"rev":1,"more":false,"records":[$t1]}
 END
-bad "an append that was applied by half" \
+bad "a partly applied append" \
     "a response treats an existing key as absent" <<END
 1 append ["t",["x","y"]]
 1 ?
@@ -1045,8 +1045,8 @@ refused "a history with both keys and streams" \
 1 put ["a","x"]
 END
 
-# More calls with unknown outcome than the check compares, or than it tries in
-# one replay.
+# These histories exceed two limits of loadgen check: how many calls with
+# unknown outcome it compares, and how many it tries in one replay.
 undecided() { # NAME
 	calls
 	must_fail "loadgen check cannot decide $1" 75 loadgen check "$T/h"
@@ -1129,7 +1129,7 @@ calls <"$T/many"
 ok "loadgen check decides on 20000 unknown outcomes in 60 s" \
     loadgen check --max-time 60s "$T/h"
 
-# Calls that loadgen check does not judge, and malformed histories.
+# Calls that loadgen check does not support, and malformed histories.
 refused "a history with the method 'incr'" \
     "1: the method 'incr' is not supported" <<END
 1 incr ["a",1]

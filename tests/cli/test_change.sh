@@ -17,7 +17,7 @@ is "incr -j prints the new value" \
 echo 6 | raftctl put n -
 is "incr accepts a value with a trailing newline" "$(raftctl incr n)" 7
 raftctl put word x
-must_fail "incr of a value that is no number exits with 65" 65 raftctl incr word
+must_fail "incr of a non-numeric value exits with 65" 65 raftctl incr word
 must_fail "incr by a word exits with 64" 64 raftctl incr n x
 must_fail "incr without a key exits with 64" 64 raftctl incr
 raftctl put n 9223372036854775807
@@ -62,8 +62,8 @@ head -c 1048000 "$T/big" >"$T/less"
 for i in 1 2 3 4 5; do raftctl put "big/$i" "@$T/less"; done
 jq -nc '{then: ([range(64) | {get: {key: "big"}}] +
     [{range: {prefix: "big/"}}])}' >"$T/txn"
-# On a machine with slow memory the first large read may cost the leader its
-# leadership.
+# On a machine with slow memory, the leader may lose its leadership during the
+# first large read.
 read_all() { # SERVER
 	raftctl -t 20s -s "$RAFT_LAB/$1.sock" txn -j "$T/txn" |
 	    jq -e '.duplicate == false and (.results | length) == 65'

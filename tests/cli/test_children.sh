@@ -46,7 +46,7 @@ like_by_hand "the command of elect" raftctl elect e v --
 like_by_hand "the handler of watch" raftctl watch --initial --once k --
 like_by_hand "the handler of tail" raftctl tail --all --count 1 t --
 like_by_hand "the program of replicate" raftctl replicate t --
-# raftctl starts the editor by a shell, so compare with a shell's child.
+# raftctl starts the editor through a shell, so compare with a shell's child.
 cat >"$T/editor" <<END
 #!/bin/sh
 exec awk -v out=$T/got '$seen' /proc/self/status /proc/self/limits
@@ -94,7 +94,7 @@ child $pid
 wait_for 10 grep -q up "$T/ended"
 kill -s TERM $pid
 wait $pid 2>/dev/null
-is "watch stores the cursor of a handler that ignores SIGTERM" \
+is "watch stores the cursor if its handler exits with 0 on SIGTERM" \
     "$(cat "$T/cursor")" "$rev"
 
 # ---- ^C at a terminal --------------------------------------------------------

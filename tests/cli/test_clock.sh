@@ -10,7 +10,7 @@ if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
 	end
 	exit
 fi
-# The loader splits LD_PRELOAD at blanks, so the folder is in the search path.
+# The loader splits LD_PRELOAD at spaces, so pass the directory separately.
 export LD_LIBRARY_PATH="$build/lib/raftkit${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"
 at() { # MOMENT
 	raftsnap -d "$RAFT_LAB/1" --at "$1" cat config 2>"$T/warning"
@@ -102,7 +102,7 @@ is "the header of a snapshot has the correct time" \
     jq '((.created / 1000 - now) / 60 | round) + 0')" 0
 raftlab down
 
-# A leader with a slow clock follows a mistake.
+# A client writes a wrong value.  Then the leader's clock is set back.
 old_lab -n 1 -- --archive 64M
 raftctl -t 10s put config good
 restart 1
@@ -132,7 +132,8 @@ like "the error of --at names the candidate of the slow clock" \
     "$(cat "$T/err")" "*too early*--at index:*"
 raftlab down
 
-# A recovery follows a mistake.  The entries of a recovery have no stamp.
+# A client writes a wrong value.  Then the cluster is recovered.  The entries
+# that a recovery writes have no timestamp.
 old_lab -n 2
 raftctl -t 10s put config good
 restart 1 2
@@ -151,7 +152,7 @@ ok "--at finds the newest value after a recovery" \
 is "a recovery does not make a time ambiguous" "$(candidates)" ""
 raftlab down
 
-# At level 3 servers do not log their clock, like earlier releases.
+# Like earlier releases, servers at level 3 do not write their clock to the log.
 RAFT_LEVEL_MAX=3
 export RAFT_LEVEL_MAX
 lab -n 1
@@ -176,7 +177,7 @@ ok "--at finds the newest value after an upgrade" \
     wait_for 5 is_newest "after the upgrade"
 raftlab down
 
-# The first clock in the log is slow.
+# The clock is slow when the server first writes it to the log.
 export RAFT_LEVEL_MAX=3
 old_lab -n 1
 raftctl -t 10s put config "before the upgrade"

@@ -29,7 +29,7 @@ def connect(source):
 
 
 def increment(client):
-    """Return whether the server has acknowledged it."""
+    """Increment the key n.  Return True if the server acknowledges that."""
     try:
         error, _ = client.call("incr", "n", 1)
     except (EOFError, ConnectionError):

@@ -102,8 +102,8 @@ is "get returns the value from the new address" "$(cat "$T/moved")" v
 ok "loadgen finds a server after its address changed" \
     wait $load_pid || show "$T/load"
 
-# A resolver waits five seconds for its first DNS server.  That is the whole
-# timeout of raftctl.  This DNS server is silent.
+# Start a DNS server that never responds.  By default a resolver waits five
+# seconds for its first DNS server, which is the whole timeout of raftctl.
 "$python" -c 'import socket, time
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 s.bind(("127.0.0.8", 53))

@@ -23,8 +23,8 @@ stopped() {
 	kill "$(awk '{ print $1; exit }' "$T/trace.$1")" 2>/dev/null
 	wait_for 60 gone "$tracer"
 }
-# Print "synced" if the directory was synced after the first line that matches,
-# and before the directory of a group was created.
+# Print "synced" if the trace has an fsync of DIRECTORY after the first line
+# that matches BEHIND and before the mkdir of a group directory.
 synced() { # NUMBER DIRECTORY BEHIND
 	awk -v dir="<$2>)" -v behind="$3" '
 	$0 ~ behind { seen = 1; next }
@@ -41,14 +41,14 @@ is "the server syncs the parent of its directory" \
 ok "group add succeeds" raftctl group add more
 ok "the new group accepts a write" \
     wait_for 60 raftctl -t 1s -g more put key value
-is "the server syncs the groups directory's name before its use" \
+is "the server syncs the parent of groups/ before it creates a group" \
     "$(synced 1 "$T/in/dir" 'mkdir.*/groups"')" synced
 ok "the server stops on SIGTERM" stopped 1
-# The server may have been killed after it created a name and before the sync.
+# A restart must sync again: the server may have died between mkdir and fsync.
 ok "the server starts again" traced 2
 ok "the group is readable after the restart" \
     wait_for 60 raftctl -t 1s -g more get key
-is "the restarted server syncs both names again" \
+is "the restarted server syncs both parent directories again" \
     "$(synced 2 "$T/in" execve) $(synced 2 "$T/in/dir" \
 	'mkdir.*/groups"')" "synced synced"
 ok "the restarted server stops on SIGTERM" stopped 2

@@ -63,7 +63,8 @@ ok "the metrics show the commit index" wait_for 10 commits
 syncs() { [ "$(metric etcd_disk_wal_fsync_duration_seconds_count)" -gt 0 ]; }
 ok "the metrics count syncs of the log" wait_for 10 syncs
 
-# The gateway process has fewer descriptors and started later.
+# The process metrics must describe raftd.  The gateway process has fewer
+# descriptors and started later.
 server=$(pid_of 1)
 has_fds() {
 	# shellcheck disable=SC2012 # names are numbers

@@ -22,7 +22,7 @@ is "the parts of a put are in order of time" \
 is "the parts add up to the total time" \
     "$(jq '.explain | (.parts | map(.ms) | add) - .total_ms |
     fabs < 0.0005' "$T/err")" true
-ok "the sync takes no longer than the whole store" jq -e '.explain.stores[0] |
+ok "sync_ms is positive and at most took_ms" jq -e '.explain.stores[0] |
     .server == 1 and .sync_ms > 0 and .took_ms >= .sync_ms and
     .after_ms == .took_ms' "$T/err"
 is "--explain can follow the command" \

@@ -123,8 +123,9 @@ ok "the watchdog heals a paused server after kill -9" \
     wait_for 5 is_state 2 running
 ok "no fault is active after the watchdog has healed" wait_for 5 faults list
 
-# faults writes the journal before and after it makes a fault.  The fourth fsync
-# belongs to the second write.  LeakSanitizer does not work under strace.
+# Run faults and fail its second journal write (the fourth fsync) with ENOSPC.
+# faults writes the journal before and after it injects a fault.
+# LeakSanitizer does not work under strace.
 full() {
 	ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=0 \
 	    strace -qq -o "$T/trace" -e trace=fsync \
@@ -158,10 +159,10 @@ is "the journal is empty after heal --all" \
     "$(find "$RAFT_LAB/faults" -name '*.fault')" ""
 
 # Under load, a throttled server gets its share of a processor and no more.
-ticks() { # ID: user and system time in hundredths of a second
+ticks() { # ID: print the server's CPU time in hundredths of a second
 	sed 's/.*) //' "/proc/$(pid_of "$1")/stat" | awk '{ print $12 + $13 }'
 }
-share_of() { # ID: percent of a processor that it uses under load
+share_of() { # ID: print the server's CPU usage under load, in percent
 	loadgen run -s "$(client_of "$1")" --clients 64 --pipeline 4 \
 	    --time 2s --warmup 0s --mix get=1 --read stale --keys 100 \
 	    --timeout 2s --progress none >/dev/null &
@@ -191,7 +192,7 @@ else
 fi
 
 # Wrong clocks: compare the log and the uptime of the server with the real time.
-hours_ahead() { # ID: offset of its last log line, at least -100
+hours_ahead() { # ID: print the last log line's offset in hours (>= -100)
 	logged=$(tail -n 1 "$RAFT_LAB/$1.log" | sed 's/^ts=//; s/ .*//')
 	echo $((($(date -d "$logged" +%s) - $(date +%s) + 361800) / 3600 - 100))
 }
@@ -259,7 +260,7 @@ at 100ms pause 2 for 100ms
 at 2s pause 3
 END
 ok "run of a scenario succeeds" faults run "$T/scenario"
-is "run makes and heals the faults in order" \
+is "run injects and heals the faults in order" \
     "$(jq -r '[.kind, (.to[0] | tostring), (.until != null | tostring)] |
 	join(" ")' "$T/tap.out" | tr '\n' ',')" \
     "kill 1 false,pause 2 false,pause 2 true,kill 1 true,pause 3 false,pause 3 true,"
@@ -290,7 +291,7 @@ while IFS='|' read -r line why; do
 	must_fail "run rejects a scenario with '$line'" 65 faults run "$T/bad"
 	like "the error gives the line and the reason for '$line'" \
 	    "$(cat "$T/err")" "faults: line 3: $why"
-	is "run makes no fault of a scenario with '$line'" "$(cat "$T/out")" ""
+	is "a scenario with '$line' injects no fault" "$(cat "$T/out")" ""
 done <<'END'
 at 1s frob 1|no such fault: 'frob'
 at 1s pause 9|no server '9'*
@@ -319,7 +320,7 @@ faults nemesis --seed 6 --for 5m --kinds process --dry-run >"$T/b"
 is "nemesis prints another scenario for another seed" \
     "$(cmp -s "$T/a" "$T/b" || echo other)" other
 
-# Kill faults at ten different moments, then heal.
+# Kill the faults program at ten different moments, and heal after each kill.
 n=0
 while [ $n -lt 10 ]; do
 	n=$((n + 1))

@@ -40,7 +40,7 @@ like "nemesis can choose add and replace" \
 like "the timeline shows a removed server" "$(raftlab timeline -o text)" \
     '*became leader in term*raftlab remove 2*'
 
-# Make the lab believe that it has had 31 servers.
+# Edit the lab file so that all 31 server ids count as used.
 sed '3s/.*/31/' "$RAFT_LAB/lab" >"$T/lab.31"
 cp "$RAFT_LAB/lab" "$T/lab.now"
 cp "$T/lab.31" "$RAFT_LAB/lab"

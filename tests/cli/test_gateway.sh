@@ -208,7 +208,7 @@ curl -sSN "$gateway3/v3/watch" >"$T/slow" 2>&1 -d '{"create_request":
     "'"$(printf slow0 | base64)"'"}}' &
 slow=$!
 child "$slow"
-ok "a watch by the etcd API starts" wait_for 20 grep -q created "$T/slow"
+ok "a watch through the etcd API starts" wait_for 20 grep -q created "$T/slow"
 kill -s STOP "$slow"
 stopped=$(date +%s)
 for i in $(seq 20); do
@@ -336,8 +336,8 @@ taken_back() { # HOW MANY [CLIENTS THAT LEAVE]
 }
 is "the gateway answers new calls after 3000 canceled calls" \
     "$(taken_back 3000)" "answered 10 denied 0"
-# Too many canceled calls without an answer would fill the memory.  The gateway
-# refuses the calls beyond its limit.
+# Canceled calls use memory until raftd responds, so the gateway refuses calls
+# beyond a limit.
 raftlab pause 1
 is "the gateway answers new calls while raftd is paused" \
     "$(taken_back 70000)" "answered 10 denied 0"
@@ -406,7 +406,7 @@ is_unready() { [ "$(http "$at/readyz")" = 503 ]; }
 ok "/readyz returns 503 without a majority" wait_for 30 is_unready
 is "/livez returns 200 without a majority" \
     "$(http "$at/livez") $(cat "$T/body")" "200 ok"
-# A client can try another server.  Without this error it would wait 7 s.
+# A quick 503 lets the client try another server instead of waiting for 7 s.
 refuses_soon() {
 	asked=$(date +%s)
 	[ "$(http "$at/v3/kv/put" -d '{"key": "YQ=="}')" = 503 ] &&

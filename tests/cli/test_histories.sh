@@ -147,7 +147,7 @@ operation() { # INPUT OUTPUT: print an operation, 10 ns after the last one
 	printf '{"ClientId":1,"Input":%s,"Call":%d,"Output":%s,"Return":%d}\n' \
 	    "$1" "$ns" "$2" $((ns + 5)) | jq .
 }
-txn() { # KEY VALUE REVISION: put it if the key has this revision
+txn() { # KEY VALUE REVISION: print a txn that puts VALUE if KEY has REVISION
 	printf '{"Type":"txn","Txn":{"Conditions":[{"Key":"%s",
 	"ExpectedRevision":%s,"ExpectedVersion":0}],"OperationsOnSuccess":[
 	{"Type":"put-operation","Put":{"Key":"%s","Value":{"Value":"%s"}}}],

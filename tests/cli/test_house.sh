@@ -31,13 +31,13 @@ head='/*\n * planted.c - a fault.\n */\n'
 planted "a line of more than 80 columns" '81 columns' $file \
     "$head/* $(printf '%075d' 0) */\n"
 if grep -q 'needs clang-format' "$T/tap.err"; then
-	skip "lint finds C code in another format" "needs clang-format 14"
+	skip "lint finds badly formatted C code" "needs clang-format 14"
 else
-	planted "C code in another format" \
+	planted "badly formatted C code" \
 	    'clang-format' $file "${head}int   x;\n"
 fi
 planted "a C file without an opening comment" 'opening comment' $file 'int x;\n'
-planted "an unfinished mark" unfinished $file "$head/* TO""DO */\n"
+planted "a marker for unfinished work" unfinished $file "$head/* TO""DO */\n"
 planted "a comment on a function that begins with a pronoun" \
     "planted.c:5: comment begins with 'Whether'" $file \
     "$head\n/*\n * Whether p is set.\n */\nint\nf(char *p)\n{\n\treturn p != 0;\n}\n"
@@ -185,7 +185,7 @@ if [ "$build" = "$top/.build/gcc" ]; then
 	    "$(cd "$top" && ls man/*.[1-8] | wc -l)" \
 	    "$(find "$T/inst/opt/raftkit/share/man" -type f | wc -l)"
 
-	# Start the service like systemd does: as a user without rights.
+	# Start the service like systemd does: as an unprivileged user.
 	unit=$T/inst/opt/raftkit/lib/systemd/system/raftd@.service
 	if command -v systemd-analyze >/dev/null; then
 		mkdir "$T/units"

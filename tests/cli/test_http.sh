@@ -10,7 +10,7 @@ if [ -z "$python" ]; then
 fi
 http=$top/tests/cli/http.py
 
-# Read the address once.  A restarted server has another port.
+# Print a server's HTTP address and cache it.  A restart changes the port.
 http_of() { # ID
 	[ -s "$T/http.$1" ] || raftctl -t 5s -s "$(client_of "$1")" status -j |
 	    jq -r .http >"$T/http.$1"

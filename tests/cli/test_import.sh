@@ -91,13 +91,13 @@ must_fail "import of an empty key exits with 64" 64 \
     sh -c 'echo "{\"key\":\"\",\"value\":\"1\"}" | raftctl import'
 must_fail "import without a server exits with 69" 69 \
     raftctl -t 300ms -s "unix:$T/none" import "$T/lines"
-like "the error gives the line to continue from" \
+like "the error gives the line at which to resume the import" \
     "$(cat "$T/err")" '*0 keys were stored; keys on line 1 and later*'
 printf '\n\n{"key":"a","value":"1"}\n\n{"key":"b","value":"2"}\n' >"$T/lines"
 must_fail "import of a file with blank lines exits with 69 without a server" \
     69 \
     raftctl -t 300ms -s "unix:$T/none" import "$T/lines"
-like "the line to continue from counts blank lines" \
+like "the line number for resuming includes blank lines" \
     "$(cat "$T/err")" '*keys on line 3 and later*'
 
 # ---- servers with a small request limit --------------------------------------

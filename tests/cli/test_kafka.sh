@@ -89,7 +89,7 @@ ok "the log has the producer id and sequence of each batch" wait_for 20 logged '
     map(select(.method == "stream.append" and .params[0] == "once").params[3])
     | length > 0 and all(.producer > 0 and has("seq"))'
 # A producer without acknowledgements often exits before the server has handled
-# its records, above all if they are the first of a topic.
+# its records, especially the first records of a topic.
 all_there() {
 	[ "$(read_all "$topic" | wc -l)" = 1000 ]
 }

@@ -81,7 +81,7 @@ sys.exit(error is not None)
 END
 stop
 serve old --kafka 127.0.0.1:0
-shared() { # test if two groups have half of the consumers each
+shared() { # test if two stream groups each have half of the consumer groups
 	raftctl -t 10s get raftkit/kafka/readers | tr , '\n' | sort | uniq -c |
 	    xargs | grep -x '60 2 60 3'
 }
@@ -167,7 +167,8 @@ is "each topic from concurrent clients has seven partitions" \
     "$(k -L -J | jq -c '[.topics[] |
     select(.topic | startswith("race")).partitions | length] | unique')" '[7]'
 
-# A server that dies after the transaction leaves only the record of the topic.
+# Write only the record of a topic, like a server that dies right after the
+# transaction that creates the record.
 first=$(homes wide | cut -d , -f 1)
 second=$(homes wide | cut -d , -f 2)
 RAFT_WHO=raftd "$python" "$top/tests/cli/rpc.py" "unix:$RAFT_ENDPOINTS" call \

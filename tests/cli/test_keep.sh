@@ -53,7 +53,7 @@ raftctl put up/web 10.0.0.1 -- sh -c '>"$1"; exec sleep 600' _ "$T/runs" &
 keeper=$!
 child $keeper
 ok "put with a long command creates the key" wait_for 20 there up/web 10.0.0.1
-# A signal before the command has started ends raftctl alone.
+# Wait for the command to start.  An earlier signal would kill only raftctl.
 wait_for 20 test -e "$T/runs"
 kill $keeper
 wait $keeper

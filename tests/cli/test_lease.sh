@@ -50,7 +50,7 @@ must_fail "grant of a ttl without a unit exits with 64" 64 \
     raftctl lease grant 10
 must_fail "grant of a ttl of 0s exits with 64" 64 raftctl lease grant 0s
 must_fail "grant of a ttl of 400 days exits with 64" 64 raftctl lease grant 400d
-must_fail "show with an id that is no number exits with 64" 64 \
+must_fail "show with a non-numeric id exits with 64" 64 \
     raftctl lease show x
 must_fail "ls with an argument exits with 64" 64 raftctl lease ls 1
 must_fail "put with --ttl and --lease exits with 64" 64 \

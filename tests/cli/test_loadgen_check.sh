@@ -80,7 +80,7 @@ ok "--model register accepts a history without keys" sh -c \
     'sed "s/\"key\":\"k\",//" "$1" | loadgen check --model register -' _ \
     "$T/good"
 
-# The order by the revisions that the servers returned.
+# --order sorts the operations by the revisions that the servers returned.
 {
 	put '"a"' ',"rev":3'
 	put '"b"' ',"rev":4'
@@ -149,7 +149,7 @@ must_fail "check with a --max-time without a unit exits with 64" 64 \
 must_fail "check with an unknown model exits with 64" 64 \
     loadgen check --model queue "$T/good"
 
-# A history that takes too long to judge: 65 concurrent cas operations that all
+# A history that takes too long to check: 65 concurrent cas operations that all
 # succeed, each from one of seven values to one of the next three.  An order of
 # them is a walk over all edges of a graph.  One extra edge from "a" makes such
 # a walk impossible.

@@ -8,7 +8,7 @@ must_fail "sweep over both --clients and --rate exits with 64" 64 \
     --rate 10,20
 must_fail "sweep with an empty step exits with 64" 64 \
     loadgen sweep -s /none --clients 1,,2
-must_fail "sweep with a step that is no number exits with 64" 64 \
+must_fail "sweep with a non-numeric step exits with 64" 64 \
     loadgen sweep -s /none --clients 1,x
 must_fail "sweep with 33 steps exits with 64" 64 loadgen sweep -s /none \
     --rate "$(seq -s , 33)"

@@ -279,7 +279,7 @@ wait_for 10 sh -c 'tail -n 1 '"$T"'/seen | grep -q two'
 kill -s TERM $pid
 wait $pid
 wait_for 10 sh -c 'tail -n 1 '"$T"'/seen | jq -e ".value == null"'
-is "--observe prints a new leader and its end" \
+is "--observe prints a new leader, and null after it resigns" \
     "$(jq -r '.value' "$T/seen" | tail -n 2 |
     tr '\n' ' ')" 'two null '
 # Leaders that came and went while the observer was stopped.
@@ -369,7 +369,7 @@ must_fail "lock with a --grace of 9 s exits with 64" 64 \
     raftctl lock --grace 9s m -- true
 must_fail "lock with a --ttl without a unit exits with 64" 64 \
     raftctl lock --ttl 10 m -- true
-must_fail "lock with an -E that is no number exits with 64" 64 \
+must_fail "lock with a non-numeric -E exits with 64" 64 \
     raftctl lock -E busy m -- true
 must_fail "lock with both -n and -w exits with 64" 64 \
     raftctl lock -n -w 1s m -- true
