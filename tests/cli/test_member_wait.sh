@@ -10,7 +10,7 @@ others=$(printf '1\n2\n3\n' | grep -vx "$leads")
 away=$(echo "$others" | head -n 1)
 one=$(echo "$others" | tail -n 1)
 
-# The leader detects the lost server after an election timeout.
+# Kill a follower and wait until the leader notices, after an election timeout.
 lose() {
 	raftlab kill "$away" && wait_for 30 sh -c 'raftctl members -j |
 	    jq -se "any(.[]; .id == $1 and .contact_ms > 2000)"' - "$away"

@@ -23,11 +23,11 @@ ok "a follower sends all notifications of a watch" \
 ok "a client that reads late gets all events at a low memory cost" \
     "$python" "$notify" "$(client_of "$one")" unread "$(pid_of "$one")"
 if [ -n "${SLOW:-}" ]; then
-	ok "the watch of a client that never reads ends with its revision" \
+	ok "the server ends an unread watch and sends its last revision" \
 	    "$python" "$notify" \
 	    "$(client_of "$one")" slow
 else
-	skip "the watch of a client that never reads ends with its revision" \
+	skip "the server ends an unread watch and sends its last revision" \
 	    "SLOW is not set"
 fi
 

@@ -9,7 +9,7 @@ if [ -z "$python" ]; then
 	end
 fi
 
-# The responses of release 682571c.  Those of txn are the same in all releases.
+# Replay the errors of release 682571c.  All releases have the same txn errors.
 jq -nc '[{list: "USAGE: no such option: \u0027sort\u0027",
     "history.compact": "METHOD: no method \u0027history.compact\u0027",
     txn: "USAGE: an operation has no \u0027ttl\u0027"},
@@ -30,7 +30,7 @@ must_fail "a method that the server does not know exits with 75" 75 \
 echo '{"then": []}' >"$T/txn"
 must_fail "a txn field that the server does not know exits with 75" 75 \
     raftctl -t 2s txn "$T/txn"
-must_fail "a txn field of put that the server does not know exits with 75" 75 \
+must_fail "a put field in txn that the server does not know exits with 75" 75 \
     raftctl -t 2s txn "$T/txn"
 must_fail "a txn field that no release knows exits with 64" 64 \
     raftctl -t 2s txn "$T/txn"

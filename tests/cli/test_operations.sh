@@ -1,8 +1,8 @@
 #!/bin/sh
 # test_operations.sh: the runbooks in raftkit-operations(7) work as described.
 #
-# Run the blocks after .\" run in one shell, like test_readme.sh does with
-# README.md.  Compare their output with the blocks after .\" prints.
+# Run the blocks marked '.\" run' in one shell, as test_readme.sh does for
+# README.md.  Compare their output with the blocks marked '.\" prints'.
 . "$(dirname "$0")/lib.sh"
 
 page=$top/man/raftkit-operations.7
@@ -15,7 +15,7 @@ awk -v dir="$T/book" '
 inside { gsub(/\\e/, "\\"); print > (dir "/" n "." what) }
 END { print n + 0 > (dir "/count") }' "$page"
 count=$(cat "$T/book/count")
-ok "the page has at least eight runbooks" test "$count" -ge 8
+ok "raftkit-operations(7) has at least eight runbooks" test "$count" -ge 8
 
 # Run all blocks in one shell, with a new output file after each block.
 i=0
@@ -38,7 +38,7 @@ i=0
 while [ $i -lt "$count" ]; do
 	i=$((i + 1))
 	touch "$T/book/$i.prints" "$T/book/$i.got"
-	ok "runbook $i prints what the page says" \
+	ok "runbook $i prints the output shown in raftkit-operations(7)" \
 	    diff "$T/book/$i.prints" "$T/book/$i.got"
 done
 
@@ -51,7 +51,7 @@ chmod +x "$T/stubs/"*
 PATH=$T/stubs:$PATH sh "$(grep -l 'transfer 2$' "$T/book/"*.run)" >/dev/null
 is "the rolling restart stops no second server if one is unhealthy" \
     "$(paste -sd , "$T/stopped")" "stop 1,start 1"
-ok "mandoc finds no fault in the page" sh -c "! mandoc -Tlint '$page' |
+ok "the runbook page passes mandoc lint" sh -c "! mandoc -Tlint '$page' |
     grep -v 'referenced manual'"
 
 end

@@ -90,7 +90,8 @@ ok "put --if-value with the current value succeeds" raftctl put --if-value 3 n 5
 must_fail "put --if-value with another value exits with 1" 1 \
     raftctl put --if-value 3 n 6
 is "a refused put --if-value keeps the value" "$(raftctl get n)" 5
-must_fail "put --if-rev with a word exits with 64" 64 raftctl put --if-rev x n 1
+must_fail "put --if-rev with a non-number exits with 64" 64 \
+    raftctl put --if-rev x n 1
 
 # ---- errors as JSON ---------------------------------------------------------
 
@@ -116,7 +117,7 @@ is "demote of an unknown member has the reason NO_MEMBER" \
     "$(reason demote 99)" NO_MEMBER
 is "promote of a voter has the reason VOTES" "$(reason promote 1)" VOTES
 raftctl put word x
-is "incr of a word has no reason" "$(reason incr word)" null
+is "incr of a non-number fails with reason null" "$(reason incr word)" null
 
 # ---- suggestions ------------------------------------------------------------
 
@@ -129,7 +130,8 @@ is "raftctl help suggests 'del' for 'delete'" "$(hint help delete)" "'del'?"
 is "raftctl suggests 'status' for 'statsu'" "$(hint statsu)" "'status'?"
 is "raftctl suggests nothing for an unrelated word" "$(hint move 3)" ""
 
-# A socket that only its owner can use.  root can use all sockets.
+# Restrict the socket to its owner.  Connect as another user, because root can
+# use any socket.
 if [ "$(id -u)" -eq 0 ] && command -v setpriv >/dev/null; then
 	chmod 755 "$T" "$RAFT_LAB"
 	chmod 600 "$RAFT_LAB/1.sock"
@@ -137,7 +139,7 @@ if [ "$(id -u)" -eq 0 ] && command -v setpriv >/dev/null; then
 	must_fail "get exits with 69 at once if it may not use the socket" 69 \
 	    timeout 20 setpriv --reuid 65534 --regid 65534 --clear-groups \
 	    "$T/raftctl" -t 60s -s "unix:$RAFT_LAB/1.sock" get a
-	like "the error says that the permission is missing" \
+	like "the error for a forbidden socket says permission denied" \
 	    "$(cat "$T/err")" '*ermission denied*'
 else
 	skip "get exits with 69 at once if it may not use the socket" \

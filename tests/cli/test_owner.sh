@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_owner.sh: root restores, recovers, repairs and compacts the data
-# directory of a server that runs as another user.  The user can still open all
-# files.
+# directory of a server that runs as another user.  That user must still be able
+# to open all files.
 . "$(dirname "$0")/lib.sh"
 
 user="setpriv --reuid 65534 --regid 65534 --clear-groups"
@@ -106,7 +106,7 @@ chmod 1777 "$T/shared"
 for dir in shared/new new; do
 	ok "restore by root into $dir succeeds" \
 	    raftsnap restore -n 1 -m "1=unix:$T/1" "$snap" "$T/$dir"
-	is "restore into $dir leaves all files to root" \
+	is "root owns all files after restore into $dir" \
 	    "$(find "$T/$dir" ! -uid 0)" ""
 done
 

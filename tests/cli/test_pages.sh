@@ -12,7 +12,7 @@ helped() { # PROGRAM
 	    grep -xE -e '--[a-z][a-z0-9-]*|-[A-Za-z0-9]' | sort -u
 }
 
-# Print the options on a page: Fl j, Fl \-json, Fl -json.
+# Print the options that a manual page marks up as Fl j, Fl \-json or Fl -json.
 paged() { # PAGE
 	sed 's/^\.\\".*//' "$1" |
 	    grep -oE '(^\.|[ (])Fl +(\\?-)?[A-Za-z0-9][A-Za-z0-9-]*' |
@@ -41,9 +41,9 @@ for program in "$build"/bin/* "$top/bin/raftlab"; do
 	    sh -c 'ls "$1/man/$2".[18]' _ "$top" "$name"
 done
 
-# Run the literal blocks in the section EXAMPLES of each page.  Each page has
-# its own shell and scratch directory.  All pages use a cluster of three
-# servers.
+# Print the literal blocks in the EXAMPLES section of a page.  The loop below
+# runs them, with a new shell and scratch directory for each page.  All pages
+# share a cluster of three servers.
 examples() { # PAGE
 	awk '
 	/^\.Sh/ { here = /^\.Sh EXAMPLES/ }
@@ -58,7 +58,7 @@ for page in "$top"/man/*.[178]; do
 	name=${page##*/}
 	examples "$page" >"$T/examples"
 	[ -s "$T/examples" ] || continue
-	# A preloaded clock does not work with a sanitizer.
+	# The preloaded fake clock does not work with a sanitizer.
 	case $name/$build in
 	faults.8/*-address* | faults.8/*-thread*)
 		skip "the examples in $name run without an error" \

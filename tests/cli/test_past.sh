@@ -39,8 +39,7 @@ raftctl put final 1
 last_is_there() { [ "$(raftsnap -d "$dir" --at 1ms cat final)" = 1 ]; }
 ok "--at finds the last write within 5 s" wait_for 5 last_is_there
 
-# Log entries have the time of the leader's clock, which is the clock of this
-# host.
+# The leader timestamps log entries with its clock, here the clock of this host.
 stamp=$(raftsnap -d "$dir" --at "rev:$bad" info | jq .created)
 at=@$((stamp / 1000)).$(printf %03d $((stamp % 1000)))
 ok "--at accepts a time in seconds since 1970" \
@@ -77,7 +76,8 @@ is "the new cluster has the keys that were deleted later" \
 
 must_fail "--at with a time in the future exits with 64" 64 \
     raftsnap -d "$dir" --at @9999999999 info
-must_fail "--at with a word exits with 64" 64 raftsnap -d "$dir" --at soon info
+must_fail "--at with a malformed time exits with 64" 64 \
+    raftsnap -d "$dir" --at soon info
 must_fail "--at with a running server exits with 64" 64 \
     raftsnap -s "$RAFT_ENDPOINTS" --at 1s info
 is "--at with a time before the first write finds no keys" \
@@ -88,7 +88,7 @@ first=$(find "$T/copy/archive/wal" -name '*.wal' | sort | head -n 1)
 rm "$first"
 must_fail "--at with a revision from before the archive exits with 66" 66 \
     raftsnap -d "$T/copy" --at "rev:$good" info
-ok "the error says how far back the archive reaches" \
+ok "the error of --at names the oldest available index" \
     grep -q 'the oldest available state has index' \
     "$T/err"
 

@@ -17,9 +17,9 @@ members() {
 	    role: (if . == $leader then "leader" else "follower" end)}]' \
 	    --args "$@"
 }
-# stub NAME MEMBERS FIRST-ANSWERS: run a server with one group for each letter
-# of NAME.  The responses to members and to other methods are lists with one
-# response for each request.
+# stub NAME MEMBERS OTHERS: start a stub server with one group per letter of
+# NAME.  MEMBERS lists its successive responses to the method members.  OTHERS
+# lists its successive responses to other methods.
 stub() {
 	jq -nc --arg names "$1" --argjson members "$2" --argjson more "$3" '
 	    ($names / "" | to_entries | map({key: "raftkit/groups/\(.key + 2)",
@@ -56,12 +56,12 @@ is "balance tries each refused replica once and names its group" \
     paste -sd ' ')" \
     "group 'e' it has no room group 'd' it has no room"
 
-# Without a response to members, the changes that the group needs are unknown.
+# balance cannot plan the changes of a group if the members request fails.
 mute='"DENIED: as the test wants it"'
 stub fg "[$a,$mute,$a,$a,$mute,$a]" '[{}]'
-must_fail "balance exits with 77 if a group denies its members" 77 \
+must_fail "balance exits with 77 if a group denies the members request" 77 \
     raftctl -t 10s -s "$T/fg" group balance
-like "the error names the group that denied its members" \
+like "the error of balance names the group that denied the request" \
     "$(cat "$T/err")" "*group 'f'*as the test*"
 
 # A server that has just exited still appears healthy for a moment.

@@ -10,11 +10,12 @@ d'
 
 # ---- hash and doctor --------------------------------------------------------
 
-ok "hash --all succeeds when all servers are equal" raftctl -t 10s hash --all
+ok "hash --all succeeds when all servers have the same state" \
+    raftctl -t 10s hash --all
 is "hash -j prints the expected keys" \
     "$(raftctl hash -j | jq -c 'keys_unsorted | sort')" \
     '["digest","group","id","ok","rev"]'
-is "hash --all prints one equal digest per server" \
+is "hash --all prints the same digest for each server" \
     "$(raftctl hash --all -j | jq -s -c \
     '[length, (map(.digest) | unique | length), (map(.ok) | all)]')" \
     '[3,1,true]'
@@ -42,7 +43,7 @@ is "doctor -j prints findings with detail, ok and what" \
 one=$(client_of 1)
 raftctl -s "$one" -j watch seen >"$T/seen" 2>"$T/seen.err" &
 child $!
-watcher() { # Print the oldest connection but our own.
+watcher() { # Print the oldest connection if it is older than 200 ms.
 	raftctl -s "$one" -j clients >"$T/clients" &&
 	    jq -s -r 'max_by(.age_ms) | select(.age_ms > 200) | .client' \
 		"$T/clients" | grep .
@@ -106,7 +107,7 @@ is "get --rev reads an old value" "$(
     raftctl put old 2
     raftctl get -j --rev="$rev" old | jq -r .value)" 1
 must_fail "del rejects an option after the key" 64 raftctl del k -n
-like "the error message says that options come first" \
+like "the error for a misplaced option says that options come first" \
     "$(cat "$T/err")" "*options come first: write 'del -n k'*"
 is "del with a misplaced option deletes nothing" "$(raftctl ls --count k)" 1
 raftctl put -- -n 1
@@ -174,7 +175,7 @@ must_fail "raftctl without a server address exits with 64" 64 \
 ok "put accepts a value that begins with dashes" raftctl put k --raw-value
 
 # A paused server accepts connections but does not respond.  Restart the killed
-# server first: two of three servers are a majority, one is not.
+# server first, so that the cluster keeps a majority during the pause.
 raftlab start "$down"
 ok "the cluster is healthy after a killed server restarts" \
     raftctl -t 20s wait healthy

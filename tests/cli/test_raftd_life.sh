@@ -7,8 +7,8 @@ peer=unix:$T/p
 client=unix:$T/c
 me="-n 1 -d $T/d -p $peer -c $client --bootstrap 1=$peer"
 
-# server OPTION...: start raftd in the background, with the command in $as if
-# set, and wait until it is ready.
+# server OPTION...: start raftd in the background and wait until it is ready.
+# If $as is set, it is a wrapper command that runs raftd.
 as=
 server() {
 	: >"$T/ready"
@@ -95,7 +95,8 @@ kill -s HUP "$server"
 agrees() {
 	[ "$(raftctl -s "$client" status | jq -c .restart_for)" = '[]' ]
 }
-ok "status lists no such setting after the file is restored" wait_for 30 agrees
+ok "restart_for in status is empty after the settings are reverted" \
+    wait_for 30 agrees
 printf 'garbage' | "$python" -c '
 import socket, sys
 s = socket.socket(socket.AF_UNIX)
@@ -334,7 +335,7 @@ stop
 
 echo >"$T/level/groups"
 # shellcheck disable=SC2086 # a list of options
-ok "a server starts if groups is a file" server $me
+ok "a server starts if its groups directory is a file" server $me
 raftctl -t 1s -s "$client" group add jobs >"$T/out" 2>&1
 ok "raftd logs that it cannot create a group" \
     wait_for 10 logged event=group.failed
@@ -345,7 +346,7 @@ in_group() {
 	kill -s HUP "$server"
 	raftctl -t 100ms -s "$client" -g jobs put k v 2>"$T/err"
 }
-ok "the group starts after the file groups is deleted" wait_for 20 in_group
+ok "the group starts after the file 'groups' is deleted" wait_for 20 in_group
 ok "a reload does not stop the new group" \
     sh -c '! grep event=group.end "$1"' _ "$T/log"
 stop

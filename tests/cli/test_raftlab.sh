@@ -36,7 +36,7 @@ for word in --help --version; do
 	ok "raftlab $word exits with 0" raftlab $word
 done
 
-# Set variables that users have for other clusters, and CDPATH.
+# A user may have set CDPATH, and client variables for another cluster.
 ok "up and down ignore client variables and CDPATH" \
     sh -c 'cd "$1" && env CDPATH="$1" \
     RAFT_GROUP=orders RAFT_OUTPUT=yaml RAFT_TIMEOUT=1ms RAFT_TLS_CA=/none \
@@ -104,7 +104,7 @@ ok "kill accepts several servers" raftlab kill 1 2 3
 ok "start accepts several servers" raftlab start 3 2 1
 is "a key survives a restart of all servers" "$(raftctl -t 20s get k)" v
 
-# Do not kill another process that has the pid of a former server.
+# raftlab must not kill a process that reuses the pid of a dead server.
 raftlab kill 1
 sleep 600 &
 bystander=$!
@@ -125,7 +125,7 @@ ok "down --keep leaves no process" gone $pids
 ok "down --keep keeps the data" test -d "$T/lab/1"
 must_fail "up with a different number of servers exits with 73" 73 \
     raftlab up -n 5 -d "$T/lab"
-ok "up restarts a kept lab" raftlab up -d "$T/lab"
+ok "up restarts a lab after down --keep" raftlab up -d "$T/lab"
 is "a key survives down --keep and up" "$(raftctl -t 20s get k)" v
 ok "down succeeds" raftlab down
 ok "down deletes the directory of the lab" sh -c '! test -e "$1"' _ "$T/lab"

@@ -48,7 +48,7 @@ is "diff prints the changed and the added keys" \
     jq -r 'select(.key) | .change + " " + .key' | tr '\n' ,)" \
     "changed k/8,added new,"
 
-# Damaged snapshots.
+# verify and restore must detect damage anywhere in a snapshot.
 size=$(wc -c <"$T/a.snap")
 for at in 0 8 100 $((size / 3)) $((size / 2)) $((size - 1)); do
 	cp "$T/a.snap" "$T/bad"
@@ -71,7 +71,7 @@ for command in info ls export; do
 	    grep -q 'short.: block [0-9]*: damaged' "$T/err"
 done
 
-# Write to a full disk, also more than fits in one buffer.
+# Write to a full disk.  The large value does not fit in one output buffer.
 head -c 20000 /dev/zero | raftctl put large -
 raftctl -s "$one" snapshot >/dev/null
 must_fail "cat to a full disk exits with 74" 74 \
@@ -83,7 +83,7 @@ raftctl del large
 must_fail "verify of a missing file exits with 66" 66 raftsnap verify "$T/none"
 must_fail "ls exits with 66 if the data directory is a file" 66 \
     raftsnap -d "$T/a.snap" ls
-is "the error for a file as data directory names it once" \
+is "the error for a data directory that is a file names the path once" \
     "$(grep -o "a.snap" "$T/err" | wc -l)" 1
 must_fail "raftsnap rejects an unknown command" 64 raftsnap fly
 must_fail "restore into a directory in use exits with 73" 73 \
@@ -97,7 +97,7 @@ is "save from a server and verify work through pipes" "$?" 0
 is "save from a server includes the last acknowledged write" \
     "$(raftsnap cat "$T/l.snap" late)" 1
 two=$(client_of 2)
-ok "save -s writes a snapshot of this server to a file" \
+ok "save -s writes a snapshot of the given server to a file" \
     raftsnap -s "$two" save "$T/s.snap"
 is "ls -s lists the keys of a running server" "$(raftsnap -s "$two" ls la)" late
 is "ls -j -s prints the value and the version of a key" \
@@ -153,8 +153,8 @@ pid=$!
 child $pid
 exec 9>"$T/fifo"
 echo '{"key":"a","value":"b"}' >&9
-# Wait until the import catches SIGUSR1, which is bit 9 of SigCgt.  Before that,
-# the signal would kill it.
+# Wait until import has installed its SIGUSR1 handler (bit 9 of SigCgt).  An
+# earlier signal would kill the process.
 wait_for 20 sh -c 'cgt=$(sed -n "s/^SigCgt:[^0-9a-f]*/0x/p" /proc/$1/status)
     [ $((cgt & 0x200)) -ne 0 ]' - $pid
 wait_for 5 sh -c 'kill -s USR1 "$1"; grep -q "import: " "$2"' - \
@@ -194,7 +194,7 @@ is "restore creates three directories of one cluster" "$(jq -s -c '[length,
 # shellcheck disable=SC2086
 must_fail "restore into an existing directory exits with 73" 73 \
     raftsnap restore "$T/a.snap" "$T/n" $members
-# The cluster id could differ when members are restored separately.
+# Separate runs of restore must choose the same cluster id.
 for id in 1 2; do
 	# shellcheck disable=SC2086
 	raftsnap -n $id restore "$T/a.snap" "$T/alone.$id" $members |

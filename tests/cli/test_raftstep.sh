@@ -9,7 +9,8 @@ step() { # LINE...
 
 # ---- input from a pipe ------------------------------------------------------
 
-like "single messages elect a leader" "$(step 'timeout 1' 'deliver 1->2' \
+like "delivering messages one by one elects a leader" \
+    "$(step 'timeout 1' 'deliver 1->2' \
     'deliver 2->1 prevote-reply' 'drop 1->3' 'deliver vote' 'deliver 2->1' \
     look)" '*1: leader term=1*
 1       leader        1     1     1
@@ -32,7 +33,7 @@ like "input may have comments, blank lines, a BOM, and CRLF" \
 is "--echo prints the prompt and the command" \
     "$(echo 'timeout 1' | raftstep --echo |
     head -n 1)" 'step> timeout 1'
-is "raftstep prints each response before it reads on" "$( (
+is "raftstep prints each response before it reads the next line" "$( (
 	echo 'status 1'
 	wait_for 10 test -s "$T/answer"
 	echo "$?" >"$T/came"
@@ -83,7 +84,7 @@ must_fail "a NUL byte in the input is rejected" 65 \
     sh -c 'printf "status\n\000\n" | raftstep'
 yes 'propose 1 900,settle' | head -n 9 | tr , '\n' |
     sed '1i quiet\ntimeout 1\nsettle' >"$T/much"
-must_fail "raftstep rejects more entries than it has room for" 65 \
+must_fail "raftstep rejects entries beyond its capacity" 65 \
     sh -c 'raftstep <"$1"' _ "$T/much"
 like "the error for too many entries gives the cause" \
     "$(cat "$T/err")" '*too many*'

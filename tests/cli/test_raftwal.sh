@@ -126,7 +126,7 @@ is "stat reports that the group is damaged" \
 
 must_fail "repair without --write exits with 1 for a damaged record" 1 \
     raftwal repair "$T/copy"
-is "repair leaves a record that it cannot correct" \
+is "repair skips a record that it cannot correct" \
     "$(jq -r '.action // .ok' "$T/out" | tr '\n' ' ')" "leave leave false "
 cp "$T/segment" "$segment"
 "$(find_python sys)" - "$segment" $((at + 45)) <<'EOF'
@@ -176,7 +176,7 @@ raftwal check "$T/copy" >"$T/out"
 is "check does not change the log" "$(cat "$T"/copy/wal/* | cksum)" \
     "$(cat "$T/before")"
 
-# raftd reports the damage.  A single server then serves no requests.
+# raftd reports the damage.  In a one-server cluster, it then refuses requests.
 peer=$(raftlab ps | jq -r .peer)
 raftd -n 1 -d "$T/copy" -p "$peer" -c "unix:$T/c" --bootstrap "1=$peer" \
     2>"$T/log" </dev/null &

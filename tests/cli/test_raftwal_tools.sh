@@ -46,9 +46,9 @@ ok "diff finds no difference between two servers of a cluster" \
 is "diff prints the compared range" "$(raftwal diff "$a" "$b" |
     jq -c '[.group, .ok, .from, .index, .committed]')" '[1,true,1,0,false]'
 raftctl group add --on 1 alone >"$T/out"
-must_fail "diff: groups that only one directory has" 1 \
+must_fail "diff exits with 1 if a group is in only one directory" 1 \
     raftwal diff "$a/groups/2" "$b"
-is "diff: reports them from both directories" \
+is "diff reports the unmatched groups of both directories" \
     "$(jq -c '[.group, .ok, .last > 0, .last2 > 0]' "$T/out" | paste -sd ' ')" \
     '[2,false,true,false] [1,false,false,true]'
 raftctl group rm alone
@@ -109,7 +109,7 @@ EOF
 ok "check accepts a log with a different history" raftwal check "$T/other"
 must_fail "diff of different histories exits with 1" 1 \
     raftwal diff "$a" "$T/other"
-is "diff prints the first different entry and that it is committed" \
+is "diff prints the first differing entry and marks it as committed" \
     "$(jq -c '[.ok, .committed, .entry.op.value, .entry2.op.value]' "$T/out")" \
     '[false,true,"yellow","purple"]'
 must_fail "diff rejects a single directory" 64 raftwal diff "$a"

@@ -81,7 +81,7 @@ is "watch --since prints the oldest kept change" \
     $((rev - 1)) --once r/ | jq -c '[.key, .rev, .version]')" "[\"r/b\",$rev,2]"
 must_fail "watch --since a compacted revision exits with 75" 75 \
     raftctl watch --prefix --since $((rev - 2)) --once r/
-is "a watch of an unchanged key may begin before compaction" \
+is "watch of an unchanged key accepts a compacted revision" \
     "$(raftctl watch -j --since \
     $((rev - 2)) --progress 50ms quiet 2>/dev/null | head -n 1 | jq -r .type)" sync
 

@@ -29,7 +29,8 @@ serve() { # [FILE that cannot be read]
 	server=$!
 	child $server
 }
-# A traced server is a child of strace, and strace is a child of a subshell.
+# Stop the server.  A traced server is a child of strace, and strace is a child
+# of the subshell $server.
 stop() { # [traced]
 	pid=$server
 	for _ in ${1:+1 2}; do
@@ -55,7 +56,7 @@ identity=$(echo "$D"/groups/*/identity)
 
 # ---- tools ------------------------------------------------------------------
 
-must_fail "raftsnap does not replace an unreadable snapshot by an older one" \
+must_fail "raftsnap does not fall back to an old snapshot after a read error" \
     74 failing "$newest" raftsnap -d "$D" info
 must_fail "raftwal check does not report a read error as damage" 8 \
     failing "$segment" raftwal check "$D"
@@ -77,7 +78,7 @@ must_fail "a forced repair overwrites the unreadable snapshot" 1 \
 # ---- a group ----------------------------------------------------------------
 
 serve "$identity"
-ok "a group with an unreadable identity ends with status 74" wait_for 60 \
+ok "a group with an unreadable identity stops with status 74" wait_for 60 \
     grep -q 'event=group.end .*status=74' "$T/log"
 ok "the server with the unreadable group stops" stop traced
 serve

@@ -2,8 +2,8 @@
 # test_readme.sh: run the tour in README.md and compare its output.
 #
 # The test runs each code block after "<!-- run -->", all in one shell.  The
-# output must equal the block after the next "<!-- prints -->".  A block without
-# one must print nothing.
+# output must equal the block after the next "<!-- prints -->".  A block with no
+# "<!-- prints -->" marker must print nothing.
 . "$(dirname "$0")/lib.sh"
 
 for page in "$top"/man/*.[1-9]; do
@@ -59,7 +59,7 @@ i=0
 while [ $i -lt "$count" ]; do
 	i=$((i + 1))
 	touch "$T/tour/$i.prints" "$T/tour/$i.got"
-	ok "block $i prints what README.md says" \
+	ok "block $i of the tour prints the output shown in README.md" \
 	    diff "$T/tour/$i.prints" "$T/tour/$i.got"
 done
 for word in 'make demo' 'make check'; do

@@ -118,7 +118,7 @@ is "append to a topic unknown to Kafka does not wait for a leader of group 1" \
 must_fail "append to the wrong group is refused without a leader of group 1" 1 \
     raftctl -t 10s -g here append t lost
 
-# ---- a user with the right to only one topic --------------------------------
+# ---- a user with access to only one topic -----------------------------------
 
 echo "uid:$(id -u) write here t/" >"$T/access"
 kill -s HUP "$(pid_of 1)"
@@ -126,10 +126,10 @@ is_refused() {
 	raftctl -t 10s status
 	[ $? -eq 77 ]
 }
-ok "a user with the right to one topic has no right in group 1" \
+ok "a user limited to one topic has no access to group 1" \
     wait_for 30 is_refused
-must_fail "a user with the right to one topic cannot use its wrong group" 1 \
+must_fail "a user limited to one topic cannot append in the wrong group" 1 \
     raftctl -t 10s -g here append t lost
-like "the error for a user with few rights has the right group's number" \
+like "the error for a limited user gives the number of the correct group" \
     "$(cat "$T/err")" "*use -g $there"
 end

@@ -33,8 +33,9 @@ raftlab stop 3
 raftctl -t 20s wait leader
 raftctl -t 20s -g orders wait leader
 
-# Print each column whose value differs from the JSON value at its path.
-compare_columns() { # COLUMNS: of the rows in the files json and raw
+# Compare the rows in the files "raw" and "json".  Print each raw column that
+# differs from its JSON field.
+compare_columns() { # COLUMNS: the JSON path of each column
 	jq -rn --slurpfile rows json --rawfile raw raw --arg columns "$1" '
 	def cell: if . == null or . == "" or . == [] then "-"
 	    elif type == "boolean" then if . then "yes" else "no" end

@@ -2,11 +2,11 @@
 # test_release_data.sh: the current programs read and serve the data that each
 # release wrote, without loss.
 #
-# tests/release/store created tests/release/COMMIT.tar.zst with the programs of
-# that release.  The archive also has the output of these programs.
+# The script tests/release/store created each tests/release/COMMIT.tar.zst with
+# the programs of release COMMIT.  The archive also contains their output.
 . "$(dirname "$0")/lib.sh"
 
-# Check that the new output has everything in the old one.  It may have more.
+# Check that the new output contains all of the old output.  New fields are OK.
 # shellcheck disable=SC2016 # of jq
 within='
 def within($new):
@@ -49,7 +49,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 	# Release 682571c reported a log as damaged after its repair.
 	[ "$name" != 682571c ] || rm "$data/told/${log##*/}-check.json" \
 	    "$data/told/${log##*/}-stat.json"
-	# The description of a problem is a message, and its wording can change.
+	# Ignore the field "detail", because its wording can change.
 	sed -i 's/,"detail":"[^"]*"//' "$data"/told/*-check.json
 	is "$name: logs, states and digests are unchanged" \
 	    "$(differing "$data/told" "$data/today")" ""
@@ -69,7 +69,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 	# ---- clusters from the archived data --------------------------------
 
 	# The directory and all addresses differ from those in the archive.  A
-	# fourth column would let a server ask again to be added.
+	# fourth column in "addresses" would start the server with --join again.
 	for lab in lab joint; do
 		sed -i "s|/tmp/raftkit-store|$data|g" "$data/$lab/addresses" \
 		    "$data/$lab/lab"
@@ -117,7 +117,7 @@ for release in "$top"/tests/release/*.tar.zst; do
 	ok "$name: the cluster accepts a write" raftctl -t 10s put new 1
 	raftlab down
 
-	# Only the creation of the data needed a long election timeout.
+	# Remove the long election timeout, needed only to create the data.
 	sed -i '/^--election$/,+1d' "$data/joint/args"
 	lab -d "$data/joint"
 	ok "$name: a cluster completes an archived change of voters" \

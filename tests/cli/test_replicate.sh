@@ -39,7 +39,8 @@ is "a retry with the same request id is not applied again" \
 sum=$((sum + 1))
 is "responses are not entries of the topic" "$(raftctl tail -n 1 sum)" 1
 
-# Kill the replicas that write the responses, and the leader, during requests.
+# While a client sends requests, kill the replicas that write the responses.
+# Then kill the leader.
 i=0
 while [ $i -lt 200 ]; do
 	i=$((i + 1))

@@ -66,7 +66,8 @@ ok "watch --on-compacted resync prints all nine keys" \
     --since "$1" --on-compacted resync --prefix --count 9 new/ |
 	grep -c new/ | grep -qx 9' - "$cursor"
 
-# The second cluster needs higher revisions, equal on both members.
+# The revisions of the second cluster must be higher than those of the first,
+# and equal on both members.
 rev=$(raftctl get -j new/9 | jq .mod_rev)
 ok "the second cluster has higher revisions than the first" \
     test "$rev" -gt "$cursor"

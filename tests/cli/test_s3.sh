@@ -85,7 +85,7 @@ ok "save to a public bucket needs no access key" env -u AWS_ACCESS_KEY_ID \
     raftsnap save "$T/one" s3://public/one
 must_fail "verify exits with 69 if the store is unreachable" 69 \
     env AWS_ENDPOINT_URL=http://127.0.0.1:1 raftsnap -t 1s verify s3://b/one
-must_fail "save exits with 69 if a download breaks off" 69 sh -c \
+must_fail "save exits with 69 if a download is cut short" 69 sh -c \
     'raftsnap save "$1" s3://b/cut && raftsnap -t 1s save s3://b/cut "$2"' - \
     "$T/one" "$T/cut"
 ok "an interrupted download leaves no file" test ! -e "$T/cut"

@@ -1,7 +1,7 @@
 #!/bin/sh
-# test_scripts.sh: the programs in scripts: links, devices and full disks in
-# place of files, misplaced options, closed pipes, and names that are not valid
-# UTF-8.
+# test_scripts.sh: the programs handle situations that arise in scripts: links
+# and devices in place of files, full disks, misplaced options, closed pipes,
+# and names that are not valid UTF-8.
 . "$(dirname "$0")/lib.sh"
 
 lab -n 1
@@ -18,9 +18,9 @@ echo 0 >"$T/volume/cursor"
 chmod 640 "$T/volume/cursor"
 ln -s volume/cursor "$T/link"
 ln -s link "$T/again"
-ok "watch accepts a cursor file behind two links" \
+ok "watch follows two symbolic links to a cursor file" \
     sh -c 'umask 077; raftctl watch --once --cursor "$1" k' - "$T/again"
-is "watch updates the cursor file behind two links" \
+is "watch updates a cursor file through two symbolic links" \
     "$(cat "$T/volume/cursor")" "$(raftctl get -j k | jq .mod_rev)"
 is "watch keeps the links to a cursor file" \
     "$(seen "$T/again"), $(seen "$T/link")" "symbolic link, symbolic link"
@@ -33,7 +33,7 @@ like "the error for an empty cursor file suggests a solution" \
 ln -s volume/new "$T/first"
 ok "watch accepts a link to a missing cursor file" \
     raftctl watch --initial --once --cursor "$T/first" k
-is "watch creates the missing cursor file behind a link" \
+is "watch creates the cursor file that a dangling link points to" \
     "$(cat "$T/volume/new")" "$(raftctl status -j | jq .rev)"
 ln -s volume/snap "$T/snap"
 ok "save accepts a link to a missing file" raftsnap save "$T/snap"
@@ -70,7 +70,7 @@ if [ -z "$(missing mount)" ]; then
 	    ! touch "$1/full" 2>/dev/null &&
 	    raftctl watch --initial --once k -- jq -r .value' - "$T" 2>&1)" v
 	mkdir "$T/room"
-	# Files that do not fit on the disk must be deleted.
+	# The programs must delete their partial files when the disk is full.
 	unshare -m sh -c 'mount -t tmpfs -o size=16k none "$1" && cd "$1" &&
 	    cat /dev/zero >fill 2>/dev/null
 	    raftlab up -n 1 -d lab; echo "lab $?"
@@ -158,7 +158,7 @@ refuses "--id '2': no --member has this ID" -m 1=a:1 -n 2
 refuses "'b' has no port" -m 1=a:1 -m 2=b
 must_fail "save without a server address exits with 64" 64 \
     env RAFT_ENDPOINTS= raftsnap save "$T/x"
-like "the error of save says that no server is named" \
+like "the error of save without a server suggests --endpoints" \
     "$(head -n 1 "$T/err")" "*no server: use --endpoints*"
 is "add rejects an address without a port" \
     "$(raftctl add 4=web 2>&1 | head -n 1)" \
@@ -201,7 +201,7 @@ like "the error for a lab says that it is not a data directory" \
 
 must_fail "lock -w 0.5 exits with 124 if the lock is held" 124 \
     raftctl lock h -- sh -c 'raftctl lock -w 0.5 h -- true'
-must_fail "lock with a missing command exits with 127 without stderr" 127 \
+must_fail "lock exits with 127 for a missing command if stderr is closed" 127 \
     sh -c \
     'raftctl lock x -- "$1/none" 2>&- || { s=$?; echo $s; exit $s; }' - "$T"
 must_fail "raftctl shell exits with 74 if it cannot read its input" 74 \
@@ -282,7 +282,7 @@ cp -r "$RAFT_LAB/1" "$one/copy"
 is "raftwal compact replaces invalid UTF-8 in a directory name" \
     "$(raftwal compact "$one/copy" |
     jq -r '.dir | split("/")[-2]')" 'caf? é'
-json_message() { # COMMAND...: print the message of its error
+json_message() { # COMMAND...: print the message in the command's JSON error
 	"$@" 2>&1 >/dev/null | jq -r .error.message
 }
 like "a JSON error of raftwal replaces invalid UTF-8" \

@@ -41,7 +41,7 @@ done >"$T/words"
 sed "s/^/printf '%s\\\\n' /" "$T/words" | sh >"$T/want"
 sed 's/^/append quoted /' "$T/words" | raftctl shell
 raftctl tail --all quoted >"$T/got"
-ok "quotes and backslashes work as in sh" diff "$T/want" "$T/got"
+ok "raftctl shell parses quoting as sh does" diff "$T/want" "$T/got"
 echo 'get "a' >"$T/script"
 must_fail "an unclosed quote is rejected" 64 \
     sh -c 'raftctl shell <"$1"' _ "$T/script"
@@ -60,7 +60,7 @@ is "input may have a byte-order mark and CRLF" "$(raftctl shell <"$T/script")" 3
 } >"$T/script"
 raftctl shell <"$T/script" 2>"$T/err"
 like "a line of 2.2 MB is rejected" "$(cat "$T/err")" '*line 1 is longer*'
-is "no part of a rejected line is run" "$(raftctl get a)$(raftctl get after)" 31
+is "shell runs no part of a long line" "$(raftctl get a)$(raftctl get after)" 31
 must_fail "raftctl shell rejects an operand" 64 raftctl shell x
 must_fail "raftctl shell does not run inside raftctl shell" 64 \
     sh -c 'echo shell | raftctl shell'
@@ -128,7 +128,7 @@ for f in bash-completion/completions/raftctl zsh/site-functions/_raftctl \
 	ok "make install writes share/$f" test -s "$share/$f"
 done
 
-# Complete the commands and options in the help texts of other programs.
+# Print completions for another program, taken from its help text.
 words() { "$build/lib/raftkit/words" "$@" | tr '\n' ' '; }
 is "commands of raftsnap are completed" \
     "$(words "$build/bin/raftsnap" re)" "restore "
@@ -142,7 +142,7 @@ is "commands of faults are completed" \
     "$(words "$build/bin/faults" pa)" "partition pause "
 is "commands of raftlab are completed" \
     "$(words "$top/bin/raftlab" st)" "stop start "
-is "operands of raftsnap info are left to the shell" \
+is "completion offers nothing for an operand of raftsnap info" \
     "$(words "$build/bin/raftsnap" info x)" ""
 
 if command -v bash >/dev/null; then

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_status.sh: every exit status that raftctl documents, each with a cause
-# that users can meet.
+# test_status.sh: trigger every documented exit status of raftctl with a
+# realistic cause.
 . "$(dirname "$0")/lib.sh"
 
 # ---- usage errors: 64 -------------------------------------------------------
@@ -132,7 +132,7 @@ caught up: it is 9 entries behind and cannot be reached\"},
 	wait_for 10 test -S "$T/new"
 	ok "replace waits for the new member under a new leader" \
 	    raftctl -t 10s -s "$T/new" replace --keep-replicas 1 4=unix:/p4
-	# lock_stub NAME ANSWER: a server that gives this answer to lock.wait
+	# lock_stub NAME ANSWER: start a stub that returns ANSWER for lock.wait.
 	lock_stub() {
 		"$python" "$top/tests/cli/stub.py" "$T/$1" "[{\"lock\": {
 		    \"held\": false, \"waiting\": true, \"lease\": 1,
@@ -141,10 +141,10 @@ caught up: it is 9 entries behind and cannot be reached\"},
 		wait_for 10 test -S "$T/$1"
 	}
 	lock_stub denied '"DENIED: no right"'
-	must_fail "lock: a refused wait ends with its error" 77 \
+	must_fail "lock exits with 77 if the server denies lock.wait" 77 \
 	    raftctl -s "$T/denied" lock -w 2s l -- true
 	lock_stub odd '{}'
-	must_fail "lock: so does a malformed answer" 76 \
+	must_fail "lock exits with 76 for a malformed lock.wait response" 76 \
 	    raftctl -s "$T/odd" lock -w 2s l -- true
 	long=$(printf 'it is full %.0s' $(seq 22))end
 	"$python" "$top/tests/cli/stub.py" "$T/long" "[{\"put\":\"DATA: $long\"}]" &
@@ -187,8 +187,9 @@ lab -n 3
 must_fail "get of a missing key exits with 1" 1 raftctl get none
 is "get of a missing key prints nothing" "$(cat "$T/out" "$T/err")" ""
 ok "put to a running cluster exits with 0" raftctl put k v
-# Send one put after another, so that the first to fail is in the leader's log.
-# A put after the leader stepped down is refused.  Then try again.
+# Pause the followers during a series of puts, so that the first put to fail is
+# already in the leader's log.  If the leader stepped down first and refused the
+# put (status 69), try again.
 put_without_quorum() {
 	for _ in 1 2 3 4 5; do
 		l=$(leader)

@@ -14,7 +14,7 @@ is "tail prints the last ten entries" "$(raftctl tail nums | tr '\n' ' ')" \
 is "tail -n 2 prints the last two entries" \
     "$(raftctl tail -n 2 nums | tr '\n' ' ')" "2499 2500 "
 id=$(raftctl tail -j -n 3 nums | head -n 1 | jq -r .id)
-is "tail --from prints the entries from an id on" \
+is "tail --from starts at the given id" \
     "$(raftctl tail --from "$id" nums | tr '\n' ' ')" "2498 2499 2500 "
 ok "tail -j prints id, value, key, revision and group" \
     sh -c 'raftctl tail -n 1 -j nums | jq -e "
@@ -66,7 +66,8 @@ raftctl tail --reader f --count 2 work -- sh -c 'cat >>"$0"
 is "tail repeats an entry until the command succeeds" \
     "$(tr '\n' ' ' <"$T/tries")" "1 1 2 "
 
-# Readers take turns with a lock.  Without it, they cannot change the position.
+# Readers take turns under a lock.  A reader that has lost the lock cannot
+# change the position.
 raftctl lock turn -- raftctl tail --reader t --count 2 work >"$T/got"
 is "tail --reader works under a lock" "$(tr '\n' ' ' <"$T/got")" "1 2 "
 must_fail "tail --reader without the lock exits with 1" 1 \
@@ -120,7 +121,7 @@ ended() {
 	test -z "$(raftctl tail brief)"
 }
 ok "an entry with a TTL expires" wait_for 10 ended
-# The entry may expire before the test can read it.
+# Read the history, because the entry may expire before tail can read it.
 is "watch prints the creation and the expiry of an entry" \
     "$(raftctl watch -j --since 0 --prefix \
     --count 2 brief/ | jq -r 'select(.type != "sync") | .type, .value' |

@@ -14,7 +14,7 @@ printf 'raftlab 1\nnone\n3\n%s\nyes\n' "$T/old" >"$T/old/lab"
 for id in 1 2 3; do
 	printf '%s\tunix:%s.peer\tunix:%s.sock\n' $id $id $id
 done >"$T/old/addresses"
-log() { # ID <LINES OF "SECONDS FIELDS"
+log() { # ID: write a server log from input lines "SECONDS FIELDS"
 	while read -r at fields; do
 		echo "ts=$day:${at}Z level=info $fields"
 	done >"$T/old/$1.log"
@@ -107,7 +107,7 @@ is "timeline -j lists the configurations" \
     tr '\n' ,)" "voters: 1,2,3,joint configuration: new voters 1,2 and the old voters,"
 rm "$T/old/actions"
 raftlab timeline -j "$T/old" >"$T/run.json"
-is "timeline -j dates an unrecorded kill by a closed link" \
+is "timeline -j infers the time of an unrecorded kill from a closed link" \
     "$(moments down | cut -d, -f1)" "5000 1 - - - -"
 rm "$T/old/faults/events"
 printf 'x\n' >"$T/old/actions"
@@ -129,7 +129,7 @@ grep -v link.gone "$T/old/2.log" >"$T/cut/2.log"
 sed -n '1,3p' "$T/old/3.log" >"$T/cut/3.log"
 echo "{\"id\":\"1\",\"kind\":\"partition\",\"from\":[1,2,3],\"to\":[1,2,3],\"since\":$((began + 4000)),\"until\":$((began + 6000)),\"mechanism\":\"x\",\"detail\":\"2,3|1\"}" \
     >"$T/cut/faults/events"
-is "a leader is lost when it is cut off from the majority" \
+is "timeline shows the loss of a leader at the start of a partition" \
     "$(raftlab timeline -j "$T/cut" | jq -c --argjson b $began \
     'select(.event == "lost") | [.at - $b, .until - $b, .server]' |
     head -n 1)" '[4000,5200,1]'

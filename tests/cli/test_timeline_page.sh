@@ -1,7 +1,7 @@
 #!/bin/sh
-# test_timeline_page.sh: the timeline page in a real browser, with the width of
-# a desktop and of a phone.  The important parts must be visible.  The test
-# needs Debian's chromium and chromium-driver, and is skipped without them.
+# test_timeline_page.sh: the important parts of the timeline page are visible in
+# a real browser, at desktop width and at phone width.  The test needs Debian's
+# chromium and chromium-driver, and is skipped without them.
 . "$(dirname "$0")/lib.sh"
 
 if ! command -v chromedriver >/dev/null || ! command -v chromium >/dev/null; then
@@ -69,7 +69,7 @@ look() { # WIDTH HEIGHT
 	ask "/$session/execute/sync" "$(jq -Rs '{script: ., args: []}' \
 	    "$T/look.js")"
 }
-is "a wide page shows two runs side by side and each loss" \
+is "a wide page shows two runs side by side and marks each lost leader" \
     "$(look 1200 900)" '{"at_the_gap":true,"below":false,"beside":true,'\
 '"fetched":0,"first_screen":true,"in_sight":true,"letters":true,'\
 '"pins":true,"sideways":false}'

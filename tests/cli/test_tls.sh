@@ -234,9 +234,9 @@ tls() { # KIND AUTHORITY CERTIFICATE
 {
 	judge "--check-config accepts two intermediate CAs of one root" 0 \
 	    $(tls client teamB frontB) $(tls peer teamA peerA)
-	judge "--check-config rejects a server CA above the client CA" 78 \
+	judge "--check-config rejects a client CA signed by the server CA" 78 \
 	    $(tls client teamB frontB) $(tls peer root peerR)
-	judge "--check-config rejects a client CA above the server CA" 78 \
+	judge "--check-config rejects a server CA signed by the client CA" 78 \
 	    $(tls client root frontB) $(tls peer teamA peerA)
 	judge "--check-config rejects two certificates of the same CA" 78 \
 	    $(tls client renewed frontB) $(tls peer root peerR)
@@ -257,8 +257,8 @@ ok "a client can connect with only an intermediate CA" \
     as_client teamB meB raftctl -t 10s -s 127.0.0.1:8101 put k v
 refused "a certificate of a sibling CA is refused" '*unknown ca*' \
     as_client teamB peerA raftctl -t 1s -s 127.0.0.1:8101 put k v
-ok "a client CA can be hidden below the server CA" \
+ok "a client CA that descends from the server CA via an unknown CA works" \
     as_client hidden meH raftctl -t 10s -s 127.0.0.1:8102 put k v
-refused "a certificate of a hidden client CA fails on the server port" \
+refused "the server port refuses a client whose chain ends at the server CA" \
     '*bad certificate*' as_client root meH raftctl -t 1s -s localhost:7102 get k
 end

@@ -101,7 +101,7 @@ cat >"$T/verbs" <<END
 0 complete ge
 0 del --all
 END
-# Other tests check these commands, which run programs or interact.
+# Other tests check these commands, which run programs or are interactive.
 elsewhere='shell lock elect recover top replicate ask'
 
 n=0

@@ -35,7 +35,7 @@ is "watch --initial prints the existing keys" "$(events "$T/w" | tr '\n' ';')" \
     'put p/1 v1;put p/3 v3;'
 must_fail "watch --stall exits with 124 if nothing changes" 124 \
     raftctl watch --stall 300ms --since "$rev" none
-is "watch prints sync after the past changes" \
+is "watch prints a sync event when it has caught up" \
     "$(jq -r .type "$T/out" | head -n 1)" sync
 must_fail "watch without a key exits with 64" 64 raftctl watch
 must_fail "watch rejects an empty key" 64 raftctl watch ""
@@ -86,7 +86,7 @@ END
 chmod +x "$T/handler"
 ok "watch runs a command for two changes" \
     raftctl watch --cursor "$T/cursor" --count 2 h -- "$T/handler" "$T/seen"
-is "the command of watch receives the changes" \
+is "watch passes each change to its command" \
     "$(tr '\n' ';' <"$T/seen")" 'put h 1;put h 2;'
 is "the cursor is at the last change that was processed" \
     "$(cat "$T/cursor")" $((rev + 2))

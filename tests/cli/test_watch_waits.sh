@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_watch_waits.sh: watch and tail -f continue after a time without servers.
+# test_watch_waits.sh: watch and tail -f resume after an outage of all servers.
 . "$(dirname "$0")/lib.sh"
 
 lab -n 2
