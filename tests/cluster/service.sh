@@ -72,7 +72,7 @@ check "a member of the group raftkit can read" as alice raftctl -t 30s get k
 as bob raftctl -t 1s get k
 check "a user outside of the group raftkit cannot connect" [ $? -eq 69 ]
 
-# By default systemd gives up after fewer restarts than this.
+# Restart seven times, which exceeds the default limit of systemd.
 for i in 1 2 3 4 5 6 7; do
 	systemctl kill -s KILL --kill-whom=main raftd@1
 	wait_for 60 restarted $i || break
@@ -108,7 +108,7 @@ check "the service accepts a write after a reload" raftctl -t 30s put k x
 check "the service has no start timeout" \
     [ "$(systemctl show -P TimeoutStartUSec raftd@1)" = infinity ]
 
-# The directory of the data is missing, like a volume that is mounted late.
+# The data directory has no parent yet, like a volume that is mounted late.
 systemctl stop raftd@1
 sed -i 's,^dir = .*,dir = /var/lib/raftkit/1/late/data,' $conf
 systemctl start --no-block raftd@1

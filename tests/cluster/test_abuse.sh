@@ -40,7 +40,7 @@ abused() { # HOW ADDRESS-KEY
 	    "$([ $grown_mb -lt $limit_mb ] || echo "$grown_mb MiB")" ""
 	kill -s KILL $idle
 	wait $idle 2>/dev/null
-	is "$1: the leader process is still the same" \
+	is "$1: the leader keeps its role and does not restart" \
 	    "$(pid_of "$(leader)")" "$pid"
 	is "$1: the term has not changed" "$(term)" "$term"
 }

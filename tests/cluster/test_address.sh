@@ -18,7 +18,7 @@ halt() { # ID...
 		eval "kill \$pid$id; wait \$pid$id"
 	done
 }
-# The servers swap their addresses, which is the worst case.
+# Test the worst case: each server takes the old address of another one.
 old="1=unix:$T/a,2=unix:$T/b,3=unix:$T/c"
 new="1=unix:$T/b,2=unix:$T/c,3=unix:$T/a"
 of() { # LIST ID
@@ -60,7 +60,7 @@ for id in 1 2 3; do
 	ok "the configuration contains the new address of server $id" \
 	    wait_for 10 has_address $id "$(of "$new" $id)"
 done
-ok "server 3 creates no group of the server that had its address before" \
+ok "server 3 does not take over the groups of its address's previous owner" \
     test ! -e "$T/d3/groups"
 
 # ---- one server changes its address -----------------------------------------

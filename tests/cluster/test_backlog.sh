@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_backlog.sh: a large backlog neither closes a connection between servers
-# nor costs the leader its role, even with the smallest --peer-backlog.
+# nor causes a leader change, even with the smallest --peer-backlog.
 . "$(dirname "$0")/../cli/lib.sh"
 
 lab -n 3 -- --peer-backlog 1M --value-max 400K --follower-reads forward

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_backup.sh: one command saves a cluster of five groups under load, and
-# another one restores it after all servers lost their files.
+# test_backup.sh: raftsnap saves a cluster of five groups under load, and
+# restores the cluster after all servers lost their files.
 . "$(dirname "$0")/../cli/lib.sh"
 
 lab -n 3

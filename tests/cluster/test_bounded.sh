@@ -2,20 +2,20 @@
 # test_bounded.sh: the data directory and the memory of a server stay bounded
 # under continuous writes.
 #
-# A small --snapshot-size truncates the log as often in seconds as the default
-# does in an hour.  BOUNDED_TIME=90s runs longer.
+# With a small --snapshot-size, a few seconds cause as many log truncations as
+# an hour with the default.  Set BOUNDED_TIME=90s for a longer run.
 # long: waits for logs and memory to grow
 . "$(dirname "$0")/lib.sh"
 
 time=${BOUNDED_TIME:-8s}
 lab -n 3 -- --snapshot-size 1M --wal-segment 1M --cache 4M --history 0s
 dirs=$(find "$RAFT_LAB" -type d -name wal -exec dirname {} \;)
-size() { # largest directory in KiB
+size() { # print the size of the largest data directory in KiB
 	for dir in $dirs; do
 		du -sk "$dir" | cut -f 1
 	done | sort -n | tail -n 1
 }
-memory() { # largest server in KiB
+memory() { # print the resident memory of the largest server in KiB
 	for id in 1 2 3; do
 		awk '/^VmRSS/ { print $2 }' "/proc/$(pid_of $id)/status"
 	done | sort -n | tail -n 1
@@ -46,16 +46,15 @@ note "$written thousand writes of 1 KiB, $cuts cuts on three servers;" \
     "directory at most $size_max KiB, memory $settled KiB settled," \
     "$memory_max at most"
 ok "the servers truncate their logs at least six times" test "$cuts" -ge 6
-# The log reaches back to the older of two snapshots.  Each snapshot is taken up
-# to four times the limit after the previous one, which makes 8 MiB.  With three
-# files of 1 MiB and partial segments at both ends that is 12 MiB.  The
-# remaining space is for writes during a snapshot, which is slow on a busy
-# machine.
+# The log reaches back to the older of two snapshots.  Snapshots are up to four
+# times --snapshot-size apart, so the log has up to 8 MiB.  Three files of 1 MiB
+# and partial segments at both ends bring the total to 12 MiB.  The rest of the
+# 48 MiB allows for writes during a snapshot, which is slow on a busy machine.
 ok "the data directory stays below 48 MiB" test $size_max -le 49152
 ok "memory grows by at most half under continuous writes" \
     test "$memory_max" -le $((settled + settled / 2))
 
-# Log entries must not keep the memory of the reads that arrived with them.
+# A log entry must not pin the memory of read requests that arrived with it.
 before=$(memory)
 "$python" "$rpc" "$RAFT_ENDPOINTS" among 300
 after=$(memory)

@@ -25,12 +25,12 @@ flip() {
 	EOF
 }
 
-# Damage the file inside a record: raftwal dump prints where it starts.
+# Damage the inside of a record.  raftwal dump prints the record's offset.
 offset=$(raftwal dump --from 100 --to 100 "$RAFT_LAB/$victim" |
     jq -s '.[0].offset')
 ok "raftwal dump prints the offset of entry 100" test "$offset" -gt 0
 flip "$log" $((offset + 8))
-must_fail "raftwal check reports a damaged log with 4" 4 \
+must_fail "raftwal check exits with 4 if the log is damaged" 4 \
     raftwal check "$RAFT_LAB/$victim"
 ok "a server with a damaged log starts" raftlab start "$victim"
 repaired() {
@@ -47,7 +47,7 @@ again() {
 	[ "$(raftlab logs "$victim" | grep -c event=repaired)" = 1 ]
 }
 ok "the second start needs no repair" again
-# Only the repaired server and one other can form a quorum now.
+# Kill another server, so that the quorum needs the repaired one.
 other=$(raftlab ps -j | jq -r .id | grep -vx "$victim" | head -n 1)
 ok "raftlab kills a second server" raftlab kill "$other"
 ok "the repaired server votes in an election" raftctl -t 10s wait ready

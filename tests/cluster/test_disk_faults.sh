@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_disk_faults.sh: faults makes the disks of a lab full, slow, stalled or
-# failing, or lets them lose unsynced data, with real file systems.
+# test_disk_faults.sh: the faults tool makes disks with real file systems fill
+# up, slow down, stall, fail or lose unsynced data.
 # long: waits for slow and failing disks
 # alone: lists all loop devices, which keeps those of other tests in use
 . "$(dirname "$0")/lib.sh"
@@ -17,7 +17,7 @@ running() { # ID
 is_dead() {
 	! running "$1"
 }
-put_ms() { # median of 5
+put_ms() { # print the median duration of five puts in ms
 	for i in 1 2 3 4 5; do
 		start=$(date +%s%N)
 		raftctl -t 10s put "slow/$i" x || return 1
@@ -31,7 +31,7 @@ done
 slow=$(put_ms)
 ok "a put waits for slow disks: $fast ms, then $slow ms" \
     test "$slow" -ge 190 -a "$slow" -gt "$fast"
-ok "faults heal ends the slow disks" faults heal
+ok "faults heal makes slow disks fast again" faults heal
 ok "a put is fast after faults heal" test "$(put_ms)" -lt 190
 
 id=$(follower)
@@ -46,7 +46,7 @@ ok "the server runs after faults heal" running "$id"
 ok "all servers have the same state after EIO" wait_for 20 same_digest
 ok "raftlab down stops the lab without disks" raftlab down
 
-needs "full, stalled and forgetful disks" disk
+needs "full disks, stalled disks and power losses" disk
 # With --storage inline the event thread writes the log and notices a stalled
 # disk immediately.
 lab -n 3 --disk 256M -- --storage inline
@@ -65,7 +65,7 @@ ok "a write to a full disk fails with 'No space'" \
     "$RAFT_LAB/$id.disk/probe" "$T/err"
 ok "the cluster accepts writes while one disk is full" \
     raftctl -t 10s put key value
-ok "faults heal ends the full disk" faults heal
+ok "faults heal frees a full disk" faults heal
 ok "the disk accepts writes after it was full" fill
 rm -f "$RAFT_LAB/$id.disk/probe"
 ok "the server still runs after its disk was full" running "$id"
@@ -87,7 +87,7 @@ is "a server with a stalled disk knows the current leader" \
 kill -s USR1 "$(pid_of "$id")"
 ok "the server replaces the thread that waits for the stalled disk" \
     wait_for 10 grep -q 'event=counters.* replaced=[1-9]' "$RAFT_LAB/$id.log"
-ok "faults heal ends the stalled disk" faults heal
+ok "faults heal unblocks a stalled disk" faults heal
 ok "the blocked write completes after faults heal" wait $writer
 rm -f "$RAFT_LAB/$id.disk/probe"
 
@@ -121,12 +121,12 @@ for id in 1 2 3; do
 	faults disk torn $id >/dev/null
 	is "server $id stops at a torn power loss" \
 	    "$(is_dead $id && echo yes)" yes
-	ok "faults heal ends the torn power loss" faults heal
+	ok "faults heal restores the power after a torn power loss" faults heal
 	like "faults heal reports how many sectors were kept" \
 	    "$(jq -r .detail "$T/tap.out")" "torn $id: * of * sectors"
 	ok "server $id runs again after a torn power loss" running $id
 	torn=$(tr -cd x <"$probe" | wc -c)
-	ok "about half of the sectors were written: $((torn / 512)) of 256" \
+	ok "a torn power loss keeps about half the sectors: $((torn / 512))" \
 	    test $((torn % 512)) -eq 0 -a "$torn" -ge $((512 * 80)) -a \
 	    "$torn" -le $((512 * 176))
 	ok "an unsynced new file is lost in a torn power loss" \
@@ -146,7 +146,7 @@ end_writers
 ok "faults heal --all restarts all servers after a power loss" faults heal --all
 nothing_lost "after a power loss of all servers"
 ok "raftlab down stops the lab with disks" raftlab down
-# Search only for this lab: other tests have disks of their own.
+# Search only for this lab's path, because other tests have disks, too.
 is "raftlab down removes all mounts and loop devices" \
     "$({ mount && losetup -a; } | grep -F "$ours")" ''
 echo "1..$tap_n"

@@ -1,12 +1,12 @@
 #!/bin/sh
 # test_disk_forgets.sh: the disks of a lab lose exactly the unsynced data at a
-# power loss, and their system calls fail, wait or corrupt data on request.
+# power loss.  The faults tool makes system calls fail, block or corrupt data.
 # alone: lists all loop devices, which keeps those of other tests in use
 . "$(dirname "$0")/lib.sh"
 
 needs "disks that lose unsynced data" disk
 
-# Small segments: preparing the next segment takes little space.
+# Use small segments, so that the preallocated next segment takes little space.
 lab -n 1 --disk 64M -- --wal-segment 256K
 d=$RAFT_LAB/1.disk
 lose() { # [torn [names]]
@@ -78,7 +78,7 @@ is "synced removals and renames survive the power loss" \
 ok "the disk creates no helper file that users can see" \
     test ! -e "$d/.unsynced"
 
-# A file whose name is lost must release its space.
+# The disk must free the space of a file whose directory entry was lost.
 free_kb() { df -k --output=avail "$d" | tail -n 1; }
 had=$(free_kb)
 for i in 1 2 3 4; do
@@ -90,7 +90,7 @@ ok "lost files release their space: $(free_kb) of $had kB are free" \
     test "$(free_kb)" -gt $((had - 4000))
 faults disk full 1 >/dev/null
 sync "$d"
-ok "faults heal ends a full disk" faults heal
+ok "faults heal frees a full disk" faults heal
 ok "a healed disk has its space back: $(free_kb) of $had kB are free" \
     test "$(free_kb)" -gt $((had - 4000))
 
@@ -116,8 +116,8 @@ while [ $i -lt 4 ]; do
 	both="$both$(cd "$d" && ls a$i b$i 2>/dev/null | wc -l)"
 	dd if=/dev/zero of="$d/torn" bs=512 count=256 conv=fsync 2>/dev/null
 done
-is "a torn power loss keeps some sectors, each of them whole" $whole 4
-is "a file being renamed has either the old or the new name" "$both" 1111
+is "a torn power loss keeps some sectors, but no partial sector" $whole 4
+is "a renamed file has exactly one name after a torn power loss" "$both" 1111
 names=$(cd "$d" && ls -d new* | wc -l)
 ok "a torn power loss keeps some new names: $names of 16" \
     test "$names" -gt 0 -a "$names" -lt 16
@@ -129,7 +129,8 @@ like "faults reports how many sectors and names were kept" \
 raftlab stop 1 && raftlab start 1
 printf text >"$d/file"
 mkdir "$d/empty"
-# fails CALL COMMAND...: the command fails only while the fault is active.
+# fails CALL COMMAND...: inject EIO into the system call CALL.  Check that the
+# command fails, and that it succeeds after faults heal.
 fails() {
 	call=$1
 	shift

@@ -62,7 +62,7 @@ raftlab down
 
 # ---- the log outgrows the disk -------------------------------------------
 
-# By default the first snapshot follows after 64 MiB.
+# By default the server takes its first snapshot after 64 MiB of log.
 lab -n 1 --disk 64M
 ok "a server accepts more log entries than fit on its disk" \
     loadgen run --clients 4 \
@@ -72,7 +72,8 @@ ok "writes continue after the log outgrew the disk" wait_for 60 puts
 ok "the server truncated its log to free disk space" test "$(st 1 .first)" -gt 1
 raftlab down
 
-# With slow directories the log grows while the server computes the free space.
+# Slow down directory reads, so that the log grows while the server computes the
+# free space.
 lab -n 1 --disk 64M
 faults disk slow 1 100ms getdents64 >/dev/null
 ok "the log outgrows a disk with slow directories" loadgen run --clients 4 \
@@ -119,8 +120,8 @@ is "no put is refused while 12 MB of state are overwritten" \
 
 # ---- the archive outgrows the disk ---------------------------------------
 
-# The rate lets snapshots keep up even on a busy machine, because entries
-# written during a snapshot need space, too.
+# Limit the write rate, so that snapshots keep up even on a busy machine.
+# Entries that are written during a snapshot need space, too.
 lab -n 1 --disk 64M -- --wal-segment 256K --snapshot-size 1M --archive 1G
 ok "loadgen writes 140 MB to a server with a 64 MiB disk and an archive" \
     loadgen run --clients 4 --mix put=100 \
@@ -145,7 +146,7 @@ raftctl -t 10s put seen v
 writers 1 s
 more 20
 faults disk full "$full" >/dev/null
-new_leader() { # another leader than ID
+new_leader() { # ID: succeed if a server other than ID is the leader
 	now=$(leader)
 	[ -n "$now" ] && [ "$now" != "$1" ]
 }
@@ -177,8 +178,8 @@ last=$(leader)
 in_sync() {
 	raftctl -t 5s members -j | jq -se 'all(.lag_entries == 0)'
 }
-# If one disk was full earlier, its server lacks the last entries.  Then no
-# majority has the log of the next leader, and reads wait for disk space.
+# If one disk filled up before the others, its server lacks the last entries.
+# The next leader then cannot commit its log, and reads wait for disk space.
 level=yes
 wait_for 10 in_sync || level=
 raftlab kill "$last"
@@ -230,7 +231,7 @@ ok "writes continue while one disk is stalled" more 50
 term=$(term)
 sleep 1
 is "the term stays the same while one disk is stalled" "$(term)" "$term"
-ok "faults heal ends the stalled disk of the leader" faults heal
+ok "faults heal unblocks the stalled disk of the former leader" faults heal
 ok "status reports the disk as ok after the stall" \
     wait_for 60 disk_is "$stalled" ok
 end_writers

@@ -124,9 +124,9 @@ again 3 short
 named "doctor finds a certificate that expires soon" \
     "^server 3: its certificate for other servers expires in 4 days"
 again 3 foreign
-named "doctor finds a certificate of another authority" \
+named "doctor finds a certificate from an unknown CA" \
     "^member 3: .*cannot connect to it: .*certificate"
-ok "the server itself logs that its certificate has another authority" \
+ok "a server logs that its own certificate is from an unknown CA" \
     grep -q "event=certificate for=peers .*no CA in" tls3.log
 
 # ---- a revocation list ------------------------------------------------------

@@ -7,15 +7,15 @@
 own_network "--explain with slow disks and connections"
 
 # Only two of three servers run, so each write needs both disks and the
-# connection between them.  The long election timeout keeps a leader with a slow
-# disk.
+# connection between them.  The long election timeout prevents a leader change
+# while the leader's disk is slow.
 lab -n 3 --tcp -- --election 5s --slow-request 100ms
 ok "a new cluster accepts a write" raftctl -t 30s put k v
 gone_id=$(follower)
 raftlab kill "$gone_id"
 at=$(leader)
 other=$(follower)
-RAFT_ENDPOINTS=$(client_of "$at") # a follower would add a part of its own
+RAFT_ENDPOINTS=$(client_of "$at") # a follower would add forwarding time
 export RAFT_ENDPOINTS
 ok "the leader accepts writes with two of three servers" raftctl -t 30s put k v
 
@@ -26,7 +26,7 @@ explain() {
 	grep '"explain"' "$T/explain.err" | tail -n 1 | jq -c .explain \
 	    >"$T/explain"
 }
-ms() { # whole milliseconds
+ms() { # PART SERVER: print the time spent in PART in whole milliseconds
 	jq -r --arg part "$1" --argjson server "$2" '[.parts[] |
 	    select(.part == $part and .server == $server).ms] |
 	    add // 0 | floor' "$T/explain"
@@ -35,12 +35,13 @@ adds_up() {
 	jq -e '(.parts | map(.ms) | add) - .total_ms | fabs < 0.0005' \
 	    "$T/explain"
 }
-# On a busy machine the leader may transfer its role because its disk stalls.
+# Move leadership back to the original leader.  On a busy machine that server
+# may hand over leadership because its disk stalls.
 keep_leader() {
 	[ "$(leader)" = "$at" ] || raftctl -t 20s transfer "$at" >/dev/null
 }
-# finds PART SERVER: a put spends most of its time, at least 140 ms, in this
-# part.
+# finds PART SERVER: check that PART on SERVER is the slowest part of a put, and
+# takes at least 140 ms.
 finds() {
 	keep_leader && explain put k v && [ "$(ms "$1" "$2")" -ge 140 ] &&
 	    jq -e --arg part "$1" --argjson server "$2" '.parts |

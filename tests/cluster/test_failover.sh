@@ -1,16 +1,16 @@
 #!/bin/sh
 # test_failover.sh: writes resume after the leader was killed.
 #
-# The test prints the time without writes, but does not judge it, because
-# machines differ.  It only checks that followers notice the closed connection,
-# long before a long election timeout ends.  ROUNDS is the number of kills (5).
+# The test only prints the usual failover time, which depends on the machine.
+# It checks that followers notice the closed connection well before an election
+# timeout of 10 s expires.  ROUNDS is the number of kills (default 5).
 # long: kills leaders several times
 . "$(dirname "$0")/lib.sh"
 
 rounds=${ROUNDS:-5}
 
-# measure: kill the leader ROUNDS times; append the ms until the next put to
-# $T/ms.
+# measure: kill the leader ROUNDS times.  Write to $T/ms how many milliseconds
+# pass from each kill to the next successful put.
 measure() {
 	: >"$T/ms"
 	i=0

@@ -66,7 +66,7 @@ ok "writes continue after the old leader resumed" more 20
 end_writers
 nothing_lost "after a pause of the leader"
 
-# A follower sends a forwarded write again, to the next leader.
+# A follower resends a forwarded write to the next leader.
 old=$(leader)
 id=$(follower)
 raftlab pause "$old"
@@ -89,7 +89,7 @@ term=$(term)
 raftlab start "$away"
 end_writers
 nothing_lost "after a follower was down"
-ok "the returning follower does not cost the leader its role" \
+ok "the returning follower causes no leader change" \
     kept_leader "$term"
 
 # A follower reports damage in its log and gets the damaged entries from the

@@ -2,8 +2,8 @@
 # test_flips.sh: servers recover from changed bytes in their log or snapshot, by
 # themselves or with raftwal repair.
 #
-# ROUNDS is the number of damaged files (4).  SEED selects server, file and
-# byte.
+# ROUNDS is the number of damaged files (default 4).  SEED selects the server,
+# the file and the byte.
 # long: damages files of each kind in turn
 . "$(dirname "$0")/lib.sh"
 
@@ -11,7 +11,7 @@ rounds=${ROUNDS:-4}
 seed=${SEED:-$(od -An -N2 -tu2 /dev/urandom | tr -d ' ')}
 note "SEED=$seed ROUNDS=$rounds"
 
-# flip FILE OFFSET BYTES: change one bit in each of these bytes.
+# flip FILE OFFSET BYTES: flip one bit in each of BYTES bytes from OFFSET on.
 flip() {
 	"$python" - "$1" "$2" "$3" <<-'EOF'
 	import sys
@@ -76,8 +76,8 @@ while [ $i -lt "$rounds" ]; do
 	if [ $((i % 4)) -eq 0 ] || [ $((i % 4)) -eq 1 ]; then
 		raftwal repair --write --from-peer "$RAFT_ENDPOINTS" "$d" \
 		    >"$T/repair.$i" 2>&1
-		# Running peers may have truncated the entries that are missing
-		# here.
+		# The peers may have already discarded the entries that this
+		# server lacks.
 		[ $? -ne 0 ] && ! grep -q 'has only the committed entries' \
 		    "$T/repair.$i" || mended=$((mended + 1))
 		note "$(tail -n 1 "$T/repair.$i")"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_group_rounds.sh: groups lose, repeat and reorder no record while their
-# replicas are moved, killed, created and removed at random.
+# test_group_rounds.sh: no record is lost, repeated or reordered while replicas
+# of groups are moved, killed, created and removed at random.
 #
 #	[ROUNDS=12] [SEED=N] tests/cluster/test_group_rounds.sh
 # long: injects random faults and checks all records
@@ -15,7 +15,7 @@ for g in $groups; do
 	ok "group $g is created" raftctl -t 10s group add "$g"
 done
 
-# Print numbered lines, some hundred a second, until $T/enough exists.
+# Print a few hundred numbered lines per second until $T/enough exists.
 lines() {
 	awk -v enough="$T/enough" 'BEGIN {
 		while (system("test -e " enough) != 0) {
@@ -38,12 +38,12 @@ below() {
 	seed=$(((seed * 1103515245 + 12345) % 2147483648))
 	drawn=$((seed / 65536 % $1))
 }
-pick() { # WORD...: sets picked
+pick() { # WORD...: set picked to a random WORD
 	below $#
 	shift "$drawn"
 	picked=$1
 }
-on() { # print the servers with a replica
+on() { # GROUP: print the servers that have a replica of GROUP
 	raftctl -t 10s group ls -j | jq -r --arg g "$1" \
 	    'select(.name == $g).servers | join(" ")'
 }
@@ -103,7 +103,7 @@ for g in $groups; do
 	ok "group $g is healthy after all rounds" \
 	    raftctl -t 20s -g "$g" wait healthy
 done
-files() { # no more replicas than members
+files() { # succeed if the number of replicas on disk equals that of members
 	all=$(raftctl -t 10s group ls -j | jq -s 'map(.servers | length) | add')
 	[ "$(ls -d "$RAFT_LAB"/?/groups/*/identity | wc -l)" -eq "$all" ]
 }

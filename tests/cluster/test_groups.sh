@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../cli/lib.sh"
 
 lab -n 4 -- --http 127.0.0.1:0
-servers() { # print the servers with a replica
+servers() { # GROUP: print the servers that have a replica of GROUP
 	raftctl -t 10s group ls -j | jq -c --arg g "$1" \
 	    'select(.name == $g).servers'
 }
@@ -15,7 +15,7 @@ process() { # ID GROUP
 		tr '\0' ' ' <"/proc/$pid/cmdline" | grep -q -- "--group $2 " &&
 		    echo "$pid"
 	done
-	return 0 # another child may be the last one
+	return 0 # the last child need not match
 }
 
 # ---- create groups ----------------------------------------------------------
@@ -221,8 +221,8 @@ is "a group has all records after all servers restarted" \
     "$(raftctl -t 20s -g carts tail --all lines |
     md5sum)" "$(seq 1 4000 | md5sum)"
 
-# The other servers still connect to this one, because their logs start with the
-# old members.
+# The other servers still connect to the server that left the group, because
+# their logs start with the old configuration.
 is "a server does not restart a group that it has left" "$(began)" "$before"
 
 ok "group grow accepts a server" raftctl -t 20s group grow solo 1
@@ -245,7 +245,8 @@ ok "group drain moves no replica to a server that is down" \
     wait_for 10 is_behind ||
     show "$T/err"
 raftlab start "$spare"
-ok "group grow adds a replica on the last server" raftctl -t 20s group grow solo
+ok "group grow adds a replica on the only server without one" \
+    raftctl -t 20s group grow solo
 raftlab kill "$spare"
 must_fail "group drain of a dead server fails if there is no spare server" 1 \
     raftctl -t 10s group drain -n "$spare"
@@ -270,8 +271,9 @@ for group in alone single brief; do
 	ok "group $group is removed" raftctl -t 10s group rm $group
 done
 
-# Two groups are on all servers.  The third, between them in the list, is not.
-ok "group grow adds a replica of orders on the last server" \
+# orders and solo get a replica on every server, so drain cannot move them.
+# carts can move, and is listed between the two.
+ok "group grow extends the group orders to all four servers" \
     raftctl -t 20s group grow orders
 is "group ls lists the groups in the order that the next checks need" \
     "$(raftctl group ls -j | jq -r .name | paste -sd ' ')" "orders carts solo"
@@ -287,7 +289,7 @@ is "group drain moves the other groups" \
 
 # ---- lost files -------------------------------------------------------------
 
-# Set the clock ahead, because the group must look old.
+# Set the clock ahead, so that the server does not treat the group as new.
 lost=$(raftctl group ls -j | jq 'select(.name == "carts") |
     .servers - [.leader] | .[0]')
 ok "faults sets the clock of a server one hour ahead" faults clock "$lost" +1h
@@ -296,18 +298,20 @@ rm -r "$RAFT_LAB/$lost/groups/$((orders + 1))"
 raftlab start "$lost"
 waits() { grep -q "event=group.lost group=$((orders + 1)) " \
     "$RAFT_LAB/$lost.log"; }
-ok "a member without files does not start the group again" wait_for 5 waits
+ok "a member that lost its files does not bootstrap the group again" \
+    wait_for 5 waits
 in_sync() {
 	raftctl -t 5s -g carts members -j | jq -se 'length == 3 and
 	    all(.in_sync and (.quarantined | not))'
 }
-ok "a member without files becomes in sync again" wait_for 60 in_sync ||
+ok "a member that lost its files catches up" wait_for 60 in_sync ||
     note "$(grep -a ' in=carts ' "$RAFT_LAB/$lost.log" | tail -n 30)"
-is "a member without files gets the records of the group" \
+is "a member that lost its files gets the records of the group" \
     "$(raftctl -t 10s -g carts -s \
     "$(client_of "$lost")" tail -n 1 lines)" 4000
 ok "faults heal --all resets the clock" faults heal --all
-ok "the cluster is healthy after the lost files" raftctl -t 20s wait healthy
+ok "the cluster is healthy after a member lost its files" \
+    raftctl -t 20s wait healthy
 
 at=$(servers carts | jq '.[0]')
 must_fail "remove exits with 1 if the server has replicas of groups" 1 \
@@ -368,20 +372,20 @@ raftlab kill 1
 raftlab start 1
 must_fail "a group does not start if another one has its number" 69 \
     raftctl -t 2s -g third get k
-is "the group that has the number keeps its records" \
+is "a group keeps its records if another one is registered with its number" \
     "$(raftctl -t 10s -g carts tail -n 1 lines)" 4000
 ok "group rm removes a group with the number of another one" \
     raftctl -t 10s group rm third
 raftlab kill "${on%%/*}"
 raftlab start "${on%%/*}"
 raftctl -t 10s wait healthy
-is "group rm does not delete the directory of the other group" \
+is "group rm keeps the directory of another group with the same number" \
     "$(raftctl -t 10s -g carts tail -n 1 lines)" 4000
-is "the server with that directory still serves its records" \
+is "a server still serves its group after group rm of a duplicate number" \
     "$(raftctl -t 10s -g carts \
     -s "$(client_of "${on%%/*}")" tail -n 1 lines)" 4000
 
-# The only member of this group lost its files.
+# Register an old group whose only member has no files, as if they were lost.
 raftlab stop 4
 register 77 old 4 >/dev/null
 raftlab start 4

@@ -10,10 +10,10 @@ number=$(raftctl -t 10s group ls -j | jq .group)
 ok "group move moves a replica to server 4" raftctl -t 30s group move jobs 3 4
 dir=$RAFT_LAB/3/groups/$number
 only_note() { [ "$(ls "$dir")" = left ]; }
-ok "server 3 deletes all files of the replica except its note" \
+ok "server 3 deletes all files of the replica except the marker 'left'" \
     wait_for 20 only_note
 
-# Restore the state of a server that had deleted the identity, but not the log.
+# Simulate a crash after the server deleted the identity file, but not the log.
 raftlab kill 3
 cp -r "$RAFT_LAB/1/groups/$number/wal" "$dir/"
 raftlab start 3
@@ -23,11 +23,11 @@ in_sync() {
 	raftctl -t 5s -g jobs members -j |
 	    jq -se 'length == 4 and all(.in_sync and .voter)'
 }
-ok "the new replica on server 3 becomes a voter in sync" \
+ok "the new replica on server 3 catches up and becomes a voter" \
     wait_for 30 in_sync || {
 	grep 'level=error' "$RAFT_LAB/3.log" | tail -n 3 >"$T/why"
 	show "$T/why"
 }
-is "server 3 does not keep the remains as a damaged replica" \
+is "server 3 does not keep the leftover log as a damaged replica" \
     "$(ls "$RAFT_LAB/3/groups")" "$number"
 end

@@ -19,7 +19,7 @@ is "group ls tries the next server if the first one hangs" \
     "$(raftctl group ls -j | jq .ok)" true
 must_fail "group add exits with 1 if a server stays out of sync" 1 \
     raftctl -t 1s group add never
-like "the error message says how many servers in sync are missing" \
+like "group add reports how many more in-sync servers it needs" \
     "$(cat "$T/err")" "*not enough servers are in sync: 1 more*"
 raftctl -t 60s group add late >"$T/late" 2>&1 &
 adding=$!
@@ -30,8 +30,8 @@ ok "group add succeeds once the server is in sync" wait $adding
 is "the new group has a replica on all three servers" "$(raftctl group ls -j |
     jq -c 'select(.name == "late").servers')" '[1,2,3]'
 
-# Pause the server while a member tries to add it, and resume it after that
-# failed.
+# Pause server 1 while the group tries to add it.  Resume the server after the
+# attempt has failed.
 raftctl -t 20s group add --on 2,3 two >/dev/null
 raftlab pause 1
 like "group grow fails if the new server hangs" \

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_halfopen.sh: a follower gets its answers although it did not notice that
-# its connection to the leader was lost.
+# test_halfopen.sh: a follower gets responses to forwarded requests even if it
+# did not notice that its connection to the leader was lost.
 . "$(dirname "$0")/../cli/lib.sh"
 
 python=$(find_python socket)
@@ -21,7 +21,8 @@ other=$((leader % 3 + 1))
 ok "a follower forwards a write to the leader" \
     raftctl -t 9s -s "unix:$T/$other.s" put k 0
 
-# answered COMMAND...: lose the answer of the leader, then its connection.
+# answered COMMAND...: run raftctl through the follower while the proxy drops
+# the leader's response and then its connection.  The command must succeed.
 answered() { # COMMAND...
 	echo "$leader $other" >"$T/lose"
 	sleep 0.1
@@ -35,5 +36,5 @@ ok "a forwarded write is answered after the servers reconnected" \
     answered put k 1
 is "the forwarded write was applied" "$(raftctl get k)" 1
 ok "a forwarded read is answered after the servers reconnected" answered get k
-is "the lost connection does not cost the leader its role" "$(leader)" "$leader"
+is "the lost connection causes no leader change" "$(leader)" "$leader"
 end

@@ -7,8 +7,7 @@ own_network "servers on several hosts"
 cd "$T" || exit 71
 mkdir run host1 host2 host3 other
 
-# on HOST COMMAND...: run a command that sees the sockets of this host in
-# $T/run.
+# on HOST COMMAND...: run a command that sees the sockets of HOST in $T/run.
 on() {
 	# shellcheck disable=SC2016 # for the inner shell
 	unshare -m sh -c 'mount --bind "$1" run && shift && exec "$@"' _ "$@"

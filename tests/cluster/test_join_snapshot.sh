@@ -12,7 +12,7 @@ rounds=${JOIN_ROUNDS:-2}
 keys=${JOIN_KEYS:-80000}
 rate=${JOIN_RATE:-8M}
 
-# The values must not compress.
+# Use random values, so that compression does not shrink the snapshot much.
 "$python" -c 'import base64, random, sys
 r = random.Random(7)
 for i in range(int(sys.argv[1])):
@@ -36,8 +36,8 @@ ok "a cluster starts from the imported snapshot" raftlab -d "$T/lab" up
 first=$(raftctl status -j | jq .first)
 ok "the log of the new cluster starts after the snapshot" test "$first" -gt 1
 
-# Snapshot bytes that all servers have sent.  A restart resets the counter, so
-# its value is read before each kill.
+# Count the snapshot bytes that all servers send.  A restart resets a server's
+# counter, so the test adds the counter to gone_bytes before each kill.
 gone_bytes=0
 sent_of() { # ID
 	raftctl -t 5s -s "$(client_of "$1")" status -j 2>/dev/null |
@@ -59,7 +59,7 @@ joiner() { # start the new server
 	child $pid
 }
 
-# has PERCENT: the new server has this part of the snapshot.
+# has PERCENT: succeed if the new server has received PERCENT of the snapshot.
 has() { # PERCENT
 	has_part=$(cat "$T/j/snap"/*.part 2>/dev/null | wc -c)
 	[ "$has_part" -ge $((total * $1 / 100)) ] ||
@@ -107,7 +107,7 @@ while [ $round -lt "$rounds" ] && [ $failed -eq 0 ]; do
 	done
 	goal=$(raftctl -t 30s status -j | jq .commit)
 	wait_for 120 caught_up || failed=3
-	# The server may also have opened the snapshot at its next start.
+	# The server either installs the snapshot or opens it after its restart.
 	grep -qE 'event=snapshot_(install .*used=1|open)' "$T/j.log" ||
 	    failed=4
 	bytes=$(($(sent) - before))

@@ -2,7 +2,7 @@
 # test_kafka.sh: kcat writes a million lines while leaders are killed and a
 # server is replaced.  No line is lost, repeated or reordered.
 #
-# LINES is the number of lines (1000000).
+# LINES is the number of lines (default 1000000).
 # long: writes and reads a million lines while servers are killed
 # seconds: 900 on a busy machine
 . "$(dirname "$0")/../cli/lib.sh"
@@ -33,8 +33,8 @@ ok "a new topic gets a leader" wait_for 60 made
 home=$(raftctl -t 10s get raftkit/topics/million | sed 's/.*=//')
 
 killed=
-# disturb PART: inject a fault after this part, while earlier lines are still
-# sent.
+# disturb PART: inject the fault that follows part number PART of the input.
+# kcat is still sending earlier lines at that time.
 disturb() { # PART
 	wait_for 60 has_leader
 	case $1 in
@@ -81,5 +81,6 @@ is "a concurrent reader exits with 0" $? 0
 ok "the concurrent reader gets all lines in order" \
     sh -c 'seq 1 "$1" | cmp - "$2"' _ "$lines" "$T/read" || show "$T/reader"
 timeout 300 kcat -b "$brokers" -C -t million -o beginning -e -q >"$T/again"
-ok "the topic has no further lines" cmp "$T/read" "$T/again"
+ok "the topic has exactly the lines that the concurrent reader got" \
+    cmp "$T/read" "$T/again"
 end

@@ -2,8 +2,8 @@
 # test_kafka_join.sh: a fourth server joins and takes its share of nine
 # partitions while producers and consumers run.
 #
-# PAUSE_MAX is the longest allowed pause of a producer in ms (5000, because the
-# machine may be busy).  The test prints the real one.
+# PAUSE_MAX is the longest allowed pause of a producer in ms.  The default of
+# 5000 allows for a busy machine.  The test prints the measured pause.
 # long: producers and consumers run for a minute
 # seconds: 200 on a busy machine
 . "$(dirname "$0")/../cli/lib.sh"
@@ -20,8 +20,8 @@ brokers=$(for i in 1 2 3; do
 	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
 done | paste -sd , -)
 
-# Print the number of partitions of the topic, of servers that lead some, and of
-# partitions without a leader.
+# Print three counts: partitions of the topic, distinct leaders, and partitions
+# without a leader.
 leaders() {
 	timeout 20 kcat -b "$brokers" -L -t flow -J 2>/dev/null | jq -c '
 	    [.topics[] | select(.topic == "flow").partitions[].leader] |

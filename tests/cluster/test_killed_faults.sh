@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_killed_faults.sh: heal --all removes every fault after faults was killed
-# at any moment.  KILLS=56 kills it more often than six times.
+# test_killed_faults.sh: heal --all removes every fault after the faults tool
+# was killed at any moment.  KILLS is the number of kills (default 6; try 56).
 # long: kills the program faults at many moments
 # alone: lists all loop devices, which keeps those of other tests in use
 . "$(dirname "$0")/../cli/lib.sh"
@@ -33,7 +33,7 @@ all_run() {
 	[ "$(raftlab ps -j | jq -c '[.running, .paused]' | sort -u)" = \
 	    "[true,false]" ]
 }
-disks_take() { # the disks are neither full nor stalled
+disks_take() { # succeed if no disk is full or stalled
 	for d in 1 2 3; do
 		timeout 5 dd if=/dev/zero of="$RAFT_LAB/$d.disk/probe" bs=4096 \
 		    count=1 conv=fsync 2>/dev/null || return 1

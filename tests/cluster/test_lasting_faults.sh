@@ -1,7 +1,8 @@
 #!/bin/sh
-# test_lasting_faults.sh: faults stay active when their server restarts, faults
-# can cut off clients, labs with disks and namespaces can grow, and raftlab down
-# cleans up after a deleted lab.
+# test_lasting_faults.sh: a fault stays active when its server restarts.
+#
+# The script also tests faults that cut off clients, adding servers to labs with
+# disks and namespaces, and raftlab down for a deleted lab.
 . "$(dirname "$0")/lib.sh"
 
 # Print the duration of a put.  A restarted server may need an election first.
@@ -11,7 +12,7 @@ put_ms() {
 	raftctl -t 30s put key value || return 1
 	echo $((($(date +%s%N) - put_from) / 1000000))
 }
-again() { # start a new process
+again() { # kill and restart server 1
 	raftlab kill 1
 	raftlab start 1
 }
@@ -27,7 +28,8 @@ if strace -o /dev/null true 2>/dev/null; then
 	took=$(put_ms)
 	ok "the disk of the restarted server is still slow: $took ms" \
 	    test "$took" -ge 690
-	ok "faults heal ends the slow disk of the restarted server" faults heal
+	ok "faults heal makes the disk of the restarted server fast again" \
+	    faults heal
 	must_fail "strace detaches from the server after faults heal" 1 traced
 else
 	skip "a slow disk after a restart of the server" \
@@ -79,8 +81,9 @@ else
 fi
 ok "faults loss accepts a connection from a server to clients" \
     faults loss '1>clients' 100%
-must_fail "a get exits with 69 with a loss of 100%" 69 raftctl -t 1s get key
-ok "faults heal ends the loss of 100%" faults heal
+must_fail "a get exits with 69 if all packets to clients are lost" \
+    69 raftctl -t 1s get key
+ok "faults heal ends the packet loss to clients" faults heal
 
 # ---- deleted labs ------------------------------------------------------------
 

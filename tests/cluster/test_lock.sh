@@ -9,8 +9,9 @@
 #
 # A critical section increments a counter in two steps.  It holds a flock(2)
 # while it runs, which reveals overlapping and orphaned sections.  Sections may
-# overlap only if the holder and its guard were paused together.  No process can
-# kill the section in time then, so the servers must refuse its token.
+# overlap only if raftctl and its guard process were paused together.  No
+# process can then kill the section in time, so the servers must refuse its
+# token.
 . "$(dirname "$0")/../cli/lib.sh"
 
 contenders=${LOCK_CONTENDERS:-5}
@@ -65,7 +66,7 @@ while [ $i -lt "$contenders" ]; do
 	i=$((i + 1))
 done
 
-# holder: find the process that holds the lock; set victim, its pid, and token.
+# holder: set victim to the pid of the lock holder, and token to its lock token.
 holder() {
 	raftctl -t 10s lock --list -j m >"$T/list" 2>/dev/null &&
 	    victim=$(jq -r '.pid // empty' "$T/list") &&
@@ -120,8 +121,8 @@ pause_whole() {
 		echo "$token" >>"$T/paused"
 		kill -s STOP -- "$victim" "$guard" "-$group" 2>/dev/null
 		wait_for 30 passed_on
-		# The section continues with its write, and only the token
-		# prevents it.
+		# Resume the section.  It attempts its write, and only the
+		# stale token makes the write fail.
 		kill -s CONT -- "-$group" 2>/dev/null
 		wait_for 5 gone "$group"
 		kill -s CONT "$guard" "$victim" 2>/dev/null
@@ -164,11 +165,11 @@ note "$(($(date +%s) - begin)) s, $rounds rounds:" \
 
 # ---- results ----------------------------------------------------------------
 
-# Each line of overlap holds the token of a section and that of the last one
-# before it.
+# Each line of $T/overlap has two tokens: first that of a section that found the
+# flock taken, then that of the section that took the flock last.
 awk 'NR == FNR { paused[$1] = 1; next } !($2 in paused) { print }' \
     "$T/paused" "$T/overlap" >"$T/wrong" 2>/dev/null
-is "critical sections overlap only if the holder was paused completely" \
+is "critical sections overlap only if raftctl and its guard were both paused" \
     "$(cat "$T/wrong")" ""
 raftctl -t 30s watch -j --since 0 --stall 2s count 2>/dev/null |
     jq -r 'select(.type == "put").value' >"$T/history"

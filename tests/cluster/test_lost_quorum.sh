@@ -1,13 +1,14 @@
 #!/bin/sh
-# test_lost_quorum.sh: after the loss of three of five data directories, recover
-# plan selects the best survivor, raftwal recover creates a new cluster from the
-# survivors, and old members cannot rejoin by accident.
+# test_lost_quorum.sh: recover a cluster that lost three of five directories.
+#
+# recover plan selects the best survivor as the donor.  raftwal recover creates
+# a new cluster from the survivors.  Old members cannot rejoin by accident.
 . "$(dirname "$0")/lib.sh"
 
 lab -n 5
 writers 2 q
 more 200
-raftlab kill 4 # the following writes are missing there
+raftlab kill 4 # server 4 misses the following writes
 more 200
 end_writers
 same_but_4() {
@@ -54,7 +55,7 @@ is "the survivor with the longest log is the donor in the JSON plan" \
     "$(jq -c '[.donor.id, [.members[].id], .removed, [.destroy[].id],
 	[.survivors[].ok], .epoch]' "$T/plan")" \
     '[5,[4,5],[1,2,3],[1,2,3],[true,true,false],1]'
-ok "unproven entries follow the last entry known to be committed" jq -e \
+ok "the plan marks only entries after the commit index as unproven" jq -e \
     '.unproven == null or (.unproven.to == .donor.last and
     .unproven.from > ([.survivors[].commit] | max))' "$T/plan"
 cluster=$(jq -r .cluster "$T/plan")
@@ -97,12 +98,13 @@ ok "the recovered donor has all acknowledged writes" \
 members() {
 	raftctl -t 5s members -j | jq -c -s 'map([.id, .voter])'
 }
-refused() { # the new cluster rejected this server
+refused() { # ID: succeed if the server logged that the new cluster rejected it
 	grep -q "another cluster\|the old cluster" "$RAFT_LAB/$1.log"
 }
 rev=$(raftctl status -j | jq .rev)
 ok "the other survivor starts without recovery" raftlab start 4
-ok "the new cluster rejects the survivor without recovery" wait_for 10 refused 4
+ok "the new cluster rejects a survivor that was not recovered" \
+    wait_for 10 refused 4
 is "the rejected survivor has no vote" "$(members)" '[[4,false],[5,true]]'
 raftlab kill 4
 for id in 1 2 3; do

@@ -3,8 +3,9 @@
 #
 # Three servers become five, then three again, until all of the first three are
 # replaced.  A steady load runs meanwhile, and its history is checked.  The
-# latencies are only printed, because machines differ.  TRANSFERS is the number
-# of leadership transfers (10), RATE the operations per second (500).
+# test only prints the latencies, because they depend on the machine.
+# TRANSFERS is the number of leadership transfers (default 10).  RATE is the
+# number of operations per second (default 500).
 . "$(dirname "$0")/lib.sh"
 
 transfers=${TRANSFERS:-10}
@@ -38,8 +39,8 @@ load() { # SECONDS PREFIX
 	child $load
 }
 
-# Accept only errors that allow a retry, or that requests in progress get when
-# their server exits.
+# Wait for the load to end, and check its errors and history.  Accept only
+# retryable errors and those of requests in progress on a server that exits.
 judge_load() { # NAME
 	wait "$load"
 	is "$1: requests fail only with errors that allow a retry" \
@@ -63,7 +64,7 @@ must_fail "add with the id of a member exits with 1" 1 \
     raftctl add 2=unix:/nowhere
 must_fail "add of a server that does not respond exits with 69" 69 \
     raftctl -t 3s add 9=unix:/nowhere
-# This server starts later than a leader waits for it.
+# Start server 9 only after the leader has given up waiting for it.
 (
 	sleep 4
 	exec raftd -n 9 -d "$T/9" -c "$T/9.sock" -p "unix:$T/9.peer" \
@@ -130,7 +131,7 @@ ok "removed servers exit" wait_for 10 ended
 term=$(term)
 ok "a removed server starts again" raftlab start 1
 ok "the removed server exits again" wait_for 10 ended
-ok "the removed server does not cost the leader its role" kept_leader "$term"
+ok "a restart of the removed server causes no leader change" kept_leader "$term"
 must_fail "add exits with 1 for the id of a removed server" 1 \
     raftctl add 1=unix:/nowhere
 
@@ -149,7 +150,8 @@ must_fail "remove --wait exits with 124 while the other server is down" 124 \
 like "remove --wait reports the timeout" \
     "$(cat "$T/err")" '*waiting*timeout*'
 ok "remove removes the server that is down" raftctl -t 20s remove "$down"
-is "two voters are left" "$(voters | jq length)" 2
+is "two voters are left after the dead server was removed" \
+    "$(voters | jq length)" 2
 
 # ---- leadership transfers under load ------------------------------------
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_memory.sh: a server with little memory, as limited by its service,
+# test_memory.sh: a server with a low memory limit, such as a service may set,
 # survives any number of changes to its keys.
 . "$(dirname "$0")/../cli/lib.sh"
 case $build in
@@ -10,8 +10,8 @@ case $build in
 	;;
 esac
 
-# Limit the address space instead of a control group.  A new server uses some
-# 150 MB of it.
+# Use an address space limit in place of a cgroup limit.  A new server needs
+# about 150 MB of address space.
 (
 	ulimit -v 300000
 	exec raftd -n 1 -d "$T/1" --bootstrap "1=unix:$T/1.peer" 2>"$T/log"
@@ -26,8 +26,8 @@ ok "loadgen writes 400 MB to three keys" timeout 60 loadgen run --ops 800 \
 ok "the server survives 400 MB of writes" kill -0 $server || show "$T/log"
 ok "the server accepts a write after 400 MB" raftctl put k v
 
-# hidden COMMAND...: replace the shell by a command that sees only processes in
-# /proc, as with ProcSubset=pid of systemd.exec(5).
+# hidden COMMAND...: exec a command with a /proc that has only the process
+# directories, like ProcSubset=pid in systemd.exec(5).
 hidden() {
 	exec unshare -m sh -c 'mount -t proc -o subset=pid proc /proc &&
 	    exec "$@"' - "$@"
@@ -49,7 +49,7 @@ fi
 
 # ---- a store that is larger than the default limit --------------------------
 
-# small [OPTIONS]: start server 3, whose default limit is 164 MB.
+# small [OPTIONS]: start server 3, whose default store limit is 164 MB.
 small() {
 	(
 		ulimit -v 400000

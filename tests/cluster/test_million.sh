@@ -2,7 +2,7 @@
 # test_million.sh: the servers survive hundreds of thousands of leases, sessions
 # and watches.
 #
-# MILLION is the number of each (200000).
+# MILLION is the number of objects of each kind (default 200000).
 # long: creates hundreds of thousands of objects
 . "$(dirname "$0")/lib.sh"
 

@@ -9,7 +9,7 @@
 
 needs "power losses reveal missing syncs" disk
 
-# lose: turn the power off and on.  The test stops at the first error.
+# lose: turn the power off and on.  Callers end the test if this fails.
 lose() {
 	faults disk powerloss 1 >/dev/null && faults heal >/dev/null 2>"$T/heal"
 }

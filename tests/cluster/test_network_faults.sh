@@ -1,7 +1,6 @@
 #!/bin/sh
-# test_network_faults.sh: faults injects the requested network faults and
-# removes them completely, on loopback and between network namespaces, also
-# after kill -9.
+# test_network_faults.sh: the faults tool injects network faults on loopback and
+# between network namespaces.  It removes them completely, even after kill -9.
 #
 # The test has its own network, because other iptables rules would mix with
 # those of faults.
@@ -86,7 +85,7 @@ within "a delay of one connection does not apply to others" \
     "$(measure rtt "$a" "$c")" 0 5
 ok "faults heal ends the delay of one connection" faults heal
 
-udp() { # set the four results for 10,000 datagrams from 1 to 2
+udp() { # send 10,000 datagrams from server 1 to 2 and store the four rates
 	# shellcheck disable=SC2046 # four words
 	set -- $(measure udp "$a" "$b" 10000)
 	lost=$1 doubled=$2 late=$3 changed=$4
@@ -159,7 +158,7 @@ ok "faults heal restores all iptables rules and qdiscs" \
     diff "$T/before" "$T/after" | sed 's/^/#   /'
 
 # heal --reset closes the connections of the lab, and no others.
-links() { # connections of server 1 with the others
+links() { # print the connections between server 1 and the others
 	ss -tnH | awk '{ print $4, $5 }' | grep -F "$a:" |
 	    grep -F -e "$b:" -e "$c:" | sort
 }
@@ -218,7 +217,7 @@ ok "writes continue while the leader is isolated" \
 ok "faults heal ends the isolation of the leader" faults heal
 ok "all servers have the same state after the isolation" wait_for 20 same_digest
 
-# Kill faults at different moments.  KILLS=50 for more than 8 kills.
+# Kill faults at different moments, KILLS times (default 8; try 50).
 kills=${KILLS:-8}
 n=0
 while [ $n -lt "$kills" ]; do
@@ -243,7 +242,7 @@ ok "no process delays packets after heal --all" \
     test ! -e "$RAFT_LAB/faults/queue.pid"
 ok "raftlab down stops a lab on loopback" raftlab down
 
-# Use namespaces of user and network instead of root.
+# Use a user namespace and a network namespace instead of root privileges.
 if unshare -Urn true 2>/dev/null; then
 	cat >"$T/rootless" <<'END'
 ip link set lo up
@@ -280,7 +279,7 @@ reaches() { # FROM TO: print whether FROM can connect to TO
 }
 is "namespaces: all servers can connect to each other" \
     "$(reaches 1 2)$(reaches 2 3)" yesyes
-hub() { # print its rules and qdiscs without counters
+hub() { # print the hub's rules and the lab's qdiscs, without counters
 	nsenter --net="/run/netns/$prefix-hub" sh -c 'iptables-save
 	    tc qdisc show' 2>/dev/null |
 	    sed '/^#/d; s/ \[[0-9:]*\]$//; s/ refcnt [0-9]*//'
@@ -288,7 +287,8 @@ hub() { # print its rules and qdiscs without counters
 		inside $id tc qdisc show
 	done
 }
-# The first rule creates iptables tables that remain.
+# The first rule in an iptables table creates that table permanently.  Create
+# the tables before recording the initial state.
 faults delay 1 1ms >/dev/null
 faults loss 1 1% >/dev/null
 faults heal >/dev/null
@@ -311,8 +311,8 @@ within "namespaces: with a delay of 50 ms a connection takes 48 to 60 ms" \
     "$(connect_ms)" 48 60
 ok "namespaces: faults heal ends the delay" faults heal
 
-# Hide the folder that the kernel creates for the module br_netfilter.  Each
-# network namespace has its own.
+# Run a command as if br_netfilter were not loaded, by hiding the module's
+# directory in /proc.  Each network namespace has its own such directory.
 without_module() {
 	unshare -m sh -c 'nsenter --net="$1" mount -t tmpfs none \
 	    /proc/sys/net/bridge && shift && "$@"' - "/run/netns/$prefix-hub" "$@"

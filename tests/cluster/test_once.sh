@@ -4,8 +4,8 @@
 #
 #	TOKENS=20000 EACH=500 sh tests/cluster/test_once.sh
 #
-# Clients append distinct tokens.  TOKENS is the number that clients in sessions
-# append.  EACH is the number for each of four workers that run raftctl.
+# Clients append distinct tokens.  First, clients with sessions append TOKENS
+# tokens in total.  Then four workers append EACH tokens each with raftctl.
 . "$(dirname "$0")/lib.sh"
 
 tokens=${TOKENS:-1600}

@@ -4,7 +4,7 @@
 # long: waits for several elections
 . "$(dirname "$0")/lib.sh"
 
-phases() { # print the steps without pauses, which depend on the machine
+phases() { # FILE: print the steps, except waits, which depend on timing
 	jq -r 'select(.step != "wait") | .phase + ":" + .step' "$1" | uniq |
 	    tr '\n' ' '
 }

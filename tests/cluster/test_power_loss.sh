@@ -32,7 +32,8 @@ running() { # ID...
 # With small segments and frequent snapshots the servers truncate their logs.
 small="--wal-segment 64K --snapshot-entries 60"
 
-# The smallest size that mkfs accepts, with space for some 7000 keys a round.
+# Print the disk size: the minimum for mkfs plus space for about 7000 keys per
+# round.
 size_of() { # TYPE
 	case $1 in
 	xfs) echo xfs:$((320 + rounds))M ;;
@@ -44,7 +45,7 @@ mounts_of() { # LAB
 	losetup -a | grep -F "$1/"
 }
 
-# A single server must recover without help from others.
+# Test a single server, which must recover without help from others.
 lone() { # TYPE
 	# shellcheck disable=SC2086
 	lab -n 1 --disk "$(size_of "$1")" -- $small
@@ -56,7 +57,7 @@ lone() { # TYPE
 		lose 1 || break
 		running 1 || break
 	done
-	is "$1, a single server: all rounds of power loss are completed" \
+	is "$1: a single server survives all rounds of power loss" \
 	    $round "$rounds"
 	ok "the single server runs after all power losses" running 1
 	ok "the single server accepts writes after all power losses" more 20 60
@@ -91,7 +92,7 @@ three() { # TYPE
 		esac || break
 		running 1 2 3 || break
 	done
-	is "$1, three servers: all rounds of power loss are completed" \
+	is "$1: three servers survive all rounds of power loss" \
 	    $round "$rounds"
 	ok "all three servers run after all power losses" running 1 2 3
 	ok "the three servers accept writes after all power losses" more 20 60

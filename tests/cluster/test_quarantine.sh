@@ -34,13 +34,13 @@ raftlab stop "$old"
 rm -rf "${RAFT_LAB:?}/$old"
 cp -r "$T/copy" "$RAFT_LAB/$old"
 forget_log "$old"
-# The paused server leaves one other member.  Together with the old copy it must
-# not commit anything.
+# Pause the third server.  The leader and the old copy alone must not commit
+# anything.
 raftlab pause "$third"
 ok "a server starts with an old copy of its directory" raftlab start "$old"
 ok "a server with an old copy logs that it is quarantined" \
     wait_for 10 log_has "$old" event=quarantine
-like "the log entry suggests to replace the quarantined server" \
+like "the log message suggests replacing the quarantined server" \
     "$(grep event=quarantine "$RAFT_LAB/$old.log")" \
     '*remove it and add it with a new ID*'
 is "status reports that the server is quarantined" \
@@ -58,7 +58,8 @@ more 100
 end_writers
 nothing_lost "after the restart from an old copy"
 ok "raftlab kills the server that was never quarantined" raftlab kill "$third"
-ok "a former quarantined server counts for a majority" raftctl -t 10s put with x
+ok "a server counts toward the majority after it left quarantine" \
+    raftctl -t 10s put with x
 raftlab start "$third"
 ok "the cluster is healthy after the old copy caught up" \
     wait_for 20 raftctl -t 2s wait healthy
@@ -106,12 +107,12 @@ is "an empty server leaves quarantine without new writes" $round "$rounds"
 
 # ---- an old copy of a former leader -----------------------------------------
 
-# The server acknowledged no entries, but stored its term.  It must not become a
-# candidate for this term again.
+# As leader, the server acknowledged no entries, but it stored its term.  Its
+# old copy must not become a candidate for the same term again.
 old=$(follower)
 rm -rf "$T/copy"
 cp -r "$RAFT_LAB/$old" "$T/copy"
-ok "the copied server becomes leader after the copy" \
+ok "a follower becomes leader after its directory was copied" \
     raftctl -t 10s transfer "$old"
 raftctl -t 10s put led x
 raftlab kill "$old"
@@ -138,7 +139,7 @@ raftlab pause "$third"
 raftlab start "$old"
 ok "an empty server is quarantined while another one is paused" \
     wait_for 10 log_has "$old" event=quarantine
-# The leader accepts the server only after it stored this note.
+# The leader accepts the server only after the quarantine is recorded on disk.
 ok "the leader logs that the server is quarantined" \
     wait_for 10 log_has "$lead" event=quarantined
 raftlab kill "$old"
@@ -177,7 +178,8 @@ is "the second server keeps its data" \
 
 # ---- an old copy from before the cluster grew -------
 
-# The copy leads immediately.  The others connect to it before or after that.
+# The old copy becomes leader immediately.  The other servers may connect to it
+# before or after its election.
 lab -n 1
 raftctl -t 10s put before x
 cp -r "$RAFT_LAB/1" "$T/running"
@@ -198,7 +200,7 @@ for copy in copy running; do
 	ok "$copy: the old copy leads alone and accepts a write" \
 	    wait_for 10 raftctl -t 2s -s "$(client_of 1)" put alone x
 	raftlab resume 2 3
-	ok "$copy: the old copy follows the others once they run" \
+	ok "$copy: the old copy rejoins the cluster once the others resume" \
 	    wait_for 20 is_trusted 1
 	must_fail "$copy: the old copy discards its own write" 1 \
 	    raftctl -t 10s -s "$(client_of 1)" get alone
@@ -221,7 +223,7 @@ raftlab start 1
 ok "a copy that is restored twice leads alone again" \
     wait_for 10 raftctl -t 2s -s "$(client_of 1)" put alone x
 raftlab resume 2 3
-ok "a copy that is restored twice follows the others again" \
+ok "a copy that is restored twice rejoins the cluster again" \
     wait_for 20 is_trusted 1
 is "quarantine keeps the log of each restore of a copy" \
     "$(find "$RAFT_LAB/1/quarantine" -name '*01.wal' | wc -l)" 2

@@ -2,9 +2,10 @@
 # test_reconcile.sh: raftctl reconcile brings the members to a declared state,
 # even if it is killed repeatedly.
 #
-# Three servers become five, then three others.  The test kills raftctl
-# reconcile --watch at random moments, KILLS times (12).  It also does so JOINTS
-# times (1) during a joint configuration that cannot be committed, because two
+# The cluster grows from three servers to five, then shrinks to a different set
+# of three.  The test kills raftctl reconcile --watch at random moments, KILLS
+# times (default 12).  It also kills the command during a joint configuration,
+# JOINTS times (default 1).  That configuration cannot be committed, because two
 # of its new servers are paused.
 . "$(dirname "$0")/lib.sh"
 
@@ -22,7 +23,7 @@ declare_members() { # ID...
 	mv "$T/file.new" "$T/file"
 }
 
-members_are() { # IDS: exactly these voters
+members_are() { # JSON: compare the members with [ID,IS_VOTER,...]
 	[ "$(raftctl -t 5s members -j | jq -c -s '[.[] | .id, .voter]')" = \
 	    "$1" ]
 }
@@ -53,7 +54,7 @@ peer_of() { # ID
 	fi
 }
 
-phases() { # print its phases and steps in order, without repetitions
+phases() { # FILE: print the phases and steps in order, without repetitions
 	jq -r '.phase + ":" + .step' "$1" | uniq | tr '\n' ' '
 }
 
@@ -167,7 +168,7 @@ ok "reconcile succeeds in safe mode" raftctl -t 20s reconcile "$T/file"
 
 kill -s STOP "$pid_5"
 sleep 2.2
-declare_members 3 5 # one of them does not respond
+declare_members 3 5 # server 5 is paused
 must_fail "reconcile exits with 1 if the new members have no majority" 1 \
     raftctl -t 10s reconcile "$T/file"
 like "the error message contains the quorum before and after the change" \
@@ -187,7 +188,7 @@ while [ $i -lt "$kills" ]; do
 	[ $i -ne $((kills / 2 + 1)) ] || declare_members 5 6 7
 	raftctl reconcile --watch "$T/file" >>"$T/lines" 2>>"$T/lines.err" &
 	pid=$!
-	# A step takes some 5 ms, so most kills interrupt one.
+	# A step takes about 5 ms, so most kills interrupt a step.
 	sleep "0.0$(od -An -N1 -tu1 /dev/urandom | awk '{
 	    printf "%02d", $1 % 40 }')"
 	kill -s KILL $pid
@@ -198,7 +199,8 @@ ok "reconcile succeeds after $kills kills" raftctl -t 30s reconcile "$T/file"
 ok "the members are as declared after the kills" \
     members_are '[5,true,6,true,7,true]'
 
-# Learners may be late.  The next step must be the joint configuration.
+# Succeed if reconcile would run PHASE next.  Callers poll, because learners may
+# still be catching up.
 is_next() { # PHASE
 	raftctl -t 5s reconcile -n "$T/file" | jq -e "select(.phase == \"$1\")"
 }

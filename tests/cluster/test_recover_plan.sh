@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_recover_plan.sh: recover plan selects the survivor with the most entries
-# and names a repair that restores more of them.  The new cluster reuses no
-# revision, no lock token and no stream offset of the lost entries.
+# and suggests a repair if that restores more entries.  The new cluster does not
+# reuse the revisions, lock tokens or stream offsets of lost entries.
 . "$(dirname "$0")/../cli/lib.sh"
 
 lab -n 5
@@ -12,9 +12,9 @@ pay() { # FROM TO
 		i=$((i + 1))
 	done
 }
-ok "all servers have the first entries" pay 1 2
+ok "the cluster accepts two writes while all five servers run" pay 1 2
 raftlab kill 4
-ok "server 5 has a snapshot and a log that was cut" \
+ok "server 5 takes a snapshot and truncates its log" \
     raftctl -s "$(client_of 5)" compact
 pay 3 6
 raftlab kill 3
@@ -140,7 +140,7 @@ done
 raftlab kill 2 3
 ok "recover plan does not count the emptied servers for a majority" \
     plan "$RAFT_LAB/1" "$RAFT_LAB/2" "$RAFT_LAB/3"
-is "the donor is the server with the old data, not the longer log" \
+is "the donor is the server with the old data, despite its shorter log" \
     "$(jq .donor.id "$T/plan")" 1
 
 # ---- offsets of lost records ------------------------------------------------
@@ -150,7 +150,7 @@ lab -n 1 -- --kafka 127.0.0.1:0
 logs() { # RAFTCTL'S ARGUMENTS
 	raftctl -t 20s -g streams "$@"
 }
-consume() { # TOPIC OFFSET: fail if the offset is out of range
+consume() { # TOPIC OFFSET: print the records; fail if OFFSET is out of range
 	timeout 20 kcat -b "$(raftctl status -j | jq -r .kafka)" -C -e -q \
 	    -X auto.offset.reset=error -t "$1" -o "$2" >"$T/consumed" &&
 	    xargs <"$T/consumed"

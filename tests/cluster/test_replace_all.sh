@@ -3,14 +3,15 @@
 # including the leader.
 #
 # A steady load of 1000 puts a second and some gets runs while three servers
-# become five, then three again.  Each of ROUNDS rounds (1) replaces all earlier
-# servers.  Requests may fail only with errors that allow a retry.  No outcome
-# is unknown, no acknowledged write is lost, and the history is linearizable.
+# become five, then three again.  Each round replaces all earlier servers.
+# Requests may fail only with errors that allow a retry.  No outcome is unknown,
+# no acknowledged write is lost, and the history is linearizable.
 #
-# The test compares the p99 during the changes with the p99 before them, and
-# uses the median of all rounds.  CALM is the time of load before each round in
-# seconds (2).  RATIO is the largest allowed ratio (10).  Without RATIO a p99 of
-# up to 250 ms is accepted, too, because other tests may slow down the machine.
+# The test divides the p99 latency during the changes by the p99 before them.
+# The median ratio of all rounds must not exceed RATIO (default 10).  If RATIO
+# is unset, a p99 of up to 250 ms also passes, because other tests may slow down
+# the machine.  ROUNDS is the number of rounds (default 1).  CALM is the number
+# of seconds that the load runs before the changes of each round (default 2).
 # long: replaces all servers, one after the other
 . "$(dirname "$0")/lib.sh"
 
@@ -43,7 +44,7 @@ now() {
 	date +%s%N
 }
 
-# Seconds since the start of the load, as in the history.
+# Print the seconds since the load started, which is the history's time base.
 since() {
 	echo $((($(now) - began) / 1000000)) | awk '{ printf "%.3f", $1 / 1000 }'
 }
@@ -59,7 +60,8 @@ load() { # PREFIX
 	began=$(now)
 }
 
-# Errors that allow a retry mean that the request was not applied.
+# Stop the load, and check its errors and history.  A retryable error means that
+# the request was not applied.
 judge() { # NAME
 	kill -s INT $load
 	wait $load
@@ -75,7 +77,7 @@ judge() { # NAME
 	jq '.during.p99' "$T/p99" >>"$T/during"
 }
 
-# Remove the three old servers one by one, the leader as the second.
+# Replace the three old servers in this order: follower, leader, follower.
 replace_all() { # ID ID ID
 	ok "round $round: a fourth server joins" raftlab add -- --wait
 	ok "round $round: a fifth server joins" raftlab add -- --wait
@@ -100,7 +102,7 @@ replace_all() { # ID ID ID
 		last=$id
 	done
 	new=$(raftlab ps -j | jq -s 'map(.id) | max')
-	ok "round $round: replace gives it the vote of the last old server" \
+	ok "round $round: replace swaps the last old voter for the learner" \
 	    raftctl -t 20s replace "$last" "$new=$(peer_of "$new")"
 }
 
@@ -125,7 +127,7 @@ while [ $round -lt "$rounds" ]; do
 	judge "round $round"
 	for id in $old; do
 		case " $(voters) " in
-		*" $id "*) tap 1 "round $round: server $id is no voter" ;;
+		*" $id "*) tap 1 "round $round: server $id is not a voter" ;;
 		esac
 	done
 	note "round $round: changes took $(echo "$over $begin" |
@@ -136,7 +138,7 @@ nothing_lost "after all rounds"
 note "$(sort -n "$T/ratios" | awk -v r="$(uptime | sed 's/.*load/load/')" '
     { t[NR] = $1 } END { printf "p99 during / before: median %.2f, worst %.2f of %d; %s\n",
     t[int((NR + 1) / 2)], t[NR], NR, r }')"
-at_most() { # MAX FILE: compare the median of the numbers
+at_most() { # MAX FILE: succeed if the median of FILE is at most MAX
 	sort -n "$2" | awk -v max="$1" '{ t[NR] = $1 }
 	    END { exit !(t[int((NR + 1) / 2)] <= max) }'
 }
@@ -144,6 +146,6 @@ within() {
 	at_most "$ratio" "$T/ratios" ||
 	    { [ -z "${RATIO-}" ] && at_most 250 "$T/during"; }
 }
-ok "the p99 during the changes is at most $ratio times that before" within
+ok "member changes raise the p99 latency by at most a factor of $ratio" within
 
 end

@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_repro.sh: faults repro shows that a cluster with an unsafe option loses
-# data, and that a safe one does not.  REPRO_ROUNDS=20 for more than one round.
+# data, and that a safe one does not.  REPRO_ROUNDS is the number of rounds
+# (default 1; try 20).
 # long: reproduces known bugs on its own clusters
 . "$(dirname "$0")/../cli/lib.sh"
 
@@ -11,7 +12,8 @@ mkdir "$TMPDIR"
 is_empty() {
 	[ -z "$(ls "$TMPDIR")" ]
 }
-# Wait until faults has stopped its clusters, because it needs their files.
+# On exit, let faults stop its clusters before their files are deleted, because
+# faults needs those files.
 repros=
 end_repros() {
 	trap '' INT TERM HUP
@@ -66,8 +68,8 @@ note "$(jq -s -c 'map(select(.two_leaders != null)) | length' \
     "$T/no-joint") of $rounds times one term had two leaders"
 is "faults repro leaves no files" "$(ls "$TMPDIR")" ""
 
-# faults repro leaves no files and no processes, however it ends.  All its
-# processes have the directory in their command lines.
+# faults repro must leave no files or processes, even if a signal ends it.  All
+# its processes have the temporary directory in their command lines.
 echo scratch/faults. >"$T/pattern"
 remains() {
 	ls "$TMPDIR"
@@ -79,7 +81,7 @@ nothing_remains() {
 is_at() { # FILE
 	ls "$TMPDIR"/*/lab/"$1"
 }
-interrupt() { # send SIGNAL once FILE exists in the lab
+interrupt() { # SIGNAL FILE: signal faults repro once FILE exists in its lab
 	# A shell starts background commands with SIGINT ignored.
 	env --default-signal=INT faults repro early-vote >/dev/null 2>&1 &
 	repros=$!

@@ -2,7 +2,7 @@
 # test_rounds.sh: random servers under load are killed repeatedly, one or all at
 # a time, and lose no acknowledged write.
 #
-# ROUNDS is the number of kills (20).  SEED selects the servers.
+# ROUNDS is the number of kills (default 20).  SEED selects the servers.
 # long: kills servers many times
 . "$(dirname "$0")/lib.sh"
 

@@ -22,7 +22,7 @@ case $build in *gcc | *clang) ;; *) no_service "for plain builds" ;; esac
 root=$T/root
 debian_root "$root" || no_service "$debian_why"
 
-# List the packages with the libraries of our programs, as on this machine.
+# List the packages that provide our programs' libraries on this machine.
 libraries() {
 	ldd "$build"/bin/* "$build"/lib/raftkit/tls.so |
 	    sed -n 's/.*=> \(\/[^ ]*\) .*/\1/p' | sort -u | while read -r lib; do
@@ -35,7 +35,7 @@ if ! DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c \
     sh openssl $(libraries) >"$T/apt" 2>&1; then
 	no_service "apt-get: $(tail -n 1 "$T/apt")"
 fi
-ok "make install installs into the Debian" \
+ok "make install installs into the Debian root directory" \
     make -s -C "$top" install DESTDIR="$root" PREFIX=/usr/local
 
 # Extract the script for certificates from the manual page.

@@ -71,13 +71,13 @@ raftlab start "$away"
 nothing_lost "after damage in a snapshot"
 ok "the damaged snapshot is in quarantine" \
     ls "$RAFT_LAB/$away/quarantine/$(basename "$newest")"
-# Now the server has no snapshot at all.
+# Delete all snapshots of the server.
 raftlab kill "$away"
 rm -f "$RAFT_LAB/$away"/snap/*.snap
 raftlab start "$away"
 nothing_lost "after the loss of all snapshots of a server"
 
-# This rate is less than one byte per millisecond.
+# Test a snapshot rate of less than one byte per millisecond.
 raftlab down
 lab -n 3 -- --snapshot-rate 999
 away=$(follower)

@@ -2,7 +2,7 @@
 # test_store_limit.sh: a full store refuses writes in the same way on all
 # servers, still serves reads and deletes, and never makes a server exit.
 #
-# TIME is the duration of the load on a full store (5s).
+# TIME is the duration of the load on a full store (default 5s).
 . "$(dirname "$0")/lib.sh"
 
 time=${TIME:-5s}

@@ -9,8 +9,8 @@ raftctl -t 10s wait healthy
 peers=$(raftlab ps -j | jq -r '"\(.id)=\(.peer)"' | paste -sd ,)
 f=$(follower)
 
-# unchanged NAME: check that the cluster works and has not changed since
-# remember.
+# remember records the members and the term.  unchanged NAME checks that the
+# cluster still works and has the same members and leader.
 remember() {
 	before=$(raftctl members | jq -c '[.id,.address,.voter]')
 	term=$(term)
@@ -27,7 +27,7 @@ stranger() { # OPTION...
 	stranger=$!
 	child $stranger
 }
-# refused PATTERN: a server has logged that it rejected a peer.
+# refused PATTERN: succeed if a server logged a refusal that matches PATTERN.
 refused() {
 	cat "$RAFT_LAB"/*.log | grep -i 'refuse' | grep -q "$1"
 }
@@ -56,7 +56,7 @@ ok "the cluster rejects a clone of a server" wait_for 15 refused clone ||
 unchanged "a clone"
 is "a clone: the original server serves the latest value" \
     "$(raftctl -t 5s -s "$(client_of "$f")" get k)" "a clone"
-is "a clone: the original server had the latest value before" \
+is "a clone: the original server was up to date before the clone started" \
     "$before_boot" "another cluster"
 kill -s KILL $stranger 2>/dev/null
 wait $stranger 2>/dev/null

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_streams.sh: a stream group stores records in its log, serves them from
-# any offset, and keeps them for the configured time, even if leaders are killed
+# test_streams.sh: a stream group stores records in its log and serves them from
+# any offset.  It keeps them as long as configured, even if leaders are killed
 # and a server loses its disk.
 . "$(dirname "$0")/lib.sh"
 
@@ -37,11 +37,11 @@ ok "tail -j prints id, offset, partition, value and time" \
     sh -c 'raftctl tail -n 1 -j web | jq -e "
 	.id == \"2499\" and .offset == 2499 and .partition == 0 and
 	.value == \"2500\" and .time > 0"'
-is "tail -j prints the keys that records of other groups have" \
+is "tail -j prints the same JSON fields as for a key-value group" \
     "$(raftctl tail -n 1 -j web |
     jq -c '[.id, .rev, .group, .key, .value]')" \
     "[\"2499\",2499,$number,\"web/2499\",\"2500\"]"
-is "append -j prints the keys that it prints for other groups" \
+is "append -j prints the same JSON fields as for a key-value group" \
     "$(raftctl append -j same x |
     jq -c '["rev", "group", "duplicate", "succeeded", "prev"] - keys')" '[]'
 printf 'a\0b\n\nlast' | raftctl append odd
@@ -126,7 +126,7 @@ must_fail "group add --keep without --streams exits with 64" 64 \
 
 # ---- killed leaders, restarts and lost disks --------------------------------
 
-stream_leader() { # print the server whose replica leads
+stream_leader() { # print the ID of the stream group's leader
 	raftctl -t 10s group ls -j | jq .leader
 }
 raftctl tail -f --all live >"$T/live" 2>/dev/null &
@@ -154,8 +154,8 @@ all_there() {
 ok "tail -f gets all records although three leaders are killed" \
     wait_for 60 all_there || diff "$T/live" "$T/want" | head -5
 
-# The records need much more space than the cache and the log that a restart
-# reads.
+# Append far more data than fits in the cache, or in the part of the log that a
+# restart reads.
 load() { # TOPIC COUNT
 	seq 1 "$2" | awk '{printf "%06d %s\n", $1, "abcdefghijklmnopqrstuvwxyz'`
 	    `'abcdefghijklmnopqrstuvwxyzabcdefghijklmnopqrstuvwxyz"}' >"$T/$1"
@@ -224,7 +224,7 @@ ok "a server with an empty directory gets the whole log" wait_for 60 has_all
 from_its_own() {
 	raftctl -s "$(client_of "$lost")" -t 60s tail --all big | cmp - "$T/big"
 }
-ok "the server with the new log serves all records" from_its_own
+ok "a server that lost its directory serves all records again" from_its_own
 
 # ---- deletion of old records ------------------------------------------------
 
@@ -238,7 +238,8 @@ ok "the group keeps at least 5000 of the newest records" \
 ok "the kept records are the newest ones, in order" \
     sh -c 'raftctl -t 20s tail --all new >"$1/got" &&
     tail -n "$(wc -l <"$1/got")" "$1/new" | cmp - "$1/got"' - "$T"
-# All servers must delete them: a leader with a complete log sends no snapshot.
+# All servers must truncate their logs, because a leader with a complete log
+# sends no snapshot.
 is_cut() {
 	raftctl -t 5s append tick x
 	raftctl -t 5s status --all -j | jq -se 'map(.first) | min > 1'

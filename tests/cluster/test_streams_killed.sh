@@ -32,8 +32,8 @@ child $writer
 raftctl tail -f --all t >"$T/tail" 2>"$T/tail.err" &
 child $!
 
-# Require more records than before, so that the group makes progress between two
-# kills.
+# Succeed once the reader has over 3000 new records, so that the group makes
+# progress between two kills.
 goes_on() {
 	[ "$(wc -l <"$T/tail")" -gt $((seen + 3000)) ]
 }

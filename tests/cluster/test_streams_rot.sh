@@ -15,8 +15,8 @@ RAFT_GROUP=logs
 export RAFT_GROUP
 number=$(raftctl -t 10s status -j | jq .group)
 
-# Append many batches, because a batch that is larger than a segment gets its
-# own.
+# Append many small batches to fill many segments.  One large batch would go
+# into a single oversized segment.
 seq 1 24000 | awk '{printf "%06d %90s\n", $1, "x"}' >"$T/in"
 split -l 400 "$T/in" "$T/part."
 fill() {
@@ -35,7 +35,7 @@ are_archived() {
 }
 ok "all servers move old segments into the archive" wait_for 30 are_archived
 
-old() { # SERVER N: print the name of its file number N
+old() { # SERVER N: print the path of the server's Nth archived segment
 	old_files "$1" | sed -n "${2}p"
 }
 flip() { # FILE OFFSET
@@ -110,7 +110,7 @@ is "the repair leaves no temporary files" \
 
 # ---- the same damage on all members ------------------------------------------
 
-# Damage all at once, because one member could repair another one.
+# Damage all members at once, before one member can repair another.
 all=
 for id in 1 2 3; do
 	mkdir "$T/$id"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_streams_snapshot.sh: a replica of a stream group recovers if its server
-# was killed after it received a snapshot, but before it recorded it.
+# was killed between receiving a snapshot and recording the snapshot.
 . "$(dirname "$0")/lib.sh"
 
 lab -n 3 -- --snapshot-size 256K --wal-segment 64K --cache 64K
@@ -43,7 +43,8 @@ raftlab start 3
 in_sync() {
 	raftctl -t 5s members -j | jq -se 'all(.in_sync) and length == 3'
 }
-ok "the server becomes in sync after its start" wait_for 30 in_sync
+ok "a server with an unrecorded snapshot catches up after its start" \
+    wait_for 30 in_sync
 grep 'level=error in=logs\|event=group.end' "$RAFT_LAB/3.log" >"$T/errors"
-is "the replica on that server starts without an error" "$(cat "$T/errors")" ""
+is "a replica with an unrecorded snapshot logs no error" "$(cat "$T/errors")" ""
 end

@@ -1,11 +1,11 @@
 #!/bin/sh
-# test_transfer.sh: leadership transfers under full load, and when the leader
-# receives SIGTERM, are fast.
+# test_transfer.sh: leadership transfers are fast, both under full load and when
+# the leader receives SIGTERM.
 #
-# TRANSFERS is the number of transfers under load (20), STOPS the number of
-# stops (5).  Each transfer must end within one election timeout.  The median
-# gap after a stop must be below 50 ms.  The worst one is only printed, because
-# the machine may be busy.
+# TRANSFERS is the number of transfers under load (default 20).  Each must end
+# within one election timeout.  STOPS is the number of SIGTERMs (default 5).
+# The median pause of writes after a SIGTERM must be below 50 ms.  The test only
+# prints the longest pause, because the machine may be busy.
 # alone: measures milliseconds
 . "$(dirname "$0")/lib.sh"
 

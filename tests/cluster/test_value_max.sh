@@ -41,7 +41,8 @@ in_sync() {
 must_fail "the stopped server is not in sync" 1 in_sync
 start 3 64K
 ok "the stopped server becomes in sync after its restart" wait_for 60 in_sync
-# A server that lags a few entries for a few seconds counts as in sync, too.
+# Poll for the value: a server that briefly lags by a few entries still counts
+# as in sync.
 has_long() {
 	raftctl -s "unix:$T/3.s" -t 5s get --read stale long/4 | cmp -s "$T/long"
 }
@@ -49,8 +50,8 @@ ok "the restarted server gets the long values" wait_for 60 has_long
 
 # ---- appends ----------------------------------------------------------------
 
-# lone OPTIONS: start server 4 and wait until appends follow the rules of level
-# 2.
+# lone OPTIONS: start server 4 alone, and wait for feature level 2, which
+# changes the rules for appends.
 lone() {
 	raftd -n 4 -d "$T/4" -p "unix:$T/4.p" --bootstrap "4=unix:$T/4.p" \
 	    "$@" 2>>"$T/4.log" &

@@ -1,10 +1,11 @@
 #!/bin/sh
-# workers.sh: background work for the tests torture and upgrade, which read this
-# file.
+# workers.sh: background workers for the tests torture and upgrade, which source
+# this file.
 #
 # Each worker runs until the file $T/stop exists.  It appends a JSON object to
-# $T/did for each action: "what" and "status", the exit status.  Most statuses
-# are valid under faults.  Workers write real errors to $T/wrong.
+# $T/did for each action, with its name in "what" and its exit status in
+# "status".  Most failures are expected under faults.  Workers write real errors
+# to $T/wrong.
 # shellcheck disable=SC2154 # T is of the library of tests
 
 did() { # WHAT STATUS
@@ -49,7 +50,7 @@ guest() {
 	working && try vote raftctl -t 10s wait member "$1" voter
 	sleep 0.5
 	tries=0
-	# Otherwise the next guest would exceed the number of members.
+	# Retry the removal, or the next guest would exceed the member limit.
 	while [ $tries -lt 100 ]; do
 		tries=$((tries + 1))
 		try remove raftctl -t 5s remove "$1" && break
@@ -104,8 +105,8 @@ work_snapshots() { # SEED SERVERS
 	done
 }
 
-# Several of these workers compete for the same lock.  No two may hold it
-# together.
+# Take the lock repeatedly, and report an error if another worker holds it at
+# the same time.  Several of these workers compete for the lock.
 work_lock() { # NAME
 	while working; do
 		# shellcheck disable=SC2016 # for the shell inside
