@@ -27,7 +27,7 @@ if [ -n "$python" ]; then
 	    "$("$python" "$rpc" "unix:$path" call put \
 	    '["k", "v", {"if_absent": true}]')" '\[null, *'
 
-	# raftrpc(5) refers to this client and to these messages.
+	# raftrpc(5) refers to client.py and to the messages in vectors.txt.
 	client() {
 		"$python" "$top/tests/interop/client.py" \
 		    "unix:/none,unix:$path" "$@"

@@ -52,7 +52,7 @@ try() { # ARGUMENTS
 	echo "status $?"
 	plain <try
 }
-# Print the output of a command, and kill it after it printed LINE.
+# Run etcdctl until it prints LINE, then kill it and print its output.
 until_line() { # LINE ARGUMENTS
 	last=$1
 	shift
@@ -90,7 +90,7 @@ lease_of() { # TTL
 script() { # PORT
 	at=127.0.0.1:$1
 	post kv/compaction '{"revision": -1}'
-	try compaction 0 # once, before any other
+	try compaction 0 # succeeds only before any other compaction
 	try get a
 	try get a -w json
 	try put a 1
@@ -204,7 +204,7 @@ script() { # PORT
 	name="\"name\": \"$(b64 s)\""
 	leader="\"leader\": {$name, \"key\": \"$(b64 s/64)\", \"lease\": 100"
 	post lock/lock "{$name, \"lease\": 100}"
-	post lock/lock "{$name, \"lease\": 101}" 1 # and leaves
+	post lock/lock "{$name, \"lease\": 101}" 1 # gives up after 1 s
 	post lock/lock "{$name, \"lease\": 1234}"
 	post lock/lock "{$name, \"lease\": -1}"
 	post lock/lock '{"lease": 100}'
@@ -250,11 +250,11 @@ else
 	skip "the etcdctl script prints the same for etcd and raftd" \
 	    "etcd-server is not installed"
 fi
-like "an unsupported call returns Unimplemented" \
+like "an unsupported etcd call returns Unimplemented" \
     "$(etcdctl --endpoints 127.0.0.1:2479 \
     role add r 2>&1)" "*code = Unimplemented*"
 # etcd omits fields that are false or empty.
-is "authentication is off, without users and roles, in JSON" \
+is "the JSON API reports no authentication, no users and no roles" \
     "$(for call in status user/list role/list; do
 	curl -sf -d '{}' "http://127.0.0.1:2479/v3/auth/$call" |
 	    jq -c 'del(.header)'

@@ -2,7 +2,7 @@
 # test_etcd_go.sh: etcd's Go client, its concurrency package and its tests of
 # v3lock and v3election work with raftd --gateway.
 # long: Go takes minutes to build the client
-# seconds: 900 for that
+# seconds: 900 to build the client
 . "$(dirname "$0")/../cli/lib.sh"
 
 export GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="$top/.build/go"
@@ -16,7 +16,7 @@ lab -n 3 -- --gateway 127.0.0.1:0
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 gateway=$(raftctl -s "$(client_of 1)" status -j | jq -r .gateway)
 timeout 200 "$T/client" "$gateway" >"$T/go.out" 2>&1
-is "Go's clientv3: keys, transactions, leases, watches, locks, elections" \
+is "Go's clientv3 uses keys, transactions, leases, watches, locks, elections" \
     "$(tail -n 1 "$T/go.out")" "all of it"
 mkdir "$T/services"
 cp "$top/tests/interop/etcd_services.go" "$T/services"

@@ -64,7 +64,7 @@ is "the second client holds the lock with its own key" "$(key_of "$T/17")" a/11
 ok "the third client still waits for the lock" [ ! -s "$T/18" ]
 others=$(raftlab ps -j | jq "select(.id != $here).id")
 for id in $others; do
-	raftlab kill "$id" 2>/dev/null # one is dead
+	raftlab kill "$id" 2>/dev/null # the old leader is already dead
 done
 must_fail "get exits with 69 when the majority is down" \
     69 raftctl -t 4s get a/12
@@ -89,7 +89,7 @@ done
 unlock a/11 >"$T/out"
 ok "the third client gets the lock after the second" \
     wait_for 20 gone "$waiter18"
-is "the lock outlives the connection of its holder" \
+is "the holder keeps the lock after its connection closes" \
     "$(key_of "$T/18"; keys a/)" "a/12
 a/12"
 lock a 18 >"$T/18"
@@ -103,7 +103,7 @@ like "a client times out while its server is paused" \
     "$(lock a 19 -m 0.5)" "*timed out*"
 raftlab resume "$here"
 like "a resumed server grants another lock" "$(lock b 19)" '{"header":*'
-ok "a client that timed out during a pause leaves the queue" \
+ok "a client that timed out on a paused server leaves the queue" \
     wait_for 20 has_keys a/ a/12
 raftlab pause "$here"
 lock p 19 -m 0.5 >"$T/out"
@@ -112,9 +112,9 @@ child $!
 again=$!
 sleep 0.5
 raftlab resume "$here"
-ok "a retry during a pause gets the lock" \
+ok "a lock request retried while the server is paused gets the lock" \
     wait_for 20 gone "$again"
-lock q 19 >"$T/out" # the server handles this after any rest of the first call
+lock q 19 >"$T/out" # wait until the server has finished the cancelled request
 is "a retry keeps the lock after the first request is cancelled" \
     "$(key_of "$T/19"; keys p/)" "p/13
 p/13"

@@ -34,10 +34,11 @@ is "the snapshot of an empty store has revision 0" \
     "$(etcdctl snapshot status empty -w json |
     jq -c '[.revision, .totalKey]')" '[0,2]'
 
-# ---- a full one -------------------------------------------------------------
+# ---- a full store -----------------------------------------------------------
 
-# The store has more keys than fit in one node of the file, a value of many
-# pages, two keys with the same revision, changed and deleted keys, and a lease.
+# Write more keys than fit in one B-tree node of the snapshot, and a value that
+# spans many pages.  Add two keys with the same revision, a changed key, a
+# deleted key and a lease.
 seq 3000 | sed 's|.*|{"key":"many/&","value":"value of &"}|' |
     raftctl import - >/dev/null
 head -c 700000 /dev/urandom | raftctl put large -
@@ -51,7 +52,7 @@ ok "etcdctl saves a snapshot of a full store" ctl 2479 snapshot save full
 is "etcdctl reads the snapshot and counts its keys" \
     "$(etcdctl snapshot status full -w json |
     jq '.totalKey')" 3006
-is "a snapshot over HTTP has the same size" "$(curl -sfN -X POST -d '{}' \
+is "an HTTP snapshot is as large as etcdctl's" "$(curl -sfN -X POST -d '{}' \
     http://127.0.0.1:2479/v3/maintenance/snapshot |
     jq -r .result.blob | base64 -di | wc -c)" "$(wc -c <full)"
 

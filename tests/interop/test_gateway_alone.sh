@@ -23,14 +23,15 @@ if ! faults isolate "$alone" >"$T/out" 2>&1; then
 	    "the kernel has no rules for packets"
 	end
 fi
-# The first request waits 7 s for a leader.
+# Check that a put fails with "no leader" in less than 5 s.  The caller retries,
+# because the first request waits 7 s for a leader.
 says_soon() {
 	asked=$(date +%s)
 	curl -s "http://$at/v3/kv/put" -d '{"key": "YQ=="}' | grep 'no leader' &&
 	    [ $(($(date +%s) - asked)) -lt 5 ]
 }
 ok "an isolated server refuses a put in less than 5 s" wait_for 60 says_soon
-# The client selects any of the endpoints first.
+# etcdctl may try any endpoint first, including the isolated server.
 puts=0
 for i in $(seq 12); do
 	etcdctl --endpoints "$endpoints" --command-timeout 30s put "k$i" x \

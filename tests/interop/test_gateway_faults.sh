@@ -25,8 +25,9 @@ record() { # SECONDS HISTORY
 told() { # HISTORY FIELD
 	tail -n 1 "$1.err" | jq ".$2"
 }
-# A write without a response has no revision.  If the check by revisions is
-# undecided for that reason, search for a valid order.
+# Check the history in the order of its revisions.  A write without a response
+# has no revision, so the result may be undecided.  In that case, search for a
+# valid order.
 is_linearizable() { # HISTORY
 	loadgen check --order "$1" && return
 	[ $? = 75 ] && loadgen check "$1"

@@ -125,7 +125,7 @@ child $!
 back=$!
 ok "an event stream of a paused server ends with a response" \
     wait_for 50 gone $back
-is "that response has status 200, so that browsers reconnect" \
+is "a paused server's event stream has status 200, so browsers reconnect" \
     "$(xargs <"$T/back")" ": 200"
 raftlab resume 1
 ok "a gRPC health watch reports SERVING after the server resumes" \

@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_kafka.sh: consumer groups of python3-kafka and kafkajs work with raftd
 # --kafka while consumers join and leave and a leader is killed.
-# long: consumers come and go for a minute
+# long: consumers join and leave for a minute
 # seconds: 400 on a busy machine
 . "$(dirname "$0")/../cli/lib.sh"
 

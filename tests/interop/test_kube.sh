@@ -6,7 +6,7 @@
 #
 # For a run of one hour: tests/interop/test_kube.sh 1h 1000 5m
 # long: Go takes minutes to build the client
-# seconds: 1200 for that
+# seconds: 1200 to build the client
 . "$(dirname "$0")/../cli/lib.sh"
 
 export GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="$top/.build/go"
@@ -14,9 +14,10 @@ if ! command -v go >/dev/null || [ ! -d $GOPATH/src/go.etcd.io/etcd ]; then
 	skip "Kubernetes" "golang-go, golang-etcd-server-dev are not installed"
 	end
 fi
-ok "the Go program is built" go build -o "$T/kube" "$top/tests/interop/kube.go"
+ok "the Kubernetes workload kube.go is built" \
+    go build -o "$T/kube" "$top/tests/interop/kube.go"
 
-# A restarted server uses the same port.
+# Choose the ports in advance, so that a restarted server keeps its port.
 free_port() {
 	"$(find_python socket)" -c 'import socket
 s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'
@@ -54,7 +55,7 @@ tell_pids
 kube=$!
 child $kube
 is_at_work() { grep -q ' writes' "$T/kube.out"; }
-ok "the program writes keys" \
+ok "the Kubernetes workload writes keys" \
     wait_for 60 is_at_work || show "$T/kube.out" "$T/kube.err"
 kill -s KILL "$(pgrep -P "$server1")"
 leader=$(raftctl status -j | jq -r .leader)

@@ -4,8 +4,8 @@
 #
 # The API server, controllers and scheduler run in a separate network namespace.
 # Pods are bound to a node that does not exist, so no container starts.  The
-# programs are searched on the path and in .build/kubernetes/bin.
-# long: the programs are half a gigabyte, and two minutes pass
+# test looks for the programs in PATH and in .build/kubernetes/bin.
+# long: needs half a gigabyte of programs and takes two minutes
 # seconds: 900 on a busy machine
 . "$(dirname "$0")/../cli/lib.sh"
 . "$top/tests/cli/certificates.sh"
@@ -77,8 +77,8 @@ api_server() {
 	child $!
 	api=$!
 }
-# A controller exits if it cannot renew its lease.  The long lease prevents
-# this, because this test does not restart controllers.
+# Start a controller with a long lease.  A controller exits if it cannot renew
+# its lease, and this test does not restart controllers.
 controller() { # PROGRAM ARGUMENTS
 	program=$1
 	shift
@@ -88,7 +88,8 @@ controller() { # PROGRAM ARGUMENTS
 	child $!
 }
 k() { kubectl --request-timeout 30s "$@"; }
-# Retry: a request may fail on a busy machine or after an election.
+# Check that a kubectl command succeeds.  Retry, because a request may fail on a
+# busy machine or after an election.
 does() { # NAME KUBECTL'S ARGUMENTS
 	does_name=$1
 	shift
@@ -197,7 +198,7 @@ server "$leader"
 ok "the cluster becomes healthy after the old leader restarts" \
     raftctl -t 60s wait healthy
 
-# ---- the API server, then all servers ----------------------------------------
+# ---- the API server dies, then all raftd servers ----------------------------
 
 k get all,configmaps,crates,nodes,secrets -A -o json | jq -r '.items[] |
     .metadata.uid' | sort >before
@@ -220,7 +221,7 @@ k get all,configmaps,crates,nodes,secrets -A -o json | jq -r '.items[] |
     .metadata.uid' | sort >after
 is "all objects exist after the restarts" "$(comm -23 before after)" ""
 
-# ---- what the API server requires of its store -------------------------------
+# ---- store features that the API server needs -------------------------------
 
 metric() { # PATTERN
 	k get --raw /metrics | grep "^$1" | sed 's/.* //' | sort -g | tail -n 1

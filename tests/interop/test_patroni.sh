@@ -4,7 +4,7 @@
 # separate network namespace.
 #
 #	test_patroni.sh [raftkit | etcd]	test only this store
-# long: waits for a primary's key to expire, again and again
+# long: waits several times for a primary's key to expire
 # seconds: 3000 on a busy machine
 if [ -z "${OWN_NETWORK:-}" ] && unshare -n true 2>/dev/null; then
 	OWN_NETWORK=1 exec unshare -n "$0" "$@"
@@ -62,7 +62,7 @@ etcd_start() { # MEMBER
 	child $!
 	eval "etcd$1=$!"
 }
-# Ask all members; those that do not respond are skipped.
+# Run etcdctl against all members.  It skips members that do not respond.
 etcd_ask() { # ARGUMENTS
 	ETCDCTL_API=3 etcdctl --endpoints "$hosts" --command-timeout 5s "$@" \
 	    2>>etcdctl.log
@@ -123,8 +123,8 @@ sql() { # N STATEMENT
 is_primary() { # N
 	[ "$(sql "$1" 'select pg_is_in_recovery()')" = f ]
 }
-# Print the servers that accept writes.  Ask each of them twice, so that a
-# change of the primary between two questions does not look like two primaries.
+# Print the servers that accept writes.  Query each of them twice, so that a
+# failover between two queries does not look like two primaries.
 primaries() {
 	found=
 	for n in 1 2 3; do
@@ -164,7 +164,7 @@ write() { # NUMBER
 }
 has_another() { has_one && [ "$primary" != "$first" ]; }
 has_leader() { [ -n "$("${store}_leader")" ] && [ "$("${store}_leader")" != "$old" ]; }
-# Patroni updates this key in each loop.
+# Check that the status key has changed.  Patroni updates it in each loop.
 is_renewed() { [ "$("${store}_get" /service/test/status)" != "$status" ]; }
 has_all() { has_one && has_rows 4 "$primary"; }
 all_gone() { gone "$patroni1" "$patroni2" "$patroni3"; }
@@ -225,7 +225,7 @@ round() { # raftkit | etcd
 	first=$primary
 	kill_node "$first"
 	"${store}_kill" "$("${store}_leader")"
-	ok "$store: a new primary after both leaders are killed" \
+	ok "$store: failover works if the primary and store leader die" \
 	    wait_for 240 has_another || logs
 	# A busy machine allows only a few samples.
 	ok "$store: at least 3 samples show one primary" \
