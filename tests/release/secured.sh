@@ -85,8 +85,7 @@ check "a client without a certificate is refused" refused . \
 
 # ---- a backup by cron --------------------------------------------------------
 
-# Take the crontab line of the page, but run it each minute instead of each
-# hour.
+# Use the crontab line from raftsnap(8), but run it every minute, not hourly.
 MANWIDTH=200 man raftsnap | sed -n 's/^ *0 \(\* \* \* \* raftsnap save\)/* \1/p' >/tmp/line
 check "raftsnap(8) has a line for crontab" grep -q raftsnap /tmp/line
 systemctl start cron

@@ -2,8 +2,8 @@
 # service.sh: check that the services keep their data during an upgrade of the
 # package, a reboot, and removal and reinstallation of the package.
 #
-# tests/release/install runs this script as root at each start of a Debian that
-# has an older package.
+# tests/release/install runs this script as root at each boot of a Debian system
+# that has an older package installed.
 . /checks.sh
 
 export RAFT_ENDPOINTS=unix:/run/raftkit/1/raftd.sock,unix:/run/raftkit/2/raftd.sock
@@ -50,7 +50,7 @@ if [ ! -e /out ]; then
 	check "the cluster serves requests after a failed reload" \
 	    raftctl -t 60s get k
 	cp /tmp/good /etc/raftkit/1.conf
-	exit 133 # which reboots the machine
+	exit 133 # this status reboots the machine
 else
 	check "the servers start when the machine boots" \
 	    raftctl -t 120s wait healthy
