@@ -4,7 +4,7 @@
 # library, except main.c, which is a program.  In tests/unit and tests/fuzz,
 # each test_*.c and fuzz_*.c is a program.  In the other folders of tests, each
 # file with a main() is a program, and the other files of the folder are linked
-# into it.  The program of a main.c has the name of its folder.
+# into it.  A program built from main.c is named after its folder.
 #
 #	make [CC=clang] [SAN=address,undefined] [V=1] [TARGET]
 #
@@ -20,7 +20,7 @@
 #	deb		build a package for Debian in .build/deb
 #	unit script crash cli interop cluster	run one layer of the tests
 #	fuzz TIME=60	run each fuzzer for 60 seconds
-#	sim HOURS=1	simulate whole servers for an hour of their time
+#	sim HOURS=1	simulate whole servers for one hour of simulated time
 #	torture TIME=60 SEED=1	run five servers under load and faults
 #	mutants bench	see raftkit-testing(7)
 #
@@ -53,8 +53,8 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wno-unused-result
 # Sanitizers find the same errors with -O1, and the build takes half the time.
 OPT = $(if $(SAN),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
-# By default, gcc copies structures of a few hundred bytes with `rep movs`, which
-# takes longer to start than to copy them.
+# By default, gcc copies structures of a few hundred bytes with `rep movs`.
+# At that size, the instruction's startup takes longer than the copy itself.
 COPY := $(if $(SAN)$(FUZZ),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
 	-mmemset-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign)
 COPY := $(shell $(CC) $(COPY) -E -x c /dev/null >/dev/null 2>&1 && echo "$(COPY)")
@@ -90,8 +90,8 @@ LIBDIRS = loadgen loadgen/load loadgen/judge raftd/gateway raftd/kafka \
 	raftd/core raftsnap/tool raftsnap raftwal/tool raftwal \
 	raftctl raftctl/command raftctl/client raftctl/tls raftctl/program \
 	raftctl/unpack raftctl/wire faults/view faults raftd/step
-# The programs.  main.c is in the folder with the name of the program, in its
-# subfolder tool/, or in the file MAIN_program.
+# The programs.  The main file of program P is P/main.c, P/tool/main.c, or the
+# file that the variable MAIN_P names.
 PROGRAMS = raftd raftctl raftwal raftsnap loadgen faults raftstep
 MAIN_raftstep = raftd/step/main.c
 
@@ -141,7 +141,7 @@ TLS = lib/raftkit/tls.so
 # The module that raftctl loads to decompress records: raftctl/unpack.
 UNPACK = lib/raftkit/unpack.so
 
-# The programs that raftd starts for clients of HTTP, etcd and Kafka:
+# The programs that raftd starts for HTTP, etcd and Kafka clients.  See
 # raftd/start_gateways.h.
 GATEWAY = lib/raftkit/raftd-gateway
 KAFKA = lib/raftkit/raftd-kafka
@@ -230,7 +230,7 @@ $(B)/bin/$(1): $(call obj_of,$(call main_of,$(1))) $(B)/version.o $(LIBS_BUILT)
 endef
 $(foreach d,$(PROGRAMS),$(eval $(call prog_rule,$(d))))
 
-# This version.o has the commit.  It replaces the one in the library.
+# This version.o contains the commit ID and overrides the library's version.o.
 $(B)/version.o: raftctl/program/version.c $(B)/commit
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $< \
 		$(if $(COMMIT),-DRAFTKIT_COMMIT='"+$(COMMIT)"')
@@ -256,8 +256,8 @@ $(B)/%.o: %.c $(B)/flags
 	$(call say,$(CC) $<)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $<
 
-# Rebuild all objects if the flags have changed.  Ignore -w, with which
-# tests/mutants/run compiles, because it does not change the code.
+# Rebuild all objects if the flags have changed.  Ignore -w, which
+# tests/mutants/run adds, because this flag does not change the generated code.
 $(B)/flags: FORCE
 	@mkdir -p $(@D)
 	@$(call update,$(filter-out -w,$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL)))
@@ -265,8 +265,8 @@ FORCE:
 
 tests: $(TESTS_BUILT)
 
-# This needs root or sudo only if packages are missing.  The package with the
-# runtime library of clang has the version of clang in its name.
+# This needs root or sudo only if packages are missing.  The package name of
+# clang's runtime library depends on the version of clang.
 deps:
 	@missing() { \
 		runtime=$$({ dpkg-query -W -f '$${Depends}\n' clang | grep . || \
@@ -288,7 +288,7 @@ deps:
 # ---- tests ----------------------------------------------------------------
 
 scripts_of = $(wildcard $(1:%=tests/%/test_*.sh))
-# Only `make long` runs the scripts that begin with a line "# long: WHY".
+# Only `make long` runs the scripts that have a line "# long: WHY".
 LONG := $(shell grep -l '^\# long: ' $(call scripts_of,cli interop cluster))
 # With sanitizers, all checks of a program run in one process.  Otherwise, each
 # check would end with a search for leaks, which takes 0.2 s.
@@ -305,8 +305,8 @@ check: deps
 long: all
 	@$(RUN) $(LONG)
 
-# Scripts of `make check` with commands that need rights which some users or
-# containers do not have.
+# Select the scripts of `make check` that use privileged commands.  Some users
+# and containers lack these privileges.
 RIGHT = \<(uid|id -u|own_network|unshare|mount|setpriv|mknod|chown|iptables)\>
 RIGHTS = $(filter-out $(LONG),$(shell grep -lE '$(RIGHT)|^needs |--disk' \
 	$(call scripts_of,cluster cli interop)))
