@@ -24,8 +24,8 @@ import (
 	"time"
 )
 
-// store is a connection.  get returns the result of all completed writes, if
-// the store can guarantee that.  sget may return an old value.
+// store is a connection.  get sees all completed writes, if the store can
+// guarantee that.  sget may return a stale value.
 type store interface {
 	put(key, value string) error
 	get(key string) error

@@ -5,9 +5,9 @@
 //	queueload -store nats|rabbitmq -endpoints a,b,c -op write|read
 //	    -flight N -time 5s -size N
 //
-// write sends records, up to -flight of them without an acknowledgement.  Each
-// record is acknowledged separately.  read reads all records from the first
-// one. The output is one JSON object.
+// -op write sends records and keeps up to -flight of them unacknowledged.  Each
+// record is acknowledged separately.  -op read reads all records from the
+// start.  The output is one JSON object.
 //
 // The build needs only packages of Debian, with GO111MODULE=off
 // GOPATH=/usr/share/gocode.  Compile this file together with natsload.go,

@@ -25,7 +25,7 @@ func init() {
 	}
 }
 
-// put waits for one of the two replicas.  Together with the primary it is a
+// put waits for one of the two replicas.  That replica and the primary form a
 // majority.
 func (r redisStore) put(key, value string) error {
 	r.conn.Send("SET", key, value)
