@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""http.py: asks a server for a page; judges what Prometheus would read.
+"""http.py: fetch a page from a server, and validate Prometheus metrics.
 
-	http.py get ADDR PATH		prints "STATUS TYPE", then the body
-	http.py hold ADDR COUNT		so many connections that say nothing;
-					prints "held", ends when all are closed
-	http.py check			metrics on stdin: 0, or what is wrong
+	http.py get ADDR PATH		print "STATUS TYPE", then the body
+	http.py hold ADDR COUNT		open COUNT idle connections, print
+					"held", and exit when all are closed
+	http.py check			validate the metrics on stdin; print
+					any errors and exit with status 1
 
 ADDR is host:port or a path.
 """
@@ -63,7 +64,7 @@ SAMPLE = re.compile(r"^(%s)(?:\{(%s(?:,%s)*)\})? (\S+)$" % (NAME, LABEL, LABEL))
 
 
 def check():
-    """The text format 0.0.4, and what promtool wants of names."""
+    """Check the text format 0.0.4 and the naming rules of promtool."""
     wrong = []
     helped, typed, seen, family = set(), {}, {}, None
     buckets = {}

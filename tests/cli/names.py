@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-# names.py: a DNS server for the tests, at port 53 of 127.0.0.1 or ADDRESS.
+# names.py: a DNS server for the tests, on port 53 of 127.0.0.1 or ADDRESS.
 #
-#	names.py ZONE [ADDRESS]	lines NAME PRIORITY WEIGHT PORT HOST, and NAME IP
+#	names.py ZONE [ADDRESS]
 #
-# It answers questions for SRV records and addresses, and says that there is no
-# such name to all others.  Whoever asks for a name that begins with "_mute" hears nothing.
-# The file is read anew for each question.
+# Each line of the file ZONE is "NAME PRIORITY WEIGHT PORT HOST" (SRV record) or
+# "NAME IP" (A record).  The server reads the file again for each query.  It
+# returns NXDOMAIN for unknown names, and ignores queries for names that start
+# with "_mute".
 
 import socket
 import struct
@@ -20,7 +21,7 @@ def read_name(data, at):
     while data[at]:
         labels.append(data[at + 1:at + 1 + data[at]].decode())
         at += 1 + data[at]
-    # Resolvers play with the case, and want it back.
+    # Resolvers randomize the case.  The reply echoes the name unchanged.
     return ".".join(labels).lower(), at + 1
 
 

@@ -1,14 +1,16 @@
 #!/usr/bin/python3
-# netprobe.py: measures the way from one local address to another.
+# netprobe.py: measure the network path from one local address to another.
 #
-#	netprobe.py rtt A B		ms of a TCP exchange that A began: what a
-#					quarter of 12 took at most, so that a
-#					busy machine does not count
-#	netprobe.py udp A B COUNT	of so many datagrams: lost, doubled,
-#					overtaken and changed ones, in millionths
-#	netprobe.py rate A B BYTES	kilobits a second over TCP
-#	netprobe.py connect A B:PORT	yes, no (silence) or reset
-#	netprobe.py stream A B		yes, or how an exchange fails
+#	netprobe.py rtt A B		TCP round-trip time from A in ms: the
+#					third fastest of 12, to filter out
+#					delays on a busy machine
+#	netprobe.py udp A B COUNT	send COUNT datagrams; print how many per
+#					million were lost, duplicated, reordered
+#					and corrupted
+#	netprobe.py rate A B BYTES	TCP throughput in kbit/s
+#	netprobe.py connect A B:PORT	connect; print yes, no (timeout), reset
+#	netprobe.py stream A B		exchange data; print yes, no (timeout),
+#					reset or closed
 
 import socket
 import sys

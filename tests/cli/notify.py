@@ -1,11 +1,13 @@
 #!/usr/bin/python3
-# notify.py: watch by notifications, as raftrpc(5) has it, by
-# python3-msgpack alone.
+# notify.py: test the watch notifications of raftrpc(5), using only
+# python3-msgpack.
 #
-#	notify.py ENDPOINT events	what a watch is told, checked
-#	notify.py ENDPOINT unread PID	a connection that is not read for a while
-#	notify.py ENDPOINT slow		nor read at all: how that ends
-#	notify.py ENDPOINT stop PID	what a server says that is stopped
+#	notify.py ENDPOINT events	check the events that watches receive
+#	notify.py ENDPOINT unread PID	pause reading; check that the server's
+#					memory is bounded and no event is lost
+#	notify.py ENDPOINT slow		stop reading; the watch ends with BUSY
+#	notify.py ENDPOINT stop PID	stop the server; the watch ends with
+#					STOPPING
 
 import os
 import signal
@@ -16,7 +18,7 @@ import rpc
 
 
 class Watcher(rpc.Client):
-    """Notifications are kept until somebody asks for one."""
+    """A client that queues notifications until event() returns them."""
 
     def __init__(self, address):
         super().__init__(address, 20)
@@ -60,34 +62,34 @@ def events(address):
     w, other = Watcher(address), rpc.Client(address)
     first = put(other, "n/a", "1")
     one = w.watch("n/a", since=first - 1)
-    check("an event", short(w.event()), (one, b"put", b"n/a", b"1", False))
+    check("put event", short(w.event()), (one, b"put", b"n/a", b"1", False))
     ident, e, _ = w.event()
     check("sync", (ident, e["type"], e["rev"]), (one, b"sync", first))
-    check("its keys", sorted(e), ["create_rev", "group", "key", "lease", "prev",
+    check("fields of an event", sorted(e), ["create_rev", "group", "key", "lease", "prev",
         "rev", "type", "value", "version"])
     all_of = w.watch("n/", prefix=True, prev=True, since=first)
     check("sync", w.event()[1]["type"], b"sync")
-    # One revision, several events: all but the last say that more follow.
+    # In a revision with several events, all but the last have "more" set.
     rev = put(other, "n/b", "2")
-    check("told", short(w.event()), (all_of, b"put", b"n/b", b"2", False))
+    check("event of a prefix watch", short(w.event()), (all_of, b"put", b"n/b", b"2", False))
     error, r = other.call("delete", ["n/a", "n/b"])
     check("delete", (error, r[b"deleted"]), (None, 2))
     got = [w.event() for _ in range(3)]
     mine = [short(e) for e in got if e[0] == all_of]
-    check("two of one revision", mine, [
+    check("two events in one revision", mine, [
         (all_of, b"delete", b"n/a", None, True),
         (all_of, b"delete", b"n/b", None, False)])
-    check("what was there", [e[1]["prev"][b"value"] for e in got if e[0] == all_of],
+    check("previous values", [e[1]["prev"][b"value"] for e in got if e[0] == all_of],
           [b"1", b"2"])
-    check("not for who did not ask", [e[1]["prev"] for e in got if e[0] == one], [None])
+    check("no previous value unless requested", [e[1]["prev"] for e in got if e[0] == one], [None])
     check("revision", {e[1]["rev"] for e in got}, {rev + 1})
-    # The same again out of the history.
+    # A new watch gets the same events from the history.
     again = w.watch("n/", prefix=True, since=rev)
     got = [short(w.event()) for _ in range(3)]
-    check("again", got, [(again, b"delete", b"n/a", None, True),
-                         (again, b"delete", b"n/b", None, False),
-                         (again, b"sync", None, None, False)])
-    # Nobody is told of what concerns him not; progress says how far it is.
+    check("replay", got, [(again, b"delete", b"n/a", None, True),
+                          (again, b"delete", b"n/b", None, False),
+                          (again, b"sync", None, None, False)])
+    # A write to another key causes no event, but progress reports its revision.
     signs = w.watch("none", since=rev, progress=50)
     ident, e, _ = w.event()
     check("sync", (ident, e["type"]), (signs, b"sync"))
@@ -103,7 +105,7 @@ def events(address):
     w.kept.clear()
     put(other, "n/a", "4")
     w.call("status")
-    check("nothing more", w.kept, [])
+    check("no event after cancel", w.kept, [])
     for params in (["k", {"wait": 5}], [""], ["k", {"since": -1}], ["k", {"x": 1}]):
         error, _ = w.call("watch", *params)
         check("refused %r" % params, error[1].split(b":")[0], b"USAGE")
@@ -122,7 +124,7 @@ def resident(pid):
 
 
 def unread(address, pid):
-    # Ten of them are far more than one connection may leave unread.
+    # Ten watches produce far more than the output limit of one connection.
     w, other = Watcher(address), rpc.Client(address)
     since = put(other, "big/0", b"x")
     idents = [w.watch("big/", prefix=True, since=since) for _ in range(10)]
@@ -140,7 +142,7 @@ def unread(address, pid):
         if e["type"] == b"put":
             seen[ident].append(e["rev"])
     for s in seen.values():
-        check("all, in order, once", s, list(range(since + 1, revs[-1] + 1)))
+        check("every event arrives once and in order", s, list(range(since + 1, revs[-1] + 1)))
 
 
 def slow(address):
@@ -153,11 +155,11 @@ def slow(address):
     while True:
         _, e, more = w.event()
         if e["type"] == b"end":
-            check("where it stands", e["rev"], told)
-            check("why", e["code"], b"BUSY")
+            check("revision of the end event", e["rev"], told)
+            check("error code of the end event", e["code"], b"BUSY")
             break
         if e["type"] == b"put":
-            check("in order", e["rev"], told + 1)
+            check("order of events", e["rev"], told + 1)
             told = e["rev"]
 
 
@@ -168,7 +170,7 @@ def stop(address, pid):
     check("sync", w.event()[1]["type"], b"sync")
     os.kill(pid, signal.SIGTERM)
     _, e, _ = w.event()
-    check("the end", (e["type"], e["code"], e["rev"] >= rev), (b"end", b"STOPPING", True))
+    check("end event after SIGTERM", (e["type"], e["code"], e["rev"] >= rev), (b"end", b"STOPPING", True))
 
 
 def main():

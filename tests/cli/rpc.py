@@ -1,19 +1,20 @@
 #!/usr/bin/python3
-# rpc.py: MessagePack-RPC for the tests, by python3-msgpack alone.
+# rpc.py: a MessagePack-RPC client for the tests, using only python3-msgpack.
 #
-#	rpc.py ADDRESS call METHOD [JSON-PARAMS]	print the answer as JSON, of
-#							RAFT_GROUP if it is set;
-#							with RAFT_WHO for another
-#							user, as the gateways do
-#	rpc.py ADDRESS many PREFIX COUNT		pipelined puts
-#	rpc.py ADDRESS,... write PREFIX FILE		puts until killed; each
-#							acknowledged key is a line
-#							of FILE, its value as well
-#	rpc.py ADDRESS check FILE...			each of these is there
-#	rpc.py ADDRESS,... among COUNT			puts, each among a hundred
-#							gets of every server
-#	rpc.py ADDRESS fail PID				kills it and prints the
-#							ms until a put succeeds
+#	rpc.py ADDRESS call METHOD [JSON-PARAMS]
+#		Print the response as JSON.  RAFT_GROUP selects the group.
+#		RAFT_WHO makes the call for another user, as the gateways do.
+#	rpc.py ADDRESS many PREFIX COUNT
+#		Send COUNT pipelined puts.
+#	rpc.py ADDRESS,... write PREFIX FILE
+#		Put keys until killed, and append each acknowledged key to FILE.
+#		The value of each key is the key itself.
+#	rpc.py ADDRESS check FILE...
+#		Check that every key in the files exists and has that value.
+#	rpc.py ADDRESS,... among COUNT
+#		Send COUNT puts, each followed by 100 gets to every server.
+#	rpc.py ADDRESS fail PID
+#		Kill PID and print the time in ms until a put succeeds.
 #
 # ADDRESS is unix:/path or host:port.
 
@@ -67,7 +68,7 @@ class Client:
 
 
 def plain(value):
-    """What json can print: bytes as text, or as base16 after b16:"""
+    """Convert bytes for JSON: to text, or to "b16:" and hex if not UTF-8."""
     if isinstance(value, bytes):
         try:
             return value.decode()
@@ -94,8 +95,8 @@ def many(client, prefix, count):
 
 
 def write(addresses, prefix, path):
-    # An error or a lost connection leaves a put in doubt: it is not noted,
-    # and its key is never used again.
+    # After an error or a lost connection, the outcome of a put is unknown.
+    # Do not record its key, and never reuse it.
     out = open(path, "a", buffering=1)
     client = None
     turn = hash(prefix) % len(addresses)

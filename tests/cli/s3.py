@@ -1,13 +1,16 @@
 #!/usr/bin/env -S python3 -I
-"""s3.py: a store of objects that judges signatures, as S3 does.
+"""s3.py: a mock S3 object store that verifies signatures.
 
-	s3.py KEY SECRET REGION		prints its port, and then a line
+	s3.py KEY SECRET REGION		print the port, and then a line
 					"METHOD PATH STATUS" for each request
 
-What it knows of signature version 4 is written down from the specification
-and shares nothing with whoever signs.  A key that has "flaky" in its path
-fails once, one with "cut" ends in the middle, one with "moved" is elsewhere.
-One with "locked" takes no object without a checksum.
+Signature version 4 is implemented from the specification and shares no code
+with the client.  These words in a path trigger special behaviour:
+
+	flaky	the first request with each method fails
+	cut	the response ends in the middle of the body
+	moved	the response is a permanent redirect
+	locked	a PUT without a checksum is refused
 """
 import base64
 import hashlib
@@ -25,7 +28,7 @@ def mac(key, text):
 
 
 def judge(h, body):
-    """None, or the code of what is wrong with the request."""
+    """Return the S3 error code for the request, or None if it is valid."""
     auth = h.headers.get("Authorization")
     if auth is None:
         return None if h.path.startswith("/public/") else "AccessDenied"

@@ -1,17 +1,18 @@
 #!/usr/bin/python3
-# stub.py: a server for the tests that answers each request with one error,
-# or not at all.
+# stub.py: a mock server that returns a fixed error or result, or no response.
 #
-#	stub.py PATH CODE	an error of that code
-#	stub.py PATH silence	takes requests and says nothing
-#	stub.py PATH drop	takes a request and closes
-#	stub.py PATH garbage	answers with bytes that are no MessagePack
-#	stub.py PATH {...}	answers with this JSON
-#	stub.py PATH [{...},...]	answers the first time with the first, and
-#				so on; the last stays.  Where an answer has a
-#				member for the method, only that; text is an error
+#	stub.py PATH CODE	return an error with this code
+#	stub.py PATH silence	read requests and never respond
+#	stub.py PATH drop	read a request and close the connection
+#	stub.py PATH garbage	respond with invalid MessagePack
+#	stub.py PATH {...}	return this JSON object as the result
+#	stub.py PATH [{...},...]
+#				return the objects in turn, counted per method,
+#				and repeat the last one.  If an object has a
+#				member named after the method, return only that
+#				member; a string is returned as an error
 #
-# PATH is that of a Unix socket.  hello is answered as raftd would.
+# PATH is a Unix socket.  The stub always responds to hello, as raftd does.
 
 import json
 import os

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-# terminal.py: a program at a terminal, for the tests.
+# terminal.py: run a program on a pseudo-terminal, for the tests.
 #
 #	terminal.py EXPECT SEND EXPECT SEND ... EXPECT -- COMMAND...
 #
-# Waits for each EXPECT, a text, in what the program shows since the last one,
-# and then types SEND, in which \t, \r and \x04 are what they say.  Status 1
-# and all that was shown when an EXPECT does not come within 20 seconds.
+# Wait for the text EXPECT in the output after the previous match, then type
+# SEND.  SEND may contain escapes such as \t, \r and \x04.  If an EXPECT does
+# not appear within 20 seconds, print all output and exit with status 1.
 
 import os
 import pty
