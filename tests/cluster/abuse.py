@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-# abuse.py: sends what no client and no peer should.
+# abuse.py: send invalid input to the client or peer port of a server.
 #
 #	abuse.py ADDRESS KIND
 #
-# Prints what came back, shortened; ends with 0 if the server closed or
-# answered each connection, or held it quietly where that is right.
+# Print the start of the last response.  Exit with status 1 if the server does
+# not close a connection.  For the kinds half and idle it may keep them open.
 
 import random
 import socket
@@ -34,7 +34,7 @@ def send(s, data):
 
 
 def read_all(s):
-    """Everything until the server closes; None if it does not."""
+    """Read until the server closes the connection; return None on timeout."""
     got = b""
     try:
         while True:
@@ -89,7 +89,7 @@ def main():
     if kind == "garbage":
         for i in range(ROUNDS):
             data = bytes(rng.randrange(256) for _ in range(2000))
-            # a first byte that no message has
+            # No valid message starts with 0xc1.
             answer = refused(address, b"\xc1" + data)
     elif kind == "not-rpc":
         for data in (
@@ -110,7 +110,7 @@ def main():
         for data in huge_lengths():
             answer = refused(address, data)
     elif kind == "half":
-        # A frame that never ends, and one that ends with the connection.
+        # Send partial frames.  Close half of the connections, keep the rest.
         held = []
         whole = b"\x94\x00\x01\xa3put\x92\xa1k\xc5\x10\x00" + b"x" * 4096
         for i in range(ROUNDS):

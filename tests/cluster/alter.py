@@ -1,12 +1,12 @@
-# alter.py: breaks a promise in a recorded history of whole calls.
+# alter.py: inject a consistency violation into a recorded history of RPC calls.
 #
 #	python3 alter.py MODEL SEED FILE...
 #
-# For each FILE.good there is a FILE.bad then, and a line with the name of both
-# and of what was done.  The ways take turns; a history that has no place for
-# one gets the next.  Each changes an answer, or leaves one out, so that no
-# store could have given what is left: it touches only what is certain, and
-# nothing that a call of unknown outcome may explain.
+# Write FILE.bad for each FILE.good, and print FILE and the name of the
+# mutation.  The mutations of MODEL are used in turn.  If one does not apply to
+# a history, the next is tried.  Each changes or removes a call so that no
+# correct store could have produced the history.  Mutations touch only calls
+# with a known outcome, and nothing that an unknown outcome could explain.
 import json
 import random
 import sys
@@ -26,7 +26,7 @@ def load(path):
 
 
 def done(calls, *methods):
-    """Calls of these methods that were answered with a result."""
+    """Return the calls of these methods that returned a result."""
     return [c for c in calls if c["end"] is not None
             and c["end"]["type"] == "ok" and c["ask"]["method"] in methods]
 
@@ -45,14 +45,14 @@ def option(call, name):
 
 
 def puts(calls):
-    """Certain puts of single keys: (key, revision, call)."""
+    """Return (key, revision, call) of each successful put, by revision."""
     found = [(params(c)[0], result(c)["rev"], c)
              for c in done(calls, "put") if result(c)["succeeded"]]
     return sorted(found, key=lambda p: p[1])
 
 
 def overwritten(calls):
-    """Pairs of certain puts of one key, the first certainly replaced."""
+    """Return pairs of successful puts: the second overwrote the first."""
     last, pairs = {}, []
     for key, rev, call in puts(calls):
         if key in last:
@@ -68,7 +68,7 @@ def record_of(put):
 
 
 def told(calls, *methods):
-    """Lists of records in answers, with their calls."""
+    """Yield each call with the list of records or events in its response."""
     for c in done(calls, *methods):
         r = result(c)
         yield c, r["events"] if "events" in r else r["records"]
@@ -77,7 +77,7 @@ def told(calls, *methods):
 # ---- conditions ------------------------------------------------------------
 
 def condition_false(rng, calls):
-    """A put succeeds on condition of a revision that was replaced."""
+    """Make a conditional put succeed with an outdated revision."""
     for old, new in rng.sample(overwritten(calls), len(overwritten(calls))):
         later = [p for p in puts(calls) if p[0] == params(new)[0]
                  and p[1] > result(new)["rev"]
@@ -88,7 +88,7 @@ def condition_false(rng, calls):
 
 
 def condition_refused(rng, calls):
-    """A put is refused though the condition held."""
+    """Make a put fail although its condition was true."""
     refused = [c for c in done(calls, "put") if not result(c)["succeeded"]
                and option(c, "if_rev") is not None and result(c)["prev"]]
     if refused:
@@ -98,7 +98,7 @@ def condition_refused(rng, calls):
 
 
 def condition_old(rng, calls):
-    """A refusal shows a record that was replaced before it was asked."""
+    """Make a failed put return a record that was replaced before the call."""
     refused = [c for c in done(calls, "put") if not result(c)["succeeded"]]
     rng.shuffle(refused)
     for c in refused:
@@ -110,7 +110,7 @@ def condition_old(rng, calls):
 
 
 def same_revision(rng, calls):
-    """Two writes claim one revision."""
+    """Give two writes the same revision."""
     all_puts = puts(calls)
     if len(all_puts) > 1:
         a, b = rng.sample(all_puts, 2)
@@ -126,7 +126,7 @@ def pick_records(rng, calls, least, *methods):
 
 
 def range_lost(rng, calls):
-    """A record is missing between two others."""
+    """Remove a record from the middle of a list."""
     doubtful = {params(c)[0] for c in calls if c["ask"]["method"] == "delete"
                 and (c["end"] is None or c["end"]["type"] != "ok")}
     found = [(records, r) for _, records in told(calls, "list")
@@ -138,7 +138,7 @@ def range_lost(rng, calls):
 
 
 def range_twice(rng, calls):
-    """A record stands there twice."""
+    """Duplicate a record in a list."""
     _, records = pick_records(rng, calls, 1, "list")
     if records:
         i = rng.randrange(len(records))
@@ -147,7 +147,7 @@ def range_twice(rng, calls):
 
 
 def range_order(rng, calls):
-    """Two records changed places."""
+    """Swap two records in a list."""
     _, records = pick_records(rng, calls, 2, "list")
     if records:
         i = rng.randrange(len(records) - 1)
@@ -156,7 +156,7 @@ def range_order(rng, calls):
 
 
 def range_old(rng, calls):
-    """A record is one that was replaced before the range was asked for."""
+    """Make a list return a record that was replaced before the call."""
     lists = list(told(calls, "list"))
     rng.shuffle(lists)
     for c, records in lists:
@@ -176,8 +176,7 @@ def txns(calls, succeeded):
 
 
 def txn_half(rng, calls):
-    """Somebody sees one of two puts, and under the other key what was there
-    before."""
+    """Make a reader see only one of the two puts of a transaction."""
     for c in rng.sample(txns(calls, True), len(txns(calls, True))):
         keys = [o["put"]["key"] for o in params(c)[0]["then"] if "put" in o]
         if len(keys) < 2:
@@ -193,7 +192,7 @@ def txn_half(rng, calls):
 
 
 def txn_false(rng, calls):
-    """It succeeds though its key had changed."""
+    """Make a transaction succeed although its key had changed."""
     good = txns(calls, True)
     rng.shuffle(good)
     for c in good:
@@ -207,7 +206,7 @@ def txn_false(rng, calls):
 
 
 def txn_refused(rng, calls):
-    """It goes the other way though its key was as it should be."""
+    """Make a transaction take the else branch although its condition held."""
     bad = [c for c in txns(calls, False) if result(c)["results"][0]]
     if bad:
         c = rng.choice(bad)
@@ -216,7 +215,7 @@ def txn_refused(rng, calls):
 
 
 def txn_value(rng, calls):
-    """It reads a value that nobody wrote."""
+    """Make a transaction read a value that was never written."""
     reads = [r for c in done(calls, "txn") for r in result(c)["results"]
              if r and r.get("value")]
     if reads:
@@ -227,7 +226,7 @@ def txn_value(rng, calls):
 # ---- topics ----------------------------------------------------------------
 
 def topic_lost(rng, calls):
-    """A record that was acknowledged is in no answer any more."""
+    """Remove an acknowledged record from all responses."""
     published = {}
     for c in done(calls, "append"):
         published.setdefault(params(c)[0], []).append(result(c)["rev"])
@@ -238,13 +237,13 @@ def topic_lost(rng, calls):
     lost = records[rng.randrange(len(records) - 1)]["key"]
     for _, other in lists + list(told(calls, "list")):
         other[:] = [r for r in other if r["key"] != lost]
-    # It has to be one that somebody was told is there.
+    # This is a violation only if the append of the record was acknowledged.
     return any(int(lost[-21:-5]) == rev for revs in published.values()
                for rev in revs)
 
 
 def topic_value(rng, calls):
-    """A record has the value of another one."""
+    """Give a record the value of another record."""
     _, records = pick_records(rng, calls, 2, "list")
     if records:
         records[0]["value"] = records[1]["value"]
@@ -264,7 +263,7 @@ def guarded(calls, succeeded):
 
 
 def lock_same_token(rng, calls):
-    """Two holders have one token."""
+    """Give two lock holders the same token."""
     held = locks(calls)
     if len(held) > 1:
         a, b = rng.sample(held, 2)
@@ -273,7 +272,7 @@ def lock_same_token(rng, calls):
 
 
 def lock_old_token(rng, calls):
-    """A write with a token from before takes effect."""
+    """Make a write with a stale token succeed."""
     writes = guarded(calls, True)
     rng.shuffle(writes)
     for c in writes:
@@ -285,7 +284,7 @@ def lock_old_token(rng, calls):
 
 
 def lock_never_back(rng, calls):
-    """A lock is given to the next one while its holder keeps it."""
+    """Remove an unlock, so that the next client gets a lock that is held."""
     held = locks(calls)
     rng.shuffle(held)
     for a in held:
@@ -304,7 +303,7 @@ def lock_never_back(rng, calls):
 
 
 def lock_after_back(rng, calls):
-    """A lock is given back before the last write of its holder."""
+    """Move an unlock before the last write of the lock holder."""
     backs = [u for u in done(calls, "unlock") if result(u)["succeeded"]]
     rng.shuffle(backs)
     for u in backs:
@@ -322,7 +321,7 @@ def lock_after_back(rng, calls):
 # ---- leases ----------------------------------------------------------------
 
 def leased(calls):
-    """Puts with a lease, each with the reads of its key."""
+    """Yield each put that has a lease, with the reads of its key."""
     for c in done(calls, "put"):
         if option(c, "ttl"):
             reads = [g for g in done(calls, "get")
@@ -331,7 +330,7 @@ def leased(calls):
 
 
 def lease_early(rng, calls):
-    """The key is gone before its time."""
+    """Make a key disappear before its lease expires."""
     found = [(c, g) for c, reads in leased(calls) for g in reads
              if result(g)["record"] and g["end"]["time"] <
              c["ask"]["time"] + option(c, "ttl") * 500000]
@@ -341,7 +340,7 @@ def lease_early(rng, calls):
 
 
 def lease_late(rng, calls):
-    """The key is there after its time."""
+    """Make a key exist after its lease has expired."""
     found = []
     for c, reads in leased(calls):
         there = [g for g in reads if result(g)["record"]]
@@ -356,7 +355,7 @@ def lease_late(rng, calls):
 
 
 def lease_back(rng, calls):
-    """The key is there again after it had gone."""
+    """Make a key disappear and then reappear."""
     found = []
     for _, reads in leased(calls):
         for a, b in zip(reads, reads[1:]):
@@ -368,7 +367,7 @@ def lease_back(rng, calls):
 
 
 def lease_value(rng, calls):
-    """The key has a value that nobody wrote."""
+    """Make a get return a value that was never written."""
     reads = [g for g in done(calls, "get") if result(g)["record"]]
     if reads:
         result(rng.choice(reads))["record"]["value"] = "never written"
@@ -378,7 +377,7 @@ def lease_value(rng, calls):
 # ---- watches ---------------------------------------------------------------
 
 def watch_lost(rng, calls):
-    """An event is missing."""
+    """Remove an event."""
     certain = {p[1] for p in puts(calls)}
     found = [(events, e) for _, events in told(calls, "watch.next")
              for e in events if e["rev"] in certain]
@@ -389,7 +388,7 @@ def watch_lost(rng, calls):
 
 
 def watch_twice(rng, calls):
-    """An event is told twice."""
+    """Duplicate an event."""
     _, events = pick_records(rng, calls, 1, "watch.next")
     if events:
         i = rng.randrange(len(events))
@@ -398,7 +397,7 @@ def watch_twice(rng, calls):
 
 
 def watch_order(rng, calls):
-    """Two events changed places."""
+    """Swap two events."""
     _, events = pick_records(rng, calls, 2, "watch.next")
     if events:
         i = rng.randrange(len(events) - 1)
@@ -408,7 +407,7 @@ def watch_order(rng, calls):
 
 
 def watch_value(rng, calls):
-    """An event has the value of another one."""
+    """Give an event the value of another event."""
     _, events = pick_records(rng, calls, 2, "watch.next")
     if events and events[0]["value"] and events[1]["value"]:
         events[0]["value"] = events[1]["value"]
@@ -418,14 +417,14 @@ def watch_value(rng, calls):
 # ---- streams ---------------------------------------------------------------
 
 def partition_of(call):
-    """Topic and number of an append, a read or a trim."""
+    """Return the topic and partition number of an append, read or trim."""
     if call["ask"]["method"] == "append":
         return params(call)[0], option(call, "partition")
     return params(call)[0], params(call)[1]
 
 
 def stream_reads(rng, calls, least):
-    """Answers with so many entries."""
+    """Return the entry lists of reads with `least` entries or more."""
     found = [result(c)["entries"] for c in done(calls, "stream.read")
              if len(result(c)["entries"]) >= least]
     rng.shuffle(found)
@@ -438,14 +437,14 @@ def stream_appends(calls):
 
 
 def stream_lost(rng, calls):
-    """A record is missing between two others."""
+    """Remove an entry from the middle of a read."""
     for entries in stream_reads(rng, calls, 3):
         del entries[rng.randrange(1, len(entries) - 1)]
         return True
 
 
 def stream_twice(rng, calls):
-    """An entry stands there twice."""
+    """Duplicate an entry in a read."""
     for entries in stream_reads(rng, calls, 1):
         i = rng.randrange(len(entries))
         entries.insert(i, entries[i])
@@ -453,7 +452,7 @@ def stream_twice(rng, calls):
 
 
 def stream_other(rng, calls):
-    """An entry has the records of the one behind it."""
+    """Give an entry the records of the next entry."""
     for entries in stream_reads(rng, calls, 2):
         for a, b in zip(entries, entries[1:]):
             what = "data" if "data" in a else "values"
@@ -463,14 +462,14 @@ def stream_other(rng, calls):
 
 
 def stream_hole(rng, calls):
-    """A read finds nothing where records are."""
+    """Make a read return nothing although records exist."""
     for entries in stream_reads(rng, calls, 1):
         entries.clear()
         return True
 
 
 def stream_order(rng, calls):
-    """Two appends, one after the other, are told each other's offsets."""
+    """Swap the offsets returned by two appends that did not overlap in time."""
     last = {}
     appends = stream_appends(calls)
     first = rng.randrange(len(appends) // 2 + 1)
@@ -485,7 +484,7 @@ def stream_order(rng, calls):
 
 
 def listings(calls):
-    """Partitions in answers: (call, (topic, number), what is told of it)."""
+    """Yield (call, (topic, number), state) for each listed partition."""
     for c in done(calls, "stream.topics"):
         for topic in result(c)["topics"]:
             for part in topic["partitions"]:
@@ -493,7 +492,7 @@ def listings(calls):
 
 
 def stream_end(rng, calls):
-    """A partition ends before a record that was acknowledged."""
+    """Make a partition end before an acknowledged record."""
     told = list(listings(calls))
     rng.shuffle(told)
     for c, name, part in told:
@@ -506,7 +505,7 @@ def stream_end(rng, calls):
 
 
 def stream_start(rng, calls):
-    """Records that were trimmed are there again."""
+    """Make trimmed records reappear."""
     told = list(listings(calls))
     rng.shuffle(told)
     for c, name, part in told:

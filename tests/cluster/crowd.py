@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-# crowd.py: asks for very many things at once, and counts the answers.
+# crowd.py: request many leases, sessions or watches, and count the responses.
 #
 #	crowd.py ADDRESS leases|sessions|watches COUNT
 #
-# Prints a line of JSON: how many were given, and how many refused, by code.
-# Watches are asked for over as many connections as they take, and held until
-# standard input ends.
+# Print a line of JSON with the number of successful requests ("given") and the
+# number for each error code.  Watches use as many connections as needed, and
+# stay open until the end of standard input.
 
 import json
 import os
@@ -14,7 +14,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../cli"))
 import rpc  # noqa: E402
 
-WINDOW = 512  # requests that are open at once
+WINDOW = 512  # maximum number of requests in flight
 PER_CONNECTION = 4096  # watches
 
 
@@ -32,7 +32,7 @@ def ask(client, requests, tally):
 
 def count(client, tally):
     message = client.receive()
-    while message[0] != 1:  # what a watch tells
+    while message[0] != 1:  # skip watch notifications
         message = client.receive()
     code = "given"
     if message[2] is not None:

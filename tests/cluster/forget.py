@@ -1,10 +1,10 @@
-# forget.py: loses answers of a recorded history of whole calls.
+# forget.py: remove responses from a recorded history of RPC calls.
 #
 #	python3 forget.py SEED FILE...
 #
-# For each FILE.good there is a FILE.less then, in which the outcome of some
-# writes is unknown.  What was a good history is one still.  The answer to a
-# lock stays: nobody could write with its token without it.
+# Write FILE.less for each FILE.good, with the outcome of some writes unknown.
+# A valid history stays valid.  Responses to lock are kept, because a client
+# needs the token in the response for its writes.
 import json
 import random
 import sys

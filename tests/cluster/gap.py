@@ -1,15 +1,16 @@
 #!/usr/bin/python3
-# gap.py: how long a cluster takes no write.
+# gap.py: measure how long a cluster accepts no writes.
 #
-#	gap.py gap SECONDS ADDRESS,...	the longest time in ms between two
-#					writes that succeeded, from the first
-#					on; over sooner when, after 200 ms or
-#					more without one, all went well for 700
-#	gap.py leader ADDRESS,...	which of them leads, from 1; of etcd only
+#	gap.py gap SECONDS ADDRESS,...
+#		Print the longest time in ms between two successful writes.
+#		Stop early if writes succeed for 700 ms after a gap of 200 ms
+#		or more.
+#	gap.py leader ADDRESS,...
+#		Print the leader's position in the list, from 1; etcd only.
 #
-# One writer a server: a small put every 5 ms; one that has no answer after
-# 200 ms is given up with its connection.  An address that begins with http://
-# is etcd's, whose gateway takes JSON.
+# One writer per server sends a small put every 5 ms.  If a put gets no response
+# within 200 ms, the writer reconnects.  An address that starts with http:// is
+# the JSON gateway of etcd.
 
 import base64
 import http.client
@@ -58,7 +59,7 @@ def connect(address):
 
 
 class Writing:
-    """What all writers share: when writes succeeded, and when to end."""
+    """State shared by all writers: times of successful writes, deadline."""
 
     def __init__(self, seconds):
         self.lock = threading.Lock()
@@ -115,7 +116,7 @@ def gap(seconds, addresses):
 
 
 def leader(addresses):
-    """All have to agree."""
+    """Return the leader's position; exit 1 unless all servers agree on it."""
     said = set()
     ids = []
     for a in addresses:

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-# halfopen.py: stands between servers, and loses what one says to another.
+# halfopen.py: a proxy between servers that creates half-open connections.
 #
 #	halfopen.py DIR COUNT
 #
-# Whoever dials DIR/N.p is connected with DIR/N.real, N from 1 to COUNT.  Once
-# the file DIR/lose holds "A B", nothing that server A sends to server B arrives
-# there.  When the file is gone A finds its connection closed, and B does not:
-# as after a network that was away for a moment.
+# Forward connections from DIR/N.p to DIR/N.real, for N from 1 to COUNT.  While
+# the file DIR/lose contains "A B", drop all data that server A sends to server
+# B.  When the file is deleted, close the connection at A but leave it open at
+# B.  This simulates a short network outage.
 
 import os
 import re
@@ -16,7 +16,7 @@ import sys
 
 directory, count = sys.argv[1], int(sys.argv[2])
 wait = selectors.DefaultSelector()
-lost = []  # ends at B whose other end is closed
+lost = []  # sockets to B that stay open after the side of A is closed
 
 
 class Link:
@@ -42,7 +42,7 @@ class Link:
         try:
             data = end.recv(1 << 16)
             if self.by == 0 and end is self.near:
-                # The number of whoever says hello.
+                # Take the ID of the connecting server from its hello.
                 found = re.search(rb"\xa2id([\x01-\x7f])", data)
                 self.by = found[1][0] if found else 0
             if data and end is self.near and order == [self.by, self.to]:

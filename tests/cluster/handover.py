@@ -1,15 +1,15 @@
 #!/usr/bin/python3
-# handover.py: how long it takes to hand leadership over, and what it costs.
+# handover.py: measure the duration and the cost of a leadership transfer.
 #
-#	handover.py transfer COUNT ADDRESS,...	ms of each transfer, from asking
-#						to the answer that another leads
-#	handover.py stop PID ADDRESS,...	SIGTERM to the leader: by how much
-#						the longest time between two
-#						writes that succeeded is longer
-#						in the second behind it than in
-#						the one before, in ms
+#	handover.py transfer COUNT ADDRESS,...
+#		Print the time in ms of each transfer, from the request to the
+#		response that names the new leader.
+#	handover.py stop PID ADDRESS,...
+#		Send SIGTERM to the leader.  Measure the longest gap between
+#		successful writes in the second before and in the second after
+#		the signal.  Print the increase in ms.
 #
-# Over connections that stand already: no start of a program is measured.
+# Connections are opened beforehand, so the times include no program startup.
 
 import os
 import signal
@@ -65,7 +65,7 @@ def stop(pid, addresses):
         t.start()
     while len(done) < 100 and time.monotonic() < end[0]:
         time.sleep(0.005)
-    # Others may want the processors: that is no cost of the stop.
+    # Measure a baseline, so that delays from other processes do not count.
     before = time.monotonic()
     time.sleep(1)
     os.kill(pid, signal.SIGTERM)

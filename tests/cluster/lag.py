@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-# lag.py: how far a server is behind, as a client of it sees it.
+# lag.py: measure the replication lag of a server as a client sees it.
 #
 #	lag.py NEAR FAR STOP
 #
-# Until the file STOP is there: puts a number at NEAR and asks FAR every
-# millisecond, stale, until it is seen.  Prints the milliseconds from the
-# acknowledgement until then, one a line.
+# Put a number on server NEAR, then poll server FAR with a stale read every
+# millisecond until it returns the number.  Print the time since the
+# acknowledgement in ms, one per line.  Repeat until the file STOP exists.
 
 import os
 import sys

@@ -1,13 +1,13 @@
 #!/usr/bin/python3
-# latency.py: latencies of a history in two spans of time.
+# latency.py: compute the latencies of a history in two time intervals.
 #
 #	latency.py HISTORY BEFORE-END CHANGE-BEGIN CHANGE-END
 #
-# The bounds are seconds since the history began.  Prints one JSON object:
-# operations, p50 and p99 in ms of those that began before BEFORE-END, and of
-# those that began from CHANGE-BEGIN to CHANGE-END, puts and gets together.
-# What was refused and what is in doubt has no latency and is not counted
-# here; whoever calls looks at the errors.
+# The bounds are seconds since the start of the history.  Print one JSON object
+# with the number of operations and their p50 and p99 in ms, puts and gets
+# together.  "before" covers operations that started before BEFORE-END, "during"
+# those that started from CHANGE-BEGIN to CHANGE-END.  Operations that failed or
+# have an unknown outcome are not counted: the caller checks the errors.
 
 import json
 import sys

@@ -1,17 +1,16 @@
 #!/usr/bin/python3
-# once.py: clients in sessions over connections that break, by
-# python3-msgpack alone.
+# once.py: test that sessions apply each write once when connections break.
+# Uses only python3-msgpack.
 #
-#	once.py proxy SEED FROM=TO ...		unix sockets: each connection is
-#						cut at random, and replies are
-#						dropped before
+#	once.py proxy SEED FROM=TO ...
+#		Forward Unix sockets.  Cut each connection at a random point,
+#		sometimes after dropping responses.
 #	once.py append ENDPOINTS CLIENTS COUNT KEYS HISTORY
-#						appends of distinct tokens, and
-#						reads among them; what was done
-#						and seen goes to HISTORY
+#		Append distinct tokens, with reads in between.  Record all
+#		operations and their results in HISTORY.
 #	once.py judge ENDPOINTS CLIENTS COUNT KEYS
-#						each token is there once, those
-#						of a client in order
+#		Check that each token is stored exactly once, and that the
+#		tokens of each client are in order.
 
 import asyncio
 import json
@@ -30,7 +29,7 @@ import rpc
 
 
 async def pump(reader, writer, fate, out):
-    """Bytes on, until fate says otherwise.  out: from server to client."""
+    """Forward data until fate["left"] runs out.  out: server to client."""
     try:
         while True:
             data = await reader.read(4096)
@@ -39,9 +38,9 @@ async def pump(reader, writer, fate, out):
             fate["left"] -= 1
             if fate["left"] <= 0:
                 if out and fate["silent"]:
-                    # The request was carried out, its answer is lost.
+                    # The server has executed the request.  Drop the response.
                     continue
-                # Any part of it may still arrive.
+                # Deliver a random prefix of the data before closing.
                 writer.write(data[: fate["random"].randrange(len(data) + 1)])
                 break
             writer.write(data)
@@ -81,7 +80,7 @@ async def proxy(seed, pairs):
 
 
 class Session:
-    """One write at a time, each carried out once."""
+    """A client that sends one write at a time.  Each is applied only once."""
 
     def __init__(self, endpoints, n, seed):
         self.endpoints = endpoints
@@ -100,7 +99,7 @@ class Session:
             self.since = hello[b"time"]
 
     def call(self, method, *params):
-        """Until there is an answer: the result."""
+        """Retry the call until it succeeds, and return the result."""
         end = time.monotonic() + 60
         while time.monotonic() < end:
             self.tries += 1

@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-# watchcheck.py: were watchers told everything, in order, and the same?
+# watchcheck.py: check that all watchers received the same events, in order.
 #
-#	watchcheck.py STATE WATCHED...	STATE is what raftctl ls -j printed
+#	watchcheck.py STATE WATCHED...	STATE is the output of raftctl ls -j
 #
-# Revisions never go back.  A server that had not kept what was asked for says
-# so and is left; that is no event.  A line that repeats the one before it was
-# sent again to a watcher that came back, and is left out.  The last event of
-# each key is what the store holds.
+# Revisions must never decrease, and the last event of each key must match the
+# store.  Two kinds of lines are ignored.  One is the notice of a server that no
+# longer has the requested revision; the watcher then switches servers.  The
+# other is a repeat of the previous event, which a watcher gets on reconnecting.
 
 import json
 import sys

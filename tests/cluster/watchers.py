@@ -1,17 +1,17 @@
 #!/usr/bin/python3
-# watchers.py: many watchers over few connections, by python3-msgpack alone.
+# watchers.py: run many watchers over few connections, with python3-msgpack.
 #
 #	watchers.py watch ENDPOINTS WATCHERS CONNECTIONS GOAL OUT
-#	watchers.py churn ENDPOINTS SEED GOAL	puts and deletes of w/0 to w/99
-#	watchers.py judge OUT			the dump of a log is its input
+#	watchers.py churn ENDPOINTS SEED GOAL	put and delete w/0 to w/99
+#	watchers.py judge OUT			read a log dump from stdin
 #
-# watch: each watcher has a prefix or a key of its own; it goes on behind the
-# last revision that it was told, on another server when its own is lost, and
-# ends when it has been told of everything up to the revision that the file
-# GOAL holds once it is there.  OUT has what each was told.
+# watch: each watcher watches a prefix or a key.  If it loses its server, it
+# resumes on another one after the last revision that it received.  The program
+# exits when the file GOAL exists and all watchers have reached the revision in
+# that file.  It writes the events of each watcher to OUT.
 #
-# judge: what every watcher was told is what the log has for it: all of it,
-# in order, once.
+# judge: check that each watcher received all of its events in the log, exactly
+# once and in order.
 
 import json
 import os
@@ -29,7 +29,7 @@ KEYS = 100
 
 
 def interest(n):
-    """What watcher n watches: key, is it a prefix."""
+    """Return the key of watcher n, and whether the key is a prefix."""
     kind = n % 4
     if kind == 0:
         return "w/", True
@@ -67,7 +67,7 @@ class Link:
         self.heard = time.monotonic()
         out = b""
         for w in self.watchers:
-            # What was told of a revision that was cut off comes again.
+            # Discard an incomplete revision: the server sends it again.
             if w.partial is not None:
                 w.told = w.told[: w.partial]
                 w.partial = None
@@ -175,7 +175,7 @@ def churn(endpoints, seed, stop_path):
 
 
 def replay(lines):
-    """The changes that a log makes: (rev, type, key, value)."""
+    """Return the changes in a log dump as (rev, type, key, value)."""
     last = {}
     for line in lines:
         r = json.loads(line)
