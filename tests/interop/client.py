@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-# client.py: a client of raftd from raftrpc(5) alone, with python3-msgpack.
+# client.py: a raftd client based only on raftrpc(5) and python3-msgpack.
 #
 #	client.py ADDRESS,... METHOD [PARAMETER...]
 #
-# A write is sent until its outcome is known, and is carried out once.
+# The client retries a write until its outcome is known.  It is applied once.
 
 import json
 import os
@@ -18,7 +18,7 @@ PATIENCE = 30  # seconds for one call
 
 
 class Refused(Exception):
-    """error: a map of code, message, retry, leader, cause"""
+    """An error from the server: a map of code, message, retry, leader, cause"""
 
     def __init__(self, error):
         super().__init__("%(code)s: %(message)s" % error)
@@ -45,7 +45,7 @@ class Client:
         return self.ask("hello", [{"errors": "map", "protocol": 1}])
 
     def leave(self):
-        """The next call goes to the next server."""
+        """Close the connection, so that the next call uses the next server."""
         if self.socket:
             self.socket.close()
         self.socket, self.at = None, self.at + 1
@@ -56,10 +56,10 @@ class Client:
             self.socket.sendall(
                 msgpack.packb([0, self.msgid, method, params]))
         except (BrokenPipeError, ConnectionResetError):
-            pass  # why the server closes may still be there to be read
+            pass  # the server may have sent an error before closing
         while True:
             for kind, msgid, error, result in self.answers:
-                # An error for request 0 is about the whole connection.
+                # An error for request 0 applies to the whole connection.
                 if kind == 1 and msgid in (self.msgid, 0):
                     if isinstance(error, list):  # before the hello
                         code, _, text = error[1].partition(": ")
@@ -74,7 +74,7 @@ class Client:
             self.answers.feed(data)
 
     def call(self, method, *params):
-        """A read, or a write that may be carried out twice."""
+        """Send a request with retries.  A write may be applied twice."""
         end = time.monotonic() + PATIENCE
         while True:
             try:
@@ -92,7 +92,7 @@ class Client:
             time.sleep(0.05)
 
     def write(self, method, *params, **options):
-        """Once, however often it has to be sent."""
+        """Send a write in a session, so that retries apply it only once."""
         if not self.session:
             self.since = self.call("hello", {"errors": "map"})["time"]
             self.session = os.urandom(16)
@@ -103,7 +103,7 @@ class Client:
 
 
 def value_of(text):
-    """What is not JSON is a text."""
+    """Parse text as JSON; return it unchanged if it is not valid JSON."""
     try:
         return json.loads(text)
     except ValueError:

@@ -1,10 +1,10 @@
-// etcd.go: what programs do that use etcd's own Go client and its concurrency
-// package, against a server on this machine.
+// etcd.go: test a local server with etcd's Go client and its concurrency
+// package.
 //
-//	etcd HOST:PORT			prints "all of it" when all went well
-//	etcd HOST:PORT leaderless	the same for a server without a leader
+//	etcd HOST:PORT			print "all of it" if all checks pass
+//	etcd HOST:PORT leaderless	check a server that has no leader
 //
-// Built from Debian packages only, as tests/bench/etcdload.go is.
+// The build needs only Debian packages, like tests/bench/etcdload.go.
 package main
 
 import (
@@ -44,10 +44,10 @@ func keys(ctx context.Context, c *clientv3.Client) {
 	get, err := c.Get(ctx, "go/", clientv3.WithPrefix(),
 		clientv3.WithSort(clientv3.SortByKey, clientv3.SortDescend))
 	check("get", err)
-	must("two keys", get.Count == 2 && string(get.Kvs[0].Value) == "2")
+	must("a sorted prefix get returns both keys", get.Count == 2 && string(get.Kvs[0].Value) == "2")
 	old, err := c.Get(ctx, "go/b", clientv3.WithRev(put.Header.Revision))
-	check("get of the past", err)
-	must("there was none", len(old.Kvs) == 0)
+	check("get at an old revision", err)
+	must("a key does not exist before its first put", len(old.Kvs) == 0)
 	txn, err := c.Txn(ctx).
 		If(clientv3.Compare(clientv3.Value("go/a"), "=", "1"),
 			clientv3.Compare(clientv3.CreateRevision("go/c"), "=", 0)).
@@ -57,19 +57,19 @@ func keys(ctx context.Context, c *clientv3.Client) {
 	must("a txn sees its own put", txn.Succeeded &&
 		txn.Responses[1].GetResponseRange().Count == 3)
 	_, err = c.Get(ctx, "go/a", clientv3.WithRev(1<<40))
-	must("an error is the client's own", err == rpctypes.ErrFutureRev)
+	must("a future revision returns ErrFutureRev", err == rpctypes.ErrFutureRev)
 	for _, depth := range []int{5, 20} {
 		op := clientv3.OpGet("go/a")
 		for i := 0; i < depth; i++ {
 			op = clientv3.OpTxn(nil, []clientv3.Op{op}, nil)
 		}
 		_, err = c.Do(ctx, op)
-		must("too deep a transaction is refused as such",
+		must("a deeply nested transaction fails with 'too deep'",
 			err != nil && strings.Contains(err.Error(), "too deep"))
 	}
 }
 
-// The counter is raised by many at once through software transactions.
+// transactions updates one key from several concurrent STM transactions.
 func transactions(ctx context.Context, c *clientv3.Client) {
 	const writers, rounds = 4, 5
 	done := make(chan error)
@@ -90,11 +90,11 @@ func transactions(ctx context.Context, c *clientv3.Client) {
 	}
 	get, err := c.Get(ctx, "go/stm")
 	check("get", err)
-	must("none is lost", len(get.Kvs[0].Value) == writers*rounds)
+	must("no STM update is lost", len(get.Kvs[0].Value) == writers*rounds)
 }
 
-// One that reads several keys gets all of the revision of the first, whatever
-// others write meanwhile.
+// snapshots checks that a transaction reads all keys at the revision of its
+// first read, despite concurrent writes.
 func snapshots(ctx context.Context, c *clientv3.Client) {
 	for _, key := range []string{"go/one", "go/two"} {
 		_, err := c.Put(ctx, key, "old")
@@ -111,8 +111,8 @@ func snapshots(ctx context.Context, c *clientv3.Client) {
 		return nil
 	}, concurrency.WithAbortContext(ctx), concurrency.WithIsolation(concurrency.Serializable))
 	check("stm of two keys", err)
-	must("both are of one revision", seen[0] == "oldold")
-	must("and read again, since one has changed", seen[len(seen)-1] == "oldnew")
+	must("STM reads both keys at one revision", seen[0] == "oldold")
+	must("STM retries after a key has changed", seen[len(seen)-1] == "oldnew")
 }
 
 func leases(ctx context.Context, c *clientv3.Client) {
@@ -123,18 +123,18 @@ func leases(ctx context.Context, c *clientv3.Client) {
 	alive, stop := context.WithCancel(ctx)
 	answers, err := c.KeepAlive(alive, lease.ID)
 	check("keep alive", err)
-	// Three answers are further apart than the lease is long.
+	// Five responses take longer than the TTL of the lease.
 	for i := 0; i < 5; i++ {
 		answer, ok := <-answers
-		must("the lease is kept", ok && answer.TTL == 3)
+		must("keep-alive renews the lease", ok && answer.TTL == 3)
 	}
 	events := c.Watch(ctx, "go/leased")
 	stop()
 	event, ok := <-events
-	must("it expires when nobody keeps it", ok && event.Err() == nil &&
+	must("a lease expires without keep-alive", ok && event.Err() == nil &&
 		event.Events[0].Type == clientv3.EventTypeDelete)
 	_, err = c.KeepAliveOnce(ctx, lease.ID)
-	must("then it is unknown", err == rpctypes.ErrLeaseNotFound)
+	must("an expired lease is not found", err == rpctypes.ErrLeaseNotFound)
 }
 
 func session(c *clientv3.Client) *concurrency.Session {
@@ -152,16 +152,16 @@ func mutex(ctx context.Context, c *clientv3.Client) {
 	go func() { locked <- second.Lock(ctx) }()
 	select {
 	case <-locked:
-		must("the second one waits", false)
+		must("the second client waits for the mutex", false)
 	case <-time.After(200 * time.Millisecond):
 	}
 	check("unlock", first.Unlock(ctx))
-	check("lock of the second one", <-locked)
+	check("lock by the second client", <-locked)
 	txn, err := c.Txn(ctx).If(second.IsOwner()).Then(clientv3.OpGet("go/a")).Commit()
 	check("txn of the owner", err)
-	must("the owner is known", txn.Succeeded)
+	must("IsOwner is true for the holder of the mutex", txn.Succeeded)
 	check("end of a session", two.Close())
-	check("lock after a session", first.Lock(ctx))
+	check("lock after the holder's session is closed", first.Lock(ctx))
 	check("end of a session", one.Close())
 }
 
@@ -171,23 +171,23 @@ func election(ctx context.Context, c *clientv3.Client) {
 	second := concurrency.NewElection(two, "go/election")
 	seen := concurrency.NewElection(two, "go/election").Observe(ctx)
 	check("campaign", first.Campaign(ctx, "first"))
-	must("a watcher sees the first", string((<-seen).Kvs[0].Value) == "first")
+	must("an observer sees the first leader", string((<-seen).Kvs[0].Value) == "first")
 	elected := make(chan error)
 	go func() { elected <- second.Campaign(ctx, "second") }()
 	check("proclaim", first.Proclaim(ctx, "again"))
-	must("and what it proclaims", string((<-seen).Kvs[0].Value) == "again")
+	must("an observer sees the proclaimed value", string((<-seen).Kvs[0].Value) == "again")
 	check("resign", first.Resign(ctx))
-	check("campaign of the second", <-elected)
-	must("and the second", string((<-seen).Kvs[0].Value) == "second")
+	check("campaign of the second candidate", <-elected)
+	must("an observer sees the second leader", string((<-seen).Kvs[0].Value) == "second")
 	leader, err := second.Leader(ctx)
 	check("leader", err)
-	must("which leads", string(leader.Kvs[0].Value) == "second")
+	must("Leader returns the second leader", string(leader.Kvs[0].Value) == "second")
 	check("end of a session", one.Close())
 	check("end of a session", two.Close())
 }
 
-// Clients of the services v3lock and v3election stand in one queue with those of
-// the package concurrency.
+// services checks that clients of the v3lock and v3election services wait in
+// the same queue as clients of the concurrency package.
 func services(ctx context.Context, c *clientv3.Client) {
 	one, two := session(c), session(c)
 	locks := v3lockpb.NewLockClient(c.ActiveConnection())
@@ -221,21 +221,21 @@ func services(ctx context.Context, c *clientv3.Client) {
 	election := concurrency.NewElection(one, "go/services")
 	leader, err := election.Leader(ctx)
 	check("leader", err)
-	must("it is known to others", string(leader.Kvs[0].Value) == "two")
+	must("Leader returns the service's leader", string(leader.Kvs[0].Value) == "two")
 	short, stop = context.WithTimeout(ctx, 200*time.Millisecond)
 	must("an election waits for the service",
 		election.Campaign(short, "one") == context.DeadlineExceeded)
 	stop()
 	resumed := concurrency.ResumeElection(two, "go/services",
 		string(elected.Leader.Key), elected.Leader.Rev)
-	check("resign what the service gave", resumed.Resign(ctx))
+	check("resign a leadership won through the service", resumed.Resign(ctx))
 	check("campaign", election.Campaign(ctx, "one"))
 	check("end of a session", one.Close())
 	check("end of a session", two.Close())
 }
 
-// A client that asks for progress while it reads nothing, and more happens than
-// the server keeps for it.  No answer may come before what it speaks of.
+// progress requests progress notifications without reading, while more events
+// occur than the server buffers.  No notification may overtake its events.
 func progress(ctx context.Context, c *clientv3.Client) {
 	const puts = 30
 	watch, err := pb.NewWatchClient(c.ActiveConnection()).Watch(ctx)
@@ -244,13 +244,13 @@ func progress(ctx context.Context, c *clientv3.Client) {
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("go/large")}}}))
 	created, err := watch.Recv()
 	check("created", err)
-	must("it is created", created.Created)
+	must("the watch is created", created.Created)
 	var last int64
 	for i := 0; i < puts; i++ {
 		put, err := c.Put(ctx, "go/large", strings.Repeat("x", 400000))
 		check("put of a large value", err)
 		last = put.Header.Revision
-		check("ask", watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
+		check("progress request", watch.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 			ProgressRequest: &pb.WatchProgressRequest{}}}))
 	}
 	var told int64
@@ -258,9 +258,9 @@ func progress(ctx context.Context, c *clientv3.Client) {
 		r, err := watch.Recv()
 		check("events", err)
 		for _, e := range r.Events {
-			must("no progress runs ahead", e.Kv.ModRevision > told)
+			must("progress does not overtake events", e.Kv.ModRevision > told)
 			events++
-			must("none is told twice", e.Kv.Version == int64(events))
+			must("no event is delivered twice", e.Kv.Version == int64(events))
 		}
 		if len(r.Events) == 0 {
 			must("progress is for all watches", r.WatchId == -1)
@@ -271,10 +271,10 @@ func progress(ctx context.Context, c *clientv3.Client) {
 
 func leaderless(ctx context.Context, c *clientv3.Client) {
 	for r := range c.Watch(clientv3.WithRequireLeader(ctx), "go/a") {
-		must("a watch that requires a leader says so", r.Err() == rpctypes.ErrNoLeader)
+		must("a watch that requires a leader gets ErrNoLeader", r.Err() == rpctypes.ErrNoLeader)
 		return
 	}
-	must("a watch that requires a leader ends", false)
+	must("a watch that requires a leader gets a response", false)
 }
 
 func main() {

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-# etcd.py: what python3-etcd3 does, against a server on this machine.
+# etcd.py: test a local server with python3-etcd3.
 #
-#	etcd.py PORT	prints "all of it" when all went well
+#	etcd.py PORT	print "all of it" if all checks pass
 
 import sys
 import threading

@@ -1,18 +1,18 @@
 // etcd3.js: npm's etcd3 writes, watches and holds a lease while servers die.
 //
-// usage: node etcd3.js ENDPOINTS SECONDS; NODE_PATH has etcd3.  Ends after a
-// hundred writes at least, once there is a key js/stop, or after so long.
-// Prints a line of JSON: the writes, those that the watch missed, whether it
-// told all in order, and how often the lease was lost.
+// usage: node etcd3.js ENDPOINTS SECONDS; NODE_PATH must contain etcd3.
+// Stops after SECONDS, or after at least 100 writes if the key js/stop exists.
+// Prints a line of JSON: the number of writes, how many the watch missed,
+// whether the events were in order, and how often the lease was lost.
 "use strict";
 const { Etcd3 } = require("etcd3");
-const { noop } = require("cockatiel"); // which etcd3 brings with it
+const { noop } = require("cockatiel"); // a dependency of etcd3
 const [, , endpoints, seconds] = process.argv;
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 async function main() {
-  // As it comes, the client leaves a server alone for 5 seconds after three
-  // failures.  Here all three have died by then, and it would ask none.
+  // By default the client avoids a server for 5 seconds after three failures.
+  // This test kills all three within that time, which would leave no server.
   const options = {
     hosts: endpoints.split(","),
     faultHandling: { host: () => noop },

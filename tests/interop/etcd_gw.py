@@ -1,5 +1,5 @@
-# etcd_gw.py PORT: what OpenStack does with etcd's JSON form: keys, a lease, a
-# lock and a watch.  Prints what came of each.
+# etcd_gw.py PORT: use etcd's JSON API as OpenStack does: keys, a lease, a lock
+# and a watch.  Print the result of each.
 import sys
 import threading
 

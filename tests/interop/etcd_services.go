@@ -1,8 +1,9 @@
-// etcd_services.go: what etcd's own integration tests of the services v3lock
-// and v3election need of its test cluster, on a server that runs already.
+// etcd_services.go: replace etcd's test cluster with a running server, for
+// etcd's own integration tests of the v3lock and v3election services.
 //
-// test_etcd_go.sh puts it beside v3lock_grpc_test.go and v3election_grpc_test.go
-// of etcd's folder integration, and names the server in GATEWAY.
+// test_etcd_go.sh builds this file with v3lock_grpc_test.go and
+// v3election_grpc_test.go from etcd's integration folder.  It passes the
+// address of the server in GATEWAY.
 package integration
 
 import (
@@ -27,7 +28,7 @@ type grpcAPI struct {
 	Election v3electionpb.ElectionClient
 }
 
-// NewClusterV3 leaves nothing of the tests before.
+// NewClusterV3 connects and deletes all keys left by earlier tests.
 func NewClusterV3(t testing.TB, _ *ClusterConfig) *ClusterV3 {
 	c, err := clientv3.New(clientv3.Config{
 		Endpoints: []string{os.Getenv("GATEWAY")}, DialTimeout: 30 * time.Second})

@@ -1,12 +1,12 @@
-"""history.py: programs that read and write through raftd --gateway with the JSON
-form of etcd's API, recorded for loadgen check.
+"""history.py: record a history for loadgen check.  Concurrent clients read and
+write through the etcd JSON API of raftd --gateway.
 
 	history.py SECONDS CLIENT... >HISTORY
 
-CLIENT is where a server takes clients of raftctl, which tells the address of its
-gateway.  The last line on stderr is a JSON object: how many operations there
-were, how many were refused, how many had no answer (lost), and the most that one
-of the programs lost one after the other."""
+CLIENT is the client address of a server.  raftctl asks it for the address of
+its gateway.  The last line on stderr is a JSON object that counts operations:
+successful (ops), refused, and without a response (lost).  in_a_row is the
+longest run of lost operations of one client."""
 import base64
 import http.client
 import json
@@ -105,7 +105,7 @@ class Program(threading.Thread):
         try:
             status, answer = self.ask(op)
         except (OSError, http.client.HTTPException, ValueError):
-            # Also a read has no outcome then.
+            # Record the outcome as unknown, even for a read.
             record(self.number, "info", op)
             self.connection.close()
             self.connection = None
@@ -117,7 +117,7 @@ class Program(threading.Thread):
             self.done(op, answer)
             self.count("ops")
             return
-        # These words are for what certainly was not done.
+        # Only this message guarantees that the operation was not applied.
         sure = answer["message"] == "etcdserver: no leader"
         record(self.number, "fail" if sure else "info", op)
         self.count("refused")

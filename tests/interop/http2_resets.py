@@ -1,9 +1,12 @@
-# http2_resets.py HOST:PORT CALLS [CLIENTS]: over one connection, so many puts
-# that are taken back at once, and then ten that are not.  Prints "answered N",
-# how many of the ten have an answer, or "closed" if the connection was closed
-# instead; and "denied N", how many a GOAWAY calls untouched: a client sends
-# these again.  With CLIENTS, so many of them send as many puts each, and leave
-# when the server has read them; nothing is printed.
+# http2_resets.py HOST:PORT CALLS [CLIENTS]: send CALLS puts over one connection
+# and cancel each at once, then send ten normal puts.
+#
+# Print "answered 10" if all ten get a response, or "closed" if the connection
+# closes first.  Then print "denied N": how many of the ten a GOAWAY reports as
+# unprocessed, so that a client would retry them.
+#
+# With CLIENTS, that many clients each send CALLS puts and disconnect when the
+# server has read them.  Nothing is printed.
 import socket
 import sys
 
@@ -19,7 +22,7 @@ def frame(kind, payload, flags=0, stream=0):
 
 
 def field(name, value):
-    # A literal that goes into no table (RFC 7541, 6.2.2).
+    # A literal header field without indexing (RFC 7541, 6.2.2).
     return b"\0" + b"".join(bytes([len(s)]) + s.encode() for s in (name, value))
 
 
@@ -38,7 +41,7 @@ def put(stream):
 
 
 def frames(s):
-    """Kind, flags, stream and payload of each that comes."""
+    """Yield the type, flags, stream and payload of each received frame."""
     answers = s.makefile("rb")
     while len(head := answers.read(9)) == 9:
         yield (head[3], head[4], int.from_bytes(head[5:], "big"),

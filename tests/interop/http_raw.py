@@ -1,5 +1,5 @@
-# http_raw.py HOST:PORT CASE: what a client of HTTP/1 gets that sends exactly
-# this; for what curl does not send.  Prints one word for each answer.
+# http_raw.py HOST:PORT CASE: send raw HTTP/1 requests that curl cannot send.
+# Print a short summary of each response.
 import socket
 import sys
 
@@ -14,7 +14,7 @@ def request(method="GET", path=KEY, fields="", body="", version="1.1"):
 
 
 def answer(stream):
-    """One answer: its status, its fields, its body."""
+    """Read one response and return its status, header fields and body."""
     status = stream.readline().split()
     if not status:
         return "nothing", {}, b""
@@ -27,7 +27,7 @@ def answer(stream):
 
 
 def half_closed(s, stream, data):
-    """All that comes after the client has said that it sends no more."""
+    """Send data, shut down the sending side, and read all responses."""
     s.sendall(data)
     s.shutdown(socket.SHUT_WR)
     answers = []
@@ -37,7 +37,7 @@ def half_closed(s, stream, data):
 
 
 def asked_twice(s, stream, data):
-    """The same once more on the same connection, and what that says of it."""
+    """Send data twice; return each status and Connection header."""
     answers = []
     for _ in range(2):
         s.sendall(data)
@@ -48,7 +48,7 @@ def asked_twice(s, stream, data):
 
 
 def closes(s, stream, data):
-    """Whether the server ends the connection."""
+    """Send data; return the status and whether the server disconnects."""
     s.sendall(data)
     status = answer(stream)[0]
     return [status, "closed" if stream.read(1) == b"" else "open"]

@@ -1,6 +1,6 @@
-// kafka.js: a producer, a group and an administrator of kafkajs.
+// kafka.js: test the producer, consumer group and admin client of kafkajs.
 //
-// usage: node kafka.js BROKERS TOPIC COUNT; NODE_PATH has kafkajs.
+// usage: node kafka.js BROKERS TOPIC COUNT; NODE_PATH must contain kafkajs.
 // Writes COUNT numbers to a new topic with four partitions and reads them with
 // two consumers of a group.  The last line is a JSON object.
 const { Kafka, CompressionTypes, logLevel } = require("kafkajs");

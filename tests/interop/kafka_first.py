@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""kafka_first.py: what clients do first, each once, in a cluster that has just
-begun, by libraries that try nothing again.
+"""kafka_first.py: run the typical first operations of clients on a new cluster.
+Each must succeed at the first attempt, because the libraries do not retry.
 
 usage: kafka_first.py BROKERS
 
-It prints what went wrong, and then how much it did."""
+Prints each failure, and then how many operations succeeded."""
 import subprocess
 import sys
 
@@ -48,7 +48,7 @@ def append(topic):
 
 
 def lead_elsewhere(topic):
-    """Clients write to the server that led when they last asked."""
+    """Move the leaders, then write with producers that have stale metadata."""
     write(topic)
     place = subprocess.run(
         ["raftctl", "-t", "60s", "get", "raftkit/topics/" + topic],

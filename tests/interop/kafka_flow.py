@@ -1,22 +1,25 @@
 #!/usr/bin/python3
-"""kafka_flow.py: producers and consumers of librdkafka that go on while a
-cluster changes.
+"""kafka_flow.py: run a librdkafka producer and consumers while the cluster
+changes.
 
 usage: kafka_flow.py BROKERS TOPIC PARTITIONS RATE STOP
 
-An idempotent producer writes the numbers from 0 on to each partition, RATE a
-second, until there is a file STOP.  Two consumers of a group read along.  Then
-all of it is read once more from the beginning.  The last line is a JSON object:
+An idempotent producer writes the numbers 0, 1, 2, ... to each partition, RATE
+per second, until the file STOP exists.  Two consumers of one group read them
+meanwhile.  Finally all partitions are read again from the start.  The last line
+is a JSON object:
 
-acked      numbers that were acknowledged
-failed     those that were given up
-lost, repeated, disordered
-           of those acknowledged, as they stand in the partitions
-grouped    how many of them the group has seen
-pause_ms   the longest time between two acknowledgements of one partition
-read_ms    the longest time in which the group saw nothing of one partition
-late_ms    the longest time from a record's sending to its acknowledgement
-pauses     by partition, the longest one and when it ended, s since the start"""
+acked      number of acknowledged records
+failed     number of records that the producer gave up on
+lost       acknowledged records that are missing in the final read
+repeated   duplicate records in the final read
+disordered partitions that are out of order in the final read
+grouped    acknowledged records that the group has read
+pause_ms   longest time between two acknowledgements for one partition
+read_ms    longest time in which the group read nothing from one partition
+late_ms    longest time from sending a record to its acknowledgement
+pauses     per partition: the longest pause in ms, and its end in seconds since
+           the start"""
 import json
 import os
 import sys
@@ -87,7 +90,7 @@ class Writer:
 
 
 class Reader(threading.Thread):
-    """A member of the group: what it sees goes into what all have seen."""
+    """A consumer of the group.  All consumers share seen and gaps."""
 
     seen = {p: set() for p in range(partitions)}
     gaps = Gaps()
@@ -111,7 +114,7 @@ class Reader(threading.Thread):
 
 
 def read_again(partition):
-    """The numbers of a partition, as they stand there."""
+    """Return the numbers in a partition in their stored order."""
     consumer = Consumer({
         "bootstrap.servers": brokers, "group.id": "again",
         "enable.auto.commit": False, "enable.partition.eof": True})

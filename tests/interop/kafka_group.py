@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""kafka_group.py: a group of consumers of python3-kafka that come and go.
+"""kafka_group.py: python3-kafka consumers that join and leave a group.
 
 usage: kafka_group.py BROKERS TOPIC COUNT SECONDS
 
-A producer writes COUNT numbers within half of the time.  Five consumers of one
-group read them; each second one of them may leave, and another comes.  The last
-line is a JSON object: how many numbers were acknowledged and how many of these
-were seen, and how often a consumer came."""
+A producer writes COUNT numbers in half of SECONDS.  Five consumers of one group
+read them.  Every second, one consumer may leave; a new one then replaces it.
+The last line is a JSON object: how many numbers were acknowledged, how many of
+these were read, and how many consumers joined."""
 import json
 import random
 import sys
@@ -51,7 +51,7 @@ class Member(threading.Thread):
             if got:
                 try:
                     consumer.commit()
-                except Exception as e:  # the partition is another member's now
+                except Exception as e:  # the partition was reassigned
                     print(type(e).__name__, file=sys.stderr)
         consumer.close(autocommit=False)
 

@@ -1,17 +1,17 @@
 #!/usr/bin/python3
-"""kafka_members.py: a group of librdkafka's consumers that rebalances
-cooperatively and has static members, and offsets by time.
+"""kafka_members.py: test cooperative rebalancing, static group members and
+offset lookup by time with librdkafka.
 
 usage: kafka_members.py BROKERS TOPIC
 
 TOPIC has six partitions.  The last line is a JSON object:
 
-shared     partitions of each of three consumers, the last of which came later
-revoked    how many the two others gave up for that
-same       that one was started again, and has the partitions that it had
-noticed    what the others were told meanwhile
-times      offsets of the first record, of one in the middle, and behind all
-seen       records that the group has read"""
+shared     number of partitions of each consumer after a third one has joined
+revoked    number of partitions that the first two gave up for the third
+same       true if the third gets the same partitions after a restart
+noticed    rebalance callbacks of the first two during that restart
+times      offsets for a time before, in the middle of, and after all records
+seen       number of records that the group has read"""
 import json
 import sys
 import threading
@@ -69,12 +69,12 @@ def wait(condition):
 
 
 def share(*counts):
-    """Until each member has so many partitions."""
+    """Wait until each member has the given number of partitions."""
     wait(lambda: [len(m.has) for m in members] == list(counts))
 
 
 def by_time(partition):
-    """Records were written one a second, each time to all partitions."""
+    """Look up offsets by time.  Each partition has one record per second."""
     consumer = Consumer({"bootstrap.servers": brokers, "group.id": "times"})
     found = [consumer.offsets_for_times(
         [TopicPartition(topic, partition, FIRST_MS + 1000 * s)], 30)[0].offset
@@ -88,7 +88,7 @@ for i in range(COUNT):
     producer.produce(topic, str(i), partition=i % 6,
                      timestamp=FIRST_MS + 1000 * (i // 6))
     if i % 6 == 5:
-        producer.flush(60)  # one batch each, as times are those of batches
+        producer.flush(60)  # one record per batch: lookup by time uses batches
 
 members = [Member("one")]
 share(6)
@@ -104,7 +104,7 @@ last.stop()
 members.append(Member("three"))
 share(2, 2, 2)
 result["same"] = members[-1].has == last.has
-time.sleep(2)  # in which a rebalance would reach them
+time.sleep(2)  # long enough for a rebalance to reach the others
 result["noticed"] = sum(m.events for m in members[:2]) - before
 result["times"] = by_time(3)
 wait(lambda: len(Member.seen) == COUNT)

@@ -1,8 +1,8 @@
-// kafka_node.js: a producer and a group of kafka-node, which knows no batches.
+// kafka_node.js: test kafka-node, a client without support for record batches.
 //
-// usage: node kafka_node.js BROKERS TOPIC COUNT; NODE_PATH has kafka-node.
-// Writes COUNT values, half of them compressed, reads them with a group, and
-// prints how many there were.
+// usage: node kafka_node.js BROKERS TOPIC COUNT
+// NODE_PATH must contain kafka-node.  Writes COUNT values, half of them
+// compressed, reads them with a consumer group, and prints how many it read.
 const kafka = require("kafka-node");
 
 const [kafkaHost, topic, count] = process.argv.slice(2);

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
-"""kafka_old.py: python3-kafka as a client of old versions of Kafka.
+"""kafka_old.py: test old versions of the Kafka protocol with python3-kafka.
 
 usage: kafka_old.py BROKERS
 
-For each version and compression values are written and read back with their
-keys, as is what a new client has written and compressed; and a record is found
-by its time in the midst of a batch.  The last line says what came of it."""
+For each version and compression, write keys and values and read them back.  Old
+clients also read the records of a new client, including compressed ones.  Then
+look up a record in the middle of a batch by its timestamp.  The last line is
+the result."""
 import sys
 import time
 

@@ -1,36 +1,37 @@
 #!/usr/bin/python3
-"""kafka_raw.py: clients of Kafka that no library would be, byte by byte.
+"""kafka_raw.py: send raw Kafka requests that no client library would send.
 
 usage: kafka_raw.py CASE BROKER [TOPIC]
 
-versions   asks each question that the broker offers in each of its versions,
-           and reads the answers to their last byte
-again      names a topic and a group a thousand times in one question, and
-           prints how often each is described
-race       makes topics while another client names them
-commit     sends commits one behind the other, and goes before any is answered
-alter      gives a topic the settings that it has, and others, and prints the
-           errors; and which settings may be written
-unset      commits the negative offsets that mean the latest and the earliest,
-           and prints what was committed then
-forget     has the offset of one topic deleted, and prints the errors and what
-           is left; then those of a group that does not exist, and of a topic
-           that a consumer reads
-survivor   commits and beats as a member that another server knew, and prints
-           the errors, and then what was committed
-listed     lists a group that has offsets and one that has members, by their
-           states and types
-newer      comes with the newer protocol of consumers, and prints what it is told
-large      commits 1000 offsets with 4000 bytes of metadata each, and prints the
-           errors, how many can be read then, and whether others still can
-bulk       sends four requests of 90 MB at once, and prints the errors that all
-           their partitions got
-deaf       sends producers' requests, reads no answer, and goes
-fetch      reads all partitions of TOPIC with a small limit
-greedy     asks for all of TOPIC again and again, and reads nothing
-least      asks for all topics until there is more input: the smallest number
+versions   send every request that the broker supports in every version, and
+           parse each response to its last byte
+again      name a topic and a group 1000 times in one request, and print how
+           often the response describes each
+race       create topics while other clients request their metadata
+commit     pipeline offset commits, and disconnect before any response
+alter      set a topic's settings to their current values and to others; print
+           the writable settings and the error codes
+unset      commit the negative offsets that mean latest and earliest, and print
+           the committed offset after each
+forget     delete offsets of one topic, of an unknown group, and of a topic that
+           a consumer reads; print the error codes and the remaining offsets
+survivor   commit and send a heartbeat as a member that joined on another
+           server; print the error codes and the committed offset
+listed     list a group with offsets and a group with members, filtered by state
+           and type
+newer      use the newer consumer protocol, and print the error
+large      commit 1000 offsets with 4000 bytes of metadata each; print the error
+           codes, the number of offsets read back, and whether another client
+           still gets a response
+bulk       send four requests of 90 MB at once, and print the error codes of all
+           their partitions
+deaf       send produce requests, and disconnect without reading a response
+fetch      read all partitions of TOPIC with a small size limit
+greedy     fetch all of TOPIC repeatedly without reading the responses
+least      list all topics repeatedly until stdin is readable, and print the
+           smallest number of topics
 
-The last line says what came of it."""
+The last line is the result."""
 import select
 import socket
 import struct
@@ -38,11 +39,14 @@ import sys
 import threading
 import time
 
-# Requests and answers by key, as the protocol guide has them.  b h i q are
-# numbers of 1, 2, 4 and 8 bytes, s a text, B bytes, [] a list; @3 is there from
-# version 3 on, @2-4 in these.  Values of fields that a version lacks are passed
-# over.  From the version in COMPACT on, lengths are varints, and tagged fields
-# stand behind the whole, and behind each element that has several fields.
+# APIS maps each API key to its request format, default request values and
+# response format, following the Kafka protocol guide.  b, h, i and q are
+# integers of 1, 2, 4 and 8 bytes; s is a string, B bytes, [] a list.  A field
+# with @3 exists since version 3, a field with @2-4 in versions 2 to 4.  Values
+# for fields that a version lacks are skipped.
+#
+# From the version in COMPACT on, lengths are varints.  Tagged fields then
+# follow the message and each list element that has several fields.
 TOPIC = "versions"
 APIS = {
     0: ("s@3 h i [ s [ i B ] ]", [None, 1, 1000, [[TOPIC, [[0, None]]]]],
@@ -96,7 +100,7 @@ NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
 
 
 def shape(text, version):
-    """The fields of a version as a tree: letters, lists, None for absent."""
+    """Parse a format into a tree of letters, lists and None (absent field)."""
     def is_there(word):
         first, _, last = word.partition("@")[2].partition("-")
         return int(first or 0) <= version and (not last or version <= int(last))
@@ -140,7 +144,7 @@ def put(fields, values, compact=False):
 
 
 def take(fields, data, at=0, compact=False):
-    """The values, and where they end."""
+    """Decode the fields; return their values and the end offset."""
     def number(kind):
         nonlocal at
         at += struct.calcsize(kind)
@@ -165,7 +169,7 @@ def take(fields, data, at=0, compact=False):
             value = []
             for _ in range(length(">i")):
                 item, at = take(field, data, at, compact)
-                value.append(item)  # of several fields, in all answers
+                value.append(item)  # always has several fields in responses
         elif field in NUMBERS:
             value = number(NUMBERS[field])
         else:
@@ -232,14 +236,14 @@ def versions(broker):
     Client(broker).ask(3, 6)
     for key, first, last in offered:
         for version in range(first, last + 1):
-            if (key, version) == (18, 3):  # which has another encoding
+            if (key, version) == (18, 3):  # uses a different encoding
                 continue
             try:
                 Client(broker).ask(key, version)
                 count += 1
             except (EOFError, OSError, ValueError, struct.error) as e:
                 bad.append("%d v%d: %s" % (key, version, e))
-    # A version that nobody knows is answered in the first one.
+    # The broker responds to an unknown version in the format of version 0.
     APIS[18] = APIS[18][0], APIS[18][1], "h [ h h h ]"
     if Client(broker).ask(18, 99)[0] != 35:
         bad.append("ApiVersions v99")
@@ -257,7 +261,7 @@ def again(broker):
 
 def commit(broker):
     client = Client(broker)
-    # All at once: what a system has yet to send when its client goes is lost.
+    # Send everything at once: the kernel may discard unsent data on close.
     client.socket.sendall(b"".join(
         client.pack(8, 2, ["hasty", -1, "", None, -1,
                            [["t", [[0, offset, -1, -1, ""]]]]])
@@ -286,7 +290,7 @@ def alter(broker):
         change(33, ["retention.ms", "5000"]),
         change(33, ["retention.ms", "5000"], ["cleanup.policy", "delete"]),
         change(33, ["retention.ms", "6000"]),
-        change(33, ["retention.bytes", "-1"]),  # and all else by default
+        change(33, ["retention.bytes", "-1"]),  # resets the other settings
         change(33, ["retention.ms", "5000"], ["cleanup.policy", "compact"]),
         change(44, ["retention.bytes", 0, "-1"]),
         change(44, ["retention.bytes", 1, None]),
@@ -363,8 +367,8 @@ def large(broker):
 
 
 def race(broker):
-    """One client makes topics with one partition while others name them, for
-    which they would get as many as the server gives."""
+    """Create topics with one partition while other clients request their
+    metadata, which would auto-create them with the server's default count."""
     maker, others = Client(broker), [Client(broker) for _ in range(8)]
     for i in range(600):
         topic = "race%d" % i
@@ -378,7 +382,7 @@ def race(broker):
 
 
 def bulk(broker):
-    """Together they are more than the server keeps."""
+    """Send requests that together exceed the server's buffer limit."""
     clients = [Client(broker) for _ in range(4)]
     parts = [[i, bytes(4500000)] for i in range(20)]
     data = clients[0].pack(0, 7, [None, 1, 1000, [["wide", parts]]])
@@ -402,7 +406,7 @@ def bulk(broker):
 
 
 def deaf(broker):
-    """The answers are far more than all buffers on the way take."""
+    """Cause far more response data than the buffers on the path can hold."""
     client = Client(broker)
     client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     parts = [[i, None] for i in range(6000)]

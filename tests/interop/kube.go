@@ -1,18 +1,18 @@
-// kube.go: what Kubernetes does with etcd, for as long as it is told to.
+// kube.go: simulate the etcd workload of Kubernetes for a given time.
 //
 //	kube -endpoints A,B -time 1h -rate 1000 -compact 5m -pids FILE -memory 2000
 //
-// Writers create, change and delete objects, each in a transaction on the
-// revision that they know.  Caches list all objects in pages of one revision,
-// then watch from there on, and ask for progress.  Whenever one is told that it
-// has everything up to a revision, it is compared with a list of that revision:
-// a progress notification that runs ahead of its events is found so, as is an
-// event that is lost or told twice.  Old revisions are compacted as the API
-// server does it.  -memory limits, in MiB, what each process has resident
-// whose number is in FILE.
+// Writers create, update and delete objects.  Each write is a transaction that
+// compares the last known revision.  Caches list all objects in pages at one
+// revision, then watch from that revision and request progress notifications.
+// After a notification, a cache is compared with a list at the same revision.
+// This detects lost events, duplicate events, and notifications that overtake
+// their events.  Old revisions are compacted as in the API server.  -memory
+// limits the resident memory in MiB of each process whose PID is in FILE.
 //
-// It prints a line every ten seconds, and "all of it" at the end when all went
-// well.  Built from Debian packages only, as tests/bench/etcdload.go is.
+// The program prints a line every ten seconds, and "all of it" at the end if
+// all checks pass.  The build needs only Debian packages, like
+// tests/bench/etcdload.go.
 package main
 
 import (
@@ -34,7 +34,7 @@ import (
 
 const (
 	pods     = "/registry/pods/"
-	events   = "/registry/events/" // which expire
+	events   = "/registry/events/" // these keys expire
 	page     = 500
 	writers  = 40
 	each     = 250 // objects of one writer
@@ -48,7 +48,8 @@ func fail(format string, args ...interface{}) {
 	os.Exit(1)
 }
 
-// A leader may change, and a gateway may end: a client tries again.
+// again pauses and returns true if the error allows a retry, as after a leader
+// change or the exit of a gateway.
 func again(err error) bool {
 	atomic.AddInt64(&retries, 1)
 	time.Sleep(100 * time.Millisecond)
@@ -66,13 +67,13 @@ func call(f func(ctx context.Context) error) error {
 type writer struct {
 	c     *clientv3.Client
 	rng   *rand.Rand
-	revs  map[string]int64 // 0: there is none
-	odd   map[string]bool  // a write of unknown outcome may still come
+	revs  map[string]int64 // 0: the key does not exist
+	odd   map[string]bool  // a failed write may still be applied
 	value string
 	lease *int64
 }
 
-// If the object is as it was known, then the operation, else it is read.
+// change applies op if the key has the revision known, and reads it otherwise.
 func (w *writer) change(key string, known int64, op clientv3.Op) {
 	var r *clientv3.TxnResponse
 	err := call(func(ctx context.Context) (err error) {
@@ -113,7 +114,7 @@ func revision(kvs []*mvccpb.KeyValue) int64 {
 	return kvs[0].ModRevision
 }
 
-// Nobody knows what became of the last write.
+// look reads the revision of a key after a write with unknown outcome.
 func (w *writer) look(key string) {
 	for {
 		var r *clientv3.GetResponse
@@ -154,12 +155,12 @@ func (w *writer) run(name int, gap time.Duration, until time.Time) {
 		w.once(name)
 		next = next.Add(gap)
 		if late := time.Now().Add(-time.Second); next.Before(late) {
-			next = late // what was missed is not made up for at once
+			next = late // limit the burst of writes after a stall
 		}
 	}
 }
 
-// One lease for all events of ten seconds.
+// grant creates the lease that all events of the next ten seconds share.
 func grant(c *clientv3.Client, lease *int64) {
 	for {
 		err := call(func(ctx context.Context) error {
@@ -180,7 +181,7 @@ func grant(c *clientv3.Client, lease *int64) {
 
 type objects map[string]int64
 
-// All pages at one revision: that of the first one, unless one is given.
+// list reads all pages at revision rev; if rev is 0, at that of the first page.
 func list(c *clientv3.Client, prefix string, rev int64) (objects, int64, error) {
 	all := objects{}
 	from := prefix
@@ -220,15 +221,16 @@ type cache struct {
 	c      *clientv3.Client
 	prefix string
 	all    objects
-	rev    int64           // everything up to it was told
+	rev    int64           // all events up to this revision have arrived
 	last   int64           // the revision of the last event
-	done   map[string]bool // the keys of its events
-	busy   int32           // while it is compared
+	done   map[string]bool // the keys of the events in revision last
+	busy   int32           // 1 while a comparison runs
 	seen   time.Time
 }
 
-// When its connection breaks after a progress notification, the Go client goes on
-// at the revision of that, not behind it: what was told of it comes again.
+// isReplay returns true if the event was already received.  If the connection
+// breaks after a progress notification, the Go client resumes at that revision,
+// not after it.  The events of that revision then arrive again.
 func (k *cache) isReplay(e *clientv3.Event) bool {
 	if e.Kv.ModRevision > k.last {
 		k.last = e.Kv.ModRevision
@@ -255,7 +257,7 @@ func (k *cache) apply(e *clientv3.Event) {
 	atomic.AddInt64(&told, 1)
 }
 
-// The cache says that it is as of this revision.
+// compare checks the cache against a list at the cache's revision.
 func (k *cache) compare() {
 	if time.Since(k.seen) < 3*time.Second || !atomic.CompareAndSwapInt32(&k.busy, 0, 1) {
 		return
@@ -285,7 +287,7 @@ func (k *cache) compare() {
 	}()
 }
 
-// Until the watch breaks.
+// watch applies events to the cache until the watch fails.
 func (k *cache) watch() {
 	ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(context.Background()))
 	defer cancel()
@@ -339,7 +341,8 @@ func (k *cache) run() {
 
 // ---- compaction ------------------------------------------------------------
 
-// As the API server has it: of several, one finds the version that it knows.
+// compact compacts as the API server does.  If several clients compete, only
+// the client that knows the current version of the key compacts.
 func compact(c *clientv3.Client, every time.Duration) {
 	const key = "compact_rev_key"
 	var version, rev int64
@@ -386,7 +389,7 @@ func compact(c *clientv3.Client, every time.Duration) {
 	}
 }
 
-// ---- memory, and the whole -------------------------------------------------
+// ---- memory and main -------------------------------------------------------
 
 func resident(pid string) int {
 	text, _ := os.ReadFile("/proc/" + pid + "/status")
@@ -420,11 +423,11 @@ func report(start time.Time, file string, memory int) {
 func main() {
 	endpoints := flag.String("endpoints", "127.0.0.1:2379", "comma-separated")
 	length := flag.Duration("time", 5*time.Minute, "")
-	rate := flag.Int("rate", 1000, "writes a second")
+	rate := flag.Int("rate", 1000, "writes per second")
 	size := flag.Int("value-size", 1000, "bytes")
 	every := flag.Duration("compact", 5*time.Minute, "")
-	pids := flag.String("pids", "", "a file with the numbers of processes whose memory is shown")
-	memory := flag.Int("memory", 0, "MiB that each may have; 0: any")
+	pids := flag.String("pids", "", "file with the PIDs of processes whose memory is reported")
+	memory := flag.Int("memory", 0, "memory limit per process in MiB; 0: no limit")
 	flag.Parse()
 
 	list := strings.Split(*endpoints, ",")
@@ -467,7 +470,7 @@ func main() {
 		}(i)
 	}
 	wg.Wait()
-	// What is under way is told and compared.
+	// Wait until the caches have received and compared the last events.
 	last := atomic.LoadInt64(&compared)
 	for i := 0; atomic.LoadInt64(&compared) < last+6; i++ {
 		if i == 600 {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# put_get.py: a client of ten lines, with python3-msgpack and a socket.
+# put_get.py: a ten-line client that uses python3-msgpack and a socket.
 import socket, sys, msgpack
 s = socket.socket(socket.AF_UNIX)
 s.connect(sys.argv[1])

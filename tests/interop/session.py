@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# session.py: pynvim's MessagePack-RPC session, with raftd for its server.
+# session.py: use pynvim's MessagePack-RPC session as a client of raftd.
 import sys
 
 from pynvim import socket_session
