@@ -51,8 +51,8 @@ rounds() { # NAME
 	writers 3 "$1"
 	round=0
 	while [ $round -lt 4 ]; do
+		more $((60 + (round + 1) * 37 % 100)) 60 && lose || break
 		round=$((round + 1))
-		more $((60 + round * 37 % 100)) 60 && lose || break
 	done
 	end_writers
 	is "$1: the server survives four power losses under load" \

@@ -219,7 +219,7 @@ ok "all servers have the same state after the isolation" wait_for 20 same_digest
 
 # Kill faults at different moments, KILLS times (default 8; try 50).
 kills=${KILLS:-8}
-n=0
+n=0 restored=0
 while [ $n -lt "$kills" ]; do
 	n=$((n + 1))
 	case $((n % 3)) in
@@ -233,9 +233,10 @@ while [ $n -lt "$kills" ]; do
 	wait $pid 2>/dev/null
 	faults heal --all >/dev/null 2>"$T/err" || note "heal: $(cat "$T/err")"
 	machine | cmp -s "$T/before" - || break
+	restored=$n
 done
 is "heal --all restores the machine after each kill -9 of faults" \
-    "$n" "$kills" ||
+    $restored "$kills" ||
     machine | diff "$T/before" - | sed 's/^/#   /'
 ok "no fault is active after heal --all" faults list
 ok "no process delays packets after heal --all" \

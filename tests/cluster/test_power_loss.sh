@@ -50,15 +50,16 @@ lone() { # TYPE
 	# shellcheck disable=SC2086
 	lab -n 1 --disk "$(size_of "$1")" -- $small
 	writers 3 one
-	round=0
+	round=0 survived=0
 	while [ $round -lt "$rounds" ]; do
 		round=$((round + 1))
 		more $((10 + round * 7 % 50)) 60 || break
 		lose 1 || break
 		running 1 || break
+		survived=$round
 	done
 	is "$1: a single server survives all rounds of power loss" \
-	    $round "$rounds"
+	    $survived "$rounds"
 	ok "the single server runs after all power losses" running 1
 	ok "the single server accepts writes after all power losses" more 20 60
 	end_writers
@@ -81,7 +82,7 @@ three() { # TYPE
 	# shellcheck disable=SC2086
 	lab -n 3 --disk "$(size_of "$1")" -- $small
 	writers 3 three
-	round=0
+	round=0 survived=0
 	while [ $round -lt "$rounds" ]; do
 		round=$((round + 1))
 		more $((10 + round * 7 % 50)) 60 || break
@@ -91,9 +92,10 @@ three() { # TYPE
 		*) lose $((round % 3 + 1)) ;;
 		esac || break
 		running 1 2 3 || break
+		survived=$round
 	done
 	is "$1: three servers survive all rounds of power loss" \
-	    $round "$rounds"
+	    $survived "$rounds"
 	ok "all three servers run after all power losses" running 1 2 3
 	ok "the three servers accept writes after all power losses" more 20 60
 	end_writers
