@@ -51,7 +51,9 @@ class Raftd:
         self.client = Client(address, LIMIT_S)
 
     def put(self, key):
-        self.client.call("put", key, b"x")
+        error, _ = self.client.call("put", key, b"x")
+        if error is not None:
+            raise OSError(error)
 
 
 def connect(address):
