@@ -110,7 +110,10 @@ raftctl -t 20s wait leader
 # A leader logs the time once a second.  Without a leader, leases do not age.
 has_passed() {
 	left=$(raftctl -t 20s lease show -j "$id" | jq .remaining_ms)
-	[ "${left:-6000}" -lt 6000 ]
+	[ "${left:-6000}" -lt 6000 ] && return
+	# On a slow machine, the lease may have expired already.
+	raftctl -t 20s get s
+	[ $? -eq 1 ]
 }
 ok "a lease ages after a restart of all servers" wait_for 5 has_passed
 wait_for 30 sh -c '! raftctl -t 20s get s'

@@ -223,18 +223,19 @@ is "lock ignores SIGHUP if its caller ignored it" $? 5
 # All servers are stopped, so the lock cannot be renewed.
 daemon lock --ttl 4s left >/dev/null
 child "$(cat "$T/daemon")"
-: >"$T/sig"
 raftctl lock --ttl 4s m -- sh -c "trap 'echo term' TERM
-    echo \$\$ >$T/sh; echo up
-    while :; do sleep 0.05; done" >"$T/sig" 2>"$T/err" &
+    echo \$\$ >$T/sh
+    while :; do date +%s%3N >>$T/alive; sleep 0.05; done" \
+    >"$T/sig" 2>"$T/err" &
 pid=$!
-wait_for 10 grep -q up "$T/sig"
+wait_for 10 test -s "$T/alive"
 for i in 1 2 3; do
 	raftlab pause $i
 done
 begin=$(date +%s%3N)
 wait_for 10 gone "$(cat "$T/sh")"
-spent=$(($(date +%s%3N) - begin))
+# Use the command's last timestamp, because this script may notice its end late.
+spent=$(($(tail -n 1 "$T/alive") - begin))
 ok "the command dies within the ttl if no server responds" test $spent -le 4000
 note "$spent ms of 4000"
 wait $pid
