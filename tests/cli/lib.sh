@@ -18,6 +18,8 @@
 #					a reason, saved in $T/err or $T/out
 #	wait_for SECONDS COMMAND...	retry the command until it succeeds;
 #					fail after SECONDS
+#	into_closed_pipe COMMAND...	run the command with its output going to
+#					a pipe that has no reader
 #	skip NAME WHY			report a check as skipped
 #	needs NAME RIGHT...		if a RIGHT is missing, name it and skip
 #					the rest of the test; the rights are
@@ -168,6 +170,18 @@ wait_for() { # SECONDS COMMAND...
 		[ "$(date +%s)" -lt "$tap_end" ] || return 1
 		sleep 0.05
 	done
+}
+
+# Run a command whose standard output is a pipe without a reader, and return its
+# exit status.
+into_closed_pipe() { # COMMAND...
+	{
+		# This write blocks until the reader has exited.
+		cat /dev/zero 2>/dev/null
+		"$@"
+		echo $? >"$T/tap.status"
+	} | true
+	return "$(cat "$T/tap.status")"
 }
 
 skip() { # NAME WHY

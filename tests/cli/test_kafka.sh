@@ -78,8 +78,7 @@ done
 ok "an idempotent producer can write" k -P -t once -X enable.idempotence=true \
     -l "$T/lines"
 is "an idempotent producer writes each line once" \
-    "$(read_all once | sort -n | uniq | wc -l)" \
-    1000
+    "$(read_all once | sort | uniq -u | wc -l)" 1000
 logged() { # JQ'S FILTER: print its result for the logs of all groups
 	for log in "$RAFT_LAB"/1/groups/*; do
 		raftwal dump -o json "$log"

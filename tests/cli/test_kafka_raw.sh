@@ -49,6 +49,8 @@ is "a metadata request does not create __consumer_offsets" \
     "$(k -L -t __consumer_offsets -J | jq '.topics[0].partitions | length')" 0
 
 raw race >/dev/null
+is "clients that race to create 600 topics create all of them" \
+    "$(raftctl ls --count raftkit/topics/race)" 600
 grown() { # count topics whose partitions were created twice
 	raftctl -j ls raftkit/topics/race | jq -r .value | grep -c '=.*='
 }

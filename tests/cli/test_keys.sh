@@ -163,8 +163,7 @@ if [ -n "$python" ]; then
 	    "$(raftctl ls --limit 1500 page/ | tail -n 1)" page/001499
 	is "ls --reverse prints 2500 keys down to the first" \
 	    "$(raftctl ls --reverse page/ | tail -n 1)" page/000000
-	ok "ls into a closed pipe ends" \
-	    sh -c 'raftctl ls page/ | head -n 1; exit 0'
+	ok "ls to a closed pipe succeeds" into_closed_pipe raftctl ls page/
 else
 	skip "ls prints 2500 keys from several pages" \
 	    "python3-msgpack is missing"

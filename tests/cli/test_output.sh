@@ -32,10 +32,12 @@ is "mod_rev is larger than create_rev after a second put" \
 is "get -j prints revisions as numbers" \
     "$(raftctl get -j a | jq -c '[.mod_rev,.create_rev,.version] |
     map(type) | unique')" '["number"]'
-is "get -j prints the lease as a string or null" \
-    "$(raftctl get -j a | jq -r '.lease|type')" \
-    "$(raftctl get -j a | jq -r 'if .lease == null then "null"
-    else "string" end')"
+is "get -j prints null for a key without a lease" \
+    "$(raftctl get -j a | jq -r '.lease | type')" null
+raftctl put --ttl 1h leased 1
+is "get -j prints a lease as a string" \
+    "$(raftctl get -j leased | jq -r '.lease | type')" string
+raftctl del leased >/dev/null
 is "get -j prints one line" "$(raftctl get -j b | wc -l)" 1
 is "ls -j prints the same fields as get -j" "$(keys raftctl ls -j a)" \
     '["create_rev","group","key","lease","mod_rev","value","version"]'

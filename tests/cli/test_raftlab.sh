@@ -75,7 +75,8 @@ ok "kill ends the server process" gone "$pid"
 must_fail "kill of a killed server exits with 1" 1 raftlab kill 2
 must_fail "stop of a killed server exits with 1" 1 raftlab stop 2
 ok "start restarts a killed server" raftlab start 2
-ok "pause" # Start one server from two scripts at once.
+
+# Start one server from two scripts at once.
 raftlab stop 2
 (raftlab start 2; echo $? >"$T/first") 2>/dev/null &
 other=$!
@@ -89,7 +90,8 @@ ok "ps shows the running process after concurrent starts" \
 ok "two concurrent starts create one process" \
     test "$(grep -lzx "$T/lab/[2]" /proc/[0-9]*/cmdline \
     2>/dev/null | wc -l)" = 1
-raftlab pause 3
+
+ok "pause suspends a running server" raftlab pause 3
 is "ps shows that a server is paused" "$(raftlab ps | jq -c 'select(.id == 3) |
     [.running,.paused]')" '[true,true]'
 ok "resume continues a paused server" raftlab resume 3

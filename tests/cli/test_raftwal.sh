@@ -59,11 +59,9 @@ raftctl put late arrival
 wait_for 5 grep -q late "$T/follow"
 is "tail -f -n 1 prints the last record and then new records" \
     "$(jq -r .op.key "$T/follow" | tr '\n' ' ')" "apple late "
-ok "dump to a pipe that is closed early succeeds" sh -c \
-    'raftwal dump "$1" | head -n 1 >/dev/null' _ "$d"
+ok "dump to a closed pipe succeeds" into_closed_pipe raftwal dump "$d"
 head -c 20000 /dev/zero | raftctl put large -
-ok "tail to a pipe that is closed early succeeds" sh -c \
-    'raftwal tail -o raw "$1" | true' _ "$d"
+ok "tail to a closed pipe succeeds" into_closed_pipe raftwal tail -o raw "$d"
 must_fail "tail to a full disk exits with 74" 74 \
     sh -c 'raftwal tail -o raw "$1" >/dev/full' _ "$d"
 

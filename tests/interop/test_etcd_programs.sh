@@ -83,10 +83,8 @@ fi
 # ---- proxies ----------------------------------------------------------------
 
 etcd_through() { # ADDRESS
-	if command -v etcdctl >/dev/null; then
-		ETCDCTL_API=3 etcdctl --endpoints "$1" put through "$1" &&
-		    [ "$(raftctl get through)" = "$1" ]
-	fi
+	ETCDCTL_API=3 etcdctl --endpoints "$1" put through "$1" &&
+	    [ "$(raftctl get through)" = "$1" ]
 }
 reads() { curl -sf "http://$1/v1/kv/web"; }
 if has nginx nginx-light; then
@@ -119,7 +117,8 @@ END
 	raftctl put live now
 	ok "nginx forwards an event without a delay" \
 	    wait_for 5 grep -q now "$T/live"
-	ok "nginx forwards gRPC calls of etcdctl" etcd_through "$grpc"
+	! has etcdctl etcd-client ||
+	    ok "nginx forwards gRPC calls of etcdctl" etcd_through "$grpc"
 fi
 haproxy=
 if has haproxy haproxy; then
