@@ -275,7 +275,8 @@ demo_leader(struct demo_cluster *s, const char *ids)
 	unsigned leader;
 	char what[64];
 
-	(void)snprintf(what, sizeof(what), "wait until %s have a leader", ids);
+	(void)snprintf(
+	    what, sizeof(what), "wait until servers %s have a leader", ids);
 	while ((leader = find_agreed_leader(s, ids, &term)) == 0 &&
 	       mono_ms() < end)
 		sleep_ms(20);

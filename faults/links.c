@@ -249,8 +249,8 @@ links_parse(
 	return 0;
 bad:
 	return errtext(et, -EINVAL,
-	    "'%s' is not a set of links such as 1, 1>2 or 1,2|3 (servers 1 to "
-	    "%u, or 'clients')",
+	    "'%s' is not a set of links such as '1', '1>2', 'clients>1' or "
+	    "'1,2|3': the lab has servers 1 to %u",
 	    word, count);
 }
 

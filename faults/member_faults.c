@@ -80,7 +80,7 @@ change_member(const struct lab_faults *s, const char *command,
 
 	if (!has_majority(&s->lab))
 		return errtext(et, -EBUSY,
-		    "cannot %s server %u: no majority of the servers is "
+		    "cannot %s server %u: a majority of the servers must be "
 		    "running",
 		    command, id);
 	lab_endpoints(&s->lab, at);
@@ -167,7 +167,7 @@ check_join(const struct lab_faults *s, struct errtext *et)
 {
 	if (!has_majority(&s->lab))
 		return errtext(
-		    et, -EBUSY, "no majority of the servers is running");
+		    et, -EBUSY, "a majority of the servers must be running");
 	if (s->lab.count < LAB_SERVERS_MAX)
 		return 0;
 	return errtext(et, -EBUSY,
@@ -204,8 +204,8 @@ remove_added_server(struct lab_faults *s, struct fault *f, struct errtext *et)
 		return ret;
 	if (!has_majority(&s->lab))
 		return errtext(et, -EBUSY,
-		    "cannot remove server %u: no majority of the servers is "
-		    "running",
+		    "cannot remove server %u: a majority of the servers must "
+		    "be running",
 		    id);
 	return raftlab_run(s, "remove", id, et);
 }

@@ -46,7 +46,8 @@ parse_action(struct action *a, char *words[], int count, unsigned line,
 		if (a->argc == PLAN_WORDS_MAX ||
 		    strlen(words[i]) >= PLAN_WORD_LEN)
 			return line_error(et, line,
-			    "too many words, or a word that is too long",
+			    "the action has too many words, or this word is "
+			    "too long",
 			    words[i]);
 		(void)snprintf(
 		    a->word[a->argc++], PLAN_WORD_LEN, "%s", words[i]);

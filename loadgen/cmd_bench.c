@@ -65,7 +65,7 @@ static const struct program_option bench_options[] = {
 
 static const struct program_option failover_options[] = {
     {"kills", 0, "N", "kill the current leader N times; default 10"},
-    {"vanish", 0, "N", "also measure N leader suspensions; default 3"},
+    {"vanish", 0, "N", "also suspend the leader N times; default 3"},
     {"fault", 0, "KIND", "inject this fault instead of killing the leader"},
     {"clients", 0, "N", "number of clients; default 4"},
     {"value-size", 0, "SIZE", "size of each value; default 256 bytes"},
@@ -80,7 +80,8 @@ bench_usage(FILE *to)
 	      "       loadgen bench failover [options] [-- raftd's options]\n"
 	      "       loadgen bench snapshot|reconfigure [options] "
 	      "[-- raftd's options]\n"
-	      "All benches except failover also accept the options of 'loadgen "
+	      "All benchmarks except 'failover' also accept the options of "
+	      "'loadgen "
 	      "run'.\n",
 	    to);
 	options_print(to, bench_options);
@@ -327,8 +328,8 @@ print_failure(
 {
 	if (b->run.progress == RUN_TEXT)
 		fprintf(stderr,
-		    "%s %u of %u: writes resumed after %.1f ms, for all "
-		    "clients after %.1f ms\n",
+		    "%s %u of %u: the first client resumed writing after %.1f "
+		    "ms, the last after %.1f ms\n",
 		    b->fault, n, of, ms, all_ms);
 	if (b->run.progress == RUN_JSON)
 		fprintf(stderr, "{\"kill\":%u,\"ms\":%.3f,\"all_ms\":%.3f}\n",

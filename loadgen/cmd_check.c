@@ -153,7 +153,7 @@ static const struct program_option check_options[] = {
     [OPT_MAX_TIME] = {"max-time", 0, "D", "time limit; default 5m"},
     [OPT_MODEL] = {"model", 0, "NAME", "data model: kv (default) or register"},
     [OPT_ORDER] = {"order", 0, NULL,
-	"check the history in recorded revision order"},
+	"check only the order that the revisions define"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     {0},
 };
@@ -164,7 +164,7 @@ check_usage(FILE *to)
 	fprintf(to,
 	    "usage: loadgen check [options] HISTORY\n"
 	    "For --initial, STATE is 'absent' (no key exists), 'any' (keys\n"
-	    "can have any value), or '=VALUE' (registers start with VALUE).\n");
+	    "can have any value), or '=VALUE' (each register holds VALUE).\n");
 	options_print(to, check_options);
 }
 
@@ -236,7 +236,8 @@ parse_check_options(struct check *c, int argc, char **argv)
 		}
 	}
 	if (argc - optind != 1) {
-		warnx("check requires one HISTORY after the options");
+		warnx("the check command requires exactly one HISTORY argument "
+		      "after the options");
 		check_usage(stderr);
 		return EX_USAGE;
 	}

@@ -199,8 +199,7 @@ cli_usage(struct cli *cli, const char *fmt, ...)
 	va_end(ap);
 	if (cli->late != NULL)
 		(void)snprintf(e.cause, sizeof(e.cause),
-		    "options must precede operands, but '%.60s' does not",
-		    cli->late);
+		    "option '%.60s' must come before the operands", cli->late);
 	cli_error(cli, &e);
 	if (cli->format != OUTPUT_JSON)
 		fprintf(stderr, "raftctl: try 'raftctl%s%s --help'\n",

@@ -148,8 +148,8 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 	if (keys[0] == '#' || strstr(keys, " #") != NULL ||
 	    strstr(keys, "\t#") != NULL)
 		return errtext(et, -EINVAL,
-		    "'#' can be part of a key: put the comment on a separate "
-		    "line");
+		    "a comment after a key prefix is ambiguous, because keys "
+		    "can contain '#': put the comment on a separate line");
 	l->who = parse_client(who, et);
 	if (l->who == NULL)
 		return -EINVAL;

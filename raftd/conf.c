@@ -102,7 +102,7 @@ const struct conf_setting conf_settings[] = {
     {"join", 0, "RAFT_JOIN", CONF_JOIN, AT(join), .argument = "ADDR,...",
 	.help = "join the cluster of these servers"},
     {"cluster", 0, "RAFT_CLUSTER", CONF_TEXT, TEXT(cluster), .argument = "NAME",
-	.help = "name of a new cluster, used in the cluster ID"},
+	.help = "derive the ID of a new cluster from NAME"},
     {"name", 0, "RAFT_NAME", CONF_TEXT, TEXT(name), .argument = "NAME",
 	.help = "display name of this server; default: its ID"},
     {"config", 'f', "RAFT_CONFIG", CONF_TEXT, TEXT(file), .argument = "FILE",
@@ -154,7 +154,7 @@ const struct conf_setting conf_settings[] = {
 	.value = "16M", .argument = "SIZE", .help = "size of a log segment"},
     {"snapshot-size", 0, "RAFT_SNAPSHOT_SIZE", CONF_SIZE,
 	AT(host.snapshot_bytes), .min = 0, .max = 1024 * GB, .value = "64M",
-	.argument = "SIZE", .help = "log growth between snapshots; 0: off"},
+	.argument = "SIZE", .help = "log bytes between snapshots; 0: off"},
     {"snapshot-entries", 0, "RAFT_SNAPSHOT_ENTRIES", CONF_NUMBER,
 	AT(host.snapshot_entries), .min = 0, .max = UINT64_C(1) << 40,
 	.value = "0", .argument = "N",
@@ -197,7 +197,7 @@ const struct conf_setting conf_settings[] = {
 	.help = "log requests slower than D; 0s: off", .reload = true},
     {"level-max", 0, "RAFT_LEVEL_MAX", CONF_NUMBER, AT(host.level_max),
 	.min = 1, .max = FSM_LEVEL_LAST, .value = "4", .argument = "N",
-	.help = "highest feature level to accept"},
+	.help = "limit the cluster's feature level to N"},
     {"priority", 0, "RAFT_PRIORITY", CONF_NUMBER, AT(host.priority),
 	.max = 1000000, .value = "0", .argument = "N",
 	.help = "leader priority; highest N is preferred"},
@@ -752,8 +752,9 @@ check_advertised(const char *text, struct errtext *et)
 			     : IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
 	return is_any || addr.port == 0
 		   ? errtext(et, -EINVAL,
-			 "advertise: other servers cannot connect to '%.64s': "
-			 "use a specific host and a nonzero port",
+			 "other servers cannot connect to the 'advertise' "
+			 "address '%.64s': use a specific host and a nonzero "
+			 "port",
 			 text)
 		   : 0;
 }
@@ -850,8 +851,8 @@ check_addresses(const struct conf *c, struct errtext *et)
 	if ((c->gateway[0] != '\0' || c->kafka[0] != '\0') &&
 	    strlen(c->dir) + sizeof(CONF_GATEWAY_SOCKET) > SOCKET_PATH_MAX)
 		return errtext(et, -EINVAL,
-		    "dir: the path is too long: the gateway needs a Unix "
-		    "socket in this directory");
+		    "the path in setting 'dir' is too long for the gateway's "
+		    "Unix socket in that directory");
 	for (i = 0; i < c->client_count; i++)
 		if (check_address(c, c->client[i], &c->client_tls, et) < 0)
 			return -EINVAL;
@@ -926,7 +927,8 @@ conf_validate(struct conf *c, struct errtext *et)
 		return -EINVAL;
 	if (c->host.election_ns < 2 * c->host.heartbeat_ns)
 		return errtext(et, -EINVAL,
-		    "election: must be at least as long as two heartbeats");
+		    "setting 'election' must be at least as long as two "
+		    "heartbeats");
 	if (c->host.uncommitted_bytes_max <
 	    c->host.value_len_max + WIRE_OVERHEAD_MAX)
 		return errtext(et, -EINVAL,

@@ -73,8 +73,8 @@ read_line(char *buf, int size, void *stream)
 		return NULL;
 	}
 	if (len + 2 > (size_t)size) {
-		set_error(r,
-		    "the line is too long: continue the list on the next line");
+		set_error(r, "the line is too long: if the value is a list, "
+			     "continue it on an indented line");
 		return NULL;
 	}
 	memcpy(buf, r->p, len);
@@ -133,8 +133,9 @@ strip_value(struct file_reader *r, const struct conf_setting *s, char *value)
 	if (s->type == CONF_TEXT && (!is_path(s) || access(value, F_OK) == 0))
 		return true;
 	if (is_path(s) && comment != NULL)
-		set_error(r, "'#' can be part of a path: put the comment on a "
-			     "separate line");
+		set_error(r,
+		    "a comment after a path is ambiguous, because paths can "
+		    "contain '#': put the comment on a separate line");
 	if (comment != NULL)
 		*comment = '\0';
 	for (len = strlen(value); len > 0 && strchr(BLANKS, value[len - 1]);)

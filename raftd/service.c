@@ -843,7 +843,8 @@ handle_hello(struct conn *c, const struct frame *f)
 
 	if (mp_read_array(&cur, &count) < 0 || count > 1) {
 		send_error(c, f->msgid, WIRE_USAGE,
-		    "hello has at most one parameter: a map of options");
+		    "the request 'hello' takes at most one parameter: a map of "
+		    "options");
 		return;
 	}
 	if (count == 1 && (mp_read_mapping(&cur, &map) < 0 ||
@@ -853,7 +854,7 @@ handle_hello(struct conn *c, const struct frame *f)
 			      mp_opt_bool(&map, "explain", &c->explains) < 0 ||
 			      read_group(&map, group, sizeof(group)) < 0)) {
 		send_error(c, f->msgid, WIRE_USAGE,
-		    "hello has an invalid option, see raftrpc(5)");
+		    "invalid option in the request 'hello', see raftrpc(5)");
 		return;
 	}
 	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {
@@ -872,8 +873,9 @@ handle_hello(struct conn *c, const struct frame *f)
 	}
 	if (who.p != NULL && !set_represented_client(c, who)) {
 		send_error(c, f->msgid, WIRE_DENIED,
-		    "only the user that runs the server may act for other "
-		    "clients");
+		    "hello: the option 'who' requires a valid client name and "
+		    "a Unix socket connection from the user that runs the "
+		    "server");
 		stop_reading(c);
 		return;
 	}

@@ -160,7 +160,9 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 		error = errtext(et, -ENOMEM, "out of memory");
 	else if (!self_library(program, g->path))
 		error = errtext(et, -ENOENT,
-		    "the program '../lib/raftkit/%s' does not exist", program);
+		    "cannot find the program '../lib/raftkit/%s' (relative to "
+		    "the directory of the raftd executable)",
+		    program);
 	else
 		error = start_gateway(g);
 	if (error < 0) {

@@ -180,8 +180,9 @@ badblocks_overwrite(
 		ops->close(disk->ctx, f);
 	if (error > 0)
 		return errtext(et, -EIO,
-		    "a block of '%s' is readable again and was not "
-		    "overwritten: check the storage, then run this command "
+		    "a block of '%s' was unreadable but is now readable again, "
+		    "so raftwal did not overwrite it: check the storage, then "
+		    "run this command "
 		    "again",
 		    b->path);
 	if (error < 0)

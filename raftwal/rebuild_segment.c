@@ -378,8 +378,8 @@ find_next(struct rebuild *r, size_t i, struct content *next)
 		return error;
 	if (!next->starts_valid || r->next > r->live)
 		return errtext(r->et, -EBADMSG,
-		    "the log is damaged not only in the archive, but also in "
-		    "'wal'");
+		    "cannot rebuild the archive: the log in the directory "
+		    "'wal' is damaged too");
 	r->to = next->low;
 	start = next->start;
 	for (; i < r->segments.count && r->to == 0 && error == 0; i++) {
@@ -712,7 +712,8 @@ encode_batch(struct rebuild *r, uint64_t nonce, bool is_last, size_t *out)
 		batch_seal(r->batch, &h);
 	else if (!fit_checksum(r, &h))
 		return errtext(r->et, -EBADMSG,
-		    "cannot create a batch with the required checksum");
+		    "cannot give the last rebuilt batch the checksum that the "
+		    "next segment expects");
 	r->sequence++;
 	r->chain = h.check;
 	*out = len;

@@ -116,8 +116,8 @@ recover_check(struct disk *disk, const struct recover_plan *p,
 	}
 	if (p->has_uuid && memcmp(id.uuid, p->donor_uuid, IDENTITY_ID_LEN) != 0)
 		return errtext(et, -EBADMSG,
-		    "the plan was made from another directory of this "
-		    "server");
+		    "the plan was made from another directory that has the "
+		    "same server ID");
 	return check_log(disk, p, is_new_cluster, job, et);
 }
 

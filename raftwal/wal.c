@@ -226,8 +226,8 @@ make_writable(struct wal *w, struct scan *s, struct errtext *et)
 	int error;
 
 	if (s->end.sequence >= UINT64_MAX - 1)
-		return errtext(
-		    et, -EBADMSG, "the log has used all batch numbers");
+		return errtext(et, -EBADMSG,
+		    "the log has run out of sequence numbers for batches");
 	error = segment_cut(w, s);
 	if (error < 0)
 		return errtext(et, error,

@@ -110,8 +110,7 @@ add_config(struct builder *t, const struct logs_file *l)
 	m->first = logs_number(l->line, "index");
 	if (strcmp(step, "enter") == 0)
 		(void)snprintf(m->text, sizeof(m->text),
-		    "joint configuration: new voters %s and the old voters",
-		    voters);
+		    "joint configuration: changing the voters to %s", voters);
 	else if (count_ids(voters) == logs_number(l->line, "members"))
 		(void)snprintf(m->text, sizeof(m->text), "voters: %s", voters);
 	else

@@ -165,7 +165,9 @@ take_option(struct options *o, int option, const char *value)
 		return 0;
 	case CLIENTS:
 		if (o->clients_count == RUNS_MAX)
-			return bad_usage("too many --clients options:", value);
+			return bad_usage("--clients can be given at most eight "
+					 "times; extra file:",
+			    value);
 		o->clients[o->clients_count++] = value;
 		return 0;
 	case GROUP:
@@ -206,11 +208,12 @@ cmd_timeline(int argc, char **argv)
 		return bad_usage("no lab: give -d DIR or set", "RAFT_LAB");
 	}
 	if (o.clients_count > 1 && o.clients_count != count)
-		ret = bad_usage(
-		    "give --clients once, or once for each run; unexpected:",
+		ret = bad_usage("--clients must be given once, or once for "
+				"each run; the last file given is",
 		    o.clients[o.clients_count - 1]);
 	else if (count > RUNS_MAX)
-		ret = bad_usage("at most eight runs are allowed; unexpected:",
+		ret = bad_usage(
+		    "cannot show more than eight runs; extra argument:",
 		    path[RUNS_MAX]);
 	else if ((ret = read_all(&o, s, path, count, &et)) < 0)
 		ret = report_error(ret, &et);

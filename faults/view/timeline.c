@@ -141,7 +141,7 @@ timeline_describe(const struct timeline_moment *m, char *text, size_t size)
 		break;
 	case TIMELINE_SNAPSHOT:
 		(void)snprintf(text, size,
-		    "installed a snapshot of the leader, up to entry %llu",
+		    "installed a snapshot from the leader, up to entry %llu",
 		    last);
 		break;
 	case TIMELINE_OUTAGE:

@@ -317,8 +317,8 @@ report_no_writer(struct replay *r, const struct call_record *rec, uint32_t key)
 	return replay_violation(r, rec->call, last->call, rec->key,
 	    r->h->calls[last->call].call > observer->ret
 		? "a record was read before it was written"
-		: "the revision of a change is not higher than that of an "
-		  "earlier response");
+		: "a change does not have a higher revision than an earlier "
+		  "response reported");
 }
 
 const struct pin *

@@ -411,8 +411,8 @@ check_time(struct replay *r)
 		if (r->at[i] != 0 && r->at[i] <= r->floor[i])
 			return replay_violation(r, i, find_floor_call(r, i),
 			    HISTORY_NULL,
-			    "the revision of a change is not higher than that "
-			    "of an earlier response");
+			    "a change does not have a higher revision than an "
+			    "earlier response reported");
 		if (c->result == HISTORY_OK && c->method != CALL_WATCH &&
 		    !c->is_stale && c->rev < r->floor[i])
 			return replay_violation(r, i, find_floor_call(r, i),
@@ -576,8 +576,8 @@ check_record(struct replay *r, size_t observer, const struct call_record *rec)
 	if (!cell->exists || cell->rev != rec->rev)
 		return replay_violation(r, observer, cell->writer, rec->key,
 		    rec->rev > cell->rev
-			? "a record has a revision that belongs to no write of "
-			  "its key"
+			? "a record has a revision at which its key was not "
+			  "written"
 			: "a record is older than the last change of its key");
 	if (rec->value != cell->value)
 		return replay_violation(r, observer, cell->writer, rec->key,
@@ -724,8 +724,8 @@ check_range(struct replay *r, size_t observer, const struct call_part *p)
 			    !is_first && r->rank[rec->key] <= last
 				? "the records of a range are duplicated or "
 				  "out of order"
-				: "a range contains a record outside its "
-				  "limits");
+				: "a response contains a record outside the "
+				  "requested range");
 		for (at = next_live(r, at); at < r->rank[rec->key];
 		     at = next_live(r, at + 1)) {
 			err = check_absence(r, observer, r->sorted[at]);

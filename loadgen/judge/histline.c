@@ -353,7 +353,8 @@ parse_word(
 			return 0;
 		}
 	}
-	return parse_error(c, "unknown value of \"type\" or \"f\"");
+	return parse_error(
+	    c, "the field \"type\" or \"f\" has an unknown value");
 }
 
 static int

@@ -333,14 +333,14 @@ search_pass_point(struct search *s)
 			    : op->f == HISTORY_CAS
 				? "a cas was refused, although the key had the "
 				  "expected value"
-				: "a delete has no revision of its own, "
-				  "although the key existed");
+				: "a delete reported the revision of another "
+				  "write, although the key existed");
 		/* The read has reported the revision of its record, so the
 		 * record must not have changed after that revision. */
 		if (op->rev < p->rev && s->now.changed > op->rev)
 			return set_failure(s, p->it->op, s->now.writer,
-			    "a read reports a lower revision than the last "
-			    "change of its key");
+			    "a read reported a revision lower than that of the "
+			    "last write to its key");
 		s->now.is_idle = false;
 	}
 	if (s->now.rev < p->rev)

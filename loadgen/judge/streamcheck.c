@@ -750,7 +750,8 @@ check_producers(struct streamcheck *j)
 		if (stream_of(j, j->order[i - 1])->producer ==
 		    stream_of(j, j->order[i])->producer)
 			return report_violation(j, j->order[i], j->order[i - 1],
-			    HISTORY_NULL, "two producers got the same number");
+			    HISTORY_NULL,
+			    "two producers received the same producer number");
 	return 0;
 }
 

@@ -448,10 +448,10 @@ check_files(const struct run_options *o)
 		return EX_USAGE;
 	}
 	if (o->watchers + o->lockers > 0 && work_needs_calls(&o->work)) {
-		fprintf(stderr,
-		    "loadgen: --history cannot be combined with --watchers or "
-		    "--lockers if --mix contains ifrev, range, txn, publish, "
-		    "consume, lock, lease or watch\n");
+		fprintf(stderr, "loadgen: if --mix contains 'ifrev', 'range', "
+				"'txn', 'publish', 'consume', 'lock', 'lease' "
+				"or 'watch', then --history cannot be combined "
+				"with --watchers or --lockers\n");
 		return EX_USAGE;
 	}
 	return -1;
@@ -467,8 +467,9 @@ check_work(const struct run_options *o)
 	if (!work_has_streams(&o->work))
 		return -1;
 	if (work_has_keys(&o->work)) {
-		fprintf(stderr, "loadgen: --mix cannot combine produce, fetch "
-				"or trim with operations on keys\n");
+		fprintf(stderr,
+		    "loadgen: --mix cannot combine the stream operations "
+		    "'produce', 'fetch' and 'trim' with operations on keys\n");
 		return EX_USAGE;
 	}
 	if (o->load || o->watchers + o->lockers > 0) {

@@ -519,7 +519,7 @@ check_group_response(struct conn *c, const struct frame *f)
 		return true;
 	} else
 		(void)snprintf(e.message, sizeof(e.message),
-		    "this server has only group 1");
+		    "cannot select a group: this server supports only group 1");
 	c->sent_error = true;
 	client_refused(c->client, c, &e);
 	return false;

@@ -133,8 +133,8 @@ print_append(struct append *a, uint32_t count, struct mp_span raw)
 			(void)json_object_set_new(outcome, "prev", json_null());
 		cli_print_record(a->cli, outcome, NULL);
 	} else if (!succeeded)
-		fprintf(stderr,
-		    "raftctl: not appended: the lock in --if-lock is lost\n");
+		fprintf(stderr, "raftctl: not appended: the lock given with "
+				"--if-lock is no longer held\n");
 	return succeeded ? -1 : 1;
 }
 
@@ -328,8 +328,9 @@ append_entries(struct cli *cli, int argc, char **argv, bool asks)
 		    cli->command->name, asks ? "question" : "value");
 	a.topic = argv[0];
 	if (argc == 1 && a.request_id != NULL)
-		return cli_usage(
-		    cli, "--request-id requires a value on the command line");
+		return cli_usage(cli,
+		    "--request-id cannot be used when reading from standard "
+		    "input: give the value or question as an operand");
 	if (argc == 1 && isatty(STDIN_FILENO) == 1)
 		return cli_usage(
 		    cli, "no value given, and standard input is a terminal");

@@ -23,14 +23,14 @@
 
 enum { CHANGE_WAIT, CHANGE_DRY_RUN, CHANGE_KEEP };
 const struct program_option cmd_change_options[] = {
-    {"wait", 'w', NULL, "if the change would risk quorum, wait and retry"},
+    {"wait", 'w', NULL, "retry until the leader accepts the change as safe"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
     {0},
 };
 const struct program_option cmd_leave_options[] = {
-    {"wait", 'w', NULL, "if the change would risk quorum, wait and retry"},
+    {"wait", 'w', NULL, "retry until the leader accepts the change as safe"},
     {"dry-run", 'n', NULL, "print the changes without making them"},
-    {"keep-replicas", 0, NULL, "remove a server even if it hosts other groups"},
+    {"keep-replicas", 0, NULL, "remove the server even if other groups use it"},
     {0},
 };
 

@@ -294,7 +294,9 @@ print_not_deleted(const struct del_args *a)
 	fprintf(stderr, "raftctl: not deleted: %s%s%s\n",
 	    a->has_rev ? found : "",
 	    a->has_rev && a->if_lock.name != NULL ? ", or " : "",
-	    a->if_lock.name != NULL ? "the lock in --if-lock is lost" : "");
+	    a->if_lock.name != NULL
+		? "the lock given with --if-lock is no longer held"
+		: "");
 }
 
 static int
@@ -358,8 +360,8 @@ check_del_args(struct cli *cli, const struct del_args *a, int count)
 	if (a->range && count != 2)
 		return cli_usage(cli, "--range takes two keys");
 	if (listed && !a->range && count > 0)
-		return cli_usage(
-		    cli, "keys cannot be combined with --prefix or --all");
+		return cli_usage(cli,
+		    "--prefix and --all cannot be combined with KEY operands");
 	if (a->prefix != NULL && a->prefix[0] == '\0' && !a->all)
 		return cli_usage(
 		    cli, "an empty prefix matches all keys: use --all");

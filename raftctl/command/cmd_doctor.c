@@ -261,11 +261,11 @@ check_clusters(struct findings *f, const struct member_answers *s)
 			json_object_get(row->status, "cluster")) != 1)
 			add_finding(f, "cluster", false,
 			    "server %llu is not in the same cluster as server "
-			    "%llu: they were created or restored with "
-			    "different members, cluster name, snapshot, "
-			    "--start or --advance; empty the wrong server's "
-			    "directory, and set that server up again with "
-			    "matching options",
+			    "%llu: when they were created or restored, the "
+			    "member list, cluster name, snapshot, --start or "
+			    "--advance differed; empty the directory of the "
+			    "server that was set up incorrectly, and set it up "
+			    "again with matching options",
 			    (unsigned long long)row->id,
 			    (unsigned long long)first->id);
 	}

@@ -37,7 +37,7 @@ read_old_value(struct cli *cli, const char *key, struct client_answer *a,
 	    mp_get_bytes(&m, "value", value, SIZE_MAX) < 0 ||
 	    mp_get_u64(&m, "mod_rev", rev) < 0)
 		return cli_fail(
-		    cli, WIRE_PROTOCOL_ERROR, "the response is not a record");
+		    cli, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
 	return -1;
 }
 

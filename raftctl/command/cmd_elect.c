@@ -21,9 +21,9 @@ const struct program_option cmd_elect_options[] = {
     {"conflict-exit-code", 'E', "STATUS", "exit with STATUS if not elected"},
     {"close", 0, NULL, "resign without waiting for COMMAND's children"},
     {"ttl", 0, "TIME", "time to live of the leader's lease; default 10s"},
-    {"grace", 0, "TIME", "SIGTERM-to-SIGKILL delay if leadership is lost"},
+    {"grace", 0, "TIME", "give COMMAND this long to exit after SIGTERM"},
     {"observe", 0, NULL, "print the current leader and each leader change"},
-    {"since", 0, "CHANGE", "with --observe, print leader changes after CHANGE"},
+    {"since", 0, "CHANGE", "with --observe, resume after this change number"},
     {0},
 };
 enum { NONBLOCK, WAIT, CONFLICT_EXIT_CODE, CLOSE, TTL, GRACE, OBSERVE, SINCE };

@@ -68,7 +68,7 @@ read_stale_record(struct cli *cli, struct mp_span *raw, uint64_t *rev)
 	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", rev) < 0 ||
 	    mp_get(&m, "record", &record) < 0 || mp_read_raw(&record, raw) < 0)
 		return cli_fail(cli, WIRE_PROTOCOL_ERROR,
-		    "the response does not contain its revision");
+		    "the response does not contain the revision of the store");
 	return -1;
 }
 
@@ -103,7 +103,7 @@ print_get(struct cli *cli, const struct get_args *a, const char *key,
 	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0)
 		return cli_fail(
-		    cli, WIRE_PROTOCOL_ERROR, "the response is not a record");
+		    cli, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
 	if (!cli_wants_record(cli) && !a->show_record) {
 		output_bytes(value.p, value.len);
 		return 0;

@@ -26,7 +26,7 @@ const struct program_option cmd_group_options[] = {
     {"dry-run", 'n', NULL, "print the changes without making them"},
     {"streams", 0, NULL, "make the new group a stream group (topics only)"},
     {"keep", 0, "TIME", "retention time of stream records, or 'forever'"},
-    {"keep-size", 0, "SIZE", "size limit for stream records; 'all': no limit"},
+    {"keep-size", 0, "SIZE", "total size of stream records to keep, or 'all'"},
     {0},
 };
 

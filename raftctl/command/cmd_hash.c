@@ -185,8 +185,8 @@ hash_all(struct cli *cli)
 			status = print_hashes(cli, &s);
 		} else if (cli_timed_out(cli))
 			status = cli_fail(cli, WIRE_TIMEOUT,
-			    "timeout: the servers have no common revision at "
-			    "which to compare hashes");
+			    "timeout: cannot compare the hashes: the servers "
+			    "did not report them for the same log index");
 		before = true;
 		member_answers_release(&s);
 		if (status < 0)

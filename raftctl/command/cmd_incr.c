@@ -73,7 +73,7 @@ print_incr(struct cli *cli, struct mp_span raw)
 	}
 	if (!succeeded) {
 		fprintf(stderr, "raftctl: the number was not changed: the lock "
-				"in --if-lock is lost\n");
+				"given with --if-lock is no longer held\n");
 		return 1;
 	}
 	(void)snprintf(line, sizeof(line), "%lld\n", (long long)number);

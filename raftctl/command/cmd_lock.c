@@ -19,7 +19,7 @@ const struct program_option cmd_lock_options[] = {
     {"shared", 's', NULL, "share the lock with other clients that use -s"},
     {"slots", 0, "N", "allow up to N holders at a time"},
     {"ttl", 0, "TIME", "time to live of the lock's lease; default 10s"},
-    {"grace", 0, "TIME", "SIGTERM-to-SIGKILL delay if the lock is lost"},
+    {"grace", 0, "TIME", "give COMMAND this long to exit after SIGTERM"},
     {"list", 0, NULL, "list locks, holders and the number of waiters"},
     {0},
 };

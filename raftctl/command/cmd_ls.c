@@ -145,8 +145,9 @@ print_keys(struct cli *cli, const struct ls_args *a, struct pages *p)
 			status = print_page(cli, a, p, &t, &records, count);
 		if (status < 0 && p->sort != NULL && p->more && p->left > 0)
 			status = cli_fail(cli, WIRE_TOO_LARGE,
-			    "too many keys for --sort, so the list is "
-			    "incomplete: use --limit");
+			    "the list is incomplete: with --sort, all keys "
+			    "must fit into one response; use --limit to "
+			    "request fewer keys");
 	}
 	if (cli_wants_record(cli))
 		output_end(&t);

@@ -138,8 +138,8 @@ print_not_put(const struct put_args *a, const struct mp_map *m)
 	if (a->if_lock.name != NULL && !a->if_absent && !a->has_rev &&
 	    a->if_value == NULL) {
 		fprintf(stderr,
-		    "raftctl: key '%s' was not stored: the lock in --if-lock "
-		    "is lost\n",
+		    "raftctl: key '%s' was not stored: the lock given with "
+		    "--if-lock is no longer held\n",
 		    a->key);
 		return;
 	}
@@ -151,16 +151,16 @@ print_not_put(const struct put_args *a, const struct mp_map *m)
 		    a->key, (unsigned long long)rev,
 		    a->if_value == NULL || a->has_rev ? ""
 						      : ", with another value",
-		    a->if_lock.name == NULL
-			? ""
-			: ", or the lock in --if-lock is lost");
+		    a->if_lock.name == NULL ? ""
+					    : ", or the lock given with "
+					      "--if-lock is no longer held");
 	else
 		fprintf(stderr,
 		    "raftctl: key '%s' was not stored: it does not exist%s\n",
 		    a->key,
-		    a->if_lock.name == NULL
-			? ""
-			: ", or the lock in --if-lock is lost");
+		    a->if_lock.name == NULL ? ""
+					    : ", or the lock given with "
+					      "--if-lock is no longer held");
 }
 
 static int

@@ -156,7 +156,7 @@ read_declared_member(json_t *o, struct declared *m, struct errtext *et)
 	m->voter = strcmp(role, "voter") == 0;
 	if (!m->voter && strcmp(role, "learner") != 0)
 		return errtext(et, -EINVAL,
-		    "\"role\" must be voter or learner, not '%s'", role);
+		    "\"role\" must be 'voter' or 'learner', not '%s'", role);
 	return m->id == 0 || m->address[0] == '\0'
 		   ? errtext(et, -EINVAL, "\"id\" or \"address\" is missing")
 		   : 0;
@@ -195,8 +195,8 @@ read_mode(json_t *policy, struct declaration *d, struct errtext *et)
 		return 0;
 	}
 	return errtext(et, -EINVAL,
-	    "\"mode\" must be safe, unsafe-early-vote or unsafe-no-joint, not "
-	    "'%s'",
+	    "\"mode\" must be 'safe', 'unsafe-early-vote' or "
+	    "'unsafe-no-joint', not '%s'",
 	    mode);
 }
 
@@ -243,7 +243,9 @@ read_declared_members(json_t *list, struct declaration *d, struct errtext *et)
 				    (unsigned long long)m->id);
 		voters += m->voter;
 	}
-	return voters > 0 ? 0 : errtext(et, -EINVAL, "no member is a voter");
+	return voters > 0 ? 0
+			  : errtext(et, -EINVAL,
+				"at least one member must be a voter");
 }
 
 /*
@@ -581,13 +583,13 @@ postpone_step(
 	if (now->config_age_ms < d->cooldown_ms) {
 		s->phase = COOLDOWN;
 		(void)snprintf(s->reason, sizeof(s->reason),
-		    "the members changed %llu ms ago",
+		    "cooldown: the membership changed only %llu ms ago",
 		    (unsigned long long)now->config_age_ms);
 	} else if (d->rate > 0 && now->changes >= d->rate &&
 		   now->change_ms[d->rate - 1] < d->rate_ms) {
 		s->phase = RATE_LIMIT;
 		(void)snprintf(s->reason, sizeof(s->reason),
-		    "rate limit: the members changed %llu times in %llu ms",
+		    "rate limit: the membership changed %llu times in %llu ms",
 		    (unsigned long long)d->rate,
 		    (unsigned long long)now->change_ms[d->rate - 1]);
 	} else {

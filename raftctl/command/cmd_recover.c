@@ -313,8 +313,8 @@ check_quorum_lost(struct cli *cli, struct recovery *r)
 	for (unsigned k = 0; k < r->count; k++)
 		if (r->s[k].has_leader)
 			return cli_fail(cli, WIRE_CONDITION,
-			    "'%.100s' knows a leader, so the cluster still has "
-			    "a quorum: no recovery is needed",
+			    "the server at '%.100s' reports a leader, so the "
+			    "cluster still has a quorum: no recovery is needed",
 			    r->s[k].where);
 	if (is_majority(r->now.left, &r->now) &&
 	    is_majority(r->old.left, &r->old))
@@ -328,7 +328,7 @@ check_quorum_lost(struct cli *cli, struct recovery *r)
 	print_repairs(cli, r);
 	return cli_fail(cli, WIRE_CONDITION,
 	    "nothing is lost: run the commands above, then start the servers; "
-	    "a majority, %u of %u voters, can then serve again",
+	    "%u of %u voters will then be available, which is a majority",
 	    r->now.repairable, r->now.voters);
 }
 
@@ -713,13 +713,15 @@ print_warning(const struct cli *cli, const struct recovery *r)
 	print_repairs(cli, r);
 	if (cli->format == OUTPUT_JSON)
 		fprintf(stderr,
-		    "{\"warning\":\"the commands above restore entries up to "
-		    "%llu: run them, then make the plan again\"}\n",
+		    "{\"warning\":\"the commands above restore log entries up "
+		    "to index %llu: run these commands, then run 'recover "
+		    "plan' again\"}\n",
 		    ULL(to));
 	else
 		fprintf(stderr,
-		    "raftctl: the commands above restore entries up to %llu: "
-		    "run them, then make the plan again\n",
+		    "raftctl: the commands above restore log entries up to "
+		    "index %llu: run these commands, then run 'recover plan' "
+		    "again\n",
 		    ULL(to));
 }
 

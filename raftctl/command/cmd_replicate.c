@@ -143,7 +143,7 @@ check_answer(struct replica *r, struct question *q, struct mp_span answer)
 	if (q->len == answer.len && memcmp(q->answer, answer.p, q->len) == 0)
 		return -1;
 	return cli_fail(r->watch.cli, WIRE_CONDITION,
-	    "'%s' gave different answers to question %s, '%.60s' and '%.*s': "
+	    "'%s' gave different answers to question %s ('%.60s' and '%.*s'): "
 	    "the replicas have different states",
 	    r->argv[0], q->id, q->answer,
 	    answer.len < 60 ? (int)answer.len : 60, (const char *)answer.p);

@@ -16,7 +16,7 @@ const struct program_option cmd_tail_options[] = {
     {"from", 0, "ID", "start at this entry ID, stream offset or time"},
     {"all", 0, NULL, "start with the first entry"},
     {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
-    {"reader", 0, "NAME", "save the read position in the key TOPIC@NAME"},
+    {"reader", 0, "NAME", "save the read position on the servers under NAME"},
     {"count", 0, "N", "exit after N entries"},
     {"partition", 'p', "N", "in a stream group, read only partition N"},
     {0},
@@ -209,8 +209,8 @@ find_first_entry(struct tail *t)
 	if (t->from != NULL &&
 	    strspn(t->from, "0123456789-") != strlen(t->from))
 		return cli_usage(t->watch.cli,
-		    "--from must be the ID of an entry, as printed by -j, not "
-		    "'%s': only stream groups support times",
+		    "--from must be an entry ID, not '%s': use -j to see the "
+		    "IDs; only stream groups accept a time",
 		    t->from);
 	if (t->from != NULL) {
 		mp_put_raw(&t->first, t->watch.key, strlen(t->watch.key));

@@ -20,7 +20,7 @@ const struct program_option cmd_watch_options[] = {
     {"stall", 0, "TIME", "exit with status 124 after TIME without events"},
     {"progress", 0, "TIME", "report the current revision at this interval"},
     {"on-compacted", 0, "fail|resync",
-	"exit, or relist keys, if history was compacted"},
+	"if events are lost, exit or report all keys"},
     {0},
 };
 enum {
@@ -85,7 +85,8 @@ parse_watch_option(struct cli *cli, int option, struct watch *w)
 		w->resync = strcmp(optarg, "resync") == 0;
 		if (!w->resync && strcmp(optarg, "fail") != 0)
 			return cli_usage(cli,
-			    "--on-compacted must be fail or resync, not '%s'",
+			    "--on-compacted must be 'fail' or 'resync', not "
+			    "'%s'",
 			    optarg);
 		break;
 	}

@@ -33,7 +33,7 @@ const struct command cli_command_table[] = {
 	"print the last entries of a topic, or run COMMAND for each entry",
 	cmd_tail, cmd_tail_options},
     {"replicate", "TOPIC -- COMMAND...",
-	"run COMMAND as a replicated program that answers 'raftctl ask'",
+	"run COMMAND as one replica of a program that answers 'raftctl ask'",
 	cmd_replicate, cmd_replicate_options},
     {"ask", "TOPIC [QUESTION|-|@FILE]",
 	"send QUESTION, or each line of stdin, to a program run by 'replicate'",

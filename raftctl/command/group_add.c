@@ -262,8 +262,8 @@ check_no_data(struct cli *cli, const char *name)
 	return id == 0 || is_removed(cli, id)
 		   ? -1
 		   : cli_fail(cli, WIRE_CONDITION,
-			 "servers still have the data of a group '%s', but the "
-			 "registry does not list it: choose another name; to "
+			 "servers still have the data of a group '%s' that is "
+			 "not in the list of groups: choose another name; to "
 			 "read the old data, use 'raftctl -g %s'",
 			 name, name);
 }

@@ -171,7 +171,7 @@ group_move(struct cli *cli, const struct group_args *a)
 		at[i] = placement_find_server(&p, id[i]);
 		if (at[i] == PLACEMENT_NOWHERE)
 			status = cli_fail(cli, WIRE_CONDITION,
-			    "%llu is not a server of the cluster",
+			    "the cluster has no server with ID %llu",
 			    (unsigned long long)id[i]);
 	}
 	if (status < 0 && g->members.count == 0)
@@ -336,7 +336,7 @@ group_drain(struct cli *cli, const struct group_args *a)
 	from = placement_find_server(&p, id);
 	if (status < 0 && from == PLACEMENT_NOWHERE)
 		status = cli_fail(cli, WIRE_CONDITION,
-		    "%s is not a server of the cluster", a->operand[0]);
+		    "the cluster has no server with ID %s", a->operand[0]);
 	if (status < 0)
 		status = placement_wait_in_sync(cli, &p, from);
 	for (unsigned i = 0; i < p.count && status < 0; i++) {

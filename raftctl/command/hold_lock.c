@@ -662,7 +662,8 @@ limit_cb(evutil_socket_t fd, short what, void *ctx)
 		return;
 	}
 	status = cli_fail(h->cli, WIRE_TIMEOUT,
-	    "lock '%s' was not free in time", h->options->name);
+	    "timeout: lock '%s' is still held by another client",
+	    h->options->name);
 	release_lock(
 	    h, h->options->busy_status < 0 ? status : h->options->busy_status);
 }

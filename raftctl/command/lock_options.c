@@ -48,8 +48,9 @@ parse_busy_status(struct cli *cli, struct lock_options *o)
 	uint64_t status;
 
 	if (units_u64(optarg, &status) < 0 || status > 255)
-		return cli_usage(
-		    cli, "-E must be a status from 0 to 255, not '%s'", optarg);
+		return cli_usage(cli,
+		    "-E must be an exit status from 0 to 255, not '%s'",
+		    optarg);
 	o->busy_status = (int)status;
 	return -1;
 }
@@ -88,6 +89,7 @@ lock_check_options(struct cli *cli, struct lock_options *o)
 	if (o->nonblock && o->has_wait)
 		return cli_usage(cli, "-n cannot be combined with -w");
 	if (o->name[0] == '\0' || strlen(o->name) > WIRE_KEY_LEN_MAX)
-		return cli_usage(cli, "NAME must be 1 to 4096 bytes long");
+		return cli_usage(cli, "the name of the lock or election must "
+				      "be 1 to 4096 bytes long");
 	return -1;
 }

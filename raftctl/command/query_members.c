@@ -261,8 +261,8 @@ query_cb(const struct client_reply *reply, void *ctx)
 	} else if (row->id != 0 && (uint64_t)id != row->id) {
 		e.status = WIRE_UNREACHABLE;
 		(void)snprintf(e.message, sizeof(e.message),
-		    "from this machine, address %.100s leads to server %lld, "
-		    "not to server %llu",
+		    "a connection from this machine to %.100s reached server "
+		    "%lld instead of server %llu",
 		    p->address, (long long)id, (unsigned long long)row->id);
 	} else {
 		memset(&row->error, 0, sizeof(row->error));
@@ -311,7 +311,7 @@ query_next_address(struct cli *cli, const char *method, struct query *p,
 		CLIENT_READ | CLIENT_ONCE, left_ms / addresses, query_cb,
 		p) < 0) {
 		(void)snprintf(e.message, sizeof(e.message),
-		    "cannot send a request to it: %.200s", et.text);
+		    "cannot send a request to this server: %.200s", et.text);
 		set_row_error(p, &e);
 	} else
 		p->pending = true;

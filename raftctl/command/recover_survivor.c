@@ -234,8 +234,8 @@ read_directory(struct survivor *s)
 	group = json_array_get(json_object_get(stat, "groups"), 0);
 	if (stat == NULL)
 		(void)snprintf(s->detail, sizeof(s->detail),
-		    "raftwal cannot read this directory: 'raftwal stat' prints "
-		    "the reason");
+		    "raftwal cannot read this directory: run 'raftwal stat' to "
+		    "see the reason");
 	else if (!json_is_object(id))
 		(void)snprintf(s->detail, sizeof(s->detail),
 		    "the directory has no valid identity file, so the ID of "
@@ -291,7 +291,7 @@ read_status(struct survivor *s, json_t *st)
 	s->has_leader = json_is_integer(json_object_get(st, "leader"));
 	s->config = json_incref(json_object_get(st, "config"));
 	(void)snprintf(s->detail, sizeof(s->detail),
-	    "the server is running: stop it before 'raftwal recover'");
+	    "the server is running: stop it before you run 'raftwal recover'");
 }
 
 static void

@@ -211,8 +211,7 @@ refuse_foreign(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 	else if (has_common_authority(ours, strangers, known) ||
 		 has_common_authority(strangers, ours, known))
 		ret = errtext(et, -EINVAL,
-		    "'%.100s' and '%.100s' must not have an authority in "
-		    "common",
+		    "'%.100s' and '%.100s' must not share a CA in their chains",
 		    f->authority, f->strangers);
 	else if (SSL_CTX_set_ex_data(ctx, strangers_at, strangers) == 1)
 		strangers = NULL; /* now owned by the context */

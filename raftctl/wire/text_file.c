@@ -39,7 +39,8 @@ text_mark(const char *head, size_t len, struct errtext *et)
 		name = "UTF-16";
 	if (name == NULL)
 		return 0;
-	return errtext(et, -EBADMSG, "the text is %s: save it as UTF-8", name);
+	return errtext(
+	    et, -EBADMSG, "the text is encoded as %s: save it as UTF-8", name);
 }
 
 int
@@ -108,7 +109,7 @@ text_load(const char *path, size_t len_max, char **text, size_t *len,
 		(void)errtext(et, 0, "cannot read '%.100s': %m", path);
 	else if (error < 0)
 		(void)errtext(et, 0, "'%.100s': %s", path,
-		    error == -EFBIG ? "is too long" : "out of memory");
+		    error == -EFBIG ? "the file is too long" : "out of memory");
 	if (f != stdin)
 		(void)fclose(f);
 	if (error < 0)

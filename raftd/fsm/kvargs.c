@@ -292,13 +292,13 @@ read_option_value(struct mp_cur *c, const struct option *o, struct kv_args *a,
 	case OPT_BOOL:
 		if (mp_read_bool(c, &b) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s must be true or false", o->name);
+			    "option '%s' must be true or false", o->name);
 		memcpy(to, &b, sizeof(b));
 		break;
 	case OPT_U64:
 		if (mp_read_u64(c, &n) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s must be a non-negative integer",
+			    "option '%s' must be a non-negative integer",
 			    o->name);
 		memcpy(to, &n, sizeof(n));
 		break;
@@ -314,14 +314,14 @@ read_option_value(struct mp_cur *c, const struct option *o, struct kv_args *a,
 		if (mp_read_bytes(c, &s) < 0 || s.len == 0 ||
 		    s.len > SESSION_ID_LEN_MAX)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s must be a string of 1 to %u bytes",
+			    "option '%s' must be a string of 1 to %u bytes",
 			    o->name, (unsigned)SESSION_ID_LEN_MAX);
 		memcpy(to, &s, sizeof(s));
 		break;
 	case OPT_SORT:
 		if (read_sort(c, &sort) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s must be one of: key, version, "
+			    "option '%s' must be one of: key, version, "
 			    "create_rev, mod_rev, value",
 			    o->name);
 		memcpy(to, &sort, sizeof(sort));
@@ -387,7 +387,7 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 		bit = 1ull << (o - options);
 		if ((seen & bit) != 0)
 			return kvargs_fail(err, WIRE_USAGE,
-			    "option %s is given twice", o->name);
+			    "option '%s' is given twice", o->name);
 		seen |= bit;
 		if (mp_read_nil(c) == 0) {
 			/*
@@ -449,7 +449,8 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	if (a->key.len > KV_TOPIC_LEN_MAX)
 		return too_long(err, "topic", a->key.len, KV_TOPIC_LEN_MAX);
 	if (mp_read_array(c, &a->key_count) < 0)
-		return kvargs_fail(err, WIRE_USAGE, "values must be an array");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the values to append must be given as an array");
 	if (a->key_count == 0)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "the array of values is empty");
@@ -492,11 +493,11 @@ check_session(const struct kv_args *a, struct wire_error *err)
 		    "'session'");
 	if ((a->given & KV_OPT_SEQ) == 0 || a->seq == 0 || a->seq > INT64_MAX)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "option session requires option seq, an integer from 1 to "
-		    "2^63-1");
+		    "option 'session' requires option 'seq', an integer from 1 "
+		    "to 2^63-1");
 	if (a->ack > a->seq)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "option ack must not be greater than seq");
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'ack' must not be greater than option 'seq'");
 	return WIRE_OK;
 }
 
@@ -528,20 +529,20 @@ check_lock_options(
 	if (pair == (KV_OPT_LEASE | KV_OPT_TTL) ||
 	    (method == KV_LOCK && pair == 0))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options lease and ttl cannot be combined; a lock requires "
-		    "one of them");
+		    "options 'lease' and 'ttl' cannot be combined; a lock "
+		    "requires one of them");
 	if (method == KV_UNLOCK && pair == 0)
 		return kvargs_fail(
-		    err, WIRE_USAGE, "unlock requires option lease");
+		    err, WIRE_USAGE, "method 'unlock' requires option 'lease'");
 	if (((a->given & KV_OPT_IF_LOCK) == 0) !=
 	    ((a->given & KV_OPT_IF_TOKEN) == 0))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options if_lock and if_token must be given together");
+		    "options 'if_lock' and 'if_token' must be given together");
 	if ((a->given & KV_OPT_SLOTS) != 0 &&
 	    (a->shared || a->slots == 0 || a->slots >= LOCK_SHARED))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "option slots must be 1 to 2^32-2 and cannot be combined "
-		    "with option shared");
+		    "option 'slots' must be 1 to 2^32-2 and cannot be combined "
+		    "with option 'shared'");
 	if (a->holder.len > LOCK_HOLDER_LEN_MAX)
 		return too_long(
 		    err, "holder", a->holder.len, LOCK_HOLDER_LEN_MAX);
@@ -555,8 +556,8 @@ kvargs_check_range(const struct kv_args *a, struct wire_error *err)
 {
 	if ((a->given & KV_OPT_LIMIT) != 0 &&
 	    (a->limit == 0 || a->limit > WIRE_LIST_LIMIT_MAX))
-		return kvargs_fail(err, WIRE_USAGE, "limit must be 1 to %u",
-		    WIRE_LIST_LIMIT_MAX);
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'limit' must be from 1 to %u", WIRE_LIST_LIMIT_MAX);
 	if (a->sort != KV_SORT_KEY && (a->given & KV_OPT_AFTER) != 0)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'after' requires a list that is sorted by key");
@@ -579,8 +580,8 @@ check_combinations(
 	if (method == KV_DELETE && a->key_count > 1 &&
 	    ((a->given & KV_OPT_IF_REV) != 0 || a->prev))
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options if_rev and prev cannot be used with more than one "
-		    "key");
+		    "options 'if_rev' and 'prev' cannot be used with more than "
+		    "one key");
 	if (method == KV_WATCH && a->key.len == 0 && !a->prefix)
 		return kvargs_fail(err, WIRE_USAGE, "key is empty");
 	return kvargs_check_range(a, err);

@@ -149,7 +149,8 @@ read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
 		? mp_read_u64(c, &n) < 0 || n > o->max
 		: mp_read_bytes(c, &bytes) < 0 || bytes.len > o->max)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "option %s is out of range or has the wrong type", o->name);
+		    "option '%s' is out of range or has the wrong type",
+		    o->name);
 	a->given |= o->given;
 	a->session.given |= o->kv;
 	if (o->offset != 0 && o->shape == NUMBER)
@@ -300,22 +301,24 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 
 	if ((a->given & numbered) != 0 && (a->given & numbered) != numbered)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options producer, epoch and seq must be given together");
+		    "options 'producer', 'epoch' and 'seq' must be given "
+		    "together");
 	if (a->method == STREAM_APPEND_VALUES)
 		a->count = a->list_count;
 	else if ((a->given & STREAM_HAS_COUNT) == 0)
 		a->count = 1;
 	if (a->count == 0)
 		return kvargs_fail(
-		    err, WIRE_USAGE, "option count must be at least 1");
+		    err, WIRE_USAGE, "option 'count' must be at least 1");
 	if ((a->session.given & KV_OPT_SESSION) == 0)
 		return WIRE_OK;
 	if (a->session.session.len == 0 ||
 	    (a->session.given & KV_OPT_SEQ) == 0 || a->session.seq == 0 ||
 	    a->session.seq > INT64_MAX || a->session.ack > a->session.seq)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "a session requires a non-empty name, seq from 1 to "
-		    "2^63-1, and ack not greater than seq");
+		    "invalid session options: 'session' must not be empty, "
+		    "'seq' must be from 1 to 2^63-1, and 'ack' must not exceed "
+		    "'seq'");
 	return WIRE_OK;
 }
 

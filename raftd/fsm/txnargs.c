@@ -325,13 +325,13 @@ check_op_pairs(const struct txn_op *o, bool has_value, struct wire_error *err)
 	if (has_value == o->keep_value || (o->keep_value && o->append))
 		return kvargs_fail(err, WIRE_USAGE,
 		    "operation 'put' requires a value%s",
-		    o->keep_value ? " or keep_value, but not both; append "
-				    "requires a value"
+		    o->keep_value ? " or 'keep_value', but not both; 'append' "
+				    "cannot be used with 'keep_value'"
 				  : "");
 	if ((o->lease != 0) + (o->ttl != 0) + o->keep_lease > 1)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "operation 'put' accepts only one of lease, ttl and "
-		    "keep_lease");
+		    "operation 'put' accepts only one of 'lease', 'ttl' and "
+		    "'keep_lease'");
 	return WIRE_OK;
 }
 
@@ -615,7 +615,8 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	t->ops += count;
 	if (t->ops > TXN_ALL_OPS_MAX)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "more than %u operations in all lists together",
+		    "the transaction has more than %u operations in total, "
+		    "including those in nested transactions",
 		    (unsigned)TXN_ALL_OPS_MAX);
 	for (uint32_t i = 0; st == WIRE_OK && i < count; i++) {
 		st = txn_read_op(&c, &o, err);

@@ -180,8 +180,8 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		return st;
 	if ((a.given & KV_OPT_PROGRESS) != 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "option progress is valid for watch, but not for "
-		    "watch.next");
+		    "option 'progress' is valid for method 'watch', but not "
+		    "for 'watch.next'");
 	if (from == UINT64_MAX)
 		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
 	now = now || (a.given & KV_OPT_SINCE) == 0;

@@ -209,8 +209,8 @@ parse_conditions(struct exchange *x, struct kv_request *p)
 				 &p->is_any, &p->none_match)))
 		return true;
 	exchange_refuse(x, WIRE_USAGE,
-	    "use either If-Match or If-None-Match, with one revision in quotes "
-	    "or *");
+	    "invalid condition: send either If-Match or If-None-Match, and set "
+	    "it to '*' or to one revision in double quotes");
 	return false;
 }
 
@@ -783,8 +783,8 @@ handle_put(struct exchange *x)
 		return;
 	}
 	if (p->has_none_match && !p->is_any) {
-		exchange_refuse(
-		    x, WIRE_USAGE, "PUT supports If-None-Match only with *");
+		exchange_refuse(x, WIRE_USAGE,
+		    "in a PUT request, If-None-Match must be '*'");
 		return;
 	}
 	begin_params(&b, p, 3);

@@ -809,7 +809,8 @@ refuse_without_post(struct exchange *x)
 	if (x->out_ended)
 		return;
 	exchange_add_header(x, "allow", "POST");
-	exchange_refuse(x, WIRE_METHOD, "methods of etcd require POST");
+	exchange_refuse(
+	    x, WIRE_METHOD, "requests to the etcd API must use POST");
 }
 
 /*

@@ -220,7 +220,8 @@ exchange_start(struct exchange *x)
 	x->gateway->requests++;
 	if (is_cross_site(x)) {
 		exchange_refuse(x, WIRE_DENIED,
-		    "requests from web pages of other sites can only read");
+		    "cross-site requests from a browser may only use GET or "
+		    "HEAD");
 		return;
 	}
 	x->handler = x->is_grpc ? rpc_find_grpc(x) : rpc_find_json(x);
@@ -502,8 +503,8 @@ exchange_check_limits(struct exchange *x)
 	x->is_accepted =
 	    calls < GATEWAY_CALLS_MAX && g->call_bytes < GATEWAY_CALL_BYTES_MAX;
 	if (!x->is_accepted)
-		exchange_refuse(
-		    x, WIRE_UNREACHABLE, "too many calls wait for raftd");
+		exchange_refuse(x, WIRE_UNREACHABLE,
+		    "too many requests are waiting for a response from raftd");
 	return x->is_accepted;
 }
 

@@ -57,7 +57,7 @@ static int
 set_parse_error(struct reader *r, const char *why)
 {
 	return errtext(r->et, -EINVAL,
-	    "invalid JSON: %s, %zu bytes before the end", why,
+	    "invalid JSON: %s (at %zu bytes before the end of the input)", why,
 	    (size_t)(r->end - r->p));
 }
 
@@ -193,8 +193,8 @@ read_word(struct reader *r, char *out, size_t size)
 	}
 	if (ret == 0 && (b.failed || b.len == 0 || b.len >= size ||
 			    memchr(b.data, '\0', b.len) != NULL))
-		ret = set_parse_error(
-		    r, "a number or a name is missing or too long");
+		ret = set_parse_error(r, "expected a number or a name, but it "
+					 "is missing or too long");
 	if (ret == 0) {
 		memcpy(out, b.data, b.len);
 		out[b.len] = '\0';

@@ -250,8 +250,8 @@ get_first_config(struct host *h, struct config_entry *e, struct errtext *et)
 	e->config.count = n;
 	if (!self)
 		return errtext(et, -EINVAL,
-		    "the list of members does not contain this server, %llu at "
-		    "%s",
+		    "the list of members does not contain this server (ID "
+		    "%llu, address %s)",
 		    (unsigned long long)h->opt.id, h->opt.address);
 	return 0;
 }
@@ -432,8 +432,8 @@ move_own_log(struct host *h, struct errtext *et)
 	h->identity.kept = h->identity.kept_term = 0;
 	host_log(h, HOST_WARN,
 	    "event=log_moved to=quarantine/%s text=\"this server started with "
-	    "an old copy of its directory and accepted writes alone: the other "
-	    "members do not have these writes\"",
+	    "an old copy of its directory and accepted writes that the other "
+	    "members do not have\"",
 	    name);
 	return 0;
 }

@@ -18,7 +18,7 @@ static const struct program_option options[] = {
     [OPT_ECHO] = {"echo", 0, NULL,
 	"print each command that is read from a pipe"},
     [OPT_REWRITE] = {"rewrite", 0, NULL,
-	"replace the expected traces in the files"},
+	"update each FILE to expect the actual output"},
     [OPT_HELP] = {"help", 0, NULL, "print this help"},
     [OPT_VERSION] = {"version", 0, NULL, "print the version"},
     {NULL, 0, NULL, NULL},

@@ -326,7 +326,8 @@ add_group(struct restoring *r, struct state *s, const char *name)
 	if (r->count == BACKUP_GROUPS_MAX ||
 	    regroup_find(r->first.fsm, s->meta.group, &g) < 0)
 		return snaptool_fail(-EBADMSG, name,
-		    "group 1 in the backup does not list all other groups");
+		    "the backup is inconsistent: it contains a group that is "
+		    "not in its list of groups (stored in group 1)");
 	regroup_choose(&r->members, &r->first.meta, &s->meta, has);
 	g.count = 0;
 	for (unsigned i = 0; i < r->members.count; i++) {

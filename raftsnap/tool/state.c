@@ -55,8 +55,9 @@ load_state(struct state *s, struct snap_reader *r, struct errtext *et)
 	get_digest(s->fsm, digest);
 	if (memcmp(digest, m->digest, sizeof(digest)) != 0 ||
 	    kv_ops.rev(s->fsm) != m->rev)
-		return errtext(
-		    et, -EBADMSG, "the header does not match the state");
+		return errtext(et, -EBADMSG,
+		    "the digest or revision in the snapshot header does not "
+		    "match the data");
 	return 0;
 }
 

@@ -37,7 +37,7 @@ static const struct program_option options[] = {
     {"follow", 'f', NULL, "keep running and print new records as they arrive"},
     {"lines", 'n', "COUNT", "with tail: print COUNT records; default 10"},
     {"write", 0, NULL, "write the changes to disk; default: dry run"},
-    {"force", 0, NULL, "overwrite unreadable blocks, no matter how many"},
+    {"force", 0, NULL, "let 'repair' overwrite any number of bad blocks"},
     {"from-peer", 0, "ADDR", "server or directory to fetch lost entries from"},
     {"server", 's', "ADDR",
 	"ask the running server at ADDR to compact its log"},

@@ -89,7 +89,7 @@ $two
 2 = {"rev":1,"time":5,"record":$a1}
 END
 bad "a later put with a lower revision" \
-    "the revision of a change is not higher than that of an earlier response" \
+    "a change does not have a higher revision than an earlier response reported" \
     <<END
 1 put ["a","x"]
 1 = {"rev":5,$yes}
@@ -401,7 +401,7 @@ $three
 2 = {"rev":3,"more":false,"records":[$a2]}
 END
 bad "a list with a record outside its range" \
-    "a range contains a record outside its limits" <<END
+    "a response contains a record outside the requested range" <<END
 $three
 2 list ["",{"to":"b"}]
 2 = {"rev":3,"more":false,"records":[$a2,$b3]}
@@ -993,7 +993,7 @@ good "a producer number above 2^53" <<END
 1 = {"rev":4,"succeeded":true,"producer":"9007199254740999"}
 END
 bad "two producers with the same number" \
-    "two producers got the same number" <<END
+    "two producers received the same producer number" <<END
 1 stream.producer []
 1 = {"rev":4,"succeeded":true,"producer":7}
 2 stream.producer []

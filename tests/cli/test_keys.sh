@@ -110,7 +110,7 @@ is "del --dry-run counts a repeated key once" \
 must_fail "del with the token of a free lock exits with 1" 1 \
     raftctl del --if-lock m=1 --prefix l/
 is "the error of del says that the lock is lost" \
-    "$(cat "$T/err")" "raftctl: not deleted: the lock in --if-lock is lost"
+    "$(cat "$T/err")" "raftctl: not deleted: the lock given with --if-lock is no longer held"
 raftctl del --prefix l/
 must_fail "del with an empty prefix exits with 64" 64 raftctl del --prefix ""
 must_fail "del of several missing keys exits with 1" 1 raftctl del n1 n2

@@ -108,9 +108,9 @@ said() {
 	like "the error of raftctl $* gives the cause" \
 	    "$(head -n 1 "$T/err")" "*$said_pattern"
 }
-said "options must precede operands, but '--ttl' does not" put k v --ttl 5s
-said "options must precede operands, but '-j' does not" get k -j
-said "options must precede operands, but '-w' does not" lock x -w 1s -- true
+said "option '--ttl' must come before the operands" put k v --ttl 5s
+said "option '-j' must come before the operands" get k -j
+said "option '-w' must come before the operands" lock x -w 1s -- true
 said "put '--' before the command to run" lock x sh -c true
 said "--rev=3" get --rev 3 k
 said "option '--json' takes no argument" get --json=1 k
@@ -139,7 +139,7 @@ like "a failed wait applied prints the applied revision" \
     "$(cat "$T/wait")" "*has applied revision [0-9]*"
 raftctl put --if-lock none=1 new v 2>"$T/err"
 is "put --if-lock without the lock prints the cause" "$(cat "$T/err")" \
-    "raftctl: key 'new' was not stored: the lock in --if-lock is lost"
+    "raftctl: key 'new' was not stored: the lock given with --if-lock is no longer held"
 
 # refuses PATTERN OPTION...: check that raftsnap restore exits with 64 and that
 # its error matches the pattern.

@@ -104,7 +104,7 @@ is "timeline -j shows how long there was no leader" \
     "$T/run.json" | head -n 1)" '[4900,5200,1,2]'
 is "timeline -j lists the configurations" \
     "$(jq -r 'select(.event == "config").text' "$T/run.json" |
-    tr '\n' ,)" "voters: 1,2,3,joint configuration: new voters 1,2 and the old voters,"
+    tr '\n' ,)" "voters: 1,2,3,joint configuration: changing the voters to 1,2,"
 rm "$T/old/actions"
 raftlab timeline -j "$T/old" >"$T/run.json"
 is "timeline -j infers the time of an unrecorded kill from a closed link" \

@@ -75,7 +75,7 @@ is "doctor reports no quorum for a server without a cluster" \
 must_fail "add fails if --join does not list all members" 1 \
     raftctl -t 10s add 4=127.0.0.1:7204
 like "the error message of add names the missing address in --join" \
-    "$(cat err)" '*join of the new server lacks an address that *'
+    "$(cat err)" '*join list lacks the address of a member*'
 
 # ---- mistakes: certificates -------------------------------------------------
 

@@ -22,7 +22,7 @@ ok "the four running servers have the same state" wait_for 20 same_but_4
 must_fail "recover plan exits with 1 while the cluster has a leader" 1 \
     raftctl recover plan "$(client_of 1)" "$RAFT_LAB/4"
 like "the error message says that a server knows a leader" \
-    "$(cat "$T/err")" '*knows a leader*'
+    "$(cat "$T/err")" '*reports a leader*'
 for id in 1 2 3 5; do
 	raftlab kill $id
 done

@@ -484,8 +484,8 @@ static const struct {
     {"cn:a own", "invalid right 'own'"},
     {"cn:a read 7x", "invalid group '7x'"},
     {"* read\ncn:a admin * keys", "line 2: the right 'admin' applies to"},
-    {"* read * site/ # all", "line 1: '#' can be part of a key"},
-    {"* read * # all", "line 1: '#' can be part of a key"},
+    {"* read * site/ # all", "line 1: a comment after a key prefix"},
+    {"* read * # all", "line 1: a comment after a key prefix"},
 };
 
 START_TEST(test_invalid_rule_is_refused)

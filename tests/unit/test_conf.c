@@ -264,7 +264,7 @@ static const struct {
     {"\tname = x\n\telection = 700ms\n", NULL},
     {"election = 700ms ; slow disk", NULL},
     {"election = 700ms#slow", "needs a unit"},
-    {"dir = data # fast disk", "1: '#' can be part of a path"},
+    {"dir = data # fast disk", "1: a comment after a path"},
     {"dir = \"data\"", "1: remove the quotes"},
     {"access = 'a'", "1: remove the quotes"},
     {"dir =\n data # fast disk", "f.conf:1: "},

@@ -179,7 +179,7 @@ START_TEST(test_request_over_the_call_limit_is_refused)
 	add_waiting_calls(start_request(), GATEWAY_CALLS_MAX);
 	text = answer();
 	ck_assert_ptr_nonnull(strstr(text, " 503 "));
-	ck_assert_ptr_nonnull(strstr(text, "too many calls wait"));
+	ck_assert_ptr_nonnull(strstr(text, "too many requests are"));
 }
 END_TEST
 
@@ -187,7 +187,7 @@ START_TEST(test_request_over_the_byte_limit_is_refused)
 {
 	(void)start_request();
 	gateway.call_bytes = GATEWAY_CALL_BYTES_MAX;
-	ck_assert_ptr_nonnull(strstr(answer(), "too many calls wait"));
+	ck_assert_ptr_nonnull(strstr(answer(), "too many requests are"));
 }
 END_TEST
 
@@ -235,7 +235,7 @@ START_TEST(test_abandoned_watches_count_as_calls)
 {
 	(void)start_request();
 	gateway.orphaned_watches = GATEWAY_CALLS_MAX;
-	ck_assert_ptr_nonnull(strstr(answer(), "too many calls wait"));
+	ck_assert_ptr_nonnull(strstr(answer(), "too many requests are"));
 }
 END_TEST
 

@@ -220,7 +220,7 @@ static const struct {
     {CALL("1", "get", "") "x\n", "line 2: expected a JSON object"},
     {CALL("1", "get", "") CALL("1", "get", ""), "line 2: process 1 starts"},
     {DONE("1", "ok", ""), "line 1: process 1 completes"},
-    {CALL("1", "incr", ""), "line 1: unknown"},
+    {CALL("1", "incr", ""), "line 1: the field \"type\" or \"f\""},
     {CALL("-1", "get", ""), "line 1: expected an integer"},
     {CALL("1.0", "get", ""), "line 1: expected an integer"},
     {CALL("01", "get", ""), "line 1: expected an integer"},

@@ -1558,8 +1558,9 @@ START_TEST(test_new_server_refuses_a_hello_that_seeks_a_member)
 	ck_assert(read.seeks);
 	memset(server.host->identity.cluster, 0, IDENTITY_ID_LEN);
 	why = host_hello_check(server.host, &read, time_of(&server));
-	ck_assert_str_eq(why, "the server that received the hello is not in a "
-			      "cluster yet, so it is not the expected member");
+	ck_assert_str_eq(why,
+	    "the server that received the hello message is not in a "
+	    "cluster yet, so it is not the expected member");
 }
 END_TEST
 

@@ -13,9 +13,10 @@
 #define PEER_PROTOCOL_MIN 3
 
 static const char not_member[] =
-    "the server that sent the hello is not a member of the cluster";
-static const char old_copy[] = "the server that received the hello has an old "
-			       "copy of its directory, and restarts";
+    "the server that sent the hello message is not a member of the cluster";
+static const char old_copy[] =
+    "the server that received the hello message is restarting, because its "
+    "data directory is an old copy";
 
 /* Return the configured address of a server, or NULL if it is unknown. */
 static const char *
@@ -106,11 +107,13 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 {
 	if (!hello_is_unbound(h->identity.cluster)) {
 		if (hello_is_unbound(hello->cluster))
-			return "the server that sent the hello is not in a "
+			return "the server that sent the hello message is not "
+			       "in a "
 			       "cluster yet";
 		if (identity_had_cluster(&h->identity, hello->cluster))
 			return "the cluster was recovered, but the server that "
-			       "sent the hello belongs to the old cluster";
+			       "sent the hello message belongs to the old "
+			       "cluster";
 		return memcmp(hello->cluster, h->identity.cluster,
 			   IDENTITY_ID_LEN) != 0
 			   ? HELLO_FOREIGN
@@ -119,11 +122,13 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 	if (hello_is_unbound(hello->cluster))
 		return "neither server is in a cluster yet";
 	if (hello->seeks)
-		return "the server that received the hello is not in a cluster "
+		return "the server that received the hello message is not in a "
+		       "cluster "
 		       "yet, so it is not the expected member";
-	return is_invited(h, hello) ? NULL
-				    : "the list --join of the new server lacks "
-				      "an address that 'raftctl members' shows";
+	return is_invited(h, hello)
+		   ? NULL
+		   : "the new server's --join list lacks the address of a "
+		     "member: compare the list with 'raftctl members'";
 }
 
 /*
@@ -172,13 +177,14 @@ check_hello(const struct host *h, const struct host_hello *hello,
 	    hello->protocol_min > PEER_PROTOCOL)
 		return "the two servers have no common protocol version";
 	if (hello->group != h->opt.group)
-		return "the process that received the hello serves another "
-		       "group";
+		return "the process that received the hello message serves a "
+		       "different group";
 	why = check_cluster(h, hello);
 	if (why != NULL)
 		return why;
 	if (hello->to != h->opt.id)
-		return "the hello is for a server with another ID";
+		return "the hello message is addressed to a server with a "
+		       "different ID";
 	if (hello->id == h->opt.id)
 		return "both servers have the same ID: one of them is a clone";
 	why = check_member(h, hello, p, now);
@@ -189,7 +195,7 @@ check_hello(const struct host *h, const struct host_hello *hello,
 	return p != NULL && p->nonce != 0 && hello->nonce != p->nonce &&
 		       is_running(h, p, now)
 		   ? "another process with this server ID is still connected: "
-		     "a clone, or the one before a restart"
+		     "either a clone, or the process from before a restart"
 		   : NULL;
 }
 
@@ -444,7 +450,7 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 	    group > UINT32_MAX)
 		return -EPROTO;
 	h.group = (uint32_t)group;
-	/* A HELLO message of protocol version 1 has no checksum.  Such a
+	/* A hello message of protocol version 1 has no checksum.  Such a
 	 * message is refused later because of its version. */
 	if (h.protocol_max >= 2 &&
 	    checksum_check(mp_span(start, (size_t)(cur.end - start))) < 0)

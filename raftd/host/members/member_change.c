@@ -227,8 +227,8 @@ target_member(struct config_entry *e, const struct change *c, int at,
 		with = config_find_member(e, c->with);
 		if (!votes || with < 0 || e->config.member[with].voter != 0)
 			return refuse_change(err, WIRE_CONDITION,
-			    "member %llu must be a voter, and member %llu a "
-			    "learner",
+			    "member %llu must be a voter, and its replacement, "
+			    "member %llu, must be a learner",
 			    ULL(c->id), ULL(c->with));
 		e->config.member[with].voter = RAFT_VOTER_NEW;
 		e->info[with].promote = false;

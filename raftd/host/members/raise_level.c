@@ -56,7 +56,8 @@ const char *
 level_check_hello(const struct host *h, const struct host_hello *hello)
 {
 	return hello->level_known < get_level_in_log(h)
-		   ? "the server that sent the hello does not support the "
+		   ? "the server that sent the hello message does not support "
+		     "the "
 		     "feature level of the cluster"
 		   : NULL;
 }
@@ -169,7 +170,8 @@ level_check_command(
 		return WIRE_OK;
 	(void)snprintf(err->message, sizeof(err->message),
 	    "the request needs feature level %u, but the cluster has level %u: "
-	    "a member does not support more, or --level-max limits it",
+	    "a member does not support a higher level, or --level-max limits "
+	    "the level",
 	    needs, now);
 	return WIRE_BUSY;
 }

@@ -105,8 +105,8 @@ check_writer(
 	(void)snprintf(err->message, sizeof(err->message),
 	    "keys that begin with " REGISTRY_OURS
 	    " are reserved for the cluster: "
-	    "change groups with 'raftctl group', and topics with a Kafka "
-	    "client");
+	    "use 'raftctl group' to change a group, or a Kafka client to "
+	    "change a topic");
 	return WIRE_DENIED;
 }
 

@@ -350,7 +350,8 @@ fetch_done(
 	if (r != NULL)
 		answer_error(h, r, WIRE_BUSY,
 		    s->fsm.index < h->st.first
-			? "entry %llu was discarded in the meantime"
+			? "entry %llu was discarded from the log before the "
+			  "request could read it"
 			: "entry %llu is damaged on this server, and no "
 			  "reachable member has it",
 		    (unsigned long long)s->fsm.index);

@@ -463,8 +463,8 @@ watchers_request(struct host *h, struct request *r)
 	if (error < 0) {
 		answer_error(h, r, WIRE_BUSY,
 		    error == -EBUSY
-			? "this user has too many watches: the remaining ones "
-			  "are reserved for other users"
+			? "this user has too many watches: the server reserves "
+			  "its remaining capacity for other users"
 			: "out of memory");
 		return;
 	}
