@@ -478,8 +478,10 @@ check_with_leader(const struct lab *lab, const struct action *a, unsigned id,
 }
 
 /*
- * Reject an invalid action before the scenario begins.  The word "leader" can
- * mean any server, so accept the action if it is valid for at least one server.
+ * Reject an invalid action before the scenario begins.  An action can name its
+ * target as "leader", and any server may be the leader when the action runs.
+ * Therefore accept the action if it is valid for at least one server.
+ *
  * Accept faults that this lab or machine does not support, because the rest of
  * the scenario is still useful.  These faults fail when the scenario reaches
  * them.

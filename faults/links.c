@@ -152,8 +152,8 @@ links_bridge(
 		return ret;
 	if (groups != 3)
 		return errtext(et, -EINVAL,
-		    "'%s' must have three groups such as 1,2|3|4,5, with the "
-		    "bridge in the middle",
+		    "'%s' must list three sets of servers with the bridge in "
+		    "the middle, such as '1,2|3|4,5'",
 		    word);
 	memset(l, 0, sizeof(*l));
 	add_between(l, group[0], group[2]);

@@ -516,8 +516,9 @@ read_registry(struct groups *gs)
 }
 
 /*
- * Read the group registry, and return the group `id`, even if it has no replica
- * on this server yet.  Return NULL if the group is not in the registry.
+ * Read the group registry, and return the group whose number is `id`.  The
+ * group need not have a replica on this server yet.  Return NULL if the group
+ * is not in the registry.
  */
 static struct local_group *
 find_in_registry(struct groups *gs, uint32_t id)

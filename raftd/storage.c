@@ -177,9 +177,9 @@ return_next_segment(struct storage *s)
 
 /*
  * Run jobs that use the log.  The caller has set `busy`.  The helper thread
- * prepares the next log segment.  If the helper is between two steps of that
- * work, take the segment from it while the jobs run.  Afterwards, let the
- * helper continue with that segment or start a new one.
+ * prepares the next log segment in steps.  If the helper is between two steps,
+ * take over that segment until the jobs have run.  Afterwards, let the helper
+ * continue with that segment or start a new one.
  */
 static void
 run_with_log(struct storage *s, struct job **jobs, size_t n)

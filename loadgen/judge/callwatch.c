@@ -184,9 +184,9 @@ compare_ends(const void *va, const void *vb)
 
 /*
  * Return true if a watch on the key or prefix of `cover` reported that gap->key
- * was deleted.  Only revisions from gap->from + 1 to gap->until count.  The
- * search uses r->ends, which contains only deletions from before the history
- * began.
+ * was deleted.  Consider only the revisions in [gap->from + 1, gap->until].
+ * The search uses r->ends, which contains only deletions from before the
+ * history began.
  */
 static bool
 is_end_reported(

@@ -105,8 +105,8 @@ watch_args(
 		return st;
 	if ((a.given & (KV_OPT_WAIT | KV_OPT_LIMIT)) != 0)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "options wait and limit are valid for watch.next, but not "
-		    "for watch");
+		    "options 'wait' and 'limit' are valid for method "
+		    "'watch.next', but not for 'watch'");
 	want->key = a.key;
 	want->prefix = a.prefix;
 	want->prev = a.prev;
