@@ -182,8 +182,7 @@ badblocks_overwrite(
 		return errtext(et, -EIO,
 		    "a block of '%s' was unreadable but is now readable again, "
 		    "so raftwal did not overwrite it: check the storage, then "
-		    "run this command "
-		    "again",
+		    "run this command again",
 		    b->path);
 	if (error < 0)
 		return errtext(et, error, "cannot overwrite '%s': %s", b->path,

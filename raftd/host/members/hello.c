@@ -108,8 +108,7 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 	if (!hello_is_unbound(h->identity.cluster)) {
 		if (hello_is_unbound(hello->cluster))
 			return "the server that sent the hello message is not "
-			       "in a "
-			       "cluster yet";
+			       "in a cluster yet";
 		if (identity_had_cluster(&h->identity, hello->cluster))
 			return "the cluster was recovered, but the server that "
 			       "sent the hello message belongs to the old "
@@ -123,8 +122,7 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 		return "neither server is in a cluster yet";
 	if (hello->seeks)
 		return "the server that received the hello message is not in a "
-		       "cluster "
-		       "yet, so it is not the expected member";
+		       "cluster yet, so it is not the expected member";
 	return is_invited(h, hello)
 		   ? NULL
 		   : "the new server's --join list lacks the address of a "

@@ -57,8 +57,7 @@ level_check_hello(const struct host *h, const struct host_hello *hello)
 {
 	return hello->level_known < get_level_in_log(h)
 		   ? "the server that sent the hello message does not support "
-		     "the "
-		     "feature level of the cluster"
+		     "the feature level of the cluster"
 		   : NULL;
 }
 
