@@ -105,6 +105,9 @@ planted "a header that does not compile alone" 'compile alone' \
 planted "a new entry in the top directory" 'top level' planted/x 'x\n'
 planted "a shell script with a syntax error" 'planted.sh' tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif\n'
+planted "a wait that can match the output of an earlier command" \
+    'planted.sh:4: empty .T/log' tests/cli/planted.sh \
+    '#!/bin/sh\n# planted.sh: a fault.\na >$T/log\nb >$T/log &\nwait_for 5 test -s $T/log\n'
 planted "a manual page with an unknown macro" 'planted.1' man/planted.1 \
     '.Dd November 20, 2026\n.Dt PLANTED 1\n.Os\n.Sh NAME\n.Xx\n'
 
