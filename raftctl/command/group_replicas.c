@@ -85,11 +85,25 @@ assign_member_id(struct cli *cli, int to, uint64_t *member)
 	return r < 0 ? cli->status : -1;
 }
 
+static bool
+is_member(struct cli *in, uint64_t id)
+{
+	struct wire_error e = {0};
+	struct members now;
+
+	return read_members(in, &now, &e) == WIRE_OK &&
+	       find_member(&now, id) != NULL;
+}
+
 /*
  * Add the new member as a learner, so that the `replace` or `promote` command
  * finds it.  The target server refuses to join until it has learned of the
  * group and deleted any old replica of that group.  Retry until the server
  * accepts.
+ *
+ * Also retry if the outcome is unknown.  This happens if the request went to an
+ * old replica that exited at that moment.  The retry is safe, because only this
+ * command uses the member ID.
  */
 static int
 add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
@@ -98,16 +112,28 @@ add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
 		   (json_int_t)id, "address", p->servers.member[to].address,
 		   "learner", 1),
 	       *answer = NULL;
-	struct wire_error e = {0};
-	enum wire_status status;
+	struct wire_error e = {0}, unknown = {0};
+	bool is_added;
 
-	while (
-	    (status = try_change_members(in, change, &answer, &e)) != WIRE_OK &&
-	    e.reason == WIRE_REASON_TURNED && !cli_timed_out(in))
+	for (;;) {
+		is_added =
+		    try_change_members(in, change, &answer, &e) == WIRE_OK;
+		if (!is_added && e.status == WIRE_UNKNOWN)
+			unknown = e;
+		if (!is_added && unknown.status == WIRE_UNKNOWN)
+			is_added = is_member(in, id);
+		if (is_added || cli_timed_out(in) ||
+		    (e.status != WIRE_UNKNOWN &&
+			e.reason != WIRE_REASON_TURNED))
+			break;
 		cli_sleep(GROUP_POLL_MS);
+	}
 	json_decref(answer);
 	json_decref(change);
-	return status == WIRE_OK ? -1 : cli_error(in, &e);
+	if (is_added)
+		return -1;
+	/* A later refusal does not prove that the unanswered request failed. */
+	return cli_error(in, unknown.status == WIRE_UNKNOWN ? &unknown : &e);
 }
 
 /*

@@ -40,6 +40,23 @@ sleep 3 # the leader gives up after two seconds
 raftlab resume 1
 ok "group grow succeeds once the server has resumed" \
     raftctl -t 30s group grow two 1
+
+# Kill the leader of a group while it waits for server 1, so that the request to
+# add this server gets no response.
+raftctl -t 20s group add --on 2,3 cut >/dev/null
+raftctl -t 20s -g cut transfer 2 >/dev/null
+raftlab pause 1
+raftctl -t 60s -s "$(client_of 2)" group grow cut 1 >"$T/cut" 2>&1 &
+growing=$!
+child $growing
+ok "group grow asks the leader to add the new server" \
+    wait_for 30 grep -q 'in=cut event=link.failed .*1\.peer' "$RAFT_LAB"/[23].log
+kill -s KILL "$(sed -n 's/.*event=group.start .*name=cut pid=//p' \
+    "$RAFT_LAB/2.log" | tail -n 1)"
+raftlab resume 1
+ok "group grow succeeds after its connection has failed" wait $growing ||
+    show "$T/cut"
+
 # After each restart the new leader does not know the state of the others.
 restarted() {
 	for id in 1 2 3; do raftlab kill $id; done
