@@ -21,8 +21,8 @@
 #define APPEND_MS_MAX 60000
 #define RETRY_MS 50 /* delay before an append is repeated */
 /*
- * If there is no leader, retry for at most this long.  Then return an error, so
- * that the client searches for the leader.
+ * Retry for at most this long while the group has no leader.  Then return an
+ * error, so that the client searches for the leader.
  */
 #define LEADERLESS_MS 5000
 
@@ -235,8 +235,8 @@ produce_respond(struct request *r)
 {
 	if (retry_appends(r))
 		return;
-	/* If the client wants no response, close the connection after an error,
-	 * because there is no other way to make the client search for the
+	/* If the client wants no response, close the connection after an error.
+	 * Only a closed connection makes such a client search for the
 	 * leader. */
 	for (uint32_t i = 0; r->is_silent && i < r->parts; i++)
 		if (r->part[i].error != KAFKA_NONE) {
