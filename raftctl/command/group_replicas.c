@@ -101,9 +101,10 @@ is_member(struct cli *in, uint64_t id)
  * group and deleted any old replica of that group.  Retry until the server
  * accepts.
  *
- * Also retry if the outcome is unknown.  This happens if the request went to an
- * old replica that exited at that moment.  The retry is safe, because only this
- * command uses the member ID.
+ * Also retry if the outcome is unknown, for example because the replica that
+ * got the request has exited.  The retry is safe, because only this command
+ * uses the member ID.  The first request may have succeeded, so check whether
+ * the member exists.
  */
 static int
 add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
@@ -115,19 +116,18 @@ add_learner(struct cli *in, const struct placement *p, int to, uint64_t id)
 	struct wire_error e = {0}, unknown = {0};
 	bool is_added;
 
-	for (;;) {
+	do {
 		is_added =
 		    try_change_members(in, change, &answer, &e) == WIRE_OK;
 		if (!is_added && e.status == WIRE_UNKNOWN)
 			unknown = e;
 		if (!is_added && unknown.status == WIRE_UNKNOWN)
 			is_added = is_member(in, id);
-		if (is_added || cli_timed_out(in) ||
-		    (e.status != WIRE_UNKNOWN &&
-			e.reason != WIRE_REASON_TURNED))
+		if (is_added || (e.status != WIRE_UNKNOWN &&
+				    e.reason != WIRE_REASON_TURNED))
 			break;
 		cli_sleep(GROUP_POLL_MS);
-	}
+	} while (!cli_timed_out(in));
 	json_decref(answer);
 	json_decref(change);
 	if (is_added)

@@ -41,21 +41,26 @@ raftlab resume 1
 ok "group grow succeeds once the server has resumed" \
     raftctl -t 30s group grow two 1
 
-# Kill the leader of a group while it waits for server 1, so that the request to
-# add this server gets no response.
-raftctl -t 20s group add --on 2,3 cut >/dev/null
-raftctl -t 20s -g cut transfer 2 >/dev/null
-raftlab pause 1
-raftctl -t 60s -s "$(client_of 2)" group grow cut 1 >"$T/cut" 2>&1 &
-growing=$!
-child $growing
-ok "group grow asks the leader to add the new server" \
-    wait_for 30 grep -q 'in=cut event=link.failed .*1\.peer' "$RAFT_LAB"/[23].log
-kill -s KILL "$(sed -n 's/.*event=group.start .*name=cut pid=//p' \
-    "$RAFT_LAB/2.log" | tail -n 1)"
-raftlab resume 1
-ok "group grow succeeds after its connection has failed" wait $growing ||
-    show "$T/cut"
+# While the group waits for server 1, kill the replica on server 2 that got the
+# request.  If that replica is the leader, the request is lost.  If it only
+# forwarded the request, the leader still adds the server.
+for leads in 2 3; do
+	group=cut$leads
+	raftctl -t 20s group add --on 2,3 $group >/dev/null
+	raftctl -t 20s -g $group transfer $leads >/dev/null
+	raftlab pause 1
+	raftctl -t 60s -s "$(client_of 2)" group grow $group 1 >"$T/cut" 2>&1 &
+	growing=$!
+	child $growing
+	ok "leader $leads: group grow asks the leader to add the new server" \
+	    wait_for 30 grep -q "in=$group event=link.failed .*1\.peer" \
+	    "$RAFT_LAB"/[23].log
+	kill -s KILL "$(sed -n "s/.*event=group.start .*name=$group pid=//p" \
+	    "$RAFT_LAB/2.log" | tail -n 1)"
+	raftlab resume 1
+	ok "leader $leads: group grow succeeds after its connection has failed" \
+	    wait $growing || show "$T/cut"
+done
 
 # After each restart the new leader does not know the state of the others.
 restarted() {
