@@ -26,7 +26,6 @@
 #define BACKUP_BLOCK_LEN 512u
 #define BACKUP_END_BLOCKS 2 /* number of zero blocks after the last entry */
 #define BACKUP_GROUPS_MAX 4096
-#define BACKUP_LIST_MAX (BACKUP_GROUPS_MAX * 128u)
 #define BACKUP_FIRST 1 /* number of the first group */
 
 struct backup_entry {

@@ -20,7 +20,6 @@
 #define WAIT_MS 500  /* how long a server may wait for new records */
 #define RETRY_MS 100 /* pause before a retry */
 #define LINES_DEFAULT 10
-#define PARTS_MAX 65536
 
 struct part {
 	uint64_t number, start, end;

@@ -28,8 +28,6 @@
 #include "raftctl/wire/mp.h"
 #include "raftd/kafka/kafka_errors.h"
 
-#define BATCH_HEADER_LEN 61
-
 struct batch {
 	uint32_t count;
 	uint64_t time; /* largest time of a record, or 0 */
