@@ -65,7 +65,7 @@ static const struct program_option bench_options[] = {
 
 static const struct program_option failover_options[] = {
     {"kills", 0, "N", "kill the current leader N times; default 10"},
-    {"vanish", 0, "N", "also suspend the leader N times; default 3"},
+    {"vanish", 0, "N", "suspend N leaders; default 3, or 0 with --fault"},
     {"fault", 0, "KIND", "inject this fault instead of killing the leader"},
     {"clients", 0, "N", "number of clients; default 4"},
     {"value-size", 0, "SIZE", "size of each value; default 256 bytes"},
@@ -81,8 +81,7 @@ bench_usage(FILE *to)
 	      "       loadgen bench snapshot|reconfigure [options] "
 	      "[-- raftd's options]\n"
 	      "All benchmarks except 'failover' also accept the options of "
-	      "'loadgen "
-	      "run'.\n",
+	      "'loadgen run'.\n",
 	    to);
 	options_print(to, bench_options);
 	fputs("Faults that 'loadgen bench failover' can inject (KIND):\n"
