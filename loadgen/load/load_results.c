@@ -3,6 +3,7 @@
  */
 #include "loadgen/load/load_results.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -52,6 +53,9 @@ tally_error(struct tally *t, enum wire_status status)
 	else
 		t->errors[status]++;
 }
+
+static_assert((TALLY_INTERVALS_MAX & (TALLY_INTERVALS_MAX - 1)) == 0,
+    "the array of intervals grows by doubling, and must reach its limit");
 
 const struct tally_interval *
 tally_end_interval(struct tally *t, double seconds)

@@ -18,7 +18,6 @@
 
 /*
  * Maximum number of intervals; at one per second, this is enough for 12 days.
- * The limit is a power of two, because the array grows by doubling.
  */
 #define TALLY_INTERVALS_MAX (1u << 20)
 #define TALLY_OUTAGES_MAX 1000u
