@@ -488,7 +488,7 @@ link_send_refusal(struct link *p, const char *why)
 
 	mp_buf_init(&b);
 	host_hello_put_removed(p->peers->host, why, &b);
-	/* This message fits into the socket buffer, because only the HELLO
+	/* This message fits into the socket buffer, because only the hello
 	 * request was sent before it. */
 	if (b.len > 0 && !b.failed && write(p->chan.fd, b.data, b.len) < 0)
 		log_event(HOST_DEBUG, "event=link.untold peer=%llu",
@@ -558,7 +558,7 @@ link_read_cb(evutil_socket_t fd, short what, void *arg)
 	ret = frame_next(&p->chan.reader, &f);
 	if (ret == 0)
 		return;
-	/* The accepting side sends only one message: the answer to the HELLO
+	/* The accepting side sends only one message: the answer to the hello
 	 * request. */
 	if (ret < 0 || p->state != LINK_HELLO)
 		link_fail(p, "protocol error");
@@ -716,7 +716,7 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 }
 
 /*
- * Pass a connection to the process of another group.  Also pass the HELLO
+ * Pass a connection to the process of another group.  Also pass the hello
  * request and any bytes that were read after it.
  */
 static bool

@@ -67,7 +67,7 @@ struct conn {
 	uint64_t requests_total, since_ns;
 	/* if both are false, errors are sent as [0, text] */
 	bool errors_as_map, errors_as_string;
-	/* the client asked in its HELLO request for the timing of requests */
+	/* the client asked in its hello request for the timing of requests */
 	bool explains;
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
@@ -613,7 +613,7 @@ refuse_group(struct conn *c, const struct wire_error *why)
 }
 
 /*
- * Look up the group that the client has named in its HELLO request.  Send the
+ * Look up the group that the client has named in its hello request.  Send the
  * lookup request under the client's ID, so that service_send() passes the
  * answer to handle_lookup_answer().
  */
@@ -660,7 +660,7 @@ handle_lookup_answer(struct conn *c, const struct host_reply *reply)
 
 /*
  * Return the client name to send to the process of another group.  If the name
- * came from the HELLO request, return "", because the other process reads the
+ * came from the hello request, return "", because the other process reads the
  * name from the same request.
  */
 static const char *
@@ -673,7 +673,7 @@ get_passed_name(struct conn *c)
 }
 
 /*
- * Pass the connection to the process of another group.  Also pass the HELLO
+ * Pass the connection to the process of another group.  Also pass the hello
  * request and any bytes that were read after it.  Return the result of
  * service_route.pass().
  */

@@ -18,7 +18,7 @@
  * An idle connection has no buffer.  All connections read into one shared
  * buffer, and a connection needs its own buffer only for an incomplete message.
  *
- * The HELLO request of a client can name a group.  If another process on this
+ * The hello request of a client can name a group.  If another process on this
  * server serves that group, the service passes the connection to that process.
  * Otherwise the service looks up the group in the cluster, and sends the client
  * an error that contains the result of the lookup.

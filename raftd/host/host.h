@@ -291,14 +291,14 @@ struct host_peer_record {
 };
 
 /*
- * HELLO is the handshake message of a peer.  host_hello_check() returns NULL if
+ * A hello is the first message of a peer.  host_hello_check() returns NULL if
  * a link with the peer is allowed.  Otherwise it returns the reason as a static
- * string, which the caller logs and sends to the peer.  A refused HELLO changes
+ * string, which the caller logs and sends to the peer.  A refused hello changes
  * nothing, with one exception: it may prove that this server has lost data
  * (data_loss.c).
  *
  * A server that was started to join a cluster gets the cluster ID from the
- * first HELLO that it accepts.  That HELLO comes from the member that is adding
+ * first hello that it accepts.  That hello comes from the member that is adding
  * this server.  The server saves the ID before it responds.
  */
 struct host_hello {
@@ -311,7 +311,7 @@ struct host_hello {
 	uint64_t nonce;	 /* random number that the sender chose at startup */
 	/* data_loss.c uses the next fields to detect lost or outdated data
 	 * directories. */
-	uint64_t heard; /* nonce in the receiver's last HELLO; 0: no HELLO */
+	uint64_t heard; /* nonce in the receiver's last hello; 0: no hello */
 	uint64_t life;
 	/* Index and quorum size of the newest committed configuration that the
 	 * sender knows; 0: unknown. */
@@ -322,7 +322,7 @@ struct host_hello {
 	bool untrusted;
 	/* The sender is trying an alternative address of member `to`, so the
 	 * receiver may be a different server.  A server that has not joined a
-	 * cluster yet must refuse a HELLO with this flag. */
+	 * cluster yet must refuse a hello with this flag. */
 	bool seeks;
 	uint64_t priority;
 	uint64_t store_max; /* limit of the sender's store, or 0 */
@@ -345,11 +345,11 @@ const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
 /*
  * Append the message "removed" to `b` if `why` says that the peer was removed
- * from the cluster.  Call this when the peer has answered this server's HELLO
+ * from the cluster.  Call this when the peer has answered this server's hello
  * message and host_hello_check() has refused the answer.  `why` is the result
  * of that check.
  *
- * Without this message, the peer would treat this server's HELLO as an
+ * Without this message, the peer would treat this server's hello as an
  * invitation to join.  If no other server reported the removal to the peer, the
  * peer would keep running, and no new replica of the group could start on its
  * machine.

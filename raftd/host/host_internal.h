@@ -338,14 +338,14 @@ void tick_check_lock(struct host *, struct request *);
 void tick_check_locks(struct host *);
 
 /* raise_level.c */
-/* Put this server's feature levels into its HELLO message. */
+/* Put this server's feature levels into its hello message. */
 void level_fill_hello(const struct host *, struct host_hello *);
 /*
- * Check that the sender of a HELLO message supports the cluster's feature
+ * Check that the sender of a hello message supports the cluster's feature
  * level.  Return NULL if it does, or else the reason for refusing the message.
  */
 const char *level_check_hello(const struct host *, const struct host_hello *);
-/* Save the feature level from a peer's HELLO message. */
+/* Save the feature level from a peer's hello message. */
 void level_read_hello(struct peer *, const struct host_hello *);
 /* Raise the feature level if all members agree. */
 void level_turn(struct host *);
@@ -414,9 +414,9 @@ uint64_t store_limit(const struct host *);
  * turn.
  */
 void store_limit_update(struct host *);
-/* Put this server's store limit into its HELLO message. */
+/* Put this server's store limit into its hello message. */
 void store_limit_fill_hello(const struct host *, struct host_hello *);
-/* Save the store limit from a peer's HELLO message. */
+/* Save the store limit from a peer's hello message. */
 void store_limit_read_hello(
     struct host *, struct peer *, const struct host_hello *);
 enum quota_state store_limit_state(const struct host *);

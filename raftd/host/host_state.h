@@ -30,7 +30,7 @@
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
 /*
- * Error text for refusing the HELLO message of a removed server.  The text must
+ * Error text for refusing the hello message of a removed server.  The text must
  * not change, because servers of other releases recognize the error by its
  * text.
  */
@@ -52,9 +52,9 @@ struct peer {
 	/* record about this peer, see data_loss.c */
 	struct host_peer_record known;
 	/* The fields below are not saved in the log. */
-	/* nonce in the peer's last HELLO message; 0: none received yet */
+	/* nonce in the peer's last hello message; 0: none received yet */
 	uint64_t nonce;
-	/* the peer reported in its HELLO message that it may have lost data */
+	/* the peer reported in its hello message that it may have lost data */
 	bool untrusted;
 	/* highest feature level that the peer accepts, see raise_level.c */
 	uint32_t level;
@@ -63,7 +63,7 @@ struct peer {
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */
 	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
-	char address[HOST_ADDR_MAX]; /* address in the peer's last HELLO */
+	char address[HOST_ADDR_MAX]; /* address in the peer's last hello */
 	char link_error[128];	     /* last error of the link to the peer */
 	uint64_t priority;
 	/* limit of the peer's store, or 0; see store_limit.c */
@@ -390,7 +390,7 @@ struct host {
 	uint64_t leads_ns;
 	/* True if each member is at its configured address, see
 	 * member_address.c.  The flag is cleared when a configuration or a
-	 * HELLO message arrives. */
+	 * hello message arrives. */
 	bool addresses_current;
 
 	/* ---- peers ---- */
@@ -421,7 +421,7 @@ struct host {
 	 * as the only voter. */
 	bool wrote_alone;
 	/* index and quorum size of the newest configuration that a peer has
-	 * reported in a HELLO message */
+	 * reported in a hello message */
 	uint64_t hello_config, hello_quorum;
 
 	/* ---- requests ---- */

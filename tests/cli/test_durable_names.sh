@@ -24,8 +24,8 @@ stopped() {
 	wait_for 60 gone "$tracer"
 }
 # Print "synced" if the trace has an fsync of DIRECTORY after the first line
-# that matches BEHIND and before the mkdir of a group directory.
-synced() { # NUMBER DIRECTORY BEHIND
+# that matches PATTERN and before the mkdir of a group directory.
+synced() { # NUMBER DIRECTORY PATTERN
 	awk -v dir="<$2>)" -v behind="$3" '
 	$0 ~ behind { seen = 1; next }
 	seen && /mkdir.*\/groups\/[0-9]/ { exit }

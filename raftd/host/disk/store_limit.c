@@ -6,7 +6,7 @@
  * data.  The limit does not affect entries in the log: servers apply every
  * entry, even when they replay the log after a restart.
  *
- * Each server sends its limit in its HELLO message, and the smallest limit
+ * Each server sends its limit in its hello message, and the smallest limit
  * applies.  This server does not know the limit of another server until the two
  * have connected.
  *

@@ -6,7 +6,7 @@
  * The server cannot detect the loss by itself, because an old copy of a
  * directory looks intact.  Each server therefore keeps a record about each
  * other server (struct host_peer_record).  When two servers connect, each sends
- * a HELLO message (a "hello"), which contains the sender's record about the
+ * a message called "hello", which contains the sender's record about the
  * receiver.  The receiver compares the record with its own directory.  A server
  * decides only about itself.  It never decides that another server has lost
  * data.

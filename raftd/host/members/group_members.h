@@ -25,7 +25,7 @@ uint64_t data_loss_start(struct host *);
 void data_loss_turn(struct host *);
 void data_loss_put_quorum(const struct host *, struct host_hello *);
 /*
- * Check what the sender of a HELLO message has recorded about this server.  If
+ * Check what the sender of a hello message has recorded about this server.  If
  * the record proves that this server has lost data, mark this server as "in
  * doubt", so that it does not vote.  `is_known_here` means that the sender is
  * in this server's configuration.
@@ -38,7 +38,7 @@ void data_loss_check_hello(
  * server restarts without its log, see host_needs_restart().
  */
 bool data_loss_check_leader(struct host *);
-/* Update the record about a peer after its HELLO message was accepted. */
+/* Update the record about a peer after its hello message was accepted. */
 void data_loss_update_peer(
     struct host *, struct peer *, const struct host_hello *);
 /*
@@ -61,7 +61,7 @@ bool data_loss_peer_in_doubt(const struct host *, const struct peer *);
  */
 const char *address_of_self(const struct host *);
 /*
- * Check a HELLO message in which member `p` reports an address other than its
+ * Check a hello message in which member `p` reports an address other than its
  * configured one.  Return NULL if a link with the member is allowed, or else
  * the reason for the refusal as a static string.
  */

@@ -1,7 +1,7 @@
 /*
  * member_address.c - members whose address differs from the configuration.
  *
- * A server sends its address in its HELLO message.  If the configuration has a
+ * A server sends its address in its hello message.  If the configuration has a
  * different address for that ID, the other servers accept the link only if the
  * sender proves its identity.  The leader then writes a configuration in which
  * only this address changes.  Until then, the members link with the server at

@@ -3,7 +3,7 @@
  *
  * The level determines how entries are applied (raftd/fsm/level.h).  A server
  * that does not support a level exits when it reads the entry that switches the
- * cluster to that level.  Each server therefore sends two levels in its HELLO
+ * cluster to that level.  Each server therefore sends two levels in its hello
  * message: the highest one that it supports, and the highest one that its
  * operator allows.  The leader proposes the entry only while it is linked with
  * all members and all of them allow the level.  A server that sends no level
