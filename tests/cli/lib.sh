@@ -97,7 +97,7 @@ note() {
 show() { # FILE...
 	for tap_file; do
 		[ ! -s "$tap_file" ] || head -c 2000 "$tap_file" |
-		    tail -n 20 | tr -d '\000' | sed 's/^/#   /'
+		    tail -n 20 | tr -d '\000' | awk '{ print "#   " $0 }'
 	done
 }
 
