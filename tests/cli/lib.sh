@@ -50,7 +50,7 @@ RAFTLAB_BIN=$build/bin
 PATH=$build/bin:$top/bin:$PATH
 export RAFTLAB_BIN PATH
 # Sanitizers exit with 99, which no test can mistake for a documented status.
-ASAN_OPTIONS=exitcode=99:detect_leaks=1
+ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}exitcode=99:detect_leaks=1
 LSAN_OPTIONS=exitcode=99
 UBSAN_OPTIONS=print_stacktrace=1
 TSAN_OPTIONS=exitcode=99:halt_on_error=1
