@@ -123,8 +123,12 @@ raftlab kill 2 3
 ok "the metrics show no leader without a majority" \
     wait_for 20 tells etcd_server_has_leader 0
 failed=$(metric etcd_server_proposals_failed_total)
-must_fail "a write without a majority exits with 69" 69 \
-    raftctl -t 3s -s "$(client_of 1)" put k 2
+raftctl -t 3s -s "$(client_of 1)" put k 2 2>"$T/err"
+put_status=$?
+# The status is 3, outcome unknown, if the timeout ends during a retry.
+[ $put_status != 3 ] || put_status=69
+like "a write without a majority fails because no leader is known" \
+    "$put_status $(cat "$T/err")" "69 *no leader is known*"
 ok "the metrics count a failed proposal" \
     [ "$(metric etcd_server_proposals_failed_total)" -gt "$failed" ]
 kill -s STOP "$server"

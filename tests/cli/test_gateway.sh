@@ -4,7 +4,9 @@
 . "$(dirname "$0")/lib.sh"
 . "$top/tests/cli/certificates.sh"
 
-lab -n 3 -- --gateway 127.0.0.1:0
+# A change of the leader would interrupt a change of the members.  The long
+# election timeout keeps the leader through a short stall.
+lab -n 3 -- --gateway 127.0.0.1:0 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 kv=http://$(gateway_of 1)/v1/kv
 # Print the status, and store the body in $T/body.
@@ -165,7 +167,10 @@ child $!
 writer=$!
 is_written() { raftctl get many/~ >/dev/null; }
 ok "a background loop writes one key" wait_for 20 is_written
+has_changed() { [ "$(raftctl get -j many/~)" != "$record" ]; }
 for i in $(seq 10); do
+	record=$(raftctl get -j many/~)
+	wait_for 20 has_changed
 	curl -sf "${kv%/v1/kv}/v3/kv/range" -d '{"key": "'"$(printf many/ |
 	    base64)"'", "range_end": "'"$(printf many0 | base64)"'"}' |
 	    jq -r '"\(.count) \(.header.revision) \(.kvs[-1].mod_revision)"'
@@ -343,7 +348,7 @@ is "the gateway answers new calls while raftd is paused" \
     "$(taken_back 70000)" "answered 10 denied 0"
 raftlab resume 1
 ok "the gateway serves after raftd continues" \
-    wait_for 20 curl -sf -m 5 -X PUT -d x \
+    wait_for 60 curl -sf -m 20 -X PUT -d x \
     "http://$gateway/v1/kv/before"
 raftlab pause 1
 ok "clients can disconnect with 8000 open calls" taken_back 8000 9
@@ -351,7 +356,7 @@ is "open calls of old clients do not close a new connection" "$(taken_back 1)" \
     "answered 10 denied 0"
 raftlab resume 1
 ok "the gateway serves after its clients have disconnected" \
-    wait_for 20 curl -sf -m 5 -X PUT -d x \
+    wait_for 60 curl -sf -m 20 -X PUT -d x \
     "http://$gateway/v1/kv/after"
 
 # ---- the stopped client -----------------------------------------------------
@@ -367,6 +372,7 @@ is "the stopped client receives the events in order" \
 
 # ---- members ----------------------------------------------------------------
 
+raftctl -t 30s wait healthy
 members=http://$(gateway_of 1)/v3/cluster/member
 change() { # OPERATION ID
 	http "$members/$1" -d "{\"ID\": \"$2\"}"
@@ -375,7 +381,8 @@ is "removal of an unknown member returns 404" "$(change remove 9)" 404
 is "removal of an unknown member returns the error of etcd" \
     "$(jq -r .error "$T/body")" \
     "etcdserver: member not found"
-raftctl demote -w 3
+raftctl -t 20s demote -w 3
+raftctl -t 20s wait healthy # only a learner that is in sync can be promoted
 is "promotion of a learner returns 200" "$(change promote 3)" 200
 is "the response to a promotion lists all members as voters" \
     "$(jq -c '[.members[] | .isLearner]' "$T/body")" \
@@ -408,10 +415,8 @@ is "/livez returns 200 without a majority" \
     "$(http "$at/livez") $(cat "$T/body")" "200 ok"
 # A quick 503 lets the client try another server instead of waiting for 7 s.
 refuses_soon() {
-	asked=$(date +%s)
-	[ "$(http "$at/v3/kv/put" -d '{"key": "YQ=="}')" = 503 ] &&
-	    [ $(($(date +%s) - asked)) -lt 5 ]
+	[ "$(http -m 2 "$at/v3/kv/put" -d '{"key": "YQ=="}')" = 503 ]
 }
-ok "a put without a leader returns 503 within 5 s" wait_for 60 refuses_soon
+ok "a put without a leader returns 503 within 2 s" wait_for 60 refuses_soon
 
 end

@@ -6,7 +6,7 @@
 lab -n 3 -- --gateway 127.0.0.1:0
 ok "the cluster becomes healthy" raftctl -t 30s wait healthy
 # The clients use a server that is not killed.
-here=$(follower)
+here=1
 at=http://$(raftctl -s "$(client_of "$here")" status -j | jq -r .gateway)
 RAFT_ENDPOINTS=$(client_of "$here")
 export RAFT_ENDPOINTS
@@ -33,6 +33,15 @@ campaign() { # NAME LEASE VALUE
 }
 keys() { raftctl ls "$1" | xargs; }
 has_keys() { [ "$(keys "$1")" = "$2" ]; }
+# Succeed if another server than $here leads, and store its id in $old.
+# Otherwise transfer the leadership.
+other_leads() {
+	old=$(leader)
+	[ -n "$old" ] && [ "$old" != "$here" ] && return
+	raftctl transfer
+	return 1
+}
+kill_leader() { wait_for 30 other_leads && raftlab kill "$old"; }
 key_of() { jq -r '.key | @base64d' "$1"; }
 for id in 16 17 18 19 20 21; do
 	lease $id
@@ -49,12 +58,7 @@ for id in 17 18; do
 	ok "a client with lease $id joins the queue of the lock" wait_for 20 \
 	    has_keys a/ "a/10 a/11$([ $id = 17 ] || echo " a/12")"
 done
-old=$(leader)
-if [ "$old" = "$here" ]; then
-	raftctl -t 20s transfer
-	old=$(leader)
-fi
-ok "the leader is killed" raftlab kill "$old"
+ok "the leader is killed" kill_leader
 ok "another server becomes leader" raftctl -t 20s wait leader
 is "waiting clients do not get the lock when the leader dies" \
     "$(cat "$T/17" "$T/18")" ""
@@ -107,10 +111,10 @@ ok "a client that timed out on a paused server leaves the queue" \
     wait_for 20 has_keys a/ a/12
 raftlab pause "$here"
 lock p 19 -m 0.5 >"$T/out"
-lock p 19 >"$T/19" &
+lock p 19 --trace-ascii "$T/trace" >"$T/19" &
 child $!
 again=$!
-sleep 0.5
+wait_for 20 grep -q '^=> Send data' "$T/trace"
 raftlab resume "$here"
 ok "a lock request retried while the server is paused gets the lock" \
     wait_for 20 gone "$again"
@@ -188,8 +192,7 @@ proclaim() { # FILE VALUE
 }
 proclaim "$T/a" b >"$T/out"
 ok "an observer receives a proclaimed value" wait_for 20 seen "a b"
-old=$(leader)
-[ "$old" = "$here" ] || ok "the Raft leader is killed" raftlab kill "$old"
+ok "the Raft leader is killed" kill_leader
 post election/resign "$(jq -c '{leader}' "$T/a")" >"$T/out"
 ok "the next candidate is elected after a resignation" wait_for 20 gone "$c"
 ok "an observer receives the value of the next leader" wait_for 20 seen "a b c"

@@ -8,10 +8,19 @@ if [ -z "$python" ]; then
 	skip "programs for etcd and the web" "python3 is missing"
 	end
 fi
+# Keep the ports bound, so that the kernel does not give them to other tests.
+# A server that sets SO_REUSEADDR can still listen on them.
+"$python" -c 'import socket, time
+all = [socket.socket() for _ in range(6)]
+for s in all:
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    s.bind(("127.0.0.1", 0))
+print(*[s.getsockname()[1] for s in all], flush=True)
+time.sleep(600)' >"$T/ports" &
+child $!
+wait_for 20 grep -qE '^([0-9]+ ){5}[0-9]+$' "$T/ports"
 # shellcheck disable=SC2046 # numbers
-set -- $("$python" -c 'import socket
-all = [socket.create_server(("127.0.0.1", 0)) for _ in range(8)]
-print(*[s.getsockname()[1] for s in all])')
+set -- $(cat "$T/ports")
 endpoints=127.0.0.1:$1,127.0.0.1:$2,127.0.0.1:$3
 plain=127.0.0.1:$4 grpc=127.0.0.1:$5 balanced=127.0.0.1:$6
 server() { # ID PORT

@@ -13,8 +13,9 @@ options=
 if [ "$(id -u)" = 0 ] && iptables -w 10 -nL >/dev/null 2>&1; then
 	options=--tcp
 fi
+# The longer election timeout keeps the leader through a short stall.
 # shellcheck disable=SC2086 # a word, or none
-lab -n 3 $options -- --gateway 127.0.0.1:0
+lab -n 3 $options -- --gateway 127.0.0.1:0 --election 1s
 ok "the cluster becomes healthy" raftctl -t 30s wait healthy
 record() { # SECONDS HISTORY
 	"$python" "$top/tests/interop/history.py" "$1" "$(client_of 1)" \

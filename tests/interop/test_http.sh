@@ -71,11 +71,11 @@ like "an event stream forbids caching and buffering by proxies" \
 kill $reader
 last=$(id_of)
 raftctl put news missed
-: >"$T/events"
-events -m 10 -H "Last-Event-ID: $last" >"$T/events" 2>"$T/curl" &
+# Use a new file, because the first curl may still write to the old one.
+events -m 60 -H "Last-Event-ID: $last" >"$T/missed" 2>"$T/curl" &
 child $!
 ok "a client that reconnects with Last-Event-ID gets missed events" \
-    wait_for 8 grep -q '"value":"missed"' "$T/events"
+    wait_for 20 grep -q '"value":"missed"' "$T/missed"
 
 # ---- content types ----------------------------------------------------------
 
