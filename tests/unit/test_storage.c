@@ -262,14 +262,15 @@ END_TEST
 START_TEST(test_waiting_jobs_run_together_with_few_wakeups)
 {
 	start_storage(CONF_STORAGE_THREAD);
-	wal.delay_us = 20000;
+	wal.hangs = true;
 	storage_submit(storage, &job[0]);
 	(void)storage_kick(storage, true);
-	(void)usleep(5000); /* job 0 is probably running now */
+	ck_assert(wait_for(&wal, &wal.inside, true));
 	for (unsigned i = 1; i < 60; i++) {
 		storage_submit(storage, &job[i]);
 		(void)storage_kick(storage, true);
 	}
+	set_flag(&wal, &wal.hangs, false);
 	wait_done(60);
 	ck_assert_uint_le(wal.runs, 4);
 	ck_assert_uint_le(stat_now().wakes_thread, 4);
@@ -452,6 +453,9 @@ static bool
 serve(void *ctx)
 {
 	ck_assert_ptr_eq(ctx, &served);
+	/* On a busy machine, a later job can cause another takeover. */
+	if (served == 2)
+		return true;
 	if (served++ == 0) {
 		first = pthread_self();
 		wal.hangs = true;
