@@ -2,7 +2,7 @@
  * test_client.c - calls of the client library to servers that misbehave.
  *
  * The servers run in the same event loop, on Unix sockets in a scratch
- * directory.
+ * directory.  The clock is simulated, so a busy machine causes no timeouts.
  */
 #include <check.h>
 #include <errno.h>
@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "raftctl/client/client.h"
@@ -73,6 +74,28 @@ static struct {
 static uint64_t widest;
 static struct client_set *set;
 static struct client *client;
+
+/* ---- the clock -------------------------------------------------------- */
+
+static uint64_t clock_ms = 1000000;
+
+/* Replace clock_gettime() of the C library, also for libevent. */
+int
+clock_gettime(clockid_t clock, struct timespec *ts)
+{
+	(void)clock;
+	ts->tv_sec = (time_t)(clock_ms / 1000);
+	ts->tv_nsec = (long)(clock_ms % 1000 * 1000000);
+	return 0;
+}
+
+/* Handle events until none is ready, then advance the clock by 1 ms. */
+static void
+turn(void)
+{
+	ck_assert_int_ge(event_base_loop(base, EVLOOP_NONBLOCK), 0);
+	clock_ms++;
+}
 
 /* ---- servers ---------------------------------------------------------- */
 
@@ -356,7 +379,7 @@ static void
 wait_for_calls(void)
 {
 	while (client_pending(client) > 0)
-		ck_assert_int_eq(event_base_loop(base, EVLOOP_ONCE), 0);
+		turn();
 }
 
 static struct outcome
@@ -452,8 +475,8 @@ START_TEST(test_call_succeeds_when_a_server_returns)
 	for (int i = 0; i < SERVERS; i++)
 		server_down(&servers[i]);
 	start_call(&o, 0, 20000);
-	for (int i = 0; i < 5; i++)
-		event_base_loop(base, EVLOOP_ONCE);
+	for (int i = 0; i < 100; i++)
+		turn();
 	ck_assert_uint_eq(o.done, 0);
 	server_up(&servers[1]);
 	wait_for_calls();
@@ -498,7 +521,7 @@ START_TEST(test_deadline_returns_the_last_error)
 		servers[i].status = WIRE_NO_LEADER;
 		servers[i].times = UINT32_MAX;
 	}
-	o = call(0, 800); /* time for three attempts, even on a busy machine */
+	o = call(0, 800);
 	ck_assert_int_eq(o.status, WIRE_NO_LEADER);
 	ck_assert_str_eq(o.error.message, "simulated error");
 	ck_assert_uint_gt(o.attempts, 2);
@@ -574,7 +597,7 @@ START_TEST(test_refused_write_does_not_block_others)
 	for (int i = 0; i < 3000; i++)
 		session_begin(&o, "put", 20000);
 	while (o.done < 3000)
-		ck_assert_int_eq(event_base_loop(base, EVLOOP_ONCE), 0);
+		turn();
 	ck_assert_uint_eq(o.by_status[WIRE_OK], 3000);
 	ck_assert_uint_eq(refused.done, 0);
 }
@@ -785,7 +808,6 @@ START_TEST(test_write_without_a_leader_returns_no_leader)
 	struct client_config config = {.endpoints = list, .stall_ms = 400};
 	struct outcome o;
 
-	/* Use a stall time that is long enough for a busy machine. */
 	client_free(client);
 	client_set_free(set);
 	ck_assert_int_eq(client_set_new(base, &config, &set, NULL), 0);
@@ -860,14 +882,14 @@ START_TEST(test_reads_and_new_writes_avoid_a_silent_server)
 	start_call(&write, 0, 400);
 	start_call(&read, CLIENT_READ, 20000);
 	while (read.done == 0)
-		event_base_loop(base, EVLOOP_ONCE);
+		turn();
 	ck_assert_int_eq(read.status, WIRE_OK);
 	ck_assert_uint_eq(write.done, 0);
 	later.done = 0;
 	memset(&later, 0, sizeof(later));
 	start_call(&later, 0, 20000);
 	while (later.done == 0)
-		event_base_loop(base, EVLOOP_ONCE);
+		turn();
 	ck_assert_int_eq(later.status, WIRE_OK);
 	ck_assert_str_eq(later.endpoint, servers[1].path);
 	wait_for_calls();
@@ -969,7 +991,7 @@ START_TEST(test_client_reconnects_to_its_only_silent_server)
 	ck_assert_int_eq(call(0, 5000).status, WIRE_OK);
 	event_del(servers[0].peers[0].ev);
 	if (is_left) {
-		(void)usleep(60000);
+		clock_ms += 60;
 		client_leave(client);
 	} else
 		ck_assert_int_eq(call(0, 200).status, WIRE_UNKNOWN);
@@ -1147,7 +1169,7 @@ START_TEST(test_freed_client_runs_no_callbacks)
 	servers[0].mode = SILENT;
 	start_call(&o, 0, 20000);
 	while (servers[0].calls == 0)
-		event_base_loop(base, EVLOOP_ONCE);
+		turn();
 	start_call(&o, 0, 20000);
 	client_free(client);
 	event_base_loop(base, EVLOOP_NONBLOCK);
@@ -1175,16 +1197,8 @@ chain_cb(const struct client_reply *r, void *ctx)
 
 START_TEST(test_many_clients_call_from_their_callbacks)
 {
-	struct client_config config = {.endpoints = list, .stall_ms = 60000};
 	struct client *many[60];
 
-	/* A busy machine may be silent for longer than the 50 ms of the other
-	 * tests, and the client would connect again to servers that it left. */
-	client_free(client);
-	client_set_free(set);
-	ck_assert_int_eq(client_set_new(base, &config, &set, NULL), 0);
-	client = client_new(set, 0);
-	ck_assert_ptr_nonnull(client);
 	chain_left = 20000;
 	for (unsigned i = 0; i < 60; i++) {
 		many[i] = client_new(set, i);
@@ -1196,7 +1210,7 @@ START_TEST(test_many_clients_call_from_their_callbacks)
 	}
 	for (unsigned i = 0; i < 60; i++)
 		while (client_pending(many[i]) > 0)
-			event_base_loop(base, EVLOOP_ONCE);
+			turn();
 	ck_assert_uint_eq(chain_left, 0);
 	ck_assert_uint_eq(calls_seen(), 20240);
 	for (int i = 0; i < SERVERS; i++)

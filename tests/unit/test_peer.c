@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
@@ -26,6 +27,25 @@
 
 #define TURNS_MAX 3000
 #define ELECTION_NS 40000000ull
+
+/* ---- the clock ---------------------------------------------------------- */
+
+/*
+ * The servers measure timeouts with CLOCK_BOOTTIME.  This test advances that
+ * clock by 1 ms per turn, so a busy machine causes no timeouts.
+ */
+static uint64_t boot_clock_ns = 1000000000000;
+
+/* Replace clock_gettime() of the C library. */
+int
+clock_gettime(clockid_t clock, struct timespec *ts)
+{
+	if (clock != CLOCK_BOOTTIME)
+		return (int)syscall(SYS_clock_gettime, clock, ts);
+	ts->tv_sec = (time_t)(boot_clock_ns / 1000000000);
+	ts->tv_nsec = (long)(boot_clock_ns % 1000000000);
+	return 0;
+}
 
 /* ---- hosts -------------------------------------------------------------- */
 
@@ -196,6 +216,7 @@ turn(void)
 
 	(void)event_base_loopexit(base, &ms);
 	(void)event_base_loop(base, EVLOOP_ONCE);
+	boot_clock_ns += 1000000;
 	for (int i = 1; i <= 2; i++)
 		if (peers[i] != NULL) {
 			(void)peers_tick(peers[i], now());
@@ -417,9 +438,12 @@ END_TEST
 
 START_TEST(test_server_connects_after_a_slow_lookup)
 {
-	start_named("127.0.0.2", 1000);
-	UNTIL(host[1].up == 1);
+	start_named("127.0.0.2", 1000000);
+	for (int i = 0; i < 300; i++)
+		turn();
 	ck_assert_uint_gt(host[1].failed, 0);
+	atomic_store(&answer_ms, 0);
+	UNTIL(host[1].up == 1);
 	/* No second lookup starts while the first one is running. */
 	ck_assert_int_eq(atomic_load(&asked), 1);
 }
@@ -498,16 +522,13 @@ END_TEST
 START_TEST(test_dial_delay_is_at_most_a_quarter_of_the_timeout)
 {
 	struct peers_stat st;
-	struct host_time t = now();
 	uint64_t next;
 
 	start(1);
 	for (int i = 0; i < 40; i++) {
-		next = peers_tick(peers[1], t);
+		next = peers_tick(peers[1], now());
 		ck_assert_uint_ne(next, UINT64_MAX);
-		t = now();
-		while (t.mono_ns < next)
-			t = now();
+		boot_clock_ns = next;
 	}
 	peers_stat(peers[1], &st);
 	ck_assert_uint_ge(st.dials, 10);
