@@ -24,9 +24,10 @@ stopped() {
 	wait_for 60 gone "$tracer"
 }
 # Print "synced" if the trace has an fsync of DIRECTORY after the first line
-# that matches PATTERN and before the mkdir of a group directory.
+# that matches PATTERN and before the mkdir of a group directory.  The closing
+# parenthesis of a call is on a later line if another thread makes a call.
 synced() { # NUMBER DIRECTORY PATTERN
-	awk -v dir="<$2>)" -v behind="$3" '
+	awk -v dir="<$2>" -v behind="$3" '
 	$0 ~ behind { seen = 1; next }
 	seen && /mkdir.*\/groups\/[0-9]/ { exit }
 	seen && /fsync/ && index($0, dir) { print "synced"; exit }' "$T/trace.$1"
@@ -38,7 +39,7 @@ mkdir -p "$T/in/dir"
 ok "a server starts in an existing directory" traced 1
 is "the server syncs the parent of its directory" \
     "$(synced 1 "$T/in" execve)" synced
-ok "group add succeeds" raftctl group add more
+ok "group add succeeds" raftctl -t 30s group add more
 ok "the new group accepts a write" \
     wait_for 60 raftctl -t 1s -g more put key value
 is "the server syncs the parent of groups/ before it creates a group" \
