@@ -16,7 +16,8 @@
 #	rpc.py ADDRESS fail PID
 #		Kill PID and print the time in ms until a put succeeds.
 #
-# ADDRESS is unix:/path or host:port.
+# ADDRESS is unix:/path or host:port.  The commands check, among and fail retry
+# a request that fails because the leader changes.
 
 import json
 import os
@@ -26,6 +27,8 @@ import sys
 import time
 
 import msgpack
+
+LEADER_ERRORS = (b"UNKNOWN:", b"NO_LEADER:", b"NO_QUORUM:", b"NOT_APPLIED:")
 
 
 def connect(address, timeout=10):
@@ -65,6 +68,19 @@ class Client:
             message = self.receive()
             if message[0] == 1 and message[1] == msgid:
                 return message[2], message[3]
+
+    def call_with_retries(self, method, *params):
+        """Call an idempotent method.  Retry for 30 s if the leader changes."""
+        end = time.monotonic() + 30
+        while True:
+            error, result = self.call(method, *params)
+            if not is_leader_error(error) or time.monotonic() > end:
+                return error, result
+            time.sleep(0.05)
+
+
+def is_leader_error(error):
+    return error is not None and error[1].startswith(LEADER_ERRORS)
 
 
 def plain(value):
@@ -130,16 +146,18 @@ def check(client, paths):
         expected = {}
         for key in batch:
             expected[client.send("get", [key])] = key
-        for _ in batch:
-            message = client.receive()
-            key = expected.pop(message[1])
-            record = message[3]
+        for _, msgid, error, record in [client.receive() for _ in batch]:
+            key = expected.pop(msgid)
+            if is_leader_error(error):
+                error, record = client.call_with_retries("get", key)
+            if is_leader_error(error):
+                sys.exit("get %s: %r" % (key, error))
             if (
-                message[2] is not None
+                error is not None
                 or record is None
                 or record[b"value"] != key.encode()
             ):
-                lost.append((key, message[2], record))
+                lost.append((key, error, record))
     for key, error, record in lost[:10]:
         print("lost: %s: error %r record %r" % (key, error, record))
     print("%d acknowledged, %d lost" % (len(keys), len(lost)))
@@ -150,7 +168,7 @@ def among(addresses, count):
     clients = [Client(address, 40) for address in addresses]
     key = "k" * 3000
     for _ in range(count):
-        error, _ = clients[0].call("put", "among", b"many")
+        error, _ = clients[0].call_with_retries("put", "among", b"many")
         if error is not None:
             sys.exit("put: %r" % (error,))
         for client in clients:
@@ -162,7 +180,7 @@ def among(addresses, count):
 
 
 def fail(client, pid):
-    error, _ = client.call("put", "failover", b"before")
+    error, _ = client.call_with_retries("put", "failover", b"before")
     if error is not None:
         sys.exit("put: %r" % (error,))
     os.kill(pid, signal.SIGKILL)
