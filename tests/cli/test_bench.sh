@@ -28,8 +28,9 @@ ok "bench/run measures a single part" "$top/tests/bench/run" micro
 cp "$T/tap.out" "$T/second"
 ok "the second run compares with the first result" \
     grep -q "last: .*$first" "$T/second"
+# A noisy measurement can give the figure 0, which has no ratio.
 is "the second run compares all 13 figures of its part" \
-    "$(grep -cE '^micro.* [0-9.]+$' "$T/second")" 13
+    "$(grep -cE '^micro.* ([0-9.]+|0 +-)$' "$T/second")" 13
 is "bench/run leaves no temporary files" "$(ls -A "$T/tmp")" ""
 
 end
