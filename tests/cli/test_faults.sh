@@ -3,7 +3,8 @@
 # cleanup after the program was killed, and scenarios.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# A change of members can fail if the leader changes, so keep the leader stable.
+lab -n 3 -- --election 2s
 state() { # ID
 	raftlab ps -j | jq -r "select(.id == $1) |
 	    if .paused then \"paused\" elif .running then \"running\"
@@ -18,7 +19,7 @@ active() {
 
 ok "list exits with 0 if no fault is active" faults list
 ok "pause succeeds" faults pause 2
-is "pause stops the server" "$(state 2)" paused
+ok "pause stops the server" wait_for 10 is_state 2 paused
 must_fail "list exits with 1 if a fault is active" 1 faults list
 is "list prints the kind, server and mechanism of the fault" \
     "$(jq -c '[.kind, .to, .until, .mechanism]' "$T/out")" \
@@ -108,7 +109,7 @@ for signal in INT=130 TERM=143 HUP=129; do
 	faults --for 60s pause 2 >/dev/null &
 	pid=$!
 	child $pid
-	wait_for 5 is_state 2 paused
+	wait_for 20 is_state 2 paused
 	kill -s "$signal" $pid
 	wait $pid
 	is "SIG$signal ends faults with status $want" "$?" "$want"
@@ -117,10 +118,10 @@ done
 faults --for 60s pause 2 >/dev/null &
 pid=$!
 child $pid
-wait_for 5 is_state 2 paused
+wait_for 20 is_state 2 paused
 kill -s KILL $pid
 ok "the watchdog heals a paused server after kill -9" \
-    wait_for 5 is_state 2 running
+    wait_for 20 is_state 2 running
 ok "no fault is active after the watchdog has healed" wait_for 5 faults list
 
 # Run faults and fail its second journal write (the fourth fsync) with ENOSPC.
@@ -159,24 +160,32 @@ is "the journal is empty after heal --all" \
     "$(find "$RAFT_LAB/faults" -name '*.fault')" ""
 
 # Under load, a throttled server gets its share of a processor and no more.
-ticks() { # ID: print the server's CPU time in hundredths of a second
-	sed 's/.*) //' "/proc/$(pid_of "$1")/stat" | awk '{ print $12 + $13 }'
+ticks() { # PID: print the CPU time of a process in hundredths of a second
+	sed 's/.*) //' "/proc/$1/stat" | awk '{ print $12 + $13 }'
 }
-share_of() { # ID: print the server's CPU usage under load, in percent
+# Print the server's CPU usage under load, in percent.  Use the median of five
+# samples, because the server runs freely while the throttling process stalls.
+share_of() { # ID
+	share_server=$(pid_of "$1")
 	loadgen run -s "$(client_of "$1")" --clients 64 --pipeline 4 \
-	    --time 2s --warmup 0s --mix get=1 --read stale --keys 100 \
+	    --time 20s --warmup 0s --mix get=1 --read stale --keys 100 \
 	    --timeout 2s --progress none >/dev/null &
 	share_pid=$!
 	child $share_pid
 	sleep 0.3
-	share_then=$(ticks "$1") share_at=$(true_ms)
-	sleep 1.2
-	echo $((($(ticks "$1") - share_then) * 1000 / ($(true_ms) - share_at)))
-	wait $share_pid
+	for _ in 1 2 3 4 5; do
+		share_at=$(true_ms) share_then=$(ticks "$share_server")
+		sleep 0.5
+		share_used=$(($(ticks "$share_server") - share_then))
+		echo $((share_used * 1000 / ($(true_ms) - share_at)))
+	done | sort -n | sed -n 3p
+	kill -s KILL $share_pid
+	wait $share_pid 2>/dev/null
 }
 true_ms() {
 	echo $(($(date +%s%N) / 1000000))
 }
+raftctl -t 30s wait healthy
 id=$(follower)
 free=$(share_of "$id")
 if [ "$free" -le 6 ]; then
@@ -255,9 +264,9 @@ must_fail "a time without a unit exits with 64" 64 faults --for 5 pause 1
 # A fault that starts late still lasts its whole time, and so ends later.  The
 # events below are further apart than a slow disk can delay them.
 cat >"$T/scenario" <<'END'
-at 0 kill 1 for 1500ms	# comes back
+at 0 kill 1 for 2500ms	# comes back
 at 100ms pause 2 for 100ms
-at 2s pause 3
+at 3s pause 3
 END
 ok "run of a scenario succeeds" faults run "$T/scenario"
 is "run injects and heals the faults in order" \

@@ -4,7 +4,8 @@
 . "$(dirname "$0")/lib.sh"
 
 # The first server stays, because the clients of this test use its address.
-lab -n 3
+# A change of members can fail if the leader changes, so keep the leader stable.
+lab -n 3 -- --election 3s
 ids() {
 	raftctl -t 10s members -j | jq -r 'select(.voter).id' | tr '\n' ' '
 }
@@ -56,6 +57,8 @@ loadgen run --time 10m --warmup 0s --clients 4 --keys 50 --prefix m. \
     --mix put=1,get=1 --history "$T/history" --progress none >"$T/run" &
 pid=$!
 child $pid
+has_keys() { [ -n "$(raftctl ls m.)" ]; }
+wait_for 20 has_keys
 cat >"$T/scenario" <<'END'
 at 0 replace 5
 at 100ms replace 6
