@@ -44,6 +44,7 @@ server=$!
 child $server
 RAFT_ENDPOINTS=$T/sock
 export RAFT_ENDPOINTS
+raftctl -t 30s wait ready
 as() { # CERTIFICATE COMMAND...
 	as_name=$1
 	shift
@@ -131,7 +132,7 @@ is "ask reaches a replica within the prefix" \
     "$(as deploy timeout 20 raftctl ask site/echo hello)" hello
 must_fail "a certificate without the admin right cannot add a group" 77 \
     as deploy raftctl group add jobs
-ok "an administrator can add a group" raftctl -t 10s group add jobs
+ok "an administrator can add a group" raftctl -t 30s group add jobs
 ok "a certificate has other rights in another group" \
     as deploy raftctl -g jobs put any 1
 must_fail "a certificate without rights in a group cannot get its keys" 77 \

@@ -3,7 +3,8 @@
 # an idempotency key.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# Keep the leader stable: a write that is retried reports a duplicate.
+lab -n 3 -- --election 3s
 
 # ---- incr -------------------------------------------------------------------
 

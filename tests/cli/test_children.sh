@@ -65,9 +65,9 @@ is "the editor of edit has the signals and limits of its caller" \
 # The handler and its own child both need time to exit.
 cat >"$T/slow" <<'END'
 #!/bin/sh
+trap 'wait; exit 1' TERM
 (trap 'sleep 0.3; echo child >>"$0"; exit' TERM; echo up >>"$0"
     while :; do sleep 0.05; done) &
-trap 'wait; exit 1' TERM
 wait
 END
 sed -i "s|\"\$0\"|\"$T/ended\"|g" "$T/slow"

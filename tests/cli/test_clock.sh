@@ -170,6 +170,11 @@ is_raised() {
 ok "the level of group 1 rises after an upgrade" wait_for 20 is_raised 1
 ok "the level of another group rises after an upgrade" \
     wait_for 20 is_raised logs
+# The server writes its clock to the log shortly after the level has risen.
+is_absent_at() { # MOMENT
+	! at "$1"
+}
+wait_for 10 is_absent_at 30m
 must_fail "--at does not return a value that was written later" 1 at 30m
 write "after the upgrade"
 is "new records have the correct time after an upgrade" "$(hours)" "-1 -1 0"

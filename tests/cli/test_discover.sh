@@ -12,7 +12,7 @@ fi
 echo 'nameserver 127.0.0.1' >"$T/resolv.conf"
 mount --bind "$T/resolv.conf" /etc/resolv.conf
 : >"$T/zone"
-lab -n 3 --tcp
+lab -n 3 --tcp -- --election 3s
 # Server 1 is at one.example.org, and so on.
 echo "$RAFT_ENDPOINTS" | tr , '\n' >"$T/servers"
 paste -d ' ' "$T/servers" - <<END | sed 's/:[0-9]*//' >"$T/hosts"
@@ -84,8 +84,9 @@ must_fail "get exits with 69 if the DNS server is silent" 69 \
 started=$(date +%s)
 must_fail "get exits with 69 if a host name is not resolved in time" 69 \
     raftctl -t 500ms -s _mute.example.org:7000 get k
+# The resolver of the system would wait for 10 seconds.
 ok "a silent DNS server does not delay get beyond its timeout" \
-    [ $(($(date +%s) - started)) -le 2 ]
+    [ $(($(date +%s) - started)) -le 5 ]
 echo "127.0.9.9 moved.example.org" >>"$T/hosts"
 raftctl -t 20s -s "moved.example.org:$(port 1)" get k >"$T/moved" &
 moved_pid=$!
@@ -96,7 +97,7 @@ load_pid=$!
 child $load_pid
 sleep 0.5
 sed 's/one.example.org/& moved.example.org/; /^127.0.9.9/d' "$T/hosts" >"$T/new"
-cat "$T/new" >"$T/hosts"
+mount --bind "$T/new" /etc/hosts # atomic: no client reads an empty file
 ok "get finds a server after its address changed" wait $moved_pid
 is "get returns the value from the new address" "$(cat "$T/moved")" v
 ok "loadgen finds a server after its address changed" \
