@@ -12,6 +12,11 @@ const kafka = new Kafka({
   retry: { retries: 20 },
 });
 
+async function countCommitted(admin) {
+  const offsets = await admin.fetchOffsets({ groupId: topic, topics: [topic] });
+  return offsets[0].partitions.reduce((n, p) => n + Number(p.offset), 0);
+}
+
 async function main() {
   const admin = kafka.admin();
   await admin.connect();
@@ -20,10 +25,14 @@ async function main() {
   });
   const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 });
   await producer.connect();
+  // Send to one partition at a time.  When kafkajs 2.2.4 retries a send, it
+  // skips the brokers that have already responded.  It thus drops the records
+  // of a partition whose leadership has moved to such a broker.
   for (let i = 0; i < count; i += 100) {
+    const partition = Math.floor(i / 200) % 4;
     const messages = [];
     for (let j = i; j < i + 100 && j < count; j++)
-      messages.push({ key: String(j), value: String(j) });
+      messages.push({ partition, key: String(j), value: String(j) });
     await producer.send({
       topic,
       messages,
@@ -33,7 +42,9 @@ async function main() {
   await producer.disconnect();
 
   const seen = new Set();
-  const consumers = [1, 2].map(() => kafka.consumer({ groupId: topic }));
+  const consumers = [1, 2].map(() =>
+    kafka.consumer({ groupId: topic, maxWaitTimeInMs: 500 })
+  );
   await new Promise((resolve, reject) => {
     for (const c of consumers)
       c.connect()
@@ -48,8 +59,13 @@ async function main() {
         )
         .catch(reject);
   });
+  // A rebalance can reject a commit.  The consumers must then read and commit
+  // again, so keep them running.
+  const end = Date.now() + 60000;
+  while ((await countCommitted(admin)) != count && Date.now() < end)
+    await new Promise((resolve) => setTimeout(resolve, 100));
   for (const c of consumers) await c.disconnect();
-  const offsets = await admin.fetchOffsets({ groupId: topic, topics: [topic] });
+  const committed = await countCommitted(admin);
   const groups = await admin.listGroups();
   await admin.deleteTopics({ topics: [topic] });
   const left = (await admin.listTopics()).includes(topic);
@@ -58,7 +74,7 @@ async function main() {
     JSON.stringify({
       created,
       seen: seen.size,
-      committed: offsets[0].partitions.reduce((n, p) => n + Number(p.offset), 0),
+      committed,
       grouped: groups.groups.some((g) => g.groupId == topic),
       left,
     })
