@@ -315,6 +315,25 @@ has_all_parts(
 	return true;
 }
 
+/* Return true if this server leads all requested partitions of `t`. */
+static bool
+leads_all_parts(
+    const struct request *r, const struct part *p, const struct topic *t)
+{
+	const struct part *end = r->part + r->parts;
+	const struct streams *s;
+
+	for (const struct part *q = p; q < end && is_same_topic(p, q); q++) {
+		if (!part_is_valid(q))
+			continue;
+		s = cluster_streams(r->kafka,
+		    partition_record_group(&t->layout, (uint32_t)q->number));
+		if (s == NULL || !cluster_leads(r->kafka, s))
+			return false;
+	}
+	return true;
+}
+
 static void
 on_topic_record(
     struct request *r, struct part *p, const struct client_reply *reply)
@@ -409,7 +428,7 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 		p->creation = CREATION_NONE;
 		t = partitions_find(r->kafka, p->topic);
 		if (lookup == PARTITIONS_CACHED && t != NULL &&
-		    has_all_parts(r, p, t))
+		    has_all_parts(r, p, t) && leads_all_parts(r, p, t))
 			create_missing(r, p);
 		else
 			query_topic_record(r, p, lookup);

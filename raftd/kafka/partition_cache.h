@@ -5,7 +5,9 @@
  * A topic is looked up when a request first names it, and then stays in the
  * cache, because a partition never moves to another group.  An entry is wrong
  * only after the topic was deleted.  The stream group then reports that the
- * partition does not exist, and partitions_check_reply() removes the entry.
+ * partition does not exist, and partitions_check_reply() removes the entry.  A
+ * server sends nothing to a group that it does not lead, so in that case it
+ * reads the record again.
  *
  * The record of a topic is written before the partitions are created in the
  * stream groups.  Before a server handles its first request for a topic, it
