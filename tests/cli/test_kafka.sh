@@ -7,7 +7,8 @@ if ! command -v kcat >/dev/null; then
 	end
 fi
 
-lab -n 3 -- --kafka 127.0.0.1:0
+# With the long election timeout, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 kafka_of() { # ID
 	raftctl -t 5s -s "$(client_of "$1")" status -j | jq -r .kafka
@@ -31,15 +32,8 @@ three_lead() {
 	[ "$(listed '.brokers | length')" = 3 ]
 }
 ok "kcat lists the three servers as brokers" wait_for 30 three_lead
-led() { # count the leaders of stream groups, and the groups
-	raftctl -t 5s group ls -j | jq -sc 'map(select(.kind == "streams").leader)
-	    | [(map(values) | unique | length), length]'
-}
-all_lead() {
-	[ "$(led)" = "[3,6]" ]
-}
-ok "each of three servers leads some of six stream groups" \
-    wait_for 60 all_lead || note "$(led)"
+ok "each of three servers leads two of six stream groups" \
+    "$top/tests/interop/kafka_balanced.sh"
 home() { # TOPIC: print the group with its first partition
 	raftctl -t 10s get "raftkit/topics/$1" | sed 's/.*=//; s/,.*//'
 }
@@ -134,6 +128,8 @@ if [ -n "$python" ]; then
 		    NewTopic(name, 1, 3, topic_configs={"retention.ms": ms})
 		    for name, ms in (("ever", "-1"), ("never", "0"), ("hour", "3600000"))])
 	END
+	wait_for 20 logged 'map(select(.method == "stream.create").params[0]) |
+	    ["ever", "never", "hour"] - . == []'
 	is "retention.ms -1 means no limit, and 0 means 1 ms" \
 	    "$(logged 'map(select(.method == "stream.create" and
 	    (.params[0] | IN("ever", "never", "hour"))).params |
@@ -239,7 +235,12 @@ lab -n 3 -- --kafka 127.0.0.1:0 --min-insync 3
 brokers=$(kafka_of 1),$(kafka_of 2),$(kafka_of 3)
 ok "a write succeeds with three in-sync replicas" \
     wait_for 60 k -P -t safe -l "$T/one"
-raftlab kill "$(follower)"
+find_follower() { # fails during an election
+	victim=$(follower)
+	[ -n "$victim" ]
+}
+wait_for 30 find_follower
+raftlab kill "$victim"
 too_few() {
 	k -P -t safe -X retries=0 -l "$T/one" 2>&1 | grep 'in-sync replicas'
 }

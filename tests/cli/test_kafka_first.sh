@@ -11,7 +11,8 @@ if [ -z "$python" ]; then
 	end
 fi
 
-lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2
+# With the long election timeout, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2 --election 2s
 brokers=$(for i in 1 2 3; do
 	raftctl -t 60s -s "$(client_of $i)" status -j | jq -r .kafka
 done | paste -sd , -)

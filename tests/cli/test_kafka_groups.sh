@@ -97,7 +97,8 @@ stop
 
 # ---- partitions on several servers ------------------------------------------
 
-lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9
+# With the long election timeout, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(for i in 1 2 3; do
 	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
@@ -109,11 +110,7 @@ led() { # TOPIC: print how many partitions each server leads
 	k -L -t "$1" -J | jq -c --arg t "$1" '[.topics[] |
 	    select(.topic == $t).partitions[].leader] | group_by(.) | map(length)'
 }
-all_lead() {
-	raftctl -t 5s group ls -j | jq -se '[.[].leader] | length == 6 and
-	    (group_by(.) | map(length)) == [2, 2, 2]'
-}
-ok "three servers lead two groups each" wait_for 90 all_lead
+ok "three servers lead two groups each" "$top/tests/interop/kafka_balanced.sh"
 # A leader that was slow for a moment may have lost its leadership.
 three_each() {
 	[ "$(led wide)" = "[3,3,3]" ]
@@ -171,8 +168,9 @@ is "each topic from concurrent clients has seven partitions" \
 # transaction that creates the record.
 first=$(homes wide | cut -d , -f 1)
 second=$(homes wide | cut -d , -f 2)
-RAFT_WHO=raftd "$python" "$top/tests/cli/rpc.py" "unix:$RAFT_ENDPOINTS" call \
+RAFT_WHO=raftd "$python" "$top/tests/cli/rpc.py" "$(client_of 1)" call \
     put "[\"raftkit/topics/half\", \"0 0 4=$first,$second\"]" >/dev/null
+is "a topic has a record but no partitions" "$(homes half)" "$first,$second"
 seq 1 400 | k -P -t half
 is "raftd completes a topic whose creation was interrupted" \
     "$(k -C -t half -o beginning -e -q | sort -n | md5sum)" \
@@ -202,6 +200,28 @@ without_notes() { # test if no deleted topic is left to clean up
 	[ -z "$(raftctl -t 10s ls raftkit/kafka/removed/)" ]
 }
 ok "raftd removes all data of the old topic" wait_for 20 without_notes
+
+# Delete a topic through one server, and create it again in a group that a
+# second server leads.  The second server has cached the old group.  It receives
+# no Metadata request, which would refresh its cache.
+raw() { # CASE SERVER TOPIC
+	timeout 60 "$python" "$top/tests/interop/kafka_raw.py" "$1" \
+	    "$(echo "$brokers" | cut -d , -f "$2")" "$3"
+}
+group_led_by() { # SERVER
+	raftctl -t 10s group ls -j | jq -s "map(select(.leader == $1))[0].group"
+}
+raftctl -t 20s -g "$(group_led_by 1)" append moved old >/dev/null
+is "a server refuses a request for a partition that it does not lead" \
+    "$(raw end_offset 2 moved)" "error 6"
+is "another server deletes the topic" "$(raw delete 1 moved)" 0
+wait_for 20 without_notes
+seq 1 3 | raftctl -t 20s -g "$(group_led_by 2)" append moved
+serves_moved() {
+	[ "$(raw end_offset 2 moved)" = 3 ]
+}
+ok "a server finds a topic that was created again in another group" \
+    wait_for 20 serves_moved
 
 # ---- consumer groups --------------------------------------------------------
 

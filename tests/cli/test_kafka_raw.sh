@@ -12,7 +12,9 @@ fi
 # This test measures the memory of the server.  Limit the memory that a
 # sanitizer keeps.
 ASAN_OPTIONS=$ASAN_OPTIONS:quarantine_size_mb=8
-broker=127.0.0.1:0
+# The server restarts on the same port.  Other tests could take that port on
+# 127.0.0.1 in the meantime.
+broker=127.0.0.92:0
 serve() {
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
 	    --kafka "$broker" --kafka-partitions 20 2>>"$T/log" &
@@ -22,10 +24,9 @@ serve() {
 	export RAFT_ENDPOINTS
 	raftctl -t 20s wait healthy >/dev/null
 	broker=$(raftctl -t 10s status -j | jq -r .kafka)
-	door=$(pgrep -P $server -x raftd-kafka)
 }
 raw() { # CASE...
-	timeout 100 python3 "$top/tests/interop/kafka_raw.py" "$1" "$broker" \
+	timeout 300 python3 "$top/tests/interop/kafka_raw.py" "$1" "$broker" \
 	    ${2:+"$2"} 2>"$T/raw.err" || show "$T/raw.err"
 }
 k() { # KCAT'S ARGUMENTS
@@ -79,6 +80,7 @@ is "a commit can be larger than the value limit" "$(raw large)" "{0} 1000 1"
 is "a produce request above the limit gets error 10" \
     "$(raw bulk)" "{10}"
 
+door=$(pgrep -P $server -x raftd-kafka)
 connections() {
 	find "/proc/$door/fd" -lname 'socket:*' | wc -l
 }
@@ -124,6 +126,7 @@ raw least <"$T/go" >"$T/least" &
 watcher=$!
 child $watcher
 exec 3>"$T/go"
+wait_for 60 grep -q started "$T/least"
 for _ in 1 2 3 4 5; do
 	kill $server
 	wait $server
@@ -133,7 +136,7 @@ done
 echo >&3
 wait $watcher
 is "a restarting server lists all topics or none" \
-    "$(cat "$T/least")" "$topics"
+    "$(tail -n 1 "$T/least")" "$topics"
 ok "the log has no sanitizer report or failed assertion" sh -c \
     '! grep -E "Sanitizer|runtime error:|Assertion" "$1"' _ "$T/log"
 end

@@ -14,7 +14,8 @@ fi
 lines=${LINES:-1000000}
 parts=10
 
-lab -n 4 -- --kafka 127.0.0.1:0
+# With the long election timeout, a short stall does not change a leader.
+lab -n 4 -- --kafka 127.0.0.1:0 --election 2s
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(for i in 1 2 3 4; do
 	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
@@ -22,8 +23,9 @@ done | paste -sd , -)
 placed() { # apply a jq filter to the stream group of the topic
 	raftctl -t 10s group ls -j | jq "select(.group == $home)$1"
 }
-has_leader() {
-	[ "$(placed .leader)" -gt 0 ]
+find_leader() { # set $leader
+	leader=$(placed .leader)
+	[ "$leader" -gt 0 ]
 }
 made() {
 	timeout 20 kcat -b "$brokers" -L -t million -J |
@@ -36,17 +38,18 @@ killed=
 # disturb PART: inject the fault that follows part number PART of the input.
 # kcat is still sending earlier lines at that time.
 disturb() { # PART
-	wait_for 60 has_leader
+	wait_for 60 find_leader
 	case $1 in
 	2 | 4 | 6)
 		[ -z "$killed" ] || raftlab start "$killed"
-		killed=$(placed .leader)
+		killed=$leader
 		raftlab kill "$killed"
 		;;
 	8)
 		raftlab start "$killed"
 		raftctl -t 60s wait healthy
-		raftctl -t 60s group move "$home" "$(placed .leader)" \
+		wait_for 60 find_leader
+		raftctl -t 60s group move "$home" "$leader" \
 		    "$(placed .servers | jq '[1, 2, 3, 4] - . | .[0]')" &&
 		    echo moved >"$T/moved"
 		;;

@@ -14,7 +14,8 @@ if [ -z "$python" ]; then
 	    "python3-confluent-kafka is missing"
 	end
 fi
-lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9
+# With the long election timeout, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(for i in 1 2 3; do
 	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka

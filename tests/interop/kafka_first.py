@@ -5,6 +5,7 @@ Each must succeed at the first attempt, because the libraries do not retry.
 usage: kafka_first.py BROKERS
 
 Prints each failure, and then how many operations succeeded."""
+import os
 import subprocess
 import sys
 
@@ -62,6 +63,10 @@ def lead_elsewhere(topic):
 admin = KafkaAdminClient(bootstrap_servers=brokers)
 attempt("first topic",
         lambda: admin.create_topics([NewTopic("first", 2, 3)]))
+# A change of leader is a valid reason to refuse a request about a consumer
+# group.  It can also move a topic that is created again to other stream groups.
+# Therefore wait for stable leaders, and move them only at the end.
+subprocess.run([os.path.join(sys.path[0], "kafka_balanced.sh")], check=True)
 attempt("offsets of a group", lambda: admin.list_consumer_group_offsets("g"))
 producers = [KafkaProducer(bootstrap_servers=brokers, retries=0, **old)
              for old in ({}, {"api_version": (0, 9)})]
@@ -76,5 +81,6 @@ for i in range(ROUNDS):
     attempt("make again " + n, lambda: admin.create_topics(made))
     attempt("made again " + n, lambda: write("made-" + n))
     attempt("by raftctl " + n, lambda: append("by-raftctl-" + n))
-    attempt("leader " + n, lambda: lead_elsewhere("led-" + n))
+for i in range(ROUNDS):
+    attempt("leader %d" % i, lambda: lead_elsewhere("led-%d" % i))
 print("%d of %d" % (sum(outcomes), len(outcomes)))

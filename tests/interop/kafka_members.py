@@ -98,6 +98,9 @@ members.append(Member("three"))
 share(2, 2, 2)
 result = {"shared": [len(m.has) for m in members],
           "revoked": sum(m.revoked for m in members) - 3}
+# The first two members may get the last callback of this rebalance later than
+# the third.  That callback assigns nothing, so share() cannot wait for it.
+time.sleep(1.5)
 last = members.pop()
 before = sum(m.events for m in members)
 last.stop()

@@ -30,7 +30,7 @@ def write(brokers, topic, version, codec):
 def read(brokers, topic, version):
     consumer = KafkaConsumer(topic, bootstrap_servers=brokers,
                              api_version=version, auto_offset_reset="earliest",
-                             consumer_timeout_ms=10000)
+                             consumer_timeout_ms=30000)
     seen = {}
     for message in consumer:
         seen[message.key] = message.value

@@ -30,6 +30,8 @@ fetch      read all partitions of TOPIC with a small size limit
 greedy     fetch all of TOPIC repeatedly without reading the responses
 least      list all topics repeatedly until stdin is readable, and print the
            smallest number of topics
+end_offset print the end offset of partition 0 of TOPIC, or the error code
+delete     delete TOPIC, and print the error code
 
 The last line is the result."""
 import select
@@ -66,7 +68,7 @@ APIS = {
         "i@3 [ s [ i q i@5 s h ] ] h@2"),
     10: ("s b@1", ["g", 0], "i@1 h s@1 i s i"),
     11: ("s i i@1 s s@5 s [ s B ]",
-         ["joins", 10000, 10000, "", None, "consumer", [["range", b""]]],
+         ["joins", 2000, 2000, "", None, "consumer", [["range", b""]]],
          "i@2 h i s s s [ s s@5 B ]"),
     12: ("s i s s@3", ["g", 1, "m", None], "i@1 h"),
     13: ("s s@0-2 [ s s ]@3", ["g", "m", [["m", None]]], "i@1 h [ s s h ]@3"),
@@ -254,7 +256,8 @@ def again(broker):
     client = Client(broker)
     client.ask(3, 4, [[["again"]], 1])
     topics = client.ask(3, 4, [[["again"]] * 1000, 0])[4]
-    client.ask(11, 0)
+    client.ask(11, 0, ["joins", 10000, 10000, "", None, "consumer",
+                       [["range", b""]]])
     groups = client.ask(15, 1, [[["joins"]] * 1000, 0])[1]
     return "%d %d" % (len(topics), sum(len(g[5]) for g in groups))
 
@@ -449,12 +452,23 @@ def greedy(broker, topic):
 
 def least(broker):
     counts = set()
-    while not select.select([sys.stdin], [], [], 0.002)[0]:
+    print("started", flush=True)
+    while not select.select([sys.stdin], [], [], 0.002)[0] or not counts:
         try:
             counts.add(len(Client(broker).ask(3, 4, [None, 0])[4]))
         except (EOFError, OSError):
             pass
-    return min(counts, default=None)
+    return min(counts)
+
+
+def end_offset(broker, topic):
+    answer = Client(broker).ask(2, 1, [-1, 0, [[topic, [[0, -1, 1]]]]])
+    _, error, _, offset = answer[0][0][1][0]
+    return "error %d" % error if error else offset
+
+
+def delete(broker, topic):
+    return Client(broker).ask(20, 0, [[[topic]], 10000])[0][0][1]
 
 
 if __name__ == "__main__":

@@ -5,16 +5,18 @@
 # seconds: 400 on a busy machine
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 6
+# With the long election timeout, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 6 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(for i in 1 2 3; do
 	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
 done | paste -sd , -)
-streams_leader() {
-	raftctl -t 10s group ls -j |
-	    jq -es 'map(select(.name == "streams"))[0].leader'
+find_leader() { # set $leader to the leader of the group 'streams'
+	leader=$(raftctl -t 10s group ls -j |
+	    jq 'select(.name == "streams").leader')
+	[ "$leader" -gt 0 ]
 }
-ok "the group 'streams' has a leader" wait_for 60 streams_leader
+ok "the group 'streams' has a leader" wait_for 60 find_leader
 
 # ---- python3-kafka ----------------------------------------------------------
 
@@ -40,11 +42,11 @@ if [ -n "$python" ]; then
 		kcat -b "$brokers" -C -t killed -o beginning -c 1 -e -q
 	}
 	wait_for 60 acked
-	killed=$(streams_leader)
-	raftlab kill "$killed"
+	wait_for 60 find_leader
+	raftlab kill "$leader"
 	ok "the group 'streams' has a leader after a kill" \
 	    wait_for 60 raftctl -t 5s -g streams members
-	raftlab start "$killed"
+	raftlab start "$leader"
 	wait $group
 	judge killed "consumers join and leave, leader killed"
 else
@@ -55,6 +57,8 @@ fi
 
 if command -v npm >/dev/null &&
     (cd "$T" && npm install --silent kafkajs >npm.log 2>&1); then
+	ok "the leaders are balanced before kafkajs starts" \
+	    "$top/tests/interop/kafka_balanced.sh"
 	brokers=$(raftctl -t 20s status -j | jq -r .kafka)
 	ok "the kafkajs client exits with 0" \
 	    sh -c 'NODE_PATH=$1/node_modules timeout 120 node \

@@ -6,7 +6,8 @@
 # folder of its modules.
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2
+# With the long election timeout, a short stall does not change a leader.
+lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(for i in 1 2 3; do
 	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
@@ -36,6 +37,9 @@ fi
 
 if command -v npm >/dev/null && (cd "$T" && npm install --silent \
     --omit=optional kafka-node >npm.log 2>&1); then
+	# This client exits with an error if a leader changes.
+	ok "the leaders are balanced before kafka-node starts" \
+	    "$top/tests/interop/kafka_balanced.sh"
 	is "a group of kafka-node reads all records that it wrote" "$(
 	    NODE_PATH=$T/node_modules timeout 60 node \
 		"$top/tests/interop/kafka_node.js" "$brokers" node 2000 \
