@@ -192,14 +192,16 @@ wait_for_goal(struct cli *cli, const struct goal *g, const char *what)
 {
 	struct wire_error e = {0}, seen = {0};
 	uint32_t ms = POLL_MS_MIN, left;
+	bool has_response = false;
 
 	while (!g->reached(cli, g, &e)) {
-		if (e.status == WIRE_OK)
-			seen = e;
-		/* If the last request timed out, report the reason from the
-		 * previous response. */
-		else if (e.status == WIRE_TIMEOUT && seen.message[0] != '\0')
+		/* The last request may have only 1 ms.  If it gets no response,
+		 * report the reason from the previous response. */
+		if (e.status == WIRE_UNREACHABLE && has_response &&
+		    cli_timed_out(cli))
 			e = seen;
+		has_response = e.status == WIRE_OK;
+		seen = e;
 		if (e.status == WIRE_USAGE || e.status == WIRE_DENIED ||
 		    e.status == WIRE_METHOD)
 			return cli_error(cli, &e); /* waiting does not help */

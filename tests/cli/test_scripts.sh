@@ -131,12 +131,24 @@ is "a failed del --if-rev prints the current revision" \
 is "del --if-rev of a missing key prints the cause" \
     "$(raftctl del --if-rev 1 never 2>&1)" \
     "raftctl: not deleted: there is no such key"
-raftctl -t 200ms wait member 9 voter 2>"$T/wait"
-is "a failed wait member says that the server is not a member" "$(cat "$T/wait")" \
+# Suspend the server shortly before the timeout, so that the last request of
+# each wait gets no response.  --explain prints a line for each response.
+server=$(pid_of 1)
+raftctl -t 2s --explain wait member 9 voter 2>"$T/member" &
+member=$!
+raftctl -t 2s --explain wait applied 999999 2>"$T/applied" &
+applied=$!
+wait_for 20 test -s "$T/member"
+wait_for 20 test -s "$T/applied"
+sleep 1.5
+kill -s STOP "$server"
+wait $member $applied
+kill -s CONT "$server"
+is "a failed wait member says that the server is not a member" \
+    "$(tail -n 1 "$T/member")" \
     "raftctl: timeout: condition 'member 9 voter' is still false: server 9 is not a member"
-raftctl -t 200ms wait applied 999999 2>"$T/wait"
 like "a failed wait applied prints the applied revision" \
-    "$(cat "$T/wait")" "*has applied revision [0-9]*"
+    "$(tail -n 1 "$T/applied")" "*has applied revision [0-9]*"
 raftctl put --if-lock none=1 new v 2>"$T/err"
 is "put --if-lock without the lock prints the cause" "$(cat "$T/err")" \
     "raftctl: key 'new' was not stored: the lock given with --if-lock is no longer held"
@@ -163,7 +175,7 @@ like "the error of save without a server suggests --endpoints" \
 is "add rejects an address without a port" \
     "$(raftctl add 4=web 2>&1 | head -n 1)" \
     "raftctl: 'web' has no port: use host:port or /path"
-raftctl group add -r 1 keys >"$T/out"
+raftctl -t 20s group add -r 1 keys >"$T/out"
 must_fail "group keep exits with 76 for a group of keys" 76 \
     raftctl group keep --keep 1h keys
 like "the error of group keep says that it needs a stream group" \
@@ -171,8 +183,10 @@ like "the error of group keep says that it needs a stream group" \
 must_fail "group keep -n exits with 76 for a group of keys" 76 \
     raftctl group keep -n --keep 1h keys
 raftctl group rm keys
-raftctl group add -r 1 --streams logs >"$T/out"
+raftctl -t 20s group add -r 1 --streams logs >"$T/out"
 digest() { raftctl -g logs status -j | jq -r .digest; }
+# A new group raises its feature level soon after its start.
+wait_for 20 sh -c 'raftctl -g logs status -j | jq -e ".level > 1"'
 before=$(digest)
 is "group keep -n prints the new limits" \
     "$(raftctl group keep -n --keep 1h logs)" \
@@ -277,7 +291,8 @@ is "info replaces invalid UTF-8 in a file name" \
 is "restore replaces invalid UTF-8 in a directory name" \
     "$(raftsnap restore -m "1=unix:$T/p" \
     "$one.snap" "$one" | jq -r '.dir | split("/")[-2]')" 'caf? é'
-raftctl snapshot >"$T/out"
+raftctl -t 20s snapshot >"$T/out"
+raftlab stop 1
 cp -r "$RAFT_LAB/1" "$one/copy"
 is "raftwal compact replaces invalid UTF-8 in a directory name" \
     "$(raftwal compact "$one/copy" |
