@@ -21,17 +21,23 @@ is "the comparison names a missing option and JSON key" \
 
 # ---- columns of -o raw -------------------------------------------------------
 
-lab -n 3
+# The checks compare two calls, so the state must not change between them.
+export RAFT_TIMEOUT=20s
+lab -n 3 -- --election 2s
 cd "$T" || exit 71
-raftctl put --ttl 24h k v
+raftctl put k v
 echo '{"then":[{"get":{"key":"k"}}]}' >txn
 raftctl -t 20s group add orders >group
-raftctl elect --ttl 24h office me -- sleep 600 &
-child $!
-wait_for 20 sh -c 'raftctl lock --list office | grep -q .'
+wait_for 20 sh -c 'raftctl status -j | jq -e ".level > 1"'
 raftlab stop 3
-raftctl -t 20s wait leader
-raftctl -t 20s -g orders wait leader
+# A read waits until the group has a running leader.
+raftctl get k >out
+raftctl -g orders ls >out
+is_idle() {
+	raftctl status --all -j | jq -se 'map(select(.ok)) | length == 2 and
+	    (map(.last, .commit, .applied) | unique | length) == 1'
+}
+wait_for 20 is_idle
 
 # Compare the rows in the files "raw" and "json".  Print each raw column that
 # differs from its JSON field.
@@ -53,19 +59,35 @@ compare_columns() { # COLUMNS: the JSON path of each column
 	    else $cell == ($rows[$i] | getpath($name / ".") | cell) end | not) |
 	"row \($i + 1), column \($n + 1), \($name): \($cell)")'
 }
-while IFS=: read -r command columns; do
-	case $command in
-	'' | \#*) continue ;;
-	*--observe*) rows=1 ;;
-	*) rows=99 ;;
-	esac
-	# shellcheck disable=SC2086 # they are words
-	{
-		raftctl -j $command | head -n $rows >json
-		raftctl -o raw $command | head -n $rows >raw
-	} </dev/null 2>err
-	is "raftctl -o raw $command prints the expected columns" \
-	    "$(compare_columns "$columns" 2>&1)" ""
-done <"$top/tests/release/columns"
+# Check the commands on standard input, which has lines of the file "columns".
+check_commands() {
+	while IFS=: read -r command columns; do
+		case $command in
+		'' | \#*) continue ;;
+		*--observe*) rows=1 ;;
+		*) rows=99 ;;
+		esac
+		# shellcheck disable=SC2086 # they are words
+		{
+			raftctl -j $command | head -n $rows >json
+			raftctl -o raw $command | head -n $rows >raw
+		} </dev/null 2>err
+		is "raftctl -o raw $command prints the expected columns" \
+		    "$(compare_columns "$columns" 2>&1)" ""
+	done
+}
+
+# While a lease exists, the leader appends an entry every second.  Check the
+# commands that print a log index or a digest before the first lease.
+early='^(status|members|hash|top|snapshot)[ :]'
+grep -E "$early" "$top/tests/release/columns" >commands
+check_commands <commands
+
+raftctl put --ttl 24h k v
+raftctl elect --ttl 24h office me -- sleep 600 &
+child $!
+wait_for 20 sh -c 'raftctl lock --list office | grep -q .'
+grep -vE "$early" "$top/tests/release/columns" >commands
+check_commands <commands
 
 end
