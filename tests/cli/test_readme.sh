@@ -48,6 +48,8 @@ i=0
 	done
 } >"$T/tour.sh"
 : >"$T/tour/1.got"
+# The tour expects that the leader changes only when it is killed.
+export RAFT_ELECTION=2s
 start=$(date +%s)
 (cd "$top" && exec sh "$T/tour.sh") >"$T/tour/1.got" 2>"$T/tour.err" \
     </dev/null
