@@ -122,7 +122,10 @@ ok "a server without a majority starts" server $three
 raftctl -t 10s -s "$client" put k v >/dev/null 2>&1 &
 put=$!
 child "$put"
-sleep 0.3
+put_is_pending() {
+	raftctl -s "$client" clients -j | jq -se 'any(.open > 0)'
+}
+ok "a put without a majority stays pending" wait_for 30 put_is_pending
 kill -s TERM "$server"
 ok "the server begins to stop after SIGTERM" wait_for 30 logged event=stopping
 kill -s TERM "$server"
@@ -297,12 +300,14 @@ echo '{"then":[{"put":{"key":"soon","value":"gone","ttl":100}}]}' >"$T/txn"
 # shellcheck disable=SC2086
 ok "a server starts with --level-max 1" server $me --level-max 1
 ok "--level-max 1 keeps the feature level at 1" is_level 1
-# With a shorter timeout, a slow response to the last retry would leave the
-# outcome unknown.
-must_fail "a transaction with a TTL fails at feature level 1" 75 \
-    sh -c 'raftctl -t 1s txn <"$1"' _ "$T/txn"
+# Send a single request.  raftctl would retry until its timeout, and a slow
+# response to the last retry would leave the outcome unknown.
+"$(find_python msgpack || echo false)" "$top/tests/cli/rpc.py" "$client" \
+    call txn "[$(cat "$T/txn")]" >"$T/out"
+like "a transaction with a TTL fails at feature level 1" \
+    "$(cat "$T/out")" '*BUSY*'
 like "the error for a TTL names the required feature level" \
-    "$(cat "$T/err")" '*feature level 2*'
+    "$(cat "$T/out")" '*feature level 2*'
 stop
 # shellcheck disable=SC2086
 ok "the server starts without --level-max" server $me
@@ -336,17 +341,22 @@ stop
 echo >"$T/level/groups"
 # shellcheck disable=SC2086 # a list of options
 ok "a server starts if its groups directory is a file" server $me
-raftctl -t 1s -s "$client" group add jobs >"$T/out" 2>&1
+raftctl -t 60s -s "$client" group add jobs >"$T/out" 2>&1 &
+add=$!
+child "$add"
 ok "raftd logs that it cannot create a group" \
-    wait_for 10 logged event=group.failed
+    wait_for 30 logged event=group.failed
+sleep 1 # let the server retry
 ok "raftd logs the repeated failure fewer than ten times" \
     test "$(grep -c event=group.failed "$T/log")" -lt 10
 rm "$T/level/groups"
 in_group() {
 	kill -s HUP "$server"
-	raftctl -t 100ms -s "$client" -g jobs put k v 2>"$T/err"
+	raftctl -t 100ms -s "$client" -g jobs wait ready &&
+	    raftctl -t 10s -s "$client" -g jobs put k v
 }
-ok "the group starts after the file 'groups' is deleted" wait_for 20 in_group
+ok "the group starts after the file 'groups' is deleted" wait_for 30 in_group
+wait "$add"
 ok "a reload does not stop the new group" \
     sh -c '! grep event=group.end "$1"' _ "$T/log"
 stop

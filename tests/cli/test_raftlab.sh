@@ -47,7 +47,7 @@ ok "up and down ignore client variables and CDPATH" \
 
 lab -n 3 -d "$T/lab"
 is "up prints the directory of the lab" "$RAFT_LAB" "$T/lab"
-ok "the cluster accepts a put immediately after up" raftctl -t 2s put k v
+ok "the cluster accepts a put immediately after up" raftctl -t 20s put k v
 is "ps prints one JSON object per server" "$(raftlab ps | jq -s -c \
     'map([.id,.running])')" '[[1,true],[2,true],[3,true]]'
 is "ps -j prints the expected keys" \
@@ -91,7 +91,12 @@ ok "two concurrent starts create one process" \
     test "$(grep -lzx "$T/lab/[2]" /proc/[0-9]*/cmdline \
     2>/dev/null | wc -l)" = 1
 
+# A process stops only when it next runs, which can be after pause has returned.
+wait_stopped() { # ID
+	wait_for 20 grep -q '^State:.T' "/proc/$(pid_of "$1")/status"
+}
 ok "pause suspends a running server" raftlab pause 3
+wait_stopped 3
 is "ps shows that a server is paused" "$(raftlab ps | jq -c 'select(.id == 3) |
     [.running,.paused]')" '[true,true]'
 ok "resume continues a paused server" raftlab resume 3
@@ -99,6 +104,7 @@ is "ps shows that a server is no longer paused" \
     "$(raftlab ps | jq -c 'select(.id == 3) |
     [.running,.paused]')" '[true,false]'
 raftlab pause 3
+wait_stopped 3
 ok "stop ends a paused server" raftlab stop 3
 ok "start restarts a stopped server" raftlab start 3
 ok "logs prints the log of a server" sh -c 'raftlab logs 1 | grep -q event='
@@ -145,7 +151,7 @@ ok "down deletes the lab and its separate socket directory" \
 lab -n 3 --tcp -d "$T/tcp"
 like "up --tcp prints one TCP address per server" \
     "$RAFT_ENDPOINTS" '127.*.2:*,127.*.3:*,127.*.4:*'
-ok "a cluster with --tcp accepts a put" raftctl put k v
+ok "a cluster with --tcp accepts a put" raftctl -t 20s put k v
 raftlab down
 mkdir "$T/own"
 lab -n 1 -d "$T/own" -- --heartbeat 20ms

@@ -3,6 +3,8 @@
 # restarts the remaining servers.
 . "$(dirname "$0")/lib.sh"
 
+# A change of members fails if the leader changes, so tolerate a slow disk.
+export RAFT_ELECTION=2s
 lab -n 3
 raftctl put k v
 ok "replace succeeds for a running server" raftlab replace 2
@@ -32,6 +34,7 @@ ok "remove succeeds for both added servers" \
 must_fail "remove without an id exits with 64" 64 raftlab remove
 must_fail "remove of a removed server exits with 64" 64 raftlab remove 5
 ok "kill stops all remaining servers" raftlab kill 1 3 4
+unset RAFT_ELECTION # elect a leader sooner
 ok "start restarts all remaining servers" raftlab start 1 3 4
 is "a key survives the changes of members" "$(raftctl -t 20s get k)" v
 

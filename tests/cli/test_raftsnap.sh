@@ -3,7 +3,9 @@
 # snapshots, from data directories and from running servers.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+export RAFT_TIMEOUT=20s
+# Keep one leader: an election adds an entry, which changes the snapshots.
+lab -n 3 -- --election 2s
 i=0
 while [ $i -lt 40 ]; do
 	i=$((i + 1))
@@ -11,8 +13,12 @@ while [ $i -lt 40 ]; do
 done
 raftctl del k/7
 one=$(client_of 1)
-raftctl -t 10s -s "$one" wait healthy >/dev/null
-ok "raftctl snapshot takes a snapshot" raftctl -s "$one" -j snapshot
+raftctl -s "$one" wait healthy >/dev/null
+# Take a snapshot on server 1.  The read waits until it has applied all writes.
+snapshot() {
+	raftctl -s "$one" get k/1 && raftctl -s "$one" -j snapshot
+}
+ok "raftctl snapshot takes a snapshot" snapshot
 dir=$RAFT_LAB/1
 
 raftsnap -d "$dir" save - | tee "$T/a.snap" | raftsnap verify -
@@ -39,7 +45,7 @@ is "export prints one JSON object per key" "$(raftsnap export "$T/a.snap" |
 
 raftctl put k/8 other
 raftctl put new 1
-raftctl -s "$one" snapshot >/dev/null
+snapshot >/dev/null
 raftsnap -d "$dir" save "$T/c.snap"
 must_fail "diff of different snapshots exits with 1" 1 \
     raftsnap diff "$T/a.snap" "$T/c.snap"
@@ -73,7 +79,7 @@ done
 
 # Write to a full disk.  The large value does not fit in one output buffer.
 head -c 20000 /dev/zero | raftctl put large -
-raftctl -s "$one" snapshot >/dev/null
+snapshot >/dev/null
 must_fail "cat to a full disk exits with 74" 74 \
     sh -c 'raftsnap -d "$1" cat large >/dev/full' _ "$dir"
 must_fail "save to a full disk exits with 74" 74 \
@@ -157,9 +163,11 @@ echo '{"key":"a","value":"b"}' >&9
 # earlier signal would kill the process.
 wait_for 20 sh -c 'cgt=$(sed -n "s/^SigCgt:[^0-9a-f]*/0x/p" /proc/$1/status)
     [ $((cgt & 0x200)) -ne 0 ]' - $pid
-wait_for 5 sh -c 'kill -s USR1 "$1"; grep -q "import: " "$2"' - \
+wait_for 20 sh -c 'kill -s USR1 "$1"; grep -q "import: " "$2"' - \
     $pid "$T/half.err"
 is "import prints its progress after SIGUSR1" "$?" 0
+# Wait until import blocks in its next read, so that the signal interrupts it.
+wait_for 20 grep -q '^State:.S' /proc/$pid/status
 kill -s TERM $pid
 wait $pid
 is "import exits with 143 after SIGTERM" "$?" 143

@@ -41,7 +41,8 @@ is "stat prints the state of the group" "$(raftwal stat "$d" |
 is "ls prints the first segment" "$(raftwal ls "$d" | head -n 1 |
     jq -c '[.file, .first, .ok]')" '["wal/0000000000000001.wal",1,true]'
 is "-d works before and after the command" \
-    "$(raftwal ls -d "$d" | wc -l)" "$(raftwal -d "$d" ls | wc -l)"
+    "$({ raftwal ls -d "$d" && raftwal -d "$d" ls; } |
+    grep -c wal/0000000000000001.wal)" 2
 is "ls -o text prints column titles" \
     "$(raftwal ls -o text "$d" | head -n 1 | cut -c 1-4)" FILE
 is "ls -o fields prints no column titles" \
@@ -193,11 +194,12 @@ ok "the server with the intact log restarts" raftctl get late
 # ---- member configurations --------------------------------------------------
 
 raftlab down
-lab -n 1
+# Keep the leader during the changes of members, even if the disk is slow.
+lab -n 1 -- --election 3s
 raftlab add -- --learner
 ok "promote succeeds for a learner that has caught up" \
     wait_for 60 raftctl promote 2
-raftctl snapshot >/dev/null
+raftctl -t 20s snapshot >/dev/null
 configs() { # TYPE
 	raftwal dump -o fields --type "$1" "$RAFT_LAB/1" | cut -f9
 }

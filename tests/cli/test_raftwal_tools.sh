@@ -3,7 +3,11 @@
 # server: diff, export, repair --from-peer, compact.
 . "$(dirname "$0")/lib.sh"
 
+export RAFT_TIMEOUT=20s
+# Keep one leader while the logs are compared: an election adds an entry.
+export RAFT_ELECTION=2s
 lab -n 3
+unset RAFT_ELECTION
 a=$RAFT_LAB/1 b=$RAFT_LAB/2
 raftctl put apple red
 raftctl put --if-value red apple green
@@ -12,7 +16,14 @@ raftctl put --append pear ' and soft'
 raftctl incr counter 3
 raftctl del apple
 printf 'a\377b' | raftctl put blob -
-wait_for 10 same_digest
+# Succeed if a log has all seven writes and marks the first six as committed.
+has_writes() { # DIR
+	raftwal export --type entry "$1" |
+	    jq -se 'length == 7 and .[5].committed'
+}
+for id in 1 2 3; do
+	wait_for 20 has_writes "$RAFT_LAB/$id"
+done
 
 # ---- export -----------------------------------------------------------------
 
@@ -244,6 +255,7 @@ is "compact --write deletes the entries up to the snapshot" \
 ok "check accepts a compacted log" raftwal check "$b"
 raftlab start 2 1
 ok "a server restarts with a compacted log" wait_for 20 same_digest
+raftctl -s "$(client_of 2)" wait key after
 is "a key written after the snapshot survives compact" \
     "$(raftctl -s "$(client_of 2)" get --read=stale after)" snapshot
 for file in "$b"/snap/*.snap; do

@@ -41,7 +41,7 @@ stop() { # [traced]
 
 D=$T/dir
 RAFT_ENDPOINTS=unix:$T/s
-export RAFT_ENDPOINTS
+export RAFT_ENDPOINTS RAFT_TIMEOUT=20s
 serve
 ok "a server starts and accepts a put" wait_for 60 raftctl -t 1s put key 1
 ok "the server takes a snapshot" raftctl snapshot

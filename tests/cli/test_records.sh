@@ -95,7 +95,13 @@ RAFT_ENDPOINTS=$(client_of 1)
 export RAFT_ENDPOINTS
 raftctl -t 20s group add --on 1 keys >/dev/null
 raftctl -t 20s group add --on 1 --streams here there >/dev/null
-store_topic
+# Server 1 must apply the record while group 1 has a leader.  store_topic sends
+# only one request, which fails if the leader changes.
+has_topic() {
+	store_topic
+	[ "$(raftctl -t 10s get raftkit/topics/t)" = "0 0 1=${there:-none}" ]
+}
+wait_for 30 has_topic
 raftlab kill 2
 has_no_leader() {
 	raftctl -t 10s -j status | jq -e '.leader == null'

@@ -33,6 +33,10 @@ mended() { # FOLDER
 	grep -l '"mended"' "$1"/lab-*-check.json | sed 's/-check.json$//'
 }
 
+has_three_members() {
+	raftctl -t 10s members -j | jq -se 'length == 3'
+}
+
 for release in "$top"/tests/release/*.tar.zst; do
 	name=${release##*/}
 	name=${name%.tar.zst}
@@ -122,6 +126,8 @@ for release in "$top"/tests/release/*.tar.zst; do
 	lab -d "$data/joint"
 	ok "$name: a cluster completes an archived change of voters" \
 	    wait_for 60 raftctl -t 10s wait healthy
+	# A cluster can be healthy before the change is complete.
+	wait_for 30 has_three_members
 	is "$name: the new voters are members after the change" \
 	    "$(raftctl -t 10s members -j | jq -sc '[
 	    length, (map(select(.voter).id) | contains([4, 5]))]')" '[3,true]'

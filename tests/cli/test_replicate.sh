@@ -3,6 +3,8 @@
 # to each request once and in order, even if processes die.
 . "$(dirname "$0")/lib.sh"
 
+# With a long election timeout, a slow disk does not change the leader.
+export RAFT_ELECTION=2s RAFT_TIMEOUT=20s
 lab -n 3 -- --value-max 400K
 cat >"$T/sum" <<'END'
 #!/bin/sh
@@ -71,7 +73,7 @@ done
 for i in 1 2 3; do
 	eval "kill \$replica$i"
 done
-must_fail "ask without a replica exits with 3" 3 raftctl -t 1s ask sum 1
+must_fail "ask without a replica exits with 3" 3 raftctl -t 2s ask sum 1
 like "the error for a missing replica names raftctl replicate" \
     "$(cat "$T/err")" "*raftctl replicate sum*"
 sum=$((sum + 1))
@@ -131,6 +133,7 @@ replica 1 --id --cursor "$T/cursor" kept -- "$T/keeper" "$T/state"
 is "replicate --id passes the id of each request" "$(raftctl ask kept a)" "1 21"
 raftctl ask kept b >"$T/out"
 kill "$replica1"
+wait "$replica1" 2>/dev/null
 replica 1 --id --cursor "$T/cursor" kept -- "$T/keeper" "$T/state"
 is "replicate --cursor resumes after a restart" \
     "$(raftctl -t 10s ask kept c)" "3 21"
@@ -138,15 +141,18 @@ is "a restarted replica receives each request once" \
     "$(cut -d ' ' -f 2 "$T/state" | tr '\n' ' ')" "a b c "
 
 # Kill all servers while a request is pending.
-raftctl -t 3s ask nobody 1 2>"$T/err" &
+servers=$(raftlab ps -j | jq .pid)
+raftctl -t 4s ask nobody 1 2>"$T/err" &
 late=$!
 asked_nobody() { test -n "$(raftctl ls nobody/=)"; }
 wait_for 10 asked_nobody
-raftlab kill 1 2 3
+# shellcheck disable=SC2086 # several
+kill -s KILL $servers
 wait $late
 is "ask exits with 3 if all servers die during a request" $? 3
 like "the error of ask gives the cause if all servers die" \
     "$(cat "$T/err")" "*refused*"
+unset RAFT_ELECTION # elect a leader sooner
 raftlab start 1 2 3
 raftctl -t 20s wait healthy >/dev/null
 

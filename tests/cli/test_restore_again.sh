@@ -3,6 +3,7 @@
 # continue a watch of the first cluster in the second.
 . "$(dirname "$0")/lib.sh"
 
+export RAFT_TIMEOUT=20s
 lab -n 1
 i=0
 while [ $i -lt 20 ]; do
