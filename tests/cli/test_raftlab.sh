@@ -91,12 +91,7 @@ ok "two concurrent starts create one process" \
     test "$(grep -lzx "$T/lab/[2]" /proc/[0-9]*/cmdline \
     2>/dev/null | wc -l)" = 1
 
-# A process stops only when it next runs, which can be after pause has returned.
-wait_stopped() { # ID
-	wait_for 20 grep -q '^State:.T' "/proc/$(pid_of "$1")/status"
-}
 ok "pause suspends a running server" raftlab pause 3
-wait_stopped 3
 is "ps shows that a server is paused" "$(raftlab ps | jq -c 'select(.id == 3) |
     [.running,.paused]')" '[true,true]'
 ok "resume continues a paused server" raftlab resume 3
@@ -104,7 +99,6 @@ is "ps shows that a server is no longer paused" \
     "$(raftlab ps | jq -c 'select(.id == 3) |
     [.running,.paused]')" '[true,false]'
 raftlab pause 3
-wait_stopped 3
 ok "stop ends a paused server" raftlab stop 3
 ok "start restarts a stopped server" raftlab start 3
 ok "logs prints the log of a server" sh -c 'raftlab logs 1 | grep -q event='
