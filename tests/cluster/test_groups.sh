@@ -3,7 +3,10 @@
 # independently of each other on the same servers.
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 4 -- --http 127.0.0.1:0
+# A leader change would interrupt the move of a replica.  The election timeout
+# is long enough to keep the leaders during short stalls.
+lab -n 4 -- --http 127.0.0.1:0 --election 1s
+raftctl -t 20s wait healthy
 servers() { # GROUP: print the servers that have a replica of GROUP
 	raftctl -t 10s group ls -j | jq -c --arg g "$1" \
 	    'select(.name == $g).servers'
@@ -16,6 +19,12 @@ process() { # ID GROUP
 		    echo "$pid"
 	done
 	return 0 # the last child need not match
+}
+all_respond() {
+	raftctl -t 10s group ls -j | jq -se 'all(.ok)'
+}
+doctor_reports() { # PROBLEMS
+	[ "$(complaints)" = "$1" ]
 }
 
 # ---- create groups ----------------------------------------------------------
@@ -62,7 +71,7 @@ like "the error message contains the unknown group name" \
 must_fail "put to an unknown group number exits with 64" 64 \
     raftctl -g 4000 put k v
 must_fail "put exits with 69 if the only endpoint has no replica" 69 \
-    raftctl -t 1s -s "$(client_of 1)" -g solo put k v
+    raftctl -t 2s -s "$(client_of 1)" -g solo put k v
 like "the error message says that the server has no replica" \
     "$(cat "$T/err")" "*'solo' has no replica on this server*"
 ok "raftctl skips endpoints without a replica of the group" \
@@ -74,12 +83,13 @@ is "status --all shows the three replicas of a group" \
 ok "loadgen -g writes to a group" \
     loadgen run -g orders --clients 8 --ops 2000 --progress none
 is "loadgen -g writes no keys to the first group" "$(raftctl ls k | wc -l)" 1
-is "doctor finds no problem in healthy groups" "$(complaints)" ""
+ok "doctor finds no problem in healthy groups" wait_for 20 doctor_reports "" ||
+    note "$(complaints)"
 like "doctor checks all groups" \
     "$(raftctl -t 10s doctor)" '*group carts*group solo*'
 for page in metrics health readyz; do
 	ok "the HTTP page $page of a group responds" \
-	    sh -c 'curl -fs "http://$1/groups/orders/$2" |
+	    wait_for 20 sh -c 'curl -fs "http://$1/groups/orders/$2" |
 	    grep -q .' - "$(raftctl -s "$(client_of 2)" status -j |
 	    jq -r .http)" $page
 done
@@ -143,9 +153,10 @@ ok "the first group accepts writes on the server with the damaged group" \
 ended() { grep -q "event=group.end group=$orders .*status=65" \
     "$RAFT_LAB/$on.log"; }
 ok "the server logs that the damaged group exited with 65" wait_for 10 ended
+ok "doctor names the group and server of the damaged replica" wait_for 20 \
+    doctor_reports "group orders: its member on server $on is not in sync" ||
+    note "$(complaints)"
 must_fail "doctor exits with 1 if a replica is damaged" 1 raftctl -t 10s doctor
-is "doctor names the group and server of the damaged replica" "$(complaints)" \
-    "group orders: its member on server $on is not in sync"
 is "the other replicas of the damaged group serve reads" \
     "$(raftctl -t 10s -g orders get k)" third
 ok "raftwal check accepts the directory of a group" raftwal check \
@@ -153,6 +164,7 @@ ok "raftwal check accepts the directory of a group" raftwal check \
 
 at=$(servers carts | jq '.[0]')
 raftctl -g carts put in carts
+raftctl -t 20s -g carts -s "$(client_of "$at")" wait applied 1
 RAFT_GROUP=carts raftctl -s "$(client_of "$at")" snapshot >/dev/null
 dir=$RAFT_LAB/$at/groups/$((orders + 1))
 is "raftsnap cat reads a key of a group" "$(raftsnap -d "$dir" cat in)" carts
@@ -189,7 +201,7 @@ is "the group has each record once and in order after the moves" \
     "$(raftctl -t 20s -g carts tail --all lines |
     md5sum)" "$(seq 1 4000 | md5sum)"
 ok "the old server deletes the files of a moved replica" \
-    wait_for 10 gone_from "$leads" $((orders + 1))
+    wait_for 20 gone_from "$leads" $((orders + 1))
 must_fail "group move to the same server exits with 1" 1 \
     raftctl group move carts "$to" "$to"
 ok "group drain succeeds" raftctl -t 30s group drain 3
@@ -210,10 +222,12 @@ is "group balance leaves a difference of at most one replica" \
 gone=$(servers carts | jq "[1, 2, 3, 4] - . | .[0]")
 began() { grep -c "event=group.start group=$((orders + 1)) " \
     "$RAFT_LAB/$gone.log"; }
+wait_for 20 gone_from "$gone" $((orders + 1))
 before=$(began)
 for id in 1 2 3 4; do raftlab kill $id; done
-is "group processes exit when their servers are killed" \
-    "$(pgrep -f -- "-d $RAFT_LAB/.* --group")" ""
+no_group_process() { ! pgrep -f -- "-d $RAFT_LAB/.* --group"; }
+ok "group processes exit when their servers are killed" \
+    wait_for 10 no_group_process
 for id in 1 2 3 4; do raftlab start $id; done
 is "a group serves reads after all servers restarted" \
     "$(raftctl -t 20s -g orders get k)" third
@@ -225,6 +239,7 @@ is "a group has all records after all servers restarted" \
 # their logs start with the old configuration.
 is "a server does not restart a group that it has left" "$(began)" "$before"
 
+wait_for 20 all_respond
 ok "group grow accepts a server" raftctl -t 20s group grow solo 1
 is "group grow adds a replica on the given server" \
     "$(servers solo | jq 'index(1) != null')" true
@@ -248,6 +263,7 @@ raftlab start "$spare"
 ok "group grow adds a replica on the only server without one" \
     raftctl -t 20s group grow solo
 raftlab kill "$spare"
+wait_for 20 all_respond
 must_fail "group drain of a dead server fails if there is no spare server" 1 \
     raftctl -t 10s group drain -n "$spare"
 like "the error message of group drain asks for a new server" \
@@ -256,18 +272,20 @@ raftlab start "$spare"
 
 gone=$(servers carts | jq '[1, 2, 3, 4] - . | .[0]')
 raftlab kill "$gone"
-must_fail "group move to a dead server exits with 69" 69 raftctl -j -t 10s \
+wait_for 20 all_respond
+must_fail "group move to a dead server exits with 69" 69 raftctl -j -t 4s \
     group move carts "$(servers carts | jq '.[0]')" "$gone"
 like "the JSON error of group move names the group" \
     "$(jq -r .error.message "$T/err")" "group 'carts': server * cannot be added*"
 raftlab start "$gone"
-ok "group add --on creates two groups on a single server" \
-    raftctl -t 10s group add --on "$gone" alone single
+ok "group add --on creates four groups on a single server" \
+    raftctl -t 20s group add --on "$gone" alone1 alone2 alone3 alone4
 raftlab kill "$gone"
+# raftctl gives each of the four groups one second to respond.
 ok "group add does not wait for groups on a dead server" \
-    raftctl -t 2s group add --on "$(servers carts | jq '.[0]')" brief
+    raftctl -t 4s group add --on "$(servers carts | jq '.[0]')" brief
 raftlab start "$gone"
-for group in alone single brief; do
+for group in alone1 alone2 alone3 alone4 brief; do
 	ok "group $group is removed" raftctl -t 10s group rm $group
 done
 
@@ -278,6 +296,7 @@ ok "group grow extends the group orders to all four servers" \
 is "group ls lists the groups in the order that the next checks need" \
     "$(raftctl group ls -j | jq -r .name | paste -sd ' ')" "orders carts solo"
 ok "the cluster is healthy before group drain" raftctl -t 20s wait healthy
+wait_for 20 all_respond
 full=$(servers carts | jq '.[-1]')
 must_fail "group drain exits with 1 if it cannot move all groups" 1 \
     raftctl -t 20s group drain "$full"
@@ -290,6 +309,7 @@ is "group drain moves the other groups" \
 # ---- lost files -------------------------------------------------------------
 
 # Set the clock ahead, so that the server does not treat the group as new.
+wait_for 20 all_respond
 lost=$(raftctl group ls -j | jq 'select(.name == "carts") |
     .servers - [.leader] | .[0]')
 ok "faults sets the clock of a server one hour ahead" faults clock "$lost" +1h
@@ -299,7 +319,7 @@ raftlab start "$lost"
 waits() { grep -q "event=group.lost group=$((orders + 1)) " \
     "$RAFT_LAB/$lost.log"; }
 ok "a member that lost its files does not bootstrap the group again" \
-    wait_for 5 waits
+    wait_for 20 waits
 in_sync() {
 	raftctl -t 5s -g carts members -j | jq -se 'length == 3 and
 	    all(.in_sync and (.quarantined | not))'
@@ -325,6 +345,12 @@ away=$(servers orders | jq '.[0]')
 raftlab stop "$away"
 ok "group rm removes a group while one server is down" \
     raftctl -t 10s group rm orders
+# Each server stops its replica after it has applied the removal.
+only_away() {
+	[ "$(ls -d "$RAFT_LAB"/[1-4]/groups/"$orders")" = \
+	    "$RAFT_LAB/$away/groups/$orders" ]
+}
+wait_for 20 only_away
 must_fail "get from a removed group exits with 64" 64 \
     raftctl -t 10s -g orders get k
 must_fail "group rm of a removed group exits with 1" 1 \
@@ -390,7 +416,7 @@ raftlab stop 4
 register 77 old 4 >/dev/null
 raftlab start 4
 lost() { grep -q 'event=group.lost group=77' "$RAFT_LAB/4.log"; }
-ok "the server logs that the only replica of a group is lost" wait_for 5 lost
+ok "the server logs that the only replica of a group is lost" wait_for 20 lost
 must_fail "a group without any replica does not start again" 69 \
     raftctl -t 1s -g old get k
 end

@@ -3,7 +3,9 @@
 # get a replica of the same group again.
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 4
+# A leader change would interrupt the move of a replica.  The election timeout
+# is long enough to keep the leader during short stalls.
+lab -n 4 -- --election 1s
 ok "group add creates a group on three servers" \
     raftctl -t 20s group add --on 1,2,3 jobs
 number=$(raftctl -t 10s group ls -j | jq .group)

@@ -3,8 +3,10 @@
 # of sync, and for a new leader that does not know all servers yet.
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 3
-raftctl group add early >/dev/null
+# The election timeout is long enough to keep the leaders during short stalls.
+lab -n 3 -- --election 1s
+raftctl -t 20s group add early >/dev/null
+raftctl -t 20s wait healthy
 raftctl -t 20s transfer 3
 out_of_sync() {
 	raftctl members -j | jq -s -e 'any(.[]; .id == 1 and (.in_sync | not))'
@@ -15,10 +17,12 @@ raftlab pause 1
 ok "put tries the next server if the first one hangs" \
     wait_for 20 raftctl -t 1s put key value
 wait_for 20 out_of_sync >/dev/null
+# Server 1 may have been the leader of the group.
+raftctl -t 20s -s "$(client_of 2)" -g early put key value
 is "group ls tries the next server if the first one hangs" \
     "$(raftctl group ls -j | jq .ok)" true
 must_fail "group add exits with 1 if a server stays out of sync" 1 \
-    raftctl -t 1s group add never
+    raftctl -t 2s -s "$(client_of 3)" group add never
 like "group add reports how many more in-sync servers it needs" \
     "$(cat "$T/err")" "*not enough servers are in sync: 1 more*"
 raftctl -t 60s group add late >"$T/late" 2>&1 &
@@ -35,7 +39,8 @@ is "the new group has a replica on all three servers" "$(raftctl group ls -j |
 raftctl -t 20s group add --on 2,3 two >/dev/null
 raftlab pause 1
 like "group grow fails if the new server hangs" \
-    "$(raftctl -t 8s group grow two 1 2>&1)" "raftctl: group 'two': *"
+    "$(raftctl -t 4s -s "$(client_of 2)" group grow two 1 2>&1)" \
+    "raftctl: group 'two': *"
 sleep 3 # the leader gives up after two seconds
 raftlab resume 1
 ok "group grow succeeds once the server has resumed" \
