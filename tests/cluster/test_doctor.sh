@@ -8,8 +8,9 @@
 own_network "doctor finds faults and mistakes"
 cd "$T" || exit 71
 
+timeout=5s
 finds() { # PATTERN
-	raftctl -t 5s -j doctor >doctor 2>doctor.err
+	raftctl -t $timeout -j doctor >doctor 2>doctor.err
 	jq -r 'select(.ok | not) | .what + ": " + .detail' doctor |
 	    grep -qE -- "$1"
 }
@@ -27,7 +28,9 @@ healed() {
 
 # ---- faults of a server, its connections and its clock ----------------------
 
-lab -n 3 --tcp
+# The expected findings are those for a follower.  The long election timeout
+# keeps the leader during short stalls.
+lab -n 3 --tcp -- --election 2s
 ok "doctor reports no problem in a healthy cluster" \
     wait_for 20 is_well || note "$(complaints)"
 at=$(leader)
@@ -92,7 +95,7 @@ like "the error message of add names the missing address in --join" \
 serve() {
 	id=$1 cert=$2
 	shift 2
-	raftd -n "$id" -d "tls$id" -c "$T/tls$id.c" "$@" \
+	raftd -n "$id" -d "tls$id" -c "$T/tls$id.c" --election 2s "$@" \
 	    --bootstrap 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
 	    --peer-tls-ca ca.pem --peer-tls-cert "$cert.pem" \
 	    --peer-tls-key "$cert.key" 2>>"tls$id.log" &
@@ -127,7 +130,7 @@ again 3 foreign
 named "doctor finds a certificate from an unknown CA" \
     "^member 3: .*cannot connect to it: .*certificate"
 ok "a server logs that its own certificate is from an unknown CA" \
-    grep -q "event=certificate for=peers .*no CA in" tls3.log
+    wait_for 20 grep -q "event=certificate for=peers .*no CA in" tls3.log
 
 # ---- a revocation list ------------------------------------------------------
 
@@ -165,6 +168,7 @@ raftd -n 4 -d alone --bootstrap 4=127.0.0.1:7201 -c 127.0.0.1:8201 \
 child $!
 ok "a server with TLS and HTTP ports starts" \
     raftctl -t 10s -s "$T/alone.c" wait ready || show alone.log
+timeout=2s # doctor retries a wrong address until the timeout expires
 while IFS='|' read -r where finding; do
 	RAFT_ENDPOINTS=$where
 	named "doctor explains the wrong address $where" "$finding"

@@ -4,7 +4,8 @@
 # long: checks all data after each fault
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# The election timeout is long enough to keep the leader during short stalls.
+lab -n 3 -- --election 1s
 writers 3 a
 ok "a new cluster acknowledges 50 writes" more 50
 
@@ -76,7 +77,8 @@ status=$? took=$((($(date +%s%N) - begun) / 1000000))
 raftlab resume "$old"
 is "a write that was forwarded to a paused leader succeeds" $status 0 ||
     show "$T/err"
-ok "the next leader completes the forwarded write: $took ms" test $took -lt 5000
+# The follower must not wait for its request timeout of 10 s.
+ok "the next leader completes the forwarded write: $took ms" test $took -lt 9000
 ok "the cluster is healthy after the paused leader resumed" \
     wait_for 20 raftctl -t 10s wait healthy
 

@@ -21,7 +21,10 @@ for i in range(int(sys.argv[1])):
     raftsnap import - "$T/start.snap"
 is "raftsnap import creates a snapshot of $keys keys" "$?" 0
 
-raftlab -d "$T/lab" up -n 3 -- --snapshot-rate "$rate" >"$T/up" 2>&1
+# Each leader change repeats a part of the snapshot.  The long election timeout
+# keeps the leader during short stalls.
+raftlab -d "$T/lab" up -n 3 -- --snapshot-rate "$rate" --election 2s \
+    >"$T/up" 2>&1
 eval "$(cat "$T/up")"
 labs=$T/lab
 members=$(awk -F '\t' '{ printf " -m %s=%s", $1, $2 }' "$T/lab/addresses")
@@ -83,7 +86,7 @@ while [ $round -lt "$rounds" ] && [ $failed -eq 0 ]; do
 	round=$((round + 1))
 	id=$((id + 1))
 	rm -rf "$T/j" "$T/j.log"
-	wait_for 30 leader >/dev/null
+	raftctl -t 30s wait ready
 	before=$(sent)
 	joiner
 	raftctl -t 30s add --learner "$id=unix:$T/j$id.p" >"$T/add" 2>&1 || failed=1

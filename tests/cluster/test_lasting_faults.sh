@@ -24,7 +24,11 @@ if strace -o /dev/null true 2>/dev/null; then
 	traced() {
 		! grep -q '^TracerPid:	0$' "/proc/$(pid_of 1)/status"
 	}
-	ok "strace attaches to the restarted server" wait_for 20 traced
+	all_threads_traced() {
+		! grep -q '^TracerPid:	0$' "/proc/$(pid_of 1)"/task/*/status
+	}
+	ok "strace attaches to the restarted server" \
+	    wait_for 20 all_threads_traced
 	took=$(put_ms)
 	ok "the disk of the restarted server is still slow: $took ms" \
 	    test "$took" -ge 690
@@ -101,11 +105,11 @@ must_fail "a second raftlab down of a deleted lab exits with 66" 66 \
 # ---- labs that grow ----------------------------------------------------------
 
 if [ -z "$(missing disk)" ]; then
-	lab -n 1 --netns --disk 64M
+	# The long election timeout keeps the leader during short stalls.
+	lab -n 1 --netns --disk 64M -- --election 2s
 	ok "raftlab add adds a server to a lab with disks and namespaces" \
 	    raftlab add
-	ok "the added server becomes a member" wait_for 30 sh -c \
-	    '[ "$(raftctl -t 5s members -j | jq -s length)" = 2 ]'
+	ok "the added server becomes a voter" raftctl -t 30s wait member 2 voter
 	ok "the added server has its own disk" grep -qF " $RAFT_LAB/2.disk " \
 	    /proc/self/mountinfo
 	is "the added server has its own network namespace" \

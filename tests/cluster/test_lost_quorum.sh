@@ -5,7 +5,8 @@
 # a new cluster from the survivors.  Old members cannot rejoin by accident.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 5
+# The long election timeout keeps the leader during short stalls.
+lab -n 5 -- --election 2s
 writers 2 q
 more 200
 raftlab kill 4 # server 4 misses the following writes
@@ -16,6 +17,11 @@ same_but_4() {
 	    length == 4 and (map([.applied, .digest]) | unique | length) == 1'
 }
 ok "the four running servers have the same state" wait_for 20 same_but_4
+# A server can apply an entry before it has written the entry to its own log.
+donor_has_all() {
+	raftctl members -j | jq -s -e 'any(.id == 5 and .lag_entries == 0)'
+}
+wait_for 20 donor_has_all
 
 # ---- recover plan with a quorum ---------------------------------------------
 

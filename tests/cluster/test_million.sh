@@ -7,7 +7,9 @@
 . "$(dirname "$0")/lib.sh"
 
 million=${MILLION:-200000}
-lab -n 3
+# A leader change would fail the requests in flight.  The long election timeout
+# keeps the leader during short stalls.
+lab -n 3 -- --election 5s
 leader=$(raftctl -t 20s status -j | jq .leader)
 address=unix:$RAFT_LAB/$leader.sock
 pids() {
@@ -41,7 +43,8 @@ crowd sessions "$million" >"$T/sessions" || show "$T/crowd.err"
 is "the leader answers all session requests" \
     "$(jq '[.[]] | add' "$T/sessions")" "$million"
 ok "sessions are refused only because they were replaced" \
-    jq -e 'del(.given, .SESSION) == {} and .given > 0' "$T/sessions"
+    jq -e 'del(.given, .SESSION) == {} and .given > 0' "$T/sessions" ||
+    show "$T/sessions"
 serves "sessions"
 ok "more sessions need no more memory than the first 100000" \
     [ "$(largest)" -lt $((memory + memory / 4 + 65536)) ]
