@@ -7,12 +7,15 @@
 #	netprobe.py udp A B COUNT	send COUNT datagrams; print how many per
 #					million were lost, duplicated, reordered
 #					and corrupted
-#	netprobe.py rate A B BYTES	TCP throughput in kbit/s
+#	netprobe.py rate A B BYTES	TCP throughput in kbit/s: the median of
+#					parts of at least 100 kB, to filter out
+#					stalls on a busy machine
 #	netprobe.py connect A B:PORT	connect; print yes, no (timeout), reset
 #	netprobe.py stream A B		exchange data; print yes, no (timeout),
 #					reset or closed
 
 import socket
+import statistics
 import sys
 import threading
 import time
@@ -101,10 +104,17 @@ def rate(a, b, length):
     peer.settimeout(60)
     threading.Thread(target=s.sendall, args=(bytes(length),),
                      daemon=True).start()
-    left, start = length, time.monotonic()
+    rates = []
+    left, part, start = length, 0, time.monotonic()
     while left > 0:
-        left -= len(peer.recv(65536))
-    print(int(length * 8 / (time.monotonic() - start) / 1000))
+        received = len(peer.recv(65536))
+        left -= received
+        part += received
+        if part >= 100000:
+            now = time.monotonic()
+            rates.append(part * 8 / (now - start) / 1000)
+            part, start = 0, now
+    print(int(statistics.median(rates)))
 
 
 def connect(a, to):

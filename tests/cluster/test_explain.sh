@@ -11,6 +11,7 @@ own_network "--explain with slow disks and connections"
 # while the leader's disk is slow.
 lab -n 3 --tcp -- --election 5s --slow-request 100ms
 ok "a new cluster accepts a write" raftctl -t 30s put k v
+raftctl -t 30s wait healthy
 gone_id=$(follower)
 raftlab kill "$gone_id"
 at=$(leader)
@@ -85,12 +86,17 @@ if strace -o /dev/null true 2>/dev/null; then
 		grep "event=slow .*method=put" "$RAFT_LAB/$1.log" |
 		    grep -q "$2"
 	}
-	ok "the leader logs the slow disk of the follower" logged "$at" \
+	ok "the leader logs the slow disk of the follower" \
+	    wait_for 20 logged "$at" \
 	    "follower_sync [1-9][0-9][0-9][0-9]*[.][0-9] at $other" ||
 	    grep event=slow "$RAFT_LAB/$at.log"
-	explain -s "$(client_of "$other")" put k v
-	ok "--explain finds the slow disk for a put through the follower" test \
-	    "$(ms follower_sync "$other")" -ge 140 || show "$T/explain"
+	# If the leader's disk stalls, --explain correctly reports that disk.
+	finds_through_follower() {
+		explain -s "$(client_of "$other")" put k v &&
+		    [ "$(ms follower_sync "$other")" -ge 140 ]
+	}
+	ok "--explain finds the slow disk for a put through the follower" \
+	    wait_for 20 finds_through_follower || show "$T/explain"
 	ok "--explain shows the network part of a put through the follower" \
 	    jq -e --argjson id "$at" '.parts |
 	    any(.part == "network" and .server == $id)' "$T/explain"

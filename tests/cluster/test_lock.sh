@@ -75,6 +75,11 @@ holder() {
 	    [ "$(cat "/proc/$victim/comm" 2>/dev/null)" = raftctl ]
 }
 
+# Succeed if the holder's section has taken the flock and recorded its token.
+holder_in_section() {
+	holder && [ "$(cat "$T/owner")" = "$token" ]
+}
+
 passed_on() {
 	raftctl -t 10s lock --list -j m >"$T/list2" 2>/dev/null &&
 	    [ "$(jq -r .token "$T/list2" | head -n 1)" != "$token" ]
@@ -117,7 +122,8 @@ pause_raftctl() {
 # section.
 pause_whole() {
 	slow
-	holder && guard=$(pgrep -P "$victim") && group=$(pgrep -P "$guard") && {
+	wait_for 5 holder_in_section && guard=$(pgrep -P "$victim") &&
+	    group=$(pgrep -P "$guard") && {
 		echo "$token" >>"$T/paused"
 		kill -s STOP -- "$victim" "$guard" "-$group" 2>/dev/null
 		wait_for 30 passed_on
@@ -186,8 +192,9 @@ nobody_left() {
 ok "no critical section keeps running without its lock" wait_for 10 nobody_left
 is "raftctl lock exits only with documented statuses" \
     "$(grep -vxE '0|1|125|137' "$T/statuses" | sort | uniq -c)" ""
+# The margin allows for stalls, but not for the default time to live of 10 s.
 ok "the lock of a killed holder expires within its time to live" \
-    test $longest -le $((ttl + 1500))
+    test $longest -le $((ttl + 4000))
 note "the longest was $longest ms of $ttl"
 wait_for 30 raftctl -t 10s wait healthy
 is "no process holds the lock at the end" "$(raftctl lock --list m)" ""

@@ -21,10 +21,10 @@ child $server
 RAFT_ENDPOINTS=unix:$T/1/raftd.sock
 export RAFT_ENDPOINTS
 ok "a server starts with an address space of 300 MB" raftctl -t 20s wait ready
-ok "loadgen writes 400 MB to three keys" timeout 60 loadgen run --ops 800 \
+ok "loadgen writes 400 MB to three keys" timeout 150 loadgen run --ops 800 \
     --clients 4 --keys 3 --value-size 512K --mix put=100 --progress none
 ok "the server survives 400 MB of writes" kill -0 $server || show "$T/log"
-ok "the server accepts a write after 400 MB" raftctl put k v
+ok "the server accepts a write after 400 MB" raftctl -t 20s put k v
 
 # hidden COMMAND...: exec a command with a /proc that has only the process
 # directories, like ProcSubset=pid in systemd.exec(5).

@@ -16,9 +16,10 @@ lose() {
 boots() {
 	sed -n 's/.*event=open .* boot=\([0-9]*\) .*/\1/p' "$RAFT_LAB/1.log"
 }
-# gaps: print the segments that are in neither the archive nor the log.
+# gaps: print the segments that are in neither the archive nor the log.  List
+# the log first, because the server may move a segment to the archive meanwhile.
 gaps() {
-	find "$RAFT_LAB/1/archive/wal/" "$RAFT_LAB/1/wal/" -name '*.wal' |
+	find "$RAFT_LAB/1/wal/" "$RAFT_LAB/1/archive/wal/" -name '*.wal' |
 	    sed 's/.*\([0-9a-f]\{8\}\).wal/0x\1/' | sort -u | {
 		next=1
 		while read -r number; do

@@ -35,6 +35,12 @@ export RAFT_ENDPOINTS
 ok "servers find each other through the second DNS server" \
     raftctl -t 20s wait healthy || show "$T/1.log"
 
+# The followers must also have resolved each other's names before DNS fails.
+connected() {
+	[ "$(grep -o 'event=link.up peer=.' "$T"/?.log | sort -u |
+	    wc -l)" -eq 6 ]
+}
+wait_for 20 connected
 kill $names
 wait_for 5 gone $names
 ip link set lo down

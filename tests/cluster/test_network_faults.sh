@@ -77,8 +77,8 @@ ok "faults heal ends the delay" faults heal
 
 faults --for 30s delay '1>2' 20ms 5ms >/dev/null &
 child $!
-wait_for 5 grep -q . "$RAFT_LAB/faults/queue.pid"
-wait_for 5 sh -c 'iptables -nL -t mangle 2>/dev/null | grep -q NFQUEUE'
+wait_for 20 grep -q . "$RAFT_LAB/faults/queue.pid"
+wait_for 20 sh -c 'iptables -nL -t mangle 2>/dev/null | grep -q NFQUEUE'
 within "a delay of 20 ms applies to one direction of a connection" \
     "$(measure rtt "$a" "$b")" 15 25
 within "a delay of one connection does not apply to others" \
@@ -165,8 +165,10 @@ links() { # print the connections between server 1 and the others
 are_new() {
 	[ "$(links | wc -l)" -ge 2 ] && [ -z "$(links | comm -12 - "$T/links")" ]
 }
-links >"$T/links"
-ok "the servers are connected before heal --reset" test -s "$T/links"
+save_links() {
+	links >"$T/links" && [ -s "$T/links" ]
+}
+ok "the servers are connected before heal --reset" wait_for 20 save_links
 faults isolate 1 >/dev/null
 ok "heal --reset succeeds" faults heal --reset
 ok "heal --reset makes the servers open new connections" wait_for 10 are_new
