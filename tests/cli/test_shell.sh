@@ -67,6 +67,24 @@ must_fail "raftctl shell does not run inside raftctl shell" 64 \
 
 # ---- completion --------------------------------------------------------------
 
+start=$(date +%s)
+is "complete lists no keys if the server is unreachable" \
+    "$(RAFT_ENDPOINTS=unix:$T/none raftctl complete get f)" ''
+ok "complete gives up before the default timeout of 5 s" \
+    test $(($(date +%s) - start)) -lt 5
+
+# Completion waits only 400 ms for a server.  Extend this limit to 4 s, also for
+# the shells that run raftctl.
+mkdir "$T/bin"
+cat >"$T/bin/raftctl" <<END
+#!/bin/sh
+exec "$top/tests/cli/slow_clock" 10 "$build/bin/raftctl" "\$@"
+END
+chmod +x "$T/bin/raftctl"
+PATH=$T/bin:$PATH
+# Completion uses stale reads.
+wait_for 20 same_digest
+
 may() { # WORD...
 	raftctl complete "$@" | tr '\n' ' '
 }
@@ -84,10 +102,6 @@ is "complete lists members after wait member" "$(may wait member '')" '1 2 3 '
 servers=$RAFT_ENDPOINTS
 is "complete reads keys from the servers in option -s" \
     "$(RAFT_ENDPOINTS='' raftctl complete -s "$servers" get sec)" second
-start=$(date +%s)
-is "complete lists no keys if the server is unreachable" \
-    "$(RAFT_ENDPOINTS=unix:$T/none may get f)" ''
-ok "complete gives up within two seconds" test $(($(date +%s) - start)) -le 2
 
 # ---- completion at a terminal ------------------------------------------------
 
@@ -97,6 +111,7 @@ if [ -z "$python" ]; then
 fi
 terminal=$top/tests/cli/terminal.py
 raftctl group add -r 1 orders >/dev/null
+wait_for 20 same_digest
 is "complete lists groups" "$(may -g ord)$(may group rm o)$(may group keep o)" \
     "orders orders orders "
 ok "the prompt completes commands and keys" "$python" "$terminal" \

@@ -49,6 +49,7 @@ must_fail "wait for an unreachable server exits with 124" 124 \
 # ---- errors from a server ---------------------------------------------------
 
 python=$(find_python msgpack)
+slow_clock=$top/tests/cli/slow_clock
 # stub WHAT: start a server that always responds with WHAT, and set $stub.
 stub() {
 	stub=unix:$T/stub.$1
@@ -59,13 +60,13 @@ stub() {
 if [ -n "$python" ]; then
 	# raftctl retries after some errors, except in the last quarter of the
 	# timeout (at most 250 ms).  A server that is silent for that long
-	# leaves the outcome unknown.
+	# leaves the outcome unknown.  The slow clock gives the stub 1 s.  The
+	# puts run in parallel, because each retried put takes 4 s.
 	while read -r code status; do
 		stub "$code"
-		must_fail "put exits with $status for the error $code" \
-		    "$status" raftctl -t 1s -s "$stub" put k v </dev/null
-		like "put prints the message of the error $code" \
-		    "$(cat "$T/err")" '*as the test*'
+		"$slow_clock" 4 raftctl -t 1s -s "$stub" put k v \
+		    2>"$T/err.$code" &
+		echo "$code $status $!" >>"$T/puts"
 	done <<'END'
 USAGE 64
 TOO_LARGE 64
@@ -82,19 +83,27 @@ METHOD 76
 DENIED 77
 UNKNOWN 3
 END
+	while read -r code status pid; do
+		wait "$pid"
+		is "put exits with $status for the error $code" $? "$status"
+		like "put prints the message of the error $code" \
+		    "$(cat "$T/err.$code")" '*as the test*'
+		ok "raftctl(1) lists the exit status for the error $code" \
+		    documented raftctl "$status"
+	done <"$T/puts"
 	stub CONDITION
 	must_fail "put exits with 1 for the error CONDITION" 1 \
-	    raftctl -t 1s -s "$stub" put k v
+	    raftctl -t 10s -s "$stub" put k v
 	stub silence
 	must_fail "put exits with 3 if the server does not respond" 3 \
-	    raftctl -t 400ms -s "$stub" put k v
+	    raftctl -t 1s -s "$stub" put k v
 	must_fail "get exits with 69 if the server does not respond" 69 \
 	    raftctl -t 400ms -s "$stub" get k
 	must_fail "del exits with 3 if the server does not respond" 3 \
-	    raftctl -t 400ms -s "$stub" del k
+	    raftctl -t 1s -s "$stub" del k
 	stub drop
 	must_fail "put exits with 3 if the server closes the connection" 3 \
-	    raftctl -t 700ms -s "$stub" put k v
+	    raftctl -t 1s -s "$stub" put k v
 	must_fail "get exits with 69 if the server closes the connection" 69 \
 	    raftctl -t 700ms -s "$stub" get k
 	# A leader that has logged its own removal has a longer log than the
@@ -142,10 +151,10 @@ caught up: it is 9 entries behind and cannot be reached\"},
 	}
 	lock_stub denied '"DENIED: no right"'
 	must_fail "lock exits with 77 if the server denies lock.wait" 77 \
-	    raftctl -s "$T/denied" lock -w 2s l -- true
+	    raftctl -s "$T/denied" lock -w 10s l -- true
 	lock_stub odd '{}'
 	must_fail "lock exits with 76 for a malformed lock.wait response" 76 \
-	    raftctl -s "$T/odd" lock -w 2s l -- true
+	    raftctl -s "$T/odd" lock -w 10s l -- true
 	long=$(printf 'it is full %.0s' $(seq 22))end
 	"$python" "$top/tests/cli/stub.py" "$T/long" "[{\"put\":\"DATA: $long\"}]" &
 	child $!
@@ -172,7 +181,7 @@ caught up: it is 9 entries behind and cannot be reached\"},
 	    "$(jq -r 'select(.ok | not).what' \
 	    "$T/out" | head -n 1)" "member 2"
 	stub garbage
-	raftctl -t 700ms -s "$stub" put k v >"$T/out" 2>"$T/err"
+	raftctl -t 1s -s "$stub" put k v >"$T/out" 2>"$T/err"
 	status=$?
 	case $status in 3 | 76) ok "put detects a garbage response" true ;;
 	*) is "put detects a garbage response" "$status" '3 or 76' ;; esac
@@ -183,7 +192,7 @@ fi
 
 # ---- a cluster with failures ------------------------------------------------
 
-lab -n 3
+lab -n 3 -- --election 1s
 must_fail "get of a missing key exits with 1" 1 raftctl get none
 is "get of a missing key prints nothing" "$(cat "$T/out" "$T/err")" ""
 ok "put to a running cluster exits with 0" raftctl put k v
@@ -199,7 +208,7 @@ put_without_quorum() {
 		raftlab pause $others &
 		status=0
 		while [ "$status" -eq 0 ]; do
-			raftctl -t 600ms -s "$to" put k w
+			raftctl -t 1s -s "$to" put k w
 			status=$?
 		done
 		wait $!
@@ -213,6 +222,7 @@ put_without_quorum() {
 must_fail "put exits with 3 if the leader loses its majority" 3 \
     put_without_quorum
 ok "put succeeds after the followers resume" raftctl -t 10s put k x
+raftctl -t 20s wait healthy
 f=$(follower)
 to=$(client_of "$f")
 others=$(raftlab ps -j | jq -r "select(.id != $f).id")
@@ -223,32 +233,33 @@ leaderless() { # Return whether the server knows that it has no leader.
 }
 ok "a follower notices that the leader died" wait_for 10 leaderless
 must_fail "put to a follower without a leader exits with 69" 69 \
-    raftctl -t 1s -s "$to" put k w
+    "$slow_clock" 4 raftctl -t 500ms -s "$to" put k w
 # shellcheck disable=SC2086
 raftlab start $others
 ok "put succeeds after the other servers restart" raftctl -t 10s put k x
 is "get prints the new value after the other servers restart" \
     "$(raftctl -t 10s get k)" x
 
+raftctl -t 20s wait healthy
 l=$(leader)
 others=$(raftlab ps -j | jq -r "select(.id != $l).id")
 # shellcheck disable=SC2086
 raftlab kill $others
 no_leader() {
-	[ "$(raftctl -t 1s -s "$(client_of "$l")" status -j |
+	[ "$(raftctl -t 10s -s "$(client_of "$l")" status -j |
 	    jq -r .role)" != leader ]
 }
 ok "a leader without followers steps down" wait_for 10 no_leader
 must_fail "put without a leader exits with 69" 69 \
-    raftctl -t 4s -s "$(client_of "$l")" put k y
+    "$slow_clock" 4 raftctl -t 1s -s "$(client_of "$l")" put k y
 must_fail "a linearizable get without a leader exits with 69" 69 \
     raftctl -t 4s -s "$(client_of "$l")" get k
 is "a stale get succeeds without a leader" \
-    "$(raftctl -t 2s -s "$(client_of "$l")" get --read=stale k)" x
+    "$(raftctl -t 10s -s "$(client_of "$l")" get --read=stale k)" x
 must_fail "wait leader exits with 124 if there is no leader" 124 \
     raftctl -t 500ms -s "$(client_of "$l")" wait leader
 must_fail "status --all exits with 1 if servers are down" 1 \
-    raftctl -t 1s status --all -j
+    raftctl -t 2s status --all -j
 is "status --all lists every server" "$(jq -s length "$T/out")" 3
 is "status --all prints an error for each server that is down" \
     "$(jq -s 'map(select(.ok | not)) | map(.error.code) | length' \

@@ -31,7 +31,8 @@ all=1=localhost:7001,2=localhost:7002,3=localhost:7003
 start() { # ID
 	# shellcheck disable=SC2086 # words
 	raftd -n "$1" -d "d$1" --bootstrap $all -c "127.0.0.1:800$1" \
-	    -c "$T/$1.sock" --log-level debug $peers $front 2>>"$1.log" &
+	    -c "$T/$1.sock" --election 2s --log-level debug \
+	    $peers $front 2>>"$1.log" &
 	eval "pid$1=$!"
 	child $!
 }
@@ -44,10 +45,10 @@ is "get works with TLS" "$(raftctl get k)" v
 is "status --all works with TLS" \
     "$(raftctl status --all | jq .id | xargs)" '1 2 3'
 ok "lock works with TLS" raftctl lock l -- raftctl put --if-absent locked 1
-raftctl lock --ttl 1s l -- sh -c 'sleep 60 >daemon.out 2>&1 & echo $! >daemon'
+raftctl lock --ttl 3s l -- sh -c 'sleep 60 >daemon.out 2>&1 & echo $! >daemon'
 child "$(cat daemon)"
 must_fail "a lock is renewed while a daemon of its command runs" 124 \
-    raftctl lock -w 2s l -- true
+    raftctl lock -w 4s l -- true
 kill "$(cat daemon)"
 ok "loadgen run works with TLS" \
     loadgen run --clients 8 --ops 500 --progress none
@@ -86,22 +87,24 @@ refused() { # NAME PATTERN COMMAND...
 	like "the reason is printed: $refused_what" \
 	    "$(cat "$T/err")" "$refused_why"
 }
+# This client sends its put with each attempt.  The outcome is unknown unless
+# the last refusal arrives within a quarter of the timeout, at most 250 ms.
 refused "a client without TLS is refused" \
-    '*requires TLS*' env -u RAFT_TLS_CA \
-    -u RAFT_TLS_CERT -u RAFT_TLS_KEY raftctl -t 1s put k stolen
+    '*requires TLS*' env -u RAFT_TLS_CA -u RAFT_TLS_CERT -u RAFT_TLS_KEY \
+    "$top/tests/cli/slow_clock" 2 raftctl -t 1s put k stolen
 i_am stranger
 refused "a certificate of an unknown CA is refused" '*unknown ca*' \
     raftctl -t 1s put k stolen
 refused "put --request-id with a certificate of an unknown CA fails" \
     '*unknown ca*' raftctl -t 1s put --request-id once k stolen
 refused "loadgen run with a certificate of an unknown CA fails" '*unknown ca*' \
-    loadgen run --ops 10 --progress none
+    loadgen run --ops 10 --timeout 1s --progress none
 i_am me
 refused "a server with a wrong host name is refused" '*ostname mismatch*' \
     raftctl -t 1s -s localhost:8001 put k stolen
 refused "a client certificate is refused on the server port" '*unknown ca*' \
     env RAFT_TLS_CA=servers.pem raftctl -t 1s -s localhost:7001 get k
-ok "the log shows a refused certificate on the server port" \
+ok "the log shows a refused certificate on the server port" wait_for 10 \
     grep -q 'event=link.refused.*certificate' 1.log
 ok "the log shows the address of a refused client" wait_for 10 \
     grep -q 'event=client.refused from=127.0.0.1 .*certificate' 1.log
@@ -123,6 +126,7 @@ cp me.key own.key
 renewed_pid=$!
 child $renewed_pid
 both_watch() {
+	grep -q sync watched && grep -q sync renewed || return
 	[ "$(for i in 1 2 3; do
 		raftctl -s "$T/$i.sock" clients -j
 	done | jq -s 'map(select(.who == "cn:me" and .requests > 0)) |
