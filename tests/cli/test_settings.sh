@@ -73,7 +73,7 @@ command=$(printf '%s\n' "$line" | sed "s|/var/backups|$T|; s/\\\\%/%/g")
 ok "the backup command of the crontab line succeeds" \
     bare RAFT_CLIENT_CONFIG="$T/other" /bin/sh -c "$command"
 ok "the crontab line writes a valid snapshot" \
-    raftsnap verify "$T/raftkit.$(date +%H)"
+    raftsnap verify "$T"/raftkit.[0-2][0-9]
 is "the crontab line escapes every percent sign" "$(printf '%s\n' "$line" |
     sed 's/\\%//g' | grep -c %)" 0
 

@@ -3,7 +3,7 @@
 # start late, stop, take turns, or lose their server.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3 -- --key-max 100
+lab -n 3 -- --key-max 100 --election 2s
 seq 1 2500 >"$T/in"
 ok "append turns each input line into an entry" \
     sh -c 'raftctl append nums <"$1"' - "$T/in"

@@ -204,7 +204,7 @@ must_fail "timeline exits with 73 if it cannot write the page" 73 \
 
 # ---- real servers -----------------------------------------------------------
 
-lab -n 3
+lab -n 3 -- --election 2s
 raftctl put k v
 first=$(leader)
 raftlab logs -f >"$T/followed" &

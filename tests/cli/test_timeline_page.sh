@@ -10,8 +10,9 @@ if ! command -v chromedriver >/dev/null || ! command -v chromium >/dev/null; the
 	end
 fi
 
-lab -n 3
+lab -n 3 -- --election 2s
 for _ in 1 2; do
+	raftctl -t 20s wait healthy
 	raftlab kill "$(leader)"
 	raftctl -t 20s put k v
 	raftlab ps | jq -r 'select(.running | not).id' | xargs raftlab start

@@ -3,12 +3,16 @@
 . "$(dirname "$0")/lib.sh"
 
 python=$(find_python pty)
-lab -n 3
+# After a leader change, a client can send a request again.
+lab -n 3 -- --election 2s
 ok "the cluster becomes healthy" raftctl -t 10s wait healthy
 
 # ---- output to a pipe -------------------------------------------------------
 
-raftctl top -i 100ms --count 2 >"$T/idle"
+# The intervals are longer than a stall.  Otherwise two updates can fall into
+# the same millisecond, and the second one has no rates.
+wait_for 20 same_digest
+raftctl top -i 500ms --count 2 >"$T/idle"
 is "top prints one record per server and interval" \
     "$(jq -c .id "$T/idle" | xargs)" '1 2 3 1 2 3'
 is "top prints no rates at first, and then 0 without load" \
@@ -18,7 +22,7 @@ is "top shows no lag in an idle cluster" "$(jq .behind "$T/idle" | sort -u)" 0
 # Send 46 writes, of which 5 fail, and 30 reads, of which 10 find no key.  The
 # number of intervals may vary.
 s=$(client_of 1)
-raftctl top -i 300ms >"$T/busy" &
+raftctl top -i 500ms >"$T/busy" &
 top_pid=$!
 child $top_pid
 wait_for 10 test -s "$T/busy"
@@ -36,10 +40,12 @@ looked() { # Return whether top printed two more intervals.
 }
 wait_for 10 looked
 kill $top_pid
+# The signal may have cut the last line.
+head -n $((looks + 7)) "$T/busy" >"$T/whole"
 jq -s -c 'map(select(.id == 1)) as $r | [range(1; $r | length) as $i |
     (($r[$i].uptime_ms - $r[$i - 1].uptime_ms) / 1000) as $s |
     $r[$i] | [.writes_per_s, .reads_per_s, .failed_per_s] | map(. * $s)] |
-    transpose | map(add | round)' "$T/busy" >"$T/counted"
+    transpose | map(add | round)' "$T/whole" >"$T/counted"
 is "top counts the requests of clients" "$(cat "$T/counted")" '[46,30,5]'
 
 must_fail "top -i rejects a number without a unit" 64 raftctl top -i 5
@@ -66,6 +72,7 @@ fi
 # ---- a server that is down --------------------------------------------------
 
 raftlab kill 3
+raftctl -t 20s members >/dev/null # waits for a leader
 must_fail "top exits with 1 if a server is down" 1 raftctl -t 5s top --count 1
 is "top lists a server that is down" \
     "$(jq 'select(.ok | not) | .id' "$T/out")" 3

@@ -3,7 +3,7 @@
 # line, and exits with the expected status.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+lab -n 3 -- --election 2s
 raftctl put a 1
 raftctl put n 5
 raftctl put p/1 x
@@ -90,6 +90,7 @@ cat >"$T/verbs" <<END
 0 snapshot
 0 compact
 0 transfer
+0 wait healthy
 0 add --dry-run 9=unix:$T/9
 0 demote --dry-run 3
 0 remove --dry-run 3
@@ -145,7 +146,7 @@ for verb in 'get a' 'put a 1' 'del a' 'ls' 'incr a' "txn $T/txn" 'watch a' \
     'lease ls' 'status' 'members' 'transfer' 'hash' 'snapshot' 'compact' \
     'remove 3' 'edit a'; do
 	must_fail "raftctl $verb exits with 69 if no server is running" 69 \
-	    sh -c "exec raftctl -t 300ms -j $verb </dev/null"
+	    sh -c "exec raftctl -t 100ms -j $verb </dev/null"
 	is "raftctl $verb prints a JSON error if no server is running" \
 	    "$(jq -c '[.error.exit, .error.retry |
 	    type]' "$T/err" 2>&1)" '["number","boolean"]'

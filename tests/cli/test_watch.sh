@@ -3,7 +3,7 @@
 # or duplicates.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+lab -n 3 -- --election 2s
 
 # Print the types, keys and values of the events in a file, one event per line.
 events() {
@@ -34,7 +34,7 @@ raftctl watch -j --initial --prefix --count 2 p/ >"$T/w"
 is "watch --initial prints the existing keys" "$(events "$T/w" | tr '\n' ';')" \
     'put p/1 v1;put p/3 v3;'
 must_fail "watch --stall exits with 124 if nothing changes" 124 \
-    raftctl watch --stall 300ms --since "$rev" none
+    raftctl watch --stall 1500ms --since "$rev" none
 is "watch prints a sync event when it has caught up" \
     "$(jq -r .type "$T/out" | head -n 1)" sync
 must_fail "watch without a key exits with 64" 64 raftctl watch

@@ -8,11 +8,14 @@ raftctl watch --prefix --count 2 --since "$(raftctl -t 20s get -j away/0 |
     jq '.mod_rev - 1')" away/ >"$T/away" 2>"$T/away.err" &
 watcher=$!
 child $watcher
-raftctl tail -f --reader r away >"$T/tail" 2>"$T/tail.err" &
+raftctl -t 20s append late first
+raftctl tail -f --reader r late >"$T/tail" 2>"$T/tail.err" &
 tail=$!
 child $tail
 has() { grep -q "$1" "$2"; }
 ok "watch prints an existing change" wait_for 60 has before "$T/away"
+# tail -f waits for a server only if a server has responded before.
+ok "tail -f prints an existing entry" wait_for 60 has first "$T/tail"
 for id in 1 2; do raftlab stop $id; done
 ok "watch reports that it waits for a server" \
     wait_for 60 has "no server responds" "$T/away.err"
@@ -25,7 +28,7 @@ wait $watcher
 is "watch exits with 0 after the servers restart" $? 0
 is "watch misses no change while the servers are down" \
     "$(grep -c '"put"' "$T/away")" 2
-raftctl -t 20s append away entry
+raftctl -t 20s append late entry
 ok "tail -f prints a new entry after the servers restart" \
     wait_for 60 has entry "$T/tail"
 kill $tail
