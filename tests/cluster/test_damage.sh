@@ -5,10 +5,18 @@
 # others.  No acknowledged write is lost, and the next start needs no repair.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+lab -n 3 -- --election 2s
 writers 4 a
 ok "the cluster acknowledges 400 writes" more 400
 end_writers
+# Damage in the last batch of a log counts as a torn write.  Let every server
+# sync the writes, and then one more batch.
+all_synced() {
+	raftctl members -j | jq -se 'length == 3 and all(.lag_entries == 0)'
+}
+wait_for 20 all_synced
+raftctl -t 20s put before damage
+ok "all servers sync the writes" wait_for 20 all_synced
 victim=$(follower)
 raftlab kill "$victim"
 log=$(find "$RAFT_LAB/$victim/wal" -name "*.wal" | sort | head -n 1)
@@ -42,18 +50,19 @@ ok "the server logged the damage before the repair" \
 nothing_lost "after the repair"
 
 ok "the repaired server stops" raftlab stop "$victim"
+# Kill both other servers, so that no leader remains.  Restart only one of them,
+# so that the election needs the vote of the repaired server.
+other=$((victim % 3 + 1))
+third=$((other % 3 + 1))
+ok "raftlab kills the other two servers" raftlab kill $other $third
 ok "the repaired server starts again" raftlab start "$victim"
-again() {
-	[ "$(raftlab logs "$victim" | grep -c event=repaired)" = 1 ]
-}
-ok "the second start needs no repair" again
-# Kill another server, so that the quorum needs the repaired one.
-other=$(raftlab ps -j | jq -r .id | grep -vx "$victim" | head -n 1)
-ok "raftlab kills a second server" raftlab kill "$other"
-ok "the repaired server votes in an election" raftctl -t 10s wait ready
+ok "one other server starts again" raftlab start $third
+ok "the repaired server votes in an election" raftctl -t 20s wait ready
 ok "the repaired server and one other commit a write" \
-    raftctl -t 5s put after damage
+    raftctl -t 20s put after damage
 ok "the killed server starts again" raftlab start "$other"
 nothing_lost "after all restarts"
+is "the second start needs no repair" \
+    "$(raftlab logs "$victim" | grep -c event=repaired)" 1
 
 end
