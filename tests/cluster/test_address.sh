@@ -25,7 +25,7 @@ of() { # LIST ID
 	echo "$1" | tr , '\n' | sed -n "s/^$2=//p"
 }
 has_address() { # ID ADDRESS
-	raftctl -t 2s -j members |
+	raftctl -t 10s -j members |
 	    jq -e "select(.id == $1).address == \"$2\"" | grep -q true
 }
 finds() {

@@ -3,14 +3,16 @@
 # nor causes a leader change, even with the smallest --peer-backlog.
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 3 -- --peer-backlog 1M --value-max 400K --follower-reads forward
+lab -n 3 -- --peer-backlog 1M --value-max 400K --follower-reads forward \
+    --election 2s
 ok "a new cluster becomes healthy" raftctl -t 10s wait healthy
 cuts() { cat "$RAFT_LAB"/*.log | grep -c 'too many unsent bytes'; }
 load() { # OPERATION CLIENTS ARGUMENT...
 	op=$1 clients=$2
 	shift 2
 	loadgen run --time 3s --warmup 0s --mix "$op=100" --clients "$clients" \
-	    --value-size 300000 --keys 30 --progress none -j "$@" >"$T/$op"
+	    --value-size 300000 --keys 30 --timeout 30s --progress none -j \
+	    "$@" >"$T/$op"
 }
 leader=$(leader)
 term=$(term)

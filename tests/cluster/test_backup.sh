@@ -3,7 +3,7 @@
 # restores the cluster after all servers lost their files.
 . "$(dirname "$0")/../cli/lib.sh"
 
-lab -n 3
+lab -n 3 -- --election 1s
 groups='orders carts users jobs'
 for group in $groups; do
 	raftctl -t 30s group add "$group" >/dev/null ||
@@ -108,6 +108,10 @@ for group in 1 $groups; do
 	ok "$group: the restored group accepts writes" \
 	    raftctl -g "$group" -t 20s put after "in $group"
 done
+all_in_sync() {
+	raftctl -t 20s group ls -j | jq -se 'length > 0 and all(.ok)'
+}
+wait_for 20 all_in_sync
 is "all restored groups have their three servers" \
     "$(raftctl -t 20s group ls -j |
     jq -s -c 'map([.name, .ok, .servers])')" \

@@ -20,9 +20,12 @@ memory() { # print the resident memory of the largest server in KiB
 		awk '/^VmRSS/ { print $2 }' "/proc/$(pid_of $id)/status"
 	done | sort -n | tail -n 1
 }
+# Limit the write rate, because the log and the memory grow while a snapshot
+# waits for the disk.  The default run still writes about 96 MB.
 load() { # DURATION
 	loadgen run --clients 32 --pipeline 8 --mix put=100 --keys 1000 \
-	    --value-size 1K --time "$1" --warmup 0s --progress none >"$T/load"
+	    --value-size 1K --rate 8000 --time "$1" --warmup 0s \
+	    --progress none >"$T/load"
 }
 load 4s
 settled=$(memory)

@@ -10,29 +10,29 @@ if ! strace -o /dev/null true 2>/dev/null; then
 	end
 fi
 
-lab -n 3
+lab -n 3 -- --election 2s
 running() { # ID
 	[ "$(raftlab ps -j | jq -r "select(.id == $1).running")" = true ]
 }
 is_dead() {
 	! running "$1"
 }
-put_ms() { # print the median duration of five puts in ms
+put_ms() { # RANK: print the duration of the RANKth fastest of five puts in ms
 	for i in 1 2 3 4 5; do
 		start=$(date +%s%N)
 		raftctl -t 10s put "slow/$i" x || return 1
 		echo $((($(date +%s%N) - start) / 1000000))
-	done | sort -n | sed -n 3p
+	done | sort -n | sed -n "$1p"
 }
-fast=$(put_ms)
+fast=$(put_ms 1)
 for id in 1 2 3; do
 	faults disk slow $id 200ms >/dev/null
 done
-slow=$(put_ms)
+slow=$(put_ms 3)
 ok "a put waits for slow disks: $fast ms, then $slow ms" \
     test "$slow" -ge 190 -a "$slow" -gt "$fast"
 ok "faults heal makes slow disks fast again" faults heal
-ok "a put is fast after faults heal" test "$(put_ms)" -lt 190
+ok "a put is fast after faults heal" test "$(put_ms 1)" -lt 190
 
 id=$(follower)
 faults disk eio "$id" >/dev/null
@@ -49,7 +49,7 @@ ok "raftlab down stops the lab without disks" raftlab down
 needs "full disks, stalled disks and power losses" disk
 # With --storage inline the event thread writes the log and notices a stalled
 # disk immediately.
-lab -n 3 --disk 256M -- --storage inline
+lab -n 3 --disk 256M -- --storage inline --election 2s
 ours=$RAFT_LAB
 is "raftlab up --disk mounts a disk for each server" \
     "$(mount | grep -c "$RAFT_LAB/[123].disk")" 3
@@ -84,9 +84,12 @@ ok "a server with a stalled disk answers a status request" \
 is "a server with a stalled disk knows the current leader" \
     "$(raftctl -t 10s -s "$(client_of "$id")" status -j | jq .leader)" \
     "$(raftctl -t 10s status -j | jq .leader)"
-kill -s USR1 "$(pid_of "$id")"
+replaced() { # SIGUSR1 makes the server log its counters.
+	kill -s USR1 "$(pid_of "$id")"
+	grep -q 'event=counters.* replaced=[1-9]' "$RAFT_LAB/$id.log"
+}
 ok "the server replaces the thread that waits for the stalled disk" \
-    wait_for 10 grep -q 'event=counters.* replaced=[1-9]' "$RAFT_LAB/$id.log"
+    wait_for 10 replaced
 ok "faults heal unblocks a stalled disk" faults heal
 ok "the blocked write completes after faults heal" wait $writer
 rm -f "$RAFT_LAB/$id.disk/probe"

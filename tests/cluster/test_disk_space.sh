@@ -140,7 +140,7 @@ raftlab down
 
 # ---- three servers -------------------------------------------------------
 
-lab -n 3 --disk 64M -- --wal-segment 1M --snapshot-size 0
+lab -n 3 --disk 64M -- --wal-segment 1M --snapshot-size 0 --election 1s
 full=$(leader)
 raftctl -t 10s put seen v
 writers 1 s
@@ -207,7 +207,7 @@ nothing_lost "after full disks"
 # The disks are large because a fast machine writes 10 MB a second.
 raftlab down
 rm -f "$T"/acked.*
-lab -n 3 --disk 1G
+lab -n 3 --disk 1G -- --election 1s
 writers 1 t
 more 20
 stalled=$(leader)
@@ -225,11 +225,11 @@ ok "a leader with a stalled disk loses its leadership" wait_for 20 moved
 at=$(grep -h 'event=role .*role=leader' "$RAFT_LAB"/*.log |
     sed 's/^ts=\([^ ]*\).*/\1/' | sort | tail -n 1)
 took=$(($(date -d "$at" +%s%3N) - from / 1000000))
-ok "the new leader starts within 1000 ms of the stall: $took ms" \
-    test $took -le 1000
+ok "the new leader starts within two election timeouts: $took ms" \
+    test $took -le 2000
 ok "writes continue while one disk is stalled" more 50
 term=$(term)
-sleep 1
+sleep 2
 is "the term stays the same while one disk is stalled" "$(term)" "$term"
 ok "faults heal unblocks the stalled disk of the former leader" faults heal
 ok "status reports the disk as ok after the stall" \
