@@ -287,8 +287,13 @@ pid_of() { # ID
 	raftlab ps -j | jq -r "select(.id == $1).pid"
 }
 
+# Print the id of the leader.  If an election is in progress, wait for its end.
 leader() {
-	raftctl -t 10s status -j 2>/dev/null | jq -r '.leader // empty'
+	for _ in 1 2 3; do
+		raftctl -t 10s status -j 2>/dev/null |
+		    jq -r '.leader // empty' | grep . && return
+		raftctl -t 10s wait leader >/dev/null 2>&1 || return
+	done
 }
 
 term() {
