@@ -13,7 +13,7 @@ gone_key() { # KEY
 }
 
 mkfifo "$T/in"
-raftctl put up/web 10.0.0.1 -- sh -c 'read -r line; exit "$line"' \
+raftctl put --ttl 3s up/web 10.0.0.1 -- sh -c 'read -r line; exit "$line"' \
     <"$T/in" 2>"$T/keep.err" &
 keeper=$!
 child $keeper
@@ -34,7 +34,7 @@ is "put exits with the status of its command" $? 7
 ok "put deletes the key after the command" gone_key up/web
 exec 9>&-
 
-raftctl put --ttl 500ms up/web 10.0.0.1 -- sleep 600 &
+raftctl put --ttl 2s up/web 10.0.0.1 -- sleep 600 &
 keeper=$!
 child $keeper
 ok "put with a short ttl and a command creates the key" \

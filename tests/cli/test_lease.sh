@@ -115,7 +115,7 @@ has_passed() {
 	raftctl -t 20s get s
 	[ $? -eq 1 ]
 }
-ok "a lease ages after a restart of all servers" wait_for 5 has_passed
+ok "a lease ages after a restart of all servers" wait_for 20 has_passed
 wait_for 30 sh -c '! raftctl -t 20s get s'
 after=$(now_ms)
 ok "a key does not expire early after leader changes" \

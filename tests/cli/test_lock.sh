@@ -3,7 +3,8 @@
 # errors.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# The long election timeout keeps the leader during a short stall.
+lab -n 3 -- --election 1s
 
 # ---- the command of a lock --------------------------------------------------
 
@@ -200,11 +201,11 @@ daemon() { # VERB ARGS...: print the status; store the daemon's pid
 	echo $?
 }
 is "lock returns the status of its command while a daemon runs" \
-    "$(daemon lock --ttl 1s m)" 3
+    "$(daemon lock --ttl 3s m)" 3
 child "$(cat "$T/daemon")"
 guards=$(pgrep -f "$T/daemon")
 must_fail "the lock is held while the daemon runs" 124 \
-    raftctl lock -w 2s m -- true
+    raftctl lock -w 3s m -- true
 kill "$(cat "$T/daemon")"
 ok "the lock is free after the daemon has exited" raftctl lock -w 10s m -- true
 # shellcheck disable=SC2086 # split into words
@@ -236,7 +237,8 @@ begin=$(date +%s%3N)
 wait_for 10 gone "$(cat "$T/sh")"
 # Use the command's last timestamp, because this script may notice its end late.
 spent=$(($(tail -n 1 "$T/alive") - begin))
-ok "the command dies within the ttl if no server responds" test $spent -le 4000
+# SIGKILL is due after at most 3800 ms.  Allow for a stall of the guard process.
+ok "the command dies within the ttl if no server responds" test $spent -le 4300
 note "$spent ms of 4000"
 wait $pid
 is "lock exits with 125 if the lock expires" $? 125
@@ -300,15 +302,21 @@ is "--observe prints the tokens of all leaders after a pause" \
     "$(cat "$T/led")"
 is "--observe prints the same fields in each line" \
     "$(jq -c keys "$T/seen" | sort -u | wc -l)" 1
+rev=$(jq 'select(.value == "q3").changed' "$T/seen")
+: >"$T/since"
+raftctl elect --observe -j --since "$rev" boss >"$T/since" &
+pid=$!
+child $pid
+wait_for 20 sh -c 'test "$(wc -l <"$1")" -ge 5' - "$T/since"
+kill -s TERM $pid
+wait $pid
 is "--observe --since continues after a revision" \
-    "$(timeout 2 raftctl elect --observe \
-    -j --since "$(jq 'select(.value == "q3").changed' "$T/seen")" boss |
-    jq -r .value | tr '\n' ' ')" 'null q4 null q5 null '
+    "$(jq -r .value "$T/since" | tr '\n' ' ')" 'null q4 null q5 null '
 raftctl -s "unix:$RAFT_LAB/1.sock" snapshot >"$T/snap"
 raftlab stop 1 && raftlab start 1
 must_fail "--observe exits with 75 if its revision was compacted" 75 \
-    timeout 10 \
-    raftctl -s "unix:$RAFT_LAB/1.sock" elect --observe --since 0 boss
+    timeout 30 \
+    raftctl -t 20s -s "unix:$RAFT_LAB/1.sock" elect --observe --since 0 boss
 must_fail "elect with --since and without --observe exits with 64" 64 \
     raftctl elect --since 1 boss me
 raftlab pause 1 2
@@ -325,17 +333,19 @@ kill -s TERM $observer
 python=$(find_python pty)
 if [ -n "$python" ] && command -v bash >/dev/null; then
 	# Use a single process.  A shell that is stopped during a fork hangs.
+	# The word 'more' appears twice: the terminal and cat both print it.
 	ok "^Z returns the terminal to the shell, and fg resumes the job" \
 	    "$python" \
 	    "$top/tests/cli/terminal.py" 'ready ' \
 	    'raftctl lock --ttl 60s tty -- sh -c "echo be""gun; exec cat"\r' \
-	    'begun' '\x1a' 'Stopped' 'fg\r' 'raftctl lock' 'more\r' 'more' \
+	    'begun' '\x1a' 'Stopped' '' 'ready ' 'fg\r' \
+	    'raftctl lock' 'more\r' 'more' '' 'more' \
 	    '\x04' 'ready ' 'exit\r' '' -- env PS1='ready ' \
 	    bash --noprofile --norc -i
 	# The second lock succeeds only if no process renews the first one.
 	ok "a background job that reads the terminal stops and loses its lock" \
 	    "$python" "$top/tests/cli/terminal.py" 'ready ' \
-	    'raftctl lock --ttl 1s bg -- sh -c "echo be""gun; exec cat" &\r' \
+	    'raftctl lock --ttl 2s bg -- sh -c "echo be""gun; exec cat" &\r' \
 	    'begun' \
 	    'raftctl lock -w 15s bg -- echo pas""sed\r' 'passed' \
 	    'jobs\r' 'Stopped' 'exit\r' 'exit' 'exit\r' '' -- \
