@@ -7,6 +7,8 @@
 mkdir "$T/tmp"
 TMPDIR=$T/tmp
 export TMPDIR
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s
 
 nothing_left() {
 	[ -z "$(ls -A "$T/tmp")" ] && ! grep -lsz "$T/tmp" /proc/[0-9]*/cmdline
@@ -28,7 +30,8 @@ ok "a bench that failed to start leaves no files or processes" nothing_left
 must_fail "bench with a missing directory exits with 69" 69 \
     loadgen bench steady --dir "$T/none"
 
-loadgen bench steady --clients 4 --time 600ms --warmup 50ms --mix put=1 \
+# Do not warm up: a stalled put of the warm-up could outlast the measurement.
+loadgen bench steady --clients 4 --time 600ms --warmup 0s --mix put=1 \
     --hgrm "$T/hgrm" --progress none -- --log-level warn >"$T/steady" 2>"$T/err"
 is "bench steady exits with 0" $? 0 || show "$T/err"
 is "bench steady prints its conditions" "$(jq -c '.bench, (.conditions |
@@ -74,7 +77,7 @@ ok "bench failover --fault pause leaves no files or processes" nothing_left
 # End a running cluster by ^C, SIGTERM and SIGKILL.
 for how in INT TERM KILL; do
 	: >"$T/err"
-	setsid loadgen bench steady --servers 1 --time 1m \
+	setsid loadgen bench steady --servers 1 --time 1m --warmup 0s \
 	    >"$T/out" 2>"$T/err" &
 	pid=$!
 	child $pid

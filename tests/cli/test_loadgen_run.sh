@@ -16,7 +16,9 @@ must_fail "run without a reachable server exits with 69" 69 \
 like "the error contains the address of the server" \
     "$(cat "$T/err")" "*$T/none*"
 
-lab -n 3
+# The long election timeout keeps the leader during a short stall.
+lab -n 3 -- --election 2s
+raftctl -t 30s wait healthy
 
 loadgen run --clients 20 --ops 3000 --keys 50 --value-size 100 \
     --mix put=5,get=5,cas=2,append=1,delete=1,insert=1,scan=1,rmw=1 \
@@ -75,7 +77,7 @@ ok "--progress json prints progress as JSON" jq -e .ops "$T/err"
 
 # ---- watchers, lockers and output files --------------------------------------
 
-loadgen run --time 1s --warmup 0s --clients 2 --watchers 5 --lockers 3 \
+loadgen run --time 2s --warmup 0s --clients 2 --watchers 5 --lockers 3 \
     --prefix 'a b ' --hgrm "$T/hgrm" --progress none >"$T/out" 2>"$T/err"
 is "run with watchers and lockers exits with 0" $? 0 || show "$T/err"
 ok "each watcher receives each change" jq -e '.watch | .watchers == 5 and
@@ -86,7 +88,7 @@ ok "the lock passes between the lockers" \
     .latency_ms.p50 > 0' "$T/out" || note "$(jq -c .lock "$T/out")"
 is "no lock is held after the run" "$(raftctl lock --list -j | wc -l)" 0
 is "the conditions contain the quoted command line" \
-    "$(jq -r .conditions.command "$T/out")" "loadgen run --time 1s --warmup \
+    "$(jq -r .conditions.command "$T/out")" "loadgen run --time 2s --warmup \
 0s --clients 2 --watchers 5 --lockers 3 --prefix 'a b ' --hgrm $T/hgrm \
 --progress none"
 is "the --hgrm file counts all operations" \
@@ -173,18 +175,23 @@ wait_for 20 test -s "$T/err" # the progress after the first second
 old=$(leader)
 raftlab kill "$old"
 wait $pid
+# 400 changes are due.  A stall at the end of the run can prevent the last 40.
 ok "watchers miss no change when a leader dies" jq -e '.watch |
-    .changes >= 390 and .told == 3 * .changes' "$T/out" ||
+    .changes >= 350 and .told == 3 * .changes' "$T/out" ||
     note "$(jq -c .watch "$T/out")"
 raftlab start "$old"
+raftctl -t 30s wait healthy
 
-loadgen run --clients 20 --time 4s --keys 200 --prefix h. \
+loadgen run --clients 20 --time 1m --keys 200 --prefix h. \
     --mix put=3,get=4,cas=2,delete=1 --history "$T/history" \
     --progress none >"$T/out" &
 pid=$!
 child $pid
 wait_for 20 test -s "$T/history" # it grows by 1 MiB at a time
 raftlab kill "$(leader)"
+rev=$(raftctl -t 30s put -j elected 1 | jq .rev)
+ok "run writes to the new leader" raftctl -t 30s wait applied $((rev + 1000))
+kill -INT $pid
 wait $pid
 is "run exits with 0 when a leader dies" $? 0
 ok "run continues after the death of the leader" \

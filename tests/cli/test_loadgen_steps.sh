@@ -6,6 +6,8 @@
 mkdir "$T/tmp"
 TMPDIR=$T/tmp
 export TMPDIR
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s
 
 nothing_left() {
 	[ -z "$(ls -A "$T/tmp")" ] && ! grep -lsz "$T/tmp" /proc/[0-9]*/cmdline
@@ -25,8 +27,9 @@ for bench in snapshot reconfigure; do
 done
 ok "benches that failed to start leave no files or processes" nothing_left
 
+# Do not warm up: a stalled put of the warm-up could outlast the measurement.
 loadgen bench snapshot --servers 1 --keys 2000 --clients 4 --rate 200 \
-    --time 300ms --warmup 50ms --progress none -- --log-level warn \
+    --time 300ms --warmup 0s --progress none -- --log-level warn \
     >"$T/snapshot" 2>"$T/err"
 is "bench snapshot exits with 0" $? 0 || show "$T/err"
 is "bench snapshot takes a snapshot and adds a server" \
@@ -44,7 +47,7 @@ ok "bench snapshot measures the load before and during its steps" \
     .conditions.raftd_options == ["--log-level", "warn"]' "$T/snapshot"
 
 loadgen bench reconfigure --keys 100 --clients 2 --time 300ms \
-    --warmup 50ms --progress none >"$T/reconfigure" 2>"$T/err"
+    --warmup 0s --progress none >"$T/reconfigure" 2>"$T/err"
 is "bench reconfigure exits with 0" $? 0 || show "$T/err"
 is "bench reconfigure runs five changes of members" \
     "$(jq -c '[.bench, (.steps[] | .what)]' "$T/reconfigure")" \
@@ -56,7 +59,7 @@ ok "both benches leave no files or processes" nothing_left
 
 for how in TERM KILL; do
 	: >"$T/err"
-	setsid loadgen bench reconfigure --servers 1 --time 1m \
+	setsid loadgen bench reconfigure --servers 1 --time 1m --warmup 0s \
 	    >"$T/out" 2>"$T/err" &
 	pid=$!
 	child $pid

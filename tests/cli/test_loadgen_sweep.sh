@@ -22,7 +22,8 @@ must_fail "sweep without a reachable server exits with 69" 69 \
 
 lab -n 1
 
-loadgen sweep --clients 1,3 --time 300ms --warmup 50ms --keys 100 \
+# Do not warm up: a stalled put of the warm-up could outlast the measurement.
+loadgen sweep --clients 1,3 --time 300ms --warmup 0s --keys 100 \
     --progress none --html "$T/page" >"$T/out" 2>"$T/err"
 is "sweep exits with 0" $? 0 || show "$T/err"
 is "sweep prints one JSON line for each step" \
@@ -52,7 +53,7 @@ ok "sweep --rate measures each rate" \
     .conditions.clients]) == [["rate",50,50,4],["rate",100,100,4]]' "$T/out" ||
     show "$T/out"
 like "sweep -o text prints a table and a curve" "$(loadgen sweep -o text \
-    --clients 1,2 --time 200ms --warmup 50ms --progress none | tr '\n' ' ')" \
+    --clients 1,2 --time 200ms --warmup 0s --progress none | tr '\n' ' ')" \
     '* clients *ops/s * 1 * 2 * o p50 *# p99 *|*o*operations per second *'
 is "sweep --html - prints only the page" \
     "$(loadgen sweep --clients 1 --time 100ms \
