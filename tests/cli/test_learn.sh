@@ -24,6 +24,9 @@ $0 == "$ raftstep" { to("step" ++steps); next }
 is "the page has five raftstep sessions and one shell session" \
     "$(tr '\n' ' ' <"$T/sessions")" "step1 step2 step3 step4 step5 shell7 "
 
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s RAFT_TIMEOUT=30s
+
 # Type each line of a session that has a prompt.
 cd "$T" || exit 71
 for name in $(cat "$T/sessions"); do

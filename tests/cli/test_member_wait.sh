@@ -4,7 +4,9 @@
 # back.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# The long election timeout keeps the leader during a short stall.
+lab -n 3 -- --election 2s
+raftctl -t 30s wait healthy
 leads=$(leader)
 others=$(printf '1\n2\n3\n' | grep -vx "$leads")
 away=$(echo "$others" | head -n 1)

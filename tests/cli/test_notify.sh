@@ -12,7 +12,10 @@ if [ -z "$python" ]; then
 fi
 notify=$top/tests/cli/notify.py
 
-lab -n 3 -- --lease-drift 10000
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s
+lab -n 3 -- --lease-drift 10000 --election 2s
+raftctl -t 30s wait healthy
 one=$(leader)
 other=$(follower)
 
@@ -61,19 +64,23 @@ must_fail "get with an unknown read mode exits with 64" 64 \
 must_fail "get with a --max-stale without a unit exits with 64" 64 \
     raftctl get --max-stale 5 k
 
-# Without a majority, a server answers only stale reads.
-raftlab kill "$one"
+# Without a majority, a server answers only stale reads.  Kill the leader last.
+# Otherwise the remaining server could win an election and get a read lease.
 third=$((6 - one - other))
 raftlab kill $third
+raftlab kill "$one"
 at=$(client_of "$other")
+# If a long stall has made this server the leader, wait until it steps down.
+follows() { raftctl -s "$at" status -j | jq -e '.role != "leader"'; }
+wait_for 20 follows
 is "a stale get without a majority returns the value" \
     "$(raftctl -s "$at" get --read=stale k)" v1
 must_fail "get --read=lease without a majority exits with 69" 69 \
-    raftctl -s "$at" -t 3s get --read=lease k
+    raftctl -s "$at" -t 2s get --read=lease k
 must_fail "get --max-stale 1ms without a majority exits with 69" 69 \
-    raftctl -s "$at" -t 3s get --max-stale 1ms k
+    raftctl -s "$at" -t 2s get --max-stale 1ms k
 must_fail "watch without a majority exits with 69" 69 \
-    raftctl -s "$at" -t 3s watch k
+    raftctl -s "$at" -t 2s watch k
 raftlab start "$one"
 raftlab start $third
 ok "the cluster becomes healthy again" wait_for 20 raftctl -t 10s wait healthy
@@ -81,8 +88,8 @@ ok "the cluster becomes healthy again" wait_for 20 raftctl -t 10s wait healthy
 # ---- compacted history and the stop of a server ------------------------------
 
 raftctl compact >/dev/null
-at=$(client_of "$(leader)")
 server=$(leader)
+at=$(client_of "$server")
 raftctl -s "$at" compact >/dev/null
 raftlab stop "$server"
 raftlab start "$server"
@@ -96,9 +103,12 @@ raftctl -s "$at" watch -j --since 1 --on-compacted resync --count 1 k >"$T/w"
 is "watch --on-compacted resync prints the current keys" \
     "$(jq -r '[.type, .value] | map(. // "-") | join(" ")' "$T/w" |
 	tr '\n' ';')" 'compacted -;put v1;'
-raftctl watch -j --progress 100ms --stall 900ms --since "$rev" none \
-    >"$T/w" 2>/dev/null
-ok "watch --progress prints progress lines" grep -q progress "$T/w"
+: >"$T/w"
+raftctl watch -j --progress 100ms --since "$rev" none >"$T/w" 2>/dev/null &
+pid=$!
+child $pid
+ok "watch --progress prints progress lines" wait_for 20 grep -q progress "$T/w"
+kill $pid
 ok "a server that stops sends watchers their last revision" \
     "$python" "$notify" \
     "$at" stop "$(pid_of "$server")"

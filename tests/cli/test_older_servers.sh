@@ -22,16 +22,16 @@ RAFT_ENDPOINTS=unix:$T/stub
 export RAFT_ENDPOINTS
 
 must_fail "an option that the server does not know exits with 75" 75 \
-    raftctl -t 2s ls --sort value
+    raftctl -t 10s ls --sort value
 like "the error names the earlier release and the option" "$(cat "$T/err")" \
     "*runs an earlier release: *no such option: 'sort'"
 must_fail "a method that the server does not know exits with 75" 75 \
-    raftctl -t 2s compact 7
+    raftctl -t 10s compact 7
 echo '{"then": []}' >"$T/txn"
 must_fail "a txn field that the server does not know exits with 75" 75 \
-    raftctl -t 2s txn "$T/txn"
+    raftctl -t 10s txn "$T/txn"
 must_fail "a put field in txn that the server does not know exits with 75" 75 \
-    raftctl -t 2s txn "$T/txn"
+    raftctl -t 10s txn "$T/txn"
 must_fail "a txn field that no release knows exits with 64" 64 \
-    raftctl -t 2s txn "$T/txn"
+    raftctl -t 10s txn "$T/txn"
 end

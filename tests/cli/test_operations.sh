@@ -17,6 +17,9 @@ END { print n + 0 > (dir "/count") }' "$page"
 count=$(cat "$T/book/count")
 ok "raftkit-operations(7) has at least eight runbooks" test "$count" -ge 8
 
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s RAFT_TIMEOUT=30s
+
 # Run all blocks in one shell, with a new output file after each block.
 i=0
 {

@@ -52,6 +52,8 @@ examples() { # PAGE
 	here && inside { print }' "$1" | sed 's/^\$ //; s/\\-/-/g; s/\\e/\\/g; s/\\&//g
 	    s/\\(dq/"/g; s/\\(aq/'"'"'/g'
 }
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s RAFT_TIMEOUT=30s
 lab -n 3
 printf 'a value\n' >"$T/file"
 for page in "$top"/man/*.[178]; do

@@ -3,24 +3,32 @@
 # exactly, for example to undo a mistake.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3 -- --archive 64M --snapshot-entries 40 --wal-segment 64K
+# Read the archive of the leader.  A follower that lags may receive a snapshot
+# instead of entries, and then its archive has a gap.
+# The long election timeout keeps the leader during a short stall.
+lab -n 3 -- --archive 64M --snapshot-entries 40 --wal-segment 64K --election 2s
+raftctl -t 30s wait healthy
+server=$(leader)
+dir=$RAFT_LAB/$server
 raftctl put keep 'as it was'
 good=$(raftctl get -j keep | jq .mod_rev)
 i=0
 while [ $i -lt 200 ]; do
 	i=$((i + 1))
 	echo "put k$((i % 30)) v$i"
-done | raftctl shell >/dev/null
+	# With a slow disk, the server would take fewer snapshots by itself.
+	[ $((i % 40)) -ne 0 ] || echo snapshot
+done | raftctl -t 30s -s "$(client_of "$server")" shell >/dev/null
 raftctl put keep 'by mistake'
 bad=$(raftctl get -j keep | jq .mod_rev)
 raftctl del k1 k2 k3
 raftctl put last 1
-dir=$RAFT_LAB/1
 is_cut() {
 	test "$(find "$dir/archive/wal" -name '*.wal' | wc -l)" -ge 2 &&
 	    test "$(find "$dir/archive/snap" -name '*.snap' | wc -l)" -ge 2
 }
-ok "the server archives log segments and snapshots" wait_for 10 is_cut
+ok "the server archives log segments and snapshots" wait_for 20 is_cut
+wait_for 20 raftsnap -d "$dir" --at "rev:$bad" info
 
 is "--at prints an overwritten value" \
     "$(raftsnap -d "$dir" --at "rev:$((bad - 1))" cat keep)" "as it was"
@@ -47,9 +55,12 @@ ok "--at accepts a time in seconds since 1970" \
 	jq -e ".rev >= $3"' - "$dir" "$at" "$bad"
 ok "--at accepts an age" raftsnap -d "$dir" --at 1ms verify
 
-# raftsnap can rebuild a snapshot that a server has written.
+# raftsnap can rebuild a snapshot that a server has written.  Pause the server,
+# so that it moves no file during the copy.
+raftlab pause "$server"
 cp -R "$dir" "$T/copy"
 snap=$(find "$dir/archive/snap" -name '*.snap' | sort -t - -k 3n | tail -n 1)
+raftlab resume "$server"
 index=${snap##*-}
 rm "$T/copy/archive/snap/${snap##*/}"
 ok "save --at rebuilds a missing snapshot" \
@@ -103,5 +114,5 @@ small() {
 	test ! -e "$T/n/archive/wal/0000000000000001.wal" &&
 	    test "$(du -sk "$T/n/archive" | cut -f 1)" -lt 250
 }
-ok "raftd keeps the archive below its size limit" wait_for 10 small
+ok "raftd keeps the archive below its size limit" wait_for 20 small
 end

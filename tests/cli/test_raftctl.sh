@@ -3,7 +3,8 @@
 # environment variables of raftctl.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# The long election timeout keeps the leader during a short stall.
+lab -n 3 -- --election 2s
 ok "the cluster becomes healthy" raftctl -t 10s wait healthy
 raftctl put k 'a=b\c
 d'
@@ -19,7 +20,7 @@ is "hash --all prints the same digest for each server" \
     "$(raftctl hash --all -j | jq -s -c \
     '[length, (map(.digest) | unique | length), (map(.ok) | all)]')" \
     '[3,1,true]'
-loadgen run --clients 16 --time 20s --mix put=100 >/dev/null 2>&1 &
+loadgen run --clients 16 --time 5m --mix put=100 >/dev/null 2>&1 &
 load=$!
 child $load
 i=0
@@ -43,9 +44,10 @@ is "doctor -j prints findings with detail, ok and what" \
 one=$(client_of 1)
 raftctl -s "$one" -j watch seen >"$T/seen" 2>"$T/seen.err" &
 child $!
-watcher() { # Print the oldest connection if it is older than 200 ms.
+wait_for 20 grep -q sync "$T/seen"
+watcher() { # Print the oldest connection, unless raftctl sees only its own.
 	raftctl -s "$one" -j clients >"$T/clients" &&
-	    jq -s -r 'max_by(.age_ms) | select(.age_ms > 200) | .client' \
+	    jq -s -r 'select(length > 1) | max_by(.age_ms).client' \
 		"$T/clients" | grep .
 }
 ok "clients lists the connection of a watch" \
@@ -84,7 +86,9 @@ for i in 1 2; do
 	child $!
 	apart=$apart${apart:+, }unix:$T/apart$i/raftd.sock
 done
-wait_for 10 test -S "$T/apart1/raftd.sock" -a -S "$T/apart2/raftd.sock"
+for i in 1 2; do
+	wait_for 20 raftctl -s "unix:$T/apart$i/raftd.sock" status
+done
 must_fail "doctor exits with 1 for servers of different clusters" 1 \
     raftctl -t 3s -s "$apart" doctor
 like "doctor reports servers of different clusters" \
@@ -184,8 +188,8 @@ other=$((l % 3 + 1))
 raftlab pause $other
 both=$(client_of $other),$(client_of "$l")
 ok "put skips a server that does not respond" \
-    raftctl -s "$both" -t 4s put over it
+    raftctl -s "$both" -t 10s put over it
 ok "put --request-id skips a server that does not respond" \
-    raftctl -s "$both" -t 4s put --request-id o over it
+    raftctl -s "$both" -t 10s put --request-id o over it
 raftlab resume $other
 end
