@@ -182,7 +182,7 @@ ok "watchers miss no change when a leader dies" jq -e '.watch |
 raftlab start "$old"
 raftctl -t 30s wait healthy
 
-loadgen run --clients 20 --time 1m --keys 200 --prefix h. \
+loadgen run --clients 20 --time 1m --warmup 0s --keys 200 --prefix h. \
     --mix put=3,get=4,cas=2,delete=1 --history "$T/history" \
     --progress none >"$T/out" &
 pid=$!
