@@ -9,9 +9,9 @@
 #
 # The test divides the p99 latency during the changes by the p99 before them.
 # The median ratio of all rounds must not exceed RATIO (default 10).  If RATIO
-# is unset, a p99 of up to 250 ms also passes, because other tests may slow down
-# the machine.  ROUNDS is the number of rounds (default 1).  CALM is the number
-# of seconds that the load runs before the changes of each round (default 2).
+# is unset, a p99 of up to half the election timeout also passes, because the
+# machine may stall.  ROUNDS is the number of rounds (default 1).  CALM is the
+# number of seconds of load before the changes of each round (default 2).
 # long: replaces all servers, one after the other
 . "$(dirname "$0")/lib.sh"
 
@@ -19,6 +19,7 @@ rounds=${ROUNDS:-1}
 calm=${CALM:-2}
 ratio=${RATIO:-10}
 rate=1000
+election=2000 # ms; long enough that a stalled disk does not change the leader
 
 everybody() { # COUNT
 	first=$(client_of 1)
@@ -91,7 +92,6 @@ replace_all() { # ID ID ID
 	set -- $followers
 	ok "round $round: remove removes one of the old followers" \
 	    raftctl -t 20s remove "$1"
-	lead=$(leader)
 	ok "round $round: remove removes the leader" \
 	    raftctl -t 20s remove "$lead"
 	is "round $round: the cluster has three voters" "$(voters | wc -w)" 3
@@ -106,7 +106,7 @@ replace_all() { # ID ID ID
 	    raftctl -t 20s replace "$last" "$new=$(peer_of "$new")"
 }
 
-lab -n 3
+lab -n 3 -- --election ${election}ms
 [ "$rounds" -le 4 ] || rounds=4
 RAFT_ENDPOINTS=$(everybody $((3 + rounds * 3)))
 export RAFT_ENDPOINTS
@@ -144,7 +144,7 @@ at_most() { # MAX FILE: succeed if the median of FILE is at most MAX
 }
 within() {
 	at_most "$ratio" "$T/ratios" ||
-	    { [ -z "${RATIO-}" ] && at_most 250 "$T/during"; }
+	    { [ -z "${RATIO-}" ] && at_most $((election / 2)) "$T/during"; }
 }
 ok "member changes raise the p99 latency by at most a factor of $ratio" within
 

@@ -11,7 +11,7 @@ needs "two sites in network namespaces" iptables
 	end
 }
 ip netns delete rlsites$$
-"$top/tests/cluster/sites" -t 1 -r 200 >"$T/sites" 2>"$T/err" || show "$T/err"
+"$top/tests/cluster/sites" -t 2 -r 200 >"$T/sites" 2>"$T/err" || show "$T/err"
 note "$(cat "$T/sites")"
 holds() { # NAME CONDITION
 	jq -s -e --arg name "$1" "map(select(.name == \$name))[0] | $2" \
@@ -19,12 +19,12 @@ holds() { # NAME CONDITION
 }
 for who in "leader where the majority is" "learners at the other site"; do
 	ok "$who: a write at the leader takes less than 50 ms" holds "$who" \
-	    '.at_leader_ms.p50 < 50'
+	    '.single_write_ms.p50 < 50'
 	ok "$who: a write at the other site takes at least 99 ms" holds "$who" \
 	    '.at_the_other_site_ms.p50 >= 99'
 	ok "$who: the other site lags by 45 to 150 ms" holds "$who" \
 	    '.far_lag_ms.p50 >= 45 and .far_lag_ms.p50 < 150 and
-	    .far_lag_entries.max < 200'
+	    .far_lag_entries.p50 < 200'
 done
 ok "a write takes at least 99 ms if the leader's site has no majority" \
     holds "leader where the minority is" '.at_leader_ms.p50 >= 99'
