@@ -3,7 +3,16 @@
 # load, even if servers are killed meanwhile.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3 -- --snapshot-size 256K --wal-segment 64K
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --snapshot-size 256K --wal-segment 64K
+
+# Truncate the logs of the running servers, and save each result in $T/cut.ID.
+compact_all() {
+	rm -f "$T"/cut.*
+	for id in $(raftlab ps -j | jq -r 'select(.running).id'); do
+		raftctl -t 20s -s "$(client_of "$id")" compact -j >"$T/cut.$id"
+	done
+}
 
 writers 3 a
 more 300
@@ -11,35 +20,42 @@ away=$(follower)
 raftlab kill "$away"
 more 600
 ok "compact truncates the log" raftctl -t 20s compact -j
-for id in $(raftlab ps -j | jq -r 'select(.running).id'); do
-	raftctl -t 20s -s "$(client_of "$id")" compact -j >"$T/cut.$id"
-	ok "the log of server $id starts right after its snapshot" jq -e \
-	    '.first == .index + 1 and .bytes > 0' "$T/cut.$id"
+compact_all
+for cut in "$T"/cut.*; do
+	ok "the log of server ${cut##*.} starts right after its snapshot" \
+	    jq -e '.first == .index + 1 and .bytes > 0' "$cut"
 done
 more 50
 raftlab start "$away"
 
 caught_up() { # ID
 	raftctl -t 2s -s "$(client_of "$1")" status -j >"$T/st" 2>/dev/null &&
-	    jq -e --argjson i "$(jq .index "$T/cut.$(leader)")" \
+	    jq -e --argjson i "$(jq -s 'map(.index) | max' "$T"/cut.*)" \
 		'.ok and .applied > $i' "$T/st"
 }
 ok "a follower that was down catches up by a snapshot" \
     wait_for 30 caught_up "$away"
 ok "the follower logs that it installed the snapshot" \
-    grep -q 'event=snapshot_install .*used=1' "$RAFT_LAB/$away.log"
+    wait_for 10 grep -q 'event=snapshot_install .*used=1' "$RAFT_LAB/$away.log"
+
+# Succeed if the follower has logged EVENT after the first $lines lines.
+has_logged() { # EVENT
+	tail -n +$((lines + 1)) "$RAFT_LAB/$away.log" | grep -q "event=$1 "
+}
 
 # Repeat this, and kill the follower when it has begun to receive a snapshot.
+# The transfer is fast, so the kill may also come during or after the install.
 rounds=0
 while [ $rounds -lt 4 ]; do
 	rounds=$((rounds + 1))
 	raftlab kill "$away"
 	more 200
-	for id in $(raftlab ps -j | jq -r 'select(.running).id'); do
-		raftctl -t 20s -s "$(client_of "$id")" compact -j >"$T/cut.$id"
-	done
+	compact_all
+	lines=$(wc -l <"$RAFT_LAB/$away.log")
 	raftlab start "$away"
 	if [ $((rounds % 2)) -eq 0 ]; then
+		ok "round $rounds: the follower begins to receive a snapshot" \
+		    wait_for 30 has_logged snapshot_receive
 		raftlab kill "$away"
 		raftlab start "$away"
 	fi
@@ -79,15 +95,34 @@ nothing_lost "after the loss of all snapshots of a server"
 
 # Test a snapshot rate of less than one byte per millisecond.
 raftlab down
-lab -n 3 -- --snapshot-rate 999
+export RAFT_SNAPSHOT_RATE=999
+lab -n 3 -- --election 2s
+unset RAFT_SNAPSHOT_RATE
 away=$(follower)
 raftlab kill "$away"
 raftctl -t 10s put k v
-for id in $(raftlab ps -j | jq -r 'select(.running).id'); do
-	raftctl -t 20s -s "$(client_of "$id")" compact -j >"$T/cut.$id"
-done
+compact_all
 raftlab start "$away"
 raftctl -t 10s put k w
 ok "a follower gets a snapshot at a rate of 999 bytes a second" \
     wait_for 30 caught_up "$away"
+
+# Kill the follower in the middle of a transfer that would take 100 seconds.
+raftlab kill "$away"
+head -c 100000 /dev/urandom | raftctl -t 10s put long -
+compact_all
+raftlab start "$away"
+has_part() {
+	test -s "$RAFT_LAB/$away"/snap/*.part
+}
+wait_for 30 has_part
+raftlab kill "$away"
+ok "a kill during a transfer leaves a partial snapshot" has_part
+# Restart the other servers without the rate limit.
+for id in 1 2 3; do
+	[ $id = "$away" ] || raftlab kill $id
+done
+raftlab start 1 2 3
+raftctl -t 20s put k x
+ok "a follower with a partial snapshot catches up" wait_for 30 same_digest
 end
