@@ -4,7 +4,8 @@
 # and a server loses its disk.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3 -- --snapshot-size 256K --wal-segment 64K --cache 64K
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --snapshot-size 256K --wal-segment 64K --cache 64K
 is_level() {
 	[ "$(raftctl -t 5s status -j | jq .level)" -ge "$1" ]
 }
@@ -126,8 +127,11 @@ must_fail "group add --keep without --streams exits with 64" 64 \
 
 # ---- killed leaders, restarts and lost disks --------------------------------
 
+has_leader() {
+	raftctl -t 10s group ls -j | jq -e .leader >"$T/leader"
+}
 stream_leader() { # print the ID of the stream group's leader
-	raftctl -t 10s group ls -j | jq .leader
+	wait_for 20 has_leader && cat "$T/leader"
 }
 raftctl tail -f --all live >"$T/live" 2>/dev/null &
 child $!
@@ -166,9 +170,11 @@ archived() {
 	ls "$RAFT_LAB/$1/groups/$number/archive/wal" 2>/dev/null | wc -l
 }
 is_archived() {
-	[ "$(archived 1)" -gt 5 ]
+	for id in 1 2 3; do
+		[ "$(archived $id)" -gt 5 ] || return 1
+	done
 }
-ok "the server moves old segments into the archive" wait_for 30 is_archived
+ok "all servers move old segments into the archive" wait_for 30 is_archived
 same() { # TOPIC
 	raftctl -t 60s tail --all "$1" | cmp - "$T/$1"
 }

@@ -37,6 +37,12 @@ child $!
 goes_on() {
 	[ "$(wc -l <"$T/tail")" -gt $((seen + 3000)) ]
 }
+# Succeed if no server is still recovering from the loss of its data.  The group
+# cannot survive the loss of two replicas at a time.
+all_can_vote() {
+	raftctl -t 5s status --all -j |
+	    jq -se 'length == 3 and all(.applied > 0 and .quarantined == false)'
+}
 round=0
 while [ $round -lt 12 ]; do
 	round=$((round + 1))
@@ -49,6 +55,7 @@ while [ $round -lt 12 ]; do
 			raftlab start $id
 		done
 	else
+		[ $((round % 4)) -ne 3 ] || wait_for 60 all_can_vote
 		raftlab kill $id
 		[ $((round % 4)) -ne 3 ] ||
 		    rm -rf "$RAFT_LAB/$id/groups/$number"

@@ -4,7 +4,8 @@
 # long: waits until a log is truncated and new replicas are in sync
 . "$(dirname "$0")/lib.sh"
 
-lab -n 5 -- --snapshot-size 256K --wal-segment 64K --cache 64K
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 5 -- --election 2s --snapshot-size 256K --wal-segment 64K --cache 64K
 is_level() {
 	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
 }
@@ -21,11 +22,17 @@ for part in "$T"/part.*; do
 done
 is_cut() {
 	raftctl -t 5s append tick x
-	[ "$(raftctl -t 5s status -j | jq .first)" -gt 1 ]
+	raftctl -t 5s status --all -j | jq -se 'map(.first) | min > 1'
 }
 ok "the group deletes old records" wait_for 60 is_cut
 raftctl -t 20s tail --all web >"$T/kept"
 note "$(wc -l <"$T/kept") are kept"
+# The remaining server must have the whole log on its disk.
+has_all() {
+	raftctl -t 5s members -j |
+	    jq -se '(.[] | select(.id == 3).match) == (map(.match) | max)'
+}
+wait_for 30 has_all
 
 # Two servers are lost.  Recover the group from a copy of the third one.
 raftlab kill 1

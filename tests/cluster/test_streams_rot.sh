@@ -4,7 +4,8 @@
 # long: waits for several runs of the scrub
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3 -- --scrub 1s --scrub-rate 1G --snapshot-size 256K \
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --scrub 1s --scrub-rate 1G --snapshot-size 256K \
     --wal-segment 64K --cache 64K
 is_level() {
 	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
@@ -64,9 +65,6 @@ is_whole() { # SERVER
 are_whole() {
 	is_whole 1 && is_whole 2 && is_whole 3
 }
-mended() { # SERVER: print the number of repairs
-	grep -c 'event=mended.*archived=' "$RAFT_LAB/$1.log"
-}
 
 # ---- damage on one member ---------------------------------------------------
 
@@ -76,7 +74,8 @@ ok "the first read of a changed byte gets the record from another member" \
 ok "a server with a changed byte serves correct records" reads_all 1
 ok "the scrub repairs a changed byte in the archive" \
     wait_for 60 is_whole 1 || note "$(cat "$T/check")"
-ok "the server logs the repair of the archive" test "$(mended 1)" -ge 1
+ok "the server logs the repair of the archive" \
+    wait_for 20 grep -q 'event=mended.*archived=' "$RAFT_LAB/1.log"
 truncate -s 20000 "$(old 2 3)"
 ok "the first read of a truncated file gets the records from another member" \
     reads_at_once 2
@@ -105,8 +104,10 @@ ok "two servers repair different damage after a restart" \
 for id in 1 2 3; do
 	ok "server $id has all records after the repair" reads_all $id
 done
-is "the repair leaves no temporary files" \
-    "$(find "$RAFT_LAB" -name renewed | wc -l)" 0
+is_tidy() {
+	[ -z "$(find "$RAFT_LAB" -name renewed)" ]
+}
+ok "the repair leaves no temporary files" wait_for 20 is_tidy
 
 # ---- the same damage on all members ------------------------------------------
 
@@ -119,14 +120,16 @@ for id in 1 2 3; do
 		all="$all $(old $id $n)"
 	done
 done
+raftlab pause 1 2 3
 # shellcheck disable=SC2086 # words
 truncate -s 0 $all
+raftlab resume 1 2 3
 is_told() {
 	[ "$(disk_of 1)" = damaged ]
 }
 ok "status reports the disk as damaged if no member can repair it" \
     wait_for 60 is_told
-raftctl -t 20s tail --all web >"$T/out" 2>"$T/err"
+raftctl -t 5s tail --all web >"$T/out" 2>"$T/err"
 is "tail exits with 75 at a record that no member has" $? 75
 like "the error message says that the records are damaged" \
     "$(cat "$T/err")" '*is damaged on this server*'
@@ -162,7 +165,7 @@ ok "the single server moves old segments into the archive" \
 file=$(old 1 5)
 cp "$file" "$T/file"
 flip "$file" 9000
-raftctl -t 20s tail --all web >"$T/out" 2>"$T/err"
+raftctl -t 5s tail --all web >"$T/out" 2>"$T/err"
 is "tail exits with 75 at damage on a single server" $? 75
 is "status of the single server reports the damaged disk" "$(disk_of 1)" damaged
 ok "tail prints correct records up to the damage on a single server" \

@@ -3,7 +3,8 @@
 # was killed between receiving a snapshot and recording the snapshot.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3 -- --snapshot-size 256K --wal-segment 64K --cache 64K
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --snapshot-size 256K --wal-segment 64K --cache 64K
 is_level() {
 	[ "$(raftctl -t 5s status -j | jq .level)" -ge 3 ]
 }
@@ -14,13 +15,15 @@ RAFT_GROUP=logs
 export RAFT_GROUP
 number=$(raftctl -t 10s status -j | jq .group)
 ok "append stores a record in the new group" raftctl -t 10s append web first
+wait_for 20 raftctl -s "$(client_of 3)" tail web
 raftlab kill 3
 seq 1 20000 | awk '{printf "%06d %90s\n", $1, "x"}' >"$T/in"
 split -l 400 "$T/in" "$T/part."
 for part in "$T"/part.*; do
 	raftctl -t 60s append web <"$part"
 done
-base() { raftctl -t 5s status -j | jq .first; }
+lead=$(leader)
+base() { raftctl -t 5s -s "$(client_of "$lead")" status -j | jq .first; }
 is_cut() {
 	raftctl -t 5s append tick x
 	[ "$(base)" -gt 1 ]
@@ -28,17 +31,20 @@ is_cut() {
 ok "the group deletes old records while one server is down" wait_for 60 is_cut
 
 # Find the snapshot that the leader would send, and copy it to the stopped
-# server.
-from=$RAFT_LAB/$(raftctl -t 10s status -j | jq .leader)/groups/$number/snap
+# server.  Poll, because the leader may replace the snapshot meanwhile.
+from=$RAFT_LAB/$lead/groups/$number/snap
 to=$RAFT_LAB/3/groups/$number/snap
-first=$(base)
-file=$(cd "$from" && for f in *.snap; do
-	index=${f##*-}
-	[ "$((${index%.snap} + 1))" -lt "$first" ] || echo "$index $f"
-done | sort -n | sed -n '1s/.* //p')
+copy_snapshot() {
+	first=$(base)
+	file=$(cd "$from" && for f in *.snap; do
+		index=${f##*-}
+		[ "$((${index%.snap} + 1))" -lt "$first" ] || echo "$index $f"
+	done | sort -n | sed -n '1s/.* //p')
+	cp "$from/$file" "$to/"
+}
 mkdir -p "$to"
 ok "the stopped server gets a snapshot that it has not recorded" \
-    cp "$from/$file" "$to/"
+    wait_for 10 copy_snapshot
 raftlab start 3
 in_sync() {
 	raftctl -t 5s members -j | jq -se 'all(.in_sync) and length == 3'
