@@ -95,8 +95,8 @@ client-tls-cert = front1.pem
 client-tls-key = front1.key
 END
 systemctl start raftd@1
-check "the service fails if it cannot read its TLS key" is_failed
-check "the service logs which TLS key it cannot read" sh -c \
+check "the service fails if it cannot read its TLS key" wait_for 60 is_failed
+check "the service logs which TLS key it cannot read" wait_for 60 sh -c \
     'journalctl -u raftd@1 | grep -q "front1.key.: Permission denied"'
 chown raftkit /etc/raftkit/peer1.key /etc/raftkit/front1.key
 check "the service starts with readable certificates" systemctl start raftd@1

@@ -83,8 +83,8 @@ kill_leaders "$T/worked" &
 killer=$!
 child $killer
 all_done() {
-	[ -e "$T/done.a" ] && [ -e "$T/done.b" ] && [ -e "$T/done.c" ] &&
-	    [ -e "$T/done.d" ]
+	[ -s "$T/done.a" ] && [ -s "$T/done.b" ] && [ -s "$T/done.c" ] &&
+	    [ -s "$T/done.d" ]
 }
 ok "all four workers exit" wait_for 600 all_done
 touch "$T/worked"

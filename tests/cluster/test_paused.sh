@@ -8,7 +8,8 @@ if [ -z "$python" ]; then
 	skip "a write to a paused leader" "python3-msgpack is missing"
 	end
 fi
-lab -n 3 -- --request-timeout 100s
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --request-timeout 100s
 ok "a new cluster becomes healthy" raftctl -t 30s wait healthy
 via=$(client_of "$(follower)")
 stood=$(pid_of "$(leader)")

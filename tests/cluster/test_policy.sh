@@ -23,7 +23,8 @@ joiner() { # ID [RAFTD-OPTION...]
 	wait_for 20 test -S "$T/$one.peer"
 }
 
-lab -n 3 -- --min-insync 3
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 1s --min-insync 3
 
 # ---- min-insync -----
 
@@ -54,7 +55,7 @@ for id in 1 2 3; do
 	ok "compact truncates the log of server $id" \
 	    raftctl -t 20s -s "$(client_of $id)" compact -j
 done
-joiner 4 --priority 7
+joiner 4 --election 1s --priority 7
 ok "add adds a server that needs a snapshot" \
     raftctl -t 30s add --wait --zone south 4="unix:$T/4.peer"
 has_it() {
@@ -64,13 +65,13 @@ ok "the new server has all keys" wait_for 10 has_it
 leads() { # ID
 	[ "$(leader)" = "$1" ]
 }
-ok "the server with the highest --priority becomes leader" wait_for 20 leads 4
+ok "the server with the highest --priority becomes leader" wait_for 40 leads 4
 is "members prints the priority and zone of the new server" \
     "$(raftctl members -j |
     jq -c 'select(.id == 4) | [.priority, .zone, .voter]')" '[7,"south",true]'
 ok "tune changes the priority, zone and name of a server" \
     raftctl -t 10s tune --priority 9 --zone north --name best 2
-ok "the priority set by tune overrides --priority" wait_for 20 leads 2
+ok "the priority set by tune overrides --priority" wait_for 40 leads 2
 is "members prints the values set by tune" "$(raftctl members -j |
     jq -c 'select(.id == 2) | [.priority, .zone, .name]')" '[9,"north","best"]'
 
@@ -86,8 +87,8 @@ is "remove -n removes no member" "$(raftctl members -j | wc -l)" 4
 # ---- unsafe modes ----------------
 
 safe=$RAFT_LAB
-raftlab up -n 3 -- --unsafe-early-vote --unsafe-no-joint >"$T/up2" ||
-    tap 1 "servers with unsafe options start"
+raftlab up -n 3 -- --election 2s --unsafe-early-vote --unsafe-no-joint \
+    >"$T/up2" || tap 1 "servers with unsafe options start"
 eval "$(cat "$T/up2")"
 labs="$labs $RAFT_LAB"
 for id in 1 2 3; do

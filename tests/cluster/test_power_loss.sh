@@ -62,11 +62,11 @@ lone() { # TYPE
 	    $survived "$rounds"
 	ok "the single server runs after all power losses" running 1
 	ok "the single server accepts writes after all power losses" more 20 60
+	ok "the single server took snapshots and truncated its log" \
+	    wait_for 60 grep -q event=log_cut "$RAFT_LAB/1.log"
 	end_writers
 	is "the single server finds no damage after power losses" \
 	    "$(grep -c 'event=damaged' "$RAFT_LAB/1.log")" 0
-	ok "the single server took snapshots and truncated its log" \
-	    grep -q event=log_cut "$RAFT_LAB/1.log"
 	nothing_lost "$1, a single server"
 	# raftlab down must also clean up while the power is off.
 	faults disk powerloss 1 >/dev/null
@@ -79,8 +79,9 @@ lone() { # TYPE
 }
 
 three() { # TYPE
+	# A long election timeout keeps the leader in place if a disk stalls.
 	# shellcheck disable=SC2086
-	lab -n 3 --disk "$(size_of "$1")" -- $small
+	lab -n 3 --disk "$(size_of "$1")" -- --election 1s $small
 	writers 3 three
 	round=0 survived=0
 	while [ $round -lt "$rounds" ]; do

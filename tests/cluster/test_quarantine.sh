@@ -6,7 +6,7 @@
 . "$(dirname "$0")/lib.sh"
 
 status_of() { # ID JQ
-	raftctl -t 2s -s "$(client_of "$1")" status -j | jq -r "$2"
+	raftctl -t 10s -s "$(client_of "$1")" status -j | jq -r "$2"
 }
 log_has() { # ID PATTERN
 	grep -q "$2" "$RAFT_LAB/$1.log"
@@ -18,7 +18,8 @@ is_trusted() { # ID
 	[ "$(status_of "$1" .quarantined)" = false ] && log_has "$1" event=trusted
 }
 
-lab -n 3
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s
 writers 2 q
 more 100
 lead=$(leader)
@@ -28,7 +29,10 @@ rm -rf "$T/copy"
 
 # ---- an old copy of a data directory -----------
 
+# Pause the server, because a slow copy of a growing log could have a hole.
+raftlab pause "$old"
 cp -r "$RAFT_LAB/$old" "$T/copy"
+raftlab resume "$old"
 more 200 # the copied server has acknowledged some of these writes
 raftlab stop "$old"
 rm -rf "${RAFT_LAB:?}/$old"
@@ -161,6 +165,7 @@ ok "all servers have the same state after the quarantine" \
 lab -n 1
 raftctl -t 10s put grown x
 ok "a second server joins" raftlab add
+wait_for 20 raftctl -s "$(client_of 2)" get --read stale grown
 cluster_of() { # ID
 	status_of "$1" .cluster
 }
@@ -180,7 +185,7 @@ is "the second server keeps its data" \
 
 # The old copy becomes leader immediately.  The other servers may connect to it
 # before or after its election.
-lab -n 1
+lab -n 1 -- --election 2s
 raftctl -t 10s put before x
 cp -r "$RAFT_LAB/1" "$T/running"
 raftlab stop 1
@@ -190,6 +195,7 @@ raftlab start 1
 ok "two servers join the single server" \
     sh -c "raftlab add -- --wait && raftlab add -- --wait"
 ok "the cluster of three accepts a write" raftctl -t 10s put after x
+wait_for 20 same_digest
 for copy in copy running; do
 	raftlab pause 2 3
 	raftlab kill 1

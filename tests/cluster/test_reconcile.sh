@@ -121,11 +121,11 @@ ok "reconcile -n succeeds with a learner that lags" \
 is "reconcile -n waits for a learner that lags too much" \
     "$(phases "$T/tap.out")" "catch-up:wait "
 must_fail "reconcile exits with 124 if the learner does not catch up" 124 \
-    raftctl -t 1s reconcile "$T/file"
+    raftctl -t 2s reconcile "$T/file"
 raftctl -t 2s reconcile "$T/file" >"$T/late" 2>&1 &
 late=$!
 child $late
-wait_for 2 test -s "$T/late"
+wait_for 10 test -s "$T/late"
 raftlab pause 3
 wait $late
 is "reconcile exits with 124 if a member is paused, too" $? 124
@@ -136,7 +136,7 @@ ok "reconcile succeeds once the learner catches up" \
 like "reconcile promotes the learner after it caught up" \
     "$(phases "$T/tap.out")" "*enter-joint:begin*converged:done "
 
-policy='{"rate":{"changes":1,"window_ms":700}}'
+policy='{"rate":{"changes":1,"window_ms":2000}}'
 declare_members 3 4 5 9
 at=$(date +%s%N)
 ok "reconcile succeeds with a rate limit of one change" \
@@ -145,8 +145,8 @@ took=$((($(date +%s%N) - at) / 1000000))
 like "reconcile pauses after one change because of the rate limit" \
     "$(phases "$T/tap.out")" \
     "*add-learner:begin*add-learner:done*rate-limit:wait*enter-joint:begin*"
-ok "reconcile waits at least 700 ms because of the rate limit: $took ms" \
-    [ $took -ge 700 ]
+ok "reconcile waits at least 2 s because of the rate limit: $took ms" \
+    [ $took -ge 2000 ]
 policy='{"rate":{"changes":2,"window_ms":600000}}'
 declare_members 3 4 5
 ok "reconcile -n succeeds with a rate limit for two changes" \
@@ -166,8 +166,13 @@ ok "reconcile succeeds in safe mode" raftctl -t 20s reconcile "$T/file"
 
 # ---- no quorum of the new members --------------------------------------------
 
+# Succeed if the leader has not heard from the server for an election timeout.
+is_silent() { # ID
+	raftctl -t 5s members -j | jq -e "select(.id == $1).contact_ms > 2000"
+}
+raftctl -t 10s transfer 3 >/dev/null
 kill -s STOP "$pid_5"
-sleep 2.2
+wait_for 20 is_silent 5
 declare_members 3 5 # server 5 is paused
 must_fail "reconcile exits with 1 if the new members have no majority" 1 \
     raftctl -t 10s reconcile "$T/file"
@@ -208,7 +213,7 @@ said() { # PHASE:STEP
 	phases "$T/joint" | grep -q "$1"
 }
 is_joint() {
-	raftctl -t 1s -s "unix:$T/j/5.sock" members -j |
+	raftctl -t 5s -s "unix:$T/j/5.sock" members -j |
 	    jq -e -s 'any(.[]; .joint)'
 }
 id=9
@@ -232,11 +237,12 @@ while [ $i -lt "$joints" ]; do
 	until [ $entered = 0 ] || [ $tries -eq 5 ]; do
 		tries=$((tries + 1))
 		wait_for 10 is_next enter-joint
+		: >"$T/joint"
 		eval "kill -s STOP \$pid_$new \$pid_$id"
 		raftctl reconcile --watch "$T/file" >"$T/joint" \
 		    2>>"$T/lines.err" &
 		pid=$!
-		wait_for 2 said enter-joint:done && is_joint >/dev/null
+		wait_for 10 said enter-joint:done && is_joint >/dev/null
 		entered=$?
 		kill -s KILL $pid
 		wait $pid 2>/dev/null

@@ -12,11 +12,21 @@ pay() { # FROM TO
 		i=$((i + 1))
 	done
 }
+# Succeed if the log of the server contains VALUE and a record of PEERS other
+# servers.  A write needs only a majority, so any server may lag.
+has_stored() { # ID VALUE PEERS
+	raftwal dump "$RAFT_LAB/$1" | grep -qF "$2" &&
+	    raftwal stat -j "$RAFT_LAB/$1" | jq -e ".peers | length >= $3"
+}
 ok "the cluster accepts two writes while all five servers run" pay 1 2
+wait_for 20 same_digest
+wait_for 20 has_stored 4 paid-2. 4
+wait_for 20 has_stored 5 paid-2. 4
 raftlab kill 4
 ok "server 5 takes a snapshot and truncates its log" \
     raftctl -s "$(client_of 5)" compact
 pay 3 6
+wait_for 20 has_stored 3 paid-6. 2
 raftlab kill 3
 pay 7 9
 raftctl lock job -- sh -c 'echo $RAFT_LOCK_TOKEN' >"$T/token"
@@ -126,6 +136,7 @@ like "the error message says that the revision is no longer kept" \
 raftlab down
 lab -n 3
 ok "a new cluster accepts a write" raftctl put old v
+wait_for 20 has_stored 1 '"key":"old"' 2
 raftlab kill 1 2 3
 rm -r "$RAFT_LAB/2" "$RAFT_LAB/3"
 raftlab start 2 &

@@ -70,7 +70,7 @@ is "faults repro leaves no files" "$(ls "$TMPDIR")" ""
 
 # faults repro must leave no files or processes, even if a signal ends it.  All
 # its processes have the temporary directory in their command lines.
-echo scratch/faults. >"$T/pattern"
+echo "$TMPDIR/faults." >"$T/pattern"
 remains() {
 	ls "$TMPDIR"
 	grep -laF -f "$T/pattern" /proc/[0-9]*/cmdline 2>/dev/null

@@ -10,7 +10,8 @@ rounds=${ROUNDS:-20}
 seed=${SEED:-$(od -An -N2 -tu2 /dev/urandom | tr -d ' ')}
 note "SEED=$seed ROUNDS=$rounds"
 
-lab -n 3
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 1s
 writers 3 r
 i=0
 good=0

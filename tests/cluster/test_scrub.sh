@@ -47,7 +47,7 @@ flip "$snap" 200
 ok "the scrub finds a changed byte in a snapshot" \
     wait_for 20 said snapshot_damaged 1
 ok "the scrub moves the damaged snapshot into quarantine" \
-    test -e "$dir/quarantine/$(basename "$snap")"
+    wait_for 20 test -e "$dir/quarantine/$(basename "$snap")"
 raftctl -t 10s put yet more
 another() {
 	[ "$(grep -c 'event=snapshot group' "$log")" -ge 3 ]
@@ -68,7 +68,9 @@ ok "raftwal check finds no damage after the repairs" raftwal check "$dir"
 raftlab down
 
 # A leader without a scrub finds damage when it reads its log for a follower.
-lab -n 3 -- --scrub 0s --cache 64K --wal-segment 64K --snapshot-size 0
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --scrub 0s --cache 64K --wal-segment 64K \
+    --snapshot-size 0
 led=$(leader)
 behind=$((led % 3 + 1))
 log=$RAFT_LAB/$led.log

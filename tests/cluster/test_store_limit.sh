@@ -9,7 +9,8 @@ time=${TIME:-5s}
 
 RAFT_STORE_MAX=16M
 export RAFT_STORE_MAX
-lab -n 3 -- --gateway 127.0.0.1:0
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s --gateway 127.0.0.1:0
 
 # Print records of 10000 bytes, twice as many as fit into the store.
 records() {
@@ -37,6 +38,7 @@ must_fail "import exits with 75 if the records do not fit" 75 \
 used() {
 	raftctl -t 10s status -j | jq .store_bytes
 }
+wait_for 20 same_digest # a follower may answer the next requests
 ok "import stores records up to the limit" [ "$(used)" -gt 4000000 ]
 ok "import exceeds the limit only slightly" [ "$(used)" -lt 5300000 ]
 must_fail "a put into a full store exits with 75" 75 raftctl -t 10s put again 1
@@ -57,7 +59,7 @@ is "clients of etcd see the alarm NOSPACE" \
 # ---- another leader, and a restart ------------------------------------------
 
 raftctl -t 20s transfer "$smaller" >/dev/null
-wait_for 30 raftctl -t 10s wait healthy || :
+raftctl -t 20s wait ready
 must_fail "another leader refuses a put into the full store, too" 75 \
     raftctl -t 10s put again 1
 raftlab kill "$smaller"

@@ -3,7 +3,8 @@
 # of one of its servers, and neither changes anything.
 . "$(dirname "$0")/lib.sh"
 
-lab -n 3
+# A long election timeout keeps the leader in place if a disk stalls.
+lab -n 3 -- --election 2s
 raftctl put k v
 raftctl -t 10s wait healthy
 peers=$(raftlab ps -j | jq -r '"\(.id)=\(.peer)"' | paste -sd ,)
@@ -47,6 +48,7 @@ raftlab stop "$f"
 cp -r "$RAFT_LAB/$f" "$T/clone"
 raftlab start "$f"
 raftctl -t 10s wait healthy
+wait_for 10 same_digest
 remember
 before_boot=$(raftctl -s "$(client_of "$f")" get --read=stale k)
 stranger -n "$f" -d "$T/clone" -p "unix:$T/clone.peer" -c "unix:$T/clone.c" \

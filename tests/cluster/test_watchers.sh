@@ -87,11 +87,10 @@ wait $handler 2>/dev/null
 # ---- comparison with the log ------------------------------------------------
 
 ok "all servers have the same state after the watches" wait_for 30 same_digest
-server=$(leader)
 for i in 1 2 3; do
 	raftlab stop $i
 done
-raftwal dump "$RAFT_LAB/$server" >"$T/dump" 2>"$T/dump.err"
+raftwal dump "$RAFT_LAB/1" >"$T/dump" 2>"$T/dump.err"
 ok "each of $watchers watchers got exactly the changes in the log" \
     sh -c '"$1" "$2" judge "$3" <"$4"' _ "$python" \
     "$top/tests/cluster/watchers.py" "$T/told" "$T/dump"
