@@ -39,6 +39,8 @@
  *		Leaders write their wall clock to the log (raftd/host/tick.c),
  *		and the saved state of a stream group contains these times.
  *
+ *	5	Additions for clients of etcd.
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of
  * them.
