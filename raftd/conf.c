@@ -87,8 +87,25 @@ const struct conf_setting conf_settings[] = {
 	.help = "serve metrics and health checks on ADDR"},
     {"gateway", 0, "RAFT_GATEWAY", CONF_ADDRESS, TEXT(gateway),
 	.argument = "ADDR", .help = "listen here for HTTP and etcd clients"},
+    {"gateway-advertise", 0, "RAFT_GATEWAY_ADVERTISE", CONF_ADDRESS,
+	TEXT(gateway_advertise), .argument = "ADDR",
+	.help = "gateway address to report to clients"},
+    {"gateway-progress", 0, "RAFT_GATEWAY_PROGRESS", CONF_DURATION,
+	AT(gateway_progress_ns), .min = 100 * MS, .max = 3600 * SEC,
+	.value = "5s", .argument = "D",
+	.help = "interval of etcd progress notifications", .reload = true},
+    {"gateway-request-max", 0, "RAFT_GATEWAY_REQUEST_MAX", CONF_SIZE,
+	AT(gateway_request_max), .max = 64 * MB, .value = "0",
+	.argument = "SIZE", .help = "maximum request size; 0: automatic",
+	.reload = true},
+    {"txn-ops-max", 0, "RAFT_TXN_OPS_MAX", CONF_NUMBER, AT(host.txn_ops_max),
+	.min = 128, .max = 16384, .value = "128", .argument = "N",
+	.help = "maximum operations in a transaction"},
     {"kafka", 0, "RAFT_KAFKA", CONF_ADDRESS, TEXT(kafka), .argument = "ADDR",
 	.help = "listen here for Kafka clients"},
+    {"kafka-advertise", 0, "RAFT_KAFKA_ADVERTISE", CONF_ADDRESS,
+	TEXT(kafka_advertise), .argument = "ADDR",
+	.help = "Kafka address to report to clients"},
     {"kafka-partitions", 0, "RAFT_KAFKA_PARTITIONS", CONF_NUMBER,
 	AT(kafka_partitions), .min = 1, .max = 10000, .value = "1",
 	.argument = "N", .help = "number of partitions in a new topic",
@@ -730,33 +747,35 @@ check_tls_complete(
 	    kind, kind, kind);
 }
 
-/*
- * Check that other servers can connect to the advertised address.  The address
- * needs a port.  It cannot be 0.0.0.0 or [::], because wildcard addresses are
- * only for listening.
- */
+/* Return false for port 0 and for the wildcard hosts 0.0.0.0 and [::]. */
+static bool
+is_connectable(const struct net_addr *addr)
+{
+	struct net_sock s;
+
+	if (addr->port == 0)
+		return false;
+	if (net_addr_numeric(addr, &s) != 0)
+		return true;
+	return s.sa.sa_family == AF_INET
+		   ? s.in4.sin_addr.s_addr != INADDR_ANY
+		   : !IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
+}
+
+/* Check that other servers can connect to the advertised peer address. */
 static int
 check_advertised(const char *text, struct errtext *et)
 {
 	struct net_addr addr;
-	struct net_sock s;
-	bool is_any = false;
 
 	if (net_addr_parse(text, &addr, et) < 0)
 		return -EINVAL;
-	if (addr.is_unix)
+	if (addr.is_unix || is_connectable(&addr))
 		return 0;
-	if (net_addr_numeric(&addr, &s) == 0)
-		is_any = s.sa.sa_family == AF_INET
-			     ? s.in4.sin_addr.s_addr == INADDR_ANY
-			     : IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
-	return is_any || addr.port == 0
-		   ? errtext(et, -EINVAL,
-			 "other servers cannot connect to the 'advertise' "
-			 "address '%.64s': use a specific host and a nonzero "
-			 "port",
-			 text)
-		   : 0;
+	return errtext(et, -EINVAL,
+	    "other servers cannot connect to the 'advertise' address '%.64s': "
+	    "use a specific host and a nonzero port",
+	    text);
 }
 
 /*
@@ -777,6 +796,28 @@ check_http(const struct conf *c, struct errtext *et)
 	    "http: address '%s' is reachable from other machines: to allow "
 	    "this, use --insecure-http",
 	    c->http);
+}
+
+/* Check the address that a gateway reports to its clients, if one is set. */
+static int
+check_gateway_advertised(const char *gateway, const char *listening,
+    const char *advertised, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (advertised[0] == '\0')
+		return 0;
+	if (listening[0] == '\0')
+		return errtext(et, -EINVAL,
+		    "'%s-advertise' is set, but '%s' is not", gateway, gateway);
+	if (net_addr_parse(advertised, &addr, et) < 0)
+		return -EINVAL;
+	if (addr.is_unix || !is_connectable(&addr))
+		return errtext(et, -EINVAL,
+		    "clients cannot connect to the '%s-advertise' address "
+		    "'%.64s': use a specific host and a nonzero port",
+		    gateway, advertised);
+	return 0;
 }
 
 /* Check the Kafka address.  Kafka clients do not support Unix sockets. */
@@ -847,6 +888,11 @@ check_addresses(const struct conf *c, struct errtext *et)
 	    check_address(c, c->gateway, &c->client_tls, et) < 0)
 		return -EINVAL;
 	if (c->kafka[0] != '\0' && check_kafka(c, et) < 0)
+		return -EINVAL;
+	if (check_gateway_advertised(
+		"gateway", c->gateway, c->gateway_advertise, et) < 0 ||
+	    check_gateway_advertised(
+		"kafka", c->kafka, c->kafka_advertise, et) < 0)
 		return -EINVAL;
 	if ((c->gateway[0] != '\0' || c->kafka[0] != '\0') &&
 	    strlen(c->dir) + sizeof(CONF_GATEWAY_SOCKET) > SOCKET_PATH_MAX)

@@ -491,11 +491,24 @@ get_gateway_options(
 	*o = (struct gateway_options){.name = gateway_name[f],
 	    .listener = s->gateway_listener[f].fd,
 	    .socket = s->internal_address,
+	    .progress_ms = c->gateway_progress_ns / 1000000,
+	    .request_max = c->gateway_request_max,
+	    .txn_ops_max = c->host.txn_ops_max,
 	    .partitions = c->kafka_partitions,
 	    .creates = !c->kafka_no_create,
 	    .value_len_max = c->host.value_len_max,
 	    .connections_max = c->connections_max};
 	conf_tls(c, &o->tls, &peer);
+}
+
+/* Copy the address that clients of a gateway should use, if the gateway runs. */
+static void
+copy_gateway_address(char out[HOST_ADDR_MAX], const struct net_listener *l,
+    const char *advertised)
+{
+	if (l->fd >= 0)
+		memcpy(out, advertised[0] != '\0' ? advertised : l->addr.text,
+		    HOST_ADDR_MAX);
 }
 
 static void
@@ -1216,12 +1229,10 @@ get_host_options(const struct server *s, struct host_options *o)
 	if (s->http.fd >= 0)
 		memcpy(o->http, s->http.addr.text, sizeof(o->http));
 	(void)snprintf(o->version, sizeof(o->version), "%s", raftkit_version);
-	if (s->gateway_listener[GATEWAY_HTTP].fd >= 0)
-		memcpy(o->gateway, s->gateway_listener[GATEWAY_HTTP].addr.text,
-		    sizeof(o->gateway));
-	if (s->gateway_listener[GATEWAY_KAFKA].fd >= 0)
-		memcpy(o->kafka, s->gateway_listener[GATEWAY_KAFKA].addr.text,
-		    sizeof(o->kafka));
+	copy_gateway_address(o->gateway, &s->gateway_listener[GATEWAY_HTTP],
+	    c->gateway_advertise);
+	copy_gateway_address(
+	    o->kafka, &s->gateway_listener[GATEWAY_KAFKA], c->kafka_advertise);
 	/* The seed only varies the election timeouts, so it need not be
 	 * secure. */
 	if (getrandom(&o->seed, sizeof(o->seed), 0) != sizeof(o->seed))

@@ -17,6 +17,9 @@
  *	socket		address at which the gateway connects to raftd
  *	value_max	maximum length of a value
  *	connections	limit of connected clients
+ *	progress_ms	interval of progress notifications for etcd's watches
+ *	request_max	maximum size of a request; 0: derived from value_max
+ *	txn_ops_max	maximum number of operations in a transaction
  *	partitions	default number of partitions of a Kafka topic
  *	creates		true: create a missing Kafka topic when a client uses it
  *	ca, cert, key	TLS files; missing without TLS
@@ -50,6 +53,7 @@ struct gateway_options {
 	int listener;
 	const char *socket;
 	uint64_t value_len_max, connections_max;
+	uint64_t progress_ms, request_max, txn_ops_max;
 	uint64_t partitions;
 	bool creates;
 	struct tls_files tls;

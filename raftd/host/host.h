@@ -97,6 +97,7 @@ struct host_options {
 	uint64_t heartbeat_ns, election_ns;
 	uint64_t request_timeout_ns; /* longest wait of a request */
 	uint64_t key_len_max, value_len_max;
+	uint64_t txn_ops_max; /* operations in one part of a transaction */
 	/* maximum length of a value after appending to it; 0: value_len_max */
 	uint64_t append_len_max;
 	uint64_t history_ns, history_bytes; /* old revisions to keep */
