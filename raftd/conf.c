@@ -93,7 +93,7 @@ const struct conf_setting conf_settings[] = {
     {"gateway-progress", 0, "RAFT_GATEWAY_PROGRESS", CONF_DURATION,
 	AT(gateway_progress_ns), .min = 100 * MS, .max = 3600 * SEC,
 	.value = "5s", .argument = "D",
-	.help = "interval of etcd progress notifications", .reload = true},
+	.help = "interval of etcd progress messages", .reload = true},
     {"gateway-request-max", 0, "RAFT_GATEWAY_REQUEST_MAX", CONF_SIZE,
 	AT(gateway_request_max), .max = 64 * MB, .value = "0",
 	.argument = "SIZE", .help = "maximum request size; 0: automatic",

@@ -501,7 +501,7 @@ get_gateway_options(
 	conf_tls(c, &o->tls, &peer);
 }
 
-/* Copy the address that clients of a gateway should use, if the gateway runs. */
+/* Copy the address that clients should use, if the gateway is enabled. */
 static void
 copy_gateway_address(char out[HOST_ADDR_MAX], const struct net_listener *l,
     const char *advertised)
