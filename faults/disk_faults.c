@@ -156,7 +156,7 @@ disk_parse(const struct lab *lab, struct fault *f, int argc, char *const argv[],
 		    "'disk %s' needs a lab with disks: start a lab with "
 		    "'raftlab up --disk SIZE'",
 		    f->detail);
-	return have_program("strace")
+	return child_is_executable("strace")
 		   ? 0
 		   : errtext(et, -ENOTSUP, "strace is not installed");
 }

@@ -16,6 +16,7 @@
 #include "faults/repro.h"
 #include "faults/spawn.h"
 #include "faults/timed_faults.h"
+#include "raftctl/program/child.h"
 #include "raftctl/program/options.h"
 #include "raftctl/program/version.h"
 #include "raftctl/wire/text_file.h"
@@ -316,7 +317,7 @@ probe_line(const struct options *o, const char *kind, const char *mechanism,
 static void
 probe_disks(const struct options *o)
 {
-	bool has_strace = have_program("strace");
+	bool has_strace = child_is_executable("strace");
 	const char *why = "";
 
 	if (access("/dev/fuse", F_OK) < 0)

@@ -22,6 +22,7 @@
 #include "faults/fault.h"
 #include "faults/queue.h"
 #include "faults/spawn.h"
+#include "raftctl/program/child.h"
 
 /* enough for 930 links with all kinds of faults, and 128 bytes per rule */
 #define RULES_LEN (1u << 20)
@@ -115,7 +116,7 @@ net_usable(const struct lab *lab, struct errtext *et)
 		return errtext(et, -EPERM,
 		    "network faults need root: run as root, or run raftlab and "
 		    "faults inside 'unshare -Urn'");
-	if (!have_program("iptables-restore"))
+	if (!child_is_executable("iptables-restore"))
 		return errtext(et, -ENOTSUP, "iptables is not installed");
 	return 0;
 }

@@ -33,24 +33,6 @@ netns_enter(const char *name)
 	return ret;
 }
 
-bool
-have_program(const char *name)
-{
-	const char *p = getenv("PATH");
-	char path[PATH_MAX];
-
-	while (p != NULL && *p != '\0') {
-		size_t len = strcspn(p, ":");
-
-		(void)snprintf(
-		    path, sizeof(path), "%.*s/%s", (int)len, p, name);
-		if (access(path, X_OK) == 0)
-			return true;
-		p += len + (p[len] == ':');
-	}
-	return false;
-}
-
 void
 signals_default(void)
 {

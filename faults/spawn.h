@@ -37,8 +37,6 @@ int spawn_check(
 
 /* Enter a namespace of ip-netns(8). */
 int netns_enter(const char *name);
-/* Return true if a program is in PATH. */
-bool have_program(const char *name);
 /*
  * Unblock all signals in a forked process, and restore the default action of
  * SIGPIPE.  A process that will call exec must use child_restore() instead.

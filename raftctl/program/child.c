@@ -5,9 +5,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <spawn.h>
-#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -271,4 +275,35 @@ child_end_by(int sig, bool had_terminal)
 		return;
 	(void)signal(sig, SIG_DFL);
 	(void)kill(had_terminal ? 0 : getpid(), sig);
+}
+
+static bool
+is_executable_file(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+	       access(path, X_OK) == 0;
+}
+
+bool
+child_is_executable(const char *name)
+{
+	const char *dirs = getenv("PATH");
+	char path[PATH_MAX];
+
+	if (strchr(name, '/') != NULL)
+		return is_executable_file(name);
+	for (dirs = dirs != NULL ? dirs : "/bin:/usr/bin";; dirs++) {
+		size_t len = strcspn(dirs, ":");
+
+		/* An empty element means the current directory. */
+		(void)snprintf(path, sizeof(path), "%.*s%s%s", (int)len, dirs,
+		    len > 0 ? "/" : "", name);
+		if (is_executable_file(path))
+			return true;
+		dirs += len;
+		if (*dirs == '\0')
+			return false;
+	}
 }

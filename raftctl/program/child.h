@@ -55,6 +55,8 @@ struct child {
 	bool own_group;
 };
 
+/* Return true if execvp(3) would find an executable file for this name. */
+bool child_is_executable(const char *name);
 /* Return 0, or -errno if the program cannot be executed. */
 int child_start(const struct child *, pid_t *);
 
