@@ -48,6 +48,11 @@ const struct command cli_command_table[] = {
     {"elect", "NAME VALUE [-- COMMAND...] | --observe NAME",
 	"run COMMAND after winning the election NAME, or watch leader changes",
 	cmd_elect, cmd_elect_options},
+    {"job",
+	"add QUEUE [VALUE|-|@FILE] | run QUEUE -- COMMAND... | ls QUEUE | "
+	"retry QUEUE [ID...] | rm QUEUE ID...",
+	"use a job queue: add jobs, run them with retries, list failed jobs",
+	cmd_job, cmd_job_options},
     {"status", "", "print the status of one server, or of all members with -a",
 	cmd_status, cmd_all_options},
     {"members", "", "list the members of the cluster, as seen by the leader",

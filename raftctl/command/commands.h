@@ -24,6 +24,7 @@ int cmd_complete(struct cli *, int, char **);
 int cmd_lease(struct cli *, int, char **);
 int cmd_lock(struct cli *, int, char **);
 int cmd_elect(struct cli *, int, char **);
+int cmd_job(struct cli *, int, char **);
 int cmd_status(struct cli *, int, char **);
 int cmd_members(struct cli *, int, char **);
 int cmd_snapshot(struct cli *, int, char **);
@@ -60,6 +61,7 @@ extern const struct program_option cmd_ask_options[];
 extern const struct program_option cmd_lease_options[];
 extern const struct program_option cmd_lock_options[];
 extern const struct program_option cmd_elect_options[];
+extern const struct program_option cmd_job_options[];
 extern const struct program_option cmd_clients_options[];
 extern const struct program_option cmd_all_options[];  /* for status and hash */
 extern const struct program_option cmd_none_options[]; /* no options */
