@@ -40,6 +40,9 @@
  *		and the saved state of a stream group contains these times.
  *
  *	5	Additions for clients of etcd.
+ *		A reader of a stream group can have members, and its positions
+ *		do not expire while it has members.  Deleting a topic deletes
+ *		the positions in this topic.
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of

@@ -8,7 +8,8 @@
 
 #include "raftd/fsm/streamstate.h"
 
-#define TOPICS_LIMIT 1000 /* maximum number of topics per reply */
+#define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
+#define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
 
 const struct fsm_method stream_methods[] = {
     {"append", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, [value, ...], {options}",
@@ -42,9 +43,14 @@ const struct fsm_method stream_methods[] = {
 	"return a new producer number, which is never reused"},
     {"stream.commit", FSM_COMMAND, FSM_RIGHT_WRITE,
 	"reader, [[topic, partition, offset, metadata], ...], {options}",
-	"bytes, array, {session: string, seq: integer, ack: integer, "
-	"since: integer}",
+	"bytes, array, {term: integer, session: string, seq: integer, "
+	"ack: integer, since: integer}",
 	"store positions of a reader for 7 days"},
+    {"stream.members", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, data, {options}",
+	"bytes, bytes, {term: integer}",
+	"store the members of a reader, which keeps its positions"},
+    {"stream.reset", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
+	"bytes, {}", "delete all positions in a topic of another group"},
     {"stream.forget", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
 	"bytes, {session: string, seq: integer, ack: integer, since: integer}",
 	"delete the positions of a reader"},
@@ -62,7 +68,7 @@ const struct fsm_method stream_methods[] = {
 	"bytes, integer, integer, {read: string, max_stale: integer}",
 	"the first offset whose time stamp is at least this time"},
     {"stream.positions", FSM_QUERY, FSM_RIGHT_LIST, "reader, {options}",
-	"bytes, {after: bytes, limit: integer, read: string, "
+	"bytes, {after: bytes, limit: integer, members: integer, read: string, "
 	"max_stale: integer}",
 	"positions of a reader; with an empty name: of all readers"},
     {NULL, FSM_NO_METHOD, FSM_RIGHT_ADMIN, NULL, NULL, NULL},
@@ -257,6 +263,8 @@ apply_stream_delete(
 		f->rev++;
 		stream_topic_free(f, t);
 	}
+	if (f->rules.level >= FSM_LEVEL_KAFKA)
+		stream_readers_reset(f, a->topic);
 	if (reply != NULL) {
 		put_stream_result(f, reply, 1, true);
 		mp_put_kv_u64(reply, "deleted", parts);
@@ -302,6 +310,12 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		f->producers++;
 	} else if (a->method == STREAM_COMMIT) {
 		error = stream_reader_commit(f, a);
+	} else if (a->method == STREAM_MEMBERS) {
+		error = stream_reader_set_members(f, a->topic, a->data);
+	} else if (a->method == STREAM_RESET) {
+		known = stream_topic(f, a->topic) == NULL;
+		if (known)
+			stream_readers_reset(f, a->topic);
 	} else {
 		known = stream_reader_forget(f, a->topic);
 	}
@@ -323,6 +337,10 @@ static enum wire_status
 stream_apply_method(struct fsm *f, const struct fsm_command *c,
     const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
+	if ((a->given & STREAM_HAS_TERM) != 0 && a->term != c->term)
+		return kvargs_fail(err, WIRE_CONDITION,
+		    "the term is %llu, not %llu", (unsigned long long)c->term,
+		    (unsigned long long)a->term);
 	switch (a->method) {
 	case STREAM_APPEND_VALUES:
 	case STREAM_APPEND_DATA:
@@ -484,7 +502,8 @@ stream_accept(
 
 	t->level = a.level;
 	t->grows = (a.method & (STREAM_APPEND_VALUES | STREAM_APPEND_DATA |
-				   STREAM_CREATE | STREAM_COMMIT)) != 0;
+				   STREAM_CREATE | STREAM_COMMIT)) != 0 ||
+		   (a.method == STREAM_MEMBERS && a.data.len > 0);
 	t->writer = FSM_WRITER_CLIENT;
 	return st;
 }
@@ -609,6 +628,36 @@ put_reader_positions(
 	}
 }
 
+/* List the readers that have members, in pages of about MEMBERS_PAGE bytes. */
+static void
+query_members(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t first = first_position(f, a, stream_reader_search);
+	uint32_t end = first, count = 0;
+
+	for (size_t len = 0;
+	     end < f->readers && len < MEMBERS_PAGE && count < topics_limit(a);
+	     end++) {
+		count += f->reader[end]->members != NULL;
+		len += f->reader[end]->members_len;
+	}
+	mp_put_map(b, 3);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "more", end < f->readers);
+	mp_put_str(b, "readers");
+	mp_put_array(b, count);
+	for (uint32_t i = first; i < end; i++) {
+		const struct stream_reader *r = f->reader[i];
+
+		if (r->members == NULL)
+			continue;
+		mp_put_map(b, 2);
+		mp_put_kv_bin(b, "reader", r->name, r->len);
+		mp_put_kv_bin(b, "members", r->members, r->members_len);
+	}
+}
+
 static void
 query_positions(
     const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
@@ -647,6 +696,8 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 		return st;
 	if (a.method == STREAM_TOPICS)
 		query_topics(f, &a, reply);
+	else if (a.method == STREAM_POSITIONS && a.members != 0)
+		query_members(f, &a, reply);
 	else if (a.method == STREAM_POSITIONS)
 		query_positions(f, &a, reply);
 	else

@@ -29,7 +29,8 @@
  *   stream.delete [topic], stream.trim [topic, partition, offset],
  *   stream.keep [{retention_ms, retention_bytes}], stream.producer [],
  *   stream.commit [reader, [[topic, partition, offset, metadata], ...]],
- *   stream.forget [reader]
+ *   stream.forget [reader], stream.members [reader, data, {term}],
+ *   stream.reset [topic]
  *
  * Queries: stream.topics and stream.positions read only the state.  stream.read
  * and stream.find also read the log, see struct fsm_scan.
@@ -49,9 +50,9 @@
 #define STREAM_PRODUCERS_MAX 4096 /* producers per partition */
 #define STREAM_BATCHES 5	  /* stored batches per producer */
 /*
- * The positions of a reader expire after this time without a commit.  Producers
- * that were idle this long are removed when their partition needs room for
- * another producer.
+ * The positions of a reader expire after this time without a commit and without
+ * members.  Producers that were idle this long are removed when their partition
+ * needs room for another producer.
  */
 #define STREAM_IDLE_MS (7ull * 24 * 3600 * 1000)
 

@@ -8,7 +8,9 @@
 
 #include "raftd/fsm/stream.h"
 
-#define SESSIONS (STREAM_COMMANDS & ~(unsigned)STREAM_APPEND_DATA)
+#define SESSIONS           \
+	(STREAM_COMMANDS & \
+	    ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | STREAM_RESET))
 #define RETENTION (STREAM_CREATE | STREAM_KEEP)
 #define LISTS (STREAM_TOPICS | STREAM_POSITIONS)
 /* largest sequence number of a producer, as in Kafka */
@@ -65,6 +67,9 @@ static const struct option {
     {1, "limit", LISTS, NUMBER, UINT64_MAX, STREAM_HAS_LIMIT, 0, AT(limit)},
     {1, "after", LISTS, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_AFTER, 0,
 	AT(after)},
+    {5, "term", STREAM_COMMIT | STREAM_MEMBERS, NUMBER, UINT64_MAX,
+	STREAM_HAS_TERM, 0, AT(term)},
+    {5, "members", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(members)},
 #undef AT
 };
 
@@ -86,6 +91,8 @@ static const struct name {
     {1, "stream.read", STREAM_READ},
     {1, "stream.find", STREAM_FIND},
     {1, "stream.positions", STREAM_POSITIONS},
+    {5, "stream.members", STREAM_MEMBERS},
+    {5, "stream.reset", STREAM_RESET},
 };
 
 static const struct name *
@@ -265,6 +272,8 @@ static const struct {
     {STREAM_READ, "tno", "topic, partition, offset, {}"},
     {STREAM_FIND, "tno", "topic, partition, time, {}"},
     {STREAM_POSITIONS, "e", "reader, {}"},
+    {STREAM_MEMBERS, "td", "reader, data, {}"},
+    {STREAM_RESET, "t", "topic, {}"},
 };
 
 static bool

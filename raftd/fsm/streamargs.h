@@ -27,8 +27,11 @@ enum stream_method {		       /* bits */
 	STREAM_READ = 1 << 10,
 	STREAM_FIND = 1 << 11,
 	STREAM_POSITIONS = 1 << 12,
+	STREAM_MEMBERS = 1 << 13,
+	STREAM_RESET = 1 << 14,
 };
-#define STREAM_COMMANDS ((unsigned)STREAM_TOPICS - 1)
+#define STREAM_COMMANDS \
+	(((unsigned)STREAM_TOPICS - 1) | STREAM_MEMBERS | STREAM_RESET)
 
 enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_COUNT = 1 << 0,
@@ -44,6 +47,7 @@ enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_BYTES_MIN = 1 << 10,
 	STREAM_HAS_LIMIT = 1 << 11,
 	STREAM_HAS_AFTER = 1 << 12,
+	STREAM_HAS_TERM = 1 << 13,
 };
 
 struct stream_args {
@@ -59,6 +63,8 @@ struct stream_args {
 	uint64_t retention_ms, retention_bytes;
 	uint64_t bytes_max, wait, bytes_min, limit;
 	struct mp_span after;
+	uint64_t term;
+	uint64_t members; /* not 0: list the members instead of the positions */
 	/* options of a session, for session.h */
 	struct kv_args session;
 	uint32_t level; /* feature level that the method and its options need */

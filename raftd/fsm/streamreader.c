@@ -39,7 +39,7 @@ stream_reader(const struct fsm *f, struct mp_span name)
 bool
 stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 {
-	return r->stamp + STREAM_IDLE_MS <= f->time;
+	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time;
 }
 
 /*
@@ -60,6 +60,12 @@ reader_digest(const struct stream_reader *r)
 
 		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 	}
+	if (r->members != NULL) {
+		struct fsm_digest d = digest_of(r->members, r->members_len);
+		uint64_t n[] = {sum.hi, sum.lo, d.hi, d.lo};
+
+		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+	}
 	return sum;
 }
 
@@ -71,6 +77,7 @@ stream_reader_free(struct stream_reader *r)
 	for (uint32_t i = 0; i < r->positions; i++)
 		free(r->position[i]);
 	free(r->position);
+	free(r->members);
 	free(r);
 }
 
@@ -136,13 +143,12 @@ stream_position_new(struct mp_span topic, uint64_t partition, uint64_t offset,
 	return p;
 }
 
-static int
-set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
-    uint64_t offset, struct mp_span metadata)
+/* Return the index at which this position is, or would be inserted. */
+static uint32_t
+search_position(
+    const struct stream_reader *r, struct mp_span topic, uint64_t partition)
 {
-	struct stream_position *p, **position;
 	uint32_t i = 0, high = r->positions;
-	bool known;
 
 	while (i < high) {
 		uint32_t mid = i + (high - i) / 2;
@@ -152,6 +158,17 @@ set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
 		else
 			high = mid;
 	}
+	return i;
+}
+
+static int
+set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
+    uint64_t offset, struct mp_span metadata)
+{
+	struct stream_position *p, **position;
+	uint32_t i = search_position(r, topic, partition);
+	bool known;
+
 	known = i < r->positions &&
 		compare_position(topic, partition, r->position[i]) == 0;
 	if (!known && r->positions == STREAM_POSITIONS_MAX)
@@ -192,26 +209,34 @@ reader_new(struct fsm *f, struct mp_span name)
 	return r;
 }
 
-int
-stream_reader_commit(struct fsm *f, const struct stream_args *a)
+/* Find or create a reader.  Return 0, -E2BIG or -ENOMEM. */
+static int
+open_reader(struct fsm *f, struct mp_span name, struct stream_reader **out)
 {
-	struct stream_reader *r = stream_reader(f, a->topic);
-	struct mp_cur c = a->list;
-	struct mp_span topic, metadata;
-	uint64_t partition, offset;
-	uint32_t four;
-	int error = 0;
+	struct stream_reader *r = stream_reader(f, name);
 
 	if (r != NULL && stream_reader_has_expired(f, r)) {
-		remove_reader(f, stream_reader_search(f, a->topic));
+		remove_reader(f, stream_reader_search(f, name));
 		r = NULL;
 	}
 	if (r == NULL && f->readers == STREAM_READERS_MAX)
 		return -E2BIG;
-	if (r == NULL)
-		r = reader_new(f, a->topic);
-	if (r == NULL)
-		return -ENOMEM;
+	*out = r != NULL ? r : reader_new(f, name);
+	return *out == NULL ? -ENOMEM : 0;
+}
+
+int
+stream_reader_commit(struct fsm *f, const struct stream_args *a)
+{
+	struct stream_reader *r;
+	struct mp_cur c = a->list;
+	struct mp_span topic, metadata;
+	uint64_t partition, offset;
+	uint32_t four;
+	int error = open_reader(f, a->topic, &r);
+
+	if (error < 0)
+		return error;
 	digest_sub(&f->sum, reader_digest(r));
 	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
 		(void)mp_read_array(&c, &four);
@@ -224,6 +249,77 @@ stream_reader_commit(struct fsm *f, const struct stream_args *a)
 	r->stamp = f->time;
 	digest_add(&f->sum, reader_digest(r));
 	return error;
+}
+
+int
+stream_reader_copy_members(struct stream_reader *r, struct mp_span data)
+{
+	uint8_t *copy = NULL;
+
+	if (data.len > 0) {
+		copy = malloc(data.len);
+		if (copy == NULL)
+			return -ENOMEM;
+		memcpy(copy, data.p, data.len);
+	}
+	free(r->members);
+	r->members = copy;
+	r->members_len = (uint32_t)data.len;
+	return 0;
+}
+
+static bool
+is_empty(const struct stream_reader *r)
+{
+	return r->positions == 0 && r->members == NULL;
+}
+
+int
+stream_reader_set_members(
+    struct fsm *f, struct mp_span name, struct mp_span data)
+{
+	struct stream_reader *r;
+	int error = open_reader(f, name, &r);
+
+	if (error < 0)
+		return error;
+	digest_sub(&f->sum, reader_digest(r));
+	error = stream_reader_copy_members(r, data);
+	r->stamp = f->time;
+	digest_add(&f->sum, reader_digest(r));
+	if (is_empty(r))
+		remove_reader(f, stream_reader_search(f, name));
+	return error;
+}
+
+static bool
+is_in_topic(const struct stream_position *p, struct mp_span topic)
+{
+	return stream_compare(topic, p->data, p->topic_len) == 0;
+}
+
+void
+stream_readers_reset(struct fsm *f, struct mp_span topic)
+{
+	for (uint32_t i = f->readers; i > 0; i--) {
+		struct stream_reader *r = f->reader[i - 1];
+		uint32_t first = search_position(r, topic, 0), end = first;
+
+		while (
+		    end < r->positions && is_in_topic(r->position[end], topic))
+			end++;
+		if (end == first)
+			continue;
+		digest_sub(&f->sum, reader_digest(r));
+		for (uint32_t k = first; k < end; k++)
+			free(r->position[k]);
+		memmove(r->position + first, r->position + end,
+		    (r->positions - end) * sizeof(*r->position));
+		r->positions -= end - first;
+		digest_add(&f->sum, reader_digest(r));
+		if (is_empty(r))
+			remove_reader(f, i - 1);
+	}
 }
 
 bool

@@ -58,6 +58,8 @@ put_reader(struct mp_buf *b, const struct stream_reader *r)
 {
 	mp_put_bin(b, r->name, r->len);
 	mp_put_u64(b, r->stamp);
+	if (r->members != NULL)
+		mp_put_bin(b, r->members, r->members_len);
 	mp_put_array(b, r->positions);
 	for (uint32_t i = 0; i < r->positions; i++) {
 		const struct stream_position *p = r->position[i];
@@ -403,6 +405,10 @@ get_reader(struct input *input, struct fsm *f)
 	r->len = (uint32_t)name.len;
 	memcpy(r->name, name.p, name.len);
 	r->stamp = get_number(input);
+	if (mp_peek(&input->c) != MP_ARRAY &&
+	    stream_reader_copy_members(
+		r, get_bytes(input, WIRE_VALUE_LEN_MAX)) < 0)
+		(void)set_input_error(input, -ENOMEM);
 	n = get_count(input, STREAM_POSITIONS_MAX);
 	r->position = new_array(input, n, sizeof(*r->position));
 	while (input->error == 0 && r->positions < n) {

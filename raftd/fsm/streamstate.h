@@ -108,7 +108,9 @@ struct stream_position {
 };
 
 struct stream_reader {
-	uint64_t stamp;			   /* time of its last commit */
+	uint64_t stamp;	  /* time of its last commit or change of members */
+	uint8_t *members; /* data of stream.members; NULL: no members */
+	uint32_t members_len;
 	struct stream_position **position; /* sorted by topic and partition */
 	uint32_t positions;
 	uint32_t len;
@@ -271,7 +273,14 @@ uint32_t stream_reader_search(const struct fsm *, struct mp_span name);
 bool stream_reader_has_expired(
     const struct fsm *, const struct stream_reader *);
 int stream_reader_commit(struct fsm *, const struct stream_args *);
+/* Store the members of a reader.  Return 0, -E2BIG or -ENOMEM. */
+int stream_reader_set_members(
+    struct fsm *, struct mp_span name, struct mp_span data);
+/* Replace the members of a reader with a copy.  Return 0 or -ENOMEM. */
+int stream_reader_copy_members(struct stream_reader *, struct mp_span data);
 bool stream_reader_forget(struct fsm *, struct mp_span name);
+/* Delete the positions of all readers in a topic. */
+void stream_readers_reset(struct fsm *, struct mp_span topic);
 /* Remove expired readers, at most once per hour. */
 void stream_readers_purge(struct fsm *);
 void stream_reader_free(struct stream_reader *);

@@ -20,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 static const char *const methods[] = {"append", "stream.append",
     "stream.create", "stream.delete", "stream.trim", "stream.keep",
     "stream.producer", "stream.commit", "stream.forget", "tick",
-    "stream.topics", "stream.positions"};
+    "stream.topics", "stream.positions", "stream.members", "stream.reset"};
 
 static struct fsm_command entry[COMMANDS_MAX + 1];
 

@@ -984,6 +984,71 @@ START_TEST(test_positions_are_unique_and_sorted)
 }
 END_TEST
 
+static enum wire_status
+set_members(const char *reader, const char *data, uint64_t term)
+{
+	mp_put_array(&params, 3);
+	mp_put_str(&params, reader);
+	mp_put_str(&params, data);
+	mp_put_map(&params, 1);
+	mp_put_kv_u64(&params, "term", term);
+	return apply("stream.members");
+}
+
+static void
+pass_days(uint64_t days)
+{
+	stamp += days * 24 * 3600 * 1000;
+	append("t", 1, 1);
+}
+
+START_TEST(test_positions_expire_a_week_after_the_last_member)
+{
+	commit("me", "t", 1);
+	ck_assert_int_eq(set_members("me", "alice", 1), WIRE_OK);
+	ck_assert_int_eq(set_members("me", "", 2), WIRE_CONDITION);
+	pass_days(30);
+	reload();
+	ck_assert_uint_eq(f->readers, 1);
+	ck_assert_mem_eq(f->reader[0]->members, "alice", 5);
+	ck_assert_int_eq(set_members("me", "", 1), WIRE_OK);
+	pass_days(6);
+	ck_assert_uint_eq(f->readers, 1);
+	pass_days(1);
+	ck_assert_uint_eq(f->readers, 0);
+}
+END_TEST
+
+static void
+apply_to_topic(const char *method, const char *topic)
+{
+	mp_put_array(&params, 1);
+	mp_put_str(&params, topic);
+	ck_assert_int_eq(apply(method), WIRE_OK);
+}
+
+START_TEST(test_positions_are_deleted_with_their_topic)
+{
+	append("b", 1, 1);
+	commit("me", "a", 1);
+	commit("me", "b", 1);
+	commit("me", "bb", 1);
+	commit("you", "b", 1);
+	apply_to_topic("stream.delete", "b"); /* too early: feature level 1 */
+	raise_level(FSM_LEVEL_KAFKA);
+	append("b", 1, 1);
+	apply_to_topic("stream.reset", "b"); /* the topic is in this group */
+	ck_assert_uint_eq(f->reader[0]->positions, 3);
+	apply_to_topic("stream.delete", "b");
+	reload();
+	ck_assert_uint_eq(f->readers, 1);
+	ck_assert_uint_eq(f->reader[0]->positions, 2);
+	apply_to_topic("stream.reset", "a");
+	ck_assert_uint_eq(f->reader[0]->positions, 1);
+	ck_assert_uint_eq(f->reader[0]->position[0]->topic_len, 2);
+}
+END_TEST
+
 START_TEST(test_positions_are_kept_for_a_week)
 {
 	struct mp_buf p;
@@ -1080,6 +1145,8 @@ main(void)
 	tcase_add_test(tc, test_damaged_saved_state_is_loaded_safely);
 	tcase_add_test(tc, test_positions_are_unique_and_sorted);
 	tcase_add_test(tc, test_positions_are_kept_for_a_week);
+	tcase_add_test(tc, test_positions_expire_a_week_after_the_last_member);
+	tcase_add_test(tc, test_positions_are_deleted_with_their_topic);
 	tcase_add_test(tc, test_invalid_parameters_are_refused);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
