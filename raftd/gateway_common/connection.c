@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <event2/event.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -369,9 +370,22 @@ set_tcp_options(int fd)
 	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every, sizeof(every));
 }
 
+static void
+read_address(int fd, char address[CONN_ADDRESS_MAX])
+{
+	struct sockaddr_storage sa;
+	socklen_t len = sizeof(sa);
+
+	if (getpeername(fd, (struct sockaddr *)&sa, &len) < 0 ||
+	    getnameinfo((struct sockaddr *)&sa, len, address, CONN_ADDRESS_MAX,
+		NULL, 0, NI_NUMERICHOST) != 0)
+		address[0] = '\0';
+}
+
 void
 conn_accept(struct process *d, int fd)
 {
+	char address[CONN_ADDRESS_MAX] = "";
 	struct conn *c;
 
 	if (d->connections >= d->connections_max)
@@ -380,8 +394,10 @@ conn_accept(struct process *d, int fd)
 		(void)close(fd);
 		return;
 	}
-	if (!d->is_unix)
+	if (!d->is_unix) {
 		set_tcp_options(fd);
+		read_address(fd, address);
+	}
 	if (!d->is_unix && d->tls != NULL)
 		fd = tls_wrap(d->tls, fd, TLS_ACCEPT, NULL);
 	c = fd < 0 ? NULL : calloc(1, sizeof(*c));
@@ -392,6 +408,7 @@ conn_accept(struct process *d, int fd)
 	}
 	c->process = d;
 	c->fd = fd;
+	memcpy(c->address, address, sizeof(address));
 	c->active_ns = c->head_ns = process_now();
 	mp_buf_init(&c->out);
 	(void)event_assign(

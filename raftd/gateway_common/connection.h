@@ -39,6 +39,7 @@
 #define CONN_LINGER_NS 2000000000ull
 #define CONN_LINGER_BYTES (8u << 20)
 #define CONN_OUT_HIGH (256u * 1024) /* limit of a connection's output buffer */
+#define CONN_ADDRESS_MAX 64
 #define CONN_WHO_MAX 72
 
 struct conn_protocol {
@@ -95,6 +96,7 @@ struct conn {
 	bool is_disconnected;
 	size_t linger_bytes;
 	bool is_dead, is_dirty, is_writing;
+	char address[CONN_ADDRESS_MAX]; /* IP address of the client, or "" */
 	bool has_who;
 	char who[CONN_WHO_MAX];
 	struct upstream *upstream; /* calls to raftd for this client */
