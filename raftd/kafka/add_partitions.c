@@ -172,6 +172,7 @@ static void
 write_topic(struct request *r, struct part *p)
 {
 	const struct topic *t = partitions_find(r->kafka, p->topic);
+	const struct cluster *c = &r->kafka->cluster;
 	uint32_t from = t == NULL ? 0 : t->layout.parts;
 	uint32_t group[CLUSTER_STREAMS_MAX];
 	struct mp_buf b;
@@ -197,10 +198,11 @@ write_topic(struct request *r, struct part *p)
 		p->error = KAFKA_LEADER_NOT_AVAILABLE;
 		return;
 	}
-	own_keys_begin(&b, 1 + count);
+	own_keys_begin(&b, 1 + c->groups);
 	own_keys_if(&b, own_keys_topic(p->topic), t == NULL ? 0 : t->rev);
-	for (unsigned i = 0; i < count; i++)
-		own_keys_if(&b, own_keys_removed(group[i], p->topic), 0);
+	for (unsigned i = 0; i < c->groups; i++)
+		own_keys_if(
+		    &b, own_keys_removed(c->streams[i].group, p->topic), 0);
 	own_keys_then(&b, 1);
 	own_keys_put(
 	    &b, own_keys_topic(p->topic), p->records.data, p->records.len);

@@ -7,7 +7,7 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/consumer_group.h"
-#include "raftd/kafka/consumer_requests.h"
+#include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_request.h"
 
@@ -40,7 +40,10 @@ on_commit(struct request *r, struct part *p, const struct client_reply *reply)
 		return;
 	for (uint32_t i = 0; i < r->parts; i++)
 		if (r->part[i].is_due)
-			r->part[i].error = kafka_group_error_of(reply->error);
+			r->part[i].error =
+			    reply->status == WIRE_CONDITION
+				? KAFKA_NOT_COORDINATOR
+				: kafka_group_error_of(reply->error);
 }
 
 /*
@@ -119,7 +122,7 @@ commit_offsets(struct request *r)
 		for (uint32_t i = from; i < next; i++)
 			if (r->part[i].is_due)
 				put_committed_offset(&b, &r->part[i]);
-		mp_put_map(&b, 0);
+		coordinator_put_options(&b, r->kafka, r->group);
 		if (r->state == NULL)
 			++*commits;
 		r->state = commits;
@@ -129,37 +132,52 @@ commit_offsets(struct request *r)
 	}
 }
 
-void
-offset_commit_start(struct request *r)
+/*
+ * Return the error for an offset whose topic was looked up.  Refuse an unknown
+ * topic, because the offset would apply to a later topic with this name.
+ */
+static enum kafka_error
+check_offset(const struct request *r, const struct part *p)
 {
-	struct mp_span member = {NULL, 0}, instance = {NULL, 0};
-	int32_t generation = -1;
-	enum kafka_error error;
-	struct part *p;
+	if (p->error != KAFKA_NONE)
+		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (p->data.len > METADATA_LEN_MAX)
+		return KAFKA_METADATA_TOO_LARGE;
+	return part_is_valid(p) && partitions_find(r->kafka, p->topic) != NULL
+		   ? KAFKA_NONE
+		   : KAFKA_UNKNOWN_TOPIC;
+}
 
-	r->group = kt_text(&r->reader);
-	if (r->version >= 1) {
-		generation = kt_i32(&r->reader);
-		member = kt_text(&r->reader);
-	}
-	if (r->version >= 7)
-		instance = kt_text(&r->reader);
-	if (r->version >= 2 && r->version <= 4)
-		(void)kt_i64(&r->reader); /* retention time */
-	if (!request_read_parts(r, 4 + 8 + 2, read_offset_to_commit))
-		return;
-	error = coordinator_check_commit(
-	    r->kafka, r->group, generation, member, instance);
+static void
+check_and_commit(struct request *r)
+{
+	enum kafka_error error = coordinator_check_commit(
+	    r->kafka, r->group, r->generation, r->member, r->instance);
+
 	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		p->error = error != KAFKA_NONE ? error
-			   : p->data.len > METADATA_LEN_MAX
-			       ? KAFKA_METADATA_TOO_LARGE
-			   : !part_is_valid(p) ? KAFKA_UNKNOWN_TOPIC
-					       : KAFKA_NONE;
+		struct part *p = &r->part[i];
+
+		p->error = error != KAFKA_NONE ? error : check_offset(r, p);
 		p->is_due = p->error == KAFKA_NONE;
 	}
 	commit_offsets(r);
+}
+
+void
+offset_commit_start(struct request *r)
+{
+	r->group = kt_text(&r->reader);
+	r->generation = -1;
+	if (r->version >= 1) {
+		r->generation = kt_i32(&r->reader);
+		r->member = kt_text(&r->reader);
+	}
+	if (r->version >= 7)
+		r->instance = kt_text(&r->reader);
+	if (r->version >= 2 && r->version <= 4)
+		(void)kt_i64(&r->reader); /* retention time */
+	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit))
+		partitions_look_up(r, PARTITIONS_LOCAL, check_and_commit);
 }
 
 static void
@@ -324,6 +342,9 @@ put_fetched_offset(struct request *r, const struct part *p)
 static void
 respond_offset_fetch(struct request *r, enum kafka_error error)
 {
+	/* Java's consumer treats COORDINATOR_NOT_AVAILABLE as fatal here. */
+	if (error == KAFKA_COORDINATOR_NOT_AVAILABLE)
+		error = KAFKA_NOT_COORDINATOR;
 	for (uint32_t i = 0; i < r->parts; i++)
 		r->part[i].error = error;
 	request_put_throttle_time(r, 3);

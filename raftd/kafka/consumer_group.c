@@ -99,6 +99,7 @@ member_free(struct groups *gs, struct group *g, struct member *m)
 	release_buf(gs, &m->id);
 	release_buf(gs, &m->instance);
 	release_buf(gs, &m->client);
+	release_buf(gs, &m->host);
 	release_buf(gs, &m->protocols);
 	release_buf(gs, &m->assignment);
 	free(m);
@@ -114,6 +115,7 @@ member_new(struct groups *gs, struct group *g, struct mp_span id)
 	mp_buf_init(&m->id);
 	mp_buf_init(&m->instance);
 	mp_buf_init(&m->client);
+	mp_buf_init(&m->host);
 	mp_buf_init(&m->protocols);
 	mp_buf_init(&m->assignment);
 	set_buf(gs, &m->id, id);
@@ -147,6 +149,19 @@ find_instance(const struct group *g, struct mp_span instance)
 }
 
 /*
+ * Return the error for a client whose instance ID belongs to the member
+ * `other`.  If `other` was restored, the client may be its successor, which the
+ * previous coordinator accepted but could not store.  The client may then join
+ * again.
+ */
+static enum kafka_error
+fence_error(const struct member *other)
+{
+	return other->is_restored ? KAFKA_UNKNOWN_MEMBER
+				  : KAFKA_FENCED_INSTANCE;
+}
+
+/*
  * Find the member that sent a request, and check its instance ID and
  * generation.  An instance ID (group.instance.id) belongs to only one member at
  * a time.  Return FENCED_INSTANCE if `instance` now belongs to a different
@@ -160,11 +175,12 @@ check_member(const struct group *g, struct mp_span id, struct mp_span instance,
 	struct member *other = g == NULL ? NULL : find_instance(g, instance);
 
 	if (other != NULL && other != m)
-		return KAFKA_FENCED_INSTANCE;
+		return fence_error(other);
 	if (m == NULL || (instance.len > 0 && other == NULL))
 		return KAFKA_UNKNOWN_MEMBER;
 	if (generation != g->generation)
 		return KAFKA_ILLEGAL_GENERATION;
+	m->is_restored = false;
 	*out = m;
 	return KAFKA_NONE;
 }
@@ -309,6 +325,13 @@ max_rebalance_ms(const struct group *g)
 }
 
 static void
+set_empty(struct group *g)
+{
+	g->state = GROUP_EMPTY;
+	g->is_unstored = true;
+}
+
+static void
 start_rebalance(struct groups *gs, struct group *g, uint64_t now)
 {
 	struct member *m;
@@ -317,6 +340,7 @@ start_rebalance(struct groups *gs, struct group *g, uint64_t now)
 		return;
 	g->was_empty = g->state == GROUP_EMPTY;
 	g->state = GROUP_PREPARING;
+	g->is_assigned = false;
 	TAILQ_FOREACH (m, &g->members, link)
 		respond_sync(gs, m, KAFKA_REBALANCE_IN_PROGRESS);
 	g->end_ms = now + (g->was_empty ? GROUPS_INITIAL_DELAY_MS
@@ -363,7 +387,7 @@ start_generation(struct groups *gs, struct group *g, uint64_t now)
 				break;
 	if (g->leader == NULL) { /* no member has joined */
 		if (g->count == 0)
-			g->state = GROUP_EMPTY;
+			set_empty(g);
 		else
 			g->end_ms = now + GROUPS_INITIAL_DELAY_MS;
 		return;
@@ -399,7 +423,7 @@ remove_member(
 	respond_sync(gs, m, KAFKA_UNKNOWN_MEMBER);
 	member_free(gs, g, m);
 	if (g->count == 0) {
-		g->state = GROUP_EMPTY;
+		set_empty(g);
 		return;
 	}
 	start_rebalance(gs, g, now);
@@ -424,6 +448,8 @@ update_member(struct groups *gs, struct member *m, const struct join *j)
 	m->rebalance_ms = j->rebalance_ms;
 	if (!is_equal(&m->client, j->client))
 		set_buf(gs, &m->client, j->client);
+	set_buf(gs, &m->host, j->host);
+	m->is_restored = false;
 	return changes;
 }
 
@@ -489,6 +515,7 @@ replace_instance(struct groups *gs, struct group *g, struct member *m,
 	m->joining = waiter;
 	if (g->state == GROUP_STABLE && !changes) {
 		m->joining = NULL;
+		g->is_unstored = true;
 		respond_join(gs, waiter, KAFKA_NONE, g, m,
 		    is_leader ? groups_text(&old)
 			      : groups_text(&g->leader->id));
@@ -584,7 +611,7 @@ groups_join(
 	else if (other != NULL && j->member.len == 0)
 		replace_instance(gs, g, other, j, waiter, now_ms);
 	else if (other != NULL && other != m)
-		fail_join(gs, waiter, KAFKA_FENCED_INSTANCE);
+		fail_join(gs, waiter, fence_error(other));
 	else if (m != NULL)
 		rejoin_member(gs, g, m, j, waiter, now_ms);
 	else if (j->needs_id && j->member.len == 0 && j->instance.len == 0)
@@ -596,7 +623,7 @@ groups_join(
 /* ---- other requests ------------------------------------------------------ */
 
 static void
-store_assignments(
+set_assignments(
     struct groups *gs, struct group *g, struct mp_span list, int32_t count)
 {
 	struct kt_reader f = kt_reader(list);
@@ -610,9 +637,7 @@ store_assignments(
 		if (m != NULL)
 			set_buf(gs, &m->assignment, part);
 	}
-	g->state = GROUP_STABLE;
-	TAILQ_FOREACH (m, &g->members, link)
-		respond_sync(gs, m, KAFKA_NONE);
+	g->is_assigned = g->is_unstored = true;
 }
 
 void
@@ -639,8 +664,8 @@ groups_sync(struct groups *gs, struct mp_span group, struct mp_span member,
 	m->syncing = waiter;
 	if (g->state == GROUP_STABLE)
 		respond_sync(gs, m, KAFKA_NONE);
-	else if (m == g->leader)
-		store_assignments(gs, g, assignments, count);
+	else if (m == g->leader && !g->is_assigned)
+		set_assignments(gs, g, assignments, count);
 }
 
 enum kafka_error
@@ -747,13 +772,14 @@ groups_tick(struct groups *gs, uint64_t now_ms)
 		next = TAILQ_NEXT(g, link);
 		while (expire_member(gs, g, now_ms))
 			;
-		if (g->state == GROUP_COMPLETING && now_ms >= g->end_ms)
+		if (g->state == GROUP_COMPLETING && !g->is_assigned &&
+		    now_ms >= g->end_ms)
 			remove_member(gs, g, g->leader, now_ms);
 		else
 			start_if_ready(gs, g, now_ms);
 		/* Free groups only here, where no caller holds a pointer to
 		 * them. */
-		if (g->count == 0)
+		if (g->count == 0 && !g->is_unstored && !g->is_storing)
 			group_free(gs, g);
 	}
 }
@@ -786,6 +812,80 @@ groups_remove_moved(struct groups *gs,
 			remove_group(gs, g, true);
 	}
 }
+
+/* ---- storing and restoring ----------------------------------------------- */
+
+const struct group *
+groups_begin_store(struct groups *gs, struct mp_span group)
+{
+	struct group *g = find_group(gs, group);
+
+	if (g == NULL || !g->is_unstored || g->is_storing ||
+	    (g->count > 0 && !g->is_assigned))
+		return NULL;
+	g->is_unstored = false;
+	g->is_storing = true;
+	return g;
+}
+
+void
+groups_end_store(struct groups *gs, struct mp_span group, int32_t generation,
+    bool has_failed)
+{
+	struct group *g = find_group(gs, group);
+	struct member *m;
+
+	if (g == NULL || !g->is_storing)
+		return;
+	g->is_storing = false;
+	g->is_unstored |= has_failed;
+	if (g->state != GROUP_COMPLETING || !g->is_assigned ||
+	    g->generation != generation)
+		return;
+	g->state = GROUP_STABLE;
+	TAILQ_FOREACH (m, &g->members, link)
+		respond_sync(gs, m, KAFKA_NONE);
+}
+
+struct group *
+groups_restore(struct groups *gs, const struct stored_group *s)
+{
+	struct group *g =
+	    find_group(gs, s->id) != NULL ? NULL : group_new(gs, s->id);
+
+	if (g == NULL)
+		return NULL;
+	set_buf(gs, &g->type, s->type);
+	set_buf(gs, &g->protocol, s->protocol);
+	g->generation = s->generation;
+	set_empty(g);
+	return g;
+}
+
+void
+groups_restore_member(struct groups *gs, struct group *g,
+    const struct stored_group *s, const struct join *j,
+    struct mp_span assignment, uint64_t now_ms)
+{
+	struct member *m;
+
+	if (check_join(gs, g, j) != KAFKA_NONE ||
+	    gs->bytes + assignment.len > GROUPS_BYTES_MAX ||
+	    (m = member_new(gs, g, j->member)) == NULL)
+		return;
+	set_buf(gs, &m->instance, j->instance);
+	set_buf(gs, &m->assignment, assignment);
+	(void)update_member(gs, m, j);
+	m->heartbeat_ms = now_ms;
+	m->is_restored = true;
+	if (g->leader == NULL || kt_equal(j->member, s->leader))
+		g->leader = m;
+	g->state = GROUP_STABLE;
+	g->is_assigned = true;
+	g->is_unstored = false;
+}
+
+/* ---- finding groups ------------------------------------------------------ */
 
 const struct group *
 groups_find(const struct groups *gs, struct mp_span group)

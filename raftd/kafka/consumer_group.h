@@ -10,12 +10,14 @@
  *	state		ends when				next state
  *	EMPTY		a member joins				PREPARING
  *	PREPARING	all have joined, or timeout		COMPLETING
- *	COMPLETING	the leader has sent the assignments	STABLE
+ *	COMPLETING	the leader's assignments are stored	STABLE
  *	STABLE		a member joins, changes or leaves	PREPARING
  *
- * This state is only in memory.  If another server becomes the coordinator, the
- * members rejoin on that server.  This module uses no clock and no socket.  A
- * waiter is an opaque pointer that identifies a pending request of the caller.
+ * The caller stores a group when it becomes STABLE or EMPTY, so that the next
+ * coordinator can restore it (coordinator.h).
+ *
+ * This module uses no clock and no socket.
+ * A waiter is an opaque pointer that identifies a pending request of the caller.
  * Each waiter gets one response, unless the caller removes it with
  * groups_remove_waiter().  The functions in struct groups_events must not call
  * functions of this module.
@@ -54,7 +56,7 @@ enum group_state {
 
 struct member {
 	struct mp_buf id, instance; /* member ID, and group.instance.id or "" */
-	struct mp_buf client;	    /* client ID of the member's program */
+	struct mp_buf client, host; /* client ID and address of the program */
 	/* Raw list from the JoinGroup request: protocol names, each followed by
 	 * metadata for the leader. */
 	struct mp_buf protocols;
@@ -62,6 +64,7 @@ struct member {
 	struct mp_buf assignment;
 	uint64_t session_ms, rebalance_ms;
 	uint64_t heartbeat_ms;
+	bool is_restored;	 /* no request has arrived since the restore */
 	void *joining, *syncing; /* waiters, or NULL */
 	TAILQ_ENTRY(member) link;
 };
@@ -78,6 +81,11 @@ struct group {
 	 * members.  COMPLETING: the group waits for the leader. */
 	uint64_t end_ms;
 	bool was_empty; /* PREPARING: the group was empty before */
+	bool
+	    is_assigned; /* the leader has sent this generation's assignments */
+	bool is_unstored; /* the stored copy of the group is outdated */
+	bool
+	    is_storing; /* between groups_begin_store() and groups_end_store() */
 	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
@@ -85,7 +93,7 @@ struct group {
 };
 
 struct join {
-	struct mp_span group, member, instance, type, client;
+	struct mp_span group, member, instance, type, client, host;
 	struct mp_span new_id; /* member ID to use if the client has none */
 	bool needs_id;	       /* the client must join again with the new ID */
 	struct mp_span protocols;
@@ -150,6 +158,35 @@ void groups_tick(struct groups *, uint64_t now_ms);
 void groups_remove_moved(struct groups *,
     bool (*is_coordinator)(const void *ctx, struct mp_span group),
     const void *ctx);
+
+/*
+ * Return the group if it must be stored now, else NULL.  The group can be
+ * empty.  The caller must call groups_end_store() when the write has ended.
+ */
+const struct group *groups_begin_store(struct groups *, struct mp_span group);
+/*
+ * Send the assignments of the given generation to the waiting members.  Do so
+ * even if the write has failed, because consumers must be able to read from a
+ * full disk.  In that case, groups_begin_store() returns the group again.
+ */
+void groups_end_store(
+    struct groups *, struct mp_span group, int32_t generation, bool has_failed);
+
+/* The stored state of a group, apart from its members. */
+struct stored_group {
+	struct mp_span id, type, protocol, leader;
+	int32_t generation;
+};
+
+/*
+ * Restore a stable group, and then each of its members.  A group that gets no
+ * members is stored again as empty.  Do nothing if the group exists, a limit is
+ * reached, or memory runs out; groups_restore() then returns NULL.
+ */
+struct group *groups_restore(struct groups *, const struct stored_group *);
+void groups_restore_member(struct groups *, struct group *,
+    const struct stored_group *, const struct join *, struct mp_span assignment,
+    uint64_t now_ms);
 
 /* Return the group, or NULL if it has no members. */
 const struct group *groups_find(const struct groups *, struct mp_span group);

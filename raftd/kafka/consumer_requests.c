@@ -1,31 +1,21 @@
 /*
  * consumer_requests.c - requests about consumer groups.
  */
-#include "raftd/kafka/consumer_requests.h"
-
-#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/random.h>
 
+#include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/consumer_group.h"
+#include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/own_keys.h"
 
-#define TICK_US 100000
-/*
- * For this long after the coordinator changes, assume that unknown members
- * joined at the previous coordinator.  The value is the session timeout of most
- * clients.
- */
-#define OLD_MEMBERS_MS 45000
-#define CLOSED_MS 2000 /* longest wait until a closed slot opens */
-#define PAUSE_MS 20
 #define CLASSIC "classic" /* type of all groups */
 /* a member ID begins with at most this number of bytes of the client ID */
 #define CLIENT_LEN_MAX 100
@@ -35,162 +25,6 @@
  * checks the access rights only when a client executes one of these operations.
  */
 #define ALLOWED (1 << 3 | 1 << 6 | 1 << 8)
-
-struct coordinator {
-	struct kafka *kafka;
-	struct groups *groups;
-	struct event *tick;
-	/* For each element of cluster.streams: whether this server leads the
-	 * group, and since when. */
-	bool leads[CLUSTER_STREAMS_MAX];
-	uint64_t led_ms[CLUSTER_STREAMS_MAX];
-};
-
-static uint64_t
-now_ms(void)
-{
-	return process_now() / 1000000;
-}
-
-/* ---- coordinator --------------------------------------------------------- */
-
-static bool
-leads_streams(const struct kafka *k, const struct streams *s)
-{
-	return s != NULL && k->coordinator->leads[s - k->cluster.streams];
-}
-
-static bool
-is_coordinator(const void *kafka, struct mp_span group)
-{
-	return leads_streams(kafka, coordinator_streams(kafka, group));
-}
-
-bool
-coordinator_is_here(const struct kafka *k, struct mp_span group)
-{
-	return is_coordinator(k, group) && !slots_is_closed(k, group);
-}
-
-const struct group *
-coordinator_find_group(const struct kafka *k, struct mp_span group)
-{
-	return groups_find(k->coordinator->groups, group);
-}
-
-void
-coordinator_mark_slots(const struct kafka *k, bool *slots)
-{
-	const struct group *g;
-
-	for (g = groups_first(k->coordinator->groups); g != NULL;
-	     g = TAILQ_NEXT(g, link))
-		slots[coordinator_slot(groups_text(&g->id))] = true;
-}
-
-/*
- * Update the list of stream groups that this server leads.  If the leader of a
- * group is unknown, leave the entry for that group unchanged.
- */
-static void
-update_leads(struct coordinator *co)
-{
-	const struct cluster *c = &co->kafka->cluster;
-	bool leads;
-
-	for (unsigned i = 0; i < c->groups; i++) {
-		if (c->streams[i].leader == -1)
-			continue;
-		leads = !c->streams[i].is_deleted &&
-			c->streams[i].leader == c->self;
-		if (leads && !co->leads[i])
-			co->led_ms[i] = now_ms();
-		co->leads[i] = leads;
-	}
-}
-
-static void
-coordinator_tick_cb(evutil_socket_t fd, short what, void *arg)
-{
-	struct coordinator *co = arg;
-
-	(void)fd;
-	(void)what;
-	update_leads(co);
-	groups_remove_moved(co->groups, is_coordinator, co->kafka);
-	groups_tick(co->groups, now_ms());
-}
-
-bool
-coordinator_recheck(struct request *r)
-{
-	struct kafka *k = r->kafka;
-	struct kt_reader form = r->reader;
-	struct mp_span group = kt_text(&form);
-	const struct streams *s = coordinator_streams(k, group);
-
-	update_leads(k->coordinator);
-	if (s == NULL || coordinator_is_here(k, group))
-		return false;
-	if (slots_is_closed(k, group) && is_coordinator(k, group))
-		return request_may_retry(r, CLOSED_MS) &&
-		       request_delay(r, PAUSE_MS);
-	if (r->is_rechecked)
-		return false;
-	r->is_rechecked = true;
-	cluster_refresh(r, s->group);
-	return true;
-}
-
-/*
- * Return true if `error` may be caused by a recent change of coordinator.  This
- * server does not know the members of the previous coordinator.  If this server
- * refused one of those members, the member would give up its partitions and
- * stop committing.  Other members would then read the same records again,
- * starting at the last commit.  The callers therefore accept the member's
- * commits, and answer its heartbeat by asking it to rejoin.
- */
-static bool
-is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
-    enum kafka_error error)
-{
-	const struct streams *s = coordinator_streams(k, group);
-
-	return generation > 0 && s != NULL &&
-	       now_ms() - k->coordinator->led_ms[s - k->cluster.streams] <
-		   OLD_MEMBERS_MS &&
-	       (error == KAFKA_UNKNOWN_MEMBER ||
-		   (error == KAFKA_ILLEGAL_GENERATION &&
-		       coordinator_find_group(k, group) == NULL));
-}
-
-enum kafka_error
-coordinator_check_commit(struct kafka *k, struct mp_span group,
-    int32_t generation, struct mp_span member, struct mp_span instance)
-{
-	enum kafka_error error;
-
-	if (!coordinator_is_here(k, group))
-		return KAFKA_NOT_COORDINATOR;
-	error = groups_check_commit(k->coordinator->groups, group, member,
-	    instance, generation, now_ms());
-	return is_old_member(k, group, generation, error) ? KAFKA_NONE : error;
-}
-
-static enum kafka_error
-handle_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
-    struct mp_span member, struct mp_span instance)
-{
-	enum kafka_error error;
-
-	if (!coordinator_is_here(k, group))
-		return KAFKA_NOT_COORDINATOR;
-	error = groups_heartbeat(k->coordinator->groups, group, member,
-	    instance, generation, now_ms());
-	return is_old_member(k, group, generation, error)
-		   ? KAFKA_REBALANCE_IN_PROGRESS
-		   : error;
-}
 
 /* ---- FindCoordinator ----------------------------------------------------- */
 
@@ -310,6 +144,7 @@ void
 join_group_start(struct request *r)
 {
 	struct join j = {.group = kt_text(&r->reader), .client = r->client};
+	const char *host = r->queue != NULL ? r->queue->conn->address : "";
 	int32_t session = kt_i32(&r->reader), rebalance = session;
 
 	if (r->version >= 1)
@@ -327,8 +162,10 @@ join_group_start(struct request *r)
 	j.rebalance_ms = rebalance < 0 ? 0 : (uint64_t)rebalance;
 	j.new_id = mp_span(r->state, strlen(r->state));
 	j.needs_id = r->version >= 4;
+	j.host = mp_span(host, strlen(host));
 	if (coordinator_is_here(r->kafka, j.group))
-		groups_join(r->kafka->coordinator->groups, &j, r, now_ms());
+		groups_join(
+		    coordinator_change(r->kafka), &j, r, coordinator_now_ms());
 	else
 		respond_join_group(
 		    r, KAFKA_NOT_COORDINATOR, NULL, NULL, mp_span("", 0));
@@ -339,7 +176,7 @@ void
 join_or_sync_release(struct request *r)
 {
 	if (!r->is_done)
-		groups_remove_waiter(r->kafka->coordinator->groups, r);
+		groups_remove_waiter(r->kafka->groups, r);
 	free(r->state);
 }
 
@@ -370,8 +207,8 @@ sync_group_start(struct request *r)
 	if (!kt_done(&r->reader))
 		request_reject(r);
 	else if (coordinator_is_here(r->kafka, group))
-		groups_sync(r->kafka->coordinator->groups, group, member,
-		    instance, generation, list, count, r, now_ms());
+		groups_sync(coordinator_change(r->kafka), group, member,
+		    instance, generation, list, count, r, coordinator_now_ms());
 	else
 		respond_sync_group(r, KAFKA_NOT_COORDINATOR, mp_span("", 0));
 }
@@ -395,8 +232,8 @@ heartbeat_start(struct request *r)
 		request_reject(r);
 		return;
 	}
-	put_error(
-	    r, handle_heartbeat(r->kafka, group, generation, member, instance));
+	put_error(r, coordinator_heartbeat(
+			 r->kafka, group, generation, member, instance));
 	request_respond(r);
 }
 
@@ -426,8 +263,8 @@ leave_group_start(struct request *r)
 	}
 	for (uint32_t i = 0; i < r->parts && is_here; i++) {
 		p = &r->part[i];
-		p->error = groups_leave(r->kafka->coordinator->groups, group,
-		    p->topic, p->data, now_ms());
+		p->error = groups_leave(coordinator_change(r->kafka), group,
+		    p->topic, p->data, coordinator_now_ms());
 		error = p->error;
 	}
 	if (!is_here)
@@ -633,7 +470,7 @@ list_groups_start(struct request *r)
 	 * the lists. */
 	put_error(r, KAFKA_NONE);
 	r->list_at = r->out.len;
-	for (g = groups_first(r->kafka->coordinator->groups); g != NULL;
+	for (g = groups_first(r->kafka->groups); g != NULL;
 	     g = TAILQ_NEXT(g, link)) {
 		if (g->count == 0)
 			continue;
@@ -641,7 +478,7 @@ list_groups_start(struct request *r)
 		    state_name(g));
 	}
 	for (unsigned i = 0; i < c->groups; i++)
-		if (leads_streams(r->kafka, &c->streams[i]))
+		if (coordinator_leads(r->kafka, &c->streams[i]))
 			query_readers(r, NULL, c->streams[i].group,
 			    mp_span("", 0), mp_span(NULL, 0),
 			    on_listed_readers);
@@ -724,6 +561,18 @@ describe_groups_start(struct request *r)
 	}
 }
 
+/* Write the address of a member as Kafka does, with a leading slash. */
+static void
+put_host(struct request *r, const struct member *m)
+{
+	const struct mp_span address = groups_text(&m->host);
+	char text[CONN_ADDRESS_MAX + 1];
+
+	(void)snprintf(text, sizeof(text), "/%.*s", (int)address.len,
+	    (const char *)address.p);
+	kt_put_str(&r->out, text);
+}
+
 static void
 put_group(struct request *r, const struct part *p, const struct group *g)
 {
@@ -751,7 +600,7 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 						 ? mp_span(NULL, 0)
 						 : groups_text(&m->instance));
 			kt_put_text(&r->out, groups_text(&m->client));
-			kt_put_str(&r->out, ""); /* host of the client */
+			put_host(r, m);
 			kt_put_bytes(&r->out, member_metadata(g, m));
 			kt_put_bytes(&r->out, groups_text(&m->assignment));
 		}
@@ -767,7 +616,7 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 void
 describe_groups_respond(struct request *r)
 {
-	struct groups *groups = r->kafka->coordinator->groups;
+	struct groups *groups = r->kafka->groups;
 	uint64_t list_id = ++r->kafka->last_list_id;
 	const struct group *g;
 	struct part *p;
@@ -839,36 +688,5 @@ delete_groups_respond(struct request *r)
 	request_respond(r);
 }
 
-/* ---- start and end ------------------------------------------------------- */
-
-bool
-coordinator_open(struct kafka *k)
-{
-	static const struct groups_events events = {
-	    respond_join_group, respond_sync_group};
-	const struct timeval tv = {0, TICK_US};
-	struct coordinator *co = calloc(1, sizeof(*co));
-
-	k->coordinator = co;
-	if (co == NULL)
-		return false;
-	co->kafka = k;
-	co->groups = groups_new(&events);
-	co->tick =
-	    event_new(k->process.base, -1, EV_PERSIST, coordinator_tick_cb, co);
-	return co->groups != NULL && co->tick != NULL &&
-	       event_add(co->tick, &tv) == 0;
-}
-
-void
-coordinator_close(struct kafka *k)
-{
-	struct coordinator *co = k->coordinator;
-
-	if (co == NULL)
-		return;
-	if (co->tick != NULL)
-		event_free(co->tick);
-	groups_free(co->groups);
-	free(co);
-}
+const struct groups_events consumer_responses = {
+    respond_join_group, respond_sync_group};

@@ -9,7 +9,7 @@
 
 #include "raftctl/client/client.h"
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/consumer_requests.h"
+#include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_types.h"
 #include "raftd/kafka/own_keys.h"

@@ -219,8 +219,7 @@ write_removal(struct request *r, struct part *p, const struct topic *t)
 
 	own_keys_begin(&b, 1);
 	own_keys_if(&b, own_keys_topic(p->topic), 0);
-	own_keys_then(&b, 1 + t->layout.groups);
-	removal_put_notes(&b, p->topic, &t->layout);
+	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
 	request_call_internal(r, p, 1, "txn", &b, 0, on_removal_written);
 }
 

@@ -31,6 +31,7 @@
 
 struct call;
 struct coordinator;
+struct groups;
 struct request;
 struct tails;
 
@@ -54,6 +55,8 @@ struct kafka {
 	struct own_call newgroup;
 	struct tails *tails;
 	struct coordinator *coordinator;
+	struct groups
+	    *groups; /* consumer groups that this server coordinates */
 };
 
 static inline struct kafka *

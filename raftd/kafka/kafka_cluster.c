@@ -429,7 +429,9 @@ read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 	uint64_t leader = 0;
 	struct mp_map m;
 
-	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0)
+	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
+	    mp_opt_u64(&m, "term", &s->term) < 0 ||
+	    mp_opt_u64(&m, "level", &s->level) < 0)
 		return;
 	s->has_replica = true;
 	if (leader == s->member && s->leader != -1)
@@ -606,7 +608,7 @@ read_notes(struct kafka *k, const struct client_reply *r)
 		} else if (mp_span_eq(key, OWN_KEYS_REMOVALS))
 			k->cluster.removals = rev;
 		else if ((rest = strip_prefix(key, OWN_KEYS_REMOVED)).p != NULL)
-			removal_handle_note(k, rest);
+			removal_handle_note(k, rest, value);
 	}
 	slots_read(k, homes, homes_rev);
 }

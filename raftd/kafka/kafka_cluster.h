@@ -54,6 +54,8 @@
 #define CLUSTER_STREAMS_MAX 64 /* groups beyond this limit are ignored */
 #define CLUSTER_HOST_MAX 256
 
+/* feature level of stream.members and stream.reset */
+#define CLUSTER_LEVEL_MEMBERS 5
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
 
 struct event;
@@ -82,12 +84,13 @@ struct streams {
 	uint32_t group;
 	bool is_listed; /* found in the current pass through the registry */
 	bool is_deleted;
-	bool has_replica;   /* this server has a replica */
-	int32_t leader;	    /* node of the leader; -1: unknown */
-	bool had_leader;    /* a leader was known before */
-	uint64_t leader_ns; /* time of the last change of the leader */
-	uint64_t added_ns;  /* time when the group was first seen */
-	uint64_t member;    /* member ID of the leader in the group */
+	bool has_replica;     /* this server has a replica */
+	int32_t leader;	      /* node of the leader; -1: unknown */
+	bool had_leader;      /* a leader was known before */
+	uint64_t leader_ns;   /* time of the last change of the leader */
+	uint64_t added_ns;    /* time when the group was first seen */
+	uint64_t term, level; /* Raft term and feature level */
+	uint64_t member;      /* member ID of the leader in the group */
 	struct replica replica[REGISTRY_MEMBERS_MAX];
 	unsigned replicas;
 	/* an operator has set leader election priorities */

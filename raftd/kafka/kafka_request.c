@@ -12,7 +12,7 @@
 
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
-#include "raftd/kafka/consumer_requests.h"
+#include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
 
 #define LENGTH_LEN 4

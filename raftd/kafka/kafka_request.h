@@ -143,6 +143,9 @@ struct request {
 	size_t in_len;		 /* length of the whole request */
 	struct kt_reader reader; /* unread rest of the request */
 	struct mp_span group;	 /* consumer group, for committed_offsets.c */
+	/* OffsetCommit: the member that commits */
+	struct mp_span member, instance;
+	int32_t generation;
 	/* error of the whole request, for committed_offsets.c */
 	enum kafka_error error;
 	struct mp_buf out;

@@ -355,10 +355,7 @@ topics_get(struct request *r, struct part *p)
 	return t;
 }
 
-/*
- * Delete the topic's record.  For each of the topic's stream groups, write a
- * key that tells the leader to remove the partitions (remove_topics.h).
- */
+/* Delete the topic's record, and write its notes (remove_topics.h). */
 static void
 delete_topic(struct request *r, struct part *p, const struct topic *t)
 {
@@ -366,9 +363,7 @@ delete_topic(struct request *r, struct part *p, const struct topic *t)
 
 	own_keys_begin(&b, 1);
 	own_keys_if(&b, own_keys_topic(p->topic), t->rev);
-	own_keys_then(&b, 2 + t->layout.groups);
-	own_keys_delete(&b, own_keys_topic(p->topic));
-	removal_put_notes(&b, p->topic, &t->layout);
+	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
 	request_call_internal(r, p, 1, "txn", &b, 0, on_topic_deleted);
 }
 

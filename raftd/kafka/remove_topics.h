@@ -6,6 +6,10 @@
  * group that has partitions of the topic.  The leader of the group removes the
  * partitions, and then deletes the note.  Until all notes are removed, no topic
  * with this name can be created.
+ *
+ * Any stream group can have committed offsets of the topic.  From feature level
+ * 5 on, the other groups therefore get a note, too.  Its value is
+ * REMOVAL_OFFSETS, and their leaders remove only the offsets.
  */
 #ifndef RAFTD_KAFKA_REMOVE_TOPICS_H
 #define RAFTD_KAFKA_REMOVE_TOPICS_H
@@ -17,25 +21,29 @@
 #include "raftd/kafka/own_calls.h"
 
 #define REMOVAL_NAME_MAX 256
+#define REMOVAL_OFFSETS "offsets"
 
 /* State of the removal.  Topics are removed one at a time. */
 struct removal {
 	uint32_t group;
 	uint8_t topic[REMOVAL_NAME_MAX];
 	size_t len;
-	unsigned not_found; /* number of times that the group was not found */
+	/* an unknown group that has a note, or 0, and since when */
+	uint32_t missing;
+	uint64_t missing_ns;
 	struct own_call call;
 };
 
 struct partition_record;
 
 /*
- * Write the notes for a topic as operations of a transaction: one for each
- * stream group of the topic, and one that changes OWN_KEYS_REMOVALS.
+ * Write the operations of the transaction that deletes a topic: delete its
+ * record, write the notes, and change OWN_KEYS_REMOVALS.
  */
-void removal_put_notes(
-    struct mp_buf *, struct mp_span topic, const struct partition_record *);
+void removal_put_operations(struct mp_buf *, const struct kafka *,
+    struct mp_span topic, const struct partition_record *);
 /* Process a note.  `name` is GROUP/TOPIC. */
-void removal_handle_note(struct kafka *, struct mp_span name);
+void removal_handle_note(
+    struct kafka *, struct mp_span name, struct mp_span value);
 
 #endif

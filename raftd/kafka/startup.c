@@ -4,7 +4,7 @@
 #include "raftd/kafka/kafka.h"
 
 #include "raftd/gateway_common/connection.h"
-#include "raftd/kafka/consumer_requests.h"
+#include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/wait_for_records.h"
 

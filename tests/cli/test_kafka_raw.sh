@@ -34,8 +34,22 @@ k() { # KCAT'S ARGUMENTS
 }
 
 serve
-is "a consumer can commit after its coordinator died" \
-    "$(raw survivor)" "0 27 7"
+member=$(raw member)
+kill -s KILL $server
+wait $server
+serve
+is "a member keeps its place after its coordinator died" \
+    "$(raw survivor "$member")" "0 0 ${#member} ['/127.']"
+is "a new coordinator refuses the commit of a stranger" \
+    "$(raw survivor stranger)" "25 25 ${#member} ['/127.']"
+raftctl -t 20s group add --streams two three >/dev/null
+shared() {
+	raftctl -t 10s get raftkit/kafka/readers | tr , '\n' | sort -u | wc -l |
+	    grep -x 3
+}
+wait_for 60 shared
+is "the offsets of a topic are deleted with it, in all stream groups" \
+    "$(raw recreate)" "({0}, {7}, {3}, {-1}, {7})"
 wide() {
 	k -L -t wide -J | jq -e '.topics[0].partitions | length == 20'
 }

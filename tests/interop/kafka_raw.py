@@ -15,8 +15,11 @@ unset      commit the negative offsets that mean latest and earliest, and print
            the committed offset after each
 forget     delete offsets of one topic, of an unknown group, and of a topic that
            a consumer reads; print the error codes and the remaining offsets
-survivor   commit and send a heartbeat as a member that joined on another
-           server; print the error codes and the committed offset
+member     join a group, and print the member ID
+survivor   commit and send a heartbeat as the member TOPIC; print the error
+           codes, the committed offset, and the hosts of the members
+recreate   commit offsets of 20 groups, delete their topic, commit again, and
+           create the topic again; print the error codes and the offsets
 listed     list a group with offsets and a group with members, filtered by state
            and type
 newer      use the newer consumer protocol, and print the error
@@ -231,6 +234,11 @@ class Client:
         return got
 
 
+def create(client, *topics):
+    """Create topics with one partition, unless they exist."""
+    client.ask(19, 0, [[[t, 1, 1, [], []] for t in topics], 10000, 0])
+
+
 def versions(broker):
     offered = Client(broker).ask(18, 0)[1]
     bad = sorted({key for key, _, _ in offered} ^ set(APIS))
@@ -314,6 +322,7 @@ def unset(broker):
 
 def forget(broker):
     client = Client(broker)
+    create(client, "a", "b")
     client.ask(8, 2, ["forget", -1, "", None, -1,
                       [["a", [[0, 5, -1, -1, ""], [1, 6, -1, -1, ""]]],
                        ["b", [[0, 7, -1, -1, ""]]]]])
@@ -328,13 +337,45 @@ def forget(broker):
         ["%s%d=%d" % (t[0].decode(), p[0], p[1]) for t in left for p in t[1]])
 
 
-def survivor(broker):
+def member(broker):
     client = Client(broker)
-    commit = client.ask(8, 2, ["outlives", 5, "old", None, -1,
-                               [["t", [[0, 7, -1, -1, ""]]]]])
-    beat = client.ask(12, 1, ["outlives", 5, "old", None])
+    joined = client.ask(11, 0, ["outlives", 600000, 0, "", None, "consumer",
+                                [["range", b""]]])
+    name = joined[4].decode()
+    client.ask(14, 0, ["outlives", joined[1], name, None, [[name, b"all"]]])
+    return name
+
+
+def survivor(broker, name):
+    client = Client(broker)
+    create(client, "t")
+    commit = client.ask(8, 2, ["outlives", 1, name, None, -1,
+                               [["t", [[0, len(name), -1, -1, ""]]]]])
+    beat = client.ask(12, 1, ["outlives", 1, name, None])
     read = client.ask(9, 1, ["outlives", [["t", [[0]]]]])
-    return "%d %d %d" % (commit[0][0][1][0][1], beat[1], read[0][0][1][0][1])
+    members = client.ask(15, 0, [[["outlives"]], 0])[0][0][5]
+    return "%d %d %d %s" % (commit[0][0][1][0][1], beat[1], read[0][0][1][0][1],
+                            [m[2].decode()[:5] for m in members])
+
+
+def recreate(broker):
+    client, groups = Client(broker), ["reads%d" % i for i in range(20)]
+
+    def commit():
+        return {client.ask(8, 2, [g, -1, "", None, -1, [
+            [t, [[0, 7, -1, -1, ""]]] for t in ("twice", "stays")]])[0][0][1][0][1]
+            for g in groups}
+
+    def offsets(topic):
+        return {client.ask(9, 1, [g, [[topic, [[0]]]]])[0][0][1][0][1]
+                for g in groups}
+
+    create(client, "twice", "stays")
+    before = commit(), offsets("twice")
+    client.ask(20, 0, [[["twice"]], 10000])
+    refused = commit()
+    create(client, "twice")
+    return before + (refused, offsets("twice"), offsets("stays"))
 
 
 def listed(broker):

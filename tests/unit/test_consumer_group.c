@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftd/kafka/consumer_group.h"
+#include "raftd/kafka/group_record.h"
 #include "raftd/kafka/kafka_types.h"
 #include "tests/common/suite.h"
 
@@ -24,6 +25,7 @@ struct asked {
 
 static struct groups *ms;
 static struct mp_buf protocols;
+static struct mp_buf stored; /* last record that store() wrote */
 static uint64_t now;
 
 static struct mp_span
@@ -86,6 +88,7 @@ teardown(void)
 {
 	groups_free(ms);
 	mp_buf_release(&protocols);
+	mp_buf_release(&stored);
 }
 
 static void
@@ -111,6 +114,32 @@ join(struct asked *a, const char *id)
 	join_as(a, id, "", "new");
 }
 
+/* Store the group if it has changed, as the coordinator does. */
+static void
+store(void)
+{
+	const struct group *g = groups_begin_store(ms, text("g"));
+
+	if (g == NULL)
+		return;
+	mp_buf_reset(&stored);
+	group_record_put(&stored, g, 1000);
+	groups_end_store(ms, text("g"), g->generation, false);
+}
+
+/* Replace the groups with those that a new coordinator would load. */
+static void
+change_coordinator(void)
+{
+	struct mp_cur c = mp_cur(stored.data, stored.len);
+	struct mp_span record;
+
+	groups_free(ms);
+	ms = groups_new(&events);
+	ck_assert_int_eq(mp_read_bytes(&c, &record), 0);
+	group_record_restore(ms, text("g"), record, now);
+}
+
 static void
 sync_as(struct asked *a, const char *id, int32_t generation, const char *to,
     const char *part)
@@ -126,6 +155,7 @@ sync_as(struct asked *a, const char *id, int32_t generation, const char *to,
 	groups_sync(ms, text("g"), text(id), text(""), generation,
 	    mp_span(b.data, b.len), to != NULL, a, now);
 	mp_buf_release(&b);
+	store();
 }
 
 static enum kafka_error
@@ -140,6 +170,7 @@ pass_time(uint64_t ms_passed)
 {
 	now += ms_passed;
 	groups_tick(ms, now);
+	store();
 }
 
 /* Create a stable group of two members; a is the leader. */
@@ -164,6 +195,59 @@ start_group_of_two(void)
 	ck_assert_str_eq(b.assignment, "0-3");
 	return 1;
 }
+
+START_TEST(test_new_coordinator_keeps_members_and_assignments)
+{
+	int32_t generation = start_group_of_two();
+	struct asked b;
+
+	change_coordinator();
+	pass_time(SESSION - 1);
+	ck_assert_int_eq(send_heartbeat("b", generation), KAFKA_NONE);
+	ck_assert_int_eq(send_heartbeat("c", generation), KAFKA_UNKNOWN_MEMBER);
+	sync_as(&b, "b", generation, NULL, NULL);
+	ck_assert_str_eq(b.assignment, "0-3");
+	pass_time(2);
+	ck_assert_int_eq(send_heartbeat("a", generation), KAFKA_UNKNOWN_MEMBER);
+	pass_time(SESSION);
+	ck_assert_uint_eq(stored.len, 2); /* an empty byte string */
+}
+END_TEST
+
+START_TEST(test_assignments_wait_for_the_store)
+{
+	struct asked a;
+
+	join(&a, "a");
+	pass_time(GROUPS_INITIAL_DELAY_MS);
+	a.is_done = false;
+	groups_sync(
+	    ms, text("g"), text("a"), text(""), 1, text(""), 0, &a, now);
+	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
+	ck_assert(!a.is_done);
+	groups_end_store(ms, text("g"), 1, true);
+	ck_assert(a.is_done && a.error == KAFKA_NONE);
+	/* The failed write is repeated. */
+	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
+}
+END_TEST
+
+START_TEST(test_unstored_successor_of_static_member_is_not_fenced)
+{
+	struct asked a;
+
+	join_as(&a, "", "one", "old");
+	pass_time(GROUPS_INITIAL_DELAY_MS);
+	sync_as(&a, "old", 1, "old", "0");
+	join_as(&a, "", "one", "new");
+	change_coordinator();
+	ck_assert_int_eq(
+	    groups_heartbeat(ms, text("g"), text("new"), text("one"), 1, now),
+	    KAFKA_UNKNOWN_MEMBER);
+	join_as(&a, "", "one", "newer");
+	ck_assert(a.is_done && a.error == KAFKA_NONE && a.generation == 1);
+}
+END_TEST
 
 START_TEST(test_members_that_start_together_share_a_generation)
 {
@@ -450,6 +534,10 @@ main(void)
 	tcase_add_test(t, test_disconnected_client_gets_no_answer);
 	tcase_add_test(t, test_assignments_over_the_memory_limit_are_refused);
 	tcase_add_test(t, test_disconnected_members_are_all_removed);
+	tcase_add_test(t, test_new_coordinator_keeps_members_and_assignments);
+	tcase_add_test(t, test_assignments_wait_for_the_store);
+	tcase_add_test(
+	    t, test_unstored_successor_of_static_member_is_not_fenced);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
