@@ -6,7 +6,7 @@
  *
  * - the time of the fault or action that killed the server,
  * - the time when another server lost its connection to the server,
- * - the time of the last line in the server's log.
+ * - the time of the last line that shows that the server was running.
  */
 #include "faults/view/build_timeline.h"
 
@@ -36,7 +36,13 @@ struct builder {
 	uint32_t group;
 	struct closed *closed;
 	size_t closed_count;
-	bool is_up; /* state of the server in the log that is being read */
+	uint32_t founders; /* one bit for each initial voter */
+	/* state of the server in the log that is being read */
+	bool is_up;
+	char process
+	    [80]; /* field "in" of the group's process; "": first group */
+	int64_t opened_at; /* time of its last start; 0: none yet */
+	int64_t alive_at;  /* time of the last line that it logged while up */
 	int error;
 };
 
@@ -139,46 +145,95 @@ add_closed_link(struct builder *t, const struct logs_file *l)
 }
 
 /*
- * Add an event for a server that exited without a log message.  The server
- * exited between the times `after` and `before`.
+ * Add an event for a server that exited without a log message, at time `before`
+ * or earlier.  find_end_time() corrects the time later.
  */
 static void
-add_unknown_end(
-    struct builder *t, unsigned server, int64_t after, int64_t before)
+add_unknown_end(struct builder *t, unsigned server, int64_t before)
 {
-	struct timeline_moment *m = add_moment(t, TIMELINE_DOWN, after, server);
+	struct timeline_moment *m =
+	    add_moment(t, TIMELINE_DOWN, t->alive_at, server);
 
 	if (m == NULL)
 		return;
-	/* find_end_time() needs the latest possible time of the exit */
+	/* find_end_time() needs the latest possible time of the exit, and the
+	 * time when the process started */
 	m->until = before;
-	m->first = 1;
+	m->first = (uint64_t)t->opened_at;
 	set_text(m, "exited");
 }
 
 static void
-read_line(struct builder *t, const struct logs_file *l, int64_t before)
+add_start(struct builder *t, const struct logs_file *l)
+{
+	if (t->is_up)
+		add_unknown_end(t, l->server, l->at);
+	/* An initial voter begins with the member list in its Raft log.  A
+	 * server that joins later begins with an empty log. */
+	if (t->opened_at == 0 && logs_number(l->line, "last") > 0)
+		t->founders |= 1u << l->server;
+	t->is_up = true;
+	t->process[0] = '\0';
+	(void)logs_field(l->line, "in", t->process, sizeof(t->process));
+	t->opened_at = t->alive_at = l->at;
+	(void)add_moment(t, TIMELINE_UP, l->at, l->server);
+}
+
+/*
+ * Return true if a server logs this event only after "open".  Any other event,
+ * such as "snapshot_open", may come from the next process that is starting.
+ */
+static bool
+proves_running(const char *event)
+{
+	static const char *const events[] = {"role", "vote", "change",
+	    "replaced", "snapshot", "snapshot_install", "stopping"};
+
+	for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++)
+		if (strcmp(event, events[i]) == 0)
+			return true;
+	return strncmp(event, "link.", 5) == 0;
+}
+
+/*
+ * Read a line that may show whether a process is running.  Each group has its
+ * own process, and all processes of a server write to the same log.
+ */
+static void
+read_process_line(
+    struct builder *t, const struct logs_file *l, const char *event)
+{
+	char process[sizeof(t->process)] = "";
+	struct timeline_moment *m;
+
+	(void)logs_field(l->line, "in", process, sizeof(process));
+	if (!t->is_up || strcmp(process, t->process) != 0)
+		return;
+	if (proves_running(event))
+		t->alive_at = l->at;
+	if (strcmp(event, "link.gone") == 0) {
+		add_closed_link(t, l);
+	} else if (strcmp(event, "stopped") == 0) {
+		t->is_up = false;
+		if ((m = add_moment(t, TIMELINE_DOWN, l->at, l->server)) !=
+		    NULL)
+			set_text(m, "stopped");
+	}
+}
+
+static void
+read_line(struct builder *t, const struct logs_file *l)
 {
 	struct timeline_moment *m;
 	char event[32];
 
 	if (!logs_field(l->line, "event", event, sizeof(event)))
 		return;
-	if (strcmp(event, "link.gone") == 0) {
-		add_closed_link(t, l);
-	} else if (strcmp(event, "stopped") == 0 && t->is_up) {
-		t->is_up = false;
-		if ((m = add_moment(t, TIMELINE_DOWN, l->at, l->server)) !=
-		    NULL)
-			set_text(m, "stopped");
-	}
+	read_process_line(t, l, event);
 	if (logs_number(l->line, "group") != t->group)
 		return;
 	if (strcmp(event, "open") == 0) {
-		if (t->is_up)
-			add_unknown_end(t, l->server, before, l->at);
-		t->is_up = true;
-		(void)add_moment(t, TIMELINE_UP, l->at, l->server);
+		add_start(t, l);
 	} else if (strcmp(event, "role") == 0) {
 		add_role(t, l);
 	} else if (strcmp(event, "change") == 0) {
@@ -212,20 +267,21 @@ read_log(struct builder *t, const struct lab *lab, unsigned server)
 {
 	struct logs_file l;
 	uint64_t start;
-	int64_t before = 0;
+	int64_t last = 0;
 	pid_t pid;
 
 	if (logs_open(&l, lab->dir, server) < 0)
 		return 0;
 	t->is_up = false;
+	t->opened_at = 0;
 	while (t->error == 0 && logs_next(&l, &t->actions, false) > 0) {
-		read_line(t, &l, before);
-		before = l.at;
+		read_line(t, &l);
+		last = l.at;
 	}
 	if (t->is_up && lab_pid(lab, server, &pid, &start) < 0)
-		add_unknown_end(t, server, before, ACTIONS_OPEN);
+		add_unknown_end(t, server, ACTIONS_OPEN);
 	logs_close(&l);
-	return before;
+	return last;
 }
 
 /* ---- ends ---------------------------------------------------------------- */
@@ -238,7 +294,7 @@ static const struct {
 static void
 find_end_time(const struct builder *t, struct timeline_moment *m)
 {
-	int64_t after = m->at, before = m->until;
+	int64_t after = m->at, before = m->until, opened = (int64_t)m->first;
 
 	m->first = 0;
 	for (size_t i = 0; i < t->closed_count; i++)
@@ -251,11 +307,13 @@ find_end_time(const struct builder *t, struct timeline_moment *m)
 
 		for (size_t k = 0; k < sizeof(endings) / sizeof(endings[0]);
 		     k++)
-			if (f->server == m->server && f->since >= after &&
+			if (f->server == m->server && f->since >= opened &&
 			    f->since <= before &&
 			    (strcmp(f->kind, endings[k].kind) == 0 ||
 				strstr(f->detail, endings[k].kind) != NULL)) {
-				m->at = f->since;
+				/* The kill is recorded before the signal is
+				 * sent, so the server may log a little more. */
+				m->at = f->since > after ? f->since : after;
 				set_text(m, endings[k].text);
 				return;
 			}
@@ -342,7 +400,7 @@ find_loss(const struct builder *t, size_t i, const struct timeline_moment *next,
 	const struct timeline_moment *m = &t->s->moment[i], *k;
 	int64_t at = m->until, unseen = TIMELINE_OPEN;
 
-	for (k = m + 1; k < t->s->moment + t->s->count; k++)
+	for (k = m + 1; k < t->s->moment + t->s->count && k->at <= at; k++)
 		if (k->what == TIMELINE_DOWN && k->server == m->server &&
 		    k->at == at)
 			(void)snprintf(why, size, "%s", k->text);
@@ -448,32 +506,18 @@ add_faults(struct builder *t)
 	}
 }
 
-/*
- * Add an event that lists the initial voters.  A server is an initial voter if
- * its line in the file `addresses` has no fourth column.
- */
+/* Add an event that lists the initial voters. */
 static void
-add_first_voters(struct builder *t, const char *dir)
+add_first_voters(struct builder *t)
 {
-	char path[PATH_MAX], line[2048], ids[64] = "";
+	char ids[3 * LAB_SERVERS_MAX + 1] = "";
 	struct timeline_moment *m;
 	size_t len = 0;
-	FILE *f;
 
-	(void)snprintf(path, sizeof(path), "%.4000s/addresses", dir);
-	f = fopen(path, "re");
-	while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
-		char *tab = line;
-
-		for (int i = 0; i < 3 && tab != NULL; i++)
-			tab = strchr(tab + (i > 0), '\t');
-		if (tab == NULL && len < sizeof(ids) - 4)
+	for (unsigned id = 1; id <= LAB_SERVERS_MAX; id++)
+		if ((t->founders & 1u << id) != 0)
 			len += (size_t)snprintf(ids + len, sizeof(ids) - len,
-			    "%s%.2s", len > 0 ? "," : "",
-			    strtok_r(line, "\t", &tab));
-	}
-	if (f != NULL)
-		(void)fclose(f);
+			    "%s%u", len > 0 ? "," : "", id);
 	if (len > 0 &&
 	    (m = add_moment(t, TIMELINE_CONFIG, t->s->begin, 0)) != NULL)
 		(void)snprintf(m->text, sizeof(m->text), "voters: %s", ids);
@@ -523,9 +567,9 @@ read_lab(struct builder *t, const struct lab *lab, struct errtext *et)
 			add_lost_leader(t, i);
 	if (t->error != 0)
 		return t->error;
-	s->begin = s->moment[0].at;
+	s->begin = s->since = s->moment[0].at;
 	if (t->group == 1)
-		add_first_voters(t, lab->dir);
+		add_first_voters(t);
 	(void)add_moment(t, TIMELINE_END, s->end, 0);
 	timeline_sort(s);
 	return t->error;

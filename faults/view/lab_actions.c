@@ -129,14 +129,16 @@ read_events(struct actions *p, const char *dir)
 
 /* ---- raftlab(1) -------------------------------------------------------- */
 
+/* End the actions on a server, or on all servers if `server` is 0. */
 static void
 end_by_hand(struct actions *p, unsigned server, int64_t at, bool is_start)
 {
 	for (size_t i = 0; i < p->count; i++) {
 		struct actions_fault *f = &p->fault[i];
 
-		if (f->by_hand && f->server == server &&
+		if (f->by_hand && (f->server == server || server == 0) &&
 		    f->until == ACTIONS_OPEN &&
+		    strcmp(f->kind, "remove") != 0 &&
 		    (is_start || strcmp(f->kind, "pause") == 0))
 			f->until = at;
 	}
@@ -154,6 +156,8 @@ add_action(struct actions *p, const char *line)
 	if (sscanf(line, "%lld %15s %u", &at, what, &server) != 3 || at <= 0)
 		return 0;
 	p->down_at = strcmp(what, "down") == 0 ? at : 0;
+	if (strcmp(what, "up") == 0)
+		end_by_hand(p, 0, at, true);
 	if (server == 0)
 		return 0;
 	if (strcmp(what, "start") == 0 || strcmp(what, "resume") == 0) {

@@ -40,21 +40,23 @@ logs_close(struct logs_file *l)
 	memset(l, 0, sizeof(*l));
 }
 
-/* Parse "ts=2031-01-31T12:00:00.123Z ". */
-static bool
-read_time(const char *line, int64_t *ms)
+const char *
+logs_parse_time(const char *text, int64_t *ms)
 {
 	struct tm tm = {0};
-	int milli;
+	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+	int milli = 0;
 
-	if (sscanf(line, "ts=%4d-%2d-%2dT%2d:%2d:%2d.%3dZ ", &tm.tm_year,
-		&tm.tm_mon, &tm.tm_mday, &tm.tm_hour, &tm.tm_min, &tm.tm_sec,
-		&milli) != 7)
-		return false;
-	tm.tm_year -= 1900;
-	tm.tm_mon--;
+	if (rest == NULL)
+		return NULL;
+	if (*rest == '.' && strspn(rest + 1, "0123456789") == 3) {
+		milli = (int)strtol(rest + 1, NULL, 10);
+		rest += 4;
+	}
+	if (*rest != 'Z')
+		return NULL;
 	*ms = (int64_t)timegm(&tm) * 1000 + milli;
-	return true;
+	return rest + 1;
 }
 
 int
@@ -75,7 +77,8 @@ logs_next(struct logs_file *l, const struct actions *actions, bool whole_only)
 		return 0;
 	}
 	l->len = (size_t)n;
-	if (read_time(l->line, &shown))
+	if (strncmp(l->line, "ts=", 3) == 0 &&
+	    logs_parse_time(l->line + 3, &shown) != NULL)
 		l->at = actions_time(actions, l->server, shown, l->at);
 	return 1;
 }

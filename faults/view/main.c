@@ -66,6 +66,9 @@ struct options {
 	const char *dir, *html, *clients[RUNS_MAX];
 	unsigned clients_count;
 	uint32_t group;
+	/* --since, as a duration before the end or as a time; 0: not given */
+	uint64_t last_ms;
+	int64_t since;
 	bool json;
 };
 
@@ -115,6 +118,15 @@ print_timelines(
 	return ret < 0 ? report_error(ret, &et) : 0;
 }
 
+/* Return the time from which to show the events of a timeline. */
+static int64_t
+first_shown(const struct options *o, const struct timeline *s)
+{
+	if (o->last_ms > 0 && o->last_ms < (uint64_t)s->end)
+		return s->end - (int64_t)o->last_ms;
+	return o->since < s->end ? o->since : s->end;
+}
+
 static int
 read_all(const struct options *o, struct timeline *s, char **path,
     unsigned count, struct errtext *et)
@@ -126,6 +138,8 @@ read_all(const struct options *o, struct timeline *s, char **path,
 	for (unsigned i = 0; i < count && o->clients_count > 0 && ret >= 0; i++)
 		ret = timeline_clients(
 		    &s[i], o->clients[o->clients_count == 1 ? 0 : i], et);
+	for (unsigned i = 0; i < count && ret >= 0; i++)
+		ret = timeline_omit(&s[i], first_shown(o, &s[i]));
 	return ret;
 }
 
@@ -137,9 +151,26 @@ static const struct program_option options[] = {
     {"html", 0, "FILE", ""},
     {"clients", 0, "FILE", ""},
     {"group", 'g', "GROUP", ""},
+    {"since", 0, "TIME", ""},
     {0},
 };
-enum { DIR, JSON, OUTPUT, HTML, CLIENTS, GROUP };
+enum { DIR, JSON, OUTPUT, HTML, CLIENTS, GROUP, SINCE };
+
+static int
+take_since(struct options *o, const char *value)
+{
+	const char *rest = logs_parse_time(value, &o->since);
+
+	o->last_ms = 0;
+	if (rest != NULL && *rest == '\0')
+		return 0;
+	o->since = 0;
+	if (units_duration_ms(value, &o->last_ms) == 0 && o->last_ms > 0)
+		return 0;
+	return bad_usage("--since needs a duration such as 5m, or a time such "
+			 "as 2026-12-21T08:00:00Z, not",
+	    value);
+}
 
 static int
 take_option(struct options *o, int option, const char *value)
@@ -175,6 +206,8 @@ take_option(struct options *o, int option, const char *value)
 			return bad_usage("invalid group number:", value);
 		o->group = (uint32_t)n;
 		return 0;
+	case SINCE:
+		return take_since(o, value);
 	default:
 		(void)fprintf(stderr, "Try 'raftlab --help'.\n");
 		return EX_USAGE;

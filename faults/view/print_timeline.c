@@ -12,7 +12,8 @@ sum_losses(const struct timeline *s)
 
 	for (size_t i = 0; i < s->count; i++) {
 		const struct timeline_moment *m = &s->moment[i];
-		int64_t ms = timeline_until(s, m) - m->at;
+		int64_t ms = timeline_until(s, m) -
+			     (m->at > s->since ? m->at : s->since);
 
 		if (m->what != TIMELINE_LOST)
 			continue;
@@ -28,18 +29,22 @@ describe_losses(const struct timeline *s, char *text, size_t size)
 {
 	struct losses sum = sum_losses(s);
 	double all = (double)sum.all_ms / 1e3;
+	char start[64] = "The";
 
+	if (s->since > s->begin)
+		(void)snprintf(start, sizeof(start), "In the last %.3f s, the",
+		    (double)(s->end - s->since) / 1e3);
 	if (sum.lost == 0)
-		(void)snprintf(text, size, "The leader was never lost.");
+		(void)snprintf(text, size, "%s leader was never lost.", start);
 	else if (sum.lost == 1)
 		(void)snprintf(text, size,
-		    "The leader was lost once. There was no leader for %.3f s.",
-		    all);
+		    "%s leader was lost once. There was no leader for %.3f s.",
+		    start, all);
 	else
 		(void)snprintf(text, size,
-		    "The leader was lost %u times. There was no leader for "
+		    "%s leader was lost %u times. There was no leader for "
 		    "%.3f s in total, and for at most %.3f s at a time.",
-		    sum.lost, all, (double)sum.longest_ms / 1e3);
+		    start, sum.lost, all, (double)sum.longest_ms / 1e3);
 }
 
 int

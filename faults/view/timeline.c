@@ -26,6 +26,7 @@ static const char *const event_name[TIMELINE_WHATS] = {
     [TIMELINE_FAULT] = "fault",
     [TIMELINE_LOST] = "lost",
     [TIMELINE_OUTAGE] = "outage",
+    [TIMELINE_OMITTED] = "omitted",
     [TIMELINE_END] = "end",
 };
 
@@ -45,6 +46,7 @@ timeline_add(
 	}
 	m = &s->moment[s->count++];
 	memset(m, 0, sizeof(*m));
+	m->order = s->count;
 	m->what = what;
 	m->at = m->until = at;
 	m->server = server;
@@ -53,20 +55,28 @@ timeline_add(
 	return m;
 }
 
-/* Sort by time.  If the times are equal, causes come before effects. */
+/* Return the rank of an event among the events of the same millisecond. */
+static unsigned
+rank_of(const struct timeline_moment *m)
+{
+	/* causes come before effects */
+	if (m->what == TIMELINE_FAULT)
+		return 0;
+	/* The states of a server share a rank, to keep their logged order. */
+	return 1 + m->server * TIMELINE_WHATS +
+	       (m->what <= TIMELINE_DOWN ? 0 : m->what);
+}
+
 static int
 by_time(const void *a, const void *b)
 {
 	const struct timeline_moment *x = a, *y = b;
-	int vx, vy;
 
 	if (x->at != y->at)
 		return x->at < y->at ? -1 : 1;
-	vx = x->what == TIMELINE_FAULT ? -1 : (int)x->what;
-	vy = y->what == TIMELINE_FAULT ? -1 : (int)y->what;
-	if (x->server != y->server && vx != -1 && vy != -1)
-		return x->server < y->server ? -1 : 1;
-	return vx < vy ? -1 : vx > vy;
+	if (rank_of(x) != rank_of(y))
+		return rank_of(x) < rank_of(y) ? -1 : 1;
+	return x->order < y->order ? -1 : x->order > y->order;
 }
 
 void
@@ -87,6 +97,45 @@ int64_t
 timeline_until(const struct timeline *s, const struct timeline_moment *m)
 {
 	return m->until < s->end ? m->until : s->end;
+}
+
+int64_t
+timeline_leader_end(
+    const struct timeline *s, const struct timeline_moment *elected)
+{
+	for (const struct timeline_moment *m = elected + 1;
+	     m < s->moment + s->count; m++)
+		if ((m->what == TIMELINE_LOST && m->term >= elected->term) ||
+		    (m->what == TIMELINE_LEADER && m->term > elected->term))
+			return m->at;
+	return TIMELINE_OPEN;
+}
+
+int
+timeline_omit(struct timeline *s, int64_t since)
+{
+	const struct timeline_moment *config = NULL;
+	struct timeline_moment *m;
+	size_t kept = 0;
+
+	if (since <= s->since)
+		return 0;
+	/* A configuration has no end: it is valid until the next one. */
+	for (size_t i = 0; i < s->count && s->moment[i].at <= since; i++)
+		if (s->moment[i].what == TIMELINE_CONFIG)
+			config = &s->moment[i];
+	for (size_t i = 0; i < s->count; i++) {
+		m = &s->moment[i];
+		if (m->what != TIMELINE_OMITTED &&
+		    (m->at >= since || m->until > since || m == config))
+			s->moment[kept++] = *m;
+	}
+	s->count = kept;
+	if ((m = timeline_add(s, TIMELINE_OMITTED, s->begin, 0)) == NULL)
+		return -ENOMEM;
+	m->until = s->since = since;
+	timeline_sort(s);
+	return 0;
 }
 
 /* ---- words --------------------------------------------------------------- */
@@ -147,6 +196,11 @@ timeline_describe(const struct timeline_moment *m, char *text, size_t size)
 	case TIMELINE_OUTAGE:
 		(void)snprintf(text, size,
 		    "clients: no successful write for %.3f s",
+		    (double)(m->until - m->at) / 1e3);
+		break;
+	case TIMELINE_OMITTED:
+		(void)snprintf(text, size,
+		    "events that ended in the first %.3f s are omitted",
 		    (double)(m->until - m->at) / 1e3);
 		break;
 	case TIMELINE_END:
@@ -235,6 +289,8 @@ add_line(struct timeline *s, const json_t *j)
 	(void)snprintf(m->text, sizeof(m->text), "%s", text);
 	if (m->what == TIMELINE_END)
 		s->end = at;
+	if (m->what == TIMELINE_OMITTED)
+		s->since = m->until;
 	return 0;
 }
 
@@ -268,6 +324,8 @@ load_file(struct timeline *s, const char *path, struct errtext *et)
 		    "'%s' is not the output of 'raftlab timeline -j'", path);
 	timeline_sort(s);
 	s->begin = s->moment[0].at;
+	if (s->since < s->begin || s->since > s->end)
+		s->since = s->begin;
 	return 0;
 }
 

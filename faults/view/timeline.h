@@ -37,7 +37,9 @@ enum timeline_what {
 	 * time `until` */
 	TIMELINE_LOST,
 	TIMELINE_OUTAGE, /* no client write succeeded */
-	TIMELINE_END,	 /* the recording ends */
+	/* timeline_omit() dropped the events that ended before `until` */
+	TIMELINE_OMITTED,
+	TIMELINE_END, /* the recording ends */
 	TIMELINE_WHATS
 };
 
@@ -46,6 +48,7 @@ struct timeline_moment {
 	enum timeline_what what;
 	unsigned server, peer; /* IDs of servers, or 0 */
 	uint64_t term, first, last;
+	size_t order; /* position in the input, to sort equal times */
 	char text[200];
 };
 
@@ -54,6 +57,7 @@ struct timeline {
 	struct timeline_moment *moment; /* sorted by time */
 	size_t count;
 	int64_t begin, end;
+	int64_t since;	  /* `begin`, or later after timeline_omit() */
 	unsigned servers; /* highest ID */
 };
 
@@ -69,6 +73,11 @@ int timeline_read(
  * timeline.  Return the number of results in the file, or an error.
  */
 int timeline_clients(struct timeline *, const char *path, struct errtext *);
+/*
+ * Drop the events that ended before time `since`.  The other events keep their
+ * times.  Return 0 or -ENOMEM.
+ */
+int timeline_omit(struct timeline *, int64_t since);
 int timeline_save(const struct timeline *, FILE *);
 void timeline_release(struct timeline *);
 
@@ -82,6 +91,13 @@ void timeline_describe(const struct timeline_moment *, char *text, size_t size);
  * end.
  */
 int64_t timeline_until(const struct timeline *, const struct timeline_moment *);
+
+/*
+ * Return the time when the leader that `elected` names was lost, or
+ * TIMELINE_OPEN if it still leads.  `elected` is an event of the timeline.
+ */
+int64_t timeline_leader_end(
+    const struct timeline *, const struct timeline_moment *elected);
 
 /* Add an event to a new timeline. */
 struct timeline_moment *timeline_add(

@@ -154,7 +154,7 @@ raftlab timeline --html "$T/two.html" "$T/run.json" "$T/old"
 is "the page has one section per run" \
     "$(grep -c '<section class="run">' "$T/two.html")" 2
 is "the page has no script and loads nothing" \
-    "$(grep -ciE 'src=|href=|url\(|@import|<script|https?:' "$T/two.html")" 0
+    "$(grep -ciE 'src=|href="[^#]|url\(|@import|<script|https?:' "$T/two.html")" 0
 python=$(find_python html.parser)
 if [ -n "$python" ]; then
 	# Check that tags are closed in order and that bars stay inside the
