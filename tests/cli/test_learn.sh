@@ -52,6 +52,12 @@ for name in $(cat "$T/sessions"); do
 done
 ok "the lessons create timeline.html" grep -q '</html>' timeline.html
 
+# Lesson 4 describes a second ending without showing its output.
+sed -n 's/^step> //p' step3 |
+    sed 's/^crash 1 2$/deliver 1->3\ndeliver 3->1\nlook\n&/' | raftstep >got
+like "with entry 3 on a majority, entry 2 is committed and server 5 loses" \
+    "$(tr -s ' ' <got)" '*1 leader 3 1 ?1 1 3?*5 precandidate 3 - 1 2'
+
 # The comparison detects a line that differs.
 sed -n 's/^step> //p' step1 | sed 's/timeout 1/timeout 2/' |
     raftstep --echo | sed 's/timeout 2/timeout 1/' >got
