@@ -3,6 +3,22 @@
 groups:
 - name: raftkit
   rules:
+  # A server that is down has no metrics.  The next two rules find it by the
+  # series raftd_info of the last day, so they work with any name of the job.
+  - alert: RaftServerDown
+    expr: up == 0 and on (job, instance) last_over_time(raftd_info[1d])
+    for: 1m
+  # A cluster ID of zeros means that the server is not a member yet.
+  - alert: RaftAllServersDown
+    expr: |
+      count by (cluster) (
+        last_over_time(raftd_info{cluster!~"0+", group=~"1|"}[1d]))
+      unless count by (cluster) (
+        last_over_time(raftd_info[1d]) and on (job, instance) up == 1)
+    for: 1m
+  - alert: RaftNoMetrics
+    expr: absent(raftd_info)
+    for: 5m
   - alert: RaftNoLeader
     expr: raftd_has_leader == 0
     for: 10s

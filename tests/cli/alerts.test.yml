@@ -116,3 +116,64 @@ tests:
     eval_time: 9m
     exp_alerts:
     - exp_labels: {instance: a, peer: "3"}
+- name: one cluster loses a server, and another loses all servers
+  interval: 1m
+  input_series:
+  - series: up{job="j",instance="a1"}
+    values: 1x20
+  - series: raftd_info{job="j",instance="a1",cluster="aa"}
+    values: 1x20
+  - series: up{job="j",instance="a2"}
+    values: 1x4 0x15
+  - series: raftd_info{job="j",instance="a2",cluster="aa"}
+    values: 1x4 stale
+  - series: up{job="j",instance="b1"}
+    values: 1x4 0x15
+  - series: raftd_info{job="j",instance="b1",cluster="bb"}
+    values: 1x4 stale
+  # Service discovery has dropped this server.
+  - series: up{job="j",instance="b2"}
+    values: 1x4 stale
+  - series: raftd_info{job="j",instance="b2",cluster="bb"}
+    values: 1x4 stale
+  - series: up{job="other",instance="c"}
+    values: 0x20
+  alert_rule_test:
+  - alertname: RaftAllServersDown
+    eval_time: 4m
+    exp_alerts: []
+  - alertname: RaftAllServersDown
+    eval_time: 7m
+    exp_alerts:
+    - exp_labels: {cluster: bb}
+  - alertname: RaftServerDown
+    eval_time: 7m
+    exp_alerts:
+    - exp_labels: {job: j, instance: a2}
+    - exp_labels: {job: j, instance: b1}
+  - alertname: RaftNoMetrics
+    eval_time: 19m
+    exp_alerts: []
+- name: a server that gets a new cluster ID is not down
+  interval: 1m
+  input_series:
+  - series: up{job="j",instance="a"}
+    values: 1x20
+  - series: raftd_info{job="j",instance="a",cluster="aa"}
+    values: 1x4 stale
+  - series: raftd_info{job="j",instance="a",cluster="bb"}
+    values: _x5 1x15
+  alert_rule_test:
+  - alertname: RaftAllServersDown
+    eval_time: 19m
+    exp_alerts: []
+- name: no server has ever responded
+  interval: 1m
+  input_series:
+  - series: up{job="j",instance="a"}
+    values: 0x20
+  alert_rule_test:
+  - alertname: RaftNoMetrics
+    eval_time: 6m
+    exp_alerts:
+    - exp_labels: {}
