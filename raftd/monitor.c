@@ -15,6 +15,7 @@
 #include "raftd/merge_metrics.h"
 #include "raftd/peer.h"
 #include "raftd/service.h"
+#include "raftd/status_page.h"
 #include "raftd/storage.h"
 
 /* ---- metrics ----------------------------------------------------------- */
@@ -180,6 +181,37 @@ put_health(const struct host_health *h, struct mp_buf *b)
 /* ---- the status page --------------------------------------------------- */
 
 static void
+record_activity(struct monitor *m, uint64_t now_ns)
+{
+	const struct host_counters *c = host_counters(m->host);
+	uint64_t total[ACTIVITY_TOTALS] = {0},
+		 leader = host_known_leader(m->host);
+
+	for (int s = 0; s < WIRE_STATUS_COUNT; s++) {
+		/* A negative answer, such as "no such key", is no failure. */
+		bool failed = wire_status_info((enum wire_status)s)->exit > 1;
+
+		total[failed ? ACTIVITY_FAILED : ACTIVITY_WRITES] +=
+		    c->answered[CLASS_WRITE][s];
+		total[failed ? ACTIVITY_FAILED : ACTIVITY_READS] +=
+		    c->answered[CLASS_READ][s];
+	}
+	for (int i = 0; i < HISTOGRAM_BUCKETS; i++)
+		total[ACTIVITY_SYNCS] += c->fsync.bucket[i];
+	total[ACTIVITY_SYNC_NS] = c->fsync.sum_ns;
+	activity_add(&m->activity, now_ns, leader, total);
+}
+
+void
+monitor_turn(struct monitor *m, uint64_t now_ns)
+{
+	m->turns++;
+	if (m->host != NULL &&
+	    activity_is_due(&m->activity, now_ns, host_known_leader(m->host)))
+		record_activity(m, now_ns);
+}
+
+static void
 put_status_page(struct monitor *m, struct mp_buf *b)
 {
 	struct mp_buf status, members;
@@ -200,9 +232,10 @@ put_status_page(struct monitor *m, struct mp_buf *b)
 	    .disk_free = disk.free_bytes,
 	    .disk_size = disk.disk_bytes,
 	    .clients = clients.connections,
-	    .now_ns = boot_ns()};
+	    .now_ns = boot_ns(),
+	    .activity = &m->activity};
 	if (!status.failed && !members.failed)
-		status_page_put(b, &facts, &m->rates);
+		status_page_put(b, &facts);
 	mp_buf_release(&status);
 	mp_buf_release(&members);
 }

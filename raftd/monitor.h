@@ -12,8 +12,8 @@
 #ifndef RAFTD_MONITOR_H
 #define RAFTD_MONITOR_H
 
+#include "raftd/activity.h"
 #include "raftd/http.h"
-#include "raftd/status_page.h"
 
 struct host;
 struct peers;
@@ -33,8 +33,14 @@ struct monitor {
 	uint64_t turns; /* number of event loop turns */
 	/* this process serves a group other than the first */
 	bool is_group_process;
-	struct page_rates rates;
+	struct activity activity;
 };
+
+/*
+ * Count a turn of the event loop, and record the activity for the status page.
+ * All pointers of the monitor may be NULL.
+ */
+void monitor_turn(struct monitor *, uint64_t now_ns);
 
 /*
  * Write the page with this path.  This function is an http_page_cb, and `ctx`

@@ -8,10 +8,13 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 
 #include "raftctl/wire/wire.h"
+#include "raftd/activity_curves.h"
 
-#define SECOND_NS 1000000000ull
+/* Report a member that is not in sync as silent after this time. */
+#define SILENT_MS 2000
 
 static const char head[] =
     "<!doctype html><html lang=en><meta charset=utf-8>"
@@ -19,12 +22,25 @@ static const char head[] =
     "<meta http-equiv=refresh content=2>"
     "<style>"
     ":root{color-scheme:light dark}"
-    "body{font:16px/1.5 system-ui,sans-serif;max-width:60em;margin:1em auto;"
-    "padding:0 1em}"
-    "h1{font-size:1.3em;margin:.5em 0}h2{font-size:1.05em;margin:1.5em 0 .4em}"
-    ".state{padding:.6em 1em;border-radius:6px;color:#fff;margin:0}"
+    "body{font:16px/1.4 system-ui,sans-serif;max-width:62em;margin:.8em auto;"
+    "padding:0 .8em}"
+    "h1{font-size:1em;margin:0}h2{font-size:1.05em;margin:1em 0 .3em}"
+    "p{margin:.5em 0}code{white-space:nowrap;background:#8883}"
+    ".lead{font-size:1.3em;font-weight:700;margin:.2em 0 .4em}"
+    ".state{padding:.6em 1em;border-radius:6px;color:#fff;margin:0;"
+    "overflow-wrap:anywhere}"
     ".good{background:#1b7f4b}.bad{background:#b3261e}"
-    ".state li{margin-left:1em}"
+    ".warn{background:#f5c451;color:#000}"
+    ".time{white-space:nowrap}.state li{margin-left:1em}"
+    ".alarm{color:#d93025}"
+    "@media(prefers-color-scheme:dark){.alarm{color:#ff8a80}}"
+    ".curves{display:grid;gap:.8em;"
+    "grid-template-columns:repeat(auto-fill,minmax(10.5em,1fr))}"
+    "figure{margin:0;font-size:.85em}"
+    "svg{display:block;width:100%;height:44px;background:#8882}"
+    "path{fill:#3b8ad0}.alarm path{fill:currentColor}"
+    "small{display:flex;justify-content:space-between;font-size:12px;"
+    "opacity:.75}"
     ".wide{overflow-x:auto}"
     "table{border-collapse:collapse;width:100%}"
     "th,td{text-align:left;padding:.35em .8em .35em 0;white-space:nowrap;"
@@ -117,11 +133,104 @@ is_leader_status(const struct mp_map *status)
 	return mp_span_eq(get_text(status, "role"), "leader");
 }
 
+static bool
+contains(struct mp_span s, const char *part)
+{
+	return memmem(s.p, s.len, part, strlen(part)) != NULL;
+}
+
+/* Return true if this server has no connection to the member. */
+static bool
+is_unreachable(const struct mp_map *m, const struct mp_map *status)
+{
+	return get_number(m, "id") != get_number(status, "id") &&
+	       get_text(m, "link_error").len > 0;
+}
+
+/* Return true if this server leads and the member has stopped responding. */
+static bool
+is_silent(const struct mp_map *m, const struct mp_map *status)
+{
+	double ms;
+
+	return is_leader_status(status) && !get_bool(m, "in_sync") &&
+	       (!get_real(m, "contact_ms", &ms) || ms >= SILENT_MS);
+}
+
+/* ---- the leader -------------------------------------------------------- */
+
+static void
+put_leader(struct mp_buf *b, const struct mp_map *status)
+{
+	mp_put_fmt(b, "<p class=lead>");
+	if (get_number(status, "leader") == 0) {
+		mp_put_fmt(
+		    b, "No leader: this server cannot accept writes.</p>");
+		return;
+	}
+	if (is_leader_status(status))
+		mp_put_fmt(b, "This server");
+	else
+		mp_put_fmt(b, "Server %" PRIu64, get_number(status, "leader"));
+	mp_put_fmt(b, " is the leader, in term %" PRIu64 ".</p>",
+	    get_number(status, "term"));
+}
+
+static void
+put_last_loss(
+    struct mp_buf *b, const struct mp_map *status, const struct page_facts *f)
+{
+	const struct activity *a = f->activity;
+	uint64_t ago_ns = f->now_ns - a->lost_ns;
+	time_t at =
+	    (time_t)((get_number(status, "time_ms") - ago_ns / 1000000) / 1000);
+	char clock[32] = "";
+	struct tm tm;
+
+	if (a->lost_leader == 0) {
+		mp_put_fmt(b, "<p>This server has %s since its start ",
+		    a->leader == 0 ? "known no leader" : "not lost its leader");
+		curves_put_duration(
+		    b, get_number(status, "uptime_ms") * 1000000);
+		mp_put_fmt(b, " ago.</p>");
+		return;
+	}
+	if (gmtime_r(&at, &tm) != NULL)
+		(void)strftime(clock, sizeof(clock), "%F %T UTC", &tm);
+	mp_put_fmt(b, "<p><b>Last loss of a leader:</b> ");
+	curves_put_duration(b, ago_ns);
+	mp_put_fmt(b,
+	    " ago, at <span class=time>%s</span>. Server %" PRIu64
+	    " led until then. ",
+	    clock, a->lost_leader);
+	if (a->leader == 0) {
+		mp_put_fmt(b, "This server has known no leader since.</p>");
+		return;
+	}
+	mp_put_fmt(b, "This server had no leader for ");
+	curves_put_duration(b, a->found_ns - a->lost_ns);
+	mp_put_fmt(b, ".</p>");
+}
+
 /* ---- problems: the same as in raftctl doctor --------------------------- */
 
 struct problems {
-	struct mp_buf list;
+	struct mp_buf list, advice;
 	unsigned count;
+	unsigned voters;  /* 0 during a change of the voters */
+	unsigned missing; /* number of voters that do not respond */
+};
+
+/* Advice for the problems of host_health() that contain these words. */
+static const struct {
+	const char *words, *advice;
+} remedies[] = {
+    {"disk is full", "Free up disk space on this server."},
+    {"majority are full", "Free up disk space on the other servers."},
+    {"the store is", "Delete keys, or raise <code>--store-max</code>."},
+    {"disk does not respond", "Check the disk of this server."},
+    {"is damaged", "Wait for the automatic repair, then replace the disk."},
+    {"not added", "Add this server with <code>raftctl add</code>."},
 };
 
 static void
@@ -143,6 +252,11 @@ list_texts(struct problems *t, const struct mp_map *status, const char *key)
 	for (; n > 0 && mp_read_bytes(&c, &s) == 0; n--) {
 		begin_problem(t);
 		put_escaped(&t->list, s);
+		for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]);
+		     i++)
+			if (contains(s, remedies[i].words))
+				mp_put_fmt(
+				    &t->advice, " %s", remedies[i].advice);
 	}
 }
 
@@ -171,36 +285,78 @@ find_own_problems(struct problems *t, const struct mp_map *status)
 				  : "the certificate of this server for %s "
 				    "expires in %.0f days",
 			    i == 0 ? "clients" : "other servers", x);
+			mp_put_fmt(&t->advice,
+			    " Renew the certificate for %s, and send SIGHUP to "
+			    "raftd.",
+			    i == 0 ? "clients" : "other servers");
 		}
 }
 
+/* Find the problems of a member.  Only the leader knows lags and delays. */
 static void
-find_member_problems(struct problems *t, const struct mp_map *m)
+find_member_problems(
+    struct problems *t, const struct mp_map *m, const struct mp_map *status)
 {
-	struct mp_span cause = get_text(m, "link_error");
+	bool leads = is_leader_status(status);
+	uint64_t id = get_number(m, "id");
 	double trip;
 
-	if (!get_bool(m, "in_sync")) {
+	t->voters += get_bool(m, "voter") && !get_bool(m, "joint");
+	if (is_unreachable(m, status) || is_silent(m, status)) {
+		t->missing += get_bool(m, "voter");
 		begin_problem(t);
-		/* The lag is unknown while this server cannot connect to the
-		 * member. */
-		if (cause.len > 0)
-			mp_put_fmt(&t->list,
-			    "this server cannot connect to server %" PRIu64
-			    ": ",
-			    get_number(m, "id"));
-		else
-			mp_put_fmt(&t->list,
-			    "server %" PRIu64 " is %" PRIu64 " entries behind",
-			    get_number(m, "id"), get_number(m, "lag_entries"));
-		put_escaped(&t->list, cause);
-	} else if (get_real(m, "rtt_ms", &trip) && trip >= WIRE_SLOW_MS) {
+		mp_put_fmt(&t->list,
+		    is_unreachable(m, status)
+			? "this server cannot connect to server %" PRIu64 ": "
+			: "server %" PRIu64 " does not respond",
+		    id);
+		put_escaped(&t->list, get_text(m, "link_error"));
+		mp_put_fmt(&t->advice,
+		    " %s server %" PRIu64 ", or repair the network to it.",
+		    is_unreachable(m, status) ? "Start" : "Restart", id);
+	} else if (leads && !get_bool(m, "in_sync")) {
+		begin_problem(t);
+		mp_put_fmt(&t->list,
+		    "server %" PRIu64 " is %" PRIu64 " entries behind", id,
+		    get_number(m, "lag_entries"));
+	} else if (leads && get_real(m, "rtt_ms", &trip) &&
+		   trip >= WIRE_SLOW_MS) {
 		begin_problem(t);
 		mp_put_fmt(&t->list,
 		    "server %" PRIu64
 		    " takes %.0f ms to respond: slow network or busy server",
-		    get_number(m, "id"), trip);
+		    id, trip);
 	}
+}
+
+static void
+put_advice(struct mp_buf *b, const struct problems *t)
+{
+	mp_put_fmt(b, "<p><b>What to do:</b>");
+	if (t->advice.len > 0)
+		mp_put_raw(b, t->advice.data, t->advice.len);
+	else
+		mp_put_fmt(b, " If this lasts, run <code>raftctl doctor</code> "
+			      "to find the cause.");
+	if (t->missing > 0 && t->voters > 0)
+		mp_put_fmt(b,
+		    " Writes need %u of the %u voters, and this server sees "
+		    "%s%u running.",
+		    t->voters / 2 + 1, t->voters,
+		    t->voters - t->missing <= t->voters / 2 + 1 ? "only " : "",
+		    t->voters - t->missing);
+	mp_put_fmt(b, "</p>");
+}
+
+/* Return true if /health reports no problem. */
+static bool
+is_healthy(const struct mp_map *status)
+{
+	struct mp_cur c;
+	uint32_t n;
+
+	return mp_get(status, "problems", &c) == 0 &&
+	       mp_read_array(&c, &n) == 0 && n == 0;
 }
 
 static void
@@ -212,21 +368,30 @@ put_problem_list(
 	uint32_t n = 0;
 
 	mp_buf_init(&t.list);
+	mp_buf_init(&t.advice);
 	find_own_problems(&t, status);
-	if (is_leader_status(status) && mp_read_array(&members, &n) == 0)
+	if (mp_read_array(&members, &n) == 0)
 		for (; n > 0 && mp_read_mapping(&members, &m) == 0; n--)
-			find_member_problems(&t, &m);
-	if (t.count == 0)
-		mp_put_fmt(b, "<p class=\"state good\">%s</p>",
-		    is_leader_status(status) ? "All servers are healthy."
-					     : "This server is healthy.");
-	else {
-		mp_put_fmt(b, "<ul class=\"state bad\">");
+			find_member_problems(&t, &m, status);
+	if (t.count == 0) {
+		mp_put_fmt(b, "<p class=\"state good\">%s Nothing to do.</p>",
+		    is_leader_status(status)
+			? "All servers are healthy."
+			: "This server is healthy, and connected to all other "
+			  "servers.");
+	} else {
+		mp_put_fmt(b, "<ul class=\"state %s\">",
+		    is_healthy(status) ? "warn" : "bad");
 		mp_put_raw(b, t.list.data, t.list.len);
 		mp_put_fmt(b, "</ul>");
+		if (is_healthy(status))
+			mp_put_fmt(
+			    b, "<p>This server still serves requests.</p>");
+		put_advice(b, &t);
 	}
-	b->failed |= t.list.failed;
+	b->failed |= t.list.failed || t.advice.failed;
 	mp_buf_release(&t.list);
+	mp_buf_release(&t.advice);
 }
 
 /* ---- all servers ------------------------------------------------------- */
@@ -298,6 +463,22 @@ put_lag(struct mp_buf *b, const struct mp_map *m, bool is_leader)
 		mp_put_fmt(b, "%.1f ms", trip);
 }
 
+/* Return the state of a member as HTML, as far as this server knows it. */
+static const char *
+state_of(const struct mp_map *m, const struct mp_map *status)
+{
+	if (is_unreachable(m, status))
+		return "<b class=alarm>unreachable</b>";
+	if (is_silent(m, status))
+		return "<b class=alarm>no response</b>";
+	if (get_number(m, "id") == get_number(status, "leader"))
+		return "<b>leader</b>";
+	if (!get_bool(m, "voter"))
+		return "learner";
+	/* Without a leader, any voter may be a candidate. */
+	return get_number(status, "leader") != 0 ? "follower" : "voter";
+}
+
 static void
 put_server_row(
     struct mp_buf *b, const struct mp_map *m, const struct mp_map *status)
@@ -308,10 +489,9 @@ put_server_row(
 	put_href(b, m);
 	mp_put_fmt(b, ">");
 	put_server_name(b, m);
-	mp_put_fmt(b, "</a><td>%s",
-	    is_leader		   ? "leader"
-	    : get_bool(m, "voter") ? "follower"
-				   : "learner");
+	mp_put_fmt(b, "</a>%s<td>%s",
+	    get_number(m, "id") == get_number(status, "id") ? " (this)" : "",
+	    state_of(m, status));
 	if (is_leader_status(status))
 		put_lag(b, m, is_leader);
 	mp_put_fmt(b, "<td>");
@@ -326,14 +506,14 @@ put_servers(
 	uint32_t n = 0;
 
 	mp_put_fmt(b,
-	    "<h2>Servers</h2><div class=wide><table><tr><th>Server<th>Role"
+	    "<h2>Servers</h2><div class=wide><table><tr><th>Server<th>State"
 	    "%s<th>Address",
 	    is_leader_status(status) ? "<th>Lag<th>Round trip" : "");
 	if (mp_read_array(&members, &n) == 0)
 		for (; n > 0 && mp_read_mapping(&members, &m) == 0; n--)
 			put_server_row(b, &m, status);
 	mp_put_fmt(b, "</table></div>");
-	if (!is_leader_status(status))
+	if (!is_leader_status(status) && get_number(status, "leader") != 0)
 		mp_put_fmt(b,
 		    "<p>The leader's page shows the lag of each server.</p>");
 }
@@ -341,32 +521,14 @@ put_servers(
 /* ---- this server ------------------------------------------------------- */
 
 static void
-put_rates(struct mp_buf *b, const struct mp_map *status,
-    const struct page_facts *f, struct page_rates *r)
+put_rates(struct mp_buf *b, const struct activity *a)
 {
-	uint64_t ns = f->now_ns - r->at_ns, writes, reads;
-	struct mp_map requests;
-
-	if (!get_map(status, "requests", &requests))
-		return;
-	writes = get_number(&requests, "writes");
-	reads = get_number(&requests, "reads");
-	/* Compute new rates at most once per second, because several browsers
-	 * may load the page. */
-	if (r->at_ns == 0 || ns >= SECOND_NS) {
-		if (r->at_ns != 0) {
-			r->writes_per_s =
-			    (writes - r->writes) * 1000 / (ns / 1000000);
-			r->reads_per_s =
-			    (reads - r->reads) * 1000 / (ns / 1000000);
-		}
-		*r = (struct page_rates){
-		    f->now_ns, writes, reads, r->writes_per_s, r->reads_per_s};
-	}
 	mp_put_fmt(b,
-	    "<dt>Writes per second</dt><dd>%" PRIu64 "</dd></div><div>"
-	    "<dt>Reads per second</dt><dd>%" PRIu64 "</dd>",
-	    r->writes_per_s, r->reads_per_s);
+	    "<dt>Writes per second</dt><dd>%.0f</dd></div><div>"
+	    "<dt>Reads per second</dt><dd>%.0f</dd></div><div>"
+	    "<dt>Failures per second</dt><dd>%.0f</dd>",
+	    a->rate[ACTIVITY_WRITES], a->rate[ACTIVITY_READS],
+	    a->rate[ACTIVITY_FAILED]);
 }
 
 static void
@@ -382,14 +544,14 @@ put_part(struct mp_buf *b, const char *title, uint64_t part, uint64_t whole)
 }
 
 static void
-put_own(struct mp_buf *b, const struct mp_map *status,
-    const struct page_facts *f, struct page_rates *r)
+put_own(
+    struct mp_buf *b, const struct mp_map *status, const struct page_facts *f)
 {
 	struct mp_map fsync;
 	double p99;
 
 	mp_put_fmt(b, "<h2>This server</h2><dl><div>");
-	put_rates(b, status, f, r);
+	put_rates(b, f->activity);
 	mp_put_fmt(
 	    b, "</div><div><dt>Clients</dt><dd>%" PRIu64 "</dd>", f->clients);
 	if (get_map(status, "fsync_ms", &fsync) &&
@@ -415,8 +577,7 @@ put_own(struct mp_buf *b, const struct mp_map *status,
 }
 
 void
-status_page_put(
-    struct mp_buf *b, const struct page_facts *f, struct page_rates *rates)
+status_page_put(struct mp_buf *b, const struct page_facts *f)
 {
 	struct mp_cur c = mp_cur_span(f->status);
 	struct mp_map status;
@@ -426,11 +587,14 @@ status_page_put(
 	mp_put_raw(b, head, sizeof(head) - 1);
 	mp_put_fmt(b, "<title>Server ");
 	put_server_name(b, &status);
-	mp_put_fmt(b, "</title><h1>Server ");
+	mp_put_fmt(b, "</title><h1>Status of server ");
 	put_server_name(b, &status);
 	mp_put_fmt(b, "</h1>");
+	put_leader(b, &status);
 	put_problem_list(b, &status, mp_cur_span(f->members));
+	put_last_loss(b, &status, f);
 	put_servers(b, &status, mp_cur_span(f->members));
-	put_own(b, &status, f, rates);
+	curves_put(b, f->activity);
+	put_own(b, &status, f);
 	mp_put_fmt(b, "\n");
 }

@@ -11,24 +11,16 @@
 #include <stdint.h>
 
 #include "raftctl/wire/mp.h"
-
-/*
- * Counter values from the previous page load.  The difference from the current
- * values gives the rates.
- */
-struct page_rates {
-	uint64_t at_ns, writes, reads;
-	uint64_t writes_per_s, reads_per_s;
-};
+#include "raftd/activity.h"
 
 struct page_facts {
 	/* results of the methods "status" and "members" */
 	struct mp_span status, members;
 	uint64_t disk_free, disk_size; /* bytes; 0: unknown */
 	uint64_t clients, now_ns;
+	const struct activity *activity;
 };
 
-void status_page_put(
-    struct mp_buf *, const struct page_facts *, struct page_rates *);
+void status_page_put(struct mp_buf *, const struct page_facts *);
 
 #endif

@@ -438,3 +438,15 @@ host_metrics(struct host *h, struct mp_buf *b)
 	put_queues(h, b);
 	put_disk(h, b);
 }
+
+const struct host_counters *
+host_counters(const struct host *h)
+{
+	return &h->counters;
+}
+
+uint64_t
+host_known_leader(const struct host *h)
+{
+	return h->st.leader;
+}

@@ -41,5 +41,8 @@ const char *metric_label(
     char buf[METRIC_LABEL_MAX], const char *key, const char *value);
 
 void host_metrics(struct host *, struct mp_buf *);
+const struct host_counters *host_counters(const struct host *);
+/* Return the ID of the leader, or 0 if it is unknown. */
+uint64_t host_known_leader(const struct host *);
 
 #endif

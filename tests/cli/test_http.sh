@@ -133,7 +133,7 @@ is "/ returns an HTML page" "$(page "$l" /)" "200 text/html; charset=utf-8"
 # Accept that report if it is the only problem.
 all_healthy() {
 	page "$l" / >/dev/null && grep -qE \
-	    'All servers are healthy|"state bad"><li>slow disk[^<]*</ul>' \
+	    'All servers are healthy|"state warn"><li>slow disk[^<]*</ul>' \
 	    "$T/body"
 }
 ok "the status page of a healthy cluster says that it is healthy" \
