@@ -44,9 +44,10 @@ fi
 cat >"$T/look.js" <<'END'
 const box = e => e.getBoundingClientRect();
 const runs = [...document.querySelectorAll('.run')].map(box);
-const pins = [...document.querySelectorAll('.run:first-child .pin')];
+const chart = document.querySelector('.chart');
+const pins = [...chart.querySelectorAll('.pin')];
 const pin = box(pins[0]);
-const bars = [...document.querySelectorAll('.run:first-child .lane .none')];
+const bars = [...chart.querySelectorAll('.lane .none')];
 const seen = document.elementFromPoint(pin.x + pin.width / 2, pin.y + 11);
 return {
 	sideways: document.documentElement.scrollWidth > innerWidth,
