@@ -914,7 +914,7 @@ run_turn(struct server *s)
 		open = storage_open_jobs(s->storage);
 		next = host_turn(s->host, t);
 		writes = storage_open_jobs(s->storage) > open;
-		s->monitor.turns++;
+		monitor_turn(&s->monitor, t.mono_ns);
 		/* The disk is slower than the network, so pass the writes to
 		 * the disk first.  Disk and network I/O then overlap.  If there
 		 * are writes, send the entries to other servers before sending
