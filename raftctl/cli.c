@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "raftctl/client/settings.h"
+#include "raftctl/late_options.h"
 #include "raftctl/program/child.h"
 #include "raftctl/program/version.h"
 #include "raftctl/wire/registry.h"
@@ -71,6 +72,19 @@ print_args(const char *args, int column)
 }
 
 static void
+print_examples(const char *lines)
+{
+	if (*lines != '\0')
+		printf("\nexamples:\n");
+	while (*lines != '\0') {
+		int len = (int)strcspn(lines, "\n");
+
+		printf("  %.*s\n", len, lines);
+		lines += len + (lines[len] == '\n');
+	}
+}
+
+static void
 print_help(const struct cli *cli)
 {
 	const struct command *c = cli->command;
@@ -86,6 +100,7 @@ print_help(const struct cli *cli)
 		options_print(stdout, c->options);
 		printf("\noptions of raftctl:\n");
 		options_print(stdout, globals);
+		print_examples(cli_examples(c));
 		return;
 	}
 	printf("usage: raftctl [-s ADDR,...] [-g GROUP] [-o FORMAT | -j] "
@@ -197,9 +212,6 @@ cli_usage(struct cli *cli, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(e.message, sizeof(e.message), fmt, ap);
 	va_end(ap);
-	if (cli->late != NULL)
-		(void)snprintf(e.cause, sizeof(e.cause),
-		    "option '%.60s' must come before the operands", cli->late);
 	cli_error(cli, &e);
 	if (cli->format != OUTPUT_JSON)
 		fprintf(stderr, "raftctl: try 'raftctl%s%s --help'\n",
@@ -306,38 +318,18 @@ apply_global_option(struct cli *cli, int option, const char *value)
 	}
 }
 
-/*
- * Return the first option that is misplaced after an operand, as in `put KEY
- * VALUE --ttl 5s`.  Return NULL if there is no such option.  Users try this
- * order because many other programs accept it.
- */
-static const char *
-find_misplaced_option(int argc, char **argv)
-{
-	if (optind > 0 && strcmp(argv[optind - 1], "--") == 0)
-		return NULL;
-	for (int i = optind + 1; i < argc && strcmp(argv[i], "--") != 0; i++)
-		if (argv[i][0] == '-' &&
-		    (argv[i][1] == '-' || isalpha((unsigned char)argv[i][1])))
-			return argv[i];
-	return NULL;
-}
-
 int
 cli_next_option(struct cli *cli, int argc, char **argv)
 {
 	char error[OPTIONS_ERROR_MAX];
 	int i;
 
-	cli->late = NULL;
 	for (;;) {
 		i = options_next(
 		    cli->command == NULL ? NULL : cli->command->options,
 		    globals, false, argc, argv, error);
-		if (i == OPTIONS_END) {
-			cli->late = find_misplaced_option(argc, argv);
+		if (i == OPTIONS_END)
 			return CLI_OPERANDS;
-		}
 		if (i >= 0 && i < OPTIONS_COMMON)
 			return i;
 		cli->status =
@@ -354,7 +346,6 @@ cli_check_operands(struct cli *cli, int argc, char **argv)
 {
 	if (strcmp(argv[optind - 1], "--") == 0)
 		return -1;
-	cli->late = NULL; /* the message below already explains the order */
 	for (int i = optind; i < argc; i++)
 		if (argv[i][0] == '-' && argv[i][1] != '\0')
 			return cli_usage(cli,
@@ -382,14 +373,8 @@ cli_read_command(
 {
 	if (at == argc)
 		return -1;
-	if (strcmp(argv[at], "--") != 0) {
-		/* The user has probably omitted the "--" before the command to
-		 * run.  Any later options belong to that command, so they are
-		 * not misplaced. */
-		if (argv[at][0] != '-')
-			cli->late = NULL;
+	if (strcmp(argv[at], "--") != 0)
 		return cli_usage(cli, "put '--' before the command to run");
-	}
 	if (at + 1 == argc)
 		return cli_usage(cli, "no command after '--'");
 	*command = argv + at + 1;
@@ -810,7 +795,7 @@ print_command_help(struct cli *cli, const char *name)
 static int
 run_command(struct cli *cli, int argc, char **argv)
 {
-	int first;
+	int first, status;
 
 	if (cli_next_option(cli, argc, argv) == CLI_EXIT)
 		return cli->status;
@@ -821,8 +806,11 @@ run_command(struct cli *cli, int argc, char **argv)
 	cli->command = cli_find_command(argv[optind]);
 	if (cli->command == NULL)
 		return fail_unknown_command(cli, argv[optind]);
-	/* make getopt_long() read the options after the name of the command */
 	first = optind;
+	status = late_options_move(cli, argc - first, argv + first);
+	if (status >= 0)
+		return status;
+	/* make getopt_long() read the options after the name of the command */
 	optind = 0;
 	return cli->command->run(cli, argc - first, argv + first);
 }

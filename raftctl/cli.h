@@ -2,9 +2,9 @@
  * cli.h - the framework of the commands of raftctl: options, connection, time
  * limit and errors.
  *
- * A command is a row of the table in raftctl/command/command_list.c.  Its
- * options come before its operands.  Global options can precede or follow the
- * command name.
+ * A command is a row of the table in raftctl/command/command_list.c.  It reads
+ * its options before its operands, see late_options.h.  Global options can
+ * precede or follow the command name.
  *
  * raftctl(1) documents the commands.  The usage text is generated from the
  * table.
@@ -36,7 +36,6 @@ struct cli {
 	const char *subject;	  /* group to name in error messages, or NULL */
 	bool quiet;		  /* print errors as JSON; print no progress */
 	bool explain;		  /* print how long each part of a call took */
-	const char *late;	  /* misplaced option, for usage errors */
 };
 
 struct command {
@@ -70,6 +69,8 @@ extern const struct command cli_command_table[];
 const struct command *cli_commands(void);
 const struct command *cli_find_command(const char *name); /* or NULL */
 const struct program_option *cli_globals(void);
+/* Return the examples of a command, one per line, or "". */
+const char *cli_examples(const struct command *);
 
 /*
  * Read the next option of the command.  Return its index in command->options,

@@ -10,10 +10,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftctl/command/commands.h"
 #include "raftctl/command/kafka_topic.h"
+#include "raftctl/command/outlast_outage.h"
 #include "raftctl/command/replicated_program.h"
 #include "raftctl/command/stream_tail.h"
 #include "raftctl/command/write_in_parts.h"
@@ -62,6 +64,8 @@ enum {
 #define STREAM_BYTES_MAX (512u * 1024)
 #define READ_LEN (64u * 1024)
 #define BIN_HEAD_MAX 5 /* longest header of a packed entry */
+/* after this long without input, test whether a server responds */
+#define IDLE_MS 1000
 
 struct append {
 	struct cli *cli;
@@ -81,6 +85,12 @@ struct append {
 	/* standard input: bytes after the last complete line */
 	char *data;
 	size_t len, cap;
+	size_t scanned; /* length of the part of `data` without a newline */
+	/* number of the first line that is not appended yet; 0: the entry is an operand */
+	uint64_t line;
+	/* The input is a pipe or a socket, and the user has set no time limit. */
+	bool follows;
+	bool has_server; /* a server has responded */
 };
 
 static int
@@ -162,6 +172,8 @@ static enum wire_status
 write_entries(struct append *a, struct mp_span values, uint32_t count,
     struct client_answer *answer)
 {
+	const bool waits = a->follows && a->has_server;
+	struct outage outage = {0};
 	enum wire_status st;
 	struct mp_buf b;
 
@@ -181,9 +193,44 @@ write_entries(struct append *a, struct mp_span values, uint32_t count,
 	cli_put_if_lock(&b, &a->if_lock);
 	/* the time limit excludes the time spent waiting for input */
 	cli_restart_timeout(a->cli);
-	st = write_records(a->cli, "append", &b, count, a->request_id, answer);
+	if (waits)
+		outage_begin(a->cli, &outage);
+	st = a->line == 0
+		 ? cli_write(a->cli, "append", &b, a->request_id, answer)
+		 : write_records(a->cli, "append", &b, count, answer);
+	if (waits)
+		outage_end(a->cli, &outage);
+	a->has_server = a->has_server || st == WIRE_OK;
 	mp_buf_release(&b);
 	return st;
+}
+
+/*
+ * Report that the request with the next `count` lines has failed.  Return the
+ * exit status.
+ */
+static int
+fail_lines(struct append *a, uint32_t count, const struct wire_error *e)
+{
+	unsigned long long line = a->line;
+	int status;
+
+	if (e->status == WIRE_TOO_LARGE)
+		status = cli_fail(
+		    a->cli, e->status, "line %llu: %.200s", line, e->message);
+	else
+		status = cli_error(a->cli, e);
+	if (a->cli->format == OUTPUT_JSON)
+		return status;
+	fprintf(stderr, "raftctl: %llu lines were appended; ", line - 1);
+	if (e->status == WIRE_UNKNOWN)
+		fprintf(stderr,
+		    "the outcome of lines %llu to %llu is unknown\n", line,
+		    line + count - 1);
+	else
+		fprintf(
+		    stderr, "line %llu and later lines are missing\n", line);
+	return status;
 }
 
 /*
@@ -209,12 +256,16 @@ send_queued_entries(struct append *a)
 			status = print_append(a, n,
 			    mp_span(answer.result.data, answer.result.len));
 			a->count -= n;
+			a->line += a->line != 0 ? n : 0;
 			c = next;
 		} else if (st == WIRE_TOO_LARGE && n > 1) {
 			a->bytes_max = len / 2;
 			next = c;
-		} else
+		} else if (a->line != 0) {
+			status = fail_lines(a, n, &answer.error);
+		} else {
 			status = wire_status_info(st)->exit;
+		}
 		mp_buf_release(&answer.result);
 	}
 	mp_buf_reset(&a->values);
@@ -237,6 +288,18 @@ queue_entry(struct append *a, const void *value, size_t len)
 	return status;
 }
 
+/* Append the lines before a line that no server would accept, and fail. */
+static int
+fail_long_line(struct append *a)
+{
+	struct wire_error e = {.status = WIRE_TOO_LARGE};
+	int status = send_queued_entries(a);
+
+	(void)snprintf(e.message, sizeof(e.message),
+	    "value too long: more than %u bytes", WIRE_VALUE_LEN_MAX);
+	return status >= 0 ? status : fail_lines(a, 1, &e);
+}
+
 /*
  * Queue the complete lines of the input.  If at_end is true, also queue a last
  * line that has no newline.
@@ -245,29 +308,53 @@ static int
 queue_lines(struct append *a, bool at_end)
 {
 	char *p = a->data, *end = a->data + a->len, *newline;
+	char *from = p + a->scanned;
 	int status = -1;
 
-	while (status < 0 && p < end &&
-	       (newline = memchr(p, '\n', (size_t)(end - p))) != NULL) {
+	while (status < 0 && from < end &&
+	       (newline = memchr(from, '\n', (size_t)(end - from))) != NULL) {
 		status = queue_entry(a, p, (size_t)(newline - p));
-		p = newline + 1;
+		from = p = newline + 1;
 	}
+	if (status < 0 && (size_t)(end - p) > WIRE_VALUE_LEN_MAX)
+		return fail_long_line(a);
 	if (status < 0 && at_end && p < end) {
 		status = queue_entry(a, p, (size_t)(end - p));
 		p = end;
 	}
-	a->len = (size_t)(end - p);
-	if (a->len > 0)
+	a->scanned = a->len = (size_t)(end - p);
+	if (p != a->data)
 		memmove(a->data, p, a->len);
 	return status;
 }
 
 static bool
-stdin_has_data(void)
+stdin_has_data(int wait_ms)
 {
 	struct pollfd p = {.fd = STDIN_FILENO, .events = POLLIN};
 
-	return poll(&p, 1, 0) > 0;
+	return poll(&p, 1, wait_ms) > 0;
+}
+
+/*
+ * Decide whether to wait during an outage.  The command waits only for servers
+ * that have responded before, so that a wrong address is still an error.
+ */
+static void
+prepare_following(struct append *a)
+{
+	struct client_answer answer;
+	struct stat st;
+
+	a->follows = !a->asks && !a->cli->has_timeout &&
+		     fstat(STDIN_FILENO, &st) == 0 &&
+		     (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
+	if (!a->follows || stdin_has_data(IDLE_MS))
+		return;
+	cli_restart_timeout(a->cli);
+	a->has_server = cli_try_call(a->cli, "status", NULL, CLIENT_READ,
+			    UINT32_MAX, &answer) == WIRE_OK;
+	mp_buf_release(&answer.result);
 }
 
 /*
@@ -281,13 +368,15 @@ append_lines(struct append *a)
 	ssize_t n = 1;
 	int status = -1;
 
+	a->line = 1;
+	prepare_following(a);
 	while (status < 0 && n > 0) {
 		char *more = array_grow(a->data, &a->cap, a->len + READ_LEN, 1);
 
 		if (more == NULL)
 			return cli_fail(a->cli, WIRE_BUG, "out of memory");
 		a->data = more;
-		n = read(STDIN_FILENO, a->data + a->len, a->cap - a->len);
+		n = read(STDIN_FILENO, a->data + a->len, READ_LEN);
 		if (n < 0 && errno == EINTR) {
 			n = 1;
 			continue;
@@ -297,7 +386,7 @@ append_lines(struct append *a)
 			    a->cli, CLI_EXIT_IO, "read", "standard input");
 		a->len += (size_t)n;
 		status = queue_lines(a, n == 0);
-		if (status < 0 && (n == 0 || !stdin_has_data()))
+		if (status < 0 && (n == 0 || !stdin_has_data(0)))
 			status = send_queued_entries(a);
 	}
 	return status;

@@ -1,24 +1,29 @@
 /*
- * cmd_get.c - get: print the value of a key.
+ * cmd_get.c - get: print the value of a key, or the values below a prefix.
  */
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "raftctl/command/commands.h"
+#include "raftctl/command/list_pages.h"
 #include "raftctl/wire/units.h"
 
 const struct program_option cmd_get_options[] = {
     {"read", 0, "MODE", "consistency: linearizable (default), lease, stale"},
     {"max-stale", 0, "TIME", "accept data that is out of date by at most TIME"},
     {"rev", 0, "[=N]", "also print metadata; with N, read at revision N"},
+    {"prefix", 0, NULL, "print KEY, tab and value of all keys with PREFIX"},
+    {"values", 0, NULL, "with --prefix, print only the values"},
+    {"null", '0', NULL, "with --prefix, end keys and values with a NUL byte"},
     {0},
 };
-enum { GET_READ, GET_MAX_STALE, GET_REV };
+enum { GET_READ, GET_MAX_STALE, GET_REV, GET_PREFIX, GET_VALUES, GET_NULL };
 
 struct get_args {
 	struct cli_read read;
-	bool show_record;
+	bool show_record, prefix, values, null;
 	uint64_t rev; /* 0: current revision */
 };
 
@@ -36,9 +41,26 @@ parse_get_option(struct cli *cli, int option, struct get_args *a)
 		    (units_u64(optarg, &a->rev) < 0 || a->rev == 0))
 			return cli_usage(cli, "'%s' is not a revision", optarg);
 		break;
+	case GET_PREFIX:
+		a->prefix = true;
+		break;
+	case GET_VALUES:
+		a->values = true;
+		break;
+	case GET_NULL:
+		a->null = true;
+		break;
 	}
 	return -1;
 }
+
+static bool
+ends_with_newline(struct mp_span value)
+{
+	return value.len > 0 && value.p[value.len - 1] == '\n';
+}
+
+/* ---- one key ----------------------------------------------------------- */
 
 static void
 put_get_params(struct mp_buf *b, const char *key, const struct get_args *a)
@@ -106,6 +128,10 @@ print_get(struct cli *cli, const struct get_args *a, const char *key,
 		    cli, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
 	if (!cli_wants_record(cli) && !a->show_record) {
 		output_bytes(value.p, value.len);
+		/* Start the shell's prompt on a new line. */
+		if (cli->format != OUTPUT_RAW && !ends_with_newline(value) &&
+		    isatty(STDOUT_FILENO))
+			output_bytes("\n", 1);
 		return 0;
 	}
 	j = cli_record_json(cli, raw);
@@ -115,6 +141,68 @@ print_get(struct cli *cli, const struct get_args *a, const char *key,
 	cli_print_record(cli, j, cli_record_columns);
 	return 0;
 }
+
+/* ---- all keys with a prefix -------------------------------------------- */
+
+struct listing {
+	const struct get_args *args;
+	struct output_table table;
+	bool any;
+};
+
+static int
+print_pair_cb(
+    struct cli *cli, struct mp_span raw, struct mp_span key, void *ctx)
+{
+	struct listing *l = ctx;
+	const struct get_args *a = l->args;
+	struct mp_cur c = mp_cur_span(raw);
+	struct mp_span value;
+	struct mp_map m;
+
+	l->any = true;
+	if (cli_wants_record(cli) ||
+	    (a->show_record && !a->values && !a->null)) {
+		output_record(&l->table, cli_record_json(cli, raw));
+		return output_ok() ? -1 : 0;
+	}
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0)
+		return pages_fail(cli);
+	if (!a->values) {
+		output_bytes(key.p, key.len);
+		output_bytes(a->null ? "" : "\t", 1);
+	}
+	output_bytes(value.p, value.len);
+	if (a->null || !ends_with_newline(value))
+		output_bytes(a->null ? "" : "\n", 1);
+	return output_ok() ? -1 : 0;
+}
+
+static int
+get_prefix(struct cli *cli, const struct get_args *a, const char *prefix)
+{
+	struct listing l = {.args = a};
+	struct pages p;
+	int status;
+
+	pages_init(&p, prefix);
+	p.read = a->read;
+	p.rev = a->rev;
+	p.has_rev = a->rev != 0;
+	output_begin(&l.table, cli->format, cli_record_columns);
+	status = pages_each(cli, &p, print_pair_cb, &l);
+	output_end(&l.table);
+	pages_release(&p);
+	if (status >= 0)
+		return status;
+	if (!l.any && cli->format == OUTPUT_JSON)
+		return cli_fail(
+		    cli, WIRE_ABSENT, "no key begins with '%s'", prefix);
+	return l.any ? 0 : 1;
+}
+
+/* ---- the command ------------------------------------------------------- */
 
 int
 cmd_get(struct cli *cli, int argc, char **argv)
@@ -137,10 +225,16 @@ cmd_get(struct cli *cli, int argc, char **argv)
 		    "--rev requires '=' before the revision: use --rev=%s",
 		    argv[optind]);
 	if (argc - optind != 1)
-		return cli_usage(cli, "'get' takes one key");
+		return cli_usage(cli, a.prefix
+					  ? "'get --prefix' takes one prefix"
+					  : "'get' takes one key");
+	if ((a.values || a.null) && !a.prefix)
+		return cli_usage(cli, "--values and --null require --prefix");
 	status = cli_check_read(cli, &a.read);
 	if (status >= 0)
 		return status;
+	if (a.prefix)
+		return get_prefix(cli, &a, argv[optind]);
 	mp_buf_init(&params);
 	put_get_params(&params, argv[optind], &a);
 	if (cli_call(cli, "get", &params, CLIENT_READ, &answer) == WIRE_OK)

@@ -1,6 +1,5 @@
 /*
- * cmd_group.c - group: option parsing, and the subcommands `ls`, `keep` and
- * `rm`.
+ * cmd_group.c - group: option parsing, and the subcommands `ls` and `rm`.
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -100,87 +99,6 @@ group_ls(struct cli *cli, const struct group_args *a)
 	return status < 0 ? 0 : status;
 }
 
-/* ---- keep -------------------------------------------------------------- */
-
-static int
-fail_no_streams(struct cli *cli, const char *group)
-{
-	return cli_fail(cli, WIRE_METHOD,
-	    "group '%s' is not a stream group: only stream groups have "
-	    "retention limits",
-	    group);
-}
-
-int
-group_set_keep(struct cli *cli, const char *group, const struct group_args *a)
-{
-	struct cli in = placement_select_group(cli, group);
-	struct client_answer answer;
-	struct mp_buf b;
-	int status = -1;
-
-	mp_buf_init(&b);
-	mp_put_array(&b, 1);
-	mp_put_map(&b, (a->keep_ms != 0) + (uint32_t)(a->keep_bytes != 0));
-	if (a->keep_ms != 0)
-		mp_put_kv_u64(&b, "retention_ms", a->keep_ms);
-	if (a->keep_bytes != 0)
-		mp_put_kv_u64(&b, "retention_bytes", a->keep_bytes);
-	if (cli_try_call(&in, "stream.keep", &b, CLIENT_SESSION, UINT32_MAX,
-		&answer) == WIRE_METHOD)
-		status = fail_no_streams(cli, group);
-	else if (answer.status != WIRE_OK)
-		status = cli_error(cli, &answer.error);
-	mp_buf_release(&b);
-	mp_buf_release(&answer.result);
-	client_sync_close(in.sync);
-	return status;
-}
-
-static json_t *
-limit_json(uint64_t limit)
-{
-	return limit == 0 ? json_null() : json_integer((json_int_t)limit);
-}
-
-/*
- * Print the retention limits that `group keep` would set.  Return a negative
- * number on success, else the exit status.
- */
-static int
-print_keep(struct cli *cli, const char *group, const struct group_args *a)
-{
-	struct placed_group *g = NULL;
-	struct placement p;
-	int status = placement_load_group(cli, group, &p, &g);
-
-	if (status < 0 && !g->record.streams)
-		status = fail_no_streams(cli, group);
-	if (status < 0)
-		cli_print_record(cli,
-		    json_pack("{s:s, s:s, s:o, s:o}", "step", "keep", "group",
-			g->record.name, "retention_ms", limit_json(a->keep_ms),
-			"retention_bytes", limit_json(a->keep_bytes)),
-		    NULL);
-	placement_release(&p);
-	return status;
-}
-
-static int
-group_keep(struct cli *cli, const struct group_args *a)
-{
-	int status;
-
-	if (a->operands != 1)
-		return cli_usage(cli, "'group keep' takes one GROUP");
-	if (!a->has_keep)
-		return cli_usage(
-		    cli, "'group keep' requires --keep or --keep-size");
-	status = a->dry_run ? print_keep(cli, a->operand[0], a)
-			    : group_set_keep(cli, a->operand[0], a);
-	return status < 0 ? 0 : status;
-}
-
 /* ---- rm ---------------------------------------------------------------- */
 
 static int
@@ -248,7 +166,8 @@ parse_group_option(struct cli *cli, int option, struct group_args *a)
 		a->streams = true;
 		break;
 	case GROUP_KEEP:
-		a->has_keep = true;
+		a->has_keep_ms = true;
+		a->keep_ms = 0;
 		if (strcmp(optarg, "forever") != 0 &&
 		    (units_duration_ms(optarg, &a->keep_ms) < 0 ||
 			a->keep_ms == 0))
@@ -258,7 +177,8 @@ parse_group_option(struct cli *cli, int option, struct group_args *a)
 			    optarg);
 		break;
 	case GROUP_KEEP_SIZE:
-		a->has_keep = true;
+		a->has_keep_bytes = true;
+		a->keep_bytes = 0;
 		if (strcmp(optarg, "all") != 0 &&
 		    (units_size(optarg, &a->keep_bytes) < 0 ||
 			a->keep_bytes == 0))
@@ -316,7 +236,8 @@ cmd_group(struct cli *cli, int argc, char **argv)
 	    strcmp(verb, "add") != 0)
 		return cli_usage(cli,
 		    "--on, --replicas and --streams are only for 'group add'");
-	if (a.has_keep && strcmp(verb, "add") != 0 && strcmp(verb, "keep") != 0)
+	if ((a.has_keep_ms || a.has_keep_bytes) && strcmp(verb, "add") != 0 &&
+	    strcmp(verb, "keep") != 0)
 		return cli_usage(cli, "--keep and --keep-size are only for "
 				      "'group add' and 'group keep'");
 	/* Ignore the group that the user has selected, because the registry is

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/commands.h"
+#include "raftctl/command/prune_keys.h"
 #include "raftctl/command/write_in_parts.h"
 #include "raftctl/program/json_input.h"
 #include "raftctl/wire/jsontext.h"
@@ -28,6 +29,15 @@
  */
 #define OBJECT_LEN_MAX ((size_t)8 * WIRE_VALUE_LEN_MAX)
 
+const struct program_option cmd_import_options[] = {
+    {"prune", 0, "PREFIX", "delete the keys with PREFIX that the input lacks"},
+    {"prune-all", 0, NULL, "delete all keys that the input lacks"},
+    {"skip-leased", 0, NULL, "skip keys that had a lease or a time to live"},
+    {"dry-run", 'n', NULL, "change nothing; print the keys to be deleted"},
+    {0},
+};
+enum { IMPORT_PRUNE, IMPORT_PRUNE_ALL, IMPORT_SKIP_LEASED, IMPORT_DRY_RUN };
+
 struct import {
 	struct mp_buf op[BATCH_OPS]; /* {"put": {"key": k, "value": v}} */
 	/* offset in op[i] at which the key ends */
@@ -36,7 +46,12 @@ struct import {
 	unsigned count;
 	/* bytes_max is BATCH_BYTES, or less if the server accepts less */
 	size_t bytes, bytes_max;
-	uint64_t keys, rev, skipped;
+	uint64_t keys, rev, skipped, leased;
+	bool skip_leased, dry_run;
+	struct prune prune;
+	/* the newest field "last" was false, so more objects must follow */
+	bool expects_more;
+	bool has_end; /* the input marks its end with "last" or with ']' */
 	const char *name;
 	struct jsonreader in;
 };
@@ -75,11 +90,13 @@ write_operations(struct cli *cli, struct import *im, unsigned from, unsigned n)
 	mp_put_map(&b, 0);
 	/* the time limit applies to each transaction */
 	cli_restart_timeout(cli);
-	if (write_records(cli, "txn", &b, n, NULL, &answer) == WIRE_OK) {
+	if (write_records(cli, "txn", &b, n, &answer) == WIRE_OK) {
 		c = mp_cur(answer.result.data, answer.result.len);
 		if (mp_read_mapping(&c, &m) == 0)
 			(void)mp_get_u64(&m, "rev", &im->rev);
 		im->keys += n;
+	} else if (answer.status != WIRE_TOO_LARGE || n == 1) {
+		(void)cli_error(cli, &answer.error);
 	}
 	mp_buf_release(&b);
 	mp_buf_release(&answer.result);
@@ -140,6 +157,19 @@ is_queued(const struct import *im, const struct mp_buf *op, size_t end)
 	return false;
 }
 
+/* Return true for an object of `consul kv export`.  Its value is base64. */
+static bool
+is_of_consul(json_t *j)
+{
+	size_t optional = (size_t)(json_object_get(j, "namespace") != NULL) +
+			  (json_object_get(j, "partition") != NULL);
+
+	return json_is_string(json_object_get(j, "key")) &&
+	       json_is_number(json_object_get(j, "flags")) &&
+	       json_is_string(json_object_get(j, "value")) &&
+	       json_object_size(j) == 3 + optional;
+}
+
 /*
  * Append {"put": {"key": k, "value": v}} to `b`.  Set *end to the offset in `b`
  * at which the key ends.
@@ -156,7 +186,11 @@ put_operation(struct mp_buf *b, json_t *j, size_t *end)
 	r = json_input_put_bytes(b, j, "key");
 	*end = b->len;
 	mp_put_str(b, "value");
-	return r < 0 ? r : json_input_put_bytes(b, j, "value");
+	if (r < 0)
+		return r;
+	return is_of_consul(j)
+		   ? json_input_put_base64(b, json_object_get(j, "value"))
+		   : json_input_put_bytes(b, j, "value");
 }
 
 /*
@@ -184,29 +218,55 @@ fail_invalid_object(struct cli *cli, struct import *im, json_t *j, int error)
 	return cli_fail(cli, error == -ENOMEM ? WIRE_BUG : WIRE_DATA,
 	    "'%.100s' line %llu: %s", im->name,
 	    (unsigned long long)jsonreader_line(&im->in),
-	    error == -ENOMEM	? "out of memory"
-	    : error == -ENOENT	? "'key' or 'value' is missing"
+	    error == -ENOMEM   ? "out of memory"
+	    : error == -ENOENT ? "'key' or 'value' is missing"
+	    : is_of_consul(j)  ? "'value' is not base64, but 'flags' indicates "
+				 "an export of Consul"
 	    : has_bad_base64(j) ? "'key_b64' or 'value_b64' is not base64"
 				: "'key' and 'value' must be strings");
 }
 
-/*
- * Return true if `op` writes a record of the group registry.  An export
- * contains these records, but the import skips them.  Importing them, even into
- * the same cluster, could overwrite the records of existing groups or register
- * groups that do not exist.
- */
-static bool
-is_of_registry(const struct mp_buf *op)
+/* Return the key of an operation from put_operation(). */
+static struct mp_span
+operation_key(const struct mp_buf *op)
 {
 	struct mp_cur c = mp_cur(op->data, op->len);
+	struct mp_span key = mp_span("", 0);
 	struct mp_map m, put;
-	struct mp_span key;
 
-	return mp_read_mapping(&c, &m) == 0 && mp_get(&m, "put", &c) == 0 &&
-	       mp_read_mapping(&c, &put) == 0 &&
-	       mp_get_bytes(&put, "key", &key, SIZE_MAX) == 0 &&
-	       registry_is_ours(key);
+	if (mp_read_mapping(&c, &m) == 0 && mp_get(&m, "put", &c) == 0 &&
+	    mp_read_mapping(&c, &put) == 0)
+		(void)mp_get_bytes(&put, "key", &key, SIZE_MAX);
+	return key;
+}
+
+static bool
+had_lease(json_t *j)
+{
+	json_t *lease = json_object_get(j, "lease");
+
+	return json_is_string(lease)
+		   ? json_string_length(lease) > 0 &&
+			 strcmp(json_string_value(lease), "0") != 0
+		   : json_number_value(lease) > 0;
+}
+
+/* Count a valid object, and return true if the command must store it. */
+static bool
+accept_object(struct import *im, json_t *j, struct mp_span key)
+{
+	/* An export of raftsnap contains the group registry.  Its records could
+	 * overwrite those of existing groups, or register missing groups. */
+	if (registry_is_ours(key)) {
+		im->skipped++;
+		return false;
+	}
+	prune_keep(&im->prune, key);
+	im->leased += had_lease(j);
+	if (im->skip_leased && had_lease(j))
+		return false;
+	im->keys += im->dry_run;
+	return !im->dry_run;
 }
 
 static int
@@ -225,8 +285,7 @@ queue_object(struct cli *cli, struct import *im, json_t *j)
 	else if (im->count == BATCH_OPS || im->bytes + op.len > im->bytes_max ||
 		 is_queued(im, &op, end))
 		status = write_queue(cli, im);
-	if (status >= 0 || is_of_registry(&op)) {
-		im->skipped += status < 0;
+	if (status >= 0 || !accept_object(im, j, operation_key(&op))) {
 		mp_buf_release(&op);
 		return status;
 	}
@@ -242,13 +301,19 @@ parse_object(
     struct cli *cli, struct import *im, const struct jsonsplit_object *o)
 {
 	struct errtext et = {""};
-	json_t *j = jsontext_parse(
-	    o->text, o->len, jsonreader_line(&im->in), JSON_ALLOW_NUL, &et);
+	/* Read integers as reals, because Consul's flags can exceed 2^63. */
+	json_t *j = jsontext_parse(o->text, o->len, jsonreader_line(&im->in),
+	    JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &et);
+	json_t *last = json_object_get(j, "last");
 	int status;
 
 	if (j == NULL)
 		return cli_fail(
 		    cli, WIRE_DATA, "'%.100s' %s", im->name, et.text);
+	if (json_is_boolean(last))
+		im->expects_more = json_is_false(last);
+	im->has_end =
+	    json_is_boolean(last) || im->in.split.array != 0 || im->has_end;
 	status = queue_object(cli, im, j);
 	json_decref(j);
 	return status;
@@ -275,13 +340,82 @@ import_objects(struct cli *cli, struct import *im)
 	return status < 0 ? last : status;
 }
 
+/* Delete the keys that the input lacks, but only if the input is complete. */
+static int
+prune_missing_keys(struct cli *cli, struct import *im)
+{
+	if (im->prune.kept_count == 0)
+		return cli_fail(cli, WIRE_DATA,
+		    "nothing was deleted: '%.80s' contains no key%s%.80s%s",
+		    im->name,
+		    im->prune.prefix[0] != '\0' ? " that begins with '" : "",
+		    im->prune.prefix, im->prune.prefix[0] != '\0' ? "'" : "");
+	if (im->expects_more)
+		return cli_fail(cli, WIRE_DATA,
+		    "nothing was deleted: '%.100s' is truncated: its last "
+		    "object has \"last\": false",
+		    im->name);
+	if (!im->has_end)
+		return cli_fail(cli, WIRE_DATA,
+		    "nothing was deleted: '%.100s' has no end mark, so it "
+		    "could be "
+		    "truncated: use 'raftctl export', or put the objects into "
+		    "a "
+		    "JSON array",
+		    im->name);
+	return prune_run(cli, &im->prune);
+}
+
+static void
+print_notes(const struct import *im, int status)
+{
+	if (im->skipped > 0)
+		fprintf(stderr,
+		    "raftctl: %llu keys that begin with " REGISTRY_OURS
+		    " were skipped: they describe the groups of the original "
+		    "cluster\n",
+		    (unsigned long long)im->skipped);
+	if (im->leased > 0 && !im->skip_leased)
+		fprintf(stderr,
+		    "raftctl: %llu keys had a lease, but imported keys never "
+		    "expire: use --skip-leased to omit them\n",
+		    (unsigned long long)im->leased);
+	if (status >= 0 && im->prune.deleted > 0 && !im->dry_run)
+		fprintf(stderr,
+		    "raftctl: %llu keys were deleted before the error\n",
+		    (unsigned long long)im->prune.deleted);
+}
+
+static int
+parse_import_option(struct cli *cli, int option, struct import *im)
+{
+	switch (option) {
+	case IMPORT_SKIP_LEASED:
+		im->skip_leased = true;
+		return -1;
+	case IMPORT_DRY_RUN:
+		im->dry_run = im->prune.dry_run = true;
+		return -1;
+	}
+	if (im->prune.prefix != NULL)
+		return cli_usage(cli, "give --prune or --prune-all only once");
+	if (option == IMPORT_PRUNE && optarg[0] == '\0')
+		return cli_usage(
+		    cli, "an empty prefix matches all keys: use --prune-all");
+	im->prune.prefix = option == IMPORT_PRUNE ? optarg : "";
+	return -1;
+}
+
 int
 cmd_import(struct cli *cli, int argc, char **argv)
 {
 	struct import im = {.name = "-", .bytes_max = BATCH_BYTES};
-	int status, fd = STDIN_FILENO;
+	int option, status, fd = STDIN_FILENO;
 
-	if (cli_next_option(cli, argc, argv) == CLI_EXIT)
+	while ((option = cli_next_option(cli, argc, argv)) >= 0)
+		if ((status = parse_import_option(cli, option, &im)) >= 0)
+			return status;
+	if (option == CLI_EXIT)
 		return cli->status;
 	if (argc - optind > 1)
 		return cli_usage(cli, "'import' takes at most one file");
@@ -297,20 +431,22 @@ cmd_import(struct cli *cli, int argc, char **argv)
 	jsonreader_release(&im.in);
 	if (fd != STDIN_FILENO)
 		(void)close(fd);
-	if (im.skipped > 0 && cli->format != OUTPUT_JSON)
-		fprintf(stderr,
-		    "raftctl: %llu keys that begin with " REGISTRY_OURS
-		    " were skipped: they describe the groups of the original "
-		    "cluster\n",
-		    (unsigned long long)im.skipped);
+	if (status < 0 && im.prune.prefix != NULL)
+		status = prune_missing_keys(cli, &im);
+	prune_release(&im.prune);
+	if (cli->format != OUTPUT_JSON)
+		print_notes(&im, status);
 	if (status >= 0)
 		return status;
 	if (cli_wants_record(cli))
 		cli_print_record(cli,
-		    json_pack("{s:I, s:I, s:I, s:I}", "keys",
+		    json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "keys",
 			(json_int_t)im.keys, "skipped", (json_int_t)im.skipped,
-			"rev", (json_int_t)im.rev, "group",
-			(json_int_t)cli_group(cli)),
+			"rev",
+			(json_int_t)(im.prune.rev != 0 ? im.prune.rev : im.rev),
+			"group", (json_int_t)cli_group(cli), "leased",
+			(json_int_t)im.leased, "deleted",
+			(json_int_t)im.prune.deleted),
 		    NULL);
 	return 0;
 }

@@ -1,6 +1,9 @@
 /*
  * cmd_remove.c - remove: remove a server from the cluster permanently.
  */
+#include <stdio.h>
+#include <unistd.h>
+
 #include "raftctl/command/change_members.h"
 #include "raftctl/command/commands.h"
 
@@ -13,5 +16,15 @@ cmd_remove(struct cli *cli, int argc, char **argv)
 
 	if (status < 0)
 		status = change_check_leaving(cli, a.keep, &id, 1);
-	return status >= 0 ? status : change_run_one(cli, id, &a);
+	if (status >= 0)
+		return status;
+	status = change_run_one(cli, id, &a);
+	/* A user at a terminal may have meant to delete a key. */
+	if (status == 0 && !a.dry_run && !cli_wants_record(cli) &&
+	    isatty(STDERR_FILENO))
+		fprintf(stderr,
+		    "raftctl: removed server %llu permanently; a new member "
+		    "needs another ID\n",
+		    (unsigned long long)id);
+	return status;
 }

@@ -5,6 +5,25 @@
 
 #include "raftctl/command/change_members.h"
 #include "raftctl/command/commands.h"
+#include "raftctl/command/plan_voters.h"
+
+/* Print the plan for replacing a voter with a server that is not a member. */
+static int
+plan_replacement(struct cli *cli, const struct members *now, uint64_t old,
+    const struct member *with)
+{
+	struct member voters[MEMBERS_MAX];
+	unsigned count = 0;
+
+	if (!find_member(now, old)->voter)
+		return cli_fail(cli, WIRE_CONDITION,
+		    "member %llu must be a voter", (unsigned long long)old);
+	for (unsigned i = 0; i < now->count; i++)
+		if (now->member[i].voter)
+			voters[count++] =
+			    now->member[i].id == old ? *with : now->member[i];
+	return plan_voters(cli, now, voters, count, now->count - count);
+}
 
 int
 cmd_replace(struct cli *cli, int argc, char **argv)
@@ -33,6 +52,8 @@ cmd_replace(struct cli *cli, int argc, char **argv)
 		return cli_fail(cli, WIRE_CONDITION, "%llu is not a member",
 		    (unsigned long long)old);
 	status = change_check_leaving(cli, a.keep, &old, 1);
+	if (status < 0 && a.dry_run && find_member(&now, m.id) == NULL)
+		return plan_replacement(cli, &now, old, &m);
 	if (status < 0 && !a.dry_run)
 		status = member_add_learner(cli, &now, &m);
 	if (status >= 0)

@@ -7,6 +7,7 @@
 
 #include "raftctl/command/change_members.h"
 #include "raftctl/command/commands.h"
+#include "raftctl/command/plan_voters.h"
 #include "raftctl/wire/units.h"
 
 /*
@@ -66,6 +67,9 @@ cmd_set(struct cli *cli, int argc, char **argv)
 			leaving[left++] = now.member[i].id;
 	}
 	status = change_check_leaving(cli, a.keep, leaving, left);
+	for (i = 0; i < count && status < 0 && a.dry_run; i++)
+		if (find_member(&now, m[i].id) == NULL)
+			return plan_voters(cli, &now, m, count, 0);
 	for (i = 0; i < count && status < 0 && !a.dry_run; i++)
 		status = member_add_learner(cli, &now, &m[i]);
 	if (status >= 0)

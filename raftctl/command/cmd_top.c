@@ -15,6 +15,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <termios.h>
 #include <time.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@
 
 #define INTERVAL_MS_DEFAULT 1000
 #define INTERVAL_MS_MIN 100
+#define WIDTH_DEFAULT 80 /* if the terminal does not report its width */
 
 /* ECMA-48: move the cursor home, and erase the screen */
 #define CLEAR "\033[H\033[J"
@@ -58,6 +60,13 @@ static const struct output_column columns[] = {
     {"MOSTLY", "read_mostly"},
     {0},
 };
+#define COLUMNS (sizeof(columns) / sizeof(columns[0]))
+
+/* A narrow terminal loses these columns, in this order. */
+static const char *const dispensable[] = {"endpoint", "ok", "read_mostly",
+    "spent_ms.read.mean", "fsync_ms.p99", "term", "applied", "write_mostly",
+    "spent_ms.write.mean", "fsync_ms.p50", "failed_per_s", "reads_per_s",
+    "behind", "disk", "writes_per_s"};
 
 static const struct {
 	const char *name, *counter;
@@ -145,6 +154,55 @@ wait_for_update(const struct top *t, const struct timespec *since)
 		if (read(STDIN_FILENO, &c, 1) <= 0 || c == 'q' || c == 'Q')
 			return false;
 	}
+}
+
+static size_t
+terminal_width(void)
+{
+	struct winsize size;
+
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0 || size.ws_col == 0)
+		return WIDTH_DEFAULT;
+	return size.ws_col;
+}
+
+/* Print a line of text.  Break it at spaces to fit the terminal. */
+static void
+print_folded(const char *text)
+{
+	size_t width = terminal_width();
+
+	while (strlen(text) > width) {
+		const char *space = memrchr(text, ' ', width + 1);
+		size_t len = space != NULL ? (size_t)(space - text) : width;
+
+		printf("%.*s\n", (int)len, text);
+		text += len + (space != NULL);
+	}
+	printf("%s\n", text);
+}
+
+static void
+remove_column(struct output_column *c, const char *path)
+{
+	while (c->title != NULL && strcmp(c->path, path) != 0)
+		c++;
+	for (; c->title != NULL; c++)
+		c[0] = c[1];
+}
+
+/* Remove columns from `shown`, the columns of the table, until it fits. */
+static void
+fit_columns(const struct output_table *table, struct output_column *shown)
+{
+	const size_t count = sizeof(dispensable) / sizeof(dispensable[0]);
+	size_t width = terminal_width();
+
+	/* print_errors() prints these texts below the table */
+	remove_column(shown, "error.message");
+	remove_column(shown, "error.cause");
+	for (size_t i = 0; i < count && output_width(table) > width; i++)
+		remove_column(shown, dispensable[i]);
 }
 
 /* ---- output ----------------------------------------------------------- */
@@ -250,7 +308,7 @@ print_summary(const struct top *t)
 	double writes = 0, reads = 0;
 	unsigned answered = 0;
 	struct tm tm = {0};
-	char clock[16];
+	char clock[16], leads[40] = "no leader", line[200];
 	time_t now = time(NULL);
 
 	for (unsigned i = 0; i < s->count; i++) {
@@ -270,12 +328,34 @@ print_summary(const struct top *t)
 	}
 	(void)localtime_r(&now, &tm);
 	(void)strftime(clock, sizeof(clock), "%H:%M:%S", &tm);
-	printf("%s  %u of %u servers respond, ", clock, answered, s->count);
 	if (leader != NULL)
-		printf("server %llu leads", (unsigned long long)leader->id);
-	else
-		printf("no leader");
-	printf(", %.0f writes/s, %.0f reads/s\n\n", writes, reads);
+		(void)snprintf(leads, sizeof(leads), "server %llu leads",
+		    (unsigned long long)leader->id);
+	(void)snprintf(line, sizeof(line),
+	    "%s  %u of %u servers respond, %s, %.0f writes/s, %.0f reads/s",
+	    clock, answered, s->count, leads, writes, reads);
+	print_folded(line);
+	printf("\n");
+}
+
+/* Print why servers did not respond. */
+static void
+print_errors(const struct member_answers *s)
+{
+	char text[WIRE_ERROR_TEXT_MAX], line[WIRE_ERROR_TEXT_MAX + 32];
+
+	for (unsigned i = 0; i < s->count; i++) {
+		if (s->rows[i].status != NULL)
+			continue;
+		(void)wire_error_text(&s->rows[i].error, text);
+		(void)snprintf(line, sizeof(line), "server %llu: %s",
+		    (unsigned long long)s->rows[i].id, text);
+		for (char *p = line; *p != '\0'; p++)
+			if ((unsigned char)*p < 0x20 || *p == 0x7f)
+				*p = '?';
+		printf("\n");
+		print_folded(s->rows[i].id != 0 ? line : strchr(line, ':') + 2);
+	}
 }
 
 /*
@@ -287,6 +367,7 @@ print_update(struct top *t)
 {
 	const struct member_answers *s = &t->seen;
 	json_int_t commit = highest_commit(s);
+	struct output_column shown[COLUMNS];
 	struct output_table table;
 	bool ok = true;
 
@@ -294,7 +375,8 @@ print_update(struct top *t)
 		printf(CLEAR);
 		print_summary(t);
 	}
-	output_begin(&table, t->cli->format, columns);
+	memcpy(shown, columns, sizeof(shown));
+	output_begin(&table, t->cli->format, shown);
 	if (t->any && !t->screen &&
 	    (table.format == OUTPUT_TEXT || table.format == OUTPUT_FIELDS))
 		printf("\n");
@@ -303,7 +385,11 @@ print_update(struct top *t)
 		ok = ok && s->rows[i].status != NULL;
 		output_record(&table, top_record(t, &s->rows[i], commit));
 	}
+	if (t->screen)
+		fit_columns(&table, shown);
 	output_end(&table);
+	if (t->screen)
+		print_errors(s);
 	(void)output_flush();
 	return ok ? 0 : 1;
 }

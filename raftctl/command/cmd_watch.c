@@ -7,6 +7,7 @@
 #include <getopt.h>
 
 #include "raftctl/command/commands.h"
+#include "raftctl/command/watch_batch.h"
 #include "raftctl/command/watch_changes.h"
 #include "raftctl/wire/units.h"
 
@@ -21,6 +22,7 @@ const struct program_option cmd_watch_options[] = {
     {"progress", 0, "TIME", "report the current revision at this interval"},
     {"on-compacted", 0, "fail|resync",
 	"if events are lost, exit or report all keys"},
+    {"settle", 0, "TIME", "run COMMAND once, after TIME without changes"},
     {0},
 };
 enum {
@@ -32,7 +34,8 @@ enum {
 	COUNT,
 	STALL,
 	PROGRESS,
-	ON_COMPACTED
+	ON_COMPACTED,
+	SETTLE
 };
 
 /* ---- options ---------------------------------------------------------- */
@@ -80,6 +83,15 @@ parse_watch_option(struct cli *cli, int option, struct watch *w)
 			    "--progress must be a time such as 250ms, 5s or "
 			    "2m, not '%s'",
 			    optarg);
+		break;
+	case SETTLE:
+		if (units_duration_ms(optarg, &w->settle_ms) < 0 ||
+		    w->settle_ms == 0 || w->settle_ms > UINT32_MAX)
+			return cli_usage(cli,
+			    "--settle must be a time such as 250ms, 5s or 2m, "
+			    "not '%s'",
+			    optarg);
+		w->write_input = watch_batch_write;
 		break;
 	case ON_COMPACTED:
 		w->resync = strcmp(optarg, "resync") == 0;
@@ -142,5 +154,9 @@ cmd_watch(struct cli *cli, int argc, char **argv)
 		return status;
 	if (w.key[0] == '\0' && !w.prefix)
 		return cli_usage(cli, "an empty key requires --prefix");
+	if (w.settle_ms != 0 && w.handler == NULL)
+		return cli_usage(cli, "--settle requires a command after '--'");
+	if (w.stall_ms != 0 && w.stall_ms <= w.settle_ms)
+		return cli_usage(cli, "--stall must be longer than --settle");
 	return watch_run(&w);
 }

@@ -14,6 +14,7 @@
 
 #include "raftctl/command/commands.h"
 #include "raftctl/command/placement.h"
+#include "raftctl/late_options.h"
 
 #define COMPLETE_MS 400
 
@@ -31,6 +32,8 @@ static const struct operands {
     {"put", {KEYS}},
     {"del", {KEYS, KEYS, KEYS}},
     {"ls", {KEYS}},
+    {"ttl", {KEYS}},
+    {"export", {KEYS}},
     {"incr", {KEYS}},
     {"edit", {KEYS}},
     {"watch", {KEYS}},
@@ -88,6 +91,7 @@ static const struct option_kind {
 } option_kinds[] = {
     {"--prefix", KEYS},
     {"--after", KEYS},
+    {"--prune", KEYS},
     {"--lease", LEASES},
     {"--group", GROUPS},
 };
@@ -429,7 +433,7 @@ complete_words(
 		return;
 	st.word = argv[argc - 1];
 	for (int i = 0; i < argc - 1; i++) {
-		o = ended || place > 0 ? NULL : parse_option_word(c, argv[i]);
+		o = ended ? NULL : parse_option_word(c, argv[i]);
 		if (wants_value(o) && strchr(argv[i], '=') == NULL) {
 			if (i == argc - 2) {
 				offer_values(&st, o);
@@ -451,7 +455,8 @@ complete_words(
 			}
 		}
 	}
-	o = ended || place > 0 ? NULL : parse_option_word(c, st.word);
+	ended = ended || (c != NULL && !late_options_allowed(c, place));
+	o = ended ? NULL : parse_option_word(c, st.word);
 	if (o != NULL && strchr(st.word, '=') != NULL) {
 		size_t len = strcspn(st.word, "=") + 1;
 
@@ -459,7 +464,7 @@ complete_words(
 		st.head = head;
 		st.word += len;
 		offer_values(&st, o);
-	} else if (st.word[0] == '-' && !ended && place == 0) {
+	} else if (st.word[0] == '-' && !ended) {
 		offer_options(&st, c != NULL ? c->options : NULL);
 		offer_options(&st, cli_globals());
 	} else if (c == NULL) {

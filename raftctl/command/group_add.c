@@ -318,8 +318,8 @@ add_new_group(struct cli *cli, const struct group_args *a, const char *name)
 		return cli_fail(cli, WIRE_BUSY,
 		    "other clients keep changing the groups: try again later");
 	status = a->dry_run ? -1 : wait_for_leader(cli, &g);
-	if (status < 0 && a->has_keep && !a->dry_run)
-		status = group_set_keep(cli, g.name, a);
+	if (status < 0 && (a->has_keep_ms || a->has_keep_bytes) && !a->dry_run)
+		status = group_set_keep(cli, g.name, a->keep_ms, a->keep_bytes);
 	return status < 0 ? print_added(cli, &g, a->dry_run) : status;
 }
 
@@ -357,7 +357,7 @@ group_add(struct cli *cli, const struct group_args *a)
 	if (a->on != NULL && a->replicas != 0)
 		return cli_usage(
 		    cli, "--on cannot be combined with --replicas");
-	if (a->has_keep && !a->streams)
+	if ((a->has_keep_ms || a->has_keep_bytes) && !a->streams)
 		return cli_usage(
 		    cli, "--keep and --keep-size require --streams");
 	if (a->operands > 1 && (status = check_names(cli, a)) >= 0)

@@ -28,21 +28,23 @@ struct group_args {
 	uint64_t replicas; /* 0: not given */
 	bool dry_run;
 	bool streams;
-	bool has_keep;		      /* keep_ms or keep_bytes is given */
-	uint64_t keep_ms, keep_bytes; /* 0: no limit */
+	bool has_keep_ms, has_keep_bytes; /* the option is given */
+	uint64_t keep_ms, keep_bytes;	  /* 0: no limit */
 };
 
 /*
- * Set the retention time and size of a stream group.  Return a negative number
- * on success, else the exit status.
+ * Set the retention time and size of a stream group; 0 means no limit.  Return
+ * a negative number on success, else the exit status.
  */
-int group_set_keep(struct cli *, const char *group, const struct group_args *);
+int group_set_keep(
+    struct cli *, const char *group, uint64_t ms, uint64_t bytes);
 
 /*
  * Run the subcommands that are implemented outside cmd_group.c.  Return the
  * exit status.
  */
 int group_add(struct cli *, const struct group_args *);
+int group_keep(struct cli *, const struct group_args *);
 int group_grow(struct cli *, const struct group_args *);
 int group_move(struct cli *, const struct group_args *);
 int group_drain(struct cli *, const struct group_args *);

@@ -172,3 +172,25 @@ pages_next_record(struct pages *p, struct mp_cur *records, struct mp_span *raw,
 	p->left--;
 	return 1;
 }
+
+int
+pages_each(struct cli *cli, struct pages *p, pages_cb *cb, void *ctx)
+{
+	struct mp_cur records;
+	struct mp_span raw, key;
+	uint32_t count = 0;
+	int status = -1, any;
+
+	while (status < 0 && p->more) {
+		cli_restart_timeout(cli);
+		status = pages_next(cli, p, &records, &count);
+		for (uint32_t i = 0; status < 0 && i < count; i++) {
+			any = pages_next_record(p, &records, &raw, &key);
+			if (any < 0)
+				status = pages_fail(cli);
+			else if (any > 0)
+				status = cb(cli, raw, key, ctx);
+		}
+	}
+	return status;
+}

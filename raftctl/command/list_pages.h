@@ -25,7 +25,7 @@ struct pages {
 	 * field has only one page. */
 	const char *sort;
 	uint64_t since; /* if not 0, only keys changed after this revision */
-	/* the user has requested `rev`, so use no other revision */
+	/* fail if `rev` is compacted, and use no other revision */
 	bool has_rev;
 	struct cli_read read;
 	uint64_t left; /* number of records still to list; UINT64_MAX: all */
@@ -58,6 +58,15 @@ int pages_next(
  */
 int pages_next_record(struct pages *, struct mp_cur *records,
     struct mp_span *raw, struct mp_span *key);
+/*
+ * Call `cb` for each record of all remaining pages.  The time limit applies to
+ * each page.  The callback returns a negative number to continue, or an exit
+ * status.  Return a negative number after the last record, else the exit
+ * status.
+ */
+typedef int pages_cb(
+    struct cli *, struct mp_span raw, struct mp_span key, void *ctx);
+int pages_each(struct cli *, struct pages *, pages_cb *cb, void *ctx);
 /*
  * Set `total` to the number of keys, excluding the cluster's internal records.
  */

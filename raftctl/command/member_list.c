@@ -23,6 +23,9 @@ read_member_row(json_t *row, struct member *m)
 
 	m->id = jsontext_u64(row, "id");
 	m->lag = jsontext_u64(row, "lag_entries");
+	m->contact_ms = json_is_integer(json_object_get(row, "contact_ms"))
+			    ? jsontext_u64(row, "contact_ms")
+			    : UINT64_MAX;
 	m->priority = jsontext_u64(row, "priority");
 	copy_member_text(m->address, sizeof(m->address), row, "address");
 	copy_member_text(m->name, sizeof(m->name), row, "name");

@@ -12,6 +12,8 @@
 
 struct member {
 	uint64_t id, lag, priority;
+	/* time since the leader's last message from the member; UINT64_MAX: never */
+	uint64_t contact_ms;
 	char address[128];
 	char name[64], zone[32];
 	bool voter, in_sync, leader, leaving;

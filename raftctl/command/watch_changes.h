@@ -24,6 +24,15 @@
 /* "RRRRRRRRRRRRRRRR-NNNN", see `append` in raftrpc(5) */
 #define ENTRY_ID_LEN 21
 
+/* Events that wait for the handler, see watch_batch.h. */
+struct watch_batch {
+	uint64_t count;
+	struct mp_buf lines;	  /* the events as JSON lines */
+	json_t *last;		  /* newest event */
+	struct mp_buf last_raw;	  /* newest event, as the server sent it */
+	struct timespec begun_at; /* time of the first event */
+};
+
 struct watch {
 	/* ---- set by the command, before watch_run() ---- */
 	struct cli *cli;
@@ -47,6 +56,8 @@ struct watch {
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
 	uint64_t stall_ms, progress_ms;
+	/* If not 0, run the handler once per batch, and count batches in `left`.  Not for topics. */
+	uint64_t settle_ms;
 	/* Process a change.  An event of type "sync", "progress" or "compacted"
 	 * reports the status of the watch instead of a change.  The caller
 	 * keeps ownership of `event`.  Return a negative number if the command
@@ -67,6 +78,7 @@ struct watch {
 	struct mp_span raw;
 
 	/* ---- internal ---- */
+	struct watch_batch batch;
 	bool synced; /* "sync" was reported */
 	/* changes were handled since the position was stored */
 	bool is_unsaved;

@@ -22,17 +22,12 @@ replace_connection(struct cli *cli)
 
 enum wire_status
 write_records(struct cli *cli, const char *method, const struct mp_buf *params,
-    uint32_t records, const char *request_id, struct client_answer *answer)
+    uint32_t records, struct client_answer *answer)
 {
-	enum wire_status st;
-
-	if (records == 1)
-		return cli_write(cli, method, params, request_id, answer);
-	st = cli_try_call(
+	enum wire_status st = cli_try_call(
 	    cli, method, params, CLIENT_SESSION, UINT32_MAX, answer);
-	if (st == WIRE_TOO_LARGE)
+
+	if (st == WIRE_TOO_LARGE && records > 1)
 		replace_connection(cli);
-	else if (st != WIRE_OK)
-		(void)cli_error(cli, &answer->error);
 	return st;
 }

@@ -11,13 +11,11 @@
 #include "raftctl/cli.h"
 
 /*
- * Write records like cli_write().  `request_id` is allowed only with a single
- * record.  With several records, return the error WIRE_TOO_LARGE without
- * printing it, because the caller can immediately retry with fewer records.  No
- * record was stored in that case.
+ * Write records in the command's session, and do not print errors.  After the
+ * error WIRE_TOO_LARGE, no record was stored.  With several records, the caller
+ * can then immediately retry with fewer records.
  */
 enum wire_status write_records(struct cli *, const char *method,
-    const struct mp_buf *params, uint32_t records, const char *request_id,
-    struct client_answer *);
+    const struct mp_buf *params, uint32_t records, struct client_answer *);
 
 #endif

@@ -11,12 +11,8 @@
 
 #include "raftctl/wire/base64.h"
 
-/*
- * Decode the base64 value of a field whose name ends in _b64, and append the
- * bytes to `b`.  Return 0, -EINVAL or -ENOMEM.
- */
-static int
-put_base64(struct mp_buf *b, json_t *text)
+int
+json_input_put_base64(struct mp_buf *b, json_t *text)
 {
 	size_t len = json_string_length(text), n;
 	uint8_t *out = malloc(BASE64_ROOM(len));
@@ -47,7 +43,7 @@ put_json_object(struct mp_buf *b, json_t *j, int depth)
 		if (len > 4 && strcmp(name + len - 4, "_b64") == 0 &&
 		    json_is_string(v)) {
 			mp_put_strn(b, name, len - 4);
-			r = put_base64(b, v);
+			r = json_input_put_base64(b, v);
 		} else {
 			mp_put_strn(b, name, len);
 			r = put_json(b, v, depth + 1);
@@ -130,5 +126,5 @@ json_input_put_bytes(struct mp_buf *b, json_t *object, const char *name)
 	v = json_object_get(object, twin);
 	if (v == NULL)
 		return -ENOENT;
-	return json_is_string(v) ? put_base64(b, v) : -EINVAL;
+	return json_is_string(v) ? json_input_put_base64(b, v) : -EINVAL;
 }

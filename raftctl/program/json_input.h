@@ -22,5 +22,7 @@ int json_input_put(struct mp_buf *, json_t *);
  * both are missing.
  */
 int json_input_put_bytes(struct mp_buf *, json_t *object, const char *name);
+/* Decode a base64 string and append it.  Return 0, -EINVAL or -ENOMEM. */
+int json_input_put_base64(struct mp_buf *, json_t *text);
 
 #endif

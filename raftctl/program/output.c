@@ -569,12 +569,25 @@ print_table(const struct output_table *t)
 	json_array_foreach(t->rows, i, row) print_row(t->format, &s, row);
 }
 
+size_t
+output_width(const struct output_table *t)
+{
+	size_t sum = 0, width;
+
+	for (const struct output_column *c = t->columns; c->title != NULL; c++)
+		if ((width = column_width(t->rows, c)) > 0)
+			sum += (sum > 0 ? 2 : 0) + width;
+	return sum;
+}
+
 void
 output_begin(struct output_table *t, enum output_format format,
     const struct output_column *columns)
 {
 	if (format == OUTPUT_DEFAULT)
 		format = isatty(STDOUT_FILENO) ? OUTPUT_TEXT : OUTPUT_JSON;
+	if (columns == NULL && format != OUTPUT_FIELDS)
+		format = OUTPUT_JSON;
 	*t = (struct output_table){format, columns, json_array(), false};
 }
 

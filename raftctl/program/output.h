@@ -77,7 +77,10 @@ struct output_table {
 	bool any;
 };
 
-/* OUTPUT_DEFAULT means text on a terminal, and JSON otherwise. */
+/*
+ * Begin a series.  OUTPUT_DEFAULT means text on a terminal, and JSON otherwise.
+ * Records without columns cannot form a table, and are printed as JSON.
+ */
 void output_begin(
     struct output_table *, enum output_format, const struct output_column *);
 /*
@@ -85,6 +88,8 @@ void output_begin(
  * ownership of the caller's reference to the record.
  */
 void output_record(struct output_table *, json_t *);
+/* Return the width that the table has in text output. */
+size_t output_width(const struct output_table *);
 void output_end(struct output_table *);
 void output_drop(struct output_table *); /* end without printing */
 

@@ -108,9 +108,6 @@ said() {
 	like "the error of raftctl $* gives the cause" \
 	    "$(head -n 1 "$T/err")" "*$said_pattern"
 }
-said "option '--ttl' must come before the operands" put k v --ttl 5s
-said "option '-j' must come before the operands" get k -j
-said "option '-w' must come before the operands" lock x -w 1s -- true
 said "put '--' before the command to run" lock x sh -c true
 said "--rev=3" get --rev 3 k
 said "option '--json' takes no argument" get --json=1 k

@@ -49,6 +49,10 @@ cat >"$T/verbs" <<END
 0 incr n -7
 0 txn $T/txn
 0 import $T/import
+0 export p/
+0 ttl short-lived
+0 get --prefix p/
+1 get --prefix none/
 0 edit a
 0 append --ttl 1m topic entry
 0 tail --all topic
