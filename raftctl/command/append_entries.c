@@ -86,9 +86,9 @@ struct append {
 	char *data;
 	size_t len, cap;
 	size_t scanned; /* length of the part of `data` without a newline */
-	/* number of the first line that is not appended yet; 0: the entry is an operand */
+	/* number of the next line to send; 0: the entry is an operand */
 	uint64_t line;
-	/* The input is a pipe or a socket, and the user has set no time limit. */
+	/* the input is a pipe or a socket, and no time limit is set */
 	bool follows;
 	bool has_server; /* a server has responded */
 };

@@ -14,9 +14,9 @@ const struct program_option cmd_get_options[] = {
     {"read", 0, "MODE", "consistency: linearizable (default), lease, stale"},
     {"max-stale", 0, "TIME", "accept data that is out of date by at most TIME"},
     {"rev", 0, "[=N]", "also print metadata; with N, read at revision N"},
-    {"prefix", 0, NULL, "print KEY, tab and value of all keys with PREFIX"},
+    {"prefix", 0, NULL, "print all keys and values below PREFIX"},
     {"values", 0, NULL, "with --prefix, print only the values"},
-    {"null", '0', NULL, "with --prefix, end keys and values with a NUL byte"},
+    {"null", '0', NULL, "with --prefix, end keys and values with NUL"},
     {0},
 };
 enum { GET_READ, GET_MAX_STALE, GET_REV, GET_PREFIX, GET_VALUES, GET_NULL };

@@ -12,7 +12,7 @@
 
 struct member {
 	uint64_t id, lag, priority;
-	/* time since the leader's last message from the member; UINT64_MAX: never */
+	/* time since the member's last message; UINT64_MAX: no message yet */
 	uint64_t contact_ms;
 	char address[128];
 	char name[64], zone[32];

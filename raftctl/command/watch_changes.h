@@ -56,7 +56,8 @@ struct watch {
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
 	uint64_t stall_ms, progress_ms;
-	/* If not 0, run the handler once per batch, and count batches in `left`.  Not for topics. */
+	/* If not 0, run the handler once per batch, and count batches in
+	 * `left`.  Topics do not support batches. */
 	uint64_t settle_ms;
 	/* Process a change.  An event of type "sync", "progress" or "compacted"
 	 * reports the status of the watch instead of a change.  The caller

@@ -19,7 +19,7 @@ struct leased_key {
 	uint8_t bytes[];
 };
 
-/* Read one key of a lease.  *left is the number of unread bytes of the lease. */
+/* Read one key of a lease.  *left counts the unread bytes of the lease. */
 static int
 read_key(struct leased_keys *l, const struct kvform_input *in, uint64_t lease,
     uint64_t *left)
