@@ -44,6 +44,7 @@ struct table {
 	XXH3_state_t *hash;
 	bool is_hashed; /* hash the bytes that are read */
 	uint64_t items;
+	struct leased_keys *leases; /* NULL: skip the leases */
 };
 
 static int
@@ -121,14 +122,20 @@ read_table(struct table *t, enum kvform_section type)
 	error = has_sessions ? skip_bytes(&in, 8) : skip_item(&in);
 	t->is_hashed = true;
 	for (uint64_t i = 0; error == 0 && i < t->items; i++)
-		error = has_sessions ? skip_session(&in) : skip_item(&in);
+		if (type == KVFORM_LEASES && t->leases != NULL)
+			error = leased_keys_read(t->leases, &in);
+		else
+			error =
+			    has_sessions ? skip_session(&in) : skip_item(&in);
 	return error;
 }
 
 static int
 read_tables(struct image *im)
 {
-	struct table t = {.reader = im->reader, .hash = XXH3_createState()};
+	struct table t = {.reader = im->reader,
+	    .hash = XXH3_createState(),
+	    .leases = im->leases};
 	int error = t.hash == NULL ? -ENOMEM : 0;
 
 	for (uint32_t i = 0; error == 0 && i < im->tables; i++) {

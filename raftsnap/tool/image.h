@@ -8,6 +8,7 @@
 
 #include "raftctl/wire/wire.h"
 #include "raftsnap/snapshot.h"
+#include "raftsnap/tool/leased_keys.h"
 
 /* The tables after the records: sessions, leases and locks. */
 #define IMAGE_TABLES 3
@@ -23,6 +24,8 @@ struct image {
 		uint64_t items;
 		uint8_t hash[16];
 	} table[IMAGE_TABLES]; /* valid after the last record */
+	/* if not NULL, receives the leases after the last record */
+	struct leased_keys *leases;
 	bool ended;
 	uint8_t *value; /* buffer, extended if necessary */
 	size_t value_cap;

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -457,6 +458,37 @@ snaptool_get(void *input, void *buf, size_t len)
 	if (n > 0)
 		in->left -= (uint64_t)n;
 	return n;
+}
+
+int
+snaptool_make_seekable(struct tool_input *in)
+{
+	const uint64_t left = in->left;
+	uint8_t buf[65536];
+	struct stat st;
+	int64_t n = 0;
+	int fd, error = 0;
+
+	if (in->remote == NULL && fstat(in->fd, &st) == 0 &&
+	    S_ISREG(st.st_mode))
+		return TOOL_OK;
+	fd = snaptool_temp_file();
+	if (fd < 0)
+		fd = memfd_create("snapshot", MFD_CLOEXEC);
+	if (fd < 0)
+		return snaptool_fail(-errno, "temporary file", NULL);
+	while (error == 0 && (n = snaptool_get(in, buf, sizeof(buf))) > 0)
+		error = snaptool_write(fd, buf, (size_t)n);
+	if (error < 0 || n < 0) {
+		(void)close(fd);
+		return error < 0 ? snaptool_fail(error, "temporary file", NULL)
+				 : snaptool_input_fail(in, (int)n, NULL);
+	}
+	snaptool_close(in);
+	(void)lseek(fd, 0, SEEK_SET);
+	in->fd = fd;
+	in->left = left;
+	return TOOL_OK;
 }
 
 int

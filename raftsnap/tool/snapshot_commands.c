@@ -353,21 +353,68 @@ snapcmd_cat(int argc, char **argv)
 	return status;
 }
 
-static void
-print_record(const struct image_record *r, void *ctx)
+/*
+ * Collect the leases, which follow the records, and rewind the input.  Ignore
+ * errors in the snapshot, because the second pass reports them.
+ */
+static int
+read_leases(struct tool_input *in, struct leased_keys *leases)
 {
-	(void)ctx;
-	json_print(json_record(r));
+	const struct tool_input start = *in;
+	const off_t at = lseek(in->fd, 0, SEEK_CUR);
+	struct source s = {.in = in};
+
+	if (snaptool_reader(in, &s.reader, &s.et) == 0 &&
+	    image_open(&s.image, s.reader) == 0) {
+		s.image.leases = leases;
+		while (source_next(&s) == 1)
+			continue;
+	}
+	image_close(&s.image);
+	snap_reader_free(s.reader);
+	*in = start;
+	if (s.state == -ENOMEM)
+		return snaptool_fail(s.state, in->name, NULL);
+	if (lseek(in->fd, at, SEEK_SET) < 0)
+		return snaptool_fail(-errno, in->name, NULL);
+	return TOOL_OK;
+}
+
+static void
+print_record(const struct image_record *r, struct leased_keys *leases)
+{
+	unsigned long long lease = leased_keys_find(leases, r->key, r->key_len);
+	json_t *o = json_record(r);
+
+	(void)json_object_set_new(
+	    o, "lease", lease != 0 ? json_sprintf("%llu", lease) : json_null());
+	json_print(o);
 }
 
 int
 snapcmd_export(int argc, char **argv)
 {
+	struct leased_keys leases = {.count = 0};
+	struct source s = {.state = 0};
 	const char *file;
+	int status;
 
 	if (!take_operands(&argc, &argv, 0, 0, &file))
 		return TOOL_USAGE;
-	return each_record(file, print_record, NULL);
+	status = snaptool_open(file, &s.own);
+	if (status == TOOL_OK)
+		status = snaptool_make_seekable(&s.own);
+	if (status == TOOL_OK)
+		status = read_leases(&s.own, &leases);
+	if (status == TOOL_OK)
+		status = source_begin(&s, &s.own, true);
+	while (status == TOOL_OK && !ferror(stdout) && source_next(&s) == 1)
+		print_record(&s.rec, &leases);
+	if (status == TOOL_OK && !ferror(stdout))
+		status = source_finish(&s, NULL);
+	source_close(&s);
+	leased_keys_release(&leases);
+	return status;
 }
 
 /* ---- diff -------------------------------------------------------------- */

@@ -115,6 +115,11 @@ int snaptool_open(const char *name, struct tool_input *);
  */
 int snaptool_open_whole(const char *name, struct tool_input *);
 void snaptool_close(struct tool_input *);
+/*
+ * Copy a snapshot from a pipe or a server to a temporary file, so that it can
+ * be read twice.  Return 0, or an exit status after the error was printed.
+ */
+int snaptool_make_seekable(struct tool_input *);
 /* Read from the snapshot, or from the current snapshot of a backup. */
 int64_t snaptool_get(void *input, void *, size_t);
 /*

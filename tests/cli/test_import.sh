@@ -49,6 +49,19 @@ ok "import accepts an export with a registry of another cluster" sh -c \
     raftctl import'
 is "an imported registry does not hide a group" "$(raftctl -g copy get other)" 1
 
+lease=$(raftctl lease grant 1h)
+raftctl put --lease "$lease" up/a 1
+raftctl put --lease "$lease" up/bb 1
+raftctl put up/c 1
+raftsnap save "$T/backup"
+leases() { jq -r 'select(.key | . and startswith("up/")).lease' | xargs; }
+is "raftsnap export of a file marks the keys with a lease" \
+    "$(raftsnap export "$T/backup" | leases)" "$lease $lease null"
+is "raftsnap export of a pipe marks the keys with a lease" \
+    "$(raftsnap save - | raftsnap export - | leases)" "$lease $lease null"
+is "raftsnap export of a server marks the keys with a lease" \
+    "$(raftsnap export -s "$RAFT_ENDPOINTS" | leases)" "$lease $lease null"
+
 # ---- other forms of JSON -----------------------------------------------------
 
 saved() { # NAME TEXT: import TEXT, then expect s/a=1 and s/b=2
