@@ -157,14 +157,18 @@ is_queued(const struct import *im, const struct mp_buf *op, size_t end)
 	return false;
 }
 
-/* Return true for an object of `consul kv export`.  Its value is base64. */
+/*
+ * Return true for an object of `consul kv export`.  Its value is base64.  Consul
+ * writes an array, so JSON lines come from a script that has converted them.
+ */
 static bool
-is_of_consul(json_t *j)
+is_of_consul(const struct import *im, json_t *j)
 {
 	size_t optional = (size_t)(json_object_get(j, "namespace") != NULL) +
 			  (json_object_get(j, "partition") != NULL);
 
-	return json_is_string(json_object_get(j, "key")) &&
+	return im->in.split.array != 0 &&
+	       json_is_string(json_object_get(j, "key")) &&
 	       json_is_number(json_object_get(j, "flags")) &&
 	       json_is_string(json_object_get(j, "value")) &&
 	       json_object_size(j) == 3 + optional;
@@ -175,7 +179,7 @@ is_of_consul(json_t *j)
  * at which the key ends.
  */
 static int
-put_operation(struct mp_buf *b, json_t *j, size_t *end)
+put_operation(const struct import *im, struct mp_buf *b, json_t *j, size_t *end)
 {
 	int r;
 
@@ -188,7 +192,7 @@ put_operation(struct mp_buf *b, json_t *j, size_t *end)
 	mp_put_str(b, "value");
 	if (r < 0)
 		return r;
-	return is_of_consul(j)
+	return is_of_consul(im, j)
 		   ? json_input_put_base64(b, json_object_get(j, "value"))
 		   : json_input_put_bytes(b, j, "value");
 }
@@ -220,8 +224,9 @@ fail_invalid_object(struct cli *cli, struct import *im, json_t *j, int error)
 	    (unsigned long long)jsonreader_line(&im->in),
 	    error == -ENOMEM   ? "out of memory"
 	    : error == -ENOENT ? "'key' or 'value' is missing"
-	    : is_of_consul(j)  ? "'value' is not base64, but 'flags' indicates "
-				 "an export of Consul"
+	    : is_of_consul(im, j)
+		? "'value' is not base64, but 'flags' indicates "
+		  "an export of Consul"
 	    : has_bad_base64(j) ? "'key_b64' or 'value_b64' is not base64"
 				: "'key' and 'value' must be strings");
 }
@@ -277,7 +282,7 @@ queue_object(struct cli *cli, struct import *im, json_t *j)
 	int status = -1, r;
 
 	mp_buf_init(&op);
-	r = put_operation(&op, j, &end);
+	r = put_operation(im, &op, j, &end);
 	if (r == 0 && op.failed)
 		r = -ENOMEM;
 	if (r < 0)

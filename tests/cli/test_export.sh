@@ -134,7 +134,9 @@ END
 raftctl import "$T/consul"
 is "import decodes only the values of Consul" \
     "$(raftctl get --prefix --values c/ | flat)" ';5;6;Nw==;'
-echo '{"key":"c/a","flags":0,"value":"plain text!"}' >"$T/consul"
+echo '{"key":"c/a","flags":0,"value":"NQ=="}' | raftctl import
+is "import does not decode JSON lines that have flags" "$(raftctl get c/a)" NQ==
+echo '[{"key":"c/a","flags":0,"value":"plain text!"}]' >"$T/consul"
 must_fail "import refuses invalid base64 from Consul" 65 \
     raftctl import "$T/consul"
 end
