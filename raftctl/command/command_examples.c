@@ -53,6 +53,9 @@ static const struct {
 	     "raftctl lock --list\n"},
     {"elect", "raftctl elect scheduler web1 -- ./scheduler\n"
 	      "raftctl elect --observe scheduler\n"},
+    {"job", "raftctl job add mail alice@example.org\n"
+	    "raftctl job run --drain --attempts 5 mail -- ./send-mail\n"
+	    "raftctl job ls --failed mail\n"},
     {"status", "raftctl status\n"
 	       "raftctl status -a\n"},
     {"members", "raftctl members\n"},

@@ -37,6 +37,11 @@ raftctl job add --request-id once --raw-value once @text
 raftctl job add --request-id once --raw-value once @text
 is "--request-id adds one job" "$(field once .value)" "@text "
 
+raftctl job add dash -j
+raftctl job run dash --drain -- sh -c 'cat >dash'
+is "a value can look like an option, and options can follow the queue" \
+    "$(cat dash)" -j
+
 # ---- failures
 
 printf 'good\nflaky\nbad\n' | raftctl job add mixed
