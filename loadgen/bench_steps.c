@@ -297,8 +297,8 @@ static json_t *
 select_results(json_t *result)
 {
 	static const char *const keys[] = {"ops", "seconds", "ops_per_s",
-	    "errors", "unknown", "latency_ms", "by_op", "intervals", "watch",
-	    "lock"};
+	    "errors", "unknown", "latency_ms", "by_op", "intervals", "late",
+	    "watch", "lock"};
 	json_t *o = json_object();
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)

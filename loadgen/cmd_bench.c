@@ -19,6 +19,7 @@
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
+#include "loadgen/summary.h"
 #include "raftctl/client/client.h"
 #include "raftctl/client/endpoint.h"
 #include "raftctl/program/options.h"
@@ -70,6 +71,8 @@ static const struct program_option failover_options[] = {
     {"clients", 0, "N", "number of clients; default 4"},
     {"value-size", 0, "SIZE", "size of each value; default 256 bytes"},
     {"progress", 0, "FORMAT", "progress output: text (default), json or none"},
+    {"json", 'j', NULL, "print JSON; this is the default"},
+    {"output", 'o', "FORMAT", "format of the result; only json is supported"},
     {0},
 };
 
@@ -160,9 +163,14 @@ parse_bench_option(struct bench *b, char **argv, int i, int *status)
 		    option_number("--vanish", value, 0, KILLS_MAX, &b->vanish);
 	else if ((n = option_matches(argv, i, "--fault", &value)) > 0)
 		*status = choose_fault(b, value);
+	else if (strcmp(argv[i], "-j") == 0 || strcmp(argv[i], "--json") == 0 ||
+		 strcmp(argv[i], "-ojson") == 0)
+		n = 1;
 	/* `bench failover` accepts only these options of `loadgen run` */
 	else if (option_matches(argv, i, "--clients", &value) == 0 &&
 		 option_matches(argv, i, "--value-size", &value) == 0 &&
+		 option_matches(argv, i, "--output", &value) == 0 &&
+		 option_matches(argv, i, "-o", &value) == 0 &&
 		 option_matches(argv, i, "--progress", &value) == 0) {
 		fprintf(stderr, "loadgen: bench failover has no option '%s'\n",
 		    argv[i]);
@@ -294,6 +302,8 @@ run_steady(struct bench *b)
 	b->result = measure(&m, &status);
 	if (b->result == NULL)
 		return status;
+	if (b->run.progress == RUN_TEXT)
+		summary_warn_overload(b->result);
 	ops = json_number_value(json_object_get(b->result, "ops"));
 	if (stop == 0)
 		json_object_set_new(b->result, "server_cpu_us",

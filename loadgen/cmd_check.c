@@ -15,6 +15,7 @@
 
 #include "loadgen/judge/call_history.h"
 #include "loadgen/judge/callcheck.h"
+#include "loadgen/judge/conflict_text.h"
 #include "loadgen/judge/etcdreport.h"
 #include "loadgen/judge/history.h"
 #include "loadgen/judge/lincheck.h"
@@ -31,6 +32,8 @@
 
 #define MEM_DEFAULT ((size_t)2 << 30)
 #define TIME_DEFAULT_MS (5u * 60 * 1000)
+/* Time limit for reducing a violation to the operations that matter. */
+#define REDUCE_MS 5000u
 #define EX_VIOLATION 1
 
 struct check {
@@ -56,6 +59,7 @@ struct result {
 	uint64_t configs;
 	const size_t *window;
 	size_t window_n, culprit;
+	const struct conflict *conflict; /* the explanation, or NULL */
 	/* for a history of requests and responses: key of the violation, or
 	 * HISTORY_NULL */
 	uint32_t key;
@@ -146,7 +150,7 @@ static const struct program_option check_options[] = {
     [OPT_OUTPUT] = {"output", 'o', "FORMAT",
 	"output format: text or json; default $RAFT_OUTPUT"},
     [OPT_HTML] = {"html", 0, "FILE",
-	"write an HTML page that shows any violation found"},
+	"write an HTML page that explains a violation"},
     [OPT_INITIAL] = {"initial", 0, "STATE",
 	"initial state of all keys; default absent"},
     [OPT_MAX_MEM] = {"max-mem", 0, "SIZE", "memory limit; default 2G"},
@@ -476,6 +480,37 @@ print_call(const struct call *call)
 		printf(", revision %llu", (unsigned long long)call->rev);
 }
 
+static void
+print_op(
+    const struct conflict_writer *w, const struct history_op *op, bool with_key)
+{
+	conflict_put_op(w, op);
+	fputs(" (", stdout);
+	if (with_key) {
+		fputs("key ", stdout);
+		conflict_put_bytes(w, &w->h->keys.items[op->key]);
+		fputs(", ", stdout);
+	}
+	conflict_put_origin(w, op);
+	putchar(')');
+}
+
+static void
+print_conflict(const struct conflict_writer *w, const struct conflict *c)
+{
+	printf("%s: ", conflict_title(w->h, c));
+	conflict_put_reason(w, c);
+	putchar('\n');
+	for (size_t i = 0; i < c->ops_n; i++) {
+		fputs(c->ops[i].role == CONFLICT_CULPRIT ? "> " : "  ", stdout);
+		conflict_put_name(w, c, c->ops[i].op);
+		putchar(' ');
+		print_op(w, &w->h->ops[c->ops[i].op],
+		    conflict_has_many_keys(w->h, c));
+		putchar('\n');
+	}
+}
+
 /* Print a JSON value and free it. */
 static void
 print_value(json_t *value)
@@ -490,6 +525,7 @@ print_value(json_t *value)
 static void
 print_text(const struct check *c, const struct result *a)
 {
+	const struct conflict_writer w = {stdout, &c->h, false};
 	const struct intern_item *key;
 	size_t i;
 
@@ -508,12 +544,16 @@ print_text(const struct check *c, const struct result *a)
 		fputs(": ", stdout);
 	}
 	puts(a->why);
+	if (a->conflict != NULL) {
+		print_conflict(&w, a->conflict);
+		return;
+	}
 	for (i = 0; i < a->window_n; i++) {
 		fputs(a->window[i] == a->culprit ? "> " : "  ", stdout);
 		if (c->calls.calls_n > 0)
 			print_call(&c->calls.calls[a->window[i]]);
 		else
-			print_value(op_json(&c->h, &c->h.ops[a->window[i]]));
+			print_op(&w, &c->h.ops[a->window[i]], false);
 		putchar('\n');
 	}
 }
@@ -529,9 +569,7 @@ write_html(const struct check *c, const struct result *a)
 	view.title = c->file;
 	view.verdict = lincheck_verdict_name(a->verdict);
 	view.why = a->why;
-	view.window = a->window;
-	view.window_n = a->window_n;
-	view.culprit = a->culprit;
+	view.conflict = a->conflict;
 	f = option_create(c->html);
 	if (f == NULL)
 		return print_error(c, EX_CANTCREAT, "CANNOT_CREATE",
@@ -603,11 +641,24 @@ has_txns(const struct check *c)
 	return c->h.ops_n > 0 && c->h.ops[0].f == HISTORY_TXN;
 }
 
+/* Reduce a violation.  Stop after REDUCE_MS, or at --max-time. */
+static void
+explain_violation(struct check *c, const struct lincheck_opts *opts,
+    const struct lincheck_result *res, struct conflict *conflict)
+{
+	uint64_t end_ms = (now_ns() - c->start_ns) / 1000000u + REDUCE_MS;
+
+	if (end_ms < c->time_max_ms)
+		c->time_max_ms = end_ms;
+	conflict_reduce(conflict, &c->h, opts, res);
+}
+
 static int
 check_by_search(struct check *c)
 {
 	struct lincheck_opts opts;
 	struct lincheck_result res;
+	struct conflict conflict;
 	struct result a;
 	int status;
 
@@ -632,6 +683,11 @@ check_by_search(struct check *c)
 	else if (res.verdict == LINCHECK_UNDECIDED)
 		a.why = "the time or memory limit was reached before all keys "
 			"were checked";
+	if (res.verdict == LINCHECK_VIOLATION && !has_txns(c) &&
+	    (c->html != NULL || !c->json)) {
+		explain_violation(c, &opts, &res, &conflict);
+		a.conflict = &conflict;
+	}
 	status = print_result(c, &a);
 	lincheck_release(&c->h, &res);
 	return status;
@@ -641,10 +697,11 @@ static int
 check_by_order(struct check *c)
 {
 	struct ordercheck_result res;
+	struct conflict conflict;
 	struct result a;
 
 	memset(&a, 0, sizeof(a));
-	if (ordercheck(&c->h, is_time_over, c, &res) < 0) {
+	if (ordercheck(&c->h, c->initial_any, is_time_over, c, &res) < 0) {
 		a.verdict = LINCHECK_UNDECIDED;
 		a.limit = "max-mem";
 		a.why = "the memory limit was reached";
@@ -659,6 +716,10 @@ check_by_order(struct check *c)
 	a.keys_undecided = res.verdict == LINCHECK_UNDECIDED;
 	if (res.window_n > 0)
 		a.culprit = res.window[res.window_n - 1];
+	if (res.verdict == LINCHECK_VIOLATION) {
+		conflict_of_order(&conflict, &c->h, c->initial_any, &res);
+		a.conflict = &conflict;
+	}
 	return print_result(c, &a);
 }
 

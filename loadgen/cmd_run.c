@@ -21,13 +21,16 @@ run_stop_cb(int sig)
 
 /* Print the result and free it. */
 static int
-print_run(json_t *j, enum run_output output)
+print_run(json_t *j, const struct run_options *o)
 {
+	enum run_output output = o->output;
 	int failed;
 
 	if (output == RUN_OUTPUT_AUTO)
 		output =
 		    isatty(STDOUT_FILENO) ? RUN_OUTPUT_TEXT : RUN_OUTPUT_JSON;
+	if (output != RUN_OUTPUT_TEXT && o->progress == RUN_TEXT)
+		summary_warn_overload(j);
 	if (output == RUN_OUTPUT_TEXT)
 		failed = summary_print(j, stdout);
 	else if ((failed = json_dumpf(
@@ -61,6 +64,6 @@ cmd_run(int argc, char **argv)
 		json_decref(result);
 		return status;
 	}
-	printed = print_run(result, o.output);
+	printed = print_run(result, &o);
 	return status != 0 ? status : printed;
 }

@@ -15,6 +15,7 @@
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
 #include "loadgen/report.h"
+#include "loadgen/summary.h"
 #include "raftctl/client/settings.h"
 #include "raftctl/program/options.h"
 #include "raftctl/wire/units.h"
@@ -315,6 +316,8 @@ run_steps(struct sweep *s, bool as_text)
 		else
 			print_json(s->result[i]);
 		status = option_end_output(0);
+		if (as_text || s->run[i].progress == RUN_TEXT)
+			summary_warn_overload(s->result[i]);
 		if (ferror(stdout))
 			break;
 	}

@@ -16,6 +16,9 @@
 #include "raftctl/wire/jsontext.h"
 
 #define STATUS_MS 1000
+/* Limits of the search for the first leader, which delays the load. */
+#define LEADER_MS 100
+#define LEADER_TRIES 3
 
 static char *command_line; /* shell-quoted; never freed */
 
@@ -167,7 +170,7 @@ to_json(const msgpack_object *o)
 }
 
 static json_t *
-status_json(const char *endpoint)
+status_json(const char *endpoint, unsigned timeout_ms)
 {
 	struct client_config config = {.endpoints = endpoint};
 	struct client_answer a = {0};
@@ -179,7 +182,7 @@ status_json(const char *endpoint)
 	if (client_sync_open(&config, &c, NULL) < 0)
 		return NULL;
 	if (client_sync_call(c, "status", mp_span(NULL, 0),
-		CLIENT_READ | CLIENT_ONCE, STATUS_MS, &a) == WIRE_OK &&
+		CLIENT_READ | CLIENT_ONCE, timeout_ms, &a) == WIRE_OK &&
 	    msgpack_zone_init(&zone, 1024)) {
 		if (mp_tree(a.result.data, a.result.len, &zone, &tree) == 0)
 			j = to_json(&tree);
@@ -200,7 +203,7 @@ conditions_servers(const char *endpoints)
 	if (endpoint_parse_list(endpoints, &list, &count, NULL) < 0)
 		return all;
 	for (i = 0; i < count; i++) {
-		j = status_json(list[i].text);
+		j = status_json(list[i].text, STATUS_MS);
 		if (!json_is_object(j)) {
 			json_decref(j);
 			j = json_pack("{s:b}", "ok", 0);
@@ -211,6 +214,24 @@ conditions_servers(const char *endpoints)
 	}
 	free(list);
 	return all;
+}
+
+json_t *
+conditions_leader(const struct endpoint *list, unsigned count)
+{
+	json_t *leader = NULL, *status;
+	json_int_t id, term;
+
+	for (unsigned i = 0; i < count && i < LEADER_TRIES && leader == NULL;
+	     i++) {
+		status = status_json(list[i].text, LEADER_MS);
+		if (json_unpack(status, "{s:I,s:I}", "leader", &id, "term",
+			&term) == 0 &&
+		    id > 0)
+			leader = json_pack("{s:I,s:I}", "id", id, "term", term);
+		json_decref(status);
+	}
+	return leader != NULL ? leader : json_null();
 }
 
 json_t *

@@ -22,4 +22,10 @@ json_t *conditions_servers(const char *endpoints);
 /* Return the result of a run with its conditions, or NULL if out of memory. */
 json_t *conditions_result(const struct run *, bool interrupted);
 
+/*
+ * Ask the servers for the leader.  Return {"id", "term"}, or a JSON null if no
+ * server names a leader quickly.
+ */
+json_t *conditions_leader(const struct endpoint *, unsigned count);
+
 #endif

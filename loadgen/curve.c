@@ -191,6 +191,6 @@ curve_draw(const struct curve *c, FILE *out)
 	fprintf(out,
 	    "<text class=\"p50\" x=\"%d\" y=\"14\">p50</text>\n"
 	    "<text class=\"p99\" x=\"%d\" y=\"14\">p99</text>\n",
-	    DRAW_LEFT, DRAW_LEFT + 34);
+	    DRAW_LEFT, DRAW_LEFT + 47);
 	draw_end(out);
 }

@@ -142,7 +142,7 @@ draw_mark_x(FILE *out, double x)
 	fprintf(out,
 	    "<path class=\"axis\" d=\"M%.1f %dv4\"/><text x=\"%.1f\" "
 	    "y=\"%d\" text-anchor=\"middle\">",
-	    x, DRAW_HEIGHT - DRAW_BOTTOM, x, DRAW_HEIGHT - DRAW_BOTTOM + 17);
+	    x, DRAW_HEIGHT - DRAW_BOTTOM, x, DRAW_HEIGHT - DRAW_BOTTOM + 21);
 }
 
 void

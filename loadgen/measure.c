@@ -105,7 +105,7 @@ static json_t *
 run_measurement(struct running *r, struct run *run, int *status)
 {
 	const volatile int *stop = r->m->stop;
-	json_t *result;
+	json_t *result, *leader;
 	int err;
 
 	run->phase_cb = phase_cb;
@@ -113,13 +113,18 @@ run_measurement(struct running *r, struct run *run, int *status)
 	*status = start_probes(r);
 	if (*status != 0)
 		return NULL;
+	leader = conditions_leader(run->set.endpoints, run->set.count);
 	err = run_go(run, stop);
 	if (err == -EHOSTUNREACH) {
+		json_decref(leader);
 		warnx("found no usable server: %s", run->why);
 		*status = EX_UNAVAILABLE;
 		return NULL;
 	}
 	result = conditions_result(run, *stop != 0);
+	/* Without a result, this call only frees `leader`. */
+	json_object_set_new(
+	    json_object_get(result, "conditions"), "first_leader", leader);
 	if (result == NULL) {
 		warnx("out of memory");
 		*status = EX_OSERR;

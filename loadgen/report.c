@@ -6,46 +6,64 @@
 #include <errno.h>
 #include <math.h>
 #include <stdbool.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "loadgen/conditions_html.h"
 #include "loadgen/curve.h"
 #include "loadgen/draw.h"
 #include "loadgen/judge/html.h"
+#include "loadgen/report_faults.h"
+#include "loadgen/summary.h"
+
+/* A shorter last interval has too few operations for a meaningful rate. */
+#define INTERVAL_MIN_S 0.05
 
 static const char style[] =
-    "body{font:14px/1.45 system-ui,sans-serif;margin:2em auto;"
+    "body{font:14px/1.45 system-ui,sans-serif;margin:1.2em auto;"
     "max-width:1500px;padding:0 1.5em;color:#1d2733;background:#fff}\n"
     "h1{font-size:1.5em;margin:0 0 .2em}h2{font-size:1.05em;"
     "margin:0 0 .4em;overflow-wrap:anywhere}"
     "h3{font-size:.85em;margin:.9em 0 .1em;color:#52606d;"
     "font-weight:600}\n"
     ".grid{display:grid;gap:1.2em;align-items:start;margin-top:1.4em;"
-    "grid-template-columns:repeat(auto-fit,minmax(min(430px,100%),1fr))}\n"
+    "grid-template-columns:repeat(auto-fit,minmax(min(480px,100%),1fr))}\n"
+    ".charts{margin:0;gap:0 1.2em}\n"
     ".card{border:1px solid #d9e0e7;border-radius:8px;padding:1em;"
     "min-width:0}\n"
-    ".wide{overflow-x:auto}svg{display:block;width:100%;height:auto}\n"
-    "svg text{font:11px system-ui,sans-serif;fill:#52606d}\n"
+    ".wide{overflow-x:auto}svg{display:block;width:100%;height:auto;"
+    "max-width:720px;overflow:visible}\n"
+    "svg text{font:13px system-ui,sans-serif;fill:#52606d}\n"
     "table{border-collapse:collapse;font-variant-numeric:tabular-nums}\n"
     "td,th{padding:4px 12px;text-align:right;border-bottom:1px solid "
-    "#e6ebf0;white-space:nowrap}th{font-weight:600;color:#52606d}\n"
+    "#e6ebf0;white-space:nowrap}"
+    "th{font-weight:600;color:#52606d;white-space:normal;vertical-align:bottom}"
+    "\n"
     "td:first-child,th:first-child{text-align:left;padding-left:0}\n"
     ".axis{stroke:#9aa7b4}.rule{stroke:#e6ebf0}\n"
     ".ops{stroke:#1f6fb2;fill:none}.p50{stroke:#1b8a5a;fill:none}"
     ".p90{stroke:#8a7a00;fill:none}.p99{stroke:#c2410c;fill:none}"
     ".p999{stroke:#7b3fa0;fill:none}.max{stroke:#7a8794;fill:none}"
     ".err{stroke:#b00020;fill:none}\n"
-    "path{stroke-width:1.6;stroke-linejoin:round}"
-    ".dot{stroke-width:4;stroke-linecap:round}\n"
-    ".bar{fill:#8fb8da}.fault{fill:#d9304f;fill-opacity:.14}\n"
-    "text.fault-name{fill:#b00020}text.p50{fill:#1b8a5a;stroke:none}"
+    "path{stroke-width:1.6;stroke-linejoin:round;stroke-linecap:round}"
+    ".dot{stroke-width:4}\n"
+    ".bar{fill:#8fb8da}.fault{fill:#d9304f;fill-opacity:.14}.span{fill:#d9304f}"
+    "\n"
+    "text.p50{fill:#1b8a5a;stroke:none}"
     "text.p90{fill:#8a7a00;stroke:none}text.p99{fill:#c2410c;stroke:none}"
     "text.p999{fill:#7b3fa0;stroke:none}text.max{fill:#7a8794;stroke:none}"
-    "text.err{fill:#b00020;stroke:none}\n"
+    "text.ops{fill:#1f6fb2;stroke:none}text.err{fill:#b00020;stroke:none}\n"
     "pre{margin:.4em 0;font-size:.9em;white-space:pre-wrap;"
     "overflow-wrap:anywhere}summary{color:#52606d}\n"
     ".made td{text-align:left;white-space:normal;overflow-wrap:anywhere}\n"
-    ".note{color:#52606d;margin:.2em 0}.bad{color:#b00020}\n" HTML_DARK;
+    ".note{color:#52606d;margin:.2em 0}.bad{color:#b00020}\n"
+    ".findings{border-left:5px solid #c2410c;background:#fff4e5;"
+    "margin:.8em 0;padding:.5em .8em;overflow-wrap:anywhere}"
+    "ul{margin:0;padding-left:1.1em}\n"
+    /* A narrow screen shrinks the drawings, so enlarge their text. */
+    "@media(max-width:560px){body{padding:0 .5em}.card{padding:.6em}"
+    "td,th{padding:4px 6px}svg text{font-size:15px}}\n"
+    "@media(max-width:460px){svg text{font-size:18px}}\n" HTML_DARK;
 
 struct scale {
 	double seconds, ops; /* maximum of all runs */
@@ -66,145 +84,6 @@ static double
 get_latency(const json_t *run, const char *key)
 {
 	return draw_value(json_object_get(run, "latency_ms"), key);
-}
-
-/* ---- faults ------------------------------------------------------------- */
-
-static void
-put_fault(const struct page *g, const json_t *f, double x1, double x2)
-{
-	static const char *const keys[] = {"kind", "from", "to", "detail"};
-	const json_t *v;
-	size_t i;
-
-	fprintf(g->out, "<g><title>");
-	for (i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-		v = json_object_get(f, keys[i]);
-		if (json_is_string(v)) {
-			html_cstr(g->out, json_string_value(v));
-			fputc(' ', g->out);
-		} else if (json_is_integer(v)) {
-			fprintf(
-			    g->out, "%lld ", (long long)json_integer_value(v));
-		}
-	}
-	fprintf(g->out,
-	    "</title><rect class=\"fault\" x=\"%.1f\" y=\"%d\" "
-	    "width=\"%.1f\" height=\"%d\"/>",
-	    x1, DRAW_TOP, x2 - x1 < 1 ? 1.0 : x2 - x1, DRAW_PLOT_H);
-	v = json_object_get(f, "kind");
-	/* print the name only if there is room */
-	if (json_is_string(v) &&
-	    x2 - x1 > 7.0 * (double)json_string_length(v)) {
-		fprintf(g->out,
-		    "<text class=\"fault-name\" x=\"%.1f\" y=\"%d\">", x1 + 3,
-		    DRAW_TOP + 12);
-		html_cstr(g->out, json_string_value(v));
-		fputs("</text>", g->out);
-	}
-	fputs("</g>\n", g->out);
-}
-
-/*
- * Set *since and *until to the start and end of a fault, in seconds after the
- * run began.  Return false if the fault and the run do not overlap.
- */
-static bool
-get_fault_window(
-    const json_t *f, double began, double end, double *since, double *until)
-{
-	*since = (draw_value(f, "since") - began) / 1e3;
-	*until = json_is_number(json_object_get(f, "until"))
-		     ? (draw_value(f, "until") - began) / 1e3
-		     : end;
-	*until = *until > end ? end : *until;
-	return *since < end && *until >= 0 && *until >= *since;
-}
-
-static void
-draw_faults(const struct page *g, const json_t *run)
-{
-	double began = draw_value(run, "began_ms"), max = g->scale.seconds;
-	double since, until, end = draw_value(run, "seconds");
-	const json_t *f;
-	unsigned i;
-
-	if (began <= 0)
-		return;
-	for (i = 0; i < g->report->fault_count; i++) {
-		f = g->report->fault[i];
-		if (!get_fault_window(f, began, end, &since, &until))
-			continue;
-		put_fault(g, f, draw_x(since, max), draw_x(until, max));
-	}
-}
-
-/*
- * Print how long writes were unavailable during a fault: the total time and the
- * longest outage.  The longest outage can extend beyond the fault.
- */
-static void
-put_outage(const struct page *g, const json_t *run, const json_t *f,
-    double since, double until)
-{
-	static const char *const keys[] = {"kind", "detail"};
-	double all = 0, longest = 0;
-	const json_t *o, *v;
-	size_t i;
-
-	json_array_foreach(json_object_get(run, "outages"), i, o)
-	{
-		double from = draw_value(o, "t"), ms = draw_value(o, "ms");
-		double to = from + ms / 1e3;
-
-		if (from >= until || to <= since)
-			continue;
-		all +=
-		    (to < until ? to : until) - (from > since ? from : since);
-		longest = ms > longest ? ms : longest;
-	}
-	fputs("<tr>", g->out);
-	for (i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-		fputs("<td>", g->out);
-		v = json_object_get(f, keys[i]);
-		if (json_is_string(v))
-			html_cstr(g->out, json_string_value(v));
-		fputs("</td>", g->out);
-	}
-	fprintf(g->out,
-	    "<td>%.1f</td><td>%.1f</td><td%s>%.0f</td><td>%.0f</td></tr>\n",
-	    since, until - since, all > 0 ? " class=\"bad\"" : "", all * 1e3,
-	    longest);
-}
-
-/* Print a row for each fault during the run. */
-static void
-put_outages(const struct page *g, const json_t *run)
-{
-	double began = draw_value(run, "began_ms"), since, until;
-	double end = draw_value(run, "seconds");
-	bool any = false;
-	unsigned i;
-
-	if (began <= 0 || !json_is_array(json_object_get(run, "outages")))
-		return;
-	for (i = 0; i < g->report->fault_count; i++) {
-		const json_t *f = g->report->fault[i];
-
-		if (!get_fault_window(f, began, end, &since, &until))
-			continue;
-		if (!any)
-			fputs("<div class=\"wide\"><table>\n<tr><th>fault</th>"
-			      "<th>detail</th><th>start (s)</th>"
-			      "<th>duration (s)</th><th>time without writes "
-			      "(ms)</th>"
-			      "<th>longest outage (ms)</th></tr>\n",
-			    g->out);
-		any = true;
-		put_outage(g, run, f, since < 0 ? 0 : since, until);
-	}
-	if (any)
-		fputs("</table></div>\n", g->out);
 }
 
 /* ---- over time ---------------------------------------------------------- */
@@ -242,6 +121,26 @@ next_point(const json_t *list, size_t *i, double *last_t, struct point *p)
 	p->t = t;
 	*last_t = t;
 	return true;
+}
+
+/* Return false for an incomplete last second, unless it is the whole run. */
+static bool
+is_drawn(const struct point *p)
+{
+	return p->seconds >= INTERVAL_MIN_S || p->seconds == p->t;
+}
+
+/* Return true if the run has only one point to draw. */
+static bool
+has_one_point(const json_t *list)
+{
+	struct point p;
+	double last = 0;
+	size_t i = 0, n = 0;
+
+	while (n < 2 && next_point(list, &i, &last, &p))
+		n += is_drawn(&p);
+	return n == 1;
 }
 
 static double
@@ -313,26 +212,27 @@ draw_line(const struct page *g, const json_t *run, const char *class,
 	const json_t *list = json_object_get(run, "intervals");
 	const struct scale *s = &g->scale;
 	struct point p;
-	double last = 0, v, x;
-	bool is_drawing = false;
+	double last = 0, v, y;
+	bool is_drawing = false, is_single = has_one_point(list);
 	size_t i = 0;
 
-	fprintf(g->out, "<path class=\"%s%s\" d=\"", class,
-	    json_array_size(list) < 2 ? " dot" : "");
+	fprintf(g->out, "<path class=\"%s\" d=\"", class);
 	while (next_point(list, &i, &last, &p)) {
 		v = value(&p);
-		/* ignore the incomplete last second */
-		if (p.seconds < 0.05 || (is_log && v <= 0)) {
+		if (!is_drawn(&p) || (is_log && v <= 0)) {
 			is_drawing = false;
 			continue;
 		}
-		x = draw_x(p.t - p.seconds / 2, s->seconds);
-		fprintf(g->out, "%s%.1f %.1f", is_drawing ? "L" : "M", x,
-		    is_log ? DRAW_TOP +
-				 DRAW_PLOT_H * (1 - draw_log_part(&s->ms, v))
-			   : draw_y(v, s->ops));
-		if (!is_drawing) /* make a single point visible */
-			fputs("h0", g->out);
+		y = is_log ? draw_log_y(&s->ms, v) : draw_y(v, s->ops);
+		/* Draw the only point as a line across its interval. */
+		if (is_single)
+			fprintf(g->out, "M%.1f %.1fL%.1f %.1f",
+			    draw_x(p.t - p.seconds, s->seconds), y,
+			    draw_x(p.t, s->seconds), y);
+		else
+			fprintf(g->out, "%s%.1f %.1f%s", is_drawing ? "L" : "M",
+			    draw_x(p.t - p.seconds / 2, s->seconds), y,
+			    is_drawing ? "" : "h0");
 		is_drawing = true;
 	}
 	fputs("\"/>\n", g->out);
@@ -358,13 +258,15 @@ draw_throughput(const struct page *g, const json_t *run)
 	draw_begin(g->out, "Operations per second");
 	draw_axis_y(g->out, g->scale.ops);
 	draw_axis_x(g->out, g->scale.seconds, " s");
-	draw_faults(g, run);
+	report_shade_faults(g->out, g->report, run, g->scale.seconds);
 	draw_line(g, run, "ops", rate_of, false);
 	if (has_errors(run)) {
 		draw_line(g, run, "err", error_rate_of, false);
-		put_label(g, "err", DRAW_LEFT, "errors");
+		put_label(g, "err", DRAW_LEFT + 110, "errors");
+		put_label(g, "ops", DRAW_LEFT, "successful");
 	}
 	draw_end(g->out);
+	report_name_faults(g->out, g->report, run, g->scale.seconds);
 }
 
 static void
@@ -375,7 +277,7 @@ draw_latency(const struct page *g, const json_t *run)
 	draw_begin(g->out, "Latency");
 	draw_log_axis_y(g->out, &g->scale.ms);
 	draw_axis_x(g->out, g->scale.seconds, " s");
-	draw_faults(g, run);
+	report_shade_faults(g->out, g->report, run, g->scale.seconds);
 	for (size_t i = 0; i < PERCENTILES; i++) {
 		/* results from older versions of loadgen have only two
 		 * percentiles */
@@ -383,7 +285,7 @@ draw_latency(const struct page *g, const json_t *run)
 			continue;
 		draw_line(g, run, percentiles[i].key, percentiles[i].of, true);
 		put_label(g, percentiles[i].key, x, percentiles[i].name);
-		x += 8 + 8 * (int)strlen(percentiles[i].name);
+		x += 14 + 11 * (int)strlen(percentiles[i].name);
 	}
 	draw_end(g->out);
 }
@@ -470,7 +372,7 @@ draw_kills(const struct page *g, const json_t *run)
 	fprintf(g->out,
 	    "<text x=\"%d\" y=\"%d\" text-anchor=\"middle\">%zu failures "
 	    "in order of time</text>\n",
-	    DRAW_LEFT + DRAW_PLOT_W / 2, DRAW_HEIGHT - DRAW_BOTTOM + 17, n);
+	    DRAW_LEFT + DRAW_PLOT_W / 2, DRAW_HEIGHT - DRAW_BOTTOM + 21, n);
 	draw_end(g->out);
 	fprintf(g->out,
 	    "<p class=\"note\">Median %.1f ms, maximum %.1f ms. %.0f "
@@ -505,7 +407,7 @@ widen_scale(struct scale *s, const json_t *run)
 	size_t i = 0;
 
 	while (next_point(list, &i, &last, &p)) {
-		if (p.seconds >= 0.05)
+		if (is_drawn(&p))
 			s->ops =
 			    fmax(s->ops, fmax(rate_of(&p), error_rate_of(&p)));
 		for (size_t k = 0; k < PERCENTILES; k++)
@@ -600,11 +502,12 @@ put_table(const struct page *g)
 		continue;
 	if (i == r->run_count)
 		return;
-	fputs("<div class=\"wide\"><table>\n<tr><th>run</th><th>ops/s</th>"
-	      "<th>ratio to first run</th><th>p50 (ms)</th><th>p99</th>"
-	      "<th>p99.9</th><th>max</th><th>errors</th>"
-	      "<th>unknown outcome</th><th>clients</th>"
-	      "<th>value size</th><th>mix</th><th>fsync (ms)</th></tr>\n",
+	fputs(
+	    "<div class=\"wide\"><table>\n<tr><th>run</th><th>ops/s</th>"
+	    "<th>ratio&#160;to first&#160;run</th><th>p50 (ms)</th><th>p99</th>"
+	    "<th>p99.9</th><th>max</th><th>errors</th>"
+	    "<th>unknown outcome</th><th>clients</th>"
+	    "<th>value size</th><th>mix</th><th>fsync (ms)</th></tr>\n",
 	    g->out);
 	first = draw_value(r->run[i].json, "ops_per_s");
 	for (; i < r->run_count; i++)
@@ -645,20 +548,54 @@ put_card(const struct page *g, const struct report_run *r)
 	if (json_is_true(json_object_get(r->json, "interrupted")))
 		fputs(", <span class=\"bad\">interrupted</span>", g->out);
 	fputs("</p>\n", g->out);
-	conditions_write_html(g->out, r->json);
 	if (is_run(r->json)) {
+		fputs("<div class=\"grid charts\"><div>\n", g->out);
 		draw_throughput(g, r->json);
+		fputs("</div><div>\n", g->out);
 		draw_latency(g, r->json);
+		fputs("</div><div>\n", g->out);
 		draw_histogram(g, r->json);
+		fputs("</div></div>\n", g->out);
 		put_probe(g, r->json, "watch", "told",
 		    "Watch latency, from a put to its watchers");
 		put_probe(g, r->json, "lock", "passed",
 		    "Lock latency, from a release to the next holder");
-		put_outages(g, r->json);
+		report_list_faults(g->out, g->report, r->json);
 	}
 	if (json_is_object(json_object_get(r->json, "failover_ms")))
 		draw_kills(g, r->json);
+	conditions_write_html(g->out, r->json);
 	fputs("</section>\n", g->out);
+}
+
+/* Describe the overload, the outages and the leader changes of a run. */
+static void
+put_findings(const struct page *g, const struct report_run *r)
+{
+	char overload[SUMMARY_OVERLOAD_LEN], *items = NULL;
+	size_t len = 0;
+	FILE *list = open_memstream(&items, &len);
+
+	if (list == NULL)
+		return;
+	if (summary_overload(r->json, overload))
+		fprintf(list,
+		    "<li><b>Overloaded:</b> %s. The latencies include the wait "
+		    "for a free client, and omit the operations that never "
+		    "started. "
+		    "Repeat the run with a lower --rate or more "
+		    "--clients.</li>\n",
+		    overload);
+	report_list_outages(list, g->report, r->json);
+	if (fclose(list) == 0 && len > 0) {
+		fputs("<div class=\"findings\">", g->out);
+		if (g->report->run_count > 1) {
+			html_cstr(g->out, r->name);
+			fputc(':', g->out);
+		}
+		fprintf(g->out, "<ul>\n%s</ul></div>\n", items);
+	}
+	free(items);
 }
 
 /* Draw a curve for each sweep among the runs. */
@@ -699,6 +636,8 @@ report_write(FILE *out, const struct report *r)
 	    "operations.%s</p>\n",
 	    style, r->run_count, r->run_count == 1 ? "" : "s",
 	    r->fault_count > 0 ? " Faults are shaded in red." : "");
+	for (i = 0; i < r->run_count; i++)
+		put_findings(&g, &r->run[i]);
 	put_table(&g);
 	fputs("<div class=\"grid\">\n", out);
 	put_curves(&g);

@@ -3,12 +3,52 @@
  */
 #include "loadgen/summary.h"
 
+#include <err.h>
 #include <errno.h>
+
+#include "loadgen/draw.h"
+
+/*
+ * A healthy run also ends with a few due operations.  Report an overload only
+ * above this share of all operations.
+ */
+#define OVERLOAD_SHARE 0.01
+#define OVERLOAD_ADVICE "lower --rate or raise --clients"
 
 static double
 get_number(const json_t *o, const char *key)
 {
 	return json_number_value(json_object_get(o, key));
+}
+
+bool
+summary_overload(const json_t *result, char text[SUMMARY_OVERLOAD_LEN])
+{
+	double late = draw_value(result, "late");
+	double due =
+	    late + draw_value(result, "ops") + draw_value(result, "unknown");
+	json_t *errors = json_object_get(result, "errors"), *value;
+	const char *key;
+
+	json_object_foreach(errors, key, value) due += draw_value(errors, key);
+	/* The last operation can become due just as the run ends. */
+	if (late < 2 || late < due * OVERLOAD_SHARE)
+		return false;
+	(void)snprintf(text, SUMMARY_OVERLOAD_LEN,
+	    "%.0f of %.0f operations (%.1f%%) were never started, because no "
+	    "client was free at --rate %.10g",
+	    late, due, 100 * late / due,
+	    draw_value(json_object_get(result, "conditions"), "rate"));
+	return true;
+}
+
+void
+summary_warn_overload(const json_t *result)
+{
+	char text[SUMMARY_OVERLOAD_LEN];
+
+	if (summary_overload(result, text))
+		warnx("overloaded: %s; " OVERLOAD_ADVICE, text);
 }
 
 static void
@@ -93,6 +133,7 @@ summary_print(const json_t *result, FILE *to)
 		const json_t *from;
 		json_t *to;
 	} by_op = {json_object_get(result, "by_op")};
+	char overload[SUMMARY_OVERLOAD_LEN];
 	const char *name;
 	const json_t *part;
 
@@ -103,6 +144,9 @@ summary_print(const json_t *result, FILE *to)
 		? ", interrupted"
 		: "");
 	print_errors(result, to);
+	if (summary_overload(result, overload))
+		(void)fprintf(
+		    to, "overloaded: %s; " OVERLOAD_ADVICE "\n", overload);
 	print_outages(result, to);
 	(void)fprintf(to, "\n%-8s %10s %9s %9s %9s %9s %9s  ms\n", "", "ops",
 	    "p50", "p90", "p99", "p99.9", "max");

@@ -87,6 +87,13 @@ struct history_op {
 	bool has_rev;
 };
 
+/* Return true if the operation is a cas that found a different value. */
+static inline bool
+history_is_refused(const struct history_op *op)
+{
+	return op->f == HISTORY_CAS && op->result == HISTORY_OK && !op->swapped;
+}
+
 struct calls;
 struct history_open;
 

@@ -125,6 +125,13 @@ search_part(struct lincheck *j, const struct part *part,
 }
 
 static bool
+is_expired(const struct lincheck *j)
+{
+	return j->opts->expired_cb != NULL &&
+	       j->opts->expired_cb(j->opts->expired_arg);
+}
+
+static bool
 is_violation(struct lincheck *j, const struct part *part, uint64_t from,
     uint64_t to, bool initial_any)
 {
@@ -168,6 +175,7 @@ list_events(
  *
  * A binary search finds both events, because additional events only add
  * constraints.  If out of memory, the range is the whole history of the key.
+ * At the time limit, the search ends with a longer range.
  */
 static void
 find_window(struct lincheck *j, const struct part *part)
@@ -184,7 +192,7 @@ find_window(struct lincheck *j, const struct part *part)
 	if (j->events == NULL)
 		return;
 	list_events(j, part, res->to, false);
-	for (lo = 0, hi = j->events_n; lo < hi;) {
+	for (lo = 0, hi = j->events_n; lo < hi && !is_expired(j);) {
 		mid = lo + (hi - lo) / 2;
 		if (is_violation(j, part, 0, j->events[mid], any)) {
 			res->to = j->events[mid];
@@ -194,7 +202,7 @@ find_window(struct lincheck *j, const struct part *part)
 		}
 	}
 	list_events(j, part, res->to, true);
-	for (lo = 0, hi = j->events_n; lo < hi;) {
+	for (lo = 0, hi = j->events_n; lo < hi && !is_expired(j);) {
 		mid = lo + (hi - lo) / 2;
 		if (is_violation(j, part, j->events[mid], res->to, true)) {
 			res->from = j->events[mid];
@@ -210,9 +218,7 @@ find_window(struct lincheck *j, const struct part *part)
 static bool
 is_read_only(const struct history_op *op)
 {
-	return op->f == HISTORY_GET ||
-	       (op->f == HISTORY_CAS && op->result == HISTORY_OK &&
-		   !op->swapped);
+	return op->f == HISTORY_GET || history_is_refused(op);
 }
 
 /*

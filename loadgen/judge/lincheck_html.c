@@ -4,282 +4,263 @@
 #include "loadgen/judge/lincheck_html.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "loadgen/judge/compare.h"
+#include "loadgen/judge/conflict_text.h"
 #include "loadgen/judge/html.h"
 
-#define ROW_HEIGHT 34
-#define BAR_HEIGHT 22
-#define LEFT 110
-#define STEP 26		  /* distance between events */
-#define LABEL_LEN_MAX 24  /* bytes of a value in the time line */
-#define TITLE_LEN_MAX 400 /* bytes of a value in a tooltip */
+/* Width of the time axis in SVG units.  Browsers stretch it to the page. */
+#define AXIS_WIDTH 1000u
+/* The table lists this many neighbors on each side of a drawn operation. */
+#define NEIGHBORS 25
 
 struct page {
-	FILE *out;
-	const struct history *h;
-	const struct linhtml_view *view;
-	size_t *shown; /* operations on the page, sorted by invocation */
-	size_t shown_n;
-	uint64_t *processes;
-	size_t processes_n;
-	uint64_t *events; /* events of these operations, sorted */
-	size_t events_n;
+	struct conflict_writer w;
+	const struct conflict *c;
 };
 
+/* The classes r0 to r2 are the values of enum conflict_role. */
 static const char style[] =
-    "body{font:14px sans-serif;margin:2em;color:#222}\n"
-    "h1{font-size:1.3em}.violation{color:#b00020}.ok{color:#1b6e20}\n"
-    "svg{font:11px monospace;overflow:visible}.scroll{overflow-x:auto}\n"
-    "table{border-collapse:collapse;font:12px monospace}\n"
-    "td,th{padding:2px 10px 2px 0;text-align:left}\n"
-    ".op rect{fill:#dfe6ee;stroke:#8aa}.in rect{fill:#ffe2a8;"
-    "stroke:#c80}\n"
-    ".bad rect{fill:#f8b4b4;stroke:#b00020;stroke-width:2}\n"
-    "tr.bad{background:#f8d7d7}.unknown rect{stroke-dasharray:4 3}\n" HTML_DARK;
+    "body{font:15px/1.45 system-ui,sans-serif;margin:1.2em auto;"
+    "max-width:1100px;padding:0 .9em;color:#1d2733;background:#fff;"
+    "overflow-wrap:anywhere}\n"
+    "h1{font-size:1.4em;line-height:1.25;margin:.2em 0 .4em}"
+    "p{margin:.5em 0}.reason{font-size:1.1em;line-height:1.6}\n"
+    ".violation{color:#b00020}.ok{color:#1b6e20}"
+    ".note,small{color:#52606d;font-size:13px}small{display:block}\n"
+    "code{font:600 .95em ui-monospace,monospace;white-space:pre-wrap}\n"
+    ".r0,.bad{--fill:#f8b4b4;--line:#b00020}"
+    ".r1,.in{--fill:#ffe2a8;--line:#a86400}"
+    ".r2,.context{--fill:#e3e8ee;--line:#6b7886}\n"
+    ".name,.mark{background:var(--fill);border:1px solid var(--line);"
+    "border-radius:4px;padding:0 .35em;white-space:nowrap}"
+    ".mark{color:#1d2733}\n"
+    ".op,.axis{display:grid;grid-template-columns:360px 1fr;gap:3px 15px;"
+    "align-items:center;padding:.4em .6em}\n"
+    ".op{border:1px solid #d9e0e7;border-left:5px solid var(--line);"
+    "border-radius:4px;margin:.3em 0}.axis{padding:6px 14px 0}\n"
+    "svg{display:block;width:100%;height:22px;overflow:visible}\n"
+    "rect,path{vector-effect:non-scaling-stroke}path{stroke:#d9e0e7}"
+    "rect{fill:var(--fill);stroke:var(--line);stroke-width:1.5}\n"
+    ".unknown rect{stroke-dasharray:5 4;fill-opacity:.5}"
+    ".failed rect{fill:none}\n"
+    "@media(max-width:700px){.op,.axis{grid-template-columns:1fr}"
+    "svg{height:14px}.reason{font-size:1em}h1{font-size:1.25em}}\n"
+    "details{margin-top:1em}table{border-collapse:collapse;font-size:13px}"
+    "td{padding:2px 10px 2px 0;border-bottom:1px solid #e6ebf0;"
+    "min-width:2em}\n" HTML_DARK;
+
+/* Count the invocations and completions of the conflict before this event. */
+static unsigned
+events_before(const struct page *g, uint64_t event)
+{
+	unsigned n = 0;
+
+	for (size_t i = 0; i < g->c->ops_n; i++) {
+		const struct history_op *op = &g->w.h->ops[g->c->ops[i].op];
+
+		n += op->call < event;
+		n += op->result != HISTORY_UNKNOWN && op->ret < event;
+	}
+	return n;
+}
+
+/* Draw the period in which the operation can take effect. */
+static void
+draw_bar(const struct page *g, const struct history_op *op)
+{
+	unsigned steps = events_before(g, HISTORY_NEVER);
+	unsigned step = AXIS_WIDTH / steps;
+	unsigned from = step / 2 + step * events_before(g, op->call);
+	unsigned to = op->result == HISTORY_UNKNOWN
+			  ? AXIS_WIDTH
+			  : step / 2 + step * events_before(g, op->ret);
+
+	fprintf(g->w.out,
+	    "<svg viewBox=\"0 0 %u 10\" preserveAspectRatio=\"none\" "
+	    "aria-hidden=\"true\"><path d=\"M0 5H%u",
+	    AXIS_WIDTH, AXIS_WIDTH);
+	for (unsigned i = 0; i < steps; i++)
+		fprintf(g->w.out, "M%u 0V10", step / 2 + step * i);
+	fprintf(g->w.out,
+	    "\"/><rect x=\"%u\" width=\"%u\" height=\"10\"/></svg>", from,
+	    to - from);
+}
 
 static void
-put_history_value(const struct page *g, uint32_t value, size_t len_max)
+put_row(const struct page *g, const struct conflict_op *row)
 {
-	const struct intern_item *it;
+	static const char *const roles[] = {[CONFLICT_CULPRIT] = "bad",
+	    [CONFLICT_PARTY] = "in",
+	    [CONFLICT_CONTEXT] = "context"};
+	static const char *const results[] = {[HISTORY_UNKNOWN] = " unknown",
+	    [HISTORY_OK] = "",
+	    [HISTORY_FAIL] = " failed"};
+	const struct history_op *op = &g->w.h->ops[row->op];
+	FILE *out = g->w.out;
 
-	if (value == HISTORY_NULL) {
-		fputs("null", g->out);
-		return;
+	fprintf(out, "<div class=\"op %s%s\"><div>", roles[row->role],
+	    results[op->result]);
+	conflict_put_name(&g->w, g->c, row->op);
+	fputc(' ', out);
+	conflict_put_op(&g->w, op);
+	fputs("<small>", out);
+	if (conflict_has_many_keys(g->w.h, g->c)) {
+		fputs("key ", out);
+		conflict_put_bytes(&g->w, &g->w.h->keys.items[op->key]);
+		fputs(", ", out);
 	}
-	it = &g->h->values.items[value];
-	fputs("&#34;", g->out);
-	html_text(g->out, it->data, it->len, len_max);
-	fputs("&#34;", g->out);
+	conflict_put_origin(&g->w, op);
+	fputs("</small></div>", out);
+	draw_bar(g, op);
+	fputs("</div>\n", out);
 }
 
-/* Write an operation, such as put "a" or get -> "a". */
 static void
-put_op(const struct page *g, const struct history_op *op, size_t len_max)
+put_legend(const struct page *g)
 {
-	fputs(history_f_name(op->f), g->out);
-	if (op->f == HISTORY_PUT || op->f == HISTORY_APPEND ||
-	    op->f == HISTORY_CAS) {
-		fputc(' ', g->out);
-		put_history_value(g, op->arg, len_max);
+	bool has_role[CONFLICT_CONTEXT + 1] = {false}, has_unknown = false;
+	const struct history *h = g->w.h;
+	FILE *out = g->w.out;
+	size_t others = 0;
+
+	for (size_t i = 0; i < h->ops_n; i++)
+		others += h->ops[i].key == h->ops[g->c->culprit].key;
+	others -= g->c->ops_n;
+	for (size_t i = 0; i < g->c->ops_n; i++) {
+		has_role[g->c->ops[i].role] = true;
+		has_unknown |=
+		    h->ops[g->c->ops[i].op].result == HISTORY_UNKNOWN;
 	}
-	if (op->f == HISTORY_CAS) {
-		fputc(' ', g->out);
-		put_history_value(g, op->arg2, len_max);
-	}
-	if (op->result == HISTORY_UNKNOWN) {
-		fputs(" ?", g->out);
-	} else if (op->result == HISTORY_FAIL) {
-		fputs(" failed", g->out);
-	} else if (op->f == HISTORY_GET) {
-		fputs(" &#8594; ", g->out);
-		put_history_value(g, op->out, len_max);
-	} else if (op->f == HISTORY_CAS) {
-		fputs(op->swapped ? " &#8594; swapped" : " &#8594; refused",
-		    g->out);
-	}
+	fputs("<p class=\"note\">", out);
+	if (has_role[CONFLICT_CULPRIT])
+		fputs("<span class=\"mark r0\">impossible result</span>", out);
+	if (has_role[CONFLICT_PARTY])
+		fprintf(out, " <span class=\"mark r1\">%s</span>",
+		    has_role[CONFLICT_CULPRIT]
+			? "contradicts that result"
+			: "may be part of the contradiction");
+	if (has_role[CONFLICT_CONTEXT])
+		fputs(" <span class=\"mark r2\">context</span>", out);
+	fputs("</p>\n<p class=\"note\">Each bar runs from the request to the "
+	      "response.",
+	    out);
+	if (has_unknown)
+		fputs(" A dashed bar has no end: the write can take effect at "
+		      "any later time, or never.",
+		    out);
+	if (others > 0 && !conflict_has_many_keys(h, g->c))
+		fprintf(out,
+		    " The picture omits %zu other operation%s on this key.",
+		    others, others == 1 ? "" : "s");
+	fputs("</p>\n", out);
 }
 
-static bool
-in_window(const struct page *g, size_t op)
-{
-	size_t i;
-
-	for (i = 0; i < g->view->window_n; i++)
-		if (g->view->window[i] == op)
-			return true;
-	return false;
-}
-
+/* Return the operation on the same key that is NEIGHBORS steps away. */
 static size_t
-sort_unique(uint64_t *v, size_t n)
+find_neighbor(const struct history *h, size_t op, bool is_later)
 {
-	size_t i, k = 0;
+	size_t found = op, i = op;
 
-	if (n > 0)
-		qsort(v, n, sizeof(*v), compare_u64);
-	for (i = 0; i < n; i++)
-		if (k == 0 || v[i] != v[k - 1])
-			v[k++] = v[i];
-	return k;
-}
-
-static size_t
-index_of(const uint64_t *v, size_t n, uint64_t x)
-{
-	const uint64_t *at = bsearch(&x, v, n, sizeof(*v), compare_u64);
-
-	return at != NULL ? (size_t)(at - v) : n;
-}
-
-/*
- * Select the operations to show: the conflicting operations in view->window,
- * and up to LINHTML_CONTEXT_MAX operations on the same key before and after
- * them.
- */
-static int
-select_ops(struct page *g)
-{
-	const struct linhtml_view *view = g->view;
-	size_t i, first, last, n;
-	uint32_t key = g->h->ops[view->culprit].key;
-
-	first = view->window[0];
-	last = view->window[view->window_n - 1];
-	for (n = 0; n < LINHTML_CONTEXT_MAX && first > 0;)
-		if (g->h->ops[--first].key == key)
+	for (unsigned n = 0;
+	     n < NEIGHBORS && i != (is_later ? h->ops_n - 1 : 0);) {
+		i = is_later ? i + 1 : i - 1;
+		if (h->ops[i].key == h->ops[op].key) {
+			found = i;
 			n++;
-	for (n = 0; n < LINHTML_CONTEXT_MAX && last + 1 < g->h->ops_n;)
-		if (g->h->ops[++last].key == key)
-			n++;
-	g->shown = calloc(LINHTML_OPS_MAX, sizeof(*g->shown));
-	g->processes = calloc(LINHTML_OPS_MAX, sizeof(*g->processes));
-	g->events = calloc(2 * LINHTML_OPS_MAX, sizeof(*g->events));
-	if (g->shown == NULL || g->processes == NULL || g->events == NULL)
-		return -ENOMEM;
-	for (i = first; i <= last && g->shown_n < LINHTML_OPS_MAX; i++) {
-		if (g->h->ops[i].key != key)
-			continue;
-		g->shown[g->shown_n++] = i;
-		g->processes[g->processes_n++] = g->h->ops[i].process;
-		g->events[g->events_n++] = g->h->ops[i].call;
-		if (g->h->ops[i].ret != HISTORY_NEVER)
-			g->events[g->events_n++] = g->h->ops[i].ret;
+		}
 	}
-	g->processes_n = sort_unique(g->processes, g->processes_n);
-	g->events_n = sort_unique(g->events, g->events_n);
-	return 0;
+	return found;
 }
 
+/* List the operations that began shortly before or after the drawn ones. */
 static void
-draw_op(const struct page *g, size_t k)
+put_neighbors(const struct page *g)
 {
-	const struct history_op *op = &g->h->ops[k];
-	size_t x1, x2, y;
-	bool is_open;
+	const struct history *h = g->w.h;
+	uint32_t key = h->ops[g->c->culprit].key;
+	FILE *out = g->w.out;
+	size_t next = 0, skipped;
 
-	is_open = op->ret == HISTORY_NEVER || op->result == HISTORY_UNKNOWN;
-	x1 = LEFT + STEP * index_of(g->events, g->events_n, op->call);
-	x2 =
-	    LEFT + STEP * (is_open ? g->events_n
-				   : index_of(g->events, g->events_n, op->ret));
-	y = ROW_HEIGHT * index_of(g->processes, g->processes_n, op->process);
-	if (is_open && op->ret != HISTORY_NEVER)
-		x2 = LEFT + STEP * index_of(g->events, g->events_n, op->ret);
-	fprintf(g->out, "<g class=\"op%s%s%s\"><title>",
-	    k == g->view->culprit ? " bad"
-	    : in_window(g, k)	  ? " in"
-				  : "",
-	    op->result == HISTORY_UNKNOWN ? " unknown" : "",
-	    op->result == HISTORY_FAIL ? " failed" : "");
-	put_op(g, op, TITLE_LEN_MAX);
-	fprintf(g->out, " (events %llu to ", (unsigned long long)op->call);
-	if (op->ret == HISTORY_NEVER)
-		fputs("the end", g->out);
-	else
-		fprintf(g->out, "%llu", (unsigned long long)op->ret);
-	fprintf(g->out,
-	    ")</title><rect x=\"%zu\" y=\"%zu\" width=\"%zu\" "
-	    "height=\"%d\" rx=\"3\"/>"
-	    "<text x=\"%zu\" y=\"%zu\">",
-	    x1, y, x2 - x1 + STEP / 2, BAR_HEIGHT, x1 + 4, y + BAR_HEIGHT - 7);
-	put_op(g, op, LABEL_LEN_MAX);
-	fputs("</text></g>\n", g->out);
-}
+	fputs("<details><summary>Nearby operations on this "
+	      "key</summary>\n<table>\n",
+	    out);
+	for (size_t k = 0; k < g->c->ops_n; k++) {
+		size_t op = g->c->ops[k].op;
+		size_t first = find_neighbor(h, op, false);
+		size_t last = find_neighbor(h, op, true);
 
-static void
-draw_timeline(const struct page *g)
-{
-	size_t i;
-
-	fprintf(g->out,
-	    "<div class=\"scroll\"><svg xmlns=\"http://www.w3.org/2000/svg\" "
-	    "width=\"%zu\" height=\"%zu\">\n",
-	    LEFT + STEP * (g->events_n + 8), ROW_HEIGHT * g->processes_n);
-	for (i = 0; i < g->processes_n; i++)
-		fprintf(g->out, "<text x=\"0\" y=\"%zu\">process %llu</text>\n",
-		    ROW_HEIGHT * i + BAR_HEIGHT - 7,
-		    (unsigned long long)g->processes[i]);
-	for (i = 0; i < g->shown_n; i++)
-		draw_op(g, g->shown[i]);
-	fputs("</svg></div>\n", g->out);
-}
-
-static void
-write_table(const struct page *g)
-{
-	static const char *const results[] = {"unknown", "ok", "failed"};
-	const struct history_op *op;
-	size_t i, k;
-
-	fputs("<h2>Conflicting operations</h2>\n<table>\n<tr><th>process</th>"
-	      "<th>start (event)</th><th>end (event)</th><th>result</th>"
-	      "<th>operation</th></tr>\n",
-	    g->out);
-	for (i = 0; i < g->view->window_n && i < LINHTML_OPS_MAX; i++) {
-		k = g->view->window[i];
-		op = &g->h->ops[k];
-		fprintf(g->out, "<tr%s><td>%llu</td><td>%llu</td><td>",
-		    k == g->view->culprit ? " class=\"bad\"" : "",
-		    (unsigned long long)op->process,
-		    (unsigned long long)op->call);
-		if (op->ret != HISTORY_NEVER)
-			fprintf(g->out, "%llu", (unsigned long long)op->ret);
-		fprintf(g->out, "</td><td>%s</td><td>", results[op->result]);
-		put_op(g, op, TITLE_LEN_MAX);
-		fputs("</td></tr>\n", g->out);
+		for (skipped = 0; next < first; next++)
+			skipped += h->ops[next].key == key;
+		if (skipped > 0)
+			fprintf(out,
+			    "<tr><td></td><td colspan=\"2\" class=\"note\">%zu "
+			    "omitted</td></tr>\n",
+			    skipped);
+		for (; next <= last; next++) {
+			if (h->ops[next].key != key)
+				continue;
+			fputs("<tr><td>", out);
+			conflict_put_name(&g->w, g->c, next);
+			fputs("</td><td>", out);
+			conflict_put_op(&g->w, &h->ops[next]);
+			fputs("</td><td>", out);
+			conflict_put_origin(&g->w, &h->ops[next]);
+			fputs("</td></tr>\n", out);
+		}
 	}
-	fputs("</table>\n", g->out);
+	fputs("</table></details>\n", out);
+}
+
+static void
+put_conflict(const struct page *g)
+{
+	const struct history *h = g->w.h;
+	bool has_one_key = !conflict_has_many_keys(h, g->c);
+	FILE *out = g->w.out;
+
+	fprintf(out, "<h1>%s", conflict_title(h, g->c));
+	if (has_one_key) {
+		fputs(" on key ", out);
+		conflict_put_bytes(
+		    &g->w, &h->keys.items[h->ops[g->c->culprit].key]);
+	}
+	fputs("</h1>\n<p class=\"reason\">", out);
+	conflict_put_reason(&g->w, g->c);
+	fputs("</p>\n<div class=\"axis note\"><span></span><span>time &#8594; "
+	      "(order of events, not to scale)</span></div>\n",
+	    out);
+	for (size_t i = 0; i < g->c->ops_n; i++)
+		put_row(g, &g->c->ops[i]);
+	put_legend(g);
+	if (has_one_key)
+		put_neighbors(g);
 }
 
 int
 linhtml_write(
     FILE *out, const struct history *h, const struct linhtml_view *view)
 {
-	const struct intern_item *key;
-	struct page g;
-	int err = 0;
+	const struct page g = {{out, h, true}, view->conflict};
 
-	memset(&g, 0, sizeof(g));
-	g.out = out;
-	g.h = h;
-	g.view = view;
-	fprintf(out, "<!DOCTYPE html>\n<html lang=\"en\"><head>"
-		     "<meta charset=\"utf-8\">\n<title>");
+	fputs(
+	    "<!DOCTYPE html>\n<html lang=\"en\"><head><meta "
+	    "charset=\"utf-8\">\n"
+	    "<meta name=\"viewport\" content=\"width=device-width\">\n<title>",
+	    out);
 	html_cstr(out, view->title);
-	fprintf(out, "</title>\n<style>\n%s</style></head><body>\n<h1>", style);
+	fprintf(out, "</title>\n<style>\n%s</style></head><body>\n<p>", style);
 	html_cstr(out, view->title);
-	fprintf(out, ": <span class=\"%s\">%s</span></h1>\n", view->verdict,
-	    view->verdict);
-	if (view->why != NULL) {
-		fputs("<p>", out);
+	fprintf(out,
+	    ": <b class=\"%s\">%s</b> (%zu operation%s, %u key%s)</p>\n",
+	    view->verdict, view->verdict, h->ops_n, h->ops_n == 1 ? "" : "s",
+	    h->keys.items_n, h->keys.items_n == 1 ? "" : "s");
+	if (view->conflict != NULL) {
+		put_conflict(&g);
+	} else if (view->why != NULL) {
+		fputs("<p>Reason: ", out);
 		html_cstr(out, view->why);
 		fputs(".</p>\n", out);
 	}
-	fprintf(out, "<p>%zu operations, %u keys.</p>\n", h->ops_n,
-	    h->keys.items_n);
-	if (view->window_n > 0) {
-		key = &h->keys.items[h->ops[view->culprit].key];
-		fputs("<p>Key <b>&#34;", out);
-		html_text(out, key->data, key->len, TITLE_LEN_MAX);
-		fputs("&#34;</b>. Time runs from left to right, with one "
-		      "step per event. Yellow: operations that conflict. Red: "
-		      "the operation that cannot be explained. Dashed: "
-		      "outcome unknown.</p>\n",
-		    out);
-		err = select_ops(&g);
-		if (err == 0) {
-			draw_timeline(&g);
-			write_table(&g);
-		}
-	}
 	fputs("</body></html>\n", out);
-	free(g.shown);
-	free(g.processes);
-	free(g.events);
-	if (err < 0)
-		return err;
 	return ferror(out) ? -EIO : 0;
 }

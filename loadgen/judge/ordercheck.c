@@ -17,6 +17,7 @@ order_violation(struct order *o, size_t op, size_t other, const char *why)
 	r->verdict = LINCHECK_VIOLATION;
 	r->key = o->h->ops[op].key;
 	r->why = why;
+	r->culprit = op;
 	r->window_n = 0;
 	if (other != SIZE_MAX && other < op)
 		r->window[r->window_n++] = other;
@@ -35,12 +36,6 @@ order_set_undecided(struct order *o, size_t op, const char *why)
 	o->res->verdict = LINCHECK_UNDECIDED;
 }
 
-bool
-order_is_refused(const struct history_op *op)
-{
-	return op->f == HISTORY_CAS && op->result == HISTORY_OK && !op->swapped;
-}
-
 static enum role
 role_of(const struct history_op *op)
 {
@@ -51,8 +46,8 @@ role_of(const struct history_op *op)
 		return ROLE_UNKNOWN;
 	if (!op->has_rev)
 		return ROLE_LOOSE;
-	return op->f == HISTORY_GET || order_is_refused(op) ? ROLE_READ
-							    : ROLE_WRITE;
+	return op->f == HISTORY_GET || history_is_refused(op) ? ROLE_READ
+							      : ROLE_WRITE;
 }
 
 static int
@@ -150,8 +145,10 @@ check_unique(struct order *o)
 
 	for (i = 0; i < o->items_n; i++)
 		if (o->items[i].role == ROLE_WRITE)
-			o->claims[o->claims_n++] = (struct claim){
-			    o->items[i].rev, o->items[i].group, (uint32_t)i, 0};
+			o->claims[o->claims_n++] =
+			    (struct claim){.rev = o->items[i].rev,
+				.group = o->items[i].group,
+				.item = (uint32_t)i};
 	if (o->claims_n > 0)
 		qsort(
 		    o->claims, o->claims_n, sizeof(*o->claims), compare_claims);
@@ -193,7 +190,7 @@ list_groups(struct order *o)
 	size_t i, n = 0;
 
 	for (i = 0; i < o->items_n; i++)
-		o->groups[i] = (struct claim){0, o->items[i].group, 0, 0};
+		o->groups[i] = (struct claim){.group = o->items[i].group};
 	if (o->items_n > 0)
 		qsort(
 		    o->groups, o->items_n, sizeof(*o->groups), compare_claims);
@@ -201,6 +198,22 @@ list_groups(struct order *o)
 		if (n == 0 || o->groups[n - 1].group != o->groups[i].group)
 			o->groups[n++] = o->groups[i];
 	o->groups_n = n;
+}
+
+/* Return an earlier operation that reported a higher revision than a read. */
+static size_t
+find_floor_op(
+    const struct order *o, const struct item *it, const struct claim *g)
+{
+	const struct history_op *read = &o->h->ops[it->op], *op;
+
+	for (size_t i = it->op; i-- > 0;) {
+		op = &o->h->ops[i];
+		if (op->key == read->key && op->ret < read->call &&
+		    op->has_rev && op->rev > it->rev && !history_is_refused(op))
+			return i;
+	}
+	return g->item;
 }
 
 /*
@@ -233,7 +246,8 @@ check_floor(struct order *o, struct item *it)
 	case ROLE_READ:
 		if (it->rev < o->floor[op->key] ||
 		    (is_of_store && it->rev < g->rev))
-			return order_violation(o, it->op, SIZE_MAX,
+			return order_violation(o, it->op,
+			    find_floor_op(o, it, g),
 			    "the revision of a read is lower than that of an "
 			    "earlier response");
 		/* The read may report the revision of its record, not that of
@@ -279,7 +293,7 @@ check_floors(struct order *o)
 		/* A refused cas does not raise the key's floor, because it
 		 * reports the revision of the store.  A later `get` may report
 		 * the revision of the record, which can be lower. */
-		if (op->rev > o->floor[op->key] && !order_is_refused(op))
+		if (op->rev > o->floor[op->key] && !history_is_refused(op))
 			o->floor[op->key] = op->rev;
 	}
 	return 0;
@@ -361,8 +375,9 @@ prepare_items(struct order *o)
 }
 
 int
-ordercheck(const struct history *h, bool (*expired_cb)(void *arg),
-    void *expired_arg, struct ordercheck_result *res)
+ordercheck(const struct history *h, bool initial_any,
+    bool (*expired_cb)(void *arg), void *expired_arg,
+    struct ordercheck_result *res)
 {
 	struct order o;
 	size_t n = h->ops_n + 1;
@@ -373,6 +388,7 @@ ordercheck(const struct history *h, bool (*expired_cb)(void *arg),
 	o.h = h;
 	o.res = res;
 	o.budget = h->budget;
+	o.initial_any = initial_any;
 	o.expired_cb = expired_cb;
 	o.expired_arg = expired_arg;
 	res->keys = h->keys.items_n;

@@ -56,15 +56,20 @@ struct ordercheck_result {
 	const char *why;
 	size_t window[3];
 	size_t window_n;
+	size_t culprit; /* the operation in the window with the wrong result */
 };
 
 /*
- * Check a history.  expired_cb is called regularly, and can be NULL.  If
+ * Check a history.  If initial_any is set, each key can have any value when the
+ * history begins.  Otherwise no key exists at that time.
+ *
+ * expired_cb is called regularly, and can be NULL.  If
  * expired_cb returns true, the check stops, and the verdict is "undecided".
  * This is also the verdict if operations without a revision have too many
  * possible positions.  Return 0, or -ENOMEM if the memory budget is used up.
  */
-int ordercheck(const struct history *, bool (*expired_cb)(void *arg),
-    void *expired_arg, struct ordercheck_result *);
+int ordercheck(const struct history *, bool initial_any,
+    bool (*expired_cb)(void *arg), void *expired_arg,
+    struct ordercheck_result *);
 
 #endif

@@ -61,7 +61,7 @@ fail_loose(struct search *s, const struct loose *l)
 	return set_failure(s, l->it->op, s->now.writer,
 	    l->op->f == HISTORY_GET ? "a read returned a value that the key "
 				      "did not have at any possible revision"
-	    : order_is_refused(l->op)
+	    : history_is_refused(l->op)
 		? "a cas was refused, but the key had the expected value at "
 		  "every possible revision"
 	    : l->op->f == HISTORY_CAS
@@ -243,14 +243,14 @@ check_shared_delete(struct search *s, const struct item *it)
 {
 	struct claim *c = order_find_claim(s->o, it->group, it->rev);
 
-	if (c->item == UINT32_MAX)
+	if (c->remover != NULL && c->remover != it)
 		return set_failure(s, it->op, s->now.writer,
 		    "two deletes with the same revision both removed a value");
 	/* If the key has operations without revisions, one of them may have
 	 * deleted the value before this delete.  Skip the check in that
 	 * case. */
 	if (s->all_n == 0)
-		c->item = UINT32_MAX;
+		c->remover = it;
 	return true;
 }
 
@@ -393,7 +393,7 @@ make_loose(const struct search *s, const struct item *it)
 
 	if (it->role == ROLE_LOOSE)
 		l.ret = op->ret;
-	l.is_read = op->f == HISTORY_GET || order_is_refused(op);
+	l.is_read = op->f == HISTORY_GET || history_is_refused(op);
 	if (op->f == HISTORY_CAS)
 		l.result = op->arg2;
 	else if (op->f == HISTORY_PUT || op->f == HISTORY_APPEND)
@@ -413,7 +413,7 @@ link_deciders(struct search *s)
 	for (i = s->points_n; i > 0; i--) {
 		p = &s->points[i - 1];
 		op = p->it != NULL ? &s->o->h->ops[p->it->op] : NULL;
-		if ((p->kind == POINT_READ && !order_is_refused(op)) ||
+		if ((p->kind == POINT_READ && !history_is_refused(op)) ||
 		    (p->kind == POINT_WRITE && op->f != HISTORY_APPEND))
 			decider = i - 1;
 		s->points[i - 1].decider = decider;
@@ -467,19 +467,57 @@ list_points(struct search *s, const struct item *first, const struct item *end)
 	link_deciders(s);
 }
 
+/* Replay the key from this initial value.  Return like search_run(). */
+static int
+replay_from(struct search *s, struct text initial)
+{
+	for (size_t i = 0; i < s->all_n; i++)
+		s->loose[i].state = LOOSE_DUE;
+	s->now = (struct position){
+	    .text = initial, .writer = SIZE_MAX, .spare = s->spare_n};
+	return search_run(s);
+}
+
+/*
+ * Replay the key from each possible initial value, until one of them explains
+ * all results.  `result` is the result for an absent key.  Return like
+ * search_run().
+ */
+static int
+replay_from_any(struct search *s, const struct item *first,
+    const struct item *end, int result)
+{
+	struct initial *in = &s->initial;
+	int err;
+
+	if (initial_list(in, s, first, end) < 0)
+		return -ENOMEM;
+	for (size_t i = 0; i < in->texts_n && !s->is_expired; i++) {
+		err = replay_from(s, in->texts[i]);
+		if (err == 0 || err == -ENOMEM)
+			return err;
+		if (err == -EAGAIN)
+			result = err;
+	}
+	if (!in->is_incomplete)
+		return result;
+	s->why = "a key has too many possible initial values";
+	return -EAGAIN;
+}
+
 static int
 replay_key(struct search *s, const struct item *first, const struct item *end)
 {
 	int err;
 
 	list_points(s, first, end);
-	s->now = (struct position){
-	    .text = {0, TEXT_NULL}, .writer = SIZE_MAX, .spare = s->spare_n};
 	s->far = 0;
 	s->why = "operations without a revision have too many possible "
 		 "positions in the order";
 	s->culprit = SIZE_MAX;
-	err = search_run(s);
+	err = replay_from(s, search_text(s, HISTORY_NULL));
+	if (s->o->initial_any && (err == 1 || err == -EAGAIN))
+		err = replay_from_any(s, first, end, err);
 	if (err == -EAGAIN) {
 		order_set_undecided(s->o,
 		    s->culprit != SIZE_MAX ? s->culprit : first->op, s->why);
@@ -550,8 +588,10 @@ order_replay(struct order *o)
 	s.points = membudget_alloc(o->budget, n * sizeof(*s.points));
 	s.loose = membudget_alloc(o->budget, n * sizeof(*s.loose));
 	if (s.texts != NULL && s.is_sought != NULL && s.points != NULL &&
-	    s.loose != NULL)
+	    s.loose != NULL &&
+	    (!o->initial_any || initial_init(&s.initial, o) == 0))
 		err = replay_keys(&s);
+	initial_release(&s.initial);
 	search_release(&s);
 	membudget_free(o->budget, s.texts, values_n * sizeof(*s.texts));
 	membudget_free(o->budget, s.is_sought, values_n);

@@ -43,12 +43,15 @@ struct claim {
 	/* Number of earlier claims that are not deletes.  Deletes do not count,
 	 * because a delete may report the revision of another write. */
 	size_t before;
+	/* the delete that removed a value at this revision, or NULL */
+	const struct item *remover;
 };
 
 struct order {
 	const struct history *h;
 	struct ordercheck_result *res;
 	struct membudget *budget;
+	bool initial_any;
 	bool (*expired_cb)(void *arg);
 	void *expired_arg;
 	struct item *items; /* one per operation; later sorted by key */
@@ -73,8 +76,6 @@ int order_violation(struct order *, size_t op, size_t other, const char *why);
  * Set the result to "undecided", unless it was already set to another verdict.
  */
 void order_set_undecided(struct order *, size_t op, const char *why);
-/* Return true if the operation is a cas that found a different value. */
-bool order_is_refused(const struct history_op *);
 
 /* Return the first claim in the group that has at least this revision. */
 struct claim *order_find_claim(

@@ -206,7 +206,7 @@ add_wanted_for(
 {
 	struct search *s = w->s;
 
-	if (order_is_refused(op))
+	if (history_is_refused(op))
 		w->is_any |= text_is(text, search_text(s, op->arg)) ||
 			     (grows && can_become(s, text, op->arg));
 	else

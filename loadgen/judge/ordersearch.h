@@ -92,11 +92,26 @@ struct frame {
 	bool is_listed;
 };
 
+/* Maximum number of initial values that the replay tries for one key. */
+#define INITIAL_TEXTS_MAX 256
+
+/* The values that a key may have had before the history. */
+struct initial {
+	const struct order *o;
+	bool *is_appended; /* indexed by value */
+	uint32_t *lens;	   /* distinct lengths of appended values, sorted */
+	size_t lens_n;
+	struct text texts[INITIAL_TEXTS_MAX];
+	size_t texts_n;
+	bool is_incomplete; /* a limit was reached; more values are possible */
+};
+
 struct search {
 	struct order *o;
 	struct text *texts; /* indexed by value */
 	bool *is_sought;    /* indexed by value: an operation needs it */
 	uint32_t group;
+	struct initial initial;
 	struct position now;
 	struct point *points;
 	size_t points_n;
@@ -158,6 +173,17 @@ bool search_insert(struct search *, size_t loose);
  */
 bool search_has_room(struct search *, const struct loose *, uint64_t *rev);
 struct text search_text(const struct search *, uint32_t value);
+
+/* orderinitial.c */
+/* Return 0 or -ENOMEM.  Call initial_release() even after an error. */
+int initial_init(struct initial *, const struct order *);
+void initial_release(struct initial *);
+/*
+ * List the possible initial values of one key, except "absent".  The items must
+ * be sorted by invocation.  Return 0 or -ENOMEM.
+ */
+int initial_list(struct initial *, const struct search *,
+    const struct item *first, const struct item *end);
 
 /* ordersearch.c */
 uint64_t search_mix(uint64_t hash, uint64_t n);

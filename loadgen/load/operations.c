@@ -362,10 +362,28 @@ read_write_result(
 	if (op->kind != WORK_CAS)
 		return -EPROTO;
 	l->not_swapped = true;
-	o->not_swapped++;
+	o->not_swapped += op->measured;
 	r = read_record(o, op, &prev, &found);
 	l->rev = found.rev;
 	return r;
+}
+
+/* Count an absent key or a refused cas in a mix that records whole calls. */
+static void
+count_call_result(struct ops *o, const struct op *op, struct mp_cur *c)
+{
+	struct mp_cur record;
+	struct mp_map m;
+	bool succeeded;
+
+	if (!op->measured || op->kind == WORK_SCAN ||
+	    mp_read_mapping(c, &m) < 0)
+		return;
+	if (!op_is_write(op) && mp_get(&m, "record", &record) == 0)
+		o->absent += mp_peek(&record) == MP_NIL;
+	if (op->kind == WORK_CAS &&
+	    mp_get_bool(&m, "succeeded", &succeeded) == 0)
+		o->not_swapped += !succeeded;
 }
 
 enum wire_status
@@ -382,13 +400,14 @@ ops_read_response(struct ops *o, struct op *op, struct mp_span result,
 	if (op->kind >= WORK_IFREV)
 		return calls_read_response(o, op, result);
 	if (o->by_calls) {
+		count_call_result(o, op, &c);
 		op->second = *has_second_part;
 		return WIRE_OK;
 	}
 	if (op->kind == WORK_SCAN)
 		return WIRE_OK;
 	if (!op_is_write(op) && mp_peek(&c) == MP_NIL)
-		o->absent++;
+		o->absent += op->measured;
 	if (o->recorder == NULL && o->known == NULL) {
 		op->second = *has_second_part;
 		return WIRE_OK;

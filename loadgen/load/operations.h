@@ -21,10 +21,11 @@
 
 struct op {
 	enum work_op kind;
-	bool second;  /* true for the put of a read-modify-write */
-	uint64_t key; /* number of the key */
-	uint64_t id;  /* number of the value to write */
-	uint64_t old; /* cas: number of the expected value */
+	bool second;   /* true for the put of a read-modify-write */
+	bool measured; /* the operation began after the warm-up */
+	uint64_t key;  /* number of the key */
+	uint64_t id;   /* number of the value to write */
+	uint64_t old;  /* cas: number of the expected value */
 	uint64_t process;
 	struct call_state state;
 };
@@ -34,8 +35,8 @@ struct ops {
 	struct work *work;
 	struct recorder *recorder; /* NULL: no history */
 	uint64_t next_id;
-	uint64_t absent; /* number of reads that found no key */
-	/* number of cas operations that found a different value */
+	uint64_t absent; /* number of measured reads that found no key */
+	/* number of measured operations whose condition was false */
 	uint64_t not_swapped;
 	/* for each key, the number at the start of its last known value; NULL
 	 * if the mix contains no `cas` */

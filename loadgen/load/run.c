@@ -107,14 +107,14 @@ slot_begin(struct run *r, struct run_slot *s, uint64_t start, uint64_t now)
 	s->start_ns = start;
 	s->op.second = false;
 	s->loading = r->phase == RUN_LOADING;
-	s->measured = r->phase == RUN_MEASURE;
+	s->op.measured = r->phase == RUN_MEASURE;
 	if (s->loading) {
 		s->op.kind = WORK_PUT;
 		s->op.key = r->loaded++;
 	} else {
 		s->op.kind = work_next(&r->work, &s->op.key);
 	}
-	r->issued += s->measured;
+	r->issued += s->op.measured;
 	r->open++;
 	slot_send(r, s, now);
 }
@@ -124,14 +124,14 @@ slot_end(struct run *r, struct run_slot *s, enum wire_status st, uint64_t now)
 {
 	s->busy = false;
 	r->open--;
-	if (st == WIRE_OK && s->measured)
+	if (st == WIRE_OK && s->op.measured)
 		tally_ok(&r->tally, s->op.kind,
 		    now > s->start_ns ? now - s->start_ns : 0);
-	else if (s->measured)
+	else if (s->op.measured)
 		tally_error(&r->tally, st);
-	if (s->measured)
+	if (s->op.measured)
 		r->last_ns = now;
-	if (s->measured && work_op_writes(s->op.kind)) {
+	if (s->op.measured && work_op_writes(s->op.kind)) {
 		r->writes_ns = now;
 		if (st == WIRE_OK)
 			tally_write(

@@ -46,7 +46,6 @@ struct run_slot {
 	uint32_t next;
 	uint16_t link;
 	bool busy;
-	bool measured;
 	bool loading;
 };
 

@@ -295,7 +295,7 @@ save_put_rev(struct ops *o, const struct op *op, const struct mp_map *m)
 
 	if (mp_get_bool(m, "succeeded", &succeeded) < 0)
 		return -1;
-	o->not_swapped += !succeeded;
+	o->not_swapped += op->measured && !succeeded;
 	return succeeded ? mp_get_u64(m, "rev", rev_of(o, op->key))
 			 : record_rev(m, "prev", rev_of(o, op->key));
 }
@@ -312,7 +312,7 @@ save_txn_rev(struct ops *o, const struct op *op, const struct mp_map *m)
 	    mp_get(m, "results", &results) < 0 ||
 	    mp_read_array(&results, &n) < 0 || n == 0)
 		return -1;
-	o->not_swapped += !succeeded;
+	o->not_swapped += op->measured && !succeeded;
 	if (succeeded)
 		return mp_get_u64(m, "rev", rev_of(o, op->key));
 	if (mp_peek(&results) == MP_NIL) {
@@ -377,7 +377,7 @@ advance_lock(struct ops *o, struct op *op, const struct mp_map *m)
 	} else {
 		s->step = CALL_FIRST;
 	}
-	o->not_swapped += !yes;
+	o->not_swapped += op->measured && !yes;
 	return 0;
 }
 

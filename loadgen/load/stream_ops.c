@@ -136,7 +136,7 @@ advance_producer(struct ops *o, struct op *op, const struct mp_map *m)
 	/* The server expected a different sequence number, so get a new
 	 * producer number. */
 	if (!succeeded) {
-		o->not_swapped++;
+		o->not_swapped += op->measured;
 		w->producer = 0;
 		w->left = 0;
 	}

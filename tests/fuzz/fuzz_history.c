@@ -108,6 +108,7 @@ check_history(const struct history *h, bool initial_any)
 	    .configs_max = CONFIGS_MAX, .initial_any = initial_any};
 	struct linhtml_view view;
 	struct lincheck_result res;
+	struct conflict conflict;
 	char *text = NULL;
 	size_t len;
 	FILE *f;
@@ -117,15 +118,18 @@ check_history(const struct history *h, bool initial_any)
 		assert(res.window_n > 0 && res.to <= h->events);
 		memset(&view, 0, sizeof(view));
 		view.title = view.verdict = "violation";
-		view.window = res.window;
-		view.window_n = res.window_n;
-		view.culprit = res.culprit;
+		conflict_reduce(&conflict, h, &opts, &res);
+		view.conflict = &conflict;
 		f = open_memstream(&text, &len);
 		assert(f != NULL && linhtml_write(f, h, &view) == 0);
 		fclose(f);
 		assert(strstr(text, "<script") == NULL);
 		free(text);
 	}
+	for (size_t i = 0; res.verdict == LINCHECK_OK && !initial_any &&
+			   i < h->ops_n && i < 50;
+	     i++)
+		assert(!conflict_match(&conflict, h, i, initial_any));
 	lincheck_release(h, &res);
 	return res.verdict;
 }
@@ -172,7 +176,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	whole = check_history(&h, false);
 	if (whole == LINCHECK_OK)
 		assert(check_history(&h, true) != LINCHECK_VIOLATION);
-	(void)ordercheck(&h, NULL, NULL, &order);
+	(void)ordercheck(&h, false, NULL, NULL, &order);
 	if (h.events > 1) {
 		truncate_history(&h, h.events / 2 + size % (h.events / 2 + 1));
 		assert(whole != LINCHECK_OK ||

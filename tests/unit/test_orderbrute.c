@@ -257,8 +257,9 @@ struct mix {
 
 static uint64_t dice;
 static struct store made;
-static const char *latest; /* last written text */
-static bool tells_records; /* gets return the revision of the record */
+static const char *latest;  /* last written text */
+static const char *initial; /* value of the keys before the history, or NULL */
+static bool tells_records;  /* gets return the revision of the record */
 
 static uint32_t
 random_below(uint32_t n)
@@ -404,7 +405,11 @@ run_clients(const struct mix *m, size_t ops, uint32_t keys)
 	unsigned busy = 0, late_n = 0, i;
 
 	memset(&made, 0, sizeof(made));
-	latest = NULL;
+	latest = initial;
+	for (i = 0; i < keys && initial != NULL; i++) {
+		made.is_there[i] = true;
+		strcpy(made.text[i], initial);
+	}
 	while (h.ops_n < ops || busy > 0) {
 		if (late_n > 0 && random_below(6) == 0) {
 			i = random_below(late_n);
@@ -535,7 +540,7 @@ compare(uint32_t keys, uint64_t first, uint64_t seeds)
 			seen_n = 0;
 		}
 		is_good = !goes_back() && has_order(&store);
-		abort_unless(ordercheck(&h, NULL, NULL, &res) == 0);
+		abort_unless(ordercheck(&h, false, NULL, NULL, &res) == 0);
 		good += is_good && res.with_rev > 0;
 		bad += !is_good && is_exact;
 		if (res.with_rev > 0 && (is_good || is_exact) &&
@@ -555,6 +560,73 @@ compare(uint32_t keys, uint64_t first, uint64_t seeds)
 	ck_assert_uint_gt(good, seeds / 4);
 	ck_assert(keys > 1 || bad > seeds / 16);
 }
+
+/* Return true if an order exists when key "k" begins with these bytes. */
+static bool
+has_order_from(const void *data, size_t len)
+{
+	struct store store = {0};
+	uint32_t key;
+
+	abort_unless(intern_find(&h.keys, "k", 1, &key) == 0);
+	store.is_there[key] = data != NULL;
+	if (data != NULL)
+		memcpy(store.text[key], data, len);
+	return has_order(&store);
+}
+
+/* Try no key, an unseen value, and each prefix of each value as the start. */
+static bool
+has_order_from_any(void)
+{
+	const struct intern_item *v = h.values.items;
+
+	if (has_order_from(NULL, 0) || has_order_from("?", 1))
+		return true;
+	for (uint32_t i = 0; i < h.values.items_n; i++)
+		for (size_t len = 0; len <= v[i].len; len++)
+			if (has_order_from(v[i].data, len))
+				return true;
+	return false;
+}
+
+START_TEST(test_ordercheck_agrees_with_brute_force_for_any_initial_value)
+{
+	static const char *const texts[] = {"a", "old", "bc", NULL};
+	struct ordercheck_result res;
+	unsigned good = 0, bad = 0;
+	bool is_good;
+
+	for (seen_seed = 1; seen_seed <= 20000; seen_seed++) {
+		if (seen_n > SLOTS / 4) {
+			memset(seen, 0, sizeof(seen));
+			seen_n = 0;
+		}
+		history_init(&h, &budget);
+		initial = texts[seen_seed % 4];
+		make_history(seen_seed, 1);
+		if (has_revision()) {
+			is_good = !goes_back() && has_order_from_any();
+			abort_unless(
+			    ordercheck(&h, true, NULL, NULL, &res) == 0);
+			if (res.verdict !=
+			    (is_good ? LINCHECK_OK : LINCHECK_VIOLATION)) {
+				(void)historygen_print(&h, stderr);
+				ck_abort_msg("seed %u: wrong verdict %s",
+				    (unsigned)seen_seed,
+				    lincheck_verdict_name(res.verdict));
+			}
+			good += is_good;
+			bad += !is_good;
+		}
+		history_release(&h);
+	}
+	initial = NULL;
+	ck_assert_uint_gt(good, 5000);
+	ck_assert_uint_gt(bad, 1000);
+	ck_assert_uint_eq(budget.used, 0);
+}
+END_TEST
 
 /*
  * Compare the default seeds, or those of the environment: SEEDS=FIRST,NUMBER.
@@ -596,6 +668,8 @@ main(void)
 	tcase_set_timeout(tc, 120);
 	tcase_add_test(tc, test_ordercheck_agrees_with_brute_force_for_one_key);
 	tcase_add_test(tc, test_ordercheck_accepts_good_histories_of_two_keys);
+	tcase_add_test(
+	    tc, test_ordercheck_agrees_with_brute_force_for_any_initial_value);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }

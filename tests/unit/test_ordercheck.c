@@ -92,7 +92,7 @@ cas(const char *a, const char *b, bool swapped, uint64_t rev)
 static enum lincheck_verdict
 verdict(void)
 {
-	ck_assert_int_eq(ordercheck(&h, NULL, NULL, &res), 0);
+	ck_assert_int_eq(ordercheck(&h, false, NULL, NULL, &res), 0);
 	return res.verdict;
 }
 
@@ -620,7 +620,7 @@ START_TEST(test_time_limit_ends_the_search)
 	put("a", 1);
 	for (i = 0; i < 20000; i++)
 		get("a", 1);
-	ck_assert_int_eq(ordercheck(&h, is_over, &asked, &res), 0);
+	ck_assert_int_eq(ordercheck(&h, false, is_over, &asked, &res), 0);
 	ck_assert_int_eq(res.verdict, LINCHECK_UNDECIDED);
 	ck_assert_int_eq(res.limit, LINCHECK_TIME);
 	ck_assert_uint_eq(asked, 4);

@@ -395,7 +395,7 @@ check_history(size_t *ops)
 	verdict = result.verdict;
 	lincheck_release(&h, &result);
 	/* The check by revisions gives the same verdict. */
-	ck_assert_int_eq(ordercheck(&h, NULL, NULL, &order), 0);
+	ck_assert_int_eq(ordercheck(&h, false, NULL, NULL, &order), 0);
 	ck_assert_uint_gt(order.with_rev, *ops / 4);
 	ck_assert_msg(
 	    order.verdict == verdict || order.verdict == LINCHECK_UNDECIDED,

@@ -1,0 +1,412 @@
+/*
+ * report_faults.c - the parts of a report that show faults and their effects.
+ */
+#include "loadgen/report_faults.h"
+
+#include <math.h>
+#include <stdbool.h>
+#include <string.h>
+
+#include "loadgen/draw.h"
+#include "loadgen/judge/html.h"
+
+#define ROW_HEIGHT 30	 /* in SVG units */
+#define NAME_LEN_MAX 24	 /* bytes of a kind or a detail in a label */
+#define OUTAGES_LISTED 3 /* number of outages that get a sentence */
+#define CAUSES_LISTED 3	 /* number of faults in such a sentence */
+/* With more rows than this, all faults of one kind share a row. */
+#define DETAILED_ROWS_MAX 8
+/* At a low --rate, a pause with fewer due operations can be normal. */
+#define OUTAGE_OPS_MIN 20
+/* faults(8) can record a fault shortly after its first effect. */
+#define CAUSE_SLACK_S 0.1
+
+/* A fault, with its period in seconds after the start of a run. */
+struct span {
+	const json_t *fault;
+	double since, until;
+};
+
+/* Find the next fault during the run, from fault *i.  Advance *i past it. */
+static bool
+next_span(
+    const struct report *r, const json_t *run, unsigned *i, struct span *s)
+{
+	double began = draw_value(run, "began_ms");
+	double end = draw_value(run, "seconds");
+
+	while (began > 0 && *i < r->fault_count) {
+		s->fault = r->fault[(*i)++];
+		s->since =
+		    fmax(0, (draw_value(s->fault, "since") - began) / 1e3);
+		s->until = end;
+		if (json_is_number(json_object_get(s->fault, "until")))
+			s->until = fmin(
+			    end, (draw_value(s->fault, "until") - began) / 1e3);
+		if (s->since < end && s->until >= s->since)
+			return true;
+	}
+	return false;
+}
+
+static const char *
+get_text(const json_t *fault, const char *key)
+{
+	const char *text = json_string_value(json_object_get(fault, key));
+
+	return text != NULL ? text : "";
+}
+
+static void
+put_short(FILE *out, const char *text)
+{
+	html_text(out, (const uint8_t *)text, strlen(text), NAME_LEN_MAX);
+}
+
+/* Write the name of a fault, such as "kill server 2" or "delay 1 20ms". */
+static void
+put_name(FILE *out, const json_t *fault)
+{
+	const char *detail = get_text(fault, "detail");
+
+	put_short(out, get_text(fault, "kind"));
+	if (detail[0] == '\0')
+		return;
+	fputs(detail[strspn(detail, "0123456789")] == '\0' ? " server " : " ",
+	    out);
+	put_short(out, detail);
+}
+
+/* ---- drawings ----------------------------------------------------------- */
+
+static void
+draw_span(FILE *out, const struct span *s, double seconds, const char *class,
+    int y, int height)
+{
+	double x = draw_x(s->since, seconds);
+
+	fprintf(out,
+	    "<rect class=\"%s\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" "
+	    "height=\"%d\"><title>",
+	    class, x, y, fmax(2, draw_x(s->until, seconds) - x), height);
+	put_name(out, s->fault);
+	fprintf(out, ", %.1f s to %.1f s</title></rect>\n", s->since, s->until);
+}
+
+void
+report_shade_faults(
+    FILE *out, const struct report *r, const json_t *run, double seconds)
+{
+	struct span s;
+
+	for (unsigned i = 0; next_span(r, run, &i, &s);)
+		draw_span(out, &s, seconds, "fault", DRAW_TOP, DRAW_PLOT_H);
+}
+
+/* The faults of one run, grouped into labeled rows. */
+struct rows {
+	const struct report *report;
+	const json_t *run;
+	bool by_detail; /* false: all faults of one kind share a row */
+};
+
+static bool
+is_same_row(const struct rows *g, const json_t *a, const json_t *b)
+{
+	return strcmp(get_text(a, "kind"), get_text(b, "kind")) == 0 &&
+	       (!g->by_detail ||
+		   strcmp(get_text(a, "detail"), get_text(b, "detail")) == 0);
+}
+
+/* Find the next fault that is the first of its row. */
+static bool
+next_row(const struct rows *g, unsigned *i, struct span *s)
+{
+	struct span first;
+	unsigned k;
+
+	while (next_span(g->report, g->run, i, s)) {
+		k = 0;
+		while (next_span(g->report, g->run, &k, &first) &&
+		       !is_same_row(g, first.fault, s->fault))
+			continue;
+		if (k == *i)
+			return true;
+	}
+	return false;
+}
+
+static int
+count_rows(const struct rows *g)
+{
+	struct span s;
+	int n = 0;
+
+	for (unsigned i = 0; next_row(g, &i, &s);)
+		n++;
+	return n;
+}
+
+/* Draw all faults of one row, with a label above the first. */
+static void
+draw_row(FILE *out, const struct rows *g, const struct span *first,
+    double seconds, int y)
+{
+	bool is_right = first->since > seconds / 2;
+	unsigned count = 0;
+	struct span s;
+
+	for (unsigned i = 0; next_span(g->report, g->run, &i, &s);) {
+		if (!is_same_row(g, first->fault, s.fault))
+			continue;
+		draw_span(out, &s, seconds, "span", y + ROW_HEIGHT - 9, 7);
+		count++;
+	}
+	fprintf(out, "<text class=\"err\" x=\"%.1f\" y=\"%d\"%s>",
+	    draw_x(is_right ? first->until : first->since, seconds),
+	    y + ROW_HEIGHT - 14, is_right ? " text-anchor=\"end\"" : "");
+	if (count == 1 || g->by_detail)
+		put_name(out, first->fault);
+	else
+		put_short(out, get_text(first->fault, "kind"));
+	if (count > 1)
+		fprintf(out, " (%u times)", count);
+	fputs("</text>\n", out);
+}
+
+void
+report_name_faults(
+    FILE *out, const struct report *r, const json_t *run, double seconds)
+{
+	struct rows g = {r, run, true};
+	struct span s;
+	int n;
+
+	g.by_detail = count_rows(&g) <= DETAILED_ROWS_MAX;
+	n = count_rows(&g);
+	if (n == 0)
+		return;
+	fprintf(out,
+	    "<div><svg viewBox=\"0 0 %d %d\" role=\"img\" "
+	    "aria-label=\"Faults\">\n",
+	    DRAW_WIDTH, n * ROW_HEIGHT);
+	n = 0;
+	for (unsigned i = 0; next_row(&g, &i, &s);)
+		draw_row(out, &g, &s, seconds, ROW_HEIGHT * n++);
+	fputs("</svg></div>\n", out);
+}
+
+/* ---- the table ---------------------------------------------------------- */
+
+/*
+ * Print how long writes were unavailable during a fault: the total time and the
+ * longest outage.  The longest outage can extend beyond the fault.
+ */
+static void
+put_fault_row(FILE *out, const json_t *run, const struct span *s)
+{
+	double all = 0, longest = 0;
+	const json_t *o;
+	size_t i;
+
+	json_array_foreach(json_object_get(run, "outages"), i, o)
+	{
+		double from = draw_value(o, "t"), ms = draw_value(o, "ms");
+		double to = from + ms / 1e3;
+
+		if (from >= s->until || to <= s->since)
+			continue;
+		all += fmin(to, s->until) - fmax(from, s->since);
+		longest = fmax(longest, ms);
+	}
+	fputs("<tr><td>", out);
+	html_cstr(out, get_text(s->fault, "kind"));
+	fputs("</td><td>", out);
+	html_cstr(out, get_text(s->fault, "detail"));
+	fprintf(out,
+	    "</td><td>%.1f</td><td>%.1f</td><td%s>%.0f</td><td>%.0f</td></"
+	    "tr>\n",
+	    s->since, s->until - s->since, all > 0 ? " class=\"bad\"" : "",
+	    all * 1e3, longest);
+}
+
+void
+report_list_faults(FILE *out, const struct report *r, const json_t *run)
+{
+	struct span s;
+	unsigned i = 0;
+
+	if (!json_is_array(json_object_get(run, "outages")) ||
+	    !next_span(r, run, &i, &s))
+		return;
+	fputs("<div class=\"wide\"><table>\n<tr><th>fault</th><th>detail</th>"
+	      "<th>start (s)</th><th>duration (s)</th>"
+	      "<th>time without writes (ms)</th>"
+	      "<th>longest outage (ms)</th></tr>\n",
+	    out);
+	do
+		put_fault_row(out, run, &s);
+	while (next_span(r, run, &i, &s));
+	fputs("</table></div>\n", out);
+}
+
+/* ---- sentences ---------------------------------------------------------- */
+
+static const json_t *
+get_first_leader(const json_t *run)
+{
+	return json_object_get(
+	    json_object_get(run, "conditions"), "first_leader");
+}
+
+/* Return the status of the server with the highest term that knows a leader. */
+static const json_t *
+find_last_leader(const json_t *run)
+{
+	const json_t *c = json_object_get(run, "conditions"), *s, *best = NULL;
+	size_t i;
+
+	json_array_foreach(json_object_get(c, "servers"), i, s)
+	{
+		if (draw_value(s, "leader") > 0 &&
+		    draw_value(s, "term") > draw_value(best, "term"))
+			best = s;
+	}
+	return best;
+}
+
+/* Return true if the fault affects only the server that led at the start. */
+static bool
+hits_first_leader(const json_t *run, const json_t *fault)
+{
+	const json_t *to = json_object_get(fault, "to");
+
+	return json_array_size(to) == 1 &&
+	       json_array_size(json_object_get(fault, "from")) == 0 &&
+	       json_equal(json_array_get(to, 0),
+		   json_object_get(get_first_leader(run), "id"));
+}
+
+static void
+put_leaders(FILE *out, const struct report *r, const json_t *run)
+{
+	const json_t *first = get_first_leader(run),
+		     *last = find_last_leader(run);
+	struct span s;
+
+	if (draw_value(first, "id") == 0 || last == NULL ||
+	    draw_value(first, "term") == draw_value(last, "term"))
+		return;
+	fprintf(out,
+	    "<li><b>The cluster held an election.</b> Server %.0f led at the "
+	    "start (term %.0f).",
+	    draw_value(first, "id"), draw_value(first, "term"));
+	for (unsigned i = 0; next_span(r, run, &i, &s);) {
+		if (!hits_first_leader(run, s.fault))
+			continue;
+		fprintf(out, " At %.1f s, the fault <i>", s.since);
+		put_name(out, s.fault);
+		fputs("</i> hit that server.", out);
+		break;
+	}
+	fprintf(out, " Server %.0f led at the end (term %.0f).</li>\n",
+	    draw_value(last, "leader"), draw_value(last, "term"));
+}
+
+/* Name the faults that were active when an outage began. */
+static void
+put_causes(FILE *out, const struct report *r, const json_t *run, double at)
+{
+	unsigned count = 0;
+	struct span s;
+
+	for (unsigned i = 0; next_span(r, run, &i, &s);) {
+		if (s.since > at + CAUSE_SLACK_S || s.until < at ||
+		    count++ >= CAUSES_LISTED)
+			continue;
+		fputs(count == 1 ? ", during <i>" : " and <i>", out);
+		put_name(out, s.fault);
+		fputs("</i>", out);
+	}
+	if (count > CAUSES_LISTED)
+		fprintf(out, " and %u more", count - CAUSES_LISTED);
+}
+
+/* Count the outages that are longer than outage k, or as long and earlier. */
+static size_t
+rank_outage(const json_t *outages, size_t k)
+{
+	double ms = draw_value(json_array_get(outages, k), "ms"), other;
+	size_t rank = 0;
+
+	for (size_t i = 0;
+	     i < json_array_size(outages) && rank < OUTAGES_LISTED; i++) {
+		other = draw_value(json_array_get(outages, i), "ms");
+		rank += other > ms || (other == ms && i < k);
+	}
+	return rank;
+}
+
+/* After faults, or if a server had a problem, describe the final state. */
+static void
+put_health(FILE *out, const struct report *r, const json_t *run)
+{
+	const json_t *all = json_object_get(
+			 json_object_get(run, "conditions"), "servers"),
+		     *server;
+	size_t i, well = 0, n = json_array_size(all);
+	struct span s;
+	unsigned k = 0;
+
+	json_array_foreach(all, i, server)
+	{
+		well +=
+		    json_is_true(json_object_get(server, "ok")) &&
+		    json_array_size(json_object_get(server, "problems")) == 0;
+	}
+	if (well < n)
+		fprintf(out,
+		    "<li><b>At the end, %zu of %zu servers did not respond or "
+		    "reported a problem.</b> Run raftctl doctor to find the "
+		    "cause.</li>\n",
+		    n - well, n);
+	else if (n > 0 && next_span(r, run, &k, &s))
+		fprintf(out,
+		    "<li>At the end, %zu of %zu servers were healthy.</li>\n",
+		    well, n);
+}
+
+void
+report_list_outages(FILE *out, const struct report *r, const json_t *run)
+{
+	const json_t *outages = json_object_get(run, "outages"), *o;
+	double rate = draw_value(json_object_get(run, "conditions"), "rate");
+	size_t i, n = 0;
+	double at, ms;
+
+	put_leaders(out, r, run);
+	json_array_foreach(outages, i, o)
+	{
+		at = draw_value(o, "t");
+		ms = draw_value(o, "ms");
+		if (rate > 0 && rate * ms / 1e3 < OUTAGE_OPS_MIN)
+			continue;
+		n++;
+		if (rank_outage(outages, i) >= OUTAGES_LISTED)
+			continue;
+		fprintf(out, "<li><b>At %.1f s, writes stopped for %.0f ms</b>",
+		    at, ms);
+		put_causes(out, r, run, at);
+		fputs(
+		    at + ms / 1e3 > draw_value(run, "seconds") - 0.01
+			? ". The outage lasted until the end of the run.</li>\n"
+			: ". Then they resumed.</li>\n",
+		    out);
+	}
+	if (n > OUTAGES_LISTED)
+		fprintf(out,
+		    "<li>The run had %zu more outage%s, none of them "
+		    "longer.</li>\n",
+		    n - OUTAGES_LISTED, n - OUTAGES_LISTED == 1 ? "" : "s");
+	put_health(out, r, run);
+}

@@ -1,0 +1,219 @@
+/*
+ * test_conflict.c - the reduction of a violation to a few operations.
+ *
+ * lincheck() verifies each claim: a conflict must imply a violation, even
+ * without the reads that the conflict does not show.
+ */
+#include "loadgen/judge/conflict.h"
+#include "tests/common/historygen.h"
+#include "tests/common/random.h"
+#include "tests/common/suite.h"
+
+#include <check.h>
+
+#ifdef SANITIZED
+#define SEEDS 4000
+#else
+#define SEEDS 30000
+#endif
+
+static struct membudget budget = {0, (size_t)512 * 1024 * 1024};
+static struct history h;
+
+static bool
+is_violation(bool initial_any)
+{
+	struct lincheck_opts opts = {.initial_any = initial_any};
+	struct lincheck_result res;
+
+	lincheck(&h, &opts, &res);
+	lincheck_release(&h, &res);
+	return res.verdict == LINCHECK_VIOLATION;
+}
+
+/* Check the history.  Return true and set the conflict for a violation. */
+static bool
+find_conflict(struct conflict *c, bool initial_any, bool (*expired_cb)(void *))
+{
+	struct lincheck_opts opts = {.initial_any = initial_any};
+	struct lincheck_result res;
+
+	lincheck(&h, &opts, &res);
+	opts.expired_cb = expired_cb;
+	if (res.verdict == LINCHECK_VIOLATION)
+		conflict_reduce(c, &h, &opts, &res);
+	lincheck_release(&h, &res);
+	return res.verdict == LINCHECK_VIOLATION;
+}
+
+static void
+drop_other_reads(const struct conflict *c)
+{
+	size_t k = 0;
+
+	for (size_t i = 0; i < h.ops_n; i++)
+		if (k < c->ops_n && c->ops[k].op == i)
+			k++;
+		else if (h.ops[i].f == HISTORY_GET ||
+			 history_is_refused(&h.ops[i]))
+			h.ops[i].result = HISTORY_FAIL;
+}
+
+/* Generate a short history of one key, and falsify one of its results. */
+static void
+make_history(uint64_t seed)
+{
+	struct historygen_opts o;
+	struct history_op *op;
+	uint64_t dice = seed;
+	uint32_t value;
+
+	historygen_defaults(&o);
+	o.seed = seed;
+	o.ops = 4 + random_split(&dice) % 12;
+	o.keys = 1;
+	o.clients = 1 + (uint32_t)(random_split(&dice) % 4);
+	o.values = (uint32_t)(random_split(&dice) % 4);
+	o.unknown_permille = (uint32_t)(random_split(&dice) % 3) * 150;
+	o.fail_permille = 100;
+	for (unsigned f = 0; f < HISTORY_F_N; f++)
+		o.mix[f] =
+		    (uint32_t)(random_split(&dice) % 3) + (f == HISTORY_GET);
+	history_init(&h, &budget);
+	if (historygen_run(&h, &o) != 0)
+		ck_abort();
+	op = &h.ops[random_split(&dice) % h.ops_n];
+	value = (uint32_t)(random_split(&dice) % (h.values.items_n + 1));
+	if (op->result == HISTORY_OK && op->f == HISTORY_GET)
+		op->out = value < h.values.items_n ? value : HISTORY_NULL;
+	else if (op->result == HISTORY_OK && op->f == HISTORY_CAS)
+		op->swapped = !op->swapped;
+}
+
+/*
+ * Choose --initial any for half of the histories.  With that option, lincheck()
+ * accepts too much after an append or a refused cas, so exclude these.
+ */
+static bool
+choose_any(uint64_t seed)
+{
+	for (size_t i = 0; i < h.ops_n; i++)
+		if (h.ops[i].f == HISTORY_APPEND ||
+		    history_is_refused(&h.ops[i]))
+			return false;
+	return seed % 2 == 0;
+}
+
+START_TEST(test_linearizable_history_has_no_conflict)
+{
+	struct conflict c;
+
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		bool any, is_good;
+
+		make_history(seed);
+		any = choose_any(seed);
+		is_good = !is_violation(any);
+		for (size_t i = 0; is_good && i < h.ops_n; i++)
+			if (conflict_match(&c, &h, i, any))
+				ck_abort_msg(
+				    "seed %u: kind %d", (unsigned)seed, c.kind);
+		history_release(&h);
+	}
+}
+END_TEST
+
+START_TEST(test_conflict_contains_all_reads_that_prove_it)
+{
+	unsigned counts[CONFLICT_KINDS] = {[CONFLICT_REVISIONS] = 1};
+	struct conflict c;
+
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		bool any;
+
+		make_history(seed);
+		any = choose_any(seed);
+		if (find_conflict(&c, any, NULL)) {
+			counts[c.kind]++;
+			drop_other_reads(&c);
+			if (c.is_unfinished || !is_violation(any))
+				ck_abort_msg(
+				    "seed %u: kind %d", (unsigned)seed, c.kind);
+		}
+		history_release(&h);
+	}
+	for (unsigned kind = 0; kind < CONFLICT_KINDS; kind++)
+		ck_assert_msg(counts[kind] > 0, "kind %u is missing", kind);
+	ck_assert_uint_eq(budget.used, 0);
+}
+END_TEST
+
+static bool
+plant(enum historygen_anomaly anomaly, uint64_t seed)
+{
+	struct historygen_opts o;
+
+	historygen_defaults(&o);
+	o.seed = seed;
+	o.keys = 2;
+	o.anomaly = anomaly;
+	history_init(&h, &budget);
+	return historygen_run(&h, &o) == 0;
+}
+
+START_TEST(test_anomaly_in_long_history_needs_few_operations)
+{
+	struct conflict c;
+
+	for (unsigned a = 1; a < HISTORYGEN_ANOMALIES; a++)
+		for (uint64_t seed = 1; seed <= 5; seed++) {
+			if (plant(a, seed)) {
+				ck_assert(find_conflict(&c, false, NULL));
+				ck_assert_msg(c.ops_n <= 8 && c.omitted == 0 &&
+						  !c.is_unfinished,
+				    "%s, seed %u: %zu operations",
+				    historygen_anomaly_name(a), (unsigned)seed,
+				    c.ops_n);
+			}
+			history_release(&h);
+		}
+}
+END_TEST
+
+static bool
+always_cb(void *arg)
+{
+	(void)arg;
+	return true;
+}
+
+START_TEST(test_time_limit_leaves_conflict_unfinished)
+{
+	struct conflict c;
+
+	ck_assert(plant(HISTORYGEN_TWICE_UNKNOWN, 1));
+	ck_assert(find_conflict(&c, false, always_cb));
+	ck_assert_int_eq(c.kind, CONFLICT_GENERAL);
+	ck_assert(c.is_unfinished);
+	ck_assert_uint_gt(c.ops_n, 0);
+	for (size_t i = 0; i < c.ops_n; i++)
+		ck_assert_int_ne(c.ops[i].role, CONFLICT_CULPRIT);
+	history_release(&h);
+	ck_assert_uint_eq(budget.used, 0);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("conflict");
+	TCase *tc = tcase_create("conflict");
+
+	tcase_set_timeout(tc, 120);
+	tcase_add_test(tc, test_linearizable_history_has_no_conflict);
+	tcase_add_test(tc, test_conflict_contains_all_reads_that_prove_it);
+	tcase_add_test(tc, test_anomaly_in_long_history_needs_few_operations);
+	tcase_add_test(tc, test_time_limit_leaves_conflict_unfinished);
+	suite_add_tcase(s, tc);
+	return run_suite(s);
+}
