@@ -226,7 +226,7 @@ conclude(const struct proof *p, enum conflict_kind kind, size_t witness,
 	return true;
 }
 
-/* If the operation is a read, add the write whose value it may have returned. */
+/* For a read, add the write that may have produced its result. */
 static void
 add_origin(const struct proof *p, size_t op)
 {

@@ -31,8 +31,8 @@ enum conflict_kind {
 	CONFLICT_STALE,		/* the value was replaced before the culprit */
 	CONFLICT_LOST,		/* the key vanished without a delete */
 	CONFLICT_LOST_APPEND,	/* the value lacks a completed append */
-	CONFLICT_APPEND_ORDER, /* the value has two appends in the wrong order */
-	CONFLICT_REPEATED,     /* one write must have taken effect twice */
+	CONFLICT_APPEND_ORDER,	/* two appends appear in the wrong order */
+	CONFLICT_REPEATED,	/* one write must have taken effect twice */
 	CONFLICT_DISAGREEMENT,	/* reads differ while no write is in progress */
 	CONFLICT_DOUBLE_CAS,	/* two cas replaced the result of one write */
 	CONFLICT_WRONG_REFUSAL, /* a cas was refused despite a matching value */

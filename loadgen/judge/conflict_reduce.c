@@ -127,7 +127,7 @@ relax_all(struct reduction *r)
 	return !r->is_undecided;
 }
 
-/* Return true if the write can have contributed to the value that `seer` saw. */
+/* Return true if the write may have contributed to the value `seer` saw. */
 static bool
 may_contribute(const struct history *h, const struct history_op *write,
     const struct history_op *seer)

@@ -93,9 +93,13 @@ like "check explains a missing append" "$(explain)" \
 { for v in a b c; do write append "\"$v\""; done; get '"bac"'; } >"$T/h"
 like "check explains appends in the wrong order" "$(explain)" \
     'Appends in the wrong order: ?A? appended "a". Later, ?B? appended "b" *'
-{ write put '"a"'; write append '"b"'; get '"abb"'; } >"$T/h"
+{
+	write put '"a"'
+	for v in b c d; do write append "\"$v\""; done
+	get '"abbcd"'
+} >"$T/h"
 like "check describes other violations in general terms" "$(explain)" \
-    'Contradictory results: * No order * ?B? took effect twice.'
+    '*: The result of ?E? contradicts ?A?. No order * ?B? took effect twice.'
 
 # Values appear as text, and long values remain distinguishable.
 long=$(printf '%0100d' 0)
