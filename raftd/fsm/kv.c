@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftd/fsm/alarm.h"
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/keys_hash.h"
 #include "raftd/fsm/kvargs.h"
 #include "raftd/fsm/kvlist.h"
 #include "raftd/fsm/kvstore.h"
@@ -56,6 +58,16 @@ const struct fsm_method kv_methods[] = {
 	"max_create_rev, read, max_stale"},
     {"history.compact", FSM_COMMAND, FSM_RIGHT_WRITE_ALL, "rev, {options}",
 	"integer, map", "discard the history before this revision"},
+    {"keys.hash", FSM_QUERY, FSM_RIGHT_ANY, "rev, {options}",
+	"integer, {read: string}",
+	"a digest of all records at this revision; option read"},
+    {"alarm.activate", FSM_COMMAND, FSM_RIGHT_ADMIN, "member, {options}",
+	"integer, map", "activate the alarm NOSPACE, which refuses new data"},
+    {"alarm.deactivate", FSM_COMMAND, FSM_RIGHT_ADMIN, "member, {options}",
+	"integer, map", "deactivate the alarm NOSPACE"},
+    {"alarm.list", FSM_QUERY, FSM_RIGHT_ANY, "member, {options}",
+	"integer, {read: string}",
+	"activated alarms, beginning with this member; option read"},
     {"watch.next", FSM_WATCH, FSM_RIGHT_READ, "key, {options}",
 	"bytes, {prefix: boolean, since: integer, wait: integer, "
 	"limit: integer, prev: boolean}",
@@ -119,6 +131,10 @@ static const struct name {
     {1, "lock", KV_LOCK},
     {1, "unlock", KV_UNLOCK},
     {1, "lock.list", KV_LOCK_LIST},
+    {5, "keys.hash", KV_HASH},
+    {5, "alarm.activate", KV_ALARM_ACTIVATE},
+    {5, "alarm.deactivate", KV_ALARM_DEACTIVATE},
+    {5, "alarm.list", KV_ALARM_LIST},
 };
 #define NAMES (sizeof(names) / sizeof(names[0]))
 
@@ -578,6 +594,10 @@ static enum wire_status
 apply_method(struct fsm *f, unsigned method, const struct kv_args *a,
     struct mp_buf *reply, size_t reply_max, struct wire_error *err)
 {
+	enum wire_status st = alarm_check_command(f, method, a, err);
+
+	if (st != WIRE_OK)
+		return st;
 	switch (method) {
 	case KV_PUT:
 		return apply_put(f, a, reply, err);
@@ -591,6 +611,10 @@ apply_method(struct fsm *f, unsigned method, const struct kv_args *a,
 		return apply_append(f, a, reply, err);
 	case KV_COMPACT:
 		return apply_compact(f, a, reply, err);
+	case KV_ALARM_ACTIVATE:
+	case KV_ALARM_DEACTIVATE:
+		return alarm_apply(
+		    f, method == KV_ALARM_ACTIVATE, a->number, reply, err);
 	default:
 		return lockmethods_apply(
 		    f, (enum kv_method)method, a, reply, err);
@@ -609,7 +633,7 @@ request_fingerprint(unsigned method, const struct kv_args *a)
 	struct fsm_digest key, value;
 	uint64_t n[6];
 
-	if ((method & (KV_LOCK_COMMANDS | KV_COMPACT)) != 0)
+	if ((method & (KV_LOCK_COMMANDS | KV_COMPACT | KV_ALARM_COMMANDS)) != 0)
 		return lockmethods_fingerprint(method, a);
 	if (method == KV_DELETE)
 		body = mp_span(a->keys.p, a->keys_len);
@@ -695,7 +719,7 @@ check_rev(const struct fsm *f, struct kv_args *a, struct wire_error *err)
 {
 	uint64_t oldest = f->floor > f->compacted ? f->floor : f->compacted;
 
-	if ((a->given & KV_OPT_REV) == 0 || a->rev == 0)
+	if (a->rev == 0)
 		a->rev = f->rev;
 	if (a->rev < oldest)
 		return kvargs_fail(err, WIRE_COMPACTED,
@@ -739,20 +763,27 @@ kv_query(struct fsm *f, struct mp_span name, struct mp_span params,
 	enum wire_status st;
 	struct kv_args a;
 
-	if (method != KV_GET && method != KV_LIST &&
-	    (method & KV_LOCK_QUERIES) == 0)
+	if ((method & KV_QUERIES) == 0)
 		return no_method(name, err);
 	st = kvargs_read((enum kv_method)method, params, &a, err);
-	if (st == WIRE_OK && (method & KV_LOCK_QUERIES) != 0)
+	if (st != WIRE_OK)
+		return st;
+	if ((method & KV_LOCK_QUERIES) != 0)
 		return lockmethods_query(
 		    f, (enum kv_method)method, &a, reply, err);
-	if (st == WIRE_OK)
-		st = check_rev(f, &a, err);
+	if (method == KV_HASH)
+		a.rev = a.number;
+	st = check_rev(f, &a, err);
 	if (st != WIRE_OK)
 		return st;
 	if (method == KV_LIST)
 		return kvlist_query(f, &a, reply, err);
-	query_get(f, &a, reply);
+	if (method == KV_HASH)
+		return keys_hash_query(f, a.rev, reply, err);
+	if (method == KV_ALARM_LIST)
+		alarm_list(f, a.number, reply);
+	else
+		query_get(f, &a, reply);
 	return WIRE_OK;
 }
 

@@ -41,7 +41,12 @@ enum kv_method {
 	KV_APPEND = 1 << 17,  /* adds values to a topic */
 	KV_COMPACT = 1 << 18, /* "history.compact" */
 	KV_RANGE = 1 << 19,   /* not a method: the range of a transaction */
+	KV_ALARM_ACTIVATE = 1 << 24,
+	KV_ALARM_DEACTIVATE = 1 << 25,
+	KV_ALARM_LIST = 1 << 26,
+	KV_HASH = 1 << 27, /* "keys.hash" */
 };
+#define KV_ALARM_COMMANDS (KV_ALARM_ACTIVATE | KV_ALARM_DEACTIVATE)
 /* Methods for leases of clients and for locks (lock_methods.h). */
 #define KV_LOCK_COMMANDS                                               \
 	(KV_LEASE_GRANT | KV_LEASE_RENEW | KV_LEASE_REVOKE | KV_LOCK | \
@@ -49,11 +54,14 @@ enum kv_method {
 #define KV_LOCK_QUERIES (KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST)
 #define KV_COMMANDS                                                       \
 	(KV_PUT | KV_DELETE | KV_INCR | KV_TXN | KV_APPEND | KV_COMPACT | \
-	    KV_LOCK_COMMANDS)
+	    KV_LOCK_COMMANDS | KV_ALARM_COMMANDS)
+#define KV_QUERIES \
+	(KV_GET | KV_LIST | KV_LOCK_QUERIES | KV_ALARM_LIST | KV_HASH)
 /* Methods whose first parameter is a number. */
 #define KV_NUMBER_FIRST                                                      \
 	(KV_LEASE_GRANT | KV_LEASE_RENEW | KV_LEASE_REVOKE | KV_LEASE_SHOW | \
-	    KV_LEASE_LIST | KV_COMPACT)
+	    KV_LEASE_LIST | KV_COMPACT | KV_ALARM_COMMANDS | KV_ALARM_LIST | \
+	    KV_HASH)
 
 enum kv_option {	   /* bits of kv_args.given */
 	KV_OPT_NO_BIT = 0, /* the option has no bit, only a value */
@@ -110,7 +118,7 @@ struct kv_args {
 	int64_t increment; /* number that `incr` adds */
 	struct mp_cur txn; /* cursor at the map of the transaction */
 	size_t keys_len, txn_len;
-	uint64_t number; /* lease ID, time to live in ms, or revision */
+	uint64_t number; /* lease ID, time to live in ms, revision or member */
 
 	unsigned given; /* options in the request: enum kv_option */
 	bool if_absent, if_changed, append, prev;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/alarm.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/level.h"
 #include "raftd/fsm/long_queries.h"
@@ -384,6 +385,7 @@ add_to_totals(struct fsm *f, struct record *r)
 {
 	digest_add(&f->sum, record_store_digest(r));
 	f->keys++;
+	f->alarms += alarm_is_record(r);
 	f->bytes += record_key_len(r) + record_value_len(r);
 }
 
@@ -392,6 +394,7 @@ remove_from_totals(struct fsm *f, const struct record *r)
 {
 	digest_sub(&f->sum, record_get_digest(r));
 	f->keys--;
+	f->alarms -= alarm_is_record(r);
 	f->bytes -= record_key_len(r) + record_value_len(r);
 }
 

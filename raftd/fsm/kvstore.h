@@ -152,6 +152,7 @@ struct fsm {
 	/* a client compacted the history before this revision */
 	uint64_t compacted;
 	uint64_t keys, bytes;
+	uint64_t alarms; /* number of live records of alarms, see alarm.h */
 	struct fsm_digest sum;
 	struct tree tree;
 	struct slab slab; /* memory of all records */

@@ -10,6 +10,26 @@
 #include "raftd/fsm/level.h"
 #include "raftd/fsm/lock_methods.h"
 
+/*
+ * Check whether the transaction may scan a range.  *scanned is the number of
+ * keys in its earlier large ranges, see TXN_SCAN_MAX.
+ */
+static enum wire_status
+check_scan(const struct fsm *f, const struct range *g, uint64_t *scanned,
+    struct wire_error *err)
+{
+	uint64_t count = range_count(f, g);
+
+	if (count <= KVLIST_SCAN_MAX || f->rules.level < FSM_LEVEL_ETCD)
+		return kvlist_check_scan(count, err);
+	*scanned += count;
+	if (*scanned <= TXN_SCAN_MAX)
+		return WIRE_OK;
+	return kvargs_fail(err, WIRE_TOO_LARGE,
+	    "too many keys to scan: %llu, the limit is %u",
+	    (unsigned long long)*scanned, TXN_SCAN_MAX);
+}
+
 /* ---- comparisons ------------------------------------------------------- */
 
 static bool
@@ -74,7 +94,7 @@ record_compares(const struct txn_compare *m, const struct record *r)
 
 static enum wire_status
 range_compares(const struct fsm *f, const struct txn_compare *m, bool *holds,
-    struct wire_error *err)
+    uint64_t *scanned, struct wire_error *err)
 {
 	const struct record *r;
 	struct range_walk w;
@@ -82,7 +102,7 @@ range_compares(const struct fsm *f, const struct txn_compare *m, bool *holds,
 	enum wire_status st;
 
 	range_init(&g, &m->range, false);
-	st = kvlist_check_scan(range_count(f, &g), err);
+	st = check_scan(f, &g, scanned, err);
 	if (st != WIRE_OK)
 		return st;
 	w = range_walk(f, &g, false, RANGE_NOW);
@@ -95,12 +115,12 @@ range_compares(const struct fsm *f, const struct txn_compare *m, bool *holds,
 
 static enum wire_status
 check_comparison(const struct fsm *f, const struct txn_compare *m, bool *holds,
-    struct wire_error *err)
+    uint64_t *scanned, struct wire_error *err)
 {
 	struct tree_path path;
 
 	if (m->is_range)
-		return range_compares(f, m, holds, err);
+		return range_compares(f, m, holds, scanned, err);
 	*holds = m->lock.len > 0
 		     ? relation_holds(
 			   m->relation, !lock_has_token(f, m->lock, m->token))
@@ -114,7 +134,7 @@ check_comparison(const struct fsm *f, const struct txn_compare *m, bool *holds,
  */
 static enum wire_status
 choose_lists(const struct fsm *f, struct mp_cur txn, struct txn_choice *choice,
-    struct wire_error *err)
+    uint64_t *scanned, struct wire_error *err)
 {
 	struct txn_compare m;
 	struct txn_lists l;
@@ -125,13 +145,13 @@ choose_lists(const struct fsm *f, struct mp_cur txn, struct txn_choice *choice,
 	for (uint32_t i = 0; st == WIRE_OK && i < l.conds; i++) {
 		st = txn_read_compare(&l.cond, &m, err);
 		if (st == WIRE_OK && holds) {
-			st = check_comparison(f, &m, &one, err);
+			st = check_comparison(f, &m, &one, scanned, err);
 			holds = st == WIRE_OK && one;
 		}
 	}
 	if (st != WIRE_OK)
 		return st;
-	assert(choice->count <= TXN_ALL_OPS_MAX);
+	assert(choice->count <= TXN_LARGE_ALL_OPS_MAX);
 	choice->holds[choice->count++] = holds;
 	if (!holds) {
 		l.yes = l.no;
@@ -140,7 +160,7 @@ choose_lists(const struct fsm *f, struct mp_cur txn, struct txn_choice *choice,
 	while (st == WIRE_OK && l.yes_ops-- > 0) {
 		st = txn_read_op(&l.yes, &o, err);
 		if (st == WIRE_OK && o.kind == TXN_NESTED)
-			st = choose_lists(f, o.txn, choice, err);
+			st = choose_lists(f, o.txn, choice, scanned, err);
 	}
 	return st;
 }
@@ -189,13 +209,31 @@ delete_range(
  */
 #define RECORD_OVERHEAD 47
 
+/*
+ * Numbers of MessagePack objects in a reply.  Clients cannot read a reply with
+ * more than MP_OBJECTS_MAX objects.  Like RECORD_OVERHEAD, these numbers must
+ * be the same in all releases.
+ */
+#define RECORD_OBJECTS 15 /* a record */
+#define RESULT_OBJECTS 7  /* any other result, without its records */
+#define REPLY_OBJECTS_MAX 131000
+static_assert(
+    RECORD_OBJECTS == 1 + 2 * KVLIST_RECORD_PAIRS, "size of a record");
+static_assert(
+    REPLY_OBJECTS_MAX + 64 <= MP_OBJECTS_MAX, "room for the envelope");
+
 /* Running totals for the operations of a transaction, to check the limits. */
 struct usage {
 	uint64_t read_bytes;   /* size of values read from single keys */
 	uint64_t deleted;      /* number of keys in deleted ranges */
 	size_t returned_bytes; /* size of deleted records in the reply */
 	uint32_t granted;      /* new leases */
-	uint32_t puts;	       /* upper limit for the number of puts */
+	/* number of keys for which each lease of a put must have room */
+	uint32_t puts;
+	uint32_t leased;  /* puts that name a lease */
+	uint64_t scanned; /* see check_scan() */
+	uint64_t objects; /* upper limit for the objects in the reply */
+	bool has_range;
 };
 
 /*
@@ -215,7 +253,9 @@ check_lease(const struct fsm *f, const struct txn_op *o, struct usage *t,
 		return WIRE_OK;
 	st = lockmethods_find_lease(f, o->lease, NULL, &l, err);
 	/* Assume that all puts of the transaction add keys to this lease. */
-	if (st == WIRE_OK && l->key_count > LEASE_KEYS_MAX - t->puts)
+	if (++t->leased > t->puts)
+		t->puts = t->leased;
+	if (st == WIRE_OK && l->key_count + t->puts > LEASE_KEYS_MAX)
 		st = kvargs_fail(err, WIRE_BUSY, "lease %llu has too many keys",
 		    (unsigned long long)o->lease);
 	return st;
@@ -259,6 +299,7 @@ check_range_del(const struct fsm *f, const struct txn_op *o, struct usage *t,
 		    (unsigned long long)t->deleted, (unsigned)TXN_DELETE_MAX);
 	if (!o->prev)
 		return WIRE_OK;
+	t->objects += count * RECORD_OBJECTS;
 	w = range_walk(f, &g, false, RANGE_NOW);
 	while (count <= WIRE_LIST_LIMIT_MAX &&
 	       t->returned_bytes <= TXN_RANGE_BYTES_MAX &&
@@ -286,7 +327,7 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 
 	if (o->kind == TXN_RANGE && kvlist_scans_all(&o->range)) {
 		range_init(&g, &o->range, false);
-		return kvlist_check_scan(range_count(f, &g), err);
+		return check_scan(f, &g, &t->scanned, err);
 	}
 	if (o->kind == TXN_RANGE)
 		return WIRE_OK;
@@ -308,6 +349,22 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	return st;
 }
 
+/*
+ * Count the objects in the result of an operation, except for the records of a
+ * deleted range.  The first range counts the records of all ranges.
+ */
+static void
+count_objects(const struct txn_op *o, struct usage *t)
+{
+	t->objects += o->kind == TXN_PUT || o->kind == TXN_GET ? RECORD_OBJECTS
+							       : RESULT_OBJECTS;
+	if (o->prev && !o->is_range)
+		t->objects += 1 + RECORD_OBJECTS;
+	if (o->kind == TXN_RANGE && !t->has_range)
+		t->objects += WIRE_LIST_LIMIT_MAX * RECORD_OBJECTS;
+	t->has_range |= o->kind == TXN_RANGE;
+}
+
 /* Check whether all operations can succeed. */
 static enum wire_status
 check_ops(const struct fsm *f, struct mp_cur c, uint32_t count,
@@ -321,6 +378,7 @@ check_ops(const struct fsm *f, struct mp_cur c, uint32_t count,
 		st = txn_read_op(&c, &o, err);
 		if (st != WIRE_OK)
 			return st;
+		count_objects(&o, t);
 		if (o.kind == TXN_NESTED) {
 			uint32_t n = txn_next_list(choice, o.txn, &nested);
 
@@ -527,10 +585,11 @@ apply_ops(struct fsm *f, struct mp_cur c, uint32_t count, struct execution *w)
 /* Check that all operations in the chosen branch can be executed. */
 static enum wire_status
 check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
-    struct txn_choice *choice, struct wire_error *err)
+    struct txn_choice *choice, uint64_t scanned, struct wire_error *err)
 {
 	bool nests = choice->count > 1, twice;
-	struct usage t = {.puts = nests ? TXN_ALL_OPS_MAX : TXN_OPS_MAX};
+	struct usage t = {
+	    .puts = nests ? TXN_ALL_OPS_MAX : TXN_OPS_MAX, .scanned = scanned};
 	enum wire_status st = WIRE_OK;
 
 	/* If there are no nested transactions, txn_check() has already checked
@@ -539,6 +598,12 @@ check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
 		st = txn_check_writes(ops, count, choice, &twice, err);
 	if (st == WIRE_OK)
 		st = check_ops(f, ops, count, choice, &t, err);
+	if (st == WIRE_OK && t.objects > REPLY_OBJECTS_MAX &&
+	    f->rules.level >= FSM_LEVEL_ETCD)
+		st = kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the result of the transaction would have too many "
+		    "records: "
+		    "split the transaction");
 	choice->at = 1;
 	return st;
 }
@@ -555,15 +620,16 @@ txn_apply(struct fsm *f, struct mp_cur c, struct mp_buf *reply,
 	    .reply = reply,
 	    .reply_max = reply_max};
 	struct mp_cur ops = c;
+	uint64_t scanned = 0;
 	uint32_t count;
 	enum wire_status st;
 
 	choice.count = choice.at = 0;
-	st = choose_lists(f, c, &choice, err);
+	st = choose_lists(f, c, &choice, &scanned, err);
 	if (st != WIRE_OK)
 		return st;
 	count = txn_next_list(&choice, c, &ops);
-	st = check_choice(f, ops, count, &choice, err);
+	st = check_choice(f, ops, count, &choice, scanned, err);
 	if (st != WIRE_OK)
 		return st;
 	if (reply != NULL) {

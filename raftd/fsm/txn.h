@@ -48,6 +48,13 @@
 #define TXN_RANGE_BYTES_MAX (4u * WIRE_LIST_BYTES_MAX)
 /* maximum number of keys that the ranges of a transaction may delete */
 #define TXN_DELETE_MAX 65536
+/*
+ * A comparison of a range scans each key, and so does a range with a filter or
+ * a sort order.  Below feature level 5, such a range can have KVLIST_SCAN_MAX
+ * keys.  At level 5, larger ranges can have this many keys together.  The scan
+ * takes about 300 ms, which is less than the default election timeout.
+ */
+#define TXN_SCAN_MAX (1u << 21)
 
 /*
  * Execute a transaction that txn_check() accepted.  Append the results to

@@ -4,6 +4,7 @@
 #include "raftd/fsm/txnargs.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftd/fsm/lease.h"
@@ -414,11 +415,6 @@ txn_read_lists(struct mp_cur c, struct txn_lists *l, struct wire_error *err)
 		if (mp_skip(&c) < 0 || mp_read_array(at, count) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
 			    "'if', 'then' and 'else' must be arrays");
-		if (*count > TXN_OPS_MAX)
-			return kvargs_fail(err, WIRE_TOO_LARGE,
-			    "too many elements in 'if', 'then' or 'else': %u, "
-			    "the limit is %u",
-			    *count, (unsigned)TXN_OPS_MAX);
 	}
 	return WIRE_OK;
 }
@@ -443,9 +439,43 @@ txn_next_list(struct txn_choice *choice, struct mp_cur txn, struct mp_cur *ops)
 
 /* A sorted set of keys. */
 struct keys {
-	struct mp_span key[TXN_ALL_OPS_MAX];
-	uint32_t count;
+	struct mp_span *key; /* points to `few`, or to memory from malloc */
+	uint32_t count, capacity;
+	bool failed; /* out of memory */
+	struct mp_span few[TXN_OPS_MAX];
 };
+
+static void
+keys_init(struct keys *k)
+{
+	k->key = k->few;
+	k->count = 0;
+	k->capacity = TXN_OPS_MAX;
+	k->failed = false;
+}
+
+static void
+keys_release(struct keys *k)
+{
+	if (k->key != k->few)
+		free(k->key);
+}
+
+static bool
+keys_grow(struct keys *k)
+{
+	struct mp_span *key = malloc(2 * sizeof(*key) * k->capacity);
+
+	if (key == NULL) {
+		k->failed = true;
+		return false;
+	}
+	memcpy(key, k->key, k->count * sizeof(*key));
+	keys_release(k);
+	k->key = key;
+	k->capacity *= 2;
+	return true;
+}
 
 /* Return the position of the first key that is >= `key`. */
 static uint32_t
@@ -468,14 +498,14 @@ keys_seek(const struct keys *k, struct mp_span key, bool *found)
 	return low;
 }
 
-/* Add a key.  Return false if the set already contains it or is full. */
+/* Add a key.  Return false if the set contains it or if out of memory. */
 static bool
 keys_add(struct keys *k, struct mp_span key)
 {
 	bool found;
 	uint32_t at = keys_seek(k, key, &found);
 
-	if (found || k->count == TXN_ALL_OPS_MAX)
+	if (found || (k->count == k->capacity && !keys_grow(k)))
 		return false;
 	memmove(
 	    k->key + at + 1, k->key + at, (k->count - at) * sizeof(k->key[0]));
@@ -580,7 +610,8 @@ txn_check_writes(struct mp_cur ops, uint32_t count, struct txn_choice *choice,
 	struct writes w;
 	enum wire_status st;
 
-	w.put.count = w.del.count = 0;
+	keys_init(&w.put);
+	keys_init(&w.del);
 	w.choice = choice;
 	w.twice = false;
 	st = add_puts(&w, ops, count, err);
@@ -591,13 +622,19 @@ txn_check_writes(struct mp_cur ops, uint32_t count, struct txn_choice *choice,
 	if (choice != NULL)
 		choice->at = at;
 	*twice = w.twice;
-	return st;
+	keys_release(&w.put);
+	keys_release(&w.del);
+	return w.put.failed || w.del.failed ? kvargs_no_memory(err) : st;
 }
 
 /* ---- whole transactions ------------------------------------------------ */
 
+/* length of the shortest valid element of a list: {"txn": {}} */
+#define ELEMENT_LEN_MIN 6
+
 struct txn_check_state {
 	uint32_t needs, ops, depth;
+	uint32_t ops_max, all_ops_max;
 };
 
 static enum wire_status check_lists(
@@ -613,11 +650,13 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	bool twice;
 
 	t->ops += count;
-	if (t->ops > TXN_ALL_OPS_MAX)
+	if (t->ops > t->all_ops_max)
 		return kvargs_fail(err, WIRE_TOO_LARGE,
 		    "the transaction has more than %u operations in total, "
 		    "including those in nested transactions",
-		    (unsigned)TXN_ALL_OPS_MAX);
+		    t->all_ops_max);
+	if (t->ops > TXN_ALL_OPS_MAX)
+		raise_level(&t->needs, FSM_LEVEL_ETCD);
 	for (uint32_t i = 0; st == WIRE_OK && i < count; i++) {
 		st = txn_read_op(&c, &o, err);
 		raise_level(&t->needs, o.needs);
@@ -631,6 +670,24 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	if (st == WIRE_OK && twice)
 		raise_level(&t->needs, LEVEL_2);
 	return st;
+}
+
+static enum wire_status
+check_lengths(const struct txn_lists *l, struct txn_check_state *t,
+    struct wire_error *err)
+{
+	uint32_t longest = l->yes_ops > l->no_ops ? l->yes_ops : l->no_ops;
+
+	if (l->conds > longest)
+		longest = l->conds;
+	if (longest > t->ops_max)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "too many elements in 'if', 'then' or 'else': %u, "
+		    "the limit is %u",
+		    longest, t->ops_max);
+	if (longest > TXN_OPS_MAX)
+		raise_level(&t->needs, FSM_LEVEL_ETCD);
+	return WIRE_OK;
 }
 
 static enum wire_status
@@ -648,6 +705,8 @@ check_lists(struct mp_cur c, struct txn_check_state *t, struct wire_error *err)
 		    (unsigned)TXN_DEPTH_MAX);
 	t->depth++;
 	st = txn_read_lists(c, &l, err);
+	if (st == WIRE_OK)
+		st = check_lengths(&l, t, err);
 	for (i = 0; st == WIRE_OK && i < l.conds; i++) {
 		st = txn_read_compare(&l.cond, &m, err);
 		raise_level(&t->needs, m.needs);
@@ -663,9 +722,25 @@ check_lists(struct mp_cur c, struct txn_check_state *t, struct wire_error *err)
 enum wire_status
 txn_check(struct mp_cur c, uint32_t *needs, struct wire_error *err)
 {
-	struct txn_check_state t = {.needs = FSM_LEVEL_FIRST};
+	struct txn_check_state t = {.needs = FSM_LEVEL_FIRST,
+	    .ops_max = TXN_LARGE_OPS_MAX,
+	    .all_ops_max = TXN_LARGE_ALL_OPS_MAX};
 	enum wire_status st = check_lists(c, &t, err);
 
 	*needs = t.needs;
 	return st;
+}
+
+enum wire_status
+txn_check_size(struct mp_cur c, uint32_t ops_max, struct wire_error *err)
+{
+	struct txn_check_state t = {.ops_max = ops_max,
+	    .all_ops_max = ops_max * (TXN_ALL_OPS_MAX / TXN_OPS_MAX)};
+
+	/* Each element needs several bytes, so most transactions are too short
+	 * to exceed a limit. */
+	if ((size_t)(c.end - c.p) <= (size_t)ops_max * ELEMENT_LEN_MIN)
+		return WIRE_OK;
+	return check_lists(c, &t, err) == WIRE_TOO_LARGE ? WIRE_TOO_LARGE
+							 : WIRE_OK;
 }

@@ -7,9 +7,19 @@
 
 #include "raftd/fsm/kvargs.h"
 
-#define TXN_OPS_MAX 128 /* maximum length of `if`, `then` or `else` */
-/* maximum number of operations in all lists and nested transactions */
+/*
+ * Limits below feature level 5: the length of `if`, `then` or `else`, and the
+ * number of operations in all lists and nested transactions.
+ */
+#define TXN_OPS_MAX 128
 #define TXN_ALL_OPS_MAX 1024
+/*
+ * The same limits at level 5.  A server applies lower limits when a request
+ * arrives, according to its setting txn-ops-max.  The results of 8192 puts have
+ * almost MP_OBJECTS_MAX objects.
+ */
+#define TXN_LARGE_OPS_MAX 8192
+#define TXN_LARGE_ALL_OPS_MAX (2 * TXN_LARGE_OPS_MAX)
 #define TXN_DEPTH_MAX 3 /* maximum depth of nested transactions */
 
 enum txn_relation { TXN_EQUAL, TXN_UNEQUAL, TXN_LESS, TXN_GREATER };
@@ -75,12 +85,20 @@ enum wire_status txn_read_op(
 enum wire_status txn_check(struct mp_cur, uint32_t *needs, struct wire_error *);
 
 /*
+ * Check a transaction against a server's setting: `ops_max` is the maximum
+ * length of each list.  Return WIRE_TOO_LARGE or WIRE_OK.  Other errors are
+ * left to txn_check().
+ */
+enum wire_status txn_check_size(
+    struct mp_cur, uint32_t ops_max, struct wire_error *);
+
+/*
  * Branch (`then` or `else`) that the comparisons chose for each transaction.
  * The outermost transaction is first; the nested ones follow in execution
  * order.
  */
 struct txn_choice {
-	bool holds[1 + TXN_ALL_OPS_MAX];
+	bool holds[1 + TXN_LARGE_ALL_OPS_MAX];
 	uint32_t count;
 	uint32_t at; /* next transaction to be executed */
 };
@@ -95,7 +113,7 @@ uint32_t txn_next_list(
  * Check that each key is put only once, and that no key is both put and
  * deleted.  If the txn_choice argument is not NULL, also check the chosen
  * branches of nested transactions.  Set *twice if a key is deleted twice; such
- * a transaction needs feature level 2.
+ * a transaction needs feature level 2.  Return WIRE_BUG if out of memory.
  */
 enum wire_status txn_check_writes(struct mp_cur ops, uint32_t count,
     struct txn_choice *, bool *twice, struct wire_error *);

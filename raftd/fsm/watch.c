@@ -30,8 +30,11 @@ put_watch_event(
 {
 	bool live = record_is_live(r);
 	const struct record *older = prev ? record_older(r) : NULL;
+	/* The previous record belongs to the revision before this change. */
+	bool is_compacted =
+	    record_is_live(older) && record_mod_rev(r) == f->compacted;
 
-	mp_put_map(b, 9);
+	mp_put_map(b, 9 + is_compacted);
 	mp_put_kv_str(b, "type",
 	    live			       ? "put"
 	    : (r->flags & RECORD_EXPIRED) != 0 ? "expire"
@@ -48,6 +51,8 @@ put_watch_event(
 	mp_put_kv_u64(b, "create_rev", live ? record_create_rev(r) : 0);
 	mp_put_kv_u64(b, "version", live ? record_version(r) : 0);
 	mp_put_kv_u64(b, "lease", live ? record_lease(r) : 0);
+	if (is_compacted)
+		mp_put_kv_bool(b, "prev_compacted", true);
 }
 
 /* Return the approximate size of an event. */

@@ -1790,8 +1790,8 @@ START_TEST(test_every_method_is_listed)
 			ck_assert_int_eq(kvhelp_query(&h, m->name), WIRE_USAGE);
 		}
 	}
-	ck_assert_uint_eq(commands, 11);
-	ck_assert_uint_eq(queries, 5);
+	ck_assert_uint_eq(commands, 13);
+	ck_assert_uint_eq(queries, 7);
 }
 END_TEST
 

@@ -243,6 +243,17 @@ method_word(size_t i, unsigned *methods, uint32_t *level)
 	return kv_method_name(i, level);
 }
 
+/* Return an option, and omit the methods that released servers do not know. */
+static const char *
+option_word(size_t i, unsigned *methods, uint32_t *level)
+{
+	const char *name = kvargs_option_name(i, methods, level);
+
+	if (name != NULL)
+		*methods &= 2 * KV_RANGE - 1;
+	return name;
+}
+
 START_TEST(test_new_names_require_a_new_level)
 {
 	char *text;
@@ -250,7 +261,7 @@ START_TEST(test_new_names_require_a_new_level)
 	FILE *f = open_memstream(&text, &len);
 
 	print_words(f, method_word);
-	print_words(f, kvargs_option_name);
+	print_words(f, option_word);
 	print_words(f, txn_word);
 	print_words(f, streamargs_name);
 	fclose(f);

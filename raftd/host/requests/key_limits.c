@@ -7,6 +7,8 @@
  * a nested transaction.  The limits are not part of the replicated state:
  * entries in the log are applied even if the limits are lower now.
  *
+ * --txn-ops-max limits the size of transactions in the same way.
+ *
  * The limits do not apply to the cluster's own records about groups and topics,
  * only to data that users store.
  *
@@ -94,6 +96,22 @@ txn_fits(const struct host *h, struct mp_cur c, struct wire_error *err)
 		   ops_fit(h, l.no, l.no_ops, err));
 }
 
+/*
+ * Check the number of operations in a client's transaction.  A leader does not
+ * check a forwarded transaction, so that the result for a client does not
+ * depend on which server is the leader.
+ */
+static bool
+txn_is_short(const struct host *h, const struct request *r, struct mp_cur txn,
+    struct wire_error *err)
+{
+	uint64_t max =
+	    h->opt.txn_ops_max != 0 ? h->opt.txn_ops_max : TXN_OPS_MAX;
+
+	return r->client == 0 ||
+	       txn_check_size(txn, (uint32_t)max, err) == WIRE_OK;
+}
+
 /* Check the keys and values that a write with these parameters would store. */
 static bool
 records_fit(
@@ -106,7 +124,7 @@ records_fit(
 	if (mp_read_array(&c, &count) < 0)
 		return true;
 	if (mp_span_eq(r->method, "txn"))
-		return txn_fits(h, c, err);
+		return txn_is_short(h, r, c, err) && txn_fits(h, c, err);
 	if (mp_read_bytes(&c, &key) < 0 || registry_is_ours(key))
 		return true;
 	if (mp_span_eq(r->method, "put"))
