@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "raftd/gateway/curl_api.h"
-#include "raftd/gateway/etcd_methods.h"
+#include "raftd/gateway/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/map_fields.h"
 #include "raftd/gateway_common/reply.h"
@@ -34,40 +34,83 @@ accept_clients(struct gateway *g)
 	process_accept_clients(&g->process);
 }
 
+/*
+ * Pack a request that raises the revision of an empty store from 0 to 1.
+ * Clients expect their first put to get revision 2, because an empty etcd has
+ * revision 1.  The request acquires a lock, so that no key changes.  All
+ * gateways use the same session, so that the cluster applies only one request.
+ */
 static void
-on_first_revision(const struct client_reply *r, void *ctx)
+pack_first_revision(struct mp_buf *b)
 {
-	struct gateway *g = ctx;
-
-	g->has_revision = r->status == WIRE_OK || r->status == WIRE_DENIED;
-	accept_clients(g);
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	mp_put_str(b, "raftkit/gateway");
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "ttl", 1);
+	mp_put_kv_bool(b, "queue", false);
+	mp_put_kv_str(b, "session", "raftkit/gateway");
+	mp_put_kv_u64(b, "seq", 1);
 }
 
 /*
- * Raise the revision of an empty store from 0 to 1.  Do this by acquiring a
- * lock, so that no key changes.  Some clients expect their first put to get
- * revision 2, because an empty etcd has revision 1.  Return false if the
- * revision is already above 0, or if the call could not be sent.
+ * Record the outcome of a request for the first revision.  Return false if the
+ * request must be repeated.
  */
 static bool
-write_first_revision(struct gateway *g, uint64_t rev)
+end_first_revision(struct gateway *g, enum wire_status status)
+{
+	if (status != WIRE_OK && !rpc_is_final(status))
+		return false;
+	g->has_revision = true;
+	g->is_empty = false;
+	return true;
+}
+
+static void
+on_first_revision(const struct client_reply *r, void *ctx)
+{
+	(void)end_first_revision(ctx, r->status);
+	accept_clients(ctx);
+}
+
+/* Return false if the call could not be sent. */
+static bool
+write_first_revision(struct gateway *g)
 {
 	struct mp_buf b;
 	bool asked;
 
-	if (rev > 0 || g->has_revision)
-		return false;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_str(&b, "raftkit/gateway");
-	mp_put_map(&b, 2);
-	mp_put_kv_u64(&b, "ttl", 1);
-	mp_put_kv_bool(&b, "queue", false);
+	pack_first_revision(&b);
 	asked = !b.failed &&
 		client_call(g->self->client, "lock", mp_span(b.data, b.len),
 		    CLIENT_ONCE, GATEWAY_REQUEST_MS, on_first_revision, g) == 0;
 	mp_buf_release(&b);
 	return asked;
+}
+
+static void
+resume_write(struct exchange *x, const struct client_reply *r)
+{
+	x->handles_errors = false;
+	if (end_first_revision(x->gateway, r->status))
+		rpc_of(x)->method->call(x, rpc_of(x)->request);
+	else
+		rpc_fail(x, r->error);
+}
+
+/*
+ * The gateway also accepts clients while a new cluster has no leader.  A write
+ * of such a client must not overtake write_first_revision().
+ */
+void
+etcd_await_first_revision(struct exchange *x)
+{
+	struct mp_buf b;
+
+	pack_first_revision(&b);
+	x->handles_errors = true;
+	rpc_call(x, "lock", &b, CLIENT_IDEMPOTENT, resume_write);
 }
 
 static void
@@ -99,7 +142,8 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 	else if (g->leaderless_ns == 0)
 		g->leaderless_ns = process_now();
 	g->cluster = hash_to_id(cluster);
-	g->is_polling = write_first_revision(g, rev);
+	g->is_empty = rev == 0 && !g->has_revision;
+	g->is_polling = g->is_empty && write_first_revision(g);
 	if (!g->is_polling)
 		accept_clients(g);
 }
@@ -267,7 +311,7 @@ etcd_member_promote(struct exchange *x, struct pb m)
 	change_member(x, m, "promote");
 }
 
-/* ---- Status, Alarm ------------------------------------------------------- */
+/* ---- Status -------------------------------------------------------------- */
 
 /*
  * Return the size of the store.  Older versions of raftd do not report this
@@ -329,99 +373,45 @@ etcd_status(struct exchange *x, struct pb m)
 	query_raftd(x, "status", rpc_timeout_ms(x), on_status);
 }
 
-/*
- * Convert a word in raftd's status to the matching alarm of etcd.  Current
- * versions of raftd report a list of alarms; older versions report only the
- * state of the disk.
- */
-static uint64_t
-alarm_of(struct mp_span word)
-{
-	if (mp_span_eq(word, "NOSPACE") || mp_span_eq(word, "full"))
-		return ALARM_NOSPACE;
-	return mp_span_eq(word, "CORRUPT") || mp_span_eq(word, "damaged")
-		   ? ALARM_CORRUPT
-		   : ALARM_NONE;
-}
-
-static void
-put_alarm(struct mp_buf *b, uint64_t id, uint64_t kind)
-{
-	size_t begun;
-
-	if (kind == ALARM_NONE)
-		return;
-	begun = pb_begin(b, ALARMS_ALARMS);
-	pb_put_u64(b, ALARMED_MEMBER, id);
-	pb_put_u64(b, ALARMED_KIND, kind);
-	pb_end(b, begun);
-}
-
-static void
-on_alarms(struct exchange *x, const struct client_reply *r)
-{
-	struct mp_cur list;
-	uint32_t count = 0;
-	struct mp_span word;
-	struct mp_map m;
-	struct mp_buf b;
-	uint64_t id;
-
-	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "id", &id) < 0 ||
-	    mp_get_bytes(&m, "disk", &word, SIZE_MAX) < 0) {
-		rpc_end_bad_reply(x);
-		return;
-	}
-	rpc_begin(x, &b, 0);
-	if (mp_get(&m, "alarms", &list) < 0)
-		put_alarm(&b, id, alarm_of(word));
-	else if (mp_read_array(&list, &count) == 0)
-		while (count-- > 0 && mp_read_bytes(&list, &word) == 0)
-			put_alarm(&b, id, alarm_of(word));
-	rpc_reply(x, &b);
-}
-
-/*
- * List the alarms.  Clients cannot activate an alarm.  A request to deactivate
- * an alarm has no effect, because an alarm ends when its cause ends.
- */
-void
-etcd_alarm(struct exchange *x, struct pb m)
-{
-	if (pb_u64(m, ALARM_ACTION) == 1)
-		rpc_end(x, GRPC_UNIMPLEMENTED, "alarms cannot be activated");
-	else
-		query_raftd(x, "status", rpc_timeout_ms(x), on_alarms);
-}
-
 /* ---- maintenance --------------------------------------------------------- */
 
 static void
 on_hash(struct exchange *x, const struct client_reply *r)
 {
+	uint64_t rev, compacted;
 	struct mp_span digest;
 	struct mp_map m;
 	struct mp_buf b;
-	uint64_t rev;
 
-	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "current_rev", &rev) < 0 ||
+	    mp_get_u64(&m, "compacted", &compacted) < 0 ||
 	    mp_get_bytes(&m, "digest", &digest, 64) < 0) {
 		rpc_end_bad_reply(x);
 		return;
 	}
 	rpc_begin(x, &b, rev);
 	pb_put_u64(&b, HASH_HASH, hash_to_id(digest) >> 32);
+	/* Only HashKV has this field.  etcd reports -1 before the first
+	 * compaction. */
+	if (rpc_of(x)->method->request == &etcd_hash_request)
+		pb_put_u64(&b, HASH_COMPACTED,
+		    compacted == 0 ? UINT64_MAX : compacted);
 	rpc_reply(x, &b);
 }
 
+/* Hash the keys of this server.  A negative revision is treated like 0. */
 void
 etcd_hash(struct exchange *x, struct pb m)
 {
-	if (pb_u64(m, HASH_REVISION) != 0)
-		rpc_end(x, GRPC_UNIMPLEMENTED,
-		    "cannot hash a past revision: use revision 0");
-	else
-		query_raftd(x, "hash", rpc_timeout_ms(x), on_hash);
+	uint64_t rev = pb_u64(m, HASH_REVISION);
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, (int64_t)rev < 0 ? 0 : rev);
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", "stale");
+	rpc_call(x, "keys.hash", &b, CLIENT_READ, on_hash);
 }
 
 static void

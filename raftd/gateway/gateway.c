@@ -15,11 +15,20 @@
 #define BATCH_REQUESTS 2000
 
 static bool
-set_body_limit(struct process *d, const struct mp_map *m)
+set_request_limits(struct process *d, const struct mp_map *m)
 {
-	(void)m;
+	uint64_t request_max = 0, ops_max = GATEWAY_TXN_OPS;
+	struct gateway *g = gateway_of(d);
+
+	if (mp_opt_u64(m, "request_max", &request_max) < 0 ||
+	    mp_opt_u64(m, "txn_ops_max", &ops_max) < 0 || ops_max > UINT32_MAX)
+		return false;
+	g->request_max = (size_t)request_max;
+	g->txn_ops_max = (uint32_t)ops_max;
+	if (request_max == 0)
+		request_max = d->value_len_max;
 	/* Values in JSON requests are in base64, and thus a third longer. */
-	gateway_of(d)->in_max = d->value_len_max / 3 * 4 + BODY_SPARE;
+	g->in_max = (size_t)request_max / 3 * 4 + BODY_SPARE;
 	return true;
 }
 
@@ -84,7 +93,7 @@ static const struct process_service service = {
     .program = "raftd-gateway",
     .option = "--gateway",
     .protocol = &first_protocol,
-    .settings = set_body_limit,
+    .settings = set_request_limits,
     .tick = gateway_tick,
     .is_used = etcd_watch_is_used,
     .free_state = etcd_watch_free_feeds,
@@ -94,6 +103,7 @@ bool
 gateway_open(struct gateway *g)
 {
 	TAILQ_INIT(&g->unfinished);
+	g->txn_ops_max = GATEWAY_TXN_OPS;
 	return process_open(&g->process, &service, -1, -1);
 }
 

@@ -42,6 +42,7 @@
  * it, new requests are refused.
  */
 #define GATEWAY_CALL_BYTES_MAX (256u << 20)
+#define GATEWAY_TXN_OPS 128	 /* default of txn_ops_max */
 #define GATEWAY_REQUEST_MS 10000 /* timeout of requests that do not set one */
 
 struct client_reply;
@@ -52,6 +53,9 @@ TAILQ_HEAD(exchange_list, exchange);
 struct gateway {
 	struct process process; /* first member, see gateway_of() */
 	size_t in_max;		/* largest request body */
+	/* largest write request of an etcd client; 0: only in_max applies */
+	size_t request_max;
+	uint32_t txn_ops_max; /* longest list in a transaction */
 	/* requests with incomplete bodies, oldest first */
 	struct exchange_list unfinished;
 	unsigned requests; /* number of requests since the last tick */
@@ -67,8 +71,9 @@ struct gateway {
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
 	bool is_polling;
-	/* write_first_revision() has nothing to do, because the revision is
-	 * above 0 or because this process may not write to the store */
+	/* the store has revision 0, see etcd_await_first_revision() */
+	bool is_empty;
+	/* a request for the first revision has completed */
 	bool has_revision;
 	struct upstream *self;
 	struct calls calls;
