@@ -120,7 +120,7 @@ void etcd_send_txn(struct exchange *, struct mp_buf *params, const char *why,
  * the request, report this cause.
  */
 void etcd_fail(struct exchange *, const struct wire_error *);
-/* Append the response to an operation, without a header.  Return 0 or -EPROTO. */
+/* Append a response without its header.  Return 0 or -EPROTO. */
 int etcd_unpack_put(struct mp_buf *, struct mp_cur result);
 int etcd_unpack_delete(struct mp_buf *, struct mp_cur result);
 
