@@ -95,11 +95,10 @@ const struct conf_setting conf_settings[] = {
 	.value = "5s", .argument = "D",
 	.help = "interval of etcd progress messages", .reload = true},
     {"gateway-request-max", 0, "RAFT_GATEWAY_REQUEST_MAX", CONF_SIZE,
-	AT(gateway_request_max), .max = 64 * MB, .value = "0",
-	.argument = "SIZE", .help = "maximum request size; 0: automatic",
-	.reload = true},
+	AT(host.request_len_max), .max = 64 * MB, .value = "0",
+	.argument = "SIZE", .help = "maximum request size; 0: automatic"},
     {"txn-ops-max", 0, "RAFT_TXN_OPS_MAX", CONF_NUMBER, AT(host.txn_ops_max),
-	.min = 128, .max = 16384, .value = "128", .argument = "N",
+	.min = 128, .max = 8192, .value = "128", .argument = "N",
 	.help = "maximum operations in a transaction"},
     {"kafka", 0, "RAFT_KAFKA", CONF_ADDRESS, TEXT(kafka), .argument = "ADDR",
 	.help = "listen here for Kafka clients"},
@@ -992,6 +991,14 @@ conf_validate(struct conf *c, struct errtext *et)
 		    "setting 'peer-backlog' is too small to hold two values of "
 		    "size "
 		    "'value-max'");
+	if (c->host.uncommitted_bytes_max < host_request_len_max(&c->host))
+		return errtext(et, -EINVAL,
+		    "setting 'uncommitted' is too small to hold a request of "
+		    "size 'gateway-request-max'");
+	if (c->peer_backlog_max < 2 * host_request_len_max(&c->host))
+		return errtext(et, -EINVAL,
+		    "setting 'peer-backlog' is too small to hold two requests "
+		    "of size 'gateway-request-max'");
 	return 0;
 }
 
@@ -1145,7 +1152,8 @@ is_too_low(const struct conf *running, const struct conf *new,
 	return (s->offset == offsetof(struct conf, client_output_max) &&
 		   new->client_output_max < value) ||
 	       (s->offset == offsetof(struct conf, peer_backlog_max) &&
-		   new->peer_backlog_max < 2 * value);
+		   new->peer_backlog_max <
+		       2 * host_request_len_max(&running->host));
 }
 
 int

@@ -76,8 +76,7 @@ struct conf {
 	/* addresses that clients are sent to; "": the listening address */
 	char gateway_advertise[HOST_ADDR_MAX], kafka_advertise[HOST_ADDR_MAX];
 	uint64_t gateway_progress_ns;
-	uint64_t gateway_request_max; /* 0: derived from value-max */
-	char kafka[HOST_ADDR_MAX];    /* address for Kafka clients; "": off */
+	char kafka[HOST_ADDR_MAX]; /* address for Kafka clients; "": off */
 	uint64_t kafka_partitions;
 	bool kafka_no_create;
 	struct host_member bootstrap[HOST_MEMBERS_MAX];

@@ -374,7 +374,7 @@ set_limits(struct server *s)
 		 clients = c->connections_max;
 	uint64_t each = s->client_tls != NULL ? TLS_DESCRIPTORS : 1;
 	struct service_options opt = {
-	    .frame_len_max = c->host.value_len_max + WIRE_OVERHEAD_MAX,
+	    .frame_len_max = host_request_len_max(&c->host),
 	    .requests_max = (uint32_t)c->client_requests_max,
 	    .output_bytes_max = c->client_output_max,
 	    .input_bytes_max = SERVICE_INPUT_TOTAL_MAX,
@@ -492,7 +492,7 @@ get_gateway_options(
 	    .listener = s->gateway_listener[f].fd,
 	    .socket = s->internal_address,
 	    .progress_ms = c->gateway_progress_ns / 1000000,
-	    .request_max = c->gateway_request_max,
+	    .request_max = c->host.request_len_max,
 	    .txn_ops_max = c->host.txn_ops_max,
 	    .partitions = c->kafka_partitions,
 	    .creates = !c->kafka_no_create,
@@ -1274,7 +1274,7 @@ open_service(struct server *s)
 {
 	const struct conf *c = s->conf;
 	struct service_options opt = {
-	    .frame_len_max = c->host.value_len_max + WIRE_OVERHEAD_MAX,
+	    .frame_len_max = host_request_len_max(&c->host),
 	    .tls = s->client_tls,
 	};
 	unsigned count = s->clients;

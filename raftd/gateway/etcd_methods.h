@@ -5,13 +5,14 @@
  * client uses JSON, pbjson.h converts the client's requests to messages, and
  * the responses to JSON.
  *
- *	etcd_kv.c		Range, Put, DeleteRange, Txn, Compact
+ *	etcd_kv.h		Range, Put, DeleteRange, Txn, Compact
  *	etcd_lease.c		leases
  *	etcd_watch.c		watches
  *	etcd_lock.c		the service v3lock
  *	etcd_election.c		the service v3election
  *	lock_queue.h		the queue that both services use
  *	etcd_cluster.c		members, status and maintenance
+ *	etcd_alarm.c		alarms
  *	etcd_snapshot.c		all keys as a database file of etcd
  *	health_service.h	gRPC's health service
  *
@@ -80,7 +81,7 @@ struct rpc {
 	/* State of lock_queue.c and etcd_election.c.  They cannot use `stream`,
 	 * because their watches use that field. */
 	void *waiter;
-	struct past_txn *past_txn; /* used by etcd_kv.c; freed with the call */
+	struct past_txn *past_txn; /* used by etcd_txn.c; freed with the call */
 	/* Callback of etcd_get_all(), called when `answer` contains all keys of
 	 * the revision. */
 	void (*on_all_keys)(struct exchange *, uint64_t revision);

@@ -515,8 +515,11 @@ exchange_check_limits(struct exchange *x)
 static bool
 check_call_len(struct exchange *x, size_t len)
 {
-	size_t max = x->gateway->process.value_len_max + WIRE_OVERHEAD_MAX;
+	size_t max = x->gateway->process.value_len_max;
 
+	if (x->gateway->request_max > max)
+		max = x->gateway->request_max;
+	max += WIRE_OVERHEAD_MAX;
 	if (len + CALL_HEAD_MAX <= max)
 		return true;
 	exchange_refuse(

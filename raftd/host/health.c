@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "raftd/fsm/alarm.h"
 #include "raftd/host/disk/disk_pressure.h"
 
 bool
@@ -62,6 +63,9 @@ host_health(const struct host *h, struct host_health *out)
 	    "requires");
 	add_problem(out, quota == QUOTA_FULL,
 	    "writes are refused: the store is full, delete keys to free space");
+	add_problem(out, h->ops == &kv_ops && alarm_is_active(h->fsm),
+	    "writes are refused: a client has activated the alarm NOSPACE, "
+	    "use 'etcdctl alarm disarm'");
 	add_problem(
 	    out, strcmp(disk, "stalled") == 0, "the disk does not respond");
 	add_problem(out, strcmp(disk, "damaged") == 0 || st.damaged,

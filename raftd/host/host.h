@@ -97,7 +97,8 @@ struct host_options {
 	uint64_t heartbeat_ns, election_ns;
 	uint64_t request_timeout_ns; /* longest wait of a request */
 	uint64_t key_len_max, value_len_max;
-	uint64_t txn_ops_max; /* operations in one part of a transaction */
+	uint64_t request_len_max; /* see host_request_len_max(); can be 0 */
+	uint64_t txn_ops_max;	  /* operations in one part of a transaction */
 	/* maximum length of a value after appending to it; 0: value_len_max */
 	uint64_t append_len_max;
 	uint64_t history_ns, history_bytes; /* old revisions to keep */
@@ -148,6 +149,15 @@ struct host_options {
 	bool early_vote;  /* --unsafe-early-vote */
 	bool no_joint;	  /* --unsafe-no-joint */
 };
+
+/* Return the length of the longest request that a server accepts. */
+static inline uint64_t
+host_request_len_max(const struct host_options *o)
+{
+	return (o->request_len_max > o->value_len_max ? o->request_len_max
+						      : o->value_len_max) +
+	       WIRE_OVERHEAD_MAX;
+}
 
 enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
 

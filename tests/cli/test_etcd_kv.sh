@@ -78,6 +78,8 @@ large() { # COUNT: print a transaction with values of 810000 bytes
 	echo "{success: [put(\"large/\\(range($1))\") |
 	    .request_put.value = \"AAAA\" * 270000]}"
 }
+is "--gateway-request-max allows a transaction above --value-max" \
+    "$(etcd kv/txn "$(large 3)" .succeeded)" true
 is "a transaction above --gateway-request-max is refused" \
     "$(etcd kv/txn "$(large 4)" .)" "$too_large"
 
@@ -163,6 +165,21 @@ for id in 1 2 3; do
 done
 ok "a put changes the hash" [ "$(hashkv 0)" != "$before" ]
 
+# ---- compaction -------------------------------------------------------------
+
+etcd kv/put '{key: "YQ=="}' . >"$T/out"
+etcd kv/compaction "{revision: $((rev + 1))}" . >"$T/out"
+etcd kv/range '{key: "YQ=="}' . >"$T/out" # waits until it is applied
+: >"$T/events"
+curl -sN -m 60 "http://$at/v3/watch" -d "{\"create_request\": {\"key\": \"YQ==\",
+    \"start_revision\": $((rev + 1)), \"prev_kv\": true}}" >"$T/events" &
+child $!
+has_prev() { jq -sc '[.[].result.events[]? | has("prev_kv")]' "$T/events"; }
+has_two_events() { [ "$(has_prev | jq length)" = 2 ]; }
+wait_for 20 has_two_events
+is "a watch omits the value from before the compacted revision" \
+    "$(has_prev)" '[false,true]'
+
 # ---- alarms -----------------------------------------------------------------
 
 is "a client activates an alarm" "$(alarm ACTIVATE 0)" "0 NOSPACE"
@@ -172,6 +189,8 @@ is "another server lists the alarms" "$(alarm GET 0)" "0 NOSPACE, 2 NOSPACE"
 is "an alarm refuses puts" "$(etcd kv/put '{key: "YQ=="}' .)" \
     "etcdserver: mvcc: database space exceeded"
 is "an alarm allows deletes" "$(etcd kv/deleterange '{key: "YQ=="}' .deleted)" 1
+like "the status reports the alarm as a problem" \
+    "$(etcd maintenance/status '{}' .errors)" "*activated the alarm NOSPACE*"
 is "a client deactivates each alarm once" \
     "$(alarm DEACTIVATE 0); $(alarm DEACTIVATE 0); $(alarm DEACTIVATE 2)" \
     "0 NOSPACE; ; 2 NOSPACE"

@@ -146,6 +146,5 @@ limits_allow(
     const struct host *h, const struct request *r, struct wire_error *err)
 {
 	return records_fit(h, r, err) &&
-	       is_within("request", r->len,
-		   h->opt.value_len_max + WIRE_OVERHEAD_MAX, err);
+	       is_within("request", r->len, host_request_len_max(&h->opt), err);
 }
