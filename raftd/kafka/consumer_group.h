@@ -16,11 +16,10 @@
  * The caller stores a group when it becomes STABLE or EMPTY, so that the next
  * coordinator can restore it (coordinator.h).
  *
- * This module uses no clock and no socket.
- * A waiter is an opaque pointer that identifies a pending request of the caller.
- * Each waiter gets one response, unless the caller removes it with
- * groups_remove_waiter().  The functions in struct groups_events must not call
- * functions of this module.
+ * This module uses no clock and no socket.  A waiter is an opaque pointer that
+ * identifies a pending request of the caller.  Each waiter gets one response,
+ * unless the caller removes it with groups_remove_waiter().  The functions in
+ * struct groups_events must not call functions of this module.
  *
  * Limits: GROUPS_MEMBERS_MAX members per group, GROUPS_MAX groups, and
  * GROUPS_BYTES_MAX bytes for the data of all members.
@@ -84,8 +83,7 @@ struct group {
 	bool
 	    is_assigned; /* the leader has sent this generation's assignments */
 	bool is_unstored; /* the stored copy of the group is outdated */
-	bool
-	    is_storing; /* between groups_begin_store() and groups_end_store() */
+	bool is_storing;  /* a write of the group is in progress */
 	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
