@@ -23,6 +23,7 @@
 #include "raftd/fdpass.h"
 #include "raftd/group_process.h"
 #include "raftd/log.h"
+#include "raftwal/owner.h"
 #include "raftwal/registry_note.h"
 
 #define ARGUMENTS_MAX 4096
@@ -160,7 +161,7 @@ create_groups_directory(const struct groups *gs)
 	int fd;
 
 	(void)snprintf(path, sizeof(path), "%s/" GROUPS_DIR, gs->opt.dir);
-	if (mkdir(path, 0700) < 0 && errno != EEXIST)
+	if (owner_mkdir_data(path) < 0 && errno != EEXIST)
 		return -errno;
 	/* If the path existed before, check that it is a directory. */
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

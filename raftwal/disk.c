@@ -417,6 +417,7 @@ open_real(const char *dir, bool create, bool lock, bool for_owner,
     struct disk *disk, struct errtext *et)
 {
 	struct real *r;
+	struct stat st;
 	bool made = false;
 	int error;
 
@@ -424,10 +425,8 @@ open_real(const char *dir, bool create, bool lock, bool for_owner,
 	if (r == NULL)
 		return errtext(et, -ENOMEM, "out of memory");
 	r->lock = -1;
-	r->for_owner = for_owner;
 	if (create) {
-		made =
-		    (for_owner ? owner_mkdir_data(dir) : mkdir(dir, 0700)) == 0;
+		made = owner_mkdir_data(dir) == 0;
 		if (!made && errno != EEXIST) {
 			error = -errno;
 			free(r);
@@ -441,6 +440,7 @@ open_real(const char *dir, bool create, bool lock, bool for_owner,
 		    et, -errno, "cannot open '%s': %s", dir, strerror(errno));
 		goto fail;
 	}
+	r->for_owner = for_owner || (fstat(r->dir, &st) == 0 && st.st_uid != 0);
 	if (create && (error = sync_parent(r->dir, made)) < 0) {
 		errtext(et, error,
 		    "cannot sync the parent directory of '%s': %s", dir,

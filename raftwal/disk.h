@@ -84,7 +84,8 @@ struct disk_ops {
 /*
  * Open a real directory; create it if `create` is set.  With `lock`, also lock
  * the file LOCK in this directory.  -EWOULDBLOCK: another process still holds
- * the lock after a wait of KERNEL_WAIT_MS_MAX.
+ * the lock after a wait of KERNEL_WAIT_MS_MAX.  If root opens the directory of
+ * another user, new files belong to that user: see owner.h.
  */
 struct errtext;
 int disk_real_open(

@@ -5,18 +5,20 @@
 #include "raftwal/owner.h"
 
 #include <sys/fsuid.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define DIRECTORY (-1) /* pass as `flags` to create a directory */
 
-static bool missed;
+static atomic_bool missed;
 
 static int
 create_file(int dir, const char *name, int flags)
@@ -34,14 +36,17 @@ static int
 create_as_owner(const struct stat *owner, int dir, const char *name, int flags)
 {
 	struct stat st;
-	int ret, error;
+	int ret, error, death_signal = 0;
 
+	/* A change of the user clears the parent-death signal. */
+	(void)prctl(PR_GET_PDEATHSIG, &death_signal);
 	(void)setfsgid(owner->st_gid);
 	(void)setfsuid(owner->st_uid);
 	ret = create_file(dir, name, flags);
 	error = errno;
 	(void)setfsuid(geteuid());
 	(void)setfsgid(getegid());
+	(void)prctl(PR_SET_PDEATHSIG, death_signal);
 	errno = error;
 	if (ret < 0 && (error == EACCES || error == EPERM))
 		ret = create_file(dir, name, flags);
@@ -68,8 +73,10 @@ create_for_owner(int at, const char *path, int flags, bool not_in_shared)
 	if (dir >= 0 && fstat(dir, &st) == 0) {
 		const char *name = basename(last);
 
-		if (st.st_uid == 0 ||
-		    (not_in_shared && (st.st_mode & S_IWOTH) != 0))
+		if (not_in_shared &&
+		    (st.st_uid == 0 || (st.st_mode & S_IWOTH) != 0))
+			ret = create_file(at, path, flags);
+		else if (st.st_uid == 0)
 			ret = create_file(dir, name, flags);
 		else
 			ret = create_as_owner(&st, dir, name, flags);

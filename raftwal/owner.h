@@ -2,8 +2,8 @@
  * owner.h - create files that belong to the owner of the data directory, even
  * as root.
  *
- * Root often runs the tools that work on the data of a stopped server.  The
- * server runs as another user, and could not open files that belong to root.
+ * Root often runs a tool, or raftd itself, on the data of a stopped service.
+ * The service runs as another user, and could not open root's files.
  * These functions therefore give a new file or directory the owner and group of
  * its parent directory.  If the parent belongs to root, or if the caller is not
  * root, the functions behave like openat(2) and mkdirat(2).
