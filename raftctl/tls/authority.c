@@ -10,6 +10,8 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "raftctl/tls/certificate.h"
+
 #define CHAIN_MAX 16 /* longest chain of authorities */
 
 /* ---- files ------------------------------------------------------------- */
@@ -164,6 +166,9 @@ is_about_missing_list(int error)
  * may lack intermediate certificates.  Without those certificates,
  * refuse_foreign() cannot see that a refused authority descends from a trusted
  * authority.
+ *
+ * Describe a failure in the application data of the SSL object, which is a
+ * buffer of TLS_REASON_MAX bytes.
  */
 static int
 verify_cb(int is_good, X509_STORE_CTX *store)
@@ -172,17 +177,23 @@ verify_cb(int is_good, X509_STORE_CTX *store)
 	    store, SSL_get_ex_data_X509_STORE_CTX_idx());
 	const STACK_OF(X509) *strangers =
 	    SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), strangers_at);
+	X509 *x = X509_STORE_CTX_get_current_cert(store);
 
 	if (is_good == 0 &&
 	    is_about_missing_list(X509_STORE_CTX_get_error(store))) {
 		X509_STORE_CTX_set_error(store, X509_V_OK);
 		is_good = 1;
 	}
-	if (is_good == 0 || strangers == NULL ||
-	    !has_authority(strangers, X509_STORE_CTX_get_current_cert(store)))
-		return is_good;
-	X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
-	return 0;
+	if (is_good != 0 && has_authority(strangers, x)) {
+		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+		is_good = 0;
+	}
+	if (is_good == 0)
+		certificate_explain(store,
+		    x != NULL && (has_authority(strangers, x) ||
+				     find_issuer(strangers, x) != NULL),
+		    SSL_get_app_data(ssl));
+	return is_good;
 }
 
 /*

@@ -47,6 +47,8 @@ struct relay {
 	/* `near` was closed; the rest of its data goes to `far` */
 	bool near_closed;
 	struct name *name; /* name of the peer, or NULL */
+	/* why the peer's certificate was refused, or ""; see authority.c */
+	char unverified[TLS_REASON_MAX];
 	TAILQ_ENTRY(relay) link;
 };
 TAILQ_HEAD(relay_list, relay);
@@ -198,6 +200,12 @@ calls_about(const struct tls *t, struct tls_about *out)
 	certificate_about(t->ctx, out);
 }
 
+static bool
+calls_is_for(const struct tls *t, const char *host, char names[TLS_NAMES_MAX])
+{
+	return certificate_is_for(t->ctx, host, names);
+}
+
 /* ---- failed handshakes --------------------------------------------------- */
 
 static void
@@ -324,6 +332,14 @@ is_about_certificate(unsigned long e)
 		   alert == TLS13_AD_CERTIFICATE_REQUIRED);
 }
 
+/* Return true if the error is an alert that blames our certificate. */
+static bool
+is_bad_certificate(unsigned long e)
+{
+	return is_about_certificate(e) &&
+	       ERR_GET_REASON(e) != SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE;
+}
+
 /*
  * Forward the data that the peer sent before the TLS connection was closed.
  * This is necessary because libevent stops reading after a failed write,
@@ -356,6 +372,7 @@ store_handshake_error(struct relay *r, const char *otherwise)
 {
 	unsigned long e = bufferevent_get_openssl_error(r->far);
 	long verified = SSL_get_verify_result(r->ssl);
+	char alert[TLS_REASON_MAX];
 	const char *why;
 
 	/* After a failed write, libevent returns an errno instead of an OpenSSL
@@ -365,10 +382,17 @@ store_handshake_error(struct relay *r, const char *otherwise)
 	why = ERR_reason_error_string(e);
 	if (r->has_received || (r->is_connected && !is_about_certificate(e)))
 		return;
-	if (verified != X509_V_OK)
+	if (r->unverified[0] != '\0') {
+		why = r->unverified;
+	} else if (verified != X509_V_OK) {
 		why = X509_verify_cert_error_string(verified);
-	else if (ERR_GET_REASON(e) == SSL_R_WRONG_VERSION_NUMBER)
+	} else if (ERR_GET_REASON(e) == SSL_R_WRONG_VERSION_NUMBER) {
 		why = "the server does not use TLS";
+	} else if (why != NULL && is_bad_certificate(e)) {
+		(void)snprintf(alert, sizeof(alert),
+		    "%s: the other side refuses our certificate", why);
+		why = alert;
+	}
 	refusal_add(r, why != NULL ? why : otherwise);
 }
 
@@ -578,13 +602,15 @@ first_byte_cb(evutil_socket_t fd, short what, void *ctx)
 {
 	struct relay *r = ctx;
 	uint8_t type = 0;
+	bool has_data = recv(fd, &type, 1, MSG_PEEK) == 1;
 
 	(void)what;
-	if (recv(fd, &type, 1, MSG_PEEK) == 1 && type == SSL3_RT_HANDSHAKE) {
+	if (has_data && type == SSL3_RT_HANDSHAKE) {
 		start_handshake(r);
 		return;
 	}
-	refusal_add(r, "the client does not use TLS");
+	refusal_add(r, has_data ? "the client does not use TLS"
+				: "connection closed before the TLS handshake");
 	send_alert(fd);
 	relay_free(r);
 }
@@ -766,6 +792,7 @@ calls_wrap(struct tls *t, int fd, enum tls_side side, const char *name)
 	    .near_fd = pair[0],
 	    .inode = st.st_ino,
 	    .side = side};
+	(void)SSL_set_app_data(ssl, r->unverified);
 	(void)__atomic_add_fetch(&t->open, 1, __ATOMIC_RELAXED);
 	pthread_mutex_lock(&t->lock);
 	TAILQ_INSERT_TAIL(&t->new_relays, r, link);
@@ -810,4 +837,5 @@ const struct tls_calls tls_calls = {
     .refused = calls_refused,
     .name = calls_name,
     .open = calls_open,
+    .is_for = calls_is_for,
 };

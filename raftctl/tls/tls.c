@@ -52,6 +52,12 @@ tls_about(const struct tls *t, struct tls_about *out)
 	calls->about(t, out);
 }
 
+bool
+tls_is_for(const struct tls *t, const char *host, char names[TLS_NAMES_MAX])
+{
+	return calls->is_for(t, host, names);
+}
+
 int
 tls_wrap(struct tls *t, int fd, enum tls_side side, const char *name)
 {

@@ -36,8 +36,9 @@
 #define TLS_HOLD_MAX ((size_t)256 * 1024)
 #define TLS_HANDSHAKE_S 5
 #define TLS_LINGER_S 2
-#define TLS_REASON_MAX 128
-#define TLS_NAME_MAX 65 /* includes the NUL */
+#define TLS_REASON_MAX 256
+#define TLS_NAMES_MAX 100 /* size of a list of names and addresses */
+#define TLS_NAME_MAX 65	  /* includes the NUL */
 
 struct tls;
 
@@ -72,6 +73,12 @@ struct tls_about {
 	bool is_foreign; /* not signed by any of our authorities */
 };
 void tls_about(const struct tls *, struct tls_about *);
+/*
+ * Return true if our own certificate is valid for this host name or IP address.
+ * List the names and addresses of the certificate in `names`.
+ */
+bool tls_is_for(
+    const struct tls *, const char *host, char names[TLS_NAMES_MAX]);
 
 enum tls_side { TLS_ACCEPT, TLS_CONNECT };
 

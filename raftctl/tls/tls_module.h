@@ -18,6 +18,8 @@ struct tls_calls {
 	bool (*refused)(struct tls *, int fd, char why[TLS_REASON_MAX]);
 	bool (*name)(struct tls *, int fd, char name[TLS_NAME_MAX]);
 	unsigned (*open)(const struct tls *);
+	bool (*is_for)(
+	    const struct tls *, const char *host, char names[TLS_NAMES_MAX]);
 };
 
 #endif
