@@ -17,6 +17,7 @@
 #include "raftctl/wire/wire.h"
 #include "raftd/access.h"
 #include "raftd/conf_check.h"
+#include "raftd/conf_mistakes.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/net.h"
@@ -441,11 +442,13 @@ next_item(const char **list, char *item, size_t size, struct errtext *et)
 
 	if (len == 0)
 		return errtext(et, -EINVAL, "the list has an empty item");
+	(void)snprintf(
+	    item, size, "%.*s", (int)(len < size ? len : size), text);
+	if (conf_check_comma(item, et) < 0)
+		return -EINVAL;
 	if (len >= size)
 		return errtext(
 		    et, -EINVAL, "the item '%.40s...' is too long", text);
-	memcpy(item, text, len);
-	item[len] = '\0';
 	if (**list == ',') {
 		(*list)++;
 		if (**list == '\0')
@@ -1046,6 +1049,8 @@ read_sources(struct conf *c, struct errtext *et)
 		ret = conf_read_file(c, c->file, et);
 	if (ret == 0)
 		ret = conf_validate(c, et);
+	if (ret == 0)
+		ret = conf_check_members(c, et);
 	if (ret == 0)
 		ret = check_all_tls_files(c, et);
 	if (ret == 0 && c->access[0] != '\0')

@@ -13,16 +13,23 @@
 
 #include "raftd/certificates.h"
 
+bool
+conf_check_is_service(const char *file)
+{
+	const size_t len = sizeof(CONF_CHECK_DIR) - 1;
+	char path[PATH_MAX];
+
+	return realpath(file, path) != NULL &&
+	       strncmp(path, CONF_CHECK_DIR "/", len + 1) == 0 &&
+	       strchr(path + len + 1, '/') == NULL;
+}
+
 int
 conf_check_switch_user(const char *file, struct errtext *et)
 {
-	const size_t len = sizeof(CONF_CHECK_DIR) - 1;
 	const struct passwd *user;
-	char path[PATH_MAX];
 
-	if (geteuid() != 0 || realpath(file, path) == NULL ||
-	    strncmp(path, CONF_CHECK_DIR "/", len + 1) != 0 ||
-	    strchr(path + len + 1, '/') != NULL ||
+	if (geteuid() != 0 || !conf_check_is_service(file) ||
 	    (user = getpwnam(CONF_CHECK_USER)) == NULL)
 		return 0;
 	if (initgroups(user->pw_name, user->pw_gid) < 0 ||

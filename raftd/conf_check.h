@@ -15,6 +15,8 @@
 /* User that runs the systemd service. */
 #define CONF_CHECK_USER "raftkit"
 
+/* Return true if `file` is in CONF_CHECK_DIR. */
+bool conf_check_is_service(const char *file);
 /*
  * If this process runs as root and `file` is in CONF_CHECK_DIR, switch
  * permanently to CONF_CHECK_USER.  The check then also reports files that the

@@ -9,11 +9,14 @@
 
 #include "raftctl/wire/text_file.h"
 #include "raftd/conf.h"
+#include "raftd/conf_check.h"
+#include "raftd/conf_mistakes.h"
 
 #define BLANKS " \t"
 
 struct file_reader {
 	struct conf *conf;
+	const char *path; /* name of the configuration file */
 	const char *p, *end;
 	unsigned line;
 	unsigned bad_line; /* 0: no error */
@@ -151,6 +154,51 @@ strip_value(struct file_reader *r, const struct conf_setting *s, char *value)
 	return r->bad_line == 0;
 }
 
+/*
+ * Return a copy of a value, or NULL if memory runs out.  If the value is the
+ * relative name of a file that is not in the current directory, look for the
+ * file next to the configuration file.
+ *
+ * The service runs in the directory of its configuration file.  A check of that
+ * file therefore ignores the current directory.
+ */
+static char *
+copy_value(const struct file_reader *r, const struct conf_setting *s,
+    const char *value)
+{
+	const char *slash = strrchr(r->path, '/');
+	bool is_service;
+	char *path;
+
+	if (s == NULL || !is_path(s) || strcmp(s->argument, "FILE") != 0 ||
+	    slash == NULL || value[0] == '/' || value[0] == '\0')
+		return strdup(value);
+	is_service = r->conf->check && conf_check_is_service(r->path);
+	if (!is_service && access(value, F_OK) == 0)
+		return strdup(value);
+	if (asprintf(&path, "%.*s/%s", (int)(slash - r->path), r->path, value) <
+	    0)
+		return NULL;
+	if (is_service || access(path, F_OK) == 0 || errno != ENOENT)
+		return path;
+	free(path);
+	return strdup(value);
+}
+
+/* Change a setting.  Name a missing newline as the cause of a bad value. */
+static void
+set_value(struct file_reader *r, const char *name, const char *value)
+{
+	struct errtext why;
+	int ret = conf_set(r->conf, name, value, CONF_FILE, &why);
+
+	if (ret != -ENOENT && conf_check_newline(value, ret == 0, &why) < 0 &&
+	    (ret < 0 || access(value, F_OK) < 0))
+		ret = -EINVAL;
+	if (ret < 0)
+		set_error(r, why.text);
+}
+
 static int
 add_setting(
     void *user, const char *section, const char *name, const char *value)
@@ -172,12 +220,11 @@ add_setting(
 		set_error(r, why.text);
 		return 0;
 	}
-	copy = strdup(value);
+	copy = copy_value(r, s, value);
 	if (copy == NULL)
 		set_error(r, "out of memory");
-	else if ((s == NULL || strip_value(r, s, copy)) &&
-		 conf_set(r->conf, name, copy, CONF_FILE, &why) < 0)
-		set_error(r, why.text);
+	else if (s == NULL || strip_value(r, s, copy))
+		set_value(r, name, copy);
 	free(copy);
 	return r->bad_line == 0;
 }
@@ -186,7 +233,8 @@ int
 conf_parse_text(struct conf *c, const char *path, const char *text, size_t len,
     struct errtext *et)
 {
-	struct file_reader r = {.conf = c, .p = text, .end = text + len};
+	struct file_reader r = {
+	    .conf = c, .path = path, .p = text, .end = text + len};
 	int line;
 
 	line = ini_parse_stream(read_line, &r, add_setting, &r);
