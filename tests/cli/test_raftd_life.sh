@@ -116,7 +116,7 @@ is "the service manager receives all state changes" \
 
 # Two of three servers are missing, so that a put stays pending.
 three="-n 1 -d $T/d3 -p $peer -c $client --request-timeout 60s --grace 60s
-    --bootstrap 1=$peer,2=unix:$T/p2,3=unix:$T/p3"
+    --election 30s --bootstrap 1=$peer,2=unix:$T/p2,3=unix:$T/p3"
 # shellcheck disable=SC2086
 ok "a server without a majority starts" server $three
 raftctl -t 10s -s "$client" put k v >/dev/null 2>&1 &
