@@ -34,7 +34,8 @@ certificate_describe(const struct tls *tls, enum certificate_for whom,
 	if (about.until <= now_s)
 		cause = "the certificate has expired";
 	else if (about.from > now_s)
-		cause = "the certificate is not valid yet";
+		cause = "the certificate is not valid yet: check the clock of "
+			"this machine";
 	else if (whom == CERTIFICATE_PEERS && about.is_foreign)
 		cause = "other servers refuse the certificate: no CA in "
 			"'peer-tls-ca' signed it";

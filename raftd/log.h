@@ -73,7 +73,7 @@ bool log_limit_count(struct log_limit *, unsigned max, uint64_t now_ns);
  */
 struct log_recent {
 	struct {
-		char fields[400];
+		char fields[800];
 		uint64_t at_ns, more;
 	} line[LOG_RECENT_LINES];
 };

@@ -141,11 +141,28 @@ net_addr_is_local(const struct net_addr *a)
 
 	if (a->is_unix || strcmp(a->host, "localhost") == 0)
 		return true;
-	if (net_addr_numeric(a, &s) < 0)
-		return false;
-	if (s.sa.sa_family == AF_INET)
-		return (ntohl(s.in4.sin_addr.s_addr) >> 24) == 127;
-	return IN6_IS_ADDR_LOOPBACK(&s.in6.sin6_addr);
+	return net_addr_numeric(a, &s) == 0 && net_sock_is_loopback(&s);
+}
+
+bool
+net_sock_is_loopback(const struct net_sock *s)
+{
+	if (s->sa.sa_family == AF_INET)
+		return (ntohl(s->in4.sin_addr.s_addr) >> 24) == 127;
+	return s->sa.sa_family == AF_INET6 &&
+	       IN6_IS_ADDR_LOOPBACK(&s->in6.sin6_addr);
+}
+
+void
+net_sock_ip(const struct net_sock *s, char ip[INET6_ADDRSTRLEN])
+{
+	ip[0] = '\0';
+	if (s->sa.sa_family == AF_INET)
+		(void)inet_ntop(
+		    AF_INET, &s->in4.sin_addr, ip, INET6_ADDRSTRLEN);
+	else if (s->sa.sa_family == AF_INET6)
+		(void)inet_ntop(
+		    AF_INET6, &s->in6.sin6_addr, ip, INET6_ADDRSTRLEN);
 }
 
 static int

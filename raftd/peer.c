@@ -19,6 +19,7 @@
 #include "raftctl/wire/frame.h"
 #include "raftctl/wire/wire.h"
 #include "raftd/clocks.h"
+#include "raftd/link_report.h"
 #include "raftd/log.h"
 #include "raftd/output_queue.h"
 #include "raftd/resolve_host.h"
@@ -34,6 +35,7 @@ struct chan {
 	struct outq out;
 	struct event read_ev, write_ev;
 	bool is_writing;
+	char start[2]; /* first bytes that were received */
 };
 
 enum link_state {
@@ -70,7 +72,7 @@ struct link {
 	uint64_t redial_ns, deadline_ns, backoff_ns;
 	uint64_t up_ns; /* time when the state became LINK_UP */
 	unsigned attempts;
-	char cause[128];	 /* last logged cause of a failure */
+	struct link_report report;
 	struct inbound *inbound; /* the member's connection to us, or NULL */
 	size_t longest;		 /* longest message since the queue was empty */
 	bool is_dirty;
@@ -103,7 +105,7 @@ struct peers {
 	unsigned count;
 	struct inbound_list strangers, linked;
 	unsigned strangers_count;
-	struct log_recent refusals; /* recent log lines about refusals */
+	struct refusals refusals;
 	/* when to resume accepting; 0 if not paused */
 	uint64_t accept_retry_ns;
 	bool is_set; /* members may have changed since the last tick */
@@ -140,6 +142,7 @@ chan_open(struct chan *w, struct event_base *base, int fd,
 {
 	w->fd = fd;
 	w->is_writing = false;
+	memset(w->start, 0, sizeof(w->start));
 	frame_reader_init(&w->reader, PEER_HELLO_LEN_MAX);
 	outq_init(&w->out);
 	/* This cannot fail, because the event base has a backend. */
@@ -207,6 +210,8 @@ chan_read(struct chan *w, size_t *room)
 		*room = 1 << 20;
 	n = read(w->fd, p, *room);
 	if (n > 0) {
+		if (w->start[0] == 0)
+			memcpy(w->start, p, n > 1 ? 2 : 1);
 		frame_filled(&w->reader, (size_t)n);
 		return (int)n;
 	}
@@ -227,6 +232,13 @@ chan_queue(struct chan *w, struct mp_buf *b)
 
 /* ---- links: connections to other servers ------------------------------- */
 
+static void
+link_set_inbound(struct link *p, struct inbound *in)
+{
+	p->inbound = in;
+	link_report_inbound(&p->report, in != NULL);
+}
+
 static struct link *
 find_link(struct peers *ps, uint64_t id)
 {
@@ -236,26 +248,6 @@ find_link(struct peers *ps, uint64_t id)
 		if (ps->peer[i]->id == id)
 			return ps->peer[i];
 	return NULL;
-}
-
-/*
- * Log why a link has failed.  A server that is down causes hundreds of failed
- * attempts.  Therefore, a repeated cause is logged only at level debug.
- */
-static void
-log_link_failure(struct link *p, const char *cause)
-{
-	enum host_log_level level = HOST_DEBUG;
-	char quoted[300];
-
-	if (p->state == LINK_UP || strcmp(p->cause, cause) != 0)
-		level = HOST_INFO;
-	log_event(level, "event=link.%s peer=%llu address=%s cause=%s",
-	    p->state == LINK_UP ? "down" : "failed", (unsigned long long)p->id,
-	    p->addr.text, log_quote(quoted, sizeof(quoted), cause));
-	(void)snprintf(p->cause, sizeof(p->cause), "%s", cause);
-	if (p->state != LINK_UP)
-		host_link_failed(p->peers->host, p->id, cause);
 }
 
 static void
@@ -268,7 +260,10 @@ link_fail(struct link *p, const char *cause)
 	/* Connect again immediately if the link has worked for some time. */
 	if (was_up && t - p->up_ns >= ps->opt.election_ns)
 		p->backoff_ns = 0;
-	log_link_failure(p, cause);
+	link_report_failure(&p->report, p->is_second, &p->addr,
+	    &p->named[p->is_second].dialled, cause);
+	if (!was_up)
+		host_link_failed(ps->host, p->id, cause);
 	chan_close(&p->chan);
 	p->state = LINK_DOWN;
 	p->redial_ns = t + p->backoff_ns;
@@ -283,7 +278,22 @@ link_fail(struct link *p, const char *cause)
 static void
 link_fail_errno(struct link *p, int err)
 {
-	link_fail(p, strerror(-err));
+	char why[TLS_REASON_MAX];
+
+	if (p->state == LINK_HELLO && is_refused(p->peers, p->chan.fd, why))
+		link_fail(p, why);
+	else
+		link_fail(p, err == -ECONNRESET ? LINK_CLOSED : strerror(-err));
+}
+
+static void
+link_fail_resolve(struct link *p, const char *why)
+{
+	char cause[LINK_CAUSE_MAX];
+
+	(void)snprintf(cause, sizeof(cause), "cannot resolve '%s': %.100s",
+	    p->addr.host, why);
+	link_fail(p, cause);
 }
 
 /* Start TLS on a new connection, if it is configured.  Return 0 or -errno. */
@@ -416,7 +426,7 @@ resolved_cb(
 	if (count > 0)
 		link_dial_named(p, &n->last);
 	else if (!link_dial_known(p))
-		link_fail(p, cause);
+		link_fail_resolve(p, cause);
 }
 
 /*
@@ -448,7 +458,7 @@ static void
 link_resolve_timeout(struct link *p)
 {
 	if (!link_dial_known(p))
-		link_fail(p, "the resolver does not respond");
+		link_fail_resolve(p, "the resolver does not respond");
 }
 
 static void
@@ -474,10 +484,8 @@ link_set_up(struct link *p)
 	p->up_ns = boot_ns();
 	p->named[p->is_second].linked = p->named[p->is_second].dialled;
 	p->named[0].is_new = p->named[1].is_new = false;
-	p->cause[0] = '\0';
 	p->peers->stat.links++;
-	log_event(HOST_INFO, "event=link.up peer=%llu address=%s",
-	    (unsigned long long)p->id, p->addr.text);
+	link_report_up(&p->report, &p->addr);
 	host_link_up(p->peers->host, p->id);
 }
 
@@ -496,6 +504,18 @@ link_send_refusal(struct link *p, const char *why)
 	mp_buf_release(&b);
 }
 
+/* Return true if `result` is the answer to the hello request of a client. */
+static bool
+is_for_client(struct mp_span result)
+{
+	struct mp_cur cur = mp_cur_span(result);
+	struct mp_map m;
+	uint64_t protocol;
+
+	return mp_read_mapping(&cur, &m) == 0 &&
+	       mp_get_u64(&m, "protocol", &protocol) == 0;
+}
+
 static void
 link_check_answer(struct link *p, const struct frame *f)
 {
@@ -503,7 +523,7 @@ link_check_answer(struct link *p, const struct frame *f)
 	struct wire_error e;
 	struct host_hello h;
 	const char *why;
-	char cause[128];
+	char cause[LINK_CAUSE_MAX];
 
 	if (f->type != FRAME_RESPONSE) {
 		link_fail(
@@ -512,14 +532,14 @@ link_check_answer(struct link *p, const struct frame *f)
 	}
 	if (mp_read_nil(&error) < 0) {
 		wire_read_error(f->error, &e);
-		(void)snprintf(
-		    cause, sizeof(cause), "refused: %.100s", e.message);
+		(void)snprintf(cause, sizeof(cause), "refused: %s", e.message);
 		p->backoff_ns = p->peers->opt.election_ns / 4;
 		link_fail(p, cause);
 		return;
 	}
 	if (host_hello_read(f->result, &h) < 0) {
-		link_fail(p, "malformed hello");
+		link_fail(p, is_for_client(f->result) ? LINK_CLIENT_PORT
+						      : "malformed hello");
 		return;
 	}
 	why = h.id != p->id ? "another server uses this address"
@@ -539,16 +559,11 @@ link_read_cb(evutil_socket_t fd, short what, void *arg)
 	struct link *p = arg;
 	struct frame f;
 	size_t room;
-	char why[TLS_REASON_MAX];
 	int ret;
 
+	(void)fd;
 	(void)what;
 	ret = chan_read(&p->chan, &room);
-	if (ret == -ECONNRESET) {
-		link_fail(
-		    p, is_refused(p->peers, fd, why) ? why : "closed by peer");
-		return;
-	}
 	if (ret < 0) {
 		link_fail_errno(p, ret);
 		return;
@@ -560,8 +575,10 @@ link_read_cb(evutil_socket_t fd, short what, void *arg)
 		return;
 	/* The accepting side sends only one message: the answer to the hello
 	 * request. */
-	if (ret < 0 || p->state != LINK_HELLO)
+	if (p->state != LINK_HELLO)
 		link_fail(p, "protocol error");
+	else if (ret < 0)
+		link_fail(p, link_identify_protocol(p->chan.start, false));
 	else
 		link_check_answer(p, &f);
 }
@@ -625,7 +642,7 @@ inbound_end(struct inbound *in, const char *cause)
 
 	p = id != 0 ? find_link(ps, id) : NULL;
 	if (p != NULL && p->inbound == in)
-		p->inbound = NULL;
+		link_set_inbound(p, NULL);
 	inbound_free(in);
 	if (id == 0)
 		return;
@@ -637,31 +654,27 @@ inbound_end(struct inbound *in, const char *cause)
 		p->redial_ns = 0;
 }
 
-/*
- * Log a refused connection.  `peer` is the ID that the other server claimed, or
- * 0.
- */
+/* Report a refused connection.  `hello` is NULL if none was received. */
 static void
-log_refusal(const struct inbound *in, uint64_t peer, const char *why)
+report_refusal(
+    const struct inbound *in, const struct host_hello *hello, const char *why)
 {
 	struct peers *ps = in->peers;
-	char quoted[200], from[80];
 
 	ps->stat.refused++;
-	log_once_per_minute(&ps->refusals, HOST_WARN,
-	    "event=link.refused peer=%llu from=%s cause=%s",
-	    (unsigned long long)peer, log_quote(from, sizeof(from), in->from),
-	    log_quote(quoted, sizeof(quoted), why));
+	/* It is normal that a server lacks a replica of another group. */
+	refusals_add(&ps->refusals, in->from, hello, why,
+	    hello != NULL && hello->group != ps->opt.group);
 }
 
 static void
-inbound_refuse(struct inbound *in, uint64_t from, uint64_t msgid,
-    enum wire_status status, const char *why)
+inbound_refuse(struct inbound *in, const struct host_hello *hello,
+    uint64_t msgid, enum wire_status status, const char *why)
 {
 	struct wire_error e = {.status = status};
 	struct mp_buf b;
 
-	log_refusal(in, from, why);
+	report_refusal(in, hello, why);
 	(void)snprintf(e.message, sizeof(e.message), "%s", why);
 	mp_buf_init(&b);
 	frame_put_error(&b, msgid);
@@ -685,6 +698,7 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 
 	TAILQ_REMOVE(&ps->strangers, in, link);
 	ps->strangers_count--;
+	refusals_clear(&ps->refusals, in->from, h);
 	in->id = h->id;
 	in->boot = h->boot;
 	in->nonce = h->nonce;
@@ -702,7 +716,7 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 	host_peer_linked(ps->host, h->id, now());
 	p = find_link(ps, h->id);
 	if (p != NULL) {
-		p->inbound = in;
+		link_set_inbound(p, in);
 		if (p->state == LINK_DOWN)
 			p->redial_ns = 0; /* retry now: the member is up */
 	}
@@ -752,6 +766,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 	struct mp_span map;
 	struct host_hello h;
 	const char *why;
+	char other[LINK_CAUSE_MAX];
 	uint32_t count;
 
 	if (f->type != FRAME_REQUEST || !mp_span_eq(f->method, "hello") ||
@@ -759,7 +774,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 	    mp_read_raw(&cur, &map) < 0 || host_hello_read(map, &h) < 0) {
 		/* Use message ID 0, as for malformed input, because clients
 		 * show errors with this ID to the user. */
-		inbound_refuse(in, 0, 0, WIRE_PROTOCOL_ERROR,
+		inbound_refuse(in, NULL, 0, WIRE_PROTOCOL_ERROR,
 		    "this address is for other servers: clients must use an "
 		    "address set with raftd --client");
 		return -1;
@@ -769,8 +784,15 @@ inbound_hello(struct inbound *in, const struct frame *f)
 		return -1;
 	}
 	why = host_hello_check(in->peers->host, &h, now());
+	if (why != NULL && strcmp(why, HELLO_OTHER_ID) == 0) {
+		(void)snprintf(other, sizeof(other),
+		    LINK_OTHER_ID "%llu, not to server %llu",
+		    (unsigned long long)in->peers->opt.id,
+		    (unsigned long long)h.to);
+		why = other;
+	}
 	if (why != NULL) {
-		inbound_refuse(in, h.id, f->msgid, WIRE_DENIED, why);
+		inbound_refuse(in, &h, f->msgid, WIRE_DENIED, why);
 		return -1;
 	}
 	inbound_accept(in, f->msgid, &h);
@@ -799,8 +821,8 @@ inbound_read_frames(struct inbound *in)
 	if (ret == 0)
 		return 0;
 	if (in->id == 0)
-		inbound_refuse(in, 0, 0, WIRE_PROTOCOL_ERROR,
-		    "not a MessagePack-RPC message");
+		inbound_refuse(in, NULL, 0, WIRE_PROTOCOL_ERROR,
+		    link_identify_protocol(in->chan.start, true));
 	else
 		inbound_end(in, "malformed message");
 	return -1;
@@ -819,7 +841,7 @@ inbound_read_cb(evutil_socket_t fd, short what, void *arg)
 		ret = chan_read(&in->chan, &room);
 		if (ret < 0) {
 			if (in->id == 0 && is_refused(in->peers, fd, why))
-				log_refusal(in, 0, why);
+				report_refusal(in, NULL, why);
 			inbound_end(
 			    in, ret == -ECONNRESET ? "closed" : strerror(-ret));
 			return;
@@ -907,7 +929,8 @@ peers_add_connection(struct peers *ps, int fd, uint8_t *data, size_t len)
 static void
 peers_pause_accepting(struct peers *ps, int err)
 {
-	log_event(HOST_ERROR, "event=link.accept error=\"%s\"", strerror(-err));
+	log_once_per_minute(&ps->refusals.logged, HOST_ERROR,
+	    "event=link.accept error=\"%s\"", strerror(-err));
 	(void)event_del(ps->accept_ev);
 	ps->accept_retry_ns = boot_ns() + PEER_ACCEPT_RETRY_NS;
 }
@@ -950,6 +973,7 @@ peers_new(struct event_base *base, const struct peers_options *opt,
 	ps->base = base;
 	ps->opt = *opt;
 	ps->listener = *listener;
+	refusals_init(&ps->refusals, opt->election_ns);
 	TAILQ_INIT(&ps->strangers);
 	TAILQ_INIT(&ps->linked);
 	/* Servers on one machine can have different 127.x addresses.  In this
@@ -1062,11 +1086,12 @@ add_link(struct peers *ps, const struct host_member *m)
 	}
 	p->peers = ps;
 	p->id = m->id;
+	link_report_init(&p->report, m->id);
 	p->addr = p->address[0];
 	p->chan.fd = -1;
 	TAILQ_FOREACH (in, &ps->linked, link)
 		if (in->id == m->id)
-			p->inbound = in;
+			link_set_inbound(p, in);
 	ps->peer[ps->count++] = p;
 }
 
@@ -1211,7 +1236,9 @@ peers_tick(struct peers *ps, struct host_time t)
 			link_resolve_timeout(p);
 		else if (p->state != LINK_DOWN && p->state != LINK_UP &&
 			 t.mono_ns >= p->deadline_ns)
-			link_fail(p, "timeout");
+			link_fail(p, p->state == LINK_HELLO
+					 ? LINK_NO_HELLO
+					 : LINK_NO_CONNECTION);
 		due = p->state == LINK_DOWN ? p->redial_ns
 		      : p->state == LINK_UP ? UINT64_MAX
 					    : p->deadline_ns;
@@ -1245,4 +1272,34 @@ void
 peers_stat(const struct peers *ps, struct peers_stat *out)
 {
 	*out = ps->stat;
+}
+
+const struct net_listener *
+peers_listener(const struct peers *ps)
+{
+	return &ps->listener;
+}
+
+void
+peers_put_links(const struct peers *ps, struct mp_buf *b)
+{
+	uint32_t count = 0;
+
+	for (unsigned i = 0; i < ps->count; i++)
+		count +=
+		    ps->peer[i]->state == LINK_UP ? 1 : ps->peer[i]->addresses;
+	mp_put_str(b, "links");
+	mp_put_array(b, count);
+	for (unsigned i = 0; i < ps->count; i++) {
+		const struct link *p = ps->peer[i];
+
+		if (p->state == LINK_UP)
+			link_report_put(&p->report, p->is_second, &p->addr, b);
+		else
+			for (unsigned a = 0; a < p->addresses; a++)
+				link_report_put(
+				    &p->report, a == 1, &p->address[a], b);
+	}
+	mp_put_str(b, "refused");
+	refusals_put(&ps->refusals, b);
 }

@@ -116,5 +116,8 @@ void peers_flush(struct peers *);
  */
 uint64_t peers_tick(struct peers *, struct host_time);
 void peers_stat(const struct peers *, struct peers_stat *);
+const struct net_listener *peers_listener(const struct peers *);
+/* Append the keys `links` and `refused` of the status, with their values. */
+void peers_put_links(const struct peers *, struct mp_buf *);
 
 #endif

@@ -40,6 +40,7 @@
 #include "raftd/request_id_share.h"
 #include "raftd/scrub.h"
 #include "raftd/service.h"
+#include "raftd/setup_hints.h"
 #include "raftd/snapshot_thread.h"
 #include "raftd/start_gateways.h"
 #include "raftd/start_groups.h"
@@ -91,6 +92,8 @@ static_assert(SERVER_PEER_LEN_MAX >=
 /* Upper bound for the default value of `history-size`. */
 #define SERVER_HISTORY_MAX (256ull << 20)
 #define SERVER_SEGMENTS_MIN 32 /* log segments that must fit on the disk */
+/* Interval for measuring the free space, which other programs can use up. */
+#define SERVER_MEASURE_NS 10000000000ull
 #define STOP_EXTRA_NS \
 	30000000000ull /* time to close everything after the grace period */
 
@@ -141,6 +144,7 @@ struct server {
 	uint64_t input_rate; /* messages per millisecond */
 	/* while stopping: the request count, and the time of its last change */
 	uint64_t requests, request_ns;
+	uint64_t measure_ns;	/* next measurement of the free space */
 	struct saver *snapshot; /* NULL: no snapshot is being written */
 	struct scrub *scrub;
 	struct monitor monitor;
@@ -249,6 +253,26 @@ env_log(void *ctx, enum host_log_level level, const char *fields)
 {
 	(void)ctx;
 	log_fields(level, fields);
+}
+
+static struct setup
+get_setup(const struct server *s)
+{
+	return (struct setup){.conf = s->conf,
+	    .host = s->host,
+	    .peer = peers_listener(s->peers),
+	    .tls = s->peer_tls};
+}
+
+static void
+env_put_links(void *ctx, struct mp_buf *b)
+{
+	const struct server *s = ctx;
+	const struct setup setup = get_setup(s);
+
+	peers_put_links(s->peers, b);
+	mp_put_str(b, "hints");
+	setup_put_hints(&setup, b);
 }
 
 /* Exit immediately, but remove the listening sockets first. */
@@ -436,10 +460,12 @@ load_all_tls(struct server *s, struct errtext *et)
 	return ret == 0 ? load_tls(&peer, &s->peer_tls, et) : ret;
 }
 
+/* Check the certificates and the other settings, and log the problems. */
 static void
-report_certificates(const struct server *s)
+check_setup(const struct server *s)
 {
 	const struct conf *c = s->conf;
+	const struct setup setup = get_setup(s);
 	const struct host_certificates end = {
 	    .client_ms = certificate_check(
 		s->client_tls, CERTIFICATE_CLIENTS, c->client_tls.cert),
@@ -447,6 +473,7 @@ report_certificates(const struct server *s)
 		s->peer_tls, CERTIFICATE_PEERS, c->peer_tls.cert)};
 
 	host_set_certificates(s->host, &end);
+	setup_log_hints(&setup);
 }
 
 /* Read the access rules.  After an error, keep the existing rules. */
@@ -548,7 +575,7 @@ reload_conf(struct server *s)
 		ret = load_all_tls(s, &et);
 	}
 	if (ret == 0)
-		report_certificates(s);
+		check_setup(s);
 	if (ret == 0)
 		ret = load_access_rules(s, &et);
 	if (ret == 0)
@@ -872,9 +899,22 @@ report_disk_space(struct server *s)
 	struct storage_stat st;
 
 	storage_stat(s->storage, &st);
-	if (st.disk_bytes > 0)
-		host_set_space(
-		    s->host, st.free_bytes + st.archive_bytes, st.wal_bytes);
+	if (st.disk_bytes == 0)
+		return;
+	st.free_bytes += st.archive_bytes;
+	host_set_space(s->host, st.free_bytes, st.wal_bytes);
+	host_check_space(s->host, st.free_bytes, st.disk_bytes);
+}
+
+/* Measure the free space regularly.  Return the next deadline. */
+static uint64_t
+measure_disk_space(struct server *s, struct host_time t)
+{
+	if (t.mono_ns >= s->measure_ns) {
+		storage_measure_if_rested(s->storage);
+		s->measure_ns = t.mono_ns + SERVER_MEASURE_NS;
+	}
+	return s->measure_ns;
 }
 
 /*
@@ -944,6 +984,7 @@ run_turn(struct server *s)
 		t = now();
 	}
 	next = min_ns(next, stop_if_unneeded(s, t));
+	next = min_ns(next, measure_disk_space(s, t));
 	next = min_ns(next, peers_tick(s->peers, t));
 	next = min_ns(next, service_tick(s->service, t));
 	if (s->groups != NULL) {
@@ -1079,6 +1120,7 @@ open_gateway(struct server *s, enum gateway_kind f, const char *address,
 	ret = net_addr_parse(address, &addr, et);
 	if (ret == 0)
 		ret = net_listen(&addr, &s->gateway_listener[f], et);
+	setup_check_listener(gateway_name[f], &s->gateway_listener[f]);
 	if (ret == 0 && addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
 		ret = errtext(
 		    et, -errno, "cannot set the mode of '%s': %m", addr.path);
@@ -1148,6 +1190,7 @@ open_sockets(struct server *s, struct errtext *et)
 		if (ret < 0)
 			return ret;
 		s->clients = i + 1;
+		setup_check_listener("client", &s->client[i]);
 		if (addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
 			return errtext(et, -errno,
 			    "cannot set the mode of '%s': %m", addr.path);
@@ -1158,6 +1201,7 @@ open_sockets(struct server *s, struct errtext *et)
 			ret = net_listen(&addr, &s->http, et);
 		if (ret < 0)
 			return ret;
+		setup_check_listener("http", &s->http);
 	}
 	ret = open_gateways(s, et);
 	if (ret < 0)
@@ -1166,8 +1210,10 @@ open_sockets(struct server *s, struct errtext *et)
 	peer.addr = addr;
 	if (ret == 0 && s->group_process == NULL)
 		ret = net_listen(&addr, &peer, et);
-	if (ret < 0)
+	if (ret < 0) {
+		setup_explain_listen(c, ret, et);
 		return ret;
+	}
 	return peers_new(s->base, &opt, &peer, &s->peers);
 }
 
@@ -1262,6 +1308,7 @@ open_host(struct server *s, struct errtext *et)
 	    .snapshot_start = env_snapshot_start,
 	    .check_entries = env_check_entries,
 	    .fatal = env_fatal,
+	    .put_links = env_put_links,
 	};
 	struct host_options opt;
 
@@ -1421,7 +1468,7 @@ start_server(struct server *s)
 	ret = open_host(s, &et);
 	if (ret < 0)
 		return log_start_failed(exit_status_of_open(ret), et.text);
-	report_certificates(s);
+	check_setup(s);
 	ret = storage_start(s->storage, host_wal(s->host));
 	if (ret == 0)
 		ret =

@@ -757,6 +757,18 @@ storage_stat(struct storage *s, struct storage_stat *out)
 }
 
 void
+storage_measure_if_rested(struct storage *s)
+{
+	bool is_rested;
+
+	pthread_mutex_lock(&s->lock);
+	is_rested = boot_ns() >= s->measure_ns;
+	pthread_mutex_unlock(&s->lock);
+	if (is_rested)
+		storage_measure(s);
+}
+
+void
 storage_measure(struct storage *s)
 {
 	pthread_mutex_lock(&s->lock);

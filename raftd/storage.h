@@ -113,6 +113,8 @@ void storage_stat(struct storage *, struct storage_stat *);
  * does not wait for the result, because the file system may hang.
  */
 void storage_measure(struct storage *);
+/* Call storage_measure(), unless a slow measurement has just ended. */
+void storage_measure_if_rested(struct storage *);
 /*
  * Finish the jobs that were already passed to a thread, and wait until the
  * threads exit.  Then return all jobs, including those that never ran.  The

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/command/check_links.h"
 #include "raftctl/command/commands.h"
 #include "raftctl/command/find_problems.h"
 #include "raftctl/command/placement.h"
@@ -114,6 +115,7 @@ check_server(struct findings *f, const struct member_answer_row *row)
 	check_request_times(f, what, st, "write");
 	check_request_times(f, what, st, "read");
 	add_server_problems(f, row);
+	check_links(f, st);
 	unsafe = json_object_get(st, "unsafe");
 	if (json_array_size(unsafe) > 0)
 		add_finding(f, what, false, "runs with --unsafe-%s",
@@ -126,6 +128,20 @@ check_server(struct findings *f, const struct member_answer_row *row)
 	check_address(f, what, st);
 	check_certificate(f, what, st, "client_cert_days", "clients");
 	check_certificate(f, what, st, "peer_cert_days", "other servers");
+}
+
+/* Report the endpoints of this client that do not lead to a member. */
+static void
+check_endpoints(struct findings *f, const struct member_answers *s)
+{
+	const char *endpoint;
+	json_t *why;
+
+	json_object_foreach(s->stray, endpoint, why)
+	    add_finding(f, "endpoint", false,
+		"%s leads to no member (%s); if the address is outdated, "
+		"remove it from -s, RAFT_ENDPOINTS or client.conf",
+		endpoint, json_string_value(why));
 }
 
 static int
@@ -369,6 +385,7 @@ cmd_doctor(struct cli *cli, int argc, char **argv)
 	if (status < 0) {
 		for (unsigned i = 0; i < s.count; i++)
 			check_server(&f, &s.rows[i]);
+		check_endpoints(&f, &s);
 		check_clusters(&f, &s);
 		check_quorum(&f, &s);
 		check_digests(&f, &s);

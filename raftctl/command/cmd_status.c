@@ -1,6 +1,10 @@
 /*
  * cmd_status.c - status: print the status of one server or of all members.
  */
+#include <err.h>
+#include <stdio.h>
+
+#include "raftctl/command/check_links.h"
 #include "raftctl/command/commands.h"
 #include "raftctl/command/query_members.h"
 
@@ -24,6 +28,29 @@ static const struct output_column status_columns[] = {
     {0},
 };
 
+/*
+ * Print the connections of a server that is not ready, below its table.  The
+ * other formats are for scripts, which find this information in the record.
+ */
+static void
+print_links(const struct output_table *t, json_t *status)
+{
+	struct findings f;
+	json_t *finding;
+	size_t i;
+
+	if (t->format != OUTPUT_TEXT ||
+	    !json_is_false(json_object_get(status, "ready")))
+		return;
+	f = (struct findings){json_array(), false};
+	check_links(&f, status);
+	(void)fflush(stdout);
+	json_array_foreach(f.list, i, finding)
+	    warnx("%s: %s", json_string_value(json_object_get(finding, "what")),
+		json_string_value(json_object_get(finding, "detail")));
+	json_decref(f.list);
+}
+
 static int
 status_all(struct cli *cli)
 {
@@ -42,6 +69,8 @@ status_all(struct cli *cli)
 		output_record(&t, member_answer_record(&s.rows[i]));
 	}
 	output_end(&t);
+	for (unsigned i = 0; i < s.count; i++)
+		print_links(&t, s.rows[i].status);
 	member_answers_release(&s);
 	return ok ? 0 : 1;
 }
@@ -49,6 +78,7 @@ status_all(struct cli *cli)
 int
 cmd_status(struct cli *cli, int argc, char **argv)
 {
+	struct output_table t;
 	json_t *j;
 	bool all;
 	int status;
@@ -61,6 +91,10 @@ cmd_status(struct cli *cli, int argc, char **argv)
 	j = cli_call_object(cli, "status", &status);
 	if (j == NULL)
 		return status;
-	cli_print_record(cli, j, status_columns);
+	output_begin(&t, cli->format, status_columns);
+	output_record(&t, json_incref(j));
+	output_end(&t);
+	print_links(&t, j);
+	json_decref(j);
 	return 0;
 }

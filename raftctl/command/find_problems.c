@@ -9,16 +9,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/check_links.h"
 #include "raftctl/wire/jsontext.h"
 
 #define ASK_MS_MAX 1000 /* timeout of one request */
+/* Longest detail in one row of a table, which truncates cells at 255 bytes. */
+#define ROW_LEN_MAX 200
 
 /* ---- findings --------------------------------------------------------- */
 
 void
 add_finding(struct findings *f, const char *what, bool ok, const char *fmt, ...)
 {
-	char detail[512];
+	char detail[FINDING_LEN_MAX];
 	va_list ap;
 
 	va_start(ap, fmt);
@@ -142,10 +145,15 @@ check_servers(struct cli *cli, struct findings *f)
 	struct wire_error e;
 	struct member_answers s;
 
-	if (query_members(cli, "status", &s, &e) == WIRE_OK)
-		for (unsigned i = 0; i < s.count; i++)
-			if (s.rows[i].status != NULL)
-				add_server_problems(f, &s.rows[i]);
+	(void)query_members(cli, "status", &s, &e);
+	for (unsigned i = 0; i < s.count; i++) {
+		json_t *status = s.rows[i].status;
+
+		if (status != NULL)
+			add_server_problems(f, &s.rows[i]);
+		if (json_is_false(json_object_get(status, "ready")))
+			check_links(f, status);
+	}
 	member_answers_release(&s);
 }
 
@@ -174,6 +182,45 @@ check_leadership(struct cli *cli, struct findings *f, struct wire_error *e)
 	json_decref(members);
 }
 
+/* Return the length of the first row of a detail.  Prefer to break at ';'. */
+static size_t
+get_row_len(const char *detail)
+{
+	size_t len = strlen(detail), blank = 0;
+
+	if (len <= ROW_LEN_MAX)
+		return len;
+	for (size_t i = 1; i <= ROW_LEN_MAX; i++) {
+		if (detail[i] != ' ' && detail[i - 1] != ',')
+			continue;
+		if (detail[i - 1] == ';')
+			return i;
+		blank = i;
+	}
+	return blank > 0 ? blank : len;
+}
+
+/* Add a finding to a table.  Continue a long detail in further rows. */
+static void
+add_rows(struct output_table *t, json_t *finding)
+{
+	const char *rest =
+	    json_string_value(json_object_get(finding, "detail"));
+	json_t *row = json_copy(finding);
+
+	for (;;) {
+		size_t len = get_row_len(rest);
+
+		(void)json_object_set_new(
+		    row, "detail", json_stringn(rest, len));
+		output_record(t, row);
+		rest += len + (rest[len] == ' ');
+		if (*rest == '\0')
+			return;
+		row = json_pack("{s:s, s:s}", "what", " ", "ok", " ");
+	}
+}
+
 int
 findings_print(struct cli *cli, struct findings *f)
 {
@@ -184,7 +231,13 @@ findings_print(struct cli *cli, struct findings *f)
 	size_t i;
 
 	output_begin(&t, cli->format, columns);
-	json_array_foreach(f->list, i, row) output_record(&t, json_incref(row));
+	json_array_foreach(f->list, i, row)
+	{
+		if (t.format == OUTPUT_TEXT)
+			add_rows(&t, row);
+		else
+			output_record(&t, json_incref(row));
+	}
 	output_end(&t);
 	return f->bad ? 1 : 0;
 }

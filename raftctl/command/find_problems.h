@@ -8,6 +8,8 @@
 #include "raftctl/cli.h"
 #include "raftctl/command/query_members.h"
 
+#define FINDING_LEN_MAX 2048 /* longer details are truncated */
+
 struct findings {
 	json_t *list;
 	bool bad; /* at least one finding is not ok */
@@ -29,6 +31,7 @@ void add_server_problems(struct findings *, const struct member_answer_row *);
  * Add the problems of all servers that respond.  Ignore servers that do not
  * respond, because they may be unreachable only from this client.
  * check_leadership() reports whether the ignored servers follow the leader.
+ * For a server that is not ready, add the state of its connections too.
  */
 void check_servers(struct cli *, struct findings *);
 

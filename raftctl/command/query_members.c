@@ -358,6 +358,36 @@ row_id(const struct member_answer_row *row)
 					 json_object_get(row->status, "id"));
 }
 
+static void
+add_stray(struct member_answers *s, const char *endpoint, const char *why)
+{
+	if (s->stray == NULL)
+		s->stray = json_object();
+	(void)json_object_set_new(s->stray, endpoint, jsontext_string(why));
+}
+
+/* Record an endpoint that does not respond, unless it is a member's. */
+static void
+add_silent(struct member_answers *s, unsigned members,
+    const struct member_answer_row *row)
+{
+	const struct wire_error *e = &row->error;
+
+	for (unsigned i = 0; i < members; i++)
+		if (strcmp(s->rows[i].endpoint, row->endpoint) == 0)
+			return;
+	add_stray(
+	    s, row->endpoint, e->cause[0] != '\0' ? e->cause : e->message);
+}
+
+static bool
+is_other_cluster(json_t *a, json_t *b)
+{
+	a = json_object_get(a, "cluster");
+	b = json_object_get(b, "cluster");
+	return a != NULL && b != NULL && json_equal(a, b) != 1;
+}
+
 /*
  * Merge row `at` into an earlier row for the same member.  Return false if
  * there is no such row.  Duplicates arise when the user gives a member's
@@ -373,6 +403,9 @@ merge_row(struct member_answers *s, unsigned at)
 
 		if (row_id(row) == 0 || row_id(other) != row_id(row))
 			continue;
+		if (is_other_cluster(other->status, row->status))
+			add_stray(
+			    s, row->endpoint, "it belongs to another cluster");
 		if (other->status == NULL) {
 			uint64_t id = other->id;
 
@@ -398,8 +431,11 @@ merge_rows(struct member_answers *s)
 		struct member_answer_row *row = &s->rows[i];
 		bool drop = merge_row(s, i);
 
-		if (!drop && s->members_known && row->id == 0)
-			drop = row->status == NULL;
+		if (!drop && s->members_known && row->id == 0 &&
+		    row->status == NULL) {
+			add_silent(s, kept, row);
+			drop = true;
+		}
 		if (drop) {
 			json_decref(row->status);
 			row->status = NULL;
@@ -470,6 +506,7 @@ member_answers_release(struct member_answers *s)
 	for (unsigned i = 0; i < s->count; i++)
 		json_decref(s->rows[i].status);
 	free(s->rows);
+	json_decref(s->stray);
 }
 
 const char *

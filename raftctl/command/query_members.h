@@ -29,6 +29,9 @@ struct member_answers {
 	bool members_known;
 	/* why the list of members is unavailable */
 	struct wire_error members_error;
+	/* The user's endpoints that lead to no member, each with the reason.
+	 * These endpoints have no row.  NULL: there are none. */
+	json_t *stray;
 };
 
 /*

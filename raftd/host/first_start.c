@@ -1,5 +1,6 @@
 /*
- * first_start.c - check if a directory without an identity is new.
+ * first_start.c - check if a directory without an identity is new, and compare
+ * later starts with the first one.
  *
  * A first start writes the first batch of the log, and then the identity.  If
  * the server crashes between these two writes, no other server knows about it
@@ -9,6 +10,7 @@
  * it.  In this case the start is refused, and nothing is changed.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "raftd/host/snapshots/snapshots.h"
@@ -90,4 +92,29 @@ first_start_prepare(
 		return errtext(et, -EBADMSG,
 		    "the data directory has a log, but no file 'identity'");
 	return is_begun ? reset_log(h, options, et) : 0;
+}
+
+bool
+host_first_list_differs(const struct host *h, char text[HOST_DIFFERENCE_MAX])
+{
+	const struct config_entry *first = group_config(h);
+	const struct host_member *m = h->opt.bootstrap;
+	int at;
+
+	/* In a restored directory, entry 1 is part of a snapshot with data. */
+	if (h->log_last != 1 || h->applied_at_boot != 0 ||
+	    h->opt.bootstrap_count == 0 || first->config.count == 0)
+		return false;
+	for (unsigned i = 0; i < h->opt.bootstrap_count; i++) {
+		at = config_find_member(first, m[i].id);
+		if (at >= 0 && strcmp(first->address[at], m[i].address) == 0)
+			continue;
+		(void)snprintf(text, HOST_DIFFERENCE_MAX,
+		    "server %llu was %s, now %s", (unsigned long long)m[i].id,
+		    at >= 0 ? first->address[at] : "missing", m[i].address);
+		return true;
+	}
+	(void)snprintf(text, HOST_DIFFERENCE_MAX, "it had %u members, now %u",
+	    first->config.count, h->opt.bootstrap_count);
+	return first->config.count != h->opt.bootstrap_count;
 }

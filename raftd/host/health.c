@@ -8,6 +8,39 @@
 #include "raftd/fsm/alarm.h"
 #include "raftd/host/disk/disk_pressure.h"
 
+/*
+ * Warn if less than DISK_LOW_PERCENT of the disk is free.  The warning ends at
+ * a higher value, so that it does not change with each log segment.
+ */
+#define DISK_LOW_PERCENT 5
+#define DISK_OK_PERCENT 6
+
+void
+host_check_space(struct host *h, uint64_t free_bytes, uint64_t disk_bytes)
+{
+	bool was_low = h->pressure.is_low;
+	unsigned percent = was_low ? DISK_OK_PERCENT : DISK_LOW_PERCENT;
+
+	h->pressure.is_low = free_bytes < disk_bytes / 100 * percent;
+	if (h->pressure.is_low && !was_low)
+		host_log(h, HOST_WARN, "event=disk_low free=%llu size=%llu",
+		    (unsigned long long)free_bytes,
+		    (unsigned long long)disk_bytes);
+}
+
+static const char *
+get_warning(bool is_store_low, bool is_disk_low)
+{
+	if (is_store_low && is_disk_low)
+		return "the store is nearly full, and the disk is nearly full";
+	if (is_disk_low)
+		return "the disk is nearly full: writes will be refused unless "
+		       "you free some space";
+	return is_store_low ? "the store is nearly full: writes will be "
+			      "refused at its limit"
+			    : NULL;
+}
+
 bool
 status_ready(const struct host *h, const struct raft_status *st)
 {
@@ -35,9 +68,8 @@ host_health(const struct host *h, struct host_health *out)
 
 	raft_status(h->raft, &st);
 	memset(out, 0, sizeof(*out));
-	if (quota == QUOTA_LOW)
-		out->warning = "the store is nearly full: writes will be "
-			       "refused at its limit";
+	out->warning = get_warning(quota == QUOTA_LOW,
+	    h->pressure.is_low && strcmp(disk, "full") != 0);
 	out->leader = st.leader;
 	out->ready = status_ready(h, &st);
 	leads = st.role == RAFT_LEADER && out->ready;

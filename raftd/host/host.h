@@ -224,7 +224,11 @@ struct host_env {
 	/* Stop with this exit status after a fatal error, for example if the
 	 * log can no longer be trusted. */
 	void (*fatal)(void *ctx, int status, const char *cause);
+	/* Append HOST_LINK_KEYS keys and values to the status.  They describe
+	 * the connections with other servers.  This function can be NULL. */
+	void (*put_links)(void *ctx, struct mp_buf *);
 };
+#define HOST_LINK_KEYS 3
 
 struct host;
 
@@ -253,6 +257,13 @@ unsigned host_find_moved(
  * configuration.
  */
 bool host_has_moved(const struct host *);
+/*
+ * Return true if this server has only its first log entry, and the bootstrap
+ * list has changed since the first start.  Describe one difference in `text`.
+ */
+#define HOST_DIFFERENCE_MAX (2 * HOST_ADDR_MAX + 64)
+bool host_first_list_differs(
+    const struct host *, char text[HOST_DIFFERENCE_MAX]);
 struct wal *host_wal(struct host *); /* log, for job_run() */
 const struct identity *host_identity(const struct host *);
 
@@ -351,6 +362,9 @@ struct host_hello {
 	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
 };
+/* Reason for refusing a hello whose field `to` is not this server's ID. */
+#define HELLO_OTHER_ID \
+	"the hello message is addressed to a server with a different ID"
 void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);
 const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
@@ -471,6 +485,8 @@ void host_snapshot_done(struct host *, int error);
  * these values to take a snapshot while the disk still has room for one.
  */
 void host_set_space(struct host *, uint64_t free_bytes, uint64_t log_bytes);
+/* Report the free and total disk space, to warn of a nearly full disk. */
+void host_check_space(struct host *, uint64_t free_bytes, uint64_t disk_bytes);
 
 /* ---- damage on disk ----------------------------------------------------- */
 

@@ -64,7 +64,7 @@ struct peer {
 	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
 	char address[HOST_ADDR_MAX]; /* address in the peer's last hello */
-	char link_error[128];	     /* last error of the link to the peer */
+	char link_error[200];	     /* last error of the link to the peer */
 	uint64_t priority;
 	/* limit of the peer's store, or 0; see store_limit.c */
 	uint64_t store_max;
@@ -204,6 +204,7 @@ struct disk_pressure {
 	uint64_t room; /* if is_short: bytes left for entries */
 	bool retrying; /* a job is checking for free space */
 	bool is_stalled;
+	bool is_low; /* the disk is nearly full, see health.c */
 	/* attempts to transfer leadership since is_short was set */
 	unsigned handovers;
 	uint64_t check_ns;  /* time of the next check for space */

@@ -296,7 +296,7 @@ status_put(struct host *h, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 51);
+	mp_put_map(b, 51 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -348,6 +348,8 @@ status_put(struct host *h, struct mp_buf *b)
 	put_strings(b, "restart_for", h->restart_for);
 	put_days_left(h, b, "client_cert_days", h->certificates.client_ms);
 	put_days_left(h, b, "peer_cert_days", h->certificates.peer_ms);
+	if (h->env.put_links != NULL)
+		h->env.put_links(h->env.ctx, b);
 	mp_put_kv_u64(b, "time_ms", h->now.wall_ms);
 	mp_put_kv_bool(b, "ok", true);
 }

@@ -91,6 +91,22 @@ is_running(const struct host *h, const struct peer *p, struct host_time now)
 }
 
 /*
+ * Return true if the sender of a hello replaces the connected process with the
+ * same ID.  The sender must have the member's configured address.  The
+ * connected process must have another address, which this server cannot reach.
+ * Otherwise, an unreachable clone would keep the original server out.
+ */
+static bool
+replaces_clone(
+    const struct host *h, const struct host_hello *hello, const struct peer *p)
+{
+	const char *address = expected_address(h, hello->id);
+
+	return address != NULL && strcmp(hello->address, address) == 0 &&
+	       strcmp(p->address, address) != 0 && !p->link_up;
+}
+
+/*
  * Return true if the sender's address is in this server's --join list.
  */
 static bool
@@ -181,8 +197,7 @@ check_hello(const struct host *h, const struct host_hello *hello,
 	if (why != NULL)
 		return why;
 	if (hello->to != h->opt.id)
-		return "the hello message is addressed to a server with a "
-		       "different ID";
+		return HELLO_OTHER_ID;
 	if (hello->id == h->opt.id)
 		return "both servers have the same ID: one of them is a clone";
 	why = check_member(h, hello, p, now);
@@ -191,7 +206,7 @@ check_hello(const struct host *h, const struct host_hello *hello,
 	if (why != NULL)
 		return why;
 	return p != NULL && p->nonce != 0 && hello->nonce != p->nonce &&
-		       is_running(h, p, now)
+		       is_running(h, p, now) && !replaces_clone(h, hello, p)
 		   ? "another process with this server ID is still connected: "
 		     "either a clone, or the process from before a restart"
 		   : NULL;
