@@ -1,6 +1,6 @@
 /*
  * etcd_lease.c - leases for etcd clients.  etcd's API specifies TTLs in
- * seconds.
+ * seconds.  Renewals are in etcd_keepalive.c.
  */
 #include <errno.h>
 #include <string.h>
@@ -157,43 +157,6 @@ etcd_lease_revoke(struct exchange *x, struct pb m)
 
 	begin_lease_params(&b, pb_u64(m, LEASE_ID));
 	rpc_call(x, "lease.revoke", &b, CLIENT_SESSION, on_revoke);
-}
-
-/* ---- keep alive ---------------------------------------------------------- */
-
-static void
-on_renew(struct exchange *x, const struct client_reply *r)
-{
-	uint64_t rev = 0, id = rpc_of(x)->id, ttl_ms = 0;
-	struct mp_map m;
-	struct mp_buf b;
-
-	/* If the lease has expired (WIRE_ABSENT), respond with TTL 0 instead of
-	 * an error. */
-	if (r->status != WIRE_OK && r->status != WIRE_ABSENT) {
-		rpc_fail(x, r->error);
-		return;
-	}
-	if (r->status == WIRE_OK && !read_lease(r, &m, &rev, &id, &ttl_ms)) {
-		rpc_end_bad_reply(x);
-		return;
-	}
-	rpc_begin(x, &b, rev);
-	pb_put_u64(&b, LEASED_ID, id);
-	pb_put_u64(&b, LEASED_TTL, round_up_to_s(ttl_ms));
-	rpc_send(x, &b);
-}
-
-void
-etcd_lease_keep_alive(struct exchange *x, struct pb m)
-{
-	struct mp_buf b;
-
-	rpc_of(x)->id = pb_u64(m, LEASE_ID);
-	begin_lease_params(&b, rpc_of(x)->id);
-	x->handles_errors = true;
-	exchange_call(
-	    x, "lease.renew", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_renew);
 }
 
 /* ---- TimeToLive and Leases ----------------------------------------------- */
