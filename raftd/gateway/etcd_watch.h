@@ -1,5 +1,5 @@
 /*
- * etcd_watch.h - the connections to raftd that carry watches, see etcd_watch.c.
+ * etcd_watch.h - the connections to raftd that carry watches, see watch_feed.c.
  */
 #ifndef RAFTD_GATEWAY_ETCD_WATCH_H
 #define RAFTD_GATEWAY_ETCD_WATCH_H

@@ -9,6 +9,7 @@
 
 #include "raftctl/wire/frame.h"
 #include "raftd/host/requests/watchers.h"
+#include "raftd/host/snapshots/snapshots.h"
 #include "tests/common/suite.h"
 
 #define CHANGES_MAX 64
@@ -23,6 +24,8 @@ static size_t changes;
 static uint64_t rev_now, oldest;
 
 static struct host host;
+static struct snapshots snapshots;
+static bool stale, checkpoints;	       /* options of new watches */
 static size_t all, backlog, event_len; /* simulated sizes */
 static char sent[SENT_MAX][48];	       /* "1 put a 5+", "at 5" */
 static unsigned sents;
@@ -46,6 +49,8 @@ fake_args(struct mp_span params, struct fsm_watch *want, struct wire_error *err)
 	want->prefix = prefix != 0;
 	want->since = since;
 	want->progress_ms = progress;
+	want->stale = stale;
+	want->checkpoints = checkpoints;
 	return WIRE_OK;
 }
 
@@ -191,6 +196,9 @@ static void
 setup(void)
 {
 	memset(&host, 0, sizeof(host));
+	host.snap = &snapshots;
+	snapshots.index_at = 0;
+	stale = checkpoints = false;
 	changes = 0;
 	rev_now = oldest = 0;
 	all = backlog = event_len = 0;
@@ -557,6 +565,77 @@ START_TEST(test_watches_end_without_a_leader)
 }
 END_TEST
 
+START_TEST(test_stale_watch_works_without_a_leader)
+{
+	put("a", false);
+	watch("a", false, 1, 0);
+	stale = true;
+	watch("a", false, 1, 0);
+	turn(1);
+	sents = 0;
+	host.now.mono_ns += 3 * host.opt.election_ns;
+	watchers_turn(&host);
+	EXPECT("1 end 1");
+	watch("a", false, 0, 0);
+	watchers_turn(&host);
+	EXPECT("3 put a 1", "3 sync 1");
+	host.stopping = true;
+	watchers_turn(&host);
+	EXPECT("2 end 1", "3 end 1");
+}
+END_TEST
+
+START_TEST(test_checkpoint_precedes_the_end_of_the_history)
+{
+	watch("a", false, 0, 0);
+	checkpoints = true;
+	watch("a", false, 0, 0);
+	turn(1);
+	sents = 0;
+	for (int i = 0; i < 10; i++)
+		put("b", false);
+	turn(1);
+	EXPECT("2 checkpoint 10");
+	/* Revision 10 is in the newer half of the history. */
+	for (int i = 0; i < 4; i++)
+		put("b", false);
+	turn(1);
+	EXPECT_NOTHING();
+	oldest = 6;
+	turn(1);
+	EXPECT("2 checkpoint 14");
+}
+END_TEST
+
+START_TEST(test_snapshot_causes_a_checkpoint)
+{
+	put("a", false);
+	put("b", false);
+	checkpoints = true;
+	watch("a", false, 2, 0);
+	turn(1);
+	sents = 0;
+	snapshots.index_at = 9;
+	turn(1);
+	EXPECT("1 checkpoint 2");
+	turn(1);
+	EXPECT_NOTHING();
+	/* A new watch gets the checkpoint only if it starts earlier. */
+	watch("a", false, 0, 0);
+	watch("a", false, 2, 0);
+	turn(1);
+	EXPECT("2 put a 1", "2 sync 2", "2 checkpoint 2", "3 sync 2");
+	/* A slow client gets the checkpoint after it has read its events. */
+	backlog = WATCH_UNREAD_MAX + 1;
+	snapshots.index_at = 10;
+	turn(1);
+	EXPECT_NOTHING();
+	backlog = 0;
+	turn(1);
+	EXPECT("1 checkpoint 2", "2 checkpoint 2", "3 checkpoint 2");
+}
+END_TEST
+
 START_TEST(test_watches_of_a_disconnected_client_are_deleted)
 {
 	watch("a", false, 0, 0);
@@ -635,6 +714,9 @@ main(void)
 	tcase_add_test(t, test_lagging_server_repeats_no_event);
 	tcase_add_test(t, test_progress_messages_are_sent_regularly);
 	tcase_add_test(t, test_watches_end_without_a_leader);
+	tcase_add_test(t, test_stale_watch_works_without_a_leader);
+	tcase_add_test(t, test_checkpoint_precedes_the_end_of_the_history);
+	tcase_add_test(t, test_snapshot_causes_a_checkpoint);
 	tcase_add_test(t, test_watches_of_a_disconnected_client_are_deleted);
 	tcase_add_test(t, test_one_user_cannot_take_all_watches);
 	suite_add_tcase(s, t);

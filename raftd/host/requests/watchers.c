@@ -10,15 +10,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/host/requests/checkpoint.h"
 #include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
 
 /* limit on the unread bytes of a watcher that is catching up */
 #define CATCH_UNREAD_MAX (256u << 10)
 #define CATCH_SCAN_MAX 20000 /* changes scanned in one turn */
-/* interval at which slow clients are checked */
+/* interval at which slow clients and due heartbeats are checked */
 #define CHECK_NS (20u * 1000 * 1000)
 #define PROGRESS_MS_MIN 50
+#define PROGRESS_MS_MAX 3600000
 
 struct watcher {
 	RB_ENTRY(watcher) node;
@@ -33,6 +35,9 @@ struct watcher {
 	uint64_t slow_since;
 	struct blob *pending;
 	bool live, synced, prev;
+	bool stale; /* the watch continues without a leader */
+	bool wants_checkpoints;
+	bool missed_checkpoint; /* send a checkpoint when the watcher is live */
 	/* oldest possible start revision if the requested one is too old,
 	 * otherwise 0 */
 	uint64_t too_old;
@@ -45,6 +50,8 @@ struct watchers {
 	struct interests *interests;
 	struct watcher_list behind, sending;
 	struct fair_share takers;
+	struct checkpoint checkpoint;
+	uint32_t stale_count; /* number of watchers with the option `stale` */
 	uint64_t next_id;
 	uint64_t rev;	  /* revision of the last pass */
 	uint64_t weight;  /* weight of all changes at the last pass */
@@ -95,6 +102,7 @@ remove_watcher(struct watchers *ws, struct watcher *w)
 	RB_REMOVE(watcher_tree, &ws->all, w);
 	interests_remove(ws->interests, &w->interest);
 	share_give(&ws->takers, w->taker);
+	ws->stale_count -= w->stale;
 	free(w);
 }
 
@@ -314,8 +322,12 @@ watcher_new(struct host *h, const struct request *r,
 	else
 		set_start(h, w, want);
 	w->prev = want->prev;
-	if (ms > WATCH_WAIT_MAX_MS)
-		ms = WATCH_WAIT_MAX_MS;
+	w->stale = want->stale;
+	ws->stale_count += w->stale;
+	w->wants_checkpoints = want->checkpoints;
+	w->missed_checkpoint = want->checkpoints && w->pos < ws->checkpoint.rev;
+	if (ms > PROGRESS_MS_MAX)
+		ms = PROGRESS_MS_MAX;
 	if (ms > 0 && ms < PROGRESS_MS_MIN)
 		ms = PROGRESS_MS_MIN;
 	w->progress_ns = ms * 1000000;
@@ -421,6 +433,22 @@ answer_progress(struct host *h, struct request *r)
 	answer_ok(h, r);
 }
 
+static void
+answer_started(
+    struct host *h, struct request *r, const struct watcher *w, bool state)
+{
+	struct mp_buf *b = answer_begin(h);
+
+	if (state) {
+		mp_put_map(b, 3);
+		mp_put_kv_u64(b, "rev", h->ops->rev(h->fsm));
+		mp_put_kv_u64(b, "group", h->group_id);
+		mp_put_str(b, "id");
+	}
+	mp_put_u64(b, w->id);
+	answer_ok(h, r);
+}
+
 void
 watchers_request(struct host *h, struct request *r)
 {
@@ -451,7 +479,7 @@ watchers_request(struct host *h, struct request *r)
 		answer_failed(h, r, &err);
 		return;
 	}
-	if (has_lost_leader(h)) {
+	if (!want.stale && has_lost_leader(h)) {
 		answer_error(h, r, WIRE_NO_LEADER, "no leader is known");
 		return;
 	}
@@ -468,8 +496,7 @@ watchers_request(struct host *h, struct request *r)
 			: "out of memory");
 		return;
 	}
-	mp_put_u64(answer_begin(h), w->id);
-	answer_ok(h, r);
+	answer_started(h, r, w, want.state);
 }
 
 /* ---- the pass ---------------------------------------------------------- */
@@ -691,6 +718,9 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 	if (!w->synced)
 		send_notice(h, w, "sync", w->pos, NULL);
 	w->synced = true;
+	if (w->missed_checkpoint)
+		send_notice(h, w, "checkpoint", w->pos, NULL);
+	w->missed_checkpoint = false;
 }
 
 /* Check a watcher that lags.  Return false if it was dropped. */
@@ -745,18 +775,39 @@ serve_behind(struct host *h)
 
 /* ---- the turn ---------------------------------------------------------- */
 
+/* End all watches.  For WIRE_NO_LEADER, keep those with the option `stale`. */
 static void
 end_all(struct host *h, enum wire_status why)
 {
+	struct watcher *w, *next;
+
+	RB_FOREACH_SAFE (w, watcher_tree, &h->watchers->all, next)
+		if (why != WIRE_NO_LEADER || !w->stale)
+			end_watch(h, w, why);
+}
+
+static void
+send_checkpoints(struct host *h)
+{
+	struct watchers *ws = h->watchers;
 	struct watcher *w;
 
-	while ((w = RB_MIN(watcher_tree, &h->watchers->all)) != NULL)
-		end_watch(h, w, why);
+	RB_FOREACH (w, watcher_tree, &ws->all) {
+		if (!w->wants_checkpoints)
+			continue;
+		/* A full connection delays the checkpoint like an event. */
+		if (w->live && !has_room(h, w->client, WATCH_UNREAD_MAX))
+			fall_behind(ws, w, ws->rev);
+		w->missed_checkpoint = !w->live;
+		if (w->live)
+			send_notice(
+			    h, w, "checkpoint", get_sent_rev(ws, w), NULL);
+	}
 }
 
 /*
- * Send the progress events that are due.  Return the time when the next one is
- * due.
+ * Send the progress events that are due.  Return the time of the next check.
+ * Each check visits all watchers, so checks are at least CHECK_NS apart.
  */
 static uint64_t
 send_progress(struct host *h)
@@ -777,7 +828,7 @@ send_progress(struct host *h)
 		if (w->progress_at < next)
 			next = w->progress_at;
 	}
-	return next;
+	return next > now + CHECK_NS ? next : now + CHECK_NS;
 }
 
 uint64_t
@@ -788,11 +839,13 @@ watchers_turn(struct host *h)
 	bool more;
 
 	watchers_send_changes(h);
+	if (checkpoint_advance(&ws->checkpoint, h))
+		send_checkpoints(h);
 	if (ws->takers.count == 0)
 		return UINT64_MAX;
 	if (h->stopping)
 		end_all(h, WIRE_STOPPING);
-	else if (has_lost_leader(h))
+	else if (ws->takers.count > ws->stale_count && has_lost_leader(h))
 		end_all(h, WIRE_NO_LEADER);
 	more = serve_behind(h);
 	if (now >= ws->look_ns)
