@@ -4,6 +4,10 @@
 // keys.  An operation is one event.  Its latency is the time from the start of
 // the put until the client receives the event.  Each client must receive every
 // event once and in order.
+//
+// With -op renew, each client renews its own lease.  The clients of one
+// connection share one stream, as in clientv3.  With -op renew1, all clients
+// share one connection.
 package main
 
 import (
@@ -14,6 +18,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 )
 
 type etcd struct {
@@ -29,7 +34,9 @@ func init() {
 		return etcd{client}, err
 	}
 	shared["etcd"] = true
-	watch = watchAll
+	etcdOps["watch"] = watchAll
+	etcdOps["renew"] = renewAll
+	etcdOps["renew1"] = renewAll
 }
 
 func limited() (context.Context, context.CancelFunc) {
@@ -138,6 +145,83 @@ func watchAll(c *config, pool []store, tallies []tally, length time.Duration) {
 		go func(i int) {
 			defer wg.Done()
 			c.putWatched(pool[i%len(pool)].(etcd).client, i, putters, last)
+		}(i)
+	}
+	wg.Wait()
+}
+
+// renew renews the leases in one stream until the end of the measurement.  Each
+// lease has one open renewal at a time.
+func (c *config) renew(client *clientv3.Client, leases []int64, t *tally) {
+	type renewal struct {
+		lease int64
+		start time.Time
+	}
+	ctx, cancel := context.WithDeadline(context.Background(), c.to.Add(10*time.Second))
+	defer cancel()
+	stream, err := pb.NewLeaseClient(client.ActiveConnection()).LeaseKeepAlive(ctx)
+	if err != nil {
+		fail(err)
+	}
+	due := make(chan int64, len(leases))
+	open := make(chan renewal, len(leases))
+	defer close(due)
+	for _, lease := range leases {
+		due <- lease
+	}
+	go func() {
+		for lease := range due {
+			open <- renewal{lease, time.Now()}
+			stream.Send(&pb.LeaseKeepAliveRequest{ID: lease}) // Recv reports errors
+		}
+	}()
+	for {
+		r, err := stream.Recv()
+		if err != nil {
+			t.errors++
+			return
+		}
+		sent, end := <-open, time.Now()
+		if end.After(c.to) {
+			return
+		}
+		if r.ID != sent.lease || r.TTL <= 0 {
+			t.errors++
+		} else if end.After(c.from) {
+			t.ms = append(t.ms, float64(end.Sub(sent.start).Nanoseconds())/1e6)
+		}
+		due <- sent.lease
+	}
+}
+
+func renewAll(c *config, pool []store, tallies []tally, length time.Duration) {
+	leases := make([]int64, len(tallies))
+	var wg sync.WaitGroup
+	wg.Add(len(leases))
+	grants := make(chan struct{}, 200) // limits the open grants
+	for i := range leases {
+		grants <- struct{}{}
+		go func(i int) {
+			defer wg.Done()
+			defer func() { <-grants }()
+			ctx, cancel := limited()
+			defer cancel()
+			r, err := pool[i%len(pool)].(etcd).client.Grant(ctx, 600)
+			if err != nil {
+				fail(err)
+			}
+			leases[i] = int64(r.ID)
+		}(i)
+	}
+	wg.Wait()
+	c.from = time.Now().Add(time.Second)
+	c.to = c.from.Add(length)
+	wg.Add(len(pool))
+	for i := range pool {
+		go func(i int) {
+			defer wg.Done()
+			own := leases[i*len(leases)/len(pool) : (i+1)*len(leases)/len(pool)]
+			c.renew(pool[i].(etcd).client, own, &tallies[i])
 		}(i)
 	}
 	wg.Wait()

@@ -5,7 +5,7 @@
 //	    -clients N -time 8s -value-size N -keys N
 //
 // Each client has one open operation at a time.  For etcd there is also
-// -op watch, see etcdload.go.  The output is one JSON object.
+// -op watch, renew and renew1, see etcdload.go.  The output is one JSON object.
 //
 // The build needs only packages of Debian, with GO111MODULE=off
 // GOPATH=/usr/share/gocode.  Compile this file together with the file of each
@@ -42,8 +42,9 @@ var shared = map[string]bool{}
 // prepare contains functions that create the keys before the measurement.
 var prepare = map[string]func(s store, keys int, value string) error{}
 
-// watch runs the complete measurement for -op watch; nil: not supported.
-var watch func(c *config, pool []store, tallies []tally, length time.Duration)
+// etcdOps contains functions that run the complete measurement for an -op that
+// only etcd supports.
+var etcdOps = map[string]func(c *config, pool []store, tallies []tally, length time.Duration){}
 
 type config struct {
 	op       string
@@ -108,7 +109,7 @@ func fail(err error) {
 func main() {
 	name := flag.String("store", "etcd", "etcd, zookeeper or redis")
 	endpoints := flag.String("endpoints", "127.0.0.1:2379", "comma-separated")
-	op := flag.String("op", "put", "put, get, sget, or watch")
+	op := flag.String("op", "put", "put, get, sget, watch, renew or renew1")
 	clients := flag.Int("clients", 1, "number of clients, each with one open operation")
 	conns := flag.Int("conns", 100, "maximum number of connections")
 	length := flag.Duration("time", 8*time.Second, "duration, after a warm-up of one second")
@@ -123,6 +124,9 @@ func main() {
 	}
 	if *conns > *clients || !shared[*name] {
 		*conns = *clients
+	}
+	if *op == "renew1" {
+		*conns = 1
 	}
 	list := strings.Split(*endpoints, ",")
 	pool := make([]store, *conns)
@@ -144,11 +148,11 @@ func main() {
 	begin := time.Now().Add(time.Second)
 	c := &config{*op, value, *keys, begin, begin.Add(*length)}
 	tallies := make([]tally, *clients)
-	if *op == "watch" {
-		if watch == nil {
-			fail(fmt.Errorf("-op watch needs -store etcd"))
+	if *op != "put" && *op != "get" && *op != "sget" {
+		if *name != "etcd" || etcdOps[*op] == nil {
+			fail(fmt.Errorf("-store %s does not support -op %s", *name, *op))
 		}
-		watch(c, pool, tallies, *length)
+		etcdOps[*op](c, pool, tallies, *length)
 	} else {
 		var wg sync.WaitGroup
 		for i := range tallies {
