@@ -311,7 +311,7 @@ restart_watch(struct watch *w)
 	watch_set_due(w, 0);
 }
 
-/* Send a progress notification if the last interval had no events, like etcd. */
+/* Send a progress notification if the interval had no events, like etcd. */
 static void
 handle_progress(struct watch *w, uint64_t rev)
 {

@@ -66,9 +66,12 @@ required='hasleader: true'
 curl -s "$at/v3/lease/grant" -d '{"ID": 7, "TTL": 600}' >"$T/out"
 stream observer election/observe '{"name": "ZQ=="}' -H "$required"
 watch strict '' -H "$required"
+# This stream has no watch, and waits for nothing after its first response.
+stream idle watch '{"progress_request": {}}' -H "$required"
+wait_for 30 grep -q header "$T/idle"
 raftlab kill 2 3
 stream renewal lease/keepalive '{"ID": 7}' -H "$required"
-for name in observer strict renewal; do
+for name in observer strict idle renewal; do
 	ok "a stream that requires a leader ends: $name" \
 	    wait_for 30 grep -q 'etcdserver: no leader' "$T/$name"
 done

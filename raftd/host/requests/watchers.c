@@ -799,7 +799,7 @@ send_checkpoints(struct host *h)
 		if (w->live && !has_room(h, w->client, WATCH_UNREAD_MAX))
 			fall_behind(ws, w, ws->rev);
 		w->missed_checkpoint = !w->live;
-		if (w->live)
+		if (!w->missed_checkpoint)
 			send_notice(
 			    h, w, "checkpoint", get_sent_rev(ws, w), NULL);
 	}
