@@ -719,14 +719,19 @@ static void
 need_first_lease(struct need *n, const struct frame *f)
 {
 	struct mp_cur c = mp_cur_span(f->params);
+	bool renews = mp_span_eq(f->method, "lease.renew");
+	uint32_t count, leases = 1;
 	uint64_t lease;
-	uint32_t count;
 
 	if (mp_read_array(&c, &count) < 0 || count == 0 ||
-	    mp_read_u64(&c, &lease) < 0)
+	    (mp_peek(&c) == MP_ARRAY && mp_read_array(&c, &leases) < 0) ||
+	    leases == 0)
 		need_all(n, RIGHT_WRITE);
-	else
-		need_lease(n, lease, mp_span_eq(f->method, "lease.renew"));
+	for (; leases > 0 && !n->is_refused; leases--)
+		if (mp_read_u64(&c, &lease) < 0)
+			need_all(n, RIGHT_WRITE);
+		else
+			need_lease(n, lease, renews);
 }
 
 /*

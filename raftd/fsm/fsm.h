@@ -57,6 +57,7 @@ struct fsm_rules {
 struct fsm_watch {
 	struct mp_span key;
 	bool prefix, prev;
+	bool state, stale, checkpoints; /* options of `watch`, see raftrpc(5) */
 	/* only changes after this revision; UINT64_MAX: only new changes */
 	uint64_t since;
 	uint64_t progress_ms; /* interval of progress events, or 0 */

@@ -76,7 +76,7 @@ const struct fsm_method kv_methods[] = {
 	"integer, {lease: integer}",
 	"create a lease that expires after this time; option lease"},
     {"lease.renew", FSM_COMMAND, FSM_RIGHT_LEASE, "lease, {options}",
-	"integer, map", "restart the time of a lease"},
+	"integer | array, map", "restart the time of one or more leases"},
     {"lease.revoke", FSM_COMMAND, FSM_RIGHT_LEASE, "lease, {options}",
 	"integer, map", "end a lease and delete its keys"},
     {"lease.show", FSM_QUERY, FSM_RIGHT_LEASE, "lease, {options}",

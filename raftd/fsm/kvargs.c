@@ -9,6 +9,7 @@
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv.h"
+#include "raftd/fsm/lease_batch.h"
 #include "raftd/fsm/lock.h"
 #include "raftd/fsm/session.h"
 
@@ -76,6 +77,9 @@ static const struct option {
 	KV_OPT_HOST_GROUP, OPT_SKIP, 0},
     {1, "progress", KV_WATCH, KV_OPT_PROGRESS, OPT_U64, AT(progress)},
     {1, "prefix", KV_WATCH, KV_OPT_PREFIX, OPT_BOOL, AT(prefix)},
+    {5, "state", KV_WATCH, KV_OPT_STATE, OPT_BOOL, AT(state)},
+    {5, "stale", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(stale)},
+    {5, "checkpoints", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(checkpoints)},
     {1, "wait", KV_WATCH | KV_LOCK_WAIT, KV_OPT_WAIT, OPT_U64, AT(wait)},
     {1, "lease", KV_PUT | KV_LOCK | KV_UNLOCK | KV_LOCK_WAIT, KV_OPT_LEASE,
 	OPT_U64, AT(lease)},
@@ -579,6 +583,10 @@ check_combinations(
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'if_rev' and 'prev' cannot be used with more than "
 		    "one key");
+	if (method == KV_LEASE_RENEW && a->key_count > 0 &&
+	    (a->given & KV_OPT_SESSION) != 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'session' cannot be used with an array of leases");
 	if (method == KV_WATCH && a->key.len == 0 && !a->prefix)
 		return kvargs_fail(err, WIRE_USAGE, "key is empty");
 	return kvargs_check_range(a, err);
@@ -607,6 +615,8 @@ kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
 		st = read_delete_keys(&c, a, err);
 	else if (method == KV_TXN)
 		st = read_txn(&c, a, err);
+	else if (method == KV_LEASE_RENEW && mp_peek(&c) == MP_ARRAY)
+		st = lease_batch_read(&c, a, err);
 	else if ((method & KV_NUMBER_FIRST) != 0)
 		st = mp_read_u64(&c, &a->number) == 0
 			 ? WIRE_OK

@@ -113,7 +113,7 @@ enum kv_sort {
 struct kv_args {
 	struct mp_span key;   /* key, prefix, topic, or name of a lock */
 	struct mp_span value; /* value of a put */
-	struct mp_cur keys;   /* keys of a delete, or values of an append */
+	struct mp_cur keys;   /* keys to delete, values to append, or leases */
 	uint32_t key_count;
 	int64_t increment; /* number that `incr` adds */
 	struct mp_cur txn; /* cursor at the map of the transaction */
@@ -122,7 +122,7 @@ struct kv_args {
 
 	unsigned given; /* options in the request: enum kv_option */
 	bool if_absent, if_changed, append, prev;
-	bool reverse, keys_only, count, prefix, state;
+	bool reverse, keys_only, count, prefix, state, stale, checkpoints;
 	uint64_t if_rev, rev, limit;
 	struct mp_span if_value, from, to, after;
 	enum kv_sort sort;

@@ -39,14 +39,14 @@
  *		Leaders write their wall clock to the log (raftd/host/tick.c),
  *		and the saved state of a stream group contains these times.
  *
- *	5	Additions for clients of etcd.
- *		A reader of a stream group can have members, and its positions
+ *	5	A reader of a stream group can have members, and its positions
  *		do not expire while it has members.  Deleting a topic deletes
  *		the positions in this topic.
  *		Transactions can have more operations (txnargs.h) and scan
  *		larger ranges (txn.h).  A transaction is refused if its result
  *		could be too large for a client.
  *		Clients can activate the alarm NOSPACE (alarm.h).
+ *		One entry can renew many leases (lease_batch.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of

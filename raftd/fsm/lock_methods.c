@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftd/fsm/digest.h"
+#include "raftd/fsm/lease_batch.h"
 
 uint64_t
 lockmethods_fingerprint(unsigned method, const struct kv_args *a)
@@ -282,6 +283,8 @@ lockmethods_apply(struct fsm *f, enum kv_method method, const struct kv_args *a,
 	switch (method) {
 	case KV_LEASE_GRANT:
 	case KV_LEASE_RENEW:
+		if (a->key_count > 0)
+			return lease_batch_apply(f, a, reply);
 		return apply_lease(f, method, a, reply, err);
 	case KV_LEASE_REVOKE:
 		return apply_revoke(f, a, reply, err);

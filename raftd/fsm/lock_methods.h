@@ -4,7 +4,7 @@
  *	lease.grant [ms, {lease}]
  *				-> lease; CONDITION if a lease with the chosen
  *				    ID exists
- *	lease.renew [id]	-> lease, or ABSENT
+ *	lease.renew [id]	-> lease, or ABSENT; see also lease_batch.h
  *	lease.revoke [id]	-> {"rev", "group", "duplicate", "lease",
  *				    "deleted": keys}, or ABSENT
  *	lease.show [id]		-> lease with "keys", or ABSENT

@@ -115,6 +115,9 @@ watch_args(
 	want->key = a.key;
 	want->prefix = a.prefix;
 	want->prev = a.prev;
+	want->state = a.state;
+	want->stale = a.stale;
+	want->checkpoints = a.checkpoints;
 	want->since = (a.given & KV_OPT_SINCE) != 0 ? a.since : UINT64_MAX;
 	want->progress_ms = a.progress;
 	return WIRE_OK;
@@ -187,6 +190,10 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 		return kvargs_fail(err, WIRE_USAGE,
 		    "option 'progress' is valid for method 'watch', but not "
 		    "for 'watch.next'");
+	if (a.state || a.stale || a.checkpoints)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'state', 'stale' and 'checkpoints' are valid for "
+		    "method 'watch', but not for 'watch.next'");
 	if (from == UINT64_MAX)
 		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
 	now = now || (a.given & KV_OPT_SINCE) == 0;

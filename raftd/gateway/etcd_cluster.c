@@ -116,11 +116,12 @@ etcd_await_first_revision(struct exchange *x)
 static void
 on_raftd_status(const struct client_reply *r, void *ctx)
 {
-	enum { ID, CLUSTER_ID, LEADER, TERM, REV, KEYS };
+	enum { ID, CLUSTER_ID, LEADER, TERM, LEVEL, REV, KEYS };
 	static const struct mp_span keys[KEYS] = {[ID] = FIELD_KEY("id"),
 	    [CLUSTER_ID] = FIELD_KEY("cluster"),
 	    [LEADER] = FIELD_KEY("leader"),
 	    [TERM] = FIELD_KEY("term"),
+	    [LEVEL] = FIELD_KEY("level"),
 	    [REV] = FIELD_KEY("rev")};
 	struct gateway *g = ctx;
 	struct mp_cur v[KEYS];
@@ -141,6 +142,10 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 		g->leaderless_ns = 0;
 	else if (g->leaderless_ns == 0)
 		g->leaderless_ns = process_now();
+	require_leader_probe(g);
+	(void)field_opt_u64(v[LEVEL], &g->level);
+	if (rev > g->revision)
+		g->revision = rev;
 	g->cluster = hash_to_id(cluster);
 	g->is_empty = rev == 0 && !g->has_revision;
 	g->is_polling = g->is_empty && write_first_revision(g);

@@ -90,7 +90,9 @@ static const struct rpc_method methods[] = {
 	&etcd_lease_request, &etcd_header_only, .call = etcd_lease_revoke},
     {LEASE "LeaseKeepAlive", {"/lease/keepalive"}, &etcd_lease_request,
 	&etcd_keepalive_response, .call = etcd_lease_keep_alive,
-	.is_stream = true, .takes_many = true},
+	.resume = etcd_lease_keep_alive_resume,
+	.close = etcd_lease_keep_alive_close, .is_stream = true,
+	.takes_many = true},
     {LEASE "LeaseTimeToLive", {"/lease/timetolive", "/kv/lease/timetolive"},
 	&etcd_ttl_request, &etcd_ttl_response, .call = etcd_lease_time_to_live},
     {LEASE "LeaseLeases", {"/lease/leases", "/kv/lease/leases"}, &etcd_empty,
@@ -641,7 +643,8 @@ call_method(struct exchange *x, struct mp_span message)
 		return;
 	}
 	r->request = pb_of(message);
-	r->method->call(x, r->request);
+	if (require_leader_check(x))
+		r->method->call(x, r->request);
 }
 
 /*
@@ -714,11 +717,12 @@ input_stream(struct exchange *x)
 			read_json(x);
 		}
 	}
-	while (!r->is_json && !x->out_ended && x->reply == NULL)
+	while (!r->is_json && !x->out_ended && x->reply == NULL &&
+	       !r->is_input_paused)
 		if (read_message(x) <= 0)
 			break;
 	if (x->in_ended && !x->out_ended && x->reply == NULL &&
-	    !r->method->outlives_input)
+	    !r->owes_responses && !r->method->outlives_input)
 		rpc_end(x, GRPC_OK, "");
 }
 
@@ -745,6 +749,7 @@ close_method(struct exchange *x)
 {
 	if (!x->out_ended)
 		count_call(x, GRPC_CANCELED);
+	require_leader_close(x);
 	if (rpc_of(x)->method->close != NULL)
 		rpc_of(x)->method->close(x);
 }
@@ -783,6 +788,7 @@ start_rpc(struct exchange *x, const struct rpc_method *m, bool json)
 	x->state = r;
 	x->is_endless = m->outlives_input;
 	x->gateway->calls.started[m - methods]++;
+	require_leader_start(x);
 	return m->is_stream ? &stream : &call;
 }
 

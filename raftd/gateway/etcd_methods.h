@@ -7,6 +7,7 @@
  *
  *	etcd_kv.h		Range, Put, DeleteRange, Txn, Compact
  *	etcd_lease.c		leases
+ *	etcd_keepalive.c	renewals of leases
  *	etcd_watch.c		watches
  *	etcd_lock.c		the service v3lock
  *	etcd_election.c		the service v3election
@@ -66,6 +67,9 @@ struct rpc_method {
 struct rpc {
 	const struct rpc_method *method;
 	bool is_json, is_taken;
+	/* set by a stream's method: do not read the next message yet; do not
+	 * end the stream yet */
+	bool is_input_paused, owes_responses;
 	struct mp_buf text; /* a JSON request, converted to a message */
 	/* the last request message; valid until the end of a unary call */
 	struct pb request;
@@ -76,7 +80,7 @@ struct rpc {
 	unsigned tries;
 	/* used by the method: last key of the previous page */
 	struct mp_buf after;
-	/* for etcd_watch.c, etcd_snapshot.c and health_service.c */
+	/* state of a method that is a stream */
 	void *stream;
 	/* State of lock_queue.c and etcd_election.c.  They cannot use `stream`,
 	 * because their watches use that field. */
@@ -188,6 +192,8 @@ void etcd_get_all(
 void etcd_lease_grant(struct exchange *, struct pb);
 void etcd_lease_revoke(struct exchange *, struct pb);
 void etcd_lease_keep_alive(struct exchange *, struct pb);
+void etcd_lease_keep_alive_resume(struct exchange *);
+void etcd_lease_keep_alive_close(struct exchange *);
 void etcd_lease_time_to_live(struct exchange *, struct pb);
 void etcd_lease_list(struct exchange *, struct pb);
 /* Request the page of leases that follows the lease with ID `after`. */

@@ -115,6 +115,7 @@ struct exchange {
 	bool is_accepted;
 	uint64_t began_ns;
 	TAILQ_ENTRY(exchange) unfinished;
+	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
 
 	int status; /* 0: no response yet */
 	const char *type;

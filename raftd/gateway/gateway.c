@@ -8,6 +8,7 @@
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/etcd_watch.h"
 #include "raftd/gateway/exchange.h"
+#include "raftd/gateway/renewal_queue.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define BODY_SPARE 65536
@@ -15,12 +16,13 @@
 #define BATCH_REQUESTS 2000
 
 static bool
-set_request_limits(struct process *d, const struct mp_map *m)
+read_gateway_settings(struct process *d, const struct mp_map *m)
 {
 	uint64_t request_max = 0, ops_max = GATEWAY_TXN_OPS;
 	struct gateway *g = gateway_of(d);
 
-	if (mp_opt_u64(m, "request_max", &request_max) < 0 ||
+	if (mp_get_u64(m, "progress_ms", &g->progress_ms) < 0 ||
+	    mp_opt_u64(m, "request_max", &request_max) < 0 ||
 	    mp_opt_u64(m, "txn_ops_max", &ops_max) < 0 || ops_max > UINT32_MAX)
 		return false;
 	g->request_max = (size_t)request_max;
@@ -89,14 +91,28 @@ gateway_ignore_reply(const struct client_reply *r, void *ctx)
 	(void)ctx;
 }
 
+static void
+gateway_stop(struct process *d)
+{
+	require_leader_release(&gateway_of(d)->require_leader);
+}
+
+static void
+free_upstream_state(struct upstream *u)
+{
+	etcd_watch_free_feeds(u);
+	renewal_queue_free(u);
+}
+
 static const struct process_service service = {
     .program = "raftd-gateway",
     .option = "--gateway",
     .protocol = &first_protocol,
-    .settings = set_request_limits,
+    .settings = read_gateway_settings,
+    .stop = gateway_stop,
     .tick = gateway_tick,
     .is_used = etcd_watch_is_used,
-    .free_state = etcd_watch_free_feeds,
+    .free_state = free_upstream_state,
 };
 
 bool

@@ -23,6 +23,7 @@
 #include "raftctl/wire/mp.h"
 #include "raftctl/wire/wire.h"
 #include "raftd/gateway/call_times.h"
+#include "raftd/gateway/require_leader.h"
 #include "raftd/gateway_common/process.h"
 
 /*
@@ -67,7 +68,7 @@ struct gateway {
 	 * have disconnected */
 	size_t orphaned_watches;
 	/* the last state that raftd reported, see etcd_cluster.c */
-	uint64_t cluster, member, term, leader, revision;
+	uint64_t cluster, member, term, leader, revision, level;
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
 	bool is_polling;
@@ -77,6 +78,8 @@ struct gateway {
 	bool has_revision;
 	struct upstream *self;
 	struct calls calls;
+	struct require_leader require_leader;
+	uint64_t progress_ms; /* interval of progress notifications */
 };
 
 static inline struct gateway *

@@ -295,8 +295,9 @@ put_event(struct watch *w, const struct mp_map *m, bool is_put, uint64_t rev)
 	pb_put_bytes(b, KV_VALUE, value);
 	pb_put_u64(b, KV_LEASE, lease);
 	pb_end(b, kv);
-	if (w->prev && mp_get(m, "prev", &prev) == 0 &&
-	    mp_read_raw(&prev, &record) == 0)
+	/* etcd cannot return a previous value that it has compacted. */
+	if (w->prev && mp_get(m, "prev_compacted", &prev) < 0 &&
+	    mp_get(m, "prev", &prev) == 0 && mp_read_raw(&prev, &record) == 0)
 		(void)rpc_put_record(b, EVENT_PREV, record);
 	pb_end(b, begun);
 	w->events_rev = rev;

@@ -26,6 +26,7 @@ struct upstream {
 	/* the service that uses the upstream owns this list and defines struct
 	 * feed */
 	LIST_HEAD(, feed) feeds;
+	struct renewal_queue *renewals; /* also owned by the service */
 	TAILQ_ENTRY(upstream) link;
 };
 

@@ -304,6 +304,19 @@ START_TEST(test_lease_requires_write_access_to_its_keys)
 }
 END_TEST
 
+START_TEST(test_renewal_of_many_leases_checks_each_lease)
+{
+	for (int i = 0; i < 2; i++) {
+		call("lease.renew", 1);
+		mp_put_array(&b, 3);
+		mp_put_u64(&b, OWN);
+		mp_put_u64(&b, i == 0 ? EMPTY : MIXED);
+		mp_put_u64(&b, OWN);
+		ck_assert(is_allowed("cn:deploy", 1, NULL) == (i == 0));
+	}
+}
+END_TEST
+
 START_TEST(test_lock_condition_requires_read_access)
 {
 	static const char *const locks[] = {"site/l", "conf/l", "other"};
@@ -610,6 +623,7 @@ main(void)
 	tcase_add_test(t, test_delete_requires_rights_to_all_keys);
 	tcase_add_loop_test(t, test_lease_requires_write_access_to_its_keys, 0,
 	    sizeof(of_leases) / sizeof(of_leases[0]));
+	tcase_add_test(t, test_renewal_of_many_leases_checks_each_lease);
 	tcase_add_test(t, test_lock_condition_requires_read_access);
 	tcase_add_loop_test(t, test_range_requires_access_to_all_its_keys, 0,
 	    sizeof(ranges) / sizeof(ranges[0]));

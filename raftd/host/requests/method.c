@@ -68,9 +68,10 @@ static const struct method own[] = {
 	.kind = REQUEST_TRANSFER},
     {{"watch", HOST, FSM_RIGHT_READ, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, prev: boolean, "
-	 "progress: integer}",
+	 "progress: integer, state: boolean, stale: boolean, "
+	 "checkpoints: boolean}",
 	 "return an ID, then send a notification watch.event for each change; "
-	 "options prefix, since, prev, progress"},
+	 "options prefix, since, prev, progress, state, stale, checkpoints"},
 	.kind = REQUEST_SUBSCRIBE, .begin = watchers_request},
     {{"watch.cancel", HOST, ANY, "id", "integer", "end a watch"},
 	.kind = REQUEST_UNSUBSCRIBE, .begin = watchers_request},
