@@ -97,7 +97,7 @@ MAIN_raftstep = raftd/step/main.c
 
 # These files form the module $(TLS).
 TLS_SOURCES = raftctl/tls/relay.c raftctl/tls/authority.c \
-    raftctl/tls/certificate.c
+    raftctl/tls/certificate.c raftctl/tls/issue.c
 # The library of raftd/host includes its subfolders.
 src_of = $(filter-out $(1)/main.c $(TLS_SOURCES),$(wildcard $(1)/*.c \
 	$(if $(filter raftd/host,$(1)),$(1)/*/*.c)))
