@@ -383,6 +383,8 @@ install: all
 	install -m 644 raftd/sysusers.conf "$(DESTDIR)$(PREFIX)/$(SYSUSERS)"
 	install -d "$(DESTDIR)$(PREFIX)/share/raftkit"
 	install -m 644 $(MONITORING) "$(DESTDIR)$(PREFIX)/share/raftkit"
+	install -m 644 raftd/example.conf "$(DESTDIR)$(PREFIX)/share/raftkit/raftd.conf"
+	install -m 644 raftctl/client/example.conf "$(DESTDIR)$(PREFIX)/share/raftkit/client.conf"
 	install -d "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
 	install $(filter-out %.yaml,$(KUBERNETES)) "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
 	install -m 644 $(filter %.yaml,$(KUBERNETES)) "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"

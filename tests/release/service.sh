@@ -33,6 +33,7 @@ if [ ! -e /out ]; then
 	check "the cluster of services stores a key" \
 	    raftctl -t 60s put k precious
 
+	chmod 755 /etc/raftkit
 	check "apt upgrades the package" \
 	    apt-get install -q -y /var/cache/raftkit.deb
 	check "the cluster is healthy after an upgrade" \
@@ -56,6 +57,9 @@ else
 	    raftctl -t 120s wait healthy
 	check "the key exists after a reboot" \
 	    [ "$(raftctl -t 60s get k)" = precious ]
+
+	check "an upgrade and a reboot keep the mode of /etc/raftkit" \
+	    [ "$(stat -c %a /etc/raftkit)" = 755 ]
 
 	check "apt removes the package from a running cluster" \
 	    apt-get remove -q -y raftkit
