@@ -81,24 +81,25 @@ done
 check "systemd restarts the service after seven quick failures" \
     raftctl -t 30s wait ready
 
-# Use the certificates of the manual page, with the file modes that openssl
-# sets.
+# Copy the certificates as root, and forget to change their owner.
 systemctl stop raftd@1
-(cd /etc/raftkit && . /certificates.sh)
+raftctl cert -d /root/certs init
+raftctl cert -d /root/certs server 1 127.0.0.1
+cp /root/certs/1/* /etc/raftkit
 cat >>$conf <<'END'
 client = 127.0.0.1:7000
-peer-tls-ca = servers.pem
-peer-tls-cert = peer1.pem
-peer-tls-key = peer1.key
-client-tls-ca = clients.pem
-client-tls-cert = front1.pem
-client-tls-key = front1.key
+peer-tls-ca = peer-ca.pem
+peer-tls-cert = peer.pem
+peer-tls-key = peer.pem
+client-tls-ca = client-ca.pem
+client-tls-cert = server.pem
+client-tls-key = server.pem
 END
 systemctl start raftd@1
 check "the service fails if it cannot read its TLS key" wait_for 60 is_failed
 check "the service logs which TLS key it cannot read" wait_for 60 sh -c \
-    'journalctl -u raftd@1 | grep -q "front1.key.: Permission denied"'
-chown raftkit /etc/raftkit/peer1.key /etc/raftkit/front1.key
+    'journalctl -u raftd@1 | grep -q "server.pem.*Permission denied"'
+chown raftkit /etc/raftkit/peer.pem /etc/raftkit/server.pem
 check "the service starts with readable certificates" systemctl start raftd@1
 check "the service with certificates accepts a write" raftctl -t 30s put k w
 check "systemctl reload succeeds" systemctl reload raftd@1

@@ -32,15 +32,12 @@ libraries() {
 # shellcheck disable=SC2046 # words
 if ! DEBIAN_FRONTEND=noninteractive chroot "$root" sh -c \
     'apt-get update -qq && apt-get install -qq -y --no-install-recommends "$@"' \
-    sh openssl $(libraries) >"$T/apt" 2>&1; then
+    sh $(libraries) >"$T/apt" 2>&1; then
 	no_service "apt-get: $(tail -n 1 "$T/apt")"
 fi
 ok "make install installs into the Debian root directory" \
     make -s -C "$top" install DESTDIR="$root" PREFIX=/usr/local
 
-# Extract the script for certificates from the manual page.
-sed -n '/^authority() {/,/^} 2>/p' "$top/man/raftkit-operations.7" |
-    sed 's/\\e$/\\/' >"$root/certificates.sh"
 debian_boot "$root" "$top/tests/cluster/service.sh" 600 >"$T/boot" 2>&1
 if [ ! -s "$root/out" ]; then
 	no_service "does not boot here: $(tail -n 1 "$T/boot")"

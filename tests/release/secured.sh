@@ -11,21 +11,18 @@ services="raftd@1 raftd@2 raftd@3"
 
 # ---- certificates, as in raftkit-operations(7) ------------------------------
 
-authority() { # NAME
-	openssl req -x509 -newkey rsa:2048 -nodes -days 3650 \
-	    -subj "/CN=$1" -keyout "$1.key" -out "$1.pem"
+cert() {
+	raftctl cert -d /root/certs "$@"
 }
-certificate() { # AUTHORITY NAME WHERE
-	openssl req -new -newkey rsa:2048 -nodes -subj "/CN=$2" \
-	    -keyout "$2.key" -out "$2.csr"
-	echo "subjectAltName=$3" >"$2.ext"
-	openssl x509 -req -in "$2.csr" -extfile "$2.ext" -days 3650 \
-	    -CA "$1.pem" -CAkey "$1.key" -CAcreateserial -out "$2.pem"
+copy() { # NAME: copy the files to /etc/raftkit/NAME
+	mkdir -p "$1"
+	cp "/root/certs/$1"/* "$1"
 }
-authority servers
-authority clients
-certificate clients me DNS:me
-certificate clients cron DNS:cron
+cert init
+for name in me cron; do
+	cert client $name
+	copy $name
+done
 cat >access <<END
 user:root   admin
 cn:me       write   *   site/
@@ -34,16 +31,16 @@ END
 # shellcheck disable=SC2086 # words
 systemctl stop $services
 for id in 1 2 3; do
-	certificate servers peer$id IP:127.0.0.1
-	certificate clients front$id IP:127.0.0.1
+	cert server $id 127.0.0.1
+	copy $id
 	cat >>$id.conf <<END
 client = 127.0.0.1:701$id
-peer-tls-ca = servers.pem
-peer-tls-cert = peer$id.pem
-peer-tls-key = peer$id.key
-client-tls-ca = clients.pem
-client-tls-cert = front$id.pem
-client-tls-key = front$id.key
+peer-tls-ca = $id/peer-ca.pem
+peer-tls-cert = $id/peer.pem
+peer-tls-key = $id/peer.pem
+client-tls-ca = $id/client-ca.pem
+client-tls-cert = $id/server.pem
+client-tls-key = $id/server.pem
 access = access
 END
 done
@@ -53,8 +50,8 @@ refused() { # PATTERN COMMAND...
 	! "$@" >/tmp/why 2>&1 && grep -e "$pattern" /tmp/why
 }
 check "--check-config names a key that raftd's user cannot read" \
-    refused front1.key raftd -f 1.conf --check-config
-chown raftkit peer?.key front?.key
+    refused 1/server.pem raftd -f 1.conf --check-config
+chown raftkit ?/*.pem
 check "--check-config accepts a configuration with certificates" \
     raftd -f 1.conf --check-config
 # shellcheck disable=SC2086
@@ -69,12 +66,12 @@ check "the key exists after the change to certificates" \
 
 cat >client.conf <<END
 endpoints = 127.0.0.1:7011,127.0.0.1:7012,127.0.0.1:7013
-tls-ca    = clients.pem
-tls-cert  = cron.pem
-tls-key   = cron.key
+tls-ca    = cron/client-ca.pem
+tls-cert  = cron/client.pem
+tls-key   = cron/client.pem
 END
 me() {
-	RAFT_TLS_CERT=/etc/raftkit/me.pem RAFT_TLS_KEY=/etc/raftkit/me.key "$@"
+	RAFT_TLS_CERT=me/client.pem RAFT_TLS_KEY=me/client.pem "$@"
 }
 check "a client writes below its permitted prefix" \
     me raftctl -t 30s put site/a 1
@@ -85,8 +82,12 @@ check "a client without a certificate is refused" refused . \
 
 # ---- a backup by cron --------------------------------------------------------
 
-# Use the crontab line from raftsnap(8), but run it every minute, not hourly.
-MANWIDTH=200 man raftsnap | sed -n 's/^ *0 \(\* \* \* \* raftsnap save\)/* \1/p' >/tmp/line
+# Use the crontab lines from raftsnap(8), but run the job every minute.  Move
+# the program to the directory in which `make install` puts it.
+MANWIDTH=200 man raftsnap | sed -n 's/^ *PATH=/PATH=/p
+    s/^ *0 \(\* \* \* \* raftsnap save\)/* \1/p' >/tmp/line
+mv /usr/bin/raftsnap /usr/local/bin
+ln -s /usr/lib/raftkit /usr/local/lib
 check "raftsnap(8) has a line for crontab" grep -q raftsnap /tmp/line
 systemctl start cron
 crontab /tmp/line
@@ -95,6 +96,9 @@ for _ in $(seq 90); do
 	[ -z "$backup" ] || break
 	sleep 1
 done
+crontab -r
+mv /usr/local/bin/raftsnap /usr/bin
+rm /usr/local/lib/raftkit
 check "cron makes a backup" [ -n "$backup" ]
 check "the backup of cron contains the key" \
     [ "$(raftsnap cat "$backup" k)" = precious ]
@@ -104,14 +108,13 @@ check "the backup user cannot read a key" \
 # ---- renewed certificates ----------------------------------------------------
 
 shown() { # print the serial number of server 1's certificate for clients
-	openssl s_client -connect 127.0.0.1:7011 -cert me.pem -key me.key \
+	openssl s_client -connect 127.0.0.1:7011 -cert me/client.pem \
 	    </dev/null 2>/dev/null | openssl x509 -noout -serial
 }
 before=$(shown)
+cert renew --all
 for id in 1 2 3; do
-	certificate servers peer$id IP:127.0.0.1
-	certificate clients front$id IP:127.0.0.1
-	chown raftkit peer$id.key front$id.key
+	copy $id
 	check "server $id reloads its renewed certificates" \
 	    systemctl reload raftd@$id
 done
@@ -120,7 +123,7 @@ renewed() {
 		[ "$(shown)" = "$before" ] || break
 		sleep 1
 	done
-	[ "$(shown)" = "serial=$(openssl x509 -noout -serial -in front1.pem |
+	[ "$(shown)" = "serial=$(openssl x509 -noout -serial -in 1/server.pem |
 	    sed 's/.*=//')" ]
 }
 check "clients get the renewed certificate of the server" renewed
