@@ -77,6 +77,10 @@ static const struct {
 	      "raftctl group add --streams logs --keep 7d --keep-size 50G\n"
 	      "raftctl group keep logs\n"
 	      "raftctl group ls\n"},
+    {"cert", "raftctl cert -d certs init\n"
+	     "raftctl cert -d certs server db1 db1.example.org 10.0.0.1\n"
+	     "raftctl cert -d certs client alice\n"
+	     "raftctl cert -d certs ls\n"},
     {"wait", "raftctl -t 30s wait healthy\n"
 	     "raftctl -t 1m wait key app/port\n"},
     {"health", "raftctl health\n"},

@@ -95,6 +95,11 @@ const struct command cli_command_table[] = {
 	"FROM TO | drain ID | balance",
 	"manage Raft groups, which are separate stores on the same servers",
 	cmd_group, cmd_group_options},
+    {"cert",
+	"init | server NAME HOST... | client NAME | ls | renew NAME... | "
+	"rotate STEP",
+	"create, list and renew the TLS certificates of a cluster", cmd_cert,
+	cmd_cert_options},
     {"wait",
 	"leader | ready | healthy | applied REV | member ID voter | key KEY",
 	"wait until a condition is true", cmd_wait, cmd_none_options},

@@ -48,6 +48,7 @@ int cmd_transfer(struct cli *, int, char **);
 int cmd_group(struct cli *, int, char **);
 int cmd_reconcile(struct cli *, int, char **);
 int cmd_recover(struct cli *, int, char **);
+int cmd_cert(struct cli *, int, char **);
 
 extern const struct program_option cmd_get_options[];
 extern const struct program_option cmd_put_options[];
@@ -78,5 +79,6 @@ extern const struct program_option cmd_leave_options[];
 extern const struct program_option cmd_tune_options[];
 extern const struct program_option cmd_group_options[];
 extern const struct program_option cmd_reconcile_options[];
+extern const struct program_option cmd_cert_options[];
 
 #endif

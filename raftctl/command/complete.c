@@ -62,6 +62,7 @@ static const struct words {
     {"lease", NULL, "grant ls show renew revoke"},
     {"job", NULL, "add run ls retry rm"},
     {"group", NULL, "add ls keep rm grow move drain balance"},
+    {"cert", NULL, "init server client ls renew rotate"},
 };
 
 /*

@@ -7,7 +7,7 @@
 
 #include "raftctl/tls/tls.h"
 
-#define TLS_CALLS "tls_calls" /* the only symbol that tls.so exports */
+#define TLS_CALLS "tls_calls"
 
 struct tls_calls {
 	int (*new)(const struct tls_files *, struct tls **, struct errtext *);

@@ -55,7 +55,7 @@ wait_for 30 knows_streams
 raftctl group add orders >"$T/out"
 for command in put get ls ttl incr edit txn export import append lease lock \
     status members tune group wait clients hash snapshot compact shell \
-    job complete del; do
+    job cert complete del; do
 	examples $command >"$T/script"
 	ok "the examples of $command succeed" sh -e "$T/script"
 done

@@ -107,7 +107,7 @@ cat >"$T/verbs" <<END
 0 del --all
 END
 # Other tests check these commands, which run programs or are interactive.
-elsewhere='shell lock elect recover top replicate ask job'
+elsewhere='shell lock elect recover top replicate ask job cert'
 
 n=0
 while read -r want line; do
