@@ -78,6 +78,7 @@ struct conn {
 	bool must_leave;     /* will be closed to make room for another user */
 	bool is_admin_place; /* an extra connection for administrators */
 	bool is_unix, is_secure; /* both false for TCP without TLS */
+	bool has_logged_snapshot, has_logged_log; /* see continues_download() */
 	/* the client is a gateway that acts on behalf of `who` */
 	bool represents;
 	/* client's name; "" if none or not known yet */
@@ -507,6 +508,26 @@ identify_client(struct conn *c)
 }
 
 /*
+ * Return true if the request reads another piece of a snapshot or of the log.
+ * Only the first request of such a download is logged.
+ */
+static bool
+continues_download(struct conn *c, const struct frame *f)
+{
+	const bool reads_snapshot = mp_span_eq(f->method, "snapshot.read");
+	const bool reads_log = mp_span_eq(f->method, "log.read");
+
+	if ((reads_snapshot && c->has_logged_snapshot) ||
+	    (reads_log && c->has_logged_log))
+		return true;
+	if (reads_snapshot || mp_span_eq(f->method, "snapshot"))
+		c->has_logged_snapshot = true;
+	if (reads_log)
+		c->has_logged_log = true;
+	return false;
+}
+
+/*
  * Log a request if access was denied, or if the request requires `admin`
  * access.  Quote the name of the method, because the client can send any bytes.
  */
@@ -520,7 +541,7 @@ log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
 		if (!log_limit_count(
 			&c->service->denials, LOG_DENIALS_MAX, boot_ns()))
 			return;
-	} else if (!admin || e->status != WIRE_OK)
+	} else if (!admin || e->status != WIRE_OK || continues_download(c, f))
 		return;
 	(void)snprintf(method, sizeof(method), "%.*s",
 	    (int)(f->method.len < 32 ? f->method.len : 32),
