@@ -804,6 +804,7 @@ open_groups(struct server *s)
 	memcpy(opt.client, self.client, sizeof(opt.client));
 	opt.moved_count = host_find_moved(s->host, opt.moved);
 	opt.has_moved = host_has_moved(s->host);
+	opt.has_joined = s->conf->join_count > 0;
 	return groups_new(s->base, s->host, &opt, &s->groups);
 }
 

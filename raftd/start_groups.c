@@ -397,6 +397,9 @@ should_begin(const struct groups *gs, const struct registry_group *g)
  * connects, and then joins like a new member.  If servers did not wait, a
  * majority of members could start without files and replace the old store with
  * an empty one.
+ *
+ * A server that joined the cluster may have the address of a lost server.  It
+ * therefore waits even if the group is young.
  */
 static bool
 has_lost_files(const struct groups *gs, const struct registry_group *g)
@@ -405,7 +408,8 @@ has_lost_files(const struct groups *gs, const struct registry_group *g)
 	uint64_t age_ms =
 	    now_ms > g->born ? now_ms - g->born : g->born - now_ms;
 
-	return !is_newer_than_server(gs, g) && age_ms > LOST_MS;
+	return !is_newer_than_server(gs, g) &&
+	       (age_ms > LOST_MS || gs->opt.has_joined);
 }
 
 /*

@@ -56,6 +56,7 @@ struct groups_options {
 	/* the address of this server has changed, and another server may have
 	 * used the new address before */
 	bool has_moved;
+	bool has_joined; /* the server was started with --join */
 };
 
 struct event_base;

@@ -7,7 +7,7 @@ cd "$T" || exit 71
 start() { # ID MACHINE OPTION...
 	id=$1 machine=$2
 	shift 2
-	$launcher raftd -n "$id" -d "$T/$id" -p "unix:$T/p$machine" \
+	raftd -n "$id" -d "$T/$id" -p "unix:$T/p$machine" \
 	    -c "unix:$T/c$machine" "$@" 2>>"$id.log" &
 	echo $! >"$id.pid"
 	child $!
@@ -18,22 +18,13 @@ stop() { # ID...
 		wait "$(cat "$id.pid")"
 	done
 }
-# Run a server whose clock is an hour slow.  The new servers would treat a group
-# that is younger than ten minutes as a new group.
-an_hour_ago() {
-	FAULTS_CLOCK=-3600000000000,0 LD_PRELOAD=faults-clock.so \
-	    LD_LIBRARY_PATH=$build/lib/raftkit \
-	    ASAN_OPTIONS=$ASAN_OPTIONS:verify_asan_link_order=0 exec "$@"
-}
 has_key() { # GROUP
 	raftctl -s "unix:$T/c3" -g "$1" get --read stale k
 }
 first=1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3
 export RAFT_ENDPOINTS="unix:$T/c3,unix:$T/c1,unix:$T/c2" RAFT_TIMEOUT=30s
 
-launcher=an_hour_ago
 for i in 1 2 3; do start $i $i --bootstrap "$first"; done
-launcher=
 ok "a cluster with two groups stores keys" sh -ec 'raftctl wait healthy
 	raftctl group add orders
 	raftctl put k one
