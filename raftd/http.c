@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/wire/http_target.h"
+
 /* Delay before accepting again if no descriptors are left. */
 #define HTTP_RETRY_MS 200
 
@@ -75,9 +77,12 @@ parse_line(const char *p, const char *end, struct http_request *out)
 	if (last == target || end - last != 9 ||
 	    memcmp(last, " HTTP/1.", 8) != 0 || last[8] < '0' || last[8] > '9')
 		return -EPROTO;
+	target += http_origin_len(target, (size_t)(last - target));
 	for (len = 0; target + len < last && target[len] != '?'; len++)
 		;
-	if (len < sizeof(r.path))
+	if (len == 0)
+		r.path[0] = '/';
+	else if (len < sizeof(r.path))
 		memcpy(r.path, target, len);
 	*out = r;
 	return 1;

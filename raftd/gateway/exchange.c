@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "raftctl/program/output.h"
+#include "raftctl/wire/http_target.h"
 #include "raftd/gateway/curl_api.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
@@ -39,6 +40,9 @@ static const struct {
     [HEADER_GRPC_TIMEOUT] = NAME("grpc-timeout"),
     [HEADER_HASLEADER] = NAME("hasleader"),
     [HEADER_SEC_FETCH_SITE] = NAME("sec-fetch-site"),
+    [HEADER_HOST] = NAME("host"),
+    [HEADER_FORWARDED_HOST] = NAME("x-forwarded-host"),
+    [HEADER_ORIGIN] = NAME("origin"),
 };
 
 /* ---- create and free ----------------------------------------------------- */
@@ -133,26 +137,6 @@ exchange_detach(struct exchange *x)
 
 /* ---- the request --------------------------------------------------------- */
 
-int
-exchange_set_target(struct exchange *x, const char *target, size_t len)
-{
-	char *mark;
-
-	if (len >= EXCHANGE_PATH_MAX || x->path != NULL)
-		return -E2BIG;
-	len = strnlen(target, len);
-	x->path = text_new(x, len);
-	if (x->path == NULL)
-		return -E2BIG;
-	memcpy(x->path, target, len);
-	x->path[len] = '\0';
-	mark = memchr(x->path, '?', len);
-	if (mark != NULL)
-		*mark++ = '\0';
-	x->query = mark != NULL ? mark : x->path + len;
-	return 0;
-}
-
 /*
  * Store a header.  If a header is repeated, join its values with commas (RFC
  * 9110, 5.3).
@@ -168,6 +152,10 @@ save_header(struct exchange *x, enum header i, const char *value, size_t len)
 	 * not supported. */
 	if (old != NULL && (i == HEADER_IF_MATCH || i == HEADER_IF_NONE_MATCH))
 		return -E2BIG;
+	if (i >= HEADER_HOST && old != NULL)
+		return 0;
+	if (i >= HEADER_HOST && len > EXCHANGE_HEADER_MAX)
+		len = EXCHANGE_HEADER_MAX;
 	if (len + old_len > EXCHANGE_HEADER_MAX)
 		return -E2BIG;
 	len = strnlen(value, len);
@@ -187,6 +175,46 @@ save_header(struct exchange *x, enum header i, const char *value, size_t len)
 	return 0;
 }
 
+/* Use the host of a URL instead of the header Host (RFC 9112, 3.2.2). */
+static int
+replace_host(struct exchange *x, const char *url, size_t len)
+{
+	const char *host = (const char *)memchr(url, ':', len) + 3;
+
+	text_free(x, x->header[HEADER_HOST]);
+	x->header[HEADER_HOST] = NULL;
+	return save_header(x, HEADER_HOST, host, len - (size_t)(host - url));
+}
+
+int
+exchange_set_target(struct exchange *x, const char *target, size_t len)
+{
+	size_t origin_len, slash_len;
+	char *mark;
+
+	if (len >= EXCHANGE_PATH_MAX || x->path != NULL)
+		return -E2BIG;
+	len = strnlen(target, len);
+	origin_len = http_origin_len(target, len);
+	if (origin_len > 0 && replace_host(x, target, origin_len) < 0)
+		return -E2BIG;
+	target += origin_len;
+	len -= origin_len;
+	slash_len = origin_len > 0 && (len == 0 || *target == '?');
+	x->path = text_new(x, slash_len + len);
+	if (x->path == NULL)
+		return -E2BIG;
+	x->path[0] = '/';
+	memcpy(x->path + slash_len, target, len);
+	len += slash_len;
+	x->path[len] = '\0';
+	mark = memchr(x->path, '?', len);
+	if (mark != NULL)
+		*mark++ = '\0';
+	x->query = mark != NULL ? mark : x->path + len;
+	return 0;
+}
+
 int
 exchange_store_header(struct exchange *x, const char *name, size_t name_len,
     const char *value, size_t len)
@@ -198,19 +226,45 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 	return 0;
 }
 
+/* Return the length of the host in "HOST:PORT" or "[ADDRESS]:PORT". */
+static size_t
+host_len(const char *text)
+{
+	return strcspn(text, *text == '[' ? "]" : ":,");
+}
+
+/* Return true if the URL names this host.  Ignore the ports. */
+static bool
+has_host(const char *url, const char *host)
+{
+	const char *name = strstr(url, "://");
+
+	return name != NULL && host != NULL &&
+	       host_len(name + 3) == host_len(host) &&
+	       strncasecmp(name + 3, host, host_len(host)) == 0;
+}
+
 /*
  * Return true for a write that a browser sends on behalf of a web page from
  * another site.  A browser on this machine can reach addresses that other
  * machines cannot, and any web page can make the browser send a POST there.
- * The browser marks such a request with the header Sec-Fetch-Site.
+ *
+ * Browsers send Sec-Fetch-Site only to HTTPS and local addresses.  Without this
+ * header, compare Origin with the host that the browser has requested.
  */
 static bool
 is_cross_site(const struct exchange *x)
 {
 	const char *site = x->header[HEADER_SEC_FETCH_SITE];
+	const char *origin = x->header[HEADER_ORIGIN];
 
-	return site != NULL && strcmp(site, "cross-site") == 0 &&
-	       strcmp(x->method, "GET") != 0 && strcmp(x->method, "HEAD") != 0;
+	if ((site == NULL && origin == NULL) || strcmp(x->method, "GET") == 0 ||
+	    strcmp(x->method, "HEAD") == 0)
+		return false;
+	if (site != NULL)
+		return strcmp(site, "cross-site") == 0;
+	return !has_host(origin, x->header[HEADER_HOST]) &&
+	       !has_host(origin, x->header[HEADER_FORWARDED_HOST]);
 }
 
 void

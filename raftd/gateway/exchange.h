@@ -32,8 +32,8 @@
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
 #define EXCHANGE_STATE_MAX 224
-/* size of the buffer for path and headers; a gRPC call needs 50 bytes */
-#define EXCHANGE_TEXT_LEN 128
+/* size of the buffer for path and headers; a gRPC call needs 100 bytes */
+#define EXCHANGE_TEXT_LEN 160
 /*
  * Limit for unsent output.  Above this limit, a handler stops writing until its
  * resume() callback is called.
@@ -54,6 +54,11 @@ enum header {
 	HEADER_GRPC_TIMEOUT,
 	HEADER_HASLEADER,
 	HEADER_SEC_FETCH_SITE,
+	/* The following headers are not lists: the first one counts.  A value
+	 * that is too long is truncated. */
+	HEADER_HOST,
+	HEADER_FORWARDED_HOST,
+	HEADER_ORIGIN,
 	HEADER_COUNT
 };
 

@@ -96,7 +96,10 @@ on_header(nghttp2_session *session, const nghttp2_frame *f, const uint8_t *name,
 			ret = -E2BIG;
 		else
 			memcpy(x->method, value, len);
-	} else if (name_len > 0 && name[0] != ':')
+	} else if (name_len == 10 && memcmp(name, ":authority", 10) == 0)
+		ret = exchange_store_header(
+		    x, "host", 4, (const char *)value, len);
+	else if (name_len > 0 && name[0] != ':')
 		ret = exchange_store_header(
 		    x, (const char *)name, name_len, (const char *)value, len);
 	/* on_frame() refuses the request after all headers have arrived. */
@@ -527,8 +530,7 @@ open_session(struct conn *c, struct http2 *h)
 	if (ret == 0) {
 		nghttp2_option_set_no_closed_streams(option, 1);
 		/* etcdctl sends a whole URL as the header :authority.  The
-		 * library would refuse this, but the gateway does not use the
-		 * header. */
+		 * library would refuse this. */
 		nghttp2_option_set_no_http_messaging(option, 1);
 		nghttp2_option_set_no_auto_ping_ack(option, 1);
 		/*

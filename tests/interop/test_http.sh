@@ -53,6 +53,28 @@ for site in cross-site same-origin; do
 	    -d '{"key": "cGFnZQ=="}' "http://$at/v3/kv/put")" \
 	    "$([ $site = cross-site ] && echo 403 || echo 200)"
 done
+from_page() { # ORIGIN [CURL'S ARGUMENTS]
+	origin=$1
+	shift
+	status -H 'Host: db.example:2379' -H "Origin: $origin" "$@" \
+	    -d '{"key": "cGFnZQ=="}' "http://$at/v3/kv/put"
+}
+for version in --http1.1 --http2-prior-knowledge; do
+	is "only a page of the same host can write: $version" \
+	    "$(for origin in http://other.example null http://db.example.org \
+		http://db http://DB.example:8080; do
+		from_page $origin $version
+		echo
+	done | paste -sd ' ')" "403 403 403 403 200"
+done
+is "a page can write through a proxy that sends X-Forwarded-Host" \
+    "$(from_page http://www.example -H 'X-Forwarded-Host: www.example')" 200
+is "the target of a request can be an absolute URL" \
+    "$(status --request-target 'http://db.example/v1/kv/page?read=lease' \
+    "http://$at/")" 200
+is "the host in an absolute URL replaces the header Host" \
+    "$(from_page http://db.example \
+    --request-target http://other.example/v3/kv/put)" 403
 
 # ---- events -----------------------------------------------------------------
 

@@ -124,6 +124,8 @@ static const struct {
     {"GET / HTTP/1.1\r\n\r\n", 1, "/", true, false},
     {"GET /metrics?a=b HTTP/1.0\r\nHost: x\r\n\r\n", 1, "/metrics", true,
 	false},
+    {"GET http://x:1/metrics?a HTTP/1.1\n\n", 1, "/metrics", true, false},
+    {"GET HTTPS://x?a/b HTTP/1.1\n\n", 1, "/", true, false},
     {"HEAD /a HTTP/1.1\n\n", 1, "/a", false, true},
     {"POST /a HTTP/1.1\r\n\r\n{}", 1, "/a", false, false},
     {"GETS / HTTP/1.1\r\n\r\n", 1, "/", false, false},
