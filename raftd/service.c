@@ -1014,10 +1014,54 @@ is_overloaded(const struct conn *c)
 	       host_is_overloaded(s->host);
 }
 
+/* Return true if the first parameter is REGISTRY_AUTH, and set its type. */
+static bool
+names_auth(const struct frame *f, enum mp_type *type)
+{
+	struct mp_cur cur = mp_cur_span(f->params), first;
+	struct mp_span key;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0 || count == 0)
+		return false;
+	first = cur;
+	if (mp_read_bytes(&cur, &key) < 0 || !registry_is_auth(key))
+		return false;
+	*type = mp_peek(&first);
+	return true;
+}
+
+/*
+ * Decide whether a request comes from a process of this server.  Refuse other
+ * requests for REGISTRY_AUTH, and return false.  reserved.h checks deletes and
+ * transactions.
+ *
+ * A gateway writes this key in the name of its client, so that the access rules
+ * apply.  It packs the key as text, but packs all keys of clients as bytes.
+ */
+static bool
+check_sender(struct conn *c, const struct frame *f, bool *is_server)
+{
+	enum mp_type type;
+
+	*is_server = c->represents && strcmp(c->who, WIRE_SERVER) == 0;
+	if (*is_server || !names_auth(f, &type) ||
+	    mp_span_eq(f->method, "delete"))
+		return true;
+	*is_server =
+	    c->represents && type == MP_STR && mp_span_eq(f->method, "put");
+	if (!*is_server && f->type == FRAME_REQUEST)
+		send_error(c, f->msgid, WIRE_DENIED,
+		    "the key '" REGISTRY_AUTH "' contains password hashes, and "
+		    "only the server can use it: see raftkit-etcd-auth(7)");
+	return *is_server;
+}
+
 static void
 handle_frame(struct conn *c, const struct frame *f)
 {
 	struct service *s = c->service;
+	bool is_server;
 
 	if (f->type == FRAME_RESPONSE)
 		return; /* ignore the response: the server sends no requests */
@@ -1049,7 +1093,8 @@ handle_frame(struct conn *c, const struct frame *f)
 			    "too many requests: the server is overloaded");
 		return;
 	}
-	if (s->opt.access != NULL && !is_allowed(c, f))
+	if (!check_sender(c, f, &is_server) ||
+	    (s->opt.access != NULL && !is_allowed(c, f)))
 		return;
 	c->requests_total++;
 	if (s->opt.log_changes)
@@ -1061,8 +1106,7 @@ handle_frame(struct conn *c, const struct frame *f)
 	host_client_request(s->host, c->id, f,
 	    (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
 		(c->explains ? HOST_EXPLAIN : 0) |
-		(c->represents && strcmp(c->who, WIRE_SERVER) == 0 ? HOST_SERVER
-								   : 0));
+		(is_server ? HOST_SERVER : 0));
 }
 
 /* Return the message ID of the incomplete request in the buffer, or 0. */

@@ -130,7 +130,9 @@ writer_of_list(struct mp_cur c, uint32_t count)
 
 	while (count-- > 0 && txn_read_op(&c, &o, NULL) == WIRE_OK) {
 		one = FSM_WRITER_CLIENT;
-		if (o.kind == TXN_PUT)
+		if (o.kind == TXN_GET && registry_is_auth(o.key))
+			one = FSM_WRITER_SERVER;
+		else if (o.kind == TXN_PUT)
 			one = writer_of_put(o.key, o.value,
 			    !o.append && !o.keep_value && o.lease == 0 &&
 				o.ttl == 0);
@@ -142,6 +144,17 @@ writer_of_list(struct mp_cur c, uint32_t count)
 			all = one;
 	}
 	return all;
+}
+
+static bool
+compares_auth(struct mp_cur c, uint32_t count)
+{
+	struct txn_compare m;
+
+	while (count-- > 0 && txn_read_compare(&c, &m, NULL) == WIRE_OK)
+		if (!m.is_range && registry_is_auth(m.key))
+			return true;
+	return false;
 }
 
 /*
@@ -158,6 +171,8 @@ writer_of_txn(struct mp_cur c)
 		return FSM_WRITER_NONE;
 	yes = writer_of_list(l.yes, l.yes_ops);
 	no = writer_of_list(l.no, l.no_ops);
+	if (yes == FSM_WRITER_CLIENT && compares_auth(l.cond, l.conds))
+		yes = FSM_WRITER_SERVER;
 	return yes > no ? yes : no;
 }
 
@@ -178,6 +193,17 @@ contains_own_prefix(const uint8_t *p, size_t len)
 
 /* ---- commands ---------------------------------------------------------- */
 
+/*
+ * Return true if a delete resets the users of etcd clients.  An option such as
+ * `prev` or `if_rev` could return the password hashes.
+ */
+static bool
+resets_auth(const struct kv_args *a, struct mp_span key)
+{
+	return registry_is_auth(key) && is_packed_text(key) &&
+	       (a->given & ~(unsigned)REQUEST_OPTIONS) == 0;
+}
+
 static enum fsm_writer
 writer_of_delete(const struct kv_args *a)
 {
@@ -185,7 +211,8 @@ writer_of_delete(const struct kv_args *a)
 	struct mp_span key;
 
 	for (uint32_t i = 0; i < a->key_count; i++)
-		if (mp_read_bytes(&keys, &key) < 0 || registry_is_ours(key))
+		if (mp_read_bytes(&keys, &key) < 0 ||
+		    (registry_is_ours(key) && !resets_auth(a, key)))
 			return FSM_WRITER_NONE;
 	return FSM_WRITER_CLIENT;
 }

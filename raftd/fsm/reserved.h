@@ -14,6 +14,8 @@
  *			text.  The gateways and all other raftctl commands pack
  *			keys as bytes.  A record must be well-formed, and is
  *			never deleted.
+ *	REGISTRY_AUTH	read and written only by the processes of a server.
+ *			`raftctl del` can delete this key, and packs it as text.
  *	other keys	written only by the processes of a server
  */
 #ifndef RAFTD_FSM_RESERVED_H

@@ -12,6 +12,7 @@
 #include "raftctl/client/client.h"
 #include "raftctl/program/output.h"
 #include "raftctl/wire/units.h"
+#include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/etcd_metrics.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/health_service.h"
@@ -42,6 +43,8 @@ struct kv_request {
 	/* last key of the current page; the next page begins after it */
 	struct mp_buf last_key;
 	bool has_more, is_streaming;
+	bool writes;
+	void (*run)(struct exchange *); /* execute the permitted request */
 };
 
 static void
@@ -241,6 +244,92 @@ parse_request(struct exchange *x, bool writes)
 		return false;
 	}
 	return true;
+}
+
+/* ---- permissions --------------------------------------------------------- */
+
+static bool
+accepts_events(const struct exchange *x)
+{
+	const char *accept = x->header[HEADER_ACCEPT];
+
+	return accept != NULL && strstr(accept, "text/event-stream") != NULL;
+}
+
+/* State the needs of a request.  A condition reads the key, as in etcd. */
+static void
+need_request(struct auth_check *c, struct exchange *x)
+{
+	const struct kv_request *p = x->state;
+	struct mp_span key = mp_span(p->key, p->len);
+	unsigned rights = p->writes ? AUTH_WRITE : AUTH_READ;
+
+	if (p->has_match || p->has_none_match)
+		rights |= AUTH_READ;
+	if (p->is_prefix)
+		auth_need_prefix(c, rights, key);
+	else
+		auth_need_key(c, rights, key);
+	auth_need_lease(c, AUTH_WRITE, p->lease);
+}
+
+static void
+refuse_request(struct exchange *x, enum auth_verdict verdict)
+{
+	static const char *const messages[] = {
+	    [AUTH_NO_TOKEN] = "authentication is enabled: send a token in the "
+			      "header Authorization",
+	    [AUTH_BAD_TOKEN] = "the token is invalid or has expired",
+	    [AUTH_DENIED] = "the user has no permission for this request",
+	    [AUTH_REVOKED] = "the permissions of this client have changed: try "
+			     "again",
+	};
+
+	if (verdict == AUTH_NO_TOKEN || verdict == AUTH_BAD_TOKEN) {
+		exchange_set_status(x, 401, NULL);
+		exchange_add_header(x, "www-authenticate", "Bearer");
+	}
+	exchange_refuse(x,
+	    verdict == AUTH_REVOKED ? WIRE_NOT_APPLIED : WIRE_DENIED, "%s",
+	    messages[verdict]);
+}
+
+static uint32_t
+request_timeout_ms(const struct exchange *x)
+{
+	(void)x;
+	return GATEWAY_REQUEST_MS;
+}
+
+static void
+run_if_allowed(struct exchange *x)
+{
+	static const struct auth_guard guard = {.need = need_request,
+	    .refuse = refuse_request,
+	    .retry = run_if_allowed,
+	    .timeout_ms = request_timeout_ms};
+	const struct kv_request *p = x->state;
+	unsigned flags = x->is_endless ? GUARD_STREAM : 0;
+
+	if (!p->writes && (accepts_events(x) || strcmp(p->read, "stale") == 0))
+		flags |= GUARD_LOCAL;
+	if (auth_allows(x, &guard, flags))
+		p->run(x);
+}
+
+/* Parse a complete request, check its permissions, and call run(). */
+static void
+start_request(struct exchange *x, bool writes, void (*run)(struct exchange *))
+{
+	struct kv_request *p;
+
+	if (!x->in_ended || !parse_request(x, writes))
+		return;
+	p = x->state;
+	p->writes = writes;
+	p->run = run;
+	x->is_endless = !writes && (p->end_ns > 0 || accepts_events(x));
+	run_if_allowed(x);
 }
 
 /* ---- responses ----------------------------------------------------------- */
@@ -671,18 +760,12 @@ resume_output(struct exchange *x)
 }
 
 static void
-handle_get(struct exchange *x)
+run_get(struct exchange *x)
 {
-	const char *accept = x->header[HEADER_ACCEPT];
 	const char *last = x->header[HEADER_LAST_EVENT_ID];
-	struct kv_request *p;
+	struct kv_request *p = x->state;
 
-	if (!x->in_ended || !parse_request(x, false))
-		return;
-	p = x->state;
-	x->is_endless = p->end_ns > 0;
-	if (accept != NULL && strstr(accept, "text/event-stream") != NULL) {
-		x->is_endless = true;
+	if (accepts_events(x)) {
 		p->has_since |= last != NULL;
 		if (last != NULL && !parse_number(last, &p->since))
 			exchange_refuse(
@@ -696,6 +779,12 @@ handle_get(struct exchange *x)
 		wait_for_change(x, p->none_match, on_prefix_change);
 	} else
 		query_key_page(x);
+}
+
+static void
+handle_get(struct exchange *x)
+{
+	start_request(x, false, run_get);
 }
 
 /* ---- PUT and DELETE ------------------------------------------------------ */
@@ -770,14 +859,11 @@ replace_key(struct exchange *x)
 }
 
 static void
-handle_put(struct exchange *x)
+run_put(struct exchange *x)
 {
-	const struct kv_request *p;
+	const struct kv_request *p = x->state;
 	struct mp_buf b;
 
-	if (!x->in_ended || !parse_request(x, true))
-		return;
-	p = x->state;
 	if (p->has_match && p->is_any) {
 		replace_key(x);
 		return;
@@ -801,15 +887,18 @@ handle_put(struct exchange *x)
 }
 
 static void
-handle_delete(struct exchange *x)
+handle_put(struct exchange *x)
 {
-	const struct kv_request *p;
+	start_request(x, true, run_put);
+}
+
+static void
+run_delete(struct exchange *x)
+{
+	const struct kv_request *p = x->state;
 	bool has_rev;
 	struct mp_buf b;
 
-	if (!x->in_ended || !parse_request(x, true))
-		return;
-	p = x->state;
 	if (p->has_none_match) {
 		exchange_refuse(
 		    x, WIRE_USAGE, "DELETE does not support If-None-Match");
@@ -822,6 +911,12 @@ handle_delete(struct exchange *x)
 		mp_put_kv_u64(&b, "if_rev", p->match);
 	exchange_call(
 	    x, "delete", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_write);
+}
+
+static void
+handle_delete(struct exchange *x)
+{
+	start_request(x, true, run_delete);
 }
 
 static void

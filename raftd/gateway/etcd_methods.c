@@ -11,6 +11,8 @@
 #include <string.h>
 
 #include "raftctl/client/client.h"
+#include "raftd/gateway/etcd_auth.h"
+#include "raftd/gateway/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/health_service.h"
 #include "raftd/gateway/lock_queue.h"
@@ -47,31 +49,6 @@
 #define LOCK "/v3lockpb.Lock/"
 #define ELECTION "/v3electionpb.Election/"
 #define HEALTH "/grpc.health.v1.Health/"
-
-/*
- * Refuse a login.  Some clients send a name and a password even if the cluster
- * does not require them.  After this error, they continue without
- * authentication.
- */
-static void
-auth_login(struct exchange *x, struct pb m)
-{
-	(void)m;
-	rpc_end(x, GRPC_FAILED_PRECONDITION,
-	    "etcdserver: authentication is not enabled");
-}
-
-/*
- * Send a response that contains only a header.  Depending on the method, the
- * client concludes that authentication is disabled, or that there are no users
- * or no roles.
- */
-static void
-auth_status(struct exchange *x, struct pb m)
-{
-	(void)m;
-	rpc_reply_header(x, 0);
-}
 
 static const struct rpc_method methods[] = {
     {KV "Range", {"/kv/range"}, &etcd_range_request, &etcd_range_response,
@@ -123,14 +100,41 @@ static const struct rpc_method methods[] = {
 	&etcd_snapshot_response, .call = etcd_snapshot,
 	.resume = etcd_snapshot_resume, .close = etcd_snapshot_close,
 	.is_stream = true, .outlives_input = true},
-    {AUTH "Authenticate", {"/auth/authenticate"}, &etcd_login_request,
-	&etcd_header_only, .call = auth_login},
-    {AUTH "AuthStatus", {"/auth/status"}, &etcd_empty, &etcd_auth_response,
-	.call = auth_status},
-    {AUTH "UserList", {"/auth/user/list"}, &etcd_empty, &etcd_header_only,
-	.call = auth_status},
-    {AUTH "RoleList", {"/auth/role/list"}, &etcd_empty, &etcd_header_only,
-	.call = auth_status},
+    {AUTH "Authenticate", {"/auth/authenticate"}, &etcd_authenticate_request,
+	&etcd_token_response, .call = etcd_authenticate},
+    {AUTH "AuthEnable", {"/auth/enable"}, &etcd_empty, &etcd_header_only,
+	.call = etcd_auth_enable},
+    {AUTH "AuthDisable", {"/auth/disable"}, &etcd_empty, &etcd_header_only,
+	.call = etcd_auth_disable},
+    {AUTH "AuthStatus", {"/auth/status"}, &etcd_empty,
+	&etcd_auth_status_response, .call = etcd_auth_status},
+    {AUTH "UserAdd", {"/auth/user/add"}, &etcd_user_add_request,
+	&etcd_header_only, .call = etcd_user_add},
+    {AUTH "UserGet", {"/auth/user/get"}, &etcd_name_request,
+	&etcd_roles_response, .call = etcd_user_get},
+    {AUTH "UserList", {"/auth/user/list"}, &etcd_empty, &etcd_users_response,
+	.call = etcd_user_list},
+    {AUTH "UserDelete", {"/auth/user/delete"}, &etcd_name_request,
+	&etcd_header_only, .call = etcd_user_delete},
+    {AUTH "UserChangePassword", {"/auth/user/changepw"}, &etcd_password_request,
+	&etcd_header_only, .call = etcd_user_change_password},
+    {AUTH "UserGrantRole", {"/auth/user/grant"}, &etcd_user_grant_request,
+	&etcd_header_only, .call = etcd_user_grant_role},
+    {AUTH "UserRevokeRole", {"/auth/user/revoke"}, &etcd_user_revoke_request,
+	&etcd_header_only, .call = etcd_user_revoke_role},
+    {AUTH "RoleAdd", {"/auth/role/add"}, &etcd_name_request, &etcd_header_only,
+	.call = etcd_role_add},
+    {AUTH "RoleGet", {"/auth/role/get"}, &etcd_role_request,
+	&etcd_permissions_response, .call = etcd_role_get},
+    {AUTH "RoleList", {"/auth/role/list"}, &etcd_empty, &etcd_roles_response,
+	.call = etcd_role_list},
+    {AUTH "RoleDelete", {"/auth/role/delete"}, &etcd_role_request,
+	&etcd_header_only, .call = etcd_role_delete},
+    {AUTH "RoleGrantPermission", {"/auth/role/grant"}, &etcd_role_grant_request,
+	&etcd_header_only, .call = etcd_role_grant_permission},
+    {AUTH "RoleRevokePermission", {"/auth/role/revoke"},
+	&etcd_role_revoke_request, &etcd_header_only,
+	.call = etcd_role_revoke_permission},
     {LOCK "Lock", {"/lock/lock"}, &etcd_lock_request, &etcd_lock_response,
 	.call = etcd_lock, .close = lock_queue_close, .is_indirect = true},
     {LOCK "Unlock", {"/lock/unlock"}, &etcd_unlock_request, &etcd_header_only,
@@ -218,6 +222,8 @@ http_status(enum grpc_code code)
 		return 412;
 	case GRPC_NOT_FOUND:
 		return 404;
+	case GRPC_UNAUTHENTICATED:
+		return 401;
 	case GRPC_PERMISSION_DENIED:
 		return 403;
 	case GRPC_RESOURCE_EXHAUSTED:
@@ -527,7 +533,8 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 	case WIRE_BUSY:
 		if (is_future(e, message))
 			return GRPC_OUT_OF_RANGE;
-		*message = "etcdserver: too many requests";
+		if (!has_prefix(e->message, "the request needs feature level"))
+			*message = "etcdserver: too many requests";
 		return GRPC_RESOURCE_EXHAUSTED;
 	case WIRE_NOSPACE:
 		*message = "etcdserver: mvcc: database space exceeded";
@@ -644,7 +651,7 @@ call_method(struct exchange *x, struct mp_span message)
 	}
 	r->request = pb_of(message);
 	if (require_leader_check(x))
-		r->method->call(x, r->request);
+		etcd_dispatch(x);
 }
 
 /*

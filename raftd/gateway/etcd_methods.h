@@ -15,6 +15,8 @@
  *	etcd_cluster.c		members, status and maintenance
  *	etcd_alarm.c		alarms
  *	etcd_snapshot.c		all keys as a database file of etcd
+ *	etcd_auth.h		tokens, users and roles
+ *	etcd_permissions.h	the permissions that each method requires
  *	health_service.h	gRPC's health service
  *
  * Unsupported methods return Unimplemented.  Documented in raftkit-etcd(7).
@@ -40,6 +42,7 @@ enum grpc_code {
 	GRPC_UNIMPLEMENTED = 12,
 	GRPC_INTERNAL = 13,
 	GRPC_UNAVAILABLE = 14,
+	GRPC_UNAUTHENTICATED = 16,
 };
 
 struct rpc_method {

@@ -12,6 +12,7 @@
 
 #include "raftctl/program/output.h"
 #include "raftctl/wire/http_target.h"
+#include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/curl_api.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
@@ -43,6 +44,8 @@ static const struct {
     [HEADER_HOST] = NAME("host"),
     [HEADER_FORWARDED_HOST] = NAME("x-forwarded-host"),
     [HEADER_ORIGIN] = NAME("origin"),
+    [HEADER_TOKEN] = NAME("token"),
+    [HEADER_AUTHORIZATION] = NAME("authorization"),
 };
 
 /* ---- create and free ----------------------------------------------------- */
@@ -130,6 +133,7 @@ exchange_detach(struct exchange *x)
 {
 	x->conn = NULL;
 	finish_input(x);
+	auth_forget_stream(x);
 	if (x->handler != NULL && x->handler->close != NULL)
 		x->handler->close(x);
 	exchange_unref(x);
@@ -497,8 +501,9 @@ exchange_fail(struct exchange *x, const struct wire_error *e)
 	text = json_dumps(j, JSON_COMPACT);
 	json_decref(j);
 	if (!x->is_started) {
-		exchange_set_status(
-		    x, exchange_http_status(e->status), "application/json");
+		exchange_set_status(x,
+		    x->status == 401 ? 401 : exchange_http_status(e->status),
+		    "application/json");
 		if (wire_status_info(e->status)->retry)
 			exchange_add_header(x, "retry-after", "1");
 	}
@@ -525,6 +530,14 @@ exchange_refuse(
 
 /* ---- calls to raftd ------------------------------------------------------ */
 
+void
+exchange_resume(struct exchange *x)
+{
+	if (x->conn != NULL && x->handler->is_stream && x->reply == NULL)
+		x->handler->input(x);
+	exchange_unref(x);
+}
+
 static void
 exchange_call_cb(const struct client_reply *r, void *ctx)
 {
@@ -539,10 +552,7 @@ exchange_call_cb(const struct client_reply *r, void *ctx)
 		else
 			exchange_fail(x, r->error);
 	}
-	/* Process input that has arrived during the call. */
-	if (x->conn != NULL && x->handler->is_stream && x->reply == NULL)
-		x->handler->input(x);
-	exchange_unref(x);
+	exchange_resume(x);
 }
 
 bool
@@ -553,7 +563,8 @@ exchange_check_limits(struct exchange *x)
 
 	if (x->is_accepted)
 		return true;
-	calls = client_pending(x->conn->upstream->client) + g->orphaned_watches;
+	calls = client_pending(x->conn->upstream->client) +
+		g->orphaned_watches + g->waiting;
 	x->is_accepted =
 	    calls < GATEWAY_CALLS_MAX && g->call_bytes < GATEWAY_CALL_BYTES_MAX;
 	if (!x->is_accepted)
@@ -607,6 +618,36 @@ exchange_call(struct exchange *x, const char *method, struct mp_buf *params,
 	x->reply = NULL;
 	exchange_refuse(x, WIRE_BUSY, "out of memory");
 	exchange_unref(x);
+}
+
+/* Serve as the value of x->reply during a wait. */
+static void
+ignore_reply(struct exchange *x, const struct client_reply *r)
+{
+	(void)x;
+	(void)r;
+}
+
+bool
+exchange_begin_wait(struct exchange *x)
+{
+	if (x->conn == NULL || !exchange_check_limits(x))
+		return false;
+	exchange_ref(x);
+	x->reply = ignore_reply;
+	x->call_len = x->in.len;
+	x->gateway->call_bytes += x->call_len;
+	x->gateway->waiting++;
+	return true;
+}
+
+bool
+exchange_end_wait(struct exchange *x)
+{
+	x->reply = NULL;
+	x->gateway->call_bytes -= x->call_len;
+	x->gateway->waiting--;
+	return x->conn != NULL && !x->out_ended;
 }
 
 /* ---- text ---------------------------------------------------------------- */

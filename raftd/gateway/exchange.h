@@ -40,6 +40,7 @@
  */
 #define EXCHANGE_OUT_HIGH (256u * 1024)
 
+struct auth_guard;
 struct conn;
 struct exchange;
 struct gateway;
@@ -59,6 +60,8 @@ enum header {
 	HEADER_HOST,
 	HEADER_FORWARDED_HOST,
 	HEADER_ORIGIN,
+	HEADER_TOKEN,
+	HEADER_AUTHORIZATION,
 	HEADER_COUNT
 };
 
@@ -121,6 +124,11 @@ struct exchange {
 	uint64_t began_ns;
 	TAILQ_ENTRY(exchange) unfinished;
 	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
+
+	/* used by auth_guard.c; `guard` is set only for streams */
+	const struct auth_guard *guard;
+	TAILQ_ENTRY(exchange) guarded;
+	uint8_t guard_steps, lease_verdict;
 
 	int status; /* 0: no response yet */
 	const char *type;
@@ -205,6 +213,18 @@ bool exchange_check_limits(struct exchange *);
  */
 void exchange_call(struct exchange *, const char *method, struct mp_buf *params,
     unsigned flags, uint32_t timeout_ms, exchange_reply_cb *);
+/*
+ * Wait for an event other than the response to exchange_call().  The wait
+ * counts as the open call of the request, and holds a reference.
+ *
+ * exchange_begin_wait() returns false if it has refused the request.
+ * exchange_end_wait() returns true if the client still expects a response.  The
+ * caller then continues the request.  Finally, exchange_resume() handles the
+ * input that has arrived in the meantime, and drops the reference.
+ */
+bool exchange_begin_wait(struct exchange *);
+bool exchange_end_wait(struct exchange *);
+void exchange_resume(struct exchange *);
 /* Send an error in the client's format: JSON, or gRPC trailers. */
 void exchange_fail(struct exchange *, const struct wire_error *);
 __attribute__((format(printf, 3, 4))) void exchange_refuse(

@@ -459,9 +459,9 @@ reason_phrase(int status)
 		int status;
 		const char *text;
 	} row[] = {{200, "OK"}, {201, "Created"}, {204, "No Content"},
-	    {304, "Not Modified"}, {400, "Bad Request"}, {403, "Forbidden"},
-	    {404, "Not Found"}, {405, "Method Not Allowed"}, {409, "Conflict"},
-	    {410, "Gone"}, {412, "Precondition Failed"},
+	    {304, "Not Modified"}, {400, "Bad Request"}, {401, "Unauthorized"},
+	    {403, "Forbidden"}, {404, "Not Found"}, {405, "Method Not Allowed"},
+	    {409, "Conflict"}, {410, "Gone"}, {412, "Precondition Failed"},
 	    {413, "Content Too Large"}, {429, "Too Many Requests"},
 	    {502, "Bad Gateway"}, {503, "Service Unavailable"},
 	    {504, "Gateway Timeout"}, {507, "Insufficient Storage"}};

@@ -43,6 +43,7 @@ start_gateway(void)
 	gateway.in_max = 4096;
 	gateway.process.connections_max = 4;
 	gateway.cluster = 1;
+	gateway.auth.leader.valid_ns = UINT64_MAX;
 }
 
 static void

@@ -45,6 +45,7 @@ setup(void)
 	(void)strcpy(gateway.process.socket, "/nowhere");
 	gateway.process.connections_max = 4;
 	gateway.in_max = 4096;
+	gateway.auth.leader.valid_ns = UINT64_MAX;
 	ck_assert_int_eq(
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
 	conn_accept(&gateway.process, pair[0]);
