@@ -275,11 +275,25 @@ auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 	if (s->table.is_enabled && !is_permitted(x, guard))
 		return false;
 	x->guard_steps = 0;
+	x->is_unconfirmed |= s->leader.valid_ns == 0;
 	if ((flags & GUARD_STREAM) != 0 && x->guard == NULL) {
 		x->guard = guard;
 		TAILQ_INSERT_TAIL(&s->streams, x, guarded);
 	}
 	return true;
+}
+
+bool
+auth_may_send(struct exchange *x, uint64_t revision)
+{
+	const struct auth_state *s = &x->gateway->auth;
+
+	if (!x->is_unconfirmed || s->leader.valid_ns != 0 ||
+	    revision <= s->store_rev)
+		return true;
+	exchange_refuse(
+	    x, WIRE_NO_LEADER, "this server is catching up: try again");
+	return false;
 }
 
 /* ---- streams ------------------------------------------------------------- */

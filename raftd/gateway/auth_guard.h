@@ -64,6 +64,16 @@ enum {
  */
 bool auth_allows(struct exchange *, const struct auth_guard *, unsigned flags);
 
+/*
+ * Return true if the request may send data of this revision.  Otherwise refuse
+ * the request.
+ *
+ * A server that has just joined or restarted can lack any part of the log, even
+ * AuthEnable.  Until the leader has confirmed the table, the server must not
+ * send data that is newer than the table.
+ */
+bool auth_may_send(struct exchange *, uint64_t revision);
+
 /* End the streams that have lost their token or a permission. */
 void auth_review_streams(struct auth_state *, const struct auth_table *before);
 /* Remove a request from the list of streams, if it is in this list. */

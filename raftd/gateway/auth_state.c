@@ -225,7 +225,8 @@ end_read(
 	reads->began_ns = 0;
 	if (!use_result(s, r))
 		return;
-	reads->valid_ns = began_ns + AUTH_CURRENT_NS;
+	if (reads == &s->leader || began_ns - s->started_ns > AUTH_START_NS)
+		reads->valid_ns = began_ns + AUTH_CURRENT_NS;
 	watch_table(g);
 	wake_waiters(s);
 	if (!TAILQ_EMPTY(&s->waiters))
@@ -359,6 +360,7 @@ auth_start(struct process *d)
 {
 	struct auth_state *s = &gateway_of(d)->auth;
 
+	s->started_ns = process_now();
 	TAILQ_INIT(&s->waiters);
 	TAILQ_INIT(&s->streams);
 	TAILQ_INIT(&s->hashes);

@@ -7,7 +7,8 @@
  * lags or has just started never applies outdated rules to current data.
  *
  * A request that reads only this server's data needs only this server's table.
- * Such requests work without a leader.
+ * Such requests work without a leader.  After a start, they first wait up to
+ * AUTH_START_NS for a confirmation, see auth_may_send().
  */
 #ifndef RAFTD_GATEWAY_AUTH_STATE_H
 #define RAFTD_GATEWAY_AUTH_STATE_H
@@ -18,6 +19,7 @@
 #include "raftd/gateway_common/process.h"
 
 #define AUTH_CURRENT_NS 3000000000ull
+#define AUTH_START_NS 1500000000ull
 
 struct exchange;
 
@@ -39,6 +41,7 @@ struct auth_state {
 	uint64_t table_rev; /* revision of the last change; 0: no table */
 	uint64_t store_rev; /* revision of the store at the last read */
 	struct auth_reads local, leader;
+	uint64_t started_ns;
 	struct upstream *self;
 	bool is_watching;
 	TAILQ_HEAD(auth_waiters, auth_waiter) waiters;

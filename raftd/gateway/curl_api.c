@@ -493,7 +493,7 @@ on_key(struct exchange *x, const struct client_reply *r)
 	    mp_get(&m, "record", &value) < 0 ||
 	    mp_read_raw(&value, &record) < 0)
 		refuse_bad_reply(x);
-	else
+	else if (auth_may_send(x, now))
 		send_key(x, now, record);
 }
 
@@ -537,6 +537,8 @@ on_key_page(struct exchange *x, const struct client_reply *r)
 		refuse_bad_reply(x);
 		return;
 	}
+	if (!auth_may_send(x, rev))
+		return;
 	if (x->status == 0)
 		set_status_and_etag(x, 200, "application/x-ndjson", rev);
 	p->rev = rev;
@@ -665,18 +667,17 @@ event_rev(struct mp_cur event)
 }
 
 /*
- * Handle an error of raftd.  A browser reconnects when a stream ends, but gives
- * up permanently if the new request gets an error status.  Therefore, if the
- * error is temporary, send an empty stream instead of the error status to a
- * client that is reconnecting.
+ * Send the error of a GET request.  A browser reconnects when a stream ends,
+ * but gives up permanently if the new request gets an error status.  Therefore,
+ * if the error is temporary, send an empty stream instead of the error status
+ * to a client that is reconnecting.
  */
 static void
-send_event_error(struct exchange *x, const struct client_reply *r)
+fail_get(struct exchange *x, const struct wire_error *e)
 {
-	x->handles_errors = false;
 	if (x->is_started || x->header[HEADER_LAST_EVENT_ID] == NULL ||
-	    exchange_http_status(r->status) < 500) {
-		exchange_fail(x, r->error);
+	    !accepts_events(x) || exchange_http_status(e->status) < 500) {
+		exchange_fail_json(x, e);
 		return;
 	}
 	exchange_set_status(x, 200, "text/event-stream");
@@ -694,15 +695,13 @@ on_events(struct exchange *x, const struct client_reply *r)
 	struct mp_map m;
 	uint32_t count;
 
-	if (r->status != WIRE_OK) {
-		send_event_error(x, r);
-		return;
-	}
 	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &p->since) < 0 ||
 	    reply_list(&m, "events", &list, &count) < 0) {
 		refuse_bad_reply(x);
 		return;
 	}
+	if (!auth_may_send(x, p->since))
+		return;
 	if (x->status == 0) {
 		exchange_set_status(x, 200, "text/event-stream");
 		exchange_disable_buffering(x);
@@ -739,7 +738,6 @@ query_events(struct exchange *x)
 		mp_put_kv_u64(&b, "since", p->since);
 		mp_put_kv_u64(&b, "wait", STREAM_WAIT_MS);
 	}
-	x->handles_errors = true;
 	exchange_call(x, "watch.next", &b, CLIENT_READ,
 	    STREAM_WAIT_MS + GATEWAY_REQUEST_MS, on_events);
 }
@@ -1029,6 +1027,7 @@ curl_api_find(struct exchange *x)
 {
 	static const struct handler get_handler = {.input = handle_get,
 	    .resume = resume_output,
+	    .fail = fail_get,
 	    .release = free_kv_request};
 	static const struct handler put_handler = {
 	    .input = handle_put, .release = free_kv_request};

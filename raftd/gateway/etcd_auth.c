@@ -142,7 +142,7 @@ change_table(struct exchange *x, const struct auth_change *c)
 	auth_table_write(&x->gateway->auth.table, c, &b);
 	if (b.failed)
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
-	else if (b.len > max || b.len > AUTH_TABLE_LEN_MAX)
+	else if (c->has_add && (b.len > max || b.len > AUTH_TABLE_LEN_MAX))
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
 		    "too many users, roles and permissions: their total size "
 		    "is limited to 512 KiB and by --value-max");

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "raftctl/client/client.h"
+#include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/etcd_auth.h"
 #include "raftd/gateway/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
@@ -418,6 +419,8 @@ rpc_begin(struct exchange *x, struct mp_buf *b, uint64_t revision)
 	struct gateway *g = x->gateway;
 	size_t begun;
 
+	/* If this check ends the call, rpc_send() discards the message. */
+	(void)auth_may_send(x, revision);
 	/* If the response has no revision, use the latest known revision. */
 	if (revision > g->revision)
 		g->revision = revision;
@@ -662,6 +665,7 @@ static int
 read_message(struct exchange *x)
 {
 	size_t left = x->in.len - x->in_read;
+	struct rpc *r = rpc_of(x);
 	const uint8_t *p;
 	uint32_t len;
 
@@ -683,6 +687,10 @@ read_message(struct exchange *x)
 	if (left - PREFIX_LEN < len)
 		return 0;
 	x->in_read += PREFIX_LEN + len;
+	/* Ignore further messages if the method takes only one. */
+	if (r->is_taken)
+		return 1;
+	r->is_taken = !r->method->takes_many;
 	call_method(x, mp_span(p + PREFIX_LEN, len));
 	return 1;
 }

@@ -271,20 +271,36 @@ is_cross_site(const struct exchange *x)
 	       !has_host(origin, x->header[HEADER_FORWARDED_HOST]);
 }
 
+/* Wait for the body, because some clients miss an earlier response. */
+static void
+refuse_cross_site(struct exchange *x)
+{
+	if (x->in_ended)
+		exchange_refuse(x, WIRE_DENIED,
+		    "cross-site requests from a browser may only use GET or "
+		    "HEAD");
+}
+
+static const struct handler *
+find_handler(struct exchange *x)
+{
+	static const struct handler cross_site = {.input = refuse_cross_site};
+	const struct handler *h;
+
+	if (is_cross_site(x))
+		return &cross_site;
+	if (x->is_grpc)
+		return rpc_find_grpc(x);
+	h = rpc_find_json(x);
+	return h != NULL ? h : curl_api_find(x);
+}
+
 void
 exchange_start(struct exchange *x)
 {
 	x->began_ns = process_now();
 	x->gateway->requests++;
-	if (is_cross_site(x)) {
-		exchange_refuse(x, WIRE_DENIED,
-		    "cross-site requests from a browser may only use GET or "
-		    "HEAD");
-		return;
-	}
-	x->handler = x->is_grpc ? rpc_find_grpc(x) : rpc_find_json(x);
-	if (x->handler == NULL && !x->is_grpc)
-		x->handler = curl_api_find(x);
+	x->handler = find_handler(x);
 	if (x->handler == NULL) {
 		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,
 		    "not found: '%.64s'", x->path);
@@ -482,23 +498,11 @@ exchange_http_status(enum wire_status status)
 }
 
 void
-exchange_fail(struct exchange *x, const struct wire_error *e)
+exchange_fail_json(struct exchange *x, const struct wire_error *e)
 {
-	json_t *j;
-	char *text;
+	json_t *j = output_error(e);
+	char *text = json_dumps(j, JSON_COMPACT);
 
-	if (x->conn == NULL || x->out_ended)
-		return;
-	if (x->handler != NULL && x->handler->fail != NULL) {
-		x->handler->fail(x, e);
-		return;
-	}
-	if (x->is_grpc) {
-		rpc_fail(x, e);
-		return;
-	}
-	j = output_error(e);
-	text = json_dumps(j, JSON_COMPACT);
 	json_decref(j);
 	if (!x->is_started) {
 		exchange_set_status(x,
@@ -513,6 +517,19 @@ exchange_fail(struct exchange *x, const struct wire_error *e)
 	}
 	free(text);
 	exchange_end(x);
+}
+
+void
+exchange_fail(struct exchange *x, const struct wire_error *e)
+{
+	if (x->conn == NULL || x->out_ended)
+		return;
+	if (x->handler != NULL && x->handler->fail != NULL)
+		x->handler->fail(x, e);
+	else if (x->is_grpc)
+		rpc_fail(x, e);
+	else
+		exchange_fail_json(x, e);
 }
 
 void

@@ -129,6 +129,7 @@ struct exchange {
 	const struct auth_guard *guard;
 	TAILQ_ENTRY(exchange) guarded;
 	uint8_t guard_steps, lease_verdict;
+	bool is_unconfirmed; /* see auth_may_send() */
 
 	int status; /* 0: no response yet */
 	const char *type;
@@ -227,6 +228,8 @@ bool exchange_end_wait(struct exchange *);
 void exchange_resume(struct exchange *);
 /* Send an error in the client's format: JSON, or gRPC trailers. */
 void exchange_fail(struct exchange *, const struct wire_error *);
+/* Send an error as JSON.  Only handler.fail() may call this function. */
+void exchange_fail_json(struct exchange *, const struct wire_error *);
 __attribute__((format(printf, 3, 4))) void exchange_refuse(
     struct exchange *, enum wire_status, const char *fmt, ...);
 /* Return the HTTP status for an error of raftd. */

@@ -107,6 +107,9 @@ is "concurrent changes on two servers are all stored" \
     "$(call '' auth/role/list | jq -r '.roles | join(" ")')" \
     "app r1 r2 r3 r4 r5 r6"
 
+# Kill a server that has never seen authentication enabled.
+raftlab kill "$third" >/dev/null
+
 # ---- enable -----------------------------------------------------------------
 
 # Start a stream on the second server, and wait for its first output.
@@ -300,30 +303,40 @@ must_fail "a false condition cannot return the table" 77 \
 
 # ---- a server that does not know the current table --------------------------
 
-raftctl -s "$(client_of "$third")" snapshot >/dev/null
-raftlab kill "$third" >/dev/null
-try "$root" auth/user/changepw '{"name": "root", "password": "s"}' >/dev/null
-old=$root
-root=$(login root s)
-raftlab pause "$first" "$second" >/dev/null
-raftlab start "$third" >/dev/null
 has_gateway() {
 	at=http://$(gateway_of "$third") && says ok '' maintenance/status
 }
-wait_for 30 has_gateway
+start_without_leader() {
+	raftlab pause "$first" "$second" >/dev/null
+	raftlab start "$third" >/dev/null
+	wait_for 30 has_gateway
+}
 stale="{$app, \"serializable\": true}"
-is "a restarted server without a leader requires a token" \
-    "$(try '' kv/range "$stale")" "$anonymous"
+start_without_leader
 is "a server without a leader serves its own data with its own table" \
-    "$(try "$old" kv/range "$stale")" ok
+    "$(try '' kv/range "$stale")" ok
+two=$at
+watch outdated '' "$all, \"start_revision\": 2"
+stream replay -H 'Accept: text/event-stream' "$at/v1/kv/"
+raftlab resume "$first" "$second" >/dev/null
+wait_for 30 grep -q '"code"' "$T/outdated"
+wait_for 30 grep -q '"code"' "$T/replay"
+is "a server that catches up sends no new data to clients without a token" \
+    "$(cat "$T/outdated" "$T/replay" | grep -c 'events\|^data')" 0
+ok "a token works on a restarted server" \
+    wait_for 30 says ok "$root" kv/range "$stale"
+
+raftctl -t 20s wait healthy
+wait_for 30 same_digest
+raftctl -s "$(client_of "$third")" snapshot >/dev/null
+raftlab kill "$third" >/dev/null
+start_without_leader
+is "a server that starts from a snapshot requires a token" \
+    "$(try '' kv/range "$stale")" "$anonymous"
 like "a write waits for the leader before its token is checked" \
     "$(http x -H 'Grpc-Timeout: 200m' -d "{\"key\": \"$own\"}" \
     "$at/v3/kv/put"; cat "$T/body")" '503 *etcdserver: no leader*'
 raftlab resume "$first" "$second" >/dev/null
-ok "an outdated token fails when the leader returns" \
-    wait_for 30 says "$invalid" "$old" kv/put "{\"key\": \"$own\"}"
-ok "a token works on a restarted server" wait_for 30 says ok "$root" kv/range \
-    "$stale"
 
 # ---- disable and reset ------------------------------------------------------
 
