@@ -70,7 +70,7 @@ MSGPACK := $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so 2>/de
 LIBS = -levent_extra -levent_core $(MSGPACK) -ljansson -linih -lzstd -lcares -lmd -lbsd -lm
 LIBS_faults = -lnetfilter_queue -lnfnetlink
 LIBS_unpack = -lz -llz4 -lsnappy -lzstd
-TEST_LIBS = -Wl,--as-needed -lnghttp2 $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
+TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
 # Packages for `make deps`, in Debian 12 and 13 and Ubuntu 24.04.
 DEPS = make gcc libc6-dev clang clang-format llvm \
@@ -80,7 +80,7 @@ DEPS = make gcc libc6-dev clang clang-format llvm \
 	libsubunit-dev mandoc jq xxd git curl \
 	iptables libnetfilter-queue-dev libfuse3-dev iproute2 procps strace \
 	e2fsprogs xfsprogs util-linux zstd \
-	libnghttp2-dev libedit-dev debootstrap systemd-container \
+	libnghttp2-dev libcrypt-dev libedit-dev debootstrap systemd-container \
 	zsh fish shellcheck python3-minimal python3-msgpack python3-pynvim neovim \
 	kcat python3-kafka python3-confluent-kafka
 
@@ -193,7 +193,7 @@ $(B)/$(VIEW): $(B)/faults/view/main.o $(LIBS_BUILT)
 $(B)/$(GATEWAY): $(B)/raftd/gateway/main.o $(LIBS_BUILT)
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(LINK) -lnghttp2 $(LIBS)
+	$(LINK) -lnghttp2 -lcrypt $(LIBS)
 
 $(B)/$(KAFKA): $(B)/raftd/kafka/main.o $(LIBS_BUILT)
 	@mkdir -p $(@D)

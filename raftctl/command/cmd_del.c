@@ -157,12 +157,15 @@ add_to_batch(
 {
 	/* Refuse to delete records of the group registry.  The client checks
 	 * this because servers of earlier releases would delete them. */
-	if (registry_is_ours(key))
+	if (registry_is_ours(key) && !registry_is_auth(key))
 		return cli_fail(cli, WIRE_DENIED,
 		    "'%.*s' is reserved for the cluster: use 'raftctl group "
 		    "rm' to remove a group",
 		    (int)key.len, (const char *)key.p);
-	mp_put_bin(&b->keys, key.p, key.len);
+	if (registry_is_auth(key)) /* see raftd/fsm/reserved.h */
+		mp_put_str(&b->keys, REGISTRY_AUTH);
+	else
+		mp_put_bin(&b->keys, key.p, key.len);
 	b->count++;
 	/* The servers apply only one request per --request-id, so send all keys
 	 * in one request.  check_del_args() has limited their number. */

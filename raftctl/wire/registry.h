@@ -43,6 +43,8 @@
 #define REGISTRY_PREFIX "raftkit/groups/"
 /* prefix of the records of Kafka topics, see raftkit-kafka(7) */
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
+/* users and passwords of etcd clients; all ranges and watches skip this key */
+#define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
 #define REGISTRY_REMOVED "removed"
 #define REGISTRY_STREAMS "streams"
 /* group 1 reaches this feature level only if all servers support streams */
@@ -78,15 +80,22 @@ registry_is_ours(struct mp_span key)
 	       memcmp(key.p, REGISTRY_OURS, REGISTRY_OURS_LEN) == 0;
 }
 
+static inline bool
+registry_is_auth(struct mp_span key)
+{
+	return mp_span_eq(key, REGISTRY_AUTH);
+}
+
 /*
  * Return true if a watch on a prefix must skip this key, because the key is
- * internal and the prefix is shorter than REGISTRY_OURS.  The caller checks
- * that the key begins with the prefix.
+ * internal and the prefix is shorter than REGISTRY_OURS.  Always skip
+ * REGISTRY_AUTH.  The caller checks that the key begins with the prefix.
  */
 static inline bool
 registry_is_spared(struct mp_span key, size_t prefix_len)
 {
-	return prefix_len < REGISTRY_OURS_LEN && registry_is_ours(key);
+	return prefix_len < REGISTRY_OURS_LEN ? registry_is_ours(key)
+					      : registry_is_auth(key);
 }
 
 /*

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftctl/wire/registry.h"
 #include "raftd/fsm/alarm.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/keys_hash.h"
@@ -581,6 +582,9 @@ kv_accept(
 		    "condition %s is nil: give it a value or omit it",
 		    a.nil_condition);
 	t->level = a.level > a.nil_level ? a.level : a.nil_level;
+	/* Older releases neither hide this key nor check passwords. */
+	if (method == KV_PUT && registry_is_auth(a.key))
+		t->level = FSM_LEVEL_ETCD;
 	t->grows = quota_grows(method, &a);
 	t->writer = reserved_writer(method, &a);
 	return WIRE_OK;

@@ -27,6 +27,13 @@ compare_to_bound(const struct record *r, struct mp_span s)
 	return compare_spans(mp_span(record_key(r), record_key_len(r)), s);
 }
 
+/* Return true for the record of password hashes, which no range contains. */
+static bool
+is_secret(const struct record *r)
+{
+	return registry_is_auth(mp_span(record_key(r), record_key_len(r)));
+}
+
 static void
 raise_low(struct range *g, struct mp_span low, bool strict)
 {
@@ -142,7 +149,7 @@ range_next(struct range_walk *w)
 			return NULL;
 		w->scans--;
 		w->last = r;
-		if ((c == 0 && g->low_strict) ||
+		if ((c == 0 && g->low_strict) || is_secret(r) ||
 		    (g->skips_own && registry_is_ours(mp_span(
 					 record_key(r), record_key_len(r)))))
 			continue;
@@ -154,6 +161,19 @@ range_next(struct range_walk *w)
 }
 
 /* ---- counting ---------------------------------------------------------- */
+
+/* Return true if the bounds include REGISTRY_AUTH, and this key exists. */
+static bool
+includes_secret(const struct fsm *f, const struct range *g)
+{
+	struct mp_span key = mp_span(REGISTRY_AUTH, strlen(REGISTRY_AUTH));
+	struct tree_path path;
+
+	if (!range_contains(g, key))
+		return false;
+	tree_find(&f->tree, key.p, key.len, &path);
+	return path.found && record_is_live(tree_record(&f->tree, &path));
+}
 
 uint64_t
 range_count(const struct fsm *f, const struct range *g)
@@ -168,7 +188,7 @@ range_count(const struct fsm *f, const struct range *g)
 		low +=
 		    path.found && record_is_live(tree_record(&f->tree, &path));
 	}
-	return high > low ? high - low : 0;
+	return high > low ? high - low - includes_secret(f, g) : 0;
 }
 
 /*
@@ -209,7 +229,8 @@ range_old_count_continue(const struct fsm *f, const struct range *g,
 	    count_each(f, g, c->rev, RECOUNT_EACH, count))
 		return true;
 	for (; *scans > 0 && (r = kvstore_change(f, i)) != NULL; i++, --*scans)
-		if (range_contains(
+		if (!is_secret(r) &&
+		    range_contains(
 			g, mp_span(record_key(r), record_key_len(r)))) {
 			c->more -= record_is_live(r);
 			c->more += record_is_live(record_older(r));

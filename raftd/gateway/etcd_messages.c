@@ -3,32 +3,9 @@
  */
 #include "raftd/gateway/etcd_messages.h"
 
-#define SCHEMA(variable, ...)               \
-	const struct pb_schema variable = { \
-	    (const struct pb_rule[]){__VA_ARGS__, {.name = NULL}}}
-#define FIELD(n, num, t)                            \
-	{                                           \
-		.name = n, .number = num, .type = t \
-	}
-#define LIST(n, num, t)                                                  \
-	{                                                                \
-		.name = n, .number = num, .type = t, .is_repeated = true \
-	}
-#define CHOICE(n, num, words)                                             \
-	{                                                                 \
-		.name = n, .number = num, .type = PB_ENUM, .names = words \
-	}
-#define PART(n, num, schema)                                  \
-	{                                                     \
-		.name = n, .number = num, .type = PB_MESSAGE, \
-		.message = &(schema)                          \
-	}
-#define PARTS(n, num, schema)                                 \
-	{                                                     \
-		.name = n, .number = num, .type = PB_MESSAGE, \
-		.is_repeated = true, .message = &(schema)     \
-	}
-#define HEADER PART("header", ANSWER_HEADER, header)
+#include "raftd/gateway/pb_schema.h"
+
+#define HEADER PART("header", ANSWER_HEADER, etcd_header)
 
 static const char *const orders[] = {"NONE", "ASCEND", "DESCEND", NULL};
 static const char *const sort_targets[] = {
@@ -44,7 +21,7 @@ static const char *const alarms[] = {"NONE", "NOSPACE", "CORRUPT", NULL};
 
 const struct pb_schema etcd_empty = {(const struct pb_rule[]){{.name = NULL}}};
 
-static SCHEMA(header, FIELD("cluster_id", HEADER_CLUSTER, PB_UINT),
+SCHEMA(etcd_header, FIELD("cluster_id", HEADER_CLUSTER, PB_UINT),
     FIELD("member_id", HEADER_MEMBER, PB_UINT),
     FIELD("revision", HEADER_REVISION, PB_INT),
     FIELD("raft_term", HEADER_TERM, PB_UINT));
@@ -217,11 +194,7 @@ SCHEMA(etcd_resign_request, PART("leader", PROCLAIM_LEADER, leader_key));
 SCHEMA(etcd_leader_request, FIELD("name", LEADS_NAME, PB_BYTES));
 SCHEMA(etcd_leader_response, HEADER, PART("kv", LEADS_KV, kv));
 
-/* ---- Auth, and gRPC's health service ------------------------------------- */
+/* ---- gRPC's health service ----------------------------------------------- */
 
-SCHEMA(etcd_login_request, FIELD("name", 1, PB_TEXT),
-    FIELD("password", 2, PB_TEXT));
-SCHEMA(etcd_auth_response, HEADER, FIELD("enabled", 2, PB_BOOL),
-    FIELD("authRevision", 3, PB_UINT));
 SCHEMA(etcd_health_request, FIELD("service", HEALTH_SERVICE, PB_TEXT));
 SCHEMA(etcd_health_response, FIELD("status", HEALTH_STATUS, PB_INT));

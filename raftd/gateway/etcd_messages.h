@@ -10,7 +10,7 @@
 
 #include "raftd/gateway/pb.h"
 
-extern const struct pb_schema etcd_empty, etcd_header_only;
+extern const struct pb_schema etcd_empty, etcd_header, etcd_header_only;
 extern const struct pb_schema etcd_range_request, etcd_range_response;
 extern const struct pb_schema etcd_put_request, etcd_put_response;
 extern const struct pb_schema etcd_delete_request, etcd_delete_response;
@@ -33,7 +33,6 @@ extern const struct pb_schema etcd_unlock_request;
 extern const struct pb_schema etcd_campaign_request, etcd_campaign_response;
 extern const struct pb_schema etcd_proclaim_request, etcd_resign_request;
 extern const struct pb_schema etcd_leader_request, etcd_leader_response;
-extern const struct pb_schema etcd_login_request, etcd_auth_response;
 /* The service grpc.health.v1; source: gRPC's health.proto. */
 extern const struct pb_schema etcd_health_request, etcd_health_response;
 

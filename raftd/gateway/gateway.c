@@ -65,6 +65,7 @@ gateway_tick(struct process *d)
 	struct exchange *x;
 
 	gateway_poll_raftd(g);
+	auth_tick(d);
 	set_scheduling(g);
 	while ((x = TAILQ_FIRST(&g->unfinished)) != NULL &&
 	       now - x->began_ns > EXCHANGE_BODY_NS) {
@@ -95,6 +96,7 @@ static void
 gateway_stop(struct process *d)
 {
 	require_leader_release(&gateway_of(d)->require_leader);
+	auth_stop(d);
 }
 
 static void
@@ -109,6 +111,7 @@ static const struct process_service service = {
     .option = "--gateway",
     .protocol = &first_protocol,
     .settings = read_gateway_settings,
+    .start = auth_start,
     .stop = gateway_stop,
     .tick = gateway_tick,
     .is_used = etcd_watch_is_used,

@@ -10,6 +10,7 @@
  *	upstream.h	calls to raftd on behalf of a client
  *	curl_api.c	/v1/kv, an HTTP API for curl
  *	etcd_methods.h	the methods of etcd, over gRPC and as JSON
+ *	auth_guard.h	check the users and permissions of both APIs
  *	etcd_metrics.h	/metrics, with the metric names of etcd
  */
 #ifndef RAFTD_GATEWAY_GATEWAY_H
@@ -22,6 +23,7 @@
 
 #include "raftctl/wire/mp.h"
 #include "raftctl/wire/wire.h"
+#include "raftd/gateway/auth_state.h"
 #include "raftd/gateway/call_times.h"
 #include "raftd/gateway/require_leader.h"
 #include "raftd/gateway_common/process.h"
@@ -80,6 +82,8 @@ struct gateway {
 	struct calls calls;
 	struct require_leader require_leader;
 	uint64_t progress_ms; /* interval of progress notifications */
+	struct auth_state auth;
+	size_t waiting; /* number of requests in exchange_begin_wait() */
 };
 
 static inline struct gateway *

@@ -252,7 +252,7 @@ else
 fi
 like "an unsupported etcd call returns Unimplemented" \
     "$(etcdctl --endpoints 127.0.0.1:2479 \
-    role add r 2>&1)" "*code = Unimplemented*"
+    member update 1 --peer-urls http://127.0.0.1:1 2>&1)" "*code = Unimplemented*"
 # etcd omits fields that are false or empty.
 is "the JSON API reports no authentication, no users and no roles" \
     "$(for call in status user/list role/list; do

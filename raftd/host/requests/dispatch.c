@@ -316,7 +316,8 @@ forward_waiting(struct host *h)
 			    "this server is not the leader");
 			continue;
 		}
-		if (r->kind == REQUEST_QUERY &&
+		/* The gateway must read its users even to forward writes. */
+		if (r->kind == REQUEST_QUERY && !r->is_server &&
 		    h->opt.follower_reads == FOLLOWER_READS_REFUSE) {
 			answer_error(h, r, WIRE_NO_LEADER,
 			    "this server serves reads only while it is the "
