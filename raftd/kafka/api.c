@@ -6,7 +6,8 @@
  * compression.  A request is refused if its version is too old for a feature
  * that the request needs.  The ranges usually end before the first version with
  * Kafka's compact encoding.  This process supports that encoding only for
- * requests where clients need it.
+ * requests where clients need it.  sarama before 1.46 ignores this list, and
+ * sends the versions of the Kafka release in its configuration.
  */
 #include "raftd/kafka/api.h"
 
@@ -32,12 +33,14 @@ const struct api api_table[] = {
 	.release = fetch_release},
     {.name = "ListOffsets",
 	.key = 2,
-	.version_max = 3,
+	.version_max = 7,
+	.compact_from = 6,
 	.start = list_offsets_start,
 	.respond = list_offsets_respond},
     {.name = "Metadata",
 	.key = 3,
-	.version_max = 6,
+	.version_max = 10,
+	.compact_from = 9,
 	.start = metadata_start,
 	.respond = metadata_respond,
 	.release = metadata_release},
@@ -51,7 +54,8 @@ const struct api api_table[] = {
 	.release = offset_commit_release},
     {.name = "OffsetFetch",
 	.key = 9,
-	.version_max = 5,
+	.version_max = 7,
+	.compact_from = 6,
 	.names_group = true,
 	.start = offset_fetch_start},
     {.name = "FindCoordinator",
@@ -117,7 +121,8 @@ const struct api api_table[] = {
 	.respond = delete_records_respond},
     {.name = "InitProducerId",
 	.key = 22,
-	.version_max = 1,
+	.version_max = 4,
+	.compact_from = 2,
 	.start = init_producer_id_start},
     {.name = "DescribeConfigs",
 	.key = 32,
@@ -129,6 +134,13 @@ const struct api api_table[] = {
 	.version_max = 1,
 	.start = alter_configs_start,
 	.respond = alter_configs_respond},
+    {.name = "DescribeLogDirs",
+	.key = 35,
+	.version_max = 2,
+	.compact_from = 2,
+	.start = describe_log_dirs_start,
+	.respond = describe_log_dirs_respond,
+	.release = describe_log_dirs_release},
     {.name = "CreatePartitions",
 	.key = 37,
 	.version_max = 1,

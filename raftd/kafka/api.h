@@ -41,6 +41,10 @@ void fetch_start(struct request *);
 void fetch_respond(struct request *);
 void fetch_release(struct request *);
 
+void describe_log_dirs_start(struct request *);
+void describe_log_dirs_respond(struct request *);
+void describe_log_dirs_release(struct request *);
+
 void list_offsets_start(struct request *);
 void list_offsets_respond(struct request *);
 void offset_commit_start(struct request *);

@@ -9,6 +9,7 @@
 #include "raftd/kafka/consumer_group.h"
 #include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 
 /* limit for the metadata of a commit, as in Kafka */
@@ -259,15 +260,8 @@ read_offset_list(struct mp_span result, struct mp_cur *list, uint32_t *count)
 static int
 compare_parts(const void *a, const void *b)
 {
-	const struct part *p = *(const struct part *const *)a;
-	const struct part *q = *(const struct part *const *)b;
-	size_t len = p->topic.len < q->topic.len ? p->topic.len : q->topic.len;
-	int order = len == 0 ? 0 : memcmp(p->topic.p, q->topic.p, len);
-
-	if (order == 0 && p->topic.len != q->topic.len)
-		order = p->topic.len < q->topic.len ? -1 : 1;
-	return order != 0 ? order
-			  : (p->number > q->number) - (p->number < q->number);
+	return part_compare(
+	    *(const struct part *const *)a, *(const struct part *const *)b);
 }
 
 /* Copy each offset in `list` to the matching partition in r->part[]. */
@@ -331,7 +325,8 @@ put_fetched_offset(struct request *r, const struct part *p)
 	kt_put_i64(&r->out, p->offset);
 	if (r->version >= 5)
 		kt_put_i32(&r->out, -1); /* epoch */
-	kt_put_text(&r->out, p->data.p == NULL ? mp_span("", 0) : p->data);
+	field_put_text(
+	    r, &r->out, p->data.p == NULL ? mp_span("", 0) : p->data);
 	kt_put_i16(&r->out, (int16_t)p->error);
 }
 
@@ -351,6 +346,7 @@ respond_offset_fetch(struct request *r, enum kafka_error error)
 	request_put_parts(r, put_fetched_offset);
 	if (r->version >= 2)
 		kt_put_i16(&r->out, (int16_t)error);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 
@@ -379,14 +375,15 @@ on_offsets_to_fetch(
 void
 offset_fetch_start(struct request *r)
 {
-	struct mp_span group = kt_text(&r->reader);
-	struct kt_reader list = r->reader;
+	struct mp_span group = field_text(r);
 
-	if (r->version >= 2 && kt_count(&list, 2 + 4) == -1) {
-		r->reader = list;
-		r->wants_all = true;
-	} else if (!request_read_parts(r, 4, NULL))
+	r->wants_all = r->version >= 2 && field_peek_count(r) == -1;
+	if (!request_read_parts(r, 4, NULL))
 		return;
+	if (r->version >= 7)
+		/* require stable offsets: there are no transactions */
+		(void)kt_i8(&r->reader);
+	field_end(r);
 	if (!kt_done(&r->reader)) {
 		request_reject(r);
 		return;

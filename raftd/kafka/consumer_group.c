@@ -847,6 +847,21 @@ groups_end_store(struct groups *gs, struct mp_span group, int32_t generation,
 		respond_sync(gs, m, KAFKA_NONE);
 }
 
+void
+groups_discard_assignments(struct groups *gs, struct mp_span group,
+    int32_t generation, uint64_t now_ms)
+{
+	struct group *g = find_group(gs, group);
+	struct member *m;
+
+	if (g == NULL || g->state != GROUP_COMPLETING ||
+	    g->generation != generation)
+		return;
+	TAILQ_FOREACH (m, &g->members, link)
+		respond_sync(gs, m, KAFKA_NOT_COORDINATOR);
+	start_rebalance(gs, g, now_ms);
+}
+
 struct group *
 groups_restore(struct groups *gs, const struct stored_group *s)
 {

@@ -169,6 +169,13 @@ const struct group *groups_begin_store(struct groups *, struct mp_span group);
  */
 void groups_end_store(
     struct groups *, struct mp_span group, int32_t generation, bool has_failed);
+/*
+ * Discard the assignments of the given generation, unless the members already
+ * have them.  The waiting members get NOT_COORDINATOR, and must join again.
+ * Another coordinator could otherwise give the same partitions to other members.
+ */
+void groups_discard_assignments(
+    struct groups *, struct mp_span group, int32_t generation, uint64_t now_ms);
 
 /* The stored state of a group, apart from its members. */
 struct stored_group {

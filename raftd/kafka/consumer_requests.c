@@ -13,6 +13,7 @@
 #include "raftd/kafka/consumer_group.h"
 #include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/own_keys.h"
 
@@ -398,18 +399,13 @@ put_listed_group(struct request *r, struct mp_span id, struct mp_span type,
 	    !matches_filter(r, BY_TYPE, CLASSIC))
 		return;
 	r->listed++;
-	if (!request_is_compact(r)) {
-		kt_put_text(&r->out, id);
-		kt_put_text(&r->out, type);
-		return;
-	}
-	kt_put_compact(&r->out, id);
-	kt_put_compact(&r->out, type);
+	field_put_text(r, &r->out, id);
+	field_put_text(r, &r->out, type);
 	if (r->version >= 4)
-		kt_put_compact(&r->out, mp_span(state, strlen(state)));
+		field_put_str(r, &r->out, state);
 	if (r->version >= 5)
-		kt_put_compact(&r->out, mp_span(CLASSIC, strlen(CLASSIC)));
-	kt_put_tags(&r->out);
+		field_put_str(r, &r->out, CLASSIC);
+	field_put_end(r, &r->out);
 }
 
 /*
@@ -459,8 +455,7 @@ list_groups_start(struct request *r)
 		read_filter(r, BY_STATE);
 	if (r->version >= 5)
 		read_filter(r, BY_TYPE);
-	if (request_is_compact(r))
-		kt_skip_tags(&r->reader);
+	field_end(r);
 	if (r->is_done || !kt_done(&r->reader)) {
 		if (!r->is_done)
 			request_reject(r);
@@ -496,14 +491,8 @@ list_groups_respond(struct request *r)
 	}
 	mp_put_raw(&list, r->out.data + r->list_at, r->out.len - r->list_at);
 	r->out.len = r->list_at;
-	if (request_is_compact(r))
-		kt_put_varint(&r->out, (uint64_t)r->listed + 1);
-	else
-		kt_put_i32(&r->out, r->listed);
-	mp_put_raw(&r->out, list.data, list.len);
-	if (request_is_compact(r))
-		kt_put_tags(&r->out);
-	r->out.failed |= list.failed;
+	field_put_list(r, &r->out, (uint32_t)r->listed, &list);
+	field_put_end(r, &r->out);
 	mp_buf_release(&list);
 	request_respond(r);
 }

@@ -9,6 +9,7 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/group_record.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 
 #define TICK_US 100000
@@ -39,6 +40,7 @@ struct home {
 struct store {
 	struct own_call call; /* first member, see on_stored() */
 	struct home *home;
+	uint64_t term; /* value of home->term when the write was sent */
 	struct mp_buf group;
 	int32_t generation;
 	LIST_ENTRY(store) link;
@@ -196,10 +198,11 @@ bool
 coordinator_recheck(struct request *r)
 {
 	struct kafka *k = r->kafka;
-	struct kt_reader form = r->reader;
-	struct mp_span group = kt_text(&form);
+	const struct kt_reader unread = r->reader;
+	const struct mp_span group = field_text(r);
 	const struct streams *s = coordinator_streams(k, group);
 
+	r->reader = unread;
 	update_homes(k);
 	if (s == NULL || coordinator_is_here(k, group))
 		return false;
@@ -235,17 +238,35 @@ store_free(struct coordinator *co, struct store *st)
 	free(st);
 }
 
+/* Return true if the reply shows that another server may be the coordinator. */
+static bool
+is_deposed(const struct client_reply *r)
+{
+	return r->status == WIRE_CONDITION ||
+	       (r->status != WIRE_OK &&
+		   kafka_group_error_of(r->error) == KAFKA_NOT_COORDINATOR);
+}
+
 static void
 on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct store *st = (struct store *)call;
+	const struct mp_span id = groups_text(&st->group);
 	/* A group whose name raftd refuses can never be stored. */
 	const bool has_failed = r->status != WIRE_OK && r->status != WIRE_USAGE;
+	struct groups *groups = coordinator_change(k);
 
-	if (has_failed)
-		st->home->retry_ms = coordinator_now_ms() + STORE_RETRY_MS;
-	groups_end_store(coordinator_change(k), groups_text(&st->group),
-	    st->generation, has_failed);
+	/* In a later term, the group was loaded again, and may have another
+	 * open write. */
+	if (st->term == st->home->term) {
+		if (has_failed)
+			st->home->retry_ms =
+			    coordinator_now_ms() + STORE_RETRY_MS;
+		if (is_deposed(r))
+			groups_discard_assignments(
+			    groups, id, st->generation, coordinator_now_ms());
+		groups_end_store(groups, id, st->generation, has_failed);
+	}
 	store_free(k->coordinator, st);
 }
 
@@ -261,6 +282,7 @@ send_store(struct kafka *k, const struct streams *s, const struct group *g)
 	LIST_INSERT_HEAD(&k->coordinator->stores, st, link);
 	k->coordinator->store_count++;
 	st->home = home_of(k, s);
+	st->term = st->home->term;
 	st->generation = g->generation;
 	mp_put_raw(&st->group, g->id.data, g->id.len);
 	mp_buf_init(&b);

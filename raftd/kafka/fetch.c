@@ -338,7 +338,7 @@ put_fetched(struct request *r, const struct part *p)
 	 * if the two are equal. */
 	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
 		end = p->offset;
-	kt_put_i16(&r->out, (int16_t)p->error);
+	kt_put_i16(&r->out, (int16_t)kafka_read_error(p->error));
 	kt_put_i64(&r->out, end);
 	if (r->version >= 4)
 		/* last stable offset: the end */

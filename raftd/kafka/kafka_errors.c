@@ -53,13 +53,29 @@ kafka_group_error_of(const struct wire_error *e)
 
 	switch (code) {
 	case KAFKA_NOT_LEADER:
+	case KAFKA_UNKNOWN_TOPIC: /* the replica has left this server */
 		return KAFKA_NOT_COORDINATOR;
+	case KAFKA_MESSAGE_TOO_LARGE:
+		return KAFKA_INVALID_COMMIT_SIZE;
 	case KAFKA_TOPIC_AUTHORIZATION_FAILED:
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	case KAFKA_NOT_ENOUGH_REPLICAS:
 	case KAFKA_REQUEST_TIMED_OUT:
 	case KAFKA_STORAGE_ERROR:
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	default:
+		return code;
+	}
+}
+
+enum kafka_error
+kafka_read_error(enum kafka_error code)
+{
+	switch (code) {
+	case KAFKA_NOT_ENOUGH_REPLICAS:
+	case KAFKA_REQUEST_TIMED_OUT:
+	case KAFKA_STORAGE_ERROR:
+		return KAFKA_NOT_LEADER;
 	default:
 		return code;
 	}

@@ -22,6 +22,7 @@ enum kafka_error {
 	KAFKA_REQUEST_TIMED_OUT = 7,
 	KAFKA_MESSAGE_TOO_LARGE = 10,
 	KAFKA_METADATA_TOO_LARGE = 12,
+	KAFKA_COORDINATOR_LOADING = 14,
 	KAFKA_COORDINATOR_NOT_AVAILABLE = 15,
 	KAFKA_NOT_COORDINATOR = 16,
 	KAFKA_INVALID_TOPIC = 17,
@@ -33,6 +34,7 @@ enum kafka_error {
 	KAFKA_UNKNOWN_MEMBER = 25,
 	KAFKA_INVALID_SESSION_TIMEOUT = 26,
 	KAFKA_REBALANCE_IN_PROGRESS = 27,
+	KAFKA_INVALID_COMMIT_SIZE = 28,
 	KAFKA_TOPIC_AUTHORIZATION_FAILED = 29,
 	KAFKA_GROUP_AUTHORIZATION_FAILED = 30,
 	KAFKA_CLUSTER_AUTHORIZATION_FAILED = 31,
@@ -64,5 +66,11 @@ enum kafka_error {
 enum kafka_error kafka_error_of(const struct wire_error *);
 /* Convert a raftd error to a Kafka error code for a consumer group. */
 enum kafka_error kafka_group_error_of(const struct wire_error *);
+/*
+ * Convert the error of a partition for Fetch and ListOffsets.  Report all
+ * temporary errors as NOT_LEADER, because consumers retry only a few codes.
+ * Java's consumer throws an exception for the others.
+ */
+enum kafka_error kafka_read_error(enum kafka_error);
 
 #endif

@@ -14,6 +14,7 @@
 #include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 
 #define LENGTH_LEN 4
 #define HEAD_LEN 8	  /* key, version and correlation ID */
@@ -482,6 +483,19 @@ part_is_valid(const struct part *p)
 	       p->number >= 0 && p->number <= PART_NUMBER_MAX;
 }
 
+int
+part_compare(const void *a, const void *b)
+{
+	const struct part *p = a, *q = b;
+	size_t len = p->topic.len < q->topic.len ? p->topic.len : q->topic.len;
+	int order = len == 0 ? 0 : memcmp(p->topic.p, q->topic.p, len);
+
+	if (order == 0 && p->topic.len != q->topic.len)
+		order = p->topic.len < q->topic.len ? -1 : 1;
+	return order != 0 ? order
+			  : (p->number > q->number) - (p->number < q->number);
+}
+
 struct part *
 request_add_part(struct request *r)
 {
@@ -509,13 +523,13 @@ bool
 request_read_parts(struct request *r, size_t part_len_min,
     void (*read)(struct request *, struct part *))
 {
-	int32_t topics = kt_count(&r->reader, 2 + 4), parts;
+	int32_t topics = field_count(r, 2 + 4), parts;
 	struct mp_span topic;
 	struct part *p;
 
 	for (int32_t i = 0; i < topics && !r->reader.is_bad; i++) {
-		topic = kt_text(&r->reader);
-		parts = kt_count(&r->reader, part_len_min);
+		topic = field_text(r);
+		parts = field_count(r, part_len_min);
 		for (int32_t j = 0; j < parts && !r->reader.is_bad; j++) {
 			p = request_add_part(r);
 			if (p == NULL)
@@ -523,9 +537,12 @@ request_read_parts(struct request *r, size_t part_len_min,
 			p->topic_number = (uint32_t)i;
 			p->topic = topic;
 			p->number = kt_i32(&r->reader);
-			if (read != NULL)
-				read(r, p);
+			if (read == NULL)
+				continue;
+			read(r, p);
+			field_end(r);
 		}
+		field_end(r);
 	}
 	if (!r->reader.is_bad)
 		return true;
@@ -539,7 +556,7 @@ request_read_list(struct request *r, size_t element_len_min,
 {
 	struct part *p;
 
-	for (int32_t n = kt_count(&r->reader, element_len_min);
+	for (int32_t n = field_count(r, element_len_min);
 	     n > 0 && !r->reader.is_bad; n--) {
 		p = request_add_part(r);
 		if (p == NULL)
@@ -556,30 +573,38 @@ request_put_throttle_time(struct request *r, int16_t since)
 		kt_put_i32(&r->out, 0);
 }
 
+/* Return the index after the last part of the topic that begins at `from`. */
+static uint32_t
+find_topic_end(const struct request *r, uint32_t from)
+{
+	uint32_t i = from + 1;
+
+	while (i < r->parts &&
+	       r->part[i].topic_number == r->part[from].topic_number)
+		i++;
+	return i;
+}
+
 void
 request_put_parts(
     struct request *r, void (*put)(struct request *, const struct part *))
 {
-	size_t topics_at = r->out.len, parts_at = 0;
-	int32_t topics = 0, parts = 0;
-	const struct part *p, *last = NULL;
+	uint32_t topics = 0, i, end;
 
-	kt_put_i32(&r->out, 0);
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		if (last == NULL || last->topic_number != p->topic_number) {
-			kt_put_text(&r->out, p->topic);
-			parts_at = r->out.len;
-			kt_put_i32(&r->out, 0);
-			topics++;
-			parts = 0;
+	for (i = 0; i < r->parts; i = find_topic_end(r, i))
+		topics++;
+	field_put_count(r, &r->out, topics);
+	for (i = 0; i < r->parts;) {
+		end = find_topic_end(r, i);
+		field_put_text(r, &r->out, r->part[i].topic);
+		field_put_count(r, &r->out, end - i);
+		for (; i < end; i++) {
+			kt_put_i32(&r->out, r->part[i].number);
+			put(r, &r->part[i]);
+			field_put_end(r, &r->out);
 		}
-		kt_put_i32(&r->out, p->number);
-		put(r, p);
-		kt_set_i32(&r->out, parts_at, ++parts);
-		last = p;
+		field_put_end(r, &r->out);
 	}
-	kt_set_i32(&r->out, topics_at, topics);
 }
 
 /* ---- calls to raftd ------------------------------------------------------ */

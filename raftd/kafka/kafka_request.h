@@ -157,7 +157,7 @@ struct request {
 	bool is_silent; /* the client wants no response */
 	/* the coordinator was checked again, see coordinator_recheck() */
 	bool is_rechecked;
-	/* OffsetFetch: return the offsets of all partitions */
+	/* OffsetFetch and DescribeLogDirs: report all partitions */
 	bool wants_all;
 	/* CreateTopics and CreatePartitions: change nothing */
 	bool validates_only;
@@ -208,6 +208,8 @@ void request_put_throttle_time(struct request *, int16_t since);
 
 /* Return true if the part's `topic` and `number` are valid for raftd. */
 bool part_is_valid(const struct part *);
+/* Compare two parts by topic and number, for qsort() and bsearch(). */
+int part_compare(const void *, const void *);
 
 /*
  * Add a part.  If there are too many, reject the request and return NULL.  Add
@@ -218,8 +220,8 @@ struct part *request_add_part(struct request *);
 /*
  * Read a list of topics with their partitions, and add a part for each
  * partition.  The callback `read` reads the fields that follow the partition
- * number.  Return false if the request was rejected.  A null list has no parts,
- * and r->part is then NULL.
+ * number; it is NULL if the list contains only numbers.  Return false if the
+ * request was rejected.  A null list has no parts, and r->part is then NULL.
  */
 bool request_read_parts(struct request *, size_t part_len_min,
     void (*read)(struct request *, struct part *));

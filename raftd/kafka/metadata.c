@@ -2,6 +2,10 @@
  * metadata.c - handle the Metadata request, which lists topics and the leaders
  * of their partitions.  If a client names a missing topic, the topic can be
  * created.
+ *
+ * The response has no leader epochs and no topic IDs.  It uses Kafka's values
+ * for "unknown".  With an epoch, a consumer would send OffsetForLeaderEpoch to
+ * detect a truncated log, but consumers read only committed records here.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,30 +13,35 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/kafka_topics.h"
 #include "raftd/kafka/own_keys.h"
+
+#define TOPIC_ID_LEN 16
+#define NO_EPOCH (-1)
+#define NO_OPERATIONS INT32_MIN /* the allowed operations are not reported */
 
 struct metadata {
 	bool creates_topics;  /* create missing topics */
 	bool is_stale;	      /* read locally, without contacting the leader */
 	struct mp_buf topics; /* in the format of the response */
-	int32_t count;
+	uint32_t count;
 };
 
 static void
-put_replicas(struct mp_buf *b, const struct streams *s, bool only_insync)
+put_replicas(const struct request *r, struct mp_buf *b, const struct streams *s,
+    bool only_insync)
 {
-	size_t at = b->len;
-	int32_t count = 0;
+	int32_t node[REGISTRY_MEMBERS_MAX];
+	uint32_t count = 0;
 
-	kt_put_i32(b, 0);
 	for (unsigned i = 0; s != NULL && i < s->replicas; i++)
-		if (!only_insync || s->replica[i].is_insync) {
-			kt_put_i32(b, s->replica[i].node);
-			count++;
-		}
-	kt_set_i32(b, at, count);
+		if (!only_insync || s->replica[i].is_insync)
+			node[count++] = s->replica[i].node;
+	field_put_count(r, b, count);
+	for (uint32_t i = 0; i < count; i++)
+		kt_put_i32(b, node[i]);
 }
 
 /*
@@ -52,44 +61,39 @@ put_partition(
 	kt_put_i16(b, leader == -1 ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
 	kt_put_i32(b, number);
 	kt_put_i32(b, leader);
-	put_replicas(b, s, false);
-	put_replicas(b, s, true);
+	if (r->version >= 7)
+		kt_put_i32(b, NO_EPOCH);
+	put_replicas(r, b, s, false);
+	put_replicas(r, b, s, true);
 	if (r->version >= 5)
-		kt_put_i32(b, 0); /* offline replicas */
+		field_put_count(r, b, 0); /* offline replicas */
+	field_put_end(r, b);
 }
 
+/* Write a topic.  After an error, `layout` is NULL. */
 static void
-put_topic_header(struct request *r, struct mp_span name, enum kafka_error error)
+put_topic(struct request *r, struct mp_span name, enum kafka_error error,
+    const struct partition_record *layout)
 {
+	static const uint8_t no_id[TOPIC_ID_LEN];
+	const uint32_t parts = layout == NULL ? 0 : layout->parts;
 	struct metadata *m = r->state;
+	struct mp_buf *b = &m->topics;
 
 	m->count++;
-	kt_put_i16(&m->topics, (int16_t)error);
-	kt_put_text(&m->topics, name);
+	kt_put_i16(b, (int16_t)error);
+	field_put_text(r, b, name.p == NULL ? mp_span("", 0) : name);
+	if (r->version >= 10)
+		mp_put_raw(b, no_id, sizeof(no_id));
 	if (r->version >= 1)
-		kt_put_i8(&m->topics, 0); /* not an internal topic */
-}
-
-static void
-put_topic_error(struct request *r, struct mp_span name, enum kafka_error error)
-{
-	struct metadata *m = r->state;
-
-	put_topic_header(r, name, error);
-	kt_put_i32(&m->topics, 0);
-}
-
-static void
-put_topic(
-    struct request *r, struct mp_span name, const struct partition_record *p)
-{
-	struct metadata *m = r->state;
-
-	put_topic_header(r, name, KAFKA_NONE);
-	kt_put_i32(&m->topics, (int32_t)p->parts);
-	for (uint32_t i = 0; i < p->parts; i++)
+		kt_put_i8(b, 0); /* not an internal topic */
+	field_put_count(r, b, parts);
+	for (uint32_t i = 0; i < parts; i++)
 		put_partition(
-		    r, &m->topics, (int32_t)i, partition_record_group(p, i));
+		    r, b, (int32_t)i, partition_record_group(layout, i));
+	if (r->version >= 8)
+		kt_put_i32(b, NO_OPERATIONS);
+	field_put_end(r, b);
 }
 
 /* ---- request ------------------------------------------------------------- */
@@ -146,8 +150,8 @@ on_topic_page(
 		if (key.len <= prefix ||
 		    partition_record_read(record, &layout) < 0)
 			continue;
-		put_topic(
-		    r, mp_span(key.p + prefix, key.len - prefix), &layout);
+		put_topic(r, mp_span(key.p + prefix, key.len - prefix),
+		    KAFKA_NONE, &layout);
 		partition_record_release(&layout);
 	}
 	if (more && key.len > 0)
@@ -252,7 +256,12 @@ select_missing(struct request *r)
 static void
 read_topic_name(struct request *r, struct part *p)
 {
-	p->topic = kt_text(&r->reader);
+	if (r->version >= 10) { /* skip the topic ID */
+		(void)kt_i64(&r->reader);
+		(void)kt_i64(&r->reader);
+	}
+	p->topic = field_text(r);
+	field_end(r);
 	p->time = TOPICS_RETENTION_MS;
 	if (!topics_is_name(p->topic))
 		p->error = KAFKA_INVALID_TOPIC;
@@ -266,8 +275,7 @@ void
 metadata_start(struct request *r)
 {
 	const struct streams *s = cluster_local(r->kafka);
-	struct kt_reader list = r->reader;
-	bool all = kt_count(&list, 2) < (r->version >= 1 ? 0 : 1);
+	bool all = field_peek_count(r) < (r->version >= 1 ? 0 : 1);
 	struct metadata *m = calloc(1, sizeof(*m));
 
 	r->state = m;
@@ -280,7 +288,12 @@ metadata_start(struct request *r)
 	m->creates_topics = r->kafka->creates_topics;
 	if (r->version >= 4 && kt_i8(&r->reader) == 0)
 		m->creates_topics = false;
-	if (!kt_done(&r->reader)) {
+	if (r->version >= 8)
+		(void)kt_i16(&r->reader); /* two flags: include operations */
+	field_end(r);
+	/* Ignore extra bytes at the end, as Kafka does.  librdkafka 2.14 sends
+	 * three when it requests all topics in the compact encoding. */
+	if (r->reader.is_bad) {
 		request_reject(r);
 		return;
 	}
@@ -290,6 +303,20 @@ metadata_start(struct request *r)
 		    r, NULL, s->group, mp_span("", 0), on_access_to_all);
 	else
 		topics_look_up(r, false, PARTITIONS_LOCAL, select_missing);
+}
+
+/*
+ * Return the error for a topic that was not found.  Clients retry only after
+ * LEADER_NOT_AVAILABLE, so use this code for all temporary errors.
+ */
+static enum kafka_error
+topic_error(const struct part *p)
+{
+	if (p->error == KAFKA_NONE)
+		return KAFKA_UNKNOWN_TOPIC;
+	return kafka_read_error(p->error) == KAFKA_NOT_LEADER
+		   ? KAFKA_LEADER_NOT_AVAILABLE
+		   : p->error;
 }
 
 /*
@@ -309,14 +336,10 @@ put_requested(struct request *r)
 		t = partitions_find(r->kafka, p->topic);
 		if (p->error == KAFKA_NONE && t != NULL) {
 			if (t->list_id != list_id)
-				put_topic(r, p->topic, &t->layout);
+				put_topic(r, p->topic, KAFKA_NONE, &t->layout);
 			t->list_id = list_id;
 		} else
-			put_topic_error(r, p->topic,
-			    p->error == KAFKA_NONE ? KAFKA_UNKNOWN_TOPIC
-			    : p->error == KAFKA_NOT_LEADER
-				? KAFKA_LEADER_NOT_AVAILABLE
-				: p->error);
+			put_topic(r, p->topic, topic_error(p), NULL);
 	}
 }
 
@@ -324,21 +347,21 @@ static void
 put_brokers(struct request *r)
 {
 	const struct cluster *c = &r->kafka->cluster;
-	size_t at = r->out.len;
-	int32_t count = 0;
+	uint32_t count = 0;
 
-	kt_put_i32(&r->out, 0);
+	for (unsigned i = 0; i < c->brokers; i++)
+		count += cluster_is_usable(r->kafka, &c->broker[i]);
+	field_put_count(r, &r->out, count);
 	for (unsigned i = 0; i < c->brokers; i++) {
 		if (!cluster_is_usable(r->kafka, &c->broker[i]))
 			continue;
 		kt_put_i32(&r->out, c->broker[i].node);
-		kt_put_str(&r->out, c->broker[i].host);
+		field_put_str(r, &r->out, c->broker[i].host);
 		kt_put_i32(&r->out, c->broker[i].port);
 		if (r->version >= 1)
-			kt_put_str(&r->out, NULL); /* rack */
-		count++;
+			field_put_str(r, &r->out, NULL); /* rack */
+		field_put_end(r, &r->out);
 	}
-	kt_set_i32(&r->out, at, count);
 }
 
 void
@@ -351,13 +374,14 @@ metadata_respond(struct request *r)
 	request_put_throttle_time(r, 3);
 	put_brokers(r);
 	if (r->version >= 2)
-		kt_put_str(&r->out, c->id);
+		field_put_str(r, &r->out, c->id);
 	/* Any server can act as the controller. */
 	if (r->version >= 1)
 		kt_put_i32(&r->out, c->self);
-	kt_put_i32(&r->out, m->count);
-	mp_put_raw(&r->out, m->topics.data, m->topics.len);
-	r->out.failed |= m->topics.failed;
+	field_put_list(r, &r->out, m->count, &m->topics);
+	if (r->version >= 8)
+		kt_put_i32(&r->out, NO_OPERATIONS);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 

@@ -4,11 +4,13 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/old_messages.h"
 
 #define LATEST (-1)
 #define EARLIEST (-2)
+#define LARGEST_TIME (-3)
 
 void
 offsets_query(
@@ -27,6 +29,8 @@ offsets_query(
 static void
 read_time(struct request *r, struct part *p)
 {
+	if (r->version >= 4)
+		(void)kt_i32(&r->reader); /* leader epoch of the client */
 	p->time = kt_i64(&r->reader);
 	if (r->version == 0)
 		/* ignore the maximum number of offsets: at most one is
@@ -113,6 +117,40 @@ on_offset(struct request *r, struct part *p, const struct client_reply *reply)
 		p->time = -1;
 }
 
+/* Find the record for p->time, and store its offset and time in the part. */
+static void
+query_time(struct request *r, struct part *p)
+{
+	offsets_query(r, p,
+	    p->time == LATEST	  ? UINT64_MAX
+	    : p->time == EARLIEST ? 0
+				  : (uint64_t)p->time,
+	    on_offset);
+}
+
+/*
+ * Return the next time to try in the binary search for the largest timestamp.
+ * While p->is_due is true, the largest timestamp is between p->start and p->end.
+ */
+static int64_t
+middle_time(const struct part *p)
+{
+	return p->end - (p->end - p->start) / 2;
+}
+
+/* Narrow the range with the result of the last query, and send the next one. */
+static void
+continue_search(struct request *r, struct part *p)
+{
+	if (p->time < middle_time(p))
+		p->end = middle_time(p) - 1;
+	else
+		p->start = p->time < p->end ? p->time : p->end;
+	p->is_due = p->start < p->end;
+	p->time = middle_time(p);
+	query_time(r, p);
+}
+
 /* Called after partitions_look_up(): find the offsets for all partitions. */
 static void
 query_all(struct request *r)
@@ -122,17 +160,18 @@ query_all(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		p->error = partitions_check(r, p);
-		/* Refuse times below EARLIEST (-2).  These values have a
-		 * meaning only in newer versions of the request, but librdkafka
-		 * sends them in every version. */
-		if (p->error == KAFKA_NONE && p->time < EARLIEST)
+		/* Lower values have a meaning only in newer versions of the
+		 * request, but librdkafka sends them in every version. */
+		if (p->error == KAFKA_NONE && p->time < LARGEST_TIME)
 			p->error = KAFKA_UNSUPPORTED_VERSION;
+		p->is_due = p->time == LARGEST_TIME;
+		if (p->is_due) {
+			p->start = 0;
+			p->end = INT64_MAX;
+			p->time = middle_time(p);
+		}
 		if (p->error == KAFKA_NONE)
-			offsets_query(r, p,
-			    p->time == LATEST	  ? UINT64_MAX
-			    : p->time == EARLIEST ? 0
-						  : (uint64_t)p->time,
-			    on_offset);
+			query_time(r, p);
 	}
 }
 
@@ -150,21 +189,31 @@ list_offsets_start(struct request *r)
 static void
 put_offset(struct request *r, const struct part *p)
 {
-	kt_put_i16(&r->out, (int16_t)p->error);
+	const int64_t offset = p->error == KAFKA_NONE ? p->offset : -1;
+
+	kt_put_i16(&r->out, (int16_t)kafka_read_error(p->error));
 	if (r->version == 0) {
-		kt_put_i32(&r->out, p->offset >= 0);
-		if (p->offset >= 0)
-			kt_put_i64(&r->out, p->offset);
+		kt_put_i32(&r->out, offset >= 0);
+		if (offset >= 0)
+			kt_put_i64(&r->out, offset);
 		return;
 	}
 	kt_put_i64(&r->out, p->error == KAFKA_NONE ? p->time : -1);
-	kt_put_i64(&r->out, p->offset);
+	kt_put_i64(&r->out, offset);
+	if (r->version >= 4)
+		kt_put_i32(&r->out, -1); /* no leader epoch, see metadata.c */
 }
 
 void
 list_offsets_respond(struct request *r)
 {
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].is_due && r->part[i].error == KAFKA_NONE)
+			continue_search(r, &r->part[i]);
+	if (r->calls > 0)
+		return;
 	request_put_throttle_time(r, 2);
 	request_put_parts(r, put_offset);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }

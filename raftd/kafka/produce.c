@@ -13,6 +13,7 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/old_messages.h"
 #include "raftd/kafka/record_batch.h"
@@ -45,15 +46,17 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 	    mp_opt_u64(&m, "start", &start) < 0 ||
 	    mp_opt_bytes(&m, "cause", &cause, SIZE_MAX) < 0)
 		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
-	else if (succeeded) {
+	else if (succeeded)
 		p->offset = (int64_t)offset;
-		p->start = (int64_t)start;
-	} else if (mp_span_eq(cause, "sequence"))
+	else if (mp_span_eq(cause, "sequence"))
 		p->error = KAFKA_OUT_OF_ORDER_SEQUENCE;
 	else if (mp_span_eq(cause, "epoch"))
 		p->error = KAFKA_INVALID_PRODUCER_EPOCH;
 	else
 		p->error = KAFKA_UNKNOWN_PRODUCER;
+	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
+	 * Without it, the producer repeats the batch until its timeout. */
+	p->start = (int64_t)start;
 }
 
 /*
@@ -222,7 +225,12 @@ produce_start(struct request *r)
 static void
 put_appended(struct request *r, const struct part *p)
 {
-	kt_put_i16(&r->out, (int16_t)p->error);
+	/* Clients before version 4 do not know STORAGE_ERROR. */
+	const bool is_unknown =
+	    p->error == KAFKA_STORAGE_ERROR && r->version < 4;
+
+	kt_put_i16(
+	    &r->out, (int16_t)(is_unknown ? KAFKA_NOT_LEADER : p->error));
 	kt_put_i64(&r->out, p->offset);
 	if (r->version >= 2)
 		kt_put_i64(&r->out, -1); /* the producer's time is used */
@@ -250,6 +258,11 @@ produce_respond(struct request *r)
 
 /* ---- InitProducerId ------------------------------------------------------ */
 
+/*
+ * Send the response.  The code for a temporary error is COORDINATOR_LOADING, as
+ * in Kafka.  After NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, Java's producer
+ * would search for a transaction coordinator, and fail.
+ */
 static void
 respond_producer_id(
     struct request *r, enum kafka_error error, uint64_t producer)
@@ -259,6 +272,7 @@ respond_producer_id(
 	kt_put_i64(
 	    &r->out, error == KAFKA_NONE ? (int64_t)producer : INT64_C(-1));
 	kt_put_i16(&r->out, error == KAFKA_NONE ? 0 : -1);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 
@@ -275,7 +289,7 @@ on_producer_id(
 	if (reply->status == WIRE_DENIED)
 		respond_producer_id(r, KAFKA_CLUSTER_AUTHORIZATION_FAILED, 0);
 	else if (reply->status != WIRE_OK)
-		respond_producer_id(r, kafka_group_error_of(reply->error), 0);
+		respond_producer_id(r, KAFKA_COORDINATOR_LOADING, 0);
 	else if (reply_map(reply, &m) < 0 ||
 		 mp_get_u64(&m, "producer", &producer) < 0 ||
 		 producer > INT64_MAX)
@@ -287,11 +301,17 @@ on_producer_id(
 void
 init_producer_id_start(struct request *r)
 {
-	struct mp_span transaction = kt_text(&r->reader);
+	struct mp_span transaction = field_text(r);
 	const struct streams *s = cluster_local(r->kafka);
 	struct mp_buf b;
 
 	(void)kt_i32(&r->reader); /* transaction timeout */
+	if (r->version >= 3) {
+		/* previous ID and epoch: the producer always gets a new ID */
+		(void)kt_i64(&r->reader);
+		(void)kt_i16(&r->reader);
+	}
+	field_end(r);
 	if (!kt_done(&r->reader)) {
 		request_reject(r);
 		return;
@@ -302,7 +322,7 @@ init_producer_id_start(struct request *r)
 		return;
 	}
 	if (s == NULL) {
-		respond_producer_id(r, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
+		respond_producer_id(r, KAFKA_COORDINATOR_LOADING, 0);
 		return;
 	}
 	/* Any group can issue a unique producer ID, because the ID contains the

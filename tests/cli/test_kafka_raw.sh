@@ -55,7 +55,13 @@ wide() {
 }
 ok "a new topic has 20 partitions" wait_for 60 wide
 is "the server answers all versions of all Kafka requests" "$(raw versions)" \
-    "106 versions of 25 questions"
+    "122 versions of 26 questions"
+is "the newest versions have no topic ID and no leader epoch" "$(raw newest)" \
+    "([0, 3], [0, 0], -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
+is "an unknown producer gets the start of the partition, and can recover" \
+    "$(raw forgotten)" "(59, 0, 0)"
+is "ListOffsets finds the largest timestamp" "$(raw times)" \
+    "-1@-1 0@1000 2@9000 2@9000 2@9000 4@8000"
 
 is "a response describes a repeated topic or group only once" \
     "$(raw again)" "1 1"
@@ -71,6 +77,8 @@ grown() { # count topics whose partitions were created twice
 }
 is "a topic has the partition count of the client that creates it" \
     "$(grown)" 0
+is "DescribeLogDirs reports the sizes of the requested partitions" \
+    "$(raw sizes)" "([('sized', 0, False), ('sized', 2, True)], [], True)"
 
 # ---- clients that disconnect ------------------------------------------------
 

@@ -34,6 +34,13 @@ greedy     fetch all of TOPIC repeatedly without reading the responses
 least      list all topics repeatedly until stdin is readable, and print the
            smallest number of topics
 end_offset print the end offset of partition 0 of TOPIC, or the error code
+newest     use the newest versions of Metadata, OffsetFetch and InitProducerId,
+           and print their results
+forgotten  continue the sequence of an unknown producer; print the error code and
+           the start of the partition
+times      print the offset and time of the largest timestamp, for an empty
+           partition and after each change
+sizes      print the partitions that DescribeLogDirs reports for some requests
 delete     delete TOPIC, and print the error code
 
 The last line is the result."""
@@ -48,7 +55,8 @@ import time
 # response format, following the Kafka protocol guide.  b, h, i and q are
 # integers of 1, 2, 4 and 8 bytes; s is a string, B bytes, [] a list.  A field
 # with @3 exists since version 3, a field with @2-4 in versions 2 to 4.  Values
-# for fields that a version lacks are skipped.
+# for fields that a version lacks are skipped.  The letters in FIXED are request
+# fields that take no value.
 #
 # From the version in COMPACT on, lengths are varints.  Tagged fields then
 # follow the message and each list element that has several fields.
@@ -60,14 +68,15 @@ APIS = {
         [-1, 0, 1, 1000000, 0, 0, -1, [[TOPIC, [[0, -1, 0, -1, 1000000]]]], [],
          ""],
         "i@1 h@7 i@7 [ s [ i h q q@4 q@5 [ q q ]@4 i@11 B ] ]"),
-    2: ("i b@2 [ s [ i q i@0-0 ] ]", [-1, 0, [[TOPIC, [[0, -1, 1]]]]],
-        "i@2 [ s [ i h [ q ]@0-0 q@1 q@1 ] ]"),
-    3: ("[ s ] b@4", [[[TOPIC]], 1],
-        "i@3 [ i s i s@1 ] s@2 i@1 [ h s b@1 [ h i i [ i ] [ i ] [ i ]@5 ] ]"),
+    2: ("i b@2 [ s [ i E@4 q i@0-0 ] ]", [-1, 0, [[TOPIC, [[0, -1, 1]]]]],
+        "i@2 [ s [ i h [ q ]@0-0 q@1 q@1 i@4 ] ]"),
+    3: ("[ U@10 s ] b@4 F@8 F@8", [[[TOPIC]], 1],
+        "i@3 [ i s i s@1 ] s@2 i@1 [ h s q@10 q@10 b@1 "
+        "[ h i i i@7 [ i ] [ i ] [ i ]@5 ] i@8 ] i@8"),
     8: ("s i@1 s@1 s@7 q@2-4 [ s [ i q i@6 q@1-1 s ] ]",
         ["g", -1, "", None, -1, [[TOPIC, [[0, 0, -1, -1, ""]]]]],
         "i@3 [ s [ i h ] ]"),
-    9: ("s [ s [ i ] ]", ["g", [[TOPIC, [[0]]]]],
+    9: ("s [ s [ i ] ] F@7", ["g", [[TOPIC, [[0]]]]],
         "i@3 [ s [ i q i@5 s h ] ] h@2"),
     10: ("s b@1", ["g", 0], "i@1 h s@1 i s i"),
     11: ("s i i@1 s s@5 s [ s B ]",
@@ -85,11 +94,12 @@ APIS = {
          "i@2 [ s h s@1 ]"),
     20: ("[ s ] i", [[["none"]], 1000], "i@1 [ s h ]"),
     21: ("[ s [ i q ] ] i", [[[TOPIC, [[0, 0]]]], 1000], "i [ s [ i q h ] ]"),
-    22: ("s i", [None, 1000], "i h q h"),
+    22: ("s i q@3 h@3", [None, 1000, -1, -1], "i h q h"),
     32: ("[ b s [ s ] ] b@1", [[[2, TOPIC, None], [4, "1", []]], 1],
          "i [ h s b s [ s s b b b [ s s b ]@1 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
          "i [ h s b s ]"),
+    35: ("[ s [ i ] ]", [None], "i [ h s [ s [ i q q b ] ] ]"),
     37: ("[ s i [ [ i ] ] ] i b", [[["none", 2, None]], 1000, 0],
          "i [ s h s ]"),
     42: ("[ s ]", [[["none"]]], "i [ s h ]"),
@@ -100,12 +110,15 @@ APIS = {
     44: ("[ b s [ s b s ] ] b",
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
-COMPACT = {16: 3, 68: 0}
+COMPACT = {2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 35: 2, 68: 0}
+# no leader epoch, no topic ID, false
+FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0"}
 NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
 
 
 def shape(text, version):
-    """Parse a format into a tree of letters, lists and None (absent field)."""
+    """Parse a format into a tree of letters, lists, bytes (fixed field) and
+    None (absent field)."""
     def is_there(word):
         first, _, last = word.partition("@")[2].partition("-")
         return int(first or 0) <= version and (not last or version <= int(last))
@@ -117,6 +130,8 @@ def shape(text, version):
         elif word[0] == "]":
             done = tree.pop()
             tree[-1].append(done if is_there(word) else None)
+        elif word[0] in FIXED:
+            tree[-1].append(FIXED[word[0]] if is_there(word) else b"")
         else:
             tree[-1].append(word[0] if is_there(word) else None)
     return tree[0]
@@ -131,8 +146,12 @@ def put(fields, values, compact=False):
         n = -1 if value is None else len(value)
         return varint(n + 1) if compact else struct.pack(kind, n)
 
-    out = b""
-    for field, value in zip(fields, values, strict=True):
+    out, values = b"", list(values)
+    for field in fields:
+        if isinstance(field, bytes):
+            out += field
+            continue
+        value = values.pop(0)
         if field is None:
             continue
         if isinstance(field, list):
@@ -148,7 +167,7 @@ def put(fields, values, compact=False):
     return out + b"\0" * compact
 
 
-def take(fields, data, at=0, compact=False):
+def take(fields, data, at=0, compact=False, has_tags=True):
     """Decode the fields; return their values and the end offset."""
     def number(kind):
         nonlocal at
@@ -173,8 +192,8 @@ def take(fields, data, at=0, compact=False):
         if isinstance(field, list):
             value = []
             for _ in range(length(">i")):
-                item, at = take(field, data, at, compact)
-                value.append(item)  # always has several fields in responses
+                item, at = take(field, data, at, compact, len(field) > 1)
+                value.append(item)
         elif field in NUMBERS:
             value = number(NUMBERS[field])
         else:
@@ -184,7 +203,7 @@ def take(fields, data, at=0, compact=False):
             value = None if size < 0 else data[at:at + size]
             at += max(size, 0)
         values.append(value)
-    if compact and number(">B") != 0:
+    if compact and has_tags and number(">B") != 0:
         raise ValueError("fields with tags")
     return values, at
 
@@ -506,6 +525,92 @@ def end_offset(broker, topic):
     answer = Client(broker).ask(2, 1, [-1, 0, [[topic, [[0, -1, 1]]]]])
     _, error, _, offset = answer[0][0][1][0]
     return "error %d" % error if error else offset
+
+
+def newest(broker):
+    client = Client(broker)
+    create(client, "newest")
+    topic, missing = client.ask(3, 10, [[["newest"], ["missing"]], 0])[4]
+    listed = [t[1] for t in client.ask(3, 9, [None, 0])[4]]
+    # librdkafka writes the null list of topics as four bytes.
+    padded = client.pack(3, 10, [None, 0])[4:] + bytes(3)
+    client.socket.sendall(struct.pack(">i", len(padded)) + padded)
+    listed += [b"padded"] * (b"newest" in client.answer())
+    client.ask(8, 2, ["newest", -1, "", None, -1,
+                      [["newest", [[0, 7, -1, -1, "note"]]]]])
+    offsets = [client.ask(9, 7, ["newest", topics])[1]
+               for topics in (None, [["newest", [[0]]]])]
+    _, error, producer, epoch = client.ask(22, 4, [None, 1000, 5, 3])
+    return ([topic[0], missing[0]], topic[2:4], topic[5][0][3],
+            {b"newest", b"padded"} <= set(listed),
+            offsets[0] == offsets[1], offsets[0][0][1],
+            [error, producer > 5, epoch])
+
+
+def zigzag(n):
+    return varint(n << 1 if n >= 0 else ~n << 1 | 1)
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
+    return crc ^ 0xffffffff
+
+
+def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0):
+    """Append a batch with one record per timestamp, and return the result.
+    `producer` is an ID, an epoch and a sequence number."""
+    body = struct.pack(">hiqqqhii", 0, len(stamps) - 1, stamps[0], max(stamps),
+                       *producer, len(stamps))
+    for i, stamp in enumerate(stamps):
+        record = b"\0" + zigzag(stamp - stamps[0]) + zigzag(i) + b"\1\1\0"
+        body += zigzag(len(record)) + record
+    batch = struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body
+    return client.ask(
+        0, 7, [None, -1, 30000, [[topic, [[partition, batch]]]]])[0][0][1][0]
+
+
+def forgotten(broker):
+    client = Client(broker)
+    create(client, "forgotten")
+    refused = produce(client, "forgotten", [1], (77, 0, 5))
+    accepted = produce(client, "forgotten", [1], (77, 1, 0))
+    return refused[1], refused[4], accepted[1]
+
+
+def times(broker):
+    client = Client(broker)
+
+    def largest():
+        _, error, stamp, offset, _ = client.ask(
+            2, 7, [-1, 0, [["times", [[0, -3, 1]]]]])[1][0][1][0]
+        return "error %d" % error if error else "%d@%d" % (offset, stamp)
+
+    create(client, "times")
+    found = [largest()]
+    for stamps in ([1000], [3000, 9000, 4000], [8000, 5000], [7000]):
+        produce(client, "times", stamps)
+        found.append(largest())
+    client.ask(21, 0, [[["times", [[0, 4]]]], 10000])
+    return " ".join(found + [largest()])
+
+
+def sizes(broker):
+    client = Client(broker)
+    client.ask(19, 0, [[["sized", 4, 1, [], []]], 10000, 0])
+    produce(client, "sized", [1] * 100, partition=2)
+
+    def ask(version, topics):
+        dirs = client.ask(35, version, [topics])[1]
+        return sorted((t[0].decode(), p[0], p[1] > 700)
+                      for d in dirs for t in d[2] for p in t[1])
+
+    known = {t[1].decode() for t in client.ask(3, 4, [None, 0])[4]}
+    return (ask(1, [["sized", [[2], [0], [9]]], ["missing", [[0]]]]),
+            ask(2, []), {found[0] for found in ask(2, None)} == known)
 
 
 def delete(broker, topic):

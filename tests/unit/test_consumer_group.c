@@ -232,6 +232,26 @@ START_TEST(test_assignments_wait_for_the_store)
 }
 END_TEST
 
+START_TEST(test_deposed_coordinator_sends_no_assignments)
+{
+	struct asked a;
+
+	join(&a, "a");
+	pass_time(GROUPS_INITIAL_DELAY_MS);
+	a.is_done = false;
+	groups_sync(
+	    ms, text("g"), text("a"), text(""), 1, text(""), 0, &a, now);
+	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
+	groups_discard_assignments(ms, text("g"), 0, now);
+	ck_assert(!a.is_done);
+	groups_discard_assignments(ms, text("g"), 1, now);
+	groups_end_store(ms, text("g"), 1, true);
+	ck_assert(a.is_done && a.error == KAFKA_NOT_COORDINATOR);
+	ck_assert_ptr_null(groups_begin_store(ms, text("g")));
+	ck_assert_int_eq(send_heartbeat("a", 1), KAFKA_REBALANCE_IN_PROGRESS);
+}
+END_TEST
+
 START_TEST(test_unstored_successor_of_static_member_is_not_fenced)
 {
 	struct asked a;
@@ -536,6 +556,7 @@ main(void)
 	tcase_add_test(t, test_disconnected_members_are_all_removed);
 	tcase_add_test(t, test_new_coordinator_keeps_members_and_assignments);
 	tcase_add_test(t, test_assignments_wait_for_the_store);
+	tcase_add_test(t, test_deposed_coordinator_sends_no_assignments);
 	tcase_add_test(
 	    t, test_unstored_successor_of_static_member_is_not_fenced);
 	suite_add_tcase(s, t);
