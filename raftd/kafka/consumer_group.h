@@ -16,10 +16,11 @@
  * The caller stores a group when it becomes STABLE or EMPTY, so that the next
  * coordinator can restore it (coordinator.h).
  *
- * This module uses no clock and no socket.  A waiter is an opaque pointer that
- * identifies a pending request of the caller.  Each waiter gets one response,
- * unless the caller removes it with groups_remove_waiter().  The functions in
- * struct groups_events must not call functions of this module.
+ * This module uses no clock and no socket.
+ * A waiter is an opaque pointer that identifies a request of the caller.
+ * Each waiter gets one response, unless the caller removes it with
+ * groups_remove_waiter().  The functions in struct groups_events must not call
+ * functions of this module.
  *
  * Limits: GROUPS_MEMBERS_MAX members per group, GROUPS_MAX groups, and
  * GROUPS_BYTES_MAX bytes for the data of all members.
@@ -79,11 +80,10 @@ struct group {
 	/* Time when the current wait ends.  PREPARING: the group waits for all
 	 * members.  COMPLETING: the group waits for the leader. */
 	uint64_t end_ms;
-	bool was_empty; /* PREPARING: the group was empty before */
-	bool
-	    is_assigned; /* the leader has sent this generation's assignments */
+	bool was_empty;	  /* PREPARING: the group was empty before */
+	bool is_assigned; /* the leader has sent the current assignments */
 	bool is_unstored; /* the stored copy of the group is outdated */
-	bool is_storing;  /* a write of the group is in progress */
+	bool is_storing;  /* a write is open, see groups_begin_store() */
 	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
@@ -172,7 +172,7 @@ void groups_end_store(
 /*
  * Discard the assignments of the given generation, unless the members already
  * have them.  The waiting members get NOT_COORDINATOR, and must join again.
- * Another coordinator could otherwise give the same partitions to other members.
+ * The next coordinator may give the same partitions to other members.
  */
 void groups_discard_assignments(
     struct groups *, struct mp_span group, int32_t generation, uint64_t now_ms);

@@ -30,7 +30,7 @@ void field_end(struct request *);
 void field_put_text(const struct request *, struct mp_buf *, struct mp_span);
 void field_put_str(const struct request *, struct mp_buf *, const char *);
 void field_put_count(const struct request *, struct mp_buf *, uint32_t);
-/* Write a list whose `count` elements are already encoded. */
+/* Write a list of `count` elements that are already encoded. */
 void field_put_list(const struct request *, struct mp_buf *, uint32_t count,
     const struct mp_buf *elements);
 /* End a structure, without tagged fields. */

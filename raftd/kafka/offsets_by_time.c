@@ -130,7 +130,7 @@ query_time(struct request *r, struct part *p)
 
 /*
  * Return the next time to try in the binary search for the largest timestamp.
- * While p->is_due is true, the largest timestamp is between p->start and p->end.
+ * While p->is_due is true, the result is between p->start and p->end.
  */
 static int64_t
 middle_time(const struct part *p)

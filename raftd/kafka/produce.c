@@ -260,8 +260,8 @@ produce_respond(struct request *r)
 
 /*
  * Send the response.  The code for a temporary error is COORDINATOR_LOADING, as
- * in Kafka.  After NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, Java's producer
- * would search for a transaction coordinator, and fail.
+ * in Kafka.  After NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, Java's
+ * producer would search for a transaction coordinator, and fail.
  */
 static void
 respond_producer_id(
