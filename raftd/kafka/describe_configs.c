@@ -124,6 +124,15 @@ put_number(struct request *r, const struct part *p, const char *name, int64_t n,
 	return put_setting(r, p, name, text, source);
 }
 
+/* Return the number of replicas of the first stream group, but at least 1. */
+static int64_t
+count_replicas(const struct kafka *k)
+{
+	const struct streams *s = cluster_first(k);
+
+	return s == NULL || s->replicas == 0 ? 1 : s->replicas;
+}
+
 static void
 put_settings(struct request *r, const struct part *p)
 {
@@ -145,6 +154,8 @@ put_settings(struct request *r, const struct part *p)
 	} else {
 		n += put_setting(r, p, "auto.create.topics.enable",
 		    r->kafka->creates_topics ? "true" : "false", SOURCE_STATIC);
+		n += put_number(r, p, "default.replication.factor",
+		    count_replicas(r->kafka), SOURCE_STATIC);
 		n += put_number(r, p, "message.max.bytes",
 		    (int64_t)r->kafka->process.value_len_max, SOURCE_STATIC);
 		n += put_number(r, p, "num.partitions",
