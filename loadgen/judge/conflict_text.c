@@ -275,10 +275,15 @@ say_unwritten(const struct conflict_writer *w, const struct conflict *c)
 static void
 say_one_source(const struct conflict_writer *w, const struct conflict *c)
 {
-	if (!say(w, c,
-		" Only @S could have produced that state, and a write takes "
-		"effect only once."))
+	if (c->source == CONFLICT_NONE)
 		say(w, c, " The key had that state only once, at the start.");
+	else if (w->h->ops[c->source].f == HISTORY_DELETE)
+		say(w, c,
+		    " Only @S deleted the key, and no second delete followed.");
+	else
+		say(w, c,
+		    " Only @S wrote that value, and no other write could have "
+		    "restored it.");
 	say(w, c, " No older value can explain it, because earlier @b.");
 }
 
@@ -312,6 +317,21 @@ say_general(const struct conflict_writer *w, const struct conflict *c)
 	    w->out);
 }
 
+/*
+ * Return true if the witness is a cas that expected the value of a write which
+ * the conflict does not show.
+ */
+static bool
+has_hidden_writes(const struct history *h, const struct conflict *c)
+{
+	const struct history_op *cas = &h->ops[c->witness],
+				*culprit = &h->ops[c->culprit];
+
+	return cas->f == HISTORY_CAS && cas->swapped &&
+	       cas->arg !=
+		   (culprit->f == HISTORY_GET ? culprit->out : culprit->arg);
+}
+
 static void
 say_kind(const struct conflict_writer *w, const struct conflict *c)
 {
@@ -325,7 +345,11 @@ say_kind(const struct conflict_writer *w, const struct conflict *c)
 		say_unwritten(w, c);
 		break;
 	case CONFLICT_STALE:
-		say(w, c, "@s. Later, ");
+		say(w, c,
+		    has_hidden_writes(w->h, c)
+			? "@s. Other writes, not shown here, replaced that "
+			  "value. Later, "
+			: "@s. Later, ");
 		say(w, c, contrast);
 		say(w, c,
 		    c->source != CONFLICT_NONE
@@ -365,8 +389,8 @@ say_kind(const struct conflict_writer *w, const struct conflict *c)
 		break;
 	case CONFLICT_DOUBLE_CAS:
 		say(w, c,
-		    "@w, and @c. Both found the same state, so only one of "
-		    "them may succeed.");
+		    "@w, and @c. Only one of them may succeed, because the "
+		    "first replaces the value that both expect.");
 		say_one_source(w, c);
 		break;
 	case CONFLICT_WRONG_REFUSAL:

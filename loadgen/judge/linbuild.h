@@ -92,4 +92,7 @@ struct lin_operand *lin_find_operand(
 uint64_t lin_last_effect(
     const struct lin_builder *, const struct lin_effect *, bool *turns_junk);
 
+/* Fill p->is_early.  Return 0 or -ENOMEM. */
+int lin_find_early_targets(struct lin_builder *);
+
 #endif

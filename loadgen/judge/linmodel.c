@@ -128,11 +128,21 @@ find_state(const struct lin_problem *p, uint32_t rank, uint32_t len,
 }
 
 uint64_t
+lin_prefix(const struct lin_problem *p, uint32_t target, uint32_t len)
+{
+	struct intern_item prefix = *target_bytes(p, target);
+
+	prefix.len = len;
+	return find_state(p, 0, 0, &prefix);
+}
+
+uint64_t
 lin_append(const struct lin_problem *p, uint64_t state, uint32_t value)
 {
 	const struct intern_item *tail = &p->h->values.items[value];
 
-	if (state == LIN_ANY || state == LIN_JUNK)
+	assert(state != LIN_ANY);
+	if (state == LIN_JUNK)
 		return state;
 	if (state == LIN_ABSENT)
 		return find_state(p, 0, 0, tail);
@@ -623,7 +633,8 @@ lin_build(struct lin_problem *p, const struct history *h,
 	if (lin_find_observations(&b) < 0)
 		return -ENOMEM;
 	simplify_appends(&b);
-	if (lin_find_ends(&b) < 0 || build_ops(&b, &certain_n) < 0)
+	if (lin_find_early_targets(&b) < 0 || lin_find_ends(&b) < 0 ||
+	    build_ops(&b, &certain_n) < 0)
 		return -ENOMEM;
 	return build_classes(&b, b.raws + certain_n, b.raws_n - certain_n);
 }

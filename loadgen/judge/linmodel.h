@@ -114,6 +114,9 @@ struct lin_problem {
 	/* indexed by target: number of unexecuted operations that see the
 	 * target (sees_n) or create it (makes_n) */
 	uint32_t *sees_n, *makes_n;
+	/* indexed by target: an operation may see the target before any write
+	 * has replaced the initial value; only for LIN_ANY with appends */
+	bool *is_early;
 	uint32_t nreads_n, appends_n, resets_n;
 	bool has_append, has_nread;
 	uint64_t initial;
@@ -139,10 +142,24 @@ void lin_release(struct lin_problem *);
 
 /* Return the target that is equal to a state, or LIN_NONE. */
 uint32_t lin_target(const struct lin_problem *, uint64_t state);
-/* Return the state after appending a value. */
+/* Return the state for the first len bytes of a target. */
+uint64_t lin_prefix(const struct lin_problem *, uint32_t target, uint32_t len);
+/* Return the state after appending a value.  `state` is not LIN_ANY. */
 uint64_t lin_append(const struct lin_problem *, uint64_t state, uint32_t value);
 /* Return true if the target begins with the bytes of the state. */
 bool lin_begins(const struct lin_problem *, uint64_t state, uint32_t target);
+
+/* A position in the list of guesses.  A zeroed struct is the beginning. */
+struct lin_guess {
+	uint32_t target, len;
+};
+
+/*
+ * Set *state to the next initial value that is worth trying before an append.
+ * At least one operation must be unexecuted.  Return false after the last one.
+ */
+bool lin_next_guess(
+    const struct lin_problem *, struct lin_guess *, uint64_t *state);
 
 enum lin_answer {
 	LIN_YES,

@@ -61,7 +61,7 @@
 
 enum phase { PHASE_OPS, PHASE_CLASSES, PHASE_JUNK, PHASE_DONE };
 
-enum move_kind { MOVE_NONE, MOVE_OP, MOVE_CLASS, MOVE_JUNK };
+enum move_kind { MOVE_NONE, MOVE_OP, MOVE_CLASS, MOVE_JUNK, MOVE_GUESS };
 
 struct move {
 	enum move_kind kind;
@@ -121,6 +121,9 @@ struct search {
 	/* the only junk write to try, because all junk writes are equivalent;
 	 * or LIN_NONE */
 	uint32_t only_set;
+	/* Only one configuration with LIN_ANY has a choice of moves, so this
+	 * position need not be in a frame. */
+	struct lin_guess guess;
 };
 
 /* --- the list of events --- */
@@ -597,6 +600,8 @@ try_op(const struct search *q, uint32_t k, struct move *m)
 		seen = q->state != LIN_ANY;
 		break;
 	case LIN_APPEND:
+		if (q->state == LIN_ANY)
+			return false;
 		m->state = lin_append(p, q->state, e->operand);
 		break;
 	}
@@ -644,12 +649,13 @@ try_class(const struct search *q, uint32_t i, struct move *m)
  * no more moves.
  */
 static bool
-next_move(
-    const struct search *q, uint8_t *phase, uint32_t *cursor, struct move *m)
+next_move(struct search *q, uint8_t *phase, uint32_t *cursor, struct move *m)
 {
 	const struct lin_problem *p = q->p;
 	uint32_t node, i;
 
+	if (*phase == PHASE_DONE)
+		return false;
 	if (*phase == PHASE_OPS) {
 		for (node = *cursor; !is_return(node);
 		     node = p->nodes[node].next) {
@@ -663,8 +669,11 @@ next_move(
 	}
 	/* An unknown initial state can already include the effect of any
 	 * write with unknown outcome, so these writes need not be tried. */
-	if (q->state == LIN_ANY)
-		*phase = PHASE_DONE;
+	if (q->state == LIN_ANY) {
+		m->kind = MOVE_GUESS;
+		m->what = 0;
+		return lin_next_guess(p, &q->guess, &m->state);
+	}
 	if (*phase == PHASE_CLASSES) {
 		for (i = *cursor; i < p->class_slots_n; i++) {
 			if (q->class_at[i] == LIN_NONE ||
@@ -714,7 +723,7 @@ make_move(
 	} else if (m->kind == MOVE_CLASS) {
 		q->p->classes[m->what].used++;
 		count_effect(q->p, &q->p->classes[m->what].e, true, true);
-	} else {
+	} else if (m->kind == MOVE_JUNK) {
 		q->junk_used++;
 	}
 	return true;
@@ -737,7 +746,7 @@ undo_move(struct search *q, uint8_t *phase, uint32_t *cursor)
 	} else if (f->kind == MOVE_CLASS) {
 		q->p->classes[f->what].used--;
 		count_effect(q->p, &q->p->classes[f->what].e, false, true);
-	} else {
+	} else if (f->kind == MOVE_JUNK) {
 		q->junk_used--;
 	}
 	q->state = f->state;

@@ -62,7 +62,7 @@ like "check explains a read from the future" "$(explain)" \
     'Value seen before it was written: *?B? writes that value, but began*'
 { call 3 put '"x"'; get '"x"'; write put '"a"'; get '"x"'; } >"$T/h"
 like "check explains a write that took effect twice" "$(explain)" \
-    'Old state returned: ?B? read "x". Later, ?C? wrote "a". *Only ?A? could*'
+    'Old state returned: ?B? read "x". Later, ?C? wrote "a". *Only ?A? wrote*'
 {
 	write put '"a"'
 	call 3 cas '["a","b"]'
@@ -70,10 +70,16 @@ like "check explains a write that took effect twice" "$(explain)" \
 	reply 3 ok
 } >"$T/h"
 like "check explains two successful cas of one value" "$(explain)" \
-    'Double compare-and-swap: *"a" to "c", and *"a" to "b". *Only ?A? could*'
+    'Double compare-and-swap: *"a" to "c", and *"a" to "b". *Only ?A? wrote*'
 { write put '"a"'; write put '"b"'; write cas '["a","c"]'; } >"$T/h"
 like "check explains a cas on a stale value" "$(explain)" \
     'Compare-and-swap on a stale value: ?A? wrote "a". Later, ?B? wrote "b" *'
+{ write put '"a"'; write put '"b"'; write cas '["b","c"]'; get '"a"'; } >"$T/h"
+like "check says that it omits the write whose value a cas expected" \
+    "$(explain)" '*wrote "a". Other writes, not shown here, * from "b" to "c"*'
+{ write append '"a"'; get null; write put '"a"'; get '"a"'; } >"$T/h"
+like "--initial any rejects a missing key after an append" \
+    "$(explain --initial any)" 'Lost write: ?A? appended "a" *'
 { write put '"a"'; write cas '["a","b"]' '"swapped":false'; } >"$T/h"
 like "check explains a refused cas" "$(explain)" \
     'Wrongly refused compare-and-swap: ?A? wrote "a" *?B? was refused*'

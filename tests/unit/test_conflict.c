@@ -10,6 +10,7 @@
 #include "tests/common/suite.h"
 
 #include <check.h>
+#include <string.h>
 
 #ifdef SANITIZED
 #define SEEDS 4000
@@ -92,14 +93,13 @@ make_history(uint64_t seed)
 
 /*
  * Choose --initial any for half of the histories.  With that option, lincheck()
- * accepts too much after an append or a refused cas, so exclude these.
+ * accepts too much after a refused cas, so exclude such histories.
  */
 static bool
 choose_any(uint64_t seed)
 {
 	for (size_t i = 0; i < h.ops_n; i++)
-		if (h.ops[i].f == HISTORY_APPEND ||
-		    history_is_refused(&h.ops[i]))
+		if (history_is_refused(&h.ops[i]))
 			return false;
 	return seed % 2 == 0;
 }
@@ -145,6 +145,67 @@ START_TEST(test_conflict_contains_all_reads_that_prove_it)
 	for (unsigned kind = 0; kind < CONFLICT_KINDS; kind++)
 		ck_assert_msg(counts[kind] > 0, "kind %u is missing", kind);
 	ck_assert_uint_eq(budget.used, 0);
+}
+END_TEST
+
+/* Move the first operation before all others, and turn it into a write. */
+static void
+set_initial(uint32_t value, enum history_result result)
+{
+	h.ops[0].f = value == HISTORY_NULL ? HISTORY_DELETE : HISTORY_PUT;
+	h.ops[0].arg = value;
+	h.ops[0].result = result;
+	h.ops[0].call = 1;
+	h.ops[0].ret = 2;
+}
+
+/* Try no key, an unseen value, and each prefix of each value. */
+static bool
+has_initial_value(void)
+{
+	uint32_t id, count;
+	uint8_t text[256];
+
+	set_initial(HISTORY_NULL, HISTORY_OK);
+	if (!is_violation(false))
+		return true;
+	if (intern_add(&h.values, "?", 1, &id) < 0)
+		ck_abort();
+	count = h.values.items_n;
+	for (uint32_t v = 0; v < count; v++)
+		for (uint32_t len = 0; len <= h.values.items[v].len; len++) {
+			if (len > sizeof(text))
+				ck_abort();
+			if (len > 0)
+				memcpy(text, h.values.items[v].data, len);
+			if (intern_add(&h.values, text, len, &id) < 0)
+				ck_abort();
+			set_initial(id, HISTORY_OK);
+			if (!is_violation(false))
+				return true;
+		}
+	return false;
+}
+
+START_TEST(test_initial_any_equals_trying_each_initial_value)
+{
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		bool is_exact, is_good;
+
+		make_history(seed);
+		for (size_t i = 1; i < h.ops_n; i++) {
+			h.ops[i].call += 2;
+			h.ops[i].ret += h.ops[i].ret != HISTORY_NEVER ? 2 : 0;
+		}
+		h.events += 2;
+		set_initial(HISTORY_NULL, HISTORY_FAIL);
+		is_exact = choose_any(0);
+		is_good = !is_violation(true);
+		if (has_initial_value() ? !is_good : is_good && is_exact)
+			ck_abort_msg("seed %u: %s", (unsigned)seed,
+			    is_good ? "accepted" : "rejected");
+		history_release(&h);
+	}
 }
 END_TEST
 
@@ -210,6 +271,7 @@ main(void)
 	TCase *tc = tcase_create("conflict");
 
 	tcase_set_timeout(tc, 120);
+	tcase_add_test(tc, test_initial_any_equals_trying_each_initial_value);
 	tcase_add_test(tc, test_linearizable_history_has_no_conflict);
 	tcase_add_test(tc, test_conflict_contains_all_reads_that_prove_it);
 	tcase_add_test(tc, test_anomaly_in_long_history_needs_few_operations);
