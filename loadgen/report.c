@@ -14,7 +14,7 @@
 #include "loadgen/draw.h"
 #include "loadgen/judge/html.h"
 #include "loadgen/report_faults.h"
-#include "loadgen/summary.h"
+#include "loadgen/report_findings.h"
 
 /* A shorter last interval has too few operations for a meaningful rate. */
 #define INTERVAL_MIN_S 0.05
@@ -60,6 +60,16 @@ static const char style[] =
     ".findings{border-left:5px solid #c2410c;background:#fff4e5;"
     "margin:.8em 0;padding:.5em .8em;overflow-wrap:anywhere}"
     "ul{margin:0;padding-left:1.1em}\n"
+    /* A narrow screen shows each row of the table as a block. */
+    "@media(max-width:900px){.runs,.runs tbody{display:block}"
+    ".runs tr{display:grid;border-bottom:1px solid #e6ebf0;"
+    "grid-template-columns:repeat(auto-fill,minmax(6.2em,1fr))}"
+    ".runs tr:first-child{display:none}"
+    ".runs td{border:0;padding:2px 4px 2px 0;text-align:left;"
+    "white-space:normal;overflow-wrap:anywhere}"
+    ".runs td:first-child{grid-column:1/-1;font-weight:600}"
+    ".runs td::before{content:attr(data-label);display:block;font-size:12px;"
+    "color:#52606d}}\n"
     /* A narrow screen shrinks the drawings, so enlarge their text. */
     "@media(max-width:560px){body{padding:0 .5em}.card{padding:.6em}"
     "td,th{padding:4px 6px}svg text{font-size:15px}}\n"
@@ -457,62 +467,82 @@ put_mix(FILE *out, json_t *mix)
 	}
 }
 
-static void
-put_row(const struct page *g, const struct report_run *r, double first)
+/* Return the disk's sync times, which only `loadgen bench` measures. */
+static const json_t *
+get_fsync(const json_t *run)
 {
-	static const char *const parts[] = {"p50", "p99", "p999", "max"};
-	const json_t *c = json_object_get(r->json, "conditions");
-	double rate = draw_value(r->json, "ops_per_s"), errors = 0;
-	const char *key;
-	json_t *v;
-	size_t i;
+	return json_object_get(json_object_get(run, "conditions"), "fsync_ms");
+}
 
-	fputs("<tr><td>", g->out);
-	html_cstr(g->out, r->name);
-	fprintf(g->out, "</td><td>%.0f</td><td>", rate);
+/* Write a number.  A narrow screen shows the label in place of the header. */
+static void
+put_cell(FILE *out, const char *label, int decimals, double v, bool is_bad)
+{
+	fprintf(out, "<td data-label=\"%s\"%s>%.*f</td>", label,
+	    is_bad ? " class=\"bad\"" : "", decimals, v);
+}
+
+static void
+put_row(FILE *out, const struct report_run *r, double first, bool with_fsync)
+{
+	const json_t *c = json_object_get(r->json, "conditions");
+	double rate = draw_value(r->json, "ops_per_s");
+	double errors = report_count_errors(r->json);
+
+	fputs("<tr><td>", out);
+	html_cstr(out, r->name);
+	fputs("</td>", out);
+	put_cell(out, "ops/s", 0, rate, false);
 	if (first > 0)
-		fprintf(g->out, "%.2f", rate / first);
-	fputs("</td>", g->out);
-	for (i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		fprintf(
-		    g->out, "<td>%.2f</td>", get_latency(r->json, parts[i]));
-	json_object_foreach(json_object_get(r->json, "errors"), key, v)
-	    errors += json_number_value(v);
-	fprintf(g->out,
-	    "<td%s>%.0f</td><td>%.0f</td><td>%.0f</td><td>%.0f</td><td>",
-	    errors > 0 ? " class=\"bad\"" : "", errors,
-	    draw_value(r->json, "unknown"), draw_value(c, "clients"),
-	    draw_value(c, "value_size"));
-	put_mix(g->out, json_object_get(c, "mix"));
-	fputs("</td><td>", g->out);
-	v = json_object_get(c, "fsync_ms");
-	if (json_is_object(v))
-		fprintf(g->out, "%.2f", draw_value(v, "p50"));
-	fprintf(g->out, "</td></tr>\n");
+		put_cell(out, "ratio to first", 2, rate / first, false);
+	else
+		fputs("<td data-label=\"ratio to first\">-</td>", out);
+	put_cell(out, "p50 (ms)", 2, get_latency(r->json, "p50"), false);
+	put_cell(out, "p99 (ms)", 2, get_latency(r->json, "p99"), false);
+	put_cell(out, "p99.9 (ms)", 2, get_latency(r->json, "p999"), false);
+	put_cell(out, "max (ms)", 2, get_latency(r->json, "max"), false);
+	put_cell(out, "errors", 0, errors, errors > 0);
+	put_cell(out, "unknown", 0, draw_value(r->json, "unknown"), false);
+	put_cell(out, "clients", 0, draw_value(c, "clients"), false);
+	put_cell(out, "value size", 0, draw_value(c, "value_size"), false);
+	fputs("<td data-label=\"mix\">", out);
+	put_mix(out, json_object_get(c, "mix"));
+	fputs("</td>", out);
+	if (json_is_object(get_fsync(r->json)))
+		put_cell(out, "fsync (ms)", 2,
+		    draw_value(get_fsync(r->json), "p50"), false);
+	else if (with_fsync)
+		fputs("<td data-label=\"fsync (ms)\">not measured</td>", out);
+	fputs("</tr>\n", out);
 }
 
 static void
 put_table(const struct page *g)
 {
 	const struct report *r = g->report;
+	bool with_fsync = false;
 	double first = 0;
 	unsigned i;
 
+	for (i = 0; i < r->run_count; i++)
+		with_fsync |= is_run(r->run[i].json) &&
+			      json_is_object(get_fsync(r->run[i].json));
 	for (i = 0; i < r->run_count && !is_run(r->run[i].json); i++)
 		continue;
 	if (i == r->run_count)
 		return;
-	fputs(
-	    "<div class=\"wide\"><table>\n<tr><th>run</th><th>ops/s</th>"
+	fprintf(g->out,
+	    "<div class=\"wide\"><table class=\"runs\">\n"
+	    "<tr><th>run</th><th>ops/s</th>"
 	    "<th>ratio&#160;to first&#160;run</th><th>p50 (ms)</th><th>p99</th>"
 	    "<th>p99.9</th><th>max</th><th>errors</th>"
 	    "<th>unknown outcome</th><th>clients</th>"
-	    "<th>value size</th><th>mix</th><th>fsync (ms)</th></tr>\n",
-	    g->out);
+	    "<th>value size</th><th>mix</th>%s</tr>\n",
+	    with_fsync ? "<th>fsync (ms)</th>" : "");
 	first = draw_value(r->run[i].json, "ops_per_s");
 	for (; i < r->run_count; i++)
 		if (is_run(r->run[i].json))
-			put_row(g, &r->run[i], first);
+			put_row(g->out, &r->run[i], first, with_fsync);
 	fputs("</table></div>\n", g->out);
 }
 
@@ -543,7 +573,7 @@ put_card(const struct page *g, const struct report_run *r)
 	html_cstr(g->out, r->name);
 	fprintf(g->out, "</h2>\n<p class=\"note\">version ");
 	html_cstr(g->out, version != NULL ? version : "?");
-	fprintf(g->out, ", %.0f cores, ", draw_value(c, "cores"));
+	fprintf(g->out, ", %.0f cores, kernel ", draw_value(c, "cores"));
 	html_cstr(g->out, kernel != NULL ? kernel : "?");
 	if (json_is_true(json_object_get(r->json, "interrupted")))
 		fputs(", <span class=\"bad\">interrupted</span>", g->out);
@@ -566,36 +596,6 @@ put_card(const struct page *g, const struct report_run *r)
 		draw_kills(g, r->json);
 	conditions_write_html(g->out, r->json);
 	fputs("</section>\n", g->out);
-}
-
-/* Describe the overload, the outages and the leader changes of a run. */
-static void
-put_findings(const struct page *g, const struct report_run *r)
-{
-	char overload[SUMMARY_OVERLOAD_LEN], *items = NULL;
-	size_t len = 0;
-	FILE *list = open_memstream(&items, &len);
-
-	if (list == NULL)
-		return;
-	if (summary_overload(r->json, overload))
-		fprintf(list,
-		    "<li><b>Overloaded:</b> %s. The latencies include the wait "
-		    "for a free client, and omit the operations that never "
-		    "started. "
-		    "Repeat the run with a lower --rate or more "
-		    "--clients.</li>\n",
-		    overload);
-	report_list_outages(list, g->report, r->json);
-	if (fclose(list) == 0 && len > 0) {
-		fputs("<div class=\"findings\">", g->out);
-		if (g->report->run_count > 1) {
-			html_cstr(g->out, r->name);
-			fputc(':', g->out);
-		}
-		fprintf(g->out, "<ul>\n%s</ul></div>\n", items);
-	}
-	free(items);
 }
 
 /* Draw a curve for each sweep among the runs. */
@@ -637,7 +637,7 @@ report_write(FILE *out, const struct report *r)
 	    style, r->run_count, r->run_count == 1 ? "" : "s",
 	    r->fault_count > 0 ? " Faults are shaded in red." : "");
 	for (i = 0; i < r->run_count; i++)
-		put_findings(&g, &r->run[i]);
+		report_put_findings(out, r, &r->run[i]);
 	put_table(&g);
 	fputs("<div class=\"grid\">\n", out);
 	put_curves(&g);

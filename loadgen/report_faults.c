@@ -295,11 +295,12 @@ put_leaders(FILE *out, const struct report *r, const json_t *run)
 	struct span s;
 
 	if (draw_value(first, "id") == 0 || last == NULL ||
-	    draw_value(first, "term") == draw_value(last, "term"))
+	    draw_value(first, "term") >= draw_value(last, "term"))
 		return;
 	fprintf(out,
-	    "<li><b>The cluster held an election.</b> Server %.0f led at the "
-	    "start (term %.0f).",
+	    "<li><b>The term rose by %.0f.</b> Each new term begins with an "
+	    "election. Server %.0f led at the start (term %.0f).",
+	    draw_value(last, "term") - draw_value(first, "term"),
 	    draw_value(first, "id"), draw_value(first, "term"));
 	for (unsigned i = 0; next_span(r, run, &i, &s);) {
 		if (!hits_first_leader(run, s.fault))
@@ -311,6 +312,27 @@ put_leaders(FILE *out, const struct report *r, const json_t *run)
 	}
 	fprintf(out, " Server %.0f led at the end (term %.0f).</li>\n",
 	    draw_value(last, "leader"), draw_value(last, "term"));
+}
+
+void
+report_put_steady_leader(FILE *out, const json_t *run, const char *tag)
+{
+	const json_t *c = json_object_get(run, "conditions"), *s;
+	const json_t *first = get_first_leader(run);
+	double term = draw_value(first, "term");
+	size_t i;
+
+	if (term == 0 || draw_value(find_last_leader(run), "term") != term)
+		return;
+	json_array_foreach(json_object_get(c, "servers"), i, s)
+	{
+		if (draw_value(s, "term") > term)
+			return;
+	}
+	fprintf(out,
+	    "<%s>The leader never changed: server %.0f led during the whole "
+	    "run (term %.0f).</%s>\n",
+	    tag, draw_value(first, "id"), term, tag);
 }
 
 /* Name the faults that were active when an outage began. */
@@ -347,33 +369,13 @@ rank_outage(const json_t *outages, size_t k)
 	return rank;
 }
 
-/* After faults, or if a server had a problem, describe the final state. */
-static void
-put_health(FILE *out, const struct report *r, const json_t *run)
+bool
+report_has_faults(const struct report *r, const json_t *run)
 {
-	const json_t *all = json_object_get(
-			 json_object_get(run, "conditions"), "servers"),
-		     *server;
-	size_t i, well = 0, n = json_array_size(all);
 	struct span s;
-	unsigned k = 0;
+	unsigned i = 0;
 
-	json_array_foreach(all, i, server)
-	{
-		well +=
-		    json_is_true(json_object_get(server, "ok")) &&
-		    json_array_size(json_object_get(server, "problems")) == 0;
-	}
-	if (well < n)
-		fprintf(out,
-		    "<li><b>At the end, %zu of %zu servers did not respond or "
-		    "reported a problem.</b> Run raftctl doctor to find the "
-		    "cause.</li>\n",
-		    n - well, n);
-	else if (n > 0 && next_span(r, run, &k, &s))
-		fprintf(out,
-		    "<li>At the end, %zu of %zu servers were healthy.</li>\n",
-		    well, n);
+	return next_span(r, run, &i, &s);
 }
 
 void
@@ -408,5 +410,4 @@ report_list_outages(FILE *out, const struct report *r, const json_t *run)
 		    "<li>The run had %zu more outage%s, none of them "
 		    "longer.</li>\n",
 		    n - OUTAGES_LISTED, n - OUTAGES_LISTED == 1 ? "" : "s");
-	put_health(out, r, run);
 }

@@ -7,6 +7,8 @@
 #ifndef LOADGEN_REPORT_FAULTS_H
 #define LOADGEN_REPORT_FAULTS_H
 
+#include <stdbool.h>
+
 #include "loadgen/report.h"
 
 /* Shade the periods of faults in an open drawing. */
@@ -17,7 +19,11 @@ void report_name_faults(
     FILE *, const struct report *, const json_t *run, double seconds);
 /* Write a table of the faults and their outages. */
 void report_list_faults(FILE *, const struct report *, const json_t *run);
-/* Write list items about the leader, the outages and the final state. */
+/* Return true if a fault was active during the run. */
+bool report_has_faults(const struct report *, const json_t *run);
+/* If the leader is known not to have changed, say so in an element `tag`. */
+void report_put_steady_leader(FILE *, const json_t *run, const char *tag);
+/* Write list items about changes of the leader, and about the outages. */
 void report_list_outages(FILE *, const struct report *, const json_t *run);
 
 #endif

@@ -64,6 +64,20 @@ like "the report names the fault of an outage" "$(cat "$T/text")" \
     '*At 20.0 s, writes stopped for 700 ms, during kill server 2. Then*'
 like "the report counts the servers with problems" "$(cat "$T/text")" \
     '*2 of 3 servers did not respond*'
+jq -c '.conditions.servers = [{ok: true, leader: 3, term: 4}] |
+    .errors = {timeout: 1} | .unknown = 2' "$T/killed" >"$T/well"
+like "the report gives the rise of the term, the errors and the advice" \
+    "$(report_text "$T/well")" \
+    '*term rose by 3.*1 operation failed, and 2 had an unknown*to do: Nothing.*'
+is "the report omits the fsync column if no run has measured it" \
+    "$(report_text "$T/well" | grep -c 'fsync (ms)')" 0
+jq -c '.conditions.first_leader = {id: 3, term: 4} |
+    .conditions.servers = [{ok: true, leader: 3, term: 4}]' "$T/over" >"$T/same"
+like "the report of an overload names the leader that never changed" \
+    "$(report_text "$T/same")" '*never changed: server 3 led*to do: Repeat*'
+jq -c '.conditions.servers += [{ok: true, term: 5}]' "$T/same" >"$T/voting"
+is "the report does not claim a steady leader during an election" \
+    "$(report_text "$T/voting" | grep -c 'never changed')" 0
 jq -c '.conditions.rate = 2' "$T/killed" >"$T/slow"
 is "the report does not treat the pauses of a low rate as outages" \
     "$(report_text "$T/slow" | grep -c 'writes stopped')" 0
