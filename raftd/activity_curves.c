@@ -40,6 +40,33 @@ curves_put_duration(struct mp_buf *b, uint64_t ns)
 		    b, "%" PRIu64 " h %" PRIu64 " min", s / 3600, s / 60 % 60);
 }
 
+/* Return the share without a leader of the slot's time that has passed. */
+static double
+leaderless_percent(
+    const struct activity *a, unsigned index, const struct activity_slot *s)
+{
+	uint64_t ns = ACTIVITY_SLOT_NS;
+
+	if (index + 1 == activity_slots(a))
+		ns = (a->sampled_ns - a->start_ns) % ACTIVITY_SLOT_NS;
+	if (ns == 0)
+		return a->leader == 0 ? 100 : 0;
+	return 100 * ((double)s->leaderless_ns / (double)ns);
+}
+
+static void
+put_leaderless_total(struct mp_buf *b, const struct activity *a)
+{
+	uint64_t ns = 0;
+	double seconds;
+
+	for (unsigned i = 0; i < activity_slots(a); i++)
+		ns += activity_slot(a, i, &seconds)->leaderless_ns;
+	curves_put_duration(b, ns);
+	mp_put_fmt(b, activity_slots(a) < ACTIVITY_SLOTS ? ", incl. startup"
+							 : " in total");
+}
+
 static double
 value_of(const struct activity *a, enum curve c, unsigned index)
 {
@@ -54,7 +81,7 @@ value_of(const struct activity *a, enum curve c, unsigned index)
 	case FAILED:
 		return (double)s->grown[ACTIVITY_FAILED] / seconds;
 	case LEADERLESS:
-		return fmin((double)s->leaderless_ns / 1e7 / seconds, 100);
+		return leaderless_percent(a, index, s);
 	default:
 		return (double)s->grown[ACTIVITY_SYNC_NS] / 1e6 /
 		       fmax((double)s->grown[ACTIVITY_SYNCS], 1);
@@ -74,6 +101,8 @@ put_curve(struct mp_buf *b, const struct activity *a, enum curve c)
 	mp_put_fmt(b, "<figure><figcaption>%s<br><b>", curve[c].title);
 	if (peak == 0)
 		mp_put_fmt(b, "none");
+	else if (c == LEADERLESS)
+		put_leaderless_total(b, a);
 	else
 		mp_put_fmt(b, peak < 10 ? "peak %.2g%s" : "peak %.0f%s", peak,
 		    curve[c].unit);
@@ -99,8 +128,9 @@ put_curve(struct mp_buf *b, const struct activity *a, enum curve c)
 void
 curves_put(struct mp_buf *b, const struct activity *a)
 {
-	mp_put_fmt(b, "<h2>Last hour on this server%s</h2><div class=curves>",
-	    activity_slots(a) < ACTIVITY_SLOTS ? ", since its start" : "");
+	mp_put_fmt(b, "<h2>%s</h2><div class=curves>",
+	    activity_slots(a) < ACTIVITY_SLOTS ? "Since this server started"
+					       : "Last hour on this server");
 	for (int c = 0; c < CURVES; c++)
 		put_curve(b, a, (enum curve)c);
 	mp_put_fmt(b, "</div>");

@@ -46,6 +46,12 @@ static const char head[] =
     "th,td{text-align:left;padding:.35em .8em .35em 0;white-space:nowrap;"
     "border-bottom:1px solid #8886}"
     "th{font-weight:600}"
+    /* A narrow screen shows each address on a line of its own. */
+    "@media(max-width:640px){table,tbody{display:block}"
+    "tr{display:flex;flex-wrap:wrap;border-bottom:1px solid #8886}"
+    "th,td{flex:1;border:0;padding:.15em .4em .15em 0;font-size:15px}"
+    "th:last-child{display:none}td:last-child{flex:0 0 100%;padding:0 0 .2em;"
+    "font-size:13px;white-space:normal;overflow-wrap:anywhere}}"
     "dl{display:grid;gap:.8em;margin:0;"
     "grid-template-columns:repeat(auto-fill,minmax(9em,1fr))}"
     "dt{font-size:.85em;opacity:.75}dd{margin:0;font-weight:600;"
@@ -164,8 +170,8 @@ put_leader(struct mp_buf *b, const struct mp_map *status)
 {
 	mp_put_fmt(b, "<p class=lead>");
 	if (get_number(status, "leader") == 0) {
-		mp_put_fmt(
-		    b, "No leader: this server cannot accept writes.</p>");
+		mp_put_fmt(b, "No leader: writes and reads stop on this server."
+			      "</p><p>Only stale reads can still succeed.</p>");
 		return;
 	}
 	if (is_leader_status(status))
@@ -189,7 +195,7 @@ put_last_loss(
 
 	if (a->lost_leader == 0) {
 		mp_put_fmt(b, "<p>This server has %s since its start ",
-		    a->leader == 0 ? "known no leader" : "not lost its leader");
+		    a->leader == 0 ? "had no leader" : "not lost its leader");
 		curves_put_duration(
 		    b, get_number(status, "uptime_ms") * 1000000);
 		mp_put_fmt(b, " ago.</p>");
@@ -204,7 +210,7 @@ put_last_loss(
 	    " led until then. ",
 	    clock, a->lost_leader);
 	if (a->leader == 0) {
-		mp_put_fmt(b, "This server has known no leader since.</p>");
+		mp_put_fmt(b, "This server is still without a leader.</p>");
 		return;
 	}
 	mp_put_fmt(b, "This server had no leader for ");
@@ -330,6 +336,17 @@ find_member_problems(
 }
 
 static void
+put_majority(struct mp_buf *b, unsigned running, unsigned voters)
+{
+	mp_put_fmt(b, " %u of %u voting servers %s reachable from here.",
+	    running, voters, running == 1 ? "is" : "are");
+	if (running == voters / 2 + 1)
+		mp_put_fmt(b, " One more failure stops writes.");
+	else
+		mp_put_fmt(b, " Writes need %u servers.", voters / 2 + 1);
+}
+
+static void
 put_advice(struct mp_buf *b, const struct problems *t)
 {
 	mp_put_fmt(b, "<p><b>What to do:</b>");
@@ -339,12 +356,7 @@ put_advice(struct mp_buf *b, const struct problems *t)
 		mp_put_fmt(b, " If this lasts, run <code>raftctl doctor</code> "
 			      "to find the cause.");
 	if (t->missing > 0 && t->voters > 0)
-		mp_put_fmt(b,
-		    " Writes need %u of the %u voters, and this server sees "
-		    "%s%u running.",
-		    t->voters / 2 + 1, t->voters,
-		    t->voters - t->missing <= t->voters / 2 + 1 ? "only " : "",
-		    t->voters - t->missing);
+		put_majority(b, t->voters - t->missing, t->voters);
 	mp_put_fmt(b, "</p>");
 }
 
@@ -475,8 +487,12 @@ state_of(const struct mp_map *m, const struct mp_map *status)
 		return "<b>leader</b>";
 	if (!get_bool(m, "voter"))
 		return "learner";
-	/* Without a leader, any voter may be a candidate. */
-	return get_number(status, "leader") != 0 ? "follower" : "voter";
+	if (get_number(status, "leader") != 0)
+		return "follower";
+	/* Without a leader, this server does not know the roles of others. */
+	return get_number(m, "id") == get_number(status, "id")
+		   ? "waiting for a leader"
+		   : "reachable";
 }
 
 static void

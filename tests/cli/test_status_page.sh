@@ -37,12 +37,14 @@ check "a missing key is a successful read" \
 raftlab kill "$other"
 check "a follower reports a dead server and the remedy" \
     "cannot connect to server $other.*What to do: +Start server $other"
+check "the page warns that one more failure stops writes" \
+    "2 of 3 voting servers .* One more failure stops writes"
 ok "the dead server is not listed as a follower" shows " $other unreachable "
 must_fail "the page does not claim health" 1 shows healthy
 
 raftlab kill "$first"
 check "the page says when the leader was lost" \
-    "No leader.*2 of the 3 voters.*only 1 .*Last loss.* UTC . Server $first led"
+    "No leader.*reads stop.*1 of 3 .*need 2 .*Last loss.* UTC . Server $first led"
 write_fails() {
 	raftctl -t 1s -s "$client" put k v
 	shows 'Failed requests peak'
@@ -52,7 +54,7 @@ ok "a refused write counts as failed" wait_for 30 write_fails ||
 ok "a refused write does not count as a write" \
     shows 'Successful writes none.*Writes per second 0 '
 check "a curve shows the time without a leader" \
-    'Time without a leader peak [0-9]{2}'
+    'Time without a leader [0-9]+ (ms|s|min), incl'
 
 raftlab start "$first" "$other"
 wait_for 30 raftctl -t 10s -s "$client" put k v

@@ -103,6 +103,23 @@ START_TEST(test_curve_shows_a_steady_rate_as_a_flat_line)
 }
 END_TEST
 
+START_TEST(test_curve_does_not_fall_while_the_leader_is_missing)
+{
+	struct mp_buf b;
+
+	/* The last slot covers _i seconds. */
+	for (uint64_t s = 0; s <= 30 + (uint64_t)_i; s++)
+		sample(s, s < 10, 0);
+	mp_buf_init(&b);
+	curves_put(&b, &a);
+	mp_put_raw(&b, "", 1);
+	ck_assert_ptr_nonnull(strstr((char *)b.data, "M0 40H1V0H4V40Z"));
+	ck_assert_ptr_nonnull(strstr((char *)b.data, " s, incl. startup"));
+	ck_assert_ptr_null(strstr((char *)b.data, "Last hour"));
+	mp_buf_release(&b);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -115,6 +132,8 @@ main(void)
 	tcase_add_test(tc, test_long_gap_clears_all_slots);
 	tcase_add_test(tc, test_time_without_a_leader_is_split_between_slots);
 	tcase_add_test(tc, test_curve_shows_a_steady_rate_as_a_flat_line);
+	tcase_add_loop_test(
+	    tc, test_curve_does_not_fall_while_the_leader_is_missing, 0, 10);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
