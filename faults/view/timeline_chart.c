@@ -9,9 +9,9 @@
 
 #include "loadgen/judge/html.h"
 
-#define LABELS_PX 78 /* width of the names of the lanes */
-#define NAMES_PX 460 /* minimum lane width for showing fault names */
-#define LETTER_PX 6.5
+#define LABELS_PX 78  /* width of the names of the lanes */
+#define NARROW_PX 460 /* a chart with shorter lanes rarely scrolls */
+#define LETTER_PX 7
 #define FAULT_ROWS 8
 #define ROW_PX 23
 #define PIN_PX 22
@@ -46,17 +46,18 @@ const char chart_style[] =
     "@container(max-width:112px){.leader .long{display:none}}"
     "@container(max-width:68px){.leader .term{display:none}}"
     "@container(max-width:11px){.leader i{display:none}}\n"
-    ".follower{background:#d5e3ef}.unsure{background:#f3dfa2}"
+    ".follower{background:#a3c0da}.unsure{background:#e8cf6e}"
     ".candidate{background:#f09a1a}.deposed{background:#e8a9b5}"
     ".down{background:repeating-linear-gradient(45deg,#fff 0 4px,#8b97a3 4px "
     "6px)}.paused{background:repeating-linear-gradient(90deg,#fff 0 3px,"
     "#8b97a3 3px 5px)}\n"
     ".none{background:#d9304f}.lane .none{min-width:4px}"
-    ".early{background:#e6ebf0}.outage{background:#a8743a}"
+    ".early{box-shadow:inset 0 0 0 1px #d9304f}"
+    ".outage{background:#a8743a}"
     ".fault{background:#7a4fb0}.lane .fault{overflow:visible}"
     ".fault em{position:absolute;left:100%;padding:0 3px;"
     "font-style:normal;color:#5b3a88}.fault em.before{left:auto;right:100%}"
-    "@media(max-width:700px){.narrow .fault em{display:none}}\n"
+    ".fault em.inside{left:0;color:#fff}\n"
     ".mark{background:#1d2733}.key .mark{width:3px}"
     ".lane .voters{border-left:2px solid #1b8a5a;border-radius:0;"
     "padding-left:4px;color:#14694a;overflow:clip}"
@@ -78,6 +79,7 @@ static const struct {
 } legend[] = {
     {"leader", "leader"},
     {"none", "no leader"},
+    {"early", "before the first leader"},
     {"follower", "follower"},
     {"unsure", "knows no leader"},
     {"candidate", "candidate"},
@@ -151,8 +153,17 @@ close_lane(const struct chart *g)
 
 /* ---- lanes --------------------------------------------------------------- */
 
+/* Write 1 as A, 26 as Z, and 27 as AA.  Digits would look like server IDs. */
+static void
+put_letters(FILE *to, unsigned number)
+{
+	if (number > 26)
+		put_letters(to, (number - 1) / 26);
+	(void)fputc('A' + (int)((number - 1) % 26), to);
+}
+
 /*
- * Draw a numbered marker wherever a leader was lost.  Use the lowest row with
+ * Draw a lettered marker wherever a leader was lost.  Use the lowest row with
  * free space.  The overview skips markers that do not fit.  If `draw` is false,
  * draw nothing.  Return the number of rows that are needed.
  */
@@ -188,7 +199,8 @@ draw_pins(const struct chart *g, int rows, bool draw)
 		(void)fprintf(g->to, " style=\"left:%.3f%%;top:%dpx\" title=\"",
 		    x, (rows - 1 - row) * PIN_PX);
 		put_title(g, m);
-		(void)fprintf(g->to, "%u</a>", number);
+		put_letters(g->to, number);
+		(void)fputs("</a>", g->to);
 	}
 	return most;
 }
@@ -271,14 +283,30 @@ put_leader(struct chart *g, const struct timeline_moment *m, bool with_server)
 	(void)fputs("</em></span>", g->to);
 }
 
+/* Draw the time before the first leader. */
+static void
+put_early(struct chart *g)
+{
+	const struct timeline *s = g->s;
+	int64_t until = s->end;
+
+	for (size_t i = s->count; i-- > 0;)
+		if (s->moment[i].what == TIMELINE_LEADER ||
+		    s->moment[i].what == TIMELINE_LOST)
+			until = s->moment[i].at;
+	if (until <= s->since)
+		return;
+	begin_bar(g, "early", s->since, until, 0);
+	(void)fputs("no leader yet\"></span>", g->to);
+}
+
 static void
 put_leaders(struct chart *g)
 {
 	const struct timeline *s = g->s;
 
 	open_lane(g, "leader", "");
-	begin_bar(g, "early", s->since, s->end, 0);
-	(void)fputs("no leader yet\"></span>", g->to);
+	put_early(g);
 	for (size_t i = 0; i < s->count; i++)
 		if (s->moment[i].what == TIMELINE_LEADER)
 			put_leader(g, &s->moment[i], true);
@@ -368,14 +396,14 @@ put_server(struct chart *g, unsigned id)
 static int
 fault_bars(struct chart *g, bool draw)
 {
-	double width = fmax(g->width_px, NAMES_PX), full[FAULT_ROWS] = {0};
+	double width = g->width_px, full[FAULT_ROWS] = {0};
 	int rows = 0;
 
 	for (size_t i = 0; i < g->s->count; i++) {
 		const struct timeline_moment *m = &g->s->moment[i];
 		const char *name = m->text;
 		double x, end, letters;
-		bool is_before;
+		bool is_inside, is_before, has_room;
 		int row = 0;
 
 		if (m->what != TIMELINE_FAULT)
@@ -385,21 +413,26 @@ fault_bars(struct chart *g, bool draw)
 		letters = LETTER_PX * (double)(strlen(name) + 1);
 		x = percent_of(g, m->at) / 100 * width;
 		end = percent_of(g, timeline_until(g->s, m)) / 100 * width;
-		/* put the name to the right of the bar, or to the left if the
-		 * bar is too close to the right edge */
-		is_before = end + letters > width && x > letters;
+		/* Put the name into the bar if it fits.  Otherwise put it to the
+		 * right, or to the left if the bar is near the right edge. */
+		is_inside = end - x >= letters;
+		is_before = !is_inside && end + letters > width && x > letters;
 		while (!g->is_overview && row + 1 < FAULT_ROWS &&
 		       full[row] > (is_before ? x - letters : x))
 			row++;
-		full[row] = is_before ? end : end + letters;
+		has_room = full[row] <= (is_before ? x - letters : x);
+		full[row] = fmax(full[row],
+		    is_inside || is_before || !has_room ? end : end + letters);
 		rows = row >= rows ? row + 1 : rows;
 		if (!draw)
 			continue;
 		begin_bar(g, "fault", m->at, timeline_until(g->s, m), row);
 		put_title(g, m);
-		if (!g->is_overview) {
+		if (!g->is_overview && has_room) {
 			(void)fprintf(g->to, "<em%s>",
-			    is_before ? " class=\"before\"" : "");
+			    is_inside	? " class=\"inside\""
+			    : is_before ? " class=\"before\""
+					: "");
 			html_cstr(g->to, name);
 			(void)fputs("</em>", g->to);
 		}
@@ -507,9 +540,9 @@ chart_put(struct chart *g)
 	(void)fprintf(g->to,
 	    "<div class=\"chart %s\"><div class=\"lanes\" "
 	    "style=\"min-width:%.0fpx\">\n",
-	    g->is_overview	     ? "overview"
-	    : g->width_px < NAMES_PX ? "narrow"
-				     : "details",
+	    g->is_overview	      ? "overview"
+	    : g->width_px < NARROW_PX ? "narrow"
+				      : "details",
 	    g->width_px + LABELS_PX);
 	put_lines(g);
 	put_pins(g);

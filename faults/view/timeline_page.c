@@ -5,6 +5,7 @@
  * Each run begins with a summary.  A long run then has an overview that fits
  * the window, followed by a detailed chart that scrolls.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <math.h>
@@ -26,7 +27,7 @@ static const char style[] =
     "h1{font-size:1.25em;margin:0}h2{font-size:1em;margin:0;"
     "overflow-wrap:anywhere}h3{font-size:1em;margin:.9em 0 .2em}"
     "h3 small{font-weight:400;font-size:13px;color:#52606d}"
-    "p{margin:.3em 0;max-width:75em}a{color:#155a96}"
+    "p{margin:.3em 0;max-width:75em}a{color:#155a96;white-space:nowrap}"
     "code{white-space:nowrap;background:#0001;padding:0 .2em}\n"
     ".runs{display:grid;gap:1.2em;align-items:start;margin:.6em 0 1em;"
     "grid-template-columns:repeat(auto-fit,minmax(min(500px,100%),1fr))}\n"
@@ -36,7 +37,8 @@ static const char style[] =
     ".good{border-color:#1b8a5a;background:#e7f5ee}"
     ".warn{border-color:#d98a00;background:#fdf3dc}"
     ".bad{border-color:#d9304f;background:#fde8ec}\n"
-    "ol{margin:.3em 0;padding-left:2.2em}li::marker{color:#d9304f;"
+    "ol{margin:.3em 0;padding-left:2.2em;list-style:upper-alpha}"
+    "li::marker{color:#d9304f;"
     "font-weight:700}table{border-collapse:collapse;font-size:13px;"
     "font-variant-numeric:tabular-nums}"
     "td,th{text-align:left;padding:2px 12px 2px 0;vertical-align:top;"
@@ -67,6 +69,18 @@ put_clock(FILE *to, int64_t at)
 	(void)fputs(text, to);
 }
 
+/* Write a text, and keep each number on the same line as its unit "s". */
+static void
+put_sentence(FILE *to, const char *text)
+{
+	for (const char *p = text; *p != '\0'; p++)
+		if (p > text && isdigit((unsigned char)p[-1]) && p[0] == ' ' &&
+		    p[1] == 's' && !isalpha((unsigned char)p[2]))
+			(void)fputs("&#160;", to);
+		else
+			html_text(to, (const uint8_t *)p, 1, 1);
+}
+
 /* Write when and why a leader was lost, and the term of the next leader. */
 static void
 put_loss(const struct chart *g, const struct timeline_moment *lost)
@@ -79,7 +93,7 @@ put_loss(const struct chart *g, const struct timeline_moment *lost)
 	(void)fputs(" (", g->to);
 	put_clock(g->to, lost->at);
 	(void)fputs("): ", g->to);
-	html_cstr(g->to,
+	put_sentence(g->to,
 	    lost->text + (strncmp(lost->text, prefix, len) == 0 ? len : 0));
 	/* The election may precede the loss within the same millisecond. */
 	for (m = lost; m > g->s->moment && m[-1].at == lost->at;)
@@ -161,7 +175,9 @@ put_summary(const struct chart *g)
 	(void)fputs(").</p>\n", g->to);
 	put_advice(g->to, &f);
 	describe_losses(g->s, text, sizeof(text));
-	(void)fprintf(g->to, "</div>\n<p>%s</p>\n", text);
+	(void)fputs("</div>\n<p>", g->to);
+	put_sentence(g->to, text);
+	(void)fputs("</p>\n", g->to);
 	if (f.lost == NULL)
 		return;
 	(void)fputs("<p><b>Last loss</b> at ", g->to);
@@ -274,7 +290,7 @@ print_page(FILE *to, const struct timeline *s, unsigned count)
 	    "</div>\n<p>The servers keep copies of the same data. All "
 	    "writes go through the leader. If the leader is lost, the "
 	    "other servers elect a new one. Until then, no write "
-	    "succeeds. Each election begins a new term. Each red number "
+	    "succeeds. Each election begins a new term. Each red letter "
 	    "marks the loss of a leader.</p>\n</body></html>\n",
 	    to);
 	return ferror(to) ? -EIO : 0;

@@ -53,7 +53,8 @@ return {
 	sideways: document.documentElement.scrollWidth > innerWidth,
 	beside: runs[0].top == runs[1].top && runs[0].right < runs[1].left,
 	below: runs[0].bottom < runs[1].top,
-	pins: pins.length >= 2 && pins.every((p, i) => p.textContent == i + 1),
+	pins: pins.length >= 2 && pins.every((p, i) =>
+	    p.textContent == String.fromCharCode(65 + i)),
 	in_sight: pin.left >= 0 && pin.right <= innerWidth && seen == pins[0],
 	at_the_gap: pins.every((p, i) => Math.abs(box(p).left + 11 -
 	    box(bars[i]).left) < 2),

@@ -90,6 +90,12 @@ page
 like "the page begins with the leader, advice and the last loss" \
     "$(cat "$T/words")" '*Server 1 is the leader, in term 4*What to do: Server 4 is not running: run raftlab start 4.*Last loss at 600.000 s (08:10:00 UTC): server 2 was cut off*, in term 4.*Overview*Details*'
 ok "the bar of a leader names the term" grep -q 'server 2, term 3' "$T/words"
+ok "the marker of the second loss is a letter, unlike a server ID" \
+    grep -q 'class="pin"[^>]*>B</a>' "$T/page"
+ok "the legend explains the time before the first leader" \
+    grep -q 'before the first leader' "$T/words"
+ok "a duration stays on one line with its unit" \
+    grep -q 'for at most [0-9.]*&#160;s' "$T/words"
 # Print the distinct bars of a class as "LEFT WIDTH", from left to right.
 bars() { # CLASS
 	grep -o "class=\"$1\" style=\"left:[^\"]*" "$T/page" |
