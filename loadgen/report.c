@@ -59,7 +59,7 @@ static const char style[] =
     ".note{color:#52606d;margin:.2em 0}.bad{color:#b00020}\n"
     ".findings{border-left:5px solid #c2410c;background:#fff4e5;"
     "margin:.8em 0;padding:.5em .8em;overflow-wrap:anywhere}"
-    "ul{margin:0;padding-left:1.1em}\n"
+    "ul{margin:0;padding-left:1.1em}code{white-space:nowrap}\n"
     /* A narrow screen shows each row of the table as a block. */
     "@media(max-width:900px){.runs,.runs tbody{display:block}"
     ".runs tr{display:grid;border-bottom:1px solid #e6ebf0;"

@@ -59,7 +59,8 @@ put_advice(FILE *out, const json_t *servers, bool is_overloaded)
 		return;
 	fputs("<li><b>What to do:</b>", out);
 	if (is_overloaded)
-		fputs(" Repeat the run with a lower --rate or more --clients.",
+		fputs(" Repeat the run with a lower <code>--rate</code> or "
+		      "more <code>--clients</code>.",
 		    out);
 	if (bad > 0)
 		fprintf(out,

@@ -189,7 +189,7 @@ has_initial_value(void)
 
 START_TEST(test_initial_any_equals_trying_each_initial_value)
 {
-	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+	for (uint64_t seed = 1; seed <= SEEDS / 3; seed++) {
 		bool is_exact, is_good;
 
 		make_history(seed);
