@@ -413,8 +413,8 @@ fault_bars(struct chart *g, bool draw)
 		letters = LETTER_PX * (double)(strlen(name) + 1);
 		x = percent_of(g, m->at) / 100 * width;
 		end = percent_of(g, timeline_until(g->s, m)) / 100 * width;
-		/* Put the name into the bar if it fits.  Otherwise put it to the
-		 * right, or to the left if the bar is near the right edge. */
+		/* Put the name into the bar if it fits.  Otherwise put it to
+		 * the right, or to the left near the right edge. */
 		is_inside = end - x >= letters;
 		is_before = !is_inside && end + letters > width && x > letters;
 		while (!g->is_overview && row + 1 < FAULT_ROWS &&

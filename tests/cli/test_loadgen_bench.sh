@@ -115,10 +115,10 @@ began=$(jq .began_ms "$T/steady")
 jq -nc --argjson t "$began" '{kind: "<script>alert(1)</script>",
     detail: "\"onload=\"x", since: ($t + 100), until: ($t + 300)},
     {kind: "late", since: ($t + 100000), until: null}' >"$T/faults"
-cat "$T/steady" "$T/failover" >"$T/two <b>&.json"
+cat "$T/steady" "$T/failover" >"$T/two <u>&.json"
 ok "report with faults succeeds" \
     loadgen report --faults "$T/faults" -o "$T/page" \
-    "$T/two <b>&.json" "$T/steady"
+    "$T/two <u>&.json" "$T/steady"
 ok "the report shows the failover time of a vanished machine" \
     grep -q "failed machine: median [0-9]" "$T/page"
 is "the report shows three results" "$(grep -c '<section' "$T/page")" 3
@@ -127,7 +127,7 @@ is "the report has one drawing for each measurement" \
 is "the report marks faults during the measurement" \
     "$(grep -c 'class="fault"' "$T/page")" 4
 ok "the report escapes names from its input" \
-    sh -c '! grep -qE "<script|<b>|\"onload" "$1"' \
+    sh -c '! grep -qE "<script|<u>|\"onload" "$1"' \
     _ "$T/page"
 # faults(8) prints two lines for one fault.  The report shows them as one.
 jq -nc --argjson t "$began" '{id: "1", kind: "kill", since: ($t + 100),
