@@ -109,9 +109,11 @@ late_options_move(struct cli *cli, int argc, char **argv)
 		r.has_text = true;
 	for (end = first; end < argc && strcmp(argv[end], "--") != 0; end++)
 		continue;
-	if (strcmp(c->name, "job") == 0
-		? strcmp(argv[first], "add") == 0 && end - first == 3
-		: r.has_text && end - first == 2)
+	if (r.has_text && end - first == 2)
+		return -1;
+	/* In `job add QUEUE VALUE`, the third operand is any text. */
+	if (strcmp(c->name, "job") == 0 && strcmp(argv[first], "add") == 0 &&
+	    end - first == 3)
 		return -1;
 	for (int at = first; at < end && at - first <= r.operands_max;) {
 		if (!is_option(c, argv[at])) {

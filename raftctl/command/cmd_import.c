@@ -158,8 +158,8 @@ is_queued(const struct import *im, const struct mp_buf *op, size_t end)
 }
 
 /*
- * Return true for an object of `consul kv export`.  Its value is base64.  Consul
- * writes an array, so JSON lines come from a script that has converted them.
+ * Return true for an object of `consul kv export`, whose value is base64.
+ * Consul writes an array, so JSON lines were already converted by a script.
  */
 static bool
 is_of_consul(const struct import *im, json_t *j)

@@ -48,6 +48,7 @@ done
 
 # ---- examples that end, and that need no further server ---------------------
 
+rm -r certs # the examples of cert need no server, so they have created it
 export RAFT_TIMEOUT=30s
 lab -n 1
 knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
