@@ -268,6 +268,8 @@ etcd_member_list(struct exchange *x, struct pb m)
 
 /* ---- member changes ------------------------------------------------------ */
 
+#define NO_MEMBER "etcdserver: member not found"
+
 static void
 on_member_change(struct exchange *x, const struct client_reply *r)
 {
@@ -275,7 +277,7 @@ on_member_change(struct exchange *x, const struct client_reply *r)
 	if (r->status == WIRE_OK)
 		query_raftd(x, "members", rpc_timeout_ms(x), on_members);
 	else if (r->error->reason == WIRE_REASON_NO_MEMBER)
-		rpc_end(x, GRPC_NOT_FOUND, "etcdserver: member not found");
+		rpc_end(x, GRPC_NOT_FOUND, NO_MEMBER);
 	else if (r->error->reason == WIRE_REASON_VOTES)
 		rpc_end(x, GRPC_FAILED_PRECONDITION,
 		    "etcdserver: can only promote a learner member");
@@ -292,13 +294,19 @@ on_member_change(struct exchange *x, const struct client_reply *r)
 static void
 change_member(struct exchange *x, struct pb m, const char *op)
 {
+	uint64_t id = pb_u64(m, MEMBER_REQUEST_ID);
 	struct mp_buf b;
 
+	/* etcd's IDs have 64 bits, but raftd refuses these as invalid. */
+	if (id == 0 || id > INT64_MAX) {
+		rpc_end(x, GRPC_NOT_FOUND, NO_MEMBER);
+		return;
+	}
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_map(&b, 2);
 	mp_put_kv_str(&b, "op", op);
-	mp_put_kv_u64(&b, "id", pb_u64(m, MEMBER_REQUEST_ID));
+	mp_put_kv_u64(&b, "id", id);
 	x->handles_errors = true;
 	exchange_call(x, "member.change", &b, CLIENT_ONCE, MAINTENANCE_MS,
 	    on_member_change);
@@ -340,7 +348,7 @@ static void
 on_status(struct exchange *x, const struct client_reply *r)
 {
 	struct mp_cur list;
-	uint64_t leader = 0, term, commit, applied, rev, size;
+	uint64_t leader = 0, term, commit, applied, rev, size, quota = 0;
 	struct mp_map m;
 	struct mp_span role, problem;
 	uint32_t count;
@@ -356,6 +364,7 @@ on_status(struct exchange *x, const struct client_reply *r)
 		return;
 	}
 	size = store_size(&m);
+	(void)mp_opt_u64(&m, "store_max", &quota);
 	rpc_begin(x, &b, rev);
 	pb_put_text(&b, STATUS_VERSION, CURL_API_ETCD_VERSION);
 	pb_put_u64(&b, STATUS_SIZE, size);
@@ -368,6 +377,7 @@ on_status(struct exchange *x, const struct client_reply *r)
 			pb_put_bytes(&b, STATUS_ERRORS, problem);
 	pb_put_u64(&b, STATUS_IN_USE, size);
 	pb_put_u64(&b, STATUS_LEARNER, mp_span_eq(role, "learner"));
+	pb_put_u64(&b, STATUS_QUOTA, quota);
 	rpc_reply(x, &b);
 }
 

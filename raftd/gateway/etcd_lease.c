@@ -35,6 +35,16 @@ round_up_to_s(uint64_t ttl_ms)
 	return ttl_ms / 1000 + (ttl_ms % 1000 != 0);
 }
 
+/*
+ * Convert the remaining time to whole seconds.  raftd reports the time as of
+ * its last log entry, so the true value is always smaller than left_ms.
+ */
+static uint64_t
+remaining_s(uint64_t left_ms)
+{
+	return left_ms == 0 ? 0 : (left_ms - 1) / 1000;
+}
+
 /* Read the fields that every response about a lease contains. */
 static bool
 read_lease(const struct client_reply *r, struct mp_map *m, uint64_t *rev,
@@ -193,7 +203,8 @@ on_time_to_live(struct exchange *x, const struct client_reply *r)
 	}
 	rpc_begin(x, &b, rev);
 	pb_put_u64(&b, LEASED_ID, id);
-	pb_put_u64(&b, LEASED_TTL, is_there ? left_ms / 1000 : UINT64_MAX);
+	pb_put_u64(
+	    &b, LEASED_TTL, is_there ? remaining_s(left_ms) : UINT64_MAX);
 	pb_put_u64(&b, LEASED_GRANTED, round_up_to_s(ttl_ms));
 	if (is_there && pb_u64(rpc_of(x)->request, TTL_KEYS) != 0)
 		put_lease_keys(&b, &m);

@@ -168,7 +168,8 @@ SCHEMA(etcd_status_response, HEADER, FIELD("version", STATUS_VERSION, PB_TEXT),
     FIELD("raftAppliedIndex", STATUS_APPLIED, PB_UINT),
     LIST("errors", STATUS_ERRORS, PB_TEXT),
     FIELD("dbSizeInUse", STATUS_IN_USE, PB_INT),
-    FIELD("isLearner", STATUS_LEARNER, PB_BOOL));
+    FIELD("isLearner", STATUS_LEARNER, PB_BOOL),
+    FIELD("dbSizeQuota", STATUS_QUOTA, PB_INT));
 SCHEMA(etcd_snapshot_response, HEADER,
     FIELD("remaining_bytes", SNAPSHOT_LEFT, PB_UINT),
     FIELD("blob", SNAPSHOT_BLOB, PB_BYTES));

@@ -167,6 +167,7 @@ enum {
 	STATUS_ERRORS,
 	STATUS_IN_USE,
 	STATUS_LEARNER,
+	STATUS_QUOTA = 12,
 };
 
 #endif
