@@ -24,6 +24,8 @@ const struct fsm_method stream_methods[] = {
     {"stream.create", FSM_COMMAND, FSM_RIGHT_TOPIC,
 	"topic, [partition, ...], {options}",
 	"bytes, array, {retention_ms: integer, retention_bytes: integer, "
+	"version: integer, cleanup: integer, lag_ms: integer, "
+	"tombstone_ms: integer, "
 	"session: string, seq: integer, ack: integer, since: integer}",
 	"create partitions; the options limit the age and size of each"},
     {"stream.delete", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
@@ -54,6 +56,26 @@ const struct fsm_method stream_methods[] = {
     {"stream.forget", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
 	"bytes, {session: string, seq: integer, ack: integer, since: integer}",
 	"delete the positions of a reader"},
+    {"stream.configure", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
+	"bytes, {retention_ms: integer, retention_bytes: integer, "
+	"version: integer, cleanup: integer, lag_ms: integer, "
+	"tombstone_ms: integer}",
+	"replace the settings of a topic"},
+    {"stream.clean", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	"topic, partition, {options}", "bytes, integer, {}",
+	"begin a run that compacts a partition"},
+    {"stream.rewrite", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	"topic, partition, offset, data, {options}",
+	"bytes, integer, integer, bytes, {run: integer, count: integer, "
+	"time: integer}",
+	"add surviving records to a run"},
+    {"stream.replace", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	"topic, partition, {options}",
+	"bytes, integer, {run: integer, pieces: integer, tombstones: integer}",
+	"replace the oldest records with the records of a run"},
+    {"stream.dirty", FSM_QUERY, FSM_RIGHT_ADMIN, "topic, partition, {options}",
+	"bytes, integer, {read: string, max_stale: integer}",
+	"the next partition that needs compaction"},
     {"stream.topics", FSM_QUERY, FSM_RIGHT_LIST, "prefix, {options}",
 	"bytes, {after: bytes, limit: integer, read: string, "
 	"max_stale: integer}",
@@ -61,7 +83,7 @@ const struct fsm_method stream_methods[] = {
     {"stream.read", FSM_QUERY, FSM_RIGHT_RECORDS,
 	"topic, partition, offset, {options}",
 	"bytes, integer, integer, {bytes: integer, wait: integer, "
-	"least: integer, read: string, max_stale: integer}",
+	"least: integer, brief: integer, read: string, max_stale: integer}",
 	"records from an offset on; options bytes, wait, least"},
     {"stream.find", FSM_QUERY, FSM_RIGHT_RECORDS,
 	"topic, partition, time, {options}",
@@ -203,14 +225,6 @@ apply_stream_append(struct fsm *f, const struct fsm_command *c,
 	return WIRE_OK;
 }
 
-static struct stream_retention
-retention_of(const struct stream_args *a)
-{
-	return (struct stream_retention){.ms = a->retention_ms,
-	    .bytes = a->retention_bytes,
-	    .has_ms = (a->given & STREAM_HAS_RETENTION_MS) != 0};
-}
-
 static enum wire_status
 apply_stream_create(struct fsm *f, const struct stream_args *a,
     struct mp_buf *reply, struct wire_error *err)
@@ -237,7 +251,7 @@ apply_stream_create(struct fsm *f, const struct stream_args *a,
 		t = stream_topic_new(f, a->topic);
 		if (t == NULL)
 			return kvargs_no_memory(err);
-		t->retention = retention_of(a);
+		stream_set_settings(t, a);
 	}
 	c = a->list;
 	for (uint32_t i = 0; i < a->list_count; i++) {
@@ -303,7 +317,7 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 	int error = 0;
 
 	if (a->method == STREAM_KEEP) {
-		f->retention = retention_of(a);
+		f->retention = stream_retention_of(a);
 		f->due = 0; /* check all partitions */
 		stream_retain(f, NULL);
 	} else if (a->method == STREAM_PRODUCER) {
@@ -351,6 +365,11 @@ stream_apply_method(struct fsm *f, const struct fsm_command *c,
 		return apply_stream_delete(f, a, reply);
 	case STREAM_TRIM:
 		return apply_stream_trim(f, a, reply, err);
+	case STREAM_CONFIGURE:
+	case STREAM_CLEAN:
+	case STREAM_REWRITE:
+	case STREAM_REPLACE:
+		return streamclean_apply(f, c, a, reply, err);
 	default:
 		return apply_stream_other(f, a, reply, err);
 	}
@@ -502,7 +521,8 @@ stream_accept(
 
 	t->level = a.level;
 	t->grows = (a.method & (STREAM_APPEND_VALUES | STREAM_APPEND_DATA |
-				   STREAM_CREATE | STREAM_COMMIT)) != 0 ||
+				   STREAM_CREATE | STREAM_COMMIT |
+				   STREAM_CLEAN | STREAM_REWRITE)) != 0 ||
 		   (a.method == STREAM_MEMBERS && a.data.len > 0);
 	t->writer = FSM_WRITER_CLIENT;
 	return st;
@@ -700,6 +720,8 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 		query_members(f, &a, reply);
 	else if (a.method == STREAM_POSITIONS)
 		query_positions(f, &a, reply);
+	else if (a.method == STREAM_DIRTY)
+		streamclean_query(f, &a, reply);
 	else
 		return kvargs_fail(err, WIRE_METHOD, "not a query");
 	return WIRE_OK;

@@ -10,7 +10,8 @@
  * (fsm_log_ops.needs).
  *
  * Records are removed in whole segments, and only by the configured age or size
- * limit, by stream.trim, or by stream.delete.
+ * limit, by stream.trim, or by stream.delete.  In a compacted topic, a client
+ * can also replace segments, see streamclean.c.
  *
  * Commands:
  *
@@ -30,7 +31,7 @@
  *   stream.keep [{retention_ms, retention_bytes}], stream.producer [],
  *   stream.commit [reader, [[topic, partition, offset, metadata], ...]],
  *   stream.forget [reader], stream.members [reader, data, {term}],
- *   stream.reset [topic]
+ *   stream.reset [topic], stream.configure [topic, {settings}]
  *
  * Queries: stream.topics and stream.positions read only the state.  stream.read
  * and stream.find also read the log, see struct fsm_scan.
@@ -55,6 +56,13 @@
  * needs room for another producer.
  */
 #define STREAM_IDLE_MS (7ull * 24 * 3600 * 1000)
+
+/* Values of the option `cleanup`. */
+enum stream_cleanup {
+	STREAM_CLEANUP_DELETE,
+	STREAM_CLEANUP_COMPACT, /* exempt from the size limit of the group */
+	STREAM_CLEANUP_BOTH,
+};
 
 extern const struct fsm_ops stream_ops;
 extern const struct fsm_method stream_methods[]; /* ends with a NULL name */

@@ -8,10 +8,11 @@
 
 #include "raftd/fsm/stream.h"
 
-#define SESSIONS           \
-	(STREAM_COMMANDS & \
-	    ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | STREAM_RESET))
+#define SESSIONS                                                             \
+	(STREAM_COMMANDS & ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | \
+				       STREAM_RESET | STREAM_CLEANING))
 #define RETENTION (STREAM_CREATE | STREAM_KEEP)
+#define POLICY (STREAM_CREATE | STREAM_CONFIGURE)
 #define LISTS (STREAM_TOPICS | STREAM_POSITIONS)
 /* largest sequence number of a producer, as in Kafka */
 #define SEQ_MAX INT32_MAX
@@ -70,6 +71,23 @@ static const struct option {
     {5, "term", STREAM_COMMIT | STREAM_MEMBERS, NUMBER, UINT64_MAX,
 	STREAM_HAS_TERM, 0, AT(term)},
     {5, "members", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(members)},
+    {5, "retention_ms", STREAM_CONFIGURE, NUMBER, INT64_MAX,
+	STREAM_HAS_RETENTION_MS, 0, AT(retention_ms)},
+    {5, "retention_bytes", STREAM_CONFIGURE, NUMBER, INT64_MAX,
+	STREAM_HAS_RETENTION_BYTES, 0, AT(retention_bytes)},
+    {5, "version", POLICY, NUMBER, UINT64_MAX, 0, 0, AT(version)},
+    {5, "cleanup", POLICY, NUMBER, STREAM_CLEANUP_BOTH, 0, 0, AT(cleanup)},
+    {5, "lag_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_ms)},
+    {5, "tombstone_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(tombstone_ms)},
+    {5, "run", STREAM_REWRITE | STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0,
+	AT(run)},
+    {5, "count", STREAM_REWRITE, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
+	AT(count)},
+    {5, "time", STREAM_REWRITE, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
+	AT(time)},
+    {5, "pieces", STREAM_REPLACE, NUMBER, UINT32_MAX, 0, 0, AT(pieces)},
+    {5, "tombstones", STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0, AT(tombstones)},
+    {5, "brief", STREAM_READ, NUMBER, 1, 0, 0, AT(brief)},
 #undef AT
 };
 
@@ -93,6 +111,11 @@ static const struct name {
     {1, "stream.positions", STREAM_POSITIONS},
     {5, "stream.members", STREAM_MEMBERS},
     {5, "stream.reset", STREAM_RESET},
+    {5, "stream.configure", STREAM_CONFIGURE},
+    {5, "stream.clean", STREAM_CLEAN},
+    {5, "stream.rewrite", STREAM_REWRITE},
+    {5, "stream.replace", STREAM_REPLACE},
+    {5, "stream.dirty", STREAM_DIRTY},
 };
 
 static const struct name *
@@ -274,6 +297,11 @@ static const struct {
     {STREAM_POSITIONS, "e", "reader, {}"},
     {STREAM_MEMBERS, "td", "reader, data, {}"},
     {STREAM_RESET, "t", "topic, {}"},
+    {STREAM_CONFIGURE, "t", "topic, {}"},
+    {STREAM_CLEAN, "tn", "topic, partition, {}"},
+    {STREAM_REWRITE, "tnod", "topic, partition, offset, data, {}"},
+    {STREAM_REPLACE, "tn", "topic, partition, {}"},
+    {STREAM_DIRTY, "en", "topic, partition, {}"},
 };
 
 static bool

@@ -29,9 +29,18 @@ enum stream_method {		       /* bits */
 	STREAM_POSITIONS = 1 << 12,
 	STREAM_MEMBERS = 1 << 13,
 	STREAM_RESET = 1 << 14,
+	STREAM_CONFIGURE = 1 << 15,
+	STREAM_CLEAN = 1 << 16,
+	STREAM_REWRITE = 1 << 17,
+	STREAM_REPLACE = 1 << 18,
+	STREAM_DIRTY = 1 << 19,
 };
-#define STREAM_COMMANDS \
-	(((unsigned)STREAM_TOPICS - 1) | STREAM_MEMBERS | STREAM_RESET)
+/* commands of streamclean.c */
+#define STREAM_CLEANING \
+	(STREAM_CONFIGURE | STREAM_CLEAN | STREAM_REWRITE | STREAM_REPLACE)
+#define STREAM_COMMANDS                                                  \
+	(((unsigned)STREAM_TOPICS - 1) | STREAM_MEMBERS | STREAM_RESET | \
+	    STREAM_CLEANING)
 
 enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_COUNT = 1 << 0,
@@ -65,6 +74,9 @@ struct stream_args {
 	struct mp_span after;
 	uint64_t term;
 	uint64_t members; /* not 0: list the members instead of the positions */
+	uint64_t version, cleanup, lag_ms, tombstone_ms;
+	uint64_t run, pieces, tombstones;
+	uint64_t brief; /* not 0: a read may stop at the end of a segment */
 	/* options of a session, for session.h */
 	struct kv_args session;
 	uint32_t level; /* feature level that the method and its options need */

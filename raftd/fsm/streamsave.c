@@ -5,6 +5,9 @@
  * little-endian).  The rest is MessagePack: numbers, byte strings, and arrays
  * for repeated items.  The items appear in the order in which put_state()
  * writes them.  The state is small, so it is packed in one step.
+ *
+ * The policy of a topic and the runs of a partition are written only if they
+ * exist.  Both begin with a number, at a position where an array would follow.
  */
 #include <endian.h>
 #include <errno.h>
@@ -30,16 +33,31 @@ put_numbers(struct mp_buf *b, const uint64_t *n, size_t count)
 	    sizeof((const uint64_t[]){__VA_ARGS__}) / sizeof(uint64_t))
 
 static void
+put_marks(struct mp_buf *b, const struct stream_mark *m, uint32_t count)
+{
+	mp_put_array(b, count);
+	for (; count > 0; count--, m++)
+		PUT(b, m->offset, m->index, m->sum, m->time, m->stamp, m->last);
+}
+
+static void
+put_runs(struct mp_buf *b, const struct stream_part *p)
+{
+	PUT(b, p->clean.pieces, p->clean.end, p->clean.log_bytes,
+	    p->clean.tombstones_end, p->clean.tombstones_time, p->run.id,
+	    p->run.next, p->run.end, p->run.purge, p->run.sum,
+	    p->run.log_bytes);
+	put_marks(b, p->run.piece, p->run.pieces);
+}
+
+static void
 put_part(struct mp_buf *b, const struct stream_part *p)
 {
 	PUT(b, p->number, p->born, p->start, p->end, p->sum, p->opened,
 	    p->since, p->chain);
-	mp_put_array(b, p->marks);
-	for (uint32_t i = 0; i < p->marks; i++) {
-		const struct stream_mark *m = &p->mark[i];
-
-		PUT(b, m->offset, m->index, m->sum, m->time, m->stamp, m->last);
-	}
+	if (stream_has_runs(p))
+		put_runs(b, p);
+	put_marks(b, p->mark, p->marks);
 	mp_put_array(b, p->skips);
 	put_numbers(b, p->skip, p->skips);
 	mp_put_array(b, p->producers);
@@ -111,6 +129,9 @@ put_state(struct mp_buf *b, const struct fsm *f)
 		mp_put_bin(b, t->name, t->len);
 		PUT(b, t->retention.ms, t->retention.has_ms,
 		    t->retention.bytes);
+		if (stream_has_policy(t))
+			PUT(b, t->policy.version, t->policy.cleanup,
+			    t->policy.lag_ms, t->policy.tombstone_ms);
 		mp_put_array(b, t->parts);
 		for (uint32_t k = 0; k < t->parts; k++)
 			put_part(b, t->part[k]);
@@ -254,16 +275,20 @@ new_array(struct input *input, uint32_t n, size_t size)
 	return p;
 }
 
-static void
-get_marks(struct input *input, struct stream_part *p)
+/*
+ * Read marks whose offsets and sums are less than `end` and `sum`.  The order
+ * by index begins again after the first `pieces` marks.
+ */
+static struct stream_mark *
+get_marks(struct input *input, uint32_t *count, uint64_t end, uint64_t sum,
+    uint32_t pieces)
 {
 	uint32_t n = get_count(input, UINT32_MAX / 2);
+	struct stream_mark *mark = new_array(input, n, sizeof(*mark));
 	const struct stream_mark *before = NULL;
 
-	p->mark_array = p->mark = new_array(input, n, sizeof(*p->mark));
-	p->marks_cap = p->mark != NULL ? n : 0;
-	for (; input->error == 0 && p->marks < n; p->marks++) {
-		struct stream_mark *m = &p->mark[p->marks];
+	for (*count = 0; input->error == 0 && *count < n; ++*count) {
+		struct stream_mark *m = &mark[*count];
 
 		m->offset = get_number(input);
 		m->index = get_number(input);
@@ -271,14 +296,38 @@ get_marks(struct input *input, struct stream_part *p)
 		m->time = get_number(input);
 		m->stamp = get_number(input);
 		m->last = get_number(input);
-		if (m->offset >= p->end || m->sum >= p->sum ||
-		    m->last < m->index ||
+		if (m->offset >= end || m->sum >= sum || m->last < m->index ||
 		    (before != NULL &&
 			(m->offset <= before->offset || m->sum <= before->sum ||
-			    m->index <= before->last)))
+			    (m->index <= before->last && *count != pieces))))
 			(void)set_input_error(input, -EBADMSG);
 		before = m;
 	}
+	return mark;
+}
+
+static void
+get_runs(struct input *input, struct stream_part *p)
+{
+	struct stream_run *r = &p->run;
+	uint64_t pieces = get_number(input);
+
+	p->clean.pieces = (uint32_t)pieces;
+	p->clean.end = get_number(input);
+	p->clean.log_bytes = get_number(input);
+	p->clean.tombstones_end = get_number(input);
+	p->clean.tombstones_time = get_number(input);
+	r->id = get_number(input);
+	r->next = get_number(input);
+	r->end = get_number(input);
+	r->purge = get_number(input);
+	r->sum = get_number(input);
+	r->log_bytes = get_number(input);
+	r->piece = get_marks(input, &r->pieces, r->next, r->sum, 0);
+	r->pieces_cap = r->pieces;
+	if (pieces > UINT32_MAX || p->clean.end > p->end || r->next > r->end ||
+	    r->end > p->end)
+		(void)set_input_error(input, -EBADMSG);
 }
 
 static void
@@ -331,7 +380,15 @@ get_partition(struct input *input, struct fsm *f, struct stream_topic *t)
 	p->opened = get_number(input);
 	p->since = get_number(input);
 	p->chain = get_number(input);
-	get_marks(input, p);
+	if (mp_peek(&input->c) != MP_ARRAY)
+		get_runs(input, p);
+	p->mark_array = p->mark =
+	    get_marks(input, &p->marks, p->end, p->sum, p->clean.pieces);
+	p->marks_cap = p->marks;
+	if (p->clean.pieces > p->marks) {
+		p->clean.pieces = 0;
+		(void)set_input_error(input, -EBADMSG);
+	}
 	skips = get_count(input, UINT32_MAX / 2);
 	p->skip = new_array(input, skips, sizeof(*p->skip));
 	p->skips_cap = p->skip != NULL ? skips : 0;
@@ -368,6 +425,14 @@ get_topic(struct input *input, struct fsm *f)
 	t->retention.ms = get_number(input);
 	t->retention.has_ms = get_number(input) != 0;
 	t->retention.bytes = get_number(input);
+	if (mp_peek(&input->c) != MP_ARRAY) {
+		t->policy.version = get_number(input);
+		t->policy.cleanup = get_number(input);
+		t->policy.lag_ms = get_number(input);
+		t->policy.tombstone_ms = get_number(input);
+		if (t->policy.cleanup > STREAM_CLEANUP_BOTH)
+			(void)set_input_error(input, -EBADMSG);
+	}
 	parts = get_count(input, STREAM_PARTS_MAX);
 	if (parts == 0)
 		(void)set_input_error(input, -EBADMSG);

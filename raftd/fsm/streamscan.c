@@ -1,6 +1,10 @@
 /*
  * streamscan.c - read records from the log: select the entries, and extract
  * their records.
+ *
+ * A scan reads either pieces (streamclean.c) or dirty segments, because the two
+ * are in different ranges of the log.  A scan of pieces has the method
+ * STREAM_REWRITE.
  */
 #include "raftd/fsm/streamstate.h"
 
@@ -79,6 +83,37 @@ needs_more_records(const struct stream_part *p, const struct stream_args *a)
 	       bytes_from(p, m, a->offset) < a->bytes_min;
 }
 
+static uint64_t
+scan_key(const struct fsm_scan *s, uint64_t generation)
+{
+	struct fsm_digest name = digest_of(s->topic.p, s->topic.len);
+	uint64_t n[] = {name.hi, name.lo, s->partition, s->born, generation};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
+}
+
+/* Begin a scan at the piece `m`.  A search by time needs no entries. */
+static void
+begin_at_piece(const struct stream_part *p, const struct stream_mark *m,
+    struct fsm_scan *s)
+{
+	const struct stream_mark *last = m;
+
+	if (s->method == STREAM_FIND) {
+		s->found = m->offset > s->from ? m->offset : s->from;
+		s->done = true;
+		return;
+	}
+	while (last + 1 < p->mark + p->clean.pieces &&
+	       last[1].sum - m->sum < s->bytes_max)
+		last++;
+	s->method = STREAM_REWRITE;
+	s->key = scan_key(s, p->mark[0].index);
+	s->index = m->index;
+	s->next = s->from;
+	s->last = last->index;
+}
+
 enum wire_status
 streamscan_begin(const struct fsm *f, struct mp_span method,
     struct mp_span params, bool over, struct fsm_scan *s,
@@ -114,20 +149,32 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 		 * gap. */
 		if (p->marks > 0 && a.offset < p->mark[0].offset)
 			a.offset = p->mark[0].offset;
+		/* There may also be a gap after the last piece. */
+		if (p->clean.pieces > 0 && p->clean.pieces < p->marks &&
+		    a.offset >= p->clean.end &&
+		    a.offset < p->mark[p->clean.pieces].offset)
+			a.offset = p->mark[p->clean.pieces].offset;
 		s->from = a.offset;
 		s->waits = !over && needs_more_records(p, &a);
 		s->wait_ms = a.wait;
 		m = a.offset < p->end && !s->waits ? stream_mark(p, a.offset)
 						   : NULL;
 	}
-	if (m != NULL) {
-		struct fsm_digest name = digest_of(a.topic.p, a.topic.len);
-		uint64_t n[] = {name.hi, name.lo, a.partition, p->born};
-
-		s->key = digest_of_u64(n, 4).lo;
+	if (m != NULL && m < p->mark + p->clean.pieces) {
+		begin_at_piece(p, m, s);
+	} else if (m != NULL) {
+		s->key = scan_key(s, 0);
 		s->index = m->index;
 		s->next = m->offset;
 		s->last = p->mark[p->marks - 1].last;
+	}
+	/* The next segment can be far away in the log.  After a recovery, the
+	 * offset can be in a gap, and then needs the next segment. */
+	if (m != NULL && a.brief != 0) {
+		if (f->recovery.offsets != 0 && s->method == STREAM_READ &&
+		    m + 1 < p->mark + p->marks)
+			m++;
+		s->last = m->last;
 	}
 	return WIRE_OK;
 }
@@ -150,15 +197,27 @@ is_for_topic(const struct fsm_scan *s, const struct fsm_command *c)
 	       memcmp(topic.p, s->topic.p, topic.len) == 0;
 }
 
+/*
+ * Write an entry of the reply.  In a compacted topic, add the time from which
+ * the retention of its segment counts.
+ */
 static void
-put_entry(struct mp_buf *b, const struct stream_args *a, uint64_t offset,
-    uint64_t time)
+put_entry(struct mp_buf *b, const struct stream_part *p,
+    const struct stream_mark *mark, const struct stream_args *a,
+    uint64_t offset, uint64_t time)
 {
-	mp_put_map(b, 4);
+	bool has_stamp = p->topic->policy.cleanup != STREAM_CLEANUP_DELETE;
+	bool is_piece = a->method == STREAM_REWRITE;
+
+	mp_put_map(b, 4 + has_stamp + is_piece);
+	if (has_stamp)
+		mp_put_kv_u64(b, "stamp", mark->stamp);
+	if (is_piece)
+		mp_put_kv_bool(b, "compacted", true);
 	mp_put_kv_u64(b, "offset", offset);
 	mp_put_kv_u64(b, "count", a->count);
 	mp_put_kv_u64(b, "time", time);
-	if (a->method == STREAM_APPEND_DATA) {
+	if (a->method != STREAM_APPEND_VALUES) {
 		mp_put_kv_bin(b, "data", a->data.p, a->data.len);
 	} else {
 		mp_put_str(b, "values");
@@ -167,15 +226,15 @@ put_entry(struct mp_buf *b, const struct stream_args *a, uint64_t offset,
 }
 
 /*
- * Process a log entry that contains stream records.  `mark` describes the
- * segment that contains the entry.  Return false if the entry does not fit into
- * the reply.
+ * Process a log entry that contains records of the partition `p`.  Return false
+ * if the entry does not fit into the reply.
  */
 static bool
 take_records(const struct fsm *f, struct fsm_scan *s,
     const struct fsm_command *c, const struct stream_args *a,
-    const struct stream_mark *mark, struct mp_buf *entries)
+    const struct stream_part *p, struct mp_buf *entries)
 {
+	const struct stream_mark *mark = stream_mark_at(p, c->index);
 	uint64_t time = (a->given & STREAM_HAS_TIME) != 0
 			    ? a->time
 			    : stream_wall_time(f, c->index, c->stamp);
@@ -202,8 +261,37 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 	}
 	s->next += a->count;
 	s->count++;
-	put_entry(entries, a, offset, time);
+	put_entry(entries, p, mark, a, offset, time);
 	s->done = entries->len >= s->bytes_max;
+	return true;
+}
+
+/* Process a log entry in a scan of pieces, like streamscan_take(). */
+static bool
+take_piece(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
+    struct mp_buf *entries)
+{
+	const struct stream_part *p = find_scanned_part(f, s);
+	const struct stream_mark *m;
+	struct stream_args a;
+
+	if (p == NULL)
+		return false;
+	/* Stop if the next piece was removed or replaced. */
+	m = stream_mark(p, s->next);
+	s->is_late =
+	    m == NULL || m >= p->mark + p->clean.pieces || m->index > s->last;
+	if (s->is_late)
+		return false;
+	if (c->index == m->index &&
+	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK) {
+		if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
+			return false;
+		put_entry(entries, p, m, &a, a.offset, a.time);
+		s->next = a.offset + a.count;
+		s->count++;
+	}
+	s->index = c->index + 1;
 	return true;
 }
 
@@ -215,6 +303,8 @@ streamscan_take(const struct fsm *f, struct fsm_scan *s,
 	struct stream_args a;
 	bool taken = true;
 
+	if (s->method == STREAM_REWRITE)
+		return take_piece(f, s, c, entries);
 	if (is_for_topic(s, c) &&
 	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK &&
 	    a.partition == s->partition) {
@@ -223,12 +313,12 @@ streamscan_take(const struct fsm *f, struct fsm_scan *s,
 		 * was removed too.  Without p->skip, an append that added no
 		 * records looks like any other append. */
 		s->is_late =
-		    p != NULL && (p->marks == 0 || c->index < p->mark[0].index);
+		    p != NULL && (p->marks == p->clean.pieces ||
+				     c->index < p->mark[p->clean.pieces].index);
 		if (p == NULL || s->is_late)
 			return false;
 		if (!stream_is_skipped(p, c->index))
-			taken = take_records(
-			    f, s, c, &a, stream_mark_at(p, c->index), entries);
+			taken = take_records(f, s, c, &a, p, entries);
 	}
 	if (taken)
 		s->index = c->index + 1;
@@ -244,6 +334,12 @@ streamscan_end(const struct fsm *f, const struct fsm_scan *s,
 
 	if (p == NULL)
 		return stream_no_partition(s->topic, s->partition, err);
+	/* The records still exist at another place.  This status makes the host
+	 * begin the scan again. */
+	if (s->is_late && s->count == 0 && stream_has_runs(p) &&
+	    (s->method == STREAM_FIND || s->from >= p->start))
+		return kvargs_fail(err, WIRE_COMPACTED,
+		    "the records were compacted during the scan");
 	if (s->is_late && s->method == STREAM_FIND)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "the oldest records were deleted during the search; try "

@@ -9,9 +9,8 @@
 
 /* ---- arrays ------------------------------------------------------------ */
 
-/* Reserve memory for another element of an array.  Return 0 or -ENOMEM. */
-static int
-reserve_element(void *array, uint32_t count, uint32_t *cap, size_t size)
+int
+stream_reserve(void *array, uint32_t count, uint32_t *cap, size_t size)
 {
 	uint32_t more = *cap == 0 ? 4 : *cap * 2;
 	void *p, **at = array;
@@ -46,7 +45,8 @@ RB_GENERATE_INTERNAL(stream_ages, stream_part, by_age, compare_age,
 void
 stream_add_age(struct fsm *f, struct stream_part *p)
 {
-	if (p->is_aged || p->marks == 0)
+	if (p->is_aged || p->marks == 0 ||
+	    p->topic->policy.cleanup == STREAM_CLEANUP_COMPACT)
 		return;
 	p->age = p->mark[0].last;
 	p->is_aged = true;
@@ -59,6 +59,13 @@ remove_age(struct fsm *f, struct stream_part *p)
 	if (p->is_aged)
 		(void)RB_REMOVE(stream_ages, &f->ages, p);
 	p->is_aged = false;
+}
+
+void
+stream_reset_age(struct fsm *f, struct stream_part *p)
+{
+	remove_age(f, p);
+	stream_add_age(f, p);
 }
 
 /*
@@ -149,7 +156,7 @@ stream_topic_new(struct fsm *f, struct mp_span name)
 	uint32_t i = stream_topic_search(f, name);
 	struct stream_topic *t;
 
-	if (reserve_element(
+	if (stream_reserve(
 		&f->topic, f->topics, &f->topics_cap, sizeof(*f->topic)) < 0)
 		return NULL;
 	t = calloc(1, sizeof(*t) + name.len);
@@ -191,6 +198,7 @@ static void
 part_free(struct stream_part *p)
 {
 	free(p->mark_array);
+	free(p->run.piece);
 	free(p->skip);
 	free(p->producer);
 	free(p);
@@ -220,6 +228,19 @@ stream_topic_free(struct fsm *f, struct stream_topic *t)
 
 /* ---- changes ----------------------------------------------------------- */
 
+/* Combine a digest with the state that only feature level 5 has. */
+static struct fsm_digest
+cleaning_digest(const struct stream_part *p, struct fsm_digest d)
+{
+	const struct stream_policy *t = &p->topic->policy;
+	uint64_t n[] = {d.hi, d.lo, t->version, t->cleanup, t->lag_ms,
+	    t->tombstone_ms, p->clean.pieces, p->clean.end, p->clean.log_bytes,
+	    p->clean.tombstones_end, p->clean.tombstones_time, p->run.id,
+	    p->run.next, p->run.end, p->run.purge, p->run.sum, p->run.pieces};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+}
+
 static struct fsm_digest
 part_digest(const struct stream_part *p)
 {
@@ -237,6 +258,8 @@ stream_update_digest(struct fsm *f, struct stream_part *p)
 {
 	digest_sub(&f->sum, p->digest);
 	p->digest = part_digest(p);
+	if (stream_has_policy(p->topic) || stream_has_runs(p))
+		p->digest = cleaning_digest(p, p->digest);
 	digest_add(&f->sum, p->digest);
 }
 
@@ -267,7 +290,7 @@ begin_segment(struct fsm *f, struct stream_part *p)
 			memmove(p->mark_array, p->mark,
 			    p->marks * sizeof(*p->mark));
 			p->gone = 0;
-		} else if (reserve_element(&p->mark_array, p->marks_cap,
+		} else if (stream_reserve(&p->mark_array, p->marks_cap,
 			       &p->marks_cap, sizeof(*p->mark_array)) < 0) {
 			return -ENOMEM;
 		}
@@ -285,7 +308,8 @@ is_segment_full(const struct fsm *f, const struct stream_part *p)
 {
 	uint64_t ms = keep_ms(f, p);
 
-	return p->marks == 0 ||
+	return p->marks == p->clean.pieces ||
+	       (p->run.id != 0 && p->end == p->run.end) ||
 	       p->sum - p->mark[p->marks - 1].sum >= SEGMENT_BYTES ||
 	       f->log_bytes - p->opened >= SEGMENT_LOG ||
 	       (ms != 0 && f->time - p->since > ms / SEGMENTS_PER_AGE);
@@ -345,16 +369,18 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 	ms = keep_ms(f, p);
 	if (ms != 0 && p->mark[0].stamp + ms < f->due)
 		f->due = p->mark[0].stamp + ms;
+	if (p->topic->policy.cleanup != STREAM_CLEANUP_DELETE)
+		streamclean_set_due(f, p);
 	return 0;
 }
 
 int
 stream_skip_entry(struct stream_part *p, uint64_t index)
 {
-	/* If the partition has no segment, no scan will reach this entry. */
-	if (p->marks == 0)
+	/* If the partition has no dirty segment, no scan will reach this entry. */
+	if (p->marks == p->clean.pieces)
 		return 0;
-	if (reserve_element(
+	if (stream_reserve(
 		&p->skip, p->skips, &p->skips_cap, sizeof(*p->skip)) < 0)
 		return -ENOMEM;
 	p->skip[p->skips++] = index;
@@ -397,7 +423,7 @@ stream_mark(const struct stream_part *p, uint64_t offset)
 const struct stream_mark *
 stream_mark_at(const struct stream_part *p, uint64_t index)
 {
-	uint32_t low = 0, high = p->marks;
+	uint32_t low = p->clean.pieces, high = p->marks;
 
 	while (high - low > 1) {
 		uint32_t mid = low + (high - low) / 2;
@@ -418,11 +444,25 @@ first_segment_bytes(const struct stream_part *p)
 	return (p->marks > 1 ? p->mark[1].sum : p->sum) - p->mark[0].sum;
 }
 
+/* Forget the skipped entries before the first dirty segment. */
+static void
+drop_unused_skips(struct stream_part *p)
+{
+	uint32_t skips = 0, dirty = p->clean.pieces;
+
+	while (skips < p->skips &&
+	       (p->marks == dirty || p->skip[skips] < p->mark[dirty].index))
+		skips++;
+	if (skips > 0) {
+		p->skips -= skips;
+		memmove(p->skip, p->skip + skips, p->skips * sizeof(*p->skip));
+	}
+}
+
 /* Remove the first segment of a partition. */
 static void
 drop_first_segment(struct fsm *f, struct stream_part *p)
 {
-	uint32_t skips = 0;
 	uint64_t start;
 
 	f->bytes -= first_segment_bytes(p);
@@ -432,13 +472,9 @@ drop_first_segment(struct fsm *f, struct stream_part *p)
 	start = p->marks > 0 ? p->mark[0].offset : p->end;
 	if (start > p->start)
 		p->start = start;
-	while (skips < p->skips &&
-	       (p->marks == 0 || p->skip[skips] < p->mark[0].index))
-		skips++;
-	if (skips > 0) {
-		p->skips -= skips;
-		memmove(p->skip, p->skip + skips, p->skips * sizeof(*p->skip));
-	}
+	if (p->clean.pieces > 0 && --p->clean.pieces == 0)
+		stream_reset_age(f, p);
+	drop_unused_skips(p);
 }
 
 /*
@@ -466,8 +502,12 @@ drop_all_old_segments(struct fsm *f)
 {
 	f->due = UINT64_MAX;
 	for (uint32_t i = 0; i < f->topics; i++)
-		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
 			drop_old_segments(f, f->topic[i]->part[k]);
+			if (f->topic[i]->policy.cleanup !=
+			    STREAM_CLEANUP_DELETE)
+				streamclean_set_due(f, f->topic[i]->part[k]);
+		}
 }
 
 void
@@ -486,11 +526,35 @@ stream_retain(struct fsm *f, struct stream_part *p)
 	}
 	while (f->retention.bytes != 0 && f->bytes > f->retention.bytes) {
 		p = oldest_part(f);
+		if (p == NULL) /* only compacted topics have records */
+			return;
 		if (f->bytes - first_segment_bytes(p) < f->retention.bytes)
 			return;
 		drop_first_segment(f, p);
 		stream_changed(f, p);
 	}
+}
+
+/* Remove the segments that end at or before p->start. */
+static void
+drop_trimmed_segments(struct fsm *f, struct stream_part *p)
+{
+	uint64_t offset = p->start;
+
+	while (p->marks > 0 &&
+	       (p->marks > 1 ? p->mark[1].offset : p->end) <= offset)
+		drop_first_segment(f, p);
+}
+
+void
+stream_segments_replaced(struct fsm *f, struct stream_part *p)
+{
+	drop_unused_skips(p);
+	drop_trimmed_segments(f, p);
+	stream_reset_age(f, p);
+	drop_old_segments(f, p);
+	streamclean_set_due(f, p);
+	stream_changed(f, p);
 }
 
 void
@@ -499,9 +563,7 @@ stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
 	if (offset <= p->start)
 		return;
 	p->start = offset;
-	while (p->marks > 0 &&
-	       (p->marks > 1 ? p->mark[1].offset : p->end) <= offset)
-		drop_first_segment(f, p);
+	drop_trimmed_segments(f, p);
 	stream_changed(f, p);
 }
 
@@ -538,6 +600,10 @@ stream_first_needed(const struct fsm *f)
 
 			if (p->marks > 0 && p->mark[0].index < index)
 				index = p->mark[0].index;
+			/* Dirty segments can be older than the pieces. */
+			if (p->marks > p->clean.pieces &&
+			    p->mark[p->clean.pieces].index < index)
+				index = p->mark[p->clean.pieces].index;
 		}
 	return index;
 }
@@ -624,7 +690,7 @@ stream_store_batch(struct fsm *f, struct stream_part *p,
 			drop_producers(f, p);
 			i = producer_search(p, a->producer);
 		}
-		if (reserve_element(&p->producer, p->producers,
+		if (stream_reserve(&p->producer, p->producers,
 			&p->producers_cap, sizeof(*p->producer)) < 0)
 			return -ENOMEM;
 		memmove(p->producer + i + 1, p->producer + i,

@@ -13,7 +13,13 @@
  * skipped offsets form a gap before the mark of the next segment.  Until the
  * next append creates that segment, the gap begins at `end`, see stream_gap().
  *
- * Invariants: marks are sorted by offset, index and sum.  The first mark is at
+ * Compaction replaces the first segments with pieces, see streamclean.c.  A
+ * piece is a segment that consists of one stream.rewrite entry.  Its mark has
+ * the offset at which the previous piece ends, so each offset leads to the next
+ * surviving record.  The segments after the pieces are called dirty.
+ *
+ * Invariants: marks are sorted by offset and sum.  The pieces are sorted by
+ * index, and so are the dirty segments.  The first mark is at
  * or before `start`, unless there is a gap between them.  The first segment may
  * contain records before `start`; they are no longer needed.  A partition has
  * marks if and only if `start` < `end`.  `bytes` is the total size of all
@@ -59,6 +65,28 @@ struct stream_producer {
 	struct stream_batch batch[STREAM_BATCHES]; /* latest batch last */
 };
 
+/* The result of the runs that compacted a partition. */
+struct stream_clean {
+	uint32_t pieces;    /* number of marks that are pieces */
+	uint64_t end;	    /* offset after the last piece */
+	uint64_t log_bytes; /* fsm.log_bytes when the last run began */
+	/* The tombstones before this offset were already clean at this time.
+	 * Offset 0: no tombstone waits for its removal. */
+	uint64_t tombstones_end, tombstones_time;
+};
+
+/* A compaction in progress. */
+struct stream_run {
+	uint64_t id;	/* index of its first entry; 0: no run */
+	uint64_t next;	/* offset after the last piece */
+	uint64_t end;	/* end of the range to replace; a segment ends here */
+	uint64_t purge; /* tombstones before this offset have expired */
+	uint64_t sum;	/* size of the pieces */
+	uint64_t log_bytes;
+	struct stream_mark *piece;
+	uint32_t pieces, pieces_cap;
+};
+
 struct stream_topic;
 
 struct stream_part {
@@ -83,6 +111,8 @@ struct stream_part {
 	uint32_t skips, skips_cap;
 	struct stream_producer *producer;
 	uint32_t producers, producers_cap;
+	struct stream_clean clean;
+	struct stream_run run;
 	struct fsm_digest digest; /* included in fsm.sum */
 };
 
@@ -93,8 +123,16 @@ struct stream_retention {
 	bool has_ms;	    /* `ms` was set explicitly */
 };
 
+struct stream_policy {
+	uint64_t version;      /* older settings are refused */
+	uint64_t cleanup;      /* enum stream_cleanup */
+	uint64_t lag_ms;       /* younger records are not compacted */
+	uint64_t tombstone_ms; /* minimum life of a clean tombstone */
+};
+
 struct stream_topic {
 	struct stream_retention retention;
+	struct stream_policy policy;
 	struct stream_part **part;
 	uint32_t parts;
 	uint32_t len;
@@ -173,6 +211,32 @@ stream_bytes(const struct stream_part *p)
 	return p->marks > 0 ? p->sum - p->mark[0].sum : 0;
 }
 
+/* Return true if the topic has settings that need feature level 5. */
+static inline bool
+stream_has_policy(const struct stream_topic *t)
+{
+	return (t->policy.version | t->policy.cleanup | t->policy.lag_ms |
+		   t->policy.tombstone_ms) != 0;
+}
+
+/* Return true if a run has changed the partition, or is in progress. */
+static inline bool
+stream_has_runs(const struct stream_part *p)
+{
+	return p->run.id != 0 || p->clean.log_bytes != 0 ||
+	       p->clean.tombstones_time != 0 || p->clean.tombstones_end != 0;
+}
+
+static inline struct stream_retention
+stream_retention_of(const struct stream_args *a)
+{
+	return (struct stream_retention){.ms = a->retention_ms,
+	    .bytes = a->retention_bytes,
+	    .has_ms = (a->given & STREAM_HAS_RETENTION_MS) != 0};
+}
+
+/* Reserve memory for another element of an array.  Return 0 or -ENOMEM. */
+int stream_reserve(void *array, uint32_t count, uint32_t *cap, size_t size);
 /* Compare like memcmp(3); a string sorts after its own prefixes. */
 int stream_compare(struct mp_span, const uint8_t *, size_t len);
 struct stream_topic *stream_topic(const struct fsm *, struct mp_span name);
@@ -194,6 +258,10 @@ void stream_topic_free(struct fsm *, struct stream_topic *);
  * oldest records.
  */
 void stream_add_age(struct fsm *, struct stream_part *);
+/* Update fsm.ages after a change that can make a partition older. */
+void stream_reset_age(struct fsm *, struct stream_part *);
+/* Restore the invariants after a run has replaced segments. */
+void stream_segments_replaced(struct fsm *, struct stream_part *);
 /*
  * Add the records of the entry that is being applied.  Set *offset to the
  * offset of the first record.  Return 0 or -ENOMEM.
@@ -219,7 +287,7 @@ bool stream_is_skipped(const struct stream_part *, uint64_t index);
 /* Return the last mark at or before an offset, or NULL. */
 const struct stream_mark *stream_mark(
     const struct stream_part *, uint64_t offset);
-/* Return the mark of the segment that contains the entry at this index. */
+/* Return the mark of the dirty segment that contains this entry. */
 const struct stream_mark *stream_mark_at(
     const struct stream_part *, uint64_t index);
 
@@ -289,6 +357,18 @@ struct stream_position *stream_position_new(struct mp_span topic,
     uint64_t partition, uint64_t offset, struct mp_span metadata);
 /* For streamsave.c: add a reader.  Return 0 or -ENOMEM. */
 int stream_reader_add(struct fsm *, struct stream_reader *);
+
+/* streamclean.c */
+void stream_set_settings(struct stream_topic *, const struct stream_args *);
+enum wire_status streamclean_apply(struct fsm *, const struct fsm_command *,
+    const struct stream_args *, struct mp_buf *reply, struct wire_error *);
+void streamclean_query(
+    const struct fsm *, const struct stream_args *, struct mp_buf *reply);
+/*
+ * Lower fsm.due to the next time at which a compacted partition may need a run.
+ * The time of an idle group advances only at fsm.due.
+ */
+void streamclean_set_due(struct fsm *, const struct stream_part *);
 
 /* streamscan.c */
 enum wire_status stream_no_partition(

@@ -20,7 +20,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 static const char *const methods[] = {"append", "stream.append",
     "stream.create", "stream.delete", "stream.trim", "stream.keep",
     "stream.producer", "stream.commit", "stream.forget", "tick",
-    "stream.topics", "stream.positions", "stream.members", "stream.reset"};
+    "stream.topics", "stream.positions", "stream.members", "stream.reset",
+    "stream.configure", "stream.clean", "stream.rewrite", "stream.replace",
+    "stream.dirty"};
 
 static struct fsm_command entry[COMMANDS_MAX + 1];
 
@@ -74,23 +76,19 @@ run_command(struct fsm *a, struct fsm *b, const struct fsm_command *c)
 	mp_buf_release(&y);
 }
 
-/* Read all records of a partition and check their number. */
-static void
-check_part(const struct fsm *f, const struct stream_part *p)
+/* Read from an offset, and return the offset after the last record. */
+static uint64_t
+read_from(const struct fsm *f, const struct stream_part *p, uint64_t offset)
 {
 	struct mp_buf params, found;
 	struct fsm_scan s;
 
-	assert(p->start <= p->end);
-	assert((p->marks == 0) == (p->start == p->end));
-	if (p->marks == 0)
-		return;
 	mp_buf_init(&params);
 	mp_buf_init(&found);
 	mp_put_array(&params, 4);
 	mp_put_bin(&params, p->topic->name, p->topic->len);
 	mp_put_u64(&params, p->number);
-	mp_put_u64(&params, p->start);
+	mp_put_u64(&params, offset);
 	mp_put_map(&params, 1);
 	mp_put_kv_u64(&params, "bytes", 1u << 24);
 	assert(
@@ -100,9 +98,26 @@ check_part(const struct fsm *f, const struct stream_part *p)
 	while (s.index <= s.last &&
 	       streamscan_take(f, &s, &entry[s.index], &found))
 		;
-	assert(s.next == p->end);
 	mp_buf_release(&params);
 	mp_buf_release(&found);
+	return s.next;
+}
+
+/* Read all records of a partition and check their number. */
+static void
+check_part(const struct fsm *f, const struct stream_part *p)
+{
+	uint64_t next = p->start;
+
+	assert(p->start <= p->end);
+	assert((p->marks == 0) == (p->start == p->end));
+	if (p->clean.pieces > 0) {
+		next = read_from(f, p, next);
+		assert(next == p->clean.end);
+	}
+	if (p->marks > p->clean.pieces)
+		next = read_from(f, p, next);
+	assert(next == p->end);
 }
 
 static void

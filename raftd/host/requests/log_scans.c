@@ -102,7 +102,11 @@ end_scan(struct host *h, struct scan *s)
 	h->scans->count--;
 }
 
-static void
+/*
+ * Answer the query and end its scan.  If compaction has moved the records,
+ * begin the scan again instead, and return false.
+ */
+static bool
 answer_scan(struct host *h, struct scan *s, struct request *r)
 {
 	struct mp_buf *reply = answer_begin(h);
@@ -114,6 +118,16 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 	} else {
 		st = h->ops->log->scan_end(
 		    h->fsm, &s->fsm, &s->entries, reply, &err);
+		if (st == WIRE_COMPACTED) {
+			blob_unref(s->blob);
+			s->blob = NULL;
+			st = h->ops->log->scan_begin(
+			    h->fsm, r->method, r->params, true, &s->fsm, &err);
+			if (st == WIRE_OK)
+				return s->fsm.index == 0 &&
+				       answer_scan(h, s, r);
+			s->fsm.index = 0; /* store no hint */
+		}
 		if (st == WIRE_OK)
 			answer_ok(h, r);
 		else
@@ -123,6 +137,7 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 		*hint_at(h->scans, s->fsm.key, s->fsm.next) =
 		    (struct hint){s->fsm.key, s->fsm.next, s->fsm.index};
 	end_scan(h, s);
+	return true;
 }
 
 /* Scan an entry.  Return false if the query needs no more entries. */
@@ -270,7 +285,7 @@ run_scans(struct host *h, size_t budget)
 		case STEP_WAIT:
 			break;
 		case STEP_DONE:
-			answer_scan(h, s, r);
+			more |= !answer_scan(h, s, r);
 			break;
 		case STEP_LOST:
 			answer_error(h, r, WIRE_BUG,
@@ -457,7 +472,7 @@ scans_begin(struct host *h, struct request *r)
 	s->failures = 0;
 	mp_buf_reset(&s->entries);
 	if (is.index == 0)
-		answer_scan(h, s, r);
+		(void)answer_scan(h, s, r);
 	else
 		use_hint(t, &s->fsm);
 	return true;
