@@ -62,16 +62,16 @@ read_varbytes(struct mp_cur *c, struct mp_span *out)
  * headers.
  */
 static bool
-read_kafka_record(struct mp_cur *c, int64_t *place, struct mp_span *value)
+read_kafka_record(
+    struct mp_cur *c, int64_t *age, int64_t *place, struct mp_span *value)
 {
 	struct mp_span content, key;
 	struct mp_cur r;
-	int64_t age;
 
 	if (!read_varbytes(c, &content) || content.len == 0)
 		return false;
 	r = mp_cur(content.p + 1, content.len - 1);
-	return read_varint(&r, &age) && read_varint(&r, place) && *place >= 0 &&
+	return read_varint(&r, age) && read_varint(&r, place) && *place >= 0 &&
 	       read_varbytes(&r, &key) && read_varbytes(&r, value);
 }
 
@@ -95,7 +95,8 @@ read_kafka_batch(struct mp_span data, kafka_record_fn each, void *ctx)
 	struct mp_cur c, check;
 	struct mp_span value;
 	struct mp_buf plain;
-	int64_t place;
+	int64_t age = 0, place;
+	uint64_t time;
 	uint32_t count;
 	int result = -1, codec;
 
@@ -112,13 +113,15 @@ read_kafka_batch(struct mp_span data, kafka_record_fn each, void *ctx)
 		result = result < 0 ? result : -1;
 	}
 	count = read_be32(data.p + 57);
+	time = (uint64_t)read_be32(data.p + 27) << 32 | read_be32(data.p + 31);
 	check = c;
 	for (uint32_t i = 0; i < count && result == -1; i++)
-		if (!read_kafka_record(&check, &place, &value))
+		if (!read_kafka_record(&check, &age, &place, &value))
 			result = -EBADMSG;
 	for (uint32_t i = 0; i < count && result == -1; i++) {
-		(void)read_kafka_record(&c, &place, &value);
-		result = each(ctx, (uint64_t)place, value);
+		(void)read_kafka_record(&c, &age, &place, &value);
+		result = each(ctx, (uint64_t)place,
+		    (int64_t)(time + (uint64_t)age), value);
 		result = result < 0 ? -1 : result;
 	}
 	mp_buf_release(&plain);

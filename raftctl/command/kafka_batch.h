@@ -12,13 +12,14 @@
 #include "raftctl/wire/mp.h"
 
 /*
- * Call each() for every record, with the index of the record in the batch.  If
+ * Call each() for every record, with its relative offset and its time.  If
  * each() returns 0 or more, stop and return that value.  Return -1 after the
  * last record.  Return -EBADMSG if the data is not a valid batch, and -ENOTSUP
  * if its compression is not supported.  With either error, each() is never
  * called.
  */
-typedef int (*kafka_record_fn)(void *ctx, uint64_t place, struct mp_span value);
+typedef int (*kafka_record_fn)(
+    void *ctx, uint64_t place, int64_t time, struct mp_span value);
 int read_kafka_batch(struct mp_span data, kafka_record_fn, void *ctx);
 
 #endif

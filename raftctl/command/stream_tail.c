@@ -27,6 +27,8 @@ struct part {
 	 * directly before `end`. */
 	uint64_t gap;
 	uint64_t next; /* offset to read next */
+	/* Skip compacted records until one has at least this time. */
+	uint64_t from_ms;
 };
 
 struct tail {
@@ -217,8 +219,10 @@ static void
 set_next_offset(struct tail *t, uint64_t partition, uint64_t offset)
 {
 	for (size_t i = 0; i < t->parts; i++)
-		if (t->part[i].number == partition)
+		if (t->part[i].number == partition) {
 			t->part[i].next = offset;
+			t->part[i].from_ms = 0;
+		}
 }
 
 /*
@@ -448,6 +452,7 @@ find_offset_at(struct tail *t, struct part *p, uint64_t ms)
 	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
 	mp_put_u64(&b, p->number);
 	mp_put_u64(&b, ms);
+	p->from_ms = ms;
 	mp_put_map(&b, 0);
 	status = call_stream(t, "stream.find", &b, &a);
 	c = mp_cur(a.result.data, a.result.len);
@@ -605,6 +610,7 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 	if (status >= 0)
 		return status;
 	p->next = e->offset + 1;
+	p->from_ms = 0;
 	t->is_unsaved = true;
 	if (t->left != UINT64_MAX && --t->left == 0)
 		return 0;
@@ -617,15 +623,22 @@ struct batch {
 	struct part *part;
 	struct entry entry;
 	uint64_t offset;
+	bool is_compacted; /* contains records of many appends */
 };
 
 static int
-process_batched_record(void *ctx, uint64_t place, struct mp_span value)
+process_batched_record(
+    void *ctx, uint64_t place, int64_t time, struct mp_span value)
 {
 	struct batch *b = ctx;
 
 	b->entry.offset = b->offset + place;
 	b->entry.value = value;
+	if (b->is_compacted && time > 0) {
+		b->entry.time = (uint64_t)time;
+		if (b->entry.time < b->part->from_ms)
+			return -1;
+	}
 	return process_record(b->tail, b->part, &b->entry);
 }
 
@@ -643,8 +656,9 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 	    mp_get_u64(m, "time", &e.time) < 0)
 		return fail_bad_response(t);
 	if (mp_get_bytes(m, "data", &e.value, SIZE_MAX) == 0) {
-		struct batch b = {t, p, e, e.offset};
+		struct batch b = {t, p, e, e.offset, false};
 
+		(void)mp_opt_bool(m, "compacted", &b.is_compacted);
 		status = read_kafka_batch(e.value, process_batched_record, &b);
 		/* If the bytes are not a batch, or if their compression is not
 		 * supported, treat them as a single record. */
@@ -731,11 +745,14 @@ update_parts(struct tail *t)
 	t->part_cap = 0;
 	status = find_parts(t);
 	for (size_t i = 0; i < t->parts; i++)
-		for (size_t k = 0; k < parts; k++)
-			if (t->part[i].number == before[k].number &&
-			    before[k].next > t->part[i].start &&
+		for (size_t k = 0; k < parts; k++) {
+			if (t->part[i].number != before[k].number)
+				continue;
+			t->part[i].from_ms = before[k].from_ms;
+			if (before[k].next > t->part[i].start &&
 			    before[k].next <= t->part[i].end)
 				t->part[i].next = before[k].next;
+		}
 	free(before);
 	return status;
 }

@@ -186,13 +186,12 @@ write_topic(struct request *r, struct part *p)
 	}
 	count = choose_groups(
 	    r->kafka, p->topic, from, p->parts_wanted - from, group);
-	mp_buf_reset(&p->records);
-	if (t == NULL)
-		partition_record_begin(&p->records,
-		    topics_convert_limit(p->time),
-		    topics_convert_limit(p->end));
-	else
+	if (p->is_new) {
+		p->records.len = p->count; /* keep only the settings */
+	} else if (t != NULL) {
+		mp_buf_reset(&p->records);
 		mp_put_raw(&p->records, t->record.data, t->record.len);
+	}
 	partition_record_add(&p->records, p->parts_wanted - from, group, count);
 	if (count == 0 || p->records.failed) {
 		p->error = KAFKA_LEADER_NOT_AVAILABLE;
@@ -212,6 +211,11 @@ write_topic(struct request *r, struct part *p)
 void
 topics_create(struct request *r, struct part *p, uint32_t parts)
 {
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+
+	if (p->records.len == 0)
+		partition_record_begin(&p->records, &usual);
+	p->count = (uint32_t)p->records.len;
 	p->is_new = true;
 	p->parts_wanted = parts;
 	p->attempts = 0;

@@ -9,6 +9,7 @@
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_topics.h"
+#include "raftd/kafka/topic_settings.h"
 
 enum { OF_TOPIC = 2, OF_SERVER = 4 };
 enum { SOURCE_TOPIC = 1, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
@@ -34,10 +35,7 @@ read_resource(struct request *r, struct part *p)
 	p->count = n > 0 ? (uint32_t)n : 0;
 }
 
-/*
- * Called after partitions_look_up(): store each topic's retention time in
- * p->time and its retention size in p->end.  A value of -1 means no limit.
- */
+/* Called after partitions_look_up(): copy the settings to p->records. */
 static void
 load_settings(struct request *r)
 {
@@ -53,10 +51,10 @@ load_settings(struct request *r)
 			p->error = KAFKA_UNKNOWN_TOPIC;
 			continue;
 		}
-		if (t->layout.retention_ms != 0)
-			p->time = (int64_t)t->layout.retention_ms;
-		if (t->layout.retention_bytes != 0)
-			p->end = (int64_t)t->layout.retention_bytes;
+		mp_put_raw(&p->records, &t->layout.settings,
+		    sizeof(t->layout.settings));
+		if (p->records.failed)
+			p->error = KAFKA_UNKNOWN_SERVER_ERROR;
 	}
 }
 
@@ -104,9 +102,7 @@ put_setting(struct request *r, const struct part *p, const char *name,
 		return 0;
 	kt_put_str(&r->out, name);
 	kt_put_str(&r->out, value);
-	/* Write the read-only flag.  The retention settings are reported as
-	 * writable, because some clients refuse to send read-only settings. */
-	kt_put_i8(&r->out, source != SOURCE_TOPIC);
+	kt_put_i8(&r->out, source == SOURCE_STATIC); /* read-only */
 	kt_put_i8(&r->out, r->version >= 1 ? source : source == SOURCE_DEFAULT);
 	kt_put_i8(&r->out, 0); /* not sensitive */
 	if (r->version >= 1)
@@ -124,44 +120,78 @@ put_number(struct request *r, const struct part *p, const char *name, int64_t n,
 	return put_setting(r, p, name, text, source);
 }
 
-/* Return the number of replicas of the first stream group, but at least 1. */
-static int64_t
-count_replicas(const struct kafka *k)
+static int32_t
+put_limit(struct request *r, const struct part *p, const char *name, uint64_t n)
 {
-	const struct streams *s = cluster_first(k);
+	return put_number(r, p, name, n == 0 ? -1 : (int64_t)n, SOURCE_TOPIC);
+}
+
+static int8_t
+source_of(uint64_t value, uint64_t usual)
+{
+	return value == usual ? SOURCE_DEFAULT : SOURCE_TOPIC;
+}
+
+/* Return the number of replicas of a partition. */
+static int64_t
+replication_factor(const struct kafka *k)
+{
+	const struct streams *s = cluster_local(k);
 
 	return s == NULL || s->replicas == 0 ? 1 : s->replicas;
+}
+
+static int32_t
+put_topic_settings(struct request *r, const struct part *p)
+{
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+	struct topic_settings s;
+	int32_t n = 0;
+
+	memcpy(&s, p->records.data, sizeof(s));
+	n += put_setting(r, p, "cleanup.policy", settings_policy_name(&s),
+	    source_of(s.cleanup, usual.cleanup));
+	n += put_setting(r, p, "compression.type", "producer", SOURCE_STATIC);
+	n += put_number(r, p, "delete.retention.ms", (int64_t)s.tombstone_ms,
+	    source_of(s.tombstone_ms, usual.tombstone_ms));
+	n += put_number(r, p, "max.message.bytes",
+	    (int64_t)r->kafka->process.value_len_max, SOURCE_STATIC);
+	n += put_setting(
+	    r, p, "message.timestamp.type", "CreateTime", SOURCE_STATIC);
+	n += put_number(r, p, "min.compaction.lag.ms", (int64_t)s.lag_ms,
+	    source_of(s.lag_ms, usual.lag_ms));
+	n += put_number(r, p, "min.insync.replicas",
+	    replication_factor(r->kafka) / 2 + 1, SOURCE_STATIC);
+	n += put_limit(r, p, "retention.bytes", s.retention_bytes);
+	return n + put_limit(r, p, "retention.ms", s.retention_ms);
+}
+
+static int32_t
+put_server_settings(struct request *r, const struct part *p)
+{
+	const struct kafka *k = r->kafka;
+	int32_t n = 0;
+
+	n += put_setting(r, p, "auto.create.topics.enable",
+	    k->creates_topics ? "true" : "false", SOURCE_STATIC);
+	n += put_number(r, p, "default.replication.factor",
+	    replication_factor(k), SOURCE_STATIC);
+	n += put_number(r, p, "message.max.bytes",
+	    (int64_t)k->process.value_len_max, SOURCE_STATIC);
+	return n + put_number(r, p, "num.partitions", (int64_t)k->partitions,
+		       SOURCE_STATIC);
 }
 
 static void
 put_settings(struct request *r, const struct part *p)
 {
 	size_t at = r->out.len;
-	int32_t n = 0;
 
 	kt_put_i32(&r->out, 0);
-	if (p->error != KAFKA_NONE)
-		return;
-	if (p->number == OF_TOPIC) {
-		n += put_setting(
-		    r, p, "cleanup.policy", "delete", SOURCE_DEFAULT);
-		n += put_setting(
-		    r, p, "compression.type", "producer", SOURCE_DEFAULT);
-		n += put_number(r, p, "max.message.bytes",
-		    (int64_t)r->kafka->process.value_len_max, SOURCE_STATIC);
-		n += put_number(r, p, "retention.bytes", p->end, SOURCE_TOPIC);
-		n += put_number(r, p, "retention.ms", p->time, SOURCE_TOPIC);
-	} else {
-		n += put_setting(r, p, "auto.create.topics.enable",
-		    r->kafka->creates_topics ? "true" : "false", SOURCE_STATIC);
-		n += put_number(r, p, "default.replication.factor",
-		    count_replicas(r->kafka), SOURCE_STATIC);
-		n += put_number(r, p, "message.max.bytes",
-		    (int64_t)r->kafka->process.value_len_max, SOURCE_STATIC);
-		n += put_number(r, p, "num.partitions",
-		    (int64_t)r->kafka->partitions, SOURCE_STATIC);
-	}
-	kt_set_i32(&r->out, at, n);
+	if (p->error == KAFKA_NONE)
+		kt_set_i32(&r->out, at,
+		    p->number == OF_TOPIC ? put_topic_settings(r, p)
+					  : put_server_settings(r, p));
 }
 
 void

@@ -13,6 +13,7 @@
 #include "raftd/kafka/own_keys.h"
 #include "raftd/kafka/partition_cache.h"
 #include "raftd/kafka/remove_topics.h"
+#include "raftd/kafka/topic_settings.h"
 
 /*
  * Number of additional attempts to create the partitions of a topic.  They are
@@ -94,8 +95,13 @@ static void
 create_partitions(struct request *r, struct part *p, const struct topic *t,
     const uint8_t *has, uint32_t missing)
 {
+	const struct streams *s = cluster_streams(r->kafka, p->group);
+	bool has_version = t->layout.settings.cleanup != CLEANUP_DELETE ||
+			   (s != NULL && s->level >= CLUSTER_LEVEL_SETTINGS);
 	struct mp_buf b;
 
+	if (p->creation == CREATION_NONE)
+		p->rev = t->rev;
 	mp_buf_init(&b);
 	mp_put_array(&b, 3);
 	mp_put_strn(&b, p->topic.p, p->topic.len);
@@ -104,9 +110,7 @@ create_partitions(struct request *r, struct part *p, const struct topic *t,
 		if (partition_record_group(&t->layout, i) == p->group &&
 		    !has[i])
 			mp_put_u64(&b, i);
-	mp_put_map(&b, 2);
-	mp_put_kv_u64(&b, "retention_ms", t->layout.retention_ms);
-	mp_put_kv_u64(&b, "retention_bytes", t->layout.retention_bytes);
+	settings_put_options(&b, &t->layout.settings, has_version ? t->rev : 0);
 	request_call_internal(
 	    r, p, p->group, "stream.create", &b, 0, on_partitions_created);
 }
@@ -221,6 +225,28 @@ write_removal(struct request *r, struct part *p, const struct topic *t)
 	own_keys_if(&b, own_keys_topic(p->topic), 0);
 	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
 	request_call_internal(r, p, 1, "txn", &b, 0, on_removal_written);
+}
+
+static void
+on_notes_written(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	if (reply->status != WIRE_OK)
+		share_error(r, p);
+}
+
+/*
+ * Write the topic's settings notes (spread_settings.h) again, because its record
+ * changed while its partitions were being created.
+ */
+static void
+write_settings_notes(struct request *r, struct part *p, const struct topic *t)
+{
+	struct mp_buf b;
+
+	own_keys_begin(&b, 0);
+	settings_put_notes(&b, p->topic, &t->layout, 0);
+	request_call_internal(r, p, 1, "txn", &b, 0, on_notes_written);
 }
 
 /* ---- topics without a record --------------------------------------------- */
@@ -353,6 +379,9 @@ on_topic_record(
 	t = partitions_find(r->kafka, p->topic);
 	if (found == 0 && p->creation == CREATION_CHECKED && t != NULL)
 		write_removal(r, p, t);
+	if (found > 0 && p->creation == CREATION_CHECKED && rev != p->rev &&
+	    settings_can_change(r->kafka))
+		write_settings_notes(r, p, t);
 	if (found == 0)
 		partitions_remove(r->kafka, p->topic);
 	if (p->creation == CREATION_CHECKED)
@@ -427,6 +456,7 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 		p->creation = CREATION_NONE;
 		t = partitions_find(r->kafka, p->topic);
 		if (lookup == PARTITIONS_CACHED && t != NULL &&
+		    t->checked == cluster_changes(&r->kafka->cluster) &&
 		    has_all_parts(r, p, t) && leads_all_parts(r, p, t))
 			create_missing(r, p);
 		else

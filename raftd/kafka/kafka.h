@@ -14,11 +14,13 @@
 #include <stdint.h>
 
 #include "raftd/gateway_common/process.h"
+#include "raftd/kafka/cleaner.h"
 #include "raftd/kafka/coordinator_slots.h"
 #include "raftd/kafka/kafka_cluster.h"
 #include "raftd/kafka/partition_cache.h"
 #include "raftd/kafka/remove_topics.h"
 #include "raftd/kafka/spread_leaders.h"
+#include "raftd/kafka/spread_settings.h"
 
 /*
  * Length limit for a request, which can contain batches for many partitions.
@@ -52,6 +54,8 @@ struct kafka {
 	struct coordinator_slots slots;
 	struct removal removal;
 	struct spread spread;
+	struct settings_note settings_note;
+	struct cleaner cleaner;
 	struct own_call newgroup;
 	struct tails *tails;
 	struct coordinator *coordinator;

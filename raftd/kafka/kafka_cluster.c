@@ -609,6 +609,10 @@ read_notes(struct kafka *k, const struct client_reply *r)
 			k->cluster.removals = rev;
 		else if ((rest = strip_prefix(key, OWN_KEYS_REMOVED)).p != NULL)
 			removal_handle_note(k, rest, value);
+		else if (mp_span_eq(key, SETTINGS_KEY))
+			k->cluster.settings = rev;
+		else if ((rest = strip_prefix(key, SETTINGS_NOTES)).p != NULL)
+			settings_handle_note(k, rest, rev);
 	}
 	slots_read(k, homes, homes_rev);
 }
@@ -710,6 +714,7 @@ poll_raftd(struct kafka *k)
 	spread_leaders(k);
 	slots_rebalance(k);
 	partitions_adopt_topics(k);
+	cleaner_poll(k);
 }
 
 /* ---- functions for requests ---------------------------------------------- */

@@ -56,6 +56,8 @@
 
 /* feature level of stream.members and stream.reset */
 #define CLUSTER_LEVEL_MEMBERS 5
+/* feature level of stream.configure and of compaction */
+#define CLUSTER_LEVEL_SETTINGS 5
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
 
 struct event;
@@ -120,9 +122,17 @@ struct cluster {
 	bool is_read;
 	struct mp_buf after;   /* last registry key that has been read */
 	uint64_t removals;     /* revision of the key OWN_KEYS_REMOVALS */
+	uint64_t settings;     /* revision of the key SETTINGS_KEY */
 	uint64_t refreshed_ns; /* time when the notes were last read */
 	struct own_call status, servers, registry, notes;
 };
+
+/* Return a number that grows when a topic is deleted or gets new settings. */
+static inline uint64_t
+cluster_changes(const struct cluster *c)
+{
+	return c->removals + c->settings;
+}
 
 /*
  * Start to poll raftd.  The process accepts clients as soon as it knows the ID

@@ -11,6 +11,7 @@
 #include "raftd/kafka/kafka_topics.h"
 #include "raftd/kafka/own_keys.h"
 #include "raftd/kafka/remove_topics.h"
+#include "raftd/kafka/topic_settings.h"
 
 #define TOPIC_LEN_MAX 249 /* as in Kafka */
 
@@ -68,12 +69,6 @@ topics_find(
 	       mp_read_mapping(&list, topic) == 0 &&
 	       mp_get_bytes(topic, "topic", &found, SIZE_MAX) == 0 &&
 	       kt_equal(found, name);
-}
-
-uint64_t
-topics_convert_limit(int64_t n)
-{
-	return n < 0 ? 0 : n == 0 ? 1 : (uint64_t)n;
 }
 
 /* ---- access rights ------------------------------------------------------- */
@@ -174,20 +169,6 @@ topics_set_error(struct part *p, enum kafka_error error, const char *why)
 	p->data = mp_span(why, strlen(why));
 }
 
-/* Read a decimal number; -1 means no limit. */
-static bool
-read_limit(struct mp_span s, int64_t *out)
-{
-	char text[24], *end;
-
-	if (s.len == 0 || s.len >= sizeof(text))
-		return false;
-	memcpy(text, s.p, s.len);
-	text[s.len] = '\0';
-	*out = strtoll(text, &end, 10);
-	return *end == '\0' && *out >= -1;
-}
-
 static unsigned
 count_replicas(const struct kafka *k)
 {
@@ -196,53 +177,17 @@ count_replicas(const struct kafka *k)
 	return s == NULL ? 0 : s->replicas;
 }
 
-void
-topics_apply_setting(struct request *r, struct part *p, struct mp_span name,
-    struct mp_span value)
-{
-	unsigned replicas = count_replicas(r->kafka);
-	int64_t n = -1;
-
-	if (value.p == NULL)
-		return;
-	if (mp_span_eq(name, "cleanup.policy")) {
-		if (!mp_span_eq(value, "delete"))
-			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "cleanup.policy: only 'delete' is supported");
-	} else if (mp_span_eq(name, "compression.type")) {
-		if (!mp_span_eq(value, "producer"))
-			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "compression.type: only 'producer' is supported");
-	} else if (mp_span_eq(name, "retention.ms")) {
-		if (!read_limit(value, &p->time))
-			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "retention.ms is not a valid number");
-	} else if (mp_span_eq(name, "retention.bytes")) {
-		if (!read_limit(value, &p->end))
-			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "retention.bytes is not a valid number");
-	} else if (mp_span_eq(name, "min.insync.replicas")) {
-		if (!read_limit(value, &n) || n > replicas / 2 + 1)
-			topics_set_error(p, KAFKA_INVALID_CONFIG,
-			    "min.insync.replicas must be a number no larger "
-			    "than a majority of the replicas: to require more "
-			    "replicas, use raftd --min-insync");
-	} else
-		topics_set_error(p, KAFKA_INVALID_CONFIG,
-		    "unsupported topic setting: use retention.ms or "
-		    "retention.bytes");
-}
-
 /* Read one topic.  Store the requested number of partitions in p->offset. */
 static void
 read_new_topic(struct request *r, struct part *p)
 {
+	struct topic_settings settings = TOPIC_SETTINGS_DEFAULT;
 	struct mp_span name;
+	const char *why;
 	int16_t replicas;
 	int32_t n;
 
 	p->topic = kt_text(&r->reader);
-	p->time = TOPICS_RETENTION_MS;
 	p->offset = kt_i32(&r->reader);
 	replicas = kt_i16(&r->reader);
 	n = kt_count(&r->reader, 4 + 4);
@@ -256,8 +201,12 @@ read_new_topic(struct request *r, struct part *p)
 	}
 	for (n = kt_count(&r->reader, 2 + 2); n > 0 && !r->reader.is_bad; n--) {
 		name = kt_text(&r->reader);
-		topics_apply_setting(r, p, name, kt_text(&r->reader));
+		why = settings_apply(r->kafka, &settings, SETTING_SET, name,
+		    kt_text(&r->reader));
+		if (why != NULL)
+			topics_set_error(p, KAFKA_INVALID_CONFIG, why);
 	}
+	partition_record_begin(&p->records, &settings);
 	if (p->offset == -1)
 		p->offset = (int64_t)r->kafka->partitions;
 	if (!topics_is_name(p->topic))

@@ -55,9 +55,9 @@ void topics_check_read(struct request *, struct part *, uint32_t group,
     struct mp_span prefix, request_cb *);
 
 /*
- * Create a topic with this number of partitions.  The member `time` of the part
- * is the retention in ms, and `end` is the retention in bytes; -1 means no
- * limit.
+ * Create a topic with this number of partitions.  The member `records` of the
+ * part contains the settings, from partition_record_begin().  If it is empty,
+ * the topic gets the default settings.
  */
 void topics_create(struct request *, struct part *, uint32_t parts);
 /*
@@ -70,18 +70,6 @@ void topics_add_partitions(struct request *, struct part *, uint32_t parts);
  * until a short timeout expires.  Then call cb.
  */
 void topics_wait_for_removal(struct request *, struct part *, request_cb *);
-/*
- * Apply a topic setting: store retention.ms in the part's `time`, and
- * retention.bytes in the part's `end`.  Refuse settings that would have no
- * effect.
- */
-void topics_apply_setting(
-    struct request *, struct part *, struct mp_span name, struct mp_span value);
-/*
- * Convert a limit from Kafka, where -1 means no limit, to a limit for raftd,
- * where 0 means no limit.
- */
-uint64_t topics_convert_limit(int64_t);
 
 /*
  * Store an error in the part's `error`, and its message in `data`, unless the
@@ -89,7 +77,7 @@ uint64_t topics_convert_limit(int64_t);
  */
 void topics_set_error(struct part *, enum kafka_error, const char *why);
 /*
- * Return the topic of a part after partitions_look_up().  If there is none,
+ * Return the topic of a part after partitions_look_up().  If it is missing,
  * return NULL and set an error in the part.
  */
 const struct topic *topics_get(struct request *, struct part *);

@@ -19,9 +19,9 @@ message_sum(const uint8_t *p, size_t len)
 	return (uint32_t)crc32_z(0, p, len);
 }
 
-static enum kafka_error
-unpack_list(
-    enum codec codec, struct mp_span packed, size_t len_max, struct mp_buf *out)
+enum kafka_error
+messages_unpack(
+    int codec, struct mp_span packed, size_t len_max, struct mp_buf *out)
 {
 	switch (unpack(codec, packed, len_max, out)) {
 	case 0:
@@ -51,7 +51,7 @@ add_packed(struct batch_maker *m, enum codec codec, struct mp_span packed,
 	struct mp_buf list;
 
 	mp_buf_init(&list);
-	error = unpack_list(codec, packed, len_max, &list);
+	error = messages_unpack(codec, packed, len_max, &list);
 	if (error == KAFKA_NONE)
 		error =
 		    add_list(m, mp_span(list.data, list.len), len_max, true);
@@ -199,11 +199,11 @@ put_messages(struct mp_buf *b, const struct batch *batch, uint64_t offset,
 static enum kafka_error
 open_batch(struct mp_span stored, struct batch *batch, struct mp_buf *plain)
 {
-	enum kafka_error error = batch_read(stored, batch);
+	enum kafka_error error = batch_read_stored(stored, batch);
 
 	if (error != KAFKA_NONE || batch->codec == CODEC_NONE)
 		return error;
-	error = unpack_list(
+	error = messages_unpack(
 	    batch->codec, batch->records, MESSAGES_UNPACKED_MAX, plain);
 	batch->records = mp_span(plain->data, plain->len);
 	return error;

@@ -40,6 +40,10 @@ enum kafka_error messages_to_batch(
  */
 #define MESSAGES_UNPACKED_MAX (16u << 20)
 
+/* Decompress data, like unpack().  KAFKA_NOT_ENOUGH_REPLICAS: out of memory. */
+enum kafka_error messages_unpack(
+    int codec, struct mp_span packed, size_t len_max, struct mp_buf *out);
+
 /* Properties of a read request for one partition. */
 struct messages_wanted {
 	int8_t format;	/* 0 or 1 */

@@ -67,8 +67,10 @@ partitions_add(
 	struct topic *t = partitions_find(k, topic);
 	struct partition_record layout;
 
-	if (t != NULL && t->rev == rev)
+	if (t != NULL && t->rev == rev) {
+		t->checked = cluster_changes(&k->cluster);
 		return true;
+	}
 	if (partition_record_read(record, &layout) < 0)
 		return false;
 	if (t != NULL)
@@ -82,6 +84,7 @@ partitions_add(
 	}
 	t->layout = layout;
 	t->rev = rev;
+	t->checked = cluster_changes(&k->cluster);
 	mp_buf_init(&t->name);
 	mp_put_raw(&t->name, topic.p, topic.len);
 	mp_buf_init(&t->record);
@@ -109,13 +112,14 @@ bool
 partitions_put_record(
     const struct mp_map *topic, uint32_t group, struct mp_buf *record)
 {
-	uint64_t ms = 0, bytes = 0, number, last = 0;
+	struct topic_settings s = {.tombstone_ms = TOPIC_DAY_MS};
+	uint64_t number, last = 0;
 	struct mp_cur list;
 	struct mp_map m;
 	uint32_t count;
 
-	if (mp_opt_u64(topic, "retention_ms", &ms) < 0 ||
-	    mp_opt_u64(topic, "retention_bytes", &bytes) < 0 ||
+	if (mp_opt_u64(topic, "retention_ms", &s.retention_ms) < 0 ||
+	    mp_opt_u64(topic, "retention_bytes", &s.retention_bytes) < 0 ||
 	    reply_list(topic, "partitions", &list, &count) < 0 || count == 0)
 		return false;
 	for (; count > 0; count--) {
@@ -125,7 +129,7 @@ partitions_put_record(
 			return false;
 		last = number > last ? number : last;
 	}
-	partition_record_begin(record, ms, bytes);
+	partition_record_begin(record, &s);
 	partition_record_add(record, (uint32_t)last + 1, &group, 1);
 	return !record->failed;
 }

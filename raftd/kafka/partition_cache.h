@@ -7,7 +7,8 @@
  * only after the topic was deleted.  The stream group then reports that the
  * partition does not exist, and partitions_check_reply() removes the entry.  A
  * server sends nothing to a group that it does not lead, so in that case it
- * reads the record again.
+ * reads the record again.  It also reads the record again after any topic was
+ * deleted or got new settings (spread_settings.h).
  *
  * The record of a topic is written before the partitions are created in the
  * stream groups.  Before a server handles its first request for a topic, it
@@ -42,6 +43,8 @@ struct topic {
 	struct mp_buf record;
 	struct partition_record layout; /* parsed record */
 	uint64_t rev;			/* revision of the record */
+	/* value of cluster_changes() when the record was last read */
+	uint64_t checked;
 	/* ID of the last Metadata response that included this topic */
 	uint64_t list_id;
 	/* is_created[i]: the group layout.group[i] has all of its partitions of

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define POLICY "policy="
+
 /*
  * Read a decimal number followed by the character `end`, and advance `s` past
  * that character.
@@ -77,6 +79,25 @@ read_run(struct mp_span *s, struct partition_record *p)
 	return 0;
 }
 
+/* Read the fields before the partitions, and the space after them. */
+static int
+read_settings(struct mp_span *s, struct topic_settings *out)
+{
+	const size_t len = strlen(POLICY);
+
+	*out = (struct topic_settings)TOPIC_SETTINGS_DEFAULT;
+	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_ms) < 0 ||
+	    read_decimal(s, ' ', UINT64_MAX, &out->retention_bytes) < 0)
+		return -EBADMSG;
+	if (s->len < len || memcmp(s->p, POLICY, len) != 0)
+		return 0;
+	*s = mp_span(s->p + len, s->len - len);
+	if (read_decimal(s, ',', CLEANUP_BOTH, &out->cleanup) < 0 ||
+	    read_decimal(s, ',', INT64_MAX, &out->tombstone_ms) < 0)
+		return -EBADMSG;
+	return read_decimal(s, ' ', INT64_MAX, &out->lag_ms);
+}
+
 int
 partition_record_read(struct mp_span record, struct partition_record *out)
 {
@@ -93,8 +114,7 @@ partition_record_read(struct mp_span record, struct partition_record *out)
 	s = mp_span(text.data, text.len);
 	if (text.failed)
 		ret = -ENOMEM;
-	else if (read_decimal(&s, ' ', UINT64_MAX, &p.retention_ms) == 0 &&
-		 read_decimal(&s, ' ', UINT64_MAX, &p.retention_bytes) == 0)
+	else if (read_settings(&s, &p.settings) == 0)
 		ret = s.len > 0 ? 0 : -EBADMSG;
 	while (ret == 0 && s.len > 0)
 		ret = read_run(&s, &p);
@@ -124,12 +144,33 @@ put_decimal(struct mp_buf *b, uint64_t n, char separator)
 }
 
 void
-partition_record_begin(
-    struct mp_buf *record, uint64_t retention_ms, uint64_t retention_bytes)
+partition_record_begin(struct mp_buf *record, const struct topic_settings *s)
 {
-	put_decimal(record, retention_ms, ' ');
-	put_decimal(record, retention_bytes, ' ');
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+
+	put_decimal(record, s->retention_ms, ' ');
+	put_decimal(record, s->retention_bytes, ' ');
+	if (s->cleanup != usual.cleanup ||
+	    s->tombstone_ms != usual.tombstone_ms ||
+	    s->lag_ms != usual.lag_ms) {
+		mp_put_raw(record, POLICY, strlen(POLICY));
+		put_decimal(record, s->cleanup, ',');
+		put_decimal(record, s->tombstone_ms, ',');
+		put_decimal(record, s->lag_ms, ' ');
+	}
 	record->len--;
+}
+
+void
+partition_record_change(
+    struct mp_buf *record, struct mp_span old, const struct topic_settings *s)
+{
+	struct topic_settings before;
+
+	record->failed |= read_settings(&old, &before) < 0;
+	partition_record_begin(record, s);
+	mp_put_raw(record, " ", 1);
+	mp_put_raw(record, old.p, old.len);
 }
 
 void

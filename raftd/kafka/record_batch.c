@@ -23,7 +23,7 @@
 #define TRANSACTION 0x10
 
 enum kafka_error
-batch_read(struct mp_span s, struct batch *out)
+batch_read_stored(struct mp_span s, struct batch *out)
 {
 	struct kt_reader f = kt_reader(s);
 	struct batch b;
@@ -57,15 +57,26 @@ batch_read(struct mp_span s, struct batch *out)
 	if ((attributes & COMPRESSION) > COMPRESSION_LAST)
 		return KAFKA_UNSUPPORTED_COMPRESSION;
 	if (b.count == 0 || b.count > INT32_MAX || last < 0 ||
-	    (uint32_t)last != b.count - 1 ||
+	    (uint32_t)last < b.count - 1 ||
 	    (attributes & (CONTROL | TRANSACTION)) != 0 || b.producer < -1 ||
 	    (b.producer >= 0 && (b.epoch < 0 || b.sequence < 0)))
 		return KAFKA_INVALID_RECORD;
 	b.time = time > 0 ? (uint64_t)time : 0;
+	b.offsets = (uint32_t)last + 1;
 	b.codec = attributes & COMPRESSION;
 	b.records = mp_span(f.p, (size_t)(f.end - f.p));
 	*out = b;
 	return KAFKA_NONE;
+}
+
+enum kafka_error
+batch_read(struct mp_span s, struct batch *out)
+{
+	enum kafka_error error = batch_read_stored(s, out);
+
+	return error == KAFKA_NONE && out->offsets != out->count
+		   ? KAFKA_INVALID_RECORD
+		   : error;
 }
 
 void
@@ -100,23 +111,45 @@ batch_begin(struct batch_maker *m, struct mp_buf *b, uint64_t offset)
 	kt_put_i32(b, 0); /* number of records */
 }
 
+/* Write the fields before the key to m->record. */
+static void
+begin_record(struct batch_maker *m, int64_t time, uint32_t place)
+{
+	struct mp_buf *r = &m->record;
+
+	if (m->count++ == 0)
+		m->first_time = m->last_time = time;
+	if (time > m->last_time)
+		m->last_time = time;
+	m->last = place;
+	m->b->failed |= r->failed;
+	mp_buf_reset(r);
+	kt_put_i8(r, 0); /* attributes */
+	kt_put_zigzag(r, (int64_t)((uint64_t)time - (uint64_t)m->first_time));
+	kt_put_zigzag(r, place);
+}
+
 void
 batch_add(struct batch_maker *m, int64_t time, struct mp_span key,
     struct mp_span value)
 {
 	struct mp_buf *r = &m->record;
 
-	if (m->count == 0)
-		m->first_time = m->last_time = time;
-	if (time > m->last_time)
-		m->last_time = time;
-	mp_buf_reset(r);
-	kt_put_i8(r, 0); /* attributes */
-	kt_put_zigzag(r, (int64_t)((uint64_t)time - (uint64_t)m->first_time));
-	kt_put_zigzag(r, m->count++); /* offset, relative to the first */
+	begin_record(m, time, m->count);
 	kt_put_packed(r, key);
 	kt_put_packed(r, value);
 	kt_put_zigzag(r, 0); /* no headers */
+	kt_put_packed(m->b, mp_span(r->data, r->len));
+}
+
+void
+batch_add_encoded(
+    struct batch_maker *m, int64_t time, uint32_t place, struct mp_span content)
+{
+	struct mp_buf *r = &m->record;
+
+	begin_record(m, time, place);
+	mp_put_raw(r, content.p, content.len);
 	kt_put_packed(m->b, mp_span(r->data, r->len));
 }
 
@@ -135,7 +168,7 @@ batch_end(struct batch_maker *m)
 		return;
 	}
 	kt_set_i32(b, m->at + 8, (int32_t)(len - LENGTH_FROM));
-	kt_set_i32(b, m->at + LAST_AT, (int32_t)(m->count - 1));
+	kt_set_i32(b, m->at + LAST_AT, (int32_t)m->last);
 	kt_set_i64(b, m->at + TIMES_AT, m->first_time);
 	kt_set_i64(b, m->at + TIMES_AT + 8, m->last_time);
 	kt_set_i32(b, m->at + COUNT_AT, (int32_t)m->count);

@@ -5,7 +5,7 @@
  * attributes and everything after them.  The first offset and the leader epoch
  * are before the attributes, so they can change without a new checksum.  The
  * offset is set when the batch is served.  Batches are decompressed only for
- * clients that do not support batches (old_messages.h).
+ * clients that do not support batches (old_messages.h), and for compaction.
  *
  *	offset size
  *	     0    8 offset of the first record
@@ -30,7 +30,8 @@
 
 struct batch {
 	uint32_t count;
-	uint64_t time; /* largest time of a record, or 0 */
+	uint32_t offsets; /* more than `count` if compaction has left gaps */
+	uint64_t time;	  /* largest time of a record, or 0 */
 	int64_t first_time;
 	int codec;		/* enum codec of raftctl/unpack */
 	struct mp_span records; /* points into the input */
@@ -45,6 +46,8 @@ struct batch {
  * one batch.
  */
 enum kafka_error batch_read(struct mp_span, struct batch *);
+/* Like batch_read(), but allow gaps between the offsets. */
+enum kafka_error batch_read_stored(struct mp_span, struct batch *);
 
 /*
  * Append a stored batch to b for a consumer, and set the offset of its first
@@ -61,6 +64,7 @@ struct batch_maker {
 	struct mp_buf *b;
 	size_t at; /* position of the batch in b */
 	uint32_t count;
+	uint32_t last; /* offset of the last record, relative to the batch */
 	int64_t first_time, last_time;
 	struct mp_buf record; /* buffer for one record */
 };
@@ -68,6 +72,12 @@ struct batch_maker {
 void batch_begin(struct batch_maker *, struct mp_buf *b, uint64_t offset);
 void batch_add(struct batch_maker *, int64_t time, struct mp_span key,
     struct mp_span value);
+/*
+ * Add a record at a relative offset.  `content` contains the encoded key, value
+ * and headers.
+ */
+void batch_add_encoded(
+    struct batch_maker *, int64_t time, uint32_t place, struct mp_span content);
 void batch_end(struct batch_maker *);
 
 /*

@@ -49,6 +49,7 @@ stop_kafka(struct process *d)
 	request_free_calls(k);
 	cluster_close(k);
 	partitions_close(k);
+	cleaner_close(k);
 	slots_close(k);
 	coordinator_close(k);
 	tails_free(k->tails);

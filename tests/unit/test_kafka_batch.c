@@ -34,11 +34,11 @@ make_batch(uint8_t codec, const void *content, size_t len)
 }
 
 static int
-add_record(void *ctx, uint64_t place, struct mp_span value)
+add_record(void *ctx, uint64_t place, int64_t time, struct mp_span value)
 {
 	size_t len = strlen(seen);
 
-	(void)ctx;
+	(void)ctx, (void)time;
 	(void)snprintf(seen + len, sizeof(seen) - len, "%d=%.*s;", (int)place,
 	    (int)value.len, (const char *)value.p);
 	return -1;

@@ -23,13 +23,15 @@ START_TEST(test_partitions_use_the_groups_in_turn)
 	struct partition_record p;
 
 	mp_buf_init(&b);
-	partition_record_begin(&b, 3600000, 0);
+	partition_record_begin(
+	    &b, &(struct topic_settings){
+		    .retention_ms = 3600000, .tombstone_ms = TOPIC_DAY_MS});
 	partition_record_add(&b, 5, first, 3);
 	partition_record_add(&b, 2, later, 1);
 	ck_assert_mem_eq(b.data, "3600000 0 5=4,7,3 2=9", b.len);
 	ck_assert_int_eq(partition_record_read(mp_span(b.data, b.len), &p), 0);
-	ck_assert_uint_eq(p.retention_ms, 3600000);
-	ck_assert_uint_eq(p.retention_bytes, 0);
+	ck_assert_uint_eq(p.settings.retention_ms, 3600000);
+	ck_assert_uint_eq(p.settings.retention_bytes, 0);
 	ck_assert_uint_eq(p.parts, 7);
 	for (uint32_t i = 0; i < p.parts; i++)
 		ck_assert_uint_eq(partition_record_group(&p, i), want[i]);
