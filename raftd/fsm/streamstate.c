@@ -377,7 +377,7 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 int
 stream_skip_entry(struct stream_part *p, uint64_t index)
 {
-	/* If the partition has no dirty segment, no scan will reach this entry. */
+	/* Without a dirty segment, no scan will reach this entry. */
 	if (p->marks == p->clean.pieces)
 		return 0;
 	if (stream_reserve(
@@ -535,12 +535,10 @@ stream_retain(struct fsm *f, struct stream_part *p)
 	}
 }
 
-/* Remove the segments that end at or before p->start. */
+/* Remove the segments that end at or before an offset. */
 static void
-drop_trimmed_segments(struct fsm *f, struct stream_part *p)
+drop_segments_before(struct fsm *f, struct stream_part *p, uint64_t offset)
 {
-	uint64_t offset = p->start;
-
 	while (p->marks > 0 &&
 	       (p->marks > 1 ? p->mark[1].offset : p->end) <= offset)
 		drop_first_segment(f, p);
@@ -550,7 +548,7 @@ void
 stream_segments_replaced(struct fsm *f, struct stream_part *p)
 {
 	drop_unused_skips(p);
-	drop_trimmed_segments(f, p);
+	drop_segments_before(f, p, p->start);
 	stream_reset_age(f, p);
 	drop_old_segments(f, p);
 	streamclean_set_due(f, p);
@@ -563,7 +561,7 @@ stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
 	if (offset <= p->start)
 		return;
 	p->start = offset;
-	drop_trimmed_segments(f, p);
+	drop_segments_before(f, p, offset);
 	stream_changed(f, p);
 }
 

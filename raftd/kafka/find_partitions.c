@@ -236,8 +236,8 @@ on_notes_written(
 }
 
 /*
- * Write the topic's settings notes (spread_settings.h) again, because its record
- * changed while its partitions were being created.
+ * Write the topic's settings notes (spread_settings.h) again, because its
+ * record changed while its partitions were being created.
  */
 static void
 write_settings_notes(struct request *r, struct part *p, const struct topic *t)

@@ -1,5 +1,5 @@
 /*
- * spread_settings.c - pass the changed settings of a topic to its stream groups.
+ * spread_settings.c - pass changed settings of a topic to its stream groups.
  */
 #include "raftd/kafka/spread_settings.h"
 

@@ -1,10 +1,10 @@
 /*
- * spread_settings.h - pass the changed settings of a topic to its stream groups.
+ * spread_settings.h - pass changed settings of a topic to its stream groups.
  *
  * The transaction that changes a topic's record also writes these keys:
  *
- *	raftkit/kafka/settings			makes all servers check their cache
- *	raftkit/kafka/settings/GROUP/TOPIC	a note for each group of the topic
+ *	raftkit/kafka/settings			all servers check their cache
+ *	raftkit/kafka/settings/GROUP/TOPIC	a note for each of its groups
  *
  * The leader of a group sees the note, copies the settings from the record to
  * the group, and deletes the note.  A change therefore takes effect even if

@@ -195,7 +195,14 @@ def large():
     """A record exceeds --value-max once it is decompressed."""
     create("large")
     write("large", [(b"first", None)])
-    write("large", [(b"a", b"old"), (b"big", b"x" * 3000000)], "gzip")
+    # With these options, both records are in the same batch.
+    producer = kafka.KafkaProducer(
+        bootstrap_servers=BROKERS, compression_type="gzip", linger_ms=60000,
+        batch_size=9000000, max_request_size=9000000, api_version=(2, 0))
+    sent = [producer.send("large", key=key, value=value)
+            for key, value in ((b"a", b"old"), (b"big", b"x" * 3000000))]
+    producer.flush(60)
+    check([s.get().offset for s in sent], [1, 2])
     write("large", [(b"b", b"1"), (b"b", b"2"), (b"a", None), filler()])
     alter("large", cleanup_policy="compact", delete_retention_ms=0)
     wait_until(lambda: offsets("large"), [1, 2, 4, 5, 6])
