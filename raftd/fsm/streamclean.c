@@ -19,7 +19,7 @@
 
 #include "raftd/fsm/streamstate.h"
 
-/* This many dirty bytes are cleaned at once, fewer bytes after a pause. */
+/* Clean this many dirty bytes at once, and fewer bytes after a pause. */
 #define DIRTY_BYTES (16u * 1024)
 #define DIRTY_PAUSE_MS 5000
 /* A run adds no segment after this many dirty offsets, to limit its memory. */
