@@ -47,6 +47,8 @@
  *		could be too large for a client.
  *		Clients can activate the alarm NOSPACE (alarm.h).
  *		One entry can renew many leases (lease_batch.h).
+ *		The settings of a topic can change, and its partitions can be
+ *		compacted (streamclean.c).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of

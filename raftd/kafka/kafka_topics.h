@@ -10,8 +10,6 @@
 #include "raftd/kafka/kafka_request.h"
 
 #define TOPICS_PARTITIONS_MAX 10000 /* partitions per topic */
-/* Default retention time, as in Kafka. */
-#define TOPICS_RETENTION_MS (7ll * 24 * 3600 * 1000)
 
 /* Maximum number of times that a request waits for the removal of a topic. */
 #define TOPICS_ATTEMPTS_MAX 20

@@ -262,7 +262,6 @@ read_topic_name(struct request *r, struct part *p)
 	}
 	p->topic = field_text(r);
 	field_end(r);
-	p->time = TOPICS_RETENTION_MS;
 	if (!topics_is_name(p->topic))
 		p->error = KAFKA_INVALID_TOPIC;
 }

@@ -7,6 +7,7 @@
  *	raftkit/kafka/readers			coordinator_slots.h
  *	raftkit/kafka/removed/GROUP/TOPIC	remove_topics.h
  *	raftkit/kafka/removals			updated with each removal note
+ *	raftkit/kafka/settings[/GROUP/TOPIC]	spread_settings.h
  */
 #ifndef RAFTD_KAFKA_OWN_KEYS_H
 #define RAFTD_KAFKA_OWN_KEYS_H

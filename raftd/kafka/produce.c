@@ -17,6 +17,7 @@
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/old_messages.h"
 #include "raftd/kafka/record_batch.h"
+#include "raftd/kafka/topic_settings.h"
 
 #define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
 #define APPEND_MS_MAX 60000
@@ -92,6 +93,8 @@ append_batch(struct request *r, struct part *p, uint32_t timeout_ms)
 
 	mp_buf_init(&made);
 	p->error = convert_batch(r, &data, &batch, &made);
+	if (p->error == KAFKA_NONE)
+		p->error = settings_check_batch(r->kafka, p->topic, &batch);
 	if (p->error != KAFKA_NONE) {
 		mp_buf_release(&made);
 		return;

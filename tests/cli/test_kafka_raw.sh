@@ -84,8 +84,8 @@ is "DescribeLogDirs reports the sizes of the requested partitions" \
 
 is "the server handles 50 commits of a client that disconnected" \
     "$(raw commit)" 50
-is "a change of topic settings accepts only the current values" \
-    "$(raw alter)" "(['retention.bytes', 'retention.ms'], [0, 0, 40, 40, 40, 0, 0, 40, 40])"
+is "a change of topic settings accepts valid values only" \
+    "$(raw alter)" "(['cleanup.policy', 'delete.retention.ms', 'min.compaction.lag.ms', 'retention.bytes', 'retention.ms'], [0, 0, 0, 0, 0, 0, 0, 0, 40])"
 
 is "a consumer group can commit the offsets -1 and -2" "$(raw unset)" "7 -1 -2"
 
