@@ -734,6 +734,17 @@ conf_tls(const struct conf *c, struct tls_files *client, struct tls_files *peer)
 		    p->ca, p->cert, p->key, client->authority};
 }
 
+const char *
+conf_own_address(const struct conf *c)
+{
+	if (c->advertise[0] != '\0')
+		return c->advertise;
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		if (c->bootstrap[i].id == c->id)
+			return c->bootstrap[i].address;
+	return c->peer;
+}
+
 /* Check that all three TLS files are set, or none of them. */
 static int
 check_tls_complete(
@@ -838,6 +849,16 @@ check_kafka(const struct conf *c, struct errtext *et)
 			    : 0;
 }
 
+/* Return the advice for an address that `peer` shares with another setting. */
+static const char *
+advise_on_peer(const struct conf *c)
+{
+	return conf_is_set(c, "peer")
+		   ? "; servers and clients need different ports"
+		   : "; 'peer' is this server's address in 'bootstrap'; "
+		     "servers and clients need different ports";
+}
+
 /*
  * Check that no address is used twice.  Port 0 may occur several times, because
  * the kernel chooses a different port each time.
@@ -866,9 +887,11 @@ check_distinct(const struct conf *c, struct errtext *et)
 		for (unsigned j = 0; j < i; j++)
 			if (strcmp(all[i].address, all[j].address) == 0)
 				return errtext(et, -EINVAL,
-				    "'%s' and '%s' have the same address, '%s'",
+				    "'%s' and '%s' have the same address, "
+				    "'%s'%s",
 				    all[j].setting, all[i].setting,
-				    all[i].address);
+				    all[i].address,
+				    j == 0 ? advise_on_peer(c) : "");
 	}
 	return 0;
 }
@@ -1055,6 +1078,8 @@ read_sources(struct conf *c, struct errtext *et)
 		ret = check_all_tls_files(c, et);
 	if (ret == 0 && c->access[0] != '\0')
 		ret = check_access_rules(c, et);
+	if (ret < 0)
+		conf_check_name_user(et);
 	return ret;
 }
 

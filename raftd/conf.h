@@ -178,6 +178,8 @@ int conf_parse_text(struct conf *, const char *path, const char *text,
  * 0 or -EINVAL.
  */
 int conf_validate(struct conf *, struct errtext *);
+/* Return the address at which other servers connect to this server. */
+const char *conf_own_address(const struct conf *);
 /*
  * Get the TLS files for connections with clients and with other servers.  If
  * TLS is off, `authority` is NULL.  The paths are valid as long as the

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "raftd/certificates.h"
+#include "raftd/setup_hints.h"
 
 bool
 conf_check_is_service(const char *file)
@@ -40,7 +41,27 @@ conf_check_switch_user(const char *file, struct errtext *et)
 	return 0;
 }
 
-static void
+void
+conf_check_name_user(struct errtext *et)
+{
+	const struct passwd *user;
+	char name[40];
+	size_t len;
+
+	if (et == NULL || strstr(et->text, strerror(EACCES)) == NULL)
+		return;
+	user = getpwuid(geteuid());
+	if (user != NULL)
+		(void)snprintf(name, sizeof(name), "'%.32s'", user->pw_name);
+	else
+		(void)snprintf(name, sizeof(name), "%u", (unsigned)geteuid());
+	len = strlen(et->text);
+	(void)snprintf(et->text + len, sizeof(et->text) - len,
+	    "; raftd runs as the user %s: let this user read the file", name);
+}
+
+/* Print how long a certificate is valid.  Return its context, or NULL. */
+static struct tls *
 print_certificate(
     const struct tls_files *files, enum certificate_for whom, FILE *to)
 {
@@ -49,18 +70,21 @@ print_certificate(
 	char text[CERTIFICATE_TEXT_MAX];
 
 	if (files->authority == NULL || tls_new(files, &tls, &et) < 0)
-		return;
+		return NULL;
 	certificate_describe(tls, whom, text);
 	(void)fprintf(to, "%s: %s\n", files->certificate, text);
-	tls_free(tls);
+	return tls;
 }
 
 void
 conf_check_print(const struct conf *c, FILE *to)
 {
 	struct tls_files client, peer;
+	struct tls *tls;
 
 	conf_tls(c, &client, &peer);
-	print_certificate(&client, CERTIFICATE_CLIENTS, to);
-	print_certificate(&peer, CERTIFICATE_PEERS, to);
+	tls_free(print_certificate(&client, CERTIFICATE_CLIENTS, to));
+	tls = print_certificate(&peer, CERTIFICATE_PEERS, to);
+	setup_print_hints(c, tls, to);
+	tls_free(tls);
 }

@@ -23,7 +23,12 @@ bool conf_check_is_service(const char *file);
  * service cannot read.  Return 0, or -errno with the reason.
  */
 int conf_check_switch_user(const char *file, struct errtext *);
-/* Print how long each certificate is valid.  Ignore unreadable files. */
+/* If the error text reports a denied permission, add the name of our user. */
+void conf_check_name_user(struct errtext *);
+/*
+ * Print how long each certificate is valid, and the warnings of setup_hints.h.
+ * Ignore unreadable files.
+ */
 void conf_check_print(const struct conf *, FILE *);
 
 #endif

@@ -13,7 +13,7 @@
 	"check that the address is the one in the member's setting 'peer'"
 #define FIX_HOSTS                                                            \
 	"the member's host name resolves to a loopback address: correct it " \
-	"in /etc/hosts or DNS"
+	"in /etc/hosts or DNS, and restart the member"
 #define BLOCKED                                                           \
 	"the member is running and connects to this server, so either a " \
 	"firewall blocks this address or the member listens elsewhere: "  \
@@ -42,7 +42,9 @@ struct advice {
 static const struct advice advice[] = {
     /* the network */
     {"Connection refused", LINK_NAME_LOOPBACK, FIX_HOSTS},
-    {"Connection refused", LINK_PEER_RUNS, BLOCKED},
+    {"Connection refused", LINK_PEER_RUNS,
+	BLOCKED
+	"; if you have corrected its name in /etc/hosts, restart the member"},
     {"Connection refused", 0,
 	"check that the member is running and listens on this address and "
 	"port, and that no firewall rejects the connection"},

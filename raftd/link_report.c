@@ -193,11 +193,14 @@ refusals_add(struct refusals *rs, const char *from,
 	set_origin(&new, from, hello);
 	copy_printable(new.cause, sizeof(new.cause), cause);
 	log_once_per_minute(&rs->logged, HOST_WARN,
-	    "event=link.refused peer=%llu from=%s cause=%s%s",
+	    "event=link.refused peer=%llu from=%s cause=%s%s%s",
 	    (unsigned long long)new.id,
 	    log_quote(origin, sizeof(origin), new.from),
 	    log_quote(quoted, sizeof(quoted), new.cause),
-	    format_advice(advice, link_advice(new.cause, 0)));
+	    format_advice(advice, link_advice(new.cause, 0)),
+	    new.id == 0 ? " text=\"peer 0 means that the other side has not "
+			  "sent its server ID\""
+			: "");
 	if (is_expected)
 		return;
 	old = find_entry(rs, &new);

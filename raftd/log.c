@@ -257,9 +257,18 @@ log_quote(char *buf, size_t size, const char *value)
 int
 log_start_failed(int status, const char *cause)
 {
-	char quoted[400];
+	return log_start_advice(status, cause, NULL);
+}
 
-	log_event(HOST_ERROR, "event=start.failed status=%d cause=%s", status,
-	    log_quote(quoted, sizeof(quoted), cause));
+int
+log_start_advice(int status, const char *cause, const char *advice)
+{
+	char quoted[400], quoted_advice[440] = "";
+
+	if (advice != NULL)
+		(void)log_quote(quoted_advice, sizeof(quoted_advice), advice);
+	log_event(HOST_ERROR, "event=start.failed status=%d cause=%s%s%s",
+	    status, log_quote(quoted, sizeof(quoted), cause),
+	    advice != NULL ? " advice=" : "", quoted_advice);
 	return status;
 }

@@ -47,6 +47,8 @@ const char *log_quote(char *buf, size_t size, const char *value);
 
 /* Log why raftd cannot start, and return the given exit status. */
 int log_start_failed(int status, const char *cause);
+/* Do the same, and add the field `advice` unless it is NULL. */
+int log_start_advice(int status, const char *cause, const char *advice);
 
 /*
  * Rate limit for log lines that untrusted clients can trigger.  Lines above the

@@ -42,6 +42,7 @@
 #include "raftd/service.h"
 #include "raftd/setup_hints.h"
 #include "raftd/snapshot_thread.h"
+#include "raftd/start_advice.h"
 #include "raftd/start_gateways.h"
 #include "raftd/start_groups.h"
 #include "raftd/storage.h"
@@ -422,7 +423,10 @@ set_limits(struct server *s)
 			      : fds / 2;
 		clients /= each;
 		log_event(HOST_WARN,
-		    "event=limit connections=%llu descriptors=%llu",
+		    "event=limit connections=%llu descriptors=%llu "
+		    "text=\"the limit of open files allows only this many "
+		    "clients; if you need more, raise LimitNOFILE or ulimit "
+		    "-n\"",
 		    (unsigned long long)clients, (unsigned long long)fds);
 	}
 	opt.connections_max = (uint32_t)clients;
@@ -1125,7 +1129,7 @@ open_gateway(struct server *s, enum gateway_kind f, const char *address,
 	if (ret == 0 && addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
 		ret = errtext(
 		    et, -errno, "cannot set the mode of '%s': %m", addr.path);
-	return ret;
+	return start_name_setting(s->conf, gateway_name[f], ret, et);
 }
 
 static int
@@ -1189,7 +1193,7 @@ open_sockets(struct server *s, struct errtext *et)
 		if (ret == 0)
 			ret = net_listen(&addr, &s->client[i], et);
 		if (ret < 0)
-			return ret;
+			return start_name_setting(c, "client", ret, et);
 		s->clients = i + 1;
 		setup_check_listener("client", &s->client[i]);
 		if (addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
@@ -1201,7 +1205,7 @@ open_sockets(struct server *s, struct errtext *et)
 		if (ret == 0)
 			ret = net_listen(&addr, &s->http, et);
 		if (ret < 0)
-			return ret;
+			return start_name_setting(c, "http", ret, et);
 		setup_check_listener("http", &s->http);
 	}
 	ret = open_gateways(s, et);
@@ -1211,10 +1215,8 @@ open_sockets(struct server *s, struct errtext *et)
 	peer.addr = addr;
 	if (ret == 0 && s->group_process == NULL)
 		ret = net_listen(&addr, &peer, et);
-	if (ret < 0) {
-		setup_explain_listen(c, ret, et);
-		return ret;
-	}
+	if (ret < 0)
+		return start_name_setting(c, "peer", ret, et);
 	return peers_new(s->base, &opt, &peer, &s->peers);
 }
 
@@ -1250,15 +1252,9 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->wal_segment_size = segment_size(c);
 	o->id = c->id;
 	memcpy(o->name, c->name, sizeof(o->name));
-	memcpy(o->address, c->peer, sizeof(o->address));
-	for (i = 0; i < c->bootstrap_count; i++) {
+	memcpy(o->address, conf_own_address(c), sizeof(o->address));
+	for (i = 0; i < c->bootstrap_count; i++)
 		o->bootstrap[i] = c->bootstrap[i];
-		if (c->bootstrap[i].id == c->id)
-			memcpy(o->address, c->bootstrap[i].address,
-			    sizeof(o->address));
-	}
-	if (c->advertise[0] != '\0')
-		memcpy(o->address, c->advertise, sizeof(o->address));
 	o->bootstrap_count = c->bootstrap_count;
 	memcpy(o->join, c->join, sizeof(o->join));
 	o->join_count = c->join_count;
@@ -1437,6 +1433,7 @@ start_server(struct server *s)
 	    .want = fetch_entries,
 	    .ctx = s};
 	struct errtext et = {"out of memory"};
+	char advice[START_ADVICE_MAX];
 	int ret;
 
 	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
@@ -1453,7 +1450,8 @@ start_server(struct server *s)
 		return log_start_failed(EXIT_OS, strerror(-ret));
 	ret = disk_real_open(c->dir, true, true, &s->disk, &et);
 	if (ret < 0)
-		return log_start_failed(EXIT_CREATE, et.text);
+		return log_start_advice(
+		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
 	s->has_disk = true;
 	s->shares = shares_new();
 	if (s->shares == NULL)
@@ -1465,7 +1463,8 @@ start_server(struct server *s)
 		return log_start_failed(EXIT_CONFIG, et.text);
 	ret = open_sockets(s, &et);
 	if (ret < 0)
-		return log_start_failed(exit_status_of_listen(ret), et.text);
+		return log_start_advice(exit_status_of_listen(ret), et.text,
+		    start_advise_listen(ret, &et, advice));
 	ret = open_host(s, &et);
 	if (ret < 0)
 		return log_start_failed(exit_status_of_open(ret), et.text);

@@ -27,9 +27,10 @@ void setup_put_hints(const struct setup *, struct mp_buf *);
 /* Log a warning if the listener's host name has a loopback address. */
 void setup_check_listener(const char *setting, const struct net_listener *);
 /*
- * Add advice to the error text, after the listener for other servers has failed
- * with `error`.
+ * Print the hints that a server with this configuration would log, except those
+ * that depend on its data.  `tls` is for other servers, and can be NULL.  This
+ * function can wait for the resolver.
  */
-void setup_explain_listen(const struct conf *, int error, struct errtext *);
+void setup_print_hints(const struct conf *, const struct tls *, FILE *);
 
 #endif

@@ -97,6 +97,8 @@ check_refusal(const struct view *v, json_t *r)
 {
 	bool is_server = json_is_integer(json_object_get(r, "id"));
 	bool is_lasting = jsontext_integer(r, "for_ms") >= LASTING_MS;
+	const char *from =
+	    is_server ? " when that server connects from " : " from ";
 	char who[200] = "a connection";
 
 	if (is_server)
@@ -107,7 +109,7 @@ check_refusal(const struct view *v, json_t *r)
 	    v->is_ready && !v->is_cut_off && !(is_server && is_lasting),
 	    "%s %s%s%s: %s%s%s",
 	    is_server ? "it refuses" : "the handshake fails for", who,
-	    get_text(r, "from")[0] != '\0' ? " from " : "", get_text(r, "from"),
+	    get_text(r, "from")[0] != '\0' ? from : "", get_text(r, "from"),
 	    get_text(r, "error"), advice_separator(r), get_text(r, "advice"));
 }
 

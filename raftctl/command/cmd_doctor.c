@@ -12,6 +12,7 @@
 #include "raftctl/wire/jsontext.h"
 
 #define CLOCK_WRONG_MS 2000
+#define ENDPOINT_SOURCES "-s, RAFT_ENDPOINTS or client.conf"
 
 /*
  * Check that a server's address matches the cluster configuration.  The other
@@ -86,6 +87,18 @@ check_request_times(
 		    kind, mean, most, part);
 }
 
+/* Return the advice to append to the reason for a failed query, or "". */
+static const char *
+advise_on_query(const char *why)
+{
+	if (strstr(why, "cannot connect to ") == NULL ||
+	    (strstr(why, ": refused") == NULL &&
+		strstr(why, ": no such file") == NULL))
+		return "";
+	return "; raftd does not run there, or listens on another address: "
+	       "read its log on that machine with journalctl -u 'raftd@*'";
+}
+
 static void
 check_server(struct findings *f, const struct member_answer_row *row)
 {
@@ -99,7 +112,8 @@ check_server(struct findings *f, const struct member_answer_row *row)
 	else
 		(void)snprintf(what, sizeof(what), "server %s", row->endpoint);
 	if (st == NULL) {
-		add_finding(f, what, false, "%s", error_reason(&row->error));
+		add_finding(f, what, false, "%s%s", error_reason(&row->error),
+		    advise_on_query(error_reason(&row->error)));
 		return;
 	}
 	add_finding(f, what, true, "%s in term %lld, %lld entries to apply",
@@ -139,9 +153,10 @@ check_endpoints(struct findings *f, const struct member_answers *s)
 
 	json_object_foreach(s->stray, endpoint, why)
 	    add_finding(f, "endpoint", false,
-		"%s leads to no member (%s); if the address is outdated, "
-		"remove it from -s, RAFT_ENDPOINTS or client.conf",
-		endpoint, json_string_value(why));
+		"%s leads to no member (%s)%s; if the address is outdated, "
+		"remove it from " ENDPOINT_SOURCES,
+		endpoint, json_string_value(why),
+		advise_on_query(json_string_value(why)));
 }
 
 static int
@@ -277,9 +292,9 @@ check_clusters(struct findings *f, const struct member_answers *s)
 			json_object_get(row->status, "cluster")) != 1)
 			add_finding(f, "cluster", false,
 			    "server %llu is not in the same cluster as server "
-			    "%llu: when they were created or restored, the "
-			    "member list, cluster name, snapshot, --start or "
-			    "--advance differed; empty the directory of the "
+			    "%llu: 'bootstrap' or 'cluster' differed at their "
+			    "first start, or they were restored with different "
+			    "snapshots or options; empty the directory of the "
 			    "server that was set up incorrectly, and set it up "
 			    "again with matching options",
 			    (unsigned long long)row->id,
@@ -371,6 +386,46 @@ check_groups(
 	client_sync_close(first.sync);
 }
 
+static bool
+has_response(const struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL)
+			return true;
+	return s->members_known;
+}
+
+/* Report that no endpoint responds.  The cluster itself may be healthy. */
+static void
+report_no_response(struct findings *f, const struct member_answers *s)
+{
+	add_finding(f, "endpoint", false,
+	    "no endpoint responds; if raftd runs and an address is outdated, "
+	    "correct it in " ENDPOINT_SOURCES);
+	if (s->count > 1)
+		check_quorum(f, s);
+	else
+		add_finding(f, "quorum", false,
+		    "unknown, because the only endpoint does not respond");
+}
+
+static void
+check_cluster(
+    struct cli *cli, struct findings *f, const struct member_answers *s)
+{
+	struct wire_error e;
+
+	check_endpoints(f, s);
+	check_clusters(f, s);
+	check_quorum(f, s);
+	check_digests(f, s);
+	check_clocks(f, s);
+	check_versions(f, s);
+	check_leadership(cli, f, &e);
+	check_network(cli, f);
+	check_groups(cli, f, s);
+}
+
 int
 cmd_doctor(struct cli *cli, int argc, char **argv)
 {
@@ -385,15 +440,10 @@ cmd_doctor(struct cli *cli, int argc, char **argv)
 	if (status < 0) {
 		for (unsigned i = 0; i < s.count; i++)
 			check_server(&f, &s.rows[i]);
-		check_endpoints(&f, &s);
-		check_clusters(&f, &s);
-		check_quorum(&f, &s);
-		check_digests(&f, &s);
-		check_clocks(&f, &s);
-		check_versions(&f, &s);
-		check_leadership(cli, &f, &e);
-		check_network(cli, &f);
-		check_groups(cli, &f, &s);
+		if (has_response(&s))
+			check_cluster(cli, &f, &s);
+		else
+			report_no_response(&f, &s);
 		status = findings_print(cli, &f);
 	}
 	member_answers_release(&s);

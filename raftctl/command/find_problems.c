@@ -4,6 +4,7 @@
  */
 #include "raftctl/command/find_problems.h"
 
+#include <err.h>
 #include <getopt.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,6 +16,8 @@
 #define ASK_MS_MAX 1000 /* timeout of one request */
 /* Longest detail in one row of a table, which truncates cells at 255 bytes. */
 #define ROW_LEN_MAX 200
+/* A table repeats advice only if it is at most this long. */
+#define REPEAT_LEN_MAX 60
 
 /* ---- findings --------------------------------------------------------- */
 
@@ -200,14 +203,58 @@ get_row_len(const char *detail)
 	return blank > 0 ? blank : len;
 }
 
+/*
+ * Copy a detail, and reword the cause that servers of different clusters
+ * report.  The servers cannot change this text, because they compare it.
+ */
+static void
+reword_detail(const char *detail, char out[FINDING_LEN_MAX])
+{
+	static const char cause[] =
+	    ": created or restored with different "
+	    "members, name, snapshot, --start or --advance";
+	const char *at = strstr(detail, cause);
+
+	if (at == NULL)
+		(void)snprintf(out, FINDING_LEN_MAX, "%s", detail);
+	else
+		(void)snprintf(out, FINDING_LEN_MAX,
+		    "%.*s (created or restored differently)%s",
+		    (int)(at - detail), detail, at + strlen(cause));
+}
+
+/*
+ * Replace the advice after "; " by a reference, if an earlier finding had the
+ * same advice.  `seen` maps each advice to the subject of its first finding.
+ */
+static void
+shorten_advice(char *detail, json_t *what, json_t *seen)
+{
+	char *advice = strstr(detail, "; ");
+	const char *first;
+
+	if (advice == NULL || strlen(advice) <= REPEAT_LEN_MAX)
+		return;
+	first = json_string_value(json_object_get(seen, advice));
+	if (first == NULL)
+		(void)json_object_set(seen, advice, what);
+	else
+		(void)snprintf(advice,
+		    FINDING_LEN_MAX - (size_t)(advice - detail),
+		    "; see '%s' above", first);
+}
+
 /* Add a finding to a table.  Continue a long detail in further rows. */
 static void
-add_rows(struct output_table *t, json_t *finding)
+add_rows(struct output_table *t, json_t *finding, json_t *seen)
 {
-	const char *rest =
-	    json_string_value(json_object_get(finding, "detail"));
+	char detail[FINDING_LEN_MAX];
+	const char *rest = detail;
 	json_t *row = json_copy(finding);
 
+	reword_detail(
+	    json_string_value(json_object_get(finding, "detail")), detail);
+	shorten_advice(detail, json_object_get(finding, "what"), seen);
 	for (;;) {
 		size_t len = get_row_len(rest);
 
@@ -221,23 +268,46 @@ add_rows(struct output_table *t, json_t *finding)
 	}
 }
 
+/* Explain the subjects of a table that has a problem in a row for a member. */
+static void
+print_legend(const struct findings *f)
+{
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(f->list, i, row)
+	{
+		if (json_is_true(json_object_get(row, "ok")) ||
+		    strncmp(json_string_value(json_object_get(row, "what")),
+			"member ", 7) != 0)
+			continue;
+		(void)fflush(stdout);
+		warnx("a row 'member N' shows how the other servers see server "
+		      "N");
+		return;
+	}
+}
+
 int
 findings_print(struct cli *cli, struct findings *f)
 {
 	static const struct output_column columns[] = {
 	    {"WHAT", "what"}, {"OK", "ok"}, {"DETAIL", "detail"}, {0}};
 	struct output_table t;
-	json_t *row;
+	json_t *row, *seen = json_object();
 	size_t i;
 
 	output_begin(&t, cli->format, columns);
 	json_array_foreach(f->list, i, row)
 	{
 		if (t.format == OUTPUT_TEXT)
-			add_rows(&t, row);
+			add_rows(&t, row, seen);
 		else
 			output_record(&t, json_incref(row));
 	}
 	output_end(&t);
+	json_decref(seen);
+	if (t.format == OUTPUT_TEXT)
+		print_legend(f);
 	return f->bad ? 1 : 0;
 }

@@ -323,7 +323,8 @@ query_all(struct cli *cli, const char *method, struct member_answers *s,
     struct query *queries, struct event_base *base)
 {
 	struct wire_error unknown = {.status = WIRE_UNREACHABLE,
-	    .message = "its client address is unknown"};
+	    .message = "its client address is unknown, so raftctl cannot query "
+		       "it: the server has not connected to the leader yet"};
 	uint32_t left = cli_left_ms(cli);
 	uint32_t end = left > STATUS_MS_MAX ? left - STATUS_MS_MAX : 0;
 	unsigned pending;

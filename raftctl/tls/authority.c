@@ -28,17 +28,16 @@ authority_file_error(const char *file, struct errtext *et)
 	    reason != NULL ? reason : "cannot be used");
 }
 
-/*
- * Add the certificates of a file to the list.  Return false if the file is not
- * readable.
- */
-static bool
-add_certificates(STACK_OF(X509) * list, const char *file)
+/* Add the certificates of a file to the list.  Return 0 or -errno. */
+static int
+add_certificates(STACK_OF(X509) * list, const char *file, struct errtext *et)
 {
 	BIO *in = BIO_new_file(file, "r");
-	bool added = in != NULL;
+	bool added = true;
 	X509 *x;
 
+	if (in == NULL)
+		return authority_file_error(file, et);
 	while (added && (x = PEM_read_bio_X509_AUX(in, NULL, NULL, NULL))) {
 		added = sk_X509_push(list, x) > 0;
 		if (!added)
@@ -46,7 +45,7 @@ add_certificates(STACK_OF(X509) * list, const char *file)
 	}
 	BIO_free(in);
 	ERR_clear_error();
-	return added;
+	return added ? 0 : errtext(et, -ENOMEM, "out of memory");
 }
 
 static void
@@ -212,13 +211,12 @@ refuse_foreign(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 
 	if (ours == NULL || strangers == NULL || known == NULL)
 		ret = errtext(et, -ENOMEM, "out of memory");
-	else if (!add_certificates(ours, f->authority) ||
-		 !add_certificates(strangers, f->strangers) ||
-		 !add_certificates(known, f->authority) ||
-		 !add_certificates(known, f->strangers) ||
-		 !add_certificates(known, f->certificate))
-		ret = errtext(et, -EINVAL, "cannot read '%.100s' or '%.100s'",
-		    f->strangers, f->certificate);
+	else if (add_certificates(ours, f->authority, et) < 0 ||
+		 add_certificates(strangers, f->strangers, et) < 0 ||
+		 add_certificates(known, f->authority, et) < 0 ||
+		 add_certificates(known, f->strangers, et) < 0 ||
+		 add_certificates(known, f->certificate, et) < 0)
+		ret = -EINVAL;
 	else if (has_common_authority(ours, strangers, known) ||
 		 has_common_authority(strangers, ours, known))
 		ret = errtext(et, -EINVAL,

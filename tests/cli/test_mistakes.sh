@@ -28,6 +28,7 @@ dir = /var/lib/onepeer = localhost:1|conf:4: *newline is missing before 'peer'
 name = onecluster=two|newline is missing before 'cluster'
 election = 1sid=2|newline is missing before 'id'
 client = localhost:1insecure-http = yes|before 'insecure-http'
+client = unix:p|same address, 'unix:p'; servers and clients need different ports
 END
 while read -r line; do
 	ok "raftd accepts '$line'" check "$line" || show err
@@ -36,6 +37,10 @@ bootstrap = 1=unix:/a b/1,2=unix:/a b/2=x
 dir = /data/grid=5/name=x
 election = 1s # heartbeat = 1s
 END
+
+raftd -n 1 -d d --bootstrap 1=localhost:1 -c localhost:1 --check-config 2>err
+like "raftd names the client port in 'bootstrap'" "$? $(cat err)" \
+    "78 *same address*'bootstrap'*need different ports"
 
 # ---- relative paths ---------------------------------------------------------
 
@@ -48,14 +53,68 @@ mv etc/own.key .
 echo broken >etc/own.key
 ok "a file in the current directory comes first" raftd -f etc/conf --check-config
 
+# ---- certificates -----------------------------------------------------------
+
+{
+	authority ca
+	authority clients
+	certificate ca peer IP:127.0.0.1
+	certificate clients server IP:127.0.0.1
+} 2>openssl.log
+secure() { # ADDRESS
+	# Without these capabilities, root cannot read every file either.
+	drop=
+	[ "$(id -u)" -ne 0 ] ||
+	    drop="setpriv --bounding-set -dac_override,-dac_read_search"
+	$drop raftd -n 1 -d d --bootstrap "1=$1" --check-config \
+	    --peer-tls-ca ca.pem --peer-tls-cert peer.pem \
+	    --peer-tls-key peer.key --client-tls-ca clients.pem \
+	    --client-tls-cert server.pem --client-tls-key server.key 2>err
+}
+if secure 127.0.0.1:1 || ! grep -q setpriv err; then
+	is "--check-config does not warn of a correct certificate" \
+	    "$(grep -vc 'expires in' err)" 0
+	secure 127.0.0.2:1
+	like "--check-config warns of a certificate for another address" \
+	    "$? $(cat err)" "0 *warning: *'peer.pem' is for 127.0.0.1, but *"
+	for file in peer.pem peer.key ca.pem server.pem clients.pem; do
+		chmod 0 $file
+		secure 127.0.0.1:1
+		like "raftd names the unreadable $file and its user" \
+		    "$? $(cat err)" \
+		    "78 raftd: '$file': Permission denied; *user '$(id -un)'*"
+		chmod 600 $file
+	done
+else
+	skip "raftd names an unreadable file" "needs setpriv"
+fi
+
+# ---- paths that differ from the service's -----------------------------------
+
+STATE_DIRECTORY=$T/state/3 raftd -n 3 -d "$T/none/2" -p unix:p 2>err
+like "raftd names the data directory of its service" "$? $(cat err)" \
+    "73 *advice=*/state/3: use this directory for 'dir'*"
+RUNTIME_DIRECTORY=$T/run/3 raftd -n 3 -d three -p unix:p -c "$T/none/c" 2>err
+like "raftd names the socket directory of its service" "$? $(cat err)" \
+    "73 *advice=*/run/3: use this directory for Unix sockets*"
+
 # ---- outdated endpoints -----------------------------------------------------
+
+raftctl -t 2s -s "$T/gone" -j doctor >doctor
+like "doctor explains that its only endpoint does not respond" \
+    "$? $(jq -r '.what + ": " + .detail' doctor)" "1 server *journalctl*
+endpoint: no endpoint responds*client.conf
+quorum: unknown, because the only endpoint does not respond"
+raftctl -t 2s -s "$T/gone,$T/lost" -o text doctor >doctor
+is "the table of doctor prints the same advice only once" \
+    "$(grep -c journalctl doctor) $(grep -c "see 'server .*' above" doctor)" "1 1"
 
 lab -n 3 -- --election 2s
 raftctl -t 30s wait healthy
 raftctl -t 10s -s "$(client_of 1),$T/gone" -j doctor >doctor
 like "doctor names an endpoint that leads to no member" \
     "$(jq -r 'select(.what == "endpoint" and (.ok | not)).detail' doctor)" \
-    "*$T/gone leads to no member*client.conf"
+    "*$T/gone leads to no member*does not run*journalctl*outdated*client.conf"
 is "status lists the other members, and has no hints" \
     "$(raftctl -s "$(client_of 1)" status | jq -c '[.links[].id, .hints]')" \
     '[2,3,[]]'

@@ -127,6 +127,14 @@ named "a server names its own name with a loopback address" 16 \
     "server 16: the host name 'debian' resolves to .* 127.0.1.1"
 logged "the log warns of a name with a loopback address" 16 \
     'level=warn event=setup .*127.0.1.1'
+raftd -n 16 -d d16 --insecure --bootstrap "$all" -c debian:7000 \
+    --check-config 2>err
+like "--check-config warns of a name with a loopback address" "$? $(cat err)" \
+    "0 *warning: *127.0.1.1*set 'client'*warning: *set 'peer'*in 'client' too*"
+printf '127.0.0.1 localhost\n192.0.2.16 debian\n' >hosts
+named "a server with a corrected name asks for a restart" 16 \
+    "server 16: .* 127.0.1.1.* until you restart it"
+printf '127.0.0.1 localhost\n127.0.1.1 debian\n' >hosts
 stop
 
 # ---- TLS --------------------------------------------------------------------
@@ -138,6 +146,7 @@ named "the refusing server names a certificate from another CA" 1 \
     "server 1: .* from 127.0.0.9: .*signed by 'theirs'"
 named "the refused server learns that its CA is unknown" 9 \
     'member 1: .*unknown ca: .* refuses our certificate; .*same CA'
+logged "the log explains the ID 0" 1 'link.refused peer=0 .*not sent its server ID'
 stop
 
 member 10 expired
@@ -172,13 +181,17 @@ secure 12 good --bootstrap "${all%:7001}:7010"
 named "status names a different bootstrap list" 1 \
     "member 12: .*another cluster.*'bootstrap' and 'cluster' must be the same"
 named "the refusing server names a different bootstrap list" 1 \
-    'server 1: it refuses server 12 \(127.0.0.12:7001\) .*another cluster'
+    'server 1: it refuses server 12 \(127.0.0.12:7001\) when that .*another cluster'
 continues() {
-	raftctl -t 2s -s "$T/1.c" -o text doctor >doctor.txt
+	raftctl -t 2s -s "$T/1.c" -o text doctor >doctor.txt 2>doctor.err
 	grep -qE "^ +'bootstrap' and .* start it again\$" doctor.txt
 }
 ok "the table of doctor continues a long finding in the next row" \
     wait_for 30 continues || show doctor.txt
+is "the table of doctor omits the options of a restore" \
+    "$(grep -c -e --advance doctor.txt)" 0
+ok "doctor explains the rows for members" \
+    grep -q "'member N' shows how the other servers see" doctor.err
 stop
 member 12 good
 named "a server names the difference from its first list" 12 \
@@ -193,6 +206,10 @@ must_fail "a server with the ID of another machine does not start" 71 \
     raftd -n 2 -d wrong --insecure --bootstrap 1=127.0.0.1:7100,2=192.0.2.2:7100
 like "the error blames the ID or the list" "$(cat err)" \
     "*server 2 in 'bootstrap'*check 'id'*"
+must_fail "a clone with another address does not start" 71 \
+    raftd -n 2 -d wrong --insecure --bootstrap 2=192.0.2.2:7100 -c 192.0.2.2:7000
+like "the error names the setting, and what a clone needs" "$(cat err)" \
+    "*'client' must be*does not have that address*cloned machine*empty data*"
 
 # ---- without TLS ------------------------------------------------------------
 
