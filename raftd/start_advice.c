@@ -28,8 +28,8 @@ start_name_setting(
 
 /*
  * Advise to use the directory that systemd provides for `what`.  `variable` is
- * described in systemd.exec(5).  Return NULL if `error` has another cause, or if
- * `text` already contains that directory.
+ * described in systemd.exec(5).  Return NULL if `error` has another cause, or
+ * if `text` already contains that directory.
  */
 static const char *
 advise_service(int error, const char *text, const char *variable,
