@@ -9,6 +9,7 @@
 #include "raftwal/disk.h"
 
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 
 #include <assert.h>
@@ -16,6 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -418,6 +420,8 @@ open_real(const char *dir, bool create, bool lock, bool for_owner,
 {
 	struct real *r;
 	struct stat st;
+	/* In some containers, root cannot open the files of other users. */
+	const bool may_give = prctl(PR_CAPBSET_READ, CAP_DAC_OVERRIDE) == 1;
 	bool made = false;
 	int error;
 
@@ -426,7 +430,8 @@ open_real(const char *dir, bool create, bool lock, bool for_owner,
 		return errtext(et, -ENOMEM, "out of memory");
 	r->lock = -1;
 	if (create) {
-		made = owner_mkdir_data(dir) == 0;
+		made = (for_owner || may_give ? owner_mkdir_data(dir)
+					      : mkdir(dir, 0700)) == 0;
 		if (!made && errno != EEXIST) {
 			error = -errno;
 			free(r);
@@ -440,7 +445,8 @@ open_real(const char *dir, bool create, bool lock, bool for_owner,
 		    et, -errno, "cannot open '%s': %s", dir, strerror(errno));
 		goto fail;
 	}
-	r->for_owner = for_owner || (fstat(r->dir, &st) == 0 && st.st_uid != 0);
+	r->for_owner = for_owner ||
+		       (may_give && fstat(r->dir, &st) == 0 && st.st_uid != 0);
 	if (create && (error = sync_parent(r->dir, made)) < 0) {
 		errtext(et, error,
 		    "cannot sync the parent directory of '%s': %s", dir,

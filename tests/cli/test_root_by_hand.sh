@@ -27,4 +27,18 @@ kill $server
 wait $server
 is "all files belong to the owner of the directory" \
     "$(find d ! \( -uid 65534 -gid 65534 \))" ""
+
+# Root could not open its files again if it gave them away without this right.
+set -- setpriv --inh-caps=-all --bounding-set=-dac_override,-dac_read_search
+mkdir -m 770 shared
+chown 65534:0 shared
+"$@" "$(command -v raftd)" -n 1 -d "$T/shared" --bootstrap "1=unix:$T/p" \
+    -c "unix:$T/c" 2>log &
+child $!
+if "$@" "$(command -v raftd)" --version >/dev/null 2>&1; then
+	ok "root without CAP_DAC_OVERRIDE can use a shared directory" \
+	    raftctl put k v || show log
+else
+	skip "root without CAP_DAC_OVERRIDE" "raftd cannot run in this way"
+fi
 end
