@@ -12,8 +12,8 @@
 #include "raftd/net.h"
 
 #define DIGITS "0123456789"
-/* Shorter names of settings, such as "id", are often the end of a word. */
-#define DISTINCT_NAME_LEN 4
+/* Shorter names of settings, such as "name", are often the end of a word. */
+#define DISTINCT_NAME_LEN 5
 
 static bool
 is_socket_path(const char *address)

@@ -144,7 +144,10 @@ check_server(struct findings *f, const struct member_answer_row *row)
 	check_certificate(f, what, st, "peer_cert_days", "other servers");
 }
 
-/* Report the endpoints of this client that do not lead to a member. */
+/*
+ * Warn of endpoints of this client that do not lead to a member.  They are no
+ * fault of the cluster, so they do not change the exit status.
+ */
 static void
 check_endpoints(struct findings *f, const struct member_answers *s)
 {
@@ -152,7 +155,7 @@ check_endpoints(struct findings *f, const struct member_answers *s)
 	json_t *why;
 
 	json_object_foreach(s->stray, endpoint, why)
-	    add_finding(f, "endpoint", false,
+	    add_finding(f, "endpoint", true,
 		"%s leads to no member (%s)%s; if the address is outdated, "
 		"remove it from " ENDPOINT_SOURCES,
 		endpoint, json_string_value(why),

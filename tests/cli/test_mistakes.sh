@@ -35,6 +35,7 @@ while read -r line; do
 done <<'END'
 bootstrap = 1=unix:/a b/1,2=unix:/a b/2=x
 dir = /data/grid=5/name=x
+dir = /data/hostname=a
 election = 1s # heartbeat = 1s
 END
 
@@ -112,8 +113,8 @@ is "the table of doctor prints the same advice only once" \
 lab -n 3 -- --election 2s
 raftctl -t 30s wait healthy
 raftctl -t 10s -s "$(client_of 1),$T/gone" -j doctor >doctor
-like "doctor names an endpoint that leads to no member" \
-    "$(jq -r 'select(.what == "endpoint" and (.ok | not)).detail' doctor)" \
+like "doctor only warns of an endpoint that leads to no member" \
+    "$(jq -r 'select(.what == "endpoint" and .ok).detail' doctor)" \
     "*$T/gone leads to no member*does not run*journalctl*outdated*client.conf"
 is "status lists the other members, and has no hints" \
     "$(raftctl -s "$(client_of 1)" status | jq -c '[.links[].id, .hints]')" \
