@@ -340,6 +340,11 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'producer', 'epoch' and 'seq' must be given "
 		    "together");
+	/* The saved state cannot contain longer data. */
+	if (a->method == STREAM_MEMBERS && a->data.len > WIRE_VALUE_LEN_MAX)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the members are too large: %zu bytes, the limit is %zu",
+		    a->data.len, (size_t)WIRE_VALUE_LEN_MAX);
 	if (a->method == STREAM_APPEND_VALUES)
 		a->count = a->list_count;
 	else if ((a->given & STREAM_HAS_COUNT) == 0)

@@ -1019,6 +1019,21 @@ START_TEST(test_positions_expire_a_week_after_the_last_member)
 }
 END_TEST
 
+START_TEST(test_members_that_could_not_be_loaded_are_refused)
+{
+	struct fsm_command c = {.method = mp_span("stream.members", 14)};
+	void *data = calloc(1, WIRE_VALUE_LEN_MAX + 1);
+
+	ck_assert_ptr_nonnull(data);
+	mp_put_array(&params, 2);
+	mp_put_str(&params, "me");
+	mp_put_bin(&params, data, WIRE_VALUE_LEN_MAX + 1);
+	free(data);
+	c.params = mp_span(params.data, params.len);
+	ck_assert_int_eq(stream_ops.admit(&c, &err), WIRE_TOO_LARGE);
+}
+END_TEST
+
 static void
 apply_to_topic(const char *method, const char *topic)
 {
@@ -1146,6 +1161,7 @@ main(void)
 	tcase_add_test(tc, test_positions_are_unique_and_sorted);
 	tcase_add_test(tc, test_positions_are_kept_for_a_week);
 	tcase_add_test(tc, test_positions_expire_a_week_after_the_last_member);
+	tcase_add_test(tc, test_members_that_could_not_be_loaded_are_refused);
 	tcase_add_test(tc, test_positions_are_deleted_with_their_topic);
 	tcase_add_test(tc, test_invalid_parameters_are_refused);
 	suite_add_tcase(s, tc);
