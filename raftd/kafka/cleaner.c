@@ -168,14 +168,23 @@ read_stored_batch(
 static int
 process_batch(struct cleaner *c, const struct stored_batch *b)
 {
+	const uint64_t from = c->next;
+	int error;
+
 	/* After a recovery, the range can end with a gap. */
 	if (b->offset >= c->end) {
 		c->next = c->end;
 		return 0;
 	}
 	c->next = b->offset + b->count;
-	return c->is_copying ? survivors_copy(&c->survivors, b)
-			     : survivors_scan(&c->survivors, b);
+	if (!c->is_copying)
+		return survivors_scan(&c->survivors, b);
+	error = survivors_copy(&c->survivors, b);
+	if (error != -EAGAIN)
+		return error;
+	c->is_copying = false;
+	c->copy_from = from;
+	return survivors_scan(&c->survivors, b);
 }
 
 static int
@@ -249,7 +258,7 @@ continue_run(struct kafka *k)
 
 	if (!c->is_copying && c->next >= c->end) {
 		c->is_copying = true;
-		c->next = c->survivors.options.start;
+		c->next = c->copy_from;
 	}
 	if ((c->next >= c->end && survivors_flush(&c->survivors) < 0) ||
 	    c->queue.failed)
@@ -286,6 +295,7 @@ on_run_begun(
 	o.period_ms = (retention_ms + PERIODS - 1) / PERIODS;
 	survivors_init(&c->survivors, &o);
 	c->next = o.dirty;
+	c->copy_from = o.start;
 	c->is_copying = false;
 	c->failed_reads = 0;
 	c->pieces = 0;

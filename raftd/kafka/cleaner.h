@@ -25,8 +25,9 @@ struct cleaner {
 	uint64_t partition;
 	/* current run */
 	uint64_t run, end;
-	uint64_t next;	 /* next offset to read */
-	bool is_copying; /* second pass */
+	uint64_t next;	    /* next offset to read */
+	uint64_t copy_from; /* offset at which the second pass begins */
+	bool is_copying;    /* second pass */
 	unsigned failed_reads;
 	struct survivors survivors;
 	uint64_t pieces;

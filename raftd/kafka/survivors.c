@@ -225,6 +225,16 @@ has_large_survivor(const struct survivors *s, const struct stored_batch *b,
 	return is_found;
 }
 
+/* Return true if an earlier run has copied this batch unchanged. */
+static bool
+was_unchanged(const struct survivors *s, const struct stored_batch *b,
+    const struct batch_records *records)
+{
+	return b->count > 1 && b->offset + b->count <= s->options.dirty &&
+	       (records->plain.len > 0 ||
+		   records->len_max > s->options.len_max + RECORD_SPARE);
+}
+
 int
 survivors_copy(struct survivors *s, const struct stored_batch *b)
 {
@@ -237,6 +247,9 @@ survivors_copy(struct survivors *s, const struct stored_batch *b)
 		s->has_unchanged = true;
 	} else if (error == 0 && has_large_survivor(s, b, &records)) {
 		error = copy_unchanged(s, b);
+	} else if (error == 0 && was_unchanged(s, b, &records)) {
+		s->options.dirty = b->offset;
+		error = -EAGAIN;
 	} else {
 		while (error == 0 && batch_records_next(&records, &r))
 			if (survives(s, &r, b->offset + r.place))

@@ -15,7 +15,8 @@
  *
  * A batch with a surviving record that is too large for a piece is also copied
  * unchanged.  An unchanged batch can contain old values, so the tombstones
- * after it survive, too.
+ * after it survive, too.  Before a later run unpacks such a batch, it repeats
+ * the first pass from that batch on, to find the newer records of its keys.
  *
  * These functions make no calls to raftd.
  */
@@ -67,6 +68,9 @@ void survivors_release(struct survivors *);
 /*
  * Process the next batch of the first pass, or of the second pass.  Return 0 or
  * -ENOMEM.  After an error, the pieces must not be used.
+ *
+ * survivors_copy() can also return -EAGAIN.  The caller must then repeat the
+ * first pass from this batch on, and resume the second pass with this batch.
  */
 int survivors_scan(struct survivors *, const struct stored_batch *);
 int survivors_copy(struct survivors *, const struct stored_batch *);

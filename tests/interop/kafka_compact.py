@@ -209,6 +209,9 @@ def large():
     newest = {m.key(): m.value() for m in read("large")}
     check((newest.get(b"a"), newest[b"b"], len(newest[b"big"])),
           (None, b"2", 3000000))
+    # Now the cleaner unpacks the batch.  The old value of "a" must not stay.
+    write("large", [(b"big", b"small"), filler(b"x"), filler(b"y")])
+    wait_until(lambda: offsets("large"), [4, 6, 7, 8, 9])
 
 
 def both():
