@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_types.h"
 #include "tests/fuzz/fake_raftd.h"
@@ -59,8 +60,9 @@ put_readers(struct mp_buf *b)
 {
 	mp_put_str(b, "readers");
 	mp_put_array(b, 1);
-	mp_put_map(b, 2);
+	mp_put_map(b, 3);
 	mp_put_kv_str(b, "reader", "g");
+	mp_put_kv_str(b, "members", "");
 	mp_put_str(b, "positions");
 	mp_put_array(b, 1);
 	mp_put_array(b, 5);
@@ -152,6 +154,11 @@ start_gateway(void)
 	s->has_replica = true;
 	kafka.cluster.broker[0] = (struct broker){
 	    .node = 1, .host = "h", .port = 1, .is_up = true, .is_voter = true};
+	/* Requests about consumer groups wait until the groups are loaded. */
+	for (int i = 0; !coordinator_is_here(&kafka, mp_span("g", 1)); i++) {
+		assert(i < 1000);
+		(void)event_base_loop(kafka.process.base, EVLOOP_ONCE);
+	}
 }
 
 /* Encode the requests for the protocol and return their number. */
