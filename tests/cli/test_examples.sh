@@ -8,8 +8,8 @@ examples() { # COMMAND...
 	done
 }
 
-mkdir "$T/work" "$T/work/server1" "$T/work/server2"
-cd "$T/work" || exit 71
+mkdir "$T/files" "$T/files/server1" "$T/files/server2"
+cd "$T/files" || exit 71
 for program in server reload send-mail calculator backup deploy scheduler; do
 	printf '#!/bin/sh\n' >$program
 	chmod +x $program
