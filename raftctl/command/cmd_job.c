@@ -9,6 +9,7 @@
 #include "raftctl/command/job_queue.h"
 #include "raftctl/command/job_worker.h"
 #include "raftctl/command/list_pages.h"
+#include "raftctl/command/stream_tail.h"
 #include "raftctl/wire/jsontext.h"
 #include "raftctl/wire/units.h"
 
@@ -47,11 +48,20 @@ job_add(struct job_args *a)
 	struct command append = *job;
 	char raw[] = "--raw-value", id[] = "--request-id", end[] = "--";
 	char topic[JOB_KEY_MAX], *argv[8] = {topic};
-	int argc = 1, status;
+	int argc = 1, status, streams;
 
 	if (a->argc > 1)
 		return cli_usage(
 		    cli, "'job add' takes a queue and at most one value");
+	/* A stream group would store jobs that no worker can take. */
+	streams = is_stream_group(cli);
+	if (streams < 0)
+		return cli->status;
+	if (streams > 0)
+		return cli_fail(cli, WIRE_METHOD,
+		    "cannot add a job: group '%s' is a stream group, without "
+		    "keys",
+		    cli->group);
 	topic[strlen(job_key(&a->queue, "open", "", topic)) - 1] = '\0';
 	if (a->given & 1u << RAW_VALUE)
 		argv[argc++] = raw;

@@ -143,6 +143,10 @@ wait $worker
 
 # ---- usage
 
+knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
+wait_for 30 knows_streams
+raftctl group add --streams logs >/dev/null
+must_fail "a stream group refuses a job" 76 raftctl -g logs job add q x
 must_fail "a subcommand is required" 64 raftctl job
 must_fail "a queue is required" 64 raftctl job ls
 must_fail "a queue name has no slash" 64 raftctl job add a/b x
