@@ -700,7 +700,7 @@ need_named_lease(struct need *n, const struct mp_map *m)
 static void
 need_options(struct need *n, const struct frame *f)
 {
-	struct mp_span lock = {NULL, 0};
+	struct mp_span lock = {NULL, 0}, owner = {NULL, 0};
 	struct mp_map m;
 
 	if (!access_read_options(f->params, &m))
@@ -709,6 +709,11 @@ need_options(struct need *n, const struct frame *f)
 		need_all(n, RIGHT_WRITE);
 	else if (lock.p != NULL)
 		need_key(n, RIGHT_READ, lock);
+	/* A write in a stream transaction can abort the owner's earlier one. */
+	if (mp_opt_bytes(&m, "owner", &owner, SIZE_MAX) < 0)
+		need_all(n, RIGHT_WRITE);
+	else if (owner.p != NULL)
+		need_key(n, RIGHT_WRITE, owner);
 	/* `unlock` requires a right for the lock, but none for its lease. */
 	if (!mp_span_eq(f->method, "unlock"))
 		need_named_lease(n, &m);

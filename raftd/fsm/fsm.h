@@ -96,7 +96,8 @@ struct fsm_scan {
 	uint64_t partition, born, found, time, bytes_max;
 	uint32_t count;
 	bool done;
-	bool is_late; /* the records were removed during the scan */
+	bool reads_uncommitted; /* ignore transactions */
+	bool is_late;		/* the records were removed during the scan */
 };
 
 /*
@@ -397,7 +398,7 @@ enum fsm_method_kind {
 #define FSM_LEVEL_RECOVERED 4
 #define FSM_LEVEL_ETCD 5  /* additions for clients of etcd, see level.h */
 #define FSM_LEVEL_KAFKA 5 /* additions for clients of Kafka, see level.h */
-#define FSM_LEVEL_LAST 5  /* highest level that this program knows */
+#define FSM_LEVEL_LAST 6  /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */
 #define FSM_NUMBER_MAX (UINT64_C(1) << 53)
 #define FSM_HISTORY_WEIGHT (8u * 1024 * 1024)

@@ -50,6 +50,8 @@
  *		The settings of a topic can change, and its partitions can be
  *		compacted (streamclean.c).
  *
+ *	6	Stream groups have transactions (streamtxn.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of
  * them.

@@ -19,7 +19,8 @@ const struct fsm_method stream_methods[] = {
     {"stream.append", FSM_COMMAND, FSM_RIGHT_TOPIC,
 	"topic, partition, data, {options}",
 	"bytes, integer, bytes, {count: integer, time: integer, "
-	"producer: integer, epoch: integer, seq: integer}",
+	"producer: integer, epoch: integer, seq: integer, owner: bytes, "
+	"transaction: integer, timeout_ms: integer}",
 	"append bytes that contain `count` records to a partition"},
     {"stream.create", FSM_COMMAND, FSM_RIGHT_TOPIC,
 	"topic, [partition, ...], {options}",
@@ -45,7 +46,8 @@ const struct fsm_method stream_methods[] = {
 	"return a new producer number, which is never reused"},
     {"stream.commit", FSM_COMMAND, FSM_RIGHT_WRITE,
 	"reader, [[topic, partition, offset, metadata], ...], {options}",
-	"bytes, array, {term: integer, session: string, seq: integer, "
+	"bytes, array, {term: integer, owner: bytes, transaction: integer, "
+	"timeout_ms: integer, session: string, seq: integer, "
 	"ack: integer, since: integer}",
 	"store positions of a reader for 7 days"},
     {"stream.members", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, data, {options}",
@@ -73,6 +75,12 @@ const struct fsm_method stream_methods[] = {
 	"topic, partition, {options}",
 	"bytes, integer, {run: integer, pieces: integer, tombstones: integer}",
 	"replace the oldest records with the records of a run"},
+    {"stream.end", FSM_COMMAND, FSM_RIGHT_WRITE,
+	"owner, transaction, {options}", "bytes, integer, {commit: integer}",
+	"commit or abort a transaction"},
+    {"stream.overdue", FSM_QUERY, FSM_RIGHT_WRITE, "owner, {options}",
+	"bytes, {term: integer, read: string, max_stale: integer}",
+	"a transaction that is still open after its timeout"},
     {"stream.dirty", FSM_QUERY, FSM_RIGHT_ADMIN, "topic, partition, {options}",
 	"bytes, integer, {read: string, max_stale: integer}",
 	"the next partition that needs compaction"},
@@ -83,15 +91,17 @@ const struct fsm_method stream_methods[] = {
     {"stream.read", FSM_QUERY, FSM_RIGHT_RECORDS,
 	"topic, partition, offset, {options}",
 	"bytes, integer, integer, {bytes: integer, wait: integer, "
-	"least: integer, brief: integer, read: string, max_stale: integer}",
+	"least: integer, brief: integer, uncommitted: integer, read: string, "
+	"max_stale: integer}",
 	"records from an offset on; options bytes, wait, least"},
     {"stream.find", FSM_QUERY, FSM_RIGHT_RECORDS,
 	"topic, partition, time, {options}",
-	"bytes, integer, integer, {read: string, max_stale: integer}",
+	"bytes, integer, integer, {uncommitted: integer, read: string, "
+	"max_stale: integer}",
 	"the first offset whose time stamp is at least this time"},
     {"stream.positions", FSM_QUERY, FSM_RIGHT_LIST, "reader, {options}",
-	"bytes, {after: bytes, limit: integer, members: integer, read: string, "
-	"max_stale: integer}",
+	"bytes, {after: bytes, limit: integer, members: integer, "
+	"pending: integer, read: string, max_stale: integer}",
 	"positions of a reader; with an empty name: of all readers"},
     {NULL, FSM_NO_METHOD, FSM_RIGHT_ADMIN, NULL, NULL, NULL},
 };
@@ -122,6 +132,7 @@ stream_free(struct fsm *f)
 		stream_topic_free(f, f->topic[f->topics - 1]);
 	for (uint32_t i = 0; i < f->readers; i++)
 		stream_reader_free(f->reader[i]);
+	streamtxn_release(f);
 	sessions_release(&f->sessions);
 	mp_buf_release(&f->image);
 	free(f->topic);
@@ -202,10 +213,16 @@ apply_stream_append(struct fsm *f, const struct fsm_command *c,
 	const char *cause = NULL;
 	struct stream_part *p;
 	enum wire_status st = find_or_create_part(f, a, &p, err);
+	int error;
 
 	if (st != WIRE_OK)
 		return st;
-	if (numbered)
+	error = a->transaction != 0 ? streamtxn_hold(f, p, a) : 0;
+	if (error == -ENOMEM)
+		return kvargs_no_memory(err);
+	if (error < 0)
+		cause = error == -ESTALE ? "ended" : "transactions";
+	else if (numbered)
 		cause = stream_check_batch(p, a, &offset);
 	if (cause != NULL) {
 		if (stream_skip_entry(p, c->index) < 0)
@@ -322,6 +339,11 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		stream_retain(f, NULL);
 	} else if (a->method == STREAM_PRODUCER) {
 		f->producers++;
+	} else if (a->method == STREAM_END) {
+		error = streamtxn_end(f, a);
+	} else if (a->method == STREAM_COMMIT && a->transaction != 0) {
+		error = streamtxn_add_positions(f, a);
+		known = error != -ESTALE;
 	} else if (a->method == STREAM_COMMIT) {
 		error = stream_reader_commit(f, a);
 	} else if (a->method == STREAM_MEMBERS) {
@@ -336,7 +358,7 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 	if (error == -E2BIG)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "too many readers, or too many positions for this reader");
-	if (error < 0)
+	if (error == -ENOMEM)
 		return kvargs_no_memory(err);
 	if (reply == NULL)
 		return WIRE_OK;
@@ -347,14 +369,22 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 	return WIRE_OK;
 }
 
+/* Check the option `term` against the current term. */
+static enum wire_status
+check_term(const struct stream_args *a, uint64_t term, struct wire_error *err)
+{
+	if ((a->given & STREAM_HAS_TERM) == 0 || a->term == term)
+		return WIRE_OK;
+	return kvargs_fail(err, WIRE_CONDITION, "the term is %llu, not %llu",
+	    (unsigned long long)term, (unsigned long long)a->term);
+}
+
 static enum wire_status
 stream_apply_method(struct fsm *f, const struct fsm_command *c,
     const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
-	if ((a->given & STREAM_HAS_TERM) != 0 && a->term != c->term)
-		return kvargs_fail(err, WIRE_CONDITION,
-		    "the term is %llu, not %llu", (unsigned long long)c->term,
-		    (unsigned long long)a->term);
+	if (check_term(a, c->term, err) != WIRE_OK)
+		return WIRE_CONDITION;
 	switch (a->method) {
 	case STREAM_APPEND_VALUES:
 	case STREAM_APPEND_DATA:
@@ -558,9 +588,9 @@ put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
 	for (uint32_t i = 0; i < t->parts; i++) {
 		const struct stream_part *p = t->part[i];
 		uint64_t gap = stream_gap(f, p);
-		bool any = p->marks > 0;
+		bool any = p->marks > 0, is_held = stream_stable(p) < p->end;
 
-		mp_put_map(b, 6 + (gap != 0));
+		mp_put_map(b, 6 + (gap != 0) + is_held);
 		mp_put_kv_u64(b, "partition", p->number);
 		mp_put_kv_u64(b, "start", p->start);
 		/* Include the offsets that are skipped after a recovery,
@@ -569,6 +599,8 @@ put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
 		mp_put_kv_u64(b, "end", p->end + gap);
 		if (gap != 0)
 			mp_put_kv_u64(b, "gap", gap);
+		if (is_held)
+			mp_put_kv_u64(b, "stable", stream_stable(p));
 		mp_put_kv_u64(b, "bytes", stream_bytes(p));
 		put_number(b, "first_time", any ? p->mark[0].time : 0, any);
 		put_number(
@@ -636,16 +668,7 @@ put_reader_positions(
 	mp_put_kv_bin(b, "reader", r->name, r->len);
 	mp_put_str(b, "positions");
 	mp_put_array(b, r->positions);
-	for (uint32_t i = 0; i < r->positions; i++) {
-		const struct stream_position *p = r->position[i];
-
-		mp_put_array(b, 5);
-		mp_put_bin(b, p->data, p->topic_len);
-		mp_put_u64(b, p->partition);
-		mp_put_u64(b, p->offset);
-		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
-		mp_put_u64(b, f->time - r->stamp);
-	}
+	stream_reader_put_positions(b, r, f->time - r->stamp);
 }
 
 /* List the readers that have members, in pages of about MEMBERS_PAGE bytes. */
@@ -695,9 +718,13 @@ query_positions(
 	}
 	for (uint32_t i = first; i < end; i++)
 		count += !stream_reader_has_expired(f, f->reader[i]);
-	mp_put_map(b, 3);
+	mp_put_map(b, 3 + (a->pending != 0));
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_bool(b, "more", a->topic.len == 0 && end < f->readers);
+	if (a->pending != 0) {
+		mp_put_str(b, "pending");
+		streamtxn_put_pending(f, a->topic, b);
+	}
 	mp_put_str(b, "readers");
 	mp_put_array(b, count);
 	for (uint32_t i = first; i < end; i++)
@@ -712,6 +739,8 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 	struct stream_args a;
 	enum wire_status st = streamargs_read(method, params, &a, err);
 
+	if (st == WIRE_OK && f->terms > 0)
+		st = check_term(&a, f->term[f->terms - 1].term, err);
 	if (st != WIRE_OK)
 		return st;
 	if (a.method == STREAM_TOPICS)
@@ -722,6 +751,8 @@ stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
 		query_positions(f, &a, reply);
 	else if (a.method == STREAM_DIRTY)
 		streamclean_query(f, &a, reply);
+	else if (a.method == STREAM_OVERDUE)
+		streamtxn_put_overdue(f, a.topic, reply);
 	else
 		return kvargs_fail(err, WIRE_METHOD, "not a query");
 	return WIRE_OK;

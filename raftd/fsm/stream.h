@@ -32,6 +32,10 @@
  *   stream.commit [reader, [[topic, partition, offset, metadata], ...]],
  *   stream.forget [reader], stream.members [reader, data, {term}],
  *   stream.reset [topic], stream.configure [topic, {settings}]
+ *   stream.end [owner, transaction, {commit}]
+ *	End a transaction.  With the options owner, transaction and timeout_ms,
+ *	stream.append and stream.commit write in a transaction, see streamtxn.h.
+ *	An append can then also fail with the cause "ended" or "transactions".
  *
  * Queries: stream.topics and stream.positions read only the state.  stream.read
  * and stream.find also read the log, see struct fsm_scan.

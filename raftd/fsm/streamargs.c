@@ -9,10 +9,12 @@
 #include "raftd/fsm/stream.h"
 
 #define SESSIONS                                                             \
-	(STREAM_COMMANDS & ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | \
-				       STREAM_RESET | STREAM_CLEANING))
+	(STREAM_COMMANDS &                                                   \
+	    ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | STREAM_RESET | \
+			STREAM_CLEANING | STREAM_END))
 #define RETENTION (STREAM_CREATE | STREAM_KEEP)
 #define POLICY (STREAM_CREATE | STREAM_CONFIGURE)
+#define TRANSACTIONAL (STREAM_APPEND_DATA | STREAM_COMMIT)
 #define LISTS (STREAM_TOPICS | STREAM_POSITIONS)
 /* largest sequence number of a producer, as in Kafka */
 #define SEQ_MAX INT32_MAX
@@ -88,6 +90,18 @@ static const struct option {
     {5, "pieces", STREAM_REPLACE, NUMBER, UINT32_MAX, 0, 0, AT(pieces)},
     {5, "tombstones", STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0, AT(tombstones)},
     {5, "brief", STREAM_READ, NUMBER, 1, 0, 0, AT(brief)},
+    {6, "owner", TRANSACTIONAL, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_OWNER,
+	0, AT(owner)},
+    {6, "transaction", TRANSACTIONAL, NUMBER, UINT64_MAX,
+	STREAM_HAS_TRANSACTION, 0, AT(transaction)},
+    {6, "timeout_ms", TRANSACTIONAL, NUMBER, INT32_MAX, STREAM_HAS_TIMEOUT, 0,
+	AT(timeout_ms)},
+    {6, "commit", STREAM_END, NUMBER, 1, 0, 0, AT(commit)},
+    {6, "term", STREAM_OVERDUE, NUMBER, UINT64_MAX, STREAM_HAS_TERM, 0,
+	AT(term)},
+    {6, "uncommitted", STREAM_READ | STREAM_FIND, NUMBER, 1, 0, 0,
+	AT(uncommitted)},
+    {6, "pending", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(pending)},
 #undef AT
 };
 
@@ -116,6 +130,8 @@ static const struct name {
     {5, "stream.rewrite", STREAM_REWRITE},
     {5, "stream.replace", STREAM_REPLACE},
     {5, "stream.dirty", STREAM_DIRTY},
+    {6, "stream.end", STREAM_END},
+    {6, "stream.overdue", STREAM_OVERDUE},
 };
 
 static const struct name *
@@ -302,6 +318,8 @@ static const struct {
     {STREAM_REWRITE, "tnod", "topic, partition, offset, data, {}"},
     {STREAM_REPLACE, "tn", "topic, partition, {}"},
     {STREAM_DIRTY, "en", "topic, partition, {}"},
+    {STREAM_END, "to", "owner, transaction, {}"},
+    {STREAM_OVERDUE, "e", "owner, {}"},
 };
 
 static bool
@@ -335,7 +353,14 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 {
 	const unsigned numbered =
 	    STREAM_HAS_PRODUCER | STREAM_HAS_EPOCH | STREAM_HAS_SEQ;
+	const unsigned transactional =
+	    STREAM_HAS_OWNER | STREAM_HAS_TRANSACTION | STREAM_HAS_TIMEOUT;
 
+	if ((a->given & transactional) != 0 &&
+	    (a->owner.len == 0 || a->transaction == 0 || a->timeout_ms == 0))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'owner', 'transaction' and 'timeout_ms' must be "
+		    "given together, and must not be empty or 0");
 	if ((a->given & numbered) != 0 && (a->given & numbered) != numbered)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "options 'producer', 'epoch' and 'seq' must be given "

@@ -34,13 +34,15 @@ enum stream_method {		       /* bits */
 	STREAM_REWRITE = 1 << 17,
 	STREAM_REPLACE = 1 << 18,
 	STREAM_DIRTY = 1 << 19,
+	STREAM_END = 1 << 20,
+	STREAM_OVERDUE = 1 << 21,
 };
 /* commands of streamclean.c */
 #define STREAM_CLEANING \
 	(STREAM_CONFIGURE | STREAM_CLEAN | STREAM_REWRITE | STREAM_REPLACE)
 #define STREAM_COMMANDS                                                  \
 	(((unsigned)STREAM_TOPICS - 1) | STREAM_MEMBERS | STREAM_RESET | \
-	    STREAM_CLEANING)
+	    STREAM_CLEANING | STREAM_END)
 
 enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_COUNT = 1 << 0,
@@ -57,12 +59,16 @@ enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_LIMIT = 1 << 11,
 	STREAM_HAS_AFTER = 1 << 12,
 	STREAM_HAS_TERM = 1 << 13,
+	STREAM_HAS_OWNER = 1 << 14,
+	STREAM_HAS_TRANSACTION = 1 << 15,
+	STREAM_HAS_TIMEOUT = 1 << 16,
 };
 
 struct stream_args {
 	enum stream_method method;
-	struct mp_span topic; /* topic, reader or prefix */
-	uint64_t partition, offset;
+	struct mp_span topic; /* topic, reader, owner or prefix */
+	uint64_t partition;
+	uint64_t offset; /* also a time, or the number of a transaction */
 	struct mp_span data;
 	struct mp_span raw; /* array of values, partitions or positions */
 	struct mp_cur list; /* cursor at the first element of raw */
@@ -77,6 +83,10 @@ struct stream_args {
 	uint64_t version, cleanup, lag_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;
 	uint64_t brief; /* not 0: a read may stop at the end of a segment */
+	/* options of transactions, for streamtxn.h */
+	struct mp_span owner;
+	uint64_t transaction; /* 0: the write is not in a transaction */
+	uint64_t timeout_ms, commit, uncommitted, pending;
 	/* options of a session, for session.h */
 	struct kv_args session;
 	uint32_t level; /* feature level that the method and its options need */

@@ -13,6 +13,8 @@
  * point.  A run is identified by the index of its first entry.  A later run
  * cancels it, and so does a change of the settings.  The pieces of a run need
  * no protection in the log, because the segments that they replace are older.
+ *
+ * A piece without data replaces an aborted record at the end of the range.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -44,7 +46,10 @@ offset_of(const struct stream_part *p, uint32_t i)
 	return i < p->marks ? p->mark[i].offset : p->end;
 }
 
-/* Return the number of segments that are old enough for a run. */
+/*
+ * Return the number of segments that are old enough for a run, and contain no
+ * records of open transactions.
+ */
 static uint32_t
 count_old_segments(const struct fsm *f, const struct stream_part *p)
 {
@@ -53,7 +58,8 @@ count_old_segments(const struct fsm *f, const struct stream_part *p)
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (p->mark[mid].stamp + p->topic->policy.lag_ms <= f->time)
+		if (p->mark[mid].stamp + p->topic->policy.lag_ms <= f->time &&
+		    offset_of(p, mid + 1) <= stream_stable(p))
 			low = mid + 1;
 		else
 			high = mid;

@@ -46,8 +46,8 @@ stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
  * Compute the digest of a reader.  The digest omits the time stamp, because two
  * servers that differ in the time stamp always differ in other state, too.
  */
-static struct fsm_digest
-reader_digest(const struct stream_reader *r)
+struct fsm_digest
+stream_reader_digest(const struct stream_reader *r)
 {
 	struct fsm_digest sum = digest_of(r->name, r->len);
 
@@ -100,14 +100,14 @@ stream_reader_add(struct fsm *f, struct stream_reader *r)
 	    (f->readers - i) * sizeof(*f->reader));
 	f->reader[i] = r;
 	f->readers++;
-	digest_add(&f->sum, reader_digest(r));
+	digest_add(&f->sum, stream_reader_digest(r));
 	return 0;
 }
 
 static void
 remove_reader(struct fsm *f, uint32_t i)
 {
-	digest_sub(&f->sum, reader_digest(f->reader[i]));
+	digest_sub(&f->sum, stream_reader_digest(f->reader[i]));
 	stream_reader_free(f->reader[i]);
 	f->readers--;
 	memmove(f->reader + i, f->reader + i + 1,
@@ -161,16 +161,22 @@ search_position(
 	return i;
 }
 
+static bool
+has_position(const struct stream_reader *r, uint32_t i, struct mp_span topic,
+    uint64_t partition)
+{
+	return i < r->positions &&
+	       compare_position(topic, partition, r->position[i]) == 0;
+}
+
 static int
 set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
     uint64_t offset, struct mp_span metadata)
 {
 	struct stream_position *p, **position;
 	uint32_t i = search_position(r, topic, partition);
-	bool known;
+	bool known = has_position(r, i, topic, partition);
 
-	known = i < r->positions &&
-		compare_position(topic, partition, r->position[i]) == 0;
 	if (!known && r->positions == STREAM_POSITIONS_MAX)
 		return -E2BIG;
 	p = stream_position_new(topic, partition, offset, metadata);
@@ -193,8 +199,8 @@ set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
 	return 0;
 }
 
-static struct stream_reader *
-reader_new(struct fsm *f, struct mp_span name)
+struct stream_reader *
+stream_reader_new(struct mp_span name)
 {
 	struct stream_reader *r = calloc(1, sizeof(*r) + name.len);
 
@@ -202,7 +208,15 @@ reader_new(struct fsm *f, struct mp_span name)
 		return NULL;
 	r->len = (uint32_t)name.len;
 	memcpy(r->name, name.p, name.len);
-	if (stream_reader_add(f, r) < 0) {
+	return r;
+}
+
+static struct stream_reader *
+add_new_reader(struct fsm *f, struct mp_span name)
+{
+	struct stream_reader *r = stream_reader_new(name);
+
+	if (r != NULL && stream_reader_add(f, r) < 0) {
 		free(r);
 		return NULL;
 	}
@@ -221,34 +235,117 @@ open_reader(struct fsm *f, struct mp_span name, struct stream_reader **out)
 	}
 	if (r == NULL && f->readers == STREAM_READERS_MAX)
 		return -E2BIG;
-	*out = r != NULL ? r : reader_new(f, name);
+	*out = r != NULL ? r : add_new_reader(f, name);
 	return *out == NULL ? -ENOMEM : 0;
+}
+
+/* An element of the list of stream.commit. */
+struct listed_position {
+	struct mp_span topic, metadata;
+	uint64_t partition, offset;
+};
+
+static struct listed_position
+next_position(struct mp_cur *c)
+{
+	struct listed_position p;
+	uint32_t four;
+
+	(void)mp_read_array(c, &four);
+	(void)mp_read_bytes(c, &p.topic);
+	(void)mp_read_u64(c, &p.partition);
+	(void)mp_read_u64(c, &p.offset);
+	(void)mp_read_bytes(c, &p.metadata);
+	return p;
+}
+
+int
+stream_reader_set_positions(
+    struct stream_reader *r, const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	int error = 0;
+
+	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
+		struct listed_position p = next_position(&c);
+
+		error =
+		    set_position(r, p.topic, p.partition, p.offset, p.metadata);
+	}
+	return error;
 }
 
 int
 stream_reader_commit(struct fsm *f, const struct stream_args *a)
 {
 	struct stream_reader *r;
-	struct mp_cur c = a->list;
-	struct mp_span topic, metadata;
-	uint64_t partition, offset;
-	uint32_t four;
 	int error = open_reader(f, a->topic, &r);
 
 	if (error < 0)
 		return error;
-	digest_sub(&f->sum, reader_digest(r));
-	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
-		(void)mp_read_array(&c, &four);
-		(void)mp_read_bytes(&c, &topic);
-		(void)mp_read_u64(&c, &partition);
-		(void)mp_read_u64(&c, &offset);
-		(void)mp_read_bytes(&c, &metadata);
-		error = set_position(r, topic, partition, offset, metadata);
+	digest_sub(&f->sum, stream_reader_digest(r));
+	error = stream_reader_set_positions(r, a);
+	r->stamp = f->time;
+	digest_add(&f->sum, stream_reader_digest(r));
+	return error;
+}
+
+int
+stream_reader_prepare(struct fsm *f, const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	struct stream_reader *r;
+	uint32_t added = 0;
+	int error = open_reader(f, a->topic, &r);
+
+	if (error < 0)
+		return error;
+	r->stamp = f->time;
+	for (uint32_t i = 0; i < a->list_count; i++) {
+		struct listed_position p = next_position(&c);
+
+		added +=
+		    !has_position(r, search_position(r, p.topic, p.partition),
+			p.topic, p.partition);
+	}
+	return r->positions + added > STREAM_POSITIONS_MAX ? -E2BIG : 0;
+}
+
+int
+stream_reader_merge(struct fsm *f, const struct stream_reader *from)
+{
+	struct stream_reader *r;
+	int error = open_reader(f, mp_span(from->name, from->len), &r);
+
+	if (error < 0)
+		return error;
+	digest_sub(&f->sum, stream_reader_digest(r));
+	for (uint32_t i = 0; i < from->positions && error != -ENOMEM; i++) {
+		const struct stream_position *p = from->position[i];
+
+		error = set_position(r, mp_span(p->data, p->topic_len),
+		    p->partition, p->offset,
+		    mp_span(p->data + p->topic_len, p->metadata_len));
 	}
 	r->stamp = f->time;
-	digest_add(&f->sum, reader_digest(r));
+	digest_add(&f->sum, stream_reader_digest(r));
 	return error;
+}
+
+void
+stream_reader_put_positions(
+    struct mp_buf *b, const struct stream_reader *r, uint64_t age_ms)
+{
+	for (uint32_t i = 0; i < r->positions; i++) {
+		const struct stream_position *p = r->position[i];
+
+		mp_put_array(b, 5);
+		mp_put_bin(b, p->data, p->topic_len);
+		mp_put_u64(b, p->partition);
+		mp_put_u64(b, p->offset);
+		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
+		mp_put_u64(b, age_ms);
+	}
 }
 
 int
@@ -283,40 +380,48 @@ stream_reader_set_members(
 
 	if (error < 0)
 		return error;
-	digest_sub(&f->sum, reader_digest(r));
+	digest_sub(&f->sum, stream_reader_digest(r));
 	error = stream_reader_copy_members(r, data);
 	r->stamp = f->time;
-	digest_add(&f->sum, reader_digest(r));
+	digest_add(&f->sum, stream_reader_digest(r));
 	if (is_empty(r))
 		remove_reader(f, stream_reader_search(f, name));
 	return error;
 }
 
 static bool
-is_in_topic(const struct stream_position *p, struct mp_span topic)
+is_in_topic(const struct stream_reader *r, uint32_t i, struct mp_span topic)
 {
-	return stream_compare(topic, p->data, p->topic_len) == 0;
+	return i < r->positions && stream_compare(topic, r->position[i]->data,
+				       r->position[i]->topic_len) == 0;
+}
+
+void
+stream_reader_drop_topic(struct stream_reader *r, struct mp_span topic)
+{
+	uint32_t first = search_position(r, topic, 0), end = first;
+
+	while (is_in_topic(r, end, topic))
+		free(r->position[end++]);
+	if (end == first)
+		return;
+	memmove(r->position + first, r->position + end,
+	    (r->positions - end) * sizeof(*r->position));
+	r->positions -= end - first;
 }
 
 void
 stream_readers_reset(struct fsm *f, struct mp_span topic)
 {
+	streamtxn_reset_topic(f, topic);
 	for (uint32_t i = f->readers; i > 0; i--) {
 		struct stream_reader *r = f->reader[i - 1];
-		uint32_t first = search_position(r, topic, 0), end = first;
 
-		while (
-		    end < r->positions && is_in_topic(r->position[end], topic))
-			end++;
-		if (end == first)
+		if (!is_in_topic(r, search_position(r, topic, 0), topic))
 			continue;
-		digest_sub(&f->sum, reader_digest(r));
-		for (uint32_t k = first; k < end; k++)
-			free(r->position[k]);
-		memmove(r->position + first, r->position + end,
-		    (r->positions - end) * sizeof(*r->position));
-		r->positions -= end - first;
-		digest_add(&f->sum, reader_digest(r));
+		digest_sub(&f->sum, stream_reader_digest(r));
+		stream_reader_drop_topic(r, topic);
+		digest_add(&f->sum, stream_reader_digest(r));
 		if (is_empty(r))
 			remove_reader(f, i - 1);
 	}

@@ -13,7 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/fsm/streamstate.h"
+#include "raftd/fsm/streamform.h"
 
 #define MAGIC "raftst1\n"
 #define MAGIC_LEN 8
@@ -21,16 +21,6 @@
 #define LEN_MAX (UINT64_C(4) << 30)
 
 /* ---- save -------------------------------------------------------------- */
-
-static void
-put_numbers(struct mp_buf *b, const uint64_t *n, size_t count)
-{
-	for (size_t i = 0; i < count; i++)
-		mp_put_u64(b, n[i]);
-}
-#define PUT(b, ...)                                     \
-	put_numbers(b, (const uint64_t[]){__VA_ARGS__}, \
-	    sizeof((const uint64_t[]){__VA_ARGS__}) / sizeof(uint64_t))
 
 static void
 put_marks(struct mp_buf *b, const struct stream_mark *m, uint32_t count)
@@ -71,8 +61,8 @@ put_part(struct mp_buf *b, const struct stream_part *p)
 	}
 }
 
-static void
-put_reader(struct mp_buf *b, const struct stream_reader *r)
+void
+streamsave_put_reader(struct mp_buf *b, const struct stream_reader *r)
 {
 	mp_put_bin(b, r->name, r->len);
 	mp_put_u64(b, r->stamp);
@@ -138,10 +128,11 @@ put_state(struct mp_buf *b, const struct fsm *f)
 	}
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
-		put_reader(b, f->reader[i]);
+		streamsave_put_reader(b, f->reader[i]);
 	put_sessions(b, &f->sessions);
 	if (f->recovery.offsets != 0)
 		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
+	streamtxn_save(b, f);
 }
 
 static int
@@ -210,63 +201,8 @@ streamsave_all(
 
 /* ---- load -------------------------------------------------------------- */
 
-/*
- * The saved form that is being parsed.  After the first error, the functions
- * below return only zeroes, empty strings and empty arrays.
- */
-struct input {
-	struct mp_cur c;
-	int error;
-};
-
-static int
-set_input_error(struct input *input, int error)
-{
-	if (input->error == 0)
-		input->error = error;
-	input->c.p = input->c.end;
-	return input->error;
-}
-
-static uint64_t
-get_number(struct input *input)
-{
-	uint64_t n;
-
-	if (mp_read_u64(&input->c, &n) < 0) {
-		(void)set_input_error(input, -EBADMSG);
-		return 0;
-	}
-	return n;
-}
-
-static struct mp_span
-get_bytes(struct input *input, size_t max)
-{
-	struct mp_span s;
-
-	if (mp_read_bytes(&input->c, &s) < 0 || s.len > max) {
-		(void)set_input_error(input, -EBADMSG);
-		return mp_span("", 0);
-	}
-	return s;
-}
-
-static uint32_t
-get_count(struct input *input, uint32_t max)
-{
-	uint32_t n;
-
-	if (mp_read_array(&input->c, &n) < 0 || n > max ||
-	    n > (size_t)(input->c.end - input->c.p)) {
-		(void)set_input_error(input, -EBADMSG);
-		return 0;
-	}
-	return n;
-}
-
 static void *
-new_array(struct input *input, uint32_t n, size_t size)
+new_array(struct stream_input *input, uint32_t n, size_t size)
 {
 	void *p = n == 0 ? NULL : calloc(n, size);
 
@@ -280,8 +216,8 @@ new_array(struct input *input, uint32_t n, size_t size)
  * by index begins again after the first `pieces` marks.
  */
 static struct stream_mark *
-get_marks(struct input *input, uint32_t *count, uint64_t end, uint64_t sum,
-    uint32_t pieces)
+get_marks(struct stream_input *input, uint32_t *count, uint64_t end,
+    uint64_t sum, uint32_t pieces)
 {
 	uint32_t n = get_count(input, UINT32_MAX / 2);
 	struct stream_mark *mark = new_array(input, n, sizeof(*mark));
@@ -307,7 +243,7 @@ get_marks(struct input *input, uint32_t *count, uint64_t end, uint64_t sum,
 }
 
 static void
-get_runs(struct input *input, struct stream_part *p)
+get_runs(struct stream_input *input, struct stream_part *p)
 {
 	struct stream_run *r = &p->run;
 	uint64_t pieces = get_number(input);
@@ -331,7 +267,7 @@ get_runs(struct input *input, struct stream_part *p)
 }
 
 static void
-get_producers(struct input *input, struct stream_part *p)
+get_producers(struct stream_input *input, struct stream_part *p)
 {
 	uint32_t n = get_count(input, STREAM_PRODUCERS_MAX);
 
@@ -357,7 +293,7 @@ get_producers(struct input *input, struct stream_part *p)
 }
 
 static void
-get_partition(struct input *input, struct fsm *f, struct stream_topic *t)
+get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
 {
 	uint64_t n = get_number(input);
 	struct stream_part *p;
@@ -406,7 +342,7 @@ get_partition(struct input *input, struct fsm *f, struct stream_topic *t)
 }
 
 static void
-get_topic(struct input *input, struct fsm *f)
+get_topic(struct stream_input *input, struct fsm *f)
 {
 	struct mp_span name = get_bytes(input, STREAM_TOPIC_LEN_MAX);
 	struct stream_topic *t;
@@ -441,7 +377,7 @@ get_topic(struct input *input, struct fsm *f)
 }
 
 static struct stream_position *
-get_position(struct input *input)
+get_position(struct stream_input *input)
 {
 	struct mp_span topic = get_bytes(input, STREAM_TOPIC_LEN_MAX), metadata;
 	uint64_t partition = get_number(input), offset = get_number(input);
@@ -456,19 +392,17 @@ get_position(struct input *input)
 	return p;
 }
 
-static void
-get_reader(struct input *input, struct fsm *f)
+struct stream_reader *
+streamsave_get_reader(struct stream_input *input)
 {
 	struct mp_span name = get_bytes(input, STREAM_TOPIC_LEN_MAX);
-	struct stream_reader *r = calloc(1, sizeof(*r) + name.len);
+	struct stream_reader *r = stream_reader_new(name);
 	uint32_t n;
 
 	if (r == NULL) {
 		(void)set_input_error(input, -ENOMEM);
-		return;
+		return NULL;
 	}
-	r->len = (uint32_t)name.len;
-	memcpy(r->name, name.p, name.len);
 	r->stamp = get_number(input);
 	if (mp_peek(&input->c) != MP_ARRAY &&
 	    stream_reader_copy_members(
@@ -480,8 +414,22 @@ get_reader(struct input *input, struct fsm *f)
 		r->position[r->positions] = get_position(input);
 		r->positions += r->position[r->positions] != NULL;
 	}
-	if (name.len == 0 || stream_reader_search(f, name) != f->readers ||
-	    stream_reader(f, name) != NULL)
+	if (name.len == 0)
+		(void)set_input_error(input, -EBADMSG);
+	if (input->error == 0)
+		return r;
+	stream_reader_free(r);
+	return NULL;
+}
+
+static void
+get_reader(struct stream_input *input, struct fsm *f)
+{
+	struct stream_reader *r = streamsave_get_reader(input);
+
+	if (r == NULL)
+		return;
+	if (stream_reader_search(f, mp_span(r->name, r->len)) != f->readers)
 		(void)set_input_error(input, -EBADMSG);
 	if (input->error == 0 && stream_reader_add(f, r) < 0)
 		(void)set_input_error(input, -ENOMEM);
@@ -490,7 +438,7 @@ get_reader(struct input *input, struct fsm *f)
 }
 
 static void
-get_session(struct input *input, struct sessions *t)
+get_session(struct stream_input *input, struct sessions *t)
 {
 	struct mp_span id = get_bytes(input, SESSION_ID_LEN_MAX);
 	uint64_t kind = get_number(input), since = get_number(input),
@@ -522,7 +470,7 @@ get_session(struct input *input, struct sessions *t)
 }
 
 static void
-get_clocks(struct input *input, struct fsm *f)
+get_clocks(struct stream_input *input, struct fsm *f)
 {
 	uint32_t n = get_count(input, CLOCKS_MAX);
 
@@ -537,7 +485,7 @@ get_clocks(struct input *input, struct fsm *f)
 }
 
 static void
-get_state(struct input *input, struct fsm *f)
+get_state(struct stream_input *input, struct fsm *f)
 {
 	uint64_t level, value_max, group = get_number(input);
 	uint32_t n;
@@ -583,11 +531,13 @@ get_state(struct input *input, struct fsm *f)
 	n = get_count(input, 2 * SESSION_COUNT_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_session(input, &f->sessions);
-	/* More data follows only if the cluster was recovered. */
-	if (input->error == 0 && !mp_done(&input->c)) {
+	/* Numbers follow only if the cluster was recovered. */
+	if (!mp_done(&input->c) && mp_peek(&input->c) != MP_ARRAY) {
 		f->recovery.offsets = get_number(input);
 		f->recovery.log_bytes = get_number(input);
 	}
+	if (!mp_done(&input->c))
+		streamtxn_load(input, f);
 	if (input->error == 0 && !mp_done(&input->c))
 		(void)set_input_error(input, -EBADMSG);
 }
@@ -596,7 +546,7 @@ int
 stream_load(struct fsm *f, int (*read)(void *, void *, size_t), void *ctx)
 {
 	uint8_t head[HEAD_LEN], *data = NULL;
-	struct input input = {.error = 0};
+	struct stream_input input = {.error = 0};
 	uint64_t len, have = 0, part;
 	int error = read(ctx, head, sizeof(head));
 

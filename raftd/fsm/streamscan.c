@@ -71,15 +71,23 @@ bytes_from(
 	return p->sum - sum + (each + 1) * (end - offset);
 }
 
+/* Return the offset at which a scan stops. */
+static uint64_t
+scan_limit(const struct stream_part *p, const struct fsm_scan *s)
+{
+	return s->reads_uncommitted ? p->end : stream_stable(p);
+}
+
 /* Return true if the client wants to wait until there are more records. */
 static bool
-needs_more_records(const struct stream_part *p, const struct stream_args *a)
+needs_more_records(
+    const struct stream_part *p, const struct stream_args *a, uint64_t limit)
 {
 	const struct stream_mark *m = stream_mark(p, a->offset);
 
 	if (a->wait == 0)
 		return false;
-	return a->offset >= p->end || m == NULL ||
+	return a->offset >= limit || m == NULL ||
 	       bytes_from(p, m, a->offset) < a->bytes_min;
 }
 
@@ -130,6 +138,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	    .topic = a.topic,
 	    .partition = a.partition,
 	    .time = a.offset,
+	    .reads_uncommitted = a.uncommitted != 0,
 	    .bytes_max = BYTES_DEFAULT};
 	if ((a.given & STREAM_HAS_BYTES) != 0)
 		s->bytes_max =
@@ -155,10 +164,11 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 		    a.offset < p->mark[p->clean.pieces].offset)
 			a.offset = p->mark[p->clean.pieces].offset;
 		s->from = a.offset;
-		s->waits = !over && needs_more_records(p, &a);
+		s->waits = !over && needs_more_records(p, &a, scan_limit(p, s));
 		s->wait_ms = a.wait;
-		m = a.offset < p->end && !s->waits ? stream_mark(p, a.offset)
-						   : NULL;
+		m = a.offset < scan_limit(p, s) && !s->waits
+			? stream_mark(p, a.offset)
+			: NULL;
 	}
 	if (m != NULL && m < p->mark + p->clean.pieces) {
 		begin_at_piece(p, m, s);
@@ -199,17 +209,20 @@ is_for_topic(const struct fsm_scan *s, const struct fsm_command *c)
 
 /*
  * Write an entry of the reply.  In a compacted topic, add the time from which
- * the retention of its segment counts.
+ * the retention of its segment counts.  An entry of an aborted transaction has
+ * no data, and only tells the reader which offsets to skip.
  */
 static void
 put_entry(struct mp_buf *b, const struct stream_part *p,
     const struct stream_mark *mark, const struct stream_args *a,
-    uint64_t offset, uint64_t time)
+    uint64_t offset, uint64_t time, bool is_aborted)
 {
 	bool has_stamp = p->topic->policy.cleanup != STREAM_CLEANUP_DELETE;
 	bool is_piece = a->method == STREAM_REWRITE;
 
-	mp_put_map(b, 4 + has_stamp + is_piece);
+	mp_put_map(b, 4 + has_stamp + is_piece + is_aborted);
+	if (is_aborted)
+		mp_put_kv_bool(b, "aborted", true);
 	if (has_stamp)
 		mp_put_kv_u64(b, "stamp", mark->stamp);
 	if (is_piece)
@@ -218,7 +231,8 @@ put_entry(struct mp_buf *b, const struct stream_part *p,
 	mp_put_kv_u64(b, "count", a->count);
 	mp_put_kv_u64(b, "time", time);
 	if (a->method != STREAM_APPEND_VALUES) {
-		mp_put_kv_bin(b, "data", a->data.p, a->data.len);
+		mp_put_kv_bin(
+		    b, "data", a->data.p, is_aborted ? 0 : a->data.len);
 	} else {
 		mp_put_str(b, "values");
 		mp_put_raw(b, a->raw.p, a->raw.len);
@@ -239,10 +253,13 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 			    ? a->time
 			    : stream_wall_time(f, c->index, c->stamp);
 	uint64_t offset;
+	bool is_aborted;
 
 	if (s->next < mark->offset)
 		s->next = mark->offset; /* after a gap */
 	offset = s->next;
+	if (offset >= scan_limit(p, s))
+		return false;
 	if (offset + a->count <= s->from) {
 		s->next += a->count;
 		return true;
@@ -261,7 +278,12 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 	}
 	s->next += a->count;
 	s->count++;
-	put_entry(entries, p, mark, a, offset, time);
+	is_aborted = a->transaction != 0 && !s->reads_uncommitted &&
+		     streamtxn_is_aborted(p, a->transaction, offset);
+	put_entry(entries, p, mark, a, offset, time, is_aborted);
+	if (is_aborted) /* count the omitted data, to limit the work */
+		s->bytes_max -=
+		    a->data.len < s->bytes_max ? a->data.len : s->bytes_max;
 	s->done = entries->len >= s->bytes_max;
 	return true;
 }
@@ -287,7 +309,7 @@ take_piece(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
 	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK) {
 		if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
 			return false;
-		put_entry(entries, p, m, &a, a.offset, a.time);
+		put_entry(entries, p, m, &a, a.offset, a.time, a.data.len == 0);
 		s->next = a.offset + a.count;
 		s->count++;
 	}
@@ -349,14 +371,19 @@ streamscan_end(const struct fsm *f, const struct fsm_scan *s,
 	if (s->method == STREAM_FIND) {
 		mp_put_map(b, 3);
 		mp_put_kv_u64(b, "group", f->group);
-		mp_put_kv_u64(b, "offset", s->done ? s->found : p->end);
+		mp_put_kv_u64(
+		    b, "offset", s->done ? s->found : scan_limit(p, s));
 		mp_put_kv_u64(b, "time", now);
 		return WIRE_OK;
 	}
-	mp_put_map(b, 5);
+	mp_put_map(b, stream_stable(p) < p->end ? 7 : 5);
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_u64(b, "start", p->start);
-	mp_put_kv_u64(b, "end", p->end);
+	mp_put_kv_u64(b, "end", scan_limit(p, s));
+	if (stream_stable(p) < p->end) {
+		mp_put_kv_u64(b, "stable", stream_stable(p));
+		mp_put_kv_u64(b, "written", p->end);
+	}
 	mp_put_kv_u64(b, "time", now);
 	mp_put_str(b, "entries");
 	mp_put_array(b, s->count);

@@ -187,6 +187,7 @@ stream_part_new(struct fsm *f, struct stream_topic *t, uint32_t number)
 	p->topic = t;
 	p->number = number;
 	p->born = f->applied;
+	TAILQ_INIT(&p->txns.holds);
 	memmove(part + i + 1, part + i, (t->parts - i) * sizeof(*part));
 	part[i] = p;
 	t->parts++;
@@ -217,6 +218,7 @@ stream_topic_free(struct fsm *f, struct stream_topic *t)
 		digest_sub(&f->sum, t->part[i]->digest);
 		f->bytes -= stream_bytes(t->part[i]);
 		remove_age(f, t->part[i]);
+		streamtxn_release_part(f, t->part[i]);
 		part_free(t->part[i]);
 	}
 	f->parts -= t->parts;
@@ -444,12 +446,14 @@ first_segment_bytes(const struct stream_part *p)
 	return (p->marks > 1 ? p->mark[1].sum : p->sum) - p->mark[0].sum;
 }
 
-/* Forget the skipped entries before the first dirty segment. */
+/* Forget the skipped and aborted entries before the first dirty segment. */
 static void
-drop_unused_skips(struct stream_part *p)
+drop_unused_skips(struct fsm *f, struct stream_part *p)
 {
 	uint32_t skips = 0, dirty = p->clean.pieces;
 
+	streamtxn_drop_aborted(
+	    f, p, p->marks > dirty ? p->mark[dirty].offset : p->end);
 	while (skips < p->skips &&
 	       (p->marks == dirty || p->skip[skips] < p->mark[dirty].index))
 		skips++;
@@ -474,7 +478,7 @@ drop_first_segment(struct fsm *f, struct stream_part *p)
 		p->start = start;
 	if (p->clean.pieces > 0 && --p->clean.pieces == 0)
 		stream_reset_age(f, p);
-	drop_unused_skips(p);
+	drop_unused_skips(f, p);
 }
 
 /*
@@ -501,6 +505,7 @@ static void
 drop_all_old_segments(struct fsm *f)
 {
 	f->due = UINT64_MAX;
+	streamtxn_set_due(f);
 	for (uint32_t i = 0; i < f->topics; i++)
 		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
 			drop_old_segments(f, f->topic[i]->part[k]);
@@ -547,7 +552,7 @@ drop_segments_before(struct fsm *f, struct stream_part *p, uint64_t offset)
 void
 stream_segments_replaced(struct fsm *f, struct stream_part *p)
 {
-	drop_unused_skips(p);
+	drop_unused_skips(f, p);
 	drop_segments_before(f, p, p->start);
 	stream_reset_age(f, p);
 	drop_old_segments(f, p);

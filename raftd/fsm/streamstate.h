@@ -36,6 +36,7 @@
 #include "raftd/fsm/session.h"
 #include "raftd/fsm/stream.h"
 #include "raftd/fsm/streamargs.h"
+#include "raftd/fsm/streamtxn.h"
 
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
 /* a segment is also full when the log has grown by this many bytes */
@@ -113,6 +114,7 @@ struct stream_part {
 	uint32_t producers, producers_cap;
 	struct stream_clean clean;
 	struct stream_run run;
+	struct stream_part_txns txns;
 	struct fsm_digest digest; /* included in fsm.sum */
 };
 
@@ -186,11 +188,13 @@ struct fsm {
 	uint32_t topics, topics_cap, parts;
 	struct stream_reader **reader;
 	uint32_t readers, readers_cap;
+	struct stream_txn **txn;
+	uint32_t txns, txns_cap;
 	struct fsm_term *term; /* known terms of the log */
 	uint32_t terms, terms_cap;
 	struct stream_clock clock[CLOCKS_MAX]; /* sorted by index */
 	uint32_t clocks;
-	/* sum of the digests of partitions and readers */
+	/* sum of the digests of partitions, readers and transactions */
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the replicated state. */
@@ -209,6 +213,15 @@ static inline uint64_t
 stream_bytes(const struct stream_part *p)
 {
 	return p->marks > 0 ? p->sum - p->mark[0].sum : 0;
+}
+
+/* Return the offset at which the first open transaction begins, or the end. */
+static inline uint64_t
+stream_stable(const struct stream_part *p)
+{
+	const struct stream_hold *h = TAILQ_FIRST(&p->txns.holds);
+
+	return h == NULL ? p->end : h->first > p->start ? h->first : p->start;
 }
 
 /* Return true if the topic has settings that need feature level 5. */
@@ -340,7 +353,21 @@ struct stream_reader *stream_reader(const struct fsm *, struct mp_span name);
 uint32_t stream_reader_search(const struct fsm *, struct mp_span name);
 bool stream_reader_has_expired(
     const struct fsm *, const struct stream_reader *);
+/* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM, like the next three. */
 int stream_reader_commit(struct fsm *, const struct stream_args *);
+/* Create the reader of stream.commit, and check that the positions will fit. */
+int stream_reader_prepare(struct fsm *, const struct stream_args *);
+/* Commit the positions of a reader that is not in fsm.reader. */
+int stream_reader_merge(struct fsm *, const struct stream_reader *);
+/* Store the positions of stream.commit, without updating a digest. */
+int stream_reader_set_positions(
+    struct stream_reader *, const struct stream_args *);
+/* Delete the positions in a topic, without updating a digest. */
+void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
+/* Write each position as an array, for stream.positions. */
+void stream_reader_put_positions(
+    struct mp_buf *, const struct stream_reader *, uint64_t age_ms);
+struct fsm_digest stream_reader_digest(const struct stream_reader *);
 /* Store the members of a reader.  Return 0, -E2BIG or -ENOMEM. */
 int stream_reader_set_members(
     struct fsm *, struct mp_span name, struct mp_span data);
@@ -352,7 +379,8 @@ void stream_readers_reset(struct fsm *, struct mp_span topic);
 /* Remove expired readers, at most once per hour. */
 void stream_readers_purge(struct fsm *);
 void stream_reader_free(struct stream_reader *);
-/* Return NULL if out of memory. */
+/* The next two return NULL if out of memory. */
+struct stream_reader *stream_reader_new(struct mp_span name);
 struct stream_position *stream_position_new(struct mp_span topic,
     uint64_t partition, uint64_t offset, struct mp_span metadata);
 /* For streamsave.c: add a reader.  Return 0 or -ENOMEM. */

@@ -22,7 +22,7 @@ static const char *const methods[] = {"append", "stream.append",
     "stream.producer", "stream.commit", "stream.forget", "tick",
     "stream.topics", "stream.positions", "stream.members", "stream.reset",
     "stream.configure", "stream.clean", "stream.rewrite", "stream.replace",
-    "stream.dirty"};
+    "stream.dirty", "stream.end", "stream.overdue"};
 
 static struct fsm_command entry[COMMANDS_MAX + 1];
 
@@ -89,7 +89,8 @@ read_from(const struct fsm *f, const struct stream_part *p, uint64_t offset)
 	mp_put_bin(&params, p->topic->name, p->topic->len);
 	mp_put_u64(&params, p->number);
 	mp_put_u64(&params, offset);
-	mp_put_map(&params, 1);
+	mp_put_map(&params, 2);
+	mp_put_kv_u64(&params, "uncommitted", 1);
 	mp_put_kv_u64(&params, "bytes", 1u << 24);
 	assert(
 	    streamscan_begin(f, mp_span("stream.read", 11),
@@ -109,7 +110,7 @@ check_part(const struct fsm *f, const struct stream_part *p)
 {
 	uint64_t next = p->start;
 
-	assert(p->start <= p->end);
+	assert(p->start <= stream_stable(p) && stream_stable(p) <= p->end);
 	assert((p->marks == 0) == (p->start == p->end));
 	if (p->clean.pieces > 0) {
 		next = read_from(f, p, next);

@@ -1,136 +1,12 @@
 /*
  * test_stream_clean.c - runs that replace the records of a compacted partition.
  */
-#include <check.h>
-#include <stdarg.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "raftd/fsm/streamstate.h"
 #include "tests/common/suite.h"
+#include "tests/unit/streamhelp.h"
 
-#define ENTRIES_MAX 4096
-
-static struct fsm_command entry[ENTRIES_MAX];
-static struct mp_buf params[ENTRIES_MAX], reply;
-static uint64_t last, stamp;
-/* The replica is loaded from its saved state after each entry. */
-static struct fsm *f, *replica;
-
-/*
- * Write the parameters of a call about topic "t".  The words of `shape` are:
- * "#" for a number, "d" for data, "p" for the list [0], and names of options.
- * Numbers and options take their values from the arguments.
- */
-static void
-put_params(struct mp_buf *b, const char *shape, va_list ap)
-{
-	char text[128], *word[16], *rest = text;
-	uint32_t words = 0, plain = 0;
-
-	(void)snprintf(text, sizeof(text), "%s", shape);
-	while (rest != NULL) {
-		word[words] = strsep(&rest, " ");
-		plain += strlen(word[words++]) == 1;
-	}
-	mp_buf_init(b);
-	mp_put_array(b, 2 + plain);
-	mp_put_str(b, "t");
-	for (uint32_t i = 0; i < plain; i++) {
-		if (word[i][0] == 'p')
-			mp_put_raw(b, "\x91\x00", 2);
-		else if (word[i][0] == 'd')
-			mp_put_str(b, "data");
-		else
-			mp_put_u64(b, (uint64_t)va_arg(ap, int));
-	}
-	mp_put_map(b, words - plain);
-	for (uint32_t i = plain; i < words; i++)
-		mp_put_kv_u64(b, word[i], (uint64_t)va_arg(ap, int));
-}
-
-static int
-write_state(void *ctx, const void *data, size_t len)
-{
-	mp_put_raw(ctx, data, len);
-	return 0;
-}
-
-static int
-read_state(void *ctx, void *data, size_t len)
-{
-	struct mp_cur *c = ctx;
-
-	memcpy(data, c->p, len);
-	c->p += len;
-	return 0;
-}
-
-static void
-reload_replica(void)
-{
-	struct fsm_digest x = stream_ops.digest(f), y;
-	struct mp_buf b;
-	struct mp_cur c;
-
-	mp_buf_init(&b);
-	ck_assert_int_eq(stream_ops.save(replica, write_state, &b), 0);
-	stream_ops.free(replica);
-	replica = stream_ops.new(7);
-	c = mp_cur(b.data, b.len);
-	ck_assert_int_eq(stream_ops.load(replica, read_state, &c), 0);
-	mp_buf_release(&b);
-	y = stream_ops.digest(replica);
-	ck_assert(x.hi == y.hi && x.lo == y.lo);
-	ck_assert_uint_eq(f->bytes, replica->bytes);
-}
-
-static enum wire_status
-call(const char *method, const char *shape, ...)
-{
-	struct mp_buf *b = &params[++last];
-	enum wire_status st;
-	va_list ap;
-
-	ck_assert_uint_lt(last, ENTRIES_MAX);
-	va_start(ap, shape);
-	put_params(b, shape, ap);
-	va_end(ap);
-	entry[last] = (struct fsm_command){.index = last,
-	    .term = 1,
-	    .stamp = stamp,
-	    .method = mp_span(method, strlen(method)),
-	    .params = mp_span(b->data, b->len)};
-	mp_buf_reset(&reply);
-	st = stream_ops.apply(f, &entry[last], &reply, NULL);
-	ck_assert_int_eq(
-	    stream_ops.apply(replica, &entry[last], NULL, NULL), st);
-	reload_replica();
-	return st;
-}
-
-#define MUST(...) ck_assert_int_eq(call(__VA_ARGS__), WIRE_OK)
-#define REFUSED(...) ck_assert_int_eq(call(__VA_ARGS__), WIRE_CONDITION)
 #define REWRITE(run, offset, count) \
 	"stream.rewrite", "# # d run count", 0, offset, run, count
 #define REPLACE(run, pieces) "stream.replace", "# run pieces", 0, run, pieces
-
-static int
-replied(const char *key)
-{
-	struct mp_cur c = mp_cur(reply.data, reply.len);
-	struct mp_map m;
-	uint64_t n;
-
-	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
-	return mp_get_u64(&m, key, &n) == 0 ? (int)n : -1;
-}
-
-static void
-append(int count)
-{
-	MUST("stream.append", "# d count", 0, count);
-}
 
 static int
 begin(void)
@@ -139,33 +15,13 @@ begin(void)
 	return replied("run");
 }
 
-static struct stream_part *
-part(void)
-{
-	return f->topic[0]->part[0];
-}
-
 static void
 setup(void)
 {
-	f = stream_ops.new(7);
-	replica = stream_ops.new(7);
-	last = 0;
-	stamp = 1000000;
-	mp_buf_init(&reply);
+	start_group();
 	MUST("stream.create", "p cleanup version", STREAM_CLEANUP_COMPACT, 5);
 	append(10);
 	append(10);
-}
-
-static void
-teardown(void)
-{
-	stream_ops.free(f);
-	stream_ops.free(replica);
-	for (uint64_t i = 1; i <= last; i++)
-		mp_buf_release(&params[i]);
-	mp_buf_release(&reply);
 }
 
 static void
@@ -229,13 +85,6 @@ is_dirty(void)
 	mp_buf_reset(&reply);
 	streamclean_query(f, &a, &reply);
 	return replied("partition") == 0;
-}
-
-static void
-pass_time(uint64_t ms)
-{
-	stamp += ms;
-	MUST(FSM_TICK, "#", 0);
 }
 
 START_TEST(test_pieces_replace_the_range_at_once)
@@ -434,7 +283,7 @@ main(void)
 	Suite *s = suite_create("stream_clean");
 	TCase *tc = tcase_create("stream_clean");
 
-	tcase_add_checked_fixture(tc, setup, teardown);
+	tcase_add_checked_fixture(tc, setup, stop_group);
 	tcase_add_test(tc, test_pieces_replace_the_range_at_once);
 	tcase_add_test(tc, test_incomplete_or_stale_run_changes_nothing);
 	tcase_add_test(tc, test_run_of_a_deleted_topic_is_refused);
