@@ -23,9 +23,9 @@
 
 struct part {
 	uint64_t number, start, end;
-	/* A recovery can skip offsets.  This is the number of skipped offsets
-	 * directly before `end`. */
-	uint64_t gap;
+	/* Offset after the last readable record.  It is before `end` after a
+	 * recovery, and while a transaction is open. */
+	uint64_t stable;
 	uint64_t next; /* offset to read next */
 	/* Skip compacted records until one has at least this time. */
 	uint64_t from_ms;
@@ -177,14 +177,18 @@ read_topics(struct tail *t, const struct client_answer *a)
 			continue;
 		t->exists = true;
 		while (status < 0 && partitions-- > 0) {
-			struct part p = {.gap = 0};
+			struct part p = {.stable = UINT64_MAX};
+			uint64_t gap = 0;
 
 			if (mp_read_mapping(&parts, &m) < 0 ||
 			    mp_get_u64(&m, "partition", &p.number) < 0 ||
 			    mp_get_u64(&m, "start", &p.start) < 0 ||
 			    mp_get_u64(&m, "end", &p.end) < 0 ||
-			    mp_opt_u64(&m, "gap", &p.gap) < 0)
+			    mp_opt_u64(&m, "gap", &gap) < 0 ||
+			    mp_opt_u64(&m, "stable", &p.stable) < 0)
 				return fail_bad_response(t);
+			if (p.stable == UINT64_MAX)
+				p.stable = p.end - gap;
 			p.next = p.start;
 			status = add_part(t, &p);
 		}
@@ -511,8 +515,8 @@ find_first_records(struct tail *t)
 		for (size_t i = 0; i < t->parts; i++) {
 			struct part *p = &t->part[i];
 
-			if (p->end - p->gap - p->start > lines)
-				p->next = p->end - p->gap - lines;
+			if (p->stable - p->start > lines)
+				p->next = p->stable - lines;
 		}
 	}
 	if (status < 0 && t->options->reader != NULL)
@@ -649,9 +653,11 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 	struct mp_cur values;
 	uint64_t count;
 	uint32_t n = 1;
+	bool is_aborted = false;
 	int status = -1;
 
-	if (mp_get_u64(m, "offset", &e.offset) < 0 ||
+	if (mp_opt_bool(m, "aborted", &is_aborted) < 0 ||
+	    mp_get_u64(m, "offset", &e.offset) < 0 ||
 	    mp_get_u64(m, "count", &count) < 0 ||
 	    mp_get_u64(m, "time", &e.time) < 0)
 		return fail_bad_response(t);
@@ -659,7 +665,9 @@ process_entry(struct tail *t, struct part *p, struct mp_map *m)
 		struct batch b = {t, p, e, e.offset, false};
 
 		(void)mp_opt_bool(m, "compacted", &b.is_compacted);
-		status = read_kafka_batch(e.value, process_batched_record, &b);
+		if (!is_aborted)
+			status = read_kafka_batch(
+			    e.value, process_batched_record, &b);
 		/* If the bytes are not a batch, or if their compression is not
 		 * supported, treat them as a single record. */
 		if (status == -EBADMSG || status == -ENOTSUP)
