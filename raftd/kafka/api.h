@@ -37,6 +37,12 @@ void produce_start(struct request *);
 void produce_respond(struct request *);
 void init_producer_id_start(struct request *);
 
+void add_partitions_to_txn_start(struct request *);
+void add_partitions_to_txn_respond(struct request *);
+void add_offsets_to_txn_start(struct request *);
+void end_txn_start(struct request *);
+void transaction_respond(struct request *);
+
 void fetch_start(struct request *);
 void fetch_respond(struct request *);
 void fetch_release(struct request *);
@@ -50,6 +56,8 @@ void list_offsets_respond(struct request *);
 void offset_commit_start(struct request *);
 void offset_commit_respond(struct request *);
 void offset_commit_release(struct request *);
+void txn_offset_commit_start(struct request *);
+void txn_offset_commit_respond(struct request *);
 void offset_fetch_start(struct request *);
 void offset_delete_start(struct request *);
 void offset_delete_respond(struct request *);

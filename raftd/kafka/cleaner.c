@@ -153,7 +153,8 @@ read_stored_batch(
 	    mp_get_u64(&m, "offset", &b->offset) < 0 ||
 	    mp_get_u64(&m, "count", &b->count) < 0 ||
 	    mp_get_u64(&m, "time", &b->time) < 0 ||
-	    mp_get_u64(&m, "stamp", &b->stamp) < 0)
+	    mp_get_u64(&m, "stamp", &b->stamp) < 0 ||
+	    mp_opt_bool(&m, "aborted", &b->is_aborted) < 0)
 		return -EPROTO;
 	if (mp_get(&m, "values", &values) < 0)
 		return mp_get_bytes(&m, "data", &b->data, SIZE_MAX);

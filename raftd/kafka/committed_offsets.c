@@ -11,13 +11,14 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
+#include "raftd/kafka/transaction_steps.h"
 
 /* limit for the metadata of a commit, as in Kafka */
 #define METADATA_LEN_MAX 4096
 /* size of an offset without its topic and metadata */
 #define OFFSET_HEAD_MAX 32
 /* size of a commit without its offsets and group name */
-#define COMMIT_HEAD_MAX 64
+#define COMMIT_HEAD_MAX (128 + TRANSACTION_ID_MAX)
 #define NO_OFFSET (-1) /* no offset, or a deleted one */
 
 /* ---- OffsetCommit -------------------------------------------------------- */
@@ -33,18 +34,31 @@ read_offset_to_commit(struct request *r, struct part *p)
 	p->data = kt_text(&r->reader);
 }
 
+static enum kafka_error
+commit_error(const struct client_reply *reply)
+{
+	bool succeeded = true;
+	struct mp_map m;
+
+	if (reply->status == WIRE_CONDITION)
+		return KAFKA_NOT_COORDINATOR;
+	if (reply->status != WIRE_OK)
+		return kafka_group_error_of(reply->error);
+	/* The commit does not succeed if its transaction has ended. */
+	if (reply_map(reply, &m) == 0)
+		(void)mp_opt_bool(&m, "succeeded", &succeeded);
+	return succeeded ? KAFKA_NONE : KAFKA_INVALID_PRODUCER_EPOCH;
+}
+
 static void
 on_commit(struct request *r, struct part *p, const struct client_reply *reply)
 {
+	const enum kafka_error error = commit_error(reply);
+
 	(void)p;
-	if (reply->status == WIRE_OK)
-		return;
-	for (uint32_t i = 0; i < r->parts; i++)
+	for (uint32_t i = 0; error != KAFKA_NONE && i < r->parts; i++)
 		if (r->part[i].is_due)
-			r->part[i].error =
-			    reply->status == WIRE_CONDITION
-				? KAFKA_NOT_COORDINATOR
-				: kafka_group_error_of(reply->error);
+			r->part[i].error = error;
 }
 
 /*
@@ -123,7 +137,10 @@ commit_offsets(struct request *r)
 		for (uint32_t i = from; i < next; i++)
 			if (r->part[i].is_due)
 				put_committed_offset(&b, &r->part[i]);
-		coordinator_put_options(&b, r->kafka, r->group);
+		coordinator_put_options(&b, r->kafka, r->group,
+		    r->transaction != NULL ? TRANSACTION_OPTIONS : 0);
+		if (r->transaction != NULL)
+			transaction_put_options(&b, r->transaction);
 		if (r->state == NULL)
 			++*commits;
 		r->state = commits;
@@ -149,12 +166,10 @@ check_offset(const struct request *r, const struct part *p)
 		   : KAFKA_UNKNOWN_TOPIC;
 }
 
+/* Commit the valid offsets, or report `error` for all of them. */
 static void
-check_and_commit(struct request *r)
+commit_valid_offsets(struct request *r, enum kafka_error error)
 {
-	enum kafka_error error = coordinator_check_commit(
-	    r->kafka, r->group, r->generation, r->member, r->instance);
-
 	for (uint32_t i = 0; i < r->parts; i++) {
 		struct part *p = &r->part[i];
 
@@ -162,6 +177,13 @@ check_and_commit(struct request *r)
 		p->is_due = p->error == KAFKA_NONE;
 	}
 	commit_offsets(r);
+}
+
+static void
+check_and_commit(struct request *r)
+{
+	commit_valid_offsets(r, coordinator_check_commit(r->kafka, r->group,
+				    r->generation, r->member, r->instance));
 }
 
 void
@@ -195,6 +217,87 @@ offset_commit_respond(struct request *r)
 	request_respond(r);
 }
 
+/* ---- TxnOffsetCommit ----------------------------------------------------- */
+
+static void
+read_transactional_offset(struct request *r, struct part *p)
+{
+	p->offset = kt_i64(&r->reader);
+	if (r->version >= 2)
+		(void)kt_i32(&r->reader); /* epoch */
+	p->data = field_text(r);
+}
+
+/*
+ * Check the member as Kafka does.  A producer need not name a member, and can
+ * commit while the members wait for their assignments.
+ */
+static enum kafka_error
+check_transactional_member(struct request *r)
+{
+	enum kafka_error error;
+
+	if (r->group.len == 0)
+		return KAFKA_INVALID_GROUP_ID;
+	if (!coordinator_is_here(r->kafka, r->group))
+		return KAFKA_NOT_COORDINATOR;
+	if (r->generation < 0 && r->member.len == 0)
+		return KAFKA_NONE;
+	error = coordinator_check_commit(
+	    r->kafka, r->group, r->generation, r->member, r->instance);
+	return error == KAFKA_REBALANCE_IN_PROGRESS ? KAFKA_NONE : error;
+}
+
+static void
+commit_in_transaction(struct request *r)
+{
+	const struct transaction *t = r->transaction;
+	enum kafka_error error = check_transactional_member(r);
+
+	if (error == KAFKA_NONE)
+		error = transaction_check_write(t, t->producer, t->epoch,
+		    coordinator_streams(r->kafka, r->group)->group);
+	commit_valid_offsets(r, error);
+}
+
+static void
+join_and_commit(struct request *r)
+{
+	const struct streams *s = coordinator_streams(r->kafka, r->group);
+
+	if (s != NULL)
+		transaction_add_group(&r->transaction->wanted, s->group);
+	transaction_join(r, commit_in_transaction);
+}
+
+void
+txn_offset_commit_start(struct request *r)
+{
+	if (!transaction_new(r, field_text(r)))
+		return;
+	r->group = field_text(r);
+	r->transaction->producer = kt_i64(&r->reader);
+	r->transaction->epoch = kt_i16(&r->reader);
+	r->generation = -1;
+	if (r->version >= 3) {
+		r->generation = kt_i32(&r->reader);
+		r->member = field_text(r);
+		r->instance = field_text(r);
+	}
+	if (request_read_parts(r, 4 + 8 + 2, read_transactional_offset) &&
+	    field_end_request(r))
+		partitions_look_up(r, PARTITIONS_LOCAL, join_and_commit);
+}
+
+void
+txn_offset_commit_respond(struct request *r)
+{
+	request_put_throttle_time(r, 0);
+	request_put_parts(r, put_part_error);
+	field_put_end(r, &r->out);
+	request_respond(r);
+}
+
 /* ---- OffsetFetch --------------------------------------------------------- */
 
 /*
@@ -210,13 +313,19 @@ struct committed_offset {
 static void
 query_offsets(struct request *r, struct mp_span group, request_cb *cb)
 {
+	const uint32_t home = coordinator_streams(r->kafka, group)->group;
+	const bool wants_pending =
+	    r->reads_committed && cluster_has_transactions(r->kafka, home);
 	struct mp_buf b;
 
 	mp_buf_init(&b);
-	mp_put_array(&b, 1);
+	mp_put_array(&b, 2);
 	mp_put_bin(&b, group.p, group.len);
-	request_call(r, NULL, coordinator_streams(r->kafka, group)->group,
-	    "stream.positions", &b, CLIENT_READ, REQUEST_MS, cb);
+	mp_put_map(&b, wants_pending);
+	if (wants_pending)
+		mp_put_kv_u64(&b, "pending", 1);
+	request_call(
+	    r, NULL, home, "stream.positions", &b, CLIENT_READ, REQUEST_MS, cb);
 }
 
 static int
@@ -264,9 +373,13 @@ compare_parts(const void *a, const void *b)
 	    *(const struct part *const *)a, *(const struct part *const *)b);
 }
 
-/* Copy each offset in `list` to the matching partition in r->part[]. */
+/*
+ * Copy each offset in `list` to the matching partition in r->part[].  If an
+ * open transaction has written the offsets, report an error instead.
+ */
 static int
-copy_offsets(struct request *r, struct mp_cur *list, uint32_t count)
+copy_offsets(
+    struct request *r, struct mp_cur *list, uint32_t count, bool is_pending)
 {
 	struct part **sorted = calloc(r->parts + 1, sizeof(*sorted)), **found;
 	struct part wanted = {.number = 0}, *key = &wanted;
@@ -286,7 +399,9 @@ copy_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 				      sizeof(struct part *), compare_parts);
 		if (found == NULL)
 			continue;
-		(*found)->offset = (int64_t)at.offset;
+		if (is_pending)
+			(*found)->error = KAFKA_UNSTABLE_OFFSET_COMMIT;
+		(*found)->offset = is_pending ? NO_OFFSET : (int64_t)at.offset;
 		(*found)->data = at.metadata;
 	}
 	free(sorted);
@@ -340,7 +455,7 @@ respond_offset_fetch(struct request *r, enum kafka_error error)
 	/* Java's consumer treats COORDINATOR_NOT_AVAILABLE as fatal here. */
 	if (error == KAFKA_COORDINATOR_NOT_AVAILABLE)
 		error = KAFKA_NOT_COORDINATOR;
-	for (uint32_t i = 0; i < r->parts; i++)
+	for (uint32_t i = 0; error != KAFKA_NONE && i < r->parts; i++)
 		r->part[i].error = error;
 	request_put_throttle_time(r, 3);
 	request_put_parts(r, put_fetched_offset);
@@ -355,6 +470,7 @@ on_offsets_to_fetch(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
 	struct mp_cur list;
+	struct mp_map m;
 	uint32_t count;
 	int ret;
 
@@ -366,7 +482,10 @@ on_offsets_to_fetch(
 	ret = read_offset_list(reply->result, &list, &count);
 	if (ret == 0 && count > 0)
 		ret = r->wants_all ? add_all_offsets(r, &list, count)
-				   : copy_offsets(r, &list, count);
+				   : copy_offsets(r, &list, count, false);
+	if (ret == 0 && reply_map(reply, &m) == 0 &&
+	    reply_list(&m, "pending", &list, &count) == 0 && count > 0)
+		ret = copy_offsets(r, &list, count, true);
 	if (!r->is_done)
 		respond_offset_fetch(
 		    r, ret < 0 ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_NONE);
@@ -381,13 +500,9 @@ offset_fetch_start(struct request *r)
 	if (!request_read_parts(r, 4, NULL))
 		return;
 	if (r->version >= 7)
-		/* require stable offsets: there are no transactions */
-		(void)kt_i8(&r->reader);
-	field_end(r);
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
+		r->reads_committed = kt_i8(&r->reader) != 0;
+	if (!field_end_request(r))
 		return;
-	}
 	if (group.len == 0 || !coordinator_is_here(r->kafka, group)) {
 		respond_offset_fetch(r, group.len == 0 ? KAFKA_INVALID_GROUP_ID
 						       : KAFKA_NOT_COORDINATOR);
@@ -442,7 +557,7 @@ on_offsets_to_delete(
 	if (reply->status != WIRE_OK)
 		r->error = kafka_group_error_of(reply->error);
 	else if (read_offset_list(reply->result, &list, &count) < 0 ||
-		 (count > 0 && copy_offsets(r, &list, count) < 0))
+		 (count > 0 && copy_offsets(r, &list, count, false) < 0))
 		r->error = KAFKA_UNKNOWN_SERVER_ERROR;
 	else if (count == 0 &&
 		 coordinator_find_group(r->kafka, r->group) == NULL)

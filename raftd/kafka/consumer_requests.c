@@ -29,6 +29,8 @@
 
 /* ---- FindCoordinator ----------------------------------------------------- */
 
+enum { FIND_GROUP, FIND_TRANSACTION }; /* types of coordinators */
+
 void
 find_coordinator_start(struct request *r)
 {
@@ -38,11 +40,15 @@ find_coordinator_start(struct request *r)
 	    s == NULL ? NULL : cluster_broker(r->kafka, s->leader);
 	enum kafka_error error =
 	    b == NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
+	const int8_t type = r->version >= 1 ? kt_i8(&r->reader) : FIND_GROUP;
 	const char *why = NULL;
 
-	if (r->version >= 1 && kt_i8(&r->reader) != 0) {
-		error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
-		why = "transactions are not supported";
+	if (type != FIND_GROUP && type != FIND_TRANSACTION) {
+		error = KAFKA_INVALID_REQUEST;
+	} else if (type == FIND_TRANSACTION &&
+		   r->kafka->cluster.level < CLUSTER_LEVEL_TRANSACTIONS) {
+		error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+		why = "transactions need feature level 6";
 	}
 	if (!kt_done(&r->reader)) {
 		request_reject(r);

@@ -219,12 +219,12 @@ coordinator_recheck(struct request *r)
 /* ---- storing ------------------------------------------------------------- */
 
 void
-coordinator_put_options(
-    struct mp_buf *b, const struct kafka *k, struct mp_span group)
+coordinator_put_options(struct mp_buf *b, const struct kafka *k,
+    struct mp_span group, uint32_t more)
 {
 	const struct streams *s = coordinator_streams(k, group);
 
-	mp_put_map(b, s->level >= CLUSTER_LEVEL_MEMBERS);
+	mp_put_map(b, (s->level >= CLUSTER_LEVEL_MEMBERS) + more);
 	if (s->level >= CLUSTER_LEVEL_MEMBERS)
 		mp_put_kv_u64(b, "term", home_of(k, s)->term);
 }
@@ -289,7 +289,7 @@ send_store(struct kafka *k, const struct streams *s, const struct group *g)
 	mp_put_array(&b, 3);
 	mp_put_bin(&b, g->id.data, g->id.len);
 	group_record_put(&b, g, k->process.value_len_max);
-	coordinator_put_options(&b, k, groups_text(&g->id));
+	coordinator_put_options(&b, k, groups_text(&g->id), 0);
 	b.failed |= st->group.failed;
 	if (own_call_run(
 		&st->call, k, s->group, "stream.members", &b, 0, on_stored))

@@ -64,8 +64,11 @@ enum kafka_error coordinator_check_commit(struct kafka *, struct mp_span group,
     int32_t generation, struct mp_span member, struct mp_span instance);
 enum kafka_error coordinator_heartbeat(struct kafka *, struct mp_span group,
     int32_t generation, struct mp_span member, struct mp_span instance);
-/* Write the options of a write for a group that this server coordinates. */
+/*
+ * Write the options of a call for a group that this server coordinates.  The
+ * caller adds `more` options.
+ */
 void coordinator_put_options(
-    struct mp_buf *, const struct kafka *, struct mp_span group);
+    struct mp_buf *, const struct kafka *, struct mp_span group, uint32_t more);
 
 #endif

@@ -11,6 +11,9 @@
  * entries that this server has applied are committed.  If this server does not
  * have the requested offset, it may be lagging.  In this case, the records are
  * read from the leader.
+ *
+ * For read_committed, raftd omits the data of aborted transactions.  Clients
+ * therefore need no list of these transactions, and the log needs no markers.
  */
 #include <event2/event.h>
 #include <stdlib.h>
@@ -96,6 +99,21 @@ append_values(struct part *p, struct mp_cur values, uint64_t offset,
 }
 
 /*
+ * Make the client skip an aborted batch that ends at `end`.  The old message
+ * format cannot express this, so read again after the batch instead.
+ */
+static void
+skip_aborted(struct part *p, uint64_t end, uint64_t time, bool is_old)
+{
+	if (!is_old) {
+		batch_put_abort_marker(&p->records, end - 1, time);
+	} else if (p->records.len == 0) {
+		p->offset = (int64_t)end;
+		p->is_due = true;
+	}
+}
+
+/*
  * Append the next entry of `list` to p->records.  `old` is NULL unless the
  * client needs the old message format.
  */
@@ -103,7 +121,7 @@ static int
 append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
 {
 	struct mp_span data = {NULL, 0};
-	uint64_t offset, time = 0;
+	uint64_t offset, count, time = 0;
 	struct mp_cur values;
 	struct mp_map m;
 
@@ -116,7 +134,10 @@ append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
 		return mp_get(&m, "values", &values) < 0
 			   ? -1
 			   : append_values(p, values, offset, time, old);
-	if (old == NULL)
+	if (data.len == 0 && mp_get(&m, "aborted", &values) == 0 &&
+	    mp_get_u64(&m, "count", &count) == 0)
+		skip_aborted(p, offset + count, time, old != NULL);
+	else if (old == NULL)
 		batch_put_stored(&p->records, data, offset);
 	else
 		append_messages(p, data, offset, old);
@@ -132,13 +153,15 @@ append_records(
 	    .from = (uint64_t)p->offset,
 	    .len_max = p->bytes_asked};
 	struct fetch *f = r->state;
-	uint64_t start, end;
+	uint64_t start, end, stable = UINT64_MAX, written = UINT64_MAX;
 	struct mp_map m;
 	uint32_t count;
 	int ret = 0;
 
 	if (reply_map(reply, &m) < 0 || mp_get_u64(&m, "start", &start) < 0 ||
 	    mp_get_u64(&m, "end", &end) < 0 ||
+	    mp_opt_u64(&m, "stable", &stable) < 0 ||
+	    mp_opt_u64(&m, "written", &written) < 0 ||
 	    reply_list(&m, "entries", &entries, &count) < 0)
 		ret = -1;
 	while (ret == 0 && count-- > 0 && !old.is_full)
@@ -151,6 +174,8 @@ append_records(
 	}
 	p->start = (int64_t)start;
 	p->end = (int64_t)end;
+	p->stable = (int64_t)stable;
+	p->written = (int64_t)written;
 	f->bytes += p->records.len;
 	request_count_output(r, (int64_t)p->records.len);
 }
@@ -212,6 +237,7 @@ on_local_read(
 static void
 read_partition(struct request *r, struct part *p, bool from_leader)
 {
+	const bool is_uncommitted = part_reads_uncommitted(p);
 	struct fetch *f = r->state;
 	struct mp_buf b;
 
@@ -221,7 +247,9 @@ read_partition(struct request *r, struct part *p, bool from_leader)
 	f->bytes_asked += p->bytes_asked;
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
-	mp_put_map(&b, from_leader ? 1 : 2);
+	mp_put_map(&b, 1 + !from_leader + is_uncommitted);
+	if (is_uncommitted)
+		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", p->bytes_asked);
 	if (!from_leader)
 		mp_put_kv_str(&b, "read", "stale");
@@ -303,8 +331,7 @@ fetch_start(struct request *r)
 	if (r->version >= 3)
 		most = kt_i32(&r->reader);
 	if (r->version >= 4)
-		/* isolation level: there are no transactions */
-		(void)kt_i8(&r->reader);
+		r->reads_committed = kt_i8(&r->reader) != 0;
 	if (r->version >= 7)
 		(void)kt_i64(&r->reader); /* session: not supported */
 	if (f == NULL ||
@@ -330,7 +357,7 @@ fetch_start(struct request *r)
 static void
 put_fetched(struct request *r, const struct part *p)
 {
-	int64_t end = p->end;
+	int64_t end = p->written >= 0 ? p->written : p->end;
 
 	/* After a recovery, the offset of a consumer can lie beyond the last
 	 * record, because records were lost.  Report the consumer's offset as
@@ -341,8 +368,7 @@ put_fetched(struct request *r, const struct part *p)
 	kt_put_i16(&r->out, (int16_t)kafka_read_error(p->error));
 	kt_put_i64(&r->out, end);
 	if (r->version >= 4)
-		/* last stable offset: the end */
-		kt_put_i64(&r->out, end);
+		kt_put_i64(&r->out, p->stable >= 0 ? p->stable : end);
 	if (r->version >= 5)
 		kt_put_i64(&r->out, p->start);
 	if (r->version >= 4)

@@ -21,6 +21,8 @@
 #include "raftd/kafka/remove_topics.h"
 #include "raftd/kafka/spread_leaders.h"
 #include "raftd/kafka/spread_settings.h"
+#include "raftd/kafka/transaction_expiry.h"
+#include "raftd/kafka/transaction_notes.h"
 
 /*
  * Length limit for a request, which can contain batches for many partitions.
@@ -56,6 +58,8 @@ struct kafka {
 	struct spread spread;
 	struct settings_note settings_note;
 	struct cleaner cleaner;
+	struct delivery delivery[DELIVERIES_MAX];
+	struct transaction_expiry expiry;
 	struct own_call newgroup;
 	struct tails *tails;
 	struct coordinator *coordinator;

@@ -98,6 +98,14 @@ cluster_streams(const struct kafka *k, uint32_t group)
 	return NULL;
 }
 
+bool
+cluster_has_transactions(const struct kafka *k, uint32_t group)
+{
+	const struct streams *s = cluster_streams(k, group);
+
+	return s != NULL && s->level >= CLUSTER_LEVEL_TRANSACTIONS;
+}
+
 const struct streams *
 cluster_first(const struct kafka *k)
 {
@@ -571,17 +579,6 @@ read_leader_note(struct kafka *k, struct mp_span group, struct mp_span value)
 		read_note(k, s);
 }
 
-/* Return the rest of a key after a prefix, or {NULL, 0}. */
-static struct mp_span
-strip_prefix(struct mp_span key, const char *prefix)
-{
-	size_t len = strlen(prefix);
-
-	return key.len >= len && memcmp(key.p, prefix, len) == 0
-		   ? mp_span(key.p + len, key.len - len)
-		   : mp_span(NULL, 0);
-}
-
 static void
 read_notes(struct kafka *k, const struct client_reply *r)
 {
@@ -600,19 +597,22 @@ read_notes(struct kafka *k, const struct client_reply *r)
 		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
 		    mp_get_u64(&record, "mod_rev", &rev) < 0)
 			return;
-		if ((rest = strip_prefix(key, OWN_KEYS_LEADER)).p != NULL)
+		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
 			read_leader_note(k, rest, value);
 		else if (mp_span_eq(key, OWN_KEYS_READERS)) {
 			homes = value;
 			homes_rev = rev;
 		} else if (mp_span_eq(key, OWN_KEYS_REMOVALS))
 			k->cluster.removals = rev;
-		else if ((rest = strip_prefix(key, OWN_KEYS_REMOVED)).p != NULL)
+		else if ((rest = own_key_rest(key, OWN_KEYS_REMOVED)).p != NULL)
 			removal_handle_note(k, rest, value);
 		else if (mp_span_eq(key, SETTINGS_KEY))
 			k->cluster.settings = rev;
-		else if ((rest = strip_prefix(key, SETTINGS_NOTES)).p != NULL)
+		else if ((rest = own_key_rest(key, SETTINGS_NOTES)).p != NULL)
 			settings_handle_note(k, rest, rev);
+		else if ((rest = own_key_rest(key, TRANSACTION_NOTES)).p !=
+			 NULL)
+			transaction_handle_note(k, rest, value);
 	}
 	slots_read(k, homes, homes_rev);
 }
@@ -715,6 +715,7 @@ poll_raftd(struct kafka *k)
 	slots_rebalance(k);
 	partitions_adopt_topics(k);
 	cleaner_poll(k);
+	transaction_expiry_poll(k);
 }
 
 /* ---- functions for requests ---------------------------------------------- */

@@ -58,6 +58,7 @@
 #define CLUSTER_LEVEL_MEMBERS 5
 /* feature level of stream.configure and of compaction */
 #define CLUSTER_LEVEL_SETTINGS 5
+#define CLUSTER_LEVEL_TRANSACTIONS 6
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
 
 struct event;
@@ -167,6 +168,8 @@ void cluster_refresh_all(struct request *);
 
 /* Return the group with this number, or NULL. */
 const struct streams *cluster_streams(const struct kafka *, uint32_t group);
+/* Return true if the group exists and supports transactions. */
+bool cluster_has_transactions(const struct kafka *, uint32_t group);
 /* Return the group with the lowest number, or NULL. */
 const struct streams *cluster_first(const struct kafka *);
 /*

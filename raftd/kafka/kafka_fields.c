@@ -44,6 +44,15 @@ field_end(struct request *r)
 		kt_skip_tags(&r->reader);
 }
 
+bool
+field_end_request(struct request *r)
+{
+	field_end(r);
+	if (!kt_done(&r->reader))
+		request_reject(r);
+	return !r->is_done;
+}
+
 void
 field_put_text(const struct request *r, struct mp_buf *b, struct mp_span s)
 {

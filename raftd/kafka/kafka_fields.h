@@ -25,6 +25,11 @@ int32_t field_count(struct request *, size_t element_len_min);
 int32_t field_peek_count(const struct request *);
 /* Skip the tagged fields at the end of a structure. */
 void field_end(struct request *);
+/*
+ * Skip the tagged fields at the end of the request.  If the request is invalid
+ * or has more bytes, reject it and return false.
+ */
+bool field_end_request(struct request *);
 
 /* Write a string.  A NULL pointer is written as null. */
 void field_put_text(const struct request *, struct mp_buf *, struct mp_span);

@@ -68,6 +68,7 @@ request_free(struct request *r)
 	if (r->is_started && r->api->release != NULL)
 		r->api->release(r);
 	free_parts(r);
+	free(r->transaction);
 	mp_buf_release(&r->in);
 	mp_buf_release(&r->out);
 	free(r);
@@ -477,6 +478,13 @@ const struct conn_protocol request_protocol = {
 /* ---- parts --------------------------------------------------------------- */
 
 bool
+part_reads_uncommitted(const struct part *p)
+{
+	return !p->request->reads_committed &&
+	       cluster_has_transactions(p->request->kafka, p->group);
+}
+
+bool
 part_is_valid(const struct part *p)
 {
 	return p->topic.len > 0 && p->topic.len <= PART_TOPIC_MAX &&
@@ -513,8 +521,13 @@ request_add_part(struct request *r)
 		r->parts_room = room;
 	}
 	p = &r->part[r->parts++];
-	*p = (struct part){
-	    .request = r, .start = -1, .end = -1, .offset = -1, .time = -1};
+	*p = (struct part){.request = r,
+	    .start = -1,
+	    .end = -1,
+	    .offset = -1,
+	    .time = -1,
+	    .stable = -1,
+	    .written = -1};
 	mp_buf_init(&p->records);
 	return p;
 }

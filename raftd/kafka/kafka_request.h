@@ -53,6 +53,7 @@ struct conn;
 struct kafka;
 struct part;
 struct request;
+struct transaction;
 TAILQ_HEAD(request_list, request);
 
 #define COMPACT_ALWAYS (-1)
@@ -66,7 +67,7 @@ struct api {
 	bool overlaps; /* requests of this kind may run in parallel */
 	bool changes;  /* a write: it continues if the client disconnects */
 	bool needs_no_cluster; /* needs no information about the cluster */
-	/* the request begins with the name of a consumer group */
+	/* the request begins with a consumer group or a transactional ID */
 	bool names_group;
 	/* start() reads the request.  respond() runs after start(), and again
 	 * whenever no call is open.  `respond` can be NULL if another event
@@ -125,6 +126,9 @@ struct part {
 	bool is_forwarded, is_idempotent;
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */
+	/* first offset of an open transaction, and the offset after the last
+	 * record; -1: no transaction is open, so both are `end` */
+	int64_t stable, written;
 	struct mp_buf records;
 	struct tail *tail;
 	TAILQ_ENTRY(part) waiting;
@@ -146,6 +150,9 @@ struct request {
 	/* OffsetCommit: the member that commits */
 	struct mp_span member, instance;
 	int32_t generation;
+	struct transaction *transaction; /* NULL: no transactional ID */
+	/* Fetch, ListOffsets and OffsetFetch: wait for open transactions */
+	bool reads_committed;
 	/* error of the whole request, for committed_offsets.c */
 	enum kafka_error error;
 	struct mp_buf out;
@@ -206,6 +213,8 @@ bool request_is_compact(const struct request *);
 /* Write the throttle time if the version of the request is at least `since`. */
 void request_put_throttle_time(struct request *, int16_t since);
 
+/* Return true if a read of this partition needs the option `uncommitted`. */
+bool part_reads_uncommitted(const struct part *);
 /* Return true if the part's `topic` and `number` are valid for raftd. */
 bool part_is_valid(const struct part *);
 /* Compare two parts by topic and number, for qsort() and bsearch(). */

@@ -16,10 +16,14 @@ void
 offsets_query(
     struct request *r, struct part *p, uint64_t time_ms, request_cb *cb)
 {
+	const bool is_uncommitted = part_reads_uncommitted(p);
 	struct mp_buf b;
 
-	request_put_partition(&b, p, 3);
+	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, time_ms);
+	mp_put_map(&b, is_uncommitted);
+	if (is_uncommitted)
+		mp_put_kv_u64(&b, "uncommitted", 1);
 	request_call(
 	    r, p, p->group, "stream.find", &b, CLIENT_READ, REQUEST_MS, cb);
 }
@@ -87,11 +91,14 @@ on_batch(struct request *r, struct part *p, const struct client_reply *reply)
 static void
 query_batch(struct request *r, struct part *p)
 {
+	const bool is_uncommitted = part_reads_uncommitted(p);
 	struct mp_buf b;
 
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
-	mp_put_map(&b, 1);
+	mp_put_map(&b, 1 + is_uncommitted);
+	if (is_uncommitted)
+		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", 1);
 	request_call(r, p, p->group, "stream.read", &b, CLIENT_READ, REQUEST_MS,
 	    on_batch);
@@ -180,8 +187,7 @@ list_offsets_start(struct request *r)
 {
 	(void)kt_i32(&r->reader); /* replica */
 	if (r->version >= 2)
-		/* isolation level: there are no transactions */
-		(void)kt_i8(&r->reader);
+		r->reads_committed = kt_i8(&r->reader) != 0;
 	if (request_read_parts(r, 4 + 8, read_time))
 		partitions_look_up(r, PARTITIONS_CACHED, query_all);
 }

@@ -19,22 +19,32 @@ own_key(const char *text)
 	return key;
 }
 
-static struct own_key
-add_topic(struct own_key key, struct mp_span topic)
+struct own_key
+own_key_add(struct own_key key, struct mp_span name)
 {
 	size_t room = sizeof(key.text) - key.len;
-	size_t len = topic.len < room ? topic.len : room;
+	size_t len = name.len < room ? name.len : room;
 
 	if (len > 0)
-		memcpy(key.text + key.len, topic.p, len);
+		memcpy(key.text + key.len, name.p, len);
 	key.len += len;
 	return key;
+}
+
+struct mp_span
+own_key_rest(struct mp_span key, const char *prefix)
+{
+	size_t len = strlen(prefix);
+
+	return key.len >= len && memcmp(key.p, prefix, len) == 0
+		   ? mp_span(key.p + len, key.len - len)
+		   : mp_span(NULL, 0);
 }
 
 struct own_key
 own_keys_topic(struct mp_span topic)
 {
-	return add_topic(own_key(OWN_KEYS_TOPICS), topic);
+	return own_key_add(own_key(OWN_KEYS_TOPICS), topic);
 }
 
 struct own_key
@@ -44,7 +54,7 @@ own_keys_removed(uint32_t group, struct mp_span topic)
 
 	key.len = (size_t)snprintf(
 	    key.text, sizeof(key.text), OWN_KEYS_REMOVED "%u/", group);
-	return add_topic(key, topic);
+	return own_key_add(key, topic);
 }
 
 void

@@ -8,6 +8,8 @@
  *	raftkit/kafka/removed/GROUP/TOPIC	remove_topics.h
  *	raftkit/kafka/removals			updated with each removal note
  *	raftkit/kafka/settings[/GROUP/TOPIC]	spread_settings.h
+ *	raftkit/kafka/transactions/GROUP/NUMBER	transaction_record.h
+ *	raftkit/transactions/ID			transaction_record.h
  */
 #ifndef RAFTD_KAFKA_OWN_KEYS_H
 #define RAFTD_KAFKA_OWN_KEYS_H
@@ -37,6 +39,10 @@ struct own_key {
 struct own_key own_keys_topic(struct mp_span topic);
 struct own_key own_keys_removed(uint32_t group, struct mp_span topic);
 struct own_key own_key(const char *);
+/* Return the key followed by a name of up to 255 bytes. */
+struct own_key own_key_add(struct own_key, struct mp_span name);
+/* Return the rest of a key after a prefix, or {NULL, 0}. */
+struct mp_span own_key_rest(struct mp_span key, const char *prefix);
 
 /*
  * Write the parameters of the method `txn`: first the comparisons, then the

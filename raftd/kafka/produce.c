@@ -13,11 +13,11 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_fields.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/old_messages.h"
 #include "raftd/kafka/record_batch.h"
 #include "raftd/kafka/topic_settings.h"
+#include "raftd/kafka/transaction_steps.h"
 
 #define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
 #define APPEND_MS_MAX 60000
@@ -51,8 +51,10 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 		p->offset = (int64_t)offset;
 	else if (mp_span_eq(cause, "sequence"))
 		p->error = KAFKA_OUT_OF_ORDER_SEQUENCE;
-	else if (mp_span_eq(cause, "epoch"))
+	else if (mp_span_eq(cause, "epoch") || mp_span_eq(cause, "ended"))
 		p->error = KAFKA_INVALID_PRODUCER_EPOCH;
+	else if (mp_span_eq(cause, "transactions"))
+		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 	else
 		p->error = KAFKA_UNKNOWN_PRODUCER;
 	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
@@ -83,6 +85,22 @@ convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
 	return batch_read(*data, batch);
 }
 
+static enum kafka_error
+check_transactional(
+    const struct request *r, const struct part *p, const struct batch *batch)
+{
+	enum kafka_error error =
+	    r->transaction == NULL
+		? KAFKA_INVALID_RECORD
+		: transaction_check_write(
+		      r->transaction, batch->producer, batch->epoch, p->group);
+
+	/* Producers do not expect errors of a coordinator here. */
+	return error == KAFKA_COORDINATOR_NOT_AVAILABLE
+		   ? KAFKA_NOT_ENOUGH_REPLICAS
+		   : error;
+}
+
 static void
 append_batch(struct request *r, struct part *p, uint32_t timeout_ms)
 {
@@ -95,6 +113,8 @@ append_batch(struct request *r, struct part *p, uint32_t timeout_ms)
 	p->error = convert_batch(r, &data, &batch, &made);
 	if (p->error == KAFKA_NONE)
 		p->error = settings_check_batch(r->kafka, p->topic, &batch);
+	if (p->error == KAFKA_NONE && batch.is_transactional)
+		p->error = check_transactional(r, p, &batch);
 	if (p->error != KAFKA_NONE) {
 		mp_buf_release(&made);
 		return;
@@ -110,7 +130,10 @@ append_batch(struct request *r, struct part *p, uint32_t timeout_ms)
 	request_put_partition(&b, p, 4);
 	mp_put_bin(&b, data.p, data.len);
 	mp_buf_release(&made);
-	mp_put_map(&b, 1 + has_time + (has_producer ? 3 : 0));
+	mp_put_map(&b, 1 + has_time + (has_producer ? 3 : 0) +
+			   (batch.is_transactional ? TRANSACTION_OPTIONS : 0));
+	if (batch.is_transactional)
+		transaction_put_options(&b, r->transaction);
 	mp_put_kv_u64(&b, "count", batch.count);
 	if (has_time)
 		mp_put_kv_u64(&b, "time", batch.time);
@@ -158,9 +181,17 @@ append_due(struct request *r)
 }
 
 static void
+join_and_append(struct request *r)
+{
+	transaction_want_parts(r);
+	transaction_join(r, append_due);
+}
+
+static void
 produce_look_up(struct request *r)
 {
-	partitions_look_up(r, PARTITIONS_CACHED, append_due);
+	partitions_look_up(r, PARTITIONS_CACHED,
+	    r->transaction != NULL ? join_and_append : append_due);
 }
 
 /*
@@ -206,13 +237,12 @@ produce_start(struct request *r)
 		transaction = kt_text(&r->reader);
 	acks = kt_i16(&r->reader);
 	timeout = kt_i32(&r->reader);
-	if (!request_read_parts(r, 4 + 4, read_produce_partition))
+	if (!request_read_parts(r, 4 + 4, read_produce_partition) ||
+	    (transaction.p != NULL && !transaction_new(r, transaction)))
 		return;
 	r->is_silent = acks == 0;
 	if (acks < -1 || acks > 1)
 		error = KAFKA_INVALID_REQUIRED_ACKS;
-	else if (transaction.p != NULL)
-		error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
 	if (timeout < APPEND_MS_MIN)
 		timeout = APPEND_MS_MIN;
 	if (timeout > APPEND_MS_MAX)
@@ -257,81 +287,4 @@ produce_respond(struct request *r)
 	request_put_parts(r, put_appended);
 	request_put_throttle_time(r, 1);
 	request_respond(r);
-}
-
-/* ---- InitProducerId ------------------------------------------------------ */
-
-/*
- * Send the response.  The code for a temporary error is COORDINATOR_LOADING, as
- * in Kafka.  After NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, Java's
- * producer would search for a transaction coordinator, and fail.
- */
-static void
-respond_producer_id(
-    struct request *r, enum kafka_error error, uint64_t producer)
-{
-	request_put_throttle_time(r, 0);
-	kt_put_i16(&r->out, (int16_t)error);
-	kt_put_i64(
-	    &r->out, error == KAFKA_NONE ? (int64_t)producer : INT64_C(-1));
-	kt_put_i16(&r->out, error == KAFKA_NONE ? 0 : -1);
-	field_put_end(r, &r->out);
-	request_respond(r);
-}
-
-static void
-on_producer_id(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	uint64_t producer = 0;
-	struct mp_map m;
-
-	(void)p;
-	/* CLUSTER_AUTHORIZATION_FAILED makes clients give up.  After any other
-	 * error, they would retry endlessly. */
-	if (reply->status == WIRE_DENIED)
-		respond_producer_id(r, KAFKA_CLUSTER_AUTHORIZATION_FAILED, 0);
-	else if (reply->status != WIRE_OK)
-		respond_producer_id(r, KAFKA_COORDINATOR_LOADING, 0);
-	else if (reply_map(reply, &m) < 0 ||
-		 mp_get_u64(&m, "producer", &producer) < 0 ||
-		 producer > INT64_MAX)
-		respond_producer_id(r, KAFKA_UNKNOWN_SERVER_ERROR, 0);
-	else
-		respond_producer_id(r, KAFKA_NONE, producer);
-}
-
-void
-init_producer_id_start(struct request *r)
-{
-	struct mp_span transaction = field_text(r);
-	const struct streams *s = cluster_local(r->kafka);
-	struct mp_buf b;
-
-	(void)kt_i32(&r->reader); /* transaction timeout */
-	if (r->version >= 3) {
-		/* previous ID and epoch: the producer always gets a new ID */
-		(void)kt_i64(&r->reader);
-		(void)kt_i16(&r->reader);
-	}
-	field_end(r);
-	if (!kt_done(&r->reader)) {
-		request_reject(r);
-		return;
-	}
-	if (transaction.p != NULL) {
-		respond_producer_id(
-		    r, KAFKA_TRANSACTION_AUTHORIZATION_FAILED, 0);
-		return;
-	}
-	if (s == NULL) {
-		respond_producer_id(r, KAFKA_COORDINATOR_LOADING, 0);
-		return;
-	}
-	/* Any group can issue a unique producer ID, because the ID contains the
-	 * group number. */
-	mp_buf_init(&b);
-	mp_put_array(&b, 0);
-	request_call(r, NULL, s->group, "stream.producer", &b, 0, REQUEST_MS,
-	    on_producer_id);
 }

@@ -50,6 +50,7 @@ batch_read_stored(struct mp_span s, struct batch *out)
 	b.epoch = kt_i16(&f);
 	b.sequence = kt_i32(&f);
 	b.count = (uint32_t)kt_i32(&f);
+	b.is_transactional = (attributes & TRANSACTION) != 0;
 	if (f.is_bad || format != FORMAT || len < 0 ||
 	    (size_t)len != s.len - LENGTH_FROM ||
 	    sum != crc32c(0, s.p + SUM_FROM, s.len - SUM_FROM))
@@ -57,8 +58,8 @@ batch_read_stored(struct mp_span s, struct batch *out)
 	if ((attributes & COMPRESSION) > COMPRESSION_LAST)
 		return KAFKA_UNSUPPORTED_COMPRESSION;
 	if (b.count == 0 || b.count > INT32_MAX || last < 0 ||
-	    (uint32_t)last < b.count - 1 ||
-	    (attributes & (CONTROL | TRANSACTION)) != 0 || b.producer < -1 ||
+	    (uint32_t)last < b.count - 1 || (attributes & CONTROL) != 0 ||
+	    b.producer < (b.is_transactional ? 0 : -1) ||
 	    (b.producer >= 0 && (b.epoch < 0 || b.sequence < 0)))
 		return KAFKA_INVALID_RECORD;
 	b.time = time > 0 ? (uint64_t)time : 0;
@@ -174,6 +175,21 @@ batch_end(struct batch_maker *m)
 	kt_set_i32(b, m->at + COUNT_AT, (int32_t)m->count);
 	kt_set_i32(b, m->at + SUM_AT,
 	    (int32_t)crc32c(0, b->data + m->at + SUM_FROM, len - SUM_FROM));
+}
+
+void
+batch_put_abort_marker(struct mp_buf *b, uint64_t offset, uint64_t time)
+{
+	/* key: version and type; value: version and coordinator epoch */
+	static const uint8_t key[4], value[6];
+	struct batch_maker m;
+
+	batch_begin(&m, b, offset);
+	if (!b->failed)
+		b->data[m.at + SUM_FROM + 1] = CONTROL | TRANSACTION;
+	batch_add(&m, (int64_t)time, mp_span(key, sizeof(key)),
+	    mp_span(value, sizeof(value)));
+	batch_end(&m);
 }
 
 int

@@ -39,6 +39,7 @@ struct batch {
 	int64_t producer;
 	int16_t epoch;
 	int32_t sequence;
+	bool is_transactional;
 };
 
 /*
@@ -79,6 +80,12 @@ void batch_add(struct batch_maker *, int64_t time, struct mp_span key,
 void batch_add_encoded(
     struct batch_maker *, int64_t time, uint32_t place, struct mp_span content);
 void batch_end(struct batch_maker *);
+
+/*
+ * Append a control batch, which a consumer skips.  It replaces an aborted
+ * batch, so that the consumer advances past this offset.
+ */
+void batch_put_abort_marker(struct mp_buf *b, uint64_t offset, uint64_t time);
 
 /*
  * Append a batch with one record per value, without keys.  `values` is a

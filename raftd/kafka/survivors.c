@@ -235,13 +235,31 @@ was_unchanged(const struct survivors *s, const struct stored_batch *b,
 		   records->len_max > s->options.len_max + RECORD_SPARE);
 }
 
+static int
+drop_aborted(struct survivors *s, const struct stored_batch *b)
+{
+	struct stored_batch last = *b;
+
+	if (b->offset + b->count != s->end)
+		return 0;
+	if (survivors_flush(s) < 0)
+		return -ENOMEM;
+	last.offset = s->end - 1;
+	last.count = 1;
+	s->options.emit(&last, s->options.ctx);
+	return 0;
+}
+
 int
 survivors_copy(struct survivors *s, const struct stored_batch *b)
 {
 	struct batch_records records;
 	struct batch_record r;
-	int error = open_stored(s, b, &records);
+	int error;
 
+	if (b->is_aborted)
+		return drop_aborted(s, b);
+	error = open_stored(s, b, &records);
 	if (error == -EBADMSG) {
 		error = copy_unchanged(s, b);
 		s->has_unchanged = true;

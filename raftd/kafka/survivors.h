@@ -13,6 +13,9 @@
  *  - records without a key;
  *  - batches that cannot be read, which are copied unchanged.
  *
+ * Aborted batches are dropped.  If the last batch is aborted, a piece without
+ * data takes the place of its last record.
+ *
  * A batch with a surviving record that is too large for a piece is also copied
  * unchanged.  An unchanged batch can contain old values, so the tombstones
  * after it survive, too.  Before a later run unpacks such a batch, it repeats
@@ -34,6 +37,8 @@ struct stored_batch {
 	uint64_t time;		/* largest time of a record */
 	uint64_t stamp;		/* time from which the retention counts */
 	struct mp_span data;
+	bool
+	    is_aborted; /* belongs to an aborted transaction, and has no data */
 };
 
 struct survivors_options {

@@ -23,7 +23,8 @@ struct tail {
 	struct mp_buf topic;
 	int32_t number;
 	uint32_t group; /* stream group of the partition */
-	int64_t end;	/* last known end offset */
+	bool reads_uncommitted;
+	int64_t end; /* last known end offset */
 	TAILQ_HEAD(, part) waiting;
 	struct event *retry;
 	struct upstream *upstream; /* NULL: no poll is open */
@@ -137,7 +138,9 @@ poll_end(struct tail *t)
 	mp_put_strn(&b, t->topic.data, t->topic.len);
 	mp_put_u64(&b, (uint64_t)t->number);
 	mp_put_u64(&b, (uint64_t)t->end);
-	mp_put_map(&b, 4);
+	mp_put_map(&b, 4 + t->reads_uncommitted);
+	if (t->reads_uncommitted)
+		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", 1);
 	mp_put_kv_u64(&b, "least", 1);
 	mp_put_kv_u64(&b, "wait", POLL_MS);
@@ -157,10 +160,12 @@ static struct tail *
 tail_get(struct tails *ts, const struct part *p)
 {
 	unsigned bucket = (kt_hash(p->topic) ^ (uint32_t)p->number) % BUCKETS;
+	const bool is_uncommitted = part_reads_uncommitted(p);
 	struct tail *t;
 
 	LIST_FOREACH (t, &ts->bucket[bucket], link)
 		if (t->number == p->number && t->group == p->group &&
+		    t->reads_uncommitted == is_uncommitted &&
 		    kt_equal(mp_span(t->topic.data, t->topic.len), p->topic))
 			return t;
 	t = calloc(1, sizeof(*t));
@@ -169,6 +174,7 @@ tail_get(struct tails *ts, const struct part *p)
 	t->tails = ts;
 	t->number = p->number;
 	t->group = p->group;
+	t->reads_uncommitted = is_uncommitted;
 	t->end = p->end;
 	TAILQ_INIT(&t->waiting);
 	LIST_INSERT_HEAD(&ts->bucket[bucket], t, link);

@@ -152,9 +152,6 @@ is "a consumer group continues after its committed offsets" \
 
 # ---- refused requests -------------------------------------------------------
 
-like "a transactional producer gets an error" \
-    "$(echo x | k -P -t plain -X transactional.id=t 2>&1)" \
-    '*transactions are not supported*'
 must_fail "raftd --kafka with a Unix socket exits with 78" 78 \
     raftd -n 1 -d "$T/d" -p "unix:$T/p" \
     --bootstrap "1=unix:$T/p" --kafka "unix:$T/k"
@@ -227,6 +224,11 @@ like "a certificate cannot write to another topic" \
 like "an idempotent producer without write rights gets an error" \
     "$(as guest -P -t orders -X enable.idempotence=true -l "$T/one" 2>&1)" \
     '*Cluster authorization failed*'
+ok "a certificate can use a transactional ID within its rights" \
+    as shop -P -t orders -X transactional.id=orders-1 -l "$T/one"
+like "a certificate cannot use another transactional ID" \
+    "$(as shop -P -t orders -X transactional.id=bills -l "$T/one" 2>&1)" \
+    '*Transactional Id authorization failed*'
 
 # ---- in-sync replicas -------------------------------------------------------
 

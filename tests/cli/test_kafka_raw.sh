@@ -55,7 +55,7 @@ wide() {
 }
 ok "a new topic has 20 partitions" wait_for 60 wide
 is "the server answers all versions of all Kafka requests" "$(raw versions)" \
-    "122 versions of 26 questions"
+    "138 versions of 30 questions"
 is "the newest versions have no topic ID and no leader epoch" "$(raw newest)" \
     "([0, 3], [0, 0], -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
 is "an unknown producer gets the start of the partition, and can recover" \

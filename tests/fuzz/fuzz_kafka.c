@@ -23,7 +23,8 @@
 
 #define TURNS 24
 #define REQUESTS_MAX 16
-#define PLACE "0 0 1=2" /* one partition, in group 2 */
+#define PLACE "0 0 1=2"			    /* one partition, in group 2 */
+#define TRANSACTION "7 1 0 1000 0 open 5 2" /* of producer 7 in epoch 1 */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -92,11 +93,10 @@ put_records(struct mp_buf *b)
 	put_record(b, "raftkit/topics/t", PLACE);
 }
 
-/* Return true if the topic does not exist: its name begins with n. */
+/* Return true if the request gets a key that begins with the prefix. */
 static bool
-is_new_topic(const struct frame *f)
+gets_key(const struct frame *f, const char *prefix)
 {
-	static const char prefix[] = "raftkit/topics/n";
 	struct mp_cur c = mp_cur_span(f->params);
 	struct mp_span key;
 	uint32_t count;
@@ -110,7 +110,9 @@ static void
 put_reply(struct mp_buf *b, const struct frame *f)
 {
 	frame_put_ok(b, f->msgid);
-	if (is_new_topic(f)) {
+	/* Topics and transactional IDs that begin with n do not exist. */
+	if (gets_key(f, OWN_KEYS_TOPICS "n") ||
+	    gets_key(f, TRANSACTION_RECORDS "n")) {
 		mp_put_nil(b);
 		return;
 	}
@@ -119,7 +121,8 @@ put_reply(struct mp_buf *b, const struct frame *f)
 	mp_put_kv_u64(b, "mod_rev", 9);
 	mp_put_kv_u64(b, "group", 2);
 	mp_put_kv_bool(b, "more", false);
-	mp_put_kv_str(b, "value", PLACE);
+	mp_put_kv_str(
+	    b, "value", gets_key(f, TRANSACTION_RECORDS) ? TRANSACTION : PLACE);
 	put_records(b);
 	mp_put_kv_bool(b, "succeeded", true);
 	mp_put_kv_u64(b, "offset", 3);
@@ -152,6 +155,7 @@ start_gateway(void)
 	s->replicas = kafka.cluster.groups = kafka.cluster.brokers = 1;
 	s->group = 2;
 	s->has_replica = true;
+	kafka.cluster.level = s->level = CLUSTER_LEVEL_TRANSACTIONS;
 	kafka.cluster.broker[0] = (struct broker){
 	    .node = 1, .host = "h", .port = 1, .is_up = true, .is_voter = true};
 	/* Requests about consumer groups wait until the groups are loaded. */

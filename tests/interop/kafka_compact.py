@@ -286,5 +286,6 @@ def follow(stop):
                if m.value() != value_of(m.offset())], [])
 
 
-globals()[sys.argv[2]](*sys.argv[3:])
-print("ok")
+if __name__ == "__main__":
+    globals()[sys.argv[2]](*sys.argv[3:])
+    print("ok")

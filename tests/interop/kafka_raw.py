@@ -76,7 +76,7 @@ APIS = {
     8: ("s i@1 s@1 s@7 q@2-4 [ s [ i q i@6 q@1-1 s ] ]",
         ["g", -1, "", None, -1, [[TOPIC, [[0, 0, -1, -1, ""]]]]],
         "i@3 [ s [ i h ] ]"),
-    9: ("s [ s [ i ] ] F@7", ["g", [[TOPIC, [[0]]]]],
+    9: ("s [ s [ i ] ] T@7", ["g", [[TOPIC, [[0]]]]],
         "i@3 [ s [ i q i@5 s h ] ] h@2"),
     10: ("s b@1", ["g", 0], "i@1 h s@1 i s i"),
     11: ("s i i@1 s s@5 s [ s B ]",
@@ -95,6 +95,13 @@ APIS = {
     20: ("[ s ] i", [[["none"]], 1000], "i@1 [ s h ]"),
     21: ("[ s [ i q ] ] i", [[[TOPIC, [[0, 0]]]], 1000], "i [ s [ i q h ] ]"),
     22: ("s i q@3 h@3", [None, 1000, -1, -1], "i h q h"),
+    24: ("s q h [ s [ i ] ]", ["id", 1, 0, [[TOPIC, [[0]]]]],
+         "i [ s [ i h ] ]"),
+    25: ("s q h s", ["id", 1, 0, "g"], "i h"),
+    26: ("s q h b", ["id", 1, 0, 1], "i h"),
+    28: ("s s q h i@3 s@3 s@3 [ s [ i q i@2 s ] ]",
+         ["id", "g", 1, 0, -1, "", None, [[TOPIC, [[0, 0, -1, ""]]]]],
+         "i [ s [ i h ] ]"),
     32: ("[ b s [ s ] ] b@1", [[[2, TOPIC, None], [4, "1", []]], 1],
          "i [ h s b s [ s s b b b [ s s b ]@1 ] ]"),
     33: ("[ b s [ s s ] ] b", [[[2, TOPIC, [["retention.ms", "1000"]]]], 1],
@@ -110,9 +117,10 @@ APIS = {
     44: ("[ b s [ s b s ] ] b",
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
-COMPACT = {2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 35: 2, 68: 0}
-# no leader epoch, no topic ID, false
-FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0"}
+COMPACT = {2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3, 35: 2,
+           68: 0}
+# no leader epoch, no topic ID, false, true
+FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0", "T": b"\1"}
 NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
 
 
@@ -560,17 +568,20 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0):
+def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0,
+            transaction=None):
     """Append a batch with one record per timestamp, and return the result.
-    `producer` is an ID, an epoch and a sequence number."""
-    body = struct.pack(">hiqqqhii", 0, len(stamps) - 1, stamps[0], max(stamps),
-                       *producer, len(stamps))
+    `producer` is an ID, an epoch and a sequence number.  `transaction` is a
+    transactional ID."""
+    body = struct.pack(">hiqqqhii", 16 * (transaction is not None),
+                       len(stamps) - 1, stamps[0], max(stamps), *producer,
+                       len(stamps))
     for i, stamp in enumerate(stamps):
         record = b"\0" + zigzag(stamp - stamps[0]) + zigzag(i) + b"\1\1\0"
         body += zigzag(len(record)) + record
     batch = struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body
-    return client.ask(
-        0, 7, [None, -1, 30000, [[topic, [[partition, batch]]]]])[0][0][1][0]
+    return client.ask(0, 7, [transaction, -1, 30000,
+                             [[topic, [[partition, batch]]]]])[0][0][1][0]
 
 
 def forgotten(broker):
