@@ -5,6 +5,18 @@
 
 #include <stdlib.h>
 
+#define MARKS_EXACT 1000
+
+/* After a crash, libcheck reports the last position that was recorded. */
+void
+mark_some_points(const char *file, int line)
+{
+	static _Thread_local unsigned long count;
+
+	if (++count <= MARKS_EXACT || count % MARKS_EXACT == 0)
+		(_mark_point)(file, line);
+}
+
 int
 run_suite(Suite *s)
 {

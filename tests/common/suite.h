@@ -6,6 +6,14 @@
 
 #include <check.h>
 
+/*
+ * For each assertion that holds, libcheck writes the source position to a file.
+ * These writes dominate a test with millions of assertions, so record only some
+ * positions.  A failed assertion always reports its own position.
+ */
+void mark_some_points(const char *file, int line);
+#define _mark_point(file, line) mark_some_points(file, line)
+
 /* Run all tests, free the suite, and return the exit status of the program. */
 int run_suite(Suite *);
 
