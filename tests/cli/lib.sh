@@ -29,6 +29,7 @@
 #					too; skip it without that right
 #	lab [ARGUMENT...]		start a cluster with "raftlab up" and
 #					stop it when the test exits
+#	small_segments			let servers create log segments of 1 MiB
 #	leader				print the id of the leader
 #	gone PID...			succeed if all the processes have exited
 #	complaints			print the problems that raftctl doctor
@@ -239,6 +240,13 @@ own_network() {
 
 child() { # PID
 	children="$children $1"
+}
+
+# By default, each new server and group writes two segments of 16 MiB, and each
+# start reads them.  Use this function if the test starts many servers and does
+# not depend on the size.
+small_segments() {
+	export RAFT_WAL_SEGMENT=1M
 }
 
 lab() {

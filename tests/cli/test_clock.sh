@@ -4,6 +4,7 @@
 # wrong clock can read records and add groups.  If a clock was set back, --at
 # selects the earliest candidate and names the others.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 if [ "${build##*/}" != gcc ] && [ "${build##*/}" != clang ]; then
 	skip "wrong clocks" "no preloaded library goes with a sanitizer"

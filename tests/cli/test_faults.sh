@@ -2,6 +2,7 @@
 # test_faults.sh: faults on a lab without root: process faults, the journal,
 # cleanup after the program was killed, and scenarios.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 # A change of members can fail if the leader changes, so keep the leader stable.
 lab -n 3 -- --election 2s

@@ -2,6 +2,7 @@
 # test_faults_members.sh: faults that add, remove and replace servers: single
 # faults, scenarios, and changes while clients write.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 # The first server stays, because the clients of this test use its address.
 # A change of members can fail if the leader changes, so keep the leader stable.

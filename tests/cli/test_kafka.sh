@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_kafka.sh: kcat writes and reads topics of raftd --kafka.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 if ! command -v kcat >/dev/null; then
 	skip "raftd --kafka with kcat" "kcat is not installed"

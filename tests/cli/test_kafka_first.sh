@@ -3,6 +3,7 @@
 # does not retry: during the start of a cluster, for a new topic, and after a
 # change of the leader.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 python=$(find_python kafka)
 if [ -z "$python" ]; then

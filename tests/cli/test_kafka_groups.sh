@@ -2,6 +2,7 @@
 # test_kafka_groups.sh: raftd --kafka spreads the partitions of a topic over
 # several stream groups.  Clients find them after changes and interruptions.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 python=$(find_python msgpack)
 admin=$(find_python kafka)

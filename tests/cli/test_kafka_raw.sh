@@ -3,6 +3,7 @@
 # responses or disconnect early.  The server handles their requests and frees
 # their memory.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 if ! command -v kcat >/dev/null; then
 	skip "raftd --kafka with unusual clients" "kcat is not installed"

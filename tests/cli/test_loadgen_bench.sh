@@ -3,6 +3,7 @@
 # removes the cluster even after a signal.  loadgen report draws a page of the
 # results.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 mkdir "$T/tmp"
 TMPDIR=$T/tmp

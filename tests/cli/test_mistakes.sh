@@ -3,6 +3,7 @@
 # outdated endpoints, clones and nearly full disks.
 . "$(dirname "$0")/lib.sh"
 . "$top/tests/cli/certificates.sh"
+small_segments
 
 cd "$T" || exit 71
 

@@ -4,6 +4,7 @@
 #
 #	SLOW=1 sh tests/cli/test_notify.sh	include the slow check
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 python=$(find_python msgpack)
 if [ -z "$python" ]; then

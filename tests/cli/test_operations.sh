@@ -4,6 +4,7 @@
 # Run the blocks marked '.\" run' in one shell, as test_readme.sh does for
 # README.md.  Compare their output with the blocks marked '.\" prints'.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 page=$top/man/raftkit-operations.7
 mkdir "$T/book" "$T/work"

@@ -2,6 +2,7 @@
 # test_raftd_life.sh: raftd under a service manager, signals, an unread log,
 # sockets in use, few file descriptors, feature levels, and reloads.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 peer=unix:$T/p
 client=unix:$T/c

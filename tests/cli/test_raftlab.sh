@@ -3,6 +3,7 @@
 # handles fake servers that misbehave.
 # seconds: 600 on a busy machine
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 # ---- usage ------------------------------------------------------------------
 

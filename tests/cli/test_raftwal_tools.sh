@@ -2,6 +2,7 @@
 # test_raftwal_tools.sh: raftwal commands that use several logs or a running
 # server: diff, export, repair --from-peer, compact.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 export RAFT_TIMEOUT=20s
 # Keep one leader while the logs are compared: an election adds an entry.

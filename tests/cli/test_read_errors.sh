@@ -2,6 +2,7 @@
 # test_read_errors.sh: raftd and the tools treat a read error neither as damage
 # nor as a missing file.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 if ! strace -o /dev/null true 2>/dev/null; then
 	skip "raftd and the tools handle read errors" "strace may not trace"

@@ -2,6 +2,7 @@
 # test_replicate.sh: raftctl replicate runs copies of a program.  They respond
 # to each request once and in order, even if processes die.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 # With a long election timeout, a slow disk does not change the leader.
 export RAFT_ELECTION=2s RAFT_TIMEOUT=20s

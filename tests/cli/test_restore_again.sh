@@ -2,6 +2,7 @@
 # test_restore_again.sh: restore one backup twice, member by member, and
 # continue a watch of the first cluster in the second.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 export RAFT_TIMEOUT=20s
 lab -n 1

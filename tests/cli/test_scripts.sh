@@ -3,6 +3,7 @@
 # and devices in place of files, full disks, misplaced options, closed pipes,
 # and names that are not valid UTF-8.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 lab -n 1
 raftctl put k v

@@ -2,6 +2,7 @@
 # test_status.sh: trigger every documented exit status of raftctl with a
 # realistic cause.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 # ---- usage errors: 64 -------------------------------------------------------
 

@@ -3,6 +3,7 @@
 # separate network namespace.
 . "$(dirname "$0")/lib.sh"
 . "$top/tests/cli/certificates.sh"
+small_segments
 
 own_network "servers and clients authenticate each other with TLS"
 cd "$T" || exit 71

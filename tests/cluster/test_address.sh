@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_address.sh: servers restart with new addresses.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 export RAFT_ENDPOINTS="unix:$T/1.c,unix:$T/2.c,unix:$T/3.c"
 

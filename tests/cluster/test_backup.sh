@@ -2,6 +2,7 @@
 # test_backup.sh: raftsnap saves a cluster of five groups under load, and
 # restores the cluster after all servers lost their files.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 lab -n 3 -- --election 1s
 groups='orders carts users jobs'

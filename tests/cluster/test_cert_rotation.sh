@@ -2,6 +2,7 @@
 # test_cert_rotation.sh: a cluster runs with the files of raftctl cert, and
 # accepts writes while its certificates and its authority are replaced.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 own_network "a cluster runs with the files of raftctl cert"
 cd "$T" || exit 71

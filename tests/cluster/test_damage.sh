@@ -4,6 +4,7 @@
 # The follower grants no vote until it has fetched the lost entries from the
 # others.  No acknowledged write is lost, and the next start needs no repair.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 lab -n 3 -- --election 2s
 writers 4 a

@@ -2,6 +2,7 @@
 # test_groups.sh: groups can be created, used, moved, repaired and removed
 # independently of each other on the same servers.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 # A leader change would interrupt the move of a replica.  The election timeout
 # is long enough to keep the leaders during short stalls.

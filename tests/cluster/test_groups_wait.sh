@@ -2,6 +2,7 @@
 # test_groups_wait.sh: commands for groups wait for servers that are briefly out
 # of sync, and for a new leader that does not know all servers yet.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 # The election timeout is long enough to keep the leaders during short stalls.
 lab -n 3 -- --election 1s

@@ -4,6 +4,7 @@
 # recover plan selects the best survivor as the donor.  raftwal recover creates
 # a new cluster from the survivors.  Old members cannot rejoin by accident.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 # The long election timeout keeps the leader during short stalls.
 lab -n 5 -- --election 2s

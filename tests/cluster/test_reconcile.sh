@@ -8,6 +8,7 @@
 # JOINTS times (default 1).  That configuration cannot be committed, because two
 # of its new servers are paused.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 kills=${KILLS:-12}
 joints=${JOINTS:-1}

@@ -3,6 +3,7 @@
 # and suggests a repair if that restores more entries.  The new cluster does not
 # reuse the revisions, lock tokens or stream offsets of lost entries.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 lab -n 5
 pay() { # FROM TO

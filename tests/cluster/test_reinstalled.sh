@@ -2,6 +2,7 @@
 # test_reinstalled.sh: follow the runbooks of raftkit-operations(7) for two
 # reinstalled machines and for a lost majority in several groups.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 cd "$T" || exit 71
 start() { # ID MACHINE OPTION...

@@ -5,6 +5,7 @@
 # For an rsyslogd that is not installed in the system, RSYSLOG_MODDIR names the
 # folder of its modules.
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2 --election 2s
