@@ -342,6 +342,18 @@ find_python() { # MODULE
 	return 1
 }
 
+# Install a package of npm below .build/npm, unless an earlier test run has
+# installed it.  Set NODE_PATH for the package.
+npm_package() { # PACKAGE [NPM-OPTION...]
+	command -v npm >/dev/null || return
+	tap_npm=$top/.build/npm/$1
+	export NODE_PATH="$tap_npm/node_modules"
+	[ ! -f "$tap_npm/complete" ] || return 0
+	rm -rf "$tap_npm" && mkdir -p "$tap_npm" &&
+	    timeout 120 npm install --silent --prefix "$tap_npm" "$@" \
+		>"$T/npm.log" 2>&1 && : >"$tap_npm/complete"
+}
+
 # Succeed if no server log has a sanitizer report or a failed assertion.
 clean_logs() {
 	! grep -lE 'Sanitizer|runtime error:|Assertion .* failed' \

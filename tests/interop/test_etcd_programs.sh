@@ -154,9 +154,8 @@ fi
 
 # ---- servers are killed -----------------------------------------------------
 
-if command -v npm >/dev/null &&
-    (cd "$T" && timeout 60 npm install --silent etcd3 >npm.log 2>&1); then
-	NODE_PATH=$T/node_modules timeout 90 node "$top/tests/interop/etcd3.js" \
+if npm_package etcd3; then
+	timeout 90 node "$top/tests/interop/etcd3.js" \
 	    "$endpoints" 60 >"$T/js" 2>"$T/js.err" &
 	client=$!
 	child $client

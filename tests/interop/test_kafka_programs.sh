@@ -36,13 +36,12 @@ fi
 
 # ---- kafka-node -------------------------------------------------------------
 
-if command -v npm >/dev/null && (cd "$T" && npm install --silent \
-    --omit=optional kafka-node >npm.log 2>&1); then
+if npm_package kafka-node --omit=optional; then
 	# This client exits with an error if a leader changes.
 	ok "the leaders are balanced before kafka-node starts" \
 	    "$top/tests/interop/kafka_balanced.sh"
 	is "a group of kafka-node reads all records that it wrote" "$(
-	    NODE_PATH=$T/node_modules timeout 60 node \
+	    timeout 60 node \
 		"$top/tests/interop/kafka_node.js" "$brokers" node 2000 \
 		2>"$T/err")" 2000 || show "$T/err"
 else
