@@ -154,22 +154,30 @@ must_fail() { # NAME STATUS COMMAND...
 
 # Succeed if the program's manual page lists STATUS under EXIT STATUS.
 documented() { # PROGRAM STATUS
-	cat "$top/man/$1".[18] 2>/dev/null | awk -v status="$2" '
+	awk -v status="$2" '
 	/^\.Sh/ { here = /EXIT STATUS/ }
 	here && /^\.It/ {
 		for (i = 2; i <= NF; i++)
 			if ($i == status)
 				found = 1
 	}
-	END { exit !found }'
+	END { exit !found }' "$top/man/$1".[18] 2>/dev/null
 }
 
+# Poll less often during a long wait, because each poll starts processes.
 wait_for() { # SECONDS COMMAND...
-	tap_end=$(($(date +%s) + $1))
+	IFS=. read -r tap_now _ </proc/uptime
+	tap_end=$((tap_now + $1)) tap_polls=0
 	shift
 	until "$@" >/dev/null 2>&1; do
-		[ "$(date +%s)" -lt "$tap_end" ] || return 1
-		sleep 0.05
+		IFS=. read -r tap_now _ </proc/uptime
+		[ "$tap_now" -lt "$tap_end" ] || return 1
+		tap_polls=$((tap_polls + 1))
+		case $tap_polls in
+		[1-4]) sleep 0.05 ;;
+		[5-9]) sleep 0.1 ;;
+		*) sleep 0.2 ;;
+		esac
 	done
 }
 
@@ -266,21 +274,30 @@ lab() {
 # Succeed if all the processes have exited.  A zombie counts as exited.
 gone() { # PID...
 	for tap_pid; do
-		case $(sed 's/.*) //' "/proc/$tap_pid/stat" 2>/dev/null) in
+		tap_stat=
+		{ read -r tap_stat <"/proc/$tap_pid/stat"; } 2>/dev/null
+		case ${tap_stat##*) } in
 		'' | Z*) ;;
 		*) return 1 ;;
 		esac
 	done
 }
 
+# Print a number or a string from the line of a server in `raftlab ps`.
+# Frequently used functions avoid jq, because jq 1.6 needs 25 ms to start.
+server_field() { # ID KEY
+	raftlab ps -j | sed -n "/^{\"id\":$1,/s/.*\"$2\":\"*\([^\",]*\).*/\1/p"
+}
+
 # Print the client address of a server, in the form for raftctl -s.
 client_of() { # ID
-	raftlab ps -j | jq -r "select(.id == $1).client"
+	server_field "$1" client
 }
 
 # Print the address of a server's gateway, if the server has one.
 gateway_of() { # ID
-	raftctl -t 5s -s "$(client_of "$1")" status -j | jq -r .gateway
+	raftctl -t 5s -s "$(client_of "$1")" status -j |
+	    sed 's/.*"gateway":"*\([^",]*\).*/\1/'
 }
 
 # Print the problems that raftctl doctor finds.  Ignore slowness, because the
@@ -292,20 +309,20 @@ complaints() {
 }
 
 pid_of() { # ID
-	raftlab ps -j | jq -r "select(.id == $1).pid"
+	server_field "$1" pid
 }
 
 # Print the id of the leader.  If an election is in progress, wait for its end.
 leader() {
 	for _ in 1 2 3; do
-		raftctl -t 10s status -j 2>/dev/null |
-		    jq -r '.leader // empty' | grep . && return
+		raftctl -t 10s -o raw status 2>/dev/null | cut -f 5 |
+		    grep '^[1-9]' && return
 		raftctl -t 10s wait leader >/dev/null 2>&1 || return
 	done
 }
 
 term() {
-	raftctl -t 10s status -j | jq .term
+	raftctl -t 10s -o raw status | cut -f 6
 }
 
 # Succeed if the cluster has kept its leader since TERM.  Also succeed if a
@@ -318,8 +335,9 @@ kept_leader() { # TERM
 # Print the id of a running server other than the leader.
 follower() {
 	tap_leader=$(leader)
-	raftlab ps -j | jq -r "select(.running and .id != $tap_leader).id" |
-	    head -n 1
+	[ -n "$tap_leader" ] || return
+	raftlab ps -j | awk -F '[:,]' -v leader="$tap_leader" '
+	/"running":true/ && $2 != leader { print $2; exit }'
 }
 
 # Succeed if all running servers have the same applied index and digest.
