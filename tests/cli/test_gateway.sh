@@ -9,6 +9,7 @@
 lab -n 3 -- --gateway 127.0.0.1:0 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 kv=http://$(gateway_of 1)/v1/kv
+python=$(find_python json)
 # Print the status, and store the body in $T/body.
 http() { # CURL'S ARGUMENTS
 	curl -sS -m 30 -o "$T/body" -D "$T/head" -w '%{http_code}' "$@"
@@ -34,7 +35,7 @@ is "the gateway of another server returns the key" \
     "$(curl -sf "http://$(gateway_of 2)/v1/kv/greeting")" hello
 is "the gateway serves HTTP/2" \
     "$(curl -sf --http2-prior-knowledge "$kv/greeting")" hello
-is "the gateway answers HTTP/2 pings before any request" "$(python3 \
+is "the gateway answers HTTP/2 pings before any request" "$("$python" \
     "$top/tests/interop/http2_ping.py" "$(gateway_of 1)")" "one two three"
 is "HEAD returns the length of the value" \
     "$(curl -sfI "$kv/greeting" | tr -d '\r' |
@@ -320,9 +321,8 @@ is "a client without a name cannot put a read-only key" \
     "$(http -X PUT -d x "$kv/public/k")" 403
 is "a client without a name can put a key with a write right" \
     "$(http -X PUT -d x "$kv/public/box/k")" 204
-python=$(find_python msgpack)
-if [ -n "$python" ]; then
-	like "a TCP client cannot claim another user id" "$("$python" \
+if rpc_python=$(find_python msgpack); then
+	like "a TCP client cannot claim another user id" "$("$rpc_python" \
 	    "$top/tests/cli/rpc.py" \
 	    "$($mine status -j | jq -r '.client[1]')" call hello \
 	    '[{"who": "uid:0"}]' 2>&1)" "*DENIED*"
@@ -337,7 +337,7 @@ must_fail "raftd refuses --gateway on all addresses of the host" 78 \
 
 gateway=$(gateway_of 1)
 taken_back() { # HOW MANY [CLIENTS THAT LEAVE]
-	python3 "$top/tests/interop/http2_resets.py" "$gateway" "$@"
+	"$python" "$top/tests/interop/http2_resets.py" "$gateway" "$@"
 }
 is "the gateway answers new calls after 3000 canceled calls" \
     "$(taken_back 3000)" "answered 10 denied 0"

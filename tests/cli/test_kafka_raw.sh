@@ -26,8 +26,9 @@ serve() {
 	raftctl -t 20s wait healthy >/dev/null
 	broker=$(raftctl -t 10s status -j | jq -r .kafka)
 }
+python=$(find_python json)
 raw() { # CASE...
-	timeout 300 python3 "$top/tests/interop/kafka_raw.py" "$1" "$broker" \
+	timeout 300 "$python" "$top/tests/interop/kafka_raw.py" "$1" "$broker" \
 	    ${2:+"$2"} 2>"$T/raw.err" || show "$T/raw.err"
 }
 k() { # KCAT'S ARGUMENTS

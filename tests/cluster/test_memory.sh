@@ -60,8 +60,15 @@ small() {
 	child $server
 	RAFT_ENDPOINTS=unix:$T/3/raftd.sock raftctl -t 20s wait ready
 }
-head -c 1000000 /dev/zero | tr '\0' x >"$T/value"
-seq 170 | jq -c --rawfile v "$T/value" '{key: "k\(.)", value: $v}' >"$T/records"
+# Read keys, and print an input line for import with 1 MB for each key.
+records() {
+	awk 'BEGIN {
+		for (v = "x"; length(v) < 1000000; v = v v v v v v v v v v)
+			continue
+	}
+	{ print "{\"key\":\"" $1 "\",\"value\":\"" v "\"}" }'
+}
+seq -f k%g 170 | records >"$T/records"
 RAFT_ENDPOINTS=unix:$T/3/raftd.sock
 ok "a server starts at the feature level of the first release" \
     small --level-max 1
@@ -92,8 +99,7 @@ for group in one two; do
 done
 # kept COUNT: put 1 MB COUNT times, and print how many revisions can be read.
 kept() {
-	seq "$1" | jq -c --rawfile v "$T/value" '{key: "k", value: $v}' \
-	    >"$T/puts"
+	seq "$1" | sed 's/.*/k/' | records >"$T/puts"
 	raftctl -t 60s -g one import "$T/puts" >/dev/null
 	last=$(raftctl -t 10s -g one get -j k | jq .mod_rev)
 	rev=$last

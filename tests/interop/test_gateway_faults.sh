@@ -63,7 +63,7 @@ ok "the cluster keeps its leader while gateways are killed" kept_leader "$term"
 
 # ---- faults of the servers --------------------------------------------------
 
-record 40 "$T/faults"
+record 35 "$T/faults"
 faults nemesis --seed 7 --for 30s --kinds "${options:+network,}process" \
     >"$T/events" 2>"$T/nemesis.err"
 ok "faults nemesis causes at least one fault" \
