@@ -295,8 +295,8 @@ LONG := $(shell grep -l '^\# long: ' $(call scripts_of,cli interop cluster))
 RUN = $(if $(SAN),CK_FORK=no )RAFTKIT_BUILD=$(B) tests/run -j $(AT_ONCE)
 AT_ONCE = $(JOBS)
 
-# Most of these tests wait for servers and clocks, so run two per processor.
-check rights: AT_ONCE = $(shell echo $$(($(JOBS) * 2)))
+# Most of these tests wait for servers and clocks, so run three per processor.
+check rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
 check: deps
 	@+$(MAKE) --no-print-directory all tests
 	@$(RUN) \
