@@ -345,6 +345,7 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		error = streamtxn_add_positions(f, a);
 		known = error != -ESTALE;
 	} else if (a->method == STREAM_COMMIT) {
+		streamtxn_override(f, a);
 		error = stream_reader_commit(f, a);
 	} else if (a->method == STREAM_MEMBERS) {
 		error = stream_reader_set_members(f, a->topic, a->data);
@@ -353,6 +354,7 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		if (known)
 			stream_readers_reset(f, a->topic);
 	} else {
+		streamtxn_override(f, a);
 		known = stream_reader_forget(f, a->topic);
 	}
 	if (error == -E2BIG)

@@ -290,8 +290,18 @@ stream_reader_commit(struct fsm *f, const struct stream_args *a)
 	return error;
 }
 
+static bool
+lacks_position(
+    const struct stream_reader *r, struct mp_span topic, uint64_t partition)
+{
+	return r == NULL ||
+	       !has_position(
+		   r, search_position(r, topic, partition), topic, partition);
+}
+
 int
-stream_reader_prepare(struct fsm *f, const struct stream_args *a)
+stream_reader_prepare(struct fsm *f, const struct stream_args *a,
+    const struct stream_reader *pending)
 {
 	struct mp_cur c = a->list;
 	struct stream_reader *r;
@@ -301,12 +311,17 @@ stream_reader_prepare(struct fsm *f, const struct stream_args *a)
 	if (error < 0)
 		return error;
 	r->stamp = f->time;
+	for (uint32_t i = 0; pending != NULL && i < pending->positions; i++) {
+		const struct stream_position *p = pending->position[i];
+
+		added += lacks_position(
+		    r, mp_span(p->data, p->topic_len), p->partition);
+	}
 	for (uint32_t i = 0; i < a->list_count; i++) {
 		struct listed_position p = next_position(&c);
 
-		added +=
-		    !has_position(r, search_position(r, p.topic, p.partition),
-			p.topic, p.partition);
+		added += lacks_position(r, p.topic, p.partition) &&
+			 lacks_position(pending, p.topic, p.partition);
 	}
 	return r->positions + added > STREAM_POSITIONS_MAX ? -E2BIG : 0;
 }
@@ -366,9 +381,10 @@ stream_reader_copy_members(struct stream_reader *r, struct mp_span data)
 }
 
 static bool
-is_empty(const struct stream_reader *r)
+is_empty(const struct fsm *f, const struct stream_reader *r)
 {
-	return r->positions == 0 && r->members == NULL;
+	return r->positions == 0 && r->members == NULL &&
+	       !streamtxn_has_pending(f, mp_span(r->name, r->len));
 }
 
 int
@@ -384,7 +400,7 @@ stream_reader_set_members(
 	error = stream_reader_copy_members(r, data);
 	r->stamp = f->time;
 	digest_add(&f->sum, stream_reader_digest(r));
-	if (is_empty(r))
+	if (is_empty(f, r))
 		remove_reader(f, stream_reader_search(f, name));
 	return error;
 }
@@ -397,17 +413,39 @@ is_in_topic(const struct stream_reader *r, uint32_t i, struct mp_span topic)
 }
 
 void
+stream_reader_drop_range(struct stream_reader *r, uint32_t first, uint32_t end)
+{
+	if (end == first)
+		return;
+	for (uint32_t i = first; i < end; i++)
+		free(r->position[i]);
+	memmove(r->position + first, r->position + end,
+	    (r->positions - end) * sizeof(*r->position));
+	r->positions -= end - first;
+}
+
+void
+stream_reader_drop_listed(struct stream_reader *r, const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+
+	for (uint32_t n = 0; n < a->list_count; n++) {
+		struct listed_position p = next_position(&c);
+		uint32_t i = search_position(r, p.topic, p.partition);
+
+		if (has_position(r, i, p.topic, p.partition))
+			stream_reader_drop_range(r, i, i + 1);
+	}
+}
+
+void
 stream_reader_drop_topic(struct stream_reader *r, struct mp_span topic)
 {
 	uint32_t first = search_position(r, topic, 0), end = first;
 
 	while (is_in_topic(r, end, topic))
-		free(r->position[end++]);
-	if (end == first)
-		return;
-	memmove(r->position + first, r->position + end,
-	    (r->positions - end) * sizeof(*r->position));
-	r->positions -= end - first;
+		end++;
+	stream_reader_drop_range(r, first, end);
 }
 
 void
@@ -422,7 +460,7 @@ stream_readers_reset(struct fsm *f, struct mp_span topic)
 		digest_sub(&f->sum, stream_reader_digest(r));
 		stream_reader_drop_topic(r, topic);
 		digest_add(&f->sum, stream_reader_digest(r));
-		if (is_empty(r))
+		if (is_empty(f, r))
 			remove_reader(f, i - 1);
 	}
 }

@@ -279,7 +279,7 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 	s->next += a->count;
 	s->count++;
 	is_aborted = a->transaction != 0 && !s->reads_uncommitted &&
-		     streamtxn_is_aborted(p, a->transaction, offset);
+		     streamtxn_is_aborted(p, a, offset);
 	put_entry(entries, p, mark, a, offset, time, is_aborted);
 	if (is_aborted) /* count the omitted data, to limit the work */
 		s->bytes_max -=

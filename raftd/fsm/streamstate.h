@@ -353,16 +353,24 @@ struct stream_reader *stream_reader(const struct fsm *, struct mp_span name);
 uint32_t stream_reader_search(const struct fsm *, struct mp_span name);
 bool stream_reader_has_expired(
     const struct fsm *, const struct stream_reader *);
-/* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM, like the next three. */
+/* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM. */
 int stream_reader_commit(struct fsm *, const struct stream_args *);
-/* Create the reader of stream.commit, and check that the positions will fit. */
-int stream_reader_prepare(struct fsm *, const struct stream_args *);
-/* Commit the positions of a reader that is not in fsm.reader. */
+/*
+ * Create the reader of stream.commit.  Check that it has room for the listed
+ * positions and those of `pending`, which can be NULL.  Return as above.
+ */
+int stream_reader_prepare(struct fsm *, const struct stream_args *,
+    const struct stream_reader *pending);
+/* Commit the positions of a reader outside fsm.reader.  Return as above. */
 int stream_reader_merge(struct fsm *, const struct stream_reader *);
 /* Store the positions of stream.commit, without updating a digest. */
 int stream_reader_set_positions(
     struct stream_reader *, const struct stream_args *);
-/* Delete the positions in a topic, without updating a digest. */
+/* Delete some positions, without updating a digest. */
+void stream_reader_drop_range(
+    struct stream_reader *, uint32_t first, uint32_t end);
+void stream_reader_drop_listed(
+    struct stream_reader *, const struct stream_args *);
 void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
 /* Write each position as an array, for stream.positions. */
 void stream_reader_put_positions(
@@ -379,7 +387,7 @@ void stream_readers_reset(struct fsm *, struct mp_span topic);
 /* Remove expired readers, at most once per hour. */
 void stream_readers_purge(struct fsm *);
 void stream_reader_free(struct stream_reader *);
-/* The next two return NULL if out of memory. */
+/* Create a reader or a position.  Return NULL if out of memory. */
 struct stream_reader *stream_reader_new(struct mp_span name);
 struct stream_position *stream_position_new(struct mp_span topic,
     uint64_t partition, uint64_t offset, struct mp_span metadata);

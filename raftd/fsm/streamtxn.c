@@ -13,17 +13,24 @@
 static struct fsm_digest
 range_digest(const struct stream_part *p, struct stream_aborted range)
 {
-	uint64_t n[] = {
-	    p->born, p->number, range.number, range.first, range.end};
+	uint64_t n[] = {p->born, p->number, range.owner, range.number,
+	    range.first, range.end};
 
 	return digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+}
+
+/* Return the range of a hold, up to the offset `end`. */
+static struct stream_aborted
+range_of(const struct stream_hold *h, uint64_t end)
+{
+	return (struct stream_aborted){digest_of(h->txn->owner, h->txn->len).lo,
+	    h->txn->number, h->first, end};
 }
 
 static struct fsm_digest
 hold_digest(const struct stream_hold *h)
 {
-	return range_digest(
-	    h->part, (struct stream_aborted){h->txn->number, h->first, 0});
+	return range_digest(h->part, range_of(h, 0));
 }
 
 void
@@ -102,13 +109,15 @@ streamtxn_add_aborted(
 
 bool
 streamtxn_is_aborted(
-    const struct stream_part *p, uint64_t number, uint64_t offset)
+    const struct stream_part *p, const struct stream_args *a, uint64_t offset)
 {
 	const struct stream_aborted *range = p->txns.aborted;
 
-	for (uint32_t i = search_aborted(&p->txns, number);
-	     i > 0 && range[i - 1].number == number; i--)
-		if (offset >= range[i - 1].first && offset < range[i - 1].end)
+	for (uint32_t i = search_aborted(&p->txns, a->transaction);
+	     i > 0 && range[i - 1].number == a->transaction; i--)
+		if (offset >= range[i - 1].first && offset < range[i - 1].end &&
+		    range[i - 1].owner ==
+			digest_of(a->owner.p, a->owner.len).lo)
 			return true;
 	return false;
 }
@@ -237,7 +246,7 @@ open_owner(struct fsm *f, struct mp_span owner, struct stream_txn **out)
 {
 	struct stream_txn *t = *out = streamtxn_find(f, owner);
 
-	/* Accept any number again, in case the client has lost its counter. */
+	/* Accept lower numbers again: the client may have been restored. */
 	if (t != NULL && !t->is_open && t->until <= f->time)
 		t->number = 0;
 	if (t != NULL)
@@ -256,7 +265,7 @@ release_holds(struct fsm *f, struct stream_txn *t, bool commits)
 
 	while ((h = LIST_FIRST(&t->holds)) != NULL) {
 		struct stream_part *p = h->part;
-		struct stream_aborted range = {t->number, h->first, p->end};
+		struct stream_aborted range = range_of(h, p->end);
 
 		if (!commits && range.first < range.end &&
 		    streamtxn_add_aborted(f, p, range) < 0)
@@ -278,7 +287,8 @@ close_transaction(struct fsm *f, struct stream_txn *t, bool commits)
 	/* A commit must not fail.  It omits positions only if other commits
 	 * have reached a limit since streamtxn_add_positions() checked it. */
 	for (uint32_t i = 0; commits && i < t->pendings; i++)
-		if (stream_reader_merge(f, t->pending[i]) == -ENOMEM)
+		if (t->pending[i]->positions > 0 &&
+		    stream_reader_merge(f, t->pending[i]) == -ENOMEM)
 			return -ENOMEM;
 	drop_pending(t);
 	t->is_open = false;
@@ -374,7 +384,7 @@ streamtxn_add_positions(struct fsm *f, const struct stream_args *a)
 	int error = open_transaction(f, a, &t);
 
 	if (error == 0)
-		error = stream_reader_prepare(f, a);
+		error = stream_reader_prepare(f, a, find_pending(t, a->topic));
 	if (error == 0 && find_pending(t, a->topic) == NULL)
 		error =
 		    t->pendings == STREAM_TXN_READERS_MAX
@@ -385,6 +395,31 @@ streamtxn_add_positions(struct fsm *f, const struct stream_args *a)
 	error = stream_reader_set_positions(find_pending(t, a->topic), a);
 	streamtxn_update_digest(f, t);
 	return error;
+}
+
+bool
+streamtxn_has_pending(const struct fsm *f, struct mp_span reader)
+{
+	for (uint32_t i = 0; i < f->txns; i++)
+		if (find_pending(f->txn[i], reader) != NULL)
+			return true;
+	return false;
+}
+
+void
+streamtxn_override(struct fsm *f, const struct stream_args *a)
+{
+	for (uint32_t i = 0; i < f->txns; i++) {
+		struct stream_reader *r = find_pending(f->txn[i], a->topic);
+
+		if (r == NULL)
+			continue;
+		if (a->method == STREAM_COMMIT)
+			stream_reader_drop_listed(r, a);
+		else
+			stream_reader_drop_range(r, 0, r->positions);
+		streamtxn_update_digest(f, f->txn[i]);
+	}
 }
 
 void

@@ -44,6 +44,7 @@ struct stream_hold {
 
 /* The range of offsets that contains the records of an aborted transaction. */
 struct stream_aborted {
+	uint64_t owner; /* hash of the name */
 	uint64_t number, first, end;
 };
 
@@ -82,7 +83,9 @@ int streamtxn_end(struct fsm *, const struct stream_args *);
 
 /* Return true if an append at this offset belongs to an aborted transaction. */
 bool streamtxn_is_aborted(
-    const struct stream_part *, uint64_t number, uint64_t offset);
+    const struct stream_part *, const struct stream_args *, uint64_t offset);
+/* Return true if an open transaction has positions of this reader. */
+bool streamtxn_has_pending(const struct fsm *, struct mp_span reader);
 /* Write the result of stream.overdue. */
 void streamtxn_put_overdue(
     const struct fsm *, struct mp_span owner, struct mp_buf *);
@@ -94,6 +97,11 @@ void streamtxn_put_pending(
 void streamtxn_set_due(struct fsm *);
 /* Forget the aborted ranges that end at or before an offset. */
 void streamtxn_drop_aborted(struct fsm *, struct stream_part *, uint64_t);
+/*
+ * Delete the uncommitted positions that a later stream.commit or stream.forget
+ * replaces.
+ */
+void streamtxn_override(struct fsm *, const struct stream_args *);
 /* Delete the uncommitted positions in a topic. */
 void streamtxn_reset_topic(struct fsm *, struct mp_span topic);
 /* Remove a partition from all transactions, before it is freed. */
@@ -105,7 +113,7 @@ void streamtxn_release(struct fsm *);
 void streamtxn_save(struct mp_buf *, const struct fsm *);
 void streamtxn_load(struct stream_input *, struct fsm *);
 
-/* Functions for streamtxnsave.c.  The last four return 0 or -ENOMEM. */
+/* Functions for streamtxnsave.c.  An int result is 0 or -ENOMEM. */
 uint32_t streamtxn_search(const struct fsm *, struct mp_span owner);
 struct stream_txn *streamtxn_find(const struct fsm *, struct mp_span owner);
 void streamtxn_update_digest(struct fsm *, struct stream_txn *);

@@ -41,7 +41,8 @@ put_part_transactions(struct mp_buf *b, const struct stream_part *p)
 	}
 	mp_put_array(b, p->txns.aborts);
 	for (uint32_t i = 0; i < p->txns.aborts; i++)
-		PUT(b, range[i].number, range[i].first, range[i].end);
+		PUT(b, range[i].owner, range[i].number, range[i].first,
+		    range[i].end);
 }
 
 void
@@ -119,6 +120,7 @@ get_aborted(struct stream_input *input, struct fsm *f, struct stream_part *p)
 	     n > 0 && input->error == 0; n--) {
 		uint64_t before = range.number;
 
+		range.owner = get_number(input);
 		range.number = get_number(input);
 		range.first = get_number(input);
 		range.end = get_number(input);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftd/access.h"
+#include "raftd/fsm/stream.h"
 #include "raftd/host/requests/method.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvtext.h"
@@ -334,6 +335,26 @@ START_TEST(test_lock_condition_requires_read_access)
 }
 END_TEST
 
+START_TEST(test_transaction_needs_a_right_for_its_owner)
+{
+	static const char *const owners[] = {"site/copy", "other"};
+	const struct fsm_ops *usual = method_machine;
+
+	method_machine = &stream_ops;
+	for (int i = 0; i < 2; i++) {
+		call("stream.append", 4);
+		mp_put_str(&b, "site");
+		mp_put_u64(&b, 0);
+		mp_put_str(&b, "data");
+		mp_put_map(&b, 1);
+		mp_put_kv_str(&b, "owner", owners[i]);
+		ck_assert(is_allowed("cn:deploy", 1, NULL) == (i == 0));
+	}
+	method_machine = usual;
+	ck_assert_str_eq(refusal, "cn:deploy is not allowed to write 'other'");
+}
+END_TEST
+
 /* list PREFIX {from, to} by a user who may read site/. */
 static const struct {
 	const char *prefix, *from, *to;
@@ -641,6 +662,7 @@ main(void)
 	    t, test_invalid_rule_is_refused, 0, sizeof(bad) / sizeof(bad[0]));
 	tcase_add_test(t, test_nul_byte_is_reported_with_its_line);
 	tcase_add_test(t, test_unix_user_is_matched_by_uid);
+	tcase_add_test(t, test_transaction_needs_a_right_for_its_owner);
 	suite_add_tcase(s, t);
 	failed = run_suite(s);
 	mp_buf_release(&b);

@@ -193,12 +193,12 @@ END_TEST
 START_TEST(test_abort_hides_only_its_own_records)
 {
 	(void)write_in("a", 5);
-	(void)write_in("b", 4);
+	(void)write_in("b", 5);
 	append(1);
 	(void)write_in("a", 5);
 	end("a", 5, false);
 	(void)write_in("a", 7);
-	end("b", 4, true);
+	end("b", 5, true);
 	end("a", 7, true);
 	(void)write_in("b", 8);
 	end("b", 8, false);
@@ -293,6 +293,28 @@ START_TEST(test_positions_change_at_the_commit)
 	end("a", 6, false);
 	ck_assert_int_eq(position(), 11);
 	ck_assert_uint_eq(count_pending(), 0);
+}
+END_TEST
+
+START_TEST(test_later_change_overrides_an_uncommitted_position)
+{
+	commit_in("a", 5, 10);
+	subject = "reader";
+	if (_i == 0)
+		MUST("stream.commit", "c", 20);
+	else
+		MUST("stream.forget", "group", 7);
+	end("a", 5, true);
+	ck_assert_int_eq(position(), _i == 0 ? 20 : -1);
+}
+END_TEST
+
+START_TEST(test_reader_with_uncommitted_positions_stays)
+{
+	commit_in("a", 5, 10);
+	subject = "reader";
+	MUST("stream.members", "e");
+	ck_assert_uint_eq(f->readers, 1);
 }
 END_TEST
 
@@ -398,6 +420,9 @@ main(void)
 	tcase_add_test(tc, test_reused_number_keeps_committed_records);
 	tcase_add_test(tc, test_only_old_ended_transactions_are_forgotten);
 	tcase_add_test(tc, test_positions_change_at_the_commit);
+	tcase_add_loop_test(
+	    tc, test_later_change_overrides_an_uncommitted_position, 0, 2);
+	tcase_add_test(tc, test_reader_with_uncommitted_positions_stays);
 	tcase_add_test(tc, test_deleted_topic_leaves_its_transactions);
 	tcase_add_test(tc, test_timeout_only_reports_the_transaction);
 	tcase_add_test(tc, test_query_in_another_term_is_refused);
