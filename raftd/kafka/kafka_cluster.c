@@ -579,24 +579,26 @@ read_leader_note(struct kafka *k, struct mp_span group, struct mp_span value)
 		read_note(k, s);
 }
 
-static void
+/* Process a page of notes.  Return its last key if more pages follow. */
+static struct mp_span
 read_notes(struct kafka *k, const struct client_reply *r)
 {
 	struct mp_cur list;
-	struct mp_span key, value, rest, homes = {NULL, 0};
+	struct mp_span key = {NULL, 0}, value, rest, homes = {NULL, 0};
 	struct mp_map m, record;
 	uint64_t rev, homes_rev = 0;
 	uint32_t count;
+	bool more = false;
 
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    reply_list(&m, "records", &list, &count) < 0)
-		return;
+		return mp_span(NULL, 0);
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &record) < 0 ||
 		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
 		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
 		    mp_get_u64(&record, "mod_rev", &rev) < 0)
-			return;
+			return mp_span(NULL, 0);
 		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
 			read_leader_note(k, rest, value);
 		else if (mp_span_eq(key, OWN_KEYS_READERS)) {
@@ -615,13 +617,20 @@ read_notes(struct kafka *k, const struct client_reply *r)
 			transaction_handle_note(k, rest, value);
 	}
 	slots_read(k, homes, homes_rev);
+	(void)mp_opt_bool(&m, "more", &more);
+	return more ? key : mp_span(NULL, 0);
 }
 
 static void
 on_notes(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
-	(void)call;
-	read_notes(k, r);
+	const struct mp_span after = read_notes(k, r);
+	struct mp_buf b;
+
+	if (after.len == 0)
+		return;
+	own_keys_put_list(&b, OWN_KEYS_PREFIX, after, true);
+	(void)own_call_run(call, k, 1, "list", &b, CLIENT_READ, on_notes);
 }
 
 /* ---- requests to raftd --------------------------------------------------- */
@@ -743,7 +752,7 @@ on_refreshed_notes(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
 	(void)p;
-	read_notes(r->kafka, reply);
+	(void)read_notes(r->kafka, reply);
 }
 
 void

@@ -3,7 +3,7 @@
  *
  * An idempotent producer always gets a new ID.  A transactional producer gets
  * the ID in the record of its transactional ID, and the next epoch.  The new
- * epoch locks out all earlier producers with this transactional ID.
+ * epoch fences all earlier producers with this transactional ID.
  */
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
@@ -14,7 +14,7 @@
 
 #define FENCED_SINCE 4 /* first version that knows PRODUCER_FENCED */
 #define TIMEOUT_MS_MAX (24 * 3600 * 1000)
-/* Highest epoch of a producer.  A timeout needs one more to lock it out. */
+/* Reserve one epoch for fencing after a timeout. */
 #define EPOCH_MAX (INT16_MAX - 1)
 
 static void
@@ -119,11 +119,11 @@ issue_epoch(struct request *r)
 {
 	struct transaction *t = r->transaction;
 	struct transaction_record to = t->record;
-	const bool recovers = t->producer >= 0 && to.rev != 0;
-	const bool repeats = recovers && t->producer == to.producer &&
-			     t->epoch >= 0 && t->epoch == to.previous;
+	const bool recovers = t->producer >= 0;
+	const bool repeats = recovers && t->producer == to.old_producer &&
+			     t->epoch == to.old_epoch;
 
-	if (t->error == KAFKA_NONE && recovers && !repeats &&
+	if (t->error == KAFKA_NONE && recovers && !repeats && to.rev != 0 &&
 	    (t->producer != to.producer || t->epoch != to.epoch))
 		t->error = KAFKA_INVALID_PRODUCER_EPOCH;
 	if (t->error != KAFKA_NONE ||
@@ -139,11 +139,11 @@ issue_epoch(struct request *r)
 		}
 		to.producer = t->new_producer;
 		to.epoch = 0;
-		to.previous = -1;
 	} else if (!repeats) {
-		to.previous = recovers ? to.epoch : -1;
 		to.epoch++;
 	}
+	to.old_producer = recovers ? t->producer : -1;
+	to.old_epoch = recovers && t->epoch >= 0 ? t->epoch : -1;
 	to.timeout_ms = t->timeout_ms;
 	if (to.state == TRANSACTION_OPEN) {
 		to.state = TRANSACTION_ABORTED;

@@ -47,7 +47,7 @@ group_key(uint32_t group)
 	return key;
 }
 
-/* Delete the note if its group was removed, and is not just new. */
+/* Delete the note if the group was removed.  An unknown group may be new. */
 static void
 on_group_record(
     struct kafka *k, struct own_call *call, const struct client_reply *r)

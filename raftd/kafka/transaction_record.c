@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#define TEXT_MAX (128 + CLUSTER_STREAMS_MAX * 11)
+#define TEXT_MAX (160 + CLUSTER_STREAMS_MAX * 11)
 
 static const char *const state_names[] = {
     [TRANSACTION_READY] = "ready",
@@ -59,7 +59,8 @@ transaction_parse(
 	*t = (struct transaction_record){.rev = rev};
 	t->producer = next_number(&rest, 0, INT64_MAX, &is_bad);
 	t->epoch = (int16_t)next_number(&rest, 0, INT16_MAX, &is_bad);
-	t->previous = (int16_t)next_number(&rest, -1, INT16_MAX, &is_bad);
+	t->old_producer = next_number(&rest, -1, INT64_MAX, &is_bad);
+	t->old_epoch = (int16_t)next_number(&rest, -1, INT16_MAX, &is_bad);
 	t->timeout_ms = (int32_t)next_number(&rest, 1, INT32_MAX, &is_bad);
 	t->time = next_number(&rest, 0, INT64_MAX, &is_bad);
 	t->state = next_state(&rest, &is_bad);
@@ -93,7 +94,7 @@ transaction_read(const struct client_reply *r, struct transaction_record *t)
 	uint64_t rev;
 	int found = own_keys_read(r, &value, &rev);
 
-	*t = (struct transaction_record){.producer = -1, .previous = -1};
+	*t = (struct transaction_record){.producer = -1, .old_producer = -1};
 	return found == 0 || (found > 0 && transaction_parse(value, rev, t));
 }
 
@@ -119,7 +120,7 @@ void
 transaction_fence(struct transaction_record *t)
 {
 	t->state = TRANSACTION_ABORTED;
-	t->previous = -1;
+	t->old_producer = t->old_epoch = -1;
 	if (t->epoch < INT16_MAX)
 		t->epoch++;
 }
@@ -130,9 +131,9 @@ put_record(
 {
 	char text[TEXT_MAX];
 	size_t len = (size_t)snprintf(text, sizeof(text),
-	    "%" PRId64 " %d %d %" PRId32 " %lld %s %" PRIu64, t->producer,
-	    t->epoch, t->previous, t->timeout_ms, (long long)time(NULL),
-	    state_names[t->state], t->number);
+	    "%" PRId64 " %d %" PRId64 " %d %" PRId32 " %lld %s %" PRIu64,
+	    t->producer, t->epoch, t->old_producer, t->old_epoch, t->timeout_ms,
+	    (long long)time(NULL), state_names[t->state], t->number);
 
 	for (unsigned i = 0; i < t->groups; i++)
 		len += (size_t)snprintf(

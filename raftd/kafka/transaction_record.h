@@ -2,7 +2,7 @@
  * transaction_record.h - the state of a transactional ID, as a record in the
  * first group of the cluster (own_keys.h):
  *
- *	PRODUCER EPOCH PREVIOUS TIMEOUT_MS TIME STATE NUMBER [GROUP ...]
+ *	PRODUCER EPOCH OLD_PRODUCER OLD_EPOCH TIMEOUT TIME STATE NUMBER GROUP...
  *
  * This record alone decides the outcome of a transaction.  Each write of the
  * record is conditional on the revision that was read, so no server keeps any
@@ -28,7 +28,6 @@
 #include "raftd/kafka/own_keys.h"
 
 #define TRANSACTION_RECORDS REGISTRY_OURS "transactions/"
-/* The name sorts after the other notes, which are read with the same list. */
 #define TRANSACTION_NOTES OWN_KEYS_PREFIX "transactions/"
 #define TRANSACTION_ID_MAX 255
 
@@ -43,8 +42,9 @@ struct transaction_record {
 	uint64_t rev; /* 0: there is no record */
 	int64_t producer;
 	int16_t epoch;
-	/* epoch of a producer that may repeat its InitProducerId, or -1 */
-	int16_t previous;
+	/* values before the last recovery, to detect a retry; -1: none */
+	int64_t old_producer;
+	int16_t old_epoch;
 	int32_t timeout_ms;
 	int64_t time; /* of the last write, in seconds since 1970 */
 	enum transaction_state state;
@@ -71,7 +71,7 @@ void transaction_put_write(struct mp_buf *, struct mp_span id,
 bool transaction_has_group(const struct transaction_record *, uint32_t group);
 /* Add a group, unless the record has it already or is full. */
 void transaction_add_group(struct transaction_record *, uint32_t group);
-/* Abort the open transaction, and lock its producer out. */
+/* Abort the open transaction, and fence its producer. */
 void transaction_fence(struct transaction_record *);
 
 struct own_key transaction_note_key(uint32_t group, uint64_t number);

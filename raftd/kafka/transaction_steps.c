@@ -251,19 +251,57 @@ transaction_extend(struct request *r, void (*next)(struct request *))
 
 /* ---- writes in a transaction --------------------------------------------- */
 
+static void
+on_right_checked(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)p;
+	if (reply->status == WIRE_DENIED)
+		r->transaction->error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
+	else if (reply->status != WIRE_OK)
+		r->transaction->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+}
+
+static void
+extend_if_allowed(struct request *r)
+{
+	finish_step(r);
+	if (r->transaction->error == KAFKA_NONE)
+		transaction_extend(r, r->transaction->next);
+}
+
+/* Return a wanted group that the record lacks, or 0. */
+static uint32_t
+find_missing_group(const struct transaction *t)
+{
+	for (unsigned i = 0; i < t->wanted.groups; i++)
+		if (!transaction_has_group(&t->record, t->wanted.group[i]))
+			return t->wanted.group[i];
+	return 0;
+}
+
 /*
  * Add the missing groups.  The client has announced its writes, but a topic or
- * a consumer group may since have moved to another stream group.
+ * a consumer group may since have moved to another stream group.  First check
+ * that such a group responds, and that the client may use the ID.
  */
 static void
 extend_if_open(struct request *r)
 {
 	const struct transaction *t = r->transaction;
+	const uint32_t missing = find_missing_group(t);
+	struct mp_buf b;
 
-	if (t->error == KAFKA_NONE && t->record.state == TRANSACTION_OPEN)
-		transaction_extend(r, t->next);
-	else
-		finish_step(r);
+	finish_step(r);
+	if (t->error != KAFKA_NONE || t->record.state != TRANSACTION_OPEN ||
+	    missing == 0)
+		return;
+	r->next = extend_if_allowed;
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, t->id.p, t->id.len);
+	request_call(r, NULL, missing, "stream.overdue", &b,
+	    CLIENT_READ | CLIENT_ONCE, REQUEST_MS, on_right_checked);
 }
 
 void

@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_kafka_transactions.sh: transactions of Kafka clients on one server.
 . "$(dirname "$0")/lib.sh"
+small_segments
 
 python=$(find_python confluent_kafka,kafka)
 if [ -z "$python" ]; then
@@ -12,7 +13,7 @@ ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
 step() { # STEP
 	SOCKET=$(client_of 1) "$python" \
 	    "$top/tests/interop/kafka_transactions.py" "$broker" "$1" 2>&1 |
-	    grep -v '|FATAL|' # librdkafka logs that a producer was locked out
+	    grep -v '|FATAL|' # librdkafka logs that a producer was fenced
 }
 broker=$(raftctl -t 20s status -j | jq -r .kafka)
 
@@ -30,10 +31,10 @@ passed() { # STEP DESCRIPTION
 }
 passed visibility "read_committed returns only committed records"
 passed waiting "a commit ends the long poll of a consumer"
-passed fencing "a new producer locks the old one out, and aborts its records"
+passed fencing "a new producer fences the old one, and aborts its records"
 passed compaction "compaction drops aborted records and waits for open ones"
 passed states "requests in the wrong state get Kafka's errors"
-passed epochs "a producer can raise its epoch, but not after it was locked out"
+passed epochs "a producer can raise its epoch, but not after it was fenced"
 passed offsets "offsets are unstable until their transaction ends"
 passed timeout "a transaction is aborted after its timeout"
 passed notes "a commit completes although its coordinator has failed"

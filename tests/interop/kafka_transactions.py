@@ -168,7 +168,7 @@ class Raw:
 
     def add(self, *partitions):
         added = self.ask(24, [[self.name, [[p] for p in partitions]]])
-        return [p[1] for p in added[0][1]]
+        return [p[1] for topic in added for p in topic[1]]
 
     def write(self, sequence):
         return raw.produce(self.client, self.name, [1],
@@ -224,6 +224,9 @@ def offsets():
     check([p.ask(25, "offsets"), p.commit_offset(7)], [0, 0])
     check([p.offset(), p.offset(version=6)], [[-1, UNSTABLE], [5, 0]])
     check([p.end(False), p.offset()], [0, [5, 0]])
+    # Write to a stream group that the client has not announced.
+    check([p.add(), p.commit_offset(8), p.end(True)], [[], 0, 0])
+    check(p.offset(), [8, 0])
 
 
 def timeout():
@@ -252,12 +255,16 @@ def edit_record(name, edit):
 def notes():
     """Act as a coordinator that fails after it has decided to commit."""
     p = Raw("notes")
+    for first in range(0, 1100, 100):  # fill the first page of the notes
+        as_server("txn", {"then": [
+            {"put": {"key": "raftkit/kafka/transactions/0%d" % n, "value": ""}}
+            for n in range(first, first + 100)]})
     check([p.ask(25, "notes"), p.commit_offset(5)], [0, 0])
-    fields = edit_record("notes", lambda f: f[:5] + ["committed"] + f[6:] +
+    fields = edit_record("notes", lambda f: f[:6] + ["committed"] + f[7:] +
                          ["999"])
-    for group in fields[7], "999":
+    for group in fields[8], "999":
         as_server("put", "raftkit/kafka/transactions/%s/%s" %
-                  (group, fields[6]), "commit notes")
+                  (group, fields[7]), "commit notes")
     wait_until(p.offset, [5, 0])
     wait_until(lambda: p.add(0), [0])
 
@@ -266,8 +273,9 @@ def exhausted():
     p = Raw("exhausted")
     edit_record("exhausted", lambda f: [f[0], "32765"] + f[2:])
     check(p.init(), [0, p.id, 32766])
-    error, producer_id, epoch = p.init()
+    error, producer_id, epoch = p.init(p.id, 32766)
     check([error, producer_id != p.id, epoch], [0, True, 0])
+    check(p.init(p.id, 32766), [0, producer_id, 0])  # a retry
 
 
 def lost():
@@ -281,7 +289,7 @@ def lost():
 def age():
     """Make a record look eight days old."""
     Raw("aged")
-    edit_record("aged", lambda f: f[:4] + [str(int(f[4]) - 8 * 86400)] + f[5:])
+    edit_record("aged", lambda f: f[:5] + [str(int(f[5]) - 8 * 86400)] + f[6:])
 
 
 PARTITIONS = 6
