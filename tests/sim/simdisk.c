@@ -385,19 +385,23 @@ simdisk_list(void *ctx, const char *path,
 {
 	struct simdisk *d = ctx;
 	size_t skip = strcmp(path, ".") == 0 ? 0 : strlen(path) + 1;
-	struct names copy = {0};
+	size_t count = d->now.count;
+	struct dir_entry *copy;
 	int err = 0;
 
 	if (d->frozen)
 		return -EIO;
 	if (!dir_exists(&d->now, path))
 		return -ENOENT;
-	names_copy(d, &copy, &d->now); /* fn may rename and unlink */
-	for (size_t i = 0; i < copy.count && err == 0; i++)
-		if (in_dir(copy.entry[i].path, path))
-			err = fn(arg, copy.entry[i].path + skip);
-	names_clear(d, &copy);
-	free(copy.entry);
+	if (count == 0)
+		return 0;
+	/* Copy the names, because fn may rename and unlink. */
+	copy = nonnull(malloc(count * sizeof(*copy)));
+	memcpy(copy, d->now.entry, count * sizeof(*copy));
+	for (size_t i = 0; i < count && err == 0; i++)
+		if (in_dir(copy[i].path, path))
+			err = fn(arg, copy[i].path + skip);
+	free(copy);
 	return err;
 }
 
@@ -523,17 +527,17 @@ simdisk_dirty(const struct simdisk *d)
 	return false;
 }
 
-/* Return the durable version of a sector.  NULL: zeroes. */
-static const uint8_t *
-sector_durable(const struct page *p, unsigned sector)
+static const struct packed_page *
+durable_version(const struct page *p)
 {
-	return p->dirty & (1u << sector) ? p->old[sector] : p->now[sector];
+	return p->dirty != 0 ? &p->old : &p->now;
 }
 
 struct simdisk *
 simdisk_clone(const struct simdisk *from, uint64_t seed, unsigned number)
 {
 	struct simdisk *d = simdisk_new(seed, number);
+	uint8_t bytes[SIMDISK_PAGE];
 
 	for (size_t k = 0; k < from->durable.count; k++) {
 		const struct dir_entry *e = &from->durable.entry[k];
@@ -551,12 +555,8 @@ simdisk_clone(const struct simdisk *from, uint64_t seed, unsigned number)
 			if (!p->used)
 				continue;
 			page_at(n, i)->used = true;
-			for (unsigned s = 0; s < PAGE_SECTORS; s++) {
-				const uint8_t *src = sector_durable(p, s);
-
-				if (src != NULL)
-					n->page[i].now[s] = sector_new(d, src);
-			}
+			page_unpack(durable_version(p), bytes);
+			page_pack(d, &n->page[i].now, bytes);
 		}
 		names_set(d, &d->durable, e->path, n);
 	}
@@ -601,6 +601,7 @@ simdisk_flip_bit(struct simdisk *d, const char *prefix, char *path, size_t size,
 {
 	size_t candidates = 0, skip;
 	struct page *p = NULL;
+	uint8_t bytes[SIMDISK_PAGE];
 
 	/* Choose only pages with data.  Damage in unused zeroes would test
 	 * nothing. */
@@ -628,22 +629,17 @@ simdisk_flip_bit(struct simdisk *d, const char *prefix, char *path, size_t size,
 		if (candidates == 0)
 			return false;
 	}
+	page_unpack(&p->now, bytes);
 	for (int tries = 0; tries < 64; tries++) {
 		size_t at = prng_below(&d->prng, SIMDISK_PAGE);
 
-		uint8_t **sector = &p->now[at / SIMDISK_SECTOR], *byte;
-
-		if (*sector == NULL && tries < 63)
+		if (bytes[at] == 0 && tries < 63)
 			continue;
-		if (*sector == NULL)
-			*sector = sector_new(d, NULL);
-		byte = *sector + at % SIMDISK_SECTOR;
-		if (*byte == 0 && tries < 63)
-			continue;
-		*byte ^= (uint8_t)(1u << prng_below(&d->prng, 8));
+		bytes[at] ^= (uint8_t)(1u << prng_below(&d->prng, 8));
 		*offset += at;
 		break;
 	}
+	page_pack(d, &p->now, bytes);
 	d->stat.faults++;
 	return true;
 }
@@ -663,7 +659,8 @@ simdisk_memory(const struct simdisk *d)
 uint64_t
 simdisk_hash(const struct simdisk *d)
 {
-	uint64_t h = 0;
+	uint8_t bytes[SIMDISK_PAGE];
+	uint64_t h = 0, w;
 
 	for (size_t k = 0; k < d->durable.count; k++) {
 		const struct dir_entry *e = &d->durable.entry[k];
@@ -676,17 +673,13 @@ simdisk_hash(const struct simdisk *d)
 		for (size_t i = 0; i < e->inode->pages; i++) {
 			const struct page *p = &e->inode->page[i];
 
-			for (unsigned s = 0; s < PAGE_SECTORS; s++) {
-				const uint8_t *b = sector_durable(p, s);
-				uint64_t w;
-
-				if (b == NULL || sector_is_empty(b))
-					continue;
-				h = prng_mix(h, i * PAGE_SECTORS + s);
-				for (size_t o = 0; o < SIMDISK_SECTOR; o += 8) {
-					memcpy(&w, b + o, 8);
-					h = prng_mix(h, w);
-				}
+			if (durable_version(p)->lines == 0)
+				continue;
+			page_unpack(durable_version(p), bytes);
+			h = prng_mix(h, i);
+			for (size_t at = 0; at < SIMDISK_PAGE; at += 8) {
+				memcpy(&w, bytes + at, 8);
+				h = prng_mix(h, w);
 			}
 		}
 	}

@@ -3,10 +3,10 @@
  *
  * A file consists of sectors of 512 bytes with two versions: the current one,
  * which reads return, and the durable one, which remains after a power failure.
- * Only pages with bytes other than zero use memory, and only sectors written
- * since the last sync have two versions.  A preallocated log therefore uses
- * only as much memory as was written to it.  File names also have two versions.
- * They differ by the operations since the last sync_dir() of their directory.
+ * Long runs of zeroes use no memory, and only pages written since the last sync
+ * are stored twice.  A preallocated log therefore uses only as much memory as
+ * was written to it.  File names also have two versions.  They differ by the
+ * operations since the last sync_dir() of their directory.
  *
  * simdisk_crash() with power loss keeps, for each unsynced sector, the old or
  * the new version.  The size of a file is the old or the new one.  Of the
@@ -94,7 +94,7 @@ bool simdisk_flip_bit(struct simdisk *, const char *prefix, char *path,
     size_t size, uint64_t *offset);
 
 void simdisk_stat(const struct simdisk *, struct simdisk_stat *);
-/* Return the memory that the sectors use. */
+/* Return the memory that the file data uses. */
 size_t simdisk_memory(const struct simdisk *);
 /* Return a hash of all durable data and names. */
 uint64_t simdisk_hash(const struct simdisk *);

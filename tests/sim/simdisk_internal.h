@@ -16,25 +16,32 @@
 #define NEVER UINT64_MAX
 
 /*
- * A page of a file. now[] contains the current version of each sector.  For
- * sectors in `dirty`, old[] contains the durable version.  NULL means zeroes.
- * `lost` are sectors whose sync failed: they stay readable, no later sync makes
- * them durable, and a power failure reverts them.
+ * The content of a page, without the lines that contain only zeroes.  A typical
+ * batch of the log uses 8 of the 64 lines.  Small pages make the simulator
+ * faster, because more of them fit into the processor's caches.
+ */
+struct packed_page {
+	uint64_t lines; /* the stored lines, one bit each */
+	uint8_t *data;	/* their bytes; NULL if there are none */
+};
+
+/*
+ * A page of a file.  `dirty` and `lost` have one bit per sector.  The sync of a
+ * lost sector has failed: the sector stays readable, no later sync makes it
+ * durable, and a power failure reverts it.
  */
 struct page {
-	uint8_t *now[PAGE_SECTORS];
-	/* NULL also for sectors that are not dirty */
-	uint8_t *old[PAGE_SECTORS];
+	struct packed_page now; /* the version that reads return */
+	struct packed_page old; /* the durable version, if dirty is not 0 */
 	uint8_t dirty, lost;
-	bool used;   /* bytes other than zero were written here */
-	bool listed; /* it is in inode.dirty */
+	bool used; /* bytes other than zero were written here */
 };
 
 struct inode {
 	struct page *page;
 	size_t pages; /* allocated size of page[] */
 	uint64_t size, durable_size;
-	uint32_t *dirty; /* numbers of the pages that may be dirty */
+	uint32_t *dirty; /* numbers of the dirty pages */
 	size_t dirty_count, dirty_cap;
 	unsigned refs; /* from names, unsynced operations, open files */
 };
@@ -86,9 +93,10 @@ struct simdisk {
 	struct simdisk_stat stat;
 };
 
-/* Return a sector with this content.  NULL: zeroes. */
-uint8_t *sector_new(struct simdisk *d, const uint8_t *content);
-bool sector_is_empty(const uint8_t *sector);
+/* Replace the content of `to` by these SIMDISK_PAGE bytes. */
+void page_pack(struct simdisk *d, struct packed_page *to, const uint8_t *bytes);
+/* Write the SIMDISK_PAGE bytes of a page to `bytes`. */
+void page_unpack(const struct packed_page *from, uint8_t *bytes);
 struct page *page_at(struct inode *n, size_t i);
 void inode_sync(struct simdisk *d, struct inode *n, bool fails);
 void inode_truncate(struct simdisk *d, struct inode *n, uint64_t size);

@@ -3,82 +3,84 @@
  */
 #include "tests/sim/simdisk_internal.h"
 
-#include <sys/mman.h>
+#include <assert.h>
 
-/*
- * Unused sectors, shared by all disks and by consecutive runs.  A log writes
- * some sectors for each batch, and recently used memory is much faster than
- * other memory.  The list is separate from the sectors, so that taking a sector
- * does not wait for its memory.
- */
-static uint8_t **unused;
-static size_t unused_count, unused_cap, sectors; /* sectors: in all chunks */
+#define LINE 64 /* bytes per bit of packed_page.lines */
 
-/*
- * Allocate this much at a time, in huge pages if the kernel supports them.
- * This reduces the time for page faults.
- */
-#define CHUNK (2u << 20)
+static_assert(SIMDISK_PAGE == 64 * LINE, "packed_page.lines has 64 bits");
 
-static void
-add_sectors(void)
+/* ---- packed pages ------------------------------------------------------- */
+
+static size_t
+packed_len(const struct packed_page *p)
 {
-	uint8_t *chunk = nonnull(aligned_alloc(CHUNK, CHUNK));
-
-	(void)madvise(chunk, CHUNK, MADV_HUGEPAGE);
-	sectors += CHUNK / SIMDISK_SECTOR;
-	if (sectors > unused_cap) {
-		unused_cap = 2 * sectors;
-		unused =
-		    nonnull(realloc(unused, unused_cap * sizeof(unused[0])));
-	}
-	for (size_t at = CHUNK; at > 0; at -= SIMDISK_SECTOR)
-		unused[unused_count++] = chunk + at - SIMDISK_SECTOR;
-}
-
-/* Prefetch a sector that will be used soon. */
-static inline void
-prefetch_sector(const uint8_t *sector)
-{
-	for (unsigned i = 0; i < SIMDISK_SECTOR; i += 64)
-		__builtin_prefetch(sector + i);
-}
-
-uint8_t *
-sector_new(struct simdisk *d, const uint8_t *content)
-{
-	uint8_t *sector;
-
-	if (unused_count == 0)
-		add_sectors();
-	sector = unused[--unused_count];
-	if (unused_count > 0)
-		prefetch_sector(unused[unused_count - 1]);
-	d->memory += SIMDISK_SECTOR;
-	if (content != NULL)
-		memcpy(sector, content, SIMDISK_SECTOR);
-	else
-		memset(sector, 0, SIMDISK_SECTOR);
-	return sector;
+	return (size_t)__builtin_popcountll(p->lines) * LINE;
 }
 
 static void
-sector_free(struct simdisk *d, uint8_t **sector)
+packed_release(struct simdisk *d, struct packed_page *p)
 {
-	if (*sector == NULL)
+	if (p->data == NULL)
 		return;
-	d->memory -= SIMDISK_SECTOR;
-	unused[unused_count++] = *sector;
-	*sector = NULL;
+	d->memory -= packed_len(p);
+	free(p->data);
+	*p = (struct packed_page){0};
 }
 
-bool
-sector_is_empty(const uint8_t *sector)
+static bool
+is_line_empty(const uint8_t *line)
 {
-	static const uint8_t zeroes[SIMDISK_SECTOR];
+	uint64_t w[LINE / 8];
 
-	return memcmp(sector, zeroes, SIMDISK_SECTOR) == 0;
+	memcpy(w, line, LINE);
+	return (w[0] | w[1] | w[2] | w[3] | w[4] | w[5] | w[6] | w[7]) == 0;
 }
+
+void
+page_pack(struct simdisk *d, struct packed_page *to, const uint8_t *bytes)
+{
+	uint64_t lines = 0;
+	uint8_t *data;
+
+	for (size_t at = SIMDISK_PAGE; at > 0; at -= LINE)
+		lines = lines * 2 + !is_line_empty(bytes + at - LINE);
+	packed_release(d, to);
+	if (lines == 0)
+		return;
+	to->lines = lines;
+	to->data = data = nonnull(malloc(packed_len(to)));
+	d->memory += packed_len(to);
+	for (; lines != 0; lines &= lines - 1, data += LINE)
+		memcpy(data, bytes + __builtin_ctzll(lines) * LINE, LINE);
+}
+
+void
+page_unpack(const struct packed_page *from, uint8_t *bytes)
+{
+	const uint8_t *data = from->data;
+	uint64_t lines = from->lines;
+
+	memset(bytes, 0, SIMDISK_PAGE);
+	for (; lines != 0; lines &= lines - 1, data += LINE)
+		memcpy(bytes + __builtin_ctzll(lines) * LINE, data, LINE);
+}
+
+/* Copy some sectors, one bit each, from one version of a page to the other. */
+static void
+copy_sectors(struct simdisk *d, struct packed_page *to,
+    const struct packed_page *from, unsigned sectors)
+{
+	uint8_t dst[SIMDISK_PAGE], src[SIMDISK_PAGE];
+
+	page_unpack(to, dst);
+	page_unpack(from, src);
+	for (size_t at = 0; sectors != 0; sectors >>= 1, at += SIMDISK_SECTOR)
+		if (sectors & 1)
+			memcpy(dst + at, src + at, SIMDISK_SECTOR);
+	page_pack(d, to, dst);
+}
+
+/* ---- files -------------------------------------------------------------- */
 
 struct page *
 page_at(struct inode *n, size_t i)
@@ -87,128 +89,70 @@ page_at(struct inode *n, size_t i)
 	return &n->page[i];
 }
 
+/* Prepare the first write to a clean page: move its content to `old`. */
 static void
-list_dirty_page(struct inode *n, size_t i)
+keep_durable_version(struct inode *n, size_t i)
 {
 	struct page *p = &n->page[i];
 
-	if (p->listed)
-		return;
-	p->listed = true;
+	p->old = p->now;
+	p->now = (struct packed_page){0};
 	n->dirty = grow_array(
 	    n->dirty, &n->dirty_cap, n->dirty_count, sizeof(n->dirty[0]));
 	n->dirty[n->dirty_count++] = (uint32_t)i;
 }
 
-/*
- * Prepare a change of a sector: keep its durable version in old[]. Return true
- * if old[] now has the version that reads returned.
- */
-static bool
-prepare_write(struct inode *n, size_t i, unsigned sector)
-{
-	struct page *p = &n->page[i];
-	uint8_t bit = (uint8_t)(1u << sector);
-
-	if (p->lost & bit) {
-		/* The sector is written again after a failed sync.  The next
-		 * sync makes it durable. old[] does not change. */
-		p->lost &= (uint8_t)~bit;
-		list_dirty_page(n, i);
-		return false;
-	}
-	if (p->dirty & bit)
-		return false;
-	p->dirty |= bit;
-	list_dirty_page(n, i);
-	p->old[sector] = p->now[sector];
-	p->now[sector] = NULL;
-	return true;
-}
-
-/* Write to one sector: at + len is at most SIMDISK_SECTOR. */
-static void
-sector_write(struct simdisk *d, struct inode *n, size_t i, unsigned sector,
-    size_t at, const uint8_t *src, size_t len)
-{
-	struct page *p = &n->page[i];
-	uint8_t **now = &p->now[sector];
-	bool whole = len == SIMDISK_SECTOR;
-	bool moved = prepare_write(n, i, sector);
-
-	if (whole && sector_is_empty(src)) {
-		sector_free(d, now);
-	} else if (whole && *now == NULL) {
-		*now = sector_new(d, src);
-	} else {
-		if (*now == NULL)
-			*now = sector_new(d, moved ? p->old[sector] : NULL);
-		memcpy(*now + at, src, len);
-	}
-}
-
 static bool
 all_zero(const uint8_t *p, size_t len)
 {
-	return len == 0 || (p[0] == 0 && memcmp(p, p + 1, len - 1) == 0);
+	return p[0] == 0 && memcmp(p, p + 1, len - 1) == 0;
 }
 
-/* Write to one page: at + len is at most SIMDISK_PAGE. */
+/* Write to one page: len is not 0, and at + len is at most SIMDISK_PAGE. */
 void
 page_write(struct simdisk *d, struct inode *n, size_t i, size_t at,
     const uint8_t *src, size_t len)
 {
 	struct page *p = page_at(n, i);
+	unsigned sectors = (2u << (at + len - 1) / SIMDISK_SECTOR) -
+			   (1u << at / SIMDISK_SECTOR);
+	uint8_t bytes[SIMDISK_PAGE];
 
 	if (!p->used && all_zero(src, len))
 		return;
-	p->used = true;
-	while (len > 0) {
-		size_t in = at % SIMDISK_SECTOR, part = SIMDISK_SECTOR - in;
-
-		if (part > len)
-			part = len;
-		sector_write(
-		    d, n, i, (unsigned)(at / SIMDISK_SECTOR), in, src, part);
-		at += part;
-		src += part;
-		len -= part;
+	if (len < SIMDISK_PAGE) {
+		page_unpack(&p->now, bytes);
+		memcpy(bytes + at, src, len);
+		src = bytes;
 	}
+	if (p->dirty == 0)
+		keep_durable_version(n, i);
+	page_pack(d, &p->now, src);
+	p->used = true;
+	p->dirty |= (uint8_t)sectors;
+	/* If a lost sector is written again, the next sync makes it durable. */
+	p->lost &= (uint8_t)~sectors;
 }
 
 void
 page_read(const struct inode *n, size_t i, size_t at, uint8_t *dst, size_t len)
 {
-	const struct page *p = i < n->pages ? &n->page[i] : NULL;
+	uint8_t bytes[SIMDISK_PAGE];
 
-	/* Logs are read in order, so prefetch the next page. */
-	if (i + 1 < n->pages && n->page[i + 1].used)
-		for (unsigned s = 0; s < PAGE_SECTORS; s++)
-			if (n->page[i + 1].now[s] != NULL)
-				prefetch_sector(n->page[i + 1].now[s]);
-	memset(dst, 0, len);
-	if (p == NULL || !p->used)
-		return;
-	while (len > 0) {
-		const uint8_t *src = p->now[at / SIMDISK_SECTOR];
-		size_t in = at % SIMDISK_SECTOR, part = SIMDISK_SECTOR - in;
+	/* Logs are read in order, so prefetch a later page. */
+	if (i + 2 < n->pages) {
+		const struct packed_page *later = &n->page[i + 2].now;
 
-		if (part > len)
-			part = len;
-		if (src != NULL)
-			memcpy(dst, src + in, part);
-		at += part;
-		dst += part;
-		len -= part;
+		for (size_t k = 0, end = packed_len(later); k < end; k += LINE)
+			__builtin_prefetch(later->data + k);
 	}
-}
-
-static void
-free_sectors(struct simdisk *d, struct page *p)
-{
-	for (unsigned s = 0; s < PAGE_SECTORS; s++) {
-		sector_free(d, &p->now[s]);
-		sector_free(d, &p->old[s]);
+	if (i >= n->pages) {
+		memset(dst, 0, len);
+	} else if (len == SIMDISK_PAGE) {
+		page_unpack(&n->page[i].now, dst);
+	} else {
+		page_unpack(&n->page[i].now, bytes);
+		memcpy(dst, bytes + at, len);
 	}
 }
 
@@ -223,16 +167,14 @@ inode_sync(struct simdisk *d, struct inode *n, bool fails)
 		struct page *p = &n->page[i];
 
 		if (fails)
-			p->lost |= p->dirty;
-		else
-			p->dirty &= p->lost;
-		if (p->dirty != 0) {
+			p->lost = p->dirty;
+		if (p->lost == 0) {
+			packed_release(d, &p->old);
+		} else {
+			copy_sectors(d, &p->old, &p->now, p->dirty & ~p->lost);
 			n->dirty[keep++] = i;
-			continue;
 		}
-		for (unsigned s = 0; s < PAGE_SECTORS; s++)
-			sector_free(d, &p->old[s]);
-		p->listed = false;
+		p->dirty = p->lost;
 	}
 	n->dirty_count = keep;
 	if (!fails)
@@ -268,6 +210,7 @@ inode_crash(struct simdisk *d, struct inode *n)
 
 	for (size_t k = 0; k < n->dirty_count; k++) {
 		struct page *p = &n->page[n->dirty[k]];
+		unsigned reverted = 0;
 
 		for (unsigned s = 0; s < PAGE_SECTORS; s++) {
 			uint8_t bit = (uint8_t)(1u << s);
@@ -276,16 +219,14 @@ inode_crash(struct simdisk *d, struct inode *n)
 				continue;
 			if (!(p->lost & bit) && prng_ppm(&d->prng, ppm)) {
 				d->stat.sectors_kept++;
-				sector_free(d, &p->old[s]);
 				continue;
 			}
 			d->stat.sectors_lost++;
-			sector_free(d, &p->now[s]);
-			p->now[s] = p->old[s];
-			p->old[s] = NULL;
+			reverted |= bit;
 		}
+		copy_sectors(d, &p->now, &p->old, reverted);
+		packed_release(d, &p->old);
 		p->dirty = p->lost = 0;
-		p->listed = false;
 	}
 	n->dirty_count = 0;
 	if (n->size != n->durable_size && prng_ppm(&d->prng, 500000))
@@ -307,8 +248,10 @@ inode_unref(struct simdisk *d, struct inode *n)
 {
 	if (n == NULL || --n->refs > 0)
 		return;
-	for (size_t i = 0; i < n->pages; i++)
-		free_sectors(d, &n->page[i]);
+	for (size_t i = 0; i < n->pages; i++) {
+		packed_release(d, &n->page[i].now);
+		packed_release(d, &n->page[i].old);
+	}
 	free(n->page);
 	free(n->dirty);
 	free(n);
