@@ -275,9 +275,9 @@ check_submitted(struct server *s, const struct job *job)
 
 	if (s->unchecked)
 		return;
-	p = nonnull(calloc(1, sizeof(*p)));
-	p->seq = job->seq;
-	p->first = 1;
+	/* Avoid calloc(), which bypasses the fast path of glibc's allocator. */
+	p = nonnull(malloc(sizeof(*p)));
+	*p = (struct pending){.seq = job->seq, .first = 1};
 	*sh->pending_end = p;
 	sh->pending_end = &p->next;
 	for (int i = 0; i < job->iovcnt && !s->sim->failed; i++) {

@@ -39,10 +39,12 @@ config_majority(
 
 		for (uint32_t i = 0; i < c->count; i++)
 			voters += (c->member[i].voter & sets[k]) != 0;
+		if (voters == 0)
+			continue;
 		for (unsigned i = 0; i < sim->server_count; i++)
 			have += (servers & (1u << i)) != 0 &&
 				(voter_bits(c, sim->server[i]->id) & sets[k]);
-		if (voters > 0 && have * 2 <= voters)
+		if (have * 2 <= voters)
 			return false;
 	}
 	return c->count > 0;

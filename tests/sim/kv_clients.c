@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +18,7 @@
 #define NO_SERVER UINT32_MAX
 #define PAUSED_WAIT_MS 5
 #define TRIES_MAX 20
+#define NAME_LEN_MAX 32 /* a short prefix and 20 digits */
 
 struct client {
 	unsigned server; /* SERVERLESS: not connected */
@@ -90,10 +90,21 @@ add_op(struct sim *sim)
 	return clients_op(sim, c->op_count);
 }
 
-size_t
-clients_key(unsigned key, char buf[32])
+/*
+ * Write a prefix and a number, such as "k7", and return the length.  The result
+ * has no NUL.  snprintf() would take longer than the rest of a request.
+ */
+static size_t
+format_name(char buf[NAME_LEN_MAX], const char *prefix, uint64_t number)
 {
-	return (size_t)snprintf(buf, 32, "k%u", key);
+	size_t len = strlen(prefix), end = len + 1;
+
+	memcpy(buf, prefix, len);
+	for (uint64_t n = number; n >= 10; n /= 10)
+		end++;
+	for (size_t at = end; at > len; number /= 10)
+		buf[--at] = (char)('0' + number % 10);
+	return end;
 }
 
 /* Encode the value that operation id writes: "o17." and padding. */
@@ -102,26 +113,26 @@ clients_put_value(struct sim *sim, struct mp_buf *b, uint64_t id)
 {
 	uint64_t max = sim->conf.value_max;
 	size_t pad = max > 24 ? id * 2654435761u % (max - 24) : 0;
-	char head[32];
-	int n = snprintf(head, sizeof(head), "o%" PRIu64 ".", id);
-	uint8_t *dst;
+	size_t len;
+	char *dst;
 
 	if (pad > 64 && id % 8 != 0)
 		pad %= 64;
-	dst = nonnull(malloc((size_t)n + pad));
-	memcpy(dst, head, (size_t)n);
-	memset(dst + n, 'x', pad);
-	mp_put_bin(b, dst, (size_t)n + pad);
+	dst = nonnull(malloc(NAME_LEN_MAX + pad));
+	len = format_name(dst, "o", id);
+	dst[len++] = '.';
+	memset(dst + len, 'x', pad);
+	mp_put_bin(b, dst, len + pad);
 	free(dst);
 }
 
 void
 clients_put_session(struct mp_buf *b, const struct op *op)
 {
-	char name[16];
+	char name[NAME_LEN_MAX];
 
-	snprintf(name, sizeof(name), "c%u", op->client);
-	mp_put_kv_str(b, "session", name);
+	mp_put_str(b, "session");
+	mp_put_strn(b, name, format_name(name, "c", op->client));
 	mp_put_kv_u64(b, "seq", op->seq);
 	mp_put_kv_u64(b, "ack", op->seq); /* only one operation is open */
 }
@@ -142,8 +153,8 @@ encode_request(struct sim *sim, const struct op *op, struct mp_buf *b)
 {
 	static const char *const method[OP_KIND_COUNT] = {
 	    "put", "get", "put", "put", "delete"};
-	char key[32], name[40];
-	size_t len = clients_key(op->key, key);
+	char key[NAME_LEN_MAX], name[NAME_LEN_MAX];
+	size_t len = format_name(key, "k", op->key);
 	uint32_t session = op->seq > 0 ? CLIENT_SESSION_PAIRS : 0;
 	bool cond = op->kind == OP_APPEND || op->kind == OP_CAS;
 
@@ -167,8 +178,9 @@ encode_request(struct sim *sim, const struct op *op, struct mp_buf *b)
 		mp_put_array(b, session > 0 ? 2 : 1);
 		mp_put_array(b, 2);
 		mp_put_bin(b, key, len);
-		snprintf(name, sizeof(name), "~o%" PRIu64 ".", op->id);
-		mp_put_bin(b, name, strlen(name));
+		len = format_name(name, "~o", op->id);
+		name[len++] = '.';
+		mp_put_bin(b, name, len);
 		if (session > 0)
 			mp_put_map(b, session);
 		break;

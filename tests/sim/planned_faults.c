@@ -164,13 +164,15 @@ planned_batch_start(struct server *s, uint64_t delay)
 {
 	struct sim *sim = s->sim;
 	struct planned_faults *w = sim->planned;
-	const struct server *leader = server_leader(sim);
+	const struct server *leader;
 	struct raft_status st;
 
 	if (!is_planned(sim, PLANNED_LATE_SNAPSHOT) ||
-	    sim->now < w->busy_until || leader == NULL || leader == s ||
-	    !receives_snapshot(s) || !server_status(s, &st) || !st.member ||
-	    st.learner)
+	    sim->now < w->busy_until || !receives_snapshot(s))
+		return delay;
+	leader = server_leader(sim);
+	if (leader == NULL || leader == s || !server_status(s, &st) ||
+	    !st.member || st.learner)
 		return delay;
 	mark(MARK_PLOT_SNAPSHOT);
 	sim_log(sim, "s%u stores a snapshot late", s->number + 1);

@@ -30,6 +30,11 @@
 static uint64_t
 scale_by_drift(uint64_t ns, int64_t ppm)
 {
+	int64_t product;
+
+	/* A division of 128 bits is slow, and only very long runs need it. */
+	if (!__builtin_mul_overflow(ns, ppm, &product))
+		return ns + (uint64_t)(product / 1000000);
 	return ns + (uint64_t)((__int128)ns * ppm / 1000000);
 }
 
