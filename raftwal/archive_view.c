@@ -105,17 +105,16 @@ names_compare(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* Return true for a segment whose number is outside p->first..p->last. */
+/*
+ * Return true for a segment whose number is outside first..last.  These two are
+ * paths from segment_path().
+ */
 static bool
-is_outside(const struct archive_view *p, const char *path, const char *name)
+is_outside(
+    const char *path, const char *name, const char *first, const char *last)
 {
-	char first[SEGMENT_PATH_LEN], last[SEGMENT_PATH_LEN];
-
-	if (strcmp(path, "wal") != 0)
-		return false;
-	segment_path(p->first, first);
-	segment_path(p->last, last);
-	return strcmp(name, first + 4) < 0 || strcmp(name, last + 4) > 0;
+	return strcmp(path, "wal") == 0 &&
+	       (strcmp(name, first + 4) < 0 || strcmp(name, last + 4) > 0);
 }
 
 /*
@@ -128,7 +127,7 @@ archive_view_list(void *ctx, const char *path,
 {
 	const struct archive_view *p = ctx;
 	const struct disk_ops *ops = p->under.ops;
-	char other[PATH_LEN];
+	char other[PATH_LEN], first[SEGMENT_PATH_LEN], last[SEGMENT_PATH_LEN];
 	struct names n = {0};
 	int live = -ENOENT, old = archived_path(path, other), error;
 
@@ -141,9 +140,11 @@ archive_view_list(void *ctx, const char *path,
 							  : 0;
 	if (n.count > 0)
 		qsort(n.name, n.count, sizeof(*n.name), names_compare);
+	segment_path(p->first, first);
+	segment_path(p->last, last);
 	for (size_t i = 0; i < n.count && error == 0; i++)
 		if ((i == 0 || strcmp(n.name[i], n.name[i - 1]) != 0) &&
-		    !is_outside(p, path, n.name[i]))
+		    !is_outside(path, n.name[i], first, last))
 			error = fn(arg, n.name[i]);
 	for (size_t i = 0; i < n.count; i++)
 		free(n.name[i]);

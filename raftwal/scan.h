@@ -33,6 +33,11 @@ struct segment {
 };
 
 void segment_path(uint64_t number, char path[SEGMENT_PATH_LEN]);
+/*
+ * Parse a name such as "0000000000000001.wal".  Return false for any other
+ * name.
+ */
+bool segment_name_parse(const char *name, uint64_t *number);
 
 struct scan_batch {
 	const struct segment *segment;

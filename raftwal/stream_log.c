@@ -5,7 +5,6 @@
 #include "raftwal/stream_log.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,14 +57,10 @@ add_name(void *arg, const char *name)
 {
 	struct stream_log *k = arg;
 	struct kept_segment *more;
-	char path[SEGMENT_PATH_LEN];
 	uint64_t number;
 	size_t cap;
 
-	if (sscanf(name, "%16" SCNx64 ".wal", &number) != 1)
-		return 0;
-	segment_path(number, path);
-	if (strcmp(path + 4, name) != 0)
+	if (!segment_name_parse(name, &number))
 		return 0;
 	if (k->count == k->cap) {
 		cap = k->cap == 0 ? 64 : k->cap * 2;

@@ -22,24 +22,22 @@ segment_path(uint64_t number, char path[SEGMENT_PATH_LEN])
 	    path, SEGMENT_PATH_LEN, "wal/%016" PRIx64 ".wal", number);
 }
 
-/*
- * Parse a name such as "0000000000000001.wal".  Return false for any other
- * name.
- */
-static bool
-name_parse(const char *name, uint64_t *number)
+bool
+segment_name_parse(const char *name, uint64_t *number)
 {
 	uint64_t n = 0;
 
 	if (strlen(name) != 20 || strcmp(name + 16, ".wal") != 0)
 		return false;
 	for (int i = 0; i < 16; i++) {
-		const char *digits = "0123456789abcdef";
-		const char *d = strchr(digits, name[i]);
+		char c = name[i];
 
-		if (d == NULL)
+		if (c >= '0' && c <= '9')
+			n = n << 4 | (uint64_t)(c - '0');
+		else if (c >= 'a' && c <= 'f')
+			n = n << 4 | (uint64_t)(c - 'a' + 10);
+		else
 			return false;
-		n = n << 4 | (uint64_t)(d - digits);
 	}
 	if (n == 0 || n >= UINT64_C(1) << (64 - POS_OFFSET_BITS))
 		return false;
@@ -54,7 +52,7 @@ segment_add(void *arg, const char *name)
 	struct segment *more;
 	uint64_t number;
 
-	if (!name_parse(name, &number))
+	if (!segment_name_parse(name, &number))
 		return 0;
 	if (s->count == SEGMENTS_MAX)
 		return -E2BIG;
