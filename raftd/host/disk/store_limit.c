@@ -101,12 +101,13 @@ warn_once(struct host *h, uint64_t limit)
 void
 store_limit_update(struct host *h)
 {
-	uint64_t limit = get_default_limit(h), used = h->ops->used(h->fsm);
-	uint64_t usual = get_smallest_limit(h, true);
+	uint64_t usual = get_smallest_limit(h, true), limit, used;
 
 	if (usual == 0 || h->broken ||
 	    h->ops->rules(h->fsm).level < DEFAULT_LEVEL)
 		return;
+	limit = get_default_limit(h);
+	used = h->ops->used(h->fsm);
 	/* Commands in flight can exceed the limit a little.  If the store
 	 * exceeds the limit by more than an eighth, the amount of memory or the
 	 * membership must have changed, so raise the default limit. */
