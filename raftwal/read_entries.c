@@ -50,7 +50,23 @@ reader_get(struct wal *w, uint64_t number, struct disk_file **f)
 struct window {
 	uint64_t number, offset;
 	size_t len;
+	uint64_t end; /* position after the wanted entries; 0: unknown */
 };
+
+/*
+ * Return how many bytes to read at `offset`.  A follower often needs only a few
+ * entries, so stop after the last one.
+ */
+static size_t
+read_len(const struct window *v, uint64_t number, uint64_t offset, size_t need)
+{
+	uint64_t end = pos_offset(v->end);
+
+	if (pos_number(v->end) != number || end < offset + need ||
+	    end - offset > WINDOW_LEN)
+		return WINDOW_LEN;
+	return (size_t)(end - offset);
+}
 
 /*
  * Load at least `need` bytes of segment `number` into the buffer, beginning at
@@ -70,8 +86,8 @@ window_get(struct wal *w, struct window *v, uint64_t number, uint64_t offset,
 		if (error < 0)
 			return error;
 		v->number = 0;
-		n = w->disk.ops->read(
-		    w->disk.ctx, f, w->window, WINDOW_LEN, offset);
+		n = w->disk.ops->read(w->disk.ctx, f, w->window,
+		    read_len(v, number, offset, need), offset);
 		if (n == -EIO)
 			return -EBADMSG;
 		if (n < 0)
@@ -167,6 +183,8 @@ wal_read(struct wal *w, uint32_t group, uint64_t from, uint64_t to,
 			return -ENOMEM;
 	}
 	places = &w->groups.log[i].places;
+	if (to < g->last)
+		v.end = positions_get(places, to + 1 - g->first);
 	for (index = from;; index++) {
 		uint64_t pos = positions_get(places, index - g->first);
 
