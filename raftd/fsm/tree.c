@@ -23,6 +23,12 @@ struct tree_child {
 
 #define PREFETCH_DISTANCE 4 /* number of records to prefetch in advance */
 
+/*
+ * NOTE: gcc treats a function that only prefetches as having no effect, and
+ * removes the calls.  Inlining prevents that.
+ */
+#define PREFETCH_FUNCTION __attribute__((always_inline)) static inline
+
 /* The capacity of a leaf is a multiple of this. */
 #define LEAF_STEP 8
 
@@ -155,13 +161,20 @@ static uint64_t
 prefix_of(const uint8_t *key, size_t len, size_t skip)
 {
 	uint64_t v = 0;
-	size_t left;
+	size_t left, early;
 
 	if (len <= skip)
 		return 0;
 	left = len - skip;
-	memcpy(&v, key + skip, left < SLOT ? left : SLOT);
-	return be64toh(v) >> SLOT_SHIFT;
+	if (len < sizeof(v)) {
+		memcpy(&v, key + skip, left);
+		return be64toh(v) >> SLOT_SHIFT;
+	}
+	/* Read a whole word, because a copy of variable length is slow.  The
+	 * word must not extend past the key, so it may begin before `skip`. */
+	early = left < sizeof(v) ? sizeof(v) - left : 0;
+	memcpy(&v, key + skip - early, sizeof(v));
+	return be64toh(v) << 8 * early >> SLOT_SHIFT;
 }
 
 /* Return the length of the common prefix of two keys, at most max. */
@@ -217,13 +230,15 @@ static unsigned
 prefix_search(const struct tree_node *n, uint64_t p)
 {
 	const uint8_t *first = prefix_slot(n, 0), *at = first;
-	unsigned left = n->count, half;
+	size_t left = n->count, half, mask;
 
 	p <<= SLOT_SHIFT;
-	/* Avoid branches, because the CPU would often mispredict them. */
+	/* Avoid branches, because the CPU would often mispredict them.  Use a
+	 * mask, because gcc compiles the operator ?: to a branch here. */
 	while (left > 1) {
 		half = left / 2;
-		at += slot_high(at + (half - 1) * SLOT) < p ? half * SLOT : 0;
+		mask = -(size_t)(slot_high(at + (half - 1) * SLOT) < p);
+		at += half * SLOT & mask;
 		left -= half;
 	}
 	return (unsigned)(at - first) / SLOT + (slot_high(at) < p);
@@ -467,7 +482,7 @@ tree_release(struct tree *t)
  * Prefetch all cache lines that a search may read.  Otherwise the search would
  * wait for each cache line separately.
  */
-static void
+PREFETCH_FUNCTION void
 node_prefetch(const struct tree_node *n)
 {
 	const char *p = (const char *)n;
@@ -851,7 +866,7 @@ tree_rank(const struct tree *t, const uint8_t *key, size_t len)
  * Prefetch a record, so that iterating over a leaf does not cause a cache miss
  * for each record.
  */
-static void
+PREFETCH_FUNCTION void
 prefetch_record(const struct tree_node *leaf, unsigned at)
 {
 	const char *p;

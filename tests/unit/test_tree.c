@@ -204,6 +204,33 @@ START_TEST(test_random_changes_match_a_sorted_array)
 }
 END_TEST
 
+/* Each key has its own allocation, so a sanitizer detects reads outside it. */
+START_TEST(test_keys_that_differ_in_one_byte_are_ordered)
+{
+	size_t len = (size_t)_i;
+	uint8_t *key = malloc(len);
+	struct tree_path path;
+	struct tree t;
+
+	ck_assert_ptr_nonnull(key);
+	for (size_t at = 0; at < len; at++) {
+		memset(key, 'k', len);
+		tree_init(&t);
+		for (unsigned byte = 0; byte < 256; byte++) {
+			key[at] = (uint8_t)byte;
+			tree_find(&t, key, len, &path);
+			ck_assert(!path.found);
+			model[model_count++] = record_new(key, len);
+			ck_assert_int_eq(
+			    tree_insert(&t, &path, model[byte]), 0);
+		}
+		compare_all(&t);
+		free_tree(&t);
+	}
+	free(key);
+}
+END_TEST
+
 static void
 insert_number(struct tree *t, uint64_t n)
 {
@@ -298,6 +325,8 @@ main(void)
 	tcase_set_timeout(tc, 60);
 	tcase_add_loop_test(
 	    tc, test_random_changes_match_a_sorted_array, 0, SHAPES);
+	tcase_add_loop_test(
+	    tc, test_keys_that_differ_in_one_byte_are_ordered, 1, 12);
 	tcase_add_test(tc, test_ascending_keys_fill_their_leaves);
 	tcase_add_test(tc, test_descending_keys_are_ordered);
 	tcase_add_test(tc, test_sparse_leaves_are_merged);
