@@ -61,6 +61,19 @@ kind_is_known(uint32_t kind)
 }
 
 size_t
+record_decode(const uint8_t *data, struct record *r)
+{
+	r->len = get_le32(data + 4);
+	r->group = get_le32(data + 8);
+	r->kind = (enum record_kind)get_le32(data + 12);
+	r->index = get_le64(data + 16);
+	r->term = get_le64(data + 24);
+	r->stamp = get_le64(data + 32);
+	r->payload = data + RECORD_HEADER_LEN;
+	return record_size(r->len);
+}
+
+size_t
 record_read(const uint8_t *data, size_t avail, struct record *r)
 {
 	uint32_t len, kind;
@@ -84,14 +97,7 @@ record_read(const uint8_t *data, size_t avail, struct record *r)
 	for (size_t i = end; i < size; i++)
 		if (data[i] != 0)
 			return 0;
-	r->group = get_le32(data + 8);
-	r->kind = (enum record_kind)kind;
-	r->index = get_le64(data + 16);
-	r->term = get_le64(data + 24);
-	r->stamp = get_le64(data + 32);
-	r->payload = data + RECORD_HEADER_LEN;
-	r->len = len;
-	return size;
+	return record_decode(data, r);
 }
 
 uint64_t

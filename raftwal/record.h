@@ -117,6 +117,11 @@ void record_put(struct mp_buf *, const struct record *);
  * or checksum, or padding that is not zero.
  */
 size_t record_read(const uint8_t *data, size_t avail, struct record *);
+/*
+ * Read a record without checking it, and return its size including padding.
+ * The caller knows that the record is valid.
+ */
+size_t record_decode(const uint8_t *data, struct record *);
 /* Return the stamp of a record.  The caller knows that the record is valid. */
 uint64_t record_stamp(const uint8_t *data);
 

@@ -362,8 +362,7 @@ append_records(struct host *h, uint64_t first, struct blob *b, const uint8_t *p,
 	for (; p < end; p += size) {
 		size_t offset = (size_t)(p - b->data);
 
-		size = record_read(p, (size_t)(end - p), &r);
-		assert(size != 0); /* checked by message_read() */
+		size = record_decode(p, &r); /* checked by message_read() */
 		if (r.index < first)
 			continue;
 		if (recent_append(&h->recent, r.index, b, offset, size) < 0)
