@@ -716,6 +716,27 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 		   : apply_method(f, method, &a, reply, SIZE_MAX, err);
 }
 
+void
+kv_prefetch(const struct fsm *f, const struct mp_span *payloads, unsigned count)
+{
+	struct mp_span keys[KV_PREFETCH_MAX], method;
+	unsigned found = 0;
+	uint32_t params;
+
+	static_assert(
+	    KV_PREFETCH_MAX <= TREE_PREFETCH_MAX, "one call is enough");
+	assert(count <= KV_PREFETCH_MAX);
+	for (unsigned i = 0; i < count; i++) {
+		struct mp_cur c = mp_cur_span(payloads[i]);
+
+		if (mp_read_bytes(&c, &method) == 0 &&
+		    mp_read_array(&c, &params) == 0 &&
+		    mp_read_bytes(&c, &keys[found]) == 0)
+			found++;
+	}
+	tree_prefetch(&f->tree, keys, found);
+}
+
 /* ---- queries ----------------------------------------------------------- */
 
 static enum wire_status

@@ -35,8 +35,8 @@ static_assert(FSM_HISTORY_WEIGHT <= KV_HISTORY_BYTES_MAX / 2,
  */
 #define LOWER_STEP (256u * 1024)
 
-/* Number of changes between two prefetch steps of history_prefetch(). */
-#define PREFETCH_DISTANCE 4
+/* Number of changes in each step of history_prefetch(). */
+#define PREFETCH_BATCH 16
 
 /*
  * Compute the digest of the state.  At feature level 1, the digest omits leases
@@ -183,21 +183,29 @@ history_push(struct kv_history *h, struct record *r)
  * Prefetch the memory that history_pop() will need soon: a record, its pointer
  * to the older version, and that older version.  In a large store, each of
  * these accesses is a cache miss, and each needs the result of the previous
- * one.
+ * one.  Do each step for a batch of changes, so that the cache misses overlap.
  */
 static void
 history_prefetch(const struct kv_history *h)
 {
-	const struct record *r;
+	const struct record *older[PREFETCH_BATCH], *r;
+	size_t i;
 
-	if (h->changes.count <= 3 * PREFETCH_DISTANCE)
+	if (h->changes.first % PREFETCH_BATCH != 0 ||
+	    h->changes.count < 4 * PREFETCH_BATCH)
 		return;
-	__builtin_prefetch(change_at(h, 3 * PREFETCH_DISTANCE));
-	r = change_at(h, 2 * PREFETCH_DISTANCE);
-	__builtin_prefetch((const uint8_t *)r + record_tail_offset(r));
-	r = record_older(change_at(h, PREFETCH_DISTANCE));
-	__builtin_prefetch(r, 1);
-	slab_prefetch(r);
+	for (i = 0; i < PREFETCH_BATCH; i++)
+		older[i] = record_older(change_at(h, PREFETCH_BATCH + i));
+	for (i = 0; i < PREFETCH_BATCH; i++) {
+		r = change_at(h, 2 * PREFETCH_BATCH + i);
+		__builtin_prefetch((const uint8_t *)r + record_tail_offset(r));
+	}
+	for (i = 0; i < PREFETCH_BATCH; i++)
+		__builtin_prefetch(change_at(h, 3 * PREFETCH_BATCH + i));
+	for (i = 0; i < PREFETCH_BATCH; i++) {
+		__builtin_prefetch(older[i], 1);
+		slab_prefetch(older[i]);
+	}
 }
 
 static void

@@ -518,6 +518,61 @@ tree_find(
 	}
 }
 
+/*
+ * Guess the position of the last key that is <= `key`, without reading a
+ * record.  The guess can be wrong if several keys have the same prefix.
+ */
+static unsigned
+node_guess(const struct tree_node *n, struct mp_span key)
+{
+	uint64_t p = prefix_of(key.p, key.len, n->skip);
+	unsigned at = prefix_search(n, p + (p < SLOT_MAX));
+
+	return at - (at > 0);
+}
+
+/* Prefetch the header of a record, and the first bytes of its key. */
+PREFETCH_FUNCTION void
+prefetch_key(const struct tree_node *n, unsigned at)
+{
+	const char *p = (const char *)record_at(n, at);
+
+	__builtin_prefetch(p);
+	__builtin_prefetch(p + 63);
+}
+
+void
+tree_prefetch(const struct tree *t, const struct mp_span *keys, unsigned count)
+{
+	const struct tree_node *node[TREE_PREFETCH_MAX];
+	unsigned at[TREE_PREFETCH_MAX], i;
+
+	assert(count <= TREE_PREFETCH_MAX);
+	if (t->depth < 2)
+		return;
+	for (i = 0; i < count; i++)
+		node[i] = t->root;
+	/* Keep each loop short, because the CPU overlaps cache misses only if
+	 * few instructions lie between them. */
+	for (unsigned d = 1;; d++) {
+		for (i = 0; i < count; i++)
+			at[i] = node_guess(node[i], keys[i]);
+		if (d == t->depth)
+			break;
+		/* node_search() reads the common bytes from the first key. */
+		for (i = 0; i < count; i++) {
+			prefetch_key(node[i], 0);
+			node[i] = node_children(node[i])[at[i]].node;
+		}
+		for (i = 0; i < count; i++)
+			__builtin_prefetch(node[i]);
+		for (i = 0; i < count; i++)
+			node_prefetch(node[i]);
+	}
+	for (i = 0; i < count; i++)
+		prefetch_key(node[i], at[i]);
+}
+
 struct record *
 tree_record(const struct tree *t, const struct tree_path *p)
 {

@@ -40,6 +40,7 @@
  * when a root with TREE_FANOUT children is split.
  */
 #define TREE_DEPTH_MAX 16
+#define TREE_PREFETCH_MAX 16 /* about the cache misses that a CPU overlaps */
 
 struct tree_node;
 
@@ -69,6 +70,12 @@ void tree_release(struct tree *);
 
 void tree_find(
     const struct tree *, const uint8_t *key, size_t len, struct tree_path *);
+/*
+ * Prefetch the nodes and records that tree_find() will read for these keys.
+ * The cache misses of all keys overlap.  `count` is at most TREE_PREFETCH_MAX.
+ */
+void tree_prefetch(
+    const struct tree *, const struct mp_span *keys, unsigned count);
 /* Return the record at the path of a key that was found. */
 struct record *tree_record(const struct tree *, const struct tree_path *);
 /*

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "raftd/fsm/kv.h"
 #include "raftd/host/host_internal.h"
 #include "raftd/host/requests/log_scans.h"
 #include "raftd/host/requests/method.h"
@@ -136,6 +137,29 @@ report_applied(struct host *h)
 	core_handle_event(h, &ev);
 }
 
+/*
+ * Prefetch the keys of the next entries, up to entry `last`.  In a large store,
+ * each search for a key would otherwise wait for several cache misses.
+ */
+static void
+prefetch_keys(const struct host *h, uint64_t last)
+{
+	struct mp_span payloads[KV_PREFETCH_MAX];
+	const struct recent_slot *s;
+	unsigned count = 0;
+	struct record r;
+
+	for (uint64_t i = h->applied + 1;
+	     i <= last && count < KV_PREFETCH_MAX &&
+	     (s = recent_at(&h->recent, i)) != NULL;
+	     i++) {
+		(void)record_decode(s->blob->data + s->offset, &r);
+		payloads[count++] = mp_span(r.payload, r.len);
+	}
+	if (count > 1 && h->ops == &kv_ops)
+		kv_prefetch(h->fsm, payloads, count);
+}
+
 int
 apply_committed(struct host *h)
 {
@@ -154,6 +178,8 @@ apply_committed(struct host *h)
 		    recent_at(&h->recent, h->applied + 1);
 		struct record r;
 
+		if ((h->applied - before) % KV_PREFETCH_MAX == 0)
+			prefetch_keys(h, to);
 		if (s == NULL ||
 		    record_read(s->blob->data + s->offset, s->size, &r) == 0)
 			return -1;

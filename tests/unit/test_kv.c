@@ -1235,6 +1235,30 @@ START_TEST(test_apply_without_a_reply_gives_the_same_state)
 }
 END_TEST
 
+START_TEST(test_prefetch_accepts_truncated_commands)
+{
+	struct mp_span payloads[KV_PREFETCH_MAX];
+	struct fsm_digest before;
+	struct mp_buf b;
+	char key[16];
+
+	for (unsigned i = 0; i < 200; i++) { /* more than one leaf */
+		(void)snprintf(key, sizeof(key), "k%u", i);
+		put(key, "v");
+	}
+	before = kv_ops.digest(h.f);
+	mp_buf_init(&b);
+	mp_put_str(&b, "put");
+	mp_put_raw(&b, h.params.data, h.params.len);
+	ck_assert_uint_lt(b.len, KV_PREFETCH_MAX);
+	for (size_t i = 0; i < KV_PREFETCH_MAX; i++)
+		payloads[i] = mp_span(b.data, i < b.len ? i : b.len);
+	kv_prefetch(h.f, payloads, KV_PREFETCH_MAX);
+	ck_assert(same_digest(kv_ops.digest(h.f), before));
+	mp_buf_release(&b);
+}
+END_TEST
+
 /* ---- incr and txn ------------------------------------------------------ */
 
 static enum wire_status
@@ -1858,6 +1882,7 @@ main(void)
 	    test_digest_matches_a_full_recount,
 	    test_different_states_have_different_digests,
 	    test_apply_without_a_reply_gives_the_same_state,
+	    test_prefetch_accepts_truncated_commands,
 	    test_incr_adds_to_the_value,
 	    test_incr_accepts_only_decimal_numbers,
 	    test_incr_checks_its_conditions_first,

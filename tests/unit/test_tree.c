@@ -165,11 +165,15 @@ compare_all(const struct tree *t)
 static void
 compare_seek(const struct tree *t, enum shape shape, uint64_t space)
 {
+	static const uint8_t ones[] = {255, 255, 255, 255, 255, 255, 255};
 	uint8_t key[512];
 	size_t len = make_key(shape, rand_u64() % space, key), at;
 	struct tree_pos pos = tree_seek(t, key, len), back = pos;
+	const struct mp_span keys[] = {
+	    {key, len}, {key, 0}, {ones, sizeof(ones)}};
 	bool found;
 
+	tree_prefetch(t, keys, sizeof(keys) / sizeof(keys[0]));
 	at = model_find(key, len, &found);
 	ck_assert_ptr_eq(tree_next(&pos), at < model_count ? model[at] : NULL);
 	ck_assert_ptr_eq(tree_prev(&back), at > 0 ? model[at - 1] : NULL);
