@@ -26,7 +26,7 @@
  * The interval between two measurements is at least this factor times the
  * duration of the earlier one.
  */
-#define STORAGE_MEASURE_REST 9
+#define STORAGE_MEASURE_REST 99
 /*
  * After this time without jobs, write a sync mark to the log, see wal_mark().
  */
