@@ -4,8 +4,8 @@
  * The event loop waits until a socket, a timer or another thread needs
  * attention.  The callbacks read and decode the input, and queue it.  Then the
  * server runs one turn: the host handles all queued input, the storage layer
- * gets one batch of jobs, and the server writes to each connection at most
- * once.
+ * gets one batch of jobs, and the server writes the output of each connection
+ * in one piece.
  */
 #include "raftd/server.h"
 
@@ -186,6 +186,11 @@ env_store_submit(void *ctx, struct job *j)
 	struct server *s = ctx;
 
 	storage_submit(s->storage, j);
+	/* Start the write now, unless the event thread may run it.  The disk
+	 * then works while the host applies earlier entries. */
+	if (j->kind == JOB_WRITE)
+		(void)storage_kick(
+		    s->storage, s->input_rate <= SERVER_QUIET_MAX);
 }
 
 static void
@@ -953,6 +958,10 @@ run_turn(struct server *s)
 	bool here, writes;
 	int i = 0;
 
+	/* Send the leader's answers to forwarded requests first.  These clients
+	 * need not wait until this server has applied the entries. */
+	service_flush(s->service);
+	host_answers_sent(s->host);
 	report_disk_space(s);
 	do {
 		t = now();
