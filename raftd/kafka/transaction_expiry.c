@@ -123,9 +123,11 @@ on_sweep_page(
 	struct mp_buf b;
 	uint32_t count;
 	uint64_t rev;
+	bool more;
 
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
-	    reply_list(&m, "records", &list, &count) < 0 || count == 0)
+	    mp_get_bool(&m, "more", &more) < 0 ||
+	    reply_list(&m, "records", &list, &count) < 0)
 		return;
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &item) < 0 ||
@@ -143,7 +145,8 @@ on_sweep_page(
 		(void)own_call_run(call, k, 1, "txn", &b, 0, on_id_deleted);
 		return;
 	}
-	query_sweep_page(k);
+	if (more)
+		query_sweep_page(k);
 }
 
 static void
