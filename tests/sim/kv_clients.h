@@ -86,7 +86,7 @@ unsigned clients_open_ops(const struct sim *);
 
 struct op *clients_op(struct sim *, uint64_t id); /* NULL: no such operation */
 uint64_t clients_op_count(const struct sim *);
-/* Write the name of a key, and the value that operation id writes. */
+/* Write the value that operation id writes. */
 void clients_put_value(struct sim *, struct mp_buf *, uint64_t id);
 /* Add the options for the operation's session: CLIENT_SESSION_PAIRS pairs. */
 #define CLIENT_SESSION_PAIRS 3
