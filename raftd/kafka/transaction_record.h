@@ -39,7 +39,7 @@ enum transaction_state {
 };
 
 struct transaction_record {
-	uint64_t rev; /* 0: there is no record */
+	uint64_t rev; /* 0: the record does not exist */
 	int64_t producer;
 	int16_t epoch;
 	/* values before the last recovery, to detect a retry; -1: none */
@@ -69,7 +69,7 @@ void transaction_put_write(struct mp_buf *, struct mp_span id,
     const struct transaction_record *from, const struct transaction_record *to);
 
 bool transaction_has_group(const struct transaction_record *, uint32_t group);
-/* Add a group, unless the record has it already or is full. */
+/* Add a group.  Ignore a duplicate, and any group beyond the limit. */
 void transaction_add_group(struct transaction_record *, uint32_t group);
 /* Abort the open transaction, and fence its producer. */
 void transaction_fence(struct transaction_record *);
