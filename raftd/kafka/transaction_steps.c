@@ -63,14 +63,14 @@ query_transaction(struct request *r, void (*then)(struct request *))
 }
 
 static void
-on_confirmed(
+on_right_checked(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
 	(void)p;
 	if (reply->status == WIRE_DENIED)
 		r->transaction->error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
 	else if (reply->status != WIRE_OK)
-		r->transaction->error = KAFKA_NOT_COORDINATOR;
+		r->transaction->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
 /*
@@ -93,7 +93,7 @@ confirm_coordinator(struct request *r)
 	mp_put_bin(&b, t->id.p, t->id.len);
 	coordinator_put_options(&b, r->kafka, t->id, 0);
 	request_call(r, NULL, coordinator_streams(r->kafka, t->id)->group,
-	    "stream.overdue", &b, CLIENT_READ, REQUEST_MS, on_confirmed);
+	    "stream.overdue", &b, CLIENT_READ, REQUEST_MS, on_right_checked);
 }
 
 void
@@ -250,17 +250,6 @@ transaction_extend(struct request *r, void (*next)(struct request *))
 }
 
 /* ---- writes in a transaction --------------------------------------------- */
-
-static void
-on_right_checked(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	(void)p;
-	if (reply->status == WIRE_DENIED)
-		r->transaction->error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
-	else if (reply->status != WIRE_OK)
-		r->transaction->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
-}
 
 static void
 extend_if_allowed(struct request *r)
