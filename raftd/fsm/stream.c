@@ -687,8 +687,9 @@ query_members(
 		count += f->reader[end]->members != NULL;
 		len += f->reader[end]->members_len;
 	}
-	mp_put_map(b, 3);
+	mp_put_map(b, 4);
 	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_u64(b, "level", f->rules.level);
 	mp_put_kv_bool(b, "more", end < f->readers);
 	mp_put_str(b, "readers");
 	mp_put_array(b, count);

@@ -318,6 +318,15 @@ START_TEST(test_reader_with_uncommitted_positions_stays)
 }
 END_TEST
 
+START_TEST(test_list_of_members_reports_the_feature_level)
+{
+	replica->rules.level = 4;
+	subject = "";
+	ck_assert_int_eq(query("stream.positions", "members", 1), WIRE_OK);
+	ck_assert_int_eq(replied("level"), 4);
+}
+END_TEST
+
 START_TEST(test_deleted_topic_leaves_its_transactions)
 {
 	f->rules.level = replica->rules.level = FSM_LEVEL_LAST;
@@ -423,6 +432,7 @@ main(void)
 	tcase_add_loop_test(
 	    tc, test_later_change_overrides_an_uncommitted_position, 0, 2);
 	tcase_add_test(tc, test_reader_with_uncommitted_positions_stays);
+	tcase_add_test(tc, test_list_of_members_reports_the_feature_level);
 	tcase_add_test(tc, test_deleted_topic_leaves_its_transactions);
 	tcase_add_test(tc, test_timeout_only_reports_the_transaction);
 	tcase_add_test(tc, test_query_in_another_term_is_refused);
