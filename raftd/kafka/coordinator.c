@@ -6,6 +6,7 @@
 #include <event2/event.h>
 #include <stdlib.h>
 
+#include "raftctl/wire/clock.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/group_record.h"
 #include "raftd/kafka/kafka.h"
@@ -19,6 +20,7 @@
  * session timeout of most clients.
  */
 #define OLD_MEMBERS_MS 45000
+#define NEW_GROUP_MS 60000 /* longest time until the first coordinator loads */
 #define WAIT_MS 2000 /* longest wait for a closed slot, or for the loading */
 #define PAUSE_MS 20
 #define STORES_MAX 256 /* open writes of members */
@@ -105,6 +107,19 @@ coordinator_mark_slots(const struct kafka *k, bool *slots)
 
 static void load_page(struct kafka *, const struct streams *);
 
+/*
+ * Return true if a previous coordinator may have had members that it could not
+ * store.  A new stream group has the first level for a moment, but has had no
+ * coordinator.
+ */
+static bool
+may_have_old_members(const struct streams *s)
+{
+	return s->level < CLUSTER_LEVEL_MEMBERS &&
+	       (s->level >= REGISTRY_STREAMS_LEVEL ||
+		   wall_ms() > s->born_ms + NEW_GROUP_MS);
+}
+
 static void
 on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
@@ -113,6 +128,7 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	struct mp_span id, record;
 	struct mp_cur list;
 	struct mp_map m;
+	uint64_t level = 0;
 	uint32_t count;
 	bool more;
 
@@ -120,8 +136,13 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	if (s == NULL || !h->leads || h->call_term != h->term ||
 	    r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_bool(&m, "more", &more) < 0 ||
+	    mp_opt_u64(&m, "level", &level) < 0 ||
 	    reply_list(&m, "readers", &list, &count) < 0)
 		return;
+	/* The last poll may have seen raftd before it had applied its log. */
+	cluster_raise_level(k, s->group, level);
+	h->old_until_ms =
+	    may_have_old_members(s) ? coordinator_now_ms() + OLD_MEMBERS_MS : 0;
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &m) < 0 ||
 		    mp_get_bytes(&m, "reader", &id, SIZE_MAX) < 0 ||
@@ -178,9 +199,6 @@ update_home(struct kafka *k, const struct streams *s)
 		h->is_loaded = false;
 		h->term = s->term;
 		mp_buf_reset(&h->after);
-		h->old_until_ms = s->level < CLUSTER_LEVEL_MEMBERS
-				      ? coordinator_now_ms() + OLD_MEMBERS_MS
-				      : 0;
 	}
 	if (leads && !h->is_loaded && cluster_is_ready(k))
 		load_page(k, s);

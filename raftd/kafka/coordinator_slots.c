@@ -48,6 +48,7 @@ slots_read(struct kafka *k, struct mp_span record, uint64_t rev)
 {
 	struct coordinator_slots *cs = &k->slots;
 	char text[RECORD_MAX], *at = text;
+	uint32_t group[COORDINATOR_SLOTS];
 
 	/*
 	 * Ignore an outdated record.  A record can be outdated because the
@@ -55,13 +56,18 @@ slots_read(struct kafka *k, struct mp_span record, uint64_t rev)
 	 */
 	if (rev < cs->rev)
 		return;
-	cs->rev = rev;
 	(void)snprintf(text, sizeof(text), "%.*s", (int)record.len,
 	    record.p == NULL ? "" : (const char *)record.p);
 	for (unsigned i = 0; i < COORDINATOR_SLOTS; i++) {
-		cs->group[i] = (uint32_t)strtoul(at, &at, 10);
+		group[i] = (uint32_t)strtoul(at, &at, 10);
 		at += *at == ',';
+		/* Wait for the next poll of the registry.  Until then, a new
+		 * group would be treated as deleted, and lose its slots. */
+		if (group[i] > k->cluster.last_group)
+			return;
 	}
+	cs->rev = rev;
+	memcpy(cs->group, group, sizeof(group));
 	if (cs->from == 0)
 		memset(cs->is_closed, 0, sizeof(cs->is_closed));
 }

@@ -103,7 +103,8 @@ cluster_has_transactions(const struct kafka *k, uint32_t group)
 {
 	const struct streams *s = cluster_streams(k, group);
 
-	return s != NULL && s->level >= CLUSTER_LEVEL_TRANSACTIONS;
+	return k->cluster.level >= CLUSTER_LEVEL_TRANSACTIONS ||
+	       (s != NULL && s->level >= CLUSTER_LEVEL_TRANSACTIONS);
 }
 
 const struct streams *
@@ -315,13 +316,14 @@ find_streams(struct cluster *c, uint32_t group)
 }
 
 static void
-add_streams(struct cluster *c, uint32_t group)
+add_streams(struct cluster *c, const struct registry_group *g)
 {
-	struct streams *s = find_streams(c, group);
+	struct streams *s = find_streams(c, g->id);
 
 	if (s == NULL && c->groups < CLUSTER_STREAMS_MAX) {
 		s = &c->streams[c->groups++];
-		s->group = group;
+		s->group = g->id;
+		s->born_ms = g->born;
 		s->leader = -1;
 		s->added_ns = process_now();
 	}
@@ -353,9 +355,12 @@ on_registry(
 	(void)call;
 	if (r->status != WIRE_OK || registry_page(r->result, &p) < 0)
 		return;
-	while (registry_next(&p, &g) > 0)
+	while (registry_next(&p, &g) > 0) {
 		if (g.streams && !g.removed)
-			add_streams(c, g.id);
+			add_streams(c, &g);
+		if (g.id > c->last_group)
+			c->last_group = g.id;
+	}
 	mp_buf_reset(&c->after);
 	if (p.more && p.last.len > 0) {
 		mp_put_raw(&c->after, p.last.p, p.last.len);
@@ -430,17 +435,27 @@ read_note(struct kafka *k, struct streams *s)
 	}
 }
 
+void
+cluster_raise_level(struct kafka *k, uint32_t group, uint64_t level)
+{
+	struct streams *s = find_streams(&k->cluster, group);
+
+	if (s != NULL && s->level < level)
+		s->level = level;
+}
+
 /* Update the group's leader from raftd's reply to a "status" call. */
 static void
 read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 {
-	uint64_t leader = 0;
+	uint64_t leader = 0, level = 0;
 	struct mp_map m;
 
 	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
 	    mp_opt_u64(&m, "term", &s->term) < 0 ||
-	    mp_opt_u64(&m, "level", &s->level) < 0)
+	    mp_opt_u64(&m, "level", &level) < 0)
 		return;
+	cluster_raise_level(k, s->group, level);
 	s->has_replica = true;
 	if (leader == s->member && s->leader != -1)
 		return;
@@ -689,8 +704,11 @@ poll_streams(struct kafka *k, struct streams *s, bool all)
 static void
 accept_if_ready(struct kafka *k)
 {
-	const struct cluster *c = &k->cluster;
+	struct cluster *c = &k->cluster;
 
+	/* The other servers of a new cluster may start much later. */
+	if (!k->process.is_open)
+		c->began_ns = process_now();
 	if (c->brokers > 0 && c->is_read &&
 	    (cluster_first(k) == NULL || cluster_local(k) != NULL ||
 		cluster_has_no_replica(k)))
@@ -707,7 +725,8 @@ poll_raftd(struct kafka *k)
 	if (c->self != -1 && (all || c->brokers == 0))
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
-	if (c->self == -1 || all)
+	/* Poll a low level every time, because it disables features. */
+	if (c->self == -1 || all || c->level < CLUSTER_LEVEL_TRANSACTIONS)
 		(void)own_call_run(&c->status, k, 1, "status", NULL,
 		    CLIENT_READ, on_self_status);
 	/* The list begins with the key REGISTRY_LAST, which contains the last

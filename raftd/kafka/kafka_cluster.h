@@ -92,6 +92,7 @@ struct streams {
 	bool had_leader;      /* a leader was known before */
 	uint64_t leader_ns;   /* time of the last change of the leader */
 	uint64_t added_ns;    /* time when the group was first seen */
+	uint64_t born_ms;     /* wall-clock time of the creation */
 	uint64_t term, level; /* Raft term and feature level */
 	uint64_t member;      /* member ID of the leader in the group */
 	struct replica replica[REGISTRY_MEMBERS_MAX];
@@ -116,11 +117,12 @@ struct cluster {
 	struct streams streams[CLUSTER_STREAMS_MAX];
 	unsigned groups; /* number of stream groups, including deleted ones */
 	struct event *timer;
-	uint64_t began_ns;
+	uint64_t began_ns; /* start of the wait in cluster_is_ready() */
 	bool is_ready;
 	unsigned polls;
 	/* the registry was read completely at least once */
 	bool is_read;
+	uint32_t last_group;   /* highest group number in the registry */
 	struct mp_buf after;   /* last registry key that has been read */
 	uint64_t removals;     /* revision of the key OWN_KEYS_REMOVALS */
 	uint64_t settings;     /* revision of the key SETTINGS_KEY */
@@ -152,7 +154,7 @@ const struct broker *cluster_broker(const struct kafka *, int32_t node);
 bool cluster_has_no_replica(const struct kafka *);
 /*
  * Return true if stream groups exist and have had leaders.  Also return true if
- * this process has waited for CLUSTER_READY_NS.
+ * this process has accepted clients for CLUSTER_READY_NS.
  */
 bool cluster_is_ready(struct kafka *);
 /* Return true if clients may use this broker: it is up and has a replica. */
@@ -168,7 +170,13 @@ void cluster_refresh_all(struct request *);
 
 /* Return the group with this number, or NULL. */
 const struct streams *cluster_streams(const struct kafka *, uint32_t group);
-/* Return true if the group exists and supports transactions. */
+/* Raise the cached feature level of a group.  Ignore a lower level. */
+void cluster_raise_level(struct kafka *, uint32_t group, uint64_t level);
+/*
+ * Return true if the servers of the group accept the query options for
+ * transactions.  The polled level of the group is not enough, because a
+ * transaction can begin before the next poll.
+ */
 bool cluster_has_transactions(const struct kafka *, uint32_t group);
 /* Return the group with the lowest number, or NULL. */
 const struct streams *cluster_first(const struct kafka *);

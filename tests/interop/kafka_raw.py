@@ -42,6 +42,7 @@ times      print the offset and time of the largest timestamp, for an empty
            partition and after each change
 sizes      print the partitions that DescribeLogDirs reports for some requests
 delete     delete TOPIC, and print the error code
+compacted  create a compacted topic without a retry, and print the error code
 
 The last line is the result."""
 import select
@@ -264,6 +265,11 @@ class Client:
 def create(client, *topics):
     """Create topics with one partition, unless they exist."""
     client.ask(19, 0, [[[t, 1, 1, [], []] for t in topics], 10000, 0])
+
+
+def compacted(broker):
+    topic = ["first", 1, 1, [], [["cleanup.policy", "compact"]]]
+    return Client(broker).ask(19, 0, [[topic], 10000, 0])[0][0][1]
 
 
 def versions(broker):
