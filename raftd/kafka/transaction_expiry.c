@@ -12,6 +12,7 @@
 
 #define SEARCH_NS 1000000000ull	  /* pause between searches for timeouts */
 #define SWEEP_NS 3600000000000ull /* pause between searches for unused IDs */
+#define RETRY_NS 10000000000ull	  /* pause after such a search has failed */
 #define UNUSED_S (7 * 24 * 3600)  /* as in Kafka */
 #define SWEEP_PAGE 100
 
@@ -147,6 +148,8 @@ on_sweep_page(
 	}
 	if (more)
 		query_sweep_page(k);
+	else
+		k->expiry.sweep_ns = process_now() + SWEEP_NS;
 }
 
 static void
@@ -181,7 +184,7 @@ transaction_expiry_poll(struct kafka *k)
 	/* One server is enough.  Use the leader of the first stream group. */
 	if (first != NULL && first->leader == k->cluster.self &&
 	    !own_call_is_open(&e->sweep_call) && now >= e->sweep_ns) {
-		e->sweep_ns = now + SWEEP_NS;
+		e->sweep_ns = now + RETRY_NS;
 		e->after = own_key(TRANSACTION_RECORDS);
 		query_sweep_page(k);
 	}
