@@ -300,6 +300,23 @@ gateway_of() { # ID
 	    sed 's/.*"gateway":"*\([^",]*\).*/\1/'
 }
 
+# Print the Kafka addresses of servers, separated by commas.
+kafka_of() { # ID...
+	for tap_id; do
+		raftctl -t 20s -s "$(client_of "$tap_id")" status -j | jq -r .kafka
+	done | paste -sd , -
+}
+
+# Make servers restart on their current Kafka ports, because librdkafka can keep
+# using the old address of a coordinator.  Remove all other options of the lab.
+keep_kafka_ports() { # ID...
+	for tap_server; do
+		echo "RAFT_KAFKA=$(kafka_of "$tap_server")" \
+		    >>"$RAFT_LAB/$tap_server.env"
+	done
+	: >"$RAFT_LAB/args"
+}
+
 # Print the problems that raftctl doctor finds.  Ignore slowness, because the
 # disk and the servers of a busy machine may be slow for a while.
 complaints() {

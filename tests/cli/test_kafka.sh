@@ -11,10 +11,7 @@ fi
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
-kafka_of() { # ID
-	raftctl -t 5s -s "$(client_of "$1")" status -j | jq -r .kafka
-}
-brokers=$(kafka_of 1),$(kafka_of 2),$(kafka_of 3)
+brokers=$(kafka_of 1 2 3)
 k() { # KCAT'S ARGUMENTS
 	timeout 60 kcat -b "$brokers" "$@"
 }
@@ -235,7 +232,7 @@ like "a certificate cannot use another transactional ID" \
 
 raftlab down
 lab -n 3 -- --kafka 127.0.0.1:0 --min-insync 3
-brokers=$(kafka_of 1),$(kafka_of 2),$(kafka_of 3)
+brokers=$(kafka_of 1 2 3)
 ok "a write succeeds with three in-sync replicas" \
     wait_for 60 k -P -t safe -l "$T/one"
 find_follower() { # fails during an election

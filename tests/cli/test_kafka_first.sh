@@ -14,9 +14,7 @@ fi
 
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2 --election 2s
-brokers=$(for i in 1 2 3; do
-	raftctl -t 60s -s "$(client_of $i)" status -j | jq -r .kafka
-done | paste -sd , -)
+brokers=$(kafka_of 1 2 3)
 timeout 400 "$python" "$top/tests/interop/kafka_first.py" "$brokers" \
     >"$T/first" 2>"$T/err"
 is "all 56 first requests succeed without a retry" \

@@ -101,9 +101,7 @@ stop
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
-brokers=$(for i in 1 2 3; do
-	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
-done | paste -sd , -)
+brokers=$(kafka_of 1 2 3)
 k() { # KCAT'S ARGUMENTS
 	timeout 60 kcat -b "$brokers" "$@"
 }

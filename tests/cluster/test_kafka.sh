@@ -17,9 +17,7 @@ parts=10
 # With the long election timeout, a short stall does not change a leader.
 lab -n 4 -- --kafka 127.0.0.1:0 --election 2s
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
-brokers=$(for i in 1 2 3 4; do
-	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
-done | paste -sd , -)
+brokers=$(kafka_of 1 2 3 4)
 placed() { # apply a jq filter to the stream group of the topic
 	raftctl -t 10s group ls -j | jq "select(.group == $home)$1"
 }

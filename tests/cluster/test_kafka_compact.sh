@@ -15,9 +15,7 @@ fi
 lab -n 4 -- --kafka 127.0.0.1:0 --snapshot-size 4M --wal-segment 2M
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
 find_brokers() {
-	brokers=$(for i in 1 2 3 4; do
-		raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
-	done | paste -sd , -)
+	brokers=$(kafka_of 1 2 3 4)
 }
 step() { # STEP ARGUMENT...
 	"$python" "$top/tests/interop/kafka_compact.py" "$brokers" "$@" 2>&1

@@ -5,6 +5,7 @@
 # long: kills servers while transactions run
 # seconds: 400 on a busy machine
 . "$(dirname "$0")/../cli/lib.sh"
+small_segments
 
 python=$(find_python confluent_kafka,kafka)
 if [ -z "$python" ]; then
@@ -15,12 +16,8 @@ fi
 # 127.0.0.1 in the meantime.
 lab -n 5 -- --kafka 127.0.0.95:0
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
-brokers=
-for i in 1 2 3 4 5; do
-	address=$(raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka)
-	echo "RAFT_KAFKA=$address" >>"$RAFT_LAB/$i.env"
-	brokers=${brokers:+$brokers,}$address
-done
+keep_kafka_ports 1 2 3 4 5
+brokers=$(kafka_of 1 2 3 4 5)
 script=$top/tests/interop/kafka_transactions.py
 step() { # STEP ARGUMENT...
 	"$python" "$script" "$brokers" "$@" 2>&1
@@ -36,7 +33,8 @@ start_worker() { # NAME
 has_copied() { # COUNT
 	start_worker one
 	start_worker two
-	copied=$(step count | head -n 1)
+	counted=$(step count) || return
+	copied=${counted%%[!0-9]*}
 	[ "$copied" -ge "$1" ]
 }
 
@@ -59,6 +57,7 @@ for i in 1 2 3 4 5; do
 	raftctl -t 60s wait healthy >/dev/null
 	has_copied 0
 done
+is "the servers have kept their ports" "$(kafka_of 1 2 3 4 5)" "$brokers"
 touch "$T/records"
 wait $feed
 is "the input is written" "$(cat "$T/feed")" ok

@@ -17,9 +17,7 @@ fi
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
-brokers=$(for i in 1 2 3; do
-	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
-done | paste -sd , -)
+brokers=$(kafka_of 1 2 3)
 
 # Print three counts: partitions of the topic, distinct leaders, and partitions
 # without a leader.

@@ -328,11 +328,11 @@ def retry(call, *arguments):
 
 
 def copy(name):
-    """Copy records to other partitions, and abort every fifth transaction.  Run
-    until the process is killed, or exit after an error."""
+    """Copy records to other partitions.  Abort the first and about every fifth
+    transaction.  Run until the process is killed, or exit after an error."""
     p = producer(name, 10000)
     c = consumer("copy", session_timeout_ms=3000, heartbeat_interval_ms=500)
-    batch = []
+    batch, has_aborted = [], False
     c.subscribe(["in"], on_revoke=lambda *_: batch.clear())
     for _ in range(100000):
         # Avoid consume(): in librdkafka 2.0 it is unsafe during a rebalance.
@@ -343,7 +343,11 @@ def copy(name):
                 break
             if not m.error():
                 batch.append(m)
-        for commits in (False, True)[random.random() > 0.2:] if batch else ():
+        if not batch:
+            continue
+        aborts = not has_aborted or random.random() < 0.2
+        has_aborted = True
+        for commits in (False, True) if aborts else (True,):
             p.begin_transaction()
             for m in batch:
                 p.produce("out", m.value(),
@@ -362,7 +366,9 @@ def copied(level="read_committed"):
 
 
 def count():
-    print(len(copied()))
+    """Print the lowest number that has not been copied."""
+    found = set(copied())
+    print(next(n for n in range(len(found) + 1) if n not in found))
 
 
 def once(records):

@@ -8,9 +8,7 @@
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 6 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
-brokers=$(for i in 1 2 3; do
-	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
-done | paste -sd , -)
+brokers=$(kafka_of 1 2 3)
 find_leader() { # set $leader to the leader of the group 'streams'
 	leader=$(raftctl -t 10s group ls -j |
 	    jq 'select(.name == "streams").leader')

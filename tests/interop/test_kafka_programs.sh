@@ -10,9 +10,7 @@ small_segments
 # With the long election timeout, a short stall does not change a leader.
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2 --election 2s
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
-brokers=$(for i in 1 2 3; do
-	raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka
-done | paste -sd , -)
+brokers=$(kafka_of 1 2 3)
 seq 1 2000 | sed 's/^/line /' >"$T/lines"
 lines() { # FILE: print the number of distinct lines
 	grep '^line [0-9]*$' "$1" 2>/dev/null | sort -u | wc -l

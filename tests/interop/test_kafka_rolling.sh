@@ -15,13 +15,8 @@ fi
 # 127.0.0.1 in the meantime.
 lab -n 3 -- --kafka 127.0.0.93:0
 ok "the cluster becomes healthy" raftctl -t 60s wait healthy
-brokers=
-for i in 1 2 3; do
-	address=$(raftctl -t 20s -s "$(client_of $i)" status -j | jq -r .kafka)
-	echo "RAFT_KAFKA=$address" >>"$RAFT_LAB/$i.env"
-	brokers=${brokers:+$brokers,}$address
-done
-: >"$RAFT_LAB/args"
+keep_kafka_ports 1 2 3
+brokers=$(kafka_of 1 2 3)
 
 : >"$T/out"
 timeout 280 "$python" "$top/tests/interop/kafka_slow_group.py" "$brokers" \
