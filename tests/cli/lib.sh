@@ -18,6 +18,7 @@
 #					a reason, saved in $T/err or $T/out
 #	wait_for SECONDS COMMAND...	retry the command until it succeeds;
 #					fail after SECONDS
+#	jq_true FILTER [FILE]		like jq -e, but fail for an empty input
 #	into_closed_pipe COMMAND...	run the command with its output going to
 #					a pipe that has no reader
 #	skip NAME WHY			report a check as skipped
@@ -48,7 +49,7 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 build=${RAFTKIT_BUILD:-.build/gcc}
 case $build in /*) ;; *) build=$top/$build ;; esac
 RAFTLAB_BIN=$build/bin
-PATH=$build/bin:$top/bin:$PATH
+PATH=$build/bin:$top/bin:$top/tests/cli/bin:$PATH
 export RAFTLAB_BIN PATH
 # Sanitizers exit with 99, which no test can mistake for a documented status.
 ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}exitcode=99:detect_leaks=1

@@ -24,12 +24,12 @@ is "status reports the advertised addresses" \
     "127.0.0.94:2379 127.0.0.94:9092"
 etcd_advertises() {
 	curl -s -m 10 -d '{}' http://127.0.0.93:12379/v3/cluster/member/list |
-	    jq -e '.members[0].clientURLs == ["http://127.0.0.94:2379"]'
+	    jq_true '.members[0].clientURLs == ["http://127.0.0.94:2379"]'
 }
 ok "etcd's member list has the advertised address" wait_for 30 etcd_advertises
 kafka_advertises() {
 	timeout 20 kcat -b 127.0.0.93:19092 -L -J |
-	    jq -e '.brokers[0].name == "127.0.0.94:9092"'
+	    jq_true '.brokers[0].name == "127.0.0.94:9092"'
 }
 if command -v kcat >/dev/null; then
 	ok "Kafka's metadata has the advertised address" \

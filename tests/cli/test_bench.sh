@@ -21,7 +21,7 @@ is "the result file has all parts" "$(jq -r '.figures | keys |
     map(split("/")[0]) | unique | join(" ")' "$T/results/$first")" \
     "disk failover memory micro restart steady"
 ok "the result file has all 37 figures" \
-    jq -e '.short and (.figures | length == 37 and
+    jq_true '.short and (.figures | length == 37 and
     all(.[]; type == "number" and . >= 0))' "$T/results/$first"
 sleep 1 # the name of a result file is a timestamp in seconds
 ok "bench/run measures a single part" "$top/tests/bench/run" micro

@@ -67,7 +67,7 @@ jq -nc '{then: ([range(64) | {get: {key: "big"}}] +
 # first large read.
 read_all() { # SERVER
 	raftctl -t 20s -s "$RAFT_LAB/$1.sock" txn -j "$T/txn" |
-	    jq -e '.duplicate == false and (.results | length) == 65'
+	    jq_true '.duplicate == false and (.results | length) == 65'
 }
 for i in 1 2 3; do
 	ok "server $i returns the largest possible txn result" \

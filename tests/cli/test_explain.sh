@@ -22,7 +22,7 @@ is "the parts of a put are in order of time" \
 is "the parts add up to the total time" \
     "$(jq '.explain | (.parts | map(.ms) | add) - .total_ms |
     fabs < 0.0005' "$T/err")" true
-ok "sync_ms is positive and at most took_ms" jq -e '.explain.stores[0] |
+ok "sync_ms is positive and at most took_ms" jq_true '.explain.stores[0] |
     .server == 1 and .sync_ms > 0 and .took_ms >= .sync_ms and
     .after_ms == .took_ms' "$T/err"
 is "--explain can follow the command" \
@@ -84,7 +84,7 @@ for kind in write read; do
 	ok "the parts of each $kind add up in the metrics" test $? -eq 0 ||
 	    show "$T/sums"
 done
-ok "status -j has the time of each part" jq -e '.spent_ms | .write.mean > 0 and
+ok "status -j has the time of each part" jq_true '.spent_ms | .write.mean > 0 and
     .write.parts.leader_sync > 0 and .read.count > 0' <<-END
 	$(raftctl status -j)
 END

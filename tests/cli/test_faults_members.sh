@@ -69,7 +69,7 @@ ok "a scenario can replace two servers under load" \
     faults run "$T/scenario" || show "$T/tap.err"
 kill -INT $pid
 wait $pid
-ok "clients write during the replacement" jq -e '.by_op.put.ops > 0' "$T/run"
+ok "clients write during the replacement" jq_true '.by_op.put.ops > 0' "$T/run"
 ok "the history of the replacement is linearizable" loadgen check "$T/history"
 
 end

@@ -77,7 +77,7 @@ for file in alerts.yml dashboard.json; do
 	is "$file uses only existing metrics" \
 	    "$(comm -23 "$T/used" "$T/names" | tr '\n' ' ')" ""
 done
-ok "the dashboard is valid JSON" jq -e '.panels | length > 5' \
+ok "the dashboard is valid JSON" jq_true '.panels | length > 5' \
     "$top/raftd/monitoring/dashboard.json"
 cp "$top/raftd/monitoring/alerts.yml" "$top/tests/cli/alerts.test.yml" "$T"
 if command -v promtool >/dev/null; then
@@ -176,7 +176,7 @@ alone() { # PATH
 	grep -q '^503' "$T/page"
 }
 has_no_leader() {
-	raftctl -s "$(client_of "$f")" status -j | jq -e '.leader == null'
+	raftctl -s "$(client_of "$f")" status -j | jq_true '.leader == null'
 }
 wait_for 20 has_no_leader
 ok "/readyz returns 503 without a majority" alone /readyz

@@ -201,7 +201,7 @@ $user raftd -n 1 -d "$T/tls" -p "unix:$T/tls/p" --bootstrap "1=unix:$T/tls/p" \
 child $!
 mine="raftctl -t 10s -s $T/tls/raftd.sock"
 served() {
-	$mine -g streams status -j | jq -e .leader
+	$mine -g streams status -j | jq_true .leader
 }
 ok "a server with TLS certificates starts" wait_for 60 served
 as() { # NAME KCAT'S ARGUMENTS

@@ -53,7 +53,7 @@ wait_for 60 shared
 is "the offsets of a topic are deleted with it, in all stream groups" \
     "$(raw recreate)" "({0}, {7}, {3}, {-1}, {7})"
 wide() {
-	k -L -t wide -J | jq -e '.topics[0].partitions | length == 20'
+	k -L -t wide -J | jq_true '.topics[0].partitions | length == 20'
 }
 ok "a new topic has 20 partitions" wait_for 60 wide
 is "the server answers all versions of all Kafka requests" "$(raw versions)" \

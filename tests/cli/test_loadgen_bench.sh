@@ -41,7 +41,7 @@ is "bench steady prints its conditions" "$(jq -c '.bench, (.conditions |
     "$T/steady" | tr '\n' ' ')" \
     '"steady" [4,256,3,true,true,true,["--log-level","warn"],3] '
 ok "bench steady reports operations and the CPU time of servers" \
-    jq -e '.ops > 0 and .errors == {} and .server_cpu_us >= 0' "$T/steady"
+    jq_true '.ops > 0 and .errors == {} and .server_cpu_us >= 0' "$T/steady"
 ok "bench steady --hgrm writes percentiles" grep -q '^#.*Total count' "$T/hgrm"
 ok "bench steady leaves no files or processes" nothing_left
 
@@ -52,11 +52,11 @@ is "bench failover loses no write in two kills" \
     "$(jq -c '[.bench, .kills, .lost,
     (.failover_ms.list | length), .interrupted]' "$T/failover")" \
     '["failover",2,0,2,false]'
-ok "the times of bench failover are consistent" jq -e '.acknowledged > 0 and
+ok "the times of bench failover are consistent" jq_true '.acknowledged > 0 and
     (.failover_ms | .median <= .worst and .worst == (.list | max)) and
     .failover_ms.median <= .all_clients_ms.median' "$T/failover"
 is "bench failover reports each kill" "$(grep -c '^kill' "$T/err")" 2
-ok "failover after a vanished machine takes longer than after a kill" jq -e '
+ok "failover after a vanished machine takes longer than after a kill" jq_true '
     (.vanished_ms.list | length) == 1 and .vanished_ms.median > 100 and
     .vanished_ms.median > .failover_ms.median' "$T/failover" ||
     note "$(jq -c '[.failover_ms, .vanished_ms]' "$T/failover")"
@@ -70,7 +70,7 @@ must_fail "bench failover with an unknown fault exits with 64" 64 \
 loadgen bench failover --fault pause --kills 1 --clients 2 >"$T/paused" \
     2>"$T/err"
 is "bench failover --fault pause exits with 0" $? 0 || show "$T/err"
-ok "bench failover --fault pause reports the outage and no lost write" jq -e '
+ok "bench failover --fault pause reports the outage and no lost write" jq_true '
     .fault == "pause" and .lost == 0 and .vanished_ms == null and .outage_ms.worst > 100 and
     .outage_ms.worst <= .all_clients_ms.worst' "$T/paused"
 ok "bench failover --fault pause leaves no files or processes" nothing_left

@@ -35,7 +35,7 @@ for mix in get=1,cas=1 get=1,cas=1,range=1; do
 	loadgen run --mix $mix --prefix none. --warmup 200ms --ops 60 \
 	    --timeout 30s --progress none >"$T/run"
 	ok "absent and not_swapped count only the measured operations of $mix" \
-	    jq -e '.absent == .by_op.get.ops and
+	    jq_true '.absent == .by_op.get.ops and
 	    .not_swapped == .by_op.cas.ops' "$T/run"
 done
 
@@ -89,7 +89,7 @@ is "the chart names each fault, even a short one" \
 # A stalled server can miss the short deadline of the question, so try again.
 knows_leader() {
 	loadgen run --ops 1 --progress none |
-	    jq -e '.conditions.first_leader | .id == 1 and .term > 0'
+	    jq_true '.conditions.first_leader | .id == 1 and .term > 0'
 }
 ok "a result names the leader before the run" wait_for 20 knows_leader
 

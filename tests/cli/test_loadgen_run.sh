@@ -73,18 +73,18 @@ is "run --rate exits with 0" $? 0
 is "run --rate keeps its rate" \
     "$(jq '.seconds as $s | .ops + .unknown + .late + ([.errors[]] | add // 0) |
 	. >= 199 and . <= 200 * $s + 1' "$T/out")" true
-ok "--progress json prints progress as JSON" jq -e .ops "$T/err"
+ok "--progress json prints progress as JSON" jq_true .ops "$T/err"
 
 # ---- watchers, lockers and output files --------------------------------------
 
 loadgen run --time 2s --warmup 0s --clients 2 --watchers 5 --lockers 3 \
     --prefix 'a b ' --hgrm "$T/hgrm" --progress none >"$T/out" 2>"$T/err"
 is "run with watchers and lockers exits with 0" $? 0 || show "$T/err"
-ok "each watcher receives each change" jq -e '.watch | .watchers == 5 and
+ok "each watcher receives each change" jq_true '.watch | .watchers == 5 and
     .changes > 20 and .told == 5 * .changes and .latency_ms.p50 > 0 and
     .latency_ms.p50 <= .latency_ms.max' "$T/out" || note "$(jq -c .watch "$T/out")"
 ok "the lock passes between the lockers" \
-    jq -e '.lock | .lockers == 3 and .passed > 5 and
+    jq_true '.lock | .lockers == 3 and .passed > 5 and
     .latency_ms.p50 > 0' "$T/out" || note "$(jq -c .lock "$T/out")"
 is "no lock is held after the run" "$(raftctl lock --list -j | wc -l)" 0
 is "the conditions contain the quoted command line" \
@@ -95,7 +95,7 @@ is "the --hgrm file counts all operations" \
     "$(sed -n 's/^#.*Total count *= *\([0-9]*\)]/\1/p' "$T/hgrm")" \
     "$(jq .ops "$T/out")"
 ok "the percentiles of all intervals are in order" \
-    jq -e '.intervals | all(.p50 <= .p90 and
+    jq_true '.intervals | all(.p50 <= .p90 and
     .p90 <= .p99 and .p99 <= .p999 and .p999 <= .max)' "$T/out"
 like "loadgen report shows the latency of watchers and lockers" \
     "$(loadgen report -o - "$T/out" |
@@ -176,7 +176,7 @@ old=$(leader)
 raftlab kill "$old"
 wait $pid
 # 400 changes are due.  A stall at the end of the run can prevent the last 40.
-ok "watchers miss no change when a leader dies" jq -e '.watch |
+ok "watchers miss no change when a leader dies" jq_true '.watch |
     .changes >= 350 and .told == 3 * .changes' "$T/out" ||
     note "$(jq -c .watch "$T/out")"
 raftlab start "$old"
@@ -195,7 +195,7 @@ kill -INT $pid
 wait $pid
 is "run exits with 0 when a leader dies" $? 0
 ok "run continues after the death of the leader" \
-    jq -e '.ops > 100 and .intervals[-1].ops > 0' "$T/out"
+    jq_true '.ops > 100 and .intervals[-1].ops > 0' "$T/out"
 ok "the history is linearizable when a leader dies" loadgen check "$T/history"
 ok "check --order finds no violation when a leader dies" sh -c \
     'loadgen check --order "$1"; test $? -eq 0 -o $? -eq 75' _ "$T/history"

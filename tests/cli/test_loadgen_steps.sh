@@ -36,12 +36,12 @@ is "bench snapshot takes a snapshot and adds a server" \
     "$(jq -c '[.bench, (.steps[] | .what)]' "$T/snapshot")" \
     '["snapshot","snapshot","add"]'
 ok "bench snapshot reports sizes and times of its steps" \
-    jq -e '.steps[0].bytes > 0 and
+    jq_true '.steps[0].bytes > 0 and
     .steps[0].index > 2000 and
     (.steps[1] | .sent_bytes >= .snapshot_bytes and .snapshot_bytes > 0) and
     (.steps | all(.ms > 0))' "$T/snapshot" || show "$T/snapshot"
 ok "bench snapshot measures the load before and during its steps" \
-    jq -e '.quiet.ops > 0 and .during.ops > 0 and
+    jq_true '.quiet.ops > 0 and .during.ops > 0 and
     .during.errors == {} and .during.latency_ms.p50 > 0 and
     .conditions.server_count == 1 and .conditions.keys == 2000 and
     .conditions.raftd_options == ["--log-level", "warn"]' "$T/snapshot"
@@ -52,7 +52,7 @@ is "bench reconfigure exits with 0" $? 0 || show "$T/err"
 is "bench reconfigure runs five changes of members" \
     "$(jq -c '[.bench, (.steps[] | .what)]' "$T/reconfigure")" \
     '["reconfigure","add","transfer","demote","promote","remove"]'
-ok "bench reconfigure measures a load without errors" jq -e '.quiet.ops > 0 and
+ok "bench reconfigure measures a load without errors" jq_true '.quiet.ops > 0 and
     .during.ops > 0 and .during.errors == {} and .during.unknown == 0 and
     .conditions.server_count == 3' "$T/reconfigure" || show "$T/reconfigure"
 ok "both benches leave no files or processes" nothing_left

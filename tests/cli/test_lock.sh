@@ -281,7 +281,7 @@ must_fail "elect -w exits with 124 if another client leads" 124 \
 wait_for 10 sh -c 'tail -n 1 '"$T"'/seen | grep -q two'
 kill -s TERM $pid
 wait $pid
-wait_for 10 sh -c 'tail -n 1 '"$T"'/seen | jq -e ".value == null"'
+wait_for 10 sh -c 'tail -n 1 '"$T"'/seen | jq_true ".value == null"'
 is "--observe prints a new leader, and null after it resigns" \
     "$(jq -r '.value' "$T/seen" | tail -n 2 |
     tr '\n' ' ')" 'two null '
@@ -293,7 +293,7 @@ for i in 1 2 3 4 5; do
 done
 kill -s CONT $observer
 wait_for 10 sh -c 'grep -q q5 '"$T"'/seen &&
-    tail -n 1 '"$T"'/seen | jq -e ".value == null"'
+    tail -n 1 '"$T"'/seen | jq_true ".value == null"'
 is "--observe prints all leaders after a pause" \
     "$(jq -r '.value' "$T/seen" | tail -n 10 |
     tr '\n' ' ')" 'q1 null q2 null q3 null q4 null q5 null '

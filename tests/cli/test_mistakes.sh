@@ -133,7 +133,7 @@ raftd -n "$id" -d clone -p "unix:$T/clone.p" --advertise "unix:$T/nowhere" \
     --election 200ms 2>clone.log &
 child $!
 link() { # FILTER
-	raftctl -t 5s -s "$(client_of "$other")" status | jq -e "$1"
+	raftctl -t 5s -s "$(client_of "$other")" status | jq_true "$1"
 }
 ok "the cluster accepts a copy of a stopped server" wait_for 30 \
     link ".links[] | select(.incoming and .address == \"unix:$T/nowhere\")"

@@ -72,7 +72,7 @@ raftlab kill $third
 raftlab kill "$one"
 at=$(client_of "$other")
 # If a long stall has made this server the leader, wait until it steps down.
-follows() { raftctl -s "$at" status -j | jq -e '.role != "leader"'; }
+follows() { raftctl -s "$at" status -j | jq_true '.role != "leader"'; }
 wait_for 20 follows
 is "a stale get without a majority returns the value" \
     "$(raftctl -s "$at" get --read=stale k)" v1

@@ -52,7 +52,7 @@ stamp=$(raftsnap -d "$dir" --at "rev:$bad" info | jq .created)
 at=@$((stamp / 1000)).$(printf %03d $((stamp % 1000)))
 ok "--at accepts a time in seconds since 1970" \
     sh -c 'raftsnap -d "$1" --at "$2" info |
-	jq -e ".rev >= $3"' - "$dir" "$at" "$bad"
+	jq_true ".rev >= $3"' - "$dir" "$at" "$bad"
 ok "--at accepts an age" raftsnap -d "$dir" --at 1ms verify
 
 # raftsnap can rebuild a snapshot that a server has written.  Pause the server,

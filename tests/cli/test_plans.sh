@@ -60,7 +60,7 @@ on_terminal "a dry run prints its plan on a terminal" '"quorum"' \
 
 down=$(follower)
 raftlab kill "$down"
-is_missed() { raftctl remove -n "$down" | jq -e '.plan.before.reach == 2'; }
+is_missed() { raftctl remove -n "$down" | jq_true '.plan.before.reach == 2'; }
 wait_for 30 is_missed
 is "replace -n counts only reachable voters" \
     "$(raftctl replace -n "$(leader)" "9=$new" | jq .plan.after.reach)" 2

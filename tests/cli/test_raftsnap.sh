@@ -32,7 +32,7 @@ ok "save writes the same bytes to a pipe and to a file" \
 is "diff prints nothing for equal snapshots" \
     "$(raftsnap diff "$T/a.snap" "$T/b.snap")" ""
 ok "info prints the format, group, keys, members and sizes" \
-    sh -c 'raftsnap info "$1" | jq -e "
+    sh -c 'raftsnap info "$1" | jq_true "
 	.ok and .format == 2 and .group == 1 and .keys == 39 and
 	(.members | length) == 3 and .bytes > .compressed_bytes"' - "$T/a.snap" ||
 	note "$(raftsnap info "$T/a.snap")"

@@ -104,7 +104,7 @@ has_topic() {
 wait_for 30 has_topic
 raftlab kill 2
 has_no_leader() {
-	raftctl -t 10s -j status | jq -e '.leader == null'
+	raftctl -t 10s -j status | jq_true '.leader == null'
 }
 ok "group 1 loses its leader" wait_for 30 has_no_leader
 # Print the reads and appends that a command sends, and its exit status.

@@ -28,7 +28,7 @@ cd "$T" || exit 71
 raftctl put k v
 echo '{"then":[{"get":{"key":"k"}}]}' >txn
 raftctl -t 20s group add orders >group
-wait_for 20 sh -c 'raftctl status -j | jq -e ".level > 1"'
+wait_for 20 sh -c 'raftctl status -j | jq_true ".level > 1"'
 raftlab stop 3
 # A read waits until the group has a running leader.
 raftctl get k >out

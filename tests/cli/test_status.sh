@@ -230,7 +230,7 @@ others=$(raftlab ps -j | jq -r "select(.id != $f).id")
 # shellcheck disable=SC2086
 raftlab kill $others
 leaderless() { # Return whether the server knows that it has no leader.
-	raftctl -t 1s -s "$to" status -j | jq -e '(.leader // 0) == 0'
+	raftctl -t 1s -s "$to" status -j | jq_true '(.leader // 0) == 0'
 }
 ok "a follower notices that the leader died" wait_for 10 leaderless
 must_fail "put to a follower without a leader exits with 69" 69 \

@@ -17,7 +17,7 @@ id=$(raftctl tail -j -n 3 nums | head -n 1 | jq -r .id)
 is "tail --from starts at the given id" \
     "$(raftctl tail --from "$id" nums | tr '\n' ' ')" "2498 2499 2500 "
 ok "tail -j prints id, value, key, revision and group" \
-    sh -c 'raftctl tail -n 1 -j nums | jq -e "
+    sh -c 'raftctl tail -n 1 -j nums | jq_true "
 	(.id | length) == 21 and .value == \"2500\" and .key == \"nums/\" + .id and
 	.rev > 0 and .group == 1"'
 

@@ -27,7 +27,7 @@ of() { # LIST ID
 }
 has_address() { # ID ADDRESS
 	raftctl -t 10s -j members |
-	    jq -e "select(.id == $1).address == \"$2\"" | grep -q true
+	    jq_true "select(.id == $1).address == \"$2\""
 }
 finds() {
 	raftctl -t 2s doctor >"$T/doctor"

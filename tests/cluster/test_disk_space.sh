@@ -133,7 +133,7 @@ is "the disk never becomes full because of the archive" "$(st 1 .disk)" ok
 archive=$RAFT_LAB/1.disk/data/archive
 ok "raftsnap restores a recent revision from the archive" \
     sh -c 'raftsnap -d "$1" --at "rev:$2" \
-	info | jq -e ".rev == $2"' - "${archive%/archive}" 13900
+	info | jq_true ".rev == $2"' - "${archive%/archive}" 13900
 ok "the archive uses at least 8 MiB of the disk" \
     test "$(du -sm "$archive" | cut -f 1)" -ge 8
 raftlab down
@@ -176,7 +176,7 @@ must_fail "health exits with 1 when all disks are full" 1 raftctl -t 10s health
 like "health names the full disks" "$(cat "$T/out")" '*disk is full*'
 last=$(leader)
 in_sync() {
-	raftctl -t 5s members -j | jq -se 'all(.lag_entries == 0)'
+	raftctl -t 5s members -j | jq -se 'length > 0 and all(.lag_entries == 0)'
 }
 # If one disk filled up before the others, its server lacks the last entries.
 # The next leader then cannot commit its log, and reads wait for disk space.

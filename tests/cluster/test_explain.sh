@@ -33,7 +33,7 @@ ms() { # PART SERVER: print the time spent in PART in whole milliseconds
 	    add // 0 | floor' "$T/explain"
 }
 adds_up() {
-	jq -e '(.parts | map(.ms) | add) - .total_ms | fabs < 0.0005' \
+	jq_true '(.parts | map(.ms) | add) - .total_ms | fabs < 0.0005' \
 	    "$T/explain"
 }
 # Move leadership back to the original leader.  On a busy machine that server
@@ -45,7 +45,7 @@ keep_leader() {
 # takes at least 140 ms.
 finds() {
 	keep_leader && explain put k v && [ "$(ms "$1" "$2")" -ge 140 ] &&
-	    jq -e --arg part "$1" --argjson server "$2" '.parts |
+	    jq_true --arg part "$1" --argjson server "$2" '.parts |
 		max_by(.ms) | .part == $part and .server == $server' \
 		"$T/explain"
 }
@@ -79,7 +79,7 @@ if strace -o /dev/null true 2>/dev/null; then
 	    show "$T/explain" "$T/explain.err"
 	ok "the parts of a put with a slow follower disk add up" adds_up
 	ok "--explain prints the sync time of the slow disk" \
-	    jq -e --argjson id "$other" '.stores[] |
+	    jq_true --argjson id "$other" '.stores[] |
 	    select(.server == $id) | .sync_ms >= 140 and
 	    .took_ms >= .sync_ms and .after_ms >= .took_ms' "$T/explain"
 	logged() { # ID PATTERN
@@ -98,7 +98,7 @@ if strace -o /dev/null true 2>/dev/null; then
 	ok "--explain finds the slow disk for a put through the follower" \
 	    wait_for 20 finds_through_follower || show "$T/explain"
 	ok "--explain shows the network part of a put through the follower" \
-	    jq -e --argjson id "$at" '.parts |
+	    jq_true --argjson id "$at" '.parts |
 	    any(.part == "network" and .server == $id)' "$T/explain"
 	ok "the parts of a put through the follower add up" \
 	    adds_up || show "$T/explain"

@@ -22,7 +22,7 @@ process() { # ID GROUP
 	return 0 # the last child need not match
 }
 all_respond() {
-	raftctl -t 10s group ls -j | jq -se 'all(.ok)'
+	raftctl -t 10s group ls -j | jq -se 'length > 0 and all(.ok)'
 }
 doctor_reports() { # PROBLEMS
 	[ "$(complaints)" = "$1" ]

@@ -70,7 +70,7 @@ has() { # PERCENT
 }
 caught_up() {
 	raftctl -t 2s -s "unix:$T/j$id.s" status -j >"$T/st" 2>/dev/null &&
-	    jq -e --argjson i "$goal" '.applied >= $i' "$T/st"
+	    jq_true --argjson i "$goal" '.applied >= $i' "$T/st"
 }
 percent() {
 	shuf -i "$1-$2" -n 1

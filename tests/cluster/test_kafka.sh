@@ -27,7 +27,7 @@ find_leader() { # set $leader
 }
 made() {
 	timeout 20 kcat -b "$brokers" -L -t million -J |
-	    jq -e '.topics[0].partitions[0].leader > 0'
+	    jq_true '.topics[0].partitions[0].leader > 0'
 }
 ok "a new topic gets a leader" wait_for 60 made
 home=$(raftctl -t 10s get raftkit/topics/million | sed 's/.*=//')

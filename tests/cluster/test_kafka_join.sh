@@ -65,5 +65,5 @@ is "no record is lost, repeated or reordered" "$(jq -c \
 is "the consumer group reads all acknowledged records" \
     "$(jq '.grouped == .acked' "$T/flow")" true
 ok "no producer waits longer than ${PAUSE_MAX:-5000} ms" \
-    jq -e ".pause_ms < ${PAUSE_MAX:-5000}" "$T/flow"
+    jq_true ".pause_ms < ${PAUSE_MAX:-5000}" "$T/flow"
 end

@@ -62,7 +62,7 @@ is "the survivor with the longest log is the donor in the JSON plan" \
     "$(jq -c '[.donor.id, [.members[].id], .removed, [.destroy[].id],
 	[.survivors[].ok], .epoch]' "$T/plan")" \
     '[5,[4,5],[1,2,3],[1,2,3],[true,true,false],1]'
-ok "the plan marks only entries after the commit index as unproven" jq -e \
+ok "the plan marks only entries after the commit index as unproven" jq_true \
     '.unproven == null or (.unproven.to == .donor.last and
     .unproven.from > ([.survivors[].commit] | max))' "$T/plan"
 cluster=$(jq -r .cluster "$T/plan")

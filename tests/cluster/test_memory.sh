@@ -42,7 +42,7 @@ if (hidden test ! -e /proc/meminfo) 2>/dev/null; then
 	all=$(awk '/^MemTotal/ { print $2 }' /proc/meminfo)
 	ok "the store limit without /proc/meminfo is below the real memory" \
 	    wait_for 20 sh -c 'raftctl status -j |
-	    jq -e ".store_max != null and .store_max / 1024 < $1"' - "$all"
+	    jq_true ".store_max != null and .store_max / 1024 < $1"' - "$all"
 else
 	skip "a server without /proc/meminfo" "no such view of /proc"
 fi
@@ -77,7 +77,7 @@ ok "a server at the first feature level accepts 170 MB" \
 kill "$server"
 wait "$server"
 ok "the upgraded server starts with a store above its default limit" small
-limit() { raftctl status -j | jq -e '.store_max > 1.2 * .store_bytes'; }
+limit() { raftctl status -j | jq_true '.store_max > 1.2 * .store_bytes'; }
 ok "the upgraded server raises its limit above the size of the store" \
     wait_for 20 limit
 ok "the upgraded server accepts a write" raftctl -t 10s put k 1

@@ -43,7 +43,7 @@ crowd sessions "$million" >"$T/sessions" || show "$T/crowd.err"
 is "the leader answers all session requests" \
     "$(jq '[.[]] | add' "$T/sessions")" "$million"
 ok "sessions are refused only because they were replaced" \
-    jq -e 'del(.given, .SESSION) == {} and .given > 0' "$T/sessions" ||
+    jq_true 'del(.given, .SESSION) == {} and .given > 0' "$T/sessions" ||
     show "$T/sessions"
 serves "sessions"
 ok "more sessions need no more memory than the first 100000" \
@@ -57,7 +57,7 @@ exec 7>"$T/hold"
 ok "the leader answers all watch requests" wait_for 300 test -s "$T/watches" ||
     show "$T/crowd.err"
 ok "the leader accepts up to 65536 watches and refuses the others" \
-    jq -e --argjson all "$million" \
+    jq_true --argjson all "$million" \
     '.given > 40000 and .given <= 65536 and .given + .BUSY == $all' "$T/watches"
 serves "watches"
 exec 7>&-

@@ -169,7 +169,7 @@ ok "reconcile succeeds in safe mode" raftctl -t 20s reconcile "$T/file"
 
 # Succeed if the leader has not heard from the server for an election timeout.
 is_silent() { # ID
-	raftctl -t 5s members -j | jq -e "select(.id == $1).contact_ms > 2000"
+	raftctl -t 5s members -j | jq_true "select(.id == $1).contact_ms > 2000"
 }
 raftctl -t 10s transfer 3 >/dev/null
 kill -s STOP "$pid_5"
@@ -208,7 +208,7 @@ ok "the members are as declared after the kills" \
 # Succeed if reconcile would run PHASE next.  Callers poll, because learners may
 # still be catching up.
 is_next() { # PHASE
-	raftctl -t 5s reconcile -n "$T/file" | jq -e "select(.phase == \"$1\")"
+	raftctl -t 5s reconcile -n "$T/file" | jq_true "select(.phase == \"$1\")"
 }
 said() { # PHASE:STEP
 	phases "$T/joint" | grep -q "$1"
@@ -262,7 +262,7 @@ while [ $i -lt "$joints" ]; do
 	[ $i -lt "$joints" ] || break
 done
 ok "each line of reconcile is JSON with all keys" \
-    jq -e -s 'all(.[]; has("phase") and
+    jq -e -s 'length > 0 and all(.[]; has("phase") and
     has("step") and has("members") and has("joint") and has("reason"))' \
     "$T/lines"
 note "$(jq -r '.phase + ":" + .step' "$T/lines" | sort | uniq -c | tr -s ' \n' ' ')"

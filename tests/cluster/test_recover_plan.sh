@@ -17,7 +17,7 @@ pay() { # FROM TO
 # servers.  A write needs only a majority, so any server may lag.
 has_stored() { # ID VALUE PEERS
 	raftwal dump "$RAFT_LAB/$1" | grep -qF "$2" &&
-	    raftwal stat -j "$RAFT_LAB/$1" | jq -e ".peers | length >= $3"
+	    raftwal stat -j "$RAFT_LAB/$1" | jq_true ".peers | length >= $3"
 }
 ok "the cluster accepts two writes while all five servers run" pay 1 2
 wait_for 20 same_digest
@@ -36,7 +36,7 @@ pay 10 12
 seen=$(raftctl status -j | jq .rev)
 knows_commit() {
 	raftwal stat -j "$RAFT_LAB/5" |
-	    jq -e '.groups[0] | .first > 1 and .committed == .last'
+	    jq_true '.groups[0] | .first > 1 and .committed == .last'
 }
 ok "server 5 knows that its last entries are committed" wait_for 20 knows_commit
 raftlab kill 1 2 5
@@ -94,7 +94,7 @@ raftlab start 5
 raftlab start 1
 raftlab start 2
 has_no_vote() { # ID
-	raftctl -t 2s -s "$(client_of "$1")" status -j | jq -e .quarantined
+	raftctl -t 2s -s "$(client_of "$1")" status -j | jq_true .quarantined
 }
 ok "server 1 is quarantined with an empty disk" wait_for 20 has_no_vote 1
 ok "server 2 is quarantined with an empty disk" wait_for 20 has_no_vote 2

@@ -23,14 +23,14 @@ ok "compact truncates the log" raftctl -t 20s compact -j
 compact_all
 for cut in "$T"/cut.*; do
 	ok "the log of server ${cut##*.} starts right after its snapshot" \
-	    jq -e '.first == .index + 1 and .bytes > 0' "$cut"
+	    jq_true '.first == .index + 1 and .bytes > 0' "$cut"
 done
 more 50
 raftlab start "$away"
 
 caught_up() { # ID
 	raftctl -t 2s -s "$(client_of "$1")" status -j >"$T/st" 2>/dev/null &&
-	    jq -e --argjson i "$(jq -s 'map(.index) | max' "$T"/cut.*)" \
+	    jq_true --argjson i "$(jq -s 'map(.index) | max' "$T"/cut.*)" \
 		'.ok and .applied > $i' "$T/st"
 }
 ok "a follower that was down catches up by a snapshot" \

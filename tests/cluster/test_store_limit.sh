@@ -98,11 +98,11 @@ full_load "$time"
 is "no server exits under load on a full store" "$(pids)" "$before"
 note "$(jq -c '{ops_per_s, errors, unknown}' "$T/load"), memory $(resident) KB"
 ok "some puts under load are refused with NOSPACE" \
-    jq -e '.errors.NOSPACE > 0' "$T/load"
+    jq_true '.errors.NOSPACE > 0' "$T/load"
 is "no request under load fails for another reason" \
     "$(jq -c '.errors | del(.NOSPACE, .BUSY)' \
     "$T/load")" '{}'
-ok "other requests under load succeed" jq -e '.ops_per_s > 0' "$T/load"
+ok "other requests under load succeed" jq_true '.ops_per_s > 0' "$T/load"
 # The log and the history in memory reach their full size in the first seconds.
 ok "memory stays near $memory KB under load on a full store" \
     [ "$(largest)" -lt $((memory + memory / 4 + 32768)) ]

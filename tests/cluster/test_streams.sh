@@ -35,7 +35,7 @@ is "tail --from AGE starts at records of this age" \
 is "tail --from TIME skips records before this time" \
     "$(raftctl tail --from 2100-01-01 web | wc -l)" 0
 ok "tail -j prints id, offset, partition, value and time" \
-    sh -c 'raftctl tail -n 1 -j web | jq -e "
+    sh -c 'raftctl tail -n 1 -j web | jq_true "
 	.id == \"2499\" and .offset == 2499 and .partition == 0 and
 	.value == \"2500\" and .time > 0"'
 is "tail -j prints the same JSON fields as for a key-value group" \
@@ -128,7 +128,7 @@ must_fail "group add --keep without --streams exits with 64" 64 \
 # ---- killed leaders, restarts and lost disks --------------------------------
 
 has_leader() {
-	raftctl -t 10s group ls -j | jq -e .leader >"$T/leader"
+	raftctl -t 10s group ls -j | jq_true .leader >"$T/leader"
 }
 stream_leader() { # print the ID of the stream group's leader
 	wait_for 20 has_leader && cat "$T/leader"
@@ -224,7 +224,7 @@ raftlab start "$lost"
 load more 2000
 has_all() {
 	raftctl -t 5s -s "$(client_of "$lost")" status -j >"$T/st" 2>/dev/null &&
-	    jq -e '.first == 1 and .applied == .last' "$T/st"
+	    jq_true '.first == 1 and .applied == .last' "$T/st"
 }
 ok "a server with an empty directory gets the whole log" wait_for 60 has_all
 from_its_own() {
@@ -263,7 +263,7 @@ rm -rf "$RAFT_LAB/$lost/groups/$number"
 raftlab start "$lost"
 catches_up() {
 	raftctl -t 5s -s "$(client_of "$lost")" status -j >"$T/st" 2>/dev/null &&
-	    jq -e '.first > 1 and .applied == .last and .ok' "$T/st"
+	    jq_true '.first > 1 and .applied == .last and .ok' "$T/st"
 }
 ok "a server with an empty directory starts from a snapshot" \
     wait_for 60 catches_up

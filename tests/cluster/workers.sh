@@ -55,7 +55,7 @@ guest() {
 		tries=$((tries + 1))
 		try remove raftctl -t 5s remove "$1" && break
 		raftctl -t 5s members -j >"$T/guests" 2>/dev/null &&
-		    ! jq -e "select(.id == $1)" "$T/guests" >/dev/null && break
+		    ! jq_true "select(.id == $1)" "$T/guests" >/dev/null && break
 		sleep 0.3
 	done
 	kill -s KILL $guest_pid 2>/dev/null
