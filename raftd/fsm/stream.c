@@ -357,6 +357,9 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		streamtxn_override(f, a);
 		known = stream_reader_forget(f, a->topic);
 	}
+	if (error == -E2BIG && a->transaction != 0)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "too many open transactions, readers or positions");
 	if (error == -E2BIG)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "too many readers, or too many positions for this reader");

@@ -97,17 +97,13 @@ reload_replica(void)
 	ck_assert_uint_eq(f->bytes, replica->bytes);
 }
 
+/* Apply an entry with the parameters params[last] to both states. */
 static inline enum wire_status
-call(const char *method, const char *shape, ...)
+apply_last(const char *method)
 {
-	struct mp_buf *b = &params[++last];
+	const struct mp_buf *b = &params[last];
 	enum wire_status st;
-	va_list ap;
 
-	ck_assert_uint_lt(last, ENTRIES_MAX);
-	va_start(ap, shape);
-	put_params(b, shape, ap);
-	va_end(ap);
 	entry[last] = (struct fsm_command){.index = last,
 	    .term = 1,
 	    .stamp = stamp,
@@ -119,6 +115,19 @@ call(const char *method, const char *shape, ...)
 	    stream_ops.apply(replica, &entry[last], NULL, NULL), st);
 	reload_replica();
 	return st;
+}
+
+static inline enum wire_status
+call(const char *method, const char *shape, ...)
+{
+	va_list ap;
+
+	last++;
+	ck_assert_uint_lt(last, ENTRIES_MAX);
+	va_start(ap, shape);
+	put_params(&params[last], shape, ap);
+	va_end(ap);
+	return apply_last(method);
 }
 
 #define MUST(...) ck_assert_int_eq(call(__VA_ARGS__), WIRE_OK)

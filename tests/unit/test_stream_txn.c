@@ -318,6 +318,95 @@ START_TEST(test_reader_with_uncommitted_positions_stays)
 }
 END_TEST
 
+START_TEST(test_readers_of_a_transaction_are_limited)
+{
+	uint32_t positions = 0;
+	char name[16];
+
+	for (int i = 0; i <= STREAM_TXN_READERS_MAX; i++) {
+		(void)snprintf(name, sizeof(name), "r%d", i);
+		subject = i == 0 ? "reader" : name;
+		ck_assert_int_eq(
+		    call("stream.commit", "c" OPTIONS, 10, IN("a", 5)),
+		    i < STREAM_TXN_READERS_MAX ? WIRE_OK : WIRE_BUSY);
+	}
+	commit_in("a", 5, 20);
+	end("a", 5, true);
+	for (uint32_t i = 0; i < f->readers; i++)
+		positions += f->reader[i]->positions;
+	ck_assert_uint_eq(positions, STREAM_TXN_READERS_MAX);
+	ck_assert_int_eq(position(), 20);
+}
+END_TEST
+
+/* Add open transactions directly, because each entry reloads the replica. */
+static void
+add_open_transactions(struct fsm *to)
+{
+	struct stream_txn *t;
+	char name[16];
+
+	while (to->txns < STREAM_TXNS_MAX) {
+		(void)snprintf(name, sizeof(name), "x%05u", to->txns);
+		ck_assert_int_eq(streamtxn_new(to, mp_span(name, 6), &t), 0);
+		t->number = 1;
+		t->is_open = true;
+		t->until = to->time + TIMEOUT_MS;
+		streamtxn_update_digest(to, t);
+	}
+}
+
+START_TEST(test_open_transactions_are_limited)
+{
+	ck_assert_int_eq(write_in("a", 5), 0);
+	add_open_transactions(f);
+	add_open_transactions(replica);
+	ck_assert_int_eq(write_in("b", 5), -1);
+	subject = "reader";
+	ck_assert_int_eq(
+	    call("stream.commit", "c" OPTIONS, 10, IN("b", 5)), WIRE_BUSY);
+	subject = "t";
+	ck_assert_int_eq(write_in("a", 5), 2);
+	end("a", 5, true);
+	ck_assert_int_eq(write_in("b", 5), 4);
+	ck_assert_str_eq(read_all(false), "0 2 ");
+}
+END_TEST
+
+/* Apply the first entry of a recovered cluster, which leaves an offset gap. */
+static void
+recover(void)
+{
+	struct mp_buf *b = &params[++last];
+
+	mp_buf_init(b);
+	mp_put_array(b, 4);
+	mp_put_u64(b, FSM_LEVEL_LAST);
+	mp_put_u64(b, 0);
+	mp_put_u64(b, stamp + 10);
+	mp_put_bool(b, true);
+	ck_assert_int_eq(apply_last(FSM_RULES), WIRE_OK);
+}
+
+START_TEST(test_transaction_continues_after_a_recovery)
+{
+	const char *mark = _i == 0 ? "x" : "";
+	char want[64];
+	int offset;
+
+	(void)write_in("a", 5);
+	recover();
+	offset = write_in("a", 5);
+	ck_assert_int_gt(offset, 1000000);
+	append(1);
+	ck_assert_str_eq(read_all(false), "");
+	end("a", 5, _i == 1);
+	(void)snprintf(
+	    want, sizeof(want), "0%s %d%s %d ", mark, offset, mark, offset + 2);
+	ck_assert_str_eq(read_all(false), want);
+}
+END_TEST
+
 START_TEST(test_list_of_members_reports_the_feature_level)
 {
 	replica->rules.level = 4;
@@ -432,6 +521,10 @@ main(void)
 	tcase_add_loop_test(
 	    tc, test_later_change_overrides_an_uncommitted_position, 0, 2);
 	tcase_add_test(tc, test_reader_with_uncommitted_positions_stays);
+	tcase_add_test(tc, test_readers_of_a_transaction_are_limited);
+	tcase_add_test(tc, test_open_transactions_are_limited);
+	tcase_add_loop_test(
+	    tc, test_transaction_continues_after_a_recovery, 0, 2);
 	tcase_add_test(tc, test_list_of_members_reports_the_feature_level);
 	tcase_add_test(tc, test_deleted_topic_leaves_its_transactions);
 	tcase_add_test(tc, test_timeout_only_reports_the_transaction);
