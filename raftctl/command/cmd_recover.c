@@ -773,6 +773,6 @@ cmd_recover(struct cli *cli, int argc, char **argv)
 		status = check_donor(cli, &r);
 	if (status < 0)
 		status = print_plan(cli, &r);
-	survivors_release(r.s, r.count);
+	survivor_release_all(r.s, r.count);
 	return status;
 }

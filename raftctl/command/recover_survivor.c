@@ -429,7 +429,7 @@ read_survivors(struct cli *cli, struct survivor *all, unsigned count)
 }
 
 void
-survivors_release(struct survivor *all, unsigned count)
+survivor_release_all(struct survivor *all, unsigned count)
 {
 	for (unsigned i = 0; i < count; i++) {
 		json_decref(all[i].config);

@@ -50,7 +50,7 @@ struct survivor {
  * set each survivor's `where` field to a data directory or a server address.
  */
 void read_survivors(struct cli *, struct survivor *, unsigned count);
-void survivors_release(struct survivor *, unsigned count);
+void survivor_release_all(struct survivor *, unsigned count);
 /*
  * Return true if the log of survivor `with` contains all committed entries of
  * survivor `s`.  Only the range where the two logs overlap is compared.  Return

@@ -633,7 +633,7 @@ offset_delete_start(struct request *r)
 	r->error = r->group.len == 0 ? KAFKA_INVALID_GROUP_ID
 				     : rights_check_group(r, r->group);
 	if (r->error == KAFKA_NONE && g != NULL &&
-	    !mp_span_eq(groups_text(&g->type), "consumer"))
+	    !mp_span_eq(consumer_groups_text(&g->type), "consumer"))
 		r->error = KAFKA_NON_EMPTY_GROUP;
 	if (r->error != KAFKA_NONE)
 		return;

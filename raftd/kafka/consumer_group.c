@@ -11,8 +11,8 @@
 
 #define BUCKETS 1024
 
-struct groups {
-	const struct groups_events *events;
+struct consumer_groups {
+	const struct consumer_groups_events *events;
 	LIST_HEAD(, group) bucket[BUCKETS];
 	TAILQ_HEAD(, group) list;
 	unsigned count;
@@ -25,11 +25,11 @@ struct groups {
 static bool
 is_equal(const struct mp_buf *b, struct mp_span s)
 {
-	return kt_equal(groups_text(b), s);
+	return kt_equal(consumer_groups_text(b), s);
 }
 
 static void
-set_buf(struct groups *gs, struct mp_buf *b, struct mp_span s)
+set_buf(struct consumer_groups *gs, struct mp_buf *b, struct mp_span s)
 {
 	gs->bytes -= b->len;
 	mp_buf_reset(b);
@@ -38,7 +38,7 @@ set_buf(struct groups *gs, struct mp_buf *b, struct mp_span s)
 }
 
 static void
-release_buf(struct groups *gs, struct mp_buf *b)
+release_buf(struct consumer_groups *gs, struct mp_buf *b)
 {
 	gs->bytes -= b->len;
 	mp_buf_release(b);
@@ -47,7 +47,7 @@ release_buf(struct groups *gs, struct mp_buf *b)
 /* ---- groups and members -------------------------------------------------- */
 
 static struct group *
-find_group(const struct groups *gs, struct mp_span id)
+find_group(const struct consumer_groups *gs, struct mp_span id)
 {
 	struct group *g;
 
@@ -58,7 +58,7 @@ find_group(const struct groups *gs, struct mp_span id)
 }
 
 static struct group *
-group_new(struct groups *gs, struct mp_span id)
+group_new(struct consumer_groups *gs, struct mp_span id)
 {
 	struct group *g;
 
@@ -81,7 +81,8 @@ group_new(struct groups *gs, struct mp_span id)
 }
 
 static void
-pending_free(struct groups *gs, struct group *g, struct pending_member *p)
+pending_free(
+    struct consumer_groups *gs, struct group *g, struct pending_member *p)
 {
 	TAILQ_REMOVE(&g->pending, p, link);
 	g->pending_count--;
@@ -91,7 +92,7 @@ pending_free(struct groups *gs, struct group *g, struct pending_member *p)
 
 /* Remove the pending members that end at `now` or earlier. */
 static void
-expire_pending(struct groups *gs, struct group *g, uint64_t now)
+expire_pending(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
 	struct pending_member *p, *next;
 
@@ -104,7 +105,7 @@ expire_pending(struct groups *gs, struct group *g, uint64_t now)
 
 /* Remove a pending member.  Return false if the ID is not pending. */
 static bool
-take_pending(struct groups *gs, struct group *g, struct mp_span id)
+take_pending(struct consumer_groups *gs, struct group *g, struct mp_span id)
 {
 	struct pending_member *p;
 
@@ -119,13 +120,13 @@ take_pending(struct groups *gs, struct group *g, struct mp_span id)
 }
 
 static bool
-is_above_floor(const struct groups *gs, const struct group *g)
+is_above_floor(const struct consumer_groups *gs, const struct group *g)
 {
 	return g->generation > gs->floor && g->generation <= GROUPS_FLOOR_MAX;
 }
 
 static void
-group_free(struct groups *gs, struct group *g)
+group_free(struct consumer_groups *gs, struct group *g)
 {
 	expire_pending(gs, g, UINT64_MAX);
 	LIST_REMOVE(g, bucket);
@@ -138,7 +139,7 @@ group_free(struct groups *gs, struct group *g)
 }
 
 static void
-member_free(struct groups *gs, struct group *g, struct member *m)
+member_free(struct consumer_groups *gs, struct group *g, struct member *m)
 {
 	TAILQ_REMOVE(&g->members, m, link);
 	g->count--;
@@ -155,7 +156,7 @@ member_free(struct groups *gs, struct group *g, struct member *m)
 }
 
 static struct member *
-member_new(struct groups *gs, struct group *g, struct mp_span id)
+member_new(struct consumer_groups *gs, struct group *g, struct mp_span id)
 {
 	struct member *m = calloc(1, sizeof(*m));
 
@@ -238,7 +239,7 @@ check_member(const struct group *g, struct mp_span id, struct mp_span instance,
 /* ---- responses ----------------------------------------------------------- */
 
 static void
-respond_join(struct groups *gs, void *waiter, enum kafka_error error,
+respond_join(struct consumer_groups *gs, void *waiter, enum kafka_error error,
     const struct group *g, const struct member *m, struct mp_span leader)
 {
 	if (waiter != NULL)
@@ -246,31 +247,34 @@ respond_join(struct groups *gs, void *waiter, enum kafka_error error,
 }
 
 static void
-fail_join(struct groups *gs, void *waiter, enum kafka_error error)
+fail_join(struct consumer_groups *gs, void *waiter, enum kafka_error error)
 {
 	respond_join(gs, waiter, error, NULL, NULL, mp_span("", 0));
 }
 
 static void
-respond_sync(struct groups *gs, struct member *m, enum kafka_error error)
+respond_sync(
+    struct consumer_groups *gs, struct member *m, enum kafka_error error)
 {
 	void *waiter = m->syncing;
 
 	m->syncing = NULL;
 	if (waiter != NULL)
 		gs->events->synced(waiter, error,
-		    error == KAFKA_NONE ? groups_text(&m->assignment)
+		    error == KAFKA_NONE ? consumer_groups_text(&m->assignment)
 					: mp_span("", 0));
 }
 
 /* Send the current generation in response to a JoinGroup request. */
 static void
-respond_generation(struct groups *gs, struct group *g, struct member *m)
+respond_generation(
+    struct consumer_groups *gs, struct group *g, struct member *m)
 {
 	void *waiter = m->joining;
 
 	m->joining = NULL;
-	respond_join(gs, waiter, KAFKA_NONE, g, m, groups_text(&g->leader->id));
+	respond_join(
+	    gs, waiter, KAFKA_NONE, g, m, consumer_groups_text(&g->leader->id));
 }
 
 /* ---- protocols ----------------------------------------------------------- */
@@ -279,7 +283,7 @@ static bool
 supports_protocol(
     const struct member *m, struct mp_span name, struct mp_span *metadata)
 {
-	struct kt_reader f = kt_reader(groups_text(&m->protocols));
+	struct kt_reader f = kt_reader(consumer_groups_text(&m->protocols));
 	struct mp_span is, data;
 
 	for (int32_t i = 0; i < m->protocol_count; i++) {
@@ -299,7 +303,7 @@ member_metadata(const struct group *g, const struct member *m)
 {
 	struct mp_span s = {(const uint8_t *)"", 0};
 
-	(void)supports_protocol(m, groups_text(&g->protocol), &s);
+	(void)supports_protocol(m, consumer_groups_text(&g->protocol), &s);
 	return s;
 }
 
@@ -311,7 +315,7 @@ static bool
 choose_protocol(
     const struct group *g, const struct member *first, struct mp_span *out)
 {
-	struct kt_reader f = kt_reader(groups_text(&first->protocols));
+	struct kt_reader f = kt_reader(consumer_groups_text(&first->protocols));
 	const struct member *m;
 	struct mp_span name;
 
@@ -382,7 +386,7 @@ set_empty(struct group *g)
 }
 
 static void
-start_rebalance(struct groups *gs, struct group *g, uint64_t now)
+start_rebalance(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
 	struct member *m;
 
@@ -413,7 +417,7 @@ have_all_joined(const struct group *g)
  * instance ID) may be restarting, so it remains until its session expires.
  */
 static void
-remove_absent(struct groups *gs, struct group *g)
+remove_absent(struct consumer_groups *gs, struct group *g)
 {
 	struct member *m, *next;
 
@@ -425,7 +429,7 @@ remove_absent(struct groups *gs, struct group *g)
 }
 
 static void
-start_generation(struct groups *gs, struct group *g, uint64_t now)
+start_generation(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
 	struct mp_span protocol = {(const uint8_t *)"", 0};
 	struct member *m;
@@ -455,7 +459,7 @@ start_generation(struct groups *gs, struct group *g, uint64_t now)
 }
 
 static void
-start_if_ready(struct groups *gs, struct group *g, uint64_t now)
+start_if_ready(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
 	if (g->state == GROUP_PREPARING &&
 	    (now >= g->end_ms || (!g->was_empty && have_all_joined(g))))
@@ -464,7 +468,7 @@ start_if_ready(struct groups *gs, struct group *g, uint64_t now)
 
 static void
 remove_member(
-    struct groups *gs, struct group *g, struct member *m, uint64_t now)
+    struct consumer_groups *gs, struct group *g, struct member *m, uint64_t now)
 {
 	void *joining = m->joining;
 
@@ -487,7 +491,8 @@ remove_member(
  * member's protocols changed.
  */
 static bool
-update_member(struct groups *gs, struct member *m, const struct join *j)
+update_member(
+    struct consumer_groups *gs, struct member *m, const struct join *j)
 {
 	bool changes = !is_equal(&m->protocols, j->protocols);
 
@@ -525,7 +530,7 @@ subscribed_topics(struct mp_span metadata)
 static bool
 has_same_topics(const struct member *m, const struct join *j)
 {
-	struct kt_reader old = kt_reader(groups_text(&m->protocols));
+	struct kt_reader old = kt_reader(consumer_groups_text(&m->protocols));
 	struct kt_reader new = kt_reader(j->protocols);
 	struct mp_span a, b;
 
@@ -550,7 +555,7 @@ has_same_topics(const struct member *m, const struct join *j)
  * its assignment like any other member.
  */
 static void
-replace_instance(struct groups *gs, struct group *g, struct member *m,
+replace_instance(struct consumer_groups *gs, struct group *g, struct member *m,
     const struct join *j, void *waiter, uint64_t now)
 {
 	struct mp_buf old = m->id;
@@ -569,8 +574,8 @@ replace_instance(struct groups *gs, struct group *g, struct member *m,
 		m->joining = NULL;
 		g->is_unstored = true;
 		respond_join(gs, waiter, KAFKA_NONE, g, m,
-		    is_leader ? groups_text(&old)
-			      : groups_text(&g->leader->id));
+		    is_leader ? consumer_groups_text(&old)
+			      : consumer_groups_text(&g->leader->id));
 	} else {
 		start_rebalance(gs, g, now);
 		start_if_ready(gs, g, now);
@@ -580,7 +585,7 @@ replace_instance(struct groups *gs, struct group *g, struct member *m,
 
 /* Process a JoinGroup request from an existing member. */
 static void
-rejoin_member(struct groups *gs, struct group *g, struct member *m,
+rejoin_member(struct consumer_groups *gs, struct group *g, struct member *m,
     const struct join *j, void *waiter, uint64_t now)
 {
 	bool changes = update_member(gs, m, j);
@@ -599,7 +604,8 @@ rejoin_member(struct groups *gs, struct group *g, struct member *m,
 }
 
 static enum kafka_error
-check_join(const struct groups *gs, const struct group *g, const struct join *j)
+check_join(const struct consumer_groups *gs, const struct group *g,
+    const struct join *j)
 {
 	if (j->group.len == 0)
 		return KAFKA_INVALID_GROUP_ID;
@@ -620,7 +626,7 @@ check_join(const struct groups *gs, const struct group *g, const struct join *j)
 }
 
 static void
-add_member(struct groups *gs, struct group *g, const struct join *j,
+add_member(struct consumer_groups *gs, struct group *g, const struct join *j,
     void *waiter, uint64_t now)
 {
 	struct member *m;
@@ -649,8 +655,8 @@ add_member(struct groups *gs, struct group *g, const struct join *j,
  * pending, drop the oldest; its client then asks for another one.
  */
 static enum kafka_error
-add_pending(
-    struct groups *gs, struct group *g, const struct join *j, uint64_t now)
+add_pending(struct consumer_groups *gs, struct group *g, const struct join *j,
+    uint64_t now)
 {
 	struct pending_member *p;
 
@@ -669,8 +675,8 @@ add_pending(
 }
 
 void
-groups_join(
-    struct groups *gs, const struct join *j, void *waiter, uint64_t now_ms)
+consumer_groups_join(struct consumer_groups *gs, const struct join *j,
+    void *waiter, uint64_t now_ms)
 {
 	struct group *g = find_group(gs, j->group);
 	struct member *m = g == NULL ? NULL : find_member(g, j->member);
@@ -698,8 +704,8 @@ groups_join(
 /* ---- other requests ------------------------------------------------------ */
 
 static void
-set_assignments(
-    struct groups *gs, struct group *g, struct mp_span list, int32_t count)
+set_assignments(struct consumer_groups *gs, struct group *g,
+    struct mp_span list, int32_t count)
 {
 	struct kt_reader f = kt_reader(list);
 	struct mp_span id, part;
@@ -716,9 +722,9 @@ set_assignments(
 }
 
 void
-groups_sync(struct groups *gs, struct mp_span group, struct mp_span member,
-    struct mp_span instance, int32_t generation, struct mp_span assignments,
-    int32_t count, void *waiter, uint64_t now_ms)
+consumer_groups_sync(struct consumer_groups *gs, struct mp_span group,
+    struct mp_span member, struct mp_span instance, int32_t generation,
+    struct mp_span assignments, int32_t count, void *waiter, uint64_t now_ms)
 {
 	struct group *g = find_group(gs, group);
 	struct member *m = NULL;
@@ -744,8 +750,9 @@ groups_sync(struct groups *gs, struct mp_span group, struct mp_span member,
 }
 
 enum kafka_error
-groups_heartbeat(struct groups *gs, struct mp_span group, struct mp_span member,
-    struct mp_span instance, int32_t generation, uint64_t now_ms)
+consumer_groups_heartbeat(struct consumer_groups *gs, struct mp_span group,
+    struct mp_span member, struct mp_span instance, int32_t generation,
+    uint64_t now_ms)
 {
 	struct group *g = find_group(gs, group);
 	struct member *m = NULL;
@@ -760,8 +767,8 @@ groups_heartbeat(struct groups *gs, struct mp_span group, struct mp_span member,
 }
 
 enum kafka_error
-groups_leave(struct groups *gs, struct mp_span group, struct mp_span member,
-    struct mp_span instance, uint64_t now_ms)
+consumer_groups_leave(struct consumer_groups *gs, struct mp_span group,
+    struct mp_span member, struct mp_span instance, uint64_t now_ms)
 {
 	struct group *g = find_group(gs, group);
 	struct member *m = g == NULL ? NULL : find_member(g, member);
@@ -779,7 +786,7 @@ groups_leave(struct groups *gs, struct mp_span group, struct mp_span member,
 }
 
 enum kafka_error
-groups_check_commit(struct groups *gs, struct mp_span group,
+consumer_groups_check_commit(struct consumer_groups *gs, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
     uint64_t now_ms)
 {
@@ -804,7 +811,7 @@ groups_check_commit(struct groups *gs, struct mp_span group,
 }
 
 void
-groups_remove_waiter(struct groups *gs, void *waiter)
+consumer_groups_remove_waiter(struct consumer_groups *gs, void *waiter)
 {
 	struct member *m;
 	struct group *g;
@@ -826,7 +833,7 @@ groups_remove_waiter(struct groups *gs, void *waiter)
  * waits for a response, so its session timeout starts after the response.
  */
 static bool
-expire_member(struct groups *gs, struct group *g, uint64_t now)
+expire_member(struct consumer_groups *gs, struct group *g, uint64_t now)
 {
 	struct member *m;
 
@@ -841,7 +848,7 @@ expire_member(struct groups *gs, struct group *g, uint64_t now)
 }
 
 void
-groups_tick(struct groups *gs, uint64_t now_ms)
+consumer_groups_tick(struct consumer_groups *gs, uint64_t now_ms)
 {
 	struct group *g, *next;
 
@@ -864,7 +871,7 @@ groups_tick(struct groups *gs, uint64_t now_ms)
 }
 
 static void
-remove_group(struct groups *gs, struct group *g, bool responds)
+remove_group(struct consumer_groups *gs, struct group *g, bool responds)
 {
 	struct member *m;
 
@@ -879,7 +886,7 @@ remove_group(struct groups *gs, struct group *g, bool responds)
 }
 
 void
-groups_remove_moved(struct groups *gs,
+consumer_groups_remove_moved(struct consumer_groups *gs,
     bool (*is_coordinator)(const void *ctx, struct mp_span group),
     const void *ctx)
 {
@@ -887,7 +894,7 @@ groups_remove_moved(struct groups *gs,
 
 	for (g = TAILQ_FIRST(&gs->list); g != NULL; g = next) {
 		next = TAILQ_NEXT(g, link);
-		if (!is_coordinator(ctx, groups_text(&g->id)))
+		if (!is_coordinator(ctx, consumer_groups_text(&g->id)))
 			remove_group(gs, g, true);
 	}
 }
@@ -895,7 +902,7 @@ groups_remove_moved(struct groups *gs,
 /* ---- storing and restoring ----------------------------------------------- */
 
 const struct group *
-groups_begin_store(struct groups *gs, struct mp_span group)
+consumer_groups_begin_store(struct consumer_groups *gs, struct mp_span group)
 {
 	struct group *g = find_group(gs, group);
 
@@ -910,8 +917,8 @@ groups_begin_store(struct groups *gs, struct mp_span group)
 }
 
 void
-groups_end_store(struct groups *gs, struct mp_span group, int32_t generation,
-    enum store_result result)
+consumer_groups_end_store(struct consumer_groups *gs, struct mp_span group,
+    int32_t generation, enum store_result result)
 {
 	struct group *g = find_group(gs, group);
 	struct member *m;
@@ -930,8 +937,8 @@ groups_end_store(struct groups *gs, struct mp_span group, int32_t generation,
 }
 
 void
-groups_discard_assignments(struct groups *gs, struct mp_span group,
-    int32_t generation, uint64_t now_ms)
+consumer_groups_discard_assignments(struct consumer_groups *gs,
+    struct mp_span group, int32_t generation, uint64_t now_ms)
 {
 	struct group *g = find_group(gs, group);
 	struct member *m;
@@ -945,7 +952,7 @@ groups_discard_assignments(struct groups *gs, struct mp_span group,
 }
 
 int32_t
-groups_wanted_floor(const struct groups *gs)
+consumer_groups_wanted_floor(const struct consumer_groups *gs)
 {
 	const struct group *g;
 	int32_t wanted = 0;
@@ -958,7 +965,7 @@ groups_wanted_floor(const struct groups *gs)
 }
 
 void
-groups_raise_floor(struct groups *gs, int32_t floor)
+consumer_groups_raise_floor(struct consumer_groups *gs, int32_t floor)
 {
 	struct group *g;
 
@@ -973,7 +980,8 @@ groups_raise_floor(struct groups *gs, int32_t floor)
 }
 
 struct group *
-groups_restore(struct groups *gs, const struct stored_group *s)
+consumer_groups_restore(
+    struct consumer_groups *gs, const struct stored_group *s)
 {
 	struct group *g =
 	    find_group(gs, s->id) != NULL ? NULL : group_new(gs, s->id);
@@ -989,7 +997,7 @@ groups_restore(struct groups *gs, const struct stored_group *s)
 }
 
 void
-groups_restore_member(struct groups *gs, struct group *g,
+consumer_groups_restore_member(struct consumer_groups *gs, struct group *g,
     const struct stored_group *s, const struct join *j,
     struct mp_span assignment, uint64_t now_ms)
 {
@@ -1014,7 +1022,7 @@ groups_restore_member(struct groups *gs, struct group *g,
 /* ---- finding groups ------------------------------------------------------ */
 
 const struct group *
-groups_find(const struct groups *gs, struct mp_span group)
+consumer_groups_find(const struct consumer_groups *gs, struct mp_span group)
 {
 	const struct group *g = find_group(gs, group);
 
@@ -1022,7 +1030,8 @@ groups_find(const struct groups *gs, struct mp_span group)
 }
 
 const struct group *
-groups_find_unlisted(struct groups *gs, struct mp_span group, uint64_t list_id)
+consumer_groups_find_unlisted(
+    struct consumer_groups *gs, struct mp_span group, uint64_t list_id)
 {
 	struct group *g = find_group(gs, group);
 
@@ -1033,15 +1042,15 @@ groups_find_unlisted(struct groups *gs, struct mp_span group, uint64_t list_id)
 }
 
 const struct group *
-groups_first(const struct groups *gs)
+consumer_groups_first(const struct consumer_groups *gs)
 {
 	return TAILQ_FIRST(&gs->list);
 }
 
-struct groups *
-groups_new(const struct groups_events *events)
+struct consumer_groups *
+consumer_groups_new(const struct consumer_groups_events *events)
 {
-	struct groups *gs = calloc(1, sizeof(*gs));
+	struct consumer_groups *gs = calloc(1, sizeof(*gs));
 
 	if (gs == NULL)
 		return NULL;
@@ -1051,7 +1060,7 @@ groups_new(const struct groups_events *events)
 }
 
 void
-groups_free(struct groups *gs)
+consumer_groups_free(struct consumer_groups *gs)
 {
 	while (gs != NULL && !TAILQ_EMPTY(&gs->list))
 		remove_group(gs, TAILQ_FIRST(&gs->list), false);

@@ -27,8 +27,8 @@
  * This module uses no clock and no socket.
  * A waiter is an opaque pointer that identifies a request of the caller.
  * Each waiter gets one response, unless the caller removes it with
- * groups_remove_waiter().  The functions in struct groups_events must not call
- * functions of this module.
+ * consumer_groups_remove_waiter().  The functions in struct
+ * consumer_groups_events must not call functions of this module.
  *
  * Limits: GROUPS_MEMBERS_MAX members per group, GROUPS_MAX groups, and
  * GROUPS_BYTES_MAX bytes for the data of all members.
@@ -104,9 +104,10 @@ struct group {
 	bool was_empty;	  /* PREPARING: the group was empty before */
 	bool is_assigned; /* the leader has sent the current assignments */
 	bool is_unstored; /* the stored copy of the group is outdated */
-	bool is_storing;  /* a write is open, see groups_begin_store() */
-	bool is_refused;  /* the last write ended with STORE_REFUSED */
-	bool is_kept; /* stored and kept even if empty, for its generation */
+	bool
+	    is_storing; /* a write is open, see consumer_groups_begin_store() */
+	bool is_refused; /* the last write ended with STORE_REFUSED */
+	bool is_kept;	 /* stored and kept even if empty, for its generation */
 	/* ID of the last DescribeGroups response that included this group */
 	uint64_t list_id;
 	LIST_ENTRY(group) bucket;
@@ -123,7 +124,7 @@ struct join {
 	uint64_t session_ms, rebalance_ms;
 };
 
-struct groups_events {
+struct consumer_groups_events {
 	/* Report the result of a JoinGroup request.  After an error, the member
 	 * is NULL.  After MEMBER_ID_REQUIRED, the client must use the new ID.
 	 * `leader` is the member ID of the leader. */
@@ -133,59 +134,63 @@ struct groups_events {
 	    void *waiter, enum kafka_error, struct mp_span assignment);
 };
 
-struct groups;
+struct consumer_groups;
 
 /* Create an empty set of groups.  Return NULL if out of memory. */
-struct groups *groups_new(const struct groups_events *);
+struct consumer_groups *consumer_groups_new(
+    const struct consumer_groups_events *);
 /* Free all groups, without a response to their waiters. */
-void groups_free(struct groups *);
+void consumer_groups_free(struct consumer_groups *);
 
-void groups_join(
-    struct groups *, const struct join *, void *waiter, uint64_t now_ms);
+void consumer_groups_join(struct consumer_groups *, const struct join *,
+    void *waiter, uint64_t now_ms);
 /*
  * Fetch the assignment of a member.  If the member is the leader, `assignments`
  * contains the assignments of all members, in the format of SyncGroup: member
  * IDs, each followed by bytes.
  */
-void groups_sync(struct groups *, struct mp_span group, struct mp_span member,
-    struct mp_span instance, int32_t generation, struct mp_span assignments,
-    int32_t count, void *waiter, uint64_t now_ms);
-enum kafka_error groups_heartbeat(struct groups *, struct mp_span group,
+void consumer_groups_sync(struct consumer_groups *, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
-    uint64_t now_ms);
+    struct mp_span assignments, int32_t count, void *waiter, uint64_t now_ms);
+enum kafka_error consumer_groups_heartbeat(struct consumer_groups *,
+    struct mp_span group, struct mp_span member, struct mp_span instance,
+    int32_t generation, uint64_t now_ms);
 /*
  * Remove a member.  If the member ID is empty, find the member by its instance
  * ID.
  */
-enum kafka_error groups_leave(struct groups *, struct mp_span group,
-    struct mp_span member, struct mp_span instance, uint64_t now_ms);
+enum kafka_error consumer_groups_leave(struct consumer_groups *,
+    struct mp_span group, struct mp_span member, struct mp_span instance,
+    uint64_t now_ms);
 /*
  * Check whether this member may commit offsets.  A client that has neither a
  * member ID nor a generation may commit while the group has no members.
  */
-enum kafka_error groups_check_commit(struct groups *, struct mp_span group,
-    struct mp_span member, struct mp_span instance, int32_t generation,
-    uint64_t now_ms);
+enum kafka_error consumer_groups_check_commit(struct consumer_groups *,
+    struct mp_span group, struct mp_span member, struct mp_span instance,
+    int32_t generation, uint64_t now_ms);
 /*
  * Remove a waiter whose client has disconnected.  The member remains until its
  * session expires.
  */
-void groups_remove_waiter(struct groups *, void *waiter);
+void consumer_groups_remove_waiter(struct consumer_groups *, void *waiter);
 /* Process timeouts.  The caller must do this about every 100 ms. */
-void groups_tick(struct groups *, uint64_t now_ms);
+void consumer_groups_tick(struct consumer_groups *, uint64_t now_ms);
 /*
  * Remove all groups for which is_coordinator() returns false, because another
  * server coordinates them now.  Their waiters get NOT_COORDINATOR.
  */
-void groups_remove_moved(struct groups *,
+void consumer_groups_remove_moved(struct consumer_groups *,
     bool (*is_coordinator)(const void *ctx, struct mp_span group),
     const void *ctx);
 
 /*
  * Return the group if it must be stored now, else NULL.  The group can be
- * empty.  The caller must call groups_end_store() when the write has ended.
+ * empty.  The caller must call consumer_groups_end_store() when the write has
+ * ended.
  */
-const struct group *groups_begin_store(struct groups *, struct mp_span group);
+const struct group *consumer_groups_begin_store(
+    struct consumer_groups *, struct mp_span group);
 
 enum store_result {
 	STORE_DONE,
@@ -199,22 +204,23 @@ enum store_result {
 /*
  * Send the assignments of the given generation to the waiting members.  Do so
  * even if the write has failed, because consumers must be able to read from a
- * full disk.  In that case, groups_begin_store() returns the group again.
+ * full disk.  In that case, consumer_groups_begin_store() returns the group
+ * again.
  */
-void groups_end_store(struct groups *, struct mp_span group, int32_t generation,
-    enum store_result);
+void consumer_groups_end_store(struct consumer_groups *, struct mp_span group,
+    int32_t generation, enum store_result);
 /*
  * Discard the assignments of the given generation, unless the members already
  * have them.  The waiting members get NOT_COORDINATOR, and must join again.
  * The next coordinator may give the same partitions to other members.
  */
-void groups_discard_assignments(
-    struct groups *, struct mp_span group, int32_t generation, uint64_t now_ms);
+void consumer_groups_discard_assignments(struct consumer_groups *,
+    struct mp_span group, int32_t generation, uint64_t now_ms);
 
 /* Return the floor that the empty groups need, or 0 if it is high enough. */
-int32_t groups_wanted_floor(const struct groups *);
+int32_t consumer_groups_wanted_floor(const struct consumer_groups *);
 /* Set the floor after it was stored.  Ignore a lower value. */
-void groups_raise_floor(struct groups *, int32_t floor);
+void consumer_groups_raise_floor(struct consumer_groups *, int32_t floor);
 
 /* The stored state of a group, apart from its members. */
 struct stored_group {
@@ -225,28 +231,30 @@ struct stored_group {
 /*
  * Restore a stable group, and then each of its members.  A group that gets no
  * members is stored again as empty.  Do nothing if the group exists, a limit is
- * reached, or memory runs out; groups_restore() then returns NULL.
+ * reached, or memory runs out; consumer_groups_restore() then returns NULL.
  */
-struct group *groups_restore(struct groups *, const struct stored_group *);
-void groups_restore_member(struct groups *, struct group *,
+struct group *consumer_groups_restore(
+    struct consumer_groups *, const struct stored_group *);
+void consumer_groups_restore_member(struct consumer_groups *, struct group *,
     const struct stored_group *, const struct join *, struct mp_span assignment,
     uint64_t now_ms);
 
 /* Return the group, or NULL if it has no members. */
-const struct group *groups_find(const struct groups *, struct mp_span group);
+const struct group *consumer_groups_find(
+    const struct consumer_groups *, struct mp_span group);
 /*
- * Like groups_find(), but also return NULL if the response identified by
- * list_id already contains the group.  A response thus describes each group
+ * Like consumer_groups_find(), but also return NULL if the response identified
+ * by list_id already contains the group.  A response thus describes each group
  * only once.
  */
-const struct group *groups_find_unlisted(
-    struct groups *, struct mp_span group, uint64_t list_id);
-const struct group *groups_first(const struct groups *);
+const struct group *consumer_groups_find_unlisted(
+    struct consumer_groups *, struct mp_span group, uint64_t list_id);
+const struct group *consumer_groups_first(const struct consumer_groups *);
 /* Return the metadata of a member for the current protocol. */
 struct mp_span member_metadata(const struct group *, const struct member *);
 
 static inline struct mp_span
-groups_text(const struct mp_buf *b)
+consumer_groups_text(const struct mp_buf *b)
 {
 	return mp_span(b->data == NULL ? (const uint8_t *)"" : b->data, b->len);
 }
@@ -258,7 +266,7 @@ groups_text(const struct mp_buf *b)
 static inline struct mp_span
 member_who(const struct member *m)
 {
-	return m->has_who ? groups_text(&m->who) : mp_span(NULL, 0);
+	return m->has_who ? consumer_groups_text(&m->who) : mp_span(NULL, 0);
 }
 
 #endif

@@ -79,11 +79,12 @@ put_members(struct request *r, const struct group *g)
 
 	kt_put_i32(&r->out, (int32_t)g->count);
 	TAILQ_FOREACH (m, &g->members, link) {
-		kt_put_text(&r->out, groups_text(&m->id));
+		kt_put_text(&r->out, consumer_groups_text(&m->id));
 		if (r->version >= 5)
-			kt_put_text(&r->out, m->instance.len == 0
-						 ? mp_span(NULL, 0)
-						 : groups_text(&m->instance));
+			kt_put_text(
+			    &r->out, m->instance.len == 0
+					 ? mp_span(NULL, 0)
+					 : consumer_groups_text(&m->instance));
 		kt_put_bytes(&r->out, member_metadata(g, m));
 	}
 }
@@ -97,14 +98,14 @@ respond_join_group(void *waiter, enum kafka_error error, const struct group *g,
 	struct mp_span id = mp_span("", 0);
 
 	if (m != NULL)
-		id = groups_text(&m->id);
+		id = consumer_groups_text(&m->id);
 	else if (error == KAFKA_MEMBER_ID_REQUIRED)
 		id = mp_span(new_id, strlen(new_id));
 	request_put_throttle_time(r, 2);
 	kt_put_i16(&r->out, (int16_t)error);
 	kt_put_i32(&r->out, g == NULL ? -1 : g->generation);
-	kt_put_text(
-	    &r->out, g == NULL ? mp_span("", 0) : groups_text(&g->protocol));
+	kt_put_text(&r->out,
+	    g == NULL ? mp_span("", 0) : consumer_groups_text(&g->protocol));
 	kt_put_text(&r->out, leader);
 	kt_put_text(&r->out, id);
 	if (m != NULL && kt_equal(id, leader))
@@ -204,7 +205,8 @@ join_group(struct request *r)
 		return;
 	}
 	rights_remove_strangers(r, &j);
-	groups_join(coordinator_change(r->kafka), &j, r, coordinator_now_ms());
+	consumer_groups_join(
+	    coordinator_change(r->kafka), &j, r, coordinator_now_ms());
 }
 
 void
@@ -221,7 +223,7 @@ void
 join_or_sync_release(struct request *r)
 {
 	if (!r->is_done)
-		groups_remove_waiter(r->kafka->groups, r);
+		consumer_groups_remove_waiter(r->kafka->groups, r);
 	free(r->state);
 }
 
@@ -253,8 +255,9 @@ sync_group_start(struct request *r)
 		return;
 	r->error = rights_check_group(r, group);
 	if (r->error == KAFKA_NONE)
-		groups_sync(coordinator_change(r->kafka), group, member,
-		    instance, generation, list, count, r, coordinator_now_ms());
+		consumer_groups_sync(coordinator_change(r->kafka), group,
+		    member, instance, generation, list, count, r,
+		    coordinator_now_ms());
 	else
 		respond_sync_group(r, r->error, mp_span("", 0));
 }
@@ -312,8 +315,8 @@ leave_group_start(struct request *r)
 	r->error = rights_check_group(r, group);
 	for (uint32_t i = 0; i < r->parts && r->error == KAFKA_NONE; i++) {
 		p = &r->part[i];
-		p->error = groups_leave(coordinator_change(r->kafka), group,
-		    p->topic, p->data, coordinator_now_ms());
+		p->error = consumer_groups_leave(coordinator_change(r->kafka),
+		    group, p->topic, p->data, coordinator_now_ms());
 		error = p->error;
 	}
 	put_error(
@@ -512,12 +515,12 @@ list_groups_start(struct request *r)
 	 * the lists. */
 	put_error(r, KAFKA_NONE);
 	r->list_at = r->out.len;
-	for (g = groups_first(r->kafka->groups); g != NULL;
+	for (g = consumer_groups_first(r->kafka->groups); g != NULL;
 	     g = TAILQ_NEXT(g, link)) {
 		if (g->count == 0 || !rights_may_join(r, g))
 			continue;
-		put_listed_group(r, groups_text(&g->id), groups_text(&g->type),
-		    state_name(g));
+		put_listed_group(r, consumer_groups_text(&g->id),
+		    consumer_groups_text(&g->type), state_name(g));
 	}
 	for (unsigned i = 0; i < c->groups; i++)
 		if (coordinator_leads(r->kafka, &c->streams[i]))
@@ -599,7 +602,7 @@ describe_groups_start(struct request *r)
 static void
 put_host(struct request *r, const struct member *m)
 {
-	const struct mp_span address = groups_text(&m->host);
+	const struct mp_span address = consumer_groups_text(&m->host);
 	char text[CONN_ADDRESS_MAX + 1];
 
 	(void)snprintf(text, sizeof(text), "/%.*s", (int)address.len,
@@ -623,20 +626,21 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 		kt_put_i32(&r->out, 0);
 	} else {
 		kt_put_str(&r->out, state_name(g));
-		kt_put_text(&r->out, groups_text(&g->type));
-		kt_put_text(&r->out, groups_text(&g->protocol));
+		kt_put_text(&r->out, consumer_groups_text(&g->type));
+		kt_put_text(&r->out, consumer_groups_text(&g->protocol));
 		kt_put_i32(&r->out, (int32_t)g->count);
 		TAILQ_FOREACH (m, &g->members, link) {
-			kt_put_text(&r->out, groups_text(&m->id));
+			kt_put_text(&r->out, consumer_groups_text(&m->id));
 			if (r->version >= 4)
-				kt_put_text(
-				    &r->out, m->instance.len == 0
-						 ? mp_span(NULL, 0)
-						 : groups_text(&m->instance));
-			kt_put_text(&r->out, groups_text(&m->client));
+				kt_put_text(&r->out,
+				    m->instance.len == 0
+					? mp_span(NULL, 0)
+					: consumer_groups_text(&m->instance));
+			kt_put_text(&r->out, consumer_groups_text(&m->client));
 			put_host(r, m);
 			kt_put_bytes(&r->out, member_metadata(g, m));
-			kt_put_bytes(&r->out, groups_text(&m->assignment));
+			kt_put_bytes(
+			    &r->out, consumer_groups_text(&m->assignment));
 		}
 	}
 	if (r->version >= 3)
@@ -650,7 +654,7 @@ put_group(struct request *r, const struct part *p, const struct group *g)
 void
 describe_groups_respond(struct request *r)
 {
-	struct groups *groups = r->kafka->groups;
+	struct consumer_groups *groups = r->kafka->groups;
 	uint64_t list_id = ++r->kafka->last_list_id;
 	const struct group *g;
 	struct part *p;
@@ -660,15 +664,15 @@ describe_groups_respond(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		/* Members may have joined since the right was checked. */
-		g = groups_find(groups, p->topic);
+		g = consumer_groups_find(groups, p->topic);
 		if (p->error == KAFKA_NONE && g != NULL &&
 		    !rights_may_join(r, g))
 			p->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
-		g = p->error == KAFKA_NONE
-			? groups_find_unlisted(groups, p->topic, list_id)
-			: NULL;
+		g = p->error == KAFKA_NONE ? consumer_groups_find_unlisted(
+						 groups, p->topic, list_id)
+					   : NULL;
 		if (g == NULL && p->error == KAFKA_NONE &&
-		    groups_find(groups, p->topic) != NULL)
+		    consumer_groups_find(groups, p->topic) != NULL)
 			p->error = KAFKA_INVALID_REQUEST;
 		put_group(r, p, g);
 	}
@@ -727,5 +731,5 @@ delete_groups_respond(struct request *r)
 	request_respond(r);
 }
 
-const struct groups_events consumer_responses = {
+const struct consumer_groups_events consumer_responses = {
     respond_join_group, respond_sync_group};

@@ -97,7 +97,7 @@ coordinator_is_here(const struct kafka *k, struct mp_span group)
 const struct group *
 coordinator_find_group(const struct kafka *k, struct mp_span group)
 {
-	return groups_find(k->groups, group);
+	return consumer_groups_find(k->groups, group);
 }
 
 void
@@ -105,8 +105,9 @@ coordinator_mark_slots(const struct kafka *k, bool *slots)
 {
 	const struct group *g;
 
-	for (g = groups_first(k->groups); g != NULL; g = TAILQ_NEXT(g, link))
-		slots[coordinator_slot(groups_text(&g->id))] = true;
+	for (g = consumer_groups_first(k->groups); g != NULL;
+	     g = TAILQ_NEXT(g, link))
+		slots[coordinator_slot(consumer_groups_text(&g->id))] = true;
 }
 
 /* ---- loading ------------------------------------------------------------- */
@@ -198,7 +199,7 @@ update_home(struct kafka *k, const struct streams *s)
 		h->term = s->term;
 	if (h->leads && (!leads || h->term != s->term)) {
 		h->leads = false;
-		groups_remove_moved(k->groups, is_coordinator, k);
+		consumer_groups_remove_moved(k->groups, is_coordinator, k);
 	}
 	if (leads && !h->leads) {
 		h->leads = true;
@@ -286,9 +287,9 @@ static void
 on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct store *st = (struct store *)call;
-	const struct mp_span id = groups_text(&st->group);
+	const struct mp_span id = consumer_groups_text(&st->group);
 	const enum store_result result = result_of_store(r);
-	struct groups *groups = coordinator_change(k);
+	struct consumer_groups *groups = coordinator_change(k);
 
 	/* In a later term, the group was loaded again, and may have another
 	 * open write. */
@@ -297,9 +298,9 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 			st->home->retry_ms =
 			    coordinator_now_ms() + STORE_RETRY_MS;
 		if (is_deposed(r))
-			groups_discard_assignments(
+			consumer_groups_discard_assignments(
 			    groups, id, st->generation, coordinator_now_ms());
-		groups_end_store(groups, id, st->generation, result);
+		consumer_groups_end_store(groups, id, st->generation, result);
 	}
 	store_free(k->coordinator, st);
 }
@@ -323,7 +324,7 @@ send_store(struct kafka *k, const struct streams *s, const struct group *g)
 	mp_put_array(&b, 3);
 	mp_put_bin(&b, g->id.data, g->id.len);
 	group_record_put(&b, g, k->process.value_len_max);
-	coordinator_put_options(&b, k, groups_text(&g->id), 0);
+	coordinator_put_options(&b, k, consumer_groups_text(&g->id), 0);
 	b.failed |= st->group.failed;
 	if (own_call_run(
 		&st->call, k, s->group, "stream.members", &b, 0, on_stored))
@@ -335,20 +336,21 @@ send_store(struct kafka *k, const struct streams *s, const struct group *g)
 static void
 store_group(struct kafka *k, const struct group *g)
 {
-	const struct mp_span id = groups_text(&g->id);
+	const struct mp_span id = consumer_groups_text(&g->id);
 	const struct streams *s = coordinator_streams(k, id);
 
 	/* Do not delay a write that members are waiting for. */
 	if (!coordinator_leads(k, s) ||
 	    (g->state != GROUP_COMPLETING &&
 		coordinator_now_ms() < home_of(k, s)->retry_ms) ||
-	    groups_begin_store(k->groups, id) == NULL)
+	    consumer_groups_begin_store(k->groups, id) == NULL)
 		return;
 	if (s->level < CLUSTER_LEVEL_MEMBERS)
-		groups_end_store(k->groups, id, g->generation,
+		consumer_groups_end_store(k->groups, id, g->generation,
 		    g->count > 0 ? STORE_FAILED : STORE_DONE);
 	else if (!send_store(k, s, g))
-		groups_end_store(k->groups, id, g->generation, STORE_REFUSED);
+		consumer_groups_end_store(
+		    k->groups, id, g->generation, STORE_REFUSED);
 }
 
 static void
@@ -359,14 +361,14 @@ store_changed_cb(evutil_socket_t fd, short what, void *arg)
 
 	(void)fd;
 	(void)what;
-	for (g = groups_first(k->groups);
+	for (g = consumer_groups_first(k->groups);
 	     g != NULL && k->coordinator->store_count < STORES_MAX;
 	     g = TAILQ_NEXT(g, link))
 		if (g->is_unstored)
 			store_group(k, g);
 }
 
-struct groups *
+struct consumer_groups *
 coordinator_change(struct kafka *k)
 {
 	event_active(k->coordinator->changed, EV_TIMEOUT, 0);
@@ -385,7 +387,7 @@ coordinator_read_floor(struct kafka *k, struct mp_span value, uint64_t rev)
 	(void)snprintf(
 	    text, sizeof(text), "%.*s", (int)value.len, (const char *)value.p);
 	if (units_u64(text, &floor) == 0 && floor <= GROUPS_FLOOR_MAX)
-		groups_raise_floor(k->groups, (int32_t)floor);
+		consumer_groups_raise_floor(k->groups, (int32_t)floor);
 }
 
 static void
@@ -396,7 +398,8 @@ on_floor_written(
 
 	(void)call;
 	if (own_keys_succeeded(r, &co->floor_rev))
-		groups_raise_floor(coordinator_change(k), co->floor_sent);
+		consumer_groups_raise_floor(
+		    coordinator_change(k), co->floor_sent);
 	else
 		co->floor_rev = 0; /* the next poll reads the key again */
 }
@@ -406,7 +409,7 @@ write_floor(struct kafka *k)
 {
 	struct coordinator *co = k->coordinator;
 	const struct own_key key = own_key(OWN_KEYS_GENERATION);
-	const int32_t wanted = groups_wanted_floor(k->groups);
+	const int32_t wanted = consumer_groups_wanted_floor(k->groups);
 	struct mp_buf b;
 	char text[12];
 
@@ -446,8 +449,8 @@ enum kafka_error
 coordinator_check_commit(struct kafka *k, struct mp_span group,
     int32_t generation, struct mp_span member, struct mp_span instance)
 {
-	const enum kafka_error error = groups_check_commit(k->groups, group,
-	    member, instance, generation, coordinator_now_ms());
+	const enum kafka_error error = consumer_groups_check_commit(k->groups,
+	    group, member, instance, generation, coordinator_now_ms());
 
 	return is_old_member(k, group, generation, error) ? KAFKA_NONE : error;
 }
@@ -456,8 +459,8 @@ enum kafka_error
 coordinator_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
     struct mp_span member, struct mp_span instance)
 {
-	const enum kafka_error error = groups_heartbeat(k->groups, group,
-	    member, instance, generation, coordinator_now_ms());
+	const enum kafka_error error = consumer_groups_heartbeat(k->groups,
+	    group, member, instance, generation, coordinator_now_ms());
 
 	return is_old_member(k, group, generation, error)
 		   ? KAFKA_REBALANCE_IN_PROGRESS
@@ -474,9 +477,9 @@ coordinator_tick_cb(evutil_socket_t fd, short what, void *arg)
 	(void)fd;
 	(void)what;
 	update_homes(k);
-	groups_remove_moved(k->groups, is_coordinator, k);
+	consumer_groups_remove_moved(k->groups, is_coordinator, k);
 	write_floor(k); /* before the tick frees empty groups */
-	groups_tick(coordinator_change(k), coordinator_now_ms());
+	consumer_groups_tick(coordinator_change(k), coordinator_now_ms());
 }
 
 bool
@@ -488,7 +491,7 @@ coordinator_open(struct kafka *k)
 	k->coordinator = co;
 	if (co == NULL)
 		return false;
-	k->groups = groups_new(&consumer_responses);
+	k->groups = consumer_groups_new(&consumer_responses);
 	co->tick =
 	    event_new(k->process.base, -1, EV_PERSIST, coordinator_tick_cb, k);
 	co->changed = event_new(k->process.base, -1, 0, store_changed_cb, k);
@@ -511,6 +514,6 @@ coordinator_close(struct kafka *k)
 		store_free(co, LIST_FIRST(&co->stores));
 	for (unsigned i = 0; i < CLUSTER_STREAMS_MAX; i++)
 		mp_buf_release(&co->home[i].after);
-	groups_free(k->groups);
+	consumer_groups_free(k->groups);
 	free(co);
 }

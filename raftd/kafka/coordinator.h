@@ -33,7 +33,7 @@ struct request;
 struct streams;
 
 /* The functions that respond to waiting requests, in consumer_requests.c. */
-extern const struct groups_events consumer_responses;
+extern const struct consumer_groups_events consumer_responses;
 
 bool coordinator_open(struct kafka *); /* false if out of memory */
 void coordinator_close(struct kafka *);
@@ -53,7 +53,7 @@ const struct group *coordinator_find_group(
  * Return the consumer groups for a change.  The changed groups are stored after
  * the current event.
  */
-struct groups *coordinator_change(struct kafka *);
+struct consumer_groups *coordinator_change(struct kafka *);
 /*
  * Check again whether this server coordinates the consumer group of a request.
  * The request must begin with the name of the group.  Return true if the

@@ -8,7 +8,7 @@
 static void
 put_text(struct mp_buf *b, const char *key, const struct mp_buf *text)
 {
-	mp_put_kv_bin(b, key, groups_text(text).p, text->len);
+	mp_put_kv_bin(b, key, consumer_groups_text(text).p, text->len);
 }
 
 static void
@@ -55,7 +55,7 @@ group_record_put(struct mp_buf *b, const struct group *g, size_t len_max)
 		mp_buf_reset(&record);
 		put_group(&record, g, false);
 	}
-	mp_put_bin(b, groups_text(&record).p, record.len);
+	mp_put_bin(b, consumer_groups_text(&record).p, record.len);
 	b->failed |= record.failed;
 	mp_buf_release(&record);
 }
@@ -108,18 +108,19 @@ read_group(struct mp_span record, struct stored_group *out, struct mp_cur *list)
 }
 
 void
-group_record_restore(struct groups *gs, struct mp_span group,
+group_record_restore(struct consumer_groups *gs, struct mp_span group,
     struct mp_span record, uint64_t now_ms)
 {
 	const struct mp_span none = mp_span("", 0);
 	struct stored_group s = {group, none, none, none, 0};
 	struct mp_cur list;
 	uint32_t count = read_group(record, &s, &list);
-	struct group *g = groups_restore(gs, &s);
+	struct group *g = consumer_groups_restore(gs, &s);
 	struct join j = {.group = group, .type = s.type};
 	struct mp_span assignment;
 
 	for (; g != NULL && count > 0 && read_member(&list, &j, &assignment);
 	     count--)
-		groups_restore_member(gs, g, &s, &j, assignment, now_ms);
+		consumer_groups_restore_member(
+		    gs, g, &s, &j, assignment, now_ms);
 }

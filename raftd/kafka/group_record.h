@@ -18,7 +18,7 @@
  */
 void group_record_put(struct mp_buf *, const struct group *, size_t len_max);
 /* Restore a group.  Skip members that are invalid or exceed a limit. */
-void group_record_restore(struct groups *, struct mp_span group,
+void group_record_restore(struct consumer_groups *, struct mp_span group,
     struct mp_span record, uint64_t now_ms);
 
 #endif

@@ -36,7 +36,7 @@
 
 struct call;
 struct coordinator;
-struct groups;
+struct consumer_groups;
 struct request;
 struct tails;
 
@@ -65,7 +65,7 @@ struct kafka {
 	struct own_call newgroup;
 	struct tails *tails;
 	struct coordinator *coordinator;
-	struct groups
+	struct consumer_groups
 	    *groups; /* consumer groups that this server coordinates */
 };
 

@@ -236,14 +236,14 @@ rights_may_join(const struct request *r, const struct group *g)
 	struct mp_span refused = {NULL, 0};
 	const struct member *m;
 
-	if (rights_owns_group(r, groups_text(&g->id)))
+	if (rights_owns_group(r, consumer_groups_text(&g->id)))
 		return true;
 	if (!has_any_right(r, false))
 		return false;
 	TAILQ_FOREACH (m, &g->members, link)
 		if (is_related(r->kafka, request_who(r), member_who(m),
-			groups_text(&g->type), groups_text(&m->protocols),
-			&refused))
+			consumer_groups_text(&g->type),
+			consumer_groups_text(&m->protocols), &refused))
 			return true;
 	return false;
 }
@@ -307,8 +307,8 @@ rights_remove_strangers(struct request *r, const struct join *j)
 		return;
 	/* One removal can remove other members, so search again each time. */
 	while ((m = find_stranger(r->kafka, j)) != NULL &&
-	       groups_leave(coordinator_change(r->kafka), j->group,
-		   groups_text(&m->id), mp_span("", 0),
+	       consumer_groups_leave(coordinator_change(r->kafka), j->group,
+		   consumer_groups_text(&m->id), mp_span("", 0),
 		   coordinator_now_ms()) == KAFKA_NONE)
 		;
 }

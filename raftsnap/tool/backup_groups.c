@@ -286,7 +286,7 @@ save_group(struct saving *s, struct backup_entry *e)
 	int status;
 
 	(void)snprintf(number, sizeof(number), "%u", e->group);
-	status = remote_open(snaptool.server, number, &in.remote, &in.total);
+	status = download_open(snaptool.server, number, &in.remote, &in.total);
 	/* Skip a group that was removed after the first group was read. */
 	if (status == TOOL_USAGE && e->group != BACKUP_FIRST)
 		return TOOL_OK;

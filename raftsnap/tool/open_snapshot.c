@@ -334,7 +334,7 @@ snaptool_open_whole(const char *name, struct tool_input *in)
 	in->fd = in->copy = -1;
 	in->name = name != NULL ? name : dir != NULL ? dir : snaptool.server;
 	if (name == NULL && dir == NULL)
-		return remote_open(
+		return download_open(
 		    snaptool.server, snaptool.group, &in->remote, &in->total);
 	if (name == NULL)
 		return open_dir(in, dir, snaptool.at.kind != MOMENT_NOW);
@@ -361,7 +361,7 @@ snaptool_close(struct tool_input *in)
 {
 	if (in->fd > STDIN_FILENO)
 		(void)close(in->fd);
-	remote_close(in->remote);
+	download_close(in->remote);
 	in->remote = NULL;
 }
 
@@ -430,7 +430,7 @@ snaptool_get_raw(struct tool_input *in, void *buf, size_t len)
 	do {
 		if (snaptool_signal != 0)
 			return -EINTR;
-		n = in->remote != NULL ? remote_get(in->remote, buf, len)
+		n = in->remote != NULL ? download_get(in->remote, buf, len)
 		    : in->head_at < in->head_len ? get_head(in, buf, len)
 						 : read(in->fd, buf, len);
 		meter_poke();
@@ -509,10 +509,10 @@ snaptool_reader(
 int
 snaptool_input_fail(const struct tool_input *in, int error, const char *why)
 {
-	if (in->remote != NULL && remote_status(in->remote) != TOOL_OK) {
+	if (in->remote != NULL && download_status(in->remote) != TOOL_OK) {
 		fprintf(stderr, "raftsnap: '%s': %s\n", in->name,
-		    remote_error(in->remote));
-		return remote_status(in->remote);
+		    download_error(in->remote));
+		return download_status(in->remote);
 	}
 	if (in->copy_error < 0)
 		return snaptool_fail(in->copy_error, "output", NULL);

@@ -180,7 +180,7 @@ snapcmd_save(int argc, char **argv)
 	int status;
 
 	if (argc == 1 && !snaptool_has_source()) {
-		status = remote_default(&snaptool.server);
+		status = download_default(&snaptool.server);
 		if (status != TOOL_OK)
 			return status;
 		if (!snaptool_has_source()) {
@@ -200,7 +200,7 @@ snapcmd_save(int argc, char **argv)
 							   : copy_snapshot,
 		    &in);
 	if (status == TOOL_OK && in.remote != NULL && snaptool.group == NULL &&
-	    remote_has_others(in.remote))
+	    download_has_others(in.remote))
 		fprintf(stderr,
 		    "raftsnap: saved only group 1: to also save "
 		    "the other groups, use --all (it skips stream groups)\n");

@@ -21,7 +21,7 @@
 #define SNAPSHOT_MS 60000 /* time limit for writing a snapshot */
 #define SNAPSHOT_TRIES 60
 
-struct remote {
+struct download {
 	struct client_sync *sync;
 	const char *group; /* name or number, or NULL */
 	char hash[HASH_LEN + 1];
@@ -34,7 +34,7 @@ struct remote {
 };
 
 static int
-set_error(struct remote *r, const struct wire_error *e)
+set_error(struct download *r, const struct wire_error *e)
 {
 	r->status = wire_status_info(e->status)->exit;
 	if (wire_error_text(e, r->why)[0] == '\0')
@@ -44,7 +44,7 @@ set_error(struct remote *r, const struct wire_error *e)
 }
 
 static int
-set_protocol_error(struct remote *r, const char *what)
+set_protocol_error(struct download *r, const char *what)
 {
 	struct wire_error e = {.status = WIRE_PROTOCOL_ERROR};
 
@@ -54,7 +54,7 @@ set_protocol_error(struct remote *r, const char *what)
 
 /* Send a request.  r->answer contains the response until the next call. */
 static enum wire_status
-call_server(struct remote *r, const char *method, struct mp_buf *params,
+call_server(struct download *r, const char *method, struct mp_buf *params,
     uint64_t limit_ms)
 {
 	mp_buf_release(&r->answer.result);
@@ -65,7 +65,7 @@ call_server(struct remote *r, const char *method, struct mp_buf *params,
 }
 
 static int
-get_answer_map(struct remote *r, struct mp_map *m)
+get_answer_map(struct download *r, struct mp_map *m)
 {
 	struct mp_cur cur = mp_cur(r->answer.result.data, r->answer.result.len);
 
@@ -78,7 +78,7 @@ get_answer_map(struct remote *r, struct mp_map *m)
  * permission to read other keys.
  */
 static int
-catch_up(struct remote *r, struct mp_buf *b)
+catch_up(struct download *r, struct mp_buf *b)
 {
 	mp_put_array(b, 2);
 	mp_put_str(b, REGISTRY_OURS);
@@ -91,7 +91,7 @@ catch_up(struct remote *r, struct mp_buf *b)
 }
 
 static int
-get_applied(struct remote *r, struct mp_buf *b, uint64_t *applied)
+get_applied(struct download *r, struct mp_buf *b, uint64_t *applied)
 {
 	struct mp_map m;
 
@@ -106,7 +106,7 @@ get_applied(struct remote *r, struct mp_buf *b, uint64_t *applied)
 
 /* Send all further requests to the server that sent the last response. */
 static int
-stay_on_server(struct remote *r)
+stay_on_server(struct download *r)
 {
 	const struct client_config c = {.endpoints = r->answer.endpoint,
 	    .group = r->group,
@@ -122,7 +122,7 @@ stay_on_server(struct remote *r)
 }
 
 static int
-read_snapshot_answer(struct remote *r, uint64_t *index)
+read_snapshot_answer(struct download *r, uint64_t *index)
 {
 	struct mp_span hash;
 	struct mp_map m;
@@ -141,7 +141,7 @@ read_snapshot_answer(struct remote *r, uint64_t *index)
  * snapshot index.
  */
 static int
-request_snapshot(struct remote *r, struct mp_buf *b, uint64_t from)
+request_snapshot(struct download *r, struct mp_buf *b, uint64_t from)
 {
 	mp_buf_reset(b);
 	mp_put_array(b, 1);
@@ -166,7 +166,7 @@ request_snapshot(struct remote *r, struct mp_buf *b, uint64_t from)
 }
 
 static int
-begin_transfer(struct remote *r, struct mp_buf *b)
+begin_transfer(struct download *r, struct mp_buf *b)
 {
 	uint64_t from = 0;
 	int error = 0;
@@ -204,7 +204,7 @@ read_settings(void)
 }
 
 int
-remote_default(const char **endpoints)
+download_default(const char **endpoints)
 {
 	int status = read_settings();
 
@@ -216,12 +216,12 @@ remote_default(const char **endpoints)
 }
 
 int
-remote_open(const char *endpoints, const char *group, struct remote **out,
+download_open(const char *endpoints, const char *group, struct download **out,
     uint64_t *total)
 {
 	const struct client_config c = {
 	    .endpoints = endpoints, .group = group, .stall_ms = SNAPSHOT_MS};
-	struct remote *r = calloc(1, sizeof(*r));
+	struct download *r = calloc(1, sizeof(*r));
 	struct errtext et = {""};
 	struct mp_buf b;
 	int status = read_settings(), error;
@@ -250,14 +250,14 @@ remote_open(const char *endpoints, const char *group, struct remote **out,
 		*total = r->total;
 		*out = r;
 	} else {
-		remote_close(r);
+		download_close(r);
 	}
 	return status;
 }
 
 /* Fetch the next piece of the snapshot, starting at r->offset. */
 static int
-fetch_piece(struct remote *r)
+fetch_piece(struct download *r)
 {
 	struct mp_buf b;
 	struct mp_map m;
@@ -292,7 +292,7 @@ fetch_piece(struct remote *r)
 }
 
 int64_t
-remote_get(struct remote *r, void *buf, size_t len)
+download_get(struct download *r, void *buf, size_t len)
 {
 	size_t n;
 
@@ -314,7 +314,7 @@ remote_get(struct remote *r, void *buf, size_t len)
  * there are none, or if the client has no permission to read the registry.
  */
 bool
-remote_has_others(struct remote *r)
+download_has_others(struct download *r)
 {
 	struct registry_page page = {.more = true};
 	char after[REGISTRY_NAME_MAX + sizeof(REGISTRY_PREFIX) + 20] = "";
@@ -349,19 +349,19 @@ remote_has_others(struct remote *r)
 }
 
 int
-remote_status(const struct remote *r)
+download_status(const struct download *r)
 {
 	return r->status;
 }
 
 const char *
-remote_error(const struct remote *r)
+download_error(const struct download *r)
 {
 	return r->why;
 }
 
 void
-remote_close(struct remote *r)
+download_close(struct download *r)
 {
 	if (r == NULL)
 		return;

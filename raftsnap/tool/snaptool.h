@@ -85,12 +85,12 @@ int snaptool_fail(int error, const char *name, const char *why);
  * A source of snapshots: a file, standard input, the newest snapshot in a data
  * directory, a server, or an object in a bucket.
  */
-struct remote;
+struct download;
 struct tool_input {
 	const char *name; /* name in messages */
 	char path[4096];  /* path of the file in a data directory */
 	int fd;
-	struct remote *remote;
+	struct download *remote;
 	uint64_t total; /* length in bytes; 0: unknown */
 	int copy;	/* descriptor to copy all input to, or -1 */
 	int copy_error; /* 0 or -errno of the last write to `copy` */
@@ -154,24 +154,24 @@ int snaptool_put(void *fd, const void *, size_t);
  * Set *endpoints to the default servers from the environment or from the client
  * settings.  Set it to NULL if there are none.  Return an exit status.
  */
-int remote_default(const char **endpoints);
+int download_default(const char **endpoints);
 /*
  * Request a snapshot of a group from a server.  If `group` is NULL, use
  * RAFT_GROUP or the first group.  With --newest, the server sends an existing
  * snapshot, otherwise a new one.  Return 0, or an exit status after the error
  * was printed.
  */
-int remote_open(const char *endpoints, const char *group, struct remote **,
+int download_open(const char *endpoints, const char *group, struct download **,
     uint64_t *total);
-int64_t remote_get(struct remote *, void *, size_t);
+int64_t download_get(struct download *, void *, size_t);
 /*
  * Return true if the cluster has groups other than group 1.  The remote must
  * have been opened for group 1.
  */
-bool remote_has_others(struct remote *);
-int remote_status(const struct remote *); /* exit status after an error */
-const char *remote_error(const struct remote *);
-void remote_close(struct remote *);
+bool download_has_others(struct download *);
+int download_status(const struct download *); /* exit status after an error */
+const char *download_error(const struct download *);
+void download_close(struct download *);
 
 /* ---- group_directory.c -------------------------------------------------- */
 

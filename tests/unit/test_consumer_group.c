@@ -24,7 +24,7 @@ struct asked {
 	unsigned members;
 };
 
-static struct groups *ms;
+static struct consumer_groups *ms;
 static struct mp_buf protocols;
 static struct mp_buf stored; /* last record that store() wrote */
 static uint64_t now;
@@ -58,7 +58,7 @@ on_joined(void *waiter, enum kafka_error error, const struct group *g,
 		return;
 	a->generation = g->generation;
 	a->members = g->count;
-	copy(a->id, groups_text(&m->id));
+	copy(a->id, consumer_groups_text(&m->id));
 	copy(a->leader, leader);
 }
 
@@ -73,14 +73,14 @@ on_synced(void *waiter, enum kafka_error error, struct mp_span assignment)
 	copy(a->assignment, assignment);
 }
 
-static const struct groups_events events = {on_joined, on_synced};
+static const struct consumer_groups_events events = {on_joined, on_synced};
 
 static void
 setup(void)
 {
 	now = 1000000;
 	needs_id = false;
-	ms = groups_new(&events);
+	ms = consumer_groups_new(&events);
 	mp_buf_init(&protocols);
 	kt_put_str(&protocols, "range");
 	kt_put_bytes(&protocols, text("topics"));
@@ -89,7 +89,7 @@ setup(void)
 static void
 teardown(void)
 {
-	groups_free(ms);
+	consumer_groups_free(ms);
 	mp_buf_release(&protocols);
 	mp_buf_release(&stored);
 }
@@ -109,15 +109,16 @@ join_as(struct asked *a, const char *id, const char *instance, const char *new)
 	    .rebalance_ms = REBALANCE};
 
 	*a = (struct asked){.error = KAFKA_NONE};
-	groups_join(ms, &j, a, now);
+	consumer_groups_join(ms, &j, a, now);
 }
 
 /* Join again as the member `id`, or as a new member that gets this ID. */
 static void
 join(struct asked *a, const char *id)
 {
-	const bool is_member = groups_heartbeat(ms, text("g"), text(id),
-				   text(""), -1, now) != KAFKA_UNKNOWN_MEMBER;
+	const bool is_member =
+	    consumer_groups_heartbeat(ms, text("g"), text(id), text(""), -1,
+		now) != KAFKA_UNKNOWN_MEMBER;
 
 	join_as(a, is_member ? id : "", "", id);
 }
@@ -126,13 +127,13 @@ join(struct asked *a, const char *id)
 static void
 store(void)
 {
-	const struct group *g = groups_begin_store(ms, text("g"));
+	const struct group *g = consumer_groups_begin_store(ms, text("g"));
 
 	if (g == NULL)
 		return;
 	mp_buf_reset(&stored);
 	group_record_put(&stored, g, 1000);
-	groups_end_store(ms, text("g"), g->generation, STORE_DONE);
+	consumer_groups_end_store(ms, text("g"), g->generation, STORE_DONE);
 }
 
 /* Replace the groups with those that a new coordinator would load. */
@@ -142,8 +143,8 @@ change_coordinator(void)
 	struct mp_cur c = mp_cur(stored.data, stored.len);
 	struct mp_span record;
 
-	groups_free(ms);
-	ms = groups_new(&events);
+	consumer_groups_free(ms);
+	ms = consumer_groups_new(&events);
 	ck_assert_int_eq(mp_read_bytes(&c, &record), 0);
 	group_record_restore(ms, text("g"), record, now);
 }
@@ -160,7 +161,7 @@ sync_as(struct asked *a, const char *id, int32_t generation, const char *to,
 		kt_put_bytes(&b, text(part));
 	}
 	*a = (struct asked){.error = KAFKA_NONE};
-	groups_sync(ms, text("g"), text(id), text(""), generation,
+	consumer_groups_sync(ms, text("g"), text(id), text(""), generation,
 	    mp_span(b.data, b.len), to != NULL, a, now);
 	mp_buf_release(&b);
 	store();
@@ -169,7 +170,7 @@ sync_as(struct asked *a, const char *id, int32_t generation, const char *to,
 static enum kafka_error
 send_heartbeat(const char *id, int32_t generation)
 {
-	return groups_heartbeat(
+	return consumer_groups_heartbeat(
 	    ms, text("g"), text(id), text(""), generation, now);
 }
 
@@ -177,7 +178,7 @@ static void
 pass_time(uint64_t ms_passed)
 {
 	now += ms_passed;
-	groups_tick(ms, now);
+	consumer_groups_tick(ms, now);
 	store();
 }
 
@@ -226,7 +227,7 @@ join_error(const char *id, const char *instance)
 	static struct asked a;
 
 	join_as(&a, id, instance, "new");
-	groups_remove_waiter(ms, &a);
+	consumer_groups_remove_waiter(ms, &a);
 	return a.error;
 }
 
@@ -252,13 +253,13 @@ START_TEST(test_pending_id_is_valid_once_and_for_one_session)
 	needs_id = true;
 	ck_assert_int_eq(join_error("", ""), KAFKA_MEMBER_ID_REQUIRED);
 	pass_time(SESSION);
-	ck_assert_ptr_null(groups_first(ms));
+	ck_assert_ptr_null(consumer_groups_first(ms));
 	ck_assert_int_eq(join_error("new", ""), KAFKA_UNKNOWN_MEMBER);
 	ck_assert_int_eq(join_error("", ""), KAFKA_MEMBER_ID_REQUIRED);
 	pass_time(SESSION - 1);
 	ck_assert_int_eq(join_error("new", ""), KAFKA_NONE);
 	ck_assert_int_eq(
-	    groups_leave(ms, text("g"), text("new"), text(""), now),
+	    consumer_groups_leave(ms, text("g"), text("new"), text(""), now),
 	    KAFKA_NONE);
 	ck_assert_int_eq(join_error("new", ""), KAFKA_UNKNOWN_MEMBER);
 }
@@ -286,12 +287,12 @@ START_TEST(test_generation_of_an_empty_group_does_not_go_back)
 	ck_assert_int_eq(join_and_expire(), 2);
 	change_coordinator();
 	ck_assert_int_eq(join_and_expire(), 3);
-	ck_assert_int_eq(groups_wanted_floor(ms), 3);
-	groups_raise_floor(ms, 3);
+	ck_assert_int_eq(consumer_groups_wanted_floor(ms), 3);
+	consumer_groups_raise_floor(ms, 3);
 	pass_time(1);
 	ck_assert_uint_eq(stored.len, 2); /* an empty byte string */
 	pass_time(1);
-	ck_assert_ptr_null(groups_first(ms));
+	ck_assert_ptr_null(consumer_groups_first(ms));
 	ck_assert_int_eq(join_and_expire(), 4);
 }
 END_TEST
@@ -305,12 +306,12 @@ START_TEST(test_empty_groups_leave_room_if_the_floor_does_not_rise)
 	for (int i = 0; i < GROUPS_MAX; i++) {
 		(void)snprintf(id, sizeof(id), "g%d", i);
 		s.id = text(id);
-		ck_assert_ptr_nonnull(groups_restore(ms, &s));
-		ck_assert_ptr_nonnull(groups_begin_store(ms, s.id));
-		groups_end_store(ms, s.id, 1, STORE_DONE);
+		ck_assert_ptr_nonnull(consumer_groups_restore(ms, &s));
+		ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, s.id));
+		consumer_groups_end_store(ms, s.id, 1, STORE_DONE);
 	}
 	pass_time(1);
-	ck_assert_int_eq(groups_wanted_floor(ms), 1);
+	ck_assert_int_eq(consumer_groups_wanted_floor(ms), 1);
 	ck_assert_int_eq(join_error("", ""), KAFKA_NONE);
 }
 END_TEST
@@ -322,16 +323,16 @@ START_TEST(test_generation_that_was_not_stored_cannot_commit)
 	join(&a, "a");
 	pass_time(GROUPS_INITIAL_DELAY_MS);
 	a.is_done = false;
-	groups_sync(
+	consumer_groups_sync(
 	    ms, text("g"), text("a"), text(""), 1, text(""), 0, &a, now);
-	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
-	groups_end_store(ms, text("g"), 1, STORE_REFUSED);
-	ck_assert_int_eq(
-	    groups_check_commit(ms, text("g"), text("a"), text(""), 1, now),
+	ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, text("g")));
+	consumer_groups_end_store(ms, text("g"), 1, STORE_REFUSED);
+	ck_assert_int_eq(consumer_groups_check_commit(
+			     ms, text("g"), text("a"), text(""), 1, now),
 	    KAFKA_COORDINATOR_NOT_AVAILABLE);
 	store();
-	ck_assert_int_eq(
-	    groups_check_commit(ms, text("g"), text("a"), text(""), 1, now),
+	ck_assert_int_eq(consumer_groups_check_commit(
+			     ms, text("g"), text("a"), text(""), 1, now),
 	    KAFKA_NONE);
 }
 END_TEST
@@ -343,14 +344,14 @@ START_TEST(test_assignments_wait_for_the_store)
 	join(&a, "a");
 	pass_time(GROUPS_INITIAL_DELAY_MS);
 	a.is_done = false;
-	groups_sync(
+	consumer_groups_sync(
 	    ms, text("g"), text("a"), text(""), 1, text(""), 0, &a, now);
-	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
+	ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, text("g")));
 	ck_assert(!a.is_done);
-	groups_end_store(ms, text("g"), 1, STORE_FAILED);
+	consumer_groups_end_store(ms, text("g"), 1, STORE_FAILED);
 	ck_assert(a.is_done && a.error == KAFKA_NONE);
 	/* The failed write is repeated. */
-	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
+	ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, text("g")));
 }
 END_TEST
 
@@ -361,15 +362,15 @@ START_TEST(test_deposed_coordinator_sends_no_assignments)
 	join(&a, "a");
 	pass_time(GROUPS_INITIAL_DELAY_MS);
 	a.is_done = false;
-	groups_sync(
+	consumer_groups_sync(
 	    ms, text("g"), text("a"), text(""), 1, text(""), 0, &a, now);
-	ck_assert_ptr_nonnull(groups_begin_store(ms, text("g")));
-	groups_discard_assignments(ms, text("g"), 0, now);
+	ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, text("g")));
+	consumer_groups_discard_assignments(ms, text("g"), 0, now);
 	ck_assert(!a.is_done);
-	groups_discard_assignments(ms, text("g"), 1, now);
-	groups_end_store(ms, text("g"), 1, STORE_FAILED);
+	consumer_groups_discard_assignments(ms, text("g"), 1, now);
+	consumer_groups_end_store(ms, text("g"), 1, STORE_FAILED);
 	ck_assert(a.is_done && a.error == KAFKA_NOT_COORDINATOR);
-	ck_assert_ptr_null(groups_begin_store(ms, text("g")));
+	ck_assert_ptr_null(consumer_groups_begin_store(ms, text("g")));
 	ck_assert_int_eq(send_heartbeat("a", 1), KAFKA_REBALANCE_IN_PROGRESS);
 }
 END_TEST
@@ -383,8 +384,8 @@ START_TEST(test_unstored_successor_of_static_member_is_not_fenced)
 	sync_as(&a, "old", 1, "old", "0");
 	join_as(&a, "", "one", "new");
 	change_coordinator();
-	ck_assert_int_eq(
-	    groups_heartbeat(ms, text("g"), text("new"), text("one"), 1, now),
+	ck_assert_int_eq(consumer_groups_heartbeat(
+			     ms, text("g"), text("new"), text("one"), 1, now),
 	    KAFKA_UNKNOWN_MEMBER);
 	join_as(&a, "", "one", "newer");
 	ck_assert(a.is_done && a.error == KAFKA_NONE && a.generation == 1);
@@ -495,21 +496,24 @@ START_TEST(test_group_ends_when_its_last_member_leaves)
 {
 	int32_t generation = start_group_of_two();
 
-	ck_assert_int_eq(
-	    groups_check_commit(ms, text("g"), text(""), text(""), -1, now),
+	ck_assert_int_eq(consumer_groups_check_commit(
+			     ms, text("g"), text(""), text(""), -1, now),
 	    KAFKA_UNKNOWN_MEMBER);
-	ck_assert_int_eq(groups_check_commit(ms, text("g"), text("a"), text(""),
-			     generation, now),
+	ck_assert_int_eq(consumer_groups_check_commit(ms, text("g"), text("a"),
+			     text(""), generation, now),
 	    KAFKA_NONE);
 	ck_assert_int_eq(
-	    groups_leave(ms, text("g"), text("a"), text(""), now), KAFKA_NONE);
-	ck_assert_int_eq(groups_leave(ms, text("g"), text("a"), text(""), now),
+	    consumer_groups_leave(ms, text("g"), text("a"), text(""), now),
+	    KAFKA_NONE);
+	ck_assert_int_eq(
+	    consumer_groups_leave(ms, text("g"), text("a"), text(""), now),
 	    KAFKA_UNKNOWN_MEMBER);
 	ck_assert_int_eq(
-	    groups_leave(ms, text("g"), text("b"), text(""), now), KAFKA_NONE);
-	ck_assert_ptr_null(groups_find(ms, text("g")));
-	ck_assert_int_eq(
-	    groups_check_commit(ms, text("g"), text(""), text(""), -1, now),
+	    consumer_groups_leave(ms, text("g"), text("b"), text(""), now),
+	    KAFKA_NONE);
+	ck_assert_ptr_null(consumer_groups_find(ms, text("g")));
+	ck_assert_int_eq(consumer_groups_check_commit(
+			     ms, text("g"), text(""), text(""), -1, now),
 	    KAFKA_NONE);
 }
 END_TEST
@@ -532,8 +536,8 @@ START_TEST(test_restarted_static_member_keeps_its_assignment)
 	sync_as(&again, "a2", 1, NULL, NULL);
 	ck_assert_str_eq(again.assignment, "0-3");
 	ck_assert_int_eq(send_heartbeat("b1", 1), KAFKA_NONE);
-	ck_assert_int_eq(
-	    groups_heartbeat(ms, text("g"), text("a1"), text("one"), 1, now),
+	ck_assert_int_eq(consumer_groups_heartbeat(
+			     ms, text("g"), text("a1"), text("one"), 1, now),
 	    KAFKA_FENCED_INSTANCE);
 }
 END_TEST
@@ -598,9 +602,9 @@ START_TEST(test_members_are_dismissed_when_the_coordinator_moves)
 	struct asked c;
 
 	join(&c, "c");
-	groups_remove_moved(ms, is_same_group, "g");
+	consumer_groups_remove_moved(ms, is_same_group, "g");
 	ck_assert(!c.is_done);
-	groups_remove_moved(ms, is_same_group, "other");
+	consumer_groups_remove_moved(ms, is_same_group, "other");
 	ck_assert(c.is_done);
 	ck_assert_int_eq(c.error, KAFKA_NOT_COORDINATOR);
 	ck_assert_int_eq(send_heartbeat("a", generation), KAFKA_UNKNOWN_MEMBER);
@@ -612,10 +616,10 @@ START_TEST(test_disconnected_client_gets_no_answer)
 	struct asked a;
 
 	join(&a, "a");
-	groups_remove_waiter(ms, &a);
+	consumer_groups_remove_waiter(ms, &a);
 	pass_time(GROUPS_INITIAL_DELAY_MS);
 	ck_assert(!a.is_done);
-	ck_assert_ptr_null(groups_find(ms, text("g")));
+	ck_assert_ptr_null(consumer_groups_find(ms, text("g")));
 }
 END_TEST
 
@@ -627,11 +631,11 @@ START_TEST(test_assignments_over_the_memory_limit_are_refused)
 
 	ck_assert_ptr_nonnull(large.p);
 	join(&a, "a");
-	groups_tick(ms, now += GROUPS_INITIAL_DELAY_MS);
+	consumer_groups_tick(ms, now += GROUPS_INITIAL_DELAY_MS);
 	ck_assert_int_eq(a.error, KAFKA_NONE);
 	b = (struct asked){.error = KAFKA_NONE};
-	groups_sync(ms, text("g"), text(a.id), text(""), a.generation, large, 0,
-	    &b, now);
+	consumer_groups_sync(ms, text("g"), text(a.id), text(""), a.generation,
+	    large, 0, &b, now);
 	ck_assert_int_eq(b.error, KAFKA_GROUP_MAX_SIZE);
 	free((void *)(uintptr_t)large.p);
 }
@@ -643,10 +647,10 @@ START_TEST(test_disconnected_members_are_all_removed)
 
 	join(&a, "a");
 	join(&b, "b");
-	groups_remove_waiter(ms, &a);
-	groups_remove_waiter(ms, &b);
+	consumer_groups_remove_waiter(ms, &a);
+	consumer_groups_remove_waiter(ms, &b);
 	pass_time(10 * SESSION);
-	ck_assert_ptr_null(groups_find(ms, text("g")));
+	ck_assert_ptr_null(consumer_groups_find(ms, text("g")));
 	join(&a, "a");
 	pass_time(GROUPS_INITIAL_DELAY_MS);
 	ck_assert_uint_eq(a.members, 1);
