@@ -1,10 +1,11 @@
 # Makefile: build, test and install raftkit.
 #
-# New source files need no change here.  The *.c files of a folder form a
-# library, except main.c, which is a program.  In tests/unit and tests/fuzz,
-# each test_*.c and fuzz_*.c is a program.  In the other folders of tests, each
-# file with a main() is a program, and the other files of the folder are linked
-# into it.  A program built from main.c is named after its folder.
+# New source files need no change here.  The *.c files of each layer in
+# tests/layers.txt form a library, except main.c, which is a program.  A program
+# is linked only with the layers that its own layer may use.  In tests/unit and
+# tests/fuzz, each test_*.c and fuzz_*.c is a program.  In the other folders of
+# tests, each file with a main() is a program, and the other files of the folder
+# are linked into it.  A program built from main.c is named after its folder.
 #
 #	make [CC=clang] [SAN=address,undefined] [V=1] [TARGET]
 #
@@ -69,6 +70,8 @@ LDFLAGS_ALL = -pthread $(SANITIZE) $(FUZZING) $(LDFLAGS)
 MSGPACK := $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so 2>/dev/null)),-lmsgpack-c,-lmsgpackc)
 LIBS = -levent_extra -levent_core $(MSGPACK) -ljansson -linih -lzstd -lcares -lmd -lbsd -lm
 LIBS_faults = -lnetfilter_queue -lnfnetlink
+LIBS_raftctl = -ledit
+LIBS_raftstep = -ledit
 LIBS_unpack = -lz -llz4 -lsnappy -lzstd
 TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
@@ -84,12 +87,20 @@ DEPS = make gcc libc6-dev clang clang-format llvm \
 	zsh fish shellcheck python3-minimal python3-msgpack python3-pynvim neovim \
 	kcat python3-kafka python3-confluent-kafka
 
-# Folders that are libraries.  Each comes before the libraries that it uses.
-LIBDIRS = loadgen loadgen/load loadgen/judge raftd/gateway raftd/kafka \
-	raftd/gateway_common raftd raftd/host raftd/fsm \
-	raftd/core raftsnap/tool raftsnap raftwal/tool raftwal \
-	raftctl raftctl/command raftctl/client raftctl/tls raftctl/program \
-	raftctl/unpack raftctl/wire faults/view faults raftd/step
+# LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
+# layer that it may use, itself included.
+LAYERS := $(shell awk '{ sub(/\#.*/, "") } $$1 !~ /:$$/ && $$2 != "*" { \
+	for (i = 1; i <= NF; i++) if ($$i !~ /^</) print $$1 "=" $$i }' \
+	tests/layers.txt)
+# The layers that include their subfolders.
+WHOLE := $(sort $(patsubst %/,%,$(filter %/,$(subst =, ,$(LAYERS)))))
+LAYERS := $(patsubst %/,%,$(subst /=,=,$(LAYERS)))
+# faults/shim replaces functions of libc, so no program is linked with it.
+LIBDIRS := $(filter-out faults/shim,$(sort $(subst =, ,$(LAYERS))))
+# $(below LAYERS) returns the layers and all that they use, also indirectly.
+used_by = $(sort $(foreach d,$(1),$(patsubst $(d)=%,%,$(filter $(d)=%,$(LAYERS)))))
+below = $(if $(filter-out $(1),$(call used_by,$(1))),$(call below,$(call used_by,$(1))),$(1))
+
 # The programs.  The main file of program P is P/main.c, P/tool/main.c, or the
 # file that the variable MAIN_P names.
 PROGRAMS = raftd raftctl raftwal raftsnap loadgen faults raftstep
@@ -98,12 +109,14 @@ MAIN_raftstep = raftd/step/main.c
 # These files form the module $(TLS).
 TLS_SOURCES = raftctl/tls/relay.c raftctl/tls/authority.c \
     raftctl/tls/certificate.c raftctl/tls/issue.c
-# The library of raftd/host includes its subfolders.
 src_of = $(filter-out $(1)/main.c $(TLS_SOURCES),$(wildcard $(1)/*.c \
-	$(if $(filter raftd/host,$(1)),$(1)/*/*.c)))
+	$(if $(filter $(WHOLE),$(1)),$(1)/*/*.c $(1)/*/*/*.c)))
 main_of = $(wildcard $(1)/main.c $(1)/tool/main.c $(MAIN_$(1)))
 obj_of = $(patsubst %.c,$(B)/%.o,$(1))
 lib_of = $(B)/lib/$(subst /,-,$(1)).a
+# $(parts_of FOLDER/main.c) returns the object and the archives of a program.
+parts_of = $(call obj_of,$(1)) \
+	$(foreach d,$(call below,$(1:/main.c=)),$(call lib_of,$(d)))
 
 LIBS_BUILT := $(foreach d,$(LIBDIRS),$(call lib_of,$(d)))
 PROGS_BUILT := $(PROGRAMS:%=$(B)/bin/%)
@@ -180,22 +193,22 @@ $(B)/$(WORDS): raftctl/words
 	@mkdir -p $(@D)
 	@cp -f $< $@
 
-$(B)/$(DISK): $(patsubst %.c,$(B)/%.o,$(wildcard faults/disk/*.c))
+$(B)/$(DISK): $(call parts_of,faults/disk/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) -lfuse3
 
-$(B)/$(VIEW): $(B)/faults/view/main.o $(LIBS_BUILT)
+$(B)/$(VIEW): $(call parts_of,faults/view/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) $(LIBS)
 
-$(B)/$(GATEWAY): $(B)/raftd/gateway/main.o $(LIBS_BUILT)
+$(B)/$(GATEWAY): $(call parts_of,raftd/gateway/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) -lnghttp2 -lcrypt $(LIBS)
 
-$(B)/$(KAFKA): $(B)/raftd/kafka/main.o $(LIBS_BUILT)
+$(B)/$(KAFKA): $(call parts_of,raftd/kafka/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) $(LIBS_unpack) $(LIBS)
@@ -211,7 +224,7 @@ say = $(if $(V),,@echo "$(1)")
 define lib_rule
 $(call lib_of,$(1)): $(call obj_of,$(call src_of,$(1))) $(call lib_of,$(1)).list
 	@rm -f $$@
-	@ar rcs $$@ $$(filter %.o,$$^)
+	@ar qcs $$@ $$(filter %.o,$$^)
 $(call lib_of,$(1)).list: FORCE
 	@mkdir -p $$(@D)
 	@$$(call update,$(sort $(call src_of,$(1))))
@@ -223,7 +236,7 @@ $(foreach d,$(LIBDIRS) tests/common,$(eval $(call lib_rule,$(d))))
 LINK = $(Q)$(CC) -o $@ $(filter %.o,$^) $(LDFLAGS_ALL) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group
 
 define prog_rule
-$(B)/bin/$(1): $(call obj_of,$(call main_of,$(1))) $(B)/version.o $(LIBS_BUILT)
+$(B)/bin/$(1): $(call parts_of,$(call main_of,$(1))) $(B)/version.o
 	@mkdir -p $$(@D)
 	$$(call say,link $$@)
 	$$(LINK) $$(LIBS) $$(LIBS_$(1))
@@ -237,10 +250,6 @@ $(B)/version.o: raftctl/program/version.c $(B)/commit
 $(B)/commit: FORCE
 	@mkdir -p $(@D)
 	@$(call update,$(COMMIT))
-
-# libedit must come before our archives, because loadgen also defines
-# history_init().
-$(B)/bin/raftctl $(B)/bin/raftstep: LDFLAGS_ALL += -Wl,--no-as-needed -ledit
 
 # $(1): folder; $(2): source of a program in it; $(3): additional linker flags.
 define test_rule
