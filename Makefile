@@ -107,8 +107,8 @@ PROGRAMS = raftd raftctl raftwal raftsnap loadgen faults raftstep
 MAIN_raftstep = raftd/step/main.c
 
 # These files form the module $(TLS).
-TLS_SOURCES = raftctl/tls/relay.c raftctl/tls/authority.c \
-    raftctl/tls/certificate.c raftctl/tls/issue.c
+TLS_SOURCES = raftctl/lib/tls/relay.c raftctl/lib/tls/authority.c \
+    raftctl/lib/tls/certificate.c raftctl/lib/tls/issue.c
 src_of = $(filter-out $(1)/main.c $(TLS_SOURCES),$(wildcard $(1)/*.c \
 	$(if $(filter $(WHOLE),$(1)),$(1)/*/*.c $(1)/*/*/*.c)))
 main_of = $(wildcard $(1)/main.c $(1)/tool/main.c $(MAIN_$(1)))
@@ -148,10 +148,10 @@ DISK = lib/raftkit/faults-disk
 # The program that raftlab runs to show logs and timelines.
 VIEW = lib/raftkit/raftlab-view
 
-# The module that programs load when they need TLS: raftctl/tls/tls.c.
+# The module that programs load when they need TLS: raftctl/lib/tls/tls.c.
 TLS = lib/raftkit/tls.so
 
-# The module that raftctl loads to decompress records: raftctl/unpack.
+# The module that raftctl loads to decompress records: raftctl/lib/unpack.
 UNPACK = lib/raftkit/unpack.so
 
 # The programs that raftd starts for HTTP, etcd and Kafka clients.  See
@@ -174,16 +174,16 @@ $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
 	$(Q)$(CC) -D_GNU_SOURCE -std=c11 $(WARN) -O2 $(CFLAGS) -fPIC -shared \
 		-o $@ $< $(LDFLAGS)
 
-$(B)/$(TLS): $(TLS_SOURCES) raftctl/wire/thread.c $(B)/flags \
-    $(wildcard raftctl/wire/*.h raftctl/tls/*.h)
+$(B)/$(TLS): $(TLS_SOURCES) raftctl/lib/base/thread.c $(B)/flags \
+    $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/tls/*.h)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -fPIC \
 		-shared -o $@ $(filter %.c,$^) $(LDFLAGS_ALL) \
 		-levent_openssl -levent_core -lssl -lcrypto
 
-$(B)/$(UNPACK): raftctl/unpack/unpack.c raftctl/wire/mp.c $(B)/flags \
-    $(wildcard raftctl/wire/*.h raftctl/unpack/*.h)
+$(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
+    $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/unpack/*.h)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -fPIC \
@@ -236,15 +236,15 @@ $(foreach d,$(LIBDIRS) tests/common,$(eval $(call lib_rule,$(d))))
 LINK = $(Q)$(CC) -o $@ $(filter %.o,$^) $(LDFLAGS_ALL) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group
 
 define prog_rule
-$(B)/bin/$(1): $(call parts_of,$(call main_of,$(1))) $(B)/version.o
+$(B)/bin/$(1): $(call parts_of,$(call main_of,$(1))) $(B)/commit.o
 	@mkdir -p $$(@D)
 	$$(call say,link $$@)
 	$$(LINK) $$(LIBS) $$(LIBS_$(1))
 endef
 $(foreach d,$(PROGRAMS),$(eval $(call prog_rule,$(d))))
 
-# This version.o contains the commit ID and overrides the library's version.o.
-$(B)/version.o: raftctl/program/version.c $(B)/commit
+# This object contains the commit ID and overrides the library's version.o.
+$(B)/commit.o: raftctl/lib/program/version.c $(B)/commit
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) -c -o $@ $< \
 		$(if $(COMMIT),-DRAFTKIT_COMMIT='"+$(COMMIT)"')
 $(B)/commit: FORCE
@@ -393,7 +393,7 @@ install: all
 	install -d "$(DESTDIR)$(PREFIX)/share/raftkit"
 	install -m 644 $(MONITORING) "$(DESTDIR)$(PREFIX)/share/raftkit"
 	install -m 644 raftd/example.conf "$(DESTDIR)$(PREFIX)/share/raftkit/raftd.conf"
-	install -m 644 raftctl/client/example.conf "$(DESTDIR)$(PREFIX)/share/raftkit/client.conf"
+	install -m 644 raftctl/lib/client/example.conf "$(DESTDIR)$(PREFIX)/share/raftkit/client.conf"
 	install -d "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
 	install $(filter-out %.yaml,$(KUBERNETES)) "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
 	install -m 644 $(filter %.yaml,$(KUBERNETES)) "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"

@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "raftctl/program/program_files.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/program_files.h"
 
 #define SHIM "faults-clock.so"
 #define OFFSET_MAX_MS (10ull * 365 * 24 * 3600 * 1000)

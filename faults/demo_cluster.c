@@ -16,7 +16,7 @@
 
 #include "faults/fault.h"
 #include "faults/spawn.h"
-#include "raftctl/program/program_files.h"
+#include "raftctl/lib/program/program_files.h"
 
 #define WORDS_MAX 16
 #define WORD_LEN 32

@@ -20,8 +20,8 @@
 #include "faults/disk/disk_orders.h"
 #include "faults/fault.h"
 #include "faults/spawn.h"
-#include "raftctl/program/child.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
 
 #define SLOW_MS 100
 #define SLOW_MAX_MS 60000

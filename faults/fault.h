@@ -22,7 +22,7 @@
 
 #include "faults/lab.h"
 #include "faults/links.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define FAULTS_MAX 64 /* active faults per lab */
 #define PPM 1000000u  /* probabilities are in parts per million */

@@ -16,11 +16,11 @@
 #include "faults/repro.h"
 #include "faults/spawn.h"
 #include "faults/timed_faults.h"
-#include "raftctl/program/child.h"
-#include "raftctl/program/options.h"
-#include "raftctl/program/version.h"
-#include "raftctl/wire/text_file.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/version.h"
 
 #define EXIT_REFUSED 75
 #define EXIT_TIME 124

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 void
 journal_path(const struct lab *lab, const char *name, char path[PATH_MAX])

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 #define DELAY_MAX_MS 60000u
 #define RATE_MAX_BITS 100000000000ull

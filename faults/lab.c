@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 #define LINE_LEN 1024
 

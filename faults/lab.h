@@ -16,7 +16,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define LAB_SERVERS_MAX 31 /* highest ID; IDs are not reused */
 #define LAB_MEMBERS_MAX 16 /* highest number of members in a group */

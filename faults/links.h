@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "faults/lab.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define LINKS_CLIENTS 0
 /* buffer size for a list of all links, each written as "31>30," */

@@ -6,8 +6,8 @@
 #include <sysexits.h>
 
 #include "faults/fault_commands.h"
-#include "raftctl/program/flush_output.h"
-#include "raftctl/program/standard_streams.h"
+#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/standard_streams.h"
 
 int
 main(int argc, char **argv)

@@ -12,8 +12,8 @@
 
 #include "faults/fault.h"
 #include "faults/spawn.h"
-#include "raftctl/program/program_files.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/program/program_files.h"
+#include "raftctl/lib/wire/wire.h"
 
 #define LIMIT "30s"
 

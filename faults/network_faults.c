@@ -22,7 +22,7 @@
 #include "faults/fault.h"
 #include "faults/queue.h"
 #include "faults/spawn.h"
-#include "raftctl/program/child.h"
+#include "raftctl/lib/program/child.h"
 
 /* enough for 930 links with all kinds of faults, and 128 bytes per rule */
 #define RULES_LEN (1u << 20)

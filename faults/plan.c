@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 static int
 line_error(

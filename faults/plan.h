@@ -18,7 +18,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define PLAN_ACTIONS_MAX 4096
 #define PLAN_TEXT_MAX (4u << 20)

@@ -13,7 +13,7 @@
 
 #include "faults/fault.h"
 #include "faults/spawn.h"
-#include "raftctl/program/program_files.h"
+#include "raftctl/lib/program/program_files.h"
 
 #define GONE_MAX_MS 10000
 #define FOLLOW_MS 20 /* how often to check if the server started */

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "faults/lab.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 /* The two lowest bytes of a packet's mark identify its sender and receiver. */
 #define QUEUE_MARK 0xfa000000u

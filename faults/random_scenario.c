@@ -13,7 +13,7 @@
 
 #include "faults/lab.h"
 #include "faults/plan.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 #define WINDOW_MIN_MS 1000u
 #define WINDOW_MAX_MS 5000u

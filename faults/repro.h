@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 /* Return the name of scenario i ("early-vote", "no-joint"), or NULL. */
 const char *repro_name(unsigned i);

@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "raftctl/program/child.h"
+#include "raftctl/lib/program/child.h"
 
 int
 netns_enter(const char *name)

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 /* raftlab(1) does not pass this descriptor on to the servers that it starts. */
 #define RAFTLAB_FD 9

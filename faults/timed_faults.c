@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "faults/spawn.h"
-#include "raftctl/program/program_files.h"
+#include "raftctl/lib/program/program_files.h"
 
 /*
  * Time limit for beginning or ending a fault.  Either step may have to start a

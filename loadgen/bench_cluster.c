@@ -18,8 +18,8 @@
 #include "loadgen/load/clock.h"
 #include "loadgen/load/hist.h"
 #include "loadgen/option.h"
-#include "raftctl/program/child.h"
-#include "raftctl/program/program_files.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/program_files.h"
 
 #define ARGS_MAX 128
 #define FSYNC_BYTES 4096

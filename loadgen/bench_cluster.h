@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define LAB_SERVERS_MAX 16 /* the limit of raftlab */
 #define LAB_OUT_MAX 65536  /* limit for the output of raftlab */

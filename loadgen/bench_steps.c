@@ -19,8 +19,8 @@
 #include "loadgen/load/clock.h"
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
-#include "raftctl/client/client.h"
-#include "raftctl/wire/thread.h"
+#include "raftctl/lib/base/thread.h"
+#include "raftctl/lib/client/client.h"
 
 #define ARGS_MAX 256
 #define STEP_MS 120000

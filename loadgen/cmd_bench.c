@@ -20,10 +20,10 @@
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
 #include "loadgen/summary.h"
-#include "raftctl/client/client.h"
-#include "raftctl/client/endpoint.h"
-#include "raftctl/program/options.h"
-#include "raftctl/program/version.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/version.h"
 
 #define KILLS 10
 #define KILLS_MAX 10000

@@ -25,10 +25,10 @@
 #include "loadgen/load/clock.h"
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/option.h"
-#include "raftctl/program/options.h"
-#include "raftctl/program/output.h"
-#include "raftctl/wire/jsontext.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/output.h"
 
 #define MEM_DEFAULT ((size_t)2 << 30)
 #define TIME_DEFAULT_MS (5u * 60 * 1000)

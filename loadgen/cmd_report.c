@@ -12,8 +12,8 @@
 
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/report.h"
-#include "raftctl/program/options.h"
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/options.h"
 
 #define NAME_MAX_BYTES 200
 #define RUN_LEN_MAX ((size_t)64 * 1024 * 1024) /* maximum size of one object */

@@ -9,7 +9,7 @@
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
 #include "loadgen/summary.h"
-#include "raftctl/client/settings.h"
+#include "raftctl/lib/client/settings.h"
 
 static volatile int stop;
 

@@ -16,9 +16,9 @@
 #include "loadgen/option.h"
 #include "loadgen/report.h"
 #include "loadgen/summary.h"
-#include "raftctl/client/settings.h"
-#include "raftctl/program/options.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/program/options.h"
 
 #define STEPS_MAX CURVE_POINTS_MAX
 #define STEP_LEN_MAX 24

@@ -9,11 +9,11 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/client/endpoint.h"
-#include "raftctl/program/output.h"
-#include "raftctl/program/version.h"
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/version.h"
 
 #define STATUS_MS 1000
 /* Limits of the search for the first leader, which delays the load. */

@@ -7,8 +7,8 @@
 
 #include "loadgen/conditions.h"
 #include "loadgen/loadgen_commands.h"
-#include "raftctl/program/standard_streams.h"
-#include "raftctl/program/version.h"
+#include "raftctl/lib/program/standard_streams.h"
+#include "raftctl/lib/program/version.h"
 
 struct command {
 	const char *name;

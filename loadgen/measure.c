@@ -16,7 +16,7 @@
 #include "loadgen/load/hgrm.h"
 #include "loadgen/load/probes.h"
 #include "loadgen/option.h"
-#include "raftctl/program/child.h"
+#include "raftctl/lib/program/child.h"
 
 struct running {
 	const struct measure *m;

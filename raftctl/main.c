@@ -1,8 +1,8 @@
 /*
  * main.c - raftctl, the control program.
  */
-#include "raftctl/cli.h"
-#include "raftctl/program/standard_streams.h"
+#include "raftctl/cli/cli.h"
+#include "raftctl/lib/program/standard_streams.h"
 
 int
 main(int argc, char **argv)

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/registry.h"
-#include "raftctl/wire/text_file.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/wire/registry.h"
 
 /*
  * Each right includes the rights before it in this list.  Exception: `read` and

@@ -24,9 +24,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/fsm/fsm.h"
 
 #define ACCESS_WHO_MAX 72 /* size of "cn:", a name of 64 bytes, and the NUL */

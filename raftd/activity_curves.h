@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/activity.h"
 
 /* Append a section with small curves in SVG. */

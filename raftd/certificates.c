@@ -5,8 +5,8 @@
 
 #include <stdio.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/log.h"
 
 #define DAY_S (24 * 60 * 60)

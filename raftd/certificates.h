@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/tls/tls.h"
+#include "raftctl/lib/tls/tls.h"
 
 /*
  * Purpose of a certificate: connections with clients, or with other servers.

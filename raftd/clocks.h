@@ -8,7 +8,7 @@
 #ifndef RAFTD_CLOCKS_H
 #define RAFTD_CLOCKS_H
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftd/host/host.h"
 
 static inline struct host_time

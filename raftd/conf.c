@@ -11,10 +11,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "raftctl/program/options.h"
-#include "raftctl/program/version.h"
-#include "raftctl/wire/units.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/access.h"
 #include "raftd/conf_check.h"
 #include "raftd/conf_mistakes.h"

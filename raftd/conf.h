@@ -17,8 +17,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/tls/tls.h"
 #include "raftd/host/host.h"
 
 #define CONF_CLIENTS_MAX 4

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/text_file.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftd/conf.h"
 #include "raftd/conf_check.h"
 #include "raftd/conf_mistakes.h"

@@ -9,8 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/thread.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/thread.h"
 
 /* longest pause; stopping the thread can take this long */
 #define REST_NS_MAX 50000000

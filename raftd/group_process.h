@@ -28,7 +28,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/conf.h"
 
 #define GROUPS_DIR "groups" /* directory of all groups, in the data directory */

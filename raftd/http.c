@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/http_target.h"
+#include "raftctl/lib/base/http_target.h"
 
 /* Delay before accepting again if no descriptors are left. */
 #define HTTP_RETRY_MS 200

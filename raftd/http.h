@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/net.h"
 
 #define HTTP_CONNECTIONS_MAX 16

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 
 #define NS_PER_MS 1000000
 /*

@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 
 static enum host_log_level level_max = HOST_INFO;
 static char group[48]; /* "in=NAME " or "" */

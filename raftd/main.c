@@ -1,8 +1,8 @@
 /*
  * main.c - raftd, the consensus daemon: raftd(8).
  */
-#include "raftctl/program/large_pages.h"
-#include "raftctl/program/standard_streams.h"
+#include "raftctl/lib/program/large_pages.h"
+#include "raftctl/lib/program/standard_streams.h"
 #include "raftd/conf.h"
 #include "raftd/server.h"
 

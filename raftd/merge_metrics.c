@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/thread.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/thread.h"
 #include "raftd/fdpass.h"
 
 #define REQUEST "GET /metrics HTTP/1.0\r\n\r\n"

@@ -17,8 +17,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/registry.h"
 
 #define MERGE_METRICS_PATH "/groups/metrics"
 #define MERGE_METRICS_AT_ONCE 4

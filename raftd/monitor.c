@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftd/host/health.h"
 #include "raftd/host/host.h"
 #include "raftd/host/metrics.h"

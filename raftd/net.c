@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/wire/wait_for_kernel.h"
+#include "raftctl/lib/base/wait_for_kernel.h"
 
 #define NET_BACKLOG 1024
 /*

@@ -15,7 +15,7 @@
 #include <sys/types.h>
 #include <sys/un.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftd/host/host.h"
 
 struct net_addr {
@@ -65,7 +65,7 @@ struct net_listener {
  * Bind and listen.  Call this function only at startup, because it can wait for
  * the resolver.  If the file of a Unix socket exists but no server listens
  * there, replace the file.  If the address is in use, wait for a while, see
- * raftctl/wire/wait_for_kernel.h.  Return 0, -EADDRINUSE if the address is
+ * raftctl/lib/base/wait_for_kernel.h.  Return 0, -EADDRINUSE if the address is
  * still in use after this wait, or another -errno.
  */
 int net_listen(

@@ -15,9 +15,9 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/clocks.h"
 #include "raftd/link_report.h"
 #include "raftd/log.h"

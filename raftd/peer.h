@@ -40,8 +40,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/tls/tls.h"
 #include "raftd/host/host.h"
 #include "raftd/net.h"
 #include "raftd/resolve_host.h"

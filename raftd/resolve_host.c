@@ -13,7 +13,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "raftctl/wire/thread.h"
+#include "raftctl/lib/base/thread.h"
 
 struct lookup {
 	resolve_name resolve;

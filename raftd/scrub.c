@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftd/disk_thread.h"
 #include "raftwal/identity.h"
 #include "raftwal/stream_log.h"

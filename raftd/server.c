@@ -23,9 +23,9 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "raftctl/program/version.h"
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/certificates.h"
 #include "raftd/clocks.h"
 #include "raftd/fdpass.h"

@@ -15,10 +15,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/registry.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/host/requests/method.h"
 #include "raftd/log.h"
 #include "raftd/output_queue.h"

@@ -42,8 +42,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/tls/tls.h"
 #include "raftd/access.h"
 #include "raftd/host/host.h"
 #include "raftd/net.h"

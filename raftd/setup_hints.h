@@ -9,7 +9,7 @@
 #ifndef RAFTD_SETUP_HINTS_H
 #define RAFTD_SETUP_HINTS_H
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/conf.h"
 #include "raftd/net.h"
 

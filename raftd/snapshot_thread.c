@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftd/disk_thread.h"
 
 #define PIECES 2

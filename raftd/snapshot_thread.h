@@ -19,7 +19,7 @@
 #ifndef RAFTD_SNAPSHOT_THREAD_H
 #define RAFTD_SNAPSHOT_THREAD_H
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftsnap/snapshot.h"
 
 #define SAVER_PIECE_LEN (128u * 1024)

@@ -14,10 +14,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "raftctl/program/child.h"
-#include "raftctl/program/program_files.h"
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/program_files.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/log.h"
 
 struct gateway_process {

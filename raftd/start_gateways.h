@@ -35,8 +35,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/tls/tls.h"
 
 #define GATEWAY_FD_CHANNEL \
 	3 /* same numbers as in raftd/gateway_common/process.h */

@@ -16,10 +16,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "raftctl/program/child.h"
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/registry.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fdpass.h"
 #include "raftd/group_process.h"
 #include "raftd/log.h"

@@ -3,8 +3,8 @@
  * first.
  *
  * The first process serves group 1 and listens on all addresses.  The store of
- * group 1 contains the registry of groups (raftctl/wire/registry.h).  For every
- * other group with a replica on this server, the first process starts a
+ * group 1 contains the registry of groups (raftctl/lib/wire/registry.h).  For
+ * every other group with a replica on this server, the first process starts a
  * separate raftd process, which uses the directory DIR/groups/ID
  * (group_process.h).  The first process passes new connections for a group to
  * the process of that group (fdpass.h).

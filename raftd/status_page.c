@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/activity_curves.h"
 
 /* Report a member that is not in sync as silent after this time. */

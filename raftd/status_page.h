@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/activity.h"
 
 struct page_facts {

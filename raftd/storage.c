@@ -16,8 +16,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/thread.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/thread.h"
 #include "raftd/disk_thread.h"
 #include "raftwal/archive_view.h"
 

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 #define FIRST_NAME "1.snap"
 #define LAST_NAME "complete"

@@ -19,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftsnap/snapshot.h"
 
 #define BACKUP_BLOCK_LEN 512u

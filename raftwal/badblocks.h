@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/disk.h"
 
 #define BADBLOCK_PATH_LEN 96

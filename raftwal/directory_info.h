@@ -13,8 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftwal/disk.h"
 #include "raftwal/identity.h"
 #include "raftwal/wal.h"

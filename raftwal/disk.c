@@ -22,8 +22,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/errtext.h"
-#include "raftctl/wire/wait_for_kernel.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/base/wait_for_kernel.h"
 #include "raftwal/owner.h"
 
 #define ZERO_STEP (256u * 1024) /* number of zeroes to write per call */

@@ -24,7 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/disk.h"
 #include "raftwal/repair.h"
 #include "raftwal/wal.h"

@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftwal/bytes.h"
 #include "raftwal/crc32c.h"
 

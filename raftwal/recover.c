@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/archive_view.h"
 #include "raftwal/bytes.h"

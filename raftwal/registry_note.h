@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 
 /* Return false if there is no readable note. */
 bool note_read(const char *dir, struct registry_note *);

@@ -22,7 +22,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/badblocks.h"
 #include "raftwal/disk.h"
 #include "raftwal/wal.h"

@@ -60,7 +60,7 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/disk.h"
 #include "raftwal/record.h"
 

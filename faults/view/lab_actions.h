@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define ACTIONS_OPEN INT64_MAX /* value of `until` before a fault has ended */
 

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/program/flush_output.h"
+#include "raftctl/lib/program/flush_output.h"
 
 #define POLL_MS 50
 /*

@@ -16,11 +16,11 @@
 
 #include "faults/view/lab_logs.h"
 #include "faults/view/print_timeline.h"
-#include "raftctl/program/child.h"
-#include "raftctl/program/flush_output.h"
-#include "raftctl/program/options.h"
-#include "raftctl/program/standard_streams.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/standard_streams.h"
 
 #define RUNS_MAX 8
 

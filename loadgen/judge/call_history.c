@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "loadgen/judge/callstream.h"
-#include "raftctl/wire/base64.h"
+#include "raftctl/lib/base/base64.h"
 
 #define TOPIC_LEN_MAX 4096u
 /*

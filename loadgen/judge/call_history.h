@@ -19,7 +19,7 @@
 
 #include "loadgen/judge/history.h"
 #include "loadgen/judge/intern.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -11,7 +11,7 @@
 #define LOADGEN_JUDGE_EDN_H
 
 #include "loadgen/judge/intern.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #include <stdbool.h>
 #include <stddef.h>

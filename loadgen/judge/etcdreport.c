@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
 
 #define OBJECT_LEN_MAX (64u * 1024 * 1024)
 /*

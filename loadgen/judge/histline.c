@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/base64.h"
+#include "raftctl/lib/base/base64.h"
 
 struct cursor {
 	const char *p, *end;

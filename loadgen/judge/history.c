@@ -6,7 +6,7 @@
 #include "loadgen/judge/call_history.h"
 #include "loadgen/judge/histline.h"
 #include "loadgen/judge/jepsen.h"
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -18,7 +18,7 @@
 #define LOADGEN_JUDGE_HISTORY_H
 
 #include "loadgen/judge/intern.h"
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #include <stdbool.h>
 #include <stdint.h>

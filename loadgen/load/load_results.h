@@ -14,7 +14,7 @@
 
 #include "loadgen/load/hist.h"
 #include "loadgen/load/workload.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 
 /*
  * Maximum number of intervals; at one per second, this is enough for 12 days.

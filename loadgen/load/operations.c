@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "loadgen/load/filler.h"
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 
 #define ID_LEN_MAX 22 /* length of a number and the separator after it */
 

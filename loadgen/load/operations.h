@@ -16,8 +16,8 @@
 #include "loadgen/load/recorder.h"
 #include "loadgen/load/run_options.h"
 #include "loadgen/load/store_ops.h"
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 struct op {
 	enum work_op kind;

@@ -16,8 +16,8 @@
 #include "loadgen/load/clock.h"
 #include "loadgen/load/hist.h"
 #include "loadgen/load/load_results.h"
-#include "raftctl/client/client.h"
-#include "raftctl/wire/thread.h"
+#include "raftctl/lib/base/thread.h"
+#include "raftctl/lib/client/client.h"
 
 #define MS UINT64_C(1000000)
 #define CALL_MS 10000

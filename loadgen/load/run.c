@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "loadgen/load/clock.h"
-#include "raftctl/client/client.h"
-#include "raftctl/client/tls_environment.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/tls_environment.h"
 
 /*
  * The lower bits of a message ID contain the number of the slot.  The upper

@@ -11,13 +11,13 @@
 #include <unistd.h>
 
 #include "loadgen/load/probes.h"
-#include "raftctl/client/discover.h"
-#include "raftctl/client/endpoint.h"
-#include "raftctl/client/settings.h"
-#include "raftctl/client/tls_environment.h"
-#include "raftctl/program/options.h"
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/client/discover.h"
+#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/wire.h"
 
 const char *const run_read_names[RUN_READS] = {
     "linearizable", "lease", "stale"};

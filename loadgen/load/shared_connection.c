@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/client/tls_environment.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/client/tls_environment.h"
+#include "raftctl/lib/wire/wire.h"
 
 void
 link_init(struct link *l, struct link_set *set, unsigned index)

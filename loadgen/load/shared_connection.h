@@ -21,9 +21,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/client/endpoint.h"
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/frame.h"
 
 #define LINK_RETRY_NS 20000000u	    /* pause after all addresses have failed */
 #define LINK_CONNECT_NS 1000000000u /* limit for one attempt to connect */

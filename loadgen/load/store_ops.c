@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "loadgen/load/operations.h"
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 
 #define LEASE_TTL_MIN_MS 50u
 #define LEASE_TTL_MAX_MS 500u

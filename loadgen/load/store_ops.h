@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 #include "loadgen/load/stream_ops.h"
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 #define CALL_LOCK_TTL_MS 2000u
 #define CALL_WATCH_WAIT_MS 200u

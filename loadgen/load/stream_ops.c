@@ -4,7 +4,7 @@
 #include "loadgen/load/stream_ops.h"
 
 #include "loadgen/load/operations.h"
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 
 #define APPENDS_MAX 50u	   /* maximum number of appends to a partition */
 #define RECORDS_MAX 3u	   /* maximum number of records per append */

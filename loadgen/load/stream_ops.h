@@ -14,8 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 #define STREAM_PARTITIONS 4 /* number of partitions of each topic */
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 
 #define SHARE_MAX 1000000u
 /*

@@ -13,8 +13,8 @@
 
 #include "loadgen/load/clock.h"
 #include "loadgen/load/filler.h"
-#include "raftctl/client/client.h"
-#include "raftctl/client/endpoint.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/endpoint.h"
 
 #define KEY_LEN_MAX 40
 #define PAUSE_NS 1000000 /* pause after a refused put */

@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
 #define WRITERS_MAX 256
 #define WRITERS_PROBE_MS 100

@@ -17,8 +17,8 @@
 
 #include "raftctl/command/commands.h"
 #include "raftctl/command/complete.h"
-#include "raftctl/program/child.h"
-#include "raftctl/wire/text_file.h"
+#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/program/child.h"
 
 #define LINE_LEN_MAX (2u << 20) /* enough for a line with a value */
 #define HISTORY_LINES 1000

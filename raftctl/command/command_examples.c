@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "raftctl/cli.h"
+#include "raftctl/cli/cli.h"
 
 static const struct {
 	const char *command, *lines;

@@ -4,7 +4,7 @@
 #ifndef RAFTCTL_COMMAND_COMMANDS_H
 #define RAFTCTL_COMMAND_COMMANDS_H
 
-#include "raftctl/cli.h"
+#include "raftctl/cli/cli.h"
 
 int cmd_get(struct cli *, int, char **);
 int cmd_put(struct cli *, int, char **);

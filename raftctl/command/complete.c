@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/cli/late_options.h"
 #include "raftctl/command/commands.h"
-#include "raftctl/command/placement.h"
-#include "raftctl/late_options.h"
+#include "raftctl/command/members/placement.h"
 
 #define COMPLETE_MS 400
 

@@ -4,7 +4,7 @@
 #ifndef RAFTCTL_COMMAND_COMPLETE_H
 #define RAFTCTL_COMMAND_COMPLETE_H
 
-#include "raftctl/cli.h"
+#include "raftctl/cli/cli.h"
 
 #define COMPLETE_MAX 100 /* largest number of candidates */
 

@@ -26,8 +26,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 struct fsm; /* defined by the implementation */
 
@@ -134,7 +134,7 @@ struct fsm_log_ops {
 
 /*
  * Class of senders that may submit a command.  The class depends on how the
- * command changes the cluster's internal records (raftctl/wire/registry.h).
+ * command changes the cluster's internal records (raftctl/lib/wire/registry.h).
  * Higher enum values are more restrictive.
  */
 enum fsm_writer {

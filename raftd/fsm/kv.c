@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/alarm.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/entry_ids.h"

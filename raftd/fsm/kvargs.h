@@ -10,15 +10,15 @@
  *  - Applying a command of feature level 1 can produce the text.  Sessions
  *    store such texts, and at level 1 the digest includes them (session.h).
  *  - A manual page documents the text, or a current or older program searches
- *    for the text or a part of it.  See raftctl/wire/reason.c, and
+ *    for the text or a part of it.  See raftctl/lib/wire/reason.c, and
  *    etcd_methods.c and etcd_kv.c in raftd/gateway.  A new text must not match
  *    the patterns in these files.
  */
 #ifndef RAFTD_FSM_KVARGS_H
 #define RAFTD_FSM_KVARGS_H
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 /* bit flags, so that an option can list the methods that accept it */
 enum kv_method {

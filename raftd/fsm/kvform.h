@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/fsm/key_version.h"
 
 /* Sizes in bytes, without the parts of variable length. */

@@ -29,7 +29,7 @@
  *		transaction can keep the existing value or lease of its key.
  *
  *	3	The store is the same as at level 2.  All servers support stream
- *		groups (raftctl/wire/registry.h).
+ *		groups (raftctl/lib/wire/registry.h).
  *
  *	4	The first entry of a recovered cluster increases revisions,
  *		stream offsets, and the IDs of leases, locks and producers

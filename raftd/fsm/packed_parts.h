@@ -12,7 +12,7 @@
 #include <bsd/sys/tree.h>
 #include <stdbool.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 struct packed {
 	RB_ENTRY(packed) node;

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/range.h"
 #include "raftd/fsm/txnargs.h"
 

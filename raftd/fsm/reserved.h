@@ -1,7 +1,7 @@
 /*
  * reserved.h - commands that change the cluster's own records.
  *
- * The registry of groups (raftctl/wire/registry.h) and the topics of Kafka
+ * The registry of groups (raftctl/lib/wire/registry.h) and the topics of Kafka
  * (raftd/kafka/own_keys.h) are stored in the first group, under keys that begin
  * with "raftkit/".  If one of these keys is lost, its group or topic can no
  * longer be reached.

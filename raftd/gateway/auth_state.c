@@ -7,7 +7,7 @@
 #include <event2/event_struct.h>
 #include <stdlib.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/exchange.h"
 #include "raftd/gateway/gateway.h"

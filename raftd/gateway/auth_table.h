@@ -21,7 +21,7 @@
 #ifndef RAFTD_GATEWAY_AUTH_TABLE_H
 #define RAFTD_GATEWAY_AUTH_TABLE_H
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 /* The limit is low because each gateway reads the table once per second. */
 #define AUTH_TABLE_LEN_MAX (512u * 1024)

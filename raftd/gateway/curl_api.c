@@ -10,9 +10,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/program/output.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/program/output.h"
 #include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/etcd_metrics.h"
 #include "raftd/gateway/gateway.h"

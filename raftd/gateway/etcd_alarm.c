@@ -5,7 +5,7 @@
  * while the cause exists, for example a full disk.  In addition, clients can
  * activate the alarm NOSPACE (raftd/fsm/alarm.h).
  */
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/reply.h"

@@ -19,7 +19,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"

@@ -9,7 +9,7 @@
 #include <event2/event_struct.h>
 #include <stdlib.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/lock_queue.h"

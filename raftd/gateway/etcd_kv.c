@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/map_fields.h"
 #include "raftd/gateway_common/reply.h"

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/reply.h"

@@ -2,7 +2,7 @@
  * etcd_lock.c - etcd's service v3lock: locks for clients whose etcd library has
  * no locks.
  */
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/lock_queue.h"
 

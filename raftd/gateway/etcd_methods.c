@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/etcd_auth.h"
 #include "raftd/gateway/etcd_permissions.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/process_usage.h"

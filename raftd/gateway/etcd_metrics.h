@@ -8,7 +8,7 @@
 #ifndef RAFTD_GATEWAY_ETCD_METRICS_H
 #define RAFTD_GATEWAY_ETCD_METRICS_H
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 struct calls;
 struct exchange;

@@ -16,7 +16,7 @@
  */
 #include <errno.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_kv.h"
 #include "raftd/gateway/map_fields.h"
 

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/reply.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/program/output.h"
-#include "raftctl/wire/http_target.h"
+#include "raftctl/lib/base/http_target.h"
+#include "raftctl/lib/program/output.h"
 #include "raftd/gateway/auth_guard.h"
 #include "raftd/gateway/curl_api.h"
 #include "raftd/gateway/etcd_methods.h"

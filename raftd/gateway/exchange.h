@@ -21,8 +21,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 #define EXCHANGE_BODY_NS 60000000000ull
 /*

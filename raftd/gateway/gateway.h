@@ -21,8 +21,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/auth_state.h"
 #include "raftd/gateway/call_times.h"
 #include "raftd/gateway/require_leader.h"

@@ -6,7 +6,7 @@
 #include <event2/event.h>
 #include <stdlib.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
 

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 #include "raftd/gateway/exchange.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http1.h"

@@ -7,7 +7,7 @@
 #ifndef RAFTD_GATEWAY_MAP_FIELDS_H
 #define RAFTD_GATEWAY_MAP_FIELDS_H
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #define FIELD_KEY(text)                                   \
 	{                                                 \

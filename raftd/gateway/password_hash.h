@@ -11,7 +11,7 @@
 
 #include <sys/queue.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #define PASSWORD_LEN_MAX 511	  /* limit of libcrypt */
 #define PASSWORD_JOBS_MAX 1024	  /* waiting requests of all clients */

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftctl/wire/base64.h"
+#include "raftctl/lib/base/base64.h"
 
 #define NAME_LEN_MAX 64
 #define NUMBER_LEN_MAX 32

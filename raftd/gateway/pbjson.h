@@ -12,7 +12,7 @@
 #ifndef RAFTD_GATEWAY_PBJSON_H
 #define RAFTD_GATEWAY_PBJSON_H
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftd/gateway/pb.h"
 
 /*

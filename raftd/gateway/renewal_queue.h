@@ -21,7 +21,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 
 struct upstream;
 

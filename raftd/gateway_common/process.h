@@ -24,8 +24,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/tls/tls.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/mp.h"
 
 #define PROCESS_FD_CHANNEL 3
 #define PROCESS_FD_LISTENER 4

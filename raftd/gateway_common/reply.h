@@ -6,8 +6,8 @@
 #ifndef RAFTD_GATEWAY_COMMON_REPLY_H
 #define RAFTD_GATEWAY_COMMON_REPLY_H
 
-#include "raftctl/client/client.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/mp.h"
 
 /* Read the result of a reply, which must be a map. */
 static inline int

@@ -8,7 +8,7 @@
 #ifndef RAFTD_GATEWAY_COMMON_UPSTREAM_H
 #define RAFTD_GATEWAY_COMMON_UPSTREAM_H
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/process.h"
 
 /* If there are more upstreams than this, unused ones are freed. */

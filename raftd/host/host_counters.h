@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/host/requests/time_report.h"
 
 /*

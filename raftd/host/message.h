@@ -35,9 +35,9 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
 #include "raftd/host/host.h"
 

@@ -13,8 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/mp.h"
 
 /*
  * Begin a notification that has `params` parameters in addition to its

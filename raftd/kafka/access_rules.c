@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_types.h"

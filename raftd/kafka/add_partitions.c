@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/kafka_rights.h"

@@ -3,7 +3,7 @@
  */
 #include "raftd/kafka/batch_records.h"
 
-#include "raftctl/unpack/unpack.h"
+#include "raftctl/lib/unpack/unpack.h"
 #include "raftd/kafka/old_messages.h"
 
 /* Java's consumer refuses a longer encoding of a 32-bit number. */

@@ -40,7 +40,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/kafka_errors.h"
 
 #define GROUPS_MEMBERS_MAX 1000

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/group_record.h"
 #include "raftd/kafka/kafka.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/kafka.h"

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/own_keys.h"
 

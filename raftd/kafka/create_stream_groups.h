@@ -8,7 +8,7 @@
 #ifndef RAFTD_KAFKA_CREATE_STREAM_GROUPS_H
 #define RAFTD_KAFKA_CREATE_STREAM_GROUPS_H
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 /* name of the first group; then streams-2, streams-3 and so on */
 #define NEWGROUP_NAME "streams"

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/coordinator.h"
 #include "raftd/kafka/coordinator_slots.h"

@@ -9,7 +9,7 @@
 #ifndef RAFTD_KAFKA_KAFKA_ERRORS_H
 #define RAFTD_KAFKA_KAFKA_ERRORS_H
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 
 enum kafka_error {
 	KAFKA_UNKNOWN_SERVER_ERROR = -1,

@@ -32,8 +32,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/kafka_errors.h"
 #include "raftd/kafka/kafka_types.h"
 #include "raftd/kafka/partition_cache.h"

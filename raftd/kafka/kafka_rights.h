@@ -14,7 +14,7 @@
 
 #include <stdbool.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/kafka_errors.h"
 
 struct group;

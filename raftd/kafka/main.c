@@ -3,7 +3,7 @@
  */
 #include <signal.h>
 
-#include "raftctl/program/standard_streams.h"
+#include "raftctl/lib/program/standard_streams.h"
 #include "raftd/kafka/kafka.h"
 
 int

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <zlib.h>
 
-#include "raftctl/unpack/unpack.h"
+#include "raftctl/lib/unpack/unpack.h"
 #include "raftd/kafka/kafka_types.h"
 #include "raftd/kafka/record_batch.h"
 

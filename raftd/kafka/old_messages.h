@@ -24,7 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/kafka_errors.h"
 
 /*

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
 
 struct own_key

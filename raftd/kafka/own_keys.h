@@ -19,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/registry.h"
 
 #define OWN_KEYS_PREFIX REGISTRY_OURS "kafka/"
 #define OWN_KEYS_GENERATION OWN_KEYS_PREFIX "generation"

@@ -5,7 +5,7 @@
 #ifndef RAFTD_KAFKA_PACK_H
 #define RAFTD_KAFKA_PACK_H
 
-#include "raftctl/unpack/unpack.h"
+#include "raftctl/lib/unpack/unpack.h"
 
 enum pack_effort {
 	PACK_USUAL,    /* the default level of most producers */

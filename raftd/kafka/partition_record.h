@@ -22,7 +22,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #define PARTITION_PARTS_MAX 65536
 #define PARTITION_GROUPS_MAX 64 /* groups with partitions of one topic */

@@ -24,7 +24,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/kafka_errors.h"
 
 #define BATCH_HEAD_LEN 61

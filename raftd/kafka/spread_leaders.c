@@ -4,7 +4,7 @@
  */
 #include "raftd/kafka/spread_leaders.h"
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/kafka/kafka.h"
 
 /* Return the number of groups that a server leads. */

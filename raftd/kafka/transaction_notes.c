@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/transaction_record.h"
 

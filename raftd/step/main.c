@@ -6,9 +6,9 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftctl/program/options.h"
-#include "raftctl/program/standard_streams.h"
-#include "raftctl/program/version.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/standard_streams.h"
+#include "raftctl/lib/program/version.h"
 #include "raftd/step/prompt.h"
 #include "raftd/step/script.h"
 

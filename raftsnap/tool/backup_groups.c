@@ -10,7 +10,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 #include "raftsnap/tool/snaptool.h"
 
 #define SKIP_LEN 65536

@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/identity.h"

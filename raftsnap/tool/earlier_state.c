@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
 #include "raftd/fsm/kv.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/archive_view.h"

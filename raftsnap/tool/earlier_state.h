@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/disk.h"
 
 enum earlier_state_kind {

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/registry_note.h"
 

@@ -6,7 +6,7 @@
 #ifndef RAFTSNAP_TOOL_IMAGE_H
 #define RAFTSNAP_TOOL_IMAGE_H
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftsnap/snapshot.h"
 #include "raftsnap/tool/leased_keys.h"
 

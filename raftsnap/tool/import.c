@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/base64.h"
+#include "raftctl/lib/base/base64.h"
 #include "raftsnap/tool/snaptool.h"
 
 void

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftctl/wire/array.h"
+#include "raftctl/lib/base/array.h"
 #include "raftd/fsm/kvform.h"
 
 /* offsets in a lease */

@@ -2,8 +2,8 @@
  * main.c - the program raftsnap: inspect and copy snapshots, and start a
  * cluster from a snapshot.
  */
-#include "raftctl/program/large_pages.h"
-#include "raftctl/program/standard_streams.h"
+#include "raftctl/lib/program/large_pages.h"
+#include "raftctl/lib/program/standard_streams.h"
 #include "raftsnap/tool/snaptool.h"
 
 int

@@ -9,9 +9,9 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raftctl/client/endpoint.h"
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/endpoint.h"
 #include "raftd/fsm/restored_cluster.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/membership.h"

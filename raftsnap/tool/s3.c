@@ -27,7 +27,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/program/child.h"
+#include "raftctl/lib/program/child.h"
 #include "raftsnap/tool/bucket.h"
 #include "raftsnap/tool/snaptool.h"
 

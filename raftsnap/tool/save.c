@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/program/replace_target.h"
+#include "raftctl/lib/program/replace_target.h"
 #include "raftsnap/tool/snaptool.h"
 
 #define TMP_SUFFIX ".tmp"

@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/client/settings.h"
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/crc32c.h"
 

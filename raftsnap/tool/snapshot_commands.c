@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
 #include "raftsnap/tool/snaptool.h"
 
 static json_t *

@@ -9,13 +9,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/program/child.h"
-#include "raftctl/program/flush_output.h"
-#include "raftctl/program/options.h"
-#include "raftctl/program/version.h"
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/registry.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/registry.h"
 
 #define TIMEOUT_MS 10000
 

@@ -26,8 +26,8 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "raftctl/program/progress_meter.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftsnap/backup_format.h"
 #include "raftsnap/snapshot.h"
 #include "raftsnap/tool/earlier_state.h"

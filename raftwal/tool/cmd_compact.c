@@ -13,9 +13,9 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftctl/program/child.h"
-#include "raftctl/program/program_files.h"
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/program_files.h"
 #include "raftwal/compact.h"
 #include "raftwal/identity.h"
 #include "raftwal/tool/remote.h"

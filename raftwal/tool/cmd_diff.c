@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "raftctl/program/progress_meter.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/directory_info.h"
 #include "raftwal/tool/waltool.h"
 

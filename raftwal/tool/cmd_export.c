@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/directory_info.h"
 #include "raftwal/tool/waltool.h"

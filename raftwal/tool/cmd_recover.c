@@ -10,8 +10,8 @@
 #include <sysexits.h>
 #include <time.h>
 
-#include "raftctl/wire/jsontext.h"
-#include "raftctl/wire/text_file.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftwal/recover.h"
 #include "raftwal/tool/waltool.h"
 

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-#include "raftctl/program/progress_meter.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/identity.h"
 #include "raftwal/repair.h"
 #include "raftwal/tool/offline.h"

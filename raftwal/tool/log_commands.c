@@ -11,9 +11,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 
-#include "raftctl/program/progress_meter.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/directory_info.h"
 #include "raftwal/log_groups.h"
 #include "raftwal/scan.h"

@@ -1,7 +1,7 @@
 /*
  * main.c - the program raftwal: inspect, check and repair logs.
  */
-#include "raftctl/program/standard_streams.h"
+#include "raftctl/lib/program/standard_streams.h"
 #include "raftwal/tool/waltool.h"
 
 int

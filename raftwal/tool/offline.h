@@ -4,7 +4,7 @@
 #ifndef RAFTWAL_TOOL_OFFLINE_H
 #define RAFTWAL_TOOL_OFFLINE_H
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/repair.h"
 
 struct offline;

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/client/settings.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/settings.h"
 
 struct remote {
 	struct client_sync *sync;

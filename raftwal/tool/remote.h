@@ -4,8 +4,8 @@
 #ifndef RAFTWAL_TOOL_REMOTE_H
 #define RAFTWAL_TOOL_REMOTE_H
 
-#include "raftctl/wire/errtext.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftwal/repair.h"
 
 #define REMOTE_TIMEOUT_MS 10000

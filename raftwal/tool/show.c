@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/bytes.h"
 #include "raftwal/directory_info.h"

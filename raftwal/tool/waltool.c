@@ -13,12 +13,12 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "raftctl/program/flush_output.h"
-#include "raftctl/program/options.h"
-#include "raftctl/program/progress_meter.h"
-#include "raftctl/program/version.h"
-#include "raftctl/wire/errtext.h"
-#include "raftctl/wire/jsontext.h"
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/program/version.h"
 #include "raftwal/archive_view.h"
 #include "raftwal/identity.h"
 #include "raftwal/owner.h"

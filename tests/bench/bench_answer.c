@@ -22,7 +22,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 
 #define FILE_LEN (64u << 20)
 #define BLOCK 4096u

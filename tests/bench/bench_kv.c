@@ -12,7 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/program/large_pages.h"
+#include "raftctl/lib/program/large_pages.h"
 #include "tests/common/random.h"
 #include "tests/unit/kvhelp.h"
 

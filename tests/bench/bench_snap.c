@@ -28,7 +28,7 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#include "raftctl/program/large_pages.h"
+#include "raftctl/lib/program/large_pages.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftd/snapshot_thread.h"
 #include "raftsnap/snapshot.h"

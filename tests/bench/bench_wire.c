@@ -11,7 +11,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 #include "raftd/fsm/kvargs.h"
 
 #define BATCH 100 /* requests per buffer */

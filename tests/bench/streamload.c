@@ -23,7 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/client/client.h"
+#include "raftctl/lib/client/client.h"
 
 #define LATENCIES_MAX 1000000
 #define TIMEOUT_MS 10000

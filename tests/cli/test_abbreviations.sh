@@ -3,7 +3,7 @@
 # keeps its meaning.
 #
 # If a check fails after you have added an option, add a pair to `precedence` in
-# raftctl/program/options.c.
+# raftctl/lib/program/options.c.
 . "$(dirname "$0")/lib.sh"
 
 cd "$T" || exit 71

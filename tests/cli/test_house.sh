@@ -8,7 +8,7 @@
 copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format Makefile tests/lint \
-    tests/cli/help tests/layers.txt raftctl/wire/errtext.h raftctl/wire/mp.h \
+    tests/cli/help tests/layers.txt raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
     raftwal/crc32c.h)
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
@@ -70,7 +70,7 @@ planted "a library that the directory may not include" \
     'raftd/host may not include <event2/event.h>' raftd/host/planted.c "$(printf '%s' "$head" | sed 's/raftctl/raftd/')\
 #include <event2/event.h>\n"
 planted "an include of raftctl in the core" \
-    'raftd/core may not include raftctl/wire/mp.h' raftd/core/planted.c "$head#include \"raftctl/wire/mp.h\"\n"
+    'raftd/core may not include raftctl/lib/wire/mp.h' raftd/core/planted.c "$head#include \"raftctl/lib/wire/mp.h\"\n"
 
 # Test every pair of directories that layers.txt forbids in one run.  A file in
 # each directory includes a header of every other one.

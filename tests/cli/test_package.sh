@@ -24,11 +24,11 @@ is "the example has the five lines that the manual asks to edit" \
     grep -cxFf "$top/raftd/example.conf")" 5
 raftctl cert client me
 is "the client example names the files of raftctl cert" \
-    "$(sed -n 's/^tls-.* = //p' "$top/raftctl/client/example.conf" | sort -u)" \
+    "$(sed -n 's/^tls-.* = //p' "$top/raftctl/lib/client/example.conf" | sort -u)" \
     "$(ls certs/me)"
 lab -n 1
 ok "the client example is valid" \
-    env RAFT_CLIENT_CONFIG="$top/raftctl/client/example.conf" \
+    env RAFT_CLIENT_CONFIG="$top/raftctl/lib/client/example.conf" \
     raftctl -s "$RAFT_ENDPOINTS" -t 30s status
 
 # ---- the crontab lines of raftsnap(8) ---------------------------------------

@@ -8,7 +8,7 @@
  */
 #include <inttypes.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftwal/bytes.h"
 #include "raftwal/compact.h"
 #include "raftwal/directory_info.h"

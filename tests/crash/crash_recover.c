@@ -10,7 +10,7 @@
  */
 #include <inttypes.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftsnap/archive.h"
 #include "raftwal/bytes.h"
 #include "raftwal/directory_info.h"

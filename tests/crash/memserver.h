@@ -5,7 +5,7 @@
 #ifndef TESTS_CRASH_MEMSERVER_H
 #define TESTS_CRASH_MEMSERVER_H
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/host/host.h"

@@ -5,7 +5,7 @@
 #ifndef TESTS_FUZZ_FAKE_RAFTD_H
 #define TESTS_FUZZ_FAKE_RAFTD_H
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 
 struct event_base;
 

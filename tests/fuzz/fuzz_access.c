@@ -14,8 +14,8 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/access.h"
 #include "raftd/host/requests/method.h"
 #include "tests/unit/kvhelp.h"

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/exchange.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/connection.h"

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/model.h"
 #include "tests/sim/operator.h"

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
 #include "tests/sim/check_state.h"
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_server.h"

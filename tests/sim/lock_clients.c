@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/lease_clients.h"
 #include "tests/sim/model.h"

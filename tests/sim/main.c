@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/program/large_pages.h"
+#include "raftctl/lib/program/large_pages.h"
 #include "tests/sim/run_seeds.h"
 #include "tests/sim/selftest.h"
 

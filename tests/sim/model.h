@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "tests/sim/lock_model.h"
 
 #define MODEL_KEYS 256 /* k0 and up, written by clients */

@@ -4,8 +4,8 @@
 #ifndef TESTS_SIM_PARSE_MESSAGES_H
 #define TESTS_SIM_PARSE_MESSAGES_H
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
 #include "tests/sim/sim.h"
 
 #define WIRE_FRAME_LEN_MAX (WIRE_VALUE_LEN_MAX + WIRE_OVERHEAD_MAX)

@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/host/host.h"
 #include "tests/sim/alloc.h"
 #include "tests/sim/events.h"

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 #include "tests/sim/sim_server.h"
 
 uint64_t

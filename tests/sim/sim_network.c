@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/parse_messages.h"
 #include "tests/sim/sim_server.h"

@@ -1,7 +1,7 @@
 /*
  * simdisk_name.c - the file names on a simulated disk.
  */
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "tests/sim/simdisk_internal.h"
 
 /* Copy a path.  The callers have checked its length. */

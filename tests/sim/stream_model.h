@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 #define TOPICS_PARTS 4	 /* two topics with two partitions each */
 #define TOPICS_READERS 4 /* readers r0 and up with committed positions */

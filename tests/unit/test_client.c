@@ -13,9 +13,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/client/client.h"
-#include "raftctl/client/client_internal.h"
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/client_internal.h"
+#include "raftctl/lib/wire/frame.h"
 #include "tests/common/suite.h"
 
 #define SERVERS 3

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/command/coprocess.h"
+#include "raftctl/command/process/coprocess.h"
 #include "tests/common/suite.h"
 
 static struct coproc p;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/errtext.h"
+#include "raftctl/lib/base/errtext.h"
 #include "raftwal/disk.h"
 #include "tests/common/suite.h"
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/client/deadline.h"
-#include "raftctl/client/endpoint.h"
+#include "raftctl/lib/client/deadline.h"
+#include "raftctl/lib/client/endpoint.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

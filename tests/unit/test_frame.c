@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 #include "tests/common/suite.h"
 
 static void

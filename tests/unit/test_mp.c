@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "tests/common/suite.h"
 
 #define SCAN(...)                               \

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/program/output.h"
-#include "raftctl/wire/units.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/output.h"
 #include "tests/common/suite.h"
 
 static struct mp_buf b;

@@ -19,8 +19,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/clocks.h"
 #include "raftd/peer.h"
 #include "tests/common/suite.h"

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftd/scrub.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"

@@ -15,8 +15,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/wire.h"
 #include "raftd/clocks.h"
 #include "raftd/host/requests/method.h"
 #include "raftd/service.h"

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/wire/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
 #include "raftwal/identity.h"

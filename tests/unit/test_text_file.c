@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/wire/base64.h"
-#include "raftctl/wire/jsontext.h"
-#include "raftctl/wire/text_file.h"
+#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/text_file.h"
 #include "tests/common/suite.h"
 
 static struct errtext et;

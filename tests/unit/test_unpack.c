@@ -11,7 +11,7 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "raftctl/unpack/unpack.h"
+#include "raftctl/lib/unpack/unpack.h"
 #include "tests/common/hex.h"
 #include "tests/common/suite.h"
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "tests/common/suite.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/wire.h"
 #include "tests/common/suite.h"
 
 static struct wire_error

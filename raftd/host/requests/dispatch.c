@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/fetch_entries.h"
 #include "raftd/host/disk/retain_log.h"

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/wire/registry.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/wire.h"
 
 TAILQ_HEAD(interested_list, interested);
 

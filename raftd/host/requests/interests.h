@@ -15,7 +15,7 @@
 #include <bsd/sys/queue.h>
 #include <stdbool.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 struct interest;
 struct interests;
@@ -44,8 +44,8 @@ void interests_remove(struct interests *, struct interested *);
 
 /*
  * Return true if the subscriber is interested in the key.  A prefix does not
- * match the cluster's own records (raftctl/wire/registry.h), unless the prefix
- * itself begins with REGISTRY_OURS.
+ * match the cluster's own records (raftctl/lib/wire/registry.h), unless the
+ * prefix itself begins with REGISTRY_OURS.
  */
 bool interests_match(const struct interested *, struct mp_span key);
 /*

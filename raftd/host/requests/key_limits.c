@@ -18,7 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/wire/registry.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv.h"
 #include "raftd/fsm/txnargs.h"
 #include "raftd/host/disk/retain_log.h"

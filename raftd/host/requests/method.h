@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/host/requests/request.h"
 

@@ -10,8 +10,8 @@
 #ifndef RAFTD_HOST_REQUESTS_REPEATED_FIELDS_H
 #define RAFTD_HOST_REQUESTS_REPEATED_FIELDS_H
 
-#include "raftctl/wire/mp.h"
-#include "raftctl/wire/wire.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
 
 /*
  * Check all maps in the parameters, which must have passed mp_scan().  Return

@@ -3,7 +3,7 @@
  */
 #include "raftd/host/requests/reply.h"
 
-#include "raftctl/wire/frame.h"
+#include "raftctl/lib/wire/frame.h"
 
 unsigned
 reply_pack(const struct host_reply *r, struct mp_buf *b,

@@ -19,7 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/mp.h"
 
 enum request_part {
 	/* time until the server began to process the request */

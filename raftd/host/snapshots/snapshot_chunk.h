@@ -16,8 +16,8 @@
 
 #include <stdint.h>
 
-#include "raftctl/wire/frame.h"
-#include "raftctl/wire/mp.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/mp.h"
 #include "raftsnap/snapshot.h"
 
 #define CHUNK_LEN_MAX (256u * 1024)

@@ -1,0 +1,849 @@
+/*
+ * cli.c - the framework of the commands: options, requests and errors.
+ */
+#include "raftctl/cli/cli.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <getopt.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftctl/cli/late_options.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/registry.h"
+
+#define TIMEOUT_MS_DEFAULT 5000
+#define SERVER_WAIT_MS 1000 /* longest wait for one server to respond */
+
+/* Global options.  They can precede or follow the command name. */
+static const struct program_option globals[] = {
+    {"endpoints", 's', "ADDR,...", "connect to these servers (RAFT_ENDPOINTS)"},
+    {"group", 'g', "GROUP", "name or number of the Raft group (RAFT_GROUP)"},
+    {"output", 'o', "FORMAT",
+	"format: text, json, raw or fields (RAFT_OUTPUT)"},
+    {"json", 'j', NULL, "print JSON, like -o json"},
+    {"timeout", 't', "TIMEOUT",
+	"time limit for COMMAND; default 5s (RAFT_TIMEOUT)"},
+    {"encoding", 0, "FORM", "encoding of bytes in JSON: auto, base64 or hex"},
+    {"explain", 0, NULL, "print how long each part of a request took"},
+    {"help", 'h', NULL, "print this help and exit"},
+    {"version", 'V', NULL, "print the version and exit"},
+    {0},
+};
+enum {
+	ENDPOINTS,
+	GROUP,
+	OUTPUT,
+	JSON,
+	TIMEOUT,
+	ENCODING,
+	EXPLAIN,
+	HELP,
+	VERSION
+};
+
+/* ---- usage ------------------------------------------------------------ */
+
+/*
+ * Print the operands of a command, starting at `column`.  If the line becomes
+ * too long, break it before the " | " between two alternatives.
+ */
+static void
+print_args(const char *args, int column)
+{
+	int len;
+
+	for (; *args != '\0'; args += len) {
+		const char *bar = strstr(args + 1, " | ");
+
+		len = bar == NULL ? (int)strlen(args) : (int)(bar - args);
+		if (column + len > 80)
+			column = printf("\n       ") - 1;
+		column += printf("%.*s", len, args);
+	}
+}
+
+static void
+print_examples(const char *lines)
+{
+	if (*lines != '\0')
+		printf("\nexamples:\n");
+	while (*lines != '\0') {
+		int len = (int)strcspn(lines, "\n");
+
+		printf("  %.*s\n", len, lines);
+		lines += len + (lines[len] == '\n');
+	}
+}
+
+static void
+print_help(const struct cli *cli)
+{
+	const struct command *c = cli->command;
+
+	if (c != NULL) {
+		print_args(
+		    c->args, printf("usage: raftctl [OPTIONS] %s%s%s", c->name,
+				 c->options->name != NULL ? " [OPTIONS]" : "",
+				 c->args[0] != '\0' ? " " : ""));
+		printf("\n\n%s\n", c->help);
+		if (c->options->name != NULL)
+			printf("\noptions of %s:\n", c->name);
+		options_print(stdout, c->options);
+		printf("\noptions of raftctl:\n");
+		options_print(stdout, globals);
+		print_examples(cli_examples(c));
+		return;
+	}
+	printf("usage: raftctl [-s ADDR,...] [-g GROUP] [-o FORMAT | -j] "
+	       "[-t TIMEOUT]\n               COMMAND ...\n\ncommands:\n");
+	for (c = cli_command_table; c->name != NULL; c++) {
+		print_args(c->args,
+		    printf("  %s%s", c->name, c->args[0] != '\0' ? " " : ""));
+		printf("\n      %s\n", c->help);
+	}
+	printf("\noptions:\n");
+	options_print(stdout, globals);
+}
+
+/* ---- errors ----------------------------------------------------------- */
+
+static void
+print_error_json(json_t *error)
+{
+	json_t *j = json_pack("{s:o}", "error", error);
+	char *text = j == NULL ? NULL : json_dumps(j, JSON_COMPACT);
+
+	fprintf(stderr, "%s\n",
+	    text == NULL ? "{\"error\":{\"code\":\"BUG\"}}" : text);
+	free(text);
+	json_decref(j);
+}
+
+/*
+ * Return the error as JSON.  Its message begins with `subject`, for example
+ * "group 'orders': ".
+ */
+static json_t *
+error_json(const struct wire_error *e, const char *subject)
+{
+	json_t *j = output_error(e), *message = json_object_get(j, "message");
+
+	if (subject[0] != '\0')
+		(void)json_object_set_new(j, "message",
+		    json_sprintf("%s%s", subject, json_string_value(message)));
+	return j;
+}
+
+int
+cli_error(struct cli *cli, const struct wire_error *e)
+{
+	char subject[REGISTRY_NAME_MAX + 16] = "", text[WIRE_ERROR_TEXT_MAX];
+
+	if (cli->subject != NULL)
+		(void)snprintf(
+		    subject, sizeof(subject), "group '%s': ", cli->subject);
+	fflush(stdout);
+	if (cli->format == OUTPUT_JSON || cli->quiet)
+		print_error_json(error_json(e, subject));
+	else
+		fprintf(stderr, "raftctl: %s%s\n", subject,
+		    wire_error_text(e, text));
+	return wire_status_info(e->status)->exit;
+}
+
+enum wire_status
+cli_client_status(int error)
+{
+	return error == -EINVAL		? WIRE_USAGE
+	       : error == -EHOSTUNREACH ? WIRE_UNREACHABLE
+					: WIRE_BUG;
+}
+
+int
+cli_fail_file(struct cli *cli, int status, const char *verb, const char *name)
+{
+	struct wire_error e = {.status = WIRE_USAGE};
+	char reason[64];
+	json_t *j;
+
+	(void)snprintf(reason, sizeof(reason), "%s", strerror(errno));
+	reason[0] = (char)tolower((unsigned char)reason[0]);
+	(void)snprintf(e.message, sizeof(e.message), "cannot %s '%.150s': %s",
+	    verb, name, reason);
+	if (cli->format != OUTPUT_JSON) {
+		(void)cli_error(cli, &e);
+		return status;
+	}
+	j = output_error(&e);
+	(void)json_object_set_new(
+	    j, "code", json_string(status == CLI_EXIT_IO ? "IO" : "INPUT"));
+	(void)json_object_set_new(j, "exit", json_integer(status));
+	print_error_json(j);
+	return status;
+}
+
+int
+cli_fail(struct cli *cli, enum wire_status status, const char *fmt, ...)
+{
+	struct wire_error e = {.status = status};
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(e.message, sizeof(e.message), fmt, ap);
+	va_end(ap);
+	return cli_error(cli, &e);
+}
+
+int
+cli_usage(struct cli *cli, const char *fmt, ...)
+{
+	struct wire_error e = {.status = WIRE_USAGE};
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(e.message, sizeof(e.message), fmt, ap);
+	va_end(ap);
+	cli_error(cli, &e);
+	if (cli->format != OUTPUT_JSON)
+		fprintf(stderr, "raftctl: try 'raftctl%s%s --help'\n",
+		    cli->command == NULL ? "" : " ",
+		    cli->command == NULL ? "" : cli->command->name);
+	return wire_status_info(WIRE_USAGE)->exit;
+}
+
+bool
+cli_wants_record(const struct cli *cli)
+{
+	return cli->format == OUTPUT_JSON || cli->format == OUTPUT_FIELDS;
+}
+
+/* ---- options ---------------------------------------------------------- */
+
+static uint64_t
+now_ns(void)
+{
+	struct timespec ts;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
+	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
+}
+
+/*
+ * Set the time limit.  The parameter `from` names the source of the value in
+ * error messages: "-t" or "RAFT_TIMEOUT".  Return an exit status, or a negative
+ * number if the command should continue.
+ */
+static int
+set_timeout(struct cli *cli, const char *from, const char *value)
+{
+	uint64_t ms;
+
+	if (units_duration_ms(value, &ms) < 0 || ms == 0 || ms > UINT32_MAX)
+		return cli_usage(cli,
+		    "%s must be a time such as 250ms, 5s or 2m, not '%s'", from,
+		    value);
+	cli->timeout_ms = ms;
+	cli->has_timeout = true;
+	return -1;
+}
+
+static int
+set_group(struct cli *cli, const char *from, const char *value)
+{
+	uint64_t id;
+
+	if (!registry_is_name(value) &&
+	    (units_u64(value, &id) < 0 || id == 0 || id > UINT32_MAX))
+		return cli_usage(cli,
+		    "%s must be the name or the number of a group, not '%s'",
+		    from, value);
+	cli->group = value;
+	return -1;
+}
+
+static int
+set_format(struct cli *cli, const char *from, const char *value)
+{
+	if (output_format_by_name(value, &cli->format) < 0)
+		return cli_usage(cli,
+		    "%s must be text, json, raw or fields, not '%s'", from,
+		    value);
+	return -1;
+}
+
+/*
+ * Apply a global option.  Return an exit status, or a negative number if the
+ * command should continue.
+ */
+static int
+apply_global_option(struct cli *cli, int option, const char *value)
+{
+	switch (option) {
+	case ENDPOINTS:
+		cli->endpoints = value;
+		return -1;
+	case GROUP:
+		return set_group(cli, "-g", value);
+	case OUTPUT:
+		return set_format(cli, "-o", value);
+	case JSON:
+		cli->format = OUTPUT_JSON;
+		return -1;
+	case TIMEOUT:
+		return set_timeout(cli, "-t", value);
+	case ENCODING:
+		if (output_encoding_by_name(value, &cli->encoding) < 0)
+			return cli_usage(cli,
+			    "--encoding must be auto, base64 or hex, not '%s'",
+			    value);
+		return -1;
+	case EXPLAIN:
+		cli->explain = true;
+		return -1;
+	case HELP:
+		print_help(cli);
+		return output_close();
+	default:
+		printf("raftctl %s\n", raftkit_version);
+		return output_close();
+	}
+}
+
+int
+cli_next_option(struct cli *cli, int argc, char **argv)
+{
+	char error[OPTIONS_ERROR_MAX];
+	int i;
+
+	for (;;) {
+		i = options_next(
+		    cli->command == NULL ? NULL : cli->command->options,
+		    globals, false, argc, argv, error);
+		if (i == OPTIONS_END)
+			return CLI_OPERANDS;
+		if (i >= 0 && i < OPTIONS_COMMON)
+			return i;
+		cli->status =
+		    i == OPTIONS_ERROR
+			? cli_usage(cli, "%s", error)
+			: apply_global_option(cli, i - OPTIONS_COMMON, optarg);
+		if (cli->status >= 0)
+			return CLI_EXIT;
+	}
+}
+
+int
+cli_check_operands(struct cli *cli, int argc, char **argv)
+{
+	if (strcmp(argv[optind - 1], "--") == 0)
+		return -1;
+	for (int i = optind; i < argc; i++)
+		if (argv[i][0] == '-' && argv[i][1] != '\0')
+			return cli_usage(cli,
+			    "options come first: write '%s %.40s %.100s'; if "
+			    "an operand begins with '-', put '--' before all "
+			    "operands",
+			    cli->command->name, argv[i], argv[optind]);
+	return -1;
+}
+
+int
+cli_expect_no_operands(struct cli *cli, int argc, char **argv)
+{
+	if (cli_next_option(cli, argc, argv) == CLI_EXIT)
+		return cli->status;
+	if (argc != optind)
+		return cli_usage(
+		    cli, "'%s' takes no operands", cli->command->name);
+	return -1;
+}
+
+int
+cli_read_command(
+    struct cli *cli, int argc, char **argv, int at, char ***command)
+{
+	if (at == argc)
+		return -1;
+	if (strcmp(argv[at], "--") != 0)
+		return cli_usage(cli, "put '--' before the command to run");
+	if (at + 1 == argc)
+		return cli_usage(cli, "no command after '--'");
+	*command = argv + at + 1;
+	return -1;
+}
+
+/*
+ * Read the environment and the settings files.  Return an exit status, or a
+ * negative number if the command should continue.
+ */
+static int
+read_environment(struct cli *cli)
+{
+	struct errtext et = {""};
+	const char *v;
+	int r = -1;
+
+	if (settings_read(&et) < 0) {
+		fprintf(stderr, "raftctl: %s\n", et.text);
+		return CLI_EXIT_CONFIG;
+	}
+	cli->endpoints = settings_get("RAFT_ENDPOINTS");
+	v = settings_get("RAFT_OUTPUT");
+	if (v != NULL && *v != '\0')
+		r = set_format(cli, "RAFT_OUTPUT", v);
+	v = settings_get("RAFT_TIMEOUT");
+	if (r < 0 && v != NULL && *v != '\0')
+		r = set_timeout(cli, "RAFT_TIMEOUT", v);
+	v = settings_get("RAFT_GROUP");
+	if (r < 0 && v != NULL && *v != '\0')
+		r = set_group(cli, "RAFT_GROUP", v);
+	return r;
+}
+
+/* ---- requests --------------------------------------------------------- */
+
+bool
+cli_timed_out(const struct cli *cli)
+{
+	return now_ns() - cli->started_ns >= cli->timeout_ms * 1000000;
+}
+
+bool
+cli_should_retry(const struct cli *cli, enum wire_status status, bool *reported)
+{
+	int exit = wire_status_info(status)->exit;
+
+	if (cli->has_timeout ||
+	    (exit != wire_status_info(WIRE_UNREACHABLE)->exit &&
+		exit != wire_status_info(WIRE_UNKNOWN)->exit &&
+		status != WIRE_STOPPING))
+		return false;
+	if (!*reported)
+		fprintf(stderr, "raftctl: no server responds: retrying\n");
+	*reported = true;
+	return true;
+}
+
+void
+cli_restart_timeout(struct cli *cli)
+{
+	cli->started_ns = now_ns();
+}
+
+void
+cli_set_time_left(struct cli *cli, uint32_t left_ms)
+{
+	cli->started_ns = now_ns() - (cli->timeout_ms - left_ms) * 1000000;
+}
+
+void
+cli_sleep(uint32_t ms)
+{
+	struct timespec ts = {ms / 1000, (long)(ms % 1000) * 1000000};
+
+	(void)nanosleep(&ts, NULL);
+}
+
+uint32_t
+cli_left_ms(const struct cli *cli)
+{
+	uint64_t spent_ms = (now_ns() - cli->started_ns) / 1000000;
+
+	return spent_ms >= cli->timeout_ms
+		   ? 1
+		   : (uint32_t)(cli->timeout_ms - spent_ms);
+}
+
+static enum wire_status
+set_error(struct client_answer *a, enum wire_status status, const char *text)
+{
+	memset(a, 0, sizeof(*a));
+	a->status = a->error.status = status;
+	(void)snprintf(a->error.message, sizeof(a->error.message), "%s", text);
+	return status;
+}
+
+/* Connect to the cluster, unless this command is already connected. */
+static enum wire_status
+connect_cli(struct cli *cli, struct client_answer *a)
+{
+	const uint32_t left = cli_left_ms(cli), server_wait_ms = left / 3 + 1;
+	struct client_config config = {.endpoints = cli->endpoints,
+	    .group = cli->group,
+	    .first = cli->first,
+	    .lookup_ms = left,
+	    /* Leave time to try the next server if the first does not
+	     * respond. */
+	    .connect_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
+							  : SERVER_WAIT_MS,
+	    .greet_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
+							: SERVER_WAIT_MS,
+	    .explain = cli->explain};
+	struct errtext et = {""};
+	int r;
+
+	if (cli->sync != NULL)
+		return WIRE_OK;
+	if (cli->endpoints == NULL || cli->endpoints[0] == '\0')
+		return set_error(a, WIRE_USAGE,
+		    "no server given: use -s ADDR or set RAFT_ENDPOINTS");
+	r = client_sync_open(&config, &cli->sync, &et);
+	if (r == 0)
+		return WIRE_OK;
+	return set_error(a, cli_client_status(r),
+	    et.text[0] != '\0' ? et.text : strerror(-r));
+}
+
+/*
+ * Mark an error as retryable if it occurred because the server runs an earlier
+ * release.  An old server rejects newer options and methods, although they are
+ * valid.  A retry makes sense, because the request will succeed after all
+ * servers are upgraded.
+ */
+static void
+correct_old_server_error(const char *method, struct client_answer *a)
+{
+	char message[sizeof(a->error.message)];
+
+	if (a->status == WIRE_OK || !wire_is_older(method, &a->error))
+		return;
+	memcpy(message, a->error.message, sizeof(message));
+	a->status = a->error.status = WIRE_BUSY;
+	(void)snprintf(a->error.message, sizeof(a->error.message),
+	    "the server runs an earlier release%s%.200s",
+	    a->error.cause[0] == '\0' ? ": " : "",
+	    a->error.cause[0] == '\0' ? message : "");
+}
+
+enum wire_status
+cli_try_call(struct cli *cli, const char *method, const struct mp_buf *params,
+    unsigned flags, uint64_t limit_ms, struct client_answer *a)
+{
+	struct mp_buf options;
+	uint32_t left;
+
+	if (connect_cli(cli, a) != WIRE_OK)
+		return a->status;
+	mp_buf_init(&options);
+	if (params == NULL) {
+		mp_put_array(&options, 1);
+		mp_put_map(&options, 0);
+		params = &options;
+	}
+	left = cli_left_ms(cli);
+	if (left > limit_ms)
+		left = (uint32_t)limit_ms;
+	if (params->failed)
+		(void)set_error(a, WIRE_BUG, "out of memory");
+	else {
+		(void)client_sync_call(cli->sync, method,
+		    mp_span(params->data, params->len), flags, left, a);
+		correct_old_server_error(method, a);
+		if (cli->explain)
+			cli_print_times(cli, method, a->endpoint);
+	}
+	mp_buf_release(&options);
+	return a->status;
+}
+
+enum wire_status
+cli_call(struct cli *cli, const char *method, const struct mp_buf *params,
+    unsigned flags, struct client_answer *a)
+{
+	if (cli_try_call(cli, method, params, flags, UINT32_MAX, a) != WIRE_OK)
+		cli_error(cli, &a->error);
+	return a->status;
+}
+
+enum wire_status
+cli_try_get(struct cli *cli, const char *key, uint64_t limit_ms,
+    struct client_answer *a)
+{
+	struct mp_buf params;
+
+	mp_buf_init(&params);
+	mp_put_array(&params, 2);
+	mp_put_bin(&params, key, strlen(key));
+	mp_put_map(&params, 0);
+	(void)cli_try_call(cli, "get", &params, CLIENT_READ, limit_ms, a);
+	mp_buf_release(&params);
+	return a->status;
+}
+
+const char *
+cli_verb(int *argc, char ***argv)
+{
+	if (optind == *argc)
+		return NULL;
+	*argc -= optind;
+	*argv += optind;
+	optind = 0;
+	return **argv;
+}
+
+uint32_t
+cli_group(const struct cli *cli)
+{
+	return cli->sync != NULL ? client_sync_group(cli->sync) : 1;
+}
+
+int
+cli_check_request_id(struct cli *cli, const char *id)
+{
+	if (id[0] == '\0' || strlen(id) > CLI_REQUEST_ID_MAX)
+		return cli_usage(cli, "--request-id must be 1 to %d bytes long",
+		    CLI_REQUEST_ID_MAX);
+	return -1;
+}
+
+void
+cli_put_write_options(struct mp_buf *b, uint32_t count, const char *request_id)
+{
+	char session[CLI_REQUEST_ID_MAX + 4];
+
+	mp_put_map(b, count + (request_id == NULL ? 0 : 2));
+	if (request_id == NULL)
+		return;
+	(void)snprintf(session, sizeof(session), "id:%s", request_id);
+	mp_put_kv_str(b, "session", session);
+	mp_put_kv_u64(b, "seq", 1);
+}
+
+int
+cli_parse_if_lock(struct cli *cli, const char *arg, struct cli_if_lock *l)
+{
+	const char *at = strrchr(arg, '=');
+
+	if (at == NULL || at == arg || units_u64(at + 1, &l->token) < 0)
+		return cli_usage(
+		    cli, "--if-lock must be NAME=TOKEN, not '%s'", arg);
+	l->name = arg;
+	l->name_len = (size_t)(at - arg);
+	return -1;
+}
+
+void
+cli_put_if_lock(struct mp_buf *b, const struct cli_if_lock *l)
+{
+	if (l->name == NULL)
+		return;
+	mp_put_kv_bin(b, "if_lock", l->name, l->name_len);
+	mp_put_kv_u64(b, "if_token", l->token);
+}
+
+enum wire_status
+cli_write(struct cli *cli, const char *method, const struct mp_buf *params,
+    const char *request_id, struct client_answer *a)
+{
+	if (cli_try_call(cli, method, params,
+		request_id == NULL ? CLIENT_SESSION : CLIENT_IDEMPOTENT,
+		UINT32_MAX, a) == WIRE_OK)
+		return WIRE_OK;
+	/* Replace the server's message, because it mentions a sequence number,
+	 * which the user never sees.  The client sends the --request-id in the
+	 * session name, always with sequence number 1. */
+	if (request_id != NULL && a->error.reason == WIRE_REASON_REUSED)
+		(void)snprintf(a->error.message, sizeof(a->error.message),
+		    "--request-id '%s' was already used for a different "
+		    "request",
+		    request_id);
+	(void)cli_error(cli, &a->error);
+	return a->status;
+}
+
+/* ---- reads ------------------------------------------------------------ */
+
+int
+cli_set_read_mode(struct cli *cli, struct cli_read *r, const char *mode)
+{
+	if (strcmp(mode, "linearizable") != 0 && strcmp(mode, "lease") != 0 &&
+	    strcmp(mode, "stale") != 0)
+		return cli_usage(cli,
+		    "--read must be linearizable, lease or stale, not '%s'",
+		    mode);
+	r->mode = mode;
+	return -1;
+}
+
+int
+cli_set_max_stale(struct cli *cli, struct cli_read *r, const char *value)
+{
+	if (units_duration_ms(value, &r->max_stale_ms) < 0)
+		return cli_usage(cli,
+		    "--max-stale must be a time such as 250ms, 5s or 2m, not "
+		    "'%s'",
+		    value);
+	r->bounded = true;
+	return -1;
+}
+
+bool
+cli_reads_stale(const struct cli_read *r)
+{
+	return r->bounded || (r->mode != NULL && strcmp(r->mode, "stale") == 0);
+}
+
+int
+cli_check_read(struct cli *cli, const struct cli_read *r)
+{
+	if (r->bounded && r->mode != NULL && strcmp(r->mode, "stale") != 0)
+		return cli_usage(cli,
+		    "--max-stale cannot be combined with --read=%s", r->mode);
+	return -1;
+}
+
+uint32_t
+cli_read_count(const struct cli_read *r)
+{
+	return (uint32_t)(r->mode != NULL || r->bounded) + r->bounded;
+}
+
+void
+cli_put_read(struct mp_buf *b, const struct cli_read *r)
+{
+	if (r->mode != NULL || r->bounded)
+		mp_put_kv_str(b, "read", r->mode != NULL ? r->mode : "stale");
+	if (r->bounded)
+		mp_put_kv_u64(b, "max_stale", r->max_stale_ms);
+}
+
+/* ---- main program ----------------------------------------------------- */
+
+const struct command *
+cli_commands(void)
+{
+	return cli_command_table;
+}
+
+const struct program_option *
+cli_globals(void)
+{
+	return globals;
+}
+
+const struct command *
+cli_find_command(const char *name)
+{
+	for (const struct command *c = cli_command_table; c->name != NULL; c++)
+		if (strcmp(c->name, name) == 0)
+			return c;
+	return NULL;
+}
+
+/*
+ * Return true if `word` is `name` with one typo: a wrong, missing or extra
+ * letter, or two swapped letters.
+ */
+static bool
+is_typo(const char *word, const char *name)
+{
+	size_t a = strlen(word), b = strlen(name);
+
+	for (; a > 0 && b > 0 && *word == *name; a--, b--) {
+		word++;
+		name++;
+	}
+	while (a > 0 && b > 0 && word[a - 1] == name[b - 1]) {
+		a--;
+		b--;
+	}
+	return (a <= 1 && b <= 1) ||
+	       (a == 2 && b == 2 && word[0] == name[1] && word[1] == name[0]);
+}
+
+static int
+fail_unknown_command(struct cli *cli, const char *word)
+{
+	/* Command names from other programs, with their raftctl equivalents.
+	 * Without a hint, a user who typed 'rm' might try 'remove', which
+	 * removes a server. */
+	static const char *const known[][2] = {{"rm", "del"}, {"delete", "del"},
+	    {"cat", "get"}, {"list", "ls"}, {"keys", "ls"}};
+	const char *name = NULL;
+
+	for (const struct command *c = cli_command_table; c->name != NULL; c++)
+		if (name == NULL && is_typo(word, c->name))
+			name = c->name;
+	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+		if (strcmp(word, known[i][0]) == 0)
+			name = known[i][1];
+	if (name == NULL)
+		return cli_usage(cli, "unknown command '%s'", word);
+	return cli_usage(
+	    cli, "unknown command '%s'; did you mean '%s'?", word, name);
+}
+
+/* Run `help` or `help COMMAND`. */
+static int
+print_command_help(struct cli *cli, const char *name)
+{
+	if (name != NULL && (cli->command = cli_find_command(name)) == NULL)
+		return fail_unknown_command(cli, name);
+	print_help(cli);
+	return output_close();
+}
+
+static int
+run_command(struct cli *cli, int argc, char **argv)
+{
+	int first, status;
+
+	if (cli_next_option(cli, argc, argv) == CLI_EXIT)
+		return cli->status;
+	if (optind == argc)
+		return cli_usage(cli, "no command given");
+	if (strcmp(argv[optind], "help") == 0)
+		return print_command_help(cli, argv[optind + 1]);
+	cli->command = cli_find_command(argv[optind]);
+	if (cli->command == NULL)
+		return fail_unknown_command(cli, argv[optind]);
+	first = optind;
+	status = late_options_move(cli, argc - first, argv + first);
+	if (status >= 0)
+		return status;
+	/* make getopt_long() read the options after the name of the command */
+	optind = 0;
+	return cli->command->run(cli, argc - first, argv + first);
+}
+
+int
+cli_main(int argc, char **argv)
+{
+	struct cli cli = {.timeout_ms = TIMEOUT_MS_DEFAULT};
+	int status, closed;
+
+	opterr = 0;
+	cli.started_ns = now_ns();
+	child_ignore(SIGPIPE);
+	status = read_environment(&cli);
+	if (status < 0)
+		status = run_command(&cli, argc, argv);
+	client_sync_close(cli.sync);
+	closed = output_close();
+	return closed != 0 ? closed : status;
+}
+
+int
+cli_run_line(const struct cli *base, int argc, char **argv)
+{
+	struct cli cli = *base;
+	int status, closed;
+
+	cli.command = NULL;
+	cli.sync = NULL;
+	cli.started_ns = now_ns();
+	optind = 0;
+	status = run_command(&cli, argc, argv);
+	client_sync_close(cli.sync);
+	closed = output_close();
+	return closed != 0 ? closed : status;
+}

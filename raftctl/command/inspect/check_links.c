@@ -1,0 +1,164 @@
+/*
+ * check_links.c - report the connections between servers that fail, for
+ * `doctor`, `health` and `status`.
+ */
+#include "raftctl/command/inspect/check_links.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/lib/base/jsontext.h"
+
+/*
+ * While a server serves requests, ignore failures that are shorter than this.
+ * Connections also fail for a moment when a member restarts.
+ */
+#define LASTING_MS 3000
+
+/* The server whose status is being checked. */
+struct view {
+	struct findings *findings;
+	json_t *status, *members;
+	long long id;
+	char what[32];
+	bool is_ready;
+	bool is_cut_off;  /* a connection from or to a member is missing */
+	bool has_foreign; /* a member belongs to another cluster */
+};
+
+/* Return a string of a record, or "" if it is missing. */
+static const char *
+get_text(json_t *record, const char *key)
+{
+	const char *text = json_string_value(json_object_get(record, key));
+
+	return text != NULL ? text : "";
+}
+
+static const char *
+advice_separator(json_t *record)
+{
+	return get_text(record, "advice")[0] != '\0' ? "; " : "";
+}
+
+static bool
+is_member(const struct view *v, long long id)
+{
+	json_t *m;
+	size_t i;
+
+	json_array_foreach(v->members, i, m)
+	{
+		if (jsontext_integer(m, "id") == id)
+			return true;
+	}
+	return false;
+}
+
+static void
+check_link(struct view *v, json_t *link)
+{
+	long long id = jsontext_integer(link, "id");
+	const char *address = get_text(link, "address");
+	const char *ip = get_text(link, "ip"), *error = get_text(link, "error");
+	char what[32];
+
+	if (!is_member(v, id) ||
+	    (v->is_ready && jsontext_integer(link, "for_ms") < LASTING_MS))
+		return;
+	(void)snprintf(what, sizeof(what), "member %lld", id);
+	if (!json_is_true(json_object_get(link, "outgoing"))) {
+		v->is_cut_off = true;
+		v->has_foreign |= strstr(error, "another cluster") != NULL;
+		add_finding(v->findings, what, false,
+		    "server %lld cannot connect to %s%s%s%s: %s%s%s", v->id,
+		    address, ip[0] != '\0' ? " (" : "", ip,
+		    ip[0] != '\0' ? ")" : "", error, advice_separator(link),
+		    get_text(link, "advice"));
+	} else if (!json_is_true(json_object_get(link, "incoming"))) {
+		v->is_cut_off = true;
+		add_finding(v->findings, what, false,
+		    "server %lld connects to %s, but the member does not "
+		    "connect back to %s; check that no firewall blocks this "
+		    "address, and run 'raftctl doctor' on the member's machine",
+		    v->id, address, get_text(v->status, "address"));
+	} else if (!v->is_ready)
+		add_finding(v->findings, what, true,
+		    "server %lld is connected to %s", v->id, address);
+}
+
+/*
+ * Report a refused connection.  Any program can connect to the port, so a
+ * refusal alone is not a problem.  It is one if a connection is missing, or if
+ * the other side is a server that keeps trying.
+ */
+static void
+check_refusal(const struct view *v, json_t *r)
+{
+	bool is_server = json_is_integer(json_object_get(r, "id"));
+	bool is_lasting = jsontext_integer(r, "for_ms") >= LASTING_MS;
+	const char *from =
+	    is_server ? " when that server connects from " : " from ";
+	char who[200] = "a connection";
+
+	if (is_server)
+		(void)snprintf(who, sizeof(who), "server %lld (%s)",
+		    (long long)jsontext_integer(r, "id"),
+		    get_text(r, "address"));
+	add_finding(v->findings, v->what,
+	    v->is_ready && !v->is_cut_off && !(is_server && is_lasting),
+	    "%s %s%s%s: %s%s%s",
+	    is_server ? "it refuses" : "the handshake fails for", who,
+	    get_text(r, "from")[0] != '\0' ? from : "", get_text(r, "from"),
+	    get_text(r, "error"), advice_separator(r), get_text(r, "advice"));
+}
+
+/* Print the members, so that the user can compare the lists of the servers. */
+static void
+add_member_list(const struct view *v)
+{
+	char list[FINDING_LEN_MAX / 2] = "";
+	size_t i, len;
+	json_t *m;
+
+	json_array_foreach(v->members, i, m)
+	{
+		len = strlen(list);
+		(void)snprintf(list + len, sizeof(list) - len, "%s%lld=%s",
+		    i > 0 ? "," : "", (long long)jsontext_integer(m, "id"),
+		    get_text(m, "address"));
+	}
+	add_finding(v->findings, "cluster", false,
+	    "server %lld has the members %s; compare this list with the other "
+	    "servers",
+	    v->id, list);
+}
+
+void
+check_links(struct findings *f, json_t *status)
+{
+	struct view v = {.findings = f,
+	    .status = status,
+	    .members =
+		json_object_get(json_object_get(status, "config"), "members"),
+	    .id = jsontext_integer(status, "id"),
+	    .is_ready = json_is_true(json_object_get(status, "ready"))};
+	json_t *item;
+	size_t i;
+
+	(void)snprintf(v.what, sizeof(v.what), "server %lld", v.id);
+	json_array_foreach(json_object_get(status, "links"), i, item)
+	    check_link(&v, item);
+	json_array_foreach(json_object_get(status, "refused"), i, item)
+	    check_refusal(&v, item);
+	if (v.has_foreign)
+		add_member_list(&v);
+	if (v.is_ready && !v.is_cut_off)
+		return;
+	json_array_foreach(json_object_get(status, "hints"), i, item)
+	{
+		if (json_is_string(item))
+			add_finding(
+			    f, v.what, false, "%s", json_string_value(item));
+	}
+}

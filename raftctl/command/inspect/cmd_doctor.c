@@ -1,0 +1,405 @@
+/*
+ * cmd_doctor.c - doctor: find the problems of a cluster and their causes.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/check_groups.h"
+#include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/lib/base/jsontext.h"
+
+#define CLOCK_WRONG_MS 2000
+#define ENDPOINT_SOURCES "-s, RAFT_ENDPOINTS or client.conf"
+
+/*
+ * Check that a server's address matches the cluster configuration.  The other
+ * servers connect to the configured address.
+ */
+static void
+check_address(struct findings *f, const char *what, json_t *status)
+{
+	json_t *config = json_object_get(status, "config"), *m;
+	const char *is = json_string_value(json_object_get(status, "address"));
+	const char *configured;
+	size_t i;
+
+	json_array_foreach(json_object_get(config, "members"), i, m)
+	{
+		configured = json_string_value(json_object_get(m, "address"));
+		if (jsontext_integer(m, "id") ==
+			jsontext_integer(status, "id") &&
+		    is != NULL && configured != NULL &&
+		    strcmp(is, configured) != 0)
+			add_finding(f, what, false,
+			    "its address is %s, but the cluster configuration "
+			    "lists %s; if all addresses changed, see "
+			    "raftkit-operations(7)",
+			    is, configured);
+	}
+}
+
+/*
+ * Check how long a certificate remains valid.  `key` is client_cert_days or
+ * peer_cert_days.
+ */
+static void
+check_certificate(struct findings *f, const char *what, json_t *status,
+    const char *key, const char *peers)
+{
+	json_t *days = json_object_get(status, key);
+	long long left = json_integer_value(days);
+
+	if (!json_is_integer(days) || left >= WIRE_CERT_DAYS)
+		return;
+	if (left < 0)
+		add_finding(f, what, false,
+		    "its certificate for %s has expired", peers);
+	else
+		add_finding(f, what, false,
+		    "its certificate for %s expires in %lld days", peers, left);
+}
+
+/*
+ * Report slow requests only if the average covers at least this many requests.
+ * An average of fewer requests is unreliable, because they may all have waited
+ * for an election.
+ */
+#define REQUESTS_MIN 10
+
+static void
+check_request_times(
+    struct findings *f, const char *what, json_t *status, const char *kind)
+{
+	json_t *spent =
+	    json_object_get(json_object_get(status, "spent_ms"), kind);
+	double mean = json_number_value(json_object_get(spent, "mean")), most;
+	const char *part = slowest_request_part(status, kind, &most);
+
+	if (part != NULL && mean > WIRE_SLOW_MS &&
+	    json_integer_value(json_object_get(spent, "count")) >= REQUESTS_MIN)
+		add_finding(f, what, false,
+		    "slow %ss: the recent average is %.0f ms, with %.0f ms "
+		    "spent in '%s'; 'raftctl --explain' shows the breakdown "
+		    "for a single request",
+		    kind, mean, most, part);
+}
+
+/* Return the advice to append to the reason for a failed query, or "". */
+static const char *
+advise_on_query(const char *why)
+{
+	if (strstr(why, "cannot connect to ") == NULL ||
+	    (strstr(why, ": refused") == NULL &&
+		strstr(why, ": no such file") == NULL))
+		return "";
+	return "; raftd does not run there, or listens on another address: "
+	       "read its log on that machine with journalctl -u 'raftd@*'";
+}
+
+static void
+check_server(struct findings *f, const struct member_answer_row *row)
+{
+	json_t *st = row->status, *unsafe, *p99, *setting;
+	char what[300];
+	size_t i;
+
+	if (row->id != 0)
+		(void)snprintf(what, sizeof(what), "server %llu",
+		    (unsigned long long)row->id);
+	else
+		(void)snprintf(what, sizeof(what), "server %s", row->endpoint);
+	if (st == NULL) {
+		add_finding(f, what, false, "%s%s", error_reason(&row->error),
+		    advise_on_query(error_reason(&row->error)));
+		return;
+	}
+	add_finding(f, what, true, "%s in term %lld, %lld entries to apply",
+	    json_string_value(json_object_get(st, "role")),
+	    (long long)jsontext_integer(st, "term"),
+	    (long long)(jsontext_integer(st, "commit") -
+			jsontext_integer(st, "applied")));
+	p99 = json_object_get(json_object_get(st, "fsync_ms"), "p99");
+	if (json_is_number(p99) && json_number_value(p99) > WIRE_SLOW_MS)
+		add_finding(f, what, false,
+		    "slow disk: 1%% of the syncs take %.0f ms or more",
+		    json_number_value(p99));
+	check_request_times(f, what, st, "write");
+	check_request_times(f, what, st, "read");
+	add_server_problems(f, row);
+	check_links(f, st);
+	unsafe = json_object_get(st, "unsafe");
+	if (json_array_size(unsafe) > 0)
+		add_finding(f, what, false, "runs with --unsafe-%s",
+		    json_string_value(json_array_get(unsafe, 0)));
+	json_array_foreach(json_object_get(st, "restart_for"), i, setting)
+	    add_finding(f, what, false,
+		"the setting '%s' has changed in the configuration file and "
+		"needs a restart to take effect",
+		json_string_value(setting));
+	check_address(f, what, st);
+	check_certificate(f, what, st, "client_cert_days", "clients");
+	check_certificate(f, what, st, "peer_cert_days", "other servers");
+}
+
+/*
+ * Warn of endpoints of this client that do not lead to a member.  They are no
+ * fault of the cluster, so they do not change the exit status.
+ */
+static void
+check_endpoints(struct findings *f, const struct member_answers *s)
+{
+	const char *endpoint;
+	json_t *why;
+
+	json_object_foreach(s->stray, endpoint, why)
+	    add_finding(f, "endpoint", true,
+		"%s leads to no member (%s)%s; if the address is outdated, "
+		"remove it from " ENDPOINT_SOURCES,
+		endpoint, json_string_value(why),
+		advise_on_query(json_string_value(why)));
+}
+
+static int
+compare_i64(const void *a, const void *b)
+{
+	int64_t x, y;
+
+	memcpy(&x, a, sizeof(x));
+	memcpy(&y, b, sizeof(y));
+	return x < y ? -1 : x > y;
+}
+
+/* Compare each clock with the median of all clocks. */
+static void
+check_clocks(struct findings *f, const struct member_answers *s)
+{
+	int64_t *ahead = calloc(s->count + 1, sizeof(*ahead)), off_ms;
+	unsigned n = 0;
+	char what[32];
+
+	if (ahead == NULL)
+		return;
+	for (unsigned i = 0; i < s->count; i++)
+		if (json_object_get(s->rows[i].status, "time_ms") != NULL)
+			ahead[n++] = s->rows[i].ahead_ms;
+	qsort(ahead, n, sizeof(*ahead), compare_i64);
+	for (unsigned i = 0; i < s->count; i++) {
+		const struct member_answer_row *row = &s->rows[i];
+
+		if (json_object_get(row->status, "time_ms") == NULL)
+			continue;
+		off_ms = row->ahead_ms - ahead[n / 2];
+		if (llabs(off_ms) <= CLOCK_WRONG_MS)
+			continue;
+		(void)snprintf(what, sizeof(what), "server %llu",
+		    (unsigned long long)row->id);
+		add_finding(f, what, false, "its clock is %lld s %s the others",
+		    llabs(off_ms) / 1000, off_ms > 0 ? "ahead of" : "behind");
+	}
+	free(ahead);
+}
+
+/* Report servers that run different versions, which is normal in an upgrade. */
+static void
+check_versions(struct findings *f, const struct member_answers *s)
+{
+	const struct member_answer_row *first = NULL;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		const struct member_answer_row *row = &s->rows[i];
+		json_t *version = json_object_get(row->status, "version");
+
+		if (version == NULL)
+			continue;
+		if (first == NULL)
+			first = row;
+		else if (json_equal(version,
+			     json_object_get(first->status, "version")) != 1)
+			add_finding(f, "version", true,
+			    "server %llu runs version %s, but server %llu runs "
+			    "another version",
+			    (unsigned long long)row->id,
+			    json_string_value(version),
+			    (unsigned long long)first->id);
+	}
+}
+
+/* Check the network between the servers, as measured by the leader. */
+static void
+check_network(struct cli *cli, struct findings *f)
+{
+	struct wire_error e;
+	json_t *members = call_for_json(cli, "members", &e), *m, *trip;
+	char what[32];
+	size_t i;
+
+	json_array_foreach(members, i, m)
+	{
+		trip = json_object_get(m, "rtt_ms");
+		if (!json_is_number(trip) ||
+		    json_number_value(trip) < WIRE_SLOW_MS)
+			continue;
+		(void)snprintf(what, sizeof(what), "member %lld",
+		    (long long)jsontext_integer(m, "id"));
+		add_finding(f, what, false,
+		    "slow network, or a busy server: the round trip from the "
+		    "leader takes %.0f ms",
+		    json_number_value(trip));
+	}
+	json_decref(members);
+}
+
+/* Find servers that have applied the same entries but have different states. */
+static void
+check_digests(struct findings *f, const struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		for (unsigned j = 0; j < i; j++) {
+			json_t *a = s->rows[i].status, *b = s->rows[j].status;
+
+			if (a == NULL || b == NULL ||
+			    jsontext_integer(a, "applied") !=
+				jsontext_integer(b, "applied") ||
+			    json_equal(json_object_get(a, "digest"),
+				json_object_get(b, "digest")) == 1)
+				continue;
+			add_finding(f, "state", false,
+			    "the states of servers %lld and %lld differ at "
+			    "index %lld",
+			    (long long)jsontext_integer(b, "id"),
+			    (long long)jsontext_integer(a, "id"),
+			    (long long)jsontext_integer(a, "applied"));
+		}
+}
+
+/*
+ * Find servers that belong to different clusters.  Such servers ignore each
+ * other, and report only that they have no leader.
+ */
+static void
+check_clusters(struct findings *f, const struct member_answers *s)
+{
+	const struct member_answer_row *first = NULL;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		const struct member_answer_row *row = &s->rows[i];
+
+		if (row->status == NULL)
+			continue;
+		if (first == NULL)
+			first = row;
+		if (json_equal(json_object_get(first->status, "cluster"),
+			json_object_get(row->status, "cluster")) != 1)
+			add_finding(f, "cluster", false,
+			    "server %llu is not in the same cluster as server "
+			    "%llu: 'bootstrap' or 'cluster' differed at their "
+			    "first start, or they were restored with different "
+			    "snapshots or options; empty the directory of the "
+			    "server that was set up incorrectly, and set it up "
+			    "again with matching options",
+			    (unsigned long long)row->id,
+			    (unsigned long long)first->id);
+	}
+}
+
+/* Check that a majority of the servers responds. */
+static void
+check_quorum(struct findings *f, const struct member_answers *s)
+{
+	unsigned up = 0, members = s->count;
+	bool serves = false;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		if (s->rows[i].status == NULL)
+			continue;
+		up++;
+		serves |=
+		    json_is_true(json_object_get(s->rows[i].status, "ready"));
+		if (!s->members_known)
+			members = (unsigned)jsontext_integer(
+			    s->rows[i].status, "members");
+	}
+	/* A server that was never added to a cluster knows no members. */
+	if (members == 0)
+		return;
+	/* A ready server proves that a majority is working.  This client just
+	 * cannot reach that majority, for example because the client has no
+	 * certificate. */
+	if (serves && up * 2 <= members)
+		add_finding(f, "quorum", true,
+		    "only %u of %u servers respond to this client, but a "
+		    "majority responds to the leader",
+		    up, members);
+	else
+		add_finding(f, "quorum", up * 2 > members,
+		    "%u of %u servers respond, %u are needed", up, members,
+		    members / 2 + 1);
+}
+
+static bool
+has_response(const struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL)
+			return true;
+	return s->members_known;
+}
+
+/* Report that no endpoint responds.  The cluster itself may be healthy. */
+static void
+report_no_response(struct findings *f, const struct member_answers *s)
+{
+	add_finding(f, "endpoint", false,
+	    "no endpoint responds; if raftd runs and an address is outdated, "
+	    "correct it in " ENDPOINT_SOURCES);
+	if (s->count > 1)
+		check_quorum(f, s);
+	else
+		add_finding(f, "quorum", false,
+		    "unknown, because the only endpoint does not respond");
+}
+
+static void
+check_cluster(
+    struct cli *cli, struct findings *f, const struct member_answers *s)
+{
+	struct wire_error e;
+
+	check_endpoints(f, s);
+	check_clusters(f, s);
+	check_quorum(f, s);
+	check_digests(f, s);
+	check_clocks(f, s);
+	check_versions(f, s);
+	check_leadership(cli, f, &e);
+	check_network(cli, f);
+	check_groups(cli, f, s, CHECK_ALL);
+}
+
+int
+cmd_doctor(struct cli *cli, int argc, char **argv)
+{
+	struct findings f = {json_array(), false};
+	struct member_answers s = {0};
+	struct wire_error e = {0};
+	int status;
+
+	status = cli_expect_no_operands(cli, argc, argv);
+	if (status < 0 && query_members(cli, "status", &s, &e) != WIRE_OK)
+		status = cli_error(cli, &e);
+	if (status < 0) {
+		for (unsigned i = 0; i < s.count; i++)
+			check_server(&f, &s.rows[i]);
+		if (has_response(&s))
+			check_cluster(cli, &f, &s);
+		else
+			report_no_response(&f, &s);
+		status = findings_print(cli, &f);
+	}
+	member_answers_release(&s);
+	json_decref(f.list);
+	return status;
+}

@@ -1,0 +1,216 @@
+/*
+ * cmd_hash.c - hash: print a digest of one server's state, or compare all
+ * members.
+ */
+#include "raftctl/command/commands.h"
+#include "raftctl/command/members/query_members.h"
+
+#define HASH_POLL_MS 20
+
+static const struct output_column hash_columns[] = {
+    {"ID", "id"},
+    {"ENDPOINT", "endpoint"},
+    {"GROUP", "group"},
+    {"REV", "rev"},
+    {"DIGEST", "digest"},
+    {"OK", "ok"},
+    {"ERROR", "error.message"},
+    {"CAUSE", "error.cause"},
+    {0},
+};
+
+static json_t *
+hash_record(json_t *status, bool ok)
+{
+	return json_pack("{s:O?, s:O?, s:O?, s:O?, s:b}", "id",
+	    json_object_get(status, "id"), "group",
+	    json_object_get(status, "group"), "rev",
+	    json_object_get(status, "rev"), "digest",
+	    json_object_get(status, "digest"), "ok", ok);
+}
+
+static bool
+is_equal(const struct member_answer_row *a, const struct member_answer_row *b,
+    const char *key)
+{
+	return json_equal(json_object_get(a->status, key),
+		   json_object_get(b->status, key)) == 1;
+}
+
+/*
+ * Return the JSON object that holds a server's state digest as of entry
+ * `index`.  Return NULL if the server no longer knows this digest.  The result
+ * belongs to `answer`.
+ */
+static json_t *
+digest_at(json_t *answer, json_int_t index)
+{
+	json_t *mark;
+	size_t i;
+
+	if (json_integer_value(json_object_get(answer, "index")) == index)
+		return answer;
+	json_array_foreach(json_object_get(answer, "marks"), i, mark)
+	{
+		if (json_integer_value(json_object_get(mark, "index")) == index)
+			return mark;
+	}
+	return NULL;
+}
+
+static bool
+all_have_digest(const struct member_answers *s, json_int_t index)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL &&
+		    digest_at(s->rows[i].status, index) == NULL)
+			return false;
+	return true;
+}
+
+/*
+ * Return the highest log index at which every responding server has a state
+ * digest, or 0 if there is no such index.
+ */
+static json_int_t
+common_index(const struct member_answers *s)
+{
+	json_int_t index, best = 0;
+	json_t *first = NULL, *mark;
+	size_t i;
+
+	for (unsigned k = 0; k < s->count && first == NULL; k++)
+		first = s->rows[k].status;
+	index = json_integer_value(json_object_get(first, "index"));
+	if (all_have_digest(s, index))
+		best = index;
+	json_array_foreach(json_object_get(first, "marks"), i, mark)
+	{
+		index = json_integer_value(json_object_get(mark, "index"));
+		if (index > best && all_have_digest(s, index))
+			best = index;
+	}
+	return best;
+}
+
+/*
+ * In each response, replace "rev" and "digest" with the values that the server
+ * had at log index `index`.
+ */
+static void
+use_digests_at(struct member_answers *s, json_int_t index)
+{
+	json_t *answer, *then;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		answer = s->rows[i].status;
+		then = answer != NULL ? digest_at(answer, index) : NULL;
+		if (then == NULL || then == answer)
+			continue;
+		(void)json_object_set(
+		    answer, "rev", json_object_get(then, "rev"));
+		(void)json_object_set(
+		    answer, "digest", json_object_get(then, "digest"));
+	}
+}
+
+/*
+ * Return true if more than half of the responding servers have the same digest
+ * as `row`.
+ */
+static bool
+has_majority_digest(
+    const struct member_answers *s, const struct member_answer_row *row)
+{
+	unsigned equal = 0, answered = 0;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		if (s->rows[i].status == NULL)
+			continue;
+		answered++;
+		equal += is_equal(row, &s->rows[i], "digest");
+	}
+	return equal * 2 > answered;
+}
+
+static int
+print_hashes(struct cli *cli, const struct member_answers *s)
+{
+	struct output_table t;
+	const struct member_answer_row *row;
+	bool ok, all_ok = true;
+
+	output_begin(&t, cli->format, hash_columns);
+	for (unsigned i = 0; i < s->count; i++) {
+		row = &s->rows[i];
+		ok = row->status != NULL && has_majority_digest(s, row);
+		all_ok = all_ok && ok;
+		output_record(&t, row->status == NULL
+				      ? member_answer_record(row)
+				      : hash_record(row->status, ok));
+	}
+	output_end(&t);
+	return all_ok ? 0 : 1;
+}
+
+static bool
+no_response(const struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].status != NULL)
+			return false;
+	return true;
+}
+
+static int
+hash_all(struct cli *cli)
+{
+	struct member_answers s;
+	struct wire_error e;
+	json_int_t index;
+	int status = -1;
+	bool answered, before = false;
+
+	while (status < 0) {
+		answered = query_members(cli, "hash", &s, &e) == WIRE_OK;
+		/* If no server responds, report the error.  Make an exception
+		 * if an earlier round got responses and the time limit has
+		 * passed, because then the last request probably just ran out
+		 * of time. */
+		if (!answered && !(before && cli_timed_out(cli)))
+			status = cli_error(cli, &e);
+		else if (answered &&
+			 ((index = common_index(&s)) > 0 || no_response(&s))) {
+			use_digests_at(&s, index);
+			status = print_hashes(cli, &s);
+		} else if (cli_timed_out(cli))
+			status = cli_fail(cli, WIRE_TIMEOUT,
+			    "timeout: cannot compare the hashes: the servers "
+			    "did not report them for the same log index");
+		before = true;
+		member_answers_release(&s);
+		if (status < 0)
+			cli_sleep(HASH_POLL_MS);
+	}
+	return status;
+}
+
+int
+cmd_hash(struct cli *cli, int argc, char **argv)
+{
+	json_t *j;
+	bool all;
+	int status;
+
+	status = query_parse_options(cli, argc, argv, &all);
+	if (status >= 0)
+		return status;
+	if (all)
+		return hash_all(cli);
+	j = cli_call_object(cli, "status", &status);
+	if (j == NULL)
+		return status;
+	cli_print_record(cli, hash_record(j, true), hash_columns);
+	json_decref(j);
+	return 0;
+}

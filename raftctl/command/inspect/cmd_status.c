@@ -1,0 +1,100 @@
+/*
+ * cmd_status.c - status: print the status of one server or of all members.
+ */
+#include <err.h>
+#include <stdio.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/members/query_members.h"
+
+static const struct output_column status_columns[] = {
+    {"ID", "id"},
+    {"ENDPOINT", "endpoint"},
+    {"CLIENT", "client"},
+    {"ROLE", "role"},
+    {"LEADER", "leader"},
+    {"TERM", "term"},
+    {"LAST", "last"},
+    {"COMMIT", "commit"},
+    {"APPLIED", "applied"},
+    {"REV", "rev"},
+    {"DIGEST", "digest"},
+    {"UNSAFE", "unsafe"},
+    {"OK", "ok"},
+    {"ERROR", "error.message"},
+    {"CAUSE", "error.cause"},
+    {"LEVEL", "level"},
+    {0},
+};
+
+/*
+ * Print the connections of a server that is not ready, below its table.  The
+ * other formats are for scripts, which find this information in the record.
+ */
+static void
+print_links(const struct output_table *t, json_t *status)
+{
+	struct findings f;
+	json_t *finding;
+	size_t i;
+
+	if (t->format != OUTPUT_TEXT ||
+	    !json_is_false(json_object_get(status, "ready")))
+		return;
+	f = (struct findings){json_array(), false};
+	check_links(&f, status);
+	(void)fflush(stdout);
+	json_array_foreach(f.list, i, finding)
+	    warnx("%s: %s", json_string_value(json_object_get(finding, "what")),
+		json_string_value(json_object_get(finding, "detail")));
+	json_decref(f.list);
+}
+
+static int
+status_all(struct cli *cli)
+{
+	struct member_answers s;
+	struct wire_error e;
+	struct output_table t;
+	bool ok = true;
+
+	if (query_members(cli, "status", &s, &e) != WIRE_OK) {
+		member_answers_release(&s);
+		return cli_error(cli, &e);
+	}
+	output_begin(&t, cli->format, status_columns);
+	for (unsigned i = 0; i < s.count; i++) {
+		ok = ok && s.rows[i].status != NULL;
+		output_record(&t, member_answer_record(&s.rows[i]));
+	}
+	output_end(&t);
+	for (unsigned i = 0; i < s.count; i++)
+		print_links(&t, s.rows[i].status);
+	member_answers_release(&s);
+	return ok ? 0 : 1;
+}
+
+int
+cmd_status(struct cli *cli, int argc, char **argv)
+{
+	struct output_table t;
+	json_t *j;
+	bool all;
+	int status;
+
+	status = query_parse_options(cli, argc, argv, &all);
+	if (status >= 0)
+		return status;
+	if (all)
+		return status_all(cli);
+	j = cli_call_object(cli, "status", &status);
+	if (j == NULL)
+		return status;
+	output_begin(&t, cli->format, status_columns);
+	output_record(&t, json_incref(j));
+	output_end(&t);
+	print_links(&t, j);
+	json_decref(j);
+	return 0;
+}

@@ -1,0 +1,249 @@
+/*
+ * cmd_wait.c - wait: wait until a condition is true.
+ */
+#include <getopt.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/base/units.h"
+
+#define POLL_MS_MIN 10
+#define POLL_MS_MAX 100
+#define ASK_MS_MAX 1000 /* timeout of one request */
+
+struct goal {
+	const char *name;
+	int operands; /* number of operands after the name of the condition */
+	/* Return 1 if the condition is true.  Otherwise, return 0, and set *e
+	 * to the reason if it is known. */
+	int (*reached)(struct cli *, const struct goal *, struct wire_error *e);
+	uint64_t number;  /* operand REV or ID */
+	const char *text; /* operand KEY */
+};
+
+static int
+check_status(struct cli *cli, struct wire_error *e,
+    bool (*test)(json_t *, uint64_t), uint64_t n)
+{
+	json_t *status = call_for_json(cli, "status", e);
+	int r;
+
+	if (status == NULL)
+		return 0;
+	r = test(status, n);
+	if (!r && !json_is_integer(json_object_get(status, "leader")))
+		(void)snprintf(
+		    e->message, sizeof(e->message), "no leader is known");
+	else if (!r)
+		(void)snprintf(e->message, sizeof(e->message),
+		    "server %lld has applied revision %lld",
+		    jsontext_integer(status, "id"),
+		    jsontext_integer(status, "rev"));
+	json_decref(status);
+	return r;
+}
+
+static bool
+has_leader(json_t *status, uint64_t n)
+{
+	(void)n;
+	return json_is_integer(json_object_get(status, "leader"));
+}
+
+static bool
+is_ready(json_t *status, uint64_t n)
+{
+	(void)n;
+	return json_is_true(json_object_get(status, "ready"));
+}
+
+static bool
+has_rev(json_t *status, uint64_t n)
+{
+	return (uint64_t)jsontext_integer(status, "rev") >= n;
+}
+
+static int
+reached_leader(struct cli *cli, const struct goal *g, struct wire_error *e)
+{
+	return check_status(cli, e, has_leader, g->number);
+}
+
+static int
+reached_ready(struct cli *cli, const struct goal *g, struct wire_error *e)
+{
+	return check_status(cli, e, is_ready, g->number);
+}
+
+static int
+reached_applied(struct cli *cli, const struct goal *g, struct wire_error *e)
+{
+	return check_status(cli, e, has_rev, g->number);
+}
+
+static int
+reached_healthy(struct cli *cli, const struct goal *g, struct wire_error *e)
+{
+	struct findings f = {json_array(), false};
+	const char *what = "", *detail = "";
+	json_t *finding;
+	size_t i;
+
+	(void)g;
+	check_leadership(cli, &f, e);
+	if (!f.bad)
+		check_servers(cli, &f, CHECK_UNTIL_PROBLEM);
+	json_array_foreach(f.list, i, finding)
+	{
+		if (!json_is_false(json_object_get(finding, "ok")))
+			continue;
+		(void)json_unpack(
+		    finding, "{s:s, s:s}", "what", &what, "detail", &detail);
+		if (e->message[0] == '\0')
+			(void)snprintf(e->message, sizeof(e->message),
+			    "%.60s: %.180s", what, detail);
+	}
+	json_decref(f.list);
+	return !f.bad;
+}
+
+static int
+reached_member(struct cli *cli, const struct goal *g, struct wire_error *e)
+{
+	json_t *members = call_for_json(cli, "members", e), *m;
+	const char *is = "is not a member";
+	size_t i;
+	int r = 0;
+
+	json_array_foreach(members, i, m)
+	{
+		if ((uint64_t)jsontext_integer(m, "id") != g->number)
+			continue;
+		r = json_is_true(json_object_get(m, "voter"));
+		is = "is a learner";
+	}
+	if (!r && members != NULL)
+		(void)snprintf(e->message, sizeof(e->message), "server %llu %s",
+		    (unsigned long long)g->number, is);
+	json_decref(members);
+	return r;
+}
+
+static int
+reached_key(struct cli *cli, const struct goal *g, struct wire_error *e)
+{
+	struct client_answer answer;
+	int r = 0;
+
+	memset(e, 0, sizeof(*e));
+	if (cli_try_get(cli, g->text, ASK_MS_MAX, &answer) == WIRE_OK)
+		/* the response for a missing key is nil, which has one byte */
+		r = answer.result.len > 1;
+	else
+		*e = answer.error;
+	mp_buf_release(&answer.result);
+	return r;
+}
+
+static const struct goal goals[] = {
+    {"leader", 0, reached_leader, 0, NULL},
+    {"ready", 0, reached_ready, 0, NULL},
+    {"healthy", 0, reached_healthy, 0, NULL},
+    {"applied", 1, reached_applied, 0, NULL},
+    {"member", 2, reached_member, 0, NULL},
+    {"key", 1, reached_key, 0, NULL},
+};
+
+/*
+ * Parse the condition of `raftctl wait` into *g.  Return a negative number if
+ * the command should continue, else the exit status.
+ */
+static int
+read_goal(struct cli *cli, int argc, char **argv, struct goal *g)
+{
+	if (argc == 0)
+		return cli_usage(cli, "no condition given");
+	g->name = NULL;
+	for (size_t i = 0; i < sizeof(goals) / sizeof(goals[0]); i++)
+		if (strcmp(goals[i].name, argv[0]) == 0)
+			*g = goals[i];
+	if (g->name == NULL)
+		return cli_usage(cli, "unknown condition '%s'", argv[0]);
+	if (argc - 1 != g->operands)
+		return cli_usage(cli, "'wait %s' takes %d operand%s", g->name,
+		    g->operands, g->operands == 1 ? "" : "s");
+	if (g->reached == reached_key)
+		g->text = argv[1];
+	else if (g->operands > 0 && units_u64(argv[1], &g->number) < 0)
+		return cli_usage(cli, "'wait %s' takes a number, not '%s'",
+		    g->name, argv[1]);
+	if (g->reached == reached_member && strcmp(argv[2], "voter") != 0)
+		return cli_usage(cli,
+		    "'wait member ID' must be followed by 'voter', not '%s'",
+		    argv[2]);
+	return -1;
+}
+
+static int
+wait_for_goal(struct cli *cli, const struct goal *g, const char *what)
+{
+	struct wire_error e = {0}, seen = {0};
+	uint32_t ms = POLL_MS_MIN, left;
+	bool has_response = false;
+
+	while (!g->reached(cli, g, &e)) {
+		/* The last request may have only 1 ms.  If it gets no response,
+		 * report the reason from the previous response. */
+		if (e.status == WIRE_UNREACHABLE && has_response &&
+		    cli_timed_out(cli))
+			e = seen;
+		has_response = e.status == WIRE_OK;
+		seen = e;
+		if (e.status == WIRE_USAGE || e.status == WIRE_DENIED ||
+		    e.status == WIRE_METHOD)
+			return cli_error(cli, &e); /* waiting does not help */
+		if (cli_timed_out(cli)) {
+			e.status = WIRE_TIMEOUT;
+			if (e.cause[0] == '\0')
+				memcpy(e.cause, e.message, sizeof(e.message));
+			(void)snprintf(e.message, sizeof(e.message),
+			    "timeout: condition '%.150s' is still false", what);
+			return cli_error(cli, &e);
+		}
+		left = cli_left_ms(cli);
+		cli_sleep(ms < left ? ms : left);
+		ms = ms * 2 < POLL_MS_MAX ? ms * 2 : POLL_MS_MAX;
+		/* discard the errors of this request */
+		memset(&e, 0, sizeof(e));
+	}
+	if (cli_wants_record(cli))
+		cli_print_record(cli,
+		    json_pack("{s:o, s:b, s:s}", "what", jsontext_string(what),
+			"ok", 1, "detail", ""),
+		    NULL);
+	return 0;
+}
+
+int
+cmd_wait(struct cli *cli, int argc, char **argv)
+{
+	struct goal g;
+	char what[256];
+	size_t used = 0;
+	int status;
+
+	if (cli_next_option(cli, argc, argv) == CLI_EXIT)
+		return cli->status;
+	argc -= optind;
+	argv += optind;
+	status = read_goal(cli, argc, argv, &g);
+	if (status >= 0)
+		return status;
+	for (int i = 0; i < argc && used < sizeof(what); i++)
+		used += (size_t)snprintf(what + used, sizeof(what) - used,
+		    "%s%s", i > 0 ? " " : "", argv[i]);
+	return wait_for_goal(cli, &g, what);
+}

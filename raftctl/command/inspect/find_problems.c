@@ -1,0 +1,315 @@
+/*
+ * find_problems.c - find the problems of a cluster, for `health`, `doctor` and
+ * `wait`.
+ */
+#include "raftctl/command/inspect/find_problems.h"
+
+#include <err.h>
+#include <getopt.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/command/inspect/check_groups.h"
+#include "raftctl/command/inspect/check_links.h"
+#include "raftctl/lib/base/jsontext.h"
+
+#define ASK_MS_MAX 1000 /* timeout of one request */
+/* Longest detail in one row of a table, which truncates cells at 255 bytes. */
+#define ROW_LEN_MAX 200
+/* A table repeats advice only if it is at most this long. */
+#define REPEAT_LEN_MAX 60
+
+/* ---- findings --------------------------------------------------------- */
+
+void
+add_finding(struct findings *f, const char *what, bool ok, const char *fmt, ...)
+{
+	char detail[FINDING_LEN_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(detail, sizeof(detail), fmt, ap);
+	va_end(ap);
+	f->bad = f->bad || !ok;
+	(void)json_array_append_new(
+	    f->list, json_pack("{s:s, s:b, s:o}", "what", what, "ok", ok,
+			 "detail", jsontext_string(detail)));
+}
+
+const char *
+error_reason(const struct wire_error *e)
+{
+	return e->cause[0] != '\0' ? e->cause : e->message;
+}
+
+json_t *
+call_for_json(struct cli *cli, const char *method, struct wire_error *e)
+{
+	struct client_answer answer;
+	json_t *j = NULL;
+
+	memset(e, 0, sizeof(*e));
+	if (cli_try_call(cli, method, NULL, CLIENT_READ, ASK_MS_MAX, &answer) ==
+	    WIRE_OK)
+		j = output_json(mp_span(answer.result.data, answer.result.len),
+		    OUTPUT_AUTO);
+	else
+		*e = answer.error;
+	mp_buf_release(&answer.result);
+	if (j == NULL && e->status == WIRE_OK) {
+		e->status = WIRE_PROTOCOL_ERROR;
+		(void)snprintf(e->message, sizeof(e->message),
+		    "malformed response to '%s'", method);
+	}
+	return j;
+}
+
+static void
+check_member(struct findings *f, json_t *m)
+{
+	char what[32];
+	const char *broken =
+	    json_string_value(json_object_get(m, "link_error"));
+	bool in_sync = json_is_true(json_object_get(m, "in_sync"));
+	json_t *contact = json_object_get(m, "contact_ms");
+
+	(void)snprintf(what, sizeof(what), "member %lld",
+	    (long long)jsontext_integer(m, "id"));
+	/* Check the connection first, because the leader briefly keeps
+	 * reporting a stopped member as in sync. */
+	if (broken != NULL)
+		add_finding(f, what, false,
+		    "the leader cannot connect to it: %s", broken);
+	else if (in_sync)
+		add_finding(f, what, true, "in sync, lags by %lld entries",
+		    (long long)jsontext_integer(m, "lag_entries"));
+	else if (!json_is_integer(contact))
+		add_finding(f, what, false,
+		    "the leader has received no message from it");
+	else
+		add_finding(f, what, false,
+		    "lags by %lld entries, last message %lld ms ago",
+		    (long long)jsontext_integer(m, "lag_entries"),
+		    (long long)json_integer_value(contact));
+}
+
+/*
+ * Check that there is a leader and that it serves requests.  Return false if
+ * not, because the remaining checks are then pointless.
+ */
+static bool
+check_leader(struct findings *f, json_t *status)
+{
+	bool leader = json_is_integer(json_object_get(status, "leader"));
+	bool ready = json_is_true(json_object_get(status, "ready"));
+
+	if (leader)
+		add_finding(f, "leader", true, "server %lld in term %lld",
+		    (long long)jsontext_integer(status, "leader"),
+		    (long long)jsontext_integer(status, "term"));
+	else
+		add_finding(f, "leader", false,
+		    "server %lld knows no leader in term %lld",
+		    (long long)jsontext_integer(status, "id"),
+		    (long long)jsontext_integer(status, "term"));
+	add_finding(f, "ready", ready,
+	    ready ? "requests are served" : "requests are not served");
+	return leader && ready;
+}
+
+void
+add_server_problems(struct findings *f, const struct member_answer_row *row)
+{
+	json_t *problems = json_object_get(row->status, "problems"), *p;
+	const char *disk =
+	    json_string_value(json_object_get(row->status, "disk"));
+	char what[32];
+	size_t i;
+
+	(void)snprintf(
+	    what, sizeof(what), "server %llu", (unsigned long long)row->id);
+	json_array_foreach(problems, i, p)
+	    add_finding(f, what, false, "%s", json_string_value(p));
+	json_array_foreach(json_object_get(row->status, "warnings"), i, p)
+	    add_finding(f, what, true, "%s", json_string_value(p));
+	/* A server of an earlier release does not send the list of problems. */
+	if (problems == NULL && disk != NULL && strcmp(disk, "ok") != 0)
+		add_finding(f, what, false, "its disk is %s", disk);
+	if (problems == NULL &&
+	    json_is_true(json_object_get(row->status, "quarantined")))
+		add_finding(f, what, false,
+		    "it restarted with an empty or old directory, and has no "
+		    "vote until it has caught up");
+}
+
+void
+check_servers(struct cli *cli, struct findings *f, enum check_extent extent)
+{
+	struct wire_error e;
+	struct member_answers s;
+
+	(void)query_members(cli, "status", &s, &e);
+	for (unsigned i = 0; i < s.count; i++) {
+		json_t *status = s.rows[i].status;
+
+		if (status != NULL)
+			add_server_problems(f, &s.rows[i]);
+		if (json_is_false(json_object_get(status, "ready")))
+			check_links(f, status);
+	}
+	check_groups(cli, f, &s, extent);
+	member_answers_release(&s);
+}
+
+void
+check_leadership(struct cli *cli, struct findings *f, struct wire_error *e)
+{
+	json_t *status, *members, *m;
+	size_t i;
+	bool serves;
+
+	status = call_for_json(cli, "status", e);
+	if (status == NULL) {
+		add_finding(f, "server", false, "%s", error_reason(e));
+		return;
+	}
+	serves = check_leader(f, status);
+	json_decref(status);
+	if (!serves)
+		return;
+	members = call_for_json(cli, "members", e);
+	if (members == NULL) {
+		add_finding(f, "members", false, "%s", error_reason(e));
+		return;
+	}
+	json_array_foreach(members, i, m) check_member(f, m);
+	json_decref(members);
+}
+
+/* Return the length of the first row of a detail.  Prefer to break at ';'. */
+static size_t
+get_row_len(const char *detail)
+{
+	size_t len = strlen(detail), blank = 0;
+
+	if (len <= ROW_LEN_MAX)
+		return len;
+	for (size_t i = 1; i <= ROW_LEN_MAX; i++) {
+		if (detail[i] != ' ' && detail[i - 1] != ',')
+			continue;
+		if (detail[i - 1] == ';')
+			return i;
+		blank = i;
+	}
+	return blank > 0 ? blank : len;
+}
+
+/*
+ * Copy a detail, and reword the cause that servers of different clusters
+ * report.  The servers cannot change this text, because they compare it.
+ */
+static void
+reword_detail(const char *detail, char out[FINDING_LEN_MAX])
+{
+	static const char cause[] =
+	    ": created or restored with different "
+	    "members, name, snapshot, --start or --advance";
+	const char *at = strstr(detail, cause);
+
+	if (at == NULL)
+		(void)snprintf(out, FINDING_LEN_MAX, "%s", detail);
+	else
+		(void)snprintf(out, FINDING_LEN_MAX,
+		    "%.*s (created or restored differently)%s",
+		    (int)(at - detail), detail, at + strlen(cause));
+}
+
+/*
+ * Replace the advice after "; " by a reference, if an earlier finding had the
+ * same advice.  `seen` maps each advice to the subject of its first finding.
+ */
+static void
+shorten_advice(char *detail, json_t *what, json_t *seen)
+{
+	char *advice = strstr(detail, "; ");
+	const char *first;
+
+	if (advice == NULL || strlen(advice) <= REPEAT_LEN_MAX)
+		return;
+	first = json_string_value(json_object_get(seen, advice));
+	if (first == NULL)
+		(void)json_object_set(seen, advice, what);
+	else
+		(void)snprintf(advice,
+		    FINDING_LEN_MAX - (size_t)(advice - detail),
+		    "; see '%s' above", first);
+}
+
+/* Add a finding to a table.  Continue a long detail in further rows. */
+static void
+add_rows(struct output_table *t, json_t *finding, json_t *seen)
+{
+	char detail[FINDING_LEN_MAX];
+	const char *rest = detail;
+	json_t *row = json_copy(finding);
+
+	reword_detail(
+	    json_string_value(json_object_get(finding, "detail")), detail);
+	shorten_advice(detail, json_object_get(finding, "what"), seen);
+	for (;;) {
+		size_t len = get_row_len(rest);
+
+		(void)json_object_set_new(
+		    row, "detail", json_stringn(rest, len));
+		output_record(t, row);
+		rest += len + (rest[len] == ' ');
+		if (*rest == '\0')
+			return;
+		row = json_pack("{s:s, s:s}", "what", " ", "ok", " ");
+	}
+}
+
+/* Explain the subjects of a table that has a problem in a row for a member. */
+static void
+print_legend(const struct findings *f)
+{
+	json_t *row;
+	size_t i;
+
+	json_array_foreach(f->list, i, row)
+	{
+		if (json_is_true(json_object_get(row, "ok")) ||
+		    strncmp(json_string_value(json_object_get(row, "what")),
+			"member ", 7) != 0)
+			continue;
+		(void)fflush(stdout);
+		warnx("a row 'member N' shows how the other servers see server "
+		      "N");
+		return;
+	}
+}
+
+int
+findings_print(struct cli *cli, struct findings *f)
+{
+	static const struct output_column columns[] = {
+	    {"WHAT", "what"}, {"OK", "ok"}, {"DETAIL", "detail"}, {0}};
+	struct output_table t;
+	json_t *row, *seen = json_object();
+	size_t i;
+
+	output_begin(&t, cli->format, columns);
+	json_array_foreach(f->list, i, row)
+	{
+		if (t.format == OUTPUT_TEXT)
+			add_rows(&t, row, seen);
+		else
+			output_record(&t, json_incref(row));
+	}
+	output_end(&t);
+	json_decref(seen);
+	if (t.format == OUTPUT_TEXT)
+		print_legend(f);
+	return f->bad ? 1 : 0;
+}

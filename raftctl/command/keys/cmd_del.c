@@ -1,0 +1,426 @@
+/*
+ * cmd_del.c - del: delete keys.
+ */
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/list_pages.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/wire/registry.h"
+
+/* largest number of keys that a server accepts in a delete request */
+#define DELETE_KEYS_MAX 1000
+/* send a delete request once its keys total this many bytes */
+#define DELETE_BYTES_MAX (512u * 1024)
+
+const struct program_option cmd_del_options[] = {
+    {"prefix", 0, "P", "delete all keys that begin with P"},
+    {"range", 0, NULL, "delete keys from A (inclusive) to B (exclusive)"},
+    {"all", 0, NULL, "delete all keys"},
+    {"dry-run", 'n', NULL, "only print how many keys would be deleted"},
+    {"if-rev", 0, "N", "delete a single KEY only if it has revision N"},
+    {"if-lock", 0, "NAME=TOKEN",
+	"delete only if TOKEN is still valid for lock NAME"},
+    {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
+    {0},
+};
+enum {
+	DEL_PREFIX,
+	DEL_RANGE,
+	DEL_ALL,
+	DEL_DRY_RUN,
+	DEL_IF_REV,
+	DEL_IF_LOCK,
+	DEL_REQUEST_ID
+};
+
+struct del_args {
+	const char *prefix;
+	bool range, all, dry_run, has_rev, refused;
+	uint64_t if_rev;
+	struct cli_if_lock if_lock;
+	const char *request_id;
+	uint64_t deleted;
+	uint64_t rev;
+	/* after a false condition: the key's current revision, or 0 if the key
+	 * does not exist */
+	uint64_t found_rev;
+	json_t *outcome; /* last response, for -j */
+};
+
+/* The keys of one delete request. */
+struct batch {
+	struct mp_buf keys; /* packed keys, one after the other */
+	uint32_t count;
+};
+
+static int
+parse_del_option(struct cli *cli, int option, struct del_args *a)
+{
+	switch (option) {
+	case DEL_PREFIX:
+		a->prefix = optarg;
+		break;
+	case DEL_RANGE:
+		a->range = true;
+		break;
+	case DEL_ALL:
+		a->all = true;
+		break;
+	case DEL_DRY_RUN:
+		a->dry_run = true;
+		break;
+	case DEL_IF_REV:
+		if (units_u64(optarg, &a->if_rev) < 0)
+			return cli_usage(cli,
+			    "--if-rev must be a revision, not '%s'", optarg);
+		a->has_rev = true;
+		break;
+	case DEL_IF_LOCK:
+		return cli_parse_if_lock(cli, optarg, &a->if_lock);
+	case DEL_REQUEST_ID:
+		a->request_id = optarg;
+		return cli_check_request_id(cli, optarg);
+	}
+	return -1;
+}
+
+static int
+read_del_response(struct cli *cli, struct del_args *a, struct mp_span raw)
+{
+	struct mp_cur c = mp_cur_span(raw);
+	struct mp_map m, prev;
+	uint64_t deleted;
+	bool succeeded;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bool(&m, "succeeded", &succeeded) < 0 ||
+	    mp_get_u64(&m, "deleted", &deleted) < 0 ||
+	    mp_get_u64(&m, "rev", &a->rev) < 0)
+		return cli_fail(cli, WIRE_PROTOCOL_ERROR,
+		    "the response does not contain the outcome of 'delete'");
+	a->deleted += deleted;
+	a->refused |= !succeeded;
+	a->found_rev = 0;
+	if (mp_get(&m, "prev", &c) == 0 && mp_read_mapping(&c, &prev) == 0)
+		(void)mp_get_u64(&prev, "mod_rev", &a->found_rev);
+	json_decref(a->outcome);
+	a->outcome = cli_wants_record(cli) ? cli_outcome_json(cli, raw) : NULL;
+	return -1;
+}
+
+/* Delete the keys of a batch, and empty the batch. */
+static int
+delete_batch(struct cli *cli, struct del_args *a, struct batch *b)
+{
+	bool prev = cli_wants_record(cli) && b->count == 1;
+	struct client_answer answer;
+	struct mp_buf params;
+	int status;
+
+	if (b->count == 0)
+		return -1;
+	mp_buf_init(&params);
+	mp_put_array(&params, 2);
+	if (b->count > 1)
+		mp_put_array(&params, b->count);
+	mp_put_raw(&params, b->keys.data, b->keys.len);
+	cli_put_write_options(&params,
+	    (uint32_t)prev + a->has_rev +
+		(a->if_lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0),
+	    a->request_id);
+	cli_put_if_lock(&params, &a->if_lock);
+	if (prev)
+		mp_put_kv_bool(&params, "prev", true);
+	if (a->has_rev)
+		mp_put_kv_u64(&params, "if_rev", a->if_rev);
+	params.failed = params.failed || b->keys.failed;
+	if (cli_write(cli, "delete", &params, a->request_id, &answer) ==
+	    WIRE_OK)
+		status = read_del_response(
+		    cli, a, mp_span(answer.result.data, answer.result.len));
+	else
+		status = wire_status_info(answer.status)->exit;
+	mp_buf_release(&params);
+	mp_buf_release(&answer.result);
+	mp_buf_reset(&b->keys);
+	b->count = 0;
+	return status;
+}
+
+static int
+add_to_batch(
+    struct cli *cli, struct del_args *a, struct batch *b, struct mp_span key)
+{
+	/* Refuse to delete records of the group registry.  The client checks
+	 * this because servers of earlier releases would delete them. */
+	if (registry_is_ours(key) && !registry_is_auth(key) &&
+	    !registry_is_user_key(key))
+		return cli_fail(cli, WIRE_DENIED,
+		    "'%.*s' is reserved for the cluster: use 'raftctl group "
+		    "rm' to remove a group",
+		    (int)key.len, (const char *)key.p);
+	if (registry_is_auth(key)) /* see raftd/fsm/reserved.h */
+		mp_put_str(&b->keys, REGISTRY_AUTH);
+	else
+		mp_put_bin(&b->keys, key.p, key.len);
+	b->count++;
+	/* The servers apply only one request per --request-id, so send all keys
+	 * in one request.  check_del_args() has limited their number. */
+	if (a->request_id != NULL)
+		return -1;
+	if (b->count < DELETE_KEYS_MAX && b->keys.len < DELETE_BYTES_MAX)
+		return -1;
+	return delete_batch(cli, a, b);
+}
+
+/* Delete the keys that the user has named. */
+static int
+delete_keys(struct cli *cli, struct del_args *a, int count, char **keys)
+{
+	struct batch b = {0};
+	int status = -1;
+
+	for (int i = 0; i < count && status < 0; i++)
+		status =
+		    add_to_batch(cli, a, &b, mp_span(keys[i], strlen(keys[i])));
+	if (status < 0)
+		status = delete_batch(cli, a, &b);
+	mp_buf_release(&b.keys);
+	return status;
+}
+
+/*
+ * Delete the keys in the prefix or range that `p` selects.  Skip keys that were
+ * created after the first page was read.
+ */
+static int
+delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
+{
+	struct batch b = {0};
+	struct mp_cur records;
+	struct mp_span raw, key;
+	uint32_t count = 0;
+	int status = -1, any;
+
+	p->keys_only = true;
+	while (p->more && status < 0) {
+		status = pages_next(cli, p, &records, &count);
+		for (uint32_t i = 0; i < count && status < 0; i++) {
+			any = pages_next_record(p, &records, &raw, &key);
+			if (any < 0)
+				status = pages_fail(cli);
+			else if (any > 0)
+				status = add_to_batch(cli, a, &b, key);
+		}
+	}
+	if (status < 0)
+		status = delete_batch(cli, a, &b);
+	mp_buf_release(&b.keys);
+	return status;
+}
+
+static int
+count_matching(struct cli *cli, struct del_args *a, struct pages *p)
+{
+	int status = pages_count(cli, p);
+
+	a->deleted = p->total;
+	a->rev = p->rev;
+	return status;
+}
+
+/*
+ * Parse the response to a read.  Store the current revision in a->rev, and
+ * return true if the key exists.
+ */
+static bool
+read_exists(struct del_args *a, const struct mp_buf *result)
+{
+	struct mp_cur c = mp_cur(result->data, result->len), record;
+	struct mp_map m;
+
+	return mp_read_mapping(&c, &m) == 0 &&
+	       mp_get_u64(&m, "rev", &a->rev) == 0 &&
+	       mp_get(&m, "record", &record) == 0 && mp_peek(&record) != MP_NIL;
+}
+
+static int
+compare_keys(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/*
+ * Count how many of `keys` exist, ignoring duplicates.  Sort `keys` in place.
+ */
+static int
+count_named(struct cli *cli, struct del_args *a, int count, char **keys)
+{
+	struct client_answer answer;
+	struct mp_buf params;
+	int status = -1;
+
+	mp_buf_init(&params);
+	qsort(keys, (size_t)count, sizeof(*keys), compare_keys);
+	for (int i = 0; i < count && status < 0; i++) {
+		if (i > 0 && strcmp(keys[i], keys[i - 1]) == 0)
+			continue;
+		mp_buf_reset(&params);
+		mp_put_array(&params, 2);
+		mp_put_bin(&params, keys[i], strlen(keys[i]));
+		mp_put_map(&params, 1);
+		mp_put_kv_bool(&params, "state", true);
+		if (cli_call(cli, "get", &params, CLIENT_READ, &answer) !=
+		    WIRE_OK)
+			status = wire_status_info(answer.status)->exit;
+		else
+			a->deleted += read_exists(a, &answer.result);
+		mp_buf_release(&answer.result);
+	}
+	mp_buf_release(&params);
+	return status;
+}
+
+/* Print why the condition was false. */
+static void
+print_not_deleted(const struct del_args *a)
+{
+	char found[64] = "there is no such key";
+
+	if (a->found_rev != 0)
+		(void)snprintf(found, sizeof(found),
+		    "the key is at revision %llu",
+		    (unsigned long long)a->found_rev);
+	fprintf(stderr, "raftctl: not deleted: %s%s%s\n",
+	    a->has_rev ? found : "",
+	    a->has_rev && a->if_lock.name != NULL ? ", or " : "",
+	    a->if_lock.name != NULL
+		? "the lock given with --if-lock is no longer held"
+		: "");
+}
+
+static int
+print_del(struct cli *cli, struct del_args *a)
+{
+	char line[32];
+	json_t *j = a->outcome;
+
+	a->outcome = NULL;
+	if (cli_wants_record(cli)) {
+		if (j == NULL)
+			j = json_pack("{s:I, s:I, s:b, s:b, s:n}", "rev",
+			    (json_int_t)a->rev, "group",
+			    (json_int_t)cli_group(cli), "duplicate", 0,
+			    "succeeded", 1, "prev");
+		(void)json_object_set_new(
+		    j, "deleted", json_integer((json_int_t)a->deleted));
+		cli_print_record(cli, j, NULL);
+	} else if (a->dry_run) {
+		(void)snprintf(line, sizeof(line), "%llu\n",
+		    (unsigned long long)a->deleted);
+		output_bytes(line, strlen(line));
+	}
+	if (a->refused && !cli_wants_record(cli))
+		print_not_deleted(a);
+	return a->deleted > 0 && !a->refused ? 0 : 1;
+}
+
+static int
+process_matching(struct cli *cli, struct del_args *a, char **bounds)
+{
+	struct pages p;
+	int status;
+
+	pages_init(&p, a->prefix == NULL ? "" : a->prefix);
+	if (a->range) {
+		p.from = mp_span(bounds[0], strlen(bounds[0]));
+		p.to = mp_span(bounds[1], strlen(bounds[1]));
+	}
+	status = a->dry_run ? count_matching(cli, a, &p)
+			    : delete_matching(cli, a, &p);
+	if (a->rev == 0)
+		/* no key was deleted: use the revision of the listing */
+		a->rev = p.rev;
+	pages_release(&p);
+	return status;
+}
+
+/*
+ * Check the arguments.  Return a negative number if they are valid, else the
+ * exit status.
+ */
+static int
+check_del_args(struct cli *cli, const struct del_args *a, int count)
+{
+	bool listed = a->prefix != NULL || a->range || a->all;
+
+	if (a->range && (a->prefix != NULL || a->all))
+		return cli_usage(
+		    cli, "--range cannot be combined with --prefix or --all");
+	if (a->range && count != 2)
+		return cli_usage(cli, "--range takes two keys");
+	if (listed && !a->range && count > 0)
+		return cli_usage(cli,
+		    "--prefix and --all cannot be combined with KEY operands");
+	if (a->prefix != NULL && a->prefix[0] == '\0' && !a->all)
+		return cli_usage(
+		    cli, "an empty prefix matches all keys: use --all");
+	if (!listed && count == 0)
+		return cli_usage(cli, "no key given");
+	if (a->has_rev && (listed || count != 1))
+		return cli_usage(cli, "--if-rev requires exactly one key");
+	if (a->has_rev && a->dry_run)
+		return cli_usage(
+		    cli, "--if-rev cannot be combined with --dry-run");
+	if (a->request_id != NULL && (listed || count > DELETE_KEYS_MAX))
+		return cli_usage(cli,
+		    "--request-id requires 1 to %d keys as operands",
+		    DELETE_KEYS_MAX);
+	return -1;
+}
+
+int
+cmd_del(struct cli *cli, int argc, char **argv)
+{
+	struct del_args a = {0};
+	int option, status;
+
+	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
+		status = parse_del_option(cli, option, &a);
+		if (status >= 0)
+			return status;
+	}
+	if (option == CLI_EXIT)
+		return cli->status;
+	status = cli_check_operands(cli, argc, argv);
+	if (status >= 0)
+		return status;
+	/* Accept `del --` without keys, because xargs(1) runs that command if
+	 * `raftctl ls` has printed no keys. */
+	if (argc == optind && strcmp(argv[optind - 1], "--") == 0 &&
+	    a.prefix == NULL && !a.range && !a.all && !a.has_rev)
+		return 0;
+	argc -= optind;
+	argv += optind;
+	status = check_del_args(cli, &a, argc);
+	if (status >= 0)
+		return status;
+	if (a.prefix != NULL || a.range || a.all)
+		status = process_matching(cli, &a, argv);
+	else if (a.dry_run)
+		status = count_named(cli, &a, argc, argv);
+	else
+		status = delete_keys(cli, &a, argc, argv);
+	if (status < 0)
+		status = print_del(cli, &a);
+	else if (a.deleted > 0 && cli->format != OUTPUT_JSON)
+		fprintf(stderr,
+		    "raftctl: %llu keys were deleted before the error\n",
+		    (unsigned long long)a.deleted);
+	json_decref(a.outcome);
+	return status;
+}

@@ -1,0 +1,162 @@
+/*
+ * cmd_watch.c - watch: print each change, or run a command for each change.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include <getopt.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/watch_batch.h"
+#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/lib/base/units.h"
+
+const struct program_option cmd_watch_options[] = {
+    {"prefix", 0, NULL, "watch all keys that begin with KEY"},
+    {"since", 0, "REV", "report only changes after revision REV"},
+    {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
+    {"initial", 0, NULL, "report the existing keys before any changes"},
+    {"once", 0, NULL, "exit after the first event"},
+    {"count", 0, "N", "exit after N events"},
+    {"stall", 0, "TIME", "exit with status 124 after TIME without events"},
+    {"progress", 0, "TIME", "report the current revision at this interval"},
+    {"on-compacted", 0, "fail|resync",
+	"if events are lost, exit or report all keys"},
+    {"settle", 0, "TIME", "run COMMAND once, after TIME without changes"},
+    {0},
+};
+enum {
+	PREFIX,
+	SINCE,
+	CURSOR,
+	INITIAL,
+	ONCE,
+	COUNT,
+	STALL,
+	PROGRESS,
+	ON_COMPACTED,
+	SETTLE
+};
+
+/* ---- options ---------------------------------------------------------- */
+
+static int
+parse_watch_option(struct cli *cli, int option, struct watch *w)
+{
+	switch (option) {
+	case PREFIX:
+		w->prefix = true;
+		break;
+	case SINCE:
+		if (units_u64(optarg, &w->since) < 0)
+			return cli_usage(cli,
+			    "--since must be a revision, not '%s'", optarg);
+		w->has_since = true;
+		break;
+	case CURSOR:
+		w->cursor = optarg;
+		break;
+	case INITIAL:
+		w->initial = true;
+		break;
+	case ONCE:
+		w->left = 1;
+		break;
+	case COUNT:
+		if (units_u64(optarg, &w->left) < 0 || w->left == 0)
+			return cli_usage(cli,
+			    "--count must be a positive number, not '%s'",
+			    optarg);
+		break;
+	case STALL:
+		if (units_duration_ms(optarg, &w->stall_ms) < 0 ||
+		    w->stall_ms == 0)
+			return cli_usage(cli,
+			    "--stall must be a time such as 250ms, 5s or 2m, "
+			    "not '%s'",
+			    optarg);
+		break;
+	case PROGRESS:
+		if (units_duration_ms(optarg, &w->progress_ms) < 0 ||
+		    w->progress_ms == 0)
+			return cli_usage(cli,
+			    "--progress must be a time such as 250ms, 5s or "
+			    "2m, not '%s'",
+			    optarg);
+		break;
+	case SETTLE:
+		if (units_duration_ms(optarg, &w->settle_ms) < 0 ||
+		    w->settle_ms == 0 || w->settle_ms > UINT32_MAX)
+			return cli_usage(cli,
+			    "--settle must be a time such as 250ms, 5s or 2m, "
+			    "not '%s'",
+			    optarg);
+		w->write_input = watch_batch_write;
+		break;
+	case ON_COMPACTED:
+		w->resync = strcmp(optarg, "resync") == 0;
+		if (!w->resync && strcmp(optarg, "fail") != 0)
+			return cli_usage(cli,
+			    "--on-compacted must be 'fail' or 'resync', not "
+			    "'%s'",
+			    optarg);
+		break;
+	}
+	return -1;
+}
+
+static int
+print_event(struct watch *w, json_t *event)
+{
+	static const struct output_column columns[] = {
+	    {"TYPE", "type"},
+	    {"REV", "rev"},
+	    {"KEY", "key"},
+	    {"VALUE", "value"},
+	    {0},
+	};
+
+	cli_print_record(w->cli, json_incref(event),
+	    w->cli->format == OUTPUT_JSON || w->cli->format == OUTPUT_FIELDS
+		? NULL
+		: columns);
+	return output_flush() ? -1 : 0;
+}
+
+static bool
+write_event(const struct watch *w, json_t *event, FILE *f)
+{
+	(void)w;
+	return json_dumpf(event, f, JSON_COMPACT) == 0 && fputc('\n', f) != EOF;
+}
+
+int
+cmd_watch(struct cli *cli, int argc, char **argv)
+{
+	struct watch w = {.cli = cli,
+	    .left = UINT64_MAX,
+	    .handle_change = print_event,
+	    .write_input = write_event};
+	int option, status;
+
+	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
+		status = parse_watch_option(cli, option, &w);
+		if (status >= 0)
+			return status;
+	}
+	if (option == CLI_EXIT)
+		return cli->status;
+	if (optind == argc)
+		return cli_usage(cli, "no key given");
+	w.key = argv[optind++];
+	status = cli_read_command(cli, argc, argv, optind, &w.handler);
+	if (status >= 0)
+		return status;
+	if (w.key[0] == '\0' && !w.prefix)
+		return cli_usage(cli, "an empty key requires --prefix");
+	if (w.settle_ms != 0 && w.handler == NULL)
+		return cli_usage(cli, "--settle requires a command after '--'");
+	if (w.stall_ms != 0 && w.stall_ms <= w.settle_ms)
+		return cli_usage(cli, "--stall must be longer than --settle");
+	return watch_run(&w);
+}

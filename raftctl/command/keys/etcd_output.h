@@ -1,0 +1,30 @@
+/*
+ * etcd_output.h - the output of `etcdctl get -w json`, as input of `import`.
+ *
+ * The output is etcd's message RangeResponse on one line of any length:
+ *
+ *	{"header": {...}, "kvs": [{"key": BASE64, "value": BASE64, "lease": N,
+ *	    ...}, ...], "more": true, "count": N}
+ *
+ * etcd omits each field that is empty, 0 or false.
+ */
+#ifndef RAFTCTL_COMMAND_KEYS_ETCD_OUTPUT_H
+#define RAFTCTL_COMMAND_KEYS_ETCD_OUTPUT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+/* Return true for a response up to the '[' of "kvs"; see struct jsonsplit. */
+bool etcd_output_is_head(const char *text, size_t len);
+/* Parse the rest of a response, from the ']' of "kvs" on.  NULL: invalid. */
+json_t *etcd_output_parse_tail(const char *text, size_t len);
+/* Return true for a response that has no field "kvs". */
+bool etcd_output_is_empty(json_t *);
+/*
+ * Convert an element of "kvs" to an object in the format of `export`.  Return
+ * NULL if memory runs out.
+ */
+json_t *etcd_output_convert(json_t *kv);
+
+#endif

@@ -1,0 +1,139 @@
+/*
+ * prune_keys.c - delete the keys that an imported file lacks.
+ */
+#include "raftctl/command/keys/prune_keys.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/command/keys/list_pages.h"
+
+#define BATCH_KEYS_MAX 1000 /* the servers' limit for a delete request */
+/* fits into a request even if the servers have a small --value-max */
+#define BATCH_BYTES_MAX (16u * 1024)
+
+struct deletion {
+	struct prune *prune;
+	struct mp_span *sorted; /* points into prune->kept */
+	struct mp_buf keys;	/* keys of the next request */
+	uint32_t count;
+};
+
+void
+prune_keep(struct prune *p, struct mp_span key)
+{
+	if (p->prefix == NULL || key.len < strlen(p->prefix) ||
+	    memcmp(key.p, p->prefix, strlen(p->prefix)) != 0)
+		return;
+	mp_put_bin(&p->kept, key.p, key.len);
+	p->kept_count++;
+}
+
+void
+prune_release(struct prune *p)
+{
+	mp_buf_release(&p->kept);
+}
+
+static int
+compare_spans(const void *left, const void *right)
+{
+	const struct mp_span *a = left, *b = right;
+	int order = memcmp(a->p, b->p, a->len < b->len ? a->len : b->len);
+
+	return order != 0 ? order : (a->len > b->len) - (a->len < b->len);
+}
+
+/* Return the protected keys as a sorted array, or NULL if memory runs out. */
+static struct mp_span *
+sort_kept_keys(const struct prune *p)
+{
+	struct mp_cur c = mp_cur(p->kept.data, p->kept.len);
+	struct mp_span *keys =
+	    p->kept.failed ? NULL : calloc(p->kept_count, sizeof(*keys));
+
+	if (keys == NULL)
+		return NULL;
+	for (size_t i = 0; i < p->kept_count; i++)
+		(void)mp_read_bytes(&c, &keys[i]);
+	qsort(keys, p->kept_count, sizeof(*keys), compare_spans);
+	return keys;
+}
+
+static int
+delete_queued_keys(struct cli *cli, struct deletion *d)
+{
+	struct client_answer a;
+	uint64_t deleted = 0;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+
+	if (d->count == 0)
+		return -1;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_array(&b, d->count);
+	mp_put_raw(&b, d->keys.data, d->keys.len);
+	mp_put_map(&b, 0);
+	b.failed = b.failed || d->keys.failed;
+	cli_restart_timeout(cli);
+	(void)cli_write(cli, "delete", &b, NULL, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
+		(void)mp_get_u64(&m, "deleted", &deleted);
+		(void)mp_get_u64(&m, "rev", &d->prune->rev);
+	}
+	d->prune->deleted += deleted;
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	mp_buf_reset(&d->keys);
+	d->count = 0;
+	return a.status == WIRE_OK ? -1 : wire_status_info(a.status)->exit;
+}
+
+static int
+prune_key_cb(struct cli *cli, struct mp_span raw, struct mp_span key, void *ctx)
+{
+	struct deletion *d = ctx;
+
+	(void)raw;
+	if (bsearch(&key, d->sorted, d->prune->kept_count, sizeof(key),
+		compare_spans) != NULL)
+		return -1;
+	if (d->prune->dry_run) {
+		d->prune->deleted++;
+		if (!cli_wants_record(cli)) {
+			output_bytes(key.p, key.len);
+			output_bytes("\n", 1);
+		}
+		return -1;
+	}
+	mp_put_bin(&d->keys, key.p, key.len);
+	if (++d->count < BATCH_KEYS_MAX && d->keys.len < BATCH_BYTES_MAX)
+		return -1;
+	return delete_queued_keys(cli, d);
+}
+
+int
+prune_run(struct cli *cli, struct prune *p)
+{
+	struct deletion d = {.prune = p};
+	struct pages pages;
+	int status;
+
+	assert(p->kept_count > 0);
+	d.sorted = sort_kept_keys(p);
+	if (d.sorted == NULL)
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	pages_init(&pages, p->prefix);
+	pages.keys_only = true;
+	status = pages_each(cli, &pages, prune_key_cb, &d);
+	if (status < 0)
+		status = delete_queued_keys(cli, &d);
+	pages_release(&pages);
+	mp_buf_release(&d.keys);
+	free(d.sorted);
+	return status;
+}

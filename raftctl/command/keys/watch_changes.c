@@ -1,0 +1,774 @@
+/*
+ * watch_changes.c - report changes of keys, each once and in order.
+ */
+#include "raftctl/command/keys/watch_changes.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/command/keys/position_file.h"
+#include "raftctl/command/keys/watch_batch.h"
+#include "raftctl/lib/base/units.h"
+
+/* interval at which the server must send heartbeats */
+#define PROGRESS_MS 500
+/* switch to another server if this one is silent for this long */
+#define SILENCE_MS 2000
+
+uint64_t
+elapsed_ms(const struct timespec *then)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)((now.tv_sec - then->tv_sec) * 1000 +
+			  (now.tv_nsec - then->tv_nsec) / 1000000);
+}
+
+/*
+ * Return true if the watch should wait until a server responds again.  A watch
+ * that never started successfully does not wait.
+ */
+static bool
+wait_for_server(struct watch *w, enum wire_status status)
+{
+	return w->begun && w->end_signal == 0 &&
+	       cli_should_retry(w->cli, status, &w->outage_reported);
+}
+
+/* ---- entries ----------------------------------------------------------- */
+
+struct mp_span
+watch_get_bytes(const struct watch *w, const char *name)
+{
+	struct mp_cur c = mp_cur_span(w->raw);
+	struct mp_span bytes;
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, name, &bytes, SIZE_MAX) < 0)
+		return mp_span("", 0);
+	return bytes;
+}
+
+bool
+watch_write_value(const struct watch *w, json_t *event, FILE *f)
+{
+	struct mp_span value = watch_get_bytes(w, "value");
+
+	(void)event;
+	return fwrite(value.p, 1, value.len, f) == value.len &&
+	       fputc('\n', f) != EOF;
+}
+
+const char *
+watch_entry_id(const struct watch *w, char id[ENTRY_ID_LEN + 1])
+{
+	struct mp_span key = watch_get_bytes(w, "key");
+	size_t topic = strlen(w->key);
+
+	id[0] = '\0';
+	if (key.len != topic + ENTRY_ID_LEN)
+		return id;
+	memcpy(id, key.p + topic, ENTRY_ID_LEN);
+	id[ENTRY_ID_LEN] = '\0';
+	if (strspn(id, "0123456789-") != ENTRY_ID_LEN ||
+	    id[ENTRY_ID_LEN - 5] != '-')
+		id[0] = '\0';
+	return id;
+}
+
+/*
+ * Return true for an entry that was not handled yet.  After a reconnect, the
+ * server sends all changes of the last revision again.
+ */
+static bool
+is_new_entry(struct watch *w, const json_t *event)
+{
+	const char *type = json_string_value(json_object_get(event, "type"));
+	char id[ENTRY_ID_LEN + 1];
+
+	if (strcmp(type, "put") != 0 ||
+	    strcmp(watch_entry_id(w, id), w->last_id) <= 0)
+		return false;
+	memcpy(w->last_id, id, sizeof(id));
+	return true;
+}
+
+/* ---- position --------------------------------------------------------- */
+
+static int
+parse_position(struct watch *w, const char *text, const char *from)
+{
+	if (w->is_topic) {
+		if (strlen(text) > ENTRY_ID_LEN ||
+		    strspn(text, "0123456789-") != strlen(text))
+			return cli_fail(w->cli, WIRE_DATA,
+			    "'%s' does not contain the ID of an entry", from);
+		(void)snprintf(w->last_id, sizeof(w->last_id), "%s", text);
+		return -1;
+	}
+	/* Refuse an empty file, because it is ambiguous: mktemp(1) may have
+	 * just created it, or a crash may have destroyed its content. */
+	if (text[0] == '\0')
+		return cli_fail(w->cli, WIRE_DATA,
+		    "'%s' is empty: delete it to start without a saved "
+		    "position",
+		    from);
+	if (units_u64(text, &w->since) < 0)
+		return cli_fail(w->cli, WIRE_DATA,
+		    "'%s' does not contain a revision", from);
+	w->has_since = true;
+	return -1;
+}
+
+/* Format the watch position into `text`, and return the string's length. */
+static int
+print_position(const struct watch *w, char *text, size_t size)
+{
+	unsigned long long since = w->since, dealt = w->handled;
+
+	if (w->is_topic)
+		return snprintf(text, size, "%s", w->last_id);
+	return dealt == 0 ? snprintf(text, size, "%llu", since)
+			  : snprintf(text, size, "%llu\n%llu", since, dealt);
+}
+
+/*
+ * Read the saved watch position from the --cursor file.  A missing file is not
+ * an error.
+ */
+static int
+read_position_file(struct watch *w)
+{
+	char line[32] = "", next[32] = "0";
+	FILE *f = fopen(w->cursor, "re");
+
+	if (f == NULL && errno == ENOENT)
+		return -1;
+	if (f == NULL)
+		return cli_fail_file(w->cli, CLI_EXIT_INPUT, "open", w->cursor);
+	if (fgets(line, sizeof(line), f) != NULL)
+		line[strcspn(line, "\r\n")] = '\0';
+	if (fgets(next, sizeof(next), f) != NULL)
+		next[strcspn(next, "\r\n")] = '\0';
+	fclose(f);
+	if (!w->is_topic && next[0] != '\0' && units_u64(next, &w->handled) < 0)
+		return cli_fail(w->cli, WIRE_DATA,
+		    "the second line of '%s' must be a number (the count of "
+		    "handled changes)",
+		    w->cursor);
+	return parse_position(w, line, w->cursor);
+}
+
+static int
+write_position_file(struct watch *w)
+{
+	char text[64];
+	int len = print_position(w, text, sizeof(text) - 1);
+
+	text[len++] = '\n';
+	return write_position_text(w->cli, w->cursor, text, (size_t)len);
+}
+
+/*
+ * Read the saved watch position from the key w->position_key.  A missing key is
+ * not an error.
+ */
+static int
+read_position_key(struct watch *w)
+{
+	struct client_answer a;
+	struct mp_span value;
+	struct mp_cur c;
+	struct mp_map m;
+	char text[32];
+	int status = -1;
+
+	if (cli_try_get(w->cli, w->position_key, UINT32_MAX, &a) != WIRE_OK)
+		status = cli_error(w->cli, &a.error);
+	c = mp_cur(a.result.data, a.result.len);
+	if (status < 0 && mp_peek(&c) != MP_NIL) {
+		text[0] = '\0';
+		if (mp_read_mapping(&c, &m) == 0 &&
+		    mp_get_bytes(&m, "value", &value, sizeof(text) - 1) == 0)
+			(void)snprintf(text, sizeof(text), "%.*s",
+			    (int)value.len, (const char *)value.p);
+		status = parse_position(w, text, w->position_key);
+	}
+	mp_buf_release(&a.result);
+	return status;
+}
+
+/*
+ * Save the watch position in the key w->position_key.  If this process runs
+ * under a lock, write only while the lock is held.
+ */
+static int
+write_position_key(struct watch *w)
+{
+	const char *name = getenv("RAFT_LOCK_NAME");
+	const char *token = getenv("RAFT_LOCK_TOKEN");
+	struct cli_if_lock lock = {.name = name};
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+	char line[32];
+	bool succeeded = false;
+	int len, status = -1;
+
+	if (name == NULL || token == NULL || units_u64(token, &lock.token) < 0)
+		lock.name = NULL;
+	else
+		lock.name_len = strlen(name);
+	cli_restart_timeout(w->cli);
+	len = print_position(w, line, sizeof(line));
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_bin(&b, w->position_key, strlen(w->position_key));
+	mp_put_bin(&b, line, (size_t)len);
+	cli_put_write_options(
+	    &b, lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0, NULL);
+	cli_put_if_lock(&b, &lock);
+	/* Retries are safe, because writing a position is idempotent. */
+	while (cli_try_call(w->cli, "put", &b, CLIENT_SESSION, UINT32_MAX,
+		   &a) != WIRE_OK &&
+	       wait_for_server(w, a.status)) {
+		mp_buf_release(&a.result);
+		cli_restart_timeout(w->cli);
+	}
+	if (a.status != WIRE_OK) {
+		status = cli_error(w->cli, &a.error);
+	} else {
+		c = mp_cur(a.result.data, a.result.len);
+		if (mp_read_mapping(&c, &m) == 0)
+			(void)mp_get_bool(&m, "succeeded", &succeeded);
+		if (!succeeded)
+			status = cli_fail(w->cli, WIRE_CONDITION,
+			    "the position was not stored in key '%s': the lock "
+			    "is lost",
+			    w->position_key);
+	}
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+static int
+read_position(struct watch *w)
+{
+	if (w->has_since)
+		return -1;
+	return w->position_key != NULL ? read_position_key(w)
+	       : w->cursor != NULL     ? read_position_file(w)
+				       : -1;
+}
+
+static int
+write_position(struct watch *w)
+{
+	/* For a topic, write the position only after new entries were handled.
+	 * Otherwise, each write would trigger another write, because it creates
+	 * a new revision. */
+	if (w->is_topic && !w->is_unsaved)
+		return -1;
+	if (w->batch.count > 0)
+		return -1;
+	w->is_unsaved = false;
+	return w->position_key != NULL ? write_position_key(w)
+	       : w->cursor != NULL     ? write_position_file(w)
+				       : -1;
+}
+
+/* ---- events ----------------------------------------------------------- */
+
+/*
+ * Handle an event and release its reference.  Return a negative number if the
+ * command should continue, else the exit status.
+ */
+static int
+handle_event(struct watch *w, json_t *event)
+{
+	int status, written;
+
+	if (w->end_signal != 0) {
+		json_decref(event);
+		return 128 + w->end_signal;
+	}
+	if (w->is_topic && !is_new_entry(w, event)) {
+		status =
+		    w->handle_other != NULL ? w->handle_other(w, event) : -1;
+		json_decref(event);
+		return status;
+	}
+	(void)clock_gettime(CLOCK_MONOTONIC, &w->event_at);
+	w->is_unsaved = true;
+	if (w->settle_ms != 0)
+		return watch_batch_add(w, event);
+	status = w->handler != NULL ? watch_run_handler(w, event)
+				    : w->handle_change(w, event);
+	json_decref(event);
+	if (status < 0 && w->left != UINT64_MAX && --w->left == 0)
+		status = 0;
+	/* Without a handler, the position is stored only once per page. */
+	if (w->is_topic && status <= 0 && (w->handler != NULL || status == 0)) {
+		written = write_position(w);
+		status = written >= 0 ? written : status;
+	}
+	return status;
+}
+
+/*
+ * Report a status event of the watch, such as "sync".  Do nothing if the watch
+ * runs a handler command.
+ */
+static int
+report_event(struct watch *w, const char *type)
+{
+	json_t *j;
+	int status;
+
+	if (w->handler != NULL)
+		return -1;
+	j = json_pack("{s:s, s:I, s:I, s:n, s:n, s:n, s:i, s:i, s:n}", "type",
+	    type, "rev", (json_int_t)w->since, "group",
+	    (json_int_t)cli_group(w->cli), "key", "value", "prev", "create_rev",
+	    0, "version", 0, "lease");
+	status = w->handle_change(w, j);
+	json_decref(j);
+	return status;
+}
+
+/* ---- subscription ----------------------------------------------------- */
+
+/* Start a watch at the current position.  Store its ID in w->id. */
+static enum wire_status
+subscribe(struct watch *w, struct client_answer *a)
+{
+	struct mp_buf b;
+	struct mp_cur c;
+	enum wire_status status;
+
+	cli_restart_timeout(w->cli);
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, w->key, strlen(w->key));
+	mp_put_map(&b, 2u + (w->prefix ? 1 : 0) + (w->has_since ? 1 : 0));
+	mp_put_kv_u64(&b, "progress", PROGRESS_MS);
+	mp_put_kv_bool(&b, "prev", true);
+	if (w->prefix)
+		mp_put_kv_bool(&b, "prefix", true);
+	if (w->has_since)
+		mp_put_kv_u64(&b, "since", w->since);
+	status = cli_try_call(w->cli, "watch", &b, CLIENT_READ, UINT32_MAX, a);
+	mp_buf_release(&b);
+	if (status != WIRE_OK)
+		return status;
+	client_sync_reset_lost(w->cli->sync);
+	c = mp_cur(a->result.data, a->result.len);
+	if (mp_read_u64(&c, &w->id) < 0) {
+		a->error.status = WIRE_PROTOCOL_ERROR;
+		(void)snprintf(a->error.message, sizeof(a->error.message),
+		    "malformed response to 'watch'");
+		return WIRE_PROTOCOL_ERROR;
+	}
+	w->subscribed = w->begun = true;
+	w->outage_reported = false;
+	w->received = 0;
+	(void)clock_gettime(CLOCK_MONOTONIC, &w->received_at);
+	return WIRE_OK;
+}
+
+/*
+ * Advance the position to `rev`.  All changes up to `rev` must have been
+ * handled.
+ */
+static int
+advance_position(struct watch *w, uint64_t rev)
+{
+	if (w->has_since && rev <= w->since)
+		return -1;
+	w->since = rev;
+	w->handled = w->received = 0;
+	w->has_since = true;
+	return w->is_topic ? -1 : write_position(w);
+}
+
+/*
+ * Handle a change.  `more` means that other changes of the same revision
+ * follow.
+ */
+static int
+handle_change(struct watch *w, struct mp_span raw, uint64_t rev, bool more)
+{
+	int status = -1, written = -1;
+
+	/* All changes of earlier revisions were handled. */
+	if (rev > 0 && (status = advance_position(w, rev - 1)) >= 0)
+		return status;
+	/* In a topic, handle_event() skips entries that were handled before. */
+	if (++w->received > w->handled || w->is_topic) {
+		w->raw = raw;
+		status = handle_event(w, cli_outcome_json(w->cli, raw));
+		if (status > 0)
+			return status;
+		w->handled = w->received;
+	}
+	if (!more)
+		written = advance_position(w, rev);
+	if (w->is_topic ? !more && written < 0
+			: more && (w->handler != NULL || status == 0))
+		written = write_position(w);
+	return written >= 0 ? written : status;
+}
+
+/* Handle a heartbeat.  The server has sent all changes up to revision `rev`. */
+static int
+handle_heartbeat(struct watch *w, const char *type, uint64_t rev)
+{
+	int status = advance_position(w, rev);
+
+	if (status >= 0)
+		return status;
+	if (strcmp(type, "sync") == 0 && !w->synced) {
+		w->synced = true;
+		return report_event(w, "sync");
+	}
+	if (strcmp(type, "progress") == 0 && w->progress_ms != 0 &&
+	    elapsed_ms(&w->progress_at) >= w->progress_ms) {
+		(void)clock_gettime(CLOCK_MONOTONIC, &w->progress_at);
+		return report_event(w, "progress");
+	}
+	return -1;
+}
+
+static int handle_compaction(struct watch *, const struct wire_error *);
+
+/*
+ * Handle the end of the watch.  `type` is the reason: "end" or "compacted".
+ * After a compaction, `rev` is the oldest available revision.
+ */
+static int
+handle_end(struct watch *w, const char *type, uint64_t rev)
+{
+	struct wire_error e = {.status = WIRE_COMPACTED};
+
+	w->subscribed = false;
+	if (strcmp(type, "end") == 0) {
+		/* The changes after this revision still exist.  Try another
+		 * server, because this one may have lost its leader. */
+		client_sync_leave(w->cli->sync);
+		return -1;
+	}
+	(void)snprintf(e.message, sizeof(e.message),
+	    "revision %llu is no longer kept; the oldest available revision is "
+	    "%llu",
+	    (unsigned long long)w->since, (unsigned long long)rev);
+	return handle_compaction(w, &e);
+}
+
+/* Handle a notification, which contains [id, event, more]. */
+static int
+handle_notice(struct watch *w, const struct client_notice *n)
+{
+	struct mp_cur c = mp_cur(n->params.data, n->params.len), e;
+	struct mp_span raw, type;
+	uint32_t count;
+	uint64_t id, rev;
+	struct mp_map m;
+	bool more = false;
+	char name[16];
+
+	if (!mp_span_eq(
+		mp_span(n->method.data, n->method.len), "watch.event") ||
+	    mp_read_array(&c, &count) < 0 || count < 2 ||
+	    mp_read_u64(&c, &id) < 0 || mp_read_raw(&c, &raw) < 0 ||
+	    (count > 2 && mp_read_bool(&c, &more) < 0))
+		return -1; /* ignore unknown notifications */
+	if (!w->subscribed || id != w->id)
+		return -1;
+	e = mp_cur_span(raw);
+	if (mp_read_mapping(&e, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+	    mp_get_bytes(&m, "type", &type, sizeof(name) - 1) < 0)
+		return cli_fail(w->cli, WIRE_PROTOCOL_ERROR,
+		    "the server sent an invalid event");
+	(void)clock_gettime(CLOCK_MONOTONIC, &w->received_at);
+	(void)snprintf(
+	    name, sizeof(name), "%.*s", (int)type.len, (const char *)type.p);
+	if (strcmp(name, "sync") == 0 || strcmp(name, "progress") == 0)
+		return handle_heartbeat(w, name, rev);
+	if (strcmp(name, "end") == 0 || strcmp(name, "compacted") == 0)
+		return handle_end(w, name, rev);
+	return handle_change(w, raw, rev, more);
+}
+
+/* ---- existing keys ---------------------------------------------------- */
+
+/* A listing of the keys at one revision. */
+struct listing {
+	uint64_t rev; /* 0: not begun */
+	bool more;
+	struct mp_buf from, after; /* key bounds; empty if not set */
+};
+
+static enum wire_status
+request_page(struct watch *w, const struct listing *l, struct client_answer *a)
+{
+	bool from = l->from.len > 0 && l->after.len == 0;
+	struct mp_buf b;
+
+	cli_restart_timeout(w->cli);
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, w->key, strlen(w->key));
+	mp_put_map(
+	    &b, (uint32_t)(l->rev != 0) + (l->after.len > 0 ? 1 : 0) + from);
+	if (l->rev != 0)
+		mp_put_kv_u64(&b, "rev", l->rev);
+	if (l->after.len > 0)
+		mp_put_kv_bin(&b, "after", l->after.data, l->after.len);
+	if (from)
+		mp_put_kv_bin(&b, "from", l->from.data, l->from.len);
+	(void)cli_try_call(w->cli, "list", &b, CLIENT_READ, UINT32_MAX, a);
+	mp_buf_release(&b);
+	return a->status;
+}
+
+/*
+ * Read the next page of keys.  The servers may compact revision l->rev before
+ * the last page is read.  For a topic, continue at the newest revision in that
+ * case, because a topic only grows at the end.
+ */
+static enum wire_status
+read_next_page(struct watch *w, struct listing *l, struct client_answer *a)
+{
+	enum wire_status st = request_page(w, l, a);
+
+	while (st != WIRE_OK && wait_for_server(w, st)) {
+		mp_buf_release(&a->result);
+		st = request_page(w, l, a);
+	}
+	if (st == WIRE_COMPACTED && w->is_topic && l->rev != 0) {
+		mp_buf_release(&a->result);
+		l->rev = 0;
+		st = request_page(w, l, a);
+	}
+	if (st != WIRE_OK)
+		(void)cli_error(w->cli, &a->error);
+	return st;
+}
+
+/* Handle an existing record as if a "put" event had just written it. */
+static int
+handle_record(struct watch *w, struct mp_span raw)
+{
+	json_t *j = cli_record_json(w->cli, raw);
+
+	(void)json_object_set_new(j, "type", json_string("put"));
+	(void)json_object_set(j, "rev", json_object_get(j, "mod_rev"));
+	(void)json_object_set_new(j, "prev", json_null());
+	w->raw = raw;
+	return handle_event(w, j);
+}
+
+static int
+handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len), records, at;
+	struct mp_span raw, key;
+	struct mp_map m;
+	uint32_t count;
+	int status = -1, written = -1;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &l->rev) < 0 ||
+	    mp_get_bool(&m, "more", &l->more) < 0 ||
+	    mp_get(&m, "records", &records) < 0 ||
+	    mp_read_array(&records, &count) < 0)
+		return cli_fail(w->cli, WIRE_PROTOCOL_ERROR,
+		    "malformed response to 'list'");
+	while (status < 0 && count-- > 0 && mp_read_raw(&records, &raw) == 0) {
+		at = mp_cur_span(raw);
+		if (mp_read_mapping(&at, &m) < 0 ||
+		    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0)
+			return cli_fail(w->cli, WIRE_PROTOCOL_ERROR,
+			    "the response contains an invalid record");
+		mp_buf_reset(&l->after);
+		mp_put_raw(&l->after, key.p, key.len);
+		if (!w->prefix && key.len != strlen(w->key)) {
+			l->more = false;
+			break;
+		}
+		status = handle_record(w, raw);
+	}
+	/* If the requested number of events was reached exactly at the last key
+	 * of the listing, move the position to the revision of the listing.
+	 * The next run then reports only later changes. */
+	if (status == 0 && !w->is_topic &&
+	    (!w->prefix || (count == 0 && !l->more)))
+		written = advance_position(w, l->rev);
+	if (written >= 0)
+		return written;
+	return status < 0 && w->is_topic ? write_position(w) : status;
+}
+
+/*
+ * List the watched keys at a single revision, and report each key as a "put"
+ * event.  The watch continues after that revision.
+ */
+static int
+report_all_keys(struct watch *w)
+{
+	struct listing l = {.more = true};
+	struct client_answer a;
+	int status = -1;
+
+	mp_buf_init(&l.from);
+	mp_buf_init(&l.after);
+	if (w->last_id[0] != '\0') {
+		mp_put_raw(&l.after, w->key, strlen(w->key));
+		mp_put_raw(&l.after, w->last_id, strlen(w->last_id));
+	} else if (w->from != NULL) {
+		mp_put_raw(&l.from, w->from, strlen(w->from));
+	}
+	while (l.more && status < 0) {
+		status = read_next_page(w, &l, &a) == WIRE_OK
+			     ? handle_page(w, &l, &a)
+			     : wire_status_info(a.status)->exit;
+		mp_buf_release(&a.result);
+	}
+	mp_buf_release(&l.from);
+	mp_buf_release(&l.after);
+	if (status >= 0)
+		return status;
+	w->synced = true;
+	status = advance_position(w, l.rev);
+	return status < 0 ? report_event(w, "sync") : status;
+}
+
+static int
+handle_compaction(struct watch *w, const struct wire_error *e)
+{
+	int status = report_event(w, "compacted");
+
+	if (status >= 0)
+		return status;
+	return w->resync ? report_all_keys(w) : cli_error(w->cli, e);
+}
+
+/* Return the time to wait for the next notification. */
+static uint64_t
+notice_wait_ms(const struct watch *w)
+{
+	uint64_t spent = elapsed_ms(&w->event_at), ms = watch_batch_wait_ms(w);
+
+	if (ms > PROGRESS_MS)
+		ms = PROGRESS_MS;
+	if (w->stall_ms == 0 || w->stall_ms > spent + ms)
+		return ms;
+	return w->stall_ms > spent ? w->stall_ms - spent : 0;
+}
+
+/* Switch to another server, because the current one has become silent. */
+static void
+leave_server(struct watch *w)
+{
+	w->subscribed = false;
+	client_sync_leave(w->cli->sync);
+}
+
+static int
+wait_for_notice(struct watch *w)
+{
+	uint64_t wait_ms = w->handle_idle != NULL ? 0 : notice_wait_ms(w);
+	struct client_notice n;
+	int got = client_sync_next(w->cli->sync, wait_ms, &n), status = -1;
+
+	if (got == 0 && w->handle_idle != NULL) {
+		wait_ms = notice_wait_ms(w);
+		status = w->handle_idle(w, &wait_ms);
+		if (status >= 0)
+			return status;
+		got = client_sync_next(w->cli->sync, wait_ms, &n);
+	}
+	if (got == 1) {
+		status = handle_notice(w, &n);
+		mp_buf_release(&n.method);
+		mp_buf_release(&n.params);
+		return status;
+	}
+	if (got < 0)
+		w->subscribed = false;
+	else if (elapsed_ms(&w->received_at) > SILENCE_MS)
+		leave_server(w);
+	return -1;
+}
+
+/* Run the handler for the collected events, and store the position. */
+static int
+handle_batch(struct watch *w)
+{
+	int status = watch_batch_run(w);
+
+	if (status < 0)
+		status = write_position(w);
+	if (status < 0 && w->left != UINT64_MAX && --w->left == 0)
+		status = 0;
+	return status;
+}
+
+static int
+watch_for_changes(struct watch *w)
+{
+	struct client_answer a;
+	int status = -1;
+
+	while (status < 0 && w->end_signal == 0) {
+		if (w->handler == NULL && !output_is_read())
+			return 0;
+		if (w->subscribed) {
+			status = wait_for_notice(w);
+		} else {
+			if (subscribe(w, &a) != WIRE_OK &&
+			    !wait_for_server(w, a.error.status))
+				status = cli_error(w->cli, &a.error);
+			mp_buf_release(&a.result);
+		}
+		if (status < 0 && watch_batch_wait_ms(w) == 0)
+			status = handle_batch(w);
+		if (status < 0 && w->stall_ms != 0 &&
+		    elapsed_ms(&w->event_at) >= w->stall_ms)
+			status =
+			    cli_fail(w->cli, WIRE_TIMEOUT, "timeout: no event");
+	}
+	return status;
+}
+
+void
+watch_raise_signal(const struct watch *w)
+{
+	if (w->end_signal == 0)
+		return;
+	(void)signal(w->end_signal, SIG_DFL);
+	(void)raise(w->end_signal);
+}
+
+int
+watch_run(struct watch *w)
+{
+	int status;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &w->event_at);
+	w->progress_at = w->event_at;
+	status = read_position(w);
+	if (status < 0 && w->initial && (w->is_topic || !w->has_since))
+		status = report_all_keys(w);
+	if (status < 0)
+		status = w->only_existing ? 0 : watch_for_changes(w);
+	watch_batch_release(&w->batch);
+	watch_raise_signal(w);
+	return status;
+}

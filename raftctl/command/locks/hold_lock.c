@@ -1,0 +1,812 @@
+/*
+ * hold_lock.c - take a lock and keep it.
+ */
+#include "raftctl/command/locks/hold_lock.h"
+
+#include <errno.h>
+#include <event2/event_struct.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "raftctl/command/process/guard_process.h"
+#include "raftctl/lib/program/child.h"
+
+#define MS_NS UINT64_C(1000000)
+#define RESPONSE_MS 1000 /* shortest time limit for the first response */
+/*
+ * After the command has exited, wait this long for its leftover processes, such
+ * as `yes` in `yes | head`.  If they end in time, the lock is free when raftctl
+ * returns.
+ */
+#define RETURN_MS 100
+#define STALL_MS_MAX 1000
+#define RELEASE_MS 2000 /* timeout for revoking the lease */
+/*
+ * timeout for revoking the lease of a lost lock; it is short, because the lease
+ * has probably expired
+ */
+#define LOST_MS 300
+#define RETRY_MS 50 /* pause after a failed renewal */
+#define EXIT_LOST 125
+#define EXIT_OS 71
+
+static const int signals[] = {
+    SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+#define SIGNALS (sizeof(signals) / sizeof(signals[0]))
+
+enum hold_lock_state {
+	REQUESTING, /* the lock was requested, but no response has arrived */
+	WAITING,    /* in the queue of the lock */
+	HOLDING,
+	RELEASING, /* revoking the lease */
+};
+
+struct held_lock {
+	struct cli *cli;
+	const struct lock_options *options;
+	struct event_base *base;
+	struct client_set *set;
+	struct client *client;
+	enum hold_lock_state state;
+	uint64_t lease, token, order;
+	/* time at which the request that created the lease was sent */
+	uint64_t requested_ns;
+	/* time at which the pending renewal was sent, or 0 */
+	uint64_t sent_ns;
+	/* time at which the last successful renewal was sent */
+	uint64_t renewed_ns;
+	uint64_t started_ns;
+	struct event renew_timer, limit_timer, expiry_timer, return_timer,
+	    guard_ready, signal[SIGNALS];
+	struct guard guard;
+	bool running; /* the command or processes that it started are running */
+	bool is_lost;
+	/* the command has ended, but has left processes running */
+	bool has_exited;
+	bool release_pending; /* revoke the lease as soon as its ID is known */
+	int status;
+	int end_signal; /* signal that ended the command or the wait, or 0 */
+};
+
+static void request_lock(struct held_lock *);
+static void wait_in_queue(struct held_lock *);
+static void renew_lease(struct held_lock *);
+
+static void
+start_timer(struct event *ev, uint64_t ms)
+{
+	struct timeval tv = {
+	    (time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
+
+	(void)event_add(ev, &tv);
+}
+
+/* ---- giving back the lock --------------------------------------------- */
+
+static void
+revoked_cb(const struct client_reply *reply, void *ctx)
+{
+	struct held_lock *h = ctx;
+
+	/* Ignore errors: if the lease was not revoked, it will expire. */
+	(void)reply;
+	(void)event_base_loopbreak(h->base);
+}
+
+/*
+ * Release the lock by revoking its lease, and set the exit status of the
+ * program.
+ */
+static void
+release_lock(struct held_lock *h, int status)
+{
+	struct mp_buf b;
+
+	if (h->state == RELEASING)
+		return;
+	h->status = status;
+	(void)event_del(&h->renew_timer);
+	(void)event_del(&h->limit_timer);
+	(void)event_del(&h->expiry_timer);
+	(void)event_del(&h->return_timer);
+	if (h->state == REQUESTING) {
+		/* Wait for the response, which contains the ID of the lease. */
+		h->release_pending = true;
+		start_timer(&h->expiry_timer, RELEASE_MS);
+		return;
+	}
+	h->state = RELEASING;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, h->lease);
+	mp_put_map(&b, 0);
+	if (h->lease == 0 || b.failed ||
+	    client_call(h->client, "lease.revoke", mp_span(b.data, b.len),
+		CLIENT_IDEMPOTENT, h->is_lost ? LOST_MS : RELEASE_MS,
+		revoked_cb, h) < 0)
+		(void)event_base_loopbreak(h->base);
+	mp_buf_release(&b);
+}
+
+static void
+report_loss(struct held_lock *h)
+{
+	if (!h->is_lost)
+		fprintf(
+		    stderr, "raftctl: lock '%s' was lost\n", h->options->name);
+	h->is_lost = true;
+}
+
+/*
+ * Handle the loss of the lock: stop all work, because another client may hold
+ * the lock now.
+ */
+static void
+handle_loss(struct held_lock *h)
+{
+	report_loss(h);
+	(void)event_del(&h->renew_timer);
+	if (h->running)
+		guard_set_times(&h->guard, 0, 0);
+	else
+		release_lock(h, EXIT_LOST);
+}
+
+/* ---- renewals --------------------------------------------------------- */
+
+/*
+ * Return the time at which the guard process kills the command and its
+ * descendants.
+ */
+static uint64_t
+kill_time_ns(const struct held_lock *h)
+{
+	return h->renewed_ns +
+	       (h->options->ttl_ms - h->options->ttl_ms / 20) * MS_NS;
+}
+
+static uint64_t
+term_time_ns(const struct held_lock *h)
+{
+	return kill_time_ns(h) - h->options->grace_ms * MS_NS;
+}
+
+static void
+update_deadlines(struct held_lock *h)
+{
+	uint64_t now = guard_now(), end = kill_time_ns(h);
+
+	if (h->state != HOLDING)
+		return;
+	if (h->running)
+		guard_set_times(&h->guard, term_time_ns(h), end);
+	else
+		start_timer(
+		    &h->expiry_timer, end > now ? (end - now) / MS_NS : 0);
+}
+
+static void
+renewed_cb(const struct client_reply *reply, void *ctx)
+{
+	struct held_lock *h = ctx;
+	uint64_t ms = h->options->ttl_ms / 3;
+	uint64_t sent = h->sent_ns, spent = (guard_now() - sent) / MS_NS;
+
+	h->sent_ns = 0;
+	if (h->state != WAITING && h->state != HOLDING)
+		return;
+	/* Accept a late renewal even if the command is already being
+	 * terminated.  The command may need more time to exit, and the renewal
+	 * keeps other clients from getting the lock. */
+	if (reply->status == WIRE_OK) {
+		h->renewed_ns = sent;
+		update_deadlines(h);
+		start_timer(&h->renew_timer, ms > spent ? ms - spent : 0);
+	} else if (reply->status != WIRE_ABSENT) {
+		start_timer(&h->renew_timer, RETRY_MS);
+	} else if (h->state == HOLDING) {
+		handle_loss(h);
+	} /* while waiting, waited_cb() detects that the lease has expired */
+}
+
+static void
+renew_lease(struct held_lock *h)
+{
+	struct mp_buf b;
+
+	if (h->sent_ns != 0)
+		return;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, h->lease);
+	mp_put_map(&b, 0);
+	h->sent_ns = guard_now();
+	if (b.failed ||
+	    client_call(h->client, "lease.renew", mp_span(b.data, b.len),
+		CLIENT_IDEMPOTENT, (uint32_t)(h->options->ttl_ms / 2 + 1),
+		renewed_cb, h) < 0) {
+		h->sent_ns = 0;
+		start_timer(&h->renew_timer, RETRY_MS);
+	}
+	mp_buf_release(&b);
+}
+
+static void
+renew_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	(void)fd;
+	(void)what;
+	renew_lease(ctx);
+}
+
+/*
+ * Handle the timeout of h->expiry_timer.  In the state HOLDING, the timeout
+ * means that the lock is lost; this happens only if no command was given.  In
+ * other states, it means that release_lock() got no response in time.
+ */
+static void
+expiry_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	struct held_lock *h = ctx;
+
+	(void)fd;
+	(void)what;
+	if (h->state == HOLDING)
+		handle_loss(h);
+	else
+		(void)event_base_loopbreak(h->base);
+}
+
+/* ---- holding the lock ------------------------------------------------- */
+
+/* Set raftctl's exit status.  `status` is the command's waitpid(2) status. */
+static void
+set_exit_status(struct held_lock *h, int status)
+{
+	h->status = h->is_lost ? EXIT_LOST : child_status(status);
+	h->end_signal =
+	    !h->is_lost && WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+}
+
+static void
+finish_command(struct held_lock *h, int status)
+{
+	(void)event_del(&h->guard_ready);
+	guard_close(&h->guard);
+	h->running = false;
+	set_exit_status(h, status);
+	release_lock(h, h->status);
+}
+
+/*
+ * Leave the event loop, so that raftctl can exit while the command's
+ * descendants still run.  See hold_in_background().
+ */
+static void
+return_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	const struct held_lock *h = ctx;
+
+	(void)fd;
+	(void)what;
+	if (!h->is_lost)
+		(void)event_base_loopbreak(h->base);
+}
+
+static void
+guard_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	struct held_lock *h = ctx;
+	int status = 0;
+
+	(void)fd;
+	(void)what;
+	switch (guard_read_event(&h->guard, &status)) {
+	case GUARD_NOTHING:
+		break;
+	case GUARD_TIME_UP:
+		report_loss(h);
+		break;
+	case GUARD_STOPPED:
+		guard_suspend(&h->guard, status);
+		break;
+	case GUARD_COMMAND_EXITED:
+		if (!h->has_exited)
+			start_timer(&h->return_timer, RETURN_MS);
+		h->has_exited = true;
+		set_exit_status(h, status);
+		break;
+	case GUARD_TERMINATING:
+		(void)event_del(&h->return_timer);
+		break;
+	case GUARD_ENDED:
+		finish_command(h, status);
+		break;
+	case GUARD_DIED:
+		report_loss(h);
+		finish_command(h, 0);
+		break;
+	}
+}
+
+static void
+listen_to_guard(struct held_lock *h)
+{
+	(void)event_assign(&h->guard_ready, h->base, h->guard.fd,
+	    EV_READ | EV_PERSIST, guard_cb, h);
+	(void)event_add(&h->guard_ready, NULL);
+}
+
+static void
+set_lock_environment(const struct held_lock *h)
+{
+	char text[24];
+
+	(void)setenv("RAFT_LOCK_NAME", h->options->name, 1);
+	(void)snprintf(text, sizeof(text), "%" PRIu64, h->token);
+	(void)setenv("RAFT_LOCK_TOKEN", text, 1);
+	(void)snprintf(text, sizeof(text), "%" PRIu64, h->lease);
+	(void)setenv("RAFT_LOCK_LEASE", text, 1);
+}
+
+static void
+print_token(struct cli *cli, const struct lock_options *o, uint64_t token)
+{
+	char line[32];
+	json_t *j;
+
+	if (cli_wants_record(cli)) {
+		j = json_object();
+		(void)output_set_bytes(j, "name",
+		    mp_span(o->name, strlen(o->name)), cli->encoding);
+		(void)json_object_set_new(
+		    j, "token", json_integer((json_int_t)token));
+		if (o->holder == NULL)
+			(void)json_object_set_new(j, "value", json_null());
+		else
+			(void)output_set_bytes(j, "value",
+			    mp_span(o->holder, strlen(o->holder)),
+			    cli->encoding);
+		cli_print_record(cli, j, NULL);
+		return;
+	}
+	(void)snprintf(line, sizeof(line), "%llu\n", (unsigned long long)token);
+	output_bytes(line, strlen(line));
+}
+
+static void
+use_lock(struct held_lock *h)
+{
+	struct guard_job job = {.command = h->options->command,
+	    .in = -1,
+	    .own_group = true,
+	    .wait_for_all = !h->options->no_leftovers};
+	int r;
+
+	h->state = HOLDING;
+	(void)event_del(&h->limit_timer);
+	if (guard_now() >= term_time_ns(h)) {
+		handle_loss(h);
+		return;
+	}
+	if (h->options->command == NULL) {
+		print_token(h->cli, h->options, h->token);
+		update_deadlines(h);
+		/* If the token could not be printed, no process can use the
+		 * lock, so release it. */
+		r = output_close();
+		if (r != 0)
+			release_lock(h, r);
+		return;
+	}
+	set_lock_environment(h);
+	job.term_ns = term_time_ns(h);
+	job.kill_ns = kill_time_ns(h);
+	r = guard_start(&h->guard, &job);
+	if (r < 0) {
+		fprintf(stderr, "raftctl: cannot start a process: %s\n",
+		    strerror(-r));
+		release_lock(h, EXIT_OS);
+		return;
+	}
+	h->running = true;
+	listen_to_guard(h);
+}
+
+static int
+fail_bad_response(struct held_lock *h)
+{
+	return cli_fail(h->cli, WIRE_PROTOCOL_ERROR,
+	    "the response does not contain the state of the lock");
+}
+
+/* ---- waiting ---------------------------------------------------------- */
+
+/*
+ * Request the lock again, because the lease expired while this client was in
+ * the queue.
+ */
+static void
+request_again(struct held_lock *h)
+{
+	fprintf(stderr,
+	    "raftctl: the lease expired during the wait for lock '%s'; "
+	    "rejoining the queue\n",
+	    h->options->name);
+	(void)event_del(&h->renew_timer);
+	request_lock(h);
+}
+
+/*
+ * Return true if a server has refused the request permanently.  After other
+ * errors, such as a lost connection, a retry may succeed before the lease
+ * expires.
+ */
+static bool
+is_refused(const struct client_reply *reply)
+{
+	return reply->status != WIRE_OK && reply->endpoint != NULL &&
+	       !wire_status_info(reply->status)->retry;
+}
+
+static void
+waited_cb(const struct client_reply *reply, void *ctx)
+{
+	struct held_lock *h = ctx;
+	struct mp_cur c = mp_cur_span(reply->result);
+	bool held = false, waiting = true;
+	struct mp_map m;
+
+	if (h->state != WAITING)
+		return;
+	if (is_refused(reply))
+		release_lock(h, cli_error(h->cli, reply->error));
+	else if (reply->status == WIRE_OK &&
+		 (mp_read_mapping(&c, &m) < 0 ||
+		     mp_get_bool(&m, "held", &held) < 0 ||
+		     mp_get_bool(&m, "waiting", &waiting) < 0 ||
+		     mp_get_u64(&m, "token", &h->token) < 0))
+		release_lock(h, fail_bad_response(h));
+	else if (held)
+		use_lock(h);
+	else if (!waiting || guard_now() >= kill_time_ns(h))
+		request_again(h);
+	else
+		wait_in_queue(h);
+}
+
+static uint32_t
+stall_ms(const struct lock_options *o)
+{
+	return o->ttl_ms / 4 < STALL_MS_MAX ? (uint32_t)(o->ttl_ms / 4 + 1)
+					    : STALL_MS_MAX;
+}
+
+static void
+wait_in_queue(struct held_lock *h)
+{
+	uint32_t stall = stall_ms(h->options);
+	struct mp_buf b;
+
+	h->state = WAITING;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, h->options->name, strlen(h->options->name));
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "lease", h->lease);
+	mp_put_kv_u64(&b, "order", h->order);
+	/* Keep `wait` below the stall timeout, so that the server responds
+	 * before the client gives up on it. */
+	mp_put_kv_u64(&b, "wait", stall * 7 / 10);
+	if (b.failed ||
+	    client_call(h->client, "lock.wait", mp_span(b.data, b.len),
+		CLIENT_READ, stall * 5, waited_cb, h) < 0) {
+		fprintf(stderr, "raftctl: out of memory\n");
+		release_lock(h, EXIT_OS);
+	}
+	mp_buf_release(&b);
+}
+
+/* ---- requesting the lock ---------------------------------------------- */
+
+/* Start the timer for --wait.  `ms` counts from h->started_ns, not from now. */
+static void
+start_limit_timer(struct held_lock *h, uint64_t ms)
+{
+	uint64_t spent = (guard_now() - h->started_ns) / MS_NS;
+
+	start_timer(&h->limit_timer, ms > spent ? ms - spent : 0);
+}
+
+static void
+requested_cb(const struct client_reply *reply, void *ctx)
+{
+	struct held_lock *h = ctx;
+	struct mp_cur c = mp_cur_span(reply->result);
+	bool held, waiting;
+	struct mp_map m;
+
+	h->lease = 0;
+	if (reply->status == WIRE_OK &&
+	    (mp_read_mapping(&c, &m) < 0 ||
+		mp_get_bool(&m, "held", &held) < 0 ||
+		mp_get_bool(&m, "waiting", &waiting) < 0 ||
+		mp_get_u64(&m, "lease", &h->lease) < 0 ||
+		mp_get_u64(&m, "token", &h->token) < 0 ||
+		mp_get_u64(&m, "order", &h->order) < 0)) {
+		h->status = fail_bad_response(h);
+		(void)event_base_loopbreak(h->base);
+		return;
+	}
+	h->state = WAITING;
+	if (h->release_pending) {
+		release_lock(h, h->status);
+	} else if (reply->status != WIRE_OK) {
+		release_lock(h, cli_error(h->cli, reply->error));
+	} else if (!held && !waiting) {
+		if (h->cli->format == OUTPUT_JSON)
+			(void)cli_fail(h->cli, WIRE_CONDITION,
+			    "lock '%s' is held by another client",
+			    h->options->name);
+		release_lock(h,
+		    h->options->busy_status < 0 ? 1 : h->options->busy_status);
+	} else {
+		h->renewed_ns = h->requested_ns;
+		start_timer(&h->renew_timer, h->options->ttl_ms / 3);
+		if (held) {
+			use_lock(h);
+			return;
+		}
+		if (h->options->has_wait)
+			start_limit_timer(h, h->options->wait_ms);
+		wait_in_queue(h);
+	}
+}
+
+static void
+put_lock_params(struct held_lock *h, struct mp_buf *b)
+{
+	const struct lock_options *o = h->options;
+	char host[256] = "";
+	const char *holder = o->holder;
+
+	if (holder == NULL)
+		holder = getenv("USER");
+	if (holder == NULL)
+		holder = getenv("LOGNAME");
+	(void)gethostname(host, sizeof(host) - 1);
+	mp_put_array(b, 2);
+	mp_put_bin(b, o->name, strlen(o->name));
+	mp_put_map(b, 7);
+	mp_put_kv_u64(b, "ttl", o->ttl_ms);
+	mp_put_kv_bool(b, "shared", o->slots == 0);
+	if (o->slots == 0)
+		mp_put_kv_nil(b, "slots");
+	else
+		mp_put_kv_u64(b, "slots", o->slots);
+	mp_put_kv_bool(b, "queue", !o->nonblock);
+	mp_put_kv_str(b, "holder", holder == NULL ? "" : holder);
+	mp_put_kv_str(b, "host", host);
+	mp_put_kv_u64(b, "pid", (uint64_t)getpid());
+}
+
+static void
+request_lock(struct held_lock *h)
+{
+	struct mp_buf b;
+
+	h->state = REQUESTING;
+	mp_buf_init(&b);
+	put_lock_params(h, &b);
+	h->requested_ns = guard_now();
+	if (b.failed || client_call(h->client, "lock", mp_span(b.data, b.len),
+			    CLIENT_SESSION, (uint32_t)h->cli->timeout_ms,
+			    requested_cb, h) < 0) {
+		fprintf(stderr, "raftctl: out of memory\n");
+		h->status = EXIT_OS;
+		(void)event_base_loopbreak(h->base);
+	}
+	mp_buf_release(&b);
+}
+
+/* ---- signals and limits ----------------------------------------------- */
+
+/*
+ * Return true if this signal must stay ignored, for example because of
+ * nohup(1).  SIGINT and SIGQUIT never stay ignored: a shell starts every
+ * background process with these signals ignored, but a script may send them to
+ * terminate this process.
+ */
+static bool
+is_ignored(int sig)
+{
+	return sig != SIGINT && sig != SIGQUIT && child_was_ignored(sig);
+}
+
+static void
+signal_cb(evutil_socket_t sig, short what, void *ctx)
+{
+	struct held_lock *h = ctx;
+
+	(void)what;
+	if (h->running)
+		guard_signal(&h->guard, sig);
+	else if (h->state == HOLDING)
+		release_lock(h, 0);
+	else if (h->state != RELEASING) {
+		h->end_signal = sig;
+		release_lock(h, 128 + sig);
+	}
+}
+
+static void
+limit_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	struct held_lock *h = ctx;
+	int status;
+
+	(void)fd;
+	(void)what;
+	if (h->state == HOLDING || h->state == RELEASING)
+		return;
+	if (h->state == REQUESTING) {
+		release_lock(h,
+		    cli_fail(h->cli, WIRE_TIMEOUT,
+			"timeout: no server reported whether lock '%s' is free",
+			h->options->name));
+		return;
+	}
+	status = cli_fail(h->cli, WIRE_TIMEOUT,
+	    "timeout: lock '%s' is still held by another client",
+	    h->options->name);
+	release_lock(
+	    h, h->options->busy_status < 0 ? status : h->options->busy_status);
+}
+
+/*
+ * Connect to the cluster.  Return a negative number on success, else the exit
+ * status.
+ */
+static int
+open_client(struct held_lock *h)
+{
+	struct client_config config = {.endpoints = h->cli->endpoints,
+	    .group = h->cli->group,
+	    .connect_ms = stall_ms(h->options),
+	    .stall_ms = stall_ms(h->options)};
+	struct errtext et = {""};
+	int r;
+
+	if (config.endpoints == NULL || config.endpoints[0] == '\0')
+		return cli_fail(h->cli, WIRE_USAGE,
+		    "no server given: use -s ADDR or set RAFT_ENDPOINTS");
+	h->base = event_base_new();
+	if (h->base == NULL)
+		return EXIT_OS;
+	r = client_set_new(h->base, &config, &h->set, &et);
+	if (r < 0)
+		return cli_fail(h->cli, cli_client_status(r), "%s",
+		    et.text[0] != '\0' ? et.text : strerror(-r));
+	h->client = client_new(h->set, 0);
+	return h->client == NULL ? EXIT_OS : -1;
+}
+
+static void
+close_client(struct held_lock *h)
+{
+	client_free(h->client);
+	client_set_free(h->set);
+	if (h->base != NULL)
+		event_base_free(h->base);
+	h->client = NULL;
+	h->set = NULL;
+	h->base = NULL;
+}
+
+/*
+ * Connect to the cluster and set up the timers and signal handlers.  Return a
+ * negative number on success, else the exit status.
+ */
+static int
+open_events(struct held_lock *h)
+{
+	int status = open_client(h);
+
+	if (status >= 0)
+		return status;
+	(void)evtimer_assign(&h->renew_timer, h->base, renew_cb, h);
+	(void)evtimer_assign(&h->limit_timer, h->base, limit_cb, h);
+	(void)evtimer_assign(&h->expiry_timer, h->base, expiry_cb, h);
+	(void)evtimer_assign(&h->return_timer, h->base, return_cb, h);
+	for (size_t i = 0; i < SIGNALS; i++) {
+		(void)evsignal_assign(
+		    &h->signal[i], h->base, signals[i], signal_cb, h);
+		if (!is_ignored(signals[i]))
+			(void)event_add(&h->signal[i], NULL);
+	}
+	return status;
+}
+
+static void
+close_events(struct held_lock *h)
+{
+	for (size_t i = 0; i < SIGNALS; i++)
+		(void)event_del(&h->signal[i]);
+	(void)event_del(&h->renew_timer);
+	(void)event_del(&h->limit_timer);
+	(void)event_del(&h->expiry_timer);
+	(void)event_del(&h->return_timer);
+	if (h->running)
+		(void)event_del(&h->guard_ready);
+	close_client(h);
+}
+
+/* Keep the lock until all descendants of the command have exited. */
+static void
+hold_until_exit(struct held_lock *h)
+{
+	while (open_events(h) >= 0) {
+		close_client(h);
+		/* The guard has killed all processes by this time. */
+		if (guard_now() >= kill_time_ns(h))
+			return;
+		cli_sleep(RETRY_MS);
+	}
+	h->sent_ns = 0;
+	listen_to_guard(h);
+	renew_lease(h);
+	(void)event_base_dispatch(h->base);
+	close_events(h);
+}
+
+/*
+ * Fork a child that keeps the lock, so that raftctl can exit, as flock(1) does.
+ * The child opens a new connection to the cluster, because the old connection's
+ * threads do not survive fork(2).
+ */
+static void
+hold_in_background(struct held_lock *h)
+{
+	const int status = h->status, ended_by = h->end_signal;
+	pid_t pid = guard_fork(&h->guard);
+
+	if (pid > 0)
+		return;
+	/* The child holds the lock.  If fork(2) has failed, raftctl itself
+	 * holds the lock and cannot exit early. */
+	hold_until_exit(h);
+	if (pid == 0)
+		_exit(0);
+	h->status = status;
+	h->end_signal = ended_by;
+}
+
+int
+run_with_lock(struct cli *cli, const struct lock_options *o)
+{
+	struct held_lock h = {.cli = cli, .options = o};
+	int status = open_events(&h);
+
+	if (status >= 0) {
+		close_client(&h);
+		return status;
+	}
+	/* Allow enough time for the first response, even if --wait is very
+	 * short. */
+	h.started_ns = guard_now();
+	if (o->has_wait)
+		start_limit_timer(
+		    &h, o->wait_ms > RESPONSE_MS ? o->wait_ms : RESPONSE_MS);
+	request_lock(&h);
+	(void)event_base_dispatch(h.base);
+	close_events(&h);
+	if (h.running)
+		hold_in_background(&h);
+	child_end_by(h.end_signal, h.guard.has_terminal);
+	return h.status;
+}

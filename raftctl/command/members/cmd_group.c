@@ -1,0 +1,253 @@
+/*
+ * cmd_group.c - group: option parsing, and the subcommands `ls` and `rm`.
+ */
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/members/group_commands.h"
+#include "raftctl/lib/base/units.h"
+
+enum {
+	GROUP_ON,
+	GROUP_REPLICAS,
+	GROUP_DRY_RUN,
+	GROUP_STREAMS,
+	GROUP_KEEP,
+	GROUP_KEEP_SIZE
+};
+const struct program_option cmd_group_options[] = {
+    {"on", 0, "ID,...", "put the new group's replicas on these servers"},
+    {"replicas", 'r', "N", "number of replicas; default 3 if possible"},
+    {"dry-run", 'n', NULL, "print the changes without making them"},
+    {"streams", 0, NULL, "make the new group a stream group (topics only)"},
+    {"keep", 0, "TIME", "retention time of stream records, or 'forever'"},
+    {"keep-size", 0, "SIZE", "total size of stream records to keep, or 'all'"},
+    {0},
+};
+
+const struct output_column group_columns[] = {
+    {"GROUP", "group"},
+    {"NAME", "name"},
+    {"LEADER", "leader"},
+    {"SERVERS", "servers"},
+    {"OK", "ok"},
+    {"ERROR", "error.message"},
+    {"CAUSE", "error.cause"},
+    {0},
+};
+
+/* ---- ls ---------------------------------------------------------------- */
+
+static json_t *
+member_json(const struct placement *p, const struct placed_group *g, unsigned i)
+{
+	const struct member *m = &g->members.member[i];
+
+	return json_pack("{s:I, s:o, s:s, s:b}", "id", (json_int_t)m->id,
+	    "server",
+	    g->server[i] == PLACEMENT_NOWHERE
+		? json_null()
+		: json_integer(placement_server_id(p, g->server[i])),
+	    "address", m->address, "voter", m->voter);
+}
+
+static json_t *
+group_json(const struct placement *p, const struct placed_group *g)
+{
+	json_t *servers = json_array(), *members = json_array(), *j;
+
+	for (int i = 0; i < (int)p->servers.count; i++)
+		if (placement_has_replica(g, i))
+			(void)json_array_append_new(
+			    servers, json_integer(placement_server_id(p, i)));
+	for (unsigned i = 0; i < g->members.count; i++)
+		(void)json_array_append_new(members, member_json(p, g, i));
+	j = json_pack("{s:I, s:s, s:s, s:b, s:o, s:o, s:o}", "group",
+	    (json_int_t)g->record.id, "name", g->record.name, "kind",
+	    g->record.streams ? "streams" : "kv", "ok", g->members.count > 0,
+	    "leader",
+	    g->leader == PLACEMENT_NOWHERE
+		? json_null()
+		: json_integer(placement_server_id(p, g->leader)),
+	    "servers", servers, "members", members);
+	if (g->members.count == 0)
+		(void)json_object_set_new(j, "error", output_error(&g->error));
+	return j;
+}
+
+static int
+group_ls(struct cli *cli, const struct group_args *a)
+{
+	struct output_table t;
+	struct placement p;
+	int status;
+
+	if (a->operands > 0)
+		return cli_usage(cli, "'group ls' takes no operands");
+	status = placement_load(cli, &p);
+	if (status < 0) {
+		output_begin(&t, cli->format, group_columns);
+		for (unsigned i = 0; i < p.count; i++)
+			output_record(&t, group_json(&p, &p.group[i]));
+		output_end(&t);
+	}
+	placement_release(&p);
+	return status < 0 ? 0 : status;
+}
+
+/* ---- rm ---------------------------------------------------------------- */
+
+static int
+group_rm(struct cli *cli, const struct group_args *a)
+{
+	struct client_answer answer;
+	struct placed_group *g = NULL;
+	struct placement p;
+	struct mp_buf b;
+	char key[48], value[REGISTRY_VALUE_MAX];
+	int status;
+
+	if (a->operands != 1)
+		return cli_usage(cli, "'group rm' takes one GROUP");
+	status = placement_load_group(cli, a->operand[0], &p, &g);
+	if (status < 0 && a->dry_run) {
+		cli_print_record(cli, group_json(&p, g), group_columns);
+	} else if (status < 0) {
+		(void)snprintf(
+		    key, sizeof(key), REGISTRY_PREFIX "%u", g->record.id);
+		mp_buf_init(&b);
+		mp_put_array(&b, 3);
+		mp_put_str(&b, key);
+		g->record.removed = true;
+		mp_put_strn(&b, value, registry_print(&g->record, value));
+		mp_put_map(&b, 0);
+		if (cli_write(cli, "put", &b, NULL, &answer) != WIRE_OK)
+			status = wire_status_info(answer.status)->exit;
+		else if (cli_wants_record(cli))
+			cli_print_record(cli, group_json(&p, g), group_columns);
+		mp_buf_release(&b);
+		mp_buf_release(&answer.result);
+	}
+	placement_release(&p);
+	return status < 0 ? 0 : status;
+}
+
+/* ---- the command ------------------------------------------------------- */
+
+static const struct verb {
+	const char *name;
+	int (*run)(struct cli *, const struct group_args *);
+} verbs[] = {
+    {"add", group_add},
+    {"ls", group_ls},
+    {"keep", group_keep},
+    {"rm", group_rm},
+    {"grow", group_grow},
+    {"move", group_move},
+    {"drain", group_drain},
+    {"balance", group_balance},
+};
+
+static int
+parse_group_option(struct cli *cli, int option, struct group_args *a)
+{
+	switch (option) {
+	case GROUP_ON:
+		a->on = optarg;
+		break;
+	case GROUP_DRY_RUN:
+		a->dry_run = true;
+		break;
+	case GROUP_STREAMS:
+		a->streams = true;
+		break;
+	case GROUP_KEEP:
+		a->has_keep_ms = true;
+		a->keep_ms = 0;
+		if (strcmp(optarg, "forever") != 0 &&
+		    (units_duration_ms(optarg, &a->keep_ms) < 0 ||
+			a->keep_ms == 0))
+			return cli_usage(cli,
+			    "--keep must be a time such as 12h or 7d, or "
+			    "'forever', not '%s'",
+			    optarg);
+		break;
+	case GROUP_KEEP_SIZE:
+		a->has_keep_bytes = true;
+		a->keep_bytes = 0;
+		if (strcmp(optarg, "all") != 0 &&
+		    (units_size(optarg, &a->keep_bytes) < 0 ||
+			a->keep_bytes == 0))
+			return cli_usage(cli,
+			    "--keep-size must be a size such as 500M or 50G, "
+			    "or 'all', not '%s'",
+			    optarg);
+		break;
+	default:
+		if (units_u64(optarg, &a->replicas) < 0 || a->replicas == 0 ||
+		    a->replicas > MEMBERS_MAX)
+			return cli_usage(cli,
+			    "--replicas must be a number from 1 to %d, not "
+			    "'%s'",
+			    MEMBERS_MAX, optarg);
+	}
+	return -1;
+}
+
+/* Read options, which may come before or after the subcommand. */
+static int
+parse_group_options(
+    struct cli *cli, int argc, char **argv, struct group_args *a)
+{
+	int option, status = -1;
+
+	while (status < 0 && (option = cli_next_option(cli, argc, argv)) >= 0)
+		status = parse_group_option(cli, option, a);
+	if (status >= 0)
+		return status;
+	return option == CLI_EXIT ? cli->status : -1;
+}
+
+int
+cmd_group(struct cli *cli, int argc, char **argv)
+{
+	struct group_args a = {.on = NULL};
+	const char *verb;
+	int status = parse_group_options(cli, argc, argv, &a);
+
+	if (status >= 0)
+		return status;
+	verb = cli_verb(&argc, &argv);
+	if (verb == NULL)
+		return cli_usage(cli, "'group' requires a subcommand: add, ls, "
+				      "keep, rm, grow, move, drain or balance");
+	status = parse_group_options(cli, argc, argv, &a);
+	if (status >= 0)
+		return status;
+	for (; optind < argc && a.operands < GROUP_OPERANDS_MAX; optind++)
+		a.operand[a.operands++] = argv[optind];
+	if (optind < argc)
+		return cli_usage(cli, "unexpected argument '%s'", argv[optind]);
+	if ((a.on != NULL || a.replicas != 0 || a.streams) &&
+	    strcmp(verb, "add") != 0)
+		return cli_usage(cli,
+		    "--on, --replicas and --streams are only for 'group add'");
+	if ((a.has_keep_ms || a.has_keep_bytes) && strcmp(verb, "add") != 0 &&
+	    strcmp(verb, "keep") != 0)
+		return cli_usage(cli, "--keep and --keep-size are only for "
+				      "'group add' and 'group keep'");
+	/* Ignore the group that the user has selected, because the registry is
+	 * always in group 1. */
+	cli->group = "1";
+	for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
+		if (strcmp(verb, verbs[i].name) == 0)
+			return verbs[i].run(cli, &a);
+	return cli_usage(cli,
+	    "'group' has no subcommand '%s': use add, ls, keep, rm, grow, "
+	    "move, drain or balance",
+	    verb);
+}

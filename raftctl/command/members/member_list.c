@@ -1,0 +1,114 @@
+/*
+ * member_list.c - read the members of a cluster.
+ */
+#include "raftctl/command/members/member_list.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/lib/base/jsontext.h"
+
+static void
+copy_member_text(char *out, size_t size, json_t *row, const char *key)
+{
+	const char *s = json_string_value(json_object_get(row, key));
+
+	(void)snprintf(out, size, "%s", s != NULL ? s : "");
+}
+
+static void
+read_member_row(json_t *row, struct member *m)
+{
+	const char *role = json_string_value(json_object_get(row, "role"));
+
+	m->id = jsontext_u64(row, "id");
+	m->lag = jsontext_u64(row, "lag_entries");
+	m->contact_ms = json_is_integer(json_object_get(row, "contact_ms"))
+			    ? jsontext_u64(row, "contact_ms")
+			    : UINT64_MAX;
+	m->priority = jsontext_u64(row, "priority");
+	copy_member_text(m->address, sizeof(m->address), row, "address");
+	copy_member_text(m->name, sizeof(m->name), row, "name");
+	copy_member_text(m->zone, sizeof(m->zone), row, "zone");
+	m->voter = json_is_true(json_object_get(row, "voter"));
+	/* Also check the connection, because the leader briefly keeps reporting
+	 * a stopped member as in sync. */
+	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
+		     !json_is_string(json_object_get(row, "link_error"));
+	m->leaving = json_is_true(json_object_get(row, "leaving"));
+	m->leader = role != NULL && strcmp(role, "leader") == 0;
+}
+
+static void
+read_config(json_t *row, struct members *m)
+{
+	json_t *age = json_object_get(row, "config_age_ms"), *change;
+	size_t i;
+
+	m->joint = json_is_true(json_object_get(row, "joint"));
+	m->config_index = jsontext_u64(row, "config_index");
+	m->config_committed =
+	    !json_is_false(json_object_get(row, "config_committed"));
+	m->config_age_ms = json_is_integer(age)
+			       ? (uint64_t)json_integer_value(age)
+			       : UINT64_MAX;
+	/* Only the row of the leader contains the times of membership
+	 * changes. */
+	json_array_foreach(json_object_get(row, "changes_ms"), i, change)
+	{
+		if (i == MEMBERS_CHANGES_MAX)
+			break;
+		m->change_ms[i] = (uint64_t)json_integer_value(change);
+		m->changes = (unsigned)i + 1;
+	}
+}
+
+enum wire_status
+parse_members(struct mp_span result, struct members *out, struct wire_error *e)
+{
+	json_t *list = output_json(result, OUTPUT_AUTO), *row;
+	size_t i;
+
+	memset(out, 0, sizeof(*out));
+	json_array_foreach(list, i, row)
+	{
+		if (out->count == MEMBERS_MAX)
+			break;
+		read_config(row, out);
+		read_member_row(row, &out->member[out->count++]);
+	}
+	json_decref(list);
+	if (out->count > 0)
+		return WIRE_OK;
+	e->status = WIRE_PROTOCOL_ERROR;
+	(void)snprintf(
+	    e->message, sizeof(e->message), "malformed response to 'members'");
+	return e->status;
+}
+
+enum wire_status
+read_members(struct cli *cli, struct members *out, struct wire_error *e)
+{
+	struct client_answer answer;
+	enum wire_status status;
+
+	memset(out, 0, sizeof(*out));
+	if (cli_try_call(cli, "members", NULL, CLIENT_READ, UINT32_MAX,
+		&answer) != WIRE_OK) {
+		*e = answer.error;
+		return e->status;
+	}
+	status = parse_members(
+	    mp_span(answer.result.data, answer.result.len), out, e);
+	mp_buf_release(&answer.result);
+	return status;
+}
+
+const struct member *
+find_member(const struct members *m, uint64_t id)
+{
+	for (unsigned i = 0; i < m->count; i++)
+		if (m->member[i].id == id)
+			return &m->member[i];
+	return NULL;
+}

@@ -1,0 +1,44 @@
+/*
+ * member_list.h - read the members of a cluster from the leader.
+ */
+#ifndef RAFTCTL_COMMAND_MEMBERS_MEMBER_LIST_H
+#define RAFTCTL_COMMAND_MEMBERS_MEMBER_LIST_H
+
+#include "raftctl/cli/cli.h"
+
+#define MEMBERS_MAX 16
+#define MEMBERS_CHANGES_MAX 64
+#define MEMBERS_LAG_MAX 256 /* largest lag that counts as caught up */
+
+struct member {
+	uint64_t id, lag, priority;
+	/* time since the member's last message; UINT64_MAX: no message yet */
+	uint64_t contact_ms;
+	char address[128];
+	char name[64], zone[32];
+	bool voter, in_sync, leader, leaving;
+};
+
+struct members {
+	struct member member[MEMBERS_MAX];
+	unsigned count;
+	bool joint;
+	/* The newest configuration: its index, its age, and whether it is
+	 * committed.  The age is UINT64_MAX if unknown. */
+	uint64_t config_index, config_age_ms;
+	bool config_committed;
+	/* Time since each recent membership change began, newest first. */
+	uint64_t change_ms[MEMBERS_CHANGES_MAX];
+	unsigned changes;
+};
+
+/* Read the members.  Return WIRE_OK, or the error without printing it. */
+enum wire_status read_members(
+    struct cli *, struct members *, struct wire_error *);
+/* Like read_members(), for a result that the caller has already received. */
+enum wire_status parse_members(
+    struct mp_span result, struct members *, struct wire_error *);
+/* Return a member, or NULL. */
+const struct member *find_member(const struct members *, uint64_t id);
+
+#endif

@@ -1,0 +1,459 @@
+/*
+ * placement.c - the groups of a cluster, and which servers host their replicas.
+ */
+#include "raftctl/command/members/placement.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/units.h"
+
+#define POLL_MS 20
+#define GROUP_MS_MAX 1000 /* timeout for a group that does not respond */
+/* time for a new leader to hear from all running servers */
+#define NEW_LEADER_MS 1000
+
+struct cli
+placement_select_group(const struct cli *cli, const char *group)
+{
+	struct cli in = *cli;
+
+	/* Try the currently connected server first, because the servers before
+	 * it in the endpoint list may be down. */
+	if (cli->sync != NULL)
+		in.first = client_sync_server(cli->sync);
+	in.sync = NULL;
+	in.group = group;
+	/* With JSON output, commands in this group must not print progress
+	 * messages. */
+	in.quiet = cli->format == OUTPUT_JSON;
+	return in;
+}
+
+int
+placement_find_server(const struct placement *p, uint64_t id)
+{
+	for (unsigned i = 0; i < p->servers.count; i++)
+		if (p->servers.member[i].id == id)
+			return (int)i;
+	return PLACEMENT_NOWHERE;
+}
+
+int64_t
+placement_server_id(const struct placement *p, int server)
+{
+	return (int64_t)p->servers.member[server].id;
+}
+
+int
+placement_find_address(const struct placement *p, const char *address)
+{
+	for (unsigned i = 0; i < p->servers.count; i++)
+		if (strcmp(p->servers.member[i].address, address) == 0)
+			return (int)i;
+	return PLACEMENT_NOWHERE;
+}
+
+struct placed_group *
+placement_find(struct placement *p, const char *group)
+{
+	uint64_t id = 0;
+
+	(void)units_u64(group, &id);
+	for (unsigned i = 0; i < p->count; i++)
+		if (p->group[i].record.id == id ||
+		    strcmp(p->group[i].record.name, group) == 0)
+			return &p->group[i];
+	return NULL;
+}
+
+bool
+placement_has_replica(const struct placed_group *g, int server)
+{
+	unsigned count =
+	    g->members.count > 0 ? g->members.count : g->record.count;
+
+	for (unsigned i = 0; i < count; i++)
+		if (g->server[i] == server)
+			return true;
+	return false;
+}
+
+/* ---- registry --------------------------------------------------------- */
+
+/* Read the registry's counter, from which group and member IDs are assigned. */
+static enum wire_status
+read_last_number(struct cli *cli, struct placement *p, struct wire_error *e)
+{
+	struct client_answer a;
+	struct mp_span value;
+	struct mp_map m;
+	struct mp_cur c;
+	char text[24];
+
+	if (cli_try_get(cli, REGISTRY_LAST, UINT32_MAX, &a) != WIRE_OK)
+		*e = a.error;
+	c = mp_cur(a.result.data, a.result.len);
+	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
+	    mp_get_u64(&m, "mod_rev", &p->last_rev) == 0 &&
+	    mp_get_bytes(&m, "value", &value, sizeof(text) - 1) == 0) {
+		memcpy(text, value.p, value.len);
+		text[value.len] = '\0';
+		(void)units_u64(text, &p->last);
+	}
+	mp_buf_release(&a.result);
+	return a.status;
+}
+
+/* Return false if memory is exhausted. */
+static bool
+add_group(struct placement *p, const struct registry_group *g)
+{
+	struct placed_group *all;
+
+	/* Raise the counter to the highest group ID, so that no ID is assigned
+	 * twice if the key that stores the counter was lost. */
+	if (g->id > p->last)
+		p->last = g->id;
+	if (g->removed)
+		return true;
+	all = array_grow(p->group, &p->cap, p->count + 1, sizeof(*all));
+	if (all == NULL)
+		return false;
+	p->group = all;
+	memset(&all[p->count], 0, sizeof(*all));
+	all[p->count++].record = *g;
+	return true;
+}
+
+static enum wire_status
+read_registry(struct cli *cli, const struct cli_read *read, struct placement *p,
+    struct wire_error *e)
+{
+	struct registry_page page = {.more = true};
+	struct registry_group g;
+	struct client_answer a;
+	struct mp_buf params, after;
+
+	e->status = WIRE_OK;
+	mp_buf_init(&after);
+	while (e->status == WIRE_OK && page.more) {
+		mp_buf_init(&params);
+		mp_put_array(&params, 2);
+		mp_put_str(&params, REGISTRY_PREFIX);
+		mp_put_map(&params, cli_read_count(read) + (after.len > 0));
+		cli_put_read(&params, read);
+		if (after.len > 0)
+			mp_put_kv_bin(&params, "after", after.data, after.len);
+		if (cli_try_call(cli, "list", &params, CLIENT_READ, UINT32_MAX,
+			&a) != WIRE_OK)
+			*e = a.error;
+		else if (registry_page(
+			     mp_span(a.result.data, a.result.len), &page) < 0)
+			*e = (struct wire_error){.status = WIRE_PROTOCOL_ERROR,
+			    .message =
+				"the response contains no list of groups"};
+		while (e->status == WIRE_OK && registry_next(&page, &g) > 0)
+			if (!add_group(p, &g))
+				*e = (struct wire_error){.status = WIRE_BUG,
+				    .message = "out of memory"};
+		mp_buf_reset(&after);
+		if (e->status == WIRE_OK)
+			mp_put_raw(&after, page.last.p, page.last.len);
+		mp_buf_release(&params);
+		mp_buf_release(&a.result);
+	}
+	mp_buf_release(&after);
+	return e->status;
+}
+
+static void
+put_record(struct mp_buf *b, const char *key, const char *value, size_t len)
+{
+	mp_put_map(b, 1);
+	mp_put_str(b, "put");
+	mp_put_map(b, 2);
+	mp_put_kv_str(b, "key", key);
+	mp_put_kv_bin(b, "value", value, len);
+}
+
+int
+placement_assign_number(struct cli *cli, const struct placement *p,
+    struct registry_group *g, uint64_t *number)
+{
+	char last[24], key[48], record[REGISTRY_VALUE_MAX];
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+	bool succeeded = false;
+	int len;
+
+	*number = p->last < REGISTRY_FIRST ? REGISTRY_FIRST : p->last + 1;
+	len = snprintf(last, sizeof(last), "%llu", (unsigned long long)*number);
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_map(&b, 2);
+	mp_put_str(&b, "if");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_str(&b, "key", REGISTRY_LAST);
+	mp_put_kv_u64(&b, "rev", p->last_rev);
+	mp_put_str(&b, "then");
+	mp_put_array(&b, 1 + (g != NULL));
+	put_record(&b, REGISTRY_LAST, last, (size_t)len);
+	if (g != NULL) {
+		g->id = (uint32_t)*number;
+		(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u", g->id);
+		put_record(&b, key, record, registry_print(g, record));
+	}
+	mp_put_map(&b, 0);
+	if (cli_write(cli, "txn", &b, NULL, &a) != WIRE_OK) {
+		cli->status = wire_status_info(a.status)->exit;
+		mp_buf_release(&b);
+		return -1;
+	}
+	c = mp_cur(a.result.data, a.result.len);
+	if (mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_bool(&m, "succeeded", &succeeded);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return succeeded ? 0 : 1;
+}
+
+/* ---- groups ----------------------------------------------------------- */
+
+static void
+read_group(struct cli *cli, struct placement *p, struct placed_group *g)
+{
+	const uint32_t left_ms = cli_left_ms(cli);
+	struct cli in;
+	char id[12];
+
+	(void)snprintf(id, sizeof(id), "%u", g->record.id);
+	in = placement_select_group(cli, id);
+	if (left_ms > GROUP_MS_MAX)
+		cli_set_time_left(&in, GROUP_MS_MAX);
+	g->leader = PLACEMENT_NOWHERE;
+	if (read_members(&in, &g->members, &g->error) != WIRE_OK) {
+		g->members.count = 0;
+		/* Exclude the time spent on this group from the time limit, so
+		 * that enough time is left for the other groups and for the
+		 * command. */
+		cli_set_time_left(cli, left_ms);
+	}
+	client_sync_close(in.sync);
+	for (unsigned i = 0; i < g->members.count; i++) {
+		g->server[i] =
+		    placement_find_address(p, g->members.member[i].address);
+		if (g->members.member[i].leader)
+			g->leader = g->server[i];
+	}
+	for (unsigned i = 0; i < g->record.count && g->members.count == 0; i++)
+		g->server[i] =
+		    placement_find_address(p, g->record.member[i].address);
+	for (unsigned i = 0; i < p->servers.count; i++) {
+		p->replicas[i] += placement_has_replica(g, (int)i);
+		p->leaders[i] += g->leader == (int)i;
+	}
+}
+
+enum wire_status
+placement_peek_registry(
+    struct cli *cli, struct placement *p, struct wire_error *e)
+{
+	const struct cli_read stale = {.mode = "stale"};
+
+	memset(p, 0, sizeof(*p));
+	if (read_members(cli, &p->servers, e) != WIRE_OK)
+		return e->status;
+	return read_registry(cli, &stale, p, e);
+}
+
+int
+placement_load_registry(struct cli *cli, struct placement *p)
+{
+	const struct cli_read linearizable = {.mode = NULL};
+	struct wire_error e = {0};
+
+	memset(p, 0, sizeof(*p));
+	if (read_members(cli, &p->servers, &e) != WIRE_OK ||
+	    read_last_number(cli, p, &e) != WIRE_OK ||
+	    read_registry(cli, &linearizable, p, &e) != WIRE_OK)
+		return cli_error(cli, &e);
+	return -1;
+}
+
+int
+placement_load(struct cli *cli, struct placement *p)
+{
+	int status = placement_load_registry(cli, p);
+
+	for (unsigned i = 0; i < p->count && status < 0; i++)
+		read_group(cli, p, &p->group[i]);
+	return status;
+}
+
+int
+placement_load_group(struct cli *cli, const char *group, struct placement *p,
+    struct placed_group **g)
+{
+	int status = placement_load(cli, p);
+
+	if (status < 0 && (*g = placement_find(p, group)) == NULL)
+		status =
+		    cli_fail(cli, WIRE_ABSENT, "no such group: '%s'", group);
+	return status;
+}
+
+void
+placement_release(struct placement *p)
+{
+	free(p->group);
+	p->group = NULL;
+}
+
+int
+placement_check_removal(struct cli *cli, uint64_t server)
+{
+	struct cli first;
+	struct placement p;
+	size_t len = 0;
+	char names[160];
+	int at, status;
+
+	if (client_group(cli->group) != NULL)
+		return -1;
+	first = placement_select_group(cli, NULL);
+	status = placement_load(&first, &p);
+	at = placement_find_server(&p, server);
+	for (unsigned i = 0; i < p.count && at != PLACEMENT_NOWHERE; i++)
+		if (placement_has_replica(&p.group[i], at) &&
+		    len < sizeof(names))
+			len += (size_t)snprintf(names + len,
+			    sizeof(names) - len, "%s%s", len > 0 ? ", " : "",
+			    p.group[i].record.name);
+	placement_release(&p);
+	client_sync_close(first.sync);
+	/* Restart the time limit, because a group that does not respond may
+	 * have used up the time. */
+	cli_restart_timeout(cli);
+	return status < 0 && len > 0
+		   ? cli_fail(cli, WIRE_CONDITION,
+			 "server %llu has replicas of other groups (%s): move "
+			 "them first with 'raftctl group drain %llu'",
+			 (unsigned long long)server, names,
+			 (unsigned long long)server)
+		   : status;
+}
+
+/* ---- choice of a server ----------------------------------------------- */
+
+/*
+ * Return true if the zone of `server` has no replica yet.  Ignore the replica
+ * on the server with index `but`.  A server without a zone counts as a separate
+ * zone.
+ */
+static bool
+is_new_zone(
+    const struct placement *p, const bool has[MEMBERS_MAX], int but, int server)
+{
+	const char *zone = p->servers.member[server].zone;
+
+	for (int i = 0; i < (int)p->servers.count && zone[0] != '\0'; i++)
+		if (has[i] && i != but &&
+		    strcmp(p->servers.member[i].zone, zone) == 0)
+			return false;
+	return true;
+}
+
+int
+placement_choose(
+    const struct placement *p, const bool has[MEMBERS_MAX], int but)
+{
+	int best = PLACEMENT_NOWHERE;
+	bool best_zone = false, zone;
+
+	for (int i = 0; i < (int)p->servers.count; i++) {
+		const struct member *m = &p->servers.member[i];
+
+		if (has[i] || i == but || !m->in_sync || m->leaving)
+			continue;
+		zone = is_new_zone(p, has, but, i);
+		if (best == PLACEMENT_NOWHERE || zone > best_zone ||
+		    (zone == best_zone && p->replicas[i] < p->replicas[best])) {
+			best = i;
+			best_zone = zone;
+		}
+	}
+	return best;
+}
+
+int
+placement_update_sync(struct cli *cli, struct placement *p)
+{
+	struct wire_error e = {0};
+	const struct member *m;
+	struct members now;
+
+	/* A failure after the time limit has passed is probably just a timeout.
+	 * In that case, keep the previous in_sync values. */
+	if (read_members(cli, &now, &e) != WIRE_OK)
+		return cli_timed_out(cli) ? -1 : cli_error(cli, &e);
+	for (unsigned i = 0; i < p->servers.count; i++) {
+		m = find_member(&now, p->servers.member[i].id);
+		p->servers.member[i].in_sync = m != NULL && m->in_sync;
+	}
+	return -1;
+}
+
+/*
+ * Return true if a lagging server could take a replica once it has caught up.
+ */
+static bool
+may_get_in_sync(const struct placement *p, const bool has[MEMBERS_MAX], int but)
+{
+	for (int i = 0; i < (int)p->servers.count; i++)
+		if (!has[i] && i != but && !p->servers.member[i].leaving &&
+		    !p->servers.member[i].in_sync)
+			return true;
+	return false;
+}
+
+int
+placement_wait_for_server(
+    struct cli *cli, struct placement *p, const bool has[MEMBERS_MAX], int *to)
+{
+	bool has_waited = false;
+	int status = -1;
+
+	while ((*to = placement_choose(p, has, PLACEMENT_NOWHERE)) ==
+		   PLACEMENT_NOWHERE &&
+	       may_get_in_sync(p, has, PLACEMENT_NOWHERE) && status < 0 &&
+	       cli_left_ms(cli) > 2 * POLL_MS) {
+		has_waited = true;
+		cli_sleep(POLL_MS);
+		status = placement_update_sync(cli, p);
+	}
+	if (has_waited)
+		cli_restart_timeout(cli);
+	return status;
+}
+
+int
+placement_wait_in_sync(struct cli *cli, struct placement *p, int but)
+{
+	const bool none[MEMBERS_MAX] = {false};
+	int status = -1;
+
+	for (int ms = 0;
+	     ms < NEW_LEADER_MS && status < 0 &&
+	     may_get_in_sync(p, none, but) && cli_left_ms(cli) > 2 * POLL_MS;
+	     ms += POLL_MS) {
+		cli_sleep(POLL_MS);
+		status = placement_update_sync(cli, p);
+	}
+	return status;
+}

@@ -1,0 +1,552 @@
+/*
+ * query_members.c - query all members of a cluster in parallel.
+ *
+ * Each server publishes its addresses.  Some of them, such as a Unix socket or
+ * a loopback address, are valid only on the machine of that server.  On the
+ * machine where raftctl runs, these addresses may lead to a different server.
+ * Therefore, a response counts only if it contains the ID of the expected
+ * member.
+ */
+#include "raftctl/command/members/query_members.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/discover.h"
+#include "raftctl/lib/client/endpoint.h"
+
+#define MEMBERS_MS_MAX 2000 /* timeout for the list of members */
+/* total timeout for trying all addresses of one server */
+#define STATUS_MS_MAX 1500
+#define ROWS_MAX (ENDPOINTS_MAX + 64)
+/* space for the comma-separated addresses of one member */
+#define LIST_MAX 2048
+
+const struct program_option cmd_all_options[] = {
+    {"all", 'a', NULL, "query all members, not only one server"},
+    {0},
+};
+
+int
+query_parse_options(struct cli *cli, int argc, char **argv, bool *all)
+{
+	int option;
+
+	*all = false;
+	while ((option = cli_next_option(cli, argc, argv)) >= 0)
+		*all = true;
+	if (option == CLI_EXIT)
+		return cli->status;
+	if (argc != optind)
+		return cli_usage(
+		    cli, "'%s' takes no operands", cli->command->name);
+	return -1;
+}
+
+/* The state of the query to one server. */
+struct query {
+	struct member_answers *answers;
+	unsigned row;
+	char addresses[LIST_MAX];	 /* addresses to try next */
+	char address[ENDPOINT_TEXT_MAX]; /* current address */
+	struct client_set *set;
+	struct client *client;
+	bool pending;
+};
+
+static struct member_answer_row *
+add_row(struct member_answers *s, struct query *queries, uint64_t id,
+    const char *list)
+{
+	struct member_answer_row *row;
+	struct query *p;
+
+	if (s->count == ROWS_MAX)
+		return NULL;
+	row = &s->rows[s->count];
+	p = &queries[s->count];
+	row->id = id;
+	p->answers = s;
+	p->row = s->count++;
+	(void)snprintf(p->addresses, sizeof(p->addresses), "%s", list);
+	(void)snprintf(row->endpoint, sizeof(row->endpoint), "%.*s",
+	    (int)strcspn(list, ","), list);
+	return row;
+}
+
+/* ---- addresses -------------------------------------------------------- */
+
+static bool
+is_path(const char *address)
+{
+	return address[0] == '/' || strncmp(address, "unix:", 5) == 0;
+}
+
+/* Remove the first address from a list.  Return false if the list is empty. */
+static bool
+pop_address(char *list, char address[ENDPOINT_TEXT_MAX])
+{
+	size_t len = strcspn(list, ",");
+
+	(void)snprintf(address, ENDPOINT_TEXT_MAX, "%.*s", (int)len, list);
+	len += list[len] == ',';
+	memmove(list, list + len, strlen(list + len) + 1);
+	return address[0] != '\0';
+}
+
+/*
+ * Remove the Unix sockets from an address list, unless the list contains
+ * nothing else.
+ */
+static void
+remove_paths(char *list)
+{
+	char rest[LIST_MAX], address[ENDPOINT_TEXT_MAX], kept[LIST_MAX] = "";
+	size_t used = 0;
+
+	memcpy(rest, list, sizeof(rest));
+	while (pop_address(rest, address))
+		if (!is_path(address))
+			used +=
+			    (size_t)snprintf(kept + used, sizeof(kept) - used,
+				"%s%s", used > 0 ? "," : "", address);
+	if (used > 0)
+		memcpy(list, kept, sizeof(kept));
+}
+
+/* Write a member's client addresses to `list`, separated by commas. */
+static void
+join_addresses(const struct mp_map *m, char *list)
+{
+	struct mp_cur c;
+	struct mp_span s;
+	uint32_t n;
+	size_t used = 0;
+
+	list[0] = '\0';
+	if (mp_get(m, "client", &c) < 0 || mp_read_array(&c, &n) < 0)
+		return;
+	for (uint32_t i = 0; i < n; i++) {
+		if (mp_read_bytes(&c, &s) < 0 || used + s.len + 2 >= LIST_MAX)
+			return;
+		if (used > 0)
+			list[used++] = ',';
+		memcpy(list + used, s.p, s.len);
+		used += s.len;
+		list[used] = '\0';
+	}
+}
+
+static bool
+add_members(struct member_answers *s, struct query *queries, struct mp_span raw)
+{
+	struct mp_cur c = mp_cur_span(raw);
+	struct mp_map m;
+	char list[LIST_MAX];
+	uint64_t id;
+	uint32_t n;
+
+	if (mp_read_array(&c, &n) < 0)
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		if (mp_read_mapping(&c, &m) < 0 ||
+		    mp_get_u64(&m, "id", &id) < 0)
+			return false;
+		join_addresses(&m, list);
+		if (add_row(s, queries, id, list) == NULL)
+			return false;
+	}
+	return n > 0;
+}
+
+static bool
+is_listed(const struct query *queries, unsigned count, const char *text)
+{
+	size_t len = strlen(text);
+	const char *at;
+
+	for (unsigned i = 0; i < count; i++)
+		for (at = strstr(queries[i].addresses, text); at != NULL;
+		     at = strstr(at + 1, text))
+			if ((at == queries[i].addresses || at[-1] == ',') &&
+			    (at[len] == '\0' || at[len] == ','))
+				return true;
+	return false;
+}
+
+/*
+ * Add a row for each endpoint that the user gave, unless it is a known member
+ * address.  Always add a row for a Unix socket, because a member with the same
+ * path may be on another machine.  Add nothing if DNS discovery fails.  Return
+ * true if an endpoint is a Unix socket, which means that the cluster has a
+ * server on this machine.
+ */
+static bool
+add_named(struct cli *cli, struct member_answers *s, struct query *queries)
+{
+	struct endpoint *v = NULL;
+	char *found;
+	unsigned n = 0;
+	bool is_here = false;
+
+	if (discover(cli->endpoints, cli_left_ms(cli), &found, NULL) == 0)
+		(void)endpoint_parse_list(
+		    found != NULL ? found : cli->endpoints, &v, &n, NULL);
+	free(found);
+	for (unsigned i = 0; i < n; i++) {
+		is_here |= is_path(v[i].text);
+		if (is_path(v[i].text) ||
+		    !is_listed(queries, s->count, v[i].text))
+			(void)add_row(s, queries, 0, v[i].text);
+	}
+	free(v);
+	return is_here;
+}
+
+/* ---- queries ---------------------------------------------------------- */
+
+static int64_t
+clock_difference_ms(json_t *status)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	return json_integer_value(json_object_get(status, "time_ms")) -
+	       (int64_t)now.tv_sec * 1000 - now.tv_nsec / 1000000;
+}
+
+/*
+ * Store the error of a failed query to p->address in the server's row.  An
+ * error from a Unix socket does not replace an earlier error, because the
+ * socket may belong to another machine.
+ */
+static void
+set_row_error(struct query *p, const struct wire_error *e)
+{
+	struct member_answer_row *row = &p->answers->rows[p->row];
+
+	if (row->error.status != WIRE_OK && is_path(p->address))
+		return;
+	row->error = *e;
+	(void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", p->address);
+}
+
+static void
+query_cb(const struct client_reply *reply, void *ctx)
+{
+	struct query *p = ctx;
+	struct member_answer_row *row = &p->answers->rows[p->row];
+	struct wire_error e = {.status = WIRE_PROTOCOL_ERROR};
+	json_t *status;
+	json_int_t id;
+
+	p->pending = false;
+	if (reply->error != NULL) {
+		set_row_error(p, reply->error);
+		return;
+	}
+	status = output_json(reply->result, OUTPUT_AUTO);
+	id = json_integer_value(json_object_get(status, "id"));
+	if (!json_is_object(status)) {
+		(void)snprintf(e.message, sizeof(e.message),
+		    "the response does not contain the server's status");
+	} else if (row->id != 0 && (uint64_t)id != row->id) {
+		e.status = WIRE_UNREACHABLE;
+		(void)snprintf(e.message, sizeof(e.message),
+		    "a connection from this machine to %.100s reached server "
+		    "%lld instead of server %llu",
+		    p->address, (long long)id, (unsigned long long)row->id);
+	} else {
+		memset(&row->error, 0, sizeof(row->error));
+		(void)snprintf(
+		    row->endpoint, sizeof(row->endpoint), "%s", p->address);
+		row->status = status;
+		row->ahead_ms = clock_difference_ms(status);
+		return;
+	}
+	json_decref(status);
+	set_row_error(p, &e);
+}
+
+static void
+query_close(struct query *p)
+{
+	client_free(p->client);
+	client_set_free(p->set);
+	p->client = NULL;
+	p->set = NULL;
+}
+
+/*
+ * Query the next address of a server.  Divide the time that is left for this
+ * server equally among its remaining addresses.  Return false if there are no
+ * more addresses.
+ */
+static bool
+query_next_address(struct cli *cli, const char *method, struct query *p,
+    struct event_base *base, uint32_t left_ms)
+{
+	struct client_config config = {
+	    .endpoints = p->address, .group = cli->group};
+	struct wire_error e = {.status = WIRE_UNREACHABLE};
+	uint32_t addresses = 1;
+	struct errtext et = {""};
+
+	for (const char *c = p->addresses; *c != '\0'; c++)
+		addresses += *c == ',';
+	if (!pop_address(p->addresses, p->address))
+		return false;
+	query_close(p);
+	if (client_set_new(base, &config, &p->set, &et) < 0 ||
+	    (p->client = client_new(p->set, 0)) == NULL ||
+	    client_call(p->client, method, mp_span(NULL, 0),
+		CLIENT_READ | CLIENT_ONCE, left_ms / addresses, query_cb,
+		p) < 0) {
+		(void)snprintf(e.message, sizeof(e.message),
+		    "cannot send a request to this server: %.200s", et.text);
+		set_row_error(p, &e);
+	} else
+		p->pending = true;
+	return true;
+}
+
+static void
+query_all(struct cli *cli, const char *method, struct member_answers *s,
+    struct query *queries, struct event_base *base)
+{
+	struct wire_error unknown = {.status = WIRE_UNREACHABLE,
+	    .message = "its client address is unknown, so raftctl cannot query "
+		       "it: the server has not connected to the leader yet"};
+	uint32_t left = cli_left_ms(cli);
+	uint32_t end = left > STATUS_MS_MAX ? left - STATUS_MS_MAX : 0;
+	unsigned pending;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (queries[i].addresses[0] == '\0')
+			set_row_error(&queries[i], &unknown);
+	do {
+		pending = 0;
+		left = cli_left_ms(cli);
+		left = left > end ? left - end : 0;
+		for (unsigned i = 0; i < s->count; i++) {
+			while (!queries[i].pending &&
+			       s->rows[i].status == NULL &&
+			       query_next_address(
+				   cli, method, &queries[i], base, left))
+				;
+			pending += queries[i].pending;
+		}
+	} while (pending > 0 && event_base_loop(base, EVLOOP_ONCE) == 0);
+	for (unsigned i = 0; i < s->count; i++)
+		query_close(&queries[i]);
+}
+
+/* ---- results ---------------------------------------------------------- */
+
+static uint64_t
+row_id(const struct member_answer_row *row)
+{
+	return row->status == NULL ? row->id
+				   : (uint64_t)json_integer_value(
+					 json_object_get(row->status, "id"));
+}
+
+static void
+add_stray(struct member_answers *s, const char *endpoint, const char *why)
+{
+	if (s->stray == NULL)
+		s->stray = json_object();
+	(void)json_object_set_new(s->stray, endpoint, jsontext_string(why));
+}
+
+/* Record an endpoint that does not respond, unless it is a member's. */
+static void
+add_silent(struct member_answers *s, unsigned members,
+    const struct member_answer_row *row)
+{
+	const struct wire_error *e = &row->error;
+
+	for (unsigned i = 0; i < members; i++)
+		if (strcmp(s->rows[i].endpoint, row->endpoint) == 0)
+			return;
+	add_stray(
+	    s, row->endpoint, e->cause[0] != '\0' ? e->cause : e->message);
+}
+
+static bool
+is_other_cluster(json_t *a, json_t *b)
+{
+	a = json_object_get(a, "cluster");
+	b = json_object_get(b, "cluster");
+	return a != NULL && b != NULL && json_equal(a, b) != 1;
+}
+
+/*
+ * Merge row `at` into an earlier row for the same member.  Return false if
+ * there is no such row.  Duplicates arise when the user gives a member's
+ * address as an endpoint.
+ */
+static bool
+merge_row(struct member_answers *s, unsigned at)
+{
+	struct member_answer_row *row = &s->rows[at];
+
+	for (unsigned i = 0; i < at; i++) {
+		struct member_answer_row *other = &s->rows[i];
+
+		if (row_id(row) == 0 || row_id(other) != row_id(row))
+			continue;
+		if (is_other_cluster(other->status, row->status))
+			add_stray(
+			    s, row->endpoint, "it belongs to another cluster");
+		if (other->status == NULL) {
+			uint64_t id = other->id;
+
+			*other = *row;
+			other->id = id;
+			row->status = NULL;
+		}
+		return true;
+	}
+	return false;
+}
+
+/*
+ * Remove duplicate rows.  Keep one row per member, or one row per server if the
+ * member list is unknown.
+ */
+static void
+merge_rows(struct member_answers *s)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		struct member_answer_row *row = &s->rows[i];
+		bool drop = merge_row(s, i);
+
+		if (!drop && s->members_known && row->id == 0 &&
+		    row->status == NULL) {
+			add_silent(s, kept, row);
+			drop = true;
+		}
+		if (drop) {
+			json_decref(row->status);
+			row->status = NULL;
+			continue;
+		}
+		if (kept != i) {
+			s->rows[kept] = *row;
+			row->status = NULL;
+		}
+		row = &s->rows[kept++];
+		row->id = row_id(row);
+	}
+	s->count = kept;
+}
+
+enum wire_status
+query_members(struct cli *cli, const char *method, struct member_answers *s,
+    struct wire_error *e)
+{
+	struct event_base *base = event_base_new();
+	struct query *queries = calloc(ROWS_MAX, sizeof(*queries));
+	struct client_answer answer;
+	uint64_t limit = cli_left_ms(cli) / 2;
+	enum wire_status status;
+
+	memset(s, 0, sizeof(*s));
+	memset(e, 0, sizeof(*e));
+	s->rows = calloc(ROWS_MAX, sizeof(*s->rows));
+	e->status = WIRE_BUG;
+	if (base == NULL || queries == NULL || s->rows == NULL)
+		goto out;
+	status = cli_try_call(cli, "members", NULL, CLIENT_READ,
+	    limit < MEMBERS_MS_MAX ? limit : MEMBERS_MS_MAX, &answer);
+	if (status == WIRE_USAGE || cli->sync == NULL) {
+		/* the addresses are invalid, or were not found */
+		*e = answer.error;
+		goto out;
+	}
+	s->members_error = answer.error;
+	s->members_known = status == WIRE_OK &&
+			   add_members(s, queries,
+			       mp_span(answer.result.data, answer.result.len));
+	mp_buf_release(&answer.result);
+	/* If the user gave only TCP endpoints, avoid the members' Unix sockets,
+	 * because on this machine the same paths may belong to another
+	 * cluster. */
+	if (!add_named(cli, s, queries))
+		for (unsigned i = 0; i < s->count; i++)
+			remove_paths(queries[i].addresses);
+	if (s->count == 0) {
+		*e = answer.error;
+		e->status = WIRE_UNREACHABLE;
+		goto out;
+	}
+	e->status = WIRE_OK;
+	query_all(cli, method, s, queries, base);
+	merge_rows(s);
+out:
+	if (base != NULL)
+		event_base_free(base);
+	free(queries);
+	return e->status;
+}
+
+void
+member_answers_release(struct member_answers *s)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		json_decref(s->rows[i].status);
+	free(s->rows);
+	json_decref(s->stray);
+}
+
+const char *
+slowest_request_part(json_t *status, const char *kind, double *ms)
+{
+	json_t *spent =
+	    json_object_get(json_object_get(status, "spent_ms"), kind);
+	json_t *parts = json_object_get(spent, "parts"), *part;
+	const char *name, *longest = NULL;
+
+	*ms = 0;
+	if (!json_is_number(json_object_get(spent, "mean")))
+		return NULL;
+	json_object_foreach(parts, name, part)
+	{
+		if (longest != NULL && json_number_value(part) <= *ms)
+			continue;
+		longest = name;
+		*ms = json_number_value(part);
+	}
+	return longest;
+}
+
+json_t *
+member_answer_record(const struct member_answer_row *row)
+{
+	json_t *j;
+
+	if (row->status != NULL) {
+		j = json_copy(row->status);
+		(void)json_object_set_new(
+		    j, "endpoint", jsontext_string(row->endpoint));
+		return j;
+	}
+	j = json_pack("{s:o, s:b, s:o}", "endpoint",
+	    jsontext_string(row->endpoint), "ok", 0, "error",
+	    output_error(&row->error));
+	if (row->id != 0)
+		(void)json_object_set_new(
+		    j, "id", json_integer((json_int_t)row->id));
+	return j;
+}

@@ -1,0 +1,55 @@
+/*
+ * query_members.h - query all members of a cluster in parallel.
+ *
+ * The leader knows the members.  Without a leader, the servers that the user
+ * has named are queried instead.
+ */
+#ifndef RAFTCTL_COMMAND_MEMBERS_QUERY_MEMBERS_H
+#define RAFTCTL_COMMAND_MEMBERS_QUERY_MEMBERS_H
+
+#include "raftctl/cli/cli.h"
+
+/*
+ * Read the arguments of a command that accepts only --all.  Return a negative
+ * number if the command should continue, else the exit status.
+ */
+int query_parse_options(struct cli *, int argc, char **argv, bool *all);
+
+struct member_answer_row {
+	uint64_t id;	/* 0: not known */
+	json_t *status; /* response, or NULL */
+	struct wire_error error;
+	char endpoint[256]; /* address that responded, or that was tried last */
+	int64_t ahead_ms;   /* the server's clock minus ours */
+};
+
+struct member_answers {
+	struct member_answer_row *rows;
+	unsigned count;
+	bool members_known;
+	/* why the list of members is unavailable */
+	struct wire_error members_error;
+	/* The user's endpoints that lead to no member, each with the reason.
+	 * These endpoints have no row.  NULL: there are none. */
+	json_t *stray;
+};
+
+/*
+ * Query all members.  `method` is "status" or "hash"; both return a map with an
+ * `id`.  Return WIRE_OK, or the reason why no server could be queried.
+ */
+enum wire_status query_members(struct cli *, const char *method,
+    struct member_answers *, struct wire_error *);
+void member_answers_release(struct member_answers *);
+
+/*
+ * Find the slowest processing stage of a server's recent requests.  `kind` is
+ * "write" or "read".  Return the name of the stage, and set *ms to its mean
+ * time.  Return NULL if there were no such requests.
+ */
+const char *slowest_request_part(json_t *status, const char *kind, double *ms);
+
+/* Convert a row to a JSON record for output. */
+json_t *member_answer_record(const struct member_answer_row *);
+
+#endif

@@ -1,0 +1,457 @@
+/*
+ * recover_survivor.c - inspect a server that survived the loss of a majority.
+ *
+ * To read the data directories, this file runs the programs raftwal and
+ * raftsnap.
+ */
+#include "raftctl/command/members/recover_survivor.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/output.h"
+#include "raftctl/lib/program/program_files.h"
+
+#define OUTPUT_MAX (4u << 20) /* limit for the output of raftwal */
+#define ARGS_MAX 10
+#define ASK_MS_MAX 2000
+#define SNAPSHOTS_MAX 16
+
+static void
+copy_json_text(char *out, size_t size, json_t *o, const char *key)
+{
+	const char *s = json_string_value(json_object_get(o, key));
+
+	(void)snprintf(out, size, "%s", s != NULL ? s : "");
+}
+
+void
+survivor_quote(struct mp_buf *b, const char *word)
+{
+	mp_put_raw(b, "'", 1);
+	if (*word == '-')
+		/* prepend "./", so that the path is not treated as an option */
+		mp_put_raw(b, "./", 2);
+	for (; *word != '\0'; word++)
+		if (*word == '\'')
+			mp_put_raw(b, "'\\''", 4);
+		else
+			mp_put_raw(b, word, 1);
+	mp_put_raw(b, "'", 1);
+}
+
+/*
+ * Build a shell command from fixed words and one or two paths.  `from` may be
+ * NULL.
+ */
+static char *
+make_command(const char *words, const char *from, const char *to)
+{
+	struct mp_buf b;
+	char *text;
+
+	mp_buf_init(&b);
+	mp_put_raw(&b, words, strlen(words));
+	mp_put_raw(&b, " ", 1);
+	if (from != NULL) {
+		survivor_quote(&b, from);
+		mp_put_raw(&b, " ", 1);
+	}
+	survivor_quote(&b, to);
+	text = b.failed ? NULL : strndup((const char *)b.data, b.len);
+	mp_buf_release(&b);
+	return text;
+}
+
+/* ---- other programs ---------------------------------------------------- */
+
+/*
+ * Read `fd` until end of file, and return the length.  Return -1 after an
+ * error, or if the data fills all len_max bytes.
+ */
+static ssize_t
+read_output(int fd, char *buf, size_t len_max)
+{
+	size_t len = 0;
+	ssize_t n;
+
+	while ((n = read(fd, buf + len, len_max - len)) != 0) {
+		if (n < 0 && errno != EINTR)
+			return -1;
+		len += n > 0 ? (size_t)n : 0;
+		if (len == len_max)
+			return -1;
+	}
+	return (ssize_t)len;
+}
+
+/*
+ * Run another program of raftkit.  If `lines` is not NULL, append to it each
+ * JSON value that the program prints.  Return the exit status or -errno.
+ */
+static int
+run_tool(const char *program, const char *const *args, json_t **lines)
+{
+	char path[PATH_MAX], *argv[ARGS_MAX + 2] = {path}, *line, *next;
+	struct child c = {.argv = argv, .in = CHILD_SAME, .err = CHILD_NULL};
+	char *buf = malloc(OUTPUT_MAX);
+	int fd[2] = {-1, -1}, status = -ENOMEM;
+	ssize_t len = -1;
+	pid_t pid;
+
+	(void)self_program(program, path);
+	for (int i = 0; args[i] != NULL; i++)
+		memcpy(&argv[i + 1], &args[i], sizeof(argv[0]));
+	if (buf == NULL || pipe2(fd, O_CLOEXEC) < 0)
+		goto out;
+	c.out = fd[1];
+	status = child_start(&c, &pid);
+	(void)close(fd[1]);
+	if (status == 0) {
+		len = read_output(fd[0], buf, OUTPUT_MAX - 1);
+		/* close the pipe, so that the program cannot block on further
+		 * output */
+		(void)close(fd[0]);
+		status = child_wait(pid);
+	} else {
+		(void)close(fd[0]);
+	}
+	buf[len > 0 ? len : 0] = '\0';
+	for (line = buf; lines != NULL && *line != '\0'; line = next) {
+		next = line + strcspn(line, "\n");
+		if (*next != '\0')
+			*next++ = '\0';
+		(void)json_array_append_new(*lines, json_loads(line, 0, NULL));
+	}
+out:
+	free(buf);
+	return status;
+}
+
+/* ---- snapshots --------------------------------------------------------- */
+
+/*
+ * Search `folder` for a valid snapshot of `group`.  The snapshot's last entry
+ * must be in the range [index, last].  Store the snapshot's path in `path`.
+ */
+static bool
+find_snapshot(const char *folder, uint64_t group, uint64_t index, uint64_t last,
+    char path[PATH_MAX])
+{
+	const char *args[] = {"verify", "--progress", "none", path, NULL};
+	DIR *d = opendir(folder);
+	struct dirent *e;
+	bool found = false;
+
+	while (d != NULL && !found && (e = readdir(d)) != NULL) {
+		uint64_t g, term, at;
+		int end = 0, status;
+
+		if (sscanf(e->d_name,
+			"%" SCNu64 "-%" SCNu64 "-%" SCNu64 ".snap%n", &g, &term,
+			&at, &end) != 3 ||
+		    end == 0 || e->d_name[end] != '\0' || g != group ||
+		    at < index || at > last)
+			continue;
+		(void)snprintf(
+		    path, PATH_MAX, "%.3000s/%.255s", folder, e->d_name);
+		/* Without raftsnap, assume that the snapshot is valid. */
+		status = run_tool("raftsnap", args, NULL);
+		found = status <= 0 || status == 127;
+	}
+	if (d != NULL)
+		(void)closedir(d);
+	return found;
+}
+
+/*
+ * If the log begins after index 1, check that a snapshot contains the earlier
+ * entries.  If there is no such snapshot, search the folder `quarantine`.  That
+ * folder holds snapshots that the server once failed to read at startup.  They
+ * may still be valid.
+ */
+static void
+check_snapshots(struct survivor *s)
+{
+	char folder[PATH_MAX], path[PATH_MAX];
+
+	if (s->first <= 1)
+		return;
+	(void)snprintf(folder, sizeof(folder), "%.3000s/snap", s->where);
+	if (find_snapshot(folder, s->group, s->first - 1, UINT64_MAX, path))
+		return;
+	s->no_snapshot = true;
+	(void)snprintf(s->detail, sizeof(s->detail),
+	    "the log begins with entry %" PRIu64
+	    ", but no valid snapshot contains the earlier entries: this server "
+	    "cannot start alone",
+	    s->first);
+	(void)snprintf(folder, sizeof(folder), "%.3000s/quarantine", s->where);
+	if (!find_snapshot(folder, s->group, s->first - 1, UINT64_MAX, path))
+		return;
+	(void)snprintf(folder, sizeof(folder), "%.3000s/snap/", s->where);
+	s->repair = make_command("mv", path, folder);
+}
+
+/*
+ * Search server `from` for a snapshot that can replace the missing snapshot of
+ * `s`.  If there is one, set s->repair to a command that copies it.
+ */
+static void
+find_peer_snapshot(struct survivor *s, const struct survivor *from)
+{
+	char folder[PATH_MAX], path[PATH_MAX];
+
+	(void)snprintf(folder, sizeof(folder), "%.3000s/snap", from->where);
+	if (!find_snapshot(folder, s->group, s->first - 1, s->last, path))
+		return;
+	(void)snprintf(folder, sizeof(folder), "%.3000s/snap/", s->where);
+	s->repair = make_command("cp", path, folder);
+}
+
+/* ---- data directories ------------------------------------------------- */
+
+static void
+read_directory(struct survivor *s)
+{
+	const char *args[] = {"stat", "-j", "--", s->where, NULL};
+	json_t *lines = json_array(), *stat, *id, *group;
+
+	s->is_dir = true;
+	(void)run_tool("raftwal", args, &lines);
+	stat = json_array_get(lines, 0);
+	id = json_object_get(stat, "identity");
+	group = json_array_get(json_object_get(stat, "groups"), 0);
+	if (stat == NULL)
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "raftwal cannot read this directory: run 'raftwal stat' to "
+		    "see the reason");
+	else if (!json_is_object(id))
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "the directory has no valid identity file, so the ID of "
+		    "its server is unknown");
+	else if (!json_is_object(group) || jsontext_u64(group, "last") == 0)
+		(void)snprintf(
+		    s->detail, sizeof(s->detail), "its log has no entries");
+	else
+		s->ok = true;
+	s->id = jsontext_u64(id, "id");
+	s->epoch = jsontext_u64(id, "epoch");
+	s->boot = jsontext_u64(id, "boot");
+	s->life = jsontext_u64(id, "life");
+	s->lost_data = json_is_true(json_object_get(id, "quarantined"));
+	copy_json_text(s->cluster, sizeof(s->cluster), id, "cluster");
+	copy_json_text(s->uuid, sizeof(s->uuid), id, "uuid");
+	s->group = jsontext_u64(group, "group");
+	s->term = jsontext_u64(group, "term");
+	s->first = jsontext_u64(group, "first");
+	s->last = jsontext_u64(group, "last");
+	s->last_term = jsontext_u64(group, "last_term");
+	s->last_known = jsontext_u64(group, "last_known");
+	s->commit = jsontext_u64(group, "commit");
+	s->committed = jsontext_u64(group, "committed");
+	s->damaged = json_is_true(json_object_get(group, "damaged"));
+	s->config = json_incref(json_object_get(group, "config"));
+	s->peers = json_incref(json_object_get(stat, "peers"));
+	json_decref(lines);
+	if (s->ok)
+		check_snapshots(s);
+}
+
+/* ---- running servers -------------------------------------------------- */
+
+static void
+read_status(struct survivor *s, json_t *st)
+{
+	s->ok = jsontext_u64(st, "last") > 0;
+	s->id = jsontext_u64(st, "id");
+	s->epoch = jsontext_u64(st, "epoch");
+	s->boot = jsontext_u64(st, "boot");
+	copy_json_text(s->cluster, sizeof(s->cluster), st, "cluster");
+	copy_json_text(s->uuid, sizeof(s->uuid), st, "uuid");
+	copy_json_text(s->address, sizeof(s->address), st, "address");
+	s->group = jsontext_u64(st, "group");
+	s->term = jsontext_u64(st, "term");
+	s->first = jsontext_u64(st, "first");
+	s->last = s->last_known = jsontext_u64(st, "last");
+	s->last_term = jsontext_u64(st, "last_term");
+	s->commit = s->committed = jsontext_u64(st, "commit");
+	s->damaged = json_is_true(json_object_get(st, "damaged"));
+	s->lost_data = json_is_true(json_object_get(st, "quarantined"));
+	s->has_leader = json_is_integer(json_object_get(st, "leader"));
+	s->config = json_incref(json_object_get(st, "config"));
+	(void)snprintf(s->detail, sizeof(s->detail),
+	    "the server is running: stop it before you run 'raftwal recover'");
+}
+
+static void
+query_server(struct cli *cli, struct survivor *s)
+{
+	struct client_config config = {
+	    .endpoints = s->where, .group = cli->group};
+	uint32_t left = cli_left_ms(cli);
+	struct client_sync *sync = NULL;
+	struct client_answer a;
+	struct errtext et = {""};
+	json_t *st;
+
+	if (client_sync_open(&config, &sync, &et) < 0) {
+		(void)snprintf(s->detail, sizeof(s->detail), "%.200s", et.text);
+		return;
+	}
+	(void)client_sync_call(sync, "status", mp_span(NULL, 0), CLIENT_READ,
+	    left < ASK_MS_MAX ? left : ASK_MS_MAX, &a);
+	if (a.status != WIRE_OK) {
+		(void)snprintf(s->detail, sizeof(s->detail), "%.200s",
+		    a.error.cause[0] != '\0' ? a.error.cause : a.error.message);
+	} else {
+		st = output_json(
+		    mp_span(a.result.data, a.result.len), OUTPUT_AUTO);
+		read_status(s, st);
+		json_decref(st);
+	}
+	mp_buf_release(&a.result);
+	client_sync_close(sync);
+}
+
+/* ---- comparison of survivors ------------------------------------------ */
+
+/*
+ * Return true if server `s` has lost data.  `peers` is the information that
+ * another server has stored about its peers.  Data was lost if the entry for
+ * `s` describes a data directory that is newer than, or different from, the
+ * current directory of `s`.  raftd uses the same rule, see
+ * raftd/host/members/data_loss.c.
+ */
+static bool
+has_lost_data(const struct survivor *s, json_t *peers)
+{
+	char uuid[40];
+	json_t *p;
+	size_t i;
+
+	json_array_foreach(peers, i, p)
+	{
+		uint64_t boot = jsontext_u64(p, "boot"),
+			 life = jsontext_u64(p, "life");
+
+		if (jsontext_u64(p, "id") != s->id || boot == 0 ||
+		    life < s->life)
+			continue;
+		copy_json_text(uuid, sizeof(uuid), p, "uuid");
+		return life > s->life || strcmp(uuid, s->uuid) != 0 ||
+		       boot > s->boot;
+	}
+	return false;
+}
+
+/*
+ * Return true if `raftwal repair` would restore the complete log.  `from` is
+ * the directory of another server that can provide missing entries, or NULL.
+ */
+static bool
+is_repairable(const struct survivor *s, const char *from)
+{
+	const char *alone[] = {
+	    "repair", "-j", "--progress", "none", "--", s->where, NULL};
+	const char *helped[] = {"repair", "-j", "--progress", "none",
+	    "--from-peer", from, "--", s->where, NULL};
+	json_t *lines = json_array(), *line;
+	const char *action;
+	bool is_complete = false;
+	size_t i;
+
+	(void)run_tool("raftwal", from != NULL ? helped : alone, &lines);
+	json_array_foreach(lines, i, line)
+	{
+		action = json_string_value(json_object_get(line, "action"));
+		if (action != NULL && (strcmp(action, "append") == 0 ||
+					  strcmp(action, "leave") == 0)) {
+			is_complete = false;
+			break;
+		}
+		is_complete = json_is_true(json_object_get(line, "ok"));
+	}
+	json_decref(lines);
+	return is_complete;
+}
+
+/* Find a command that restores the missing data of a survivor. */
+static void
+find_repair(struct survivor *s, const struct survivor *all, unsigned count)
+{
+	if (!s->no_snapshot && is_repairable(s, NULL))
+		s->repair =
+		    make_command("raftwal repair --write", NULL, s->where);
+	for (unsigned i = 0; i < count && s->repair == NULL; i++) {
+		if (!all[i].ok || !all[i].is_dir || &all[i] == s ||
+		    all[i].group != s->group ||
+		    strcmp(all[i].cluster, s->cluster) != 0)
+			continue;
+		if (s->no_snapshot)
+			find_peer_snapshot(s, &all[i]);
+		else if (is_repairable(s, all[i].where))
+			s->repair =
+			    make_command("raftwal repair --write --from-peer",
+				all[i].where, s->where);
+	}
+}
+
+void
+read_survivors(struct cli *cli, struct survivor *all, unsigned count)
+{
+	struct stat st;
+
+	for (unsigned i = 0; i < count; i++)
+		if (stat(all[i].where, &st) == 0 && S_ISDIR(st.st_mode))
+			read_directory(&all[i]);
+		else
+			query_server(cli, &all[i]);
+	for (unsigned i = 0; i < count; i++) {
+		struct survivor *s = &all[i];
+
+		for (unsigned k = 0; k < count && s->ok; k++)
+			s->lost_data |=
+			    all[k].ok && has_lost_data(s, all[k].peers);
+		if (s->ok && s->is_dir && (s->damaged || s->no_snapshot))
+			find_repair(s, all, count);
+	}
+}
+
+void
+survivor_release_all(struct survivor *all, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		json_decref(all[i].config);
+		json_decref(all[i].peers);
+		free(all[i].repair);
+	}
+}
+
+bool
+survivor_continues(const struct survivor *with, const struct survivor *s)
+{
+	const char *args[] = {"diff", "-j", "--progress", "none", "--",
+	    with->where, s->where, NULL};
+	json_t *lines = json_array(), *diff;
+	bool same;
+
+	if (with->last >= s->commit && with->is_dir && s->is_dir)
+		(void)run_tool("raftwal", args, &lines);
+	diff = json_array_get(lines, 0);
+	same = json_is_object(diff) &&
+	       jsontext_u64(diff, "from") <= jsontext_u64(diff, "to") &&
+	       !json_is_true(json_object_get(diff, "committed"));
+	json_decref(lines);
+	return same;
+}

@@ -1,0 +1,64 @@
+/*
+ * recover_survivor.h - inspect a server that survived the loss of a majority.
+ * The information comes from its data directory or from the running server.
+ */
+#ifndef RAFTCTL_COMMAND_MEMBERS_RECOVER_SURVIVOR_H
+#define RAFTCTL_COMMAND_MEMBERS_RECOVER_SURVIVOR_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/cli/cli.h"
+
+#define SURVIVORS_MAX 16
+
+struct survivor {
+	const char *where;
+	bool is_dir;
+	uint64_t id, epoch, boot, life, group, term;
+	/* first and last usable entry of the log, and the term of the last
+	 * one */
+	uint64_t first, last, last_term;
+	/* last entry that the server ever had */
+	uint64_t last_known;
+	uint64_t commit;    /* last committed entry in the log */
+	uint64_t committed; /* last committed entry, even if the log lacks it */
+	char cluster[40], uuid[40];
+	/* peer address, if a running server reports it */
+	char address[128];
+	json_t *config; /* last configuration in the log; NULL: none */
+	/* information about the other servers, from the log of this server */
+	json_t *peers;
+	bool ok; /* can be a member of the new cluster */
+	bool has_leader;
+	/* durable entries are missing, so the server cannot vote */
+	bool damaged;
+	/* The log does not begin with the first entry, and no snapshot contains
+	 * the entries before it, so the server cannot vote. */
+	bool no_snapshot;
+	/* The server has restarted with an empty or old directory, so it cannot
+	 * vote. */
+	bool lost_data;
+	/* Shell command that repairs one of these problems, or NULL. */
+	char *repair;
+	char detail[256];
+};
+
+/*
+ * Read the data of the survivors without changing it.  The caller must first
+ * set each survivor's `where` field to a data directory or a server address.
+ */
+void read_survivors(struct cli *, struct survivor *, unsigned count);
+void survivor_release_all(struct survivor *, unsigned count);
+/*
+ * Return true if the log of survivor `with` contains all committed entries of
+ * survivor `s`.  Only the range where the two logs overlap is compared.  Return
+ * false if `with` belongs to a new cluster that began with empty directories.
+ */
+bool survivor_continues(const struct survivor *with, const struct survivor *s);
+
+/* Append a word, quoted for a shell. */
+void survivor_quote(struct mp_buf *, const char *word);
+
+#endif

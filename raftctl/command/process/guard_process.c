@@ -1,0 +1,616 @@
+/*
+ * guard_process.c - run a command, and kill all its processes at a deadline.
+ */
+#include "raftctl/command/process/guard_process.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "raftctl/command/process/descendants.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/standard_streams.h"
+
+#define GUARD_NAME "lock-guard" /* name in ps(1) and for killall(1) */
+#define SECOND_NS UINT64_C(1000000000)
+/*
+ * Time from SIGTERM to SIGKILL for processes that the command left running.
+ * This default applies if the command has no deadline.
+ */
+#define GRACE_NS (5 * SECOND_NS)
+/*
+ * The guard sends SIGKILL repeatedly, at growing intervals, until all processes
+ * have ended.  This is necessary because new processes can be forked in the
+ * meantime, and some processes cannot be killed immediately.
+ */
+#define KILL_MS_MIN 1	/* first interval */
+#define KILL_MS_MAX 100 /* longest interval */
+
+/* A message to the guard: new deadlines, or a signal for the command. */
+struct guard_request {
+	int sig; /* signal for the command, or 0 to set new deadlines */
+	uint64_t term_ns, kill_ns;
+};
+
+/* A message from the guard. */
+struct guard_report {
+	enum guard_event event;
+	int status;
+};
+
+uint64_t
+guard_now(void)
+{
+	struct timespec ts;
+
+	(void)clock_gettime(CLOCK_BOOTTIME, &ts);
+	return (uint64_t)ts.tv_sec * SECOND_NS + (uint64_t)ts.tv_nsec;
+}
+
+/* ---- the guard --------------------------------------------------------- */
+
+struct guard_state {
+	const struct guard_job *job;
+	pid_t group; /* process group of the guard's owner */
+	pid_t command;
+	int fd, timer, signals;
+	uint64_t term_ns, kill_ns;
+	bool wait_for_all; /* wait for all processes that the command started */
+	bool sigterm_sent; /* term_ns has passed, and SIGTERM was sent */
+	/* a termination signal was forwarded to the command */
+	bool end_requested;
+	bool is_terminating; /* the remaining processes are being terminated */
+	bool is_killing;     /* all processes are being killed */
+	bool has_ended;	     /* the command has ended */
+	bool has_children;
+	int status, kill_ms;
+};
+
+static void
+send_event(struct guard_state *w, enum guard_event event, int status)
+{
+	struct guard_report r = {event, status};
+
+	if (w->fd >= 0)
+		(void)send(w->fd, &r, sizeof(r), MSG_NOSIGNAL);
+}
+
+/*
+ * Send a signal to all descendants.  With SIGTERM, also send SIGCONT, so that
+ * stopped processes can handle the SIGTERM.
+ */
+static void
+signal_all(int sig)
+{
+	descendants_signal(getpid(), sig);
+	if (sig == SIGTERM)
+		descendants_signal(getpid(), SIGCONT);
+}
+
+static void
+signal_command(struct guard_state *w, int sig)
+{
+	if (!w->job->own_group || w->has_ended) {
+		signal_all(sig);
+		return;
+	}
+	(void)kill(-w->command, sig);
+	if (sig == SIGTERM)
+		(void)kill(-w->command, SIGCONT);
+}
+
+static void
+set_timer(const struct guard_state *w)
+{
+	uint64_t next = w->sigterm_sent ? GUARD_NEVER : w->term_ns;
+	struct itimerspec its = {.it_interval = {0, 0}};
+
+	if (!w->is_killing && w->kill_ns < next)
+		next = w->kill_ns;
+	if (next != GUARD_NEVER) {
+		its.it_value.tv_sec = (time_t)(next / SECOND_NS);
+		its.it_value.tv_nsec = (long)(next % SECOND_NS) + 1;
+		if (its.it_value.tv_nsec >= (long)SECOND_NS)
+			its.it_value.tv_nsec = (long)SECOND_NS - 1;
+	}
+	(void)timerfd_settime(w->timer, TFD_TIMER_ABSTIME, &its, NULL);
+}
+
+static void
+check_deadlines(struct guard_state *w)
+{
+	uint64_t now = guard_now();
+
+	if (!w->sigterm_sent && now >= w->term_ns) {
+		send_event(w, GUARD_TIME_UP, 0);
+		w->sigterm_sent = true;
+		if (now < w->kill_ns)
+			signal_all(SIGTERM);
+	}
+	/* Kill all processes at the SIGKILL deadline.  Kill them earlier if the
+	 * SIGTERM deadline has passed and the command has ended. */
+	if (now >= w->kill_ns || (w->sigterm_sent && w->has_ended))
+		w->is_killing = true;
+	set_timer(w);
+}
+
+/*
+ * Set the time at which to kill the processes that the command left running.
+ * These processes have already received SIGTERM.  Their grace period is the
+ * time between the SIGTERM and SIGKILL deadlines, as when a lock is lost.
+ */
+static void
+terminate_rest(struct guard_state *w)
+{
+	uint64_t grace_ns =
+	    w->kill_ns != GUARD_NEVER ? w->kill_ns - w->term_ns : GRACE_NS;
+
+	if (w->is_terminating || w->sigterm_sent)
+		return;
+	w->is_terminating = true;
+	w->term_ns = GUARD_NEVER;
+	if (guard_now() + grace_ns < w->kill_ns)
+		w->kill_ns = guard_now() + grace_ns;
+}
+
+/*
+ * Return true for a signal that asks for termination.  SIGHUP does not count
+ * while the command runs in its own process group, because many daemons treat
+ * SIGHUP as a request to reload their configuration.
+ */
+static bool
+is_termination(const struct guard_state *w, int sig)
+{
+	return sig == SIGTERM || sig == SIGINT || sig == SIGQUIT ||
+	       (sig == SIGHUP && (w->has_ended || !w->job->own_group));
+}
+
+static void
+handle_request(struct guard_state *w)
+{
+	struct guard_request o;
+	ssize_t n = recv(w->fd, &o, sizeof(o), 0);
+
+	if (n < 0 && errno == EINTR)
+		return;
+	if (n != (ssize_t)sizeof(o)) {
+		/*
+		 * The owner of the guard has died, and nothing renews the lock.
+		 */
+		w->is_killing = true;
+		(void)close(w->fd);
+		w->fd = -1;
+	} else if (o.sig != 0 && is_termination(w, o.sig) && w->has_ended) {
+		signal_all(SIGTERM);
+		terminate_rest(w);
+	} else if (o.sig != 0) {
+		/* After a termination signal, wait for all processes of the
+		 * command.  Otherwise, a restarted raftctl could run the same
+		 * handler while these processes are still running. */
+		w->end_requested = w->end_requested || is_termination(w, o.sig);
+		w->wait_for_all =
+		    w->wait_for_all || (w->end_requested && !w->job->own_group);
+		signal_command(w, o.sig);
+	} else if (!(w->sigterm_sent || w->is_terminating) || o.kill_ns == 0) {
+		w->term_ns = o.term_ns;
+		w->kill_ns = o.kill_ns;
+	}
+}
+
+static void
+reap_children(struct guard_state *w)
+{
+	struct signalfd_siginfo info;
+	int status;
+	pid_t pid;
+
+	(void)read(w->signals, &info, sizeof(info));
+	while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+		if (pid != w->command)
+			continue;
+		if (WIFSTOPPED(status)) {
+			send_event(w, GUARD_STOPPED, status);
+			continue;
+		}
+		w->has_ended = true;
+		w->status = status;
+	}
+	/* The guard adopts orphaned processes.  Therefore, if it has no
+	 * children, it has no descendants at all. */
+	w->has_children = pid == 0;
+	if (!w->has_ended || !w->has_children || !w->wait_for_all)
+		return;
+	if (w->end_requested && !w->is_terminating) {
+		/* Signal all descendants, because the forwarded signal reached
+		 * only the command's process group. */
+		if (w->job->own_group)
+			signal_all(SIGTERM);
+		terminate_rest(w);
+	}
+	send_event(w,
+	    w->is_terminating || w->sigterm_sent || w->is_killing
+		? GUARD_TERMINATING
+		: GUARD_COMMAND_EXITED,
+	    w->status);
+}
+
+static bool
+has_finished(const struct guard_state *w)
+{
+	return w->has_ended &&
+	       (!w->has_children || (!w->wait_for_all && !w->is_killing));
+}
+
+/*
+ * If w->is_killing is set, send SIGKILL to all descendants.  Return the timeout
+ * for poll(2).
+ */
+static int
+kill_all(struct guard_state *w)
+{
+	if (!w->is_killing)
+		return -1;
+	signal_all(SIGKILL);
+	w->kill_ms = w->kill_ms == 0 ? KILL_MS_MIN : w->kill_ms * 2;
+	if (w->kill_ms > KILL_MS_MAX)
+		w->kill_ms = KILL_MS_MAX;
+	return w->kill_ms;
+}
+
+/* Supervise the command's processes until all have ended, then exit. */
+static void
+run_guard_loop(struct guard_state *w)
+{
+	struct pollfd p[3];
+
+	/* Check the deadlines even after the command has exited, because a
+	 * guard that was suspended cannot tell whether the command exited in
+	 * time. */
+	for (check_deadlines(w); !has_finished(w); check_deadlines(w)) {
+		p[0] = (struct pollfd){.fd = w->signals, .events = POLLIN};
+		p[1] = (struct pollfd){.fd = w->timer, .events = POLLIN};
+		p[2] = (struct pollfd){.fd = w->fd, .events = POLLIN};
+		if (poll(p, 3, kill_all(w)) < 0)
+			continue;
+		if (p[0].revents != 0)
+			reap_children(w);
+		if (p[2].revents != 0)
+			handle_request(w);
+	}
+	send_event(w, GUARD_ENDED, w->status);
+	_exit(0);
+}
+
+/* ---- the command ------------------------------------------------------- */
+
+/* Execute the command in the child process.  Does not return. */
+static void
+exec_command(const struct guard_state *w, pid_t guard, bool has_terminal)
+{
+	const struct guard_job *job = w->job;
+	char **command = job->command;
+	int error;
+
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != guard)
+		_exit(125);
+	(void)setpgid(0, job->own_group ? 0 : w->group);
+	/* tcsetpgrp() does not stop this background process, because SIGTTOU is
+	 * blocked. */
+	if (has_terminal)
+		(void)tcsetpgrp(STDIN_FILENO, getpid());
+	if (job->in >= 0)
+		(void)dup2(job->in, STDIN_FILENO);
+	child_restore();
+	(void)execvp(command[0], command);
+	if (errno == E2BIG && job->omissible != NULL) {
+		(void)unsetenv(job->omissible);
+		(void)execvp(command[0], command);
+	}
+	error = errno; /* fprintf() may change errno if stderr is closed */
+	fprintf(stderr, "raftctl: cannot run '%s': %s\n", command[0],
+	    strerror(error));
+	_exit(error == ENOENT ? 127 : 126);
+}
+
+/* ---- start of the guard ----------------------------------------------- */
+
+/*
+ * Close all descriptors except those in `keep`, because another program may be
+ * waiting for a pipe to close.
+ */
+static void
+close_others(const int *keep, size_t count)
+{
+	unsigned from = 0, next = 0;
+
+	while (next != ~0u) {
+		next = ~0u;
+		for (size_t i = 0; i < count; i++)
+			if ((unsigned)keep[i] >= from &&
+			    (unsigned)keep[i] < next)
+				next = (unsigned)keep[i];
+		if (next > from)
+			(void)close_range(from, next - 1, 0);
+		from = next + 1;
+	}
+}
+
+/*
+ * Set up the calling process, which is the guard or the guard's parent.  Adopt
+ * orphaned descendants.  Change the process name, so that `killall raftctl`
+ * does not match.  Start a new process group, to avoid signals sent to
+ * raftctl's process group.
+ */
+static void
+init_guard_process(void)
+{
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	(void)prctl(PR_SET_NAME, GUARD_NAME);
+	(void)setpgid(0, 0);
+}
+
+/* Run the guard.  Does not return. */
+static void
+run_guard(struct guard_state *w, bool has_terminal)
+{
+	pid_t self = getpid();
+	sigset_t child;
+
+	init_guard_process();
+	(void)sigemptyset(&child);
+	(void)sigaddset(&child, SIGCHLD);
+	w->signals = signalfd(-1, &child, SFD_CLOEXEC);
+	w->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+	if (w->signals < 0 || w->timer < 0)
+		_exit(71);
+	w->command = fork();
+	if (w->command < 0)
+		_exit(71);
+	if (w->command == 0)
+		exec_command(w, self, has_terminal);
+	if (w->job->own_group)
+		(void)setpgid(w->command, w->command);
+	send_event(w, GUARD_NOTHING, w->command);
+	close_others((int[]){w->fd, w->timer, w->signals}, 3);
+	run_guard_loop(w);
+}
+
+/*
+ * Run the parent process of the guard.  If the guard is killed, kill the
+ * command's remaining processes.  Keep w->fd open until they have exited,
+ * because raftctl waits for that descriptor to close.  Does not return.
+ */
+static void
+run_outer_guard(struct guard_state *w, bool has_terminal)
+{
+	int status = 0, ms = KILL_MS_MIN;
+	pid_t guard, pid;
+
+	init_guard_process();
+	guard = fork();
+	if (guard == 0)
+		run_guard(w, has_terminal);
+	close_others(&w->fd, 1);
+	while (guard > 0 && waitpid(guard, &status, 0) < 0 && errno == EINTR)
+		continue;
+	if (guard < 0 || (WIFEXITED(status) && WEXITSTATUS(status) == 0))
+		_exit(0);
+	for (;;) {
+		while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+			continue;
+		if (pid < 0 && errno == ECHILD)
+			_exit(1);
+		descendants_signal(getpid(), SIGKILL);
+		(void)poll(NULL, 0, ms);
+		ms = ms * 2 < KILL_MS_MAX ? ms * 2 : KILL_MS_MAX;
+	}
+}
+
+/* ---- functions for the caller ----------------------------------------- */
+
+int
+guard_start(struct guard *g, const struct guard_job *job)
+{
+	struct guard_state w = {.job = job,
+	    .group = getpgrp(),
+	    .term_ns = job->term_ns,
+	    .kill_ns = job->kill_ns,
+	    .wait_for_all = job->wait_for_all,
+	    .has_children = true};
+	struct guard_report r = {GUARD_DIED, 0};
+	sigset_t all, old;
+	int fds[2];
+
+	*g = (struct guard){
+	    .has_terminal = job->own_group && isatty(STDIN_FILENO) &&
+			    tcgetpgrp(STDIN_FILENO) == getpgrp()};
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
+		return -errno;
+	(void)fflush(NULL);
+	/*
+	 * Prevent signal handlers of this process from running in the children.
+	 */
+	(void)sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, &old);
+	g->pid = fork();
+	if (g->pid == 0) {
+		(void)close(fds[0]);
+		w.fd = fds[1];
+		run_outer_guard(&w, g->has_terminal);
+	}
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	(void)close(fds[1]);
+	if (g->pid < 0) {
+		(void)close(fds[0]);
+		return -EAGAIN;
+	}
+	g->fd = fds[0];
+	while (recv(g->fd, &r, sizeof(r), 0) < 0 && errno == EINTR)
+		continue;
+	if (r.event != GUARD_NOTHING) {
+		(void)close(g->fd);
+		(void)child_wait(g->pid);
+		return -EAGAIN;
+	}
+	g->group = (pid_t)r.status;
+	return 0;
+}
+
+void
+guard_set_times(struct guard *g, uint64_t term_ns, uint64_t kill_ns)
+{
+	struct guard_request o = {
+	    .sig = 0, .term_ns = term_ns, .kill_ns = kill_ns};
+
+	(void)send(g->fd, &o, sizeof(o), MSG_NOSIGNAL);
+}
+
+void
+guard_signal(struct guard *g, int sig)
+{
+	struct guard_request o = {.sig = sig};
+
+	(void)send(g->fd, &o, sizeof(o), MSG_NOSIGNAL);
+}
+
+/*
+ * Give the terminal to a process group.  Block SIGTTOU during the call, because
+ * that signal would stop a background process.
+ */
+static void
+set_terminal_group(pid_t group)
+{
+	sigset_t set, old;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGTTOU);
+	(void)sigprocmask(SIG_BLOCK, &set, &old);
+	(void)tcsetpgrp(STDIN_FILENO, group);
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+}
+
+/*
+ * Make our process group the terminal's foreground group again.  Do nothing if
+ * the shell has meanwhile moved this job to the background.
+ */
+static void
+take_back_terminal(struct guard *g)
+{
+	if (g->has_terminal && tcgetpgrp(STDIN_FILENO) == g->group)
+		set_terminal_group(getpgrp());
+}
+
+enum guard_event
+guard_read_event(struct guard *g, int *status)
+{
+	struct guard_report r;
+	ssize_t n = recv(g->fd, &r, sizeof(r), MSG_DONTWAIT);
+
+	if (n < 0 && (errno == EINTR || errno == EAGAIN))
+		return GUARD_NOTHING;
+	if (n != (ssize_t)sizeof(r))
+		return GUARD_DIED;
+	/* Take back the terminal, so that ^C reaches this process. */
+	if (r.event == GUARD_COMMAND_EXITED || r.event == GUARD_TERMINATING)
+		take_back_terminal(g);
+	*status = r.status;
+	return r.event;
+}
+
+static volatile sig_atomic_t was_continued;
+
+static void
+continued_cb(int sig)
+{
+	(void)sig;
+	was_continued = 1;
+}
+
+/*
+ * Suspend the whole job with signal `sig`, as the terminal would.  Return false
+ * if the job was not suspended.  The kernel ignores the signal if no shell can
+ * resume the job.
+ */
+static bool
+stop_job(int sig)
+{
+	was_continued = 0;
+	(void)signal(SIGCONT, continued_cb);
+	(void)kill(0, sig);
+	(void)signal(SIGCONT, SIG_DFL);
+	return was_continued != 0;
+}
+
+void
+guard_suspend(struct guard *g, int status)
+{
+	int sig = WSTOPSIG(status);
+	bool wants_terminal = sig == SIGTTIN || sig == SIGTTOU;
+	bool has_tty = isatty(STDIN_FILENO);
+
+	/* Another process has stopped the command, but not the rest of the job.
+	 * Keep running, so that the lock stays held. */
+	if (sig == SIGSTOP && !g->has_terminal)
+		return;
+	take_back_terminal(g);
+	/* Stop the job.  Exception: the command stopped only because it needs
+	 * the terminal, and the job is now in the foreground. */
+	if (!(wants_terminal && has_tty &&
+		tcgetpgrp(STDIN_FILENO) == getpgrp()) &&
+	    !stop_job(sig) && wants_terminal) {
+		/* The command needs the terminal, but no shell can move the job
+		 * to the foreground, so terminate the command.  It could not
+		 * have used the terminal without raftctl either. */
+		guard_signal(g, g->got_sighup ? SIGKILL : SIGHUP);
+		g->got_sighup = true;
+	}
+	if (has_tty && tcgetpgrp(STDIN_FILENO) == getpgrp()) {
+		set_terminal_group(g->group);
+		g->has_terminal = true;
+	}
+	(void)kill(-g->group, SIGCONT);
+}
+
+void
+guard_close(struct guard *g)
+{
+	(void)close(g->fd);
+	(void)child_wait(g->pid);
+	take_back_terminal(g);
+}
+
+pid_t
+guard_fork(struct guard *g)
+{
+	const struct timespec now = {0, 0};
+	sigset_t all, old;
+	pid_t pid;
+
+	(void)sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, &old);
+	pid = fork();
+	if (pid == 0) {
+		(void)setsid();
+		/* Discard signals that the old process group got before
+		 * setsid(). */
+		while (sigtimedwait(&all, NULL, &now) > 0)
+			continue;
+		(void)prctl(PR_SET_NAME, GUARD_NAME);
+		close_others(&g->fd, 1);
+		streams_init();
+		g->has_terminal = false;
+	}
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	return pid;
+}

@@ -1,0 +1,449 @@
+/*
+ * append_entries.c - append entries to a topic.  The commands `append` and
+ * `ask` share this code.
+ */
+#include "raftctl/command/topics/append_entries.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/outlast_outage.h"
+#include "raftctl/command/keys/write_in_parts.h"
+#include "raftctl/command/topics/kafka_topic.h"
+#include "raftctl/command/topics/replicated_program.h"
+#include "raftctl/command/topics/stream_tail.h"
+#include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/units.h"
+
+const struct program_option cmd_append_options[] = {
+    {"if-lock", 0, "NAME=TOKEN",
+	"write only if TOKEN is still valid for lock NAME"},
+    {"raw-value", 0, NULL, "treat '-' and '@FILE' as text, not as files"},
+    {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
+    {"ttl", 0, "TIME", "delete the entries when they reach this age"},
+    {"partition", 'p', "N",
+	"write to partition N of a stream group; default 0"},
+    {0},
+};
+/*
+ * The `ask` command has the same options as `append`, except --partition and
+ * --ttl.  The entries that `ask` writes are questions.  They must not expire,
+ * because a replicated program reads all of them again after a restart.
+ */
+const struct program_option cmd_ask_options[] = {
+    {"if-lock", 0, "NAME=TOKEN",
+	"write only if TOKEN is still valid for lock NAME"},
+    {"raw-value", 0, NULL, "treat '-' and '@FILE' as text, not as files"},
+    {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},
+    {0},
+};
+enum {
+	APPEND_IF_LOCK,
+	APPEND_RAW_VALUE,
+	APPEND_REQUEST_ID,
+	APPEND_TTL,
+	APPEND_PARTITION
+};
+
+/* largest number of entries that a server accepts in a request */
+#define BATCH_ENTRIES_MAX 1000
+/* limit for the size of a request; servers accept far larger requests */
+#define BATCH_BYTES_MAX (64u * 1024)
+/*
+ * Limits for a request to a stream group.  They are higher than the limits
+ * above, because stream groups do not parse the entries.
+ */
+#define STREAM_ENTRIES_MAX 10000
+#define STREAM_BYTES_MAX (512u * 1024)
+#define READ_LEN (64u * 1024)
+#define BIN_HEAD_MAX 5 /* longest header of a packed entry */
+/* after this long without input, test whether a server responds */
+#define IDLE_MS 1000
+
+struct append {
+	struct cli *cli;
+	const char *topic, *request_id;
+	struct cli_if_lock if_lock;
+	uint64_t ttl_ms;
+	bool has_partition;
+	uint64_t partition;
+	bool raw_value;
+	bool asks; /* the command is `ask`, not `append` */
+	/* queued entries, encoded as MessagePack */
+	struct mp_buf values;
+	uint32_t count, entries_max;
+	/* limit for the size of a request; reduced when the server refuses a
+	 * request as too large */
+	size_t bytes_max;
+	/* standard input: bytes after the last complete line */
+	char *data;
+	size_t len, cap;
+	size_t scanned; /* length of the part of `data` without a newline */
+	/* number of the next line to send; 0: the entry is an operand */
+	uint64_t line;
+	/* the input is a pipe or a socket, and no time limit is set */
+	bool follows;
+	bool has_server; /* a server has responded */
+};
+
+static int
+parse_append_option(struct cli *cli, int option, struct append *a)
+{
+	switch (option) {
+	case APPEND_IF_LOCK:
+		return cli_parse_if_lock(cli, optarg, &a->if_lock);
+	case APPEND_TTL:
+		if (units_duration_ms(optarg, &a->ttl_ms) < 0 || a->ttl_ms == 0)
+			return cli_usage(cli,
+			    "--ttl must be a time such as 250ms, 5s or 2m, not "
+			    "'%s'",
+			    optarg);
+		break;
+	case APPEND_RAW_VALUE:
+		a->raw_value = true;
+		break;
+	case APPEND_PARTITION:
+		a->has_partition = true;
+		if (units_u64(optarg, &a->partition) < 0)
+			return cli_usage(cli,
+			    "--partition must be a number, not '%s'", optarg);
+		break;
+	case APPEND_REQUEST_ID:
+		a->request_id = optarg;
+		return cli_check_request_id(cli, optarg);
+	}
+	return -1;
+}
+
+static int
+print_append(struct append *a, uint32_t count, struct mp_span raw)
+{
+	struct mp_cur c = mp_cur_span(raw);
+	struct mp_map m;
+	json_t *outcome;
+	bool succeeded;
+	uint64_t rev;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+	    mp_get_bool(&m, "succeeded", &succeeded) < 0)
+		return cli_fail(a->cli, WIRE_PROTOCOL_ERROR,
+		    "the response does not contain the outcome of 'append'");
+	if (succeeded && a->asks)
+		return print_replica_answers(a->cli, a->topic, rev, count);
+	if (cli_wants_record(a->cli)) {
+		outcome = cli_outcome_json(a->cli, raw);
+		if (json_object_get(outcome, "prev") == NULL)
+			(void)json_object_set_new(outcome, "prev", json_null());
+		cli_print_record(a->cli, outcome, NULL);
+	} else if (!succeeded)
+		fprintf(stderr, "raftctl: not appended: the lock given with "
+				"--if-lock is no longer held\n");
+	return succeeded ? -1 : 1;
+}
+
+/*
+ * Choose how many queued entries to send in the next request.  Return their
+ * number, and move *c to the end of the last one.
+ */
+static uint32_t
+choose_entries(const struct append *a, struct mp_cur *c)
+{
+	const uint8_t *begin = c->p;
+	struct mp_cur next = *c;
+	uint32_t n = 0;
+
+	while (n < a->count && mp_skip(&next) == 0 &&
+	       (n == 0 || (size_t)(next.p - begin) <= a->bytes_max)) {
+		*c = next;
+		n++;
+	}
+	return n;
+}
+
+/* Send `count` MessagePack-encoded entries in one request. */
+static enum wire_status
+write_entries(struct append *a, struct mp_span values, uint32_t count,
+    struct client_answer *answer)
+{
+	const bool waits = a->follows && a->has_server;
+	struct outage outage = {0};
+	enum wire_status st;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_bin(&b, a->topic, strlen(a->topic));
+	mp_put_array(&b, count);
+	mp_put_raw(&b, values.p, values.len);
+	cli_put_write_options(&b,
+	    (uint32_t)(a->ttl_ms != 0) + (uint32_t)a->has_partition +
+		(a->if_lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0),
+	    a->request_id);
+	if (a->ttl_ms != 0)
+		mp_put_kv_u64(&b, "ttl", a->ttl_ms);
+	if (a->has_partition)
+		mp_put_kv_u64(&b, "partition", a->partition);
+	cli_put_if_lock(&b, &a->if_lock);
+	/* the time limit excludes the time spent waiting for input */
+	cli_restart_timeout(a->cli);
+	if (waits)
+		outage_begin(a->cli, &outage);
+	st = a->line == 0
+		 ? cli_write(a->cli, "append", &b, a->request_id, answer)
+		 : write_records(a->cli, "append", &b, count, answer);
+	if (waits)
+		outage_end(a->cli, &outage);
+	a->has_server = a->has_server || st == WIRE_OK;
+	mp_buf_release(&b);
+	return st;
+}
+
+/*
+ * Report that the request with the next `count` lines has failed.  Return the
+ * exit status.
+ */
+static int
+fail_lines(struct append *a, uint32_t count, const struct wire_error *e)
+{
+	unsigned long long line = a->line;
+	int status;
+
+	if (e->status == WIRE_TOO_LARGE)
+		status = cli_fail(
+		    a->cli, e->status, "line %llu: %.200s", line, e->message);
+	else
+		status = cli_error(a->cli, e);
+	if (a->cli->format == OUTPUT_JSON)
+		return status;
+	fprintf(stderr, "raftctl: %llu lines were appended; ", line - 1);
+	if (e->status == WIRE_UNKNOWN)
+		fprintf(stderr,
+		    "the outcome of lines %llu to %llu is unknown\n", line,
+		    line + count - 1);
+	else
+		fprintf(
+		    stderr, "line %llu and later lines are missing\n", line);
+	return status;
+}
+
+/*
+ * Send all queued entries.  Return a negative number if the command should
+ * continue, else the exit status.
+ */
+static int
+send_queued_entries(struct append *a)
+{
+	struct mp_cur c = mp_cur(a->values.data, a->values.len), next = c;
+	struct client_answer answer;
+	enum wire_status st;
+	int status = -1;
+	uint32_t n;
+
+	if (a->values.failed)
+		return cli_fail(a->cli, WIRE_BUG, "out of memory");
+	while (status < 0 && (n = choose_entries(a, &next)) > 0) {
+		size_t len = (size_t)(next.p - c.p);
+
+		st = write_entries(a, mp_span(c.p, len), n, &answer);
+		if (st == WIRE_OK) {
+			status = print_append(a, n,
+			    mp_span(answer.result.data, answer.result.len));
+			a->count -= n;
+			a->line += a->line != 0 ? n : 0;
+			c = next;
+		} else if (st == WIRE_TOO_LARGE && n > 1) {
+			a->bytes_max = len / 2;
+			next = c;
+		} else if (a->line != 0) {
+			status = fail_lines(a, n, &answer.error);
+		} else {
+			status = wire_status_info(st)->exit;
+		}
+		mp_buf_release(&answer.result);
+	}
+	mp_buf_reset(&a->values);
+	a->count = 0;
+	return status;
+}
+
+static int
+queue_entry(struct append *a, const void *value, size_t len)
+{
+	int status = -1;
+
+	if (a->asks && memchr(value, '\n', len) != NULL)
+		return cli_usage(a->cli, "a question must be a single line");
+	if (a->count == a->entries_max ||
+	    (a->count > 0 && a->values.len + BIN_HEAD_MAX + len > a->bytes_max))
+		status = send_queued_entries(a);
+	mp_put_bin(&a->values, value, len);
+	a->count++;
+	return status;
+}
+
+/* Append the lines before a line that no server would accept, and fail. */
+static int
+fail_long_line(struct append *a)
+{
+	struct wire_error e = {.status = WIRE_TOO_LARGE};
+	int status = send_queued_entries(a);
+
+	(void)snprintf(e.message, sizeof(e.message),
+	    "value too long: more than %u bytes", WIRE_VALUE_LEN_MAX);
+	return status >= 0 ? status : fail_lines(a, 1, &e);
+}
+
+/*
+ * Queue the complete lines of the input.  If at_end is true, also queue a last
+ * line that has no newline.
+ */
+static int
+queue_lines(struct append *a, bool at_end)
+{
+	char *p = a->data, *end = a->data + a->len, *newline;
+	char *from = p + a->scanned;
+	int status = -1;
+
+	while (status < 0 && from < end &&
+	       (newline = memchr(from, '\n', (size_t)(end - from))) != NULL) {
+		status = queue_entry(a, p, (size_t)(newline - p));
+		from = p = newline + 1;
+	}
+	if (status < 0 && (size_t)(end - p) > WIRE_VALUE_LEN_MAX)
+		return fail_long_line(a);
+	if (status < 0 && at_end && p < end) {
+		status = queue_entry(a, p, (size_t)(end - p));
+		p = end;
+	}
+	a->scanned = a->len = (size_t)(end - p);
+	if (p != a->data)
+		memmove(a->data, p, a->len);
+	return status;
+}
+
+static bool
+stdin_has_data(int wait_ms)
+{
+	struct pollfd p = {.fd = STDIN_FILENO, .events = POLLIN};
+
+	return poll(&p, 1, wait_ms) > 0;
+}
+
+/*
+ * Decide whether to wait during an outage.  The command waits only for servers
+ * that have responded before, so that a wrong address is still an error.
+ */
+static void
+prepare_following(struct append *a)
+{
+	struct client_answer answer;
+	struct stat st;
+
+	a->follows = !a->asks && !a->cli->has_timeout &&
+		     fstat(STDIN_FILENO, &st) == 0 &&
+		     (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
+	if (!a->follows || stdin_has_data(IDLE_MS))
+		return;
+	cli_restart_timeout(a->cli);
+	a->has_server = cli_try_call(a->cli, "status", NULL, CLIENT_READ,
+			    UINT32_MAX, &answer) == WIRE_OK;
+	mp_buf_release(&answer.result);
+}
+
+/*
+ * Append each line of standard input as an entry.  If several lines are already
+ * available, send them in one request.  Never wait for further input before
+ * sending them.
+ */
+static int
+append_lines(struct append *a)
+{
+	ssize_t n = 1;
+	int status = -1;
+
+	a->line = 1;
+	prepare_following(a);
+	while (status < 0 && n > 0) {
+		char *more = array_grow(a->data, &a->cap, a->len + READ_LEN, 1);
+
+		if (more == NULL)
+			return cli_fail(a->cli, WIRE_BUG, "out of memory");
+		a->data = more;
+		n = read(STDIN_FILENO, a->data + a->len, READ_LEN);
+		if (n < 0 && errno == EINTR) {
+			n = 1;
+			continue;
+		}
+		if (n < 0)
+			return cli_fail_file(
+			    a->cli, CLI_EXIT_IO, "read", "standard input");
+		a->len += (size_t)n;
+		status = queue_lines(a, n == 0);
+		if (status < 0 && (n == 0 || !stdin_has_data(0)))
+			status = send_queued_entries(a);
+	}
+	return status;
+}
+
+int
+append_entries(struct cli *cli, int argc, char **argv, bool asks)
+{
+	struct append a = {.cli = cli,
+	    .asks = asks,
+	    .entries_max = BATCH_ENTRIES_MAX,
+	    .bytes_max = BATCH_BYTES_MAX};
+	struct cli_bytes value = {0};
+	int option, status, streams;
+
+	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
+		status = parse_append_option(cli, option, &a);
+		if (status >= 0)
+			return status;
+	}
+	if (option == CLI_EXIT)
+		return cli->status;
+	argc -= optind;
+	argv += optind;
+	if (argc < 1 || argc > 2)
+		return cli_usage(cli, "'%s' takes a topic and at most one %s",
+		    cli->command->name, asks ? "question" : "value");
+	a.topic = argv[0];
+	if (argc == 1 && a.request_id != NULL)
+		return cli_usage(cli,
+		    "--request-id cannot be used when reading from standard "
+		    "input: give the value or question as an operand");
+	if (argc == 1 && isatty(STDIN_FILENO) == 1)
+		return cli_usage(
+		    cli, "no value given, and standard input is a terminal");
+	status = check_append_group(cli, a.topic, a.partition);
+	if (status >= 0)
+		return status;
+	streams = !asks && argc == 1 ? is_stream_group(cli) : 0;
+	if (streams < 0)
+		return cli->status;
+	if (streams > 0) {
+		a.entries_max = STREAM_ENTRIES_MAX;
+		a.bytes_max = STREAM_BYTES_MAX;
+	}
+	mp_buf_init(&a.values);
+	if (argc == 1) {
+		status = append_lines(&a);
+	} else {
+		status = cli_read_value(cli, argv[1], a.raw_value, &value);
+		if (status < 0)
+			status = queue_entry(&a, value.p, value.len);
+		if (status < 0)
+			status = send_queued_entries(&a);
+		free(value.owned);
+	}
+	free(a.data);
+	mp_buf_release(&a.values);
+	return status < 0 ? 0 : status;
+}

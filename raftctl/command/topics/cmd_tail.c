@@ -1,0 +1,315 @@
+/*
+ * cmd_tail.c - tail: print the last entries of a topic.
+ */
+#include <getopt.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/topics/stream_tail.h"
+#include "raftctl/lib/base/units.h"
+
+const struct program_option cmd_tail_options[] = {
+    {"follow", 'f', NULL, "wait for new entries and print them, too"},
+    {"lines", 'n', "N", "start with the last N entries; default 10"},
+    {"from", 0, "ID", "start at this entry ID, stream offset or time"},
+    {"all", 0, NULL, "start with the first entry"},
+    {"cursor", 0, "FILE", "save the read position in FILE and resume from it"},
+    {"reader", 0, "NAME", "save the read position on the servers under NAME"},
+    {"count", 0, "N", "exit after N entries"},
+    {"partition", 'p', "N", "in a stream group, read only partition N"},
+    {0},
+};
+enum { FOLLOW, LINES, FROM, ALL, CURSOR, READER, COUNT, PARTITION };
+
+#define LINES_DEFAULT 10
+#define LINES_MAX 1000 /* largest number of keys in a response to `list` */
+
+struct tail {
+	struct watch watch; /* must be the first member */
+	uint64_t lines;	    /* argument of -n, or 0 if not given */
+	bool only_new;	    /* option -n 0: skip all existing entries */
+	const char *from, *reader;
+	bool all, follow;
+	uint64_t partition;		    /* UINT64_MAX: not given */
+	struct mp_buf key, first, position; /* each ends with a NUL */
+};
+
+static int
+parse_tail_option(struct cli *cli, int option, struct tail *t)
+{
+	switch (option) {
+	case FOLLOW:
+		t->follow = true;
+		break;
+	case LINES:
+		if (units_u64(optarg, &t->lines) < 0 || t->lines > LINES_MAX)
+			return cli_usage(cli,
+			    "-n must be a number from 0 to %d, not '%s'",
+			    LINES_MAX, optarg);
+		t->only_new = t->lines == 0;
+		break;
+	case FROM:
+		t->from = optarg;
+		break;
+	case ALL:
+		t->all = true;
+		break;
+	case CURSOR:
+		t->watch.cursor = optarg;
+		break;
+	case READER:
+		t->reader = optarg;
+		break;
+	case COUNT:
+		if (units_u64(optarg, &t->watch.left) < 0 || t->watch.left == 0)
+			return cli_usage(cli,
+			    "--count must be a positive number, not '%s'",
+			    optarg);
+		break;
+	case PARTITION:
+		if (units_u64(optarg, &t->partition) < 0)
+			return cli_usage(
+			    cli, "-p must be a number, not '%s'", optarg);
+		break;
+	}
+	return -1;
+}
+
+static void
+join_strings(struct mp_buf *b, const char *x, char between, const char *y)
+{
+	mp_buf_init(b);
+	mp_put_raw(b, x, strlen(x));
+	mp_put_raw(b, &between, 1);
+	mp_put_raw(b, y, strlen(y) + 1);
+}
+
+/*
+ * Return a topic entry as JSON.  The fields are the same whether the entry was
+ * listed or came from a watch event.
+ */
+static json_t *
+entry_json(const struct watch *w, json_t *event)
+{
+	static const char *const same[] = {"rev", "group", "key", "key_b64",
+	    "key_hex", "value", "value_b64", "value_hex"};
+	char id[ENTRY_ID_LEN + 1];
+	json_t *j = json_pack("{s:s}", "id", watch_entry_id(w, id));
+
+	for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++)
+		if (json_object_get(event, same[i]) != NULL)
+			(void)json_object_set(
+			    j, same[i], json_object_get(event, same[i]));
+	return j;
+}
+
+static int
+print_entry(struct watch *w, json_t *event)
+{
+	struct mp_span value;
+
+	/* Ignore events of the watch itself, such as "compacted".  After a
+	 * compaction, all entries are listed again, so no existing entry is
+	 * missed. */
+	if (json_is_null(json_object_get(event, "key")))
+		return -1;
+	if (cli_wants_record(w->cli)) {
+		cli_print_record(w->cli, entry_json(w, event), NULL);
+	} else {
+		value = watch_get_bytes(w, "value");
+		output_bytes(value.p, value.len);
+		output_bytes("\n", 1);
+	}
+	return output_flush() ? -1 : 0;
+}
+
+/*
+ * Set watch.from so that the output starts `lines` entries before the end of
+ * the topic.  watch.from stays NULL if the topic has no entries.
+ */
+static int
+find_last_entries(struct tail *t, uint64_t lines)
+{
+	struct cli *cli = t->watch.cli;
+	struct client_answer a;
+	struct mp_span raw, key = {NULL, 0};
+	struct mp_buf b, end;
+	struct mp_cur c;
+	struct mp_map m;
+	uint32_t count = 0;
+	int status = -1;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, t->watch.key, strlen(t->watch.key));
+	mp_put_map(&b, 4);
+	/* The ID of an entry begins with a digit, and ':' is the character
+	 * after '9'.  Therefore, all entries of this topic come before the key
+	 * "TOPIC/:". */
+	join_strings(&end, t->watch.key, ':', "");
+	mp_put_kv_bin(&b, "to", end.data, strlen(t->watch.key) + 1);
+	mp_buf_release(&end);
+	mp_put_kv_bool(&b, "reverse", true);
+	mp_put_kv_bool(&b, "keys_only", true);
+	mp_put_kv_u64(&b, "limit", lines);
+	if (cli_call(cli, "list", &b, CLIENT_READ, &a) != WIRE_OK)
+		status = wire_status_info(a.status)->exit;
+	c = mp_cur(a.result.data, a.result.len);
+	if (status < 0 &&
+	    (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "records", &c) < 0 ||
+		mp_read_array(&c, &count) < 0))
+		status = cli_fail(cli, WIRE_PROTOCOL_ERROR,
+		    "the response contains no list of entries");
+	while (status < 0 && count-- > 0 && mp_read_raw(&c, &raw) == 0) {
+		struct mp_cur record = mp_cur_span(raw);
+
+		if (mp_read_mapping(&record, &m) == 0)
+			(void)mp_get_bytes(&m, "key", &key, SIZE_MAX);
+	}
+	if (key.len > 0) {
+		mp_put_raw(&t->first, key.p, key.len);
+		mp_put_raw(&t->first, "", 1);
+		t->watch.from = (const char *)t->first.data;
+	}
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+/*
+ * Make the output start after the last existing entry.  Set watch.is_unsaved,
+ * so that this read position is saved without waiting for a new entry.
+ */
+static int
+find_end(struct tail *t)
+{
+	int status = find_last_entries(t, 1);
+
+	if (status < 0 && t->watch.from != NULL) {
+		(void)snprintf(t->watch.last_id, sizeof(t->watch.last_id), "%s",
+		    t->watch.from + strlen(t->watch.key));
+		t->watch.is_unsaved = true;
+	}
+	return status;
+}
+
+/*
+ * Find the first entry to print.  If a read position was saved earlier, the
+ * output resumes there instead.
+ */
+static int
+find_first_entry(struct tail *t)
+{
+	bool has_position = t->watch.cursor != NULL || t->reader != NULL;
+
+	if (t->only_new)
+		return find_end(t);
+	if (t->from != NULL &&
+	    strspn(t->from, "0123456789-") != strlen(t->from))
+		return cli_usage(t->watch.cli,
+		    "--from must be an entry ID, not '%s': use -j to see the "
+		    "IDs; only stream groups accept a time",
+		    t->from);
+	if (t->from != NULL) {
+		mp_put_raw(&t->first, t->watch.key, strlen(t->watch.key));
+		mp_put_raw(&t->first, t->from, strlen(t->from) + 1);
+		t->watch.from = (const char *)t->first.data;
+		return -1;
+	}
+	if (t->all || (has_position && t->lines == 0))
+		return -1;
+	return find_last_entries(t, t->lines != 0 ? t->lines : LINES_DEFAULT);
+}
+
+static int
+check_tail_args(struct tail *t)
+{
+	struct cli *cli = t->watch.cli;
+
+	if ((t->lines != 0) + t->only_new + (t->from != NULL) + t->all > 1)
+		return cli_usage(
+		    cli, "-n, --from and --all cannot be combined");
+	if (t->watch.cursor != NULL && t->reader != NULL)
+		return cli_usage(
+		    cli, "--cursor cannot be combined with --reader");
+	return -1;
+}
+
+static int
+run_tail(struct tail *t, const char *topic)
+{
+	struct cli *cli = t->watch.cli;
+	const struct stream_tail_options s = {.cli = cli,
+	    .topic = topic,
+	    .reader = t->reader,
+	    .cursor = t->watch.cursor,
+	    .from = t->from,
+	    .lines = t->lines,
+	    .only_new = t->only_new,
+	    .all = t->all,
+	    .follow = t->follow,
+	    .partition = t->partition,
+	    .left = t->watch.left,
+	    .handler = t->watch.handler};
+	int status, streams = is_stream_group(cli);
+
+	if (streams < 0)
+		return cli->status;
+	if (streams > 0)
+		return tail_stream(&s);
+	if (t->partition != UINT64_MAX)
+		return cli_usage(cli, "only stream groups have partitions");
+	status = find_first_entry(t);
+	return status < 0 ? watch_run(&t->watch) : status;
+}
+
+int
+cmd_tail(struct cli *cli, int argc, char **argv)
+{
+	struct tail t = {.partition = UINT64_MAX,
+	    .watch = {.cli = cli,
+		.left = UINT64_MAX,
+		.prefix = true,
+		.initial = true,
+		.resync = true,
+		.is_topic = true,
+		.handle_change = print_entry,
+		.write_input = watch_write_value}};
+	const char *topic;
+	int option, status;
+
+	mp_buf_init(&t.key);
+	mp_buf_init(&t.first);
+	mp_buf_init(&t.position);
+
+	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
+		status = parse_tail_option(cli, option, &t);
+		if (status >= 0)
+			return status;
+	}
+	if (option == CLI_EXIT)
+		return cli->status;
+	if (optind == argc)
+		return cli_usage(cli, "no topic given");
+	topic = argv[optind];
+	join_strings(&t.key, topic, '/', "");
+	t.watch.key = (const char *)t.key.data;
+	if (t.reader != NULL) {
+		join_strings(&t.position, argv[optind], '@', t.reader);
+		t.watch.position_key = (const char *)t.position.data;
+	}
+	status =
+	    cli_read_command(cli, argc, argv, optind + 1, &t.watch.handler);
+	if (status >= 0)
+		return status;
+	t.watch.only_existing = !t.follow;
+	status = check_tail_args(&t);
+	if (status < 0)
+		status = run_tail(&t, topic);
+	mp_buf_release(&t.key);
+	mp_buf_release(&t.first);
+	mp_buf_release(&t.position);
+	return status;
+}

@@ -1,0 +1,879 @@
+/*
+ * stream_tail.c - the `tail` command for stream groups.
+ */
+#include "raftctl/command/topics/stream_tail.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftctl/command/keys/position_file.h"
+#include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/topics/kafka_batch.h"
+#include "raftctl/command/topics/kafka_topic.h"
+#include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/units.h"
+
+#define WAIT_MS 500  /* how long a server may wait for new records */
+#define RETRY_MS 100 /* pause before a retry */
+#define LINES_DEFAULT 10
+
+struct part {
+	uint64_t number, start, end;
+	/* Offset after the last readable record.  It is before `end` after a
+	 * recovery, and while a transaction is open. */
+	uint64_t stable;
+	uint64_t next; /* offset to read next */
+	/* Skip compacted records until one has at least this time. */
+	uint64_t from_ms;
+};
+
+struct tail {
+	const struct stream_tail_options *options;
+	struct cli *cli;
+	struct watch watch; /* used only to run handlers */
+	struct part *part;
+	size_t parts, part_cap;
+	uint64_t left;
+	/* the topic exists, even if the selected partition does not */
+	bool exists;
+	bool begun; /* a server has responded */
+	bool outage_reported;
+	/* records were handled since the position was stored */
+	bool is_unsaved;
+	bool is_discarded; /* the next records were already discarded */
+};
+
+/* ---- calls ------------------------------------------------------------- */
+
+/*
+ * If a failed request should be retried, sleep briefly and return true.  Once a
+ * server has responded, `tail` keeps retrying during elections and while there
+ * is no quorum.  See cli_should_retry().
+ */
+static bool
+wait_for_retry(struct tail *t, enum wire_status status)
+{
+	if (wire_status_info(status)->retry)
+		status = WIRE_UNREACHABLE;
+	if (!t->begun || !cli_should_retry(t->cli, status, &t->outage_reported))
+		return false;
+	cli_sleep(RETRY_MS);
+	return true;
+}
+
+/* Send a request, and repeat it while no server is available. */
+static enum wire_status
+call_with_retries(struct tail *t, const char *method,
+    const struct mp_buf *params, unsigned flags, struct client_answer *a)
+{
+	cli_restart_timeout(t->cli);
+	while (cli_try_call(t->cli, method, params, flags, UINT32_MAX, a) !=
+		   WIRE_OK &&
+	       wait_for_retry(t, a->status)) {
+		mp_buf_release(&a->result);
+		cli_restart_timeout(t->cli);
+	}
+	return a->status;
+}
+
+/*
+ * Send a request, repeat it if necessary, and release params.  Return a
+ * negative number if the command should continue, else the exit status.
+ */
+static int
+call_stream(struct tail *t, const char *method, struct mp_buf *params,
+    struct client_answer *a)
+{
+	enum wire_status status =
+	    call_with_retries(t, method, params, CLIENT_READ, a);
+
+	mp_buf_release(params);
+	t->is_discarded = status == WIRE_ABSENT && t->begun;
+	if (t->is_discarded)
+		return -1;
+	if (status != WIRE_OK)
+		return cli_error(t->cli, &a->error);
+	t->begun = true;
+	t->outage_reported = false;
+	return -1;
+}
+
+int
+is_stream_group(struct cli *cli)
+{
+	struct client_answer a;
+	struct mp_span kind = {NULL, 0};
+	struct mp_map m;
+	struct mp_cur c;
+	int is = -1;
+
+	/* Without -g, group 1 is selected, which is not a stream group. */
+	if (client_group(cli->group) == NULL)
+		return 0;
+	if (cli_call(cli, "status", NULL, CLIENT_READ, &a) == WIRE_OK) {
+		c = mp_cur(a.result.data, a.result.len);
+		is = mp_read_mapping(&c, &m) == 0 &&
+		     mp_opt_bytes(&m, "kind", &kind, 32) == 0 &&
+		     mp_span_eq(kind, "streams");
+	} else {
+		cli->status = wire_status_info(a.status)->exit;
+	}
+	mp_buf_release(&a.result);
+	return is;
+}
+
+static int
+fail_bad_response(struct tail *t)
+{
+	return cli_fail(t->cli, WIRE_PROTOCOL_ERROR,
+	    "the response does not match the request");
+}
+
+/* ---- partitions -------------------------------------------------------- */
+
+static int
+add_part(struct tail *t, const struct part *p)
+{
+	struct part *more;
+
+	if (t->options->partition != UINT64_MAX &&
+	    t->options->partition != p->number)
+		return -1;
+	more = array_grow(t->part, &t->part_cap, t->parts + 1, sizeof(*more));
+	if (more == NULL)
+		return cli_fail(t->cli, WIRE_BUG, "out of memory");
+	t->part = more;
+	t->part[t->parts++] = *p;
+	return -1;
+}
+
+/*
+ * Read the partitions of the topic from a response.  Skip other topics, which
+ * can appear because the server treats the name as a prefix.
+ */
+static int
+read_topics(struct tail *t, const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len), topics, parts;
+	uint32_t count, partitions;
+	struct mp_span name;
+	struct mp_map m;
+	int status = -1;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get(&m, "topics", &topics) < 0 ||
+	    mp_read_array(&topics, &count) < 0)
+		return fail_bad_response(t);
+	while (count-- > 0) {
+		if (mp_read_mapping(&topics, &m) < 0 ||
+		    mp_get_bytes(&m, "topic", &name, SIZE_MAX) < 0 ||
+		    mp_get(&m, "partitions", &parts) < 0 ||
+		    mp_read_array(&parts, &partitions) < 0)
+			return fail_bad_response(t);
+		if (!mp_span_eq(name, t->options->topic))
+			continue;
+		t->exists = true;
+		while (status < 0 && partitions-- > 0) {
+			struct part p = {.stable = UINT64_MAX};
+			uint64_t gap = 0;
+
+			if (mp_read_mapping(&parts, &m) < 0 ||
+			    mp_get_u64(&m, "partition", &p.number) < 0 ||
+			    mp_get_u64(&m, "start", &p.start) < 0 ||
+			    mp_get_u64(&m, "end", &p.end) < 0 ||
+			    mp_opt_u64(&m, "gap", &gap) < 0 ||
+			    mp_opt_u64(&m, "stable", &p.stable) < 0)
+				return fail_bad_response(t);
+			if (p.stable == UINT64_MAX)
+				p.stable = p.end - gap;
+			p.next = p.start;
+			status = add_part(t, &p);
+		}
+	}
+	return status;
+}
+
+/* Find the partitions of the topic.  A missing topic has no partitions. */
+static int
+find_parts(struct tail *t)
+{
+	struct client_answer a;
+	struct mp_buf b;
+	int status;
+
+	t->parts = 0;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "limit", 1); /* an exact match sorts first */
+	status = call_stream(t, "stream.topics", &b, &a);
+	if (status < 0)
+		status = read_topics(t, &a);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+/* ---- position --------------------------------------------------------- */
+
+static void
+set_next_offset(struct tail *t, uint64_t partition, uint64_t offset)
+{
+	for (size_t i = 0; i < t->parts; i++)
+		if (t->part[i].number == partition) {
+			t->part[i].next = offset;
+			t->part[i].from_ms = 0;
+		}
+}
+
+/*
+ * Read lines of "PARTITION OFFSET" from the file.  A missing file is not an
+ * error.
+ */
+static int
+read_offsets_file(struct tail *t)
+{
+	uint64_t partition, offset;
+	FILE *f = fopen(t->options->cursor, "re");
+	int n = 2;
+
+	if (f == NULL && errno == ENOENT)
+		return -1;
+	if (f == NULL)
+		return cli_fail_file(
+		    t->cli, CLI_EXIT_INPUT, "open", t->options->cursor);
+	while (n == 2) {
+		n = fscanf(f, "%" SCNu64 " %" SCNu64, &partition, &offset);
+		if (n == 2)
+			set_next_offset(t, partition, offset);
+	}
+	fclose(f);
+	return n == EOF
+		   ? -1
+		   : cli_fail(t->cli, WIRE_DATA,
+			 "'%s' must contain lines of the form PARTITION OFFSET",
+			 t->options->cursor);
+}
+
+static int
+write_offsets_file(struct tail *t)
+{
+	char line[48];
+	struct mp_buf text;
+	int status, len;
+
+	mp_buf_init(&text);
+	for (size_t i = 0; i < t->parts; i++) {
+		len = snprintf(line, sizeof(line), "%" PRIu64 " %" PRIu64 "\n",
+		    t->part[i].number, t->part[i].next);
+		mp_put_raw(&text, line, (size_t)len);
+	}
+	status = text.failed ? cli_fail(t->cli, WIRE_BUG, "out of memory")
+			     : write_position_text(t->cli, t->options->cursor,
+				   text.data, text.len);
+	mp_buf_release(&text);
+	return status;
+}
+
+static void
+put_reader_name(struct mp_buf *b, const struct tail *t)
+{
+	size_t topic = strlen(t->options->topic),
+	       name = strlen(t->options->reader);
+
+	mp_put_raw(b, t->options->topic, topic);
+	mp_put_raw(b, "@", 1);
+	mp_put_raw(b, t->options->reader, name);
+}
+
+static int
+parse_offsets(struct tail *t, const struct client_answer *a)
+{
+	struct mp_cur c = mp_cur(a->result.data, a->result.len), readers, list;
+	uint64_t partition, offset;
+	uint32_t count, positions, five;
+	struct mp_span topic;
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get(&m, "readers", &readers) < 0 ||
+	    mp_read_array(&readers, &count) < 0)
+		return fail_bad_response(t);
+	if (count == 0)
+		return -1;
+	if (mp_read_mapping(&readers, &m) < 0 ||
+	    mp_get(&m, "positions", &list) < 0 ||
+	    mp_read_array(&list, &positions) < 0)
+		return fail_bad_response(t);
+	while (positions-- > 0) {
+		if (mp_read_array(&list, &five) < 0 || five < 3 ||
+		    mp_read_bytes(&list, &topic) < 0 ||
+		    mp_read_u64(&list, &partition) < 0 ||
+		    mp_read_u64(&list, &offset) < 0)
+			return fail_bad_response(t);
+		for (; five > 3; five--)
+			(void)mp_skip(&list);
+		if (mp_span_eq(topic, t->options->topic))
+			set_next_offset(t, partition, offset);
+	}
+	return -1;
+}
+
+static int
+read_reader_offsets(struct tail *t)
+{
+	struct client_answer a;
+	struct mp_buf b, name;
+	int status;
+
+	mp_buf_init(&b);
+	mp_buf_init(&name);
+	put_reader_name(&name, t);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, name.data, name.len);
+	mp_put_map(&b, 0);
+	mp_buf_release(&name);
+	status = call_stream(t, "stream.positions", &b, &a);
+	if (status < 0)
+		status = parse_offsets(t, &a);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+static int
+write_reader_offsets(struct tail *t)
+{
+	struct client_answer a;
+	struct mp_buf b, name;
+	int status = -1;
+
+	mp_buf_init(&b);
+	mp_buf_init(&name);
+	put_reader_name(&name, t);
+	mp_put_array(&b, 3);
+	mp_put_bin(&b, name.data, name.len);
+	mp_buf_release(&name);
+	mp_put_array(&b, (uint32_t)t->parts);
+	for (size_t i = 0; i < t->parts; i++) {
+		mp_put_array(&b, 4);
+		mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
+		mp_put_u64(&b, t->part[i].number);
+		mp_put_u64(&b, t->part[i].next);
+		mp_put_bin(&b, "", 0);
+	}
+	mp_put_map(&b, 0);
+	/* Retries are safe, because writing a position is idempotent. */
+	if (call_with_retries(t, "stream.commit", &b, CLIENT_SESSION, &a) !=
+	    WIRE_OK)
+		status = cli_error(t->cli, &a.error);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+static int
+store_offsets(struct tail *t)
+{
+	if (!t->is_unsaved)
+		return -1;
+	t->is_unsaved = false;
+	return t->options->reader != NULL   ? write_reader_offsets(t)
+	       : t->options->cursor != NULL ? write_offsets_file(t)
+					    : -1;
+}
+
+/* ---- first records ---------------------------------------------------- */
+
+/*
+ * Return the current time on a server.  Record timestamps come from the
+ * servers' clocks, which may differ from ours.
+ */
+static uint64_t
+server_time_ms(struct tail *t)
+{
+	uint64_t ms = (uint64_t)time(NULL) * 1000;
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 0);
+	if (call_stream(t, "status", &b, &a) < 0) {
+		c = mp_cur(a.result.data, a.result.len);
+		if (mp_read_mapping(&c, &m) == 0)
+			(void)mp_get_u64(&m, "time_ms", &ms);
+	}
+	mp_buf_release(&a.result);
+	return ms;
+}
+
+/*
+ * Convert a time to milliseconds since 1970.  The text is either an age such as
+ * 90m or a date such as 2026-12-21.  A date may include hours, minutes and
+ * seconds.
+ */
+static bool
+parse_time(struct tail *t, const char *s, uint64_t *ms)
+{
+	static const char *const forms[] = {"%Y-%m-%dT%H:%M:%S",
+	    "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M", "%Y-%m-%d %H:%M",
+	    "%Y-%m-%d"};
+	uint64_t now, age;
+
+	if (units_duration_ms(s, &age) == 0) {
+		now = server_time_ms(t);
+		*ms = age < now ? now - age : 0;
+		return true;
+	}
+	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
+		struct tm tm = {.tm_isdst = -1};
+		const char *end = strptime(s, forms[i], &tm);
+
+		if (end == NULL || (*end != '\0' && strcmp(end, "Z") != 0))
+			continue;
+		*ms =
+		    (uint64_t)(*end == 'Z' ? timegm(&tm) : mktime(&tm)) * 1000;
+		return true;
+	}
+	return false;
+}
+
+static int
+find_offset_at(struct tail *t, struct part *p, uint64_t ms)
+{
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+	int status;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 4);
+	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
+	mp_put_u64(&b, p->number);
+	mp_put_u64(&b, ms);
+	p->from_ms = ms;
+	mp_put_map(&b, 0);
+	status = call_stream(t, "stream.find", &b, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
+			      mp_get_u64(&m, "offset", &p->next) < 0))
+		status = fail_bad_response(t);
+	mp_buf_release(&a.result);
+	return status;
+}
+
+static int
+set_first_offsets(struct tail *t)
+{
+	uint64_t offset, ms;
+	int status = -1;
+
+	if (units_u64(t->options->from, &offset) == 0) {
+		if (t->parts > 1)
+			return cli_usage(
+			    t->cli, "an offset in --from requires --partition");
+		if (t->parts > 0 && offset > t->part[0].end)
+			return cli_usage(t->cli,
+			    "offset %" PRIu64
+			    " does not exist yet: the next record will have "
+			    "offset %" PRIu64,
+			    offset, t->part[0].end);
+		if (t->parts > 0)
+			t->part[0].next = offset;
+		return -1;
+	}
+	if (!parse_time(t, t->options->from, &ms))
+		return cli_usage(t->cli,
+		    "--from must be an offset, an age such as 90m, or a time "
+		    "such as 2026-12-21T10:30, not '%s'",
+		    t->options->from);
+	for (size_t i = 0; i < t->parts && status < 0; i++)
+		status = find_offset_at(t, &t->part[i], ms);
+	return status;
+}
+
+static int
+find_first_records(struct tail *t)
+{
+	bool stored = t->options->cursor != NULL || t->options->reader != NULL;
+	uint64_t lines = t->options->lines;
+	int status = -1;
+
+	if (t->options->from != NULL)
+		status = set_first_offsets(t);
+	else if (t->options->only_new) {
+		for (size_t i = 0; i < t->parts; i++)
+			t->part[i].next = t->part[i].end;
+		t->is_unsaved = true;
+	} else if (!t->options->all && (!stored || lines != 0)) {
+		lines = lines != 0 ? lines : LINES_DEFAULT;
+		for (size_t i = 0; i < t->parts; i++) {
+			struct part *p = &t->part[i];
+
+			if (p->stable - p->start > lines)
+				p->next = p->stable - lines;
+		}
+	}
+	if (status < 0 && t->options->reader != NULL)
+		status = read_reader_offsets(t);
+	if (status < 0 && t->options->cursor != NULL)
+		status = read_offsets_file(t);
+	return status;
+}
+
+/* ---- records ----------------------------------------------------------- */
+
+struct entry {
+	uint64_t offset, time;
+	struct mp_span value;
+};
+
+/*
+ * Build the key TOPIC/OFFSET, so that a stream record has the same fields as an
+ * entry in a key-value group.
+ */
+static void
+print_record_key(char key[512], const struct tail *t, uint64_t offset)
+{
+	(void)snprintf(key, 512, "%s/%" PRIu64, t->options->topic, offset);
+}
+
+static json_t *
+stream_record_json(
+    const struct tail *t, const struct part *p, const struct entry *e)
+{
+	char id[24], key[512];
+	json_t *j;
+
+	(void)snprintf(id, sizeof(id), "%" PRIu64, e->offset);
+	print_record_key(key, t, e->offset);
+	j = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "id", id, "rev",
+	    (json_int_t)e->offset, "partition", (json_int_t)p->number, "offset",
+	    (json_int_t)e->offset, "time", (json_int_t)e->time, "group",
+	    (json_int_t)cli_group(t->cli));
+	(void)output_set_bytes(
+	    j, "key", mp_span(key, strlen(key)), t->cli->encoding);
+	(void)output_set_bytes(j, "topic",
+	    mp_span(t->options->topic, strlen(t->options->topic)),
+	    t->cli->encoding);
+	(void)output_set_bytes(j, "value", e->value, t->cli->encoding);
+	return j;
+}
+
+/*
+ * Run the user's command on a record, as if the key TOPIC/OFFSET had changed.
+ */
+static int
+run_record_handler(struct tail *t, const struct part *p, const struct entry *e)
+{
+	json_t *event = json_pack(
+	    "{s:s, s:I}", "type", "put", "rev", (json_int_t)e->offset);
+	struct mp_buf b;
+	char key[512];
+	int status;
+
+	(void)p;
+	print_record_key(key, t, e->offset);
+	mp_buf_init(&b);
+	mp_put_map(&b, 2);
+	mp_put_kv_bin(&b, "key", key, strlen(key));
+	mp_put_kv_bin(&b, "value", e->value.p, e->value.len);
+	t->watch.raw = mp_span(b.data, b.len);
+	status = watch_run_handler(&t->watch, event);
+	mp_buf_release(&b);
+	json_decref(event);
+	return status;
+}
+
+/*
+ * Print a record, or pass it to the user's handler.  Return a negative number
+ * if the command should continue, else the exit status.
+ */
+static int
+process_record(struct tail *t, struct part *p, const struct entry *e)
+{
+	int status = -1;
+
+	if (e->offset < p->next)
+		/* Skip this record.  It was sent only because it is in the same
+		 * entry as a requested record. */
+		return -1;
+	if (t->options->handler != NULL) {
+		status = run_record_handler(t, p, e);
+	} else if (cli_wants_record(t->cli)) {
+		cli_print_record(t->cli, stream_record_json(t, p, e), NULL);
+	} else {
+		output_bytes(e->value.p, e->value.len);
+		output_bytes("\n", 1);
+	}
+	if (status >= 0)
+		return status;
+	p->next = e->offset + 1;
+	p->from_ms = 0;
+	t->is_unsaved = true;
+	if (t->left != UINT64_MAX && --t->left == 0)
+		return 0;
+	return t->options->handler != NULL ? store_offsets(t) : -1;
+}
+
+/* A record batch that a Kafka client has written. */
+struct batch {
+	struct tail *tail;
+	struct part *part;
+	struct entry entry;
+	uint64_t offset;
+	bool is_compacted; /* contains records of many appends */
+};
+
+static int
+process_batched_record(
+    void *ctx, uint64_t place, int64_t time, struct mp_span value)
+{
+	struct batch *b = ctx;
+
+	b->entry.offset = b->offset + place;
+	b->entry.value = value;
+	if (b->is_compacted && time > 0) {
+		b->entry.time = (uint64_t)time;
+		if (b->entry.time < b->part->from_ms)
+			return -1;
+	}
+	return process_record(b->tail, b->part, &b->entry);
+}
+
+static int
+process_entry(struct tail *t, struct part *p, struct mp_map *m)
+{
+	struct entry e;
+	struct mp_cur values;
+	uint64_t count;
+	uint32_t n = 1;
+	bool is_aborted = false;
+	int status = -1;
+
+	if (mp_opt_bool(m, "aborted", &is_aborted) < 0 ||
+	    mp_get_u64(m, "offset", &e.offset) < 0 ||
+	    mp_get_u64(m, "count", &count) < 0 ||
+	    mp_get_u64(m, "time", &e.time) < 0)
+		return fail_bad_response(t);
+	if (mp_get_bytes(m, "data", &e.value, SIZE_MAX) == 0) {
+		struct batch b = {t, p, e, e.offset, false};
+
+		(void)mp_opt_bool(m, "compacted", &b.is_compacted);
+		if (!is_aborted)
+			status = read_kafka_batch(
+			    e.value, count, process_batched_record, &b);
+		if (status == -ENOMEM)
+			return cli_fail(t->cli, WIRE_BUG, "out of memory");
+		/* If the bytes are not a batch, or if they cannot be
+		 * decompressed, treat them as a single record. */
+		if (status == -EBADMSG || status == -ENOTSUP ||
+		    status == -EFBIG)
+			status = process_record(t, p, &e);
+		if (status < 0 && p->next < e.offset + count)
+			p->next = e.offset + count;
+		return status;
+	}
+	if (mp_get(m, "values", &values) < 0 || mp_read_array(&values, &n) < 0)
+		return fail_bad_response(t);
+	for (; n > 0 && status < 0; n--, e.offset++) {
+		if (mp_read_bytes(&values, &e.value) < 0)
+			return fail_bad_response(t);
+		status = process_record(t, p, &e);
+	}
+	return status;
+}
+
+/*
+ * Read and handle the next entries of a partition.  Wait at most wait_ms for
+ * them, and set *any if entries were read.
+ */
+static int
+read_part(struct tail *t, struct part *p, uint64_t wait_ms, bool *any)
+{
+	struct client_answer a;
+	struct mp_cur c, entries;
+	struct mp_buf b;
+	struct mp_map m;
+	uint32_t count = 0;
+	int status;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 4);
+	mp_put_bin(&b, t->options->topic, strlen(t->options->topic));
+	mp_put_u64(&b, p->number);
+	mp_put_u64(&b, p->next);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "wait", wait_ms);
+	status = call_stream(t, "stream.read", &b, &a);
+	if (t->is_discarded) {
+		mp_buf_release(&a.result);
+		return -1;
+	}
+	c = mp_cur(a.result.data, a.result.len);
+	if (status < 0 && (mp_read_mapping(&c, &m) < 0 ||
+			      mp_get_u64(&m, "end", &p->end) < 0 ||
+			      mp_get(&m, "entries", &entries) < 0 ||
+			      mp_read_array(&entries, &count) < 0))
+		status = fail_bad_response(t);
+	*any |= count > 0;
+	while (status < 0 && count-- > 0) {
+		if (mp_read_mapping(&entries, &m) < 0)
+			status = fail_bad_response(t);
+		else
+			status = process_entry(t, p, &m);
+	}
+	mp_buf_release(&a.result);
+	if (t->options->handler == NULL && !output_flush())
+		status = 0;
+	if (status <= 0) {
+		int stored = store_offsets(t);
+
+		status = stored >= 0 ? stored : status;
+	}
+	return status;
+}
+
+/*
+ * Reload the topic's partitions, and keep the read offsets that are still
+ * valid.  Continue with a partition's oldest record if its read offset is out
+ * of range.  This happens when records were discarded, or when the topic was
+ * deleted and recreated.
+ */
+static int
+update_parts(struct tail *t)
+{
+	struct part *before = t->part;
+	size_t parts = t->parts;
+	int status;
+
+	t->part = NULL;
+	t->part_cap = 0;
+	status = find_parts(t);
+	for (size_t i = 0; i < t->parts; i++)
+		for (size_t k = 0; k < parts; k++) {
+			if (t->part[i].number != before[k].number)
+				continue;
+			t->part[i].from_ms = before[k].from_ms;
+			if (before[k].next > t->part[i].start &&
+			    before[k].next <= t->part[i].end)
+				t->part[i].next = before[k].next;
+		}
+	free(before);
+	return status;
+}
+
+static int
+read_parts(struct tail *t)
+{
+	bool any = true;
+	int status = -1;
+
+	while (status < 0 && (any || t->options->follow)) {
+		bool had = any;
+
+		any = false;
+		if (t->options->handler == NULL && !output_is_read())
+			return 0;
+		if (t->options->follow && !had)
+			status = update_parts(t);
+		for (size_t i = 0; i < t->parts && status < 0; i++) {
+			struct part *p = &t->part[i];
+			uint64_t wait_ms = t->options->follow && !had && !any &&
+						   i + 1 == t->parts
+					       ? WAIT_MS
+					       : 0;
+
+			if (t->options->follow || p->next < p->end)
+				status = read_part(t, p, wait_ms, &any);
+			if (t->is_discarded)
+				break;
+		}
+		if (status < 0 && t->is_discarded) {
+			status = update_parts(t);
+			any = true;
+		}
+		if (status < 0 && t->parts == 0 && t->options->follow)
+			cli_sleep(RETRY_MS);
+	}
+	return status;
+}
+
+/*
+ * Check that the requested partition exists.  Partition 0 of a missing topic is
+ * valid, because the first record creates it.  With -f, a missing partition is
+ * not an error: wait for it to appear.
+ */
+static int
+check_partition(struct tail *t)
+{
+	uint64_t n = t->options->partition;
+
+	if (n == UINT64_MAX || t->parts > 0 || (!t->exists && n == 0))
+		return -1;
+	if (!t->options->follow)
+		return cli_fail(t->cli, WIRE_ABSENT,
+		    "there is no partition %" PRIu64 " of topic '%.100s'", n,
+		    t->options->topic);
+	fprintf(stderr,
+	    "raftctl: there is no partition %" PRIu64
+	    " of topic '%s' yet: waiting for it\n",
+	    n, t->options->topic);
+	return -1;
+}
+
+/*
+ * Fail if Kafka clients read this partition from a different group than the
+ * selected group.  If the selected group also has records of the topic, print a
+ * note instead of failing, because an earlier release may have appended records
+ * to the wrong group.
+ */
+static int
+check_kafka_group(struct tail *t)
+{
+	uint64_t n =
+	    t->options->partition == UINT64_MAX ? 0 : t->options->partition;
+	struct registry_group home;
+	int elsewhere = is_in_other_group(t->cli, t->options->topic, n, &home);
+
+	if (elsewhere <= 0)
+		return elsewhere < 0 ? t->cli->status : -1;
+	if (t->parts == 0)
+		return fail_other_group(t->cli, t->options->topic, n, &home);
+	if (t->part[0].number == n)
+		note_other_group(t->options->topic, n, &home);
+	return -1;
+}
+
+int
+tail_stream(const struct stream_tail_options *options)
+{
+	struct tail t = {.options = options,
+	    .cli = options->cli,
+	    .left = options->left,
+	    .watch = {.cli = options->cli,
+		.handler = options->handler,
+		.write_input = watch_write_value}};
+	int status = find_parts(&t);
+
+	if (status < 0)
+		status = check_kafka_group(&t);
+	if (status < 0)
+		status = check_partition(&t);
+	if (status < 0)
+		status = find_first_records(&t);
+	if (status < 0)
+		status = update_parts(&t);
+	if (status < 0)
+		status = store_offsets(&t);
+	if (status < 0)
+		status = read_parts(&t);
+	free(t.part);
+	watch_raise_signal(&t.watch);
+	return status < 0 ? 0 : status;
+}

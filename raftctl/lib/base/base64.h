@@ -1,0 +1,20 @@
+/*
+ * base64.h - decode base64.
+ */
+#ifndef RAFTCTL_LIB_BASE_BASE64_H
+#define RAFTCTL_LIB_BASE_BASE64_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Buffer size for the result of decoding len characters. */
+#define BASE64_ROOM(len) ((len) / 4 * 3 + 3)
+
+/*
+ * Decode base64 (RFC 4648) in the standard or the URL alphabet, with or without
+ * line breaks and padding.  Return 0 and set *out_len, or return -EINVAL if the
+ * text is not base64 or is truncated within a byte.
+ */
+int base64_decode(const char *text, size_t len, uint8_t *out, size_t *out_len);
+
+#endif

@@ -1,0 +1,28 @@
+/*
+ * units.h - parse numbers, durations and sizes.
+ */
+#ifndef RAFTCTL_LIB_BASE_UNITS_H
+#define RAFTCTL_LIB_BASE_UNITS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/*
+ * These functions return 0, or -EINVAL if the text contains anything except
+ * digits and the unit.
+ */
+
+int units_u64(const char *, uint64_t *);
+/* Parse "250ms" "5s" "2m" "1h" "7d" into ms.  The unit is required. */
+int units_duration_ms(const char *, uint64_t *);
+/* Parse "64K" "8M" "1G" "1T" "100B", or a number of bytes. */
+int units_size(const char *, uint64_t *);
+
+/*
+ * Return the first item of a comma-separated list, without surrounding
+ * whitespace.  Set *len to its length, and advance *list to the comma after the
+ * item, or to the end.
+ */
+const char *units_item(const char **list, size_t *len);
+
+#endif

@@ -1,0 +1,234 @@
+/*
+ * client.h - the client library: calls to a cluster from one event loop.
+ *
+ * All clients in a client_set share one list of addresses and one timer.  Once
+ * per turn of the event loop, the set sends the new calls of all its clients.
+ * A client uses one connection, with any number of calls in flight.  When it
+ * switches to another server, it keeps the old connection open until all
+ * outstanding responses have arrived.
+ *
+ * Every call ends exactly once, through its callback, no later than its
+ * deadline.  There are three possible outcomes:
+ *	done		WIRE_OK, or a final response of the server
+ *	not applied	any other status except WIRE_UNKNOWN
+ *	unknown		WIRE_UNKNOWN: a write was sent, but no response came
+ *
+ * To avoid an unknown outcome, the client sends a `cancel` notification shortly
+ * before the deadline of a write.  The margin is a quarter of the timeout, but
+ * at most 250 ms.
+ *
+ * Until the deadline, the client retries each read, and each write that was
+ * certainly not applied.  A write was certainly not applied if the client never
+ * sent it or the server refused it.  If another server can help, the client
+ * switches to it.
+ *
+ * The client also retries a write in a session (CLIENT_SESSION) if its outcome
+ * is unknown.  Such a write carries the session name and a sequence number, so
+ * that the servers apply it only once.  The outcome remains unknown only if no
+ * server reports it before the deadline.  Any other write with an unknown
+ * outcome is never sent again.
+ *
+ * Calls can go to any server: a follower forwards them to the leader.
+ *
+ * Ownership: client_call() copies the spans passed to it.  Spans in a reply are
+ * valid during the callback.  A callback may make calls, but must not free its
+ * client or set.
+ * Threads: a set and its clients belong to the thread of their event_base.
+ */
+#ifndef RAFTCTL_LIB_CLIENT_CLIENT_H
+#define RAFTCTL_LIB_CLIENT_CLIENT_H
+
+#include <event2/event.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
+
+struct client;
+struct client_set;
+
+struct client_config {
+	/* list such as "host:port,/path"; see endpoint.h and discover.h */
+	const char *endpoints;
+	/* name or number of the group; if NULL, use RAFT_GROUP, or group 1 if
+	 * RAFT_GROUP is unset */
+	const char *group;
+	/* user on whose behalf the client sends requests, see raftrpc(5); or
+	 * NULL */
+	const char *who;
+	/* index of the first server that client_sync_open() tries */
+	unsigned first;
+	/* timeout of the DNS lookup in discover.h; 0: 2000 ms */
+	uint32_t lookup_ms;
+	uint32_t connect_ms; /* timeout of one attempt to connect; 0: 1000 ms */
+	/* switch to another server after this much silence; 0: 1000 ms */
+	uint32_t stall_ms;
+	/* like stall_ms, but for the `hello` request and for reads; 0: use
+	 * stall_ms */
+	uint32_t greet_ms;
+	/* maximum length of a response; 0: the protocol's limit */
+	size_t frame_len_max;
+	/* ask the servers to report how long each part of a call takes */
+	bool explain;
+	/* TCP connections use TLS if the environment configures it; see
+	 * tls_environment.h */
+};
+
+enum client_flags {
+	/* the call changes nothing, so the client can safely repeat it */
+	CLIENT_READ = 1,
+	CLIENT_ONCE = 2, /* make one attempt; never retry */
+	/* A write in a session.  Its last parameter must be a map of options.
+	 * The client adds the options of the session to this map.  If the
+	 * servers do not support sessions, the client sends the params
+	 * unchanged, and treats the call like any other write. */
+	CLIENT_SESSION = 4,
+	/* A write whose params already contain a session name and a sequence
+	 * number. */
+	CLIENT_IDEMPOTENT = 8,
+	/* With CLIENT_ONCE: a write that can become outdated.  The client gives
+	 * up or cancels it if it has waited 250 ms for a connection or a
+	 * leader.  A write that has begun has until its deadline. */
+	CLIENT_NO_WAIT = 16,
+};
+
+struct client_reply {
+	enum wire_status status;
+	/* result of the call as raw MessagePack; empty after an error */
+	struct mp_span result;
+	const struct wire_error *error; /* NULL if there is no error */
+	/* server of the last attempt, or NULL */
+	const char *endpoint;
+	uint32_t attempts; /* number of times the call was sent */
+	/* connecting_ns is the time spent waiting for a connection.  sent_ns is
+	 * the time at which the call was last sent; 0: never sent. */
+	uint64_t connecting_ns, sent_ns;
+	bool is_answered; /* a server has responded, even if with an error */
+	/* The call's msgid if the server will report the call's timings in a
+	 * notification, see raftrpc(5).  Otherwise 0. */
+	uint64_t explained_as;
+};
+
+typedef void client_cb(const struct client_reply *, void *ctx);
+
+/*
+ * Return 0, -ENOMEM, -EINVAL or -EHOSTUNREACH.  For the last two errors, the
+ * errtext contains a message for the user.
+ */
+int client_set_new(struct event_base *, const struct client_config *,
+    struct client_set **, struct errtext *);
+void client_set_free(struct client_set *); /* free its clients first */
+/* Return the number of the group if a server has reported it, else 1. */
+uint32_t client_set_group(const struct client_set *);
+
+/*
+ * Return the group to use: the argument `given`, or the value of RAFT_GROUP if
+ * that argument is NULL.  Return NULL for group 1, because it is the default.
+ */
+const char *client_group(const char *given);
+
+/*
+ * Create a client.  `first`, modulo the number of servers, is the index of the
+ * server to try first.  Therefore, clients with successive values of `first`
+ * spread over the servers.  Return NULL if memory runs out.
+ */
+struct client *client_new(struct client_set *, unsigned first);
+/*
+ * Return the index of the current server.  Pass the index as `first` to start
+ * another client on the same server.
+ */
+unsigned client_server(const struct client *);
+/* Free the client.  The callbacks of its pending calls are not called. */
+void client_free(struct client *);
+
+/*
+ * Begin a call.  `params` is a raw MessagePack array; an empty span means [].
+ * The callback never runs before this function returns.  Return 0, or -ENOMEM
+ * if no call was begun.
+ */
+int client_call(struct client *, const char *method, struct mp_span params,
+    unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
+
+/* Return the number of pending calls. */
+size_t client_pending(const struct client *);
+
+/*
+ * Handle a notification from the server.  The frame is valid during the
+ * callback.  When a connection closes, the client runs the callback with NULL,
+ * because no further notifications will arrive on that connection.  The
+ * callback must not make calls.
+ */
+typedef void client_notify_cb(const struct frame *, void *ctx);
+void client_on_notify(struct client *, client_notify_cb *, void *ctx);
+/*
+ * Switch to the next server.  With only one server, reconnect if that server
+ * has been silent for stall_ms.
+ */
+void client_leave(struct client *);
+
+/* ---- blocking calls, for commands ------------------------------------- */
+
+struct client_answer {
+	enum wire_status status;
+	struct mp_buf result;
+	struct wire_error error;
+	char endpoint[256];
+};
+
+struct client_sync;
+
+/* Duration of the last call, as measured by this process. */
+struct client_times {
+	uint64_t total_ns;
+	uint64_t connecting_ns;
+	/* time before the last attempt: earlier attempts and pauses */
+	uint64_t trying_ns;
+	/* duration of each part of the call, as reported by the server, see
+	 * raftrpc(5); empty if no report arrived */
+	struct mp_span spent;
+	/* a server has responded, even if with an error */
+	bool is_answered;
+	uint32_t attempts; /* number of times the call was sent */
+};
+
+/* A notification, queued for client_sync_next(). */
+struct client_notice {
+	struct mp_buf method, params; /* `params` is a raw MessagePack array */
+};
+
+int client_sync_open(
+    const struct client_config *, struct client_sync **, struct errtext *);
+void client_sync_close(struct client_sync *);
+uint32_t client_sync_group(const struct client_sync *);
+unsigned client_sync_server(
+    const struct client_sync *); /* same as client_server() */
+/*
+ * Run the event loop until the call has ended.  The caller releases
+ * answer->result with mp_buf_release().
+ */
+enum wire_status client_sync_call(struct client_sync *, const char *method,
+    struct mp_span params, unsigned flags, uint32_t timeout_ms,
+    struct client_answer *);
+/*
+ * Return the timings of the last call.  The caller must have set
+ * client_config.explain.  The timings are valid until the next call.
+ */
+const struct client_times *client_sync_times(const struct client_sync *);
+/*
+ * Return the next notification, in order of arrival:
+ *	1	*notice is set; the caller releases its two buffers
+ *	0	no notification arrived within wait_ms
+ *	-EPIPE	the queue is empty, and notifications may have been lost:
+ *		either a connection has closed since the last
+ *		client_sync_reset_lost(), or memory ran out
+ */
+int client_sync_next(
+    struct client_sync *, uint64_t wait_ms, struct client_notice *);
+void client_sync_reset_lost(struct client_sync *);
+void client_sync_leave(struct client_sync *);
+
+#endif

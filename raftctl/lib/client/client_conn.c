@@ -1,0 +1,688 @@
+/*
+ * client_conn.c - one connection of a client: connect, read, write.
+ */
+#include <assert.h>
+#include <ctype.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raftctl/lib/client/client_internal.h"
+#include "raftctl/lib/client/tls_environment.h"
+
+#define SLOTS_MIN 16
+#define RESOLVE_POLL_NS (5 * 1000000)
+
+static_assert(sizeof(struct wire_error) <= 1024, "kept in each client");
+
+static void connect_expired_cb(struct deadline *);
+static bool read_input(struct conn *);
+static void read_cb(evutil_socket_t, short, void *);
+static void write_cb(evutil_socket_t, short, void *);
+
+void
+conn_init(struct conn *c, struct client *client, struct endpoint *endpoint)
+{
+	memset(c, 0, sizeof(*c));
+	c->client = client;
+	c->endpoint = endpoint;
+	c->fd = -1;
+	c->connect_limit.expired_cb = connect_expired_cb;
+	frame_reader_init(&c->reader, client->set->frame_len_max);
+	mp_buf_init(&c->out);
+	TAILQ_INIT(&c->calls);
+}
+
+void
+conn_close(struct conn *c)
+{
+	assert(TAILQ_EMPTY(&c->calls));
+	if (c->state == CONN_CLOSED)
+		return;
+	if (c->state == CONN_OPEN && c->client->notify != NULL)
+		c->client->notify(NULL, c->client->notify_ctx);
+	deadline_cancel(&c->client->set->deadlines, &c->connect_limit);
+	if (c->state == CONN_RESOLVING) {
+		c->state = CONN_CLOSED;
+		return;
+	}
+	event_del(&c->on_read);
+	event_del(&c->on_write);
+	close(c->fd);
+	c->fd = -1;
+	c->state = CONN_CLOSED;
+	c->write_armed = false;
+	c->answered = c->sent_error = c->has_responded = c->uses_tls = false;
+	c->out_sent = 0;
+	c->out_total = c->written_total = 0;
+	frame_reader_release(&c->reader);
+	mp_buf_release(&c->out);
+}
+
+void
+conn_release(struct conn *c)
+{
+	conn_close(c);
+	free(c->slots);
+	c->slots = NULL;
+}
+
+/* Return a short description of a socket error. */
+static const char *
+socket_error_text(int err, char *buf, size_t len)
+{
+	switch (err) {
+	case ECONNREFUSED:
+		return "refused";
+	case ECONNRESET:
+	case EPIPE:
+		return "connection reset";
+	case ETIMEDOUT:
+		return "timed out";
+	case 0:
+		return "the server closed the connection";
+	default:
+		(void)snprintf(buf, len, "%s", strerror(err));
+		buf[0] = (char)tolower((unsigned char)buf[0]);
+		return buf;
+	}
+}
+
+/* ---- slots: msgid to call --------------------------------------------- */
+
+static int
+slots_grow(struct conn *c)
+{
+	uint32_t count = c->slot_count == 0 ? SLOTS_MIN : c->slot_count * 2;
+	struct call **slots, *call;
+
+	slots = calloc(count, sizeof(struct call *));
+	if (slots == NULL)
+		return -ENOMEM;
+	/* No two calls get the same slot: their msgids differ modulo the old
+	 * slot count, so they also differ modulo the new count. */
+	TAILQ_FOREACH (call, &c->calls, link)
+		slots[call->msgid & (count - 1)] = call;
+	free(c->slots);
+	c->slots = slots;
+	c->slot_count = count;
+	return 0;
+}
+
+/*
+ * Find a msgid whose slot is free, and assign it to the call.  At least half of
+ * the slots are free, so the search is short.
+ */
+static int
+slot_assign(struct conn *c, struct call *call)
+{
+	if (c->slots_used >= c->slot_count / 2 && slots_grow(c) < 0)
+		return -ENOMEM;
+	while (c->slots[c->next_msgid & (c->slot_count - 1)] != NULL ||
+	       /* skip 0, which marks the response to a malformed request */
+	       c->next_msgid == 0)
+		c->next_msgid++;
+	call->msgid = c->next_msgid++;
+	c->slots[call->msgid & (c->slot_count - 1)] = call;
+	c->slots_used++;
+	return 0;
+}
+
+static struct call *
+slot_find(const struct conn *c, uint64_t msgid)
+{
+	struct call *call;
+
+	if (c->slot_count == 0)
+		return NULL;
+	call = c->slots[msgid & (c->slot_count - 1)];
+	return call != NULL && call->msgid == msgid ? call : NULL;
+}
+
+void
+conn_remove_call(struct conn *c, struct call *call)
+{
+	c->slots[call->msgid & (c->slot_count - 1)] = NULL;
+	c->slots_used--;
+	TAILQ_REMOVE(&c->calls, call, link);
+	call->conn = NULL;
+}
+
+/* ---- closing ---------------------------------------------------------- */
+
+static void
+conn_fail(struct conn *c, enum wire_status status, const char *why)
+{
+	char refusal[TLS_REASON_MAX];
+	bool answered = c->answered;
+
+	if (c->client->set->tls != NULL &&
+	    tls_refused(c->client->set->tls, c->fd, refusal)) {
+		why = refusal;
+		/* the server has not read the requests */
+		c->written_total = 0;
+		tls_environment_renew(c->client->set->tls);
+	}
+	/* If the server has sent an error, report that error, because it is
+	 * more precise than the argument `why`. */
+	if (c->sent_error)
+		status = c->client->last.status;
+	else
+		client_set_error(
+		    c->client, status, "%s: %s", c->endpoint->text, why);
+	client_connection_lost(c->client, c, status);
+	conn_close(c);
+	if (!answered)
+		client_server_failed(c->client, c);
+	client_schedule(c->client);
+}
+
+void
+conn_abandon(struct conn *c, const char *why)
+{
+	conn_fail(c, WIRE_UNREACHABLE, why);
+}
+
+/* ---- connecting ------------------------------------------------------- */
+
+static void conn_connect(struct conn *);
+static void conn_resolve(struct conn *);
+
+/* Try the next address of the endpoint, or the next endpoint. */
+static void
+connect_failed(struct conn *c, int err)
+{
+	char buf[64];
+
+	client_set_error(c->client, WIRE_UNREACHABLE,
+	    "cannot connect to %s: %s", c->endpoint->text,
+	    socket_error_text(err, buf, sizeof(buf)));
+	c->client->denied = err == EACCES ? c->client->denied + 1 : 0;
+	conn_close(c);
+	c->addr++;
+	if (++c->tries < c->endpoint->count) {
+		conn_connect(c);
+		return;
+	}
+	c->endpoint->failed = true;
+	client_server_failed(c->client, c);
+}
+
+static void
+connect_expired_cb(struct deadline *d)
+{
+	struct conn *c =
+	    (struct conn *)((char *)d - offsetof(struct conn, connect_limit));
+
+	if (c->state == CONN_RESOLVING)
+		conn_resolve(c);
+	else if (c->state == CONN_OPEN)
+		client_server_silent(c->client, c);
+	else
+		connect_failed(c, ETIMEDOUT);
+}
+
+static void
+put_hello(struct conn *c)
+{
+	c->hello_msgid = c->next_msgid++;
+	frame_put_request(&c->out, c->hello_msgid, "hello");
+	mp_put_array(&c->out, 1);
+	mp_put_map(&c->out, 3 + (c->client->set->group != NULL) +
+				(c->client->set->who != NULL) +
+				c->client->set->explain);
+	if (c->client->set->explain)
+		mp_put_kv_bool(&c->out, "explain", true);
+	if (c->client->set->who != NULL)
+		mp_put_kv_str(&c->out, "who", c->client->set->who);
+	if (c->client->set->group != NULL)
+		mp_put_kv_str(&c->out, "group", c->client->set->group);
+	mp_put_kv_str(&c->out, "errors", "map");
+	mp_put_kv_u64(&c->out, "protocol", WIRE_PROTOCOL);
+	mp_put_kv_str(&c->out, "client", "raftctl/" RAFTKIT_VERSION);
+}
+
+static void
+queue_first_hello(struct conn *c)
+{
+	c->next_msgid = 1;
+	put_hello(c);
+	c->out_total = c->out.len;
+}
+
+void
+conn_send_hello(struct conn *c)
+{
+	size_t len = c->out.len;
+
+	put_hello(c);
+	c->out_total += c->out.len - len;
+	client_schedule(c->client);
+}
+
+static void
+assign_events(struct conn *c)
+{
+	struct event_base *base = c->client->set->base;
+
+	event_assign(
+	    &c->on_read, base, c->fd, EV_READ | EV_PERSIST, read_cb, c);
+	event_assign(&c->on_write, base, c->fd, EV_WRITE, write_cb, c);
+}
+
+static void
+connect_done(struct conn *c)
+{
+	struct client_set *set = c->client->set;
+	struct tls *tls = set->tls;
+
+	deadline_cancel(&set->deadlines, &c->connect_limit);
+	if (tls != NULL && c->endpoint->port[0] != '\0') {
+		event_del(&c->on_write);
+		c->fd = tls_wrap(tls, c->fd, TLS_CONNECT, c->endpoint->host);
+		assign_events(c);
+		if (c->fd < 0) {
+			connect_failed(c, -c->fd);
+			return;
+		}
+		c->uses_tls = true;
+	}
+	c->state = CONN_OPEN;
+	c->received_ns = client_now();
+	/* Limit the time that calls wait for the `hello` response. */
+	client_set_deadline(
+	    set, &c->connect_limit, c->received_ns + set->greet_ns);
+	event_add(&c->on_read, NULL);
+	queue_first_hello(c);
+	client_schedule(c->client);
+}
+
+static void
+conn_connect(struct conn *c)
+{
+	const struct endpoint_addr *a;
+	struct client_set *set = c->client->set;
+	int on = 1;
+
+	c->addr %= c->endpoint->count;
+	a = &c->endpoint->addr[c->addr];
+	c->fd = socket(
+	    a->sa.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (c->fd < 0) {
+		connect_failed(c, errno);
+		return;
+	}
+	if (a->sa.ss_family != AF_UNIX)
+		(void)setsockopt(
+		    c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	assign_events(c);
+	c->state = CONN_CONNECTING;
+	if (connect(c->fd, (const struct sockaddr *)&a->sa, a->len) == 0) {
+		connect_done(c);
+		return;
+	}
+	if (errno != EINPROGRESS) {
+		connect_failed(c, errno);
+		return;
+	}
+	client_set_deadline(
+	    set, &c->connect_limit, client_now() + set->connect_ns);
+	event_add(&c->on_write, NULL);
+}
+
+static void
+conn_resolve(struct conn *c)
+{
+	uint64_t now = client_now();
+	struct errtext et;
+	int r = endpoint_look_up(c->endpoint, &et);
+
+	if (r == -EINPROGRESS && now < c->resolve_ns) {
+		c->state = CONN_RESOLVING;
+		client_set_deadline(
+		    c->client->set, &c->connect_limit, now + RESOLVE_POLL_NS);
+		return;
+	}
+	c->state = CONN_CLOSED;
+	if (r == 0) {
+		conn_connect(c);
+		return;
+	}
+	if (r == -EINPROGRESS)
+		(void)errtext(
+		    &et, r, "cannot resolve '%s' in time", c->endpoint->host);
+	client_set_error(c->client, WIRE_UNREACHABLE, "%s", et.text);
+	client_server_failed(c->client, c);
+}
+
+void
+conn_open(struct conn *c)
+{
+	assert(c->state == CONN_CLOSED);
+	c->tries = 0;
+	c->opened_ns = client_now();
+	c->resolve_ns = c->opened_ns + c->client->set->connect_ns;
+	conn_resolve(c);
+}
+
+/* ---- output ----------------------------------------------------------- */
+
+bool
+conn_send(struct conn *c, struct call *call)
+{
+	size_t len = c->out.len;
+
+	if (len - c->out_sent > CLIENT_OUT_MAX || slot_assign(c, call) < 0)
+		return false;
+	/*
+	 * Pack the start of the request.  client_call() has already packed the
+	 * method and the params.
+	 */
+	mp_put_array(&c->out, 4);
+	mp_put_u64(&c->out, FRAME_REQUEST);
+	mp_put_u64(&c->out, call->msgid);
+	if (call->seq != 0)
+		session_put_call(&c->out, call);
+	else
+		mp_put_raw(&c->out, call->data, call->len);
+	call->conn = c;
+	TAILQ_INSERT_TAIL(&c->calls, call, link);
+	if (c->out.failed) {
+		c->out.failed = false;
+		c->out.len = len;
+		conn_remove_call(c, call);
+		return false;
+	}
+	c->out_total += c->out.len - len;
+	call->out_end = c->out_total;
+	return true;
+}
+
+void
+conn_cancel(struct conn *c, const struct call *call)
+{
+	size_t len = c->out.len;
+
+	frame_put_notify(&c->out, "cancel");
+	mp_put_array(&c->out, 1);
+	mp_put_u64(&c->out, call->msgid);
+	if (c->out.failed) {
+		c->out.failed = false;
+		c->out.len = len;
+		return;
+	}
+	c->out_total += c->out.len - len;
+	conn_flush(c);
+}
+
+/*
+ * Handle a server that no longer accepts data.  First read the server's last
+ * message, which may contain the reason.
+ */
+static void
+conn_write_failed(struct conn *c, int err)
+{
+	char buf[64];
+
+	c->write_armed = true; /* prevents further writes */
+	if (read_input(c))
+		conn_fail(c, WIRE_UNREACHABLE,
+		    socket_error_text(err, buf, sizeof(buf)));
+}
+
+void
+conn_flush(struct conn *c)
+{
+	ssize_t n;
+
+	if (c->state != CONN_OPEN || c->write_armed)
+		return;
+	while (c->out_sent < c->out.len) {
+		n = send(c->fd, c->out.data + c->out_sent,
+		    c->out.len - c->out_sent, MSG_NOSIGNAL);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
+			c->write_armed = true;
+			event_add(&c->on_write, NULL);
+			break;
+		}
+		if (n < 0) {
+			conn_write_failed(c, errno);
+			return;
+		}
+		c->out_sent += (size_t)n;
+		c->written_total += (uint64_t)n;
+	}
+	if (c->out_sent == c->out.len) {
+		if (c->out.cap > CLIENT_OUT_MAX)
+			mp_buf_release(&c->out);
+		mp_buf_reset(&c->out);
+		c->out_sent = 0;
+	} else if (c->out_sent > c->out.len / 2) {
+		memmove(c->out.data, c->out.data + c->out_sent,
+		    c->out.len - c->out_sent);
+		c->out.len -= c->out_sent;
+		c->out_sent = 0;
+	}
+}
+
+static void
+write_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	struct conn *c = ctx;
+	socklen_t len = sizeof(int);
+	int err = 0;
+
+	(void)what;
+	if (c->state == CONN_CONNECTING) {
+		if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &err, &len) < 0)
+			err = errno;
+		if (err != 0)
+			connect_failed(c, err);
+		else
+			connect_done(c);
+		return;
+	}
+	c->write_armed = false;
+	/* the output has room for queued calls again */
+	client_schedule(c->client);
+	conn_flush(c);
+}
+
+/* ---- input ------------------------------------------------------------ */
+
+/*
+ * Check the response to the `hello` request.  Return false if the server does
+ * not serve our group.  No calls have been sent on this connection yet.
+ */
+static bool
+check_group_response(struct conn *c, const struct frame *f)
+{
+	struct client_set *set = c->client->set;
+	struct wire_error e = {.status = WIRE_USAGE};
+	struct mp_cur result = mp_cur_span(f->result);
+	struct mp_map m;
+	uint64_t group;
+
+	if (set->group == NULL)
+		return true;
+	if (f->error.len != 1 || f->error.p[0] != 0xc0) {
+		wire_read_error(f->error, &e);
+	} else if (mp_read_mapping(&result, &m) == 0 &&
+		   mp_get_u64(&m, "group", &group) == 0) {
+		set->group_id = (uint32_t)group;
+		return true;
+	} else
+		(void)snprintf(e.message, sizeof(e.message),
+		    "cannot select a group: this server supports only group 1");
+	c->sent_error = true;
+	client_refused(c->client, c, &e);
+	return false;
+}
+
+/*
+ * Record whether the server can report the timings of calls.  Such a server
+ * includes the field "explain" in its response to the `hello` request.
+ */
+static void
+read_explain_support(struct conn *c, const struct frame *f)
+{
+	struct mp_cur result = mp_cur_span(f->result);
+	struct mp_map m;
+
+	c->explains = false;
+	if (mp_read_mapping(&result, &m) == 0)
+		(void)mp_opt_bool(&m, "explain", &c->explains);
+}
+
+static void
+handle_response(struct conn *c, const struct frame *f)
+{
+	struct wire_error e;
+	struct call *call;
+
+	if (f->msgid == c->hello_msgid && !check_group_response(c, f))
+		return;
+	if (f->msgid == c->hello_msgid && c->client->set->explain)
+		read_explain_support(c, f);
+	call = slot_find(c, f->msgid);
+	if (!c->has_responded && (call != NULL || f->msgid == c->hello_msgid)) {
+		c->has_responded = true;
+		c->responded_ns = client_now();
+		deadline_cancel(&c->client->set->deadlines, &c->connect_limit);
+		client_schedule(c->client);
+	}
+	if (call != NULL) {
+		c->answered = true;
+		c->client->failed = 0;
+		c->client->rounds = 0;
+		call_handle_response(call, f);
+		return;
+	}
+	if (f->msgid != c->hello_msgid && f->msgid != 0)
+		return; /* unknown msgid */
+	if (f->msgid == c->hello_msgid)
+		session_hello(c->client, f->result);
+	if (f->error.len == 1 && f->error.p[0] == 0xc0)
+		return;
+	/* This error is the response to the `hello` request or, if the msgid is
+	 * 0, to a malformed request.  After a failed `hello`, the server still
+	 * responds to each call.  After a malformed request, the server
+	 * disconnects. */
+	wire_read_error(f->error, &e);
+	c->sent_error = f->msgid == 0;
+	client_set_error(c->client, e.status, "%s: %s: %s", c->endpoint->text,
+	    wire_status_info(e.status)->name, e.message);
+}
+
+/*
+ * Process all complete messages that were received.  Return 0, or a negative
+ * error if the connection can no longer be used.
+ */
+static int
+handle_frames(struct conn *c)
+{
+	struct frame f;
+	int r;
+
+	while ((r = frame_next(&c->reader, &f)) == 1)
+		if (f.type == FRAME_RESPONSE)
+			handle_response(c, &f);
+		else if (f.type == FRAME_NOTIFY && c->client->notify != NULL)
+			c->client->notify(&f, c->client->notify_ctx);
+	return r;
+}
+
+/*
+ * Other services that may listen at an address, and the first bytes they send.
+ */
+struct other_service {
+	const char *start, *why;
+	enum wire_status status;
+};
+static const struct other_service other_services[] = {
+    {"\x15\x03",
+	"the server requires TLS: set RAFT_TLS_CA, RAFT_TLS_CERT and "
+	"RAFT_TLS_KEY",
+	WIRE_UNREACHABLE},
+    {"HTTP/", "this is an HTTP server: use raftd's --client address instead",
+	WIRE_PROTOCOL_ERROR},
+    {"", "this is not a raftd server", WIRE_PROTOCOL_ERROR},
+};
+
+static const struct other_service *
+identify_service(const uint8_t start[5])
+{
+	const struct other_service *s = other_services;
+
+	while (memcmp(s->start, start, strlen(s->start)) != 0)
+		s++;
+	return s;
+}
+
+static void
+fail_unreadable(struct conn *c, int error, const uint8_t start[5])
+{
+	const struct other_service *s = identify_service(start);
+
+	if (error == -E2BIG)
+		conn_fail(c, WIRE_PROTOCOL_ERROR, "the response is too large");
+	else
+		conn_fail(c, s->status, s->why);
+}
+
+/*
+ * Read and process the available input.  Return false if the connection was
+ * closed.
+ */
+static bool
+read_input(struct conn *c)
+{
+	uint8_t *p, start[5] = {0};
+	char buf[64];
+	size_t room;
+	ssize_t n;
+	int r;
+
+	for (int i = 0; i < CLIENT_READS_MAX; i++) {
+		p = frame_room(&c->reader, &room);
+		if (p == NULL) {
+			conn_fail(c, WIRE_UNREACHABLE, "out of memory");
+			return false;
+		}
+		n = read(c->fd, p, room);
+		if (n < 0 && (errno == EAGAIN || errno == EINTR))
+			return true;
+		if (n <= 0) {
+			conn_fail(c, WIRE_UNREACHABLE,
+			    socket_error_text(
+				n < 0 ? errno : 0, buf, sizeof(buf)));
+			return false;
+		}
+		c->received_ns = client_now();
+		if (!c->has_responded)
+			memcpy(start, p, n < 5 ? (size_t)n : 5);
+		frame_filled(&c->reader, (size_t)n);
+		r = handle_frames(c);
+		if (r < 0) {
+			fail_unreadable(c, r, start);
+			return false;
+		}
+		if ((size_t)n < room)
+			return true;
+	}
+	return true;
+}
+
+static void
+read_cb(evutil_socket_t fd, short what, void *ctx)
+{
+	(void)fd;
+	(void)what;
+	(void)read_input(ctx);
+}

@@ -1,0 +1,247 @@
+/*
+ * client_internal.h - shared by client.c, client_session.c and client_conn.c.
+ *
+ * A call is in exactly one place:
+ *	queued	in client.queue, until a connection is open
+ *	held	in client.held, until its session has room for it
+ *	waiting	in client.waiting, until the timer call.wake expires
+ *	sent	in conn.calls and conn.slots, until a response arrives, the
+ *		connection closes, or call.wake expires
+ */
+#ifndef RAFTCTL_LIB_CLIENT_CLIENT_INTERNAL_H
+#define RAFTCTL_LIB_CLIENT_CLIENT_INTERNAL_H
+
+#include <event2/event_struct.h>
+#include <sys/queue.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/deadline.h"
+#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/tls/tls.h"
+#include "raftctl/lib/wire/frame.h"
+
+#define CLIENT_OUT_MAX (1024 * 1024) /* limit of unsent bytes per connection */
+/* largest number of read(2) calls per connection and turn of the event loop */
+#define CLIENT_READS_MAX 8
+
+enum call_place {
+	CALL_QUEUED,
+	CALL_HELD,
+	CALL_WAITING,
+	CALL_SENT,
+};
+
+struct call {
+	struct deadline wake; /* time of the next action; at most limit_ns */
+	uint64_t limit_ns;    /* deadline given by the caller */
+	/* do not send a write after this time */
+	uint64_t last_ns;
+	uint64_t begun_ns, sent_ns;
+	/* value of conn.out_total after the request was appended */
+	uint64_t out_end;
+	TAILQ_ENTRY(call) link;
+	struct client *client;
+	struct conn *conn; /* NULL unless the call was sent */
+	client_cb *cb;
+	void *ctx;
+	uint64_t connecting_ns; /* copied to client_reply */
+	uint32_t explained_as;	/* copied to client_reply */
+	uint32_t msgid;		/* valid only while conn is set */
+	uint32_t attempts;
+	uint8_t flags;
+	uint8_t place; /* enum call_place */
+	/* number of times that this call has moved away from a silent server */
+	uint8_t silent_servers;
+	/* status of the last failed attempt; WIRE_OK: no failure */
+	uint8_t last_status;
+	bool maybe_applied; /* an attempt may have been applied */
+	/* the `cancel` notification was sent for the last attempt; always true
+	 * for a read, which needs no cancellation */
+	bool cancelled;
+	bool answered;			/* the last attempt got a response */
+	TAILQ_ENTRY(call) session_link; /* linked while seq is not 0 */
+	/* `epoch` identifies the call's session, and `since` is the start time
+	 * of that session.  `seq` is the call's sequence number. */
+	uint64_t seq, since;
+	uint32_t epoch;
+	size_t len;
+	uint8_t data[]; /* method and params, packed */
+};
+TAILQ_HEAD(call_list, call);
+
+enum session_state {
+	/* waiting for the `hello` response with the session's start time */
+	SESSION_WANTED,
+	SESSION_READY,
+	SESSION_NONE, /* the servers do not support sessions */
+};
+
+enum conn_state {
+	CONN_CLOSED,
+	CONN_RESOLVING, /* no socket yet */
+	CONN_CONNECTING,
+	CONN_OPEN,
+};
+
+struct conn {
+	enum conn_state state;
+	struct client *client;
+	struct endpoint *endpoint;
+	struct event on_read, on_write;
+	bool write_armed;
+	bool answered;	 /* the server has responded to a call */
+	bool sent_error; /* the server has sent an error and will disconnect */
+	/* the server has responded to the `hello` request or to a call */
+	bool has_responded;
+	/* the connection uses TLS, so the server might reject our
+	 * certificate */
+	bool uses_tls;
+	bool explains; /* the server reports the timings of calls */
+	/* opened_ns is the time at which the client began to connect.
+	 * responded_ns is the time at which the first response arrived. */
+	uint64_t opened_ns, responded_ns;
+	int fd;
+	unsigned addr;	/* index of the address to try now or next */
+	unsigned tries; /* addresses tried since conn_open() */
+	struct deadline connect_limit;
+	uint64_t resolve_ns; /* deadline of the resolver */
+	struct frame_reader reader;
+	struct mp_buf out; /* out.data[out_sent..len) is unsent */
+	size_t out_sent;
+	uint64_t out_total;	/* total bytes appended to `out` */
+	uint64_t written_total; /* total bytes written to the socket */
+	uint64_t received_ns;
+	uint32_t next_msgid;
+	uint32_t hello_msgid;
+	struct call_list calls;
+	struct call **slots; /* indexed by msgid & (slot_count - 1) */
+	uint32_t slot_count, slots_used;
+};
+
+struct client {
+	struct client_set *set;
+	TAILQ_ENTRY(client) schedule_link;
+	bool is_scheduled;
+	/* the client has switched servers, so an old connection may be idle */
+	bool has_switched;
+	bool reconnects; /* close the current connection if it is idle */
+	struct call_list queue, held, waiting;
+	size_t pending;
+	struct conn *conns; /* one for each endpoint */
+	unsigned current;
+	unsigned failed; /* number of endpoints that failed in a row */
+	unsigned rounds; /* number of times that all endpoints have failed */
+	/* number of attempts in a row that failed with EACCES */
+	unsigned denied;
+	uint64_t connect_after_ns;
+	/* most recent failure; a call that gives up reports this error */
+	struct wire_error last;
+	client_notify_cb *notify; /* or NULL */
+	void *notify_ctx;
+	/* session: client_session.c */
+	enum session_state session_state;
+	char session_base[20], session_name[32];
+	/* epoch for which session_name was built, if session_name is set */
+	uint32_t named_epoch;
+	uint32_t epoch; /* epoch of the current session */
+	uint64_t since; /* start of this session, in replicated time */
+	uint64_t last_seq;
+	struct call_list session_calls; /* sorted by epoch and seq */
+};
+TAILQ_HEAD(client_list, client);
+
+struct client_set {
+	struct event_base *base;
+	struct endpoint *endpoints;
+	unsigned endpoint_count;
+	struct tls *tls; /* for connections over TCP; NULL: no TLS */
+	char *group;	 /* NULL: the first group, which always exists */
+	char *who;	 /* clients act on behalf of this user; or NULL */
+	uint32_t group_id;
+	bool explain;
+	uint64_t connect_ns, greet_ns, stall_ns;
+	size_t frame_len_max;
+	struct event timer, flush;
+	uint64_t timer_ns; /* expiry of the timer; UINT64_MAX: not armed */
+	struct deadlines deadlines;
+	size_t deadline_users; /* number of reserved slots in `deadlines` */
+	unsigned client_count;
+	struct client_list scheduled;
+	uint64_t rng;
+};
+
+/* client.c */
+uint64_t client_now(void);
+void client_set_deadline(
+    struct client_set *, struct deadline *, uint64_t at_ns);
+/* Process the queue of the client in this turn of the event loop. */
+void client_schedule(struct client *);
+/*
+ * Store the cause of a failure.  A call that later gives up reports this
+ * cause.
+ */
+__attribute__((format(printf, 3, 4))) void client_set_error(
+    struct client *, enum wire_status, const char *fmt, ...);
+void client_server_failed(struct client *, struct conn *);
+/*
+ * Switch to the next server, because this server has not responded to the
+ * `hello` request within greet_ns.  The queued calls move to the next server.
+ */
+void client_server_silent(struct client *, struct conn *);
+/*
+ * Handle a server that does not serve our group.  If the error is retryable,
+ * the queued calls move to the next server.  Otherwise, they fail.
+ */
+void client_refused(struct client *, struct conn *, const struct wire_error *);
+/*
+ * Retry or end the calls of a closed connection.  `why` is WIRE_UNREACHABLE, or
+ * the status that the server sent instead of a response.
+ */
+void client_connection_lost(
+    struct client *, struct conn *, enum wire_status why);
+void call_handle_response(struct call *, const struct frame *);
+
+/* client_session.c */
+void session_init(struct client *);
+/*
+ * Process the response to the `hello` request.  `result` is empty if the
+ * response was an error.
+ */
+void session_hello(struct client *, struct mp_span result);
+/* If the call can be sent now, assign its sequence number and return true. */
+bool session_assign_number(struct client *, struct call *);
+/* Return how many more calls fit in the session. */
+uint64_t session_free_slots(const struct client *);
+/* Append the call's method and params, and add the session's options. */
+void session_put_call(struct mp_buf *, struct call *);
+void session_remove_call(struct call *);
+/*
+ * Begin another session, because the servers have forgotten the session of this
+ * call.
+ */
+void session_restart(struct client *, struct call *);
+/* Return true if the call can be repeated even if it may have been applied. */
+bool call_is_repeatable(const struct call *);
+
+/* client_conn.c */
+void conn_send_hello(struct conn *); /* send hello again */
+void conn_init(struct conn *, struct client *, struct endpoint *);
+void conn_release(struct conn *);
+void conn_open(struct conn *);
+/* Close the connection in the middle of sending a request. */
+void conn_abandon(struct conn *, const char *why);
+void conn_close(struct conn *); /* c->calls must be empty */
+/*
+ * Append a queued call to the output.  Return false if there is no room or
+ * memory for it now.
+ */
+bool conn_send(struct conn *, struct call *);
+void conn_flush(struct conn *);
+/*
+ * Ask the server to cancel a call, unless execution has already begun.  If
+ * sending fails, this function closes the connection and may end calls.
+ */
+void conn_cancel(struct conn *, const struct call *);
+void conn_remove_call(struct conn *, struct call *); /* remove a sent call */
+
+#endif

@@ -1,0 +1,169 @@
+/*
+ * client_session.c - sessions, which make writes safe to retry.
+ *
+ * A session has a unique name and a start time.  The start time is the
+ * cluster's replicated time, taken from the response to the `hello` request.
+ * Each call in a session gets a sequence number when it is first sent, and
+ * keeps that number for all retries.  If the servers have forgotten the
+ * session, the client increments its epoch counter and begins a new session.
+ * The epoch is part of the session's name.
+ */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "raftctl/lib/client/client_internal.h"
+
+#define OPTIONS 4 /* session, seq, ack, since */
+/*
+ * Maximum span of sequence numbers from the oldest pending call to the newest.
+ * The servers remember this many outcomes per session, see raftrpc(5).  With a
+ * larger span, they would forget the outcome of the oldest call.
+ */
+#define OPEN_MAX 1024
+
+void
+session_init(struct client *cl)
+{
+	uint64_t random = client_now() ^ (uintptr_t)cl;
+
+	(void)getrandom(&random, sizeof(random), GRND_NONBLOCK);
+	(void)snprintf(cl->session_base, sizeof(cl->session_base), "%016llx",
+	    (unsigned long long)random);
+	TAILQ_INIT(&cl->session_calls);
+}
+
+void
+session_hello(struct client *cl, struct mp_span result)
+{
+	struct mp_cur c = mp_cur_span(result);
+	struct mp_map m;
+
+	if (cl->session_state == SESSION_READY)
+		return;
+	cl->session_state = mp_read_mapping(&c, &m) == 0 &&
+				    mp_get_u64(&m, "time", &cl->since) == 0
+				? SESSION_READY
+				: SESSION_NONE;
+	client_schedule(cl);
+}
+
+bool
+session_assign_number(struct client *cl, struct call *call)
+{
+	if ((call->flags & CLIENT_SESSION) == 0 || call->seq != 0 ||
+	    cl->session_state == SESSION_NONE)
+		return true;
+	if (cl->session_state == SESSION_WANTED)
+		return false;
+	call->seq = ++cl->last_seq;
+	call->epoch = cl->epoch;
+	call->since = cl->since;
+	TAILQ_INSERT_TAIL(&cl->session_calls, call, session_link);
+	return true;
+}
+
+uint64_t
+session_free_slots(const struct client *cl)
+{
+	const struct call *c;
+	uint64_t used = 0;
+
+	TAILQ_FOREACH (c, &cl->session_calls, session_link)
+		if (c->epoch == cl->epoch) {
+			used = cl->last_seq - c->seq + 1;
+			break;
+		}
+	return used < OPEN_MAX ? OPEN_MAX - used : 0;
+}
+
+void
+session_remove_call(struct call *call)
+{
+	struct client *cl = call->client;
+
+	if (call->seq == 0)
+		return;
+	TAILQ_REMOVE(&cl->session_calls, call, session_link);
+	call->seq = 0;
+	if (!TAILQ_EMPTY(&cl->held))
+		client_schedule(cl);
+}
+
+void
+session_restart(struct client *cl, struct call *call)
+{
+	struct conn *c = &cl->conns[cl->current];
+
+	if (call->epoch == cl->epoch) {
+		cl->epoch++;
+		cl->last_seq = 0;
+		cl->session_state = SESSION_WANTED;
+		if (c->state == CONN_OPEN)
+			conn_send_hello(c);
+	}
+	session_remove_call(call);
+}
+
+static uint64_t
+lowest_open_seq(const struct call *call)
+{
+	const struct call *c;
+
+	TAILQ_FOREACH (c, &call->client->session_calls, session_link)
+		if (c->epoch == call->epoch)
+			return c->seq;
+	return call->seq;
+}
+
+/* Return the name of a session.  Cache the text, because it rarely changes. */
+static const char *
+session_name_text(struct client *cl, uint32_t epoch)
+{
+	if (cl->session_name[0] == '\0' || cl->named_epoch != epoch)
+		(void)snprintf(cl->session_name, sizeof(cl->session_name),
+		    "%s.%u", cl->session_base, epoch);
+	cl->named_epoch = epoch;
+	return cl->session_name;
+}
+
+static void
+put_session_options(struct mp_buf *b, const struct call *call)
+{
+	mp_put_kv_str(
+	    b, "session", session_name_text(call->client, call->epoch));
+	mp_put_kv_u64(b, "seq", call->seq);
+	mp_put_kv_u64(b, "ack", lowest_open_seq(call));
+	mp_put_kv_u64(b, "since", call->since);
+}
+
+void
+session_put_call(struct mp_buf *b, struct call *call)
+{
+	struct mp_cur c = mp_cur(call->data, call->len);
+	uint32_t params = 0, pairs = 0;
+	int r;
+
+	/* The last parameter is a map of options.  Copy everything before it
+	 * unchanged. */
+	if (mp_skip(&c) < 0)
+		return;
+	r = mp_read_array(&c, &params);
+	assert(r == 0 && params > 0);
+	while (params-- > 1 && mp_skip(&c) == 0)
+		;
+	mp_put_raw(b, call->data, (size_t)(c.p - call->data));
+	r = mp_read_map(&c, &pairs);
+	assert(r == 0);
+	mp_put_map(b, pairs + OPTIONS);
+	mp_put_raw(b, c.p, (size_t)(c.end - c.p));
+	put_session_options(b, call);
+}
+
+bool
+call_is_repeatable(const struct call *call)
+{
+	return (call->flags & (CLIENT_READ | CLIENT_IDEMPOTENT)) != 0 ||
+	       call->seq != 0;
+}

@@ -1,0 +1,380 @@
+/*
+ * endpoint.c - parse and resolve the addresses of servers.
+ */
+#include "raftctl/lib/client/endpoint.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/un.h>
+
+#include "raftctl/lib/base/thread.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/discover.h"
+
+#define AGAIN_S 1 /* minimum time between two lookups of a name */
+/*
+ * If the first DNS server does not respond, the system's resolver waits five
+ * seconds before it queries the next one.  Five seconds is also the default
+ * time limit of a whole raftctl command.  Therefore, if the resolver needs more
+ * than RESOLVER_MS, this file also queries the DNS servers itself.
+ */
+#define RESOLVER_MS 200
+#define DNS_MS_MAX 10000 /* time limit of these DNS queries */
+/*
+ * Number of times to poll for the result right after starting a lookup.  If the
+ * system resolves the name without the network, the result arrives during these
+ * polls.
+ */
+#define POLLS 10
+#define POLL_NS 200000 /* pause before each poll */
+
+/*
+ * State of a host name lookup.  One thread calls the system's resolver.  If the
+ * resolver is slow, a second thread queries DNS.  Both threads may outlive the
+ * endpoint.
+ */
+struct lookup {
+	char host[ENDPOINT_TEXT_MAX], port[8];
+	struct timespec begun;
+	bool asks_dns;
+	/* reference count; the last owner frees this struct */
+	atomic_uint owners;
+	atomic_flag found; /* set by the first thread with a result */
+	atomic_bool done;  /* the members below are valid */
+	int error;	   /* from getaddrinfo(3) */
+	unsigned count;
+	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
+};
+
+static bool
+is_port(const char *s)
+{
+	unsigned long v = 0;
+
+	if (*s == '\0' || strlen(s) > 5)
+		return false;
+	for (; *s != '\0'; s++) {
+		if (*s < '0' || *s > '9')
+			return false;
+		v = v * 10 + (unsigned long)(*s - '0');
+	}
+	return v > 0 && v <= 65535;
+}
+
+static int
+parse_path(struct endpoint *e, const char *path, struct errtext *et)
+{
+	struct sockaddr_un *un = (struct sockaddr_un *)&e->addr[0].sa;
+
+	if (*path == '\0')
+		return errtext(et, -EINVAL, "'%s' has no path", e->text);
+	if (strlen(path) >= sizeof(un->sun_path))
+		return errtext(et, -EINVAL,
+		    "socket path '%s' is too long: limit %zu bytes", e->text,
+		    sizeof(un->sun_path) - 1);
+	un->sun_family = AF_UNIX;
+	memcpy(un->sun_path, path, strlen(path) + 1);
+	memcpy(e->host, path, strlen(path) + 1);
+	e->addr[0].len = sizeof(*un);
+	e->count = 1;
+	return 0;
+}
+
+static int
+parse_inet(struct endpoint *e, struct errtext *et)
+{
+	const char *host = e->text, *host_end, *colon;
+
+	if (host[0] == '[') {
+		host++;
+		host_end = strchr(host, ']');
+		if (host_end == NULL || host_end[1] != ':')
+			return errtext(et, -EINVAL,
+			    "'%s' must have the form [address]:port", e->text);
+		colon = host_end + 1;
+	} else {
+		host_end = colon = strrchr(host, ':');
+		if (colon == NULL)
+			return errtext(et, -EINVAL,
+			    "'%s' has no port: use host:port or /path",
+			    e->text);
+		if (memchr(host, ':', (size_t)(colon - host)) != NULL)
+			return errtext(et, -EINVAL,
+			    "'%s': write an IPv6 address as [address]:port",
+			    e->text);
+	}
+	if (host_end == host)
+		return errtext(et, -EINVAL, "'%s' has no host", e->text);
+	if (!is_port(colon + 1))
+		return errtext(et, -EINVAL,
+		    "'%s': the port must be a number from 1 to 65535", e->text);
+	memcpy(e->host, host, (size_t)(host_end - host));
+	memcpy(e->port, colon + 1, strlen(colon + 1) + 1);
+	return 0;
+}
+
+int
+endpoint_parse(
+    const char *text, size_t len, struct endpoint *out, struct errtext *et)
+{
+	struct endpoint e;
+	int r;
+
+	memset(&e, 0, sizeof(e));
+	if (len == 0)
+		return errtext(et, -EINVAL, "an address is empty");
+	if (len >= sizeof(e.text))
+		return errtext(
+		    et, -EINVAL, "an address is too long: %zu bytes", len);
+	if (memchr(text, '\0', len) != NULL)
+		return errtext(et, -EINVAL, "an address contains a NUL byte");
+	memcpy(e.text, text, len);
+	if (strncmp(e.text, "unix:", 5) == 0)
+		r = parse_path(&e, e.text + 5, et);
+	else if (e.text[0] == '/')
+		r = parse_path(&e, e.text, et);
+	else
+		r = parse_inet(&e, et);
+	if (r == 0)
+		*out = e;
+	return r;
+}
+
+int
+endpoint_parse_list(const char *text, struct endpoint **list, unsigned *count,
+    struct errtext *et)
+{
+	struct endpoint *v;
+	unsigned n = 0;
+	const char *item;
+	size_t len;
+	int r;
+
+	v = calloc(ENDPOINTS_MAX, sizeof(*v));
+	if (v == NULL)
+		return -ENOMEM;
+	for (;;) {
+		item = units_item(&text, &len);
+		if (n == ENDPOINTS_MAX) {
+			r = errtext(et, -EINVAL,
+			    "the list contains more than %d addresses",
+			    ENDPOINTS_MAX);
+			break;
+		}
+		r = endpoint_parse(item, len, &v[n], et);
+		if (r < 0)
+			break;
+		n++;
+		if (*text++ == '\0')
+			break;
+	}
+	if (r < 0) {
+		free(v);
+		return r;
+	}
+	*list = v;
+	*count = n;
+	return 0;
+}
+
+/* ---- host names ------------------------------------------------------- */
+
+static const struct addrinfo hints = {
+    .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+static const struct addrinfo numbers_only = {
+    .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV | AI_NUMERICHOST};
+
+static unsigned
+copy_addresses(
+    const struct addrinfo *ai, struct endpoint_addr addr[ENDPOINT_ADDRS_MAX])
+{
+	unsigned n = 0;
+
+	for (; ai != NULL && n < ENDPOINT_ADDRS_MAX; ai = ai->ai_next) {
+		if (ai->ai_addrlen > sizeof(addr[n].sa))
+			continue;
+		memcpy(&addr[n].sa, ai->ai_addr, ai->ai_addrlen);
+		addr[n++].len = ai->ai_addrlen;
+	}
+	return n;
+}
+
+static void
+lookup_release(struct lookup *l)
+{
+	if (atomic_fetch_sub(&l->owners, 1) == 1)
+		free(l);
+}
+
+/* Store a result, unless another thread has already stored one. */
+static void
+store_result(struct lookup *l, int error, const struct endpoint_addr *addr,
+    unsigned count)
+{
+	if (atomic_flag_test_and_set(&l->found))
+		return;
+	l->error = error;
+	l->count = count;
+	memcpy(l->addr, addr, count * sizeof(*addr));
+	atomic_store(&l->done, true);
+}
+
+static void *
+resolver_thread(void *arg)
+{
+	struct lookup *l = arg;
+	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
+	struct addrinfo *list = NULL;
+	int error = getaddrinfo(l->host, l->port, &hints, &list);
+
+	store_result(
+	    l, error, addr, error == 0 ? copy_addresses(list, addr) : 0);
+	if (error == 0)
+		freeaddrinfo(list);
+	lookup_release(l);
+	return NULL;
+}
+
+/*
+ * Look up the host in DNS.  Ignore failures, because the system's resolver may
+ * find the host in another source, such as /etc/hosts.
+ */
+static void *
+dns_thread(void *arg)
+{
+	struct lookup *l = arg;
+	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
+	unsigned count = discover_host(l->host, l->port, DNS_MS_MAX, addr);
+
+	if (count > 0)
+		store_result(l, 0, addr, count);
+	lookup_release(l);
+	return NULL;
+}
+
+static int
+start_lookup_thread(struct lookup *l, void *(*thread_main)(void *))
+{
+	pthread_t thread;
+	int r;
+
+	(void)atomic_fetch_add(&l->owners, 1);
+	r = thread_start(&thread, thread_main, l);
+	if (r < 0)
+		lookup_release(l);
+	else
+		(void)pthread_detach(thread);
+	return r;
+}
+
+static int
+start_lookup(struct endpoint *e, struct errtext *et)
+{
+	const struct timespec poll_time = {0, POLL_NS};
+	struct addrinfo *list;
+	struct lookup *l;
+
+	if (getaddrinfo(e->host, e->port, &numbers_only, &list) == 0) {
+		e->count = copy_addresses(list, e->addr);
+		freeaddrinfo(list);
+		return 0;
+	}
+	l = calloc(1, sizeof(*l));
+	if (l == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	memcpy(l->host, e->host, sizeof(l->host));
+	memcpy(l->port, e->port, sizeof(l->port));
+	(void)clock_gettime(CLOCK_MONOTONIC, &l->begun);
+	atomic_init(&l->owners, 1);
+	atomic_flag_clear(&l->found);
+	if (start_lookup_thread(l, resolver_thread) < 0) {
+		lookup_release(l);
+		return errtext(et, -ENOMEM,
+		    "cannot resolve '%s': cannot start a thread", e->host);
+	}
+	e->lookup = l;
+	for (int i = 0; i < POLLS && !atomic_load(&l->done); i++)
+		(void)nanosleep(&poll_time, NULL);
+	return 0;
+}
+
+/* Return true if the lookup has been running for at least RESOLVER_MS. */
+static bool
+is_slow(const struct lookup *l, const struct timespec *now)
+{
+	return (now->tv_sec - l->begun.tv_sec) * 1000 +
+		   (now->tv_nsec - l->begun.tv_nsec) / 1000000 >=
+	       RESOLVER_MS;
+}
+
+/* Copy the addresses into the endpoint, or return the error of the lookup. */
+static int
+copy_result(struct endpoint *e, struct errtext *et)
+{
+	const struct lookup *l = e->lookup;
+
+	if (l->error != 0)
+		return errtext(et, -EHOSTUNREACH, "cannot resolve '%s': %s",
+		    e->host, gai_strerror(l->error));
+	if (l->count == 0)
+		return errtext(et, -EHOSTUNREACH,
+		    "cannot resolve '%s': no address found", e->host);
+	memcpy(e->addr, l->addr, l->count * sizeof(l->addr[0]));
+	e->count = l->count;
+	return 0;
+}
+
+static bool
+needs_lookup(const struct endpoint *e, time_t now)
+{
+	return e->port[0] != '\0' && e->lookup == NULL &&
+	       (e->count == 0 || (e->failed && now - e->looked_up >= AGAIN_S));
+}
+
+int
+endpoint_look_up(struct endpoint *e, struct errtext *et)
+{
+	struct timespec now;
+	int r = 0;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	if (needs_lookup(e, now.tv_sec)) {
+		e->looked_up = now.tv_sec;
+		r = start_lookup(e, et);
+	}
+	if (e->lookup == NULL)
+		return e->count > 0 ? 0 : r;
+	if (!atomic_load(&e->lookup->done)) {
+		if (!e->lookup->asks_dns && is_slow(e->lookup, &now)) {
+			e->lookup->asks_dns = true;
+			(void)start_lookup_thread(e->lookup, dns_thread);
+		}
+		return e->count > 0 ? 0 : -EINPROGRESS;
+	}
+	r = copy_result(e, et);
+	endpoint_release(e);
+	e->failed = false;
+	return e->count > 0 ? 0 : r;
+}
+
+void
+endpoint_release(struct endpoint *e)
+{
+	if (e->lookup != NULL)
+		lookup_release(e->lookup);
+	e->lookup = NULL;
+}
+
+bool
+endpoint_has_alternatives(const struct endpoint *e)
+{
+	for (unsigned i = 1; i < e->count; i++)
+		for (unsigned k = 0; k < i; k++)
+			if (e->addr[i].sa.ss_family == e->addr[k].sa.ss_family)
+				return true;
+	return false;
+}

@@ -1,0 +1,48 @@
+/*
+ * settings.h - the settings of clients, from environment variables or files.
+ *
+ * The files are for cron jobs and services, which run without the user's
+ * environment. raftkit-client(5) describes the two files: one for the system,
+ * and one for the user.  The user's file takes precedence.  Until
+ * settings_read() is called, only the environment variables apply.
+ *
+ * Threads: call settings_read() before the program starts other threads.
+ */
+#ifndef RAFTCTL_LIB_CLIENT_SETTINGS_H
+#define RAFTCTL_LIB_CLIENT_SETTINGS_H
+
+#include <stddef.h>
+
+#include "raftctl/lib/base/errtext.h"
+
+#define SETTINGS_SYSTEM "/etc/raftkit/client.conf"
+/* the user's settings file, relative to XDG_CONFIG_HOME */
+#define SETTINGS_USER "raftkit/client.conf"
+/*
+ * If this environment variable names a file, read that file instead of the
+ * system file and the user's file.
+ */
+#define SETTINGS_VARIABLE "RAFT_CLIENT_CONFIG"
+
+/*
+ * Read the files.  Return 0 or -errno.  The error text contains the file name,
+ * the line number and the cause.
+ */
+int settings_read(struct errtext *);
+/*
+ * Parse `text` as the contents of the settings file `name`.  Error messages
+ * mention `name`, and relative paths are resolved against its directory.
+ */
+int settings_text(
+    const char *name, const char *text, size_t len, struct errtext *);
+/* Discard the settings of all files. */
+void settings_reset(void);
+
+/*
+ * Return the value of a variable such as RAFT_ENDPOINTS.  If the environment
+ * contains the variable, use that value, even if it is empty.  Otherwise, use
+ * the value from the files.  Return NULL if neither contains the variable.
+ */
+const char *settings_get(const char *variable);
+
+#endif

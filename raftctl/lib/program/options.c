@@ -1,0 +1,216 @@
+/*
+ * options.c - the options of a program in one table.
+ */
+#include "raftctl/lib/program/options.h"
+
+#include <assert.h>
+#include <getopt.h>
+#include <string.h>
+
+/* getopt_long() returns one of these values plus the option's table index. */
+#define OWN_BASE 256
+#define COMMON_BASE 512
+
+/* The command's options and the common options, in getopt_long() format. */
+struct getopt_tables {
+	struct option longs[2 * OPTIONS_MAX + 1];
+	char shorts[4 * OPTIONS_MAX + 4];
+	size_t count, letters;
+};
+
+/*
+ * Abbreviations are part of the interface.  If a new option begins like a
+ * released option of the same command, list the pair here.  An abbreviation of
+ * both then keeps meaning the older one.  tests/cli/test_abbreviations.sh
+ * reports missing pairs.
+ */
+static const struct {
+	const char *older, *newer;
+} precedence[] = {
+    /* loadgen */
+    {"load", "lockers"},
+    {"ops", "output"},
+    {"value-size", "values"},
+    {"warmup", "watchers"},
+    /* raftctl */
+    {"version", "values"},
+    /* raftd */
+    {"gateway", "gateway-advertise"},
+    {"gateway", "gateway-progress"},
+    {"gateway", "gateway-request-max"},
+    {"insecure", "insecure-http"},
+    {"key-max", "kafka"},
+    {"key-max", "kafka-advertise"},
+    {"key-max", "kafka-no-create"},
+    {"key-max", "kafka-partitions"},
+    {"lease-drift", "level-max"},
+    {"log-level", "log-changes"},
+    {"storage", "store-max"},
+    /* raftwal */
+    {"follow", "force"},
+};
+
+void
+options_print(FILE *f, const struct program_option *o)
+{
+	char left[64], letter[8];
+
+	for (; o != NULL && o->name != NULL; o++) {
+		const char *arg = o->arg == NULL ? "" : o->arg;
+
+		(void)snprintf(letter, sizeof(letter), "-%c,",
+		    o->letter != 0 ? o->letter : ' ');
+		(void)snprintf(left, sizeof(left), "%s --%s%s%s",
+		    o->letter != 0 ? letter : "   ", o->name,
+		    arg[0] == '\0' || arg[0] == '[' ? "" : " ", arg);
+		fprintf(f, "  %-28s %s\n", left, o->help);
+	}
+}
+
+static void
+add_options(struct getopt_tables *t, const struct program_option *o, int base)
+{
+	for (int i = 0; o != NULL && o[i].name != NULL; i++) {
+		int arg = o[i].arg == NULL     ? no_argument
+			  : o[i].arg[0] == '[' ? optional_argument
+					       : required_argument;
+
+		assert(i < OPTIONS_MAX);
+		t->longs[t->count++] =
+		    (struct option){o[i].name, arg, NULL, base + i};
+		if (o[i].letter == 0 ||
+		    memchr(t->shorts, o[i].letter, t->letters) != NULL)
+			continue;
+		t->shorts[t->letters++] = (char)o[i].letter;
+		if (arg == required_argument)
+			t->shorts[t->letters++] = ':';
+	}
+}
+
+/* Return the index of a long option, or t->count if there is no such option. */
+static size_t
+find_long(const struct getopt_tables *t, const char *name)
+{
+	size_t i = 0;
+
+	while (i < t->count && strcmp(t->longs[i].name, name) != 0)
+		i++;
+	return i;
+}
+
+/* Return the next word that looks like an option, or "". */
+static const char *
+peek_option(int argc, char **argv)
+{
+	for (int i = optind > 0 ? optind : 1; i < argc; i++)
+		if (argv[i][0] == '-' && argv[i][1] != '\0')
+			return argv[i];
+	return "";
+}
+
+/* Remove the options that must leave the abbreviation `word` to older ones. */
+static void
+hide_newer_options(struct getopt_tables *t, const char *word)
+{
+	size_t len, at;
+
+	if (strncmp(word, "--", 2) != 0)
+		return;
+	word += 2;
+	len = strcspn(word, "=");
+	for (size_t i = 0; i < sizeof(precedence) / sizeof(*precedence); i++) {
+		const char *older = precedence[i].older;
+		const char *newer = precedence[i].newer;
+
+		if (strncmp(older, word, len) != 0 || strlen(newer) <= len ||
+		    find_long(t, older) == t->count ||
+		    (at = find_long(t, newer)) == t->count)
+			continue;
+		/* Also move the empty entry that ends the table. */
+		memmove(&t->longs[at], &t->longs[at + 1],
+		    (t->count-- - at) * sizeof(*t->longs));
+	}
+}
+
+static int
+find_letter(const struct program_option *o, int letter, int base)
+{
+	for (int i = 0; o != NULL && o[i].name != NULL; i++)
+		if (o[i].letter == letter)
+			return base + i;
+	return -1;
+}
+
+/* Explain why getopt_long() has refused an option. */
+static void
+describe_option_error(const struct getopt_tables *t, int c, const char *option,
+    char error[OPTIONS_ERROR_MAX])
+{
+	int len = (int)strcspn(option, "="), count = 0;
+	const char *name[2] = {"", ""};
+
+	for (size_t i = 0; i < t->count; i++)
+		if (t->longs[i].val == optopt) {
+			(void)snprintf(error, OPTIONS_ERROR_MAX,
+			    "option '--%s' %s argument", t->longs[i].name,
+			    c == ':' ? "requires an" : "takes no");
+			return;
+		}
+	if (c == ':') {
+		(void)snprintf(error, OPTIONS_ERROR_MAX,
+		    "option '%s' requires an argument", option);
+		return;
+	}
+	if (optopt > 0 && optopt < OWN_BASE) {
+		(void)snprintf(
+		    error, OPTIONS_ERROR_MAX, "no such option '-%c'", optopt);
+		return;
+	}
+	for (size_t i = 0; strncmp(option, "--", 2) == 0 && i < t->count; i++)
+		if (strncmp(t->longs[i].name, option + 2, (size_t)len - 2) ==
+			0 &&
+		    count++ < 2)
+			name[count - 1] = t->longs[i].name;
+	if (count > 1)
+		(void)snprintf(error, OPTIONS_ERROR_MAX,
+		    "option '%s' is ambiguous: --%s or --%s", option, name[0],
+		    name[1]);
+	else
+		(void)snprintf(
+		    error, OPTIONS_ERROR_MAX, "no such option '%s'", option);
+}
+
+int
+options_next(const struct program_option *own,
+    const struct program_option *common, bool anywhere, int argc, char **argv,
+    char *error)
+{
+	struct getopt_tables t = {0};
+	int c;
+
+	/* '+': options come before operands; ':': getopt prints no errors */
+	if (!anywhere)
+		t.shorts[t.letters++] = '+';
+	if (error != NULL)
+		t.shorts[t.letters++] = ':';
+	add_options(&t, own, OWN_BASE);
+	add_options(&t, common, COMMON_BASE);
+	hide_newer_options(&t, peek_option(argc, argv));
+	c = getopt_long(argc, argv, t.shorts, t.longs, NULL);
+	if (c == -1)
+		return OPTIONS_END;
+	if (c == ':' || c == '?') {
+		if (error != NULL)
+			describe_option_error(&t, c, argv[optind - 1], error);
+		return OPTIONS_ERROR;
+	}
+	if (c < OWN_BASE) {
+		int letter = c;
+
+		c = find_letter(own, letter, OWN_BASE);
+		if (c < 0)
+			c = find_letter(common, letter, COMMON_BASE);
+	}
+	return c < COMMON_BASE ? c - OWN_BASE
+			       : c - COMMON_BASE + OPTIONS_COMMON;
+}

@@ -1,0 +1,114 @@
+/*
+ * output.h - print the results of commands: bytes, tables, JSON lines and
+ * fields.
+ *
+ * Data goes to standard output, everything else to standard error.  If the
+ * reader of a pipe exits, that is not an error: output_ok() returns false, and
+ * the command exits with 0.
+ *
+ * A byte string in a field NAME is printed as a string if it is valid UTF-8.
+ * Otherwise, it is printed in base64, in a field NAME_b64.  The option
+ * --encoding can select the form NAME_b64 or NAME_hex for all byte strings.
+ * These rules apply only to MessagePack values of type bin, because values of
+ * type str are always text.
+ */
+#ifndef RAFTCTL_LIB_PROGRAM_OUTPUT_H
+#define RAFTCTL_LIB_PROGRAM_OUTPUT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
+
+enum output_format {
+	OUTPUT_DEFAULT, /* default of the command */
+	OUTPUT_TEXT,
+	OUTPUT_JSON,
+	OUTPUT_RAW,
+	OUTPUT_FIELDS,
+};
+
+enum output_encoding {
+	OUTPUT_AUTO,
+	OUTPUT_BASE64,
+	OUTPUT_HEX,
+};
+
+/* Return 0, or -EINVAL for an unknown name. */
+int output_format_by_name(const char *, enum output_format *);
+int output_encoding_by_name(const char *, enum output_encoding *);
+
+/*
+ * Convert a MessagePack value to JSON.  Return NULL if the value is invalid or
+ * if memory runs out.
+ */
+json_t *output_json(struct mp_span raw, enum output_encoding);
+/*
+ * Add bytes to an object.  If necessary, append _b64 or _hex to the name, see
+ * above.  Return 0 or -ENOMEM.
+ */
+int output_set_bytes(
+    json_t *object, const char *name, struct mp_span, enum output_encoding);
+/* Return an error as JSON: code, exit, retry, message, cause and reason. */
+json_t *output_error(const struct wire_error *);
+
+struct output_column {
+	const char *title;
+	const char *path; /* such as "role" or "error.cause" */
+};
+
+/*
+ * A series of records of the same kind.  In the formats "json" and "fields",
+ * each record is printed immediately.  A table is printed by output_end(), when
+ * the width of all columns is known.
+ *
+ * The format "raw" prints all columns in the order of the array `columns`.  Add
+ * new columns at the end, because scripts select columns by number.
+ * tests/release/columns lists the existing columns.  Text output omits columns
+ * without values, and puts the error columns last.
+ */
+struct output_table {
+	enum output_format format;
+	/* the last column's title is NULL */
+	const struct output_column *columns;
+	json_t *rows;
+	bool any;
+};
+
+/*
+ * Begin a series.  OUTPUT_DEFAULT means text on a terminal, and JSON otherwise.
+ * Records without columns cannot form a table, and are printed as JSON.
+ */
+void output_begin(
+    struct output_table *, enum output_format, const struct output_column *);
+/*
+ * Print a record, or keep it for output_end() if the output is a table.  Take
+ * ownership of the caller's reference to the record.
+ */
+void output_record(struct output_table *, json_t *);
+/* Return the width that the table has in text output. */
+size_t output_width(const struct output_table *);
+void output_end(struct output_table *);
+void output_drop(struct output_table *); /* end without printing */
+
+/* Print bytes unchanged. */
+void output_bytes(const void *, size_t len);
+/* Return false if the reader has exited or a write has failed. */
+bool output_ok(void);
+/* Flush the output, and return output_ok(). */
+bool output_flush(void);
+/*
+ * Return false if output_ok() returns false, or if the reader of a pipe has
+ * exited.  Use this function in commands that may print nothing for a long
+ * time: output_ok() detects the reader's exit only after a write.
+ */
+bool output_is_read(void);
+/*
+ * Flush the output and return 0.  If some output could not be written, return
+ * the exit status for that error.  Only the first call prints the error.
+ */
+int output_close(void);
+
+#endif

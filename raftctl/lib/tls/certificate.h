@@ -1,0 +1,22 @@
+/*
+ * certificate.h - check and describe certificates.
+ */
+#ifndef RAFTCTL_LIB_TLS_CERTIFICATE_H
+#define RAFTCTL_LIB_TLS_CERTIFICATE_H
+
+#include <openssl/ssl.h>
+
+#include "raftctl/lib/tls/tls.h"
+
+/* Describe the certificate that this context sends to peers. */
+void certificate_about(SSL_CTX *, struct tls_about *);
+/* Implement tls_is_for() for the certificate of this context. */
+bool certificate_is_for(SSL_CTX *, const char *host, char names[TLS_NAMES_MAX]);
+/*
+ * Describe why the verification of a peer's certificate has failed.
+ * `is_stranger` is true if an authority from tls_files.strangers has signed it.
+ */
+void certificate_explain(
+    X509_STORE_CTX *, bool is_stranger, char why[TLS_REASON_MAX]);
+
+#endif

@@ -1,0 +1,171 @@
+/*
+ * wire.h - the constants of the protocol: status codes, errors, limits, and
+ * versions.
+ *
+ * Everything here is documented in raftrpc(5). raftd/host/message.h describes
+ * the messages between servers.
+ */
+#ifndef RAFTCTL_LIB_WIRE_WIRE_H
+#define RAFTCTL_LIB_WIRE_WIRE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/mp.h"
+
+/*
+ * Thresholds for reporting a problem.  `raftctl doctor`, the status page of
+ * `raftd --http` and the log use the same thresholds.
+ */
+#define WIRE_SLOW_MS 100  /* duration of a sync or of a round trip */
+#define WIRE_CERT_DAYS 14 /* remaining validity of a certificate */
+
+#define WIRE_PROTOCOL 1	    /* version of the client protocol */
+#define WIRE_PROTOCOL_MIN 1 /* oldest version that this build supports */
+/*
+ * When raftd's own processes connect to a server, they send this user name in
+ * the `hello` request.  This user has all rights.
+ */
+#define WIRE_SERVER "raftd"
+
+/* Hard limits; raftd can be configured with lower limits. */
+#define WIRE_KEY_LEN_MAX 4096
+#define WIRE_VALUE_LEN_MAX (64u * 1024 * 1024)
+#define WIRE_VALUE_LEN_DEFAULT (1024u * 1024)
+/* Extra space that a message needs for its envelope, key and options. */
+#define WIRE_OVERHEAD_MAX (64u * 1024)
+/* maximum number of records in a response to `list` */
+#define WIRE_LIST_LIMIT_MAX 1000
+/*
+ * A server stops adding records once a `list` response exceeds this length.
+ */
+#define WIRE_LIST_BYTES_MAX (1u << 20)
+/*
+ * Maximum length of a response.  Transactions have the longest responses.  In
+ * one transaction, the results for single keys can hold 64 MiB of values in
+ * total, and the last record of a range can add another 64 MiB.  The second
+ * term of the sum covers the keys and the remaining range records.
+ */
+#define WIRE_ANSWER_LEN_MAX \
+	(2 * (size_t)WIRE_VALUE_LEN_MAX + 16 * (size_t)WIRE_LIST_BYTES_MAX)
+
+/*
+ * The result of a request.  Each comment below starts with the name used in the
+ * protocol and in JSON, followed by raftctl's exit status.  Each result belongs
+ * to exactly one class: done, not applied (safe to retry), or unknown.
+ */
+enum wire_status {
+	WIRE_OK = 0,
+	WIRE_ABSENT,	/* ABSENT 1: no such key */
+	WIRE_CONDITION, /* CONDITION 1: a condition was false */
+	WIRE_UNKNOWN,	/* UNKNOWN 3: may or may not have been applied */
+	WIRE_SESSION,	/* SESSION 3: session expired, outcome unknown */
+	WIRE_USAGE,	/* USAGE 64: bad parameters */
+	WIRE_TOO_LARGE, /* TOO_LARGE 64: key, value or request too long */
+	WIRE_DATA,	/* DATA 65: malformed content */
+	WIRE_NO_LEADER, /* NO_LEADER 69: no known leader; not applied */
+	WIRE_NO_QUORUM, /* NO_QUORUM 69: the leader has no majority */
+	/* UNREACHABLE 69: no server responded; request not sent */
+	WIRE_UNREACHABLE,
+	WIRE_BUG,	/* BUG 70: internal error */
+	WIRE_BUSY,	/* BUSY 75: queue full, not applied */
+	WIRE_NOSPACE,	/* NOSPACE 75: disk full, not applied */
+	WIRE_STOPPING,	/* STOPPING 75: the server is stopping */
+	WIRE_COMPACTED, /* COMPACTED 75: the revision was compacted */
+	/* NOT_APPLIED 75: discarded before it reached any log */
+	WIRE_NOT_APPLIED,
+	/* PROTOCOL 76: invalid message, or unsupported version */
+	WIRE_PROTOCOL_ERROR,
+	WIRE_METHOD,  /* METHOD 76: no such method */
+	WIRE_DENIED,  /* DENIED 77: not allowed */
+	WIRE_TIMEOUT, /* TIMEOUT 124: a wait timed out */
+	WIRE_STATUS_COUNT
+};
+
+struct wire_status_info {
+	const char *name; /* such as "NO_LEADER" */
+	int exit;	  /* exit status of raftctl, such as 69 */
+	bool retry;	  /* not applied, so a retry is safe */
+};
+
+/*
+ * Return the information about a status, never NULL.  For an unknown status,
+ * return the information about WIRE_BUG.
+ */
+const struct wire_status_info *wire_status_info(enum wire_status);
+/* Return WIRE_BUG for an unknown name. */
+enum wire_status wire_status_by_name(struct mp_span name);
+
+/*
+ * A reason describes an error more precisely than its status, so that programs
+ * can handle specific cases.  Errors that servers store or exchange have only a
+ * status and a text.  The server that responds to the client derives the reason
+ * from the text with wire_reason_of().
+ */
+enum wire_reason {
+	WIRE_REASON_NONE,
+	/* REUSED: a different request already used this sequence number */
+	WIRE_REASON_REUSED,
+	WIRE_REASON_BEHIND, /* BEHIND: the new voter has not caught up */
+	/* UNSAFE: the change could leave no reachable majority */
+	WIRE_REASON_UNSAFE,
+	/* TURNED_AWAY: the server to be added refuses our connections */
+	WIRE_REASON_TURNED,
+	/* NOT_ADDED: the server cannot be added for another reason */
+	WIRE_REASON_NOT_ADDED,
+	WIRE_REASON_NO_MEMBER, /* NO_MEMBER: no such member */
+	WIRE_REASON_VOTES,     /* VOTES: the member is already a voter */
+	WIRE_REASON_UNKNOWN,   /* UNKNOWN_WORD: no such method or option */
+	WIRE_REASON_COUNT
+};
+
+/*
+ * An error.  wire_put_error() encodes it in the format that the client selected
+ * in its `hello` request.  One format is [0, "CODE: text"].  The other is a map
+ * with the keys "code", "message", "retry", "leader", "cause" and, if known,
+ * "reason".
+ */
+struct wire_error {
+	enum wire_status status;
+	char message[256];
+	char leader[128]; /* client address of the leader; "" if unknown */
+	/* The original cause, or "".  It is often the address of a server,
+	 * followed by the error that this server has sent. */
+	char cause[256 + 128];
+	enum wire_reason reason; /* set only by wire_read_error() */
+};
+
+/*
+ * Derive the reason from the text of the error.  This also works for errors of
+ * earlier releases, which send no reason, because all releases use the same
+ * texts.
+ */
+enum wire_reason wire_reason_of(const struct wire_error *);
+/*
+ * Return true if the error shows that the server runs an earlier release.  Such
+ * a server rejects methods, options or transaction keywords that were added
+ * later.
+ */
+bool wire_is_older(const char *method, const struct wire_error *);
+/* Return a name such as "REUSED", or NULL for NONE. */
+const char *wire_reason_name(enum wire_reason);
+/* Return NONE for an unknown name. */
+enum wire_reason wire_reason_by_name(struct mp_span name);
+
+void wire_put_error(struct mp_buf *, const struct wire_error *, bool as_map);
+/*
+ * Decode an error in either format of wire_put_error().  If neither format
+ * matches, the status is WIRE_BUG, and the message describes the bytes.
+ */
+void wire_read_error(struct mp_span raw, struct wire_error *);
+
+/*
+ * Combine an error's message and cause into one text for the user.  If one
+ * contains the other, write only the longer one.  Return `text`.
+ */
+#define WIRE_ERROR_TEXT_MAX 644
+const char *wire_error_text(
+    const struct wire_error *, char text[WIRE_ERROR_TEXT_MAX]);
+
+#endif
