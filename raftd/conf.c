@@ -21,7 +21,7 @@
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/net.h"
-#include "raftwal/wal.h"
+#include "raftwal/log/wal.h"
 
 /* Longest path of a Unix socket, without the NUL. */
 #define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)0)->sun_path) - 1)

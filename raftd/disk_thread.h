@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include <time.h>
 
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 
 struct event;
 struct event_base;

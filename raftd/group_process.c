@@ -17,9 +17,9 @@
 
 #include "raftd/fdpass.h"
 #include "raftd/log.h"
-#include "raftwal/disk.h"
-#include "raftwal/identity.h"
-#include "raftwal/registry_note.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/directory/registry_note.h"
+#include "raftwal/file/disk.h"
 
 #define LEFT_LEN_MAX 65536
 

@@ -11,8 +11,8 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/disk_thread.h"
-#include "raftwal/identity.h"
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/directory/identity.h"
 
 #define AGAIN_NS 200000000 /* delay before the second read of damaged data */
 #define SLICE_NS 50000000  /* longest pause; scrub_free() waits for its end */

@@ -8,7 +8,7 @@
  * reported only if a second read confirms it.
  *
  * In a stream group, the check also repairs archived segments.  It gets missing
- * entries from other members, see raftwal/rebuild_segment.h.
+ * entries from other members, see raftwal/repair/rebuild_segment.h.
  */
 #ifndef RAFTD_SCRUB_H
 #define RAFTD_SCRUB_H
@@ -17,8 +17,8 @@
 #include <stdint.h>
 
 #include "raftd/host/host.h"
-#include "raftwal/disk.h"
-#include "raftwal/rebuild_segment.h"
+#include "raftwal/file/disk.h"
+#include "raftwal/repair/rebuild_segment.h"
 
 struct event_base;
 struct scrub;

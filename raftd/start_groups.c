@@ -23,8 +23,8 @@
 #include "raftd/fdpass.h"
 #include "raftd/group_process.h"
 #include "raftd/log.h"
-#include "raftwal/owner.h"
-#include "raftwal/registry_note.h"
+#include "raftwal/directory/registry_note.h"
+#include "raftwal/file/owner.h"
 
 #define ARGUMENTS_MAX 4096
 /*

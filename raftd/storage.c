@@ -19,7 +19,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/thread.h"
 #include "raftd/disk_thread.h"
-#include "raftwal/archive_view.h"
+#include "raftwal/archive/archive_view.h"
 
 /*
  * While the log grows, the used and the free space are measured repeatedly.

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftwal/archive_view.h"
+#include "raftwal/archive/archive_view.h"
 
 /* A file is renamed to this name, and then deleted in steps. */
 #define DELETING ARCHIVE_VIEW_DIR "/leaving"

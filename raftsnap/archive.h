@@ -4,7 +4,7 @@
  *
  * Segments that the log no longer needs go to archive/wal.  Superseded
  * snapshots go to archive/snap.  To read the archive, use
- * raftwal/archive_view.h.
+ * raftwal/archive/archive_view.h.
  *
  * Files are moved, not copied, so the archive costs only disk space.  If the
  * disk is full, archived files are deleted before any other files, starting
@@ -27,7 +27,7 @@
 #include <stdint.h>
 
 #include "raftsnap/snapshot.h"
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 
 struct archive {
 	struct disk disk; /* the data directory */

@@ -26,7 +26,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 
 #define SNAP_FORMAT 2 /* newest known format */
 #define SNAP_ID_LEN 16

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftwal/bytes.h"
-#include "raftwal/crc32c.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
 
 static const uint8_t header_magic[8] = {'r', 'a', 'f', 't', 's', 'n', 'p', '1'};
 static const uint8_t footer_magic[8] = {'r', 'a', 'f', 't', 'e', 'n', 'd', '1'};

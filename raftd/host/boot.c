@@ -16,8 +16,8 @@
 #include "raftd/host/requests/log_scans.h"
 #include "raftd/host/requests/method.h"
 #include "raftd/host/requests/watchers.h"
-#include "raftwal/bytes.h"
-#include "raftwal/recover.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/repair/recover.h"
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 

@@ -33,9 +33,9 @@
 #include "raftd/host/blob.h"
 #include "raftd/host/disk/job.h"
 #include "raftd/host/requests/reply.h"
-#include "raftwal/disk.h"
-#include "raftwal/identity.h"
-#include "raftwal/rebuild_segment.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/file/disk.h"
+#include "raftwal/repair/rebuild_segment.h"
 
 #define HOST_GROUP_DEFAULT 1
 #define HOST_MEMBERS_MAX 16

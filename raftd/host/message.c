@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "raftd/host/message_checksum.h"
-#include "raftwal/membership.h"
-#include "raftwal/record.h"
+#include "raftwal/directory/membership.h"
+#include "raftwal/log/record.h"
 
 static void
 put_bin_header(struct mp_buf *b, size_t len)

@@ -22,9 +22,9 @@
  *	"answer"				a value of time_report.h
  *
  * `records` is a MessagePack bin with consecutive, complete, sealed records
- * (raftwal/record.h).  These are the same bytes that the leader wrote to its
- * own log.  The receiver reads the terms and configurations from these records.
- * The handshake of the link identifies the sender and the receiver.
+ * (raftwal/log/record.h).  These are the same bytes that the leader wrote to
+ * its own log.  The receiver reads the terms and configurations from these
+ * records.  The handshake of the link identifies the sender and the receiver.
  *
  * The functions that decode a message also check it.  A decoded message has
  * contiguous indexes, terms that do not decrease, valid checksums, and counts

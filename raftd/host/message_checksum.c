@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "raftwal/crc32c.h"
+#include "raftwal/file/crc32c.h"
 
 #define SUM_LEN 5 /* a uint32, always encoded in full width */
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftd/kafka/kafka_types.h"
-#include "raftwal/crc32c.h"
+#include "raftwal/file/crc32c.h"
 
 #define FORMAT 2
 #define LENGTH_FROM 12 /* the length field counts from this byte */

@@ -20,8 +20,8 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/identity.h"
-#include "raftwal/owner.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/file/owner.h"
 
 #define GROUPS "groups"
 

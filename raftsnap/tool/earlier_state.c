@@ -12,9 +12,9 @@
 #include "raftctl/lib/base/units.h"
 #include "raftd/fsm/kv.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/archive_view.h"
-#include "raftwal/identity.h"
-#include "raftwal/scan.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/log/scan.h"
 
 #define SNAPSHOTS_MAX 4096 /* maximum number of snapshots per group */
 #define MINUTE 60

@@ -1,7 +1,7 @@
 /*
  * earlier_state.h - reconstruct the state of a server at an earlier moment:
  * load the newest snapshot before that moment, and replay the log from there
- * (raftwal/archive_view.h).
+ * (raftwal/archive/archive_view.h).
  */
 #ifndef RAFTSNAP_TOOL_EARLIER_STATE_H
 #define RAFTSNAP_TOOL_EARLIER_STATE_H
@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 
 enum earlier_state_kind {
 	MOMENT_NOW,   /* the current state */

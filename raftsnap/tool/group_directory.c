@@ -8,7 +8,7 @@
 
 #include "raftctl/lib/base/units.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/registry_note.h"
+#include "raftwal/directory/registry_note.h"
 
 /* Return true if `dir` is the directory of the group called `name`. */
 static bool

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/wal.h"
+#include "raftwal/log/wal.h"
 
 #define GROUP_DEFAULT 1 /* group to assume if a directory has no data */
 #define LISTINGS_MAX 10 /* attempts to find a snapshot that still exists */

@@ -14,7 +14,7 @@
 #include "raftctl/lib/client/endpoint.h"
 #include "raftd/fsm/restored_cluster.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/membership.h"
+#include "raftwal/directory/membership.h"
 
 #define ADDRESS_MAX 127
 

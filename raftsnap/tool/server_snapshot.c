@@ -15,7 +15,7 @@
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/crc32c.h"
+#include "raftwal/file/crc32c.h"
 
 #define HASH_LEN 32
 #define SNAPSHOT_MS 60000 /* time limit for writing a snapshot */

@@ -16,8 +16,8 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
-#include "raftwal/compact.h"
-#include "raftwal/identity.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/repair/compact.h"
 #include "raftwal/tool/remote.h"
 #include "raftwal/tool/waltool.h"
 

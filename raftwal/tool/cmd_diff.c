@@ -13,7 +13,7 @@
 #include <sysexits.h>
 
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftwal/directory_info.h"
+#include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/waltool.h"
 
 #define READ_LEN (1u << 20)

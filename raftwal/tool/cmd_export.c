@@ -17,7 +17,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 
-#include "raftwal/directory_info.h"
+#include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/waltool.h"
 
 /*

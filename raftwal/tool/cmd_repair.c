@@ -10,8 +10,8 @@
 #include <sysexits.h>
 
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftwal/identity.h"
-#include "raftwal/repair.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/repair/repair.h"
 #include "raftwal/tool/offline.h"
 #include "raftwal/tool/remote.h"
 #include "raftwal/tool/waltool.h"

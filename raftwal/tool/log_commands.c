@@ -14,9 +14,9 @@
 #include "raftctl/lib/base/errtext.h"
 
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftwal/directory_info.h"
-#include "raftwal/log_groups.h"
-#include "raftwal/scan.h"
+#include "raftwal/log/log_groups.h"
+#include "raftwal/log/scan.h"
+#include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/waltool.h"
 
 /* The exit statuses of fsck(8). */

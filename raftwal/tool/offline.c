@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftwal/archive_view.h"
-#include "raftwal/directory_info.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/waltool.h"
 
 #define READ_LEN (1u << 20)

@@ -5,7 +5,7 @@
 #define RAFTWAL_TOOL_OFFLINE_H
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftwal/repair.h"
+#include "raftwal/repair/repair.h"
 
 struct offline;
 

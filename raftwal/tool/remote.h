@@ -6,7 +6,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftwal/repair.h"
+#include "raftwal/repair/repair.h"
 
 #define REMOTE_TIMEOUT_MS 10000
 

@@ -11,8 +11,8 @@
 
 #include "raftctl/lib/wire/mp.h"
 
-#include "raftwal/bytes.h"
-#include "raftwal/directory_info.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/repair/directory_info.h"
 
 #define JSON_INT_MAX (UINT64_C(1) << 53) /* largest exact integer in jq */
 /* Maximum number of characters of a key or value in one-line output. */

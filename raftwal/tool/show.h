@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/wire/mp.h"
-#include "raftwal/wal.h"
+#include "raftwal/log/wal.h"
 
 enum show_encoding {
 	SHOW_AUTO, /* UTF-8 unchanged, other bytes as base64 */

@@ -19,9 +19,9 @@
 #include "raftctl/lib/program/options.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/version.h"
-#include "raftwal/archive_view.h"
-#include "raftwal/identity.h"
-#include "raftwal/owner.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/file/owner.h"
 
 #define TAIL_COUNT 10
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 #include "raftwal/tool/show.h"
 
 enum tool_output { OUTPUT_TEXT, OUTPUT_JSON, OUTPUT_RAW, OUTPUT_FIELDS };

@@ -14,8 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftwal/crc32c.h"
-#include "raftwal/wal.h"
+#include "raftwal/file/crc32c.h"
+#include "raftwal/log/wal.h"
 
 #define SYNCS 300
 #define REPLAY_ENTRIES 1000000u

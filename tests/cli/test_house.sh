@@ -9,7 +9,7 @@ copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format Makefile tests/lint \
     tests/cli/help tests/layers.txt raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
-    raftwal/crc32c.h)
+    raftwal/file/crc32c.h)
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
 # planted NAME PATTERN FILE TEXT: append TEXT to FILE and expect lint to report
@@ -62,8 +62,8 @@ long_help "option help of two lines" 'second line' \
 planted "a banned function" banned $file \
     "${head}\nint\nf(char *p)\n{\n\treturn atoi(p);\n}\n"
 planted "an include that layers.txt forbids" \
-    'raftctl may not include raftwal/crc32c.h' $file \
-    "$head#include \"raftwal/crc32c.h\"\n"
+    'raftctl may not include raftwal/file/crc32c.h' $file \
+    "$head#include \"raftwal/file/crc32c.h\"\n"
 planted "an include without its directory" 'without its folder' $file \
     "$head#include \"mp.h\"\n"
 planted "a library that the directory may not include" \

@@ -9,9 +9,9 @@
 #include <inttypes.h>
 
 #include "raftctl/lib/wire/mp.h"
-#include "raftwal/bytes.h"
-#include "raftwal/compact.h"
-#include "raftwal/directory_info.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/repair/compact.h"
+#include "raftwal/repair/directory_info.h"
 #include "tests/crash/memdisk.h"
 
 #define LAST 400

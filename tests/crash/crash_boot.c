@@ -16,7 +16,7 @@
 #include <inttypes.h>
 
 #include "raftsnap/snapshot.h"
-#include "raftwal/directory_info.h"
+#include "raftwal/repair/directory_info.h"
 #include "tests/crash/memserver.h"
 
 #define KEYS 20

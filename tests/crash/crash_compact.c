@@ -17,9 +17,9 @@
 #include <inttypes.h>
 
 #include "raftsnap/archive.h"
-#include "raftwal/archive_view.h"
-#include "raftwal/bytes.h"
-#include "raftwal/wal.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/log/wal.h"
 #include "tests/crash/memdisk.h"
 
 #define STEPS 60

@@ -7,7 +7,7 @@
  */
 #include <inttypes.h>
 
-#include "raftwal/identity.h"
+#include "raftwal/directory/identity.h"
 #include "tests/crash/memdisk.h"
 
 #define UPDATES 12

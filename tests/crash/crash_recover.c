@@ -12,9 +12,9 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftsnap/archive.h"
-#include "raftwal/bytes.h"
-#include "raftwal/directory_info.h"
-#include "raftwal/recover.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/repair/directory_info.h"
+#include "raftwal/repair/recover.h"
 #include "tests/crash/memserver.h"
 
 #define LAST 40

@@ -8,7 +8,7 @@
  */
 #include <inttypes.h>
 
-#include "raftwal/scan.h"
+#include "raftwal/log/scan.h"
 #include "tests/crash/memserver.h"
 
 #define KEYS_MAX 100

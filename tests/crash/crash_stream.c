@@ -12,7 +12,7 @@
  */
 #include <inttypes.h>
 
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/stream_log.h"
 #include "tests/crash/memserver.h"
 
 #define ROUNDS 3

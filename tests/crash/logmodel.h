@@ -5,8 +5,8 @@
 #ifndef TESTS_CRASH_LOGMODEL_H
 #define TESTS_CRASH_LOGMODEL_H
 
-#include "raftwal/bytes.h"
-#include "raftwal/wal.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/log/wal.h"
 #include "tests/crash/memdisk.h"
 
 #define MODEL_GROUPS 3

@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 #include "tests/common/random.h"
 
 #define MEM_FILES_MAX 512

@@ -12,7 +12,7 @@
  */
 #include <inttypes.h>
 
-#include "raftwal/repair.h"
+#include "raftwal/repair/repair.h"
 #include "tests/crash/logmodel.h"
 
 #define BATCHES 14

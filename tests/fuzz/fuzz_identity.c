@@ -4,9 +4,9 @@
  *
  * If an identity is valid, it can be written and read again.
  */
-#include "raftwal/bytes.h"
-#include "raftwal/crc32c.h"
-#include "raftwal/identity.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/crash/memdisk.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);

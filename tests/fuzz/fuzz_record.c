@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftwal/bytes.h"
-#include "raftwal/crc32c.h"
-#include "raftwal/record.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
+#include "raftwal/log/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftwal/directory_info.h"
-#include "raftwal/recover.h"
+#include "raftwal/repair/directory_info.h"
+#include "raftwal/repair/recover.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

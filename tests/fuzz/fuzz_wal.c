@@ -11,9 +11,9 @@
  */
 #include <inttypes.h>
 
-#include "raftwal/crc32c.h"
-#include "raftwal/repair.h"
-#include "raftwal/segment_format.h"
+#include "raftwal/file/crc32c.h"
+#include "raftwal/log/segment_format.h"
+#include "raftwal/repair/repair.h"
 #include "tests/crash/logmodel.h"
 
 #define SIZE_MAX_FUZZED (64u * 1024)

@@ -9,9 +9,9 @@
 
 #include "raftd/fsm/kv.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/archive_view.h"
-#include "raftwal/bytes.h"
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/file/bytes.h"
 #include "tests/sim/check_state.h"
 
 #define STATES_PER_SERVER 3 /* states per server */

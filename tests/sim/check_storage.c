@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftwal/record.h"
+#include "raftwal/log/record.h"
 #include "tests/sim/check_state.h"
 #include "tests/sim/stream_clients.h"
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "raftd/host/host_internal.h"
-#include "raftwal/scan.h"
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/log/scan.h"
 #include "tests/sim/check_archives.h"
 #include "tests/sim/sim_scrub.h"
 

@@ -28,7 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 #include "tests/sim/prng.h"
 
 #define SIMDISK_SECTOR 512

@@ -13,7 +13,7 @@
 #include "raftsnap/archive.h"
 #include "raftsnap/snapshot.h"
 #include "raftsnap/tool/earlier_state.h"
-#include "raftwal/archive_view.h"
+#include "raftwal/archive/archive_view.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

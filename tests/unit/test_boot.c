@@ -10,9 +10,9 @@
 
 #include "raftd/host/message.h"
 #include "raftsnap/snapshot.h"
-#include "raftwal/identity.h"
-#include "raftwal/record.h"
-#include "raftwal/repair.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/log/record.h"
+#include "raftwal/repair/repair.h"
 #include "tests/crash/memserver.h"
 
 static struct memdisk *mem;

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "raftwal/crc32c.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 
 /* RFC 3720, appendix B.4. */

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/errtext.h"
-#include "raftwal/disk.h"
+#include "raftwal/file/disk.h"
 #include "tests/common/suite.h"
 
 static char dir[64];

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftwal/entry_positions.h"
+#include "raftwal/log/entry_positions.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

@@ -11,10 +11,10 @@
 
 #include "raftd/fsm/kv.h"
 #include "raftsnap/snapshot.h"
-#include "raftwal/bytes.h"
-#include "raftwal/crc32c.h"
-#include "raftwal/directory_info.h"
-#include "raftwal/recover.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
+#include "raftwal/repair/directory_info.h"
+#include "raftwal/repair/recover.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftwal/bytes.h"
-#include "raftwal/crc32c.h"
-#include "raftwal/identity.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 
 static char dir[64];

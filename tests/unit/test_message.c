@@ -7,7 +7,7 @@
 
 #include "raftd/host/message.h"
 #include "raftd/host/message_checksum.h"
-#include "raftwal/record.h"
+#include "raftwal/log/record.h"
 #include "tests/common/suite.h"
 
 static int

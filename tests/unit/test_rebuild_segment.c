@@ -12,10 +12,10 @@
 #include <string.h>
 
 #include "raftsnap/archive.h"
-#include "raftwal/archive_view.h"
-#include "raftwal/identity.h"
-#include "raftwal/rebuild_segment.h"
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/repair/rebuild_segment.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

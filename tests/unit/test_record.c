@@ -6,8 +6,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "raftwal/crc32c.h"
-#include "raftwal/record.h"
+#include "raftwal/file/crc32c.h"
+#include "raftwal/log/record.h"
 #include "tests/common/suite.h"
 
 static size_t

@@ -8,7 +8,7 @@
 
 #include "raftd/kafka/kafka_types.h"
 #include "raftd/kafka/record_batch.h"
-#include "raftwal/crc32c.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 
 static struct mp_buf b;

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "raftsnap/snapshot.h"
-#include "raftwal/bytes.h"
-#include "raftwal/crc32c.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 

@@ -12,7 +12,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftsnap/tool/snaptool.h"
-#include "raftwal/identity.h"
+#include "raftwal/directory/identity.h"
 #include "tests/common/suite.h"
 
 #define ARGS_MAX 16

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "raftsnap/archive.h"
-#include "raftwal/scan.h"
-#include "raftwal/segment_format.h"
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/log/scan.h"
+#include "raftwal/log/segment_format.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

@@ -8,9 +8,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftwal/crc32c.h"
-#include "raftwal/log_groups.h"
-#include "raftwal/segment_format.h"
+#include "raftwal/file/crc32c.h"
+#include "raftwal/log/log_groups.h"
+#include "raftwal/log/segment_format.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

@@ -9,7 +9,7 @@
  * therefore writes a copy of the record ahead of the blocked writes.
  */
 #include "raftd/host/disk/retain_log.h"
-#include "raftwal/bytes.h"
+#include "raftwal/file/bytes.h"
 
 /*
  * Return the lowest entry index in the job, or `first` if that is lower.

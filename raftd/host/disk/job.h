@@ -22,8 +22,8 @@
 #include "raftd/host/blob.h"
 #include "raftsnap/archive.h"
 #include "raftsnap/snapshot.h"
-#include "raftwal/stream_log.h"
-#include "raftwal/wal.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/log/wal.h"
 
 #define JOB_JOBS_MAX 64		  /* queued jobs */
 #define JOB_BYTES_MAX (64u << 20) /* queued bytes, soft limit */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "raftd/host/disk/retain_log.h"
-#include "raftwal/bytes.h"
+#include "raftwal/file/bytes.h"
 
 void
 records_put(struct host *h, struct record *r)

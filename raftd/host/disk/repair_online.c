@@ -13,15 +13,15 @@
  * segment.
  *
  * In a stream group, the server archives a damaged segment as usual, and then
- * repairs it with data from other members (raftwal/rebuild_segment.h).  Damage
- * found at startup needs this repair, too, because a leader resends only the
- * entries that the state machine lacks, not the whole segment.
+ * repairs it with data from other members (raftwal/repair/rebuild_segment.h).
+ * Damage found at startup needs this repair, too, because a leader resends only
+ * the entries that the state machine lacks, not the whole segment.
  */
 #include <string.h>
 
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/disk/retain_log.h"
-#include "raftwal/archive_view.h"
+#include "raftwal/archive/archive_view.h"
 
 #define RETRY_NS UINT64_C(5000000000) /* time between two attempts */
 

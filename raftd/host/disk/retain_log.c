@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftwal/stream_log.h"
+#include "raftwal/archive/stream_log.h"
 
 /* ---- start ------------------------------------------------------------- */
 

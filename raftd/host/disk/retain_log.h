@@ -9,7 +9,8 @@
  * base is 0 or the last index of an old snapshot.  Followers that lag can get
  * all entries after the base.  At startup, the server reads only the directory
  * wal/, which contains the entries after h->log_from.  That index is the end of
- * a recent snapshot.  Older segments are in the archive (raftwal/stream_log.h).
+ * a recent snapshot.  Older segments are in the archive
+ * (raftwal/archive/stream_log.h).
  *
  * The base advances to a later snapshot when the state machine needs no entry
  * before that snapshot.  Snapshots of a stream group are small, so the server

@@ -22,7 +22,7 @@
 #include <string.h>
 
 #include "raftd/host/disk/retain_log.h"
-#include "raftwal/bytes.h"
+#include "raftwal/file/bytes.h"
 
 static int
 load_state(struct host *h, const struct snap_file *f, struct errtext *et)

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftd/host/snapshots/snapshots.h"
-#include "raftwal/crc32c.h"
+#include "raftwal/file/crc32c.h"
 
 static void
 put_id(struct mp_buf *b, const char *key, const uint8_t *id)

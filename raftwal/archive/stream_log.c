@@ -1,0 +1,614 @@
+/*
+ * stream_log.c - read entries of a stream group, including old entries that the
+ * server does not read at startup.
+ */
+#include "raftwal/archive/stream_log.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/file/bytes.h"
+#include "raftwal/log/scan.h"
+#include "raftwal/log/segment_format.h"
+
+#define WINDOW_LEN (1u << 20) /* bytes per read */
+/* number of recent reads whose end position is cached */
+#define PLACES 64
+/* Maximum number of later segments to search for an intact copy of an entry. */
+#define AGAIN_MAX 64
+
+struct kept_segment {
+	uint64_t number;
+	uint64_t first; /* index of the first entry; 0: unknown or none */
+	bool empty;	/* the segment contains no entry */
+};
+
+/*
+ * A position at which a read can continue: entry `index` is in this batch or a
+ * later one.
+ */
+struct place {
+	uint64_t index, number, offset;
+};
+
+struct stream_log {
+	struct archive_view archive;
+	struct disk disk; /* result of archive_view_disk() */
+	uint32_t group;
+	struct kept_segment *segment; /* in ascending order */
+	size_t count, cap;
+	struct place place[PLACES];
+	unsigned place_next;
+	/* the open segment */
+	struct disk_file *file;
+	uint64_t number, nonce, size;
+	uint8_t *buf;
+	size_t buf_cap, buf_len;
+	uint64_t buf_offset;
+};
+
+/* ---- segments ---------------------------------------------------------- */
+
+static int
+add_name(void *arg, const char *name)
+{
+	struct stream_log *k = arg;
+	struct kept_segment *more;
+	uint64_t number;
+	size_t cap;
+
+	if (!segment_name_parse(name, &number))
+		return 0;
+	if (k->count == k->cap) {
+		cap = k->cap == 0 ? 64 : k->cap * 2;
+		more = reallocarray(k->segment, cap, sizeof(*more));
+		if (more == NULL)
+			return -ENOMEM;
+		k->segment = more;
+		k->cap = cap;
+	}
+	k->segment[k->count++] = (struct kept_segment){.number = number};
+	return 0;
+}
+
+/* List all segments.  Keep the cached data for segments that still exist. */
+static int
+list_segments(struct stream_log *k)
+{
+	struct kept_segment *before = k->segment;
+	size_t count = k->count, at = 0;
+	int error;
+
+	k->segment = NULL;
+	k->count = k->cap = 0;
+	error = k->disk.ops->list(k->disk.ctx, "wal", add_name, k);
+	for (size_t i = 0; i < k->count; i++) {
+		while (at < count && before[at].number < k->segment[i].number)
+			at++;
+		if (at < count && before[at].number == k->segment[i].number &&
+		    !before[at].empty)
+			k->segment[i] = before[at];
+	}
+	free(before);
+	return error == -ENOENT ? 0 : error;
+}
+
+static void
+close_segment(struct stream_log *k)
+{
+	if (k->file != NULL)
+		k->disk.ops->close(k->disk.ctx, k->file);
+	k->file = NULL;
+	k->number = 0;
+	k->buf_len = 0;
+}
+
+/*
+ * Read len bytes at `offset`.  *got is less than len only at the end of the
+ * file.
+ */
+static int
+read_window(struct stream_log *k, uint64_t offset, size_t len, uint8_t **out,
+    size_t *got)
+{
+	size_t want = len < WINDOW_LEN ? WINDOW_LEN : len;
+	uint8_t *more;
+	int64_t n;
+
+	if (offset < k->buf_offset ||
+	    offset + len > k->buf_offset + k->buf_len) {
+		k->buf_len = 0;
+		if (want > k->buf_cap) {
+			more = realloc(k->buf, want);
+			if (more == NULL)
+				return -ENOMEM;
+			k->buf = more;
+			k->buf_cap = want;
+		}
+		n = k->disk.ops->read(
+		    k->disk.ctx, k->file, k->buf, want, offset);
+		if (n < 0)
+			return n == -EIO ? -EBADMSG : (int)n;
+		k->buf_offset = offset;
+		k->buf_len = (size_t)n;
+	}
+	*out = k->buf + (offset - k->buf_offset);
+	*got = k->buf_len - (size_t)(offset - k->buf_offset);
+	return 0;
+}
+
+/*
+ * Read the segment's nonce from its first batch, because the segment header is
+ * damaged.
+ */
+static int
+nonce_of_batch(struct stream_log *k)
+{
+	uint8_t *p;
+	size_t got;
+	int error = read_window(k, SEGMENT_HEADER_LEN, BLOCK, &p, &got);
+
+	if (error < 0)
+		return error;
+	if (got < BLOCK || !head_sector_ok(p))
+		return -EBADMSG;
+	k->nonce = get_le64(p + 8);
+	return 0;
+}
+
+static int
+open_segment(struct stream_log *k, uint64_t number)
+{
+	char path[SEGMENT_PATH_LEN];
+	struct segment_header h;
+	unsigned copies;
+	uint8_t *p;
+	size_t got;
+	int error;
+
+	if (k->number == number) {
+		/* Empty the buffer, because the file may have grown. */
+		k->buf_len = 0;
+		return 0;
+	}
+	close_segment(k);
+	segment_path(number, path);
+	error = k->disk.ops->open(k->disk.ctx, path, DISK_READ, &k->file);
+	if (error < 0) {
+		k->file = NULL;
+		return error;
+	}
+	k->number = number;
+	error = k->disk.ops->size(k->disk.ctx, k->file, &k->size);
+	if (error == 0)
+		error = read_window(k, 0, SEGMENT_HEADER_LEN, &p, &got);
+	if (error == 0 && got < SEGMENT_HEADER_LEN)
+		error = -EBADMSG;
+	if (error == 0)
+		error = segment_header_read(p, &h, &copies);
+	if (error == 0)
+		k->nonce = h.nonce;
+	else if (error == -EBADMSG)
+		error = nonce_of_batch(k);
+	if (error < 0)
+		close_segment(k);
+	return error;
+}
+
+/*
+ * Read the whole batch at `offset`.  Return 1 on success, or 0 if no batch
+ * begins there.
+ */
+static int
+batch_at(
+    struct stream_log *k, uint64_t offset, struct batch_head *h, uint8_t **p)
+{
+	uint64_t len;
+	size_t got;
+	int error;
+
+	if (offset + BLOCK > k->size)
+		return 0;
+	error = read_window(k, offset, BLOCK, p, &got);
+	if (error < 0)
+		return error;
+	if (got < BLOCK || !batch_head_read(*p, k->nonce, h))
+		return 0;
+	len = batch_len(h->sectors, h->records_len);
+	if (len > k->size - offset)
+		return 0;
+	error = read_window(k, offset, (size_t)len, p, &got);
+	return error < 0 ? error : got >= len;
+}
+
+/*
+ * Find the next batch at or after an offset, and skip damaged blocks.  Zeroes
+ * mark the end of the segment.
+ */
+static int
+next_batch(
+    struct stream_log *k, uint64_t *offset, struct batch_head *h, uint8_t **p)
+{
+	size_t got;
+	int error;
+
+	while ((error = batch_at(k, *offset, h, p)) == 0 &&
+	       *offset + BLOCK <= k->size) {
+		error = read_window(k, *offset, BLOCK, p, &got);
+		if (error < 0 || got < BLOCK || sector_is_zero(*p))
+			return error;
+		*offset += BLOCK;
+	}
+	return error;
+}
+
+/*
+ * Read the fields of a record without checking its checksum.  Return the size
+ * of the record, or 0 if its length is invalid.
+ */
+static size_t
+peek_record(const uint8_t *p, size_t left, struct record *r)
+{
+	if (left < RECORD_HEADER_LEN)
+		return 0;
+	r->len = get_le32(p + 4);
+	if (r->len > RECORD_PAYLOAD_MAX || record_size(r->len) > left)
+		return 0;
+	r->group = get_le32(p + 8);
+	r->kind = (enum record_kind)p[12];
+	r->index = get_le64(p + 16);
+	r->term = get_le64(p + 24);
+	return record_size(r->len);
+}
+
+static bool
+is_entry(const struct stream_log *k, const struct record *r)
+{
+	return record_is_entry(r->kind) && r->group == k->group;
+}
+
+/* Find the first entry of a segment, and set s->first or s->empty. */
+static int
+find_first_entry(struct stream_log *k, struct kept_segment *s)
+{
+	uint64_t offset = SEGMENT_HEADER_LEN;
+	struct batch_head h;
+	struct record r;
+	uint8_t *p;
+	int error;
+
+	if (s->first != 0 || s->empty)
+		return 0;
+	error = open_segment(k, s->number);
+	/* Treat an unreadable segment like one without entries. */
+	s->empty = error == -EBADMSG;
+	if (error < 0)
+		return s->empty ? 0 : error;
+	while ((error = next_batch(k, &offset, &h, &p)) > 0) {
+		size_t at = 0, size;
+
+		p += (size_t)h.sectors * SECTOR;
+		for (uint32_t i = 0; i < h.count; i++, at += size) {
+			size = peek_record(p + at, h.records_len - at, &r);
+			if (size == 0)
+				break;
+			if (is_entry(k, &r) &&
+			    record_read(p + at, size, &r) == size) {
+				s->first = r.index;
+				return 0;
+			}
+		}
+		offset += batch_len(h.sectors, h.records_len);
+	}
+	s->empty = error == 0;
+	return error;
+}
+
+/*
+ * Use a binary search to find the last segment whose first entry has an index
+ * <= `index`.  All valid entries at or above `index` are in that segment or in
+ * later ones; archive_view.c explains why.
+ */
+static int
+find_segment(struct stream_log *k, uint64_t index, size_t *found)
+{
+	size_t low = 0, high = k->count;
+	int error = 0;
+
+	while (high - low > 1 && error == 0) {
+		size_t mid = low + (high - low) / 2, look = mid;
+
+		/* A segment without entries has no index to compare.  Use the
+		 * nearest earlier segment with entries. */
+		while ((error = find_first_entry(k, &k->segment[look])) == 0 &&
+		       k->segment[look].empty && look > low + 1)
+			look--;
+		if (error == 0 && !k->segment[look].empty &&
+		    k->segment[look].first <= index)
+			low = look;
+		else
+			high = look;
+	}
+	*found = low;
+	return error;
+}
+
+/* ---- reading ----------------------------------------------------------- */
+
+struct reading {
+	uint64_t next, to, term;
+	uint8_t *buf;
+	size_t cap, len;
+	size_t wanted; /* size of the first entry if it does not fit */
+	bool full;
+	bool again; /* the first entry is damaged; search for another copy */
+};
+
+/*
+ * Copy the requested entries from a batch to rd->buf.  Return -EBADMSG if the
+ * next expected entry is damaged.  The entry also counts as damaged if a later
+ * entry of the same term appears first.
+ */
+static int
+copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
+    const struct batch_head *h)
+{
+	struct record r;
+	size_t at = 0, size;
+
+	p += (size_t)h->sectors * SECTOR;
+	for (uint32_t i = 0; i < h->count && rd->next <= rd->to;
+	     i++, at += size) {
+		bool seeks = rd->again && rd->len == 0;
+
+		size = peek_record(p + at, h->records_len - at, &r);
+		if (size == 0)
+			return 0;
+		if (!is_entry(k, &r) || r.index < rd->next ||
+		    r.term != rd->term)
+			continue;
+		if (r.index > rd->next) {
+			if (!seeks && record_read(p + at, size, &r) == size)
+				return -EBADMSG;
+			continue;
+		}
+		if (size > rd->cap - rd->len) {
+			rd->wanted = rd->len == 0 ? size : 0;
+			rd->full = true;
+			return 0;
+		}
+		if (record_read(p + at, size, &r) != size) {
+			if (seeks)
+				continue;
+			return -EBADMSG;
+		}
+		memcpy(rd->buf + rd->len, p + at, size);
+		rd->len += size;
+		rd->next++;
+	}
+	return 0;
+}
+
+/*
+ * Find the position at which to start reading entry `index`: either the
+ * position where an earlier read ended, or the start of a segment.
+ */
+static int
+find_start(struct stream_log *k, uint64_t index, size_t *i, uint64_t *offset)
+{
+	*offset = SEGMENT_HEADER_LEN;
+	for (unsigned n = 0; n < PLACES; n++) {
+		const struct place *p = &k->place[n];
+
+		if (p->index != index || p->number == 0)
+			continue;
+		for (*i = 0; *i < k->count; (*i)++)
+			if (k->segment[*i].number == p->number) {
+				*offset = p->offset;
+				return 0;
+			}
+	}
+	return find_segment(k, index, i);
+}
+
+static void
+store_place(
+    struct stream_log *k, uint64_t index, uint64_t number, uint64_t offset)
+{
+	unsigned n = 0;
+
+	while (n < PLACES && k->place[n].index != index)
+		n++;
+	if (n == PLACES)
+		n = k->place_next++ % PLACES;
+	k->place[n] = (struct place){index, number, offset};
+}
+
+/*
+ * Read entries, beginning at `offset` in segment i.  Stop when all entries are
+ * read, the buffer is full, or segment `end` is reached.
+ */
+static int
+read_segments(struct stream_log *k, struct reading *rd, size_t i, size_t end,
+    uint64_t offset)
+{
+	uint64_t passed = 0, first = rd->next;
+	struct batch_head h;
+	uint8_t *p;
+	int error = 0;
+
+	for (; i < end; i++, offset = SEGMENT_HEADER_LEN) {
+		error = open_segment(k, k->segment[i].number);
+		if (error == -EBADMSG) {
+			error = 0;
+			continue;
+		}
+		while (error == 0 &&
+		       (error = next_batch(k, &offset, &h, &p)) > 0) {
+			error = copy_entries(k, rd, p, &h);
+			if (error < 0)
+				return error;
+			if (rd->full || rd->next > rd->to) {
+				store_place(k, rd->next, k->number, offset);
+				return 0;
+			}
+			offset += batch_len(h.sectors, h.records_len);
+			passed += batch_len(h.sectors, h.records_len);
+			if (passed > STREAM_LOG_SEEK_MAX)
+				return rd->next > first ? 0 : -ENOENT;
+		}
+		if (error < 0)
+			return error;
+	}
+	return rd->next > first ? 0 : -ENOENT;
+}
+
+/*
+ * Search for another copy of a damaged entry.  If the damage occurred before
+ * the segment was archived, a leader has resent the lost entries.  The new copy
+ * is later in the same segment, or in a later one.
+ */
+static int
+read_again(struct stream_log *k, struct reading *rd, size_t i)
+{
+	size_t found = i;
+	int error;
+
+	rd->again = true;
+	error = read_segments(k, rd, i, i + 1, SEGMENT_HEADER_LEN);
+	if (error != -ENOENT || rd->full)
+		return error;
+	error = 0;
+	for (size_t n = i + 1; n < k->count && n <= i + AGAIN_MAX && error == 0;
+	     n++) {
+		error = find_first_entry(k, &k->segment[n]);
+		if (error == 0 && !k->segment[n].empty &&
+		    k->segment[n].first <= rd->next)
+			found = n;
+	}
+	if (error < 0 || found == i)
+		return error < 0 ? error : -EBADMSG;
+	return read_segments(k, rd, found, k->count, SEGMENT_HEADER_LEN);
+}
+
+int
+stream_log_read(struct stream_log *k, uint64_t from, uint64_t to, uint64_t term,
+    uint8_t *buf, size_t cap, size_t *len, uint64_t *last)
+{
+	struct reading rd = {
+	    .next = from, .to = to, .term = term, .buf = buf, .cap = cap};
+	uint64_t offset;
+	size_t i;
+	int error = -ENOENT;
+
+	/*
+	 * The server may move and create segments during a read.  If an entry
+	 * is not found, the second attempt lists the segments again.  The third
+	 * attempt also discards all cached data about the segments, because
+	 * some segments may have been rebuilt; see rebuild_segment.h.
+	 */
+	for (int tries = 0; tries < 3 && rd.next == from &&
+			    (error == -ENOENT || error == -EBADMSG);
+	     tries++) {
+		if (tries > 0 || k->count == 0) {
+			close_segment(k);
+			memset(k->place, 0, sizeof(k->place));
+			if (tries == 2)
+				k->count = 0;
+			error = list_segments(k);
+			if (error < 0)
+				return error;
+		}
+		error =
+		    k->count == 0 ? -ENOENT : find_start(k, from, &i, &offset);
+		if (error == 0)
+			error = read_segments(k, &rd, i, k->count, offset);
+		if (error == -EBADMSG && tries == 1)
+			error = read_again(k, &rd, i);
+	}
+	/* Return the entries that were read, even after an error.  The next
+	 * call reports the error. */
+	if (rd.next > from) {
+		*len = rd.len;
+		*last = rd.next - 1;
+		return 0;
+	}
+	if (error == 0 && rd.full) {
+		*len = rd.wanted;
+		return -EMSGSIZE;
+	}
+	/* The entry was in a segment that has been deleted. */
+	if (error == -EBADMSG && find_first_entry(k, &k->segment[0]) == 0 &&
+	    k->segment[0].first > from)
+		return -ENOENT;
+	return error == 0 ? -ENOENT : error;
+}
+
+int
+stream_log_segment(struct stream_log *k, uint64_t index, uint64_t *number)
+{
+	size_t i = 0;
+	int error = list_segments(k);
+
+	if (error == 0 && k->count > 0)
+		error = find_segment(k, index, &i);
+	*number = error == 0 && k->count > 0 ? k->segment[i].number : 0;
+	return error;
+}
+
+/* ---- deletion ---------------------------------------------------------- */
+
+int
+stream_log_drop(struct stream_log *k, uint64_t index)
+{
+	const struct disk_ops *ops = k->archive.under.ops;
+	void *ctx = k->archive.under.ctx;
+	char path[SEGMENT_PATH_LEN],
+	    old[SEGMENT_PATH_LEN + sizeof(ARCHIVE_VIEW_DIR)];
+	size_t needed;
+	int error = list_segments(k);
+
+	if (error == 0 && k->count > 1)
+		error = find_segment(k, index + 1, &needed);
+	if (error < 0 || k->count < 2 || needed == 0)
+		return error;
+	segment_path(k->segment[0].number, path);
+	(void)snprintf(old, sizeof(old), ARCHIVE_VIEW_DIR "/%s", path);
+	close_segment(k);
+	error = ops->unlink(ctx, old);
+	if (error == 0)
+		error = ops->sync_dir(ctx, ARCHIVE_VIEW_DIR "/wal");
+	/* -ENOENT: the segment is still in wal/, and must not be deleted. */
+	return error == -ENOENT ? 0 : error < 0 ? error : needed > 1;
+}
+
+/* ---- open and close ---------------------------------------------------- */
+
+int
+stream_log_open(
+    const struct disk *disk, uint32_t group, struct stream_log **out)
+{
+	struct stream_log *k = calloc(1, sizeof(*k));
+
+	if (k == NULL)
+		return -ENOMEM;
+	k->archive = (struct archive_view){.under = *disk, .last = UINT64_MAX};
+	k->disk = archive_view_disk(&k->archive);
+	k->group = group;
+	*out = k;
+	return 0;
+}
+
+void
+stream_log_close(struct stream_log *k)
+{
+	if (k == NULL)
+		return;
+	close_segment(k);
+	free(k->segment);
+	free(k->buf);
+	free(k);
+}

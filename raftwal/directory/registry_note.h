@@ -1,0 +1,15 @@
+/*
+ * registry_note.h - read the file REGISTRY_NOTE, which describes the directory
+ * of a group.
+ */
+#ifndef RAFTWAL_DIRECTORY_REGISTRY_NOTE_H
+#define RAFTWAL_DIRECTORY_REGISTRY_NOTE_H
+
+#include <stdbool.h>
+
+#include "raftctl/lib/wire/registry.h"
+
+/* Return false if there is no readable note. */
+bool note_read(const char *dir, struct registry_note *);
+
+#endif

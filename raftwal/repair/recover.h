@@ -1,0 +1,94 @@
+/*
+ * recover.h - make a data directory part of a new cluster, following a recovery
+ * plan; see raftkit-recover(5).
+ *
+ * The plan names one server as the donor, which keeps its log and becomes the
+ * only voter.  All other members start without data.
+ *
+ * Every step can be repeated: after a crash or an error, the same call
+ * continues the work.  Replaced data is kept in quarantine/recover-EPOCH/.
+ */
+#ifndef RAFTWAL_REPAIR_RECOVER_H
+#define RAFTWAL_REPAIR_RECOVER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftctl/lib/base/errtext.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/file/disk.h"
+#include "raftwal/log/wal.h"
+
+#define RECOVER_FORMAT 1
+#define RECOVER_PLAN_LEN_MAX (1u << 20)
+#define RECOVER_MEMBERS_MAX 16
+#define RECOVER_REMOVED_MAX 64
+#define RECOVER_PATH_LEN 128
+#define RECOVER_LEVEL 4 /* minimum feature level of the new cluster */
+
+struct recover_member {
+	uint64_t id, priority;
+	char address[128], name[64], zone[32];
+};
+
+struct recover_plan {
+	uint8_t cluster[IDENTITY_ID_LEN];
+	uint8_t new_cluster[IDENTITY_ID_LEN];
+	uint64_t epoch, term;
+	uint32_t group;
+	uint64_t donor, donor_last, donor_last_term;
+	bool has_uuid;
+	uint8_t donor_uuid[IDENTITY_ID_LEN];
+	struct recover_member member[RECOVER_MEMBERS_MAX];
+	unsigned members;
+	uint64_t removed[RECOVER_REMOVED_MAX]; /* in ascending order */
+	unsigned removed_count;
+	/* The content of the plan file.  The caller owns this memory.
+	 * recover_run() writes a copy to quarantine/. */
+	const char *text;
+	size_t len;
+};
+
+/*
+ * Parse a plan.  -EBADMSG: the text is not a valid plan; the error text says
+ * why.
+ */
+int recover_plan_read(
+    const char *text, size_t len, struct recover_plan *, struct errtext *);
+
+enum recover_role { RECOVER_DONOR, RECOVER_MEMBER };
+
+struct recover_job {
+	enum recover_role role;
+	bool done;   /* the directory needs no more changes */
+	uint64_t id; /* server id */
+	/* For the donor only: index of the first entry in the new cluster. */
+	uint64_t index;
+	char quarantine[RECOVER_PATH_LEN];
+};
+
+/*
+ * Determine what the plan requires for this directory.  Change nothing on disk.
+ * -EBADMSG: the plan does not match the directory; the error text says why.
+ */
+int recover_check(struct disk *, const struct recover_plan *,
+    struct recover_job *, struct errtext *);
+/*
+ * Carry out the plan in this directory.  Only the fields `nonce` and
+ * `segment_size` of wal_options are used.  `uuid` must be random; it becomes
+ * the new uuid if the directory starts without data.  now_ms is the wall clock
+ * in ms since 1970.
+ */
+int recover_run(struct disk *, const struct recover_plan *,
+    const struct wal_options *, const uint8_t uuid[IDENTITY_ID_LEN],
+    uint64_t now_ms, struct recover_job *, struct errtext *);
+/*
+ * Move the log, the snapshots and the archive to quarantine/NAME, and copy the
+ * identity there.  Repeat the call after a crash or an error.  Once all data
+ * has been moved, calling the function again only deletes the unfinished new
+ * log in wal/.
+ */
+int recover_move_away(struct disk *, const char *name);
+
+#endif
