@@ -20,7 +20,7 @@
 #define RAFTD_SNAPSHOT_THREAD_H
 
 #include "raftctl/lib/wire/mp.h"
-#include "raftsnap/snapshot.h"
+#include "raftwal/snapshot/snapshot.h"
 
 #define SAVER_PIECE_LEN (128u * 1024)
 

@@ -3,7 +3,7 @@
  * functions that write and read its parts.  kvstore.h describes the format.
  *
  * kvsave.c writes a state, and kvload.c loads it.  raftsnap lists the records
- * without loading the state (raftsnap/tool/image.h).
+ * without loading the state (raftsnap/image.h).
  */
 #ifndef RAFTD_FSM_KVFORM_H
 #define RAFTD_FSM_KVFORM_H

@@ -31,7 +31,7 @@
 #include "raftctl/lib/program/large_pages.h"
 #include "raftd/fsm/kvstore.h"
 #include "raftd/snapshot_thread.h"
-#include "raftsnap/snapshot.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/common/random.h"
 
 #define VALUE_LEN 256

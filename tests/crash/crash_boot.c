@@ -15,8 +15,8 @@
  */
 #include <inttypes.h>
 
-#include "raftsnap/snapshot.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/crash/memserver.h"
 
 #define KEYS 20

@@ -16,10 +16,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "raftsnap/archive.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/log/wal.h"
+#include "raftwal/snapshot/archive.h"
 #include "tests/crash/memdisk.h"
 
 #define STEPS 60

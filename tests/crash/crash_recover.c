@@ -11,10 +11,10 @@
 #include <inttypes.h>
 
 #include "raftctl/lib/wire/mp.h"
-#include "raftsnap/archive.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/repair/recover.h"
+#include "raftwal/snapshot/archive.h"
 #include "tests/crash/memserver.h"
 
 #define LAST 40

@@ -17,7 +17,7 @@
 #include <inttypes.h>
 
 #include "raftd/fsm/kv.h"
-#include "raftsnap/snapshot.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/crash/memserver.h"
 
 #define KEYS 6

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "raftd/fsm/kvstore.h"
-#include "raftsnap/tool/image.h"
+#include "raftsnap/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

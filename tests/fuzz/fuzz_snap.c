@@ -8,9 +8,9 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftsnap/snapshot.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
+#include "raftwal/snapshot/snapshot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftd/fsm/kv.h"
-#include "raftsnap/tool/snaptool.h"
+#include "raftsnap/snaptool.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/file/bytes.h"

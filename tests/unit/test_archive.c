@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftsnap/archive.h"
-#include "raftsnap/snapshot.h"
-#include "raftsnap/tool/earlier_state.h"
+#include "raftsnap/earlier_state.h"
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/snapshot/archive.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

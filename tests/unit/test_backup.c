@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "raftd/fsm/kvstore.h"
-#include "raftsnap/tool/snaptool.h"
+#include "raftsnap/snaptool.h"
 #include "tests/common/suite.h"
 
 static char dir[32];

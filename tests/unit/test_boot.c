@@ -9,10 +9,10 @@
 #include <stdlib.h>
 
 #include "raftd/host/message.h"
-#include "raftsnap/snapshot.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/log/record.h"
 #include "raftwal/repair/repair.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/crash/memserver.h"
 
 static struct memdisk *mem;

@@ -10,11 +10,11 @@
 #include <string.h>
 
 #include "raftd/fsm/kv.h"
-#include "raftsnap/snapshot.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/repair/recover.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 

@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftsnap/archive.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/repair/rebuild_segment.h"
+#include "raftwal/snapshot/archive.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

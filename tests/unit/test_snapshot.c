@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftsnap/snapshot.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
+#include "raftwal/snapshot/snapshot.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 

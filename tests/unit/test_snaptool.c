@@ -11,7 +11,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/fsm/kvstore.h"
-#include "raftsnap/tool/snaptool.h"
+#include "raftsnap/snaptool.h"
 #include "raftwal/directory/identity.h"
 #include "tests/common/suite.h"
 

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftsnap/archive.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/log/segment_format.h"
+#include "raftwal/snapshot/archive.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

@@ -20,10 +20,10 @@
 #include <sys/uio.h>
 
 #include "raftd/host/blob.h"
-#include "raftsnap/archive.h"
-#include "raftsnap/snapshot.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/wal.h"
+#include "raftwal/snapshot/archive.h"
+#include "raftwal/snapshot/snapshot.h"
 
 #define JOB_JOBS_MAX 64		  /* queued jobs */
 #define JOB_BYTES_MAX (64u << 20) /* queued bytes, soft limit */

@@ -18,7 +18,7 @@
 
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/mp.h"
-#include "raftsnap/snapshot.h"
+#include "raftwal/snapshot/snapshot.h"
 
 #define CHUNK_LEN_MAX (256u * 1024)
 

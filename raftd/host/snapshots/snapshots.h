@@ -21,7 +21,7 @@
 
 #include "raftd/host/host_internal.h"
 #include "raftd/host/snapshots/snapshot_chunk.h"
-#include "raftsnap/snapshot.h"
+#include "raftwal/snapshot/snapshot.h"
 
 #define SNAP_KEEP 2 /* snapshots to keep */
 /* maximum number of kept snapshots, including those being sent */

@@ -1,0 +1,121 @@
+/*
+ * json.c - convert records to JSON and back.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/base/base64.h"
+#include "raftsnap/snaptool.h"
+
+void
+base64_encode(const uint8_t *data, size_t len, char *to)
+{
+	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				     "abcdefghijklmnopqrstuvwxyz0123456789+/";
+
+	for (size_t i = 0; i < len; i += 3) {
+		uint32_t n = (uint32_t)data[i] << 16;
+
+		n |= i + 1 < len ? (uint32_t)data[i + 1] << 8 : 0;
+		n |= i + 2 < len ? data[i + 2] : 0;
+		*to++ = digits[n >> 18];
+		*to++ = digits[n >> 12 & 63];
+		*to++ = i + 1 < len ? digits[n >> 6 & 63] : '=';
+		*to++ = i + 2 < len ? digits[n & 63] : '=';
+	}
+	*to = '\0';
+}
+
+static json_t *
+json_base64(const uint8_t *p, size_t len)
+{
+	char *text = malloc(BASE64_LEN(len) + 1);
+	json_t *j;
+
+	if (text == NULL)
+		return NULL;
+	base64_encode(p, len, text);
+	j = json_stringn(text, BASE64_LEN(len));
+	free(text);
+	return j;
+}
+
+static uint8_t *
+decode_base64(const char *text, size_t len, size_t *out_len)
+{
+	uint8_t *out = malloc(BASE64_ROOM(len));
+
+	if (out != NULL && base64_decode(text, len, out, out_len) == 0)
+		return out;
+	free(out);
+	return NULL;
+}
+
+void
+json_put_bytes(json_t *o, const char *name, const uint8_t *p, size_t len)
+{
+	json_t *j = json_stringn((const char *)p, len);
+	char other[32];
+
+	if (j != NULL) {
+		(void)json_object_set_new(o, name, j);
+		return;
+	}
+	(void)snprintf(other, sizeof(other), "%s_b64", name);
+	(void)json_object_set_new(o, other, json_base64(p, len));
+}
+
+uint8_t *
+json_get_bytes(const json_t *o, const char *name, size_t *len)
+{
+	const json_t *plain = json_object_get(o, name), *coded;
+	char other[32];
+	uint8_t *out;
+
+	(void)snprintf(other, sizeof(other), "%s_b64", name);
+	coded = json_object_get(o, other);
+	if (json_is_string(coded) && plain == NULL)
+		return decode_base64(
+		    json_string_value(coded), json_string_length(coded), len);
+	if (!json_is_string(plain) || coded != NULL)
+		return NULL;
+	*len = json_string_length(plain);
+	out = malloc(*len + 1);
+	if (out != NULL)
+		memcpy(out, json_string_value(plain), *len);
+	return out;
+}
+
+json_t *
+json_hex(const uint8_t *p, size_t len)
+{
+	char text[2 * 32 + 1];
+
+	for (size_t i = 0; i < len && i < 32; i++)
+		(void)snprintf(text + 2 * i, 3, "%02x", p[i]);
+	return json_string(text);
+}
+
+json_t *
+json_record(const struct image_record *r)
+{
+	json_t *o = json_object();
+
+	json_put_bytes(o, "key", r->key, r->key_len);
+	json_put_bytes(o, "value", r->value, r->value_len);
+	(void)json_object_set_new(
+	    o, "create_rev", json_integer((json_int_t)r->create_rev));
+	(void)json_object_set_new(
+	    o, "mod_rev", json_integer((json_int_t)r->mod_rev));
+	(void)json_object_set_new(
+	    o, "version", json_integer((json_int_t)r->version));
+	return o;
+}
+
+void
+json_print(json_t *o)
+{
+	(void)json_dumpf(o, stdout, JSON_COMPACT | JSON_PRESERVE_ORDER);
+	(void)putchar('\n');
+	json_decref(o);
+}

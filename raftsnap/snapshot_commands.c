@@ -1,0 +1,538 @@
+/*
+ * snapshot_commands.c - the commands verify, info, ls, cat, export and diff.
+ */
+#include <errno.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/jsontext.h"
+#include "raftsnap/snaptool.h"
+
+static json_t *
+members_json(const struct snap_meta *m)
+{
+	struct tool_member member[TOOL_OLD_MEMBERS_MAX];
+	unsigned n = tool_members(m, member);
+	json_t *a = json_array(), *o;
+
+	for (unsigned i = 0; i < n; i++) {
+		o = json_pack("{s:I,s:b}", "id", (json_int_t)member[i].id,
+		    "voter", member[i].voter);
+		json_put_bytes(
+		    o, "address", member[i].address.p, member[i].address.len);
+		(void)json_array_append_new(a, o);
+	}
+	return a;
+}
+
+/* ---- reading ----------------------------------------------------------- */
+
+/* A snapshot that is being read, with its current record. */
+struct source {
+	struct tool_input own, *in;
+	struct snap_reader *reader;
+	struct image image;
+	struct errtext et;
+	uint8_t key[WIRE_KEY_LEN_MAX];
+	struct image_record rec;
+	int state; /* result of the last image_next() */
+};
+
+/*
+ * Read the rest of the snapshot, and report any damage.  If the snapshot is
+ * intact but `error` is set, report that the content is not supported.
+ */
+static int
+explain_error(struct source *s, int error, struct snap_sum *sum)
+{
+	int damaged = snap_reader_finish(s->reader, sum, &s->et);
+
+	if (damaged < 0 || error == 0)
+		return damaged;
+	return errtext(&s->et, error,
+	    "the snapshot does not contain the state of a key-value store");
+}
+
+static int
+source_begin(struct source *s, struct tool_input *in, bool image)
+{
+	int error;
+
+	s->in = in;
+	meter_begin(snaptool.command, in->is_backup ? in->left : in->total);
+	error = snaptool_reader(in, &s->reader, &s->et);
+	if (error == 0 && image) {
+		error = image_open(&s->image, s->reader);
+		if (error < 0)
+			error = explain_error(s, error, NULL);
+	}
+	return error < 0 ? snaptool_input_fail(in, error, s->et.text) : TOOL_OK;
+}
+
+static int
+source_open(struct source *s, const char *name, bool image)
+{
+	int status;
+
+	memset(s, 0, sizeof(*s));
+	status = snaptool_open(name, &s->own);
+	return status == TOOL_OK ? source_begin(s, &s->own, image) : status;
+}
+
+static void
+source_end(struct source *s)
+{
+	meter_end();
+	image_close(&s->image);
+	snap_reader_free(s->reader);
+}
+
+static void
+source_close(struct source *s)
+{
+	source_end(s);
+	snaptool_close(&s->own);
+}
+
+static int
+source_next(struct source *s)
+{
+	s->state = image_next(&s->image, &s->rec, s->key);
+	return s->state;
+}
+
+/*
+ * Verify the snapshot.  Read it to the end first, because the verification
+ * needs the footer.
+ */
+static int
+source_finish(struct source *s, struct snap_sum *sum)
+{
+	int error = explain_error(s, s->state < 0 ? s->state : 0, sum);
+
+	return error < 0 ? snaptool_input_fail(s->in, error, s->et.text)
+			 : TOOL_OK;
+}
+
+/*
+ * Remove the first operand, which is the file name, and store it in *file.  If
+ * an option such as --dir selects the input, set *file to NULL instead.  Return
+ * false if the number of remaining operands is outside the range min..max.
+ */
+static bool
+take_operands(int *argc, char ***argv, int min, int max, const char **file)
+{
+	*file = NULL;
+	if (!snaptool_has_source()) {
+		if (*argc < 1)
+			return false;
+		*file = (*argv)[0];
+		(*argc)--;
+		(*argv)++;
+	}
+	return *argc >= min && *argc <= max;
+}
+
+/* ---- commands ---------------------------------------------------------- */
+
+/*
+ * Open the file `name`, and run the callback on the snapshot in it.  If the
+ * file is a backup, run the callback on each snapshot.
+ */
+static int
+each_group(const char *name, backup_each what)
+{
+	struct tool_input in;
+	struct snap_sum sum;
+	int status = snaptool_open_whole(name, &in);
+
+	if (status == TOOL_OK)
+		status = in.is_backup && snaptool.group == NULL
+			     ? backup_walk(&in, what, NULL)
+			     : what(NULL, &in, &sum);
+	snaptool_close(&in);
+	return status;
+}
+
+static int
+verify_snapshot(void *ctx, struct tool_input *in, struct snap_sum *sum)
+{
+	struct source s = {.state = 0};
+	int status = source_begin(&s, in, false);
+
+	(void)ctx;
+	if (status == TOOL_OK)
+		status = source_finish(&s, sum);
+	source_end(&s);
+	return status;
+}
+
+int
+snapcmd_verify(int argc, char **argv)
+{
+	const char *file;
+
+	if (!take_operands(&argc, &argv, 0, 0, &file))
+		return TOOL_USAGE;
+	return each_group(file, verify_snapshot);
+}
+
+/* Print a JSON object for a terminal, one field per line. */
+static void
+print_lines(json_t *o)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(o, name, value)
+	{
+		char *text =
+		    json_is_string(value)
+			? NULL
+			: json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+
+		printf("%-17s%s\n", name,
+		    json_is_string(value) ? json_string_value(value)
+		    : text != NULL	  ? text
+					  : "");
+		free(text);
+	}
+	json_decref(o);
+}
+
+static json_t *
+info_json(const struct source *s, const struct snap_sum *sum)
+{
+	const struct snap_meta *m = snap_reader_meta(s->reader);
+	json_t *o = json_pack(
+	    "{s:o,s:I,s:I,s:I,s:o,s:o,s:I,s:I,s:I,s:I,s:I,s:o,s:I,s:i,s:o,s:b}",
+	    "file", jsontext_string(s->in->name), "group", (json_int_t)m->group,
+	    "index", (json_int_t)m->index, "term", (json_int_t)m->term,
+	    "cluster", json_hex(m->cluster, SNAP_ID_LEN), "members",
+	    members_json(m), "keys", (json_int_t)s->image.keys, "rev",
+	    (json_int_t)m->rev, "stamp", (json_int_t)m->stamp, "bytes",
+	    (json_int_t)sum->plain_len, "compressed_bytes",
+	    (json_int_t)sum->file_len, "digest",
+	    json_hex(m->digest, sizeof(m->digest)), "created",
+	    (json_int_t)m->created_ms, "format", (int)snap_format(m), "id",
+	    json_hex(sum->id, SNAP_ID_LEN), "ok", 1);
+
+	for (int i = 0; i < IMAGE_TABLES; i++)
+		(void)json_object_set_new(o, image_table_name[i],
+		    json_integer((json_int_t)s->image.table[i].items));
+	/* A snapshot does not contain the group's name, so take the name from
+	 * the backup. */
+	(void)json_object_set_new(o, "name",
+	    s->in->entry.name[0] != '\0' ? json_string(s->in->entry.name)
+					 : json_null());
+	return o;
+}
+
+static int
+print_info(void *ctx, struct tool_input *in, struct snap_sum *sum)
+{
+	struct source s = {.state = 0};
+	int status = source_begin(&s, in, true);
+	json_t *o;
+
+	(void)ctx;
+	while (status == TOOL_OK && source_next(&s) == 1)
+		;
+	if (status == TOOL_OK)
+		status = source_finish(&s, sum);
+	if (status == TOOL_OK) {
+		o = info_json(&s, sum);
+		meter_hide();
+		if (isatty(STDOUT_FILENO) == 1 && !snaptool.json)
+			print_lines(o);
+		else
+			json_print(o);
+	}
+	source_end(&s);
+	return status;
+}
+
+int
+snapcmd_info(int argc, char **argv)
+{
+	const char *file;
+
+	if (!take_operands(&argc, &argv, 0, 0, &file))
+		return TOOL_USAGE;
+	return each_group(file, print_info);
+}
+
+/* Run the callback on each record of a snapshot. */
+static int
+each_record(const char *name, void (*what)(const struct image_record *, void *),
+    void *ctx)
+{
+	struct source s;
+	int status = source_open(&s, name, true);
+
+	while (status == TOOL_OK && !ferror(stdout) && source_next(&s) == 1)
+		what(&s.rec, ctx);
+	/* If a write to standard output failed, run_command() decides whether
+	 * to report the failure. */
+	if (status == TOOL_OK && !ferror(stdout))
+		status = source_finish(&s, NULL);
+	source_close(&s);
+	return status;
+}
+
+static void
+print_key(const struct image_record *r, void *ctx)
+{
+	const char *prefix = ctx;
+	size_t len = strlen(prefix);
+
+	if (r->key_len < len || memcmp(r->key, prefix, len) != 0)
+		return;
+	if (snaptool.json) {
+		json_print(json_record(r));
+		return;
+	}
+	(void)fwrite(r->key, 1, r->key_len, stdout);
+	(void)putchar(snaptool.zero ? '\0' : '\n');
+}
+
+int
+snapcmd_ls(int argc, char **argv)
+{
+	char none[] = "";
+	const char *file;
+
+	if (!take_operands(&argc, &argv, 0, 1, &file))
+		return TOOL_USAGE;
+	return each_record(file, print_key, argc == 1 ? argv[0] : none);
+}
+
+struct wanted {
+	const char *key;
+	uint8_t *value;
+	size_t len;
+	bool found;
+};
+
+static void
+find_value(const struct image_record *r, void *ctx)
+{
+	struct wanted *w = ctx;
+
+	if (r->key_len != strlen(w->key) ||
+	    memcmp(r->key, w->key, r->key_len) != 0)
+		return;
+	w->found = true;
+	w->value = malloc(r->value_len + 1);
+	if (w->value != NULL)
+		memcpy(w->value, r->value, r->value_len);
+	w->len = r->value_len;
+}
+
+/* Verify the whole snapshot, and then print the value of one key. */
+int
+snapcmd_cat(int argc, char **argv)
+{
+	struct wanted w = {0};
+	const char *file;
+	int status;
+
+	if (!take_operands(&argc, &argv, 1, 1, &file))
+		return TOOL_USAGE;
+	w.key = argv[0];
+	status = each_record(file, find_value, &w);
+	if (status == TOOL_OK && w.found && w.value == NULL)
+		status = snaptool_fail(-ENOMEM, w.key, NULL);
+	else if (status == TOOL_OK && !w.found)
+		status = TOOL_NO;
+	else if (status == TOOL_OK)
+		(void)fwrite(w.value, 1, w.len, stdout);
+	free(w.value);
+	return status;
+}
+
+/*
+ * Collect the leases, which follow the records, and rewind the input.  Ignore
+ * errors in the snapshot, because the second pass reports them.
+ */
+static int
+read_leases(struct tool_input *in, struct leased_keys *leases)
+{
+	const struct tool_input start = *in;
+	const off_t at = lseek(in->fd, 0, SEEK_CUR);
+	struct source s = {.in = in};
+
+	if (snaptool_reader(in, &s.reader, &s.et) == 0 &&
+	    image_open(&s.image, s.reader) == 0) {
+		s.image.leases = leases;
+		while (source_next(&s) == 1)
+			continue;
+	}
+	image_close(&s.image);
+	snap_reader_free(s.reader);
+	*in = start;
+	if (s.state == -ENOMEM)
+		return snaptool_fail(s.state, in->name, NULL);
+	if (lseek(in->fd, at, SEEK_SET) < 0)
+		return snaptool_fail(-errno, in->name, NULL);
+	return TOOL_OK;
+}
+
+static void
+print_record(const struct image_record *r, struct leased_keys *leases)
+{
+	unsigned long long lease = leased_keys_find(leases, r->key, r->key_len);
+	json_t *o = json_record(r);
+
+	(void)json_object_set_new(
+	    o, "lease", lease != 0 ? json_sprintf("%llu", lease) : json_null());
+	json_print(o);
+}
+
+int
+snapcmd_export(int argc, char **argv)
+{
+	struct leased_keys leases = {.count = 0};
+	struct source s = {.state = 0};
+	const char *file;
+	int status;
+
+	if (!take_operands(&argc, &argv, 0, 0, &file))
+		return TOOL_USAGE;
+	status = snaptool_open(file, &s.own);
+	if (status == TOOL_OK)
+		status = snaptool_make_seekable(&s.own);
+	if (status == TOOL_OK)
+		status = read_leases(&s.own, &leases);
+	if (status == TOOL_OK)
+		status = source_begin(&s, &s.own, true);
+	while (status == TOOL_OK && !ferror(stdout) && source_next(&s) == 1)
+		print_record(&s.rec, &leases);
+	if (status == TOOL_OK && !ferror(stdout))
+		status = source_finish(&s, NULL);
+	source_close(&s);
+	leased_keys_release(&leases);
+	return status;
+}
+
+/* ---- diff -------------------------------------------------------------- */
+
+static int
+compare_keys(const struct source *a, const struct source *b)
+{
+	size_t n =
+	    a->rec.key_len < b->rec.key_len ? a->rec.key_len : b->rec.key_len;
+	int c;
+
+	if (a->state != 1 || b->state != 1)
+		return b->state != 1 ? -1 : 1;
+	c = memcmp(a->rec.key, b->rec.key, n);
+	if (c != 0)
+		return c;
+	return a->rec.key_len < b->rec.key_len
+		   ? -1
+		   : a->rec.key_len > b->rec.key_len;
+}
+
+static bool
+records_equal(const struct image_record *a, const struct image_record *b)
+{
+	return a->value_len == b->value_len && a->mod_rev == b->mod_rev &&
+	       a->create_rev == b->create_rev && a->version == b->version &&
+	       memcmp(a->value, b->value, a->value_len) == 0;
+}
+
+static void
+print_change(const char *change, const struct image_record *r)
+{
+	json_t *o = json_pack("{s:s}", "change", change);
+
+	json_put_bytes(o, "key", r->key, r->key_len);
+	json_print(o);
+}
+
+/* Compare the records of two open snapshots.  Return true if they differ. */
+static bool
+differ_in_records(struct source *a, struct source *b)
+{
+	bool differ = false;
+
+	(void)source_next(a);
+	(void)source_next(b);
+	while (a->state >= 0 && b->state >= 0 && !ferror(stdout) &&
+	       (a->state == 1 || b->state == 1)) {
+		int c = compare_keys(a, b);
+		bool equal = c == 0 && records_equal(&a->rec, &b->rec);
+
+		differ |= !equal;
+		if (!equal)
+			print_change(c < 0   ? "removed"
+				     : c > 0 ? "added"
+					     : "changed",
+			    c > 0 ? &b->rec : &a->rec);
+		if (c <= 0)
+			(void)source_next(a);
+		if (c >= 0)
+			(void)source_next(b);
+	}
+	return differ;
+}
+
+static bool
+differ_in_tables(const struct image *a, const struct image *b)
+{
+	bool differ = false;
+
+	for (int i = 0; i < IMAGE_TABLES; i++) {
+		if (a->table[i].items == 0 && b->table[i].items == 0)
+			continue;
+		if (memcmp(a->table[i].hash, b->table[i].hash,
+			sizeof(a->table[i].hash)) == 0)
+			continue;
+		json_print(json_pack("{s:s,s:s}", "change", "changed", "table",
+		    image_table_name[i]));
+		differ = true;
+	}
+	return differ;
+}
+
+int
+snapcmd_diff(int argc, char **argv)
+{
+	struct source *s;
+	const char *file;
+	bool differ = false, read_on;
+	int status;
+
+	if (!take_operands(&argc, &argv, 1, 1, &file))
+		return TOOL_USAGE;
+	s = calloc(2, sizeof(*s));
+	if (s == NULL)
+		return TOOL_OS;
+	s[1].own.fd = -1;
+	status = source_open(&s[0], file, true);
+	if (status == TOOL_OK)
+		status = source_open(&s[1], argv[0], true);
+	if (status == TOOL_OK && snaptool.group == NULL && s[0].own.is_backup &&
+	    s[1].own.is_backup) {
+		fprintf(stderr,
+		    "raftsnap: both files are backups of all groups: "
+		    "select a group with --group\n");
+		status = TOOL_USAGE;
+	}
+	if (status == TOOL_OK)
+		differ = differ_in_records(&s[0], &s[1]);
+	read_on = !ferror(stdout);
+	if (status == TOOL_OK && read_on)
+		status = source_finish(&s[0], NULL);
+	if (status == TOOL_OK && read_on)
+		status = source_finish(&s[1], NULL);
+	if (status == TOOL_OK && read_on)
+		differ |= differ_in_tables(&s[0].image, &s[1].image);
+	source_close(&s[0]);
+	source_close(&s[1]);
+	free(s);
+	return status == TOOL_OK && differ ? TOOL_NO : status;
+}

@@ -1,0 +1,370 @@
+/*
+ * snaptool.c - the program raftsnap: options, the table of commands, and
+ * errors.
+ */
+#include "raftsnap/snaptool.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/flush_output.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/registry.h"
+
+#define TIMEOUT_MS 10000
+
+struct tool_options snaptool;
+volatile sig_atomic_t snaptool_signal;
+
+static const struct command {
+	const char *name, *args, *help;
+	int (*run)(int argc, char **argv);
+} commands[] = {
+    {"save", "[FILE|-] FILE|-", "verify a snapshot and copy it to a file",
+	snapcmd_save},
+    {"verify", "FILE|-", "verify a snapshot", snapcmd_verify},
+    {"info", "FILE|-", "verify and describe a snapshot", snapcmd_info},
+    {"ls", "FILE|- [PREFIX]", "list the keys", snapcmd_ls},
+    {"cat", "FILE|- KEY", "print the value of a key", snapcmd_cat},
+    {"export", "FILE|-", "print the records as JSON lines", snapcmd_export},
+    {"import", "LINES|- FILE|-", "create a snapshot from JSON lines",
+	snapcmd_import},
+    {"diff", "FILE|- FILE|-", "compare two snapshots", snapcmd_diff},
+    {"restore", "-m ID=ADDR ... FILE|- DIR", "create a cluster from a snapshot",
+	snapcmd_restore},
+    {0},
+};
+
+int
+snaptool_fail(int error, const char *name, const char *why)
+{
+	fprintf(stderr, "raftsnap: '%s': %s\n", name,
+	    why != NULL && why[0] != '\0' ? why : strerror(-error));
+	switch (error) {
+	case -EBADMSG:
+	case -EPROTO:
+	case -EINVAL:
+	case -EOVERFLOW:
+		return TOOL_DATA;
+	case -ENOENT:
+		return TOOL_INPUT;
+	case -EEXIST:
+	case -ENOTEMPTY:
+	case -ENOTDIR:
+	case -EWOULDBLOCK:
+		return TOOL_CREATE;
+	case -ENOMEM:
+		return TOOL_OS;
+	default:
+		return TOOL_IO;
+	}
+}
+
+/* ---- options ----------------------------------------------------------- */
+
+static const struct program_option options[] = {
+    {"endpoints", 's', "ADDR,...",
+	"read from one of these servers instead of FILE"},
+    {"dir", 'd', "DIR", "read from this data directory instead of FILE"},
+    {"group", 'g', "GROUP", "select one Raft group by name or number"},
+    {"all", 'a', NULL, "with save: all groups except stream groups"},
+    {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
+    {"newest", 0, NULL, "use the server's newest existing snapshot"},
+    {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
+    {"member", 'm', "ID=ADDR",
+	"with restore: add this member to the new cluster"},
+    {"id", 'n', "ID", "with restore: create only this member's directory"},
+    {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
+    {"start", 0, "MOMENT", "with restore: treat MOMENT as the current time"},
+    {"advance", 0, "N", "with restore: raise the revision by N"},
+    {"json", 'j', NULL, "with info or ls: print JSON"},
+    {"zero", '0', NULL, "with ls: end each key with NUL instead of newline"},
+    {"progress", 0, "HOW", "progress format: text (default), json or none"},
+    {"help", 'h', NULL, "print this help and exit"},
+    {"version", 'V', NULL, "print the version and exit"},
+    {0},
+};
+enum {
+	ENDPOINTS,
+	DIR,
+	GROUP,
+	ALL,
+	AT,
+	NEWEST,
+	TIMEOUT,
+	MEMBER,
+	ID,
+	CLUSTER,
+	START,
+	ADVANCE,
+	JSON,
+	ZERO,
+	PROGRESS,
+	HELP,
+	VERSION
+};
+
+static void
+usage(FILE *f)
+{
+	fprintf(f, "usage: raftsnap [options] command operands\n");
+	for (const struct command *c = commands; c->name != NULL; c++)
+		fprintf(f, "  %-8s %-26s %s\n", c->name, c->args, c->help);
+	fprintf(f,
+	    "  FILE can be s3://BUCKET/KEY; '-' is standard input or output\n"
+	    "  MOMENT is a time, or an age such as 10m; --at also accepts "
+	    "rev:N or index:N\n"
+	    "  If no source is given, 'save' reads from the servers in "
+	    "$RAFT_ENDPOINTS\n"
+	    "  By default, 'restore' raises the revision to the current time "
+	    "in microseconds\n");
+	options_print(f, options);
+}
+
+static int
+bad_value(const char *name, const char *value)
+{
+	fprintf(
+	    stderr, "raftsnap: invalid value for --%s: '%s'\n", name, value);
+	return TOOL_USAGE;
+}
+
+static int
+add_member(const char *arg)
+{
+	unsigned n = 0;
+
+	while (snaptool.member[n] != NULL)
+		n++;
+	if (n == TOOL_MEMBERS_MAX) {
+		fprintf(stderr, "raftsnap: too many members, limit %d\n",
+		    TOOL_MEMBERS_MAX);
+		return TOOL_USAGE;
+	}
+	snaptool.member[n] = arg;
+	return -1;
+}
+
+static int
+read_moment(
+    const char *name, const char *examples, const char *arg, struct moment *m)
+{
+	int error = earlier_state_parse(arg, wall_ms(), m);
+
+	if (error == 0)
+		return -1;
+	if (error == -ERANGE)
+		fprintf(stderr, "raftsnap: --%s: '%s' is in the future\n", name,
+		    arg);
+	else
+		fprintf(stderr,
+		    "raftsnap: --%s: invalid moment '%s': expected a value "
+		    "such as %s\n",
+		    name, arg, examples);
+	return TOOL_USAGE;
+}
+
+static int
+read_start(const char *arg)
+{
+	struct moment m;
+	int status =
+	    read_moment("start", "10m or 2026-12-20T07:00:00Z", arg, &m);
+
+	if (status >= 0)
+		return status;
+	snaptool.start_ms = m.n;
+	return m.kind == MOMENT_TIME && m.n > 0 ? -1 : bad_value("start", arg);
+}
+
+/* Process an option whose value must be checked. */
+static int
+check_option(int i)
+{
+	uint64_t id;
+
+	switch (i) {
+	case MEMBER:
+		return add_member(optarg);
+	case GROUP:
+		snaptool.group = registry_group_text(optarg);
+		return registry_is_name(optarg) ||
+			       (units_u64(optarg, &id) == 0 && id > 0 &&
+				   id <= UINT32_MAX)
+			   ? -1
+			   : bad_value("group", optarg);
+	case ADVANCE:
+		return units_u64(optarg, &snaptool.advance) < 0
+			   ? bad_value("advance", optarg)
+			   : -1;
+	case AT:
+		return read_moment("at", "10m, 2026-12-20T07:00:00Z or rev:5",
+		    optarg, &snaptool.at);
+	case START:
+		return read_start(optarg);
+	case TIMEOUT:
+		return units_duration_ms(optarg, &snaptool.timeout_ms) < 0 ||
+			       snaptool.timeout_ms == 0 ||
+			       snaptool.timeout_ms > INT32_MAX
+			   ? bad_value("timeout", optarg)
+			   : -1;
+	case PROGRESS:
+		return meter_init(optarg) < 0 ? bad_value("progress", optarg)
+					      : -1;
+	case HELP:
+		usage(stdout);
+		return TOOL_OK;
+	default: /* VERSION */
+		printf("raftsnap %s\n", raftkit_version);
+		return TOOL_OK;
+	}
+}
+
+/*
+ * Process an option.  Return an exit status, or -1 if the program should
+ * continue.
+ */
+static int
+take_option(int i)
+{
+	switch (i) {
+	case DIR:
+		snaptool.dir = optarg;
+		break;
+	case ENDPOINTS:
+		snaptool.server = optarg;
+		break;
+	case ALL:
+		snaptool.all = true;
+		break;
+	case ID:
+		snaptool.id = optarg;
+		break;
+	case CLUSTER:
+		snaptool.cluster = optarg;
+		break;
+	case NEWEST:
+		snaptool.newest = true;
+		break;
+	case JSON:
+		snaptool.json = true;
+		break;
+	case ZERO:
+		snaptool.zero = true;
+		break;
+	default:
+		return check_option(i);
+	}
+	return -1;
+}
+
+/*
+ * Read the options.  Return an exit status, or -1 if the program should
+ * continue.
+ */
+static int
+read_options(int argc, char **argv)
+{
+	char error[OPTIONS_ERROR_MAX];
+	int i, status = -1;
+
+	optind = 0; /* reset getopt, because a test calls this several times */
+	while (status < 0 && (i = options_next(options, NULL, true, argc, argv,
+				  error)) != OPTIONS_END) {
+		if (i == OPTIONS_ERROR) {
+			fprintf(stderr,
+			    "raftsnap: %s\nraftsnap: try 'raftsnap --help'\n",
+			    error);
+			return TOOL_USAGE;
+		}
+		status = take_option(i);
+	}
+	if (status < 0 && snaptool.dir != NULL && snaptool.server != NULL) {
+		fprintf(stderr,
+		    "raftsnap: --dir and --endpoints cannot be combined\n");
+		return TOOL_USAGE;
+	}
+	if (status < 0 && snaptool.at.kind != MOMENT_NOW &&
+	    snaptool.dir == NULL) {
+		fprintf(stderr, "raftsnap: --at requires --dir\n");
+		return TOOL_USAGE;
+	}
+	return status;
+}
+
+static void
+signal_cb(int sig)
+{
+	snaptool_signal = sig;
+}
+
+/* Catch signals.  A second signal ends the program immediately. */
+static void
+signals_init(void)
+{
+	struct sigaction sa = {
+	    .sa_handler = signal_cb, .sa_flags = (int)SA_RESETHAND};
+
+	(void)sigemptyset(&sa.sa_mask);
+	(void)sigaction(SIGINT, &sa, NULL);
+	(void)sigaction(SIGTERM, &sa, NULL);
+	/* Ignore SIGPIPE, so that a write to a closed pipe returns an error.
+	 * Only commands that write a snapshot report this error. */
+	child_ignore(SIGPIPE);
+	/* Leave SIGHUP ignored if nohup(1) has started the program. */
+	if (!child_was_ignored(SIGHUP))
+		(void)sigaction(SIGHUP, &sa, NULL);
+}
+
+static int
+run_command(const struct command *c, int argc, char **argv)
+{
+	int status, error;
+
+	snaptool.command = c->name;
+	signals_init();
+	status = c->run(argc, argv);
+	if (status == TOOL_USAGE)
+		fprintf(stderr, "usage: raftsnap %s %s\n", c->name, c->args);
+	error = flush_output();
+	if (error < 0 && status == TOOL_OK)
+		status = snaptool_fail(error, "standard output", NULL);
+	if (snaptool_signal != 0) {
+		/* All temporary files have been removed.  End the program with
+		 * the default action of the signal. */
+		(void)signal(snaptool_signal, SIG_DFL);
+		(void)raise(snaptool_signal);
+	}
+	return status;
+}
+
+int
+snaptool_main(int argc, char **argv)
+{
+	const char *name;
+	int status;
+
+	snaptool = (struct tool_options){
+	    .advance = ADVANCE_BY_TIME, .timeout_ms = TIMEOUT_MS};
+	(void)meter_init(NULL);
+	status = read_options(argc, argv);
+	if (status >= 0)
+		return status;
+	name = optind < argc ? argv[optind] : NULL;
+	if (name == NULL) {
+		usage(stderr);
+		return TOOL_USAGE;
+	}
+	for (const struct command *c = commands; c->name != NULL; c++)
+		if (strcmp(c->name, name) == 0)
+			return run_command(
+			    c, argc - optind - 1, argv + optind + 1);
+	fprintf(stderr, "raftsnap: unknown command '%s'\n", name);
+	return TOOL_USAGE;
+}

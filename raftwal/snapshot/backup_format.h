@@ -1,0 +1,62 @@
+/*
+ * backup_format.h - the format of a backup.  A backup is a tar(1) file with a
+ * snapshot of each group of a cluster:
+ *
+ *	1.snap		group 1, whose store lists the other groups
+ *	N-NAME.snap	group N
+ *	complete	last entry: hash and name of each snapshot
+ *
+ * A backup is written and read sequentially, so it can go through pipes.  A
+ * backup without the entry "complete" may lack some groups.  The format is
+ * described in raftsnap(5).
+ *
+ * These functions use no files and no clock.
+ */
+#ifndef RAFTWAL_SNAPSHOT_BACKUP_FORMAT_H
+#define RAFTWAL_SNAPSHOT_BACKUP_FORMAT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftwal/snapshot/snapshot.h"
+
+#define BACKUP_BLOCK_LEN 512u
+#define BACKUP_END_BLOCKS 2 /* number of zero blocks after the last entry */
+#define BACKUP_GROUPS_MAX 4096
+#define BACKUP_FIRST 1 /* number of the first group */
+
+struct backup_entry {
+	uint32_t group; /* 0 for the last entry, "complete" */
+	/* name of the group; "" for group 1 */
+	char name[REGISTRY_NAME_MAX + 1];
+	uint64_t len;	 /* length of the snapshot */
+	uint64_t time_s; /* when the entry was written */
+};
+
+void backup_print(const struct backup_entry *, uint8_t block[BACKUP_BLOCK_LEN]);
+/*
+ * Parse a header.  Return -EBADMSG unless it is exactly as backup_print() would
+ * write it.
+ */
+int backup_read(const uint8_t block[BACKUP_BLOCK_LEN], struct backup_entry *);
+/* Return true if this is the first block of a backup, and not of a snapshot. */
+bool backup_is(const uint8_t block[BACKUP_BLOCK_LEN]);
+/*
+ * Return true if a file that begins with these bytes can be a backup.  The
+ * caller can pass any number of bytes.
+ */
+bool backup_may_be(const uint8_t *, size_t len);
+/*
+ * Return the number of zero bytes between the end of an entry and the next
+ * block.
+ */
+size_t backup_padding(uint64_t len);
+
+/* Append a line for one group to the text of the last entry, "complete". */
+void backup_note(struct mp_buf *, const struct backup_entry *,
+    const uint8_t id[SNAP_ID_LEN]);
+
+#endif
