@@ -155,7 +155,7 @@ TLS = lib/raftkit/tls.so
 UNPACK = lib/raftkit/unpack.so
 
 # The programs that raftd starts for HTTP, etcd and Kafka clients.  See
-# raftd/start_gateways.h.
+# raftd/server/children/start_gateways.h.
 GATEWAY = lib/raftkit/raftd-gateway
 KAFKA = lib/raftkit/raftd-kafka
 

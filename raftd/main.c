@@ -3,8 +3,8 @@
  */
 #include "raftctl/lib/program/large_pages.h"
 #include "raftctl/lib/program/standard_streams.h"
-#include "raftd/conf.h"
-#include "raftd/server.h"
+#include "raftd/server/conf/conf.h"
+#include "raftd/server/server.h"
 
 int
 main(int argc, char **argv)

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/owner.h"
@@ -139,7 +139,7 @@ write_state(
 
 /*
  * Create the directory of an additional group (not group 1).  Use the same
- * layout as raftd, see raftd/group_process.h.
+ * layout as raftd, see raftd/server/children/group_process.h.
  */
 static int
 write_group(const char *path, uint64_t id, const struct state *s,

@@ -10,7 +10,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 #include "raftsnap/snaptool.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/directory/identity.h"

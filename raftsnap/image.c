@@ -9,7 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "raftd/fsm/kvform.h"
+#include "raftd/fsm/kv/store/kvform.h"
 
 int
 image_open(struct image *im, struct snap_reader *r)

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 
 /* maximum length of a line; enough for the longest value in base64 */

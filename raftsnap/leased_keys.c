@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/base/array.h"
-#include "raftd/fsm/kvform.h"
+#include "raftd/fsm/kv/store/kvform.h"
 
 /* offsets in a lease */
 #define LEASE_ID_AT 4

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 
 /* An address that no server can have. */

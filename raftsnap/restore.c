@@ -12,7 +12,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/endpoint.h"
-#include "raftd/fsm/restored_cluster.h"
+#include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftsnap/snaptool.h"
 #include "raftwal/directory/membership.h"
 
@@ -197,7 +197,7 @@ cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
 
 /*
  * Return true if the first leader of the new cluster advances the revision.
- * Otherwise raftsnap advances it.  See raftd/fsm/restored_cluster.h.
+ * Otherwise raftsnap advances it.  See raftd/fsm/kv/store/restored_cluster.h.
  */
 static bool
 starts_later(bool fixed_id)

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 
 static void

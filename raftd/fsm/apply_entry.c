@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kvargs.h"
+#include "raftd/fsm/kv/kvargs.h"
 
 enum wire_status
 fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,

@@ -43,7 +43,7 @@
 #include <bsd/sys/tree.h>
 
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kvargs.h"
+#include "raftd/fsm/kv/kvargs.h"
 
 #define SESSION_ID_LEN_MAX 64
 #define SESSION_COUNT_MAX 65536		      /* sessions per kind */

@@ -13,10 +13,10 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/program/output.h"
-#include "raftd/gateway/auth_guard.h"
+#include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/etcd/health_service.h"
 #include "raftd/gateway/etcd_metrics.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/health_service.h"
 #include "raftd/gateway_common/reply.h"
 
 #define KEYS "/v1/kv"

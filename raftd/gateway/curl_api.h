@@ -7,7 +7,7 @@
 #ifndef RAFTD_GATEWAY_CURL_API_H
 #define RAFTD_GATEWAY_CURL_API_H
 
-#include "raftd/gateway/exchange.h"
+#include "raftd/gateway/http/exchange.h"
 
 #define CURL_API_WAIT_MAX_MS 60000 /* longest `wait` in raftd's watch.next */
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftd/gateway/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/etcd_methods.h"
 #include "raftd/gateway/process_usage.h"
 #include "raftd/gateway_common/reply.h"
 

@@ -5,10 +5,10 @@
 
 #include <sched.h>
 
-#include "raftd/gateway/etcd_methods.h"
-#include "raftd/gateway/etcd_watch.h"
-#include "raftd/gateway/exchange.h"
-#include "raftd/gateway/renewal_queue.h"
+#include "raftd/gateway/etcd/renewal_queue.h"
+#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/http/exchange.h"
+#include "raftd/gateway/watch/etcd_watch.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define BODY_SPARE 65536

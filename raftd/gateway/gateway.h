@@ -23,9 +23,9 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/gateway/auth_state.h"
-#include "raftd/gateway/call_times.h"
-#include "raftd/gateway/require_leader.h"
+#include "raftd/gateway/auth/auth_state.h"
+#include "raftd/gateway/grpc/call_times.h"
+#include "raftd/gateway/grpc/require_leader.h"
 #include "raftd/gateway_common/process.h"
 
 /*

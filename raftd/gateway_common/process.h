@@ -2,10 +2,11 @@
  * process.h - code that all gateway processes share: the listening socket from
  * raftd, client connections, and calls to raftd.
  *
- * raftd starts such a process (raftd/start_gateways.h) with a listening socket
- * on PROCESS_FD_LISTENER and settings on PROCESS_FD_CHANNEL.  The process exits
- * when raftd closes this channel.  The process has no persistent state: if it
- * is killed, raftd starts it again, and clients reconnect.
+ * raftd starts such a process (raftd/server/children/start_gateways.h) with a
+ * listening socket on PROCESS_FD_LISTENER and settings on PROCESS_FD_CHANNEL.
+ * The process exits when raftd closes this channel.  The process has no
+ * persistent state: if it is killed, raftd starts it again, and clients
+ * reconnect.
  *
  *	connection.h	connections: read and write bytes, for any protocol
  *	upstream.h	calls to raftd, with the rights of a client

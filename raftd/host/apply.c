@@ -5,10 +5,10 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/host/dispatch/log_scans.h"
+#include "raftd/host/dispatch/method.h"
 #include "raftd/host/host_internal.h"
-#include "raftd/host/requests/log_scans.h"
-#include "raftd/host/requests/method.h"
 #include "raftd/host/requests/watchers.h"
 
 /*

@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "raftd/host/disk/repair_online.h"
-#include "raftd/host/disk/retain_log.h"
-#include "raftd/host/requests/log_scans.h"
-#include "raftd/host/requests/method.h"
+#include "raftd/host/dispatch/log_scans.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/repair/recover.h"

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftd/fsm/alarm.h"
+#include "raftd/fsm/kv/alarm.h"
 #include "raftd/host/disk/disk_pressure.h"
 
 /*

@@ -10,10 +10,10 @@
 #include <string.h>
 
 #include "raftd/host/disk/disk_pressure.h"
-#include "raftd/host/disk/fetch_entries.h"
 #include "raftd/host/disk/repair_online.h"
-#include "raftd/host/disk/retain_log.h"
-#include "raftd/host/requests/log_scans.h"
+#include "raftd/host/dispatch/log_scans.h"
+#include "raftd/host/log/fetch_entries.h"
+#include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 

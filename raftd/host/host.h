@@ -5,10 +5,10 @@
  *
  * The host is deterministic.  The caller passes the time with each call.  The
  * host uses the disk through struct disk and storage jobs, and the network
- * through struct host_env.  raftd/server.c implements these interfaces for a
- * real server, and the simulator has its own implementation.  A server with
- * several groups runs one process for each group, and each process has one host
- * (raftd/start_groups.h).
+ * through struct host_env.  raftd/server/server.c implements these interfaces
+ * for a real server, and the simulator has its own implementation.  A server
+ * with several groups runs one process for each group, and each process has one
+ * host (raftd/server/children/start_groups.h).
  *
  * A turn is one iteration of the event loop.  The process first passes all
  * input to the host (host_client_request, host_peer_message, host_stored ...).
@@ -31,7 +31,7 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/host/blob.h"
-#include "raftd/host/disk/job.h"
+#include "raftd/host/log/job.h"
 #include "raftd/host/requests/reply.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/disk.h"
@@ -122,7 +122,7 @@ struct host_options {
 	/* The next fields, up to bootstrap_count, are only used if the
 	 * directory is empty.  On later starts, the addresses in `bootstrap`
 	 * are only used to find members. */
-	bool streams;	     /* stream group, see raftd/fsm/stream.h */
+	bool streams;	     /* stream group, see raftd/fsm/stream/stream.h */
 	const char *cluster; /* name, part of the cluster ID; may be NULL */
 	struct host_member bootstrap[HOST_MEMBERS_MAX];
 	unsigned bootstrap_count;

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftd/host/disk/repair_online.h"
-#include "raftd/host/disk/retain_log.h"
+#include "raftd/host/log/retain_log.h"
 
 #define SEND_MESSAGES_MAX 8 /* messages per peer and turn */
 

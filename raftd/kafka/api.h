@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "raftd/kafka/kafka_request.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 
 /*
  * Request the offset of the first record whose time is at least time_ms.  If

@@ -14,16 +14,16 @@
 #include <stdint.h>
 
 #include "raftd/gateway_common/process.h"
-#include "raftd/kafka/access_rules.h"
-#include "raftd/kafka/cleaner.h"
-#include "raftd/kafka/coordinator_slots.h"
-#include "raftd/kafka/kafka_cluster.h"
-#include "raftd/kafka/partition_cache.h"
-#include "raftd/kafka/remove_topics.h"
-#include "raftd/kafka/spread_leaders.h"
-#include "raftd/kafka/spread_settings.h"
-#include "raftd/kafka/transaction_expiry.h"
-#include "raftd/kafka/transaction_notes.h"
+#include "raftd/kafka/cluster/access_rules.h"
+#include "raftd/kafka/cluster/coordinator_slots.h"
+#include "raftd/kafka/cluster/kafka_cluster.h"
+#include "raftd/kafka/cluster/spread_leaders.h"
+#include "raftd/kafka/records/cleaner.h"
+#include "raftd/kafka/topics/partition_cache.h"
+#include "raftd/kafka/topics/remove_topics.h"
+#include "raftd/kafka/topics/spread_settings.h"
+#include "raftd/kafka/transactions/transaction_expiry.h"
+#include "raftd/kafka/transactions/transaction_notes.h"
 
 /*
  * Length limit for a request, which can contain batches for many partitions.

@@ -6,11 +6,11 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "raftd/kafka/access_rules.h"
-#include "raftd/kafka/consumer_group.h"
-#include "raftd/kafka/coordinator.h"
+#include "raftd/kafka/cluster/access_rules.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/coordinator/consumer_group.h"
+#include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_request.h"
 
 #define NAME_LEN_MAX 64 /* length of a name in the log */
 #define TOPIC_NEEDS (NEEDS_READ_TOPIC | NEEDS_WRITE_TOPIC | NEEDS_WHOLE_TOPIC)

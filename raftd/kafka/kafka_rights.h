@@ -15,7 +15,7 @@
 #include <stdbool.h>
 
 #include "raftctl/lib/wire/mp.h"
-#include "raftd/kafka/kafka_errors.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
 
 struct group;
 struct join;

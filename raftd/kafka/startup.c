@@ -4,9 +4,9 @@
 #include "raftd/kafka/kafka.h"
 
 #include "raftd/gateway_common/connection.h"
-#include "raftd/kafka/coordinator.h"
-#include "raftd/kafka/kafka_request.h"
-#include "raftd/kafka/wait_for_records.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/records/wait_for_records.h"
 
 static bool
 read_kafka_settings(struct process *d, const struct mp_map *m)

@@ -353,7 +353,7 @@ put_number(struct mp_buf *b, struct record r, uint64_t number)
  * Append the command `rules`, which makes the state machine advance its
  * counters for revisions, stream offsets, lease IDs and lock tokens.  This is
  * necessary because clients may remember numbers from lost entries, and no
- * number may be used twice.  See feature level 4 in raftd/fsm/level.h.
+ * number may be used twice.  See feature level 4 in raftd/fsm/kv/store/level.h.
  */
 static int
 put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)

@@ -29,8 +29,8 @@
 #include <zstd.h>
 
 #include "raftctl/lib/program/large_pages.h"
-#include "raftd/fsm/kvstore.h"
-#include "raftd/snapshot_thread.h"
+#include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/server/storage/snapshot_thread.h"
 #include "raftwal/snapshot/snapshot.h"
 #include "tests/common/random.h"
 

@@ -16,7 +16,7 @@
  */
 #include <inttypes.h>
 
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 #include "raftwal/snapshot/snapshot.h"
 #include "tests/crash/memserver.h"
 

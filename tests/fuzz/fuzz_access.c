@@ -16,8 +16,8 @@
 
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/registry.h"
-#include "raftd/access.h"
-#include "raftd/host/requests/method.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/server/clients/access.h"
 #include "tests/unit/kvhelp.h"
 
 /* part of all values that the client must not read */

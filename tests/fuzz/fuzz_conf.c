@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/conf.h"
-#include "raftd/net.h"
+#include "raftd/server/conf/conf.h"
+#include "raftd/server/os/net.h"
 
 #define WORDS_MAX 24
 

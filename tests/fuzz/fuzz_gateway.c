@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/gateway/exchange.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway_common/connection.h"
 #include "tests/fuzz/fake_raftd.h"
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/http.h"
+#include "raftd/server/monitor/http.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "raftd/gateway_common/connection.h"
-#include "raftd/kafka/coordinator.h"
+#include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_types.h"
+#include "raftd/kafka/protocol/kafka_types.h"
 #include "tests/fuzz/fake_raftd.h"
 
 #define TURNS 24

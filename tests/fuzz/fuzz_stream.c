@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/streamstate.h"
+#include "raftd/fsm/stream/streamstate.h"
 
 #define COMMANDS_MAX 64
 

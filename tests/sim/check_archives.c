@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 #include "raftsnap/snaptool.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"

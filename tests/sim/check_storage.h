@@ -22,7 +22,7 @@
 #define TESTS_SIM_CHECK_STORAGE_H
 
 #include "raftd/core/raft.h"
-#include "raftd/host/disk/job.h"
+#include "raftd/host/log/job.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_server.h"

@@ -1,7 +1,7 @@
 /*
  * sim_scrub.c - the simulated servers periodically check their disks.
  */
-#include "raftd/scrub.h"
+#include "raftd/server/storage/scrub.h"
 
 #include <errno.h>
 #include <string.h>

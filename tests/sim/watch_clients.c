@@ -10,7 +10,7 @@
 
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/model.h"
 #include "tests/sim/sim_clients.h"

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/kv.h"
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 
 /* A store, the index of its last entry, and buffers for params and replies. */
 struct kvhelp {

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/wire/frame.h"
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 
 #define CONNS_MAX 256
 

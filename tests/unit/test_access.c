@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/access.h"
-#include "raftd/fsm/stream.h"
-#include "raftd/host/requests/method.h"
+#include "raftd/fsm/stream/stream.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/server/clients/access.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvtext.h"
 

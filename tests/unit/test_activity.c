@@ -4,8 +4,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "raftd/activity.h"
-#include "raftd/activity_curves.h"
+#include "raftd/server/monitor/activity.h"
+#include "raftd/server/monitor/activity_curves.h"
 #include "tests/common/suite.h"
 
 static struct activity a;

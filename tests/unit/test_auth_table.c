@@ -3,8 +3,8 @@
  */
 #include <check.h>
 
-#include "raftd/gateway/auth_table.h"
-#include "raftd/gateway/auth_token.h"
+#include "raftd/gateway/auth/auth_table.h"
+#include "raftd/gateway/auth/auth_token.h"
 #include "tests/common/suite.h"
 
 #define S(text) mp_span(text, sizeof(text) - 1)

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 #include "tests/common/suite.h"
 

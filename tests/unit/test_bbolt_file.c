@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/gateway/bbolt_file.h"
+#include "raftd/gateway/etcd/bbolt_file.h"
 #include "tests/common/suite.h"
 
 #define PAGE 4096u

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftd/conf.h"
+#include "raftd/server/conf/conf.h"
 #include "tests/common/suite.h"
 
 static struct conf conf;

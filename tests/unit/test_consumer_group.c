@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/kafka/consumer_group.h"
-#include "raftd/kafka/group_record.h"
-#include "raftd/kafka/kafka_types.h"
+#include "raftd/kafka/coordinator/consumer_group.h"
+#include "raftd/kafka/coordinator/group_record.h"
+#include "raftd/kafka/protocol/kafka_types.h"
 #include "tests/common/suite.h"
 
 #define SESSION 10000

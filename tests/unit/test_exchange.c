@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/gateway/exchange.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/exchange.h"
 #include "tests/common/suite.h"
 
 static struct gateway gateway;

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftd/fdpass.h"
+#include "raftd/server/os/fdpass.h"
 #include "tests/common/suite.h"
 
 static int channel[2];

@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftd/gateway/exchange.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 #include "tests/common/suite.h"

@@ -11,8 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftd/gateway/call_times.h"
 #include "raftd/gateway/etcd_metrics.h"
+#include "raftd/gateway/grpc/call_times.h"
 #include "raftd/gateway/process_usage.h"
 #include "tests/common/suite.h"
 

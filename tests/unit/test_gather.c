@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "raftd/host/requests/gather.h"
+#include "raftd/host/dispatch/gather.h"
 #include "tests/common/suite.h"
 
 #define US UINT64_C(1000)

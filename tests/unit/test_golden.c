@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
 #include "raftwal/repair/directory_info.h"

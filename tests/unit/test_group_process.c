@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "raftd/group_process.h"
+#include "raftd/server/children/group_process.h"
 #include "tests/common/suite.h"
 
 #define FOLDERS 26

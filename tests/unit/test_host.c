@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftd/core/raft_internal.h"
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/kv.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/host_internal.h"
@@ -17,7 +17,7 @@
 #include "raftd/host/metrics.h"
 #include "raftd/host/snapshots/snapshot_chunk.h"
 #include "raftd/host/snapshots/snapshots.h"
-#include "raftd/scrub.h"
+#include "raftd/server/storage/scrub.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/log/record.h"

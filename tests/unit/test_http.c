@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "raftd/host/metrics.h"
-#include "raftd/http.h"
+#include "raftd/server/monitor/http.h"
 #include "tests/common/suite.h"
 
 #define TURNS_MAX 2000

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/host/disk/job.h"
+#include "raftd/host/log/job.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

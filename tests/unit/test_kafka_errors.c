@@ -4,7 +4,7 @@
  */
 #include <check.h>
 
-#include "raftd/kafka/kafka_errors.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
 #include "tests/common/suite.h"
 
 static const enum wire_status temporary[] = {WIRE_NO_LEADER, WIRE_NO_QUORUM,

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftd/access.h"
 #include "raftd/gateway_common/connection.h"
-#include "raftd/kafka/consumer_group.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_request.h"
 #include "raftd/kafka/kafka_rights.h"
+#include "raftd/server/clients/access.h"
 #include "tests/common/suite.h"
 
 #define TOPICS 10000

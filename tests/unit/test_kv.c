@@ -6,8 +6,8 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "raftd/fsm/kvlist.h"
-#include "raftd/fsm/long_queries.h"
+#include "raftd/fsm/kv/kvlist.h"
+#include "raftd/fsm/kv/store/long_queries.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvhelp.h"
 

@@ -6,9 +6,9 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "raftd/fsm/alarm.h"
-#include "raftd/fsm/kvlist.h"
-#include "raftd/fsm/txn.h"
+#include "raftd/fsm/kv/alarm.h"
+#include "raftd/fsm/kv/kvlist.h"
+#include "raftd/fsm/kv/txn.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvhelp.h"
 #include "tests/unit/kvtext.h"

@@ -7,8 +7,8 @@
 #include <check.h>
 #include <errno.h>
 
-#include "raftd/fsm/kvlist.h"
-#include "raftd/fsm/txn.h"
+#include "raftd/fsm/kv/kvlist.h"
+#include "raftd/fsm/kv/txn.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvhelp.h"
 #include "tests/unit/kvtext.h"

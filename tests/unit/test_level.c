@@ -8,10 +8,10 @@
 #include <errno.h>
 #include <malloc.h>
 
-#include "raftd/fsm/level.h"
-#include "raftd/fsm/restored_cluster.h"
-#include "raftd/fsm/streamargs.h"
-#include "raftd/fsm/txn.h"
+#include "raftd/fsm/kv/store/level.h"
+#include "raftd/fsm/kv/store/restored_cluster.h"
+#include "raftd/fsm/kv/txn.h"
+#include "raftd/fsm/stream/streamargs.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvrun.h"
 

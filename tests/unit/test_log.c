@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftd/log.h"
+#include "raftd/server/os/log.h"
 #include "tests/common/suite.h"
 
 START_TEST(test_line_has_time_level_and_fields)

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <errno.h>
 
-#include "raftd/gateway/map_fields.h"
+#include "raftd/gateway/grpc/map_fields.h"
 #include "tests/common/suite.h"
 
 enum { REV, KEY, LEASE, COUNT };

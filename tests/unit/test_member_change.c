@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/members/member_change.h"
+#include "raftd/host/group/member_change.h"
 #include "tests/common/suite.h"
 
 /* Create the voters 1..voters, followed by the learners. */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/requests/method.h"
+#include "raftd/host/dispatch/method.h"
 #include "tests/common/suite.h"
 
 #define PAGE "man/raftrpc.5"

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftd/net.h"
+#include "raftd/server/os/net.h"
 #include "tests/common/suite.h"
 
 static char dir[64], path[96];

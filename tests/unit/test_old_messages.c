@@ -9,9 +9,9 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "raftd/kafka/kafka_types.h"
-#include "raftd/kafka/old_messages.h"
-#include "raftd/kafka/record_batch.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "raftd/kafka/protocol/old_messages.h"
+#include "raftd/kafka/protocol/record_batch.h"
 #include "tests/common/hex.h"
 #include "tests/common/suite.h"
 

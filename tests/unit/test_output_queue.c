@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftd/output_queue.h"
+#include "raftd/server/os/output_queue.h"
 #include "tests/common/suite.h"
 
 #define LEN_MAX (4 << 20)

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/gateway/etcd_messages.h"
-#include "raftd/gateway/pbjson.h"
+#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/pbjson.h"
 #include "tests/common/suite.h"
 
 static struct mp_buf b, text;

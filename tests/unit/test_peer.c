@@ -21,8 +21,8 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/clocks.h"
-#include "raftd/peer.h"
+#include "raftd/server/os/clocks.h"
+#include "raftd/server/peers/peer.h"
 #include "tests/common/suite.h"
 
 #define TURNS_MAX 3000

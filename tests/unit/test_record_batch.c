@@ -6,8 +6,8 @@
 #include <endian.h>
 #include <string.h>
 
-#include "raftd/kafka/kafka_types.h"
-#include "raftd/kafka/record_batch.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "raftd/kafka/protocol/record_batch.h"
 #include "raftwal/file/crc32c.h"
 #include "tests/common/suite.h"
 

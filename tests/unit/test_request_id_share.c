@@ -4,7 +4,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "raftd/request_id_share.h"
+#include "raftd/server/clients/request_id_share.h"
 #include "tests/common/suite.h"
 
 #define ALL 32000u

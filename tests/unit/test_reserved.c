@@ -3,8 +3,8 @@
  */
 #include <check.h>
 
-#include "raftd/fsm/alarm.h"
-#include "raftd/fsm/kv.h"
+#include "raftd/fsm/kv/alarm.h"
+#include "raftd/fsm/kv/kv.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvhelp.h"
 #include "tests/unit/kvtext.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftd/scrub.h"
+#include "raftd/server/storage/scrub.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 

@@ -17,9 +17,9 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/clocks.h"
-#include "raftd/host/requests/method.h"
-#include "raftd/service.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/server/clients/service.h"
+#include "raftd/server/os/clocks.h"
 #include "tests/common/suite.h"
 
 #define TURNS_MAX 2000

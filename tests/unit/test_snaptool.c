@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftd/fsm/kvstore.h"
+#include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 #include "raftwal/directory/identity.h"
 #include "tests/common/suite.h"

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftd/storage.h"
+#include "raftd/server/storage/storage.h"
 #include "tests/common/suite.h"
 
 #define JOBS 300

@@ -11,7 +11,7 @@
 
 #include "raftd/host/health.h"
 #include "raftd/host/host_internal.h"
-#include "raftd/memory.h"
+#include "raftd/server/os/memory.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"
 

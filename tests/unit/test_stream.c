@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/stream.h"
-#include "raftd/fsm/streamstate.h"
+#include "raftd/fsm/stream/stream.h"
+#include "raftd/fsm/stream/streamstate.h"
 #include "tests/common/suite.h"
 
 #define ENTRIES_MAX 4096

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "raftd/kafka/batch_records.h"
-#include "raftd/kafka/old_messages.h"
-#include "raftd/kafka/pack.h"
-#include "raftd/kafka/survivors.h"
+#include "raftd/kafka/protocol/batch_records.h"
+#include "raftd/kafka/protocol/old_messages.h"
+#include "raftd/kafka/protocol/pack.h"
+#include "raftd/kafka/records/survivors.h"
 #include "tests/common/suite.h"
 
 #define BATCHES_MAX 1024

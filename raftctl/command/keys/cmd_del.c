@@ -163,7 +163,7 @@ add_to_batch(
 		    "'%.*s' is reserved for the cluster: use 'raftctl group "
 		    "rm' to remove a group",
 		    (int)key.len, (const char *)key.p);
-	if (registry_is_auth(key)) /* see raftd/fsm/reserved.h */
+	if (registry_is_auth(key)) /* see raftd/fsm/kv/reserved.h */
 		mp_put_str(&b->keys, REGISTRY_AUTH);
 	else
 		mp_put_bin(&b->keys, key.p, key.len);

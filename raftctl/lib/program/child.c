@@ -39,7 +39,8 @@ save_initial_state(void)
 		(void)signal(SIGCHLD, SIG_DFL);
 	/* Do not unblock SIGHUP and SIGUSR1, because raftd blocks them on
 	 * purpose when it starts the process of a Raft group, see
-	 * raftd/start_groups.c.  That process unblocks both signals once it can
+	 * raftd/server/children/start_groups.c.  That process unblocks both
+	 * signals once it can
 	 * handle them. */
 	(void)sigfillset(&set);
 	(void)sigdelset(&set, SIGHUP);

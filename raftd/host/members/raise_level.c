@@ -1,13 +1,13 @@
 /*
  * raise_level.c - raise the feature level of the cluster.
  *
- * The level determines how entries are applied (raftd/fsm/level.h).  A server
- * that does not support a level exits when it reads the entry that switches the
- * cluster to that level.  Each server therefore sends two levels in its hello
- * message: the highest one that it supports, and the highest one that its
- * operator allows.  The leader proposes the entry only while it is linked with
- * all members and all of them allow the level.  A server that sends no level
- * supports only the first level.
+ * The level determines how entries are applied (raftd/fsm/kv/store/level.h).  A
+ * server that does not support a level exits when it reads the entry that
+ * switches the cluster to that level.  Each server therefore sends two levels
+ * in its hello message: the highest one that it supports, and the highest one
+ * that its operator allows.  The leader proposes the entry only while it is
+ * linked with all members and all of them allow the level.  A server that sends
+ * no level supports only the first level.
  *
  * The members of group 1 are all servers of the cluster.  Every other group has
  * only some of them, so it never exceeds the level that group 1 has applied on
@@ -22,7 +22,7 @@
  * At level FSM_LEVEL_CLOCK and higher, the entry also contains the wall-clock
  * time (tick.c).  In a restored cluster, the leader writes an entry with the
  * level and the time before it accepts any command
- * (raftd/fsm/restored_cluster.h).
+ * (raftd/fsm/kv/store/restored_cluster.h).
  */
 #include <stdio.h>
 

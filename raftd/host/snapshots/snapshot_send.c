@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/disk/retain_log.h"
+#include "raftd/host/log/retain_log.h"
 
 #define WINDOW (4u * CHUNK_LEN_MAX)
 #define ASK_AGAIN_NS UINT64_C(500000000)

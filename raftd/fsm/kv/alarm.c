@@ -1,0 +1,125 @@
+/*
+ * alarm.c - the alarm NOSPACE, as activated by clients.
+ */
+#include "raftd/fsm/kv/alarm.h"
+
+#include <string.h>
+
+#include "raftd/fsm/kv/state_size.h"
+#include "raftd/fsm/kv/store/kvstore.h"
+
+#define PREFIX_LEN (sizeof(ALARM_PREFIX) - 1)
+#define KEY_LEN (PREFIX_LEN + ALARM_DIGITS)
+
+static struct mp_span
+make_key(uint64_t member, uint8_t key[KEY_LEN])
+{
+	memcpy(key, ALARM_PREFIX, PREFIX_LEN);
+	for (size_t i = KEY_LEN; i > PREFIX_LEN; i--, member /= 16)
+		key[i - 1] = (uint8_t) "0123456789abcdef"[member % 16];
+	return mp_span(key, KEY_LEN);
+}
+
+static bool
+has_prefix(const struct record *r)
+{
+	return record_key_len(r) >= PREFIX_LEN &&
+	       memcmp(record_key(r), ALARM_PREFIX, PREFIX_LEN) == 0;
+}
+
+/* Read the member ID from the key.  Return false if the record is no alarm. */
+static bool
+read_member(const struct record *r, uint64_t *member)
+{
+	if (record_key_len(r) != KEY_LEN || !has_prefix(r))
+		return false;
+	*member = 0;
+	for (size_t i = PREFIX_LEN; i < KEY_LEN; i++) {
+		unsigned c = record_key(r)[i];
+
+		if (c >= '0' && c <= '9')
+			*member = *member * 16 + (c - '0');
+		else if (c >= 'a' && c <= 'f')
+			*member = *member * 16 + (c - 'a' + 10);
+		else
+			return false;
+	}
+	return true;
+}
+
+bool
+alarm_is_record(const struct record *r)
+{
+	uint64_t member;
+
+	return read_member(r, &member);
+}
+
+bool
+alarm_is_active(const struct fsm *f)
+{
+	return f->alarms > 0 && f->rules.level >= FSM_LEVEL_ETCD;
+}
+
+enum wire_status
+alarm_check_command(const struct fsm *f, unsigned method,
+    const struct kv_args *a, struct wire_error *err)
+{
+	if (!alarm_is_active(f) || !quota_grows(method, a))
+		return WIRE_OK;
+	return kvargs_fail(err, WIRE_NOSPACE,
+	    "a client has activated the alarm NOSPACE: use "
+	    "'etcdctl alarm disarm' to allow writes again");
+}
+
+enum wire_status
+alarm_apply(struct fsm *f, bool activates, uint64_t member,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	uint8_t text[KEY_LEN];
+	struct mp_span key = make_key(member, text);
+	struct tree_path path;
+	bool changes = (kvstore_find(f, key, &path) == NULL) == activates;
+	int ret = 0;
+
+	if (changes && activates && f->alarms >= ALARMS_MAX)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "too many alarms: the limit is %u", (unsigned)ALARMS_MAX);
+	if (changes && activates)
+		ret = kvstore_put(
+		    f, f->rev + 1, &path, key, mp_span(NULL, 0), false, NULL);
+	else if (changes)
+		ret = kvstore_delete(f, f->rev + 1, &path, 0);
+	if (ret < 0)
+		return kvargs_no_memory(err);
+	if (reply == NULL)
+		return WIRE_OK;
+	mp_put_map(reply, 4);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_kv_bool(reply, "duplicate", false);
+	mp_put_kv_bool(reply, "changed", changes);
+	return WIRE_OK;
+}
+
+void
+alarm_list(const struct fsm *f, uint64_t first, struct mp_buf *reply)
+{
+	uint8_t text[KEY_LEN];
+	struct mp_span key = make_key(first, text);
+	struct tree_pos pos = tree_seek(&f->tree, key.p, key.len);
+	uint64_t member[ALARMS_MAX];
+	const struct record *r;
+	uint32_t count = 0;
+
+	while (count < ALARMS_MAX && (r = tree_next_live(&pos)) != NULL &&
+	       has_prefix(r))
+		count += read_member(r, &member[count]);
+	mp_put_map(reply, 3);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_str(reply, "members");
+	mp_put_array(reply, count);
+	for (uint32_t i = 0; i < count; i++)
+		mp_put_u64(reply, member[i]);
+}

@@ -1,0 +1,647 @@
+/*
+ * kvargs.c - parse and check the parameters of the key-value store's methods.
+ */
+#include "raftd/fsm/kv/kvargs.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "raftd/fsm/fsm.h"
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/kv/lease_batch.h"
+#include "raftd/fsm/kv/store/lock.h"
+#include "raftd/fsm/session.h"
+
+enum option_type {
+	OPT_BOOL,
+	OPT_U64,
+	OPT_KEY,
+	OPT_VALUE,
+	OPT_NAME,
+	OPT_SORT,
+	OPT_SKIP,
+};
+
+/*
+ * Options and the feature level that each of them needs.  A server with an
+ * older release stops when it finds an unknown option in an entry.  Therefore a
+ * new option needs a new level, see level.h.  The levels of query options have
+ * no effect, because queries are not in the log.
+ */
+static const struct option {
+	uint32_t level;
+	const char *name;
+	unsigned methods; /* methods that accept it: enum kv_method */
+	enum kv_option bit;
+	enum option_type type;
+	size_t at;
+} options[] = {
+#define AT(field) offsetof(struct kv_args, field)
+    /* Session options.  All commands accept them. */
+    {1, "session", KV_COMMANDS, KV_OPT_SESSION, OPT_NAME, AT(session)},
+    {1, "seq", KV_COMMANDS, KV_OPT_SEQ, OPT_U64, AT(seq)},
+    {1, "ack", KV_COMMANDS, KV_OPT_ACK, OPT_U64, AT(ack)},
+    {1, "since", KV_COMMANDS | KV_WATCH | KV_LOCK_WAIT, KV_OPT_SINCE, OPT_U64,
+	AT(since)},
+    {1, "if_absent", KV_PUT, KV_OPT_IF_ABSENT, OPT_BOOL, AT(if_absent)},
+    {1, "if_rev", KV_PUT | KV_DELETE | KV_INCR, KV_OPT_IF_REV, OPT_U64,
+	AT(if_rev)},
+    {1, "if_value", KV_PUT, KV_OPT_IF_VALUE, OPT_VALUE, AT(if_value)},
+    {1, "if_changed", KV_PUT, KV_OPT_IF_CHANGED, OPT_BOOL, AT(if_changed)},
+    {1, "append", KV_PUT, KV_OPT_APPEND, OPT_BOOL, AT(append)},
+    {1, "prev", KV_PUT | KV_DELETE | KV_WATCH, KV_OPT_PREV, OPT_BOOL, AT(prev)},
+    {1, "from", KV_LIST | KV_RANGE, KV_OPT_FROM, OPT_KEY, AT(from)},
+    {1, "to", KV_LIST | KV_RANGE, KV_OPT_TO, OPT_KEY, AT(to)},
+    {1, "after", KV_LIST | KV_LOCK_LIST, KV_OPT_AFTER, OPT_KEY, AT(after)},
+    {1, "limit", KV_LIST | KV_RANGE | KV_WATCH | KV_LEASE_LIST | KV_LOCK_LIST,
+	KV_OPT_LIMIT, OPT_U64, AT(limit)},
+    {2, "reverse", KV_LIST | KV_RANGE, KV_OPT_REVERSE, OPT_BOOL, AT(reverse)},
+    {2, "sort", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_SORT, AT(sort)},
+    {2, "min_mod_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
+	AT(min_mod_rev)},
+    {2, "max_mod_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
+	AT(max_mod_rev)},
+    {2, "min_create_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
+	AT(min_create_rev)},
+    {2, "max_create_rev", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_U64,
+	AT(max_create_rev)},
+    {1, "rev", KV_LIST | KV_GET, KV_OPT_REV, OPT_U64, AT(rev)},
+    {2, "keys_only", KV_LIST | KV_RANGE, KV_OPT_KEYS_ONLY, OPT_BOOL,
+	AT(keys_only)},
+    {2, "count", KV_LIST | KV_RANGE, KV_OPT_COUNT, OPT_BOOL, AT(count)},
+    {1, "read", KV_QUERIES, KV_OPT_HOST_READ, OPT_KEY, AT(read)},
+    {1, "max_stale", KV_LIST | KV_GET, KV_OPT_HOST_STALE, OPT_SKIP, 0},
+    {1, "state", KV_GET, KV_OPT_STATE, OPT_BOOL, AT(state)},
+    {1, "group", KV_COMMANDS | KV_QUERIES | KV_WATCH | KV_LOCK_WAIT,
+	KV_OPT_HOST_GROUP, OPT_SKIP, 0},
+    {1, "progress", KV_WATCH, KV_OPT_PROGRESS, OPT_U64, AT(progress)},
+    {1, "prefix", KV_WATCH, KV_OPT_PREFIX, OPT_BOOL, AT(prefix)},
+    {5, "state", KV_WATCH, KV_OPT_STATE, OPT_BOOL, AT(state)},
+    {5, "stale", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(stale)},
+    {5, "checkpoints", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(checkpoints)},
+    {1, "wait", KV_WATCH | KV_LOCK_WAIT, KV_OPT_WAIT, OPT_U64, AT(wait)},
+    {1, "lease", KV_PUT | KV_LOCK | KV_UNLOCK | KV_LOCK_WAIT, KV_OPT_LEASE,
+	OPT_U64, AT(lease)},
+    {2, "lease", KV_LEASE_GRANT, KV_OPT_LEASE, OPT_U64, AT(lease)},
+    {1, "ttl", KV_PUT | KV_APPEND | KV_LOCK, KV_OPT_TTL, OPT_U64, AT(ttl)},
+    {1, "if_lock", KV_PUT | KV_DELETE | KV_INCR | KV_APPEND, KV_OPT_IF_LOCK,
+	OPT_KEY, AT(if_lock)},
+    {1, "if_token", KV_PUT | KV_DELETE | KV_INCR | KV_APPEND, KV_OPT_IF_TOKEN,
+	OPT_U64, AT(if_token)},
+    {1, "slots", KV_LOCK, KV_OPT_SLOTS, OPT_U64, AT(slots)},
+    {1, "shared", KV_LOCK, KV_OPT_NO_BIT, OPT_BOOL, AT(shared)},
+    {1, "queue", KV_LOCK, KV_OPT_NO_BIT, OPT_BOOL, AT(queue)},
+    {1, "holder", KV_LOCK, KV_OPT_NO_BIT, OPT_KEY, AT(holder)},
+    {1, "host", KV_LOCK, KV_OPT_NO_BIT, OPT_KEY, AT(host)},
+    {1, "pid", KV_LOCK, KV_OPT_NO_BIT, OPT_U64, AT(pid)},
+    {1, "order", KV_LOCK_WAIT, KV_OPT_NO_BIT, OPT_U64, AT(order)},
+    {1, "changed", KV_LOCK_WAIT, KV_OPT_CHANGED, OPT_U64, AT(changed)},
+#undef AT
+};
+
+#define OPTIONS (sizeof(options) / sizeof(options[0]))
+
+struct text {
+	char *at;
+	size_t left;
+};
+
+static void
+text_put(struct text *t, const char *s, size_t len)
+{
+	if (len > t->left)
+		len = t->left;
+	memcpy(t->at, s, len);
+	t->at += len;
+	t->left -= len;
+}
+
+static void
+text_put_number(struct text *t, unsigned long long v)
+{
+	char digits[20];
+	size_t i = sizeof(digits);
+
+	do {
+		digits[--i] = (char)('0' + v % 10);
+		v /= 10;
+	} while (v > 0);
+	text_put(t, digits + i, sizeof(digits) - i);
+}
+
+/*
+ * Append bytes from a client to the text.  Replace each character that is not
+ * printable ASCII by '?'.
+ */
+static void
+text_put_bytes(struct text *t, const char *s, size_t len)
+{
+	size_t i;
+
+	for (i = 0; i < len; i++)
+		text_put(t, s[i] >= ' ' && s[i] <= '~' ? s + i : "?", 1);
+}
+
+/*
+ * Format a text with a subset of printf: %s %.*s %u %zu %llu.  A state machine
+ * does not use stdio, because stdio output may depend on the locale.
+ */
+static void
+text_format(struct text *t, const char *fmt, va_list ap)
+{
+	size_t len;
+
+	for (; *fmt != '\0'; fmt++) {
+		if (*fmt != '%') {
+			text_put(t, fmt, 1);
+		} else if (*++fmt == 's') {
+			const char *s = va_arg(ap, const char *);
+
+			text_put(t, s, strlen(s));
+		} else if (*fmt == '.') {
+			fmt += 2;
+			len = (size_t)va_arg(ap, int);
+			text_put_bytes(t, va_arg(ap, const char *), len);
+		} else if (*fmt == 'u') {
+			text_put_number(t, va_arg(ap, unsigned));
+		} else if (*fmt == 'z') {
+			fmt++;
+			text_put_number(t, va_arg(ap, size_t));
+		} else {
+			assert(*fmt == 'l');
+			fmt += 2;
+			text_put_number(t, va_arg(ap, unsigned long long));
+		}
+	}
+}
+
+enum wire_status
+kvargs_fail(
+    struct wire_error *err, enum wire_status status, const char *fmt, ...)
+{
+	struct text t;
+	va_list ap;
+
+	if (err == NULL)
+		return status;
+	memset(err, 0, sizeof(*err));
+	err->status = status;
+	t.at = err->message;
+	t.left = sizeof(err->message) - 1;
+	va_start(ap, fmt);
+	text_format(&t, fmt, ap);
+	va_end(ap);
+	return status;
+}
+
+enum wire_status
+kvargs_no_memory(struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_BUG, "out of memory");
+}
+
+static enum wire_status
+too_long(struct wire_error *err, const char *what, size_t len, size_t max)
+{
+	return kvargs_fail(err, WIRE_TOO_LARGE,
+	    "%s too long: %zu bytes, the limit is %zu", what, len, max);
+}
+
+static enum wire_status
+check_key(
+    struct mp_span key, size_t min, const char *what, struct wire_error *err)
+{
+	if (key.len < min)
+		return kvargs_fail(err, WIRE_USAGE, "%s is empty", what);
+	if (key.len > WIRE_KEY_LEN_MAX)
+		return too_long(err, what, key.len, WIRE_KEY_LEN_MAX);
+	return WIRE_OK;
+}
+
+enum wire_status
+kvargs_key(struct mp_cur *c, size_t min, const char *what, struct mp_span *key,
+    struct wire_error *err)
+{
+	if (mp_read_bytes(c, key) < 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "%s must be str or bin", what);
+	return check_key(*key, min, what, err);
+}
+
+enum wire_status
+kvargs_value(struct mp_cur *c, const char *what, struct mp_span *value,
+    struct wire_error *err)
+{
+	if (mp_read_bytes(c, value) < 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "%s must be str or bin", what);
+	if (value->len > WIRE_VALUE_LEN_MAX)
+		return too_long(err, what, value->len, WIRE_VALUE_LEN_MAX);
+	return WIRE_OK;
+}
+
+static const struct option *
+find_option(enum kv_method method, struct mp_span name)
+{
+	const struct option *o;
+
+	if (name.len == 0)
+		return NULL;
+	for (o = options; o < options + OPTIONS; o++)
+		if ((o->methods & method) != 0 &&
+		    o->name[0] == (char)name.p[0] && mp_span_eq(name, o->name))
+			return o;
+	return NULL;
+}
+
+static int
+read_sort(struct mp_cur *c, enum kv_sort *sort)
+{
+	static const char *const names[] = {
+	    [KV_SORT_KEY] = "key",
+	    [KV_SORT_VERSION] = "version",
+	    [KV_SORT_CREATE_REV] = "create_rev",
+	    [KV_SORT_MOD_REV] = "mod_rev",
+	    [KV_SORT_VALUE] = "value",
+	};
+	struct mp_span word;
+
+	if (mp_read_bytes(c, &word) < 0)
+		return -1;
+	for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (mp_span_eq(word, names[i])) {
+			*sort = (enum kv_sort)i;
+			return 0;
+		}
+	return -1;
+}
+
+/* Read the value of an option into its member of struct kv_args. */
+static enum wire_status
+read_option_value(struct mp_cur *c, const struct option *o, struct kv_args *a,
+    struct wire_error *err)
+{
+	uint8_t *to = (uint8_t *)a + o->at;
+	enum wire_status st;
+	enum kv_sort sort;
+	struct mp_span s;
+	uint64_t n;
+	bool b;
+
+	switch (o->type) {
+	case OPT_BOOL:
+		if (mp_read_bool(c, &b) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "option '%s' must be true or false", o->name);
+		memcpy(to, &b, sizeof(b));
+		break;
+	case OPT_U64:
+		if (mp_read_u64(c, &n) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "option '%s' must be a non-negative integer",
+			    o->name);
+		memcpy(to, &n, sizeof(n));
+		break;
+	case OPT_KEY:
+	case OPT_VALUE:
+		st = o->type == OPT_KEY ? kvargs_key(c, 0, o->name, &s, err)
+					: kvargs_value(c, o->name, &s, err);
+		if (st != WIRE_OK)
+			return st;
+		memcpy(to, &s, sizeof(s));
+		break;
+	case OPT_NAME:
+		if (mp_read_bytes(c, &s) < 0 || s.len == 0 ||
+		    s.len > SESSION_ID_LEN_MAX)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "option '%s' must be a string of 1 to %u bytes",
+			    o->name, (unsigned)SESSION_ID_LEN_MAX);
+		memcpy(to, &s, sizeof(s));
+		break;
+	case OPT_SORT:
+		if (read_sort(c, &sort) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "option '%s' must be one of: key, version, "
+			    "create_rev, mod_rev, value",
+			    o->name);
+		memcpy(to, &sort, sizeof(sort));
+		break;
+	case OPT_SKIP:
+		if (mp_skip(c) < 0)
+			return kvargs_fail(
+			    err, WIRE_USAGE, "option %s is truncated", o->name);
+		break;
+	}
+	a->given |= (unsigned)o->bit;
+	if (o->level > a->level)
+		a->level = o->level;
+	return WIRE_OK;
+}
+
+const char *
+kvargs_option_name(size_t i, unsigned *methods, uint32_t *level)
+{
+	if (i >= OPTIONS)
+		return NULL;
+	*methods = options[i].methods;
+	*level = options[i].level;
+	return options[i].name;
+}
+
+bool
+kvargs_has_option(enum kv_method method, struct mp_span option)
+{
+	return find_option(method, option) != NULL;
+}
+
+enum wire_status
+kvargs_read_option(enum kv_method method, struct mp_span option,
+    struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	return read_option_value(c, find_option(method, option), a, err);
+}
+
+static enum wire_status
+read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
+    struct wire_error *err)
+{
+	const struct option *o;
+	struct mp_span name;
+	enum wire_status st;
+	uint32_t count, i;
+	uint64_t seen = 0, bit;
+
+	static_assert(OPTIONS <= 64, "a bit for each row");
+	if (mp_read_map(c, &count) < 0)
+		return kvargs_fail(err, WIRE_USAGE, "options must be a map");
+	for (i = 0; i < count; i++) {
+		if (mp_read_bytes(c, &name) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "the name of an option must be str or bin");
+		o = find_option(method, name);
+		if (o == NULL)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "no such option: '%.*s'",
+			    (int)(name.len < 64 ? name.len : 64),
+			    (const char *)name.p);
+		bit = 1ull << (o - options);
+		if ((seen & bit) != 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "option '%s' is given twice", o->name);
+		seen |= bit;
+		if (mp_read_nil(c) == 0) {
+			/*
+			 * Ignore an option with the value nil.  kv_accept()
+			 * refuses a nil condition, but earlier releases wrote
+			 * such conditions to the log.
+			 */
+			if (strncmp(o->name, "if_", 3) == 0)
+				a->nil_condition = o->name;
+			if (o->level > a->nil_level)
+				a->nil_level = o->level;
+			continue;
+		}
+		st = read_option_value(c, o, a, err);
+		if (st != WIRE_OK)
+			return st;
+	}
+	return WIRE_OK;
+}
+
+/* Read the keys for the method `delete`: one key or an array. */
+static enum wire_status
+read_delete_keys(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	struct mp_span key;
+	enum wire_status st;
+	uint32_t i;
+
+	a->key_count = 1;
+	if (mp_peek(c) == MP_ARRAY) {
+		if (mp_read_array(c, &a->key_count) < 0)
+			return kvargs_fail(
+			    err, WIRE_USAGE, "the array of keys is truncated");
+		if (a->key_count == 0)
+			return kvargs_fail(
+			    err, WIRE_USAGE, "the array of keys is empty");
+		if (a->key_count > KV_DELETE_KEYS_MAX)
+			return kvargs_fail(err, WIRE_TOO_LARGE,
+			    "too many keys: %u, the limit is %u", a->key_count,
+			    (unsigned)KV_DELETE_KEYS_MAX);
+	}
+	a->keys = *c;
+	for (i = 0; i < a->key_count; i++) {
+		st = kvargs_key(c, 1, "key", &key, err);
+		if (st != WIRE_OK)
+			return st;
+	}
+	a->keys_len = (size_t)(c->p - a->keys.p);
+	return WIRE_OK;
+}
+
+/* Read the array of values for the method `append`. */
+static enum wire_status
+read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	struct mp_span value;
+	enum wire_status st;
+
+	if (a->key.len > KV_TOPIC_LEN_MAX)
+		return too_long(err, "topic", a->key.len, KV_TOPIC_LEN_MAX);
+	if (mp_read_array(c, &a->key_count) < 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the values to append must be given as an array");
+	if (a->key_count == 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "the array of values is empty");
+	if (a->key_count > KV_APPEND_VALUES_MAX)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "too many values: %u, the limit is %u", a->key_count,
+		    (unsigned)KV_APPEND_VALUES_MAX);
+	a->keys = *c;
+	for (uint32_t i = 0; i < a->key_count; i++) {
+		st = kvargs_value(c, "value", &value, err);
+		if (st != WIRE_OK)
+			return st;
+	}
+	a->keys_len = (size_t)(c->p - a->keys.p);
+	return WIRE_OK;
+}
+
+/*
+ * Store the position and the length of a transaction.  The content is checked
+ * later, in txnargs.c.
+ */
+static enum wire_status
+read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	a->txn = *c;
+	if (mp_peek(c) != MP_MAP || mp_skip(c) < 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "a transaction must be a map with the fields 'if', 'then' "
+		    "and 'else'");
+	a->txn_len = (size_t)(c->p - a->txn.p);
+	return WIRE_OK;
+}
+
+static enum wire_status
+check_session(const struct kv_args *a, struct wire_error *err)
+{
+	if ((a->given & KV_OPT_SESSION) == 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'seq', 'ack' and 'since' require option "
+		    "'session'");
+	if ((a->given & KV_OPT_SEQ) == 0 || a->seq == 0 || a->seq > INT64_MAX)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'session' requires option 'seq', an integer from 1 "
+		    "to 2^63-1");
+	if (a->ack > a->seq)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'ack' must not be greater than option 'seq'");
+	return WIRE_OK;
+}
+
+static enum wire_status
+check_ttl(uint64_t ttl, struct wire_error *err)
+{
+	if (ttl == 0 || ttl > LEASE_TTL_MAX_MS)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the time to live must be 1 to %llu ms",
+		    (unsigned long long)LEASE_TTL_MAX_MS);
+	return WIRE_OK;
+}
+
+/* Check the options that concern leases and locks. */
+static enum wire_status
+check_lock_options(
+    enum kv_method method, const struct kv_args *a, struct wire_error *err)
+{
+	unsigned pair = a->given & (KV_OPT_LEASE | KV_OPT_TTL);
+
+	if (method == KV_LEASE_GRANT && check_ttl(a->number, err) != WIRE_OK)
+		return WIRE_USAGE;
+	if (method == KV_LEASE_GRANT && (a->given & KV_OPT_LEASE) != 0 &&
+	    (a->lease == 0 || a->lease > INT64_MAX))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "a lease ID must be an integer from 1 to 2^63-1");
+	if ((a->given & KV_OPT_TTL) != 0 && check_ttl(a->ttl, err) != WIRE_OK)
+		return WIRE_USAGE;
+	if (pair == (KV_OPT_LEASE | KV_OPT_TTL) ||
+	    (method == KV_LOCK && pair == 0))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'lease' and 'ttl' cannot be combined; a lock "
+		    "requires one of them");
+	if (method == KV_UNLOCK && pair == 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "method 'unlock' requires option 'lease'");
+	if (((a->given & KV_OPT_IF_LOCK) == 0) !=
+	    ((a->given & KV_OPT_IF_TOKEN) == 0))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'if_lock' and 'if_token' must be given together");
+	if ((a->given & KV_OPT_SLOTS) != 0 &&
+	    (a->shared || a->slots == 0 || a->slots >= LOCK_SHARED))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'slots' must be 1 to 2^32-2 and cannot be combined "
+		    "with option 'shared'");
+	if (a->holder.len > LOCK_HOLDER_LEN_MAX)
+		return too_long(
+		    err, "holder", a->holder.len, LOCK_HOLDER_LEN_MAX);
+	if (a->host.len > LOCK_HOST_LEN_MAX)
+		return too_long(err, "host", a->host.len, LOCK_HOST_LEN_MAX);
+	return WIRE_OK;
+}
+
+enum wire_status
+kvargs_check_range(const struct kv_args *a, struct wire_error *err)
+{
+	if ((a->given & KV_OPT_LIMIT) != 0 &&
+	    (a->limit == 0 || a->limit > WIRE_LIST_LIMIT_MAX))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'limit' must be from 1 to %u", WIRE_LIST_LIMIT_MAX);
+	if (a->sort != KV_SORT_KEY && (a->given & KV_OPT_AFTER) != 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'after' requires a list that is sorted by key");
+	return WIRE_OK;
+}
+
+/* Check combinations of options. */
+static enum wire_status
+check_combinations(
+    enum kv_method method, const struct kv_args *a, struct wire_error *err)
+{
+	if ((method & KV_COMMANDS & ~(unsigned)KV_TXN) != 0 &&
+	    check_lock_options(method, a, err) != WIRE_OK)
+		return err == NULL ? WIRE_USAGE : err->status;
+	if ((method & (KV_WATCH | KV_LOCK_WAIT)) == 0 &&
+	    (a->given & (KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK |
+			    KV_OPT_SINCE)) != 0 &&
+	    check_session(a, err) != WIRE_OK)
+		return WIRE_USAGE;
+	if (method == KV_DELETE && a->key_count > 1 &&
+	    ((a->given & KV_OPT_IF_REV) != 0 || a->prev))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'if_rev' and 'prev' cannot be used with more than "
+		    "one key");
+	if (method == KV_LEASE_RENEW && a->key_count > 0 &&
+	    (a->given & KV_OPT_SESSION) != 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'session' cannot be used with an array of leases");
+	if (method == KV_WATCH && a->key.len == 0 && !a->prefix)
+		return kvargs_fail(err, WIRE_USAGE, "key is empty");
+	return kvargs_check_range(a, err);
+}
+
+enum wire_status
+kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
+    struct wire_error *err)
+{
+	uint32_t min = (method & (KV_PUT | KV_INCR | KV_APPEND)) != 0 ? 2 : 1;
+	uint32_t count;
+	struct mp_cur c = mp_cur_span(params);
+	enum wire_status st = WIRE_OK;
+
+	memset(a, 0, sizeof(*a));
+	a->level = FSM_LEVEL_FIRST;
+	a->queue = true;
+	if (mp_read_array(&c, &count) < 0)
+		return kvargs_fail(err, WIRE_USAGE, "params must be an array");
+	if (count < min || count > min + 1)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "wrong number of parameters: expected %u plus an optional "
+		    "map of options, got %u",
+		    min, count);
+	if (method == KV_DELETE)
+		st = read_delete_keys(&c, a, err);
+	else if (method == KV_TXN)
+		st = read_txn(&c, a, err);
+	else if (method == KV_LEASE_RENEW && mp_peek(&c) == MP_ARRAY)
+		st = lease_batch_read(&c, a, err);
+	else if ((method & KV_NUMBER_FIRST) != 0)
+		st = mp_read_u64(&c, &a->number) == 0
+			 ? WIRE_OK
+			 : kvargs_fail(err, WIRE_USAGE,
+			       "the first parameter must be a non-negative "
+			       "integer");
+	else
+		st = kvargs_key(&c,
+		    (method & (KV_LIST | KV_WATCH | KV_LOCK_LIST)) != 0 ? 0 : 1,
+		    (method & (KV_LIST | KV_LOCK_LIST)) != 0 ? "prefix" : "key",
+		    &a->key, err);
+	if (st == WIRE_OK && method == KV_PUT)
+		st = kvargs_value(&c, "value", &a->value, err);
+	if (st == WIRE_OK && method == KV_APPEND)
+		st = read_values(&c, a, err);
+	if (st == WIRE_OK && method == KV_INCR &&
+	    mp_read_i64(&c, &a->increment) < 0)
+		st = kvargs_fail(err, WIRE_USAGE,
+		    "the increment must be a signed 64-bit integer");
+	if (st == WIRE_OK && count > min && mp_read_nil(&c) < 0)
+		st = read_kv_options(&c, method, a, err);
+	if (st != WIRE_OK)
+		return st;
+	if (!mp_done(&c))
+		return kvargs_fail(
+		    err, WIRE_USAGE, "unexpected bytes after the parameters");
+	return check_combinations(method, a, err);
+}

@@ -1,0 +1,179 @@
+/*
+ * kvargs.h - parse and check the parameters of the key-value store's methods.
+ *
+ * The functions read only the bytes of a command, so that admit() and apply()
+ * reach the same result.
+ *
+ * The spans and cursors in struct kv_args point into the params.
+ *
+ * NOTE: never change an error text in raftd/fsm in these two cases:
+ *  - Applying a command of feature level 1 can produce the text.  Sessions
+ *    store such texts, and at level 1 the digest includes them (session.h).
+ *  - A manual page documents the text, or a current or older program searches
+ *    for the text or a part of it.  See raftctl/lib/wire/reason.c, and
+ *    etcd_methods.c and etcd_kv.c in raftd/gateway.  A new text must not match
+ *    the patterns in these files.
+ */
+#ifndef RAFTD_FSM_KV_KVARGS_H
+#define RAFTD_FSM_KV_KVARGS_H
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
+
+/* bit flags, so that an option can list the methods that accept it */
+enum kv_method {
+	KV_PUT = 1,
+	KV_DELETE = 2,
+	KV_GET = 4,
+	KV_LIST = 8,
+	KV_INCR = 16,
+	KV_TXN = 32,
+	KV_WATCH = 64,
+	KV_LEASE_GRANT = 1 << 8,
+	KV_LEASE_RENEW = 1 << 9,
+	KV_LEASE_REVOKE = 1 << 10,
+	KV_LEASE_SHOW = 1 << 11,
+	KV_LEASE_LIST = 1 << 12,
+	KV_LOCK = 1 << 13,
+	KV_UNLOCK = 1 << 14,
+	KV_LOCK_LIST = 1 << 15,
+	KV_LOCK_WAIT = 1 << 16,
+	KV_APPEND = 1 << 17,  /* adds values to a topic */
+	KV_COMPACT = 1 << 18, /* "history.compact" */
+	KV_RANGE = 1 << 19,   /* not a method: the range of a transaction */
+	KV_ALARM_ACTIVATE = 1 << 24,
+	KV_ALARM_DEACTIVATE = 1 << 25,
+	KV_ALARM_LIST = 1 << 26,
+	KV_HASH = 1 << 27, /* "keys.hash" */
+};
+#define KV_ALARM_COMMANDS (KV_ALARM_ACTIVATE | KV_ALARM_DEACTIVATE)
+/* Methods for leases of clients and for locks (lock_methods.h). */
+#define KV_LOCK_COMMANDS                                               \
+	(KV_LEASE_GRANT | KV_LEASE_RENEW | KV_LEASE_REVOKE | KV_LOCK | \
+	    KV_UNLOCK)
+#define KV_LOCK_QUERIES (KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST)
+#define KV_COMMANDS                                                       \
+	(KV_PUT | KV_DELETE | KV_INCR | KV_TXN | KV_APPEND | KV_COMPACT | \
+	    KV_LOCK_COMMANDS | KV_ALARM_COMMANDS)
+#define KV_QUERIES \
+	(KV_GET | KV_LIST | KV_LOCK_QUERIES | KV_ALARM_LIST | KV_HASH)
+/* Methods whose first parameter is a number. */
+#define KV_NUMBER_FIRST                                                      \
+	(KV_LEASE_GRANT | KV_LEASE_RENEW | KV_LEASE_REVOKE | KV_LEASE_SHOW | \
+	    KV_LEASE_LIST | KV_COMPACT | KV_ALARM_COMMANDS | KV_ALARM_LIST | \
+	    KV_HASH)
+
+enum kv_option {	   /* bits of kv_args.given */
+	KV_OPT_NO_BIT = 0, /* the option has no bit, only a value */
+	KV_OPT_IF_ABSENT = 1 << 0,
+	KV_OPT_IF_REV = 1 << 1,
+	KV_OPT_IF_VALUE = 1 << 2,
+	KV_OPT_IF_CHANGED = 1 << 3,
+	KV_OPT_APPEND = 1 << 4,
+	KV_OPT_PREV = 1 << 5,
+	KV_OPT_FROM = 1 << 6,
+	KV_OPT_TO = 1 << 7,
+	KV_OPT_AFTER = 1 << 8,
+	KV_OPT_LIMIT = 1 << 9,
+	KV_OPT_REVERSE = 1 << 10,
+	KV_OPT_REV = 1 << 11,
+	KV_OPT_KEYS_ONLY = 1 << 12,
+	KV_OPT_COUNT = 1 << 13,
+	KV_OPT_HOST_READ = 1 << 14,  /* checked by raftd/host */
+	KV_OPT_HOST_GROUP = 1 << 15, /* used by raftd/host */
+	KV_OPT_SESSION = 1 << 16,
+	KV_OPT_SEQ = 1 << 17,
+	KV_OPT_ACK = 1 << 18,
+	KV_OPT_SINCE = 1 << 19, /* option of a session or a watch */
+	KV_OPT_PREFIX = 1 << 20,
+	KV_OPT_WAIT = 1 << 21,
+	KV_OPT_PROGRESS = 1 << 28,
+	KV_OPT_HOST_STALE = 1 << 29,
+	KV_OPT_STATE = 1 << 30,
+	KV_OPT_LEASE = 1 << 22, /* ID of a client's lease */
+	KV_OPT_TTL = 1 << 23,
+	KV_OPT_IF_LOCK = 1 << 24,
+	KV_OPT_IF_TOKEN = 1 << 25,
+	KV_OPT_SLOTS = 1 << 26,
+	KV_OPT_CHANGED = 1 << 27,
+};
+
+/*
+ * Sort order of a list.  Records with equal sort values are in the order of
+ * their keys.
+ */
+enum kv_sort {
+	KV_SORT_KEY,
+	KV_SORT_VERSION,
+	KV_SORT_CREATE_REV,
+	KV_SORT_MOD_REV,
+	KV_SORT_VALUE,
+};
+
+struct kv_args {
+	struct mp_span key;   /* key, prefix, topic, or name of a lock */
+	struct mp_span value; /* value of a put */
+	struct mp_cur keys;   /* keys to delete, values to append, or leases */
+	uint32_t key_count;
+	int64_t increment; /* number that `incr` adds */
+	struct mp_cur txn; /* cursor at the map of the transaction */
+	size_t keys_len, txn_len;
+	uint64_t number; /* lease ID, time to live in ms, revision or member */
+
+	unsigned given; /* options in the request: enum kv_option */
+	bool if_absent, if_changed, append, prev;
+	bool reverse, keys_only, count, prefix, state, stale, checkpoints;
+	uint64_t if_rev, rev, limit;
+	struct mp_span if_value, from, to, after;
+	enum kv_sort sort;
+	/* inclusive bounds for the method `list`; 0: no bound */
+	uint64_t min_mod_rev, max_mod_rev, min_create_rev, max_create_rev;
+	struct mp_span session; /* see session.h */
+	uint64_t seq, ack, since, wait, progress;
+	uint64_t lease, ttl, if_token, slots, pid, order, changed;
+	struct mp_span if_lock, holder, host, read;
+	bool shared, queue;
+	/* name of a condition that was given as nil; NULL if there is none */
+	const char *nil_condition;
+	uint32_t level;	    /* feature level that the options need */
+	uint32_t nil_level; /* level required by options that are nil */
+};
+
+/*
+ * Parse the params of a method.  Return WIRE_OK, or set *err and return its
+ * status.  `err` can be NULL.
+ */
+enum wire_status kvargs_read(enum kv_method, struct mp_span params,
+    struct kv_args *, struct wire_error *err);
+
+/*
+ * Return the name of option i.  Set *methods to the methods that accept the
+ * option, and *level to the feature level that it needs.  Return NULL if i is
+ * after the last option.
+ */
+const char *kvargs_option_name(size_t i, unsigned *methods, uint32_t *level);
+bool kvargs_has_option(enum kv_method, struct mp_span option);
+/* Read the value of an option.  The method must accept this option. */
+enum wire_status kvargs_read_option(enum kv_method, struct mp_span option,
+    struct mp_cur *, struct kv_args *, struct wire_error *err);
+/*
+ * Check the options `limit` and `sort`.  Call this after all options were read.
+ */
+enum wire_status kvargs_check_range(
+    const struct kv_args *, struct wire_error *);
+
+/*
+ * Read a key (kvargs_key()) or a value (kvargs_value()).  A key must have at
+ * least `min` bytes.  `what` is the name of the parameter in error messages.
+ */
+enum wire_status kvargs_key(struct mp_cur *, size_t min, const char *what,
+    struct mp_span *key, struct wire_error *err);
+enum wire_status kvargs_value(struct mp_cur *, const char *what,
+    struct mp_span *value, struct wire_error *err);
+
+/* Set *err, unless `err` is NULL, and return the status. */
+enum wire_status kvargs_fail(struct wire_error *err, enum wire_status,
+    const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+enum wire_status kvargs_no_memory(struct wire_error *err);
+
+#endif

@@ -1,0 +1,54 @@
+/*
+ * lease_batch.c - renew many leases with one log entry.
+ */
+#include "raftd/fsm/kv/lease_batch.h"
+
+#include "raftd/fsm/kv/store/lease.h"
+
+#define BATCH_LEASES_MAX 1000 /* limits the work of one entry */
+
+enum wire_status
+lease_batch_read(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	uint64_t id;
+
+	if (mp_read_array(c, &a->key_count) < 0 || a->key_count == 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "the array of leases is empty");
+	if (a->key_count > BATCH_LEASES_MAX)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "too many leases: %u, the limit is %u", a->key_count,
+		    (unsigned)BATCH_LEASES_MAX);
+	a->keys = *c;
+	for (uint32_t i = 0; i < a->key_count; i++)
+		if (mp_read_u64(c, &id) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "a lease ID must be a non-negative integer");
+	a->level = FSM_LEVEL_ETCD;
+	return WIRE_OK;
+}
+
+enum wire_status
+lease_batch_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+{
+	struct mp_cur ids = a->keys;
+	struct lease *l;
+	uint64_t id;
+
+	if (reply != NULL) {
+		mp_put_map(reply, 4);
+		mp_put_kv_u64(reply, "rev", f->rev);
+		mp_put_kv_u64(reply, "group", f->group);
+		mp_put_kv_bool(reply, "duplicate", false);
+		mp_put_str(reply, "ttl_ms");
+		mp_put_array(reply, a->key_count);
+	}
+	for (uint32_t i = 0; i < a->key_count; i++) {
+		l = mp_read_u64(&ids, &id) == 0 ? lease_find(f, id) : NULL;
+		if (l != NULL)
+			lease_renew(f, l);
+		if (reply != NULL)
+			mp_put_u64(reply, l != NULL ? l->ttl : 0);
+	}
+	return WIRE_OK;
+}

@@ -1,0 +1,23 @@
+/*
+ * lease_batch.h - renew many leases with one log entry.
+ *
+ *	lease.renew [[id, ...]]
+ *		-> {"rev", "group", "duplicate", "ttl_ms": [ms, ...]}
+ *
+ * The result has one time to live for each ID, in the same order.  The time is
+ * 0 if the lease does not exist.  This form needs FSM_LEVEL_ETCD.
+ */
+#ifndef RAFTD_FSM_KV_LEASE_BATCH_H
+#define RAFTD_FSM_KV_LEASE_BATCH_H
+
+#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/store/kvstore.h"
+
+/* Check the array of IDs, and store it in kv_args.keys and key_count. */
+enum wire_status lease_batch_read(
+    struct mp_cur *, struct kv_args *, struct wire_error *);
+/* Renew the leases.  `reply` can be NULL. */
+enum wire_status lease_batch_apply(
+    struct fsm *, const struct kv_args *, struct mp_buf *reply);
+
+#endif

@@ -1,0 +1,564 @@
+/*
+ * lock_methods.c - methods for leases and locks.
+ */
+#include "raftd/fsm/kv/lock_methods.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "raftd/fsm/digest.h"
+#include "raftd/fsm/kv/lease_batch.h"
+
+uint64_t
+lockmethods_fingerprint(unsigned method, const struct kv_args *a)
+{
+	struct fsm_digest key = digest_of(a->key.p, a->key.len);
+	struct fsm_digest who = digest_of(a->holder.p, a->holder.len);
+	uint64_t n[10] = {method, key.lo, who.lo, a->number, a->lease, a->ttl,
+	    a->slots, a->shared, a->queue, a->pid};
+
+	return digest_of_u64(n, 10).lo;
+}
+
+static enum wire_status
+no_such_lease(uint64_t id, struct wire_error *err)
+{
+	return kvargs_fail(
+	    err, WIRE_ABSENT, "no such lease: %llu", (unsigned long long)id);
+}
+
+enum wire_status
+lockmethods_find_lease(const struct fsm *f, uint64_t id,
+    const struct record *cur, struct lease **l, struct wire_error *err)
+{
+	*l = lease_find(f, id);
+	if (*l == NULL)
+		return no_such_lease(id, err);
+	if ((*l)->key_count >= LEASE_KEYS_MAX &&
+	    (cur == NULL || record_lease(cur) != id))
+		return kvargs_fail(err, WIRE_BUSY,
+		    "a lease has at most %u keys", (unsigned)LEASE_KEYS_MAX);
+	return WIRE_OK;
+}
+
+/* ---- results ----------------------------------------------------------- */
+
+static void
+put_result_head(const struct fsm *f, struct mp_buf *b, uint32_t pairs)
+{
+	mp_put_map(b, 3 + pairs);
+	mp_put_kv_u64(b, "rev", f->rev);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "duplicate", false);
+}
+
+static uint64_t
+remaining_ms(const struct fsm *f, const struct lease *l)
+{
+	return l->due > f->time ? l->due - f->time : 0;
+}
+
+static void
+put_lease(const struct fsm *f, struct mp_buf *b, const struct lease *l)
+{
+	mp_put_kv_u64(b, "lease", l->id);
+	mp_put_kv_u64(b, "ttl_ms", l->ttl);
+	mp_put_kv_u64(b, "remaining_ms", remaining_ms(f, l));
+}
+
+static void
+put_lease_keys(struct mp_buf *b, const struct lease *l)
+{
+	const struct record *r = NULL;
+
+	mp_put_str(b, "keys");
+	mp_put_array(b, l->key_count);
+	while ((r = lease_next_key(l, r)) != NULL)
+		mp_put_bin(b, record_key(r), record_key_len(r));
+}
+
+static void
+put_slots(struct mp_buf *b, uint32_t slots)
+{
+	if (slots == LOCK_SHARED)
+		mp_put_kv_nil(b, "slots");
+	else
+		mp_put_kv_u64(b, "slots", slots);
+}
+
+static void
+put_holder(const struct fsm *f, struct mp_buf *b, const struct lock_place *e)
+{
+	mp_put_map(b, 11);
+	mp_put_kv_bin(b, "name", e->lock->name, e->lock->name_len);
+	mp_put_kv_u64(b, "token", e->token);
+	put_lease(f, b, e->lease);
+	mp_put_kv_bin(b, "holder", e->data + e->host_len, e->holder_len);
+	mp_put_kv_bin(b, "host", e->data, e->host_len);
+	mp_put_kv_u64(b, "pid", e->pid);
+	put_slots(b, e->slots);
+	mp_put_kv_u64(b, "age_ms", f->time - e->since);
+	mp_put_kv_u64(b, "waiters", e->lock->waiter_count);
+}
+
+/* Return the number of waiters that are ahead of `e` in the queue. */
+static uint64_t
+queue_position(const struct lock_place *e)
+{
+	const struct lock_place *at;
+	uint64_t n = 0;
+
+	if (e == NULL || e->token != 0)
+		return 0;
+	TAILQ_FOREACH (at, &e->lock->waiters, link) {
+		if (at == e)
+			break;
+		n++;
+	}
+	return n;
+}
+
+/*
+ * Pack six key-value pairs that describe `e`, a holder or waiter of the lock.
+ * `e` is NULL if the client neither holds the lock nor waits for it.  `yet` is
+ * true if this server has not yet applied the log entry that creates `e`.
+ */
+static void
+put_place_pairs(struct mp_buf *b, const struct lock *l,
+    const struct lock_place *e, bool yet)
+{
+	mp_put_kv_bool(b, "held", e != NULL && e->token != 0);
+	mp_put_kv_bool(b, "waiting", yet || (e != NULL && e->token == 0));
+	mp_put_kv_u64(b, "token", e == NULL ? 0 : e->token);
+	mp_put_kv_u64(b, "order", e == NULL ? 0 : e->order);
+	mp_put_kv_u64(b, "position", queue_position(e));
+	mp_put_kv_u64(b, "changed", l == NULL ? 0 : l->changed);
+}
+
+/* ---- leases ------------------------------------------------------------ */
+
+enum wire_status
+lockmethods_leases_full(struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_BUSY,
+	    "there are %u leases, which is the limit", LEASE_COUNT_MAX);
+}
+
+static enum wire_status
+apply_lease(struct fsm *f, enum kv_method method, const struct kv_args *a,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	const struct lease *same =
+	    a->lease == 0 ? NULL : lease_find_above(f, a->lease - 1);
+	struct lease *l;
+	bool full = false;
+
+	if (same != NULL && same->id == a->lease)
+		return kvargs_fail(err, WIRE_CONDITION,
+		    "lease %llu already exists", (unsigned long long)a->lease);
+	if (method == KV_LEASE_GRANT) {
+		l = a->lease == 0
+			? lease_grant(f, a->number, false, &full)
+			: lease_grant_as(f, a->lease, a->number, &full);
+		if (l == NULL)
+			return full ? lockmethods_leases_full(err)
+				    : kvargs_no_memory(err);
+	} else {
+		l = lease_find(f, a->number);
+		if (l == NULL)
+			return no_such_lease(a->number, err);
+		lease_renew(f, l);
+	}
+	if (reply != NULL) {
+		put_result_head(f, reply, 3);
+		put_lease(f, reply, l);
+	}
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_revoke(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct lease *l = lease_find(f, a->number);
+	int keys;
+
+	if (l == NULL)
+		return no_such_lease(a->number, err);
+	keys = lease_end(f, l, false);
+	if (keys < 0)
+		return kvargs_no_memory(err);
+	if (reply != NULL) {
+		put_result_head(f, reply, 2);
+		mp_put_kv_u64(reply, "lease", a->number);
+		mp_put_kv_u64(reply, "deleted", (uint64_t)keys);
+	}
+	return WIRE_OK;
+}
+
+/* ---- locks ------------------------------------------------------------- */
+
+/* Find the lease whose ID is in the command, or create a lease. */
+static enum wire_status
+get_lock_lease(struct fsm *f, const struct kv_args *a, struct lease **l,
+    struct wire_error *err)
+{
+	bool full = false;
+
+	if ((a->given & KV_OPT_LEASE) != 0)
+		*l = lease_find(f, a->lease);
+	else
+		*l = lease_grant(f, a->ttl, true, &full);
+	if (*l != NULL)
+		return WIRE_OK;
+	if ((a->given & KV_OPT_LEASE) != 0)
+		return no_such_lease(a->lease, err);
+	return full ? lockmethods_leases_full(err) : kvargs_no_memory(err);
+}
+
+static enum wire_status
+apply_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct lock_request place = {.host = a->host,
+	    .holder = a->holder,
+	    .pid = a->pid,
+	    .slots = a->shared			      ? LOCK_SHARED
+		     : (a->given & KV_OPT_SLOTS) != 0 ? (uint32_t)a->slots
+						      : 1};
+	const struct lock *lock = lock_find(f, a->key);
+	struct lock_place *e = NULL;
+	struct lease *l = NULL;
+	enum wire_status st;
+
+	if ((a->given & KV_OPT_LEASE) != 0 && lock != NULL &&
+	    (l = lease_find(f, a->lease)) != NULL)
+		e = lock_find_place(lock, l);
+	if (e == NULL && (a->queue || lock_is_free(lock, place.slots))) {
+		if (f->locks.places >= LOCK_PLACES_MAX)
+			return kvargs_fail(err, WIRE_BUSY,
+			    "too many hold locks or wait: %u",
+			    (unsigned)LOCK_PLACES_MAX);
+		st = get_lock_lease(f, a, &l, err);
+		if (st != WIRE_OK)
+			return st;
+		e = lock_enqueue(f, a->key, l, &place);
+		if (e == NULL)
+			return kvargs_no_memory(err);
+		lock = e->lock;
+	}
+	if (reply == NULL)
+		return WIRE_OK;
+	put_result_head(f, reply, 8);
+	mp_put_kv_u64(reply, "lease", e == NULL ? 0 : e->lease->id);
+	mp_put_kv_u64(reply, "ttl_ms", e == NULL ? 0 : e->lease->ttl);
+	put_place_pairs(reply, lock, e, false);
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_unlock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+{
+	const struct lock *lock = lock_find(f, a->key);
+	struct lease *l = lease_find(f, a->lease);
+	struct lock_place *e = NULL;
+
+	if (lock != NULL && l != NULL)
+		e = lock_find_place(lock, l);
+	if (e != NULL) {
+		lock_remove_place(f, e);
+		lease_end_unused(f, l);
+	}
+	if (reply != NULL) {
+		put_result_head(f, reply, 1);
+		mp_put_kv_bool(reply, "succeeded", e != NULL);
+	}
+	return WIRE_OK;
+}
+
+enum wire_status
+lockmethods_apply(struct fsm *f, enum kv_method method, const struct kv_args *a,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	switch (method) {
+	case KV_LEASE_GRANT:
+	case KV_LEASE_RENEW:
+		if (a->key_count > 0)
+			return lease_batch_apply(f, a, reply);
+		return apply_lease(f, method, a, reply, err);
+	case KV_LEASE_REVOKE:
+		return apply_revoke(f, a, reply, err);
+	case KV_LOCK:
+		return apply_lock(f, a, reply, err);
+	default:
+		return apply_unlock(f, a, reply);
+	}
+}
+
+int
+lockmethods_visit_lease(const struct fsm *f, uint64_t lease,
+    bool (*visit)(void *ctx, struct mp_span name), void *ctx)
+{
+	const struct lease *l = lease_find(f, lease);
+	const struct lock_place *e;
+	const struct record *r;
+	int count = 0;
+
+	if (l == NULL)
+		return lease > f->leases.last_id ? -EAGAIN : -ENOENT;
+	TAILQ_FOREACH (e, &l->places, lease_link) {
+		count++;
+		if (!visit(ctx, mp_span(e->lock->name, e->lock->name_len)))
+			return count;
+	}
+	for (r = lease_next_key(l, NULL); r != NULL; r = lease_next_key(l, r)) {
+		count++;
+		if (!visit(ctx, mp_span(record_key(r), record_key_len(r))))
+			return count;
+	}
+	return count;
+}
+
+/* ---- queries ----------------------------------------------------------- */
+
+static enum wire_status
+query_show(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	const struct lease *l = lease_find(f, a->number);
+
+	if (l == NULL)
+		return no_such_lease(a->number, err);
+	put_result_head(f, reply, 4);
+	put_lease(f, reply, l);
+	put_lease_keys(reply, l);
+	return WIRE_OK;
+}
+
+static uint64_t
+page_limit(const struct kv_args *a)
+{
+	return (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
+}
+
+/* Return the approximate size of a lease and its keys in a reply. */
+static size_t
+lease_size(const struct lease *l)
+{
+	const struct record *r = NULL;
+	size_t size = 64;
+
+	while ((r = lease_next_key(l, r)) != NULL)
+		size += record_key_len(r) + 3u;
+	return size;
+}
+
+static void
+query_leases(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+{
+	const struct lease *l;
+	uint64_t id = a->number, limit = page_limit(a);
+	uint32_t count = 0, i;
+	size_t size = 0;
+
+	for (; (l = lease_find_above(f, id)) != NULL && count < limit &&
+	       size < WIRE_LIST_BYTES_MAX;
+	     id = l->id) {
+		size += lease_size(l);
+		count++;
+	}
+	mp_put_map(reply, 5);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_kv_u64(reply, "time", f->time);
+	mp_put_kv_bool(reply, "more", l != NULL);
+	mp_put_str(reply, "leases");
+	mp_put_array(reply, count);
+	id = a->number;
+	for (i = 0; i < count; i++) {
+		l = lease_find_above(f, id);
+		id = l->id;
+		mp_put_map(reply, 4);
+		put_lease(f, reply, l);
+		put_lease_keys(reply, l);
+	}
+}
+
+static bool
+lock_begins_with(const struct lock *l, struct mp_span prefix)
+{
+	return l->name_len >= prefix.len &&
+	       (prefix.len == 0 || memcmp(l->name, prefix.p, prefix.len) == 0);
+}
+
+static void
+query_locks(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+{
+	const struct lock *first = lock_seek(f, a->key, false), *l;
+	const struct lock_place *e;
+	uint64_t rows = 0, limit = page_limit(a);
+	uint32_t locks = 0;
+
+	/* Ignore `after` if it is less than the prefix, because all lock names
+	 * with the prefix are then greater than `after`. */
+	if ((a->given & KV_OPT_AFTER) != 0 &&
+	    tree_compare(a->after.p, a->after.len, a->key.p, a->key.len) >= 0)
+		first = lock_seek(f, a->after, true);
+	for (l = first;
+	     l != NULL && lock_begins_with(l, a->key) && rows < limit;
+	     l = lock_next(f, l)) {
+		rows += l->holder_count;
+		locks++;
+	}
+	mp_put_map(reply, 4);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_kv_bool(reply, "more", l != NULL && lock_begins_with(l, a->key));
+	mp_put_str(reply, "locks");
+	mp_put_array(reply, (uint32_t)rows);
+	for (l = first; locks > 0; locks--, l = lock_next(f, l))
+		TAILQ_FOREACH (e, &l->holders, link)
+			put_holder(f, reply, e);
+}
+
+enum wire_status
+lockmethods_query(const struct fsm *f, enum kv_method method,
+    const struct kv_args *a, struct mp_buf *reply, struct wire_error *err)
+{
+	if (method == KV_LEASE_SHOW)
+		return query_show(f, a, reply, err);
+	if (method == KV_LEASE_LIST)
+		query_leases(f, a, reply);
+	else
+		query_locks(f, a, reply);
+	return WIRE_OK;
+}
+
+/* ---- waiting ----------------------------------------------------------- */
+
+uint64_t
+lockmethods_wait_counter(const struct fsm *f)
+{
+	/* Include last_order, so that a new place also changes the counter.  A
+	 * client may have called `lock.wait` for that place before this server
+	 * created it. */
+	return f->locks.changes + f->locks.last_order;
+}
+
+/*
+ * Pack an entry of the lock history in the same format as a current holder.
+ * The client in this entry may have released the lock already.
+ */
+static void
+put_turn(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
+    const struct lock_turn *n)
+{
+	const struct lease *l = lease_find(f, n->lease);
+	const uint8_t *host = n->data + n->name_len;
+
+	mp_put_map(b, n->token == 0 ? 3 : 12);
+	mp_put_kv_u64(b, "changed", n->changed);
+	mp_put_kv_bin(b, "name", n->data, n->name_len);
+	mp_put_kv_u64(b, "token", n->token);
+	if (n->token == 0)
+		return;
+	mp_put_kv_u64(b, "lease", n->lease);
+	mp_put_kv_u64(b, "ttl_ms", n->ttl);
+	mp_put_kv_u64(b, "remaining_ms", l == NULL ? 0 : remaining_ms(f, l));
+	mp_put_kv_bin(b, "holder", host + n->host_len, n->holder_len);
+	mp_put_kv_bin(b, "host", host, n->host_len);
+	mp_put_kv_u64(b, "pid", n->pid);
+	put_slots(b, n->slots);
+	mp_put_kv_u64(b, "age_ms", f->time - n->since);
+	mp_put_kv_u64(b, "waiters", lock == NULL ? 0 : lock->waiter_count);
+}
+
+/*
+ * Search the lock history, starting at `n`.  Return the first entry for the
+ * lock `name`, or NULL.
+ */
+static const struct lock_turn *
+find_turn(const struct lock_turn *n, struct mp_span name)
+{
+	while (n != NULL && (n->name_len != name.len ||
+				memcmp(n->data, name.p, name.len) != 0))
+		n = TAILQ_NEXT(n, link);
+	return n;
+}
+
+static void
+put_turns(const struct fsm *f, struct mp_buf *b, const struct lock *lock,
+    const struct lock_turn *first, struct mp_span name)
+{
+	const struct lock_turn *n;
+	uint32_t count = 0;
+
+	for (n = first; n != NULL; n = find_turn(TAILQ_NEXT(n, link), name))
+		count++;
+	mp_put_str(b, "turns");
+	mp_put_array(b, count);
+	for (n = first; n != NULL; n = find_turn(TAILQ_NEXT(n, link), name))
+		put_turn(f, b, lock, n);
+}
+
+/* Return true if a client without a lease must continue to wait. */
+static bool
+must_keep_waiting(const struct kv_args *a, const struct lock *lock,
+    const struct lock_turn *turn)
+{
+	if ((a->given & KV_OPT_SINCE) != 0)
+		return turn == NULL;
+	return (a->given & KV_OPT_CHANGED) != 0 &&
+	       a->changed == (lock == NULL ? 0 : lock->changed);
+}
+
+enum wire_status
+lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	const struct lock_turn *turn = NULL;
+	const struct lock_place *e = NULL;
+	const struct lock *lock;
+	const struct lease *l;
+	struct kv_args a;
+	enum wire_status st = kvargs_read(KV_LOCK_WAIT, params, &a, err);
+	uint64_t since = f->locks.changes;
+	bool ours, yet;
+
+	if (st != WIRE_OK)
+		return st;
+	lock = lock_find(f, a.key);
+	ours = (a.given & KV_OPT_LEASE) != 0;
+	l = ours ? lease_find(f, a.lease) : NULL;
+	if (l != NULL && lock != NULL)
+		e = lock_find_place(lock, l);
+	if ((a.given & KV_OPT_SINCE) != 0 && a.since < f->locks.floor)
+		return kvargs_fail(err, WIRE_COMPACTED,
+		    "change %llu is no longer kept, the oldest is %llu",
+		    (unsigned long long)a.since,
+		    (unsigned long long)f->locks.floor);
+	if ((a.given & KV_OPT_SINCE) != 0)
+		turn = find_turn(lock_turns_after(f, a.since), a.key);
+	/* Never return a lower `since` than the client sent, because another
+	 * server may have reported a change that this server has not applied
+	 * yet. */
+	if ((a.given & KV_OPT_SINCE) != 0 && a.since > since)
+		since = a.since;
+	/* This server may not have applied the entry that created the place. */
+	yet = ours && e == NULL && f->locks.last_order < a.order;
+	if (!now && (ours ? yet || (e != NULL && e->token == 0)
+			  : must_keep_waiting(&a, lock, turn)))
+		return WIRE_ABSENT;
+	mp_put_map(reply, 11);
+	mp_put_kv_u64(reply, "rev", f->rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	put_place_pairs(reply, lock, e, yet);
+	mp_put_str(reply, "holders");
+	mp_put_array(reply, ours || lock == NULL ? 0 : lock->holder_count);
+	if (!ours && lock != NULL)
+		TAILQ_FOREACH (e, &lock->holders, link)
+			put_holder(f, reply, e);
+	mp_put_kv_u64(reply, "since", since);
+	put_turns(f, reply, lock, turn, a.key);
+	return WIRE_OK;
+}

@@ -1,0 +1,35 @@
+/*
+ * reserved.h - commands that change the cluster's own records.
+ *
+ * The registry of groups (raftctl/lib/wire/registry.h) and the topics of Kafka
+ * (raftd/kafka/cluster/own_keys.h) are stored in the first group, under keys
+ * that begin with "raftkit/".  If one of these keys is lost, its group or topic
+ * can no longer be reached.
+ *
+ * Therefore each server checks commands before they enter the log.  The check
+ * reads only the bytes of a command.  This means that the check also works if a
+ * server with an older release has forwarded the command.
+ *
+ *	registry	written by `raftctl group`, which packs its keys as
+ *			text.  The gateways and all other raftctl commands pack
+ *			keys as bytes.  A record must be well-formed, and is
+ *			never deleted.
+ *	REGISTRY_AUTH	read and written only by the processes of a server.
+ *			`raftctl del` can delete this key, and packs it as text.
+ *	other keys	written only by the processes of a server.  Clients can
+ *			delete them by name if the cluster does not use them,
+ *			see registry_is_user_key().
+ */
+#ifndef RAFTD_FSM_KV_RESERVED_H
+#define RAFTD_FSM_KV_RESERVED_H
+
+#include "raftd/fsm/fsm.h"
+#include "raftd/fsm/kv/kvargs.h"
+
+/*
+ * Return the class of senders that may submit this command.  The caller must
+ * have parsed the command without an error.
+ */
+enum fsm_writer reserved_writer(unsigned method, const struct kv_args *);
+
+#endif

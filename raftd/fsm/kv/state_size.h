@@ -1,0 +1,30 @@
+/*
+ * state_size.h - the memory size of the state, and the commands that enlarge
+ * it.
+ *
+ * Only the leader checks the size limit of the store, and it does so before a
+ * command enters the log (raftd/host/disk/store_limit.c).  Every server applies
+ * all commands in the log, even if they exceed the limit configured on that
+ * server.
+ */
+#ifndef RAFTD_FSM_KV_STATE_SIZE_H
+#define RAFTD_FSM_KV_STATE_SIZE_H
+
+#include "raftd/fsm/kv/store/kvstore.h"
+
+/*
+ * Return the size of all keys, values and leases, with a fixed overhead for
+ * each.  History, sessions and locks are not included, because they have their
+ * own limits.  A delete therefore frees space immediately.
+ */
+uint64_t quota_used(const struct fsm *);
+/*
+ * Return true if a valid command can add keys or leases, or make values longer.
+ * Return false for all lock commands, because a job that deletes keys to free
+ * space may need a lock.
+ */
+bool quota_grows(unsigned method, const struct kv_args *);
+/* see fsm_ops.ids_left */
+uint32_t quota_ids_left(const struct fsm *, struct mp_span id);
+
+#endif

@@ -1,0 +1,381 @@
+/*
+ * kvsave.c - write the saved form of the key-value store, piece by piece, while
+ * the state changes.
+ *
+ * kvstore.h describes the format.  An image contains the state at the time when
+ * the image began:
+ *
+ *  - Locks and the digest are packed when the image begins.
+ *  - Sessions and leases have their own images.
+ *  - Records are read from the tree of the store, in the order of their keys.
+ *    If a record changes before it was read, the image keeps a copy of the old
+ *    record.
+ *
+ * In the worst case, an image therefore needs as much memory as the state
+ * itself.  If there are no writes, the image needs no copies.
+ */
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/fsm/kv/store/kvform.h"
+#include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/kv/store/level.h"
+
+#define PIECE_LEN (64u * 1024)
+/*
+ * Cost of skipping a record: the number of bytes that could be written in the
+ * same time.
+ */
+#define SKIP_COST 64
+
+enum stage {
+	STAGE_HEAD,
+	STAGE_RECORDS,
+	STAGE_SESSIONS,
+	STAGE_LEASES,
+	STAGE_REST,
+};
+
+struct kv_image {
+	enum stage stage;
+	uint64_t rev; /* revision of the image */
+	uint8_t head[KVFORM_HEADER_LEN + KVFORM_RULES_LEN];
+	size_t head_len;
+	bool has_leases;    /* the image has sections for leases and locks */
+	struct mp_buf rest; /* part of the image that follows the leases */
+	size_t rest_at;
+	/* Copies of records that changed after the image began, but before they
+	 * were read. */
+	struct tree copies;
+	size_t last_len; /* 0: no record was read yet */
+	uint8_t last[WIRE_KEY_LEN_MAX];
+	bool failed; /* out of memory for a copy */
+};
+
+/* ---- locks -------------------------------------------------------------- */
+
+static void
+put_lock_place(struct mp_buf *b, const struct lock_place *e)
+{
+	uint8_t head[KVFORM_PLACE_LEN];
+
+	kvform_put64(head, e->order);
+	kvform_put64(head + 8, e->lease->id);
+	kvform_put64(head + 16, e->token);
+	kvform_put64(head + 24, e->since);
+	kvform_put64(head + 32, e->pid);
+	kvform_put32(head + 40, e->slots);
+	kvform_put16(head + 44, e->host_len);
+	kvform_put16(head + 46, e->holder_len);
+	mp_put_raw(b, head, sizeof(head));
+	mp_put_raw(b, e->data, (size_t)e->host_len + e->holder_len);
+}
+
+static void
+put_lock(struct mp_buf *b, const struct lock *l)
+{
+	const struct lock_place_list *lists[] = {&l->holders, &l->waiters};
+	uint64_t size = KVFORM_LOCK_LEN - 4 + (uint64_t)l->name_len;
+	uint8_t head[KVFORM_LOCK_LEN] = {0};
+	const struct lock_place *e;
+	int i;
+
+	for (i = 0; i < 2; i++)
+		TAILQ_FOREACH (e, lists[i], link)
+			size += KVFORM_PLACE_LEN + (uint64_t)e->host_len +
+				e->holder_len;
+	kvform_put32(head, (uint32_t)size);
+	kvform_put16(head + 4, l->name_len);
+	kvform_put32(head + 8, l->holder_count);
+	kvform_put32(head + 12, l->waiter_count);
+	kvform_put64(head + 16, l->changed);
+	mp_put_raw(b, head, sizeof(head));
+	mp_put_raw(b, l->name, l->name_len);
+	for (i = 0; i < 2; i++)
+		TAILQ_FOREACH (e, lists[i], link)
+			put_lock_place(b, e);
+}
+
+static void
+put_locks(struct mp_buf *b, const struct fsm *f)
+{
+	const struct lock *first = lock_seek(f, mp_span(NULL, 0), false), *l;
+	uint64_t items = 1;
+	uint8_t head[20];
+
+	for (l = first; l != NULL; l = lock_next(f, l))
+		items++;
+	kvform_put_section(b, KVFORM_LOCKS, items);
+	kvform_put32(head, 16);
+	kvform_put64(head + 4, f->locks.changes);
+	kvform_put64(head + 12, f->locks.last_order);
+	mp_put_raw(b, head, sizeof(head));
+	for (l = first; l != NULL; l = lock_next(f, l))
+		put_lock(b, l);
+}
+
+/* ---- records ----------------------------------------------------------- */
+
+static void
+put_record(struct mp_buf *b, const struct record *r)
+{
+	size_t key_len = record_key_len(r), value_len = record_value_len(r);
+	size_t len = key_len + value_len;
+	uint8_t *p = mp_buf_reserve(b, KVFORM_RECORD_LEN + len);
+
+	if (p == NULL)
+		return;
+	kvform_put32(p, (uint32_t)value_len);
+	kvform_put16(p + 4, (uint16_t)key_len);
+	kvform_put64(p + 6, record_create_rev(r));
+	kvform_put64(p + 14, record_mod_rev(r));
+	kvform_put64(p + 22, record_version(r));
+	memcpy(p + KVFORM_RECORD_LEN, record_key(r), len);
+	b->len += KVFORM_RECORD_LEN + len;
+}
+
+static void
+set_last(struct kv_image *im, const struct record *r)
+{
+	im->last_len = record_key_len(r);
+	memcpy(im->last, record_key(r), im->last_len);
+}
+
+static bool
+was_read(const struct kv_image *im, const struct record *r)
+{
+	return im->stage > STAGE_RECORDS ||
+	       tree_compare(record_key(r), record_key_len(r), im->last,
+		   im->last_len) <= 0;
+}
+
+void
+kvsave_copy_record(struct fsm *f, const struct record *r)
+{
+	struct kv_image *im = f->image;
+	struct record_info info = record_info(r);
+	struct record *copy;
+	struct tree_path path;
+
+	if (info.mod_rev > im->rev || was_read(im, r) || im->failed)
+		return;
+	info.flags = 0;
+	copy = kvstore_record_new(f, &info);
+	if (copy != NULL) {
+		memcpy(record_bytes(copy), record_key(r),
+		    info.key_len + info.value_len);
+		tree_find(&im->copies, record_key(copy), info.key_len, &path);
+		if (tree_insert(&im->copies, &path, copy) == 0)
+			return;
+	}
+	kvstore_record_free(f, copy);
+	im->failed = true;
+}
+
+static struct record *
+first_copy(const struct kv_image *im)
+{
+	struct tree_pos pos = tree_seek(&im->copies, NULL, 0);
+
+	return tree_next(&pos);
+}
+
+static void
+free_copy(struct fsm *f, struct record *r)
+{
+	struct tree *copies = &f->image->copies;
+	struct tree_path path;
+
+	tree_find(copies, record_key(r), record_key_len(r), &path);
+	tree_remove(copies, &path);
+	kvstore_record_free(f, r);
+}
+
+static bool
+is_before(const struct record *a, const struct record *b)
+{
+	return tree_compare(record_key(a), record_key_len(a), record_key(b),
+		   record_key_len(b)) <= 0;
+}
+
+/* Append records until b has `want` bytes.  Return true if records remain. */
+static bool
+read_records(struct fsm *f, struct mp_buf *b, size_t want)
+{
+	struct kv_image *im = f->image;
+	struct tree_pos pos = tree_seek(&f->tree, im->last, im->last_len);
+	const struct record *now = tree_next_live(&pos), *last = NULL;
+	struct record *copy = first_copy(im);
+	size_t skipped = 0;
+
+	if (now != NULL && was_read(im, now))
+		now = tree_next_live(&pos);
+	while ((now != NULL || copy != NULL) && b->len + skipped < want) {
+		if (copy != NULL && (now == NULL || is_before(copy, now))) {
+			put_record(b, copy);
+			set_last(im, copy);
+			last = NULL;
+			free_copy(f, copy);
+			copy = first_copy(im);
+			continue;
+		}
+		if (record_mod_rev(now) <= im->rev)
+			put_record(b, now);
+		else
+			skipped += SKIP_COST;
+		last = now;
+		now = tree_next_live(&pos);
+	}
+	if (last != NULL)
+		set_last(im, last);
+	return now != NULL || copy != NULL;
+}
+
+/* ---- image ------------------------------------------------------------- */
+
+/*
+ * Write the header and return its length.  Use the oldest format that can
+ * represent the state, so that older programs can read it.
+ */
+static size_t
+put_image_header(uint8_t *p, const struct fsm *f)
+{
+	bool has_rules = f->rules.level >= LEVEL_2;
+
+	memcpy(p,
+	    has_rules		    ? KVFORM_MAGIC_4
+	    : kvstore_has_leases(f) ? KVFORM_MAGIC_3
+				    : KVFORM_MAGIC_2,
+	    KVFORM_MAGIC_LEN);
+	kvform_put32(p + 8, f->group);
+	kvform_put32(p + 12, has_rules ? f->rules.level : 0);
+	kvform_put64(p + 16, f->rev);
+	kvform_put64(p + 24, f->time);
+	kvform_put64(p + 32, f->applied);
+	kvform_put64(p + 40, f->keys);
+	kvform_put64(p + 48, f->bytes);
+	if (!has_rules)
+		return KVFORM_HEADER_LEN;
+	kvform_put32(p + KVFORM_HEADER_LEN, f->rules.value_max);
+	kvform_put32(p + KVFORM_HEADER_LEN + 4, f->rules.unstarted);
+	kvform_put64(p + KVFORM_HEADER_LEN + 8, f->compacted);
+	return KVFORM_HEADER_LEN + KVFORM_RULES_LEN;
+}
+
+static void
+put_end(struct mp_buf *b, const struct fsm *f, bool has_locks)
+{
+	struct fsm_digest digest = kvstore_digest(f);
+	uint8_t trailer[KVFORM_TRAILER_LEN];
+
+	if (has_locks)
+		put_locks(b, f);
+	kvform_put64(trailer, digest.lo);
+	kvform_put64(trailer + 8, digest.hi);
+	mp_put_raw(b, trailer, sizeof(trailer));
+}
+
+int
+kvsave_begin(struct fsm *f)
+{
+	struct kv_image *im;
+
+	if (f->image != NULL)
+		return -EBUSY;
+	im = calloc(1, sizeof(*im));
+	if (im == NULL)
+		return -ENOMEM;
+	im->rev = f->rev;
+	tree_init(&im->copies);
+	im->head_len = put_image_header(im->head, f);
+	im->has_leases = kvstore_has_leases(f) || f->rules.level >= LEVEL_2;
+	mp_buf_init(&im->rest);
+	put_end(&im->rest, f, im->has_leases);
+	f->image = im;
+	if (sessions_image_begin(&f->sessions) == 0 &&
+	    (!im->has_leases || leases_image_begin(f) == 0) && !im->rest.failed)
+		return 0;
+	kvsave_end(f);
+	return -ENOMEM;
+}
+
+int
+kvsave_read(struct fsm *f, struct mp_buf *b, size_t want)
+{
+	struct kv_image *im = f->image;
+	size_t len;
+	int more;
+
+	if (im->stage == STAGE_HEAD) {
+		mp_put_raw(b, im->head, im->head_len);
+		im->stage = STAGE_RECORDS;
+	}
+	if (im->stage == STAGE_RECORDS && !read_records(f, b, want))
+		im->stage = STAGE_SESSIONS;
+	if (im->stage == STAGE_SESSIONS) {
+		more = sessions_image_read(&f->sessions, b, want);
+		if (more < 0)
+			return more;
+		if (more == 0)
+			im->stage = im->has_leases ? STAGE_LEASES : STAGE_REST;
+	}
+	if (im->stage == STAGE_LEASES && b->len < want) {
+		more = leases_image_read(f, b, want);
+		if (more < 0)
+			return more;
+		if (more == 0)
+			im->stage = STAGE_REST;
+	}
+	if (im->stage == STAGE_REST && b->len < want) {
+		len = im->rest.len - im->rest_at;
+		if (len > want - b->len)
+			len = want - b->len;
+		mp_put_raw(b, im->rest.data + im->rest_at, len);
+		im->rest_at += len;
+	}
+	if (im->failed || b->failed)
+		return -ENOMEM;
+	return im->stage != STAGE_REST || im->rest_at < im->rest.len;
+}
+
+void
+kvsave_end(struct fsm *f)
+{
+	struct kv_image *im = f->image;
+	struct tree_pos pos;
+	struct record *r;
+
+	if (im == NULL)
+		return;
+	f->image = NULL;
+	sessions_image_end(&f->sessions);
+	leases_image_end(f);
+	pos = tree_seek(&im->copies, NULL, 0);
+	while ((r = tree_next(&pos)) != NULL)
+		kvstore_record_free(f, r);
+	tree_release(&im->copies);
+	mp_buf_release(&im->rest);
+	free(im);
+}
+
+int
+kvsave_all(
+    struct fsm *f, int (*write)(void *ctx, const void *, size_t), void *ctx)
+{
+	struct mp_buf piece;
+	int error = kvsave_begin(f), more = 1;
+
+	if (error < 0)
+		return error;
+	mp_buf_init(&piece);
+	while (more > 0 && error == 0) {
+		mp_buf_reset(&piece);
+		more = kvsave_read(f, &piece, PIECE_LEN);
+		error = more < 0 ? more : write(ctx, piece.data, piece.len);
+	}
+	mp_buf_release(&piece);
+	kvsave_end(f);
+	return error;
+}

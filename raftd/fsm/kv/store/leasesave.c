@@ -1,0 +1,161 @@
+/*
+ * leasesave.c - write an image of the leases while they continue to change.
+ *
+ * The image contains the leases in the order of their IDs, except leases that
+ * were created after the image began.  If a lease is about to change before the
+ * image has reached it, a packed copy of the lease is stored.  The image later
+ * uses this copy.
+ *
+ * Packing all leases at the beginning would delay other requests too much,
+ * because each key with a time to live can have its own lease.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "raftd/fsm/kv/store/kvform.h"
+#include "raftd/fsm/kv/store/kvstore.h"
+#include "raftd/fsm/packed_parts.h"
+
+/*
+ * Additional cost of reading a lease: the number of bytes that could be written
+ * in the same time.  Reading is slow, because the keys of a lease are scattered
+ * in memory.
+ */
+#define LEASE_COST 256
+
+struct lease_image {
+	/* header of the section; empty after it was read */
+	struct mp_buf head;
+	/* creation number of the newest lease in the image */
+	uint64_t limit;
+	uint64_t read;		  /* ID of the last lease that was read */
+	const struct lease *next; /* next lease to read; NULL: no more */
+	struct packed_tree copies;
+	bool failed; /* out of memory for a packed lease */
+};
+
+static void
+put_saved_lease(struct mp_buf *b, const struct lease *l)
+{
+	uint8_t head[KVFORM_LEASE_LEN] = {0}, len[2];
+	const struct record *rec = NULL;
+	uint64_t size = KVFORM_LEASE_LEN - 4;
+
+	while ((rec = lease_next_key(l, rec)) != NULL)
+		size += sizeof(len) + record_key_len(rec);
+	kvform_put32(head, (uint32_t)size);
+	kvform_put64(head + 4, l->id);
+	kvform_put64(head + 12, l->ttl);
+	kvform_put64(head + 20, l->due);
+	head[28] = l->automatic;
+	kvform_put32(head + 32, l->key_count);
+	mp_put_raw(b, head, sizeof(head));
+	while ((rec = lease_next_key(l, rec)) != NULL) {
+		kvform_put16(len, (uint16_t)record_key_len(rec));
+		mp_put_raw(b, len, sizeof(len));
+		mp_put_raw(b, record_key(rec), record_key_len(rec));
+	}
+}
+
+/*
+ * Starting with `l`, return the first lease that belongs to the snapshot image.
+ * im->next must never point to a lease outside the image: if that lease were
+ * freed, leases_image_copy() would not update the pointer.
+ */
+static const struct lease *
+skip_newer(const struct lease_image *im, const struct lease *l)
+{
+	while (l != NULL && l->born > im->limit)
+		l = lease_next(l);
+	return l;
+}
+
+int
+leases_image_begin(struct fsm *f)
+{
+	struct lease_image *im = calloc(1, sizeof(*im));
+	uint8_t first[12];
+
+	if (im == NULL)
+		return -ENOMEM;
+	mp_buf_init(&im->head);
+	RB_INIT(&im->copies);
+	kvform_put_section(
+	    &im->head, KVFORM_LEASES, 1 + (uint64_t)f->leases.count);
+	kvform_put32(first, 8);
+	kvform_put64(first + 4, f->leases.last_id);
+	mp_put_raw(&im->head, first, sizeof(first));
+	im->limit = f->leases.born;
+	im->next = lease_find_above(f, 0);
+	im->failed = im->head.failed;
+	f->leases.image = im;
+	return 0;
+}
+
+void
+leases_image_end(struct fsm *f)
+{
+	struct lease_image *im = f->leases.image;
+
+	if (im == NULL)
+		return;
+	f->leases.image = NULL;
+	packed_release(&im->copies);
+	mp_buf_release(&im->head);
+	free(im);
+}
+
+void
+leases_image_copy(struct fsm *f, const struct lease *l)
+{
+	struct lease_image *im = f->leases.image;
+	struct packed *p;
+
+	if (im == NULL || l->born > im->limit || l->id <= im->read)
+		return;
+	/* Advance im->next even if the lease is already packed, because the
+	 * caller may free the lease. */
+	if (im->next == l)
+		im->next = skip_newer(im, lease_next(l));
+	if (packed_has(&im->copies, 0, l->id))
+		return;
+	p = packed_add(&im->copies, 0, l->id);
+	if (p != NULL)
+		put_saved_lease(&p->bytes, l);
+	im->failed |= p == NULL || p->bytes.failed;
+}
+
+/* Return the next lease that has no copy in im->copies, or NULL. */
+static const struct lease *
+next_uncopied(struct lease_image *im)
+{
+	while (im->next != NULL && packed_has(&im->copies, 0, im->next->id))
+		im->next = skip_newer(im, lease_next(im->next));
+	return im->next;
+}
+
+int
+leases_image_read(struct fsm *f, struct mp_buf *b, size_t want)
+{
+	struct lease_image *im = f->leases.image;
+	const struct lease *l = next_uncopied(im);
+	struct packed *p = packed_first(&im->copies);
+	size_t cost = 0;
+
+	mp_put_raw(b, im->head.data, im->head.len);
+	mp_buf_reset(&im->head);
+	for (; (l != NULL || p != NULL) && b->len + cost < want;
+	     cost += LEASE_COST) {
+		if (p != NULL && (l == NULL || p->position < l->id)) {
+			im->read = p->position;
+			packed_take(&im->copies, p, b);
+			p = packed_first(&im->copies);
+			continue;
+		}
+		put_saved_lease(b, l);
+		im->read = l->id;
+		im->next = skip_newer(im, lease_next(l));
+		l = next_uncopied(im);
+	}
+	return im->failed ? -ENOMEM : l != NULL || p != NULL;
+}

@@ -1,0 +1,56 @@
+/*
+ * level.c - apply changes of the feature level.
+ */
+#include "raftd/fsm/kv/store/level.h"
+
+#include "raftd/fsm/kv/store/restored_cluster.h"
+
+void
+level_enter(struct fsm *f, struct fsm_rules rules)
+{
+	f->rules = rules;
+	f->sessions.form =
+	    rules.level < LEVEL_2 ? SESSION_WITH_TEXT : SESSION_WITHOUT_TEXT;
+	f->sessions.retries_nospace = rules.level >= FSM_LEVEL_BOUNDS;
+}
+
+/*
+ * Apply the first entry of a recovered cluster: raise the feature level if
+ * necessary, and increase revisions and IDs.  The other fields of f->rules stay
+ * unchanged.  The entry has no values for these fields, because it was not
+ * written by a leader.
+ */
+static void
+apply_recovery(struct fsm *f, uint32_t level, uint64_t start_ms)
+{
+	struct fsm_rules rules = f->rules;
+
+	if (rules.level < level)
+		rules.level = level;
+	level_enter(f, rules);
+	restored_recover(f, start_ms);
+}
+
+enum wire_status
+level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
+{
+	struct fsm_rules rules;
+	struct fsm_start start;
+	enum wire_status st = fsm_read_rules(params, &rules, &start, err);
+
+	if (st != WIRE_OK)
+		return st;
+	if (start.recovered && rules.level >= FSM_LEVEL_RECOVERED) {
+		apply_recovery(f, rules.level, start.ms);
+		return WIRE_OK;
+	}
+	/* Ignore an entry with a lower level.  Such an entry can occur because
+	 * a former leader may have proposed it before the level rose. */
+	if (rules.level < f->rules.level || rules.level < LEVEL_2)
+		return WIRE_OK;
+	if (f->rules.unstarted && start.ms != FSM_NO_START)
+		restored_start(f, start.ms);
+	rules.unstarted = f->rules.unstarted;
+	level_enter(f, rules);
+	return WIRE_OK;
+}

@@ -1,0 +1,233 @@
+/*
+ * watch.c - changes of keys, read from the history.
+ */
+#include "raftd/fsm/kv/watch.h"
+
+#include <string.h>
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/kvlist.h"
+#include "raftd/fsm/kv/store/long_queries.h"
+
+static bool
+matches_watch(const struct kv_args *a, const struct record *r)
+{
+	size_t len = record_key_len(r);
+
+	if (a->prefix ? len < a->key.len : len != a->key.len)
+		return false;
+	if (a->prefix &&
+	    registry_is_spared(mp_span(record_key(r), len), a->key.len))
+		return false;
+	return a->key.len == 0 ||
+	       memcmp(record_key(r), a->key.p, a->key.len) == 0;
+}
+
+static void
+put_watch_event(
+    const struct fsm *f, struct mp_buf *b, const struct record *r, bool prev)
+{
+	bool live = record_is_live(r);
+	const struct record *older = prev ? record_older(r) : NULL;
+	/* The previous record belongs to the revision before this change. */
+	bool is_compacted =
+	    record_is_live(older) && record_mod_rev(r) == f->compacted;
+
+	mp_put_map(b, 9 + is_compacted);
+	mp_put_kv_str(b, "type",
+	    live			       ? "put"
+	    : (r->flags & RECORD_EXPIRED) != 0 ? "expire"
+					       : "delete");
+	mp_put_kv_u64(b, "rev", record_mod_rev(r));
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bin(b, "key", record_key(r), record_key_len(r));
+	if (live)
+		mp_put_kv_bin(b, "value", record_value(r), record_value_len(r));
+	else
+		mp_put_kv_nil(b, "value");
+	mp_put_str(b, "prev");
+	kvlist_put_record(f, b, record_is_live(older) ? older : NULL, false);
+	mp_put_kv_u64(b, "create_rev", live ? record_create_rev(r) : 0);
+	mp_put_kv_u64(b, "version", live ? record_version(r) : 0);
+	mp_put_kv_u64(b, "lease", live ? record_lease(r) : 0);
+	if (is_compacted)
+		mp_put_kv_bool(b, "prev_compacted", true);
+}
+
+/* Return the approximate size of an event. */
+static size_t
+event_size(const struct record *r, bool prev)
+{
+	const struct record *older = prev ? record_older(r) : NULL;
+
+	return record_size(r) + (older == NULL ? 0 : record_size(older));
+}
+
+/*
+ * Select the changes for a reply, beginning with the change at index i.  Select
+ * as many whole revisions as fit.  Set *end to the first change after the
+ * selection, and *rev to the last selected revision.  Return the number of
+ * selected changes that match the watch.
+ */
+static uint32_t
+select_changes(const struct fsm *f, const struct kv_args *a, size_t i,
+    size_t *end, uint64_t *rev)
+{
+	uint64_t limit =
+	    (a->given & KV_OPT_LIMIT) != 0 ? a->limit : WIRE_LIST_LIMIT_MAX;
+	uint64_t scans = progress_scans_left(f->progress);
+	const struct record *r;
+	uint32_t count = 0;
+	size_t bytes = 0, begin = i;
+
+	for (; (r = kvstore_change(f, i)) != NULL; i++) {
+		if ((count >= limit || bytes >= WIRE_LIST_BYTES_MAX ||
+			i - begin >= scans) &&
+		    record_mod_rev(r) != *rev)
+			break;
+		*rev = record_mod_rev(r);
+		if (!matches_watch(a, r))
+			continue;
+		count++;
+		bytes += event_size(r, a->prev);
+	}
+	if (r == NULL)
+		*rev = f->rev;
+	progress_add_scans(f->progress, i - begin);
+	*end = i;
+	return count;
+}
+
+enum wire_status
+watch_args(
+    struct mp_span params, struct fsm_watch *want, struct wire_error *err)
+{
+	struct kv_args a;
+	enum wire_status st = kvargs_read(KV_WATCH, params, &a, err);
+
+	if (st != WIRE_OK)
+		return st;
+	if ((a.given & (KV_OPT_WAIT | KV_OPT_LIMIT)) != 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'wait' and 'limit' are valid for method "
+		    "'watch.next', but not for 'watch'");
+	want->key = a.key;
+	want->prefix = a.prefix;
+	want->prev = a.prev;
+	want->state = a.state;
+	want->stale = a.stale;
+	want->checkpoints = a.checkpoints;
+	want->since = (a.given & KV_OPT_SINCE) != 0 ? a.since : UINT64_MAX;
+	want->progress_ms = a.progress;
+	return WIRE_OK;
+}
+
+bool
+watch_event(const struct fsm *f, size_t i, struct fsm_event *e)
+{
+	const struct record *r = kvstore_change(f, i);
+
+	if (r == NULL)
+		return false;
+	e->rev = record_mod_rev(r);
+	e->key = mp_span(record_key(r), record_key_len(r));
+	return true;
+}
+
+void
+watch_put_event(const struct fsm *f, size_t i, bool prev, struct mp_buf *b)
+{
+	put_watch_event(f, b, kvstore_change(f, i), prev);
+}
+
+uint64_t
+watch_floor(const struct fsm *f)
+{
+	return f->floor;
+}
+
+bool
+watch_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
+{
+	uint64_t oldest = f->floor;
+	const struct record *r;
+	struct tree_path path;
+
+	/* The changes of the compacted revision itself are still available. */
+	if (f->compacted > oldest + 1)
+		oldest = f->compacted - 1;
+	*rev = want->since;
+	if (want->since >= oldest)
+		return true;
+	*rev = oldest;
+	if (want->prefix)
+		return false;
+	/*
+	 * The watch misses nothing if the key has not changed after
+	 * want->since.
+	 */
+	tree_find(&f->tree, want->key.p, want->key.len, &path);
+	r = path.found ? tree_record(&f->tree, &path) : NULL;
+	return record_is_live(r) && record_mod_rev(r) <= want->since;
+}
+
+enum wire_status
+watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
+    bool now, struct mp_buf *reply, struct wire_error *err)
+{
+	struct kv_args a;
+	enum wire_status st = kvargs_read(KV_WATCH, params, &a, err);
+	struct fsm_watch want = {.key = a.key, .prefix = a.prefix};
+	uint64_t from = *since, rev = f->floor;
+	bool begins = from == UINT64_MAX;
+	uint32_t count = 0;
+	size_t i, end;
+
+	if (st != WIRE_OK)
+		return st;
+	if ((a.given & KV_OPT_PROGRESS) != 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'progress' is valid for method 'watch', but not "
+		    "for 'watch.next'");
+	if (a.state || a.stale || a.checkpoints)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'state', 'stale' and 'checkpoints' are valid for "
+		    "method 'watch', but not for 'watch.next'");
+	if (from == UINT64_MAX)
+		from = (a.given & KV_OPT_SINCE) != 0 ? a.since : f->rev;
+	now = now || (a.given & KV_OPT_SINCE) == 0;
+	want.since = from;
+	/* A watch that has already started ignores compaction, as long as this
+	 * server still has the changes that the watch needs. */
+	if (begins ? !watch_resume(f, &want, &rev) : from < f->floor)
+		return kvargs_fail(err, WIRE_COMPACTED,
+		    "revision %llu is no longer kept, the oldest is %llu",
+		    (unsigned long long)from, (unsigned long long)rev);
+	if (begins)
+		from = rev;
+	i = end = kvstore_since(f, from);
+	rev = from;
+	if (from < f->rev)
+		count = select_changes(f, &a, i, &end, &rev);
+	*since = rev;
+	if (count == 0 && !now)
+		return rev < f->rev ? WIRE_NOT_APPLIED : WIRE_ABSENT;
+	/* Fail instead of sending an empty reply, because the client would
+	 * conclude from an empty reply that it has seen all changes up to
+	 * `from`. */
+	if (from > f->rev)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "revision %llu has not reached this server, its latest is "
+		    "%llu",
+		    (unsigned long long)from, (unsigned long long)f->rev);
+	mp_put_map(reply, 3);
+	mp_put_kv_u64(reply, "rev", rev);
+	mp_put_kv_u64(reply, "group", f->group);
+	mp_put_str(reply, "events");
+	mp_put_array(reply, count);
+	for (; i < end; i++)
+		if (matches_watch(&a, kvstore_change(f, i)))
+			put_watch_event(f, reply, kvstore_change(f, i), a.prev);
+	return WIRE_OK;
+}

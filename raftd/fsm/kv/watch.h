@@ -1,0 +1,30 @@
+/*
+ * watch.h - changes of keys, read from the history.
+ *
+ *	watch.next [key, {prefix: bool, since: rev, wait: ms, limit: n,
+ *	    prev: bool}]
+ *	-> {"rev", "group", "events": [{"type": "put"|"delete"|"expire",
+ *	    "rev", "group", "key", "value", "prev": record|nil, "create_rev",
+ *	    "version", "lease"}]}
+ *
+ * The reply contains the changes after the revision `since`, in order and
+ * without gaps.  All changes of a revision are in the same reply.  In the next
+ * call, the client sets `since` to the "rev" of this reply.  Without `since`,
+ * the reply has no events, only the current revision as a starting point.
+ */
+#ifndef RAFTD_FSM_KV_WATCH_H
+#define RAFTD_FSM_KV_WATCH_H
+
+#include "raftd/fsm/kv/store/kvstore.h"
+
+/* See struct fsm_ops. */
+enum wire_status watch_args(
+    struct mp_span params, struct fsm_watch *, struct wire_error *err);
+bool watch_event(const struct fsm *, size_t i, struct fsm_event *);
+void watch_put_event(const struct fsm *, size_t i, bool prev, struct mp_buf *);
+uint64_t watch_floor(const struct fsm *);
+bool watch_resume(const struct fsm *, const struct fsm_watch *, uint64_t *rev);
+enum wire_status watch_query(const struct fsm *, struct mp_span params,
+    uint64_t *since, bool now, struct mp_buf *reply, struct wire_error *err);
+
+#endif

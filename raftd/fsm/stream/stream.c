@@ -1,0 +1,1004 @@
+/*
+ * stream.c - the state machine of stream groups: its methods.
+ */
+#include "raftd/fsm/stream/stream.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "raftd/fsm/stream/streamstate.h"
+
+#define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
+#define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
+
+const struct fsm_method stream_methods[] = {
+    {"append", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, [value, ...], {options}",
+	"bytes, array, {partition: integer, session: string, seq: integer, "
+	"ack: integer, since: integer}",
+	"append records to a topic; option partition"},
+    {"stream.append", FSM_COMMAND, FSM_RIGHT_TOPIC,
+	"topic, partition, data, {options}",
+	"bytes, integer, bytes, {count: integer, time: integer, "
+	"producer: integer, epoch: integer, seq: integer, owner: bytes, "
+	"transaction: integer, timeout_ms: integer}",
+	"append bytes that contain `count` records to a partition"},
+    {"stream.create", FSM_COMMAND, FSM_RIGHT_TOPIC,
+	"topic, [partition, ...], {options}",
+	"bytes, array, {retention_ms: integer, retention_bytes: integer, "
+	"version: integer, cleanup: integer, lag_ms: integer, "
+	"tombstone_ms: integer, "
+	"session: string, seq: integer, ack: integer, since: integer}",
+	"create partitions; the options limit the age and size of each"},
+    {"stream.delete", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
+	"bytes, {session: string, seq: integer, ack: integer, since: integer}",
+	"delete a topic and all its records"},
+    {"stream.trim", FSM_COMMAND, FSM_RIGHT_TOPIC,
+	"topic, partition, offset, {options}",
+	"bytes, integer, integer, {session: string, seq: integer, "
+	"ack: integer, since: integer}",
+	"delete the records before this offset"},
+    {"stream.keep", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}",
+	"{retention_ms: integer, retention_bytes: integer, session: string, "
+	"seq: integer, ack: integer, since: integer}",
+	"limit the age of all records and their total size; default: no limit"},
+    {"stream.producer", FSM_COMMAND, FSM_RIGHT_WRITE_ANY, "{options}",
+	"{session: string, seq: integer, ack: integer, since: integer}",
+	"return a new producer number, which is never reused"},
+    {"stream.commit", FSM_COMMAND, FSM_RIGHT_WRITE,
+	"reader, [[topic, partition, offset, metadata], ...], {options}",
+	"bytes, array, {term: integer, owner: bytes, transaction: integer, "
+	"timeout_ms: integer, session: string, seq: integer, "
+	"ack: integer, since: integer}",
+	"store positions of a reader for 7 days"},
+    {"stream.members", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, data, {options}",
+	"bytes, bytes, {term: integer}",
+	"store the members of a reader, which keeps its positions"},
+    {"stream.reset", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
+	"bytes, {}", "delete all positions in a topic of another group"},
+    {"stream.forget", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
+	"bytes, {session: string, seq: integer, ack: integer, since: integer}",
+	"delete the positions of a reader"},
+    {"stream.configure", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
+	"bytes, {retention_ms: integer, retention_bytes: integer, "
+	"version: integer, cleanup: integer, lag_ms: integer, "
+	"tombstone_ms: integer}",
+	"replace the settings of a topic"},
+    {"stream.clean", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	"topic, partition, {options}", "bytes, integer, {}",
+	"begin a run that compacts a partition"},
+    {"stream.rewrite", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	"topic, partition, offset, data, {options}",
+	"bytes, integer, integer, bytes, {run: integer, count: integer, "
+	"time: integer}",
+	"add surviving records to a run"},
+    {"stream.replace", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	"topic, partition, {options}",
+	"bytes, integer, {run: integer, pieces: integer, tombstones: integer}",
+	"replace the oldest records with the records of a run"},
+    {"stream.end", FSM_COMMAND, FSM_RIGHT_WRITE,
+	"owner, transaction, {options}", "bytes, integer, {commit: integer}",
+	"commit or abort a transaction"},
+    {"stream.overdue", FSM_QUERY, FSM_RIGHT_WRITE, "owner, {options}",
+	"bytes, {term: integer, read: string, max_stale: integer}",
+	"a transaction that is still open after its timeout"},
+    {"stream.dirty", FSM_QUERY, FSM_RIGHT_ADMIN, "topic, partition, {options}",
+	"bytes, integer, {read: string, max_stale: integer}",
+	"the next partition that needs compaction"},
+    {"stream.topics", FSM_QUERY, FSM_RIGHT_LIST, "prefix, {options}",
+	"bytes, {after: bytes, limit: integer, read: string, "
+	"max_stale: integer}",
+	"topics and the existing records of their partitions"},
+    {"stream.read", FSM_QUERY, FSM_RIGHT_RECORDS,
+	"topic, partition, offset, {options}",
+	"bytes, integer, integer, {bytes: integer, wait: integer, "
+	"least: integer, brief: integer, uncommitted: integer, read: string, "
+	"max_stale: integer}",
+	"records from an offset on; options bytes, wait, least"},
+    {"stream.find", FSM_QUERY, FSM_RIGHT_RECORDS,
+	"topic, partition, time, {options}",
+	"bytes, integer, integer, {uncommitted: integer, read: string, "
+	"max_stale: integer}",
+	"the first offset whose time stamp is at least this time"},
+    {"stream.positions", FSM_QUERY, FSM_RIGHT_LIST, "reader, {options}",
+	"bytes, {after: bytes, limit: integer, members: integer, "
+	"pending: integer, read: string, max_stale: integer}",
+	"positions of a reader; with an empty name: of all readers"},
+    {NULL, FSM_NO_METHOD, FSM_RIGHT_ADMIN, NULL, NULL, NULL},
+};
+
+/* ---- creation and release ---------------------------------------------- */
+
+static struct fsm *
+stream_new(uint32_t group)
+{
+	struct fsm *f = calloc(1, sizeof(*f));
+
+	if (f == NULL)
+		return NULL;
+	f->group = group;
+	f->rules =
+	    (struct fsm_rules){FSM_LEVEL_FIRST, WIRE_VALUE_LEN_MAX, false};
+	f->due = UINT64_MAX;
+	sessions_init(&f->sessions);
+	f->sessions.form = SESSION_WITHOUT_TEXT;
+	mp_buf_init(&f->image);
+	return f;
+}
+
+static void
+stream_free(struct fsm *f)
+{
+	while (f->topics > 0)
+		stream_topic_free(f, f->topic[f->topics - 1]);
+	for (uint32_t i = 0; i < f->readers; i++)
+		stream_reader_free(f->reader[i]);
+	streamtxn_release(f);
+	sessions_release(&f->sessions);
+	mp_buf_release(&f->image);
+	free(f->topic);
+	free(f->reader);
+	free(f->term);
+	free(f);
+}
+
+/* ---- commands ---------------------------------------------------------- */
+
+static void
+put_stream_result(
+    const struct fsm *f, struct mp_buf *b, uint32_t more, bool succeeded)
+{
+	mp_put_map(b, 4 + more);
+	mp_put_kv_u64(b, "rev", f->rev);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "duplicate", false);
+	mp_put_kv_bool(b, "succeeded", succeeded);
+}
+
+static void
+put_appended(const struct fsm *f, const struct stream_part *p, uint64_t offset,
+    bool again, const char *cause, uint64_t time, struct mp_buf *b)
+{
+	if (b == NULL)
+		return;
+	mp_put_map(b, 8);
+	mp_put_kv_u64(b, "rev", f->rev);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "duplicate", again);
+	mp_put_kv_bool(b, "succeeded", cause == NULL);
+	if (cause == NULL)
+		mp_put_kv_u64(b, "offset", offset);
+	else
+		mp_put_kv_nil(b, "offset");
+	mp_put_kv_u64(b, "start", p->start);
+	mp_put_kv_u64(b, "time", time);
+	if (cause == NULL)
+		mp_put_kv_nil(b, "cause");
+	else
+		mp_put_kv_str(b, "cause", cause);
+}
+
+/*
+ * Find the partition that a command refers to.  If the topic does not exist,
+ * the method `append` creates the topic with a single partition, number 0.
+ */
+static enum wire_status
+find_or_create_part(struct fsm *f, const struct stream_args *a,
+    struct stream_part **p, struct wire_error *err)
+{
+	struct stream_topic *t = stream_topic(f, a->topic);
+
+	*p = stream_part(t, a->partition);
+	if (*p != NULL)
+		return WIRE_OK;
+	if (t != NULL || a->method != STREAM_APPEND_VALUES || a->partition != 0)
+		return stream_no_partition(a->topic, a->partition, err);
+	if (f->parts == STREAM_PARTS_MAX)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "too many partitions: the limit is %u", STREAM_PARTS_MAX);
+	t = stream_topic_new(f, a->topic);
+	if (t != NULL)
+		*p = stream_part_new(f, t, 0);
+	return *p == NULL ? kvargs_no_memory(err) : WIRE_OK;
+}
+
+static enum wire_status
+apply_stream_append(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
+{
+	uint64_t time = (a->given & STREAM_HAS_TIME) != 0
+			    ? a->time
+			    : stream_wall_time(f, c->index, c->stamp);
+	bool numbered = (a->given & STREAM_HAS_PRODUCER) != 0;
+	uint64_t offset = 0;
+	const char *cause = NULL;
+	struct stream_part *p;
+	enum wire_status st = find_or_create_part(f, a, &p, err);
+	int error;
+
+	if (st != WIRE_OK)
+		return st;
+	error = a->transaction != 0 ? streamtxn_hold(f, p, a) : 0;
+	if (error == -ENOMEM)
+		return kvargs_no_memory(err);
+	if (error < 0)
+		cause = error == -ESTALE ? "ended" : "transactions";
+	else if (numbered)
+		cause = stream_check_batch(p, a, &offset);
+	if (cause != NULL) {
+		if (stream_skip_entry(p, c->index) < 0)
+			return kvargs_no_memory(err);
+		stream_changed(f, p);
+		put_appended(f, p, offset, cause[0] == '\0',
+		    cause[0] == '\0' ? NULL : cause, time, reply);
+		return WIRE_OK;
+	}
+	if (stream_add_records(f, p, a->count, c->params.len + ENTRY_EXTRA,
+		time, &offset) < 0 ||
+	    (numbered && stream_store_batch(f, p, a, offset) < 0))
+		return kvargs_no_memory(err);
+	stream_changed(f, p);
+	stream_retain(f, p);
+	put_appended(f, p, offset, false, NULL, time, reply);
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_stream_create(struct fsm *f, const struct stream_args *a,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	struct stream_topic *t = stream_topic(f, a->topic);
+	struct mp_cur c = a->list;
+	struct stream_part *p;
+	uint64_t number;
+
+	for (uint32_t i = 0; i < a->list_count; i++) {
+		(void)mp_read_u64(&c, &number);
+		if (stream_part(t, number) == NULL)
+			continue;
+		if (reply != NULL)
+			put_stream_result(f, reply, 0, false);
+		return WIRE_OK;
+	}
+	if (f->parts + a->list_count > STREAM_PARTS_MAX)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "too many partitions: the group already has %u, the limit "
+		    "is %u",
+		    f->parts, STREAM_PARTS_MAX);
+	if (t == NULL) {
+		t = stream_topic_new(f, a->topic);
+		if (t == NULL)
+			return kvargs_no_memory(err);
+		stream_set_settings(t, a);
+	}
+	c = a->list;
+	for (uint32_t i = 0; i < a->list_count; i++) {
+		(void)mp_read_u64(&c, &number);
+		p = stream_part_new(f, t, (uint32_t)number);
+		if (p == NULL)
+			return kvargs_no_memory(err);
+		stream_changed(f, p);
+	}
+	if (reply != NULL)
+		put_stream_result(f, reply, 0, true);
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_stream_delete(
+    struct fsm *f, const struct stream_args *a, struct mp_buf *reply)
+{
+	struct stream_topic *t = stream_topic(f, a->topic);
+	uint32_t parts = t != NULL ? t->parts : 0;
+
+	if (t != NULL) {
+		f->rev++;
+		stream_topic_free(f, t);
+	}
+	if (f->rules.level >= FSM_LEVEL_KAFKA)
+		stream_readers_reset(f, a->topic);
+	if (reply != NULL) {
+		put_stream_result(f, reply, 1, true);
+		mp_put_kv_u64(reply, "deleted", parts);
+	}
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_stream_trim(struct fsm *f, const struct stream_args *a,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	struct stream_part *p =
+	    stream_part(stream_topic(f, a->topic), a->partition);
+	uint64_t next;
+
+	if (p == NULL)
+		return stream_no_partition(a->topic, a->partition, err);
+	next = p->end + stream_gap(f, p);
+	if (a->offset > next)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "offset %llu does not exist yet, the next offset is %llu",
+		    (unsigned long long)a->offset, (unsigned long long)next);
+	stream_trim_to(f, p, a->offset < p->end ? a->offset : p->end);
+	if (reply != NULL) {
+		put_stream_result(f, reply, 1, true);
+		mp_put_kv_u64(reply, "start", p->start);
+	}
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_stream_other(struct fsm *f, const struct stream_args *a,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	bool known = true;
+	int error = 0;
+
+	if (a->method == STREAM_KEEP) {
+		f->retention = stream_retention_of(a);
+		f->due = 0; /* check all partitions */
+		stream_retain(f, NULL);
+	} else if (a->method == STREAM_PRODUCER) {
+		f->producers++;
+	} else if (a->method == STREAM_END) {
+		error = streamtxn_end(f, a);
+	} else if (a->method == STREAM_COMMIT && a->transaction != 0) {
+		error = streamtxn_add_positions(f, a);
+		known = error != -ESTALE;
+	} else if (a->method == STREAM_COMMIT) {
+		streamtxn_override(f, a);
+		error = stream_reader_commit(f, a);
+	} else if (a->method == STREAM_MEMBERS) {
+		error = stream_reader_set_members(f, a->topic, a->data);
+	} else if (a->method == STREAM_RESET) {
+		known = stream_topic(f, a->topic) == NULL;
+		if (known)
+			stream_readers_reset(f, a->topic);
+	} else {
+		streamtxn_override(f, a);
+		known = stream_reader_forget(f, a->topic);
+	}
+	if (error == -E2BIG && a->transaction != 0)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "too many open transactions, readers or positions");
+	if (error == -E2BIG)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "too many readers, or too many positions for this reader");
+	if (error == -ENOMEM)
+		return kvargs_no_memory(err);
+	if (reply == NULL)
+		return WIRE_OK;
+	put_stream_result(f, reply, a->method == STREAM_PRODUCER, known);
+	if (a->method == STREAM_PRODUCER)
+		mp_put_kv_u64(reply, "producer",
+		    (uint64_t)(f->group & INT32_MAX) << 32 | f->producers);
+	return WIRE_OK;
+}
+
+/* Check the option `term` against the current term. */
+static enum wire_status
+check_term(const struct stream_args *a, uint64_t term, struct wire_error *err)
+{
+	if ((a->given & STREAM_HAS_TERM) == 0 || a->term == term)
+		return WIRE_OK;
+	return kvargs_fail(err, WIRE_CONDITION, "the term is %llu, not %llu",
+	    (unsigned long long)term, (unsigned long long)a->term);
+}
+
+static enum wire_status
+stream_apply_method(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
+{
+	if (check_term(a, c->term, err) != WIRE_OK)
+		return WIRE_CONDITION;
+	switch (a->method) {
+	case STREAM_APPEND_VALUES:
+	case STREAM_APPEND_DATA:
+		return apply_stream_append(f, c, a, reply, err);
+	case STREAM_CREATE:
+		return apply_stream_create(f, a, reply, err);
+	case STREAM_DELETE:
+		return apply_stream_delete(f, a, reply);
+	case STREAM_TRIM:
+		return apply_stream_trim(f, a, reply, err);
+	case STREAM_CONFIGURE:
+	case STREAM_CLEAN:
+	case STREAM_REWRITE:
+	case STREAM_REPLACE:
+		return streamclean_apply(f, c, a, reply, err);
+	default:
+		return apply_stream_other(f, a, reply, err);
+	}
+}
+
+/*
+ * Return a hash of a request.  Retries of a request have the same fingerprint.
+ * Different requests almost always have different fingerprints.
+ */
+static uint64_t
+stream_fingerprint(const struct stream_args *a)
+{
+	struct fsm_digest topic = digest_of(a->topic.p, a->topic.len);
+	struct fsm_digest list = digest_of(a->raw.p, a->raw.len);
+	uint64_t n[] = {a->method, topic.lo, list.lo, a->partition, a->offset,
+	    a->retention_ms, a->retention_bytes, a->given};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
+}
+
+/*
+ * Mark log entry `c` as an append that added no records.  This happens if the
+ * session check refused the request or recognized it as a retry.
+ */
+static enum wire_status
+note_repeated_append(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, enum wire_status st, struct wire_error *err)
+{
+	struct stream_part *p =
+	    stream_part(stream_topic(f, a->topic), a->partition);
+
+	if (a->method != STREAM_APPEND_VALUES || p == NULL || st == WIRE_BUG)
+		return st;
+	if (stream_skip_entry(p, c->index) < 0)
+		return kvargs_no_memory(err);
+	stream_changed(f, p);
+	return st;
+}
+
+static enum wire_status
+stream_apply_in_session(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
+{
+	uint64_t fingerprint = stream_fingerprint(a);
+	struct sessions *t = &f->sessions;
+	struct wire_error why = {0};
+	enum wire_status st = WIRE_OK;
+	struct session *s;
+
+	if (!session_begin(
+		t, f->time, &a->session, fingerprint, &s, reply, err, &st))
+		return note_repeated_append(f, c, a, st, err);
+	st = stream_apply_method(f, c, a, &t->reply, &why);
+	t->is_cut = false;
+	if (st == WIRE_BUG ||
+	    !session_end(t, s, &a->session, fingerprint, st, &why))
+		return kvargs_no_memory(err);
+	if (st != WIRE_OK && err != NULL)
+		*err = why;
+	if (st == WIRE_OK && reply != NULL)
+		mp_put_raw(reply, t->reply.data, t->reply.len);
+	return st;
+}
+
+/* ---- entries ----------------------------------------------------------- */
+
+static enum wire_status
+stream_advance(struct fsm *f, uint64_t index, uint64_t stamp)
+{
+	f->applied = index;
+	if (stamp > f->time)
+		f->time = stamp;
+	if (f->time >= f->due)
+		stream_retain(f, NULL);
+	stream_readers_purge(f);
+	return WIRE_OK;
+}
+
+static enum wire_status
+apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
+{
+	struct fsm_rules rules;
+	struct fsm_start start;
+	enum wire_status st = fsm_read_rules(params, &rules, &start, err);
+
+	if (st != WIRE_OK)
+		return st;
+	if (start.recovered && rules.level >= FSM_LEVEL_RECOVERED) {
+		if (f->rules.level < rules.level)
+			f->rules.level = rules.level;
+		stream_recover(f, start.ms);
+	} else if (rules.level >= f->rules.level) {
+		f->rules = rules;
+	}
+	return WIRE_OK;
+}
+
+static enum wire_status
+read_stream_command(
+    const struct fsm_command *c, struct stream_args *a, struct wire_error *err)
+{
+	enum wire_status st = streamargs_read(c->method, c->params, a, err);
+
+	if (st == WIRE_OK && (a->method & STREAM_COMMANDS) == 0)
+		return kvargs_fail(err, WIRE_METHOD, "not a command");
+	return st;
+}
+
+static enum wire_status
+stream_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct stream_args a;
+	enum wire_status st = stream_advance(f, c->index, c->stamp);
+	uint64_t wall_ms;
+
+	f->log_bytes += c->params.len + ENTRY_EXTRA;
+	if (fsm_read_clock(c, &wall_ms))
+		stream_add_clock(f, c->index, wall_ms - c->stamp);
+	if (mp_span_eq(c->method, FSM_TICK)) {
+		if (reply != NULL)
+			mp_put_nil(reply);
+		return st;
+	}
+	if (mp_span_eq(c->method, FSM_RULES))
+		return apply_rules(f, c->params, err);
+	st = read_stream_command(c, &a, err);
+	if (st != WIRE_OK)
+		return st;
+	return (a.session.given & KV_OPT_SESSION) != 0
+		   ? stream_apply_in_session(f, c, &a, reply, err)
+		   : stream_apply_method(f, c, &a, reply, err);
+}
+
+static enum wire_status
+stream_admit(const struct fsm_command *c, struct wire_error *err)
+{
+	struct stream_args a;
+
+	return read_stream_command(c, &a, err);
+}
+
+static enum wire_status
+stream_accept(
+    const struct fsm_command *c, struct fsm_traits *t, struct wire_error *err)
+{
+	struct stream_args a;
+	enum wire_status st = read_stream_command(c, &a, err);
+
+	t->level = a.level;
+	t->grows = (a.method & (STREAM_APPEND_VALUES | STREAM_APPEND_DATA |
+				   STREAM_CREATE | STREAM_COMMIT |
+				   STREAM_CLEAN | STREAM_REWRITE)) != 0 ||
+		   (a.method == STREAM_MEMBERS && a.data.len > 0);
+	t->writer = FSM_WRITER_CLIENT;
+	return st;
+}
+
+/* ---- queries ----------------------------------------------------------- */
+
+static bool
+name_begins_with(const uint8_t *name, uint32_t len, struct mp_span prefix)
+{
+	return len >= prefix.len && memcmp(name, prefix.p, prefix.len) == 0;
+}
+
+static void
+put_number(struct mp_buf *b, const char *key, uint64_t n, bool given)
+{
+	if (given)
+		mp_put_kv_u64(b, key, n);
+	else
+		mp_put_kv_nil(b, key);
+}
+
+static void
+put_topic(const struct fsm *f, struct mp_buf *b, const struct stream_topic *t)
+{
+	mp_put_map(b, 4);
+	mp_put_kv_bin(b, "topic", t->name, t->len);
+	put_number(b, "retention_ms", t->retention.ms, t->retention.has_ms);
+	put_number(
+	    b, "retention_bytes", t->retention.bytes, t->retention.bytes != 0);
+	mp_put_str(b, "partitions");
+	mp_put_array(b, t->parts);
+	for (uint32_t i = 0; i < t->parts; i++) {
+		const struct stream_part *p = t->part[i];
+		uint64_t gap = stream_gap(f, p);
+		bool any = p->marks > 0, is_held = stream_stable(p) < p->end;
+
+		mp_put_map(b, 6 + (gap != 0) + is_held);
+		mp_put_kv_u64(b, "partition", p->number);
+		mp_put_kv_u64(b, "start", p->start);
+		/* Include the offsets that are skipped after a recovery,
+		 * because raftctl discards a reader position that is greater
+		 * than `end`. */
+		mp_put_kv_u64(b, "end", p->end + gap);
+		if (gap != 0)
+			mp_put_kv_u64(b, "gap", gap);
+		if (is_held)
+			mp_put_kv_u64(b, "stable", stream_stable(p));
+		mp_put_kv_u64(b, "bytes", stream_bytes(p));
+		put_number(b, "first_time", any ? p->mark[0].time : 0, any);
+		put_number(
+		    b, "last_time", any ? p->mark[p->marks - 1].time : 0, any);
+	}
+}
+
+static uint64_t
+topics_limit(const struct stream_args *a)
+{
+	return (a->given & STREAM_HAS_LIMIT) == 0 || a->limit == 0 ||
+		       a->limit > TOPICS_LIMIT
+		   ? TOPICS_LIMIT
+		   : a->limit;
+}
+
+/*
+ * Return the position of the first name to list.  Skip names that sort before
+ * the prefix a->topic.  If the option `after` is given, also skip names up to
+ * and including a->after.
+ */
+static uint32_t
+first_position(const struct fsm *f, const struct stream_args *a,
+    uint32_t (*find)(const struct fsm *, struct mp_span))
+{
+	uint8_t next[STREAM_TOPIC_LEN_MAX + 1] = {0};
+	uint32_t i = find(f, a->topic), k;
+
+	if ((a->given & STREAM_HAS_AFTER) == 0)
+		return i;
+	/* The next possible name is `after` with a NUL at the end. */
+	memcpy(next, a->after.p, a->after.len);
+	k = find(f, mp_span(next, a->after.len + 1));
+	return k > i ? k : i;
+}
+
+static void
+query_topics(const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t first = first_position(f, a, stream_topic_search), i = first;
+	uint64_t limit = topics_limit(a);
+
+	while (i < f->topics && i - first < limit &&
+	       name_begins_with(f->topic[i]->name, f->topic[i]->len, a->topic))
+		i++;
+	mp_put_map(b, 5);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "more",
+	    i < f->topics && name_begins_with(f->topic[i]->name,
+				 f->topic[i]->len, a->topic));
+	put_number(b, "retention_ms", f->retention.ms, f->retention.has_ms);
+	put_number(
+	    b, "retention_bytes", f->retention.bytes, f->retention.bytes != 0);
+	mp_put_str(b, "topics");
+	mp_put_array(b, i - first);
+	for (uint32_t k = first; k < i; k++)
+		put_topic(f, b, f->topic[k]);
+}
+
+static void
+put_reader_positions(
+    const struct fsm *f, struct mp_buf *b, const struct stream_reader *r)
+{
+	mp_put_map(b, 2);
+	mp_put_kv_bin(b, "reader", r->name, r->len);
+	mp_put_str(b, "positions");
+	mp_put_array(b, r->positions);
+	stream_reader_put_positions(b, r, f->time - r->stamp);
+}
+
+/* List the readers that have members, in pages of about MEMBERS_PAGE bytes. */
+static void
+query_members(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t first = first_position(f, a, stream_reader_search);
+	uint32_t end = first, count = 0;
+
+	for (size_t len = 0;
+	     end < f->readers && len < MEMBERS_PAGE && count < topics_limit(a);
+	     end++) {
+		count += f->reader[end]->members != NULL;
+		len += f->reader[end]->members_len;
+	}
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_u64(b, "level", f->rules.level);
+	mp_put_kv_bool(b, "more", end < f->readers);
+	mp_put_str(b, "readers");
+	mp_put_array(b, count);
+	for (uint32_t i = first; i < end; i++) {
+		const struct stream_reader *r = f->reader[i];
+
+		if (r->members == NULL)
+			continue;
+		mp_put_map(b, 2);
+		mp_put_kv_bin(b, "reader", r->name, r->len);
+		mp_put_kv_bin(b, "members", r->members, r->members_len);
+	}
+}
+
+static void
+query_positions(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	uint32_t first, end, count = 0;
+	uint64_t limit = topics_limit(a);
+
+	if (a->topic.len > 0) {
+		first = stream_reader_search(f, a->topic);
+		end = stream_reader(f, a->topic) != NULL ? first + 1 : first;
+	} else {
+		first = first_position(f, a, stream_reader_search);
+		end = f->readers - first > limit ? first + (uint32_t)limit
+						 : f->readers;
+	}
+	for (uint32_t i = first; i < end; i++)
+		count += !stream_reader_has_expired(f, f->reader[i]);
+	mp_put_map(b, 3 + (a->pending != 0));
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "more", a->topic.len == 0 && end < f->readers);
+	if (a->pending != 0) {
+		mp_put_str(b, "pending");
+		streamtxn_put_pending(f, a->topic, b);
+	}
+	mp_put_str(b, "readers");
+	mp_put_array(b, count);
+	for (uint32_t i = first; i < end; i++)
+		if (!stream_reader_has_expired(f, f->reader[i]))
+			put_reader_positions(f, b, f->reader[i]);
+}
+
+static enum wire_status
+stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	struct stream_args a;
+	enum wire_status st = streamargs_read(method, params, &a, err);
+
+	if (st == WIRE_OK && f->terms > 0)
+		st = check_term(&a, f->term[f->terms - 1].term, err);
+	if (st != WIRE_OK)
+		return st;
+	if (a.method == STREAM_TOPICS)
+		query_topics(f, &a, reply);
+	else if (a.method == STREAM_POSITIONS && a.members != 0)
+		query_members(f, &a, reply);
+	else if (a.method == STREAM_POSITIONS)
+		query_positions(f, &a, reply);
+	else if (a.method == STREAM_DIRTY)
+		streamclean_query(f, &a, reply);
+	else if (a.method == STREAM_OVERDUE)
+		streamtxn_put_overdue(f, a.topic, reply);
+	else
+		return kvargs_fail(err, WIRE_METHOD, "not a query");
+	return WIRE_OK;
+}
+
+/* ---- functions for the host -------------------------------------------- */
+
+static struct fsm_rules
+stream_rules(const struct fsm *f)
+{
+	return f->rules;
+}
+
+static uint64_t
+stream_used(const struct fsm *f)
+{
+	uint64_t used = sizeof(*f) + f->image.cap;
+
+	for (int kind = 0; kind < SESSION_KINDS; kind++)
+		used += f->sessions.bytes[SESSION_WITHOUT_TEXT][kind];
+	return used + f->parts * sizeof(struct stream_part) +
+	       f->bytes / SEGMENT_BYTES * sizeof(struct stream_mark);
+}
+
+static void
+no_history_limits(struct fsm *f, uint64_t bytes_max, uint64_t ms_max)
+{
+	(void)f, (void)bytes_max, (void)ms_max;
+}
+
+static uint32_t
+stream_ids_left(const struct fsm *f, struct mp_span id)
+{
+	return sessions_room(&f->sessions, id);
+}
+
+/* Refuse a watch.  In a stream group, clients must read the records instead. */
+static enum wire_status
+no_watch(const struct fsm *f, struct mp_span params, uint64_t *since, bool now,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	(void)f, (void)params, (void)since, (void)now, (void)reply;
+	return kvargs_fail(err, WIRE_METHOD, "a stream group has no keys");
+}
+
+static enum wire_status
+no_wait(const struct fsm *f, struct mp_span params, bool now,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	return no_watch(f, params, NULL, now, reply, err);
+}
+
+static enum wire_status
+no_watch_args(
+    struct mp_span params, struct fsm_watch *w, struct wire_error *err)
+{
+	(void)w;
+	return no_watch(NULL, params, NULL, false, NULL, err);
+}
+
+static void
+no_event(const struct fsm *f, size_t i, bool prev, struct mp_buf *b)
+{
+	(void)f, (void)i, (void)prev, (void)b;
+}
+
+static bool
+no_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
+{
+	(void)want;
+	*rev = f->rev;
+	return false;
+}
+
+static uint64_t
+return_zero(const struct fsm *f)
+{
+	(void)f;
+	return 0;
+}
+
+static int
+no_client_lease(const struct fsm *f, uint64_t lease,
+    bool (*visit)(void *ctx, struct mp_span name), void *ctx)
+{
+	(void)f, (void)lease, (void)visit, (void)ctx;
+	return -ENOENT;
+}
+
+/*
+ * Return the index of the first change after revision `rev`.  Each revision has
+ * exactly one change, so this index normally equals `rev`.
+ */
+static size_t
+stream_since(const struct fsm *f, uint64_t rev)
+{
+	return rev < f->floor ? f->floor : rev;
+}
+
+static bool
+stream_event(const struct fsm *f, size_t i, struct fsm_event *e)
+{
+	const struct stream_topic *t;
+
+	if (i < f->floor || i >= f->rev)
+		return false;
+	t = f->change[i % CHANGES];
+	*e = (struct fsm_event){.rev = i + 1, .key = mp_span(t->name, t->len)};
+	return true;
+}
+
+static uint64_t
+stream_floor(const struct fsm *f)
+{
+	return f->floor;
+}
+
+static uint64_t
+stream_due(const struct fsm *f)
+{
+	return f->due;
+}
+
+static struct fsm_digest
+stream_digest(const struct fsm *f)
+{
+	uint64_t n[] = {f->group, f->rules.level, f->rules.value_max,
+	    f->applied, f->time, f->rev, f->log_bytes, f->producers,
+	    f->retention.ms, f->retention.bytes, f->topics, f->readers};
+	uint64_t recovery[] = {f->recovery.offsets, f->recovery.log_bytes};
+	struct fsm_digest sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+
+	if (f->recovery.offsets != 0)
+		digest_add(&sum, digest_of_u64(recovery, 2));
+	digest_add(&sum, f->sum);
+	digest_add(&sum, sessions_digest(&f->sessions));
+	return sum;
+}
+
+static uint64_t
+stream_rev(const struct fsm *f)
+{
+	return f->rev;
+}
+
+static uint64_t
+stream_applied(const struct fsm *f)
+{
+	return f->applied;
+}
+
+static uint64_t
+stream_time(const struct fsm *f)
+{
+	return f->time;
+}
+
+/* ---- log --------------------------------------------------------------- */
+
+static int
+stream_term(struct fsm *f, uint64_t index, uint64_t term)
+{
+	struct fsm_term *more;
+	uint32_t cap = f->terms_cap == 0 ? 16 : f->terms_cap * 2;
+
+	if (f->terms > 0 && f->term[f->terms - 1].term == term)
+		return 0;
+	if (f->terms == TERMS_MAX) {
+		f->terms /= 2;
+		memmove(
+		    f->term, f->term + f->terms, f->terms * sizeof(*f->term));
+	}
+	if (f->terms == f->terms_cap) {
+		more = reallocarray(f->term, cap, sizeof(*more));
+		if (more == NULL)
+			return -ENOMEM;
+		f->term = more;
+		f->terms_cap = cap;
+	}
+	f->term[f->terms++] = (struct fsm_term){index, term};
+	return 0;
+}
+
+static uint32_t
+stream_terms(const struct fsm *f, const struct fsm_term **out)
+{
+	*out = f->term;
+	return f->terms;
+}
+
+static bool
+stream_scans(struct mp_span method)
+{
+	return (streamargs_method(method) & (STREAM_READ | STREAM_FIND)) != 0;
+}
+
+static const struct fsm_log_ops stream_log = {
+    .term = stream_term,
+    .needs = stream_first_needed,
+    .terms = stream_terms,
+    .scans = stream_scans,
+    .scan_begin = streamscan_begin,
+    .scan_take = streamscan_take,
+    .scan_end = streamscan_end,
+};
+
+const struct fsm_ops stream_ops = {
+    .name = "streams",
+    .log = &stream_log,
+    .methods = stream_methods,
+    .new = stream_new,
+    .free = stream_free,
+    .admit = stream_admit,
+    .rules = stream_rules,
+    .used = stream_used,
+    .keep = no_history_limits,
+    .ids_left = stream_ids_left,
+    .accept = stream_accept,
+    .apply = stream_apply,
+    .advance = stream_advance,
+    .query = stream_query,
+    .watch = no_watch,
+    .watch_args = no_watch_args,
+    .since = stream_since,
+    .event = stream_event,
+    .put_event = no_event,
+    .floor = stream_floor,
+    .resume = no_resume,
+    .weight = return_zero,
+    .wait = no_wait,
+    .waits = return_zero,
+    .visit_client_lease = no_client_lease,
+    .due = stream_due,
+    .digest = stream_digest,
+    .rev = stream_rev,
+    .applied = stream_applied,
+    .time = stream_time,
+    .image = streamsave_begin,
+    .image_read = streamsave_read,
+    .image_end = streamsave_end,
+    .save = streamsave_all,
+    .load = stream_load,
+};

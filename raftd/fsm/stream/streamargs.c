@@ -1,0 +1,427 @@
+/*
+ * streamargs.c - parse and check the parameters of the methods of stream
+ * groups.
+ */
+#include "raftd/fsm/stream/streamargs.h"
+
+#include <stddef.h>
+
+#include "raftd/fsm/stream/stream.h"
+
+#define SESSIONS                                                             \
+	(STREAM_COMMANDS &                                                   \
+	    ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | STREAM_RESET | \
+			STREAM_CLEANING | STREAM_END))
+#define RETENTION (STREAM_CREATE | STREAM_KEEP)
+#define POLICY (STREAM_CREATE | STREAM_CONFIGURE)
+#define TRANSACTIONAL (STREAM_APPEND_DATA | STREAM_COMMIT)
+#define LISTS (STREAM_TOPICS | STREAM_POSITIONS)
+/* largest sequence number of a producer, as in Kafka */
+#define SEQ_MAX INT32_MAX
+
+enum shape { NUMBER, BYTES };
+
+/*
+ * Options and methods, and the feature level that each of them needs.  A server
+ * with an older release stops when it finds an unknown option or method in an
+ * entry.  Therefore a new option or method needs a new level, see level.h.  The
+ * levels of queries have no effect, because queries are not in the log.
+ */
+static const struct option {
+	uint32_t level;
+	const char *name;
+	unsigned methods; /* methods that accept the option */
+	enum shape shape;
+	uint64_t max;
+	unsigned given; /* enum stream_option */
+	unsigned kv;	/* enum kv_option */
+	size_t offset;
+} options[] = {
+#define AT(field) offsetof(struct stream_args, field)
+    {1, "group", ~0u, NUMBER, UINT64_MAX, 0, KV_OPT_HOST_GROUP, 0},
+    {1, "read", ~STREAM_COMMANDS, BYTES, 32, 0, KV_OPT_HOST_READ, 0},
+    {1, "max_stale", ~STREAM_COMMANDS, NUMBER, UINT64_MAX, 0, KV_OPT_HOST_STALE,
+	0},
+    {1, "session", SESSIONS, BYTES, 64, 0, KV_OPT_SESSION, AT(session.session)},
+    {1, "seq", SESSIONS, NUMBER, UINT64_MAX, 0, KV_OPT_SEQ, AT(session.seq)},
+    {1, "ack", SESSIONS, NUMBER, UINT64_MAX, 0, KV_OPT_ACK, AT(session.ack)},
+    {1, "since", SESSIONS, NUMBER, UINT64_MAX, 0, KV_OPT_SINCE,
+	AT(session.since)},
+    {1, "partition", STREAM_APPEND_VALUES, NUMBER, STREAM_PARTITION_MAX,
+	STREAM_HAS_PARTITION, 0, AT(partition)},
+    {1, "count", STREAM_APPEND_DATA, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
+	AT(count)},
+    {1, "time", STREAM_APPEND_DATA, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
+	AT(time)},
+    {1, "producer", STREAM_APPEND_DATA, NUMBER, INT64_MAX, STREAM_HAS_PRODUCER,
+	0, AT(producer)},
+    {1, "epoch", STREAM_APPEND_DATA, NUMBER, INT16_MAX, STREAM_HAS_EPOCH, 0,
+	AT(epoch)},
+    {1, "seq", STREAM_APPEND_DATA, NUMBER, SEQ_MAX, STREAM_HAS_SEQ, 0, AT(seq)},
+    {1, "retention_ms", RETENTION, NUMBER, INT64_MAX, STREAM_HAS_RETENTION_MS,
+	0, AT(retention_ms)},
+    {1, "retention_bytes", RETENTION, NUMBER, INT64_MAX,
+	STREAM_HAS_RETENTION_BYTES, 0, AT(retention_bytes)},
+    {1, "bytes", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_BYTES, 0,
+	AT(bytes_max)},
+    {1, "wait", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_WAIT, 0, AT(wait)},
+    {1, "least", STREAM_READ, NUMBER, UINT64_MAX, STREAM_HAS_BYTES_MIN, 0,
+	AT(bytes_min)},
+    {1, "limit", LISTS, NUMBER, UINT64_MAX, STREAM_HAS_LIMIT, 0, AT(limit)},
+    {1, "after", LISTS, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_AFTER, 0,
+	AT(after)},
+    {5, "term", STREAM_COMMIT | STREAM_MEMBERS, NUMBER, UINT64_MAX,
+	STREAM_HAS_TERM, 0, AT(term)},
+    {5, "members", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(members)},
+    {5, "retention_ms", STREAM_CONFIGURE, NUMBER, INT64_MAX,
+	STREAM_HAS_RETENTION_MS, 0, AT(retention_ms)},
+    {5, "retention_bytes", STREAM_CONFIGURE, NUMBER, INT64_MAX,
+	STREAM_HAS_RETENTION_BYTES, 0, AT(retention_bytes)},
+    {5, "version", POLICY, NUMBER, UINT64_MAX, 0, 0, AT(version)},
+    {5, "cleanup", POLICY, NUMBER, STREAM_CLEANUP_BOTH, 0, 0, AT(cleanup)},
+    {5, "lag_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(lag_ms)},
+    {5, "tombstone_ms", POLICY, NUMBER, INT64_MAX, 0, 0, AT(tombstone_ms)},
+    {5, "run", STREAM_REWRITE | STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0,
+	AT(run)},
+    {5, "count", STREAM_REWRITE, NUMBER, SEQ_MAX, STREAM_HAS_COUNT, 0,
+	AT(count)},
+    {5, "time", STREAM_REWRITE, NUMBER, INT64_MAX, STREAM_HAS_TIME, 0,
+	AT(time)},
+    {5, "pieces", STREAM_REPLACE, NUMBER, UINT32_MAX, 0, 0, AT(pieces)},
+    {5, "tombstones", STREAM_REPLACE, NUMBER, UINT64_MAX, 0, 0, AT(tombstones)},
+    {5, "brief", STREAM_READ, NUMBER, 1, 0, 0, AT(brief)},
+    {6, "owner", TRANSACTIONAL, BYTES, STREAM_TOPIC_LEN_MAX, STREAM_HAS_OWNER,
+	0, AT(owner)},
+    {6, "transaction", TRANSACTIONAL, NUMBER, UINT64_MAX,
+	STREAM_HAS_TRANSACTION, 0, AT(transaction)},
+    {6, "timeout_ms", TRANSACTIONAL, NUMBER, INT32_MAX, STREAM_HAS_TIMEOUT, 0,
+	AT(timeout_ms)},
+    {6, "commit", STREAM_END, NUMBER, 1, 0, 0, AT(commit)},
+    {6, "term", STREAM_OVERDUE, NUMBER, UINT64_MAX, STREAM_HAS_TERM, 0,
+	AT(term)},
+    {6, "uncommitted", STREAM_READ | STREAM_FIND, NUMBER, 1, 0, 0,
+	AT(uncommitted)},
+    {6, "pending", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(pending)},
+#undef AT
+};
+
+static const struct name {
+	uint32_t level;
+	const char *name;
+	enum stream_method method;
+} names[] = {
+    {1, "append", STREAM_APPEND_VALUES},
+    {1, "stream.append", STREAM_APPEND_DATA},
+    {1, "stream.create", STREAM_CREATE},
+    {1, "stream.delete", STREAM_DELETE},
+    {1, "stream.trim", STREAM_TRIM},
+    {1, "stream.keep", STREAM_KEEP},
+    {1, "stream.producer", STREAM_PRODUCER},
+    {1, "stream.commit", STREAM_COMMIT},
+    {1, "stream.forget", STREAM_FORGET},
+    {1, "stream.topics", STREAM_TOPICS},
+    {1, "stream.read", STREAM_READ},
+    {1, "stream.find", STREAM_FIND},
+    {1, "stream.positions", STREAM_POSITIONS},
+    {5, "stream.members", STREAM_MEMBERS},
+    {5, "stream.reset", STREAM_RESET},
+    {5, "stream.configure", STREAM_CONFIGURE},
+    {5, "stream.clean", STREAM_CLEAN},
+    {5, "stream.rewrite", STREAM_REWRITE},
+    {5, "stream.replace", STREAM_REPLACE},
+    {5, "stream.dirty", STREAM_DIRTY},
+    {6, "stream.end", STREAM_END},
+    {6, "stream.overdue", STREAM_OVERDUE},
+};
+
+static const struct name *
+find_name(struct mp_span name)
+{
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (mp_span_eq(name, names[i].name))
+			return &names[i];
+	return NULL;
+}
+
+enum stream_method
+streamargs_method(struct mp_span name)
+{
+	const struct name *n = find_name(name);
+
+	return n == NULL ? 0 : n->method;
+}
+
+const char *
+streamargs_name(size_t i, unsigned *methods, uint32_t *level)
+{
+	const size_t count = sizeof(options) / sizeof(options[0]);
+
+	if (i < count) {
+		*methods = options[i].methods;
+		*level = options[i].level;
+		return options[i].name;
+	}
+	if (i - count >= sizeof(names) / sizeof(names[0]))
+		return NULL;
+	*methods = 0;
+	*level = names[i - count].level;
+	return names[i - count].name;
+}
+
+/* ---- options ----------------------------------------------------------- */
+
+static enum wire_status
+read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
+    struct wire_error *err)
+{
+	const struct option *o = options;
+	const struct option *end = o + sizeof(options) / sizeof(options[0]);
+	struct mp_span bytes;
+	uint64_t n;
+
+	while (o < end &&
+	       (!mp_span_eq(name, o->name) || (a->method & o->methods) == 0))
+		o++;
+	if (o == end)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option '%.*s' is not valid for this method in a stream "
+		    "group",
+		    (int)(name.len < 64 ? name.len : 64), (const char *)name.p);
+	if (o->level > a->level)
+		a->level = o->level;
+	if (mp_peek(c) == MP_NIL) /* treated as missing */
+		return mp_read_nil(c) == 0 ? WIRE_OK : WIRE_USAGE;
+	if (o->shape == NUMBER
+		? mp_read_u64(c, &n) < 0 || n > o->max
+		: mp_read_bytes(c, &bytes) < 0 || bytes.len > o->max)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option '%s' is out of range or has the wrong type",
+		    o->name);
+	a->given |= o->given;
+	a->session.given |= o->kv;
+	if (o->offset != 0 && o->shape == NUMBER)
+		memcpy((char *)a + o->offset, &n, sizeof(n));
+	else if (o->offset != 0)
+		memcpy((char *)a + o->offset, &bytes, sizeof(bytes));
+	return WIRE_OK;
+}
+
+static enum wire_status
+read_stream_options(
+    struct mp_cur *c, struct stream_args *a, struct wire_error *err)
+{
+	enum wire_status st = WIRE_OK;
+	struct mp_span name;
+	uint32_t pairs;
+
+	if (mp_read_map(c, &pairs) < 0)
+		return kvargs_fail(err, WIRE_USAGE, "options must be a map");
+	while (st == WIRE_OK && pairs-- > 0) {
+		if (mp_read_bytes(c, &name) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "the name of an option must be str or bin");
+		st = read_stream_option(name, c, a, err);
+	}
+	return st;
+}
+
+/* ---- parameters before the options ------------------------------------- */
+
+static bool
+read_list(struct mp_cur *c, struct stream_args *a)
+{
+	if (mp_peek(c) != MP_ARRAY || mp_read_raw(c, &a->raw) < 0)
+		return false;
+	a->list = mp_cur_span(a->raw);
+	return mp_read_array(&a->list, &a->list_count) == 0;
+}
+
+static bool
+are_values(const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	struct mp_span value;
+
+	if (a->list_count == 0 || a->list_count > STREAM_VALUES_MAX)
+		return false;
+	for (uint32_t i = 0; i < a->list_count; i++)
+		if (mp_read_bytes(&c, &value) < 0)
+			return false;
+	return true;
+}
+
+static bool
+are_partitions(const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	uint64_t n, last = 0;
+
+	if (a->list_count == 0 || a->list_count > STREAM_PARTS_MAX)
+		return false;
+	for (uint32_t i = 0; i < a->list_count; i++, last = n)
+		if (mp_read_u64(&c, &n) < 0 || n > STREAM_PARTITION_MAX ||
+		    (i > 0 && n <= last))
+			return false;
+	return true;
+}
+
+static bool
+are_positions(const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	struct mp_span topic, metadata;
+	uint64_t partition, offset;
+	uint32_t four;
+
+	if (a->list_count > STREAM_POSITIONS_MAX)
+		return false;
+	for (uint32_t i = 0; i < a->list_count; i++)
+		if (mp_read_array(&c, &four) < 0 || four != 4 ||
+		    mp_read_bytes(&c, &topic) < 0 || topic.len == 0 ||
+		    topic.len > STREAM_TOPIC_LEN_MAX ||
+		    mp_read_u64(&c, &partition) < 0 ||
+		    partition > STREAM_PARTITION_MAX ||
+		    mp_read_u64(&c, &offset) < 0 ||
+		    mp_read_bytes(&c, &metadata) < 0 ||
+		    metadata.len > STREAM_METADATA_MAX)
+			return false;
+	return true;
+}
+
+/* Number and types of the parameters before the options. */
+static const struct {
+	unsigned method;
+	/* One letter per parameter.  t: name, e: name that may be empty,
+	 * n: partition, o: offset, d: data, v: values, p: partitions,
+	 * c: positions */
+	const char *shape;
+	const char *help;
+} shapes[] = {
+    {STREAM_APPEND_VALUES, "tv", "topic, [1 to 16384 values], {}"},
+    {STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
+    {STREAM_CREATE, "tp", "topic, [partitions in ascending order], {}"},
+    {STREAM_DELETE, "t", "topic, {}"},
+    {STREAM_TRIM, "tno", "topic, partition, offset, {}"},
+    {STREAM_KEEP, "", "{retention_ms, retention_bytes}"},
+    {STREAM_PRODUCER, "", "{}"},
+    {STREAM_COMMIT, "tc",
+	"reader, [[topic, partition, offset, metadata], ...], {}"},
+    {STREAM_FORGET, "t", "reader, {}"},
+    {STREAM_TOPICS, "e", "prefix, {}"},
+    {STREAM_READ, "tno", "topic, partition, offset, {}"},
+    {STREAM_FIND, "tno", "topic, partition, time, {}"},
+    {STREAM_POSITIONS, "e", "reader, {}"},
+    {STREAM_MEMBERS, "td", "reader, data, {}"},
+    {STREAM_RESET, "t", "topic, {}"},
+    {STREAM_CONFIGURE, "t", "topic, {}"},
+    {STREAM_CLEAN, "tn", "topic, partition, {}"},
+    {STREAM_REWRITE, "tnod", "topic, partition, offset, data, {}"},
+    {STREAM_REPLACE, "tn", "topic, partition, {}"},
+    {STREAM_DIRTY, "en", "topic, partition, {}"},
+    {STREAM_END, "to", "owner, transaction, {}"},
+    {STREAM_OVERDUE, "e", "owner, {}"},
+};
+
+static bool
+read_param(struct mp_cur *c, char shape, struct stream_args *a)
+{
+	switch (shape) {
+	case 't':
+	case 'e':
+		return mp_read_bytes(c, &a->topic) == 0 &&
+		       a->topic.len <= STREAM_TOPIC_LEN_MAX &&
+		       (a->topic.len > 0 || shape == 'e');
+	case 'n':
+		return mp_read_u64(c, &a->partition) == 0 &&
+		       a->partition <= STREAM_PARTITION_MAX;
+	case 'o':
+		return mp_read_u64(c, &a->offset) == 0;
+	case 'd':
+		return mp_read_bytes(c, &a->data) == 0;
+	case 'v':
+		return read_list(c, a) && are_values(a);
+	case 'p':
+		return read_list(c, a) && are_partitions(a);
+	default:
+		return read_list(c, a) && are_positions(a);
+	}
+}
+
+/* Check combinations of options. */
+static enum wire_status
+check_stream_options(struct stream_args *a, struct wire_error *err)
+{
+	const unsigned numbered =
+	    STREAM_HAS_PRODUCER | STREAM_HAS_EPOCH | STREAM_HAS_SEQ;
+	const unsigned transactional =
+	    STREAM_HAS_OWNER | STREAM_HAS_TRANSACTION | STREAM_HAS_TIMEOUT;
+
+	if ((a->given & transactional) != 0 &&
+	    (a->owner.len == 0 || a->transaction == 0 || a->timeout_ms == 0))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'owner', 'transaction' and 'timeout_ms' must be "
+		    "given together, and must not be empty or 0");
+	if ((a->given & numbered) != 0 && (a->given & numbered) != numbered)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'producer', 'epoch' and 'seq' must be given "
+		    "together");
+	/* The saved state cannot contain longer data. */
+	if (a->method == STREAM_MEMBERS && a->data.len > WIRE_VALUE_LEN_MAX)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the members are too large: %zu bytes, the limit is %zu",
+		    a->data.len, (size_t)WIRE_VALUE_LEN_MAX);
+	if (a->method == STREAM_APPEND_VALUES)
+		a->count = a->list_count;
+	else if ((a->given & STREAM_HAS_COUNT) == 0)
+		a->count = 1;
+	if (a->count == 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "option 'count' must be at least 1");
+	if ((a->session.given & KV_OPT_SESSION) == 0)
+		return WIRE_OK;
+	if (a->session.session.len == 0 ||
+	    (a->session.given & KV_OPT_SEQ) == 0 || a->session.seq == 0 ||
+	    a->session.seq > INT64_MAX || a->session.ack > a->session.seq)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "invalid session options: 'session' must not be empty, "
+		    "'seq' must be from 1 to 2^63-1, and 'ack' must not exceed "
+		    "'seq'");
+	return WIRE_OK;
+}
+
+enum wire_status
+streamargs_read(struct mp_span method, struct mp_span params,
+    struct stream_args *a, struct wire_error *err)
+{
+	struct mp_cur c = mp_cur_span(params);
+	enum wire_status st = WIRE_OK;
+	const struct name *name;
+	const char *shape;
+	uint32_t count;
+	size_t i = 0, n;
+
+	memset(a, 0, sizeof(*a));
+	name = find_name(method);
+	if (name == NULL)
+		return kvargs_fail(err, WIRE_METHOD,
+		    "a stream group has no method '%.*s'",
+		    (int)(method.len < 64 ? method.len : 64),
+		    (const char *)method.p);
+	a->method = name->method;
+	a->level = name->level;
+	while (shapes[i].method != a->method)
+		i++;
+	shape = shapes[i].shape;
+	n = strlen(shape);
+	if (mp_read_array(&c, &count) < 0 || count < n || count > n + 1)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "invalid parameters: expected [%s]", shapes[i].help);
+	for (; *shape != '\0'; shape++)
+		if (!read_param(&c, *shape, a))
+			return kvargs_fail(err, WIRE_USAGE,
+			    "invalid parameters: expected [%s]",
+			    shapes[i].help);
+	if (count > n)
+		st = read_stream_options(&c, a, err);
+	return st == WIRE_OK ? check_stream_options(a, err) : st;
+}

@@ -1,0 +1,486 @@
+/*
+ * streamreader.c - committed positions of readers.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "raftd/fsm/stream/streamstate.h"
+
+#define PURGE_MS (3600u * 1000) /* how often expired readers are removed */
+
+uint32_t
+stream_reader_search(const struct fsm *f, struct mp_span name)
+{
+	uint32_t low = 0, high = f->readers;
+
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+		const struct stream_reader *r = f->reader[mid];
+
+		if (stream_compare(name, r->name, r->len) > 0)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
+struct stream_reader *
+stream_reader(const struct fsm *f, struct mp_span name)
+{
+	uint32_t i = stream_reader_search(f, name);
+
+	return i < f->readers && stream_compare(name, f->reader[i]->name,
+				     f->reader[i]->len) == 0
+		   ? f->reader[i]
+		   : NULL;
+}
+
+bool
+stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
+{
+	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time;
+}
+
+/*
+ * Compute the digest of a reader.  The digest omits the time stamp, because two
+ * servers that differ in the time stamp always differ in other state, too.
+ */
+struct fsm_digest
+stream_reader_digest(const struct stream_reader *r)
+{
+	struct fsm_digest sum = digest_of(r->name, r->len);
+
+	for (uint32_t i = 0; i < r->positions; i++) {
+		const struct stream_position *p = r->position[i];
+		struct fsm_digest d =
+		    digest_of(p->data, p->topic_len + p->metadata_len);
+		uint64_t n[] = {
+		    sum.hi, sum.lo, d.hi, d.lo, p->partition, p->offset};
+
+		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+	}
+	if (r->members != NULL) {
+		struct fsm_digest d = digest_of(r->members, r->members_len);
+		uint64_t n[] = {sum.hi, sum.lo, d.hi, d.lo};
+
+		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+	}
+	return sum;
+}
+
+void
+stream_reader_free(struct stream_reader *r)
+{
+	if (r == NULL)
+		return;
+	for (uint32_t i = 0; i < r->positions; i++)
+		free(r->position[i]);
+	free(r->position);
+	free(r->members);
+	free(r);
+}
+
+int
+stream_reader_add(struct fsm *f, struct stream_reader *r)
+{
+	uint32_t i = stream_reader_search(f, mp_span(r->name, r->len));
+	struct stream_reader **reader;
+
+	if (f->readers == f->readers_cap) {
+		uint32_t cap = f->readers_cap == 0 ? 8 : f->readers_cap * 2;
+
+		reader = reallocarray(f->reader, cap, sizeof(*reader));
+		if (reader == NULL)
+			return -ENOMEM;
+		f->reader = reader;
+		f->readers_cap = cap;
+	}
+	memmove(f->reader + i + 1, f->reader + i,
+	    (f->readers - i) * sizeof(*f->reader));
+	f->reader[i] = r;
+	f->readers++;
+	digest_add(&f->sum, stream_reader_digest(r));
+	return 0;
+}
+
+static void
+remove_reader(struct fsm *f, uint32_t i)
+{
+	digest_sub(&f->sum, stream_reader_digest(f->reader[i]));
+	stream_reader_free(f->reader[i]);
+	f->readers--;
+	memmove(f->reader + i, f->reader + i + 1,
+	    (f->readers - i) * sizeof(*f->reader));
+}
+
+static int
+compare_position(
+    struct mp_span topic, uint64_t partition, const struct stream_position *p)
+{
+	int c = stream_compare(topic, p->data, p->topic_len);
+
+	if (c != 0)
+		return c;
+	return partition < p->partition ? -1 : partition > p->partition;
+}
+
+struct stream_position *
+stream_position_new(struct mp_span topic, uint64_t partition, uint64_t offset,
+    struct mp_span metadata)
+{
+	struct stream_position *p =
+	    malloc(sizeof(*p) + topic.len + metadata.len);
+
+	if (p == NULL)
+		return NULL;
+	*p = (struct stream_position){.partition = partition,
+	    .offset = offset,
+	    .topic_len = (uint32_t)topic.len,
+	    .metadata_len = (uint32_t)metadata.len};
+	memcpy(p->data, topic.p, topic.len);
+	memcpy(p->data + topic.len, metadata.p, metadata.len);
+	return p;
+}
+
+/* Return the index at which this position is, or would be inserted. */
+static uint32_t
+search_position(
+    const struct stream_reader *r, struct mp_span topic, uint64_t partition)
+{
+	uint32_t i = 0, high = r->positions;
+
+	while (i < high) {
+		uint32_t mid = i + (high - i) / 2;
+
+		if (compare_position(topic, partition, r->position[mid]) > 0)
+			i = mid + 1;
+		else
+			high = mid;
+	}
+	return i;
+}
+
+static bool
+has_position(const struct stream_reader *r, uint32_t i, struct mp_span topic,
+    uint64_t partition)
+{
+	return i < r->positions &&
+	       compare_position(topic, partition, r->position[i]) == 0;
+}
+
+static int
+set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
+    uint64_t offset, struct mp_span metadata)
+{
+	struct stream_position *p, **position;
+	uint32_t i = search_position(r, topic, partition);
+	bool known = has_position(r, i, topic, partition);
+
+	if (!known && r->positions == STREAM_POSITIONS_MAX)
+		return -E2BIG;
+	p = stream_position_new(topic, partition, offset, metadata);
+	if (p == NULL)
+		return -ENOMEM;
+	if (known) {
+		free(r->position[i]);
+		r->position[i] = p;
+		return 0;
+	}
+	position = reallocarray(r->position, r->positions + 1, sizeof(p));
+	if (position == NULL) {
+		free(p);
+		return -ENOMEM;
+	}
+	r->position = position;
+	memmove(position + i + 1, position + i, (r->positions - i) * sizeof(p));
+	position[i] = p;
+	r->positions++;
+	return 0;
+}
+
+struct stream_reader *
+stream_reader_new(struct mp_span name)
+{
+	struct stream_reader *r = calloc(1, sizeof(*r) + name.len);
+
+	if (r == NULL)
+		return NULL;
+	r->len = (uint32_t)name.len;
+	memcpy(r->name, name.p, name.len);
+	return r;
+}
+
+static struct stream_reader *
+add_new_reader(struct fsm *f, struct mp_span name)
+{
+	struct stream_reader *r = stream_reader_new(name);
+
+	if (r != NULL && stream_reader_add(f, r) < 0) {
+		free(r);
+		return NULL;
+	}
+	return r;
+}
+
+/* Find or create a reader.  Return 0, -E2BIG or -ENOMEM. */
+static int
+open_reader(struct fsm *f, struct mp_span name, struct stream_reader **out)
+{
+	struct stream_reader *r = stream_reader(f, name);
+
+	if (r != NULL && stream_reader_has_expired(f, r)) {
+		remove_reader(f, stream_reader_search(f, name));
+		r = NULL;
+	}
+	if (r == NULL && f->readers == STREAM_READERS_MAX)
+		return -E2BIG;
+	*out = r != NULL ? r : add_new_reader(f, name);
+	return *out == NULL ? -ENOMEM : 0;
+}
+
+/* An element of the list of stream.commit. */
+struct listed_position {
+	struct mp_span topic, metadata;
+	uint64_t partition, offset;
+};
+
+static struct listed_position
+next_position(struct mp_cur *c)
+{
+	struct listed_position p;
+	uint32_t four;
+
+	(void)mp_read_array(c, &four);
+	(void)mp_read_bytes(c, &p.topic);
+	(void)mp_read_u64(c, &p.partition);
+	(void)mp_read_u64(c, &p.offset);
+	(void)mp_read_bytes(c, &p.metadata);
+	return p;
+}
+
+int
+stream_reader_set_positions(
+    struct stream_reader *r, const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	int error = 0;
+
+	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
+		struct listed_position p = next_position(&c);
+
+		error =
+		    set_position(r, p.topic, p.partition, p.offset, p.metadata);
+	}
+	return error;
+}
+
+int
+stream_reader_commit(struct fsm *f, const struct stream_args *a)
+{
+	struct stream_reader *r;
+	int error = open_reader(f, a->topic, &r);
+
+	if (error < 0)
+		return error;
+	digest_sub(&f->sum, stream_reader_digest(r));
+	error = stream_reader_set_positions(r, a);
+	r->stamp = f->time;
+	digest_add(&f->sum, stream_reader_digest(r));
+	return error;
+}
+
+static bool
+lacks_position(
+    const struct stream_reader *r, struct mp_span topic, uint64_t partition)
+{
+	return r == NULL ||
+	       !has_position(
+		   r, search_position(r, topic, partition), topic, partition);
+}
+
+int
+stream_reader_prepare(struct fsm *f, const struct stream_args *a,
+    const struct stream_reader *pending)
+{
+	struct mp_cur c = a->list;
+	struct stream_reader *r;
+	uint32_t added = 0;
+	int error = open_reader(f, a->topic, &r);
+
+	if (error < 0)
+		return error;
+	r->stamp = f->time;
+	for (uint32_t i = 0; pending != NULL && i < pending->positions; i++) {
+		const struct stream_position *p = pending->position[i];
+
+		added += lacks_position(
+		    r, mp_span(p->data, p->topic_len), p->partition);
+	}
+	for (uint32_t i = 0; i < a->list_count; i++) {
+		struct listed_position p = next_position(&c);
+
+		added += lacks_position(r, p.topic, p.partition) &&
+			 lacks_position(pending, p.topic, p.partition);
+	}
+	return r->positions + added > STREAM_POSITIONS_MAX ? -E2BIG : 0;
+}
+
+int
+stream_reader_merge(struct fsm *f, const struct stream_reader *from)
+{
+	struct stream_reader *r;
+	int error = open_reader(f, mp_span(from->name, from->len), &r);
+
+	if (error < 0)
+		return error;
+	digest_sub(&f->sum, stream_reader_digest(r));
+	for (uint32_t i = 0; i < from->positions && error != -ENOMEM; i++) {
+		const struct stream_position *p = from->position[i];
+
+		error = set_position(r, mp_span(p->data, p->topic_len),
+		    p->partition, p->offset,
+		    mp_span(p->data + p->topic_len, p->metadata_len));
+	}
+	r->stamp = f->time;
+	digest_add(&f->sum, stream_reader_digest(r));
+	return error;
+}
+
+void
+stream_reader_put_positions(
+    struct mp_buf *b, const struct stream_reader *r, uint64_t age_ms)
+{
+	for (uint32_t i = 0; i < r->positions; i++) {
+		const struct stream_position *p = r->position[i];
+
+		mp_put_array(b, 5);
+		mp_put_bin(b, p->data, p->topic_len);
+		mp_put_u64(b, p->partition);
+		mp_put_u64(b, p->offset);
+		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
+		mp_put_u64(b, age_ms);
+	}
+}
+
+int
+stream_reader_copy_members(struct stream_reader *r, struct mp_span data)
+{
+	uint8_t *copy = NULL;
+
+	if (data.len > 0) {
+		copy = malloc(data.len);
+		if (copy == NULL)
+			return -ENOMEM;
+		memcpy(copy, data.p, data.len);
+	}
+	free(r->members);
+	r->members = copy;
+	r->members_len = (uint32_t)data.len;
+	return 0;
+}
+
+static bool
+is_empty(const struct fsm *f, const struct stream_reader *r)
+{
+	return r->positions == 0 && r->members == NULL &&
+	       !streamtxn_has_pending(f, mp_span(r->name, r->len));
+}
+
+int
+stream_reader_set_members(
+    struct fsm *f, struct mp_span name, struct mp_span data)
+{
+	struct stream_reader *r;
+	int error = open_reader(f, name, &r);
+
+	if (error < 0)
+		return error;
+	digest_sub(&f->sum, stream_reader_digest(r));
+	error = stream_reader_copy_members(r, data);
+	r->stamp = f->time;
+	digest_add(&f->sum, stream_reader_digest(r));
+	if (is_empty(f, r))
+		remove_reader(f, stream_reader_search(f, name));
+	return error;
+}
+
+static bool
+is_in_topic(const struct stream_reader *r, uint32_t i, struct mp_span topic)
+{
+	return i < r->positions && stream_compare(topic, r->position[i]->data,
+				       r->position[i]->topic_len) == 0;
+}
+
+void
+stream_reader_drop_range(struct stream_reader *r, uint32_t first, uint32_t end)
+{
+	if (end == first)
+		return;
+	for (uint32_t i = first; i < end; i++)
+		free(r->position[i]);
+	memmove(r->position + first, r->position + end,
+	    (r->positions - end) * sizeof(*r->position));
+	r->positions -= end - first;
+}
+
+void
+stream_reader_drop_listed(struct stream_reader *r, const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+
+	for (uint32_t n = 0; n < a->list_count; n++) {
+		struct listed_position p = next_position(&c);
+		uint32_t i = search_position(r, p.topic, p.partition);
+
+		if (has_position(r, i, p.topic, p.partition))
+			stream_reader_drop_range(r, i, i + 1);
+	}
+}
+
+void
+stream_reader_drop_topic(struct stream_reader *r, struct mp_span topic)
+{
+	uint32_t first = search_position(r, topic, 0), end = first;
+
+	while (is_in_topic(r, end, topic))
+		end++;
+	stream_reader_drop_range(r, first, end);
+}
+
+void
+stream_readers_reset(struct fsm *f, struct mp_span topic)
+{
+	streamtxn_reset_topic(f, topic);
+	for (uint32_t i = f->readers; i > 0; i--) {
+		struct stream_reader *r = f->reader[i - 1];
+
+		if (!is_in_topic(r, search_position(r, topic, 0), topic))
+			continue;
+		digest_sub(&f->sum, stream_reader_digest(r));
+		stream_reader_drop_topic(r, topic);
+		digest_add(&f->sum, stream_reader_digest(r));
+		if (is_empty(f, r))
+			remove_reader(f, i - 1);
+	}
+}
+
+bool
+stream_reader_forget(struct fsm *f, struct mp_span name)
+{
+	if (stream_reader(f, name) == NULL)
+		return false;
+	remove_reader(f, stream_reader_search(f, name));
+	return true;
+}
+
+void
+stream_readers_purge(struct fsm *f)
+{
+	if (f->time < f->purged + PURGE_MS)
+		return;
+	f->purged = f->time;
+	for (uint32_t i = f->readers; i > 0; i--)
+		if (stream_reader_has_expired(f, f->reader[i - 1]))
+			remove_reader(f, i - 1);
+}

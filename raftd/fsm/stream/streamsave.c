@@ -1,0 +1,583 @@
+/*
+ * streamsave.c - the saved form of the state of a stream group.
+ *
+ * The saved form begins with "raftst1\n" and the length of the rest (8 bytes,
+ * little-endian).  The rest is MessagePack: numbers, byte strings, and arrays
+ * for repeated items.  The items appear in the order in which put_state()
+ * writes them.  The state is small, so it is packed in one step.
+ *
+ * The policy of a topic and the runs of a partition are written only if they
+ * exist.  Both begin with a number, at a position where an array would follow.
+ */
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "raftd/fsm/stream/streamform.h"
+
+#define MAGIC "raftst1\n"
+#define MAGIC_LEN 8
+#define HEAD_LEN (MAGIC_LEN + 8)
+#define LEN_MAX (UINT64_C(4) << 30)
+
+/* ---- save -------------------------------------------------------------- */
+
+static void
+put_marks(struct mp_buf *b, const struct stream_mark *m, uint32_t count)
+{
+	mp_put_array(b, count);
+	for (; count > 0; count--, m++)
+		PUT(b, m->offset, m->index, m->sum, m->time, m->stamp, m->last);
+}
+
+static void
+put_runs(struct mp_buf *b, const struct stream_part *p)
+{
+	PUT(b, p->clean.pieces, p->clean.end, p->clean.log_bytes,
+	    p->clean.tombstones_end, p->clean.tombstones_time, p->run.id,
+	    p->run.next, p->run.end, p->run.purge, p->run.sum,
+	    p->run.log_bytes);
+	put_marks(b, p->run.piece, p->run.pieces);
+}
+
+static void
+put_part(struct mp_buf *b, const struct stream_part *p)
+{
+	PUT(b, p->number, p->born, p->start, p->end, p->sum, p->opened,
+	    p->since, p->chain);
+	if (stream_has_runs(p))
+		put_runs(b, p);
+	put_marks(b, p->mark, p->marks);
+	mp_put_array(b, p->skips);
+	put_numbers(b, p->skip, p->skips);
+	mp_put_array(b, p->producers);
+	for (uint32_t i = 0; i < p->producers; i++) {
+		const struct stream_producer *w = &p->producer[i];
+
+		PUT(b, w->id, w->epoch, w->stamp, w->count);
+		for (uint32_t k = 0; k < w->count; k++)
+			PUT(b, w->batch[k].seq, w->batch[k].count,
+			    w->batch[k].offset);
+	}
+}
+
+void
+streamsave_put_reader(struct mp_buf *b, const struct stream_reader *r)
+{
+	mp_put_bin(b, r->name, r->len);
+	mp_put_u64(b, r->stamp);
+	if (r->members != NULL)
+		mp_put_bin(b, r->members, r->members_len);
+	mp_put_array(b, r->positions);
+	for (uint32_t i = 0; i < r->positions; i++) {
+		const struct stream_position *p = r->position[i];
+
+		mp_put_bin(b, p->data, p->topic_len);
+		PUT(b, p->partition, p->offset);
+		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
+	}
+}
+
+static void
+put_sessions(struct mp_buf *b, const struct sessions *t)
+{
+	const struct session *s;
+	const struct outcome *o;
+
+	mp_put_u64(b, t->horizon);
+	mp_put_array(b, t->count[SESSION_TIMED] + t->count[SESSION_LASTING]);
+	for (int kind = 0; kind < SESSION_KINDS; kind++)
+		TAILQ_FOREACH (s, &t->idle[kind], link) {
+			mp_put_bin(b, s->id, s->id_len);
+			PUT(b, (uint64_t)kind, s->since, s->used, s->ack);
+			mp_put_array(b, s->outcome_count);
+			TAILQ_FOREACH (o, &s->outcomes, link) {
+				PUT(b, o->seq, o->fingerprint, o->status);
+				mp_put_bin(b, o->data, o->len);
+			}
+		}
+}
+
+static void
+put_state(struct mp_buf *b, const struct fsm *f)
+{
+	PUT(b, f->group, f->rules.level, f->rules.value_max, f->applied,
+	    f->time, f->rev, f->log_bytes, f->retention.ms, f->retention.has_ms,
+	    f->retention.bytes, f->due, f->producers, f->purged);
+	mp_put_array(b, f->terms);
+	for (uint32_t i = 0; i < f->terms; i++)
+		PUT(b, f->term[i].first, f->term[i].term);
+	if (f->rules.level >= FSM_LEVEL_CLOCK) {
+		mp_put_array(b, f->clocks);
+		for (uint32_t i = 0; i < f->clocks; i++)
+			PUT(b, f->clock[i].index, f->clock[i].ahead);
+	}
+	mp_put_array(b, f->topics);
+	for (uint32_t i = 0; i < f->topics; i++) {
+		const struct stream_topic *t = f->topic[i];
+
+		mp_put_bin(b, t->name, t->len);
+		PUT(b, t->retention.ms, t->retention.has_ms,
+		    t->retention.bytes);
+		if (stream_has_policy(t))
+			PUT(b, t->policy.version, t->policy.cleanup,
+			    t->policy.lag_ms, t->policy.tombstone_ms);
+		mp_put_array(b, t->parts);
+		for (uint32_t k = 0; k < t->parts; k++)
+			put_part(b, t->part[k]);
+	}
+	mp_put_array(b, f->readers);
+	for (uint32_t i = 0; i < f->readers; i++)
+		streamsave_put_reader(b, f->reader[i]);
+	put_sessions(b, &f->sessions);
+	if (f->recovery.offsets != 0)
+		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
+	streamtxn_save(b, f);
+}
+
+static int
+pack_state(const struct fsm *f, struct mp_buf *b)
+{
+	uint8_t head[HEAD_LEN] = MAGIC;
+	uint64_t len;
+
+	mp_put_raw(b, head, sizeof(head));
+	put_state(b, f);
+	if (b->failed)
+		return -ENOMEM;
+	len = htole64(b->len - HEAD_LEN);
+	memcpy(b->data + MAGIC_LEN, &len, sizeof(len));
+	return 0;
+}
+
+int
+streamsave_begin(struct fsm *f)
+{
+	if (f->imaging)
+		return -EBUSY;
+	if (pack_state(f, &f->image) < 0) {
+		streamsave_end(f);
+		return -ENOMEM;
+	}
+	f->imaging = true;
+	return 0;
+}
+
+int
+streamsave_read(struct fsm *f, struct mp_buf *b, size_t want)
+{
+	size_t left = f->image.len - f->image_at;
+
+	if (left > want)
+		left = want;
+	mp_put_raw(b, f->image.data + f->image_at, left);
+	f->image_at += left;
+	return b->failed ? -ENOMEM : f->image_at < f->image.len;
+}
+
+void
+streamsave_end(struct fsm *f)
+{
+	mp_buf_release(&f->image);
+	mp_buf_init(&f->image);
+	f->image_at = 0;
+	f->imaging = false;
+}
+
+int
+streamsave_all(
+    struct fsm *f, int (*write)(void *, const void *, size_t), void *ctx)
+{
+	struct mp_buf b;
+	int error;
+
+	mp_buf_init(&b);
+	error = pack_state(f, &b);
+	if (error == 0)
+		error = write(ctx, b.data, b.len);
+	mp_buf_release(&b);
+	return error;
+}
+
+/* ---- load -------------------------------------------------------------- */
+
+static void *
+new_array(struct stream_input *input, uint32_t n, size_t size)
+{
+	void *p = n == 0 ? NULL : calloc(n, size);
+
+	if (n > 0 && p == NULL)
+		(void)set_input_error(input, -ENOMEM);
+	return p;
+}
+
+/*
+ * Read marks whose offsets and sums are less than `end` and `sum`.  The order
+ * by index begins again after the first `pieces` marks.
+ */
+static struct stream_mark *
+get_marks(struct stream_input *input, uint32_t *count, uint64_t end,
+    uint64_t sum, uint32_t pieces)
+{
+	uint32_t n = get_count(input, UINT32_MAX / 2);
+	struct stream_mark *mark = new_array(input, n, sizeof(*mark));
+	const struct stream_mark *before = NULL;
+
+	for (*count = 0; input->error == 0 && *count < n; ++*count) {
+		struct stream_mark *m = &mark[*count];
+
+		m->offset = get_number(input);
+		m->index = get_number(input);
+		m->sum = get_number(input);
+		m->time = get_number(input);
+		m->stamp = get_number(input);
+		m->last = get_number(input);
+		if (m->offset >= end || m->sum >= sum || m->last < m->index ||
+		    (before != NULL &&
+			(m->offset <= before->offset || m->sum <= before->sum ||
+			    (m->index <= before->last && *count != pieces))))
+			(void)set_input_error(input, -EBADMSG);
+		before = m;
+	}
+	return mark;
+}
+
+static void
+get_runs(struct stream_input *input, struct stream_part *p)
+{
+	struct stream_run *r = &p->run;
+	uint64_t pieces = get_number(input);
+
+	p->clean.pieces = (uint32_t)pieces;
+	p->clean.end = get_number(input);
+	p->clean.log_bytes = get_number(input);
+	p->clean.tombstones_end = get_number(input);
+	p->clean.tombstones_time = get_number(input);
+	r->id = get_number(input);
+	r->next = get_number(input);
+	r->end = get_number(input);
+	r->purge = get_number(input);
+	r->sum = get_number(input);
+	r->log_bytes = get_number(input);
+	r->piece = get_marks(input, &r->pieces, r->next, r->sum, 0);
+	r->pieces_cap = r->pieces;
+	if (pieces > UINT32_MAX || p->clean.end > p->end || r->next > r->end ||
+	    r->end > p->end)
+		(void)set_input_error(input, -EBADMSG);
+}
+
+static void
+get_producers(struct stream_input *input, struct stream_part *p)
+{
+	uint32_t n = get_count(input, STREAM_PRODUCERS_MAX);
+
+	p->producer = new_array(input, n, sizeof(*p->producer));
+	p->producers_cap = p->producer != NULL ? n : 0;
+	for (; input->error == 0 && p->producers < n; p->producers++) {
+		struct stream_producer *w = &p->producer[p->producers];
+		uint64_t batches;
+
+		w->id = get_number(input);
+		w->epoch = get_number(input);
+		w->stamp = get_number(input);
+		batches = get_number(input);
+		if (batches == 0 || batches > STREAM_BATCHES ||
+		    (p->producers > 0 && w->id <= w[-1].id))
+			(void)set_input_error(input, -EBADMSG);
+		for (; input->error == 0 && w->count < batches; w->count++) {
+			w->batch[w->count].seq = get_number(input);
+			w->batch[w->count].count = get_number(input);
+			w->batch[w->count].offset = get_number(input);
+		}
+	}
+}
+
+static void
+get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
+{
+	uint64_t n = get_number(input);
+	struct stream_part *p;
+	uint32_t skips;
+
+	if (n > STREAM_PARTITION_MAX || f->parts == STREAM_PARTS_MAX ||
+	    (t->parts > 0 && n <= t->part[t->parts - 1]->number))
+		(void)set_input_error(input, -EBADMSG);
+	if (input->error != 0)
+		return;
+	p = stream_part_new(f, t, (uint32_t)n);
+	if (p == NULL) {
+		(void)set_input_error(input, -ENOMEM);
+		return;
+	}
+	p->born = get_number(input);
+	p->start = get_number(input);
+	p->end = get_number(input);
+	p->sum = get_number(input);
+	p->opened = get_number(input);
+	p->since = get_number(input);
+	p->chain = get_number(input);
+	if (mp_peek(&input->c) != MP_ARRAY)
+		get_runs(input, p);
+	p->mark_array = p->mark =
+	    get_marks(input, &p->marks, p->end, p->sum, p->clean.pieces);
+	p->marks_cap = p->marks;
+	if (p->clean.pieces > p->marks) {
+		p->clean.pieces = 0;
+		(void)set_input_error(input, -EBADMSG);
+	}
+	skips = get_count(input, UINT32_MAX / 2);
+	p->skip = new_array(input, skips, sizeof(*p->skip));
+	p->skips_cap = p->skip != NULL ? skips : 0;
+	for (; input->error == 0 && p->skips < skips; p->skips++) {
+		p->skip[p->skips] = get_number(input);
+		if (p->skips > 0 && p->skip[p->skips] <= p->skip[p->skips - 1])
+			(void)set_input_error(input, -EBADMSG);
+	}
+	get_producers(input, p);
+	if (p->start > p->end || (p->marks == 0) != (p->start == p->end))
+		(void)set_input_error(input, -EBADMSG);
+	f->bytes += stream_bytes(p);
+	stream_add_age(f, p);
+	stream_update_digest(f, p);
+}
+
+static void
+get_topic(struct stream_input *input, struct fsm *f)
+{
+	struct mp_span name = get_bytes(input, STREAM_TOPIC_LEN_MAX);
+	struct stream_topic *t;
+	uint32_t parts;
+
+	if (name.len == 0 || stream_topic_search(f, name) != f->topics ||
+	    stream_topic(f, name) != NULL)
+		(void)set_input_error(input, -EBADMSG);
+	if (input->error != 0)
+		return;
+	t = stream_topic_new(f, name);
+	if (t == NULL) {
+		(void)set_input_error(input, -ENOMEM);
+		return;
+	}
+	t->retention.ms = get_number(input);
+	t->retention.has_ms = get_number(input) != 0;
+	t->retention.bytes = get_number(input);
+	if (mp_peek(&input->c) != MP_ARRAY) {
+		t->policy.version = get_number(input);
+		t->policy.cleanup = get_number(input);
+		t->policy.lag_ms = get_number(input);
+		t->policy.tombstone_ms = get_number(input);
+		if (t->policy.cleanup > STREAM_CLEANUP_BOTH)
+			(void)set_input_error(input, -EBADMSG);
+	}
+	parts = get_count(input, STREAM_PARTS_MAX);
+	if (parts == 0)
+		(void)set_input_error(input, -EBADMSG);
+	for (uint32_t i = 0; i < parts && input->error == 0; i++)
+		get_partition(input, f, t);
+}
+
+static struct stream_position *
+get_position(struct stream_input *input)
+{
+	struct mp_span topic = get_bytes(input, STREAM_TOPIC_LEN_MAX), metadata;
+	uint64_t partition = get_number(input), offset = get_number(input);
+	struct stream_position *p;
+
+	metadata = get_bytes(input, STREAM_METADATA_MAX);
+	if (input->error != 0)
+		return NULL;
+	p = stream_position_new(topic, partition, offset, metadata);
+	if (p == NULL)
+		(void)set_input_error(input, -ENOMEM);
+	return p;
+}
+
+struct stream_reader *
+streamsave_get_reader(struct stream_input *input)
+{
+	struct mp_span name = get_bytes(input, STREAM_TOPIC_LEN_MAX);
+	struct stream_reader *r = stream_reader_new(name);
+	uint32_t n;
+
+	if (r == NULL) {
+		(void)set_input_error(input, -ENOMEM);
+		return NULL;
+	}
+	r->stamp = get_number(input);
+	if (mp_peek(&input->c) != MP_ARRAY &&
+	    stream_reader_copy_members(
+		r, get_bytes(input, WIRE_VALUE_LEN_MAX)) < 0)
+		(void)set_input_error(input, -ENOMEM);
+	n = get_count(input, STREAM_POSITIONS_MAX);
+	r->position = new_array(input, n, sizeof(*r->position));
+	while (input->error == 0 && r->positions < n) {
+		r->position[r->positions] = get_position(input);
+		r->positions += r->position[r->positions] != NULL;
+	}
+	if (name.len == 0)
+		(void)set_input_error(input, -EBADMSG);
+	if (input->error == 0)
+		return r;
+	stream_reader_free(r);
+	return NULL;
+}
+
+static void
+get_reader(struct stream_input *input, struct fsm *f)
+{
+	struct stream_reader *r = streamsave_get_reader(input);
+
+	if (r == NULL)
+		return;
+	if (stream_reader_search(f, mp_span(r->name, r->len)) != f->readers)
+		(void)set_input_error(input, -EBADMSG);
+	if (input->error == 0 && stream_reader_add(f, r) < 0)
+		(void)set_input_error(input, -ENOMEM);
+	if (input->error != 0)
+		stream_reader_free(r);
+}
+
+static void
+get_session(struct stream_input *input, struct sessions *t)
+{
+	struct mp_span id = get_bytes(input, SESSION_ID_LEN_MAX);
+	uint64_t kind = get_number(input), since = get_number(input),
+		 used = get_number(input), ack = get_number(input), seq,
+		 fingerprint, status;
+	uint32_t n = get_count(input, SESSION_OUTCOMES_MAX);
+	struct session *s;
+	struct mp_span data;
+
+	if (id.len == 0 || kind >= SESSION_KINDS ||
+	    t->count[kind] >= SESSION_COUNT_MAX)
+		(void)set_input_error(input, -EBADMSG);
+	if (input->error != 0)
+		return;
+	s = session_add(t, (enum session_kind)kind, id, since, used, ack);
+	if (s == NULL)
+		(void)set_input_error(input, -EBADMSG);
+	for (uint32_t i = 0; i < n && input->error == 0; i++) {
+		seq = get_number(input);
+		fingerprint = get_number(input);
+		status = get_number(input);
+		data = get_bytes(input, SESSION_REPLY_MAX);
+		if (input->error != 0 || seq < ack ||
+		    status >= WIRE_STATUS_COUNT ||
+		    session_add_outcome(t, s, seq, fingerprint,
+			(enum wire_status)status, data) == NULL)
+			(void)set_input_error(input, -EBADMSG);
+	}
+}
+
+static void
+get_clocks(struct stream_input *input, struct fsm *f)
+{
+	uint32_t n = get_count(input, CLOCKS_MAX);
+
+	for (; input->error == 0 && f->clocks < n; f->clocks++) {
+		struct stream_clock *c = &f->clock[f->clocks];
+
+		c->index = get_number(input);
+		c->ahead = get_number(input);
+		if (f->clocks > 0 && c->index <= c[-1].index)
+			(void)set_input_error(input, -EBADMSG);
+	}
+}
+
+static void
+get_state(struct stream_input *input, struct fsm *f)
+{
+	uint64_t level, value_max, group = get_number(input);
+	uint32_t n;
+
+	level = get_number(input);
+	value_max = get_number(input);
+	if (group != f->group || level == 0 || level > FSM_LEVEL_LAST ||
+	    value_max == 0 || value_max > WIRE_VALUE_LEN_MAX)
+		(void)set_input_error(input, -EBADMSG);
+	f->rules =
+	    (struct fsm_rules){(uint32_t)level, (uint32_t)value_max, false};
+	f->applied = get_number(input);
+	f->time = get_number(input);
+	f->rev = f->floor = get_number(input);
+	f->log_bytes = get_number(input);
+	f->retention.ms = get_number(input);
+	f->retention.has_ms = get_number(input) != 0;
+	f->retention.bytes = get_number(input);
+	f->due = get_number(input);
+	f->producers = get_number(input);
+	f->purged = get_number(input);
+	n = get_count(input, TERMS_MAX);
+	f->term = new_array(input, n, sizeof(*f->term));
+	f->terms_cap = f->term != NULL ? n : 0;
+	for (; input->error == 0 && f->terms < n; f->terms++) {
+		struct fsm_term *t = &f->term[f->terms];
+
+		t->first = get_number(input);
+		t->term = get_number(input);
+		if (f->terms > 0 &&
+		    (t->first <= t[-1].first || t->term <= t[-1].term))
+			(void)set_input_error(input, -EBADMSG);
+	}
+	if (level >= FSM_LEVEL_CLOCK)
+		get_clocks(input, f);
+	n = get_count(input, STREAM_PARTS_MAX);
+	for (uint32_t i = 0; i < n && input->error == 0; i++)
+		get_topic(input, f);
+	n = get_count(input, STREAM_READERS_MAX);
+	for (uint32_t i = 0; i < n && input->error == 0; i++)
+		get_reader(input, f);
+	f->sessions.horizon = get_number(input);
+	n = get_count(input, 2 * SESSION_COUNT_MAX);
+	for (uint32_t i = 0; i < n && input->error == 0; i++)
+		get_session(input, &f->sessions);
+	/* Numbers follow only if the cluster was recovered. */
+	if (!mp_done(&input->c) && mp_peek(&input->c) != MP_ARRAY) {
+		f->recovery.offsets = get_number(input);
+		f->recovery.log_bytes = get_number(input);
+	}
+	if (!mp_done(&input->c))
+		streamtxn_load(input, f);
+	if (input->error == 0 && !mp_done(&input->c))
+		(void)set_input_error(input, -EBADMSG);
+}
+
+int
+stream_load(struct fsm *f, int (*read)(void *, void *, size_t), void *ctx)
+{
+	uint8_t head[HEAD_LEN], *data = NULL;
+	struct stream_input input = {.error = 0};
+	uint64_t len, have = 0, part;
+	int error = read(ctx, head, sizeof(head));
+
+	if (error < 0)
+		return error;
+	memcpy(&len, head + MAGIC_LEN, sizeof(len));
+	len = le64toh(len);
+	if (memcmp(head, MAGIC, MAGIC_LEN) != 0 || len > LEN_MAX)
+		return -EBADMSG;
+	/* Allocate memory only as data arrives, because the length in the
+	 * header may be wrong. */
+	while (error == 0 && have < len) {
+		uint8_t *more;
+
+		part = have < (1u << 20) ? 1u << 20 : have;
+		if (part > len - have)
+			part = len - have;
+		more = realloc(data, have + part);
+		if (more == NULL) {
+			error = -ENOMEM;
+			break;
+		}
+		data = more;
+		error = read(ctx, data + have, part);
+		have += part;
+	}
+	if (error == 0) {
+		input.c = mp_cur(data, len);
+		get_state(&input, f);
+		error = input.error;
+	}
+	free(data);
+	return error;
+}

@@ -1,0 +1,392 @@
+/*
+ * streamscan.c - read records from the log: select the entries, and extract
+ * their records.
+ *
+ * A scan reads either pieces (streamclean.c) or dirty segments, because the two
+ * are in different ranges of the log.  A scan of pieces has the method
+ * STREAM_REWRITE.
+ */
+#include "raftd/fsm/stream/streamstate.h"
+
+/*
+ * Maximum size of a reply in bytes, if the client sets no limit.  Only the
+ * first entry of a reply may exceed the limit.
+ */
+#define BYTES_DEFAULT (1u << 20)
+/* Highest limit that a client can set. */
+#define BYTES_LIMIT (16u << 20)
+
+static const struct stream_part *
+find_scanned_part(const struct fsm *f, const struct fsm_scan *s)
+{
+	const struct stream_part *p =
+	    stream_part(stream_topic(f, s->topic), s->partition);
+
+	return p != NULL && p->born == s->born ? p : NULL;
+}
+
+enum wire_status
+stream_no_partition(
+    struct mp_span topic, uint64_t partition, struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_ABSENT,
+	    "there is no partition %llu of topic '%.*s'",
+	    (unsigned long long)partition,
+	    (int)(topic.len < 128 ? topic.len : 128), (const char *)topic.p);
+}
+
+static enum wire_status
+no_offset(const struct stream_part *p, uint64_t offset, struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_ABSENT,
+	    "offset %llu is not there: start=%llu end=%llu",
+	    (unsigned long long)offset, (unsigned long long)p->start,
+	    (unsigned long long)p->end);
+}
+
+/* Return the first segment that contains a time stamp of at least `time`. */
+static const struct stream_mark *
+mark_by_time(const struct stream_part *p, uint64_t time)
+{
+	for (uint32_t i = 0; i < p->marks; i++)
+		if (p->mark[i].time >= time)
+			return &p->mark[i];
+	return NULL;
+}
+
+/*
+ * Estimate the total size of the records at or after `offset`.  `m` describes
+ * the segment that contains this offset.  The estimate assumes that all records
+ * of the segment have equal sizes.
+ */
+static uint64_t
+bytes_from(
+    const struct stream_part *p, const struct stream_mark *m, uint64_t offset)
+{
+	bool is_last = m == &p->mark[p->marks - 1];
+	uint64_t end = is_last ? p->end : m[1].offset;
+	uint64_t sum = is_last ? p->sum : m[1].sum;
+	uint64_t each = (sum - m->sum) / (end - m->offset);
+
+	return p->sum - sum + (each + 1) * (end - offset);
+}
+
+/* Return the offset at which a scan stops. */
+static uint64_t
+scan_limit(const struct stream_part *p, const struct fsm_scan *s)
+{
+	return s->reads_uncommitted ? p->end : stream_stable(p);
+}
+
+/* Return true if the client wants to wait until there are more records. */
+static bool
+needs_more_records(
+    const struct stream_part *p, const struct stream_args *a, uint64_t limit)
+{
+	const struct stream_mark *m = stream_mark(p, a->offset);
+
+	if (a->wait == 0)
+		return false;
+	return a->offset >= limit || m == NULL ||
+	       bytes_from(p, m, a->offset) < a->bytes_min;
+}
+
+static uint64_t
+scan_key(const struct fsm_scan *s, uint64_t generation)
+{
+	struct fsm_digest name = digest_of(s->topic.p, s->topic.len);
+	uint64_t n[] = {name.hi, name.lo, s->partition, s->born, generation};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
+}
+
+/* Begin a scan at the piece `m`.  A search by time needs no entries. */
+static void
+begin_at_piece(const struct stream_part *p, const struct stream_mark *m,
+    struct fsm_scan *s)
+{
+	const struct stream_mark *last = m;
+
+	if (s->method == STREAM_FIND) {
+		s->found = m->offset > s->from ? m->offset : s->from;
+		s->done = true;
+		return;
+	}
+	while (last + 1 < p->mark + p->clean.pieces &&
+	       last[1].sum - m->sum < s->bytes_max)
+		last++;
+	s->method = STREAM_REWRITE;
+	s->key = scan_key(s, p->mark[0].index);
+	s->index = m->index;
+	s->next = s->from;
+	s->last = last->index;
+}
+
+enum wire_status
+streamscan_begin(const struct fsm *f, struct mp_span method,
+    struct mp_span params, bool over, struct fsm_scan *s,
+    struct wire_error *err)
+{
+	const struct stream_mark *m;
+	const struct stream_part *p;
+	struct stream_args a;
+	enum wire_status st = streamargs_read(method, params, &a, err);
+
+	if (st != WIRE_OK)
+		return st;
+	*s = (struct fsm_scan){.method = a.method,
+	    .topic = a.topic,
+	    .partition = a.partition,
+	    .time = a.offset,
+	    .reads_uncommitted = a.uncommitted != 0,
+	    .bytes_max = BYTES_DEFAULT};
+	if ((a.given & STREAM_HAS_BYTES) != 0)
+		s->bytes_max =
+		    a.bytes_max < BYTES_LIMIT ? a.bytes_max : BYTES_LIMIT;
+	p = stream_part(stream_topic(f, a.topic), a.partition);
+	if (p == NULL)
+		return stream_no_partition(a.topic, a.partition, err);
+	s->born = p->born;
+	s->found = p->end;
+	if (a.method == STREAM_FIND) {
+		s->from = p->start;
+		m = mark_by_time(p, s->time);
+	} else {
+		if (a.offset < p->start || a.offset > p->end + stream_gap(f, p))
+			return no_offset(p, a.offset, err);
+		/* There may be a gap before the first mark.  Begin after the
+		 * gap. */
+		if (p->marks > 0 && a.offset < p->mark[0].offset)
+			a.offset = p->mark[0].offset;
+		/* There may also be a gap after the last piece. */
+		if (p->clean.pieces > 0 && p->clean.pieces < p->marks &&
+		    a.offset >= p->clean.end &&
+		    a.offset < p->mark[p->clean.pieces].offset)
+			a.offset = p->mark[p->clean.pieces].offset;
+		s->from = a.offset;
+		s->waits = !over && needs_more_records(p, &a, scan_limit(p, s));
+		s->wait_ms = a.wait;
+		m = a.offset < scan_limit(p, s) && !s->waits
+			? stream_mark(p, a.offset)
+			: NULL;
+	}
+	if (m != NULL && m < p->mark + p->clean.pieces) {
+		begin_at_piece(p, m, s);
+	} else if (m != NULL) {
+		s->key = scan_key(s, 0);
+		s->index = m->index;
+		s->next = m->offset;
+		s->last = p->mark[p->marks - 1].last;
+	}
+	/* The next segment can be far away in the log.  After a recovery, the
+	 * offset can be in a gap, and then needs the next segment. */
+	if (m != NULL && a.brief != 0) {
+		if (f->recovery.offsets != 0 && s->method == STREAM_READ &&
+		    m + 1 < p->mark + p->marks)
+			m++;
+		s->last = m->last;
+	}
+	return WIRE_OK;
+}
+
+/*
+ * Return true if the entry belongs to this topic.  This check must be fast,
+ * because most entries belong to other topics.
+ */
+static bool
+is_for_topic(const struct fsm_scan *s, const struct fsm_command *c)
+{
+	struct mp_cur cur = mp_cur_span(c->params);
+	struct mp_span topic;
+	uint32_t count;
+
+	return (mp_span_eq(c->method, "append") ||
+		   mp_span_eq(c->method, "stream.append")) &&
+	       mp_read_array(&cur, &count) == 0 &&
+	       mp_read_bytes(&cur, &topic) == 0 && topic.len == s->topic.len &&
+	       memcmp(topic.p, s->topic.p, topic.len) == 0;
+}
+
+/*
+ * Write an entry of the reply.  In a compacted topic, add the time from which
+ * the retention of its segment counts.  An entry of an aborted transaction has
+ * no data, and only tells the reader which offsets to skip.
+ */
+static void
+put_entry(struct mp_buf *b, const struct stream_part *p,
+    const struct stream_mark *mark, const struct stream_args *a,
+    uint64_t offset, uint64_t time, bool is_aborted)
+{
+	bool has_stamp = p->topic->policy.cleanup != STREAM_CLEANUP_DELETE;
+	bool is_piece = a->method == STREAM_REWRITE;
+
+	mp_put_map(b, 4 + has_stamp + is_piece + is_aborted);
+	if (is_aborted)
+		mp_put_kv_bool(b, "aborted", true);
+	if (has_stamp)
+		mp_put_kv_u64(b, "stamp", mark->stamp);
+	if (is_piece)
+		mp_put_kv_bool(b, "compacted", true);
+	mp_put_kv_u64(b, "offset", offset);
+	mp_put_kv_u64(b, "count", a->count);
+	mp_put_kv_u64(b, "time", time);
+	if (a->method != STREAM_APPEND_VALUES) {
+		mp_put_kv_bin(
+		    b, "data", a->data.p, is_aborted ? 0 : a->data.len);
+	} else {
+		mp_put_str(b, "values");
+		mp_put_raw(b, a->raw.p, a->raw.len);
+	}
+}
+
+/*
+ * Process a log entry that contains records of the partition `p`.  Return false
+ * if the entry does not fit into the reply.
+ */
+static bool
+take_records(const struct fsm *f, struct fsm_scan *s,
+    const struct fsm_command *c, const struct stream_args *a,
+    const struct stream_part *p, struct mp_buf *entries)
+{
+	const struct stream_mark *mark = stream_mark_at(p, c->index);
+	uint64_t time = (a->given & STREAM_HAS_TIME) != 0
+			    ? a->time
+			    : stream_wall_time(f, c->index, c->stamp);
+	uint64_t offset;
+	bool is_aborted;
+
+	if (s->next < mark->offset)
+		s->next = mark->offset; /* after a gap */
+	offset = s->next;
+	if (offset >= scan_limit(p, s))
+		return false;
+	if (offset + a->count <= s->from) {
+		s->next += a->count;
+		return true;
+	}
+	if (s->method == STREAM_FIND) {
+		s->next += a->count;
+		if (time < s->time)
+			return true;
+		s->found = offset > s->from ? offset : s->from;
+		s->done = true;
+		return true;
+	}
+	if (s->count > 0 && entries->len + c->params.len > s->bytes_max) {
+		s->done = true;
+		return false;
+	}
+	s->next += a->count;
+	s->count++;
+	is_aborted = a->transaction != 0 && !s->reads_uncommitted &&
+		     streamtxn_is_aborted(p, a, offset);
+	put_entry(entries, p, mark, a, offset, time, is_aborted);
+	if (is_aborted) /* count the omitted data, to limit the work */
+		s->bytes_max -=
+		    a->data.len < s->bytes_max ? a->data.len : s->bytes_max;
+	s->done = entries->len >= s->bytes_max;
+	return true;
+}
+
+/* Process a log entry in a scan of pieces, like streamscan_take(). */
+static bool
+take_piece(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
+    struct mp_buf *entries)
+{
+	const struct stream_part *p = find_scanned_part(f, s);
+	const struct stream_mark *m;
+	struct stream_args a;
+
+	if (p == NULL)
+		return false;
+	/* Stop if the next piece was removed or replaced. */
+	m = stream_mark(p, s->next);
+	s->is_late =
+	    m == NULL || m >= p->mark + p->clean.pieces || m->index > s->last;
+	if (s->is_late)
+		return false;
+	if (c->index == m->index &&
+	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK) {
+		if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
+			return false;
+		put_entry(entries, p, m, &a, a.offset, a.time, a.data.len == 0);
+		s->next = a.offset + a.count;
+		s->count++;
+	}
+	s->index = c->index + 1;
+	return true;
+}
+
+bool
+streamscan_take(const struct fsm *f, struct fsm_scan *s,
+    const struct fsm_command *c, struct mp_buf *entries)
+{
+	const struct stream_part *p;
+	struct stream_args a;
+	bool taken = true;
+
+	if (s->method == STREAM_REWRITE)
+		return take_piece(f, s, c, entries);
+	if (is_for_topic(s, c) &&
+	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK &&
+	    a.partition == s->partition) {
+		p = find_scanned_part(f, s);
+		/* Stop if the segment was removed, because its part of p->skip
+		 * was removed too.  Without p->skip, an append that added no
+		 * records looks like any other append. */
+		s->is_late =
+		    p != NULL && (p->marks == p->clean.pieces ||
+				     c->index < p->mark[p->clean.pieces].index);
+		if (p == NULL || s->is_late)
+			return false;
+		if (!stream_is_skipped(p, c->index))
+			taken = take_records(f, s, c, &a, p, entries);
+	}
+	if (taken)
+		s->index = c->index + 1;
+	return taken && !s->done;
+}
+
+enum wire_status
+streamscan_end(const struct fsm *f, const struct fsm_scan *s,
+    const struct mp_buf *entries, struct mp_buf *b, struct wire_error *err)
+{
+	const struct stream_part *p = find_scanned_part(f, s);
+	uint64_t now = stream_wall_time(f, f->applied, f->time);
+
+	if (p == NULL)
+		return stream_no_partition(s->topic, s->partition, err);
+	/* The records still exist at another place.  This status makes the host
+	 * begin the scan again. */
+	if (s->is_late && s->count == 0 && stream_has_runs(p) &&
+	    (s->method == STREAM_FIND || s->from >= p->start))
+		return kvargs_fail(err, WIRE_COMPACTED,
+		    "the records were compacted during the scan");
+	if (s->is_late && s->method == STREAM_FIND)
+		return kvargs_fail(err, WIRE_BUSY,
+		    "the oldest records were deleted during the search; try "
+		    "again");
+	if (s->is_late && s->count == 0)
+		return no_offset(p, s->from, err);
+	if (s->method == STREAM_FIND) {
+		mp_put_map(b, 3);
+		mp_put_kv_u64(b, "group", f->group);
+		mp_put_kv_u64(
+		    b, "offset", s->done ? s->found : scan_limit(p, s));
+		mp_put_kv_u64(b, "time", now);
+		return WIRE_OK;
+	}
+	mp_put_map(b, stream_stable(p) < p->end ? 7 : 5);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_u64(b, "start", p->start);
+	mp_put_kv_u64(b, "end", scan_limit(p, s));
+	if (stream_stable(p) < p->end) {
+		mp_put_kv_u64(b, "stable", stream_stable(p));
+		mp_put_kv_u64(b, "written", p->end);
+	}
+	mp_put_kv_u64(b, "time", now);
+	mp_put_str(b, "entries");
+	mp_put_array(b, s->count);
+	mp_put_raw(b, entries->data, entries->len);
+	return WIRE_OK;
+}

@@ -1,0 +1,715 @@
+/*
+ * streamstate.c - topics, partitions, and the segments of their records.
+ */
+#include "raftd/fsm/stream/streamstate.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+/* ---- arrays ------------------------------------------------------------ */
+
+int
+stream_reserve(void *array, uint32_t count, uint32_t *cap, size_t size)
+{
+	uint32_t more = *cap == 0 ? 4 : *cap * 2;
+	void *p, **at = array;
+
+	if (count < *cap)
+		return 0;
+	p = reallocarray(*at, more, size);
+	if (p == NULL)
+		return -ENOMEM;
+	*at = p;
+	*cap = more;
+	return 0;
+}
+
+/* ---- partitions by age -------------------------------------------------- */
+
+/*
+ * Compare two partitions by `age`, which is a log index.  The values are never
+ * equal, because a log entry belongs to only one partition.
+ */
+static int
+compare_age(const struct stream_part *a, const struct stream_part *b)
+{
+	return a->age < b->age ? -1 : 1;
+}
+
+/* clang-format off */
+RB_GENERATE_INTERNAL(stream_ages, stream_part, by_age, compare_age,
+    __attribute__((unused)) static)
+/* clang-format on */
+
+void
+stream_add_age(struct fsm *f, struct stream_part *p)
+{
+	if (p->is_aged || p->marks == 0 ||
+	    p->topic->policy.cleanup == STREAM_CLEANUP_COMPACT)
+		return;
+	p->age = p->mark[0].last;
+	p->is_aged = true;
+	(void)RB_INSERT(stream_ages, &f->ages, p);
+}
+
+static void
+remove_age(struct fsm *f, struct stream_part *p)
+{
+	if (p->is_aged)
+		(void)RB_REMOVE(stream_ages, &f->ages, p);
+	p->is_aged = false;
+}
+
+void
+stream_reset_age(struct fsm *f, struct stream_part *p)
+{
+	remove_age(f, p);
+	stream_add_age(f, p);
+}
+
+/*
+ * Return the partition whose first segment ends at the lowest log index.  The
+ * tree is sorted by `age`, a cached copy of this index.  Because the copy can
+ * be too low, the search corrects each stale `age` that it finds.
+ */
+static struct stream_part *
+oldest_part(struct fsm *f)
+{
+	struct stream_part *p;
+
+	while ((p = RB_MIN(stream_ages, &f->ages)) != NULL &&
+	       (p->marks == 0 || p->age != p->mark[0].last)) {
+		remove_age(f, p);
+		stream_add_age(f, p);
+	}
+	return p;
+}
+
+/* ---- topics and partitions --------------------------------------------- */
+
+int
+stream_compare(struct mp_span a, const uint8_t *b, size_t len)
+{
+	int c = memcmp(a.p, b, a.len < len ? a.len : len);
+
+	return c != 0 ? c : a.len < len ? -1 : a.len > len;
+}
+
+uint32_t
+stream_topic_search(const struct fsm *f, struct mp_span name)
+{
+	uint32_t low = 0, high = f->topics;
+
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+		const struct stream_topic *t = f->topic[mid];
+
+		if (stream_compare(name, t->name, t->len) > 0)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
+struct stream_topic *
+stream_topic(const struct fsm *f, struct mp_span name)
+{
+	uint32_t i = stream_topic_search(f, name);
+
+	return i < f->topics && f->topic[i]->len == name.len &&
+		       memcmp(f->topic[i]->name, name.p, name.len) == 0
+		   ? f->topic[i]
+		   : NULL;
+}
+
+static uint32_t
+part_search(const struct stream_topic *t, uint64_t number)
+{
+	uint32_t low = 0, high = t->parts;
+
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (t->part[mid]->number < number)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
+struct stream_part *
+stream_part(const struct stream_topic *t, uint64_t number)
+{
+	uint32_t i = t == NULL ? 0 : part_search(t, number);
+
+	return t != NULL && i < t->parts && t->part[i]->number == number
+		   ? t->part[i]
+		   : NULL;
+}
+
+struct stream_topic *
+stream_topic_new(struct fsm *f, struct mp_span name)
+{
+	uint32_t i = stream_topic_search(f, name);
+	struct stream_topic *t;
+
+	if (stream_reserve(
+		&f->topic, f->topics, &f->topics_cap, sizeof(*f->topic)) < 0)
+		return NULL;
+	t = calloc(1, sizeof(*t) + name.len);
+	if (t == NULL)
+		return NULL;
+	t->len = (uint32_t)name.len;
+	memcpy(t->name, name.p, name.len);
+	memmove(f->topic + i + 1, f->topic + i,
+	    (f->topics - i) * sizeof(*f->topic));
+	f->topic[i] = t;
+	f->topics++;
+	return t;
+}
+
+struct stream_part *
+stream_part_new(struct fsm *f, struct stream_topic *t, uint32_t number)
+{
+	uint32_t i = part_search(t, number);
+	struct stream_part *p = calloc(1, sizeof(*p)), **part;
+
+	part = reallocarray(t->part, t->parts + 1, sizeof(*part));
+	if (part != NULL)
+		t->part = part;
+	if (p == NULL || part == NULL) {
+		free(p);
+		return NULL;
+	}
+	p->topic = t;
+	p->number = number;
+	p->born = f->applied;
+	TAILQ_INIT(&p->txns.holds);
+	memmove(part + i + 1, part + i, (t->parts - i) * sizeof(*part));
+	part[i] = p;
+	t->parts++;
+	f->parts++;
+	return p;
+}
+
+static void
+part_free(struct stream_part *p)
+{
+	free(p->mark_array);
+	free(p->run.piece);
+	free(p->skip);
+	free(p->producer);
+	free(p);
+}
+
+void
+stream_topic_free(struct fsm *f, struct stream_topic *t)
+{
+	uint32_t i = stream_topic_search(f, mp_span(t->name, t->len));
+
+	assert(i < f->topics && f->topic[i] == t);
+	f->topics--;
+	memmove(f->topic + i, f->topic + i + 1,
+	    (f->topics - i) * sizeof(*f->topic));
+	for (i = 0; i < t->parts; i++) {
+		digest_sub(&f->sum, t->part[i]->digest);
+		f->bytes -= stream_bytes(t->part[i]);
+		remove_age(f, t->part[i]);
+		streamtxn_release_part(f, t->part[i]);
+		part_free(t->part[i]);
+	}
+	f->parts -= t->parts;
+	free(t->part);
+	free(t);
+	/* Invalidate f->change, because it may point to the freed topic. */
+	f->floor = f->rev;
+}
+
+/* ---- changes ----------------------------------------------------------- */
+
+/* Combine a digest with the state that only feature level 5 has. */
+static struct fsm_digest
+cleaning_digest(const struct stream_part *p, struct fsm_digest d)
+{
+	const struct stream_policy *t = &p->topic->policy;
+	uint64_t n[] = {d.hi, d.lo, t->version, t->cleanup, t->lag_ms,
+	    t->tombstone_ms, p->clean.pieces, p->clean.end, p->clean.log_bytes,
+	    p->clean.tombstones_end, p->clean.tombstones_time, p->run.id,
+	    p->run.next, p->run.end, p->run.purge, p->run.sum, p->run.pieces};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+}
+
+static struct fsm_digest
+part_digest(const struct stream_part *p)
+{
+	struct fsm_digest name = digest_of(p->topic->name, p->topic->len);
+	uint64_t n[] = {name.hi, name.lo, p->number, p->born, p->start, p->end,
+	    p->sum, p->chain, p->marks, p->marks > 0 ? p->mark[0].index : 0,
+	    p->skips, p->producers, p->topic->retention.bytes,
+	    p->topic->retention.ms + p->topic->retention.has_ms};
+
+	return digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+}
+
+void
+stream_update_digest(struct fsm *f, struct stream_part *p)
+{
+	digest_sub(&f->sum, p->digest);
+	p->digest = part_digest(p);
+	if (stream_has_policy(p->topic) || stream_has_runs(p))
+		p->digest = cleaning_digest(p, p->digest);
+	digest_add(&f->sum, p->digest);
+}
+
+void
+stream_changed(struct fsm *f, struct stream_part *p)
+{
+	stream_update_digest(f, p);
+	f->change[f->rev % CHANGES] = p->topic;
+	f->rev++;
+	if (f->rev - f->floor > CHANGES)
+		f->floor = f->rev - CHANGES;
+}
+
+/* ---- segments ---------------------------------------------------------- */
+
+static uint64_t
+keep_ms(const struct fsm *f, const struct stream_part *p)
+{
+	return p->topic->retention.has_ms ? p->topic->retention.ms
+					  : f->retention.ms;
+}
+
+static int
+begin_segment(struct fsm *f, struct stream_part *p)
+{
+	if (p->gone + p->marks == p->marks_cap) {
+		if (p->gone > p->marks) {
+			memmove(p->mark_array, p->mark,
+			    p->marks * sizeof(*p->mark));
+			p->gone = 0;
+		} else if (stream_reserve(&p->mark_array, p->marks_cap,
+			       &p->marks_cap, sizeof(*p->mark_array)) < 0) {
+			return -ENOMEM;
+		}
+		p->mark = p->mark_array + p->gone;
+	}
+	p->mark[p->marks++] = (struct stream_mark){
+	    .offset = p->end, .index = f->applied, .sum = p->sum};
+	p->opened = f->log_bytes;
+	p->since = f->time;
+	return 0;
+}
+
+static bool
+is_segment_full(const struct fsm *f, const struct stream_part *p)
+{
+	uint64_t ms = keep_ms(f, p);
+
+	return p->marks == p->clean.pieces ||
+	       (p->run.id != 0 && p->end == p->run.end) ||
+	       p->sum - p->mark[p->marks - 1].sum >= SEGMENT_BYTES ||
+	       f->log_bytes - p->opened >= SEGMENT_LOG ||
+	       (ms != 0 && f->time - p->since > ms / SEGMENTS_PER_AGE);
+}
+
+uint64_t
+stream_gap(const struct fsm *f, const struct stream_part *p)
+{
+	/* A partition that was created after the recovery has a gap, too,
+	 * because the lost entries may have created the same partition. */
+	bool has_new_records = p->opened >= f->recovery.log_bytes;
+
+	if (has_new_records || f->recovery.offsets >= FSM_NUMBER_MAX - p->end)
+		return 0;
+	return f->recovery.offsets;
+}
+
+void
+stream_recover(struct fsm *f, uint64_t start_ms)
+{
+	uint64_t skipped = fsm_issued_max(f->time, start_ms);
+
+	/* Add the new gap to the gap of the previous recovery, because a
+	 * partition without an append since then must skip both gaps. */
+	f->recovery.offsets += skipped;
+	f->recovery.log_bytes = f->log_bytes;
+	/* Producer numbers have only 32 bits, so skip only a part of the
+	 * remaining numbers. */
+	if (f->producers < UINT32_MAX)
+		f->producers += (UINT32_MAX - f->producers) / 256;
+	f->rev += skipped;
+	f->floor = f->rev;
+}
+
+int
+stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
+    uint64_t bytes, uint64_t time, uint64_t *offset)
+{
+	uint64_t n[] = {p->chain, f->applied, count, bytes, time}, ms;
+	uint64_t gap = stream_gap(f, p);
+	struct stream_mark *m;
+
+	p->end += gap;
+	if ((gap != 0 || is_segment_full(f, p)) && begin_segment(f, p) < 0)
+		return -ENOMEM;
+	m = &p->mark[p->marks - 1];
+	*offset = p->end;
+	p->end += count;
+	p->sum += bytes;
+	f->bytes += bytes;
+	p->chain = digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
+	if (time > m->time)
+		m->time = time;
+	m->stamp = f->time;
+	m->last = f->applied;
+	stream_add_age(f, p);
+	ms = keep_ms(f, p);
+	if (ms != 0 && p->mark[0].stamp + ms < f->due)
+		f->due = p->mark[0].stamp + ms;
+	if (p->topic->policy.cleanup != STREAM_CLEANUP_DELETE)
+		streamclean_set_due(f, p);
+	return 0;
+}
+
+int
+stream_skip_entry(struct stream_part *p, uint64_t index)
+{
+	/* Without a dirty segment, no scan will reach this entry. */
+	if (p->marks == p->clean.pieces)
+		return 0;
+	if (stream_reserve(
+		&p->skip, p->skips, &p->skips_cap, sizeof(*p->skip)) < 0)
+		return -ENOMEM;
+	p->skip[p->skips++] = index;
+	return 0;
+}
+
+bool
+stream_is_skipped(const struct stream_part *p, uint64_t index)
+{
+	uint32_t low = 0, high = p->skips;
+
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (p->skip[mid] < index)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low < p->skips && p->skip[low] == index;
+}
+
+const struct stream_mark *
+stream_mark(const struct stream_part *p, uint64_t offset)
+{
+	uint32_t low = 0, high = p->marks;
+
+	while (high - low > 1) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (p->mark[mid].offset <= offset)
+			low = mid;
+		else
+			high = mid;
+	}
+	return p->marks > 0 && p->mark[0].offset <= offset ? &p->mark[low]
+							   : NULL;
+}
+
+const struct stream_mark *
+stream_mark_at(const struct stream_part *p, uint64_t index)
+{
+	uint32_t low = p->clean.pieces, high = p->marks;
+
+	while (high - low > 1) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (p->mark[mid].index <= index)
+			low = mid;
+		else
+			high = mid;
+	}
+	return &p->mark[low];
+}
+
+/* ---- retention --------------------------------------------------------- */
+
+static uint64_t
+first_segment_bytes(const struct stream_part *p)
+{
+	return (p->marks > 1 ? p->mark[1].sum : p->sum) - p->mark[0].sum;
+}
+
+/* Forget the skipped and aborted entries before the first dirty segment. */
+static void
+drop_unused_skips(struct fsm *f, struct stream_part *p)
+{
+	uint32_t skips = 0, dirty = p->clean.pieces;
+
+	streamtxn_drop_aborted(
+	    f, p, p->marks > dirty ? p->mark[dirty].offset : p->end);
+	while (skips < p->skips &&
+	       (p->marks == dirty || p->skip[skips] < p->mark[dirty].index))
+		skips++;
+	if (skips > 0) {
+		p->skips -= skips;
+		memmove(p->skip, p->skip + skips, p->skips * sizeof(*p->skip));
+	}
+}
+
+/* Remove the first segment of a partition. */
+static void
+drop_first_segment(struct fsm *f, struct stream_part *p)
+{
+	uint64_t start;
+
+	f->bytes -= first_segment_bytes(p);
+	p->gone++;
+	p->mark++;
+	p->marks--;
+	start = p->marks > 0 ? p->mark[0].offset : p->end;
+	if (start > p->start)
+		p->start = start;
+	if (p->clean.pieces > 0 && --p->clean.pieces == 0)
+		stream_reset_age(f, p);
+	drop_unused_skips(f, p);
+}
+
+/*
+ * Remove the segments of a partition that are too old.  If the next segment of
+ * the partition expires before f->due, set f->due to that time.
+ */
+static void
+drop_old_segments(struct fsm *f, struct stream_part *p)
+{
+	uint64_t ms = keep_ms(f, p);
+	uint32_t before = p->marks;
+
+	if (ms == 0)
+		return;
+	while (p->marks > 0 && p->mark[0].stamp + ms <= f->time)
+		drop_first_segment(f, p);
+	if (p->marks > 0 && p->mark[0].stamp + ms < f->due)
+		f->due = p->mark[0].stamp + ms;
+	if (p->marks != before)
+		stream_changed(f, p);
+}
+
+static void
+drop_all_old_segments(struct fsm *f)
+{
+	f->due = UINT64_MAX;
+	streamtxn_set_due(f);
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
+			drop_old_segments(f, f->topic[i]->part[k]);
+			if (f->topic[i]->policy.cleanup !=
+			    STREAM_CLEANUP_DELETE)
+				streamclean_set_due(f, f->topic[i]->part[k]);
+		}
+}
+
+void
+stream_retain(struct fsm *f, struct stream_part *p)
+{
+	uint64_t bytes_max;
+
+	if (f->time >= f->due)
+		drop_all_old_segments(f);
+	bytes_max = p != NULL ? p->topic->retention.bytes : 0;
+	if (bytes_max != 0 && p->marks > 0 &&
+	    stream_bytes(p) - first_segment_bytes(p) >= bytes_max) {
+		while (stream_bytes(p) - first_segment_bytes(p) >= bytes_max)
+			drop_first_segment(f, p);
+		stream_changed(f, p);
+	}
+	while (f->retention.bytes != 0 && f->bytes > f->retention.bytes) {
+		p = oldest_part(f);
+		if (p == NULL) /* only compacted topics have records */
+			return;
+		if (f->bytes - first_segment_bytes(p) < f->retention.bytes)
+			return;
+		drop_first_segment(f, p);
+		stream_changed(f, p);
+	}
+}
+
+/* Remove the segments that end at or before an offset. */
+static void
+drop_segments_before(struct fsm *f, struct stream_part *p, uint64_t offset)
+{
+	while (p->marks > 0 &&
+	       (p->marks > 1 ? p->mark[1].offset : p->end) <= offset)
+		drop_first_segment(f, p);
+}
+
+void
+stream_segments_replaced(struct fsm *f, struct stream_part *p)
+{
+	drop_unused_skips(f, p);
+	drop_segments_before(f, p, p->start);
+	stream_reset_age(f, p);
+	drop_old_segments(f, p);
+	streamclean_set_due(f, p);
+	stream_changed(f, p);
+}
+
+void
+stream_trim_to(struct fsm *f, struct stream_part *p, uint64_t offset)
+{
+	if (offset <= p->start)
+		return;
+	p->start = offset;
+	drop_segments_before(f, p, offset);
+	stream_changed(f, p);
+}
+
+void
+stream_add_clock(struct fsm *f, uint64_t index, uint64_t ahead)
+{
+	if (f->clocks == CLOCKS_MAX) {
+		f->clocks--;
+		memmove(
+		    f->clock, f->clock + 1, f->clocks * sizeof(f->clock[0]));
+		f->clock[0].index = 0;
+	}
+	f->clock[f->clocks++] = (struct stream_clock){index, ahead};
+}
+
+uint64_t
+stream_wall_time(const struct fsm *f, uint64_t index, uint64_t stamp)
+{
+	uint32_t i = f->clocks;
+
+	while (i > 0 && f->clock[i - 1].index > index)
+		i--;
+	return i > 0 ? stamp + f->clock[i - 1].ahead : stamp;
+}
+
+uint64_t
+stream_first_needed(const struct fsm *f)
+{
+	uint64_t index = f->applied + 1;
+
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
+			const struct stream_part *p = f->topic[i]->part[k];
+
+			if (p->marks > 0 && p->mark[0].index < index)
+				index = p->mark[0].index;
+			/* Dirty segments can be older than the pieces. */
+			if (p->marks > p->clean.pieces &&
+			    p->mark[p->clean.pieces].index < index)
+				index = p->mark[p->clean.pieces].index;
+		}
+	return index;
+}
+
+/* ---- producers --------------------------------------------------------- */
+
+#define SEQS ((uint64_t)INT32_MAX + 1)
+
+static uint32_t
+producer_search(const struct stream_part *p, uint64_t id)
+{
+	uint32_t low = 0, high = p->producers;
+
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (p->producer[mid].id < id)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
+const char *
+stream_check_batch(
+    const struct stream_part *p, const struct stream_args *a, uint64_t *offset)
+{
+	uint32_t i = producer_search(p, a->producer);
+	const struct stream_producer *w;
+	const struct stream_batch *last;
+
+	if (i == p->producers || p->producer[i].id != a->producer)
+		return a->seq == 0 ? NULL : "producer";
+	w = &p->producer[i];
+	if (a->epoch < w->epoch)
+		return "epoch";
+	if (a->epoch > w->epoch)
+		return a->seq == 0 ? NULL : "sequence";
+	for (uint32_t k = 0; k < w->count; k++)
+		if (w->batch[k].seq == a->seq &&
+		    w->batch[k].count == a->count) {
+			*offset = w->batch[k].offset;
+			return "";
+		}
+	last = &w->batch[w->count - 1];
+	return (last->seq + last->count) % SEQS == a->seq ? NULL : "sequence";
+}
+
+/*
+ * Make room for another producer.  Remove all producers that were idle too
+ * long.  If no producer was idle that long, remove the one with the longest
+ * idle time.
+ */
+static void
+drop_producers(const struct fsm *f, struct stream_part *p)
+{
+	uint32_t kept = 0, longest = 0;
+
+	for (uint32_t i = 0; i < p->producers; i++)
+		if (p->producer[i].stamp + STREAM_IDLE_MS > f->time)
+			p->producer[kept++] = p->producer[i];
+	if (kept == p->producers) {
+		for (uint32_t i = 1; i < kept; i++)
+			if (p->producer[i].stamp < p->producer[longest].stamp)
+				longest = i;
+		kept--;
+		memmove(p->producer + longest, p->producer + longest + 1,
+		    (kept - longest) * sizeof(*p->producer));
+	}
+	p->producers = kept;
+}
+
+int
+stream_store_batch(struct fsm *f, struct stream_part *p,
+    const struct stream_args *a, uint64_t offset)
+{
+	struct stream_producer *w;
+	uint32_t i;
+
+	i = producer_search(p, a->producer);
+	if (i == p->producers || p->producer[i].id != a->producer) {
+		if (p->producers == STREAM_PRODUCERS_MAX) {
+			drop_producers(f, p);
+			i = producer_search(p, a->producer);
+		}
+		if (stream_reserve(&p->producer, p->producers,
+			&p->producers_cap, sizeof(*p->producer)) < 0)
+			return -ENOMEM;
+		memmove(p->producer + i + 1, p->producer + i,
+		    (p->producers - i) * sizeof(*p->producer));
+		p->producers++;
+		p->producer[i] = (struct stream_producer){.id = a->producer};
+	}
+	w = &p->producer[i];
+	if (w->epoch != a->epoch)
+		w->count = 0;
+	w->epoch = a->epoch;
+	w->stamp = f->time;
+	if (w->count == STREAM_BATCHES) {
+		w->count--;
+		memmove(w->batch, w->batch + 1, w->count * sizeof(w->batch[0]));
+	}
+	w->batch[w->count++] = (struct stream_batch){a->seq, a->count, offset};
+	return 0;
+}

@@ -1,0 +1,427 @@
+/*
+ * streamstate.h - the state of a stream group: topics, their partitions, and
+ * the location of their records in the log.
+ *
+ * The records of a partition are divided into segments (SEGMENT_ constants).  A
+ * mark contains the first offset of a segment, and the index of its first entry
+ * in the log.  The log range of a segment also contains entries of other
+ * partitions.  The range can also contain appends that added no records, such
+ * as retries.  The array `skip` lists the indexes of these appends, because
+ * their content looks like that of any other append.
+ *
+ * After a recovery, a partition skips the offsets that may have been lost.  The
+ * skipped offsets form a gap before the mark of the next segment.  Until the
+ * next append creates that segment, the gap begins at `end`, see stream_gap().
+ *
+ * Compaction replaces the first segments with pieces, see streamclean.c.  A
+ * piece is a segment that consists of one stream.rewrite entry.  Its mark has
+ * the offset at which the previous piece ends, so each offset leads to the next
+ * surviving record.  The segments after the pieces are called dirty.
+ *
+ * Invariants: marks are sorted by offset and sum.  The pieces are sorted by
+ * index, and so are the dirty segments.  The first mark is at
+ * or before `start`, unless there is a gap between them.  The first segment may
+ * contain records before `start`; they are no longer needed.  A partition has
+ * marks if and only if `start` < `end`.  `bytes` is the total size of all
+ * segments of all partitions.  Topics and readers are sorted by name, and
+ * partitions and producers by number, so that equal states have equal saved
+ * forms.
+ */
+#ifndef RAFTD_FSM_STREAM_STREAMSTATE_H
+#define RAFTD_FSM_STREAM_STREAMSTATE_H
+
+#include <bsd/sys/tree.h>
+
+#include "raftd/fsm/digest.h"
+#include "raftd/fsm/session.h"
+#include "raftd/fsm/stream/stream.h"
+#include "raftd/fsm/stream/streamargs.h"
+#include "raftd/fsm/stream/streamtxn.h"
+
+#define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
+/* a segment is also full when the log has grown by this many bytes */
+#define SEGMENT_LOG (64u << 20)
+#define SEGMENTS_PER_AGE 32  /* segments per retention time */
+#define ENTRY_EXTRA 48	     /* overhead of an entry in the log, in bytes */
+#define TERMS_MAX (1u << 20) /* maximum number of stored terms */
+#define CHANGES 1024	     /* changes that are kept for long polls */
+#define CLOCKS_MAX 256	     /* maximum length of fsm.clock */
+
+struct stream_mark {
+	uint64_t offset, index;
+	uint64_t sum;	/* bytes of all earlier records */
+	uint64_t time;	/* largest time stamp in the segment */
+	uint64_t stamp; /* replicated time of the last entry in the segment */
+	uint64_t last;	/* index of the last entry in the segment */
+};
+
+struct stream_batch {
+	uint64_t seq, count, offset;
+};
+
+struct stream_producer {
+	uint64_t id, epoch;
+	uint64_t stamp; /* time of its last batch */
+	uint32_t count;
+	struct stream_batch batch[STREAM_BATCHES]; /* latest batch last */
+};
+
+/* The result of the runs that compacted a partition. */
+struct stream_clean {
+	uint32_t pieces;    /* number of marks that are pieces */
+	uint64_t end;	    /* offset after the last piece */
+	uint64_t log_bytes; /* fsm.log_bytes when the last run began */
+	/* The tombstones before this offset were already clean at this time.
+	 * Offset 0: no tombstone waits for its removal. */
+	uint64_t tombstones_end, tombstones_time;
+};
+
+/* A compaction in progress. */
+struct stream_run {
+	uint64_t id;	/* index of its first entry; 0: no run */
+	uint64_t next;	/* offset after the last piece */
+	uint64_t end;	/* end of the range to replace; a segment ends here */
+	uint64_t purge; /* tombstones before this offset have expired */
+	uint64_t sum;	/* size of the pieces */
+	uint64_t log_bytes;
+	struct stream_mark *piece;
+	uint32_t pieces, pieces_cap;
+};
+
+struct stream_topic;
+
+struct stream_part {
+	/* Position in fsm.ages, which is sorted by `age`.  `age` is the index
+	 * of the last entry of the first segment.  If `age` is out of date, it
+	 * is too low, never too high. */
+	RB_ENTRY(stream_part) by_age;
+	uint64_t age;
+	bool is_aged; /* the partition is in fsm.ages */
+	struct stream_topic *topic;
+	uint32_t number;
+	uint64_t born; /* index of the entry that created the partition */
+	uint64_t start, end;
+	uint64_t sum;	 /* size of all records, including removed records */
+	uint64_t opened; /* fsm.log_bytes when the last segment began */
+	uint64_t since;	 /* time when the last segment began */
+	uint64_t chain;	 /* hash over everything that was appended */
+	struct stream_mark *mark; /* first mark, at ->mark_array + ->gone */
+	uint32_t marks, marks_cap, gone;
+	struct stream_mark *mark_array;
+	uint64_t *skip; /* indexes of entries that added no records */
+	uint32_t skips, skips_cap;
+	struct stream_producer *producer;
+	uint32_t producers, producers_cap;
+	struct stream_clean clean;
+	struct stream_run run;
+	struct stream_part_txns txns;
+	struct fsm_digest digest; /* included in fsm.sum */
+};
+
+RB_HEAD(stream_ages, stream_part);
+
+struct stream_retention {
+	uint64_t ms, bytes; /* maximum age and size of records; 0: no limit */
+	bool has_ms;	    /* `ms` was set explicitly */
+};
+
+struct stream_policy {
+	uint64_t version;      /* older settings are refused */
+	uint64_t cleanup;      /* enum stream_cleanup */
+	uint64_t lag_ms;       /* younger records are not compacted */
+	uint64_t tombstone_ms; /* minimum life of a clean tombstone */
+};
+
+struct stream_topic {
+	struct stream_retention retention;
+	struct stream_policy policy;
+	struct stream_part **part;
+	uint32_t parts;
+	uint32_t len;
+	uint8_t name[];
+};
+
+struct stream_position {
+	uint64_t partition, offset;
+	uint32_t topic_len, metadata_len;
+	uint8_t data[]; /* topic, metadata */
+};
+
+struct stream_reader {
+	uint64_t stamp;	  /* time of its last commit or change of members */
+	uint8_t *members; /* data of stream.members; NULL: no members */
+	uint32_t members_len;
+	struct stream_position **position; /* sorted by topic and partition */
+	uint32_t positions;
+	uint32_t len;
+	uint8_t name[];
+};
+
+/*
+ * A wall-clock time that a leader wrote to the log at `index`.  For each entry
+ * at or after `index`, the wall time is the entry's `stamp` plus `ahead` ms,
+ * modulo 2^64.
+ */
+struct stream_clock {
+	uint64_t index, ahead;
+};
+
+struct fsm {
+	uint32_t group;
+	struct fsm_rules rules;
+	uint64_t applied, time, rev;
+	uint64_t log_bytes; /* size of all applied entries */
+	uint64_t bytes;	    /* size of the records of all partitions */
+	struct stream_retention retention;
+	/* time when the next segment expires; UINT64_MAX: never */
+	uint64_t due;
+	uint64_t producers; /* last producer number that was assigned */
+	/* A recovery may have lost records whose offsets clients have seen.
+	 * Therefore the next append to each partition leaves a gap; `offsets`
+	 * is the size of the gap. */
+	struct {
+		uint64_t offsets;   /* 0: no recovery */
+		uint64_t log_bytes; /* value of log_bytes at the recovery */
+	} recovery;
+	uint64_t purged; /* time of the last search for expired readers */
+	struct stream_topic **topic;
+	uint32_t topics, topics_cap, parts;
+	struct stream_reader **reader;
+	uint32_t readers, readers_cap;
+	struct stream_txn **txn;
+	uint32_t txns, txns_cap;
+	struct fsm_term *term; /* known terms of the log */
+	uint32_t terms, terms_cap;
+	struct stream_clock clock[CLOCKS_MAX]; /* sorted by index */
+	uint32_t clocks;
+	/* sum of the digests of partitions, readers and transactions */
+	struct fsm_digest sum;
+	struct sessions sessions;
+	/* The following members are not part of the replicated state. */
+	/* all partitions that have records, and possibly some empty ones */
+	struct stream_ages ages;
+	/* change[i % CHANGES] is the topic that changed in revision i + 1 */
+	struct stream_topic *change[CHANGES];
+	uint64_t floor; /* changes after this revision are available */
+	struct mp_buf image;
+	size_t image_at;
+	bool imaging;
+};
+
+/* Return the size of the existing records of a partition. */
+static inline uint64_t
+stream_bytes(const struct stream_part *p)
+{
+	return p->marks > 0 ? p->sum - p->mark[0].sum : 0;
+}
+
+/* Return the offset at which the first open transaction begins, or the end. */
+static inline uint64_t
+stream_stable(const struct stream_part *p)
+{
+	const struct stream_hold *h = TAILQ_FIRST(&p->txns.holds);
+
+	return h == NULL ? p->end : h->first > p->start ? h->first : p->start;
+}
+
+/* Return true if the topic has settings that need feature level 5. */
+static inline bool
+stream_has_policy(const struct stream_topic *t)
+{
+	return (t->policy.version | t->policy.cleanup | t->policy.lag_ms |
+		   t->policy.tombstone_ms) != 0;
+}
+
+/* Return true if a run has changed the partition, or is in progress. */
+static inline bool
+stream_has_runs(const struct stream_part *p)
+{
+	return p->run.id != 0 || p->clean.log_bytes != 0 ||
+	       p->clean.tombstones_time != 0 || p->clean.tombstones_end != 0;
+}
+
+static inline struct stream_retention
+stream_retention_of(const struct stream_args *a)
+{
+	return (struct stream_retention){.ms = a->retention_ms,
+	    .bytes = a->retention_bytes,
+	    .has_ms = (a->given & STREAM_HAS_RETENTION_MS) != 0};
+}
+
+/* Reserve memory for another element of an array.  Return 0 or -ENOMEM. */
+int stream_reserve(void *array, uint32_t count, uint32_t *cap, size_t size);
+/* Compare like memcmp(3); a string sorts after its own prefixes. */
+int stream_compare(struct mp_span, const uint8_t *, size_t len);
+struct stream_topic *stream_topic(const struct fsm *, struct mp_span name);
+/* Return the position of the first topic whose name is not less than `name`. */
+uint32_t stream_topic_search(const struct fsm *, struct mp_span name);
+struct stream_part *stream_part(const struct stream_topic *, uint64_t number);
+/*
+ * Create a topic or a partition.  It must not exist yet.  Return NULL if out of
+ * memory.  After stream_topic_new(), the caller must immediately add a
+ * partition.
+ */
+struct stream_topic *stream_topic_new(struct fsm *, struct mp_span name);
+struct stream_part *stream_part_new(
+    struct fsm *, struct stream_topic *, uint32_t number);
+void stream_topic_free(struct fsm *, struct stream_topic *);
+
+/*
+ * Add a non-empty partition to fsm.ages, so that stream_retain() can find the
+ * oldest records.
+ */
+void stream_add_age(struct fsm *, struct stream_part *);
+/* Update fsm.ages after a change that can make a partition older. */
+void stream_reset_age(struct fsm *, struct stream_part *);
+/* Restore the invariants after a run has replaced segments. */
+void stream_segments_replaced(struct fsm *, struct stream_part *);
+/*
+ * Add the records of the entry that is being applied.  Set *offset to the
+ * offset of the first record.  Return 0 or -ENOMEM.
+ */
+int stream_add_records(struct fsm *, struct stream_part *, uint64_t count,
+    uint64_t bytes, uint64_t time, uint64_t *offset);
+/*
+ * After a recovery of the cluster at start_ms, skip the revisions, producer
+ * numbers and offsets that lost entries may have used.
+ */
+void stream_recover(struct fsm *, uint64_t start_ms);
+/*
+ * Return the number of offsets that the next append to a partition skips.
+ * Only the first append after a recovery skips offsets.
+ */
+uint64_t stream_gap(const struct fsm *, const struct stream_part *);
+/*
+ * Mark the entry at this index as having added no records.  Return 0 or
+ * -ENOMEM.
+ */
+int stream_skip_entry(struct stream_part *, uint64_t index);
+bool stream_is_skipped(const struct stream_part *, uint64_t index);
+/* Return the last mark at or before an offset, or NULL. */
+const struct stream_mark *stream_mark(
+    const struct stream_part *, uint64_t offset);
+/* Return the mark of the dirty segment that contains this entry. */
+const struct stream_mark *stream_mark_at(
+    const struct stream_part *, uint64_t index);
+
+/*
+ * Remove records that exceed the retention limits.  The limits on age and on
+ * the total size apply to all partitions.  The limit on the size of a single
+ * partition is checked only for the given partition, which can be NULL.
+ */
+void stream_retain(struct fsm *, struct stream_part *);
+/*
+ * Hide all records before this offset, and remove the segments that contain
+ * only such records.
+ */
+void stream_trim_to(struct fsm *, struct stream_part *, uint64_t offset);
+/* Return the index of the first entry of the log that is still needed. */
+uint64_t stream_first_needed(const struct fsm *);
+/*
+ * Store a wall-clock time that a leader wrote to the log.  If fsm.clock is
+ * full, remove its oldest element.  The oldest remaining element then also
+ * applies to all earlier entries of the log.
+ */
+void stream_add_clock(struct fsm *, uint64_t index, uint64_t ahead);
+/* Return the wall time of the entry with this index and stamp. */
+uint64_t stream_wall_time(const struct fsm *, uint64_t index, uint64_t stamp);
+
+/*
+ * Update the digest, and end the long polls that wait for a change of the
+ * partition.  Call this function after each change of a partition.
+ */
+void stream_changed(struct fsm *, struct stream_part *);
+void stream_update_digest(
+    struct fsm *, struct stream_part *); /* update only the digest */
+
+/*
+ * Check the sequence number of a batch.  Return NULL if the batch has the next
+ * expected number.  Return "" if the batch was already appended, and set
+ * *offset to the offset of its first record.  Otherwise return the reason for
+ * the refusal.
+ */
+const char *stream_check_batch(
+    const struct stream_part *, const struct stream_args *, uint64_t *offset);
+/*
+ * Store the sequence number of a batch that was appended.  Return 0 or -ENOMEM.
+ */
+int stream_store_batch(struct fsm *, struct stream_part *,
+    const struct stream_args *, uint64_t offset);
+
+/* streamreader.c: committed positions of readers. */
+struct stream_reader *stream_reader(const struct fsm *, struct mp_span name);
+uint32_t stream_reader_search(const struct fsm *, struct mp_span name);
+bool stream_reader_has_expired(
+    const struct fsm *, const struct stream_reader *);
+/* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM. */
+int stream_reader_commit(struct fsm *, const struct stream_args *);
+/*
+ * Create the reader of stream.commit.  Check that it has room for the listed
+ * positions and those of `pending`, which can be NULL.  Return as above.
+ */
+int stream_reader_prepare(struct fsm *, const struct stream_args *,
+    const struct stream_reader *pending);
+/* Commit the positions of a reader outside fsm.reader.  Return as above. */
+int stream_reader_merge(struct fsm *, const struct stream_reader *);
+/* Store the positions of stream.commit, without updating a digest. */
+int stream_reader_set_positions(
+    struct stream_reader *, const struct stream_args *);
+/* Delete some positions, without updating a digest. */
+void stream_reader_drop_range(
+    struct stream_reader *, uint32_t first, uint32_t end);
+void stream_reader_drop_listed(
+    struct stream_reader *, const struct stream_args *);
+void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
+/* Write each position as an array, for stream.positions. */
+void stream_reader_put_positions(
+    struct mp_buf *, const struct stream_reader *, uint64_t age_ms);
+struct fsm_digest stream_reader_digest(const struct stream_reader *);
+/* Store the members of a reader.  Return 0, -E2BIG or -ENOMEM. */
+int stream_reader_set_members(
+    struct fsm *, struct mp_span name, struct mp_span data);
+/* Replace the members of a reader with a copy.  Return 0 or -ENOMEM. */
+int stream_reader_copy_members(struct stream_reader *, struct mp_span data);
+bool stream_reader_forget(struct fsm *, struct mp_span name);
+/* Delete the positions of all readers in a topic. */
+void stream_readers_reset(struct fsm *, struct mp_span topic);
+/* Remove expired readers, at most once per hour. */
+void stream_readers_purge(struct fsm *);
+void stream_reader_free(struct stream_reader *);
+/* Create a reader or a position.  Return NULL if out of memory. */
+struct stream_reader *stream_reader_new(struct mp_span name);
+struct stream_position *stream_position_new(struct mp_span topic,
+    uint64_t partition, uint64_t offset, struct mp_span metadata);
+/* For streamsave.c: add a reader.  Return 0 or -ENOMEM. */
+int stream_reader_add(struct fsm *, struct stream_reader *);
+
+/* streamclean.c */
+void stream_set_settings(struct stream_topic *, const struct stream_args *);
+enum wire_status streamclean_apply(struct fsm *, const struct fsm_command *,
+    const struct stream_args *, struct mp_buf *reply, struct wire_error *);
+void streamclean_query(
+    const struct fsm *, const struct stream_args *, struct mp_buf *reply);
+/*
+ * Lower fsm.due to the next time at which a compacted partition may need a run.
+ * The time of an idle group advances only at fsm.due.
+ */
+void streamclean_set_due(struct fsm *, const struct stream_part *);
+
+/* streamscan.c */
+enum wire_status stream_no_partition(
+    struct mp_span topic, uint64_t partition, struct wire_error *);
+enum wire_status streamscan_begin(const struct fsm *, struct mp_span method,
+    struct mp_span params, bool over, struct fsm_scan *, struct wire_error *);
+bool streamscan_take(const struct fsm *, struct fsm_scan *,
+    const struct fsm_command *, struct mp_buf *entries);
+enum wire_status streamscan_end(const struct fsm *, const struct fsm_scan *,
+    const struct mp_buf *entries, struct mp_buf *reply, struct wire_error *);
+
+/* streamsave.c */
+int streamsave_begin(struct fsm *);
+int streamsave_read(struct fsm *, struct mp_buf *, size_t want);
+void streamsave_end(struct fsm *);
+int streamsave_all(
+    struct fsm *, int (*write)(void *, const void *, size_t), void *ctx);
+int stream_load(struct fsm *, int (*read)(void *, void *, size_t), void *ctx);
+
+#endif

@@ -1,0 +1,82 @@
+/*
+ * auth_guard.h - identify the user of a request, and check its permissions.
+ *
+ * The etcd API (etcd_permissions.c) and the API for curl each describe their
+ * requests by a struct auth_guard.  raftd checks its own access rules later.
+ *
+ * The gateway's table can be slightly outdated.  Therefore the guard reads the
+ * latest table before it refuses a request.  A new token or permission then
+ * works at once on all servers.
+ *
+ * Documented in raftkit-etcd-auth(7).
+ */
+#ifndef RAFTD_GATEWAY_AUTH_AUTH_GUARD_H
+#define RAFTD_GATEWAY_AUTH_AUTH_GUARD_H
+
+#include "raftd/gateway/auth/auth_state.h"
+
+#define AUTH_LEASES_MAX 1024 /* different leases in one request */
+
+enum auth_verdict {
+	AUTH_ALLOWED,
+	AUTH_NO_TOKEN,
+	AUTH_BAD_TOKEN,
+	AUTH_DENIED,
+	AUTH_REVOKED, /* an open stream has lost its token or a permission */
+};
+
+/* The check of one request.  The functions auth_need_*() update it. */
+struct auth_check {
+	const struct auth_table *table;
+	struct mp_span user;
+	bool is_denied;
+	struct mp_buf leases; /* array of uint64_t */
+	unsigned lease_rights;
+	bool reads_latest_lease;
+};
+
+void auth_need_range(struct auth_check *, unsigned rights, struct mp_span key,
+    struct mp_span end);
+void auth_need_key(struct auth_check *, unsigned rights, struct mp_span);
+void auth_need_prefix(struct auth_check *, unsigned rights, struct mp_span);
+/* Require the rights for all keys of a lease.  Ignore the ID 0. */
+void auth_need_lease(struct auth_check *, unsigned rights, uint64_t id);
+
+struct auth_guard {
+	/* State the needs of the request.  Not called for the role root. */
+	void (*need)(struct auth_check *, struct exchange *);
+	void (*refuse)(struct exchange *, enum auth_verdict);
+	/* Handle the request again, beginning with auth_allows(). */
+	void (*retry)(struct exchange *);
+	uint32_t (*timeout_ms)(const struct exchange *);
+};
+
+enum {
+	/* the request reads only the data of this server */
+	GUARD_LOCAL = 1,
+	/* the request stays open; end it if its user loses a permission */
+	GUARD_STREAM = 2,
+};
+
+/*
+ * Return true if the request may proceed.  Otherwise the request was refused,
+ * or it waits and guard.retry() will be called.
+ */
+bool auth_allows(struct exchange *, const struct auth_guard *, unsigned flags);
+
+/*
+ * Return true if the request may send data of this revision.  Otherwise refuse
+ * the request.
+ *
+ * A server that has just joined or restarted can lack any part of the log, even
+ * AuthEnable.  Until the leader has confirmed the table, the server must not
+ * send data that is newer than the table.
+ */
+bool auth_may_send(struct exchange *, uint64_t revision);
+
+/* End the streams that have lost their token or a permission. */
+void auth_review_streams(struct auth_state *, const struct auth_table *before);
+/* Remove a request from the list of streams, if it is in this list. */
+void auth_forget_stream(struct exchange *);
+
+#endif

@@ -1,0 +1,384 @@
+/*
+ * auth_state.c - keep the gateway's copy of the table of users up to date.
+ */
+#include "raftd/gateway/auth/auth_state.h"
+
+#include <event2/event.h>
+#include <event2/event_struct.h>
+#include <stdlib.h>
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/exchange.h"
+#include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/gateway_common/upstream.h"
+
+#define WATCH_MS 30000
+
+struct auth_waiter {
+	struct exchange *x;
+	void (*then)(struct exchange *);
+	bool is_local;
+	uint64_t valid_ns; /* the table must be valid until this time */
+	struct event timeout;
+	TAILQ_ENTRY(auth_waiter) link;
+};
+
+struct auth_write {
+	struct exchange *x;
+	auth_written_cb *then;
+	struct auth_table table;
+};
+
+static void read_table(struct gateway *, struct auth_reads *);
+
+/* ---- waiting requests ---------------------------------------------------- */
+
+static bool
+is_valid_at(const struct auth_state *s, bool is_local, uint64_t ns)
+{
+	return s->leader.valid_ns >= ns ||
+	       (is_local && s->local.valid_ns >= ns);
+}
+
+bool
+auth_is_known(const struct auth_state *s, enum auth_age age)
+{
+	return age != AUTH_LATEST &&
+	       is_valid_at(s, age == AUTH_LOCAL, process_now());
+}
+
+static void
+end_waiter(struct auth_waiters *list, struct auth_waiter *w)
+{
+	struct exchange *x = w->x;
+
+	TAILQ_REMOVE(list, w, link);
+	(void)event_del(&w->timeout);
+	if (exchange_end_wait(x))
+		w->then(x);
+	exchange_resume(x);
+	free(w);
+}
+
+static void
+timeout_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct auth_waiter *w = arg;
+
+	(void)fd;
+	(void)what;
+	exchange_refuse(w->x, WIRE_NO_LEADER,
+	    "no leader has responded: the request was not applied");
+	end_waiter(&w->x->gateway->auth.waiters, w);
+}
+
+static void
+wake_waiters(struct auth_state *s)
+{
+	struct auth_waiters ready = TAILQ_HEAD_INITIALIZER(ready);
+	struct auth_waiter *w, *next;
+
+	for (w = TAILQ_FIRST(&s->waiters); w != NULL; w = next) {
+		next = TAILQ_NEXT(w, link);
+		if (!is_valid_at(s, w->is_local, w->valid_ns))
+			continue;
+		TAILQ_REMOVE(&s->waiters, w, link);
+		TAILQ_INSERT_TAIL(&ready, w, link);
+	}
+	while ((w = TAILQ_FIRST(&ready)) != NULL)
+		end_waiter(&ready, w);
+}
+
+void
+auth_wait(struct exchange *x, enum auth_age age, uint32_t timeout_ms,
+    void (*then)(struct exchange *))
+{
+	const struct timeval tv = {timeout_ms / 1000, timeout_ms % 1000 * 1000};
+	struct gateway *g = x->gateway;
+	struct auth_waiter *w = malloc(sizeof(*w));
+
+	if (w == NULL)
+		exchange_refuse(x, WIRE_BUSY, "out of memory");
+	if (w == NULL || !exchange_begin_wait(x)) {
+		free(w);
+		return;
+	}
+	*w = (struct auth_waiter){.x = x,
+	    .then = then,
+	    .is_local = age == AUTH_LOCAL,
+	    .valid_ns =
+		process_now() + (age == AUTH_LATEST ? AUTH_CURRENT_NS : 0)};
+	(void)evtimer_assign(&w->timeout, g->process.base, timeout_cb, w);
+	(void)event_add(&w->timeout, &tv);
+	TAILQ_INSERT_TAIL(&g->auth.waiters, w, link);
+	read_table(g, w->is_local ? &g->auth.local : &g->auth.leader);
+}
+
+/* ---- read the table ------------------------------------------------------ */
+
+/* Replace the table.  Take ownership of *t. */
+static void
+set_table(struct auth_state *s, struct auth_table *t, uint64_t table_rev)
+{
+	struct auth_table before = s->table;
+
+	s->table = *t;
+	s->table_rev = table_rev;
+	auth_review_streams(s, &before);
+	auth_table_release(&before);
+}
+
+/* Use the result of a read, unless it is outdated.  Return false on error. */
+static bool
+use_result(struct auth_state *s, const struct client_reply *r)
+{
+	struct auth_table t = {.count = 0};
+	uint64_t store_rev, table_rev = 0;
+	struct mp_span value = {NULL, 0};
+	struct mp_cur record;
+	struct mp_map m;
+
+	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    mp_get_u64(&m, "rev", &store_rev) < 0 ||
+	    mp_get(&m, "record", &record) < 0)
+		return false;
+	if (mp_peek(&record) != MP_NIL &&
+	    (mp_read_mapping(&record, &m) < 0 ||
+		mp_get_u64(&m, "mod_rev", &table_rev) < 0 ||
+		mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0))
+		return false;
+	if (store_rev < s->store_rev)
+		return true;
+	if (table_rev != s->table_rev) {
+		if (table_rev != 0 && auth_table_read(&t, value) < 0)
+			return false;
+		set_table(s, &t, table_rev);
+	}
+	s->store_rev = store_rev;
+	return true;
+}
+
+/* Call raftd as the server itself, and release the parameters. */
+static bool
+call_raftd(struct gateway *g, const char *method, struct mp_buf *b,
+    uint32_t timeout_ms, client_cb *cb)
+{
+	struct auth_state *s = &g->auth;
+	bool is_sent;
+
+	if (s->self == NULL)
+		s->self = upstream_get(&g->process, NULL, "1");
+	is_sent = s->self != NULL && !b->failed &&
+		  client_call(s->self->client, method, mp_span(b->data, b->len),
+		      CLIENT_READ, timeout_ms, cb, g) == 0;
+	mp_buf_release(b);
+	return is_sent;
+}
+
+/* Begin the parameters of a call.  raftd requires the key as text. */
+static void
+begin_params(struct mp_buf *b, uint32_t count)
+{
+	mp_buf_init(b);
+	mp_put_array(b, count);
+	mp_put_str(b, REGISTRY_AUTH);
+}
+
+static void
+on_table_change(const struct client_reply *r, void *ctx)
+{
+	struct gateway *g = ctx;
+
+	g->auth.is_watching = false;
+	if (r->status == WIRE_OK)
+		read_table(g, &g->auth.local);
+}
+
+static void
+watch_table(struct gateway *g)
+{
+	struct auth_state *s = &g->auth;
+	struct mp_buf b;
+
+	if (s->is_watching || s->table_rev == 0)
+		return;
+	begin_params(&b, 2);
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "since", s->store_rev);
+	mp_put_kv_u64(&b, "wait", WATCH_MS);
+	mp_put_kv_u64(&b, "limit", 1);
+	s->is_watching = call_raftd(g, "watch.next", &b,
+	    WATCH_MS + GATEWAY_REQUEST_MS, on_table_change);
+}
+
+/* Handle the end of a read.  After an error, the next tick reads again. */
+static void
+end_read(
+    struct gateway *g, struct auth_reads *reads, const struct client_reply *r)
+{
+	struct auth_state *s = &g->auth;
+	uint64_t began_ns = reads->began_ns;
+
+	reads->began_ns = 0;
+	if (!use_result(s, r))
+		return;
+	if (reads == &s->leader || began_ns - s->started_ns > AUTH_START_NS)
+		reads->valid_ns = began_ns + AUTH_CURRENT_NS;
+	watch_table(g);
+	wake_waiters(s);
+	if (!TAILQ_EMPTY(&s->waiters))
+		read_table(g, &s->leader);
+}
+
+static void
+on_local_read(const struct client_reply *r, void *ctx)
+{
+	struct gateway *g = ctx;
+
+	end_read(g, &g->auth.local, r);
+}
+
+static void
+on_leader_read(const struct client_reply *r, void *ctx)
+{
+	struct gateway *g = ctx;
+
+	end_read(g, &g->auth.leader, r);
+}
+
+static void
+read_table(struct gateway *g, struct auth_reads *reads)
+{
+	bool is_local = reads == &g->auth.local;
+	struct mp_buf b;
+
+	if (reads->began_ns != 0)
+		return;
+	begin_params(&b, 2);
+	mp_put_map(&b, 2);
+	mp_put_kv_bool(&b, "state", true);
+	mp_put_kv_str(&b, "read", is_local ? "stale" : "linearizable");
+	if (call_raftd(g, "get", &b, GATEWAY_REQUEST_MS,
+		is_local ? on_local_read : on_leader_read))
+		reads->began_ns = process_now();
+}
+
+void
+auth_tick(struct process *d)
+{
+	struct gateway *g = gateway_of(d);
+
+	if (g->auth.leader.valid_ns < process_now() + AUTH_CURRENT_NS / 2)
+		read_table(g, &g->auth.local);
+	read_table(g, &g->auth.leader);
+}
+
+/* ---- write the table ----------------------------------------------------- */
+
+static void
+end_write(struct auth_state *s, bool is_done)
+{
+	struct auth_write *w = s->write;
+
+	s->write = NULL;
+	if (exchange_end_wait(w->x))
+		w->then(w->x, is_done);
+	exchange_resume(w->x);
+	auth_table_release(&w->table);
+	free(w);
+}
+
+static void
+on_write(const struct client_reply *r, void *ctx)
+{
+	struct gateway *g = ctx;
+	struct auth_state *s = &g->auth;
+	struct auth_write *w = s->write;
+	bool is_done = false;
+	struct mp_map m;
+	uint64_t rev = 0;
+
+	if (r->status != WIRE_OK)
+		exchange_fail(w->x, r->error);
+	else if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+		 mp_get_bool(&m, "succeeded", &is_done) < 0)
+		exchange_refuse(w->x, WIRE_BUG, "invalid response from raftd");
+	/* Use the new table now, because the client may depend on it as soon as
+	 * it has the response. */
+	if (is_done && rev > s->store_rev) {
+		set_table(s, &w->table, rev);
+		w->table = (struct auth_table){.count = 0};
+		s->store_rev = rev;
+		watch_table(g);
+	}
+	end_write(s, is_done);
+}
+
+void
+auth_write(struct exchange *x, struct mp_span table, uint32_t timeout_ms,
+    auth_written_cb *then)
+{
+	struct auth_state *s = &x->gateway->auth;
+	struct auth_write *w;
+	struct mp_buf b;
+
+	/* Of two concurrent writes, one would fail. */
+	if (s->write != NULL) {
+		then(x, false);
+		return;
+	}
+	w = malloc(sizeof(*w));
+	if (w == NULL)
+		exchange_refuse(x, WIRE_BUSY, "out of memory");
+	if (w == NULL || !exchange_begin_wait(x)) {
+		free(w);
+		return;
+	}
+	*w = (struct auth_write){.x = x, .then = then};
+	s->write = w;
+	begin_params(&b, 3);
+	mp_put_bin(&b, table.p, table.len);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "if_rev", s->table_rev);
+	if (b.failed || auth_table_read(&w->table, table) < 0 ||
+	    client_call(x->conn->upstream->client, "put",
+		mp_span(b.data, b.len), CLIENT_SESSION, timeout_ms, on_write,
+		x->gateway) < 0) {
+		exchange_refuse(x, WIRE_BUSY, "out of memory");
+		end_write(s, false);
+	}
+	mp_buf_release(&b);
+}
+
+/* ---- start and stop ------------------------------------------------------ */
+
+bool
+auth_start(struct process *d)
+{
+	struct auth_state *s = &gateway_of(d)->auth;
+
+	s->started_ns = process_now();
+	TAILQ_INIT(&s->waiters);
+	TAILQ_INIT(&s->streams);
+	TAILQ_INIT(&s->hashes);
+	token_uses_init(&s->uses);
+	return true;
+}
+
+/* Free the state.  All clients are already disconnected. */
+void
+auth_stop(struct process *d)
+{
+	struct auth_state *s = &gateway_of(d)->auth;
+
+	while (!TAILQ_EMPTY(&s->waiters))
+		end_waiter(&s->waiters, TAILQ_FIRST(&s->waiters));
+	if (s->write != NULL)
+		end_write(s, false);
+	password_queue_release(&s->hashes);
+	token_uses_release(&s->uses);
+	auth_table_release(&s->table);
+}

@@ -1,0 +1,78 @@
+/*
+ * auth_state.h - keep the gateway's copy of the table of users up to date.
+ *
+ * The gateway confirms its copy once per second by a linearizable read.  If the
+ * table exists, a watch reports changes sooner.  Without a confirmation for
+ * AUTH_CURRENT_NS, requests wait for the next one.  Therefore a server that
+ * lags or has just started never applies outdated rules to current data.
+ *
+ * A request that reads only this server's data needs only this server's table.
+ * Such requests work without a leader.  After a start, they first wait up to
+ * AUTH_START_NS for a confirmation, see auth_may_send().
+ */
+#ifndef RAFTD_GATEWAY_AUTH_AUTH_STATE_H
+#define RAFTD_GATEWAY_AUTH_AUTH_STATE_H
+
+#include "raftd/gateway/auth/auth_table.h"
+#include "raftd/gateway/auth/auth_token.h"
+#include "raftd/gateway/auth/password_hash.h"
+#include "raftd/gateway_common/process.h"
+
+#define AUTH_CURRENT_NS 3000000000ull
+#define AUTH_START_NS 1500000000ull
+
+struct exchange;
+
+/* The age that a request accepts for the table. */
+enum auth_age {
+	AUTH_LOCAL,   /* recently read from this server or the leader */
+	AUTH_CURRENT, /* recently confirmed by the leader */
+	AUTH_LATEST,  /* confirmed by a read that begins now */
+};
+
+/* The reads of one kind: stale or linearizable. */
+struct auth_reads {
+	uint64_t began_ns; /* start of the open read; 0: none is open */
+	uint64_t valid_ns; /* the last result can be used until this time */
+};
+
+struct auth_state {
+	struct auth_table table;
+	uint64_t table_rev; /* revision of the last change; 0: no table */
+	uint64_t store_rev; /* revision of the store at the last read */
+	struct auth_reads local, leader;
+	uint64_t started_ns;
+	struct upstream *self;
+	bool is_watching;
+	TAILQ_HEAD(auth_waiters, auth_waiter) waiters;
+	struct auth_write *write; /* the open write, or NULL */
+	/* long requests, see auth_guard.h */
+	TAILQ_HEAD(, exchange) streams;
+	struct token_uses uses;
+	struct password_queue hashes;
+};
+
+/* Callbacks for struct process_service. */
+bool auth_start(struct process *);
+void auth_stop(struct process *);
+void auth_tick(struct process *);
+
+/* Return true if a request can use the table without waiting. */
+bool auth_is_known(const struct auth_state *, enum auth_age);
+/*
+ * Call then() when the table is recent enough.  After the timeout, refuse the
+ * request instead.
+ */
+void auth_wait(struct exchange *, enum auth_age, uint32_t timeout_ms,
+    void (*then)(struct exchange *));
+
+/*
+ * Change the table with the rights of the client, and call then().  `is_done`
+ * is false if another change has interfered.  The caller must then wait for the
+ * latest table and try again.  After an error, refuse the request instead.
+ */
+typedef void auth_written_cb(struct exchange *, bool is_done);
+void auth_write(struct exchange *, struct mp_span table, uint32_t timeout_ms,
+    auth_written_cb *then);
+
+#endif

@@ -1,0 +1,102 @@
+/*
+ * auth_table.h - the users, roles and permissions of etcd clients.
+ *
+ * The table is the value of one key, REGISTRY_AUTH.  Therefore each change is
+ * atomic, and snapshots and backups contain the table.  raftd never parses the
+ * value.  Its format is a MessagePack array of rows [kind, name, key, end,
+ * number], sorted by the first four fields:
+ *
+ *	kind		name	key		end	number
+ *	ENABLED			token secret
+ *	USER		user	password hash		random number
+ *	ROLE		role
+ *	MEMBER		user	role
+ *	PERMISSION	role	key		end	enum auth_right
+ *
+ * A user without a password has an empty hash.  The user's random number
+ * changes with the password, and is part of the signature of each token.
+ *
+ * Ownership: the spans in a table's rows point into the table.
+ */
+#ifndef RAFTD_GATEWAY_AUTH_AUTH_TABLE_H
+#define RAFTD_GATEWAY_AUTH_AUTH_TABLE_H
+
+#include "raftctl/lib/wire/mp.h"
+
+/* The limit is low because each gateway reads the table once per second. */
+#define AUTH_TABLE_LEN_MAX (512u * 1024)
+#define AUTH_NAME_MAX 255 /* longest name of a user or role */
+#define AUTH_ROOT "root"  /* name of a user, and of the role with all rights */
+
+enum auth_kind {
+	AUTH_ENABLED,
+	AUTH_USER,
+	AUTH_ROLE,
+	AUTH_MEMBER,
+	AUTH_PERMISSION,
+	AUTH_KINDS
+};
+
+enum auth_right { AUTH_READ = 1, AUTH_WRITE = 2, AUTH_READ_WRITE = 3 };
+
+/* A row, or a pattern.  In a pattern, a span with p == NULL matches all. */
+struct auth_row {
+	enum auth_kind kind;
+	struct mp_span name, key, end;
+	uint64_t number;
+};
+
+/* A table that is set to zero is empty. */
+struct auth_table {
+	uint8_t *data;
+	struct auth_row *row;
+	size_t count;
+	bool is_enabled;
+};
+
+#define AUTH_PATTERNS_MAX 3
+
+/* Remove the rows that match a pattern, and then add a row. */
+struct auth_change {
+	struct auth_row remove[AUTH_PATTERNS_MAX];
+	unsigned remove_count;
+	struct auth_row add;
+	bool has_add;
+};
+
+/*
+ * Read a table.  Return 0 or -ENOMEM.  A malformed value results in a table
+ * that is enabled and has no users, so that all clients are refused.
+ */
+int auth_table_read(struct auth_table *, struct mp_span value);
+void auth_table_release(struct auth_table *);
+/* Append the value that the table has after a change. */
+void auth_table_write(
+    const struct auth_table *, const struct auth_change *, struct mp_buf *);
+
+/*
+ * Return the first or next row that matches a pattern, or NULL.  Only the last
+ * fields of the pattern may be NULL.
+ */
+const struct auth_row *auth_first(const struct auth_table *, struct auth_row);
+const struct auth_row *auth_next(
+    const struct auth_table *, struct auth_row, const struct auth_row *last);
+
+/* Return the row of a user, or NULL. */
+const struct auth_row *auth_user(const struct auth_table *, struct mp_span);
+bool auth_has_role(
+    const struct auth_table *, struct mp_span user, struct mp_span role);
+bool auth_is_root(const struct auth_table *, struct mp_span user);
+
+/*
+ * Return true if the user has `rights` for all keys in [key, end).  As in etcd,
+ * an empty `end` means one key, and "\0" means no upper bound.  Several
+ * permissions can cover the range together.
+ */
+bool auth_permits(const struct auth_table *, struct mp_span user,
+    unsigned rights, struct mp_span key, struct mp_span end);
+/* Return true if the user has all rights in `now` that it had `before`. */
+bool auth_keeps_rights(const struct auth_table *before,
+    const struct auth_table *now, struct mp_span user);
+
+#endif

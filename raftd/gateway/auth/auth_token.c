@@ -1,0 +1,215 @@
+/*
+ * auth_token.c - the tokens that clients get for their passwords.
+ */
+#include "raftd/gateway/auth/auth_token.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <search.h>
+#include <sha2.h>
+#include <stdlib.h>
+
+#define MAC_LEN SHA256_DIGEST_LENGTH
+
+struct token_use {
+	uint8_t mac[MAC_LEN]; /* first member, see compare_uses() */
+	uint64_t used_s;
+	TAILQ_ENTRY(token_use) link;
+};
+
+/* ---- signatures ---------------------------------------------------------- */
+
+static void
+begin_hmac(SHA2_CTX *c, struct mp_span secret, uint8_t pad)
+{
+	uint8_t block[SHA256_BLOCK_LENGTH];
+
+	for (size_t i = 0; i < sizeof(block); i++)
+		block[i] = pad ^ (i < secret.len ? secret.p[i] : 0);
+	SHA256Init(c);
+	SHA256Update(c, block, sizeof(block));
+}
+
+/* Compute the HMAC (RFC 2104).  `issued` is in big-endian order. */
+static void
+sign_token(const struct auth_table *t, const struct auth_row *user,
+    uint64_t issued, uint8_t mac[MAC_LEN])
+{
+	const uint64_t numbers[] = {issued, htobe64(user->number)};
+	SHA2_CTX c;
+
+	assert(t->count > 0 && t->row[0].kind == AUTH_ENABLED);
+	begin_hmac(&c, t->row[0].key, 0x36);
+	SHA256Update(&c, (const uint8_t *)numbers, sizeof(numbers));
+	SHA256Update(&c, user->name.p, user->name.len);
+	SHA256Final(mac, &c);
+	begin_hmac(&c, t->row[0].key, 0x5c);
+	SHA256Update(&c, mac, MAC_LEN);
+	SHA256Final(mac, &c);
+}
+
+bool
+secrets_are_equal(struct mp_span a, struct mp_span b)
+{
+	volatile uint8_t difference = a.len != b.len;
+
+	for (size_t i = 0; i < a.len && i < b.len; i++)
+		difference |= a.p[i] ^ b.p[i];
+	return difference == 0;
+}
+
+/* ---- recent uses --------------------------------------------------------- */
+
+static int
+compare_uses(const void *a, const void *b)
+{
+	return memcmp(a, b, MAC_LEN);
+}
+
+void
+token_uses_init(struct token_uses *u)
+{
+	u->tree = NULL;
+	u->count = 0;
+	TAILQ_INIT(&u->by_time);
+}
+
+void
+token_uses_release(struct token_uses *u)
+{
+	tdestroy(u->tree, free);
+	token_uses_init(u);
+}
+
+static void
+drop_old_uses(struct token_uses *u, uint64_t now_s)
+{
+	struct token_use *use;
+
+	while (
+	    (use = TAILQ_FIRST(&u->by_time)) != NULL &&
+	    (u->count > TOKEN_USES_MAX || use->used_s + TOKEN_IDLE_S < now_s)) {
+		TAILQ_REMOVE(&u->by_time, use, link);
+		(void)tdelete(use, &u->tree, compare_uses);
+		u->count--;
+		free(use);
+	}
+}
+
+static void
+add_use(struct token_uses *u, const uint8_t mac[MAC_LEN], uint64_t now_s)
+{
+	struct token_use *use = malloc(sizeof(*use));
+
+	if (use == NULL)
+		return;
+	memcpy(use->mac, mac, MAC_LEN);
+	use->used_s = now_s;
+	if (tsearch(use, &u->tree, compare_uses) == NULL) {
+		free(use);
+		return;
+	}
+	TAILQ_INSERT_TAIL(&u->by_time, use, link);
+	u->count++;
+}
+
+/* Record the use of a token.  Return false if the token has expired. */
+static bool
+use_token(struct token_uses *u, const uint8_t mac[MAC_LEN], uint64_t issued_s,
+    uint64_t now_s)
+{
+	struct token_use **found;
+
+	if (now_s + TOKEN_IDLE_S < issued_s + TOKEN_LIFE_S)
+		return true;
+	drop_old_uses(u, now_s);
+	found = tfind(mac, &u->tree, compare_uses);
+	if (found != NULL) {
+		(*found)->used_s = now_s;
+		TAILQ_REMOVE(&u->by_time, *found, link);
+		TAILQ_INSERT_TAIL(&u->by_time, *found, link);
+		return true;
+	}
+	if (now_s >= issued_s + TOKEN_LIFE_S)
+		return false;
+	add_use(u, mac, now_s);
+	return true;
+}
+
+/* ---- text ---------------------------------------------------------------- */
+
+static const char digits[] = "0123456789abcdef";
+
+/* Write bytes in hex, followed by `end`.  Return the position after `end`. */
+static char *
+put_hex(char *out, const void *bytes, size_t len, char end)
+{
+	for (const uint8_t *p = bytes; len > 0; len--, p++) {
+		*out++ = digits[*p >> 4];
+		*out++ = digits[*p & 15];
+	}
+	*out = end;
+	return out + 1;
+}
+
+static uint8_t
+digit_value(char c)
+{
+	return (uint8_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+}
+
+/*
+ * Read up to `size` bytes in hex, followed by `end`, and advance *text.  Return
+ * the number of bytes, or 0 after an error.
+ */
+static size_t
+read_hex(const char **text, void *out, size_t size, char end)
+{
+	const char *p = *text;
+	size_t len = strspn(p, digits);
+	uint8_t *byte = out;
+
+	if (len % 2 != 0 || len > 2 * size || p[len] != end)
+		return 0;
+	for (size_t i = 0; i < len; i += 2)
+		*byte++ =
+		    (uint8_t)(digit_value(p[i]) << 4 | digit_value(p[i + 1]));
+	*text = p + len + 1;
+	return len / 2;
+}
+
+void
+token_create(const struct auth_table *t, const struct auth_row *user,
+    uint64_t now_s, char out[TOKEN_SIZE])
+{
+	uint64_t issued = htobe64(now_s);
+	uint8_t mac[MAC_LEN];
+	char *at;
+
+	assert(user->name.len <= AUTH_NAME_MAX);
+	sign_token(t, user, issued, mac);
+	at = put_hex(out, user->name.p, user->name.len, '.');
+	at = put_hex(at, &issued, sizeof(issued), '.');
+	(void)put_hex(at, mac, sizeof(mac), '\0');
+}
+
+const struct auth_row *
+token_check(const struct auth_table *t, const char *token,
+    struct token_uses *uses, uint64_t now_s)
+{
+	uint8_t name[AUTH_NAME_MAX], given[MAC_LEN], mac[MAC_LEN];
+	size_t len = read_hex(&token, name, sizeof(name), '.');
+	const struct auth_row *user = auth_user(t, mp_span(name, len));
+	uint64_t issued;
+
+	if (!t->is_enabled || user == NULL ||
+	    read_hex(&token, &issued, sizeof(issued), '.') != sizeof(issued) ||
+	    read_hex(&token, given, sizeof(given), '\0') != sizeof(given))
+		return NULL;
+	sign_token(t, user, issued, mac);
+	if (!secrets_are_equal(mp_span(mac, MAC_LEN), mp_span(given, MAC_LEN)))
+		return NULL;
+	return uses == NULL || use_token(uses, mac, be64toh(issued), now_s)
+		   ? user
+		   : NULL;
+}

@@ -1,0 +1,470 @@
+/*
+ * etcd_cluster.c - members, status and maintenance for etcd clients.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/gateway/curl_api.h"
+#include "raftd/gateway/etcd/etcd_kv.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/map_fields.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/gateway_common/upstream.h"
+
+#define MAINTENANCE_MS 60000
+
+/* ---- state of raftd ------------------------------------------------------ */
+
+/* Return the first 16 hex digits as a 64-bit ID. */
+static uint64_t
+hash_to_id(struct mp_span hex)
+{
+	char text[17] = "";
+
+	memcpy(text, hex.p, hex.len < 16 ? hex.len : 16);
+	return strtoull(text, NULL, 16);
+}
+
+static void
+accept_clients(struct gateway *g)
+{
+	g->is_polling = false;
+	process_accept_clients(&g->process);
+}
+
+/*
+ * Pack a request that raises the revision of an empty store from 0 to 1.
+ * Clients expect their first put to get revision 2, because an empty etcd has
+ * revision 1.  The request acquires a lock, so that no key changes.  All
+ * gateways use the same session, so that the cluster applies only one request.
+ */
+static void
+pack_first_revision(struct mp_buf *b)
+{
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	mp_put_str(b, "raftkit/gateway");
+	mp_put_map(b, 4);
+	mp_put_kv_u64(b, "ttl", 1);
+	mp_put_kv_bool(b, "queue", false);
+	mp_put_kv_str(b, "session", "raftkit/gateway");
+	mp_put_kv_u64(b, "seq", 1);
+}
+
+/*
+ * Record the outcome of a request for the first revision.  Return false if the
+ * request must be repeated.
+ */
+static bool
+end_first_revision(struct gateway *g, enum wire_status status)
+{
+	if (status != WIRE_OK && !rpc_is_final(status))
+		return false;
+	g->has_revision = true;
+	g->is_empty = false;
+	return true;
+}
+
+static void
+on_first_revision(const struct client_reply *r, void *ctx)
+{
+	(void)end_first_revision(ctx, r->status);
+	accept_clients(ctx);
+}
+
+/* Return false if the call could not be sent. */
+static bool
+write_first_revision(struct gateway *g)
+{
+	struct mp_buf b;
+	bool asked;
+
+	pack_first_revision(&b);
+	asked = !b.failed &&
+		client_call(g->self->client, "lock", mp_span(b.data, b.len),
+		    CLIENT_ONCE, GATEWAY_REQUEST_MS, on_first_revision, g) == 0;
+	mp_buf_release(&b);
+	return asked;
+}
+
+static void
+resume_write(struct exchange *x, const struct client_reply *r)
+{
+	x->handles_errors = false;
+	if (end_first_revision(x->gateway, r->status))
+		rpc_of(x)->method->call(x, rpc_of(x)->request);
+	else
+		rpc_fail(x, r->error);
+}
+
+/*
+ * The gateway also accepts clients while a new cluster has no leader.  A write
+ * of such a client must not overtake write_first_revision().
+ */
+void
+etcd_await_first_revision(struct exchange *x)
+{
+	struct mp_buf b;
+
+	pack_first_revision(&b);
+	x->handles_errors = true;
+	rpc_call(x, "lock", &b, CLIENT_IDEMPOTENT, resume_write);
+}
+
+static void
+on_raftd_status(const struct client_reply *r, void *ctx)
+{
+	enum { ID, CLUSTER_ID, LEADER, TERM, LEVEL, REV, KEYS };
+	static const struct mp_span keys[KEYS] = {[ID] = FIELD_KEY("id"),
+	    [CLUSTER_ID] = FIELD_KEY("cluster"),
+	    [LEADER] = FIELD_KEY("leader"),
+	    [TERM] = FIELD_KEY("term"),
+	    [LEVEL] = FIELD_KEY("level"),
+	    [REV] = FIELD_KEY("rev")};
+	struct gateway *g = ctx;
+	struct mp_cur v[KEYS];
+	struct mp_span cluster;
+	uint64_t rev;
+
+	g->is_polling = false;
+	if (r->status != WIRE_OK ||
+	    map_fields(mp_cur_span(r->result), keys, v, KEYS) < 0 ||
+	    mp_read_bytes(&v[CLUSTER_ID], &cluster) < 0 || cluster.len > 64 ||
+	    mp_read_u64(&v[ID], &g->member) < 0 ||
+	    mp_read_u64(&v[TERM], &g->term) < 0 ||
+	    mp_read_u64(&v[REV], &rev) < 0)
+		return;
+	g->leader = 0;
+	(void)field_opt_u64(v[LEADER], &g->leader);
+	if (g->leader != 0)
+		g->leaderless_ns = 0;
+	else if (g->leaderless_ns == 0)
+		g->leaderless_ns = process_now();
+	require_leader_probe(g);
+	(void)field_opt_u64(v[LEVEL], &g->level);
+	if (rev > g->revision)
+		g->revision = rev;
+	g->cluster = hash_to_id(cluster);
+	g->is_empty = rev == 0 && !g->has_revision;
+	g->is_polling = g->is_empty && write_first_revision(g);
+	if (!g->is_polling)
+		accept_clients(g);
+}
+
+void
+gateway_poll_raftd(struct gateway *g)
+{
+	uint8_t none = 0x90; /* an empty array */
+
+	if (g->self == NULL)
+		g->self = upstream_get(&g->process, NULL, "1");
+	if (g->self == NULL || g->is_polling)
+		return;
+	g->is_polling =
+	    client_call(g->self->client, "status", mp_span(&none, 1),
+		CLIENT_READ, GATEWAY_REQUEST_MS, on_raftd_status, g) == 0;
+}
+
+static void
+query_raftd(struct exchange *x, const char *method, uint32_t timeout_ms,
+    exchange_reply_cb *cb)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 0);
+	exchange_call(x, method, &b, CLIENT_READ, timeout_ms, cb);
+}
+
+/* ---- MemberList ---------------------------------------------------------- */
+
+/*
+ * Append an address as a URL.  Clients cannot connect to a wildcard address
+ * such as 0.0.0.0, so use the host of the member's peer address instead.
+ */
+static void
+put_url(struct exchange *x, struct mp_buf *b, uint32_t number,
+    struct mp_span address, struct mp_span peer)
+{
+	const char *scheme = x->gateway->process.tls != NULL ? "https" : "http";
+	char text[600], host[300];
+	const char *port;
+	size_t len;
+
+	if (address.len == 0 || address.len >= 256 || peer.len >= 256)
+		return;
+	(void)snprintf(host, sizeof(host), "%.*s", (int)address.len,
+	    (const char *)address.p);
+	if (host[0] == '/' || strncmp(host, "unix:", 5) == 0) {
+		(void)snprintf(text, sizeof(text), "unix://%s",
+		    host + (host[0] == '/' ? 0 : 5));
+		pb_put_text(b, number, text);
+		return;
+	}
+	port = strrchr(host, ':');
+	if (port != NULL &&
+	    (strncmp(host, "0.0.0.0:", 8) == 0 ||
+		strncmp(host, "[::]:", 5) == 0 || host[0] == ':')) {
+		for (len = peer.len; len > 0 && peer.p[len - 1] != ':'; len--)
+			;
+		if (len > 1 && peer.p[0] != '/' &&
+		    memcmp(peer.p, "unix", 4) != 0) {
+			(void)snprintf(text, sizeof(text), "%s://%.*s%s",
+			    scheme, (int)len - 1, (const char *)peer.p, port);
+			pb_put_text(b, number, text);
+			return;
+		}
+	}
+	(void)snprintf(text, sizeof(text), "%s://%s", scheme, host);
+	pb_put_text(b, number, text);
+}
+
+static int
+put_member(struct exchange *x, struct mp_buf *b, struct mp_cur *list)
+{
+	struct mp_span name, address, role, gateway = {NULL, 0};
+	struct mp_map m;
+	uint64_t id;
+	size_t begun;
+
+	if (mp_read_mapping(list, &m) < 0 || mp_get_u64(&m, "id", &id) < 0 ||
+	    mp_get_bytes(&m, "name", &name, SIZE_MAX) < 0 ||
+	    mp_get_bytes(&m, "address", &address, SIZE_MAX) < 0 ||
+	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0 ||
+	    mp_opt_bytes(&m, "gateway", &gateway, SIZE_MAX) < 0)
+		return -EPROTO;
+	begun = pb_begin(b, MEMBERS_MEMBERS);
+	pb_put_u64(b, MEMBER_ID, id);
+	pb_put_bytes(b, MEMBER_NAME, name);
+	put_url(x, b, MEMBER_PEERS, address, address);
+	put_url(x, b, MEMBER_CLIENTS, gateway, address);
+	pb_put_u64(b, MEMBER_LEARNER, mp_span_eq(role, "learner"));
+	pb_end(b, begun);
+	return 0;
+}
+
+static void
+on_members(struct exchange *x, const struct client_reply *r)
+{
+	struct mp_cur list = mp_cur_span(r->result);
+	struct mp_buf b;
+	uint32_t count;
+	int ret = mp_read_array(&list, &count);
+
+	rpc_begin(x, &b, 0);
+	for (; ret == 0 && count > 0; count--)
+		ret = put_member(x, &b, &list);
+	rpc_reply_or_fail(x, &b, ret);
+}
+
+void
+etcd_member_list(struct exchange *x, struct pb m)
+{
+	(void)m;
+	query_raftd(x, "members", rpc_timeout_ms(x), on_members);
+}
+
+/* ---- member changes ------------------------------------------------------ */
+
+#define NO_MEMBER "etcdserver: member not found"
+
+static void
+on_member_change(struct exchange *x, const struct client_reply *r)
+{
+	x->handles_errors = false;
+	if (r->status == WIRE_OK)
+		query_raftd(x, "members", rpc_timeout_ms(x), on_members);
+	else if (r->error->reason == WIRE_REASON_NO_MEMBER)
+		rpc_end(x, GRPC_NOT_FOUND, NO_MEMBER);
+	else if (r->error->reason == WIRE_REASON_VOTES)
+		rpc_end(x, GRPC_FAILED_PRECONDITION,
+		    "etcdserver: can only promote a learner member");
+	else if (r->error->reason == WIRE_REASON_BEHIND)
+		rpc_end(x, GRPC_FAILED_PRECONDITION,
+		    "etcdserver: can only promote a learner member which is in "
+		    "sync with leader");
+	else if (r->status == WIRE_CONDITION)
+		rpc_end(x, GRPC_FAILED_PRECONDITION, r->error->message);
+	else
+		rpc_fail(x, r->error);
+}
+
+static void
+change_member(struct exchange *x, struct pb m, const char *op)
+{
+	uint64_t id = pb_u64(m, MEMBER_REQUEST_ID);
+	struct mp_buf b;
+
+	/* etcd's IDs have 64 bits, but raftd refuses these as invalid. */
+	if (id == 0 || id > INT64_MAX) {
+		rpc_end(x, GRPC_NOT_FOUND, NO_MEMBER);
+		return;
+	}
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_str(&b, "op", op);
+	mp_put_kv_u64(&b, "id", id);
+	x->handles_errors = true;
+	exchange_call(x, "member.change", &b, CLIENT_ONCE, MAINTENANCE_MS,
+	    on_member_change);
+}
+
+void
+etcd_member_remove(struct exchange *x, struct pb m)
+{
+	change_member(x, m, "remove");
+}
+
+void
+etcd_member_promote(struct exchange *x, struct pb m)
+{
+	change_member(x, m, "promote");
+}
+
+/* ---- Status -------------------------------------------------------------- */
+
+/*
+ * Return the size of the store.  Older versions of raftd do not report this
+ * size; in that case, return the size of the newest snapshot.
+ */
+static uint64_t
+store_size(const struct mp_map *status)
+{
+	struct mp_map snapshots;
+	struct mp_cur c;
+	uint64_t size = 0;
+
+	if (mp_get_u64(status, "store_bytes", &size) < 0 &&
+	    mp_get(status, "snapshots", &c) == 0 &&
+	    mp_read_mapping(&c, &snapshots) == 0)
+		(void)mp_opt_u64(&snapshots, "bytes", &size);
+	return size;
+}
+
+static void
+on_status(struct exchange *x, const struct client_reply *r)
+{
+	struct mp_cur list;
+	uint64_t leader = 0, term, commit, applied, rev, size, quota = 0;
+	struct mp_map m;
+	struct mp_span role, problem;
+	uint32_t count;
+	struct mp_buf b;
+
+	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
+	    mp_get_u64(&m, "term", &term) < 0 ||
+	    mp_get_u64(&m, "commit", &commit) < 0 ||
+	    mp_get_u64(&m, "applied", &applied) < 0 ||
+	    mp_get_u64(&m, "rev", &rev) < 0 ||
+	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0) {
+		rpc_end_bad_reply(x);
+		return;
+	}
+	size = store_size(&m);
+	(void)mp_opt_u64(&m, "store_max", &quota);
+	rpc_begin(x, &b, rev);
+	pb_put_text(&b, STATUS_VERSION, CURL_API_ETCD_VERSION);
+	pb_put_u64(&b, STATUS_SIZE, size);
+	pb_put_u64(&b, STATUS_LEADER, leader);
+	pb_put_u64(&b, STATUS_INDEX, commit);
+	pb_put_u64(&b, STATUS_TERM, term);
+	pb_put_u64(&b, STATUS_APPLIED, applied);
+	if (reply_list(&m, "problems", &list, &count) == 0)
+		while (count-- > 0 && mp_read_bytes(&list, &problem) == 0)
+			pb_put_bytes(&b, STATUS_ERRORS, problem);
+	pb_put_u64(&b, STATUS_IN_USE, size);
+	pb_put_u64(&b, STATUS_LEARNER, mp_span_eq(role, "learner"));
+	pb_put_u64(&b, STATUS_QUOTA, quota);
+	rpc_reply(x, &b);
+}
+
+void
+etcd_status(struct exchange *x, struct pb m)
+{
+	(void)m;
+	query_raftd(x, "status", rpc_timeout_ms(x), on_status);
+}
+
+/* ---- maintenance --------------------------------------------------------- */
+
+static void
+on_hash(struct exchange *x, const struct client_reply *r)
+{
+	uint64_t rev, compacted;
+	struct mp_span digest;
+	struct mp_map m;
+	struct mp_buf b;
+
+	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "current_rev", &rev) < 0 ||
+	    mp_get_u64(&m, "compacted", &compacted) < 0 ||
+	    mp_get_bytes(&m, "digest", &digest, 64) < 0) {
+		rpc_end_bad_reply(x);
+		return;
+	}
+	rpc_begin(x, &b, rev);
+	pb_put_u64(&b, HASH_HASH, hash_to_id(digest) >> 32);
+	/* Only HashKV has this field.  etcd reports -1 before the first
+	 * compaction. */
+	if (rpc_of(x)->method->request == &etcd_hash_request)
+		pb_put_u64(&b, HASH_COMPACTED,
+		    compacted == 0 ? UINT64_MAX : compacted);
+	rpc_reply(x, &b);
+}
+
+/* Hash the keys of this server.  A negative revision is treated like 0. */
+void
+etcd_hash(struct exchange *x, struct pb m)
+{
+	uint64_t rev = pb_u64(m, HASH_REVISION);
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, (int64_t)rev < 0 ? 0 : rev);
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", "stale");
+	rpc_call(x, "keys.hash", &b, CLIENT_READ, on_hash);
+}
+
+static void
+send_header_only(struct exchange *x, const struct client_reply *r)
+{
+	(void)r;
+	rpc_reply_header(x, 0);
+}
+
+/* Free disk space: take a snapshot and truncate the log. */
+void
+etcd_defragment(struct exchange *x, struct pb m)
+{
+	(void)m;
+	query_raftd(x, "compact", MAINTENANCE_MS, send_header_only);
+}
+
+static void
+on_leader_move(struct exchange *x, const struct client_reply *r)
+{
+	if (r->status == WIRE_OK)
+		send_header_only(x, r);
+	else if (r->status == WIRE_CONDITION)
+		rpc_end(x, GRPC_FAILED_PRECONDITION,
+		    "etcdserver: bad leader transferee");
+	else
+		rpc_fail(x, r->error);
+}
+
+void
+etcd_move_leader(struct exchange *x, struct pb m)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, pb_u64(m, MOVE_TARGET));
+	mp_put_map(&b, 0);
+	x->handles_errors = true;
+	rpc_call(x, "transfer", &b, 0, on_leader_move);
+}

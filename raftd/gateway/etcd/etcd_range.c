@@ -1,0 +1,309 @@
+/*
+ * etcd_range.c - Range for etcd clients.
+ *
+ * The gateway reads as many pages as necessary, all at the same revision.
+ * raftd filters and sorts the keys if it can.  However, raftd refuses to scan a
+ * large range in one request, and returns only one page of a sorted result.  In
+ * these cases the gateway scans the range: it reads all keys, and filters and
+ * sorts them itself.
+ *
+ * A read uses these members of struct rpc:
+ *	id		offset in `answer` at which the RangeResponse begins
+ *	count		number of KeyValues in the RangeResponse
+ *	after		last key of the previous page; empty for the first page
+ *	revision	revision that is read; 0: not known yet
+ *	now		revision of the store when the first page was read
+ */
+#include <errno.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/gateway/etcd/etcd_kv.h"
+#include "raftd/gateway/grpc/map_fields.h"
+
+/* A page of raftd's method `list`. */
+struct page {
+	uint64_t count;	     /* records in this page */
+	uint64_t total;	     /* keys in the whole range */
+	struct mp_span last; /* key of the last record */
+	bool more;
+};
+
+int
+etcd_put_kvs(
+    struct mp_buf *b, uint32_t number, struct mp_cur list, struct mp_span *last)
+{
+	struct mp_span record = {NULL, 0};
+	struct mp_map m;
+	struct mp_cur c;
+	uint32_t count;
+
+	if (mp_read_array(&list, &count) < 0)
+		return -EPROTO;
+	for (uint32_t i = 0; i < count; i++)
+		if (mp_read_raw(&list, &record) < 0 ||
+		    rpc_put_record(b, number, record) < 0)
+			return -EPROTO;
+	c = mp_cur_span(record);
+	if (last != NULL && mp_read_mapping(&c, &m) == 0)
+		(void)mp_get_bytes(&m, "key", last, SIZE_MAX);
+	return (int)count;
+}
+
+static void query_page(struct exchange *, bool scans);
+
+/* Discard the pages that were read, and request the first page again. */
+static void
+restart_range(struct exchange *x, bool scans)
+{
+	struct rpc *r = rpc_of(x);
+
+	mp_buf_reset(&r->after);
+	r->answer.len = r->id;
+	r->count = 0;
+	if (r->past_txn == NULL)
+		r->revision = 0;
+	if (rpc_count_answer(x))
+		query_page(x, scans);
+}
+
+/*
+ * Return true if a compaction removed the revision between two pages, and the
+ * client accepts a newer revision.
+ */
+static bool
+is_interrupted(const struct rpc *r, enum wire_status status)
+{
+	return status == WIRE_COMPACTED && r->after.len > 0 &&
+	       r->past_txn == NULL &&
+	       (int64_t)pb_u64(r->request, RANGE_REVISION) <= 0;
+}
+
+static void
+handle_error(struct exchange *x, const struct client_reply *reply, bool scans)
+{
+	struct rpc *r = rpc_of(x);
+
+	if (reply->status == WIRE_TOO_LARGE && !scans)
+		restart_range(x, true);
+	else if (is_interrupted(r, reply->status) && ++r->tries < RANGE_TRIES)
+		restart_range(x, scans);
+	else if (r->past_txn != NULL)
+		etcd_txn_read_failed(x, reply->error);
+	else
+		rpc_fail(x, reply->error);
+}
+
+/*
+ * Append the records of a page to rpc.answer.  Return false if the call has
+ * ended.
+ */
+static bool
+read_page(struct exchange *x, const struct client_reply *reply, struct page *p)
+{
+	enum { RECORDS, REV, CURRENT, MORE, COUNT, TOTAL, KEYS };
+	static const struct mp_span keys[KEYS] = {
+	    [RECORDS] = FIELD_KEY("records"),
+	    [REV] = FIELD_KEY("rev"),
+	    [CURRENT] = FIELD_KEY("current_rev"),
+	    [MORE] = FIELD_KEY("more"),
+	    [COUNT] = FIELD_KEY("count"),
+	    [TOTAL] = FIELD_KEY("total")};
+	struct mp_cur v[KEYS];
+	struct rpc *r = rpc_of(x);
+	uint64_t now = 0;
+	int n;
+
+	p->last = mp_span(NULL, 0);
+	if (map_fields(mp_cur_span(reply->result), keys, v, KEYS) < 0 ||
+	    mp_read_u64(&v[REV], &r->revision) < 0 ||
+	    mp_read_bool(&v[MORE], &p->more) < 0 ||
+	    mp_read_u64(&v[COUNT], &p->total) < 0 ||
+	    field_opt_u64(v[TOTAL], &p->total) < 0 ||
+	    field_opt_u64(v[CURRENT], &now) < 0 ||
+	    (n = etcd_put_kvs(&r->answer, RANGED_KVS, v[RECORDS], &p->last)) <
+		0 ||
+	    (p->more && n == 0)) {
+		rpc_end_bad_reply(x);
+		return false;
+	}
+	p->count = (uint64_t)n;
+	/* The header must contain the revision of the first page, because
+	 * clients start a watch after this revision.  A later page can report a
+	 * newer revision. */
+	if (r->after.len == 0)
+		r->now = now != 0 ? now : r->revision;
+	return rpc_count_answer(x);
+}
+
+static void
+continue_range(struct exchange *x, const struct page *p, bool scans)
+{
+	struct rpc *r = rpc_of(x);
+
+	mp_buf_reset(&r->after);
+	mp_put_raw(&r->after, p->last.p, p->last.len);
+	r->answer.failed |= r->after.failed;
+	if (rpc_count_answer(x))
+		query_page(x, scans);
+}
+
+static void
+end_range(struct exchange *x, uint64_t total, bool more)
+{
+	struct rpc *r = rpc_of(x);
+	struct mp_buf b;
+
+	/* The caller of etcd_get_all() expects nothing but KeyValues. */
+	if (r->on_all_keys == NULL || r->past_txn != NULL) {
+		pb_put_u64(&r->answer, RANGED_MORE, more);
+		pb_put_u64(&r->answer, RANGED_COUNT, total);
+	}
+	if (!rpc_count_answer(x))
+		return;
+	if (r->on_all_keys != NULL) {
+		r->on_all_keys(x, r->revision);
+		return;
+	}
+	rpc_begin(x, &b, r->now);
+	rpc_reply_answer(x, &b);
+}
+
+/* Handle a page that raftd has filtered and sorted. */
+static void
+on_page(struct exchange *x, const struct client_reply *reply)
+{
+	struct pb_field f[RANGE_FIELDS];
+	struct rpc *r = rpc_of(x);
+	struct page p;
+
+	if (reply->status != WIRE_OK) {
+		handle_error(x, reply, false);
+		return;
+	}
+	if (!read_page(x, reply, &p))
+		return;
+	etcd_range_fields(r->request, f);
+	r->count += p.count;
+	if (!p.more || r->count == f[RANGE_LIMIT].n)
+		end_range(x, p.total, p.more);
+	else if (f[RANGE_TARGET].n != SORT_KEY)
+		restart_range(x, true);
+	else
+		continue_range(x, &p, false);
+}
+
+/* Handle a page that the gateway must filter and sort. */
+static void
+on_scanned_page(struct exchange *x, const struct client_reply *reply)
+{
+	struct pb_field f[RANGE_FIELDS];
+	struct rpc *r = rpc_of(x);
+	size_t at = r->answer.len;
+	uint64_t limit;
+	struct page p;
+	bool is_full;
+
+	if (reply->status != WIRE_OK) {
+		handle_error(x, reply, true);
+		return;
+	}
+	if (!read_page(x, reply, &p))
+		return;
+	etcd_range_fields(r->request, f);
+	limit = f[RANGE_LIMIT].n;
+	r->count += etcd_filter_kvs(&r->answer, at, f);
+	is_full = limit != 0 && r->count > limit;
+	if (!p.more || (is_full && f[RANGE_TARGET].n == SORT_KEY)) {
+		etcd_sort_kvs(&r->answer, r->id, f, r->count,
+		    is_full ? limit : r->count, f[RANGE_KEYS_ONLY].n != 0);
+		end_range(x, p.total, is_full);
+		return;
+	}
+	/* Discard keys that cannot be in the result, to save memory.  Keep one
+	 * key more than the limit, so that is_full stays true. */
+	if (is_full && r->count / 2 > limit) {
+		etcd_sort_kvs(&r->answer, r->id, f, r->count, limit + 1, false);
+		r->count = limit + 1;
+	}
+	continue_range(x, &p, true);
+}
+
+static void
+query_page(struct exchange *x, bool scans)
+{
+	struct rpc *r = rpc_of(x);
+	bool is_continued = r->after.len > 0, is_stale;
+	struct pb_field f[RANGE_FIELDS];
+	struct mp_buf b;
+	uint64_t rev;
+
+	etcd_range_fields(r->request, f);
+	if (scans) {
+		if (f[RANGE_TARGET].n == SORT_VALUE)
+			f[RANGE_KEYS_ONLY].n = 0;
+		f[RANGE_LIMIT].n = 0;
+		etcd_range_unsort(f);
+	} else if (f[RANGE_LIMIT].n != 0)
+		f[RANGE_LIMIT].n -= r->count;
+	rev = r->revision != 0 ? r->revision : f[RANGE_REVISION].n;
+	/* Never use a stale read in a transaction, because the client can
+	 * request a revision that this server has not applied yet. */
+	is_stale = f[RANGE_SERIALIZABLE].n != 0 && r->past_txn == NULL;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, "", 0);
+	etcd_pack_range(&b, f, (rev != 0) + is_continued + is_stale);
+	if (rev != 0)
+		mp_put_kv_u64(&b, "rev", rev);
+	if (is_continued)
+		mp_put_kv_bin(&b, "after", r->after.data, r->after.len);
+	if (is_stale)
+		mp_put_kv_str(&b, "read", "stale");
+	x->handles_errors = true;
+	rpc_call(x, "list", &b, CLIENT_READ, scans ? on_scanned_page : on_page);
+}
+
+static bool
+check_key(struct exchange *x, struct mp_span key)
+{
+	if (key.len == 0)
+		rpc_end(x, GRPC_INVALID_ARGUMENT,
+		    "etcdserver: key is not provided");
+	else if (key.len > WIRE_KEY_LEN_MAX)
+		rpc_end(x, GRPC_INVALID_ARGUMENT,
+		    "etcdserver: request is too large");
+	else
+		return true;
+	return false;
+}
+
+void
+etcd_range(struct exchange *x, struct pb m)
+{
+	if (check_key(x, pb_bytes(m, RANGE_KEY)))
+		query_page(x, false);
+}
+
+void
+etcd_read_range(struct exchange *x, struct pb request, uint64_t revision,
+    void (*done)(struct exchange *, uint64_t rev))
+{
+	struct rpc *r = rpc_of(x);
+
+	r->request = request;
+	r->revision = revision;
+	r->on_all_keys = done;
+	r->id = r->answer.len;
+	if (check_key(x, pb_bytes(request, RANGE_KEY)))
+		restart_range(x, false);
+}
+
+void
+etcd_get_all(struct exchange *x, void (*done)(struct exchange *, uint64_t rev))
+{
+	/* a RangeRequest from "\0" to "\0", which means all keys */
+	static const uint8_t all[] = {
+	    RANGE_KEY << 3 | 2, 1, 0, RANGE_END << 3 | 2, 1, 0};
+
+	etcd_read_range(x, pb_of(mp_span(all, sizeof(all))), 0, done);
+}

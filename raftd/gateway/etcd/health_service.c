@@ -1,0 +1,137 @@
+/*
+ * health_service.c - check that raftd serves requests.
+ */
+#include "raftd/gateway/etcd/health_service.h"
+
+#include <event2/event.h>
+#include <stdlib.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/etcd_methods.h"
+
+#define HEALTH_MS 2000
+#define POLL_S 2 /* interval of checks for clients that watch the status */
+
+enum { SERVING = 1, NOT_SERVING, SERVICE_UNKNOWN };
+
+struct health_watcher {
+	struct event *retry;
+	uint64_t sent_status; /* last status that the client received */
+};
+
+void
+health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "health");
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", read);
+	x->handles_errors = true;
+	exchange_call(x, "get", &b, CLIENT_READ, HEALTH_MS, cb);
+}
+
+/*
+ * Return true if the reply shows that raftd is serving requests.  WIRE_DENIED
+ * counts as healthy, because raftd works and the client merely lacks permission
+ * to read the key.
+ */
+bool
+health_is_served(const struct client_reply *r)
+{
+	return r->status == WIRE_OK || r->status == WIRE_DENIED;
+}
+
+static void
+put_status(struct mp_buf *b, uint64_t status)
+{
+	mp_buf_init(b);
+	pb_put_u64(b, HEALTH_STATUS, status);
+}
+
+static void
+on_health_check(struct exchange *x, const struct client_reply *r)
+{
+	struct mp_buf b;
+
+	put_status(&b, health_is_served(r) ? SERVING : NOT_SERVING);
+	rpc_reply(x, &b);
+}
+
+/*
+ * Report the health of the whole server.  Like etcd, refuse requests that name
+ * a specific service.
+ */
+void
+health_check(struct exchange *x, struct pb m)
+{
+	if (pb_bytes(m, HEALTH_SERVICE).len > 0)
+		rpc_end(x, GRPC_NOT_FOUND, "unknown service");
+	else
+		health_query(x, "linearizable", on_health_check);
+}
+
+static void
+on_health_poll(struct exchange *x, const struct client_reply *r)
+{
+	const struct timeval later = {POLL_S, 0};
+	uint64_t status = health_is_served(r) ? SERVING : NOT_SERVING;
+	struct health_watcher *w = rpc_of(x)->stream;
+	struct mp_buf b;
+
+	if (status != w->sent_status) {
+		put_status(&b, status);
+		rpc_send(x, &b);
+	}
+	w->sent_status = status;
+	(void)event_add(w->retry, &later);
+}
+
+static void
+health_poll_cb(evutil_socket_t fd, short what, void *arg)
+{
+	(void)fd;
+	(void)what;
+	health_query(arg, "linearizable", on_health_poll);
+}
+
+void
+health_watch(struct exchange *x, struct pb m)
+{
+	struct health_watcher *w;
+	struct mp_buf b;
+
+	if (rpc_of(x)->stream != NULL)
+		return; /* ignore further requests */
+	w = calloc(1, sizeof(*w));
+	if (w != NULL)
+		w->retry =
+		    evtimer_new(x->gateway->process.base, health_poll_cb, x);
+	if (w == NULL || w->retry == NULL) {
+		free(w);
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+		return;
+	}
+	rpc_of(x)->stream = w;
+	if (pb_bytes(m, HEALTH_SERVICE).len == 0) {
+		health_query(x, "linearizable", on_health_poll);
+		return;
+	}
+	put_status(&b, SERVICE_UNKNOWN);
+	rpc_send(x, &b);
+}
+
+void
+health_close(struct exchange *x)
+{
+	struct health_watcher *w = rpc_of(x)->stream;
+
+	if (w == NULL)
+		return;
+	rpc_of(x)->stream = NULL;
+	event_free(w->retry);
+	free(w);
+}

@@ -1,0 +1,20 @@
+/*
+ * call_times.c - latency histograms of calls, for the page /metrics.
+ */
+#include "raftd/gateway/grpc/call_times.h"
+
+#define MS_NS 1000000ull
+
+const uint32_t calls_bound_ms[CALLS_BOUNDS] = {
+    5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000};
+
+void
+calls_add_time(struct calls_time *t, uint64_t ns)
+{
+	size_t i = 0;
+
+	while (i < CALLS_BOUNDS && ns > calls_bound_ms[i] * MS_NS)
+		i++;
+	t->bucket[i]++;
+	t->sum_ns += ns;
+}

@@ -1,0 +1,864 @@
+/*
+ * etcd_methods.c - the methods of etcd, over gRPC or as JSON.
+ */
+#include "raftd/gateway/grpc/etcd_methods.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/etcd/etcd_auth.h"
+#include "raftd/gateway/etcd/etcd_permissions.h"
+#include "raftd/gateway/etcd/health_service.h"
+#include "raftd/gateway/etcd/lock_queue.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/map_fields.h"
+#include "raftd/gateway/grpc/pbjson.h"
+#include "raftd/gateway_common/reply.h"
+
+/* size of the prefix of a gRPC message: a flag and a length */
+#define PREFIX_LEN 5
+/* Timeout for calls.  etcd has the same timeout, and clients rely on it. */
+#define CALL_MS 7000
+/*
+ * Timeout for calls if the server has had no leader for longer than CALL_MS.
+ * It is short, so that clients try another server soon.
+ */
+#define CALL_LEADERLESS_MS 500
+/*
+ * Error message that makes etcd's Go client retry a request on another server,
+ * even a write.  None of etcd's own error messages makes the client retry a
+ * write.
+ *
+ * The client picks its servers round-robin.  The API server of Kubernetes, for
+ * example, makes three calls for each action.  If there are three servers,
+ * every write could go to the same one.  Without a retry, all writes would then
+ * fail while that server has no leader.
+ */
+#define TRY_OTHER_SERVER "there is no connection available"
+
+#define KV "/etcdserverpb.KV/"
+#define LEASE "/etcdserverpb.Lease/"
+#define CLUSTER "/etcdserverpb.Cluster/"
+#define MAINTENANCE "/etcdserverpb.Maintenance/"
+#define AUTH "/etcdserverpb.Auth/"
+#define LOCK "/v3lockpb.Lock/"
+#define ELECTION "/v3electionpb.Election/"
+#define HEALTH "/grpc.health.v1.Health/"
+
+static const struct rpc_method methods[] = {
+    {KV "Range", {"/kv/range"}, &etcd_range_request, &etcd_range_response,
+	.call = etcd_range},
+    {KV "Put", {"/kv/put"}, &etcd_put_request, &etcd_put_response,
+	.call = etcd_put},
+    {KV "DeleteRange", {"/kv/deleterange"}, &etcd_delete_request,
+	&etcd_delete_response, .call = etcd_delete},
+    {KV "Txn", {"/kv/txn"}, &etcd_txn_request, &etcd_txn_response,
+	.call = etcd_txn},
+    {KV "Compact", {"/kv/compaction"}, &etcd_compact_request, &etcd_header_only,
+	.call = etcd_compact},
+    {LEASE "LeaseGrant", {"/lease/grant"}, &etcd_grant_request,
+	&etcd_grant_response, .call = etcd_lease_grant},
+    {LEASE "LeaseRevoke", {"/lease/revoke", "/kv/lease/revoke"},
+	&etcd_lease_request, &etcd_header_only, .call = etcd_lease_revoke},
+    {LEASE "LeaseKeepAlive", {"/lease/keepalive"}, &etcd_lease_request,
+	&etcd_keepalive_response, .call = etcd_lease_keep_alive,
+	.resume = etcd_lease_keep_alive_resume,
+	.close = etcd_lease_keep_alive_close, .is_stream = true,
+	.takes_many = true},
+    {LEASE "LeaseTimeToLive", {"/lease/timetolive", "/kv/lease/timetolive"},
+	&etcd_ttl_request, &etcd_ttl_response, .call = etcd_lease_time_to_live},
+    {LEASE "LeaseLeases", {"/lease/leases", "/kv/lease/leases"}, &etcd_empty,
+	&etcd_leases_response, .call = etcd_lease_list},
+    {"/etcdserverpb.Watch/Watch", {"/watch"}, &etcd_watch_request,
+	&etcd_watch_response, .call = etcd_watch, .resume = etcd_watch_resume,
+	.close = etcd_watch_close, .is_stream = true, .outlives_input = true,
+	.takes_many = true},
+    {CLUSTER "MemberList", {"/cluster/member/list"}, &etcd_members_request,
+	&etcd_members_response, .call = etcd_member_list},
+    {CLUSTER "MemberRemove", {"/cluster/member/remove"}, &etcd_member_request,
+	&etcd_members_response, .call = etcd_member_remove},
+    {CLUSTER "MemberPromote", {"/cluster/member/promote"}, &etcd_member_request,
+	&etcd_members_response, .call = etcd_member_promote},
+    {MAINTENANCE "Status", {"/maintenance/status"}, &etcd_empty,
+	&etcd_status_response, .call = etcd_status},
+    {MAINTENANCE "Alarm", {"/maintenance/alarm"}, &etcd_alarm_request,
+	&etcd_alarm_response, .call = etcd_alarm},
+    {MAINTENANCE "Hash", {"/maintenance/hash"}, &etcd_empty,
+	&etcd_hash_response, .call = etcd_hash},
+    {MAINTENANCE "HashKV", {"/maintenance/hashkv"}, &etcd_hash_request,
+	&etcd_hash_response, .call = etcd_hash},
+    {MAINTENANCE "Defragment", {"/maintenance/defragment"}, &etcd_empty,
+	&etcd_header_only, .call = etcd_defragment},
+    {MAINTENANCE "MoveLeader", {"/maintenance/transfer-leadership"},
+	&etcd_move_request, &etcd_header_only, .call = etcd_move_leader},
+    {MAINTENANCE "Snapshot", {"/maintenance/snapshot"}, &etcd_empty,
+	&etcd_snapshot_response, .call = etcd_snapshot,
+	.resume = etcd_snapshot_resume, .close = etcd_snapshot_close,
+	.is_stream = true, .outlives_input = true},
+    {AUTH "Authenticate", {"/auth/authenticate"}, &etcd_authenticate_request,
+	&etcd_token_response, .call = etcd_authenticate},
+    {AUTH "AuthEnable", {"/auth/enable"}, &etcd_empty, &etcd_header_only,
+	.call = etcd_auth_enable},
+    {AUTH "AuthDisable", {"/auth/disable"}, &etcd_empty, &etcd_header_only,
+	.call = etcd_auth_disable},
+    {AUTH "AuthStatus", {"/auth/status"}, &etcd_empty,
+	&etcd_auth_status_response, .call = etcd_auth_status},
+    {AUTH "UserAdd", {"/auth/user/add"}, &etcd_user_add_request,
+	&etcd_header_only, .call = etcd_user_add},
+    {AUTH "UserGet", {"/auth/user/get"}, &etcd_name_request,
+	&etcd_roles_response, .call = etcd_user_get},
+    {AUTH "UserList", {"/auth/user/list"}, &etcd_empty, &etcd_users_response,
+	.call = etcd_user_list},
+    {AUTH "UserDelete", {"/auth/user/delete"}, &etcd_name_request,
+	&etcd_header_only, .call = etcd_user_delete},
+    {AUTH "UserChangePassword", {"/auth/user/changepw"}, &etcd_password_request,
+	&etcd_header_only, .call = etcd_user_change_password},
+    {AUTH "UserGrantRole", {"/auth/user/grant"}, &etcd_user_grant_request,
+	&etcd_header_only, .call = etcd_user_grant_role},
+    {AUTH "UserRevokeRole", {"/auth/user/revoke"}, &etcd_user_revoke_request,
+	&etcd_header_only, .call = etcd_user_revoke_role},
+    {AUTH "RoleAdd", {"/auth/role/add"}, &etcd_name_request, &etcd_header_only,
+	.call = etcd_role_add},
+    {AUTH "RoleGet", {"/auth/role/get"}, &etcd_role_request,
+	&etcd_permissions_response, .call = etcd_role_get},
+    {AUTH "RoleList", {"/auth/role/list"}, &etcd_empty, &etcd_roles_response,
+	.call = etcd_role_list},
+    {AUTH "RoleDelete", {"/auth/role/delete"}, &etcd_role_request,
+	&etcd_header_only, .call = etcd_role_delete},
+    {AUTH "RoleGrantPermission", {"/auth/role/grant"}, &etcd_role_grant_request,
+	&etcd_header_only, .call = etcd_role_grant_permission},
+    {AUTH "RoleRevokePermission", {"/auth/role/revoke"},
+	&etcd_role_revoke_request, &etcd_header_only,
+	.call = etcd_role_revoke_permission},
+    {LOCK "Lock", {"/lock/lock"}, &etcd_lock_request, &etcd_lock_response,
+	.call = etcd_lock, .close = lock_queue_close, .is_indirect = true},
+    {LOCK "Unlock", {"/lock/unlock"}, &etcd_unlock_request, &etcd_header_only,
+	.call = etcd_unlock, .is_indirect = true},
+    {ELECTION "Campaign", {"/election/campaign"}, &etcd_campaign_request,
+	&etcd_campaign_response, .call = etcd_campaign,
+	.close = lock_queue_close, .is_indirect = true},
+    {ELECTION "Proclaim", {"/election/proclaim"}, &etcd_proclaim_request,
+	&etcd_header_only, .call = etcd_proclaim, .is_indirect = true},
+    {ELECTION "Leader", {"/election/leader"}, &etcd_leader_request,
+	&etcd_leader_response, .call = etcd_leader, .is_indirect = true},
+    {ELECTION "Observe", {"/election/observe"}, &etcd_leader_request,
+	&etcd_leader_response, .call = etcd_observe,
+	.resume = etcd_watch_resume, .close = etcd_observe_close,
+	.is_stream = true, .outlives_input = true, .is_indirect = true},
+    {ELECTION "Resign", {"/election/resign"}, &etcd_resign_request,
+	&etcd_header_only, .call = etcd_resign, .is_indirect = true},
+    {HEALTH "Check", {NULL}, &etcd_health_request, &etcd_health_response,
+	.call = health_check},
+    {HEALTH "Watch", {NULL}, &etcd_health_request, &etcd_health_response,
+	.call = health_watch, .close = health_close, .is_stream = true,
+	.outlives_input = true},
+};
+
+#define METHODS (sizeof(methods) / sizeof(methods[0]))
+static_assert(METHODS <= CALLS_METHODS_MAX, "too many methods");
+static_assert(
+    sizeof(struct rpc) <= EXCHANGE_STATE_MAX, "struct rpc is too large");
+
+const struct rpc_method *
+rpc_method_at(size_t i)
+{
+	return i < METHODS ? &methods[i] : NULL;
+}
+
+/*
+ * Count a completed call.  Do not count a request that was refused before the
+ * method lookup.
+ */
+static void
+count_call(const struct exchange *x, enum grpc_code code)
+{
+	struct calls *calls = &x->gateway->calls;
+	size_t i;
+
+	if (x->state == NULL)
+		return;
+	i = (size_t)(rpc_of(x)->method - methods);
+	calls->ended[i][code]++;
+	if (!methods[i].is_stream)
+		calls_add_time(&calls->took[i], process_now() - x->began_ns);
+}
+
+/* ---- output -------------------------------------------------------------- */
+
+/* Set grpc-message.  Replace characters that are not printable ASCII by %XX. */
+static void
+set_grpc_message(struct exchange *x, const char *message)
+{
+	size_t n = 0;
+
+	for (; *message != '\0' && n + 4 < sizeof(x->grpc_message); message++)
+		if (*message >= ' ' && *message < 0x7f && *message != '%')
+			x->grpc_message[n++] = *message;
+		else
+			n += (size_t)snprintf(x->grpc_message + n, 4, "%%%02X",
+			    (unsigned char)*message);
+	x->grpc_message[n] = '\0';
+}
+
+/*
+ * Return the HTTP status of a JSON response, with the same mapping as etcd's
+ * gateway.
+ */
+static int
+http_status(enum grpc_code code)
+{
+	switch (code) {
+	case GRPC_OK:
+		return 200;
+	case GRPC_INVALID_ARGUMENT:
+	case GRPC_OUT_OF_RANGE:
+		return 400;
+	case GRPC_FAILED_PRECONDITION:
+		return 412;
+	case GRPC_NOT_FOUND:
+		return 404;
+	case GRPC_UNAUTHENTICATED:
+		return 401;
+	case GRPC_PERMISSION_DENIED:
+		return 403;
+	case GRPC_RESOURCE_EXHAUSTED:
+		return 429;
+	case GRPC_UNIMPLEMENTED:
+		return 501;
+	case GRPC_UNAVAILABLE:
+		return 503;
+	case GRPC_CANCELED:
+	case GRPC_UNKNOWN:
+	case GRPC_INTERNAL:
+		break;
+	}
+	return 500;
+}
+
+static const struct pb_schema json_error = {
+    (const struct pb_rule[]){{.name = "error", .number = 1, .type = PB_TEXT},
+	{.name = "message", .number = 2, .type = PB_TEXT},
+	{.name = "code", .number = 3, .type = PB_UINT32}, {.name = NULL}}};
+
+static void
+end_json(struct exchange *x, enum grpc_code code, const char *message)
+{
+	struct mp_buf b, text;
+
+	if (code == GRPC_OK) {
+		exchange_end(x);
+		return;
+	}
+	if (!x->is_started)
+		exchange_set_status(x, http_status(code), "application/json");
+	mp_buf_init(&b);
+	mp_buf_init(&text);
+	pb_put_text(&b, 1, message);
+	pb_put_text(&b, 2, message);
+	pb_put_u64(&b, 3, (uint64_t)code);
+	pbjson_write(pb_of(mp_span(b.data, b.len)), &json_error, &text);
+	exchange_put(x, text.data, text.len);
+	exchange_put(x, "\n", 1);
+	mp_buf_release(&text);
+	mp_buf_release(&b);
+	exchange_end_with_error(x);
+}
+
+static bool
+is_json(const struct exchange *x)
+{
+	return !x->is_grpc;
+}
+
+void
+rpc_end(struct exchange *x, enum grpc_code code, const char *message)
+{
+	if (x->conn == NULL || x->out_ended)
+		return;
+	count_call(x, code);
+	if (is_json(x)) {
+		end_json(x, code, message);
+		return;
+	}
+	if (!x->is_started)
+		exchange_set_status(x, 200, "application/grpc");
+	x->has_trailers = true;
+	x->grpc_status = (int)code;
+	set_grpc_message(x, message);
+	exchange_end(x);
+}
+
+static void
+put_json(struct exchange *x, const struct mp_buf *b)
+{
+	const struct rpc_method *m = rpc_of(x)->method;
+	struct mp_buf text;
+
+	mp_buf_init(&text);
+	pbjson_write(pb_of(mp_span(b->data, b->len)), m->response, &text);
+	if (m->is_stream)
+		exchange_put(x, "{\"result\":", 10);
+	exchange_put(x, text.data, text.len);
+	exchange_put(x, "}\n", m->is_stream ? 2 : 0);
+	mp_buf_release(&text);
+}
+
+void
+rpc_send(struct exchange *x, struct mp_buf *b)
+{
+	uint8_t prefix[PREFIX_LEN] = {0};
+	uint32_t len = htonl((uint32_t)b->len);
+
+	if (x->conn == NULL || x->out_ended) {
+		mp_buf_release(b);
+		return;
+	}
+	if (b->failed || b->len > UINT32_MAX ||
+	    x->gateway->process.output_bytes + b->len > PROCESS_OUTPUT_MAX) {
+		mp_buf_release(b);
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
+		    "etcdserver: too many requests");
+		return;
+	}
+	x->gateway->calls.out_bytes += b->len;
+	if (x->status == 0) {
+		exchange_set_status(x, 200,
+		    is_json(x) ? "application/json" : "application/grpc");
+		if (is_json(x) && rpc_of(x)->method->is_stream)
+			exchange_disable_buffering(x);
+	}
+	if (is_json(x)) {
+		put_json(x, b);
+		mp_buf_release(b);
+	} else {
+		memcpy(prefix + 1, &len, sizeof(len));
+		exchange_put_buf(x, prefix, sizeof(prefix), b);
+	}
+	if (rpc_of(x)->method->is_stream)
+		exchange_flush(x);
+}
+
+void
+rpc_reply_header(struct exchange *x, uint64_t revision)
+{
+	struct mp_buf b;
+
+	rpc_begin(x, &b, revision);
+	rpc_reply(x, &b);
+}
+
+void
+rpc_reply_or_fail(struct exchange *x, struct mp_buf *b, int ret)
+{
+	if (ret == 0) {
+		rpc_reply(x, b);
+		return;
+	}
+	mp_buf_release(b);
+	rpc_end_bad_reply(x);
+}
+
+bool
+rpc_count_answer(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	x->gateway->process.output_bytes += r->answer.len - r->answer_counted;
+	r->answer_counted = r->answer.len;
+	if (!r->answer.failed &&
+	    x->gateway->process.output_bytes <= PROCESS_OUTPUT_MAX)
+		return true;
+	rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+	return false;
+}
+
+void
+rpc_reply(struct exchange *x, struct mp_buf *b)
+{
+	rpc_send(x, b);
+	rpc_end(x, GRPC_OK, "");
+}
+
+void
+rpc_reply_answer(struct exchange *x, struct mp_buf *b)
+{
+	struct rpc *r = rpc_of(x);
+
+	mp_put_raw(b, r->answer.data, r->answer.len);
+	b->failed |= r->answer.failed;
+	/* Subtract `answer` from output_bytes, because rpc_reply() adds the
+	 * same bytes again. */
+	x->gateway->process.output_bytes -= r->answer_counted;
+	r->answer_counted = 0;
+	mp_buf_release(&r->answer);
+	mp_buf_init(&r->answer);
+	rpc_reply(x, b);
+}
+
+void
+rpc_reply_revision(struct exchange *x, const struct client_reply *r)
+{
+	struct mp_map m;
+	uint64_t rev;
+
+	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0)
+		rpc_end_bad_reply(x);
+	else
+		rpc_reply_header(x, rev);
+}
+
+void
+rpc_begin(struct exchange *x, struct mp_buf *b, uint64_t revision)
+{
+	struct gateway *g = x->gateway;
+	size_t begun;
+
+	/* If this check ends the call, rpc_send() discards the message. */
+	(void)auth_may_send(x, revision);
+	/* If the response has no revision, use the latest known revision. */
+	if (revision > g->revision)
+		g->revision = revision;
+	if (revision == 0)
+		revision = g->revision;
+	mp_buf_init(b);
+	begun = pb_begin(b, ANSWER_HEADER);
+	pb_put_u64(b, HEADER_CLUSTER, g->cluster);
+	pb_put_u64(b, HEADER_MEMBER, g->member);
+	pb_put_u64(b, HEADER_REVISION, revision);
+	pb_put_u64(b, HEADER_TERM, g->term);
+	pb_end(b, begun);
+}
+
+int
+rpc_put_record(struct mp_buf *b, uint32_t number, struct mp_span record)
+{
+	enum {
+		AT_KEY,
+		AT_VALUE,
+		AT_CREATE,
+		AT_MOD,
+		AT_VERSION,
+		AT_LEASE,
+		KEYS
+	};
+	static const struct mp_span keys[KEYS] = {[AT_KEY] = FIELD_KEY("key"),
+	    [AT_VALUE] = FIELD_KEY("value"),
+	    [AT_CREATE] = FIELD_KEY("create_rev"),
+	    [AT_MOD] = FIELD_KEY("mod_rev"),
+	    [AT_VERSION] = FIELD_KEY("version"),
+	    [AT_LEASE] = FIELD_KEY("lease")};
+	struct mp_cur c = mp_cur_span(record), v[KEYS];
+	struct mp_span key, value = {NULL, 0};
+	uint64_t create, mod, version, lease = 0;
+	size_t begun;
+
+	if (mp_peek(&c) == MP_NIL)
+		return 0;
+	if (map_fields(c, keys, v, KEYS) < 0 ||
+	    mp_read_bytes(&v[AT_KEY], &key) < 0 ||
+	    field_opt_bytes(v[AT_VALUE], &value) < 0 ||
+	    mp_read_u64(&v[AT_CREATE], &create) < 0 ||
+	    mp_read_u64(&v[AT_MOD], &mod) < 0 ||
+	    mp_read_u64(&v[AT_VERSION], &version) < 0 ||
+	    field_opt_u64(v[AT_LEASE], &lease) < 0)
+		return -EPROTO;
+	begun = pb_begin(b, number);
+	pb_put_bytes(b, KV_KEY, key);
+	pb_put_u64(b, KV_CREATE, create);
+	pb_put_u64(b, KV_MOD, mod);
+	pb_put_u64(b, KV_VERSION, version);
+	pb_put_bytes(b, KV_VALUE, value);
+	pb_put_u64(b, KV_LEASE, lease);
+	pb_end(b, begun);
+	return 0;
+}
+
+/* ---- errors -------------------------------------------------------------- */
+
+static bool
+has_prefix(const char *text, const char *with)
+{
+	return strncmp(text, with, strlen(with)) == 0;
+}
+
+static bool
+is_future(const struct wire_error *e, const char **message)
+{
+	if (!has_prefix(e->message, "revision "))
+		return false;
+	*message = "etcdserver: mvcc: required revision is a future revision";
+	return true;
+}
+
+/*
+ * Convert a raftd error to a gRPC code and a message.  Some raftd errors can be
+ * recognized only by their text.
+ *
+ * NOTE: clients compare *message with etcd's messages, so the wording must
+ * match exactly.
+ */
+enum grpc_code
+rpc_convert_error(const struct wire_error *e, const char **message)
+{
+	*message = e->message;
+	switch (e->status) {
+	case WIRE_COMPACTED:
+		*message = "etcdserver: mvcc: required revision has been "
+			   "compacted";
+		return GRPC_OUT_OF_RANGE;
+	case WIRE_USAGE:
+		if (is_future(e, message))
+			return GRPC_OUT_OF_RANGE;
+		if (has_prefix(e->message, "a key is written twice"))
+			*message = "etcdserver: duplicate key given in txn "
+				   "request";
+		return GRPC_INVALID_ARGUMENT;
+	case WIRE_DATA:
+		return GRPC_INVALID_ARGUMENT;
+	case WIRE_TOO_LARGE:
+		*message = strstr(e->message, " operations ") != NULL
+			       ? "etcdserver: too many operations in txn "
+				 "request"
+			       : "etcdserver: request is too large";
+		return GRPC_INVALID_ARGUMENT;
+	case WIRE_ABSENT:
+		*message = "etcdserver: requested lease not found";
+		return GRPC_NOT_FOUND;
+	case WIRE_CONDITION:
+		*message = "etcdserver: key not found";
+		return GRPC_INVALID_ARGUMENT;
+	case WIRE_BUSY:
+		if (is_future(e, message))
+			return GRPC_OUT_OF_RANGE;
+		if (!has_prefix(e->message, "the request needs feature level"))
+			*message = "etcdserver: too many requests";
+		return GRPC_RESOURCE_EXHAUSTED;
+	case WIRE_NOSPACE:
+		*message = "etcdserver: mvcc: database space exceeded";
+		return GRPC_RESOURCE_EXHAUSTED;
+	case WIRE_DENIED:
+		*message = "etcdserver: permission denied";
+		return GRPC_PERMISSION_DENIED;
+	case WIRE_METHOD:
+		return GRPC_UNIMPLEMENTED;
+	case WIRE_NO_LEADER:
+	case WIRE_NO_QUORUM:
+	case WIRE_UNREACHABLE:
+	case WIRE_NOT_APPLIED:
+		*message = "etcdserver: no leader";
+		return GRPC_UNAVAILABLE;
+	case WIRE_STOPPING:
+		*message = "etcdserver: server stopped";
+		return GRPC_UNAVAILABLE;
+	case WIRE_UNKNOWN:
+	case WIRE_SESSION:
+	case WIRE_TIMEOUT:
+		*message = "etcdserver: request timed out";
+		return GRPC_UNAVAILABLE;
+	case WIRE_OK:
+	case WIRE_BUG:
+	case WIRE_PROTOCOL_ERROR:
+	case WIRE_STATUS_COUNT:
+		break;
+	}
+	return GRPC_INTERNAL;
+}
+
+bool
+rpc_is_final(enum wire_status status)
+{
+	return status == WIRE_DENIED || status == WIRE_USAGE ||
+	       status == WIRE_TOO_LARGE;
+}
+
+/* Return true if the server has had no leader for longer than CALL_MS. */
+static bool
+is_leaderless(const struct gateway *g)
+{
+	return g->leaderless_ns != 0 &&
+	       process_now() - g->leaderless_ns > CALL_MS * UINT64_C(1000000);
+}
+
+void
+rpc_fail(struct exchange *x, const struct wire_error *e)
+{
+	const struct rpc *r = rpc_of(x);
+	const char *message;
+	enum grpc_code code = rpc_convert_error(e, &message);
+
+	if (r != NULL && r->method->is_indirect)
+		code = GRPC_UNKNOWN;
+	else if (e->status == WIRE_NO_LEADER && is_leaderless(x->gateway) &&
+		 r != NULL && !r->is_json)
+		message = TRY_OTHER_SERVER;
+	rpc_end(x, code, message);
+}
+
+void
+rpc_end_bad_reply(struct exchange *x)
+{
+	rpc_end(x, GRPC_INTERNAL, "invalid response from raftd");
+}
+
+/* Read the header grpc-timeout: a number and a unit, such as "100m". */
+uint32_t
+rpc_timeout_ms(const struct exchange *x)
+{
+	const char *unit = x->header[HEADER_GRPC_TIMEOUT];
+	uint32_t longest =
+	    is_leaderless(x->gateway) ? CALL_LEADERLESS_MS : CALL_MS;
+	double n = 0, ms;
+
+	if (unit == NULL || *unit < '0' || *unit > '9')
+		return longest;
+	for (; *unit >= '0' && *unit <= '9'; unit++)
+		n = n * 10 + (*unit - '0');
+	ms = *unit == 'H'   ? n * 3600000
+	     : *unit == 'M' ? n * 60000
+	     : *unit == 'S' ? n * 1000
+	     : *unit == 'm' ? n
+	     : *unit == 'u' ? n / 1000
+			    : n / 1000000;
+	return ms > longest ? longest : ms < 2 ? 1 : (uint32_t)ms;
+}
+
+void
+rpc_call(struct exchange *x, const char *method, struct mp_buf *params,
+    unsigned flags, exchange_reply_cb *cb)
+{
+	exchange_call(x, method, params, flags, rpc_timeout_ms(x), cb);
+}
+
+/* ---- input --------------------------------------------------------------- */
+
+static void
+call_method(struct exchange *x, struct mp_span message)
+{
+	struct rpc *r = rpc_of(x);
+	int error = pb_check(message, r->method->request);
+
+	x->gateway->calls.in_bytes += message.len;
+	if (error == -E2BIG) {
+		rpc_end(x, GRPC_INVALID_ARGUMENT, "messages nested too deeply");
+		return;
+	}
+	if (error < 0) {
+		rpc_end(x, GRPC_INTERNAL, "malformed message");
+		return;
+	}
+	r->request = pb_of(message);
+	if (require_leader_check(x))
+		etcd_dispatch(x);
+}
+
+/*
+ * Handle the next message of the input.  Return 1 if a message was handled, 0
+ * if the next message is incomplete, or -1 if the call has ended.
+ */
+static int
+read_message(struct exchange *x)
+{
+	size_t left = x->in.len - x->in_read;
+	struct rpc *r = rpc_of(x);
+	const uint8_t *p;
+	uint32_t len;
+
+	if (left < PREFIX_LEN)
+		return 0;
+	p = x->in.data + x->in_read;
+	memcpy(&len, p + 1, sizeof(len));
+	len = ntohl(len);
+	if (p[0] != 0) {
+		rpc_end(x, GRPC_UNIMPLEMENTED,
+		    "compressed messages are not supported");
+		return -1;
+	}
+	if (len > x->gateway->in_max) {
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
+		    "etcdserver: request is too large");
+		return -1;
+	}
+	if (left - PREFIX_LEN < len)
+		return 0;
+	x->in_read += PREFIX_LEN + len;
+	/* Ignore further messages if the method takes only one. */
+	if (r->is_taken)
+		return 1;
+	r->is_taken = !r->method->takes_many;
+	call_method(x, mp_span(p + PREFIX_LEN, len));
+	return 1;
+}
+
+static void
+read_json(struct exchange *x)
+{
+	struct errtext et = {"out of memory"};
+	struct rpc *r = rpc_of(x);
+
+	x->in_read = x->in.len;
+	if (pbjson_read((const char *)x->in.data, x->in.len, r->method->request,
+		&r->text, &et) < 0)
+		rpc_end(x, GRPC_INVALID_ARGUMENT, et.text);
+	else
+		call_method(x, mp_span(r->text.data, r->text.len));
+}
+
+/* Handle a unary call when its message is complete. */
+static void
+input_call(struct exchange *x)
+{
+	if (!x->in_ended || x->out_ended)
+		return;
+	if (rpc_of(x)->is_json)
+		read_json(x);
+	else if (read_message(x) == 0)
+		rpc_end(x, GRPC_INTERNAL, "incomplete message");
+}
+
+static void
+input_stream(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	if (r->is_json) {
+		if (x->in_ended && !r->is_taken) {
+			r->is_taken = true;
+			read_json(x);
+		}
+	}
+	while (!r->is_json && !x->out_ended && x->reply == NULL &&
+	       !r->is_input_paused)
+		if (read_message(x) <= 0)
+			break;
+	if (x->in_ended && !x->out_ended && x->reply == NULL &&
+	    !r->owes_responses && !r->method->outlives_input)
+		rpc_end(x, GRPC_OK, "");
+}
+
+void
+rpc_free_request(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	r->request = pb_of(mp_span(NULL, 0));
+	mp_buf_release(&r->text);
+	mp_buf_init(&r->text);
+	exchange_free_input(x);
+}
+
+static void
+resume_method(struct exchange *x)
+{
+	if (rpc_of(x)->method->resume != NULL)
+		rpc_of(x)->method->resume(x);
+}
+
+static void
+close_method(struct exchange *x)
+{
+	if (!x->out_ended)
+		count_call(x, GRPC_CANCELED);
+	require_leader_close(x);
+	if (rpc_of(x)->method->close != NULL)
+		rpc_of(x)->method->close(x);
+}
+
+static void
+free_rpc(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	x->gateway->process.output_bytes -= r->answer_counted;
+	mp_buf_release(&r->text);
+	mp_buf_release(&r->answer);
+	mp_buf_release(&r->after);
+	free(r->past_txn);
+}
+
+static const struct handler *
+start_rpc(struct exchange *x, const struct rpc_method *m, bool json)
+{
+	static const struct handler call = {.input = input_call,
+	    .close = close_method,
+	    .release = free_rpc,
+	    .fail = rpc_fail};
+	static const struct handler stream = {.input = input_stream,
+	    .resume = resume_method,
+	    .close = close_method,
+	    .release = free_rpc,
+	    .fail = rpc_fail,
+	    .is_stream = true};
+	struct rpc *r = exchange_state(x);
+
+	*r = (struct rpc){.method = m, .is_json = json};
+	mp_buf_init(&r->text);
+	mp_buf_init(&r->answer);
+	mp_buf_init(&r->after);
+	x->state = r;
+	x->is_endless = m->outlives_input;
+	x->gateway->calls.started[m - methods]++;
+	require_leader_start(x);
+	return m->is_stream ? &stream : &call;
+}
+
+const struct handler *
+rpc_find_grpc(struct exchange *x)
+{
+	for (size_t i = 0; i < METHODS; i++)
+		if (strcmp(methods[i].name, x->path) == 0)
+			return start_rpc(x, &methods[i], false);
+	return NULL;
+}
+
+/* Refuse a method of etcd that the gateway does not support. */
+static void
+refuse_method(struct exchange *x)
+{
+	if (x->in_ended)
+		rpc_end(x, GRPC_UNIMPLEMENTED, "method not supported");
+}
+
+static void
+refuse_without_post(struct exchange *x)
+{
+	if (x->out_ended)
+		return;
+	exchange_add_header(x, "allow", "POST");
+	exchange_refuse(
+	    x, WIRE_METHOD, "requests to the etcd API must use POST");
+}
+
+/*
+ * Return the handler for a path such as /v3/kv/range.  Older clients use
+ * /v3beta or /v3alpha instead of /v3.
+ */
+const struct handler *
+rpc_find_json(struct exchange *x)
+{
+	static const char *const roots[] = {"/v3/", "/v3beta/", "/v3alpha/"};
+	static const struct handler unsupported_handler = {
+	    .input = refuse_method};
+	static const struct handler post_handler = {
+	    .input = refuse_without_post};
+	const char *path = NULL;
+
+	for (int i = 0; i < 3; i++)
+		if (has_prefix(x->path, roots[i]))
+			path = x->path + strlen(roots[i]) - 1;
+	if (path == NULL || strcmp(x->method, "OPTIONS") == 0)
+		return NULL;
+	if (strcmp(x->method, "POST") != 0)
+		return &post_handler;
+	for (size_t i = 0; i < METHODS; i++)
+		for (int j = 0; j < 2; j++)
+			if (methods[i].json[j] != NULL &&
+			    strcmp(methods[i].json[j], path) == 0)
+				return start_rpc(x, &methods[i], true);
+	return &unsupported_handler;
+}

@@ -1,0 +1,719 @@
+/*
+ * exchange.c - an HTTP request and its response.
+ */
+#include "raftd/gateway/http/exchange.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "raftctl/lib/base/http_target.h"
+#include "raftctl/lib/program/output.h"
+#include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/curl_api.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/upstream.h"
+
+/*
+ * Maximum size of the fields that a call to raftd has in addition to its
+ * parameters: request number, method and session.
+ */
+#define CALL_HEAD_MAX 128
+
+#define NAME(text)                     \
+	{                              \
+		text, sizeof(text) - 1 \
+	}
+static const struct {
+	const char *text;
+	size_t len;
+} header_name[HEADER_COUNT] = {
+    [HEADER_ACCEPT] = NAME("accept"),
+    [HEADER_CONTENT_RANGE] = NAME("content-range"),
+    [HEADER_CONTENT_TYPE] = NAME("content-type"),
+    [HEADER_IF_MATCH] = NAME("if-match"),
+    [HEADER_IF_NONE_MATCH] = NAME("if-none-match"),
+    [HEADER_LAST_EVENT_ID] = NAME("last-event-id"),
+    [HEADER_GRPC_TIMEOUT] = NAME("grpc-timeout"),
+    [HEADER_HASLEADER] = NAME("hasleader"),
+    [HEADER_SEC_FETCH_SITE] = NAME("sec-fetch-site"),
+    [HEADER_HOST] = NAME("host"),
+    [HEADER_FORWARDED_HOST] = NAME("x-forwarded-host"),
+    [HEADER_ORIGIN] = NAME("origin"),
+    [HEADER_TOKEN] = NAME("token"),
+    [HEADER_AUTHORIZATION] = NAME("authorization"),
+};
+
+/* ---- create and free ----------------------------------------------------- */
+
+struct exchange *
+exchange_new(struct gateway *g, struct conn *c, exchange_ready_cb *ready)
+{
+	/* Use malloc(), because it quickly reuses the most recently freed
+	 * block.  calloc() does not. */
+	struct exchange *x = malloc(sizeof(*x) + EXCHANGE_STATE_MAX);
+
+	if (x == NULL)
+		return NULL;
+	*x = (struct exchange){
+	    .gateway = g, .conn = c, .ready = ready, .refs = 1};
+	mp_buf_init(&x->in);
+	mp_buf_init(&x->out_headers);
+	mp_buf_init(&x->out);
+	return x;
+}
+
+/* Allocate memory for a string of `len` bytes plus the terminating NUL. */
+static char *
+text_new(struct exchange *x, size_t len)
+{
+	char *p = x->text + x->text_len;
+
+	if (len >= sizeof(x->text) - x->text_len)
+		return malloc(len + 1);
+	x->text_len += len + 1;
+	return p;
+}
+
+static void
+text_free(struct exchange *x, char *p)
+{
+	if ((uintptr_t)p - (uintptr_t)x->text >= sizeof(x->text))
+		free(p);
+}
+
+void
+exchange_ref(struct exchange *x)
+{
+	x->refs++;
+}
+
+void
+exchange_free_input(struct exchange *x)
+{
+	x->gateway->input_bytes -= x->in.len;
+	mp_buf_release(&x->in);
+	mp_buf_init(&x->in);
+	x->in_read = 0;
+}
+
+static void
+finish_input(struct exchange *x)
+{
+	if (x->is_unfinished)
+		TAILQ_REMOVE(&x->gateway->unfinished, x, unfinished);
+	x->is_unfinished = false;
+}
+
+void
+exchange_unref(struct exchange *x)
+{
+	if (--x->refs > 0)
+		return;
+	finish_input(x);
+	if (x->handler != NULL && x->handler->release != NULL)
+		x->handler->release(x);
+	exchange_free_input(x);
+	x->gateway->process.output_bytes -= x->out.len;
+	mp_buf_release(&x->out_headers);
+	mp_buf_release(&x->out);
+	for (int i = 0; i < HEADER_COUNT; i++)
+		if (x->header[i] != NULL)
+			text_free(x, x->header[i]);
+	text_free(x, x->path);
+	free(x);
+}
+
+void
+exchange_detach(struct exchange *x)
+{
+	x->conn = NULL;
+	finish_input(x);
+	auth_forget_stream(x);
+	if (x->handler != NULL && x->handler->close != NULL)
+		x->handler->close(x);
+	exchange_unref(x);
+}
+
+/* ---- the request --------------------------------------------------------- */
+
+/*
+ * Store a header.  If a header is repeated, join its values with commas (RFC
+ * 9110, 5.3).
+ */
+static int
+save_header(struct exchange *x, enum header i, const char *value, size_t len)
+{
+	char *old = x->header[i], *all;
+	size_t old_len = old != NULL ? strlen(old) : 0;
+	size_t at = old != NULL ? old_len + 2 : 0;
+
+	/* A repeated If-Match or If-None-Match would become a list, which is
+	 * not supported. */
+	if (old != NULL && (i == HEADER_IF_MATCH || i == HEADER_IF_NONE_MATCH))
+		return -E2BIG;
+	if (i >= HEADER_HOST && old != NULL)
+		return 0;
+	if (i >= HEADER_HOST && len > EXCHANGE_HEADER_MAX)
+		len = EXCHANGE_HEADER_MAX;
+	if (len + old_len > EXCHANGE_HEADER_MAX)
+		return -E2BIG;
+	len = strnlen(value, len);
+	all = text_new(x, at + len);
+	if (all == NULL)
+		return -E2BIG;
+	if (old != NULL) {
+		memcpy(all, old, old_len);
+		memcpy(all + old_len, ", ", 2);
+		text_free(x, old);
+	}
+	memcpy(all + at, value, len);
+	all[at + len] = '\0';
+	x->header[i] = all;
+	if (i == HEADER_CONTENT_TYPE)
+		x->is_grpc = strncmp(all, "application/grpc", 16) == 0;
+	return 0;
+}
+
+/* Use the host of a URL instead of the header Host (RFC 9112, 3.2.2). */
+static int
+replace_host(struct exchange *x, const char *url, size_t len)
+{
+	const char *host = (const char *)memchr(url, ':', len) + 3;
+
+	text_free(x, x->header[HEADER_HOST]);
+	x->header[HEADER_HOST] = NULL;
+	return save_header(x, HEADER_HOST, host, len - (size_t)(host - url));
+}
+
+int
+exchange_set_target(struct exchange *x, const char *target, size_t len)
+{
+	size_t origin_len, slash_len;
+	char *mark;
+
+	if (len >= EXCHANGE_PATH_MAX || x->path != NULL)
+		return -E2BIG;
+	len = strnlen(target, len);
+	origin_len = http_origin_len(target, len);
+	if (origin_len > 0 && replace_host(x, target, origin_len) < 0)
+		return -E2BIG;
+	target += origin_len;
+	len -= origin_len;
+	slash_len = origin_len > 0 && (len == 0 || *target == '?');
+	x->path = text_new(x, slash_len + len);
+	if (x->path == NULL)
+		return -E2BIG;
+	x->path[0] = '/';
+	memcpy(x->path + slash_len, target, len);
+	len += slash_len;
+	x->path[len] = '\0';
+	mark = memchr(x->path, '?', len);
+	if (mark != NULL)
+		*mark++ = '\0';
+	x->query = mark != NULL ? mark : x->path + len;
+	return 0;
+}
+
+int
+exchange_store_header(struct exchange *x, const char *name, size_t name_len,
+    const char *value, size_t len)
+{
+	for (int i = 0; i < HEADER_COUNT; i++)
+		if (header_name[i].len == name_len &&
+		    strncasecmp(header_name[i].text, name, name_len) == 0)
+			return save_header(x, (enum header)i, value, len);
+	return 0;
+}
+
+/* Return the length of the host in "HOST:PORT" or "[ADDRESS]:PORT". */
+static size_t
+host_len(const char *text)
+{
+	return strcspn(text, *text == '[' ? "]" : ":,");
+}
+
+/* Return true if the URL names this host.  Ignore the ports. */
+static bool
+has_host(const char *url, const char *host)
+{
+	const char *name = strstr(url, "://");
+
+	return name != NULL && host != NULL &&
+	       host_len(name + 3) == host_len(host) &&
+	       strncasecmp(name + 3, host, host_len(host)) == 0;
+}
+
+/*
+ * Return true for a write that a browser sends on behalf of a web page from
+ * another site.  A browser on this machine can reach addresses that other
+ * machines cannot, and any web page can make the browser send a POST there.
+ *
+ * Browsers send Sec-Fetch-Site only to HTTPS and local addresses.  Without this
+ * header, compare Origin with the host that the browser has requested.
+ */
+static bool
+is_cross_site(const struct exchange *x)
+{
+	const char *site = x->header[HEADER_SEC_FETCH_SITE];
+	const char *origin = x->header[HEADER_ORIGIN];
+
+	if ((site == NULL && origin == NULL) || strcmp(x->method, "GET") == 0 ||
+	    strcmp(x->method, "HEAD") == 0)
+		return false;
+	if (site != NULL)
+		return strcmp(site, "cross-site") == 0;
+	return !has_host(origin, x->header[HEADER_HOST]) &&
+	       !has_host(origin, x->header[HEADER_FORWARDED_HOST]);
+}
+
+/* Wait for the body, because some clients miss an earlier response. */
+static void
+refuse_cross_site(struct exchange *x)
+{
+	if (x->in_ended)
+		exchange_refuse(x, WIRE_DENIED,
+		    "cross-site requests from a browser may only use GET or "
+		    "HEAD");
+}
+
+static const struct handler *
+find_handler(struct exchange *x)
+{
+	static const struct handler cross_site = {.input = refuse_cross_site};
+	const struct handler *h;
+
+	if (is_cross_site(x))
+		return &cross_site;
+	if (x->is_grpc)
+		return rpc_find_grpc(x);
+	h = rpc_find_json(x);
+	return h != NULL ? h : curl_api_find(x);
+}
+
+void
+exchange_start(struct exchange *x)
+{
+	x->began_ns = process_now();
+	x->gateway->requests++;
+	x->handler = find_handler(x);
+	if (x->handler == NULL) {
+		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,
+		    "not found: '%.64s'", x->path);
+		return;
+	}
+	if (!x->handler->is_stream) {
+		TAILQ_INSERT_TAIL(&x->gateway->unfinished, x, unfinished);
+		x->is_unfinished = true;
+	}
+	exchange_ref(x);
+	x->handler->input(x);
+	exchange_unref(x);
+}
+
+/* Refuse the oldest incomplete request to free memory for faster clients. */
+static void
+refuse_oldest(struct gateway *g)
+{
+	struct exchange *x = TAILQ_FIRST(&g->unfinished);
+
+	if (x == NULL)
+		return;
+	finish_input(x);
+	exchange_refuse(x, WIRE_BUSY, "too many incomplete requests");
+}
+
+void
+exchange_input(struct exchange *x, const void *p, size_t len)
+{
+	struct gateway *g = x->gateway;
+
+	if (x->out_ended || x->handler == NULL)
+		return; /* already refused: discard the rest */
+	if (x->in_read > 0) {
+		g->input_bytes -= x->in_read;
+		x->in.len -= x->in_read;
+		memmove(x->in.data, x->in.data + x->in_read, x->in.len);
+		x->in_read = 0;
+	}
+	if (x->in.len + len > g->in_max) {
+		finish_input(x);
+		exchange_refuse(x, WIRE_TOO_LARGE,
+		    "request body too long: limit %zu bytes", g->in_max);
+		return;
+	}
+	if (g->input_bytes + len > GATEWAY_INPUT_MAX)
+		refuse_oldest(g);
+	mp_put_raw(&x->in, p, len);
+	if (x->in.failed) {
+		x->in.failed = false;
+		exchange_refuse(x, WIRE_BUSY, "out of memory");
+		return;
+	}
+	g->input_bytes += len;
+	if (x->handler->is_stream)
+		x->handler->input(x);
+}
+
+void
+exchange_input_end(struct exchange *x)
+{
+	finish_input(x);
+	x->in_ended = true;
+	if (!x->out_ended && x->handler != NULL)
+		x->handler->input(x);
+}
+
+/* ---- the response -------------------------------------------------------- */
+
+void
+exchange_set_status(struct exchange *x, int status, const char *type)
+{
+	x->status = status;
+	x->type = type;
+}
+
+void
+exchange_add_header(struct exchange *x, const char *name, const char *fmt, ...)
+{
+	char value[256];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(value, sizeof(value), fmt, ap);
+	va_end(ap);
+	mp_put_raw(&x->out_headers, name, strlen(name) + 1);
+	mp_put_raw(&x->out_headers, value, strlen(value) + 1);
+}
+
+void
+exchange_disable_buffering(struct exchange *x)
+{
+	exchange_add_header(x, "cache-control", "no-store");
+	/* nginx needs this header */
+	exchange_add_header(x, "x-accel-buffering", "no");
+}
+
+void
+exchange_put(struct exchange *x, const void *p, size_t len)
+{
+	size_t before = x->out.len;
+
+	if (x->conn == NULL)
+		return;
+	/* Discard output that was sent.  Otherwise the buffer would keep the
+	 * whole output of a stream whose client always lags a little.  Do this
+	 * only if the unsent part is at most as long as the sent part, so that
+	 * memmove() costs no more than the sending did. */
+	if (x->out_sent > 0 && x->out_sent >= x->out.len - x->out_sent) {
+		x->out.len -= x->out_sent;
+		memmove(x->out.data, x->out.data + x->out_sent, x->out.len);
+		x->out_sent = 0;
+	}
+	mp_put_raw(&x->out, p, len);
+	x->gateway->process.output_bytes += x->out.len - before;
+}
+
+void
+exchange_put_buf(
+    struct exchange *x, const void *prefix, size_t len, struct mp_buf *b)
+{
+	/* Usually this is the only message, and the buffer for output is still
+	 * empty.  In this case, use the buffer of the message instead of
+	 * copying the message. */
+	if (x->conn != NULL && x->out.data == NULL &&
+	    mp_buf_reserve(b, len) != NULL) {
+		memmove(b->data + len, b->data, b->len);
+		memcpy(b->data, prefix, len);
+		b->len += len;
+		x->out = *b;
+		mp_buf_init(b);
+		x->gateway->process.output_bytes += x->out.len;
+		return;
+	}
+	exchange_put(x, prefix, len);
+	exchange_put(x, b->data, b->len);
+	mp_buf_release(b);
+}
+
+void
+exchange_flush(struct exchange *x)
+{
+	if (x->conn == NULL)
+		return;
+	if (x->out.failed) /* out of memory: a part of the output is missing */
+		conn_abort(x->conn);
+	else
+		x->ready(x->conn, x);
+}
+
+void
+exchange_end(struct exchange *x)
+{
+	x->out_ended = true;
+	exchange_flush(x);
+}
+
+void
+exchange_end_with_error(struct exchange *x)
+{
+	x->is_cut_short = x->is_started;
+	exchange_end(x);
+}
+
+int
+exchange_http_status(enum wire_status status)
+{
+	switch (status) {
+	case WIRE_OK:
+		return 200;
+	case WIRE_ABSENT:
+		return 404;
+	case WIRE_CONDITION:
+		return 412;
+	case WIRE_USAGE:
+	case WIRE_DATA:
+		return 400;
+	case WIRE_TOO_LARGE:
+		return 413;
+	case WIRE_COMPACTED:
+		return 410;
+	case WIRE_DENIED:
+		return 403;
+	case WIRE_METHOD:
+		return 405;
+	case WIRE_PROTOCOL_ERROR:
+		return 502;
+	case WIRE_UNKNOWN:
+	case WIRE_SESSION:
+	case WIRE_TIMEOUT:
+		return 504;
+	case WIRE_NOSPACE:
+		return 507;
+	case WIRE_NO_LEADER:
+	case WIRE_NO_QUORUM:
+	case WIRE_UNREACHABLE:
+	case WIRE_BUSY:
+	case WIRE_STOPPING:
+	case WIRE_NOT_APPLIED:
+		return 503;
+	case WIRE_BUG:
+	case WIRE_STATUS_COUNT:
+		break;
+	}
+	return 500;
+}
+
+void
+exchange_fail_json(struct exchange *x, const struct wire_error *e)
+{
+	json_t *j = output_error(e);
+	char *text = json_dumps(j, JSON_COMPACT);
+
+	json_decref(j);
+	if (!x->is_started) {
+		exchange_set_status(x,
+		    x->status == 401 ? 401 : exchange_http_status(e->status),
+		    "application/json");
+		if (wire_status_info(e->status)->retry)
+			exchange_add_header(x, "retry-after", "1");
+	}
+	/* Omit the error if it could complete the announced length. */
+	if (text != NULL && !(x->is_started && x->announced_len > 0)) {
+		exchange_put(x, text, strlen(text));
+		exchange_put(x, "\n", 1);
+	}
+	free(text);
+	exchange_end_with_error(x);
+}
+
+void
+exchange_fail(struct exchange *x, const struct wire_error *e)
+{
+	if (x->conn == NULL || x->out_ended)
+		return;
+	if (x->handler != NULL && x->handler->fail != NULL)
+		x->handler->fail(x, e);
+	else if (x->is_grpc)
+		rpc_fail(x, e);
+	else
+		exchange_fail_json(x, e);
+}
+
+void
+exchange_refuse(
+    struct exchange *x, enum wire_status status, const char *fmt, ...)
+{
+	struct wire_error e = {.status = status};
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(e.message, sizeof(e.message), fmt, ap);
+	va_end(ap);
+	exchange_fail(x, &e);
+}
+
+/* ---- calls to raftd ------------------------------------------------------ */
+
+void
+exchange_resume(struct exchange *x)
+{
+	if (x->conn != NULL && x->handler->is_stream && x->reply == NULL)
+		x->handler->input(x);
+	exchange_unref(x);
+}
+
+static void
+exchange_call_cb(const struct client_reply *r, void *ctx)
+{
+	struct exchange *x = ctx;
+	exchange_reply_cb *cb = x->reply;
+
+	x->reply = NULL;
+	x->gateway->call_bytes -= x->call_len;
+	if (x->conn != NULL && !x->out_ended) {
+		if (r->status == WIRE_OK || x->handles_errors)
+			cb(x, r);
+		else
+			exchange_fail(x, r->error);
+	}
+	exchange_resume(x);
+}
+
+bool
+exchange_check_limits(struct exchange *x)
+{
+	const struct gateway *g = x->gateway;
+	size_t calls;
+
+	if (x->is_accepted)
+		return true;
+	calls = client_pending(x->conn->upstream->client) +
+		g->orphaned_watches + g->waiting;
+	x->is_accepted =
+	    calls < GATEWAY_CALLS_MAX && g->call_bytes < GATEWAY_CALL_BYTES_MAX;
+	if (!x->is_accepted)
+		exchange_refuse(x, WIRE_UNREACHABLE,
+		    "too many requests are waiting for a response from raftd");
+	return x->is_accepted;
+}
+
+/*
+ * Refuse a message that is too long for raftd.  Otherwise raftd would close the
+ * connection, which also carries the calls of other clients.
+ */
+static bool
+check_call_len(struct exchange *x, size_t len)
+{
+	size_t max = x->gateway->process.value_len_max;
+
+	if (x->gateway->request_max > max)
+		max = x->gateway->request_max;
+	max += WIRE_OVERHEAD_MAX;
+	if (len + CALL_HEAD_MAX <= max)
+		return true;
+	exchange_refuse(
+	    x, WIRE_TOO_LARGE, "request too long: limit %zu bytes", max);
+	return false;
+}
+
+void
+exchange_call(struct exchange *x, const char *method, struct mp_buf *params,
+    unsigned flags, uint32_t timeout_ms, exchange_reply_cb *cb)
+{
+	int ret = -ENOMEM;
+
+	if (x->conn == NULL || !check_call_len(x, params->len) ||
+	    !exchange_check_limits(x)) {
+		mp_buf_release(params);
+		return;
+	}
+	exchange_ref(x);
+	x->reply = cb;
+	if (!params->failed)
+		ret = client_call(x->conn->upstream->client, method,
+		    mp_span(params->data, params->len), flags, timeout_ms,
+		    exchange_call_cb, x);
+	x->call_len = params->len;
+	mp_buf_release(params);
+	if (ret == 0) {
+		x->gateway->call_bytes += x->call_len;
+		return;
+	}
+	x->reply = NULL;
+	exchange_refuse(x, WIRE_BUSY, "out of memory");
+	exchange_unref(x);
+}
+
+/* Serve as the value of x->reply during a wait. */
+static void
+ignore_reply(struct exchange *x, const struct client_reply *r)
+{
+	(void)x;
+	(void)r;
+}
+
+bool
+exchange_begin_wait(struct exchange *x)
+{
+	if (x->conn == NULL || !exchange_check_limits(x))
+		return false;
+	exchange_ref(x);
+	x->reply = ignore_reply;
+	x->call_len = x->in.len;
+	x->gateway->call_bytes += x->call_len;
+	x->gateway->waiting++;
+	return true;
+}
+
+bool
+exchange_end_wait(struct exchange *x)
+{
+	x->reply = NULL;
+	x->gateway->call_bytes -= x->call_len;
+	x->gateway->waiting--;
+	return x->conn != NULL && !x->out_ended;
+}
+
+/* ---- text ---------------------------------------------------------------- */
+
+static int
+hex_value(char c)
+{
+	return c >= '0' && c <= '9'   ? c - '0'
+	       : c >= 'a' && c <= 'f' ? c - 'a' + 10
+	       : c >= 'A' && c <= 'F' ? c - 'A' + 10
+				      : -1;
+}
+
+int
+exchange_decode(char *text, size_t len)
+{
+	size_t to = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		if (text[i] != '%') {
+			text[to++] = text[i];
+			continue;
+		}
+		if (len - i < 3 || hex_value(text[i + 1]) < 0 ||
+		    hex_value(text[i + 2]) < 0)
+			return -EINVAL;
+		text[to++] = (char)(hex_value(text[i + 1]) << 4 |
+				    hex_value(text[i + 2]));
+		i += 2;
+	}
+	text[to] = '\0';
+	return (int)to;
+}
+
+const char *
+exchange_headers(const struct exchange *x)
+{
+	return x->out_headers.len > 0 ? (const char *)x->out_headers.data : "";
+}

@@ -1,0 +1,274 @@
+/*
+ * etcd_watch.c - create and cancel the watches of etcd clients.
+ *
+ * watch_internal.h describes the design.
+ */
+#include "raftd/gateway/watch/watch_internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/gateway_common/connection.h"
+
+#define STREAM_WATCHES_MAX 20000 /* per call */
+
+/* ---- requests ------------------------------------------------------------ */
+
+static struct stream *
+stream_of(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+	struct stream *s = r->stream;
+
+	if (s != NULL)
+		return s;
+	s = calloc(1, sizeof(*s));
+	if (s == NULL) {
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+		return NULL;
+	}
+	s->x = x;
+	RB_INIT(&s->watches);
+	r->stream = s;
+	return s;
+}
+
+static struct watch *
+find_watch_by_id(struct stream *s, int64_t id)
+{
+	struct watch probe = {.id = id};
+
+	return RB_FIND(watch_tree, &s->watches, &probe);
+}
+
+/* Return the length of the longest common prefix of all keys in the range. */
+static size_t
+common_prefix(struct mp_span key, struct mp_span end)
+{
+	size_t n = 0, len = key.len;
+
+	while (n < key.len && n < end.len && key.p[n] == end.p[n])
+		n++;
+	/* To watch a prefix, a client computes the end of the range: it removes
+	 * trailing 0xff bytes from the prefix and increments the last remaining
+	 * byte. */
+	while (len > 0 && key.p[len - 1] == 0xff)
+		len--;
+	if (len > 0 && end.len == len && n == len - 1 &&
+	    end.p[n] == key.p[n] + 1)
+		return key.len;
+	return n;
+}
+
+static void
+set_filter(struct watch *w, uint64_t filter)
+{
+	w->no_put |= filter == FILTER_NO_PUT;
+	w->no_delete |= filter == FILTER_NO_DELETE;
+}
+
+static void
+read_filters(struct watch *w, struct pb m)
+{
+	struct pb_field f;
+	struct pb packed;
+	uint64_t n;
+
+	while (pb_next(&m, &f) > 0) {
+		if (f.number != CREATE_FILTERS)
+			continue;
+		packed = pb_of(f.bytes);
+		if (!f.is_bytes)
+			set_filter(w, f.n);
+		else
+			while (pb_next_number(&packed, &n) > 0)
+				set_filter(w, n);
+	}
+}
+
+/*
+ * Return the first key of the range.  An empty key means the smallest possible
+ * key.
+ */
+static struct mp_span
+first_key(struct pb m)
+{
+	struct mp_span key = pb_bytes(m, CREATE_KEY);
+
+	return key.len > 0 ? key : mp_span("", 1);
+}
+
+static bool
+is_empty_range(struct pb m)
+{
+	struct mp_span end = pb_bytes(m, CREATE_END);
+
+	return end.len > 0 && !(end.len == 1 && end.p[0] == 0) &&
+	       watch_compare_keys(first_key(m), end) >= 0;
+}
+
+static struct watch *
+watch_new(struct stream *s, struct pb m, int64_t id)
+{
+	struct mp_span key = first_key(m);
+	struct mp_span end = pb_bytes(m, CREATE_END);
+	struct feed *f = watch_feed_get(s->x->conn->upstream);
+	int64_t start = (int64_t)pb_u64(m, CREATE_START);
+	struct watch *w = calloc(1, sizeof(*w) + key.len + end.len + 1);
+
+	if (w == NULL || f == NULL) {
+		free(w);
+		return NULL;
+	}
+	memcpy(w->text, key.p, key.len);
+	if (end.len > 0)
+		memcpy(w->text + key.len, end.p, end.len);
+	w->key = mp_span(w->text, key.len);
+	w->end = mp_span(w->text + key.len, end.len);
+	w->is_single = end.len == 0;
+	w->has_end = !(end.len == 1 && end.p[0] == 0);
+	w->prefix_len = w->has_end ? common_prefix(key, end) : 0;
+	w->has_sent_rev = start != 0;
+	w->sent_rev = start > 0 ? (uint64_t)start - 1 : 0;
+	w->reported_rev = w->sent_rev;
+	w->prev = pb_u64(m, CREATE_PREV) != 0;
+	w->progress = pb_u64(m, CREATE_PROGRESS) != 0;
+	w->takes_fragments = pb_u64(m, CREATE_FRAGMENTS) != 0;
+	read_filters(w, m);
+	mp_buf_init(&w->events);
+	w->id = id;
+	w->stream = s;
+	w->feed = f;
+	f->count++;
+	s->count++;
+	s->is_synced = false;
+	RB_INSERT(watch_tree, &s->watches, w);
+	return w;
+}
+
+/*
+ * Refuse to create a watch.  The response reports that the watch was created
+ * and immediately canceled.
+ */
+static void
+refuse_create(struct stream *s, const char *why)
+{
+	struct mp_buf b;
+
+	rpc_begin(s->x, &b, 0);
+	pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
+	pb_put_u64(&b, WATCHED_CREATED, true);
+	pb_put_u64(&b, WATCHED_CANCELED, true);
+	pb_put_text(&b, WATCHED_REASON, why);
+	watch_send(s, &b);
+}
+
+static void
+create_watch(struct stream *s, struct pb m)
+{
+	int64_t id = (int64_t)pb_u64(m, CREATE_ID);
+	struct watch *w;
+
+	if (!exchange_check_limits(s->x))
+		return;
+	if (is_empty_range(m)) {
+		refuse_create(s, "mvcc: watcher range is empty");
+		return;
+	}
+	if (id != 0 && find_watch_by_id(s, id) != NULL) {
+		refuse_create(s, "mvcc: duplicate watch ID provided on the "
+				 "WatchStream");
+		return;
+	}
+	while (id == 0 && find_watch_by_id(s, s->next_id) != NULL)
+		s->next_id++;
+	if (id == 0)
+		id = s->next_id++;
+	if (pb_bytes(m, CREATE_KEY).len > WIRE_KEY_LEN_MAX ||
+	    s->count == STREAM_WATCHES_MAX ||
+	    (w = watch_new(s, m, id)) == NULL) {
+		refuse_create(s, "etcdserver: too many requests");
+		return;
+	}
+	watch_start_remote(w);
+}
+
+static void
+cancel_watch(struct stream *s, int64_t id)
+{
+	struct watch *w = find_watch_by_id(s, id);
+
+	if (w == NULL)
+		return;
+	w->is_created = true; /* the client already knows the ID of the watch */
+	watch_send_canceled(w, 0, "");
+	watch_end(w, false);
+}
+
+/* ---- methods ------------------------------------------------------------- */
+
+void
+etcd_watch(struct exchange *x, struct pb m)
+{
+	struct stream *s = stream_of(x);
+	struct pb part;
+
+	if (s == NULL)
+		return;
+	if (pb_message(m, WATCH_CREATE, &part))
+		create_watch(s, part);
+	else if (pb_message(m, WATCH_CANCEL, &part))
+		cancel_watch(s, (int64_t)pb_u64(part, CANCEL_ID));
+	else if (pb_message(m, WATCH_PROGRESS, &part))
+		watch_request_progress(s);
+}
+
+void
+etcd_watch_internal(struct exchange *x, struct mp_span key, struct mp_span end,
+    uint64_t start, etcd_watch_cb *on_response)
+{
+	struct stream *s = stream_of(x);
+	struct mp_buf b;
+
+	if (s == NULL)
+		return;
+	s->on_response = on_response;
+	mp_buf_init(&b);
+	pb_put_bytes(&b, CREATE_KEY, key);
+	pb_put_bytes(&b, CREATE_END, end);
+	pb_put_u64(&b, CREATE_START, start);
+	if (b.failed)
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+	else
+		create_watch(s, pb_of(mp_span(b.data, b.len)));
+	mp_buf_release(&b);
+}
+
+void
+etcd_watch_resume(struct exchange *x)
+{
+	struct stream *s = rpc_of(x)->stream;
+	struct watch *w;
+
+	if (s == NULL || s->paused == 0)
+		return;
+	s->paused = 0;
+	RB_FOREACH (w, watch_tree, &s->watches)
+		if (w->is_paused) {
+			w->is_paused = false;
+			watch_set_due(w, 0);
+		}
+}
+
+void
+etcd_watch_close(struct exchange *x)
+{
+	struct stream *s = rpc_of(x)->stream;
+
+	if (s == NULL)
+		return;
+	rpc_of(x)->stream = NULL;
+	while (!RB_EMPTY(&s->watches))
+		watch_end(RB_ROOT(&s->watches), false);
+	watch_stream_close(s);
+}

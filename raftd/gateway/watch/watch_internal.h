@@ -1,0 +1,137 @@
+/*
+ * watch_internal.h - the state of the watches of etcd clients.
+ *
+ * A call of Watch is a stream with any number of watches.  For each of them,
+ * the gateway starts a watch in raftd.  Many watches share one connection to
+ * raftd; such a connection is called a feed.  Each watch stores the last
+ * revision whose events were all sent to its client.  After an interruption,
+ * the watch resumes from this revision.  The client therefore does not notice
+ * if the connection to raftd broke, or if the client itself was too slow.
+ *
+ *	etcd_watch.c		requests that create and cancel watches
+ *	watch_feed.c		watches in raftd, and their events
+ *	watch_responses.c	responses to the client
+ *	watch_progress.c	progress requests
+ */
+#ifndef RAFTD_GATEWAY_WATCH_WATCH_INTERNAL_H
+#define RAFTD_GATEWAY_WATCH_WATCH_INTERNAL_H
+
+#include <bsd/sys/tree.h>
+#include <sys/queue.h>
+
+#include "raftd/gateway/grpc/etcd_methods.h"
+
+#define FEED_SLOTS 1024
+
+struct upstream;
+struct stream;
+
+struct watch {
+	/* NULL: the watch has ended, but raftd or a call still refers to it */
+	struct stream *stream;
+	struct feed *feed;
+	int64_t id;
+	uint64_t remote;   /* ID of raftd's watch; 0: none at the moment */
+	uint64_t sent_rev; /* the client has all events up to this revision */
+	bool has_sent_rev; /* false: the client wants only new events */
+	/* revision of the last events or progress that the client received */
+	uint64_t reported_rev;
+	uint64_t progress_ms;	 /* interval of the current watch in raftd */
+	bool had_events;	 /* events were sent in the current interval */
+	struct mp_span key, end; /* range of keys; both point into `text` */
+	size_t prefix_len;	 /* length of the prefix that raftd watches */
+	bool is_single, has_end;
+	bool prev, progress, no_put, no_delete;
+	/* the client accepts the events of one revision in several messages */
+	bool takes_fragments;
+	bool is_starting, is_created, is_due;
+	bool is_paused; /* the client must read its output first */
+	/* drop the events of the current watch in raftd, and start a new one */
+	bool is_restarting;
+	bool is_catching_up; /* the watch is receiving past events */
+	/* unsent events: of one revision, or of several past revisions */
+	struct mp_buf events;
+	uint64_t events_rev; /* revision of the last event in `events` */
+	RB_ENTRY(watch) same;
+	TAILQ_ENTRY(watch) slot, due;
+	uint8_t text[];
+};
+TAILQ_HEAD(watch_list, watch);
+RB_HEAD(watch_tree, watch);
+
+struct stream {
+	struct exchange *x;
+	/* callback that receives the responses instead of a client, or NULL */
+	etcd_watch_cb *on_response;
+	struct watch_tree watches; /* sorted by ID */
+	unsigned count, paused;
+	int64_t next_id;
+	/* State of a progress request, which needs a response from each
+	 * feed. */
+	struct event *retry;
+	unsigned open_calls, tries;
+	uint64_t progress;
+	/* false: a watch may not have sent all events up to revision
+	 * `progress` */
+	bool is_synced;
+	/* the client has disconnected; the stream is freed after raftd's last
+	 * response */
+	bool is_closed;
+};
+
+struct feed {
+	struct upstream *upstream;
+	struct client *client;
+	struct event *wake;
+	unsigned count;
+	struct watch_list slot[FEED_SLOTS]; /* hash table by `remote` */
+	/* watches to be started or canceled in raftd; some can be paused */
+	struct watch_list due;
+	/* ID of a watch that raftd has but the gateway does not know.  The
+	 * gateway will cancel it.  0: no such watch. */
+	uint64_t stray;
+	LIST_ENTRY(feed) link;
+};
+
+static inline int
+watch_cmp(const struct watch *a, const struct watch *b)
+{
+	return a->id < b->id ? -1 : a->id > b->id;
+}
+
+RB_GENERATE_INTERNAL(
+    watch_tree, watch, same, watch_cmp, __attribute__((unused)) static)
+
+/* ---- watch_feed.c -------------------------------------------------------- */
+
+/* Return a feed with room for another watch, or NULL if out of memory. */
+struct feed *watch_feed_get(struct upstream *);
+void watch_start_remote(struct watch *);
+/* Start or cancel the watch in raftd after `ms` milliseconds. */
+void watch_set_due(struct watch *, unsigned ms);
+/*
+ * Remove a watch from its stream.  has_ended is true if the corresponding watch
+ * in raftd has already ended.  Otherwise that watch will be canceled soon.
+ */
+void watch_end(struct watch *, bool has_ended);
+int watch_compare_keys(struct mp_span, struct mp_span);
+
+/* ---- watch_responses.c --------------------------------------------------- */
+
+/* Send a message and release it. */
+void watch_send(struct stream *, struct mp_buf *);
+/* Report that the watch exists, unless the client already knows this. */
+void watch_send_created(struct watch *, uint64_t rev);
+void watch_send_canceled(
+    struct watch *, uint64_t compacted, const char *reason);
+void watch_send_progress(struct watch *, uint64_t rev);
+/* Send the events in watch.events, if there are any. */
+void watch_send_events(struct watch *, uint64_t rev);
+
+/* ---- watch_progress.c ---------------------------------------------------- */
+
+void watch_request_progress(struct stream *);
+/* Free a stream without watches, now or after raftd's last response. */
+void watch_stream_close(struct stream *);
+
+#endif

@@ -1,0 +1,154 @@
+/*
+ * watch_progress.c - respond to the progress requests of etcd clients.
+ */
+#include "raftd/gateway/watch/watch_internal.h"
+
+#include <event2/event.h>
+#include <stdlib.h>
+
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/gateway_common/upstream.h"
+
+/*
+ * The gateway responds to a progress request only after it has sent all earlier
+ * events.  Check this condition every PROGRESS_RETRY_MS, up to PROGRESS_TRIES
+ * times.
+ */
+#define PROGRESS_RETRY_MS 50
+#define PROGRESS_TRIES 100
+
+static void
+stream_free(struct stream *s)
+{
+	if (s->is_closed && s->open_calls == 0)
+		free(s);
+}
+
+/*
+ * Schedule a retry of the progress request, because a watch is lagging or was
+ * interrupted.
+ */
+static void
+retry_progress(struct stream *s)
+{
+	const struct timeval tv = {0, PROGRESS_RETRY_MS * 1000};
+
+	if (s->tries++ < PROGRESS_TRIES && s->retry != NULL)
+		(void)event_add(s->retry, &tv);
+}
+
+static void
+on_progress(const struct client_reply *r, void *ctx)
+{
+	struct stream *s = ctx;
+	struct mp_map m;
+	struct mp_buf b;
+	uint64_t rev;
+	bool synced;
+
+	s->open_calls--;
+	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    mp_get_u64(&m, "rev", &rev) < 0 ||
+	    mp_get_bool(&m, "synced", &synced) < 0 || !synced)
+		s->is_synced = false;
+	else if (rev < s->progress)
+		s->progress = rev;
+	if (s->open_calls == 0 && !s->is_closed && s->is_synced) {
+		rpc_begin(s->x, &b, s->progress);
+		pb_put_u64(&b, WATCHED_ID, UINT64_MAX);
+		watch_send(s, &b);
+	} else if (s->open_calls == 0 && !s->is_closed)
+		retry_progress(s);
+	stream_free(s);
+}
+
+static void
+query_progress(struct stream *s, struct feed *f)
+{
+	struct mp_buf b;
+	struct watch *w;
+	uint32_t count = 0;
+
+	RB_FOREACH (w, watch_tree, &s->watches)
+		count += w->feed == f;
+	if (count == 0 && !RB_EMPTY(&s->watches))
+		return;
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_array(&b, count);
+	RB_FOREACH (w, watch_tree, &s->watches)
+		if (w->feed == f)
+			mp_put_u64(&b, w->remote);
+	if (!b.failed && client_call(f->client, "watch.progress",
+			     mp_span(b.data, b.len), CLIENT_ONCE | CLIENT_READ,
+			     GATEWAY_REQUEST_MS, on_progress, s) == 0)
+		s->open_calls++;
+	else
+		s->is_synced = false;
+	mp_buf_release(&b);
+}
+
+static bool
+is_active(const struct watch *w)
+{
+	return w->remote != 0 && !w->is_restarting;
+}
+
+/*
+ * Ask raftd for the progress of all watches.  If an earlier query is still
+ * pending, retry later, because the reply to that query may be outdated.
+ */
+static void
+try_progress(struct stream *s)
+{
+	struct feed *f = watch_feed_get(s->x->conn->upstream);
+	struct watch *w;
+
+	if (f == NULL || s->open_calls > 0) {
+		retry_progress(s);
+		return;
+	}
+	RB_FOREACH (w, watch_tree, &s->watches)
+		if (!is_active(w)) {
+			retry_progress(s);
+			return;
+		}
+	s->is_synced = true;
+	s->progress = UINT64_MAX;
+	if (RB_EMPTY(&s->watches))
+		query_progress(s, f);
+	else
+		LIST_FOREACH (f, &s->x->conn->upstream->feeds, link)
+			query_progress(s, f);
+	if (s->open_calls == 0)
+		retry_progress(s);
+}
+
+static void
+progress_retry_cb(evutil_socket_t fd, short what, void *arg)
+{
+	(void)fd;
+	(void)what;
+	try_progress(arg);
+}
+
+void
+watch_request_progress(struct stream *s)
+{
+	if (s->retry == NULL)
+		s->retry = evtimer_new(
+		    s->x->gateway->process.base, progress_retry_cb, s);
+	s->tries = 0;
+	try_progress(s);
+}
+
+void
+watch_stream_close(struct stream *s)
+{
+	if (s->retry != NULL)
+		event_free(s->retry);
+	s->is_closed = true;
+	stream_free(s);
+}

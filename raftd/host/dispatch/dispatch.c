@@ -1,0 +1,769 @@
+/*
+ * dispatch.c - accept requests, propose or forward them, and check their
+ * timeouts.
+ */
+#include <assert.h>
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/repeated_fields.h"
+#include "raftd/host/host_internal.h"
+#include "raftd/host/log/fetch_entries.h"
+#include "raftd/host/log/retain_log.h"
+
+/*
+ * Delay before the next attempt after a server has replied that it is not the
+ * leader.
+ */
+#define RETRY_NS (5u * 1000 * 1000)
+
+/* ---- arrival ----------------------------------------------------------- */
+
+static bool
+set_kind(struct request *r)
+{
+	static const enum request_kind kind[] = {
+	    [FSM_COMMAND] = REQUEST_COMMAND,
+	    [FSM_QUERY] = REQUEST_QUERY,
+	    [FSM_WATCH] = REQUEST_WATCH,
+	    [FSM_WAIT] = REQUEST_AWAIT,
+	};
+	const struct fsm_method *m = method_find(r->method);
+
+	if (m == NULL)
+		return false;
+	if (m->kind != FSM_NO_METHOD) {
+		r->kind = kind[m->kind];
+		return true;
+	}
+	r->own = method_own(m);
+	if (r->own == NULL || r->own->kind == REQUEST_CONNECTION)
+		return false;
+	r->kind = r->own->kind;
+	return true;
+}
+
+/*
+ * Read the options `read` and `max_stale` of a query.  Return NULL on success,
+ * or an error text.
+ */
+static const char *
+read_query_options(struct request *r)
+{
+	struct mp_cur cur = mp_cur_span(r->params);
+	struct mp_span mode = mp_span("linearizable", 12);
+	uint64_t max_ms = UINT64_MAX;
+	struct mp_map opts;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0)
+		return "the parameters must be an array";
+	for (uint32_t i = 1; i < count; i++)
+		(void)mp_skip(&cur);
+	if (count >= 2 && mp_peek(&cur) == MP_MAP &&
+	    (mp_read_mapping(&cur, &opts) < 0 ||
+		mp_opt_bytes(&opts, "read", &mode, 32) < 0 ||
+		mp_opt_u64(&opts, "max_stale", &max_ms) < 0))
+		return "invalid options: 'read' must be a string, and "
+		       "'max_stale' a number of milliseconds";
+	if (mp_span_eq(mode, "stale"))
+		r->kind = REQUEST_STALE;
+	else if (mp_span_eq(mode, "lease"))
+		r->leased = true;
+	else if (!mp_span_eq(mode, "linearizable"))
+		return "invalid option 'read': expected linearizable, lease or "
+		       "stale";
+	if (max_ms == UINT64_MAX)
+		return NULL;
+	if (r->kind != REQUEST_STALE)
+		return "the option 'max_stale' requires the option 'read' to "
+		       "be 'stale'";
+	/* Do not check the age of the data here: h->now is the time of the last
+	 * turn, which may have been long ago.  The turn that serves the read
+	 * checks the age. */
+	r->is_bounded = true;
+	r->max_stale_ms = max_ms;
+	return NULL;
+}
+
+/*
+ * Check that the sender may change the records that are reserved for the
+ * cluster.  A peer may change them, because the requests that it forwards
+ * include its own internal requests.
+ */
+static enum wire_status
+check_writer(
+    const struct request *r, enum fsm_writer writer, struct wire_error *err)
+{
+	if (writer == FSM_WRITER_CLIENT ||
+	    (writer == FSM_WRITER_SERVER && (r->is_server || r->client == 0)))
+		return WIRE_OK;
+	(void)snprintf(err->message, sizeof(err->message),
+	    "keys that begin with " REGISTRY_OURS
+	    " are reserved for the cluster: "
+	    "use 'raftctl group' to change a group, or a Kafka client to "
+	    "change a topic");
+	return WIRE_DENIED;
+}
+
+static enum wire_status
+check_command(struct host *h, struct request *r, struct wire_error *err)
+{
+	struct fsm_command c = {.method = r->method, .params = r->params};
+	struct fsm_traits t = {0};
+	enum wire_status st;
+
+	if (!limits_allow(h, r, err))
+		return WIRE_TOO_LARGE;
+	st = h->ops->accept(&c, &t, err);
+	if (st == WIRE_OK)
+		st = fields_check_unique(r->params, err);
+	if (st == WIRE_OK)
+		st = check_writer(r, t.writer, err);
+	r->grows = t.grows;
+	return st == WIRE_OK ? level_check_command(h, t.level, err) : st;
+}
+
+static enum wire_status
+check_request(struct host *h, struct request *r, struct wire_error *err)
+{
+	const char *why;
+
+	if (r->kind == REQUEST_COMMAND)
+		return check_command(h, r, err);
+	why = r->kind == REQUEST_QUERY ? read_query_options(r) : NULL;
+	if (why != NULL) {
+		(void)snprintf(err->message, sizeof(err->message), "%s", why);
+		return WIRE_USAGE;
+	}
+	return WIRE_OK;
+}
+
+/*
+ * Begin a long poll.  The option `wait` limits how long the poll waits for an
+ * event.
+ */
+static void
+start_long_poll(struct host *h, struct request *r)
+{
+	struct mp_cur cur = mp_cur_span(r->params);
+	uint64_t wait_ms = WATCH_WAIT_DEFAULT_MS;
+	struct mp_map opts;
+	uint32_t count;
+	int error;
+
+	if (mp_read_array(&cur, &count) == 0 && count >= 2 &&
+	    mp_skip(&cur) == 0 && mp_read_mapping(&cur, &opts) == 0)
+		(void)mp_opt_u64(&opts, "wait", &wait_ms);
+	if (wait_ms > WATCH_WAIT_MAX_MS)
+		wait_ms = WATCH_WAIT_MAX_MS;
+	r->until_ns = h->now.mono_ns + wait_ms * 1000000;
+	error = polls_add(h->polls, r, host_client_user(h, r->client));
+	if (error < 0) {
+		answer_error(h, r, WIRE_BUSY, "%s",
+		    error == -EBUSY ? "too many long polls" : "out of memory");
+		return;
+	}
+	if (r->kind == REQUEST_AWAIT) {
+		request_move(h, r, REQUEST_AWAITING);
+	} else {
+		r->since = UINT64_MAX;
+		request_move(h, r, REQUEST_WATCHING);
+	}
+	polls_set_due(h->polls, r, 0);
+}
+
+/*
+ * Copy the method and parameters (`call`) to a blob.  Leave room for a record
+ * header in front of the copy.
+ */
+static int
+copy_call(struct host *h, struct request *r, struct mp_span call)
+{
+	struct blob **arena =
+	    r->kind == REQUEST_COMMAND ? &h->arena : &h->scratch;
+	size_t room = record_size((uint32_t)call.len), offset = 0;
+	struct blob *b;
+	uint8_t *copy;
+
+	/* A long poll gets its own blob, because it would keep a shared
+	 * arena in memory for a long time. */
+	if (r->kind == REQUEST_WATCH || r->kind == REQUEST_AWAIT)
+		r->blob = b = blob_new(room);
+	else
+		b = arena_reserve(arena, room, &offset);
+	if (b == NULL)
+		return -1;
+	r->offset = (uint32_t)(offset + RECORD_HEADER_LEN);
+	copy = b->data + r->offset;
+	memcpy(copy, call.p, call.len);
+	b->len = offset + room;
+	if (r->blob == NULL)
+		r->blob = blob_ref(b);
+	r->method.p = copy + (r->method.p - call.p);
+	r->params.p = copy + (r->params.p - call.p);
+	return 0;
+}
+
+/*
+ * Return true if the request's option `group` names this group or is missing.
+ * The options are the last parameter.
+ */
+static bool
+is_for_group(const struct host *h, const struct request *r)
+{
+	struct mp_cur cur = mp_cur_span(r->params);
+	struct mp_map opts;
+	uint64_t id = h->group_id;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0)
+		return true; /* the method refuses such parameters */
+	for (; count > 1; count--)
+		if (mp_skip(&cur) < 0)
+			return true;
+	return count == 0 || mp_peek(&cur) != MP_MAP ||
+	       mp_read_mapping(&cur, &opts) < 0 ||
+	       (mp_opt_u64(&opts, "group", &id) == 0 && id == h->group_id);
+}
+
+void
+dispatch_call(struct host *h, struct request *r, struct mp_span call)
+{
+	struct wire_error err = {0};
+
+	r->arrived_ns = h->now.mono_ns;
+	r->len = (uint32_t)call.len;
+	if (!set_kind(r)) {
+		answer_error(h, r, WIRE_METHOD, "no method '%.*s'%s",
+		    (int)(r->method.len < 64 ? r->method.len : 64),
+		    (const char *)r->method.p,
+		    retains(h) ? ": this is a stream group, without keys" : "");
+		return;
+	}
+	if (!is_for_group(h, r)) {
+		answer_error(h, r, WIRE_USAGE,
+		    "no such group: this address serves only group %u",
+		    h->group_id);
+		return;
+	}
+	if (h->stopping && (r->own == NULL || !r->own->always)) {
+		answer_error(h, r, WIRE_STOPPING, "the server is stopping");
+		return;
+	}
+	err.status = check_request(h, r, &err);
+	if (err.status != WIRE_OK) {
+		answer_failed(h, r, &err);
+		return;
+	}
+	if (copy_call(h, r, call) < 0) {
+		answer_error(h, r, WIRE_BUSY, "out of memory");
+		return;
+	}
+	if (r->own != NULL && r->own->begin != NULL)
+		r->own->begin(h, r);
+	else if (r->kind == REQUEST_WATCH || r->kind == REQUEST_AWAIT)
+		start_long_poll(h, r);
+	else if (r->kind == REQUEST_LOCAL || r->kind == REQUEST_STALE)
+		/* index 0: wait for no entry */
+		request_move(h, r, REQUEST_READY);
+	else
+		request_move(h, r, REQUEST_WAITING);
+}
+
+/* ---- the turn ---------------------------------------------------------- */
+
+static void
+forward_request(struct host *h, struct request *r, uint64_t leader)
+{
+	struct forward f = {.group = h->group_id,
+	    .nonce = h->nonce,
+	    .id = r->id,
+	    .call = mp_span(r->blob->data + r->offset, r->len),
+	    .explains = r->explains};
+
+	mp_buf_reset(&h->wire);
+	forward_put(&h->wire, &f);
+	if (h->wire.failed)
+		return;
+	host_send_wire(h, leader);
+	r->sent_to = leader;
+	r->until_ns = 0;
+	explain_request_started(h, r);
+	request_move(h, r, REQUEST_FORWARDED);
+}
+
+static void
+forward_waiting(struct host *h)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+		/* Do not forward reads if this follower is configured to serve
+		 * them.  If its disk is full, forward them anyway, because it
+		 * gets no new entries. */
+		if (r->retry_ns > h->now.mono_ns ||
+		    (r->kind == REQUEST_QUERY && !h->pressure.is_short &&
+			h->opt.follower_reads == FOLLOWER_READS_LOCAL))
+			continue;
+		if (r->client == 0) {
+			/* Forward a request only once.  Otherwise two servers
+			 * that regard each other as leader would send it back
+			 * and forth. */
+			answer_error(h, r, WIRE_NO_LEADER,
+			    "this server is not the leader");
+			continue;
+		}
+		/* The gateway must read its users even to forward writes. */
+		if (r->kind == REQUEST_QUERY && !r->is_server &&
+		    h->opt.follower_reads == FOLLOWER_READS_REFUSE) {
+			answer_error(h, r, WIRE_NO_LEADER,
+			    "this server serves reads only while it is the "
+			    "leader");
+			continue;
+		}
+		if (h->env.peer_backlog(h->env.ctx, h->st.leader) >
+		    HOST_BACKLOG_MAX)
+			return;
+		forward_request(h, r, h->st.leader);
+	}
+}
+
+/* Refuse all writes, because fewer than min_insync voters are in sync. */
+static void
+refuse_writes(struct host *h)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp)
+		if (r->kind == REQUEST_COMMAND)
+			answer_error(h, r, WIRE_BUSY,
+			    "writes are refused, because fewer than %llu "
+			    "voters are in sync",
+			    (unsigned long long)h->opt.min_insync);
+}
+
+/*
+ * Return true if the command may be written although the disk is full.  A
+ * stream group frees space only when a command deletes records or shortens
+ * their retention.  Some space is reserved for such commands.
+ */
+static bool
+makes_room(const struct host *h, const struct request *r)
+{
+	return retains(h) && !r->grows &&
+	       host_has_entry_space(h, record_size(r->len), false);
+}
+
+static void
+refuse_full(struct host *h)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp)
+		if (r->kind == REQUEST_COMMAND && !makes_room(h, r))
+			answer_error(h, r, WIRE_NOSPACE, "%s",
+			    h->pressure.is_short
+				? "the leader's disk is full"
+				: "the disks of a majority are full");
+}
+
+/*
+ * Propose the waiting writes, or wait for more.  Waiting reads are counted as
+ * if they were writes, so a batch may be proposed slightly early.
+ */
+static void
+gather_or_propose(struct host *h)
+{
+	unsigned waiting = h->queued[REQUEST_WAITING];
+
+	if (waiting == 0)
+		return;
+	h->is_gathering = !gather_is_complete(
+	    &h->gather, waiting, h->queued[REQUEST_PENDING], h->now.mono_ns);
+	if (!h->is_gathering) {
+		core_propose_waiting(h);
+		h->explain.gather_ns = 0;
+	} else if (h->explain.gather_ns == 0)
+		h->explain.gather_ns = h->now.mono_ns;
+}
+
+static void
+process_as_leader(struct host *h)
+{
+	struct request *r, *tmp;
+	enum write_gate gate;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+		if (r->kind == REQUEST_LEADER) {
+			r->index = 0;
+			request_move(h, r, REQUEST_READY);
+		}
+	}
+	if (!members_enough_in_sync(h))
+		refuse_writes(h);
+	gate = pressure_write_gate(h);
+	if (gate == GATE_CLOSED) {
+		refuse_full(h);
+		if (retains(h))
+			core_propose_waiting(h);
+	}
+	store_limit_refuse_writes(h);
+	if (gate == GATE_OPEN && host_can_submit(h) &&
+	    h->bytes_out < JOB_BYTES_MAX)
+		gather_or_propose(h);
+	core_start_reads(h);
+	if (h->is_gathering)
+		return;
+	/* The core refuses writes while too many bytes are uncommitted.  Answer
+	 * the refused writes with an error. */
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+		raft_status(h->raft, &h->st);
+		if (h->st.role != RAFT_LEADER ||
+		    h->st.uncommitted_bytes + record_size(r->len) <=
+			h->opt.uncommitted_bytes_max)
+			return;
+		if (r->kind == REQUEST_COMMAND)
+			answer_error(h, r, WIRE_BUSY,
+			    "too many writes are waiting for a majority");
+	}
+}
+
+/*
+ * Refuse waiting requests if there is no leader.
+ *
+ * Requests wait up to two election timeouts for an election to finish.  If
+ * there is still no leader after that time, there is no quorum.  The client
+ * then gets an error, and knows that the request was not executed.  If the
+ * request timed out instead, its outcome would be unknown to the client.
+ */
+static void
+refuse_waiting(struct host *h)
+{
+	bool hopeless =
+	    h->now.mono_ns - h->leader_seen_ns > 2 * h->opt.election_ns;
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+		if (r->client == 0)
+			answer_error(h, r, WIRE_NO_LEADER,
+			    "this server is not the leader");
+		else if (h->removed)
+			answer_error(h, r, WIRE_NO_LEADER,
+			    "this server was removed from the cluster");
+		else if (hopeless)
+			answer_error(
+			    h, r, WIRE_NO_LEADER, "no leader is known");
+	}
+}
+
+/*
+ * Return true if a command has a session.  Resending such a command is safe,
+ * because the state machine detects duplicates.
+ */
+static bool
+has_session(const struct request *r)
+{
+	struct mp_cur c = mp_cur_span(r->params);
+	struct mp_span session = {NULL, 0};
+	struct mp_map m;
+	uint32_t count = 0;
+
+	if (r->client == 0 || r->kind != REQUEST_COMMAND ||
+	    mp_read_array(&c, &count) < 0 || count == 0)
+		return false;
+	while (--count > 0)
+		if (mp_skip(&c) < 0)
+			return false;
+	return mp_read_mapping(&c, &m) == 0 &&
+	       mp_opt_bytes(&m, "session", &session, SIZE_MAX) == 0 &&
+	       session.p != NULL;
+}
+
+/*
+ * Return true if the request changes state, so that resending it could repeat
+ * the change.
+ */
+static bool
+changes_state(const struct request *r)
+{
+	return r->kind == REQUEST_COMMAND || r->kind == REQUEST_CHANGE ||
+	       r->kind == REQUEST_TRANSFER;
+}
+
+static bool
+may_repeat(const struct request *r)
+{
+	return !changes_state(r) || has_session(r);
+}
+
+/*
+ * Handle forwarded requests after the leader has changed.  The old leader might
+ * never answer, for example if it is paused or its messages are lost.
+ *
+ * Requests that are safe to repeat are sent again.  Other commands fail if no
+ * answer arrives within an election timeout.  A server that has transferred its
+ * leadership answers within that time.
+ */
+static void
+retry_forwarded(struct host *h)
+{
+	struct request *r, *tmp;
+
+	h->last_leader = h->st.leader;
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_FORWARDED], link, tmp) {
+		if (r->sent_to == h->last_leader || !may_repeat(r)) {
+			r->until_ns = r->sent_to != h->last_leader &&
+					      r->kind == REQUEST_COMMAND
+					  ? h->now.mono_ns + h->opt.election_ns
+					  : 0;
+			continue;
+		}
+		r->maybe_applied = r->kind == REQUEST_COMMAND;
+		request_move(h, r, REQUEST_WAITING);
+	}
+}
+
+/*
+ * Enforce the option `max_stale` of stale reads.  h->fresh_ns is the last time
+ * at which the applied state was known to be up to date.  If more than
+ * `max_stale` has passed since then, make the read linearizable.  Serving a
+ * linearizable read updates h->fresh_ns.
+ */
+static void
+check_ages(struct host *h)
+{
+	uint64_t age_ms = (h->now.mono_ns - h->fresh_ns) / MS_NS;
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp) {
+		if (r->kind != REQUEST_STALE || !r->is_bounded ||
+		    request_is_begun(r) ||
+		    (h->fresh_ns != 0 && age_ms < r->max_stale_ms))
+			continue;
+		r->kind = REQUEST_QUERY;
+		request_move(h, r, REQUEST_WAITING);
+	}
+}
+
+void
+dispatch_turn(struct host *h)
+{
+	bool leads = h->st.role == RAFT_LEADER;
+
+	check_ages(h);
+	h->is_gathering = false;
+	if (leads ||
+	    (h->st.leader != RAFT_NONE && host_is_linked(h, h->st.leader)))
+		h->leader_seen_ns = h->now.mono_ns;
+	if (h->st.leader != RAFT_NONE && h->st.leader != h->last_leader)
+		retry_forwarded(h);
+	if (!leads || TAILQ_EMPTY(&h->queue[REQUEST_WAITING]))
+		h->explain.gather_ns = 0;
+	if (h->broken || TAILQ_EMPTY(&h->queue[REQUEST_WAITING]))
+		return;
+	if (leads) {
+		process_as_leader(h);
+		return;
+	}
+	if (h->leader_seen_ns != h->now.mono_ns || h->removed) {
+		refuse_waiting(h);
+		return;
+	}
+	forward_waiting(h);
+	if (h->opt.follower_reads == FOLLOWER_READS_LOCAL)
+		core_start_reads(h);
+}
+
+void
+dispatch_peer_lost(struct host *h, uint64_t peer)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_FORWARDED], link, tmp) {
+		if (r->sent_to != peer)
+			continue;
+		if (!may_repeat(r)) {
+			answer_error(h, r, WIRE_UNKNOWN,
+			    "the connection to the leader closed before the "
+			    "leader answered");
+			continue;
+		}
+		r->maybe_applied = r->kind == REQUEST_COMMAND;
+		request_move(h, r, REQUEST_WAITING);
+	}
+}
+
+void
+dispatch_answers_lost(struct host *h, uint64_t peer)
+{
+	struct request *r, *tmp;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_FORWARDED], link, tmp) {
+		if (r->sent_to != peer)
+			continue;
+		if (may_repeat(r)) {
+			r->maybe_applied = r->kind == REQUEST_COMMAND;
+			request_move(h, r, REQUEST_WAITING);
+		} else if (r->kind == REQUEST_COMMAND && r->until_ns == 0) {
+			r->until_ns = h->now.mono_ns + h->opt.election_ns;
+		}
+	}
+}
+
+static void
+handle_answer(struct host *h, struct request *r, const struct answer *a)
+{
+	struct wire_error err = {.status = a->status};
+
+	if (a->status == WIRE_OK) {
+		struct mp_buf *reply = answer_begin(h);
+
+		mp_put_raw(reply, a->result.p, a->result.len);
+		answer_ok(h, r);
+		return;
+	}
+	switch (a->status) {
+	case WIRE_NO_LEADER:
+	case WIRE_NOT_APPLIED:
+	case WIRE_STOPPING:
+		/* The request was not applied.  Ask the next leader. */
+		r->retry_ns = h->now.mono_ns + RETRY_NS;
+		request_move(h, r, REQUEST_WAITING);
+		return;
+	default:
+		break;
+	}
+	(void)snprintf(err.message, sizeof(err.message), "%.*s",
+	    (int)(a->text.len < sizeof(err.message) ? a->text.len
+						    : sizeof(err.message) - 1),
+	    (const char *)a->text.p);
+	answer_failed(h, r, &err);
+}
+
+uint64_t
+dispatch_input_ns(struct host *h)
+{
+	if (h->input_ns == 0)
+		h->input_ns = h->env.clock(h->env.ctx);
+	return h->input_ns;
+}
+
+void
+dispatch_handle_answer(struct host *h, const struct answer *a, uint64_t peer)
+{
+	struct request *r;
+	struct request_times leader_times;
+	uint64_t now_ns;
+
+	if (a->nonce != h->nonce || fetch_handle_answer(h, a, peer))
+		return;
+	r = request_by_id(&h->pool, a->id);
+	if (r == NULL || r->state != REQUEST_FORWARDED || r->sent_to != peer)
+		return;
+	now_ns = r->explains ? h->env.clock(h->env.ctx) : dispatch_input_ns(h);
+	if (h->done_ns < now_ns)
+		h->done_ns = now_ns;
+	if (r->explains && request_times_read(a->spent, &leader_times) == 0)
+		h->explain.leader_times = &leader_times;
+	handle_answer(h, r, a);
+	h->explain.leader_times = NULL;
+}
+
+/* ---- time limits ------------------------------------------------------- */
+
+static void
+end_expired(struct host *h, struct request *r)
+{
+	bool leads = h->st.role == RAFT_LEADER;
+
+	switch (r->state) {
+	case REQUEST_PENDING:
+		answer_error(h, r, WIRE_UNKNOWN,
+		    "the request was written to the log at index %llu, but no "
+		    "majority confirmed it in time",
+		    (unsigned long long)r->index);
+		break;
+	case REQUEST_CHANGING:
+		answer_error(h, r, WIRE_UNKNOWN,
+		    "the change was started, but not finished in time");
+		break;
+	case REQUEST_FORWARDED:
+		if (changes_state(r))
+			answer_error(h, r, WIRE_UNKNOWN,
+			    "the leader did not answer in time");
+		else
+			answer_error(h, r, WIRE_NO_LEADER,
+			    "the leader did not answer in time");
+		break;
+	case REQUEST_READY:
+		if (r->kind == REQUEST_SNAPSHOT || r->kind == REQUEST_COMPACT) {
+			answer_error(h, r, WIRE_UNKNOWN,
+			    "the snapshot is still being written");
+			break;
+		}
+		/* FALLTHROUGH */
+	default:
+		if (leads || h->st.leader != RAFT_NONE)
+			answer_error(h, r, WIRE_NO_QUORUM,
+			    "no majority responded in time");
+		else
+			answer_error(
+			    h, r, WIRE_NO_LEADER, "no leader is known");
+		break;
+	}
+}
+
+void
+dispatch_cancel(struct host *h, uint64_t client, struct mp_span params)
+{
+	struct mp_cur c = mp_cur_span(params);
+	struct request *r;
+	uint64_t msgid;
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0 ||
+	    mp_read_u64(&c, &msgid) < 0)
+		return;
+	/* Only waiting requests can be cancelled, because a leader may still
+	 * execute requests that were forwarded or are in a log.  The search is
+	 * short, because clients cancel their oldest requests first, and these
+	 * are at the front of the queue. */
+	TAILQ_FOREACH (r, &h->queue[REQUEST_WAITING], link) {
+		if (r->client != client || r->msgid != msgid)
+			continue;
+		if (status_ready(h, &h->st))
+			answer_error(h, r, WIRE_NOT_APPLIED,
+			    "the request was cancelled before it started");
+		else
+			end_expired(h, r);
+		return;
+	}
+}
+
+void
+dispatch_check_timeouts(struct host *h)
+{
+	struct request *r, *tmp;
+
+	core_refresh_status(h);
+	for (int s = REQUEST_FREE + 1; s < REQUEST_STATE_COUNT; s++) {
+		if (s == REQUEST_WATCHING || s == REQUEST_AWAITING)
+			continue; /* long polls have their own timeout */
+		TAILQ_FOREACH_SAFE (r, &h->queue[s], link, tmp) {
+			if (h->now.mono_ns - r->arrived_ns >
+			    h->opt.request_timeout_ns)
+				end_expired(h, r);
+			else if (s == REQUEST_FORWARDED && r->until_ns != 0 &&
+				 h->now.mono_ns > r->until_ns)
+				answer_error(h, r, WIRE_UNKNOWN,
+				    "the previous leader did not answer in "
+				    "time");
+		}
+	}
+}

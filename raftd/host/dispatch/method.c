@@ -1,0 +1,156 @@
+/*
+ * method.c - the table of all methods that a client may call.
+ */
+#include "raftd/host/dispatch/method.h"
+
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/stream/stream.h"
+#include "raftd/host/host_internal.h"
+#include "raftd/host/requests/watchers.h"
+#include "raftd/host/snapshots/snapshots.h"
+
+const struct fsm_ops *method_machine = &kv_ops;
+
+void
+method_choose_machine(bool streams)
+{
+	method_machine = streams ? &stream_ops : &kv_ops;
+}
+
+#define HOST FSM_NO_METHOD /* not handled by the state machine */
+#define ANY FSM_RIGHT_ANY
+#define ADMIN FSM_RIGHT_ADMIN
+
+static const struct method own[] = {
+    {{"hello", HOST, ANY, "{errors, protocol, client}",
+	 "{errors: string, protocol: integer, client: string}",
+	 "choose the format of errors; return versions and identity"},
+	.kind = REQUEST_CONNECTION},
+    {{"status", HOST, ANY, "", "", "the status of this server"},
+	.kind = REQUEST_LOCAL, .always = true, .put = status_put},
+    {{"clients", HOST, ADMIN, "", "",
+	 "the connections of clients to this group on this server"},
+	.kind = REQUEST_CONNECTION},
+    {{"clients.close", HOST, ADMIN, "client", "string",
+	 "close a client connection and cancel its requests"},
+	.kind = REQUEST_CONNECTION},
+    {{"hash", HOST, ANY, "", "",
+	 "digests of this server's state, now and at earlier indexes"},
+	.kind = REQUEST_LOCAL, .put = status_hash},
+    {{"members", HOST, ANY, "", "",
+	 "the members and their state, as known by the leader"},
+	.kind = REQUEST_LEADER, .put = status_members},
+    {{"snapshot", HOST, FSM_RIGHT_BACKUP, "{newest}", "{newest: boolean}",
+	 "take a snapshot of this server"},
+	.kind = REQUEST_SNAPSHOT, .begin = snapshot_request,
+	.put = snapshot_answer},
+    {{"compact", HOST, ADMIN, "", "",
+	 "take a snapshot and delete the log entries that it covers"},
+	.kind = REQUEST_COMPACT, .begin = snapshot_request,
+	.put = snapshot_answer},
+    {{"log.read", HOST, ADMIN, "from, to, {}", "integer, integer, map",
+	 "entries of the log"},
+	.kind = REQUEST_LOG_READ, .begin = serve_log_request},
+    {{"snapshot.read", HOST, FSM_RIGHT_BACKUP, "hash, offset, {limit}",
+	 "string, integer, {limit: integer}",
+	 "a piece of an existing snapshot"},
+	.kind = REQUEST_SNAPSHOT_READ, .begin = snapshot_download_request},
+    {{"member.change", HOST, ADMIN,
+	 "{op, id, with, ids, learners, address, learner, name, zone, "
+	 "priority, dry_run, mode, until}",
+	 "{op: string, id: integer, with: integer, ids: array, "
+	 "learners: array, address: string, learner: boolean, name: string, "
+	 "zone: string, priority: integer, dry_run: boolean, mode: string, "
+	 "until: string}",
+	 "change the members; return when the change is committed"},
+	.kind = REQUEST_CHANGE},
+    {{"transfer", HOST, ADMIN, "[id]", "integer", "transfer leadership"},
+	.kind = REQUEST_TRANSFER},
+    {{"watch", HOST, FSM_RIGHT_READ, "key, {options}",
+	 "bytes, {prefix: boolean, since: integer, prev: boolean, "
+	 "progress: integer, state: boolean, stale: boolean, "
+	 "checkpoints: boolean}",
+	 "return an ID, then send a notification watch.event for each change; "
+	 "options prefix, since, prev, progress, state, stale, checkpoints"},
+	.kind = REQUEST_SUBSCRIBE, .begin = watchers_request},
+    {{"watch.cancel", HOST, ANY, "id", "integer", "end a watch"},
+	.kind = REQUEST_UNSUBSCRIBE, .begin = watchers_request},
+    {{"watch.progress", HOST, ANY, "[id, ...]", "array",
+	 "the progress of the listed watches; without IDs: of all watches of "
+	 "the connection"},
+	.kind = REQUEST_PROGRESS, .begin = watchers_request},
+    {{"rpc.discover", HOST, ANY, "", "", "the list of all methods"},
+	.kind = REQUEST_LOCAL, .put = method_put_all},
+};
+
+#define OWN_COUNT (sizeof(own) / sizeof(own[0]))
+
+/*
+ * A notification that cancels a request.  It is not in the list of methods,
+ * because it has no result.
+ */
+static const struct fsm_method cancel = {
+    "cancel", HOST, ANY, "msgid", "integer", "cancel a request of the sender"};
+
+const struct fsm_method *
+method_at(size_t i)
+{
+	size_t n = 0;
+
+	while (method_machine->methods[n].name != NULL && n < i)
+		n++;
+	if (method_machine->methods[n].name != NULL)
+		return &method_machine->methods[n];
+	return i - n < OWN_COUNT ? &own[i - n].is : NULL;
+}
+
+const struct fsm_method *
+method_find(struct mp_span name)
+{
+	const struct fsm_method *m;
+
+	for (m = method_machine->methods; m->name != NULL; m++)
+		if (mp_span_eq(name, m->name))
+			return m;
+	for (size_t i = 0; i < OWN_COUNT; i++)
+		if (mp_span_eq(name, own[i].is.name))
+			return &own[i].is;
+	return mp_span_eq(name, cancel.name) ? &cancel : NULL;
+}
+
+enum fsm_right
+method_right(struct mp_span name)
+{
+	const struct fsm_method *m = method_find(name);
+
+	return m != NULL ? m->right : FSM_RIGHT_ADMIN;
+}
+
+const struct method *
+method_own(const struct fsm_method *m)
+{
+	for (size_t i = 0; i < OWN_COUNT; i++)
+		if (m == &own[i].is)
+			return &own[i];
+	return NULL;
+}
+
+void
+method_put_all(struct host *h, struct mp_buf *b)
+{
+	const struct fsm_method *m;
+	uint32_t count = 0;
+
+	(void)h;
+	while (method_at(count) != NULL)
+		count++;
+	mp_put_array(b, count);
+	for (uint32_t i = 0; i < count; i++) {
+		m = method_at(i);
+		mp_put_map(b, 4);
+		mp_put_kv_str(b, "name", m->name);
+		mp_put_kv_str(b, "params", m->params);
+		mp_put_kv_str(b, "types", m->types);
+		mp_put_kv_str(b, "help", m->help);
+	}
+}

@@ -1,0 +1,57 @@
+/*
+ * method.h - the table of all methods that a client may call.
+ *
+ * Each state machine defines its own methods (struct fsm_ops), and method.c
+ * defines those of the server.  Request dispatch, the permission check,
+ * rpc.discover and the test that checks the manual pages all use this table.
+ *
+ * To add a method to the server, write a function for the method, and refer to
+ * that function in a new table row in method.c.
+ */
+#ifndef RAFTD_HOST_DISPATCH_METHOD_H
+#define RAFTD_HOST_DISPATCH_METHOD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/fsm/fsm.h"
+#include "raftd/host/requests/request.h"
+
+struct host;
+
+struct method {
+	struct fsm_method is;
+	enum request_kind kind;
+	bool always; /* the method is allowed even during shutdown */
+	/* Handle a request as soon as it arrives.  If this function is NULL,
+	 * the request is queued according to its kind. */
+	void (*begin)(struct host *, struct request *);
+	/* Append the method's result to the answer. */
+	void (*put)(struct host *, struct mp_buf *);
+};
+
+/*
+ * The state machine of the group in this process: keys, or streams of records.
+ */
+extern const struct fsm_ops *method_machine;
+void method_choose_machine(bool streams);
+
+/* Return method i in the order of rpc.discover, or NULL after the last one. */
+const struct fsm_method *method_at(size_t i);
+/* Return the method with this name, or NULL. */
+const struct fsm_method *method_find(struct mp_span name);
+/*
+ * Return the access right that a client needs to call the method.  Only
+ * administrators may call an unknown method.
+ */
+enum fsm_right method_right(struct mp_span name);
+/*
+ * Return the server's table row for a method, or NULL if the state machine
+ * implements the method.
+ */
+const struct method *method_own(const struct fsm_method *);
+/* Append the result of rpc.discover. */
+void method_put_all(struct host *, struct mp_buf *);
+
+#endif

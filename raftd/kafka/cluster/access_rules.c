@@ -1,0 +1,229 @@
+/*
+ * access_rules.c - load and query the copy of raftd's access rules.
+ */
+#include "raftd/kafka/cluster/access_rules.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+
+struct access_rule {
+	struct mp_span who, group, prefix; /* who and group can be "*" */
+	bool writes, is_admin;
+};
+
+/* ---- loading ------------------------------------------------------------- */
+
+void
+rules_release(struct access_rules *a)
+{
+	mp_buf_release(&a->text);
+	free(a->rule);
+}
+
+static bool
+read_rule(struct mp_cur *list, struct access_rule *l)
+{
+	struct mp_map m;
+
+	return mp_read_mapping(list, &m) == 0 &&
+	       mp_get_bytes(&m, "who", &l->who, SIZE_MAX) == 0 &&
+	       mp_get_bytes(&m, "group", &l->group, SIZE_MAX) == 0 &&
+	       mp_get_bytes(&m, "prefix", &l->prefix, SIZE_MAX) == 0 &&
+	       mp_get_bool(&m, "writes", &l->writes) == 0 &&
+	       mp_get_bool(&m, "admin", &l->is_admin) == 0;
+}
+
+static int
+compare_clients(struct mp_span a, struct mp_span b)
+{
+	if (a.len != b.len)
+		return a.len < b.len ? -1 : 1;
+	return a.len == 0 ? 0 : memcmp(a.p, b.p, a.len);
+}
+
+static int
+compare_rules(const void *a, const void *b)
+{
+	const struct access_rule *l = a, *m = b;
+
+	return compare_clients(l->who, m->who);
+}
+
+bool
+rules_read(struct access_rules *a, struct mp_span text)
+{
+	struct mp_cur c, list;
+	struct mp_map m;
+
+	mp_buf_init(&a->text);
+	mp_put_raw(&a->text, text.p, text.len);
+	c = mp_cur(a->text.data, a->text.len);
+	if (a->text.failed || mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "version", &a->version) < 0 ||
+	    reply_list(&m, "rules", &list, &a->count) < 0)
+		return false;
+	a->rule = calloc((size_t)a->count + 1, sizeof(*a->rule));
+	if (a->rule == NULL)
+		return false;
+	for (uint32_t i = 0; i < a->count; i++)
+		if (!read_rule(&list, &a->rule[i]))
+			return false;
+	qsort(a->rule, a->count, sizeof(*a->rule), compare_rules);
+	return true;
+}
+
+static void
+on_rules(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct access_rules fresh = {.wanted = k->rules.wanted, .call = *call};
+
+	if (r->status != WIRE_OK)
+		return;
+	if (!rules_read(&fresh, r->result)) {
+		rules_release(&fresh);
+		return;
+	}
+	rules_release(&k->rules);
+	k->rules = fresh;
+}
+
+bool
+rules_are_current(struct kafka *k)
+{
+	if (k->rules.version >= k->rules.wanted)
+		return true;
+	(void)own_call_run(
+	    &k->rules.call, k, 1, "access.rules", NULL, CLIENT_READ, on_rules);
+	return false;
+}
+
+/* ---- queries ------------------------------------------------------------- */
+
+static bool
+begins_with(struct mp_span s, struct mp_span prefix)
+{
+	return s.len >= prefix.len &&
+	       kt_equal(mp_span(s.p, prefix.len), prefix);
+}
+
+/* Return the index at which the rules for `who` begin. */
+static uint32_t
+search_client(const struct access_rules *a, struct mp_span who)
+{
+	uint32_t low = 0, high = a->count, middle;
+
+	while (low < high) {
+		middle = low + (high - low) / 2;
+		if (compare_clients(a->rule[middle].who, who) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static bool
+is_for_group(const struct access_rule *l, const struct streams *s)
+{
+	char number[12];
+
+	if (mp_span_eq(l->group, "*") || mp_span_eq(l->group, s->name))
+		return true;
+	(void)snprintf(number, sizeof(number), "%u", s->group);
+	return mp_span_eq(l->group, number);
+}
+
+/*
+ * Return true if the rule applies to a stream group.  While there is no such
+ * group, accept every rule, so that clients get an error that they retry.
+ */
+static bool
+is_for_streams(const struct kafka *k, const struct access_rule *l)
+{
+	const struct cluster *c = &k->cluster;
+
+	for (unsigned i = 0; i < c->groups; i++)
+		if (!c->streams[i].is_deleted &&
+		    is_for_group(l, &c->streams[i]))
+			return true;
+	return cluster_first(k) == NULL;
+}
+
+/* Return true if the key or the keys of the topic begin with the prefix. */
+static bool
+has_prefix(const struct rules_query *q, struct mp_span prefix)
+{
+	return begins_with(q->name, prefix) ||
+	       (q->kind == RULES_TOPIC && prefix.len == q->name.len + 1 &&
+		   begins_with(prefix, q->name) &&
+		   prefix.p[q->name.len] == '/');
+}
+
+/* Check the name.  Only administrators can write below REGISTRY_OURS. */
+static bool
+is_for_name(const struct access_rule *l, const struct rules_query *q)
+{
+	const struct mp_span ours =
+	    mp_span(REGISTRY_OURS, strlen(REGISTRY_OURS));
+
+	return q->kind == RULES_ANY_KEY ||
+	       (has_prefix(q, l->prefix) &&
+		   (!q->writes || l->is_admin || !has_prefix(q, ours)));
+}
+
+/* Return true if a rule whose first field is `who` allows the query. */
+static bool
+has_rule(const struct kafka *k, struct mp_span who, const struct rules_query *q)
+{
+	const struct access_rules *a = &k->rules;
+	const struct access_rule *l;
+
+	for (uint32_t i = search_client(a, who);
+	     i < a->count && kt_equal(a->rule[i].who, who); i++) {
+		l = &a->rule[i];
+		if ((l->writes || !q->writes) && is_for_name(l, q) &&
+		    (q->streams != NULL ? is_for_group(l, q->streams)
+					: is_for_streams(k, l)))
+			return true;
+	}
+	return false;
+}
+
+bool
+rules_allow(const struct kafka *k, const struct rules_query *q)
+{
+	return k->rules.wanted == 0 || has_rule(k, q->who, q) ||
+	       has_rule(k, mp_span("*", 1), q);
+}
+
+bool
+rules_include(const struct kafka *k, struct mp_span who, struct mp_span other)
+{
+	const struct cluster *c = &k->cluster;
+	struct rules_query q = {.who = who, .kind = RULES_KEY};
+	const struct access_rules *a = &k->rules;
+	const struct access_rule *l;
+
+	if (kt_equal(who, other))
+		return true;
+	for (uint32_t i = search_client(a, other);
+	     i < a->count && kt_equal(a->rule[i].who, other); i++) {
+		l = &a->rule[i];
+		q.writes = l->writes;
+		q.name = l->prefix;
+		for (unsigned n = 0; n < c->groups; n++) {
+			q.streams = &c->streams[n];
+			if (!q.streams->is_deleted &&
+			    is_for_group(l, q.streams) && !rules_allow(k, &q))
+				return false;
+		}
+	}
+	return true;
+}

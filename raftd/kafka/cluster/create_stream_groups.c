@@ -1,0 +1,198 @@
+/*
+ * create_stream_groups.c - create the first stream groups of a cluster.
+ *
+ * This module registers the groups in the same way as `raftctl group add` does.
+ * One transaction writes all records.  The transaction fails if another client
+ * has used one of the group numbers meanwhile.
+ */
+#include "raftd/kafka/cluster/create_stream_groups.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/kafka.h"
+
+/* number of names to try; a server has at most this many groups */
+#define NAMES 64
+
+/* Content of the registry. */
+struct registry_state {
+	/* last: highest group number that was issued; rev: revision of the key
+	 * REGISTRY_LAST, which contains this number */
+	uint64_t last, rev;
+	bool is_taken[NAMES];
+};
+
+/* Store the n-th possible name for a new group in `name`; n starts at 0. */
+static void
+group_name(unsigned n, char name[REGISTRY_NAME_MAX + 1])
+{
+	if (n == 0)
+		(void)snprintf(name, REGISTRY_NAME_MAX + 1, NEWGROUP_NAME);
+	else
+		(void)snprintf(
+		    name, REGISTRY_NAME_MAX + 1, NEWGROUP_NAME "-%u", n + 1);
+}
+
+static void
+add_registered_group(
+    struct registry_state *state, const struct registry_group *g)
+{
+	char name[REGISTRY_NAME_MAX + 1];
+
+	/* Never issue a number twice, even if the key REGISTRY_LAST was
+	 * lost. */
+	if (g->id > state->last)
+		state->last = g->id;
+	for (unsigned n = 0; n < NAMES && !g->removed; n++) {
+		group_name(n, name);
+		state->is_taken[n] |= strcmp(name, g->name) == 0;
+	}
+}
+
+static bool
+read_registry(struct mp_span registry, struct registry_state *state)
+{
+	struct registry_group g;
+	struct registry_page p;
+	struct mp_span key, value;
+	struct mp_map m;
+	char text[24];
+
+	memset(state, 0, sizeof(*state));
+	if (registry_page(registry, &p) < 0)
+		return false;
+	for (; p.left > 0; p.left--) {
+		if (mp_read_mapping(&p.at, &m) < 0 ||
+		    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
+		    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0)
+			return false;
+		if (registry_read(key, value, &g) == 0)
+			add_registered_group(state, &g);
+		if (!mp_span_eq(key, REGISTRY_LAST))
+			continue;
+		if (value.len >= sizeof(text) ||
+		    mp_get_u64(&m, "mod_rev", &state->rev) < 0)
+			return false;
+		memcpy(text, value.p, value.len);
+		text[value.len] = '\0';
+		if (strtoull(text, NULL, 10) > state->last)
+			state->last = strtoull(text, NULL, 10);
+	}
+	return true;
+}
+
+/*
+ * List the voters, with the running ones first, and return the number of
+ * voters.  Set *has_majority to true if a majority is running.
+ */
+static unsigned
+list_servers(
+    const struct cluster *c, const struct broker *list[], bool *has_majority)
+{
+	unsigned voters = 0, up = 0;
+
+	for (int round = 0; round < 2; round++)
+		for (unsigned i = 0; i < c->brokers; i++) {
+			const struct broker *b = &c->broker[i];
+
+			if (!b->is_voter || b->is_up != (round == 0))
+				continue;
+			list[voters++] = b;
+			up += b->is_up;
+		}
+	*has_majority = up * 2 > voters;
+	return voters;
+}
+
+/*
+ * Choose the members of the n-th group, starting with the n-th server.  This
+ * spreads the replicas evenly over the servers.
+ */
+static void
+choose_members(struct registry_group *g, const struct broker *list[],
+    unsigned servers, unsigned n)
+{
+	const struct broker *b;
+
+	while (g->count < NEWGROUP_REPLICAS && g->count < servers) {
+		b = list[(n + g->count) % servers];
+		g->member[g->count].id = b->id;
+		memcpy(g->member[g->count++].address, b->peer, sizeof(b->peer));
+	}
+}
+
+static void
+put_group_record(struct mp_buf *b, const struct registry_group *g)
+{
+	char key[48], value[REGISTRY_VALUE_MAX];
+	size_t len = registry_print(g, value);
+
+	(void)snprintf(key, sizeof(key), REGISTRY_PREFIX "%u", g->id);
+	own_keys_put(b, own_key(key), value, len);
+}
+
+/* Read the registry again to see the result. */
+static void
+on_groups_created(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call, (void)r;
+	cluster_poll_now(k);
+}
+
+static void
+put_groups(struct mp_buf *b, const struct registry_state *state,
+    unsigned groups, const struct broker *list[], unsigned servers)
+{
+	uint32_t id = state->last < REGISTRY_FIRST ? REGISTRY_FIRST
+						   : (uint32_t)state->last + 1;
+	struct registry_group g;
+	struct timespec now;
+	char last[24];
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	(void)snprintf(last, sizeof(last), "%u", id + groups - 1);
+	own_keys_begin(b, 1);
+	own_keys_if(b, own_key(REGISTRY_LAST), state->rev);
+	own_keys_then(b, groups + 1);
+	own_keys_put(b, own_key(REGISTRY_LAST), last, strlen(last));
+	for (unsigned n = 0, i = 0; n < groups; i++) {
+		if (state->is_taken[i])
+			continue;
+		g = (struct registry_group){.streams = true,
+		    .id = id + n,
+		    .born = (uint64_t)now.tv_sec * 1000 +
+			    (uint64_t)now.tv_nsec / 1000000};
+		group_name(i, g.name);
+		choose_members(&g, list, servers, n++);
+		put_group_record(b, &g);
+	}
+}
+
+void
+newgroup_create(struct kafka *k, struct mp_span registry)
+{
+	const struct broker *list[CLUSTER_BROKERS_MAX];
+	const struct cluster *c = &k->cluster;
+	unsigned servers, groups, room = 0;
+	struct registry_state state;
+	struct mp_buf b;
+	bool has_majority;
+
+	if (c->self == -1 || c->first_leader != c->self ||
+	    c->level < NEWGROUP_LEVEL || !read_registry(registry, &state))
+		return;
+	servers = list_servers(c, list, &has_majority);
+	groups = servers > 1 ? NEWGROUP_COUNT : 1;
+	for (unsigned i = 0; i < NAMES; i++)
+		room += !state.is_taken[i];
+	if (!has_majority || room < groups)
+		return;
+	put_groups(&b, &state, groups, list, servers);
+	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
+}

@@ -1,0 +1,857 @@
+/*
+ * kafka_cluster.c - servers and leaders, as Kafka clients see them.
+ */
+#include "raftd/kafka/cluster/kafka_cluster.h"
+
+#include <event2/event.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/client.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/coordinator_slots.h"
+#include "raftd/kafka/cluster/create_stream_groups.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/remove_topics.h"
+
+/* only every tenth poll asks for the data that rarely changes */
+#define FULL_POLLS 10
+#define DEAD_MS 5000 /* a server that is silent this long counts as down */
+
+/* ---- names --------------------------------------------------------------- */
+
+/* Convert a server ID to the 31-bit node number that clients use. */
+static int32_t
+node_of(uint64_t id)
+{
+	return (int32_t)(id <= INT32_MAX ? id : id % INT32_MAX);
+}
+
+static void
+copy_text(char *out, size_t size, struct mp_span s)
+{
+	(void)snprintf(out, size, "%.*s", (int)(s.len < size ? s.len : size),
+	    s.p == NULL ? "" : (const char *)s.p);
+}
+
+/*
+ * Read the address for Kafka clients.  Replace a wildcard host with the host
+ * from the server's peer address, because clients cannot connect to a wildcard
+ * address.
+ */
+static void
+read_address(struct broker *b, struct mp_span kafka)
+{
+	char text[REGISTRY_ADDRESS_MAX], *host = text, *port;
+	uint64_t number;
+
+	b->port = 0;
+	copy_text(text, sizeof(text), kafka);
+	port = strrchr(text, ':');
+	if (port == NULL)
+		return;
+	*port++ = '\0';
+	if (units_u64(port, &number) < 0 || number > UINT16_MAX)
+		return;
+	b->port = (int32_t)number;
+	if (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 ||
+	    strcmp(host, "[::]") == 0) {
+		copy_text(
+		    text, sizeof(text), mp_span(b->peer, strlen(b->peer)));
+		port = strrchr(text, ':');
+		if (port == NULL || strncmp(text, "unix:", 5) == 0)
+			(void)snprintf(text, sizeof(text), "127.0.0.1");
+		else
+			*port = '\0';
+	}
+	if (host[0] == '[') {
+		host++;
+		host[strcspn(host, "]")] = '\0';
+	}
+	(void)snprintf(b->host, sizeof(b->host), "%s", host);
+}
+
+const struct broker *
+cluster_broker(const struct kafka *k, int32_t node)
+{
+	for (unsigned i = 0; i < k->cluster.brokers; i++)
+		if (k->cluster.broker[i].node == node)
+			return &k->cluster.broker[i];
+	return NULL;
+}
+
+/* ---- stream groups ------------------------------------------------------- */
+
+const struct streams *
+cluster_streams(const struct kafka *k, uint32_t group)
+{
+	const struct cluster *c = &k->cluster;
+
+	for (unsigned i = 0; i < c->groups; i++)
+		if (c->streams[i].group == group && !c->streams[i].is_deleted)
+			return &c->streams[i];
+	return NULL;
+}
+
+bool
+cluster_has_transactions(const struct kafka *k, uint32_t group)
+{
+	const struct streams *s = cluster_streams(k, group);
+
+	return k->cluster.level >= CLUSTER_LEVEL_TRANSACTIONS ||
+	       (s != NULL && s->level >= CLUSTER_LEVEL_TRANSACTIONS);
+}
+
+const struct streams *
+cluster_first(const struct kafka *k)
+{
+	const struct streams *s, *first = NULL;
+
+	for (unsigned i = 0; i < k->cluster.groups; i++) {
+		s = &k->cluster.streams[i];
+		if (!s->is_deleted &&
+		    (first == NULL || s->group < first->group))
+			first = s;
+	}
+	return first;
+}
+
+const struct streams *
+cluster_local(const struct kafka *k)
+{
+	const struct streams *s, *best = NULL;
+
+	for (unsigned i = 0; i < k->cluster.groups; i++) {
+		s = &k->cluster.streams[i];
+		if (s->has_replica && !s->is_deleted &&
+		    (best == NULL || (best->leader == -1 && s->leader != -1)))
+			best = s;
+	}
+	return best;
+}
+
+bool
+cluster_accepts_partitions(const struct streams *s)
+{
+	return s->leader != -1 ||
+	       (!s->had_leader && process_now() - s->added_ns < CLUSTER_NEW_NS);
+}
+
+bool
+cluster_leads(const struct kafka *k, const struct streams *s)
+{
+	return s->has_replica &&
+	       (s->leader == -1 || s->leader == k->cluster.self);
+}
+
+bool
+cluster_forwards(const struct streams *s)
+{
+	return s->has_replica &&
+	       process_now() - s->leader_ns < CLUSTER_MOVED_NS;
+}
+
+/*
+ * Return true if the group is new and its first leader has not reported the
+ * members yet.  The members may still be starting.
+ */
+static bool
+is_starting(const struct streams *s)
+{
+	return s->note[0] == '\0' &&
+	       process_now() - s->added_ns < CLUSTER_NEW_NS;
+}
+
+bool
+cluster_has_no_replica(const struct kafka *k)
+{
+	const struct cluster *c = &k->cluster;
+	bool is_any = false;
+
+	for (unsigned i = 0; i < c->groups; i++) {
+		if (c->streams[i].is_deleted)
+			continue;
+		if (c->streams[i].failures < CLUSTER_FAILURES ||
+		    is_starting(&c->streams[i]))
+			return false;
+		is_any = true;
+	}
+	return is_any;
+}
+
+static bool
+is_started(const struct streams *s)
+{
+	return s->had_leader && (s->leader == -1 || s->replicas > 0);
+}
+
+/*
+ * Return true if every stream group has had a leader.  If there are several
+ * stream groups, the coordinator slots must also have been assigned, which is
+ * the last step of startup.
+ */
+static bool
+are_all_started(const struct kafka *k)
+{
+	const struct cluster *c = &k->cluster;
+	unsigned groups = 0;
+
+	for (unsigned i = 0; i < c->groups; i++) {
+		if (c->streams[i].is_deleted)
+			continue;
+		if (!is_started(&c->streams[i]))
+			return false;
+		groups++;
+	}
+	return groups > 0 && (groups == 1 || k->slots.rev != 0);
+}
+
+bool
+cluster_is_ready(struct kafka *k)
+{
+	struct cluster *c = &k->cluster;
+
+	if (!c->is_ready)
+		c->is_ready = are_all_started(k) || cluster_has_no_replica(k) ||
+			      process_now() - c->began_ns > CLUSTER_READY_NS;
+	return c->is_ready;
+}
+
+bool
+cluster_is_usable(const struct kafka *k, const struct broker *b)
+{
+	const struct cluster *c = &k->cluster;
+	bool is_any = false;
+
+	if (b->port == 0 || !b->is_up)
+		return false;
+	for (unsigned i = 0; i < c->groups; i++) {
+		const struct streams *s = &c->streams[i];
+
+		for (unsigned n = 0; n < s->replicas && !s->is_deleted; n++) {
+			if (s->replica[n].node == b->node)
+				return true;
+			is_any = true;
+		}
+	}
+	return !is_any;
+}
+
+static void query_replicas(struct kafka *, struct streams *);
+
+/* ---- replies ------------------------------------------------------------- */
+
+static void
+on_self_status(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct mp_span cluster;
+	struct mp_map m;
+	uint64_t id;
+
+	(void)call;
+	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    mp_get_u64(&m, "id", &id) < 0 ||
+	    mp_opt_u64(&m, "level", &k->cluster.level) < 0 ||
+	    mp_get_bytes(&m, "cluster", &cluster, SIZE_MAX) < 0)
+		return;
+	copy_text(k->cluster.id, sizeof(k->cluster.id), cluster);
+	k->cluster.self = node_of(id);
+}
+
+static bool
+read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
+{
+	struct mp_span address, role, kafka = {NULL, 0};
+	uint64_t id, contact = UINT64_MAX;
+	struct mp_map m;
+
+	if (mp_read_mapping(list, &m) < 0 || mp_get_u64(&m, "id", &id) < 0 ||
+	    mp_get_bytes(&m, "address", &address, SIZE_MAX) < 0 ||
+	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0 ||
+	    mp_get_bool(&m, "voter", &b->is_voter) < 0 ||
+	    mp_opt_bytes(&m, "kafka", &kafka, SIZE_MAX) < 0 ||
+	    mp_opt_u64(&m, "contact_ms", &contact) < 0)
+		return false;
+	b->id = id;
+	b->node = node_of(id);
+	b->is_up = contact < DEAD_MS || b->node == k->cluster.self;
+	copy_text(b->peer, sizeof(b->peer), address);
+	read_address(b, kafka);
+	if (mp_span_eq(role, "leader"))
+		k->cluster.first_leader = b->node;
+	return true;
+}
+
+static void
+on_servers(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct mp_cur list = mp_cur_span(r->result);
+	struct cluster *c = &k->cluster;
+	struct broker b;
+	uint32_t count;
+
+	(void)call;
+	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0)
+		return;
+	c->brokers = 0;
+	c->first_leader = -1;
+	while (count-- > 0 && c->brokers < CLUSTER_BROKERS_MAX &&
+	       read_server(k, &list, &b))
+		c->broker[c->brokers++] = b;
+}
+
+static struct streams *
+find_streams(struct cluster *c, uint32_t group)
+{
+	for (unsigned i = 0; i < c->groups; i++)
+		if (c->streams[i].group == group)
+			return &c->streams[i];
+	return NULL;
+}
+
+static void
+add_streams(struct cluster *c, const struct registry_group *g)
+{
+	struct streams *s = find_streams(c, g->id);
+
+	if (s == NULL && c->groups < CLUSTER_STREAMS_MAX) {
+		s = &c->streams[c->groups++];
+		s->group = g->id;
+		memcpy(s->name, g->name, sizeof(s->name));
+		s->born_ms = g->born;
+		s->leader = -1;
+		s->added_ns = process_now();
+	}
+	if (s != NULL)
+		s->is_listed = true;
+}
+
+/* Mark a group as deleted if no page of the registry listed it. */
+static void
+finish_registry(struct cluster *c)
+{
+	for (unsigned i = 0; i < c->groups; i++) {
+		c->streams[i].is_deleted = !c->streams[i].is_listed;
+		c->streams[i].is_listed = false;
+	}
+	mp_buf_reset(&c->after);
+	c->is_read = true;
+}
+
+static void
+on_registry(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct cluster *c = &k->cluster;
+	bool is_whole = c->after.len == 0;
+	struct registry_group g;
+	struct registry_page p;
+
+	(void)call;
+	if (r->status != WIRE_OK || registry_page(r->result, &p) < 0)
+		return;
+	while (registry_next(&p, &g) > 0) {
+		if (g.streams && !g.removed)
+			add_streams(c, &g);
+		if (g.id > c->last_group)
+			c->last_group = g.id;
+	}
+	mp_buf_reset(&c->after);
+	if (p.more && p.last.len > 0) {
+		mp_put_raw(&c->after, p.last.p, p.last.len);
+		return;
+	}
+	finish_registry(c);
+	if (is_whole && cluster_first(k) == NULL)
+		newgroup_create(k, r->result);
+}
+
+/*
+ * Return the node that clients use as the leader.  If the leader accepts no
+ * Kafka clients, choose another replica.  All servers choose the same replica.
+ */
+static int32_t
+leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
+{
+	const struct broker *b = cluster_broker(k, node);
+
+	if (b == NULL || b->port != 0)
+		return node;
+	for (unsigned i = 0; i < s->replicas; i++) {
+		b = cluster_broker(k, s->replica[i].node);
+		if (b != NULL && b->port != 0 && b->is_up)
+			return b->node;
+	}
+	return -1;
+}
+
+/* Return a member's Kafka node ID, or -1 if the member is not known yet. */
+static int32_t
+node_of_member(const struct streams *s, uint64_t member)
+{
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (s->replica[i].member == member && member != 0)
+			return s->replica[i].node;
+	return -1;
+}
+
+static void
+set_leader(struct streams *s, int32_t node)
+{
+	if (s->leader != node)
+		s->leader_ns = process_now();
+	s->leader = node;
+	s->had_leader |= node != -1;
+}
+
+/*
+ * Parse s->note, which names the group's leader and replicas.  This server
+ * needs the note only if it has no replica of the group.
+ */
+static void
+read_note(struct kafka *k, struct streams *s)
+{
+	char *at = s->note;
+	const struct broker *b;
+	struct replica *one;
+
+	set_leader(s, at[0] == '\0' ? -1 : (int32_t)strtol(at, &at, 10));
+	if (s->leader == k->cluster.self)
+		/* the note is outdated: this server no longer leads */
+		s->leader = -1;
+	s->replicas = 0;
+	while (
+	    (*at == ' ' || *at == ',') && s->replicas < REGISTRY_MEMBERS_MAX) {
+		one = &s->replica[s->replicas++];
+		*one =
+		    (struct replica){.node = (int32_t)strtol(at + 1, &at, 10)};
+		b = cluster_broker(k, one->node);
+		one->is_insync = b != NULL && b->is_up;
+	}
+}
+
+void
+cluster_raise_level(struct kafka *k, uint32_t group, uint64_t level)
+{
+	struct streams *s = find_streams(&k->cluster, group);
+
+	if (s != NULL && s->level < level)
+		s->level = level;
+}
+
+/* Update the group's leader from raftd's reply to a "status" call. */
+static void
+read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
+{
+	uint64_t leader = 0, level = 0;
+	struct mp_map m;
+
+	if (reply_map(r, &m) < 0 || mp_opt_u64(&m, "leader", &leader) < 0 ||
+	    mp_opt_u64(&m, "term", &s->term) < 0 ||
+	    mp_opt_u64(&m, "level", &level) < 0)
+		return;
+	cluster_raise_level(k, s->group, level);
+	s->has_replica = true;
+	if (leader == s->member && s->leader != -1)
+		return;
+	s->member = leader;
+	set_leader(s, leader_for_clients(k, s, node_of_member(s, leader)));
+	if (leader != 0)
+		query_replicas(k, s);
+}
+
+static void
+on_leader_status(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct streams *s = find_streams(&k->cluster, call->group);
+
+	if (r->status == WIRE_OK) {
+		s->failures = 0;
+		read_status(k, s, r);
+		return;
+	}
+	s->failures++;
+	/* Tolerate a few failed calls, because raftd may have the replica and
+	 * just be slow. */
+	if (r->status != WIRE_NO_LEADER && r->status != WIRE_USAGE &&
+	    s->failures < CLUSTER_FAILURES)
+		return;
+	s->member = 0;
+	s->has_replica = false;
+	read_note(k, s);
+}
+
+static int32_t
+find_node(const struct cluster *c, struct mp_span peer)
+{
+	for (unsigned i = 0; i < c->brokers; i++)
+		if (mp_span_eq(peer, c->broker[i].peer))
+			return c->broker[i].node;
+	return -1;
+}
+
+static void
+on_note_written(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)k, (void)call, (void)r; /* the next poll reads the result */
+}
+
+/*
+ * Publish the group's leader and replicas in a key, the group's "note"
+ * (kafka_cluster.h).  Servers without a replica of the group read this key.
+ */
+static void
+write_note(struct kafka *k, struct streams *s)
+{
+	char key[64], note[CLUSTER_NOTE_MAX];
+	size_t len =
+	    (size_t)snprintf(note, sizeof(note), "%" PRId32, s->leader);
+	struct mp_buf b;
+
+	for (unsigned i = 0; i < s->replicas; i++)
+		len += (size_t)snprintf(note + len, sizeof(note) - len,
+		    "%c%" PRId32, i == 0 ? ' ' : ',', s->replica[i].node);
+	if (strcmp(note, s->note) == 0)
+		return;
+	(void)snprintf(key, sizeof(key), OWN_KEYS_LEADER "%u", s->group);
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, key);
+	mp_put_bin(&b, note, len);
+	(void)own_call_run(&s->note_call, k, 1, "put", &b, 0, on_note_written);
+}
+
+static int
+read_replica(const struct cluster *c, struct mp_cur *list, struct streams *s,
+    struct replica *out)
+{
+	uint64_t priority = 0;
+	struct mp_span address;
+	struct mp_map m;
+
+	if (mp_read_mapping(list, &m) < 0 ||
+	    mp_get_u64(&m, "id", &out->member) < 0 ||
+	    mp_get_bool(&m, "in_sync", &out->is_insync) < 0 ||
+	    mp_get_bool(&m, "voter", &out->is_voter) < 0 ||
+	    mp_opt_u64(&m, "priority", &priority) < 0 ||
+	    mp_get_bytes(&m, "address", &address, SIZE_MAX) < 0)
+		return -1;
+	s->has_priorities |= priority != 0;
+	out->node = find_node(c, address);
+	out->is_insync |= out->member == s->member;
+	return 0;
+}
+
+static void
+on_replicas(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct streams *s = find_streams(&k->cluster, call->group);
+	struct mp_cur list = mp_cur_span(r->result);
+	int32_t leader = -1;
+	struct replica one;
+	uint32_t count;
+
+	if (r->status != WIRE_OK || mp_read_array(&list, &count) < 0)
+		return;
+	s->replicas = 0;
+	s->has_priorities = false;
+	while (count-- > 0 && s->replicas < REGISTRY_MEMBERS_MAX) {
+		if (read_replica(&k->cluster, &list, s, &one) < 0)
+			return;
+		if (one.node == -1)
+			continue;
+		if (one.member == s->member)
+			leader = one.node;
+		s->replica[s->replicas++] = one;
+	}
+	set_leader(s, leader_for_clients(k, s, leader));
+	if (s->leader != -1 && s->leader == k->cluster.self)
+		write_note(k, s);
+}
+
+/* ---- notes --------------------------------------------------------------- */
+
+static void
+read_leader_note(struct kafka *k, struct mp_span group, struct mp_span value)
+{
+	struct streams *s;
+	char number[12];
+
+	copy_text(number, sizeof(number), group);
+	s = find_streams(&k->cluster, (uint32_t)strtoul(number, NULL, 10));
+	if (s == NULL)
+		return;
+	copy_text(s->note, sizeof(s->note), value);
+	if (!s->has_replica)
+		read_note(k, s);
+}
+
+/* Process a page of notes.  Return its last key if more pages follow. */
+static struct mp_span
+read_notes(struct kafka *k, const struct client_reply *r)
+{
+	struct mp_cur list;
+	struct mp_span key = {NULL, 0}, value, rest, homes = {NULL, 0};
+	struct mp_map m, record;
+	uint64_t rev, homes_rev = 0;
+	uint32_t count;
+	bool more = false;
+
+	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    reply_list(&m, "records", &list, &count) < 0)
+		return mp_span(NULL, 0);
+	for (; count > 0; count--) {
+		if (mp_read_mapping(&list, &record) < 0 ||
+		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
+		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
+		    mp_get_u64(&record, "mod_rev", &rev) < 0)
+			return mp_span(NULL, 0);
+		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
+			read_leader_note(k, rest, value);
+		else if (mp_span_eq(key, OWN_KEYS_GENERATION))
+			coordinator_read_floor(k, value, rev);
+		else if (mp_span_eq(key, OWN_KEYS_READERS)) {
+			homes = value;
+			homes_rev = rev;
+		} else if (mp_span_eq(key, OWN_KEYS_REMOVALS))
+			k->cluster.removals = rev;
+		else if ((rest = own_key_rest(key, OWN_KEYS_REMOVED)).p != NULL)
+			removal_handle_note(k, rest, value);
+		else if (mp_span_eq(key, SETTINGS_KEY))
+			k->cluster.settings = rev;
+		else if ((rest = own_key_rest(key, SETTINGS_NOTES)).p != NULL)
+			settings_handle_note(k, rest, rev);
+		else if ((rest = own_key_rest(key, TRANSACTION_NOTES)).p !=
+			 NULL)
+			transaction_handle_note(k, rest, value);
+	}
+	slots_read(k, homes, homes_rev);
+	(void)mp_opt_bool(&m, "more", &more);
+	return more ? key : mp_span(NULL, 0);
+}
+
+static void
+on_notes(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	const struct mp_span after = read_notes(k, r);
+	struct mp_buf b;
+
+	if (after.len == 0)
+		return;
+	own_keys_put_list(&b, OWN_KEYS_PREFIX, after, true);
+	(void)own_call_run(call, k, 1, "list", &b, CLIENT_READ, on_notes);
+}
+
+/* ---- requests to raftd --------------------------------------------------- */
+
+static void
+query_replicas(struct kafka *k, struct streams *s)
+{
+	(void)own_call_run(&s->members_call, k, s->group, "members", NULL,
+	    CLIENT_READ, on_replicas);
+}
+
+/*
+ * Request the records whose keys start with `prefix` and sort after `after`.  A
+ * stale read from this server is recent enough, and works even if there is no
+ * leader.
+ */
+static void
+query_list(struct kafka *k, struct own_call *call, const char *prefix,
+    struct mp_span after, own_call_cb *cb)
+{
+	struct mp_buf b;
+
+	own_keys_put_list(&b, prefix, after, true);
+	(void)own_call_run(call, k, 1, "list", &b, CLIENT_READ, cb);
+}
+
+/*
+ * Return true if the group's leader has listed this server as a replica in
+ * s->note, or has not published a list yet.
+ */
+static bool
+is_replica_expected(const struct cluster *c, const struct streams *s)
+{
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (s->replica[i].node == c->self)
+			return true;
+	return s->note[0] == '\0';
+}
+
+static void
+poll_streams(struct kafka *k, struct streams *s, bool all)
+{
+	if (s->is_deleted || (s->failures >= CLUSTER_FAILURES && !all &&
+				 !is_replica_expected(&k->cluster, s)))
+		return;
+	(void)own_call_run(&s->status_call, k, s->group, "status", NULL,
+	    CLIENT_READ, on_leader_status);
+	if (s->has_replica && all)
+		query_replicas(k, s);
+}
+
+/*
+ * Start accepting clients once the stream groups are known.  A client that
+ * connected before then would get an empty list of topics.
+ */
+static void
+accept_if_ready(struct kafka *k)
+{
+	struct cluster *c = &k->cluster;
+
+	/* The other servers of a new cluster may start much later. */
+	if (!k->process.is_open)
+		c->began_ns = process_now();
+	if (c->brokers > 0 && c->is_read &&
+	    (cluster_first(k) == NULL || cluster_local(k) != NULL ||
+		cluster_has_no_replica(k)))
+		process_accept_clients(&k->process);
+}
+
+static void
+poll_raftd(struct kafka *k)
+{
+	struct cluster *c = &k->cluster;
+	bool all = c->polls++ % FULL_POLLS == 0;
+
+	accept_if_ready(k);
+	if (c->self != -1 && (all || c->brokers == 0))
+		(void)own_call_run(&c->servers, k, 1, "members", NULL,
+		    CLIENT_READ, on_servers);
+	/* Poll a low level every time, because it disables features. */
+	if (c->self == -1 || all || c->level < CLUSTER_LEVEL_TRANSACTIONS)
+		(void)own_call_run(&c->status, k, 1, "status", NULL,
+		    CLIENT_READ, on_self_status);
+	/* The list begins with the key REGISTRY_LAST, which contains the last
+	 * group number that was issued. */
+	if (all || cluster_first(k) == NULL || c->after.len > 0)
+		query_list(k, &c->registry, REGISTRY_LAST,
+		    mp_span(c->after.data, c->after.len), on_registry);
+	query_list(k, &c->notes, OWN_KEYS_PREFIX, mp_span(NULL, 0), on_notes);
+	for (unsigned i = 0; i < c->groups; i++)
+		poll_streams(k, &c->streams[i], all);
+	if (c->self == -1)
+		return;
+	spread_leaders(k);
+	slots_rebalance(k);
+	partitions_adopt_topics(k);
+	cleaner_poll(k);
+	transaction_expiry_poll(k);
+}
+
+/* ---- functions for requests ---------------------------------------------- */
+
+static void
+on_refreshed_status(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct streams *s = NULL;
+	struct mp_map m;
+	uint64_t group;
+
+	(void)p;
+	if (reply->status == WIRE_OK && reply_map(reply, &m) == 0 &&
+	    mp_get_u64(&m, "group", &group) == 0)
+		s = find_streams(&r->kafka->cluster, (uint32_t)group);
+	if (s == NULL)
+		return;
+	s->failures = 0;
+	read_status(r->kafka, s, reply);
+}
+
+static void
+on_refreshed_notes(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)p;
+	(void)read_notes(r->kafka, reply);
+}
+
+void
+cluster_refresh(struct request *r, uint32_t group)
+{
+	struct streams *s = find_streams(&r->kafka->cluster, group);
+	uint64_t now = process_now();
+	struct mp_buf b;
+
+	/* Also ask about groups without a replica on this server, but less
+	 * often: this server may just have received a replica and become the
+	 * leader. */
+	if (s == NULL || s->is_deleted ||
+	    now - s->refreshed_ns < (s->has_replica
+					    ? CLUSTER_FRESH_NS
+					    : CLUSTER_POLL_MS * 1000000ull))
+		return;
+	s->refreshed_ns = now;
+	mp_buf_init(&b);
+	mp_put_array(&b, 0);
+	request_call_quick(r, group, "status", &b, on_refreshed_status);
+}
+
+void
+cluster_refresh_all(struct request *r)
+{
+	struct cluster *c = &r->kafka->cluster;
+	uint64_t now = process_now();
+	bool is_any_elsewhere = false;
+	struct mp_buf b;
+
+	for (unsigned i = 0; i < c->groups; i++) {
+		if (c->streams[i].has_replica)
+			cluster_refresh(r, c->streams[i].group);
+		is_any_elsewhere |= !c->streams[i].has_replica;
+	}
+	if (!is_any_elsewhere || now - c->refreshed_ns < CLUSTER_FRESH_NS)
+		return;
+	c->refreshed_ns = now;
+	own_keys_put_list(&b, OWN_KEYS_PREFIX, mp_span(NULL, 0), true);
+	request_call_quick(r, 1, "list", &b, on_refreshed_notes);
+}
+
+/* ---- timer --------------------------------------------------------------- */
+
+static void
+poll_cb(evutil_socket_t fd, short what, void *arg)
+{
+	(void)fd;
+	(void)what;
+	poll_raftd(arg);
+}
+
+void
+cluster_poll_now(struct kafka *k)
+{
+	event_active(k->cluster.timer, EV_TIMEOUT, 0);
+}
+
+bool
+cluster_open(struct kafka *k)
+{
+	const struct timeval tv = {0, CLUSTER_POLL_MS * 1000};
+	struct cluster *c = &k->cluster;
+
+	c->self = c->first_leader = -1;
+	c->began_ns = process_now();
+	mp_buf_init(&c->after);
+	c->timer = event_new(k->process.base, -1, EV_PERSIST, poll_cb, k);
+	return c->timer != NULL && event_add(c->timer, &tv) == 0;
+}
+
+void
+cluster_close(struct kafka *k)
+{
+	mp_buf_release(&k->cluster.after);
+	if (k->cluster.timer != NULL)
+		event_free(k->cluster.timer);
+}

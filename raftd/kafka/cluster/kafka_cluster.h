@@ -1,0 +1,205 @@
+/*
+ * kafka_cluster.h - servers and leaders, as Kafka clients see them.
+ *
+ * Each server of the cluster is a broker, at the address given by its --kafka
+ * option.  Topics are stored in stream groups, raftkit-streams(7).  The leader
+ * of a stream group is also the leader of the partitions in that group, and the
+ * coordinator of the consumer groups that are assigned to it.  The members of
+ * the stream group are the replicas of these partitions.  If the cluster has no
+ * stream groups, this process creates them.
+ *
+ * This process polls its raftd every CLUSTER_POLL_MS, so its view can be
+ * outdated.  This is harmless, because raftd forwards a request if another
+ * server is the leader.  However, the view is refreshed for clients that ask
+ * for the leader, and for clients that send a request to a server that is not
+ * the leader.  Otherwise such clients could be sent back to a leader that has
+ * just failed.
+ *
+ * A server can query a group only if it has a replica of that group.  If it has
+ * no replica, it reads a record called the group's note (own_keys.h).  Notes
+ * are stored in the first group of the cluster, which is replicated on all
+ * servers.  The server that clients use as the leader of a group writes the
+ * group's note.  The note names the leader, followed by all servers that have a
+ * replica:
+ *
+ *	SERVER SERVER,SERVER,...
+ */
+#ifndef RAFTD_KAFKA_CLUSTER_KAFKA_CLUSTER_H
+#define RAFTD_KAFKA_CLUSTER_KAFKA_CLUSTER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/kafka/cluster/own_calls.h"
+
+#define CLUSTER_POLL_MS 100
+/* refresh information that is older than this */
+#define CLUSTER_FRESH_NS 10000000ull
+/* time for a new group to elect a leader */
+#define CLUSTER_NEW_NS 10000000000ull
+/*
+ * After a change of the leader, clients may still write to the old leader for
+ * this long.
+ */
+#define CLUSTER_MOVED_NS 10000000000ull
+/*
+ * After this many failed `status` calls for a group, assume that this server
+ * has no replica of the group.
+ */
+#define CLUSTER_FAILURES 3
+/* maximum time to wait until every stream group has had a leader */
+#define CLUSTER_READY_NS 10000000000ull
+#define CLUSTER_BROKERS_MAX 64
+#define CLUSTER_STREAMS_MAX 64 /* groups beyond this limit are ignored */
+#define CLUSTER_HOST_MAX 256
+
+/* feature level of stream.members and stream.reset */
+#define CLUSTER_LEVEL_MEMBERS 5
+/* feature level of stream.configure and of compaction */
+#define CLUSTER_LEVEL_SETTINGS 5
+#define CLUSTER_LEVEL_TRANSACTIONS 6
+#define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
+
+struct event;
+struct kafka;
+struct request;
+
+struct broker {
+	int32_t node; /* server ID for clients, in 31 bits */
+	char host[CLUSTER_HOST_MAX];
+	int32_t port; /* 0: the server accepts no Kafka clients */
+	bool is_up, is_voter;
+	uint64_t id;
+	char peer[REGISTRY_ADDRESS_MAX]; /* address for other servers */
+};
+
+struct replica {
+	int32_t node;
+	uint64_t member; /* member ID of the replica; 0: unknown */
+	bool is_voter, is_insync;
+};
+
+/*
+ * A stream group.  Pointers to this struct stay valid while the process runs.
+ */
+struct streams {
+	uint32_t group;
+	char name[REGISTRY_NAME_MAX + 1];
+	bool is_listed; /* found in the current pass through the registry */
+	bool is_deleted;
+	bool has_replica;     /* this server has a replica */
+	int32_t leader;	      /* node of the leader; -1: unknown */
+	bool had_leader;      /* a leader was known before */
+	uint64_t leader_ns;   /* time of the last change of the leader */
+	uint64_t added_ns;    /* time when the group was first seen */
+	uint64_t born_ms;     /* wall-clock time of the creation */
+	uint64_t term, level; /* Raft term and feature level */
+	uint64_t member;      /* member ID of the leader in the group */
+	struct replica replica[REGISTRY_MEMBERS_MAX];
+	unsigned replicas;
+	/* an operator has set leader election priorities */
+	bool has_priorities;
+	/* number of consecutive `status` calls to raftd that failed */
+	unsigned failures;
+	/* time when raftd was last asked for the leader */
+	uint64_t refreshed_ns;
+	char note[CLUSTER_NOTE_MAX]; /* copy of the "note" described above */
+	struct own_call status_call, members_call, note_call;
+};
+
+struct cluster {
+	char id[64];
+	int32_t self;	      /* node of this server, -1: not known yet */
+	int32_t first_leader; /* leader of the first group, or -1 */
+	uint64_t level;	      /* feature level of the first group */
+	struct broker broker[CLUSTER_BROKERS_MAX];
+	unsigned brokers;
+	struct streams streams[CLUSTER_STREAMS_MAX];
+	unsigned groups; /* number of stream groups, including deleted ones */
+	struct event *timer;
+	uint64_t began_ns; /* start of the wait in cluster_is_ready() */
+	bool is_ready;
+	unsigned polls;
+	/* the registry was read completely at least once */
+	bool is_read;
+	uint32_t last_group;   /* highest group number in the registry */
+	struct mp_buf after;   /* last registry key that has been read */
+	uint64_t removals;     /* revision of the key OWN_KEYS_REMOVALS */
+	uint64_t settings;     /* revision of the key SETTINGS_KEY */
+	uint64_t refreshed_ns; /* time when the notes were last read */
+	struct own_call status, servers, registry, notes;
+};
+
+/* Return a number that grows when a topic is deleted or gets new settings. */
+static inline uint64_t
+cluster_changes(const struct cluster *c)
+{
+	return c->removals + c->settings;
+}
+
+/*
+ * Start to poll raftd.  The process accepts clients as soon as it knows the ID
+ * and the stream groups of its server.
+ */
+bool cluster_open(struct kafka *);
+void cluster_close(struct kafka *);
+/* Poll raftd now. */
+void cluster_poll_now(struct kafka *);
+
+const struct broker *cluster_broker(const struct kafka *, int32_t node);
+/*
+ * Return true if this server has no replica of any stream group.  Clients must
+ * then use other servers.
+ */
+bool cluster_has_no_replica(const struct kafka *);
+/*
+ * Return true if stream groups exist and have had leaders.  Also return true if
+ * this process has accepted clients for CLUSTER_READY_NS.
+ */
+bool cluster_is_ready(struct kafka *);
+/* Return true if clients may use this broker: it is up and has a replica. */
+bool cluster_is_usable(const struct kafka *, const struct broker *);
+
+/*
+ * Ask raftd for the current leader of this group, or of all groups.  The
+ * client's request is paused until raftd replies, but for at most
+ * REQUEST_QUICK_MS.
+ */
+void cluster_refresh(struct request *, uint32_t group);
+void cluster_refresh_all(struct request *);
+
+/* Return the group with this number, or NULL. */
+const struct streams *cluster_streams(const struct kafka *, uint32_t group);
+/* Raise the cached feature level of a group.  Ignore a lower level. */
+void cluster_raise_level(struct kafka *, uint32_t group, uint64_t level);
+/*
+ * Return true if the servers of the group accept the query options for
+ * transactions.  The polled level of the group is not enough, because a
+ * transaction can begin before the next poll.
+ */
+bool cluster_has_transactions(const struct kafka *, uint32_t group);
+/* Return the group with the lowest number, or NULL. */
+const struct streams *cluster_first(const struct kafka *);
+/*
+ * Return a group that has a replica on this server, or NULL.  Prefer a group
+ * with a leader.
+ */
+const struct streams *cluster_local(const struct kafka *);
+/*
+ * Return true if new partitions may be placed in this group: it has a leader,
+ * or it is new and will soon have one.
+ */
+bool cluster_accepts_partitions(const struct streams *);
+/*
+ * Return true if this server accepts requests for the group's partitions: it
+ * leads the group, or it has a replica and no leader is known.
+ */
+bool cluster_leads(const struct kafka *, const struct streams *);
+/*
+ * Return true if this server can forward requests to the leader, and the leader
+ * changed so recently that clients may not know about the change.
+ */
+bool cluster_forwards(const struct streams *);
+
+#endif

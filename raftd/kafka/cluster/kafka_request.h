@@ -1,0 +1,332 @@
+/*
+ * kafka_request.h - requests of Kafka clients, and their responses.
+ *
+ * Requests have a length prefix.  A connection gets the responses in the order
+ * of the requests.  The requests of a connection are processed one after the
+ * other, because some clients send a commit directly followed by LeaveGroup,
+ * and the commit must be processed first.  Only appends are processed
+ * concurrently.
+ *
+ * Many requests refer to partitions: they contain a list of topics, each with a
+ * list of partitions.  Such a request is divided into parts, one for each
+ * partition.
+ *
+ * A request can make any number of calls to raftd.  A call is open until raftd
+ * replies.  When the request has no open calls, the respond() function of its
+ * API runs.  This function sends the response, makes further calls, or waits
+ * for another event.
+ *
+ * Ownership: a request belongs to its connection until its response was sent.
+ * If the client disconnects earlier, `queue` is NULL, and the request is freed
+ * after the last open call has returned.
+ *
+ * Limits: the length of a request (in_max in kafka.h), REQUEST_PARTS_MAX, and
+ * the memory per connection and for all connections.  When a memory limit is
+ * reached, the process stops reading from the connection.
+ */
+#ifndef RAFTD_KAFKA_CLUSTER_KAFKA_REQUEST_H
+#define RAFTD_KAFKA_CLUSTER_KAFKA_REQUEST_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "raftd/kafka/topics/partition_cache.h"
+
+#define REQUEST_PARTS_MAX 65536
+#define PART_TOPIC_MAX 255
+#define PART_NUMBER_MAX 65535
+#define REQUEST_QUEUE_MAX 256 /* open requests per connection */
+/* size limit for all open requests of a connection */
+#define REQUEST_QUEUE_BYTES (32u << 20)
+/* size limit for the open requests of all connections */
+#define REQUEST_INPUT_MAX (256u << 20)
+#define REQUEST_MS 10000 /* default timeout for calls to raftd */
+#define REQUEST_QUICK_MS 200
+
+struct conn;
+struct kafka;
+struct part;
+struct request;
+struct transaction;
+TAILQ_HEAD(request_list, request);
+
+#define COMPACT_ALWAYS (-1)
+
+/*
+ * Rights that a request needs, as bits.  Each bit applies to one kind of object
+ * that the request can name.  kafka_rights.h checks them.
+ */
+enum {
+	NEEDS_NOTHING = 1 << 0,
+	/* for a topic, in the stream group of the partition; if the request
+	 * names no partition, in one of the topic's groups */
+	NEEDS_READ_TOPIC = 1 << 1,
+	NEEDS_WRITE_TOPIC = 1 << 2,
+	NEEDS_WHOLE_TOPIC = 1 << 3, /* write it in all its stream groups */
+	/* for a consumer group */
+	NEEDS_JOIN_GROUP = 1 << 4,  /* read its name, or share its topics */
+	NEEDS_READ_GROUP = 1 << 5,  /* read its name */
+	NEEDS_WRITE_GROUP = 1 << 6, /* write its name */
+	NEEDS_TRANSACTION = 1 << 7, /* write the transactional ID */
+	/* without an object: the right for at least one key */
+	NEEDS_READ_ANY = 1 << 8,
+	NEEDS_WRITE_ANY = 1 << 9,
+};
+
+struct api {
+	const char *name;
+	unsigned needs; /* never 0, so that each request states its rights */
+	int16_t key, version_max;
+	/* First version with the compact encoding (kt_compact()).  0: no
+	 * supported version uses it; COMPACT_ALWAYS: all versions use it. */
+	int16_t compact_from;
+	bool overlaps; /* requests of this kind may run in parallel */
+	bool changes;  /* a write: it continues if the client disconnects */
+	bool needs_no_cluster; /* needs no information about the cluster */
+	/* the request begins with a consumer group or a transactional ID */
+	bool names_group;
+	/* start() reads the request.  respond() runs after start(), and again
+	 * whenever no call is open.  `respond` can be NULL if another event
+	 * sends the response. */
+	void (*start)(struct request *);
+	void (*respond)(struct request *);
+	/* Free the state of the API at the end of the request, with or without
+	 * a response.  `release` can be NULL. */
+	void (*release)(struct request *);
+};
+
+extern const struct api api_table[]; /* ends with a NULL name */
+
+/* The requests of a connection. */
+struct request_queue {
+	struct conn *conn;
+	struct request_list open; /* oldest first */
+	unsigned count;
+	size_t bytes;
+	struct request *next; /* request that is being received */
+};
+
+/* One partition of a request, and the state of its processing. */
+struct part {
+	struct request *request;
+	/* index of the topic in the request; the parts of a topic are
+	 * adjacent */
+	uint32_t topic_number;
+	struct mp_span topic; /* points into the request, like `data` */
+	struct mp_span data;
+	int32_t number;
+	int64_t offset, time;
+	int64_t start, end; /* offsets of the partition; -1: unknown */
+	enum kafka_error error;
+	/* stream group of the partition, see partitions_check() */
+	uint32_t group;
+	/* For find_partitions.c: number of groups that were searched for the
+	 * topic, number of attempts to create its partitions, and the revision
+	 * of the last removal. */
+	unsigned searched, tries;
+	uint64_t removals;
+	bool from_leader;
+	enum { CREATION_NONE, CREATION_DONE, CREATION_CHECKED } creation;
+	/* For add_partitions.c: the new total number of partitions. */
+	uint32_t parts_wanted;
+	bool is_new; /* the topic is to be created */
+	/* For add_partitions.c and find_partitions.c: `attempts` counts the
+	 * waits for the removal of a deleted topic.  The next wait watches the
+	 * first group for changes after revision `rev`. */
+	unsigned attempts;
+	uint64_t rev;
+	bool is_no_topic; /* `topic` names a resource that is not a topic */
+	/* For produce.c.  is_forwarded: this server is not the leader, so it
+	 * forwards the append to the leader.  is_idempotent: the producer
+	 * numbers its batches, and does its own retries. */
+	bool is_forwarded, is_idempotent;
+	uint32_t bytes_max; /* this and the following members are for fetch.c */
+	uint32_t count;	    /* number of records */
+	/* first offset of an open transaction, and the offset after the last
+	 * record; -1: no transaction is open, so both are `end` */
+	int64_t stable, written;
+	struct mp_buf records;
+	struct tail *tail;
+	TAILQ_ENTRY(part) waiting;
+	bool is_due; /* not yet sent to raftd; also used outside fetch.c */
+	size_t bytes_asked; /* size limit of the open stream.read call */
+};
+
+struct request {
+	struct kafka *kafka;
+	struct request_queue *queue; /* NULL: the client has disconnected */
+	const struct api *api;
+	int16_t version;
+	int32_t correlation;
+	struct mp_span client; /* client ID; p is NULL if there is none */
+	struct mp_buf in;
+	size_t in_len;		 /* length of the whole request */
+	struct kt_reader reader; /* unread rest of the request */
+	struct mp_span group;	 /* consumer group, for committed_offsets.c */
+	/* OffsetCommit: the member that commits */
+	struct mp_span member, instance;
+	int32_t generation;
+	struct transaction *transaction; /* NULL: no transactional ID */
+	/* Fetch, ListOffsets and OffsetFetch: wait for open transactions */
+	bool reads_committed;
+	/* error of the whole request, for requests about consumer groups */
+	enum kafka_error error;
+	struct mp_buf out;
+	/* bytes of the response that count towards the output memory limit */
+	size_t output_counted;
+	/* size of decompressed data, which counts as input */
+	size_t unpacked_len;
+	bool is_started, is_done;
+	bool is_silent; /* the client wants no response */
+	/* the coordinator was checked again, see coordinator_recheck() */
+	bool is_rechecked;
+	bool is_refusal_logged;
+	/* JoinGroup: see offsets_check_topics() */
+	bool are_offsets_checked;
+	/* OffsetFetch and DescribeLogDirs: report all partitions */
+	bool wants_all;
+	/* CreateTopics and CreatePartitions: change nothing */
+	bool validates_only;
+	/* DescribeGroups: include the allowed operations */
+	bool wants_operations;
+	struct part *part;
+	uint32_t parts, parts_room;
+	unsigned calls; /* number of open calls */
+	/* Called once instead of respond() when no call is open. */
+	void (*next)(struct request *);
+	/* for partitions_look_up() */
+	enum partitions_lookup lookup;
+	bool creates_all;
+	uint32_t timeout_ms; /* time limit from the request */
+	uint64_t began_ns;
+	size_t list_at; /* a list with `listed` elements begins here in `out` */
+	int32_t listed;
+	void *state; /* private to the API */
+	TAILQ_ENTRY(request) entry;
+};
+
+/*
+ * Add the header to the response in r->out, and send it.  No other request
+ * starts before this function returns.
+ */
+void request_respond(struct request *);
+/* Reject an invalid request, and close the connection. */
+void request_reject(struct request *);
+/*
+ * Add `len`, which can be negative, to the number of bytes that are stored for
+ * the response.
+ */
+void request_count_output(struct request *, int64_t len);
+
+/*
+ * Charge `len` decompressed bytes to the request.  They count towards the input
+ * memory limits until the request is freed.  Return an error if a limit would
+ * be exceeded.
+ */
+enum kafka_error request_count_unpacked(struct request *, size_t len);
+
+/* Return the name of the client, as in raftd.access(5). */
+struct mp_span request_who(const struct request *);
+
+/* Return true if the request and its response use the compact encoding. */
+bool request_is_compact(const struct request *);
+
+/* Write the throttle time if the version of the request is at least `since`. */
+void request_put_throttle_time(struct request *, int16_t since);
+
+/* Return true if a read of this partition needs the option `uncommitted`. */
+bool part_reads_uncommitted(const struct part *);
+/* Return true if the part's `topic` and `number` are valid for raftd. */
+bool part_is_valid(const struct part *);
+/* Compare two parts by topic and number, for qsort() and bsearch(). */
+int part_compare(const void *, const void *);
+
+/*
+ * Add a part.  If there are too many, reject the request and return NULL.  Add
+ * all parts before the first call to raftd, because this function can move
+ * existing parts to another address.
+ */
+struct part *request_add_part(struct request *);
+/*
+ * Read a list of topics with their partitions, and add a part for each
+ * partition.  The callback `read` reads the fields that follow the partition
+ * number; it is NULL if the list contains only numbers.  Return false if the
+ * request was rejected.  A null list has no parts, and r->part is then NULL.
+ */
+bool request_read_parts(struct request *, size_t part_len_min,
+    void (*read)(struct request *, struct part *));
+/*
+ * Read a list, and add a part for each element.  `read` reads the element.
+ * Return false if the request was rejected.
+ */
+bool request_read_list(struct request *, size_t element_len_min,
+    void (*read)(struct request *, struct part *));
+
+/*
+ * Write the parts to the response, as a list of topics with their partitions.
+ * The callback `put` writes the fields that follow the partition number.
+ */
+void request_put_parts(
+    struct request *, void (*put)(struct request *, const struct part *));
+
+/*
+ * Call a raftd method in a group on behalf of the client.  The function
+ * releases `params`, which can have up to request_call_len_max() bytes.  cb
+ * gets the reply before respond() runs, unless the client has disconnected.  If
+ * a part is given, any error from raftd is stored in the part.
+ */
+size_t request_call_len_max(const struct kafka *);
+typedef void request_cb(
+    struct request *, struct part *, const struct client_reply *);
+void request_call(struct request *, struct part *, uint32_t group,
+    const char *method, struct mp_buf *params, unsigned flags,
+    uint32_t timeout_ms, request_cb *);
+/* Like request_call(), but with the identity of this process. */
+void request_call_internal(struct request *, struct part *, uint32_t group,
+    const char *method, struct mp_buf *params, unsigned flags, request_cb *);
+/*
+ * Like request_call(), for cases where a late reply is useless.  The timeout is
+ * REQUEST_QUICK_MS, and cb must handle errors.
+ */
+void request_call_quick(struct request *, uint32_t group, const char *method,
+    struct mp_buf *params, request_cb *);
+/*
+ * Write the first two parameters of a call about a partition: its topic and its
+ * number.  The caller appends the other parameters.  `count` is the total
+ * number of parameters.
+ */
+void request_put_partition(
+    struct mp_buf *, const struct part *, uint32_t count);
+
+/*
+ * Delay the request by `ms` milliseconds.  The delay counts as an open call.
+ * Return false if out of memory.
+ */
+bool request_delay(struct request *, uint32_t ms);
+/*
+ * Return true if a failed operation may be repeated: no later request of the
+ * connection has started, and the request is younger than limit_ms.
+ */
+bool request_may_retry(const struct request *, uint32_t limit_ms);
+/*
+ * Resume a request that was waiting for an event: run respond() if no call is
+ * open.
+ */
+void request_continue(struct request *);
+
+/*
+ * Free all open calls when the process exits.  All clients must have
+ * disconnected.
+ */
+void request_free_calls(struct kafka *);
+
+struct conn_protocol;
+extern const struct conn_protocol request_protocol;
+
+#endif

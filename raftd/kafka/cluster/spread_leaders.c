@@ -1,0 +1,114 @@
+/*
+ * spread_leaders.c - distribute the leaders of stream groups evenly among the
+ * servers.
+ */
+#include "raftd/kafka/cluster/spread_leaders.h"
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/kafka/kafka.h"
+
+/* Return the number of groups that a server leads. */
+static unsigned
+count_led(const struct cluster *c, int32_t node)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < c->groups; i++)
+		count +=
+		    !c->streams[i].is_deleted && c->streams[i].leader == node;
+	return count;
+}
+
+/*
+ * Return true if this server leads more groups than every other server.  In a
+ * tie, the server with the lowest ID wins.  Return false while a group has no
+ * known leader.
+ */
+static bool
+leads_most(const struct kafka *k, unsigned ours)
+{
+	const struct cluster *c = &k->cluster;
+	unsigned count;
+
+	if (count_led(c, -1) > 0)
+		return false;
+	for (unsigned i = 0; i < c->brokers; i++) {
+		count = count_led(c, c->broker[i].node);
+		if (count > ours ||
+		    (count == ours && c->broker[i].node < c->self))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Choose a new leader for the group `s`: the eligible member that leads the
+ * fewest groups.  Return NULL unless that member leads at least two fewer
+ * groups than this server.
+ */
+static const struct replica *
+choose_new_leader(const struct kafka *k, const struct streams *s, unsigned ours)
+{
+	const struct replica *best = NULL;
+	unsigned count, least = ours - 1;
+
+	for (unsigned i = 0; i < s->replicas; i++) {
+		const struct replica *one = &s->replica[i];
+		const struct broker *b = cluster_broker(k, one->node);
+
+		if (!one->is_voter || !one->is_insync || b == NULL ||
+		    !b->is_up || b->port == 0)
+			continue;
+		count = count_led(&k->cluster, one->node);
+		if (count < least) {
+			least = count;
+			best = one;
+		}
+	}
+	return best;
+}
+
+static void
+on_transfer(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call, (void)r;
+	cluster_poll_now(k);
+}
+
+static void
+transfer_leader(struct kafka *k, const struct streams *s, uint64_t member)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_u64(&b, member);
+	(void)own_call_run(
+	    &k->spread.call, k, s->group, "transfer", &b, 0, on_transfer);
+}
+
+void
+spread_leaders(struct kafka *k)
+{
+	const struct cluster *c = &k->cluster;
+	unsigned ours = count_led(c, c->self);
+	const struct replica *to;
+
+	if (process_now() < k->spread.next_ns || ours < 2 ||
+	    !leads_most(k, ours))
+		return;
+	k->spread.next_ns = process_now() + SPREAD_EVERY_NS;
+	for (unsigned i = 0; i < c->groups; i++) {
+		const struct streams *s = &c->streams[i];
+
+		if (s->is_deleted || !s->has_replica || s->leader != c->self ||
+		    s->has_priorities)
+			continue;
+		to = choose_new_leader(k, s, ours);
+		if (to != NULL) {
+			transfer_leader(k, s, to->member);
+			return;
+		}
+	}
+}

@@ -1,0 +1,272 @@
+/*
+ * consumer_group.h - consumer groups: their members, and the rebalancing of
+ * partitions.
+ *
+ * The members of a group share its partitions.  When a member joins or leaves,
+ * all members join again (JoinGroup).  One of them, the leader, gets the list
+ * of members and assigns the partitions.  Then each member fetches its
+ * assignment (SyncGroup):
+ *
+ *	state		ends when				next state
+ *	EMPTY		a member joins				PREPARING
+ *	PREPARING	all have joined, or timeout		COMPLETING
+ *	COMPLETING	the leader's assignments are stored	STABLE
+ *	STABLE		a member joins, changes or leaves	PREPARING
+ *
+ * The caller stores a group when it becomes STABLE or EMPTY, so that the next
+ * coordinator can restore it (coordinator.h).
+ *
+ * A member ID can join only once.  A removed member must get UNKNOWN_MEMBER,
+ * because only this error makes it give up its partitions and positions.
+ *
+ * Generations never go back, because assignors trust the member with the higher
+ * one.  A new group starts above a number called the floor.  An empty group is
+ * kept until the caller has raised the floor to the group's generation, unless
+ * the number of groups is close to GROUPS_MAX.
+ *
+ * This module uses no clock and no socket.
+ * A waiter is an opaque pointer that identifies a request of the caller.
+ * Each waiter gets one response, unless the caller removes it with
+ * consumer_groups_remove_waiter().  The functions in struct
+ * consumer_groups_events must not call functions of this module.
+ *
+ * Limits: GROUPS_MEMBERS_MAX members per group, GROUPS_MAX groups, and
+ * GROUPS_BYTES_MAX bytes for the data of all members.
+ */
+#ifndef RAFTD_KAFKA_COORDINATOR_CONSUMER_GROUP_H
+#define RAFTD_KAFKA_COORDINATOR_CONSUMER_GROUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
+
+#define GROUPS_MEMBERS_MAX 1000
+#define GROUPS_MAX 10000
+#define GROUPS_BYTES_MAX (256u << 20)
+#define GROUPS_ID_MAX 256
+/* The limit leaves new groups enough generations. */
+#define GROUPS_FLOOR_MAX (INT32_MAX / 4)
+#define GROUPS_SESSION_MS_MIN 1000
+#define GROUPS_SESSION_MS_MAX 1800000
+/*
+ * Delay of the first rebalance of an empty group.  Consumers that start at the
+ * same time then need only one rebalance.
+ */
+#define GROUPS_INITIAL_DELAY_MS 500
+
+enum group_state {
+	GROUP_EMPTY,
+	GROUP_PREPARING,
+	GROUP_COMPLETING,
+	GROUP_STABLE
+};
+
+struct member {
+	struct mp_buf id, instance; /* member ID, and group.instance.id or "" */
+	struct mp_buf client, host; /* client ID and address of the program */
+	struct mp_buf who;	    /* see member_who() */
+	bool has_who;
+	/* Raw list from the JoinGroup request: protocol names, each followed by
+	 * metadata for the leader. */
+	struct mp_buf protocols;
+	int32_t protocol_count;
+	struct mp_buf assignment;
+	uint64_t session_ms, rebalance_ms;
+	uint64_t heartbeat_ms;
+	bool is_restored;	 /* no request has arrived since the restore */
+	void *joining, *syncing; /* waiters, or NULL */
+	TAILQ_ENTRY(member) link;
+};
+
+/* A member ID that was sent with MEMBER_ID_REQUIRED, and has not joined yet. */
+struct pending_member {
+	struct mp_buf id;
+	uint64_t end_ms;
+	TAILQ_ENTRY(pending_member) link;
+};
+
+struct group {
+	struct mp_buf id, type;
+	struct mp_buf protocol; /* "" before the members agree on one */
+	enum group_state state;
+	int32_t generation;
+	struct member *leader;
+	TAILQ_HEAD(member_list, member) members;
+	unsigned count;
+	TAILQ_HEAD(, pending_member) pending; /* oldest first */
+	unsigned pending_count;
+	/* Time when the current wait ends.  PREPARING: the group waits for all
+	 * members.  COMPLETING: the group waits for the leader. */
+	uint64_t end_ms;
+	bool was_empty;	  /* PREPARING: the group was empty before */
+	bool is_assigned; /* the leader has sent the current assignments */
+	bool is_unstored; /* the stored copy of the group is outdated */
+	bool
+	    is_storing; /* a write is open, see consumer_groups_begin_store() */
+	bool is_refused; /* the last write ended with STORE_REFUSED */
+	bool is_kept;	 /* stored and kept even if empty, for its generation */
+	/* ID of the last DescribeGroups response that included this group */
+	uint64_t list_id;
+	LIST_ENTRY(group) bucket;
+	TAILQ_ENTRY(group) link;
+};
+
+struct join {
+	struct mp_span group, member, instance, type, client, host;
+	struct mp_span who;    /* see member_who() */
+	struct mp_span new_id; /* member ID to use if the client has none */
+	bool needs_id;	       /* the client must join again with the new ID */
+	struct mp_span protocols;
+	int32_t protocol_count;
+	uint64_t session_ms, rebalance_ms;
+};
+
+struct consumer_groups_events {
+	/* Report the result of a JoinGroup request.  After an error, the member
+	 * is NULL.  After MEMBER_ID_REQUIRED, the client must use the new ID.
+	 * `leader` is the member ID of the leader. */
+	void (*joined)(void *waiter, enum kafka_error, const struct group *,
+	    const struct member *, struct mp_span leader);
+	void (*synced)(
+	    void *waiter, enum kafka_error, struct mp_span assignment);
+};
+
+struct consumer_groups;
+
+/* Create an empty set of groups.  Return NULL if out of memory. */
+struct consumer_groups *consumer_groups_new(
+    const struct consumer_groups_events *);
+/* Free all groups, without a response to their waiters. */
+void consumer_groups_free(struct consumer_groups *);
+
+void consumer_groups_join(struct consumer_groups *, const struct join *,
+    void *waiter, uint64_t now_ms);
+/*
+ * Fetch the assignment of a member.  If the member is the leader, `assignments`
+ * contains the assignments of all members, in the format of SyncGroup: member
+ * IDs, each followed by bytes.
+ */
+void consumer_groups_sync(struct consumer_groups *, struct mp_span group,
+    struct mp_span member, struct mp_span instance, int32_t generation,
+    struct mp_span assignments, int32_t count, void *waiter, uint64_t now_ms);
+enum kafka_error consumer_groups_heartbeat(struct consumer_groups *,
+    struct mp_span group, struct mp_span member, struct mp_span instance,
+    int32_t generation, uint64_t now_ms);
+/*
+ * Remove a member.  If the member ID is empty, find the member by its instance
+ * ID.
+ */
+enum kafka_error consumer_groups_leave(struct consumer_groups *,
+    struct mp_span group, struct mp_span member, struct mp_span instance,
+    uint64_t now_ms);
+/*
+ * Check whether this member may commit offsets.  A client that has neither a
+ * member ID nor a generation may commit while the group has no members.
+ */
+enum kafka_error consumer_groups_check_commit(struct consumer_groups *,
+    struct mp_span group, struct mp_span member, struct mp_span instance,
+    int32_t generation, uint64_t now_ms);
+/*
+ * Remove a waiter whose client has disconnected.  The member remains until its
+ * session expires.
+ */
+void consumer_groups_remove_waiter(struct consumer_groups *, void *waiter);
+/* Process timeouts.  The caller must do this about every 100 ms. */
+void consumer_groups_tick(struct consumer_groups *, uint64_t now_ms);
+/*
+ * Remove all groups for which is_coordinator() returns false, because another
+ * server coordinates them now.  Their waiters get NOT_COORDINATOR.
+ */
+void consumer_groups_remove_moved(struct consumer_groups *,
+    bool (*is_coordinator)(const void *ctx, struct mp_span group),
+    const void *ctx);
+
+/*
+ * Return the group if it must be stored now, else NULL.  The group can be
+ * empty.  The caller must call consumer_groups_end_store() when the write has
+ * ended.
+ */
+const struct group *consumer_groups_begin_store(
+    struct consumer_groups *, struct mp_span group);
+
+enum store_result {
+	STORE_DONE,
+	STORE_FAILED,
+	/* The write had no effect, but a later commit could succeed.  Members
+	 * may not commit until the next write, because the next coordinator
+	 * would let the members of the stored generation commit, too. */
+	STORE_REFUSED,
+};
+
+/*
+ * Send the assignments of the given generation to the waiting members.  Do so
+ * even if the write has failed, because consumers must be able to read from a
+ * full disk.  In that case, consumer_groups_begin_store() returns the group
+ * again.
+ */
+void consumer_groups_end_store(struct consumer_groups *, struct mp_span group,
+    int32_t generation, enum store_result);
+/*
+ * Discard the assignments of the given generation, unless the members already
+ * have them.  The waiting members get NOT_COORDINATOR, and must join again.
+ * The next coordinator may give the same partitions to other members.
+ */
+void consumer_groups_discard_assignments(struct consumer_groups *,
+    struct mp_span group, int32_t generation, uint64_t now_ms);
+
+/* Return the floor that the empty groups need, or 0 if it is high enough. */
+int32_t consumer_groups_wanted_floor(const struct consumer_groups *);
+/* Set the floor after it was stored.  Ignore a lower value. */
+void consumer_groups_raise_floor(struct consumer_groups *, int32_t floor);
+
+/* The stored state of a group, apart from its members. */
+struct stored_group {
+	struct mp_span id, type, protocol, leader;
+	int32_t generation;
+};
+
+/*
+ * Restore a stable group, and then each of its members.  A group that gets no
+ * members is stored again as empty.  Do nothing if the group exists, a limit is
+ * reached, or memory runs out; consumer_groups_restore() then returns NULL.
+ */
+struct group *consumer_groups_restore(
+    struct consumer_groups *, const struct stored_group *);
+void consumer_groups_restore_member(struct consumer_groups *, struct group *,
+    const struct stored_group *, const struct join *, struct mp_span assignment,
+    uint64_t now_ms);
+
+/* Return the group, or NULL if it has no members. */
+const struct group *consumer_groups_find(
+    const struct consumer_groups *, struct mp_span group);
+/*
+ * Like consumer_groups_find(), but also return NULL if the response identified
+ * by list_id already contains the group.  A response thus describes each group
+ * only once.
+ */
+const struct group *consumer_groups_find_unlisted(
+    struct consumer_groups *, struct mp_span group, uint64_t list_id);
+const struct group *consumer_groups_first(const struct consumer_groups *);
+/* Return the metadata of a member for the current protocol. */
+struct mp_span member_metadata(const struct group *, const struct member *);
+
+static inline struct mp_span
+consumer_groups_text(const struct mp_buf *b)
+{
+	return mp_span(b->data == NULL ? (const uint8_t *)"" : b->data, b->len);
+}
+
+/*
+ * Return the name of the client, as in raftd.access(5).  The pointer is NULL if
+ * the member was restored from a record without this name.
+ */
+static inline struct mp_span
+member_who(const struct member *m)
+{
+	return m->has_who ? consumer_groups_text(&m->who) : mp_span(NULL, 0);
+}
+
+#endif

@@ -1,0 +1,519 @@
+/*
+ * coordinator.c - load, store and drop the consumer groups of this server.
+ */
+#include "raftd/kafka/coordinator/coordinator.h"
+
+#include <event2/event.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/coordinator/group_record.h"
+#include "raftd/kafka/kafka.h"
+
+#define TICK_US 100000
+/*
+ * For this long after the coordinator changes below feature level 5, assume
+ * that unknown members joined at the previous coordinator.  The value is the
+ * session timeout of most clients.
+ */
+#define OLD_MEMBERS_MS 45000
+#define NEW_GROUP_MS 60000 /* longest time until the first coordinator loads */
+#define WAIT_MS 2000 /* longest wait for a closed slot, or for the loading */
+#define PAUSE_MS 20
+#define STORES_MAX 256 /* open writes of members */
+#define STORE_RETRY_MS 1000
+
+/* The state of the coordinator for one stream group. */
+struct home {
+	struct own_call call; /* first member, see on_members() */
+	bool leads;
+	bool is_loaded;
+	uint64_t term;	       /* term for which the groups are loaded */
+	uint64_t call_term;    /* value of `term` when the open call was sent */
+	struct mp_buf after;   /* last consumer group that was loaded */
+	uint64_t old_until_ms; /* see OLD_MEMBERS_MS */
+	uint64_t retry_ms;     /* after a failed write, wait until this time */
+};
+
+/* An open write of the members of a consumer group. */
+struct store {
+	struct own_call call; /* first member, see on_stored() */
+	struct home *home;
+	uint64_t term; /* value of home->term when the write was sent */
+	struct mp_buf group;
+	int32_t generation;
+	LIST_ENTRY(store) link;
+};
+
+struct coordinator {
+	struct event *tick, *changed;
+	struct home home[CLUSTER_STREAMS_MAX]; /* parallel to cluster.streams */
+	LIST_HEAD(, store) stores;
+	unsigned store_count;
+	struct own_call floor_call; /* write of OWN_KEYS_GENERATION */
+	int32_t floor_sent;
+	uint64_t floor_rev; /* revision of that key; 0: missing or unknown */
+};
+
+uint64_t
+coordinator_now_ms(void)
+{
+	return process_now() / 1000000;
+}
+
+static struct home *
+home_of(const struct kafka *k, const struct streams *s)
+{
+	return &k->coordinator->home[s - k->cluster.streams];
+}
+
+bool
+coordinator_leads(const struct kafka *k, const struct streams *s)
+{
+	return s != NULL && home_of(k, s)->leads;
+}
+
+static bool
+is_coordinator(const void *kafka, struct mp_span group)
+{
+	return coordinator_leads(kafka, coordinator_streams(kafka, group));
+}
+
+bool
+coordinator_is_here(const struct kafka *k, struct mp_span group)
+{
+	const struct streams *s = coordinator_streams(k, group);
+
+	return coordinator_leads(k, s) && home_of(k, s)->is_loaded &&
+	       !slots_is_closed(k, group);
+}
+
+const struct group *
+coordinator_find_group(const struct kafka *k, struct mp_span group)
+{
+	return consumer_groups_find(k->groups, group);
+}
+
+void
+coordinator_mark_slots(const struct kafka *k, bool *slots)
+{
+	const struct group *g;
+
+	for (g = consumer_groups_first(k->groups); g != NULL;
+	     g = TAILQ_NEXT(g, link))
+		slots[coordinator_slot(consumer_groups_text(&g->id))] = true;
+}
+
+/* ---- loading ------------------------------------------------------------- */
+
+static void load_page(struct kafka *, const struct streams *);
+
+/*
+ * Return true if a previous coordinator may have had members that it could not
+ * store.  A new stream group has the first level for a moment, but has had no
+ * coordinator.
+ */
+static bool
+may_have_old_members(const struct streams *s)
+{
+	return s->level < CLUSTER_LEVEL_MEMBERS &&
+	       (s->level >= REGISTRY_STREAMS_LEVEL ||
+		   wall_ms() > s->born_ms + NEW_GROUP_MS);
+}
+
+static void
+on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct home *h = (struct home *)call;
+	const struct streams *s = cluster_streams(k, call->group);
+	struct mp_span id, record;
+	struct mp_cur list;
+	struct mp_map m;
+	uint64_t level = 0;
+	uint32_t count;
+	bool more;
+
+	/* After an error, the next tick requests the page again. */
+	if (s == NULL || !h->leads || h->call_term != h->term ||
+	    r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    mp_get_bool(&m, "more", &more) < 0 ||
+	    mp_opt_u64(&m, "level", &level) < 0 ||
+	    reply_list(&m, "readers", &list, &count) < 0)
+		return;
+	/* The last poll may have seen raftd before it had applied its log. */
+	cluster_raise_level(k, s->group, level);
+	h->old_until_ms =
+	    may_have_old_members(s) ? coordinator_now_ms() + OLD_MEMBERS_MS : 0;
+	for (; count > 0; count--) {
+		if (mp_read_mapping(&list, &m) < 0 ||
+		    mp_get_bytes(&m, "reader", &id, SIZE_MAX) < 0 ||
+		    mp_get_bytes(&m, "members", &record, SIZE_MAX) < 0)
+			return;
+		if (coordinator_streams(k, id) == s)
+			group_record_restore(
+			    k->groups, id, record, coordinator_now_ms());
+		mp_buf_reset(&h->after);
+		mp_put_raw(&h->after, id.p, id.len);
+	}
+	h->is_loaded = !more;
+	if (more)
+		load_page(k, s);
+}
+
+static void
+load_page(struct kafka *k, const struct streams *s)
+{
+	struct home *h = home_of(k, s);
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, "", 0);
+	mp_put_map(&b, 1 + (h->after.len > 0));
+	mp_put_kv_u64(&b, "members", 1);
+	if (h->after.len > 0)
+		mp_put_kv_bin(&b, "after", h->after.data, h->after.len);
+	if (own_call_run(&h->call, k, s->group, "stream.positions", &b,
+		CLIENT_READ, on_members))
+		h->call_term = h->term;
+}
+
+/*
+ * Update the state of a stream group whose leader is known.  Drop its consumer
+ * groups after each election, even if this server has won again, because
+ * another server may have changed them in between.
+ */
+static void
+update_home(struct kafka *k, const struct streams *s)
+{
+	struct home *h = home_of(k, s);
+	const bool leads = !s->is_deleted && s->leader == k->cluster.self;
+
+	if (s->level < CLUSTER_LEVEL_MEMBERS) /* there is nothing to load */
+		h->term = s->term;
+	if (h->leads && (!leads || h->term != s->term)) {
+		h->leads = false;
+		consumer_groups_remove_moved(k->groups, is_coordinator, k);
+	}
+	if (leads && !h->leads) {
+		h->leads = true;
+		h->is_loaded = false;
+		h->term = s->term;
+		mp_buf_reset(&h->after);
+	}
+	if (leads && !h->is_loaded && cluster_is_ready(k))
+		load_page(k, s);
+}
+
+static void
+update_homes(struct kafka *k)
+{
+	for (unsigned i = 0; i < k->cluster.groups; i++)
+		if (k->cluster.streams[i].leader != -1)
+			update_home(k, &k->cluster.streams[i]);
+}
+
+bool
+coordinator_recheck(struct request *r)
+{
+	struct kafka *k = r->kafka;
+	const struct kt_reader unread = r->reader;
+	const struct mp_span group = field_text(r);
+	const struct streams *s = coordinator_streams(k, group);
+
+	r->reader = unread;
+	update_homes(k);
+	if (s == NULL || coordinator_is_here(k, group))
+		return false;
+	if (coordinator_leads(k, s))
+		return request_may_retry(r, WAIT_MS) &&
+		       request_delay(r, PAUSE_MS);
+	if (r->is_rechecked)
+		return false;
+	r->is_rechecked = true;
+	cluster_refresh(r, s->group);
+	return true;
+}
+
+/* ---- storing ------------------------------------------------------------- */
+
+void
+coordinator_put_options(struct mp_buf *b, const struct kafka *k,
+    struct mp_span group, uint32_t more)
+{
+	const struct streams *s = coordinator_streams(k, group);
+
+	mp_put_map(b, (s->level >= CLUSTER_LEVEL_MEMBERS) + more);
+	if (s->level >= CLUSTER_LEVEL_MEMBERS)
+		mp_put_kv_u64(b, "term", home_of(k, s)->term);
+}
+
+static void
+store_free(struct coordinator *co, struct store *st)
+{
+	LIST_REMOVE(st, link);
+	co->store_count--;
+	mp_buf_release(&st->group);
+	free(st);
+}
+
+/* Return true if the reply shows that another server may be the coordinator. */
+static bool
+is_deposed(const struct client_reply *r)
+{
+	return r->status == WIRE_CONDITION ||
+	       (r->status != WIRE_OK &&
+		   kafka_group_error_of(r->error) == KAFKA_NOT_COORDINATOR);
+}
+
+static enum store_result
+result_of_store(const struct client_reply *r)
+{
+	/* A group whose name raftd refuses can never be stored. */
+	if (r->status == WIRE_OK || r->status == WIRE_USAGE)
+		return STORE_DONE;
+	return r->status == WIRE_BUSY || r->status == WIRE_NOSPACE
+		   ? STORE_REFUSED
+		   : STORE_FAILED;
+}
+
+static void
+on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct store *st = (struct store *)call;
+	const struct mp_span id = consumer_groups_text(&st->group);
+	const enum store_result result = result_of_store(r);
+	struct consumer_groups *groups = coordinator_change(k);
+
+	/* In a later term, the group was loaded again, and may have another
+	 * open write. */
+	if (st->term == st->home->term) {
+		if (result != STORE_DONE)
+			st->home->retry_ms =
+			    coordinator_now_ms() + STORE_RETRY_MS;
+		if (is_deposed(r))
+			consumer_groups_discard_assignments(
+			    groups, id, st->generation, coordinator_now_ms());
+		consumer_groups_end_store(groups, id, st->generation, result);
+	}
+	store_free(k->coordinator, st);
+}
+
+/* Send the write of a group.  Return false if memory runs out. */
+static bool
+send_store(struct kafka *k, const struct streams *s, const struct group *g)
+{
+	struct store *st = calloc(1, sizeof(*st));
+	struct mp_buf b;
+
+	if (st == NULL)
+		return false;
+	LIST_INSERT_HEAD(&k->coordinator->stores, st, link);
+	k->coordinator->store_count++;
+	st->home = home_of(k, s);
+	st->term = st->home->term;
+	st->generation = g->generation;
+	mp_put_raw(&st->group, g->id.data, g->id.len);
+	mp_buf_init(&b);
+	mp_put_array(&b, 3);
+	mp_put_bin(&b, g->id.data, g->id.len);
+	group_record_put(&b, g, k->process.value_len_max);
+	coordinator_put_options(&b, k, consumer_groups_text(&g->id), 0);
+	b.failed |= st->group.failed;
+	if (own_call_run(
+		&st->call, k, s->group, "stream.members", &b, 0, on_stored))
+		return true;
+	store_free(k->coordinator, st);
+	return false;
+}
+
+static void
+store_group(struct kafka *k, const struct group *g)
+{
+	const struct mp_span id = consumer_groups_text(&g->id);
+	const struct streams *s = coordinator_streams(k, id);
+
+	/* Do not delay a write that members are waiting for. */
+	if (!coordinator_leads(k, s) ||
+	    (g->state != GROUP_COMPLETING &&
+		coordinator_now_ms() < home_of(k, s)->retry_ms) ||
+	    consumer_groups_begin_store(k->groups, id) == NULL)
+		return;
+	if (s->level < CLUSTER_LEVEL_MEMBERS)
+		consumer_groups_end_store(k->groups, id, g->generation,
+		    g->count > 0 ? STORE_FAILED : STORE_DONE);
+	else if (!send_store(k, s, g))
+		consumer_groups_end_store(
+		    k->groups, id, g->generation, STORE_REFUSED);
+}
+
+static void
+store_changed_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct kafka *k = arg;
+	const struct group *g;
+
+	(void)fd;
+	(void)what;
+	for (g = consumer_groups_first(k->groups);
+	     g != NULL && k->coordinator->store_count < STORES_MAX;
+	     g = TAILQ_NEXT(g, link))
+		if (g->is_unstored)
+			store_group(k, g);
+}
+
+struct consumer_groups *
+coordinator_change(struct kafka *k)
+{
+	event_active(k->coordinator->changed, EV_TIMEOUT, 0);
+	return k->groups;
+}
+
+/* ---- floor of generations ------------------------------------------------ */
+
+void
+coordinator_read_floor(struct kafka *k, struct mp_span value, uint64_t rev)
+{
+	char text[12];
+	uint64_t floor;
+
+	k->coordinator->floor_rev = rev;
+	(void)snprintf(
+	    text, sizeof(text), "%.*s", (int)value.len, (const char *)value.p);
+	if (units_u64(text, &floor) == 0 && floor <= GROUPS_FLOOR_MAX)
+		consumer_groups_raise_floor(k->groups, (int32_t)floor);
+}
+
+static void
+on_floor_written(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct coordinator *co = k->coordinator;
+
+	(void)call;
+	if (own_keys_succeeded(r, &co->floor_rev))
+		consumer_groups_raise_floor(
+		    coordinator_change(k), co->floor_sent);
+	else
+		co->floor_rev = 0; /* the next poll reads the key again */
+}
+
+static void
+write_floor(struct kafka *k)
+{
+	struct coordinator *co = k->coordinator;
+	const struct own_key key = own_key(OWN_KEYS_GENERATION);
+	const int32_t wanted = consumer_groups_wanted_floor(k->groups);
+	struct mp_buf b;
+	char text[12];
+
+	if (wanted == 0 || own_call_is_open(&co->floor_call))
+		return;
+	co->floor_sent = wanted;
+	(void)snprintf(text, sizeof(text), "%d", (int)wanted);
+	own_keys_begin(&b, 1);
+	own_keys_if(&b, key, co->floor_rev);
+	own_keys_then(&b, 1);
+	own_keys_put(&b, key, text, strlen(text));
+	(void)own_call_run(
+	    &co->floor_call, k, 1, "txn", &b, 0, on_floor_written);
+}
+
+/* ---- members ------------------------------------------------------------- */
+
+/*
+ * Return true if `error` may concern a member of a previous coordinator that
+ * could not store its members.  If this server refused that member, the member
+ * would stop committing, and other members would read its records again.  The
+ * callers therefore accept its commits, and ask it to join again.
+ */
+static bool
+is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
+    enum kafka_error error)
+{
+	const struct home *h = home_of(k, coordinator_streams(k, group));
+
+	return generation > 0 && coordinator_now_ms() < h->old_until_ms &&
+	       (error == KAFKA_UNKNOWN_MEMBER ||
+		   (error == KAFKA_ILLEGAL_GENERATION &&
+		       coordinator_find_group(k, group) == NULL));
+}
+
+enum kafka_error
+coordinator_check_commit(struct kafka *k, struct mp_span group,
+    int32_t generation, struct mp_span member, struct mp_span instance)
+{
+	const enum kafka_error error = consumer_groups_check_commit(k->groups,
+	    group, member, instance, generation, coordinator_now_ms());
+
+	return is_old_member(k, group, generation, error) ? KAFKA_NONE : error;
+}
+
+enum kafka_error
+coordinator_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
+    struct mp_span member, struct mp_span instance)
+{
+	const enum kafka_error error = consumer_groups_heartbeat(k->groups,
+	    group, member, instance, generation, coordinator_now_ms());
+
+	return is_old_member(k, group, generation, error)
+		   ? KAFKA_REBALANCE_IN_PROGRESS
+		   : error;
+}
+
+/* ---- start and end ------------------------------------------------------- */
+
+static void
+coordinator_tick_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct kafka *k = arg;
+
+	(void)fd;
+	(void)what;
+	update_homes(k);
+	consumer_groups_remove_moved(k->groups, is_coordinator, k);
+	write_floor(k); /* before the tick frees empty groups */
+	consumer_groups_tick(coordinator_change(k), coordinator_now_ms());
+}
+
+bool
+coordinator_open(struct kafka *k)
+{
+	const struct timeval tv = {0, TICK_US};
+	struct coordinator *co = calloc(1, sizeof(*co));
+
+	k->coordinator = co;
+	if (co == NULL)
+		return false;
+	k->groups = consumer_groups_new(&consumer_responses);
+	co->tick =
+	    event_new(k->process.base, -1, EV_PERSIST, coordinator_tick_cb, k);
+	co->changed = event_new(k->process.base, -1, 0, store_changed_cb, k);
+	return k->groups != NULL && co->tick != NULL && co->changed != NULL &&
+	       event_add(co->tick, &tv) == 0;
+}
+
+void
+coordinator_close(struct kafka *k)
+{
+	struct coordinator *co = k->coordinator;
+
+	if (co == NULL)
+		return;
+	if (co->tick != NULL)
+		event_free(co->tick);
+	if (co->changed != NULL)
+		event_free(co->changed);
+	while (!LIST_EMPTY(&co->stores))
+		store_free(co, LIST_FIRST(&co->stores));
+	for (unsigned i = 0; i < CLUSTER_STREAMS_MAX; i++)
+		mp_buf_release(&co->home[i].after);
+	consumer_groups_free(k->groups);
+	free(co);
+}

@@ -1,0 +1,79 @@
+/*
+ * coordinator.h - decide which consumer groups this server coordinates, and
+ * keep their members in the replicated state.
+ *
+ * The leader of a stream group coordinates the consumer groups that are
+ * assigned to it (coordinator_slots.h).  It stores the members and assignments
+ * of each generation in that stream group.  At the start of each Raft term, the
+ * coordinator loads them before it accepts requests.  The consumers therefore
+ * keep their partitions when the coordinator changes.
+ *
+ * Each write of members or offsets names the term in which the coordinator has
+ * loaded the groups.  raftd refuses the write in any other term, so a former
+ * coordinator cannot change anything.
+ *
+ * The key OWN_KEYS_GENERATION in the first group holds the floor of generations
+ * (consumer_group.h) for all coordinators, as a decimal number.
+ *
+ * Below feature level 5, members are only in memory, and must join again after
+ * a change of the coordinator.
+ */
+#ifndef RAFTD_KAFKA_COORDINATOR_COORDINATOR_H
+#define RAFTD_KAFKA_COORDINATOR_COORDINATOR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/kafka/coordinator/consumer_group.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
+
+struct kafka;
+struct request;
+struct streams;
+
+/* The functions that respond to waiting requests, in consumer_requests.c. */
+extern const struct consumer_groups_events consumer_responses;
+
+bool coordinator_open(struct kafka *); /* false if out of memory */
+void coordinator_close(struct kafka *);
+uint64_t coordinator_now_ms(void);
+
+/*
+ * Return true if this server leads the stream group, which can be NULL.  If the
+ * leader is unknown, assume that the leader has not changed.
+ */
+bool coordinator_leads(const struct kafka *, const struct streams *);
+/* Return true if this server accepts requests for a consumer group. */
+bool coordinator_is_here(const struct kafka *, struct mp_span group);
+/* Return the group, or NULL if it has no members. */
+const struct group *coordinator_find_group(
+    const struct kafka *, struct mp_span group);
+/*
+ * Return the consumer groups for a change.  The changed groups are stored after
+ * the current event.
+ */
+struct consumer_groups *coordinator_change(struct kafka *);
+/*
+ * Check again whether this server coordinates the consumer group of a request.
+ * The request must begin with the name of the group.  Return true if the
+ * request now has to wait for the check.
+ */
+bool coordinator_recheck(struct request *);
+/* Process the polled value of OWN_KEYS_GENERATION. */
+void coordinator_read_floor(struct kafka *, struct mp_span value, uint64_t rev);
+/* Mark the slots (coordinator_slots.h) of all consumer groups with members. */
+void coordinator_mark_slots(const struct kafka *, bool *slots);
+/* Check a member's commit or heartbeat, after rights_check_group(). */
+enum kafka_error coordinator_check_commit(struct kafka *, struct mp_span group,
+    int32_t generation, struct mp_span member, struct mp_span instance);
+enum kafka_error coordinator_heartbeat(struct kafka *, struct mp_span group,
+    int32_t generation, struct mp_span member, struct mp_span instance);
+/*
+ * Write the options of a call for a group that this server coordinates.  The
+ * caller adds `more` options.
+ */
+void coordinator_put_options(
+    struct mp_buf *, const struct kafka *, struct mp_span group, uint32_t more);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * batch_records.h - read the records of a batch (record_batch.h) one by one.
+ */
+#ifndef RAFTD_KAFKA_PROTOCOL_BATCH_RECORDS_H
+#define RAFTD_KAFKA_PROTOCOL_BATCH_RECORDS_H
+
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "raftd/kafka/protocol/record_batch.h"
+
+/* The spans are valid until batch_records_close(). */
+struct batch_record {
+	uint32_t place; /* offset, relative to the batch */
+	int64_t time;
+	struct mp_span key, value; /* p is NULL for null */
+	struct mp_span content;	   /* key, value and headers, as encoded */
+};
+
+struct batch_records {
+	struct mp_buf plain; /* decompressed records */
+	struct mp_span all;
+	struct kt_reader rest;
+	int64_t first_time;
+	int64_t last_time; /* largest time of a record, or -1 */
+	size_t len_max;	   /* size of the largest content */
+	bool has_null_key;
+};
+
+/*
+ * Decompress the records to at most plain_max bytes.  Check that each record is
+ * well-formed, and that their number and offsets match the header of the batch.
+ * The caller must call batch_records_close() even after an error.
+ * KAFKA_NOT_ENOUGH_REPLICAS means out of memory.
+ */
+enum kafka_error batch_records_open(
+    struct batch_records *, const struct batch *, size_t plain_max);
+/* Read the next record.  Return false after the last record. */
+bool batch_records_next(struct batch_records *, struct batch_record *);
+void batch_records_rewind(struct batch_records *);
+void batch_records_close(struct batch_records *);
+
+#endif

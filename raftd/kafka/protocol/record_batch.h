@@ -1,0 +1,109 @@
+/*
+ * record_batch.h - record batches in the format of Kafka clients.
+ *
+ * A batch is stored as it was received.  Its checksum (CRC-32C) covers the
+ * attributes and everything after them.  The first offset and the leader epoch
+ * are before the attributes, so they can change without a new checksum.  The
+ * offset is set when the batch is served.
+ *
+ *	offset size
+ *	     0    8 offset of the first record
+ *	     8    4 length of the rest
+ *	    12    4 epoch of the leader
+ *	    16    1 version of this format: 2
+ *	    17    4 checksum
+ *	    21    2 attributes: 0-2 compression, 3 type of time, 4 transaction,
+ *		    5 control
+ *	    23    4 offset of the last record, relative to the first
+ *	    27    8 time of the first record, 35 8 largest time, in ms
+ *	    43    8 producer, 51 2 its epoch, 53 4 its sequence number
+ *	    57    4 number of records
+ */
+#ifndef RAFTD_KAFKA_PROTOCOL_RECORD_BATCH_H
+#define RAFTD_KAFKA_PROTOCOL_RECORD_BATCH_H
+
+#include <stdint.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
+
+#define BATCH_HEAD_LEN 61
+
+struct batch {
+	uint32_t count;
+	uint32_t offsets; /* more than `count` if compaction has left gaps */
+	uint64_t time;	  /* largest time of a record, or 0 */
+	int64_t first_time;
+	int codec;		/* enum codec of raftctl/unpack */
+	struct mp_span records; /* points into the input */
+	/* producer ID; -1: no producer, so epoch and sequence are undefined */
+	int64_t producer;
+	int16_t epoch;
+	int32_t sequence;
+	bool is_transactional;
+	bool has_append_time; /* the timestamp type is LogAppendTime */
+};
+
+/*
+ * Read and check the header of a batch that a producer sent.  The input must
+ * contain exactly one batch.  batch_records_open() checks the records.
+ */
+enum kafka_error batch_read(struct mp_span, struct batch *);
+/* Like batch_read(), but allow gaps between the offsets. */
+enum kafka_error batch_read_stored(struct mp_span, struct batch *);
+/*
+ * Change the largest time, or set the codec, in the header of the only batch in
+ * b.  Both functions also update the length and the checksum.  The first one
+ * also sets the timestamp type CreateTime.
+ */
+void batch_set_last_time(struct mp_buf *b, int64_t time);
+void batch_set_codec(struct mp_buf *b, int codec);
+
+/*
+ * Append a stored batch to b for a consumer, and set the offset of its first
+ * record.
+ */
+void batch_put_stored(struct mp_buf *b, struct mp_span batch, uint64_t offset);
+
+/*
+ * Write a batch record by record, and append it to b.  Keys and values can be
+ * null.  Times are in ms; -1 means none.  batch_end() appends nothing if there
+ * are no records.
+ */
+struct batch_maker {
+	struct mp_buf *b;
+	size_t at; /* position of the batch in b */
+	uint32_t count;
+	uint32_t last; /* offset of the last record, relative to the batch */
+	int64_t first_time, last_time;
+	bool has_first_time;
+	struct mp_buf record; /* buffer for one record */
+};
+
+void batch_begin(struct batch_maker *, struct mp_buf *b, uint64_t offset);
+/* Store the times relative to this time, not to that of the first record. */
+void batch_set_first_time(struct batch_maker *, int64_t time);
+void batch_add(struct batch_maker *, int64_t time, struct mp_span key,
+    struct mp_span value);
+/*
+ * Add a record at a relative offset.  `content` contains the encoded key, value
+ * and headers.
+ */
+void batch_add_encoded(
+    struct batch_maker *, int64_t time, uint32_t place, struct mp_span content);
+void batch_end(struct batch_maker *);
+
+/*
+ * Append a control batch, which a consumer skips.  It replaces an aborted
+ * batch, so that the consumer advances past this offset.
+ */
+void batch_put_abort_marker(struct mp_buf *b, uint64_t offset, uint64_t time);
+
+/*
+ * Append a batch with one record per value, without keys.  `values` is a
+ * MessagePack array.  Return 0 or -EPROTO.
+ */
+int batch_put_values(
+    struct mp_buf *b, struct mp_cur values, uint64_t offset, uint64_t time);
+
+#endif

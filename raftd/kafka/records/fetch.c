@@ -1,0 +1,529 @@
+/*
+ * fetch.c - send records to Kafka clients.
+ *
+ * The partitions of a Fetch request are read a few at a time, until the
+ * response is full.  The response also lists the remaining partitions, because
+ * clients discard a response in which a partition is missing.  A client can
+ * request a minimum number of bytes.  Partitions with new records are then read
+ * again, until the response reaches this minimum or the request times out.
+ *
+ * Records are read from this server without asking the leader, because all
+ * entries that this server has applied are committed.  If this server does not
+ * have the requested offset, it may be lagging.  In this case, the records are
+ * read from the leader.
+ *
+ * For read_committed, raftd omits the data of aborted transactions.  Clients
+ * therefore need no list of these transactions, and the log needs no markers.
+ */
+#include <event2/event.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/old_messages.h"
+#include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/wait_for_records.h"
+
+#define PARALLEL_MAX 16 /* partitions that are read in parallel */
+/*
+ * Size limit for a response.  Do not start another read if the reads in
+ * progress could fill the response.
+ */
+#define BYTES_MAX (16u << 20)
+/* size limit for a response while over half of PROCESS_OUTPUT_MAX is in use */
+#define BYTES_MAX_SHORT (1u << 20)
+#define WAIT_MS_MAX 60000
+#define PAUSE_MS 20 /* delay to collect more records in one read */
+
+struct fetch {
+	uint64_t end_ns;
+	size_t bytes_min, bytes_max, bytes;
+	size_t bytes_asked;  /* bytes that pending reads may return */
+	struct event *timer; /* fires after the timeout or a delay */
+	/* the timer delays the next read, to collect more records */
+	bool is_delayed;
+	bool has_error;
+};
+
+/* ---- reading ------------------------------------------------------------- */
+
+/* First Fetch version in which clients support batches. */
+#define BATCHES_VERSION 4
+/* First Fetch version in which messages contain time stamps. */
+#define TIMES_VERSION 2
+
+/*
+ * Append a batch to p->records in the old message format.  If the conversion
+ * fails and p->records already contains messages, ignore the error.  The client
+ * gets the error later, because its next request starts at the faulty batch.
+ */
+static void
+append_messages(struct part *p, struct mp_span batch, uint64_t offset,
+    struct messages_wanted *old)
+{
+	size_t before = p->records.len;
+	enum kafka_error error =
+	    messages_from_batch(&p->records, batch, offset, old);
+
+	if (error == KAFKA_NONE)
+		return;
+	old->is_full = true;
+	if (before == 0) {
+		mp_buf_reset(&p->records);
+		p->error = error;
+	}
+}
+
+/*
+ * Append plain values, as written by raftctl, to p->records in Kafka's format.
+ */
+static int
+append_values(struct part *p, struct mp_cur values, uint64_t offset,
+    uint64_t time, struct messages_wanted *old)
+{
+	struct mp_buf batch;
+	int ret;
+
+	if (old == NULL)
+		return batch_put_values(&p->records, values, offset, time);
+	mp_buf_init(&batch);
+	ret = batch_put_values(&batch, values, offset, time);
+	if (ret == 0 && !batch.failed)
+		append_messages(p, mp_span(batch.data, batch.len), offset, old);
+	p->records.failed |= batch.failed;
+	mp_buf_release(&batch);
+	return ret;
+}
+
+/*
+ * Make the client skip an aborted batch that ends at `end`.  The old message
+ * format cannot express this, so read again after the batch instead.
+ */
+static void
+skip_aborted(struct part *p, uint64_t end, uint64_t time, bool is_old)
+{
+	if (!is_old) {
+		batch_put_abort_marker(&p->records, end - 1, time);
+	} else if (p->records.len == 0) {
+		p->offset = (int64_t)end;
+		p->is_due = true;
+	}
+}
+
+/*
+ * Append the next entry of `list` to p->records.  `old` is NULL unless the
+ * client needs the old message format.
+ */
+static int
+append_entry(struct part *p, struct mp_cur *list, struct messages_wanted *old)
+{
+	struct mp_span data = {NULL, 0};
+	uint64_t offset, count, time = 0;
+	struct mp_cur values;
+	struct mp_map m;
+
+	if (mp_read_mapping(list, &m) < 0 ||
+	    mp_get_u64(&m, "offset", &offset) < 0 ||
+	    mp_opt_u64(&m, "time", &time) < 0 ||
+	    mp_opt_bytes(&m, "data", &data, SIZE_MAX) < 0)
+		return -1;
+	if (data.p == NULL)
+		return mp_get(&m, "values", &values) < 0
+			   ? -1
+			   : append_values(p, values, offset, time, old);
+	if (data.len == 0 && mp_get(&m, "aborted", &values) == 0 &&
+	    mp_get_u64(&m, "count", &count) == 0)
+		skip_aborted(p, offset + count, time, old != NULL);
+	else if (old == NULL)
+		batch_put_stored(&p->records, data, offset);
+	else
+		append_messages(p, data, offset, old);
+	return 0;
+}
+
+static void
+append_records(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_cur entries;
+	struct messages_wanted old = {.format = r->version >= TIMES_VERSION,
+	    .from = (uint64_t)p->offset,
+	    .len_max = p->bytes_asked};
+	struct fetch *f = r->state;
+	uint64_t start, end, stable = UINT64_MAX, written = UINT64_MAX;
+	struct mp_map m;
+	uint32_t count;
+	int ret = 0;
+
+	if (reply_map(reply, &m) < 0 || mp_get_u64(&m, "start", &start) < 0 ||
+	    mp_get_u64(&m, "end", &end) < 0 ||
+	    mp_opt_u64(&m, "stable", &stable) < 0 ||
+	    mp_opt_u64(&m, "written", &written) < 0 ||
+	    reply_list(&m, "entries", &entries, &count) < 0)
+		ret = -1;
+	while (ret == 0 && count-- > 0 && !old.is_full)
+		ret = append_entry(
+		    p, &entries, r->version < BATCHES_VERSION ? &old : NULL);
+	if (ret < 0 || p->records.failed) {
+		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
+		mp_buf_release(&p->records);
+		return;
+	}
+	p->start = (int64_t)start;
+	p->end = (int64_t)end;
+	p->stable = (int64_t)stable;
+	p->written = (int64_t)written;
+	f->bytes += p->records.len;
+	request_count_output(r, (int64_t)p->records.len);
+}
+
+/*
+ * Determine why a read found no records.  If the partition exists, the
+ * requested offset is out of range.
+ */
+static void
+on_start_offset(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct fetch *f = r->state;
+
+	f->has_error = true;
+	partitions_check_reply(r, p, reply);
+	if (reply->status == WIRE_OK)
+		p->error = KAFKA_OFFSET_OUT_OF_RANGE;
+}
+
+static void
+handle_read(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct fetch *f = r->state;
+
+	if (reply->status == WIRE_OK)
+		append_records(r, p, reply);
+	else if (reply->status == WIRE_ABSENT)
+		offsets_query(r, p, 0, on_start_offset);
+	f->has_error |= p->error != KAFKA_NONE;
+}
+
+static void
+on_leader_read(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct fetch *f = r->state;
+
+	f->bytes_asked -= p->bytes_asked;
+	handle_read(r, p, reply);
+}
+
+static void read_partition(struct request *, struct part *, bool from_leader);
+
+static void
+on_local_read(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct fetch *f = r->state;
+
+	f->bytes_asked -= p->bytes_asked;
+	if (reply->status == WIRE_ABSENT) {
+		p->error = KAFKA_NONE;
+		read_partition(r, p, true);
+	} else
+		handle_read(r, p, reply);
+}
+
+static void
+read_partition(struct request *r, struct part *p, bool from_leader)
+{
+	const bool is_uncommitted = part_reads_uncommitted(p);
+	struct fetch *f = r->state;
+	struct mp_buf b;
+
+	p->bytes_asked = f->bytes < f->bytes_max ? f->bytes_max - f->bytes : 1;
+	if (p->bytes_asked > p->bytes_max)
+		p->bytes_asked = p->bytes_max;
+	f->bytes_asked += p->bytes_asked;
+	request_put_partition(&b, p, 4);
+	mp_put_u64(&b, (uint64_t)p->offset);
+	mp_put_map(&b, 1 + !from_leader + is_uncommitted);
+	if (is_uncommitted)
+		mp_put_kv_u64(&b, "uncommitted", 1);
+	mp_put_kv_u64(&b, "bytes", p->bytes_asked);
+	if (!from_leader)
+		mp_put_kv_str(&b, "read", "stale");
+	request_call(r, p, p->group, "stream.read", &b, CLIENT_READ, REQUEST_MS,
+	    from_leader ? on_leader_read : on_local_read);
+}
+
+/* ---- request ------------------------------------------------------------- */
+
+static void
+read_fetch_partition(struct request *r, struct part *p)
+{
+	int32_t most;
+
+	if (r->version >= 9)
+		(void)kt_i32(&r->reader); /* leader epoch of the client */
+	p->offset = kt_i64(&r->reader);
+	if (r->version >= 5)
+		/* log start offset, only for followers */
+		(void)kt_i64(&r->reader);
+	most = kt_i32(&r->reader);
+	p->bytes_max = most < 1 ? 1 : (uint32_t)most;
+	p->is_due = true;
+}
+
+static bool
+read_fetch_end(struct request *r)
+{
+	if (r->version >= 7)
+		for (int32_t n = kt_count(&r->reader, 2 + 4);
+		     n > 0 && !r->reader.is_bad; n--) {
+			(void)kt_text(&r->reader);
+			for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
+				(void)kt_i32(&r->reader);
+		}
+	if (r->version >= 11)
+		(void)kt_text(&r->reader); /* rack */
+	return kt_done(&r->reader);
+}
+
+static enum kafka_error
+check_partition(struct request *r, struct part *p)
+{
+	if (p->offset < 0)
+		return KAFKA_OFFSET_OUT_OF_RANGE;
+	return partitions_check(r, p);
+}
+
+/*
+ * Called after partitions_look_up(): check all partitions.  fetch_respond()
+ * then reads them.
+ */
+static void
+check_partitions(struct request *r)
+{
+	struct fetch *f = r->state;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		p->error = check_partition(r, p);
+		if (p->error != KAFKA_NONE) {
+			p->is_due = false;
+			f->has_error = true;
+		}
+	}
+}
+
+void
+fetch_start(struct request *r)
+{
+	struct fetch *f = calloc(1, sizeof(*f));
+	int32_t wait, least, most = INT32_MAX;
+
+	r->state = f;
+	(void)kt_i32(&r->reader); /* replica */
+	wait = kt_i32(&r->reader);
+	least = kt_i32(&r->reader);
+	if (r->version >= 3)
+		most = kt_i32(&r->reader);
+	if (r->version >= 4)
+		r->reads_committed = kt_i8(&r->reader) != 0;
+	if (r->version >= 7)
+		(void)kt_i64(&r->reader); /* session: not supported */
+	if (f == NULL ||
+	    !request_read_parts(r, 4 + 8 + 4, read_fetch_partition) ||
+	    !read_fetch_end(r)) {
+		if (!r->is_done)
+			request_reject(r);
+		return;
+	}
+	wait = wait < 0 ? 0 : wait > WAIT_MS_MAX ? WAIT_MS_MAX : wait;
+	f->end_ns = r->began_ns + (uint64_t)wait * 1000000;
+	f->bytes_min = least < 0 ? 0 : (size_t)least;
+	f->bytes_max = r->kafka->process.output_bytes > PROCESS_OUTPUT_MAX / 2
+			   ? BYTES_MAX_SHORT
+			   : BYTES_MAX;
+	if (most < 1)
+		most = 1; /* raftd always returns at least one complete batch */
+	if ((size_t)most < f->bytes_max)
+		f->bytes_max = (size_t)most;
+	partitions_look_up(r, PARTITIONS_CACHED, check_partitions);
+}
+
+static void
+put_fetched(struct request *r, const struct part *p)
+{
+	int64_t end = p->written >= 0 ? p->written : p->end;
+
+	/* After a recovery, the offset of a consumer can lie beyond the last
+	 * record, because records were lost.  Report the consumer's offset as
+	 * the end, because the consumer detects the end of the partition only
+	 * if the two are equal. */
+	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
+		end = p->offset;
+	kt_put_i16(&r->out, (int16_t)kafka_read_error(p->error));
+	kt_put_i64(&r->out, end);
+	if (r->version >= 4)
+		kt_put_i64(&r->out, p->stable >= 0 ? p->stable : end);
+	if (r->version >= 5)
+		kt_put_i64(&r->out, p->start);
+	if (r->version >= 4)
+		kt_put_i32(&r->out, -1); /* no aborted transactions */
+	if (r->version >= 11)
+		kt_put_i32(&r->out, -1); /* no preferred replica */
+	kt_put_i32(&r->out, (int32_t)p->records.len);
+	mp_put_raw(&r->out, p->records.data, p->records.len);
+}
+
+static void
+drop_records(struct request *r, struct part *p)
+{
+	struct fetch *f = r->state;
+
+	f->bytes -= p->records.len;
+	request_count_output(r, -(int64_t)p->records.len);
+	mp_buf_release(&p->records);
+	mp_buf_init(&p->records);
+}
+
+static void
+send_records(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		tail_cancel(&r->part[i]);
+	request_put_throttle_time(r, 1);
+	if (r->version >= 7) {
+		kt_put_i16(&r->out, KAFKA_NONE);
+		kt_put_i32(&r->out, 0); /* no session */
+	}
+	request_put_parts(r, put_fetched);
+	for (uint32_t i = 0; i < r->parts; i++)
+		drop_records(r, &r->part[i]);
+	request_respond(r);
+}
+
+static void
+fetch_timer_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct request *r = arg;
+	struct fetch *f = r->state;
+
+	(void)fd;
+	(void)what;
+	f->is_delayed = false;
+	request_continue(r);
+}
+
+static bool
+set_timer(struct request *r, uint64_t ns)
+{
+	struct fetch *f = r->state;
+	uint64_t us = ns / 1000 + 1;
+	const struct timeval tv = {
+	    (time_t)(us / 1000000), (suseconds_t)(us % 1000000)};
+
+	if (f->timer == NULL)
+		f->timer =
+		    evtimer_new(r->kafka->process.base, fetch_timer_cb, r);
+	return f->timer != NULL && event_add(f->timer, &tv) == 0;
+}
+
+/*
+ * Wait until a partition has new records, or until the timeout.  Return false
+ * if there are new records already.
+ */
+static bool
+wait_for_more(struct request *r, uint64_t now)
+{
+	struct fetch *f = r->state;
+	bool is_due = false;
+
+	f->is_delayed = false;
+	if (!set_timer(r, f->end_ns - now)) {
+		f->end_ns = 0; /* out of memory: do not wait */
+		return false;
+	}
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].tail == NULL && !tail_wait(&r->part[i]))
+			is_due = r->part[i].is_due = true;
+	return !is_due;
+}
+
+/*
+ * Start reading the partitions whose `is_due` is true.  Stop at PARALLEL_MAX
+ * calls, or when the replies could fill the response.  Return true if the
+ * caller must wait for replies from raftd.
+ */
+static bool
+read_due(struct request *r)
+{
+	struct fetch *f = r->state;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts && r->calls < PARALLEL_MAX &&
+			     f->bytes + f->bytes_asked < f->bytes_max;
+	     i++) {
+		p = &r->part[i];
+		if (!p->is_due)
+			continue;
+		drop_records(r, p);
+		p->is_due = false;
+		read_partition(r, p, false);
+	}
+	return r->calls > 0;
+}
+
+void
+fetch_respond(struct request *r)
+{
+	struct fetch *f = r->state;
+	uint64_t now;
+
+	for (;;) {
+		if (read_due(r))
+			return;
+		now = process_now();
+		if (f->has_error || f->bytes >= f->bytes_min ||
+		    f->bytes >= f->bytes_max || now >= f->end_ns)
+			break;
+		if (wait_for_more(r, now))
+			return;
+	}
+	send_records(r);
+}
+
+/*
+ * Called when the partition has new records: read it again.  If the client
+ * waits for more than one byte, delay the read by PAUSE_MS, so that one read
+ * returns more records.
+ */
+void
+fetch_continue(struct part *p)
+{
+	struct fetch *f = p->request->state;
+	uint64_t pause = PAUSE_MS * 1000000ull;
+
+	p->is_due = true;
+	if (f->is_delayed)
+		return;
+	if (f->bytes_min > 1 && process_now() + pause < f->end_ns)
+		f->is_delayed = set_timer(p->request, pause);
+	if (!f->is_delayed)
+		request_continue(p->request);
+}
+
+void
+fetch_release(struct request *r)
+{
+	struct fetch *f = r->state;
+
+	for (uint32_t i = 0; i < r->parts; i++)
+		tail_cancel(&r->part[i]);
+	if (f != NULL && f->timer != NULL)
+		event_free(f->timer);
+	free(f);
+}

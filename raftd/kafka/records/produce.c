@@ -1,0 +1,343 @@
+/*
+ * produce.c - append records of Kafka clients.
+ *
+ * A batch is checked, and written to the log as it was received.  raftd also
+ * gets the number of records, and a sequence number from the producer.  raftd
+ * uses the sequence number to detect duplicate batches.  After an error, this
+ * process retries an append only if it is certain that nothing was written.  In
+ * all other cases, the client must retry, because only the client knows the
+ * order of its batches.
+ */
+#include <string.h>
+
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/batch_records.h"
+#include "raftd/kafka/protocol/old_messages.h"
+#include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/transactions/transaction_steps.h"
+
+#define APPEND_MS_MIN 1000 /* a shorter timeout would not cover an election */
+#define APPEND_MS_MAX 60000
+#define RETRY_MS 50 /* delay before an append is repeated */
+/*
+ * Retry for at most this long while the group has no leader.  Then return an
+ * error, so that the client searches for the leader.
+ */
+#define LEADERLESS_MS 5000
+
+static void
+on_append(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_span cause = {NULL, 0};
+	uint64_t offset = 0, start = 0;
+	bool succeeded;
+	struct mp_map m;
+
+	partitions_check_reply(r, p, reply);
+	p->is_due = reply->status == WIRE_ABSENT ||
+		    (p->error == KAFKA_NOT_LEADER && !p->is_idempotent);
+	if (reply->status != WIRE_OK)
+		return;
+	if (reply_map(reply, &m) < 0 ||
+	    mp_get_bool(&m, "succeeded", &succeeded) < 0 ||
+	    mp_opt_u64(&m, "offset", &offset) < 0 ||
+	    mp_opt_u64(&m, "start", &start) < 0 ||
+	    mp_opt_bytes(&m, "cause", &cause, SIZE_MAX) < 0)
+		p->error = KAFKA_UNKNOWN_SERVER_ERROR;
+	else if (succeeded)
+		p->offset = (int64_t)offset;
+	else if (mp_span_eq(cause, "sequence"))
+		p->error = KAFKA_OUT_OF_ORDER_SEQUENCE;
+	else if (mp_span_eq(cause, "epoch") || mp_span_eq(cause, "ended"))
+		p->error = KAFKA_INVALID_PRODUCER_EPOCH;
+	else if (mp_span_eq(cause, "transactions"))
+		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
+	else
+		p->error = KAFKA_UNKNOWN_PRODUCER;
+	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
+	 * Without it, the producer repeats the batch until its timeout. */
+	p->start = (int64_t)start;
+}
+
+/*
+ * Parse the batch in *data.  If *data has the old message format, first convert
+ * it to a batch, which is stored in `made`.
+ */
+static enum kafka_error
+convert_batch(struct request *r, struct mp_span *data, struct batch *batch,
+    struct mp_buf *made)
+{
+	size_t len_max = r->kafka->process.value_len_max;
+	enum kafka_error error = data->len > len_max ? KAFKA_MESSAGE_TOO_LARGE
+						     : batch_read(*data, batch);
+
+	if (error != KAFKA_UNSUPPORTED_FORMAT)
+		return error;
+	error = messages_to_batch(*data, len_max, made);
+	if (error == KAFKA_NONE)
+		error = request_count_unpacked(r, made->len);
+	if (error != KAFKA_NONE)
+		return error;
+	*data = mp_span(made->data, made->len);
+	return batch_read(*data, batch);
+}
+
+/*
+ * Check the records of a batch, because consumers trust their offsets.  Set
+ * *last_time to their largest time.  *work counts the decompressed bytes of the
+ * request.  Once it reaches the limit for a request, the client must send the
+ * remaining batches again.
+ */
+static enum kafka_error
+check_records(const struct part *p, const struct batch *batch, size_t *work,
+    int64_t *last_time)
+{
+	const struct kafka *k = p->request->kafka;
+	const struct topic *t = partitions_find(k, p->topic);
+	bool is_compacted =
+	    t != NULL && t->layout.settings.cleanup != CLEANUP_DELETE;
+	struct batch_records records;
+	enum kafka_error error;
+
+	if (*work >= k->in_max)
+		return KAFKA_NOT_ENOUGH_REPLICAS;
+	error = batch_records_open(
+	    &records, batch, is_compacted ? MESSAGES_UNPACKED_MAX : k->in_max);
+	if (error == KAFKA_NONE && is_compacted && records.has_null_key)
+		error = KAFKA_INVALID_RECORD;
+	*work += records.plain.len;
+	*last_time = records.last_time;
+	batch_records_close(&records);
+	return error;
+}
+
+/*
+ * Correct the largest time and the timestamp type in the header, as Kafka does,
+ * because searches by time rely on them.  The new batch is stored in `made`.
+ */
+static enum kafka_error
+correct_time(struct mp_span *data, struct batch *batch, int64_t last_time,
+    struct mp_buf *made)
+{
+	if (!batch->has_append_time &&
+	    batch->time == (last_time > 0 ? (uint64_t)last_time : 0))
+		return KAFKA_NONE;
+	if (made->len == 0)
+		mp_put_raw(made, data->p, data->len);
+	batch_set_last_time(made, last_time);
+	if (made->failed)
+		return KAFKA_NOT_ENOUGH_REPLICAS;
+	*data = mp_span(made->data, made->len);
+	return batch_read(*data, batch);
+}
+
+static enum kafka_error
+check_transactional(
+    const struct request *r, const struct part *p, const struct batch *batch)
+{
+	enum kafka_error error =
+	    r->transaction == NULL
+		? KAFKA_INVALID_RECORD
+		: transaction_check_write(
+		      r->transaction, batch->producer, batch->epoch, p->group);
+
+	/* Producers do not expect errors of a coordinator here. */
+	return error == KAFKA_COORDINATOR_NOT_AVAILABLE
+		   ? KAFKA_NOT_ENOUGH_REPLICAS
+		   : error;
+}
+
+static void
+append_batch(struct request *r, struct part *p, size_t *work)
+{
+	struct mp_span data = p->data;
+	bool has_producer, has_time;
+	struct mp_buf b, made;
+	struct batch batch;
+	int64_t last_time = -1;
+
+	mp_buf_init(&made);
+	p->error = convert_batch(r, &data, &batch, &made);
+	if (p->error == KAFKA_NONE)
+		p->error = check_records(p, &batch, work, &last_time);
+	if (p->error == KAFKA_NONE)
+		p->error = correct_time(&data, &batch, last_time, &made);
+	if (p->error == KAFKA_NONE && batch.is_transactional)
+		p->error = check_transactional(r, p, &batch);
+	if (p->error != KAFKA_NONE) {
+		mp_buf_release(&made);
+		return;
+	}
+	has_producer = batch.producer >= 0;
+	p->is_idempotent = has_producer;
+	has_time = batch.time > 0;
+	if (has_producer && p->is_forwarded) {
+		p->error = KAFKA_NOT_LEADER;
+		mp_buf_release(&made);
+		return;
+	}
+	request_put_partition(&b, p, 4);
+	mp_put_bin(&b, data.p, data.len);
+	mp_buf_release(&made);
+	mp_put_map(&b, 1 + has_time + (has_producer ? 3 : 0) +
+			   (batch.is_transactional ? TRANSACTION_OPTIONS : 0));
+	if (batch.is_transactional)
+		transaction_put_options(&b, r->transaction);
+	mp_put_kv_u64(&b, "count", batch.count);
+	if (has_time)
+		mp_put_kv_u64(&b, "time", batch.time);
+	if (has_producer) {
+		mp_put_kv_u64(&b, "producer", (uint64_t)batch.producer);
+		mp_put_kv_u64(&b, "epoch", (uint64_t)batch.epoch);
+		mp_put_kv_u64(&b, "seq", (uint64_t)batch.sequence);
+	}
+	request_call(r, p, p->group, "stream.append", &b, CLIENT_ONCE,
+	    r->timeout_ms, on_append);
+}
+
+static void
+read_produce_partition(struct request *r, struct part *p)
+{
+	p->data = kt_bytes(&r->reader);
+}
+
+/*
+ * Called after partitions_look_up(): append the batch of each partition whose
+ * is_due is true.
+ */
+static void
+append_due(struct request *r)
+{
+	const struct streams *s;
+	size_t work = 0;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		if (!p->is_due)
+			continue;
+		if (p->error == KAFKA_NOT_LEADER)
+			/* the lookup failed, so the partition's leader is
+			 * unknown */
+			continue;
+		p->is_due = false;
+		p->error = partitions_check(r, p);
+		s = cluster_streams(r->kafka, p->group);
+		p->is_forwarded = p->error == KAFKA_NOT_LEADER && s != NULL &&
+				  cluster_forwards(s);
+		if (p->error == KAFKA_NONE || p->is_forwarded)
+			append_batch(r, p, &work);
+	}
+}
+
+static void
+join_and_append(struct request *r)
+{
+	transaction_want_parts(r);
+	transaction_join(r, append_due);
+}
+
+static void
+produce_look_up(struct request *r)
+{
+	partitions_look_up(r, PARTITIONS_CACHED,
+	    r->transaction != NULL ? join_and_append : append_due);
+}
+
+/*
+ * Retry the appends that failed with a temporary error.  Return false if there
+ * is nothing to retry, or if the timeout has expired.
+ */
+static bool
+retry_appends(struct request *r)
+{
+	struct part *p;
+	bool is_any = false, is_leaderless = false;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		is_any |= r->part[i].is_due;
+		is_leaderless |=
+		    r->part[i].is_due && r->part[i].error == KAFKA_NOT_LEADER;
+	}
+	if (!is_any ||
+	    !request_may_retry(
+		r, is_leaderless && r->timeout_ms / 2 > LEADERLESS_MS
+		       ? LEADERLESS_MS
+		       : r->timeout_ms / 2) ||
+	    !request_delay(r, RETRY_MS))
+		return false;
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		if (p->is_due)
+			p->error = KAFKA_NONE;
+	}
+	r->next = produce_look_up;
+	return true;
+}
+
+void
+produce_start(struct request *r)
+{
+	struct mp_span transaction = {NULL, 0};
+	enum kafka_error error = KAFKA_NONE;
+	int32_t timeout;
+	int16_t acks;
+
+	if (r->version >= 3)
+		transaction = kt_text(&r->reader);
+	acks = kt_i16(&r->reader);
+	timeout = kt_i32(&r->reader);
+	if (!request_read_parts(r, 4 + 4, read_produce_partition) ||
+	    (transaction.p != NULL && !transaction_new(r, transaction)))
+		return;
+	r->is_silent = acks == 0;
+	if (acks < -1 || acks > 1)
+		error = KAFKA_INVALID_REQUIRED_ACKS;
+	if (timeout < APPEND_MS_MIN)
+		timeout = APPEND_MS_MIN;
+	if (timeout > APPEND_MS_MAX)
+		timeout = APPEND_MS_MAX;
+	r->timeout_ms = (uint32_t)timeout;
+	for (uint32_t i = 0; i < r->parts; i++) {
+		r->part[i].error = error;
+		r->part[i].is_due = error == KAFKA_NONE;
+	}
+	produce_look_up(r);
+}
+
+static void
+put_appended(struct request *r, const struct part *p)
+{
+	/* Clients before version 4 do not know STORAGE_ERROR. */
+	const bool is_unknown =
+	    p->error == KAFKA_STORAGE_ERROR && r->version < 4;
+
+	kt_put_i16(
+	    &r->out, (int16_t)(is_unknown ? KAFKA_NOT_LEADER : p->error));
+	kt_put_i64(&r->out, p->offset);
+	if (r->version >= 2)
+		kt_put_i64(&r->out, -1); /* the producer's time is used */
+	if (r->version >= 5)
+		kt_put_i64(&r->out, p->start);
+}
+
+void
+produce_respond(struct request *r)
+{
+	if (retry_appends(r))
+		return;
+	/* If the client wants no response, close the connection after an error.
+	 * Only a closed connection makes such a client search for the
+	 * leader. */
+	for (uint32_t i = 0; r->is_silent && i < r->parts; i++)
+		if (r->part[i].error != KAFKA_NONE) {
+			request_reject(r);
+			return;
+		}
+	request_put_parts(r, put_appended);
+	request_put_throttle_time(r, 1);
+	request_respond(r);
+}

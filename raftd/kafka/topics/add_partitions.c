@@ -1,0 +1,235 @@
+/*
+ * add_partitions.c - create topics, and add partitions to them.
+ *
+ * A single transaction records which stream group holds each partition.  The
+ * transaction runs in the first group of the cluster.  If two servers create
+ * the same topic, the second transaction fails, and the server that sent it
+ * uses the existing topic.  After the transaction, the stream groups create
+ * their partitions.
+ */
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_rights.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+
+#define REMOVAL_MS 500
+
+static void write_topic(struct request *, struct part *);
+
+/* ---- choice of groups ---------------------------------------------------- */
+
+/*
+ * Find the last group in group[] whose leader has the node ID `by`.  Return
+ * that group's position, counted from the end and starting at 1.  If there is
+ * no such group, return a value greater than any position.
+ */
+static unsigned
+leader_distance(
+    const struct kafka *k, const uint32_t *group, unsigned count, int32_t by)
+{
+	for (unsigned i = 1; i <= count; i++)
+		if (cluster_streams(k, group[count - i])->leader == by)
+			return i;
+	return CLUSTER_STREAMS_MAX + 1;
+}
+
+/*
+ * List the stream groups in which the client may write the topic.  If any of
+ * them accept new partitions, list only those.  Order the list so that groups
+ * with the same leader are as far apart as possible.
+ */
+static unsigned
+order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
+{
+	const struct kafka *k = p->request->kafka;
+	const struct cluster *c = &k->cluster;
+	bool is_taken[CLUSTER_STREAMS_MAX] = {false}, any = false;
+	unsigned count = 0, best, longest, n;
+
+	for (unsigned i = 0; i < c->groups; i++) {
+		is_taken[i] =
+		    c->streams[i].is_deleted ||
+		    !rights_may_write(p->request, p->topic, &c->streams[i]);
+		any |=
+		    !is_taken[i] && cluster_accepts_partitions(&c->streams[i]);
+	}
+	for (;;) {
+		longest = best = 0;
+		for (unsigned i = 0; i < c->groups; i++) {
+			if (is_taken[i] || (any && !cluster_accepts_partitions(
+						       &c->streams[i])))
+				continue;
+			n = leader_distance(
+			    k, group, count, c->streams[i].leader);
+			if (n > longest) {
+				longest = n;
+				best = i;
+			}
+		}
+		if (longest == 0)
+			return count;
+		is_taken[best] = true;
+		group[count++] = c->streams[best].group;
+	}
+}
+
+/*
+ * Choose the groups for new partitions, starting with partition `from`.  The
+ * choice for partition 0 depends on the name of the topic, so that
+ * single-partition topics are spread over the groups, too.
+ */
+static unsigned
+choose_groups(const struct part *p, uint32_t from, uint32_t parts,
+    uint32_t group[CLUSTER_STREAMS_MAX])
+{
+	uint32_t all[CLUSTER_STREAMS_MAX];
+	unsigned count = order_groups(p, all);
+	uint32_t first = coordinator_slot(p->topic) + from;
+
+	for (unsigned i = 0; i < count; i++)
+		group[i] = all[(first + i) % count];
+	return count < parts ? count : parts;
+}
+
+/* ---- record -------------------------------------------------------------- */
+
+void
+topics_wait_for_removal(struct request *r, struct part *p, request_cb *cb)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, OWN_KEYS_REMOVED);
+	mp_put_map(&b, 3);
+	mp_put_kv_bool(&b, "prefix", true);
+	mp_put_kv_u64(&b, "since", p->rev);
+	mp_put_kv_u64(&b, "wait", REMOVAL_MS);
+	request_call_internal(r, p, 1, "watch.next", &b, CLIENT_READ, cb);
+}
+
+static void
+on_removal_wait(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)reply;
+	p->error = KAFKA_NONE;
+	write_topic(r, p);
+}
+
+/*
+ * Find the reason why a topic could not be created: either the topic exists, or
+ * a deleted topic with this name has not yet been removed from all groups.
+ */
+static void
+on_existing_topic(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_span record;
+	uint64_t rev;
+	int found = own_keys_read(reply, &record, &rev);
+
+	if (found < 0)
+		return;
+	if (found > 0 || p->attempts++ == TOPICS_ATTEMPTS_MAX) {
+		topics_set_error(p, KAFKA_TOPIC_EXISTS,
+		    found > 0 ? "the topic already exists"
+			      : "a deleted topic with this name is still being "
+				"removed");
+		return;
+	}
+	topics_wait_for_removal(r, p, on_removal_wait);
+}
+
+static void
+on_topic_written(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct own_key key = own_keys_topic(p->topic);
+	struct mp_buf b;
+
+	if (reply->status != WIRE_OK)
+		return;
+	if (own_keys_succeeded(reply, &p->rev)) {
+		if (partitions_add(r->kafka, p->topic,
+			mp_span(p->records.data, p->records.len), p->rev))
+			partitions_create(r, p);
+		return;
+	}
+	if (!p->is_new) {
+		partitions_remove(r->kafka, p->topic);
+		topics_set_error(p, KAFKA_REQUEST_TIMED_OUT,
+		    "other clients are changing the topic: try again");
+		return;
+	}
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, key.text, key.len);
+	request_call_internal(
+	    r, p, 1, "get", &b, CLIENT_READ, on_existing_topic);
+}
+
+static void
+write_topic(struct request *r, struct part *p)
+{
+	const struct topic *t = partitions_find(r->kafka, p->topic);
+	const struct cluster *c = &r->kafka->cluster;
+	uint32_t from = t == NULL ? 0 : t->layout.parts;
+	uint32_t group[CLUSTER_STREAMS_MAX];
+	struct mp_buf b;
+	unsigned count;
+
+	/* another request has created the topic meanwhile */
+	if (p->is_new && t != NULL) {
+		topics_set_error(
+		    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
+		return;
+	}
+	count = choose_groups(p, from, p->parts_wanted - from, group);
+	if (p->is_new) {
+		p->records.len = p->count; /* keep only the settings */
+	} else if (t != NULL) {
+		mp_buf_reset(&p->records);
+		mp_put_raw(&p->records, t->record.data, t->record.len);
+	}
+	partition_record_add(&p->records, p->parts_wanted - from, group, count);
+	if (count == 0 || p->records.failed) {
+		p->error = KAFKA_LEADER_NOT_AVAILABLE;
+		return;
+	}
+	own_keys_begin(&b, 1 + c->groups);
+	own_keys_if(&b, own_keys_topic(p->topic), t == NULL ? 0 : t->rev);
+	for (unsigned i = 0; i < c->groups; i++)
+		own_keys_if(
+		    &b, own_keys_removed(c->streams[i].group, p->topic), 0);
+	own_keys_then(&b, 1);
+	own_keys_put(
+	    &b, own_keys_topic(p->topic), p->records.data, p->records.len);
+	request_call_internal(r, p, 1, "txn", &b, 0, on_topic_written);
+}
+
+void
+topics_create(struct request *r, struct part *p, uint32_t parts)
+{
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+
+	if (p->records.len == 0)
+		partition_record_begin(&p->records, &usual);
+	p->count = (uint32_t)p->records.len;
+	p->is_new = true;
+	p->parts_wanted = parts;
+	p->attempts = 0;
+	write_topic(r, p);
+}
+
+void
+topics_add_partitions(struct request *r, struct part *p, uint32_t parts)
+{
+	p->is_new = false;
+	p->parts_wanted = parts;
+	write_topic(r, p);
+}

@@ -1,0 +1,66 @@
+/*
+ * create_partitions.c - CreatePartitions: add partitions to topics.
+ */
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+
+/* Read one topic.  Store the requested number of partitions in p->offset. */
+static void
+read_partition_count(struct request *r, struct part *p)
+{
+	int32_t n;
+
+	p->topic = kt_text(&r->reader);
+	p->offset = kt_i32(&r->reader);
+	n = kt_count(&r->reader, 4);
+	if (n > 0)
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+		    "replica assignments are not supported");
+	for (; n > 0 && !r->reader.is_bad; n--)
+		for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
+			(void)kt_i32(&r->reader);
+	if (p->offset < 1 || p->offset > TOPICS_PARTITIONS_MAX)
+		topics_set_error(p, KAFKA_INVALID_PARTITIONS,
+		    "the number of partitions must be 1 to 10000");
+}
+
+/* Called after partitions_look_up(): add the partitions. */
+static void
+add_all_partitions(struct request *r)
+{
+	const struct topic *t;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		t = topics_get(r, p);
+		if (t == NULL)
+			continue;
+		if (p->offset <= t->layout.parts)
+			topics_set_error(p, KAFKA_INVALID_PARTITIONS,
+			    "the number of partitions can only grow");
+		else if (!r->validates_only)
+			topics_add_partitions(r, p, (uint32_t)p->offset);
+	}
+}
+
+void
+create_partitions_start(struct request *r)
+{
+	if (!request_read_list(r, 2 + 4 + 4, read_partition_count))
+		return;
+	(void)kt_i32(&r->reader); /* timeout */
+	r->validates_only = kt_i8(&r->reader) != 0;
+	if (kt_done(&r->reader))
+		topics_look_up(r, PARTITIONS_LEADER, add_all_partitions);
+	else
+		request_reject(r);
+}
+
+void
+create_partitions_respond(struct request *r)
+{
+	request_put_throttle_time(r, 0);
+	topics_respond(r, true);
+}

@@ -1,0 +1,197 @@
+/*
+ * describe_log_dirs.c - DescribeLogDirs: report the size of the partitions that
+ * have a replica on this server.
+ *
+ * Each stream group has its own directory, and is reported as one log
+ * directory.  The groups are read one after the other, from the local replicas.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_rights.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+
+/* A list in the format of the response. */
+struct encoded_list {
+	struct mp_buf elements;
+	uint32_t count;
+};
+
+struct log_dirs {
+	unsigned next;	/* index of the next group in cluster.streams */
+	uint32_t group; /* group that is being read */
+	struct encoded_list dirs, topics, partitions;
+};
+
+/* Write a list to `b`, and then clear the list. */
+static void
+move_list(const struct request *r, struct mp_buf *b, struct encoded_list *list)
+{
+	field_put_list(r, b, list->count, &list->elements);
+	mp_buf_reset(&list->elements);
+	list->count = 0;
+}
+
+static bool
+is_requested(const struct request *r, struct mp_span topic, uint64_t number)
+{
+	const struct part key = {.topic = topic, .number = (int32_t)number};
+
+	return r->wants_all ||
+	       (r->parts > 0 && bsearch(&key, r->part, r->parts, sizeof(key),
+				    part_compare) != NULL);
+}
+
+/* Add the next topic of a stream.topics reply, and return its name. */
+static int
+add_topic(struct request *r, struct mp_cur *topics, struct mp_span *name)
+{
+	struct log_dirs *d = r->state;
+	struct mp_buf *b = &d->partitions.elements;
+	uint64_t number, bytes;
+	struct mp_cur list;
+	struct mp_map m;
+	uint32_t count;
+
+	if (mp_read_mapping(topics, &m) < 0 ||
+	    mp_get_bytes(&m, "topic", name, PART_TOPIC_MAX) < 0 ||
+	    reply_list(&m, "partitions", &list, &count) < 0)
+		return -1;
+	for (; count > 0; count--) {
+		if (mp_read_mapping(&list, &m) < 0 ||
+		    mp_get_u64(&m, "partition", &number) < 0 ||
+		    mp_get_u64(&m, "bytes", &bytes) < 0)
+			return -1;
+		if (!is_requested(r, *name, number))
+			continue;
+		kt_put_i32(b, (int32_t)number);
+		kt_put_i64(b, (int64_t)bytes);
+		kt_put_i64(b, 0); /* offset lag */
+		kt_put_i8(b, 0);  /* not a future replica */
+		field_put_end(r, b);
+		d->partitions.count++;
+	}
+	if (d->partitions.count == 0)
+		return 0;
+	field_put_text(r, &d->topics.elements, *name);
+	move_list(r, &d->topics.elements, &d->partitions);
+	field_put_end(r, &d->topics.elements);
+	d->topics.count++;
+	return 0;
+}
+
+/* Add the directory of the current group.  After an error, omit its topics. */
+static void
+add_dir(struct request *r, enum kafka_error error)
+{
+	struct log_dirs *d = r->state;
+	struct mp_buf *b = &d->dirs.elements;
+	char name[24];
+
+	if (error != KAFKA_NONE) {
+		mp_buf_reset(&d->topics.elements);
+		mp_buf_reset(&d->partitions.elements);
+		d->topics.count = d->partitions.count = 0;
+	}
+	(void)snprintf(name, sizeof(name), "groups/%u", d->group);
+	kt_put_i16(b, (int16_t)error);
+	field_put_str(r, b, name);
+	move_list(r, b, &d->topics);
+	field_put_end(r, b);
+	d->dirs.count++;
+}
+
+static void query_sizes(struct request *, struct mp_span after);
+
+static void
+on_sizes(struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_span last = {NULL, 0};
+	struct mp_cur list;
+	uint32_t count = 0;
+	bool more, is_valid;
+
+	(void)p;
+	/* Kafka sends no directories to a client without permission. */
+	if (reply->status == WIRE_DENIED)
+		return;
+	is_valid = topics_read(reply, &list, &count, &more);
+	for (; is_valid && count > 0; count--)
+		is_valid = add_topic(r, &list, &last) == 0;
+	if (is_valid && more && last.len > 0)
+		query_sizes(r, last);
+	else
+		add_dir(r, is_valid ? KAFKA_NONE : KAFKA_STORAGE_ERROR);
+}
+
+static void
+query_sizes(struct request *r, struct mp_span after)
+{
+	const struct log_dirs *d = r->state;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "");
+	mp_put_map(&b, 1 + (after.len > 0));
+	mp_put_kv_str(&b, "read", "stale");
+	if (after.len > 0)
+		mp_put_kv_bin(&b, "after", after.p, after.len);
+	request_call(r, NULL, d->group, "stream.topics", &b, CLIENT_READ,
+	    REQUEST_MS, on_sizes);
+}
+
+void
+describe_log_dirs_start(struct request *r)
+{
+	r->wants_all = field_peek_count(r) == -1;
+	if (!request_read_parts(r, 4, NULL))
+		return;
+	field_end(r);
+	r->state = calloc(1, sizeof(struct log_dirs));
+	if (!kt_done(&r->reader) || r->state == NULL)
+		request_reject(r);
+	else if (rights_check_cluster(r) != KAFKA_NONE)
+		((struct log_dirs *)r->state)->next = CLUSTER_STREAMS_MAX;
+	else if (r->parts > 0)
+		qsort(r->part, r->parts, sizeof(*r->part), part_compare);
+}
+
+void
+describe_log_dirs_respond(struct request *r)
+{
+	const struct cluster *c = &r->kafka->cluster;
+	struct log_dirs *d = r->state;
+	const struct streams *s;
+
+	while (d->next < c->groups) {
+		s = &c->streams[d->next++];
+		if (s->is_deleted || !s->has_replica)
+			continue;
+		d->group = s->group;
+		query_sizes(r, mp_span(NULL, 0));
+		if (r->calls > 0)
+			return;
+	}
+	request_put_throttle_time(r, 0);
+	move_list(r, &r->out, &d->dirs);
+	field_put_end(r, &r->out);
+	request_respond(r);
+}
+
+void
+describe_log_dirs_release(struct request *r)
+{
+	struct log_dirs *d = r->state;
+
+	if (d == NULL)
+		return;
+	mp_buf_release(&d->dirs.elements);
+	mp_buf_release(&d->topics.elements);
+	mp_buf_release(&d->partitions.elements);
+	free(d);
+}

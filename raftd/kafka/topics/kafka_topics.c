@@ -1,0 +1,298 @@
+/*
+ * kafka_topics.c - create and delete topics.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_rights.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+#include "raftd/kafka/topics/remove_topics.h"
+#include "raftd/kafka/topics/topic_settings.h"
+
+#define TOPIC_LEN_MAX 249 /* as in Kafka */
+
+bool
+topics_is_name(struct mp_span s)
+{
+	if (s.p == NULL || s.len == 0 || s.len > TOPIC_LEN_MAX ||
+	    mp_span_eq(s, ".") || mp_span_eq(s, ".."))
+		return false;
+	for (size_t i = 0; i < s.len; i++)
+		if (!(s.p[i] >= 'a' && s.p[i] <= 'z') &&
+		    !(s.p[i] >= 'A' && s.p[i] <= 'Z') &&
+		    !(s.p[i] >= '0' && s.p[i] <= '9') && s.p[i] != '.' &&
+		    s.p[i] != '_' && s.p[i] != '-')
+			return false;
+	return true;
+}
+
+/* ---- replies of raftd ---------------------------------------------------- */
+
+void
+topics_put_query(struct mp_buf *b, struct mp_span topic, bool is_stale)
+{
+	mp_buf_init(b);
+	mp_put_array(b, 2);
+	mp_put_strn(b, topic.p, topic.len);
+	mp_put_map(b, 1 + is_stale);
+	mp_put_kv_u64(b, "limit", 1);
+	if (is_stale)
+		mp_put_kv_str(b, "read", "stale");
+}
+
+bool
+topics_read(const struct client_reply *reply, struct mp_cur *list,
+    uint32_t *count, bool *more)
+{
+	struct mp_map m;
+
+	*more = false;
+	return reply->status == WIRE_OK && reply_map(reply, &m) == 0 &&
+	       mp_opt_bool(&m, "more", more) == 0 &&
+	       reply_list(&m, "topics", list, count) == 0;
+}
+
+bool
+topics_find(
+    const struct client_reply *reply, struct mp_span name, struct mp_map *topic)
+{
+	struct mp_span found;
+	struct mp_cur list;
+	uint32_t count;
+	bool more;
+
+	return topics_read(reply, &list, &count, &more) && count > 0 &&
+	       mp_read_mapping(&list, topic) == 0 &&
+	       mp_get_bytes(topic, "topic", &found, SIZE_MAX) == 0 &&
+	       kt_equal(found, name);
+}
+
+/* ---- looking up topics --------------------------------------------------- */
+
+void
+topics_look_up(struct request *r, enum partitions_lookup lookup,
+    void (*next)(struct request *))
+{
+	const struct streams *s = cluster_local(r->kafka);
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		if (p->error != KAFKA_NONE || p->is_no_topic)
+			continue;
+		if (p->topic.len == 0)
+			topics_set_error(p, KAFKA_INVALID_TOPIC,
+			    "the name of the topic is empty");
+		else if (s == NULL)
+			topics_set_error(p, KAFKA_LEADER_NOT_AVAILABLE,
+			    "no stream group exists: create one with 'raftctl "
+			    "group add --streams'");
+	}
+	partitions_look_up(r, lookup, next);
+}
+
+/* ---- CreateTopics -------------------------------------------------------- */
+
+void
+topics_set_error(struct part *p, enum kafka_error error, const char *why)
+{
+	if (p->error != KAFKA_NONE)
+		return;
+	p->error = error;
+	p->data = mp_span(why, strlen(why));
+}
+
+static unsigned
+count_replicas(const struct kafka *k)
+{
+	const struct streams *s = cluster_local(k);
+
+	return s == NULL ? 0 : s->replicas;
+}
+
+/* Read one topic.  Store the requested number of partitions in p->offset. */
+static void
+read_new_topic(struct request *r, struct part *p)
+{
+	struct topic_settings settings = TOPIC_SETTINGS_DEFAULT;
+	struct mp_span name;
+	const char *why;
+	int16_t replicas;
+	int32_t n;
+
+	p->topic = kt_text(&r->reader);
+	p->offset = kt_i32(&r->reader);
+	replicas = kt_i16(&r->reader);
+	n = kt_count(&r->reader, 4 + 4);
+	if (n > 0)
+		topics_set_error(p, KAFKA_INVALID_ASSIGNMENT,
+		    "replica assignments are not supported");
+	for (; n > 0 && !r->reader.is_bad; n--) {
+		(void)kt_i32(&r->reader);
+		for (int32_t i = kt_count(&r->reader, 4); i > 0; i--)
+			(void)kt_i32(&r->reader);
+	}
+	for (n = kt_count(&r->reader, 2 + 2); n > 0 && !r->reader.is_bad; n--) {
+		name = kt_text(&r->reader);
+		why = settings_apply(r->kafka, &settings, SETTING_SET, name,
+		    kt_text(&r->reader));
+		if (why != NULL)
+			topics_set_error(p, KAFKA_INVALID_CONFIG, why);
+	}
+	partition_record_begin(&p->records, &settings);
+	if (p->offset == -1)
+		p->offset = (int64_t)r->kafka->partitions;
+	if (!topics_is_name(p->topic))
+		topics_set_error(p, KAFKA_INVALID_TOPIC,
+		    "invalid topic name: use up to 249 letters, digits, '.', "
+		    "'_' and '-'");
+	if (p->offset < 1 || p->offset > TOPICS_PARTITIONS_MAX)
+		topics_set_error(p, KAFKA_INVALID_PARTITIONS,
+		    "the number of partitions must be 1 to 10000");
+	if (replicas == 0 || replicas < -1 ||
+	    (replicas > 0 && (unsigned)replicas > count_replicas(r->kafka)))
+		topics_set_error(p, KAFKA_INVALID_REPLICATION,
+		    "invalid replication factor: use -1, or at most the number "
+		    "of replicas of a stream group");
+}
+
+/* Called after partitions_look_up(): create the topics. */
+static void
+create_topics(struct request *r)
+{
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		if (p->error != KAFKA_NONE)
+			continue;
+		if (partitions_find(r->kafka, p->topic) != NULL)
+			topics_set_error(
+			    p, KAFKA_TOPIC_EXISTS, "the topic already exists");
+		else if (!r->validates_only)
+			topics_create(r, p, (uint32_t)p->offset);
+	}
+}
+
+void
+create_topics_start(struct request *r)
+{
+	if (!request_read_list(r, 2 + 4 + 2 + 4 + 4, read_new_topic))
+		return;
+	(void)kt_i32(&r->reader); /* timeout */
+	if (r->version >= 1)
+		r->validates_only = kt_i8(&r->reader) != 0;
+	if (kt_done(&r->reader))
+		topics_look_up(r, PARTITIONS_LEADER, create_topics);
+	else
+		request_reject(r);
+}
+
+void
+topics_respond(struct request *r, bool has_reason)
+{
+	kt_put_i32(&r->out, (int32_t)r->parts);
+	for (uint32_t i = 0; i < r->parts; i++) {
+		kt_put_text(&r->out, r->part[i].topic);
+		kt_put_i16(&r->out, (int16_t)r->part[i].error);
+		if (has_reason)
+			kt_put_text(&r->out, r->part[i].data);
+	}
+	request_respond(r);
+}
+
+void
+create_topics_respond(struct request *r)
+{
+	request_put_throttle_time(r, 2);
+	topics_respond(r, r->version >= 1);
+}
+
+/* ---- DeleteTopics -------------------------------------------------------- */
+
+static void
+on_topic_deleted(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	partitions_remove(r->kafka, p->topic);
+	if (own_keys_succeeded(reply, &p->rev))
+		/* this server may have to remove partitions of the topic */
+		cluster_poll_now(r->kafka);
+	else if (reply->status == WIRE_OK)
+		/* the topic was changed meanwhile */
+		p->error = KAFKA_REQUEST_TIMED_OUT;
+}
+
+const struct topic *
+topics_get(struct request *r, struct part *p)
+{
+	const struct topic *t = NULL;
+
+	if (p->error == KAFKA_NONE) {
+		t = partitions_find(r->kafka, p->topic);
+		if (t == NULL)
+			topics_set_error(
+			    p, KAFKA_UNKNOWN_TOPIC, "no such topic");
+		else
+			p->error = rights_check_topic(r, p->topic, &t->layout);
+	}
+	return p->error == KAFKA_NONE ? t : NULL;
+}
+
+/* Delete the topic's record, and write its notes (remove_topics.h). */
+static void
+delete_topic(struct request *r, struct part *p, const struct topic *t)
+{
+	struct mp_buf b;
+
+	own_keys_begin(&b, 1);
+	own_keys_if(&b, own_keys_topic(p->topic), t->rev);
+	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
+	request_call_internal(r, p, 1, "txn", &b, 0, on_topic_deleted);
+}
+
+static void
+delete_topics(struct request *r)
+{
+	const struct topic *t;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		t = topics_get(r, p);
+		if (t != NULL)
+			delete_topic(r, p, t);
+	}
+}
+
+static void
+read_old_topic(struct request *r, struct part *p)
+{
+	p->topic = kt_text(&r->reader);
+	if (!topics_is_name(p->topic))
+		p->error = KAFKA_UNKNOWN_TOPIC;
+}
+
+void
+delete_topics_start(struct request *r)
+{
+	if (!request_read_list(r, 2, read_old_topic))
+		return;
+	(void)kt_i32(&r->reader); /* timeout */
+	if (kt_done(&r->reader))
+		topics_look_up(r, PARTITIONS_LEADER, delete_topics);
+	else
+		request_reject(r);
+}
+
+void
+delete_topics_respond(struct request *r)
+{
+	request_put_throttle_time(r, 1);
+	topics_respond(r, false);
+}

@@ -1,0 +1,74 @@
+/*
+ * kafka_topics.h - helpers shared by the handlers of topic requests.
+ */
+#ifndef RAFTD_KAFKA_TOPICS_KAFKA_TOPICS_H
+#define RAFTD_KAFKA_TOPICS_KAFKA_TOPICS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftd/kafka/cluster/kafka_request.h"
+
+#define TOPICS_PARTITIONS_MAX 10000 /* partitions per topic */
+
+/* Maximum number of times that a request waits for the removal of a topic. */
+#define TOPICS_ATTEMPTS_MAX 20
+
+/* Return true if this is a valid topic name in Kafka. */
+bool topics_is_name(struct mp_span);
+
+/*
+ * Write the parameters of a stream.topics call that asks for the first topic
+ * whose name starts with `topic`.  If is_stale is true, read from this server
+ * without contacting the leader.
+ */
+void topics_put_query(struct mp_buf *, struct mp_span topic, bool is_stale);
+
+/* Read the list in a reply of stream.topics. */
+bool topics_read(
+    const struct client_reply *, struct mp_cur *list, uint32_t *, bool *more);
+/*
+ * Find the topic with exactly this name in a stream.topics reply.  The reply
+ * may also list topics whose names merely start with `name`.
+ */
+bool topics_find(
+    const struct client_reply *, struct mp_span name, struct mp_map *topic);
+
+/*
+ * Look up the topics of a request that names no partitions, with
+ * partitions_look_up().  Refuse empty names.
+ */
+void topics_look_up(
+    struct request *, enum partitions_lookup, void (*next)(struct request *));
+
+/*
+ * Create a topic with this number of partitions.  The member `records` of the
+ * part contains the settings, from partition_record_begin().  If it is empty,
+ * the topic gets the default settings.
+ */
+void topics_create(struct request *, struct part *, uint32_t parts);
+/*
+ * Add partitions to a topic until it has `parts` partitions.  The topic must be
+ * in the cache (partitions_find()).
+ */
+void topics_add_partitions(struct request *, struct part *, uint32_t parts);
+/*
+ * Wait until a removal note (remove_topics.h) changes after revision p->rev, or
+ * until a short timeout expires.  Then call cb.
+ */
+void topics_wait_for_removal(struct request *, struct part *, request_cb *);
+
+/*
+ * Store an error in the part's `error`, and its message in `data`, unless the
+ * part already has an error.
+ */
+void topics_set_error(struct part *, enum kafka_error, const char *why);
+/*
+ * Return the topic of a part after partitions_look_up().  If it is missing, or
+ * the client lacks the right for it, return NULL and set an error in the part.
+ */
+const struct topic *topics_get(struct request *, struct part *);
+/* Send a response with a list of all parts and their errors. */
+void topics_respond(struct request *, bool has_reason);
+
+#endif

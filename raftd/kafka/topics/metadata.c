@@ -1,0 +1,398 @@
+/*
+ * metadata.c - handle the Metadata request, which lists topics and the leaders
+ * of their partitions.  If a client names a missing topic, the topic can be
+ * created.
+ *
+ * The response has no leader epochs and no topic IDs.  It uses Kafka's values
+ * for "unknown".  With an epoch, a consumer would send OffsetForLeaderEpoch to
+ * detect a truncated log, but consumers read only committed records here.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_rights.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+
+#define TOPIC_ID_LEN 16
+#define NO_EPOCH (-1)
+#define NO_OPERATIONS INT32_MIN /* the allowed operations are not reported */
+
+struct metadata {
+	bool creates_topics;  /* create missing topics */
+	bool is_stale;	      /* read locally, without contacting the leader */
+	struct mp_buf topics; /* in the format of the response */
+	uint32_t count;
+};
+
+static void
+put_replicas(const struct request *r, struct mp_buf *b, const struct streams *s,
+    bool only_insync)
+{
+	int32_t node[REGISTRY_MEMBERS_MAX];
+	uint32_t count = 0;
+
+	for (unsigned i = 0; s != NULL && i < s->replicas; i++)
+		if (!only_insync || s->replica[i].is_insync)
+			node[count++] = s->replica[i].node;
+	field_put_count(r, b, count);
+	for (uint32_t i = 0; i < count; i++)
+		kt_put_i32(b, node[i]);
+}
+
+/*
+ * Write a partition.  It has no leader if its group was deleted, or if the
+ * leader is not among the brokers of this response.
+ */
+static void
+put_partition(
+    struct request *r, struct mp_buf *b, int32_t number, uint32_t group)
+{
+	const struct streams *s = cluster_streams(r->kafka, group);
+	const struct broker *node =
+	    s == NULL ? NULL : cluster_broker(r->kafka, s->leader);
+	int32_t leader =
+	    node != NULL && node->port != 0 && node->is_up ? node->node : -1;
+
+	kt_put_i16(b, leader == -1 ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
+	kt_put_i32(b, number);
+	kt_put_i32(b, leader);
+	if (r->version >= 7)
+		kt_put_i32(b, NO_EPOCH);
+	put_replicas(r, b, s, false);
+	put_replicas(r, b, s, true);
+	if (r->version >= 5)
+		field_put_count(r, b, 0); /* offline replicas */
+	field_put_end(r, b);
+}
+
+/* Write a topic.  After an error, `layout` is NULL. */
+static void
+put_topic(struct request *r, struct mp_span name, enum kafka_error error,
+    const struct partition_record *layout)
+{
+	static const uint8_t no_id[TOPIC_ID_LEN];
+	const uint32_t parts = layout == NULL ? 0 : layout->parts;
+	struct metadata *m = r->state;
+	struct mp_buf *b = &m->topics;
+
+	m->count++;
+	kt_put_i16(b, (int16_t)error);
+	field_put_text(r, b, name.p == NULL ? mp_span("", 0) : name);
+	if (r->version >= 10)
+		mp_put_raw(b, no_id, sizeof(no_id));
+	if (r->version >= 1)
+		kt_put_i8(b, 0); /* not an internal topic */
+	field_put_count(r, b, parts);
+	for (uint32_t i = 0; i < parts; i++)
+		put_partition(
+		    r, b, (int32_t)i, partition_record_group(layout, i));
+	if (r->version >= 8)
+		kt_put_i32(b, NO_OPERATIONS);
+	field_put_end(r, b);
+}
+
+/* ---- request ------------------------------------------------------------- */
+
+static void query_topic_page(struct request *, struct mp_span after);
+
+/*
+ * Restart the topic listing, this time with stale reads.  If stale reads have
+ * already failed, close the connection instead of sending an incomplete list.
+ * An incomplete list is harmful, because clients assume that an unlisted topic
+ * was deleted, and stop reading it.
+ */
+static void
+restart_list(struct request *r)
+{
+	struct metadata *m = r->state;
+
+	if (m->is_stale) {
+		request_reject(r);
+		return;
+	}
+	m->is_stale = true;
+	m->count = 0;
+	mp_buf_reset(&m->topics);
+	query_topic_page(r, mp_span(NULL, 0));
+}
+
+static void
+on_topic_page(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	size_t prefix = strlen(OWN_KEYS_TOPICS);
+	struct mp_cur list;
+	struct mp_span key = {NULL, 0}, record, name;
+	struct mp_map m, one;
+	struct partition_record layout;
+	uint32_t count;
+	bool more;
+
+	(void)p;
+	if (reply->status != WIRE_OK || reply_map(reply, &m) < 0 ||
+	    mp_get_bool(&m, "more", &more) < 0 ||
+	    reply_list(&m, "records", &list, &count) < 0) {
+		restart_list(r);
+		return;
+	}
+	for (; count > 0; count--) {
+		if (mp_read_mapping(&list, &one) < 0 ||
+		    mp_get_bytes(&one, "key", &key, SIZE_MAX) < 0 ||
+		    mp_get_bytes(&one, "value", &record, SIZE_MAX) < 0) {
+			restart_list(r);
+			return;
+		}
+		if (key.len <= prefix ||
+		    partition_record_read(record, &layout) < 0)
+			continue;
+		name = mp_span(key.p + prefix, key.len - prefix);
+		if (rights_may_read(r, name, &layout))
+			put_topic(r, name, KAFKA_NONE, &layout);
+		partition_record_release(&layout);
+	}
+	if (more && key.len > 0)
+		query_topic_page(r, key);
+}
+
+/*
+ * Request the next page of topics.  If there is no leader, use a stale read
+ * from the local replica.
+ */
+static void
+query_topic_page(struct request *r, struct mp_span after)
+{
+	struct metadata *m = r->state;
+	struct mp_buf b;
+
+	m->is_stale |= r->kafka->cluster.first_leader == -1;
+	own_keys_put_list(&b, OWN_KEYS_TOPICS, after, m->is_stale);
+	request_call_internal(
+	    r, NULL, 1, "list", &b, CLIENT_READ, on_topic_page);
+}
+
+/* Check the right for each topic in the stream groups that hold it. */
+static void
+check_found(struct request *r)
+{
+	const struct topic *t;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		t = partitions_find(r->kafka, p->topic);
+		if (p->error == KAFKA_NONE && t != NULL)
+			p->error = rights_check_topic(r, p->topic, &t->layout);
+	}
+}
+
+/*
+ * Look up the new topics.  Include topics that other clients have created
+ * meanwhile.
+ */
+static void
+look_up_created(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].error == KAFKA_TOPIC_EXISTS)
+			r->part[i].error = KAFKA_NONE;
+	partitions_look_up(r, PARTITIONS_LOCAL, check_found);
+}
+
+/* Create each missing topic for which the client has write permission. */
+static void
+create_missing_topics(struct request *r)
+{
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		if (p->is_due && p->error == KAFKA_NONE)
+			topics_create(r, p, (uint32_t)r->kafka->partitions);
+	}
+	r->next = look_up_created;
+}
+
+/*
+ * Return true for internal topics of Kafka.  They are never created, because a
+ * program that reads them would wait indefinitely for records in an empty
+ * topic.
+ */
+static bool
+is_internal(struct mp_span topic)
+{
+	return mp_span_eq(topic, "__consumer_offsets") ||
+	       mp_span_eq(topic, "__transaction_state");
+}
+
+/*
+ * After partitions_look_up(), select the topics to create, and check the access
+ * rights.
+ */
+static void
+select_missing(struct request *r)
+{
+	const struct metadata *m = r->state;
+	const struct streams *s = cluster_local(r->kafka);
+	bool any = false;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		p->is_due = m->creates_topics && p->error == KAFKA_NONE &&
+			    s != NULL && !is_internal(p->topic) &&
+			    partitions_find(r->kafka, p->topic) == NULL;
+		any |= p->is_due;
+		if (p->is_due)
+			p->error = rights_check_new_topic(r, p->topic);
+	}
+	if (any)
+		create_missing_topics(r);
+	else
+		check_found(r);
+}
+
+static void
+read_topic_name(struct request *r, struct part *p)
+{
+	if (r->version >= 10) { /* skip the topic ID */
+		(void)kt_i64(&r->reader);
+		(void)kt_i64(&r->reader);
+	}
+	p->topic = field_text(r);
+	field_end(r);
+	if (!topics_is_name(p->topic))
+		p->error = KAFKA_INVALID_TOPIC;
+}
+
+/*
+ * Process the request.  To request all topics, a client sends an empty list in
+ * version 0, and a null list in later versions.
+ */
+void
+metadata_start(struct request *r)
+{
+	const struct streams *s = cluster_local(r->kafka);
+	bool all = field_peek_count(r) < (r->version >= 1 ? 0 : 1);
+	struct metadata *m = calloc(1, sizeof(*m));
+
+	r->state = m;
+	if (m == NULL) {
+		request_reject(r);
+		return;
+	}
+	if (!request_read_list(r, 2, read_topic_name))
+		return;
+	m->creates_topics = r->kafka->creates_topics;
+	if (r->version >= 4 && kt_i8(&r->reader) == 0)
+		m->creates_topics = false;
+	if (r->version >= 8)
+		(void)kt_i16(&r->reader); /* two flags: include operations */
+	field_end(r);
+	/* Ignore extra bytes at the end, as Kafka does.  librdkafka 2.14 sends
+	 * three when it requests all topics in the compact encoding. */
+	if (r->reader.is_bad) {
+		request_reject(r);
+		return;
+	}
+	cluster_refresh_all(r);
+	if (all && s != NULL)
+		query_topic_page(r, mp_span(NULL, 0));
+	else
+		topics_look_up(r, PARTITIONS_LOCAL, select_missing);
+}
+
+/*
+ * Return the error for a topic that was not found.  Clients retry only after
+ * LEADER_NOT_AVAILABLE, so use this code for all temporary errors.
+ */
+static enum kafka_error
+topic_error(const struct part *p)
+{
+	if (p->error == KAFKA_NONE)
+		return KAFKA_UNKNOWN_TOPIC;
+	return kafka_read_error(p->error) == KAFKA_NOT_LEADER
+		   ? KAFKA_LEADER_NOT_AVAILABLE
+		   : p->error;
+}
+
+/*
+ * Write the result for each named topic.  Repeated names are written only once,
+ * as in Kafka.  Otherwise a small request could produce a response that
+ * exhausts memory.
+ */
+static void
+put_requested(struct request *r)
+{
+	uint64_t list_id = ++r->kafka->last_list_id;
+	struct topic *t;
+	struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		t = partitions_find(r->kafka, p->topic);
+		if (p->error == KAFKA_NONE && t != NULL) {
+			if (t->list_id != list_id)
+				put_topic(r, p->topic, KAFKA_NONE, &t->layout);
+			t->list_id = list_id;
+		} else
+			put_topic(r, p->topic, topic_error(p), NULL);
+	}
+}
+
+static void
+put_brokers(struct request *r)
+{
+	const struct cluster *c = &r->kafka->cluster;
+	uint32_t count = 0;
+
+	for (unsigned i = 0; i < c->brokers; i++)
+		count += cluster_is_usable(r->kafka, &c->broker[i]);
+	field_put_count(r, &r->out, count);
+	for (unsigned i = 0; i < c->brokers; i++) {
+		if (!cluster_is_usable(r->kafka, &c->broker[i]))
+			continue;
+		kt_put_i32(&r->out, c->broker[i].node);
+		field_put_str(r, &r->out, c->broker[i].host);
+		kt_put_i32(&r->out, c->broker[i].port);
+		if (r->version >= 1)
+			field_put_str(r, &r->out, NULL); /* rack */
+		field_put_end(r, &r->out);
+	}
+}
+
+void
+metadata_respond(struct request *r)
+{
+	const struct cluster *c = &r->kafka->cluster;
+	const struct metadata *m = r->state;
+
+	put_requested(r);
+	request_put_throttle_time(r, 3);
+	put_brokers(r);
+	if (r->version >= 2)
+		field_put_str(r, &r->out, c->id);
+	/* Any server can act as the controller. */
+	if (r->version >= 1)
+		kt_put_i32(&r->out, c->self);
+	field_put_list(r, &r->out, m->count, &m->topics);
+	if (r->version >= 8)
+		kt_put_i32(&r->out, NO_OPERATIONS);
+	field_put_end(r, &r->out);
+	request_respond(r);
+}
+
+void
+metadata_release(struct request *r)
+{
+	struct metadata *m = r->state;
+
+	if (m != NULL)
+		mp_buf_release(&m->topics);
+	free(m);
+}

@@ -1,0 +1,268 @@
+/*
+ * partition_cache.c - cache the locations of partitions, and create a record
+ * (partition_record.h) for each topic that lacks one.
+ */
+#include "raftd/kafka/topics/partition_cache.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/kafka_topics.h"
+
+#define ADOPT_EVERY_NS 10000000000ull
+#define ADOPT_PAGE 50 /* topics per request */
+
+/* ---- cache --------------------------------------------------------------- */
+
+struct topic *
+partitions_find(const struct kafka *k, struct mp_span topic)
+{
+	struct topic *t;
+
+	LIST_FOREACH (
+	    t, &k->cache.bucket[kt_hash(topic) % PARTITIONS_BUCKETS], link)
+		if (kt_equal(mp_span(t->name.data, t->name.len), topic))
+			return t;
+	return NULL;
+}
+
+static void
+topic_free(struct partition_cache *ps, struct topic *t)
+{
+	LIST_REMOVE(t, link);
+	ps->count--;
+	partition_record_release(&t->layout);
+	mp_buf_release(&t->record);
+	mp_buf_release(&t->name);
+	free(t);
+}
+
+static void
+free_all_topics(struct partition_cache *ps)
+{
+	struct topic *t;
+
+	for (unsigned i = 0; i < PARTITIONS_BUCKETS; i++)
+		while ((t = LIST_FIRST(&ps->bucket[i])) != NULL)
+			topic_free(ps, t);
+}
+
+void
+partitions_remove(struct kafka *k, struct mp_span topic)
+{
+	struct topic *t = partitions_find(k, topic);
+
+	if (t != NULL)
+		topic_free(&k->cache, t);
+}
+
+bool
+partitions_add(
+    struct kafka *k, struct mp_span topic, struct mp_span record, uint64_t rev)
+{
+	struct topic *t = partitions_find(k, topic);
+	struct partition_record layout;
+
+	/* A stale read must not undo a read from the leader. */
+	if (t != NULL && t->rev >= rev) {
+		t->checked = cluster_changes(&k->cluster);
+		return true;
+	}
+	if (partition_record_read(record, &layout) < 0)
+		return false;
+	if (t != NULL)
+		topic_free(&k->cache, t);
+	if (k->cache.count == PARTITIONS_MAX)
+		free_all_topics(&k->cache);
+	t = calloc(1, sizeof(*t));
+	if (t == NULL) {
+		partition_record_release(&layout);
+		return false;
+	}
+	t->layout = layout;
+	t->rev = rev;
+	t->checked = cluster_changes(&k->cluster);
+	mp_buf_init(&t->name);
+	mp_put_raw(&t->name, topic.p, topic.len);
+	mp_buf_init(&t->record);
+	mp_put_raw(&t->record, record.p, record.len);
+	LIST_INSERT_HEAD(
+	    &k->cache.bucket[kt_hash(topic) % PARTITIONS_BUCKETS], t, link);
+	k->cache.count++;
+	if (!t->name.failed && !t->record.failed)
+		return true;
+	topic_free(&k->cache, t);
+	return false;
+}
+
+void
+partitions_close(struct kafka *k)
+{
+	free_all_topics(&k->cache);
+	mp_buf_release(&k->cache.adoption.after);
+	mp_buf_release(&k->cache.adoption.record);
+}
+
+/* ---- topics without a record --------------------------------------------- */
+
+bool
+partitions_put_record(
+    const struct mp_map *topic, uint32_t group, struct mp_buf *record)
+{
+	struct topic_settings s = {.tombstone_ms = TOPIC_DAY_MS};
+	uint64_t number, last = 0;
+	struct mp_cur list;
+	struct mp_map m;
+	uint32_t count;
+
+	if (mp_opt_u64(topic, "retention_ms", &s.retention_ms) < 0 ||
+	    mp_opt_u64(topic, "retention_bytes", &s.retention_bytes) < 0 ||
+	    reply_list(topic, "partitions", &list, &count) < 0 || count == 0)
+		return false;
+	for (; count > 0; count--) {
+		if (mp_read_mapping(&list, &m) < 0 ||
+		    mp_get_u64(&m, "partition", &number) < 0 ||
+		    number >= PARTITION_PARTS_MAX)
+			return false;
+		last = number > last ? number : last;
+	}
+	partition_record_begin(record, &s);
+	partition_record_add(record, (uint32_t)last + 1, &group, 1);
+	return !record->failed;
+}
+
+void
+partitions_put_adoption(struct mp_buf *b, uint32_t group, struct mp_span topic,
+    const struct mp_buf *record, uint64_t removals)
+{
+	own_keys_begin(b, 3);
+	own_keys_if(b, own_keys_topic(topic), 0);
+	own_keys_if(b, own_keys_removed(group, topic), 0);
+	own_keys_if(b, own_key(OWN_KEYS_REMOVALS), removals);
+	own_keys_then(b, 1);
+	own_keys_put(b, own_keys_topic(topic), record->data, record->len);
+}
+
+static void query_adoption_page(struct kafka *);
+
+static void
+on_adopted(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call, (void)r;
+	query_adoption_page(k);
+}
+
+static void
+on_adoption_record(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct adoption *a = &k->cache.adoption;
+	struct mp_span topic = mp_span(a->after.data, a->after.len), record;
+	struct mp_buf b;
+	uint64_t rev;
+
+	(void)call;
+	switch (own_keys_read(r, &record, &rev)) {
+	case 0:
+		partitions_put_adoption(
+		    &b, a->group, topic, &a->record, a->removals);
+		(void)own_call_run(&a->call, k, 1, "txn", &b, 0, on_adopted);
+		break;
+	case 1:
+		(void)partitions_add(k, topic, record, rev);
+		query_adoption_page(k);
+		break;
+	default:
+		break; /* try again in the next pass */
+	}
+}
+
+/*
+ * Process a page of a stream group's topics.  Find the first topic that is not
+ * in the cache, and request its record.  The reply callback continues with the
+ * remaining topics.
+ */
+static void
+on_adoption_page(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct adoption *a = &k->cache.adoption;
+	struct own_key key;
+	struct mp_span name;
+	struct mp_cur list;
+	struct mp_map topic;
+	struct mp_buf b;
+	uint32_t count;
+	bool more;
+
+	(void)call;
+	if (!topics_read(r, &list, &count, &more))
+		return;
+	for (; count > 0; count--) {
+		if (mp_read_mapping(&list, &topic) < 0 ||
+		    mp_get_bytes(&topic, "topic", &name, SIZE_MAX) < 0)
+			return;
+		mp_buf_reset(&a->after);
+		mp_put_raw(&a->after, name.p, name.len);
+		mp_buf_reset(&a->record);
+		if (partitions_find(k, name) != NULL ||
+		    !partitions_put_record(&topic, a->group, &a->record))
+			continue;
+		key = own_keys_topic(name);
+		mp_buf_init(&b);
+		mp_put_array(&b, 1);
+		mp_put_bin(&b, key.text, key.len);
+		(void)own_call_run(
+		    &a->call, k, 1, "get", &b, CLIENT_READ, on_adoption_record);
+		return;
+	}
+	if (more)
+		query_adoption_page(k);
+	else
+		a->group = 0;
+}
+
+static void
+query_adoption_page(struct kafka *k)
+{
+	struct adoption *a = &k->cache.adoption;
+	struct mp_buf b;
+
+	a->removals = k->cluster.removals;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, "");
+	mp_put_map(&b, 1 + (a->after.len > 0));
+	mp_put_kv_u64(&b, "limit", ADOPT_PAGE);
+	if (a->after.len > 0)
+		mp_put_kv_bin(&b, "after", a->after.data, a->after.len);
+	(void)own_call_run(&a->call, k, a->group, "stream.topics", &b,
+	    CLIENT_READ, on_adoption_page);
+}
+
+void
+partitions_adopt_topics(struct kafka *k)
+{
+	struct adoption *a = &k->cache.adoption;
+	const struct cluster *c = &k->cluster;
+	const struct streams *s;
+
+	if (own_call_is_open(&a->call) || process_now() < a->next_ns)
+		return;
+	for (; a->at < c->groups; a->at++) {
+		s = &c->streams[a->at];
+		if (s->is_deleted || !s->has_replica || s->leader != c->self)
+			continue;
+		a->group = s->group;
+		a->at++;
+		mp_buf_reset(&a->after);
+		query_adoption_page(k);
+		return;
+	}
+	a->at = 0;
+	a->next_ns = process_now() + ADOPT_EVERY_NS;
+}

@@ -1,0 +1,133 @@
+/*
+ * partition_cache.h - find the stream group of a partition, with a cache of the
+ * records in the first group (partition_record.h).
+ *
+ * A topic is looked up when a request first names it, and then stays in the
+ * cache, because a partition never moves to another group.  An entry is wrong
+ * only after the topic was deleted.  The stream group then reports that the
+ * partition does not exist, and partitions_check_reply() removes the entry.  A
+ * server sends nothing to a group that it does not lead, so in that case it
+ * reads the record again.  It also reads the record again after any topic was
+ * deleted or got new settings (spread_settings.h).
+ *
+ * The record of a topic is written before the partitions are created in the
+ * stream groups.  Before a server handles its first request for a topic, it
+ * creates any missing partitions.  If one server fails midway, another server
+ * therefore creates the rest.
+ *
+ * Some topics have no record, because they were created directly in a group, by
+ * raftctl(1) or by a release that supported only one stream group.  The missing
+ * record is created when a client names the topic.  In addition, the leader of
+ * each group regularly searches for topics without a record.
+ */
+#ifndef RAFTD_KAFKA_TOPICS_PARTITION_CACHE_H
+#define RAFTD_KAFKA_TOPICS_PARTITION_CACHE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "raftd/kafka/cluster/own_calls.h"
+#include "raftd/kafka/protocol/kafka_errors.h"
+#include "raftd/kafka/topics/partition_record.h"
+
+#define PARTITIONS_MAX 100000 /* largest number of topics in the cache */
+#define PARTITIONS_BUCKETS 4096
+
+struct client_reply;
+struct part;
+struct request;
+
+struct topic {
+	struct mp_buf name;
+	struct mp_buf record;
+	struct partition_record layout; /* parsed record */
+	uint64_t rev;			/* revision of the record */
+	/* value of cluster_changes() when the record was last read */
+	uint64_t checked;
+	/* ID of the last Metadata response that included this topic */
+	uint64_t list_id;
+	/* is_created[i]: the group layout.group[i] has all of its partitions of
+	 * this topic */
+	bool is_created[PARTITION_GROUPS_MAX];
+	LIST_ENTRY(topic) link;
+};
+
+struct partition_cache {
+	LIST_HEAD(, topic) bucket[PARTITIONS_BUCKETS];
+	unsigned count;
+	/* State of the search for topics that have no record. */
+	struct adoption {
+		uint64_t next_ns;
+		unsigned at;	   /* index in the cluster's list of groups */
+		uint32_t group;	   /* group that is searched */
+		uint64_t removals; /* cluster.removals before the search */
+		struct mp_buf after, record;
+		struct own_call call;
+	} adoption;
+};
+
+enum partitions_lookup {
+	PARTITIONS_CACHED, /* use the cache, and create missing partitions */
+	PARTITIONS_LOCAL,  /* read from this server */
+	PARTITIONS_LEADER, /* read from the leader of the first group */
+};
+
+/*
+ * Look up the topics of a request, except for parts that already have an error.
+ * Refuse a topic if the client lacks the right for it in all stream groups.
+ * Call next() after all calls to raftd have returned.  Store errors in
+ * part.error.  A missing topic is not an error.
+ */
+void partitions_look_up(
+    struct request *, enum partitions_lookup, void (*next)(struct request *));
+/*
+ * Return a topic from the cache, or NULL.  The pointer is valid until the next
+ * event.
+ */
+struct topic *partitions_find(const struct kafka *, struct mp_span topic);
+/*
+ * Check whether this server accepts requests for the partition, and store its
+ * group in the part.  The caller must have called partitions_look_up().
+ */
+enum kafka_error partitions_check(struct request *, struct part *);
+/*
+ * Process a reply about a partition: if the partition does not exist, remove
+ * the topic from the cache.
+ */
+void partitions_check_reply(
+    struct request *, const struct part *, const struct client_reply *);
+
+/*
+ * Add a record to the cache.  Return false if the record is invalid, or if out
+ * of memory.
+ */
+bool partitions_add(
+    struct kafka *, struct mp_span topic, struct mp_span record, uint64_t rev);
+void partitions_remove(struct kafka *, struct mp_span topic);
+/*
+ * Create the missing partitions of a topic in all groups that have a replica on
+ * this server.  Store any error in part.error.
+ */
+void partitions_create(struct request *, struct part *);
+
+/*
+ * Build the record for a topic whose partitions are all in `group`.  `topic` is
+ * the map that describes the topic in a stream.topics reply.  Return false if
+ * the topic cannot have a record, for example because it has no partitions.
+ */
+bool partitions_put_record(
+    const struct mp_map *topic, uint32_t group, struct mp_buf *record);
+/*
+ * Write the transaction that stores this record.  The transaction fails if the
+ * topic already has a record, or if any topic was deleted after revision
+ * `removals`.
+ */
+void partitions_put_adoption(struct mp_buf *, uint32_t group,
+    struct mp_span topic, const struct mp_buf *record, uint64_t removals);
+
+/* Create records for topics that have none.  Called regularly. */
+void partitions_adopt_topics(struct kafka *);
+void partitions_close(struct kafka *);
+
+#endif

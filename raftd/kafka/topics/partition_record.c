@@ -1,0 +1,185 @@
+/*
+ * partition_record.c - the location of a topic's partitions, as a record.
+ */
+#include "raftd/kafka/topics/partition_record.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define POLICY "policy="
+
+/*
+ * Read a decimal number followed by the character `end`, and advance `s` past
+ * that character.
+ */
+static int
+read_decimal(struct mp_span *s, char end, uint64_t max, uint64_t *out)
+{
+	uint64_t n = 0, digit;
+	size_t i = 0;
+
+	for (; i < s->len && s->p[i] >= '0' && s->p[i] <= '9'; i++) {
+		digit = (uint64_t)(s->p[i] - '0');
+		if (digit > max || n > (max - digit) / 10)
+			return -EBADMSG;
+		n = n * 10 + digit;
+	}
+	if (i == 0 || i == s->len || s->p[i] != end)
+		return -EBADMSG;
+	*s = mp_span(s->p + i + 1, s->len - i - 1);
+	*out = n;
+	return 0;
+}
+
+static int
+find_or_add_group(struct partition_record *p, uint32_t group)
+{
+	unsigned i = 0;
+
+	while (i < p->groups && p->group[i] != group)
+		i++;
+	if (i == PARTITION_GROUPS_MAX)
+		return -EBADMSG;
+	if (i == p->groups)
+		p->group[p->groups++] = group;
+	return (int)i;
+}
+
+/* Read COUNT=GROUP,GROUP,... and the space after it. */
+static int
+read_run(struct mp_span *s, struct partition_record *p)
+{
+	uint8_t turn[PARTITION_GROUPS_MAX], *at;
+	uint64_t count, group;
+	unsigned groups = 0;
+	bool more = true;
+	int i;
+
+	if (read_decimal(s, '=', PARTITION_PARTS_MAX - p->parts, &count) < 0 ||
+	    count == 0)
+		return -EBADMSG;
+	while (more) {
+		more = read_decimal(s, ',', UINT32_MAX, &group) == 0;
+		if (!more && read_decimal(s, ' ', UINT32_MAX, &group) < 0)
+			return -EBADMSG;
+		i = find_or_add_group(p, (uint32_t)group);
+		if (i < 0 || groups == PARTITION_GROUPS_MAX)
+			return -EBADMSG;
+		turn[groups++] = (uint8_t)i;
+	}
+	at = realloc(p->at, p->parts + count);
+	if (at == NULL)
+		return -ENOMEM;
+	p->at = at;
+	for (uint32_t n = 0; n < count; n++)
+		at[p->parts++] = turn[n % groups];
+	return 0;
+}
+
+/* Read the fields before the partitions, and the space after them. */
+static int
+read_settings(struct mp_span *s, struct topic_settings *out)
+{
+	const size_t len = strlen(POLICY);
+
+	*out = (struct topic_settings)TOPIC_SETTINGS_DEFAULT;
+	if (read_decimal(s, ' ', UINT64_MAX, &out->retention_ms) < 0 ||
+	    read_decimal(s, ' ', UINT64_MAX, &out->retention_bytes) < 0)
+		return -EBADMSG;
+	if (s->len < len || memcmp(s->p, POLICY, len) != 0)
+		return 0;
+	*s = mp_span(s->p + len, s->len - len);
+	if (read_decimal(s, ',', CLEANUP_BOTH, &out->cleanup) < 0 ||
+	    read_decimal(s, ',', INT64_MAX, &out->tombstone_ms) < 0)
+		return -EBADMSG;
+	return read_decimal(s, ' ', INT64_MAX, &out->lag_ms);
+}
+
+int
+partition_record_read(struct mp_span record, struct partition_record *out)
+{
+	struct partition_record p = {.parts = 0};
+	/* Copy of the record with a space appended, so that a separator follows
+	 * each number. */
+	struct mp_buf text;
+	struct mp_span s;
+	int ret = -EBADMSG;
+
+	mp_buf_init(&text);
+	mp_put_raw(&text, record.p, record.len);
+	mp_put_raw(&text, " ", 1);
+	s = mp_span(text.data, text.len);
+	if (text.failed)
+		ret = -ENOMEM;
+	else if (read_settings(&s, &p.settings) == 0)
+		ret = s.len > 0 ? 0 : -EBADMSG;
+	while (ret == 0 && s.len > 0)
+		ret = read_run(&s, &p);
+	mp_buf_release(&text);
+	if (ret == 0)
+		*out = p;
+	else
+		partition_record_release(&p);
+	return ret;
+}
+
+void
+partition_record_release(struct partition_record *p)
+{
+	free(p->at);
+	p->at = NULL;
+	p->parts = 0;
+}
+
+static void
+put_decimal(struct mp_buf *b, uint64_t n, char separator)
+{
+	char text[24];
+	int len = snprintf(text, sizeof(text), "%" PRIu64 "%c", n, separator);
+
+	mp_put_raw(b, text, (size_t)len);
+}
+
+void
+partition_record_begin(struct mp_buf *record, const struct topic_settings *s)
+{
+	const struct topic_settings usual = TOPIC_SETTINGS_DEFAULT;
+
+	put_decimal(record, s->retention_ms, ' ');
+	put_decimal(record, s->retention_bytes, ' ');
+	if (s->cleanup != usual.cleanup ||
+	    s->tombstone_ms != usual.tombstone_ms ||
+	    s->lag_ms != usual.lag_ms) {
+		mp_put_raw(record, POLICY, strlen(POLICY));
+		put_decimal(record, s->cleanup, ',');
+		put_decimal(record, s->tombstone_ms, ',');
+		put_decimal(record, s->lag_ms, ' ');
+	}
+	record->len--;
+}
+
+void
+partition_record_change(
+    struct mp_buf *record, struct mp_span old, const struct topic_settings *s)
+{
+	struct topic_settings before;
+
+	record->failed |= read_settings(&old, &before) < 0;
+	partition_record_begin(record, s);
+	mp_put_raw(record, " ", 1);
+	mp_put_raw(record, old.p, old.len);
+}
+
+void
+partition_record_add(struct mp_buf *record, uint32_t parts,
+    const uint32_t *group, unsigned groups)
+{
+	mp_put_raw(record, " ", 1);
+	put_decimal(record, parts, '=');
+	for (unsigned i = 0; i < groups; i++)
+		put_decimal(record, group[i], ',');
+	record->len--;
+}

@@ -1,0 +1,129 @@
+/*
+ * remove_topics.c - remove deleted topics from their stream groups.
+ */
+#include "raftd/kafka/topics/remove_topics.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/kafka.h"
+
+/*
+ * An unknown group counts as deleted after this time.  Before that, it may be a
+ * new group that this process does not know yet.
+ */
+#define MISSING_NS 5000000000ull
+
+static bool
+has_only_offsets(const struct kafka *k, const struct streams *s,
+    const struct partition_record *layout)
+{
+	for (unsigned i = 0; i < layout->groups; i++)
+		if (layout->group[i] == s->group)
+			return false;
+	return !s->is_deleted && k->cluster.level >= CLUSTER_LEVEL_MEMBERS;
+}
+
+void
+removal_put_operations(struct mp_buf *b, const struct kafka *k,
+    struct mp_span topic, const struct partition_record *layout)
+{
+	const struct cluster *c = &k->cluster;
+	unsigned others = 0;
+
+	for (unsigned i = 0; i < c->groups; i++)
+		others += has_only_offsets(k, &c->streams[i], layout);
+	own_keys_then(b, 2 + layout->groups + others);
+	own_keys_delete(b, own_keys_topic(topic));
+	own_keys_put(b, own_key(OWN_KEYS_REMOVALS), "", 0);
+	for (unsigned i = 0; i < layout->groups; i++)
+		own_keys_put(
+		    b, own_keys_removed(layout->group[i], topic), "", 0);
+	for (unsigned i = 0; i < c->groups; i++)
+		if (has_only_offsets(k, &c->streams[i], layout))
+			own_keys_put(b,
+			    own_keys_removed(c->streams[i].group, topic),
+			    REMOVAL_OFFSETS, strlen(REMOVAL_OFFSETS));
+}
+
+static void
+on_note_deleted(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call;
+	if (r->status == WIRE_OK)
+		cluster_poll_now(k); /* there may be further notes */
+}
+
+static void
+delete_note(struct kafka *k)
+{
+	struct removal *m = &k->removal;
+	struct mp_buf b;
+
+	own_keys_begin(&b, 0);
+	own_keys_then(&b, 2);
+	own_keys_delete(
+	    &b, own_keys_removed(m->group, mp_span(m->topic, m->len)));
+	own_keys_put(&b, own_key(OWN_KEYS_REMOVALS), "", 0);
+	(void)own_call_run(&m->call, k, 1, "txn", &b, 0, on_note_deleted);
+}
+
+static void
+on_partitions_deleted(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call;
+	if (r->status == WIRE_OK)
+		/* after an error, the note is kept for the next poll */
+		delete_note(k);
+}
+
+/*
+ * Delete the note of an unknown group after MISSING_NS, because the partitions
+ * of a deleted group were deleted with it.  Handle one group at a time.
+ */
+static void
+handle_missing_group(struct kafka *k)
+{
+	struct removal *m = &k->removal;
+	const uint64_t now = process_now();
+
+	if (m->missing == 0 || now - m->missing_ns > 2 * MISSING_NS) {
+		m->missing = m->group;
+		m->missing_ns = now;
+	}
+	if (m->missing == m->group && now - m->missing_ns > MISSING_NS)
+		delete_note(k);
+}
+
+void
+removal_handle_note(struct kafka *k, struct mp_span name, struct mp_span value)
+{
+	struct removal *m = &k->removal;
+	const uint8_t *slash = memchr(name.p, '/', name.len);
+	const struct streams *s;
+	struct mp_buf b;
+
+	if (own_call_is_open(&m->call) || slash == NULL ||
+	    (size_t)(name.p + name.len - slash) > sizeof(m->topic))
+		return;
+	m->group = (uint32_t)strtoul((const char *)name.p, NULL, 10);
+	m->len = (size_t)(name.p + name.len - slash) - 1;
+	memcpy(m->topic, slash + 1, m->len);
+	s = cluster_streams(k, m->group);
+	if (s == NULL && k->cluster.first_leader == k->cluster.self)
+		handle_missing_group(k);
+	if (s == NULL || !s->has_replica || s->leader != k->cluster.self ||
+	    m->len == 0)
+		return;
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_strn(&b, m->topic, m->len);
+	(void)own_call_run(&m->call, k, m->group,
+	    mp_span_eq(value, REMOVAL_OFFSETS) ? "stream.reset"
+					       : "stream.delete",
+	    &b, 0, on_partitions_deleted);
+}

@@ -1,0 +1,49 @@
+/*
+ * remove_topics.h - remove deleted topics from their stream groups.
+ *
+ * To delete a topic, a request deletes the record of the topic.  The same
+ * transaction writes a removal note, which is a key (own_keys.h), for each
+ * group that has partitions of the topic.  The leader of the group removes the
+ * partitions, and then deletes the note.  Until all notes are removed, no topic
+ * with this name can be created.
+ *
+ * Any stream group can have committed offsets of the topic.  From feature level
+ * 5 on, the other groups therefore get a note, too.  Its value is
+ * REMOVAL_OFFSETS, and their leaders remove only the offsets.
+ */
+#ifndef RAFTD_KAFKA_TOPICS_REMOVE_TOPICS_H
+#define RAFTD_KAFKA_TOPICS_REMOVE_TOPICS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/kafka/cluster/own_calls.h"
+
+#define REMOVAL_NAME_MAX 256
+#define REMOVAL_OFFSETS "offsets"
+
+/* State of the removal.  Topics are removed one at a time. */
+struct removal {
+	uint32_t group;
+	uint8_t topic[REMOVAL_NAME_MAX];
+	size_t len;
+	/* an unknown group that has a note, or 0, and since when */
+	uint32_t missing;
+	uint64_t missing_ns;
+	struct own_call call;
+};
+
+struct partition_record;
+
+/*
+ * Write the operations of the transaction that deletes a topic: delete its
+ * record, write the notes, and change OWN_KEYS_REMOVALS.
+ */
+void removal_put_operations(struct mp_buf *, const struct kafka *,
+    struct mp_span topic, const struct partition_record *);
+/* Process a note.  `name` is GROUP/TOPIC. */
+void removal_handle_note(
+    struct kafka *, struct mp_span name, struct mp_span value);
+
+#endif

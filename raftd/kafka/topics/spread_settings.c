@@ -1,0 +1,132 @@
+/*
+ * spread_settings.c - pass changed settings of a topic to its stream groups.
+ */
+#include "raftd/kafka/topics/spread_settings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/topics/topic_settings.h"
+
+static struct own_key
+note_key(uint32_t group, struct mp_span topic)
+{
+	struct own_key key;
+
+	key.len = (size_t)snprintf(
+	    key.text, sizeof(key.text), SETTINGS_NOTES "%u/", group);
+	memcpy(key.text + key.len, topic.p, topic.len);
+	key.len += topic.len;
+	return key;
+}
+
+void
+settings_put_notes(struct mp_buf *b, struct mp_span topic,
+    const struct partition_record *layout, uint32_t more)
+{
+	own_keys_then(b, 1 + layout->groups + more);
+	own_keys_put(b, own_key(SETTINGS_KEY), "", 0);
+	for (unsigned i = 0; i < layout->groups; i++)
+		own_keys_put(b, note_key(layout->group[i], topic), "", 0);
+}
+
+static void
+on_settings_note_deleted(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call;
+	if (r->status == WIRE_OK)
+		cluster_poll_now(k); /* there may be more notes */
+}
+
+/* Delete the note, unless a newer change has written it again. */
+static void
+delete_settings_note(struct kafka *k)
+{
+	struct settings_note *n = &k->settings_note;
+	struct own_key key = note_key(n->group, mp_span(n->topic, n->len));
+	struct mp_buf b;
+
+	own_keys_begin(&b, 1);
+	own_keys_if(&b, key, n->rev);
+	own_keys_then(&b, 1);
+	own_keys_delete(&b, key);
+	(void)own_call_run(
+	    &n->call, k, 1, "txn", &b, 0, on_settings_note_deleted);
+}
+
+static void
+on_configured(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	(void)call;
+	/* A missing topic gets its settings when it is created. */
+	if (r->status == WIRE_OK || r->status == WIRE_ABSENT ||
+	    r->status == WIRE_CONDITION)
+		delete_settings_note(k);
+}
+
+static void
+on_settings_record(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct settings_note *n = &k->settings_note;
+	struct partition_record layout;
+	struct mp_span record;
+	struct mp_buf b;
+	uint64_t rev;
+	int found = own_keys_read(r, &record, &rev);
+
+	if (found == 0)
+		delete_settings_note(k);
+	if (found <= 0 || partition_record_read(record, &layout) < 0)
+		return;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, n->topic, n->len);
+	settings_put_options(&b, &layout.settings, rev);
+	partition_record_release(&layout);
+	(void)own_call_run(
+	    call, k, n->group, "stream.configure", &b, 0, on_configured);
+}
+
+static bool
+is_group_deleted(const struct cluster *c, uint32_t group)
+{
+	for (unsigned i = 0; i < c->groups; i++)
+		if (c->streams[i].group == group)
+			return c->streams[i].is_deleted;
+	return false;
+}
+
+void
+settings_handle_note(struct kafka *k, struct mp_span name, uint64_t rev)
+{
+	struct settings_note *n = &k->settings_note;
+	const uint8_t *slash = memchr(name.p, '/', name.len);
+	const struct streams *s;
+	struct own_key key;
+	struct mp_buf b;
+
+	if (own_call_is_open(&n->call) || slash == NULL ||
+	    (size_t)(name.p + name.len - slash) - 1 > sizeof(n->topic))
+		return;
+	n->group = (uint32_t)strtoul((const char *)name.p, NULL, 10);
+	n->rev = rev;
+	n->len = (size_t)(name.p + name.len - slash) - 1;
+	memcpy(n->topic, slash + 1, n->len);
+	if (is_group_deleted(&k->cluster, n->group))
+		delete_settings_note(k);
+	s = cluster_streams(k, n->group);
+	if (s == NULL || !s->has_replica || s->leader != k->cluster.self)
+		return;
+	key = own_keys_topic(mp_span(n->topic, n->len));
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, key.text, key.len);
+	(void)own_call_run(
+	    &n->call, k, 1, "get", &b, CLIENT_READ, on_settings_record);
+}

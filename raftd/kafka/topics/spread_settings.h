@@ -1,0 +1,42 @@
+/*
+ * spread_settings.h - pass changed settings of a topic to its stream groups.
+ *
+ * The transaction that changes a topic's record also writes these keys:
+ *
+ *	raftkit/kafka/settings			all servers check their cache
+ *	raftkit/kafka/settings/GROUP/TOPIC	a note for each of its groups
+ *
+ * The leader of a group sees the note, copies the settings from the record to
+ * the group, and deletes the note.  A change therefore takes effect even if
+ * servers fail meanwhile.  The revision of the record is the version of the
+ * settings, so a late copy cannot overwrite a newer one.
+ */
+#ifndef RAFTD_KAFKA_TOPICS_SPREAD_SETTINGS_H
+#define RAFTD_KAFKA_TOPICS_SPREAD_SETTINGS_H
+
+#include "raftd/kafka/cluster/own_calls.h"
+#include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/topics/partition_record.h"
+
+#define SETTINGS_KEY OWN_KEYS_PREFIX "settings"
+#define SETTINGS_NOTES SETTINGS_KEY "/"
+
+/* The note that is being processed. */
+struct settings_note {
+	struct own_call call;
+	uint32_t group;
+	uint64_t rev;
+	uint8_t topic[255];
+	size_t len;
+};
+
+/*
+ * Write the operations of a transaction that puts the notes.  The caller adds
+ * `more` operations.
+ */
+void settings_put_notes(struct mp_buf *, struct mp_span topic,
+    const struct partition_record *, uint32_t more);
+/* Process a note.  `name` is GROUP/TOPIC. */
+void settings_handle_note(struct kafka *, struct mp_span name, uint64_t rev);
+
+#endif

@@ -1,0 +1,32 @@
+/*
+ * topic_settings.h - parse and check the settings of a topic.
+ */
+#ifndef RAFTD_KAFKA_TOPICS_TOPIC_SETTINGS_H
+#define RAFTD_KAFKA_TOPICS_TOPIC_SETTINGS_H
+
+#include "raftd/kafka/topics/partition_record.h"
+
+struct kafka;
+
+/* Operations of IncrementalAlterConfigs. */
+enum { SETTING_SET, SETTING_RESET, SETTING_ADD, SETTING_REMOVE };
+
+/*
+ * Apply one operation to the settings.  Return NULL, or the reason why the
+ * operation is refused.
+ */
+const char *settings_apply(const struct kafka *, struct topic_settings *,
+    int operation, struct mp_span name, struct mp_span value);
+/* Return true if the cluster can compact topics and change their settings. */
+bool settings_can_change(const struct kafka *);
+/* Return the value of cleanup.policy. */
+const char *settings_policy_name(const struct topic_settings *);
+/*
+ * Write the options of stream.create or stream.configure.  `version` is the
+ * revision of the topic's record.  With version 0, write only the retention,
+ * which needs no feature level.
+ */
+void settings_put_options(
+    struct mp_buf *, const struct topic_settings *, uint64_t version);
+
+#endif

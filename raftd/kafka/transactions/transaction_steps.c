@@ -1,0 +1,329 @@
+/*
+ * transaction_steps.c - read and change the record of a transactional ID on
+ * behalf of a request.
+ */
+#include "raftd/kafka/transactions/transaction_steps.h"
+
+#include <stdlib.h>
+
+#include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/kafka_rights.h"
+
+bool
+transaction_new(struct request *r, struct mp_span id)
+{
+	r->transaction = calloc(1, sizeof(*r->transaction));
+	if (r->transaction == NULL) {
+		request_reject(r);
+		return false;
+	}
+	r->transaction->id = id;
+	r->transaction->new_producer = -1;
+	return true;
+}
+
+/* Continue with the function that the caller of the step has named. */
+static void
+finish_step(struct request *r)
+{
+	r->next = r->transaction->next;
+}
+
+/* ---- reading ------------------------------------------------------------- */
+
+static void
+on_transaction_record(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)p;
+	if (!transaction_read(reply, &r->transaction->record))
+		r->transaction->error = reply->status == WIRE_OK
+					    ? KAFKA_UNKNOWN_SERVER_ERROR
+					    : KAFKA_COORDINATOR_NOT_AVAILABLE;
+}
+
+static void
+query_transaction(struct request *r, void (*then)(struct request *))
+{
+	struct transaction *t = r->transaction;
+	struct mp_buf b;
+
+	r->next = then;
+	t->error = KAFKA_NONE;
+	if (t->id.len == 0 || t->id.len > TRANSACTION_ID_MAX)
+		t->error = KAFKA_INVALID_REQUEST;
+	else if (r->kafka->cluster.level < CLUSTER_LEVEL_TRANSACTIONS)
+		t->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+	else
+		t->error = rights_check_transaction(r, t->id);
+	if (t->error != KAFKA_NONE)
+		return;
+	transaction_put_get(&b, t->id);
+	request_call_internal(
+	    r, NULL, 1, "get", &b, CLIENT_READ, on_transaction_record);
+}
+
+static void
+on_right_checked(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)p;
+	if (reply->status == WIRE_DENIED)
+		r->transaction->error = KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
+	else if (reply->status != WIRE_OK)
+		r->transaction->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+}
+
+/*
+ * Confirm that this server was still the coordinator after it read the record.
+ * The query fails in another term, or if the client has no right to the ID.
+ */
+static void
+confirm_coordinator(struct request *r)
+{
+	struct transaction *t = r->transaction;
+	struct mp_buf b;
+
+	finish_step(r);
+	if (t->error == KAFKA_NONE && !coordinator_is_here(r->kafka, t->id))
+		t->error = KAFKA_NOT_COORDINATOR;
+	if (t->error != KAFKA_NONE)
+		return;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, t->id.p, t->id.len);
+	coordinator_put_options(&b, r->kafka, t->id, 0);
+	request_call(r, NULL, coordinator_streams(r->kafka, t->id)->group,
+	    "stream.overdue", &b, CLIENT_READ, REQUEST_MS, on_right_checked);
+}
+
+void
+transaction_load(struct request *r, void (*next)(struct request *))
+{
+	r->transaction->next = next;
+	query_transaction(r, confirm_coordinator);
+}
+
+enum kafka_error
+transaction_check_producer(
+    const struct transaction *t, int64_t producer, int16_t epoch)
+{
+	if (t->error != KAFKA_NONE)
+		return t->error;
+	if (t->record.rev == 0 || t->record.producer != producer)
+		return KAFKA_INVALID_PRODUCER_MAPPING;
+	return t->record.epoch == epoch ? KAFKA_NONE
+					: KAFKA_INVALID_PRODUCER_EPOCH;
+}
+
+/* ---- the end of a transaction -------------------------------------------- */
+
+static void
+on_notes_deleted(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	(void)p;
+	if (reply->status != WIRE_OK)
+		r->transaction->delivered.groups = 0;
+}
+
+static void
+delete_delivered_notes(struct request *r)
+{
+	const struct transaction *t = r->transaction;
+	struct mp_buf b;
+
+	finish_step(r);
+	if (t->delivered.groups == 0)
+		return;
+	own_keys_begin(&b, 0);
+	own_keys_then(&b, t->delivered.groups);
+	for (unsigned i = 0; i < t->delivered.groups; i++)
+		own_keys_delete(&b, transaction_note_key(t->delivered.group[i],
+					t->record.number));
+	request_call_internal(r, NULL, 1, "txn", &b, 0, on_notes_deleted);
+}
+
+static void
+on_outcome_delivered(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct mp_map m;
+	uint64_t group;
+
+	(void)p;
+	if (reply->status == WIRE_OK && reply_map(reply, &m) == 0 &&
+	    mp_get_u64(&m, "group", &group) == 0)
+		transaction_add_group(
+		    &r->transaction->delivered, (uint32_t)group);
+}
+
+/*
+ * End the transaction in the stream groups that this server can reach.  The
+ * leaders of the other groups find their notes (transaction_notes.h).
+ */
+static void
+deliver_outcome(struct request *r)
+{
+	const struct transaction *t = r->transaction;
+	const struct streams *s;
+	struct mp_buf b;
+
+	r->next = delete_delivered_notes;
+	for (unsigned i = 0; i < t->record.groups && t->error == KAFKA_NONE;
+	     i++) {
+		s = cluster_streams(r->kafka, t->record.group[i]);
+		if (s == NULL || !s->has_replica || s->leader == -1)
+			continue;
+		transaction_put_end(&b, t->id, t->record.number,
+		    t->record.state == TRANSACTION_COMMITTED);
+		request_call_internal(r, NULL, s->group, "stream.end", &b,
+		    CLIENT_ONCE, on_outcome_delivered);
+	}
+}
+
+/* ---- writing ------------------------------------------------------------- */
+
+static void
+on_transaction_stored(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct transaction *t = r->transaction;
+
+	(void)p;
+	if (reply->status != WIRE_OK)
+		t->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+	else if (!own_keys_succeeded(reply, &t->record.rev))
+		t->error = KAFKA_CONCURRENT_TRANSACTIONS;
+}
+
+void
+transaction_store(struct request *r, const struct transaction_record *to,
+    void (*next)(struct request *))
+{
+	struct transaction *t = r->transaction;
+	struct mp_buf b;
+
+	t->next = next;
+	r->next =
+	    t->record.state == TRANSACTION_OPEN && to->state != TRANSACTION_OPEN
+		? deliver_outcome
+		: next;
+	transaction_put_write(&b, t->id, &t->record, to);
+	t->record = *to;
+	request_call_internal(r, NULL, 1, "txn", &b, 0, on_transaction_stored);
+}
+
+void
+transaction_want_parts(struct request *r)
+{
+	const struct topic *topic;
+	const struct part *p;
+
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		topic = partitions_find(r->kafka, p->topic);
+		if (topic != NULL && part_is_valid(p) &&
+		    (uint32_t)p->number < topic->layout.parts)
+			transaction_add_group(&r->transaction->wanted,
+			    partition_record_group(
+				&topic->layout, (uint32_t)p->number));
+	}
+}
+
+void
+transaction_extend(struct request *r, void (*next)(struct request *))
+{
+	const struct transaction *t = r->transaction;
+	struct transaction_record to = t->record;
+
+	if (to.state != TRANSACTION_OPEN) {
+		to.state = TRANSACTION_OPEN;
+		to.number = to.rev;
+		to.groups = 0;
+	}
+	for (unsigned i = 0; i < t->wanted.groups; i++)
+		transaction_add_group(&to, t->wanted.group[i]);
+	if (to.state == t->record.state && to.groups == t->record.groups)
+		r->next = next;
+	else
+		transaction_store(r, &to, next);
+}
+
+/* ---- writes in a transaction --------------------------------------------- */
+
+static void
+extend_if_allowed(struct request *r)
+{
+	finish_step(r);
+	if (r->transaction->error == KAFKA_NONE)
+		transaction_extend(r, r->transaction->next);
+}
+
+/* Return a wanted group that the record lacks, or 0. */
+static uint32_t
+find_missing_group(const struct transaction *t)
+{
+	for (unsigned i = 0; i < t->wanted.groups; i++)
+		if (!transaction_has_group(&t->record, t->wanted.group[i]))
+			return t->wanted.group[i];
+	return 0;
+}
+
+/*
+ * Add the missing groups.  The client has announced its writes, but a topic or
+ * a consumer group may since have moved to another stream group.  First check
+ * that such a group responds, and that the client may use the ID.
+ */
+static void
+extend_if_open(struct request *r)
+{
+	const struct transaction *t = r->transaction;
+	const uint32_t missing = find_missing_group(t);
+	struct mp_buf b;
+
+	finish_step(r);
+	if (t->error != KAFKA_NONE || t->record.state != TRANSACTION_OPEN ||
+	    missing == 0)
+		return;
+	r->next = extend_if_allowed;
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, t->id.p, t->id.len);
+	request_call(r, NULL, missing, "stream.overdue", &b,
+	    CLIENT_READ | CLIENT_ONCE, REQUEST_MS, on_right_checked);
+}
+
+void
+transaction_join(struct request *r, void (*next)(struct request *))
+{
+	r->transaction->next = next;
+	query_transaction(r, extend_if_open);
+}
+
+enum kafka_error
+transaction_check_write(const struct transaction *t, int64_t producer,
+    int16_t epoch, uint32_t group)
+{
+	enum kafka_error error = transaction_check_producer(t, producer, epoch);
+
+	if (error == KAFKA_CONCURRENT_TRANSACTIONS)
+		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (error != KAFKA_NONE)
+		return error;
+	if (t->record.state != TRANSACTION_OPEN)
+		return KAFKA_INVALID_TRANSACTION_STATE;
+	return transaction_has_group(&t->record, group)
+		   ? KAFKA_NONE
+		   : KAFKA_COORDINATOR_NOT_AVAILABLE;
+}
+
+void
+transaction_put_options(struct mp_buf *b, const struct transaction *t)
+{
+	mp_put_kv_bin(b, "owner", t->id.p, t->id.len);
+	mp_put_kv_u64(b, "transaction", t->record.number);
+	mp_put_kv_u64(b, "timeout_ms", (uint64_t)t->record.timeout_ms);
+}

@@ -1,0 +1,209 @@
+/*
+ * start_gateways.c - start and restart the programs that serve clients of other
+ * protocols.
+ */
+#include "raftd/server/children/start_gateways.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/program_files.h"
+#include "raftctl/lib/wire/mp.h"
+#include "raftd/server/os/log.h"
+
+struct gateway_process {
+	const char *name;
+	char path[PATH_MAX];
+	int listener;
+	struct mp_buf settings; /* encoded settings to send to the program */
+	pid_t pid;		/* 0: not running */
+	int channel;
+	uint64_t started_ns;
+	unsigned delay_ms; /* delay before the next start */
+	struct event *ended, *retry;
+};
+
+static void
+pack_settings(struct mp_buf *b, const struct gateway_options *o)
+{
+	bool tls = o->tls.authority != NULL;
+
+	mp_buf_reset(b);
+	mp_put_map(b, 9 + (tls ? 3 : 0));
+	mp_put_kv_str(b, "socket", o->socket);
+	mp_put_kv_u64(b, "value_max", o->value_len_max);
+	mp_put_kv_u64(b, "connections", o->connections_max);
+	mp_put_kv_u64(b, "progress_ms", o->progress_ms);
+	mp_put_kv_u64(b, "request_max", o->request_max);
+	mp_put_kv_u64(b, "txn_ops_max", o->txn_ops_max);
+	mp_put_kv_u64(b, "partitions", o->partitions);
+	mp_put_kv_bool(b, "creates", o->creates);
+	mp_put_kv_u64(b, "access", o->access_version);
+	if (tls) {
+		mp_put_kv_str(b, "ca", o->tls.authority);
+		mp_put_kv_str(b, "cert", o->tls.certificate);
+		mp_put_kv_str(b, "key", o->tls.key);
+	}
+}
+
+static int
+spawn_gateway(struct gateway_process *g, int channel)
+{
+	char *argv[] = {g->path, NULL};
+	const struct child_program program = {.path = g->path,
+	    .argv = argv,
+	    .fd = {{channel, GATEWAY_FD_CHANNEL},
+		{g->listener, GATEWAY_FD_LISTENER}},
+	    .fds = 2,
+	    .own_group = true};
+
+	return child_spawn(&program, &g->pid);
+}
+
+static int
+start_gateway(struct gateway_process *g)
+{
+	int pair[2], error;
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK,
+		0, pair) < 0)
+		return -errno;
+	g->started_ns = boot_ns();
+	error =
+	    send(pair[0], g->settings.data, g->settings.len, MSG_NOSIGNAL) < 0
+		? -errno
+		: spawn_gateway(g, pair[1]);
+	(void)close(pair[1]);
+	if (error < 0) {
+		g->pid = 0;
+		(void)close(pair[0]);
+		return error;
+	}
+	g->channel = pair[0];
+	log_event(HOST_INFO, "event=%s.start pid=%d", g->name, (int)g->pid);
+	return 0;
+}
+
+static void
+schedule_restart(struct gateway_process *g)
+{
+	struct timeval tv;
+
+	if (boot_ns() - g->started_ns > GATEWAY_SETTLED_NS)
+		g->delay_ms = 0;
+	g->delay_ms = g->delay_ms == 0 ? GATEWAY_RETRY_MIN_MS : g->delay_ms * 2;
+	if (g->delay_ms > GATEWAY_RETRY_MAX_MS)
+		g->delay_ms = GATEWAY_RETRY_MAX_MS;
+	tv = (struct timeval){g->delay_ms / 1000, g->delay_ms % 1000 * 1000};
+	(void)event_add(g->retry, &tv);
+}
+
+static void
+retry_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct gateway_process *g = arg;
+	int error = start_gateway(g);
+
+	(void)fd;
+	(void)what;
+	if (error == 0)
+		return;
+	log_event(HOST_ERROR, "event=%s.failed error=\"%s\"", g->name,
+	    strerror(-error));
+	schedule_restart(g);
+}
+
+static void
+child_cb(evutil_socket_t sig, short what, void *arg)
+{
+	struct gateway_process *g = arg;
+	int status;
+
+	(void)sig;
+	(void)what;
+	if (g->pid == 0 || waitpid(g->pid, &status, WNOHANG) <= 0)
+		return;
+	log_event(HOST_ERROR, "event=%s.end pid=%d status=%d signal=%d",
+	    g->name, (int)g->pid, WIFEXITED(status) ? WEXITSTATUS(status) : -1,
+	    WIFSIGNALED(status) ? WTERMSIG(status) : 0);
+	(void)close(g->channel);
+	g->channel = -1;
+	g->pid = 0;
+	schedule_restart(g);
+}
+
+int
+gateway_process_new(struct event_base *base, const struct gateway_options *o,
+    struct gateway_process **out, struct errtext *et)
+{
+	struct gateway_process *g = calloc(1, sizeof(*g));
+	char program[64];
+	int error;
+
+	if (g == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	(void)snprintf(program, sizeof(program), "raftd-%s", o->name);
+	g->name = o->name;
+	g->channel = -1;
+	g->listener = o->listener;
+	mp_buf_init(&g->settings);
+	pack_settings(&g->settings, o);
+	g->ended = evsignal_new(base, SIGCHLD, child_cb, g);
+	g->retry = evtimer_new(base, retry_cb, g);
+	if (g->ended == NULL || g->retry == NULL || g->settings.failed ||
+	    event_add(g->ended, NULL) < 0)
+		error = errtext(et, -ENOMEM, "out of memory");
+	else if (!self_library(program, g->path))
+		error = errtext(et, -ENOENT,
+		    "cannot find the program '../lib/raftkit/%s' (relative to "
+		    "the directory of the raftd executable)",
+		    program);
+	else
+		error = start_gateway(g);
+	if (error < 0) {
+		gateway_process_free(g);
+		return error;
+	}
+	*out = g;
+	return 0;
+}
+
+void
+gateway_process_update(
+    struct gateway_process *g, const struct gateway_options *o)
+{
+	pack_settings(&g->settings, o);
+	if (g->settings.failed || g->channel < 0)
+		return;
+	if (send(g->channel, g->settings.data, g->settings.len, MSG_NOSIGNAL) <
+	    0)
+		log_event(HOST_WARN, "event=%s.deaf error=\"%s\"", g->name,
+		    strerror(errno));
+}
+
+void
+gateway_process_free(struct gateway_process *g)
+{
+	if (g == NULL)
+		return;
+	if (g->ended != NULL)
+		event_free(g->ended);
+	if (g->retry != NULL)
+		event_free(g->retry);
+	if (g->pid > 0) {
+		(void)close(g->channel);
+		(void)kill(g->pid, SIGKILL);
+		(void)waitpid(g->pid, NULL, 0);
+	}
+	mp_buf_release(&g->settings);
+	free(g);
+}

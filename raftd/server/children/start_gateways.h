@@ -1,0 +1,83 @@
+/*
+ * start_gateways.h - start and restart the programs that serve clients of other
+ * protocols: lib/raftkit/raftd-gateway for HTTP and etcd, raftd-kafka for
+ * Kafka.
+ *
+ * These gateways are separate programs, so that raftd does not parse other
+ * protocols.  A gateway is a client of raftd, over a Unix socket that only the
+ * server's own user can access.  In its `hello` request, the gateway names the
+ * client that it acts for.  raftd keeps the listening socket open while a
+ * gateway restarts.  New clients therefore wait instead of being refused, and
+ * the port stays the same.
+ *
+ * A gateway inherits a control channel to raftd as descriptor
+ * GATEWAY_FD_CHANNEL, and the listening socket as GATEWAY_FD_LISTENER.  Each
+ * packet on the channel is a map of settings.  raftd sends a packet when the
+ * gateway starts, and after each change of the settings:
+ *	socket		address at which the gateway connects to raftd
+ *	value_max	maximum length of a value
+ *	connections	limit of connected clients
+ *	progress_ms	interval of progress notifications for etcd's watches
+ *	request_max	maximum size of a request; 0: derived from value_max
+ *	txn_ops_max	maximum number of operations in a transaction
+ *	partitions	default number of partitions of a Kafka topic
+ *	creates		true: create a missing Kafka topic when a client uses it
+ *	access		version of the access rules; 0: there are none
+ *	ca, cert, key	TLS files; missing without TLS
+ * The gateway exits when the channel is closed.  It therefore also exits if
+ * raftd is killed.
+ *
+ * Threads: the event thread.
+ */
+#ifndef RAFTD_SERVER_CHILDREN_START_GATEWAYS_H
+#define RAFTD_SERVER_CHILDREN_START_GATEWAYS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/tls/tls.h"
+
+#define GATEWAY_FD_CHANNEL \
+	3 /* same numbers as in raftd/gateway_common/process.h */
+#define GATEWAY_FD_LISTENER 4
+#define GATEWAY_RETRY_MIN_MS 100
+#define GATEWAY_RETRY_MAX_MS 10000
+/*
+ * If a program has run for at least this long when it exits, reset its restart
+ * delay to the minimum.
+ */
+#define GATEWAY_SETTLED_NS 30000000000ull
+
+struct gateway_options {
+	const char *name; /* "gateway" or "kafka", a static string */
+	int listener;
+	const char *socket;
+	uint64_t value_len_max, connections_max;
+	uint64_t progress_ms, request_max, txn_ops_max;
+	uint64_t partitions;
+	bool creates;
+	uint64_t access_version;
+	struct tls_files tls;
+};
+
+struct event_base;
+struct gateway_process;
+
+/*
+ * Start the program.  The listener and the name must stay valid until
+ * gateway_process_free().  The other strings are needed only during this call.
+ * Return 0, -ENOENT if the program is not installed, or another -errno.
+ */
+int gateway_process_new(struct event_base *, const struct gateway_options *,
+    struct gateway_process **, struct errtext *);
+/*
+ * Send changed settings to the program.  Later restarts also use them.  The
+ * listener cannot change.
+ */
+void gateway_process_update(
+    struct gateway_process *, const struct gateway_options *);
+/* the argument can be NULL */
+void gateway_process_free(struct gateway_process *);
+
+#endif

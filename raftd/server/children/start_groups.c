@@ -1,0 +1,902 @@
+/*
+ * start_groups.c - start and restart the processes of all groups other than
+ * group 1.
+ */
+#include "raftd/server/children/start_groups.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <event2/event.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/server/children/group_process.h"
+#include "raftd/server/os/fdpass.h"
+#include "raftd/server/os/log.h"
+#include "raftwal/directory/registry_note.h"
+#include "raftwal/file/owner.h"
+
+#define ARGUMENTS_MAX 4096
+/*
+ * If a group is at most this old, this server may start it even though the
+ * server has no files for the group.
+ *
+ * If a group is older than this and existed before this server started, missing
+ * files mean data loss.  A younger group may never have had files, because all
+ * its members may have stopped before writing any.  The group's creation time
+ * comes from one server's clock.  If an old release of raftctl created the
+ * group, the time comes from the client's clock.  If that clock was wrong, a
+ * young group without files can look old, and then does not start.
+ */
+#define LOST_MS 600000
+
+/* A group that runs on this server, or can start here. */
+struct local_group {
+	/* record.name is "" if the group's name is not known */
+	struct registry_group record;
+	pid_t pid;	/* 0: not running */
+	int channel;	/* channel to the process, see fdpass.h */
+	uint32_t share; /* last number sent with FDPASS_SHARE */
+	uint32_t level; /* last number sent with FDPASS_LEVEL */
+	bool wanted;	/* the process of the group should run */
+	bool damaged;	/* the process reported damaged files */
+	bool foreign; /* the files belong to another group: ignore the record */
+	bool lost;    /* the files are missing: wait for a member to connect */
+	bool known;   /* the record of the group was read */
+	uint64_t retry_ns, backoff_ns, started_ns;
+};
+
+struct groups {
+	struct host *host;
+	struct groups_options opt;
+	/* revision of the store when this process started; UINT64_MAX:
+	 * unknown */
+	uint64_t start_rev;
+	struct service_route route;
+	struct event *child;
+	struct local_group *group[GROUPS_MAX];
+	unsigned count;
+	/* revision and time of the last read of the registry */
+	uint64_t rev, read_ns;
+	/* group that find_in_registry() is looking for, or 0 */
+	uint32_t lookup_id;
+	bool stopping, full;
+};
+
+/* ---- groups on this server --------------------------------------------- */
+
+static struct local_group *
+find_group(const struct groups *gs, uint32_t id)
+{
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->group[i]->record.id == id)
+			return gs->group[i];
+	return NULL;
+}
+
+static struct local_group *
+find_group_by_text(const struct groups *gs, const char *text)
+{
+	uint64_t id;
+
+	if (units_u64(text, &id) == 0)
+		return id <= UINT32_MAX ? find_group(gs, (uint32_t)id) : NULL;
+	for (unsigned i = 0; i < gs->count; i++)
+		if (!gs->group[i]->record.removed &&
+		    strcmp(gs->group[i]->record.name, text) == 0)
+			return gs->group[i];
+	return NULL;
+}
+
+static struct local_group *
+add_group(struct groups *gs, uint32_t id)
+{
+	struct local_group *p;
+
+	if (gs->count == GROUPS_MAX) {
+		if (!gs->full)
+			log_event(HOST_ERROR,
+			    "event=groups.full group=%u limit=%d", id,
+			    GROUPS_MAX);
+		gs->full = true;
+		return NULL;
+	}
+	p = calloc(1, sizeof(*p));
+	if (p == NULL)
+		return NULL;
+	p->record.id = id;
+	p->channel = -1;
+	gs->group[gs->count++] = p;
+	return p;
+}
+
+static void
+remove_group(struct groups *gs, struct local_group *p)
+{
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->group[i] == p)
+			gs->group[i--] = gs->group[--gs->count];
+	free(p);
+	gs->full = false;
+}
+
+static void
+get_path(const struct groups *gs, uint32_t id, const char *file, char path[512])
+{
+	(void)snprintf(path, 512, "%s/" GROUPS_DIR "/%u%s%s", gs->opt.dir, id,
+	    file[0] != '\0' ? "/" : "", file);
+}
+
+/*
+ * Return whether the directory of a group contains this file.  If `file` is "",
+ * return whether the directory exists.
+ */
+static bool
+has_file(const struct groups *gs, uint32_t id, const char *file)
+{
+	char path[512];
+
+	get_path(gs, id, file, path);
+	return access(path, F_OK) == 0;
+}
+
+/*
+ * Create the parent directory of the group directories.  Do not sync here,
+ * because a hung disk must not block this process.  Instead, the process of
+ * each group syncs the new directory.
+ */
+static int
+create_groups_directory(const struct groups *gs)
+{
+	char path[512];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/" GROUPS_DIR, gs->opt.dir);
+	if (owner_mkdir_data(path) < 0 && errno != EEXIST)
+		return -errno;
+	/* If the path existed before, check that it is a directory. */
+	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	(void)close(fd);
+	return 0;
+}
+
+/* ---- processes --------------------------------------------------------- */
+
+uint32_t
+groups_count(const struct groups *gs)
+{
+	uint32_t n = 1;
+
+	for (unsigned i = 0; i < gs->count; i++)
+		n += gs->group[i]->pid > 0 || gs->group[i]->wanted;
+	return n;
+}
+
+/*
+ * Send a number to a group's process if it differs from *sent.  If the channel
+ * is full, *sent stays unchanged, so that the next tick retries.
+ */
+static void
+send_change(const struct local_group *p, enum fdpass_kind kind, uint32_t number,
+    uint32_t *sent)
+{
+	if (p->pid > 0 && *sent != number &&
+	    fdpass_send(p->channel, kind, -1, &number, sizeof(number)) == 0)
+		*sent = number;
+}
+
+static void
+pack_setup(const struct groups *gs, const struct local_group *p, uint64_t to,
+    const char *join, struct mp_buf *b)
+{
+	char record[REGISTRY_VALUE_MAX];
+	size_t len = 0;
+
+	if (p->known)
+		len = registry_print(&p->record, record);
+	mp_put_map(b, 9);
+	mp_put_kv_u64(b, "share", p->share);
+	mp_put_kv_u64(b, "level", p->level);
+	mp_put_kv_u64(b, "group", p->record.id);
+	mp_put_kv_str(b, "address", gs->opt.address);
+	mp_put_kv_bin(b, "record", record, len);
+	mp_put_kv_str(b, "client", gs->opt.client);
+	mp_put_kv_u64(b, "to", to);
+	mp_put_kv_str(b, "join", join);
+	mp_put_str(b, "moved");
+	mp_put_array(b, 2 * gs->opt.moved_count);
+	for (unsigned i = 0; i < gs->opt.moved_count; i++) {
+		mp_put_str(b, gs->opt.moved[i].from);
+		mp_put_str(b, gs->opt.moved[i].to);
+	}
+}
+
+/* Start this program again, with the same arguments and --group ID. */
+static int
+spawn_raftd(const struct groups *gs, uint32_t id, int channel, pid_t *pid)
+{
+	char *argv[ARGUMENTS_MAX + 3], number[12], option[] = "--group";
+	sigset_t late;
+	/* Use a separate process group, so that ^C reaches only the parent,
+	 * which then stops its children.  Otherwise a child would get two stop
+	 * signals, and the second would kill it immediately. */
+	const struct child_program program = {.path = "/proc/self/exe",
+	    .argv = argv,
+	    .fd = {{channel, GROUP_PROCESS_FD}},
+	    .fds = 1,
+	    .late = &late,
+	    .own_group = true};
+	int n = 0;
+
+	while (gs->opt.argv[n] != NULL && n < ARGUMENTS_MAX) {
+		argv[n] = gs->opt.argv[n];
+		n++;
+	}
+	(void)snprintf(number, sizeof(number), "%u", id);
+	argv[n++] = option;
+	argv[n++] = number;
+	argv[n] = NULL;
+	/* groups_signal() forwards these signals.  Block them until the child
+	 * can handle them. */
+	(void)sigemptyset(&late);
+	(void)sigaddset(&late, SIGHUP);
+	(void)sigaddset(&late, SIGUSR1);
+	return child_spawn(&program, pid);
+}
+
+/*
+ * Start the process of a group.  If a member on another server is adding a
+ * replica here, `join` is that member's address, and `to` is the new replica's
+ * member ID.  Otherwise `join` is "" and `to` is 0.
+ */
+static int
+start_process(
+    struct groups *gs, struct local_group *p, uint64_t to, const char *join)
+{
+	int channel[2], error;
+	struct mp_buf b;
+
+	p->started_ns = boot_ns();
+	error = create_groups_directory(gs);
+	if (error == 0)
+		error = fdpass_pair(channel);
+	if (error < 0)
+		return error;
+	p->share = groups_count(gs);
+	p->level = host_level(gs->host);
+	mp_buf_init(&b);
+	pack_setup(gs, p, to, join, &b);
+	error = b.failed
+		    ? -ENOMEM
+		    : fdpass_send(channel[0], FDPASS_SETUP, -1, b.data, b.len);
+	mp_buf_release(&b);
+	if (error == 0)
+		error = spawn_raftd(gs, p->record.id, channel[1], &p->pid);
+	(void)close(channel[1]);
+	if (error < 0) {
+		p->pid = 0;
+		(void)close(channel[0]);
+		return error;
+	}
+	p->channel = channel[0];
+	p->lost = false;
+	log_event(HOST_INFO, "event=group.start group=%u name=%s pid=%d",
+	    p->record.id, p->record.name[0] != '\0' ? p->record.name : "-",
+	    (int)p->pid);
+	return 0;
+}
+
+static void
+retry_later(struct local_group *p, uint64_t now_ns)
+{
+	if (now_ns - p->started_ns > GROUPS_RETRY_MAX_NS)
+		p->backoff_ns = 0;
+	p->backoff_ns =
+	    p->backoff_ns == 0 ? GROUPS_RETRY_MIN_NS : p->backoff_ns * 2;
+	if (p->backoff_ns > GROUPS_RETRY_MAX_NS)
+		p->backoff_ns = GROUPS_RETRY_MAX_NS;
+	p->retry_ns = now_ns + p->backoff_ns;
+}
+
+static void
+start_or_retry(
+    struct groups *gs, struct local_group *p, uint64_t to, const char *join)
+{
+	int error = start_process(gs, p, to, join);
+
+	if (error == 0)
+		return;
+	log_event(HOST_ERROR, "event=group.failed group=%u error=\"%s\"",
+	    p->record.id, strerror(-error));
+	retry_later(p, p->started_ns);
+}
+
+/*
+ * Handle the exit of a process.  Restart the process later if it still has
+ * files to serve or to delete.
+ */
+static void
+handle_exit(struct groups *gs, struct local_group *p, int status)
+{
+	bool fine = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_OK;
+
+	log_event(fine ? HOST_INFO : HOST_ERROR,
+	    "event=group.end group=%u pid=%d status=%d signal=%d", p->record.id,
+	    (int)p->pid, WIFEXITED(status) ? WEXITSTATUS(status) : -1,
+	    WIFSIGNALED(status) ? WTERMSIG(status) : 0);
+	(void)close(p->channel);
+	p->channel = -1;
+	p->pid = 0;
+	if (gs->stopping)
+		return;
+	p->damaged = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_DATA;
+	p->wanted = p->record.removed
+			? has_file(gs, p->record.id, "")
+			: !fine || has_file(gs, p->record.id, "identity");
+	if (p->wanted)
+		retry_later(p, boot_ns());
+}
+
+static void
+child_cb(evutil_socket_t sig, short what, void *arg)
+{
+	struct groups *gs = arg;
+	int status;
+
+	(void)sig;
+	(void)what;
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->group[i]->pid > 0 &&
+		    waitpid(gs->group[i]->pid, &status, WNOHANG) > 0)
+			handle_exit(gs, gs->group[i], status);
+}
+
+/* ---- the registry ------------------------------------------------------ */
+
+static bool
+is_newer_than_server(const struct groups *gs, const struct registry_group *g)
+{
+	return g->rev > gs->start_rev;
+}
+
+static bool
+is_first_member(const struct groups *gs, const struct registry_group *g)
+{
+	for (unsigned i = 0; i < g->count; i++)
+		if (strcmp(g->member[i].address, gs->opt.address) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Return true if this server should create its replica as an initial member of
+ * the group.  If this server has changed its address, ignore registry records
+ * that were written before the server started.  They may refer to another
+ * server that had this address before.
+ */
+static bool
+should_begin(const struct groups *gs, const struct registry_group *g)
+{
+	return !g->removed && is_first_member(gs, g) &&
+	       (!gs->opt.has_moved || is_newer_than_server(gs, g)) &&
+	       !has_file(gs, g->id, GROUP_PROCESS_LEFT);
+}
+
+/*
+ * Return true if this server has lost the files of a group, as opposed to never
+ * having had them.  After a loss, the server waits until another member
+ * connects, and then joins like a new member.  If servers did not wait, a
+ * majority of members could start without files and replace the old store with
+ * an empty one.
+ *
+ * A server that joined the cluster may have the address of a lost server.  It
+ * therefore waits even if the group is young.
+ */
+static bool
+has_lost_files(const struct groups *gs, const struct registry_group *g)
+{
+	uint64_t now_ms = wall_ms();
+	uint64_t age_ms =
+	    now_ms > g->born ? now_ms - g->born : g->born - now_ms;
+
+	return !is_newer_than_server(gs, g) &&
+	       (age_ms > LOST_MS || gs->opt.has_joined);
+}
+
+/*
+ * Handle a record that was read from the registry.  This is also called for
+ * records that have not changed.
+ */
+static void
+handle_record(struct groups *gs, const struct registry_group *g)
+{
+	struct local_group *p = find_group(gs, g->id);
+	bool here = has_file(gs, g->id, g->removed ? "" : "identity");
+	char path[512];
+
+	if (p == NULL && !here && g->id != gs->lookup_id &&
+	    (g->removed || !is_first_member(gs, g)))
+		return;
+	/* Until a leader has responded, `start_rev` is unknown, so this server
+	 * cannot tell whether the group is new. */
+	if (!here && gs->start_rev == UINT64_MAX && !g->removed &&
+	    is_first_member(gs, g))
+		return;
+	if (p == NULL)
+		p = add_group(gs, g->id);
+	if (p == NULL || p->foreign ||
+	    (p->known && p->record.removed == g->removed))
+		return;
+	get_path(gs, g->id, "", path);
+	p->foreign = !group_process_is_same_group(path, g);
+	if (p->foreign) {
+		log_event(HOST_ERROR,
+		    "event=group.foreign group=%u name=%s text=\"the directory "
+		    "belongs to another group with the same number\"",
+		    g->id, g->name);
+		return;
+	}
+	p->known = true;
+	p->record = *g;
+	p->wanted = here || should_begin(gs, g);
+	p->lost = !here && p->wanted && has_lost_files(gs, g);
+	if (p->lost) {
+		log_event(HOST_ERROR,
+		    "event=group.lost group=%u name=%s text=\"the files of "
+		    "this group are missing: waiting until another member "
+		    "connects\"",
+		    g->id, g->name);
+		p->wanted = false;
+		return;
+	}
+	/* Tell the process of a removed group to delete its files.  If some
+	 * files remain, the process is restarted to delete them. */
+	if (g->removed && p->pid > 0 &&
+	    fdpass_send(p->channel, FDPASS_REMOVE, -1, "", 0) < 0)
+		(void)kill(p->pid, SIGTERM);
+}
+
+static void
+pack_list_params(struct mp_span after, struct mp_buf *b)
+{
+	mp_put_array(b, 2);
+	mp_put_str(b, REGISTRY_PREFIX);
+	mp_put_map(b, after.p != NULL);
+	if (after.p != NULL)
+		mp_put_kv_bin(b, "after", after.p, after.len);
+}
+
+/*
+ * Read one page of records from the group registry, starting after the key
+ * *after.  If there are more pages, set *after to the last key of this page,
+ * and return true.
+ */
+static bool
+read_registry_page(struct groups *gs, struct mp_buf *after)
+{
+	struct registry_page page = {.left = 0};
+	struct mp_buf params, reply;
+	struct registry_group g;
+	bool more = false;
+
+	mp_buf_init(&params);
+	mp_buf_init(&reply);
+	pack_list_params(
+	    mp_span(after->len > 0 ? after->data : NULL, after->len), &params);
+	if (!params.failed &&
+	    host_query(gs->host, "list", mp_span(params.data, params.len),
+		&reply) == WIRE_OK &&
+	    !reply.failed &&
+	    registry_page(mp_span(reply.data, reply.len), &page) == 0) {
+		while (registry_next(&page, &g) > 0)
+			handle_record(gs, &g);
+		more = page.more && page.last.len > 0;
+	}
+	mp_buf_reset(after);
+	if (more)
+		mp_put_raw(after, page.last.p, page.last.len);
+	mp_buf_release(&params);
+	mp_buf_release(&reply);
+	return more && !after->failed;
+}
+
+static void
+read_registry(struct groups *gs)
+{
+	struct mp_buf after;
+
+	mp_buf_init(&after);
+	while (read_registry_page(gs, &after))
+		;
+	mp_buf_release(&after);
+}
+
+/*
+ * Read the group registry, and return the group whose number is `id`.  The
+ * group need not have a replica on this server yet.  Return NULL if the group
+ * is not in the registry.
+ */
+static struct local_group *
+find_in_registry(struct groups *gs, uint32_t id)
+{
+	gs->lookup_id = id;
+	read_registry(gs);
+	gs->lookup_id = 0;
+	return find_group(gs, id);
+}
+
+/* Add the groups that have files here, even if they are not in the registry. */
+static void
+find_groups_on_disk(struct groups *gs)
+{
+	struct registry_note note;
+	char path[512];
+	struct dirent *e;
+	struct local_group *p;
+	uint64_t id;
+	DIR *d;
+
+	(void)snprintf(path, sizeof(path), "%s/" GROUPS_DIR, gs->opt.dir);
+	d = opendir(path);
+	while (d != NULL && (e = readdir(d)) != NULL) {
+		if (units_u64(e->d_name, &id) < 0 || id < REGISTRY_FIRST ||
+		    id > UINT32_MAX || find_group(gs, (uint32_t)id) != NULL ||
+		    !has_file(gs, (uint32_t)id, "identity"))
+			continue;
+		p = add_group(gs, (uint32_t)id);
+		if (p == NULL)
+			continue;
+		p->wanted = true;
+		get_path(gs, p->record.id, "", path);
+		if (note_read(path, &note))
+			memcpy(p->record.name, note.name, sizeof(note.name));
+	}
+	if (d != NULL)
+		(void)closedir(d);
+}
+
+/* ---- connections ------------------------------------------------------- */
+
+static enum wire_status
+set_refusal(struct wire_error *why, enum wire_status status, const char *group,
+    const char *text)
+{
+	*why = (struct wire_error){.status = status};
+	(void)snprintf(
+	    why->message, sizeof(why->message), "group '%s' %s", group, text);
+	return status;
+}
+
+/*
+ * Pass a client to the process of a group.  The message contains the client's
+ * NUL-terminated name, followed by the bytes already read from the connection.
+ */
+static int
+send_client(const struct local_group *p, const char *who, int fd,
+    const void *data, size_t len)
+{
+	struct mp_buf b;
+	int error;
+
+	mp_buf_init(&b);
+	mp_put_raw(&b, who, strlen(who) + 1);
+	mp_put_raw(&b, data, len);
+	error = b.failed
+		    ? -ENOMEM
+		    : fdpass_send(p->channel, FDPASS_CLIENT, fd, b.data, b.len);
+	mp_buf_release(&b);
+	return error;
+}
+
+static int
+pass_client(void *ctx, const char *group, const char *who, int fd,
+    const void *data, size_t len, struct wire_error *why)
+{
+	struct groups *gs = ctx;
+	const struct local_group *p = find_group_by_text(gs, group);
+
+	if (p == NULL || p->record.removed)
+		return 0;
+	if (p->pid == 0) {
+		/* Return 0 (unknown group) and not an error, because the
+		 * cluster can have another group with this name or number. */
+		if (!p->wanted)
+			return 0;
+		(void)set_refusal(why, WIRE_NO_LEADER, group,
+		    "is not running on this server: see the server's log");
+		return -ECONNREFUSED;
+	}
+	if (send_client(p, who, fd, data, len) == 0)
+		return 1;
+	(void)set_refusal(
+	    why, WIRE_BUSY, group, "accepts no connections at the moment");
+	return -EBUSY;
+}
+
+static void
+pack_group_lookup(void *ctx, struct mp_span after, struct mp_buf *params)
+{
+	(void)ctx;
+	pack_list_params(after, params);
+}
+
+static int
+read_group_lookup(void *ctx, const char *group, struct mp_span answer,
+    struct mp_span *after, struct wire_error *why)
+{
+	struct registry_page page;
+	struct registry_group g;
+	uint64_t id = 0;
+
+	(void)ctx;
+	(void)units_u64(group, &id);
+	(void)set_refusal(
+	    why, WIRE_USAGE, group, "does not exist in this cluster");
+	if (registry_page(answer, &page) < 0)
+		return 0;
+	while (registry_next(&page, &g) > 0)
+		if (!g.removed && (g.id == id || strcmp(g.name, group) == 0)) {
+			(void)set_refusal(why, WIRE_NO_LEADER, group,
+			    "has no replica on this server");
+			return 0;
+		}
+	*after = page.last;
+	return page.more && page.last.len > 0;
+}
+
+const struct service_route *
+groups_route(struct groups *gs)
+{
+	gs->route = (struct service_route){.ctx = gs,
+	    .pass = pass_client,
+	    .put_lookup = pack_group_lookup,
+	    .read_lookup = read_group_lookup};
+	return &gs->route;
+}
+
+/*
+ * Rename the directory of a damaged replica to make room for its replacement.
+ * The damaged files remain for inspection.
+ */
+static void
+move_damaged_files(struct groups *gs, struct local_group *p, uint64_t to)
+{
+	char from[512], aside[560];
+	struct registry_note note;
+
+	get_path(gs, p->record.id, "", from);
+	if (!note_read(from, &note) || note.member == to)
+		return;
+	(void)snprintf(aside, sizeof(aside), "%s.damaged-%llu", from,
+	    (unsigned long long)note.member);
+	if (rename(from, aside) < 0)
+		return;
+	log_event(HOST_WARN, "event=group.aside group=%u member=%llu",
+	    p->record.id, (unsigned long long)note.member);
+	p->wanted = p->damaged = false;
+}
+
+/*
+ * Return true if a connection from another member allows this server to create
+ * a replica.  Return false if the member is only searching for an existing
+ * replica.
+ *
+ * Also return false if this server has moved to a new address, and the member
+ * has already seen a replica at that address.  That replica belongs to the
+ * server that had the address before.
+ */
+static bool
+may_create_replica(const struct groups *gs, const struct host_hello *h)
+{
+	return !h->seeks && !(gs->opt.has_moved && h->known.boot != 0);
+}
+
+/*
+ * Pass a connection from another server to the process of its group.  If the
+ * group has no replica here and the other server wants to add one, create the
+ * replica.
+ */
+bool
+groups_pass_peer(
+    void *ctx, const struct host_hello *h, int fd, const void *data, size_t len)
+{
+	struct groups *gs = ctx;
+	struct local_group *p = find_group(gs, h->group);
+	char path[512];
+
+	if (gs->stopping)
+		return false;
+	if (p == NULL)
+		p = find_in_registry(gs, h->group);
+	if (p == NULL || p->record.removed)
+		return false;
+	get_path(gs, h->group, "", path);
+	if (p->pid == 0 && p->damaged && may_create_replica(gs, h))
+		move_damaged_files(gs, p, h->to);
+	if (p->pid == 0 && !p->wanted && may_create_replica(gs, h) &&
+	    !group_process_was_removed(path, h->to))
+		start_or_retry(gs, p, h->to, h->address);
+	return p->pid > 0 &&
+	       fdpass_send(p->channel, FDPASS_PEER, fd, data, len) == 0;
+}
+
+/* Pass requests for /groups/NAME/... to the process of that group. */
+bool
+groups_pass_http(
+    void *ctx, const char *path, int fd, const void *data, size_t len)
+{
+	static const char prefix[] = "/" GROUPS_DIR "/";
+	char name[REGISTRY_NAME_MAX + 1];
+	const struct local_group *p;
+	size_t n;
+
+	if (strncmp(path, prefix, strlen(prefix)) != 0)
+		return false;
+	path += strlen(prefix);
+	n = strcspn(path, "/");
+	if (n == 0 || n >= sizeof(name))
+		return false;
+	memcpy(name, path, n);
+	name[n] = '\0';
+	p = find_group_by_text(ctx, name);
+	return p != NULL && p->pid > 0 &&
+	       fdpass_send(p->channel, FDPASS_HTTP, fd, data, len) == 0;
+}
+
+unsigned
+groups_request_metrics(
+    const struct groups *gs, struct merge_metrics_part *part, unsigned max)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < gs->count && n < max; i++) {
+		const struct local_group *p = gs->group[i];
+
+		if (p->record.removed || (p->pid == 0 && !p->wanted))
+			continue;
+		(void)snprintf(
+		    part[n].name, sizeof(part[n].name), "%u", p->record.id);
+		if (p->record.name[0] != '\0')
+			memcpy(
+			    part[n].name, p->record.name, sizeof(part[n].name));
+		part[n].fd =
+		    p->pid > 0 ? merge_metrics_request(p->channel) : -1;
+		mp_buf_init(&part[n++].text);
+	}
+	return n;
+}
+
+/* ---- all groups -------------------------------------------------------- */
+
+int
+groups_new(struct event_base *base, struct host *host,
+    const struct groups_options *opt, struct groups **out)
+{
+	struct groups *gs = calloc(1, sizeof(*gs));
+
+	if (gs == NULL)
+		return -ENOMEM;
+	gs->host = host;
+	gs->opt = *opt;
+	gs->start_rev = host_current_rev(host);
+	gs->rev = UINT64_MAX;
+	gs->child = evsignal_new(base, SIGCHLD, child_cb, gs);
+	if (gs->child == NULL || event_add(gs->child, NULL) < 0) {
+		groups_free(gs);
+		return -ENOMEM;
+	}
+	find_groups_on_disk(gs);
+	read_registry(gs);
+	*out = gs;
+	return 0;
+}
+
+void
+groups_free(struct groups *gs)
+{
+	if (gs == NULL)
+		return;
+	for (unsigned i = 0; i < gs->count; i++) {
+		if (gs->group[i]->pid > 0) {
+			(void)kill(gs->group[i]->pid, SIGKILL);
+			(void)waitpid(gs->group[i]->pid, NULL, 0);
+			(void)close(gs->group[i]->channel);
+		}
+		free(gs->group[i]);
+	}
+	if (gs->child != NULL)
+		event_free(gs->child);
+	free(gs);
+}
+
+static bool
+is_unused(const struct local_group *p)
+{
+	return p->pid == 0 && !p->wanted && !p->foreign && !p->lost;
+}
+
+uint64_t
+groups_tick(struct groups *gs, struct host_time t)
+{
+	uint32_t share = groups_count(gs);
+	uint64_t next = UINT64_MAX;
+	struct local_group *p;
+
+	if (gs->stopping)
+		return next;
+	if (gs->start_rev == UINT64_MAX) {
+		gs->start_rev = host_current_rev(gs->host);
+		if (gs->start_rev != UINT64_MAX)
+			gs->rev = UINT64_MAX; /* read all records again */
+	}
+	if (host_rev(gs->host) != gs->rev) {
+		if (t.mono_ns - gs->read_ns >= GROUPS_READ_NS) {
+			gs->read_ns = t.mono_ns;
+			gs->rev = host_rev(gs->host);
+			read_registry(gs);
+		} else
+			next = gs->read_ns + GROUPS_READ_NS;
+	}
+	for (unsigned i = 0; i < gs->count; i++) {
+		p = gs->group[i];
+		if (is_unused(p)) {
+			remove_group(gs, p);
+			i--;
+			continue;
+		}
+		send_change(p, FDPASS_SHARE, share, &p->share);
+		send_change(p, FDPASS_LEVEL, host_level(gs->host), &p->level);
+		if (p->pid > 0 || !p->wanted)
+			continue;
+		if (t.mono_ns >= p->retry_ns)
+			start_or_retry(gs, p, 0, "");
+		if (p->pid == 0 && p->retry_ns < next)
+			next = p->retry_ns;
+	}
+	return next;
+}
+
+void
+groups_signal(struct groups *gs, int sig)
+{
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->group[i]->pid > 0)
+			(void)kill(gs->group[i]->pid, sig);
+}
+
+void
+groups_stop(struct groups *gs)
+{
+	gs->stopping = true;
+	groups_signal(gs, SIGTERM);
+}
+
+bool
+groups_exited(const struct groups *gs)
+{
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->group[i]->pid > 0)
+			return false;
+	return true;
+}
+
+bool
+groups_unused(const struct groups *gs)
+{
+	for (unsigned i = 0; i < gs->count; i++)
+		if (gs->group[i]->pid > 0 || gs->group[i]->wanted)
+			return false;
+	return true;
+}

@@ -1,0 +1,113 @@
+/*
+ * start_groups.h - start and restart the processes of all groups except the
+ * first.
+ *
+ * The first process serves group 1 and listens on all addresses.  The store of
+ * group 1 contains the registry of groups (raftctl/lib/wire/registry.h).  For
+ * every other group with a replica on this server, the first process starts a
+ * separate raftd process, which uses the directory DIR/groups/ID
+ * (group_process.h).  The first process passes new connections for a group to
+ * the process of that group (fdpass.h).
+ *
+ * Separate processes have three advantages.  A group with a damaged log, a
+ * failing disk or a large state does not stop or delay other groups.  Each
+ * group can run on its own CPU.  Every tool can read the directory of a group,
+ * because it is an ordinary data directory.
+ *
+ * Invariants: a group whose directory contains the file `identity` is served
+ * until the registry marks the group as removed.  If this file is missing, a
+ * replica is created only in two cases: the record of the group lists this
+ * server as an initial member, or another member connects in order to add the
+ * replica.  The file GROUP_PROCESS_LEFT records the removal of a replica, so
+ * that the replica is not created again.
+ *
+ * All group processes exit when the first process exits or is killed.  A group
+ * process that exits on its own is restarted.
+ *
+ * Limits: GROUPS_MAX groups in addition to group 1.
+ *
+ * Threads: the event thread.
+ */
+#ifndef RAFTD_SERVER_CHILDREN_START_GROUPS_H
+#define RAFTD_SERVER_CHILDREN_START_GROUPS_H
+
+#include <stdbool.h>
+
+#include "raftd/host/host.h"
+#include "raftd/server/clients/service.h"
+#include "raftd/server/conf/conf.h"
+#include "raftd/server/monitor/merge_metrics.h"
+#include "raftd/server/peers/peer.h"
+
+#define GROUPS_MAX 64
+#define GROUPS_READ_NS 100000000ull /* minimum time between registry reads */
+#define GROUPS_RETRY_MIN_NS 100000000ull
+#define GROUPS_RETRY_MAX_NS 30000000000ull
+
+struct groups_options {
+	const char *dir; /* data directory of the server */
+	/* peer address of this server */
+	char address[HOST_ADDR_MAX];
+	/* addresses for clients, comma-separated */
+	char client[CONF_CLIENTS_MAX * HOST_ADDR_MAX];
+	char **argv; /* our command line, reused for the group processes */
+	struct host_move moved[HOST_MEMBERS_MAX]; /* see group_process.h */
+	unsigned moved_count;
+	/* the address of this server has changed, and another server may have
+	 * used the new address before */
+	bool has_moved;
+	bool has_joined; /* the server was started with --join */
+};
+
+struct event_base;
+struct groups;
+
+/*
+ * Start the groups that have files on this server.  The host must outlive the
+ * struct groups.  Return 0 or -errno.
+ */
+int groups_new(struct event_base *, struct host *,
+    const struct groups_options *, struct groups **);
+/*
+ * Kill the remaining processes, and free the struct groups.  The argument can
+ * be NULL.
+ */
+void groups_free(struct groups *);
+
+/*
+ * Handle changes in the registry, and restart processes.  Return the next
+ * deadline (mono_ns).
+ */
+uint64_t groups_tick(struct groups *, struct host_time);
+/*
+ * Ask all processes to stop.  Before they exit, they inform their clients and
+ * transfer leadership.
+ */
+void groups_stop(struct groups *);
+/* Return whether all processes have exited. */
+bool groups_exited(const struct groups *);
+/* Return the number of groups that run here, including the first. */
+uint32_t groups_count(const struct groups *);
+/* Return true if no group except group 1 runs here or is waiting to start. */
+bool groups_unused(const struct groups *);
+/* Send SIGHUP or SIGUSR1 to all processes. */
+void groups_signal(struct groups *, int signal);
+
+/*
+ * Pass connections to the processes of other groups: groups_route() is for
+ * clients, groups_pass_peer() for servers, and groups_pass_http() for HTTP
+ * requests.  `ctx` is a struct groups.
+ */
+const struct service_route *groups_route(struct groups *);
+bool groups_pass_peer(
+    void *ctx, const struct host_hello *, int fd, const void *, size_t len);
+bool groups_pass_http(
+    void *ctx, const char *path, int fd, const void *, size_t len);
+/*
+ * Request the metrics of the groups that run here.  Initialize one element of
+ * the array for each group, and return the number of these elements.
+ */
+unsigned groups_request_metrics(
+    const struct groups *, struct merge_metrics_part *, unsigned max);
+
+#endif

@@ -1,0 +1,992 @@
+/*
+ * access.c - access control: check requests against the --access file.
+ */
+#include "raftd/server/clients/access.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/wire/registry.h"
+
+/*
+ * Each right includes the rights before it in this list.  Exception: `read` and
+ * `write` do not include `backup`.
+ */
+enum right { RIGHT_NONE, RIGHT_BACKUP, RIGHT_READ, RIGHT_WRITE, RIGHT_ADMIN };
+
+static const char *const right_name[] = {
+    [RIGHT_NONE] = "ask",
+    [RIGHT_BACKUP] = "backup",
+    [RIGHT_READ] = "read",
+    [RIGHT_WRITE] = "write",
+    [RIGHT_ADMIN] = "admin",
+};
+
+struct rule {
+	char *who; /* "*": any client */
+	enum right right;
+	char *group; /* "*": any group */
+	char *keys;  /* prefix of the keys; "": all keys */
+};
+
+struct access {
+	struct rule *rule;
+	size_t count;
+	char note[128]; /* warning about the first ignored line, or "" */
+};
+
+struct grant {
+	enum right right;
+	const char *keys;
+	size_t len;
+	/* If true, the grant allows only one thing: reading the metadata of a
+	 * Kafka topic.  TOPIC/ must begin with the prefix in `keys`. */
+	bool for_topic_records;
+};
+
+struct access_grants {
+	size_t count;
+	char who[ACCESS_WHO_MAX];
+	struct grant grant[];
+};
+
+/* ---- the file ---------------------------------------------------------- */
+
+void
+access_free(struct access *a)
+{
+	if (a == NULL)
+		return;
+	for (size_t i = 0; i < a->count; i++) {
+		free(a->rule[i].who);
+		free(a->rule[i].group);
+		free(a->rule[i].keys);
+	}
+	free(a->rule);
+	free(a);
+}
+
+/*
+ * Return the next word of a line, and set *at to the text after the word.
+ * Return "" at the end of the line or at a comment.
+ */
+static char *
+next_word(char **at)
+{
+	char *word = *at + strspn(*at, " \t"), *end;
+
+	if (*word == '#')
+		*word = '\0';
+	end = word + strcspn(word, " \t");
+	*at = end;
+	if (*end != '\0')
+		*(*at)++ = '\0';
+	return word;
+}
+
+#define ROOT "uid:0"
+#define NO_CLIENT "-" /* name that matches no client */
+
+/*
+ * Normalize a client name from the access file: replace "user:NAME" by
+ * "uid:NUMBER", and remove leading zeros from a number.  If this machine has no
+ * such user, return NO_CLIENT, with a warning in *et.  If the name is invalid,
+ * return NULL, with the reason in *et.
+ */
+static char *
+parse_client(const char *word, struct errtext *et)
+{
+	const struct passwd *pw;
+	char text[ACCESS_WHO_MAX];
+	uint64_t uid = 0;
+
+	if (strncmp(word, "uid:", 4) == 0 && units_u64(word + 4, &uid) == 0) {
+		(void)snprintf(
+		    text, sizeof(text), "uid:%llu", (unsigned long long)uid);
+		return strdup(text);
+	}
+	if (strncmp(word, "user:", 5) == 0) {
+		pw = getpwnam(word + 5);
+		if (pw == NULL) {
+			(void)errtext(et, 0, "no such user '%.64s'", word + 5);
+			return strdup(NO_CLIENT);
+		}
+		(void)snprintf(
+		    text, sizeof(text), "uid:%lu", (unsigned long)pw->pw_uid);
+		return strdup(text);
+	}
+	if (strlen(word) >= ACCESS_WHO_MAX ||
+	    (strcmp(word, "*") != 0 &&
+		(strncmp(word, "cn:", 3) != 0 || word[3] == '\0'))) {
+		(void)errtext(et, 0,
+		    "invalid client '%.64s': use cn:NAME, uid:NUMBER, "
+		    "user:NAME or *",
+		    word);
+		return NULL;
+	}
+	return strdup(word);
+}
+
+static int
+parse_rule(char *text, struct rule *l, struct errtext *et)
+{
+	char *who = next_word(&text), *right = next_word(&text);
+	char *group = next_word(&text), *keys = text + strspn(text, " \t");
+	char any[] = "*";
+	size_t len = strlen(keys);
+	uint64_t id;
+
+	while (len > 0 && strchr(" \t", keys[len - 1]) != NULL)
+		keys[--len] = '\0';
+	/* A key prefix can contain spaces and '#', so a comment after the
+	 * prefix would be ambiguous. */
+	if (keys[0] == '#' || strstr(keys, " #") != NULL ||
+	    strstr(keys, "\t#") != NULL)
+		return errtext(et, -EINVAL,
+		    "a comment after a key prefix is ambiguous, because keys "
+		    "can contain '#': put the comment on a separate line");
+	l->who = parse_client(who, et);
+	if (l->who == NULL)
+		return -EINVAL;
+	for (l->right = RIGHT_ADMIN; l->right > RIGHT_NONE; l->right--)
+		if (strcmp(right, right_name[l->right]) == 0)
+			break;
+	if (l->right == RIGHT_NONE)
+		return errtext(et, -EINVAL,
+		    "invalid right '%.32s': use read, write, backup or admin",
+		    right);
+	if (group[0] == '\0')
+		group = any;
+	if (strcmp(group, "*") != 0 && !registry_is_name(group)) {
+		if (units_u64(group, &id) < 0)
+			return errtext(et, -EINVAL,
+			    "invalid group '%.64s': use a name, an ID or *",
+			    group);
+		if (id == 0 || id > UINT32_MAX)
+			(void)errtext(et, 0, "no such group '%.64s'", group);
+	}
+	if ((l->right == RIGHT_ADMIN || l->right == RIGHT_BACKUP) &&
+	    keys[0] != '\0')
+		return errtext(et, -EINVAL,
+		    "the right '%s' applies to the whole group: remove the "
+		    "key prefix",
+		    right_name[l->right]);
+	l->group = strdup(registry_group_text(group));
+	l->keys = strdup(keys);
+	return l->group == NULL || l->keys == NULL
+		   ? errtext(et, -ENOMEM, "out of memory")
+		   : 0;
+}
+
+static int
+add_rule(struct access *a, char *text, struct errtext *et)
+{
+	struct rule *rule;
+
+	text += strspn(text, " \t");
+	if (*text == '\0' || *text == '#')
+		return 0;
+	if (a->count == ACCESS_LINES_MAX)
+		return errtext(et, -EINVAL, "the file has more than %d rules",
+		    ACCESS_LINES_MAX);
+	rule = realloc(a->rule, (a->count + 1) * sizeof(*rule));
+	if (rule == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	a->rule = rule;
+	rule += a->count++;
+	memset(rule, 0, sizeof(*rule));
+	return parse_rule(text, rule, et);
+}
+
+int
+access_parse(
+    const char *text, size_t len, struct access **out, struct errtext *et)
+{
+	struct access *a = calloc(1, sizeof(*a));
+	char *copy = calloc(1, len + 1), *at = copy, *end;
+	struct errtext why = {""};
+	unsigned number = 1;
+	int error = a == NULL || copy == NULL ? -ENOMEM : 0;
+
+	if (error == 0)
+		memcpy(copy, text, len);
+	for (; error == 0 && at < copy + len; number++) {
+		end = at + strcspn(at, "\n");
+		if (*end == '\0' && end < copy + len) {
+			error = errtext(
+			    &why, -EINVAL, "the line contains a NUL byte");
+			break;
+		}
+		*end = '\0';
+		error = add_rule(a, at, &why);
+		if (error != 0)
+			break;
+		at = end + 1;
+		if (why.text[0] != '\0' && a->note[0] == '\0')
+			(void)snprintf(a->note, sizeof(a->note),
+			    "line %u: %.100s", number, why.text);
+		why.text[0] = '\0';
+	}
+	free(copy);
+	if (error == 0) {
+		*out = a;
+		return 0;
+	}
+	access_free(a);
+	return errtext(et, error, "line %u: %.200s", number, why.text);
+}
+
+int
+access_read_file(const char *path, struct access **out, struct errtext *et)
+{
+	struct errtext why = {""};
+	char *text;
+	size_t len;
+	int error = text_load(path, ACCESS_FILE_MAX, &text, &len, et);
+
+	if (error < 0)
+		return error;
+	error = access_parse(text, len, out, &why);
+	free(text);
+	return error == 0
+		   ? 0
+		   : errtext(et, error, "'%.100s': %.140s", path, why.text);
+}
+
+bool
+access_is_empty(const struct access *a)
+{
+	return a->count == 0;
+}
+
+const char *
+access_warning(const struct access *a)
+{
+	return a->note;
+}
+
+/* ---- rights of a client ------------------------------------------------ */
+
+static bool
+applies_to_client(const struct rule *l, const char *who)
+{
+	return strcmp(l->who, "*") == 0 || strcmp(l->who, who) == 0;
+}
+
+static bool
+applies_to_group(const struct rule *l, const char *number, const char *name)
+{
+	return strcmp(l->group, "*") == 0 || strcmp(l->group, number) == 0 ||
+	       (name != NULL && strcmp(l->group, name) == 0);
+}
+
+/*
+ * Return true if the client is root and there is no rule for root.  Root then
+ * gets all rights, because root could edit the access file and read the disk
+ * anyway.  Without this exception, a forgotten rule for root would lock out the
+ * administrator.
+ */
+static bool
+is_unlisted_root(const struct access *a, const char *who)
+{
+	if (strcmp(who, ROOT) != 0)
+		return false;
+	for (size_t i = 0; i < a->count; i++)
+		if (strcmp(a->rule[i].who, ROOT) == 0)
+			return false;
+	return true;
+}
+
+static void
+put_rule(struct mp_buf *b, const char *who, const char *group,
+    const char *prefix, enum right right)
+{
+	mp_put_map(b, 5);
+	mp_put_kv_bin(b, "who", who, strlen(who));
+	mp_put_kv_bin(b, "group", group, strlen(group));
+	mp_put_kv_bin(b, "prefix", prefix, strlen(prefix));
+	mp_put_kv_bool(b, "writes", right >= RIGHT_WRITE);
+	mp_put_kv_bool(b, "admin", right == RIGHT_ADMIN);
+}
+
+void
+access_put_rules(struct mp_buf *b, const struct access *a, uint64_t version)
+{
+	uint32_t count = is_unlisted_root(a, ROOT);
+
+	for (size_t i = 0; i < a->count; i++)
+		count += a->rule[i].right >= RIGHT_READ;
+	mp_put_map(b, 2);
+	mp_put_kv_u64(b, "version", version);
+	mp_put_str(b, "rules");
+	mp_put_array(b, count);
+	if (is_unlisted_root(a, ROOT))
+		put_rule(b, ROOT, "*", "", RIGHT_ADMIN);
+	for (size_t i = 0; i < a->count; i++) {
+		const struct rule *l = &a->rule[i];
+
+		if (l->right >= RIGHT_READ)
+			put_rule(b, l->who, l->group, l->keys, l->right);
+	}
+}
+
+struct access_grants *
+access_grants_new(
+    const struct access *a, const char *who, uint32_t group, const char *name)
+{
+	/* Each rule results in at most three grants.  Root and WIRE_SERVER can
+	 * get one additional grant. */
+	struct access_grants *g =
+	    malloc(sizeof(*g) + (3 * a->count + 1) * sizeof(g->grant[0]));
+	char number[12];
+
+	if (g == NULL)
+		return NULL;
+	g->count = 0;
+	(void)snprintf(g->who, sizeof(g->who), "%s", who);
+	(void)snprintf(number, sizeof(number), "%u", group);
+	if (strcmp(who, WIRE_SERVER) == 0 || is_unlisted_root(a, who))
+		g->grant[g->count++] =
+		    (struct grant){RIGHT_ADMIN, "", 0, false};
+	for (size_t i = 0; i < a->count; i++) {
+		const struct rule *l = &a->rule[i];
+
+		if (!applies_to_client(l, who))
+			continue;
+		/* Group 1 stores the metadata of every Kafka topic, even if the
+		 * partitions are in other groups. */
+		if (group == 1 && l->right >= RIGHT_READ)
+			g->grant[g->count++] = (struct grant){
+			    RIGHT_NONE, l->keys, strlen(l->keys), true};
+		if (!applies_to_group(l, number, name))
+			continue;
+		g->grant[g->count++] =
+		    (struct grant){l->right, l->keys, strlen(l->keys), false};
+		/* Also allow the client to read the list of groups, because a
+		 * backup of all groups needs this list. */
+		if (l->right == RIGHT_BACKUP)
+			g->grant[g->count++] = (struct grant){RIGHT_READ,
+			    REGISTRY_OURS, strlen(REGISTRY_OURS), false};
+	}
+	return g;
+}
+
+void
+access_grants_free(struct access_grants *g)
+{
+	free(g);
+}
+
+bool
+access_is_admin(const struct access_grants *g)
+{
+	for (size_t i = 0; i < g->count; i++)
+		if (g->grant[i].right == RIGHT_ADMIN)
+			return true;
+	return false;
+}
+
+/* ---- rights that a request needs --------------------------------------- */
+
+struct need {
+	const struct access_grants *grants;
+	const struct access_leases *leases;
+	enum right right; /* if is_refused: the missing right */
+	uint8_t key[64];  /* if is_refused: the beginning of the key */
+	size_t key_len;
+	uint64_t lease;	  /* lease that was checked last */
+	bool for_lease;	  /* the missing right is for a key of the lease */
+	bool for_any_key; /* a right for at least one key is enough */
+	bool admin;
+	bool is_refused;
+	bool is_early; /* this server does not know the lease yet */
+	bool is_one;   /* the request gets, puts or deletes a single key */
+};
+
+static bool
+begins_with(struct mp_span key, const char *prefix, size_t len)
+{
+	return key.len >= len && (len == 0 || memcmp(key.p, prefix, len) == 0);
+}
+
+/*
+ * Return true if `key` is TOPIC@NAME and the grant is for the prefix TOPIC/.
+ * Such a key stores the position of a reader, and a grant for a topic also
+ * covers the positions of its readers.
+ */
+static bool
+is_reader_position(struct mp_span key, const struct grant *g)
+{
+	size_t len = g->len - 1;
+
+	return g->len > 1 && g->keys[len] == '/' && key.len > g->len &&
+	       memcmp(key.p, g->keys, len) == 0 && key.p[len] == '@' &&
+	       memchr(key.p + g->len, '/', key.len - g->len) == NULL;
+}
+
+/*
+ * Require a right for one key, or for all keys of a range.  For a range, `key`
+ * is the common prefix of its keys.  Only administrators can write the internal
+ * keys under REGISTRY_OURS.
+ */
+static void
+need_key(struct need *n, enum right right, struct mp_span key)
+{
+	size_t ours = strlen(REGISTRY_OURS);
+
+	if (right == RIGHT_WRITE && begins_with(key, REGISTRY_OURS, ours))
+		right = RIGHT_ADMIN;
+	n->admin |= right == RIGHT_ADMIN;
+	for (size_t i = 0; i < n->grants->count; i++) {
+		const struct grant *g = &n->grants->grant[i];
+
+		if (g->right >= right &&
+		    (begins_with(key, g->keys, g->len) ||
+			(n->is_one && is_reader_position(key, g))))
+			return;
+	}
+	if (!n->is_refused) {
+		n->right = right;
+		n->key_len =
+		    key.len < sizeof(n->key) ? key.len : sizeof(n->key);
+		if (n->key_len > 0)
+			memcpy(n->key, key.p, n->key_len);
+	}
+	n->is_refused = true;
+}
+
+/*
+ * Require a right for all keys.  This check is also used for requests that
+ * concern the whole group.
+ */
+static void
+need_all(struct need *n, enum right right)
+{
+	need_key(n, right, mp_span("", 0));
+}
+
+/* Require that the client has `right` for at least one key. */
+static void
+need_any_key(struct need *n, enum right right)
+{
+	for (size_t i = 0; i < n->grants->count; i++)
+		if (n->grants->grant[i].right >= right)
+			return;
+	n->right = right;
+	n->for_any_key = true;
+	n->is_refused = true;
+}
+
+static void
+need_backup(struct need *n)
+{
+	n->admin = true;
+	for (size_t i = 0; i < n->grants->count; i++)
+		if (n->grants->grant[i].right == RIGHT_BACKUP ||
+		    n->grants->grant[i].right == RIGHT_ADMIN)
+			return;
+	n->right = RIGHT_BACKUP;
+	n->is_refused = true;
+}
+
+static bool
+has_right_for_all(const struct need *n, enum right right)
+{
+	for (size_t i = 0; i < n->grants->count; i++)
+		if (n->grants->grant[i].right >= right &&
+		    n->grants->grant[i].len == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Compare the ends of two ranges.  The first range ends just before the key
+ * `to`.  The second consists of all keys that begin with `prefix`.  Return true
+ * if the first range ends no later than the second.
+ */
+static bool
+ends_within(struct mp_span to, const char *prefix, size_t len)
+{
+	size_t min = to.len < len ? to.len : len;
+
+	if (to.len == 0 || len == 0)
+		return false;
+	if (memcmp(to.p, prefix, min) <= 0)
+		return true;
+	/* The range does not include `to` itself.  Therefore `to` may also be
+	 * the first key after the keys with the prefix. */
+	while (len > 0 && (uint8_t)prefix[len - 1] == 0xff)
+		len--;
+	return len > 0 && to.len == len && memcmp(to.p, prefix, len - 1) == 0 &&
+	       to.p[len - 1] == (uint8_t)prefix[len - 1] + 1;
+}
+
+/*
+ * Require a right for a range of keys.  If `args` has the options `from` and
+ * `to`, a right for the keys in [from, to) is enough.  Otherwise the client
+ * needs the right for all keys that begin with `prefix`.  The range includes
+ * the server's internal keys only if `from` begins with REGISTRY_OURS.
+ */
+static void
+need_range(struct need *n, enum right right, struct mp_span prefix,
+    const struct mp_map *args)
+{
+	struct mp_span from = {NULL, 0}, to = {NULL, 0};
+	bool has_from = args != NULL &&
+			mp_opt_bytes(args, "from", &from, SIZE_MAX) == 0 &&
+			from.p != NULL;
+
+	if (right == RIGHT_WRITE && has_from &&
+	    begins_with(from, REGISTRY_OURS, strlen(REGISTRY_OURS)))
+		right = RIGHT_ADMIN;
+	if (has_from && mp_opt_bytes(args, "to", &to, SIZE_MAX) == 0 &&
+	    to.p != NULL)
+		for (size_t i = 0; i < n->grants->count; i++) {
+			const struct grant *g = &n->grants->grant[i];
+
+			if (g->right >= right &&
+			    begins_with(from, g->keys, g->len) &&
+			    ends_within(to, g->keys, g->len)) {
+				n->admin |= right == RIGHT_ADMIN;
+				return;
+			}
+		}
+	need_key(n, right, prefix);
+}
+
+static bool
+need_held_key(void *ctx, struct mp_span name)
+{
+	struct need *n = ctx;
+
+	need_key(n, RIGHT_WRITE, name);
+	return !n->is_refused;
+}
+
+/*
+ * Require the right to write all keys and locks of a lease.
+ *
+ * If the lease is empty, there are no keys to check, and the owner of the lease
+ * is unknown.  The client then needs the right to write all keys.  If
+ * may_be_empty is true, the right to write at least one key is enough.  Callers
+ * pass true if the request renews the lease or attaches a key or lock to it.
+ */
+static void
+need_lease(struct need *n, uint64_t lease, bool may_be_empty)
+{
+	int count;
+
+	if (n->is_refused || has_right_for_all(n, RIGHT_WRITE) ||
+	    (n->lease == lease && lease != 0))
+		return;
+	n->lease = lease;
+	count = n->leases->holds(n->leases->ctx, lease, need_held_key, n);
+	if (count == -EAGAIN)
+		n->is_early = true;
+	if (count == 0)
+		need_any_key(n, RIGHT_WRITE);
+	if (count == 0 && !may_be_empty)
+		need_all(n, RIGHT_WRITE);
+	n->for_lease = n->is_refused;
+}
+
+/*
+ * Return the key in the first parameter.  If the parameter is invalid, return
+ * "".  The access check then requires the right for all keys.  If the check
+ * passes, the state machine reports the invalid parameter.
+ */
+static struct mp_span
+first_key(struct mp_span params)
+{
+	struct mp_cur c = mp_cur_span(params);
+	struct mp_span key = {(const uint8_t *)"", 0};
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0 ||
+	    mp_read_bytes(&c, &key) < 0)
+		return mp_span("", 0);
+	return key;
+}
+
+static void
+need_first(struct need *n, enum right right, struct mp_span params)
+{
+	need_key(n, right, first_key(params));
+}
+
+/* Require a right for the entries of a topic.  Their keys begin with TOPIC/. */
+static void
+need_topic(struct need *n, enum right right, struct mp_span params)
+{
+	struct mp_span topic = first_key(params);
+	char text[WIRE_KEY_LEN_MAX + 1];
+
+	if (topic.len > WIRE_KEY_LEN_MAX) {
+		need_all(n, right);
+		return;
+	}
+	memcpy(text, topic.p, topic.len);
+	text[topic.len] = '/';
+	need_key(n, right, mp_span(text, topic.len + 1));
+}
+
+/*
+ * Return true if the request reads the metadata record of a Kafka topic, and
+ * the client may read this topic in at least one Raft group.  raftctl needs the
+ * record to detect an append to the wrong group.
+ */
+static bool
+gets_own_topic_record(const struct need *n, const struct frame *f)
+{
+	struct mp_span key = first_key(f->params);
+	size_t skip = strlen(REGISTRY_TOPICS);
+	char text[WIRE_KEY_LEN_MAX + 1];
+
+	if (!mp_span_eq(f->method, "get") || key.len > WIRE_KEY_LEN_MAX ||
+	    !begins_with(key, REGISTRY_TOPICS, skip))
+		return false;
+	memcpy(text, key.p, key.len);
+	text[key.len] = '/';
+	key = mp_span(text + skip, key.len + 1 - skip); /* TOPIC/ */
+	for (size_t i = 0; i < n->grants->count; i++) {
+		const struct grant *g = &n->grants->grant[i];
+
+		if (g->for_topic_records && begins_with(key, g->keys, g->len))
+			return true;
+	}
+	return false;
+}
+
+static void
+need_keys(struct need *n, struct mp_span params)
+{
+	struct mp_cur c = mp_cur_span(params);
+	struct mp_span key;
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0 ||
+	    mp_peek(&c) != MP_ARRAY) {
+		need_first(n, RIGHT_WRITE, params);
+		return;
+	}
+	if (mp_read_array(&c, &count) < 0)
+		count = 0;
+	for (; count > 0; count--) {
+		if (mp_read_bytes(&c, &key) < 0)
+			key = mp_span("", 0);
+		need_key(n, RIGHT_WRITE, key);
+	}
+}
+
+bool
+access_read_options(struct mp_span params, struct mp_map *m)
+{
+	struct mp_cur c = mp_cur_span(params);
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0)
+		return false;
+	while (--count > 0)
+		if (mp_skip(&c) < 0)
+			return false;
+	return mp_peek(&c) == MP_MAP && mp_read_mapping(&c, m) == 0;
+}
+
+static void
+need_list(struct need *n, struct mp_span params)
+{
+	struct mp_map m;
+
+	need_range(n, RIGHT_READ, first_key(params),
+	    access_read_options(params, &m) ? &m : NULL);
+}
+
+/*
+ * If the options in `m` contain a lease ID, require the right to use that
+ * lease.  The options belong to a new key or lock.
+ */
+static void
+need_named_lease(struct need *n, const struct mp_map *m)
+{
+	struct mp_cur c;
+	uint64_t lease;
+	int r = mp_get(m, "lease", &c);
+
+	if (r == -ENOENT || (r == 0 && mp_peek(&c) == MP_NIL))
+		return;
+	if (r < 0 || mp_read_u64(&c, &lease) < 0)
+		need_all(n, RIGHT_WRITE);
+	else
+		need_lease(n, lease, true);
+}
+
+/*
+ * Check the options of a write.  The option `if_lock` names a lock, and the
+ * result of the write shows whether this lock is held.  The client therefore
+ * needs the right to read the lock.
+ */
+static void
+need_options(struct need *n, const struct frame *f)
+{
+	struct mp_span lock = {NULL, 0}, owner = {NULL, 0};
+	struct mp_map m;
+
+	if (!access_read_options(f->params, &m))
+		return;
+	if (mp_opt_bytes(&m, "if_lock", &lock, SIZE_MAX) < 0)
+		need_all(n, RIGHT_WRITE);
+	else if (lock.p != NULL)
+		need_key(n, RIGHT_READ, lock);
+	/* A write in a stream transaction can abort the owner's earlier one. */
+	if (mp_opt_bytes(&m, "owner", &owner, SIZE_MAX) < 0)
+		need_all(n, RIGHT_WRITE);
+	else if (owner.p != NULL)
+		need_key(n, RIGHT_WRITE, owner);
+	/* `unlock` requires a right for the lock, but none for its lease. */
+	if (!mp_span_eq(f->method, "unlock"))
+		need_named_lease(n, &m);
+}
+
+/* Check a request of the method lease.renew, lease.revoke or lease.show. */
+static void
+need_first_lease(struct need *n, const struct frame *f)
+{
+	struct mp_cur c = mp_cur_span(f->params);
+	bool renews = mp_span_eq(f->method, "lease.renew");
+	uint32_t count, leases = 1;
+	uint64_t lease;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0 ||
+	    (mp_peek(&c) == MP_ARRAY && mp_read_array(&c, &leases) < 0) ||
+	    leases == 0)
+		need_all(n, RIGHT_WRITE);
+	for (; leases > 0 && !n->is_refused; leases--)
+		if (mp_read_u64(&c, &lease) < 0)
+			need_all(n, RIGHT_WRITE);
+		else
+			need_lease(n, lease, renews);
+}
+
+/*
+ * Require a right for the key or range in one part of a transaction, that is, a
+ * comparison or an operation.  A part with neither a key nor a range applies to
+ * all keys.  The state machine refuses a part that has both.
+ */
+static void
+need_part(struct need *n, enum right right, const struct mp_map *m)
+{
+	static const char *const names[] = {"key", "prefix", "from", "to"};
+	struct mp_span key = {(const uint8_t *)"", 0};
+	struct mp_cur c;
+
+	/* If an option occurs twice, the state machine uses the last value, but
+	 * mp_get() fails.  The value cannot be checked here, so require all
+	 * rights. */
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (mp_get(m, names[i], &c) == -EPROTO)
+			need_all(n, RIGHT_ADMIN);
+	if (mp_get_bytes(m, "key", &key, SIZE_MAX) == 0) {
+		need_key(n, right, key);
+		return;
+	}
+	(void)mp_get_bytes(m, "prefix", &key, SIZE_MAX);
+	need_range(n, right, key, m);
+}
+
+static void need_lists(struct need *, const struct mp_map *);
+
+/* Check an operation such as {"put": {"key": k, ...}}. */
+static void
+need_operation(struct need *n, struct mp_cur *c)
+{
+	struct mp_span name;
+	struct mp_map args;
+	uint32_t count;
+	bool reads;
+
+	if (mp_read_map(c, &count) < 0 || count != 1 ||
+	    mp_read_bytes(c, &name) < 0 || mp_read_mapping(c, &args) < 0) {
+		need_all(n, RIGHT_WRITE);
+		return;
+	}
+	if (mp_span_eq(name, "txn")) {
+		need_lists(n, &args);
+		return;
+	}
+	reads = mp_span_eq(name, "get") || mp_span_eq(name, "range");
+	need_part(n, reads ? RIGHT_READ : RIGHT_WRITE, &args);
+	if (!reads)
+		need_named_lease(n, &args);
+}
+
+static void
+need_comparison(struct need *n, struct mp_cur *c)
+{
+	struct mp_span lock;
+	struct mp_map m;
+
+	if (mp_read_mapping(c, &m) < 0)
+		need_all(n, RIGHT_WRITE);
+	else if (mp_get_bytes(&m, "lock", &lock, SIZE_MAX) == 0)
+		need_key(n, RIGHT_READ, lock);
+	else
+		need_part(n, RIGHT_READ, &m);
+}
+
+/*
+ * Check the comparisons and operations of a transaction, including nested
+ * transactions.  The recursion is bounded because messages have a maximum
+ * nesting depth.
+ */
+static void
+need_lists(struct need *n, const struct mp_map *m)
+{
+	static const char *const lists[] = {"if", "then", "else"};
+	struct mp_cur list;
+	uint32_t count;
+	int r;
+
+	for (int i = 0; i < 3; i++) {
+		r = mp_get(m, lists[i], &list);
+		if (r == -ENOENT)
+			continue;
+		/* If a list occurs twice, the state machine uses the last one,
+		 * but mp_get() fails.  The list cannot be checked here, so
+		 * require all rights. */
+		if (r < 0 || mp_read_array(&list, &count) < 0) {
+			need_all(n, RIGHT_ADMIN);
+			continue;
+		}
+		for (; count > 0 && !n->is_refused; count--)
+			if (i == 0)
+				need_comparison(n, &list);
+			else
+				need_operation(n, &list);
+	}
+}
+
+static void
+need_txn(struct need *n, struct mp_span params)
+{
+	struct mp_cur c = mp_cur_span(params);
+	struct mp_map m;
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0 ||
+	    mp_read_mapping(&c, &m) < 0)
+		need_all(n, RIGHT_WRITE);
+	else
+		need_lists(n, &m);
+}
+
+static void
+need_for_method(struct need *n, enum fsm_right right, const struct frame *f)
+{
+	switch (right) {
+	case FSM_RIGHT_ANY:
+		need_any_key(n, RIGHT_READ);
+		break;
+	case FSM_RIGHT_READ:
+		if (mp_span_eq(f->method, "list"))
+			need_list(n, f->params);
+		else if (!gets_own_topic_record(n, f))
+			need_first(n, RIGHT_READ, f->params);
+		break;
+	case FSM_RIGHT_WRITE:
+		need_first(n, RIGHT_WRITE, f->params);
+		need_options(n, f);
+		break;
+	case FSM_RIGHT_KEYS:
+		need_keys(n, f->params);
+		need_options(n, f);
+		break;
+	case FSM_RIGHT_TOPIC:
+		need_topic(n, RIGHT_WRITE, f->params);
+		need_options(n, f);
+		break;
+	case FSM_RIGHT_RECORDS:
+		need_topic(n, RIGHT_READ, f->params);
+		break;
+	case FSM_RIGHT_LIST:
+		need_list(n, f->params);
+		break;
+	case FSM_RIGHT_LEASE:
+		need_first_lease(n, f);
+		break;
+	case FSM_RIGHT_TXN:
+		need_txn(n, f->params);
+		break;
+	case FSM_RIGHT_WRITE_ANY:
+		need_any_key(n, RIGHT_WRITE);
+		break;
+	case FSM_RIGHT_WRITE_ALL:
+		need_all(n, RIGHT_WRITE);
+		break;
+	case FSM_RIGHT_ADMIN:
+		need_all(n, RIGHT_ADMIN);
+		break;
+	case FSM_RIGHT_BACKUP:
+		need_backup(n);
+		break;
+	}
+}
+
+/* Describe the missing right, without any data that the client may not see. */
+static void
+describe_refusal(const struct need *n, struct wire_error *err)
+{
+	const char *who = n->grants->who[0] != '\0' ? n->grants->who
+						    : "a client without a name";
+	const char *right = right_name[n->right];
+
+	if (n->for_lease)
+		(void)snprintf(err->message, sizeof(err->message),
+		    "%s is not allowed to write some keys of lease %llu", who,
+		    (unsigned long long)n->lease);
+	else if (n->key_len > 0)
+		(void)snprintf(err->message, sizeof(err->message),
+		    "%s is not allowed to %s '%.*s'%s", who,
+		    n->right == RIGHT_ADMIN ? "write" : right, (int)n->key_len,
+		    (const char *)n->key,
+		    n->right == RIGHT_ADMIN ? ": the right 'admin' is needed"
+					    : "");
+	else
+		(void)snprintf(err->message, sizeof(err->message),
+		    "%s is not allowed to send this request, which requires "
+		    "the right '%s'%s",
+		    who, right,
+		    n->right == RIGHT_ADMIN || n->right == RIGHT_BACKUP ? ""
+		    : n->for_any_key ? " for at least one key"
+				     : " for all keys");
+}
+
+enum wire_status
+access_check(const struct access_grants *g, enum fsm_right right,
+    const struct frame *f, const struct access_leases *leases, bool *admin,
+    struct wire_error *err)
+{
+	struct need n = {.grants = g,
+	    .leases = leases,
+	    .is_one = mp_span_eq(f->method, "get") ||
+		      mp_span_eq(f->method, "put") ||
+		      mp_span_eq(f->method, "delete")};
+
+	need_for_method(&n, right, f);
+	*admin = n.admin;
+	if (!n.is_refused && !n.is_early)
+		return WIRE_OK;
+	*err = (struct wire_error){
+	    .status = n.is_refused ? WIRE_DENIED : WIRE_BUSY};
+	if (n.is_refused)
+		describe_refusal(&n, err);
+	else
+		(void)snprintf(err->message, sizeof(err->message),
+		    "this server does not know lease %llu yet: try again",
+		    (unsigned long long)n.lease);
+	return err->status;
+}

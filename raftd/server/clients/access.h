@@ -1,0 +1,102 @@
+/*
+ * access.h - access control: check requests against the --access file.
+ *
+ * A client's name depends on how it connects.  Over TLS, the name comes from
+ * the client's certificate.  Over a Unix socket, the name is the user ID.  Over
+ * TCP without TLS, the client has no name.
+ *
+ * Each line of the file grants a right to a client, in one group or in all
+ * groups.  The right covers all keys, or only the keys with a given prefix.  A
+ * request without a matching line is refused.  If --access is not set, all
+ * requests are allowed.  The local root user is an administrator unless the
+ * file has a line for root, because root could edit the file anyway.
+ *
+ * A server checks each request as soon as it arrives from the client.  The
+ * other servers trust this check, so all servers need the same file.
+ *
+ * Format: raftd.access(5).
+ *
+ * Threads: the event thread.
+ */
+#ifndef RAFTD_SERVER_CLIENTS_ACCESS_H
+#define RAFTD_SERVER_CLIENTS_ACCESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/lib/base/errtext.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/fsm.h"
+
+#define ACCESS_WHO_MAX 72 /* size of "cn:", a name of 64 bytes, and the NUL */
+#define ACCESS_FILE_MAX (1u << 20)
+#define ACCESS_LINES_MAX 4096
+
+struct access;
+/* Rights of one client in one group, collected from all lines. */
+struct access_grants;
+
+/*
+ * Read the file into *out, which the caller frees with access_free().  Return
+ * 0, -EINVAL if a line is invalid, or another -errno.  The error text contains
+ * the line number.
+ */
+int access_read_file(const char *path, struct access **out, struct errtext *);
+/* Read access rules from memory, in the format of raftd.access(5). */
+int access_parse(
+    const char *text, size_t len, struct access **out, struct errtext *);
+void access_free(struct access *); /* the argument can be NULL */
+/* Return true if no line grants a right. */
+bool access_is_empty(const struct access *);
+/*
+ * Return a warning about the first ignored line, such as "line 2: no such user
+ * 'x'".  Return "" if no line was ignored.  An unknown user is not an error,
+ * because the server must start even if a user was deleted.
+ */
+const char *access_warning(const struct access *);
+
+/*
+ * Write the rules that allow reading, for raftd-kafka: a map of `version` and
+ * `rules`.  Each rule is a map of who, group, prefix, writes and admin.
+ */
+void access_put_rules(struct mp_buf *, const struct access *, uint64_t version);
+
+/*
+ * Collect the rights of the client `who` in the group with this number and
+ * name.  Return NULL if out of memory.  Do not use the result after
+ * access_free() has freed the rules.
+ */
+struct access_grants *access_grants_new(
+    const struct access *, const char *who, uint32_t group, const char *name);
+void access_grants_free(struct access_grants *); /* the argument can be NULL */
+bool access_is_admin(const struct access_grants *);
+
+/*
+ * Read the options map, which is the last parameter of a request.  Return false
+ * if the request has no options.
+ */
+bool access_read_options(struct mp_span params, struct mp_map *);
+
+/*
+ * Callback that visits the keys and locks of a lease, see
+ * fsm_ops.visit_client_lease.
+ */
+struct access_leases {
+	const void *ctx;
+	int (*holds)(const void *ctx, uint64_t lease,
+	    bool (*visit)(void *arg, struct mp_span name), void *arg);
+};
+
+/*
+ * Check whether the client may send this request.  The enum fsm_right argument
+ * must be the result of method_right() for the request's method.  Return
+ * WIRE_OK, or WIRE_DENIED with a reason.  Return WIRE_BUSY if the request names
+ * a lease that this server does not know yet.  Set *admin if only an
+ * administrator may send the request.
+ */
+enum wire_status access_check(const struct access_grants *, enum fsm_right,
+    const struct frame *, const struct access_leases *, bool *admin,
+    struct wire_error *);
+
+#endif

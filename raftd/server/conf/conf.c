@@ -1,0 +1,1278 @@
+/*
+ * conf.c - the configuration of raftd: options, environment and file.
+ */
+#include "raftd/server/conf/conf.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/core/raft.h"
+#include "raftd/fsm/fsm.h"
+#include "raftd/server/clients/access.h"
+#include "raftd/server/conf/conf_check.h"
+#include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/os/net.h"
+#include "raftwal/log/wal.h"
+
+/* Longest path of a Unix socket, without the NUL. */
+#define SOCKET_PATH_MAX (sizeof(((struct sockaddr_un *)0)->sun_path) - 1)
+
+#define MS 1000000ull
+#define SEC (1000 * MS)
+#define KB 1024ull
+#define MB (1024 * KB)
+#define GB (1024 * MB)
+
+static_assert(FSM_LEVEL_LAST == 7,
+    "the default of level-max must be equal to FSM_LEVEL_LAST");
+
+static const char *const words_storage[] = {
+    [CONF_STORAGE_THREAD] = "thread",
+    [CONF_STORAGE_INLINE] = "inline",
+    [CONF_STORAGE_AUTO] = "auto",
+    NULL,
+};
+
+static const char *const words_level[] = {
+    [HOST_ERROR] = "error",
+    [HOST_WARN] = "warn",
+    [HOST_INFO] = "info",
+    [HOST_DEBUG] = "debug",
+    NULL,
+};
+
+static const char *const words_users[] = {
+    [CONF_USERS_AUTO] = "auto",
+    [CONF_USERS_OWNER] = "owner",
+    [CONF_USERS_GROUP] = "group",
+    [CONF_USERS_ALL] = "all",
+    NULL,
+};
+
+static const char *const words_reads[] = {
+    [FOLLOWER_READS_LOCAL] = "local",
+    [FOLLOWER_READS_FORWARD] = "forward",
+    [FOLLOWER_READS_REFUSE] = "refuse",
+    NULL,
+};
+
+#define AT(f) .offset = offsetof(struct conf, f)
+#define TEXT(f) AT(f), .size = sizeof(((struct conf *)NULL)->f)
+
+const struct conf_setting conf_settings[] = {
+    {"id", 'n', "RAFT_ID", CONF_NUMBER, AT(id), .min = 1, .max = INT64_MAX,
+	.argument = "ID", .help = "numeric ID of this server (required)"},
+    {"dir", 'd', "RAFT_DIR", CONF_TEXT, TEXT(dir), .argument = "DIR",
+	.help = "data directory; created if missing (required)"},
+    {"peer", 'p', "RAFT_PEER", CONF_ADDRESS, TEXT(peer), .argument = "ADDR",
+	.help = "listen here for peers; default: from --bootstrap"},
+    {"advertise", 0, "RAFT_ADVERTISE", CONF_ADDRESS, TEXT(advertise),
+	.argument = "ADDR",
+	.help = "address that other servers use to reach this one"},
+    {"client", 'c', "RAFT_CLIENT", CONF_ADDRESSES, AT(client),
+	.argument = "ADDR",
+	.help = "listen for clients; default unix:DIR/raftd.sock"},
+    {"client-users", 0, "RAFT_CLIENT_USERS", CONF_WORD, AT(client_users),
+	.value = "auto", .words = words_users, .argument = "WHO",
+	.help = "socket access: auto|owner|group|all"},
+    {"http", 0, "RAFT_HTTP", CONF_ADDRESS, TEXT(http), .argument = "ADDR",
+	.help = "serve metrics and health checks on ADDR"},
+    {"gateway", 0, "RAFT_GATEWAY", CONF_ADDRESS, TEXT(gateway),
+	.argument = "ADDR", .help = "listen here for HTTP and etcd clients"},
+    {"gateway-advertise", 0, "RAFT_GATEWAY_ADVERTISE", CONF_ADDRESS,
+	TEXT(gateway_advertise), .argument = "ADDR",
+	.help = "gateway address to report to clients"},
+    {"gateway-progress", 0, "RAFT_GATEWAY_PROGRESS", CONF_DURATION,
+	AT(gateway_progress_ns), .min = 100 * MS, .max = 3600 * SEC,
+	.value = "5s", .argument = "D",
+	.help = "interval of etcd progress messages", .reload = true},
+    {"gateway-request-max", 0, "RAFT_GATEWAY_REQUEST_MAX", CONF_SIZE,
+	AT(host.request_len_max), .max = 64 * MB, .value = "0",
+	.argument = "SIZE", .help = "maximum request size; 0: automatic"},
+    {"txn-ops-max", 0, "RAFT_TXN_OPS_MAX", CONF_NUMBER, AT(host.txn_ops_max),
+	.min = 128, .max = 8192, .value = "128", .argument = "N",
+	.help = "maximum operations in a transaction"},
+    {"kafka", 0, "RAFT_KAFKA", CONF_ADDRESS, TEXT(kafka), .argument = "ADDR",
+	.help = "listen here for Kafka clients"},
+    {"kafka-advertise", 0, "RAFT_KAFKA_ADVERTISE", CONF_ADDRESS,
+	TEXT(kafka_advertise), .argument = "ADDR",
+	.help = "Kafka address to report to clients"},
+    {"kafka-partitions", 0, "RAFT_KAFKA_PARTITIONS", CONF_NUMBER,
+	AT(kafka_partitions), .min = 1, .max = 10000, .value = "1",
+	.argument = "N", .help = "number of partitions in a new topic",
+	.reload = true},
+    {"kafka-no-create", 0, "RAFT_KAFKA_NO_CREATE", CONF_BOOL,
+	AT(kafka_no_create), .help = "do not create missing Kafka topics",
+	.reload = true},
+    {"bootstrap", 0, "RAFT_BOOTSTRAP", CONF_MEMBERS, AT(bootstrap),
+	.argument = "ID=ADDR,...",
+	.help = "create a new cluster with these members"},
+    {"join", 0, "RAFT_JOIN", CONF_JOIN, AT(join), .argument = "ADDR,...",
+	.help = "join the cluster of these servers"},
+    {"cluster", 0, "RAFT_CLUSTER", CONF_TEXT, TEXT(cluster), .argument = "NAME",
+	.help = "derive the ID of a new cluster from NAME"},
+    {"name", 0, "RAFT_NAME", CONF_TEXT, TEXT(name), .argument = "NAME",
+	.help = "display name of this server; default: its ID"},
+    {"config", 'f', "RAFT_CONFIG", CONF_TEXT, TEXT(file), .argument = "FILE",
+	.help = "read settings from this file, see raftd.conf(5)",
+	.flag_only = true},
+    {"heartbeat", 0, "RAFT_HEARTBEAT", CONF_DURATION, AT(host.heartbeat_ns),
+	.min = MS, .max = 60 * SEC, .value = "50ms", .argument = "D",
+	.help = "interval of the leader's heartbeats"},
+    {"election", 0, "RAFT_ELECTION", CONF_DURATION, AT(host.election_ns),
+	.min = 10 * MS, .max = 600 * SEC, .value = "500ms", .argument = "D",
+	.help = "shortest election timeout"},
+    {"request-timeout", 0, "RAFT_REQUEST_TIMEOUT", CONF_DURATION,
+	AT(host.request_timeout_ns), .min = 10 * MS, .max = 600 * SEC,
+	.value = "10s", .argument = "D",
+	.help = "time limit for a client request"},
+    {"grace", 0, "RAFT_GRACE", CONF_DURATION, AT(grace_ns), .min = MS,
+	.max = 600 * SEC, .value = "5s", .argument = "D",
+	.help = "time to finish requests after SIGTERM", .reload = true},
+    {"key-max", 0, "RAFT_KEY_MAX", CONF_SIZE, AT(host.key_len_max), .min = 1,
+	.max = WIRE_KEY_LEN_MAX, .value = "4K", .argument = "SIZE",
+	.help = "maximum key size"},
+    {"value-max", 0, "RAFT_VALUE_MAX", CONF_SIZE, AT(host.value_len_max),
+	.min = 1, .max = WIRE_VALUE_LEN_MAX, .value = "1M", .argument = "SIZE",
+	.help = "maximum value size"},
+    {"store-max", 0, "RAFT_STORE_MAX", CONF_SIZE, AT(host.store_max), .min = MB,
+	.max = 1024 * 1024 * GB, .argument = "SIZE",
+	.help = "maximum store size; default: 2/5 of the memory"},
+    {"history", 0, "RAFT_HISTORY", CONF_DURATION, AT(host.history_ns),
+	.max = 8760 * 3600 * SEC, .value = "10m", .argument = "D",
+	.help = "keep old revisions for this long"},
+    {"history-size", 0, "RAFT_HISTORY_SIZE", CONF_SIZE, AT(host.history_bytes),
+	.min = 16 * MB, .max = 1024 * GB, .argument = "SIZE",
+	.help = "memory for old revisions; default: at most 256M"},
+    {"cache", 0, "RAFT_CACHE", CONF_SIZE, AT(host.cache_bytes_max),
+	.min = 64 * KB, .max = 64 * GB, .value = "16M", .argument = "SIZE",
+	.help = "memory for recent log entries"},
+    {"inflight", 0, "RAFT_INFLIGHT", CONF_SIZE, AT(host.inflight_bytes_max),
+	.min = 64 * KB, .max = GB, .value = "8M", .argument = "SIZE",
+	.help = "max. unacknowledged bytes per peer"},
+    {"uncommitted", 0, "RAFT_UNCOMMITTED", CONF_SIZE,
+	AT(host.uncommitted_bytes_max), .min = 64 * KB, .max = 16 * GB,
+	.value = "64M", .argument = "SIZE",
+	.help = "max. uncommitted bytes in the log"},
+    {"append-entries", 0, "RAFT_APPEND_ENTRIES", CONF_NUMBER,
+	AT(host.append_entries_max), .min = 1, .max = 65536, .value = "4096",
+	.argument = "N", .help = "max. log entries per message"},
+    {"wal-segment", 0, "RAFT_WAL_SEGMENT", CONF_SIZE, AT(host.wal_segment_size),
+	.min = WAL_SEGMENT_SIZE_MIN, .max = WAL_SEGMENT_SIZE_MAX,
+	.value = "16M", .argument = "SIZE", .help = "size of a log segment"},
+    {"snapshot-size", 0, "RAFT_SNAPSHOT_SIZE", CONF_SIZE,
+	AT(host.snapshot_bytes), .min = 0, .max = 1024 * GB, .value = "64M",
+	.argument = "SIZE", .help = "log bytes between snapshots; 0: off"},
+    {"snapshot-entries", 0, "RAFT_SNAPSHOT_ENTRIES", CONF_NUMBER,
+	AT(host.snapshot_entries), .min = 0, .max = UINT64_C(1) << 40,
+	.value = "0", .argument = "N",
+	.help = "log entries between snapshots; 0: off"},
+    {"snapshot-rate", 0, "RAFT_SNAPSHOT_RATE", CONF_SIZE,
+	AT(host.snapshot_rate), .min = 0, .max = 1024 * GB, .value = "0",
+	.argument = "SIZE", .help = "snapshot send rate in B/s; 0: no limit"},
+    {"archive", 0, "RAFT_ARCHIVE", CONF_SIZE, AT(host.archive_bytes), .min = 0,
+	.max = 1024 * GB, .value = "0", .argument = "SIZE",
+	.help = "archive size for point-in-time recovery"},
+    {"scrub", 0, "RAFT_SCRUB", CONF_DURATION, AT(scrub_ns), .min = 0,
+	.max = 8760 * 3600 * SEC, .value = "24h", .argument = "D",
+	.help = "verify data files every D; 0s: never"},
+    {"scrub-rate", 0, "RAFT_SCRUB_RATE", CONF_SIZE, AT(scrub_rate),
+	.min = 64 * KB, .max = 1024 * GB, .value = "8M", .argument = "SIZE",
+	.help = "max. bytes/s for verifying data files"},
+    {"connections", 0, "RAFT_CONNECTIONS", CONF_NUMBER, AT(connections_max),
+	.min = 1, .max = 1000000, .value = "10000", .argument = "N",
+	.help = "max. number of client connections", .reload = true},
+    {"client-requests", 0, "RAFT_CLIENT_REQUESTS", CONF_NUMBER,
+	AT(client_requests_max), .min = 1, .max = HOST_REQUESTS_MAX,
+	.value = "4096", .argument = "N",
+	.help = "max. pending requests per connection", .reload = true},
+    {"client-output", 0, "RAFT_CLIENT_OUTPUT", CONF_SIZE, AT(client_output_max),
+	.min = 64 * KB, .max = GB, .value = "66M", .argument = "SIZE",
+	.help = "max. unread response bytes per client", .reload = true},
+    {"peer-backlog", 0, "RAFT_PEER_BACKLOG", CONF_SIZE, AT(peer_backlog_max),
+	.min = MB, .max = 4 * GB, .value = "64M", .argument = "SIZE",
+	.help = "max. unsent bytes queued per peer", .reload = true},
+    {"storage", 0, "RAFT_STORAGE", CONF_WORD, AT(storage), .value = "auto",
+	.words = words_storage, .argument = "MODE",
+	.help = "WAL write mode: thread, inline, auto"},
+    {"log-level", 0, "RAFT_LOG_LEVEL", CONF_WORD, AT(log_level),
+	.value = "info", .words = words_level, .argument = "LEVEL",
+	.help = "log level: error, warn, info, debug", .reload = true},
+    {"log-changes", 0, "RAFT_LOG_CHANGES", CONF_BOOL, AT(log_changes),
+	.help = "log each request that changes something", .reload = true},
+    {"slow-request", 0, "RAFT_SLOW_REQUEST", CONF_DURATION, AT(host.slow_ns),
+	.max = 600 * SEC, .value = "500ms", .argument = "D",
+	.help = "log requests slower than D; 0s: off", .reload = true},
+    {"level-max", 0, "RAFT_LEVEL_MAX", CONF_NUMBER, AT(host.level_max),
+	.min = 1, .max = FSM_LEVEL_LAST, .value = "7", .argument = "N",
+	.help = "limit the cluster's feature level to N"},
+    {"priority", 0, "RAFT_PRIORITY", CONF_NUMBER, AT(host.priority),
+	.max = 1000000, .value = "0", .argument = "N",
+	.help = "leader priority; highest N is preferred"},
+    {"min-insync", 0, "RAFT_MIN_INSYNC", CONF_NUMBER, AT(host.min_insync),
+	.max = HOST_MEMBERS_MAX, .value = "0", .argument = "N",
+	.help = "require N in-sync voters for writes"},
+    {"lease-drift", 0, "RAFT_LEASE_DRIFT", CONF_NUMBER,
+	AT(host.lease_drift_ppm), .max = RAFT_DRIFT_PPM_MAX, .value = "0",
+	.argument = "PPM", .help = "max. clock drift; 0: no lease reads"},
+    {"follower-reads", 0, "RAFT_FOLLOWER_READS", CONF_WORD,
+	AT(host.follower_reads), .value = "local", .words = words_reads,
+	.argument = "POLICY", .help = "read policy: local, forward, refuse"},
+    {"in-sync-entries", 0, "RAFT_IN_SYNC_ENTRIES", CONF_NUMBER,
+	AT(host.in_sync_entries), .min = 1, .max = UINT64_C(1) << 40,
+	.value = "1024", .argument = "N",
+	.help = "peer not in sync if lag > N entries"},
+    {"in-sync-bytes", 0, "RAFT_IN_SYNC_BYTES", CONF_SIZE,
+	AT(host.in_sync_bytes), .max = 1024 * GB, .value = "0",
+	.argument = "SIZE", .help = "peer not in sync if lag > SIZE; 0: off"},
+    {"in-sync-time", 0, "RAFT_IN_SYNC_TIME", CONF_DURATION, AT(host.in_sync_ns),
+	.max = 600 * SEC, .value = "10s", .argument = "D",
+	.help = "peer not in sync if lag > D; 0s: off"},
+    {"client-tls-ca", 0, "RAFT_CLIENT_TLS_CA", CONF_TEXT, TEXT(client_tls.ca),
+	.argument = "FILE", .help = "CA that signs client certificates"},
+    {"client-tls-cert", 0, "RAFT_CLIENT_TLS_CERT", CONF_TEXT,
+	TEXT(client_tls.cert), .argument = "FILE",
+	.help = "certificate presented to clients"},
+    {"client-tls-key", 0, "RAFT_CLIENT_TLS_KEY", CONF_TEXT,
+	TEXT(client_tls.key), .argument = "FILE",
+	.help = "private key for --client-tls-cert"},
+    {"peer-tls-ca", 0, "RAFT_PEER_TLS_CA", CONF_TEXT, TEXT(peer_tls.ca),
+	.argument = "FILE", .help = "CA that signs server certificates"},
+    {"peer-tls-cert", 0, "RAFT_PEER_TLS_CERT", CONF_TEXT, TEXT(peer_tls.cert),
+	.argument = "FILE", .help = "certificate presented to other servers"},
+    {"peer-tls-key", 0, "RAFT_PEER_TLS_KEY", CONF_TEXT, TEXT(peer_tls.key),
+	.argument = "FILE", .help = "private key for --peer-tls-cert"},
+    {"access", 0, "RAFT_ACCESS", CONF_TEXT, TEXT(access), .argument = "FILE",
+	.help = "access rules (raftd.access(5)); default: allow all"},
+    {"insecure", 0, "RAFT_INSECURE", CONF_BOOL, AT(insecure),
+	.help = "allow remote TCP connections without TLS"},
+    {"insecure-http", 0, "RAFT_INSECURE_HTTP", CONF_BOOL, AT(insecure_http),
+	.help = "allow remote access to --http, which has no TLS"},
+    {"unsafe-no-fsync", 0, "RAFT_UNSAFE_NO_FSYNC", CONF_BOOL, AT(host.no_fsync),
+	.help = "skip fsync; a machine crash can lose writes"},
+    {"unsafe-early-vote", 0, "RAFT_UNSAFE_EARLY_VOTE", CONF_BOOL,
+	AT(host.early_vote),
+	.help = "let lagging learners vote; can lose writes"},
+    {"unsafe-no-joint", 0, "RAFT_UNSAFE_NO_JOINT", CONF_BOOL, AT(host.no_joint),
+	.help = "skip joint consensus; can lose writes"},
+    {"ready-fd", 0, "RAFT_READY_FD", CONF_NUMBER, AT(ready_fd), .max = 65535,
+	.argument = "FD",
+	.help = "write \"ready\" to FD when startup is complete",
+	.flag_only = true},
+    {"group", 0, NULL, CONF_NUMBER, AT(group), .min = 2, .max = UINT32_MAX,
+	.argument = "ID", .help = "Raft group to serve (internal use only)",
+	.flag_only = true},
+    {"check-config", 0, NULL, CONF_BOOL, AT(check),
+	.help = "check the configuration and exit", .flag_only = true},
+    {"help", 'h', NULL, CONF_BOOL, AT(help), .help = "print this help and exit",
+	.flag_only = true},
+    {"version", 'V', NULL, CONF_BOOL, AT(version),
+	.help = "print the version and exit", .flag_only = true},
+};
+
+#define SETTINGS (sizeof(conf_settings) / sizeof(conf_settings[0]))
+static_assert(SETTINGS <= CONF_SETTINGS_MAX,
+    "CONF_SETTINGS_MAX is too small for conf_settings");
+
+size_t
+conf_settings_count(void)
+{
+	return SETTINGS;
+}
+
+/* ---- values ----------------------------------------------------------- */
+
+struct unit {
+	const char *name;
+	uint64_t factor;
+	bool silent; /* the unit is accepted as input, but never printed */
+};
+
+static const struct unit unit_none[] = {
+    {"", 1, false},
+    {NULL, 0, false},
+};
+
+static const struct unit unit_size[] = {
+    {"", 1, false}, /* a number without a unit */
+    {"B", 1, false},
+    {"K", KB, false},
+    {"M", MB, false},
+    {"G", GB, false},
+    {"T", 1024 * GB, true},
+    {NULL, 0, false},
+};
+
+/* A duration requires a unit, because a plain number would be ambiguous. */
+static const struct unit unit_duration[] = {
+    {"us", 1000, false},
+    {"ms", MS, false},
+    {"s", SEC, false},
+    {"m", 60 * SEC, false},
+    {"h", 3600 * SEC, false},
+    {"d", 24 * 3600 * SEC, true},
+    {NULL, 0, false},
+};
+
+static const struct unit *
+units_of(enum conf_type type)
+{
+	return type == CONF_DURATION ? unit_duration
+	       : type == CONF_SIZE   ? unit_size
+				     : unit_none;
+}
+
+/* Format `n` in the largest unit that gives a whole number. */
+static const char *
+format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
+{
+	const struct unit *u, *best = units_of(type);
+
+	for (u = best; u->name != NULL; u++)
+		if (!u->silent && u->factor > best->factor && n >= u->factor &&
+		    n % u->factor == 0)
+			best = u;
+	(void)snprintf(buf, size, "%llu%s",
+	    (unsigned long long)(n / best->factor), best->name);
+	return buf;
+}
+
+static int
+parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
+    struct errtext *et)
+{
+	const struct unit *u;
+	unsigned long long n;
+	char *end, low[32], high[32];
+	uint64_t v;
+
+	errno = 0;
+	n = strtoull(value, &end, 10);
+	if (value[0] < '0' || value[0] > '9' || errno != 0)
+		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
+	for (u = units_of(s->type); u->name != NULL; u++)
+		if (strcmp(end, u->name) == 0)
+			break;
+	if (u->name == NULL && s->type == CONF_DURATION)
+		return errtext(et, -EINVAL,
+		    "'%.64s' needs a unit: us, ms, s, m, h or d", value);
+	if (u->name == NULL && s->type == CONF_SIZE)
+		return errtext(et, -EINVAL,
+		    "invalid size '%.64s': use for example 4096, 64K, 16M or "
+		    "2G",
+		    value);
+	if (u->name == NULL)
+		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
+	if (__builtin_mul_overflow((uint64_t)n, u->factor, &v) || v < s->min ||
+	    v > s->max)
+		return errtext(et, -EINVAL,
+		    "'%.64s' is out of range: use %s to %s", value,
+		    format_quantity(low, sizeof(low), s->type, s->min),
+		    format_quantity(high, sizeof(high), s->type, s->max));
+	*out = v;
+	return 0;
+}
+
+static int
+parse_bool(const char *value, bool *out, struct errtext *et)
+{
+	if (strcmp(value, "yes") == 0 || strcmp(value, "true") == 0 ||
+	    strcmp(value, "1") == 0)
+		*out = true;
+	else if (strcmp(value, "no") == 0 || strcmp(value, "false") == 0 ||
+		 strcmp(value, "0") == 0)
+		*out = false;
+	else
+		return errtext(
+		    et, -EINVAL, "'%.64s' is neither yes nor no", value);
+	return 0;
+}
+
+static int
+parse_word(const struct conf_setting *s, const char *value, uint64_t *out,
+    struct errtext *et)
+{
+	char list[64]; /* large enough for the words of any setting */
+	size_t len = 0, i;
+
+	for (i = 0; s->words[i] != NULL; i++)
+		if (strcmp(value, s->words[i]) == 0) {
+			*out = i;
+			return 0;
+		}
+	for (i = 0; s->words[i] != NULL; i++)
+		len += (size_t)snprintf(
+		    list + len, sizeof(list) - len, " %s", s->words[i]);
+	return errtext(et, -EINVAL, "'%.64s' is not one of:%s", value, list);
+}
+
+static int
+parse_text(const struct conf_setting *s, const char *value, char *out,
+    struct errtext *et)
+{
+	struct net_addr addr;
+	size_t len = strlen(value);
+
+	if (len == 0)
+		return errtext(et, -EINVAL, "the value is empty");
+	if (len >= s->size)
+		return errtext(et, -EINVAL,
+		    "the value is longer than %zu bytes", s->size - 1);
+	if (s->type == CONF_ADDRESS && net_addr_parse(value, &addr, et) < 0)
+		return -EINVAL;
+	memcpy(out, value, len + 1);
+	return 0;
+}
+
+/* Copy the next item of a list.  Return 0 or -EINVAL. */
+static int
+next_item(const char **list, char *item, size_t size, struct errtext *et)
+{
+	size_t len;
+	const char *text = units_item(list, &len);
+
+	if (len == 0)
+		return errtext(et, -EINVAL, "the list has an empty item");
+	(void)snprintf(
+	    item, size, "%.*s", (int)(len < size ? len : size), text);
+	if (conf_check_comma(item, et) < 0)
+		return -EINVAL;
+	if (len >= size)
+		return errtext(
+		    et, -EINVAL, "the item '%.40s...' is too long", text);
+	if (**list == ',') {
+		(*list)++;
+		if (**list == '\0')
+			return errtext(
+			    et, -EINVAL, "the list ends with a comma");
+	}
+	return 0;
+}
+
+static int
+add_addresses(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[HOST_ADDR_MAX];
+	struct net_addr addr;
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    net_addr_parse(item, &addr, et) < 0)
+			return -EINVAL;
+		if (c->client_count == CONF_CLIENTS_MAX)
+			return errtext(et, -EINVAL,
+			    "the list has more than %d addresses",
+			    CONF_CLIENTS_MAX);
+		memcpy(c->client[c->client_count++], item, sizeof(item));
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
+add_join_addresses(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[HOST_ADDR_MAX];
+	struct net_addr addr;
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    net_addr_parse(item, &addr, et) < 0)
+			return -EINVAL;
+		if (c->join_count == HOST_MEMBERS_MAX)
+			return errtext(et, -EINVAL,
+			    "the list has more than %d addresses",
+			    HOST_MEMBERS_MAX);
+		memcpy(c->join[c->join_count++], addr.text, sizeof(c->join[0]));
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
+add_member(struct conf *c, char *item, struct errtext *et)
+{
+	struct host_member *m;
+	struct net_addr addr;
+	char *end;
+	unsigned i;
+	uint64_t id;
+
+	errno = 0;
+	id = strtoull(item, &end, 10);
+	if (item[0] < '0' || item[0] > '9' || errno != 0 || *end != '=' ||
+	    id == 0 || id > INT64_MAX)
+		return errtext(et, -EINVAL,
+		    "invalid member '%.64s': use ID=ADDRESS", item);
+	if (net_addr_parse(end + 1, &addr, et) < 0)
+		return -EINVAL;
+	for (i = 0; i < c->bootstrap_count; i++)
+		if (c->bootstrap[i].id == id)
+			return errtext(et, -EINVAL,
+			    "server %llu is listed twice",
+			    (unsigned long long)id);
+	if (c->bootstrap_count == HOST_MEMBERS_MAX)
+		return errtext(et, -EINVAL, "the list has more than %d members",
+		    HOST_MEMBERS_MAX);
+	m = &c->bootstrap[c->bootstrap_count++];
+	m->id = id;
+	memcpy(m->address, addr.text, sizeof(m->address));
+	return 0;
+}
+
+static int
+add_members(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[HOST_ADDR_MAX + 24];
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    add_member(c, item, et) < 0)
+			return -EINVAL;
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
+parse_value(struct conf *c, const struct conf_setting *s, const char *value,
+    struct errtext *et)
+{
+	void *field = (char *)c + s->offset;
+
+	switch (s->type) {
+	case CONF_TEXT:
+	case CONF_ADDRESS:
+		return parse_text(s, value, field, et);
+	case CONF_ADDRESSES:
+		return add_addresses(c, value, et);
+	case CONF_MEMBERS:
+		return add_members(c, value, et);
+	case CONF_JOIN:
+		return add_join_addresses(c, value, et);
+	case CONF_NUMBER:
+	case CONF_DURATION:
+	case CONF_SIZE:
+		return parse_quantity(s, value, field, et);
+	case CONF_WORD:
+		return parse_word(s, value, field, et);
+	case CONF_BOOL:
+		return parse_bool(value, field, et);
+	}
+	return -EINVAL;
+}
+
+static void
+clear_list(struct conf *c, const struct conf_setting *s)
+{
+	if (s->type == CONF_ADDRESSES)
+		c->client_count = 0;
+	if (s->type == CONF_MEMBERS)
+		c->bootstrap_count = 0;
+	if (s->type == CONF_JOIN)
+		c->join_count = 0;
+}
+
+static int
+set_setting(struct conf *c, size_t i, const char *value,
+    enum conf_source source, struct errtext *et)
+{
+	const struct conf_setting *s = &conf_settings[i];
+	struct conf other;
+	int ret;
+
+	if (source < c->source[i]) {
+		/* A source with a higher priority overrides this value, so only
+		 * validate it. */
+		other = *c;
+		clear_list(&other, s);
+		return parse_value(&other, s, value, et);
+	}
+	other = *c;
+	if (source > c->source[i])
+		clear_list(&other, s);
+	ret = parse_value(&other, s, value, et);
+	if (ret < 0)
+		return ret;
+	other.source[i] = (uint8_t)source;
+	*c = other;
+	return 0;
+}
+
+int
+conf_set(struct conf *c, const char *name, const char *value,
+    enum conf_source source, struct errtext *et)
+{
+	struct errtext why = {""};
+	size_t i;
+
+	for (i = 0; i < SETTINGS; i++)
+		if (strcmp(name, conf_settings[i].name) == 0)
+			break;
+	if (i == SETTINGS ||
+	    (source == CONF_FILE && conf_settings[i].flag_only))
+		return errtext(et, -ENOENT, "no such setting '%.64s'", name);
+	if (set_setting(c, i, value, source, &why) < 0)
+		return errtext(et, -EINVAL, "%s: %.200s", name, why.text);
+	return 0;
+}
+
+void
+conf_init(struct conf *c)
+{
+	struct errtext et;
+	size_t i;
+
+	memset(c, 0, sizeof(*c));
+	c->ready_fd = UINT64_MAX;
+	for (i = 0; i < SETTINGS; i++)
+		if (conf_settings[i].value != NULL) {
+			int ret = set_setting(
+			    c, i, conf_settings[i].value, CONF_DEFAULT, &et);
+
+			assert(ret == 0);
+			(void)ret;
+		}
+}
+
+bool
+conf_is_set(const struct conf *c, const char *name)
+{
+	size_t i = 0;
+
+	while (i < SETTINGS && strcmp(name, conf_settings[i].name) != 0)
+		i++;
+	assert(i < SETTINGS);
+	return c->source[i] != CONF_DEFAULT;
+}
+
+/* ---- sources ---------------------------------------------------------- */
+
+int
+conf_parse_options(struct conf *c, int argc, char **argv, struct errtext *et)
+{
+	struct program_option option[SETTINGS + 1] = {{.name = NULL}};
+	const struct conf_setting *s = conf_settings;
+	char error[OPTIONS_ERROR_MAX];
+	int i;
+
+	for (i = 0; i < (int)SETTINGS; i++)
+		option[i] = (struct program_option){
+		    s[i].name, s[i].letter, s[i].argument, s[i].help};
+	optind = 0; /* restart getopt(3) for a reload */
+	while ((i = options_next(option, NULL, true, argc, argv, error)) >= 0)
+		if (conf_set(c, s[i].name,
+			s[i].type == CONF_BOOL ? "yes" : optarg, CONF_FLAG,
+			et) < 0)
+			return -EINVAL;
+	if (i == OPTIONS_ERROR)
+		return errtext(et, -EINVAL, "%s", error);
+	if (optind < argc)
+		return errtext(
+		    et, -EINVAL, "unexpected argument '%.64s'", argv[optind]);
+	return 0;
+}
+
+int
+conf_read_environment(struct conf *c, struct errtext *et)
+{
+	const char *value;
+	struct errtext why;
+	size_t i;
+
+	for (i = 0; i < SETTINGS; i++) {
+		if (conf_settings[i].env == NULL)
+			continue;
+		value = getenv(conf_settings[i].env);
+		if (value == NULL || value[0] == '\0')
+			continue;
+		if (set_setting(c, i, value, CONF_ENVIRONMENT, &why) < 0)
+			return errtext(et, -EINVAL,
+			    "environment variable %s: %.200s",
+			    conf_settings[i].env, why.text);
+	}
+	return 0;
+}
+
+/* ---- checks and loading ------------------------------------------------ */
+
+static int
+check_address(const struct conf *c, const char *text,
+    const struct conf_tls *tls, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (net_addr_parse(text, &addr, et) < 0)
+		return -EINVAL;
+	if (c->insecure || net_addr_is_local(&addr) ||
+	    (tls != NULL && tls->ca[0] != '\0'))
+		return 0;
+	return errtext(et, -EINVAL,
+	    "address '%s' is reachable from other machines without TLS: set up "
+	    "TLS or use --insecure",
+	    text);
+}
+
+void
+conf_tls(const struct conf *c, struct tls_files *client, struct tls_files *peer)
+{
+	const struct conf_tls *cl = &c->client_tls, *p = &c->peer_tls;
+
+	*client = *peer = (struct tls_files){.authority = NULL};
+	if (cl->ca[0] != '\0')
+		*client = (struct tls_files){cl->ca, cl->cert, cl->key, NULL};
+	/* On connections between servers, reject certificates from the client
+	 * CA.  Otherwise a client could act as a server. */
+	if (p->ca[0] != '\0')
+		*peer = (struct tls_files){
+		    p->ca, p->cert, p->key, client->authority};
+}
+
+const char *
+conf_own_address(const struct conf *c)
+{
+	if (c->advertise[0] != '\0')
+		return c->advertise;
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		if (c->bootstrap[i].id == c->id)
+			return c->bootstrap[i].address;
+	return c->peer;
+}
+
+/* Check that all three TLS files are set, or none of them. */
+static int
+check_tls_complete(
+    const struct conf_tls *t, const char *kind, struct errtext *et)
+{
+	int given =
+	    (t->ca[0] != '\0') + (t->cert[0] != '\0') + (t->key[0] != '\0');
+
+	if (given == 0 || given == 3)
+		return 0;
+	return errtext(et, -EINVAL,
+	    "set all of %s-tls-ca, %s-tls-cert and %s-tls-key, or none of them",
+	    kind, kind, kind);
+}
+
+/* Return false for port 0 and for the wildcard hosts 0.0.0.0 and [::]. */
+static bool
+is_connectable(const struct net_addr *addr)
+{
+	struct net_sock s;
+
+	if (addr->port == 0)
+		return false;
+	if (net_addr_numeric(addr, &s) != 0)
+		return true;
+	return s.sa.sa_family == AF_INET
+		   ? s.in4.sin_addr.s_addr != INADDR_ANY
+		   : !IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
+}
+
+/* Check that other servers can connect to the advertised peer address. */
+static int
+check_advertised(const char *text, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (net_addr_parse(text, &addr, et) < 0)
+		return -EINVAL;
+	if (addr.is_unix || is_connectable(&addr))
+		return 0;
+	return errtext(et, -EINVAL,
+	    "other servers cannot connect to the 'advertise' address '%.64s': "
+	    "use a specific host and a nonzero port",
+	    text);
+}
+
+/*
+ * Check the address of --http, which does not support TLS.  Connections from
+ * other machines require --insecure or --insecure-http.  The narrower option
+ * --insecure-http is enough because the HTTP pages contain no keys or values.
+ */
+static int
+check_http(const struct conf *c, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (net_addr_parse(c->http, &addr, et) < 0)
+		return -EINVAL;
+	if (c->insecure || c->insecure_http || net_addr_is_local(&addr))
+		return 0;
+	return errtext(et, -EINVAL,
+	    "http: address '%s' is reachable from other machines: to allow "
+	    "this, use --insecure-http",
+	    c->http);
+}
+
+/* Check the address that a gateway reports to its clients, if one is set. */
+static int
+check_gateway_advertised(const char *gateway, const char *listening,
+    const char *advertised, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (advertised[0] == '\0')
+		return 0;
+	if (listening[0] == '\0')
+		return errtext(et, -EINVAL,
+		    "'%s-advertise' is set, but '%s' is not", gateway, gateway);
+	if (net_addr_parse(advertised, &addr, et) < 0)
+		return -EINVAL;
+	if (addr.is_unix || !is_connectable(&addr))
+		return errtext(et, -EINVAL,
+		    "clients cannot connect to the '%s-advertise' address "
+		    "'%.64s': use a specific host and a nonzero port",
+		    gateway, advertised);
+	return 0;
+}
+
+/* Check the Kafka address.  Kafka clients do not support Unix sockets. */
+static int
+check_kafka(const struct conf *c, struct errtext *et)
+{
+	struct net_addr addr;
+
+	if (check_address(c, c->kafka, &c->client_tls, et) < 0 ||
+	    net_addr_parse(c->kafka, &addr, et) < 0)
+		return -EINVAL;
+	return addr.is_unix ? errtext(et, -EINVAL,
+				  "kafka: '%s' is a Unix socket, but Kafka "
+				  "clients support only TCP",
+				  c->kafka)
+			    : 0;
+}
+
+/* Return the advice for an address that `peer` shares with another setting. */
+static const char *
+advise_on_peer(const struct conf *c)
+{
+	return conf_is_set(c, "peer")
+		   ? "; servers and clients need different ports"
+		   : "; 'peer' is this server's address in 'bootstrap'; "
+		     "servers and clients need different ports";
+}
+
+/*
+ * Check that no address is used twice.  Port 0 may occur several times, because
+ * the kernel chooses a different port each time.
+ */
+static int
+check_distinct(const struct conf *c, struct errtext *et)
+{
+	struct listener {
+		const char *setting, *address;
+	} all[4 + CONF_CLIENTS_MAX] = {
+	    {"peer", c->peer},
+	    {"http", c->http},
+	    {"gateway", c->gateway},
+	    {"kafka", c->kafka},
+	};
+	unsigned n = 4;
+
+	for (unsigned i = 0; i < c->client_count; i++)
+		all[n++] = (struct listener){"client", c->client[i]};
+	for (unsigned i = 0; i < n; i++) {
+		const char *port = strrchr(all[i].address, ':');
+
+		if (all[i].address[0] == '\0' ||
+		    (port != NULL && strcmp(port, ":0") == 0))
+			continue;
+		for (unsigned j = 0; j < i; j++)
+			if (strcmp(all[i].address, all[j].address) == 0)
+				return errtext(et, -EINVAL,
+				    "'%s' and '%s' have the same address, "
+				    "'%s'%s",
+				    all[j].setting, all[i].setting,
+				    all[i].address,
+				    j == 0 ? advise_on_peer(c) : "");
+	}
+	return 0;
+}
+
+static int
+check_addresses(const struct conf *c, struct errtext *et)
+{
+	unsigned i;
+
+	if (check_address(c, c->peer, &c->peer_tls, et) < 0)
+		return -EINVAL;
+	if (c->advertise[0] != '\0' &&
+	    (check_address(c, c->advertise, &c->peer_tls, et) < 0 ||
+		check_advertised(c->advertise, et) < 0))
+		return -EINVAL;
+	if (c->http[0] != '\0' && check_http(c, et) < 0)
+		return -EINVAL;
+	if (c->gateway[0] != '\0' &&
+	    check_address(c, c->gateway, &c->client_tls, et) < 0)
+		return -EINVAL;
+	if (c->kafka[0] != '\0' && check_kafka(c, et) < 0)
+		return -EINVAL;
+	if (check_gateway_advertised(
+		"gateway", c->gateway, c->gateway_advertise, et) < 0 ||
+	    check_gateway_advertised(
+		"kafka", c->kafka, c->kafka_advertise, et) < 0)
+		return -EINVAL;
+	if ((c->gateway[0] != '\0' || c->kafka[0] != '\0') &&
+	    strlen(c->dir) + sizeof(CONF_GATEWAY_SOCKET) > SOCKET_PATH_MAX)
+		return errtext(et, -EINVAL,
+		    "the path in setting 'dir' is too long for the gateway's "
+		    "Unix socket in that directory");
+	for (i = 0; i < c->client_count; i++)
+		if (check_address(c, c->client[i], &c->client_tls, et) < 0)
+			return -EINVAL;
+	for (i = 0; i < c->bootstrap_count; i++)
+		if (check_address(
+			c, c->bootstrap[i].address, &c->peer_tls, et) < 0)
+			return -EINVAL;
+	for (i = 0; i < c->join_count; i++)
+		if (check_address(c, c->join[i], &c->peer_tls, et) < 0)
+			return -EINVAL;
+	return 0;
+}
+
+static int
+complete_settings(struct conf *c, struct errtext *et)
+{
+	char cwd[HOST_ADDR_MAX];
+	unsigned i;
+	int n;
+
+	if (c->id == 0)
+		return errtext(et, -EINVAL, "no server ID: set -n ID");
+	if (c->dir[0] == '\0')
+		return errtext(et, -EINVAL, "no data directory: set -d DIR");
+	for (i = 0; i < c->bootstrap_count; i++)
+		if (c->bootstrap[i].id == c->id)
+			break;
+	if (c->bootstrap_count > 0 && i == c->bootstrap_count)
+		return errtext(et, -EINVAL,
+		    "the 'bootstrap' list does not contain this server (ID "
+		    "%llu)",
+		    (unsigned long long)c->id);
+	if (c->bootstrap_count > 0 && c->join_count > 0)
+		return errtext(et, -EINVAL,
+		    "'bootstrap' creates a cluster and 'join' joins an "
+		    "existing cluster: set only one of them");
+	if (c->peer[0] == '\0' && c->bootstrap_count == 0)
+		return errtext(et, -EINVAL,
+		    "no address to listen on for other servers: set -p ADDR");
+	if (c->peer[0] == '\0')
+		memcpy(c->peer, c->bootstrap[i].address, sizeof(c->peer));
+	if (c->name[0] == '\0')
+		(void)snprintf(c->name, sizeof(c->name), "%llu",
+		    (unsigned long long)c->id);
+	if (c->client_count > 0)
+		return 0;
+	/* Other programs receive this address, so make the path absolute.  If
+	 * the absolute path is too long for a socket, use the relative path. */
+	n = -1;
+	if (c->dir[0] != '/' && getcwd(cwd, sizeof(cwd)) != NULL)
+		n = snprintf(c->client[0], sizeof(c->client[0]),
+		    "unix:%s/%s/raftd.sock", cwd, c->dir);
+	if (n < 0 || (size_t)n > SOCKET_PATH_MAX + strlen("unix:"))
+		n = snprintf(c->client[0], sizeof(c->client[0]),
+		    "unix:%s/raftd.sock", c->dir);
+	if (n < 0 || (size_t)n >= sizeof(c->client[0]))
+		return errtext(et, -EINVAL,
+		    "the path '%s' is too long for the default client socket: "
+		    "set -c ADDR",
+		    c->dir);
+	c->client_count = 1;
+	return 0;
+}
+
+int
+conf_validate(struct conf *c, struct errtext *et)
+{
+	if (complete_settings(c, et) < 0 ||
+	    check_tls_complete(&c->client_tls, "client", et) < 0 ||
+	    check_tls_complete(&c->peer_tls, "peer", et) < 0 ||
+	    check_addresses(c, et) < 0 || check_distinct(c, et) < 0)
+		return -EINVAL;
+	if (c->host.election_ns < 2 * c->host.heartbeat_ns)
+		return errtext(et, -EINVAL,
+		    "setting 'election' must be at least as long as two "
+		    "heartbeats");
+	if (c->host.uncommitted_bytes_max <
+	    c->host.value_len_max + WIRE_OVERHEAD_MAX)
+		return errtext(et, -EINVAL,
+		    "setting 'uncommitted' is too small to hold a value of "
+		    "size "
+		    "'value-max'");
+	if (c->client_output_max < c->host.value_len_max + WIRE_OVERHEAD_MAX)
+		return errtext(et, -EINVAL,
+		    "setting 'client-output' is too small to hold a value of "
+		    "size "
+		    "'value-max'");
+	if (c->peer_backlog_max <
+	    2 * (c->host.value_len_max + WIRE_OVERHEAD_MAX))
+		return errtext(et, -EINVAL,
+		    "setting 'peer-backlog' is too small to hold two values of "
+		    "size "
+		    "'value-max'");
+	if (c->host.uncommitted_bytes_max < host_request_len_max(&c->host))
+		return errtext(et, -EINVAL,
+		    "setting 'uncommitted' is too small to hold a request of "
+		    "size 'gateway-request-max'");
+	if (c->peer_backlog_max < 2 * host_request_len_max(&c->host))
+		return errtext(et, -EINVAL,
+		    "setting 'peer-backlog' is too small to hold two requests "
+		    "of size 'gateway-request-max'");
+	return 0;
+}
+
+static int
+check_tls_files(const struct tls_files *files, struct errtext *et)
+{
+	struct tls *tls = NULL;
+	int ret = files->authority != NULL ? tls_new(files, &tls, et) : 0;
+
+	tls_free(tls);
+	return ret;
+}
+
+static int
+check_all_tls_files(const struct conf *c, struct errtext *et)
+{
+	struct tls_files client, peer;
+	int ret;
+
+	conf_tls(c, &client, &peer);
+	ret = check_tls_files(&client, et);
+	return ret == 0 ? check_tls_files(&peer, et) : ret;
+}
+
+static int
+check_access_rules(const struct conf *c, struct errtext *et)
+{
+	struct access *a;
+	int ret = access_read_file(c->access, &a, et);
+
+	if (ret == 0)
+		access_free(a);
+	return ret;
+}
+
+static int
+read_sources(struct conf *c, struct errtext *et)
+{
+	int ret;
+
+	ret = c->check ? conf_check_switch_user(c->file, et) : 0;
+	if (ret == 0)
+		ret = conf_read_environment(c, et);
+	if (ret == 0 && c->file[0] != '\0')
+		ret = conf_read_file(c, c->file, et);
+	if (ret == 0)
+		ret = conf_validate(c, et);
+	if (ret == 0)
+		ret = conf_check_members(c, et);
+	if (ret == 0)
+		ret = check_all_tls_files(c, et);
+	if (ret == 0 && c->access[0] != '\0')
+		ret = check_access_rules(c, et);
+	if (ret < 0)
+		conf_check_name_user(et);
+	return ret;
+}
+
+int
+conf_load(struct conf *c, int argc, char **argv)
+{
+	struct errtext et = {""};
+
+	conf_init(c);
+	if (conf_parse_options(c, argc, argv, &et) < 0) {
+		(void)fprintf(
+		    stderr, "raftd: %s\nTry 'raftd --help'.\n", et.text);
+		return EXIT_USAGE;
+	}
+	if (c->help) {
+		conf_usage(stdout);
+		return EXIT_OK;
+	}
+	if (c->version) {
+		(void)printf("raftd %s\n", raftkit_version);
+		return EXIT_OK;
+	}
+	if (read_sources(c, &et) < 0) {
+		(void)fprintf(stderr, "raftd: %s\n", et.text);
+		return EXIT_CONFIG;
+	}
+	if (!c->check)
+		return -1;
+	conf_check_print(c, stderr);
+	return EXIT_OK;
+}
+
+static bool
+are_equal(const char (*a)[HOST_ADDR_MAX], const char (*b)[HOST_ADDR_MAX],
+    unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (strcmp(a[i], b[i]) != 0)
+			return false;
+	return true;
+}
+
+static bool
+is_equal(
+    const struct conf *a, const struct conf *b, const struct conf_setting *s)
+{
+	const char *x = (const char *)a + s->offset;
+	const char *y = (const char *)b + s->offset;
+
+	switch (s->type) {
+	case CONF_TEXT:
+	case CONF_ADDRESS:
+		return strcmp(x, y) == 0;
+	case CONF_ADDRESSES:
+		return a->client_count == b->client_count &&
+		       are_equal(a->client, b->client, a->client_count);
+	case CONF_MEMBERS:
+		if (a->bootstrap_count != b->bootstrap_count)
+			return false;
+		for (unsigned i = 0; i < a->bootstrap_count; i++)
+			if (a->bootstrap[i].id != b->bootstrap[i].id ||
+			    strcmp(a->bootstrap[i].address,
+				b->bootstrap[i].address) != 0 ||
+			    strcmp(a->bootstrap[i].other,
+				b->bootstrap[i].other) != 0)
+				return false;
+		return true;
+	case CONF_JOIN:
+		return a->join_count == b->join_count &&
+		       are_equal(a->join, b->join, a->join_count);
+	case CONF_BOOL:
+		return *(const bool *)x == *(const bool *)y;
+	default:
+		return memcmp(x, y, sizeof(uint64_t)) == 0;
+	}
+}
+
+/* Append a name to a list, unless the list is full. */
+static void
+add_name(char *list, size_t size, const char *name)
+{
+	size_t len = strlen(list);
+
+	if (len + strlen(name) + 2 <= size)
+		(void)snprintf(
+		    list + len, size - len, "%s%s", len > 0 ? "," : "", name);
+}
+
+/*
+ * Return true if the new value of setting `s` is too low for the largest values
+ * that the running server accepts (`value-max`).  Only `client-output` and
+ * `peer-backlog` can be too low.
+ */
+static bool
+is_too_low(const struct conf *running, const struct conf *new,
+    const struct conf_setting *s)
+{
+	uint64_t value = running->host.value_len_max + WIRE_OVERHEAD_MAX;
+
+	return (s->offset == offsetof(struct conf, client_output_max) &&
+		   new->client_output_max < value) ||
+	       (s->offset == offsetof(struct conf, peer_backlog_max) &&
+		   new->peer_backlog_max <
+		       2 * host_request_len_max(&running->host));
+}
+
+int
+conf_reload(struct conf *running, int argc, char **argv, char *restart_for,
+    size_t size, struct errtext *et)
+{
+	const struct conf_setting *s;
+	struct conf c;
+	size_t i;
+	int ret;
+
+	conf_init(&c);
+	ret = conf_parse_options(&c, argc, argv, et);
+	if (ret == 0)
+		ret = read_sources(&c, et);
+	if (ret < 0)
+		return ret;
+	restart_for[0] = '\0';
+	for (i = 0; i < SETTINGS; i++) {
+		s = &conf_settings[i];
+		if (is_too_low(running, &c, s) ||
+		    (!s->reload && !s->flag_only &&
+			!is_equal(running, &c, s))) {
+			add_name(restart_for, size, s->name);
+			continue;
+		}
+		if (!s->reload)
+			continue;
+		/* Strings and lists cannot be reloaded, because the running
+		 * server holds pointers to them. */
+		assert(s->type == CONF_BOOL ||
+		       (s->type >= CONF_NUMBER && s->type <= CONF_WORD));
+		memcpy((char *)running + s->offset,
+		    (const char *)&c + s->offset,
+		    s->type == CONF_BOOL ? sizeof(bool) : sizeof(uint64_t));
+		running->source[i] = c.source[i];
+	}
+	return 0;
+}
+
+/* ---- usage ------------------------------------------------------------ */
+
+static void
+print_synopsis(FILE *f)
+{
+	const struct conf_setting *s;
+	char word[96];
+	int column, len;
+	size_t i;
+
+	column = fprintf(f, "usage: raftd");
+	for (i = 0; i < SETTINGS; i++) {
+		s = &conf_settings[i];
+		len = s->letter != 0
+			  ? snprintf(word, sizeof(word), "[-%c", s->letter)
+			  : snprintf(word, sizeof(word), "[--%s", s->name);
+		if (len < 0)
+			return;
+		len += snprintf(word + len, sizeof(word) - (size_t)len, "%s%s]",
+		    s->argument != NULL ? " " : "",
+		    s->argument != NULL ? s->argument : "");
+		if (column + 1 + len > 79)
+			column = fprintf(f, "\n            ") - 1;
+		column += fprintf(f, " %s", word);
+	}
+	(void)fprintf(f, "\n");
+}
+
+void
+conf_usage(FILE *f)
+{
+	const struct conf_setting *s;
+	char left[64];
+	size_t i;
+
+	print_synopsis(f);
+	(void)fprintf(f, "\n");
+	for (i = 0; i < SETTINGS; i++) {
+		s = &conf_settings[i];
+		if (s->letter != 0)
+			(void)snprintf(left, sizeof(left), "-%c, --%s %s",
+			    s->letter, s->name,
+			    s->argument != NULL ? s->argument : "");
+		else
+			(void)snprintf(left, sizeof(left), "    --%s %s",
+			    s->name, s->argument != NULL ? s->argument : "");
+		(void)fprintf(f, "  %-27s %s", left, s->help);
+		if (s->value != NULL)
+			(void)fprintf(f, "; default %s", s->value);
+		(void)fprintf(f, "\n");
+	}
+}

@@ -1,0 +1,25 @@
+/*
+ * conf_mistakes.h - recognize common typing errors in settings.
+ *
+ * The functions return 0, or -EINVAL with a text that names the mistake.
+ */
+#ifndef RAFTD_SERVER_CONF_CONF_MISTAKES_H
+#define RAFTD_SERVER_CONF_CONF_MISTAKES_H
+
+#include "raftd/server/conf/conf.h"
+
+/* Refuse an item of a list that contains a second address or member. */
+int conf_check_comma(const char *item, struct errtext *);
+/*
+ * Refuse a value from a file that contains another setting.  `is_valid` is true
+ * if the value would be accepted otherwise.  Such a value is refused only if
+ * the mistake is obvious.
+ */
+int conf_check_newline(const char *value, bool is_valid, struct errtext *);
+/*
+ * Refuse two members with the same address in `bootstrap`, unless the data
+ * directory is in use already.  The list has then lost its effect.
+ */
+int conf_check_members(const struct conf *, struct errtext *);
+
+#endif

@@ -1,0 +1,285 @@
+/*
+ * monitor.c - the pages that raftd serves at its --http address.
+ */
+#include "raftd/server/monitor/monitor.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftd/host/health.h"
+#include "raftd/host/host.h"
+#include "raftd/host/metrics.h"
+#include "raftd/server/clients/service.h"
+#include "raftd/server/monitor/merge_metrics.h"
+#include "raftd/server/monitor/status_page.h"
+#include "raftd/server/peers/peer.h"
+#include "raftd/server/storage/storage.h"
+
+/* ---- metrics ----------------------------------------------------------- */
+
+static uint64_t
+resident_bytes(void)
+{
+	unsigned long long size = 0, resident = 0;
+	FILE *f = fopen("/proc/self/statm", "re");
+
+	if (f == NULL)
+		return 0;
+	if (fscanf(f, "%llu %llu", &size, &resident) != 2)
+		resident = 0;
+	(void)fclose(f);
+	return resident * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static uint64_t
+time_ns(struct timeval tv)
+{
+	return (uint64_t)tv.tv_sec * 1000000000 + (uint64_t)tv.tv_usec * 1000;
+}
+
+/* Append the process metrics under their standard Prometheus names. */
+static void
+put_process(struct mp_buf *b)
+{
+	static const char cpu[] = "process_cpu_seconds_total";
+	struct rusage ru = {0};
+
+	(void)getrusage(RUSAGE_SELF, &ru);
+	metric_begin(b, cpu, "counter", "Processor time used.");
+	metric_seconds(b, cpu, "", time_ns(ru.ru_utime) + time_ns(ru.ru_stime));
+	metric_gauge(b, "process_resident_memory_bytes", "Resident memory.",
+	    resident_bytes());
+}
+
+static void
+put_clients(const struct service *s, struct mp_buf *b)
+{
+	struct service_stat st;
+
+	service_stat(s, &st);
+	metric_gauge(
+	    b, "raftd_clients", "Number of connected clients.", st.connections);
+	metric_counter(b, "raftd_clients_accepted_total",
+	    "Number of accepted client connections.", st.accepted);
+	metric_counter(b, "raftd_clients_refused_total",
+	    "Number of client connections refused at the connection limit.",
+	    st.refused);
+	metric_counter(b, "raftd_clients_slow_total",
+	    "Number of connections closed because the client did not read its "
+	    "responses.",
+	    st.slow);
+	metric_counter(b, "raftd_requests_received_total",
+	    "Number of messages from clients.", st.requests);
+	metric_counter(b, "raftd_requests_flooded_total",
+	    "Number of requests refused because too many were waiting.",
+	    st.flooded);
+	metric_counter(b, "raftd_requests_malformed_total",
+	    "Number of connections closed because of an invalid request.",
+	    st.malformed);
+	metric_gauge(b, "raftd_client_unread_bytes",
+	    "Size of all responses that clients have not read yet.",
+	    st.output_bytes);
+}
+
+static void
+put_peers(const struct peers *p, struct mp_buf *b)
+{
+	struct peers_stat st;
+
+	peers_stat(p, &st);
+	metric_counter(b, "raftd_peer_dials_total",
+	    "Number of attempts to connect to other servers.", st.dials);
+	metric_counter(b, "raftd_peer_links_total",
+	    "Number of successful connections to other servers.", st.links);
+	metric_counter(b, "raftd_peer_refused_total",
+	    "Number of connections refused at the peer address.", st.refused);
+	metric_counter(b, "raftd_peer_messages_total",
+	    "Number of messages received from other servers.", st.messages);
+}
+
+static void
+put_storage(struct storage *s, struct mp_buf *b)
+{
+	struct storage_stat st;
+
+	storage_stat(s, &st);
+	/* Start measuring the disk space for the next scrape.  Do not wait for
+	 * the result, because the disk may hang. */
+	storage_measure(s);
+	metric_counter(b, "raftd_storage_syncs_total",
+	    "Number of times that the log was written and synced.", st.runs);
+	if (st.disk_bytes == 0)
+		return;
+	metric_gauge(
+	    b, "raftd_log_bytes", "Size of the log on disk.", st.wal_bytes);
+	metric_gauge(b, "raftd_snapshot_bytes",
+	    "Size of the snapshots on disk.", st.snap_bytes);
+	metric_gauge(b, "raftd_archive_bytes",
+	    "Size of the archive for point-in-time recovery.",
+	    st.archive_bytes);
+	metric_gauge(b, "raftd_disk_free_bytes",
+	    "Free space of the file system with the data directory.",
+	    st.free_bytes);
+	metric_gauge(b, "raftd_disk_size_bytes",
+	    "Size of the file system with the data directory.", st.disk_bytes);
+}
+
+static void
+put_metrics(const struct monitor *m, struct mp_buf *b)
+{
+	struct http_stat st;
+
+	host_metrics(m->host, b);
+	put_clients(m->service, b);
+	put_peers(m->peers, b);
+	put_storage(m->storage, b);
+	metric_counter(b, "raftd_turns_total",
+	    "Number of iterations of the event loop.", m->turns);
+	http_stat(m->http, &st);
+	metric_counter(b, "raftd_http_late_total",
+	    "Number of HTTP connections closed because they took too long.",
+	    st.late);
+	metric_counter(b, "raftd_http_crowded_total",
+	    "Number of HTTP connections closed to make room for newer ones.",
+	    st.crowded);
+	put_process(b);
+}
+
+/* ---- health ------------------------------------------------------------ */
+
+static void
+put_health(const struct host_health *h, struct mp_buf *b)
+{
+	char text[160];
+	int len;
+
+	len = snprintf(text, sizeof(text),
+	    "{\"ok\":%s,\"ready\":%s,\"leader\":",
+	    h->problems == 0 ? "true" : "false", h->ready ? "true" : "false");
+	mp_put_raw(b, text, (size_t)len);
+	if (h->leader == 0)
+		len = snprintf(text, sizeof(text), "null,\"problems\":[");
+	else
+		len = snprintf(text, sizeof(text), "%llu,\"problems\":[",
+		    (unsigned long long)h->leader);
+	mp_put_raw(b, text, (size_t)len);
+	for (unsigned i = 0; i < h->problems; i++) {
+		len = snprintf(text, sizeof(text), "%s\"%s\"", i > 0 ? "," : "",
+		    h->problem[i]);
+		mp_put_raw(b, text, (size_t)len);
+	}
+	len = snprintf(text, sizeof(text), "],\"warnings\":[%s%s%s]}\n",
+	    h->warning != NULL ? "\"" : "",
+	    h->warning != NULL ? h->warning : "",
+	    h->warning != NULL ? "\"" : "");
+	mp_put_raw(b, text, (size_t)len);
+}
+
+/* ---- the status page --------------------------------------------------- */
+
+static void
+record_activity(struct monitor *m, uint64_t now_ns)
+{
+	const struct host_counters *c = host_counters(m->host);
+	uint64_t total[ACTIVITY_TOTALS] = {0},
+		 leader = host_known_leader(m->host);
+
+	for (int s = 0; s < WIRE_STATUS_COUNT; s++) {
+		/* A negative answer, such as "no such key", is no failure. */
+		bool failed = wire_status_info((enum wire_status)s)->exit > 1;
+
+		total[failed ? ACTIVITY_FAILED : ACTIVITY_WRITES] +=
+		    c->answered[CLASS_WRITE][s];
+		total[failed ? ACTIVITY_FAILED : ACTIVITY_READS] +=
+		    c->answered[CLASS_READ][s];
+	}
+	for (int i = 0; i < HISTOGRAM_BUCKETS; i++)
+		total[ACTIVITY_SYNCS] += c->fsync.bucket[i];
+	total[ACTIVITY_SYNC_NS] = c->fsync.sum_ns;
+	activity_add(&m->activity, now_ns, leader, total);
+}
+
+void
+monitor_turn(struct monitor *m, uint64_t now_ns)
+{
+	m->turns++;
+	if (m->host != NULL &&
+	    activity_is_due(&m->activity, now_ns, host_known_leader(m->host)))
+		record_activity(m, now_ns);
+}
+
+static void
+put_status_page(struct monitor *m, struct mp_buf *b)
+{
+	struct mp_buf status, members;
+	struct storage_stat disk;
+	struct service_stat clients;
+	struct page_facts facts;
+
+	mp_buf_init(&status);
+	mp_buf_init(&members);
+	host_put_status(m->host, &status, &members);
+	storage_stat(m->storage, &disk);
+	/* Start measuring the disk space.  The result appears the next time
+	 * that the page is loaded. */
+	storage_measure(m->storage);
+	service_stat(m->service, &clients);
+	facts = (struct page_facts){.status = mp_span(status.data, status.len),
+	    .members = mp_span(members.data, members.len),
+	    .disk_free = disk.free_bytes,
+	    .disk_size = disk.disk_bytes,
+	    .clients = clients.connections,
+	    .now_ns = boot_ns(),
+	    .activity = &m->activity};
+	if (!status.failed && !members.failed)
+		status_page_put(b, &facts);
+	mp_buf_release(&status);
+	mp_buf_release(&members);
+}
+
+void
+monitor_page(void *ctx, const char *path, struct http_answer *a)
+{
+	struct monitor *m = ctx;
+	struct host_health h;
+
+	/* Remove /groups/NAME from the path, because the first process forwards
+	 * a request for /groups/NAME/PAGE unchanged. */
+	if (m->is_group_process && strncmp(path, "/groups/", 8) == 0)
+		path += 8 + strcspn(path + 8, "/");
+
+	if (strcmp(path, "/metrics") == 0) {
+		a->type = "text/plain; version=0.0.4; charset=utf-8";
+		put_metrics(m, &a->body);
+		return;
+	}
+	if (strcmp(path, "/") == 0) {
+		a->type = "text/html; charset=utf-8";
+		put_status_page(m, &a->body);
+		return;
+	}
+	if (strcmp(path, "/livez") == 0) {
+		mp_put_raw(&a->body, "ok\n", 3);
+		return;
+	}
+	/* A request for the merged metrics gets here only if the merge could
+	 * not start, usually because too many merges are in progress. */
+	if (strcmp(path, MERGE_METRICS_PATH) == 0 && !m->is_group_process) {
+		a->status = 503;
+		return;
+	}
+	host_health(m->host, &h);
+	if (strcmp(path, "/health") == 0)
+		a->status = h.problems == 0 ? 200 : 503;
+	else if (strcmp(path, "/readyz") == 0)
+		a->status = h.ready ? 200 : 503;
+	else {
+		a->status = 404;
+		return;
+	}
+	a->type = "application/json";
+	put_health(&h, &a->body);
+}

@@ -1,0 +1,51 @@
+/*
+ * monitor.h - the pages of --http, which show the state of the server.
+ *
+ *	/		state of the server and its cluster, for people
+ *	/metrics	metrics for Prometheus, raftkit-metrics(7)
+ *	/health		200 if there are no problems, else 503 with the reason
+ *	/readyz		200 if the server accepts requests, else 503
+ *	/livez		always 200; no response means that the server hangs
+ *
+ * Threads: the event thread.
+ */
+#ifndef RAFTD_SERVER_MONITOR_MONITOR_H
+#define RAFTD_SERVER_MONITOR_MONITOR_H
+
+#include "raftd/server/monitor/activity.h"
+#include "raftd/server/monitor/http.h"
+
+struct host;
+struct peers;
+struct service;
+struct storage;
+
+/*
+ * Objects that supply the data for the pages.  They must outlive the HTTP
+ * server.
+ */
+struct monitor {
+	struct host *host;
+	struct service *service;
+	struct peers *peers;
+	struct storage *storage;
+	struct http *http;
+	uint64_t turns; /* number of event loop turns */
+	/* this process serves a group other than the first */
+	bool is_group_process;
+	struct activity activity;
+};
+
+/*
+ * Count a turn of the event loop, and record the activity for the status page.
+ * All pointers of the monitor may be NULL.
+ */
+void monitor_turn(struct monitor *, uint64_t now_ns);
+
+/*
+ * Write the page with this path.  This function is an http_page_cb, and `ctx`
+ * is a struct monitor.
+ */
+void monitor_page(void *ctx, const char *path, struct http_answer *);
+
+#endif

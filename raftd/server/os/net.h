@@ -1,0 +1,103 @@
+/*
+ * net.h - addresses and sockets: unix:/path, /path, host:port, [::1]:port.
+ *
+ * All descriptors that these functions create are non-blocking and
+ * close-on-exec.
+ */
+#ifndef RAFTD_SERVER_OS_NET_H
+#define RAFTD_SERVER_OS_NET_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/socket.h>
+#include <sys/types.h>
+#include <sys/un.h>
+
+#include "raftctl/lib/base/errtext.h"
+#include "raftd/host/host.h"
+
+struct net_addr {
+	char text[HOST_ADDR_MAX]; /* original text */
+	bool is_unix;
+	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
+	/* host name or IP address, without brackets */
+	char host[HOST_ADDR_MAX];
+	uint16_t port;
+};
+
+/* Socket address of any supported kind. */
+struct net_sock {
+	union {
+		struct sockaddr sa;
+		struct sockaddr_in in4;
+		struct sockaddr_in6 in6;
+		struct sockaddr_un un;
+	};
+	socklen_t len;
+};
+
+/* Parse an address.  Return 0, or -EINVAL with a reason. */
+int net_addr_parse(const char *text, struct net_addr *, struct errtext *);
+/*
+ * Return true if data that is sent to this address stays on this machine: a
+ * Unix socket, 127/8, ::1 or "localhost".
+ */
+bool net_addr_is_local(const struct net_addr *);
+/*
+ * Convert a parsed address to a socket address, without using the resolver.
+ * Return 0, or -EADDRNOTAVAIL if the host is a name.
+ */
+int net_addr_numeric(const struct net_addr *, struct net_sock *);
+bool net_sock_is_loopback(const struct net_sock *);
+/* Format the IP address of a socket.  Set `ip` to "" if it has none. */
+void net_sock_ip(const struct net_sock *, char ip[INET6_ADDRSTRLEN]);
+
+struct net_listener {
+	int fd;
+	struct net_addr addr; /* port 0 is replaced with the actual port */
+	dev_t dev;	      /* dev and ino identify our Unix socket file */
+	ino_t ino;
+};
+
+/*
+ * Bind and listen.  Call this function only at startup, because it can wait for
+ * the resolver.  If the file of a Unix socket exists but no server listens
+ * there, replace the file.  If the address is in use, wait for a while, see
+ * raftctl/lib/base/wait_for_kernel.h.  Return 0, -EADDRINUSE if the address is
+ * still in use after this wait, or another -errno.
+ */
+int net_listen(
+    const struct net_addr *, struct net_listener *, struct errtext *);
+/*
+ * Close the listener.  Also remove the file of its Unix socket, unless another
+ * server has replaced the file.
+ */
+void net_listener_close(struct net_listener *);
+
+/* Accept a connection.  Return its descriptor or -errno. */
+int net_accept(const struct net_listener *);
+
+/*
+ * Start connecting to the address `to`.  If `from` is not NULL, first bind the
+ * socket to that address.  Return the descriptor or -errno.  Set *done to true
+ * if the connection is complete, and to false if it is in progress.
+ */
+int net_dial(
+    const struct net_sock *to, const struct net_sock *from, bool *done);
+/* Return the result of a connection attempt: 0 or -errno. */
+int net_get_dial_result(int fd);
+/*
+ * Have the kernel close a TCP connection if the other side does not acknowledge
+ * data within this time.
+ */
+void net_set_user_timeout(int fd, uint64_t ns);
+
+/*
+ * Raise the limit of open descriptors to the allowed maximum.  Return the new
+ * limit.
+ */
+uint64_t net_raise_descriptor_limit(void);
+
+#endif

@@ -1,0 +1,625 @@
+/*
+ * scrub.c - check the log and the snapshots of a running server.
+ */
+#include "raftd/server/storage/scrub.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftd/server/storage/disk_thread.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/directory/identity.h"
+
+#define AGAIN_NS 200000000 /* delay before the second read of damaged data */
+#define SLICE_NS 50000000  /* longest pause; scrub_free() waits for its end */
+#define ATTEMPTS 3 /* maximum tries when segments are removed during a check */
+/*
+ * Delay before the next attempt to repair the remaining damage.  The delay
+ * doubles after each attempt, from RETRY_FIRST_NS up to RETRY_MAX_NS.
+ */
+#define RETRY_FIRST_NS UINT64_C(5000000000)
+#define RETRY_MAX_NS UINT64_C(600000000000)
+#define NS_PER_S UINT64_C(1000000000)
+#define NEVER UINT64_MAX
+
+/* ---- a disk with a limited read rate ----------------------------------- */
+
+struct slow {
+	struct disk *disk;
+	struct scrub_limit *limit;
+};
+
+static bool
+is_stopped(const struct scrub_limit *l)
+{
+	return l->stopped != NULL && l->stopped(l->ctx);
+}
+
+static void
+pause_ns(uint64_t ns)
+{
+	struct timespec ts = {(time_t)(ns / NS_PER_S), (long)(ns % NS_PER_S)};
+
+	(void)nanosleep(&ts, NULL);
+}
+
+/* Sleep until the average read rate is within the limit. */
+static void
+limit_rate(struct scrub_limit *l)
+{
+	uint64_t due, is;
+
+	while (l->rate > 0 && !is_stopped(l)) {
+		due = (uint64_t)((double)l->bytes / (double)l->rate * 1e9);
+		is = boot_ns() - l->begun_ns;
+		if (is >= due)
+			return;
+		pause_ns(due - is < SLICE_NS ? due - is : SLICE_NS);
+	}
+}
+
+static int
+slow_open(void *ctx, const char *path, int flags, struct disk_file **f)
+{
+	struct slow *s = ctx;
+
+	return s->disk->ops->open(s->disk->ctx, path, flags | DISK_ONCE, f);
+}
+
+static void
+slow_close(void *ctx, struct disk_file *f)
+{
+	struct slow *s = ctx;
+
+	s->disk->ops->close(s->disk->ctx, f);
+}
+
+static int64_t
+slow_read(
+    void *ctx, struct disk_file *f, void *buf, size_t len, uint64_t offset)
+{
+	struct slow *s = ctx;
+	int64_t n;
+
+	limit_rate(s->limit);
+	if (is_stopped(s->limit))
+		return -ECANCELED;
+	n = s->disk->ops->read(s->disk->ctx, f, buf, len, offset);
+	if (n > 0)
+		s->limit->bytes += (uint64_t)n;
+	return n;
+}
+
+static int
+slow_size(void *ctx, struct disk_file *f, uint64_t *size)
+{
+	struct slow *s = ctx;
+
+	return s->disk->ops->size(s->disk->ctx, f, size);
+}
+
+static int
+slow_list(void *ctx, const char *path, int (*fn)(void *arg, const char *name),
+    void *arg)
+{
+	struct slow *s = ctx;
+
+	return s->disk->ops->list(s->disk->ctx, path, fn, arg);
+}
+
+static const struct disk_ops slow_ops = {
+    .open = slow_open,
+    .close = slow_close,
+    .read = slow_read,
+    .size = slow_size,
+    .list = slow_list,
+};
+
+/* ---- one check --------------------------------------------------------- */
+
+static int
+store_problem(const struct wal_problem *p, void *ctx)
+{
+	struct scrub_result *r = ctx;
+
+	/* Report only real damage: the end of the log can look incomplete while
+	 * it is being written. */
+	if (!wal_is_damage(p) || r->log_damaged)
+		return 0;
+	r->log_damaged = true;
+	r->problem = *p;
+	return 0;
+}
+
+static bool
+is_same_damage(const struct scrub_result *a, const struct scrub_result *b)
+{
+	return a->log_damaged && b->log_damaged &&
+	       strcmp(a->problem.file, b->problem.file) == 0 &&
+	       a->problem.offset == b->problem.offset;
+}
+
+static int
+check_live_log(
+    struct disk *disk, const struct scrub_limit *l, struct scrub_result *out)
+{
+	struct scrub_result first = {0}, second = {0};
+	struct wal_report report;
+	int error = wal_check(disk, store_problem, &first, &report, NULL);
+
+	if (error < 0 || !first.log_damaged || is_stopped(l))
+		return error;
+	/* Report damage only if a second check finds it at the same position,
+	 * because the server writes and truncates the log during the check. */
+	pause_ns(l->again_ns);
+	error = wal_check(disk, store_problem, &second, &report, NULL);
+	if (error == 0 && is_same_damage(&first, &second) && !is_stopped(l)) {
+		out->log_damaged = true;
+		out->problem = second.problem;
+	}
+	return error;
+}
+
+/*
+ * Return true if a snapshot still exists under its name.  The server renames a
+ * snapshot before it deletes the file.
+ */
+static bool
+snapshot_exists(struct disk *disk, const char *path)
+{
+	struct disk_file *f;
+
+	if (disk->ops->open(disk->ctx, path, DISK_READ, &f) < 0)
+		return false;
+	disk->ops->close(disk->ctx, f);
+	return true;
+}
+
+static int
+check_snapshots(struct disk *disk, uint32_t group, const struct scrub_limit *l,
+    struct scrub_result *out)
+{
+	struct snap_file file[SCRUB_SNAPSHOTS_MAX];
+	int n = snap_list(disk, group, file, SCRUB_SNAPSHOTS_MAX), error;
+
+	for (int i = 0; i < n && !is_stopped(l); i++) {
+		error =
+		    snap_load(disk, file[i].path, NULL, NULL, NULL, NULL, NULL);
+		if (error == -EBADMSG && snapshot_exists(disk, file[i].path) &&
+		    !is_stopped(l))
+			memcpy(out->snapshot[out->snapshots++], file[i].path,
+			    SNAP_PATH_LEN);
+		else if (error < 0 && error != -ENOENT && error != -EBADMSG)
+			return error;
+	}
+	return n < 0 ? n : 0;
+}
+
+/* ---- archived segments of a stream group ------------------------------- */
+
+/*
+ * Find the range of segments to check.  By default, check all segments.  If
+ * l->from is set, check the segments that contain the entries [from..to], and
+ * their neighbours.  If l->segment is set, check that segment and its
+ * neighbours.
+ */
+static int
+find_segments(struct disk *disk, const struct scrub_limit *l, uint32_t group,
+    uint64_t *first, uint64_t *last)
+{
+	uint64_t low = l->segment, high = l->segment, other;
+	struct stream_log *kept = NULL;
+	int error = 0;
+
+	*first = 0;
+	*last = UINT64_MAX;
+	if (l->from != 0)
+		error = stream_log_open(disk, group, &kept);
+	if (error == 0 && kept != NULL)
+		error = stream_log_segment(kept, l->from, &low);
+	if (error == 0 && kept != NULL)
+		error = stream_log_segment(kept, l->to, &high);
+	stream_log_close(kept);
+	if (error == 0 && low != 0)
+		error = rebuild_range(disk, low, first, &other);
+	if (error == 0 && high != 0)
+		error = rebuild_range(disk, high, &other, last);
+	return error;
+}
+
+/*
+ * Find the next damaged segment.  Try again if a segment was removed during the
+ * search.
+ */
+static int
+find_damage(struct disk *slow, const struct rebuild_options *o, uint64_t first,
+    uint64_t last, uint64_t *number, struct wal_problem *p)
+{
+	int error = -ENOENT;
+
+	for (int i = 0; i < ATTEMPTS && error == -ENOENT; i++)
+		error = rebuild_find(slow, o, first, last, number, p);
+	return error;
+}
+
+/* Get the last committed index and the terms of the entries. */
+static int
+update_terms(const struct scrub_limit *l, struct rebuild_options *o)
+{
+	free(o->term);
+	o->term = NULL;
+	o->terms = 0;
+	return l->terms != NULL ? l->terms(l->ctx, o) : 0;
+}
+
+/*
+ * Repair a log segment by rebuilding it as one or more new segments.  Return
+ * the number of the first new segment, or 0 if the damage remains.
+ * `made_before` is the result of the previous call.  If this repair produces
+ * the same segment number, it has made no progress, so return 0.
+ */
+static uint64_t
+repair_segment(struct disk *disk, const struct rebuild_options *o,
+    uint64_t number, uint64_t made_before, struct scrub_old *out)
+{
+	struct errtext et = {"the segment is still damaged"};
+	uint64_t made = number;
+	int error = -ENOENT;
+
+	if (o->fetch != NULL)
+		error = rebuild_run(disk, o, &made, &et);
+	if (error == 0 && made != made_before) {
+		out->mended++;
+		return made;
+	}
+	if (out->left++ == 0) {
+		out->segment = number;
+		memcpy(out->why, et.text, sizeof(out->why));
+	}
+	return 0;
+}
+
+static int
+repair_segments(struct disk *slow, struct disk *disk, struct rebuild_options *o,
+    const struct scrub_limit *l, struct scrub_old *out)
+{
+	uint64_t first, last, number, made = 0;
+	struct wal_problem p;
+	int error = find_segments(disk, l, o->group, &first, &last);
+
+	while (error == 0 &&
+	       (error = find_damage(slow, o, first, last, &number, &p)) > 0 &&
+	       !is_stopped(l)) {
+		/* Get the terms again, because a check can take hours.
+		 * Segments that were archived meanwhile can contain entries
+		 * that were committed after the check started. */
+		error = update_terms(l, o);
+		if (error < 0)
+			break;
+		if (out->left + out->mended == 0)
+			out->problem = p;
+		made = repair_segment(disk, o, number, made, out);
+		/* After a repair, check the new segment and the one before it.
+		 * After a failure, continue with the next segment. */
+		first = made == 0 ? number + 1 : made > 1 ? made - 1 : 1;
+	}
+	return error < 0 ? error : 0;
+}
+
+static int
+check_archive(struct disk *slow, struct disk *disk, uint32_t group,
+    const struct scrub_limit *l, struct scrub_old *out)
+{
+	struct rebuild_options o = {
+	    .group = group, .fetch = l->fetch, .fetch_ctx = l->ctx};
+	int error = update_terms(l, &o);
+
+	if (error == 0)
+		error = repair_segments(slow, disk, &o, l, out);
+	free(o.term);
+	return error;
+}
+
+void
+scrub_check(struct disk *disk, uint32_t group, struct scrub_limit *l,
+    struct scrub_result *out)
+{
+	/* Treat read errors as damage: the server has the state in memory, so
+	 * it can write a new copy. */
+	struct disk all = {
+	    .ops = disk->ops, .ctx = disk->ctx, .eio_is_damage = true};
+	struct slow s = {&all, l};
+	struct disk slow = {.ops = &slow_ops, .ctx = &s, .eio_is_damage = true};
+	struct identity id;
+
+	memset(out, 0, sizeof(*out));
+	l->bytes = 0;
+	l->begun_ns = boot_ns();
+	out->is_part = l->from != 0 || l->segment != 0;
+	if (!out->is_part)
+		out->error = check_live_log(&slow, l, out);
+	if (out->error == 0 && identity_read(disk, &id, NULL) == 0 &&
+	    id.streams)
+		out->error = check_archive(
+		    out->is_part ? &all : &slow, &all, group, l, &out->old);
+	if (out->error == 0 && !out->is_part)
+		out->error = check_snapshots(&slow, group, l, out);
+	out->bytes = l->bytes;
+	out->ms = (boot_ns() - l->begun_ns) / 1000000;
+}
+
+/* ---- the thread -------------------------------------------------------- */
+
+/* Information that the scrub thread requests from the event thread. */
+enum want { WANT_NOTHING, WANT_TERMS, WANT_ENTRIES };
+
+struct scrub {
+	struct disk_thread worker;
+	uint32_t group;
+	uint64_t interval_ns;
+	struct scrub_limit limit;
+	struct scrub_calls calls;
+	/* fields that only the scrub thread uses */
+	uint64_t segment; /* segment that is still damaged, or 0 */
+	uint64_t retry_ns;
+	uint8_t *given; /* received entries */
+	/* fields that both threads use, protected by `lock` */
+	pthread_mutex_t lock;
+	pthread_cond_t change;
+	bool stop, fresh;
+	struct scrub_result result;
+	uint64_t check_from, check_to; /* entries to check now, or 0 */
+	enum want want;
+	bool asked; /* the event thread has seen `want` */
+	uint64_t from, to;
+	int error;
+	size_t given_len;
+	struct rebuild_options *options; /* for WANT_TERMS */
+};
+
+static bool
+is_stopping(void *ctx)
+{
+	struct scrub *s = ctx;
+	bool stop;
+
+	pthread_mutex_lock(&s->lock);
+	stop = s->stop;
+	pthread_mutex_unlock(&s->lock);
+	return stop;
+}
+
+/* ---- requests to the event thread -------------------------------------- */
+
+static int
+send_request(struct scrub *s, enum want want)
+{
+	int error;
+
+	pthread_mutex_lock(&s->lock);
+	s->want = want;
+	s->asked = false;
+	disk_thread_wake(&s->worker);
+	while (s->want != WANT_NOTHING && !s->stop)
+		(void)pthread_cond_wait(&s->change, &s->lock);
+	error = s->stop ? -ECANCELED : s->error;
+	pthread_mutex_unlock(&s->lock);
+	return error;
+}
+
+static int
+request_terms(void *ctx, struct rebuild_options *o)
+{
+	struct scrub *s = ctx;
+
+	s->options = o;
+	return send_request(s, WANT_TERMS);
+}
+
+static int
+request_entries(void *ctx, uint32_t group, uint64_t from, uint64_t to,
+    struct repair_entries *e, struct errtext *et)
+{
+	struct scrub *s = ctx;
+	int error;
+
+	(void)group;
+	s->from = from;
+	s->to = to;
+	error = send_request(s, WANT_ENTRIES);
+	if (error < 0)
+		return errtext(et, error,
+		    "cannot get entry %llu from another member: %s",
+		    (unsigned long long)from, strerror(-error));
+	*e = (struct repair_entries){
+	    .records = s->given, .len = s->given_len, .from = from, .to = to};
+	return 0;
+}
+
+/* Complete the current request.  The caller holds the lock. */
+static void
+complete_request(struct scrub *s, int error)
+{
+	s->error = error;
+	s->want = WANT_NOTHING;
+	pthread_cond_signal(&s->change);
+}
+
+void
+scrub_put_entries(
+    struct scrub *s, int error, const uint8_t *records, size_t len)
+{
+	pthread_mutex_lock(&s->lock);
+	if (s->want == WANT_ENTRIES) {
+		free(s->given);
+		s->given = error == 0 ? malloc(len + 1) : NULL;
+		s->given_len = len;
+		if (s->given != NULL)
+			memcpy(s->given, records, len);
+		complete_request(s, error < 0	       ? error
+				    : s->given == NULL ? -ENOMEM
+						       : 0);
+	}
+	pthread_mutex_unlock(&s->lock);
+}
+
+void
+scrub_check_entries(struct scrub *s, uint64_t from, uint64_t to)
+{
+	if (s == NULL)
+		return;
+	pthread_mutex_lock(&s->lock);
+	if (s->check_from == 0 || from < s->check_from)
+		s->check_from = from > 0 ? from : 1;
+	if (to > s->check_to)
+		s->check_to = to;
+	pthread_cond_signal(&s->change);
+	pthread_mutex_unlock(&s->lock);
+}
+
+static void
+wake_cb(void *ctx)
+{
+	struct scrub *s = ctx;
+	struct scrub_result r;
+	enum want want = WANT_NOTHING;
+	bool fresh;
+
+	pthread_mutex_lock(&s->lock);
+	r = s->result;
+	fresh = s->fresh;
+	s->fresh = false;
+	if (!s->asked)
+		want = s->want;
+	s->asked = true;
+	if (want == WANT_TERMS)
+		complete_request(s, s->calls.terms(s->calls.ctx, s->options));
+	pthread_mutex_unlock(&s->lock);
+	if (want == WANT_ENTRIES)
+		s->calls.want(s->calls.ctx, s->from, s->to);
+	if (fresh)
+		s->calls.done(s->calls.ctx, &r);
+}
+
+/* ---- the schedule ------------------------------------------------------ */
+
+/* Wait until the next check is due.  The caller holds the lock. */
+static void
+wait_for_check(struct scrub *s, uint64_t due_ns)
+{
+	uint64_t now_ns = boot_ns();
+	uint64_t left = due_ns > now_ns ? due_ns - now_ns : 0;
+	struct timespec ts = disk_thread_deadline(left);
+	int error = 0;
+
+	while (!s->stop && s->check_from == 0 && error != ETIMEDOUT)
+		error = due_ns == NEVER
+			    ? pthread_cond_wait(&s->change, &s->lock)
+			    : pthread_cond_timedwait(&s->change, &s->lock, &ts);
+}
+
+/* Return the time of the next attempt to repair the remaining damage. */
+static uint64_t
+schedule_retry(struct scrub *s, const struct scrub_result *r)
+{
+	s->segment = r->old.segment;
+	if (r->old.left == 0) {
+		s->retry_ns = RETRY_FIRST_NS;
+		return NEVER;
+	}
+	/* Double the delay only if this check was a retry.  Keep the delay if a
+	 * failed read triggered the check. */
+	if (s->limit.segment != 0 && s->retry_ns < RETRY_MAX_NS)
+		s->retry_ns *= 2;
+	return boot_ns() + s->retry_ns;
+}
+
+static void *
+thread_main(void *arg)
+{
+	struct scrub *s = arg;
+	uint64_t next = NEVER, retry = NEVER;
+	struct scrub_result r;
+
+	s->retry_ns = RETRY_FIRST_NS;
+	if (s->interval_ns > 0)
+		next = boot_ns() + s->interval_ns;
+	pthread_mutex_lock(&s->lock);
+	for (;;) {
+		wait_for_check(s, retry < next ? retry : next);
+		if (s->stop)
+			break;
+		s->limit.from = s->check_from;
+		s->limit.to = s->check_to;
+		s->limit.segment =
+		    s->check_from == 0 && retry < next ? s->segment : 0;
+		s->check_from = s->check_to = 0;
+		pthread_mutex_unlock(&s->lock);
+		scrub_check(&s->worker.disk, s->group, &s->limit, &r);
+		retry = schedule_retry(s, &r);
+		if (!r.is_part && s->interval_ns > 0)
+			next = boot_ns() + s->interval_ns;
+		pthread_mutex_lock(&s->lock);
+		s->result = r;
+		s->fresh = true;
+		disk_thread_wake(&s->worker);
+	}
+	pthread_mutex_unlock(&s->lock);
+	return NULL;
+}
+
+int
+scrub_start(struct event_base *base, const char *dir, uint64_t interval_ns,
+    uint64_t rate, uint32_t group, const struct scrub_calls *calls,
+    struct scrub **out)
+{
+	struct scrub *s = calloc(1, sizeof(*s));
+	pthread_condattr_t attr;
+	int error;
+
+	if (s == NULL)
+		return -ENOMEM;
+	s->group = group;
+	s->interval_ns = interval_ns;
+	s->limit = (struct scrub_limit){.rate = rate,
+	    .again_ns = AGAIN_NS,
+	    .stopped = is_stopping,
+	    .terms = request_terms,
+	    .fetch = request_entries,
+	    .ctx = s};
+	s->calls = *calls;
+	pthread_mutex_init(&s->lock, NULL);
+	pthread_condattr_init(&attr);
+	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	pthread_cond_init(&s->change, &attr);
+	pthread_condattr_destroy(&attr);
+	s->worker = (struct disk_thread){
+	    .run = thread_main, .woken = wake_cb, .ctx = s};
+	error = disk_thread_start(&s->worker, base, dir, 0);
+	if (error < 0) {
+		scrub_free(s);
+		return error;
+	}
+	*out = s;
+	return 0;
+}
+
+void
+scrub_free(struct scrub *s)
+{
+	if (s == NULL)
+		return;
+	pthread_mutex_lock(&s->lock);
+	s->stop = true;
+	pthread_cond_signal(&s->change);
+	pthread_mutex_unlock(&s->lock);
+	disk_thread_stop(&s->worker);
+	pthread_cond_destroy(&s->change);
+	pthread_mutex_destroy(&s->lock);
+	free(s->given);
+	free(s);
+}
