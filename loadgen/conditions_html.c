@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "loadgen/draw.h"
-#include "loadgen/judge/html.h"
+#include "loadgen/judge/explain/html.h"
 
 #define TEXT_LEN_MAX 2000
 #define ROWS_MAX 100

@@ -12,7 +12,7 @@
 #include "loadgen/conditions_html.h"
 #include "loadgen/curve.h"
 #include "loadgen/draw.h"
-#include "loadgen/judge/html.h"
+#include "loadgen/judge/explain/html.h"
 #include "loadgen/report_faults.h"
 #include "loadgen/report_findings.h"
 

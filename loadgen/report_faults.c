@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "loadgen/draw.h"
-#include "loadgen/judge/html.h"
+#include "loadgen/judge/explain/html.h"
 
 #define ROW_HEIGHT 30	 /* in SVG units */
 #define NAME_LEN_MAX 24	 /* bytes of a kind or a detail in a label */

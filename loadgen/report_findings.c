@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "loadgen/draw.h"
-#include "loadgen/judge/html.h"
+#include "loadgen/judge/explain/html.h"
 #include "loadgen/report_faults.h"
 #include "loadgen/summary.h"
 

@@ -7,7 +7,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "loadgen/judge/html.h"
+#include "loadgen/judge/explain/html.h"
 
 #define LABELS_PX 78  /* width of the names of the lanes */
 #define NARROW_PX 460 /* a chart with shorter lanes rarely scrolls */

@@ -15,7 +15,7 @@
 #include "faults/view/final_state.h"
 #include "faults/view/print_timeline.h"
 #include "faults/view/timeline_chart.h"
-#include "loadgen/judge/html.h"
+#include "loadgen/judge/explain/html.h"
 
 #define SECOND_PX 4 /* minimum width of one second in the detailed chart */
 #define LANES_MAX_PX 30000

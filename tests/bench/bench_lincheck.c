@@ -9,7 +9,7 @@
  * clients on 1,000 keys, with an unknown outcome for 50 of 1,000.  With -p,
  * print only the history, for other programs.
  */
-#include "loadgen/judge/lincheck.h"
+#include "loadgen/judge/linear/lincheck.h"
 #include "tests/common/historygen.h"
 
 #include <stdio.h>

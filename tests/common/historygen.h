@@ -13,7 +13,7 @@
 #ifndef TESTS_COMMON_HISTORYGEN_H
 #define TESTS_COMMON_HISTORYGEN_H
 
-#include "loadgen/judge/history.h"
+#include "loadgen/judge/history/history.h"
 
 #include <stdio.h>
 

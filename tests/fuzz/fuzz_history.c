@@ -13,11 +13,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "loadgen/judge/call_history.h"
-#include "loadgen/judge/callcheck.h"
-#include "loadgen/judge/lincheck.h"
-#include "loadgen/judge/lincheck_html.h"
-#include "loadgen/judge/ordercheck.h"
+#include "loadgen/judge/calls/callcheck.h"
+#include "loadgen/judge/explain/lincheck_html.h"
+#include "loadgen/judge/history/call_history.h"
+#include "loadgen/judge/linear/lincheck.h"
+#include "loadgen/judge/order/ordercheck.h"
 #include "tests/common/historygen.h"
 
 #define MEM_MAX ((size_t)16 * 1024 * 1024)

@@ -6,7 +6,7 @@
  * which took effect, takes effect later, or never does.  Every other history
  * has a false answer, from an older record or with a missing one.
  */
-#include "loadgen/judge/callcheck.h"
+#include "loadgen/judge/calls/callcheck.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 

@@ -4,7 +4,7 @@
  * lincheck() verifies each claim: a conflict must imply a violation, even
  * without the reads that the conflict does not show.
  */
-#include "loadgen/judge/conflict.h"
+#include "loadgen/judge/explain/conflict.h"
 #include "tests/common/historygen.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"

@@ -1,7 +1,7 @@
 /*
  * test_history.c - read histories from lines, and report errors in them.
  */
-#include "loadgen/judge/history.h"
+#include "loadgen/judge/history/history.h"
 #include "tests/common/historygen.h"
 #include "tests/common/suite.h"
 

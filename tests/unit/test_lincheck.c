@@ -4,7 +4,7 @@
  * The tests compare it with a brute-force search through all orders, and with
  * histories whose verdict is known.
  */
-#include "loadgen/judge/lincheck.h"
+#include "loadgen/judge/linear/lincheck.h"
 #include "tests/common/historygen.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"

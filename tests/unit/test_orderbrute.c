@@ -4,7 +4,7 @@
  *
  * The histories are short, and some answers lack a revision.
  */
-#include "loadgen/judge/ordercheck.h"
+#include "loadgen/judge/order/ordercheck.h"
 #include "tests/common/historygen.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"

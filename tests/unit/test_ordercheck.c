@@ -2,7 +2,7 @@
  * test_ordercheck.c - check answers of servers against the order of their
  * revisions.
  */
-#include "loadgen/judge/ordercheck.h"
+#include "loadgen/judge/order/ordercheck.h"
 #include "tests/common/historygen.h"
 #include "tests/common/suite.h"
 

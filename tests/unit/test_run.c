@@ -11,8 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "loadgen/judge/lincheck.h"
-#include "loadgen/judge/ordercheck.h"
+#include "loadgen/judge/linear/lincheck.h"
+#include "loadgen/judge/order/ordercheck.h"
 #include "loadgen/load/run.h"
 #include "tests/common/suite.h"
 #include "tests/unit/kvserver.h"

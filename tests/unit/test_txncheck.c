@@ -4,7 +4,7 @@
  * The tests compare it with a brute-force search through all orders, and check
  * its limits.
  */
-#include "loadgen/judge/txncheck.h"
+#include "loadgen/judge/linear/txncheck.h"
 #include "tests/common/random.h"
 #include "tests/common/suite.h"
 
