@@ -127,9 +127,11 @@ PAGES := $(wildcard man/*.[1-9])
 TEST_COMMON := $(call lib_of,tests/common)
 TEST_DIRS := $(filter-out tests/unit tests/fuzz tests/common,$(patsubst %/,%,$(sort $(dir $(wildcard tests/*/*.c)))))
 TEST_MAINS := $(if $(TEST_DIRS),$(shell grep -lE '^(int )?main\>' $(TEST_DIRS:%=%/*.c)))
-prog_of = $(if $(filter %/unit,$(1)),$(wildcard $(1)/test_*.c),$(if $(filter %/fuzz,$(1)),$(wildcard $(1)/fuzz_*.c),$(filter $(1)/%,$(TEST_MAINS))))
-# tests/sim/main.c -> tests/sim/sim, tests/unit/test_mp.c -> tests/unit/test_mp
-exe_of = $(B)/$(if $(filter main.c,$(notdir $(1))),$(patsubst %/,%,$(dir $(1)))/$(notdir $(patsubst %/,%,$(dir $(1)))),$(1:.c=))
+prog_of = $(if $(filter %/unit,$(1)),$(wildcard $(1)/test_*.c $(1)/*/test_*.c),$(if $(filter %/fuzz,$(1)),$(wildcard $(1)/fuzz_*.c),$(filter $(1)/%,$(TEST_MAINS))))
+# tests/sim/main.c -> tests/sim/sim, and
+# tests/unit/client/test_mp.c -> tests/unit/test_mp
+kind_of = $(word 2,$(subst /, ,$(1)))
+exe_of = $(B)/tests/$(call kind_of,$(1))/$(patsubst main,$(call kind_of,$(1)),$(notdir $(1:.c=)))
 exes_of = $(foreach s,$(call prog_of,$(1)),$(call exe_of,$(s)))
 TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
@@ -296,7 +298,7 @@ deps:
 
 # ---- tests ----------------------------------------------------------------
 
-scripts_of = $(wildcard $(1:%=tests/%/test_*.sh))
+scripts_of = $(wildcard $(1:%=tests/%/test_*.sh) $(1:%=tests/%/*/test_*.sh))
 # Only `make long` runs the scripts that have a line "# long: WHY".
 LONG := $(shell grep -l '^\# long: ' $(call scripts_of,cli interop cluster))
 # With sanitizers, all checks of a program run in one process.  Otherwise, each

@@ -2,7 +2,7 @@
  * command_examples.c - the examples that `raftctl help COMMAND` prints.
  *
  * Each command needs a row.  Each line is a shell command of at most 78
- * characters.  tests/cli/test_examples.sh runs all lines.
+ * characters.  tests/cli/client/test_examples.sh runs all lines.
  */
 #include <string.h>
 

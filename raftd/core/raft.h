@@ -59,7 +59,7 @@
  * Algorithm (Extended Version)", called "paper" below; Ongaro's dissertation,
  * called "diss."; Howard and Abraham, "Raft does not Guarantee Liveness in the
  * face of Network Faults" (pre-vote needs check-quorum).  Bug numbers in
- * comments refer to tests/cluster/bugs.txt.
+ * comments refer to tests/cluster/project/bugs.txt.
  */
 #ifndef RAFTD_CORE_RAFT_H
 #define RAFTD_CORE_RAFT_H

@@ -14,7 +14,7 @@
 
 #include "raftctl/lib/program/large_pages.h"
 #include "tests/common/random.h"
-#include "tests/unit/kvhelp.h"
+#include "tests/unit/keys/kvhelp.h"
 
 static uint64_t
 now_ns(void)

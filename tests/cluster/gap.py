@@ -46,7 +46,7 @@ class Etcd:
 class Raftd:
     def __init__(self, address):
         sys.path.insert(0, os.path.dirname(
-            os.path.abspath(__file__)) + "/../cli")
+            os.path.abspath(__file__)) + "/../common")
         from rpc import Client
         self.client = Client(address, LIMIT_S)
 

@@ -12,7 +12,7 @@ import os
 import sys
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)) + "/../cli")
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)) + "/../common")
 from rpc import Client  # noqa: E402
 
 near, far = Client(sys.argv[1]), Client(sys.argv[2])

@@ -1,15 +1,16 @@
 #!/bin/sh
 # lib.sh: functions for the cluster tests, in addition to those of
-# tests/cli/lib.sh.
+# tests/common/lib.sh.
 # shellcheck disable=SC2034 # other files use the variables
-. "$(dirname "$0")/../cli/lib.sh"
+top=$(cd "$(dirname "$0")" && pwd)
+. "${top%/tests/*}/tests/common/lib.sh"
 
 python=$(find_python msgpack)
 if [ -z "$python" ]; then
 	skip "cluster tests with Python clients" "python3-msgpack is missing"
 	end
 fi
-rpc=$top/tests/cli/rpc.py
+rpc=$top/tests/common/rpc.py
 
 # writers COUNT PREFIX: start writers that put distinct keys, and record the
 # acknowledged writes.

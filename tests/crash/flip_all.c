@@ -12,7 +12,7 @@
  *					byte of the log, default one; always
  *					test all bits of the snapshot
  *	flip_all --golden DIR	only write the directory; this created
- *				tests/unit/golden
+ *				tests/unit/storage/golden
  */
 #include <inttypes.h>
 

@@ -18,7 +18,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/access.h"
-#include "tests/unit/kvhelp.h"
+#include "tests/unit/keys/kvhelp.h"
 
 /* part of all values that the client must not read */
 #define HIDDEN "\x01hidden\x02"

@@ -12,7 +12,7 @@
  */
 #include <assert.h>
 
-#include "tests/unit/kvhelp.h"
+#include "tests/unit/keys/kvhelp.h"
 
 #define COMMANDS_MAX 64
 

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "tests/unit/kvhelp.h"
+#include "tests/unit/keys/kvhelp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

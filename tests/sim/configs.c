@@ -183,7 +183,7 @@ check_transition(struct server *s, uint64_t index,
 /*
  * Check that a leader may start a change now.  The rules are from the
  * dissertation, 4.1, and from a correction on raft-dev in 2015 (bugs 35 and 36
- * of tests/cluster/bugs.txt).
+ * of tests/cluster/project/bugs.txt).
  */
 static void
 check_proposal(
@@ -210,7 +210,7 @@ check_proposal(
 
 /*
  * Mark if two leaders have each started a change (bug 35 of
- * tests/cluster/bugs.txt).
+ * tests/cluster/project/bugs.txt).
  */
 static void
 mark_concurrent_change(struct sim *sim, uint64_t term)

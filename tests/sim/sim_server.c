@@ -936,7 +936,7 @@ server_wake(struct server *s)
 /*
  * Stop a server that was removed from the cluster, as raftd does.  With the
  * knob removed_stay it keeps running and sending requests (bug 17 of
- * tests/cluster/bugs.txt).
+ * tests/cluster/project/bugs.txt).
  */
 static void
 handle_removal(struct server *s)

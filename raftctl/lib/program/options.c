@@ -21,8 +21,8 @@ struct getopt_tables {
 /*
  * Abbreviations are part of the interface.  If a new option begins like a
  * released option of the same command, list the pair here.  An abbreviation of
- * both then keeps meaning the older one.  tests/cli/test_abbreviations.sh
- * reports missing pairs.
+ * both then keeps meaning the older one.
+ * tests/cli/client/test_abbreviations.sh reports missing pairs.
  */
 static const struct {
 	const char *older, *newer;

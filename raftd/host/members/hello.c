@@ -149,9 +149,10 @@ check_cluster(const struct host *h, const struct host_hello *hello)
  * Return true if the sender of a hello may be a member, although this server's
  * configuration does not list it.  A newer configuration may list the sender.
  * The link matters because the sender may be a leader that needs responses, or
- * a candidate that needs this server's vote (bug 17 of tests/cluster/bugs.txt).
- * If this server knows that another server is the leader, it can refuse the
- * sender, because that leader will send the newer configuration.
+ * a candidate that needs this server's vote (bug 17 of
+ * tests/cluster/project/bugs.txt).  If this server knows that another server is
+ * the leader, it can refuse the sender, because that leader will send the newer
+ * configuration.
  */
 static bool
 may_be_member(

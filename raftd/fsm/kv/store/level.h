@@ -65,7 +65,7 @@
  * them.
  *
  * At level 1, the state, its digest and its saved form are identical to those
- * of the first release, bit for bit (tests/unit/test_level.c).
+ * of the first release, bit for bit (tests/unit/keys/test_level.c).
  */
 #ifndef RAFTD_FSM_KV_STORE_LEVEL_H
 #define RAFTD_FSM_KV_STORE_LEVEL_H

@@ -1,0 +1,124 @@
+#!/bin/sh
+# test_s3.sh: raftsnap reads and writes snapshots in S3 buckets, and reports
+# errors of the store.
+. "$(dirname "$0")/../../common/lib.sh"
+
+# The secret has characters that are special in a configuration file of curl.
+# shellcheck disable=SC2089
+AWS_SECRET_ACCESS_KEY='s3cr"et\with/+=and #'
+# -I keeps Python from importing the http.py in this directory.
+"$(find_python http.server)" -I "$(dirname "$0")/s3.py" me "$AWS_SECRET_ACCESS_KEY" eu-north-1 \
+    >"$T/s3" 2>"$T/s3.err" &
+child $!
+started() { test -s "$T/s3"; }
+ok "the S3 test server starts" wait_for 60 started
+AWS_ENDPOINT_URL=http://127.0.0.1:$(head -n 1 "$T/s3")/
+AWS_ACCESS_KEY_ID=me AWS_REGION=eu-north-1
+# shellcheck disable=SC2090
+export AWS_ENDPOINT_URL AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_REGION
+TMPDIR=$T
+export TMPDIR
+
+lab -n 1
+i=0
+while [ $i -lt 20 ]; do
+	i=$((i + 1))
+	raftctl put "k/$i" "value $i"
+done
+ok "save writes the state of a server to a bucket" raftsnap save s3://b/one
+ok "verify reads a snapshot from a bucket" raftsnap verify s3://b/one
+is "cat reads a snapshot from a bucket" \
+    "$(raftsnap cat s3://b/one k/7)" "value 7"
+ok "save copies a snapshot from a bucket to a file" \
+    raftsnap save s3://b/one "$T/one"
+ok "save writes to a key with special characters" \
+    raftsnap save "$T/one" "s3://b.c/a b/ü+%~&=;\"'\\\$x"
+ok "save reads from a key with special characters" \
+    sh -c 'raftsnap save "$1" - | cmp - "$2"' - \
+    "s3://b.c/a b/ü+%~&=;\"'\\\$x" "$T/one"
+ok "save writes to a key that ends in a slash" \
+    raftsnap save "$T/one" s3://b/dir/
+is "save keeps the slash at the end of a key" \
+    "$(grep -c '^PUT /b/dir/ 200' "$T/s3")" 1
+ok "verify reads a key that ends in a slash" raftsnap verify s3://b/dir/
+ok "keys with dots are not normalized" \
+    sh -c 'raftsnap save "$1" s3://b/a/../c &&
+    raftsnap verify s3://b/a/../c && ! raftsnap verify s3://b/c' - "$T/one"
+ok "save sends the checksum that a locked bucket requires" \
+    raftsnap save "$T/one" s3://b/locked
+ok "restore reads a snapshot from a bucket" \
+    raftsnap -m "1=unix:$T/p" restore s3://b/one "$T/new"
+ok "import writes a snapshot to a bucket" sh -c \
+    'raftsnap export s3://b/one | raftsnap import - s3://b/lines'
+is "a snapshot imported to a bucket has the same records" \
+    "$(raftsnap diff s3://b/one s3://b/lines |
+    jq -r '.key // empty')" ""
+ok "raftsnap signs a session token" env AWS_SESSION_TOKEN='t/o+k=' \
+    raftsnap verify s3://b/one
+ok "raftsnap signs the checksum and the session token of an upload" \
+    env AWS_SESSION_TOKEN='t/o+k=' raftsnap save "$T/one" s3://b/one
+long=$(printf '%01024d' 0)
+ok "save writes to a key of the maximum length" \
+    raftsnap save "$T/one" "s3://b/$long"
+must_fail "save to a longer key exits with 74" 74 \
+    raftsnap save "$T/one" "s3://b/${long}0"
+must_fail "verify with a wrong region exits with 74" 74 \
+    env AWS_REGION=us-east-1 raftsnap verify s3://b/one
+
+raftsnap --progress=json save "$T/one" s3://b/one 2>"$T/progress"
+ok "--progress=json reports the end of an upload" \
+    jq -se '.[-1] | .what == "upload" and .done and
+    .bytes == .total and .total > 0' "$T/progress" || note "$(cat "$T/progress")"
+
+ok "save succeeds after a retry if the store is busy" \
+    raftsnap save "$T/one" s3://b/flaky
+is "save sends two requests if the store is busy once" \
+    "$(grep -c 'PUT /b/flaky' "$T/s3")" 2
+ok "verify succeeds if the store is busy once" raftsnap verify s3://b/flaky
+must_fail "verify of a missing key exits with 66" 66 raftsnap verify s3://b/none
+like "the error for a missing key has the message of the store" \
+    "$(cat "$T/err")" "*404: NoSuchKey: it is NoSuchKey"
+must_fail "save to a moved bucket exits with 74" 74 \
+    raftsnap save "$T/one" s3://b/moved
+like "the error for a moved bucket has the message of the store" \
+    "$(cat "$T/err")" "*PermanentRedirect*"
+must_fail "save with an unknown access key exits with 77" 77 \
+    env AWS_ACCESS_KEY_ID=you raftsnap save "$T/one" s3://b/two
+must_fail "verify with a wrong secret key exits with 77" 77 \
+    env AWS_SECRET_ACCESS_KEY=none raftsnap verify s3://b/one
+like "the error for a wrong secret has the message of the store" \
+    "$(cat "$T/err")" "*SignatureDoesNotMatch*"
+must_fail "verify without an access key exits with 77" 77 \
+    env -u AWS_ACCESS_KEY_ID raftsnap verify s3://b/one
+ok "save to a public bucket needs no access key" env -u AWS_ACCESS_KEY_ID \
+    raftsnap save "$T/one" s3://public/locked
+must_fail "verify exits with 69 if the store is unreachable" 69 \
+    env AWS_ENDPOINT_URL=http://127.0.0.1:1 raftsnap -t 1s verify s3://b/one
+must_fail "save exits with 69 if a download is cut short" 69 sh -c \
+    'raftsnap save "$1" s3://b/cut && raftsnap -t 1s save s3://b/cut "$2"' - \
+    "$T/one" "$T/cut"
+ok "an interrupted download leaves no file" test ! -e "$T/cut"
+head -c 1000 "$T/one" >"$T/half"
+must_fail "save of a truncated snapshot exits with 65" 65 \
+    raftsnap save "$T/half" s3://b/half
+is "save does not upload a truncated snapshot" "$(grep -c /b/half "$T/s3")" 0
+for name in s3:// s3://b s3://b/ s3:///k S3://b/k 's3://B"/k'; do
+	must_fail "verify of the invalid URL $name fails" \
+	    "$([ "$name" = S3://b/k ] &&
+	    echo 66 || echo 64)" raftsnap verify "$name"
+done
+# Some versions of curl sign requests differently, others cannot sign them.
+mkdir "$T/bin"
+printf '#!/bin/sh\ntee "%s" | "%s" "$@"\n' "$T/told" "$(command -v curl)" \
+    >"$T/bin/curl"
+chmod +x "$T/bin/curl"
+ok "verify works with a wrapper around curl" \
+    env PATH="$T/bin:$PATH" raftsnap verify s3://b/one
+must_fail "raftsnap does not let curl sign requests" 1 grep -q sigv4 "$T/told"
+must_fail "raftsnap does not pass the secret key to curl" 1 \
+    grep -q s3cr "$T/told"
+must_fail "verify without curl exits with 71" 71 \
+    env PATH="$(dirname "$(command -v raftsnap)")" raftsnap verify s3://b/one
+is "raftsnap leaves no temporary files" "$(find "$T" -name 'raftsnap.*')" ""
+is "the S3 test server reports no error" "$(cat "$T/s3.err")" ""
+end

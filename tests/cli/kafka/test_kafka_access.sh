@@ -1,0 +1,93 @@
+#!/bin/sh
+# test_kafka_access.sh: the rules of raftd.access(5) for Kafka clients.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+python=$(find_python ssl)
+cd "$T" || exit 1
+cat >access <<END
+uid:$(id -u) admin
+*          read  *       news/
+cn:owner   write
+cn:reader  read  *       versions/
+cn:reader2 read  *       vers
+cn:bills   write *       bills/
+cn:worker  write *       status/
+cn:worker2 write *       status/
+cn:relay   write *       relay
+cn:public  write streams
+cn:private write private
+END
+{
+	raftctl cert init
+	raftctl cert server 1 127.0.0.1
+	for name in stranger $(sed -n 's/^cn:\([^ ]*\).*/\1/p' access); do
+		raftctl cert client "$name"
+	done
+} >certs.log 2>&1
+grep -v news/ access >rules
+serve() {
+	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
+	    --kafka 127.0.0.1:0 --access "$T/rules" \
+	    --client-tls-ca "$T/certs/1/client-ca.pem" \
+	    --client-tls-cert "$T/certs/1/server.pem" \
+	    --client-tls-key "$T/certs/1/server.pem" 2>>log &
+	server=$!
+	child $server
+	raftctl -t 20s wait healthy >/dev/null
+}
+has_level() { # GROUP
+	raftctl -t 10s -g "$1" status -j | jq_true '.level >= 6'
+}
+run_case() { # CASE [CLIENT]
+	timeout 120 "$python" -B "$top/tests/interop/kafka/kafka_access.py" "$1" \
+	    "$(raftctl -t 10s status -j | jq -r .kafka)" ${2:+"$2"} 2>&1
+}
+export RAFT_ENDPOINTS="$T/d/raftd.sock"
+serve
+wait_for 60 has_level 1
+wait_for 60 has_level streams
+
+is "every request of a client without rights is refused" \
+    "$(run_case walk stranger)" "all refused"
+ok "the server logs a refusal" \
+    grep -q 'event=denied who=cn:stranger method=Produce' log
+is "every request of a client with rights for another topic is refused" \
+    "$(run_case walk bills)" "all refused"
+is "the right for a topic allows to join its consumers, but not to commit" \
+    "$(run_case readers)" \
+    "([0, 0, 30], [0, True, 79], [30, False, 30], 0, ['versions'])"
+is "the owner of a group replaces a member with unrelated rights" \
+    "$(run_case squatter)" "[0, 0, 30, 30, 0]"
+is "a transaction can commit an offset without a right for the topic" \
+    "$(run_case relay)" "[0, 0, 0, 0]"
+
+cp access rules
+kill -s HUP $server
+wait_for 60 grep -q 'event=reload$' log
+is "a group without subscriptions accepts the rights of its members" \
+    "$(run_case workers)" "[0, 79, 30, 30, 30]"
+kill $server
+wait $server
+serve
+is "a new coordinator knows the rights of the members" \
+    "$(run_case beat worker) $(run_case beat bills)" "25 30"
+
+grep -v news/ access >rules
+kill -s HUP $server
+is_reloaded() {
+	[ "$(grep -c 'event=reload$' log)" = 2 ]
+}
+wait_for 60 is_reloaded
+raftctl -t 20s group add --streams private >/dev/null
+has_slots() {
+	raftctl -t 10s get raftkit/kafka/readers | grep 3 &&
+	    raftctl -t 10s get raftkit/kafka/leader/3
+}
+wait_for 60 has_slots
+is "a topic is managed with the rights in its own stream groups" \
+    "$(run_case topics)" \
+    "([29, 29, 29, 29, 29], [0, 0, 29, 29, 29], [0, 0, 0, 0, 0], 0, 31, 31)"
+ok "the log has no sanitizer report or failed assertion" sh -c \
+    '! grep -E "Sanitizer|runtime error:|Assertion" "$1"' _ log
+end

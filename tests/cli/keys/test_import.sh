@@ -1,0 +1,207 @@
+#!/bin/sh
+# test_import.sh: raftctl import of keys and values from other systems.
+. "$(dirname "$0")/../../common/lib.sh"
+
+lab -n 3
+seq 1 1000 | jq -c '{key: "n/\(.)", value: "v\(.)", more: [1]}' >"$T/lines"
+is "import of 1000 JSON lines reports 1000 keys" \
+    "$(raftctl import -j "$T/lines" | jq -c '[.keys, .group]')" \
+    '[1000,1]'
+is "import creates 1000 keys" "$(raftctl ls --count n/)" 1000
+is "import stores the value of each key" "$(raftctl get n/777)" v777
+printf '%s\n' '{"key":"a","value":"1"}' '' '{"key":"a","value":"2"}' \
+    '{"key_b64":"AAE=","value_b64":"/w=="}' '{"key":"nul","value":"x\u0000y"}' |
+    raftctl import
+is "import stores the last value of a repeated key" "$(raftctl get a)" 2
+is "import accepts keys and values in base64" \
+    "$(raftctl ls -j --encoding=hex | jq -r \
+    'select(.key_hex == "0001").value_hex')" ff
+is "import accepts a NUL character in a value" \
+    "$(raftctl get nul | od -An -tx1 | tr -d ' ')" 780079
+
+# ---- exports of other systems -----------------------------------------------
+
+# the output of etcdctl, converted by a script
+printf '%s' '{"header":{"revision":9},"kvs":[{"key":"Zm9v","create_revision":2,
+"mod_revision":2,"version":1,"value":"YmFy"},{"key":"ZW1wdHk="}],"count":2}' |
+    jq -c '.kvs[] | {key_b64: .key, value_b64: (.value // "")}' |
+    raftctl import
+is "import accepts an export of etcd" \
+    "$(raftctl get foo)/$(raftctl get empty)" bar/
+
+# etcdctl get -w json
+response() { # FIELDS
+	echo "{\"header\":{\"cluster_id\":14841639068965178418}${1:+,}$1}"
+}
+kv() { # KEY [FIELDS]
+	printf '{"key":"%s","create_revision":2,"version":1%s}' \
+	    "$(printf %s "$1" | base64)" "${2:+,$2}"
+}
+one='"value":"MQ=="'
+raftctl put e/empty old
+raftctl put e/surplus old
+response "\"kvs\":[$(kv e/empty),$(kv e/lock '"lease":7587869753246358791'),
+    $(kv e/minus "$one"',"lease":-5'),$(kv e/one "$one")],\"count\":4" >"$T/etcd"
+raftctl import --prune e/ "$T/etcd" 2>"$T/err"
+is "import reads the output of etcdctl, and skips keys with a lease" \
+    "$? $(raftctl get --prefix e/ | tr '\t\n' '=;')" '0 e/empty=;e/one=1;'
+like "import reports the skipped keys" "$(cat "$T/err")" \
+    '*2 keys were skipped, because they have a lease in etcd*'
+is "import reads the output of etcdctl after jq has formatted it" \
+    "$(jq -sS . "$T/etcd" | raftctl import -j | jq -c '[.keys, .leased]')" '[2,2]'
+is "import accepts the output for an empty etcd" \
+    "$(response '' | raftctl import -j | jq .keys)" 0
+response "\"kvs\":[$(kv e/one "$one")],\"more\":true,\"count\":2" >"$T/page"
+must_fail "import refuses an output that --limit has cut" 65 \
+    raftctl import --prune e/ "$T/page"
+is "import accepts several pages" \
+    "$(cat "$T/page" "$T/etcd" | raftctl import -j | jq .keys)" 3
+open="{\"header\":{},\"kvs\":[$(kv e/one "$one")"
+for bad in "$(response '"count":4')" "$(response '"members":[{"ID":1}]')" \
+    "$(response '"kvs":[{"key":"!"}]')" "$(response '"kvs":[7]')" \
+    "$open" "$open],\"mo" "$open],\"key\":\"a\",\"value\":\"1\"}"; do
+	echo "$bad" >"$T/bad"
+	must_fail "import refuses $bad" 65 raftctl import --prune e/ "$T/bad"
+done
+response "\"kvs\":[$(kv e/new),$(kv e/one)]" | raftctl import 2>"$T/err"
+is "the output of --keys-only erases no value" \
+    "$(raftctl get --prefix e/ | tr '\t\n' '=;')" 'e/empty=;e/new=;e/one=1;'
+like "import warns about --keys-only" "$(cat "$T/err")" '*2 keys*--keys-only*'
+raftctl put many/0 old
+jq -nc '{header: {}, kvs: [(range(300) | {key: "many/\(.)" | @base64}),
+    {key: "many/z" | @base64, value: "MQ=="}]}' >"$T/etcd"
+is "import stores empty values, however many precede the first value" \
+    "$(raftctl import -j "$T/etcd" 2>&1 | jq .keys):$(raftctl get many/0)" 301:
+like "import warns about elements that were taken from the output" \
+    "$(kv e/one "$one" | raftctl import -n 2>&1)" '*not decoded*'
+raftctl import <<'END'
+{"key":"own/a","value":"1","kvs":[{"key":"eA=="}]}
+{"kvs":[{"key":"eA=="}],"key":"own/b","value":"2"}
+END
+is "a field kvs next to a key is ignored" \
+    "$(raftctl get --prefix --values own/ | xargs)" "1 2"
+
+# consul kv export
+printf '%s' '[{"key":"app/one","flags":0,"value":"MQ=="}]' |
+    jq -c '.[] | {key, value_b64: .value}' | raftctl import
+is "import accepts an export of Consul" "$(raftctl get app/one)" 1
+raftctl snapshot >/dev/null
+ok "import accepts an export of raftsnap into another group" \
+    sh -c 'raftctl -t 10s group add copy &&
+    raftsnap save - | raftsnap export - | raftctl -g copy import'
+is "the import has the same keys and values as the source" \
+    "$(raftctl -g copy ls -j | jq -r '[.key, .value] | @csv' |
+    grep -v raftkit/ | cksum)" "$(raftctl ls -j | jq -r '[.key, .value] | @csv' |
+    grep -v raftkit/ | cksum)"
+
+is "the imported group lacks the group registry of the source" \
+    "$(raftctl -g copy ls raftkit/)" ""
+raftctl -g copy put other 1
+ok "import accepts an export with a registry of another cluster" sh -c \
+    'echo "{\"key\":\"raftkit/groups/2\",\"value\":\"x 1 removed\"}" |
+    raftctl import'
+is "an imported registry does not hide a group" "$(raftctl -g copy get other)" 1
+
+lease=$(raftctl lease grant 1h)
+raftctl put --lease "$lease" up/a 1
+raftctl put --lease "$lease" up/bb 1
+raftctl put up/c 1
+raftsnap save "$T/backup"
+leases() { jq -r 'select(.key | . and startswith("up/")).lease' | xargs; }
+is "raftsnap export of a file marks the keys with a lease" \
+    "$(raftsnap export "$T/backup" | leases)" "$lease $lease null"
+is "raftsnap export of a pipe marks the keys with a lease" \
+    "$(raftsnap save - | raftsnap export - | leases)" "$lease $lease null"
+is "raftsnap export of a server marks the keys with a lease" \
+    "$(raftsnap export -s "$RAFT_ENDPOINTS" | leases)" "$lease $lease null"
+
+# ---- other forms of JSON -----------------------------------------------------
+
+saved() { # NAME TEXT: import TEXT, then expect s/a=1 and s/b=2
+	raftctl del --prefix s/ >/dev/null
+	# shellcheck disable=SC2059 # the text has escapes
+	printf "$2" >"$T/saved"
+	ok "import accepts $1" raftctl import "$T/saved"
+	is "import stores the values of $1" \
+	    "$(raftctl get s/a)$(raftctl get s/b)" 12
+}
+saved "a byte-order mark and CRLF" \
+    '\357\273\277{"key":"s/a","value":"1"}\r\n\r\n{"key":"s/b","value":"2"}\r\n'
+saved "an array" '[{"key":"s/a","value":"1"},\n{"key":"s/b","value":"2"}]'
+saved "objects on several lines" \
+    '{\n "key": "s/a",\n "value": "1"\n}\n{"key":"s/b","value_b64":"Mg"}'
+
+# ---- errors -----------------------------------------------------------------
+
+printf '%s\n' '{"key":"good","value":"1"}' '{"key":"bad"}' >"$T/bad"
+must_fail "import of a line without a value exits with 65" 65 \
+    raftctl import "$T/bad"
+like "the error gives the number of the line without a value" \
+    "$(cat "$T/err")" "*line 2: 'key' or 'value' is missing*"
+is "import stores the lines before an error" "$(raftctl get good)" 1
+must_fail "import of malformed JSON exits with 65" 65 \
+    sh -c 'echo "{" | raftctl import'
+must_fail "import of a numeric value exits with 65" 65 \
+    sh -c 'echo "{\"key\":\"a\",\"value\":1}" | raftctl import'
+must_fail "import of a missing file exits with 66" 66 raftctl import "$T/none"
+printf '\n\n{"key":"w/a","value":"1"}\n\n\0{"key":"w/b","value":"2"}\n' \
+    >"$T/bad"
+must_fail "import of a file with a NUL byte exits with 65" 65 \
+    raftctl import "$T/bad"
+like "the error gives the line of the NUL byte" \
+    "$(cat "$T/err")" '*line 5: contains a NUL*'
+printf '\377\376{\0}\0' >"$T/bad"
+must_fail "import of UTF-16 exits with 65" 65 raftctl import "$T/bad"
+like "the error names UTF-16" "$(cat "$T/err")" '*UTF-16*'
+must_fail "import of an empty key exits with 64" 64 \
+    sh -c 'echo "{\"key\":\"\",\"value\":\"1\"}" | raftctl import'
+must_fail "import without a server exits with 69" 69 \
+    raftctl -t 300ms -s "unix:$T/none" import "$T/lines"
+like "the error gives the line at which to resume the import" \
+    "$(cat "$T/err")" '*0 keys were stored; keys on line 1 and later*'
+printf '\n\n{"key":"a","value":"1"}\n\n{"key":"b","value":"2"}\n' >"$T/lines"
+must_fail "import of a file with blank lines exits with 69 without a server" \
+    69 \
+    raftctl -t 300ms -s "unix:$T/none" import "$T/lines"
+like "the line number for resuming includes blank lines" \
+    "$(cat "$T/err")" '*keys on line 3 and later*'
+
+# ---- servers with a small request limit --------------------------------------
+
+raftlab down
+lab -n 1 -- --value-max 4K
+objects() { # FIRST LAST BYTES
+	seq "$1" "$2" | jq -c --arg value "$(printf "%$3s" '')" \
+	    '{key: "s/\(.)", $value}'
+}
+before=$(raftctl put -j s/0 0 | jq .rev)
+objects 1 400 1500 >"$T/lines"
+is "import splits data that exceeds the request limit" \
+    "$(raftctl import -j "$T/lines" | jq .keys)" 400
+is "a split import stores all 400 values" \
+    "$(raftctl ls -j s/ | jq -s 'map(select(.value | length == 1500)) |
+    length')" 400
+is "a split import stores each key once" \
+    "$(raftctl ls -j s/ | jq -s 'map(.version) | max')" 1
+ok "a split import still stores many keys per request" \
+    [ "$(($(raftctl get -j s/400 | jq .mod_rev) - before))" -lt 40 ]
+{ objects 401 450 3000; objects 451 451 5000; objects 452 500 3000; } >"$T/bad"
+must_fail "import of a value above the limit exits with 64" 64 \
+    raftctl import "$T/bad"
+like "the error gives the size of the value and the limit" \
+    "$(cat "$T/err")" '*value too long: 5000 bytes, the limit is 4096*'
+like "the error gives the line of the long value" \
+    "$(cat "$T/err")" '*50 keys were stored; keys on line 51 and later*'
+is "import stores the lines before the long value" \
+    "$(raftctl ls --count s/)" 451
+knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
+ok "the server reaches level 3, which has stream groups" \
+    wait_for 30 knows_streams
+ok "group add --streams succeeds" raftctl -t 20s group add --streams logs
+seq -f "%01500g" 1 400 >"$T/lines"
+ok "append of 400 lines splits data that exceeds the limit" \
+    sh -c 'raftctl -g logs append web <"$1"' - \
+    "$T/lines"
+raftctl -g logs tail --all web >"$T/all"
+ok "the topic has all 400 lines once and in order" cmp "$T/lines" "$T/all"
+end

@@ -1,0 +1,104 @@
+#!/bin/sh
+# test_loadgen_report.sh: results and reports state overloads, outages, leader
+# changes and faults, and count only measured operations.
+. "$(dirname "$0")/../../common/lib.sh"
+
+# Print the text of a report in one line.
+report_text() { # ARGUMENTS...
+	loadgen report -o - "$@" | sed 's/<[^>]*>//g' | tr '\n' ' '
+}
+
+lab -n 1
+
+# One client cannot do 50 million operations per second.
+overload() { # OPTIONS...
+	loadgen "$@" --clients 1 --rate 50000000 --time 200ms --warmup 0s \
+	    --mix put=1
+}
+like "the text of an overloaded run counts the operations that never started" \
+    "$(overload run -o text --progress none)" \
+    '*overloaded: * of * operations (*%) were never started*--rate 50000000*'
+overload run -j >"$T/over" 2>"$T/err"
+ok "an overloaded run with JSON output warns on standard error" \
+    grep -q '^loadgen: overloaded' "$T/err"
+overload sweep -o text --progress none >"$T/out" 2>"$T/err"
+ok "an overloaded step of a sweep warns on standard error" \
+    grep -q '^loadgen: overloaded' "$T/err"
+like "the report of an overloaded run begins with a warning" \
+    "$(report_text "$T/over")" '*Overloaded: * never started*ops/s*'
+jq -c '.ops = 1000 | .late = 5' "$T/over" >"$T/calm"
+is "the report ignores a few operations that were due at the end" \
+    "$(report_text "$T/calm" | grep -c Overloaded)" 0
+
+# No key with this prefix exists, so each get and each cas finds nothing.
+for mix in get=1,cas=1 get=1,cas=1,range=1; do
+	loadgen run --mix $mix --prefix none. --warmup 200ms --ops 60 \
+	    --timeout 30s --progress none >"$T/run"
+	ok "absent and not_swapped count only the measured operations of $mix" \
+	    jq_true '.absent == .by_op.get.ops and
+	    .not_swapped == .by_op.cas.ops' "$T/run"
+done
+
+for t in 1 0.01; do
+	jq -c ".intervals |= [.[0] | .t = $t]" "$T/run" >"$T/short"
+	like "the report draws a line for a run of $t s" \
+	    "$(loadgen report -o - "$T/short" | grep '^<path class="ops')" \
+	    '*d="M* *L* *"/>'
+done
+
+# The leader is killed, and a fault of 10 ms follows.
+jq -c '.began_ms = 1000000 | .seconds = 60 | .outages = [{t: 20, ms: 700}] |
+    .conditions.first_leader = {id: 2, term: 1} | .conditions.servers =
+    [{ok: true, leader: 3, term: 2}, {ok: false},
+    {ok: true, problems: ["disk"]}]' \
+    "$T/run" >"$T/killed"
+cat >"$T/faults" <<'END'
+{"kind":"kill","from":[],"to":[2],"detail":"2","since":1020010,"until":null}
+{"kind":"delay","detail":"1>3 20ms","since":1040000,"until":1040010}
+END
+report_text --faults "$T/faults" "$T/killed" >"$T/text"
+like "the report says when the leader was lost, and which server leads" \
+    "$(cat "$T/text")" \
+    '*Server 2 led at the start*At 20.0 s, the fault kill server 2 hit*Server 3 led at the end*'
+like "the report names the fault of an outage" "$(cat "$T/text")" \
+    '*At 20.0 s, writes stopped for 700 ms, during kill server 2. Then*'
+like "the report counts the servers with problems" "$(cat "$T/text")" \
+    '*2 of 3 servers did not respond*'
+jq -c '.conditions.servers = [{ok: true, leader: 3, term: 4}] |
+    .errors = {timeout: 1} | .unknown = 2' "$T/killed" >"$T/well"
+like "the report gives the rise of the term, the errors and the advice" \
+    "$(report_text "$T/well")" \
+    '*term rose by 3.*1 operation failed, and 2 had an unknown*to do: Nothing.*'
+is "the report omits the fsync column if no run has measured it" \
+    "$(report_text "$T/well" | grep -c 'fsync (ms)')" 0
+jq -c '.conditions.first_leader = {id: 3, term: 4} |
+    .conditions.servers = [{ok: true, leader: 3, term: 4}]' "$T/over" >"$T/same"
+like "the report of an overload names the leader that never changed" \
+    "$(report_text "$T/same")" '*never changed: server 3 led*to do: Repeat*'
+jq -c '.conditions.servers += [{ok: true, term: 5}]' "$T/same" >"$T/voting"
+is "the report does not claim a steady leader during an election" \
+    "$(report_text "$T/voting" | grep -c 'never changed')" 0
+jq -c '.conditions.rate = 2' "$T/killed" >"$T/slow"
+is "the report does not treat the pauses of a low rate as outages" \
+    "$(report_text "$T/slow" | grep -c 'writes stopped')" 0
+is "the chart names each fault, even a short one" \
+    "$(loadgen report --faults "$T/faults" -o - "$T/killed" |
+    sed -n 's/^<text class="err"[^>]*>\(.*\)<.*/\1/p' | tr '\n' ,)" \
+    'kill server 2,delay 1&#62;3 20ms,'
+
+# A stalled server can miss the short deadline of the question, so try again.
+knows_leader() {
+	loadgen run --ops 1 --progress none |
+	    jq_true '.conditions.first_leader | .id == 1 and .term > 0'
+}
+ok "a result names the leader before the run" wait_for 20 knows_leader
+
+# bench checks --servers after all other options.
+for option in -j --json "-o json" --output=json; do
+	# shellcheck disable=SC2086
+	loadgen bench failover $option --servers 2 2>"$T/err"
+	like "bench failover accepts $option" "$(cat "$T/err")" '*at least 3 servers*'
+done
+must_fail "bench failover refuses -o text" 64 loadgen bench failover -o text
+
+end

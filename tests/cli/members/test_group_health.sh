@@ -1,0 +1,136 @@
+#!/bin/sh
+# test_group_health.sh: no group raises its feature level before group 1, and
+# health, wait healthy and doctor notice a group that is down.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+export RAFT_TIMEOUT=30s
+
+level() { # GROUP
+	raftctl -g "$1" status -j | jq .level
+}
+has_level() { # GROUP LEVEL
+	[ "$(level "$1")" -ge "$2" ]
+}
+restart() { # ID...
+	raftlab stop "$@" && raftlab start "$@" && raftctl wait healthy
+}
+hide() { # ID: make a server unreachable for clients
+	mv "$RAFT_LAB/$1.sock" "$RAFT_LAB/$1.hidden"
+}
+unhide() { # ID
+	mv "$RAFT_LAB/$1.hidden" "$RAFT_LAB/$1.sock"
+}
+# Succeed if a command reports exactly these findings about other groups.
+reports() { # FINDINGS RAFTCTL-ARGUMENT...
+	want=$1
+	shift
+	[ "$(raftctl -j "$@" | jq -rs 'map(select(.what | startswith("group")) |
+	    "\(.what) \(.ok)") | join(", ")')" = "$want" ]
+}
+
+# ---- feature levels ---------------------------------------------------------
+
+# Server 3 plays an older release.  It has no replica of the other groups.
+RAFT_LEVEL_MAX=3 lab -n 3 -- --election 1s --follower-reads refuse
+ok "the cluster reaches the level of its servers" wait_for 30 has_level 1 3
+raftctl group add --on 1,2 orders >/dev/null
+wait_for 30 has_level orders 3
+echo RAFT_LEVEL_MAX=3 >>"$RAFT_LAB/3.env"
+ok "two of three servers are upgraded" restart 1 2
+raftctl group add --streams --on 1 events >/dev/null
+ok "a new group reaches the level of group 1" wait_for 30 has_level events 3
+# A leader proposes a new level in the turn in which it accepts a write, at the
+# latest.  The second write therefore follows that entry.
+for _ in 1 2; do
+	raftctl -g orders put k v
+	raftctl -g events append t v >/dev/null
+done
+is "no group exceeds the level of group 1" \
+    "$(level 1) $(level orders) $(level events)" "3 3 3"
+: >"$RAFT_LAB/3.env"
+ok "the last server is upgraded" restart 3
+wait_for 30 has_level 1 4
+for group in orders events; do
+	ok "group $group follows group 1 without a restart" \
+	    wait_for 30 has_level $group "$(level 1)"
+done
+
+# ---- health -----------------------------------------------------------------
+
+fine="group orders true, group events true"
+ok "health lists the groups" wait_for 30 reports "$fine" health
+ok "wait healthy accepts an endpoint without a replica" \
+    raftctl -s "$(client_of 3)" wait healthy
+
+# The client cannot reach the only server that has the group events.
+wait_for 30 raftctl transfer 2
+hide 1
+ok "wait healthy accepts a group that only this client cannot reach" \
+    raftctl wait healthy
+ok "health warns of that group" \
+    wait_for 30 sh -c 'raftctl health | grep "group events.*not checked"'
+unhide 1
+
+# A member is briefly out of sync, like the members of a new group.
+raftctl group add late >/dev/null
+lags() {
+	raftctl -t 2s -g late members -j | jq_true 'select(.in_sync | not)'
+}
+survives_lag() {
+	raftctl wait healthy || return
+	pid=$(sed -n 's/.*=group.start .* name=late pid=//p' "$RAFT_LAB/3.log")
+	kill -s STOP "$pid"
+	(wait_for 30 lags) # in a subshell, because the caller also uses wait_for
+	{ sleep 0.3 && kill -s CONT "$pid"; } &
+	raftctl health
+}
+ok "health gives a member a moment to catch up" wait_for 30 survives_lag
+raftctl group rm late
+
+# A distant client needs half a second for each new connection.
+if python=$(find_python asyncio); then
+	proxies=
+	for id in 1 2 3; do
+		hide $id
+		"$python" "$top/tests/common/slow_proxy.py" 0.5 \
+		    "$RAFT_LAB/$id.sock" "$RAFT_LAB/$id.hidden" &
+		child $!
+		proxies="$proxies $!"
+		wait_for 30 test -S "$RAFT_LAB/$id.sock"
+	done
+	ok "health checks the groups for a distant client" \
+	    wait_for 30 reports "$fine" health
+	# shellcheck disable=SC2086 # a list
+	kill $proxies
+	for id in 1 2 3; do unhide $id; done
+else
+	skip "a distant client" "python3 is missing"
+fi
+
+# The process of this group exits at each start.
+directory=$RAFT_LAB/1/groups/$(raftctl -g events status -j | jq .group)
+raftlab stop 1
+mkdir "$directory/left"
+raftlab start 1
+down="group orders true, group events false"
+ok "health reports a group that is down" wait_for 30 reports "$down" health
+ok "doctor reports the same" wait_for 30 reports "$down" doctor
+must_fail "health exits with 1" 1 raftctl health
+must_fail "wait healthy exits with 124" 124 raftctl -t 2s wait healthy
+hide 3
+ok "a server that the client cannot reach does not excuse the group" \
+    wait_for 30 reports "$down" health
+unhide 3
+ok "wait ready ignores other groups" raftctl wait ready
+ok "wait healthy -g checks only that group" raftctl -g orders wait healthy
+rmdir "$directory/left"
+ok "wait healthy succeeds after the group has started" restart 1
+
+# ---- a client that may not see the groups -----------------------------------
+
+raftlab down
+echo "uid:$(id -u) read * public/" >"$T/access"
+lab -n 1 -- --access "$T/access"
+ok "wait healthy needs no right to read the list of groups" raftctl wait healthy
+is "it prints no error" "$(cat "$T/tap.err")" ""
+end

@@ -1,0 +1,80 @@
+#!/bin/sh
+# test_top.sh: raftctl top, at a terminal and in a pipe.
+. "$(dirname "$0")/../../common/lib.sh"
+
+python=$(find_python pty)
+# After a leader change, a client can send a request again.
+lab -n 3 -- --election 2s
+ok "the cluster becomes healthy" raftctl -t 10s wait healthy
+
+# ---- output to a pipe -------------------------------------------------------
+
+# The intervals are longer than a stall.  Otherwise two updates can fall into
+# the same millisecond, and the second one has no rates.
+wait_for 20 same_digest
+raftctl top -i 500ms --count 2 >"$T/idle"
+is "top prints one record per server and interval" \
+    "$(jq -c .id "$T/idle" | xargs)" '1 2 3 1 2 3'
+is "top prints no rates at first, and then 0 without load" \
+    "$(jq -s -c 'map(.writes_per_s) | unique' "$T/idle")" '[null,0]'
+is "top shows no lag in an idle cluster" "$(jq .behind "$T/idle" | sort -u)" 0
+
+# Send 46 writes, of which 5 fail, and 30 reads, of which 10 find no key.  The
+# number of intervals may vary.
+s=$(client_of 1)
+raftctl top -i 500ms >"$T/busy" &
+top_pid=$!
+child $top_pid
+wait_for 10 test -s "$T/busy"
+{
+	seq 40 | sed 's/.*/put k &/'
+	yes 'get k' | head -n 20
+	yes 'get none' | head -n 10
+	echo 'put text x'
+	yes 'incr text' | head -n 5
+} >"$T/script"
+raftctl -s "$s" shell <"$T/script" >"$T/out" 2>&1
+looks=$(wc -l <"$T/busy")
+looked() { # Return whether top printed two more intervals.
+	[ "$(wc -l <"$T/busy")" -gt $((looks + 6)) ]
+}
+wait_for 10 looked
+kill $top_pid
+# The signal may have cut the last line.
+head -n $((looks + 7)) "$T/busy" >"$T/whole"
+jq -s -c 'map(select(.id == 1)) as $r | [range(1; $r | length) as $i |
+    (($r[$i].uptime_ms - $r[$i - 1].uptime_ms) / 1000) as $s |
+    $r[$i] | [.writes_per_s, .reads_per_s, .failed_per_s] | map(. * $s)] |
+    transpose | map(add | round)' "$T/whole" >"$T/counted"
+is "top counts the requests of clients" "$(cat "$T/counted")" '[46,30,5]'
+
+must_fail "top -i rejects a number without a unit" 64 raftctl top -i 5
+must_fail "top -i rejects an interval of 10 ms" 64 raftctl top -i 10ms
+must_fail "top rejects --count 0" 64 raftctl top --count 0
+must_fail "top rejects an operand" 64 raftctl top 1
+ok "top exits when its reader closes the pipe" sh -c \
+    'raftctl top -i 100ms | head -n 1 | grep -q id'
+
+# ---- at a terminal ----------------------------------------------------------
+
+if [ -n "$python" ]; then
+	ok "q ends top at a terminal" "$python" "$top/tests/common/terminal.py" \
+	    '3 of 3 servers respond' '' 'writes/s' q '' -- \
+	    raftctl top -i 200ms
+	ok "top restores the terminal settings after Ctrl-C" \
+	    "$python" "$top/tests/common/terminal.py" \
+	    '3 of 3' '\x03' ' icanon' '' ' echo ' '' '' -- \
+	    sh -c 'trap : INT; raftctl top; stty -a | tr "\n" " "'
+else
+	skip "q ends top at a terminal" "no python with pty"
+fi
+
+# ---- a server that is down --------------------------------------------------
+
+raftlab kill 3
+raftctl -t 20s members >/dev/null # waits for a leader
+must_fail "top exits with 1 if a server is down" 1 raftctl -t 5s top --count 1
+is "top lists a server that is down" \
+    "$(jq 'select(.ok | not) | .id' "$T/out")" 3
+
+end

@@ -1,0 +1,228 @@
+#!/bin/sh
+# test_house.sh: lint finds each kind of fault, tests/run counts results
+# correctly, and make install installs a working raftkit.
+. "$(dirname "$0")/../../common/lib.sh"
+
+# ---- lint finds a fault that was added to a copy of some files --------------
+
+copy=$T/copy
+mkdir "$copy"
+(cd "$top" && cp --parents -t "$copy" .clang-format Makefile tests/lint \
+    tests/common/help tests/layers.txt raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
+    raftwal/file/crc32c.h)
+(cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
+
+# planted NAME PATTERN FILE TEXT: append TEXT to FILE and expect lint to report
+# it.
+planted() {
+	mkdir -p "$copy/$(dirname "$3")"
+	[ ! -f "$copy/$3" ] || cp -p "$copy/$3" "$T/saved"
+	printf '%b' "$4" >>"$copy/$3"
+	RAFTKIT_BUILD=${5-none} "$copy/tests/lint" >"$T/lint" 2>&1
+	like "lint finds $1" "$? $(grep -c -- "$2" "$T/lint")" "1 [1-9]" ||
+	    show "$T/lint"
+	rm -f "$copy/$3"
+	[ ! -f "$T/saved" ] || mv "$T/saved" "$copy/$3"
+}
+ok "lint accepts files without a fault" \
+    env RAFTKIT_BUILD=none "$copy/tests/lint"
+file=raftctl/planted.c
+head='/*\n * planted.c - a fault.\n */\n'
+planted "a line of more than 80 columns" '81 columns' $file \
+    "$head/* $(printf '%075d' 0) */\n"
+if grep -q 'needs clang-format' "$T/tap.err"; then
+	skip "lint finds badly formatted C code" "needs clang-format 14"
+else
+	planted "badly formatted C code" \
+	    'clang-format' $file "${head}int   x;\n"
+fi
+planted "a C file without an opening comment" 'opening comment' $file 'int x;\n'
+planted "a marker for unfinished work" unfinished $file "$head/* TO""DO */\n"
+planted "a comment on a function that begins with a pronoun" \
+    "planted.c:5: comment begins with 'Whether'" $file \
+    "$head\n/*\n * Whether p is set.\n */\nint\nf(char *p)\n{\n\treturn p != 0;\n}\n"
+planted "a comment on a macro that begins with a pronoun" \
+    "planted.c:5: comment begins with 'What'" $file \
+    "$head\n/* What one costs. */\n#define COST 1\n"
+planted "a comment in a test that begins with a pronoun" \
+    "planted.c:5: comment begins with 'It'" tests/unit/planted.c \
+    "$head\n/* It is set. */\nint f(char *p);\n"
+# long_help NAME PATTERN TEXT: expect lint to refuse a program with this help.
+long_help() {
+	mkdir -p "$T/build/bin"
+	printf '#!/bin/sh\necho "%b"\n' "$3" >"$T/build/bin/planted"
+	chmod +x "$T/build/bin/planted"
+	RAFTKIT_BUILD=$T/build "$copy/tests/lint" >"$T/lint" 2>&1
+	like "lint finds $1" "$? $(grep -c -- "$2" "$T/lint")" "1 [1-9]"
+}
+long_help "option help of more than 80 columns" 'more than 80 columns' \
+    "  --size N  $(printf '%069d' 0)"
+long_help "option help of two lines" 'second line' \
+    '  --size N  size of\n            a block'
+planted "a banned function" banned $file \
+    "${head}\nint\nf(char *p)\n{\n\treturn atoi(p);\n}\n"
+planted "an include that layers.txt forbids" \
+    'raftctl may not include raftwal/file/crc32c.h' $file \
+    "$head#include \"raftwal/file/crc32c.h\"\n"
+planted "an include without its directory" 'without its folder' $file \
+    "$head#include \"mp.h\"\n"
+planted "a library that the directory may not include" \
+    'raftd/host may not include <event2/event.h>' raftd/host/planted.c "$(printf '%s' "$head" | sed 's/raftctl/raftd/')\
+#include <event2/event.h>\n"
+planted "an include of raftctl in the core" \
+    'raftd/core may not include raftctl/lib/wire/mp.h' raftd/core/planted.c "$head#include \"raftctl/lib/wire/mp.h\"\n"
+
+# Test every pair of directories that layers.txt forbids in one run.  A file in
+# each directory includes a header of every other one.
+sed 's/#.*//; s|^\([^[:blank:]]*\)/[[:blank:]]|\1 |' "$top/tests/layers.txt" \
+    >"$T/layers"
+awk 'NF && $2 != "*" { print $1 }' "$T/layers" >"$T/rooms"
+while read -r room; do
+	mkdir -p "$copy/$room"
+	{
+		printf "$head"
+		sort "$T/rooms" | sed 's|.*|#include "&/planted.h"|'
+	} >"$copy/$room/planted.c"
+done <"$T/rooms"
+awk '
+NF && $2 != "*" { room[++n] = $1; for (i = 1; i <= NF; i++) may[$1, $i] = 1 }
+END {
+	for (i = 1; i <= n; i++)
+		for (k = 1; k <= n; k++)
+			if (!((room[i], room[k]) in may))
+				print room[i] " may not include " room[k]
+}' "$T/layers" | sort >"$T/want"
+RAFTKIT_BUILD=none "$copy/tests/lint" 2>&1 |
+    sed -nE 's|.*: (.* may not include .*)/planted.h, .*|\1|p' | sort >"$T/got"
+ok "lint finds $(wc -l <"$T/want") forbidden includes of directories" \
+    cmp "$T/want" "$T/got"
+while read -r room; do
+	rm "$copy/$room/planted.c"
+done <"$T/rooms"
+
+planted "a header that does not compile alone" 'compile alone' \
+    raftctl/planted.h '/*\n * planted.h - a fault.\n */\nsize_t x;\n'
+planted "a new entry in the top directory" 'top level' planted/x 'x\n'
+planted "a shell script with a syntax error" 'planted.sh' tests/cli/planted.sh \
+    '#!/bin/sh\n# planted.sh: a fault.\nif\n'
+planted "a wait that can match the output of an earlier command" \
+    'planted.sh:4: empty .T/log' tests/cli/planted.sh \
+    '#!/bin/sh\n# planted.sh: a fault.\na >$T/log\nb >$T/log &\nwait_for 5 test -s $T/log\n'
+planted "a manual page with an unknown macro" 'planted.1' man/planted.1 \
+    '.Dd November 20, 2026\n.Dt PLANTED 1\n.Os\n.Sh NAME\n.Xx\n'
+
+# An object of the core that reads the clock.
+mkdir -p "$copy/.build/plain/lib"
+printf 'int time(int *);\nint f(void);\nint f(void) { return time(0); }\n' \
+    >"$T/impure.c"
+gcc -c -o "$T/impure.o" "$T/impure.c" -fno-builtin
+ar rcs "$copy/.build/plain/lib/raftd-core.a" "$T/impure.o"
+planted "a call of time() in the core" 'not pure, it needs time' tests/none '' \
+    .build/plain
+rm "$copy/.build/plain/lib/raftd-core.a"
+ar rcs "$copy/.build/plain/lib/raftd-fsm.a" "$T/impure.o"
+planted "a call of time() in the state machines" \
+    'not pure, it needs time' tests/none '' \
+    .build/plain
+
+# ---- tests/run --------------------------------------------------------------
+
+# counts NAME WANT STATUS SCRIPT: run a program and check the printed counts.
+counts() {
+	printf '#!/bin/sh\n%s\n' "$4" >"$T/program"
+	chmod +x "$T/program"
+	"$top/tests/run" -t 5 "$T/program" >"$T/counted" 2>&1
+	is "tests/run counts $1" "$? $(tail -n 1 "$T/counted")" "$3 $2"
+}
+counts "the checks of a TAP program" \
+    '2 passed, 0 failed' 0 'echo ok 1; echo ok 2; echo 1..2'
+counts "a failed check of a TAP program" '1 passed, 1 failed' 1 \
+    'echo ok 1; echo not ok 2; echo 1..2; exit 1'
+counts "a TAP program without a plan as failed" \
+    '1 passed, 1 failed' 1 'echo ok 1'
+counts "a skipped check" '1 passed, 0 failed, 1 skipped' 0 \
+    'echo ok 1; echo "ok 2 - x # SKIP none"; echo 1..2'
+counts "the checks of libcheck" '3 passed, 0 failed' 0 \
+    'echo "100%: Checks: 3, Failures: 0, Errors: 0"'
+counts "failures and errors of libcheck" '1 passed, 2 failed' 1 \
+    'echo "33%: Checks: 3, Failures: 1, Errors: 1"; exit 1'
+counts "the numbers in a summary line" '5 passed, 1 failed' 1 \
+    'echo "5 passed, 1 failed"; exit 1'
+counts "a summary line after lines that look like TAP" '6 passed, 0 failed' 0 \
+    'echo "ok a: fine"; echo "6 passed, 0 failed"'
+counts "a program without output that exits with 0" \
+    '1 passed, 0 failed' 0 'exit 0'
+counts "a program without output that exits with 7" \
+    '0 passed, 1 failed' 1 'exit 7'
+counts "a program killed by a signal as failed" '2 passed, 1 failed' 1 \
+    'echo ok 1; echo ok 2; echo 1..2; kill -9 $$'
+counts "a program killed after its time limit as failed" \
+    '0 passed, 1 failed' 1 'sleep 60'
+must_fail "tests/run without a program exits with 64" 64 "$top/tests/run"
+
+# Output after a failed check does not hide the check.
+counts "an early failure before 299 passed checks" '299 passed, 1 failed' 1 \
+    'echo cause before; echo not ok 1 - early; echo "# cause after"
+    seq -f "ok %.0f" 2 300; echo 1..300; exit 1'
+like "tests/run prints the output around a failed check" "$(cat "$T/counted")" \
+    "*not ok 1 - early*cause before*cause after*"
+mkdir -p "$T/ci/.ci" "$T/ci/bin"
+cp "$top/.ci/run" "$T/ci/.ci/"
+printf '#!/bin/sh\ncat "%s"\nseq 200\nexit 1\n' "$T/counted" >"$T/ci/bin/make"
+chmod +x "$T/ci/bin/make"
+must_fail ".ci/run exits with 1 if a step fails" 1 \
+    env PATH="$T/ci/bin:$PATH" "$T/ci/.ci/run" lint
+like ".ci/run prints the failed check of the step" "$(cat "$T/out")" \
+    "*lint *1 failed*FAILED *not ok 1 - early*cause after*"
+
+# ---- make install -----------------------------------------------------------
+
+if [ "$build" = "$top/.build/gcc" ]; then
+	ok "make install succeeds" make -s -C "$top" install DESTDIR="$T/inst" \
+	    PREFIX=/opt/raftkit
+	for p in raftd raftctl raftwal raftlab; do
+		ok "the installed $p runs" \
+		    "$T/inst/opt/raftkit/bin/$p" --version
+	done
+	is "make install installs all manual pages" \
+	    "$(cd "$top" && ls man/*.[1-8] | wc -l)" \
+	    "$(find "$T/inst/opt/raftkit/share/man" -type f | wc -l)"
+
+	# Start the service like systemd does: as an unprivileged user.
+	unit=$T/inst/opt/raftkit/lib/systemd/system/raftd@.service
+	if command -v systemd-analyze >/dev/null; then
+		mkdir "$T/units"
+		sed "s,=/opt,=$T/inst/opt," "$unit" >"$T/units/raftd@1.service"
+		ok "systemd-analyze accepts the service file" \
+		    systemd-analyze verify --man=no "$T/units/raftd@1.service"
+	else
+		skip "systemd-analyze accepts the service file" \
+		    "no systemd-analyze"
+	fi
+	printf 'id = 1\ndir = %s\nbootstrap = 1=unix:%s\n' "$T/state" \
+	    "$T/state/peer" >"$T/1.conf"
+	mkdir "$T/state"
+	chmod 755 "$T"
+	# shellcheck disable=SC2046 # split into words
+	set -- $(sed -n "s,^ExecStart=/opt,$T/inst/opt,
+	    s,/etc/raftkit/%i,$T/1,p" "$unit")
+	if [ "$(id -u)" = 0 ]; then
+		chown 65534:65534 "$T/state"
+		set -- setpriv --reuid 65534 --regid 65534 --clear-groups \
+		    --bounding-set=-all --no-new-privs "$@"
+	fi
+	env -i "$@" 2>"$T/service.log" &
+	child $!
+	ok "the command of the service file starts a server" \
+	    raftctl -t 10s -s "$T/state/raftd.sock" \
+	    wait ready || show "$T/service.log"
+
+	ok "make uninstall succeeds" \
+	    make -s -C "$top" uninstall DESTDIR="$T/inst" \
+	    PREFIX=/opt/raftkit
+	is "make uninstall removes every file" "$(find "$T/inst" -type f)" ""
+else
+	skip "make install" "not the plain build"
+fi
+
+end

@@ -1,0 +1,84 @@
+#!/bin/sh
+# test_pages.sh: the manual pages describe exactly the options and commands of
+# the programs, and their examples work.
+# seconds: 600 on a busy machine
+. "$(dirname "$0")/../../common/lib.sh"
+
+print_help=$top/tests/common/help
+
+# Print the options that --help shows, for the program and its commands.
+helped() { # PROGRAM
+	"$print_help" "$1" | sed 's/[^A-Za-z0-9-]/ /g' | tr ' ' '\n' |
+	    grep -xE -e '--[a-z][a-z0-9-]*|-[A-Za-z0-9]' | sort -u
+}
+
+# Print the options that a manual page marks up as Fl j, Fl \-json or Fl -json.
+paged() { # PAGE
+	sed 's/^\.\\".*//' "$1" |
+	    grep -oE '(^\.|[ (])Fl +(\\?-)?[A-Za-z0-9][A-Za-z0-9-]*' |
+	    sed -E 's/.*Fl +(\\?-)/--/; s/.*Fl +/-/; s/^--(.)$/--\1/' | sort -u
+}
+
+for page in "$top"/man/*.[18]; do
+	name=${page##*/}
+	program=${name%.?}
+	command -v "$program" >/dev/null || continue
+	helped "$program" >"$T/helped"
+	paged "$page" >"$T/paged"
+	is "$program: each option of --help is on its page" \
+	    "$(comm -23 "$T/helped" "$T/paged" | tr '\n' ' ')" ""
+	is "$program: each option on its page is in --help" \
+	    "$(comm -13 "$T/helped" "$T/paged" | tr '\n' ' ')" ""
+	for command in $("$print_help" -c "$program"); do
+		ok "the page of $program describes the command $command" \
+		    grep -qE \
+		    "(Cm|Ic|Sq|Nm) .*$command" "$page"
+	done
+done
+for program in "$build"/bin/* "$top/bin/raftlab"; do
+	name=${program##*/}
+	ok "$name has a manual page" \
+	    sh -c 'ls "$1/man/$2".[18]' _ "$top" "$name"
+done
+
+# Print the literal blocks in the EXAMPLES section of a page.  The loop below
+# runs them, with a new shell and scratch directory for each page.  All pages
+# share a cluster of three servers.
+examples() { # PAGE
+	awk '
+	/^\.Sh/ { here = /^\.Sh EXAMPLES/ }
+	here && /^\.Bd -literal/ { inside = 1; next }
+	/^\.Ed/ { inside = 0 }
+	here && inside { print }' "$1" | sed 's/^\$ //; s/\\-/-/g; s/\\e/\\/g; s/\\&//g
+	    s/\\(dq/"/g; s/\\(aq/'"'"'/g'
+}
+# The long election timeout keeps the leader during a short stall.
+export RAFT_ELECTION=1s RAFT_TIMEOUT=30s
+lab -n 3
+printf 'a value\n' >"$T/file"
+for page in "$top"/man/*.[178]; do
+	name=${page##*/}
+	examples "$page" >"$T/examples"
+	[ -s "$T/examples" ] || continue
+	# The preloaded fake clock does not work with a sanitizer.
+	case $name/$build in
+	faults.8/*-address* | faults.8/*-thread*)
+		skip "the examples in $name run without an error" \
+		    "a build with a sanitizer"
+		continue
+		;;
+	esac
+	mkdir "$T/$name"
+	cp "$T/file" "$T/$name/file"
+	ln -s "$top/.build" "$T/$name/.build"
+	{
+		# shellcheck disable=SC2016
+		echo 'trap '\''[ "$RAFT_LAB" = '"$RAFT_LAB"' ] ||
+			! test -f "$RAFT_LAB/lab" || raftlab down'\'' EXIT'
+		cat "$T/examples"
+	} >"$T/script"
+	ok "the examples in $name run without an error" sh -c \
+	    'cd "$1" && exec timeout 60 sh -e "$2"' _ "$T/$name" "$T/script"
+done
+
+end

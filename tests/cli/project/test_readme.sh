@@ -1,0 +1,76 @@
+#!/bin/sh
+# test_readme.sh: run the tour in README.md and compare its output.
+#
+# The test runs each code block after "<!-- run -->", all in one shell.  The
+# output must equal the block after the next "<!-- prints -->".  A block with no
+# "<!-- prints -->" marker must print nothing.
+. "$(dirname "$0")/../../common/lib.sh"
+
+for page in "$top"/man/*.[1-9]; do
+	page=${page##*/}
+	grep -qF "${page%.*}(${page##*.})" "$top/README.md" || echo "$page"
+done >"$T/unlisted"
+is "README.md lists every manual page" "$(cat "$T/unlisted")" ""
+
+if [ "$build" != "$top/.build/gcc" ]; then
+	skip "the tour runs to its end" "not the plain build"
+	end
+fi
+mkdir "$T/tour"
+awk -v dir="$T/tour" '
+/^<!-- run -->$/ { what = "run"; n++ }
+/^<!-- prints -->$/ { what = "prints" }
+/^```/ && what != "" {
+	if (inside) {
+		inside = 0
+		what = ""
+	} else
+		inside = 1
+	next
+}
+inside { print > (dir "/" n "." what) }
+END { print n + 0 > (dir "/count") }' "$top/README.md"
+count=$(cat "$T/tour/count")
+ok "README.md has a tour of at least five blocks" test "$count" -ge 5
+
+# Run all blocks in one shell, each with its own output file.  The trap stops
+# the lab if the tour fails.
+i=0
+{
+	echo 'set -e'
+	# shellcheck disable=SC2016
+	echo 'trap '\''[ ! -f "${RAFT_LAB-/}/lab" ] || raftlab down'\'' EXIT'
+	while [ $i -lt "$count" ]; do
+		i=$((i + 1))
+		cat "$T/tour/$i.run"
+		# shellcheck disable=SC2016
+		echo "exec >'$T/tour/$((i + 1)).got'"
+	done
+} >"$T/tour.sh"
+: >"$T/tour/1.got"
+# The tour expects that the leader changes only when it is killed.
+export RAFT_ELECTION=2s
+start=$(date +%s)
+(cd "$top" && exec sh "$T/tour.sh") >"$T/tour/1.got" 2>"$T/tour.err" \
+    </dev/null
+status=$?
+is "the tour runs to its end" $status 0 || show "$T/tour.err"
+is "the tour takes less than five minutes" \
+    "$([ $(($(date +%s) - start)) -lt 300 ] && echo yes)" yes
+i=0
+while [ $i -lt "$count" ]; do
+	i=$((i + 1))
+	touch "$T/tour/$i.prints" "$T/tour/$i.got"
+	ok "block $i of the tour prints the output shown in README.md" \
+	    diff "$T/tour/$i.prints" "$T/tour/$i.got"
+done
+for word in 'make demo' 'make check'; do
+	ok "README.md names $word" grep -q "$word" "$top/README.md"
+done
+for folder in $(cd "$top" && git ls-files | grep / | cut -d/ -f1 | sort -u)
+do
+	ok "README.md describes the directory $folder" \
+	    grep -q "\`$folder/" "$top/README.md"
+done
+
+end

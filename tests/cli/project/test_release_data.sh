@@ -1,0 +1,203 @@
+#!/bin/sh
+# test_release_data.sh: the current programs read and serve the data that each
+# release wrote, without loss.
+#
+# The script tests/release/store created each tests/release/COMMIT.tar.zst with
+# the programs of release COMMIT.  The archive also contains their output.
+. "$(dirname "$0")/../../common/lib.sh"
+
+# Check that the new output contains all of the old output.  New fields are OK.
+# shellcheck disable=SC2016 # of jq
+within='
+def within($new):
+	if type == "object" and ($new | type) == "object" then
+		all(to_entries[]; .key as $k | ($new | has($k)) and
+		    (.value | within($new[$k])))
+	elif type == "array" and ($new | type) == "array" then
+		. as $old | length == ($new | length) and
+		    all(range(length); . as $i | $old[$i] | within($new[$i]))
+	else
+		. == $new
+	end;
+$old | within($new)'
+keeps() { # OLD NEW: files
+	cmp -s "$1" "$2" ||
+	    [ "$(jq -n --slurpfile old "$1" --slurpfile new "$2" "$within")" = true ]
+}
+differing() { # FOLDER FOLDER
+	for told in "$1"/*; do
+		keeps "$told" "$2/${told##*/}" || echo "${told##*/}"
+	done
+}
+mended() { # FOLDER
+	grep -l '"mended"' "$1"/lab-*-check.json | sed 's/-check.json$//'
+}
+
+# A cluster would replace a snapshot that it cannot read, and would not read its
+# archives at all.  Print those that do not open.
+unreadable() { # FOLDER
+	find "$1" -name quarantine -prune -o -name '*.snap' -print \
+	    -o -path '*/archive/wal/*.wal' -print |
+	    sed 's|/wal/[^/]*$||' | sort -u | while read -r path; do
+		case $path in
+		*.snap) raftsnap verify "$path" ;;
+		*) raftwal check "$path" ;;
+		esac >/dev/null || echo "$path"
+	done
+}
+
+has_three_members() {
+	raftctl -t 10s members -j | jq -se 'length == 3'
+}
+
+# Print the value of a key or the error, as an etcd client gets it.
+etcd_get() { # USER PASSWORD KEY
+	url=http://$(gateway_of 1)/v3
+	token=$(curl -sS -m 30 -d "{\"name\": \"$1\", \"password\": \"$2\"}" \
+	    "$url/auth/authenticate" | jq -r '.token // ""')
+	curl -sS -m 30 -H "Authorization: $token" "$url/kv/range" \
+	    -d "{\"key\": \"$(printf %s "$3" | base64)\"}" |
+	    jq -r '.error // (.kvs[0].value | @base64d)'
+}
+
+# Check the job queue, the etcd users and the Kafka data of release $name.
+check_apps() {
+	lab -d "$data/apps"
+	ok "$name: a server starts from the archived data of applications" \
+	    raftctl -t 60s wait healthy
+	raftctl -t 20s job add mail third >/dev/null
+	is "$name: a job queue has its jobs, and a new job comes last" \
+	    "$(raftctl -t 20s -j job ls mail | jq -r '.state, .value' | xargs)" \
+	    "waiting first waiting second waiting third failed bad"
+	raftctl -t 20s job retry mail >/dev/null
+	# shellcheck disable=SC2016 # of the job's shell
+	is "$name: a worker runs the archived jobs" \
+	    "$(raftctl job run --drain mail -- sh -c 'echo "$RAFT_JOB_VALUE"' |
+		sort | xargs)" "bad first second third"
+
+	is "$name: an etcd user has its password and its role" \
+	    "$(etcd_get web w page), $(etcd_get web w secret)" \
+	    "text, etcdserver: permission denied"
+	is "$name: etcd clients still need a password" \
+	    "$(etcd_get web wrong page)" "etcdserver: user name is empty"
+
+	if python=$(find_python confluent_kafka); then
+		ok "$name: Kafka clients find their records, offsets and settings" \
+		    "$python" "$top/tests/release/kafka_data.py" \
+		    "$(kafka_of 1)" check
+	else
+		skip "$name: Kafka data" "python3-confluent-kafka is missing"
+	fi
+	raftlab down
+}
+
+for release in "$top"/tests/release/*.tar.zst; do
+	name=${release##*/}
+	name=${name%.tar.zst}
+	data=$T/$name
+	mkdir "$data"
+	zstd -dcq --long=31 "$release" | tar -x -C "$data" || exit 66
+
+	# ---- read the archived data -----------------------------------------
+
+	ok "$name: the current programs read the archived data" \
+	    "$top/tests/release/told" "$data" "$data/today"
+	log=$(mended "$data/today")
+	case $name in
+	682571c | eaff6c5d | 559a4cd2) # later releases delete a damaged segment
+		like "$name: raftwal check reports a repaired log" "$log" \
+		    '*lab-[1-3]'
+		;;
+	esac
+	# Release 682571c reported a log as damaged after its repair.
+	[ "$name" != 682571c ] || rm "$data/told/${log##*/}-check.json" \
+	    "$data/told/${log##*/}-stat.json"
+	# Ignore the field "detail", because its wording can change.
+	sed -i 's/,"detail":"[^"]*"//' "$data"/told/*-check.json
+	is "$name: logs, states and digests are unchanged" \
+	    "$(differing "$data/told" "$data/today")" ""
+	is "$name: all snapshots and archived segments are readable" \
+	    "$(unreadable "$data")" ""
+	ok "$name: the archive has at least 30 files to compare" \
+	    test "$(find "$data/told" -type f | wc -l)" -ge 30
+
+	# ---- recovery -------------------------------------------------------
+
+	cp -R "$data/lab/1" "$data/again"
+	ok "$name: recover accepts a recovery plan of the release" \
+	    raftwal recover --plan "$data/plan.json" --write \
+	    --confirm "$(jq -r .cluster "$data/plan.json")" "$data/again"
+	is "$name: recover restores the same state as the release" \
+	    "$(raftsnap export -d "$data/again" | sha256sum)" \
+	    "$(raftsnap export -d "$data/recovered" | sha256sum)"
+
+	# ---- clusters from the archived data --------------------------------
+
+	# The directory and all addresses differ from those in the archive.  A
+	# fourth column in "addresses" would start the server with --join again.
+	for lab in lab joint apps; do
+		[ -d "$data/$lab" ] || continue
+		sed -i "s|/tmp/raftkit-store|$data|g" "$data/$lab/addresses" \
+		    "$data/$lab/lab"
+		cut -f 1-3 "$data/$lab/addresses" >"$T/addresses"
+		cp "$T/addresses" "$data/$lab/addresses"
+	done
+	lab -d "$data/lab"
+	ok "$name: a cluster starts from the archived data" \
+	    wait_for 60 raftctl -t 10s wait healthy
+	is "$name: the cluster has its three voters and its learner" \
+	    "$(raftctl -t 10s members -j |
+	    jq -sc 'map([.id, .voter])')" \
+	    '[[1,true],[2,true],[3,true],[4,false]]'
+	ok "$name: all servers have the same digest" \
+	    wait_for 30 raftctl -t 5s hash --all
+	# Ignore the keys with a lease, because all leases expire some day.
+	kept='select(.key | tostring | test("^(leased|raftkit/)") | not) |
+	    [.key, .key_b64, .value, .value_b64, .mod_rev]'
+	raftctl -t 10s -j ls | jq -c "$kept" >"$T/now"
+	raftsnap export "$data/saved.snap" | jq -c "$kept" >"$T/then"
+	ok "$name: the cluster has every archived key" cmp "$T/then" "$T/now"
+	is "$name: a retry with an archived request id is a duplicate" \
+	    "$(raftctl -t 10s -j put --request-id once-only once 1 |
+		jq .duplicate)" true
+	is "$name: tail --reader resumes at the archived position" \
+	    "$(raftctl -t 10s tail --reader worker jobs)" three
+	is "$name: tail --cursor resumes at the archived position" \
+	    "$(raftctl -t 10s tail \
+	    --cursor "$data/cursor" --count 1 jobs)" two
+	is "$name: the second group has its data" \
+	    "$(raftctl -t 20s -g orders get item)" 2
+	if [ "$name" != 682571c ]; then # the first release has no stream groups
+		is "$name: the stream group has its records" \
+		    "$(raftctl -t 20s -g events tail --all web | xargs)" \
+		    "one two three four"
+		is "$name: a stream reader resumes at its position in a snapshot" \
+		    "$(raftctl -t 10s -g events tail --reader early web | xargs)" \
+		    "two three four"
+		is "$name: a stream reader resumes at its position in the log" \
+		    "$(raftctl -t 10s -g events tail --reader late web)" four
+		raftctl -t 10s -g events append web five >/dev/null
+		is "$name: a new record of the stream gets the next offset" \
+		    "$(raftctl -t 10s -g events tail --from 4 web)" five
+	fi
+	ok "$name: the cluster accepts a write" raftctl -t 10s put new 1
+	raftlab down
+
+	# Remove the long election timeout, needed only to create the data.
+	sed -i '/^--election$/,+1d' "$data/joint/args"
+	lab -d "$data/joint"
+	ok "$name: a cluster completes an archived change of voters" \
+	    wait_for 60 raftctl -t 10s wait healthy
+	# A cluster can be healthy before the change is complete.
+	wait_for 30 has_three_members
+	is "$name: the new voters are members after the change" \
+	    "$(raftctl -t 10s members -j | jq -sc '[
+	    length, (map(select(.voter).id) | contains([4, 5]))]')" '[3,true]'
+	is "$name: a key survives the change of voters" \
+	    "$(raftctl -t 10s get k)" v
+	raftlab down
+
+	[ ! -d "$data/apps" ] || check_apps
+done
+
+end

@@ -1,0 +1,163 @@
+#!/bin/sh
+# test_mistakes.sh: raftd and doctor name mistakes in configuration files,
+# outdated endpoints, clones and nearly full disks.
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/certificates.sh"
+small_segments
+
+cd "$T" || exit 71
+
+# ---- typing errors ----------------------------------------------------------
+
+check() { # LINE
+	printf '%s\n' 'id = 1' 'dir = d' 'peer = unix:p' "$1" >conf
+	raftd -f conf --check-config 2>err
+}
+while IFS='|' read -r line error; do
+	check "$line"
+	like "raftd names the mistake in '$line'" "$? $(cat err)" "78 *$error*"
+done <<'END'
+bootstrap = 1=localhost:1 2=localhost:2|a comma is missing
+bootstrap = 1=localhost:70012=localhost:7002|a comma is missing
+bootstrap = 1=[::1]:1;2=[::1]:2|a comma is missing
+bootstrap = 1=unix:/a 2=unix:/b|a comma is missing
+bootstrap = 1=/a 2=/b|a comma is missing
+join = localhost:1 localhost:2|a comma is missing
+bootstrap = 1=localhost:1,2=localhost:1|servers 1 and 2 have the same address
+bootstrap = 1=unix:/a,2=/b,3=/a|servers 1 and 3 have the same address
+dir = /var/lib/onepeer = localhost:1|conf:4: *newline is missing before 'peer'
+name = onecluster=two|newline is missing before 'cluster'
+election = 1sid=2|newline is missing before 'id'
+client = localhost:1insecure-http = yes|before 'insecure-http'
+client = unix:p|same address, 'unix:p'; servers and clients need different ports
+END
+while read -r line; do
+	ok "raftd accepts '$line'" check "$line" || show err
+done <<'END'
+bootstrap = 1=unix:/a b/1,2=unix:/a b/2=x
+dir = /data/grid=5/name=x
+dir = /data/hostname=a
+election = 1s # heartbeat = 1s
+END
+
+raftd -n 1 -d d --bootstrap 1=localhost:1 -c localhost:1 --check-config 2>err
+like "raftd names the client port in 'bootstrap'" "$? $(cat err)" \
+    "78 *same address*'bootstrap'*need different ports"
+
+# ---- relative paths ---------------------------------------------------------
+
+mkdir etc
+(cd etc && authority ca && certificate ca own IP:127.0.0.1) 2>openssl.log
+printf '%s\n' 'id = 1' 'dir = d' 'peer = 127.0.0.1:1' 'peer-tls-ca = ca.pem' \
+    'peer-tls-cert = own.pem' 'peer-tls-key = own.key' >etc/conf
+ok "raftd finds files next to its configuration" raftd -f etc/conf --check-config
+mv etc/own.key .
+echo broken >etc/own.key
+ok "a file in the current directory comes first" raftd -f etc/conf --check-config
+
+# ---- certificates -----------------------------------------------------------
+
+{
+	authority ca
+	authority clients
+	certificate ca peer IP:127.0.0.1
+	certificate clients server IP:127.0.0.1
+} 2>openssl.log
+secure() { # ADDRESS
+	# Without these capabilities, root cannot read every file either.
+	drop=
+	[ "$(id -u)" -ne 0 ] ||
+	    drop="setpriv --bounding-set -dac_override,-dac_read_search"
+	$drop raftd -n 1 -d d --bootstrap "1=$1" --check-config \
+	    --peer-tls-ca ca.pem --peer-tls-cert peer.pem \
+	    --peer-tls-key peer.key --client-tls-ca clients.pem \
+	    --client-tls-cert server.pem --client-tls-key server.key 2>err
+}
+if secure 127.0.0.1:1 || ! grep -q setpriv err; then
+	is "--check-config does not warn of a correct certificate" \
+	    "$(grep -vc 'expires in' err)" 0
+	secure 127.0.0.2:1
+	like "--check-config warns of a certificate for another address" \
+	    "$? $(cat err)" "0 *warning: *'peer.pem' is for 127.0.0.1, but *"
+	for file in peer.pem peer.key ca.pem server.pem clients.pem; do
+		chmod 0 $file
+		secure 127.0.0.1:1
+		like "raftd names the unreadable $file and its user" \
+		    "$? $(cat err)" \
+		    "78 raftd: '$file': Permission denied; *user '$(id -un)'*"
+		chmod 600 $file
+	done
+else
+	skip "raftd names an unreadable file" "needs setpriv"
+fi
+
+# ---- paths that differ from the service's -----------------------------------
+
+STATE_DIRECTORY=$T/state/3 raftd -n 3 -d "$T/none/2" -p unix:p 2>err
+like "raftd names the data directory of its service" "$? $(cat err)" \
+    "73 *advice=*/state/3: use this directory for 'dir'*"
+RUNTIME_DIRECTORY=$T/run/3 raftd -n 3 -d three -p unix:p -c "$T/none/c" 2>err
+like "raftd names the socket directory of its service" "$? $(cat err)" \
+    "73 *advice=*/run/3: use this directory for Unix sockets*"
+
+# ---- outdated endpoints -----------------------------------------------------
+
+raftctl -t 2s -s "$T/gone" -j doctor >doctor
+like "doctor explains that its only endpoint does not respond" \
+    "$? $(jq -r '.what + ": " + .detail' doctor)" "1 server *journalctl*
+endpoint: no endpoint responds*client.conf
+quorum: unknown, because the only endpoint does not respond"
+raftctl -t 2s -s "$T/gone,$T/lost" -o text doctor >doctor
+is "the table of doctor prints the same advice only once" \
+    "$(grep -c journalctl doctor) $(grep -c "see 'server .*' above" doctor)" "1 1"
+
+lab -n 3 -- --election 2s
+raftctl -t 30s wait healthy
+raftctl -t 10s -s "$(client_of 1),$T/gone" -j doctor >doctor
+like "doctor only warns of an endpoint that leads to no member" \
+    "$(jq -r 'select(.what == "endpoint" and .ok).detail' doctor)" \
+    "*$T/gone leads to no member*does not run*journalctl*outdated*client.conf"
+is "status lists the other members, and has no hints" \
+    "$(raftctl -s "$(client_of 1)" status | jq -c '[.links[].id, .hints]')" \
+    '[2,3,[]]'
+
+# ---- a clone that no server can reach ---------------------------------------
+
+# The clone sends a message in each of its short election timeouts, so the
+# others always consider it alive.
+id=$(follower)
+other=$(leader)
+raftlab stop "$id"
+cp -R "$RAFT_LAB/$id" clone
+raftd -n "$id" -d clone -p "unix:$T/clone.p" --advertise "unix:$T/nowhere" \
+    --election 200ms 2>clone.log &
+child $!
+link() { # FILTER
+	raftctl -t 5s -s "$(client_of "$other")" status | jq_true "$1"
+}
+ok "the cluster accepts a copy of a stopped server" wait_for 30 \
+    link ".links[] | select(.incoming and .address == \"unix:$T/nowhere\")"
+raftlab start "$id"
+ok "the server at the configured address replaces the clone" wait_for 30 \
+    link ".links[] | select(.id == $id and .incoming and .outgoing)"
+ok "the cluster becomes healthy while the clone runs" \
+    raftctl -t 30s wait healthy
+ok "status names the refused clone" wait_for 30 link \
+    ".refused[] | select(.address == \"unix:$T/nowhere\").advice | test(\"clone\")"
+
+# ---- a nearly full disk -----------------------------------------------------
+
+needs "doctor warns of a nearly full disk" mount
+mkdir disk
+unshare -m sh -c 'mount -t tmpfs -o size=64m none disk &&
+    fallocate -l 61M disk/ballast &&
+    exec raftd -n 1 -d disk/d --bootstrap "1=unix:$1/p" -c "unix:$1/c" \
+    --wal-segment 1M' - "$T" 2>disk.log &
+child $!
+warns() {
+	raftctl -t 5s -s "$T/c" doctor | grep -q 'the disk is nearly full'
+}
+ok "doctor warns of a nearly full disk" wait_for 30 warns || show disk.log
+is "the log warns once of a nearly full disk" \
+    "$(grep -c 'level=warn event=disk_low' disk.log)" 1
+end

@@ -1,0 +1,63 @@
+#!/bin/sh
+# test_reinstalled.sh: follow the runbooks of raftkit-operations(7) for two
+# reinstalled machines and for a lost majority in several groups.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+cd "$T" || exit 71
+start() { # ID MACHINE OPTION...
+	id=$1 machine=$2
+	shift 2
+	raftd -n "$id" -d "$T/$id" -p "unix:$T/p$machine" \
+	    -c "unix:$T/c$machine" "$@" 2>>"$id.log" &
+	echo $! >"$id.pid"
+	child $!
+}
+stop() { # ID...
+	for id; do
+		kill "$(cat "$id.pid")"
+		wait "$(cat "$id.pid")"
+	done
+}
+has_key() { # GROUP
+	raftctl -s "unix:$T/c3" -g "$1" get --read stale k
+}
+first=1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3
+export RAFT_ENDPOINTS="unix:$T/c3,unix:$T/c1,unix:$T/c2" RAFT_TIMEOUT=30s
+
+for i in 1 2 3; do start $i $i --bootstrap "$first"; done
+ok "a cluster with two groups stores keys" sh -ec 'raftctl wait healthy
+	raftctl group add orders
+	raftctl put k one
+	raftctl -g orders put k two'
+ok "server 3 has the key of group 1" wait_for 30 has_key 1
+ok "server 3 has the key of the other group" wait_for 30 has_key orders
+stop 3 1 2
+rm -r 1 2
+
+start 4 1 --join "unix:$T/p3"
+start 5 2 --join "unix:$T/p3"
+start 3 3 --bootstrap "$first"
+ok "server 3 starts without its majority" \
+    wait_for 30 raftctl -s "unix:$T/c3" status
+must_fail "the reinstalled machines accept no write" 69 \
+    raftctl -t 300ms -s "unix:$T/c1" incr lost
+stop 3
+
+sed -n '/^\.\\" recover$/,/^\.Ed/ { /^\./d; s/\\e$/\\/; s,^data=.*,data=3,; p }' \
+    "$top/man/raftkit-operations.7" >recover.sh
+is "the loop of the runbook recovers both groups" \
+    "$(sh recover.sh | jq -r .role | xargs)" "donor donor"
+start 3 3 --bootstrap "$first"
+ok "the new servers are added" sh -ec "export RAFT_ENDPOINTS=unix:$T/c3
+	raftctl wait ready
+	raftctl add --wait 4=unix:$T/p1
+	raftctl add --wait 5=unix:$T/p2"
+for i in 1 2; do
+	raftctl wait healthy
+	ok "group grow adds replica $i" raftctl group grow orders
+done
+stop 3
+is "the new servers have the data of both groups" \
+    "$(raftctl get k) $(raftctl -g orders get k)" "one two"
+end

@@ -1,0 +1,409 @@
+#!/bin/sh
+# lib.sh: shared functions for the tests in POSIX sh.  Source it first:
+#
+#	. "$(dirname "$0")/../../common/lib.sh"
+#
+# Each check prints one line of TAP.  $T is a temporary directory with a short
+# path.  When the test exits, even on a signal, a trap kills the registered
+# processes and removes $T.  The programs under test come first in PATH.  They
+# are from .build/gcc, or from the build directory in RAFTKIT_BUILD.
+#
+#	ok NAME COMMAND...		check that the command succeeds
+#	is NAME GOT WANT		check that two strings are equal
+#	like NAME GOT PATTERN		check that GOT matches a shell pattern
+#	must_fail NAME STATUS COMMAND...
+#					check that the command exits with STATUS
+#					and that its manual page lists STATUS;
+#					for a STATUS above 1 it must also print
+#					a reason, saved in $T/err or $T/out
+#	wait_for SECONDS COMMAND...	retry the command until it succeeds;
+#					fail after SECONDS
+#	jq_true FILTER [FILE]		like jq -e, but fail for an empty input
+#	into_closed_pipe COMMAND...	run the command with its output going to
+#					a pipe that has no reader
+#	skip NAME WHY			report a check as skipped
+#	needs NAME RIGHT...		if a RIGHT is missing, name it and skip
+#					the rest of the test; the rights are
+#					root, mount, network, iptables, disk
+#	own_network [-m] NAME		run the rest of the test in a network
+#					namespace, with -m in a mount namespace,
+#					too; skip it without that right
+#	lab [ARGUMENT...]		start a cluster with "raftlab up" and
+#					stop it when the test exits
+#	small_segments			let servers create log segments of 1 MiB
+#	leader				print the id of the leader
+#	gone PID...			succeed if all the processes have exited
+#	complaints			print the problems that raftctl doctor
+#					finds, except for slowness
+#	child PID			register a process to kill at exit
+#	end				print the TAP plan and exit; call it on
+#					the last line of each test
+
+set -u
+LC_ALL=C.UTF-8
+export LC_ALL
+RAFT_CLIENT_CONFIG= # ignore the client configuration of this machine
+export RAFT_CLIENT_CONFIG
+unset RAFT_LAB RAFT_ENDPOINTS RAFT_OUTPUT RAFT_GROUP RAFT_TIMEOUT
+top=$(cd "$(dirname "$0")" && pwd)
+top=${top%/tests/*}
+build=${RAFTKIT_BUILD:-.build/gcc}
+case $build in /*) ;; *) build=$top/$build ;; esac
+RAFTLAB_BIN=$build/bin
+PATH=$build/bin:$top/bin:$top/tests/common/bin:$PATH
+export RAFTLAB_BIN PATH
+# Sanitizers exit with 99, which no test can mistake for a documented status.
+ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}exitcode=99:detect_leaks=1
+LSAN_OPTIONS=exitcode=99
+UBSAN_OPTIONS=print_stacktrace=1
+TSAN_OPTIONS=exitcode=99:halt_on_error=1
+export ASAN_OPTIONS LSAN_OPTIONS UBSAN_OPTIONS TSAN_OPTIONS
+
+# Some tests create files that other users must read.
+umask 022
+T=$(mktemp -d /tmp/rk.XXXXXX) || exit 71
+tap_n=0
+tap_failed=0
+labs=
+children=
+
+finish() {
+	trap '' INT TERM HUP
+	for tap_pid in $children; do
+		kill -s KILL "$tap_pid" 2>/dev/null
+	done
+	for tap_lab in $labs; do
+		[ ! -f "$tap_lab/lab" ] || raftlab -d "$tap_lab" down
+	done
+	rm -rf "$T"
+}
+trap finish EXIT
+trap 'exit 130' INT
+trap 'exit 143' TERM
+trap 'exit 129' HUP
+
+tap() { # 0|1 NAME
+	tap_n=$((tap_n + 1))
+	if [ "$1" -eq 0 ]; then
+		echo "ok $tap_n - $2"
+		return 0
+	fi
+	tap_failed=$((tap_failed + 1))
+	echo "not ok $tap_n - $2"
+	return 1
+}
+
+note() {
+	printf '%s\n' "$*" | cut -c 1-400 | sed 's/^/# /'
+}
+
+show() { # FILE...
+	for tap_file; do
+		[ ! -s "$tap_file" ] || head -c 2000 "$tap_file" |
+		    tail -n 20 | tr -d '\000' | awk '{ print "#   " $0 }'
+	done
+}
+
+ok() { # NAME COMMAND...
+	tap_name=$1
+	shift
+	"$@" >"$T/tap.out" 2>"$T/tap.err"
+	tap_status=$?
+	tap "$tap_status" "$tap_name" 2>/dev/null && return 0
+	note "status $tap_status: $*"
+	show "$T/tap.out" "$T/tap.err"
+	return 1
+}
+
+is() { # NAME GOT WANT
+	[ "$2" = "$3" ]
+	tap $? "$1" && return 0
+	note "got:  $2"
+	note "want: $3"
+	return 1
+}
+
+like() { # NAME GOT PATTERN
+	# shellcheck disable=SC2254 # $3 is a pattern
+	case $2 in
+	$3) tap 0 "$1" && return 0 ;;
+	esac
+	tap 1 "$1"
+	note "got:       $2"
+	note "not like:  $3"
+	return 1
+}
+
+must_fail() { # NAME STATUS COMMAND...
+	tap_name=$1 tap_want=$2
+	shift 2
+	"$@" >"$T/out" 2>"$T/err"
+	tap_status=$?
+	[ "$tap_status" -eq "$tap_want" ] &&
+	    { [ "$tap_want" -le 1 ] || [ -s "$T/err" ] || [ -s "$T/out" ]; }
+	if ! tap $? "$tap_name"; then
+		note "status $tap_status, want $tap_want with a reason: $*"
+		show "$T/out" "$T/err"
+		return 1
+	fi
+	case $1 in
+	raft* | loadgen | faults) ;;
+	*) return 0 ;;
+	esac
+	documented "$1" "$tap_want" && return 0
+	tap 1 "$tap_name: the manual page of $1 lists status $tap_want"
+}
+
+# Succeed if the program's manual page lists STATUS under EXIT STATUS.
+documented() { # PROGRAM STATUS
+	awk -v status="$2" '
+	/^\.Sh/ { here = /EXIT STATUS/ }
+	here && /^\.It/ {
+		for (i = 2; i <= NF; i++)
+			if ($i == status)
+				found = 1
+	}
+	END { exit !found }' "$top/man/$1".[18] 2>/dev/null
+}
+
+# Poll less often during a long wait, because each poll starts processes.
+wait_for() { # SECONDS COMMAND...
+	IFS=. read -r tap_now _ </proc/uptime
+	tap_end=$((tap_now + $1)) tap_polls=0
+	shift
+	until "$@" >/dev/null 2>&1; do
+		IFS=. read -r tap_now _ </proc/uptime
+		[ "$tap_now" -lt "$tap_end" ] || return 1
+		tap_polls=$((tap_polls + 1))
+		case $tap_polls in
+		[1-4]) sleep 0.05 ;;
+		[5-9]) sleep 0.1 ;;
+		*) sleep 0.2 ;;
+		esac
+	done
+}
+
+# Run a command whose standard output is a pipe without a reader, and return its
+# exit status.
+into_closed_pipe() { # COMMAND...
+	{
+		# This write blocks until the reader has exited.
+		cat /dev/zero 2>/dev/null
+		"$@"
+		echo $? >"$T/tap.status"
+	} | true
+	return "$(cat "$T/tap.status")"
+}
+
+skip() { # NAME WHY
+	tap_n=$((tap_n + 1))
+	echo "ok $tap_n - $1 # SKIP $2"
+}
+
+# Print the first requirement of RIGHT that this user or container lacks, if
+# any.  RIGHT is root, mount, network, iptables or disk (`raftlab up --disk`).
+missing() { # RIGHT
+	{
+		[ "$(id -u)" = 0 ] || echo root
+		case $1 in
+		mount | disk) unshare -m true || echo "CAP_SYS_ADMIN" ;;
+		network) unshare -n true || echo "CAP_SYS_ADMIN" ;;
+		iptables)
+			{ iptables -w 10 -nL && iptables -w 10 -t mangle -nL; } \
+			    >/dev/null || echo "iptables and CAP_NET_ADMIN"
+			;;
+		esac
+		if [ "$1" = disk ]; then
+			losetup -f >/dev/null || echo "loop devices"
+			[ -c /dev/fuse ] || echo "/dev/fuse"
+		fi
+	} 2>/dev/null | head -n 1
+}
+
+needs() { # NAME RIGHT...
+	tap_name=$1
+	shift
+	for tap_right; do
+		tap_missing=$(missing "$tap_right")
+		[ -n "$tap_missing" ] || continue
+		skip "$tap_name" "needs $tap_missing"
+		end
+	done
+}
+
+# Restart the test from its first line in a new namespace.  Call this function
+# before the first check.
+own_network() {
+	tap_views=-n tap_right=network
+	if [ "$1" = -m ]; then
+		tap_views=-mn tap_right=mount
+		shift
+	fi
+	if [ "${OWN_NETWORK:-}" = $tap_views ]; then
+		ip link set lo up
+	else
+		needs "$1" $tap_right
+		rm -rf "$T" # exec runs no trap
+		OWN_NETWORK=$tap_views exec unshare $tap_views "$0"
+	fi
+}
+
+child() { # PID
+	children="$children $1"
+}
+
+# By default, each new server and group writes two segments of 16 MiB, and each
+# start reads them.  Use this function if the test starts many servers and does
+# not depend on the size.
+small_segments() {
+	export RAFT_WAL_SEGMENT=1M
+}
+
+lab() {
+	raftlab up "$@" >"$T/up" 2>"$T/up.err"
+	tap_status=$?
+	if [ "$tap_status" -ne 0 ]; then
+		tap 1 "a cluster starts: raftlab up $*"
+		note "status $tap_status"
+		show "$T/up.err"
+		echo "1..$tap_n"
+		exit 1
+	fi
+	eval "$(cat "$T/up")"
+	labs="$labs $RAFT_LAB"
+}
+
+# Succeed if all the processes have exited.  A zombie counts as exited.
+gone() { # PID...
+	for tap_pid; do
+		tap_stat=
+		{ read -r tap_stat <"/proc/$tap_pid/stat"; } 2>/dev/null
+		case ${tap_stat##*) } in
+		'' | Z*) ;;
+		*) return 1 ;;
+		esac
+	done
+}
+
+# Print a number or a string from the line of a server in `raftlab ps`.
+# Frequently used functions avoid jq, because jq 1.6 needs 25 ms to start.
+server_field() { # ID KEY
+	raftlab ps -j | sed -n "/^{\"id\":$1,/s/.*\"$2\":\"*\([^\",]*\).*/\1/p"
+}
+
+# Print the client address of a server, in the form for raftctl -s.
+client_of() { # ID
+	server_field "$1" client
+}
+
+# Print the address of a server's gateway, if the server has one.
+gateway_of() { # ID
+	raftctl -t 5s -s "$(client_of "$1")" status -j |
+	    sed 's/.*"gateway":"*\([^",]*\).*/\1/'
+}
+
+# Print the Kafka addresses of servers, separated by commas.
+kafka_of() { # ID...
+	for tap_id; do
+		raftctl -t 20s -s "$(client_of "$tap_id")" status -j | jq -r .kafka
+	done | paste -sd , -
+}
+
+# Make servers restart on their current Kafka ports, because librdkafka can keep
+# using the old address of a coordinator.  Remove all other options of the lab.
+keep_kafka_ports() { # ID...
+	for tap_server; do
+		echo "RAFT_KAFKA=$(kafka_of "$tap_server")" \
+		    >>"$RAFT_LAB/$tap_server.env"
+	done
+	: >"$RAFT_LAB/args"
+}
+
+# Print the problems that raftctl doctor finds.  Ignore slowness, because the
+# disk and the servers of a busy machine may be slow for a while.
+complaints() {
+	raftctl -t 10s -j doctor | jq -rs 'if . == [] then "no finding" else .[] |
+	    select(.ok or (.detail | startswith("slow ")) | not) |
+	    "\(.what): \(.detail)" end'
+}
+
+pid_of() { # ID
+	server_field "$1" pid
+}
+
+# Print the id of the leader.  If an election is in progress, wait for its end.
+leader() {
+	for _ in 1 2 3; do
+		raftctl -t 10s -o raw status 2>/dev/null | cut -f 5 |
+		    grep '^[1-9]' && return
+		raftctl -t 10s wait leader >/dev/null 2>&1 || return
+	done
+}
+
+term() {
+	raftctl -t 10s -o raw status | cut -f 6
+}
+
+# Succeed if the cluster has kept its leader since TERM.  Also succeed if a
+# leader handed over voluntarily because its disk stalled for a moment.
+kept_leader() { # TERM
+	[ "$(term)" = "$1" ] ||
+	    grep -q 'event=handover .*reason="stalled disk"' "$RAFT_LAB"/*.log
+}
+
+# Print the id of a running server other than the leader.
+follower() {
+	tap_leader=$(leader)
+	[ -n "$tap_leader" ] || return
+	raftlab ps -j | awk -F '[:,]' -v leader="$tap_leader" '
+	/"running":true/ && $2 != leader { print $2; exit }'
+}
+
+# Succeed if all running servers have the same applied index and digest.
+same_digest() {
+	raftctl -t 5s status --all -j >"$T/tap.all" 2>/dev/null || return 1
+	jq -s -e 'length > 0 and all(.[]; .ok) and
+	    (map([.applied, .digest]) | unique | length) == 1' "$T/tap.all"
+}
+
+# Print a Python interpreter that has the module, or fail without output.  Try
+# /usr/bin/python3 first: python3 in PATH may be a much slower wrapper script
+# that searches for an interpreter at each start.
+find_python() { # MODULE
+	for tap_python in /usr/bin/python3 python3; do
+		if "$tap_python" -c "import $1" 2>/dev/null; then
+			echo "$tap_python"
+			return 0
+		fi
+	done
+	return 1
+}
+
+# Install a package of npm below .build/npm, unless an earlier test run has
+# installed it.  Set NODE_PATH for the package.
+npm_package() { # PACKAGE [NPM-OPTION...]
+	command -v npm >/dev/null || return
+	tap_npm=$top/.build/npm/$1
+	export NODE_PATH="$tap_npm/node_modules"
+	[ ! -f "$tap_npm/complete" ] || return 0
+	rm -rf "$tap_npm" && mkdir -p "$tap_npm" &&
+	    timeout 120 npm install --silent --prefix "$tap_npm" "$@" \
+		>"$T/npm.log" 2>&1 && : >"$tap_npm/complete"
+}
+
+# Succeed if no server log has a sanitizer report or a failed assertion.
+clean_logs() {
+	! grep -lE 'Sanitizer|runtime error:|Assertion .* failed' \
+	    "$RAFT_LAB"/*.log
+}
+
+end() {
+	if [ -n "$labs" ] && [ -d "$RAFT_LAB" ]; then
+		ok "no server logs a sanitizer or assertion error" clean_logs ||
+		    grep -hE -A 12 'Sanitizer|runtime error|Assertion' \
+			"$RAFT_LAB"/*.log | head -n 60
+	fi
+	echo "1..$tap_n"
+	[ "$tap_failed" -eq 0 ]
+	exit
+}

@@ -1,0 +1,40 @@
+#!/bin/sh
+# test_etcd_go.sh: etcd's Go client, its concurrency package and its tests of
+# v3lock and v3election work with raftd --gateway.
+# long: Go takes minutes to build the client
+# seconds: 900 to build the client
+. "$(dirname "$0")/../../common/lib.sh"
+
+export GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="$top/.build/go"
+if ! command -v go >/dev/null || [ ! -d $GOPATH/src/go.etcd.io/etcd ]; then
+	skip "Go's clientv3" "golang-go, golang-etcd-server-dev are not installed"
+	end
+fi
+ok "the Go program with etcd's client is built" \
+    go build -o "$T/client" "$top/tests/interop/etcd/etcd.go"
+lab -n 3 -- --gateway 127.0.0.1:0
+ok "the cluster becomes healthy" raftctl -t 20s wait healthy
+gateway=$(raftctl -s "$(client_of 1)" status -j | jq -r .gateway)
+timeout 200 "$T/client" "$gateway" >"$T/go.out" 2>&1
+is "Go's clientv3 uses keys, transactions, leases, watches, locks, elections" \
+    "$(tail -n 1 "$T/go.out")" "all of it"
+mkdir "$T/services"
+cp "$top/tests/interop/etcd/etcd_services.go" "$T/services"
+cp $GOPATH/src/go.etcd.io/etcd/integration/v3lock_grpc_test.go \
+    $GOPATH/src/go.etcd.io/etcd/integration/v3election_grpc_test.go "$T/services"
+cd "$T/services" || exit 71
+ok "etcd's tests of v3lock and v3election are built" \
+    go test -vet=off -c -o run .
+./run -test.list . >tests
+ok "etcd has at least three tests of v3lock and v3election" \
+    [ "$(wc -l <tests)" -ge 3 ]
+while read -r test; do
+	ok "etcd's $test passes" env GATEWAY="$gateway" timeout 60 ./run \
+	    -test.run "^$test\$" </dev/null
+done <tests
+cd "$top" || exit 71
+raftlab kill 2 3
+timeout 200 "$T/client" "$gateway" leaderless >"$T/go.out" 2>&1
+is "a watch that requires a leader ends when the majority is down" \
+    "$(tail -n 1 "$T/go.out")" "all of it"
+end

@@ -1,0 +1,156 @@
+#!/bin/sh
+# test_http.sh: connections, headers, event streams and content types of the
+# gateway's HTTP server, and the health service of gRPC.
+. "$(dirname "$0")/../../common/lib.sh"
+
+python=$(find_python socket)
+if [ -z "$python" ]; then
+	skip "HTTP clients other than curl" "python3 is missing"
+	end
+fi
+lab -n 1 -- --gateway 127.0.0.1:0
+ok "the server is up" raftctl -t 20s wait healthy
+at=$(raftctl status -j | jq -r .gateway)
+raw() { # CASE
+	"$python" "$top/tests/interop/etcd/http_raw.py" "$at" "$1" 2>&1
+}
+
+# ---- the connection ---------------------------------------------------------
+
+head -c 900000 /dev/zero | raftctl put raw -
+is "get on a half-closed connection returns the value" "$(raw get)" 200:900000
+is "put on a half-closed connection returns status 204" "$(raw put)" 204:0
+like "two pipelined requests get two responses" "$(raw two)" "200:9 200:*"
+is "an incomplete request gets no response" "$(raw part)" nothing
+is "a get with ?wait= ends when the client closes its side" \
+    "$(raw wait)" nothing
+is "HTTP/1.0 keeps the connection with Connection: Keep-Alive" "$(raw old)" \
+    "200 keep-alive 200 keep-alive"
+is "the server closes the connection for 'Connection: TE, close'" \
+    "$(raw list)" "200 closed"
+
+# ---- headers ----------------------------------------------------------------
+
+status() { # CURL'S ARGUMENTS
+	curl -sS -m 20 -o "$T/body" -w '%{http_code}' "$@" 2>&1
+}
+long=$(head -c 20000 /dev/zero | tr '\0' a)
+for version in --http1.1 --http2-prior-knowledge; do
+	is "a repeated Accept header is allowed: $version" "$(status $version \
+	    -H 'Accept: text/plain' -H 'Accept: */*' "http://$at/v1/kv/raw")" 200
+	is "a repeated If-Match header returns 413: $version" \
+	    "$(status $version \
+	    -H 'If-Match: "1"' -H 'If-Match: "2"' "http://$at/v1/kv/raw")" 413
+	is "a path of 20000 bytes returns 413: $version" \
+	    "$(status $version "http://$at/v1/kv/$long")" 413
+done
+
+is "OPTIONS over HTTP/1.0, as haproxy sends it, returns 204" \
+    "$(status --http1.0 -X OPTIONS "http://$at/")" 204
+for site in cross-site same-origin; do
+	is "only same-origin writes of a browser are allowed: $site" "$(status \
+	    -H "Sec-Fetch-Site: $site" -H 'Content-Type: text/plain' \
+	    -d '{"key": "cGFnZQ=="}' "http://$at/v3/kv/put")" \
+	    "$([ $site = cross-site ] && echo 403 || echo 200)"
+done
+from_page() { # ORIGIN [CURL'S ARGUMENTS]
+	origin=$1
+	shift
+	status -H 'Host: db.example:2379' -H "Origin: $origin" "$@" \
+	    -d '{"key": "cGFnZQ=="}' "http://$at/v3/kv/put"
+}
+for version in --http1.1 --http2-prior-knowledge; do
+	is "only a page of the same host can write: $version" \
+	    "$(for origin in http://other.example null http://db.example.org \
+		http://db http://DB.example:8080; do
+		from_page $origin $version
+		echo
+	done | paste -sd ' ')" "403 403 403 403 200"
+done
+is "a page can write through a proxy that sends X-Forwarded-Host" \
+    "$(from_page http://www.example -H 'X-Forwarded-Host: www.example')" 200
+is "the target of a request can be an absolute URL" \
+    "$(status --request-target 'http://db.example/v1/kv/page?read=lease' \
+    "http://$at/")" 200
+is "the host in an absolute URL replaces the header Host" \
+    "$(from_page http://db.example \
+    --request-target http://other.example/v3/kv/put)" 403
+
+# ---- events -----------------------------------------------------------------
+
+events() { # CURL'S ARGUMENTS
+	curl -sSN -H 'Accept: text/event-stream' "$@" "http://$at/v1/kv/news"
+}
+events -D "$T/head" >"$T/events" &
+child $!
+reader=$!
+id_of() { sed -n 's/^id: //p' "$T/events" | tail -n 1; }
+has_id() { [ -n "$(id_of)" ]; }
+ok "an event stream sends an id before the first event" wait_for 20 has_id
+like "an event stream forbids caching and buffering by proxies" \
+    "$(tr -d '\r' <"$T/head" |
+    xargs)" "*cache-control: no-store x-accel-buffering: no*"
+kill $reader
+last=$(id_of)
+raftctl put news missed
+# Use a new file, because the first curl may still write to the old one.
+events -m 60 -H "Last-Event-ID: $last" >"$T/missed" 2>"$T/curl" &
+child $!
+ok "a client that reconnects with Last-Event-ID gets missed events" \
+    wait_for 20 grep -q '"value":"missed"' "$T/missed"
+
+# ---- content types ----------------------------------------------------------
+
+raftctl put targets '[]'
+type_for() { # ACCEPT
+	curl -sS -m 20 -o "$T/body" -w '%{content_type}' -H "Accept: $1" \
+	    "http://$at/v1/kv/targets"
+}
+is "a value has the type application/json if the client accepts it" \
+    "$(type_for application/json)" application/json
+is "a value never has the type text/html" "$(type_for text/html)" \
+    application/octet-stream
+
+# ---- gRPC -------------------------------------------------------------------
+
+# Print the response in hexadecimal and the gRPC status.
+grpc() { # SERVICE/METHOD [CURL'S ARGUMENTS]
+	method=$1
+	shift
+	curl -sS -m 5 --http2-prior-knowledge -D "$T/head" -o "$T/body" \
+	    -H 'Content-Type: application/grpc' "$@" "http://$at/$method" \
+	    2>"$T/curl"
+	echo "$(od -An -tx1 "$T/body" | xargs)" \
+	    "$(tr -d '\r' <"$T/head" | sed -n 's/^grpc-status: //p')"
+}
+printf '\0\0\0\0\0' >"$T/server"
+printf '\0\0\0\0\3\12\1x' >"$T/service"
+is "the gRPC health check returns SERVING" "$(grpc grpc.health.v1.Health/Check \
+    --data-binary "@$T/server")" "00 00 00 00 02 08 01 0"
+is "the health check of an unknown service returns NOT_FOUND" \
+    "$(grpc grpc.health.v1.Health/Check \
+    --data-binary "@$T/service")" " 5"
+is "Authenticate returns FAILED_PRECONDITION" "$(grpc \
+    etcdserverpb.Auth/Authenticate --data-binary "@$T/server")" " 9"
+curl -sSN -m 60 --http2-prior-knowledge -H 'Content-Type: application/grpc' \
+    --data-binary "@$T/server" "http://$at/grpc.health.v1.Health/Watch" \
+    >"$T/watch" 2>"$T/watch.err" &
+child $!
+has_told() { [ "$(od -An -tx1 "$T/watch" | xargs)" = "$1" ]; }
+well="00 00 00 00 02 08 01" ill="00 00 00 00 02 08 02"
+ok "a gRPC health watch reports SERVING first" wait_for 20 has_told "$well"
+raftlab pause 1
+ok "a gRPC health watch reports NOT_SERVING for a paused server" \
+    wait_for 20 has_told "$well $ill"
+events -m 50 -w '%{http_code}' -H 'Last-Event-ID: 1' >"$T/back" 2>"$T/curl" &
+child $!
+back=$!
+ok "an event stream of a paused server ends with a response" \
+    wait_for 50 gone $back
+is "a paused server's event stream has status 200, so browsers reconnect" \
+    "$(xargs <"$T/back")" ": 200"
+raftlab resume 1
+ok "a gRPC health watch reports SERVING after the server resumes" \
+    wait_for 20 has_told "$well $ill $well"
+
+end
