@@ -8,8 +8,8 @@
 copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format Makefile tests/lint \
-    tests/common/help tests/layers.txt raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
-    raftwal/file/crc32c.h)
+    tests/lint-calls tests/common/help tests/layers.txt \
+    raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h raftwal/file/crc32c.h)
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
 # planted NAME PATTERN FILE TEXT: append TEXT to FILE and expect lint to report
@@ -74,7 +74,7 @@ planted "an include of raftctl in the core" \
 
 # Test every pair of directories that layers.txt forbids in one run.  A file in
 # each directory includes a header of every other one.
-sed 's/#.*//; s|^\([^[:blank:]]*\)/[[:blank:]]|\1 |' "$top/tests/layers.txt" \
+sed 's/#.*//; /:/d; s|^\([^[:blank:]]*\)/[[:blank:]]|\1 |' "$top/tests/layers.txt" \
     >"$T/layers"
 awk 'NF && $2 != "*" { print $1 }' "$T/layers" >"$T/rooms"
 while read -r room; do
