@@ -379,16 +379,20 @@ find_python() { # MODULE
 	return 1
 }
 
-# Install a package of npm below .build/npm, unless an earlier test run has
-# installed it.  Set NODE_PATH for the package.
-npm_package() { # PACKAGE [NPM-OPTION...]
+# Install the packages that tests/interop/npm pins below .build/npm, unless an
+# earlier test has installed them.  Set NODE_PATH for them.
+npm_packages() {
 	command -v npm >/dev/null || return
-	tap_npm=$top/.build/npm/$1
-	export NODE_PATH="$tap_npm/node_modules"
-	[ ! -f "$tap_npm/complete" ] || return 0
-	rm -rf "$tap_npm" && mkdir -p "$tap_npm" &&
-	    timeout 120 npm install --silent --prefix "$tap_npm" "$@" \
-		>"$T/npm.log" 2>&1 && : >"$tap_npm/complete"
+	tap_pins=$top/tests/interop/npm
+	export NODE_PATH="$top/.build/npm/node_modules"
+	mkdir -p "$top/.build/npm" && (
+		cd "$top/.build/npm" && flock 9 || exit
+		cmp -s "$tap_pins/package-lock.json" installed && exit
+		rm -f installed
+		cp "$tap_pins"/package*.json . &&
+		    timeout 120 npm ci --silent --ignore-scripts --omit=optional \
+			>"$T/npm.log" 2>&1 && cp package-lock.json installed
+	) 9>"$top/.build/npm/lock"
 }
 
 # Succeed if no server log has a sanitizer report or a failed assertion.

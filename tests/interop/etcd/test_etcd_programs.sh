@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_etcd_programs.sh: existing HTTP and etcd clients and proxies work with
 # raftd --gateway, some of them while servers are killed.
+# long: installs a client from npm
 . "$(dirname "$0")/../../common/lib.sh"
 
 python=$(find_python socket)
@@ -154,7 +155,7 @@ fi
 
 # ---- servers are killed -----------------------------------------------------
 
-if npm_package etcd3; then
+if npm_packages; then
 	timeout 90 node "$top/tests/interop/etcd/etcd3.js" \
 	    "$endpoints" 60 >"$T/js" 2>"$T/js.err" &
 	client=$!

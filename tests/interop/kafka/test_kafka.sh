@@ -53,15 +53,13 @@ fi
 
 # ---- kafkajs ----------------------------------------------------------------
 
-if command -v npm >/dev/null &&
-    (cd "$T" && npm install --silent kafkajs >npm.log 2>&1); then
+if npm_packages; then
 	ok "the leaders are balanced before kafkajs starts" \
 	    "$top/tests/interop/kafka/kafka_balanced.sh"
 	brokers=$(raftctl -t 20s status -j | jq -r .kafka)
 	ok "the kafkajs client exits with 0" \
-	    sh -c 'NODE_PATH=$1/node_modules timeout 120 node \
-	    "$2" "$3" js 2000 >"$1/js"' _ "$T" "$top/tests/interop/kafka/kafka.js" \
-	    "$brokers"
+	    sh -c 'timeout 120 node "$2" "$3" js 2000 >"$1/js"' _ "$T" \
+	    "$top/tests/interop/kafka/kafka.js" "$brokers"
 	is "kafkajs creates a topic, reads and commits all, and deletes it" \
 	    "$(cat "$T/js")" '{"created":true,"seen":2000,"committed":2000,"grouped":true,"left":false}'
 else

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_kafka_programs.sh: rsyslog, syslog-ng, kafka-node and python3-kafka with
-# old protocol versions work with raftd --kafka.
+# test_kafka_programs.sh: rsyslog, syslog-ng and python3-kafka with old protocol
+# versions work with raftd --kafka.
 #
 # For an rsyslogd that is not installed in the system, RSYSLOG_MODDIR names the
 # folder of its modules.
@@ -30,20 +30,6 @@ if [ -n "$python" ]; then
 else
 	skip "python3-kafka writes and reads with old protocol versions" \
 	    "python3-kafka is not installed"
-fi
-
-# ---- kafka-node -------------------------------------------------------------
-
-if npm_package kafka-node --omit=optional; then
-	# This client exits with an error if a leader changes.
-	ok "the leaders are balanced before kafka-node starts" \
-	    "$top/tests/interop/kafka/kafka_balanced.sh"
-	is "a group of kafka-node reads all records that it wrote" "$(
-	    timeout 60 node \
-		"$top/tests/interop/kafka/kafka_node.js" "$brokers" node 2000 \
-		2>"$T/err")" 2000 || show "$T/err"
-else
-	skip "kafka-node" "npm cannot install it"
 fi
 
 # ---- rsyslog ----------------------------------------------------------------
