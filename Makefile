@@ -76,7 +76,7 @@ LIBS_unpack = -lz -llz4 -lsnappy -lzstd
 TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
 # Packages for `make deps`, in Debian 12 and 13 and Ubuntu 24.04.
-DEPS = make gcc libc6-dev clang clang-format llvm \
+DEPS = make gcc libc6-dev clang clang-format clang-tidy llvm \
 	libevent-dev libmsgpack-dev libjansson-dev libinih-dev libbsd-dev libmd-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev \
 	libc-ares-dev libssl-dev openssl check \
@@ -84,8 +84,8 @@ DEPS = make gcc libc6-dev clang clang-format llvm \
 	iptables libnetfilter-queue-dev libfuse3-dev iproute2 procps strace \
 	e2fsprogs xfsprogs util-linux zstd \
 	libnghttp2-dev libcrypt-dev libedit-dev debootstrap systemd-container \
-	zsh fish shellcheck python3-minimal python3-msgpack python3-pynvim neovim \
-	kcat python3-kafka python3-confluent-kafka
+	zsh fish shellcheck pyflakes3 python3-minimal python3-msgpack \
+	python3-pynvim neovim kcat python3-kafka python3-confluent-kafka
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
 # layer that it may use, itself included.
@@ -353,7 +353,13 @@ torture: all
 bench: all $(call exes_of,tests/bench)
 	@RAFTKIT_BUILD=$(B) tests/bench/run
 
-lint: all
+# The linters for Go and JavaScript are large, so install each only if a file
+# needs it.
+NEW = $(shell git ls-files -co --exclude-standard '*.go' '*.js' | \
+	grep -vxFf tests/lint-exempt.txt)
+lint: DEPS += $(if $(filter %.go,$(NEW)),golang-go) $(if $(filter %.js,$(NEW)),eslint)
+lint: deps
+	@+$(MAKE) --no-print-directory all
 	@RAFTKIT_BUILD=$(B) tests/lint
 
 format:

@@ -7,9 +7,12 @@
 
 copy=$T/copy
 mkdir "$copy"
-(cd "$top" && cp --parents -t "$copy" .clang-format Makefile tests/lint \
-    tests/lint-calls tests/common/help tests/layers.txt \
+(cd "$top" && cp --parents -t "$copy" .clang-format .clang-tidy \
+    .eslintrc.json Makefile tests/lint tests/lint-calls tests/lint-new \
+    tests/common/help tests/layers.txt \
     raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h raftwal/file/crc32c.h)
+printf '%s\n' raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
+    raftwal/file/crc32c.h >"$copy/tests/lint-exempt.txt"
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
 # planted NAME PATTERN FILE TEXT: append TEXT to FILE and expect lint to report
@@ -110,6 +113,44 @@ planted "a wait that can match the output of an earlier command" \
     '#!/bin/sh\n# planted.sh: a fault.\na >$T/log\nb >$T/log &\nwait_for 5 test -s $T/log\n'
 planted "a manual page with an unknown macro" 'planted.1' man/planted.1 \
     '.Dd November 20, 2026\n.Dt PLANTED 1\n.Os\n.Sh NAME\n.Xx\n'
+
+planted "a test that installs from npm during make check" 'needs a line' \
+    tests/cli/planted.sh \
+    '#!/bin/sh\n# planted.sh: a fault.\nif npm_packages; then :; fi\n'
+
+# ---- the linters for new files ----------------------------------------------
+
+null="$head\nint\nf(void)\n{\n\tint *p = 0;\n\n\treturn *p;\n}\n"
+planted "a null pointer in a new C file" 'planted.c:10:.*NullDereference' \
+    $file "$null"
+planted "an unused import in a new Python file" 'planted.py:1:.*unused' \
+    tests/planted.py 'import os\n'
+# Without its linter, a file must be a finding, too.
+want='planted.go:1: not checked'
+! command -v go >/dev/null || want='planted.go:5:.*self-assignment'
+planted "a fault in a new Go file" "$want" tests/planted.go \
+    'package main\n\nfunc main() {\n\tx := 1\n\tx = x\n}\n'
+want='planted.js:1: not checked'
+! command -v eslint >/dev/null || want='planted.js:1:.*no-undef'
+planted "a fault in a new JavaScript file" "$want" tests/planted.js 'f();\n'
+planted "an exempt file that does not exist" 'no such file as gone.c' \
+    tests/lint-exempt.txt 'gone.c\n'
+printf '%b' "$null" >"$copy/$file"
+echo $file >>"$copy/tests/lint-exempt.txt"
+ok "lint does not analyze an exempt file" \
+    env RAFTKIT_BUILD=none "$copy/tests/lint"
+sed -i '$d' "$copy/tests/lint-exempt.txt"
+
+mkdir "$T/path"
+ln -s /usr/bin/* "$T/path"
+rm -f "$T/path/shellcheck" "$T/path/clang-tidy"
+must_fail "lint fails without its linters" 1 \
+    env PATH="$T/path" RAFTKIT_BUILD=none "$copy/tests/lint"
+like "lint names the missing linters" "$(cat "$T/err")" \
+    "*clang-tidy is missing*shellcheck is missing*"
+rm "$copy/$file"
+
+# ---- objects ----------------------------------------------------------------
 
 # An object of the core that reads the clock.
 mkdir -p "$copy/.build/plain/lib"
