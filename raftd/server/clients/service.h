@@ -23,10 +23,7 @@
  * Otherwise the service looks up the group in the cluster, and sends the client
  * an error that contains the result of the lookup.
  *
- * A single user may hold all allowed connections as long as no other user needs
- * one.  If a user with fewer connections then connects, the service closes a
- * connection of the user who has the most.  An idle connection is closed
- * immediately.  A busy client gets an error for its next request.
+ * accept.c decides which client is dropped when connections run out.
  *
  * The answer to a malformed message is [1, 0, error, nil].  After sending this
  * answer, the service closes the connection.
@@ -59,15 +56,6 @@
  * limit, the client that has been silent for the longest time gets an error.
  */
 #define SERVICE_INPUT_TOTAL_MAX (512u << 20)
-/* A client that has sent nothing for this time can be disconnected to make room
- * for another user. */
-#define SERVICE_IDLE_NS 1000000000ull
-/*
- * Maximum number of busy connections that are waiting to be closed, see
- * make_room().  New clients have already taken their places, so the server can
- * exceed its connection limit by this number.
- */
-#define SERVICE_LEAVING_MAX 16
 /*
  * An incomplete message of up to this length is copied out of the shared
  * buffer.  If the message is longer, the connection keeps the buffer.

@@ -18,6 +18,7 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/os/clocks.h"
 #include "tests/common/suite.h"

@@ -1,0 +1,178 @@
+/*
+ * accept.c - decide which new connections to accept, and which client to drop
+ * when connections run out.
+ *
+ * A single user may hold all allowed connections as long as no other user needs
+ * one.  If a user with fewer connections then connects, the service closes a
+ * connection of the user who has the most.  An idle connection is closed
+ * immediately.  A busy client gets an error for its next request.
+ *
+ * Administrators may open extra connections beyond the normal limit, so that
+ * other users cannot lock them out.
+ */
+#include "raftd/server/clients/accept.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/user_connections.h"
+
+/*
+ * Maximum number of busy connections that are waiting to be closed, see
+ * make_room().  New clients have already taken their places, so the server can
+ * exceed its connection limit by this number.
+ */
+#define SERVICE_LEAVING_MAX 16
+
+/*
+ * Return the number of connections that use descriptors of this process.  TLS
+ * connections that were passed to other groups also count, because this process
+ * still encrypts and decrypts their data.
+ */
+static uint32_t
+count_connections(const struct service *s)
+{
+	uint32_t tls = s->opt.tls != NULL ? tls_open(s->opt.tls) : 0;
+
+	return s->open + (tls > s->secure ? tls - s->secure : 0);
+}
+
+/*
+ * Return true if the user of a Unix socket is an administrator.  It is enough
+ * if the user has `admin` access to the Raft group of this process.
+ */
+static bool
+is_admin(const struct service *s, const char *user)
+{
+	const struct service_options *opt = &s->opt;
+	struct access_grants *g;
+	char own[USERS_NAME_MAX];
+	bool is;
+
+	(void)snprintf(own, sizeof(own), "uid:%lu", (unsigned long)geteuid());
+	if (opt->access == NULL)
+		return strcmp(user, "uid:0") == 0 || strcmp(user, own) == 0;
+	g = access_grants_new(opt->access, user, opt->group, opt->group_name);
+	is = g != NULL && access_is_admin(g);
+	access_grants_free(g);
+	return is;
+}
+
+/*
+ * Return whether the client can be disconnected without losing a request or an
+ * answer.
+ */
+static bool
+is_idle(const struct conn *c)
+{
+	char byte;
+
+	return c->requests == 0 && c->wanted_group == NULL &&
+	       c->out.bytes == 0 && c->reader.end == c->reader.start &&
+	       c->service->turn_ns - c->request_ns >= SERVICE_IDLE_NS &&
+	       recv(c->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0;
+}
+
+/*
+ * Return the least recently used connection of this user.  Prefer connections
+ * without open requests and watches.
+ */
+static struct conn *
+find_least_used(const struct service *s, const struct user *u)
+{
+	struct conn *best = NULL, *c;
+	bool waits, best_waits = true;
+
+	for (uint32_t i = 0; i < s->slots; i++) {
+		c = s->slot[i];
+		if (c == NULL || c->user != u || c->state != CONN_OPEN ||
+		    c->is_admin_place || c->must_leave)
+			continue;
+		waits = c->requests > 0 || c->watches;
+		if (best == NULL || waits < best_waits ||
+		    (waits == best_waits && c->request_ns < best->request_ns)) {
+			best = c;
+			best_waits = waits;
+		}
+	}
+	return best;
+}
+
+/*
+ * Make room for a new connection of `user`.  Find the user with the most
+ * connections, and close one of these connections.  Do so only if that user has
+ * at least two more connections than `user`.  Return false if no room can be
+ * made.
+ *
+ * An idle connection is closed immediately.  A busy connection stays open for
+ * now, because a request in transit would get no answer.  It is closed once it
+ * becomes idle, or after the server has refused its next request.
+ */
+static bool
+make_room(struct service *s, const char *user)
+{
+	const struct user *most =
+	    users_largest(s->users, users_count(s->users, user) + 1);
+	struct conn *c = most != NULL ? find_least_used(s, most) : NULL;
+
+	if (c == NULL)
+		return false;
+	if (is_idle(c)) {
+		conn_free(c);
+		return true;
+	}
+	if (s->leaving_count == SERVICE_LEAVING_MAX)
+		return false;
+	c->must_leave = true;
+	TAILQ_INSERT_TAIL(&s->leaving, c, leaving);
+	s->leaving_count++;
+	return true;
+}
+
+void
+accept_refuse_request(struct conn *c, uint64_t msgid)
+{
+	conn_send_error(c, msgid, WIRE_BUSY,
+	    "too many connections: closing this connection to make "
+	    "room for another user");
+	if (c->requests == 0)
+		conn_stop_reading(c);
+}
+
+uint64_t
+accept_close_leaving(struct service *s)
+{
+	struct conn *c, *next;
+
+	for (c = TAILQ_FIRST(&s->leaving); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, leaving);
+		if (c->state == CONN_OPEN && is_idle(c))
+			conn_kill(c);
+	}
+	return s->leaving_count > 0 ? s->turn_ns + SERVICE_IDLE_NS : UINT64_MAX;
+}
+
+enum place
+accept_find_place(struct service *s, const char *user, bool is_unix)
+{
+	uint32_t open =
+	    count_connections(s) - s->admins_open - s->leaving_count;
+
+	if (open < s->opt.connections_max)
+		return PLACE_NORMAL;
+	if (is_unix && s->admins_open < s->opt.admins_max && is_admin(s, user))
+		return PLACE_ADMIN;
+	return make_room(s, user) ? PLACE_NORMAL : PLACE_NONE;
+}
+
+void
+accept_take_place(struct conn *c, enum place place)
+{
+	c->is_admin_place = place == PLACE_ADMIN;
+	c->service->admins_open += c->is_admin_place;
+}

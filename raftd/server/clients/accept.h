@@ -1,0 +1,32 @@
+/*
+ * accept.h - decide which new connections to accept, and which client to drop
+ * when connections run out.  accept.c describes the rules.
+ */
+#ifndef RAFTD_SERVER_CLIENTS_ACCEPT_H
+#define RAFTD_SERVER_CLIENTS_ACCEPT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* A client that has sent nothing for this time can be disconnected to make room
+ * for another user. */
+#define SERVICE_IDLE_NS 1000000000ull
+
+enum place { PLACE_NONE, PLACE_NORMAL, PLACE_ADMIN };
+
+struct conn;
+struct service;
+
+/* Decide whether the limits allow a new connection. */
+enum place accept_find_place(struct service *, const char *user, bool is_unix);
+/* Record the result of accept_find_place() for the new connection. */
+void accept_take_place(struct conn *, enum place);
+/* Refuse a request of a connection that has must_leave set. */
+void accept_refuse_request(struct conn *, uint64_t msgid);
+/*
+ * Close the connections in the list `leaving` that are idle now.  Return the
+ * time of the next check.
+ */
+uint64_t accept_close_leaving(struct service *);
+
+#endif

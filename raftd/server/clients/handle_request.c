@@ -1,0 +1,745 @@
+/*
+ * handle_request.c - handle the requests of a client: check its rights, answer
+ * the methods about connections, and pass all other requests to the host.
+ */
+#include "raftd/server/clients/handle_request.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/server/clients/accept.h"
+#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/request_id_share.h"
+#include "raftd/server/clients/user_connections.h"
+#include "raftd/server/os/log.h"
+
+/* limit of log lines about refused requests, per second */
+#define LOG_DENIALS_MAX 50
+#define GROUP_TEXT_MAX 64 /* longest name of a group, with its NUL */
+
+/* ---- name and rights of a client --------------------------------------- */
+
+static void
+identify_client(struct conn *c)
+{
+	char name[TLS_NAME_MAX];
+	struct ucred u;
+	socklen_t len = sizeof(u);
+
+	if (c->who[0] != '\0' || c->represents)
+		return;
+	if (c->is_unix &&
+	    getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &u, &len) == 0)
+		(void)snprintf(
+		    c->who, sizeof(c->who), "uid:%lu", (unsigned long)u.uid);
+	else if (c->is_secure && tls_name(c->service->opt.tls, c->fd, name))
+		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
+}
+
+/*
+ * Return true if the request reads another piece of a snapshot or of the log.
+ * Only the first request of such a download is logged.
+ */
+static bool
+continues_download(struct conn *c, const struct frame *f)
+{
+	const bool reads_snapshot = mp_span_eq(f->method, "snapshot.read");
+	const bool reads_log = mp_span_eq(f->method, "log.read");
+
+	if ((reads_snapshot && c->has_logged_snapshot) ||
+	    (reads_log && c->has_logged_log))
+		return true;
+	if (reads_snapshot || mp_span_eq(f->method, "snapshot"))
+		c->has_logged_snapshot = true;
+	if (reads_log)
+		c->has_logged_log = true;
+	return false;
+}
+
+/* Quote a span for the log.  A long span is truncated. */
+static const char *
+quote_span(char *buf, size_t size, struct mp_span s, size_t len_max)
+{
+	char text[sizeof(((struct wire_error *)NULL)->message)];
+
+	(void)snprintf(text, sizeof(text), "%.*s",
+	    (int)(s.len < len_max ? s.len : len_max), (const char *)s.p);
+	return log_quote(buf, size, text);
+}
+
+static void
+log_denial(struct service *s, struct mp_span who, struct mp_span method,
+    struct mp_span cause)
+{
+	char quoted[3][600];
+
+	if (log_limit_count(&s->denials, LOG_DENIALS_MAX, boot_ns()))
+		log_event(HOST_WARN, "event=denied who=%s method=%s cause=%s",
+		    quote_span(quoted[0], sizeof(quoted[0]), who, who.len),
+		    quote_span(quoted[1], sizeof(quoted[1]), method, 32),
+		    quote_span(quoted[2], sizeof(quoted[2]), cause, cause.len));
+}
+
+/*
+ * Log a request if access was denied, or if the request requires `admin`
+ * access.  Quote the name of the method, because the client can send any bytes.
+ */
+static void
+log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
+    bool admin)
+{
+	char who[400], method[160];
+
+	if (e->status == WIRE_DENIED)
+		log_denial(c->service, mp_span(c->who, strlen(c->who)),
+		    f->method, mp_span(e->message, strlen(e->message)));
+	else if (admin && e->status == WIRE_OK && !continues_download(c, f))
+		log_event(HOST_INFO, "event=admin who=%s method=%s",
+		    log_quote(who, sizeof(who), c->who),
+		    quote_span(method, sizeof(method), f->method, 32));
+}
+
+/*
+ * Log a request that can change the state.  If its first parameter is a string,
+ * log that string as the key.
+ */
+static void
+log_change(struct conn *c, const struct frame *f)
+{
+	const struct fsm_method *m = method_find(f->method);
+	struct mp_cur cur = mp_cur_span(f->params);
+	char who[400], key[200], quoted[600];
+	struct mp_span first = {0};
+	uint32_t count;
+
+	if (m == NULL || m->kind != FSM_COMMAND)
+		return;
+	if (mp_read_array(&cur, &count) < 0 || count == 0 ||
+	    mp_read_bytes(&cur, &first) < 0)
+		first.len = 0;
+	(void)snprintf(key, sizeof(key), "%.*s", (int)first.len,
+	    first.len > 0 ? (const char *)first.p : "");
+	identify_client(c);
+	log_event(HOST_INFO, "event=asked who=%s from=%s method=%s key=%s",
+	    log_quote(who, sizeof(who), c->who), users_get_name(c->user),
+	    m->name, log_quote(quoted, sizeof(quoted), key));
+}
+
+static int
+lease_holds(const void *ctx, uint64_t lease,
+    bool (*visit)(void *arg, struct mp_span name), void *arg)
+{
+	return host_lease_holds(ctx, lease, visit, arg);
+}
+
+static bool
+is_allowed(struct conn *c, const struct frame *f)
+{
+	const struct service_options *opt = &c->service->opt;
+	const struct access_leases leases = {c->service->host, lease_holds};
+	struct wire_error why = {
+	    .status = WIRE_BUSY, .message = "out of memory"};
+	struct mp_span id;
+	bool admin = false;
+
+	if (c->grants == NULL || c->grants_version != opt->access_version) {
+		identify_client(c);
+		access_grants_free(c->grants);
+		c->grants = access_grants_new(
+		    opt->access, c->who, opt->group, opt->group_name);
+		c->grants_version = opt->access_version;
+	}
+	if (c->grants != NULL)
+		why.status = access_check(c->grants, method_right(f->method), f,
+		    &leases, &admin, &why);
+	if (why.status == WIRE_OK && shares_get_id(f, &id) &&
+	    !shares_take_id(opt->shares, c->who,
+		host_ids_left(c->service->host, id), boot_ns()))
+		why = (struct wire_error){.status = WIRE_BUSY,
+		    .message =
+			"this user has used too many request IDs within a day: "
+			"the remaining ones are reserved for other users"};
+	log_decision(c, f, &why, admin);
+	if (why.status == WIRE_OK)
+		return true;
+	if (f->type == FRAME_REQUEST)
+		conn_send_error(c, f->msgid, why.status, "%s", why.message);
+	return false;
+}
+
+/* ---- other groups ------------------------------------------------------ */
+
+static void
+refuse_group(struct conn *c, const struct wire_error *why)
+{
+	conn_send_error(c, c->hello_msgid, why->status, "%s", why->message);
+	conn_stop_reading(c);
+}
+
+/*
+ * Look up the group that the client has named in its hello request.  Send the
+ * lookup request under the client's ID, so that service_send() passes the
+ * answer to conn_handle_lookup_answer().
+ */
+static void
+look_up_group(struct conn *c, struct mp_span after)
+{
+	const struct service_route *route = c->service->opt.route;
+	struct frame f;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	frame_put_request(&b, 1, "list");
+	route->put_lookup(route->ctx, after, &b);
+	if (b.failed || frame_parse(b.data, b.len, &f) < 0)
+		conn_kill(c);
+	else
+		host_client_request(
+		    c->service->host, c->id, &f, HOST_ERRORS_AS_MAP);
+	mp_buf_release(&b);
+}
+
+void
+conn_handle_lookup_answer(struct conn *c, const struct host_reply *reply)
+{
+	const struct service_route *route = c->service->opt.route;
+	struct mp_span after = {NULL, 0};
+	struct wire_error why = {.status = WIRE_BUG};
+	bool more = false;
+
+	if (reply->type == REPLY_ERROR)
+		why = *reply->error;
+	else
+		more = route->read_lookup(route->ctx, c->wanted_group,
+			   mp_span(reply->value.p, reply->value.len), &after,
+			   &why) > 0;
+	if (more) {
+		look_up_group(c, after);
+	} else {
+		free(c->wanted_group);
+		c->wanted_group = NULL;
+		refuse_group(c, &why);
+	}
+}
+
+/*
+ * Return the client name to send to the process of another group.  If the name
+ * came from the hello request, return "", because the other process reads the
+ * name from the same request.
+ */
+static const char *
+get_passed_name(struct conn *c)
+{
+	identify_client(c);
+	if (c->represents)
+		return "";
+	return c->is_secure && c->who[0] == '\0' ? NAMELESS : c->who;
+}
+
+/*
+ * Pass the connection to the process of another group.  Also pass the hello
+ * request and any bytes that were read after it.  Return the result of
+ * service_route.pass().
+ */
+static int
+pass_connection(struct conn *c, const struct frame *f, const char *group,
+    struct wire_error *why)
+{
+	const struct service_route *route = c->service->opt.route;
+	const struct frame_reader *r = &c->reader;
+	struct mp_buf b;
+	int ret = -ENOMEM;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 4);
+	mp_put_u64(&b, FRAME_REQUEST);
+	mp_put_u64(&b, f->msgid); /* frame_put_request() allows only 32 bits */
+	mp_put_str(&b, "hello");
+	mp_put_raw(&b, f->params.p, f->params.len);
+	mp_put_raw(&b, r->data + r->start, r->end - r->start);
+	if (!b.failed)
+		ret = route->pass(route->ctx, group, get_passed_name(c), c->fd,
+		    b.data, b.len, why);
+	mp_buf_release(&b);
+	return ret;
+}
+
+static void
+select_other_group(struct conn *c, const struct frame *f, const char *group)
+{
+	struct wire_error why = {
+	    .status = WIRE_BUSY, .message = "out of memory"};
+	int ret;
+
+	c->hello_msgid = f->msgid;
+	if (c->requests > 0 || c->out.bytes > 0) {
+		conn_send_error(c, f->msgid, WIRE_USAGE,
+		    "the group can be selected only in the first request of a "
+		    "connection");
+		return;
+	}
+	if (c->service->opt.route == NULL) {
+		conn_send_error(c, f->msgid, WIRE_USAGE,
+		    "this connection already uses group %u",
+		    c->service->opt.group);
+		return;
+	}
+	ret = pass_connection(c, f, group, &why);
+	if (ret > 0) {
+		conn_kill(c);
+	} else if (ret < 0) {
+		refuse_group(c, &why);
+	} else {
+		c->wanted_group = strdup(group);
+		if (c->wanted_group == NULL) {
+			refuse_group(c, &why);
+			return;
+		}
+		conn_pause(c, PAUSE_CONN_LOOKUP);
+		look_up_group(c, mp_span(NULL, 0));
+	}
+}
+
+/*
+ * Copy the name or number in the option "group" to `text`.  If the option is
+ * missing, set `text` to "".  Return 0 or -EINVAL.
+ */
+static int
+read_group(const struct mp_map *map, char *text, size_t size)
+{
+	struct mp_span name;
+	struct mp_cur c;
+	const char *plain;
+	uint64_t n;
+
+	text[0] = '\0';
+	if (mp_get(map, "group", &c) < 0 || mp_read_nil(&c) == 0)
+		return 0;
+	if (mp_read_u64(&c, &n) == 0) {
+		(void)snprintf(text, size, "%llu", (unsigned long long)n);
+		return 0;
+	}
+	if (mp_read_bytes(&c, &name) < 0 || name.len == 0 || name.len >= size ||
+	    memchr(name.p, '\0', name.len) != NULL)
+		return -EINVAL;
+	memcpy(text, name.p, name.len);
+	text[name.len] = '\0';
+	plain = registry_group_text(text);
+	memmove(text, plain, strlen(plain) + 1);
+	return 0;
+}
+
+static bool
+is_own_group(const struct service_options *opt, const char *group)
+{
+	char number[12];
+
+	(void)snprintf(number, sizeof(number), "%u", opt->group);
+	return group[0] == '\0' || strcmp(group, number) == 0 ||
+	       (opt->group_name != NULL && strcmp(group, opt->group_name) == 0);
+}
+
+/* ---- requests ---------------------------------------------------------- */
+
+static void
+answer_hello(struct conn *c, uint64_t msgid)
+{
+	const struct identity *id = host_identity(c->service->host);
+	char cluster[2 * IDENTITY_ID_LEN + 1];
+	struct mp_buf b;
+	size_t i;
+
+	for (i = 0; i < IDENTITY_ID_LEN; i++)
+		(void)snprintf(cluster + 2 * i, 3, "%02x", id->cluster[i]);
+	mp_buf_init(&b);
+	frame_put_ok(&b, msgid);
+	mp_put_map(&b, 6 + c->explains);
+	if (c->explains)
+		mp_put_kv_bool(&b, "explain", true);
+	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
+	mp_put_kv_str(&b, "version", RAFTKIT_VERSION);
+	mp_put_kv_str(&b, "cluster", cluster);
+	mp_put_kv_u64(&b, "id", id->id);
+	mp_put_kv_u64(&b, "group", c->service->opt.group);
+	mp_put_kv_u64(&b, "time", host_replicated_ms(c->service->host));
+	conn_send_answer(c, &b);
+}
+
+/*
+ * Set the name of the client that this connection acts for.  A gateway does
+ * this for clients of other protocols.
+ *
+ * Return false unless the gateway runs as the same user as this server.  That
+ * user is trusted because it can read the data files anyway.
+ */
+static bool
+set_represented_client(struct conn *c, struct mp_span who)
+{
+	struct ucred u;
+	socklen_t len = sizeof(u);
+
+	if (!c->is_unix || who.len >= sizeof(c->who) ||
+	    memchr(who.p, '\0', who.len) != NULL ||
+	    getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &u, &len) < 0 ||
+	    u.uid != geteuid())
+		return false;
+	memcpy(c->who, who.p, who.len);
+	c->who[who.len] = '\0';
+	c->represents = true;
+	access_grants_free(c->grants);
+	c->grants = NULL;
+	return true;
+}
+
+/*
+ * Handle the request "hello".  Its optional parameter is a map with the options
+ * "errors", "protocol", "group", "who" and "explain"; see raftrpc(5).
+ */
+static void
+handle_hello(struct conn *c, const struct frame *f)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct mp_span errors = {0}, who = {0};
+	uint64_t protocol = WIRE_PROTOCOL;
+	char group[GROUP_TEXT_MAX] = "";
+	struct mp_map map;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0 || count > 1) {
+		conn_send_error(c, f->msgid, WIRE_USAGE,
+		    "the request 'hello' takes at most one parameter: a map of "
+		    "options");
+		return;
+	}
+	if (count == 1 && (mp_read_mapping(&cur, &map) < 0 ||
+			      mp_opt_bytes(&map, "errors", &errors, 16) < 0 ||
+			      mp_opt_u64(&map, "protocol", &protocol) < 0 ||
+			      mp_opt_bytes(&map, "who", &who, SIZE_MAX) < 0 ||
+			      mp_opt_bool(&map, "explain", &c->explains) < 0 ||
+			      read_group(&map, group, sizeof(group)) < 0)) {
+		conn_send_error(c, f->msgid, WIRE_USAGE,
+		    "invalid option in the request 'hello', see raftrpc(5)");
+		return;
+	}
+	if (protocol < WIRE_PROTOCOL_MIN || protocol > WIRE_PROTOCOL) {
+		conn_send_error(c, f->msgid, WIRE_PROTOCOL_ERROR,
+		    "protocol version %llu is not supported: use %d to %d",
+		    (unsigned long long)protocol, WIRE_PROTOCOL_MIN,
+		    WIRE_PROTOCOL);
+		return;
+	}
+	if (errors.p != NULL && !mp_span_eq(errors, "map") &&
+	    !mp_span_eq(errors, "text") && !mp_span_eq(errors, "string")) {
+		conn_send_error(c, f->msgid, WIRE_USAGE,
+		    "hello: the option 'errors' must be \"map\", \"text\" or "
+		    "\"string\"");
+		return;
+	}
+	if (who.p != NULL && !set_represented_client(c, who)) {
+		conn_send_error(c, f->msgid, WIRE_DENIED,
+		    "hello: the option 'who' requires a valid client name and "
+		    "a Unix socket connection from the user that runs the "
+		    "server");
+		conn_stop_reading(c);
+		return;
+	}
+	if (errors.p != NULL) {
+		c->errors_as_map = mp_span_eq(errors, "map");
+		c->errors_as_string = mp_span_eq(errors, "string");
+	}
+	if (is_own_group(&c->service->opt, group))
+		answer_hello(c, f->msgid);
+	else
+		select_other_group(c, f, group);
+}
+
+/* ---- methods about connections ----------------------------------------- */
+
+static void
+put_client(struct mp_buf *b, struct conn *c)
+{
+	char id[24];
+
+	identify_client(c);
+	(void)snprintf(id, sizeof(id), "%llu", (unsigned long long)c->id);
+	mp_put_map(b, 7);
+	mp_put_kv_str(b, "client", id);
+	mp_put_kv_str(b, "who", c->who);
+	mp_put_kv_str(b, "from", users_get_name(c->user));
+	mp_put_kv_u64(b, "age_ms", (boot_ns() - c->since_ns) / 1000000);
+	mp_put_kv_u64(b, "requests", c->requests_total);
+	mp_put_kv_u64(b, "open", c->requests);
+	mp_put_kv_u64(b, "unread_bytes", c->out.bytes);
+}
+
+static void
+answer_clients(struct conn *c, uint64_t msgid)
+{
+	const struct service *s = c->service;
+	struct mp_buf b;
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < s->slots; i++)
+		n += s->slot[i] != NULL && s->slot[i]->state == CONN_OPEN;
+	mp_buf_init(&b);
+	frame_put_ok(&b, msgid);
+	mp_put_array(&b, n);
+	for (uint32_t i = 0; i < s->slots; i++)
+		if (s->slot[i] != NULL && s->slot[i]->state == CONN_OPEN)
+			put_client(&b, s->slot[i]);
+	conn_send_answer(c, &b);
+}
+
+/* Handle the request "clients.close", whose parameter is a client ID. */
+static void
+close_client(struct conn *c, const struct frame *f)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct conn *other = NULL;
+	struct mp_span text;
+	uint32_t count;
+	char id[24] = "", quoted[400];
+	struct mp_buf b;
+
+	if (mp_read_array(&cur, &count) == 0 && count == 1 &&
+	    mp_read_bytes(&cur, &text) == 0 && text.len < sizeof(id)) {
+		memcpy(id, text.p, text.len);
+		other = conn_by_id(c->service, strtoull(id, NULL, 10));
+	}
+	if (other == NULL || other == c) {
+		conn_send_error(
+		    c, f->msgid, WIRE_ABSENT, "no other client has this ID");
+		return;
+	}
+	log_event(HOST_INFO, "event=client.closed client=%s by=%s", id,
+	    log_quote(quoted, sizeof(quoted), c->who));
+	conn_kill(other);
+	mp_buf_init(&b);
+	frame_put_ok(&b, f->msgid);
+	mp_put_nil(&b);
+	conn_send_answer(c, &b);
+}
+
+/*
+ * Handle the methods that list or close client connections.  Return false for
+ * all other methods.
+ */
+static bool
+handle_clients_method(struct conn *c, const struct frame *f)
+{
+	if (f->type != FRAME_REQUEST)
+		return false;
+	if (mp_span_eq(f->method, "clients"))
+		answer_clients(c, f->msgid);
+	else if (mp_span_eq(f->method, "clients.close"))
+		close_client(c, f);
+	else
+		return false;
+	return true;
+}
+
+/*
+ * Handle the methods with which raftd-kafka applies the access rules.  Return
+ * false for all other methods.  "access.rules" returns the rules.
+ * "access.denied" logs a refusal; its parameters are who, method and cause.
+ */
+static bool
+handle_access_method(struct conn *c, const struct frame *f)
+{
+	const struct service_options *opt = &c->service->opt;
+	const bool wants_rules = mp_span_eq(f->method, "access.rules");
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct mp_span who, method, cause;
+	struct mp_buf b;
+	uint32_t count;
+
+	if (f->type != FRAME_REQUEST || opt->access == NULL ||
+	    (!wants_rules && !mp_span_eq(f->method, "access.denied")))
+		return false;
+	if (mp_read_array(&cur, &count) == 0 && count == 3 &&
+	    mp_read_bytes(&cur, &who) == 0 &&
+	    mp_read_bytes(&cur, &method) == 0 &&
+	    mp_read_bytes(&cur, &cause) == 0)
+		log_denial(c->service, who, method, cause);
+	mp_buf_init(&b);
+	frame_put_ok(&b, f->msgid);
+	if (wants_rules)
+		access_put_rules(&b, opt->access, opt->access_version);
+	else
+		mp_put_nil(&b);
+	conn_send_answer(c, &b);
+	return true;
+}
+
+/* ---- requests of the group --------------------------------------------- */
+
+/*
+ * Return true if new requests must be refused.  Usually, the server only stops
+ * reading from a client that sends too fast.  But if the oldest requests have
+ * already waited too long, the server is overloaded.  It must then keep
+ * reading, so that it can refuse the new requests.  Otherwise they would wait
+ * in the socket, and the client could not distinguish them from lost requests.
+ */
+static bool
+is_overloaded(const struct conn *c)
+{
+	const struct service *s = c->service;
+
+	return (c->requests >= s->opt.requests_max ||
+		   host_pause(s->host) != 0) &&
+	       host_is_overloaded(s->host);
+}
+
+/* Return true if the first parameter is REGISTRY_AUTH, and set its type. */
+static bool
+names_auth(const struct frame *f, enum mp_type *type)
+{
+	struct mp_cur cur = mp_cur_span(f->params), first;
+	struct mp_span key;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0 || count == 0)
+		return false;
+	first = cur;
+	if (mp_read_bytes(&cur, &key) < 0 || !registry_is_auth(key))
+		return false;
+	*type = mp_peek(&first);
+	return true;
+}
+
+/*
+ * Decide whether a request comes from a process of this server.  Refuse other
+ * requests for REGISTRY_AUTH, and return false.  reserved.h checks deletes and
+ * transactions.
+ *
+ * A gateway writes this key in the name of its client, so that the access rules
+ * apply.  It packs the key as text, but packs all keys of clients as bytes.
+ */
+static bool
+check_sender(struct conn *c, const struct frame *f, bool *is_server)
+{
+	enum mp_type type;
+
+	*is_server = c->represents && strcmp(c->who, WIRE_SERVER) == 0;
+	if (*is_server || !names_auth(f, &type) ||
+	    mp_span_eq(f->method, "delete"))
+		return true;
+	*is_server =
+	    c->represents && type == MP_STR && mp_span_eq(f->method, "put");
+	if (!*is_server && f->type == FRAME_REQUEST)
+		conn_send_error(c, f->msgid, WIRE_DENIED,
+		    "the key '" REGISTRY_AUTH "' contains password hashes, and "
+		    "only the server can use it: see raftkit-etcd-auth(7)");
+	return *is_server;
+}
+
+static void
+handle_frame(struct conn *c, const struct frame *f)
+{
+	struct service *s = c->service;
+	bool is_server;
+
+	if (f->type == FRAME_RESPONSE)
+		return; /* ignore the response: the server sends no requests */
+	s->stat.requests++;
+	c->request_ns = s->turn_ns;
+	if (c->must_leave && f->type == FRAME_REQUEST) {
+		accept_refuse_request(c, f->msgid);
+		return;
+	}
+	if (f->has_ext) {
+		if (f->type == FRAME_REQUEST)
+			conn_send_error(c, f->msgid, WIRE_USAGE,
+			    "MessagePack ext values, such as timestamps, are "
+			    "not supported");
+		return;
+	}
+	if (f->type == FRAME_REQUEST && mp_span_eq(f->method, "hello")) {
+		handle_hello(c, f);
+		return;
+	}
+	if (is_overloaded(c)) {
+		s->stat.flooded++;
+		if (f->type == FRAME_REQUEST)
+			conn_send_error(c, f->msgid, WIRE_BUSY,
+			    "too many requests: the server is overloaded");
+		return;
+	}
+	if (!check_sender(c, f, &is_server) ||
+	    (is_server && handle_access_method(c, f)) ||
+	    (s->opt.access != NULL && !is_allowed(c, f)))
+		return;
+	c->requests_total++;
+	if (s->opt.log_changes)
+		log_change(c, f);
+	if (handle_clients_method(c, f))
+		return;
+	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
+		conn_pause(c, PAUSE_CONN_REQUESTS);
+	host_client_request(s->host, c->id, f,
+	    (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
+		(c->explains ? HOST_EXPLAIN : 0) |
+		(is_server ? HOST_SERVER : 0));
+}
+
+uint64_t
+conn_get_partial_msgid(const struct frame_reader *r)
+{
+	struct mp_cur cur = mp_cur(r->data + r->start, r->end - r->start);
+	uint64_t type, msgid;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) < 0 || count != 4 ||
+	    mp_read_u64(&cur, &type) < 0 || type != FRAME_REQUEST ||
+	    mp_read_u64(&cur, &msgid) < 0)
+		return 0;
+	return msgid;
+}
+
+static void
+refuse_malformed(struct conn *c, int err)
+{
+	c->service->stat.malformed++;
+	log_event(HOST_DEBUG, "event=client.malformed client=%llu",
+	    (unsigned long long)c->id);
+	if (err == -E2BIG)
+		conn_send_error(c, conn_get_partial_msgid(&c->reader),
+		    WIRE_TOO_LARGE,
+		    "the message is too large: the limits are %zu bytes, %d "
+		    "objects and %d nesting levels",
+		    c->service->opt.frame_len_max, MP_OBJECTS_MAX,
+		    MP_DEPTH_MAX);
+	else
+		conn_send_error(
+		    c, 0, WIRE_PROTOCOL_ERROR, "not a MessagePack-RPC message");
+	conn_stop_reading(c);
+}
+
+void
+conn_read_frames(struct conn *c)
+{
+	struct frame f;
+	int ret;
+
+	while (c->state == CONN_OPEN && c->pause == 0) {
+		if (host_pause(c->service->host) != 0 && !is_overloaded(c)) {
+			conn_pause(c, PAUSE_CONN_HOST);
+			return;
+		}
+		ret = frame_next(&c->reader, &f);
+		if (ret < 0)
+			refuse_malformed(c, ret);
+		if (ret <= 0)
+			return;
+		handle_frame(c, &f);
+	}
+}

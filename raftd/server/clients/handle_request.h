@@ -1,0 +1,20 @@
+/*
+ * handle_request.h - handle the requests of a client.
+ */
+#ifndef RAFTD_SERVER_CLIENTS_HANDLE_REQUEST_H
+#define RAFTD_SERVER_CLIENTS_HANDLE_REQUEST_H
+
+#include <stdint.h>
+
+#include "raftd/server/clients/connection.h"
+
+/*
+ * Handle the complete messages in the buffer, until the connection is paused.
+ */
+void conn_read_frames(struct conn *);
+/* Return the message ID of the incomplete request in the buffer, or 0. */
+uint64_t conn_get_partial_msgid(const struct frame_reader *);
+/* Handle the host's answer to the lookup of the group `wanted_group`. */
+void conn_handle_lookup_answer(struct conn *, const struct host_reply *);
+
+#endif

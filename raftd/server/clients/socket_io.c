@@ -1,0 +1,357 @@
+/*
+ * socket_io.c - read from and write to the sockets of clients.
+ */
+#include "raftd/server/clients/socket_io.h"
+
+#include <errno.h>
+#include <event2/event.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/handle_request.h"
+#include "raftd/server/clients/user_connections.h"
+#include "raftd/server/os/log.h"
+#include "raftd/server/os/output_queue.h"
+
+/* ---- reading: the shared buffer ---------------------------------------- */
+
+static void
+borrow_buffer(struct conn *c)
+{
+	struct frame_reader *r = &c->reader, *shared = &c->service->shared;
+	size_t len = r->end - r->start;
+
+	if (len > SERVICE_STASH_MAX || shared->cap < SERVICE_STASH_MAX)
+		return;
+	if (len > 0)
+		memcpy(shared->data, r->data + r->start, len);
+	free(r->data);
+	r->data = shared->data;
+	r->cap = shared->cap;
+	r->start = 0;
+	r->end = len;
+	shared->data = NULL;
+	shared->cap = 0;
+}
+
+/*
+ * Give the shared read buffer back to the service.  If the buffer contains a
+ * short incomplete message, copy the message out first.  If the incomplete
+ * message is long, let the connection keep the buffer.
+ */
+static void
+return_buffer(struct conn *c)
+{
+	struct frame_reader *r = &c->reader, *shared = &c->service->shared;
+	size_t len = r->end - r->start;
+	uint8_t *stash = NULL;
+
+	if (shared->data != NULL || r->cap <= SERVICE_STASH_MAX ||
+	    len > SERVICE_STASH_MAX)
+		return;
+	if (len > 0) {
+		stash = malloc(len);
+		if (stash == NULL)
+			return;
+		memcpy(stash, r->data + r->start, len);
+	}
+	shared->data = r->data;
+	shared->cap = r->cap;
+	r->data = stash;
+	r->cap = r->end = len;
+	r->start = 0;
+}
+
+/*
+ * Update the total size of all input buffers after the buffer of a connection
+ * has changed.
+ */
+static void
+count_input(struct conn *c)
+{
+	struct service *s = c->service;
+
+	if (c->held > 0)
+		TAILQ_REMOVE(&s->holding, c, holding);
+	s->input_bytes += c->reader.cap - c->held;
+	c->held = c->reader.cap;
+	if (c->held > 0)
+		TAILQ_INSERT_TAIL(&s->holding, c, holding);
+}
+
+void
+conn_limit_input(struct conn *c)
+{
+	struct service *s = c->service;
+	struct conn *idle;
+
+	count_input(c);
+	while (s->input_bytes > s->opt.input_bytes_max &&
+	       (idle = TAILQ_FIRST(&s->holding)) != NULL) {
+		/* After a long message, the buffer can be large but empty. */
+		if (idle->state == CONN_OPEN &&
+		    idle->reader.end > idle->reader.start) {
+			conn_send_error(idle,
+			    conn_get_partial_msgid(&idle->reader), WIRE_BUSY,
+			    "too many clients with incomplete messages");
+			conn_stop_reading(idle);
+		}
+		frame_reader_release(&idle->reader);
+		frame_reader_lenient(&idle->reader);
+		count_input(idle);
+	}
+}
+
+static void
+handle_read_end(struct conn *c, int err)
+{
+	struct tls *tls = c->service->opt.tls;
+	char why[TLS_REASON_MAX], quoted[300];
+
+	if (tls != NULL && tls_refused(tls, c->fd, why))
+		log_once_per_minute(&c->service->refusals, HOST_WARN,
+		    "event=client.refused from=%s cause=%s",
+		    users_get_name(c->user),
+		    log_quote(quoted, sizeof(quoted), why));
+	if (err == 0 && (c->requests > 0 || c->out.bytes > 0)) {
+		/* Send the remaining answers, because the client may still be
+		 * reading, as in `printf ... | nc -N`. */
+		c->state = CONN_ENDED;
+		(void)event_del(&c->read_ev);
+		conn_mark_dirty(c);
+		return;
+	}
+	conn_kill(c);
+}
+
+static void
+discard_input(struct conn *c)
+{
+	uint8_t junk[16384];
+	ssize_t n = read(c->fd, junk, sizeof(junk));
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (n > 0 && (size_t)n < c->linger_bytes)
+		c->linger_bytes -= (size_t)n;
+	else
+		conn_kill(c);
+}
+
+void
+conn_read_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct conn *c = arg;
+	uint8_t *p;
+	size_t room;
+	ssize_t n;
+
+	(void)what;
+	if (c->state == CONN_LINGER) {
+		discard_input(c);
+		return;
+	}
+	if (c->state != CONN_OPEN)
+		return;
+	if (host_pause(c->service->host) != 0) {
+		conn_pause(c, PAUSE_CONN_HOST);
+		return;
+	}
+	borrow_buffer(c);
+	p = frame_room(&c->reader, &room);
+	if (p == NULL) {
+		conn_kill(c);
+		return;
+	}
+	n = read(fd, p, room);
+	if (n > 0) {
+		frame_filled(&c->reader, (size_t)n);
+		conn_read_frames(c);
+	} else if (n == 0)
+		handle_read_end(c, 0);
+	else if (errno != EAGAIN && errno != EINTR)
+		handle_read_end(c, -errno);
+	return_buffer(c);
+	conn_limit_input(c);
+}
+
+/* ---- writing ----------------------------------------------------------- */
+
+static void
+start_linger(struct conn *c)
+{
+	if (shutdown(c->fd, SHUT_WR) < 0) {
+		conn_kill(c);
+		return;
+	}
+	c->state = CONN_LINGER;
+	c->linger_ns = boot_ns() + SERVICE_LINGER_NS;
+	c->linger_bytes = SERVICE_LINGER_BYTES;
+	TAILQ_INSERT_TAIL(&c->service->linger, c, linger);
+	frame_reader_release(&c->reader);
+	conn_limit_input(c);
+	if (event_add(&c->read_ev, NULL) < 0)
+		conn_kill(c);
+}
+
+/*
+ * Report the timing of each answered request.  Log the slow requests.  If the
+ * client has asked for timings, send it the notification
+ * [2, "explain", [msgid, {...}]].
+ *
+ * `sent_ns` is a timestamp taken just before the last write(2).  A timestamp
+ * taken afterwards would be too late, because the kernel may run the client
+ * before write(2) returns.
+ */
+static void
+explain_answers(struct conn *c, uint64_t sent_ns)
+{
+	struct mp_buf b;
+	struct answer_times *u;
+
+	mp_buf_init(&b);
+	STAILQ_FOREACH (u, &c->times, link) {
+		request_times_add(&u->spent, TIME_ANSWERING,
+		    host_identity(c->service->host)->id,
+		    sent_ns > u->spent.done_ns ? sent_ns - u->spent.done_ns
+					       : 0);
+		if (u->spent.is_slow)
+			host_log_slow(c->service->host, &u->spent);
+		if (!c->explains)
+			continue;
+		frame_put_notify(&b, "explain");
+		mp_put_array(&b, 2);
+		mp_put_u64(&b, u->msgid);
+		request_times_put(&b, &u->spent);
+	}
+	conn_free_times(c);
+	if (!b.failed)
+		outq_copy(&c->out, b.data, b.len);
+	mp_buf_release(&b);
+}
+
+static void
+conn_flush(struct conn *c)
+{
+	uint64_t sent_ns = STAILQ_EMPTY(&c->times) ? 0 : boot_ns();
+	size_t before = c->out.bytes;
+	int ret;
+
+	ret = outq_flush(&c->out, c->fd);
+	if (ret == 0 && !STAILQ_EMPTY(&c->times)) {
+		explain_answers(c, sent_ns);
+		ret = outq_flush(&c->out, c->fd);
+	}
+	c->service->output_bytes += c->out.bytes - before;
+	if (ret < 0) {
+		conn_kill(c);
+		return;
+	}
+	if (ret > 0) {
+		if (!c->is_writing && event_add(&c->write_ev, NULL) == 0)
+			c->is_writing = true;
+		return;
+	}
+	if (c->is_writing) {
+		(void)event_del(&c->write_ev);
+		c->is_writing = false;
+	}
+	if (c->state == CONN_REFUSED)
+		start_linger(c);
+	else if (c->state == CONN_ENDED && c->requests == 0)
+		conn_kill(c);
+}
+
+void
+conn_write_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct conn *c = arg;
+
+	(void)fd;
+	(void)what;
+	conn_mark_dirty(c);
+}
+
+/*
+ * Resume reading from the connections that no longer need to be paused.
+ */
+static void
+resume_paused(struct service *s)
+{
+	struct conn *c, *next;
+	bool flooded;
+
+	if (TAILQ_EMPTY(&s->paused))
+		return;
+	flooded = host_is_overloaded(s->host);
+	if (host_pause(s->host) != 0 && !flooded)
+		return;
+	for (c = TAILQ_FIRST(&s->paused); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, paused);
+		c->pause &= ~(unsigned)PAUSE_CONN_HOST;
+		/* Resume only when the open requests have dropped to half the
+		 * limit.  Otherwise the connection would pause after each
+		 * request. */
+		if (c->requests <= s->opt.requests_max / 2 || flooded)
+			c->pause &= ~(unsigned)PAUSE_CONN_REQUESTS;
+		if (c->out.bytes <= s->opt.output_bytes_max / 32)
+			c->pause &= ~(unsigned)PAUSE_CONN_OUTPUT;
+		if (c->pause != 0)
+			continue;
+		TAILQ_REMOVE(&s->paused, c, paused);
+		c->is_paused = false;
+		if (c->state != CONN_OPEN)
+			continue;
+		/* conn_read_frames() can pause the connection again. */
+		conn_read_frames(c);
+		return_buffer(c);
+		conn_limit_input(c);
+		if (c->state == CONN_OPEN && c->pause == 0 &&
+		    event_add(&c->read_ev, NULL) < 0)
+			conn_kill(c);
+		if (host_pause(s->host) != 0 && !flooded)
+			return;
+	}
+}
+
+/*
+ * Write the output of all connections in the list `dirty`.  Connections that
+ * are added meanwhile wait for the next call.
+ */
+static void
+flush_dirty(struct service *s)
+{
+	struct conn *c, *last = TAILQ_LAST(&s->dirty, conn_list);
+	bool more = last != NULL;
+
+	while (more) {
+		c = TAILQ_FIRST(&s->dirty);
+		more = c != last;
+		TAILQ_REMOVE(&s->dirty, c, dirty);
+		c->is_dirty = false;
+		if (c->state != CONN_DEAD)
+			conn_flush(c);
+		if (c->state == CONN_DEAD)
+			conn_free(c);
+	}
+}
+
+void
+service_flush(struct service *s)
+{
+	/* Test the list before the call, because service_flush() runs several
+	 * times in a turn and the list is usually empty. */
+	if (!TAILQ_EMPTY(&s->dirty))
+		flush_dirty(s);
+	resume_paused(s);
+	/* Some of the requests that were just read may already have answers. */
+	if (!TAILQ_EMPTY(&s->dirty))
+		flush_dirty(s);
+}
