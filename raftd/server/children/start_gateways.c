@@ -18,6 +18,7 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/log.h"
 
 struct gateway_process {
@@ -27,8 +28,7 @@ struct gateway_process {
 	struct mp_buf settings; /* encoded settings to send to the program */
 	pid_t pid;		/* 0: not running */
 	int channel;
-	uint64_t started_ns;
-	unsigned delay_ms; /* delay before the next start */
+	struct restart_delay delay;
 	struct event *ended, *retry;
 };
 
@@ -77,7 +77,7 @@ start_gateway(struct gateway_process *g)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK,
 		0, pair) < 0)
 		return -errno;
-	g->started_ns = boot_ns();
+	g->delay.started_ns = boot_ns();
 	error =
 	    send(pair[0], g->settings.data, g->settings.len, MSG_NOSIGNAL) < 0
 		? -errno
@@ -96,14 +96,14 @@ start_gateway(struct gateway_process *g)
 static void
 schedule_restart(struct gateway_process *g)
 {
-	struct timeval tv;
+	static const struct restart_limits limits = {
+	    .min_ns = GATEWAY_RETRY_MIN_NS,
+	    .max_ns = GATEWAY_RETRY_MAX_NS,
+	    .settled_ns = GATEWAY_SETTLED_NS};
+	uint64_t us = restart_delay_next(&g->delay, &limits, boot_ns()) / 1000;
+	struct timeval tv = {
+	    (time_t)(us / 1000000), (suseconds_t)(us % 1000000)};
 
-	if (boot_ns() - g->started_ns > GATEWAY_SETTLED_NS)
-		g->delay_ms = 0;
-	g->delay_ms = g->delay_ms == 0 ? GATEWAY_RETRY_MIN_MS : g->delay_ms * 2;
-	if (g->delay_ms > GATEWAY_RETRY_MAX_MS)
-		g->delay_ms = GATEWAY_RETRY_MAX_MS;
-	tv = (struct timeval){g->delay_ms / 1000, g->delay_ms % 1000 * 1000};
 	(void)event_add(g->retry, &tv);
 }
 

@@ -41,8 +41,8 @@
 #define GATEWAY_FD_CHANNEL \
 	3 /* same numbers as in raftd/gateway_common/process.h */
 #define GATEWAY_FD_LISTENER 4
-#define GATEWAY_RETRY_MIN_MS 100
-#define GATEWAY_RETRY_MAX_MS 10000
+#define GATEWAY_RETRY_MIN_NS 100000000ull
+#define GATEWAY_RETRY_MAX_NS 10000000000ull
 /*
  * If a program has run for at least this long when it exits, reset its restart
  * delay to the minimum.

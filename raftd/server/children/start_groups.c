@@ -21,6 +21,7 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/server/children/group_process.h"
+#include "raftd/server/children/restart_delay.h"
 #include "raftd/server/os/fdpass.h"
 #include "raftd/server/os/log.h"
 #include "raftwal/directory/registry_note.h"
@@ -53,7 +54,8 @@ struct local_group {
 	bool foreign; /* the files belong to another group: ignore the record */
 	bool lost;    /* the files are missing: wait for a member to connect */
 	bool known;   /* the record of the group was read */
-	uint64_t retry_ns, backoff_ns, started_ns;
+	struct restart_delay delay;
+	uint64_t retry_ns;
 };
 
 struct groups {
@@ -268,7 +270,7 @@ start_process(
 	int channel[2], error;
 	struct mp_buf b;
 
-	p->started_ns = boot_ns();
+	p->delay.started_ns = boot_ns();
 	error = create_groups_directory(gs);
 	if (error == 0)
 		error = fdpass_pair(channel);
@@ -301,13 +303,12 @@ start_process(
 static void
 retry_later(struct local_group *p, uint64_t now_ns)
 {
-	if (now_ns - p->started_ns > GROUPS_RETRY_MAX_NS)
-		p->backoff_ns = 0;
-	p->backoff_ns =
-	    p->backoff_ns == 0 ? GROUPS_RETRY_MIN_NS : p->backoff_ns * 2;
-	if (p->backoff_ns > GROUPS_RETRY_MAX_NS)
-		p->backoff_ns = GROUPS_RETRY_MAX_NS;
-	p->retry_ns = now_ns + p->backoff_ns;
+	static const struct restart_limits limits = {
+	    .min_ns = GROUPS_RETRY_MIN_NS,
+	    .max_ns = GROUPS_RETRY_MAX_NS,
+	    .settled_ns = GROUPS_RETRY_MAX_NS};
+
+	p->retry_ns = now_ns + restart_delay_next(&p->delay, &limits, now_ns);
 }
 
 static void
@@ -320,7 +321,7 @@ start_or_retry(
 		return;
 	log_event(HOST_ERROR, "event=group.failed group=%u error=\"%s\"",
 	    p->record.id, strerror(-error));
-	retry_later(p, p->started_ns);
+	retry_later(p, p->delay.started_ns);
 }
 
 /*
