@@ -3,7 +3,7 @@
  */
 #include "raftctl/lib/program/large_pages.h"
 #include "raftctl/lib/program/standard_streams.h"
-#include "raftd/server/conf/conf.h"
+#include "raftd/server/conf/load.h"
 #include "raftd/server/server.h"
 
 int

@@ -32,6 +32,7 @@
 #include "raftd/server/clients/request_id_share.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/certificates.h"
+#include "raftd/server/conf/load.h"
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/conf/start_advice.h"
 #include "raftd/server/monitor/merge_metrics.h"

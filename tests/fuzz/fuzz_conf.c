@@ -12,6 +12,8 @@
 #include <string.h>
 
 #include "raftd/server/conf/conf.h"
+#include "raftd/server/conf/conf_file.h"
+#include "raftd/server/conf/parse_values.h"
 #include "raftd/server/os/net.h"
 
 #define WORDS_MAX 24

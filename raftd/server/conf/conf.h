@@ -5,7 +5,7 @@
  * text are all based on this table.  If several sources set the same setting,
  * options override the environment, and the environment overrides the file.
  * The order in which the sources are read does not matter.  A value must be
- * valid even if another source overrides it.
+ * valid even if another source overrides it.  load.h reads the sources.
  *
  * Documentation: raftd(8) and raftd.conf(5).
  */
@@ -143,36 +143,11 @@ struct conf_setting {
 extern const struct conf_setting conf_settings[];
 size_t conf_settings_count(void);
 
-/* Set the defaults. */
-void conf_init(struct conf *);
 /*
  * Return true if an option, the environment or the file specifies this setting,
  * even if the specified value is the default.
  */
 bool conf_is_set(const struct conf *, const char *name);
-/*
- * Change a setting.  Return 0, -ENOENT if there is no such setting, or -EINVAL
- * if the value is invalid.  The error text contains the reason.
- */
-int conf_set(struct conf *, const char *name, const char *value,
-    enum conf_source, struct errtext *);
-/*
- * Read the command line with getopt(3), starting at the first argument.  Return
- * 0 or -EINVAL.
- */
-int conf_parse_options(struct conf *, int argc, char **argv, struct errtext *);
-int conf_read_environment(struct conf *, struct errtext *);
-/*
- * Read a file.  Return 0, -EINVAL if its content is invalid, or -errno if it
- * cannot be read.
- */
-int conf_read_file(struct conf *, const char *path, struct errtext *);
-/*
- * Read the content of a configuration file from memory.  `path` is used only in
- * messages.
- */
-int conf_parse_text(struct conf *, const char *path, const char *text,
-    size_t len, struct errtext *);
 /*
  * Derive missing settings from the others, and check the configuration.  Return
  * 0 or -EINVAL.
@@ -187,21 +162,6 @@ const char *conf_own_address(const struct conf *);
  */
 void conf_tls(
     const struct conf *, struct tls_files *client, struct tls_files *peer);
-
-/*
- * Read all sources and check the configuration.  Return -1 if the server can
- * start.  Return an exit status after printing an error, or after handling
- * --help, --version or --check-config.
- */
-int conf_load(struct conf *, int argc, char **argv);
-/*
- * Read all sources again after SIGHUP.  Store the new values of the settings
- * that can change while the server runs.  Set restart_for to the names of all
- * other changed settings, separated by commas.  After an error, return -errno
- * and change nothing.
- */
-int conf_reload(struct conf *, int argc, char **argv, char *restart_for,
-    size_t size, struct errtext *);
 
 void conf_usage(FILE *);
 

@@ -1,6 +1,8 @@
 /*
  * conf_file.c - read the settings in a file, see raftd.conf(5).
  */
+#include "raftd/server/conf/conf_file.h"
+
 #include <errno.h>
 #include <ini.h>
 #include <stdlib.h>
@@ -8,9 +10,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/text_file.h"
-#include "raftd/server/conf/conf.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/conf/parse_values.h"
 
 #define BLANKS " \t"
 

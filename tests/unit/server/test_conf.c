@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #include "raftd/server/conf/conf.h"
+#include "raftd/server/conf/conf_file.h"
+#include "raftd/server/conf/load.h"
+#include "raftd/server/conf/parse_values.h"
 #include "tests/common/suite.h"
 
 static struct conf conf;

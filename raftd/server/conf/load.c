@@ -1,0 +1,213 @@
+/*
+ * load.c - load the configuration from all sources, at startup and after
+ * SIGHUP.
+ */
+#include "raftd/server/conf/load.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/server/clients/access.h"
+#include "raftd/server/conf/conf_check.h"
+#include "raftd/server/conf/conf_file.h"
+#include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/conf/parse_values.h"
+
+static int
+check_tls_files(const struct tls_files *files, struct errtext *et)
+{
+	struct tls *tls = NULL;
+	int ret = files->authority != NULL ? tls_new(files, &tls, et) : 0;
+
+	tls_free(tls);
+	return ret;
+}
+
+static int
+check_all_tls_files(const struct conf *c, struct errtext *et)
+{
+	struct tls_files client, peer;
+	int ret;
+
+	conf_tls(c, &client, &peer);
+	ret = check_tls_files(&client, et);
+	return ret == 0 ? check_tls_files(&peer, et) : ret;
+}
+
+static int
+check_access_rules(const struct conf *c, struct errtext *et)
+{
+	struct access *a;
+	int ret = access_read_file(c->access, &a, et);
+
+	if (ret == 0)
+		access_free(a);
+	return ret;
+}
+
+static int
+read_sources(struct conf *c, struct errtext *et)
+{
+	int ret;
+
+	ret = c->check ? conf_check_switch_user(c->file, et) : 0;
+	if (ret == 0)
+		ret = conf_read_environment(c, et);
+	if (ret == 0 && c->file[0] != '\0')
+		ret = conf_read_file(c, c->file, et);
+	if (ret == 0)
+		ret = conf_validate(c, et);
+	if (ret == 0)
+		ret = conf_check_members(c, et);
+	if (ret == 0)
+		ret = check_all_tls_files(c, et);
+	if (ret == 0 && c->access[0] != '\0')
+		ret = check_access_rules(c, et);
+	if (ret < 0)
+		conf_check_name_user(et);
+	return ret;
+}
+
+int
+conf_load(struct conf *c, int argc, char **argv)
+{
+	struct errtext et = {""};
+
+	conf_init(c);
+	if (conf_parse_options(c, argc, argv, &et) < 0) {
+		(void)fprintf(
+		    stderr, "raftd: %s\nTry 'raftd --help'.\n", et.text);
+		return EXIT_USAGE;
+	}
+	if (c->help) {
+		conf_usage(stdout);
+		return EXIT_OK;
+	}
+	if (c->version) {
+		(void)printf("raftd %s\n", raftkit_version);
+		return EXIT_OK;
+	}
+	if (read_sources(c, &et) < 0) {
+		(void)fprintf(stderr, "raftd: %s\n", et.text);
+		return EXIT_CONFIG;
+	}
+	if (!c->check)
+		return -1;
+	conf_check_print(c, stderr);
+	return EXIT_OK;
+}
+
+static bool
+are_equal(const char (*a)[HOST_ADDR_MAX], const char (*b)[HOST_ADDR_MAX],
+    unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (strcmp(a[i], b[i]) != 0)
+			return false;
+	return true;
+}
+
+static bool
+is_equal(
+    const struct conf *a, const struct conf *b, const struct conf_setting *s)
+{
+	const char *x = (const char *)a + s->offset;
+	const char *y = (const char *)b + s->offset;
+
+	switch (s->type) {
+	case CONF_TEXT:
+	case CONF_ADDRESS:
+		return strcmp(x, y) == 0;
+	case CONF_ADDRESSES:
+		return a->client_count == b->client_count &&
+		       are_equal(a->client, b->client, a->client_count);
+	case CONF_MEMBERS:
+		if (a->bootstrap_count != b->bootstrap_count)
+			return false;
+		for (unsigned i = 0; i < a->bootstrap_count; i++)
+			if (a->bootstrap[i].id != b->bootstrap[i].id ||
+			    strcmp(a->bootstrap[i].address,
+				b->bootstrap[i].address) != 0 ||
+			    strcmp(a->bootstrap[i].other,
+				b->bootstrap[i].other) != 0)
+				return false;
+		return true;
+	case CONF_JOIN:
+		return a->join_count == b->join_count &&
+		       are_equal(a->join, b->join, a->join_count);
+	case CONF_BOOL:
+		return *(const bool *)x == *(const bool *)y;
+	default:
+		return memcmp(x, y, sizeof(uint64_t)) == 0;
+	}
+}
+
+/* Append a name to a list, unless the list is full. */
+static void
+add_name(char *list, size_t size, const char *name)
+{
+	size_t len = strlen(list);
+
+	if (len + strlen(name) + 2 <= size)
+		(void)snprintf(
+		    list + len, size - len, "%s%s", len > 0 ? "," : "", name);
+}
+
+/*
+ * Return true if the new value of setting `s` is too low for the largest values
+ * that the running server accepts (`value-max`).  Only `client-output` and
+ * `peer-backlog` can be too low.
+ */
+static bool
+is_too_low(const struct conf *running, const struct conf *new,
+    const struct conf_setting *s)
+{
+	uint64_t value = running->host.value_len_max + WIRE_OVERHEAD_MAX;
+
+	return (s->offset == offsetof(struct conf, client_output_max) &&
+		   new->client_output_max < value) ||
+	       (s->offset == offsetof(struct conf, peer_backlog_max) &&
+		   new->peer_backlog_max <
+		       2 * host_request_len_max(&running->host));
+}
+
+int
+conf_reload(struct conf *running, int argc, char **argv, char *restart_for,
+    size_t size, struct errtext *et)
+{
+	const struct conf_setting *s;
+	struct conf c;
+	size_t i;
+	int ret;
+
+	conf_init(&c);
+	ret = conf_parse_options(&c, argc, argv, et);
+	if (ret == 0)
+		ret = read_sources(&c, et);
+	if (ret < 0)
+		return ret;
+	restart_for[0] = '\0';
+	for (i = 0; i < conf_settings_count(); i++) {
+		s = &conf_settings[i];
+		if (is_too_low(running, &c, s) ||
+		    (!s->reload && !s->flag_only &&
+			!is_equal(running, &c, s))) {
+			add_name(restart_for, size, s->name);
+			continue;
+		}
+		if (!s->reload)
+			continue;
+		/* Strings and lists cannot be reloaded, because the running
+		 * server holds pointers to them. */
+		assert(s->type == CONF_BOOL ||
+		       (s->type >= CONF_NUMBER && s->type <= CONF_WORD));
+		memcpy((char *)running + s->offset,
+		    (const char *)&c + s->offset,
+		    s->type == CONF_BOOL ? sizeof(bool) : sizeof(uint64_t));
+		running->source[i] = c.source[i];
+	}
+	return 0;
+}

@@ -1,0 +1,422 @@
+/*
+ * parse_values.c - set the settings of raftd from text.
+ */
+#include "raftd/server/conf/parse_values.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/options.h"
+#include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/os/net.h"
+
+#define MS 1000000ull
+#define SEC (1000 * MS)
+#define KB 1024ull
+#define MB (1024 * KB)
+#define GB (1024 * MB)
+
+/* ---- values ----------------------------------------------------------- */
+
+struct unit {
+	const char *name;
+	uint64_t factor;
+	bool silent; /* the unit is accepted as input, but never printed */
+};
+
+static const struct unit unit_none[] = {
+    {"", 1, false},
+    {NULL, 0, false},
+};
+
+static const struct unit unit_size[] = {
+    {"", 1, false}, /* a number without a unit */
+    {"B", 1, false},
+    {"K", KB, false},
+    {"M", MB, false},
+    {"G", GB, false},
+    {"T", 1024 * GB, true},
+    {NULL, 0, false},
+};
+
+/* A duration requires a unit, because a plain number would be ambiguous. */
+static const struct unit unit_duration[] = {
+    {"us", 1000, false},
+    {"ms", MS, false},
+    {"s", SEC, false},
+    {"m", 60 * SEC, false},
+    {"h", 3600 * SEC, false},
+    {"d", 24 * 3600 * SEC, true},
+    {NULL, 0, false},
+};
+
+static const struct unit *
+units_of(enum conf_type type)
+{
+	return type == CONF_DURATION ? unit_duration
+	       : type == CONF_SIZE   ? unit_size
+				     : unit_none;
+}
+
+/* Format `n` in the largest unit that gives a whole number. */
+static const char *
+format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
+{
+	const struct unit *u, *best = units_of(type);
+
+	for (u = best; u->name != NULL; u++)
+		if (!u->silent && u->factor > best->factor && n >= u->factor &&
+		    n % u->factor == 0)
+			best = u;
+	(void)snprintf(buf, size, "%llu%s",
+	    (unsigned long long)(n / best->factor), best->name);
+	return buf;
+}
+
+static int
+parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
+    struct errtext *et)
+{
+	const struct unit *u;
+	unsigned long long n;
+	char *end, low[32], high[32];
+	uint64_t v;
+
+	errno = 0;
+	n = strtoull(value, &end, 10);
+	if (value[0] < '0' || value[0] > '9' || errno != 0)
+		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
+	for (u = units_of(s->type); u->name != NULL; u++)
+		if (strcmp(end, u->name) == 0)
+			break;
+	if (u->name == NULL && s->type == CONF_DURATION)
+		return errtext(et, -EINVAL,
+		    "'%.64s' needs a unit: us, ms, s, m, h or d", value);
+	if (u->name == NULL && s->type == CONF_SIZE)
+		return errtext(et, -EINVAL,
+		    "invalid size '%.64s': use for example 4096, 64K, 16M or "
+		    "2G",
+		    value);
+	if (u->name == NULL)
+		return errtext(et, -EINVAL, "'%.64s' is not a number", value);
+	if (__builtin_mul_overflow((uint64_t)n, u->factor, &v) || v < s->min ||
+	    v > s->max)
+		return errtext(et, -EINVAL,
+		    "'%.64s' is out of range: use %s to %s", value,
+		    format_quantity(low, sizeof(low), s->type, s->min),
+		    format_quantity(high, sizeof(high), s->type, s->max));
+	*out = v;
+	return 0;
+}
+
+static int
+parse_bool(const char *value, bool *out, struct errtext *et)
+{
+	if (strcmp(value, "yes") == 0 || strcmp(value, "true") == 0 ||
+	    strcmp(value, "1") == 0)
+		*out = true;
+	else if (strcmp(value, "no") == 0 || strcmp(value, "false") == 0 ||
+		 strcmp(value, "0") == 0)
+		*out = false;
+	else
+		return errtext(
+		    et, -EINVAL, "'%.64s' is neither yes nor no", value);
+	return 0;
+}
+
+static int
+parse_word(const struct conf_setting *s, const char *value, uint64_t *out,
+    struct errtext *et)
+{
+	char list[64]; /* large enough for the words of any setting */
+	size_t len = 0, i;
+
+	for (i = 0; s->words[i] != NULL; i++)
+		if (strcmp(value, s->words[i]) == 0) {
+			*out = i;
+			return 0;
+		}
+	for (i = 0; s->words[i] != NULL; i++)
+		len += (size_t)snprintf(
+		    list + len, sizeof(list) - len, " %s", s->words[i]);
+	return errtext(et, -EINVAL, "'%.64s' is not one of:%s", value, list);
+}
+
+static int
+parse_text(const struct conf_setting *s, const char *value, char *out,
+    struct errtext *et)
+{
+	struct net_addr addr;
+	size_t len = strlen(value);
+
+	if (len == 0)
+		return errtext(et, -EINVAL, "the value is empty");
+	if (len >= s->size)
+		return errtext(et, -EINVAL,
+		    "the value is longer than %zu bytes", s->size - 1);
+	if (s->type == CONF_ADDRESS && net_addr_parse(value, &addr, et) < 0)
+		return -EINVAL;
+	memcpy(out, value, len + 1);
+	return 0;
+}
+
+/* Copy the next item of a list.  Return 0 or -EINVAL. */
+static int
+next_item(const char **list, char *item, size_t size, struct errtext *et)
+{
+	size_t len;
+	const char *text = units_item(list, &len);
+
+	if (len == 0)
+		return errtext(et, -EINVAL, "the list has an empty item");
+	(void)snprintf(
+	    item, size, "%.*s", (int)(len < size ? len : size), text);
+	if (conf_check_comma(item, et) < 0)
+		return -EINVAL;
+	if (len >= size)
+		return errtext(
+		    et, -EINVAL, "the item '%.40s...' is too long", text);
+	if (**list == ',') {
+		(*list)++;
+		if (**list == '\0')
+			return errtext(
+			    et, -EINVAL, "the list ends with a comma");
+	}
+	return 0;
+}
+
+static int
+add_addresses(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[HOST_ADDR_MAX];
+	struct net_addr addr;
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    net_addr_parse(item, &addr, et) < 0)
+			return -EINVAL;
+		if (c->client_count == CONF_CLIENTS_MAX)
+			return errtext(et, -EINVAL,
+			    "the list has more than %d addresses",
+			    CONF_CLIENTS_MAX);
+		memcpy(c->client[c->client_count++], item, sizeof(item));
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
+add_join_addresses(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[HOST_ADDR_MAX];
+	struct net_addr addr;
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    net_addr_parse(item, &addr, et) < 0)
+			return -EINVAL;
+		if (c->join_count == HOST_MEMBERS_MAX)
+			return errtext(et, -EINVAL,
+			    "the list has more than %d addresses",
+			    HOST_MEMBERS_MAX);
+		memcpy(c->join[c->join_count++], addr.text, sizeof(c->join[0]));
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
+add_member(struct conf *c, char *item, struct errtext *et)
+{
+	struct host_member *m;
+	struct net_addr addr;
+	char *end;
+	unsigned i;
+	uint64_t id;
+
+	errno = 0;
+	id = strtoull(item, &end, 10);
+	if (item[0] < '0' || item[0] > '9' || errno != 0 || *end != '=' ||
+	    id == 0 || id > INT64_MAX)
+		return errtext(et, -EINVAL,
+		    "invalid member '%.64s': use ID=ADDRESS", item);
+	if (net_addr_parse(end + 1, &addr, et) < 0)
+		return -EINVAL;
+	for (i = 0; i < c->bootstrap_count; i++)
+		if (c->bootstrap[i].id == id)
+			return errtext(et, -EINVAL,
+			    "server %llu is listed twice",
+			    (unsigned long long)id);
+	if (c->bootstrap_count == HOST_MEMBERS_MAX)
+		return errtext(et, -EINVAL, "the list has more than %d members",
+		    HOST_MEMBERS_MAX);
+	m = &c->bootstrap[c->bootstrap_count++];
+	m->id = id;
+	memcpy(m->address, addr.text, sizeof(m->address));
+	return 0;
+}
+
+static int
+add_members(struct conf *c, const char *value, struct errtext *et)
+{
+	char item[HOST_ADDR_MAX + 24];
+
+	do {
+		if (next_item(&value, item, sizeof(item), et) < 0 ||
+		    add_member(c, item, et) < 0)
+			return -EINVAL;
+	} while (*value != '\0');
+	return 0;
+}
+
+static int
+parse_value(struct conf *c, const struct conf_setting *s, const char *value,
+    struct errtext *et)
+{
+	void *field = (char *)c + s->offset;
+
+	switch (s->type) {
+	case CONF_TEXT:
+	case CONF_ADDRESS:
+		return parse_text(s, value, field, et);
+	case CONF_ADDRESSES:
+		return add_addresses(c, value, et);
+	case CONF_MEMBERS:
+		return add_members(c, value, et);
+	case CONF_JOIN:
+		return add_join_addresses(c, value, et);
+	case CONF_NUMBER:
+	case CONF_DURATION:
+	case CONF_SIZE:
+		return parse_quantity(s, value, field, et);
+	case CONF_WORD:
+		return parse_word(s, value, field, et);
+	case CONF_BOOL:
+		return parse_bool(value, field, et);
+	}
+	return -EINVAL;
+}
+
+static void
+clear_list(struct conf *c, const struct conf_setting *s)
+{
+	if (s->type == CONF_ADDRESSES)
+		c->client_count = 0;
+	if (s->type == CONF_MEMBERS)
+		c->bootstrap_count = 0;
+	if (s->type == CONF_JOIN)
+		c->join_count = 0;
+}
+
+static int
+set_setting(struct conf *c, size_t i, const char *value,
+    enum conf_source source, struct errtext *et)
+{
+	const struct conf_setting *s = &conf_settings[i];
+	struct conf other;
+	int ret;
+
+	if (source < c->source[i]) {
+		/* A source with a higher priority overrides this value, so only
+		 * validate it. */
+		other = *c;
+		clear_list(&other, s);
+		return parse_value(&other, s, value, et);
+	}
+	other = *c;
+	if (source > c->source[i])
+		clear_list(&other, s);
+	ret = parse_value(&other, s, value, et);
+	if (ret < 0)
+		return ret;
+	other.source[i] = (uint8_t)source;
+	*c = other;
+	return 0;
+}
+
+int
+conf_set(struct conf *c, const char *name, const char *value,
+    enum conf_source source, struct errtext *et)
+{
+	struct errtext why = {""};
+	size_t i;
+
+	for (i = 0; i < conf_settings_count(); i++)
+		if (strcmp(name, conf_settings[i].name) == 0)
+			break;
+	if (i == conf_settings_count() ||
+	    (source == CONF_FILE && conf_settings[i].flag_only))
+		return errtext(et, -ENOENT, "no such setting '%.64s'", name);
+	if (set_setting(c, i, value, source, &why) < 0)
+		return errtext(et, -EINVAL, "%s: %.200s", name, why.text);
+	return 0;
+}
+
+void
+conf_init(struct conf *c)
+{
+	struct errtext et;
+	size_t i;
+
+	memset(c, 0, sizeof(*c));
+	c->ready_fd = UINT64_MAX;
+	for (i = 0; i < conf_settings_count(); i++)
+		if (conf_settings[i].value != NULL) {
+			int ret = set_setting(
+			    c, i, conf_settings[i].value, CONF_DEFAULT, &et);
+
+			assert(ret == 0);
+			(void)ret;
+		}
+}
+
+/* ---- sources ---------------------------------------------------------- */
+
+int
+conf_parse_options(struct conf *c, int argc, char **argv, struct errtext *et)
+{
+	struct program_option option[CONF_SETTINGS_MAX + 1] = {{.name = NULL}};
+	const struct conf_setting *s = conf_settings;
+	char error[OPTIONS_ERROR_MAX];
+	int i;
+
+	for (i = 0; i < (int)conf_settings_count(); i++)
+		option[i] = (struct program_option){
+		    s[i].name, s[i].letter, s[i].argument, s[i].help};
+	optind = 0; /* restart getopt(3) for a reload */
+	while ((i = options_next(option, NULL, true, argc, argv, error)) >= 0)
+		if (conf_set(c, s[i].name,
+			s[i].type == CONF_BOOL ? "yes" : optarg, CONF_FLAG,
+			et) < 0)
+			return -EINVAL;
+	if (i == OPTIONS_ERROR)
+		return errtext(et, -EINVAL, "%s", error);
+	if (optind < argc)
+		return errtext(
+		    et, -EINVAL, "unexpected argument '%.64s'", argv[optind]);
+	return 0;
+}
+
+int
+conf_read_environment(struct conf *c, struct errtext *et)
+{
+	const char *value;
+	struct errtext why;
+	size_t i;
+
+	for (i = 0; i < conf_settings_count(); i++) {
+		if (conf_settings[i].env == NULL)
+			continue;
+		value = getenv(conf_settings[i].env);
+		if (value == NULL || value[0] == '\0')
+			continue;
+		if (set_setting(c, i, value, CONF_ENVIRONMENT, &why) < 0)
+			return errtext(et, -EINVAL,
+			    "environment variable %s: %.200s",
+			    conf_settings[i].env, why.text);
+	}
+	return 0;
+}

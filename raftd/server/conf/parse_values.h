@@ -1,0 +1,25 @@
+/*
+ * parse_values.h - set the settings of raftd from text: defaults, options,
+ * environment variables and single values.
+ */
+#ifndef RAFTD_SERVER_CONF_PARSE_VALUES_H
+#define RAFTD_SERVER_CONF_PARSE_VALUES_H
+
+#include "raftd/server/conf/conf.h"
+
+/* Set the defaults. */
+void conf_init(struct conf *);
+/*
+ * Change a setting.  Return 0, -ENOENT if there is no such setting, or -EINVAL
+ * if the value is invalid.  The error text contains the reason.
+ */
+int conf_set(struct conf *, const char *name, const char *value,
+    enum conf_source, struct errtext *);
+/*
+ * Read the command line with getopt(3), starting at the first argument.  Return
+ * 0 or -EINVAL.
+ */
+int conf_parse_options(struct conf *, int argc, char **argv, struct errtext *);
+int conf_read_environment(struct conf *, struct errtext *);
+
+#endif
