@@ -4,7 +4,7 @@
 #include "raftctl/lib/program/large_pages.h"
 #include "raftctl/lib/program/standard_streams.h"
 #include "raftd/server/conf/load.h"
-#include "raftd/server/server.h"
+#include "raftd/server/start.h"
 
 int
 main(int argc, char **argv)

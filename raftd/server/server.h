@@ -1,16 +1,115 @@
 /*
- * server.h - run one raftd server: the host with its sockets, its storage
- * threads, its signals and the event loop.
+ * server.h - the state of one raftd server, and its event loop.
+ *
+ * Each of these files calls only the files after it:
+ *	start.c		opens and closes all parts of the server
+ *	server.c	runs the event loop
+ *	reload.c	applies the settings that can change
+ *	host_env.c	serves the calls of the host
  */
 #ifndef RAFTD_SERVER_SERVER_H
 #define RAFTD_SERVER_SERVER_H
 
-#include "raftd/server/conf/conf.h"
+#include <event2/event.h>
+#include <stdbool.h>
+#include <stdint.h>
 
+#include "raftd/host/host.h"
+#include "raftd/server/conf/conf.h"
+#include "raftd/server/monitor/monitor.h"
+#include "raftd/server/os/net.h"
+
+#define SERVER_SIGNALS 5
 /*
- * Serve until the server stops, and return the exit status.  argc and argv are
- * parsed again on SIGHUP.
+ * The event thread may sync the log itself if at most this many requests and
+ * messages arrive per millisecond.  At that rate, the sync delays only a few of
+ * them.  The rate is measured every SERVER_COUNT_NS.
  */
-int server_run(struct conf *, int argc, char **argv);
+#define SERVER_QUIET_MAX 20
+
+/* Programs that serve clients of other protocols, see start_gateways.h. */
+enum gateway_kind { GATEWAY_HTTP, GATEWAY_KAFKA, GATEWAYS };
+
+static const char *const gateway_name[GATEWAYS] = {
+    [GATEWAY_HTTP] = "gateway",
+    [GATEWAY_KAFKA] = "kafka",
+};
+
+struct server {
+	struct conf *conf;
+	int argc;
+	char **argv;
+	struct event_base *base;
+	struct disk disk;
+	bool has_disk;
+	struct host *host;
+	struct storage *storage;
+	struct peers *peers;
+	struct service *service;
+	struct tls *client_tls, *peer_tls; /* NULL: no TLS */
+	struct access *access;		   /* NULL: everything is allowed */
+	unsigned access_version;
+	/* number of request IDs that each user has taken */
+	struct shares *shares;
+	/* client listeners; the last one is a copy of `internal` */
+	struct net_listener client[CONF_CLIENTS_MAX + 1];
+	/* number of listeners that `service` does not own yet */
+	unsigned clients;
+	struct net_listener http;
+	struct net_listener gateway_listener[GATEWAYS];
+	struct gateway_process *gateway[GATEWAYS]; /* NULL: not started */
+	/* The gateways connect to this listener.  After startup, `service` owns
+	 * it. */
+	struct net_listener internal;
+	char internal_address[HOST_ADDR_MAX];
+	struct event *timer;
+	uint64_t timer_ns; /* when `timer` fires; UINT64_MAX: never */
+	bool due;	   /* run the next turn without waiting for an event */
+	struct event *signal[SERVER_SIGNALS];
+	bool stopping, done;
+	uint64_t stop_ns;     /* end of the grace period */
+	uint64_t stopping_ns; /* start of the grace period */
+	/* the last measurement: its message count and its time */
+	uint64_t input, input_ns;
+	uint64_t input_rate; /* messages per millisecond */
+	/* while stopping: the request count, and the time of its last change */
+	uint64_t requests, request_ns;
+	uint64_t measure_ns;	/* next measurement of the free space */
+	struct saver *snapshot; /* NULL: no snapshot is being written */
+	struct scrub *scrub;
+	struct monitor monitor;
+	struct groups *groups; /* NULL except in the first process */
+	/* the next two are NULL in the first process */
+	struct group_process *group_process;
+	struct event *channel; /* channel to the first process */
+	uint32_t share;	       /* number of groups that share the memory */
+	bool is_group_removed;
+	bool is_unneeded; /* this replica was never added to its group */
+	bool is_restart;  /* not the first start in this process */
+	bool restarts;	  /* start the server again, see host_needs_restart() */
+};
+
+/* Create the event base and the events of the loop.  Return 0 or -errno. */
+int server_open_base(struct server *);
+int server_open_signals(struct server *);
+int server_open_channel(struct server *);
+/* After startup, let the event loop handle SIGTERM and SIGINT. */
+int server_handle_stop_signals(struct server *);
+/*
+ * Run the event loop until the server stops or another thread becomes the event
+ * thread.  storage_serve() calls this function on different threads.
+ */
+bool server_run_loop(void *ctx);
+/*
+ * Close all connections.  Call this before s->host is freed, because s->host is
+ * notified of each closed connection.
+ */
+void server_close_connections(struct server *);
+/*
+ * Return how much memory old revisions may use in this process.  By default,
+ * all groups of the server share a tenth of the memory.  This leaves enough
+ * memory for the key-value store, even at its size limit.
+ */
+uint64_t server_history_bytes(const struct server *);
 
 #endif

@@ -93,7 +93,7 @@ struct conf {
 	} client_tls, peer_tls;
 
 	/* Options of the host.  Some correspond directly to a setting.
-	 * server.c derives the others from the fields above. */
+	 * start.c derives the others from the fields above. */
 	struct host_options host;
 	uint64_t grace_ns;
 	uint64_t scrub_ns, scrub_rate;

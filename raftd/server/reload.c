@@ -1,0 +1,220 @@
+/*
+ * reload.c - apply the settings that can change while the server runs: limits,
+ * certificates and access rules.
+ */
+#include "raftd/server/reload.h"
+
+#include <errno.h>
+
+#include "raftd/server/children/group_process.h"
+#include "raftd/server/children/start_gateways.h"
+#include "raftd/server/children/start_groups.h"
+#include "raftd/server/clients/service.h"
+#include "raftd/server/conf/certificates.h"
+#include "raftd/server/conf/load.h"
+#include "raftd/server/conf/setup_hints.h"
+#include "raftd/server/host_env.h"
+#include "raftd/server/os/log.h"
+#include "raftd/server/os/net.h"
+#include "raftd/server/os/notify_manager.h"
+#include "raftd/server/peers/peer.h"
+#include "raftd/server/server.h"
+
+/* descriptors per TLS connection: the TCP socket and a socket pair */
+#define TLS_DESCRIPTORS 3
+#define ADMIN_CONNECTIONS 16
+/*
+ * Descriptors that are reserved for the log, other servers, the resolver and
+ * the process itself.  This reserve also covers the extra connections of
+ * administrators, and connections that are about to be closed.
+ */
+#define SERVER_RESERVED_FDS 160
+
+void
+reload_set_limits(struct server *s)
+{
+	const struct conf *c = s->conf;
+	uint64_t fds = net_raise_descriptor_limit(),
+		 clients = c->connections_max;
+	uint64_t each = s->client_tls != NULL ? TLS_DESCRIPTORS : 1;
+	struct service_options opt = {
+	    .frame_len_max = host_request_len_max(&c->host),
+	    .requests_max = (uint32_t)c->client_requests_max,
+	    .output_bytes_max = c->client_output_max,
+	    .input_bytes_max = SERVICE_INPUT_TOTAL_MAX,
+	    .tls = s->client_tls,
+	};
+
+	if (s->group_process != NULL) {
+		opt.group = s->group_process->group;
+		opt.group_name = s->group_process->name;
+	} else {
+		opt.group = HOST_GROUP_DEFAULT;
+		opt.route = s->groups != NULL ? groups_route(s->groups) : NULL;
+	}
+	opt.access = s->access;
+	opt.access_version = s->access_version;
+	opt.shares = s->shares;
+	opt.log_changes = c->log_changes;
+	if (clients * each + SERVER_RESERVED_FDS > fds) {
+		clients = fds > 2 * SERVER_RESERVED_FDS
+			      ? fds - SERVER_RESERVED_FDS
+			      : fds / 2;
+		clients /= each;
+		log_event(HOST_WARN,
+		    "event=limit connections=%llu descriptors=%llu "
+		    "text=\"the limit of open files allows only this many "
+		    "clients; if you need more, raise LimitNOFILE or ulimit "
+		    "-n\"",
+		    (unsigned long long)clients, (unsigned long long)fds);
+	}
+	opt.connections_max = (uint32_t)clients;
+	opt.admins_max = ADMIN_CONNECTIONS;
+	service_set_options(s->service, &opt);
+	/* The host itself can queue HOST_BACKLOG_MAX bytes for each server.
+	 * Add this amount to the limit, because peers_flush() closes a link
+	 * whose queue exceeds the limit. */
+	peers_set_backlog_max(s->peers, c->peer_backlog_max + HOST_BACKLOG_MAX);
+	host_set_slow(s->host, c->host.slow_ns);
+	host_set_client_output(s->host, c->client_output_max);
+	log_level_set((enum host_log_level)c->log_level);
+}
+
+/*
+ * Create the TLS context, or read its files again.  Existing connections keep
+ * using the old certificates.
+ */
+static int
+load_tls(const struct tls_files *f, struct tls **tls, struct errtext *et)
+{
+	if (f->authority == NULL)
+		return 0;
+	return *tls != NULL ? tls_renew(*tls, f, et) : tls_new(f, tls, et);
+}
+
+int
+reload_tls(struct server *s, struct errtext *et)
+{
+	struct tls_files client, peer;
+	int ret;
+
+	conf_tls(s->conf, &client, &peer);
+	ret = load_tls(&client, &s->client_tls, et);
+	return ret == 0 ? load_tls(&peer, &s->peer_tls, et) : ret;
+}
+
+void
+reload_check_setup(const struct server *s)
+{
+	const struct conf *c = s->conf;
+	const struct setup setup = env_get_setup(s);
+	const struct host_certificates end = {
+	    .client_ms = certificate_check(
+		s->client_tls, CERTIFICATE_CLIENTS, c->client_tls.cert),
+	    .peer_ms = certificate_check(
+		s->peer_tls, CERTIFICATE_PEERS, c->peer_tls.cert)};
+
+	host_set_certificates(s->host, &end);
+	setup_log_hints(&setup);
+}
+
+int
+reload_access_rules(struct server *s, struct errtext *et)
+{
+	struct access *old = s->access, *new;
+	char quoted[300];
+	int ret;
+
+	if (s->conf->access[0] == '\0')
+		return 0;
+	ret = access_read_file(s->conf->access, &new, et);
+	if (ret < 0)
+		return ret;
+	/* An empty file is probably still being written, so keep the old
+	 * rules. */
+	if (old != NULL && access_is_empty(new)) {
+		access_free(new);
+		return errtext(et, -EINVAL, "'%.100s' contains no access rule",
+		    s->conf->access);
+	}
+	if (access_warning(new)[0] != '\0')
+		log_event(HOST_WARN, "event=access.line cause=%s",
+		    log_quote(quoted, sizeof(quoted), access_warning(new)));
+	s->access = new;
+	s->access_version++;
+	if (s->service != NULL)
+		reload_set_limits(s);
+	access_free(old);
+	return 0;
+}
+
+void
+reload_get_gateway_options(
+    const struct server *s, enum gateway_kind f, struct gateway_options *o)
+{
+	const struct conf *c = s->conf;
+	struct tls_files peer;
+
+	*o = (struct gateway_options){.name = gateway_name[f],
+	    .listener = s->gateway_listener[f].fd,
+	    .socket = s->internal_address,
+	    .progress_ms = c->gateway_progress_ns / 1000000,
+	    .request_max = c->host.request_len_max,
+	    .txn_ops_max = c->host.txn_ops_max,
+	    .partitions = c->kafka_partitions,
+	    .creates = !c->kafka_no_create,
+	    .access_version = s->access_version,
+	    .value_len_max = c->host.value_len_max,
+	    .connections_max = c->connections_max};
+	conf_tls(c, &o->tls, &peer);
+}
+
+static void
+update_gateways(struct server *s)
+{
+	struct gateway_options opt;
+
+	for (unsigned i = 0; i < GATEWAYS; i++) {
+		if (s->gateway[i] == NULL)
+			continue;
+		reload_get_gateway_options(s, i, &opt);
+		gateway_process_update(s->gateway[i], &opt);
+	}
+}
+
+void
+reload_conf(struct server *s)
+{
+	struct errtext et = {""};
+	char quoted[400], restart_for[HOST_RESTART_MAX];
+	int ret;
+
+	notify_send("RELOADING=1");
+	ret = conf_reload(
+	    s->conf, s->argc, s->argv, restart_for, sizeof(restart_for), &et);
+	/* In the process of a group, group_process_begin() has changed some
+	 * settings.  These settings always differ from the configuration file,
+	 * so do not report that they need a restart. */
+	if (ret == 0 && s->group_process == NULL) {
+		host_set_restart_for(s->host, restart_for);
+		if (restart_for[0] != '\0')
+			log_event(HOST_WARN, "event=reload.restart settings=%s",
+			    restart_for);
+	}
+	if (ret == 0) {
+		reload_set_limits(s);
+		ret = reload_tls(s, &et);
+	}
+	if (ret == 0)
+		reload_check_setup(s);
+	if (ret == 0)
+		ret = reload_access_rules(s, &et);
+	if (ret == 0)
+		update_gateways(s);
+	if (ret < 0)
+		log_event(HOST_ERROR, "event=reload.failed cause=%s",
+		    log_quote(quoted, sizeof(quoted), et.text));
+	else
+		log_event(HOST_INFO, "event=reload");
+	notify_send("READY=1");
+}

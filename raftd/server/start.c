@@ -1,0 +1,602 @@
+/*
+ * start.c - start one raftd server, and close it after it has stopped.
+ */
+#include "raftd/server/start.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <event2/event.h>
+#include <fcntl.h>
+#include <malloc.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/program/version.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/server/children/group_process.h"
+#include "raftd/server/children/start_gateways.h"
+#include "raftd/server/children/start_groups.h"
+#include "raftd/server/clients/request_id_share.h"
+#include "raftd/server/clients/service.h"
+#include "raftd/server/conf/setup_hints.h"
+#include "raftd/server/conf/start_advice.h"
+#include "raftd/server/host_env.h"
+#include "raftd/server/monitor/merge_metrics.h"
+#include "raftd/server/monitor/monitor.h"
+#include "raftd/server/os/clocks.h"
+#include "raftd/server/os/log.h"
+#include "raftd/server/os/memory.h"
+#include "raftd/server/os/net.h"
+#include "raftd/server/os/notify_manager.h"
+#include "raftd/server/peers/peer.h"
+#include "raftd/server/reload.h"
+#include "raftd/server/server.h"
+#include "raftd/server/storage/scrub.h"
+#include "raftd/server/storage/storage.h"
+
+/*
+ * Size limit for messages from other servers.  The longest message is the
+ * answer to a forwarded request, including its envelope.  Messages that carry
+ * new or old log entries are shorter.  The limit does not depend on the setting
+ * `value-max`, because the other server may have set it higher.
+ */
+#define SERVER_PEER_LEN_MAX (WIRE_ANSWER_LEN_MAX + WIRE_OVERHEAD_MAX)
+static_assert(SERVER_PEER_LEN_MAX >=
+		  WIRE_VALUE_LEN_MAX + JOB_READ_MAX + 2 * WIRE_OVERHEAD_MAX,
+    "SERVER_PEER_LEN_MAX must cover an entry and a read of old entries");
+#define SERVER_SEGMENTS_MIN 32 /* log segments that must fit on the disk */
+
+/* ---- starting ------------------------------------------------------------ */
+
+static int
+open_groups(struct server *s)
+{
+	struct groups_options opt = {.dir = s->conf->dir, .argv = s->argv};
+	struct host_hello self;
+
+	host_hello_fill(s->host, 0, &self);
+	memcpy(opt.address, self.address, sizeof(opt.address));
+	memcpy(opt.client, self.client, sizeof(opt.client));
+	opt.moved_count = host_find_moved(s->host, opt.moved);
+	opt.has_moved = host_has_moved(s->host);
+	opt.has_joined = s->conf->join_count > 0;
+	return groups_new(s->base, s->host, &opt, &s->groups);
+}
+
+/*
+ * Pass a connection from another server to the process of its group.  Return
+ * false during startup, when s->groups does not exist yet.
+ */
+static bool
+pass_peer(
+    void *ctx, const struct host_hello *h, int fd, const void *data, size_t len)
+{
+	struct server *s = ctx;
+
+	return s->groups != NULL &&
+	       groups_pass_peer(s->groups, h, fd, data, len);
+}
+
+/*
+ * Return the mode of the Unix sockets for clients.  By default, all users can
+ * connect if there are access rules.  Without rules, only the owner can
+ * connect.
+ */
+static mode_t
+socket_mode(const struct server *s)
+{
+	static const mode_t mode[] = {
+	    [CONF_USERS_OWNER] = 0600,
+	    [CONF_USERS_GROUP] = 0660,
+	    [CONF_USERS_ALL] = 0666,
+	};
+	enum conf_users users = (enum conf_users)s->conf->client_users;
+
+	if (users == CONF_USERS_AUTO)
+		users = s->access != NULL ? CONF_USERS_ALL : CONF_USERS_OWNER;
+	return mode[users];
+}
+
+static int
+open_gateway(struct server *s, enum gateway_kind f, const char *address,
+    struct errtext *et)
+{
+	struct net_addr addr;
+	int ret;
+
+	if (address[0] == '\0')
+		return 0;
+	ret = net_addr_parse(address, &addr, et);
+	if (ret == 0)
+		ret = net_listen(&addr, &s->gateway_listener[f], et);
+	setup_check_listener(gateway_name[f], &s->gateway_listener[f]);
+	if (ret == 0 && addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
+		ret = errtext(
+		    et, -errno, "cannot set the mode of '%s': %m", addr.path);
+	return start_name_setting(s->conf, gateway_name[f], ret, et);
+}
+
+static int
+open_gateways(struct server *s, struct errtext *et)
+{
+	const struct conf *c = s->conf;
+	struct net_addr addr;
+	int ret = open_gateway(s, GATEWAY_HTTP, c->gateway, et);
+
+	if (ret == 0)
+		ret = open_gateway(s, GATEWAY_KAFKA, c->kafka, et);
+	if (ret < 0 || (c->gateway[0] == '\0' && c->kafka[0] == '\0'))
+		return ret;
+	(void)snprintf(s->internal_address, sizeof(s->internal_address),
+	    "unix:%.100s/" CONF_GATEWAY_SOCKET, c->dir);
+	ret = net_addr_parse(s->internal_address, &addr, et);
+	return ret == 0 ? net_listen(&addr, &s->internal, et) : ret;
+}
+
+static int
+start_gateways(struct server *s, struct errtext *et)
+{
+	struct gateway_options opt;
+	int ret = 0;
+
+	for (unsigned i = 0; i < GATEWAYS && ret == 0; i++) {
+		if (s->gateway_listener[i].fd < 0)
+			continue;
+		reload_get_gateway_options(s, i, &opt);
+		ret = gateway_process_new(s->base, &opt, &s->gateway[i], et);
+	}
+	return ret;
+}
+
+/*
+ * Open the listeners.  Call this before the log is read: reading can be slow,
+ * and an error in a listener should be reported immediately.
+ */
+static int
+open_sockets(struct server *s, struct errtext *et)
+{
+	const struct conf *c = s->conf;
+	struct peers_options opt = {
+	    .id = c->id,
+	    .election_ns = c->host.election_ns,
+	    .frame_len_max = SERVER_PEER_LEN_MAX,
+	    .backlog_bytes_max = c->peer_backlog_max,
+	    .tls = s->peer_tls,
+	    .group = s->group_process != NULL ? s->group_process->group
+					      : HOST_GROUP_DEFAULT,
+	    .pass = s->group_process != NULL ? NULL : pass_peer,
+	    .pass_ctx = s,
+	};
+	struct net_listener peer = {.fd = -1};
+	struct net_addr addr;
+	unsigned i;
+	int ret;
+
+	for (i = 0; i < c->client_count; i++) {
+		ret = net_addr_parse(c->client[i], &addr, et);
+		if (ret == 0)
+			ret = net_listen(&addr, &s->client[i], et);
+		if (ret < 0)
+			return start_name_setting(c, "client", ret, et);
+		s->clients = i + 1;
+		setup_check_listener("client", &s->client[i]);
+		if (addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
+			return errtext(et, -errno,
+			    "cannot set the mode of '%s': %m", addr.path);
+	}
+	if (c->http[0] != '\0') {
+		ret = net_addr_parse(c->http, &addr, et);
+		if (ret == 0)
+			ret = net_listen(&addr, &s->http, et);
+		if (ret < 0)
+			return start_name_setting(c, "http", ret, et);
+		setup_check_listener("http", &s->http);
+	}
+	ret = open_gateways(s, et);
+	if (ret < 0)
+		return ret;
+	ret = net_addr_parse(c->peer, &addr, et);
+	peer.addr = addr;
+	if (ret == 0 && s->group_process == NULL)
+		ret = net_listen(&addr, &peer, et);
+	if (ret < 0)
+		return start_name_setting(c, "peer", ret, et);
+	return peers_new(s->base, &opt, &peer, &s->peers);
+}
+
+/*
+ * Return the size of log segments.  Reduce it on a small disk, so that at least
+ * SERVER_SEGMENTS_MIN segments fit.
+ */
+static uint64_t
+segment_size(const struct conf *c)
+{
+	uint64_t size = c->host.wal_segment_size, most;
+	struct statvfs fs;
+
+	/* Some file systems do not report a size. */
+	if (statvfs(c->dir, &fs) < 0 || fs.f_blocks == 0)
+		return size;
+	most = (uint64_t)fs.f_blocks * fs.f_frsize / SERVER_SEGMENTS_MIN;
+	if (most < WAL_SEGMENT_SIZE_MIN)
+		most = WAL_SEGMENT_SIZE_MIN;
+	return size < most ? size : most;
+}
+
+/* Copy the address that clients should use, if the gateway is enabled. */
+static void
+copy_gateway_address(char out[HOST_ADDR_MAX], const struct net_listener *l,
+    const char *advertised)
+{
+	if (l->fd >= 0)
+		memcpy(out, advertised[0] != '\0' ? advertised : l->addr.text,
+		    HOST_ADDR_MAX);
+}
+
+static void
+get_host_options(const struct server *s, struct host_options *o)
+{
+	const struct conf *c = s->conf;
+	unsigned i;
+
+	*o = c->host;
+	o->client_output_max = c->client_output_max;
+	if (!conf_is_set(c, "value-max"))
+		o->append_len_max = WIRE_VALUE_LEN_MAX;
+	o->wal_segment_size = segment_size(c);
+	o->id = c->id;
+	memcpy(o->name, c->name, sizeof(o->name));
+	memcpy(o->address, conf_own_address(c), sizeof(o->address));
+	for (i = 0; i < c->bootstrap_count; i++)
+		o->bootstrap[i] = c->bootstrap[i];
+	o->bootstrap_count = c->bootstrap_count;
+	memcpy(o->join, c->join, sizeof(o->join));
+	o->join_count = c->join_count;
+	for (i = 0; i < s->clients; i++)
+		memcpy(
+		    o->client[i], s->client[i].addr.text, sizeof(o->client[i]));
+	o->client_count = s->clients;
+	if (s->group_process != NULL) {
+		o->group = s->group_process->group;
+		memcpy(o->client, s->group_process->client, sizeof(o->client));
+		o->client_count = s->group_process->client_count;
+		memcpy(o->moved, s->group_process->moved, sizeof(o->moved));
+		o->moved_count = s->group_process->moved_count;
+	}
+	if (s->http.fd >= 0)
+		memcpy(o->http, s->http.addr.text, sizeof(o->http));
+	(void)snprintf(o->version, sizeof(o->version), "%s", raftkit_version);
+	copy_gateway_address(o->gateway, &s->gateway_listener[GATEWAY_HTTP],
+	    c->gateway_advertise);
+	copy_gateway_address(
+	    o->kafka, &s->gateway_listener[GATEWAY_KAFKA], c->kafka_advertise);
+	/* The seed only varies the election timeouts, so it need not be
+	 * secure. */
+	if (getrandom(&o->seed, sizeof(o->seed), 0) != sizeof(o->seed))
+		o->seed = boot_ns() ^ c->id;
+	o->cluster = c->cluster[0] != '\0' ? c->cluster : NULL;
+	/* A snapshot from the leader is loaded while the old state still
+	 * exists.  The default size limit of the store must therefore leave
+	 * memory for two states and for the rest of the process. */
+	o->store_default = memory_limit() / 5 * 2;
+	o->history_bytes = server_history_bytes(s);
+}
+
+static int
+open_host(struct server *s, struct errtext *et)
+{
+	const struct host_env env = env_get_host_env(s);
+	struct host_options opt;
+
+	get_host_options(s, &opt);
+	return host_open(&opt, &s->disk, &env, now(), &s->host, et);
+}
+
+static int
+open_service(struct server *s)
+{
+	const struct conf *c = s->conf;
+	struct service_options opt = {
+	    .frame_len_max = host_request_len_max(&c->host),
+	    .tls = s->client_tls,
+	};
+	unsigned count = s->clients;
+	int ret;
+
+	if (s->internal.fd >= 0) {
+		s->client[count++] = s->internal;
+		s->internal.fd = -1;
+	}
+	s->clients = 0;
+	ret =
+	    service_new(s->base, s->host, &opt, s->client, count, &s->service);
+	if (ret == 0)
+		reload_set_limits(s);
+	return ret;
+}
+
+/*
+ * Send the metrics of all groups on this server to an HTTP client.  Return
+ * false after an error.
+ */
+static bool
+send_all_metrics(struct server *s, int fd, bool with_body)
+{
+	struct merge_metrics_part part[1 + GROUPS_MAX];
+	struct http_answer own = {.status = 200};
+
+	mp_buf_init(&own.body);
+	monitor_page(&s->monitor, "/metrics", &own);
+	mp_put_raw(&own.body, "", 1);
+	if (own.body.failed) {
+		mp_buf_release(&own.body);
+		return false;
+	}
+	own.body.len--;
+	part[0] = (struct merge_metrics_part){
+	    .name = "1", .fd = -1, .text = own.body};
+	return merge_metrics_send(fd, with_body, part,
+	    1 + groups_request_metrics(s->groups, part + 1, GROUPS_MAX));
+}
+
+static bool
+pass_http(void *ctx, const char *path, int fd, const void *data, size_t len)
+{
+	struct server *s = ctx;
+	bool is_get = len > 4 && memcmp(data, "GET ", 4) == 0;
+
+	if (strcmp(path, MERGE_METRICS_PATH) != 0)
+		return groups_pass_http(s->groups, path, fd, data, len);
+	return (is_get || (len > 5 && memcmp(data, "HEAD ", 5) == 0)) &&
+	       send_all_metrics(s, fd, is_get);
+}
+
+static int
+open_monitor(struct server *s)
+{
+	int ret;
+
+	s->monitor.host = s->host;
+	s->monitor.service = s->service;
+	s->monitor.peers = s->peers;
+	s->monitor.storage = s->storage;
+	s->monitor.is_group_process = s->group_process != NULL;
+	storage_measure(s->storage);
+	ret = http_new(
+	    s->base, &s->http, monitor_page, &s->monitor, &s->monitor.http);
+	if (ret == 0 && s->groups != NULL)
+		http_set_pass(s->monitor.http, pass_http, s);
+	return ret;
+}
+
+/*
+ * Return the exit status for an error that occurred while opening the data
+ * directory, see raftd(8).
+ */
+static int
+exit_status_of_open(int err)
+{
+	switch (err) {
+	case -EINVAL:
+		return EXIT_CONFIG;
+	case -EBADMSG:
+	case -EPROTO: /* the data directory has a newer format */
+		return EXIT_DATA;
+	case -ENOMEM:
+		return EXIT_OS;
+	default:
+		return EXIT_IO;
+	}
+}
+
+/*
+ * Return the exit status for an error that occurred while opening a listener.
+ * If the file of a Unix socket cannot be created, the exit status is
+ * EXIT_CREATE.
+ */
+static int
+exit_status_of_listen(int err)
+{
+	return err == -ENOENT || err == -ENOTDIR || err == -EACCES ||
+		       err == -EROFS
+		   ? EXIT_CREATE
+		   : EXIT_OS;
+}
+
+static int
+start_server(struct server *s)
+{
+	const struct conf *c = s->conf;
+	const struct scrub_calls calls = env_get_scrub_calls(s);
+	struct errtext et = {"out of memory"};
+	char advice[START_ADVICE_MAX];
+	int ret;
+
+	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
+	    fcntl((int)c->ready_fd, F_GETFD) < 0)
+		return log_start_failed(EXIT_CONFIG,
+		    "the file descriptor given with --ready-fd is not open");
+	ret = server_open_base(s);
+	if (ret == 0)
+		ret = server_open_signals(s);
+	if (ret == 0)
+		ret =
+		    storage_new(s->base, c->dir, (enum conf_storage)c->storage,
+			env_job_done, s, &s->storage);
+	if (ret < 0)
+		return log_start_failed(EXIT_OS, strerror(-ret));
+	ret = disk_real_open(c->dir, true, true, &s->disk, &et);
+	if (ret < 0)
+		return log_start_advice(
+		    EXIT_CREATE, et.text, start_advise_dir(c, ret, advice));
+	s->has_disk = true;
+	s->shares = shares_new();
+	if (s->shares == NULL)
+		return log_start_failed(EXIT_OS, "out of memory");
+	ret = reload_tls(s, &et);
+	if (ret == 0)
+		ret = reload_access_rules(s, &et);
+	if (ret < 0)
+		return log_start_failed(EXIT_CONFIG, et.text);
+	ret = open_sockets(s, &et);
+	if (ret < 0)
+		return log_start_advice(exit_status_of_listen(ret), et.text,
+		    start_advise_listen(ret, &et, advice));
+	ret = open_host(s, &et);
+	if (ret < 0)
+		return log_start_failed(exit_status_of_open(ret), et.text);
+	reload_check_setup(s);
+	ret = storage_start(s->storage, host_wal(s->host));
+	if (ret == 0)
+		ret = s->group_process != NULL ? server_open_channel(s)
+					       : open_groups(s);
+	if (ret == 0)
+		ret = open_service(s);
+	if (ret == 0 && (c->scrub_ns > 0 || host_identity(s->host)->streams))
+		ret = scrub_start(s->base, c->dir, c->scrub_ns, c->scrub_rate,
+		    s->group_process != NULL ? s->group_process->group
+					     : HOST_GROUP_DEFAULT,
+		    &calls, &s->scrub);
+	if (ret == 0 && (c->http[0] != '\0' || s->group_process != NULL))
+		ret = open_monitor(s);
+	if (ret == 0)
+		ret = peers_start(s->peers, s->host);
+	if (ret == 0)
+		ret = server_handle_stop_signals(s);
+	if (ret < 0)
+		return log_start_failed(EXIT_OS, strerror(-ret));
+	ret = start_gateways(s, &et);
+	return ret < 0 ? log_start_failed(EXIT_OS, et.text) : EXIT_OK;
+}
+
+static void
+report_ready(struct server *s)
+{
+	static const char *const mode[] = {"thread", "inline", "auto"};
+	const struct conf *c = s->conf;
+	char list[CONF_CLIENTS_MAX * HOST_ADDR_MAX], quoted[600];
+
+	service_addresses(s->service, list, sizeof(list));
+	if (c->host.early_vote || c->host.no_joint)
+		log_event(HOST_WARN, "event=unsafe early_vote=%d no_joint=%d",
+		    c->host.early_vote, c->host.no_joint);
+	if (c->join_count > 0 && c->cluster[0] != '\0')
+		log_event(HOST_WARN,
+		    "event=ignored setting=cluster cause=\"the "
+		    "cluster to join already has a name\"");
+	log_event(HOST_INFO,
+	    "event=serving id=%llu peer=%s client=%s storage=%s unsafe=%s",
+	    (unsigned long long)c->id, c->peer,
+	    log_quote(quoted, sizeof(quoted), list), mode[c->storage],
+	    c->host.no_fsync ? "no-fsync" : "none");
+	if (c->ready_fd != UINT64_MAX && !s->is_restart &&
+	    notify_ready_fd((int)c->ready_fd) < 0)
+		log_event(HOST_WARN, "event=ready.failed");
+	notify_send("READY=1");
+}
+
+/* ---- ending -------------------------------------------------------------- */
+
+static void
+close_storage(struct server *s)
+{
+	unsigned i;
+
+	tls_free(s->client_tls);
+	tls_free(s->peer_tls);
+	access_free(s->access);
+	shares_free(s->shares);
+	storage_free(s->storage);
+	host_close(s->host);
+	if (s->has_disk)
+		disk_real_close(&s->disk);
+	for (i = 0; i < SERVER_SIGNALS; i++)
+		if (s->signal[i] != NULL)
+			event_free(s->signal[i]);
+	if (s->timer != NULL)
+		event_free(s->timer);
+	if (s->base != NULL)
+		event_base_free(s->base);
+}
+
+/* Return true, and set *reason, if the files of the group must be deleted. */
+static bool
+must_delete_files(const struct server *s, int status, enum erase_reason *reason)
+{
+	if (s->is_group_removed)
+		*reason = ERASE_GROUP_REMOVED;
+	else if (status == EXIT_OK && host_removed(s->host))
+		*reason = ERASE_MEMBER_REMOVED;
+	else if (s->is_unneeded && host_unused_exit_ns(s->host) != UINT64_MAX)
+		*reason = ERASE_NEVER_ADDED;
+	else
+		return false;
+	return true;
+}
+
+/*
+ * Serve until the server stops.  Return false if the server should start again.
+ */
+static bool
+serve_once(struct server *s, int *status)
+{
+	enum erase_reason reason = ERASE_MEMBER_REMOVED;
+	bool has_files;
+
+	*status = start_server(s);
+	if (*status == EXIT_OK) {
+		report_ready(s);
+		storage_serve(s->storage, server_run_loop, s);
+	} else {
+		server_close_connections(s);
+	}
+	has_files =
+	    s->group_process == NULL || !must_delete_files(s, *status, &reason);
+	close_storage(s);
+	if (!has_files)
+		group_process_erase(s->conf, reason);
+	(void)alarm(0); /* cancel the alarm of limit_exit_time() */
+	return !s->restarts;
+}
+
+int
+server_run(struct conf *c, int argc, char **argv)
+{
+	struct group_process group_process;
+	uint32_t share = 1;
+	bool is_restart = false;
+	int status;
+
+	/* Use a single arena for malloc(3).  This is needed because the event
+	 * loop moves between threads (storage.h): each thread must be able to
+	 * reuse memory that another thread has freed. */
+	(void)mallopt(M_ARENA_MAX, 1);
+	log_level_set((enum host_log_level)c->log_level);
+	if (c->group != 0) {
+		status = group_process_begin(&group_process, c);
+		if (status >= 0)
+			return status;
+		share = (uint32_t)group_process.share;
+	}
+	for (;;) {
+		struct server s = {.conf = c,
+		    .share = share,
+		    .argc = argc,
+		    .argv = argv,
+		    .http = {.fd = -1},
+		    .gateway_listener = {{.fd = -1}, {.fd = -1}},
+		    .internal = {.fd = -1},
+		    .group_process = c->group != 0 ? &group_process : NULL,
+		    .is_restart = is_restart};
+
+		if (serve_once(&s, &status))
+			return status;
+		share = s.share;
+		is_restart = true;
+	}
+}
