@@ -5,7 +5,7 @@
  *
  * The host is deterministic.  The caller passes the time with each call.  The
  * host uses the disk through struct disk and storage jobs, and the network
- * through struct host_env.  raftd/server/server.c implements these interfaces
+ * through struct host_env.  raftd/server/host_env.c implements these interfaces
  * for a real server, and the simulator has its own implementation.  A server
  * with several groups runs one process for each group, and each process has one
  * host (raftd/server/children/start_groups.h).

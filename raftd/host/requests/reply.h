@@ -34,7 +34,7 @@ struct host_reply {
 	uint64_t watch; /* EVENT: the ID that the watch request returned */
 	bool more;	/* EVENT: more events of this revision follow */
 	/* Where the time went.  NULL if neither the client nor the slow-request
-	 * log needs the times.  raftd/server/clients/service.c adds the time
+	 * log needs the times.  raftd/server/clients/socket_io.c adds the time
 	 * that it takes to
 	 * send the reply. */
 	const struct request_times *spent;
