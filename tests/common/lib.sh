@@ -386,7 +386,7 @@ npm_packages() {
 	tap_pins=$top/tests/interop/npm
 	export NODE_PATH="$top/.build/npm/node_modules"
 	mkdir -p "$top/.build/npm" && (
-		cd "$top/.build/npm" && flock 9 || exit
+		cd "$top/.build/npm" && flock -w 60 9 || exit
 		cmp -s "$tap_pins/package-lock.json" installed && exit
 		rm -f installed
 		cp "$tap_pins"/package*.json . &&
