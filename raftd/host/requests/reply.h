@@ -35,8 +35,7 @@ struct host_reply {
 	bool more;	/* EVENT: more events of this revision follow */
 	/* Where the time went.  NULL if neither the client nor the slow-request
 	 * log needs the times.  raftd/server/clients/socket_io.c adds the time
-	 * that it takes to
-	 * send the reply. */
+	 * that it takes to send the reply. */
 	const struct request_times *spent;
 };
 

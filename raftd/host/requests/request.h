@@ -79,10 +79,7 @@ enum request_kind {
 	REQUEST_COMPACT,
 	REQUEST_LOG_READ,      /* read entries, for raftwal repair */
 	REQUEST_SNAPSHOT_READ, /* read a part of an existing snapshot */
-	/*
-	 * answered by raftd/server/clients/handle_request.c, never passed to
-	 * the host
-	 */
+	/* answered by raftd/server/clients, never passed to the host */
 	REQUEST_CONNECTION,
 };
 
