@@ -48,8 +48,6 @@
 #define GATEWAY_TXN_OPS 128	 /* default of txn_ops_max */
 #define GATEWAY_REQUEST_MS 10000 /* timeout of requests that do not set one */
 
-struct client_reply;
-struct event;
 struct exchange;
 TAILQ_HEAD(exchange_list, exchange);
 
@@ -62,7 +60,7 @@ struct gateway {
 	/* requests with incomplete bodies, oldest first */
 	struct exchange_list unfinished;
 	unsigned requests; /* number of requests since the last tick */
-	/* the process uses SCHED_BATCH, see gateway.c */
+	/* the process uses SCHED_BATCH, see startup.c */
 	bool uses_batch;
 	size_t input_bytes;
 	size_t call_bytes; /* size of the parameters of all open calls */
@@ -98,19 +96,5 @@ gateway_of(struct process *d)
  */
 extern const struct conn_protocol first_protocol, http1_protocol,
     http2_protocol;
-
-/* Start a timer, unless it is pending already. */
-void gateway_start_timer(struct event *, unsigned ms);
-
-/* A callback that ignores the result of a call. */
-void gateway_ignore_reply(const struct client_reply *, void *ctx);
-
-/* Run the process and return its exit status. */
-int gateway_run(void);
-/*
- * Initialize only the event loop, for tests.  The caller must first set the
- * struct to zero.  Return false if out of memory.
- */
-bool gateway_open(struct gateway *);
 
 #endif

@@ -4,7 +4,7 @@
 #include <signal.h>
 
 #include "raftctl/lib/program/standard_streams.h"
-#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/startup.h"
 
 int
 main(void)

@@ -32,6 +32,22 @@ process_now(void)
 	return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
 }
 
+void
+process_start_timer(struct event *timer, unsigned ms)
+{
+	const struct timeval tv = {0, ms * 1000};
+
+	if (!evtimer_pending(timer, NULL))
+		(void)event_add(timer, &tv);
+}
+
+void
+process_ignore_reply(const struct client_reply *r, void *ctx)
+{
+	(void)r;
+	(void)ctx;
+}
+
 static void
 print_error(const struct process *d, const char *what, const char *why)
 {

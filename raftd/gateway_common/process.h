@@ -36,6 +36,7 @@
  */
 #define PROCESS_OUTPUT_MAX (512u << 20)
 
+struct client_reply;
 struct conn;
 struct conn_protocol;
 struct process;
@@ -83,6 +84,12 @@ struct process {
 };
 
 uint64_t process_now(void); /* monotonic time in ns */
+
+/* Start a timer, unless it is pending already. */
+void process_start_timer(struct event *, unsigned ms);
+
+/* A callback that ignores the result of a call. */
+void process_ignore_reply(const struct client_reply *, void *ctx);
 
 /*
  * Run the process and return its exit status.  The caller must first set the

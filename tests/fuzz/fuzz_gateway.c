@@ -14,6 +14,7 @@
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
+#include "raftd/gateway/startup.h"
 #include "raftd/gateway_common/connection.h"
 #include "tests/fuzz/fake_raftd.h"
 

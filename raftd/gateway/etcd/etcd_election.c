@@ -262,14 +262,14 @@ on_leader_watch(struct exchange *x, struct pb m)
 	(void)pb_message(m, ANSWER_HEADER, &header);
 	if (pb_u64(m, WATCHED_CANCELED) != 0) {
 		mp_buf_reset(&o->leader);
-		gateway_start_timer(&o->retry, RETRY_MS);
+		process_start_timer(&o->retry, RETRY_MS);
 		return;
 	}
 	while (pb_next(&m, &f) > 0)
 		if (f.number == WATCHED_EVENTS &&
 		    handle_leader_event(
 			o, pb_u64(header, HEADER_REVISION), pb_of(f.bytes))) {
-			gateway_start_timer(&o->retry, 0);
+			process_start_timer(&o->retry, 0);
 			return;
 		}
 }
@@ -309,7 +309,7 @@ on_observed_leader(struct exchange *x, const struct client_reply *r)
 		if (rpc_is_final(r->status))
 			rpc_fail(x, r->error);
 		else
-			gateway_start_timer(&o->retry, RETRY_MS);
+			process_start_timer(&o->retry, RETRY_MS);
 		return;
 	}
 	mp_buf_init(&b);

@@ -142,7 +142,7 @@ delete_entry(const struct queued_client *t)
 	if (!b.failed)
 		(void)client_call(t->upstream->client, "txn",
 		    mp_span(b.data, b.len), CLIENT_SESSION, KEY_MS,
-		    gateway_ignore_reply, NULL);
+		    process_ignore_reply, NULL);
 	mp_buf_release(&b);
 }
 
@@ -214,11 +214,11 @@ on_previous_key_event(struct exchange *x, struct pb m)
 	struct pb_field f;
 
 	if (pb_u64(m, WATCHED_CANCELED) != 0)
-		gateway_start_timer(&t->retry, RETRY_MS);
+		process_start_timer(&t->retry, RETRY_MS);
 	while (pb_next(&m, &f) > 0)
 		if (f.number == WATCHED_EVENTS &&
 		    pb_u64(pb_of(f.bytes), EVENT_TYPE) == EVENT_DELETE)
-			gateway_start_timer(&t->retry, 0);
+			process_start_timer(&t->retry, 0);
 }
 
 /*
@@ -234,7 +234,7 @@ check_reply(struct queued_client *t, const struct client_reply *r)
 	if (rpc_is_final(r->status))
 		rpc_fail(t->x, r->error);
 	else
-		gateway_start_timer(&t->retry, RETRY_MS);
+		process_start_timer(&t->retry, RETRY_MS);
 	return false;
 }
 

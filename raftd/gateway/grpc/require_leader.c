@@ -95,7 +95,7 @@ on_probe(const struct client_reply *r, void *ctx)
 	if (!l->is_lost)
 		return;
 	end_streams(l);
-	gateway_start_timer(l->retry, PROBE_MS);
+	process_start_timer(l->retry, PROBE_MS);
 }
 
 /* Send a request that only a leader can answer, and that changes nothing. */
@@ -110,7 +110,7 @@ send_probe(struct gateway *g)
 			    mp_span(NULL, 0), CLIENT_READ | CLIENT_ONCE,
 			    GATEWAY_REQUEST_MS, on_probe, g) == 0;
 	if (!l->is_probing)
-		gateway_start_timer(l->retry, PROBE_MS);
+		process_start_timer(l->retry, PROBE_MS);
 }
 
 static void

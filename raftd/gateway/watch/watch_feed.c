@@ -75,7 +75,7 @@ cancel_remote(struct feed *f, uint64_t remote)
 	if (!b.failed)
 		(void)client_call(f->client, "watch.cancel",
 		    mp_span(b.data, b.len), CLIENT_ONCE, GATEWAY_REQUEST_MS,
-		    gateway_ignore_reply, NULL);
+		    process_ignore_reply, NULL);
 	mp_buf_release(&b);
 }
 

@@ -10,6 +10,7 @@
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
+#include "raftd/gateway/startup.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 #include "tests/common/suite.h"

@@ -1,11 +1,12 @@
 /*
- * gateway.c - start raftd-gateway, and do its periodic work.
+ * startup.c - start raftd-gateway, and do its periodic work.
  */
-#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/startup.h"
 
 #include <sched.h>
 
 #include "raftd/gateway/etcd/renewal_queue.h"
+#include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/etcd_methods.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/watch/etcd_watch.h"
@@ -74,22 +75,6 @@ gateway_tick(struct process *d)
 		exchange_refuse(x, WIRE_TIMEOUT,
 		    "timeout: the request body was incomplete after 60 s");
 	}
-}
-
-void
-gateway_start_timer(struct event *timer, unsigned ms)
-{
-	const struct timeval tv = {0, ms * 1000};
-
-	if (!evtimer_pending(timer, NULL))
-		(void)event_add(timer, &tv);
-}
-
-void
-gateway_ignore_reply(const struct client_reply *r, void *ctx)
-{
-	(void)r;
-	(void)ctx;
 }
 
 static void
