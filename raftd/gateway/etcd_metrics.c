@@ -10,7 +10,7 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway/process_usage.h"
 #include "raftd/gateway_common/reply.h"
 
@@ -230,28 +230,29 @@ put_calls(struct mp_buf *b, const struct calls *calls)
 	static const char begun[] = "grpc_server_started_total",
 			  ended[] = "grpc_server_handled_total",
 			  took[] = "grpc_server_handling_seconds";
-	const struct rpc_method *m;
+	const struct rpc_method *methods = calls->methods;
 	char labels[LABELS_MAX];
 
 	/* Also write counters that are 0: Prometheus cannot compute a rate if a
 	 * series is missing. */
 	put_metric_head(b, begun, "counter", "Number of started calls.");
-	for (size_t i = 0; (m = rpc_method_at(i)) != NULL; i++)
-		mp_put_fmt(b, "%s{%s} %llu\n", begun, labels_of(m, labels),
+	for (size_t i = 0; i < calls->method_count; i++)
+		mp_put_fmt(b, "%s{%s} %llu\n", begun,
+		    labels_of(&methods[i], labels),
 		    (unsigned long long)calls->started[i]);
 	put_metric_head(
 	    b, ended, "counter", "Number of completed calls by status code.");
-	for (size_t i = 0; (m = rpc_method_at(i)) != NULL; i++)
+	for (size_t i = 0; i < calls->method_count; i++)
 		for (int code = 0; code < CALLS_CODES; code++)
 			mp_put_fmt(b, "%s{grpc_code=\"%s\",%s} %llu\n", ended,
-			    codes[code], labels_of(m, labels),
+			    codes[code], labels_of(&methods[i], labels),
 			    (unsigned long long)calls->ended[i][code]);
 	put_metric_head(
 	    b, took, "histogram", "Duration of calls, except streams.");
-	for (size_t i = 0; (m = rpc_method_at(i)) != NULL; i++)
-		if (!m->is_stream && calls->started[i] > 0)
-			put_time(
-			    b, took, labels_of(m, labels), &calls->took[i]);
+	for (size_t i = 0; i < calls->method_count; i++)
+		if (!methods[i].is_stream && calls->started[i] > 0)
+			put_time(b, took, labels_of(&methods[i], labels),
+			    &calls->took[i]);
 	put_metric_u64(b, "etcd_network_client_grpc_received_bytes_total",
 	    "counter", "Total size of all messages from clients.",
 	    calls->in_bytes);

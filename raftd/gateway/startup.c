@@ -5,11 +5,12 @@
 
 #include <sched.h>
 
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/renewal_queue.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
 #include "raftd/gateway/http/exchange.h"
-#include "raftd/gateway/watch/etcd_watch.h"
+#include "raftd/gateway/method_table.h"
+#include "raftd/gateway/watch/watch_feed.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define BODY_SPARE 65536
@@ -103,10 +104,17 @@ static const struct process_service service = {
     .free_state = free_upstream_state,
 };
 
+static void
+init_gateway(struct gateway *g)
+{
+	TAILQ_INIT(&g->unfinished);
+	method_table_init_calls(&g->calls);
+}
+
 bool
 gateway_open(struct gateway *g)
 {
-	TAILQ_INIT(&g->unfinished);
+	init_gateway(g);
 	g->txn_ops_max = GATEWAY_TXN_OPS;
 	return process_open(&g->process, &service, -1, -1);
 }
@@ -116,6 +124,6 @@ gateway_run(void)
 {
 	struct gateway g = {.input_bytes = 0};
 
-	TAILQ_INIT(&g.unfinished);
+	init_gateway(&g);
 	return process_run(&g.process, &service);
 }

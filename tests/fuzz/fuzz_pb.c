@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/grpc/pbjson.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

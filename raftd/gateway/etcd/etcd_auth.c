@@ -20,9 +20,9 @@
 #include <time.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
 
 /* The limit allows two keys.  It bounds the memory of waiting requests. */
 #define REQUEST_LEN_MAX 16384

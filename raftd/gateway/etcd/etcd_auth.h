@@ -6,7 +6,7 @@
 #ifndef RAFTD_GATEWAY_ETCD_ETCD_AUTH_H
 #define RAFTD_GATEWAY_ETCD_ETCD_AUTH_H
 
-#include "raftd/gateway/etcd/etcd_auth_messages.h"
+#include "raftd/gateway/grpc/etcd_auth_messages.h"
 
 struct exchange;
 

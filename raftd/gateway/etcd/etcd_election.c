@@ -10,9 +10,10 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/lock_queue.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/watch/etcd_watch.h"
 #include "raftd/gateway_common/reply.h"
 
 #define RETRY_MS 200

@@ -12,8 +12,8 @@
  */
 #include <stdlib.h>
 
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/renewal_queue.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
 #include "raftd/gateway_common/connection.h"
 
 #define STREAM_RENEWALS_MAX 4096

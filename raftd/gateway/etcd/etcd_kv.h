@@ -10,7 +10,7 @@
 #ifndef RAFTD_GATEWAY_ETCD_ETCD_KV_H
 #define RAFTD_GATEWAY_ETCD_ETCD_KV_H
 
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 
 #define RANGE_FIELDS (RANGE_MAX_CREATE + 1) /* array size for pb_fields() */
 #define PUT_FIELDS (PUT_KEEP_LEASE + 1)

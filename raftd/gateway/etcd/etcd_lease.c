@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
 #include "raftd/gateway_common/reply.h"
 
 #define TTL_MIN_S 2

@@ -3,8 +3,8 @@
  * no locks.
  */
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/lock_queue.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
 
 static void
 send_locked(struct exchange *x, const struct queued_client *t)

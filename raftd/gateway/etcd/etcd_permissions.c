@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "raftd/gateway/auth/auth_guard.h"
-#include "raftd/gateway/etcd/etcd_auth_messages.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/etcd_auth_messages.h"
+#include "raftd/gateway/grpc/rpc.h"
 
 /* ---- keys ---------------------------------------------------------------- */
 

@@ -14,8 +14,8 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd/bbolt_file.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
 #include "raftd/gateway_common/reply.h"
 
 /* length of the key "MAIN_SUB": two big-endian numbers of 8 bytes, and "_" */

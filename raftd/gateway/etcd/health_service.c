@@ -8,7 +8,7 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/rpc.h"
 
 #define HEALTH_MS 2000
 #define POLL_S 2 /* interval of checks for clients that watch the status */

@@ -5,7 +5,7 @@
 #ifndef RAFTD_GATEWAY_ETCD_HEALTH_SERVICE_H
 #define RAFTD_GATEWAY_ETCD_HEALTH_SERVICE_H
 
-#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/http/exchange.h"
 
 struct client_reply;
@@ -17,7 +17,7 @@ struct client_reply;
 void health_query(struct exchange *, const char *read, exchange_reply_cb *);
 bool health_is_served(const struct client_reply *);
 
-/* The methods Check and Watch, see etcd_methods.h. */
+/* The methods Check and Watch, see rpc.h. */
 void health_check(struct exchange *, struct pb);
 void health_watch(struct exchange *, struct pb);
 void health_close(struct exchange *);

@@ -10,8 +10,9 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/watch/etcd_watch.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/gateway_common/upstream.h"

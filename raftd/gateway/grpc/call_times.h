@@ -1,8 +1,8 @@
 /*
- * call_times.h - counters for the calls that etcd_methods.c serves.  The page
+ * call_times.h - counters for the calls of etcd's methods.  The page
  * /metrics shows these counters, which never decrease.
  *
- * A method is identified by its index in the table of etcd_methods.c.
+ * A method is identified by its index in the table of method_table.c.
  */
 #ifndef RAFTD_GATEWAY_GRPC_CALL_TIMES_H
 #define RAFTD_GATEWAY_GRPC_CALL_TIMES_H
@@ -13,6 +13,8 @@
 #define CALLS_METHODS_MAX 64
 #define CALLS_CODES 17 /* gRPC status codes 0 to 16 */
 #define CALLS_BOUNDS 11
+
+struct rpc_method;
 
 /*
  * Upper bounds of the latency buckets, as in etcd.  One more bucket follows,
@@ -26,6 +28,9 @@ struct calls_time {
 };
 
 struct calls {
+	/* the table of methods, see method_table_init_calls() */
+	const struct rpc_method *methods;
+	size_t method_count;
 	uint64_t started[CALLS_METHODS_MAX];
 	uint64_t ended[CALLS_METHODS_MAX][CALLS_CODES];
 	struct calls_time took[CALLS_METHODS_MAX];

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway_common/upstream.h"
 
 /* After an election, the gateway refuses calls for at most this long. */

@@ -15,7 +15,8 @@
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/curl_api.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway/method_table.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 

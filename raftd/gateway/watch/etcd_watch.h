@@ -1,18 +1,23 @@
 /*
- * etcd_watch.h - the connections to raftd that carry watches, see watch_feed.c.
+ * etcd_watch.h - etcd's service Watch.
  */
 #ifndef RAFTD_GATEWAY_WATCH_ETCD_WATCH_H
 #define RAFTD_GATEWAY_WATCH_ETCD_WATCH_H
 
-#include <stdbool.h>
+#include "raftd/gateway/grpc/pb.h"
 
-struct upstream;
+struct exchange;
 
+void etcd_watch(struct exchange *, struct pb);
+void etcd_watch_resume(struct exchange *);
+void etcd_watch_close(struct exchange *);
 /*
- * Free the connections of an upstream.  Before this call, all clients must have
- * ended their watches.
+ * Start a watch for the gateway itself.  The callback receives the responses
+ * that a client of Watch would get.  The callback must not call raftd or end
+ * the watch.  etcd_watch_close() ends the watch.
  */
-void etcd_watch_free_feeds(struct upstream *);
-bool etcd_watch_is_used(const struct upstream *);
+typedef void etcd_watch_cb(struct exchange *, struct pb response);
+void etcd_watch_internal(struct exchange *, struct mp_span key,
+    struct mp_span end, uint64_t start, etcd_watch_cb *);
 
 #endif

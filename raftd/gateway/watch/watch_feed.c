@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/watch/etcd_watch.h"
+#include "raftd/gateway/watch/watch_feed.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/gateway_common/upstream.h"
 

@@ -19,7 +19,8 @@
 #include <bsd/sys/tree.h>
 #include <sys/queue.h>
 
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/rpc.h"
+#include "raftd/gateway/watch/etcd_watch.h"
 
 #define FEED_SLOTS 1024
 

@@ -13,6 +13,7 @@
 
 #include "raftd/gateway/etcd_metrics.h"
 #include "raftd/gateway/grpc/call_times.h"
+#include "raftd/gateway/method_table.h"
 #include "raftd/gateway/process_usage.h"
 #include "tests/common/suite.h"
 
@@ -25,7 +26,7 @@ setup(void)
 {
 	mp_buf_init(&status);
 	mp_buf_init(&page);
-	memset(&calls, 0, sizeof(calls));
+	method_table_init_calls(&calls);
 }
 
 static void

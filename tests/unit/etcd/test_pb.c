@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "tests/common/suite.h"
 

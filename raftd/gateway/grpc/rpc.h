@@ -1,31 +1,18 @@
 /*
- * etcd_methods.h - the methods of etcd, over gRPC or as JSON.
+ * rpc.h - a call of a method of etcd, over gRPC or as JSON.
  *
  * A method receives a validated message and responds with messages.  If a
  * client uses JSON, pbjson.h converts the client's requests to messages, and
  * the responses to JSON.
- *
- *	etcd_kv.h		Range, Put, DeleteRange, Txn, Compact
- *	etcd_lease.c		leases
- *	etcd_keepalive.c	renewals of leases
- *	etcd_watch.c		watches
- *	etcd_lock.c		the service v3lock
- *	etcd_election.c		the service v3election
- *	lock_queue.h		the queue that both services use
- *	etcd_cluster.c		members, status and maintenance
- *	etcd_alarm.c		alarms
- *	etcd_snapshot.c		all keys as a database file of etcd
- *	etcd_auth.h		tokens, users and roles
- *	etcd_permissions.h	the permissions that each method requires
- *	health_service.h	gRPC's health service
- *
- * Unsupported methods return Unimplemented.  Documented in raftkit-etcd(7).
  */
-#ifndef RAFTD_GATEWAY_GRPC_ETCD_METHODS_H
-#define RAFTD_GATEWAY_GRPC_ETCD_METHODS_H
+#ifndef RAFTD_GATEWAY_GRPC_RPC_H
+#define RAFTD_GATEWAY_GRPC_RPC_H
 
-#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/http/exchange.h"
+
+/* size of the prefix of a gRPC message: a flag and a length */
+#define RPC_PREFIX_LEN 5
 
 /* The gRPC status codes that the gateway uses. */
 enum grpc_code {
@@ -103,15 +90,6 @@ rpc_of(const struct exchange *x)
 }
 
 /*
- * Return the handler for a gRPC call or a JSON request, or NULL if there is
- * none.
- */
-const struct handler *rpc_find_grpc(struct exchange *);
-const struct handler *rpc_find_json(struct exchange *);
-/* Return row i of the table of methods, or NULL after the last one. */
-const struct rpc_method *rpc_method_at(size_t i);
-
-/*
  * Begin a message with its header.  Revision 0 means the latest known revision.
  */
 void rpc_begin(struct exchange *, struct mp_buf *, uint64_t revision);
@@ -157,6 +135,11 @@ void rpc_end_bad_reply(struct exchange *);
  */
 enum grpc_code rpc_convert_error(
     const struct wire_error *, const char **message);
+/*
+ * Count a completed call.  Do not count a request that was refused before the
+ * method lookup.
+ */
+void rpc_count_call(const struct exchange *, enum grpc_code);
 /* Return true if a retry would fail in the same way. */
 bool rpc_is_final(enum wire_status);
 /* Return the timeout for a call. */
@@ -171,83 +154,5 @@ void rpc_call(struct exchange *, const char *method, struct mp_buf *params,
  * If the record is nil, append nothing.  Return 0 or -EPROTO.
  */
 int rpc_put_record(struct mp_buf *, uint32_t number, struct mp_span record);
-
-/* ---- the methods --------------------------------------------------------- */
-
-void etcd_range(struct exchange *, struct pb);
-void etcd_put(struct exchange *, struct pb);
-void etcd_delete(struct exchange *, struct pb);
-void etcd_txn(struct exchange *, struct pb);
-void etcd_compact(struct exchange *, struct pb);
-/*
- * Begin the parameters of a transaction without conditions.  The caller appends
- * the operations, and then a map of options.
- */
-void etcd_begin_txn(struct mp_buf *, uint32_t operations);
-
-/*
- * Append all keys to rpc.answer, in the format of a RangeResponse, and then
- * call done().  Errors end the call.
- */
-void etcd_get_all(
-    struct exchange *, void (*done)(struct exchange *, uint64_t revision));
-
-void etcd_lease_grant(struct exchange *, struct pb);
-void etcd_lease_revoke(struct exchange *, struct pb);
-void etcd_lease_keep_alive(struct exchange *, struct pb);
-void etcd_lease_keep_alive_resume(struct exchange *);
-void etcd_lease_keep_alive_close(struct exchange *);
-void etcd_lease_time_to_live(struct exchange *, struct pb);
-void etcd_lease_list(struct exchange *, struct pb);
-/* Request the page of leases that follows the lease with ID `after`. */
-void etcd_query_leases(struct exchange *, uint64_t after, exchange_reply_cb *);
-
-/*
- * Call then() with the lease ID `id`.  If `id` is 0, grant a new lease and pass
- * its ID instead.  An error ends the client's call.
- */
-void etcd_lease_get_or_grant(struct exchange *, uint64_t id,
-    void (*then)(struct exchange *, uint64_t id));
-
-void etcd_watch(struct exchange *, struct pb);
-void etcd_watch_resume(struct exchange *);
-void etcd_watch_close(struct exchange *);
-/*
- * Start a watch for the gateway itself.  The callback receives the responses
- * that a client of Watch would get.  The callback must not call raftd or end
- * the watch.  etcd_watch_close() ends the watch.
- */
-typedef void etcd_watch_cb(struct exchange *, struct pb response);
-void etcd_watch_internal(struct exchange *, struct mp_span key,
-    struct mp_span end, uint64_t start, etcd_watch_cb *);
-
-void etcd_lock(struct exchange *, struct pb);
-void etcd_unlock(struct exchange *, struct pb);
-
-void etcd_campaign(struct exchange *, struct pb);
-void etcd_proclaim(struct exchange *, struct pb);
-void etcd_leader(struct exchange *, struct pb);
-void etcd_observe(struct exchange *, struct pb);
-void etcd_observe_close(struct exchange *);
-void etcd_resign(struct exchange *, struct pb);
-
-void etcd_member_list(struct exchange *, struct pb);
-void etcd_member_remove(struct exchange *, struct pb);
-void etcd_member_promote(struct exchange *, struct pb);
-void etcd_status(struct exchange *, struct pb);
-void etcd_alarm(struct exchange *, struct pb);
-void etcd_hash(struct exchange *, struct pb);
-void etcd_defragment(struct exchange *, struct pb);
-void etcd_move_leader(struct exchange *, struct pb);
-
-void etcd_snapshot(struct exchange *, struct pb);
-void etcd_snapshot_resume(struct exchange *);
-void etcd_snapshot_close(struct exchange *);
-
-/*
- * Request raftd's status, which provides values for the response headers.
- * Called once per second.
- */
-void gateway_poll_raftd(struct gateway *);
 
 #endif

@@ -1,10 +1,9 @@
 /*
- * etcd_methods.c - the methods of etcd, over gRPC or as JSON.
+ * rpc.c - send the responses and errors of a call, over gRPC or as JSON.
  */
-#include "raftd/gateway/grpc/etcd_methods.h"
+#include "raftd/gateway/grpc/rpc.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,17 +11,11 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/auth/auth_guard.h"
-#include "raftd/gateway/etcd/etcd_auth.h"
-#include "raftd/gateway/etcd/etcd_permissions.h"
-#include "raftd/gateway/etcd/health_service.h"
-#include "raftd/gateway/etcd/lock_queue.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/map_fields.h"
 #include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway_common/reply.h"
 
-/* size of the prefix of a gRPC message: a flag and a length */
-#define PREFIX_LEN 5
 /* Timeout for calls.  etcd has the same timeout, and clients rely on it. */
 #define CALL_MS 7000
 /*
@@ -42,150 +35,17 @@
  */
 #define TRY_OTHER_SERVER "there is no connection available"
 
-#define KV "/etcdserverpb.KV/"
-#define LEASE "/etcdserverpb.Lease/"
-#define CLUSTER "/etcdserverpb.Cluster/"
-#define MAINTENANCE "/etcdserverpb.Maintenance/"
-#define AUTH "/etcdserverpb.Auth/"
-#define LOCK "/v3lockpb.Lock/"
-#define ELECTION "/v3electionpb.Election/"
-#define HEALTH "/grpc.health.v1.Health/"
-
-static const struct rpc_method methods[] = {
-    {KV "Range", {"/kv/range"}, &etcd_range_request, &etcd_range_response,
-	.call = etcd_range},
-    {KV "Put", {"/kv/put"}, &etcd_put_request, &etcd_put_response,
-	.call = etcd_put},
-    {KV "DeleteRange", {"/kv/deleterange"}, &etcd_delete_request,
-	&etcd_delete_response, .call = etcd_delete},
-    {KV "Txn", {"/kv/txn"}, &etcd_txn_request, &etcd_txn_response,
-	.call = etcd_txn},
-    {KV "Compact", {"/kv/compaction"}, &etcd_compact_request, &etcd_header_only,
-	.call = etcd_compact},
-    {LEASE "LeaseGrant", {"/lease/grant"}, &etcd_grant_request,
-	&etcd_grant_response, .call = etcd_lease_grant},
-    {LEASE "LeaseRevoke", {"/lease/revoke", "/kv/lease/revoke"},
-	&etcd_lease_request, &etcd_header_only, .call = etcd_lease_revoke},
-    {LEASE "LeaseKeepAlive", {"/lease/keepalive"}, &etcd_lease_request,
-	&etcd_keepalive_response, .call = etcd_lease_keep_alive,
-	.resume = etcd_lease_keep_alive_resume,
-	.close = etcd_lease_keep_alive_close, .is_stream = true,
-	.takes_many = true},
-    {LEASE "LeaseTimeToLive", {"/lease/timetolive", "/kv/lease/timetolive"},
-	&etcd_ttl_request, &etcd_ttl_response, .call = etcd_lease_time_to_live},
-    {LEASE "LeaseLeases", {"/lease/leases", "/kv/lease/leases"}, &etcd_empty,
-	&etcd_leases_response, .call = etcd_lease_list},
-    {"/etcdserverpb.Watch/Watch", {"/watch"}, &etcd_watch_request,
-	&etcd_watch_response, .call = etcd_watch, .resume = etcd_watch_resume,
-	.close = etcd_watch_close, .is_stream = true, .outlives_input = true,
-	.takes_many = true},
-    {CLUSTER "MemberList", {"/cluster/member/list"}, &etcd_members_request,
-	&etcd_members_response, .call = etcd_member_list},
-    {CLUSTER "MemberRemove", {"/cluster/member/remove"}, &etcd_member_request,
-	&etcd_members_response, .call = etcd_member_remove},
-    {CLUSTER "MemberPromote", {"/cluster/member/promote"}, &etcd_member_request,
-	&etcd_members_response, .call = etcd_member_promote},
-    {MAINTENANCE "Status", {"/maintenance/status"}, &etcd_empty,
-	&etcd_status_response, .call = etcd_status},
-    {MAINTENANCE "Alarm", {"/maintenance/alarm"}, &etcd_alarm_request,
-	&etcd_alarm_response, .call = etcd_alarm},
-    {MAINTENANCE "Hash", {"/maintenance/hash"}, &etcd_empty,
-	&etcd_hash_response, .call = etcd_hash},
-    {MAINTENANCE "HashKV", {"/maintenance/hashkv"}, &etcd_hash_request,
-	&etcd_hash_response, .call = etcd_hash},
-    {MAINTENANCE "Defragment", {"/maintenance/defragment"}, &etcd_empty,
-	&etcd_header_only, .call = etcd_defragment},
-    {MAINTENANCE "MoveLeader", {"/maintenance/transfer-leadership"},
-	&etcd_move_request, &etcd_header_only, .call = etcd_move_leader},
-    {MAINTENANCE "Snapshot", {"/maintenance/snapshot"}, &etcd_empty,
-	&etcd_snapshot_response, .call = etcd_snapshot,
-	.resume = etcd_snapshot_resume, .close = etcd_snapshot_close,
-	.is_stream = true, .outlives_input = true},
-    {AUTH "Authenticate", {"/auth/authenticate"}, &etcd_authenticate_request,
-	&etcd_token_response, .call = etcd_authenticate},
-    {AUTH "AuthEnable", {"/auth/enable"}, &etcd_empty, &etcd_header_only,
-	.call = etcd_auth_enable},
-    {AUTH "AuthDisable", {"/auth/disable"}, &etcd_empty, &etcd_header_only,
-	.call = etcd_auth_disable},
-    {AUTH "AuthStatus", {"/auth/status"}, &etcd_empty,
-	&etcd_auth_status_response, .call = etcd_auth_status},
-    {AUTH "UserAdd", {"/auth/user/add"}, &etcd_user_add_request,
-	&etcd_header_only, .call = etcd_user_add},
-    {AUTH "UserGet", {"/auth/user/get"}, &etcd_name_request,
-	&etcd_roles_response, .call = etcd_user_get},
-    {AUTH "UserList", {"/auth/user/list"}, &etcd_empty, &etcd_users_response,
-	.call = etcd_user_list},
-    {AUTH "UserDelete", {"/auth/user/delete"}, &etcd_name_request,
-	&etcd_header_only, .call = etcd_user_delete},
-    {AUTH "UserChangePassword", {"/auth/user/changepw"}, &etcd_password_request,
-	&etcd_header_only, .call = etcd_user_change_password},
-    {AUTH "UserGrantRole", {"/auth/user/grant"}, &etcd_user_grant_request,
-	&etcd_header_only, .call = etcd_user_grant_role},
-    {AUTH "UserRevokeRole", {"/auth/user/revoke"}, &etcd_user_revoke_request,
-	&etcd_header_only, .call = etcd_user_revoke_role},
-    {AUTH "RoleAdd", {"/auth/role/add"}, &etcd_name_request, &etcd_header_only,
-	.call = etcd_role_add},
-    {AUTH "RoleGet", {"/auth/role/get"}, &etcd_role_request,
-	&etcd_permissions_response, .call = etcd_role_get},
-    {AUTH "RoleList", {"/auth/role/list"}, &etcd_empty, &etcd_roles_response,
-	.call = etcd_role_list},
-    {AUTH "RoleDelete", {"/auth/role/delete"}, &etcd_role_request,
-	&etcd_header_only, .call = etcd_role_delete},
-    {AUTH "RoleGrantPermission", {"/auth/role/grant"}, &etcd_role_grant_request,
-	&etcd_header_only, .call = etcd_role_grant_permission},
-    {AUTH "RoleRevokePermission", {"/auth/role/revoke"},
-	&etcd_role_revoke_request, &etcd_header_only,
-	.call = etcd_role_revoke_permission},
-    {LOCK "Lock", {"/lock/lock"}, &etcd_lock_request, &etcd_lock_response,
-	.call = etcd_lock, .close = lock_queue_close, .is_indirect = true},
-    {LOCK "Unlock", {"/lock/unlock"}, &etcd_unlock_request, &etcd_header_only,
-	.call = etcd_unlock, .is_indirect = true},
-    {ELECTION "Campaign", {"/election/campaign"}, &etcd_campaign_request,
-	&etcd_campaign_response, .call = etcd_campaign,
-	.close = lock_queue_close, .is_indirect = true},
-    {ELECTION "Proclaim", {"/election/proclaim"}, &etcd_proclaim_request,
-	&etcd_header_only, .call = etcd_proclaim, .is_indirect = true},
-    {ELECTION "Leader", {"/election/leader"}, &etcd_leader_request,
-	&etcd_leader_response, .call = etcd_leader, .is_indirect = true},
-    {ELECTION "Observe", {"/election/observe"}, &etcd_leader_request,
-	&etcd_leader_response, .call = etcd_observe,
-	.resume = etcd_watch_resume, .close = etcd_observe_close,
-	.is_stream = true, .outlives_input = true, .is_indirect = true},
-    {ELECTION "Resign", {"/election/resign"}, &etcd_resign_request,
-	&etcd_header_only, .call = etcd_resign, .is_indirect = true},
-    {HEALTH "Check", {NULL}, &etcd_health_request, &etcd_health_response,
-	.call = health_check},
-    {HEALTH "Watch", {NULL}, &etcd_health_request, &etcd_health_response,
-	.call = health_watch, .close = health_close, .is_stream = true,
-	.outlives_input = true},
-};
-
-#define METHODS (sizeof(methods) / sizeof(methods[0]))
-static_assert(METHODS <= CALLS_METHODS_MAX, "too many methods");
-static_assert(
-    sizeof(struct rpc) <= EXCHANGE_STATE_MAX, "struct rpc is too large");
-
-const struct rpc_method *
-rpc_method_at(size_t i)
-{
-	return i < METHODS ? &methods[i] : NULL;
-}
-
-/*
- * Count a completed call.  Do not count a request that was refused before the
- * method lookup.
- */
-static void
-count_call(const struct exchange *x, enum grpc_code code)
+void
+rpc_count_call(const struct exchange *x, enum grpc_code code)
 {
 	struct calls *calls = &x->gateway->calls;
 	size_t i;
 
 	if (x->state == NULL)
 		return;
-	i = (size_t)(rpc_of(x)->method - methods);
+	i = (size_t)(rpc_of(x)->method - calls->methods);
 	calls->ended[i][code]++;
-	if (!methods[i].is_stream)
+	if (!calls->methods[i].is_stream)
 		calls_add_time(&calls->took[i], process_now() - x->began_ns);
 }
 
@@ -281,7 +141,7 @@ rpc_end(struct exchange *x, enum grpc_code code, const char *message)
 {
 	if (x->conn == NULL || x->out_ended)
 		return;
-	count_call(x, code);
+	rpc_count_call(x, code);
 	if (is_json(x)) {
 		end_json(x, code, message);
 		return;
@@ -312,7 +172,7 @@ put_json(struct exchange *x, const struct mp_buf *b)
 void
 rpc_send(struct exchange *x, struct mp_buf *b)
 {
-	uint8_t prefix[PREFIX_LEN] = {0};
+	uint8_t prefix[RPC_PREFIX_LEN] = {0};
 	uint32_t len = htonl((uint32_t)b->len);
 
 	if (x->conn == NULL || x->out_ended) {
@@ -637,110 +497,6 @@ rpc_call(struct exchange *x, const char *method, struct mp_buf *params,
 
 /* ---- input --------------------------------------------------------------- */
 
-static void
-call_method(struct exchange *x, struct mp_span message)
-{
-	struct rpc *r = rpc_of(x);
-	int error = pb_check(message, r->method->request);
-
-	x->gateway->calls.in_bytes += message.len;
-	if (error == -E2BIG) {
-		rpc_end(x, GRPC_INVALID_ARGUMENT, "messages nested too deeply");
-		return;
-	}
-	if (error < 0) {
-		rpc_end(x, GRPC_INTERNAL, "malformed message");
-		return;
-	}
-	r->request = pb_of(message);
-	if (require_leader_check(x))
-		etcd_dispatch(x);
-}
-
-/*
- * Handle the next message of the input.  Return 1 if a message was handled, 0
- * if the next message is incomplete, or -1 if the call has ended.
- */
-static int
-read_message(struct exchange *x)
-{
-	size_t left = x->in.len - x->in_read;
-	struct rpc *r = rpc_of(x);
-	const uint8_t *p;
-	uint32_t len;
-
-	if (left < PREFIX_LEN)
-		return 0;
-	p = x->in.data + x->in_read;
-	memcpy(&len, p + 1, sizeof(len));
-	len = ntohl(len);
-	if (p[0] != 0) {
-		rpc_end(x, GRPC_UNIMPLEMENTED,
-		    "compressed messages are not supported");
-		return -1;
-	}
-	if (len > x->gateway->in_max) {
-		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
-		    "etcdserver: request is too large");
-		return -1;
-	}
-	if (left - PREFIX_LEN < len)
-		return 0;
-	x->in_read += PREFIX_LEN + len;
-	/* Ignore further messages if the method takes only one. */
-	if (r->is_taken)
-		return 1;
-	r->is_taken = !r->method->takes_many;
-	call_method(x, mp_span(p + PREFIX_LEN, len));
-	return 1;
-}
-
-static void
-read_json(struct exchange *x)
-{
-	struct errtext et = {"out of memory"};
-	struct rpc *r = rpc_of(x);
-
-	x->in_read = x->in.len;
-	if (pbjson_read((const char *)x->in.data, x->in.len, r->method->request,
-		&r->text, &et) < 0)
-		rpc_end(x, GRPC_INVALID_ARGUMENT, et.text);
-	else
-		call_method(x, mp_span(r->text.data, r->text.len));
-}
-
-/* Handle a unary call when its message is complete. */
-static void
-input_call(struct exchange *x)
-{
-	if (!x->in_ended || x->out_ended)
-		return;
-	if (rpc_of(x)->is_json)
-		read_json(x);
-	else if (read_message(x) == 0)
-		rpc_end(x, GRPC_INTERNAL, "incomplete message");
-}
-
-static void
-input_stream(struct exchange *x)
-{
-	struct rpc *r = rpc_of(x);
-
-	if (r->is_json) {
-		if (x->in_ended && !r->is_taken) {
-			r->is_taken = true;
-			read_json(x);
-		}
-	}
-	while (!r->is_json && !x->out_ended && x->reply == NULL &&
-	       !r->is_input_paused)
-		if (read_message(x) <= 0)
-			break;
-	if (x->in_ended && !x->out_ended && x->reply == NULL &&
-	    !r->owes_responses && !r->method->outlives_input)
-		rpc_end(x, GRPC_OK, "");
-}
-
 void
 rpc_free_request(struct exchange *x)
 {
@@ -750,115 +506,4 @@ rpc_free_request(struct exchange *x)
 	mp_buf_release(&r->text);
 	mp_buf_init(&r->text);
 	exchange_free_input(x);
-}
-
-static void
-resume_method(struct exchange *x)
-{
-	if (rpc_of(x)->method->resume != NULL)
-		rpc_of(x)->method->resume(x);
-}
-
-static void
-close_method(struct exchange *x)
-{
-	if (!x->out_ended)
-		count_call(x, GRPC_CANCELED);
-	require_leader_close(x);
-	if (rpc_of(x)->method->close != NULL)
-		rpc_of(x)->method->close(x);
-}
-
-static void
-free_rpc(struct exchange *x)
-{
-	struct rpc *r = rpc_of(x);
-
-	x->gateway->process.output_bytes -= r->answer_counted;
-	mp_buf_release(&r->text);
-	mp_buf_release(&r->answer);
-	mp_buf_release(&r->after);
-	free(r->past_txn);
-}
-
-static const struct handler *
-start_rpc(struct exchange *x, const struct rpc_method *m, bool json)
-{
-	static const struct handler call = {.input = input_call,
-	    .close = close_method,
-	    .release = free_rpc,
-	    .fail = rpc_fail};
-	static const struct handler stream = {.input = input_stream,
-	    .resume = resume_method,
-	    .close = close_method,
-	    .release = free_rpc,
-	    .fail = rpc_fail,
-	    .is_stream = true};
-	struct rpc *r = exchange_state(x);
-
-	*r = (struct rpc){.method = m, .is_json = json};
-	mp_buf_init(&r->text);
-	mp_buf_init(&r->answer);
-	mp_buf_init(&r->after);
-	x->state = r;
-	x->is_endless = m->outlives_input;
-	x->gateway->calls.started[m - methods]++;
-	require_leader_start(x);
-	return m->is_stream ? &stream : &call;
-}
-
-const struct handler *
-rpc_find_grpc(struct exchange *x)
-{
-	for (size_t i = 0; i < METHODS; i++)
-		if (strcmp(methods[i].name, x->path) == 0)
-			return start_rpc(x, &methods[i], false);
-	return NULL;
-}
-
-/* Refuse a method of etcd that the gateway does not support. */
-static void
-refuse_method(struct exchange *x)
-{
-	if (x->in_ended)
-		rpc_end(x, GRPC_UNIMPLEMENTED, "method not supported");
-}
-
-static void
-refuse_without_post(struct exchange *x)
-{
-	if (x->out_ended)
-		return;
-	exchange_add_header(x, "allow", "POST");
-	exchange_refuse(
-	    x, WIRE_METHOD, "requests to the etcd API must use POST");
-}
-
-/*
- * Return the handler for a path such as /v3/kv/range.  Older clients use
- * /v3beta or /v3alpha instead of /v3.
- */
-const struct handler *
-rpc_find_json(struct exchange *x)
-{
-	static const char *const roots[] = {"/v3/", "/v3beta/", "/v3alpha/"};
-	static const struct handler unsupported_handler = {
-	    .input = refuse_method};
-	static const struct handler post_handler = {
-	    .input = refuse_without_post};
-	const char *path = NULL;
-
-	for (int i = 0; i < 3; i++)
-		if (has_prefix(x->path, roots[i]))
-			path = x->path + strlen(roots[i]) - 1;
-	if (path == NULL || strcmp(x->method, "OPTIONS") == 0)
-		return NULL;
-	if (strcmp(x->method, "POST") != 0)
-		return &post_handler;
-	for (size_t i = 0; i < METHODS; i++)
-		for (int j = 0; j < 2; j++)
-			if (methods[i].json[j] != NULL &&
-			    strcmp(methods[i].json[j], path) == 0)
-				return start_rpc(x, &methods[i], true);
-	return &unsupported_handler;
 }

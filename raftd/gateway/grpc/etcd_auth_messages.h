@@ -3,8 +3,8 @@
  *
  * Source: etcd's rpc.proto and auth.proto.
  */
-#ifndef RAFTD_GATEWAY_ETCD_ETCD_AUTH_MESSAGES_H
-#define RAFTD_GATEWAY_ETCD_ETCD_AUTH_MESSAGES_H
+#ifndef RAFTD_GATEWAY_GRPC_ETCD_AUTH_MESSAGES_H
+#define RAFTD_GATEWAY_GRPC_ETCD_AUTH_MESSAGES_H
 
 #include "raftd/gateway/grpc/pb.h"
 

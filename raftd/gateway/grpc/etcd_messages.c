@@ -1,7 +1,7 @@
 /*
  * etcd_messages.c - tables of the etcd v3 API messages.
  */
-#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/etcd_messages.h"
 
 #include "raftd/gateway/grpc/pb_schema.h"
 

@@ -5,8 +5,8 @@
  * contains the field numbers that the code uses.  Source: etcd's rpc.proto and
  * kv.proto.
  */
-#ifndef RAFTD_GATEWAY_ETCD_ETCD_MESSAGES_H
-#define RAFTD_GATEWAY_ETCD_ETCD_MESSAGES_H
+#ifndef RAFTD_GATEWAY_GRPC_ETCD_MESSAGES_H
+#define RAFTD_GATEWAY_GRPC_ETCD_MESSAGES_H
 
 #include "raftd/gateway/grpc/pb.h"
 

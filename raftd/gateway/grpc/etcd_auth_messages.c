@@ -1,9 +1,9 @@
 /*
  * etcd_auth_messages.c - the messages of etcd's service Auth.
  */
-#include "raftd/gateway/etcd/etcd_auth_messages.h"
+#include "raftd/gateway/grpc/etcd_auth_messages.h"
 
-#include "raftd/gateway/etcd/etcd_messages.h"
+#include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/grpc/pb_schema.h"
 
 #define HEADER PART("header", ANSWER_HEADER, etcd_header)

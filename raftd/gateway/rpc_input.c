@@ -1,0 +1,177 @@
+/*
+ * rpc_input.c - read the messages of a call, and pass them to its method.
+ */
+#include "raftd/gateway/rpc_input.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/gateway/etcd/etcd_permissions.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/grpc/pbjson.h"
+#include "raftd/gateway/grpc/rpc.h"
+
+static_assert(
+    sizeof(struct rpc) <= EXCHANGE_STATE_MAX, "struct rpc is too large");
+
+static void
+call_method(struct exchange *x, struct mp_span message)
+{
+	struct rpc *r = rpc_of(x);
+	int error = pb_check(message, r->method->request);
+
+	x->gateway->calls.in_bytes += message.len;
+	if (error == -E2BIG) {
+		rpc_end(x, GRPC_INVALID_ARGUMENT, "messages nested too deeply");
+		return;
+	}
+	if (error < 0) {
+		rpc_end(x, GRPC_INTERNAL, "malformed message");
+		return;
+	}
+	r->request = pb_of(message);
+	if (require_leader_check(x))
+		etcd_dispatch(x);
+}
+
+/*
+ * Handle the next message of the input.  Return 1 if a message was handled, 0
+ * if the next message is incomplete, or -1 if the call has ended.
+ */
+static int
+read_message(struct exchange *x)
+{
+	size_t left = x->in.len - x->in_read;
+	struct rpc *r = rpc_of(x);
+	const uint8_t *p;
+	uint32_t len;
+
+	if (left < RPC_PREFIX_LEN)
+		return 0;
+	p = x->in.data + x->in_read;
+	memcpy(&len, p + 1, sizeof(len));
+	len = ntohl(len);
+	if (p[0] != 0) {
+		rpc_end(x, GRPC_UNIMPLEMENTED,
+		    "compressed messages are not supported");
+		return -1;
+	}
+	if (len > x->gateway->in_max) {
+		rpc_end(x, GRPC_RESOURCE_EXHAUSTED,
+		    "etcdserver: request is too large");
+		return -1;
+	}
+	if (left - RPC_PREFIX_LEN < len)
+		return 0;
+	x->in_read += RPC_PREFIX_LEN + len;
+	/* Ignore further messages if the method takes only one. */
+	if (r->is_taken)
+		return 1;
+	r->is_taken = !r->method->takes_many;
+	call_method(x, mp_span(p + RPC_PREFIX_LEN, len));
+	return 1;
+}
+
+static void
+read_json(struct exchange *x)
+{
+	struct errtext et = {"out of memory"};
+	struct rpc *r = rpc_of(x);
+
+	x->in_read = x->in.len;
+	if (pbjson_read((const char *)x->in.data, x->in.len, r->method->request,
+		&r->text, &et) < 0)
+		rpc_end(x, GRPC_INVALID_ARGUMENT, et.text);
+	else
+		call_method(x, mp_span(r->text.data, r->text.len));
+}
+
+/* Handle a unary call when its message is complete. */
+static void
+input_call(struct exchange *x)
+{
+	if (!x->in_ended || x->out_ended)
+		return;
+	if (rpc_of(x)->is_json)
+		read_json(x);
+	else if (read_message(x) == 0)
+		rpc_end(x, GRPC_INTERNAL, "incomplete message");
+}
+
+static void
+input_stream(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	if (r->is_json) {
+		if (x->in_ended && !r->is_taken) {
+			r->is_taken = true;
+			read_json(x);
+		}
+	}
+	while (!r->is_json && !x->out_ended && x->reply == NULL &&
+	       !r->is_input_paused)
+		if (read_message(x) <= 0)
+			break;
+	if (x->in_ended && !x->out_ended && x->reply == NULL &&
+	    !r->owes_responses && !r->method->outlives_input)
+		rpc_end(x, GRPC_OK, "");
+}
+
+static void
+resume_method(struct exchange *x)
+{
+	if (rpc_of(x)->method->resume != NULL)
+		rpc_of(x)->method->resume(x);
+}
+
+static void
+close_method(struct exchange *x)
+{
+	if (!x->out_ended)
+		rpc_count_call(x, GRPC_CANCELED);
+	require_leader_close(x);
+	if (rpc_of(x)->method->close != NULL)
+		rpc_of(x)->method->close(x);
+}
+
+static void
+free_rpc(struct exchange *x)
+{
+	struct rpc *r = rpc_of(x);
+
+	x->gateway->process.output_bytes -= r->answer_counted;
+	mp_buf_release(&r->text);
+	mp_buf_release(&r->answer);
+	mp_buf_release(&r->after);
+	free(r->past_txn);
+}
+
+const struct handler *
+rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
+{
+	static const struct handler call = {.input = input_call,
+	    .close = close_method,
+	    .release = free_rpc,
+	    .fail = rpc_fail};
+	static const struct handler stream = {.input = input_stream,
+	    .resume = resume_method,
+	    .close = close_method,
+	    .release = free_rpc,
+	    .fail = rpc_fail,
+	    .is_stream = true};
+	struct rpc *r = exchange_state(x);
+
+	*r = (struct rpc){.method = m, .is_json = json};
+	mp_buf_init(&r->text);
+	mp_buf_init(&r->answer);
+	mp_buf_init(&r->after);
+	x->state = r;
+	x->is_endless = m->outlives_input;
+	x->gateway->calls.started[m - x->gateway->calls.methods]++;
+	require_leader_start(x);
+	return m->is_stream ? &stream : &call;
+}
