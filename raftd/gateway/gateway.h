@@ -49,11 +49,13 @@
 #define GATEWAY_REQUEST_MS 10000 /* timeout of requests that do not set one */
 
 struct exchange;
+struct exchange_router;
 TAILQ_HEAD(exchange_list, exchange);
 
 struct gateway {
 	struct process process; /* first member, see gateway_of() */
-	size_t in_max;		/* largest request body */
+	const struct exchange_router *router;
+	size_t in_max; /* largest request body */
 	/* largest write request of an etcd client; 0: only in_max applies */
 	size_t request_max;
 	uint32_t txn_ops_max; /* longest list in a transaction */
@@ -89,12 +91,5 @@ gateway_of(struct process *d)
 {
 	return (struct gateway *)d;
 }
-
-/*
- * Protocols of connections.  first_protocol detects which of the other
- * protocols a client uses.
- */
-extern const struct conn_protocol first_protocol, http1_protocol,
-    http2_protocol;
 
 #endif

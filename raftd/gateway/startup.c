@@ -8,8 +8,10 @@
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/renewal_queue.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/method_table.h"
+#include "raftd/gateway/route.h"
 #include "raftd/gateway/watch/watch_feed.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -108,6 +110,7 @@ static void
 init_gateway(struct gateway *g)
 {
 	TAILQ_INIT(&g->unfinished);
+	g->router = &gateway_router;
 	method_table_init_calls(&g->calls);
 }
 

@@ -312,11 +312,3 @@ auth_review_streams(struct auth_state *s, const struct auth_table *before)
 			!auth_keeps_rights(before, &s->table, user)))
 			x->guard->refuse(x, AUTH_REVOKED);
 }
-
-void
-auth_forget_stream(struct exchange *x)
-{
-	if (x->guard != NULL)
-		TAILQ_REMOVE(&x->gateway->auth.streams, x, guarded);
-	x->guard = NULL;
-}

@@ -76,7 +76,5 @@ bool auth_may_send(struct exchange *, uint64_t revision);
 
 /* End the streams that have lost their token or a permission. */
 void auth_review_streams(struct auth_state *, const struct auth_table *before);
-/* Remove a request from the list of streams, if it is in this list. */
-void auth_forget_stream(struct exchange *);
 
 #endif

@@ -1,11 +1,12 @@
 /*
  * detect_http.c - detect HTTP/1.1 or HTTP/2 by the first bytes of a connection.
  */
+#include "raftd/gateway/http/detect_http.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/connection.h"
 
 /* The connection preface of an HTTP/2 client: RFC 9113, 3.4. */

@@ -12,11 +12,7 @@
 
 #include "raftctl/lib/base/http_target.h"
 #include "raftctl/lib/program/output.h"
-#include "raftd/gateway/auth/auth_guard.h"
-#include "raftd/gateway/curl_api.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/grpc/rpc.h"
-#include "raftd/gateway/method_table.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
@@ -130,12 +126,21 @@ exchange_unref(struct exchange *x)
 	free(x);
 }
 
+/* Remove a request from the list of guarded streams, if it is in this list. */
+static void
+forget_guarded_stream(struct exchange *x)
+{
+	if (x->guard != NULL)
+		TAILQ_REMOVE(&x->gateway->auth.streams, x, guarded);
+	x->guard = NULL;
+}
+
 void
 exchange_detach(struct exchange *x)
 {
 	x->conn = NULL;
 	finish_input(x);
-	auth_forget_stream(x);
+	forget_guarded_stream(x);
 	if (x->handler != NULL && x->handler->close != NULL)
 		x->handler->close(x);
 	exchange_unref(x);
@@ -232,77 +237,12 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 	return 0;
 }
 
-/* Return the length of the host in "HOST:PORT" or "[ADDRESS]:PORT". */
-static size_t
-host_len(const char *text)
-{
-	return strcspn(text, *text == '[' ? "]" : ":,");
-}
-
-/* Return true if the URL names this host.  Ignore the ports. */
-static bool
-has_host(const char *url, const char *host)
-{
-	const char *name = strstr(url, "://");
-
-	return name != NULL && host != NULL &&
-	       host_len(name + 3) == host_len(host) &&
-	       strncasecmp(name + 3, host, host_len(host)) == 0;
-}
-
-/*
- * Return true for a write that a browser sends on behalf of a web page from
- * another site.  A browser on this machine can reach addresses that other
- * machines cannot, and any web page can make the browser send a POST there.
- *
- * Browsers send Sec-Fetch-Site only to HTTPS and local addresses.  Without this
- * header, compare Origin with the host that the browser has requested.
- */
-static bool
-is_cross_site(const struct exchange *x)
-{
-	const char *site = x->header[HEADER_SEC_FETCH_SITE];
-	const char *origin = x->header[HEADER_ORIGIN];
-
-	if ((site == NULL && origin == NULL) || strcmp(x->method, "GET") == 0 ||
-	    strcmp(x->method, "HEAD") == 0)
-		return false;
-	if (site != NULL)
-		return strcmp(site, "cross-site") == 0;
-	return !has_host(origin, x->header[HEADER_HOST]) &&
-	       !has_host(origin, x->header[HEADER_FORWARDED_HOST]);
-}
-
-/* Wait for the body, because some clients miss an earlier response. */
-static void
-refuse_cross_site(struct exchange *x)
-{
-	if (x->in_ended)
-		exchange_refuse(x, WIRE_DENIED,
-		    "cross-site requests from a browser may only use GET or "
-		    "HEAD");
-}
-
-static const struct handler *
-find_handler(struct exchange *x)
-{
-	static const struct handler cross_site = {.input = refuse_cross_site};
-	const struct handler *h;
-
-	if (is_cross_site(x))
-		return &cross_site;
-	if (x->is_grpc)
-		return rpc_find_grpc(x);
-	h = rpc_find_json(x);
-	return h != NULL ? h : curl_api_find(x);
-}
-
 void
 exchange_start(struct exchange *x)
 {
 	x->began_ns = process_now();
 	x->gateway->requests++;
-	x->handler = find_handler(x);
+	x->handler = x->gateway->router->find_handler(x);
 	if (x->handler == NULL) {
 		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,
 		    "not found: '%.64s'", x->path);
@@ -541,7 +481,7 @@ exchange_fail(struct exchange *x, const struct wire_error *e)
 	if (x->handler != NULL && x->handler->fail != NULL)
 		x->handler->fail(x, e);
 	else if (x->is_grpc)
-		rpc_fail(x, e);
+		x->gateway->router->fail_grpc(x, e);
 	else
 		exchange_fail_json(x, e);
 }

@@ -91,6 +91,14 @@ struct handler {
 	bool is_stream; /* the body can continue indefinitely */
 };
 
+/* The callbacks that connect exchanges to the APIs, see route.c. */
+struct exchange_router {
+	/* Return the handler for a request, or NULL if there is none. */
+	const struct handler *(*find_handler)(struct exchange *);
+	/* Send an error to a gRPC client if there is no handler.fail(). */
+	void (*fail_grpc)(struct exchange *, const struct wire_error *);
+};
+
 struct exchange {
 	struct gateway *gateway;
 	/* NULL: the client has disconnected or has the whole response */

@@ -14,6 +14,7 @@
 
 #include "raftctl/lib/base/units.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/http/http1.h"
 #include "raftd/gateway_common/connection.h"

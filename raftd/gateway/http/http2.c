@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway_common/connection.h"
 
