@@ -5,13 +5,21 @@
  * raftd/gateway_common/ contains the code that this process shares with the
  * processes for other protocols.
  *
- *	detect_http.c	detect HTTP/1.1 or HTTP/2
- *	exchange.h	a request and its response, over both protocols
- *	upstream.h	calls to raftd on behalf of a client
- *	curl_api.c	/v1/kv, an HTTP API for curl
- *	etcd_methods.h	the methods of etcd, over gRPC and as JSON
- *	auth_guard.h	check the users and permissions of both APIs
- *	etcd_metrics.h	/metrics, with the metric names of etcd
+ * Each subfolder calls only those that are listed before it:
+ *
+ *	http/		a request and its response, over HTTP/1.1 and HTTP/2
+ *	auth/		check the users and permissions of both APIs
+ *	grpc/		messages and responses, over gRPC and as JSON
+ *	watch/		etcd's service Watch
+ *	etcd/		the other methods of etcd
+ *	curl/		/v1/kv, an HTTP API for curl, and pages such as /metrics
+ *
+ * The files in this folder connect the subfolders:
+ *
+ *	startup.c	start the process, and do its periodic work
+ *	route.c		choose the handler of a request
+ *	method_table.c	the table of etcd's methods
+ *	rpc_input.c	read the messages of a call, and pass them to its method
  */
 #ifndef RAFTD_GATEWAY_GATEWAY_H
 #define RAFTD_GATEWAY_GATEWAY_H

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "raftd/gateway/curl_api.h"
+#include "raftd/gateway/curl/curl_api.h"
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway/method_table.h"
 

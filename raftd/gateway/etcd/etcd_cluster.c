@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/gateway/curl_api.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/map_fields.h"
@@ -366,7 +365,7 @@ on_status(struct exchange *x, const struct client_reply *r)
 	size = store_size(&m);
 	(void)mp_opt_u64(&m, "store_max", &quota);
 	rpc_begin(x, &b, rev);
-	pb_put_text(&b, STATUS_VERSION, CURL_API_ETCD_VERSION);
+	pb_put_text(&b, STATUS_VERSION, ETCD_VERSION);
 	pb_put_u64(&b, STATUS_SIZE, size);
 	pb_put_u64(&b, STATUS_LEADER, leader);
 	pb_put_u64(&b, STATUS_INDEX, commit);

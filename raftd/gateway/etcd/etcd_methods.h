@@ -20,6 +20,13 @@
 
 #include "raftd/gateway/grpc/rpc.h"
 
+/*
+ * The etcd version that the gateway reports.  Clients use it to detect
+ * features.  The version consists only of numbers, because some clients parse
+ * it.
+ */
+#define ETCD_VERSION "3.5.24"
+
 void etcd_range(struct exchange *, struct pb);
 void etcd_put(struct exchange *, struct pb);
 void etcd_delete(struct exchange *, struct pb);

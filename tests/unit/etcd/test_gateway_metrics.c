@@ -11,10 +11,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftd/gateway/etcd_metrics.h"
+#include "raftd/gateway/curl/etcd_metrics.h"
+#include "raftd/gateway/curl/process_usage.h"
 #include "raftd/gateway/grpc/call_times.h"
 #include "raftd/gateway/method_table.h"
-#include "raftd/gateway/process_usage.h"
 #include "tests/common/suite.h"
 
 static const struct process_usage unknown = {-1, -1, -1, -1, -1};

@@ -2,8 +2,8 @@
  * process_usage.h - read resource usage of a process, such as raftd, from the
  * kernel.
  */
-#ifndef RAFTD_GATEWAY_PROCESS_USAGE_H
-#define RAFTD_GATEWAY_PROCESS_USAGE_H
+#ifndef RAFTD_GATEWAY_CURL_PROCESS_USAGE_H
+#define RAFTD_GATEWAY_CURL_PROCESS_USAGE_H
 
 #include <sys/types.h>
 

@@ -4,19 +4,12 @@
  *
  * Documented in raftkit-http(7).
  */
-#ifndef RAFTD_GATEWAY_CURL_API_H
-#define RAFTD_GATEWAY_CURL_API_H
+#ifndef RAFTD_GATEWAY_CURL_CURL_API_H
+#define RAFTD_GATEWAY_CURL_CURL_API_H
 
 #include "raftd/gateway/http/exchange.h"
 
 #define CURL_API_WAIT_MAX_MS 60000 /* longest `wait` in raftd's watch.next */
-
-/*
- * The etcd version that the gateway reports.  Clients use it to detect
- * features.  The version consists only of numbers, because some clients parse
- * it.
- */
-#define CURL_API_ETCD_VERSION "3.5.24"
 
 /*
  * Return the handler for a request, or NULL if its path does not belong to this

@@ -5,8 +5,8 @@
  * because dashboards and alerts would treat a 0 as a real value.
  * raftkit-etcd(7) describes the supported metrics.
  */
-#ifndef RAFTD_GATEWAY_ETCD_METRICS_H
-#define RAFTD_GATEWAY_ETCD_METRICS_H
+#ifndef RAFTD_GATEWAY_CURL_ETCD_METRICS_H
+#define RAFTD_GATEWAY_CURL_ETCD_METRICS_H
 
 #include "raftctl/lib/wire/mp.h"
 

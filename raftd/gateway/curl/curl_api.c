@@ -2,7 +2,7 @@
  * curl_api.c - an HTTP API for curl: keys at /v1/kv/KEY, and pages such as
  * /version and /health.
  */
-#include "raftd/gateway/curl_api.h"
+#include "raftd/gateway/curl/curl_api.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,8 +14,9 @@
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/program/output.h"
 #include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/curl/etcd_metrics.h"
+#include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/health_service.h"
-#include "raftd/gateway/etcd_metrics.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/reply.h"
 
@@ -1038,8 +1039,8 @@ handle_version(struct exchange *x)
 {
 	if (x->in_ended)
 		send_json(x, 200,
-		    "{\"etcdserver\":\"" CURL_API_ETCD_VERSION
-		    "\",\"etcdcluster\":\"" CURL_API_ETCD_VERSION
+		    "{\"etcdserver\":\"" ETCD_VERSION
+		    "\",\"etcdcluster\":\"" ETCD_VERSION
 		    "\",\"raftkit\":\"" RAFTKIT_VERSION "\"}\n");
 }
 

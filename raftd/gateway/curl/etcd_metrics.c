@@ -1,7 +1,7 @@
 /*
  * etcd_metrics.c - the page /metrics, with the metric names of etcd.
  */
-#include "raftd/gateway/etcd_metrics.h"
+#include "raftd/gateway/curl/etcd_metrics.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/curl/process_usage.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
-#include "raftd/gateway/process_usage.h"
 #include "raftd/gateway_common/reply.h"
 
 #define STATUS_MS 5000 /* less than the 10 seconds that Prometheus waits */

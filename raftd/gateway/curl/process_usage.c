@@ -1,7 +1,7 @@
 /*
  * process_usage.c - read resource usage of a process from proc(5).
  */
-#include "raftd/gateway/process_usage.h"
+#include "raftd/gateway/curl/process_usage.h"
 
 #include <dirent.h>
 #include <stdio.h>
