@@ -11,8 +11,8 @@
  *    store such texts, and at level 1 the digest includes them (session.h).
  *  - A manual page documents the text, or a current or older program searches
  *    for the text or a part of it.  See raftctl/lib/wire/reason.c, and
- *    etcd_methods.c and etcd_kv.c in raftd/gateway.  A new text must not match
- *    the patterns in these files.
+ *    rpc.c and etcd_kv.c in raftd/gateway.  A new text must not match the
+ *    patterns in these files.
  */
 #ifndef RAFTD_FSM_KV_KVARGS_H
 #define RAFTD_FSM_KV_KVARGS_H
