@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
+#include "raftd/fsm/args.h"
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kv/kvargs.h"
 
 enum wire_status
 fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,

@@ -457,11 +457,12 @@ mark_used(struct sessions *t, struct session *s, uint64_t now, uint64_t ack)
  * is full.
  */
 static enum wire_status
-open_session(struct sessions *t, uint64_t now, const struct kv_args *a,
+open_session(struct sessions *t, uint64_t now, const struct session_args *a,
     struct session **s, struct wire_error *err)
 {
-	enum session_kind kind =
-	    (a->given & KV_OPT_SINCE) != 0 ? SESSION_TIMED : SESSION_LASTING;
+	enum session_kind kind = (a->given & SESSION_HAS_SINCE) != 0
+				     ? SESSION_TIMED
+				     : SESSION_LASTING;
 
 	if (kind == SESSION_TIMED && (a->since < t->horizon || a->since > now))
 		return kvargs_fail(err, WIRE_SESSION,
@@ -513,7 +514,7 @@ check_room(
 }
 
 bool
-session_begin(struct sessions *t, uint64_t now, const struct kv_args *a,
+session_begin(struct sessions *t, uint64_t now, const struct session_args *a,
     uint64_t fingerprint, struct session **session, struct mp_buf *reply,
     struct wire_error *err, enum wire_status *status)
 {
@@ -588,7 +589,7 @@ shorten_reply(struct sessions *t, struct mp_span reply)
 }
 
 bool
-session_end(struct sessions *t, struct session *s, const struct kv_args *a,
+session_end(struct sessions *t, struct session *s, const struct session_args *a,
     uint64_t fingerprint, enum wire_status status, const struct wire_error *err)
 {
 	struct mp_span data = mp_span(t->reply.data, t->reply.len);

@@ -42,8 +42,8 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 
+#include "raftd/fsm/args.h"
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kv/kvargs.h"
 
 #define SESSION_ID_LEN_MAX 64
 #define SESSION_COUNT_MAX 65536		      /* sessions per kind */
@@ -134,12 +134,13 @@ void sessions_release(struct sessions *);
  * returns false, the write was applied earlier or is refused.  *status is then
  * the result for the client, and `reply` or *err is set.
  */
-bool session_begin(struct sessions *, uint64_t now, const struct kv_args *,
+bool session_begin(struct sessions *, uint64_t now, const struct session_args *,
     uint64_t fingerprint, struct session **s, struct mp_buf *reply,
     struct wire_error *err, enum wire_status *status);
 /* Store the outcome of a write.  Return false if out of memory. */
-bool session_end(struct sessions *, struct session *, const struct kv_args *,
-    uint64_t fingerprint, enum wire_status, const struct wire_error *);
+bool session_end(struct sessions *, struct session *,
+    const struct session_args *, uint64_t fingerprint, enum wire_status,
+    const struct wire_error *);
 
 /*
  * Return how many more lasting sessions fit into the table.  Return UINT32_MAX

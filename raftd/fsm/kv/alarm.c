@@ -3,57 +3,8 @@
  */
 #include "raftd/fsm/kv/alarm.h"
 
-#include <string.h>
-
 #include "raftd/fsm/kv/state_size.h"
 #include "raftd/fsm/kv/store/kvstore.h"
-
-#define PREFIX_LEN (sizeof(ALARM_PREFIX) - 1)
-#define KEY_LEN (PREFIX_LEN + ALARM_DIGITS)
-
-static struct mp_span
-make_key(uint64_t member, uint8_t key[KEY_LEN])
-{
-	memcpy(key, ALARM_PREFIX, PREFIX_LEN);
-	for (size_t i = KEY_LEN; i > PREFIX_LEN; i--, member /= 16)
-		key[i - 1] = (uint8_t) "0123456789abcdef"[member % 16];
-	return mp_span(key, KEY_LEN);
-}
-
-static bool
-has_prefix(const struct record *r)
-{
-	return record_key_len(r) >= PREFIX_LEN &&
-	       memcmp(record_key(r), ALARM_PREFIX, PREFIX_LEN) == 0;
-}
-
-/* Read the member ID from the key.  Return false if the record is no alarm. */
-static bool
-read_member(const struct record *r, uint64_t *member)
-{
-	if (record_key_len(r) != KEY_LEN || !has_prefix(r))
-		return false;
-	*member = 0;
-	for (size_t i = PREFIX_LEN; i < KEY_LEN; i++) {
-		unsigned c = record_key(r)[i];
-
-		if (c >= '0' && c <= '9')
-			*member = *member * 16 + (c - '0');
-		else if (c >= 'a' && c <= 'f')
-			*member = *member * 16 + (c - 'a' + 10);
-		else
-			return false;
-	}
-	return true;
-}
-
-bool
-alarm_is_record(const struct record *r)
-{
-	uint64_t member;
-
-	return read_member(r, &member);
-}
 
 bool
 alarm_is_active(const struct fsm *f)
@@ -76,8 +27,8 @@ enum wire_status
 alarm_apply(struct fsm *f, bool activates, uint64_t member,
     struct mp_buf *reply, struct wire_error *err)
 {
-	uint8_t text[KEY_LEN];
-	struct mp_span key = make_key(member, text);
+	uint8_t text[ALARM_KEY_LEN];
+	struct mp_span key = alarm_make_key(member, text);
 	struct tree_path path;
 	bool changes = (kvstore_find(f, key, &path) == NULL) == activates;
 	int ret = 0;
@@ -105,16 +56,16 @@ alarm_apply(struct fsm *f, bool activates, uint64_t member,
 void
 alarm_list(const struct fsm *f, uint64_t first, struct mp_buf *reply)
 {
-	uint8_t text[KEY_LEN];
-	struct mp_span key = make_key(first, text);
+	uint8_t text[ALARM_KEY_LEN];
+	struct mp_span key = alarm_make_key(first, text);
 	struct tree_pos pos = tree_seek(&f->tree, key.p, key.len);
 	uint64_t member[ALARMS_MAX];
 	const struct record *r;
 	uint32_t count = 0;
 
 	while (count < ALARMS_MAX && (r = tree_next_live(&pos)) != NULL &&
-	       has_prefix(r))
-		count += read_member(r, &member[count]);
+	       alarm_has_prefix(r))
+		count += alarm_read_member(r, &member[count]);
 	mp_put_map(reply, 3);
 	mp_put_kv_u64(reply, "rev", f->rev);
 	mp_put_kv_u64(reply, "group", f->group);

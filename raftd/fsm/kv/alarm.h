@@ -3,24 +3,17 @@
  *
  * A client activates the alarm for a member ID, which is only a label.  While
  * the alarm is active for any ID, the store refuses commands that add data.
- *
- * Each alarm is an internal record with an empty value.  Its key is
- * ALARM_PREFIX followed by the ID in ALARM_DIGITS hex digits.  Snapshots and
- * the digest therefore include the alarms.  Documented in raftrpc(5).
+ * store/alarm_record.h describes how the alarms are stored.
  */
 #ifndef RAFTD_FSM_KV_ALARM_H
 #define RAFTD_FSM_KV_ALARM_H
 
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/kv/store/alarm_record.h"
 
-#define ALARM_PREFIX "raftkit/alarms/NOSPACE/"
-#define ALARM_DIGITS 16
 #define ALARMS_MAX 256 /* keeps the result of alarm.list short */
 
-struct record;
-
-bool alarm_is_record(const struct record *);
 bool alarm_is_active(const struct fsm *);
 
 /* Return WIRE_NOSPACE if an alarm forbids this command, otherwise WIRE_OK. */

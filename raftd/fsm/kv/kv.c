@@ -650,13 +650,22 @@ apply_in_session(struct fsm *f, unsigned method, const struct kv_args *a,
 	struct wire_error why = {0};
 	enum wire_status st = WIRE_OK;
 	size_t reply_max = reply == NULL ? SESSION_FULL_TXN_MAX : SIZE_MAX;
+	const struct session_args options = {
+	    .given = SESSION_HAS_ID | SESSION_HAS_SEQ |
+		     ((a->given & KV_OPT_SINCE) != 0 ? SESSION_HAS_SINCE : 0),
+	    .session = a->session,
+	    .seq = a->seq,
+	    .ack = a->ack,
+	    .since = a->since};
 	struct session *s;
 
-	if (!session_begin(t, f->time, a, fingerprint, &s, reply, err, &st))
+	if (!session_begin(
+		t, f->time, &options, fingerprint, &s, reply, err, &st))
 		return st;
 	st = apply_method(f, method, a, &t->reply, reply_max, &why);
 	t->is_cut = method == KV_TXN && t->reply.len > reply_max;
-	if (st == WIRE_BUG || !session_end(t, s, a, fingerprint, st, &why))
+	if (st == WIRE_BUG ||
+	    !session_end(t, s, &options, fingerprint, st, &why))
 		return kvargs_no_memory(err);
 	if (st != WIRE_OK) {
 		if (err != NULL)

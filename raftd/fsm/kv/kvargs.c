@@ -4,14 +4,14 @@
 #include "raftd/fsm/kv/kvargs.h"
 
 #include <assert.h>
-#include <stdarg.h>
 #include <string.h>
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/lease_batch.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/session.h"
+
+#define BATCH_LEASES_MAX 1000 /* limits the work of one entry */
 
 enum option_type {
 	OPT_BOOL,
@@ -101,105 +101,6 @@ static const struct option {
 };
 
 #define OPTIONS (sizeof(options) / sizeof(options[0]))
-
-struct text {
-	char *at;
-	size_t left;
-};
-
-static void
-text_put(struct text *t, const char *s, size_t len)
-{
-	if (len > t->left)
-		len = t->left;
-	memcpy(t->at, s, len);
-	t->at += len;
-	t->left -= len;
-}
-
-static void
-text_put_number(struct text *t, unsigned long long v)
-{
-	char digits[20];
-	size_t i = sizeof(digits);
-
-	do {
-		digits[--i] = (char)('0' + v % 10);
-		v /= 10;
-	} while (v > 0);
-	text_put(t, digits + i, sizeof(digits) - i);
-}
-
-/*
- * Append bytes from a client to the text.  Replace each character that is not
- * printable ASCII by '?'.
- */
-static void
-text_put_bytes(struct text *t, const char *s, size_t len)
-{
-	size_t i;
-
-	for (i = 0; i < len; i++)
-		text_put(t, s[i] >= ' ' && s[i] <= '~' ? s + i : "?", 1);
-}
-
-/*
- * Format a text with a subset of printf: %s %.*s %u %zu %llu.  A state machine
- * does not use stdio, because stdio output may depend on the locale.
- */
-static void
-text_format(struct text *t, const char *fmt, va_list ap)
-{
-	size_t len;
-
-	for (; *fmt != '\0'; fmt++) {
-		if (*fmt != '%') {
-			text_put(t, fmt, 1);
-		} else if (*++fmt == 's') {
-			const char *s = va_arg(ap, const char *);
-
-			text_put(t, s, strlen(s));
-		} else if (*fmt == '.') {
-			fmt += 2;
-			len = (size_t)va_arg(ap, int);
-			text_put_bytes(t, va_arg(ap, const char *), len);
-		} else if (*fmt == 'u') {
-			text_put_number(t, va_arg(ap, unsigned));
-		} else if (*fmt == 'z') {
-			fmt++;
-			text_put_number(t, va_arg(ap, size_t));
-		} else {
-			assert(*fmt == 'l');
-			fmt += 2;
-			text_put_number(t, va_arg(ap, unsigned long long));
-		}
-	}
-}
-
-enum wire_status
-kvargs_fail(
-    struct wire_error *err, enum wire_status status, const char *fmt, ...)
-{
-	struct text t;
-	va_list ap;
-
-	if (err == NULL)
-		return status;
-	memset(err, 0, sizeof(*err));
-	err->status = status;
-	t.at = err->message;
-	t.left = sizeof(err->message) - 1;
-	va_start(ap, fmt);
-	text_format(&t, fmt, ap);
-	va_end(ap);
-	return status;
-}
-
-enum wire_status
-kvargs_no_memory(struct wire_error *err)
-{
-	return kvargs_fail(err, WIRE_BUG, "out of memory");
-}
 
 static enum wire_status
 too_long(struct wire_error *err, const char *what, size_t len, size_t max)
@@ -469,6 +370,28 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return WIRE_OK;
 }
 
+/* Check the array of lease IDs, and store it in kv_args.keys and key_count. */
+static enum wire_status
+read_leases(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	uint64_t id;
+
+	if (mp_read_array(c, &a->key_count) < 0 || a->key_count == 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "the array of leases is empty");
+	if (a->key_count > BATCH_LEASES_MAX)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "too many leases: %u, the limit is %u", a->key_count,
+		    (unsigned)BATCH_LEASES_MAX);
+	a->keys = *c;
+	for (uint32_t i = 0; i < a->key_count; i++)
+		if (mp_read_u64(c, &id) < 0)
+			return kvargs_fail(err, WIRE_USAGE,
+			    "a lease ID must be a non-negative integer");
+	a->level = FSM_LEVEL_ETCD;
+	return WIRE_OK;
+}
+
 /*
  * Store the position and the length of a transaction.  The content is checked
  * later, in txnargs.c.
@@ -616,7 +539,7 @@ kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
 	else if (method == KV_TXN)
 		st = read_txn(&c, a, err);
 	else if (method == KV_LEASE_RENEW && mp_peek(&c) == MP_ARRAY)
-		st = lease_batch_read(&c, a, err);
+		st = read_leases(&c, a, err);
 	else if ((method & KV_NUMBER_FIRST) != 0)
 		st = mp_read_u64(&c, &a->number) == 0
 			 ? WIRE_OK

@@ -6,19 +6,14 @@
  *
  * The spans and cursors in struct kv_args point into the params.
  *
- * NOTE: never change an error text in raftd/fsm in these two cases:
- *  - Applying a command of feature level 1 can produce the text.  Sessions
- *    store such texts, and at level 1 the digest includes them (session.h).
- *  - A manual page documents the text, or a current or older program searches
- *    for the text or a part of it.  See raftctl/lib/wire/reason.c, and
- *    rpc.c and etcd_kv.c in raftd/gateway.  A new text must not match the
- *    patterns in these files.
+ * NOTE: raftd/fsm/args.h lists the error texts that must never change.
  */
 #ifndef RAFTD_FSM_KV_KVARGS_H
 #define RAFTD_FSM_KV_KVARGS_H
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/args.h"
 
 /* bit flags, so that an option can list the methods that accept it */
 enum kv_method {
@@ -170,10 +165,5 @@ enum wire_status kvargs_key(struct mp_cur *, size_t min, const char *what,
     struct mp_span *key, struct wire_error *err);
 enum wire_status kvargs_value(struct mp_cur *, const char *what,
     struct mp_span *value, struct wire_error *err);
-
-/* Set *err, unless `err` is NULL, and return the status. */
-enum wire_status kvargs_fail(struct wire_error *err, enum wire_status,
-    const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-enum wire_status kvargs_no_memory(struct wire_error *err);
 
 #endif

@@ -5,29 +5,6 @@
 
 #include "raftd/fsm/kv/store/lease.h"
 
-#define BATCH_LEASES_MAX 1000 /* limits the work of one entry */
-
-enum wire_status
-lease_batch_read(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
-{
-	uint64_t id;
-
-	if (mp_read_array(c, &a->key_count) < 0 || a->key_count == 0)
-		return kvargs_fail(
-		    err, WIRE_USAGE, "the array of leases is empty");
-	if (a->key_count > BATCH_LEASES_MAX)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "too many leases: %u, the limit is %u", a->key_count,
-		    (unsigned)BATCH_LEASES_MAX);
-	a->keys = *c;
-	for (uint32_t i = 0; i < a->key_count; i++)
-		if (mp_read_u64(c, &id) < 0)
-			return kvargs_fail(err, WIRE_USAGE,
-			    "a lease ID must be a non-negative integer");
-	a->level = FSM_LEVEL_ETCD;
-	return WIRE_OK;
-}
-
 enum wire_status
 lease_batch_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
 {

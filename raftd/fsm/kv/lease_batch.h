@@ -13,9 +13,6 @@
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
-/* Check the array of IDs, and store it in kv_args.keys and key_count. */
-enum wire_status lease_batch_read(
-    struct mp_cur *, struct kv_args *, struct wire_error *);
 /* Renew the leases.  `reply` can be NULL. */
 enum wire_status lease_batch_apply(
     struct fsm *, const struct kv_args *, struct mp_buf *reply);

@@ -534,7 +534,7 @@ stream_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	st = read_stream_command(c, &a, err);
 	if (st != WIRE_OK)
 		return st;
-	return (a.session.given & KV_OPT_SESSION) != 0
+	return (a.session.given & SESSION_HAS_ID) != 0
 		   ? stream_apply_in_session(f, c, &a, reply, err)
 		   : stream_apply_method(f, c, &a, reply, err);
 }

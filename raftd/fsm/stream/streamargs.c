@@ -33,19 +33,19 @@ static const struct option {
 	unsigned methods; /* methods that accept the option */
 	enum shape shape;
 	uint64_t max;
-	unsigned given; /* enum stream_option */
-	unsigned kv;	/* enum kv_option */
+	unsigned given;	  /* enum stream_option */
+	unsigned session; /* enum session_option */
 	size_t offset;
 } options[] = {
 #define AT(field) offsetof(struct stream_args, field)
-    {1, "group", ~0u, NUMBER, UINT64_MAX, 0, KV_OPT_HOST_GROUP, 0},
-    {1, "read", ~STREAM_COMMANDS, BYTES, 32, 0, KV_OPT_HOST_READ, 0},
-    {1, "max_stale", ~STREAM_COMMANDS, NUMBER, UINT64_MAX, 0, KV_OPT_HOST_STALE,
-	0},
-    {1, "session", SESSIONS, BYTES, 64, 0, KV_OPT_SESSION, AT(session.session)},
-    {1, "seq", SESSIONS, NUMBER, UINT64_MAX, 0, KV_OPT_SEQ, AT(session.seq)},
-    {1, "ack", SESSIONS, NUMBER, UINT64_MAX, 0, KV_OPT_ACK, AT(session.ack)},
-    {1, "since", SESSIONS, NUMBER, UINT64_MAX, 0, KV_OPT_SINCE,
+    {1, "group", ~0u, NUMBER, UINT64_MAX, 0, 0, 0},
+    {1, "read", ~STREAM_COMMANDS, BYTES, 32, 0, 0, 0},
+    {1, "max_stale", ~STREAM_COMMANDS, NUMBER, UINT64_MAX, 0, 0, 0},
+    {1, "session", SESSIONS, BYTES, 64, 0, SESSION_HAS_ID, AT(session.session)},
+    {1, "seq", SESSIONS, NUMBER, UINT64_MAX, 0, SESSION_HAS_SEQ,
+	AT(session.seq)},
+    {1, "ack", SESSIONS, NUMBER, UINT64_MAX, 0, 0, AT(session.ack)},
+    {1, "since", SESSIONS, NUMBER, UINT64_MAX, 0, SESSION_HAS_SINCE,
 	AT(session.since)},
     {1, "partition", STREAM_APPEND_VALUES, NUMBER, STREAM_PARTITION_MAX,
 	STREAM_HAS_PARTITION, 0, AT(partition)},
@@ -198,7 +198,7 @@ read_stream_option(struct mp_span name, struct mp_cur *c, struct stream_args *a,
 		    "option '%s' is out of range or has the wrong type",
 		    o->name);
 	a->given |= o->given;
-	a->session.given |= o->kv;
+	a->session.given |= o->session;
 	if (o->offset != 0 && o->shape == NUMBER)
 		memcpy((char *)a + o->offset, &n, sizeof(n));
 	else if (o->offset != 0)
@@ -377,10 +377,10 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 	if (a->count == 0)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "option 'count' must be at least 1");
-	if ((a->session.given & KV_OPT_SESSION) == 0)
+	if ((a->session.given & SESSION_HAS_ID) == 0)
 		return WIRE_OK;
 	if (a->session.session.len == 0 ||
-	    (a->session.given & KV_OPT_SEQ) == 0 || a->session.seq == 0 ||
+	    (a->session.given & SESSION_HAS_SEQ) == 0 || a->session.seq == 0 ||
 	    a->session.seq > INT64_MAX || a->session.ack > a->session.seq)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "invalid session options: 'session' must not be empty, "

@@ -11,7 +11,7 @@
 #ifndef RAFTD_FSM_STREAM_STREAMARGS_H
 #define RAFTD_FSM_STREAM_STREAMARGS_H
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/args.h"
 
 enum stream_method {		       /* bits */
 	STREAM_APPEND_VALUES = 1 << 0, /* "append" */
@@ -88,7 +88,7 @@ struct stream_args {
 	uint64_t transaction; /* 0: the write is not in a transaction */
 	uint64_t timeout_ms, commit, uncommitted, pending;
 	/* options of a session, for session.h */
-	struct kv_args session;
+	struct session_args session;
 	uint32_t level; /* feature level that the method and its options need */
 };
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftd/fsm/digest.h"
-#include "raftd/fsm/kv/alarm.h"
+#include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
 #include "raftd/fsm/kv/store/long_queries.h"
 

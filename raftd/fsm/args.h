@@ -1,0 +1,37 @@
+/*
+ * args.h - the parts of a request that all state machines share: session
+ * options and errors.
+ *
+ * NOTE: never change an error text in raftd/fsm in these two cases:
+ *  - Applying a command of feature level 1 can produce the text.  Sessions
+ *    store such texts, and at level 1 the digest includes them (session.h).
+ *  - A manual page documents the text, or a current or older program searches
+ *    for the text or a part of it.  See raftctl/lib/wire/reason.c, and
+ *    rpc.c and etcd_kv.c in raftd/gateway.  A new text must not match
+ *    the patterns in these files.
+ */
+#ifndef RAFTD_FSM_ARGS_H
+#define RAFTD_FSM_ARGS_H
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/wire.h"
+
+enum session_option { /* bits of session_args.given */
+	SESSION_HAS_ID = 1 << 0,
+	SESSION_HAS_SEQ = 1 << 1,
+	SESSION_HAS_SINCE = 1 << 2,
+};
+
+/* The session options of a write, see session.h. */
+struct session_args {
+	unsigned given; /* options in the request: enum session_option */
+	struct mp_span session; /* ID of the session; points into the params */
+	uint64_t seq, ack, since;
+};
+
+/* Set *err, unless `err` is NULL, and return the status. */
+enum wire_status kvargs_fail(struct wire_error *err, enum wire_status,
+    const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+enum wire_status kvargs_no_memory(struct wire_error *err);
+
+#endif
