@@ -1,12 +1,11 @@
 /*
- * open_snapshot.c - open and read a snapshot from a file, standard input, a
- * data directory, a server or a bucket.
+ * open_snapshot.c - open a snapshot from a file, standard input, a data
+ * directory, a server or a bucket.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,12 +14,6 @@
 
 #define GROUP_DEFAULT 1 /* group to assume if a directory has no data */
 #define LISTINGS_MAX 10 /* attempts to find a snapshot that still exists */
-
-bool
-snaptool_has_source(void)
-{
-	return snaptool.dir != NULL || snaptool.server != NULL;
-}
 
 static int
 set_group_of_name(void *group, const char *name)
@@ -171,25 +164,6 @@ open_newest(struct tool_input *in, const char *dir)
 		in->total = (uint64_t)st.st_size;
 	in->name = in->path;
 	return TOOL_OK;
-}
-
-int
-snaptool_temp_file(void)
-{
-	const char *dir = getenv("TMPDIR");
-	char path[4096];
-	int fd;
-
-	if (dir == NULL || dir[0] == '\0')
-		dir = "/tmp";
-	if ((size_t)snprintf(path, sizeof(path), "%s/raftsnap.XXXXXX", dir) >=
-	    sizeof(path))
-		return -ENAMETOOLONG;
-	fd = mkostemp(path, O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	(void)unlink(path);
-	return fd;
 }
 
 /*
@@ -356,168 +330,14 @@ snaptool_open(const char *name, struct tool_input *in)
 		   : status;
 }
 
-void
-snaptool_close(struct tool_input *in)
-{
-	if (in->fd > STDIN_FILENO)
-		(void)close(in->fd);
-	download_close(in->remote);
-	in->remote = NULL;
-}
-
-/*
- * Sync a large file in parts (see disk_ends_part()), because one big sync could
- * stall a server that has its log on the same disk.  Ignore outputs that have
- * no offset or cannot be synced, such as pipes.
- */
-static int
-sync_part(int fd, size_t written)
-{
-	off_t at = lseek(fd, 0, SEEK_CUR);
-
-	if (at < (off_t)written ||
-	    !disk_ends_part((uint64_t)at - written, written) ||
-	    fdatasync(fd) == 0 || errno == EINVAL || errno == EROFS)
-		return 0;
-	return -errno;
-}
-
 int
-snaptool_write(int fd, const void *data, size_t len)
+state_load(const char *name, struct state *s)
 {
-	const uint8_t *p = data;
-	size_t all = len;
+	struct tool_input in;
+	int status = snaptool_open(name, &in);
 
-	while (len > 0) {
-		ssize_t n = write(fd, p, len);
-
-		if (n < 0 && errno == EINTR && snaptool_signal == 0) {
-			meter_poke();
-			continue;
-		}
-		if (n < 0)
-			return -errno;
-		p += n;
-		len -= (size_t)n;
-	}
-	return sync_part(fd, all);
-}
-
-int
-snaptool_put(void *fd, const void *data, size_t len)
-{
-	return snaptool_write(*(const int *)fd, data, len);
-}
-
-static int64_t
-get_head(struct tool_input *in, void *buf, size_t len)
-{
-	size_t n = in->head_len - in->head_at;
-
-	if (n > len)
-		n = len;
-	memcpy(buf, in->head + in->head_at, n);
-	in->head_at += n;
-	return (int64_t)n;
-}
-
-int64_t
-snaptool_get_raw(struct tool_input *in, void *buf, size_t len)
-{
-	int64_t n;
-	int error = 0;
-
-	do {
-		if (snaptool_signal != 0)
-			return -EINTR;
-		n = in->remote != NULL ? download_get(in->remote, buf, len)
-		    : in->head_at < in->head_len ? get_head(in, buf, len)
-						 : read(in->fd, buf, len);
-		meter_poke();
-	} while (in->remote == NULL && n < 0 && errno == EINTR);
-	if (n < 0)
-		return in->remote != NULL ? n : -errno;
-	meter_add((uint64_t)n);
-	if (in->copy >= 0 && n > 0)
-		error = in->copy_error =
-		    snaptool_write(in->copy, buf, (size_t)n);
-	return error < 0 ? error : n;
-}
-
-int64_t
-snaptool_get(void *input, void *buf, size_t len)
-{
-	struct tool_input *in = input;
-	int64_t n;
-
-	if (!in->is_backup)
-		return snaptool_get_raw(in, buf, len);
-	if (len > in->left)
-		len = (size_t)in->left;
-	n = len > 0 ? snaptool_get_raw(in, buf, len) : 0;
-	if (n > 0)
-		in->left -= (uint64_t)n;
-	return n;
-}
-
-int
-snaptool_make_seekable(struct tool_input *in)
-{
-	const uint64_t left = in->left;
-	uint8_t buf[65536];
-	struct stat st;
-	int64_t n = 0;
-	int fd, error = 0;
-
-	if (in->remote == NULL && fstat(in->fd, &st) == 0 &&
-	    S_ISREG(st.st_mode))
-		return TOOL_OK;
-	fd = snaptool_temp_file();
-	if (fd < 0)
-		fd = memfd_create("snapshot", MFD_CLOEXEC);
-	if (fd < 0)
-		return snaptool_fail(-errno, "temporary file", NULL);
-	while (error == 0 && (n = snaptool_get(in, buf, sizeof(buf))) > 0)
-		error = snaptool_write(fd, buf, (size_t)n);
-	if (error < 0 || n < 0) {
-		(void)close(fd);
-		return error < 0 ? snaptool_fail(error, "temporary file", NULL)
-				 : snaptool_input_fail(in, (int)n, NULL);
-	}
-	snaptool_close(in);
-	(void)lseek(fd, 0, SEEK_SET);
-	in->fd = fd;
-	in->left = left;
-	return TOOL_OK;
-}
-
-int
-snaptool_reader(
-    struct tool_input *in, struct snap_reader **r, struct errtext *et)
-{
-	int error = snap_reader_new(snaptool_get, in, r, et);
-
-	if (error == 0 && in->is_backup &&
-	    snap_reader_meta(*r)->group != in->entry.group)
-		error = errtext(et, -EBADMSG,
-		    "the backup entry for group %u contains a snapshot of "
-		    "another group",
-		    in->entry.group);
-	return error;
-}
-
-int
-snaptool_input_fail(const struct tool_input *in, int error, const char *why)
-{
-	if (in->remote != NULL && download_status(in->remote) != TOOL_OK) {
-		fprintf(stderr, "raftsnap: '%s': %s\n", in->name,
-		    download_error(in->remote));
-		return download_status(in->remote);
-	}
-	if (in->copy_error < 0)
-		return snaptool_fail(in->copy_error, "output", NULL);
-	/* Print no error: the user has interrupted the program. */
-	if (error == -EINTR && snaptool_signal != 0)
-		return TOOL_IO;
-	return snaptool_fail(error, in->name, why);
+	if (status == TOOL_OK)
+		status = state_read(&in, s);
+	snaptool_close(&in);
+	return status;
 }

@@ -1,6 +1,5 @@
 /*
- * snaptool.c - the program raftsnap: options, the table of commands, and
- * errors.
+ * snaptool.c - the program raftsnap: options and the table of commands.
  */
 #include "raftsnap/snaptool.h"
 
@@ -18,9 +17,6 @@
 #include "raftctl/lib/wire/registry.h"
 
 #define TIMEOUT_MS 10000
-
-struct tool_options snaptool;
-volatile sig_atomic_t snaptool_signal;
 
 static const struct command {
 	const char *name, *args, *help;
@@ -40,31 +36,6 @@ static const struct command {
 	snapcmd_restore},
     {0},
 };
-
-int
-snaptool_fail(int error, const char *name, const char *why)
-{
-	fprintf(stderr, "raftsnap: '%s': %s\n", name,
-	    why != NULL && why[0] != '\0' ? why : strerror(-error));
-	switch (error) {
-	case -EBADMSG:
-	case -EPROTO:
-	case -EINVAL:
-	case -EOVERFLOW:
-		return TOOL_DATA;
-	case -ENOENT:
-		return TOOL_INPUT;
-	case -EEXIST:
-	case -ENOTEMPTY:
-	case -ENOTDIR:
-	case -EWOULDBLOCK:
-		return TOOL_CREATE;
-	case -ENOMEM:
-		return TOOL_OS;
-	default:
-		return TOOL_IO;
-	}
-}
 
 /* ---- options ----------------------------------------------------------- */
 

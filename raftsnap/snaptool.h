@@ -2,7 +2,11 @@
  * snaptool.h - declarations shared by the files of raftsnap(8).
  *
  *	snaptool.c		options and table of commands
- *	open_snapshot.c		sources of snapshots
+ *	option_values.c		values of the options
+ *	errors.c		error messages and exit statuses
+ *	write_file.c		temporary files and writes
+ *	read_source.c		read from a source of snapshots
+ *	open_snapshot.c		open a source of snapshots
  *	server_snapshot.c	snapshots of a running server
  *	s3.c			snapshots in a bucket
  *	bucket.c		URL and signature of a request to a bucket
@@ -51,6 +55,10 @@ enum {
 #define TOOL_MEMBERS_MAX 16
 #define ADVANCE_BY_TIME UINT64_MAX
 
+int snaptool_main(int argc, char **argv);
+
+/* ---- option_values.c ----------------------------------------------------- */
+
 /* The values of the options. */
 struct tool_options {
 	const char *command; /* name of the command */
@@ -72,14 +80,32 @@ struct tool_options {
 };
 extern struct tool_options snaptool;
 
+/*
+ * Return true if --dir or --endpoints selects the source.  The command then has
+ * no operand for the input file.
+ */
+bool snaptool_has_source(void);
+
+/* ---- errors.c ------------------------------------------------------------ */
+
 /* signal that has interrupted the program, or 0 */
 extern volatile sig_atomic_t snaptool_signal;
 
-int snaptool_main(int argc, char **argv);
 /* Print an error and return the exit status for it. */
 int snaptool_fail(int error, const char *name, const char *why);
 
-/* ---- open_snapshot.c ---------------------------------------------------- */
+/* ---- write_file.c -------------------------------------------------------- */
+
+/*
+ * Create an unnamed temporary file, which is deleted when its descriptor is
+ * closed.  Return the descriptor or -errno.
+ */
+int snaptool_temp_file(void);
+/* Write all bytes to a descriptor. */
+int snaptool_write(int fd, const void *, size_t);
+int snaptool_put(void *fd, const void *, size_t);
+
+/* ---- read_source.c ------------------------------------------------------- */
 
 /*
  * A source of snapshots: a file, standard input, the newest snapshot in a data
@@ -102,18 +128,6 @@ struct tool_input {
 	uint64_t left;		   /* unread bytes of the current entry */
 };
 
-/*
- * Open a source.  `name` is a file, "-", s3://BUCKET/KEY, or a data directory.
- * From a data directory, the newest valid snapshot is used.  If `name` is NULL,
- * the source is set by --dir (and --at) or by --endpoints.  Return 0, or an
- * exit status after the error was printed.
- */
-int snaptool_open(const char *name, struct tool_input *);
-/*
- * Like snaptool_open(), but do not select a group of a backup unless --group is
- * set.  The caller can then read all groups with backup_walk().
- */
-int snaptool_open_whole(const char *name, struct tool_input *);
 void snaptool_close(struct tool_input *);
 /*
  * Copy a snapshot from a pipe or a server to a temporary file, so that it can
@@ -134,19 +148,24 @@ int64_t snaptool_get_raw(struct tool_input *, void *, size_t);
  * can be NULL or empty.
  */
 int snaptool_input_fail(const struct tool_input *, int error, const char *why);
+
+/* ---- open_snapshot.c ----------------------------------------------------- */
+
 /*
- * Return true if --dir or --endpoints selects the source.  The command then has
- * no operand for the input file.
+ * Open a source.  `name` is a file, "-", s3://BUCKET/KEY, or a data directory.
+ * From a data directory, the newest valid snapshot is used.  If `name` is NULL,
+ * the source is set by --dir (and --at) or by --endpoints.  Return 0, or an
+ * exit status after the error was printed.
  */
-bool snaptool_has_source(void);
+int snaptool_open(const char *name, struct tool_input *);
 /*
- * Create an unnamed temporary file, which is deleted when its descriptor is
- * closed.  Return the descriptor or -errno.
+ * Like snaptool_open(), but do not select a group of a backup unless --group is
+ * set.  The caller can then read all groups with backup_walk().
  */
-int snaptool_temp_file(void);
-/* Write all bytes to a descriptor. */
-int snaptool_write(int fd, const void *, size_t);
-int snaptool_put(void *fd, const void *, size_t);
+int snaptool_open_whole(const char *name, struct tool_input *);
+struct state;
+/* Open the source `name` and call state_read(). */
+int state_load(const char *name, struct state *);
 
 /* ---- server_snapshot.c -------------------------------------------------- */
 
@@ -244,11 +263,9 @@ struct state {
 };
 
 /*
- * Load a whole snapshot and verify it.  state_load() opens the source `name`.
- * state_read() reads from a source that is already open.  Return 0 or an exit
+ * Load a whole snapshot from an open source and verify it.  Return 0 or an exit
  * status.
  */
-int state_load(const char *name, struct state *);
 int state_read(struct tool_input *, struct state *);
 /* Create an empty state with the current time. */
 int state_new(struct state *);

@@ -92,18 +92,6 @@ state_read(struct tool_input *in, struct state *s)
 }
 
 int
-state_load(const char *name, struct state *s)
-{
-	struct tool_input in;
-	int status = snaptool_open(name, &in);
-
-	if (status == TOOL_OK)
-		status = state_read(&in, s);
-	snaptool_close(&in);
-	return status;
-}
-
-int
 state_new(struct state *s)
 {
 	memset(s, 0, sizeof(*s));
