@@ -18,6 +18,7 @@
 #include "raftctl/lib/program/program_files.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/repair/compact.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/remote.h"
 #include "raftwal/tool/waltool.h"
 

@@ -14,6 +14,7 @@
 
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/waltool.h"
 
 #define READ_LEN (1u << 20)

@@ -18,6 +18,7 @@
 #include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/waltool.h"
 
 /*

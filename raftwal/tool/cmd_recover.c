@@ -13,6 +13,7 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/text_file.h"
 #include "raftwal/repair/recover.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/waltool.h"
 
 static int

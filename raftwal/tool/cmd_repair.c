@@ -13,6 +13,7 @@
 #include "raftwal/directory/identity.h"
 #include "raftwal/repair/repair.h"
 #include "raftwal/tool/offline.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/remote.h"
 #include "raftwal/tool/waltool.h"
 

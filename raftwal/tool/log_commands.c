@@ -17,6 +17,7 @@
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/print.h"
 #include "raftwal/tool/waltool.h"
 
 /* The exit statuses of fsck(8). */

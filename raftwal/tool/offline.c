@@ -8,7 +8,7 @@
 
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/repair/directory_info.h"
-#include "raftwal/tool/waltool.h"
+#include "raftwal/tool/print.h"
 
 #define READ_LEN (1u << 20)
 

@@ -1,14 +1,12 @@
 /*
- * waltool.h - the program raftwal: options, commands and output.
+ * waltool.h - the program raftwal: options and commands.
  */
 #ifndef RAFTWAL_TOOL_WALTOOL_H
 #define RAFTWAL_TOOL_WALTOOL_H
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "raftctl/lib/base/errtext.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/tool/show.h"
 
@@ -69,23 +67,5 @@ int run_export(struct tool *);
 
 /* Read the options, run the command and return the exit status. */
 int tool_main(int argc, char **argv);
-
-/* Print an error, as text or JSON, and return `status`. */
-int tool_fail(const struct tool *, int status, const char *fmt, ...)
-    __attribute__((format(printf, 3, 4)));
-/* Convert a negative errno value to an exit status. */
-int tool_status(int error);
-/*
- * Print the error of a command and return the exit status.  0 and -EPIPE are
- * not errors.
- */
-int tool_finish(const struct tool *, int error, const struct errtext *);
-/* Write an id as 32 hexadecimal digits to `text`, and return `text`. */
-const char *tool_hex(const uint8_t id[16], char text[33]);
-/*
- * Print an object on one line and free it.  -EPIPE: the reader has closed the
- * pipe.
- */
-int tool_print_json(json_t *);
 
 #endif

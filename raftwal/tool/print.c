@@ -1,0 +1,117 @@
+/*
+ * print.c - print the errors and the JSON lines of raftwal.
+ */
+#include "raftwal/tool/print.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sysexits.h>
+
+#include "raftctl/lib/base/jsontext.h"
+#include "raftwal/tool/waltool.h"
+
+static const char *
+status_name(int status)
+{
+	switch (status) {
+	case EX_USAGE:
+		return "USAGE";
+	case EX_DATAERR:
+		return "DATA";
+	case EX_NOINPUT:
+		return "NO_INPUT";
+	case EX_NOPERM:
+		return "DENIED";
+	case EX_IOERR:
+		return "IO";
+	case EX_CANTCREAT:
+		return "IN_USE";
+	case EX_UNAVAILABLE:
+		return "UNREACHABLE";
+	default:
+		return "OS";
+	}
+}
+
+int
+tool_fail(const struct tool *t, int status, const char *fmt, ...)
+{
+	char text[512];
+	va_list ap;
+	json_t *o;
+	char *line;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	if (!t->json_errors) {
+		fprintf(stderr, "raftwal: %s\n", text);
+		return status;
+	}
+	o = json_pack("{s:{s:s,s:i,s:b,s:o,s:o}}", "error", "code",
+	    status_name(status), "exit", status, "retry", 0, "message",
+	    jsontext_string(text), "cause", jsontext_string(text));
+	line = o == NULL ? NULL : json_dumps(o, JSON_COMPACT);
+	fprintf(stderr, "%s\n", line == NULL ? text : line);
+	free(line);
+	json_decref(o);
+	return status;
+}
+
+int
+tool_status(int error)
+{
+	switch (-error) {
+	case ENOENT:
+	case ENOTDIR:
+		return EX_NOINPUT;
+	case EBADMSG:
+	case EPROTO:
+		return EX_DATAERR;
+	case EACCES:
+	case EPERM:
+		return EX_NOPERM;
+	case EIO:
+		return EX_IOERR;
+	case EWOULDBLOCK:
+		return EX_CANTCREAT;
+	case EHOSTUNREACH:
+		return EX_UNAVAILABLE;
+	default:
+		return EX_OSERR;
+	}
+}
+
+int
+tool_finish(const struct tool *t, int error, const struct errtext *et)
+{
+	if (error == 0 || error == -EPIPE)
+		return 0;
+	return tool_fail(t, tool_status(error), "'%s': %s", t->dir,
+	    et->text[0] != '\0' ? et->text : strerror(-error));
+}
+
+const char *
+tool_hex(const uint8_t id[16], char text[33])
+{
+	for (int i = 0; i < 16; i++)
+		(void)snprintf(text + 2 * i, 3, "%02x", id[i]);
+	return text;
+}
+
+int
+tool_print_json(json_t *o)
+{
+	char *line = o == NULL ? NULL : json_dumps(o, JSON_COMPACT);
+
+	json_decref(o);
+	if (line == NULL)
+		return -ENOMEM;
+	(void)fputs(line, stdout);
+	(void)putchar('\n');
+	free(line);
+	return ferror(stdout) ? -EPIPE : 0;
+}
