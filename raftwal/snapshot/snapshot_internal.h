@@ -2,7 +2,7 @@
  * snapshot_internal.h - encode and decode the header, blocks and footer of a
  * snapshot: raftsnap(5).
  *
- * Private to raftsnap/.  These functions work on memory only.
+ * Private to raftwal/snapshot/.  These functions work on memory only.
  */
 #ifndef RAFTWAL_SNAPSHOT_SNAPSHOT_INTERNAL_H
 #define RAFTWAL_SNAPSHOT_SNAPSHOT_INTERNAL_H
