@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "raftctl/lib/program/child.h"
@@ -123,7 +122,7 @@ read_output(int fd, char *out, size_t size)
 int
 spawn_wait(const struct spawn *s, const char *const argv[])
 {
-	int in[2] = {-1, -1}, out[2] = {-1, -1}, status, ret = 0;
+	int in[2] = {-1, -1}, out[2] = {-1, -1}, ret;
 	pid_t self = getpid(), pid;
 
 	if ((s->input != NULL && pipe2(in, O_CLOEXEC) < 0) ||
@@ -150,12 +149,7 @@ spawn_wait(const struct spawn *s, const char *const argv[])
 	}
 	if (s->out != NULL)
 		read_output(out[0], s->out, s->out_size);
-	while (waitpid(pid, &status, 0) < 0)
-		if (errno != EINTR) {
-			ret = -errno;
-			goto out;
-		}
-	ret = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	ret = child_wait(pid);
 out:
 	for (int i = 0; i < 2; i++) {
 		if (in[i] >= 0)
