@@ -38,7 +38,7 @@ faults_lock(struct lab_faults *s, struct errtext *et)
 	 * since it was opened */
 	ret = lab_read_again(&s->lab, et);
 	if (ret == 0)
-		ret = journal_open(s, et);
+		ret = journal_open(s, kinds, et);
 	if (ret == 0)
 		return 0;
 fail:
@@ -54,35 +54,12 @@ faults_unlock(struct lab_faults *s)
 	s->lock_fd = -1;
 }
 
-json_t *
-fault_json(const struct fault *f, uint64_t until_ms)
-{
-	json_t *from = json_array(), *to = json_array();
-	uint32_t received = 0;
-	char id[32];
-
-	for (unsigned i = 0; i <= LAB_SERVERS_MAX; i++) {
-		if (f->links.to[i] != 0)
-			(void)json_array_append_new(from, json_integer(i));
-		received |= f->links.to[i];
-	}
-	for (unsigned i = 0; i <= LAB_SERVERS_MAX; i++)
-		if ((received >> i & 1) != 0 || (i > 0 && i == f->server))
-			(void)json_array_append_new(to, json_integer(i));
-	(void)snprintf(id, sizeof(id), "%llu", (unsigned long long)f->id);
-	return json_pack("{s:s s:s s:o s:o s:I s:o s:s s:s}", "id", id, "kind",
-	    f->kind->name, "from", from, "to", to, "since",
-	    (json_int_t)f->since_ms, "until",
-	    until_ms == 0 ? json_null() : json_integer((json_int_t)until_ms),
-	    "mechanism", f->mechanism, "detail", f->detail);
-}
-
 static int
 parse_fault(const struct lab *lab, struct fault *f, int argc,
     char *const argv[], struct errtext *et)
 {
 	memset(f, 0, sizeof(*f));
-	f->kind = kind_by_name(argv[0]);
+	f->kind = kind_by_name(kinds, argv[0]);
 	if (f->kind == NULL)
 		return errtext(et, -EINVAL, "no such fault: '%s'", argv[0]);
 	return f->kind->parse(lab, f, argc - 1, argv + 1, et);

@@ -124,20 +124,22 @@ int fault_end_all(const struct lab *, const struct fault_filter *, bool sweep,
     unsigned *ended, struct errtext *);
 /* Remove the firewall rules of a deleted lab, see lab_open_deleted(). */
 int fault_remove_rules(const struct lab *, struct errtext *);
-/*
- * Return the fault as a JSON object for output.  If until_ms is 0, the member
- * "until" is null.
- */
-json_t *fault_json(const struct fault *, uint64_t until_ms);
 
 /* ---- the journal: journal.c ---------------------------------------------- */
 
-int journal_open(struct lab_faults *, struct errtext *);
+/* Read the active faults.  `table` lists the kinds of faults. */
+int journal_open(
+    struct lab_faults *, const struct kind *table, struct errtext *);
 /* Write a fault to the journal, or replace its old record there, and sync. */
 int journal_put(
     const struct lab_faults *, const struct fault *, struct errtext *);
 int journal_drop(
     const struct lab_faults *, const struct fault *, struct errtext *);
+/*
+ * Return the fault as a JSON object for output.  If until_ms is 0, the member
+ * "until" is null.
+ */
+json_t *fault_json(const struct fault *, uint64_t until_ms);
 /* Print an event and append it to DIR/faults/events. */
 void journal_event(
     const struct lab_faults *, const struct fault *, uint64_t until);
@@ -150,11 +152,10 @@ void fault_path(
 /* Set `path` to DIR/faults/NAME. */
 void journal_path(const struct lab *, const char *name, char path[PATH_MAX]);
 
-/* ---- kinds --------------------------------------------------------------- */
+/* ---- parse names and arguments: parse.c ---------------------------------- */
 
-/* table of all faults, in kinds.c; the last item has the name NULL */
-extern const struct kind kinds[];
-const struct kind *kind_by_name(const char *);
+/* Return the row of `table` with this name, or NULL. */
+const struct kind *kind_by_name(const struct kind *table, const char *);
 /* Parse a percentage such as "0.5%" into parts per million. */
 int parse_percent(const char *, uint64_t *ppm, struct errtext *);
 /*
@@ -163,6 +164,11 @@ int parse_percent(const char *, uint64_t *ppm, struct errtext *);
  */
 int parse_count(
     const struct fault *, int argc, int least, int most, struct errtext *);
+
+/* ---- kinds --------------------------------------------------------------- */
+
+/* table of all faults, in kinds.c; the last item has the name NULL */
+extern const struct kind kinds[];
 
 /*
  * Reset the connections between the servers.  Otherwise, a connection that was

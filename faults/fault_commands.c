@@ -505,7 +505,7 @@ check_action(const struct lab *lab, const struct action *a, struct errtext *et)
 static void
 expect_server(struct lab *lab, const char *kind)
 {
-	const struct kind *k = kind_by_name(kind);
+	const struct kind *k = kind_by_name(kinds, kind);
 
 	if (k == NULL || k->order != UNDO_MEMBERS ||
 	    strcmp(kind, "demote") == 0 || lab->count == LAB_SERVERS_MAX)
@@ -715,7 +715,7 @@ static const char *
 stray_option(const struct options *o, const char *name)
 {
 	bool is_nemesis = strcmp(name, "nemesis") == 0;
-	bool is_command = kind_by_name(name) == NULL;
+	bool is_command = kind_by_name(kinds, name) == NULL;
 
 	if ((o->all || o->reset) && strcmp(name, "heal") != 0)
 		return "--all or --reset";
@@ -781,7 +781,7 @@ faults_main(int argc, char **argv)
 		return fail_usage("no command", NULL);
 	while (c->name != NULL && strcmp(c->name, argv[0]) != 0)
 		c++;
-	if (c->name == NULL && kind_by_name(argv[0]) == NULL)
+	if (c->name == NULL && kind_by_name(kinds, argv[0]) == NULL)
 		return fail_usage("unknown command or fault", argv[0]);
 	stray = stray_option(&o, argv[0]);
 	if (stray != NULL) {

@@ -82,7 +82,8 @@ copy_text(char *to, size_t size, const char *from)
 }
 
 static int
-fault_from_json(const struct lab_faults *s, struct fault *f, json_t *j)
+fault_from_json(const struct lab_faults *s, const struct kind *table,
+    struct fault *f, json_t *j)
 {
 	const char *kind, *links, *boot, *mechanism, *detail, *word, *undo;
 	const char *before;
@@ -102,7 +103,7 @@ fault_from_json(const struct lab_faults *s, struct fault *f, json_t *j)
 		&mechanism, "detail", &detail, "word", &word, "undo", &undo,
 		"before", &before) < 0)
 		return -EBADMSG;
-	f->kind = kind_by_name(kind);
+	f->kind = kind_by_name(table, kind);
 	if (f->kind == NULL || id <= 0 || server < 0 ||
 	    (unsigned)server > s->lab.count ||
 	    links_from_text(&f->links, s->lab.count, links) < 0 ||
@@ -135,7 +136,8 @@ fault_from_json(const struct lab_faults *s, struct fault *f, json_t *j)
 }
 
 static int
-load_one(struct lab_faults *s, const char *name, struct errtext *et)
+load_one(struct lab_faults *s, const struct kind *table, const char *name,
+    struct errtext *et)
 {
 	char path[PATH_MAX];
 	json_error_t why;
@@ -148,7 +150,8 @@ load_one(struct lab_faults *s, const char *name, struct errtext *et)
 		    FAULTS_MAX);
 	journal_path(&s->lab, name, path);
 	j = json_load_file(path, 0, &why);
-	ret = j == NULL ? -EBADMSG : fault_from_json(s, &s->fault[s->count], j);
+	ret = j == NULL ? -EBADMSG
+			: fault_from_json(s, table, &s->fault[s->count], j);
 	json_decref(j);
 	if (ret < 0)
 		return errtext(
@@ -188,7 +191,7 @@ by_id(const void *a, const void *b)
 }
 
 int
-journal_open(struct lab_faults *s, struct errtext *et)
+journal_open(struct lab_faults *s, const struct kind *table, struct errtext *et)
 {
 	char path[PATH_MAX];
 	struct dirent *entry;
@@ -206,7 +209,7 @@ journal_open(struct lab_faults *s, struct errtext *et)
 		size_t len = strlen(entry->d_name);
 
 		if (len > 6 && strcmp(entry->d_name + len - 6, ".fault") == 0)
-			ret = load_one(s, entry->d_name, et);
+			ret = load_one(s, table, entry->d_name, et);
 	}
 	(void)closedir(dir);
 	qsort(s->fault, s->count, sizeof(s->fault[0]), by_id);
@@ -286,6 +289,29 @@ journal_drop(
 		return errtext(
 		    et, ret, "cannot remove '%s': %s", path, strerror(-ret));
 	return 0;
+}
+
+json_t *
+fault_json(const struct fault *f, uint64_t until_ms)
+{
+	json_t *from = json_array(), *to = json_array();
+	uint32_t received = 0;
+	char id[32];
+
+	for (unsigned i = 0; i <= LAB_SERVERS_MAX; i++) {
+		if (f->links.to[i] != 0)
+			(void)json_array_append_new(from, json_integer(i));
+		received |= f->links.to[i];
+	}
+	for (unsigned i = 0; i <= LAB_SERVERS_MAX; i++)
+		if ((received >> i & 1) != 0 || (i > 0 && i == f->server))
+			(void)json_array_append_new(to, json_integer(i));
+	(void)snprintf(id, sizeof(id), "%llu", (unsigned long long)f->id);
+	return json_pack("{s:s s:s s:o s:o s:I s:o s:s s:s}", "id", id, "kind",
+	    f->kind->name, "from", from, "to", to, "since",
+	    (json_int_t)f->since_ms, "until",
+	    until_ms == 0 ? json_null() : json_integer((json_int_t)until_ms),
+	    "mechanism", f->mechanism, "detail", f->detail);
 }
 
 void

@@ -12,40 +12,11 @@
 #define DELAY_MAX_MS 60000u
 #define RATE_MAX_BITS 100000000000ull
 
-int
-parse_count(
-    const struct fault *f, int argc, int least, int most, struct errtext *et)
-{
-	if (argc >= least && argc <= most)
-		return 0;
-	return errtext(et, -EINVAL,
-	    "wrong number of arguments, expected '%s%s%s'", f->kind->name,
-	    f->kind->args[0] == '\0' ? "" : " ", f->kind->args);
-}
-
 static void
 set_description(struct fault *f, const char *mechanism, const char *detail)
 {
 	(void)snprintf(f->mechanism, sizeof(f->mechanism), "%s", mechanism);
 	(void)snprintf(f->detail, sizeof(f->detail), "%s", detail);
-}
-
-int
-parse_percent(const char *word, uint64_t *ppm, struct errtext *et)
-{
-	char *end;
-	double v;
-
-	if ((*word < '0' || *word > '9') && *word != '.')
-		goto bad;
-	v = strtod(word, &end);
-	if (strcmp(end, "%") != 0 || !(v > 0 && v <= 100))
-		goto bad;
-	*ppm = (uint64_t)(v * 10000 + 0.5);
-	return 0;
-bad:
-	return errtext(
-	    et, -EINVAL, "'%s' is not a percentage such as 5%%", word);
 }
 
 static int
@@ -356,12 +327,3 @@ const struct kind kinds[] = {
 	UNDO_THAW, true, disk_parse, disk_apply, disk_undo},
     {NULL, NULL, NULL, UNDO_THAW, false, NULL, NULL, NULL},
 };
-
-const struct kind *
-kind_by_name(const char *name)
-{
-	for (const struct kind *k = kinds; k->name != NULL; k++)
-		if (strcmp(k->name, name) == 0)
-			return k;
-	return NULL;
-}
