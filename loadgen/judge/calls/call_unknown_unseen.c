@@ -20,87 +20,6 @@
 /* Maximum number of candidate deletes to compare for one missing key. */
 #define CHOICES_MAX 64u
 
-/* ---- possible revisions -------------------------------------------------- */
-
-/* Count the revisions up to `rev` that belong to known changes. */
-static size_t
-count_taken_revs(const struct replay *r, uint64_t rev)
-{
-	size_t lo = 0, hi = r->taken_revs_n, mid;
-
-	while (lo < hi) {
-		mid = lo + (hi - lo) / 2;
-		if (r->taken_revs[mid] <= rev)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
-}
-
-/* Return the lowest revision after `above` that no known change uses. */
-static uint64_t
-next_free_rev(const struct replay *r, uint64_t above)
-{
-	size_t first = count_taken_revs(r, above), lo = 0,
-	       hi = r->taken_revs_n - first, mid;
-
-	while (lo < hi) {
-		mid = lo + (hi - lo) / 2;
-		if (r->taken_revs[first + mid] == above + 1 + mid)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return above + 1 + lo;
-}
-
-/*
- * Return the last revision at which a response showed whether the key exists.
- */
-static uint64_t
-last_known_rev(const struct replay *r, const struct cell *cell)
-{
-	uint64_t rev = cell->known_rev;
-	uint32_t i;
-
-	for (i = r->rank[cell - r->cells] + r->keys_n; i > 0; i /= 2)
-		if (r->listed[i] > rev)
-			rev = r->listed[i];
-	return rev;
-}
-
-/*
- * Return true if a change with unknown outcome could have affected the key
- * after the key was last observed.  `since` is the highest revision that any
- * client had received when the change was requested.
- */
-static bool
-may_have_changed(
-    const struct replay *r, const struct cell *cell, uint64_t since)
-{
-	uint64_t known;
-
-	if (since >= r->rev)
-		return false;
-	known = last_known_rev(r, cell);
-	return next_free_rev(r, known > since ? known : since) <= r->rev;
-}
-
-bool
-replay_is_existence_unsure(const struct replay *r, const struct cell *cell)
-{
-	return may_have_changed(r, cell,
-	    cell->exists ? cell->unknown_end_rev : cell->unknown_put_rev);
-}
-
-bool
-replay_is_state_unsure(const struct replay *r, const struct cell *cell)
-{
-	return replay_is_existence_unsure(r, cell) ||
-	       may_have_changed(r, cell, cell->unknown_put_rev);
-}
-
 /* ---- the end of a key ---------------------------------------------------- */
 
 int
@@ -220,12 +139,13 @@ find_unseen_rev(
 {
 	const struct call *c = &r->h->calls[call];
 	uint8_t branch = find_delete_branch(r, c, key);
-	uint64_t from = last_known_rev(r, &r->cells[key]), rev, known;
+	uint64_t from = replay_last_known_rev(r, &r->cells[key]), rev, known;
 	const struct cell *cell;
 	bool has_moved;
 	uint32_t i;
 
-	rev = next_free_rev(r, from > r->floor[call] ? from : r->floor[call]);
+	rev = replay_next_free_rev(
+	    r, from > r->floor[call] ? from : r->floor[call]);
 	do {
 		has_moved = false;
 		*ended = 0;
@@ -234,11 +154,11 @@ find_unseen_rev(
 			    r, replay_part(r, c, i), branch, key);
 			if (cell == NULL || rev < cell->rev)
 				continue;
-			known = last_known_rev(r, cell);
+			known = replay_last_known_rev(r, cell);
 			++*ended;
 			if (rev > known)
 				continue;
-			rev = next_free_rev(r, known);
+			rev = replay_next_free_rev(r, known);
 			has_moved = true;
 		}
 	} while (has_moved && rev <= r->rev);

@@ -21,7 +21,7 @@
  * - a lock has only one holder, and only the token of the holder permits writes
  *   (calllock.c).
  *
- * Calls of a stream group are checked by their offsets, see callstream.h.
+ * Calls of a stream group are checked by their offsets, see streamcheck.h.
  *
  * A change with unknown outcome took effect if another call saw the new value.
  * It also took effect if it deletes a key that another call then did not find.

@@ -9,6 +9,14 @@
 
 #define CALL_NONE SIZE_MAX
 
+/*
+ * Tolerances for the duration of leases.  The clock of a leader can run fast by
+ * up to DRIFT_PERCENT.  ROUND_MS allows for rounding errors, because responses
+ * contain times in whole milliseconds.
+ */
+#define DRIFT_PERCENT 5u
+#define ROUND_MS 5u
+
 /* The state of a key at the current revision of the replay. */
 struct cell {
 	uint64_t rev, create_rev, version;
@@ -112,6 +120,8 @@ struct renewal {
 	size_t call;
 };
 
+enum { STEP_RECORD, STEP_CHANGE, STEP_SEEN, STEP_READ };
+
 /* A step of the replay.  At each revision, changes come before reads. */
 struct step {
 	uint64_t rev;
@@ -181,6 +191,8 @@ replay_part(const struct replay *r, const struct call *c, uint32_t i)
 	return &r->h->parts[c->parts + i];
 }
 
+/* ---- replay_state.c ------------------------------------------------------ */
+
 /*
  * Store a violation in the result.  `call` and `other` are the calls that show
  * the violation; `other` can be CALL_NONE.  Return 1.
@@ -198,6 +210,61 @@ int replay_violation(
     struct replay *, size_t call, size_t other, uint32_t key, const char *why);
 /* Call callcheck_is_expired() with the options and result of the replay. */
 bool replay_is_expired(struct replay *);
+void replay_set_live(struct replay *, uint32_t key, bool is_live);
+/* Return true if the replay may be wrong about whether the key exists. */
+bool replay_is_existence_unsure(const struct replay *, const struct cell *);
+/* Return true if the key may have changed since its state was last known. */
+bool replay_is_state_unsure(const struct replay *, const struct cell *);
+/*
+ * Return true if a TTL could have expired before the call `until` took effect.
+ * `from` is the call that started the TTL.  Always return true if the outcome
+ * of `until` is unknown, because `until` can then take effect at any later
+ * time.
+ */
+bool replay_may_expire(
+    const struct call *from, const struct call *until, uint64_t ttl_ms);
+/*
+ * Search the first n steps for a change at this revision.  Return NULL if there
+ * is no such change.
+ */
+const struct step *replay_change_at(
+    const struct replay *r, size_t n, uint64_t rev);
+/* Return the lowest revision after `above` that no known change uses. */
+uint64_t replay_next_free_rev(const struct replay *r, uint64_t above);
+/*
+ * Return the last revision at which a response showed whether the key exists.
+ */
+uint64_t replay_last_known_rev(const struct replay *r, const struct cell *cell);
+/*
+ * Return true if the key's lease could have expired before `observer`
+ * completed.
+ */
+bool replay_may_lease_be_over(
+    const struct replay *r, const struct cell *cell, size_t observer);
+/*
+ * Return the number of renewals that could have taken effect between the
+ * responses to the calls `seen` and `now`.
+ */
+uint64_t replay_renewals_between(
+    const struct replay *r, const struct cell *cell, size_t seen, size_t now);
+
+/* ---- call_conditions.c --------------------------------------------------- */
+
+/* Return true if the state of the key in the replay satisfies the condition. */
+bool replay_is_condition_true(
+    const struct cell *cell, const struct call_part *p);
+enum condition replay_check_conditions(const struct replay *r, size_t call);
+/* Return true if an unobserved change could have made the condition true. */
+bool replay_may_be_true(
+    const struct replay *r, const struct cell *cell, const struct call_part *p);
+/*
+ * Check whether the call could have executed this branch at the
+ * current revision and thereby written the record.
+ */
+enum condition replay_check_branch(const struct replay *, size_t call,
+    enum part_branch, const struct call_record *);
+
+/* ---- the checks ---------------------------------------------------------- */
 
 /* call_unknown_seen.c: sort changes with unknown outcome by key and value. */
 void replay_sort_unknowns(struct replay *);
@@ -246,17 +313,10 @@ bool replay_is_same_request(const struct replay *, size_t call, size_t other);
  */
 bool replay_was_seen(
     const struct replay *, uint64_t rev, uint32_t key, uint32_t value);
-/*
- * callcheck.c: check whether the call could have executed this branch at the
- * current revision and thereby written the record.
- */
-enum condition replay_check_branch(const struct replay *, size_t call,
-    enum part_branch, const struct call_record *);
 
-void replay_set_live(struct replay *, uint32_t key, bool is_live);
 /*
- * callcheck.c: replay the whole history.  Return 0 if the replay explains the
- * history, 1 after a violation or at the time limit, or -ENOMEM.
+ * replay_steps.c: replay the whole history.  Return 0 if the replay explains
+ * the history, 1 after a violation or at the time limit, or -ENOMEM.
  */
 int replay_run(struct replay *);
 /*
@@ -272,10 +332,6 @@ int replay_try_alternatives(struct replay *);
  * The following functions are in call_unknown_unseen.c, and concern changes
  * with unknown outcome that no call saw.
  */
-/* Return true if the replay may be wrong about whether the key exists. */
-bool replay_is_existence_unsure(const struct replay *, const struct cell *);
-/* Return true if the key may have changed since its state was last known. */
-bool replay_is_state_unsure(const struct replay *, const struct cell *);
 /*
  * Remove the key from the replay, because `observer` did not find it.  The key
  * disappeared at an unknown revision.  Return 0 or -ENOMEM.
@@ -304,14 +360,5 @@ int replay_watches(struct replay *);
  * violation, or -ENOMEM.
  */
 int replay_locks(struct replay *);
-
-/*
- * Return true if a TTL could have expired before the call `until` took effect.
- * `from` is the call that started the TTL.  Always return true if the outcome
- * of `until` is unknown, because `until` can then take effect at any later
- * time.
- */
-bool replay_may_expire(
-    const struct call *from, const struct call *until, uint64_t ttl_ms);
 
 #endif

@@ -2,6 +2,8 @@
  * streamcheck.c - check whether the offsets of a stream group explain what
  * clients saw.
  */
+#include "loadgen/judge/calls/streamcheck.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
