@@ -71,6 +71,17 @@ print_args(const char *args, int column)
 	}
 }
 
+/* Return the examples of the current command, one per line, or "". */
+static const char *
+find_examples(const struct cli *cli)
+{
+	for (const struct command_examples *e = cli->examples;
+	     e->command != NULL; e++)
+		if (strcmp(e->command, cli->command->name) == 0)
+			return e->lines;
+	return "";
+}
+
 static void
 print_examples(const char *lines)
 {
@@ -100,12 +111,12 @@ print_help(const struct cli *cli)
 		options_print(stdout, c->options);
 		printf("\noptions of raftctl:\n");
 		options_print(stdout, globals);
-		print_examples(cli_examples(c));
+		print_examples(find_examples(cli));
 		return;
 	}
 	printf("usage: raftctl [-s ADDR,...] [-g GROUP] [-o FORMAT | -j] "
 	       "[-t TIMEOUT]\n               COMMAND ...\n\ncommands:\n");
-	for (c = cli_command_table; c->name != NULL; c++) {
+	for (c = cli->commands; c->name != NULL; c++) {
 		print_args(c->args,
 		    printf("  %s%s", c->name, c->args[0] != '\0' ? " " : ""));
 		printf("\n      %s\n", c->help);
@@ -718,12 +729,6 @@ cli_put_read(struct mp_buf *b, const struct cli_read *r)
 
 /* ---- main program ----------------------------------------------------- */
 
-const struct command *
-cli_commands(void)
-{
-	return cli_command_table;
-}
-
 const struct program_option *
 cli_globals(void)
 {
@@ -731,9 +736,9 @@ cli_globals(void)
 }
 
 const struct command *
-cli_find_command(const char *name)
+cli_find_command(const struct cli *cli, const char *name)
 {
-	for (const struct command *c = cli_command_table; c->name != NULL; c++)
+	for (const struct command *c = cli->commands; c->name != NULL; c++)
 		if (strcmp(c->name, name) == 0)
 			return c;
 	return NULL;
@@ -770,7 +775,7 @@ fail_unknown_command(struct cli *cli, const char *word)
 	    {"cat", "get"}, {"list", "ls"}, {"keys", "ls"}};
 	const char *name = NULL;
 
-	for (const struct command *c = cli_command_table; c->name != NULL; c++)
+	for (const struct command *c = cli->commands; c->name != NULL; c++)
 		if (name == NULL && is_typo(word, c->name))
 			name = c->name;
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
@@ -786,7 +791,8 @@ fail_unknown_command(struct cli *cli, const char *word)
 static int
 print_command_help(struct cli *cli, const char *name)
 {
-	if (name != NULL && (cli->command = cli_find_command(name)) == NULL)
+	if (name != NULL &&
+	    (cli->command = cli_find_command(cli, name)) == NULL)
 		return fail_unknown_command(cli, name);
 	print_help(cli);
 	return output_close();
@@ -803,7 +809,7 @@ run_command(struct cli *cli, int argc, char **argv)
 		return cli_usage(cli, "no command given");
 	if (strcmp(argv[optind], "help") == 0)
 		return print_command_help(cli, argv[optind + 1]);
-	cli->command = cli_find_command(argv[optind]);
+	cli->command = cli_find_command(cli, argv[optind]);
 	if (cli->command == NULL)
 		return fail_unknown_command(cli, argv[optind]);
 	first = optind;
@@ -816,9 +822,12 @@ run_command(struct cli *cli, int argc, char **argv)
 }
 
 int
-cli_main(int argc, char **argv)
+cli_main(const struct command *commands,
+    const struct command_examples *examples, int argc, char **argv)
 {
-	struct cli cli = {.timeout_ms = TIMEOUT_MS_DEFAULT};
+	struct cli cli = {.commands = commands,
+	    .examples = examples,
+	    .timeout_ms = TIMEOUT_MS_DEFAULT};
 	int status, closed;
 
 	opterr = 0;

@@ -21,6 +21,8 @@
 
 struct cli {
 	const char *program;
+	const struct command *commands; /* all commands */
+	const struct command_examples *examples;
 	const struct command *command;
 	const char *endpoints;
 	const char *group; /* name or number of the group; NULL: not given */
@@ -48,8 +50,15 @@ struct command {
 	const struct program_option *options; /* the last row's name is NULL */
 };
 
-/* Run raftctl and return its exit status. */
-int cli_main(int argc, char **argv);
+struct command_examples {
+	const char *command, *lines;
+};
+
+/*
+ * Run raftctl and return its exit status.  Both tables end with a row of NULLs.
+ */
+int cli_main(const struct command *commands,
+    const struct command_examples *examples, int argc, char **argv);
 /*
  * Run another command with the settings of *cli, and return its exit status.
  * argv[0] is the name of the program.  Options in argv override the settings.
@@ -57,20 +66,10 @@ int cli_main(int argc, char **argv);
  * changes global variables.
  */
 int cli_run_line(const struct cli *, int argc, char **argv);
-/*
- * All commands, in the order of the help text.  The table is defined in
- * raftctl/command/command_list.c.
- */
-extern const struct command cli_command_table[];
-/*
- * cli_commands() returns the table of all commands.  cli_globals() returns the
- * global options.  Both tables end with a NULL name.
- */
-const struct command *cli_commands(void);
-const struct command *cli_find_command(const char *name); /* or NULL */
+/* Return the command with this name, or NULL. */
+const struct command *cli_find_command(const struct cli *, const char *name);
+/* Return the global options.  The last row's name is NULL. */
 const struct program_option *cli_globals(void);
-/* Return the examples of a command, one per line, or "". */
-const char *cli_examples(const struct command *);
 
 /*
  * Read the next option of the command.  Return its index in command->options,

@@ -4,13 +4,9 @@
  * Each command needs a row.  Each line is a shell command of at most 78
  * characters.  tests/cli/client/test_examples.sh runs all lines.
  */
-#include <string.h>
+#include "raftctl/command/commands.h"
 
-#include "raftctl/cli/cli.h"
-
-static const struct {
-	const char *command, *lines;
-} examples[] = {
+const struct command_examples cli_example_table[] = {
     {"get", "raftctl get app/port\n"
 	    "raftctl get app/port -j\n"
 	    "raftctl get --prefix app/\n"},
@@ -93,13 +89,5 @@ static const struct {
     {"compact", "raftctl compact\n"},
     {"shell", "printf 'put a 1\\nput b 2\\n' | raftctl shell\n"},
     {"complete", "raftctl complete get app/\n"},
+    {0},
 };
-
-const char *
-cli_examples(const struct command *c)
-{
-	for (size_t i = 0; i < sizeof(examples) / sizeof(examples[0]); i++)
-		if (strcmp(examples[i].command, c->name) == 0)
-			return examples[i].lines;
-	return "";
-}

@@ -2,9 +2,15 @@
  * command_list.c - the commands of raftctl, in the order in which its help
  * lists them.
  */
+#include "raftctl/command/cert/commands.h"
 #include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
+#include "raftctl/command/keys/commands.h"
+#include "raftctl/command/locks/commands.h"
+#include "raftctl/command/members/commands.h"
+#include "raftctl/command/topics/commands.h"
 
-const struct program_option cmd_none_options[] = {{0}};
+static const struct program_option cmd_none_options[] = {{0}};
 
 const struct command cli_command_table[] = {
     {"get", "KEY | --prefix PREFIX",

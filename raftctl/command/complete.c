@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "raftctl/cli/late_options.h"
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/placement.h"
 
 #define COMPLETE_MS 400
@@ -146,7 +145,7 @@ offer_words(struct completion *st, const char *list)
 static void
 offer_commands(struct completion *st)
 {
-	for (const struct command *c = cli_commands(); c->name != NULL; c++)
+	for (const struct command *c = st->cli->commands; c->name != NULL; c++)
 		offer(st, c->name, strlen(c->name));
 }
 
@@ -448,7 +447,7 @@ complete_words(
 			ended = true;
 		} else if (o == NULL && argv[i][0] != '-') {
 			if (c == NULL) {
-				c = cli_find_command(argv[i]);
+				c = cli_find_command(cli, argv[i]);
 				if (c == NULL)
 					goto out;
 			} else if (place++ == 0) {

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "raftctl/command/cert/cert_holder.h"
-#include "raftctl/command/commands.h"
+#include "raftctl/command/cert/commands.h"
 #include "raftctl/lib/base/units.h"
 
 #define AUTHORITY_VALID_S (3650 * CERT_DAY_S)

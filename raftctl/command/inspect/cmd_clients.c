@@ -3,7 +3,7 @@
  */
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 
 const struct program_option cmd_clients_options[] = {
     {"close", 0, "CLIENT", "disconnect CLIENT; the client can reconnect"},

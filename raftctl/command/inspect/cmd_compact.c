@@ -4,7 +4,7 @@
  */
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/take_snapshot.h"
 #include "raftctl/lib/base/units.h"
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/inspect/check_groups.h"
 #include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/jsontext.h"
 

@@ -2,7 +2,7 @@
  * cmd_hash.c - hash: print a digest of one server's state, or compare all
  * members.
  */
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 
 #define HASH_POLL_MS 20

@@ -1,7 +1,7 @@
 /*
  * cmd_health.c - health: check that the cluster is healthy.
  */
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 
 int

@@ -1,7 +1,7 @@
 /*
  * cmd_snapshot.c - snapshot: take a snapshot on one server.
  */
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/take_snapshot.h"
 
 int

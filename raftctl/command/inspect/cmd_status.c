@@ -4,8 +4,8 @@
 #include <err.h>
 #include <stdio.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/inspect/check_links.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 
 static const struct output_column status_columns[] = {

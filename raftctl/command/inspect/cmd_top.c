@@ -20,7 +20,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/members/query_members.h"
 #include "raftctl/lib/base/units.h"
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/inspect/commands.h"
 #include "raftctl/command/inspect/find_problems.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/registry.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/units.h"
 

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/etcd_output.h"
 #include "raftctl/command/keys/prune_keys.h"
 #include "raftctl/command/keys/write_in_parts.h"

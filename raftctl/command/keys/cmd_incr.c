@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 
 const struct program_option cmd_incr_options[] = {
     {"request-id", 0, "ID", "idempotency key; a retry is not applied again"},

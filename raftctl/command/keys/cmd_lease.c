@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 #include "raftctl/lib/base/units.h"
 
 const struct program_option cmd_lease_options[] = {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 
 /* attempts if other clients keep moving the key to a new lease */
 #define TRIES_MAX 10

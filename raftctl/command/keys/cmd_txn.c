@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 #include "raftctl/lib/program/json_input.h"
 
 const struct program_option cmd_txn_options[] = {

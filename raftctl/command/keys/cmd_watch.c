@@ -6,7 +6,7 @@
 
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/watch_batch.h"
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/lib/base/units.h"

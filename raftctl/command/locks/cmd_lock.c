@@ -4,7 +4,7 @@
 #include <getopt.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/locks/commands.h"
 #include "raftctl/command/locks/lock_options.h"
 #include "raftctl/lib/base/units.h"
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"

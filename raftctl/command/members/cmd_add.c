@@ -3,8 +3,8 @@
  */
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 
 const struct program_option cmd_add_options[] = {
     {"learner", 0, NULL, "add the server as a learner, without a vote"},

@@ -1,8 +1,8 @@
 /*
  * cmd_demote.c - demote: turn a voter into a learner.
  */
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 
 int
 cmd_demote(struct cli *cli, int argc, char **argv)

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/units.h"
 

@@ -1,7 +1,7 @@
 /*
  * cmd_members.c - members: list the members as the leader sees them.
  */
-#include "raftctl/command/commands.h"
+#include "raftctl/command/members/commands.h"
 
 static const struct output_column member_columns[] = {
     {"ID", "id"},

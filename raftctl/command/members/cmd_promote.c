@@ -1,8 +1,8 @@
 /*
  * cmd_promote.c - promote: give a learner a vote.
  */
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 
 int
 cmd_promote(struct cli *cli, int argc, char **argv)

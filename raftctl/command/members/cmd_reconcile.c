@@ -23,8 +23,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/declaration.h"
 #include "raftctl/command/members/placement.h"
 

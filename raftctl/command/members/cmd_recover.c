@@ -16,7 +16,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/recover_survivor.h"
 #include "raftctl/lib/base/jsontext.h"
 

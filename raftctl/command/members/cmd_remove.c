@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 
 int
 cmd_remove(struct cli *cli, int argc, char **argv)

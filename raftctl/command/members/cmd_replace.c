@@ -3,8 +3,8 @@
  */
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/plan_voters.h"
 
 /* Print the plan for replacing a voter with a server that is not a member. */

@@ -5,8 +5,8 @@
 #include <getopt.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/plan_voters.h"
 #include "raftctl/lib/base/units.h"
 

@@ -3,8 +3,8 @@
  */
 #include <getopt.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 
 int
 cmd_transfer(struct cli *cli, int argc, char **argv)

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/members/change_members.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/units.h"
 
@@ -24,7 +24,7 @@ prepare_command(const struct cli *cli, const struct placed_group *g,
 
 	(void)snprintf(number, 12, "%u", g->record.id);
 	in = placement_select_group(cli, number);
-	in.command = cli_find_command(command);
+	in.command = cli_find_command(cli, command);
 	in.format = OUTPUT_DEFAULT;
 	in.subject = g->record.name;
 	return in;

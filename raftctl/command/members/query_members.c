@@ -17,7 +17,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "raftctl/command/commands.h"
+#include "raftctl/command/members/commands.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/discover.h"

@@ -13,9 +13,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/keys/outlast_outage.h"
 #include "raftctl/command/keys/write_in_parts.h"
+#include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/command/topics/stream_tail.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/keys/list_pages.h"
+#include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/job_queue.h"
 #include "raftctl/command/topics/job_worker.h"
 #include "raftctl/command/topics/stream_tail.h"

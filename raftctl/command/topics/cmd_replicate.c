@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/keys/watch_changes.h"
 #include "raftctl/command/process/coprocess.h"
+#include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/lib/program/child.h"
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/commands.h"
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/topics/commands.h"
 #include "raftctl/command/topics/stream_tail.h"
 #include "raftctl/lib/base/units.h"
 
