@@ -40,8 +40,7 @@ save_initial_state(void)
 	/* Do not unblock SIGHUP and SIGUSR1, because raftd blocks them on
 	 * purpose when it starts the process of a Raft group, see
 	 * raftd/server/children/start_groups.c.  That process unblocks both
-	 * signals once it can
-	 * handle them. */
+	 * signals once it can handle them. */
 	(void)sigfillset(&set);
 	(void)sigdelset(&set, SIGHUP);
 	(void)sigdelset(&set, SIGUSR1);
