@@ -8,6 +8,8 @@
 
 #include "raftd/kafka/cluster/kafka_request.h"
 
+extern const struct api api_table[]; /* ends with a NULL name */
+
 /*
  * Request the offset of the first record whose time is at least time_ms.  If
  * time_ms is UINT64_MAX, request the end of the partition.  The callback `cb`

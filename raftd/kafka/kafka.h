@@ -15,9 +15,9 @@
 
 #include "raftd/gateway_common/process.h"
 #include "raftd/kafka/cluster/access_rules.h"
-#include "raftd/kafka/cluster/coordinator_slots.h"
 #include "raftd/kafka/cluster/kafka_cluster.h"
 #include "raftd/kafka/cluster/spread_leaders.h"
+#include "raftd/kafka/coordinator/coordinator_slots.h"
 #include "raftd/kafka/records/cleaner.h"
 #include "raftd/kafka/topics/partition_cache.h"
 #include "raftd/kafka/topics/remove_topics.h"

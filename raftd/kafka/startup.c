@@ -5,7 +5,10 @@
 
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/consumers/consumer_requests.h"
 #include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/poll.h"
+#include "raftd/kafka/read_requests.h"
 #include "raftd/kafka/records/wait_for_records.h"
 
 static bool
@@ -39,7 +42,8 @@ start_kafka(struct process *d)
 	struct kafka *k = kafka_of(d);
 
 	k->tails = tails_new(k);
-	return k->tails != NULL && coordinator_open(k) && cluster_open(k);
+	return k->tails != NULL && coordinator_open(k, &consumer_responses) &&
+	       poll_open(k);
 }
 
 static void
@@ -48,7 +52,7 @@ stop_kafka(struct process *d)
 	struct kafka *k = kafka_of(d);
 
 	request_free_calls(k);
-	cluster_close(k);
+	poll_close(k);
 	partitions_close(k);
 	cleaner_close(k);
 	slots_close(k);

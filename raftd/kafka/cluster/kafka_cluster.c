@@ -12,16 +12,11 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/cluster/coordinator_slots.h"
 #include "raftd/kafka/cluster/create_stream_groups.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/own_keys.h"
-#include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/topics/remove_topics.h"
 
-/* only every tenth poll asks for the data that rarely changes */
-#define FULL_POLLS 10
 #define DEAD_MS 5000 /* a server that is silent this long counts as down */
 
 /* ---- names --------------------------------------------------------------- */
@@ -581,8 +576,8 @@ on_replicas(
 
 /* ---- notes --------------------------------------------------------------- */
 
-static void
-read_leader_note(struct kafka *k, struct mp_span group, struct mp_span value)
+void
+cluster_read_note(struct kafka *k, struct mp_span group, struct mp_span value)
 {
 	struct streams *s;
 	char number[12];
@@ -596,62 +591,6 @@ read_leader_note(struct kafka *k, struct mp_span group, struct mp_span value)
 		read_note(k, s);
 }
 
-/* Process a page of notes.  Return its last key if more pages follow. */
-static struct mp_span
-read_notes(struct kafka *k, const struct client_reply *r)
-{
-	struct mp_cur list;
-	struct mp_span key = {NULL, 0}, value, rest, homes = {NULL, 0};
-	struct mp_map m, record;
-	uint64_t rev, homes_rev = 0;
-	uint32_t count;
-	bool more = false;
-
-	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
-	    reply_list(&m, "records", &list, &count) < 0)
-		return mp_span(NULL, 0);
-	for (; count > 0; count--) {
-		if (mp_read_mapping(&list, &record) < 0 ||
-		    mp_get_bytes(&record, "key", &key, SIZE_MAX) < 0 ||
-		    mp_get_bytes(&record, "value", &value, SIZE_MAX) < 0 ||
-		    mp_get_u64(&record, "mod_rev", &rev) < 0)
-			return mp_span(NULL, 0);
-		if ((rest = own_key_rest(key, OWN_KEYS_LEADER)).p != NULL)
-			read_leader_note(k, rest, value);
-		else if (mp_span_eq(key, OWN_KEYS_GENERATION))
-			coordinator_read_floor(k, value, rev);
-		else if (mp_span_eq(key, OWN_KEYS_READERS)) {
-			homes = value;
-			homes_rev = rev;
-		} else if (mp_span_eq(key, OWN_KEYS_REMOVALS))
-			k->cluster.removals = rev;
-		else if ((rest = own_key_rest(key, OWN_KEYS_REMOVED)).p != NULL)
-			removal_handle_note(k, rest, value);
-		else if (mp_span_eq(key, SETTINGS_KEY))
-			k->cluster.settings = rev;
-		else if ((rest = own_key_rest(key, SETTINGS_NOTES)).p != NULL)
-			settings_handle_note(k, rest, rev);
-		else if ((rest = own_key_rest(key, TRANSACTION_NOTES)).p !=
-			 NULL)
-			transaction_handle_note(k, rest, value);
-	}
-	slots_read(k, homes, homes_rev);
-	(void)mp_opt_bool(&m, "more", &more);
-	return more ? key : mp_span(NULL, 0);
-}
-
-static void
-on_notes(struct kafka *k, struct own_call *call, const struct client_reply *r)
-{
-	const struct mp_span after = read_notes(k, r);
-	struct mp_buf b;
-
-	if (after.len == 0)
-		return;
-	own_keys_put_list(&b, OWN_KEYS_PREFIX, after, true);
-	(void)own_call_run(call, k, 1, "list", &b, CLIENT_READ, on_notes);
-}
-
 /* ---- requests to raftd --------------------------------------------------- */
 
 static void
@@ -661,13 +600,8 @@ query_replicas(struct kafka *k, struct streams *s)
 	    CLIENT_READ, on_replicas);
 }
 
-/*
- * Request the records whose keys start with `prefix` and sort after `after`.  A
- * stale read from this server is recent enough, and works even if there is no
- * leader.
- */
-static void
-query_list(struct kafka *k, struct own_call *call, const char *prefix,
+void
+cluster_query_list(struct kafka *k, struct own_call *call, const char *prefix,
     struct mp_span after, own_call_cb *cb)
 {
 	struct mp_buf b;
@@ -701,31 +635,11 @@ poll_streams(struct kafka *k, struct streams *s, bool all)
 		query_replicas(k, s);
 }
 
-/*
- * Start accepting clients once the stream groups are known.  A client that
- * connected before then would get an empty list of topics.
- */
-static void
-accept_if_ready(struct kafka *k)
+void
+cluster_poll_servers(struct kafka *k, bool all)
 {
 	struct cluster *c = &k->cluster;
 
-	/* The other servers of a new cluster may start much later. */
-	if (!k->process.is_open)
-		c->began_ns = process_now();
-	if (c->brokers > 0 && c->is_read &&
-	    (cluster_first(k) == NULL || cluster_local(k) != NULL ||
-		cluster_has_no_replica(k)))
-		process_accept_clients(&k->process);
-}
-
-static void
-poll_raftd(struct kafka *k)
-{
-	struct cluster *c = &k->cluster;
-	bool all = c->polls++ % FULL_POLLS == 0;
-
-	accept_if_ready(k);
 	if (c->self != -1 && (all || c->brokers == 0))
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
@@ -736,18 +650,17 @@ poll_raftd(struct kafka *k)
 	/* The list begins with the key REGISTRY_LAST, which contains the last
 	 * group number that was issued. */
 	if (all || cluster_first(k) == NULL || c->after.len > 0)
-		query_list(k, &c->registry, REGISTRY_LAST,
+		cluster_query_list(k, &c->registry, REGISTRY_LAST,
 		    mp_span(c->after.data, c->after.len), on_registry);
-	query_list(k, &c->notes, OWN_KEYS_PREFIX, mp_span(NULL, 0), on_notes);
+}
+
+void
+cluster_poll_streams(struct kafka *k, bool all)
+{
+	struct cluster *c = &k->cluster;
+
 	for (unsigned i = 0; i < c->groups; i++)
 		poll_streams(k, &c->streams[i], all);
-	if (c->self == -1)
-		return;
-	spread_leaders(k);
-	slots_rebalance(k);
-	partitions_adopt_topics(k);
-	cleaner_poll(k);
-	transaction_expiry_poll(k);
 }
 
 /* ---- functions for requests ---------------------------------------------- */
@@ -768,14 +681,6 @@ on_refreshed_status(
 		return;
 	s->failures = 0;
 	read_status(r->kafka, s, reply);
-}
-
-static void
-on_refreshed_notes(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	(void)p;
-	(void)read_notes(r->kafka, reply);
 }
 
 void
@@ -816,42 +721,13 @@ cluster_refresh_all(struct request *r)
 		return;
 	c->refreshed_ns = now;
 	own_keys_put_list(&b, OWN_KEYS_PREFIX, mp_span(NULL, 0), true);
-	request_call_quick(r, 1, "list", &b, on_refreshed_notes);
+	request_call_quick(r, 1, "list", &b, c->notes_cb);
 }
 
 /* ---- timer --------------------------------------------------------------- */
-
-static void
-poll_cb(evutil_socket_t fd, short what, void *arg)
-{
-	(void)fd;
-	(void)what;
-	poll_raftd(arg);
-}
 
 void
 cluster_poll_now(struct kafka *k)
 {
 	event_active(k->cluster.timer, EV_TIMEOUT, 0);
-}
-
-bool
-cluster_open(struct kafka *k)
-{
-	const struct timeval tv = {0, CLUSTER_POLL_MS * 1000};
-	struct cluster *c = &k->cluster;
-
-	c->self = c->first_leader = -1;
-	c->began_ns = process_now();
-	mp_buf_init(&c->after);
-	c->timer = event_new(k->process.base, -1, EV_PERSIST, poll_cb, k);
-	return c->timer != NULL && event_add(c->timer, &tv) == 0;
-}
-
-void
-cluster_close(struct kafka *k)
-{
-	mp_buf_release(&k->cluster.after);
-	if (k->cluster.timer != NULL)
-		event_free(k->cluster.timer);
 }

@@ -63,6 +63,7 @@
 
 struct event;
 struct kafka;
+struct part;
 struct request;
 
 struct broker {
@@ -129,6 +130,10 @@ struct cluster {
 	uint64_t settings;     /* revision of the key SETTINGS_KEY */
 	uint64_t refreshed_ns; /* time when the notes were last read */
 	struct own_call status, servers, registry, notes;
+	/* Gets the reply for cluster_refresh_all().  The reply also contains
+	 * the notes of topics and transactions, so poll.c processes it. */
+	void (*notes_cb)(
+	    struct request *, struct part *, const struct client_reply *);
 };
 
 /* Return a number that grows when a topic is deleted or gets new settings. */
@@ -138,14 +143,24 @@ cluster_changes(const struct cluster *c)
 	return c->removals + c->settings;
 }
 
-/*
- * Start to poll raftd.  The process accepts clients as soon as it knows the ID
- * and the stream groups of its server.
- */
-bool cluster_open(struct kafka *);
-void cluster_close(struct kafka *);
 /* Poll raftd now. */
 void cluster_poll_now(struct kafka *);
+/*
+ * Ask raftd for the servers and the registry, or for the leaders of the stream
+ * groups.  If `all` is true, also ask for the data that rarely changes.
+ */
+void cluster_poll_servers(struct kafka *, bool all);
+void cluster_poll_streams(struct kafka *, bool all);
+/*
+ * Request the records whose keys start with `prefix` and sort after `after`.  A
+ * stale read from this server is recent enough, and works even if there is no
+ * leader.
+ */
+void cluster_query_list(struct kafka *, struct own_call *, const char *prefix,
+    struct mp_span after, own_call_cb *);
+/* Process the note of a stream group.  `group` is its number in decimal. */
+void cluster_read_note(
+    struct kafka *, struct mp_span group, struct mp_span value);
 
 const struct broker *cluster_broker(const struct kafka *, int32_t node);
 /*

@@ -1,11 +1,8 @@
 /*
  * kafka_request.h - requests of Kafka clients, and their responses.
  *
- * Requests have a length prefix.  A connection gets the responses in the order
- * of the requests.  The requests of a connection are processed one after the
- * other, because some clients send a commit directly followed by LeaveGroup,
- * and the commit must be processed first.  Only appends are processed
- * concurrently.
+ * read_requests.h receives the requests, starts them and sends the responses.
+ * This file has the functions that the handlers of all requests use.
  *
  * Many requests refer to partitions: they contain a list of topics, each with a
  * list of partitions.  Such a request is divided into parts, one for each
@@ -38,6 +35,7 @@
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/topics/partition_cache.h"
 
+#define REQUEST_LENGTH_LEN 4 /* size of the length prefix */
 #define REQUEST_PARTS_MAX 65536
 #define PART_TOPIC_MAX 255
 #define PART_NUMBER_MAX 65535
@@ -100,8 +98,6 @@ struct api {
 	 * a response.  `release` can be NULL. */
 	void (*release)(struct request *);
 };
-
-extern const struct api api_table[]; /* ends with a NULL name */
 
 /* The requests of a connection. */
 struct request_queue {
@@ -235,7 +231,11 @@ enum kafka_error request_count_unpacked(struct request *, size_t len);
 struct mp_span request_who(const struct request *);
 
 /* Return true if the request and its response use the compact encoding. */
-bool request_is_compact(const struct request *);
+static inline bool
+request_is_compact(const struct request *r)
+{
+	return r->api->compact_from != 0 && r->version >= r->api->compact_from;
+}
 
 /* Write the throttle time if the version of the request is at least `since`. */
 void request_put_throttle_time(struct request *, int16_t since);
@@ -320,13 +320,12 @@ bool request_may_retry(const struct request *, uint32_t limit_ms);
  */
 void request_continue(struct request *);
 
+/* Free a request that is in no queue and has no open calls. */
+void kafka_request_free(struct request *);
 /*
  * Free all open calls when the process exits.  All clients must have
  * disconnected.
  */
 void request_free_calls(struct kafka *);
-
-struct conn_protocol;
-extern const struct conn_protocol request_protocol;
 
 #endif

@@ -8,10 +8,11 @@
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
+#include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
 /* limit for the metadata of a commit, as in Kafka */

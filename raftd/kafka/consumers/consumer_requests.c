@@ -1,6 +1,8 @@
 /*
  * consumer_requests.c - requests about consumer groups.
  */
+#include "raftd/kafka/consumers/consumer_requests.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,10 +15,10 @@
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 
 #define CLASSIC "classic" /* type of all groups */
 /* a member ID begins with at most this number of bytes of the client ID */

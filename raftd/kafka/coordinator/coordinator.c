@@ -483,7 +483,8 @@ coordinator_tick_cb(evutil_socket_t fd, short what, void *arg)
 }
 
 bool
-coordinator_open(struct kafka *k)
+coordinator_open(
+    struct kafka *k, const struct consumer_groups_events *responses)
 {
 	const struct timeval tv = {0, TICK_US};
 	struct coordinator *co = calloc(1, sizeof(*co));
@@ -491,7 +492,7 @@ coordinator_open(struct kafka *k)
 	k->coordinator = co;
 	if (co == NULL)
 		return false;
-	k->groups = consumer_groups_new(&consumer_responses);
+	k->groups = consumer_groups_new(responses);
 	co->tick =
 	    event_new(k->process.base, -1, EV_PERSIST, coordinator_tick_cb, k);
 	co->changed = event_new(k->process.base, -1, 0, store_changed_cb, k);

@@ -32,10 +32,9 @@ struct kafka;
 struct request;
 struct streams;
 
-/* The functions that respond to waiting requests, in consumer_requests.c. */
-extern const struct consumer_groups_events consumer_responses;
-
-bool coordinator_open(struct kafka *); /* false if out of memory */
+/* Return false if out of memory.  `responses` must stay valid. */
+bool coordinator_open(
+    struct kafka *, const struct consumer_groups_events *responses);
 void coordinator_close(struct kafka *);
 uint64_t coordinator_now_ms(void);
 

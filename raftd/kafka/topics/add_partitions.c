@@ -11,9 +11,9 @@
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
 #define REMOVAL_MS 500

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/topic_settings.h"
 

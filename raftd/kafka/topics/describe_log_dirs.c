@@ -11,8 +11,8 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
 /* A list in the format of the response. */

@@ -14,9 +14,9 @@
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
 #define TOPIC_ID_LEN 16

@@ -8,9 +8,9 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
 #define FENCED_SINCE 4 /* first version that knows PRODUCER_FENCED */

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/kafka_rights.h"
 
 bool
 transaction_new(struct request *r, struct mp_span id)

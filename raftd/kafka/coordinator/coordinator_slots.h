@@ -14,8 +14,8 @@
  * closes the empty slots to new consumers.  Then it checks that these slots are
  * still empty, and assigns them to stream groups that have fewer slots.
  */
-#ifndef RAFTD_KAFKA_CLUSTER_COORDINATOR_SLOTS_H
-#define RAFTD_KAFKA_CLUSTER_COORDINATOR_SLOTS_H
+#ifndef RAFTD_KAFKA_COORDINATOR_COORDINATOR_SLOTS_H
+#define RAFTD_KAFKA_COORDINATOR_COORDINATOR_SLOTS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /*
  * coordinator_slots.c - assignment of consumer groups to stream groups.
  */
-#include "raftd/kafka/cluster/coordinator_slots.h"
+#include "raftd/kafka/coordinator/coordinator_slots.h"
 
 #include <stdio.h>
 #include <stdlib.h>

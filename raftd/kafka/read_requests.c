@@ -1,0 +1,373 @@
+/*
+ * read_requests.c - read the requests of a connection, start their handlers,
+ * and send the responses in order.
+ */
+#include "raftd/kafka/read_requests.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "raftd/gateway_common/connection.h"
+#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/coordinator/coordinator.h"
+#include "raftd/kafka/kafka.h"
+
+#define HEAD_LEN 8 /* key, version and correlation ID */
+#define PAUSE_MS 20
+
+/* ---- creation and release ------------------------------------------------ */
+
+static struct request *
+request_new(struct request_queue *q)
+{
+	struct request *r = calloc(1, sizeof(*r));
+
+	if (r == NULL)
+		return NULL;
+	r->kafka = kafka_of(q->conn->process);
+	r->queue = q;
+	mp_buf_init(&r->in);
+	mp_buf_init(&r->out);
+	return r;
+}
+
+/*
+ * Detach a request from its connection.  The request is freed as soon as it has
+ * no pending calls to raftd.
+ */
+static void
+detach_request(struct request *r)
+{
+	r->queue = NULL;
+	if (r->calls == 0)
+		kafka_request_free(r);
+}
+
+/* ---- order of requests --------------------------------------------------- */
+
+static const struct api *
+find_api(int16_t key)
+{
+	for (const struct api *a = api_table; a->name != NULL; a++) {
+		assert(a->needs != 0);
+		if (a->key == key)
+			return a;
+	}
+	return NULL;
+}
+
+/*
+ * Start a request when the access rules are known.  In a new cluster, also wait
+ * for the stream groups and their leaders, because not all clients retry.
+ */
+static void
+start_api(struct request *r)
+{
+	if (r->api->needs != NEEDS_NOTHING && !rules_are_current(r->kafka)) {
+		if (request_delay(r, PAUSE_MS))
+			r->next = start_api;
+		else
+			request_reject(r);
+	} else if ((!r->api->needs_no_cluster && !cluster_is_ready(r->kafka) &&
+		       request_delay(r, PAUSE_MS)) ||
+		   (r->api->names_group && coordinator_recheck(r)))
+		r->next = start_api;
+	else
+		r->api->start(r);
+}
+
+static void
+start_request(struct request *r)
+{
+	r->is_started = true;
+	r->began_ns = process_now();
+	/* respond() must not run before start_request() has returned */
+	r->calls = 1;
+	start_api(r);
+	r->calls--;
+	request_continue(r);
+}
+
+static void
+start_requests(struct request_queue *q)
+{
+	bool is_free = true, only_overlapping = true;
+	size_t unsent = q->conn->out.len;
+	struct request *r;
+
+	TAILQ_FOREACH (r, &q->open, entry) {
+		/* Start no more requests while the client is not reading its
+		 * responses. */
+		if (q->conn->is_dead || unsent >= CONN_OUT_HIGH)
+			break;
+		if (!r->is_started &&
+		    (is_free || (only_overlapping && r->api->overlaps)))
+			start_request(r);
+		if (r->is_done) {
+			unsent += r->out.len;
+			continue;
+		}
+		is_free = false;
+		only_overlapping &= r->api->overlaps;
+		/* A request that is looking up its partitions has not sent its
+		 * appends yet.  Do not start the next request, because its
+		 * appends could reach raftd first. */
+		if (!r->is_started || !only_overlapping || r->next != NULL)
+			break;
+	}
+}
+
+/* ---- input --------------------------------------------------------------- */
+
+static int
+queue_open(struct conn *c)
+{
+	struct request_queue *q = calloc(1, sizeof(*q));
+
+	if (q == NULL)
+		return -ENOMEM;
+	q->conn = c;
+	TAILQ_INIT(&q->open);
+	c->state = q;
+	return 0;
+}
+
+/*
+ * Read the header.  Return false if the connection must be closed: the request
+ * or its version is not supported, or this server has no replica.  For
+ * ApiVersions, accept any version.
+ */
+static bool
+read_header(struct request *r)
+{
+	int16_t key;
+
+	r->reader = kt_reader(mp_span(
+	    r->in.data + REQUEST_LENGTH_LEN, r->in.len - REQUEST_LENGTH_LEN));
+	key = kt_i16(&r->reader);
+	r->version = kt_i16(&r->reader);
+	r->correlation = kt_i32(&r->reader);
+	r->client = kt_text(&r->reader);
+	r->api = find_api(key);
+	if (r->api != NULL && request_is_compact(r)) {
+		kt_skip_tags(&r->reader);
+		kt_put_tags(&r->out);
+	}
+	return !cluster_has_no_replica(r->kafka) && !r->reader.is_bad &&
+	       r->api != NULL && r->version >= 0 &&
+	       (r->version <= r->api->version_max || key == 18);
+}
+
+/*
+ * Return true if more input may be read from the connection.  Even at the
+ * memory limit, one request is allowed to arrive in full.  Otherwise incomplete
+ * requests could use up all memory, and no request could finish.
+ */
+static bool
+may_read(const struct request_queue *q)
+{
+	struct kafka *k = kafka_of(q->conn->process);
+
+	if (k->input_bytes < REQUEST_INPUT_MAX)
+		return true;
+	if (k->allowed_request == NULL && q->next != NULL &&
+	    q->next->in_len > 0)
+		k->allowed_request = q->next;
+	return k->allowed_request != NULL && k->allowed_request == q->next;
+}
+
+static void
+pause_if_full(struct request_queue *q)
+{
+	if (q->count >= REQUEST_QUEUE_MAX || q->bytes >= REQUEST_QUEUE_BYTES ||
+	    !may_read(q))
+		conn_pause(q->conn);
+}
+
+static bool
+accept_request(struct request_queue *q)
+{
+	struct request *r = q->next;
+
+	q->next = NULL;
+	if (r->kafka->allowed_request == r)
+		r->kafka->allowed_request = NULL;
+	if (!read_header(r)) {
+		kafka_request_free(r);
+		return false;
+	}
+	TAILQ_INSERT_TAIL(&q->open, r, entry);
+	q->count++;
+	q->bytes += r->in.len;
+	start_requests(q);
+	return true;
+}
+
+/*
+ * Return the number of bytes that are still missing from the request.  While
+ * the length field is incomplete, count only that field.  Return 0 if the
+ * length is invalid.
+ */
+static size_t
+count_missing(struct request *r)
+{
+	struct kt_reader f;
+	int32_t len;
+
+	if (r->in_len == 0 && r->in.len < REQUEST_LENGTH_LEN)
+		return REQUEST_LENGTH_LEN - r->in.len;
+	if (r->in_len == 0) {
+		f = kt_reader(mp_span(r->in.data, REQUEST_LENGTH_LEN));
+		len = kt_i32(&f);
+		if (len < HEAD_LEN || (size_t)len > r->kafka->in_max)
+			return 0;
+		r->in_len = REQUEST_LENGTH_LEN + (size_t)len;
+	}
+	return r->in_len - r->in.len;
+}
+
+static bool
+read_requests(struct conn *c, const uint8_t *p, size_t len)
+{
+	struct request_queue *q = c->state;
+	size_t n;
+
+	while (len > 0 && !c->is_dead) {
+		if (q->next == NULL)
+			q->next = request_new(q);
+		if (q->next == NULL)
+			return false;
+		n = count_missing(q->next);
+		if (n == 0)
+			return false;
+		if (n > len)
+			n = len;
+		mp_put_raw(&q->next->in, p, n);
+		if (q->next->in.failed)
+			return false;
+		q->next->kafka->input_bytes += n;
+		p += n;
+		len -= n;
+		if (q->next->in.len == q->next->in_len && !accept_request(q))
+			return false;
+	}
+	pause_if_full(q);
+	return true;
+}
+
+/*
+ * Process input.  After an invalid request, close the connection immediately.
+ * Do not wait for outstanding responses, which may take a long time.
+ */
+static bool
+queue_input(struct conn *c, const uint8_t *p, size_t len)
+{
+	if (!read_requests(c, p, len))
+		conn_abort(c);
+	return true;
+}
+
+/* ---- output -------------------------------------------------------------- */
+
+static void
+remove_request(struct request_queue *q, struct request *r)
+{
+	TAILQ_REMOVE(&q->open, r, entry);
+	q->count--;
+	q->bytes -= r->in.len;
+}
+
+static void
+queue_output(struct conn *c)
+{
+	struct request_queue *q = c->state;
+	struct request *r;
+
+	while ((r = TAILQ_FIRST(&q->open)) != NULL && r->is_done &&
+	       r->calls == 0 && c->out.len < CONN_OUT_HIGH) {
+		if (!r->is_silent) {
+			kt_put_i32(&c->out,
+			    (int32_t)(r->out.len + REQUEST_LENGTH_LEN));
+			kt_put_i32(&c->out, r->correlation);
+			mp_put_raw(&c->out, r->out.data, r->out.len);
+		}
+		remove_request(q, r);
+		kafka_request_free(r);
+	}
+	if (c->is_paused && q->count < REQUEST_QUEUE_MAX / 2 &&
+	    q->bytes < REQUEST_QUEUE_BYTES / 2 && may_read(q))
+		conn_resume(c);
+	start_requests(q);
+}
+
+/*
+ * Return true if the connection has an incomplete request and the memory limit
+ * for input has been reached.
+ */
+static bool
+queue_has_partial_head(const struct conn *c)
+{
+	const struct request_queue *q = c->state;
+
+	return q->next != NULL &&
+	       kafka_of(c->process)->input_bytes >= REQUEST_INPUT_MAX;
+}
+
+static bool
+queue_is_idle(const struct conn *c)
+{
+	const struct request_queue *q = c->state;
+
+	return TAILQ_EMPTY(&q->open);
+}
+
+/*
+ * Free the requests of a client that has disconnected, except for writes.
+ * Writes must be executed anyway, because a producer with acks=0 may disconnect
+ * right after sending its last batch.  Likewise, a consumer may disconnect
+ * right after sending its last commit.
+ */
+static void
+queue_on_disconnect(struct conn *c)
+{
+	struct request_queue *q = c->state;
+	struct request *r, *next;
+
+	if (q->next != NULL)
+		kafka_request_free(q->next);
+	q->next = NULL;
+	for (r = TAILQ_FIRST(&q->open); r != NULL; r = next) {
+		next = TAILQ_NEXT(r, entry);
+		if (!r->api->changes) {
+			remove_request(q, r);
+			detach_request(r);
+		}
+	}
+}
+
+static void
+queue_close(struct conn *c)
+{
+	struct request_queue *q = c->state;
+	struct request *r;
+
+	if (q->next != NULL)
+		kafka_request_free(q->next);
+	while ((r = TAILQ_FIRST(&q->open)) != NULL) {
+		remove_request(q, r);
+		detach_request(r);
+	}
+	free(q);
+}
+
+const struct conn_protocol request_protocol = {
+    .open = queue_open,
+    .input = queue_input,
+    .output = queue_output,
+    .has_partial_head = queue_has_partial_head,
+    .is_idle = queue_is_idle,
+    .on_disconnect = queue_on_disconnect,
+    .close = queue_close,
+};
