@@ -4,21 +4,13 @@
 #ifndef RAFTD_KAFKA_PROTOCOL_BATCH_RECORDS_H
 #define RAFTD_KAFKA_PROTOCOL_BATCH_RECORDS_H
 
-#include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/protocol/record_batch.h"
-
-/* The spans are valid until batch_records_close(). */
-struct batch_record {
-	uint32_t place; /* offset, relative to the batch */
-	int64_t time;
-	struct mp_span key, value; /* p is NULL for null */
-	struct mp_span content;	   /* key, value and headers, as encoded */
-};
 
 struct batch_records {
 	struct mp_buf plain; /* decompressed records */
 	struct mp_span all;
-	struct kt_reader rest;
+	struct mp_cur rest;
+	bool is_bad; /* the last record was damaged */
 	int64_t first_time;
 	int64_t last_time; /* largest time of a record, or -1 */
 	size_t len_max;	   /* size of the largest content */
@@ -33,7 +25,10 @@ struct batch_records {
  */
 enum kafka_error batch_records_open(
     struct batch_records *, const struct batch *, size_t plain_max);
-/* Read the next record.  Return false after the last record. */
+/*
+ * Read the next record.  Return false after the last record.  The spans are
+ * valid until batch_records_close().
+ */
 bool batch_records_next(struct batch_records *, struct batch_record *);
 void batch_records_rewind(struct batch_records *);
 void batch_records_close(struct batch_records *);

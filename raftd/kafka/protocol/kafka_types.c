@@ -78,14 +78,6 @@ kt_varint(struct kt_reader *f)
 	return f->is_bad ? 0 : n;
 }
 
-int64_t
-kt_zigzag(struct kt_reader *f)
-{
-	uint64_t n = kt_varint(f);
-
-	return (int64_t)(n >> 1 ^ (0 - (n & 1)));
-}
-
 static struct mp_span
 read_span(struct kt_reader *f, int64_t len)
 {
@@ -111,12 +103,6 @@ struct mp_span
 kt_bytes(struct kt_reader *f)
 {
 	return read_span(f, kt_i32(f));
-}
-
-struct mp_span
-kt_packed(struct kt_reader *f)
-{
-	return read_span(f, kt_zigzag(f));
 }
 
 static int32_t

@@ -48,13 +48,8 @@ int64_t kt_i64(struct kt_reader *);
  */
 struct mp_span kt_text(struct kt_reader *);
 struct mp_span kt_bytes(struct kt_reader *);
-/*
- * Read values that were written by kt_put_varint(), kt_put_zigzag() and
- * kt_put_packed().
- */
+/* Read a value that was written by kt_put_varint(). */
 uint64_t kt_varint(struct kt_reader *);
-int64_t kt_zigzag(struct kt_reader *);
-struct mp_span kt_packed(struct kt_reader *);
 /*
  * Return the number of elements in a list, or -1 for null.  Each element needs
  * at least element_len_min bytes.

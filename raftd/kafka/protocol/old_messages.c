@@ -133,21 +133,19 @@ struct record {
  * because earlier releases stored it without a check.
  */
 static bool
-read_record(struct kt_reader *f, const struct batch *batch, uint64_t first,
+read_record(struct mp_cur *f, const struct batch *batch, uint64_t first,
     uint32_t i, struct record *out)
 {
-	struct mp_span s = kt_packed(f);
-	struct kt_reader r = kt_reader(s);
+	struct batch_record r;
 
-	(void)kt_i8(&r); /* attributes */
-	out->time =
-	    (int64_t)((uint64_t)batch->first_time + (uint64_t)kt_zigzag(&r));
-	out->offset = first + (uint64_t)kt_zigzag(&r);
-	if (batch->count == batch->offsets)
-		out->offset = first + i;
-	out->key = kt_packed(&r);
-	out->value = kt_packed(&r);
-	return !f->is_bad && !r.is_bad;
+	if (!batch_parse_record(f, batch->first_time, &r))
+		return false;
+	out->time = r.time;
+	out->offset =
+	    first + (batch->count == batch->offsets ? i : (uint64_t)r.place);
+	out->key = r.key;
+	out->value = r.value;
+	return true;
 }
 
 static void
@@ -176,7 +174,7 @@ static enum kafka_error
 put_messages(struct mp_buf *b, const struct batch *batch, uint64_t offset,
     struct messages_wanted *wanted)
 {
-	struct kt_reader f = kt_reader(batch->records);
+	struct mp_cur f = mp_cur_span(batch->records);
 	struct record r;
 	size_t at;
 
@@ -235,14 +233,14 @@ messages_find_time(struct mp_span stored, uint64_t *offset, int64_t *time)
 	bool is_found = false;
 	struct mp_buf plain;
 	struct batch batch;
-	struct kt_reader f;
+	struct mp_cur f;
 
 	mp_buf_init(&plain);
 	if (open_batch(stored, &batch, &plain) != KAFKA_NONE) {
 		mp_buf_release(&plain);
 		return false;
 	}
-	f = kt_reader(batch.records);
+	f = mp_cur_span(batch.records);
 	for (uint32_t i = 0; i < batch.count && !is_found; i++) {
 		if (!read_record(&f, &batch, *offset, i, &r))
 			break;

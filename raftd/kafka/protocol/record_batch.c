@@ -10,64 +10,26 @@
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftwal/file/crc32c.h"
 
-#define FORMAT 2
-#define LENGTH_FROM 12 /* the length field counts from this byte */
-#define SUM_AT 17
-#define SUM_FROM 21
-#define LAST_AT 23
-#define TIMES_AT 27
-#define COUNT_AT 57
-#define COMPRESSION 0x07
 #define COMPRESSION_LAST 4 /* highest valid type: zstd */
-#define APPEND_TIME 0x08   /* the times are those of the server */
-#define CONTROL 0x20
-#define TRANSACTION 0x10
 
 enum kafka_error
 batch_read_stored(struct mp_span s, struct batch *out)
 {
-	struct kt_reader f = kt_reader(s);
 	struct batch b;
-	int32_t len, last;
-	int16_t attributes;
-	uint32_t sum;
-	int64_t time;
-	int8_t format;
+	int ret = batch_parse_head(s, &b);
 
-	(void)kt_i64(&f); /* offset */
-	len = kt_i32(&f);
-	(void)kt_i32(&f); /* epoch of the leader */
-	format = kt_i8(&f);
-	/* Older formats have other headers, but the version is at the same
-	 * position. */
-	if (!f.is_bad && format < FORMAT)
+	if (ret == -ENOTSUP)
 		return KAFKA_UNSUPPORTED_FORMAT;
-	sum = (uint32_t)kt_i32(&f);
-	attributes = kt_i16(&f);
-	last = kt_i32(&f);
-	b.first_time = kt_i64(&f);
-	time = kt_i64(&f);
-	b.producer = kt_i64(&f);
-	b.epoch = kt_i16(&f);
-	b.sequence = kt_i32(&f);
-	b.count = (uint32_t)kt_i32(&f);
-	b.is_transactional = (attributes & TRANSACTION) != 0;
-	b.has_append_time = (attributes & APPEND_TIME) != 0;
-	if (f.is_bad || format != FORMAT || len < 0 ||
-	    (size_t)len != s.len - LENGTH_FROM ||
-	    sum != crc32c(0, s.p + SUM_FROM, s.len - SUM_FROM))
+	if (ret < 0 || s.len - BATCH_LENGTH_FROM > INT32_MAX ||
+	    b.sum != crc32c(0, s.p + BATCH_SUM_FROM, s.len - BATCH_SUM_FROM))
 		return KAFKA_CORRUPT_MESSAGE;
-	if ((attributes & COMPRESSION) > COMPRESSION_LAST)
+	if (b.codec > COMPRESSION_LAST)
 		return KAFKA_UNSUPPORTED_COMPRESSION;
-	if (b.count == 0 || b.count > INT32_MAX || last < 0 ||
-	    (uint32_t)last < b.count - 1 || (attributes & CONTROL) != 0 ||
+	if (b.count == 0 || b.count > INT32_MAX || b.offsets < b.count ||
+	    b.offsets - 1 > INT32_MAX || b.is_control ||
 	    b.producer < (b.is_transactional ? 0 : -1) ||
 	    (b.producer >= 0 && (b.epoch < 0 || b.sequence < 0)))
 		return KAFKA_INVALID_RECORD;
-	b.time = time > 0 ? (uint64_t)time : 0;
-	b.offsets = (uint32_t)last + 1;
-	b.codec = attributes & COMPRESSION;
-	b.records = mp_span(f.p, (size_t)(f.end - f.p));
 	*out = b;
 	return KAFKA_NONE;
 }
@@ -90,17 +52,18 @@ seal(struct mp_buf *b, size_t at)
 
 	if (b->failed)
 		return;
-	kt_set_i32(b, at + 8, (int32_t)(len - LENGTH_FROM));
-	kt_set_i32(b, at + SUM_AT,
-	    (int32_t)crc32c(0, b->data + at + SUM_FROM, len - SUM_FROM));
+	kt_set_i32(b, at + 8, (int32_t)(len - BATCH_LENGTH_FROM));
+	kt_set_i32(b, at + BATCH_SUM_AT,
+	    (int32_t)crc32c(
+		0, b->data + at + BATCH_SUM_FROM, len - BATCH_SUM_FROM));
 }
 
 void
 batch_set_last_time(struct mp_buf *b, int64_t time)
 {
 	if (!b->failed)
-		b->data[SUM_FROM + 1] &= (uint8_t)~APPEND_TIME;
-	kt_set_i64(b, TIMES_AT + 8, time);
+		b->data[BATCH_SUM_FROM + 1] &= (uint8_t)~BATCH_APPEND_TIME;
+	kt_set_i64(b, BATCH_TIMES_AT + 8, time);
 	seal(b, 0);
 }
 
@@ -108,7 +71,7 @@ void
 batch_set_codec(struct mp_buf *b, int codec)
 {
 	if (!b->failed)
-		b->data[SUM_FROM + 1] |= (uint8_t)codec;
+		b->data[BATCH_SUM_FROM + 1] |= (uint8_t)codec;
 	seal(b, 0);
 }
 
@@ -132,7 +95,7 @@ batch_begin(struct batch_maker *m, struct mp_buf *b, uint64_t offset)
 	kt_put_i64(b, (int64_t)offset);
 	kt_put_i32(b, 0); /* length */
 	kt_put_i32(b, -1);
-	kt_put_i8(b, FORMAT);
+	kt_put_i8(b, BATCH_FORMAT);
 	kt_put_i32(b, 0); /* checksum */
 	kt_put_i16(b, 0);
 	kt_put_i32(b, 0); /* last record */
@@ -207,10 +170,10 @@ batch_end(struct batch_maker *m)
 		b->len = m->at;
 		return;
 	}
-	kt_set_i32(b, m->at + LAST_AT, (int32_t)m->last);
-	kt_set_i64(b, m->at + TIMES_AT, m->first_time);
-	kt_set_i64(b, m->at + TIMES_AT + 8, m->last_time);
-	kt_set_i32(b, m->at + COUNT_AT, (int32_t)m->count);
+	kt_set_i32(b, m->at + BATCH_LAST_AT, (int32_t)m->last);
+	kt_set_i64(b, m->at + BATCH_TIMES_AT, m->first_time);
+	kt_set_i64(b, m->at + BATCH_TIMES_AT + 8, m->last_time);
+	kt_set_i32(b, m->at + BATCH_COUNT_AT, (int32_t)m->count);
 	seal(b, m->at);
 }
 
@@ -223,7 +186,8 @@ batch_put_abort_marker(struct mp_buf *b, uint64_t offset, uint64_t time)
 
 	batch_begin(&m, b, offset);
 	if (!b->failed)
-		b->data[m.at + SUM_FROM + 1] = CONTROL | TRANSACTION;
+		b->data[m.at + BATCH_SUM_FROM + 1] =
+		    BATCH_CONTROL | BATCH_TRANSACTION;
 	batch_add(&m, (int64_t)time, mp_span(key, sizeof(key)),
 	    mp_span(value, sizeof(value)));
 	batch_end(&m);

@@ -4,45 +4,16 @@
  * A batch is stored as it was received.  Its checksum (CRC-32C) covers the
  * attributes and everything after them.  The first offset and the leader epoch
  * are before the attributes, so they can change without a new checksum.  The
- * offset is set when the batch is served.
- *
- *	offset size
- *	     0    8 offset of the first record
- *	     8    4 length of the rest
- *	    12    4 epoch of the leader
- *	    16    1 version of this format: 2
- *	    17    4 checksum
- *	    21    2 attributes: 0-2 compression, 3 type of time, 4 transaction,
- *		    5 control
- *	    23    4 offset of the last record, relative to the first
- *	    27    8 time of the first record, 35 8 largest time, in ms
- *	    43    8 producer, 51 2 its epoch, 53 4 its sequence number
- *	    57    4 number of records
+ * offset is set when the batch is served.  batch_reader.h has the layout.
  */
 #ifndef RAFTD_KAFKA_PROTOCOL_RECORD_BATCH_H
 #define RAFTD_KAFKA_PROTOCOL_RECORD_BATCH_H
 
 #include <stdint.h>
 
+#include "raftctl/lib/wire/batch_reader.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
-
-#define BATCH_HEAD_LEN 61
-
-struct batch {
-	uint32_t count;
-	uint32_t offsets; /* more than `count` if compaction has left gaps */
-	uint64_t time;	  /* largest time of a record, or 0 */
-	int64_t first_time;
-	int codec;		/* enum codec of raftctl/unpack */
-	struct mp_span records; /* points into the input */
-	/* producer ID; -1: no producer, so epoch and sequence are undefined */
-	int64_t producer;
-	int16_t epoch;
-	int32_t sequence;
-	bool is_transactional;
-	bool has_append_time; /* the timestamp type is LogAppendTime */
-};
 
 /*
  * Read and check the header of a batch that a producer sent.  The input must

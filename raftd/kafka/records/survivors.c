@@ -12,6 +12,7 @@
 #include <xxhash.h>
 
 #include "raftd/kafka/protocol/batch_records.h"
+#include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/pack.h"
 
