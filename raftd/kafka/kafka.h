@@ -2,7 +2,7 @@
  * kafka.h - the process raftd-kafka, which serves Kafka clients for one raftd.
  *
  * raftd/gateway_common/ contains the parts that all gateways share.  api.c has
- * the table of supported requests, with the functions that handle each of them.
+ * the table of supported requests, with the handler for each of them.
  *
  * The manual page is raftkit-kafka(7).
  */

@@ -75,7 +75,7 @@ start_api(struct request *r)
 		   (r->api->names_group && coordinator_recheck(r)))
 		r->next = start_api;
 	else
-		r->api->start(r);
+		r->api->handler->start(r);
 }
 
 static void

@@ -47,8 +47,8 @@ kafka_request_free(struct request *r)
 		r->kafka->allowed_request = NULL;
 	r->kafka->input_bytes -= r->in.len + r->unpacked_len;
 	r->kafka->process.output_bytes -= r->output_counted;
-	if (r->is_started && r->api->release != NULL)
-		r->api->release(r);
+	if (r->is_started && r->api->handler->release != NULL)
+		r->api->handler->release(r);
 	free_parts(r);
 	free(r->transaction);
 	mp_buf_release(&r->in);
@@ -93,8 +93,8 @@ request_continue(struct request *r)
 		/* other requests may start now */
 		conn_mark_dirty(r->queue->conn);
 		request_continue(r);
-	} else if (r->api->respond != NULL)
-		r->api->respond(r);
+	} else if (r->api->handler->respond != NULL)
+		r->api->handler->respond(r);
 }
 
 void

@@ -77,6 +77,19 @@ enum {
 	NEEDS_WRITE_ANY = 1 << 9,
 };
 
+/* The functions for one kind of request. */
+struct api_handler {
+	/* start() reads the request.  respond() runs after start(), and again
+	 * whenever no call is open.  `respond` can be NULL if another event
+	 * sends the response. */
+	void (*start)(struct request *);
+	void (*respond)(struct request *);
+	/* Free the state of the API at the end of the request, with or without
+	 * a response.  `release` can be NULL. */
+	void (*release)(struct request *);
+};
+
+/* A row of the table in api.c. */
 struct api {
 	const char *name;
 	unsigned needs; /* never 0, so that each request states its rights */
@@ -89,14 +102,7 @@ struct api {
 	bool needs_no_cluster; /* needs no information about the cluster */
 	/* the request begins with a consumer group or a transactional ID */
 	bool names_group;
-	/* start() reads the request.  respond() runs after start(), and again
-	 * whenever no call is open.  `respond` can be NULL if another event
-	 * sends the response. */
-	void (*start)(struct request *);
-	void (*respond)(struct request *);
-	/* Free the state of the API at the end of the request, with or without
-	 * a response.  `release` can be NULL. */
-	void (*release)(struct request *);
+	const struct api_handler *handler;
 };
 
 /* The requests of a connection. */

@@ -1,11 +1,12 @@
 /*
  * committed_offsets.c - committed offsets of consumer groups.
  */
+#include "raftd/kafka/consumers/committed_offsets.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
@@ -83,7 +84,7 @@ put_committed_offset(struct mp_buf *b, const struct part *p)
  * Decrement the counter of pending commits, which r->state points to.  Each
  * coordinator slot has its own counter.
  */
-void
+static void
 offset_commit_release(struct request *r)
 {
 	unsigned *commits = r->state;
@@ -192,7 +193,7 @@ check_and_commit(struct request *r)
 	commit_valid_offsets(r, error);
 }
 
-void
+static void
 offset_commit_start(struct request *r)
 {
 	r->group = kt_text(&r->reader);
@@ -215,7 +216,7 @@ put_part_error(struct request *r, const struct part *p)
 	kt_put_i16(&r->out, (int16_t)p->error);
 }
 
-void
+static void
 offset_commit_respond(struct request *r)
 {
 	request_put_throttle_time(r, 3);
@@ -275,7 +276,7 @@ join_and_commit(struct request *r)
 	transaction_join(r, commit_in_transaction);
 }
 
-void
+static void
 txn_offset_commit_start(struct request *r)
 {
 	if (!transaction_new(r, field_text(r)))
@@ -294,7 +295,7 @@ txn_offset_commit_start(struct request *r)
 		partitions_look_up(r, PARTITIONS_LOCAL, join_and_commit);
 }
 
-void
+static void
 txn_offset_commit_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
@@ -496,7 +497,7 @@ on_offsets_to_fetch(
 		    r, ret < 0 ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_NONE);
 }
 
-void
+static void
 offset_fetch_start(struct request *r)
 {
 	struct mp_span group = field_text(r);
@@ -621,7 +622,7 @@ on_offsets_to_delete(
 		commit_offsets(r);
 }
 
-void
+static void
 offset_delete_start(struct request *r)
 {
 	const struct group *g;
@@ -646,7 +647,7 @@ offset_delete_start(struct request *r)
 	query_offsets(r, r->group, on_offsets_to_delete);
 }
 
-void
+static void
 offset_delete_respond(struct request *r)
 {
 	kt_put_i16(&r->out, (int16_t)r->error);
@@ -657,3 +658,25 @@ offset_delete_respond(struct request *r)
 		kt_put_i32(&r->out, 0);
 	request_respond(r);
 }
+
+const struct api_handler offset_commit_handler = {
+    .start = offset_commit_start,
+    .respond = offset_commit_respond,
+    .release = offset_commit_release,
+};
+
+const struct api_handler offset_fetch_handler = {
+    .start = offset_fetch_start,
+};
+
+const struct api_handler txn_offset_commit_handler = {
+    .start = txn_offset_commit_start,
+    .respond = txn_offset_commit_respond,
+    .release = offset_commit_release,
+};
+
+const struct api_handler offset_delete_handler = {
+    .start = offset_delete_start,
+    .respond = offset_delete_respond,
+    .release = offset_commit_release,
+};

@@ -11,10 +11,10 @@
 
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/own_keys.h"
+#include "raftd/kafka/consumers/committed_offsets.h"
 #include "raftd/kafka/consumers/group_rights.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
@@ -34,7 +34,7 @@
 
 enum { FIND_GROUP, FIND_TRANSACTION }; /* types of coordinators */
 
-void
+static void
 find_coordinator_start(struct request *r)
 {
 	const struct streams *s =
@@ -211,7 +211,7 @@ join_group(struct request *r)
 	    coordinator_change(r->kafka), &j, r, coordinator_now_ms());
 }
 
-void
+static void
 join_group_start(struct request *r)
 {
 	if (waits_for_offsets(r))
@@ -221,7 +221,7 @@ join_group_start(struct request *r)
 }
 
 /* Free a JoinGroup or SyncGroup request, which may still be waiting. */
-void
+static void
 join_or_sync_release(struct request *r)
 {
 	if (!r->is_done)
@@ -243,7 +243,7 @@ respond_sync_group(
 	request_respond(r);
 }
 
-void
+static void
 sync_group_start(struct request *r)
 {
 	struct mp_span group = kt_text(&r->reader), member, instance, list;
@@ -271,7 +271,7 @@ put_error(struct request *r, enum kafka_error error)
 	kt_put_i16(&r->out, (int16_t)error);
 }
 
-void
+static void
 heartbeat_start(struct request *r)
 {
 	struct mp_span group = kt_text(&r->reader), member, instance;
@@ -295,7 +295,7 @@ heartbeat_start(struct request *r)
  * Process LeaveGroup.  Before version 3, the request names one member.  From
  * version 3 onward, it contains a list of members.
  */
-void
+static void
 leave_group_start(struct request *r)
 {
 	struct mp_span group = kt_text(&r->reader);
@@ -341,7 +341,7 @@ leave_group_start(struct request *r)
  * advertise ConsumerGroupHeartbeat.  Otherwise some clients would search
  * endlessly for a server that supports it.
  */
-void
+static void
 consumer_group_heartbeat_start(struct request *r)
 {
 	static const char why[] = "group.protocol=consumer is not supported: "
@@ -497,7 +497,7 @@ on_listed_readers(
 		    on_listed_readers);
 }
 
-void
+static void
 list_groups_start(struct request *r)
 {
 	const struct cluster *c = &r->kafka->cluster;
@@ -531,7 +531,7 @@ list_groups_start(struct request *r)
 			    on_listed_readers);
 }
 
-void
+static void
 list_groups_respond(struct request *r)
 {
 	struct mp_buf list;
@@ -578,7 +578,7 @@ on_described_reader(
 		p->is_due = count > 0;
 }
 
-void
+static void
 describe_groups_start(struct request *r)
 {
 	struct part *p;
@@ -653,7 +653,7 @@ put_group(struct request *r, const struct part *p, const struct group *g)
  * Describe each group only once, and refuse repeated names.  Otherwise a small
  * request could produce a response that exhausts memory.
  */
-void
+static void
 describe_groups_respond(struct request *r)
 {
 	struct consumer_groups *groups = r->kafka->groups;
@@ -694,7 +694,7 @@ on_group_deleted(
 		p->error = KAFKA_GROUP_NOT_FOUND;
 }
 
-void
+static void
 delete_groups_start(struct request *r)
 {
 	struct mp_buf b;
@@ -721,7 +721,7 @@ delete_groups_start(struct request *r)
 	}
 }
 
-void
+static void
 delete_groups_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
@@ -735,3 +735,44 @@ delete_groups_respond(struct request *r)
 
 const struct consumer_groups_events consumer_responses = {
     respond_join_group, respond_sync_group};
+
+const struct api_handler find_coordinator_handler = {
+    .start = find_coordinator_start,
+};
+
+const struct api_handler join_group_handler = {
+    .start = join_group_start,
+    .release = join_or_sync_release,
+};
+
+const struct api_handler heartbeat_handler = {
+    .start = heartbeat_start,
+};
+
+const struct api_handler leave_group_handler = {
+    .start = leave_group_start,
+};
+
+const struct api_handler sync_group_handler = {
+    .start = sync_group_start,
+    .release = join_or_sync_release,
+};
+
+const struct api_handler describe_groups_handler = {
+    .start = describe_groups_start,
+    .respond = describe_groups_respond,
+};
+
+const struct api_handler list_groups_handler = {
+    .start = list_groups_start,
+    .respond = list_groups_respond,
+};
+
+const struct api_handler delete_groups_handler = {
+    .start = delete_groups_start,
+    .respond = delete_groups_respond,
+};
+
+const struct api_handler consumer_group_heartbeat_handler = {
+    .start = consumer_group_heartbeat_start,
+};

@@ -2,9 +2,9 @@
  * delete_records.c - DeleteRecords: delete the first records of partitions.
  */
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/records/offsets_by_time.h"
 
 static void
 read_delete_offset(struct request *r, struct part *p)
@@ -96,7 +96,7 @@ read_policies(struct request *r)
 	partitions_look_up(r, PARTITIONS_LEADER, trim_partitions);
 }
 
-void
+static void
 delete_records_start(struct request *r)
 {
 	if (request_read_parts(r, 4 + 8, read_delete_offset))
@@ -110,10 +110,15 @@ put_trimmed(struct request *r, const struct part *p)
 	kt_put_i16(&r->out, (int16_t)p->error);
 }
 
-void
+static void
 delete_records_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
 	request_put_parts(r, put_trimmed);
 	request_respond(r);
 }
+
+const struct api_handler delete_records_handler = {
+    .start = delete_records_start,
+    .respond = delete_records_respond,
+};

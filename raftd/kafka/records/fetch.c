@@ -20,11 +20,11 @@
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/offsets_by_time.h"
 #include "raftd/kafka/records/wait_for_records.h"
 
 #define PARALLEL_MAX 16 /* partitions that are read in parallel */
@@ -318,7 +318,7 @@ check_partitions(struct request *r)
 	}
 }
 
-void
+static void
 fetch_start(struct request *r)
 {
 	struct fetch *f = calloc(1, sizeof(*f));
@@ -477,7 +477,7 @@ read_due(struct request *r)
 	return r->calls > 0;
 }
 
-void
+static void
 fetch_respond(struct request *r)
 {
 	struct fetch *f = r->state;
@@ -516,7 +516,7 @@ fetch_continue(struct part *p)
 		request_continue(p->request);
 }
 
-void
+static void
 fetch_release(struct request *r)
 {
 	struct fetch *f = r->state;
@@ -527,3 +527,9 @@ fetch_release(struct request *r)
 		event_free(f->timer);
 	free(f);
 }
+
+const struct api_handler fetch_handler = {
+    .start = fetch_start,
+    .respond = fetch_respond,
+    .release = fetch_release,
+};

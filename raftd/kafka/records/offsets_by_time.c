@@ -1,8 +1,9 @@
 /*
  * offsets_by_time.c - find offsets by time.
  */
+#include "raftd/kafka/records/offsets_by_time.h"
+
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
@@ -182,7 +183,7 @@ query_all(struct request *r)
 	}
 }
 
-void
+static void
 list_offsets_start(struct request *r)
 {
 	(void)kt_i32(&r->reader); /* replica */
@@ -210,7 +211,7 @@ put_offset(struct request *r, const struct part *p)
 		kt_put_i32(&r->out, -1); /* no leader epoch, see metadata.c */
 }
 
-void
+static void
 list_offsets_respond(struct request *r)
 {
 	for (uint32_t i = 0; i < r->parts; i++)
@@ -223,3 +224,8 @@ list_offsets_respond(struct request *r)
 	field_put_end(r, &r->out);
 	request_respond(r);
 }
+
+const struct api_handler list_offsets_handler = {
+    .start = list_offsets_start,
+    .respond = list_offsets_respond,
+};

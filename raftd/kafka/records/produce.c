@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/batch_records.h"
@@ -278,7 +277,7 @@ retry_appends(struct request *r)
 	return true;
 }
 
-void
+static void
 produce_start(struct request *r)
 {
 	struct mp_span transaction = {NULL, 0};
@@ -324,7 +323,7 @@ put_appended(struct request *r, const struct part *p)
 		kt_put_i64(&r->out, p->start);
 }
 
-void
+static void
 produce_respond(struct request *r)
 {
 	if (retry_appends(r))
@@ -341,3 +340,8 @@ produce_respond(struct request *r)
 	request_put_throttle_time(r, 1);
 	request_respond(r);
 }
+
+const struct api_handler produce_handler = {
+    .start = produce_start,
+    .respond = produce_respond,
+};

@@ -4,7 +4,7 @@
  * A request changes only the record of the topic.  The stream groups get the
  * new settings shortly afterwards, see spread_settings.h.
  */
-#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 #include "raftd/kafka/topics/topic_settings.h"
@@ -149,19 +149,19 @@ start_alter(struct request *r, bool is_incremental)
 		request_reject(r);
 }
 
-void
+static void
 alter_configs_start(struct request *r)
 {
 	start_alter(r, false);
 }
 
-void
+static void
 incremental_alter_configs_start(struct request *r)
 {
 	start_alter(r, true);
 }
 
-void
+static void
 alter_configs_respond(struct request *r)
 {
 	const struct part *p;
@@ -177,3 +177,13 @@ alter_configs_respond(struct request *r)
 	}
 	request_respond(r);
 }
+
+const struct api_handler alter_configs_handler = {
+    .start = alter_configs_start,
+    .respond = alter_configs_respond,
+};
+
+const struct api_handler incremental_alter_configs_handler = {
+    .start = incremental_alter_configs_start,
+    .respond = alter_configs_respond,
+};

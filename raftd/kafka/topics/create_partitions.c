@@ -1,7 +1,7 @@
 /*
  * create_partitions.c - CreatePartitions: add partitions to topics.
  */
-#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
 
@@ -45,7 +45,7 @@ add_all_partitions(struct request *r)
 	}
 }
 
-void
+static void
 create_partitions_start(struct request *r)
 {
 	if (!request_read_list(r, 2 + 4 + 4, read_partition_count))
@@ -58,9 +58,14 @@ create_partitions_start(struct request *r)
 		request_reject(r);
 }
 
-void
+static void
 create_partitions_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
 	topics_respond(r, true);
 }
+
+const struct api_handler create_partitions_handler = {
+    .start = create_partitions_start,
+    .respond = create_partitions_respond,
+};

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/kafka/api.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
@@ -60,7 +60,7 @@ load_settings(struct request *r)
 	}
 }
 
-void
+static void
 describe_configs_start(struct request *r)
 {
 	struct part *p;
@@ -198,7 +198,7 @@ put_settings(struct request *r, const struct part *p)
 					  : put_server_settings(r, p));
 }
 
-void
+static void
 describe_configs_respond(struct request *r)
 {
 	const struct part *p;
@@ -215,3 +215,8 @@ describe_configs_respond(struct request *r)
 	}
 	request_respond(r);
 }
+
+const struct api_handler describe_configs_handler = {
+    .start = describe_configs_start,
+    .respond = describe_configs_respond,
+};

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/topics/kafka_topics.h"
@@ -145,7 +145,7 @@ query_sizes(struct request *r, struct mp_span after)
 	    REQUEST_MS, on_sizes);
 }
 
-void
+static void
 describe_log_dirs_start(struct request *r)
 {
 	r->wants_all = field_peek_count(r) == -1;
@@ -161,7 +161,7 @@ describe_log_dirs_start(struct request *r)
 		qsort(r->part, r->parts, sizeof(*r->part), part_compare);
 }
 
-void
+static void
 describe_log_dirs_respond(struct request *r)
 {
 	const struct cluster *c = &r->kafka->cluster;
@@ -183,7 +183,7 @@ describe_log_dirs_respond(struct request *r)
 	request_respond(r);
 }
 
-void
+static void
 describe_log_dirs_release(struct request *r)
 {
 	struct log_dirs *d = r->state;
@@ -195,3 +195,9 @@ describe_log_dirs_release(struct request *r)
 	mp_buf_release(&d->partitions.elements);
 	free(d);
 }
+
+const struct api_handler describe_log_dirs_handler = {
+    .start = describe_log_dirs_start,
+    .respond = describe_log_dirs_respond,
+    .release = describe_log_dirs_release,
+};

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
@@ -179,7 +178,7 @@ create_topics(struct request *r)
 	}
 }
 
-void
+static void
 create_topics_start(struct request *r)
 {
 	if (!request_read_list(r, 2 + 4 + 2 + 4 + 4, read_new_topic))
@@ -206,7 +205,7 @@ topics_respond(struct request *r, bool has_reason)
 	request_respond(r);
 }
 
-void
+static void
 create_topics_respond(struct request *r)
 {
 	request_put_throttle_time(r, 2);
@@ -278,7 +277,7 @@ read_old_topic(struct request *r, struct part *p)
 		p->error = KAFKA_UNKNOWN_TOPIC;
 }
 
-void
+static void
 delete_topics_start(struct request *r)
 {
 	if (!request_read_list(r, 2, read_old_topic))
@@ -290,9 +289,19 @@ delete_topics_start(struct request *r)
 		request_reject(r);
 }
 
-void
+static void
 delete_topics_respond(struct request *r)
 {
 	request_put_throttle_time(r, 1);
 	topics_respond(r, false);
 }
+
+const struct api_handler create_topics_handler = {
+    .start = create_topics_start,
+    .respond = create_topics_respond,
+};
+
+const struct api_handler delete_topics_handler = {
+    .start = delete_topics_start,
+    .respond = delete_topics_respond,
+};

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
@@ -274,7 +273,7 @@ read_topic_name(struct request *r, struct part *p)
  * Process the request.  To request all topics, a client sends an empty list in
  * version 0, and a null list in later versions.
  */
-void
+static void
 metadata_start(struct request *r)
 {
 	const struct streams *s = cluster_local(r->kafka);
@@ -366,7 +365,7 @@ put_brokers(struct request *r)
 	}
 }
 
-void
+static void
 metadata_respond(struct request *r)
 {
 	const struct cluster *c = &r->kafka->cluster;
@@ -387,7 +386,7 @@ metadata_respond(struct request *r)
 	request_respond(r);
 }
 
-void
+static void
 metadata_release(struct request *r)
 {
 	struct metadata *m = r->state;
@@ -396,3 +395,9 @@ metadata_release(struct request *r)
 		mp_buf_release(&m->topics);
 	free(m);
 }
+
+const struct api_handler metadata_handler = {
+    .start = metadata_start,
+    .respond = metadata_respond,
+    .release = metadata_release,
+};

@@ -6,8 +6,8 @@
  * epoch fences all earlier producers with this transactional ID.
  */
 #include "raftd/gateway_common/reply.h"
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
@@ -152,7 +152,7 @@ issue_epoch(struct request *r)
 	transaction_store(r, &to, respond_epoch);
 }
 
-void
+static void
 init_producer_id_start(struct request *r)
 {
 	const struct kt_reader unread = r->reader;
@@ -177,3 +177,7 @@ init_producer_id_start(struct request *r)
 		transaction_load(r, issue_epoch);
 	}
 }
+
+const struct api_handler init_producer_id_handler = {
+    .start = init_producer_id_start,
+};

@@ -1,8 +1,8 @@
 /*
  * transaction_requests.c - AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
  */
-#include "raftd/kafka/api.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
+#include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/transactions/transaction_steps.h"
 
@@ -35,7 +35,7 @@ put_transaction_error(struct request *r, enum kafka_error error)
 	kt_put_i16(&r->out, (int16_t)error);
 }
 
-void
+static void
 transaction_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
@@ -79,7 +79,7 @@ add_known_partitions(struct request *r)
 	transaction_load(r, add_wanted_groups);
 }
 
-void
+static void
 add_partitions_to_txn_start(struct request *r)
 {
 	if (read_producer(r) && request_read_parts(r, 4, NULL) &&
@@ -94,7 +94,7 @@ put_added_partition(struct request *r, const struct part *p)
 	    r, p->error != KAFKA_NONE ? p->error : r->transaction->error);
 }
 
-void
+static void
 add_partitions_to_txn_respond(struct request *r)
 {
 	request_put_throttle_time(r, 0);
@@ -105,7 +105,7 @@ add_partitions_to_txn_respond(struct request *r)
 
 /* ---- AddOffsetsToTxn ----------------------------------------------------- */
 
-void
+static void
 add_offsets_to_txn_start(struct request *r)
 {
 	const struct streams *s;
@@ -138,7 +138,7 @@ decide_outcome(struct request *r)
 		t->error = KAFKA_INVALID_TRANSACTION_STATE;
 }
 
-void
+static void
 end_txn_start(struct request *r)
 {
 	if (!read_producer(r))
@@ -147,3 +147,18 @@ end_txn_start(struct request *r)
 	if (field_end_request(r))
 		transaction_load(r, decide_outcome);
 }
+
+const struct api_handler add_partitions_to_txn_handler = {
+    .start = add_partitions_to_txn_start,
+    .respond = add_partitions_to_txn_respond,
+};
+
+const struct api_handler add_offsets_to_txn_handler = {
+    .start = add_offsets_to_txn_start,
+    .respond = transaction_respond,
+};
+
+const struct api_handler end_txn_handler = {
+    .start = end_txn_start,
+    .respond = transaction_respond,
+};
