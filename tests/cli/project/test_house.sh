@@ -105,6 +105,9 @@ done <"$T/rooms"
 
 planted "a header that does not compile alone" 'compile alone' \
     raftctl/planted.h '/*\n * planted.h - a fault.\n */\nsize_t x;\n'
+(cd "$copy/faults" && seq 40 | xargs touch)
+planted "a folder with 41 files" 'faults: more than 40 files' faults/41 ''
+(cd "$copy/faults" && seq 40 | xargs rm)
 planted "a new entry in the top directory" 'top level' planted/x 'x\n'
 planted "a shell script with a syntax error" 'planted.sh' tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif\n'
@@ -151,6 +154,47 @@ like "lint names the missing linters" "$(cat "$T/err")" \
 rm "$copy/$file"
 
 # ---- objects ----------------------------------------------------------------
+
+# calls FOLDER/NAME:CALLED...: build a file with the function NAME for each
+# argument, which calls the function CALLED, and save the findings.
+calls() {
+	rm -rf "$T/objects"
+	for spec; do
+		path=${spec%:*}
+		mkdir -p "$T/objects/${path%/*}"
+		printf 'void %s(void);\nvoid %s(void) { %s(); }\n' "${spec#*:}" \
+		    "${path##*/}" "${spec#*:}" |
+		    gcc -c -o "$T/objects/$path.o" -x c -
+		echo "$path.c"
+	done >"$T/sources"
+	"$copy/tests/lint-calls" "$T/objects" <"$T/sources" >"$T/calls"
+}
+calls raftd/kafka/records/a:b raftd/kafka/protocol/b:c raftd/kafka/protocol/c:b
+is "lint accepts a downward call and a small cycle" "$(cat "$T/calls")" ""
+calls raftd/kafka/protocol/a:b raftd/kafka/records/b:none
+like "lint finds a call against the order of subfolders" "$(cat "$T/calls")" \
+    "raftd/kafka/protocol/a.c: may not call b of raftd/kafka/records/b.c*"
+calls raftd/kafka/other/a:none
+like "lint finds a subfolder without a place in the order" \
+    "$(cat "$T/calls")" "*lacks raftd/kafka/other"
+calls faults/a:b faults/view/b:c faults/c:a
+like "lint finds a cycle that leaves a folder" "$(cat "$T/calls")" \
+    "*leaves the folder: faults/a.c faults/view/b.c faults/c.c"
+calls raftd/host/a:b raftd/host/b:a
+like "lint finds a cycle in the host" "$(cat "$T/calls")" "*in the host*"
+ring=$(for i in $(seq 9); do echo "faults/f$i:f$((i + 1))"; done)
+# shellcheck disable=SC2086 # words
+calls $ring faults/f10:f1
+is "lint accepts a cycle of ten files" "$(cat "$T/calls")" ""
+# shellcheck disable=SC2086 # words
+calls $ring faults/f10:f11 faults/f11:f1
+like "lint finds a cycle of eleven files" "$(cat "$T/calls")" "*has 11 files*"
+calls raftsnap/a:none loadgen/a:none
+: >"$copy/loadgen/a.c"
+planted "a function that is defined twice" \
+    'raftsnap/a.c: a is also defined in loadgen/a.c' raftsnap/a.c '' \
+    "$T/objects"
+rm "$copy/loadgen/a.c"
 
 # An object of the core that reads the clock.
 mkdir -p "$copy/.build/plain/lib"
