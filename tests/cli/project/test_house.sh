@@ -62,6 +62,8 @@ long_help "option help of more than 80 columns" 'more than 80 columns' \
     "  --size N  $(printf '%069d' 0)"
 long_help "option help of two lines" 'second line' \
     '  --size N  size of\n            a block'
+planted "a comment that names a missing file" 'no such file as raftd/gone.c' \
+    $file "$head/* See raftd/gone.c. */\n"
 planted "a banned function" banned $file \
     "${head}\nint\nf(char *p)\n{\n\treturn atoi(p);\n}\n"
 planted "an include that layers.txt forbids" \
