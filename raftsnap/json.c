@@ -5,40 +5,8 @@
 #include <string.h>
 
 #include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/jsontext.h"
 #include "raftsnap/snaptool.h"
-
-void
-base64_encode(const uint8_t *data, size_t len, char *to)
-{
-	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				     "abcdefghijklmnopqrstuvwxyz0123456789+/";
-
-	for (size_t i = 0; i < len; i += 3) {
-		uint32_t n = (uint32_t)data[i] << 16;
-
-		n |= i + 1 < len ? (uint32_t)data[i + 1] << 8 : 0;
-		n |= i + 2 < len ? data[i + 2] : 0;
-		*to++ = digits[n >> 18];
-		*to++ = digits[n >> 12 & 63];
-		*to++ = i + 1 < len ? digits[n >> 6 & 63] : '=';
-		*to++ = i + 2 < len ? digits[n & 63] : '=';
-	}
-	*to = '\0';
-}
-
-static json_t *
-json_base64(const uint8_t *p, size_t len)
-{
-	char *text = malloc(BASE64_LEN(len) + 1);
-	json_t *j;
-
-	if (text == NULL)
-		return NULL;
-	base64_encode(p, len, text);
-	j = json_stringn(text, BASE64_LEN(len));
-	free(text);
-	return j;
-}
 
 static uint8_t *
 decode_base64(const char *text, size_t len, size_t *out_len)
@@ -62,7 +30,7 @@ json_put_bytes(json_t *o, const char *name, const uint8_t *p, size_t len)
 		return;
 	}
 	(void)snprintf(other, sizeof(other), "%s_b64", name);
-	(void)json_object_set_new(o, other, json_base64(p, len));
+	(void)json_object_set_new(o, other, jsontext_base64(p, len));
 }
 
 uint8_t *

@@ -27,6 +27,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/program/child.h"
 #include "raftsnap/bucket.h"
 #include "raftsnap/snaptool.h"
@@ -134,6 +135,7 @@ hash_content(int fd, struct sums *s)
 	(void)SHA256End(&sha, s->sha256);
 	MD5Final(md5, &md);
 	base64_encode(md5, sizeof(md5), s->md5);
+	s->md5[BASE64_LEN(sizeof(md5))] = '\0';
 	return error;
 }
 

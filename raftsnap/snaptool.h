@@ -234,9 +234,6 @@ int s3_put(const char *name, int fd);
 
 /* ---- json.c ------------------------------------------------------------ */
 
-#define BASE64_LEN(len) (((len) + 2) / 3 * 4)
-/* Write BASE64_LEN(len) characters and a NUL to `to`. */
-void base64_encode(const uint8_t *, size_t len, char *to);
 /*
  * Add a byte string to a JSON object.  Valid UTF-8 is stored under the key
  * `name`.  Other data is encoded in base64 and stored under `name` with the

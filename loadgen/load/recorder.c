@@ -9,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/base64.h"
+
 struct recorder {
 	int fd;
 	int error;
@@ -113,20 +115,15 @@ is_plain(struct mp_span s)
 static void
 append_base64(struct recorder *r, struct mp_span s)
 {
-	static const char set[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				  "abcdefghijklmnopqrstuvwxyz0123456789+/";
-	char out[4];
-	uint32_t v;
-	size_t i, n, j;
+	/* Each piece has a multiple of 3 bytes, so only the last is padded. */
+	enum { PIECE_LEN = 3 * 64 };
+	char text[BASE64_LEN(PIECE_LEN)];
+	size_t i, n;
 
-	for (i = 0; i < s.len; i += 3) {
-		n = s.len - i < 3 ? s.len - i : 3;
-		v = 0;
-		for (j = 0; j < 3; j++)
-			v = v << 8 | (j < n ? s.p[i + j] : 0);
-		for (j = 0; j < 4; j++)
-			out[j] = j <= n ? set[v >> (18 - 6 * j) & 63] : '=';
-		append_data(r, out, sizeof(out));
+	for (i = 0; i < s.len; i += n) {
+		n = s.len - i < PIECE_LEN ? s.len - i : PIECE_LEN;
+		base64_encode(s.p + i, n, text);
+		append_data(r, text, BASE64_LEN(n));
 	}
 }
 

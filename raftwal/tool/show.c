@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/file/bytes.h"
@@ -63,34 +64,6 @@ show_kind(const struct record *r)
 /* ---- JSON -------------------------------------------------------------- */
 
 static json_t *
-base64_json(const uint8_t *p, size_t len)
-{
-	static const char digit[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "abcdefghijklmnopqrstuvwxyz0123456789+/";
-	size_t size = (len + 2) / 3 * 4, at = 0;
-	char *out = malloc(size + 1);
-	json_t *s;
-
-	if (out == NULL)
-		return NULL;
-	for (size_t i = 0; i < len; i += 3) {
-		uint32_t w = (uint32_t)p[i] << 16;
-
-		if (i + 1 < len)
-			w |= (uint32_t)p[i + 1] << 8;
-		if (i + 2 < len)
-			w |= p[i + 2];
-		out[at++] = digit[w >> 18];
-		out[at++] = digit[w >> 12 & 63];
-		out[at++] = i + 1 < len ? digit[w >> 6 & 63] : '=';
-		out[at++] = i + 2 < len ? digit[w & 63] : '=';
-	}
-	s = json_stringn(out, at);
-	free(out);
-	return s;
-}
-
-static json_t *
 hex_json(const uint8_t *p, size_t len)
 {
 	static const char digit[] = "0123456789abcdef";
@@ -126,7 +99,7 @@ encode_bytes(
 			return s;
 	}
 	*suffix = how == SHOW_HEX ? "_hex" : "_b64";
-	return how == SHOW_HEX ? hex_json(p, len) : base64_json(p, len);
+	return how == SHOW_HEX ? hex_json(p, len) : jsontext_base64(p, len);
 }
 
 int

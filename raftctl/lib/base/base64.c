@@ -1,9 +1,32 @@
 /*
- * base64.c - decode base64.
+ * base64.c - encode and decode base64.
  */
 #include "raftctl/lib/base/base64.h"
 
 #include <errno.h>
+
+void
+base64_encode(const uint8_t *data, size_t len, char *to)
+{
+	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				     "abcdefghijklmnopqrstuvwxyz0123456789+/";
+	uint32_t n;
+
+	for (; len >= 3; len -= 3, data += 3) {
+		n = (uint32_t)data[0] << 16 | (uint32_t)data[1] << 8 | data[2];
+		*to++ = digits[n >> 18];
+		*to++ = digits[n >> 12 & 63];
+		*to++ = digits[n >> 6 & 63];
+		*to++ = digits[n & 63];
+	}
+	if (len == 0)
+		return;
+	n = (uint32_t)data[0] << 16 | (len == 2 ? (uint32_t)data[1] << 8 : 0);
+	to[0] = digits[n >> 18];
+	to[1] = digits[n >> 12 & 63];
+	to[2] = len == 2 ? digits[n >> 6 & 63] : '=';
+	to[3] = '=';
+}
 
 static int
 digit_value(char ch)

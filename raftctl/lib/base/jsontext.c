@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/text_file.h"
 
 #define DEPTH_MAX 64
@@ -317,6 +318,20 @@ jsontext_string(const char *text)
 	}
 	j = json_string(clean);
 	free(clean);
+	return j;
+}
+
+json_t *
+jsontext_base64(const uint8_t *p, size_t len)
+{
+	char *text = malloc(BASE64_LEN(len) + 1);
+	json_t *j;
+
+	if (text == NULL)
+		return NULL;
+	base64_encode(p, len, text);
+	j = json_stringn(text, BASE64_LEN(len));
+	free(text);
 	return j;
 }
 

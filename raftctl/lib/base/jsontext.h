@@ -119,6 +119,9 @@ json_t *jsontext_parse(const char *text, size_t len, uint64_t line,
  */
 json_t *jsontext_string(const char *);
 
+/* Convert bytes to a JSON string in base64.  Return NULL if memory runs out. */
+json_t *jsontext_base64(const uint8_t *, size_t len);
+
 /* Return an integer member of an object, or 0 if it is missing. */
 json_int_t jsontext_integer(const json_t *object, const char *key);
 /* Same as jsontext_integer(), but return 0 if the integer is negative. */

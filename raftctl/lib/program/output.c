@@ -75,36 +75,6 @@ hex_of(struct mp_span s)
 	return j;
 }
 
-static json_t *
-base64_of(struct mp_span s)
-{
-	static const char digit[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "abcdefghijklmnopqrstuvwxyz0123456789+/";
-	size_t len = (s.len + 2) / 3 * 4, at = 0;
-	char *text;
-	json_t *j;
-
-	text = malloc(len + 1);
-	if (text == NULL)
-		return NULL;
-	for (size_t i = 0; i < s.len; i += 3) {
-		size_t left = s.len - i;
-		uint32_t v = (uint32_t)s.p[i] << 16;
-
-		if (left > 1)
-			v |= (uint32_t)s.p[i + 1] << 8;
-		if (left > 2)
-			v |= s.p[i + 2];
-		text[at++] = digit[v >> 18];
-		text[at++] = digit[v >> 12 & 63];
-		text[at++] = left > 1 ? digit[v >> 6 & 63] : '=';
-		text[at++] = left > 2 ? digit[v & 63] : '=';
-	}
-	j = json_stringn(text, len);
-	free(text);
-	return j;
-}
-
 int
 output_set_bytes(json_t *object, const char *name, struct mp_span s,
     enum output_encoding encoding)
@@ -118,7 +88,8 @@ output_set_bytes(json_t *object, const char *name, struct mp_span s,
 		j = json_stringn(s.len == 0 ? "" : (const char *)s.p, s.len);
 	if (j == NULL) {
 		suffix = encoding == OUTPUT_HEX ? "_hex" : "_b64";
-		j = encoding == OUTPUT_HEX ? hex_of(s) : base64_of(s);
+		j = encoding == OUTPUT_HEX ? hex_of(s)
+					   : jsontext_base64(s.p, s.len);
 	}
 	if (j == NULL)
 		return -ENOMEM;
@@ -138,7 +109,7 @@ string_of(struct mp_span s)
 {
 	json_t *j = json_stringn(s.len == 0 ? "" : (const char *)s.p, s.len);
 
-	return j != NULL ? j : base64_of(s);
+	return j != NULL ? j : jsontext_base64(s.p, s.len);
 }
 
 static json_t *

@@ -408,25 +408,12 @@ put_text(struct mp_buf *b, const char *text)
 static void
 write_base64(struct mp_span s, struct mp_buf *b)
 {
-	static const char digit[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "abcdefghijklmnopqrstuvwxyz0123456789+/";
 	uint8_t *out = mp_buf_reserve(b, s.len / 3 * 4 + 4);
-	size_t n = 0;
 
 	if (out == NULL)
 		return;
-	for (size_t i = 0; i < s.len; i += 3) {
-		size_t left = s.len - i;
-		uint32_t v = (uint32_t)s.p[i] << 16 |
-			     (left > 1 ? (uint32_t)s.p[i + 1] << 8 : 0) |
-			     (left > 2 ? s.p[i + 2] : 0);
-
-		out[n++] = (uint8_t)digit[v >> 18];
-		out[n++] = (uint8_t)digit[v >> 12 & 63];
-		out[n++] = left > 1 ? (uint8_t)digit[v >> 6 & 63] : '=';
-		out[n++] = left > 2 ? (uint8_t)digit[v & 63] : '=';
-	}
-	b->len += n;
+	base64_encode(s.p, s.len, (char *)out);
+	b->len += BASE64_LEN(s.len);
 }
 
 static void
