@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
+
 #define DATE_LEN 8 /* length of the part YYYYMMDD of a date */
 #define SCOPE_MAX 128
 
@@ -159,8 +161,7 @@ sign_text(const struct bucket_signer *s, const char *date, const char *text,
 	hmac_sha256(key, sizeof(key), "s3", key);
 	hmac_sha256(key, sizeof(key), "aws4_request", key);
 	hmac_sha256(key, sizeof(key), text, key);
-	for (size_t i = 0; i < sizeof(key); i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", key[i]);
+	(void)hex_encode(key, sizeof(key), hex);
 }
 
 unsigned

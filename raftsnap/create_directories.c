@@ -224,10 +224,10 @@ add_report(struct new_directories *ds, const char *path, uint64_t id,
 	    json_pack("{s:o,s:I,s:I,s:o,s:I,s:I,s:I,s:I,s:o,s:b}", "dir",
 		jsontext_string(path), "id", (json_int_t)id, "group",
 		(json_int_t)s->meta.group, "cluster",
-		json_hex(s->meta.cluster, SNAP_ID_LEN), "index",
+		jsontext_hex(s->meta.cluster, SNAP_ID_LEN), "index",
 		(json_int_t)s->meta.index, "term", (json_int_t)s->meta.term,
 		"rev", (json_int_t)s->meta.rev, "keys", (json_int_t)kv.keys,
-		"digest", json_hex(s->meta.digest, sizeof(s->meta.digest)),
+		"digest", jsontext_hex(s->meta.digest, sizeof(s->meta.digest)),
 		"ok", 1));
 }
 

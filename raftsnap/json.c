@@ -55,16 +55,6 @@ json_get_bytes(const json_t *o, const char *name, size_t *len)
 }
 
 json_t *
-json_hex(const uint8_t *p, size_t len)
-{
-	char text[2 * 32 + 1];
-
-	for (size_t i = 0; i < len && i < 32; i++)
-		(void)snprintf(text + 2 * i, 3, "%02x", p[i]);
-	return json_string(text);
-}
-
-json_t *
 json_record(const struct image_record *r)
 {
 	json_t *o = json_object();

@@ -210,14 +210,14 @@ info_json(const struct source *s, const struct snap_sum *sum)
 	    "{s:o,s:I,s:I,s:I,s:o,s:o,s:I,s:I,s:I,s:I,s:I,s:o,s:I,s:i,s:o,s:b}",
 	    "file", jsontext_string(s->in->name), "group", (json_int_t)m->group,
 	    "index", (json_int_t)m->index, "term", (json_int_t)m->term,
-	    "cluster", json_hex(m->cluster, SNAP_ID_LEN), "members",
+	    "cluster", jsontext_hex(m->cluster, SNAP_ID_LEN), "members",
 	    members_json(m), "keys", (json_int_t)s->image.keys, "rev",
 	    (json_int_t)m->rev, "stamp", (json_int_t)m->stamp, "bytes",
 	    (json_int_t)sum->plain_len, "compressed_bytes",
 	    (json_int_t)sum->file_len, "digest",
-	    json_hex(m->digest, sizeof(m->digest)), "created",
+	    jsontext_hex(m->digest, sizeof(m->digest)), "created",
 	    (json_int_t)m->created_ms, "format", (int)snap_format(m), "id",
-	    json_hex(sum->id, SNAP_ID_LEN), "ok", 1);
+	    jsontext_hex(sum->id, SNAP_ID_LEN), "ok", 1);
 
 	for (int i = 0; i < IMAGE_TABLES; i++)
 		(void)json_object_set_new(o, image_table_name[i],

@@ -245,7 +245,6 @@ void json_put_bytes(json_t *, const char *name, const uint8_t *, size_t);
  * Return NULL if they are missing or malformed.
  */
 uint8_t *json_get_bytes(const json_t *, const char *name, size_t *len);
-json_t *json_hex(const uint8_t *, size_t);
 json_t *json_record(const struct image_record *);
 void json_print(json_t *); /* frees the object */
 

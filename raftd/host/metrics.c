@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/health.h"
 #include "raftd/host/requests/watchers.h"
@@ -413,8 +414,7 @@ put_info(const struct host *h, struct mp_buf *b)
 	char one[METRIC_LABEL_MAX], two[METRIC_LABEL_MAX];
 	static const char name[] = "raftd_info";
 
-	for (int i = 0; i < IDENTITY_ID_LEN; i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", h->identity.cluster[i]);
+	(void)hex_encode(h->identity.cluster, IDENTITY_ID_LEN, hex);
 	(void)snprintf(id, sizeof(id), "%llu", (unsigned long long)h->opt.id);
 	metric_begin(
 	    b, name, "gauge", "Always 1; the labels identify the server.");

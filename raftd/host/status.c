@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/health.h"
 #include "raftd/host/snapshots/snapshots.h"
@@ -19,8 +20,7 @@ put_hex(struct mp_buf *b, const char *key, const uint8_t *id)
 {
 	char hex[2 * IDENTITY_ID_LEN + 1];
 
-	for (int i = 0; i < IDENTITY_ID_LEN; i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", id[i]);
+	(void)hex_encode(id, IDENTITY_ID_LEN, hex);
 	mp_put_kv_str(b, key, hex);
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/log/log_groups.h"
 
@@ -29,16 +30,8 @@ segment_name_parse(const char *name, uint64_t *number)
 
 	if (strlen(name) != 20 || strcmp(name + 16, ".wal") != 0)
 		return false;
-	for (int i = 0; i < 16; i++) {
-		char c = name[i];
-
-		if (c >= '0' && c <= '9')
-			n = n << 4 | (uint64_t)(c - '0');
-		else if (c >= 'a' && c <= 'f')
-			n = n << 4 | (uint64_t)(c - 'a' + 10);
-		else
-			return false;
-	}
+	if (!hex_decode_u64(name, &n))
+		return false;
 	if (n == 0 || n >= UINT64_C(1) << (64 - POS_OFFSET_BITS))
 		return false;
 	*number = n;

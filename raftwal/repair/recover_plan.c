@@ -5,6 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftwal/repair/recover.h"
 
 static int
@@ -15,28 +16,13 @@ bad_key(struct errtext *et, const char *key)
 }
 
 static int
-hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-static int
 get_id(const json_t *o, const char *key, uint8_t *out, struct errtext *et)
 {
 	const char *text = json_string_value(json_object_get(o, key));
 
-	if (text == NULL || strlen(text) != 2 * IDENTITY_ID_LEN)
+	if (text == NULL || strlen(text) != 2 * IDENTITY_ID_LEN ||
+	    !hex_decode(text, IDENTITY_ID_LEN, out))
 		return bad_key(et, key);
-	for (unsigned i = 0; i < IDENTITY_ID_LEN; i++) {
-		int hi = hex_digit(text[2 * i]),
-		    lo = hex_digit(text[2 * i + 1]);
-
-		if (hi < 0 || lo < 0)
-			return bad_key(et, key);
-		out[i] = (uint8_t)(hi << 4 | lo);
-	}
 	return 0;
 }
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/units.h"
 
 #define FIRST_NAME "1.snap"
@@ -205,8 +206,7 @@ backup_note(struct mp_buf *b, const struct backup_entry *e,
 {
 	char name[NAME_LEN_MAX], hex[2 * SNAP_ID_LEN + 3];
 
-	for (int i = 0; i < SNAP_ID_LEN; i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", id[i]);
+	(void)hex_encode(id, SNAP_ID_LEN, hex);
 	memcpy(hex + 2 * SNAP_ID_LEN, "  ", 3);
 	print_name(e, name);
 	mp_put_raw(b, hex, strlen(hex));

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sysexits.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftwal/tool/waltool.h"
 
@@ -97,9 +98,7 @@ tool_finish(const struct tool *t, int error, const struct errtext *et)
 const char *
 tool_hex(const uint8_t id[16], char text[33])
 {
-	for (int i = 0; i < 16; i++)
-		(void)snprintf(text + 2 * i, 3, "%02x", id[i]);
-	return text;
+	return hex_encode(id, 16, text);
 }
 
 int

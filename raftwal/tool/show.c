@@ -63,24 +63,6 @@ show_kind(const struct record *r)
 
 /* ---- JSON -------------------------------------------------------------- */
 
-static json_t *
-hex_json(const uint8_t *p, size_t len)
-{
-	static const char digit[] = "0123456789abcdef";
-	char *out = malloc(len * 2 + 1);
-	json_t *s;
-
-	if (out == NULL)
-		return NULL;
-	for (size_t i = 0; i < len; i++) {
-		out[2 * i] = digit[p[i] >> 4];
-		out[2 * i + 1] = digit[p[i] & 15];
-	}
-	s = json_stringn(out, len * 2);
-	free(out);
-	return s;
-}
-
 /*
  * Encode bytes as a JSON string.  *suffix names the encoding, and the caller
  * appends it to the JSON key.
@@ -99,7 +81,7 @@ encode_bytes(
 			return s;
 	}
 	*suffix = how == SHOW_HEX ? "_hex" : "_b64";
-	return how == SHOW_HEX ? hex_json(p, len) : jsontext_base64(p, len);
+	return how == SHOW_HEX ? jsontext_hex(p, len) : jsontext_base64(p, len);
 }
 
 int
@@ -289,7 +271,7 @@ peer_json(const struct record *r)
 	json_t *op =
 	    json_pack("{s:o,s:o,s:o}", "id", number_json(get_le64(r->payload)),
 		"boot", number_json(get_le64(r->payload + 8)), "uuid",
-		hex_json(r->payload + 16, 16));
+		jsontext_hex(r->payload + 16, 16));
 
 	if (r->len < 56)
 		return op;

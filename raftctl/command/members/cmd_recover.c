@@ -18,6 +18,7 @@
 
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/recover_survivor.h"
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define ULL(n) ((unsigned long long)(n))
@@ -506,8 +507,7 @@ make_plan(const struct recovery *r)
 
 	if (getrandom(random, sizeof(random), 0) != sizeof(random))
 		return NULL;
-	for (unsigned i = 0; i < sizeof(random); i++)
-		(void)snprintf(renewed + 2 * i, 3, "%02x", random[i]);
+	(void)hex_encode(random, sizeof(random), renewed);
 	for (unsigned i = 0; i < r->count; i++) {
 		epoch = r->s[i].epoch > epoch ? r->s[i].epoch : epoch;
 		term = r->s[i].term > term ? r->s[i].term : term;

@@ -10,6 +10,7 @@
 
 #include "raftctl/lib/base/array.h"
 #include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/text_file.h"
 
 #define DEPTH_MAX 64
@@ -331,6 +332,19 @@ jsontext_base64(const uint8_t *p, size_t len)
 		return NULL;
 	base64_encode(p, len, text);
 	j = json_stringn(text, BASE64_LEN(len));
+	free(text);
+	return j;
+}
+
+json_t *
+jsontext_hex(const uint8_t *p, size_t len)
+{
+	char *text = malloc(len * 2 + 1);
+	json_t *j;
+
+	if (text == NULL)
+		return NULL;
+	j = json_stringn(hex_encode(p, len, text), len * 2);
 	free(text);
 	return j;
 }

@@ -121,6 +121,8 @@ json_t *jsontext_string(const char *);
 
 /* Convert bytes to a JSON string in base64.  Return NULL if memory runs out. */
 json_t *jsontext_base64(const uint8_t *, size_t len);
+/* Same as jsontext_base64(), but in lower-case hexadecimal digits. */
+json_t *jsontext_hex(const uint8_t *, size_t len);
 
 /* Return an integer member of an object, or 0 if it is missing. */
 json_int_t jsontext_integer(const json_t *object, const char *key);

@@ -56,25 +56,6 @@ output_encoding_by_name(const char *name, enum output_encoding *encoding)
 
 /* ---- bytes to JSON ---------------------------------------------------- */
 
-static json_t *
-hex_of(struct mp_span s)
-{
-	static const char digit[] = "0123456789abcdef";
-	char *text;
-	json_t *j;
-
-	text = malloc(s.len * 2 + 1);
-	if (text == NULL)
-		return NULL;
-	for (size_t i = 0; i < s.len; i++) {
-		text[2 * i] = digit[s.p[i] >> 4];
-		text[2 * i + 1] = digit[s.p[i] & 15];
-	}
-	j = json_stringn(text, s.len * 2);
-	free(text);
-	return j;
-}
-
 int
 output_set_bytes(json_t *object, const char *name, struct mp_span s,
     enum output_encoding encoding)
@@ -88,7 +69,7 @@ output_set_bytes(json_t *object, const char *name, struct mp_span s,
 		j = json_stringn(s.len == 0 ? "" : (const char *)s.p, s.len);
 	if (j == NULL) {
 		suffix = encoding == OUTPUT_HEX ? "_hex" : "_b64";
-		j = encoding == OUTPUT_HEX ? hex_of(s)
+		j = encoding == OUTPUT_HEX ? jsontext_hex(s.p, s.len)
 					   : jsontext_base64(s.p, s.len);
 	}
 	if (j == NULL)

@@ -3,16 +3,10 @@
  */
 #include "raftd/fsm/kv/keys_hash.h"
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/store/long_queries.h"
-
-static void
-write_hex(char text[16], uint64_t n)
-{
-	for (int i = 15; i >= 0; i--, n /= 16)
-		text[i] = "0123456789abcdef"[n % 16];
-}
 
 enum wire_status
 keys_hash_query(const struct fsm *f, uint64_t rev, struct mp_buf *reply,
@@ -37,8 +31,8 @@ keys_hash_query(const struct fsm *f, uint64_t rev, struct mp_buf *reply,
 		if (record_is_live(record_older(r)))
 			digest_add(&sum, record_get_digest(record_older(r)));
 	}
-	write_hex(text, sum.hi);
-	write_hex(text + 16, sum.lo);
+	hex_encode_u64(sum.hi, text);
+	hex_encode_u64(sum.lo, text + 16);
 	mp_put_map(reply, 5);
 	mp_put_kv_u64(reply, "rev", rev);
 	mp_put_kv_u64(reply, "current_rev", f->rev);

@@ -9,6 +9,8 @@
 #include <sha2.h>
 #include <stdlib.h>
 
+#include "raftctl/lib/base/hex.h"
+
 #define MAC_LEN SHA256_DIGEST_LENGTH
 
 struct token_use {
@@ -138,24 +140,13 @@ use_token(struct token_uses *u, const uint8_t mac[MAC_LEN], uint64_t issued_s,
 
 /* ---- text ---------------------------------------------------------------- */
 
-static const char digits[] = "0123456789abcdef";
-
 /* Write bytes in hex, followed by `end`.  Return the position after `end`. */
 static char *
 put_hex(char *out, const void *bytes, size_t len, char end)
 {
-	for (const uint8_t *p = bytes; len > 0; len--, p++) {
-		*out++ = digits[*p >> 4];
-		*out++ = digits[*p & 15];
-	}
-	*out = end;
-	return out + 1;
-}
-
-static uint8_t
-digit_value(char c)
-{
-	return (uint8_t)(c <= '9' ? c - '0' : c - 'a' + 10);
+	(void)hex_encode(bytes, len, out);
+	out[2 * len] = end;
+	return out + 2 * len + 1;
 }
 
 /*
@@ -166,14 +157,11 @@ static size_t
 read_hex(const char **text, void *out, size_t size, char end)
 {
 	const char *p = *text;
-	size_t len = strspn(p, digits);
-	uint8_t *byte = out;
+	size_t len = strspn(p, HEX_DIGITS);
 
 	if (len % 2 != 0 || len > 2 * size || p[len] != end)
 		return 0;
-	for (size_t i = 0; i < len; i += 2)
-		*byte++ =
-		    (uint8_t)(digit_value(p[i]) << 4 | digit_value(p[i + 1]));
+	(void)hex_decode(p, len / 2, out);
 	*text = p + len + 1;
 	return len / 2;
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/http_target.h"
 #include "raftctl/lib/program/output.h"
 #include "raftd/gateway/gateway.h"
@@ -622,15 +623,6 @@ exchange_end_wait(struct exchange *x)
 }
 
 /* ---- text ---------------------------------------------------------------- */
-
-static int
-hex_value(char c)
-{
-	return c >= '0' && c <= '9'   ? c - '0'
-	       : c >= 'a' && c <= 'f' ? c - 'a' + 10
-	       : c >= 'A' && c <= 'F' ? c - 'A' + 10
-				      : -1;
-}
 
 int
 exchange_decode(char *text, size_t len)

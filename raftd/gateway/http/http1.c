@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/units.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/detect_http.h"
@@ -344,12 +345,11 @@ read_chunk_line(struct http1 *h)
 	if (line == NULL)
 		return h->in.len > EXCHANGE_HEADER_MAX ? -1 : 0;
 	for (i = 0; i < len && i < 8; i++) {
-		const char *digits = "0123456789abcdef";
-		const char *d = strchr(digits, line[i] | 0x20);
+		int digit = hex_value(line[i]);
 
-		if (line[i] == '\0' || d == NULL || (line[i] < '0'))
+		if (digit < 0)
 			break;
-		n = n << 4 | (uint64_t)(d - digits);
+		n = n << 4 | (uint64_t)digit;
 	}
 	if (i == 0 || (i < len && line[i] != ';'))
 		return -1;

@@ -6,9 +6,9 @@
  * after the other.  Snapshots that were read recently are kept, so that a slow
  * client can read the rest.
  */
-#include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/crc32c.h"
 
@@ -17,31 +17,8 @@ put_id(struct mp_buf *b, const char *key, const uint8_t *id)
 {
 	char hex[2 * SNAP_ID_LEN + 1];
 
-	for (int i = 0; i < SNAP_ID_LEN; i++)
-		(void)snprintf(hex + 2 * i, 3, "%02x", id[i]);
+	(void)hex_encode(id, SNAP_ID_LEN, hex);
 	mp_put_kv_str(b, key, hex);
-}
-
-static int
-hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-bool
-snapshot_read_id(const char *hex, uint8_t id[SNAP_ID_LEN])
-{
-	for (int i = 0; i < SNAP_ID_LEN; i++) {
-		int high = hex_digit(hex[2 * i]), low;
-
-		low = high < 0 ? -1 : hex_digit(hex[2 * i + 1]);
-		if (low < 0)
-			return false;
-		id[i] = (uint8_t)(high << 4 | low);
-	}
-	return true;
 }
 
 /* Return true if the map has no keys other than `a` and `b`. */
@@ -111,7 +88,7 @@ read_piece_params(
 	*limit = CHUNK_LEN_MAX;
 	if (mp_read_array(&cur, &count) < 0 || count < 2 || count > 3 ||
 	    mp_read_bytes(&cur, &text) < 0 || text.len != 2 * SNAP_ID_LEN ||
-	    !snapshot_read_id((const char *)text.p, id) ||
+	    !hex_decode((const char *)text.p, SNAP_ID_LEN, id) ||
 	    mp_read_u64(&cur, offset) < 0)
 		return false;
 	if (count == 3 && (mp_read_mapping(&cur, &opts) < 0 ||

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/host/log/retain_log.h"
 
 #define WINDOW (4u * CHUNK_LEN_MAX)
@@ -332,12 +333,10 @@ struct part {
 static void
 get_part_path(uint32_t group, const uint8_t *id, char path[SNAP_PATH_LEN])
 {
-	int n = snprintf(path, SNAP_PATH_LEN, "snap/%" PRIu32 "-", group);
+	char hex[2 * SNAP_ID_LEN + 1];
 
-	for (int i = 0; i < SNAP_ID_LEN; i++)
-		n += snprintf(
-		    path + n, SNAP_PATH_LEN - (size_t)n, "%02x", id[i]);
-	(void)snprintf(path + n, SNAP_PATH_LEN - (size_t)n, ".part");
+	(void)snprintf(path, SNAP_PATH_LEN, "snap/%" PRIu32 "-%s.part", group,
+	    hex_encode(id, SNAP_ID_LEN, hex));
 }
 
 /*
@@ -352,7 +351,7 @@ find_part(void *arg, const char *name)
 	const char *hex = strchr(name, '-');
 	uint8_t id[SNAP_ID_LEN];
 
-	if (hex == NULL || !snapshot_read_id(hex + 1, id))
+	if (hex == NULL || !hex_decode(hex + 1, SNAP_ID_LEN, id))
 		return 0;
 	get_part_path(p->group, id, want);
 	if (strcmp(want + 5, name) == 0) {

@@ -251,11 +251,6 @@ struct job *cut_when_full(struct host *);
 
 /* ---- snapshot_download.c ------------------------------------------------ */
 
-/*
- * Decode the hash of a snapshot from lower-case hexadecimal digits.  Return
- * false at the first invalid character.
- */
-bool snapshot_read_id(const char *hex, uint8_t id[SNAP_ID_LEN]);
 void snapshot_download_request(struct host *, struct request *);
 void snapshot_download_done(struct host *, struct job *);
 /*

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/wire.h"
@@ -356,10 +357,8 @@ answer_hello(struct conn *c, uint64_t msgid)
 	const struct identity *id = host_identity(c->service->host);
 	char cluster[2 * IDENTITY_ID_LEN + 1];
 	struct mp_buf b;
-	size_t i;
 
-	for (i = 0; i < IDENTITY_ID_LEN; i++)
-		(void)snprintf(cluster + 2 * i, 3, "%02x", id->cluster[i]);
+	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
 	mp_put_map(&b, 6 + c->explains);

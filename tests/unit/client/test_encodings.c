@@ -2,9 +2,12 @@
  * test_encodings.c - the encodings of bytes as text that all programs share.
  */
 #include <check.h>
+#include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "tests/common/suite.h"
 
@@ -71,6 +74,65 @@ START_TEST(test_base64_of_all_bytes_is_decoded_again)
 }
 END_TEST
 
+/* ---- hex ---------------------------------------------------------------- */
+
+START_TEST(test_only_hex_value_accepts_capitals)
+{
+	for (int c = 0; c < 256; c++) {
+		const char text[] = {(char)c, '\0'};
+		int want = isxdigit(c) ? (int)strtol(text, NULL, 16) : -1;
+
+		ck_assert_int_eq(hex_value(text[0]), want);
+		ck_assert_int_eq(
+		    hex_lower_value(text[0]), isupper(c) ? -1 : want);
+	}
+}
+END_TEST
+
+START_TEST(test_bytes_are_converted_to_hex_and_back)
+{
+	static const uint8_t bytes[] = {0x00, 0x1f, 0xa9, 0xff};
+	uint8_t back[sizeof(bytes)];
+	char text[2 * sizeof(bytes) + 1];
+
+	memset(text, '#', sizeof(text));
+	ck_assert_str_eq(hex_encode(bytes, 0, text), "");
+	ck_assert_str_eq(hex_encode(bytes, sizeof(bytes), text), "001fa9ff");
+	ck_assert(hex_decode(text, sizeof(back), back));
+	ck_assert_mem_eq(back, bytes, sizeof(bytes));
+	check_json_string(jsontext_hex(bytes, sizeof(bytes)), "001fa9ff");
+	check_json_string(jsontext_hex(NULL, 0), "");
+}
+END_TEST
+
+START_TEST(test_numbers_are_converted_to_hex_and_back)
+{
+	char text[] = "#################";
+	uint64_t n = 0;
+
+	hex_encode_u64(0x0123456789abcdef, text);
+	ck_assert_str_eq(text, "0123456789abcdef#");
+	ck_assert(hex_decode_u64(text, &n));
+	ck_assert_uint_eq(n, 0x0123456789abcdef);
+	ck_assert(hex_decode_u64("ffffffffffffffff", &n));
+	ck_assert_uint_eq(n, UINT64_MAX);
+}
+END_TEST
+
+static const char *const bad_hex[] = {"", "0", "00", "000000000000000",
+    "000000000000000A", "g000000000000000", "0x00000000000000"};
+
+START_TEST(test_short_or_invalid_hex_is_refused)
+{
+	uint8_t bytes[8];
+	uint64_t n = 7;
+
+	ck_assert(!hex_decode(bad_hex[_i], sizeof(bytes), bytes));
+	ck_assert(!hex_decode_u64(bad_hex[_i], &n));
+	ck_assert_uint_eq(n, 7);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -80,6 +142,11 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_base64_matches_the_vectors, 0, COUNT(vectors));
 	tcase_add_test(t, test_base64_of_all_bytes_is_decoded_again);
+	tcase_add_test(t, test_only_hex_value_accepts_capitals);
+	tcase_add_test(t, test_bytes_are_converted_to_hex_and_back);
+	tcase_add_test(t, test_numbers_are_converted_to_hex_and_back);
+	tcase_add_loop_test(
+	    t, test_short_or_invalid_hex_is_refused, 0, COUNT(bad_hex));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -3,18 +3,21 @@
  */
 #include "raftd/fsm/kv/store/alarm_record.h"
 
+#include <assert.h>
 #include <string.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/fsm/kv/store/key_version.h"
 
 #define PREFIX_LEN (sizeof(ALARM_PREFIX) - 1)
+
+static_assert(ALARM_DIGITS == HEX_U64_LEN, "a key ends with a member's ID");
 
 struct mp_span
 alarm_make_key(uint64_t member, uint8_t key[ALARM_KEY_LEN])
 {
 	memcpy(key, ALARM_PREFIX, PREFIX_LEN);
-	for (size_t i = ALARM_KEY_LEN; i > PREFIX_LEN; i--, member /= 16)
-		key[i - 1] = (uint8_t) "0123456789abcdef"[member % 16];
+	hex_encode_u64(member, (char *)key + PREFIX_LEN);
 	return mp_span(key, ALARM_KEY_LEN);
 }
 
@@ -30,18 +33,7 @@ alarm_read_member(const struct record *r, uint64_t *member)
 {
 	if (record_key_len(r) != ALARM_KEY_LEN || !alarm_has_prefix(r))
 		return false;
-	*member = 0;
-	for (size_t i = PREFIX_LEN; i < ALARM_KEY_LEN; i++) {
-		unsigned c = record_key(r)[i];
-
-		if (c >= '0' && c <= '9')
-			*member = *member * 16 + (c - '0');
-		else if (c >= 'a' && c <= 'f')
-			*member = *member * 16 + (c - 'a' + 10);
-		else
-			return false;
-	}
-	return true;
+	return hex_decode_u64((const char *)record_key(r) + PREFIX_LEN, member);
 }
 
 bool
