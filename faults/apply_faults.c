@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "faults/fault.h"
+#include "raftctl/lib/base/clock.h"
 
 int
 faults_lock(struct lab_faults *s, struct errtext *et)

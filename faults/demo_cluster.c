@@ -16,6 +16,7 @@
 
 #include "faults/fault.h"
 #include "faults/spawn.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/program_files.h"
 
 #define WORDS_MAX 16

@@ -20,6 +20,7 @@
 #include "faults/disk/disk_orders.h"
 #include "faults/fault.h"
 #include "faults/spawn.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/child.h"
 

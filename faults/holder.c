@@ -27,6 +27,7 @@
 #include <linux/netfilter.h>
 
 #include "faults/queue.h"
+#include "raftctl/lib/base/clock.h"
 
 /* maximum number of held packets; further packets pass immediately */
 #define HELD_MAX 65536
@@ -71,15 +72,6 @@ note_signal(int number)
 		got_hup = 1;
 	else
 		got_term = 1;
-}
-
-static uint64_t
-now_ns(void)
-{
-	struct timespec t;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
 }
 
 /* Return the next random number, calculated with splitmix64. */
@@ -225,7 +217,7 @@ static uint64_t
 release_time(struct holder *h, unsigned from, unsigned to, size_t len)
 {
 	const struct queue_link *l = &h->table.link[from][to];
-	uint64_t now = now_ns(), at = now + l->delay_us * 1000;
+	uint64_t now = mono_ns(), at = now + l->delay_us * 1000;
 
 	if (l->jitter_us > 0)
 		at += next_random(h) % (2 * l->jitter_us * 1000) -
@@ -278,7 +270,7 @@ packet_cb(struct nfq_q_handle *queue, struct nfgenmsg *message,
 			return nfq_set_verdict(
 			    queue, id, NF_ACCEPT, (uint32_t)len, h->copy);
 	}
-	if (at <= now_ns())
+	if (at <= mono_ns())
 		return nfq_set_verdict(queue, id, NF_ACCEPT, 0, NULL);
 	push_held(h, at, id);
 	return 0;
@@ -287,7 +279,7 @@ packet_cb(struct nfq_q_handle *queue, struct nfgenmsg *message,
 static void
 release_packets(struct holder *h, bool all)
 {
-	uint64_t now = now_ns();
+	uint64_t now = mono_ns();
 
 	while (h->count > 0 && (all || h->heap[0].due_ns <= now))
 		(void)nfq_set_verdict(
@@ -369,7 +361,7 @@ handle_events(struct holder *h)
 	uint64_t now;
 
 	if (h->count > 0) {
-		now = now_ns();
+		now = mono_ns();
 		wait.tv_nsec =
 		    h->heap[0].due_ns <= now ? 0
 		    : h->heap[0].due_ns - now >= (uint64_t)wait.tv_nsec
@@ -399,7 +391,7 @@ holder_run(const char *conf, unsigned number, int ready_fd)
 	if (h == NULL)
 		return -ENOMEM;
 	h->raw_fd = -1;
-	h->seed = now_ns();
+	h->seed = mono_ns();
 	(void)sigaction(SIGHUP, &act, NULL);
 	(void)sigaction(SIGTERM, &act, NULL);
 	ret = read_conf(h, conf);
@@ -414,8 +406,8 @@ holder_run(const char *conf, unsigned number, int ready_fd)
 			(void)read_conf(h, conf);
 			(void)set_mode(h);
 		}
-		if (now_ns() - checked > CONF_CHECK_MS * 1000000ull) {
-			checked = now_ns();
+		if (mono_ns() - checked > CONF_CHECK_MS * 1000000ull) {
+			checked = mono_ns();
 			if (access(conf, F_OK) < 0)
 				break;
 		}

@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 
 #define LINE_LEN 1024
@@ -319,25 +320,4 @@ sleep_ms(unsigned ms)
 	struct timespec t = {ms / 1000, (long)(ms % 1000) * 1000000};
 
 	(void)nanosleep(&t, NULL);
-}
-
-static uint64_t
-clock_ms(clockid_t clock)
-{
-	struct timespec t;
-
-	(void)clock_gettime(clock, &t);
-	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
-uint64_t
-wall_ms(void)
-{
-	return clock_ms(CLOCK_REALTIME);
-}
-
-uint64_t
-mono_ms(void)
-{
-	return clock_ms(CLOCK_MONOTONIC);
 }

@@ -81,11 +81,5 @@ bool proc_is(pid_t, uint64_t start);
 int proc_wait_gone(pid_t, uint64_t start, unsigned limit_ms);
 
 void sleep_ms(unsigned);
-/*
- * Return the wall clock in milliseconds since 1970, for timestamps in the
- * output.
- */
-uint64_t wall_ms(void);
-uint64_t mono_ms(void);
 
 #endif

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "faults/spawn.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/program_files.h"
 
 /*

@@ -15,9 +15,9 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "loadgen/load/clock.h"
 #include "loadgen/load/hist.h"
 #include "loadgen/option.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/program_files.h"
 
@@ -399,7 +399,7 @@ uint64_t
 lab_kill(struct lab *lab, unsigned id)
 {
 	pid_t pid = find_pid(lab, id);
-	uint64_t at = now_ns();
+	uint64_t at = mono_ns();
 
 	return pid > 0 && kill(pid, SIGKILL) == 0 ? at : 0;
 }
@@ -507,9 +507,9 @@ measure_syncs(int fd, struct hist *h)
 	if (pwrite(fd, block, sizeof(block), 0) != (ssize_t)sizeof(block) ||
 	    fsync(fd) < 0)
 		return;
-	begin = now_ns();
+	begin = mono_ns();
 	for (i = 0; i < FSYNC_COUNT_MAX; i++) {
-		t = now_ns();
+		t = mono_ns();
 		if (t - begin > FSYNC_NS_MAX)
 			return;
 		if (pwrite(fd, block, FSYNC_BYTES,
@@ -517,7 +517,7 @@ measure_syncs(int fd, struct hist *h)
 			FSYNC_BYTES ||
 		    fdatasync(fd) < 0)
 			return;
-		hist_add(h, now_ns() - t);
+		hist_add(h, mono_ns() - t);
 	}
 }
 

@@ -16,9 +16,9 @@
 #include <time.h>
 
 #include "loadgen/bench_cluster.h"
-#include "loadgen/load/clock.h"
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/thread.h"
 #include "raftctl/lib/client/client.h"
 
@@ -73,7 +73,7 @@ add_step_result(
     struct bench *b, const char *what, uint64_t since_ns, json_t *details)
 {
 	json_t *o = json_pack("{s:s,s:f}", "what", what, "ms",
-	    (double)(now_ns() - since_ns) / 1e6);
+	    (double)(mono_ns() - since_ns) / 1e6);
 
 	if (o != NULL && details != NULL)
 		json_object_update(o, details);
@@ -84,7 +84,7 @@ add_step_result(
 static int
 run_raftctl_step(struct bench *b, const char *what, const char *const words[])
 {
-	uint64_t t = now_ns();
+	uint64_t t = mono_ns();
 
 	if (signalled != 0 || lab_raftctl(&b->lab, words) < 0)
 		return fail_step(b, what, "raftctl reported an error");
@@ -162,7 +162,7 @@ static int
 take_snapshot(struct bench *b, const char *endpoint, void *ctx)
 {
 	static const char *const keys[] = {"id", "index", "bytes", NULL};
-	uint64_t t = now_ns();
+	uint64_t t = mono_ns();
 	json_int_t v[3];
 
 	(void)ctx;
@@ -200,7 +200,7 @@ add_server(struct bench *b, json_t *details)
 {
 	char id[16];
 	const char *const wait[] = {"wait", "member", id, "voter", NULL};
-	uint64_t t = now_ns();
+	uint64_t t = mono_ns();
 
 	(void)snprintf(id, sizeof(id), "%u", b->lab_config.servers + 1);
 	if (signalled != 0 || lab_add(&b->lab) < 0 ||

@@ -14,12 +14,12 @@
 #include "loadgen/bench_cluster.h"
 #include "loadgen/bench_steps.h"
 #include "loadgen/conditions.h"
-#include "loadgen/load/clock.h"
 #include "loadgen/load/writers.h"
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/measure.h"
 #include "loadgen/option.h"
 #include "loadgen/summary.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/program/options.h"
@@ -381,7 +381,7 @@ begin_fault(struct bench *b, struct writers *w, unsigned leader)
 	writers_gap_begin(w);
 	if (strcmp(b->fault, "kill") == 0)
 		return lab_kill(&b->lab, leader);
-	t = now_ns();
+	t = mono_ns();
 	return inject_fault(b, leader) < 0 ? 0 : t;
 }
 
@@ -426,7 +426,7 @@ fail_leader(struct bench *b, struct writers *w, unsigned n, unsigned of,
 		return -ESRCH;
 	/* The fault is now active.  Count only puts that begin after this
 	 * time. */
-	writers_mark(w, strcmp(b->fault, "kill") == 0 ? t : now_ns());
+	writers_mark(w, strcmp(b->fault, "kill") == 0 ? t : mono_ns());
 	err = writers_await(w, FAILOVER_MS, &first, &all);
 	healed = end_fault(b, id);
 	if (err < 0)

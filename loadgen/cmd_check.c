@@ -22,9 +22,9 @@
 #include "loadgen/judge/linear/lincheck.h"
 #include "loadgen/judge/linear/txncheck.h"
 #include "loadgen/judge/order/ordercheck.h"
-#include "loadgen/load/clock.h"
 #include "loadgen/loadgen_commands.h"
 #include "loadgen/option.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/options.h"
@@ -70,7 +70,7 @@ is_time_over(void *arg)
 {
 	const struct check *c = arg;
 
-	return (now_ns() - c->start_ns) / 1000000u >= c->time_max_ms;
+	return (mono_ns() - c->start_ns) / 1000000u >= c->time_max_ms;
 }
 
 /* Print an error as text or JSON, and return the status. */
@@ -440,7 +440,7 @@ detail_json(const struct check *c, const struct result *a)
 static double
 elapsed_s(const struct check *c)
 {
-	return (double)((now_ns() - c->start_ns) / 1000) / 1e6;
+	return (double)((mono_ns() - c->start_ns) / 1000) / 1e6;
 }
 
 static void
@@ -646,7 +646,7 @@ static void
 explain_violation(struct check *c, const struct lincheck_opts *opts,
     const struct lincheck_result *res, struct conflict *conflict)
 {
-	uint64_t end_ms = (now_ns() - c->start_ns) / 1000000u + REDUCE_MS;
+	uint64_t end_ms = (mono_ns() - c->start_ns) / 1000000u + REDUCE_MS;
 
 	if (end_ms < c->time_max_ms)
 		c->time_max_ms = end_ms;
@@ -836,7 +836,7 @@ cmd_check(int argc, char **argv)
 	memset(&c, 0, sizeof(c));
 	c.mem_max = MEM_DEFAULT;
 	c.time_max_ms = TIME_DEFAULT_MS;
-	c.start_ns = now_ns();
+	c.start_ns = mono_ns();
 	status = parse_check_options(&c, argc, argv);
 	if (status >= 0)
 		return status;

@@ -18,6 +18,7 @@
 #include "faults/lab.h"
 #include "faults/view/lab_actions.h"
 #include "faults/view/lab_logs.h"
+#include "raftctl/lib/base/clock.h"
 
 /*
  * After a pause, a former leader may need this long to notice the new leader.

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/flush_output.h"
 
 #define POLL_MS 50

@@ -13,9 +13,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "loadgen/load/clock.h"
 #include "loadgen/load/hist.h"
 #include "loadgen/load/load_results.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/thread.h"
 #include "raftctl/lib/client/client.h"
 
@@ -218,7 +218,7 @@ notify_cb(const struct frame *f, void *ctx)
 		w->is_watching = false;
 		return;
 	}
-	w->last_event_ns = now_ns();
+	w->last_event_ns = mono_ns();
 	c = mp_cur_span(f->params);
 	if (mp_span_eq(f->method, "watch.event") &&
 	    mp_read_array(&c, &n) == 0 && n >= 2 && mp_skip(&c) == 0)
@@ -232,7 +232,7 @@ watch_cb(const struct client_reply *reply, void *ctx)
 
 	w->is_requesting = false;
 	w->is_watching = reply->status == WIRE_OK;
-	w->last_event_ns = now_ns();
+	w->last_event_ns = mono_ns();
 	/* The server no longer has the changes after w->rev, so watch only new
 	 * changes. */
 	if (reply->status == WIRE_COMPACTED)
@@ -294,7 +294,7 @@ lease_cb(const struct client_reply *reply, void *ctx)
 
 	if (reply->status == WIRE_OK && mp_read_mapping(&c, &m) == 0 &&
 	    mp_get_u64(&m, "lease", &l->lease) == 0) {
-		l->renewed_ns = now_ns();
+		l->renewed_ns = mono_ns();
 		request_lock(l);
 	} else {
 		set_failed(l, reply->status);
@@ -327,7 +327,7 @@ record_lock(struct locker *l)
 {
 	struct probes *p = l->all;
 
-	l->held_ns = now_ns();
+	l->held_ns = mono_ns();
 	/* Ignore a client that requested the lock only after the lock was
 	 * released, because this client did not wait. */
 	if (p->released_ns != 0 && l->requested_ns < p->released_ns &&
@@ -339,7 +339,7 @@ static void
 release_lock(struct locker *l)
 {
 	l->held_ns = 0;
-	l->all->released_ns = now_ns();
+	l->all->released_ns = mono_ns();
 	request_unlock(l);
 }
 
@@ -421,7 +421,7 @@ lock_cb(const struct client_reply *reply, void *ctx)
 static void
 request_lock(struct locker *l)
 {
-	uint64_t now = now_ns();
+	uint64_t now = mono_ns();
 	bool is_new = l->lease == 0;
 	struct mp_buf b;
 
@@ -495,7 +495,7 @@ tick_cb(evutil_socket_t fd, short what, void *ctx)
 {
 	struct timeval in = {0};
 	struct probes *p = ctx;
-	uint64_t now = now_ns(), due;
+	uint64_t now = mono_ns(), due;
 
 	(void)fd;
 	(void)what;
@@ -511,7 +511,7 @@ tick_cb(evutil_socket_t fd, short what, void *ctx)
 		return;
 	}
 	due = put_due_ns(p, p->next);
-	now = now_ns();
+	now = mono_ns();
 	if (due > now)
 		in.tv_usec = (suseconds_t)((due - now) / 1000);
 	(void)event_add(p->tick, &in);
@@ -581,7 +581,7 @@ probes_new(const char *endpoints, const char *prefix, unsigned watchers,
 	hist_reset(&p->lock_hist);
 	p->watcher_count = watchers;
 	p->locker_count = lockers;
-	p->zero_ns = now_ns();
+	p->zero_ns = mono_ns();
 	(void)snprintf(p->key, sizeof(p->key), "%swatched", prefix);
 	/* Each run uses a new lock, because the clients of a killed run may
 	 * still be queued for the old lock. */
@@ -619,22 +619,22 @@ void
 probes_await(struct probes *p, uint32_t limit_ms, const volatile int *stop)
 {
 	const struct timespec moment = {.tv_nsec = 2 * (long)MS};
-	uint64_t end = now_ns() + limit_ms * MS;
+	uint64_t end = mono_ns() + limit_ms * MS;
 
-	while (!p->is_ready && *stop == 0 && now_ns() < end)
+	while (!p->is_ready && *stop == 0 && mono_ns() < end)
 		(void)nanosleep(&moment, NULL);
 }
 
 void
 probes_begin(struct probes *p)
 {
-	p->begin_ns = now_ns();
+	p->begin_ns = mono_ns();
 }
 
 void
 probes_end(struct probes *p)
 {
-	p->end_ns = now_ns();
+	p->end_ns = mono_ns();
 }
 
 static void

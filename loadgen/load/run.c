@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "loadgen/load/clock.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/tls_environment.h"
 
@@ -186,7 +186,7 @@ static void
 down_cb(struct link *l, const char *why)
 {
 	struct run *r = run_of(l);
-	uint64_t now = now_ns();
+	uint64_t now = mono_ns();
 	uint32_t i;
 
 	(void)snprintf(r->why, sizeof(r->why), "%s", why);
@@ -236,17 +236,13 @@ answer_cb(struct link *l, const struct frame *f, uint64_t now)
 static void
 phase_enter(struct run *r, enum run_phase phase, uint64_t now)
 {
-	struct timespec ts;
-
 	r->phase = phase;
 	r->phase_ns = now;
 	r->arrivals = 0;
 	if (phase == RUN_MEASURE) {
 		r->begin_ns = r->last_ns = now;
 		r->next_interval_ns = now + 1000000000u;
-		(void)clock_gettime(CLOCK_REALTIME, &ts);
-		r->began_ms =
-		    (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
+		r->began_ms = wall_ms();
 	}
 	if (phase == RUN_DRAIN)
 		r->end_ns = now;
@@ -560,7 +556,7 @@ end_outage(struct run *r)
 int
 run_go(struct run *r, const volatile int *stop)
 {
-	uint64_t now = now_ns();
+	uint64_t now = mono_ns();
 
 	r->zero_ns = now;
 	r->next_interval_ns = now + 1000000000u;
@@ -581,7 +577,7 @@ run_go(struct run *r, const volatile int *stop)
 			pump_closed(r, now);
 		flush_links(r);
 		wait_events(r, idle_ns(r, now));
-		now = now_ns();
+		now = mono_ns();
 	}
 	if (r->phase == RUN_MEASURE)
 		r->end_ns = now;
@@ -608,7 +604,7 @@ run_init(struct run *r, const struct run_options *opt,
 	    .count = count,
 	    .leader_only = opt->target == RUN_LEADER,
 	    .group = client_group(NULL),
-	    .now_cb = now_ns,
+	    .now_cb = mono_ns,
 	    .up_cb = up_cb,
 	    .down_cb = down_cb,
 	    .answer_cb = answer_cb};

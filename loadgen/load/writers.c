@@ -11,8 +11,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "loadgen/load/clock.h"
 #include "loadgen/load/filler.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/endpoint.h"
 
@@ -94,7 +94,7 @@ is_acked(const struct writer *w, uint64_t n)
 static bool
 record_put(struct writer *w, enum wire_status st, uint64_t begun_ns)
 {
-	uint64_t now = now_ns();
+	uint64_t now = mono_ns();
 	bool go_on;
 
 	(void)pthread_mutex_lock(&w->all->lock);
@@ -157,7 +157,7 @@ writer_main(void *ctx)
 		if (w->all->flags != 0)
 			mp_put_map(&params, 0);
 		memset(&a, 0, sizeof(a));
-		begun = now_ns();
+		begun = mono_ns();
 		(void)client_sync_call(c, "put",
 		    mp_span(params.data, params.len), w->all->flags,
 		    w->all->put_ms, &a);
@@ -250,7 +250,7 @@ void
 writers_gap_begin(struct writers *all)
 {
 	(void)pthread_mutex_lock(&all->lock);
-	all->last_ok_ns = now_ns();
+	all->last_ok_ns = mono_ns();
 	all->gap_ns = 0;
 	(void)pthread_mutex_unlock(&all->lock);
 }
@@ -290,12 +290,12 @@ int
 writers_await(struct writers *all, uint32_t timeout_ms, uint64_t *first_ns,
     uint64_t *all_ns)
 {
-	uint64_t end = now_ns() + timeout_ms * UINT64_C(1000000);
+	uint64_t end = mono_ns() + timeout_ms * UINT64_C(1000000);
 
 	while (!find_resumed(all, first_ns, all_ns)) {
 		if (*all->stop != 0)
 			return -EINTR;
-		if (now_ns() > end)
+		if (mono_ns() > end)
 			return -ETIMEDOUT;
 		pause_ns(5000000);
 	}

@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "raftctl/cli/late_options.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/program/child.h"
@@ -239,15 +240,6 @@ cli_wants_record(const struct cli *cli)
 
 /* ---- options ---------------------------------------------------------- */
 
-static uint64_t
-now_ns(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
-}
-
 /*
  * Set the time limit.  The parameter `from` names the source of the value in
  * error messages: "-t" or "RAFT_TIMEOUT".  Return an exit status, or a negative
@@ -425,7 +417,7 @@ read_environment(struct cli *cli)
 bool
 cli_timed_out(const struct cli *cli)
 {
-	return now_ns() - cli->started_ns >= cli->timeout_ms * 1000000;
+	return mono_ns() - cli->started_ns >= cli->timeout_ms * 1000000;
 }
 
 bool
@@ -447,13 +439,13 @@ cli_should_retry(const struct cli *cli, enum wire_status status, bool *reported)
 void
 cli_restart_timeout(struct cli *cli)
 {
-	cli->started_ns = now_ns();
+	cli->started_ns = mono_ns();
 }
 
 void
 cli_set_time_left(struct cli *cli, uint32_t left_ms)
 {
-	cli->started_ns = now_ns() - (cli->timeout_ms - left_ms) * 1000000;
+	cli->started_ns = mono_ns() - (cli->timeout_ms - left_ms) * 1000000;
 }
 
 void
@@ -467,7 +459,7 @@ cli_sleep(uint32_t ms)
 uint32_t
 cli_left_ms(const struct cli *cli)
 {
-	uint64_t spent_ms = (now_ns() - cli->started_ns) / 1000000;
+	uint64_t spent_ms = (mono_ns() - cli->started_ns) / 1000000;
 
 	return spent_ms >= cli->timeout_ms
 		   ? 1
@@ -831,7 +823,7 @@ cli_main(const struct command *commands,
 	int status, closed;
 
 	opterr = 0;
-	cli.started_ns = now_ns();
+	cli.started_ns = mono_ns();
 	child_ignore(SIGPIPE);
 	status = read_environment(&cli);
 	if (status < 0)
@@ -849,7 +841,7 @@ cli_run_line(const struct cli *base, int argc, char **argv)
 
 	cli.command = NULL;
 	cli.sync = NULL;
-	cli.started_ns = now_ns();
+	cli.started_ns = mono_ns();
 	optind = 0;
 	status = run_command(&cli, argc, argv);
 	client_sync_close(cli.sync);

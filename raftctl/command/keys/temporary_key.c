@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/process/guard_process.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -126,7 +127,7 @@ put_temporary_key(
 static void
 set_next_renewal(struct temporary_key *k, uint64_t ms)
 {
-	k->renewal_ns = guard_now() + ms * MS_NS;
+	k->renewal_ns = boot_ns() + ms * MS_NS;
 }
 
 /*
@@ -209,10 +210,10 @@ wait_for_command(struct temporary_key *k, int fd)
 	uint64_t now;
 
 	for (;;) {
-		now = guard_now();
+		now = boot_ns();
 		if (now >= k->renewal_ns) {
 			renew_key(k);
-			now = guard_now();
+			now = boot_ns();
 		}
 		if (poll(p, 2,
 			k->renewal_ns > now

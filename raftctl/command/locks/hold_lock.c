@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/process/guard_process.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -179,7 +180,7 @@ term_time_ns(const struct held_lock *h)
 static void
 update_deadlines(struct held_lock *h)
 {
-	uint64_t now = guard_now(), end = kill_time_ns(h);
+	uint64_t now = boot_ns(), end = kill_time_ns(h);
 
 	if (h->state != HOLDING)
 		return;
@@ -195,7 +196,7 @@ renewed_cb(const struct client_reply *reply, void *ctx)
 {
 	struct held_lock *h = ctx;
 	uint64_t ms = h->options->ttl_ms / 3;
-	uint64_t sent = h->sent_ns, spent = (guard_now() - sent) / MS_NS;
+	uint64_t sent = h->sent_ns, spent = (boot_ns() - sent) / MS_NS;
 
 	h->sent_ns = 0;
 	if (h->state != WAITING && h->state != HOLDING)
@@ -225,7 +226,7 @@ renew_lease(struct held_lock *h)
 	mp_put_array(&b, 2);
 	mp_put_u64(&b, h->lease);
 	mp_put_map(&b, 0);
-	h->sent_ns = guard_now();
+	h->sent_ns = boot_ns();
 	if (b.failed ||
 	    client_call(h->client, "lease.renew", mp_span(b.data, b.len),
 		CLIENT_IDEMPOTENT, (uint32_t)(h->options->ttl_ms / 2 + 1),
@@ -390,7 +391,7 @@ use_lock(struct held_lock *h)
 
 	h->state = HOLDING;
 	(void)event_del(&h->limit_timer);
-	if (guard_now() >= term_time_ns(h)) {
+	if (boot_ns() >= term_time_ns(h)) {
 		handle_loss(h);
 		return;
 	}
@@ -474,7 +475,7 @@ waited_cb(const struct client_reply *reply, void *ctx)
 		release_lock(h, fail_bad_response(h));
 	else if (held)
 		use_lock(h);
-	else if (!waiting || guard_now() >= kill_time_ns(h))
+	else if (!waiting || boot_ns() >= kill_time_ns(h))
 		request_again(h);
 	else
 		wait_in_queue(h);
@@ -518,7 +519,7 @@ wait_in_queue(struct held_lock *h)
 static void
 start_limit_timer(struct held_lock *h, uint64_t ms)
 {
-	uint64_t spent = (guard_now() - h->started_ns) / MS_NS;
+	uint64_t spent = (boot_ns() - h->started_ns) / MS_NS;
 
 	start_timer(&h->limit_timer, ms > spent ? ms - spent : 0);
 }
@@ -603,7 +604,7 @@ request_lock(struct held_lock *h)
 	h->state = REQUESTING;
 	mp_buf_init(&b);
 	put_lock_params(h, &b);
-	h->requested_ns = guard_now();
+	h->requested_ns = boot_ns();
 	if (b.failed || client_call(h->client, "lock", mp_span(b.data, b.len),
 			    CLIENT_SESSION, (uint32_t)h->cli->timeout_ms,
 			    requested_cb, h) < 0) {
@@ -753,7 +754,7 @@ hold_until_exit(struct held_lock *h)
 	while (open_events(h) >= 0) {
 		close_client(h);
 		/* The guard has killed all processes by this time. */
-		if (guard_now() >= kill_time_ns(h))
+		if (boot_ns() >= kill_time_ns(h))
 			return;
 		cli_sleep(RETRY_MS);
 	}
@@ -798,7 +799,7 @@ run_with_lock(struct cli *cli, const struct lock_options *o)
 	}
 	/* Allow enough time for the first response, even if --wait is very
 	 * short. */
-	h.started_ns = guard_now();
+	h.started_ns = boot_ns();
 	if (o->has_wait)
 		start_limit_timer(
 		    &h, o->wait_ms > RESPONSE_MS ? o->wait_ms : RESPONSE_MS);

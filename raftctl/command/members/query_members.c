@@ -15,9 +15,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "raftctl/command/members/commands.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/client/discover.h"
@@ -216,11 +216,8 @@ add_named(struct cli *cli, struct member_answers *s, struct query *queries)
 static int64_t
 clock_difference_ms(json_t *status)
 {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_REALTIME, &now);
 	return json_integer_value(json_object_get(status, "time_ms")) -
-	       (int64_t)now.tv_sec * 1000 - now.tv_nsec / 1000000;
+	       (int64_t)wall_ms();
 }
 
 /*

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/process/descendants.h"
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/standard_streams.h"
 
@@ -47,15 +48,6 @@ struct guard_report {
 	enum guard_event event;
 	int status;
 };
-
-uint64_t
-guard_now(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_BOOTTIME, &ts);
-	return (uint64_t)ts.tv_sec * SECOND_NS + (uint64_t)ts.tv_nsec;
-}
 
 /* ---- the guard --------------------------------------------------------- */
 
@@ -129,7 +121,7 @@ set_timer(const struct guard_state *w)
 static void
 check_deadlines(struct guard_state *w)
 {
-	uint64_t now = guard_now();
+	uint64_t now = boot_ns();
 
 	if (!w->sigterm_sent && now >= w->term_ns) {
 		send_event(w, GUARD_TIME_UP, 0);
@@ -159,8 +151,8 @@ terminate_rest(struct guard_state *w)
 		return;
 	w->is_terminating = true;
 	w->term_ns = GUARD_NEVER;
-	if (guard_now() + grace_ns < w->kill_ns)
-		w->kill_ns = guard_now() + grace_ns;
+	if (boot_ns() + grace_ns < w->kill_ns)
+		w->kill_ns = boot_ns() + grace_ns;
 }
 
 /*

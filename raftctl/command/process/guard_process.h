@@ -45,7 +45,7 @@ struct guard_job {
 	/* Delay GUARD_ENDED until all processes that the command started have
 	 * ended. */
 	bool wait_for_all;
-	uint64_t term_ns, kill_ns; /* GUARD_NEVER: no limit */
+	uint64_t term_ns, kill_ns; /* as boot_ns(); GUARD_NEVER: no limit */
 };
 
 struct guard {
@@ -72,9 +72,6 @@ enum guard_event {
 	/* the command was stopped, as by ^Z: call guard_suspend() */
 	GUARD_STOPPED,
 };
-
-/* Return the current time of CLOCK_BOOTTIME in nanoseconds. */
-uint64_t guard_now(void);
 
 /*
  * Start the command.  Return 0 or -errno.  A command that cannot be executed

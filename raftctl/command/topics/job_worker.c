@@ -126,7 +126,7 @@ static bool
 renew(struct attempt *a)
 {
 	struct worker *w = a->worker;
-	const uint64_t sent_ns = guard_now(), ttl_ms = w->options->ttl_ms;
+	const uint64_t sent_ns = boot_ns(), ttl_ms = w->options->ttl_ms;
 	char key[JOB_KEY_MAX];
 	struct wire_error err;
 	json_t *result;
@@ -155,7 +155,7 @@ supervise(struct attempt *a)
 	int status = 0;
 
 	for (;;) {
-		uint64_t now = guard_now(), due = ttl_time_ns(a, RENEW_AT);
+		uint64_t now = boot_ns(), due = ttl_time_ns(a, RENEW_AT);
 		int ms = due > now ? (int)((due - now) / MS_NS) + 1 : RETRY_MS;
 
 		if (poll(p, 2, a->is_lost ? -1 : ms) == 0 && renew(a))
@@ -346,13 +346,13 @@ claim(struct attempt *a, const json_t *counted)
 	job_txn_put(&t, "taken", w->name, w->options->ttl_ms);
 	job_txn_put_attempts(&t, a->number, -1);
 	w->has_retried = false;
-	a->renewed_ns = guard_now();
+	a->renewed_ns = boot_ns();
 	status = job_txn_commit(&t, &succeeded);
 	/* A repeated claim also fails if its first copy has succeeded.  A
 	 * renewal decides, and gives a slow claim its full time to live. */
 	a->is_lost = !succeeded && !w->has_retried;
 	if (status >= 0 || a->is_lost ||
-	    (succeeded && guard_now() < ttl_time_ns(a, RENEW_AT)))
+	    (succeeded && boot_ns() < ttl_time_ns(a, RENEW_AT)))
 		return status;
 	while (!renew(a))
 		if (!should_retry(&w->queue, WIRE_UNREACHABLE))

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 #include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/settings.h"
@@ -34,21 +35,12 @@
 #define LAST_NS_MAX (250 * MS)
 #define NO_WAIT_NS (250 * MS) /* see CLIENT_NO_WAIT */
 
-uint64_t
-client_now(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
-}
-
 /* ---- timer and wake-ups ----------------------------------------------- */
 
 static void
 start_timer(struct client_set *set, uint64_t at_ns)
 {
-	uint64_t now = client_now(), us;
+	uint64_t now = mono_ns(), us;
 	struct timeval tv;
 
 	/* Wait at least 1 ms, because the event loop has a coarse clock and
@@ -73,7 +65,7 @@ timer_cb(evutil_socket_t fd, short what, void *ctx)
 {
 	struct client_set *set = ctx;
 	struct deadline *d;
-	uint64_t now = client_now();
+	uint64_t now = mono_ns();
 
 	(void)fd;
 	(void)what;
@@ -274,8 +266,8 @@ call_give_up(struct call *call)
 static uint64_t
 latest_check_ns(const struct call *call)
 {
-	uint64_t at = call->flags & CLIENT_NO_WAIT ? client_now() + NO_WAIT_NS
-						   : UINT64_MAX;
+	uint64_t at =
+	    call->flags & CLIENT_NO_WAIT ? mono_ns() + NO_WAIT_NS : UINT64_MAX;
 
 	return at < call->limit_ns ? at : call->limit_ns;
 }
@@ -324,9 +316,8 @@ call_retry(struct call *call, enum wire_status status)
 	else if (status == WIRE_UNREACHABLE && call->attempts <= 1)
 		call_queue(call);
 	else
-		call_wait(call,
-		    client_now() +
-			random_backoff_ns(call->client->set, call->attempts));
+		call_wait(call, mono_ns() + random_backoff_ns(call->client->set,
+						call->attempts));
 }
 
 static bool
@@ -462,7 +453,7 @@ server_is_silent(const struct call *call)
 		since = call->sent_ns;
 	if (c->received_ns > since)
 		since = c->received_ns;
-	return client_now() >= since + silence_limit_ns(call, c);
+	return mono_ns() >= since + silence_limit_ns(call, c);
 }
 
 static void
@@ -584,7 +575,7 @@ call_deadline_cb(struct deadline *d)
 {
 	struct call *call =
 	    (struct call *)((char *)d - offsetof(struct call, wake));
-	uint64_t now = client_now();
+	uint64_t now = mono_ns();
 	/* Cancel such a call repeatedly: after a change of the leader, a
 	 * request that had begun can be waiting again. */
 	bool no_wait = (call->flags & CLIENT_NO_WAIT) != 0;
@@ -614,7 +605,7 @@ client_server_failed(struct client *cl, struct conn *c)
 		return;
 	cl->failed = 0;
 	cl->connect_after_ns =
-	    client_now() + random_backoff_ns(cl->set, cl->rounds);
+	    mono_ns() + random_backoff_ns(cl->set, cl->rounds);
 	if (cl->rounds < UINT16_MAX)
 		cl->rounds++;
 }
@@ -628,7 +619,7 @@ client_server_silent(struct client *cl, struct conn *c)
 	 * Check again later, in case this server becomes the current one again.
 	 */
 	client_set_deadline(
-	    cl->set, &c->connect_limit, client_now() + cl->set->greet_ns);
+	    cl->set, &c->connect_limit, mono_ns() + cl->set->greet_ns);
 	if (c == &cl->conns[cl->current])
 		switch_server(cl);
 }
@@ -771,7 +762,7 @@ static void
 send_queue(struct client *cl, struct conn *c)
 {
 	struct call *call;
-	uint64_t now = client_now(), wake;
+	uint64_t now = mono_ns(), wake;
 	unsigned count = 0;
 
 	while ((call = TAILQ_FIRST(&cl->queue)) != NULL) {
@@ -822,7 +813,7 @@ process_queue(struct client *cl)
 		return;
 	c = &cl->conns[cl->current];
 	if (c->state == CONN_CLOSED) {
-		if (client_now() < cl->connect_after_ns) {
+		if (mono_ns() < cl->connect_after_ns) {
 			is_denied = cl->denied >=
 				    DENIED_ROUNDS * cl->set->endpoint_count;
 			if (is_denied)
@@ -924,7 +915,7 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	set->frame_len_max = config->frame_len_max == 0 ? WIRE_ANSWER_LEN_MAX
 							: config->frame_len_max;
 	set->timer_ns = UINT64_MAX;
-	set->rng = client_now() | 1;
+	set->rng = mono_ns() | 1;
 	TAILQ_INIT(&set->scheduled);
 	event_assign(&set->timer, base, -1, EV_TIMEOUT, timer_cb, set);
 	event_assign(&set->flush, base, -1, 0, flush_cb, set);
@@ -1038,7 +1029,7 @@ client_leave(struct client *cl)
 	 * the old connection might stay open forever. */
 	cl->reconnects |= c == &cl->conns[cl->current] &&
 			  c->state == CONN_OPEN &&
-			  client_now() >= c->received_ns + cl->set->stall_ns;
+			  mono_ns() >= c->received_ns + cl->set->stall_ns;
 }
 
 size_t
@@ -1077,7 +1068,7 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 	call->ctx = ctx;
 	call->flags = (uint8_t)flags;
 	call->wake.expired_cb = call_deadline_cb;
-	call->begun_ns = client_now();
+	call->begun_ns = mono_ns();
 	call->limit_ns = call->begun_ns + timeout_ms * MS;
 	call->last_ns = call->limit_ns;
 	if ((flags & CLIENT_READ) == 0)

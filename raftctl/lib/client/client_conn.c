@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 #include "raftctl/lib/client/tls_environment.h"
 
@@ -292,7 +293,7 @@ connect_done(struct conn *c)
 		c->uses_tls = true;
 	}
 	c->state = CONN_OPEN;
-	c->received_ns = client_now();
+	c->received_ns = mono_ns();
 	/* Limit the time that calls wait for the `hello` response. */
 	client_set_deadline(
 	    set, &c->connect_limit, c->received_ns + set->greet_ns);
@@ -330,14 +331,14 @@ conn_connect(struct conn *c)
 		return;
 	}
 	client_set_deadline(
-	    set, &c->connect_limit, client_now() + set->connect_ns);
+	    set, &c->connect_limit, mono_ns() + set->connect_ns);
 	event_add(&c->on_write, NULL);
 }
 
 static void
 conn_resolve(struct conn *c)
 {
-	uint64_t now = client_now();
+	uint64_t now = mono_ns();
 	struct errtext et;
 	int r = endpoint_look_up(c->endpoint, &et);
 
@@ -364,7 +365,7 @@ conn_open(struct conn *c)
 {
 	assert(c->state == CONN_CLOSED);
 	c->tries = 0;
-	c->opened_ns = client_now();
+	c->opened_ns = mono_ns();
 	c->resolve_ns = c->opened_ns + c->client->set->connect_ns;
 	conn_resolve(c);
 }
@@ -553,7 +554,7 @@ handle_response(struct conn *c, const struct frame *f)
 	call = slot_find(c, f->msgid);
 	if (!c->has_responded && (call != NULL || f->msgid == c->hello_msgid)) {
 		c->has_responded = true;
-		c->responded_ns = client_now();
+		c->responded_ns = mono_ns();
 		deadline_cancel(&c->client->set->deadlines, &c->connect_limit);
 		client_schedule(c->client);
 	}
@@ -664,7 +665,7 @@ read_input(struct conn *c)
 				n < 0 ? errno : 0, buf, sizeof(buf)));
 			return false;
 		}
-		c->received_ns = client_now();
+		c->received_ns = mono_ns();
 		if (!c->has_responded)
 			memcpy(start, p, n < 5 ? (size_t)n : 5);
 		frame_filled(&c->reader, (size_t)n);

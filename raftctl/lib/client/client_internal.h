@@ -171,7 +171,6 @@ struct client_set {
 };
 
 /* client.c */
-uint64_t client_now(void);
 void client_set_deadline(
     struct client_set *, struct deadline *, uint64_t at_ns);
 /* Process the queue of the client in this turn of the event loop. */

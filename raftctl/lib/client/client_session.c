@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 
 #define OPTIONS 4 /* session, seq, ack, since */
@@ -26,7 +27,7 @@
 void
 session_init(struct client *cl)
 {
-	uint64_t random = client_now() ^ (uintptr_t)cl;
+	uint64_t random = mono_ns() ^ (uintptr_t)cl;
 
 	(void)getrandom(&random, sizeof(random), GRND_NONBLOCK);
 	(void)snprintf(cl->session_base, sizeof(cl->session_base), "%016llx",

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
 
 struct queued {
@@ -167,7 +168,7 @@ store_times(struct waiter *w, const struct client_reply *reply)
 	uint64_t sent = reply->sent_ns;
 
 	w->explained_as = reply->explained_as;
-	*t = (struct client_times){.total_ns = client_now() - w->begun_ns,
+	*t = (struct client_times){.total_ns = mono_ns() - w->begun_ns,
 	    .connecting_ns = reply->connecting_ns,
 	    .is_answered = reply->is_answered,
 	    .attempts = reply->attempts};
@@ -240,7 +241,7 @@ client_sync_call(struct client_sync *s, const char *method,
     struct mp_span params, unsigned flags, uint32_t timeout_ms,
     struct client_answer *a)
 {
-	struct waiter w = {.sync = s, .answer = a, .begun_ns = client_now()};
+	struct waiter w = {.sync = s, .answer = a, .begun_ns = mono_ns()};
 
 	s->explained = 0;
 	memset(a, 0, sizeof(*a));

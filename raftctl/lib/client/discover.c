@@ -17,6 +17,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 
 #define PREFIX "srv:"
@@ -51,15 +52,6 @@ service_cb(void *ctx, int status, int timeouts, unsigned char *answer, int len)
 	l->status = status;
 	if (status == ARES_SUCCESS)
 		l->status = ares_parse_srv_reply(answer, len, &l->records);
-}
-
-static int64_t
-now_ms(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
 }
 
 /* Wait until a DNS response arrives or c-ares is due to retry a query. */
@@ -110,7 +102,7 @@ run_channel(ares_channel channel, const bool *ended, int64_t end_ms)
 {
 	int64_t left;
 
-	while (!*ended && (left = end_ms - now_ms()) > 0)
+	while (!*ended && (left = end_ms - (int64_t)mono_ms()) > 0)
 		process_channel(channel, left);
 }
 
@@ -145,7 +137,7 @@ query_srv_with_retries(const char *name, int64_t end, struct service *l)
 	/* Retry, because an unreachable DNS server may be available soon. */
 	while ((status = query_srv(name, end, l)) == ARES_ECONNREFUSED ||
 	       status == ARES_ESERVFAIL || status == ARES_ETIMEOUT) {
-		if (now_ms() + AGAIN_MS >= end)
+		if ((int64_t)mono_ms() + AGAIN_MS >= end)
 			break;
 		(void)nanosleep(&nap, NULL);
 	}
@@ -186,7 +178,7 @@ discover_host(const char *host, const char *port, uint32_t limit_ms,
 	if (open_channel(&channel) != ARES_SUCCESS)
 		return 0;
 	ares_getaddrinfo(channel, host, port, &hints, host_cb, &h);
-	run_channel(channel, &h.ended, now_ms() + limit_ms);
+	run_channel(channel, &h.ended, (int64_t)mono_ms() + limit_ms);
 	ares_destroy(channel);
 	return h.count;
 }
@@ -300,7 +292,7 @@ int
 discover(
     const char *endpoints, uint32_t limit_ms, char **out, struct errtext *et)
 {
-	const int64_t end = now_ms() + limit_ms;
+	const int64_t end = (int64_t)mono_ms() + limit_ms;
 	const char *p = endpoints, *item;
 	size_t size, len;
 	FILE *f;

@@ -10,8 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
 
 #define TERMINAL_MS 200
 #define JSON_MS 1000
@@ -26,15 +27,6 @@ static struct {
 	bool is_terminal, is_json;
 	bool drawn; /* the terminal shows a progress line */
 } progress;
-
-static uint64_t
-now_ms(void)
-{
-	struct timespec ts;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &ts);
-	return (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
-}
 
 static void
 requested_cb(int sig)
@@ -104,7 +96,7 @@ meter_poke(void)
 	is_requested = 0;
 	if (progress.drawn)
 		(void)fputc('\r', stderr);
-	print_text_progress(now_ms() - progress.began_ms, "\n");
+	print_text_progress(mono_ms() - progress.began_ms, "\n");
 	progress.drawn = false;
 }
 
@@ -114,7 +106,7 @@ meter_begin(const char *what, uint64_t total)
 	progress.what = what;
 	progress.done = 0;
 	progress.total = total;
-	progress.began_ms = progress.printed_ms = now_ms();
+	progress.began_ms = progress.printed_ms = mono_ms();
 }
 
 void
@@ -126,7 +118,7 @@ meter_add(uint64_t bytes)
 	meter_poke();
 	if (!progress.is_json && !progress.is_terminal)
 		return;
-	now = now_ms();
+	now = mono_ms();
 	if (progress.what == NULL || now - progress.printed_ms < wait)
 		return;
 	progress.printed_ms = now;
@@ -152,7 +144,7 @@ meter_end(void)
 	if (progress.what == NULL)
 		return;
 	if (progress.is_json)
-		print_json_progress(now_ms() - progress.began_ms, true);
+		print_json_progress(mono_ms() - progress.began_ms, true);
 	meter_hide();
 	progress.what = NULL;
 }
