@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/json_escape.h"
+
 void
 edn_init(struct edn *e, const char *text, size_t len, struct membudget *budget)
 {
@@ -81,32 +83,12 @@ node_new(struct edn *e, uint32_t *at)
 static bool
 decode_unicode(struct edn *e, char **out)
 {
-	uint32_t cp = 0;
-	const char *at;
-	int i;
+	int cp = json_escape_unit(e->p + 1, e->end);
 
-	if (e->end - e->p < 5)
+	if (cp < 0)
 		return false;
-	for (i = 1; i <= 4; i++) {
-		static const char digits[] = "0123456789abcdefABCDEF";
-
-		at = memchr(digits, e->p[i], sizeof(digits) - 1);
-		if (at == NULL)
-			return false;
-		cp = cp << 4 | (uint32_t)(at - digits >= 16 ? at - digits - 6
-							    : at - digits);
-	}
 	e->p += 5;
-	if (cp < 0x80) {
-		*(*out)++ = (char)cp;
-	} else if (cp < 0x800) {
-		*(*out)++ = (char)(0xc0 | cp >> 6);
-		*(*out)++ = (char)(0x80 | (cp & 0x3f));
-	} else {
-		*(*out)++ = (char)(0xe0 | cp >> 12);
-		*(*out)++ = (char)(0x80 | (cp >> 6 & 0x3f));
-		*(*out)++ = (char)(0x80 | (cp & 0x3f));
-	}
+	*out += json_escape_to_utf8(*out, (uint32_t)cp);
 	return true;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/json_escape.h"
 
 struct cursor {
 	const char *p, *end;
@@ -108,82 +109,24 @@ utf8_len(const uint8_t *p, size_t left)
 	return n;
 }
 
-static uint8_t *
-utf8_put(uint8_t *out, uint32_t cp)
-{
-	if (cp < 0x80) {
-		*out++ = (uint8_t)cp;
-	} else if (cp < 0x800) {
-		*out++ = (uint8_t)(0xc0 | cp >> 6);
-		*out++ = (uint8_t)(0x80 | (cp & 0x3f));
-	} else if (cp < 0x10000) {
-		*out++ = (uint8_t)(0xe0 | cp >> 12);
-		*out++ = (uint8_t)(0x80 | (cp >> 6 & 0x3f));
-		*out++ = (uint8_t)(0x80 | (cp & 0x3f));
-	} else {
-		*out++ = (uint8_t)(0xf0 | cp >> 18);
-		*out++ = (uint8_t)(0x80 | (cp >> 12 & 0x3f));
-		*out++ = (uint8_t)(0x80 | (cp >> 6 & 0x3f));
-		*out++ = (uint8_t)(0x80 | (cp & 0x3f));
-	}
-	return out;
-}
-
-static int
-parse_hex4(struct cursor *c, uint32_t *cp)
-{
-	uint32_t v = 0;
-	int i;
-	char ch;
-
-	if (c->end - c->p < 4)
-		return parse_error(c, "invalid \\u escape");
-	for (i = 0; i < 4; i++) {
-		ch = *c->p++;
-		v <<= 4;
-		if (ch >= '0' && ch <= '9')
-			v |= (uint32_t)(ch - '0');
-		else if (ch >= 'a' && ch <= 'f')
-			v |= (uint32_t)(ch - 'a' + 10);
-		else if (ch >= 'A' && ch <= 'F')
-			v |= (uint32_t)(ch - 'A' + 10);
-		else
-			return parse_error(c, "invalid \\u escape");
-	}
-	*cp = v;
-	return 0;
-}
-
 static int
 parse_escape(struct cursor *c)
 {
-	static const char from[] = "\"\\/bfnrt", to[] = "\"\\/\b\f\n\r\t";
-	uint32_t cp, low;
-	const char *at;
+	int n = json_escape_decode(&c->p, c->end, (char *)c->out);
 
-	if (c->p == c->end)
+	switch (n) {
+	case JSON_ESCAPE_MISSING:
 		return parse_error(c, "unterminated string");
-	if (*c->p != 'u') {
-		at = memchr(from, *c->p, sizeof(from) - 1);
-		if (at == NULL)
-			return parse_error(c, "unknown escape in a string");
-		*c->out++ = (uint8_t)to[at - from];
-		c->p++;
+	case JSON_ESCAPE_UNKNOWN:
+		return parse_error(c, "unknown escape in a string");
+	case JSON_ESCAPE_DIGITS:
+		return parse_error(c, "invalid \\u escape");
+	case JSON_ESCAPE_UNPAIRED:
+		return parse_error(c, "unpaired surrogate in a string");
+	default:
+		c->out += n;
 		return 0;
 	}
-	c->p++;
-	if (parse_hex4(c, &cp) < 0)
-		return -EBADMSG;
-	if (cp >= 0xd800 && cp < 0xdc00) {
-		if (!accept_word(c, "\\u") || parse_hex4(c, &low) < 0 ||
-		    low < 0xdc00 || low > 0xdfff)
-			return parse_error(c, "unpaired surrogate in a string");
-		cp = 0x10000 + ((cp - 0xd800) << 10) + (low - 0xdc00);
-	} else if (cp >= 0xdc00 && cp < 0xe000) {
-		return parse_error(c, "unpaired surrogate in a string");
-	}
-	c->out = utf8_put(c->out, cp);
-	return 0;
 }
 
 static inline bool

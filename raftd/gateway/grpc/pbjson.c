@@ -12,6 +12,7 @@
 #include <strings.h>
 
 #include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/base/json_escape.h"
 
 #define NAME_LEN_MAX 64
 #define NUMBER_LEN_MAX 32
@@ -61,80 +62,6 @@ set_parse_error(struct reader *r, const char *why)
 	    (size_t)(r->end - r->p));
 }
 
-/* Return the value of the four hex digits after \u, or -1. */
-static int
-read_unit(const char *p, const char *end)
-{
-	int n = 0;
-
-	if (end - p < 4)
-		return -1;
-	for (int i = 0; i < 4; i++) {
-		if (!isxdigit((unsigned char)p[i]))
-			return -1;
-		n = n << 4 |
-		    (p[i] <= '9' ? p[i] - '0' : (p[i] | 0x20) - 'a' + 10);
-	}
-	return n;
-}
-
-static size_t
-put_utf8(char *out, uint32_t c)
-{
-	if (c < 0x80) {
-		out[0] = (char)c;
-		return 1;
-	}
-	if (c < 0x800) {
-		out[0] = (char)(0xc0 | c >> 6);
-		out[1] = (char)(0x80 | (c & 0x3f));
-		return 2;
-	}
-	if (c < 0x10000) {
-		out[0] = (char)(0xe0 | c >> 12);
-		out[1] = (char)(0x80 | (c >> 6 & 0x3f));
-		out[2] = (char)(0x80 | (c & 0x3f));
-		return 3;
-	}
-	out[0] = (char)(0xf0 | c >> 18);
-	out[1] = (char)(0x80 | (c >> 12 & 0x3f));
-	out[2] = (char)(0x80 | (c >> 6 & 0x3f));
-	out[3] = (char)(0x80 | (c & 0x3f));
-	return 4;
-}
-
-/*
- * Decode the escape sequence that follows a backslash, and advance *p past the
- * sequence.  Return the number of bytes written to `out`, or -EINVAL.  The
- * result is never longer than the sequence.
- */
-static int
-read_escape(const char **p, const char *end, char *out)
-{
-	static const char from[] = "\"\\/bfnrt", to[] = "\"\\/\b\f\n\r\t";
-	const char *found = *p < end && **p != '\0' ? strchr(from, **p) : NULL;
-	int high, low;
-
-	if (found != NULL) {
-		++*p;
-		*out = to[found - from];
-		return 1;
-	}
-	if (*p == end || **p != 'u' || (high = read_unit(*p + 1, end)) < 0)
-		return -EINVAL;
-	*p += 5;
-	if (high < 0xd800 || high > 0xdfff)
-		return (int)put_utf8(out, (uint32_t)high);
-	if (high > 0xdbff || end - *p < 6 || (*p)[0] != '\\' || (*p)[1] != 'u')
-		return -EINVAL;
-	low = read_unit(*p + 2, end);
-	if (low < 0xdc00 || low > 0xdfff)
-		return -EINVAL;
-	*p += 6;
-	return (int)put_utf8(out, 0x10000u + ((uint32_t)(high - 0xd800) << 10) +
-				      (uint32_t)(low - 0xdc00));
-}
-
 /* Append the content of a string to b. */
 static int
 read_string(struct reader *r, struct mp_buf *b)
@@ -155,7 +82,7 @@ read_string(struct reader *r, struct mp_buf *b)
 		}
 		mp_put_raw(b, run, (size_t)(p - run));
 		p++;
-		n = read_escape(&p, r->end, c);
+		n = json_escape_decode(&p, r->end, c);
 		if (n < 0)
 			return set_parse_error(
 			    r, "invalid escape sequence in a string");

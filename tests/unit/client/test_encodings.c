@@ -8,6 +8,7 @@
 
 #include "raftctl/lib/base/base64.h"
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/json_escape.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "tests/common/suite.h"
 
@@ -133,6 +134,72 @@ START_TEST(test_short_or_invalid_hex_is_refused)
 }
 END_TEST
 
+/* ---- escape sequences of JSON ------------------------------------------- */
+
+static const struct {
+	const char *text; /* after the backslash */
+	int result;
+	const char *bytes, *rest; /* NULL after an error */
+} escapes[] = {
+    {"\"x", 1, "\"", "x"},
+    {"\\", 1, "\\", ""},
+    {"/", 1, "/", ""},
+    {"b", 1, "\b", ""},
+    {"f", 1, "\f", ""},
+    {"n", 1, "\n", ""},
+    {"r", 1, "\r", ""},
+    {"t", 1, "\t", ""},
+    {"u00000", 1, "\0", "0"},
+    {"u007f", 1, "\x7f", ""},
+    {"u0080", 2, "\xc2\x80", ""},
+    {"u07FF", 2, "\xdf\xbf", ""},
+    {"u0800", 3, "\xe0\xa0\x80", ""},
+    {"ud7ff", 3, "\xed\x9f\xbf", ""},
+    {"ue000", 3, "\xee\x80\x80", ""},
+    {"uffff", 3, "\xef\xbf\xbf", ""},
+    {"ud800\\udc00x", 4, "\xf0\x90\x80\x80", "x"},
+    {"uDBFF\\uDFFF", 4, "\xf4\x8f\xbf\xbf", ""},
+    {"", JSON_ESCAPE_MISSING, NULL, NULL},
+    {"a", JSON_ESCAPE_UNKNOWN, NULL, NULL},
+    {"U0041", JSON_ESCAPE_UNKNOWN, NULL, NULL},
+    {"u004", JSON_ESCAPE_DIGITS, NULL, NULL},
+    {"u004g", JSON_ESCAPE_DIGITS, NULL, NULL},
+    {"ud800", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+    {"ud800\\udc0", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+    {"ud800\\udc0g", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+    {"ud800\\udbff", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+    {"ud800\\ue000", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+    {"ud800/udc00", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+    {"udc00\\udc00", JSON_ESCAPE_UNPAIRED, NULL, NULL},
+};
+
+START_TEST(test_escape_is_decoded_or_refused)
+{
+	const char *p = escapes[_i].text;
+	char out[4];
+	int n = json_escape_decode(&p, p + strlen(p), out);
+
+	ck_assert_int_eq(n, escapes[_i].result);
+	if (n > 0) {
+		ck_assert_mem_eq(out, escapes[_i].bytes, (size_t)n);
+		ck_assert_str_eq(p, escapes[_i].rest);
+	}
+}
+END_TEST
+
+START_TEST(test_escape_is_not_read_past_the_end)
+{
+	static const char text[] = "ud83d\\ude00";
+	char out[4];
+
+	for (size_t len = 0; len < strlen(text); len++) {
+		const char *p = text;
+
+		ck_assert_int_lt(json_escape_decode(&p, text + len, out), 0);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -147,6 +214,9 @@ main(void)
 	tcase_add_test(t, test_numbers_are_converted_to_hex_and_back);
 	tcase_add_loop_test(
 	    t, test_short_or_invalid_hex_is_refused, 0, COUNT(bad_hex));
+	tcase_add_loop_test(
+	    t, test_escape_is_decoded_or_refused, 0, COUNT(escapes));
+	tcase_add_test(t, test_escape_is_not_read_past_the_end);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
