@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/http_target.h"
 #include "raftctl/lib/base/units.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/detect_http.h"
@@ -81,7 +82,7 @@ is_token(char c)
 static int
 read_request_line(const char *p, size_t len, struct http1_head *h)
 {
-	const char *end = p + len, *target, *last;
+	const char *end = p + len;
 	size_t n = 0;
 
 	while (p + n < end && is_token(p[n]))
@@ -90,15 +91,11 @@ read_request_line(const char *p, size_t len, struct http1_head *h)
 		return -EPROTO;
 	memcpy(h->method, p, n);
 	h->method[n] = '\0';
-	target = p + n + 1;
-	for (last = target; last<end && * last> ' ' && *last < 0x7f; last++)
-		;
-	if (last == target || end - last != 9 ||
-	    memcmp(last, " HTTP/1.", 8) != 0 || last[8] < '0' || last[8] > '9')
+	h->target = p + n + 1;
+	h->target_len = http_target_len(h->target, end);
+	if (h->target_len == 0)
 		return -EPROTO;
-	h->target = target;
-	h->target_len = (size_t)(last - target);
-	h->is_old = last[8] == '0';
+	h->is_old = end[-1] == '0';
 	h->is_last = h->is_old;
 	return 0;
 }

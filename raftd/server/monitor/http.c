@@ -73,9 +73,8 @@ parse_line(const char *p, const char *end, struct http_request *out)
 	if (len == 0 || last == end || *last != ' ')
 		return -EPROTO;
 	target = last + 1;
-	last = skip_word(target, end);
-	if (last == target || end - last != 9 ||
-	    memcmp(last, " HTTP/1.", 8) != 0 || last[8] < '0' || last[8] > '9')
+	last = target + http_target_len(target, end);
+	if (last == target)
 		return -EPROTO;
 	target += http_origin_len(target, (size_t)(last - target));
 	for (len = 0; target + len < last && target[len] != '?'; len++)
