@@ -279,16 +279,12 @@ proc_is(pid_t pid, uint64_t start)
 }
 
 int
-lab_pid(const struct lab *lab, unsigned id, pid_t *pid, uint64_t *start)
+proc_from_file(const char *path, pid_t *pid, uint64_t *start)
 {
-	char path[PATH_MAX + 32];
 	unsigned long long at;
 	int number, got;
 	FILE *f;
 
-	if (!lab->same_boot)
-		return -ESRCH;
-	(void)snprintf(path, sizeof(path), "%s/%u.pid", lab->dir, id);
 	f = fopen(path, "re");
 	if (f == NULL)
 		return -ESRCH;
@@ -299,6 +295,17 @@ lab_pid(const struct lab *lab, unsigned id, pid_t *pid, uint64_t *start)
 	*pid = number;
 	*start = at;
 	return 0;
+}
+
+int
+lab_pid(const struct lab *lab, unsigned id, pid_t *pid, uint64_t *start)
+{
+	char path[PATH_MAX + 32];
+
+	if (!lab->same_boot)
+		return -ESRCH;
+	(void)snprintf(path, sizeof(path), "%s/%u.pid", lab->dir, id);
+	return proc_from_file(path, pid, start);
 }
 
 int

@@ -74,6 +74,8 @@ int lab_open_deleted(struct lab *, const char *dir);
  * exist, or is a zombie.
  */
 int proc_start(pid_t, char *state, uint64_t *start);
+/* Find the process that a pid file names.  -ESRCH: it is not running. */
+int proc_from_file(const char *path, pid_t *, uint64_t *start);
 /* Find the process of a server.  -ESRCH: it is not running. */
 int lab_pid(const struct lab *, unsigned id, pid_t *, uint64_t *start);
 bool proc_is(pid_t, uint64_t start);

@@ -31,21 +31,9 @@ static int
 queue_pid(const struct lab *lab, pid_t *pid, uint64_t *start)
 {
 	char path[PATH_MAX];
-	unsigned long long at;
-	int number, got;
-	FILE *f;
 
 	journal_path(lab, "queue.pid", path);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return -ESRCH;
-	got = fscanf(f, "%d %llu", &number, &at);
-	(void)fclose(f);
-	if (got != 2 || !proc_is(number, at))
-		return -ESRCH;
-	*pid = number;
-	*start = at;
-	return 0;
+	return proc_from_file(path, pid, start);
 }
 
 static int
