@@ -14,7 +14,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/fsm/kv/store/kvform.h"
+#include "raftd/fsm/kvform_write.h"
 #include "raftd/fsm/packed_parts.h"
 #include "raftd/fsm/session.h"
 

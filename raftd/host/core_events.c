@@ -8,7 +8,7 @@
 
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/requests/watchers.h"
-#include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/snapshot_state.h"
 
 #define RUNS_CAP_MIN 1024
 /* largest size of a held message */

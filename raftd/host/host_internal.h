@@ -95,6 +95,13 @@ host_client_user(const struct host *h, uint64_t client)
 		   : client;
 }
 
+/* Return true if the group keeps old entries, see retain_log.h. */
+static inline bool
+retains(const struct host *h)
+{
+	return h->ops->log != NULL;
+}
+
 /* Save the identity of this server.  Stop the server if that fails. */
 void host_save_identity(struct host *, const struct identity *);
 /*

@@ -9,6 +9,7 @@
  * therefore writes a copy of the record ahead of the blocked writes.
  */
 #include "raftd/host/log/retain_log.h"
+#include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 
 /*

@@ -20,16 +20,10 @@
 #ifndef RAFTD_HOST_LOG_RETAIN_LOG_H
 #define RAFTD_HOST_LOG_RETAIN_LOG_H
 
-#include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/snapshot_state.h"
 
 /* time between two searches for a base */
 #define RETAIN_CHECK_NS UINT64_C(5000000000)
-
-static inline bool
-retains(const struct host *h)
-{
-	return h->ops->log != NULL;
-}
 
 /* Open the archive for old segments.  Call this before the log is opened. */
 int retain_open(struct host *, struct errtext *);

@@ -4,7 +4,7 @@
 #include "raftd/host/requests/checkpoint.h"
 
 #include "raftd/host/host_internal.h"
-#include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/snapshot_state.h"
 
 /*
  * Return true if the history may soon discard the revision of the checkpoint.

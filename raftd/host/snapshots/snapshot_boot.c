@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "raftd/host/log/retain_log.h"
+#include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 
 static int

@@ -22,6 +22,7 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/log/retain_log.h"
+#include "raftd/host/snapshots/snapshots.h"
 
 #define WINDOW (4u * CHUNK_LEN_MAX)
 #define ASK_AGAIN_NS UINT64_C(500000000)
