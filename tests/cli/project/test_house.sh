@@ -163,19 +163,27 @@ calls() {
 	rm -rf "$T/objects"
 	for spec; do
 		path=${spec%:*}
-		mkdir -p "$T/objects/${path%/*}"
+		mkdir -p "$T/objects/${path%/*}" "$copy/${path%/*}"
 		printf 'void %s(void);\nvoid %s(void) { %s(); }\n' "${spec#*:}" \
-		    "${path##*/}" "${spec#*:}" |
-		    gcc -c -o "$T/objects/$path.o" -x c -
+		    "${path##*/}" "${spec#*:}" >>"$copy/$path.c"
+		(cd "$copy" && gcc -c -O -I. -MMD -o "$T/objects/$path.o" "$path.c")
 		echo "$path.c"
 	done >"$T/sources"
 	"$copy/tests/lint-calls" "$T/objects" <"$T/sources" >"$T/calls"
+	(cd "$copy" && xargs rm <"$T/sources")
 }
 calls raftd/kafka/records/a:b raftd/kafka/protocol/b:c raftd/kafka/protocol/c:b
 is "lint accepts a downward call and a small cycle" "$(cat "$T/calls")" ""
 calls raftd/kafka/protocol/a:b raftd/kafka/records/b:none
 like "lint finds a call against the order of subfolders" "$(cat "$T/calls")" \
     "raftd/kafka/protocol/a.c: may not call b of raftd/kafka/records/b.c*"
+header=raftd/kafka/records/b.h
+printf 'static inline void\nsmall(void)\n{\n}\n' >"$copy/$header"
+echo "#include \"$header\"" >"$copy/raftd/kafka/protocol/a.c"
+calls raftd/kafka/protocol/a:small raftd/kafka/records/b:none
+like "lint finds such a call of an inline function" "$(cat "$T/calls")" \
+    "raftd/kafka/protocol/a.c: may not call $header:small *"
+rm "$copy/$header"
 calls raftd/kafka/other/a:none
 like "lint finds a subfolder without a place in the order" \
     "$(cat "$T/calls")" "*lacks raftd/kafka/other"
