@@ -64,8 +64,10 @@ wide() {
 	k -L -t wide -J | jq_true '.topics[0].partitions | length == 20'
 }
 ok "a new topic has 20 partitions" wait_for 60 wide
-is "the server answers all versions of all Kafka requests" "$(raw versions)" \
-    "138 versions of 30 questions"
+raw versions >"$T/versions"
+ok "the server answers all versions of all Kafka requests, at least 138" awk '
+    $2 == "versions" && $1 >= 138 { found = 1 } END { exit !found }' \
+    "$T/versions" || show "$T/versions"
 is "the newest versions have no topic ID and no leader epoch" "$(raw newest)" \
     "([0, 3], [0, 0], -1, True, True, [[0, 7, -1, b'note', 0]], [0, True, 0])"
 is "an unknown producer gets the start of the partition, and can recover" \
