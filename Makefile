@@ -45,6 +45,7 @@ SEED ?= 1
 JOBS := $(shell nproc 2>/dev/null || echo 2)
 
 , := ,
+HASH := \#
 VARIANT := $(if $(FUZZ),fuzz,$(notdir $(CC)))$(if $(SAN),-$(subst $(,),-,$(SAN)))
 B := .build/$(VARIANT)
 
@@ -89,7 +90,7 @@ DEPS = make gcc libc6-dev clang clang-format clang-tidy llvm \
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
 # layer that it may use, itself included.
-LAYERS := $(shell awk '{ sub(/\#.*/, "") } $$1 !~ /:$$/ && $$2 != "*" { \
+LAYERS := $(shell awk '{ sub(/$(HASH).*/, "") } $$1 !~ /:$$/ && $$2 != "*" { \
 	for (i = 1; i <= NF; i++) if ($$i !~ /^</) print $$1 "=" $$i }' \
 	tests/layers.txt)
 # The layers that include their subfolders.
