@@ -846,7 +846,7 @@ cmd_check(int argc, char **argv)
 		return print_error(&c, EX_NOINPUT, "NO_INPUT",
 		    "cannot open '%s': %s", c.file, strerror(errno));
 	c.budget.max = c.mem_max;
-	history_init(&c.h, &c.budget);
+	history_init_empty(&c.h, &c.budget);
 	calls_init(&c.calls, &c.budget);
 	status = fstat(fd, &st) == 0 && S_ISDIR(st.st_mode)
 		     ? read_report(&c, fd)

@@ -38,7 +38,7 @@ write_history(const struct historygen_opts *o, bool print)
 	struct history h;
 	FILE *f = print ? stdout : tmpfile();
 
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	if (f == NULL || historygen_run(&h, o) != 0 ||
 	    historygen_print(&h, f) != 0 || fflush(f) != 0) {
 		perror("bench_lincheck");
@@ -63,7 +63,7 @@ measure_check(const struct historygen_opts *o, FILE *f)
 
 	memset(&read_opts, 0, sizeof(read_opts));
 	memset(&opts, 0, sizeof(opts));
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	start = now_s();
 	if (lseek(fileno(f), 0, SEEK_SET) != 0 ||
 	    history_read(&h, fileno(f), &read_opts, &et) != 0) {

@@ -164,7 +164,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct ordercheck_result order;
 	struct history h;
 
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	calls_init(&calls, &budget);
 	if (size > 0 && data[0] == 0xff)
 		read_compact(&h, data + 1, size - 1);

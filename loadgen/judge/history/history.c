@@ -26,7 +26,7 @@ struct history_open {
 };
 
 void
-history_init(struct history *h, struct membudget *budget)
+history_init_empty(struct history *h, struct membudget *budget)
 {
 	memset(h, 0, sizeof(*h));
 	h->budget = budget;
@@ -42,7 +42,7 @@ history_release(struct history *h)
 	membudget_free(h->budget, h->steps, h->steps_cap * sizeof(*h->steps));
 	intern_release(&h->keys);
 	intern_release(&h->values);
-	history_init(h, h->budget);
+	history_init_empty(h, h->budget);
 }
 
 const char *

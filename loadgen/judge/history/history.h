@@ -140,7 +140,7 @@ struct history_done {
 	bool has_rev;
 };
 
-void history_init(struct history *, struct membudget *);
+void history_init_empty(struct history *, struct membudget *);
 void history_release(struct history *);
 
 /*

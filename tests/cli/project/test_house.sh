@@ -184,12 +184,15 @@ calls raftd/kafka/protocol/a:small raftd/kafka/records/b:none
 like "lint finds such a call of an inline function" "$(cat "$T/calls")" \
     "raftd/kafka/protocol/a.c: may not call $header:small *"
 rm "$copy/$header"
+calls raftd/host/log/a:b raftctl/lib/program/b:c raftctl/lib/base/c:none
+is "lint finds a call to a forbidden layer" "$(cut -d , -f 1 "$T/calls")" \
+    "raftd/host/log/a.c: may not call b of raftctl/lib/program/b.c"
 calls raftd/kafka/other/a:none
 like "lint finds a subfolder without a place in the order" \
     "$(cat "$T/calls")" "*lacks raftd/kafka/other"
 calls faults/a:b faults/view/b:c faults/c:a
 like "lint finds a cycle that leaves a folder" "$(cat "$T/calls")" \
-    "*leaves the folder: faults/a.c faults/view/b.c faults/c.c"
+    "*leaves the folder: faults/a.c faults/view/b.c faults/c.c*"
 calls raftd/host/a:b raftd/host/b:a
 like "lint finds a cycle in the host" "$(cat "$T/calls")" "*in the host*"
 ring=$(for i in $(seq 9); do echo "faults/f$i:f$((i + 1))"; done)

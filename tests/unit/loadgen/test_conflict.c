@@ -80,7 +80,7 @@ make_history(uint64_t seed)
 	for (unsigned f = 0; f < HISTORY_F_N; f++)
 		o.mix[f] =
 		    (uint32_t)(random_split(&dice) % 3) + (f == HISTORY_GET);
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	if (historygen_run(&h, &o) != 0)
 		ck_abort();
 	op = &h.ops[random_split(&dice) % h.ops_n];
@@ -218,7 +218,7 @@ plant(enum historygen_anomaly anomaly, uint64_t seed)
 	o.seed = seed;
 	o.keys = 2;
 	o.anomaly = anomaly;
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	return historygen_run(&h, &o) == 0;
 }
 

@@ -22,7 +22,7 @@ setup(void)
 {
 	budget.used = 0;
 	budget.max = (size_t)256 * 1024 * 1024;
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	memset(&opts, 0, sizeof(opts));
 	et.text[0] = '\0';
 }
@@ -311,7 +311,7 @@ START_TEST(test_memory_is_limited)
 	ck_assert_ptr_nonnull(f);
 	historygen_defaults(&o);
 	o.ops = 20000;
-	history_init(&big, &room);
+	history_init_empty(&big, &room);
 	ck_assert_int_eq(historygen_run(&big, &o), 0);
 	ck_assert_int_eq(historygen_print(&big, f), 0);
 	history_release(&big);
@@ -360,7 +360,7 @@ START_TEST(test_printed_history_reads_back)
 	historygen_defaults(&o);
 	o.ops = 3000;
 	o.with_rev = true;
-	history_init(&other, &budget);
+	history_init_empty(&other, &budget);
 	ck_assert_int_eq(historygen_run(&other, &o), 0);
 	ck_assert_int_eq(historygen_print(&other, f), 0);
 	ck_assert_int_eq(fflush(f), 0);

@@ -33,7 +33,7 @@ setup(void)
 {
 	budget.used = 0;
 	budget.max = MEM_MAX;
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	memset(&res, 0, sizeof(res));
 }
 

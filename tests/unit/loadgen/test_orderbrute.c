@@ -530,7 +530,7 @@ compare(uint32_t keys, uint64_t first, uint64_t seeds)
 	memset(seen, 0, sizeof(seen));
 	seen_n = 0;
 	for (seed = first; seed < first + seeds; seed++) {
-		history_init(&h, &budget);
+		history_init_empty(&h, &budget);
 		make_history(seed, keys);
 		is_exact = keys == 1 && has_revision();
 		memset(&store, 0, sizeof(store));
@@ -602,7 +602,7 @@ START_TEST(test_ordercheck_agrees_with_brute_force_for_any_initial_value)
 			memset(seen, 0, sizeof(seen));
 			seen_n = 0;
 		}
-		history_init(&h, &budget);
+		history_init_empty(&h, &budget);
 		initial = texts[seen_seed % 4];
 		make_history(seen_seed, 1);
 		if (has_revision()) {

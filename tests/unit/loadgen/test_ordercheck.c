@@ -19,7 +19,7 @@ setup(void)
 {
 	budget.used = 0;
 	budget.max = (size_t)256 * 1024 * 1024;
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 }
 
 static void

@@ -390,7 +390,7 @@ check_history(size_t *ops)
 	ck_assert_int_eq(recorder_close(recorder), 0);
 	fd = open(history, O_RDONLY);
 	ck_assert_int_ge(fd, 0);
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	ck_assert_msg(history_read(&h, fd, &how, &et) == 0, "%s", et.text);
 	close(fd);
 	*ops = h.ops_n;

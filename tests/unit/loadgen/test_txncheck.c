@@ -29,7 +29,7 @@ setup(void)
 {
 	budget.used = 0;
 	budget.max = (size_t)64 * 1024 * 1024;
-	history_init(&h, &budget);
+	history_init_empty(&h, &budget);
 	memset(&res, 0, sizeof(res));
 }
 
