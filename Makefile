@@ -177,12 +177,13 @@ $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
 	$(Q)$(CC) -D_GNU_SOURCE -std=c11 $(WARN) -O2 $(CFLAGS) -fPIC -shared \
 		-o $@ $< $(LDFLAGS)
 
-$(B)/$(TLS): $(TLS_SOURCES) raftctl/lib/base/thread.c $(B)/flags \
-    $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/tls/*.h)
+$(call obj_of,$(TLS_SOURCES)): private CFLAGS_ALL += -fPIC
+$(B)/$(TLS): $(call obj_of,$(TLS_SOURCES)) raftctl/lib/base/thread.c \
+    $(wildcard raftctl/lib/base/*.h) $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(Q)$(CC) $(CPPFLAGS_ALL) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -fPIC \
-		-shared -o $@ $(filter %.c,$^) $(LDFLAGS_ALL) \
+		-shared -o $@ $(filter %.c %.o,$^) $(LDFLAGS_ALL) \
 		-levent_openssl -levent_core -lssl -lcrypto
 
 $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
