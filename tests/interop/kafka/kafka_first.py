@@ -8,10 +8,14 @@ Prints each failure, and then how many operations succeeded."""
 import os
 import subprocess
 import sys
+import time
 
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from kafka.structs import OffsetAndMetadata
+
+sys.dont_write_bytecode = True
+from kafka_raw import Client  # noqa: E402
 
 ROUNDS = 6
 brokers = sys.argv[1].split(",")
@@ -60,13 +64,30 @@ def lead_elsewhere(topic):
     write(topic)
 
 
+def knows_balance(broker):
+    """Return True if the broker spreads coordinators evenly over 3 servers."""
+    client = Client(broker)
+    nodes = [client.ask(10, 0, ["probe-%d" % i, 0])[1] for i in range(600)]
+    client.socket.close()
+    return all(nodes.count(node) >= 150 for node in (1, 2, 3))
+
+
+def wait_for_coordinators():
+    """Wait until the leaders are balanced, and each broker has seen that."""
+    subprocess.run([os.path.join(sys.path[0], "kafka_balanced.sh")], check=True)
+    end = time.monotonic() + 60
+    while not all(map(knows_balance, brokers)):
+        assert time.monotonic() < end, "the coordinators are not balanced"
+        time.sleep(0.1)
+
+
 admin = KafkaAdminClient(bootstrap_servers=brokers)
 attempt("first topic",
         lambda: admin.create_topics([NewTopic("first", 2, 3)]))
 # A change of leader is a valid reason to refuse a request about a consumer
 # group.  It can also move a topic that is created again to other stream groups.
 # Therefore wait for stable leaders, and move them only at the end.
-subprocess.run([os.path.join(sys.path[0], "kafka_balanced.sh")], check=True)
+wait_for_coordinators()
 attempt("offsets of a group", lambda: admin.list_consumer_group_offsets("g"))
 producers = [KafkaProducer(bootstrap_servers=brokers, retries=0, **old)
              for old in ({}, {"api_version": (0, 9)})]
