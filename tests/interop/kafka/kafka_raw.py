@@ -426,6 +426,11 @@ def recreate(broker):
                 for g in groups}
 
     create(client, "twice", "stays")
+    # The broker answers NOT_COORDINATOR until it has seen the moved slots.
+    for _ in range(60):
+        if 16 not in commit():
+            break
+        time.sleep(0.1)
     before = commit(), offsets("twice")
     client.ask(20, 0, [[["twice"]], 10000])
     refused = commit()
