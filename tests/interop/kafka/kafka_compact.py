@@ -14,8 +14,7 @@ import confluent_kafka as ck
 import kafka
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
-sys.dont_write_bytecode = True
-import kafka_raw as raw  # noqa: E402
+import kafka_raw as raw
 
 BROKERS = sys.argv[1]
 EPOCH = 1700000000000

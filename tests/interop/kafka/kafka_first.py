@@ -14,8 +14,7 @@ from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from kafka.structs import OffsetAndMetadata
 
-sys.dont_write_bytecode = True
-from kafka_raw import Client  # noqa: E402
+from kafka_raw import Client
 
 ROUNDS = 6
 brokers = sys.argv[1].split(",")

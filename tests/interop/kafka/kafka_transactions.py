@@ -15,9 +15,8 @@ import time
 import confluent_kafka as ck
 import kafka
 
-sys.dont_write_bytecode = True
-import kafka_raw as raw  # noqa: E402
-from kafka_compact import BROKERS, check, create, wait_until  # noqa: E402
+import kafka_raw as raw
+from kafka_compact import BROKERS, check, create, wait_until
 
 RPC = os.path.dirname(__file__) + "/../../common/rpc.py"
 COMMON = {"bootstrap.servers": BROKERS, "log_level": 0,
