@@ -113,6 +113,11 @@ is "an empty server leaves quarantine without new writes" $round "$rounds"
 
 # As leader, the server acknowledged no entries, but it stored its term.  Its
 # old copy must not become a candidate for the same term again.
+#
+# The leader learns from the next reply that a quarantine has ended.  Until then
+# it refuses a transfer to that server.
+ok "the idle cluster becomes healthy after the last quarantine" \
+    wait_for 20 raftctl -t 2s wait healthy
 old=$(follower)
 rm -rf "$T/copy"
 cp -r "$RAFT_LAB/$old" "$T/copy"
