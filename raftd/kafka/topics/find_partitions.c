@@ -416,21 +416,34 @@ query_topic_record(
 }
 
 /*
- * If another server seems to lead the partition, ask raftd for the current
- * leader, because the client may have newer information than this server.
+ * If another server seems to lead a partition, ask raftd for the current
+ * leader, because the client may have newer information than this server.  A
+ * partition that is not in the cache yet can be in any group.
  */
 static void
-refresh_leader(struct request *r, const struct part *p)
+refresh_leaders(struct request *r)
 {
-	const struct topic *t = partitions_find(r->kafka, p->topic);
-	const struct streams *s = NULL;
+	const struct streams *s;
+	const struct topic *t;
+	const struct part *p;
+	bool is_any_unknown = false;
 
-	if (t != NULL && part_is_valid(p) &&
-	    (uint32_t)p->number < t->layout.parts)
+	for (uint32_t i = 0; i < r->parts; i++) {
+		p = &r->part[i];
+		if (!part_is_valid(p))
+			continue;
+		t = partitions_find(r->kafka, p->topic);
+		if (t == NULL || (uint32_t)p->number >= t->layout.parts) {
+			is_any_unknown = true;
+			continue;
+		}
 		s = cluster_streams(r->kafka,
 		    partition_record_group(&t->layout, (uint32_t)p->number));
-	if (s != NULL && !cluster_leads(r->kafka, s))
-		cluster_refresh(r, s->group);
+		if (s != NULL && !cluster_leads(r->kafka, s))
+			cluster_refresh(r, s->group);
+	}
+	if (is_any_unknown)
+		cluster_refresh_all(r);
 }
 
 void
@@ -442,10 +455,10 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 
 	r->lookup = lookup;
 	r->next = next;
+	if (lookup == PARTITIONS_CACHED)
+		refresh_leaders(r);
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
-		if (lookup == PARTITIONS_CACHED)
-			refresh_leader(r, p);
 		if (p->error != KAFKA_NONE || p->is_no_topic ||
 		    p->topic.len == 0 || p->topic.len > PART_TOPIC_MAX ||
 		    (i > 0 && is_same_topic(p, p - 1) &&

@@ -17,7 +17,7 @@ lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 2 --election 2s
 brokers=$(kafka_of 1 2 3)
 timeout 400 "$python" "$top/tests/interop/kafka/kafka_first.py" "$brokers" \
     >"$T/first" 2>"$T/err"
-is "all 56 first requests succeed without a retry" \
-    "$(tail -n 1 "$T/first")" "56 of 56" ||
+is "all 62 first requests succeed without a retry" \
+    "$(tail -n 1 "$T/first")" "62 of 62" ||
     show "$T/first" "$T/err"
 end

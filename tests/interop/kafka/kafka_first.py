@@ -5,6 +5,7 @@ Each must succeed at the first attempt, because the libraries do not retry.
 usage: kafka_first.py BROKERS
 
 Prints each failure, and then how many operations succeeded."""
+import json
 import os
 import subprocess
 import sys
@@ -14,7 +15,7 @@ from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import KafkaAdminClient, NewTopic
 from kafka.structs import OffsetAndMetadata
 
-from kafka_raw import Client
+from kafka_raw import Client, end_offset
 
 ROUNDS = 6
 brokers = sys.argv[1].split(",")
@@ -45,22 +46,35 @@ def commit(group):
     consumer.close()
 
 
+def raftctl(*words):
+    return subprocess.run(["raftctl", "-t", "60s", *words], check=True,
+                          stdout=subprocess.PIPE, text=True).stdout
+
+
 def append(topic):
-    subprocess.run(["raftctl", "-t", "60s", "-g", "streams", "append", topic,
-                    "x"], check=True, stdout=subprocess.DEVNULL)
+    raftctl("-g", "streams", "append", topic, "x")
     write(topic)
 
 
 def lead_elsewhere(topic):
     """Move the leaders, then write with producers that have stale metadata."""
     write(topic)
-    place = subprocess.run(
-        ["raftctl", "-t", "60s", "get", "raftkit/topics/" + topic],
-        check=True, stdout=subprocess.PIPE, text=True).stdout
+    place = raftctl("get", "raftkit/topics/" + topic)
     for group in place.split("=")[1].split(","):
-        subprocess.run(["raftctl", "-t", "60s", "-g", group, "transfer"],
-                       check=True, stdout=subprocess.DEVNULL)
+        raftctl("-g", group, "transfer")
     write(topic)
+
+
+def ask_new_leader(topic):
+    """Ask a broker that has just become leader about a topic that it has not
+    seen yet."""
+    raftctl("-g", "streams", "append", topic, "x")
+    time.sleep(0.02)  # a broker asks for a group's leader at most every 10 ms
+    moved = json.loads(raftctl("-g", "streams", "transfer", "-j"))
+    offset = end_offset(brokers[moved["leader"] - 1], topic)
+    # The servers may have moved the leader again, to balance their load.
+    now = json.loads(raftctl("-g", "streams", "transfer", "-j"))
+    assert offset == 1 or now["term"] > moved["term"] + 1, offset
 
 
 def knows_balance(broker):
@@ -103,4 +117,5 @@ for i in range(ROUNDS):
     attempt("by raftctl " + n, lambda: append("by-raftctl-" + n))
 for i in range(ROUNDS):
     attempt("leader %d" % i, lambda: lead_elsewhere("led-%d" % i))
+    attempt("new leader %d" % i, lambda: ask_new_leader("unseen-%d" % i))
 print("%d of %d" % (sum(outcomes), len(outcomes)))
