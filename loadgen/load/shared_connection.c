@@ -316,6 +316,17 @@ link_event(struct link *l, uint32_t events)
 	}
 }
 
+/*
+ * Close a connection on which a write has failed.  Read first, because the
+ * server may have answered earlier requests before it closed the connection.
+ */
+static void
+fail_after_reading(struct link *l, int err)
+{
+	read_input(l);
+	link_fail(l, strerror(err));
+}
+
 void
 link_flush(struct link *l)
 {
@@ -340,7 +351,7 @@ link_flush(struct link *l)
 			return;
 		}
 		if (n < 0) {
-			try_next_address(l, strerror(errno));
+			fail_after_reading(l, errno);
 			return;
 		}
 		l->out_sent += (size_t)n;

@@ -52,6 +52,11 @@
  */
 #define SERVER_SILENCE_NS 30000000ull
 #define SERVER_SILENCE_MAX_NS 200000000ull
+/*
+ * Maximum number of turns by which unread input delays the exit.  A TCP client
+ * may never stop sending.
+ */
+#define SERVER_LAST_READS_MAX 64
 /* Lower bound for the default value of `history-size`, see raftd.conf(5). */
 #define SERVER_HISTORY_MIN (16ull << 20)
 /* Upper bound for the default value of `history-size`. */
@@ -135,6 +140,9 @@ start_stopping(struct server *s)
 	s->stopping_ns = boot_ns();
 	s->stop_ns = s->stopping_ns + s->conf->grace_ns;
 	log_event(HOST_INFO, "event=stopping");
+	/* A client in the backlog may already have sent a request.  Closing the
+	 * listener would reset its connection without a response. */
+	service_accept_waiting(s->service);
 	service_stop_listening(s->service);
 	if (s->groups != NULL)
 		groups_stop(s->groups);
@@ -413,6 +421,31 @@ has_no_new_requests(struct server *s, uint64_t now_ns)
 }
 
 /*
+ * Set s->done if the stopping server has answered all requests, or if the grace
+ * period is over.  Return the time of the next check.
+ */
+static uint64_t
+exit_if_finished(struct server *s, uint64_t now_ns)
+{
+	if (now_ns >= s->stop_ns) {
+		s->done = true;
+		return now_ns;
+	}
+	if (!has_no_new_requests(s, now_ns))
+		return min_ns(s->stop_ns, s->request_ns + SERVER_SILENCE_NS);
+	if (!host_drained(s->host) ||
+	    (s->groups != NULL && !groups_exited(s->groups)) ||
+	    !service_is_flushed(s->service) ||
+	    storage_open_jobs(s->storage) > 0)
+		return s->stop_ns;
+	/* If this process was stalled, the clients only seem to be silent, and
+	 * their requests wait in the sockets. */
+	s->done = service_end_input(s->service) ||
+		  s->last_reads++ >= SERVER_LAST_READS_MAX;
+	return now_ns;
+}
+
+/*
  * Report the free disk space and the log size to s->host.  Archived files count
  * as free space, because they are removed when the space is needed.
  */
@@ -518,17 +551,8 @@ run_turn(struct server *s)
 		next = min_ns(next, groups_tick(s->groups, t));
 		set_share(s, groups_count(s->groups));
 	}
-	if (s->stopping) {
-		next = min_ns(next, s->stop_ns);
-		here = has_no_new_requests(s, t.mono_ns);
-		if (!here)
-			next = min_ns(next, s->request_ns + SERVER_SILENCE_NS);
-		s->done = t.mono_ns >= s->stop_ns ||
-			  (here && host_drained(s->host) &&
-			      (s->groups == NULL || groups_exited(s->groups)) &&
-			      service_is_flushed(s->service) &&
-			      storage_open_jobs(s->storage) == 0);
-	}
+	if (s->stopping)
+		next = min_ns(next, exit_if_finished(s, t.mono_ns));
 	s->due = next <= t.mono_ns || host_busy(s->host);
 	if (!s->due)
 		set_timer(s, next, t.mono_ns);

@@ -74,6 +74,7 @@ struct server {
 	uint64_t input_rate; /* messages per millisecond */
 	/* while stopping: the request count, and the time of its last change */
 	uint64_t requests, request_ns;
+	unsigned last_reads;	/* see SERVER_LAST_READS_MAX */
 	uint64_t measure_ns;	/* next measurement of the free space */
 	struct saver *snapshot; /* NULL: no snapshot is being written */
 	struct scrub *scrub;

@@ -10,7 +10,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/queue.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
@@ -375,6 +377,33 @@ service_stop_listening(struct service *s)
 		s->listening[i].event = NULL;
 		net_listener_close(&s->listening[i].listener);
 	}
+}
+
+void
+service_accept_waiting(struct service *s)
+{
+	for (unsigned i = 0; i < s->listeners; i++)
+		if (s->listening[i].event != NULL)
+			accept_cb(-1, EV_READ, &s->listening[i]);
+}
+
+bool
+service_end_input(struct service *s)
+{
+	bool is_all_read = true;
+	int len;
+
+	for (uint32_t i = 0; i < s->slots; i++) {
+		const struct conn *c = s->slot[i];
+
+		if (c == NULL || c->state != CONN_OPEN)
+			continue;
+		if (c->is_unix)
+			(void)shutdown(c->fd, SHUT_RD);
+		if (ioctl(c->fd, FIONREAD, &len) == 0 && len > 0)
+			is_all_read = false;
+	}
+	return is_all_read;
 }
 
 void

@@ -165,6 +165,14 @@ uint64_t service_tick(struct service *, struct host_time);
 void service_addresses(const struct service *, char *buf, size_t size);
 /* Close the listeners, so that no new clients connect. */
 void service_stop_listening(struct service *);
+/* Accept the connections that wait in the backlog of the listeners. */
+void service_accept_waiting(struct service *);
+/*
+ * Make further writes of clients on Unix sockets fail, so that these clients
+ * know that their request was not sent.  TCP cannot do that.  Return true if
+ * no connection has unread input.
+ */
+bool service_end_input(struct service *);
 /* Return whether all queued answers were written. */
 bool service_is_flushed(const struct service *);
 void service_stat(const struct service *, struct service_stat *);

@@ -67,7 +67,8 @@ judge() { # NAME
 	kill -s INT $load
 	wait $load
 	is "$1: requests fail only with errors that allow a retry" \
-	    "$(jq -c '.errors | del(.NO_LEADER, .STOPPING, .BUSY, .NOT_APPLIED)' \
+	    "$(jq -c '.errors |
+	    del(.NO_LEADER, .STOPPING, .UNREACHABLE, .BUSY, .NOT_APPLIED)' \
 	    "$T/load")" '{}'
 	is "$1: no request has an unknown outcome" "$(jq .unknown "$T/load")" 0
 	ok "$1: the history is linearizable" loadgen check "$T/history"
