@@ -155,6 +155,8 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 
 	if (forward_read(f, &fw) < 0 || fw.group != h->group_id)
 		return -EPROTO;
+	if (!h->removed)
+		h->forwards_until = h->now.mono_ns + h->opt.election_ns;
 	r = request_new(&h->pool);
 	if (r == NULL) {
 		struct answer a = {.group = fw.group,
@@ -561,6 +563,17 @@ min_u64(uint64_t a, uint64_t b)
 	return a < b ? a : b;
 }
 
+/*
+ * Return true if this server was removed so soon after its leadership that a
+ * slow follower may still forward writes to it.  That follower needs a refusal:
+ * a closed connection would leave the outcome of the writes unknown.
+ */
+static bool
+expects_forwards(const struct host *h)
+{
+	return h->removed && h->now.mono_ns < h->forwards_until;
+}
+
 uint64_t
 host_turn(struct host *h, struct host_time now)
 {
@@ -639,6 +652,8 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, watchers_turn(h));
 	if (h->pool.open > 0)
 		next = min_u64(next, h->sweep_ns);
+	if (expects_forwards(h))
+		next = min_u64(next, h->forwards_until);
 	return more > 0 || host_busy(h) ? now.mono_ns : next;
 }
 
@@ -707,8 +722,8 @@ host_unused_exit_ns(const struct host *h)
 bool
 host_drained(const struct host *h)
 {
-	return h->broken ||
-	       (h->pool.open == 0 && h->jobs_out == 0 && pressure_drained(h));
+	return h->broken || (h->pool.open == 0 && h->jobs_out == 0 &&
+				pressure_drained(h) && !expects_forwards(h));
 }
 
 /* ---- start and end ------------------------------------------------------ */

@@ -362,7 +362,8 @@ struct host_certificates {
 void host_set_certificates(struct host *, const struct host_certificates *);
 /*
  * Return true if all requests and writes that were accepted before host_stop()
- * are complete.
+ * are complete.  A removed server also waits until an election timeout has
+ * passed since the last request that a peer forwarded before the removal.
  */
 bool host_drained(const struct host *);
 

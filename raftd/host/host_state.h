@@ -405,6 +405,9 @@ struct host {
 	bool links_stale; /* the list of servers to link with may be stale */
 	/* latest linger_until of a removed server, or 0 */
 	uint64_t linger_until;
+	/* peers may forward requests to this server until then; see
+	 * host_drained() */
+	uint64_t forwards_until;
 	struct peer_event *inbox;
 	size_t inbox_count, inbox_cap;
 	struct held_queue held;

@@ -251,9 +251,12 @@ void
 host_update_links(struct host *h)
 {
 	struct links l = {.count = 0};
+	/* A removed server keeps its links for a while, so that it still gets
+	 * the answers to its forwarded requests. */
+	bool has_left = h->removed && h->linger_until == 0;
 
 	h->links_stale = h->addresses_current = false;
-	for (unsigned c = h->removed ? 0 : h->config_count; c-- > 0;) {
+	for (unsigned c = has_left ? 0 : h->config_count; c-- > 0;) {
 		const struct config_entry *e = &h->config[c].e;
 
 		for (uint32_t i = 0; i < e->config.count; i++)
@@ -261,7 +264,7 @@ host_update_links(struct host *h)
 	}
 	if (h->change.linking)
 		add_link(h, &l, h->change.change.id, h->change.change.address);
-	for (unsigned i = 0; i < h->peer_count && !h->removed; i++)
+	for (unsigned i = 0; i < h->peer_count && !has_left; i++)
 		if (h->peer[i].linger_until > h->now.mono_ns ||
 		    (h->peer[i].linked_in &&
 			!config_was_removed(&h->config[0].e, h->peer[i].id)))

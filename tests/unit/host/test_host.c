@@ -1309,6 +1309,56 @@ START_TEST(test_a_removed_server_neither_votes_nor_campaigns)
 }
 END_TEST
 
+/* Its forwarded writes would otherwise end with an unknown outcome. */
+START_TEST(test_a_removed_server_keeps_its_links_for_a_while)
+{
+	start_with_three_members();
+	receive_hello(NULL);
+	host_peer_linked(server.host, 2, time_of(&server));
+	turn(&server);
+	host_link_failed(server.host, 2, "refused: " HELLO_REMOVED);
+	host_peer_gone(server.host, 2, time_of(&server));
+	turn(&server);
+	ck_assert(is_dialled(3));
+	server.now_ns += 2 * server.host->opt.election_ns;
+	turn(&server);
+	ck_assert(!is_dialled(3));
+}
+END_TEST
+
+static void
+send_forward(void)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	forward_put(&b, &(struct forward){.group = 1,
+			    .nonce = 1,
+			    .id = 1,
+			    .call = mp_span("\xa3put\x92\xa1k\xa1v", 9)});
+	send_from(2, &b);
+	mp_buf_release(&b);
+}
+
+/* A follower that is slow to notice the new leader needs a refusal. */
+START_TEST(test_a_removed_server_waits_for_late_forwards)
+{
+	start_with_three_members();
+	receive_hello(NULL);
+	turn(&server);
+	send_forward();
+	host_link_failed(server.host, 2, "refused: " HELLO_REMOVED);
+	host_stop(server.host);
+	turn(&server);
+	ck_assert(!host_drained(server.host));
+	server.now_ns += server.host->opt.election_ns;
+	turn(&server);
+	send_forward(); /* does not prolong the wait */
+	turn(&server);
+	ck_assert(host_drained(server.host));
+}
+END_TEST
+
 static uint64_t sender = 2; /* server that sends the next messages */
 static uint64_t doubt;	    /* in these messages */
 
@@ -2671,6 +2721,8 @@ main(void)
 	    t, test_old_copy_discards_its_log_when_a_leader_appears, 0, 6);
 	tcase_add_test(t, test_unknown_server_does_not_stop_a_majority);
 	tcase_add_test(t, test_a_removed_server_neither_votes_nor_campaigns);
+	tcase_add_test(t, test_a_removed_server_keeps_its_links_for_a_while);
+	tcase_add_test(t, test_a_removed_server_waits_for_late_forwards);
 	tcase_add_test(t, test_paused_leader_ignores_earlier_responses);
 	tcase_add_test(t, test_new_address_is_accepted_only_from_the_member);
 	tcase_add_test(t, test_full_follower_truncates_only_durable_entries);
