@@ -31,12 +31,13 @@ lab -n 3 -- --election 1s --min-insync 3
 ok "a write succeeds while all three servers are in sync" raftctl -t 10s put a 1
 down=$(follower)
 raftlab kill "$down"
+# If a stall delays the last attempt, raftctl cancels it and reports that.
 refused() {
 	raftctl -t 2s put b 2 2>"$T/refused"
-	[ $? = 75 ]
+	[ $? = 75 ] && ! grep -q cancelled "$T/refused"
 }
 ok "a put exits with 75 if fewer servers than --min-insync are in sync" \
-    wait_for 10 refused
+    wait_for 30 refused
 like "the error message contains the number of servers in sync" \
     "$(cat "$T/refused")" '*fewer than 3 voters are in sync*'
 is "reads succeed with fewer servers in sync" "$(raftctl -t 10s get a)" 1
