@@ -239,9 +239,8 @@ pause_accepting(struct service *s, int err)
 }
 
 static void
-accept_cb(evutil_socket_t lfd, short what, void *arg)
+accept_clients(struct listening *l, int count_max)
 {
-	struct listening *l = arg;
 	struct service *s = l->service;
 	bool in_clear = s->opt.tls == NULL || l->listener.addr.is_unix;
 	char user[USERS_NAME_MAX];
@@ -249,9 +248,7 @@ accept_cb(evutil_socket_t lfd, short what, void *arg)
 	struct conn *c;
 	int i, fd;
 
-	(void)lfd;
-	(void)what;
-	for (i = 0; i < SERVICE_ACCEPT_MAX; i++) {
+	for (i = 0; i < count_max; i++) {
 		fd = net_accept(&l->listener);
 		if (fd == -EAGAIN)
 			return;
@@ -281,6 +278,14 @@ accept_cb(evutil_socket_t lfd, short what, void *arg)
 		c->is_secure = !in_clear;
 		s->secure += c->is_secure;
 	}
+}
+
+static void
+accept_cb(evutil_socket_t lfd, short what, void *arg)
+{
+	(void)lfd;
+	(void)what;
+	accept_clients(arg, SERVICE_ACCEPT_MAX);
 }
 
 void
@@ -382,9 +387,10 @@ service_stop_listening(struct service *s)
 void
 service_accept_waiting(struct service *s)
 {
+	/* Linux queues one connection more than the backlog. */
 	for (unsigned i = 0; i < s->listeners; i++)
 		if (s->listening[i].event != NULL)
-			accept_cb(-1, EV_READ, &s->listening[i]);
+			accept_clients(&s->listening[i], NET_BACKLOG + 1);
 }
 
 bool

@@ -15,7 +15,6 @@
 
 #include "raftctl/lib/base/wait_for_kernel.h"
 
-#define NET_BACKLOG 1024
 /*
  * If a client sends no data for this time, the kernel checks whether the client
  * still exists.  This check is needed because a machine can disappear without

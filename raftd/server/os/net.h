@@ -18,6 +18,8 @@
 #include "raftctl/lib/base/errtext.h"
 #include "raftd/host/host.h"
 
+#define NET_BACKLOG 1024 /* connections that may wait for net_accept() */
+
 struct net_addr {
 	char text[HOST_ADDR_MAX]; /* original text */
 	bool is_unix;

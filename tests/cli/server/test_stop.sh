@@ -55,6 +55,29 @@ kill -s CONT "$server" 2>/dev/null
 wait "$server"
 is "the server exits with 0 after the stall" $? 0
 
+# ---- clients wait in the backlog when the server stops ----------------------
+
+cat >"$T/backlog.py" <<'END'
+import os, signal, sys
+from rpc import Client
+
+pid = int(sys.argv[2])
+try:
+    clients = [Client(sys.argv[1], 30) for _ in range(400)]
+    for client in clients:
+        client.send('put', ['k', 'v'])
+finally:
+    os.kill(pid, signal.SIGTERM)
+    os.kill(pid, signal.SIGCONT)
+print(len([client.receive() for client in clients]))
+END
+start
+pause "$server"
+is "a stopping server responds to all clients in its backlog" \
+    "$(PYTHONPATH=$top/tests/common "$python" "$T/backlog.py" "$client" \
+    "$server" 2>&1)" 400
+wait "$server"
+
 # ---- the client stalls while the server stops -------------------------------
 
 has_keys() {
