@@ -399,7 +399,8 @@ enum fsm_method_kind {
 #define FSM_LEVEL_ETCD 5   /* additions for clients of etcd, see level.h */
 #define FSM_LEVEL_KAFKA 5  /* additions for clients of Kafka, see level.h */
 #define FSM_LEVEL_BOUNDS 7 /* bounds on appends and on the work of an entry */
-#define FSM_LEVEL_LAST 7   /* highest level that this program knows */
+#define FSM_LEVEL_FENCES 8 /* rights and fences are checked by apply() */
+#define FSM_LEVEL_LAST 8   /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */
 #define FSM_NUMBER_MAX (UINT64_C(1) << 53)
 #define FSM_HISTORY_WEIGHT (8u * 1024 * 1024)
