@@ -16,6 +16,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/sim_server.h"
 #include "tests/sim/stream_clients.h"
+#include "tests/sim/txn_clients.h"
 
 #define NO_SERVER UINT32_MAX
 #define PAUSED_WAIT_MS 5
@@ -189,6 +190,14 @@ encode_request(struct sim *sim, const struct op *op, struct mp_buf *b)
 	uint32_t session = op->seq > 0 ? CLIENT_SESSION_PAIRS : 0;
 	bool cond = op->kind == OP_APPEND || op->kind == OP_CAS;
 
+	if (op->command.len > 0) {
+		mp_buf_reset(b);
+		mp_put_array(b, 4);
+		mp_put_u64(b, FRAME_REQUEST);
+		mp_put_u64(b, (uint32_t)op->id);
+		mp_put_raw(b, op->command.data, op->command.len);
+		return;
+	}
 	if (sim->conf.streams != 0) {
 		streams_sim_encode(sim, op, b);
 		return;
@@ -274,6 +283,9 @@ clients_free(struct clients *c)
 {
 	if (c == NULL)
 		return;
+	for (size_t i = 0; i < c->op_count; i++)
+		mp_buf_release(
+		    &c->chunk[i / OPS_PER_CHUNK][i % OPS_PER_CHUNK].command);
 	for (size_t i = 0; i < c->chunk_count; i++)
 		free(c->chunk[i]);
 	free(c->chunk);
@@ -373,6 +385,7 @@ finish_attempt(struct sim *sim, unsigned i, enum op_outcome outcome)
 	c->op = 0;
 	if (sim->conf.streams != 0)
 		streams_sim_finished(sim, op);
+	mp_buf_release(&op->command);
 	sim_trace(sim, op->id * 4 + outcome);
 	if (outcome == OUTCOME_NOT_APPLIED) {
 		mark(MARK_OP_NOT_APPLIED);
@@ -463,6 +476,14 @@ choose_extra(struct sim *sim, struct op *op)
 	cs->disarms = false;
 }
 
+bool
+clients_draw_compound(const struct sim *sim, struct prng *p)
+{
+	/* Without the knob, draw no number: kept seeds depend on the next ones. */
+	return sim->conf.compound_ppm != 0 &&
+	       prng_ppm(p, (uint32_t)sim->conf.compound_ppm);
+}
+
 /* Create the next operation of a client. */
 static struct op *
 create_op(struct sim *sim, unsigned client)
@@ -481,17 +502,22 @@ create_op(struct sim *sim, unsigned client)
 	}
 	op->kind = choose_kind(sim);
 	op->key = (unsigned)prng_below(&cs->prng, sim->conf.keys);
+	if (clients_draw_compound(sim, &cs->prng))
+		op->kind = (enum op_kind)ONE_OF(
+		    &cs->prng, OP_TXN, OP_TXN, OP_INCR, OP_LIST);
 	if ((sim->conf.levels & LEVELS_EXTRA) != 0)
 		choose_extra(sim, op);
 	if (op->kind == OP_CAS)
 		op->expect = check_key_op(sim, op->key);
-	if (op->kind != OP_GET &&
+	if (op->kind != OP_GET && op->kind != OP_LIST &&
 	    prng_ppm(&cs->prng, (uint32_t)sim->conf.session_ppm))
 		op->seq = ++c->seq;
 	/* An alarm has no value, so its `seq` is the ID of the operation. */
 	if (is_alarm(op))
 		op->seq = c->seq = op->id;
 	check_op_started(sim, op);
+	if (op->kind >= OP_TXN)
+		txns_sim_create(sim, op, &cs->prng);
 	c->op = op->id;
 	return op;
 }
@@ -688,6 +714,38 @@ clients_reply(struct sim *sim, unsigned server, uint64_t conn,
 	    add_packet(sim->clients, p), 0);
 }
 
+uint64_t
+clients_check_response(struct sim *sim, const struct op *op,
+    const struct expected *e, enum wire_status status, struct mp_span result)
+{
+	struct mp_span command = mp_span(op->command.data, op->command.len);
+	struct mp_cur cur = mp_cur_span(command);
+	uint64_t index = op->floor;
+	const char *wrong = expected_find(e, command, status, result, &index);
+	struct mp_span method = {0};
+
+	if (wrong == NULL) {
+		check_stream_read_done(sim, op, index);
+		return index;
+	}
+	(void)mp_read_bytes(&cur, &method);
+	sim_fail(sim, "operation %" PRIu64 ", %.*s, returns %s with a wrong %s",
+	    op->id, (int)method.len, (const char *)method.p,
+	    wire_status_info(status)->name, wrong);
+	return 0;
+}
+
+/* Handle the response to an operation that has op->command. */
+static void
+on_command_response(struct sim *sim, struct op *op, enum wire_status status,
+    struct mp_span result)
+{
+	enum op_outcome outcome = txns_sim_response(sim, op, status, result);
+
+	if (!sim->failed)
+		finish_attempt(sim, op->client, outcome);
+}
+
 static void
 on_op_error(struct sim *sim, struct op *op, struct mp_span raw)
 {
@@ -706,6 +764,8 @@ on_op_error(struct sim *sim, struct op *op, struct mp_span raw)
 		sim->clients->disarms |=
 		    sim->clients->had_alarm && e.status == WIRE_NOSPACE;
 		finish_attempt(sim, op->client, OUTCOME_NOT_APPLIED);
+	} else if (op->command.len > 0) {
+		on_command_response(sim, op, e.status, mp_span(NULL, 0));
 	} else if (sim->conf.streams != 0) {
 		streams_sim_error(sim, op, &e);
 		if (!sim->failed)
@@ -789,6 +849,8 @@ on_reply(struct sim *sim, const struct event *ev)
 		op = clients_op(sim, c->op);
 		if (mp_peek(&e) != MP_NIL)
 			on_op_error(sim, op, frame.error);
+		else if (op->command.len > 0)
+			on_command_response(sim, op, WIRE_OK, frame.result);
 		else
 			on_op_result(sim, op, frame.result);
 	}

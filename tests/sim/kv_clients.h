@@ -18,6 +18,7 @@
 #ifndef TESTS_SIM_KV_CLIENTS_H
 #define TESTS_SIM_KV_CLIENTS_H
 
+#include "tests/sim/expected.h"
 #include "tests/sim/sim.h"
 
 enum op_kind {
@@ -31,6 +32,10 @@ enum op_kind {
 	OP_ENTRY,  /* append an entry to MODEL_TOPIC */
 	OP_ALARM_ON,
 	OP_ALARM_OFF,
+	/* The knob compound_ppm enables these kinds, see txn_clients.h. */
+	OP_TXN,
+	OP_INCR,
+	OP_LIST,
 	OP_KIND_COUNT
 };
 
@@ -70,6 +75,9 @@ struct op {
 	uint64_t index; /* committed here; 0: not committed */
 	bool model_succeeded; /* the model's result at that index */
 	uint64_t model_rev;
+	/* If not empty: the method and its params, until the operation ends. */
+	struct mp_buf command;
+	bool is_stale; /* a read that may return an old state */
 	/* For a stream group, where key is the partition: */
 	enum stream_op stream_op;
 	uint64_t offset;       /* requested offset */
@@ -98,10 +106,18 @@ unsigned clients_open_ops(const struct sim *);
 
 struct op *clients_op(struct sim *, uint64_t id); /* NULL: no such operation */
 uint64_t clients_op_count(const struct sim *);
+/* Return true if the next operation is one of those of the knob compound_ppm. */
+bool clients_draw_compound(const struct sim *, struct prng *);
 /* Write the value that operation id writes. */
 void clients_put_value(struct sim *, struct mp_buf *, uint64_t id);
 /* Add the options for the operation's session: CLIENT_SESSION_PAIRS pairs. */
 #define CLIENT_SESSION_PAIRS 3
 void clients_put_session(struct mp_buf *, const struct op *);
+/*
+ * Check that the response to op->command is that of an entry that was committed
+ * while the operation was open.  Return the index, or 0 after a violation.
+ */
+uint64_t clients_check_response(struct sim *, const struct op *,
+    const struct expected *, enum wire_status, struct mp_span result);
 
 #endif

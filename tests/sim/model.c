@@ -8,56 +8,47 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/sim/sim.h"
+#include "tests/sim/alloc.h"
+#include "tests/sim/model_state.h"
 
-#define KEYS_MAX (MODEL_KEYS + MODEL_OWNED)
 #define ENTRY_KEY MODEL_TOPIC "/0000000000000000-0000"
 #define LEVEL_JUMPS 7 /* revisions jump ahead to the IDs of entries */
 
-struct version {
-	uint64_t index; /* valid from this index on */
-	uint64_t hash;	/* of the value */
-	size_t len;
-	bool exists;
-};
-
-struct key {
-	struct version *version;
-	size_t count, cap;
-	uint8_t *value; /* the current value */
-	size_t len, value_cap;
-	bool exists;
-	uint64_t mod_rev, op;
-	uint64_t lease; /* or 0 */
-	char name[8];
-};
-
-struct model {
-	struct key key[KEYS_MAX];
-	uint64_t applied, rev, level;
-	bool has_alarm;
-	char **entry; /* key of each write to MODEL_TOPIC, for its event */
-	size_t entry_count, entry_cap;
-	uint64_t last_entry; /* highest revision in these keys */
-	struct lock_model *locks;
-	struct model_event *event;
-	size_t event_count, event_cap;
-};
+/* The keys, in the order of model.key. */
+static const struct {
+	char letter;
+	int digits;
+	unsigned count;
+} family[] = {
+    {'k', 1, MODEL_KEYS}, {'t', 2, MODEL_OWNED}, {'n', 1, MODEL_COUNTERS}};
+#define FAMILIES (sizeof(family) / sizeof(family[0]))
 
 static uint64_t next_rev(void *ctx, bool next);
 static void end_keys(void *ctx, uint64_t lease, bool expired);
 static bool has_keys(void *ctx, uint64_t lease);
+
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp(
+	    (*(struct key *const *)a)->name, (*(struct key *const *)b)->name);
+}
 
 struct model *
 model_new(void)
 {
 	struct model *m = nonnull(calloc(1, sizeof(*m)));
 	struct lock_model_ops ops = {m, next_rev, end_keys, has_keys};
+	struct key *k = m->key;
 
 	m->locks = lock_model_new(&ops);
-	for (unsigned i = 0; i < KEYS_MAX; i++)
-		snprintf(m->key[i].name, sizeof(m->key[i].name),
-		    i < MODEL_KEYS ? "k%u" : "t%02u", i % MODEL_KEYS);
+	for (size_t i = 0; i < FAMILIES; i++)
+		for (unsigned n = 0; n < family[i].count; n++, k++) {
+			snprintf(k->name, sizeof(k->name), "%c%0*u",
+			    family[i].letter, family[i].digits, n % 1000);
+			m->sorted[k - m->key] = k;
+		}
+	qsort(m->sorted, KEYS_MAX, sizeof(m->sorted[0]), compare_names);
 	return m;
 }
 
@@ -68,13 +59,15 @@ model_free(struct model *m)
 		return;
 	for (unsigned i = 0; i < KEYS_MAX; i++) {
 		free(m->key[i].version);
-		free(m->key[i].value);
+		mp_buf_release(&m->key[i].values);
 	}
 	for (size_t i = 0; i < m->entry_count; i++)
 		free(m->entry[i]);
 	free(m->entry);
 	lock_model_free(m->locks);
 	free(m->event);
+	history_release(&m->revs);
+	expected_release(&m->expected);
 	free(m);
 }
 
@@ -90,35 +83,43 @@ model_applied(const struct model *m)
 	return m->applied;
 }
 
-static uint64_t
-hash_bytes(const uint8_t *p, size_t len)
+uint64_t
+model_level(const struct model *m)
 {
-	uint64_t h = len, w;
-
-	for (; len >= 8; p += 8, len -= 8) {
-		memcpy(&w, p, 8);
-		h = prng_mix(h, w);
-	}
-	for (; len > 0; p++, len--)
-		h = prng_mix(h, *p);
-	return h;
+	return m->level;
 }
 
-/* Parse a key: "k7" is 7, and "t07" is MODEL_KEYS + 7. */
+uint64_t
+model_rev_at(const struct model *m, uint64_t index)
+{
+	return history_at(&m->revs, index).a;
+}
+
+const struct expected *
+model_expected(const struct model *m)
+{
+	return &m->expected;
+}
+
+/* Parse the name of a key to its position in model.key. */
 static bool
 read_key(struct mp_span s, unsigned *key)
 {
 	unsigned k = 0;
 
-	if (s.len < 2 || s.len > 4 || (s.p[0] != 'k' && s.p[0] != 't'))
+	if (s.len < 2 || s.len > 4)
 		return false;
 	for (size_t i = 1; i < s.len; i++) {
 		if (s.p[i] < '0' || s.p[i] > '9')
 			return false;
 		k = k * 10 + (unsigned)(s.p[i] - '0');
 	}
-	*key = s.p[0] == 'k' ? k : MODEL_KEYS + k;
-	return k < (s.p[0] == 'k' ? MODEL_KEYS : MODEL_OWNED);
+	for (size_t i = 0, first = 0; i < FAMILIES; first += family[i++].count)
+		if (s.p[0] == family[i].letter && k < family[i].count) {
+			*key = (unsigned)first + k;
+			return true;
+		}
+	return false;
 }
 
 /* Parse the number in a value: "o17.xxx" is 17 if `of` is 'o'. */
@@ -138,8 +139,19 @@ read_number(struct mp_span s, uint8_t of)
 }
 
 struct command {
-	enum { PUT, DELETE, IMPORT, ENTRY, ALARM_ON, ALARM_OFF } kind;
-	uint64_t entry; /* IMPORT: the revision in the key */
+	enum {
+		PUT,
+		DELETE,
+		IMPORT,
+		ENTRY,
+		ALARM_ON,
+		ALARM_OFF,
+		TXN,
+		INCR
+	} kind;
+	struct mp_span payload;
+	struct mp_cur params; /* TXN and INCR: at the first one */
+	uint64_t entry;	      /* IMPORT: the revision in the key */
 	unsigned key;
 	struct mp_span value, if_value;
 	bool append, if_absent, has_if_value;
@@ -225,7 +237,7 @@ read_command(const uint8_t *payload, size_t len, struct command *c)
 	struct mp_span method;
 	uint32_t count;
 
-	*c = (struct command){0};
+	*c = (struct command){.payload = mp_span(payload, len)};
 	if (mp_read_bytes(&cur, &method) < 0 || mp_read_array(&cur, &count) < 0)
 		return false;
 	if (mp_span_eq(method, "delete"))
@@ -238,7 +250,15 @@ read_command(const uint8_t *payload, size_t len, struct command *c)
 		return read_alarm(&cur, true, c);
 	if (mp_span_eq(method, "alarm.deactivate"))
 		return read_alarm(&cur, false, c);
-	return false;
+	c->params = cur;
+	if (mp_span_eq(method, "txn")) {
+		c->kind = TXN;
+		c->op = model_txn_op(cur);
+	} else if (mp_span_eq(method, "incr")) {
+		c->kind = INCR;
+		c->op = model_incr_op(cur);
+	}
+	return c->op != 0;
 }
 
 void
@@ -250,18 +270,63 @@ model_parse(const uint8_t *payload, size_t len, struct model_command *out)
 	out->op = out->known ? c.op : 0;
 }
 
-static void
-set_value(struct key *k, const struct command *c)
-{
-	size_t keep = c->append && k->exists ? k->len : 0;
+/* ---- keys --------------------------------------------------------------- */
 
-	if (keep + c->value.len > k->value_cap) {
-		k->value_cap = (keep + c->value.len) * 2;
-		k->value = nonnull(realloc(k->value, k->value_cap));
-	}
-	memcpy(k->value + keep, c->value.p, c->value.len);
-	k->len = keep + c->value.len;
-	k->op = c->op;
+struct key *
+model_key(struct model *m, struct mp_span name)
+{
+	unsigned key;
+
+	if (!read_key(name, &key))
+		abort();
+	return &m->key[key];
+}
+
+/* Return the version of a key at a revision, or NULL if it did not exist. */
+static const struct version *
+version_at(const struct key *k, uint64_t rev)
+{
+	size_t n = k->count;
+
+	while (n > 0 && k->version[n - 1].rev > rev)
+		n--;
+	return n > 0 && k->version[n - 1].exists ? &k->version[n - 1] : NULL;
+}
+
+struct model_record
+model_record(struct key *k, uint64_t rev)
+{
+	return (struct model_record){k, version_at(k, rev)};
+}
+
+struct mp_span
+model_value(struct model_record r)
+{
+	return mp_span(r.key->values.data + r.version->at, r.version->len);
+}
+
+struct model_view
+model_view(const struct model *m, const char *name)
+{
+	const struct version *v;
+	unsigned key;
+
+	if (!read_key(mp_span(name, strlen(name)), &key))
+		abort();
+	v = version_at(&m->key[key], REV_NOW);
+	if (v == NULL)
+		return (struct model_view){.value = mp_span("", 0)};
+	return (struct model_view){v->rev, v->create_rev, v->number, v->lease,
+	    mp_span(m->key[key].values.data + v->at, v->len)};
+}
+
+int
+model_order(struct mp_span a, struct mp_span b)
+{
+	for (size_t i = 0; i < a.len && i < b.len; i++)
+		if (a.p[i] != b.p[i])
+			return a.p[i] < b.p[i] ? -1 : 1;
+	return (a.len > b.len) - (a.len < b.len);
 }
 
 static void
@@ -272,25 +337,53 @@ add_event(struct model *m, struct model_event e)
 	m->event[m->event_count++] = e;
 }
 
-/* Store the current state of a key as a new version with revision rev. */
 static void
-add_version(struct model *m, struct key *k, uint64_t rev, const char *type)
+add_version(struct model *m, struct key *k, struct version v, const char *type)
 {
-	bool exists = strcmp(type, "put") == 0;
+	uint64_t before = k->lease;
 
+	v.index = m->applied;
+	v.hash = expected_hash(k->values.data + v.at, v.len);
 	k->version =
 	    grow_array(k->version, &k->cap, k->count, sizeof(k->version[0]));
-	k->exists = exists;
-	k->mod_rev = m->rev = rev;
-	if (!exists)
-		k->len = 0;
-	k->version[k->count++] = (struct version){
-	    m->applied, hash_bytes(k->value, k->len), k->len, exists};
-	add_event(m, (struct model_event){.rev = rev,
-			 .hash = k->version[k->count - 1].hash,
-			 .len = k->len,
+	k->version[k->count++] = v;
+	k->lease = v.lease;
+	m->rev = v.rev;
+	add_event(m, (struct model_event){.rev = v.rev,
+			 .hash = v.hash,
+			 .len = v.len,
 			 .key = k->name,
 			 .type = type});
+	if (before != 0 && before != k->lease)
+		lock_model_end_unused(m->locks, before);
+}
+
+void
+model_put(struct model *m, struct key *k, struct mp_span value, bool appends,
+    uint64_t lease, uint64_t rev)
+{
+	const struct version *old = version_at(k, REV_NOW);
+	struct version v = {.rev = rev,
+	    .create_rev = old != NULL ? old->create_rev : rev,
+	    .number = old != NULL ? old->number + 1 : 1,
+	    .lease = lease,
+	    .at = old != NULL && appends ? old->at : k->values.len,
+	    .exists = true};
+
+	if (value.len > 0)
+		mp_put_raw(&k->values, value.p, value.len);
+	if (k->values.failed)
+		abort();
+	v.len = k->values.len - v.at;
+	k->op = read_number(value, 'o');
+	add_version(m, k, v, "put");
+}
+
+void
+model_delete(struct model *m, struct key *k, uint64_t rev)
+{
+	if (version_at(k, REV_NOW) != NULL)
+		add_version(m, k, (struct version){.rev = rev}, "delete");
 }
 
 const struct model_event *
@@ -304,7 +397,7 @@ model_event_is(
     const struct model_event *e, struct mp_span type, struct mp_span value)
 {
 	return mp_span_eq(type, e->type) && value.len == e->len &&
-	       hash_bytes(value.p, value.len) == e->hash;
+	       expected_hash(value.p, value.len) == e->hash;
 }
 
 /* ---- functions for leases and locks ------------------------------------- */
@@ -326,10 +419,11 @@ end_keys(void *ctx, uint64_t lease, bool expired)
 	for (unsigned i = MODEL_KEYS; i < KEYS_MAX; i++) {
 		struct key *k = &m->key[i];
 
-		if (k->lease != lease || !k->exists)
+		if (k->lease != lease)
 			continue;
 		k->lease = 0;
-		add_version(m, k, rev, expired ? "expire" : "delete");
+		add_version(m, k, (struct version){.rev = rev},
+		    expired ? "expire" : "delete");
 	}
 }
 
@@ -351,44 +445,28 @@ model_time(struct model *m, uint64_t index, uint64_t stamp)
 {
 	m->applied = index;
 	lock_model_time(m->locks, stamp);
+	history_set(&m->revs, index, (struct history_value){m->rev, 0});
 }
 
 static bool
-is_condition_true(
-    const struct model *m, const struct key *k, const struct command *c)
+is_condition_true(const struct model *m, struct key *k, const struct command *c)
 {
+	struct model_record r = model_record(k, REV_NOW);
+
 	if (c->if_lock.len > 0 &&
 	    !lock_model_has_token(m->locks, c->if_lock, c->if_token))
 		return false;
-	if (c->if_absent && k->exists)
+	if (c->if_absent && r.version != NULL)
 		return false;
 	return !c->has_if_value ||
-	       (k->exists && k->len == c->if_value.len &&
-		   memcmp(k->value, c->if_value.p, k->len) == 0);
-}
-
-/*
- * Attach the key to the lease in the command, if any.  Return false if that
- * lease does not exist.
- */
-static bool
-attach_lease(struct model *m, struct key *k, const struct command *c)
-{
-	const struct model_lease *l = lock_model_lease(m->locks, c->lease);
-	uint64_t before = k->lease;
-
-	if (c->lease != 0 && (l == NULL || !l->exists))
-		return false;
-	k->lease =
-	    c->ttl > 0 ? lock_model_grant(m->locks, c->ttl, true) : c->lease;
-	if (before != 0 && before != k->lease)
-		lock_model_end_unused(m->locks, before);
-	return true;
+	       (r.version != NULL &&
+		   model_order(model_value(r), c->if_value) == 0);
 }
 
 static void
 apply_put(struct model *m, const struct command *c, struct model_result *r)
 {
+	const struct model_lease *l = lock_model_lease(m->locks, c->lease);
 	struct key *k = &m->key[c->key];
 	struct lock_result none, *a = &none;
 
@@ -396,13 +474,14 @@ apply_put(struct model *m, const struct command *c, struct model_result *r)
 		a = lock_model_result(m->locks, c->request);
 	a->known = true;
 	if (is_condition_true(m, k, c)) {
-		a->absent = !attach_lease(m, k, c);
+		a->absent = c->lease != 0 && (l == NULL || !l->exists);
 		r->succeeded = !a->absent;
 	}
-	if (r->succeeded) {
-		set_value(k, c);
-		add_version(m, k, m->rev + 1, "put");
-	}
+	if (r->succeeded)
+		model_put(m, k, c->value, c->append,
+		    c->ttl > 0 ? lock_model_grant(m->locks, c->ttl, true)
+			       : c->lease,
+		    m->rev + 1);
 	a->succeeded = r->succeeded;
 	a->rev = m->rev;
 }
@@ -426,7 +505,7 @@ apply_entry(struct model *m, const struct command *c)
 	    m->entry, &m->entry_cap, m->entry_count, sizeof(m->entry[0]));
 	m->entry[m->entry_count++] = key;
 	add_event(m, (struct model_event){.rev = m->rev,
-			 .hash = hash_bytes(c->value.p, c->value.len),
+			 .hash = expected_hash(c->value.p, c->value.len),
 			 .len = c->value.len,
 			 .key = key,
 			 .type = "put"});
@@ -445,8 +524,15 @@ apply_command(struct model *m, const struct command *c, struct model_result *r)
 		apply_put(m, c, r);
 		break;
 	case DELETE:
-		if (m->key[c->key].exists)
-			add_version(m, &m->key[c->key], m->rev + 1, "delete");
+		model_delete(m, &m->key[c->key], m->rev + 1);
+		break;
+	case TXN:
+		expected_add(&m->expected, m->applied, c->payload,
+		    model_txn(m, c->params, r));
+		break;
+	case INCR:
+		expected_add(&m->expected, m->applied, c->payload,
+		    model_incr(m, c->params, r));
 		break;
 	case IMPORT:
 	case ENTRY:
@@ -492,6 +578,7 @@ model_apply(struct model *m, uint64_t index, const uint8_t *payload, size_t len,
 	else if (payload != NULL)
 		apply_other(m, mp_cur(payload, len));
 	r->rev = m->rev;
+	history_set(&m->revs, index, (struct history_value){m->rev, 0});
 }
 
 uint64_t
@@ -499,7 +586,8 @@ model_find_index(const struct model *m, unsigned key, bool found,
     const uint8_t *value, size_t len, uint64_t floor)
 {
 	const struct key *k = &m->key[key];
-	uint64_t hash = found ? hash_bytes(value, len) : hash_bytes(NULL, 0);
+	uint64_t hash =
+	    found ? expected_hash(value, len) : expected_hash(NULL, 0);
 	size_t lo = 0, hi = k->count;
 
 	/* Find the version that was valid at floor: the last one with index <=
@@ -529,5 +617,5 @@ model_find_index(const struct model *m, unsigned key, bool found,
 uint64_t
 model_key_op(const struct model *m, unsigned key)
 {
-	return m->key[key].exists ? m->key[key].op : 0;
+	return version_at(&m->key[key], REV_NOW) != NULL ? m->key[key].op : 0;
 }

@@ -16,10 +16,14 @@
 #include "raftctl/lib/wire/mp.h"
 #include "tests/sim/lock_model.h"
 
-#define MODEL_KEYS 256 /* k0 and up, written by clients */
-#define MODEL_OWNED 64 /* t00 and up, attached to leases */
+#define MODEL_KEYS 256	 /* k0 and up, written by clients */
+#define MODEL_OWNED 64	 /* t00 and up, attached to leases */
+#define MODEL_COUNTERS 4 /* n0 and up, written by txn and incr */
 #define MODEL_TOPIC "e"
+/* Transactions can nest, and compare, delete, sort and filter ranges. */
+#define MODEL_LEVEL_RANGES 2
 
+struct expected;
 struct model;
 
 struct model *model_new(void);
@@ -72,5 +76,23 @@ uint64_t model_find_index(const struct model *, unsigned key, bool found,
  */
 uint64_t model_key_op(const struct model *, unsigned key);
 uint64_t model_applied(const struct model *);
+uint64_t model_level(const struct model *);
+uint64_t model_rev_at(const struct model *, uint64_t index);
+
+/* The current record of a key.  It is zero if the key is absent. */
+struct model_view {
+	uint64_t rev, create_rev, version, lease;
+	struct mp_span value; /* valid until the next entry */
+};
+struct model_view model_view(const struct model *, const char *key);
+
+/* Return the responses to the commands txn and incr. */
+const struct expected *model_expected(const struct model *);
+/*
+ * Check the result of a list, and raise *index to the index at which it took
+ * effect.  Return NULL, or the name of the field that is wrong.
+ */
+const char *model_check_list(const struct model *, struct mp_cur params,
+    struct mp_span result, uint64_t *index);
 
 #endif

@@ -42,6 +42,7 @@ enum prng_stream {
 	PRNG_SETTING = 1600,
 	PRNG_MEMBERS = 1700,
 	PRNG_SLOW = 1800,
+	PRNG_COMPOUND = 2500,
 };
 
 void prng_init(struct prng *, uint64_t seed, uint64_t stream);

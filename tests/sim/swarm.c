@@ -309,6 +309,26 @@ draw_settings(struct swarm *s, const struct swarm_options *o)
 	s->settings = o->profile == PROFILE_NORMAL && prng_below(&p, 3) == 0;
 }
 
+/*
+ * In half of the clusters, clients also use transactions, counters, lists and
+ * compaction.  Most of these need a higher feature level, so many of these
+ * clusters reach it without a restart: at once, or in the middle of the run.
+ */
+static void
+draw_compound(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, PRNG_COMPOUND);
+	s->compound_ppm = ONE_OF(&p, 0, 0, 200000, 600000);
+	if (s->compound_ppm == 0 || prng_below(&p, s->streams ? 8 : 2) == 0)
+		return;
+	s->levels = (s->levels | 1u << 31) >> SIM_SERVERS_MAX
+						  << SIM_SERVERS_MAX;
+	if (prng_below(&p, 3) == 0)
+		s->first_group_ms = prng_below(&p, s->duration_ms / 2);
+}
+
 static void
 adapt_to_streams(struct swarm *s)
 {
@@ -477,6 +497,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 	draw_settings(s, o);
 	s->checks = 1;
 	limit_work(s);
+	if (!is_set(o, "compound_ppm"))
+		draw_compound(s, o);
 	if (!is_set(o, "slow_disk_us") && !is_set(o, "slow_link_us"))
 		draw_slowness(s, o);
 	for (unsigned i = 0; i < o->set_count; i++) {
