@@ -65,7 +65,7 @@ static void
 gateway_tick(struct process *d)
 {
 	struct gateway *g = gateway_of(d);
-	uint64_t now = process_now();
+	uint64_t now = process_now(&g->process);
 	struct exchange *x;
 
 	gateway_poll_raftd(g);
@@ -78,6 +78,17 @@ gateway_tick(struct process *d)
 		exchange_refuse(x, WIRE_TIMEOUT,
 		    "timeout: the request body was incomplete after 60 s");
 	}
+}
+
+static bool
+gateway_start(struct process *d)
+{
+	struct gateway *g = gateway_of(d);
+
+	TAILQ_INIT(&g->unfinished);
+	g->router = &gateway_router;
+	method_table_init_calls(&g->calls);
+	return auth_start(d);
 }
 
 static void
@@ -94,39 +105,14 @@ free_upstream_state(struct upstream *u)
 	renewal_queue_free(u);
 }
 
-static const struct process_service service = {
+const struct process_service gateway_service = {
     .program = "raftd-gateway",
     .option = "--gateway",
     .protocol = &first_protocol,
     .settings = read_gateway_settings,
-    .start = auth_start,
+    .start = gateway_start,
     .stop = gateway_stop,
     .tick = gateway_tick,
     .is_used = etcd_watch_is_used,
     .free_state = free_upstream_state,
 };
-
-static void
-init_gateway(struct gateway *g)
-{
-	TAILQ_INIT(&g->unfinished);
-	g->router = &gateway_router;
-	method_table_init_calls(&g->calls);
-}
-
-bool
-gateway_open(struct gateway *g)
-{
-	init_gateway(g);
-	g->txn_ops_max = GATEWAY_TXN_OPS;
-	return process_open(&g->process, &service, -1, -1);
-}
-
-int
-gateway_run(void)
-{
-	struct gateway g = {.input_bytes = 0};
-
-	init_gateway(&g);
-	return process_run(&g.process, &service);
-}

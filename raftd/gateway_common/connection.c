@@ -3,28 +3,11 @@
  */
 #include "raftd/gateway_common/connection.h"
 
-#include <errno.h>
-#include <event2/event.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "raftd/gateway_common/upstream.h"
 
-#define READ_LEN 65536
-#define READS_MAX 4  /* reads from one connection per turn */
 #define ROUNDS_MAX 8 /* writes to one connection per turn */
-/*
- * Interval of TCP keep-alives.  A client that waits for a lock or a change
- * sends nothing, so only a keep-alive can detect that the client's machine is
- * gone.
- */
-#define KEEPALIVE_S 60
 
 /* ---- life cycle ---------------------------------------------------------- */
 
@@ -36,9 +19,15 @@ conn_mark_dirty(struct conn *c)
 	if (c->is_dirty)
 		return;
 	if (TAILQ_EMPTY(&d->dirty))
-		event_active(d->flush, EV_TIMEOUT, 0);
+		timer_fire(&d->flush);
 	c->is_dirty = true;
 	TAILQ_INSERT_TAIL(&d->dirty, c, dirty);
+}
+
+bool
+conn_set_reading(struct conn *c, bool reads)
+{
+	return c->process->env->conn_read(c, reads);
 }
 
 void
@@ -47,17 +36,15 @@ conn_abort(struct conn *c)
 	if (c->is_dead)
 		return;
 	c->is_dead = true;
-	(void)event_del(&c->read_ev);
+	(void)conn_set_reading(c, false);
 	conn_mark_dirty(c);
 }
 
 void
 conn_set_reset(struct conn *c, bool resets)
 {
-	const struct linger linger = {.l_onoff = resets};
-
 	c->resets = resets;
-	(void)setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+	c->process->env->conn_set_reset(c, resets);
 }
 
 int
@@ -80,7 +67,7 @@ conn_pause(struct conn *c)
 	if (c->is_paused)
 		return;
 	c->is_paused = true;
-	(void)event_del(&c->read_ev);
+	(void)conn_set_reading(c, false);
 }
 
 void
@@ -89,8 +76,7 @@ conn_resume(struct conn *c)
 	if (!c->is_paused)
 		return;
 	c->is_paused = false;
-	if (!c->is_dead && !c->is_input_ended &&
-	    event_add(&c->read_ev, NULL) < 0)
+	if (!c->is_dead && !c->is_input_ended && !conn_set_reading(c, true))
 		conn_abort(c);
 }
 
@@ -99,8 +85,6 @@ conn_free(struct conn *c)
 {
 	struct process *d = c->process;
 
-	(void)event_del(&c->read_ev);
-	(void)event_del(&c->write_ev);
 	if (c->protocol != NULL)
 		c->protocol->close(c);
 	if (c->is_dirty)
@@ -110,8 +94,7 @@ conn_free(struct conn *c)
 	upstream_release(c->upstream);
 	d->output_bytes -= c->output_counted;
 	mp_buf_release(&c->out);
-	(void)close(c->fd);
-	free(c);
+	d->env->conn_free(c);
 }
 
 void
@@ -127,20 +110,10 @@ conn_close_all(struct process *d)
 static bool
 find_identity(struct conn *c)
 {
-	char name[TLS_NAME_MAX];
-	struct ucred u;
-	socklen_t len = sizeof(u);
-
 	if (c->has_who)
 		return c->upstream != NULL;
 	c->has_who = true;
-	if (c->process->is_unix &&
-	    getsockopt(c->fd, SOL_SOCKET, SO_PEERCRED, &u, &len) == 0)
-		(void)snprintf(
-		    c->who, sizeof(c->who), "uid:%lu", (unsigned long)u.uid);
-	else if (!c->process->is_unix && c->process->tls != NULL &&
-		 tls_name(c->process->tls, c->fd, name))
-		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
+	c->process->env->conn_identify(c);
 	c->upstream = upstream_get(c->process, c->who, "1");
 	return c->upstream != NULL;
 }
@@ -153,42 +126,32 @@ static void
 start_lingering(struct conn *c)
 {
 	c->is_lingering = true;
-	c->active_ns = process_now();
-	if (c->resets || shutdown(c->fd, SHUT_WR) < 0 ||
-	    event_add(&c->read_ev, NULL) < 0)
+	c->active_ns = process_now(c->process);
+	if (c->resets || !c->process->env->conn_shutdown(c) ||
+	    !conn_set_reading(c, true))
 		c->is_dead = true;
-}
-
-static void
-discard_input(struct conn *c, uint8_t *buf, size_t size)
-{
-	ssize_t n = read(c->fd, buf, size);
-
-	if (n < 0 && (errno == EAGAIN || errno == EINTR))
-		return;
-	if (n > 0)
-		c->linger_bytes += (size_t)n;
-	if (n <= 0 || c->linger_bytes > CONN_LINGER_BYTES)
-		conn_abort(c);
 }
 
 /* Stop writing.  Requests that have arrived are still read and executed. */
 static void
 discard_output(struct conn *c)
 {
-	(void)event_del(&c->write_ev);
 	c->is_writing = false;
 	c->discards_output = true;
 	mp_buf_reset(&c->out);
 	c->out_sent = 0;
 }
 
-static void
-handle_input_end(struct conn *c)
+void
+conn_input_ended(struct conn *c)
 {
+	if (c->is_lingering) {
+		conn_abort(c);
+		return;
+	}
 	if (c->protocol->may_still_read != NULL &&
 	    c->protocol->may_still_read(c)) {
-		(void)event_del(&c->read_ev);
+		(void)conn_set_reading(c, false);
 		c->is_input_ended = c->is_closing = true;
 		conn_mark_dirty(c);
 		return;
@@ -197,48 +160,33 @@ handle_input_end(struct conn *c)
 		conn_abort(c);
 		return;
 	}
-	(void)event_del(&c->read_ev);
+	(void)conn_set_reading(c, false);
 	discard_output(c);
 	c->is_input_ended = c->is_disconnected = true;
 	c->protocol->on_disconnect(c);
 	conn_mark_dirty(c);
 }
 
-static void
-read_cb(evutil_socket_t fd, short what, void *arg)
+bool
+conn_input(struct conn *c, const uint8_t *data, size_t len)
 {
-	static uint8_t buf[READ_LEN];
-	struct conn *c = arg;
-	ssize_t n;
-
-	(void)what;
 	if (c->is_lingering) {
-		discard_input(c, buf, sizeof(buf));
-		return;
-	}
-	for (int i = 0; i < READS_MAX && !c->is_dead && !c->is_input_ended &&
-			!c->is_paused;
-	     i++) {
-		n = read(fd, buf, sizeof(buf));
-		if (n < 0 && (errno == EAGAIN || errno == EINTR))
-			return;
-		if (n <= 0) {
-			handle_input_end(c);
-			return;
-		}
-		if (!find_identity(c)) {
+		c->linger_bytes += len;
+		if (c->linger_bytes > CONN_LINGER_BYTES)
 			conn_abort(c);
-			return;
-		}
-		c->active_ns = process_now();
-		if (!c->protocol->input(c, buf, (size_t)n)) {
-			c->is_input_ended = c->is_closing = true;
-			(void)event_del(&c->read_ev);
-			conn_mark_dirty(c);
-		}
-		if ((size_t)n < sizeof(buf))
-			return;
+		return false;
 	}
+	if (!find_identity(c)) {
+		conn_abort(c);
+		return false;
+	}
+	c->active_ns = process_now(c->process);
+	if (!c->protocol->input(c, data, len)) {
+		c->is_input_ended = c->is_closing = true;
+		(void)conn_set_reading(c, false);
+		conn_mark_dirty(c);
+	}
+	return conn_wants_input(c);
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -250,20 +198,16 @@ write_out(struct conn *c)
 	ssize_t n;
 
 	while (c->out_sent < c->out.len) {
-		n = send(c->fd, c->out.data + c->out_sent,
-		    c->out.len - c->out_sent, MSG_NOSIGNAL);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0 && errno == EAGAIN) {
-			if (!c->is_writing && event_add(&c->write_ev, NULL) < 0)
-				return false;
+		n = c->process->env->conn_write(
+		    c, c->out.data + c->out_sent, c->out.len - c->out_sent);
+		if (n == 0) {
 			c->is_writing = true;
 			return true;
 		}
 		if (n < 0)
 			return false;
 		c->out_sent += (size_t)n;
-		c->active_ns = process_now();
+		c->active_ns = process_now(c->process);
 	}
 	if (c->out.cap > CONN_OUT_HIGH)
 		mp_buf_release(&c->out);
@@ -272,13 +216,9 @@ write_out(struct conn *c)
 	return true;
 }
 
-static void
-write_cb(evutil_socket_t fd, short what, void *arg)
+void
+conn_writable(struct conn *c)
 {
-	struct conn *c = arg;
-
-	(void)fd;
-	(void)what;
 	c->is_writing = false;
 	conn_mark_dirty(c);
 }
@@ -369,65 +309,24 @@ abort_oldest(struct process *d)
 		conn_abort(oldest);
 }
 
-static void
-set_tcp_options(int fd)
+bool
+conn_make_room(struct process *d)
 {
-	int on = 1, idle = KEEPALIVE_S, every = KEEPALIVE_S / 6;
-
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
-	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every, sizeof(every));
-}
-
-static void
-read_address(int fd, char address[CONN_ADDRESS_MAX])
-{
-	struct sockaddr_storage sa;
-	socklen_t len = sizeof(sa);
-
-	if (getpeername(fd, (struct sockaddr *)&sa, &len) < 0 ||
-	    getnameinfo((struct sockaddr *)&sa, len, address, CONN_ADDRESS_MAX,
-		NULL, 0, NI_NUMERICHOST) != 0)
-		address[0] = '\0';
+	if (d->connections >= d->connections_max)
+		abort_oldest(d);
+	return d->connections <= d->connections_max;
 }
 
 void
-conn_accept(struct process *d, int fd)
+conn_start(struct process *d, struct conn *c)
 {
-	char address[CONN_ADDRESS_MAX] = "";
-	struct conn *c;
-
-	if (d->connections >= d->connections_max)
-		abort_oldest(d);
-	if (d->connections > d->connections_max) {
-		(void)close(fd);
-		return;
-	}
-	if (!d->is_unix) {
-		set_tcp_options(fd);
-		read_address(fd, address);
-	}
-	if (!d->is_unix && d->tls != NULL)
-		fd = tls_wrap(d->tls, fd, TLS_ACCEPT, NULL);
-	c = fd < 0 ? NULL : calloc(1, sizeof(*c));
-	if (c == NULL) {
-		if (fd >= 0)
-			(void)close(fd);
-		return;
-	}
 	c->process = d;
-	c->fd = fd;
-	memcpy(c->address, address, sizeof(address));
-	c->active_ns = c->head_ns = process_now();
+	c->active_ns = c->head_ns = process_now(c->process);
 	mp_buf_init(&c->out);
-	(void)event_assign(
-	    &c->read_ev, d->base, fd, EV_READ | EV_PERSIST, read_cb, c);
-	(void)event_assign(&c->write_ev, d->base, fd, EV_WRITE, write_cb, c);
 	TAILQ_INSERT_TAIL(&d->conns, c, link);
 	d->connections++;
 	if (conn_set_protocol(c, d->service->protocol) < 0 ||
-	    event_add(&c->read_ev, NULL) < 0)
+	    !conn_set_reading(c, true))
 		conn_abort(c);
 }
 
@@ -455,7 +354,7 @@ has_unsent_output(const struct conn *c)
 void
 conn_tick(struct process *d)
 {
-	uint64_t now = process_now(), stall = stall_max(d);
+	uint64_t now = process_now(d), stall = stall_max(d);
 	struct conn *c;
 
 	TAILQ_FOREACH (c, &d->conns, link) {

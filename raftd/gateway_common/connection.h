@@ -14,8 +14,6 @@
 #ifndef RAFTD_GATEWAY_COMMON_CONNECTION_H
 #define RAFTD_GATEWAY_COMMON_CONNECTION_H
 
-#include <event2/event_struct.h>
-
 #include "raftd/gateway_common/process.h"
 
 #define CONN_HEAD_MAX 32768
@@ -78,8 +76,6 @@ struct conn {
 	/* NULL if out of memory */
 	const struct conn_protocol *protocol;
 	void *state; /* belongs to the protocol */
-	int fd;
-	struct event read_ev, write_ev;
 	struct mp_buf out;
 	size_t out_sent;
 	/* bytes of `out` that are included in process.output_bytes */
@@ -104,7 +100,6 @@ struct conn {
 	TAILQ_ENTRY(conn) link, dirty;
 };
 
-void conn_accept(struct process *, int fd);
 /* Change the protocol of the connection.  Return 0 or -ENOMEM. */
 int conn_set_protocol(struct conn *, const struct conn_protocol *);
 /*
@@ -113,6 +108,8 @@ int conn_set_protocol(struct conn *, const struct conn_protocol *);
  */
 void conn_pause(struct conn *);
 void conn_resume(struct conn *);
+/* Begin or stop to read, without pausing.  Return false if out of memory. */
+bool conn_set_reading(struct conn *, bool reads);
 /* Schedule a write.  Call this when the connection has new output. */
 void conn_mark_dirty(struct conn *);
 void conn_abort(struct conn *); /* close now, without writing the rest */
@@ -124,5 +121,22 @@ void conn_set_reset(struct conn *, bool resets);
 void conn_flush_all(struct process *);
 void conn_tick(struct process *); /* check timeouts, about once per second */
 void conn_close_all(struct process *);
+
+/* ---- called by the process_env ------------------------------------------- */
+
+/* Return false if a new client must be refused. */
+bool conn_make_room(struct process *);
+/* Serve a new client.  The struct is zero, except for its address. */
+void conn_start(struct process *, struct conn *);
+/* Handle received bytes.  Return true if more may follow in this turn. */
+bool conn_input(struct conn *, const uint8_t *, size_t);
+void conn_input_ended(struct conn *);
+void conn_writable(struct conn *);
+
+static inline bool
+conn_wants_input(const struct conn *c)
+{
+	return !c->is_dead && !c->is_input_ended && !c->is_paused;
+}
 
 #endif

@@ -1,15 +1,15 @@
 /*
- * process.h - code that all gateway processes share: the listening socket from
- * raftd, client connections, and calls to raftd.
+ * process.h - code that all gateway processes share: client connections, timers
+ * and calls to raftd.
  *
- * raftd starts such a process (raftd/server/children/start_gateways.h) with a
- * listening socket on PROCESS_FD_LISTENER and settings on PROCESS_FD_CHANNEL.
- * The process exits when raftd closes this channel.  The process has no
- * persistent state: if it is killed, raftd starts it again, and clients
- * reconnect.
+ * The process has no persistent state: if it is killed, raftd starts it again,
+ * and clients reconnect.
  *
  *	connection.h	connections: read and write bytes, for any protocol
  *	upstream.h	calls to raftd, with the rights of a client
+ *	timer.h		timers
+ *	process_env.h	what all of this needs from the outside
+ *	os/		the real implementation of that
  *
  * The struct of each gateway process, such as struct gateway, begins with a
  * struct process.  Each gateway provides its callbacks in a struct
@@ -25,23 +25,19 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "raftctl/lib/tls/tls.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/gateway_common/process_env.h"
+#include "raftd/gateway_common/timer.h"
 
-#define PROCESS_FD_CHANNEL 3
-#define PROCESS_FD_LISTENER 4
 /*
  * Limit on the total buffered output for all clients; above it, large responses
  * are refused.
  */
 #define PROCESS_OUTPUT_MAX (512u << 20)
 
-struct client_reply;
 struct conn;
 struct conn_protocol;
 struct process;
-struct event;
-struct event_base;
 struct upstream;
 TAILQ_HEAD(conn_list, conn);
 TAILQ_HEAD(upstream_list, upstream);
@@ -69,12 +65,11 @@ struct process_service {
 
 struct process {
 	const struct process_service *service;
-	struct event_base *base;
-	struct event *accept, *channel, *tick, *flush;
-	struct tls *tls; /* for clients over TCP; NULL: no TLS */
-	bool is_unix;	 /* the listening socket is a Unix socket */
-	bool is_open;	 /* the process accepts clients */
-	char socket[256];
+	struct process_env *env;
+	struct timer tick, flush;
+	bool is_unix; /* the listening socket is a Unix socket */
+	bool has_tls; /* clients over TCP use TLS */
+	bool is_open; /* the process accepts clients */
 	size_t value_len_max;
 	uint32_t connections_max, connections;
 	struct conn_list conns, dirty;
@@ -83,25 +78,36 @@ struct process {
 	uint32_t upstream_count;
 };
 
-uint64_t process_now(void); /* monotonic time in ns */
+/* Return the monotonic time in ns. */
+static inline uint64_t
+process_now(const struct process *d)
+{
+	return d->env->now_ns(d);
+}
 
-/* Start a timer, unless it is pending already. */
-void process_start_timer(struct event *, unsigned ms);
+/* Return the milliseconds since 1970. */
+static inline uint64_t
+process_wall_ms(const struct process *d)
+{
+	return d->env->wall_ms(d);
+}
+
+/* Get at most 256 secret random bytes.  Return false after an error. */
+static inline bool
+process_random(const struct process *d, void *out, size_t len)
+{
+	return d->env->random(d, out, len);
+}
 
 /* A callback that ignores the result of a call. */
 void process_ignore_reply(const struct client_reply *, void *ctx);
 
 /*
- * Run the process and return its exit status.  The caller must first set the
- * struct to zero.
+ * Start the service and the timers.  The caller has set `service` and `env`, and
+ * has passed the settings to the service.  The rest of the struct is zero,
+ * except for the limits.  Return false if out of memory.
  */
-int process_run(struct process *, const struct process_service *);
-/*
- * Create the event loop.  Return false if out of memory.  Tests pass -1 for
- * `listener` and `channel`, because they have neither.
- */
-bool process_open(struct process *, const struct process_service *,
-    int listener, int channel);
+bool process_open(struct process *);
 void process_close(struct process *);
 /* Begin to accept clients.  Call this when the service is ready. */
 void process_accept_clients(struct process *);

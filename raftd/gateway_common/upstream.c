@@ -7,7 +7,47 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/wire/wire.h"
+bool
+caller_open(
+    struct caller *c, struct upstream *u, client_notify_cb *notify, void *ctx)
+{
+	*c = (struct caller){.upstream = u};
+	return u->process->env->caller_open(c, notify, ctx);
+}
+
+void
+caller_close(struct caller *c)
+{
+	c->upstream->process->env->caller_close(c);
+}
+
+size_t
+caller_pending(const struct caller *c)
+{
+	return c->upstream->process->env->pending(c);
+}
+
+int
+caller_call(struct caller *c, const char *method, struct mp_span params,
+    unsigned flags, uint32_t timeout_ms, client_cb *cb, void *ctx)
+{
+	const struct upstream_call call = {.method = method,
+	    .params = params,
+	    .flags = flags,
+	    .timeout_ms = timeout_ms,
+	    .cb = cb,
+	    .ctx = ctx};
+
+	return c->upstream->process->env->call(c, &call);
+}
+
+int
+upstream_call(struct upstream *u, const char *method, struct mp_span params,
+    unsigned flags, uint32_t timeout_ms, client_cb *cb, void *ctx)
+{
+	return caller_call(
+	    &u->caller, method, params, flags, timeout_ms, cb, ctx);
+}
 
 static void
 upstream_free(struct upstream *u)
@@ -18,8 +58,7 @@ upstream_free(struct upstream *u)
 	d->upstream_count--;
 	if (d->service->free_state != NULL)
 		d->service->free_state(u);
-	client_free(u->client);
-	client_set_free(u->set);
+	caller_close(&u->caller);
 	free(u->who);
 	free(u);
 }
@@ -32,7 +71,7 @@ upstream_free_idle(struct process *d)
 	for (u = TAILQ_FIRST(&d->upstreams);
 	     u != NULL && d->upstream_count > UPSTREAM_IDLE_MAX; u = next) {
 		next = TAILQ_NEXT(u, link);
-		if (u->refs == 0 && client_pending(u->client) == 0 &&
+		if (u->refs == 0 && caller_pending(&u->caller) == 0 &&
 		    (d->service->is_used == NULL || !d->service->is_used(u)))
 			upstream_free(u);
 	}
@@ -41,10 +80,6 @@ upstream_free_idle(struct process *d)
 struct upstream *
 upstream_get(struct process *d, const char *who, const char *group)
 {
-	const struct client_config config = {.endpoints = d->socket,
-	    .group = group,
-	    .who = who != NULL ? who : WIRE_SERVER};
-	struct errtext et;
 	struct upstream *u;
 
 	TAILQ_FOREACH (u, &d->upstreams, link)
@@ -64,11 +99,8 @@ upstream_get(struct process *d, const char *who, const char *group)
 	(void)snprintf(u->group, sizeof(u->group), "%s", group);
 	if (who != NULL)
 		u->who = strdup(who);
-	if ((who == NULL || u->who != NULL) &&
-	    client_set_new(d->base, &config, &u->set, &et) == 0)
-		u->client = client_new(u->set, 0);
-	if (u->client == NULL) {
-		client_set_free(u->set);
+	if ((who != NULL && u->who == NULL) ||
+	    !caller_open(&u->caller, u, NULL, NULL)) {
 		free(u->who);
 		free(u);
 		return NULL;

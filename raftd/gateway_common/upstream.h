@@ -15,14 +15,20 @@
 #define UPSTREAM_IDLE_MAX 64
 #define UPSTREAM_GROUP_MAX 40 /* size of a group name, including NUL */
 
+/* One connection to raftd, and its calls. */
+struct caller {
+	struct upstream *upstream;
+	void *handle; /* belongs to the process_env */
+};
+
 struct upstream {
 	struct process *process;
 	/* identity of the client; "": unknown; NULL: the process itself */
 	char *who;
 	char group[UPSTREAM_GROUP_MAX];
 	unsigned refs;
-	struct client_set *set;
-	struct client *client;
+	void *handle;	      /* belongs to the process_env */
+	struct caller caller; /* the connection for upstream_call() */
 	/* the service that uses the upstream owns this list and defines struct
 	 * feed */
 	LIST_HEAD(, feed) feeds;
@@ -43,5 +49,21 @@ void upstream_release(struct upstream *);
  */
 void upstream_free_idle(struct process *);
 void upstream_free_all(struct process *);
+
+/*
+ * Open another connection of an upstream, which can receive notifications like
+ * client_on_notify().  Return false if out of memory.
+ */
+bool caller_open(
+    struct caller *, struct upstream *, client_notify_cb *, void *ctx);
+/* The callbacks of pending calls are not called. */
+void caller_close(struct caller *);
+size_t caller_pending(const struct caller *);
+/* Begin a call, like client_call(). */
+int caller_call(struct caller *, const char *method, struct mp_span params,
+    unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
+/* The same on the first connection of an upstream. */
+int upstream_call(struct upstream *, const char *method, struct mp_span params,
+    unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
 
 #endif

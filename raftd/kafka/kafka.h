@@ -75,12 +75,7 @@ kafka_of(struct process *d)
 	return (struct kafka *)d;
 }
 
-/* Run the whole process, and return its exit status. */
-int kafka_run(void);
-/*
- * Create only the event loop, for tests.  The caller must first zero the
- * struct.  Return false if out of memory.
- */
-bool kafka_open(struct kafka *);
+/* The process of this service must be part of a struct kafka. */
+extern const struct process_service kafka_service;
 
 #endif

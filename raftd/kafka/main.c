@@ -4,11 +4,14 @@
 #include <signal.h>
 
 #include "raftctl/lib/program/standard_streams.h"
+#include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/kafka.h"
 
 int
 main(void)
 {
+	struct kafka k = {.input_bytes = 0};
+
 	streams_init();
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
@@ -17,5 +20,5 @@ main(void)
 	 * meant for raftd.
 	 */
 	(void)signal(SIGUSR1, SIG_IGN);
-	return kafka_run();
+	return os_process_run(&k.process, &kafka_service);
 }

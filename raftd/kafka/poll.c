@@ -4,8 +4,6 @@
  */
 #include "raftd/kafka/poll.h"
 
-#include <event2/event.h>
-
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_request.h"
@@ -95,7 +93,7 @@ accept_if_ready(struct kafka *k)
 
 	/* The other servers of a new cluster may start much later. */
 	if (!k->process.is_open)
-		c->began_ns = process_now();
+		c->began_ns = process_now(&k->process);
 	if (c->brokers > 0 && c->is_read &&
 	    (cluster_first(k) == NULL || cluster_local(k) != NULL ||
 		cluster_has_no_replica(k)))
@@ -123,31 +121,28 @@ poll_raftd(struct kafka *k)
 }
 
 static void
-poll_cb(evutil_socket_t fd, short what, void *arg)
+poll_cb(void *arg)
 {
-	(void)fd;
-	(void)what;
 	poll_raftd(arg);
 }
 
 bool
 poll_open(struct kafka *k)
 {
-	const struct timeval tv = {0, CLUSTER_POLL_MS * 1000};
 	struct cluster *c = &k->cluster;
 
 	c->self = c->first_leader = -1;
-	c->began_ns = process_now();
+	c->began_ns = process_now(&k->process);
 	c->notes_cb = on_refreshed_notes;
 	mp_buf_init(&c->after);
-	c->timer = event_new(k->process.base, -1, EV_PERSIST, poll_cb, k);
-	return c->timer != NULL && event_add(c->timer, &tv) == 0;
+	c->timer = timer_new(&k->process, poll_cb, k);
+	return c->timer != NULL &&
+	       timer_repeat(c->timer, CLUSTER_POLL_MS * TIMER_MS);
 }
 
 void
 poll_close(struct kafka *k)
 {
 	mp_buf_release(&k->cluster.after);
-	if (k->cluster.timer != NULL)
-		event_free(k->cluster.timer);
+	timer_free(k->cluster.timer);
 }

@@ -82,7 +82,7 @@ static void
 start_request(struct request *r)
 {
 	r->is_started = true;
-	r->began_ns = process_now();
+	r->began_ns = process_now(&r->kafka->process);
 	/* respond() must not run before start_request() has returned */
 	r->calls = 1;
 	start_api(r);

@@ -61,7 +61,7 @@ stop_kafka(struct process *d)
 	rules_release(&k->rules);
 }
 
-static const struct process_service service = {
+const struct process_service kafka_service = {
     .program = "raftd-kafka",
     .option = "--kafka",
     .protocol = &request_protocol,
@@ -70,17 +70,3 @@ static const struct process_service service = {
     .stop = stop_kafka,
     .tick = resume_paused,
 };
-
-bool
-kafka_open(struct kafka *k)
-{
-	return process_open(&k->process, &service, -1, -1);
-}
-
-int
-kafka_run(void)
-{
-	struct kafka k = {.input_bytes = 0};
-
-	return process_run(&k.process, &service);
-}

@@ -16,6 +16,7 @@
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/startup.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/os/os_process.h"
 #include "tests/fuzz/fake_raftd.h"
 
 #define TURNS 12
@@ -37,10 +38,12 @@ put_error(struct mp_buf *b, const struct frame *f)
 static void
 start_gateway(void)
 {
-	assert(gateway_open(&gateway));
-	(void)snprintf(gateway.process.socket, sizeof(gateway.process.socket),
-	    "%s", fake_raftd_start(gateway.process.base, put_error));
+	assert(os_process_open(&gateway.process, &gateway_service));
+	(void)snprintf(os_of(&gateway.process)->socket,
+	    sizeof(os_of(&gateway.process)->socket), "%s",
+	    fake_raftd_start(os_of(&gateway.process)->base, put_error));
 	gateway.process.is_unix = true;
+	gateway.txn_ops_max = GATEWAY_TXN_OPS;
 	gateway.in_max = 4096;
 	gateway.process.connections_max = 4;
 	gateway.cluster = 1;
@@ -66,21 +69,23 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char answer[65536];
 	int pair[2];
 
-	if (gateway.process.base == NULL)
+	if (gateway.process.env == NULL)
 		start_gateway();
 	if (size > 60000)
 		return 0;
 	assert(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
-	conn_accept(&gateway.process, pair[0]);
+	sockets_add(&gateway.process, pair[0]);
 	assert(write(pair[1], data, size) == (ssize_t)size);
 	for (int i = 0; i < TURNS; i++) {
-		(void)event_base_loop(gateway.process.base, EVLOOP_NONBLOCK);
+		(void)event_base_loop(
+		    os_of(&gateway.process)->base, EVLOOP_NONBLOCK);
 		while (read(pair[1], answer, sizeof(answer)) > 0)
 			;
 	}
 	(void)close(pair[1]);
 	for (int i = 0; i < 100 && gateway.process.connections > 0; i++)
-		(void)event_base_loop(gateway.process.base, EVLOOP_NONBLOCK);
+		(void)event_base_loop(
+		    os_of(&gateway.process)->base, EVLOOP_NONBLOCK);
 	assert(gateway.process.connections == 0);
 	assert(TAILQ_EMPTY(&gateway.unfinished));
 	assert(gateway.input_bytes < 4 * gateway.in_max);

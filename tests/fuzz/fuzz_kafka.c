@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
@@ -140,10 +141,11 @@ start_gateway(void)
 {
 	struct streams *s = &kafka.cluster.streams[0];
 
-	assert(kafka_open(&kafka));
-	(void)snprintf(kafka.process.socket, sizeof(kafka.process.socket), "%s",
-	    fake_raftd_start(kafka.process.base, put_reply));
-	(void)event_del(kafka.cluster.timer);
+	assert(os_process_open(&kafka.process, &kafka_service));
+	(void)snprintf(os_of(&kafka.process)->socket,
+	    sizeof(os_of(&kafka.process)->socket), "%s",
+	    fake_raftd_start(os_of(&kafka.process)->base, put_reply));
+	timer_stop(kafka.cluster.timer);
 	kafka.process.is_unix = true;
 	kafka.process.connections_max = 4;
 	kafka.process.value_len_max = 4096;
@@ -161,7 +163,7 @@ start_gateway(void)
 	/* Requests about consumer groups wait until the groups are loaded. */
 	for (int i = 0; !coordinator_is_here(&kafka, mp_span("g", 1)); i++) {
 		assert(i < 1000);
-		(void)event_base_loop(kafka.process.base, EVLOOP_ONCE);
+		(void)event_base_loop(os_of(&kafka.process)->base, EVLOOP_ONCE);
 	}
 }
 
@@ -212,7 +214,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	int pair[2];
 	ssize_t n;
 
-	if (kafka.process.base == NULL)
+	if (kafka.process.env == NULL)
 		start_gateway();
 	if (size > 60000)
 		return 0;
@@ -220,11 +222,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);
 	assert(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == 0);
-	conn_accept(&kafka.process, pair[0]);
+	sockets_add(&kafka.process, pair[0]);
 	assert(
 	    in.len == 0 || write(pair[1], in.data, in.len) == (ssize_t)in.len);
 	for (int i = 0; i < TURNS; i++) {
-		(void)event_base_loop(kafka.process.base, EVLOOP_NONBLOCK);
+		(void)event_base_loop(
+		    os_of(&kafka.process)->base, EVLOOP_NONBLOCK);
 		while (mp_buf_reserve(&out, 65536) != NULL &&
 		       (n = read(pair[1], out.data + out.len, 65536)) > 0)
 			out.len += (size_t)n;
@@ -233,7 +236,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	/* The gateway completes the client's requested changes one after the
 	 * other. */
 	for (int i = 0; i < 2000 && kafka.process.connections > 0; i++)
-		(void)event_base_loop(kafka.process.base, EVLOOP_NONBLOCK);
+		(void)event_base_loop(
+		    os_of(&kafka.process)->base, EVLOOP_NONBLOCK);
 	assert(kafka.process.connections == 0);
 	assert(kafka.input_bytes < 4 * kafka.in_max);
 	/* The end of the connection may have cut off a response. */

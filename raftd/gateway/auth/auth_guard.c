@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 #include <strings.h>
-#include <time.h>
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
@@ -46,7 +45,8 @@ find_user(const struct exchange *x, struct mp_span *name)
 
 	if (token != NULL) {
 		user = token_check(&s->table, token,
-		    x->guard != NULL ? NULL : &s->uses, (uint64_t)time(NULL));
+		    x->guard != NULL ? NULL : &s->uses,
+		    process_wall_ms(&x->gateway->process) / 1000);
 	} else if (strncmp(who, CERTIFICATE, strlen(CERTIFICATE)) == 0) {
 		who += strlen(CERTIFICATE);
 		user = auth_user(&s->table, mp_span(who, strlen(who)));
@@ -187,8 +187,8 @@ query_lease(struct lease_check *l)
 	mp_put_map(&b, 1);
 	mp_put_kv_str(
 	    &b, "read", c->reads_latest_lease ? "linearizable" : "stale");
-	if (b.failed || client_call(l->x->gateway->auth.self->client,
-			    "lease.show", mp_span(b.data, b.len), CLIENT_READ,
+	if (b.failed || upstream_call(l->x->gateway->auth.self, "lease.show",
+			    mp_span(b.data, b.len), CLIENT_READ,
 			    l->guard->timeout_ms(l->x), on_lease, l) < 0) {
 		exchange_refuse(l->x, WIRE_BUSY, "out of memory");
 		end_lease_check(l, AUTH_DENIED);

@@ -3,8 +3,6 @@
  */
 #include "raftd/gateway/auth/auth_state.h"
 
-#include <event2/event.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 #include "raftctl/lib/wire/registry.h"
@@ -22,7 +20,7 @@ struct auth_waiter {
 	void (*then)(struct exchange *);
 	bool is_local;
 	uint64_t valid_ns; /* the table must be valid until this time */
-	struct event timeout;
+	struct timer timeout;
 	TAILQ_ENTRY(auth_waiter) link;
 };
 
@@ -47,7 +45,7 @@ bool
 auth_is_known(const struct auth_state *s, enum auth_age age)
 {
 	return age != AUTH_LATEST &&
-	       is_valid_at(s, age == AUTH_LOCAL, process_now());
+	       is_valid_at(s, age == AUTH_LOCAL, process_now(s->process));
 }
 
 static void
@@ -56,7 +54,7 @@ end_waiter(struct auth_waiters *list, struct auth_waiter *w)
 	struct exchange *x = w->x;
 
 	TAILQ_REMOVE(list, w, link);
-	(void)event_del(&w->timeout);
+	timer_stop(&w->timeout);
 	if (exchange_end_wait(x))
 		w->then(x);
 	exchange_resume(x);
@@ -64,12 +62,10 @@ end_waiter(struct auth_waiters *list, struct auth_waiter *w)
 }
 
 static void
-timeout_cb(evutil_socket_t fd, short what, void *arg)
+timeout_cb(void *arg)
 {
 	struct auth_waiter *w = arg;
 
-	(void)fd;
-	(void)what;
 	exchange_refuse(w->x, WIRE_NO_LEADER,
 	    "no leader has responded: the request was not applied");
 	end_waiter(&w->x->gateway->auth.waiters, w);
@@ -96,7 +92,6 @@ void
 auth_wait(struct exchange *x, enum auth_age age, uint32_t timeout_ms,
     void (*then)(struct exchange *))
 {
-	const struct timeval tv = {timeout_ms / 1000, timeout_ms % 1000 * 1000};
 	struct gateway *g = x->gateway;
 	struct auth_waiter *w = malloc(sizeof(*w));
 
@@ -109,10 +104,10 @@ auth_wait(struct exchange *x, enum auth_age age, uint32_t timeout_ms,
 	*w = (struct auth_waiter){.x = x,
 	    .then = then,
 	    .is_local = age == AUTH_LOCAL,
-	    .valid_ns =
-		process_now() + (age == AUTH_LATEST ? AUTH_CURRENT_NS : 0)};
-	(void)evtimer_assign(&w->timeout, g->process.base, timeout_cb, w);
-	(void)event_add(&w->timeout, &tv);
+	    .valid_ns = process_now(&g->process) +
+			(age == AUTH_LATEST ? AUTH_CURRENT_NS : 0)};
+	timer_init(&w->timeout, &g->process, timeout_cb, w);
+	(void)timer_start(&w->timeout, timeout_ms * TIMER_MS);
 	TAILQ_INSERT_TAIL(&g->auth.waiters, w, link);
 	read_table(g, w->is_local ? &g->auth.local : &g->auth.leader);
 }
@@ -172,7 +167,7 @@ call_raftd(struct gateway *g, const char *method, struct mp_buf *b,
 	if (s->self == NULL)
 		s->self = upstream_get(&g->process, NULL, "1");
 	is_sent = s->self != NULL && !b->failed &&
-		  client_call(s->self->client, method, mp_span(b->data, b->len),
+		  upstream_call(s->self, method, mp_span(b->data, b->len),
 		      CLIENT_READ, timeout_ms, cb, g) == 0;
 	mp_buf_release(b);
 	return is_sent;
@@ -263,7 +258,7 @@ read_table(struct gateway *g, struct auth_reads *reads)
 	mp_put_kv_str(&b, "read", is_local ? "stale" : "linearizable");
 	if (call_raftd(g, "get", &b, GATEWAY_REQUEST_MS,
 		is_local ? on_local_read : on_leader_read))
-		reads->began_ns = process_now();
+		reads->began_ns = process_now(&g->process);
 }
 
 void
@@ -271,7 +266,8 @@ auth_tick(struct process *d)
 {
 	struct gateway *g = gateway_of(d);
 
-	if (g->auth.leader.valid_ns < process_now() + AUTH_CURRENT_NS / 2)
+	if (g->auth.leader.valid_ns <
+	    process_now(&g->process) + AUTH_CURRENT_NS / 2)
 		read_table(g, &g->auth.local);
 	read_table(g, &g->auth.leader);
 }
@@ -344,9 +340,8 @@ auth_write(struct exchange *x, struct mp_span table, uint32_t timeout_ms,
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "if_rev", s->table_rev);
 	if (b.failed || auth_table_read(&w->table, table) < 0 ||
-	    client_call(x->conn->upstream->client, "put",
-		mp_span(b.data, b.len), CLIENT_SESSION, timeout_ms, on_write,
-		x->gateway) < 0) {
+	    upstream_call(x->conn->upstream, "put", mp_span(b.data, b.len),
+		CLIENT_SESSION, timeout_ms, on_write, x->gateway) < 0) {
 		exchange_refuse(x, WIRE_BUSY, "out of memory");
 		end_write(s, false);
 	}
@@ -360,7 +355,8 @@ auth_start(struct process *d)
 {
 	struct auth_state *s = &gateway_of(d)->auth;
 
-	s->started_ns = process_now();
+	s->process = d;
+	s->started_ns = process_now(d);
 	TAILQ_INIT(&s->waiters);
 	TAILQ_INIT(&s->streams);
 	TAILQ_INIT(&s->hashes);

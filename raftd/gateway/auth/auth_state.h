@@ -37,6 +37,7 @@ struct auth_reads {
 };
 
 struct auth_state {
+	const struct process *process;
 	struct auth_table table;
 	uint64_t table_rev; /* revision of the last change; 0: no table */
 	uint64_t store_rev; /* revision of the store at the last read */

@@ -5,48 +5,36 @@
 
 #include <assert.h>
 #include <crypt.h>
-#include <event2/event.h>
-#include <event2/event_struct.h>
-#include <pthread.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
 
-#define YESCRYPT "$y$"
+#define SALT_LEN 16
 
-/* The first job of the queue is running.  Its thread owns the strings. */
+/* The first job of the queue is running.  Its work owns the strings. */
 struct password_job {
 	struct exchange *x;
 	password_cb *then;
 	char password[PASSWORD_LEN_MAX + 1];
 	char hash[CRYPT_OUTPUT_SIZE]; /* the salt, then the result or "" */
-	pthread_t thread;
-	int fd; /* readable when the thread has finished */
-	struct event finished;
+	bool is_running;
 	TAILQ_ENTRY(password_job) link;
 };
 
 static void run_first_job(struct password_queue *);
 
-static void *
-hash_thread(void *arg)
+static void
+compute_hash(void *arg)
 {
 	struct password_job *j = arg;
 	struct crypt_data work = {.initialized = 0};
-	const char *hash = NULL;
+	const char *hash = crypt_rn(j->password, j->hash, &work, sizeof(work));
 
-	if (j->hash[0] != '\0' || crypt_gensalt_rn(YESCRYPT, 0, NULL, 0,
-				      j->hash, sizeof(j->hash)) != NULL)
-		hash = crypt_rn(j->password, j->hash, &work, sizeof(work));
 	j->hash[0] = '\0';
 	if (hash != NULL)
 		memcpy(j->hash, hash, strlen(hash) + 1);
 	explicit_bzero(&work, sizeof(work));
-	(void)eventfd_write(j->fd, 1);
-	return NULL;
 }
 
 /* Free a job, and continue its request.  An empty hash means an error. */
@@ -66,41 +54,34 @@ end_job(struct password_queue *q, struct password_job *j, const char *hash)
 }
 
 static void
-join_thread(struct password_job *j)
-{
-	(void)pthread_join(j->thread, NULL);
-	(void)event_del(&j->finished);
-	(void)close(j->fd);
-	j->fd = -1;
-}
-
-static void
-finished_cb(evutil_socket_t fd, short what, void *arg)
+finished_cb(void *arg)
 {
 	struct password_job *j = arg;
 	struct password_queue *q = &j->x->gateway->auth.hashes;
 
-	(void)fd;
-	(void)what;
-	join_thread(j);
 	end_job(q, j, j->hash);
 	run_first_job(q);
 }
 
 static bool
-start_thread(struct password_job *j)
+make_salt(const struct process *d, struct password_job *j)
 {
-	j->fd = eventfd(0, EFD_CLOEXEC);
-	if (j->fd < 0)
-		return false;
-	(void)event_assign(&j->finished, j->x->gateway->process.base, j->fd,
-	    EV_READ, finished_cb, j);
-	if (event_add(&j->finished, NULL) == 0 &&
-	    pthread_create(&j->thread, NULL, hash_thread, j) == 0)
-		return true;
-	(void)event_del(&j->finished);
-	(void)close(j->fd);
-	return false;
+	char salt[SALT_LEN];
+
+	return process_random(d, salt, sizeof(salt)) &&
+	       crypt_gensalt_rn(d->env->password_method, 0, salt, sizeof(salt),
+		   j->hash, sizeof(j->hash)) != NULL;
+}
+
+static bool
+start_job(struct password_job *j)
+{
+	const struct process_job job = {compute_hash, finished_cb, j};
+	struct process *d = &j->x->gateway->process;
+
+	j->is_running = (j->hash[0] != '\0' || make_salt(d, j)) &&
+			d->env->job_start(d, &job);
+	return j->is_running;
 }
 
 static void
@@ -108,8 +89,8 @@ run_first_job(struct password_queue *q)
 {
 	struct password_job *j;
 
-	while ((j = TAILQ_FIRST(q)) != NULL && j->fd < 0 &&
-	       (j->x->conn == NULL || !start_thread(j)))
+	while ((j = TAILQ_FIRST(q)) != NULL && !j->is_running &&
+	       (j->x->conn == NULL || !start_job(j)))
 		end_job(q, j, "");
 }
 
@@ -123,7 +104,7 @@ has_room(struct password_queue *q, const struct conn *conn)
 	for (j = TAILQ_FIRST(q); j != NULL; j = next) {
 		next = TAILQ_NEXT(j, link);
 		own += j->x->conn == conn;
-		if (j->x->conn == NULL && j->fd < 0)
+		if (j->x->conn == NULL && !j->is_running)
 			end_job(q, j, "");
 		else
 			all++;
@@ -155,7 +136,7 @@ password_hash(struct exchange *x, struct mp_span password,
 		free(j);
 		return;
 	}
-	*j = (struct password_job){.x = x, .then = then, .fd = -1};
+	*j = (struct password_job){.x = x, .then = then};
 	memcpy(j->password, password.p, password.len);
 	if (old_hash.len > 0)
 		memcpy(j->hash, old_hash.p, old_hash.len);
@@ -169,8 +150,10 @@ password_queue_release(struct password_queue *q)
 	struct password_job *j;
 
 	while ((j = TAILQ_FIRST(q)) != NULL) {
-		if (j->fd >= 0)
-			join_thread(j);
+		struct process *d = &j->x->gateway->process;
+
+		if (j->is_running)
+			d->env->job_cancel(d);
 		end_job(q, j, "");
 	}
 }

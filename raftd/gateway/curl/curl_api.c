@@ -108,13 +108,13 @@ parse_consistency(struct kv_request *p, const char *text)
 }
 
 static bool
-parse_wait(struct kv_request *p, const char *text)
+parse_wait(const struct exchange *x, struct kv_request *p, const char *text)
 {
 	uint64_t ms;
 
 	if (units_duration_ms(text, &ms) < 0 || ms > CURL_API_WAIT_MAX_MS)
 		return false;
-	p->end_ns = process_now() + ms * 1000000;
+	p->end_ns = process_now(&x->gateway->process) + ms * 1000000;
 	return true;
 }
 
@@ -123,8 +123,8 @@ parse_wait(struct kv_request *p, const char *text)
  * may have meant it as a condition, which must not be ignored.
  */
 static bool
-parse_parameter(
-    struct kv_request *p, const char *name, const char *value, bool writes)
+parse_parameter(const struct exchange *x, struct kv_request *p,
+    const char *name, const char *value, bool writes)
 {
 	if (writes)
 		return strcmp(name, "ttl") == 0
@@ -139,7 +139,7 @@ parse_parameter(
 	if (strcmp(name, "since") == 0)
 		return p->has_since = parse_number(value, &p->since);
 	if (strcmp(name, "wait") == 0)
-		return parse_wait(p, value);
+		return parse_wait(x, p, value);
 	if (strcmp(name, "read") == 0)
 		return parse_consistency(p, value);
 	if (value[0] != '\0')
@@ -170,7 +170,7 @@ parse_query(struct exchange *x, struct kv_request *p, bool writes)
 		if (value != NULL)
 			*value++ = '\0';
 		if (!parse_parameter(
-			p, word, value != NULL ? value : "", writes)) {
+			x, p, word, value != NULL ? value : "", writes)) {
 			exchange_refuse(x, WIRE_USAGE,
 			    "the parameter '%.64s' is unknown or has an "
 			    "invalid value",
@@ -405,9 +405,9 @@ begin_params(struct mp_buf *b, const struct kv_request *p, uint32_t count)
 }
 
 static uint32_t
-remaining_ms(const struct kv_request *p)
+remaining_ms(const struct exchange *x, const struct kv_request *p)
 {
-	uint64_t now = process_now();
+	uint64_t now = process_now(&x->gateway->process);
 
 	return p->end_ns <= now ? 0 : (uint32_t)((p->end_ns - now) / 1000000);
 }
@@ -427,7 +427,7 @@ static void
 wait_for_change(struct exchange *x, uint64_t rev, exchange_reply_cb *cb)
 {
 	const struct kv_request *p = x->state;
-	uint32_t ms = remaining_ms(p);
+	uint32_t ms = remaining_ms(x, p);
 	struct mp_buf b;
 
 	begin_params(&b, p, 2);
@@ -482,7 +482,7 @@ send_key(struct exchange *x, uint64_t now, struct mp_span record)
 	is_known =
 	    is_there ? p->has_none_match && (p->is_any || p->none_match == rev)
 		     : !p->has_none_match || p->none_match == 0;
-	if (is_known && remaining_ms(p) > 0) {
+	if (is_known && remaining_ms(x, p) > 0) {
 		wait_for_change(x, now, on_key_change);
 		return;
 	}

@@ -16,8 +16,6 @@
 #include "raftd/gateway/etcd/etcd_auth.h"
 
 #include <stdlib.h>
-#include <sys/random.h>
-#include <time.h>
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
@@ -62,7 +60,7 @@ has_row(const struct auth_table *t, struct auth_row pattern)
 static bool
 get_random(struct exchange *x, void *out, size_t len)
 {
-	if (getentropy(out, len) == 0)
+	if (process_random(&x->gateway->process, out, len))
 		return true;
 	rpc_end(x, GRPC_INTERNAL, "cannot get random numbers");
 	return false;
@@ -126,7 +124,7 @@ on_written(struct exchange *x, bool is_done)
 {
 	if (is_done)
 		send_done(x);
-	else if (process_now() - x->began_ns > CONFLICT_NS)
+	else if (process_now(&x->gateway->process) - x->began_ns > CONFLICT_NS)
 		exchange_refuse(x, WIRE_BUSY, "too many concurrent changes");
 	else
 		restart_with_latest(x);
@@ -228,7 +226,8 @@ etcd_authenticate(struct exchange *x, struct pb m)
 		"etcdserver: authentication failed, invalid user ID or "
 		"password"))
 		return;
-	token_create(t, user, (uint64_t)time(NULL), token);
+	token_create(
+	    t, user, process_wall_ms(&x->gateway->process) / 1000, token);
 	begin_response(x, &b);
 	pb_put_text(&b, AUTH_RESULT, token);
 	rpc_reply(x, &b);

@@ -82,7 +82,7 @@ write_first_revision(struct gateway *g)
 
 	pack_first_revision(&b);
 	asked = !b.failed &&
-		client_call(g->self->client, "lock", mp_span(b.data, b.len),
+		upstream_call(g->self, "lock", mp_span(b.data, b.len),
 		    CLIENT_ONCE, GATEWAY_REQUEST_MS, on_first_revision, g) == 0;
 	mp_buf_release(&b);
 	return asked;
@@ -140,7 +140,7 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 	if (g->leader != 0)
 		g->leaderless_ns = 0;
 	else if (g->leaderless_ns == 0)
-		g->leaderless_ns = process_now();
+		g->leaderless_ns = process_now(&g->process);
 	require_leader_probe(g);
 	(void)field_opt_u64(v[LEVEL], &g->level);
 	if (rev > g->revision)
@@ -162,8 +162,8 @@ gateway_poll_raftd(struct gateway *g)
 	if (g->self == NULL || g->is_polling)
 		return;
 	g->is_polling =
-	    client_call(g->self->client, "status", mp_span(&none, 1),
-		CLIENT_READ, GATEWAY_REQUEST_MS, on_raftd_status, g) == 0;
+	    upstream_call(g->self, "status", mp_span(&none, 1), CLIENT_READ,
+		GATEWAY_REQUEST_MS, on_raftd_status, g) == 0;
 }
 
 static void
@@ -187,7 +187,7 @@ static void
 put_url(struct exchange *x, struct mp_buf *b, uint32_t number,
     struct mp_span address, struct mp_span peer)
 {
-	const char *scheme = x->gateway->process.tls != NULL ? "https" : "http";
+	const char *scheme = x->gateway->process.has_tls ? "https" : "http";
 	char text[600], host[300];
 	const char *port;
 	size_t len;

@@ -5,8 +5,6 @@
  * Candidates wait in a queue (lock_queue.h), and the first client in the queue
  * is the leader.  The Proclaim call stores a value in the leader's key.
  */
-#include <event2/event.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 #include "raftctl/lib/client/client.h"
@@ -199,7 +197,7 @@ etcd_leader(struct exchange *x, struct pb m)
 
 struct observer {
 	struct exchange *x;
-	struct event retry;
+	struct timer retry;
 	struct mp_buf prefix;
 	struct mp_buf leader; /* key of the leader; empty: unknown */
 	uint64_t sent_rev;    /* the next watch starts after this revision */
@@ -258,19 +256,19 @@ on_leader_watch(struct exchange *x, struct pb m)
 	struct pb header = m;
 	struct pb_field f;
 
-	if (evtimer_pending(&o->retry, NULL))
+	if (timer_is_pending(&o->retry))
 		return; /* this watch will be replaced */
 	(void)pb_message(m, ANSWER_HEADER, &header);
 	if (pb_u64(m, WATCHED_CANCELED) != 0) {
 		mp_buf_reset(&o->leader);
-		process_start_timer(&o->retry, RETRY_MS);
+		timer_start_if_idle(&o->retry, RETRY_MS);
 		return;
 	}
 	while (pb_next(&m, &f) > 0)
 		if (f.number == WATCHED_EVENTS &&
 		    handle_leader_event(
 			o, pb_u64(header, HEADER_REVISION), pb_of(f.bytes))) {
-			process_start_timer(&o->retry, 0);
+			timer_start_if_idle(&o->retry, 0);
 			return;
 		}
 }
@@ -310,7 +308,7 @@ on_observed_leader(struct exchange *x, const struct client_reply *r)
 		if (rpc_is_final(r->status))
 			rpc_fail(x, r->error);
 		else
-			process_start_timer(&o->retry, RETRY_MS);
+			timer_start_if_idle(&o->retry, RETRY_MS);
 		return;
 	}
 	mp_buf_init(&b);
@@ -329,12 +327,10 @@ on_observed_leader(struct exchange *x, const struct client_reply *r)
 }
 
 static void
-observer_retry_cb(evutil_socket_t fd, short what, void *arg)
+observer_retry_cb(void *arg)
 {
 	struct observer *o = arg;
 
-	(void)fd;
-	(void)what;
 	etcd_watch_close(o->x);
 	if (o->x->out_ended)
 		return;
@@ -360,8 +356,7 @@ etcd_observe(struct exchange *x, struct pb m)
 	o->x = x;
 	put_candidate_prefix(&o->prefix, m);
 	mp_buf_init(&o->leader);
-	(void)event_assign(
-	    &o->retry, x->gateway->process.base, -1, 0, observer_retry_cb, o);
+	timer_init(&o->retry, &x->gateway->process, observer_retry_cb, o);
 	rpc_of(x)->waiter = o;
 	x->handles_errors = true;
 	query_leader(x, &o->prefix, GATEWAY_REQUEST_MS, on_observed_leader);
@@ -376,7 +371,7 @@ etcd_observe_close(struct exchange *x)
 		return;
 	rpc_of(x)->waiter = NULL;
 	etcd_watch_close(x);
-	(void)event_del(&o->retry);
+	timer_stop(&o->retry);
 	mp_buf_release(&o->prefix);
 	mp_buf_release(&o->leader);
 	free(o);

@@ -50,7 +50,6 @@ static bool
 read_lease(const struct client_reply *r, struct mp_map *m, uint64_t *rev,
     uint64_t *id, uint64_t *ttl_ms)
 {
-
 	*rev = 0;
 	return reply_map(r, m) == 0 && mp_opt_u64(m, "rev", rev) == 0 &&
 	       mp_get_u64(m, "lease", id) == 0 &&

@@ -3,7 +3,6 @@
  */
 #include "raftd/gateway/etcd/health_service.h"
 
-#include <event2/event.h>
 #include <stdlib.h>
 
 #include "raftctl/lib/client/client.h"
@@ -16,7 +15,7 @@
 enum { SERVING = 1, NOT_SERVING, SERVICE_UNKNOWN };
 
 struct health_watcher {
-	struct event *retry;
+	struct timer *retry;
 	uint64_t sent_status; /* last status that the client received */
 };
 
@@ -77,7 +76,6 @@ health_check(struct exchange *x, struct pb m)
 static void
 on_health_poll(struct exchange *x, const struct client_reply *r)
 {
-	const struct timeval later = {POLL_S, 0};
 	uint64_t status = health_is_served(r) ? SERVING : NOT_SERVING;
 	struct health_watcher *w = rpc_of(x)->stream;
 	struct mp_buf b;
@@ -87,14 +85,12 @@ on_health_poll(struct exchange *x, const struct client_reply *r)
 		rpc_send(x, &b);
 	}
 	w->sent_status = status;
-	(void)event_add(w->retry, &later);
+	(void)timer_start(w->retry, POLL_S * 1000 * TIMER_MS);
 }
 
 static void
-health_poll_cb(evutil_socket_t fd, short what, void *arg)
+health_poll_cb(void *arg)
 {
-	(void)fd;
-	(void)what;
 	health_query(arg, "linearizable", on_health_poll);
 }
 
@@ -108,8 +104,7 @@ health_watch(struct exchange *x, struct pb m)
 		return; /* ignore further requests */
 	w = calloc(1, sizeof(*w));
 	if (w != NULL)
-		w->retry =
-		    evtimer_new(x->gateway->process.base, health_poll_cb, x);
+		w->retry = timer_new(&x->gateway->process, health_poll_cb, x);
 	if (w == NULL || w->retry == NULL) {
 		free(w);
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
@@ -132,6 +127,6 @@ health_close(struct exchange *x)
 	if (w == NULL)
 		return;
 	rpc_of(x)->stream = NULL;
-	event_free(w->retry);
+	timer_free(w->retry);
 	free(w);
 }

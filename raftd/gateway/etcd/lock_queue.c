@@ -3,7 +3,6 @@
  */
 #include "raftd/gateway/etcd/lock_queue.h"
 
-#include <event2/event.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -141,9 +140,8 @@ delete_entry(const struct queued_client *t)
 	lock_queue_delete(&b, key_of(t));
 	mp_put_map(&b, 0);
 	if (!b.failed)
-		(void)client_call(t->upstream->client, "txn",
-		    mp_span(b.data, b.len), CLIENT_SESSION, KEY_MS,
-		    process_ignore_reply, NULL);
+		(void)upstream_call(t->upstream, "txn", mp_span(b.data, b.len),
+		    CLIENT_SESSION, KEY_MS, process_ignore_reply, NULL);
 	mp_buf_release(&b);
 }
 
@@ -175,7 +173,7 @@ lock_queue_close(struct exchange *x)
 	if (is_response_sent(x)) /* now the client is responsible for its key */
 		t->owns_key = false;
 	etcd_watch_close(x);
-	(void)event_del(&t->retry);
+	timer_stop(&t->retry);
 	t->x = NULL;
 	if (!t->is_writing)
 		lock_queue_free(t);
@@ -186,12 +184,10 @@ lock_queue_close(struct exchange *x)
 static void query_previous_key(struct queued_client *);
 
 static void
-queue_retry_cb(evutil_socket_t fd, short what, void *arg)
+queue_retry_cb(void *arg)
 {
 	struct queued_client *t = arg;
 
-	(void)fd;
-	(void)what;
 	etcd_watch_close(t->x);
 	if (!t->x->out_ended)
 		query_previous_key(t);
@@ -215,11 +211,11 @@ on_previous_key_event(struct exchange *x, struct pb m)
 	struct pb_field f;
 
 	if (pb_u64(m, WATCHED_CANCELED) != 0)
-		process_start_timer(&t->retry, RETRY_MS);
+		timer_start_if_idle(&t->retry, RETRY_MS);
 	while (pb_next(&m, &f) > 0)
 		if (f.number == WATCHED_EVENTS &&
 		    pb_u64(pb_of(f.bytes), EVENT_TYPE) == EVENT_DELETE)
-			process_start_timer(&t->retry, 0);
+			timer_start_if_idle(&t->retry, 0);
 }
 
 /*
@@ -235,7 +231,7 @@ check_reply(struct queued_client *t, const struct client_reply *r)
 	if (rpc_is_final(r->status))
 		rpc_fail(t->x, r->error);
 	else
-		process_start_timer(&t->retry, RETRY_MS);
+		timer_start_if_idle(&t->retry, RETRY_MS);
 	return false;
 }
 
@@ -407,7 +403,7 @@ write_entry(struct exchange *x, uint64_t lease)
 	put_entry(&b, t);
 	t->is_writing =
 	    !t->key.failed && !b.failed &&
-	    client_call(t->upstream->client, "txn", mp_span(b.data, b.len),
+	    upstream_call(t->upstream, "txn", mp_span(b.data, b.len),
 		CLIENT_SESSION, KEY_MS, on_entry_written, t) == 0;
 	mp_buf_release(&b);
 	if (!t->is_writing)
@@ -436,8 +432,7 @@ lock_queue_wait(struct exchange *x, struct mp_span name, uint64_t lease,
 		t->value = *value;
 	mp_buf_init(&t->key);
 	mp_put_raw(&t->key, name.p, name.len);
-	(void)event_assign(
-	    &t->retry, x->gateway->process.base, -1, 0, queue_retry_cb, t);
+	timer_init(&t->retry, &x->gateway->process, queue_retry_cb, t);
 	rpc_of(x)->waiter = t;
 	/* If a client closes its sending side, treat this as leaving the
 	 * queue. */

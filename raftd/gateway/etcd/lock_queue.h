@@ -15,12 +15,12 @@
 #ifndef RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
 #define RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
 
-#include <event2/event_struct.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/gateway_common/timer.h"
 
 struct exchange;
 struct queued_client;
@@ -32,7 +32,7 @@ struct queued_client {
 	struct exchange *x; /* NULL: the client has disconnected */
 	struct upstream *upstream;
 	lock_queue_cb *on_turn;
-	struct event retry; /* checks the queue again */
+	struct timer retry; /* checks the queue again */
 	struct mp_buf key;
 	size_t name_len; /* length of NAME, with which the key begins */
 	uint64_t lease;

@@ -3,8 +3,6 @@
  */
 #include "raftd/gateway/etcd/renewal_queue.h"
 
-#include <event2/event.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 
 #include "raftd/gateway/gateway.h"
@@ -25,7 +23,7 @@ struct batch {
 
 struct renewal_queue {
 	struct upstream *upstream;
-	struct event send;
+	struct timer send;
 	struct renewal_list waiting;
 	struct batch batch[BATCHES_MAX];
 	struct renewal_list separate; /* sent as separate requests */
@@ -68,7 +66,7 @@ call_renew(struct renewal_queue *q, struct mp_buf *params, unsigned flags,
     uint32_t timeout_ms, client_cb *cb, void *ctx)
 {
 	bool is_sent =
-	    !params->failed && client_call(q->upstream->client, "lease.renew",
+	    !params->failed && upstream_call(q->upstream, "lease.renew",
 				   mp_span(params->data, params->len), flags,
 				   timeout_ms, cb, ctx) == 0;
 
@@ -126,7 +124,7 @@ send_separately(struct renewal_queue *q, struct renewal_list *list)
 static void
 schedule_send(struct renewal_queue *q)
 {
-	event_active(&q->send, EV_TIMEOUT, 0);
+	timer_fire(&q->send);
 }
 
 static void
@@ -183,12 +181,10 @@ send_batch(struct renewal_queue *q, struct batch *batch)
 }
 
 static void
-send_waiting_cb(evutil_socket_t fd, short what, void *arg)
+send_waiting_cb(void *arg)
 {
 	struct renewal_queue *q = arg;
 
-	(void)fd;
-	(void)what;
 	if (gateway_of(q->upstream->process)->level < BATCH_LEVEL)
 		send_separately(q, &q->waiting);
 	for (int i = 0; i < BATCHES_MAX && !TAILQ_EMPTY(&q->waiting); i++)
@@ -210,8 +206,7 @@ queue_of(struct upstream *u)
 	if (q == NULL)
 		return NULL;
 	q->upstream = u;
-	(void)event_assign(
-	    &q->send, u->process->base, -1, 0, send_waiting_cb, q);
+	timer_init(&q->send, u->process, send_waiting_cb, q);
 	TAILQ_INIT(&q->waiting);
 	TAILQ_INIT(&q->separate);
 	for (int i = 0; i < BATCHES_MAX; i++) {
@@ -269,7 +264,7 @@ renewal_queue_free(struct upstream *u)
 		TAILQ_CONCAT(&q->separate, &q->batch[i].renewals, link);
 	while ((n = take_first(&q->separate)) != NULL)
 		renewal_free(n);
-	(void)event_del(&q->send);
+	timer_stop(&q->send);
 	free(q);
 	u->renewals = NULL;
 }

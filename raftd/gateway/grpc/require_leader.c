@@ -4,7 +4,6 @@
  */
 #include "raftd/gateway/grpc/require_leader.h"
 
-#include <event2/event.h>
 #include <string.h>
 
 #include "raftd/gateway/gateway.h"
@@ -69,9 +68,8 @@ require_leader_close(struct exchange *x)
 }
 
 static void
-end_streams(struct require_leader *l)
+end_streams(struct require_leader *l, uint64_t now)
 {
-	uint64_t now = process_now();
 	struct exchange *x, *next;
 
 	for (x = LIST_FIRST(&l->streams); x != NULL; x = next) {
@@ -88,14 +86,15 @@ end_streams(struct require_leader *l)
 static void
 on_probe(const struct client_reply *r, void *ctx)
 {
-	struct require_leader *l = &((struct gateway *)ctx)->require_leader;
+	struct gateway *g = ctx;
+	struct require_leader *l = &g->require_leader;
 
 	l->is_probing = false;
 	l->is_lost = r->status == WIRE_NO_LEADER;
 	if (!l->is_lost)
 		return;
-	end_streams(l);
-	process_start_timer(l->retry, PROBE_MS);
+	end_streams(l, process_now(&g->process));
+	timer_start_if_idle(l->retry, PROBE_MS);
 }
 
 /* Send a request that only a leader can answer, and that changes nothing. */
@@ -106,18 +105,16 @@ send_probe(struct gateway *g)
 
 	if (l->is_probing)
 		return;
-	l->is_probing = client_call(g->self->client, "members",
-			    mp_span(NULL, 0), CLIENT_READ | CLIENT_ONCE,
-			    GATEWAY_REQUEST_MS, on_probe, g) == 0;
+	l->is_probing = upstream_call(g->self, "members", mp_span(NULL, 0),
+			    CLIENT_READ | CLIENT_ONCE, GATEWAY_REQUEST_MS,
+			    on_probe, g) == 0;
 	if (!l->is_probing)
-		process_start_timer(l->retry, PROBE_MS);
+		timer_start_if_idle(l->retry, PROBE_MS);
 }
 
 static void
-probe_retry_cb(evutil_socket_t fd, short what, void *arg)
+probe_retry_cb(void *arg)
 {
-	(void)fd;
-	(void)what;
 	send_probe(arg);
 }
 
@@ -129,7 +126,7 @@ require_leader_probe(struct gateway *g)
 	if (g->leader != 0)
 		return;
 	if (l->retry == NULL)
-		l->retry = evtimer_new(g->process.base, probe_retry_cb, g);
+		l->retry = timer_new(&g->process, probe_retry_cb, g);
 	if (l->retry != NULL)
 		send_probe(g);
 }
@@ -137,7 +134,6 @@ require_leader_probe(struct gateway *g)
 void
 require_leader_release(struct require_leader *l)
 {
-	if (l->retry != NULL)
-		event_free(l->retry);
+	timer_free(l->retry);
 	l->retry = NULL;
 }

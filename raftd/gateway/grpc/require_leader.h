@@ -17,14 +17,14 @@
 #include <stdbool.h>
 #include <sys/queue.h>
 
-struct event;
+struct timer;
 struct exchange;
 struct gateway;
 
 /* The gateway's knowledge about the leader.  The initial state is all zero. */
 struct require_leader {
 	LIST_HEAD(, exchange) streams; /* open streams that require a leader */
-	struct event *retry;	       /* timer of the next probe, or NULL */
+	struct timer *retry;	       /* timer of the next probe, or NULL */
 	bool is_probing;	       /* a probe is waiting for raftd */
 	bool is_lost;
 };

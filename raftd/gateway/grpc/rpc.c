@@ -46,7 +46,8 @@ rpc_count_call(const struct exchange *x, enum grpc_code code)
 	i = (size_t)(rpc_of(x)->method - calls->methods);
 	calls->ended[i][code]++;
 	if (!calls->methods[i].is_stream)
-		calls_add_time(&calls->took[i], process_now() - x->began_ns);
+		calls_add_time(&calls->took[i],
+		    process_now(&x->gateway->process) - x->began_ns);
 }
 
 /* ---- output -------------------------------------------------------------- */
@@ -442,7 +443,8 @@ static bool
 is_leaderless(const struct gateway *g)
 {
 	return g->leaderless_ns != 0 &&
-	       process_now() - g->leaderless_ns > CALL_MS * UINT64_C(1000000);
+	       process_now(&g->process) - g->leaderless_ns >
+		   CALL_MS * UINT64_C(1000000);
 }
 
 void

@@ -241,7 +241,7 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 void
 exchange_start(struct exchange *x)
 {
-	x->began_ns = process_now();
+	x->began_ns = process_now(&x->gateway->process);
 	x->gateway->requests++;
 	x->handler = x->gateway->router->find_handler(x);
 	if (x->handler == NULL) {
@@ -535,7 +535,7 @@ exchange_check_limits(struct exchange *x)
 
 	if (x->is_accepted)
 		return true;
-	calls = client_pending(x->conn->upstream->client) +
+	calls = caller_pending(&x->conn->upstream->caller) +
 		g->orphaned_watches + g->waiting;
 	x->is_accepted =
 	    calls < GATEWAY_CALLS_MAX && g->call_bytes < GATEWAY_CALL_BYTES_MAX;
@@ -578,7 +578,7 @@ exchange_call(struct exchange *x, const char *method, struct mp_buf *params,
 	exchange_ref(x);
 	x->reply = cb;
 	if (!params->failed)
-		ret = client_call(x->conn->upstream->client, method,
+		ret = upstream_call(x->conn->upstream, method,
 		    mp_span(params->data, params->len), flags, timeout_ms,
 		    exchange_call_cb, x);
 	x->call_len = params->len;

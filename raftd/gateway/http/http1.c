@@ -6,7 +6,6 @@
  * read from the client.
  */
 #include <errno.h>
-#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -446,7 +445,7 @@ http1_input(struct conn *c, const uint8_t *p, size_t len)
 	 * Stop reading while many further requests are waiting in the buffer.
 	 */
 	if (h->state == RESPONSE && h->in.len > CONN_HEAD_MAX)
-		(void)event_del(&c->read_ev);
+		(void)conn_set_reading(c, false);
 	return true;
 }
 
@@ -572,12 +571,12 @@ http1_output(struct conn *c)
 	exchange_detach(x);
 	if (h->is_last || h->state != RESPONSE) {
 		c->is_closing = c->is_input_ended = true;
-		(void)event_del(&c->read_ev);
+		(void)conn_set_reading(c, false);
 		return;
 	}
 	h->state = HEAD;
 	if (!c->is_input_ended)
-		(void)event_add(&c->read_ev, NULL);
+		(void)conn_set_reading(c, true);
 	if (!process_buffer(c))
 		c->is_closing = c->is_input_ended = true;
 }

@@ -5,8 +5,6 @@
  * one exchange.
  */
 #include <errno.h>
-#include <event2/event.h>
-#include <event2/event_struct.h>
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,7 +38,7 @@ struct http2 {
 	struct exchange *heading;
 	uint8_t ping[PING_LEN];
 	uint64_t pinged_ns;
-	struct event ping_timer;
+	struct timer ping_timer;
 	bool is_timer_pending; /* ping_timer is pending */
 };
 
@@ -127,9 +125,7 @@ ack_ping(struct http2 *h)
 static int
 start_ping_timer(struct http2 *h, uint64_t ns)
 {
-	const struct timeval limit = {0, (suseconds_t)(ns / 1000)};
-
-	if (!h->is_timer_pending && event_add(&h->ping_timer, &limit) < 0)
+	if (!h->is_timer_pending && !timer_start(&h->ping_timer, ns))
 		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	h->is_timer_pending = true;
 	return 0;
@@ -142,19 +138,17 @@ on_ping(struct http2 *h, const uint8_t data[PING_LEN])
 		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	memcpy(h->ping, data, PING_LEN);
 	h->is_pinged = true;
-	h->pinged_ns = process_now();
+	h->pinged_ns = process_now(h->ping_timer.process);
 	return start_ping_timer(h, PING_WAIT_NS);
 }
 
 static void
-ping_timer_cb(evutil_socket_t fd, short what, void *arg)
+ping_timer_cb(void *arg)
 {
 	struct conn *c = arg;
 	struct http2 *h = c->state;
-	uint64_t waited = process_now() - h->pinged_ns;
+	uint64_t waited = process_now(c->process) - h->pinged_ns;
 
-	(void)fd;
-	(void)what;
 	h->is_timer_pending = false;
 	if (!h->is_pinged)
 		return;
@@ -504,7 +498,7 @@ http2_close(struct conn *c)
 	while (!TAILQ_EMPTY(&h->open))
 		(void)on_stream_close(
 		    h->session, TAILQ_FIRST(&h->open)->stream, 0, c);
-	(void)event_del(&h->ping_timer);
+	timer_stop(&h->ping_timer);
 	nghttp2_session_del(h->session);
 	free(h);
 }
@@ -570,8 +564,7 @@ http2_open(struct conn *c)
 		return -ENOMEM;
 	TAILQ_INIT(&h->open);
 	TAILQ_INIT(&h->drained);
-	(void)event_assign(
-	    &h->ping_timer, c->process->base, -1, 0, ping_timer_cb, c);
+	timer_init(&h->ping_timer, c->process, ping_timer_cb, c);
 	if (open_session(c, h) < 0) {
 		nghttp2_session_del(h->session);
 		free(h);

@@ -9,7 +9,6 @@
  */
 #include "raftd/gateway/watch/watch_internal.h"
 
-#include <event2/event.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,7 +72,7 @@ cancel_remote(struct feed *f, uint64_t remote)
 	mp_put_array(&b, 1);
 	mp_put_u64(&b, remote);
 	if (!b.failed)
-		(void)client_call(f->client, "watch.cancel",
+		(void)caller_call(&f->caller, "watch.cancel",
 		    mp_span(b.data, b.len), CLIENT_ONCE, GATEWAY_REQUEST_MS,
 		    process_ignore_reply, NULL);
 	mp_buf_release(&b);
@@ -86,10 +85,8 @@ cancel_remote(struct feed *f, uint64_t remote)
 static void
 schedule_wake(struct feed *f, unsigned ms)
 {
-	const struct timeval tv = {0, ms * 1000};
-
-	if (!evtimer_pending(f->wake, NULL) || ms == 0)
-		(void)event_add(f->wake, &tv);
+	if (!timer_is_pending(f->wake) || ms == 0)
+		(void)timer_start(f->wake, ms * TIMER_MS);
 }
 
 void
@@ -214,7 +211,7 @@ watch_start_remote(struct watch *w)
 		mp_put_kv_u64(&b, "progress", w->progress_ms);
 	w->is_starting =
 	    !b.failed &&
-	    client_call(w->feed->client, "watch", mp_span(b.data, b.len),
+	    caller_call(&w->feed->caller, "watch", mp_span(b.data, b.len),
 		CLIENT_READ, needs_leader(w) ? LEADER_MS : GATEWAY_REQUEST_MS,
 		on_watch_started, w) == 0;
 	mp_buf_release(&b);
@@ -223,14 +220,12 @@ watch_start_remote(struct watch *w)
 }
 
 static void
-wake_cb(evutil_socket_t fd, short what, void *arg)
+wake_cb(void *arg)
 {
 	struct watch_list now = TAILQ_HEAD_INITIALIZER(now);
 	struct feed *f = arg;
 	struct watch *w;
 
-	(void)fd;
-	(void)what;
 	if (f->stray != 0)
 		cancel_remote(f, f->stray);
 	f->stray = 0;
@@ -457,20 +452,16 @@ feed_new(struct upstream *u)
 	if (f == NULL)
 		return NULL;
 	f->upstream = u;
-	f->client = client_new(u->set, 0);
-	f->wake = evtimer_new(u->process->base, wake_cb, f);
-	if (f->client == NULL || f->wake == NULL) {
-		if (f->client != NULL)
-			client_free(f->client);
-		if (f->wake != NULL)
-			event_free(f->wake);
+	f->wake = timer_new(u->process, wake_cb, f);
+	if (f->wake == NULL ||
+	    !caller_open(&f->caller, u, on_notification, f)) {
+		timer_free(f->wake);
 		free(f);
 		return NULL;
 	}
 	for (unsigned i = 0; i < FEED_SLOTS; i++)
 		TAILQ_INIT(&f->slot[i]);
 	TAILQ_INIT(&f->due);
-	client_on_notify(f->client, on_notification, f);
 	LIST_INSERT_HEAD(&u->feeds, f, link);
 	return f;
 }
@@ -494,11 +485,11 @@ etcd_watch_free_feeds(struct upstream *u)
 
 	while ((f = LIST_FIRST(&u->feeds)) != NULL) {
 		LIST_REMOVE(f, link);
-		client_free(f->client);
+		caller_close(&f->caller);
 		/* All remaining watches have lost their clients. */
 		while ((w = TAILQ_FIRST(&f->due)) != NULL)
 			watch_free(w);
-		event_free(f->wake);
+		timer_free(f->wake);
 		free(f);
 	}
 }

@@ -21,6 +21,7 @@
 
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway/watch/etcd_watch.h"
+#include "raftd/gateway_common/upstream.h"
 
 #define FEED_SLOTS 1024
 
@@ -69,7 +70,7 @@ struct stream {
 	int64_t next_id;
 	/* State of a progress request, which needs a response from each
 	 * feed. */
-	struct event *retry;
+	struct timer *retry;
 	unsigned open_calls, tries;
 	uint64_t progress;
 	/* false: a watch may not have sent all events up to revision
@@ -82,8 +83,8 @@ struct stream {
 
 struct feed {
 	struct upstream *upstream;
-	struct client *client;
-	struct event *wake;
+	struct caller caller;
+	struct timer *wake;
 	unsigned count;
 	struct watch_list slot[FEED_SLOTS]; /* hash table by `remote` */
 	/* watches to be started or canceled in raftd; some can be paused */

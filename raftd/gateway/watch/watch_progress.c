@@ -3,7 +3,6 @@
  */
 #include "raftd/gateway/watch/watch_internal.h"
 
-#include <event2/event.h>
 #include <stdlib.h>
 
 #include "raftd/gateway/gateway.h"
@@ -33,10 +32,8 @@ stream_free(struct stream *s)
 static void
 retry_progress(struct stream *s)
 {
-	const struct timeval tv = {0, PROGRESS_RETRY_MS * 1000};
-
 	if (s->tries++ < PROGRESS_TRIES && s->retry != NULL)
-		(void)event_add(s->retry, &tv);
+		(void)timer_start(s->retry, PROGRESS_RETRY_MS * TIMER_MS);
 }
 
 static void
@@ -81,7 +78,7 @@ query_progress(struct stream *s, struct feed *f)
 	RB_FOREACH (w, watch_tree, &s->watches)
 		if (w->feed == f)
 			mp_put_u64(&b, w->remote);
-	if (!b.failed && client_call(f->client, "watch.progress",
+	if (!b.failed && caller_call(&f->caller, "watch.progress",
 			     mp_span(b.data, b.len), CLIENT_ONCE | CLIENT_READ,
 			     GATEWAY_REQUEST_MS, on_progress, s) == 0)
 		s->open_calls++;
@@ -127,10 +124,8 @@ try_progress(struct stream *s)
 }
 
 static void
-progress_retry_cb(evutil_socket_t fd, short what, void *arg)
+progress_retry_cb(void *arg)
 {
-	(void)fd;
-	(void)what;
 	try_progress(arg);
 }
 
@@ -138,8 +133,8 @@ void
 watch_request_progress(struct stream *s)
 {
 	if (s->retry == NULL)
-		s->retry = evtimer_new(
-		    s->x->gateway->process.base, progress_retry_cb, s);
+		s->retry =
+		    timer_new(&s->x->gateway->process, progress_retry_cb, s);
 	s->tries = 0;
 	try_progress(s);
 }
@@ -147,8 +142,7 @@ watch_request_progress(struct stream *s)
 void
 watch_stream_close(struct stream *s)
 {
-	if (s->retry != NULL)
-		event_free(s->retry);
+	timer_free(s->retry);
 	s->is_closed = true;
 	stream_free(s);
 }

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "raftctl/lib/client/client.h"
 #include "raftd/kafka/cluster/own_keys.h"
@@ -147,15 +146,14 @@ on_groups_created(
 
 static void
 put_groups(struct mp_buf *b, const struct registry_state *state,
-    unsigned groups, const struct broker *list[], unsigned servers)
+    unsigned groups, const struct broker *list[], unsigned servers,
+    uint64_t now_ms)
 {
 	uint32_t id = state->last < REGISTRY_FIRST ? REGISTRY_FIRST
 						   : (uint32_t)state->last + 1;
 	struct registry_group g;
-	struct timespec now;
 	char last[24];
 
-	(void)clock_gettime(CLOCK_REALTIME, &now);
 	(void)snprintf(last, sizeof(last), "%u", id + groups - 1);
 	own_keys_begin(b, 1);
 	own_keys_if(b, own_key(REGISTRY_LAST), state->rev);
@@ -164,10 +162,8 @@ put_groups(struct mp_buf *b, const struct registry_state *state,
 	for (unsigned n = 0, i = 0; n < groups; i++) {
 		if (state->is_taken[i])
 			continue;
-		g = (struct registry_group){.streams = true,
-		    .id = id + n,
-		    .born = (uint64_t)now.tv_sec * 1000 +
-			    (uint64_t)now.tv_nsec / 1000000};
+		g = (struct registry_group){
+		    .streams = true, .id = id + n, .born = now_ms};
 		group_name(i, g.name);
 		choose_members(&g, list, servers, n++);
 		put_group_record(b, &g);
@@ -193,6 +189,7 @@ newgroup_create(struct kafka *k, struct mp_span registry)
 		room += !state.is_taken[i];
 	if (!has_majority || room < groups)
 		return;
-	put_groups(&b, &state, groups, list, servers);
+	put_groups(
+	    &b, &state, groups, list, servers, process_wall_ms(&k->process));
 	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
 }

@@ -3,7 +3,6 @@
  */
 #include "raftd/kafka/cluster/kafka_cluster.h"
 
-#include <event2/event.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -132,10 +131,11 @@ cluster_local(const struct kafka *k)
 }
 
 bool
-cluster_accepts_partitions(const struct streams *s)
+cluster_accepts_partitions(const struct kafka *k, const struct streams *s)
 {
 	return s->leader != -1 ||
-	       (!s->had_leader && process_now() - s->added_ns < CLUSTER_NEW_NS);
+	       (!s->had_leader &&
+		   process_now(&k->process) - s->added_ns < CLUSTER_NEW_NS);
 }
 
 bool
@@ -146,10 +146,10 @@ cluster_leads(const struct kafka *k, const struct streams *s)
 }
 
 bool
-cluster_forwards(const struct streams *s)
+cluster_forwards(const struct kafka *k, const struct streams *s)
 {
 	return s->has_replica &&
-	       process_now() - s->leader_ns < CLUSTER_MOVED_NS;
+	       process_now(&k->process) - s->leader_ns < CLUSTER_MOVED_NS;
 }
 
 /*
@@ -157,10 +157,10 @@ cluster_forwards(const struct streams *s)
  * members yet.  The members may still be starting.
  */
 static bool
-is_starting(const struct streams *s)
+is_starting(const struct kafka *k, const struct streams *s)
 {
 	return s->note[0] == '\0' &&
-	       process_now() - s->added_ns < CLUSTER_NEW_NS;
+	       process_now(&k->process) - s->added_ns < CLUSTER_NEW_NS;
 }
 
 bool
@@ -173,7 +173,7 @@ cluster_has_no_replica(const struct kafka *k)
 		if (c->streams[i].is_deleted)
 			continue;
 		if (c->streams[i].failures < CLUSTER_FAILURES ||
-		    is_starting(&c->streams[i]))
+		    is_starting(k, &c->streams[i]))
 			return false;
 		is_any = true;
 	}
@@ -213,8 +213,9 @@ cluster_is_ready(struct kafka *k)
 	struct cluster *c = &k->cluster;
 
 	if (!c->is_ready)
-		c->is_ready = are_all_started(k) || cluster_has_no_replica(k) ||
-			      process_now() - c->began_ns > CLUSTER_READY_NS;
+		c->is_ready =
+		    are_all_started(k) || cluster_has_no_replica(k) ||
+		    process_now(&k->process) - c->began_ns > CLUSTER_READY_NS;
 	return c->is_ready;
 }
 
@@ -312,8 +313,9 @@ find_streams(struct cluster *c, uint32_t group)
 }
 
 static void
-add_streams(struct cluster *c, const struct registry_group *g)
+add_streams(struct kafka *k, const struct registry_group *g)
 {
+	struct cluster *c = &k->cluster;
 	struct streams *s = find_streams(c, g->id);
 
 	if (s == NULL && c->groups < CLUSTER_STREAMS_MAX) {
@@ -322,7 +324,7 @@ add_streams(struct cluster *c, const struct registry_group *g)
 		memcpy(s->name, g->name, sizeof(s->name));
 		s->born_ms = g->born;
 		s->leader = -1;
-		s->added_ns = process_now();
+		s->added_ns = process_now(&k->process);
 	}
 	if (s != NULL)
 		s->is_listed = true;
@@ -354,7 +356,7 @@ on_registry(
 		return;
 	while (registry_next(&p, &g) > 0) {
 		if (g.streams && !g.removed)
-			add_streams(c, &g);
+			add_streams(k, &g);
 		if (g.id > c->last_group)
 			c->last_group = g.id;
 	}
@@ -398,10 +400,10 @@ node_of_member(const struct streams *s, uint64_t member)
 }
 
 static void
-set_leader(struct streams *s, int32_t node)
+set_leader(const struct kafka *k, struct streams *s, int32_t node)
 {
 	if (s->leader != node)
-		s->leader_ns = process_now();
+		s->leader_ns = process_now(&k->process);
 	s->leader = node;
 	s->had_leader |= node != -1;
 }
@@ -417,7 +419,7 @@ read_note(struct kafka *k, struct streams *s)
 	const struct broker *b;
 	struct replica *one;
 
-	set_leader(s, at[0] == '\0' ? -1 : (int32_t)strtol(at, &at, 10));
+	set_leader(k, s, at[0] == '\0' ? -1 : (int32_t)strtol(at, &at, 10));
 	if (s->leader == k->cluster.self)
 		/* the note is outdated: this server no longer leads */
 		s->leader = -1;
@@ -457,7 +459,7 @@ read_status(struct kafka *k, struct streams *s, const struct client_reply *r)
 	if (leader == s->member && s->leader != -1)
 		return;
 	s->member = leader;
-	set_leader(s, leader_for_clients(k, s, node_of_member(s, leader)));
+	set_leader(k, s, leader_for_clients(k, s, node_of_member(s, leader)));
 	if (leader != 0)
 		query_replicas(k, s);
 }
@@ -569,7 +571,7 @@ on_replicas(
 			leader = one.node;
 		s->replica[s->replicas++] = one;
 	}
-	set_leader(s, leader_for_clients(k, s, leader));
+	set_leader(k, s, leader_for_clients(k, s, leader));
 	if (s->leader != -1 && s->leader == k->cluster.self)
 		write_note(k, s);
 }
@@ -687,7 +689,7 @@ void
 cluster_refresh(struct request *r, uint32_t group)
 {
 	struct streams *s = find_streams(&r->kafka->cluster, group);
-	uint64_t now = process_now();
+	uint64_t now = process_now(&r->kafka->process);
 	struct mp_buf b;
 
 	/* Also ask about groups without a replica on this server, but less
@@ -708,7 +710,7 @@ void
 cluster_refresh_all(struct request *r)
 {
 	struct cluster *c = &r->kafka->cluster;
-	uint64_t now = process_now();
+	uint64_t now = process_now(&r->kafka->process);
 	bool is_any_elsewhere = false;
 	struct mp_buf b;
 
@@ -729,5 +731,5 @@ cluster_refresh_all(struct request *r)
 void
 cluster_poll_now(struct kafka *k)
 {
-	event_active(k->cluster.timer, EV_TIMEOUT, 0);
+	timer_fire(k->cluster.timer);
 }

@@ -61,7 +61,7 @@
 #define CLUSTER_LEVEL_TRANSACTIONS 6
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
 
-struct event;
+struct timer;
 struct kafka;
 struct part;
 struct request;
@@ -118,7 +118,7 @@ struct cluster {
 	unsigned brokers;
 	struct streams streams[CLUSTER_STREAMS_MAX];
 	unsigned groups; /* number of stream groups, including deleted ones */
-	struct event *timer;
+	struct timer *timer;
 	uint64_t began_ns; /* start of the wait in cluster_is_ready() */
 	bool is_ready;
 	unsigned polls;
@@ -205,7 +205,7 @@ const struct streams *cluster_local(const struct kafka *);
  * Return true if new partitions may be placed in this group: it has a leader,
  * or it is new and will soon have one.
  */
-bool cluster_accepts_partitions(const struct streams *);
+bool cluster_accepts_partitions(const struct kafka *, const struct streams *);
 /*
  * Return true if this server accepts requests for the group's partitions: it
  * leads the group, or it has a replica and no leader is known.
@@ -215,6 +215,6 @@ bool cluster_leads(const struct kafka *, const struct streams *);
  * Return true if this server can forward requests to the leader, and the leader
  * changed so recently that clients may not know about the change.
  */
-bool cluster_forwards(const struct streams *);
+bool cluster_forwards(const struct kafka *, const struct streams *);
 
 #endif

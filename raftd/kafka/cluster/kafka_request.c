@@ -5,7 +5,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +23,7 @@ struct call {
 	struct upstream *upstream;
 	request_cb *cb;
 	/* timer of a delay; a delay does not use `part`, `upstream` or `cb` */
-	struct event *timer;
+	struct timer *timer;
 	LIST_ENTRY(call) link;
 };
 
@@ -335,9 +334,9 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	if (c != NULL && u != NULL && !params->failed && fits) {
 		*c = (struct call){
 		    .request = r, .part = p, .upstream = u, .cb = cb};
-		ret = client_call(u->client, method,
-		    mp_span(params->data, params->len), flags, timeout_ms,
-		    call_cb, c);
+		ret =
+		    upstream_call(u, method, mp_span(params->data, params->len),
+			flags, timeout_ms, call_cb, c);
 	}
 	mp_buf_release(params);
 	if (ret == 0) {
@@ -386,15 +385,13 @@ request_put_partition(struct mp_buf *b, const struct part *p, uint32_t count)
 }
 
 static void
-delay_cb(evutil_socket_t fd, short what, void *arg)
+delay_cb(void *arg)
 {
 	struct call *c = arg;
 	struct request *r = c->request;
 
-	(void)fd;
-	(void)what;
 	LIST_REMOVE(c, link);
-	event_free(c->timer);
+	timer_free(c->timer);
 	free(c);
 	r->calls--;
 	if (r->queue == NULL && r->calls == 0)
@@ -406,14 +403,14 @@ delay_cb(evutil_socket_t fd, short what, void *arg)
 bool
 request_delay(struct request *r, uint32_t ms)
 {
-	const struct timeval tv = {ms / 1000, ms % 1000 * 1000};
 	struct call *c = calloc(1, sizeof(*c));
 
 	if (c != NULL)
-		c->timer = evtimer_new(r->kafka->process.base, delay_cb, c);
-	if (c == NULL || c->timer == NULL || event_add(c->timer, &tv) < 0) {
-		if (c != NULL && c->timer != NULL)
-			event_free(c->timer);
+		c->timer = timer_new(&r->kafka->process, delay_cb, c);
+	if (c == NULL || c->timer == NULL ||
+	    !timer_start(c->timer, ms * TIMER_MS)) {
+		if (c != NULL)
+			timer_free(c->timer);
 		free(c);
 		return false;
 	}
@@ -429,7 +426,8 @@ request_may_retry(const struct request *r, uint32_t limit_ms)
 	const struct request *next = TAILQ_NEXT(r, entry);
 
 	return (next == NULL || !next->is_started) &&
-	       process_now() - r->began_ns < limit_ms * UINT64_C(1000000);
+	       process_now(&r->kafka->process) - r->began_ns <
+		   limit_ms * UINT64_C(1000000);
 }
 
 void
@@ -441,8 +439,7 @@ request_free_calls(struct kafka *k)
 	while ((c = LIST_FIRST(&k->calls)) != NULL) {
 		r = c->request;
 		LIST_REMOVE(c, link);
-		if (c->timer != NULL)
-			event_free(c->timer);
+		timer_free(c->timer);
 		free(c);
 		if (--r->calls == 0)
 			kafka_request_free(r);

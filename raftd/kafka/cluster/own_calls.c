@@ -31,7 +31,7 @@ own_call_run(struct own_call *call, struct kafka *k, uint32_t group,
 		    k, upstream_get(&k->process, NULL, name), group, cb};
 		is_asked =
 		    call->upstream != NULL &&
-		    client_call(call->upstream->client, method,
+		    upstream_call(call->upstream, method,
 			params == NULL ? mp_span(NULL, 0)
 				       : mp_span(params->data, params->len),
 			flags | CLIENT_ONCE, OWN_CALL_MS, own_call_reply_cb,

@@ -95,10 +95,10 @@ spread_leaders(struct kafka *k)
 	unsigned ours = count_led(c, c->self);
 	const struct replica *to;
 
-	if (process_now() < k->spread.next_ns || ours < 2 ||
+	if (process_now(&k->process) < k->spread.next_ns || ours < 2 ||
 	    !leads_most(k, ours))
 		return;
-	k->spread.next_ns = process_now() + SPREAD_EVERY_NS;
+	k->spread.next_ns = process_now(&k->process) + SPREAD_EVERY_NS;
 	for (unsigned i = 0; i < c->groups; i++) {
 		const struct streams *s = &c->streams[i];
 

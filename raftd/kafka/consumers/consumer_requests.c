@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/random.h>
 
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
@@ -120,13 +119,13 @@ respond_join_group(void *waiter, enum kafka_error error, const struct group *g,
 static char *
 new_member_id(const struct request *r)
 {
-	uint64_t random[2] = {process_now(), (uintptr_t)r};
+	uint64_t random[2] = {process_now(&r->kafka->process), (uintptr_t)r};
 	struct mp_span client = r->client;
 	char *id = malloc(CLIENT_LEN_MAX + 40);
 
 	if (id == NULL)
 		return NULL;
-	(void)getrandom(random, sizeof(random), GRND_NONBLOCK);
+	(void)process_random(&r->kafka->process, random, sizeof(random));
 	if (client.len > CLIENT_LEN_MAX)
 		client.len = CLIENT_LEN_MAX;
 	(void)snprintf(id, CLIENT_LEN_MAX + 40, "%.*s-%016llx%016llx",
@@ -208,7 +207,7 @@ join_group(struct request *r)
 	}
 	rights_remove_strangers(r, &j);
 	consumer_groups_join(
-	    coordinator_change(r->kafka), &j, r, coordinator_now_ms());
+	    coordinator_change(r->kafka), &j, r, coordinator_now_ms(r->kafka));
 }
 
 static void
@@ -259,7 +258,7 @@ sync_group_start(struct request *r)
 	if (r->error == KAFKA_NONE)
 		consumer_groups_sync(coordinator_change(r->kafka), group,
 		    member, instance, generation, list, count, r,
-		    coordinator_now_ms());
+		    coordinator_now_ms(r->kafka));
 	else
 		respond_sync_group(r, r->error, mp_span("", 0));
 }
@@ -318,7 +317,7 @@ leave_group_start(struct request *r)
 	for (uint32_t i = 0; i < r->parts && r->error == KAFKA_NONE; i++) {
 		p = &r->part[i];
 		p->error = consumer_groups_leave(coordinator_change(r->kafka),
-		    group, p->topic, p->data, coordinator_now_ms());
+		    group, p->topic, p->data, coordinator_now_ms(r->kafka));
 		error = p->error;
 	}
 	put_error(

@@ -152,6 +152,6 @@ rights_remove_strangers(struct request *r, const struct join *j)
 	while ((m = find_stranger(r->kafka, j)) != NULL &&
 	       consumer_groups_leave(coordinator_change(r->kafka), j->group,
 		   consumer_groups_text(&m->id), mp_span("", 0),
-		   coordinator_now_ms()) == KAFKA_NONE)
+		   coordinator_now_ms(r->kafka)) == KAFKA_NONE)
 		;
 }

@@ -3,11 +3,9 @@
  */
 #include "raftd/kafka/coordinator/coordinator.h"
 
-#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
@@ -16,7 +14,7 @@
 #include "raftd/kafka/coordinator/group_record.h"
 #include "raftd/kafka/kafka.h"
 
-#define TICK_US 100000
+#define TICK_MS 100
 /*
  * For this long after the coordinator changes below feature level 5, assume
  * that unknown members joined at the previous coordinator.  The value is the
@@ -52,7 +50,7 @@ struct store {
 };
 
 struct coordinator {
-	struct event *tick, *changed;
+	struct timer *tick, *changed;
 	struct home home[CLUSTER_STREAMS_MAX]; /* parallel to cluster.streams */
 	LIST_HEAD(, store) stores;
 	unsigned store_count;
@@ -62,9 +60,9 @@ struct coordinator {
 };
 
 uint64_t
-coordinator_now_ms(void)
+coordinator_now_ms(const struct kafka *k)
 {
-	return process_now() / 1000000;
+	return process_now(&k->process) / 1000000;
 }
 
 static struct home *
@@ -120,11 +118,11 @@ static void load_page(struct kafka *, const struct streams *);
  * coordinator.
  */
 static bool
-may_have_old_members(const struct streams *s)
+may_have_old_members(const struct kafka *k, const struct streams *s)
 {
 	return s->level < CLUSTER_LEVEL_MEMBERS &&
 	       (s->level >= REGISTRY_STREAMS_LEVEL ||
-		   wall_ms() > s->born_ms + NEW_GROUP_MS);
+		   process_wall_ms(&k->process) > s->born_ms + NEW_GROUP_MS);
 }
 
 static void
@@ -148,8 +146,9 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		return;
 	/* The last poll may have seen raftd before it had applied its log. */
 	cluster_raise_level(k, s->group, level);
-	h->old_until_ms =
-	    may_have_old_members(s) ? coordinator_now_ms() + OLD_MEMBERS_MS : 0;
+	h->old_until_ms = may_have_old_members(k, s)
+			      ? coordinator_now_ms(k) + OLD_MEMBERS_MS
+			      : 0;
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &m) < 0 ||
 		    mp_get_bytes(&m, "reader", &id, SIZE_MAX) < 0 ||
@@ -157,7 +156,7 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 			return;
 		if (coordinator_streams(k, id) == s)
 			group_record_restore(
-			    k->groups, id, record, coordinator_now_ms());
+			    k->groups, id, record, coordinator_now_ms(k));
 		mp_buf_reset(&h->after);
 		mp_put_raw(&h->after, id.p, id.len);
 	}
@@ -296,10 +295,10 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	if (st->term == st->home->term) {
 		if (result != STORE_DONE)
 			st->home->retry_ms =
-			    coordinator_now_ms() + STORE_RETRY_MS;
+			    coordinator_now_ms(k) + STORE_RETRY_MS;
 		if (is_deposed(r))
 			consumer_groups_discard_assignments(
-			    groups, id, st->generation, coordinator_now_ms());
+			    groups, id, st->generation, coordinator_now_ms(k));
 		consumer_groups_end_store(groups, id, st->generation, result);
 	}
 	store_free(k->coordinator, st);
@@ -342,7 +341,7 @@ store_group(struct kafka *k, const struct group *g)
 	/* Do not delay a write that members are waiting for. */
 	if (!coordinator_leads(k, s) ||
 	    (g->state != GROUP_COMPLETING &&
-		coordinator_now_ms() < home_of(k, s)->retry_ms) ||
+		coordinator_now_ms(k) < home_of(k, s)->retry_ms) ||
 	    consumer_groups_begin_store(k->groups, id) == NULL)
 		return;
 	if (s->level < CLUSTER_LEVEL_MEMBERS)
@@ -354,13 +353,11 @@ store_group(struct kafka *k, const struct group *g)
 }
 
 static void
-store_changed_cb(evutil_socket_t fd, short what, void *arg)
+store_changed_cb(void *arg)
 {
 	struct kafka *k = arg;
 	const struct group *g;
 
-	(void)fd;
-	(void)what;
 	for (g = consumer_groups_first(k->groups);
 	     g != NULL && k->coordinator->store_count < STORES_MAX;
 	     g = TAILQ_NEXT(g, link))
@@ -371,7 +368,7 @@ store_changed_cb(evutil_socket_t fd, short what, void *arg)
 struct consumer_groups *
 coordinator_change(struct kafka *k)
 {
-	event_active(k->coordinator->changed, EV_TIMEOUT, 0);
+	timer_fire(k->coordinator->changed);
 	return k->groups;
 }
 
@@ -439,7 +436,7 @@ is_old_member(const struct kafka *k, struct mp_span group, int32_t generation,
 {
 	const struct home *h = home_of(k, coordinator_streams(k, group));
 
-	return generation > 0 && coordinator_now_ms() < h->old_until_ms &&
+	return generation > 0 && coordinator_now_ms(k) < h->old_until_ms &&
 	       (error == KAFKA_UNKNOWN_MEMBER ||
 		   (error == KAFKA_ILLEGAL_GENERATION &&
 		       coordinator_find_group(k, group) == NULL));
@@ -450,7 +447,7 @@ coordinator_check_commit(struct kafka *k, struct mp_span group,
     int32_t generation, struct mp_span member, struct mp_span instance)
 {
 	const enum kafka_error error = consumer_groups_check_commit(k->groups,
-	    group, member, instance, generation, coordinator_now_ms());
+	    group, member, instance, generation, coordinator_now_ms(k));
 
 	return is_old_member(k, group, generation, error) ? KAFKA_NONE : error;
 }
@@ -460,7 +457,7 @@ coordinator_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
     struct mp_span member, struct mp_span instance)
 {
 	const enum kafka_error error = consumer_groups_heartbeat(k->groups,
-	    group, member, instance, generation, coordinator_now_ms());
+	    group, member, instance, generation, coordinator_now_ms(k));
 
 	return is_old_member(k, group, generation, error)
 		   ? KAFKA_REBALANCE_IN_PROGRESS
@@ -470,34 +467,30 @@ coordinator_heartbeat(struct kafka *k, struct mp_span group, int32_t generation,
 /* ---- start and end ------------------------------------------------------- */
 
 static void
-coordinator_tick_cb(evutil_socket_t fd, short what, void *arg)
+coordinator_tick_cb(void *arg)
 {
 	struct kafka *k = arg;
 
-	(void)fd;
-	(void)what;
 	update_homes(k);
 	consumer_groups_remove_moved(k->groups, is_coordinator, k);
 	write_floor(k); /* before the tick frees empty groups */
-	consumer_groups_tick(coordinator_change(k), coordinator_now_ms());
+	consumer_groups_tick(coordinator_change(k), coordinator_now_ms(k));
 }
 
 bool
 coordinator_open(
     struct kafka *k, const struct consumer_groups_events *responses)
 {
-	const struct timeval tv = {0, TICK_US};
 	struct coordinator *co = calloc(1, sizeof(*co));
 
 	k->coordinator = co;
 	if (co == NULL)
 		return false;
 	k->groups = consumer_groups_new(responses);
-	co->tick =
-	    event_new(k->process.base, -1, EV_PERSIST, coordinator_tick_cb, k);
-	co->changed = event_new(k->process.base, -1, 0, store_changed_cb, k);
+	co->tick = timer_new(&k->process, coordinator_tick_cb, k);
+	co->changed = timer_new(&k->process, store_changed_cb, k);
 	return k->groups != NULL && co->tick != NULL && co->changed != NULL &&
-	       event_add(co->tick, &tv) == 0;
+	       timer_repeat(co->tick, TICK_MS * TIMER_MS);
 }
 
 void
@@ -507,10 +500,8 @@ coordinator_close(struct kafka *k)
 
 	if (co == NULL)
 		return;
-	if (co->tick != NULL)
-		event_free(co->tick);
-	if (co->changed != NULL)
-		event_free(co->changed);
+	timer_free(co->tick);
+	timer_free(co->changed);
 	while (!LIST_EMPTY(&co->stores))
 		store_free(co, LIST_FIRST(&co->stores));
 	for (unsigned i = 0; i < CLUSTER_STREAMS_MAX; i++)

@@ -36,7 +36,7 @@ struct streams;
 bool coordinator_open(
     struct kafka *, const struct consumer_groups_events *responses);
 void coordinator_close(struct kafka *);
-uint64_t coordinator_now_ms(void);
+uint64_t coordinator_now_ms(const struct kafka *);
 
 /*
  * Return true if this server leads the stream group, which can be NULL.  If the

@@ -198,7 +198,7 @@ move_slots(struct kafka *k)
 		write_slots(k, group);
 		return;
 	}
-	cs->next_ns = process_now() + RETRY_NS;
+	cs->next_ns = process_now(&k->process) + RETRY_NS;
 	reopen_slots(cs);
 }
 
@@ -288,7 +288,7 @@ slots_rebalance(struct kafka *k)
 	struct coordinator_slots *cs = &k->slots;
 
 	if (own_call_is_open(&cs->call) || cluster_first(k) == NULL ||
-	    process_now() < cs->next_ns)
+	    process_now(&k->process) < cs->next_ns)
 		return;
 	if (cs->from != 0) {
 		if (has_no_open_commits(cs))

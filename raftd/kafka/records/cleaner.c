@@ -332,8 +332,8 @@ search_from(struct kafka *k, unsigned at)
 		}
 	}
 	if (!c->has_cleaned)
-		c->next_ns =
-		    process_now() + (c->has_failed ? FAILED_NS : IDLE_NS);
+		c->next_ns = process_now(&k->process) +
+			     (c->has_failed ? FAILED_NS : IDLE_NS);
 }
 
 static void
@@ -377,7 +377,7 @@ cleaner_poll(struct kafka *k)
 {
 	struct cleaner *c = &k->cleaner;
 
-	if (own_call_is_open(&c->call) || process_now() < c->next_ns)
+	if (own_call_is_open(&c->call) || process_now(&k->process) < c->next_ns)
 		return;
 	c->has_cleaned = c->has_failed = false;
 	search_from(k, 0);

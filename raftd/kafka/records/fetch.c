@@ -15,7 +15,6 @@
  * For read_committed, raftd omits the data of aborted transactions.  Clients
  * therefore need no list of these transactions, and the log needs no markers.
  */
-#include <event2/event.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +41,7 @@ struct fetch {
 	uint64_t end_ns;
 	size_t bytes_min, bytes_max, bytes;
 	size_t bytes_asked;  /* bytes that pending reads may return */
-	struct event *timer; /* fires after the timeout or a delay */
+	struct timer *timer; /* fires after the timeout or a delay */
 	/* the timer delays the next read, to collect more records */
 	bool is_delayed;
 	bool has_error;
@@ -407,13 +406,11 @@ send_records(struct request *r)
 }
 
 static void
-fetch_timer_cb(evutil_socket_t fd, short what, void *arg)
+fetch_timer_cb(void *arg)
 {
 	struct request *r = arg;
 	struct fetch *f = r->state;
 
-	(void)fd;
-	(void)what;
 	f->is_delayed = false;
 	request_continue(r);
 }
@@ -422,14 +419,10 @@ static bool
 set_timer(struct request *r, uint64_t ns)
 {
 	struct fetch *f = r->state;
-	uint64_t us = ns / 1000 + 1;
-	const struct timeval tv = {
-	    (time_t)(us / 1000000), (suseconds_t)(us % 1000000)};
 
 	if (f->timer == NULL)
-		f->timer =
-		    evtimer_new(r->kafka->process.base, fetch_timer_cb, r);
-	return f->timer != NULL && event_add(f->timer, &tv) == 0;
+		f->timer = timer_new(&r->kafka->process, fetch_timer_cb, r);
+	return f->timer != NULL && timer_start(f->timer, ns + 1000);
 }
 
 /*
@@ -486,7 +479,7 @@ fetch_respond(struct request *r)
 	for (;;) {
 		if (read_due(r))
 			return;
-		now = process_now();
+		now = process_now(&r->kafka->process);
 		if (f->has_error || f->bytes >= f->bytes_min ||
 		    f->bytes >= f->bytes_max || now >= f->end_ns)
 			break;
@@ -510,7 +503,8 @@ fetch_continue(struct part *p)
 	p->is_due = true;
 	if (f->is_delayed)
 		return;
-	if (f->bytes_min > 1 && process_now() + pause < f->end_ns)
+	if (f->bytes_min > 1 &&
+	    process_now(&p->request->kafka->process) + pause < f->end_ns)
 		f->is_delayed = set_timer(p->request, pause);
 	if (!f->is_delayed)
 		request_continue(p->request);
@@ -523,8 +517,8 @@ fetch_release(struct request *r)
 
 	for (uint32_t i = 0; i < r->parts; i++)
 		tail_cancel(&r->part[i]);
-	if (f != NULL && f->timer != NULL)
-		event_free(f->timer);
+	if (f != NULL)
+		timer_free(f->timer);
 	free(f);
 }
 

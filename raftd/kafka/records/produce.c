@@ -226,7 +226,7 @@ append_due(struct request *r)
 		p->error = partitions_check(r, p);
 		s = cluster_streams(r->kafka, p->group);
 		p->is_forwarded = p->error == KAFKA_NOT_LEADER && s != NULL &&
-				  cluster_forwards(s);
+				  cluster_forwards(r->kafka, s);
 		if (p->error == KAFKA_NONE || p->is_forwarded)
 			append_batch(r, p, &work);
 	}

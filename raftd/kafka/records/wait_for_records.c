@@ -3,7 +3,6 @@
  */
 #include "raftd/kafka/records/wait_for_records.h"
 
-#include <event2/event.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +14,7 @@
 
 #define POLL_MS 5000
 /* delay after an error, or after an immediate reply without new records */
-#define RETRY_US 100000ull
+#define RETRY_NS (100 * TIMER_MS)
 #define BUCKETS 1024
 
 struct tail {
@@ -26,7 +25,7 @@ struct tail {
 	bool reads_uncommitted;
 	int64_t end; /* last known end offset */
 	TAILQ_HEAD(, part) waiting;
-	struct event *retry;
+	struct timer *retry;
 	struct upstream *upstream; /* NULL: no poll is open */
 	uint64_t polled_ns;	   /* start of the poll */
 	bool is_waking;
@@ -43,8 +42,7 @@ tail_free(struct tail *t)
 {
 	LIST_REMOVE(t, link);
 	mp_buf_release(&t->topic);
-	if (t->retry != NULL)
-		event_free(t->retry);
+	timer_free(t->retry);
 	free(t);
 }
 
@@ -83,12 +81,10 @@ wake_parts(struct tail *t, bool all)
 }
 
 static void
-tail_retry_cb(evutil_socket_t fd, short what, void *arg)
+tail_retry_cb(void *arg)
 {
 	struct tail *t = arg;
 
-	(void)fd;
-	(void)what;
 	wake_parts(t, true);
 	free_if_unused(t);
 }
@@ -98,23 +94,22 @@ static void poll_end(struct tail *);
 static void
 on_poll(const struct client_reply *r, void *ctx)
 {
-	const struct timeval later = {0, RETRY_US};
 	struct tail *t = ctx;
 	struct mp_map m;
-	uint64_t end, took = process_now() - t->polled_ns;
+	uint64_t end, took = process_now(t->upstream->process) - t->polled_ns;
 
 	upstream_release(t->upstream);
 	t->upstream = NULL;
 	if (r->status == WIRE_OK && reply_map(r, &m) == 0 &&
 	    mp_get_u64(&m, "end", &end) == 0 &&
 	    ((int64_t)end > t->end ||
-		((int64_t)end == t->end && took > RETRY_US * 1000))) {
+		((int64_t)end == t->end && took > RETRY_NS))) {
 		t->end = (int64_t)end;
 		wake_parts(t, false);
 		if (!TAILQ_EMPTY(&t->waiting))
 			poll_end(t);
 	} else if (!TAILQ_EMPTY(&t->waiting))
-		(void)event_add(t->retry, &later);
+		(void)timer_start(t->retry, RETRY_NS);
 	free_if_unused(t);
 }
 
@@ -128,7 +123,7 @@ poll_end(struct tail *t)
 
 	if (t->upstream != NULL)
 		return;
-	t->polled_ns = process_now();
+	t->polled_ns = process_now(&k->process);
 	(void)snprintf(group, sizeof(group), "%u", t->group);
 	t->upstream = upstream_get(&k->process, NULL, group);
 	if (t->upstream == NULL)
@@ -146,7 +141,7 @@ poll_end(struct tail *t)
 	mp_put_kv_u64(&b, "wait", POLL_MS);
 	mp_put_kv_str(&b, "read", "stale");
 	if (!b.failed)
-		ret = client_call(t->upstream->client, "stream.read",
+		ret = upstream_call(t->upstream, "stream.read",
 		    mp_span(b.data, b.len), CLIENT_READ | CLIENT_ONCE,
 		    POLL_MS + REQUEST_MS, on_poll, t);
 	mp_buf_release(&b);
@@ -180,7 +175,7 @@ tail_get(struct tails *ts, const struct part *p)
 	LIST_INSERT_HEAD(&ts->bucket[bucket], t, link);
 	mp_buf_init(&t->topic);
 	mp_put_raw(&t->topic, p->topic.p, p->topic.len);
-	t->retry = evtimer_new(ts->kafka->process.base, tail_retry_cb, t);
+	t->retry = timer_new(&ts->kafka->process, tail_retry_cb, t);
 	if (t->retry != NULL && !t->topic.failed)
 		return t;
 	tail_free(t);

@@ -54,14 +54,14 @@ order_groups(const struct part *p, uint32_t group[CLUSTER_STREAMS_MAX])
 		is_taken[i] =
 		    c->streams[i].is_deleted ||
 		    !rights_may_write(p->request, p->topic, &c->streams[i]);
-		any |=
-		    !is_taken[i] && cluster_accepts_partitions(&c->streams[i]);
+		any |= !is_taken[i] &&
+		       cluster_accepts_partitions(k, &c->streams[i]);
 	}
 	for (;;) {
 		longest = best = 0;
 		for (unsigned i = 0; i < c->groups; i++) {
 			if (is_taken[i] || (any && !cluster_accepts_partitions(
-						       &c->streams[i])))
+						       k, &c->streams[i])))
 				continue;
 			n = leader_distance(
 			    k, group, count, c->streams[i].leader);

@@ -251,7 +251,7 @@ partitions_adopt_topics(struct kafka *k)
 	const struct cluster *c = &k->cluster;
 	const struct streams *s;
 
-	if (own_call_is_open(&a->call) || process_now() < a->next_ns)
+	if (own_call_is_open(&a->call) || process_now(&k->process) < a->next_ns)
 		return;
 	for (; a->at < c->groups; a->at++) {
 		s = &c->streams[a->at];
@@ -264,5 +264,5 @@ partitions_adopt_topics(struct kafka *k)
 		return;
 	}
 	a->at = 0;
-	a->next_ns = process_now() + ADOPT_EVERY_NS;
+	a->next_ns = process_now(&k->process) + ADOPT_EVERY_NS;
 }

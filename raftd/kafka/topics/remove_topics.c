@@ -89,7 +89,7 @@ static void
 handle_missing_group(struct kafka *k)
 {
 	struct removal *m = &k->removal;
-	const uint64_t now = process_now();
+	const uint64_t now = process_now(&k->process);
 
 	if (m->missing == 0 || now - m->missing_ns > 2 * MISSING_NS) {
 		m->missing = m->group;

@@ -5,7 +5,6 @@
 #include "raftd/kafka/transactions/transaction_expiry.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/kafka.h"
@@ -43,7 +42,8 @@ on_overdue_record(
 	} else if (from.number == e->number && from.state == TRANSACTION_OPEN) {
 		to = from;
 		transaction_fence(&to);
-		transaction_put_write(&b, id, &from, &to);
+		transaction_put_write(
+		    &b, id, &from, &to, process_wall_ms(&k->process));
 		(void)own_call_run(
 		    call, k, 1, "txn", &b, 0, on_overdue_handled);
 	} else {
@@ -139,17 +139,19 @@ on_sweep_page(
 			return;
 		k->expiry.after = own_key_add(own_key(""), key);
 		if (!transaction_parse(value, rev, &record) ||
-		    record.time > time(NULL) - UNUSED_S)
+		    record.time >
+			(int64_t)(process_wall_ms(&k->process) / 1000) -
+			    UNUSED_S)
 			continue;
-		transaction_put_write(
-		    &b, own_key_rest(key, TRANSACTION_RECORDS), &record, NULL);
+		transaction_put_write(&b,
+		    own_key_rest(key, TRANSACTION_RECORDS), &record, NULL, 0);
 		(void)own_call_run(call, k, 1, "txn", &b, 0, on_id_deleted);
 		return;
 	}
 	if (more)
 		query_sweep_page(k);
 	else
-		k->expiry.sweep_ns = process_now() + SWEEP_NS;
+		k->expiry.sweep_ns = process_now(&k->process) + SWEEP_NS;
 }
 
 static void
@@ -173,7 +175,7 @@ transaction_expiry_poll(struct kafka *k)
 {
 	struct transaction_expiry *e = &k->expiry;
 	const struct streams *first = cluster_first(k);
-	const uint64_t now = process_now();
+	const uint64_t now = process_now(&k->process);
 
 	if (k->cluster.level < CLUSTER_LEVEL_TRANSACTIONS)
 		return;

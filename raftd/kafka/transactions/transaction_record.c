@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define TEXT_MAX (160 + CLUSTER_STREAMS_MAX * 11)
 
@@ -126,14 +125,14 @@ transaction_fence(struct transaction_record *t)
 }
 
 static void
-put_record(
-    struct mp_buf *b, struct mp_span id, const struct transaction_record *t)
+put_record(struct mp_buf *b, struct mp_span id,
+    const struct transaction_record *t, uint64_t now_ms)
 {
 	char text[TEXT_MAX];
 	size_t len = (size_t)snprintf(text, sizeof(text),
 	    "%" PRId64 " %d %" PRId64 " %d %" PRId32 " %lld %s %" PRIu64,
 	    t->producer, t->epoch, t->old_producer, t->old_epoch, t->timeout_ms,
-	    (long long)time(NULL), state_names[t->state], t->number);
+	    (long long)(now_ms / 1000), state_names[t->state], t->number);
 
 	for (unsigned i = 0; i < t->groups; i++)
 		len += (size_t)snprintf(
@@ -154,7 +153,8 @@ put_notes(struct mp_buf *b, struct mp_span id,
 
 void
 transaction_put_write(struct mp_buf *b, struct mp_span id,
-    const struct transaction_record *from, const struct transaction_record *to)
+    const struct transaction_record *from, const struct transaction_record *to,
+    uint64_t now_ms)
 {
 	const bool is_open = from->state == TRANSACTION_OPEN;
 	const bool ends =
@@ -169,7 +169,7 @@ transaction_put_write(struct mp_buf *b, struct mp_span id,
 	if (to == NULL)
 		own_keys_delete(b, record_key(id));
 	else
-		put_record(b, id, to);
+		put_record(b, id, to, now_ms);
 	if (ends)
 		put_notes(b, id, from,
 		    to != NULL && to->state == TRANSACTION_COMMITTED);

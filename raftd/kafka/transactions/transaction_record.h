@@ -63,10 +63,11 @@ void transaction_put_get(struct mp_buf *, struct mp_span id);
 bool transaction_read(const struct client_reply *, struct transaction_record *);
 /*
  * Write the parameters of the `txn` that replaces the record `from` with `to`.
- * If `to` is NULL, delete the record.
+ * If `to` is NULL, delete the record.  `now_ms` is the time since 1970.
  */
 void transaction_put_write(struct mp_buf *, struct mp_span id,
-    const struct transaction_record *from, const struct transaction_record *to);
+    const struct transaction_record *from, const struct transaction_record *to,
+    uint64_t now_ms);
 
 bool transaction_has_group(const struct transaction_record *, uint32_t group);
 /* Add a group.  Ignore a duplicate, and any group beyond the limit. */

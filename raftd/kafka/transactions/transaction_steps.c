@@ -211,7 +211,8 @@ transaction_store(struct request *r, const struct transaction_record *to,
 	    t->record.state == TRANSACTION_OPEN && to->state != TRANSACTION_OPEN
 		? deliver_outcome
 		: next;
-	transaction_put_write(&b, t->id, &t->record, to);
+	transaction_put_write(
+	    &b, t->id, &t->record, to, process_wall_ms(&r->kafka->process));
 	t->record = *to;
 	request_call_internal(r, NULL, 1, "txn", &b, 0, on_transaction_stored);
 }

@@ -12,6 +12,7 @@
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/startup.h"
 #include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/os/os_process.h"
 #include "raftd/gateway_common/upstream.h"
 #include "tests/common/suite.h"
 
@@ -31,7 +32,8 @@ static void
 run_events(void)
 {
 	for (int i = 0; i < 10; i++)
-		(void)event_base_loop(gateway.process.base, EVLOOP_NONBLOCK);
+		(void)event_base_loop(
+		    os_of(&gateway.process)->base, EVLOOP_NONBLOCK);
 }
 
 static void
@@ -40,16 +42,17 @@ setup(void)
 	int pair[2];
 
 	memset(&gateway, 0, sizeof(gateway));
-	ck_assert(gateway_open(&gateway));
+	ck_assert(os_process_open(&gateway.process, &gateway_service));
 	gateway.process.is_unix = true;
 	/* No request is forwarded. */
-	(void)strcpy(gateway.process.socket, "/nowhere");
+	(void)strcpy(os_of(&gateway.process)->socket, "/nowhere");
 	gateway.process.connections_max = 4;
+	gateway.txn_ops_max = GATEWAY_TXN_OPS;
 	gateway.in_max = 4096;
 	gateway.auth.leader.valid_ns = UINT64_MAX;
 	ck_assert_int_eq(
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
-	conn_accept(&gateway.process, pair[0]);
+	sockets_add(&gateway.process, pair[0]);
 	client = pair[1];
 }
 
@@ -57,7 +60,7 @@ static void
 teardown(void)
 {
 	(void)close(client);
-	process_close(&gateway.process);
+	os_process_close(&gateway.process);
 }
 
 static void
@@ -128,7 +131,7 @@ static struct client *
 start_request(void)
 {
 	send_bytes("GET /v1/kv/", 11); /* the first byte assigns an upstream */
-	return TAILQ_FIRST(&gateway.process.conns)->upstream->client;
+	return TAILQ_FIRST(&gateway.process.conns)->upstream->caller.handle;
 }
 
 static void
@@ -202,6 +205,7 @@ START_TEST(test_request_too_large_for_raftd_is_refused)
 
 	ck_assert_uint_eq(sizeof(body), 66536);
 	gateway.process.value_len_max = 1000;
+	gateway.txn_ops_max = GATEWAY_TXN_OPS;
 	gateway.in_max = sizeof(body);
 	send_bytes(head, sizeof(head) - 1);
 	send_bytes(body, sizeof(body));
@@ -229,7 +233,8 @@ START_TEST(test_abandoned_watch_counts_until_it_ends)
 	run_events();
 	ck_assert_uint_eq(gateway.orphaned_watches, 1);
 	while (gateway.orphaned_watches != 0)
-		(void)event_base_loop(gateway.process.base, EVLOOP_ONCE);
+		(void)event_base_loop(
+		    os_of(&gateway.process)->base, EVLOOP_ONCE);
 }
 END_TEST
 
@@ -259,7 +264,8 @@ START_TEST(test_abandoned_call_counts_until_it_ends)
 	exchange_detach(x);
 	ck_assert_uint_eq(gateway.call_bytes, 5);
 	while (gateway.call_bytes != 0)
-		(void)event_base_loop(gateway.process.base, EVLOOP_ONCE);
+		(void)event_base_loop(
+		    os_of(&gateway.process)->base, EVLOOP_ONCE);
 }
 END_TEST
 

@@ -2,10 +2,10 @@
  * test_upstream.c - connections to raftd on behalf of clients.
  */
 #include <check.h>
-#include <event2/event.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "raftd/gateway_common/os/os_process.h"
 #include "raftd/gateway_common/upstream.h"
 #include "tests/common/suite.h"
 
@@ -17,12 +17,12 @@ static const struct process_service service = {.program = "test"};
  */
 START_TEST(test_unused_connection_is_not_closed_immediately)
 {
-	struct process d = {.service = &service, .socket = "/nowhere"};
+	struct process d = {.is_open = false};
 	struct upstream *first, *u = NULL;
 	char who[16];
 
-	d.base = event_base_new();
-	TAILQ_INIT(&d.upstreams);
+	ck_assert(os_process_open(&d, &service));
+	(void)strcpy(os_of(&d)->socket, "/nowhere");
 	first = upstream_get(&d, "first", "1");
 	upstream_release(first);
 	for (unsigned i = 0; i < 2 * UPSTREAM_IDLE_MAX; i++) {
@@ -38,7 +38,7 @@ START_TEST(test_unused_connection_is_not_closed_immediately)
 	ck_assert_ptr_eq(TAILQ_LAST(&d.upstreams, upstream_list), u);
 	upstream_free_all(&d);
 	ck_assert_uint_eq(d.upstream_count, 0);
-	event_base_free(d.base);
+	os_process_close(&d);
 }
 END_TEST
 

@@ -1,0 +1,206 @@
+/*
+ * os_env.c - clocks, timers, calls to raftd, and the thread for jobs.
+ */
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/wire/wire.h"
+#include "raftd/gateway_common/os/os_process.h"
+#include "raftd/gateway_common/upstream.h"
+
+static uint64_t
+read_now_ns(const struct process *d)
+{
+	(void)d;
+	return mono_ns();
+}
+
+static uint64_t
+read_wall_ms(const struct process *d)
+{
+	(void)d;
+	return wall_ms();
+}
+
+static bool
+read_random(const struct process *d, void *out, size_t len)
+{
+	(void)d;
+	return getentropy(out, len) == 0;
+}
+
+/* ---- timers -------------------------------------------------------------- */
+
+static void
+expired_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct timer *t = arg;
+
+	(void)fd;
+	(void)what;
+	t->cb(t->ctx);
+}
+
+static void
+init_timer(struct timer *t)
+{
+	(void)event_assign(&t->event, os_of(t->process)->base, -1,
+	    t->period_ns > 0 ? EV_PERSIST : 0, expired_cb, t);
+}
+
+static bool
+start_timer(struct timer *t, uint64_t ns)
+{
+	const struct timeval tv = {
+	    (time_t)(ns / 1000000000), (suseconds_t)(ns % 1000000000 / 1000)};
+
+	return event_add(&t->event, &tv) == 0;
+}
+
+static void
+fire_timer(struct timer *t)
+{
+	event_active(&t->event, EV_TIMEOUT, 0);
+}
+
+static void
+stop_timer(struct timer *t)
+{
+	(void)event_del(&t->event);
+}
+
+static bool
+is_timer_pending(const struct timer *t)
+{
+	return evtimer_pending(&t->event, NULL);
+}
+
+/* ---- calls --------------------------------------------------------------- */
+
+/* The callers of an upstream share one client_set, which the first one owns. */
+static bool
+is_first(const struct caller *c)
+{
+	return c == &c->upstream->caller;
+}
+
+static void
+close_caller(struct caller *c)
+{
+	if (c->handle != NULL)
+		client_free(c->handle);
+	if (is_first(c))
+		client_set_free(c->upstream->handle);
+}
+
+static bool
+open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
+{
+	struct upstream *u = c->upstream;
+	const struct os_process *os = os_of(u->process);
+	const struct client_config config = {.endpoints = os->socket,
+	    .group = u->group,
+	    .who = u->who != NULL ? u->who : WIRE_SERVER};
+	struct client_set *set = u->handle;
+	struct errtext et;
+
+	if (is_first(c) && client_set_new(os->base, &config, &set, &et) < 0)
+		return false;
+	u->handle = set;
+	c->handle = client_new(set, 0);
+	if (c->handle == NULL) {
+		close_caller(c);
+		return false;
+	}
+	client_on_notify(c->handle, notify, ctx);
+	return true;
+}
+
+static int
+call(struct caller *c, const struct upstream_call *a)
+{
+	return client_call(c->handle, a->method, a->params, a->flags,
+	    a->timeout_ms, a->cb, a->ctx);
+}
+
+static size_t
+count_pending(const struct caller *c)
+{
+	return client_pending(c->handle);
+}
+
+/* ---- jobs ---------------------------------------------------------------- */
+
+static void *
+job_thread(void *arg)
+{
+	struct os_process *os = arg;
+
+	os->job.work(os->job.ctx);
+	(void)eventfd_write(os->job_fd, 1);
+	return NULL;
+}
+
+static void
+join_job(struct process *d)
+{
+	struct os_process *os = os_of(d);
+
+	(void)pthread_join(os->job_thread, NULL);
+	(void)event_del(&os->job_finished);
+	(void)close(os->job_fd);
+}
+
+static void
+job_finished_cb(evutil_socket_t fd, short what, void *arg)
+{
+	const struct process_job job = os_of(arg)->job;
+
+	(void)fd;
+	(void)what;
+	join_job(arg);
+	job.done(job.ctx);
+}
+
+static bool
+start_job(struct process *d, const struct process_job *job)
+{
+	struct os_process *os = os_of(d);
+
+	os->job = *job;
+	os->job_fd = eventfd(0, EFD_CLOEXEC);
+	if (os->job_fd < 0)
+		return false;
+	(void)event_assign(&os->job_finished, os->base, os->job_fd, EV_READ,
+	    job_finished_cb, d);
+	if (event_add(&os->job_finished, NULL) == 0 &&
+	    pthread_create(&os->job_thread, NULL, job_thread, os) == 0)
+		return true;
+	(void)event_del(&os->job_finished);
+	(void)close(os->job_fd);
+	return false;
+}
+
+void
+os_env_init(struct process_env *env)
+{
+	*env = (struct process_env){
+	    .now_ns = read_now_ns,
+	    .wall_ms = read_wall_ms,
+	    .random = read_random,
+	    .timer_init = init_timer,
+	    .timer_start = start_timer,
+	    .timer_fire = fire_timer,
+	    .timer_stop = stop_timer,
+	    .timer_is_pending = is_timer_pending,
+	    .caller_open = open_caller,
+	    .caller_close = close_caller,
+	    .call = call,
+	    .pending = count_pending,
+	    .job_start = start_job,
+	    .job_cancel = join_job,
+	    .password_method = "$y$", /* yescrypt */
+	};
+	sockets_init_env(env);
+}

@@ -1,0 +1,201 @@
+/*
+ * os_process.c - the event loop and the settings of a gateway process.
+ */
+#include "raftd/gateway_common/os/os_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#define SETTINGS_MAX 4096
+#define RESERVED_FDS 128
+/* descriptors per TLS connection: the client's socket and a socket pair */
+#define TLS_FDS 3
+
+static void
+print_error(const struct process *d, const char *what, const char *why)
+{
+	(void)fprintf(stderr, "%s: %s: %s\n", d->service->program, what, why);
+}
+
+/* ---- settings ------------------------------------------------------------ */
+
+static bool
+read_text(const struct mp_map *m, const char *key, char *out, size_t size)
+{
+	struct mp_span s = {NULL, 0};
+
+	if (mp_opt_bytes(m, key, &s, size - 1) < 0 || s.p == NULL)
+		return false;
+	memcpy(out, s.p, s.len);
+	out[s.len] = '\0';
+	return true;
+}
+
+static void
+read_tls(struct process *d, const struct mp_map *m)
+{
+	char ca[512], cert[512], key[512];
+	const struct tls_files f = {
+	    .authority = ca, .certificate = cert, .key = key};
+	struct errtext et = {""};
+	struct os_process *os = os_of(d);
+	int ret;
+
+	if (!read_text(m, "ca", ca, sizeof(ca)) ||
+	    !read_text(m, "cert", cert, sizeof(cert)) ||
+	    !read_text(m, "key", key, sizeof(key)))
+		return;
+	ret = os->tls == NULL ? tls_new(&f, &os->tls, &et)
+			      : tls_renew(os->tls, &f, &et);
+	if (ret < 0)
+		print_error(d, "cannot load the TLS files", et.text);
+	/* If TLS was requested, never fall back to plain text. */
+	if (os->tls == NULL)
+		_exit(EX_CONFIG);
+	d->has_tls = true;
+}
+
+static void
+set_connections(struct process *d, uint64_t wanted)
+{
+	struct rlimit files = {1024, 1024};
+	uint64_t most;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+		files.rlim_cur = files.rlim_max;
+		(void)setrlimit(RLIMIT_NOFILE, &files);
+	}
+	most = files.rlim_cur > 2 * RESERVED_FDS ? files.rlim_cur - RESERVED_FDS
+						 : files.rlim_cur / 2;
+	if (d->has_tls)
+		most /= TLS_FDS;
+	d->connections_max = (uint32_t)(wanted < most ? wanted : most);
+}
+
+static bool
+read_settings(struct process *d, const uint8_t *data, size_t len)
+{
+	struct mp_cur c = mp_cur(data, len);
+	uint64_t connections, value_max;
+	struct os_process *os = os_of(d);
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "value_max", &value_max) < 0 ||
+	    mp_get_u64(&m, "connections", &connections) < 0 ||
+	    !read_text(&m, "socket", os->socket, sizeof(os->socket)))
+		return false;
+	d->value_len_max = (size_t)value_max;
+	read_tls(d, &m);
+	set_connections(d, connections);
+	return d->service->settings(d, &m);
+}
+
+static void
+channel_cb(evutil_socket_t fd, short what, void *arg)
+{
+	uint8_t data[SETTINGS_MAX];
+	ssize_t n = recv(fd, data, sizeof(data), 0);
+	struct process *d = arg;
+
+	(void)what;
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (n <= 0) /* raftd has exited */
+		(void)event_base_loopbreak(os_of(d)->base);
+	else
+		(void)read_settings(d, data, (size_t)n);
+}
+
+/* ---- the loop ------------------------------------------------------------ */
+
+static bool
+open_env(struct process *d, int listener, int channel)
+{
+	struct os_process *os = calloc(1, sizeof(*os));
+
+	if (os == NULL)
+		return false;
+	os->base = event_base_new();
+	if (os->base == NULL) {
+		free(os);
+		return false;
+	}
+	os_env_init(&os->env);
+	d->env = &os->env;
+	(void)event_assign(&os->accept, os->base, listener,
+	    EV_READ | EV_PERSIST, sockets_accept_cb, d);
+	(void)event_assign(&os->channel, os->base, channel,
+	    EV_READ | EV_PERSIST, channel_cb, d);
+	return event_add(&os->channel, NULL) == 0;
+}
+
+bool
+os_process_open(struct process *d, const struct process_service *s)
+{
+	d->service = s;
+	return open_env(d, -1, -1) && process_open(d);
+}
+
+void
+os_process_close(struct process *d)
+{
+	struct os_process *os = os_of(d);
+
+	process_close(d);
+	(void)event_del(&os->accept);
+	(void)event_del(&os->channel);
+	event_base_free(os->base);
+	tls_free(os->tls);
+	free(os);
+}
+
+static int
+fail_to_start(const struct process *d)
+{
+	print_error(d, "cannot start", "out of memory");
+	return EX_OSERR;
+}
+
+int
+os_process_run(struct process *d, const struct process_service *s)
+{
+	struct sockaddr_storage sa;
+	socklen_t len = sizeof(sa);
+	uint8_t data[SETTINGS_MAX];
+	ssize_t n = recv(PROCESS_FD_CHANNEL, data, sizeof(data), 0);
+	char hint[64];
+
+	d->service = s;
+	if (n <= 0 || getsockname(PROCESS_FD_LISTENER, (struct sockaddr *)&sa,
+			  &len) < 0) {
+		(void)snprintf(
+		    hint, sizeof(hint), "use 'raftd %s ADDR'", s->option);
+		print_error(d, "only raftd can start this program", hint);
+		return EX_USAGE;
+	}
+	d->is_unix = sa.ss_family == AF_UNIX;
+	(void)fcntl(PROCESS_FD_CHANNEL, F_SETFD, FD_CLOEXEC);
+	(void)fcntl(PROCESS_FD_LISTENER, F_SETFD, FD_CLOEXEC);
+	if (!open_env(d, PROCESS_FD_LISTENER, PROCESS_FD_CHANNEL))
+		return fail_to_start(d);
+	if (!read_settings(d, data, (size_t)n)) {
+		print_error(d, "cannot read the settings",
+		    "raftd and this program have different versions");
+		return EX_CONFIG;
+	}
+	if (!process_open(d))
+		return fail_to_start(d);
+	/* tick() calls process_accept_clients() when the service is ready. */
+	s->tick(d);
+	(void)event_base_dispatch(os_of(d)->base);
+	os_process_close(d);
+	return 0;
+}

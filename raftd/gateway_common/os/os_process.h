@@ -1,0 +1,65 @@
+/*
+ * os_process.h - run a gateway process on the operating system.
+ *
+ * raftd starts such a process (raftd/server/children/start_gateways.h) with a
+ * listening socket on PROCESS_FD_LISTENER and settings on PROCESS_FD_CHANNEL.
+ * The process exits when raftd closes this channel.
+ *
+ *	os_process.c	the event loop and the settings
+ *	os_env.c	clocks, timers, calls to raftd, and the thread for jobs
+ *	sockets.c	the sockets of clients
+ */
+#ifndef RAFTD_GATEWAY_COMMON_OS_OS_PROCESS_H
+#define RAFTD_GATEWAY_COMMON_OS_OS_PROCESS_H
+
+#include <event2/event.h>
+#include <pthread.h>
+
+#include "raftctl/lib/tls/tls.h"
+#include "raftd/gateway_common/process.h"
+
+#define PROCESS_FD_CHANNEL 3
+#define PROCESS_FD_LISTENER 4
+#define OS_READ_LEN 65536
+
+struct os_process {
+	struct process_env env; /* first member, see os_of() */
+	struct event_base *base;
+	struct event accept, channel;
+	struct tls *tls;  /* for clients over TCP; NULL: no TLS */
+	char socket[256]; /* of raftd */
+	struct process_job job;
+	pthread_t job_thread;
+	int job_fd; /* readable when the thread has finished */
+	struct event job_finished;
+	uint8_t input[OS_READ_LEN];
+};
+
+static inline struct os_process *
+os_of(const struct process *d)
+{
+	return (struct os_process *)d->env;
+}
+
+/*
+ * Run the process and return its exit status.  The caller must first set the
+ * struct to zero.
+ */
+int os_process_run(struct process *, const struct process_service *);
+/*
+ * Open a process without a listening socket and without settings, for tests.
+ * Return false if out of memory.
+ */
+bool os_process_open(struct process *, const struct process_service *);
+void os_process_close(struct process *);
+
+/* os_env.c */
+void os_env_init(struct process_env *);
+
+/* sockets.c */
+void sockets_init_env(struct process_env *);
+void sockets_accept_cb(evutil_socket_t listener, short what, void *process);
+/* Serve a client.  The process closes the descriptor. */
+void sockets_add(struct process *, int fd);
+
+#endif

@@ -1,0 +1,230 @@
+/*
+ * sockets.c - the sockets of the clients of a gateway process.
+ */
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raftd/gateway_common/connection.h"
+#include "raftd/gateway_common/os/os_process.h"
+
+#define ACCEPT_MAX 64
+#define READS_MAX 4 /* reads from one connection per turn */
+/*
+ * Interval of TCP keep-alives.  A client that waits for a lock or a change
+ * sends nothing, so only a keep-alive can detect that the client's machine is
+ * gone.
+ */
+#define KEEPALIVE_S 60
+
+struct socket_conn {
+	struct conn conn; /* first member, see socket_of() */
+	int fd;
+	struct event read_ev, write_ev;
+};
+
+static struct socket_conn *
+socket_of(struct conn *c)
+{
+	return (struct socket_conn *)c;
+}
+
+static void
+read_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct conn *c = arg;
+	uint8_t *buf = os_of(c->process)->input;
+	ssize_t n;
+
+	(void)what;
+	if (!c->is_lingering && !conn_wants_input(c))
+		return;
+	for (int i = 0; i < READS_MAX; i++) {
+		n = read(fd, buf, OS_READ_LEN);
+		if (n < 0 && (errno == EAGAIN || errno == EINTR))
+			return;
+		if (n <= 0) {
+			conn_input_ended(c);
+			return;
+		}
+		if (!conn_input(c, buf, (size_t)n) || n < OS_READ_LEN)
+			return;
+	}
+}
+
+static bool
+set_reading(struct conn *c, bool reads)
+{
+	struct event *ev = &socket_of(c)->read_ev;
+
+	return (reads ? event_add(ev, NULL) : event_del(ev)) == 0;
+}
+
+static void
+write_cb(evutil_socket_t fd, short what, void *arg)
+{
+	(void)fd;
+	(void)what;
+	conn_writable(arg);
+}
+
+static ssize_t
+write_bytes(struct conn *c, const uint8_t *data, size_t len)
+{
+	struct socket_conn *s = socket_of(c);
+	ssize_t n;
+
+	do
+		n = send(s->fd, data, len, MSG_NOSIGNAL);
+	while (n < 0 && errno == EINTR);
+	if (n < 0 && errno == EAGAIN)
+		return event_add(&s->write_ev, NULL);
+	return n;
+}
+
+static void
+identify(struct conn *c)
+{
+	const struct process *d = c->process;
+	const int fd = socket_of(c)->fd;
+	char name[TLS_NAME_MAX];
+	struct ucred u;
+	socklen_t len = sizeof(u);
+
+	if (d->is_unix &&
+	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &u, &len) == 0)
+		(void)snprintf(
+		    c->who, sizeof(c->who), "uid:%lu", (unsigned long)u.uid);
+	else if (!d->is_unix && d->has_tls && tls_name(os_of(d)->tls, fd, name))
+		(void)snprintf(c->who, sizeof(c->who), "cn:%s", name);
+}
+
+static void
+set_reset(struct conn *c, bool resets)
+{
+	const struct linger linger = {.l_onoff = resets};
+
+	(void)setsockopt(
+	    socket_of(c)->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
+static bool
+end_output(struct conn *c)
+{
+	return shutdown(socket_of(c)->fd, SHUT_WR) == 0;
+}
+
+static void
+free_socket(struct conn *c)
+{
+	struct socket_conn *s = socket_of(c);
+
+	(void)event_del(&s->read_ev);
+	(void)event_del(&s->write_ev);
+	(void)close(s->fd);
+	free(s);
+}
+
+/* ---- new connections ----------------------------------------------------- */
+
+static void
+set_tcp_options(int fd)
+{
+	int on = 1, idle = KEEPALIVE_S, every = KEEPALIVE_S / 6;
+
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	(void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &every, sizeof(every));
+}
+
+static void
+read_address(int fd, char address[CONN_ADDRESS_MAX])
+{
+	struct sockaddr_storage sa;
+	socklen_t len = sizeof(sa);
+
+	if (getpeername(fd, (struct sockaddr *)&sa, &len) < 0 ||
+	    getnameinfo((struct sockaddr *)&sa, len, address, CONN_ADDRESS_MAX,
+		NULL, 0, NI_NUMERICHOST) != 0)
+		address[0] = '\0';
+}
+
+void
+sockets_add(struct process *d, int fd)
+{
+	struct os_process *os = os_of(d);
+	char address[CONN_ADDRESS_MAX] = "";
+	struct socket_conn *s;
+
+	if (!conn_make_room(d)) {
+		(void)close(fd);
+		return;
+	}
+	if (!d->is_unix) {
+		set_tcp_options(fd);
+		read_address(fd, address);
+	}
+	if (!d->is_unix && d->has_tls)
+		fd = tls_wrap(os->tls, fd, TLS_ACCEPT, NULL);
+	s = fd < 0 ? NULL : calloc(1, sizeof(*s));
+	if (s == NULL) {
+		if (fd >= 0)
+			(void)close(fd);
+		return;
+	}
+	s->fd = fd;
+	memcpy(s->conn.address, address, sizeof(address));
+	(void)event_assign(
+	    &s->read_ev, os->base, fd, EV_READ | EV_PERSIST, read_cb, s);
+	(void)event_assign(&s->write_ev, os->base, fd, EV_WRITE, write_cb, s);
+	conn_start(d, &s->conn);
+}
+
+void
+sockets_accept_cb(evutil_socket_t listener, short what, void *arg)
+{
+	struct process *d = arg;
+	int fd;
+
+	(void)what;
+	for (int i = 0; i < ACCEPT_MAX; i++) {
+		fd =
+		    accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		if (fd >= 0) {
+			sockets_add(d, fd);
+			continue;
+		}
+		/*
+		 * If there are no descriptors left, try again in the next tick.
+		 */
+		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
+		    errno == ENOMEM)
+			(void)event_del(&os_of(d)->accept);
+		return;
+	}
+}
+
+static void
+start_accepting(struct process *d)
+{
+	(void)event_add(&os_of(d)->accept, NULL);
+}
+
+void
+sockets_init_env(struct process_env *env)
+{
+	env->listen = start_accepting;
+	env->conn_read = set_reading;
+	env->conn_write = write_bytes;
+	env->conn_identify = identify;
+	env->conn_set_reset = set_reset;
+	env->conn_shutdown = end_output;
+	env->conn_free = free_socket;
+}
