@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftsnap/snaptool.h"
 
 static json_t *
@@ -282,6 +283,19 @@ each_record(const char *name, void (*what)(const struct image_record *, void *),
 	return status;
 }
 
+/* Call this function before printing the value of a key. */
+static void
+warn_if_secret(const void *key, size_t len)
+{
+	if (!registry_is_auth(mp_span(key, len)))
+		return;
+	meter_hide();
+	fputs("raftsnap: warning: the output contains the key '" REGISTRY_AUTH
+	      "' with password hashes and the secret that signs tokens: "
+	      "protect the output like a backup\n",
+	    stderr);
+}
+
 static void
 print_key(const struct image_record *r, void *ctx)
 {
@@ -291,6 +305,7 @@ print_key(const struct image_record *r, void *ctx)
 	if (r->key_len < len || memcmp(r->key, prefix, len) != 0)
 		return;
 	if (snaptool.json) {
+		warn_if_secret(r->key, r->key_len);
 		json_print(json_record(r));
 		return;
 	}
@@ -347,8 +362,10 @@ snapcmd_cat(int argc, char **argv)
 		status = snaptool_fail(-ENOMEM, w.key, NULL);
 	else if (status == TOOL_OK && !w.found)
 		status = TOOL_NO;
-	else if (status == TOOL_OK)
+	if (status == TOOL_OK) {
+		warn_if_secret(w.key, strlen(w.key));
 		(void)fwrite(w.value, 1, w.len, stdout);
+	}
 	free(w.value);
 	return status;
 }
@@ -386,6 +403,7 @@ print_record(const struct image_record *r, struct leased_keys *leases)
 	unsigned long long lease = leased_keys_find(leases, r->key, r->key_len);
 	json_t *o = json_record(r);
 
+	warn_if_secret(r->key, r->key_len);
 	(void)json_object_set_new(
 	    o, "lease", lease != 0 ? json_sprintf("%llu", lease) : json_null());
 	json_print(o);

@@ -132,6 +132,7 @@ compare_logs(struct side side[2], struct verdict *v)
 static json_t *
 record_json(const struct tool *t, const struct record *r)
 {
+	tool_warn_if_secret(r->payload, r->len);
 	return json_pack("{s:s,s:I,s:I,s:o}", "kind", show_kind(r), "term",
 	    (json_int_t)r->term, "stamp", (json_int_t)r->stamp, "op",
 	    show_op(r, t->encoding));

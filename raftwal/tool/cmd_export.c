@@ -136,6 +136,7 @@ export_entry(const struct record *r, void *ctx)
 
 	if (!is_wanted(e->tool, r))
 		return 0;
+	tool_warn_if_secret(r->payload, r->len);
 	if (e->tool->output == OUTPUT_JSON)
 		return tool_print_json(json_pack(
 		    "{s:I,s:I,s:I,s:I,s:b,s:s,s:o}", "group",
@@ -185,6 +186,7 @@ put_write(struct export *e, const struct record *r, const struct write_op *w)
 	if (hashes_has(&e->counters,
 		hash(14695981039346656037u, w->key.p, w->key.len)))
 		return 0;
+	tool_warn_if_secret(w->key.p, w->key.len);
 	error = tool_print_json(event_json(e, r, w, "invoke"));
 	if (error == 0)
 		error =

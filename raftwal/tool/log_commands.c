@@ -45,6 +45,7 @@ print_record(
 {
 	char line[160];
 
+	tool_warn_if_secret(r->payload, r->len);
 	switch (t->output) {
 	case OUTPUT_JSON:
 		return tool_print_json(show_record(p, r, t->encoding));

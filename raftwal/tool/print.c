@@ -12,6 +12,8 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftctl/lib/wire/registry.h"
 #include "raftwal/tool/waltool.h"
 
 static const char *
@@ -60,6 +62,23 @@ tool_fail(const struct tool *t, int status, const char *fmt, ...)
 	free(line);
 	json_decref(o);
 	return status;
+}
+
+void
+tool_warn_if_secret(const void *data, size_t len)
+{
+	static bool has_warned;
+
+	/* Search instead of parsing, because damaged entries are printed too. */
+	if (has_warned || data == NULL ||
+	    memmem(data, len, REGISTRY_AUTH, strlen(REGISTRY_AUTH)) == NULL)
+		return;
+	has_warned = true;
+	meter_hide();
+	fputs("raftwal: warning: the output can contain password hashes and "
+	      "the secret that signs tokens, from the key '" REGISTRY_AUTH
+	      "': protect the output like the data directory\n",
+	    stderr);
 }
 
 int

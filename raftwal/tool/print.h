@@ -28,5 +28,10 @@ const char *tool_hex(const uint8_t id[16], char text[33]);
  * pipe.
  */
 int tool_print_json(json_t *);
+/*
+ * Warn once if an entry or a key names REGISTRY_AUTH.  Call this function
+ * before printing the entry or the key's value.
+ */
+void tool_warn_if_secret(const void *data, size_t len);
 
 #endif
