@@ -679,6 +679,12 @@ host_stop(struct host *h)
 }
 
 void
+host_set_warning(struct host *h, const char *text)
+{
+	h->warning = text;
+}
+
+void
 host_set_restart_for(struct host *h, const char *names)
 {
 	(void)snprintf(h->restart_for, sizeof(h->restart_for), "%s", names);

@@ -352,6 +352,8 @@ uint64_t host_unused_exit_ns(const struct host *);
  * list.  The status reports these names.
  */
 void host_set_restart_for(struct host *, const char *names);
+/* Add a warning to the status, or remove it with NULL.  The text is borrowed. */
+void host_set_warning(struct host *, const char *text);
 /*
  * Expiry times of this server's certificates, in ms since 1970, for status and
  * metrics.  0: there is no certificate.

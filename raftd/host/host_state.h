@@ -263,6 +263,7 @@ struct host {
 	bool broken;  /* host_fail() was called */
 	bool removed; /* this server was removed from the cluster */
 	char restart_for[HOST_RESTART_MAX]; /* see host_set_restart_for() */
+	const char *warning;		    /* see host_set_warning() */
 	struct host_certificates certificates;
 	struct host_counters counters;
 

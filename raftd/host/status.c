@@ -249,9 +249,11 @@ put_problems(const struct host *h, struct mp_buf *b)
 	for (unsigned i = 0; i < health.problems; i++)
 		mp_put_str(b, health.problem[i]);
 	mp_put_str(b, "warnings");
-	mp_put_array(b, health.warning != NULL);
+	mp_put_array(b, (health.warning != NULL) + (h->warning != NULL));
 	if (health.warning != NULL)
 		mp_put_str(b, health.warning);
+	if (h->warning != NULL)
+		mp_put_str(b, h->warning);
 }
 
 /*

@@ -547,6 +547,7 @@ run_turn(struct server *s)
 	next = min_ns(next, measure_disk_space(s, t));
 	next = min_ns(next, peers_tick(s->peers, t));
 	next = min_ns(next, service_tick(s->service, t));
+	next = min_ns(next, open_port_tick(s, t.mono_ns));
 	if (s->groups != NULL) {
 		next = min_ns(next, groups_tick(s->groups, t));
 		set_share(s, groups_count(s->groups));

@@ -4,6 +4,7 @@
  * Each of these files calls only the files after it:
  *	start.c		opens and closes all parts of the server
  *	server.c	runs the event loop
+ *	open_port.c	warns of a port that bypasses authentication
  *	reload.c	applies the settings that can change
  *	host_env.c	serves the calls of the host
  */
@@ -17,6 +18,7 @@
 #include "raftd/host/host.h"
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/monitor/monitor.h"
+#include "raftd/server/open_port.h"
 #include "raftd/server/os/net.h"
 
 #define SERVER_SIGNALS 5
@@ -55,6 +57,7 @@ struct server {
 	struct net_listener client[CONF_CLIENTS_MAX + 1];
 	/* number of listeners that `service` does not own yet */
 	unsigned clients;
+	struct open_port open_port;
 	struct net_listener http;
 	struct net_listener gateway_listener[GATEWAYS];
 	struct gateway_process *gateway[GATEWAYS]; /* NULL: not started */

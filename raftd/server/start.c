@@ -185,6 +185,9 @@ open_sockets(struct server *s, struct errtext *et)
 			return start_name_setting(c, "client", ret, et);
 		s->clients = i + 1;
 		setup_check_listener("client", &s->client[i]);
+		if (!addr.is_unix && s->open_port.address[0] == '\0')
+			memcpy(s->open_port.address, s->client[i].addr.text,
+			    sizeof(s->open_port.address));
 		if (addr.is_unix && chmod(addr.path, socket_mode(s)) < 0)
 			return errtext(et, -errno,
 			    "cannot set the mode of '%s': %m", addr.path);

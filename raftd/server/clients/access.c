@@ -285,6 +285,16 @@ applies_to_group(const struct rule *l, const char *number, const char *name)
 	       (name != NULL && strcmp(l->group, name) == 0);
 }
 
+bool
+access_admits_everybody(const struct access *a)
+{
+	for (size_t i = 0; i < a->count; i++)
+		if (applies_to_client(&a->rule[i], "") &&
+		    applies_to_group(&a->rule[i], "1", NULL))
+			return true;
+	return false;
+}
+
 /*
  * Return true if the client is root and there is no rule for root.  Root then
  * gets all rights, because root could edit the access file and read the disk

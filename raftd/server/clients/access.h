@@ -49,6 +49,8 @@ int access_parse(
 void access_free(struct access *); /* the argument can be NULL */
 /* Return true if no line grants a right. */
 bool access_is_empty(const struct access *);
+/* Return true if a client without a name has a right in group 1. */
+bool access_admits_everybody(const struct access *);
 /*
  * Return a warning about the first ignored line, such as "line 2: no such user
  * 'x'".  Return "" if no line was ignored.  An unknown user is not an error,

@@ -1,0 +1,113 @@
+#!/bin/sh
+# test_auth_warnings.sh: the warnings about output that contains the secrets of
+# etcd's authentication, and about client ports that bypass it.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+cd "$T" || exit 1
+peers="1=unix:$T/p1,2=unix:$T/p2,3=unix:$T/p3"
+serve() { # ID OPTION...
+	id=$1
+	shift
+	raftd -n "$id" -d "$T/d$id" -p "unix:$T/p$id" --bootstrap "$peers" \
+	    --client "unix:$T/c$id" "$@" 2>>"log$id" &
+	server=$!
+	child $server
+}
+warned() { # SERVERS: succeed if doctor warns of exactly these servers
+	[ "$(raftctl -t 10s doctor -j |
+	    jq -j 'select(.detail | test("admits everybody")) |
+		"\(.what) \(.ok);"')" = "$1" ]
+}
+logged() { # ID COUNT
+	[ "$(grep -c 'level=warn.*event=auth.open_port' "log$1")" = "$2" ]
+}
+call() { # PATH BODY [TOKEN]
+	curl -sf -m 30 -H "Authorization: ${3-}" "$url/v3/auth/$1" -d "$2"
+}
+has_level() {
+	raftctl -t 10s status -j | jq_true '.level >= 5'
+}
+root='{"name": "root", "password": "secret"}'
+printf '%s\n' "uid:$(id -u) admin" '* write jobs' >access
+export RAFT_ENDPOINTS="$T/c1,$T/c2,$T/c3"
+serve 1 --gateway 127.0.0.1:0
+serve 2 --client 127.0.0.1:0
+open=$server
+serve 3 --client 127.0.0.1:0 --access "$T/access"
+guarded=$server
+raftctl -t 30s wait healthy >/dev/null
+wait_for 60 has_level
+url=http://$(raftctl -t 10s -s "$T/c1" status -j | jq -r .gateway)
+
+raftctl -t 20s put fruit apple >/dev/null
+raftsnap save plain >/dev/null
+is "an export without users has no warning" \
+    "$(raftsnap export plain 2>&1 >/dev/null)" ""
+call user/add "$root" >/dev/null
+call user/grant '{"user": "root", "role": "root"}' >/dev/null
+ok "users alone cause no warning about ports" warned ""
+call enable '{}' >/dev/null
+ok "doctor names the member whose port is open" \
+    wait_for 30 warned "server 2 true;"
+ok "that member logs the warning once" wait_for 30 logged 2 1
+like "the warning names the port and says what to do" "$(cat log2)" \
+    "*port 127.0.0.1:[1-9]*set 'access'*"
+
+echo '* read * public/' >>access
+kill -s HUP $guarded
+ok "a reload can open a port" \
+    wait_for 30 warned "server 2 true;server 3 true;"
+ok "the log names the rule" wait_for 30 grep -q "open_port.*rules for '\*'" log3
+echo "uid:$(id -u) admin" >access
+kill -s HUP $guarded
+ok "a reload can protect a port" wait_for 30 warned "server 2 true;"
+
+kill $open
+wait $open
+serve 2 --client 127.0.0.1:0
+open=$server
+ok "a server warns again after a restart" wait_for 30 logged 2 2
+
+raftsnap save backup >/dev/null
+warns() { # COMMAND...
+	[ "$("$@" 2>&1 >output | grep -c 'warning: .*password hashes')" = 1 ]
+}
+ok "raftsnap ls -j warns" warns raftsnap ls -j backup
+ok "raftsnap cat warns" warns raftsnap cat backup raftkit/etcd/auth
+mv output users
+ok "raftsnap export warns" warns raftsnap export backup
+raftsnap import output imported >/dev/null
+raftsnap cat imported raftkit/etcd/auth >output 2>/dev/null
+ok "an import of the export keeps the users" cmp users output
+is "other keys and the list of names have no warning" \
+    "$({ raftsnap ls backup && raftsnap ls -j backup fruit &&
+	raftsnap cat backup fruit; } 2>&1 >/dev/null)" ""
+for format in text json raw; do
+	ok "raftwal dump -o $format warns" warns raftwal -d d1 -o $format dump
+done
+ok "raftwal export warns" warns raftwal -d d1 export
+ok "raftwal export --history warns" warns raftwal -d d1 export --history
+is "other entries have no warning" \
+    "$(raftwal -d d1 dump --to 2 2>&1 >/dev/null)" ""
+
+call disable '{}' "$(call authenticate "$root" | jq -r .token)" >/dev/null
+ok "the warning ends with authentication" wait_for 30 warned ""
+
+{
+	raftctl cert init
+	raftctl cert server 2 127.0.0.1
+} >certs.log 2>&1
+kill $open
+wait $open
+serve 2 --client 127.0.0.1:0 --client-tls-ca "$T/certs/2/client-ca.pem" \
+    --client-tls-cert "$T/certs/2/server.pem" \
+    --client-tls-key "$T/certs/2/server.pem"
+raftctl -t 30s wait healthy >/dev/null
+echo '* read' >>access
+kill -s HUP $guarded
+call enable '{}' >/dev/null
+ok "a port that needs certificates has no warning" \
+    wait_for 30 warned "server 3 true;"
+ok "protected servers log no warning" eval 'logged 1 0 && logged 2 2'
+end
