@@ -11,9 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/stream/stream.h"
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/dispatch/log_scans.h"
-#include "raftd/host/dispatch/method.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftwal/file/bytes.h"
@@ -444,8 +445,7 @@ static int
 init_group(struct host *h)
 {
 	h->group_id = h->opt.group;
-	method_choose_machine(h->opt.streams);
-	h->ops = method_machine;
+	h->ops = h->opt.streams ? &stream_ops : &kv_ops;
 	if (retains(h) && (h->scans = scans_new()) == NULL)
 		return -ENOMEM;
 	h->watchers = watchers_new();

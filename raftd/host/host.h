@@ -450,8 +450,11 @@ void host_fetch_entries(struct host *, uint64_t from, uint64_t to,
 /* ---- queries ------------------------------------------------------------ */
 
 struct fsm_digest;
+struct fsm_ops;
 struct raft;
 struct raft_status;
+/* Return the state machine of the group: keys, or streams of records. */
+const struct fsm_ops *host_machine(const struct host *);
 /* Return the replicated time of the applied state, in ms. */
 uint64_t host_replicated_ms(const struct host *);
 /*

@@ -589,6 +589,12 @@ host_describe(const struct host *h, char *buf, size_t size)
 	    h->jobs_out, h->recent.bytes, h->request_bytes);
 }
 
+const struct fsm_ops *
+host_machine(const struct host *h)
+{
+	return h->ops;
+}
+
 int
 host_lease_holds(const struct host *h, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx)

@@ -152,8 +152,8 @@ is_allowed(
 	mp_put_raw(&b, params, len);
 	ok = mp_scan(b.data, b.len) == 0 &&
 	     frame_parse(b.data, b.len, &f) == 0 &&
-	     access_check(grants[client], method_right(f.method), &f, &leases,
-		 &admin, &err) == WIRE_OK;
+	     access_check(grants[client], method_right(&kv_ops, f.method), &f,
+		 &leases, &admin, &err) == WIRE_OK;
 	mp_buf_release(&b);
 	return ok;
 }

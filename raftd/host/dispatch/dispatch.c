@@ -25,7 +25,7 @@
 /* ---- arrival ----------------------------------------------------------- */
 
 static bool
-set_kind(struct request *r)
+set_kind(const struct host *h, struct request *r)
 {
 	static const enum request_kind kind[] = {
 	    [FSM_COMMAND] = REQUEST_COMMAND,
@@ -33,7 +33,7 @@ set_kind(struct request *r)
 	    [FSM_WATCH] = REQUEST_WATCH,
 	    [FSM_WAIT] = REQUEST_AWAIT,
 	};
-	const struct fsm_method *m = method_find(r->method);
+	const struct fsm_method *m = method_find(h->ops, r->method);
 
 	if (m == NULL)
 		return false;
@@ -239,7 +239,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 
 	r->arrived_ns = h->now.mono_ns;
 	r->len = (uint32_t)call.len;
-	if (!set_kind(r)) {
+	if (!set_kind(h, r)) {
 		answer_error(h, r, WIRE_METHOD, "no method '%.*s'%s",
 		    (int)(r->method.len < 64 ? r->method.len : 64),
 		    (const char *)r->method.p,

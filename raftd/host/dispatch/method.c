@@ -3,18 +3,14 @@
  */
 #include "raftd/host/dispatch/method.h"
 
-#include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/stream/stream.h"
 #include "raftd/host/host_internal.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
-const struct fsm_ops *method_machine = &kv_ops;
-
-void
-method_choose_machine(bool streams)
+static void
+put_methods(struct host *h, struct mp_buf *b)
 {
-	method_machine = streams ? &stream_ops : &kv_ops;
+	method_put_list(h->ops, b);
 }
 
 #define HOST FSM_NO_METHOD /* not handled by the state machine */
@@ -80,7 +76,7 @@ static const struct method own[] = {
 	 "the connection"},
 	.kind = REQUEST_PROGRESS, .begin = watchers_request},
     {{"rpc.discover", HOST, ANY, "", "", "the list of all methods"},
-	.kind = REQUEST_LOCAL, .put = method_put_all},
+	.kind = REQUEST_LOCAL, .put = put_methods},
 };
 
 #define OWN_COUNT (sizeof(own) / sizeof(own[0]))
@@ -93,23 +89,23 @@ static const struct fsm_method cancel = {
     "cancel", HOST, ANY, "msgid", "integer", "cancel a request of the sender"};
 
 const struct fsm_method *
-method_at(size_t i)
+method_at(const struct fsm_ops *ops, size_t i)
 {
 	size_t n = 0;
 
-	while (method_machine->methods[n].name != NULL && n < i)
+	while (ops->methods[n].name != NULL && n < i)
 		n++;
-	if (method_machine->methods[n].name != NULL)
-		return &method_machine->methods[n];
+	if (ops->methods[n].name != NULL)
+		return &ops->methods[n];
 	return i - n < OWN_COUNT ? &own[i - n].is : NULL;
 }
 
 const struct fsm_method *
-method_find(struct mp_span name)
+method_find(const struct fsm_ops *ops, struct mp_span name)
 {
 	const struct fsm_method *m;
 
-	for (m = method_machine->methods; m->name != NULL; m++)
+	for (m = ops->methods; m->name != NULL; m++)
 		if (mp_span_eq(name, m->name))
 			return m;
 	for (size_t i = 0; i < OWN_COUNT; i++)
@@ -119,9 +115,9 @@ method_find(struct mp_span name)
 }
 
 enum fsm_right
-method_right(struct mp_span name)
+method_right(const struct fsm_ops *ops, struct mp_span name)
 {
-	const struct fsm_method *m = method_find(name);
+	const struct fsm_method *m = method_find(ops, name);
 
 	return m != NULL ? m->right : FSM_RIGHT_ADMIN;
 }
@@ -136,17 +132,16 @@ method_own(const struct fsm_method *m)
 }
 
 void
-method_put_all(struct host *h, struct mp_buf *b)
+method_put_list(const struct fsm_ops *ops, struct mp_buf *b)
 {
 	const struct fsm_method *m;
 	uint32_t count = 0;
 
-	(void)h;
-	while (method_at(count) != NULL)
+	while (method_at(ops, count) != NULL)
 		count++;
 	mp_put_array(b, count);
 	for (uint32_t i = 0; i < count; i++) {
-		m = method_at(i);
+		m = method_at(ops, i);
 		mp_put_map(b, 4);
 		mp_put_kv_str(b, "name", m->name);
 		mp_put_kv_str(b, "params", m->params);

@@ -31,27 +31,22 @@ struct method {
 	void (*put)(struct host *, struct mp_buf *);
 };
 
-/*
- * The state machine of the group in this process: keys, or streams of records.
- */
-extern const struct fsm_ops *method_machine;
-void method_choose_machine(bool streams);
-
 /* Return method i in the order of rpc.discover, or NULL after the last one. */
-const struct fsm_method *method_at(size_t i);
+const struct fsm_method *method_at(const struct fsm_ops *, size_t i);
 /* Return the method with this name, or NULL. */
-const struct fsm_method *method_find(struct mp_span name);
+const struct fsm_method *method_find(
+    const struct fsm_ops *, struct mp_span name);
 /*
  * Return the access right that a client needs to call the method.  Only
  * administrators may call an unknown method.
  */
-enum fsm_right method_right(struct mp_span name);
+enum fsm_right method_right(const struct fsm_ops *, struct mp_span name);
 /*
  * Return the server's table row for a method, or NULL if the state machine
  * implements the method.
  */
 const struct method *method_own(const struct fsm_method *);
 /* Append the result of rpc.discover. */
-void method_put_all(struct host *, struct mp_buf *);
+void method_put_list(const struct fsm_ops *, struct mp_buf *);
 
 #endif

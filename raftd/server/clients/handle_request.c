@@ -116,7 +116,8 @@ log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
 static void
 log_change(struct conn *c, const struct frame *f)
 {
-	const struct fsm_method *m = method_find(f->method);
+	const struct fsm_method *m =
+	    method_find(host_machine(c->service->host), f->method);
 	struct mp_cur cur = mp_cur_span(f->params);
 	char who[400], key[200], quoted[600];
 	struct mp_span first = {0};
@@ -160,7 +161,8 @@ is_allowed(struct conn *c, const struct frame *f)
 		c->grants_version = opt->access_version;
 	}
 	if (c->grants != NULL)
-		why.status = access_check(c->grants, method_right(f->method), f,
+		why.status = access_check(c->grants,
+		    method_right(host_machine(c->service->host), f->method), f,
 		    &leases, &admin, &why);
 	if (why.status == WIRE_OK && shares_get_id(f, &id) &&
 	    !shares_take_id(opt->shares, c->who,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftd/fsm/kv/kv.h"
 #include "raftd/host/dispatch/method.h"
 #include "tests/common/suite.h"
 
@@ -51,14 +52,15 @@ START_TEST(test_manual_page_lists_exactly_the_methods)
 			here = strcmp(line, ".Sh METHODS\n") == 0;
 		if (!here || !page_line(line, name, sizeof(name)))
 			continue;
-		m = method_find(mp_span(name, strlen(name)));
+		m = method_find(&kv_ops, mp_span(name, strlen(name)));
 		ck_assert_msg(m != NULL, "%s: %s is missing", PAGE, name);
-		for (i = 0; method_at(i) != NULL; i++)
-			seen[i] |= method_at(i) == m;
+		for (i = 0; method_at(&kv_ops, i) != NULL; i++)
+			seen[i] |= method_at(&kv_ops, i) == m;
 	}
 	(void)fclose(f);
-	for (i = 0; method_at(i) != NULL; i++)
-		ck_assert_msg(seen[i], "%s lacks %s", PAGE, method_at(i)->name);
+	for (i = 0; method_at(&kv_ops, i) != NULL; i++)
+		ck_assert_msg(
+		    seen[i], "%s lacks %s", PAGE, method_at(&kv_ops, i)->name);
 	ck_assert_uint_ge(i, 30);
 }
 END_TEST
@@ -128,7 +130,7 @@ START_TEST(test_every_parameter_has_a_type)
 {
 	const struct fsm_method *m;
 
-	for (size_t i = 0; (m = method_at(i)) != NULL; i++) {
+	for (size_t i = 0; (m = method_at(&kv_ops, i)) != NULL; i++) {
 		ck_assert_msg(
 		    count_elements(m->params) == count_elements(m->types),
 		    "%s: (%s) and (%s)", m->name, m->params, m->types);
@@ -144,7 +146,8 @@ START_TEST(test_member_change_lists_every_parameter)
 	    "learners", "address", "learner", "name", "zone", "priority",
 	    "dry_run", "mode", "until"};
 	static const char name[] = "member.change";
-	const struct fsm_method *m = method_find(mp_span(name, strlen(name)));
+	const struct fsm_method *m =
+	    method_find(&kv_ops, mp_span(name, strlen(name)));
 	char typed[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -160,14 +163,14 @@ START_TEST(test_method_names_are_unique)
 {
 	const struct fsm_method *m;
 
-	for (size_t i = 0; (m = method_at(i)) != NULL; i++) {
+	for (size_t i = 0; (m = method_at(&kv_ops, i)) != NULL; i++) {
 		ck_assert_ptr_eq(
-		    method_find(mp_span(m->name, strlen(m->name))), m);
+		    method_find(&kv_ops, mp_span(m->name, strlen(m->name))), m);
 		ck_assert(
 		    (method_own(m) == NULL) == (m->kind != FSM_NO_METHOD));
 	}
-	ck_assert_ptr_null(method_find(mp_span("pu", 2)));
-	ck_assert_ptr_null(method_find(mp_span("putt", 4)));
+	ck_assert_ptr_null(method_find(&kv_ops, mp_span("pu", 2)));
+	ck_assert_ptr_null(method_find(&kv_ops, mp_span("putt", 4)));
 }
 END_TEST
 
@@ -180,20 +183,20 @@ START_TEST(test_discover_prints_the_table)
 	uint32_t count;
 
 	mp_buf_init(&b);
-	method_put_all(NULL, &b);
+	method_put_list(&kv_ops, &b);
 	ck_assert(!b.failed);
 	ck_assert_int_eq(mp_scan(b.data, b.len), 0);
 	c = mp_cur(b.data, b.len);
 	ck_assert_int_eq(mp_read_array(&c, &count), 0);
-	ck_assert_ptr_nonnull(method_at(count - 1));
-	ck_assert_ptr_null(method_at(count));
+	ck_assert_ptr_nonnull(method_at(&kv_ops, count - 1));
+	ck_assert_ptr_null(method_at(&kv_ops, count));
 	for (uint32_t i = 0; i < count; i++) {
 		ck_assert_int_eq(mp_read_mapping(&c, &map), 0);
 		ck_assert_int_eq(mp_get_bytes(&map, "name", &s, 64), 0);
-		ck_assert(mp_span_eq(s, method_at(i)->name));
+		ck_assert(mp_span_eq(s, method_at(&kv_ops, i)->name));
 		ck_assert_int_eq(mp_get_bytes(&map, "params", &s, 512), 0);
 		ck_assert_int_eq(mp_get_bytes(&map, "types", &s, 512), 0);
-		ck_assert(mp_span_eq(s, method_at(i)->types));
+		ck_assert(mp_span_eq(s, method_at(&kv_ops, i)->types));
 		ck_assert_int_eq(mp_get_bytes(&map, "help", &s, 512), 0);
 	}
 	ck_assert(mp_done(&c));

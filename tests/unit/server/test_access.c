@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/access.h"
@@ -26,6 +27,7 @@ static const char file[] = "# who          may    group   keys\n"
 			   "*              read   1       public/\n";
 
 static struct access *rules;
+static const struct fsm_ops *machine = &kv_ops;
 
 static void
 setup(void)
@@ -100,8 +102,8 @@ check_call(const char *who, uint32_t group, const char *name)
 	bool admin;
 
 	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
-	status =
-	    access_check(g, method_right(f.method), &f, &leases, &admin, &err);
+	status = access_check(
+	    g, method_right(machine, f.method), &f, &leases, &admin, &err);
 	ck_assert_int_eq(err.status, status);
 	ck_assert((err.message[0] != '\0') == (status != WIRE_OK));
 	(void)snprintf(refusal, sizeof(refusal), "%s", err.message);
@@ -338,9 +340,8 @@ END_TEST
 START_TEST(test_transaction_needs_a_right_for_its_owner)
 {
 	static const char *const owners[] = {"site/copy", "other"};
-	const struct fsm_ops *usual = method_machine;
 
-	method_machine = &stream_ops;
+	machine = &stream_ops;
 	for (int i = 0; i < 2; i++) {
 		call("stream.append", 4);
 		mp_put_str(&b, "site");
@@ -350,7 +351,7 @@ START_TEST(test_transaction_needs_a_right_for_its_owner)
 		mp_put_kv_str(&b, "owner", owners[i]);
 		ck_assert(is_allowed("cn:deploy", 1, NULL) == (i == 0));
 	}
-	method_machine = usual;
+	machine = &kv_ops;
 	ck_assert_str_eq(refusal, "cn:deploy is not allowed to write 'other'");
 }
 END_TEST

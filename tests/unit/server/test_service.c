@@ -135,16 +135,25 @@ host_identity(const struct host *h)
 	return &h->identity;
 }
 
-const struct fsm_method *
-method_find(struct mp_span name)
+const struct fsm_ops *
+host_machine(const struct host *h)
 {
+	(void)h;
+	return NULL;
+}
+
+const struct fsm_method *
+method_find(const struct fsm_ops *ops, struct mp_span name)
+{
+	(void)ops;
 	(void)name;
 	return NULL;
 }
 
 enum fsm_right
-method_right(struct mp_span name)
+method_right(const struct fsm_ops *ops, struct mp_span name)
 {
+	(void)ops;
 	(void)name;
 	return FSM_RIGHT_READ;
 }
