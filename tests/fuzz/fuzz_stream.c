@@ -5,6 +5,8 @@
  * The input has the same format as in fuzz_kv.c.  Two state machines must
  * return the same responses.  A saved state must be the same after loading.  A
  * reader must find exactly the records in the log that the state counts.
+ *
+ * The length of the input selects the command at which the level rises.
  */
 #include <assert.h>
 #include <errno.h>
@@ -22,7 +24,7 @@ static const char *const methods[] = {"append", "stream.append",
     "stream.producer", "stream.commit", "stream.forget", "tick",
     "stream.topics", "stream.positions", "stream.members", "stream.reset",
     "stream.configure", "stream.clean", "stream.rewrite", "stream.replace",
-    "stream.dirty", "stream.end", "stream.overdue"};
+    "stream.dirty", "stream.end", "stream.overdue", "stream.fence"};
 
 static struct fsm_command entry[COMMANDS_MAX + 1];
 
@@ -122,6 +124,14 @@ check_part(const struct fsm *f, const struct stream_part *p)
 }
 
 static void
+check_reader(const struct fsm *f, const struct stream_reader *r)
+{
+	assert(r->generation <= f->generation);
+	for (uint32_t i = 0; i < r->positions; i++)
+		assert(r->position[i]->index == 0);
+}
+
+static void
 check_state(struct fsm *f)
 {
 	struct fsm *copy = stream_ops.new(1);
@@ -132,6 +142,8 @@ check_state(struct fsm *f)
 	for (uint32_t i = 0; i < f->topics; i++)
 		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
 			check_part(f, f->topic[i]->part[k]);
+	for (uint32_t i = 0; i < f->readers; i++)
+		check_reader(f, f->reader[i]);
 	mp_buf_init(&out);
 	assert(stream_ops.save(f, output_write, &out) == 0);
 	in = (struct input){out.data, out.len};
@@ -149,11 +161,14 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct fsm *a = stream_ops.new(1), *b = stream_ops.new(1);
 	size_t len, count = sizeof(methods) / sizeof(methods[0]);
+	const size_t upgrade_at = 1 + size % 8;
 	uint64_t stamp = 1000;
 
 	for (unsigned n = 1; n <= COMMANDS_MAX && size >= 3; n++) {
 		const char *method = methods[data[0] % count];
 
+		if (n == upgrade_at)
+			a->rules.level = b->rules.level = FSM_LEVEL_LAST;
 		stamp += data[0] / count * 1000;
 		len = (size_t)data[1] << 8 | data[2];
 		data += 3;

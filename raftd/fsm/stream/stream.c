@@ -10,6 +10,7 @@
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
 #define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
+#define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
 
 const struct fsm_method stream_methods[] = {
     {"append", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, [value, ...], {options}",
@@ -46,18 +47,22 @@ const struct fsm_method stream_methods[] = {
 	"return a new producer number, which is never reused"},
     {"stream.commit", FSM_COMMAND, FSM_RIGHT_WRITE,
 	"reader, [[topic, partition, offset, metadata], ...], {options}",
-	"bytes, array, {term: integer, owner: bytes, transaction: integer, "
-	"timeout_ms: integer, session: string, seq: integer, "
-	"ack: integer, since: integer}",
+	"bytes, array, {term: integer, generation: integer, owner: bytes, "
+	"transaction: integer, timeout_ms: integer, session: string, "
+	"seq: integer, ack: integer, since: integer}",
 	"store positions of a reader for 7 days"},
     {"stream.members", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, data, {options}",
-	"bytes, bytes, {term: integer}",
+	"bytes, bytes, {term: integer, generation: integer}",
 	"store the members of a reader, which keeps its positions"},
     {"stream.reset", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
 	"bytes, {}", "delete all positions in a topic of another group"},
     {"stream.forget", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
-	"bytes, {session: string, seq: integer, ack: integer, since: integer}",
+	"bytes, {term: integer, generation: integer, session: string, "
+	"seq: integer, ack: integer, since: integer}",
 	"delete the positions of a reader"},
+    {"stream.fence", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
+	"bytes, {term: integer, generation: integer}",
+	"refuse the writes of earlier generations of a reader"},
     {"stream.configure", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
 	"bytes, {retention_ms: integer, retention_bytes: integer, "
 	"version: integer, cleanup: integer, lag_ms: integer, "
@@ -345,7 +350,6 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		error = streamtxn_add_positions(f, a);
 		known = error != -ESTALE;
 	} else if (a->method == STREAM_COMMIT) {
-		streamtxn_override(f, a);
 		error = stream_reader_commit(f, a);
 	} else if (a->method == STREAM_MEMBERS) {
 		error = stream_reader_set_members(f, a->topic, a->data);
@@ -353,7 +357,7 @@ apply_stream_other(struct fsm *f, const struct stream_args *a,
 		known = stream_topic(f, a->topic) == NULL;
 		if (known)
 			stream_readers_reset(f, a->topic);
-	} else {
+	} else if (a->method == STREAM_FORGET) {
 		streamtxn_override(f, a);
 		known = stream_reader_forget(f, a->topic);
 	}
@@ -390,6 +394,13 @@ stream_apply_method(struct fsm *f, const struct fsm_command *c,
 {
 	if (check_term(a, c->term, err) != WIRE_OK)
 		return WIRE_CONDITION;
+	if (!stream_reader_fence(f, a)) {
+		if (reply != NULL) {
+			put_stream_result(f, reply, 1, false);
+			mp_put_kv_str(reply, "cause", "generation");
+		}
+		return WIRE_OK;
+	}
 	switch (a->method) {
 	case STREAM_APPEND_VALUES:
 	case STREAM_APPEND_DATA:
@@ -479,7 +490,11 @@ stream_advance(struct fsm *f, uint64_t index, uint64_t stamp)
 		f->time = stamp;
 	if (f->time >= f->due)
 		stream_retain(f, NULL);
-	stream_readers_purge(f);
+	if (f->time >= f->purged + PURGE_MS) {
+		f->purged = f->time;
+		stream_readers_purge(f);
+		stream_producers_purge(f);
+	}
 	return WIRE_OK;
 }
 
@@ -690,9 +705,10 @@ query_members(
 		count += f->reader[end]->members != NULL;
 		len += f->reader[end]->members_len;
 	}
-	mp_put_map(b, 4);
+	mp_put_map(b, 5);
 	mp_put_kv_u64(b, "group", f->group);
 	mp_put_kv_u64(b, "level", f->rules.level);
+	mp_put_kv_u64(b, "generation", f->generation);
 	mp_put_kv_bool(b, "more", end < f->readers);
 	mp_put_str(b, "readers");
 	mp_put_array(b, count);
@@ -889,10 +905,13 @@ stream_digest(const struct fsm *f)
 	    f->applied, f->time, f->rev, f->log_bytes, f->producers,
 	    f->retention.ms, f->retention.bytes, f->topics, f->readers};
 	uint64_t recovery[] = {f->recovery.offsets, f->recovery.log_bytes};
+	uint64_t generation = f->generation;
 	struct fsm_digest sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 
 	if (f->recovery.offsets != 0)
 		digest_add(&sum, digest_of_u64(recovery, 2));
+	if (f->generation != 0)
+		digest_add(&sum, digest_of_u64(&generation, 1));
 	digest_add(&sum, f->sum);
 	digest_add(&sum, sessions_digest(&f->sessions));
 	return sum;

@@ -36,6 +36,10 @@
  *	End a transaction.  With the options owner, transaction and timeout_ms,
  *	stream.append and stream.commit write in a transaction, see streamtxn.h.
  *	An append can then also fail with the cause "ended" or "transactions".
+ *   stream.fence [reader, {generation, term}]
+ *	Only raise the generation of a reader.  stream.commit, stream.members
+ *	and stream.forget accept the option `generation`, too.  Each of the four
+ *	fails with the cause "generation" if the reader has seen a higher one.
  *
  * Queries: stream.topics and stream.positions read only the state.  stream.read
  * and stream.find also read the log, see struct fsm_scan.
@@ -52,8 +56,17 @@
 #define STREAM_READERS_MAX 65536
 #define STREAM_POSITIONS_MAX 4096 /* stored positions per reader */
 #define STREAM_METADATA_MAX 4096
-#define STREAM_PRODUCERS_MAX 4096 /* producers per partition */
-#define STREAM_BATCHES 5	  /* stored batches per producer */
+/*
+ * Each partition has room for STREAM_PRODUCERS_OWN producers.  From feature
+ * level 8 on, it can have up to STREAM_PRODUCERS_MAX.  All partitions of a
+ * group together have at most STREAM_PRODUCERS_SHARED additional producers.
+ */
+#define STREAM_PRODUCERS_OWN 4096
+#define STREAM_PRODUCERS_MAX 65536
+#define STREAM_PRODUCERS_SHARED 262144
+#define STREAM_BATCHES 5 /* stored batches per producer */
+/* From level 8 on, this offset without metadata deletes a position. */
+#define STREAM_NO_POSITION UINT64_MAX
 /*
  * The positions of a reader expire after this time without a commit and without
  * members.  Producers that were idle this long are removed when their partition

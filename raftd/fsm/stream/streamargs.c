@@ -11,10 +11,11 @@
 #define SESSIONS                                                             \
 	(STREAM_COMMANDS &                                                   \
 	    ~(unsigned)(STREAM_APPEND_DATA | STREAM_MEMBERS | STREAM_RESET | \
-			STREAM_CLEANING | STREAM_END))
+			STREAM_CLEANING | STREAM_END | STREAM_FENCE))
 #define RETENTION (STREAM_CREATE | STREAM_KEEP)
 #define POLICY (STREAM_CREATE | STREAM_CONFIGURE)
 #define TRANSACTIONAL (STREAM_APPEND_DATA | STREAM_COMMIT)
+#define FENCED (STREAM_COMMIT | STREAM_MEMBERS | STREAM_FORGET | STREAM_FENCE)
 #define LISTS (STREAM_TOPICS | STREAM_POSITIONS)
 /* largest sequence number of a producer, as in Kafka */
 #define SEQ_MAX INT32_MAX
@@ -102,6 +103,9 @@ static const struct option {
     {6, "uncommitted", STREAM_READ | STREAM_FIND, NUMBER, 1, 0, 0,
 	AT(uncommitted)},
     {6, "pending", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(pending)},
+    {8, "term", STREAM_FORGET | STREAM_FENCE, NUMBER, UINT64_MAX,
+	STREAM_HAS_TERM, 0, AT(term)},
+    {8, "generation", FENCED, NUMBER, INT64_MAX, 0, 0, AT(generation)},
 #undef AT
 };
 
@@ -132,6 +136,7 @@ static const struct name {
     {5, "stream.dirty", STREAM_DIRTY},
     {6, "stream.end", STREAM_END},
     {6, "stream.overdue", STREAM_OVERDUE},
+    {8, "stream.fence", STREAM_FENCE},
 };
 
 static const struct name *
@@ -320,6 +325,7 @@ static const struct {
     {STREAM_DIRTY, "en", "topic, partition, {}"},
     {STREAM_END, "to", "owner, transaction, {}"},
     {STREAM_OVERDUE, "e", "owner, {}"},
+    {STREAM_FENCE, "t", "reader, {}"},
 };
 
 static bool

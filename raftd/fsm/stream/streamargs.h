@@ -36,13 +36,14 @@ enum stream_method {		       /* bits */
 	STREAM_DIRTY = 1 << 19,
 	STREAM_END = 1 << 20,
 	STREAM_OVERDUE = 1 << 21,
+	STREAM_FENCE = 1 << 22,
 };
 /* commands of streamclean.c */
 #define STREAM_CLEANING \
 	(STREAM_CONFIGURE | STREAM_CLEAN | STREAM_REWRITE | STREAM_REPLACE)
 #define STREAM_COMMANDS                                                  \
 	(((unsigned)STREAM_TOPICS - 1) | STREAM_MEMBERS | STREAM_RESET | \
-	    STREAM_CLEANING | STREAM_END)
+	    STREAM_CLEANING | STREAM_END | STREAM_FENCE)
 
 enum stream_option { /* bits of stream_args.given */
 	STREAM_HAS_COUNT = 1 << 0,
@@ -79,6 +80,7 @@ struct stream_args {
 	uint64_t bytes_max, wait, bytes_min, limit;
 	struct mp_span after;
 	uint64_t term;
+	uint64_t generation; /* 0: none, see stream_reader_fence() */
 	uint64_t members; /* not 0: list the members instead of the positions */
 	uint64_t version, cleanup, lag_ms, tombstone_ms;
 	uint64_t run, pieces, tombstones;

@@ -74,8 +74,10 @@ get_count(struct stream_input *input, uint32_t max)
 	return n;
 }
 
-void streamsave_put_reader(struct mp_buf *, const struct stream_reader *);
+void streamsave_put_reader(
+    struct mp_buf *, const struct fsm *, const struct stream_reader *);
 /* Read a reader, which the caller must free.  Return NULL after an error. */
-struct stream_reader *streamsave_get_reader(struct stream_input *);
+struct stream_reader *streamsave_get_reader(
+    struct stream_input *, const struct fsm *);
 
 #endif

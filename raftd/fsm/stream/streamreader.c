@@ -6,8 +6,6 @@
 
 #include "raftd/fsm/stream/streamstate.h"
 
-#define PURGE_MS (3600u * 1000) /* how often expired readers are removed */
-
 uint32_t
 stream_reader_search(const struct fsm *f, struct mp_span name)
 {
@@ -42,6 +40,15 @@ stream_reader_has_expired(const struct fsm *f, const struct stream_reader *r)
 	return r->members == NULL && r->stamp + STREAM_IDLE_MS <= f->time;
 }
 
+/* Combine a digest with a number that is 0 below feature level 8. */
+static struct fsm_digest
+digest_with(struct fsm_digest sum, uint64_t number)
+{
+	uint64_t n[] = {sum.hi, sum.lo, number};
+
+	return number == 0 ? sum : digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+}
+
 /*
  * Compute the digest of a reader.  The digest omits the time stamp, because two
  * servers that differ in the time stamp always differ in other state, too.
@@ -59,6 +66,7 @@ stream_reader_digest(const struct stream_reader *r)
 		    sum.hi, sum.lo, d.hi, d.lo, p->partition, p->offset};
 
 		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
+		sum = digest_with(sum, p->index);
 	}
 	if (r->members != NULL) {
 		struct fsm_digest d = digest_of(r->members, r->members_len);
@@ -66,7 +74,27 @@ stream_reader_digest(const struct stream_reader *r)
 
 		sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 	}
-	return sum;
+	return digest_with(sum, r->generation);
+}
+
+bool
+stream_reader_fence(struct fsm *f, const struct stream_args *a)
+{
+	struct stream_reader *r;
+
+	if (a->generation == 0 || f->rules.level < FSM_LEVEL_FENCES)
+		return true;
+	r = stream_reader(f, a->topic);
+	if (a->generation < (r != NULL ? r->generation : f->generation))
+		return false;
+	if (a->generation > f->generation)
+		f->generation = a->generation;
+	if (r != NULL && a->generation > r->generation) {
+		digest_sub(&f->sum, stream_reader_digest(r));
+		r->generation = a->generation;
+		digest_add(&f->sum, stream_reader_digest(r));
+	}
+	return true;
 }
 
 void
@@ -171,7 +199,7 @@ has_position(const struct stream_reader *r, uint32_t i, struct mp_span topic,
 
 static int
 set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
-    uint64_t offset, struct mp_span metadata)
+    uint64_t offset, struct mp_span metadata, uint64_t index)
 {
 	struct stream_position *p, **position;
 	uint32_t i = search_position(r, topic, partition);
@@ -182,6 +210,7 @@ set_position(struct stream_reader *r, struct mp_span topic, uint64_t partition,
 	p = stream_position_new(topic, partition, offset, metadata);
 	if (p == NULL)
 		return -ENOMEM;
+	p->index = index;
 	if (known) {
 		free(r->position[i]);
 		r->position[i] = p;
@@ -216,7 +245,10 @@ add_new_reader(struct fsm *f, struct mp_span name)
 {
 	struct stream_reader *r = stream_reader_new(name);
 
-	if (r != NULL && stream_reader_add(f, r) < 0) {
+	if (r == NULL)
+		return NULL;
+	r->generation = f->generation;
+	if (stream_reader_add(f, r) < 0) {
 		free(r);
 		return NULL;
 	}
@@ -261,7 +293,7 @@ next_position(struct mp_cur *c)
 
 int
 stream_reader_set_positions(
-    struct stream_reader *r, const struct stream_args *a)
+    struct stream_reader *r, const struct stream_args *a, uint64_t index)
 {
 	struct mp_cur c = a->list;
 	int error = 0;
@@ -269,25 +301,57 @@ stream_reader_set_positions(
 	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
 		struct listed_position p = next_position(&c);
 
-		error =
-		    set_position(r, p.topic, p.partition, p.offset, p.metadata);
+		error = set_position(
+		    r, p.topic, p.partition, p.offset, p.metadata, index);
 	}
 	return error;
 }
 
-int
-stream_reader_commit(struct fsm *f, const struct stream_args *a)
+static bool
+is_deletion(const struct fsm *f, uint64_t offset, size_t metadata_len)
 {
-	struct stream_reader *r;
-	int error = open_reader(f, a->topic, &r);
+	return f->rules.level >= FSM_LEVEL_FENCES &&
+	       offset == STREAM_NO_POSITION && metadata_len == 0;
+}
 
-	if (error < 0)
-		return error;
+/* Remove the deletions that were stored as positions below level 8. */
+static void
+drop_deletions(struct fsm *f, struct stream_reader *r)
+{
+	uint32_t kept = 0;
+
 	digest_sub(&f->sum, stream_reader_digest(r));
-	error = stream_reader_set_positions(r, a);
-	r->stamp = f->time;
+	for (uint32_t i = 0; i < r->positions; i++) {
+		struct stream_position *p = r->position[i];
+
+		if (is_deletion(f, p->offset, p->metadata_len))
+			free(p);
+		else
+			r->position[kept++] = p;
+	}
+	r->positions = kept;
 	digest_add(&f->sum, stream_reader_digest(r));
-	return error;
+}
+
+static void
+drop_position(struct stream_reader *r, struct mp_span topic, uint64_t partition)
+{
+	const uint32_t i = search_position(r, topic, partition);
+
+	if (has_position(r, i, topic, partition))
+		stream_reader_drop_range(r, i, i + 1);
+}
+
+/* Store or delete a committed position. */
+static int
+commit_position(
+    const struct fsm *f, struct stream_reader *r, struct listed_position p)
+{
+	if (!is_deletion(f, p.offset, p.metadata.len))
+		return set_position(
+		    r, p.topic, p.partition, p.offset, p.metadata, 0);
+	drop_position(r, p.topic, p.partition);
+	return 0;
 }
 
 static bool
@@ -299,18 +363,14 @@ lacks_position(
 		   r, search_position(r, topic, partition), topic, partition);
 }
 
-int
-stream_reader_prepare(struct fsm *f, const struct stream_args *a,
-    const struct stream_reader *pending)
+/* Return true if the listed positions and those of `pending` fit. */
+static bool
+has_room(const struct fsm *f, const struct stream_reader *r,
+    const struct stream_args *a, const struct stream_reader *pending)
 {
 	struct mp_cur c = a->list;
-	struct stream_reader *r;
 	uint32_t added = 0;
-	int error = open_reader(f, a->topic, &r);
 
-	if (error < 0)
-		return error;
-	r->stamp = f->time;
 	for (uint32_t i = 0; pending != NULL && i < pending->positions; i++) {
 		const struct stream_position *p = pending->position[i];
 
@@ -321,9 +381,51 @@ stream_reader_prepare(struct fsm *f, const struct stream_args *a,
 		struct listed_position p = next_position(&c);
 
 		added += lacks_position(r, p.topic, p.partition) &&
-			 lacks_position(pending, p.topic, p.partition);
+			 lacks_position(pending, p.topic, p.partition) &&
+			 (a->transaction != 0 ||
+			     !is_deletion(f, p.offset, p.metadata.len));
 	}
-	return r->positions + added > STREAM_POSITIONS_MAX ? -E2BIG : 0;
+	return r->positions + added <= STREAM_POSITIONS_MAX;
+}
+
+int
+stream_reader_prepare(struct fsm *f, const struct stream_args *a,
+    const struct stream_reader *pending)
+{
+	struct stream_reader *r;
+	int error = open_reader(f, a->topic, &r);
+
+	if (error < 0)
+		return error;
+	r->stamp = f->time;
+	if (has_room(f, r, a, pending))
+		return 0;
+	drop_deletions(f, r);
+	return has_room(f, r, a, pending) ? 0 : -E2BIG;
+}
+
+int
+stream_reader_commit(struct fsm *f, const struct stream_args *a)
+{
+	struct mp_cur c = a->list;
+	struct stream_reader *r;
+	/* Below level 8, a commit that does not fit takes effect in part. */
+	int error = f->rules.level >= FSM_LEVEL_FENCES
+			? stream_reader_prepare(f, a, NULL)
+			: 0;
+
+	if (error < 0)
+		return error;
+	streamtxn_override(f, a);
+	error = open_reader(f, a->topic, &r);
+	if (error < 0)
+		return error;
+	digest_sub(&f->sum, stream_reader_digest(r));
+	for (uint32_t i = 0; i < a->list_count && error == 0; i++)
+		error = commit_position(f, r, next_position(&c));
+	r->stamp = f->time;
+	digest_add(&f->sum, stream_reader_digest(r));
+	return error;
 }
 
 int
@@ -338,9 +440,10 @@ stream_reader_merge(struct fsm *f, const struct stream_reader *from)
 	for (uint32_t i = 0; i < from->positions && error != -ENOMEM; i++) {
 		const struct stream_position *p = from->position[i];
 
-		error = set_position(r, mp_span(p->data, p->topic_len),
-		    p->partition, p->offset,
-		    mp_span(p->data + p->topic_len, p->metadata_len));
+		error = commit_position(f, r,
+		    (struct listed_position){mp_span(p->data, p->topic_len),
+			mp_span(p->data + p->topic_len, p->metadata_len),
+			p->partition, p->offset});
 	}
 	r->stamp = f->time;
 	digest_add(&f->sum, stream_reader_digest(r));
@@ -431,11 +534,29 @@ stream_reader_drop_listed(struct stream_reader *r, const struct stream_args *a)
 
 	for (uint32_t n = 0; n < a->list_count; n++) {
 		struct listed_position p = next_position(&c);
-		uint32_t i = search_position(r, p.topic, p.partition);
 
-		if (has_position(r, i, p.topic, p.partition))
-			stream_reader_drop_range(r, i, i + 1);
+		drop_position(r, p.topic, p.partition);
 	}
+}
+
+void
+stream_reader_drop_older(
+    struct stream_reader *r, const struct stream_reader *newer)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < r->positions; i++) {
+		struct stream_position *p = r->position[i];
+		const struct mp_span topic = mp_span(p->data, p->topic_len);
+		const uint32_t k = search_position(newer, topic, p->partition);
+
+		if (has_position(newer, k, topic, p->partition) &&
+		    newer->position[k]->index > p->index)
+			free(p);
+		else
+			r->position[kept++] = p;
+	}
+	r->positions = kept;
 }
 
 void
@@ -477,9 +598,6 @@ stream_reader_forget(struct fsm *f, struct mp_span name)
 void
 stream_readers_purge(struct fsm *f)
 {
-	if (f->time < f->purged + PURGE_MS)
-		return;
-	f->purged = f->time;
 	for (uint32_t i = f->readers; i > 0; i--)
 		if (stream_reader_has_expired(f, f->reader[i - 1]))
 			remove_reader(f, i - 1);

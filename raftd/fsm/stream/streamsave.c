@@ -8,6 +8,7 @@
  *
  * The policy of a topic and the runs of a partition are written only if they
  * exist.  Both begin with a number, at a position where an array would follow.
+ * Generations and the indexes of positions are written from level 8 on.
  */
 #include <endian.h>
 #include <errno.h>
@@ -62,10 +63,15 @@ put_part(struct mp_buf *b, const struct stream_part *p)
 }
 
 void
-streamsave_put_reader(struct mp_buf *b, const struct stream_reader *r)
+streamsave_put_reader(
+    struct mp_buf *b, const struct fsm *f, const struct stream_reader *r)
 {
+	const bool has_fences = f->rules.level >= FSM_LEVEL_FENCES;
+
 	mp_put_bin(b, r->name, r->len);
 	mp_put_u64(b, r->stamp);
+	if (has_fences)
+		mp_put_u64(b, r->generation);
 	if (r->members != NULL)
 		mp_put_bin(b, r->members, r->members_len);
 	mp_put_array(b, r->positions);
@@ -75,6 +81,8 @@ streamsave_put_reader(struct mp_buf *b, const struct stream_reader *r)
 		mp_put_bin(b, p->data, p->topic_len);
 		PUT(b, p->partition, p->offset);
 		mp_put_bin(b, p->data + p->topic_len, p->metadata_len);
+		if (has_fences)
+			mp_put_u64(b, p->index);
 	}
 }
 
@@ -126,9 +134,11 @@ put_state(struct mp_buf *b, const struct fsm *f)
 		for (uint32_t k = 0; k < t->parts; k++)
 			put_part(b, t->part[k]);
 	}
+	if (f->rules.level >= FSM_LEVEL_FENCES)
+		mp_put_u64(b, f->generation);
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
-		streamsave_put_reader(b, f->reader[i]);
+		streamsave_put_reader(b, f, f->reader[i]);
 	put_sessions(b, &f->sessions);
 	if (f->recovery.offsets != 0)
 		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
@@ -376,8 +386,15 @@ get_topic(struct stream_input *input, struct fsm *f)
 		get_partition(input, f, t);
 }
 
+/* Read a number that the saved form has only from level 8 on. */
+static uint64_t
+get_fence(struct stream_input *input, const struct fsm *f)
+{
+	return f->rules.level >= FSM_LEVEL_FENCES ? get_number(input) : 0;
+}
+
 static struct stream_position *
-get_position(struct stream_input *input)
+get_position(struct stream_input *input, const struct fsm *f)
 {
 	struct mp_span topic = get_bytes(input, STREAM_TOPIC_LEN_MAX), metadata;
 	uint64_t partition = get_number(input), offset = get_number(input);
@@ -389,11 +406,13 @@ get_position(struct stream_input *input)
 	p = stream_position_new(topic, partition, offset, metadata);
 	if (p == NULL)
 		(void)set_input_error(input, -ENOMEM);
+	else
+		p->index = get_fence(input, f);
 	return p;
 }
 
 struct stream_reader *
-streamsave_get_reader(struct stream_input *input)
+streamsave_get_reader(struct stream_input *input, const struct fsm *f)
 {
 	struct mp_span name = get_bytes(input, STREAM_TOPIC_LEN_MAX);
 	struct stream_reader *r = stream_reader_new(name);
@@ -404,6 +423,7 @@ streamsave_get_reader(struct stream_input *input)
 		return NULL;
 	}
 	r->stamp = get_number(input);
+	r->generation = get_fence(input, f);
 	if (mp_peek(&input->c) != MP_ARRAY &&
 	    stream_reader_copy_members(
 		r, get_bytes(input, WIRE_VALUE_LEN_MAX)) < 0)
@@ -411,7 +431,7 @@ streamsave_get_reader(struct stream_input *input)
 	n = get_count(input, STREAM_POSITIONS_MAX);
 	r->position = new_array(input, n, sizeof(*r->position));
 	while (input->error == 0 && r->positions < n) {
-		r->position[r->positions] = get_position(input);
+		r->position[r->positions] = get_position(input, f);
 		r->positions += r->position[r->positions] != NULL;
 	}
 	if (name.len == 0)
@@ -425,7 +445,7 @@ streamsave_get_reader(struct stream_input *input)
 static void
 get_reader(struct stream_input *input, struct fsm *f)
 {
-	struct stream_reader *r = streamsave_get_reader(input);
+	struct stream_reader *r = streamsave_get_reader(input, f);
 
 	if (r == NULL)
 		return;
@@ -524,6 +544,7 @@ get_state(struct stream_input *input, struct fsm *f)
 	n = get_count(input, STREAM_PARTS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_topic(input, f);
+	f->generation = get_fence(input, f);
 	n = get_count(input, STREAM_READERS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_reader(input, f);

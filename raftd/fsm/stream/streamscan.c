@@ -258,7 +258,8 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 	if (s->next < mark->offset)
 		s->next = mark->offset; /* after a gap */
 	offset = s->next;
-	if (offset >= scan_limit(p, s))
+	/* Do not use scan_limit(), which a trim during the scan can raise. */
+	if (offset >= (s->reads_uncommitted ? p->end : stream_first_held(p)))
 		return false;
 	if (offset + a->count <= s->from) {
 		s->next += a->count;

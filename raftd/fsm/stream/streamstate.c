@@ -656,28 +656,81 @@ stream_check_batch(
 	return (last->seq + last->count) % SEQS == a->seq ? NULL : "sequence";
 }
 
-/*
- * Make room for another producer.  Remove all producers that were idle too
- * long.  If no producer was idle that long, remove the one with the longest
- * idle time.
- */
-static void
-drop_producers(const struct fsm *f, struct stream_part *p)
+/* Remove the producers that were idle too long.  Return false if none was. */
+static bool
+drop_idle_producers(const struct fsm *f, struct stream_part *p)
 {
-	uint32_t kept = 0, longest = 0;
+	const uint32_t before = p->producers;
+	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < p->producers; i++)
 		if (p->producer[i].stamp + STREAM_IDLE_MS > f->time)
 			p->producer[kept++] = p->producer[i];
-	if (kept == p->producers) {
-		for (uint32_t i = 1; i < kept; i++)
-			if (p->producer[i].stamp < p->producer[longest].stamp)
-				longest = i;
-		kept--;
-		memmove(p->producer + longest, p->producer + longest + 1,
-		    (kept - longest) * sizeof(*p->producer));
-	}
 	p->producers = kept;
+	return kept < before;
+}
+
+/* Remove the producer with the longest idle time. */
+static void
+drop_oldest_producer(struct stream_part *p)
+{
+	uint32_t longest = 0;
+
+	for (uint32_t i = 1; i < p->producers; i++)
+		if (p->producer[i].stamp < p->producer[longest].stamp)
+			longest = i;
+	p->producers--;
+	memmove(p->producer + longest, p->producer + longest + 1,
+	    (p->producers - longest) * sizeof(*p->producer));
+}
+
+static uint32_t
+shared_producers(const struct stream_part *p)
+{
+	return p->producers > STREAM_PRODUCERS_OWN
+		   ? p->producers - STREAM_PRODUCERS_OWN
+		   : 0;
+}
+
+static bool
+has_room_for_producer(const struct fsm *f, const struct stream_part *p)
+{
+	uint64_t shared = 0;
+
+	if (p->producers < STREAM_PRODUCERS_OWN)
+		return true;
+	if (f->rules.level < FSM_LEVEL_FENCES ||
+	    p->producers == STREAM_PRODUCERS_MAX)
+		return false;
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+			shared += shared_producers(f->topic[i]->part[k]);
+	return shared < STREAM_PRODUCERS_SHARED;
+}
+
+static void
+purge_producers(struct fsm *f, struct stream_part *p)
+{
+	struct stream_producer *smaller;
+
+	if (p->producers > STREAM_PRODUCERS_OWN && drop_idle_producers(f, p))
+		stream_update_digest(f, p);
+	if (p->producers_cap <= STREAM_PRODUCERS_OWN ||
+	    p->producers >= p->producers_cap / 2)
+		return;
+	smaller = reallocarray(p->producer, p->producers + 1, sizeof(*smaller));
+	if (smaller == NULL)
+		return;
+	p->producer = smaller;
+	p->producers_cap = p->producers + 1;
+}
+
+void
+stream_producers_purge(struct fsm *f)
+{
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+			purge_producers(f, f->topic[i]->part[k]);
 }
 
 int
@@ -689,10 +742,9 @@ stream_store_batch(struct fsm *f, struct stream_part *p,
 
 	i = producer_search(p, a->producer);
 	if (i == p->producers || p->producer[i].id != a->producer) {
-		if (p->producers == STREAM_PRODUCERS_MAX) {
-			drop_producers(f, p);
-			i = producer_search(p, a->producer);
-		}
+		if (!has_room_for_producer(f, p) && !drop_idle_producers(f, p))
+			drop_oldest_producer(p);
+		i = producer_search(p, a->producer);
 		if (stream_reserve(&p->producer, p->producers,
 			&p->producers_cap, sizeof(*p->producer)) < 0)
 			return -ENOMEM;

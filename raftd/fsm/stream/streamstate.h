@@ -143,13 +143,17 @@ struct stream_topic {
 
 struct stream_position {
 	uint64_t partition, offset;
+	/* In a transaction: the entry that wrote the position.  0 if it is
+	 * committed, or was written below feature level 8. */
+	uint64_t index;
 	uint32_t topic_len, metadata_len;
 	uint8_t data[]; /* topic, metadata */
 };
 
 struct stream_reader {
-	uint64_t stamp;	  /* time of its last commit or change of members */
-	uint8_t *members; /* data of stream.members; NULL: no members */
+	uint64_t stamp;	     /* time of its last commit or change of members */
+	uint64_t generation; /* see stream_reader_fence() */
+	uint8_t *members;    /* data of stream.members; NULL: no members */
 	uint32_t members_len;
 	struct stream_position **position; /* sorted by topic and partition */
 	uint32_t positions;
@@ -183,7 +187,8 @@ struct fsm {
 		uint64_t offsets;   /* 0: no recovery */
 		uint64_t log_bytes; /* value of log_bytes at the recovery */
 	} recovery;
-	uint64_t purged; /* time of the last search for expired readers */
+	uint64_t purged;     /* time of the last search for expired readers */
+	uint64_t generation; /* highest generation that any reader has had */
 	struct stream_topic **topic;
 	uint32_t topics, topics_cap, parts;
 	struct stream_reader **reader;
@@ -215,13 +220,25 @@ stream_bytes(const struct stream_part *p)
 	return p->marks > 0 ? p->sum - p->mark[0].sum : 0;
 }
 
-/* Return the offset at which the first open transaction begins, or the end. */
+/*
+ * Return the offset at which the first open transaction begins, or the end.
+ * The offset can be before the start of the partition.
+ */
 static inline uint64_t
-stream_stable(const struct stream_part *p)
+stream_first_held(const struct stream_part *p)
 {
 	const struct stream_hold *h = TAILQ_FIRST(&p->txns.holds);
 
-	return h == NULL ? p->end : h->first > p->start ? h->first : p->start;
+	return h == NULL ? p->end : h->first;
+}
+
+/* Like stream_first_held(), but return at least the start. */
+static inline uint64_t
+stream_stable(const struct stream_part *p)
+{
+	const uint64_t held = stream_first_held(p);
+
+	return held > p->start ? held : p->start;
 }
 
 /* Return true if the topic has settings that need feature level 5. */
@@ -347,12 +364,20 @@ const char *stream_check_batch(
  */
 int stream_store_batch(struct fsm *, struct stream_part *,
     const struct stream_args *, uint64_t offset);
+/* Remove the idle producers of partitions that use shared room. */
+void stream_producers_purge(struct fsm *);
 
 /* streamreader.c: committed positions of readers. */
 struct stream_reader *stream_reader(const struct fsm *, struct mp_span name);
 uint32_t stream_reader_search(const struct fsm *, struct mp_span name);
 bool stream_reader_has_expired(
     const struct fsm *, const struct stream_reader *);
+/*
+ * Check the option `generation` of a write, and raise the generation of its
+ * reader.  Return false if the reader has a higher one.  A reader that does not
+ * exist has fsm.generation, so deleting a reader never lowers its generation.
+ */
+bool stream_reader_fence(struct fsm *, const struct stream_args *);
 /* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM. */
 int stream_reader_commit(struct fsm *, const struct stream_args *);
 /*
@@ -365,12 +390,15 @@ int stream_reader_prepare(struct fsm *, const struct stream_args *,
 int stream_reader_merge(struct fsm *, const struct stream_reader *);
 /* Store the positions of stream.commit, without updating a digest. */
 int stream_reader_set_positions(
-    struct stream_reader *, const struct stream_args *);
+    struct stream_reader *, const struct stream_args *, uint64_t index);
 /* Delete some positions, without updating a digest. */
 void stream_reader_drop_range(
     struct stream_reader *, uint32_t first, uint32_t end);
 void stream_reader_drop_listed(
     struct stream_reader *, const struct stream_args *);
+/* Delete the positions that `newer` has written in a later entry. */
+void stream_reader_drop_older(
+    struct stream_reader *, const struct stream_reader *newer);
 void stream_reader_drop_topic(struct stream_reader *, struct mp_span topic);
 /* Write each position as an array, for stream.positions. */
 void stream_reader_put_positions(
@@ -384,7 +412,7 @@ int stream_reader_copy_members(struct stream_reader *, struct mp_span data);
 bool stream_reader_forget(struct fsm *, struct mp_span name);
 /* Delete the positions of all readers in a topic. */
 void stream_readers_reset(struct fsm *, struct mp_span topic);
-/* Remove expired readers, at most once per hour. */
+/* Remove expired readers. */
 void stream_readers_purge(struct fsm *);
 void stream_reader_free(struct stream_reader *);
 /* Create a reader or a position.  Return NULL if out of memory. */

@@ -198,6 +198,16 @@ streamtxn_new(struct fsm *f, struct mp_span owner, struct stream_txn **out)
 	return 0;
 }
 
+static struct stream_reader *
+find_pending(const struct stream_txn *t, struct mp_span reader)
+{
+	for (uint32_t i = 0; i < t->pendings; i++)
+		if (stream_compare(
+			reader, t->pending[i]->name, t->pending[i]->len) == 0)
+			return t->pending[i];
+	return NULL;
+}
+
 static void
 drop_pending(struct stream_txn *t)
 {
@@ -278,6 +288,25 @@ release_holds(struct fsm *f, struct stream_txn *t, bool commits)
 	return 0;
 }
 
+/*
+ * Commit the positions of a transaction for one reader.  Other transactions
+ * lose the positions that they wrote earlier, so that the last write wins.
+ */
+static int
+commit_pending(struct fsm *f, const struct stream_reader *from)
+{
+	for (uint32_t i = 0; i < f->txns; i++) {
+		struct stream_reader *r =
+		    find_pending(f->txn[i], mp_span(from->name, from->len));
+
+		if (r == NULL || r == from)
+			continue;
+		stream_reader_drop_older(r, from);
+		streamtxn_update_digest(f, f->txn[i]);
+	}
+	return stream_reader_merge(f, from);
+}
+
 /* End the open transaction of an owner, if there is one. */
 static int
 close_transaction(struct fsm *f, struct stream_txn *t, bool commits)
@@ -288,7 +317,7 @@ close_transaction(struct fsm *f, struct stream_txn *t, bool commits)
 	 * have reached a limit since streamtxn_add_positions() checked it. */
 	for (uint32_t i = 0; commits && i < t->pendings; i++)
 		if (t->pending[i]->positions > 0 &&
-		    stream_reader_merge(f, t->pending[i]) == -ENOMEM)
+		    commit_pending(f, t->pending[i]) == -ENOMEM)
 			return -ENOMEM;
 	drop_pending(t);
 	t->is_open = false;
@@ -355,16 +384,6 @@ streamtxn_hold(
 	return streamtxn_add_hold(f, t, p, p->end);
 }
 
-static struct stream_reader *
-find_pending(const struct stream_txn *t, struct mp_span reader)
-{
-	for (uint32_t i = 0; i < t->pendings; i++)
-		if (stream_compare(
-			reader, t->pending[i]->name, t->pending[i]->len) == 0)
-			return t->pending[i];
-	return NULL;
-}
-
 int
 streamtxn_add_reader(struct stream_txn *t, struct stream_reader *r)
 {
@@ -392,7 +411,8 @@ streamtxn_add_positions(struct fsm *f, const struct stream_args *a)
 			: streamtxn_add_reader(t, stream_reader_new(a->topic));
 	if (error < 0)
 		return error;
-	error = stream_reader_set_positions(find_pending(t, a->topic), a);
+	error = stream_reader_set_positions(find_pending(t, a->topic), a,
+	    f->rules.level >= FSM_LEVEL_FENCES ? f->applied : 0);
 	streamtxn_update_digest(f, t);
 	return error;
 }

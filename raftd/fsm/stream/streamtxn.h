@@ -13,7 +13,8 @@
  * transaction has a "hold" on each partition that it has written to.  Readers
  * stop at the first hold, which is called the stable offset.  After an abort,
  * the partition lists the range of the transaction, and scans omit its data.
- * Positions of readers stay in the transaction until it commits.
+ * Positions of readers stay in the transaction until it commits.  If several
+ * writes of a position are committed, the one that is last in the log wins.
  *
  * Invariants: owners are sorted by name, holds by offset, and aborted ranges by
  * number.  Only an open transaction has holds and positions.

@@ -14,13 +14,13 @@ has_transactions(const struct stream_part *p)
 }
 
 static void
-put_owner(struct mp_buf *b, const struct stream_txn *t)
+put_owner(struct mp_buf *b, const struct fsm *f, const struct stream_txn *t)
 {
 	mp_put_bin(b, t->owner, t->len);
 	PUT(b, t->number, t->is_open, t->until);
 	mp_put_array(b, t->pendings);
 	for (uint32_t i = 0; i < t->pendings; i++)
-		streamsave_put_reader(b, t->pending[i]);
+		streamsave_put_reader(b, f, t->pending[i]);
 }
 
 static void
@@ -55,7 +55,7 @@ streamtxn_save(struct mp_buf *b, const struct fsm *f)
 		return;
 	mp_put_array(b, f->txns);
 	for (uint32_t i = 0; i < f->txns; i++)
-		put_owner(b, f->txn[i]);
+		put_owner(b, f, f->txn[i]);
 	for (uint32_t i = 0; i < f->topics; i++)
 		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
 			parts += has_transactions(f->topic[i]->part[k]);
@@ -86,7 +86,8 @@ get_owner(struct stream_input *input, struct fsm *f)
 	t->until = get_number(input);
 	n = get_count(input, t->is_open ? STREAM_TXN_READERS_MAX : 0);
 	for (; n > 0 && input->error == 0; n--)
-		if (streamtxn_add_reader(t, streamsave_get_reader(input)) < 0)
+		if (streamtxn_add_reader(t, streamsave_get_reader(input, f)) <
+		    0)
 			(void)set_input_error(input, -ENOMEM);
 	streamtxn_update_digest(f, t);
 }

@@ -164,6 +164,13 @@ pass_time(uint64_t ms)
 }
 
 static inline void
+set_level(uint32_t level)
+{
+	f->rules.level = replica->rules.level = level;
+	reload_replica();
+}
+
+static inline void
 start_group(void)
 {
 	f = stream_ops.new(7);

@@ -500,6 +500,80 @@ START_TEST(test_incomplete_options_are_refused)
 }
 END_TEST
 
+START_TEST(test_trim_during_a_scan_shows_no_open_transaction)
+{
+	struct mp_buf b, found;
+	struct fsm_scan s;
+
+	append(1);
+	write_in("a", 5);
+	write_in("a", 5);
+	mp_buf_init(&found);
+	mp_buf_init(&b);
+	mp_put_raw(&b, "\x93\xa1t\x00\x00", 5);
+	ck_assert_int_eq(streamscan_begin(f, mp_span("stream.read", 11),
+			     mp_span(b.data, b.len), false, &s, NULL),
+	    WIRE_OK);
+	MUST("stream.trim", "# #", 0, 3);
+	while (s.index <= s.last &&
+	       streamscan_take(f, &s, &entry[s.index], &found))
+		;
+	mp_buf_reset(&reply);
+	ck_assert_int_eq(streamscan_end(f, &s, &found, &reply, NULL), WIRE_OK);
+	ck_assert_str_eq(entries(), "0 ");
+	mp_buf_release(&found);
+	mp_buf_release(&b);
+}
+END_TEST
+
+/* The bits of _i select the order of the commits, and a late upgrade. */
+START_TEST(test_position_that_was_written_last_wins)
+{
+	set_level(_i & 2 ? FSM_LEVEL_BOUNDS : FSM_LEVEL_FENCES);
+	commit_in("a", 5, 10);
+	set_level(FSM_LEVEL_FENCES);
+	commit_in("b", 6, 20);
+	end(_i & 1 ? "a" : "b", _i & 1 ? 5 : 6, true);
+	ck_assert_int_eq(position(), _i & 1 ? 10 : 20);
+	end(_i & 1 ? "b" : "a", _i & 1 ? 6 : 5, true);
+	ck_assert_int_eq(position(), 20);
+}
+END_TEST
+
+START_TEST(test_aborted_position_replaces_no_earlier_one)
+{
+	set_level(FSM_LEVEL_FENCES);
+	commit_in("a", 5, 10);
+	commit_in("b", 6, 20);
+	end("b", 6, false);
+	end("a", 5, true);
+	ck_assert_int_eq(position(), 10);
+}
+END_TEST
+
+START_TEST(test_last_commit_wins_below_level_8)
+{
+	set_level(FSM_LEVEL_BOUNDS);
+	commit_in("a", 5, 10);
+	commit_in("b", 6, 20);
+	end("b", 6, true);
+	end("a", 5, true);
+	ck_assert_int_eq(position(), 10);
+}
+END_TEST
+
+START_TEST(test_transaction_deletes_a_position)
+{
+	set_level(FSM_LEVEL_FENCES);
+	commit_in("a", 5, 10);
+	end("a", 5, true);
+	commit_in("a", 6, -1);
+	ck_assert_int_eq(position(), 10);
+	end("a", 6, true);
+	ck_assert_uint_eq(replica->reader[0]->positions, 0);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -532,6 +606,11 @@ main(void)
 	tcase_add_test(tc, test_trim_frees_aborted_ranges);
 	tcase_add_test(tc, test_compaction_waits_for_open_transactions);
 	tcase_add_test(tc, test_incomplete_options_are_refused);
+	tcase_add_test(tc, test_trim_during_a_scan_shows_no_open_transaction);
+	tcase_add_loop_test(tc, test_position_that_was_written_last_wins, 0, 4);
+	tcase_add_test(tc, test_aborted_position_replaces_no_earlier_one);
+	tcase_add_test(tc, test_last_commit_wins_below_level_8);
+	tcase_add_test(tc, test_transaction_deletes_a_position);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
