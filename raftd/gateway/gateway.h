@@ -79,6 +79,7 @@ struct gateway {
 	size_t orphaned_watches;
 	/* the last state that raftd reported, see etcd_cluster.c */
 	uint64_t cluster, member, term, leader, revision, level;
+	char address[256]; /* address that raftd reports to clients */
 	/* time when raftd lost its leader; 0: there is a leader */
 	uint64_t leaderless_ns;
 	bool is_polling;

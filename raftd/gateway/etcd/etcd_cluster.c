@@ -115,16 +115,17 @@ etcd_await_first_revision(struct exchange *x)
 static void
 on_raftd_status(const struct client_reply *r, void *ctx)
 {
-	enum { ID, CLUSTER_ID, LEADER, TERM, LEVEL, REV, KEYS };
+	enum { ID, CLUSTER_ID, LEADER, TERM, LEVEL, REV, GATEWAY, KEYS };
 	static const struct mp_span keys[KEYS] = {[ID] = FIELD_KEY("id"),
 	    [CLUSTER_ID] = FIELD_KEY("cluster"),
 	    [LEADER] = FIELD_KEY("leader"),
 	    [TERM] = FIELD_KEY("term"),
 	    [LEVEL] = FIELD_KEY("level"),
-	    [REV] = FIELD_KEY("rev")};
+	    [REV] = FIELD_KEY("rev"),
+	    [GATEWAY] = FIELD_KEY("gateway")};
 	struct gateway *g = ctx;
 	struct mp_cur v[KEYS];
-	struct mp_span cluster;
+	struct mp_span cluster, address;
 	uint64_t rev;
 
 	g->is_polling = false;
@@ -146,6 +147,9 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 	if (rev > g->revision)
 		g->revision = rev;
 	g->cluster = hash_to_id(cluster);
+	if (mp_read_bytes(&v[GATEWAY], &address) == 0)
+		(void)snprintf(g->address, sizeof(g->address), "%.*s",
+		    (int)address.len, (const char *)address.p);
 	g->is_empty = rev == 0 && !g->has_revision;
 	g->is_polling = g->is_empty && write_first_revision(g);
 	if (!g->is_polling)

@@ -43,6 +43,8 @@ static const struct {
     [HEADER_HOST] = NAME("host"),
     [HEADER_FORWARDED_HOST] = NAME("x-forwarded-host"),
     [HEADER_ORIGIN] = NAME("origin"),
+    [HEADER_SEC_FETCH_MODE] = NAME("sec-fetch-mode"),
+    [HEADER_ACCEPT_LANGUAGE] = NAME("accept-language"),
     [HEADER_TOKEN] = NAME("token"),
     [HEADER_AUTHORIZATION] = NAME("authorization"),
 };
@@ -235,6 +237,9 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 		if (header_name[i].len == name_len &&
 		    strncasecmp(header_name[i].text, name, name_len) == 0)
 			return save_header(x, (enum header)i, value, len);
+	/* All browsers name Gecko.  Some other programs also name Mozilla. */
+	if (name_len == 10 && strncasecmp(name, "user-agent", name_len) == 0)
+		x->has_browser_agent |= memmem(value, len, "Gecko", 5) != NULL;
 	return 0;
 }
 

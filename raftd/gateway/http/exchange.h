@@ -61,6 +61,8 @@ enum header {
 	HEADER_HOST,
 	HEADER_FORWARDED_HOST,
 	HEADER_ORIGIN,
+	HEADER_SEC_FETCH_MODE,
+	HEADER_ACCEPT_LANGUAGE,
 	HEADER_TOKEN,
 	HEADER_AUTHORIZATION,
 	HEADER_COUNT
@@ -121,6 +123,7 @@ struct exchange {
 	char text[EXCHANGE_TEXT_LEN];
 	size_t text_len;
 	bool is_grpc; /* the content type is that of gRPC */
+	bool has_browser_agent; /* the header User-Agent names a browser */
 	struct mp_buf in;
 	size_t in_read; /* bytes that the handler has processed */
 	bool in_ended;

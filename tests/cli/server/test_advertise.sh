@@ -14,19 +14,22 @@ for address in 0.0.0.0:2379 localhost:0 "unix:$T/g"; do
 done
 
 # The fixed ports are on a loopback address that no other test uses.
-raftd "$@" --gateway 127.0.0.93:12379 --gateway-advertise 127.0.0.94:2379 \
+raftd "$@" --gateway 127.0.0.93:12379 --gateway-advertise db.example:2379 \
     --kafka 127.0.0.93:19092 --kafka-advertise 127.0.0.94:9092 2>"$T/log" &
 child $!
 export RAFT_ENDPOINTS="$T/d/raftd.sock"
 ok "the server starts" raftctl -t 30s wait healthy || show "$T/log"
 is "status reports the advertised addresses" \
     "$(raftctl -t 10s status -j | jq -r '.gateway + " " + .kafka')" \
-    "127.0.0.94:2379 127.0.0.94:9092"
+    "db.example:2379 127.0.0.94:9092"
 etcd_advertises() {
 	curl -s -m 10 -d '{}' http://127.0.0.93:12379/v3/cluster/member/list |
-	    jq_true '.members[0].clientURLs == ["http://127.0.0.94:2379"]'
+	    jq_true '.members[0].clientURLs == ["http://db.example:2379"]'
 }
 ok "etcd's member list has the advertised address" wait_for 30 etcd_advertises
+ok "a browser can use the advertised name" curl -fs -m 10 -o /dev/null \
+    -H 'Host: db.example' -H 'Origin: http://db.example' \
+    http://127.0.0.93:12379/version
 kafka_advertises() {
 	timeout 20 kcat -b 127.0.0.93:19092 -L -J |
 	    jq_true '.brokers[0].name == "127.0.0.94:9092"'

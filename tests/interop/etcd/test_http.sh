@@ -56,13 +56,13 @@ done
 from_page() { # ORIGIN [CURL'S ARGUMENTS]
 	origin=$1
 	shift
-	status -H 'Host: db.example:2379' -H "Origin: $origin" "$@" \
+	status -H 'Host: db.localhost:2379' -H "Origin: $origin" "$@" \
 	    -d '{"key": "cGFnZQ=="}' "http://$at/v3/kv/put"
 }
 for version in --http1.1 --http2-prior-knowledge; do
 	is "only a page of the same host can write: $version" \
-	    "$(for origin in http://other.example null http://db.example.org \
-		http://db http://DB.example:8080; do
+	    "$(for origin in http://other.example null http://db.localhost.org \
+		http://db http://DB.localhost:8080; do
 		from_page $origin $version
 		echo
 	done | paste -sd ' ')" "403 403 403 403 200"
@@ -73,8 +73,32 @@ is "the target of a request can be an absolute URL" \
     "$(status --request-target 'http://db.example/v1/kv/page?read=lease' \
     "http://$at/")" 200
 is "the host in an absolute URL replaces the header Host" \
-    "$(from_page http://db.example \
-    --request-target http://other.example/v3/kv/put)" 403
+    "$(from_page http://db.localhost \
+    --request-target http://other.localhost/v3/kv/put)" 403
+by_name() { # HOST [CURL'S ARGUMENTS]
+	host=$1
+	shift
+	printf '%s ' "$(status -H "Host: $host" "$@" "http://$at/v1/kv/page")"
+}
+browser='Mozilla/5.0 (X11; Linux x86_64) Gecko/20100101 Firefox/128.0'
+is "a browser cannot use a foreign name that points to the server" "$(
+	by_name evil.example -A "$browser"
+	by_name evil.example -H 'Accept-Language: *' --http2-prior-knowledge
+	by_name evil.example -A "$browser" -H 'X-Forwarded-Host: localhost'
+	by_name evil.example -X PUT -H 'Origin: http://evil.example'
+	by_name 127.0.0.1.evil.example -A "$browser"
+	by_name evillocalhost -A "$browser")" "403 403 403 403 403 403 "
+is "a browser can use an address, localhost, and any name with HTTPS" "$(
+	by_name 192.0.2.1:2379 -A "$browser"
+	by_name '[::1]:2379' -A "$browser"
+	by_name localhost -A "$browser"
+	by_name db.example -A "$browser" -H 'Sec-Fetch-Site: same-origin')" \
+    "200 200 200 200 "
+is "curl, PowerShell and Node.js can use any name" "$(
+	by_name db.example
+	by_name db.example -A 'Mozilla/5.0 (Linux) PowerShell/7.4'
+	by_name db.example -H 'Accept-Language: *' -H 'Sec-Fetch-Mode: cors')" \
+    "200 200 200 "
 
 # ---- events -----------------------------------------------------------------
 
