@@ -549,7 +549,7 @@ handle_clients_method(struct conn *c, const struct frame *f)
 }
 
 /*
- * Handle the methods with which raftd-kafka applies the access rules.  Return
+ * Handle the methods with which the gateways apply their own rules.  Return
  * false for all other methods.  "access.rules" returns the rules.
  * "access.denied" logs a refusal; its parameters are who, method and cause.
  */
@@ -563,8 +563,9 @@ handle_access_method(struct conn *c, const struct frame *f)
 	struct mp_buf b;
 	uint32_t count;
 
-	if (f->type != FRAME_REQUEST || opt->access == NULL ||
-	    (!wants_rules && !mp_span_eq(f->method, "access.denied")))
+	if (f->type != FRAME_REQUEST ||
+	    (wants_rules ? opt->access == NULL
+			 : !mp_span_eq(f->method, "access.denied")))
 		return false;
 	if (mp_read_array(&cur, &count) == 0 && count == 3 &&
 	    mp_read_bytes(&cur, &who) == 0 &&
