@@ -270,6 +270,7 @@ auth_tick(struct process *d)
 	    process_now(&g->process) + AUTH_CURRENT_NS / 2)
 		read_table(g, &g->auth.local);
 	read_table(g, &g->auth.leader);
+	g->auth.logged = 0;
 }
 
 /* ---- write the table ----------------------------------------------------- */

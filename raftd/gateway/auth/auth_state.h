@@ -49,6 +49,7 @@ struct auth_state {
 	struct auth_write *write; /* the open write, or NULL */
 	/* long requests, see auth_guard.h */
 	TAILQ_HEAD(, exchange) streams;
+	unsigned logged; /* refusals since the last tick, see auth_log.h */
 	struct token_uses uses;
 	struct password_queue hashes;
 };

@@ -17,7 +17,9 @@
 
 #include <stdlib.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_log.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/etcd_permissions.h"
 #include "raftd/gateway/gateway.h"
@@ -190,11 +192,9 @@ on_hash(struct exchange *x, struct mp_span hash)
 
 /* Set *hash to the hash of the password.  Return false if it is not ready. */
 static bool
-get_hash(struct exchange *x, struct pb m, struct mp_span old_hash,
+get_hash(struct exchange *x, struct mp_span password, struct mp_span old_hash,
     struct mp_span *hash)
 {
-	struct mp_span password = pb_bytes(m, AUTH_PASSWORD);
-
 	*hash = mp_span(rpc_of(x)->answer.data, rpc_of(x)->answer.len);
 	if (hash->len == 0 &&
 	    !is_invalid(x, !password_is_valid(password),
@@ -204,10 +204,34 @@ get_hash(struct exchange *x, struct pb m, struct mp_span old_hash,
 	return hash->len > 0;
 }
 
+/*
+ * Do the same for a new password.  Replace an empty password by a random one,
+ * because older servers in the cluster accept empty passwords.  An empty hash
+ * would prevent later changes of the password.
+ */
+static bool
+get_new_hash(struct exchange *x, struct pb m, struct mp_span *hash)
+{
+	struct mp_span password = pb_bytes(m, AUTH_PASSWORD);
+	uint8_t random[TOKEN_SECRET_LEN];
+	char text[2 * sizeof(random) + 1];
+
+	if (password.len == 0) {
+		if (!get_random(x, random, sizeof(random)))
+			return false;
+		(void)hex_encode(random, sizeof(random), text);
+		password = mp_span(text, 2 * sizeof(random));
+	}
+	return get_hash(x, password, mp_span(NULL, 0), hash);
+}
+
+/* Issue a token.  An empty password fails, even if it matches the hash. */
 void
 etcd_authenticate(struct exchange *x, struct pb m)
 {
 	const struct auth_table *t = get_table(x);
+	struct mp_span name = pb_bytes(m, AUTH_NAME);
+	struct mp_span password = pb_bytes(m, AUTH_PASSWORD);
 	struct mp_span hash, stored = {NULL, 0};
 	const struct auth_row *user;
 	char token[TOKEN_SIZE];
@@ -218,14 +242,19 @@ etcd_authenticate(struct exchange *x, struct pb m)
 		return;
 	/* Compute a hash for an unknown user, too.  Otherwise the response time
 	 * would show which users exist. */
-	user = auth_user(t, pb_bytes(m, AUTH_NAME));
+	user = auth_user(t, name);
 	if (user != NULL)
 		stored = user->key;
-	if (!get_hash(x, m, stored, &hash) ||
-	    is_invalid(x, !secrets_are_equal(hash, stored),
-		"etcdserver: authentication failed, invalid user ID or "
-		"password"))
+	if (!get_hash(x, password, stored, &hash))
 		return;
+	if (password.len == 0 || !secrets_are_equal(hash, stored)) {
+		auth_log_refusal(
+		    x, name, user == NULL ? "unknown user" : "wrong password");
+		rpc_end(x, GRPC_INVALID_ARGUMENT,
+		    "etcdserver: authentication failed, invalid user ID or "
+		    "password");
+		return;
+	}
 	token_create(
 	    t, user, process_wall_ms(&x->gateway->process) / 1000, token);
 	begin_response(x, &b);
@@ -316,7 +345,7 @@ store_user(
 
 	if (is_invalid(x, pb_bytes(m, hash_field).len > 0,
 		"hashedPassword is not supported: send the password") ||
-	    (has_password && !get_hash(x, m, mp_span(NULL, 0), &c.add.key)))
+	    (has_password && !get_new_hash(x, m, &c.add.key)))
 		return;
 	if (get_random(x, &c.add.number, sizeof(c.add.number)))
 		change_table(x, &c);

@@ -122,7 +122,7 @@ struct exchange {
 	 * heap. */
 	char text[EXCHANGE_TEXT_LEN];
 	size_t text_len;
-	bool is_grpc; /* the content type is that of gRPC */
+	bool is_grpc;		/* the content type is that of gRPC */
 	bool has_browser_agent; /* the header User-Agent names a browser */
 	struct mp_buf in;
 	size_t in_read; /* bytes that the handler has processed */

@@ -138,8 +138,25 @@ ok "an event stream without a token ends, too" is_revoked events
 is "a wrong password, an unknown user and a missing password fail alike" \
     "$({ login web r; login nobody w; login cert ''; } | sort -u)" \
     "etcdserver: authentication failed, invalid user ID or password"
+is_logged() { # TEXT
+	wait_for 30 grep -q "event=denied .*$1" "$RAFT_LAB/$first.log"
+}
+ok "a failed login is logged with its user" \
+    is_logged "auth/authenticate.*user 'web' at 127.0.0.1: wrong password"
 root=$(login root r)
 web=$(login web w)
+failed="etcdserver: authentication failed, invalid user ID or password"
+is "an empty password never works, and can be replaced" \
+    "$(expect "$root" <<END
+auth/user/add|{"name": "e"}|ok
+auth/authenticate|{"name": "e"}|$failed
+auth/user/changepw|{"name": "e", "password": "e"}|ok
+auth/authenticate|{"name": "e", "password": "e"}|ok
+auth/user/changepw|{"name": "e", "password": ""}|ok
+auth/authenticate|{"name": "e"}|$failed
+auth/authenticate|{"name": "e", "password": "e"}|$failed
+END
+)" ""
 is "a token works on another server" \
     "$(at=$two; try "$web" kv/put "{\"key\": \"$own\"}")" ok
 is "the signature of a token covers the user" \
