@@ -74,8 +74,10 @@ start_api(struct request *r)
 		       request_delay(r, PAUSE_MS)) ||
 		   (r->api->names_group && coordinator_recheck(r)))
 		r->next = start_api;
-	else
+	else {
+		r->rules_version = r->kafka->rules.version;
 		r->api->handler->start(r);
+	}
 }
 
 static void

@@ -28,6 +28,8 @@
  * the `hello` request.  This user has all rights.
  */
 #define WIRE_SERVER "raftd"
+/* WIRE_SERVER while the access rules have the version that follows this text */
+#define WIRE_SERVER_CHECKED WIRE_SERVER "@"
 
 /* Hard limits; raftd can be configured with lower limits. */
 #define WIRE_KEY_LEN_MAX 4096

@@ -16,6 +16,8 @@
 struct access_rule {
 	struct mp_span who, group, prefix; /* who and group can be "*" */
 	bool writes, is_admin;
+	/* the last earlier rule of this client that covers `prefix`, or NULL */
+	const struct access_rule *wider;
 };
 
 /* ---- loading ------------------------------------------------------------- */
@@ -41,19 +43,42 @@ read_rule(struct mp_cur *list, struct access_rule *l)
 }
 
 static int
-compare_clients(struct mp_span a, struct mp_span b)
+compare_spans(struct mp_span a, struct mp_span b)
 {
-	if (a.len != b.len)
-		return a.len < b.len ? -1 : 1;
-	return a.len == 0 ? 0 : memcmp(a.p, b.p, a.len);
+	const size_t len = a.len < b.len ? a.len : b.len;
+	const int order = len == 0 ? 0 : memcmp(a.p, b.p, len);
+
+	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
 }
 
 static int
 compare_rules(const void *a, const void *b)
 {
 	const struct access_rule *l = a, *m = b;
+	const int order = compare_spans(l->who, m->who);
 
-	return compare_clients(l->who, m->who);
+	return order != 0 ? order : compare_spans(l->prefix, m->prefix);
+}
+
+static bool
+begins_with(struct mp_span s, struct mp_span prefix)
+{
+	return s.len >= prefix.len &&
+	       kt_equal(mp_span(s.p, prefix.len), prefix);
+}
+
+static void
+link_wider_rules(struct access_rules *a)
+{
+	struct access_rule *l;
+
+	for (uint32_t i = 1; i < a->count; i++) {
+		l = &a->rule[i];
+		l->wider = kt_equal(l[-1].who, l->who) ? &l[-1] : NULL;
+		while (l->wider != NULL &&
+		       !begins_with(l->prefix, l->wider->prefix))
+			l->wider = l->wider->wider;
+	}
 }
 
 bool
@@ -76,6 +101,7 @@ rules_read(struct access_rules *a, struct mp_span text)
 		if (!read_rule(&list, &a->rule[i]))
 			return false;
 	qsort(a->rule, a->count, sizeof(*a->rule), compare_rules);
+	link_wider_rules(a);
 	return true;
 }
 
@@ -104,29 +130,66 @@ rules_are_current(struct kafka *k)
 	return false;
 }
 
-/* ---- queries ------------------------------------------------------------- */
-
-static bool
-begins_with(struct mp_span s, struct mp_span prefix)
+void
+rules_expire(struct access_rules *a, uint64_t version)
 {
-	return s.len >= prefix.len &&
-	       kt_equal(mp_span(s.p, prefix.len), prefix);
+	if (a->wanted <= version)
+		a->wanted = version + 1;
 }
 
-/* Return the index at which the rules for `who` begin. */
-static uint32_t
-search_client(const struct access_rules *a, struct mp_span who)
+/* ---- queries ------------------------------------------------------------- */
+
+/* Return true if the prefix is the topic of the query, followed by a slash. */
+static bool
+is_whole_topic(const struct rules_query *q, struct mp_span prefix)
+{
+	return q->kind == RULES_TOPIC && prefix.len == q->name.len + 1 &&
+	       begins_with(prefix, q->name) && prefix.p[q->name.len] == '/';
+}
+
+/* Return true if the prefix is after the query's key, or after TOPIC/. */
+static bool
+is_after_name(const struct rules_query *q, struct mp_span prefix)
+{
+	if (q->kind == RULES_ANY_KEY)
+		return false;
+	if (q->kind == RULES_TOPIC && prefix.len > q->name.len &&
+	    begins_with(prefix, q->name))
+		return prefix.p[q->name.len] >= '/' &&
+		       !is_whole_topic(q, prefix);
+	return compare_spans(prefix, q->name) > 0;
+}
+
+/*
+ * Return the last rule for `who` that is not after the query's name, or NULL.
+ * Each other rule that covers the name also covers the prefix of that rule.
+ */
+static const struct access_rule *
+search_rule(const struct access_rules *a, struct mp_span who,
+    const struct rules_query *q)
 {
 	uint32_t low = 0, high = a->count, middle;
+	int order;
 
 	while (low < high) {
 		middle = low + (high - low) / 2;
-		if (compare_clients(a->rule[middle].who, who) < 0)
+		order = compare_spans(a->rule[middle].who, who);
+		if (order < 0 ||
+		    (order == 0 && !is_after_name(q, a->rule[middle].prefix)))
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	return low;
+	return low > 0 && kt_equal(a->rule[low - 1].who, who)
+		   ? &a->rule[low - 1]
+		   : NULL;
+}
+
+/* Return the rule before `l`, or NULL if it is for another client. */
+static const struct access_rule *
+previous_rule(const struct access_rules *a, const struct access_rule *l)
+{
+	return l > a->rule && kt_equal(l[-1].who, l->who) ? &l[-1] : NULL;
 }
 
 static bool
@@ -160,10 +223,7 @@ is_for_streams(const struct kafka *k, const struct access_rule *l)
 static bool
 has_prefix(const struct rules_query *q, struct mp_span prefix)
 {
-	return begins_with(q->name, prefix) ||
-	       (q->kind == RULES_TOPIC && prefix.len == q->name.len + 1 &&
-		   begins_with(prefix, q->name) &&
-		   prefix.p[q->name.len] == '/');
+	return begins_with(q->name, prefix) || is_whole_topic(q, prefix);
 }
 
 /* Check the name.  Only administrators can write below REGISTRY_OURS. */
@@ -183,11 +243,9 @@ static bool
 has_rule(const struct kafka *k, struct mp_span who, const struct rules_query *q)
 {
 	const struct access_rules *a = &k->rules;
-	const struct access_rule *l;
 
-	for (uint32_t i = search_client(a, who);
-	     i < a->count && kt_equal(a->rule[i].who, who); i++) {
-		l = &a->rule[i];
+	for (const struct access_rule *l = search_rule(a, who, q); l != NULL;
+	     l = q->kind == RULES_ANY_KEY ? previous_rule(a, l) : l->wider) {
 		if ((l->writes || !q->writes) && is_for_name(l, q) &&
 		    (q->streams != NULL ? is_for_group(l, q->streams)
 					: is_for_streams(k, l)))
@@ -209,13 +267,12 @@ rules_include(const struct kafka *k, struct mp_span who, struct mp_span other)
 	const struct cluster *c = &k->cluster;
 	struct rules_query q = {.who = who, .kind = RULES_KEY};
 	const struct access_rules *a = &k->rules;
-	const struct access_rule *l;
+	const struct rules_query any = {.kind = RULES_ANY_KEY};
 
 	if (kt_equal(who, other))
 		return true;
-	for (uint32_t i = search_client(a, other);
-	     i < a->count && kt_equal(a->rule[i].who, other); i++) {
-		l = &a->rule[i];
+	for (const struct access_rule *l = search_rule(a, other, &any);
+	     l != NULL; l = previous_rule(a, l)) {
 		q.writes = l->writes;
 		q.name = l->prefix;
 		for (unsigned n = 0; n < c->groups; n++) {

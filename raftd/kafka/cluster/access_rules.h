@@ -6,7 +6,9 @@
  * own name.  kafka_rights.h checks those requests against this copy.
  *
  * The settings from raftd name the current version of the rules.  Requests wait
- * until the copy has this version.  Without --access, everything is allowed.
+ * until the copy has this version.  The copy can still be outdated when a write
+ * reaches raftd, see request_call_checked().  Without --access, everything is
+ * allowed.
  */
 #ifndef RAFTD_KAFKA_CLUSTER_ACCESS_RULES_H
 #define RAFTD_KAFKA_CLUSTER_ACCESS_RULES_H
@@ -24,7 +26,7 @@ struct access_rules {
 	uint64_t wanted;    /* version in the settings; 0: there are no rules */
 	uint64_t version;   /* version of the copy */
 	struct mp_buf text; /* reply of raftd; the rules point into it */
-	struct access_rule *rule; /* sorted by client */
+	struct access_rule *rule; /* sorted by client and prefix */
 	uint32_t count;
 	struct own_call call;
 };
@@ -47,6 +49,8 @@ struct rules_query {
 bool rules_read(struct access_rules *, struct mp_span text);
 /* Return true if the copy is up to date.  Otherwise request a new copy. */
 bool rules_are_current(struct kafka *);
+/* Record that raftd has rules that are newer than `version`. */
+void rules_expire(struct access_rules *, uint64_t version);
 bool rules_allow(const struct kafka *, const struct rules_query *);
 /* Return true if `who` has every right in stream groups that `other` has. */
 bool rules_include(

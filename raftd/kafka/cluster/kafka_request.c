@@ -22,6 +22,7 @@ struct call {
 	struct part *part;
 	struct upstream *upstream;
 	request_cb *cb;
+	bool is_checked; /* see request_call_checked() */
 	/* timer of a delay; a delay does not use `part`, `upstream` or `cb` */
 	struct timer *timer;
 	LIST_ENTRY(call) link;
@@ -293,6 +294,12 @@ call_cb(const struct client_reply *reply, void *ctx)
 	r->calls++;
 	if (call.part != NULL && reply->status != WIRE_OK)
 		call.part->error = kafka_error_of(reply->error);
+	if (call.is_checked && reply->status == WIRE_CONDITION) {
+		rules_expire(&r->kafka->rules, r->rules_version);
+		/* An earlier attempt may have been accepted. */
+		if (call.part != NULL)
+			call.part->error = KAFKA_REQUEST_TIMED_OUT;
+	}
 	call.cb(r, call.part, reply);
 	r->calls--;
 	if (r->is_done && r->calls == 0)
@@ -332,8 +339,13 @@ call_raftd(struct request *r, struct part *p, const char *who, uint32_t group,
 	(void)snprintf(name, sizeof(name), "%u", group);
 	u = upstream_get(&r->kafka->process, who, name);
 	if (c != NULL && u != NULL && !params->failed && fits) {
-		*c = (struct call){
-		    .request = r, .part = p, .upstream = u, .cb = cb};
+		*c = (struct call){.request = r,
+		    .part = p,
+		    .upstream = u,
+		    .cb = cb,
+		    .is_checked =
+			who != NULL && strncmp(who, WIRE_SERVER_CHECKED,
+					   strlen(WIRE_SERVER_CHECKED)) == 0};
 		ret =
 		    upstream_call(u, method, mp_span(params->data, params->len),
 			flags, timeout_ms, call_cb, c);
@@ -365,6 +377,18 @@ request_call_internal(struct request *r, struct part *p, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags, request_cb *cb)
 {
 	call_raftd(r, p, NULL, group, method, params, flags, REQUEST_MS, cb);
+}
+
+void
+request_call_checked(
+    struct request *r, struct part *p, struct mp_buf *params, request_cb *cb)
+{
+	char who[sizeof(WIRE_SERVER_CHECKED) + 20];
+
+	(void)snprintf(who, sizeof(who), WIRE_SERVER_CHECKED "%llu",
+	    (unsigned long long)r->rules_version);
+	call_raftd(r, p, r->rules_version != 0 ? who : NULL, 1, "txn", params,
+	    0, REQUEST_MS, cb);
 }
 
 void

@@ -189,6 +189,7 @@ struct request {
 	/* the coordinator was checked again, see coordinator_recheck() */
 	bool is_rechecked;
 	bool is_refusal_logged;
+	uint64_t rules_version; /* of the access rules at the start; 0: none */
 	/* JoinGroup: see offsets_check_topics() */
 	bool are_offsets_checked;
 	/* OffsetFetch and DescribeLogDirs: report all partitions */
@@ -293,7 +294,18 @@ typedef void request_cb(
 void request_call(struct request *, struct part *, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags,
     uint32_t timeout_ms, request_cb *);
-/* Like request_call(), but with the identity of this process. */
+/*
+ * Run a `txn` in the first group with the identity of this process, for a change
+ * that the client has requested.  Its right was checked against the copy of the
+ * access rules, so raftd refuses the call if it has reloaded them since then.
+ * The client then gets an error that it can retry.
+ */
+void request_call_checked(
+    struct request *, struct part *, struct mp_buf *params, request_cb *);
+/*
+ * Like request_call(), but with the identity of this process.  Use it only for
+ * reads, and to complete a change that is already decided.
+ */
 void request_call_internal(struct request *, struct part *, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags, request_cb *);
 /*

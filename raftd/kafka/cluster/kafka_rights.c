@@ -118,6 +118,18 @@ rights_may_read(const struct request *r, struct mp_span topic,
 }
 
 bool
+rights_may_read_in(
+    const struct request *r, struct mp_span topic, const struct streams *s)
+{
+	struct rules_query q = topic_query(request_who(r), topic, false);
+
+	q.streams = s;
+	if (topic.p == NULL)
+		q.kind = RULES_ANY_KEY;
+	return rules_allow(r->kafka, &q);
+}
+
+bool
 rights_may_write(
     const struct request *r, struct mp_span topic, const struct streams *s)
 {

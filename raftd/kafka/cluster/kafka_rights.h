@@ -44,6 +44,12 @@ bool rights_client_may_read(const struct kafka *, struct mp_span who,
 /* Return true if the client may write the topic in this stream group. */
 bool rights_may_write(
     const struct request *, struct mp_span topic, const struct streams *);
+/*
+ * Return true if the client may read the topic in this stream group.  If
+ * topic.p is NULL, the right for any key is enough.
+ */
+bool rights_may_read_in(
+    const struct request *, struct mp_span topic, const struct streams *);
 /* Return true if the client may read, or write, at least one key. */
 bool rights_has_any(const struct request *, bool writes);
 /* Make raftd log the first refusal of a request.  `name` can be empty. */

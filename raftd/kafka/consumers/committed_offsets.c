@@ -414,6 +414,15 @@ copy_offsets(
 	return ret;
 }
 
+static bool
+may_read_topic(const struct request *r, struct mp_span topic)
+{
+	const struct topic *t = partitions_find(r->kafka, topic);
+
+	return rights_may_read(r, topic, t != NULL ? &t->layout : NULL);
+}
+
+/* Add the offsets of the topics that the client may read, as Kafka does. */
 static int
 add_all_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 {
@@ -423,7 +432,8 @@ add_all_offsets(struct request *r, struct mp_cur *list, uint32_t count)
 	for (; count > 0; count--) {
 		if (next_offset(list, &at) < 0)
 			return -1;
-		if ((int64_t)at.offset == NO_OFFSET)
+		if ((int64_t)at.offset == NO_OFFSET ||
+		    !may_read_topic(r, at.topic))
 			continue;
 		p = request_add_part(r);
 		if (p == NULL)
@@ -525,7 +535,6 @@ on_offsets_to_check(
 {
 	struct committed_offset at;
 	bool has_offsets = false;
-	const struct topic *t;
 	struct mp_cur list;
 	uint32_t count;
 
@@ -541,8 +550,7 @@ on_offsets_to_check(
 	for (; count > 0 && next_offset(&list, &at) == 0; count--) {
 		if ((int64_t)at.offset == NO_OFFSET)
 			continue;
-		t = partitions_find(r->kafka, at.topic);
-		if (rights_may_read(r, at.topic, t != NULL ? &t->layout : NULL))
+		if (may_read_topic(r, at.topic))
 			return;
 		has_offsets = true;
 	}

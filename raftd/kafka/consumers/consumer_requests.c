@@ -12,6 +12,7 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
+#include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/cluster/own_keys.h"
 #include "raftd/kafka/consumers/committed_offsets.h"
 #include "raftd/kafka/consumers/group_rights.h"
@@ -391,6 +392,10 @@ read_reader_page(const struct client_reply *reply, struct mp_cur *list,
 		   : 0;
 }
 
+/*
+ * Call as this process, because a client with a prefix rule may not list all
+ * readers.  The caller checks the right for each consumer group.
+ */
 static void
 query_readers(struct request *r, struct part *p, uint32_t group,
     struct mp_span reader, struct mp_span after, request_cb *cb)
@@ -398,8 +403,8 @@ query_readers(struct request *r, struct part *p, uint32_t group,
 	struct mp_buf b;
 
 	slots_put_reader_query(&b, reader, after);
-	request_call(
-	    r, p, group, "stream.positions", &b, CLIENT_READ, REQUEST_MS, cb);
+	request_call_internal(
+	    r, p, group, "stream.positions", &b, CLIENT_READ, cb);
 }
 
 /*
@@ -486,7 +491,8 @@ on_listed_readers(
 			return;
 		s = coordinator_streams(k, id);
 		if (s == NULL || s->group != group ||
-		    coordinator_find_group(k, id) != NULL)
+		    coordinator_find_group(k, id) != NULL ||
+		    !rights_owns_group(r, id))
 			continue;
 		put_listed_group(
 		    r, id, mp_span("consumer", strlen("consumer")), "Empty");
@@ -524,7 +530,8 @@ list_groups_start(struct request *r)
 		    consumer_groups_text(&g->type), state_name(g));
 	}
 	for (unsigned i = 0; i < c->groups; i++)
-		if (coordinator_leads(r->kafka, &c->streams[i]))
+		if (coordinator_leads(r->kafka, &c->streams[i]) &&
+		    rights_may_read_in(r, mp_span(NULL, 0), &c->streams[i]))
 			query_readers(r, NULL, c->streams[i].group,
 			    mp_span("", 0), mp_span(NULL, 0),
 			    on_listed_readers);
@@ -592,10 +599,14 @@ describe_groups_start(struct request *r)
 	}
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
-		if (p->error == KAFKA_NONE &&
-		    coordinator_find_group(r->kafka, p->topic) == NULL)
+		if (p->error != KAFKA_NONE ||
+		    coordinator_find_group(r->kafka, p->topic) != NULL)
+			continue;
+		if (rights_owns_group(r, p->topic))
 			query_readers(r, p, p->group, p->topic,
 			    mp_span(NULL, 0), on_described_reader);
+		else
+			p->error = rights_refuse_group(r, p->topic);
 	}
 }
 

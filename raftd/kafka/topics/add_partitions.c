@@ -209,7 +209,7 @@ write_topic(struct request *r, struct part *p)
 	own_keys_then(&b, 1);
 	own_keys_put(
 	    &b, own_keys_topic(p->topic), p->records.data, p->records.len);
-	request_call_internal(r, p, 1, "txn", &b, 0, on_topic_written);
+	request_call_checked(r, p, &b, on_topic_written);
 }
 
 void

@@ -62,7 +62,7 @@ change_record(struct request *r, struct part *p, const struct topic *t,
 	own_keys_put(
 	    &b, own_keys_topic(p->topic), p->records.data, p->records.len);
 	b.failed |= p->records.failed;
-	request_call_internal(r, p, 1, "txn", &b, 0, on_record_changed);
+	request_call_checked(r, p, &b, on_record_changed);
 }
 
 /* Apply the list of changes in p->records to a topic. */

@@ -4,6 +4,7 @@
  *
  * Each stream group has its own directory, and is reported as one log
  * directory.  The groups are read one after the other, from the local replicas.
+ * A client sees only the groups and the topics that it may read.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,6 +52,7 @@ static int
 add_topic(struct request *r, struct mp_cur *topics, struct mp_span *name)
 {
 	struct log_dirs *d = r->state;
+	const struct streams *s = cluster_streams(r->kafka, d->group);
 	struct mp_buf *b = &d->partitions.elements;
 	uint64_t number, bytes;
 	struct mp_cur list;
@@ -61,6 +63,8 @@ add_topic(struct request *r, struct mp_cur *topics, struct mp_span *name)
 	    mp_get_bytes(&m, "topic", name, PART_TOPIC_MAX) < 0 ||
 	    reply_list(&m, "partitions", &list, &count) < 0)
 		return -1;
+	if (s == NULL || !rights_may_read_in(r, *name, s))
+		return 0;
 	for (; count > 0; count--) {
 		if (mp_read_mapping(&list, &m) < 0 ||
 		    mp_get_u64(&m, "partition", &number) < 0 ||
@@ -90,8 +94,13 @@ add_dir(struct request *r, enum kafka_error error)
 {
 	struct log_dirs *d = r->state;
 	struct mp_buf *b = &d->dirs.elements;
+	const struct streams *s = cluster_streams(r->kafka, d->group);
 	char name[24];
 
+	/* Show an empty directory only to a client that may read all topics. */
+	if (error == KAFKA_NONE && d->topics.count == 0 &&
+	    (s == NULL || !rights_may_read_in(r, mp_span("", 0), s)))
+		return;
 	if (error != KAFKA_NONE) {
 		mp_buf_reset(&d->topics.elements);
 		mp_buf_reset(&d->partitions.elements);
@@ -116,9 +125,6 @@ on_sizes(struct request *r, struct part *p, const struct client_reply *reply)
 	bool more, is_valid;
 
 	(void)p;
-	/* Kafka sends no directories to a client without permission. */
-	if (reply->status == WIRE_DENIED)
-		return;
 	is_valid = topics_read(reply, &list, &count, &more);
 	for (; is_valid && count > 0; count--)
 		is_valid = add_topic(r, &list, &last) == 0;
@@ -141,8 +147,8 @@ query_sizes(struct request *r, struct mp_span after)
 	mp_put_kv_str(&b, "read", "stale");
 	if (after.len > 0)
 		mp_put_kv_bin(&b, "after", after.p, after.len);
-	request_call(r, NULL, d->group, "stream.topics", &b, CLIENT_READ,
-	    REQUEST_MS, on_sizes);
+	request_call_internal(
+	    r, NULL, d->group, "stream.topics", &b, CLIENT_READ, on_sizes);
 }
 
 static void
@@ -170,7 +176,8 @@ describe_log_dirs_respond(struct request *r)
 
 	while (d->next < c->groups) {
 		s = &c->streams[d->next++];
-		if (s->is_deleted || !s->has_replica)
+		if (s->is_deleted || !s->has_replica ||
+		    !rights_may_read_in(r, mp_span(NULL, 0), s))
 			continue;
 		d->group = s->group;
 		query_sizes(r, mp_span(NULL, 0));

@@ -252,7 +252,7 @@ delete_topic(struct request *r, struct part *p, const struct topic *t)
 	own_keys_begin(&b, 1);
 	own_keys_if(&b, own_keys_topic(p->topic), t->rev);
 	removal_put_operations(&b, r->kafka, p->topic, &t->layout);
-	request_call_internal(r, p, 1, "txn", &b, 0, on_topic_deleted);
+	request_call_checked(r, p, &b, on_topic_deleted);
 }
 
 static void

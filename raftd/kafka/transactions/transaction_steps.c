@@ -214,7 +214,7 @@ transaction_store(struct request *r, const struct transaction_record *to,
 	transaction_put_write(
 	    &b, t->id, &t->record, to, process_wall_ms(&r->kafka->process));
 	t->record = *to;
-	request_call_internal(r, NULL, 1, "txn", &b, 0, on_transaction_stored);
+	request_call_checked(r, NULL, &b, on_transaction_stored);
 }
 
 void

@@ -79,7 +79,8 @@ struct conn {
 	char who[ACCESS_WHO_MAX];
 	struct access_grants *grants;
 	unsigned grants_version;
-	char *wanted_group; /* group that is being looked up, or NULL */
+	uint64_t checked_version; /* see WIRE_SERVER_CHECKED; 0: any version */
+	char *wanted_group;	  /* group that is being looked up, or NULL */
 	uint64_t hello_msgid;
 	bool is_dirty, is_paused; /* in the lists `dirty` and `paused` */
 	bool is_writing;	  /* write_ev is active */

@@ -13,6 +13,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/hex.h"
+#include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/wire.h"
@@ -385,6 +386,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 static bool
 set_represented_client(struct conn *c, struct mp_span who)
 {
+	const size_t head = strlen(WIRE_SERVER_CHECKED);
 	struct ucred u;
 	socklen_t len = sizeof(u);
 
@@ -396,6 +398,10 @@ set_represented_client(struct conn *c, struct mp_span who)
 	memcpy(c->who, who.p, who.len);
 	c->who[who.len] = '\0';
 	c->represents = true;
+	c->checked_version = 0;
+	if (strncmp(c->who, WIRE_SERVER_CHECKED, head) == 0 &&
+	    units_u64(c->who + head, &c->checked_version) == 0)
+		c->who[strlen(WIRE_SERVER)] = '\0';
 	access_grants_free(c->grants);
 	c->grants = NULL;
 	return true;
@@ -667,6 +673,13 @@ handle_frame(struct conn *c, const struct frame *f)
 	}
 	if (f->type == FRAME_REQUEST && mp_span_eq(f->method, "hello")) {
 		handle_hello(c, f);
+		return;
+	}
+	if (c->checked_version != 0 &&
+	    c->checked_version != s->opt.access_version) {
+		if (f->type == FRAME_REQUEST)
+			conn_send_error(c, f->msgid, WIRE_CONDITION,
+			    "the access rules have changed");
 		return;
 	}
 	if (is_overloaded(c)) {

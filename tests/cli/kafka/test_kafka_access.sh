@@ -15,26 +15,33 @@ cn:bills   write *       bills/
 cn:worker  write *       status/
 cn:worker2 write *       status/
 cn:relay   write *       relay
+cn:shop    read  *       shop-
+cn:shop    read  1       shop
+cn:shop    read  *       shop-a/
+cn:shop    read  *       stock/
+cn:shop    read  *       stock.y
 cn:public  write streams
 cn:private write private
 END
 {
 	raftctl cert init
 	raftctl cert server 1 127.0.0.1
-	for name in stranger $(sed -n 's/^cn:\([^ ]*\).*/\1/p' access); do
+	for name in stranger $(sed -n 's/^cn:\([^ ]*\).*/\1/p' access | uniq); do
 		raftctl cert client "$name"
 	done
 } >certs.log 2>&1
 grep -v news/ access >rules
-serve() {
+serve_with() { # OPTION...
 	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
-	    --kafka 127.0.0.1:0 --access "$T/rules" \
-	    --client-tls-ca "$T/certs/1/client-ca.pem" \
-	    --client-tls-cert "$T/certs/1/server.pem" \
-	    --client-tls-key "$T/certs/1/server.pem" 2>>log &
+	    --kafka 127.0.0.1:0 --access "$T/rules" "$@" 2>>log &
 	server=$!
 	child $server
 	raftctl -t 20s wait healthy >/dev/null
+}
+serve() {
+	serve_with --client-tls-ca "$T/certs/1/client-ca.pem" \
+	    --client-tls-cert "$T/certs/1/server.pem" \
+	    --client-tls-key "$T/certs/1/server.pem"
 }
 has_level() { # GROUP
 	raftctl -t 10s -g "$1" status -j | jq_true '.level >= 6'
@@ -61,6 +68,9 @@ is "the owner of a group replaces a member with unrelated rights" \
     "$(run_case squatter)" "[0, 0, 30, 30, 0]"
 is "a transaction can commit an offset without a right for the topic" \
     "$(run_case relay)" "[0, 0, 0, 0]"
+topics="['shop-a', 'shop-a.b', 'shop-ab', 'shop-b', 'stock']"
+is "each list has exactly the topics and groups that prefix rules allow" \
+    "$(run_case lists)" "[$topics, $topics, ['shop-app'], ['shop-a']]"
 
 cp access rules
 kill -s HUP $server
@@ -88,6 +98,14 @@ wait_for 60 has_slots
 is "a topic is managed with the rights in its own stream groups" \
     "$(run_case topics)" \
     "([29, 29, 29, 29, 29], [0, 0, 29, 29, 29], [0, 0, 0, 0, 0], 0, 31, 31)"
+kill $server
+wait $server
+serve_with
+is "a client is refused after a reload has removed its right" \
+    "$(run_case revoked $server)" "[True, True, True, True]"
+is "the changes that were checked against the old rules have no effect" \
+    "$(raftctl -t 10s ls raftkit/ | grep doomed) $(raftctl -t 10s get -j \
+	raftkit/topics/doomed | jq .version)" "raftkit/topics/doomed 1"
 ok "the log has no sanitizer report or failed assertion" sh -c \
     '! grep -E "Sanitizer|runtime error:|Assertion" "$1"' _ log
 end

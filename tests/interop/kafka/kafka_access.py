@@ -12,9 +12,14 @@ workers    join a group that has no subscriptions
 squatter   join a group before its owner does
 relay      commit an offset in a transaction, without a right for its topic
 topics     manage topics with the right for one stream group
+lists      list topics, log directories, groups and offsets with prefix rules
+revoked    send changes that raftd-kafka reads before it learns of a reload;
+           without TLS; CLIENT is the process ID of raftd
 beat       send a heartbeat as CLIENT to the group of the case `workers`
 
 The last line is the result."""
+import os
+import signal
 import ssl
 import struct
 import sys
@@ -172,6 +177,74 @@ def topics():
             manage(private, "payroll"), private.ask(22, 0)[1],
             Client("stranger").ask(22, 0)[1],
             Client("stranger").ask(32, 0, [[[4, "1", None]], 0])[1][0][0])
+
+
+def lists():
+    owner, shop = Client("owner"), Client("shop")
+    names = ["shop", "shop-a", "shop-a.b", "shop-ab", "shop-b", "shoq", "stock",
+             "stock.x", "stock0"]
+    create(owner, *names)
+    for group in ("shop-app", "other-app"):
+        assert owner.commit(group, "shop-a") == owner.commit(group, "shoq") == 0
+    return [sorted(name.decode() for name in found) for found in (
+        [t[1] for t in shop.ask(3, 1, [None, 0])[2]],
+        [t[0] for d in shop.ask(35, 1, [None])[1] for t in d[2]],
+        [g[0] for g in shop.ask(16, 0)[1]],
+        [t[0] for t in shop.ask(9, 2, ["shop-app", None])[0]])]
+
+
+def wait_until(condition):
+    for _ in range(6000):
+        if condition():
+            return
+        time.sleep(0.01)
+    raise TimeoutError()
+
+
+def read_file(path):
+    with open(path) as f:
+        return f.read()
+
+
+def revoked(server):
+    def reload(text):
+        def reloads():
+            return read_file("log").count("event=reload\n")
+
+        before = reloads()
+        with open("rules", "w") as f:
+            f.write(text)
+        os.kill(int(server), signal.SIGHUP)
+        wait_until(lambda: reloads() > before)
+
+    def is_refused(key, values):
+        """Let raftd-kafka find a request before the notice of the reload.
+        Return true if a retry of the request is refused."""
+        reload(rules + "* write * doomed\n")
+        client = kafka_raw.Client(broker)
+        wait_until(lambda: client.ask(3, 4, [[["doomed"]], 1])[4][0][0] == 0)
+        os.kill(gateway, signal.SIGSTOP)
+        try:
+            wait_until(lambda: ") T" in read_file("/proc/%d/stat" % gateway))
+            client.send(key, 0, values)
+            reload(rules)
+        finally:
+            os.kill(gateway, signal.SIGCONT)
+        client.answer()
+        return TOPIC_DENIED in flat(client.ask(key, 0, values))
+
+    kafka_raw.Client(broker).ask(18, 0)
+    gateway, = [
+        int(pid)
+        for task in os.listdir("/proc/%s/task" % server)
+        for pid in read_file(
+            "/proc/%s/task/%s/children" % (server, task)).split()
+        if "raftd-kafka" in read_file("/proc/%s/cmdline" % pid)]
+    rules = read_file("rules")
+    return [is_refused(19, [[["doomed2", 1, 1, [], []]], 10000, 0]),
+            is_refused(33, [[[2, "doomed", [["retention.ms", "1000"]]]], 0]),
+            is_refused(37, [[["doomed", 9, None]], 10000, 0]),
+            is_refused(20, [[["doomed"]], 10000])]
 
 
 if __name__ == "__main__":
