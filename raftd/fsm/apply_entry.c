@@ -3,8 +3,16 @@
  */
 #include <string.h>
 
+#include "raftctl/lib/wire/guard.h"
 #include "raftd/fsm/args.h"
 #include "raftd/fsm/fsm.h"
+
+static bool
+has_guards(const struct fsm_ops *ops, const struct fsm *f)
+{
+	return ops->check_guard != NULL &&
+	       ops->rules(f).level >= FSM_LEVEL_FENCES;
+}
 
 enum wire_status
 fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
@@ -24,7 +32,9 @@ fsm_run(const struct fsm_ops *ops, struct fsm *f, struct fsm_command *c,
 	if (payload.p == NULL)
 		return ops->advance(f, c->index, c->stamp);
 	if (mp_read_bytes(&cur, &c->method) == 0 &&
-	    mp_read_raw(&cur, &c->params) == 0 && mp_done(&cur)) {
+	    mp_read_raw(&cur, &c->params) == 0 &&
+	    (mp_done(&cur) || has_guards(ops, f))) {
+		c->guard = guard_of_call(payload, c->params);
 		st = ops->apply(f, c, reply, err);
 		if (st == WIRE_OK || st == WIRE_BUG ||
 		    mp_span_eq(c->method, FSM_TICK) ||

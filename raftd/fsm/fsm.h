@@ -37,6 +37,7 @@ struct fsm_command {
 	uint64_t stamp;	       /* replicated time in ms, set by the leader */
 	struct mp_span method; /* content of the MessagePack string */
 	struct mp_span params; /* MessagePack array, not decoded */
+	struct mp_span guard;  /* raftctl/lib/wire/guard.h; can be empty */
 };
 
 /* 128-bit digest of the whole state.  Equal states have equal digests. */
@@ -199,6 +200,15 @@ struct fsm_ops {
 	 */
 	enum wire_status (*apply)(struct fsm *, const struct fsm_command *,
 	    struct mp_buf *reply, struct wire_error *err);
+	/*
+	 * Check the guard of a request against the current state.  Return
+	 * WIRE_OK also if a session has the result of this command.  auth_rev()
+	 * returns the revision of REGISTRY_AUTH, or 0.  Both functions are NULL
+	 * if the state machine accepts no guards.
+	 */
+	enum wire_status (*check_guard)(
+	    struct fsm *, const struct fsm_command *, struct wire_error *);
+	uint64_t (*auth_rev)(const struct fsm *);
 	/* Apply an entry without a command (no-op or configuration): advance
 	 * the time and process expired deadlines.  Return WIRE_OK or
 	 * WIRE_BUG. */
@@ -299,9 +309,9 @@ struct fsm_ops {
 
 /*
  * Apply an entry.  `payload` contains the method and the parameters of a
- * client's request, as two consecutive MessagePack values.  If the entry has no
- * request, payload.p is NULL.  fsm_run() sets the members `method` and `params`
- * of the command.
+ * client's request, as consecutive MessagePack values.  From FSM_LEVEL_FENCES
+ * on, a guard can follow.  If the entry has no request, payload.p is NULL.
+ * fsm_run() sets the members `method`, `params` and `guard` of the command.
  *
  * If admit() refuses the command, a leader with a newer version must have
  * accepted it, and this version does not know its effect.  fsm_run() then

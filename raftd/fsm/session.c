@@ -562,6 +562,14 @@ session_begin(struct sessions *t, uint64_t now, const struct session_args *a,
 	return true;
 }
 
+bool
+sessions_have_outcome(const struct sessions *t, struct mp_span id, uint64_t seq)
+{
+	const struct session *s = session_find(t, id);
+
+	return s != NULL && outcome_find(s, seq) != NULL;
+}
+
 /* Copy a reply and replace its long values by nil. */
 static struct mp_span
 shorten_reply(struct sessions *t, struct mp_span reply)

@@ -142,6 +142,9 @@ bool session_end(struct sessions *, struct session *,
     const struct session_args *, uint64_t fingerprint, enum wire_status,
     const struct wire_error *);
 
+/* Return true if the table has the outcome of this write. */
+bool sessions_have_outcome(
+    const struct sessions *, struct mp_span id, uint64_t seq);
 /*
  * Return how many more lasting sessions fit into the table.  Return UINT32_MAX
  * if the table already contains a session with this ID.

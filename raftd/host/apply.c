@@ -9,6 +9,7 @@
 #include "raftd/host/dispatch/log_scans.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/host_internal.h"
+#include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/watchers.h"
 
 /*
@@ -230,6 +231,8 @@ serve_read(struct host *h, struct request *r)
 	struct mp_buf *reply = answer_begin(h);
 	enum wire_status status = WIRE_OK;
 
+	if (guards_refuse(h, r))
+		return true;
 	/* A scan sees the state as it was when the scan began, however long it
 	 * runs. */
 	if (r->own == NULL && scans_is_query(h, r)) {
@@ -331,6 +334,8 @@ serve_poll(struct host *h, struct request *r)
 		scans_check_poll(h, r, over);
 		return true;
 	}
+	if (guards_refuse(h, r))
+		return true;
 	status = h->ops->watch(h->fsm, r->params, &r->since, over, reply, &err);
 	if (status == WIRE_NOT_APPLIED) {
 		polls_recheck(h->polls, r);

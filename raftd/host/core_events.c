@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshot_state.h"
 
@@ -552,7 +553,7 @@ propose_batch(struct host *h)
 		return 0;
 	core_refresh_status(h);
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
-		if (r->kind != REQUEST_COMMAND)
+		if (r->kind != REQUEST_COMMAND || !guards_prepare_entry(h, r))
 			continue;
 		if (n > 0 && h->st.uncommitted_bytes + ev.u.propose.bytes +
 				     record_size(r->len) >

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/guard.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/dispatch/log_scans.h"
@@ -132,24 +133,41 @@ host_link_failed(struct host *h, uint64_t peer, const char *cause)
 /* ---- input ------------------------------------------------------------- */
 
 /*
- * Set r->method and r->params from `call`, which a peer has forwarded.  Return
- * false if `call` is invalid; the frame reader has not checked it.
+ * Read a call that a peer has forwarded.  Return false if it is invalid; the
+ * frame reader has not checked it.
  */
 static bool
-read_call(struct request *r, struct mp_span call)
+read_call(struct mp_span call, struct frame *f)
 {
 	struct mp_cur cur = mp_cur_span(call);
 
+	f->call = call;
 	return call.len <= RECORD_PAYLOAD_MAX &&
-	       mp_read_bytes(&cur, &r->method) == 0 &&
+	       mp_read_bytes(&cur, &f->method) == 0 &&
 	       mp_scan(cur.p, (size_t)(cur.end - cur.p)) == 0 &&
-	       mp_peek(&cur) == MP_ARRAY && mp_read_raw(&cur, &r->params) == 0;
+	       mp_peek(&cur) == MP_ARRAY && mp_read_raw(&cur, &f->params) == 0;
+}
+
+/* Remove the envelope of a guarded request, and dispatch the request. */
+static void
+dispatch_frame(struct host *h, struct request *r, const struct frame *outer)
+{
+	struct frame f = *outer;
+	int error = guard_unwrap(&f);
+
+	r->method = f.method;
+	r->params = f.params;
+	if (error < 0)
+		answer_error(h, r, WIRE_USAGE, "%s", GUARD_USAGE);
+	else
+		dispatch_call(h, r, f.call);
 }
 
 /* Accept a request that a peer has forwarded. */
 static int
 handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 {
+	struct frame call = {0};
 	struct forward fw;
 	struct request *r;
 
@@ -176,8 +194,8 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 	r->msgid = fw.id;
 	r->explains = fw.explains;
 	r->received_ns = dispatch_input_ns(h);
-	if (read_call(r, fw.call))
-		dispatch_call(h, r, fw.call);
+	if (read_call(fw.call, &call))
+		dispatch_frame(h, r, &call);
 	else
 		answer_error(h, r, WIRE_USAGE,
 		    "the request must consist of a method and its parameters");
@@ -264,7 +282,6 @@ host_client_request(
 	r->client = client;
 	r->msgid = f->msgid;
 	r->method = f->method;
-	r->params = f->params;
 	r->as_map = (flags & HOST_ERRORS_AS_MAP) != 0;
 	r->explains = (flags & HOST_EXPLAIN) != 0;
 	r->is_server = (flags & HOST_SERVER) != 0;
@@ -273,7 +290,7 @@ host_client_request(
 	if (r == &full)
 		answer_send_error(h, r, &err);
 	else
-		dispatch_call(h, r, f->call);
+		dispatch_frame(h, r, f);
 }
 
 void

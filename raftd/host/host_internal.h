@@ -388,7 +388,7 @@ void serve_log_done(struct host *, struct job *);
 /* dispatch.c */
 /*
  * Process a new request.  The caller must have set the request's fields
- * `method` and `params` to point into `call`.
+ * `method` and `params` to point into `call`.  A valid guard can follow them.
  */
 void dispatch_call(struct host *, struct request *, struct mp_span call);
 /*

@@ -12,6 +12,7 @@
  * lease.
  */
 #include "raftd/host/host_internal.h"
+#include "raftd/host/requests/guards.h"
 
 /* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
@@ -113,9 +114,11 @@ tick_check_lock(struct host *h, struct request *r)
 	bool over = h->now.mono_ns >= r->until_ns;
 	struct wire_error err = {0};
 	struct mp_buf *reply = answer_begin(h);
-	enum wire_status status =
-	    h->ops->wait(h->fsm, r->params, over, reply, &err);
+	enum wire_status status;
 
+	if (guards_refuse(h, r))
+		return;
+	status = h->ops->wait(h->fsm, r->params, over, reply, &err);
 	if (status == WIRE_OK)
 		answer_ok(h, r);
 	else if (status != WIRE_ABSENT)

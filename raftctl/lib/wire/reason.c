@@ -27,6 +27,7 @@ static const struct {
     [WIRE_REASON_NO_MEMBER] = {"NO_MEMBER", "", " is not a member"},
     [WIRE_REASON_VOTES] = {"VOTES", "member ", " votes already"},
     [WIRE_REASON_UNKNOWN] = {"UNKNOWN_WORD", "no such option: '", NULL},
+    [WIRE_REASON_GUARD] = {"GUARD", "the users have changed", NULL},
 };
 static_assert(sizeof(reasons) / sizeof(reasons[0]) == WIRE_REASON_COUNT,
     "a row for each reason");

@@ -119,6 +119,7 @@ enum wire_reason {
 	WIRE_REASON_NO_MEMBER, /* NO_MEMBER: no such member */
 	WIRE_REASON_VOTES,     /* VOTES: the member is already a voter */
 	WIRE_REASON_UNKNOWN,   /* UNKNOWN_WORD: no such method or option */
+	WIRE_REASON_GUARD,     /* GUARD: the users have changed, see guard.h */
 	WIRE_REASON_COUNT
 };
 

@@ -9,6 +9,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/alarm.h"
+#include "raftd/fsm/kv/check_guard.h"
 #include "raftd/fsm/kv/entry_ids.h"
 #include "raftd/fsm/kv/keys_hash.h"
 #include "raftd/fsm/kv/kvargs.h"
@@ -535,6 +536,9 @@ read_command(const struct fsm_command *c, unsigned *method, struct kv_args *a,
 	st = kvargs_read((enum kv_method) * method, c->params, a, err);
 	if (level > a->level)
 		a->level = level;
+	if (st == WIRE_OK && c->guard.len > 0 &&
+	    guard_read(c->guard, &a->guard) < 0)
+		return kvargs_fail(err, WIRE_USAGE, "the guard is invalid");
 	if (st != WIRE_OK || *method != KV_TXN)
 		return st;
 	st = txn_check(a->txn, &level, err);
@@ -550,6 +554,17 @@ kv_admit(const struct fsm_command *c, struct wire_error *err)
 	unsigned method;
 
 	return read_command(c, &method, &a, err);
+}
+
+/*
+ * Return true for a change of the users of etcd clients.  A full store accepts
+ * it, so that root can lock out the user who has filled the store.  The gateway
+ * limits the size of this key.
+ */
+static bool
+is_auth_put(unsigned method, const struct kv_args *a)
+{
+	return method == KV_PUT && registry_is_auth(a->key);
 }
 
 static enum wire_status
@@ -568,9 +583,9 @@ kv_accept(
 		    a.nil_condition);
 	t->level = a.level > a.nil_level ? a.level : a.nil_level;
 	/* Older releases neither hide this key nor check passwords. */
-	if (method == KV_PUT && registry_is_auth(a.key))
+	if (is_auth_put(method, &a))
 		t->level = FSM_LEVEL_ETCD;
-	t->grows = quota_grows(method, &a);
+	t->grows = quota_grows(method, &a) && !is_auth_put(method, &a);
 	t->writer = reserved_writer(method, &a);
 	return WIRE_OK;
 }
@@ -583,8 +598,10 @@ static enum wire_status
 apply_method(struct fsm *f, unsigned method, const struct kv_args *a,
     struct mp_buf *reply, size_t reply_max, struct wire_error *err)
 {
-	enum wire_status st = alarm_check_command(f, method, a, err);
+	enum wire_status st = WIRE_OK;
 
+	if (f->rules.level < FSM_LEVEL_FENCES || !is_auth_put(method, a))
+		st = alarm_check_command(f, method, a, err);
 	if (st != WIRE_OK)
 		return st;
 	switch (method) {
@@ -662,6 +679,11 @@ apply_in_session(struct fsm *f, unsigned method, const struct kv_args *a,
 	if (!session_begin(
 		t, f->time, &options, fingerprint, &s, reply, err, &st))
 		return st;
+	/* Do not store this refusal, so that the client can send the same write
+	 * with a new guard. */
+	st = check_guard_auth(f, &a->guard, err);
+	if (st != WIRE_OK)
+		return st;
 	st = apply_method(f, method, a, &t->reply, reply_max, &why);
 	t->is_cut = method == KV_TXN && t->reply.len > reply_max;
 	if (st == WIRE_BUG ||
@@ -705,9 +727,36 @@ kv_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	if (a.level > f->rules.level)
 		return kvargs_fail(err, WIRE_USAGE,
 		    "the command needs feature level %u", a.level);
-	return (a.given & KV_OPT_SESSION) != 0
-		   ? apply_in_session(f, method, &a, reply, err)
-		   : apply_method(f, method, &a, reply, SIZE_MAX, err);
+	if ((a.given & KV_OPT_SESSION) != 0)
+		return apply_in_session(f, method, &a, reply, err);
+	st = check_guard_auth(f, &a.guard, err);
+	if (st != WIRE_OK)
+		return st;
+	return apply_method(f, method, &a, reply, SIZE_MAX, err);
+}
+
+static enum wire_status
+kv_check_guard(
+    struct fsm *f, const struct fsm_command *c, struct wire_error *err)
+{
+	struct kv_args a;
+	unsigned method;
+	struct guard g;
+
+	if (guard_read(c->guard, &g) < 0)
+		return kvargs_fail(err, WIRE_USAGE, "the guard is invalid");
+	if (check_guard_auth(f, &g, err) == WIRE_OK ||
+	    (read_command(c, &method, &a, NULL) == WIRE_OK &&
+		(a.given & KV_OPT_SESSION) != 0 &&
+		sessions_have_outcome(&f->sessions, a.session, a.seq)))
+		return WIRE_OK;
+	return WIRE_CONDITION;
+}
+
+static uint64_t
+kv_auth_rev(const struct fsm *f)
+{
+	return f->auth_rev;
 }
 
 void
@@ -871,6 +920,8 @@ const struct fsm_ops kv_ops = {
     .ids_left = quota_ids_left,
     .accept = kv_accept,
     .apply = kv_apply,
+    .check_guard = kv_check_guard,
+    .auth_rev = kv_auth_rev,
     .advance = advance_time,
     .query = kv_query,
     .allow = kv_allow,

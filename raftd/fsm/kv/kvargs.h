@@ -11,6 +11,7 @@
 #ifndef RAFTD_FSM_KV_KVARGS_H
 #define RAFTD_FSM_KV_KVARGS_H
 
+#include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/fsm/args.h"
@@ -128,6 +129,7 @@ struct kv_args {
 	uint64_t lease, ttl, if_token, slots, pid, order, changed;
 	struct mp_span if_lock, holder, host, read;
 	bool shared, queue;
+	struct guard guard; /* not in the params; set by kv.c */
 	/* name of a condition that was given as nil; NULL if there is none */
 	const char *nil_condition;
 	uint32_t level;	    /* feature level that the options need */

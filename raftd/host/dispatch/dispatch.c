@@ -8,13 +8,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftd/fsm/args.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "raftd/host/host_internal.h"
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
+#include "raftd/host/requests/guards.h"
 
 /*
  * Delay before the next attempt after a server has replied that it is not the
@@ -134,6 +137,9 @@ check_request(struct host *h, struct request *r, struct wire_error *err)
 {
 	const char *why;
 
+	if (r->guard.len > 0 && h->ops->check_guard == NULL)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "a stream group accepts no guards");
 	if (r->kind == REQUEST_COMMAND)
 		return check_command(h, r, err);
 	why = r->kind == REQUEST_QUERY ? read_query_options(r) : NULL;
@@ -207,6 +213,7 @@ copy_call(struct host *h, struct request *r, struct mp_span call)
 		r->blob = blob_ref(b);
 	r->method.p = copy + (r->method.p - call.p);
 	r->params.p = copy + (r->params.p - call.p);
+	r->guard.p = r->params.p + r->params.len;
 	return 0;
 }
 
@@ -239,6 +246,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 
 	r->arrived_ns = h->now.mono_ns;
 	r->len = (uint32_t)call.len;
+	r->guard = guard_of_call(call, r->params);
 	if (!set_kind(h, r)) {
 		answer_error(h, r, WIRE_METHOD, "no method '%.*s'%s",
 		    (int)(r->method.len < 64 ? r->method.len : 64),
@@ -261,6 +269,8 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 		answer_failed(h, r, &err);
 		return;
 	}
+	if (r->own != NULL && guards_refuse(h, r))
+		return;
 	if (copy_call(h, r, call) < 0) {
 		answer_error(h, r, WIRE_BUSY, "out of memory");
 		return;
@@ -278,6 +288,21 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 
 /* ---- the turn ---------------------------------------------------------- */
 
+/*
+ * Return the call as a request GUARD_METHOD, in h->reply.  An earlier release
+ * refuses this form.  It would write a call with three values to its log.
+ */
+static struct mp_span
+wrap_guarded(struct host *h, struct mp_span call)
+{
+	struct mp_buf *b = answer_begin(h);
+
+	mp_put_str(b, GUARD_METHOD);
+	mp_put_array(b, 3);
+	mp_put_raw(b, call.p, call.len);
+	return mp_span(b->data, b->failed ? 0 : b->len);
+}
+
 static void
 forward_request(struct host *h, struct request *r, uint64_t leader)
 {
@@ -287,9 +312,16 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 	    .call = mp_span(r->blob->data + r->offset, r->len),
 	    .explains = r->explains};
 
+	r->is_unguarded = r->guard.len > 0 && !guards_can_forward(h, leader);
+	if (r->is_unguarded && guards_refuse(h, r))
+		return;
+	if (r->is_unguarded)
+		f.call.len -= r->guard.len;
+	else if (r->guard.len > 0)
+		f.call = wrap_guarded(h, f.call);
 	mp_buf_reset(&h->wire);
 	forward_put(&h->wire, &f);
-	if (h->wire.failed)
+	if (h->wire.failed || f.call.len == 0)
 		return;
 	host_send_wire(h, leader);
 	r->sent_to = leader;
@@ -621,6 +653,8 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 {
 	struct wire_error err = {.status = a->status};
 
+	if (r->is_unguarded && !changes_state(r) && guards_refuse(h, r))
+		return;
 	if (a->status == WIRE_OK) {
 		struct mp_buf *reply = answer_begin(h);
 

@@ -146,5 +146,6 @@ limits_allow(
     const struct host *h, const struct request *r, struct wire_error *err)
 {
 	return records_fit(h, r, err) &&
-	       is_within("request", r->len, host_request_len_max(&h->opt), err);
+	       is_within("request", r->len - r->guard.len,
+		   host_request_len_max(&h->opt), err);
 }

@@ -111,10 +111,10 @@ struct request {
 	bool is_notify; /* the sender expects no answer */
 	bool is_server; /* internal request from a process of this server */
 	bool grows;	/* a command that may add to the store */
-	/* the call: method and params, at blob->data + offset */
+	/* the call: method, params and an optional guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;
-	struct mp_span method, params;
+	struct mp_span method, params, guard;
 	/* time of the last turn before the request arrived */
 	uint64_t arrived_ns;
 	uint64_t received_ns; /* arrival time, for request_times.h */
@@ -134,7 +134,8 @@ struct request {
 	/* STALE: max_stale_ms limits the age of the state */
 	bool is_bounded;
 	uint64_t max_stale_ms;
-	uint64_t sent_to; /* FORWARDED: server to which the request was sent */
+	uint64_t sent_to;  /* FORWARDED: server to which the request was sent */
+	bool is_unguarded; /* FORWARDED: sent without its guard */
 	/*
 	 * Times for request_times.h.  work_ns is when the server began to
 	 * process the request (0: not yet).  gathered_ns is how long the

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/guard.h"
 #include "raftd/host/requests/checkpoint.h"
 #include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
@@ -41,6 +42,8 @@ struct watcher {
 	/* oldest possible start revision if the requested one is too old,
 	 * otherwise 0 */
 	uint64_t too_old;
+	bool has_auth; /* the watch has a guard with this field */
+	uint64_t auth;
 };
 RB_HEAD(watcher_tree, watcher);
 TAILQ_HEAD(watcher_list, watcher);
@@ -53,9 +56,10 @@ struct watchers {
 	struct checkpoint checkpoint;
 	uint32_t stale_count; /* number of watchers with the option `stale` */
 	uint64_t next_id;
-	uint64_t rev;	  /* revision of the last pass */
-	uint64_t weight;  /* weight of all changes at the last pass */
-	uint64_t look_ns; /* when the next progress event is due */
+	uint64_t rev;	   /* revision of the last pass */
+	uint64_t weight;   /* weight of all changes at the last pass */
+	uint64_t auth_rev; /* fsm_ops.auth_rev at the last pass */
+	uint64_t look_ns;  /* when the next progress event is due */
 };
 
 static int
@@ -299,6 +303,7 @@ watcher_new(struct host *h, const struct request *r,
 	struct watchers *ws = h->watchers;
 	struct watcher *w = calloc(1, sizeof(*w));
 	uint64_t ms = want->progress_ms;
+	struct guard g = {0};
 	int error;
 
 	if (w == NULL)
@@ -321,6 +326,9 @@ watcher_new(struct host *h, const struct request *r,
 		w->pos = h->ops->rev(h->fsm);
 	else
 		set_start(h, w, want);
+	(void)guard_read(r->guard, &g);
+	w->has_auth = g.has_auth;
+	w->auth = g.auth;
 	w->prev = want->prev;
 	w->stale = want->stale;
 	ws->stale_count += w->stale;
@@ -621,6 +629,23 @@ mark_all_behind(struct watchers *ws)
 			fall_behind(ws, w, ws->rev);
 }
 
+/* End the watches whose guard no longer holds. */
+static void
+check_guards(struct host *h)
+{
+	struct watchers *ws = h->watchers;
+	struct watcher *w, *next;
+
+	if (h->ops->auth_rev == NULL ||
+	    h->ops->auth_rev(h->fsm) == ws->auth_rev)
+		return;
+	ws->auth_rev = h->ops->auth_rev(h->fsm);
+	RB_FOREACH_SAFE (w, watcher_tree, &ws->all, next)
+		if (w->has_auth && !guard_auth_holds(w->auth, ws->auth_rev,
+				       h->ops->rev(h->fsm)))
+			end_watch(h, w, WIRE_CONDITION);
+}
+
 bool
 watchers_pass_is_due(const struct host *h)
 {
@@ -638,6 +663,7 @@ watchers_send_changes(struct host *h)
 	ws->weight = h->ops->weight(h->fsm);
 	if (rev == ws->rev)
 		return;
+	check_guards(h);
 	if (ws->takers.count > 0 && ws->rev < h->ops->floor(h->fsm))
 		mark_all_behind(ws);
 	i = ws->takers.count > 0 ? h->ops->since(h->fsm, ws->rev) : SIZE_MAX;

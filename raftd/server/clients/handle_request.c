@@ -15,6 +15,7 @@
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/host/dispatch/method.h"
@@ -651,7 +652,7 @@ check_sender(struct conn *c, const struct frame *f, bool *is_server)
 }
 
 static void
-handle_frame(struct conn *c, const struct frame *f)
+handle_frame(struct conn *c, struct frame *f)
 {
 	struct service *s = c->service;
 	bool is_server;
@@ -687,6 +688,12 @@ handle_frame(struct conn *c, const struct frame *f)
 		if (f->type == FRAME_REQUEST)
 			conn_send_error(c, f->msgid, WIRE_BUSY,
 			    "too many requests: the server is overloaded");
+		return;
+	}
+	if (guard_unwrap(f) < 0) {
+		if (f->type == FRAME_REQUEST)
+			conn_send_error(
+			    c, f->msgid, WIRE_USAGE, "%s", GUARD_USAGE);
 		return;
 	}
 	if (!check_sender(c, f, &is_server) ||

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/store/alarm_record.h"
 #include "raftd/fsm/kv/store/level.h"
@@ -390,12 +391,20 @@ kvstore_record_free(struct fsm *f, struct record *r)
 		slab_put(&f->slab, r, record_size(r));
 }
 
+static bool
+is_auth_record(const struct record *r)
+{
+	return registry_is_auth(mp_span(record_key(r), record_key_len(r)));
+}
+
 static void
 add_to_totals(struct fsm *f, struct record *r)
 {
 	digest_add(&f->sum, record_store_digest(r));
 	f->keys++;
 	f->alarms += alarm_is_record(r);
+	if (is_auth_record(r))
+		f->auth_rev = record_mod_rev(r);
 	f->bytes += record_key_len(r) + record_value_len(r);
 }
 
@@ -405,6 +414,8 @@ remove_from_totals(struct fsm *f, const struct record *r)
 	digest_sub(&f->sum, record_get_digest(r));
 	f->keys--;
 	f->alarms -= alarm_is_record(r);
+	if (is_auth_record(r))
+		f->auth_rev = 0;
 	f->bytes -= record_key_len(r) + record_value_len(r);
 }
 

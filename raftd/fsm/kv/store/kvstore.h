@@ -152,7 +152,8 @@ struct fsm {
 	/* a client compacted the history before this revision */
 	uint64_t compacted;
 	uint64_t keys, bytes;
-	uint64_t alarms; /* number of live records of alarms, see alarm.h */
+	uint64_t alarms;   /* number of live records of alarms, see alarm.h */
+	uint64_t auth_rev; /* mod_rev of REGISTRY_AUTH; 0: the key is absent */
 	struct fsm_digest sum;
 	struct tree tree;
 	struct slab slab; /* memory of all records */
