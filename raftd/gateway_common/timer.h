@@ -8,11 +8,11 @@
 #ifndef RAFTD_GATEWAY_COMMON_TIMER_H
 #define RAFTD_GATEWAY_COMMON_TIMER_H
 
-#include <event2/event_struct.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 #define TIMER_MS UINT64_C(1000000) /* one millisecond, in ns */
+#define TIMER_EVENT_LEN 144	   /* room for a struct event of libevent */
 
 struct process;
 typedef void timer_cb(void *ctx);
@@ -23,7 +23,7 @@ struct timer {
 	void *ctx;
 	uint64_t period_ns; /* 0: the timer runs once for each start */
 	union {		    /* belongs to the process_env */
-		struct event event;
+		unsigned char event[TIMER_EVENT_LEN];
 		void *handle;
 	};
 };

@@ -32,6 +32,14 @@ read_random(const struct process *d, void *out, size_t len)
 
 /* ---- timers -------------------------------------------------------------- */
 
+static struct event *
+event_of(struct timer *t)
+{
+	_Static_assert(sizeof(struct event) <= sizeof(t->event), "it fits");
+
+	return (struct event *)t->event;
+}
+
 static void
 expired_cb(evutil_socket_t fd, short what, void *arg)
 {
@@ -45,7 +53,7 @@ expired_cb(evutil_socket_t fd, short what, void *arg)
 static void
 init_timer(struct timer *t)
 {
-	(void)event_assign(&t->event, os_of(t->process)->base, -1,
+	(void)event_assign(event_of(t), os_of(t->process)->base, -1,
 	    t->period_ns > 0 ? EV_PERSIST : 0, expired_cb, t);
 }
 
@@ -55,25 +63,25 @@ start_timer(struct timer *t, uint64_t ns)
 	const struct timeval tv = {
 	    (time_t)(ns / 1000000000), (suseconds_t)(ns % 1000000000 / 1000)};
 
-	return event_add(&t->event, &tv) == 0;
+	return event_add(event_of(t), &tv) == 0;
 }
 
 static void
 fire_timer(struct timer *t)
 {
-	event_active(&t->event, EV_TIMEOUT, 0);
+	event_active(event_of(t), EV_TIMEOUT, 0);
 }
 
 static void
 stop_timer(struct timer *t)
 {
-	(void)event_del(&t->event);
+	(void)event_del(event_of(t));
 }
 
 static bool
 is_timer_pending(const struct timer *t)
 {
-	return evtimer_pending(&t->event, NULL);
+	return evtimer_pending((const struct event *)t->event, NULL);
 }
 
 /* ---- calls --------------------------------------------------------------- */

@@ -13,6 +13,7 @@
 #define RAFTD_GATEWAY_COMMON_OS_OS_PROCESS_H
 
 #include <event2/event.h>
+#include <event2/event_struct.h>
 #include <pthread.h>
 
 #include "raftctl/lib/tls/tls.h"
