@@ -255,9 +255,10 @@ $(B)/commit: FORCE
 	@mkdir -p $(@D)
 	@$(call update,$(COMMIT))
 
+files_of = $(wildcard $(1)/*.c $(if $(filter tests/sim,$(1)),$(1)/*/*.c))
 # $(1): folder; $(2): source of a program in it; $(3): additional linker flags.
 define test_rule
-$(call exe_of,$(2)): $(call obj_of,$(2) $(filter-out $(call prog_of,$(1)),$(wildcard $(1)/*.c))) $(LIBS_BUILT) $(TEST_COMMON)
+$(call exe_of,$(2)): $(call obj_of,$(2) $(filter-out $(call prog_of,$(1)),$(call files_of,$(1)))) $(LIBS_BUILT) $(TEST_COMMON)
 	$$(call say,link $$@)
 	$$(LINK) $(3) $$(TEST_LIBS) $$(LIBS)
 endef
@@ -344,6 +345,7 @@ sim: $(call exes_of,tests/sim)
 	@sed '/^#/d' tests/sim/kept | \
 	    xargs -L 1 $(B)/tests/sim/sim --quiet --no-shrink
 	@$(B)/tests/sim/sim --hours $(HOURS) --marks
+	@$(B)/tests/sim/sim --profile gateways --hours $(HOURS)
 
 mutants:
 	@tests/mutants/run

@@ -39,7 +39,7 @@ check_state_at(struct server *s, uint64_t index)
 	struct errtext et = {""};
 	struct state state;
 	int error = earlier_state_load(
-	    simdisk_disk(s->disk), SERVER_GROUP, &at, &state, &et);
+	    simdisk_disk(s->disk), s->sim->group, &at, &state, &et);
 
 	simdisk_stat(s->disk, &st);
 	if (error == 0) {
@@ -100,7 +100,7 @@ void
 archives_check_log(struct server *s)
 {
 	static uint8_t buf[1 << 20];
-	const struct raft *core = host_core(s->host, SERVER_GROUP);
+	const struct raft *core = host_core(s->host, s->sim->group);
 	uint64_t index, last, term, end = shadow_of(s)->durable.last;
 	struct simdisk_stat before, after;
 	struct raft_status st;
@@ -109,7 +109,7 @@ archives_check_log(struct server *s)
 	size_t len;
 
 	if (!server_status(s, &st) ||
-	    stream_log_open(simdisk_disk(s->disk), SERVER_GROUP, &stored) < 0)
+	    stream_log_open(simdisk_disk(s->disk), s->sim->group, &stored) < 0)
 		return;
 	simdisk_stat(s->disk, &before);
 	if (end > st.applied)

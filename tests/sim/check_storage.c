@@ -144,7 +144,8 @@ add_entry(struct server *s, const struct record *r, uint64_t prev_term)
 	e->len = r->len;
 	e->kind = (uint8_t)r->kind;
 	if (r->kind == RECORD_COMMAND) {
-		e->op = operation_of(s->sim, r);
+		if (sim_is_alone(s->sim))
+			e->op = operation_of(s->sim, r);
 		e->payload = nonnull(malloc(r->len + 1));
 		memcpy(e->payload, r->payload, r->len);
 	} else if (r->kind == RECORD_CONFIG) {
@@ -294,7 +295,7 @@ check_submitted(struct server *s, const struct job *job)
 				    s->number + 1);
 				return;
 			}
-			if (r.group == SERVER_GROUP)
+			if (r.group == s->sim->group)
 				add_pending_record(s, p, &r);
 			data += n;
 			len -= n;
@@ -376,7 +377,7 @@ void
 check_started(struct server *s)
 {
 	struct shadow *sh = shadow_of(s);
-	const struct raft *core = host_core(s->host, SERVER_GROUP);
+	const struct raft *core = host_core(s->host, s->sim->group);
 	struct raft_status st;
 	bool equal, snapshot;
 

@@ -87,6 +87,8 @@ apply_to_model(
 		return;
 	}
 	configs_committed(sim, i, e);
+	if (!sim_is_alone(sim))
+		return;
 	model_time(c->model, i, e != NULL ? e->stamp : 0);
 	topics_time(c->topics, i, e != NULL ? e->stamp : 0);
 	op = clients_op(sim, e != NULL ? e->op : 0);
@@ -468,7 +470,7 @@ check_lease(const struct server *s)
 	    st.commit >= committed || s->paused_until != 0 || s->unchecked)
 		return;
 	now.ns = server_time(s).mono_ns;
-	if (raft_lease(host_core(s->host, SERVER_GROUP), now))
+	if (raft_lease(host_core(s->host, s->sim->group), now))
 		sim_fail(s->sim,
 		    "s%u has a read lease with commit index %" PRIu64 ", but "
 		    "%" PRIu64 " is committed",
@@ -533,7 +535,7 @@ check_turn(struct server *s)
 
 	if (sim->failed || s->unchecked || s->fatal != 0)
 		return;
-	core = host_core(s->host, SERVER_GROUP);
+	core = host_core(s->host, s->sim->group);
 	raft_status(core, &st);
 	broken = sim->conf.checks > 1 || sim->event_count % 16 == 0
 		     ? raft_check(core)
@@ -560,7 +562,7 @@ check_turn(struct server *s)
 		check_leases(s, &st);
 	if (!sim->failed)
 		check_digest(s);
-	if (!sim->failed)
+	if (!sim->failed && sim_is_alone(sim))
 		check_level(s);
 	sh->hard = st.hard;
 	sh->role = st.role;

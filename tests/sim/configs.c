@@ -189,7 +189,7 @@ static void
 check_proposal(
     struct server *s, uint64_t index, uint64_t term, uint64_t old_index)
 {
-	const struct raft *core = host_core(s->host, SERVER_GROUP);
+	const struct raft *core = host_core(s->host, s->sim->group);
 	struct raft_status st;
 
 	raft_status(core, &st);
@@ -243,7 +243,7 @@ configs_written(struct server *s, uint64_t index, uint64_t term)
 
 		check_transition(s, index, old, e->config);
 		check_proposal(s, index, term, config_last(sh));
-		if (host_core(s->host, SERVER_GROUP) != NULL &&
+		if (host_core(s->host, s->sim->group) != NULL &&
 		    sh->role == RAFT_LEADER)
 			mark_changes(old, e->config);
 	}

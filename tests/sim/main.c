@@ -15,7 +15,7 @@
 
 static const char usage_text[] =
     "usage: sim [--seed N | --seeds A..B | --hours H | --budget SECONDS]\n"
-    "           [--first N] [--profile normal|beyond] [--set KNOB=N] ...\n"
+    "           [--first N] [--profile NAME] [--set KNOB=N] ...\n"
     "           [--drop STEPS] [--without FAULT] ... [--twice N] [--keep-going "
     "N] [--no-shrink]\n"
     "           [--marks] [--traces] [--quiet] [--verbose] [--here]\n"
@@ -81,6 +81,15 @@ parse_number(const char *text)
 	if (end == text || *end != '\0')
 		errx(64, "not a number: '%s'", text);
 	return n;
+}
+
+static enum profile
+parse_profile(const char *text)
+{
+	for (enum profile p = 0; p < PROFILE_COUNT; p++)
+		if (strcmp(text, profile_name(p)) == 0)
+			return p;
+	errx(64, "no such profile: '%s'", text);
 }
 
 static void
@@ -158,10 +167,7 @@ parse_option(struct arguments *a, int c)
 		break;
 	case OPT_PROFILE:
 		p->mixed = false;
-		if (strcmp(optarg, "beyond") == 0)
-			p->options.profile = PROFILE_BEYOND;
-		else if (strcmp(optarg, "normal") != 0)
-			errx(64, "no such profile: '%s'", optarg);
+		p->options.profile = parse_profile(optarg);
 		break;
 	case OPT_SET:
 		parse_set(&p->options, optarg);

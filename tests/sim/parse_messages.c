@@ -134,7 +134,7 @@ skippable_len(const uint8_t *data, size_t len)
 	} else if (len > sizeof(raft) + 3 &&
 		   memcmp(data, raft, sizeof(raft)) == 0) {
 		at = sizeof(raft); /* start of the fields: group, type, ... */
-		if (data[at + 1] != SERVER_GROUP ||
+		if (data[at + 1] > INT8_MAX ||
 		    (data[at + 2] != RAFT_HEARTBEAT &&
 			data[at + 2] != RAFT_HEARTBEAT_REPLY))
 			return 0;

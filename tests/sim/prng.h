@@ -43,6 +43,10 @@ enum prng_stream {
 	PRNG_MEMBERS = 1700,
 	PRNG_SLOW = 1800,
 	PRNG_COMPOUND = 2500,
+	PRNG_WORLD = 10000,
+	PRNG_WORLD_KNOBS,
+	PRNG_WORLD_FAULTS,
+	PRNG_TASK = 10100,
 };
 
 void prng_init(struct prng *, uint64_t seed, uint64_t stream);

@@ -19,6 +19,7 @@
 #endif
 
 #include "tests/sim/check_storage.h"
+#include "tests/sim/gateways/world.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_faults.h"
@@ -44,15 +45,11 @@ cpu_now(int who)
 	       (double)(u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
 }
 
-void
-run_here(const struct swarm_options *o, unsigned verbose, struct run_result *r)
+static void
+run_alone(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 {
-	struct sim *sim;
-	double start = cpu_now(RUSAGE_SELF);
+	struct sim *sim = sim_new(o, verbose);
 
-	*r = (struct run_result){0};
-	marks_reset();
-	sim = sim_new(o, verbose);
 	r->failed = sim_run(sim) != 0;
 	snprintf(r->failure, sizeof(r->failure), "%s", sim->failure);
 	r->trace = sim->trace;
@@ -62,6 +59,19 @@ run_here(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 	r->committed = check_committed(sim);
 	r->steps = nemesis_steps(sim);
 	sim_free(sim);
+}
+
+void
+run_here(const struct swarm_options *o, unsigned verbose, struct run_result *r)
+{
+	double start = cpu_now(RUSAGE_SELF);
+
+	*r = (struct run_result){0};
+	marks_reset();
+	if (o->profile == PROFILE_GATEWAYS)
+		world_run(o, verbose, r);
+	else
+		run_alone(o, verbose, r);
 	marks_get(r->marks);
 	r->cpu_s = cpu_now(RUSAGE_SELF) - start;
 }
@@ -236,8 +246,9 @@ run_child(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 void
 print_command(const char *program, const struct swarm_options *o)
 {
-	printf("%s --seed %" PRIu64 "%s", program, o->seed,
-	    o->profile == PROFILE_BEYOND ? " --profile beyond" : "");
+	printf("%s --seed %" PRIu64, program, o->seed);
+	if (o->profile != PROFILE_NORMAL)
+		printf(" --profile %s", profile_name(o->profile));
 	for (unsigned i = 0; i < o->set_count; i++)
 		printf(" --set %s=%" PRIu64, o->set[i].name, o->set[i].value);
 	for (int f = 0; f < FAULT_COUNT; f++)

@@ -140,7 +140,10 @@ shrink_knobs(struct shrink *s)
 	    {"store_spike_ppm", 0}, {"drift_ppm", 0}, {"clock_base", 0},
 	    {"mix_delete", 0}, {"mix_append", 0}, {"mix_cas", 0},
 	    {"mix_get", 0}, {"value_max", 16}, {"ids", 0},
-	    {"client_sticky_ppm", 1000000}};
+	    {"client_sticky_ppm", 1000000}, {"producers", 0},
+	    {"transactors", 0}, {"transactors", 1}, {"consumers", 0},
+	    {"group_members", 0}, {"trim_ms", 0}, {"late_ppm", 0},
+	    {"late_call_ppm", 0}, {"stream_groups", 1}};
 
 	for (size_t i = 0; i < sizeof(simpler) / sizeof(simpler[0]); i++)
 		(void)try_knob(s, simpler[i].name, simpler[i].value);

@@ -58,6 +58,8 @@ sim_log(struct sim *sim, const char *fmt, ...)
 	if (!sim->verbose)
 		return;
 	printf("%10.6f ", (double)sim->now / (double)SIM_S);
+	if (!sim_is_alone(sim))
+		printf("g%" PRIu32 " ", sim->group);
 	va_start(ap, fmt);
 	(void)vprintf(fmt, ap);
 	va_end(ap);
@@ -88,13 +90,16 @@ sim_schedule(struct sim *sim, uint64_t delay, enum event_type type,
 }
 
 struct sim *
-sim_new(const struct swarm_options *options, unsigned verbose)
+sim_new_group(const struct swarm_options *options, const struct swarm *conf,
+    uint32_t group, const struct sim_owner *owner, unsigned verbose)
 {
 	struct sim *sim = nonnull(calloc(1, sizeof(*sim)));
 
 	sim->options = *options;
 	sim->verbose = verbose;
-	swarm_draw(&sim->conf, options);
+	sim->conf = *conf;
+	sim->group = group;
+	sim->owner = *owner;
 	sim->server_count = (unsigned)(sim->conf.servers + sim->conf.spares);
 	events_init(&sim->events);
 	check_init(sim);
@@ -113,6 +118,18 @@ sim_new(const struct swarm_options *options, unsigned verbose)
 	for (unsigned i = 0; i < sim->conf.servers; i++)
 		server_start_in(sim->server[i],
 		    prng_below(&sim->server[i]->crash_prng, 100 * SIM_MS));
+	return sim;
+}
+
+struct sim *
+sim_new(const struct swarm_options *options, unsigned verbose)
+{
+	const struct sim_owner none = {NULL};
+	struct swarm conf;
+	struct sim *sim;
+
+	swarm_draw(&conf, options);
+	sim = sim_new_group(options, &conf, HOST_GROUP_DEFAULT, &none, verbose);
 	sim_schedule(sim, sim->conf.duration_ms * SIM_MS, EV_PHASE, 0,
 	    PHASE_LIVENESS, 0);
 	return sim;
@@ -578,20 +595,27 @@ dispatch_event(struct sim *sim, const struct event *ev)
 	}
 }
 
-int
-sim_run(struct sim *sim)
+bool
+sim_step(struct sim *sim)
 {
 	struct event ev;
 
-	while (!sim->failed && sim->phase != PHASE_DONE &&
-	       events_next(&sim->events, &ev)) {
-		sim->now = ev.at;
-		sim->event_count++;
-		sim_trace(sim, ev.at ^ (uint64_t)ev.type << 56);
-		dispatch_event(sim, &ev);
-		if (sim->event_count > EVENTS_MAX)
-			sim_fail(sim, "more than %llu events", EVENTS_MAX);
-	}
+	if (!events_next(&sim->events, &ev))
+		return false;
+	sim->now = ev.at;
+	sim->event_count++;
+	sim_trace(sim, ev.at ^ (uint64_t)ev.type << 56);
+	dispatch_event(sim, &ev);
+	if (sim->event_count > EVENTS_MAX)
+		sim_fail(sim, "more than %llu events", EVENTS_MAX);
+	return true;
+}
+
+int
+sim_run(struct sim *sim)
+{
+	while (!sim->failed && sim->phase != PHASE_DONE && sim_step(sim))
+		;
 	if (sim->conf.archive_bytes != 0 && !sim->failed)
 		archives_check(sim);
 	if (sim->conf.streams != 0 && !sim->failed)

@@ -84,7 +84,22 @@ struct watches;
 struct operator;
 struct planned_faults;
 
+/*
+ * A simulation of several groups (gateways/world.h) has one struct sim for each
+ * group.  Such a group has no clients, model or phases of its own.
+ */
+struct sim_owner {
+	void *ctx;
+	/* Send a message to a connection of the kind CONN_OWNER. */
+	void (*send)(
+	    void *ctx, uint64_t conn, const struct piece *, unsigned count);
+	void (*server_down)(void *ctx, const struct server *);
+	const struct sim *first; /* group 1; NULL in group 1 itself */
+};
+
 struct sim {
+	struct sim_owner owner; /* zero if the group runs alone */
+	uint32_t group;
 	struct swarm_options options;
 	struct swarm conf;
 	struct events events;
@@ -123,6 +138,17 @@ struct sim {
 struct sim *sim_new(const struct swarm_options *, unsigned verbose);
 int sim_run(struct sim *);
 void sim_free(struct sim *);
+/* Create one of several groups.  The owner runs it with sim_step(). */
+struct sim *sim_new_group(const struct swarm_options *, const struct swarm *,
+    uint32_t group, const struct sim_owner *, unsigned verbose);
+/* Run the next event.  Return false if there is none. */
+bool sim_step(struct sim *);
+
+static inline bool
+sim_is_alone(const struct sim *sim)
+{
+	return sim->owner.ctx == NULL;
+}
 
 /* Report a violation and end the run.  Only the first one is stored. */
 void sim_fail(struct sim *, const char *fmt, ...)

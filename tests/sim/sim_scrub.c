@@ -63,7 +63,7 @@ static int
 read_entries(struct server *s, uint64_t from, uint64_t to, uint8_t *buf,
     size_t cap, size_t *len, uint64_t *last)
 {
-	const struct raft *core = host_core(s->host, SERVER_GROUP);
+	const struct raft *core = host_core(s->host, s->sim->group);
 	struct raft_status st;
 	struct stream_log *stored;
 	int error;
@@ -75,7 +75,7 @@ read_entries(struct server *s, uint64_t from, uint64_t to, uint8_t *buf,
 		to = st.applied;
 	while (raft_term_at(core, to) != raft_term_at(core, from))
 		to--;
-	error = stream_log_open(simdisk_disk(s->disk), SERVER_GROUP, &stored);
+	error = stream_log_open(simdisk_disk(s->disk), s->sim->group, &stored);
 	if (error < 0)
 		return error;
 	error = stream_log_read(
@@ -215,7 +215,7 @@ scrub_sim_round(struct server *s, bool is_part)
 		limit.terms = read_terms;
 		limit.fetch = fetch_entries;
 	}
-	scrub_check(simdisk_disk(s->disk), SERVER_GROUP, &limit, &r);
+	scrub_check(simdisk_disk(s->disk), s->sim->group, &limit, &r);
 	r.ms = 0; /* real time, which must not affect the simulation */
 	if (r.log_damaged || r.snapshots > 0 || r.old.mended + r.old.left > 0)
 		handle_findings(s, &r);

@@ -157,6 +157,9 @@ env_client_send(void *ctx, uint64_t client, const struct host_reply *reply)
 	case CONN_WATCHER:
 		watches_sim_receive(s->sim, client, pieces, count);
 		break;
+	case CONN_OWNER:
+		s->sim->owner.send(s->sim->owner.ctx, client, pieces, count);
+		break;
 	case CONN_CLIENT:
 		clients_reply(s->sim, s->number, client, pieces, count);
 		break;
@@ -450,7 +453,7 @@ server_status(const struct server *s, struct raft_status *st)
 {
 	if (s->state != SERVER_UP)
 		return false;
-	raft_status(host_core(s->host, SERVER_GROUP), st);
+	raft_status(host_core(s->host, s->sim->group), st);
 	return true;
 }
 
@@ -506,6 +509,7 @@ server_init(struct sim *sim, unsigned number)
 
 	s->sim = sim;
 	s->number = number;
+	s->level = FSM_LEVEL_FIRST;
 	s->id = draw_id(sim, number);
 	s->disk = simdisk_new(seed, number);
 	prng_init(&s->store_prng, seed, PRNG_STORE + number);
@@ -526,6 +530,8 @@ server_init(struct sim *sim, unsigned number)
 uint32_t
 server_first_group_level(const struct server *s)
 {
+	if (s->sim->owner.first != NULL)
+		return s->sim->owner.first->server[s->number]->level;
 	return s->sim->now < s->sim->conf.first_group_ms * SIM_MS
 		   ? FSM_LEVEL_FIRST
 		   : FSM_LEVEL_LAST;
@@ -581,6 +587,16 @@ vary_options(const struct server *s, struct host_options *o)
 	o->history_ns = ONE_OF(&p, 0, SIM_S, 100 * SIM_S);
 }
 
+/* With gateways, an upgrade begins at the level of the previous release. */
+static void
+add_gateways(const struct server *s, struct host_options *o)
+{
+	if (!server_is_upgraded(s))
+		o->level_max = FSM_LEVEL_LAST - 1;
+	snprintf(o->kafka, sizeof(o->kafka), "kafka%u:1", s->number + 1);
+	snprintf(o->gateway, sizeof(o->gateway), "gateway%u:1", s->number + 1);
+}
+
 static void
 set_options(const struct server *s, struct host_options *o)
 {
@@ -589,6 +605,7 @@ set_options(const struct server *s, struct host_options *o)
 
 	*o = (struct host_options){
 	    .id = s->id,
+	    .group = sim->group,
 	    .client_count = 1,
 	    .version = "sim",
 	    .seed = sim->options.seed * 31 + s->number + s->starts * 1000003,
@@ -611,6 +628,8 @@ set_options(const struct server *s, struct host_options *o)
 						    : FOLLOWER_READS_LOCAL,
 	    .cluster = "sim",
 	};
+	if (!sim_is_alone(sim))
+		add_gateways(s, o);
 	if (c->settings != 0)
 		vary_options(s, o);
 	snprintf(o->name, sizeof(o->name), "s%u", s->number + 1);
@@ -749,6 +768,15 @@ return_all_jobs(struct server *s)
 	s->writing_since = 0;
 }
 
+static void
+close_clients(struct server *s, bool power)
+{
+	if (sim_is_alone(s->sim))
+		clients_server_down(s->sim, s->number, power);
+	else
+		s->sim->owner.server_down(s->sim->owner.ctx, s);
+}
+
 void
 server_crash(struct server *s, bool power, bool midwrite)
 {
@@ -779,7 +807,7 @@ server_crash(struct server *s, bool power, bool midwrite)
 	s->host = NULL;
 	simdisk_crash(s->disk, power);
 	net_server_down(sim, s->number, power);
-	clients_server_down(sim, s->number, power);
+	close_clients(s, power);
 }
 
 /* Called when an orderly stop is complete, or has taken too long. */
@@ -801,7 +829,7 @@ finish_stop(struct server *s)
 	s->host = NULL;
 	simdisk_crash(s->disk, false);
 	net_server_down(sim, s->number, false);
-	clients_server_down(sim, s->number, false);
+	close_clients(s, false);
 	if (s->leaving)
 		s->state = SERVER_GONE;
 	else
@@ -1032,6 +1060,7 @@ on_turn(struct server *s)
 	s->turn_queued = false;
 	s->turn_token++;
 	deadline = host_turn(s->host, t);
+	s->level = host_level(s->host);
 	check_turn(s);
 	s->paused_clock_ns = 0;
 	if (s->fatal != 0) {

@@ -21,7 +21,6 @@
 #include "raftd/core/raft.h"
 #include "tests/sim/sim.h"
 
-#define SERVER_GROUP HOST_GROUP_DEFAULT
 #define SERVER_BATCH_MAX JOB_JOBS_MAX
 #define SERVER_AHEAD_MAX 8
 #define SERVER_JOBS_MAX 16384 /* with more, backpressure fails */
@@ -42,6 +41,7 @@ struct server {
 	struct simdisk *disk;
 	struct host *host;
 	struct prng store_prng, crash_prng, clock_prng;
+	uint32_t level; /* feature level after its last turn */
 	/* turns: */
 	bool turn_queued;
 	uint64_t turn_token;

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "tests/sim/gateways/world_knobs.h"
 #include "tests/sim/planned_faults.h"
 #include "tests/sim/prng.h"
 
@@ -33,6 +34,14 @@ const char *
 fault_name(enum fault f)
 {
 	return faults[f].name;
+}
+
+const char *
+profile_name(enum profile p)
+{
+	static const char *const names[] = {"normal", "beyond", "gateways"};
+
+	return names[p];
 }
 
 enum fault
@@ -501,6 +510,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		draw_compound(s, o);
 	if (!is_set(o, "slow_disk_us") && !is_set(o, "slow_link_us"))
 		draw_slowness(s, o);
+	if (o->profile == PROFILE_GATEWAYS)
+		world_draw_knobs(s, o->seed);
 	for (unsigned i = 0; i < o->set_count; i++) {
 		uint64_t *k = find_knob(s, o->set[i].name);
 
@@ -526,7 +537,7 @@ swarm_print(const struct swarm *s, const struct swarm_options *o, FILE *f)
 	struct swarm copy = *s;
 
 	fprintf(f, "seed %" PRIu64 " profile %s\n", o->seed,
-	    o->profile == PROFILE_NORMAL ? "normal" : "beyond");
+	    profile_name(o->profile));
 	for (size_t i = 0; i < KNOBS; i++)
 		fprintf(f, "%s%s=%" PRIu64 "%s", i % 6 == 0 ? "  " : " ",
 		    knobs[i], ((uint64_t *)&copy)[i],

@@ -32,9 +32,13 @@ const char *fault_name(enum fault);
 enum fault fault_by_name(const char *);
 
 enum profile {
-	PROFILE_NORMAL, /* all guarantees must hold */
-	PROFILE_BEYOND, /* more faults: raftd may halt, but must stay safe */
+	PROFILE_NORMAL,	  /* all guarantees must hold */
+	PROFILE_BEYOND,	  /* more faults: raftd may halt, but must stay safe */
+	PROFILE_GATEWAYS, /* several groups and the gateways: gateways/world.h */
+	PROFILE_COUNT
 };
+
+const char *profile_name(enum profile);
 
 struct swarm {
 #define KNOB(name) uint64_t name;

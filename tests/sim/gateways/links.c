@@ -1,0 +1,162 @@
+/*
+ * links.c - connections that delay messages, but keep their order.
+ */
+#include "tests/sim/gateways/links.h"
+
+struct link_message {
+	STAILQ_ENTRY(link_message) entry;
+	uint64_t at;
+	size_t len; /* 0: the sender has closed */
+	uint8_t data[];
+};
+
+static struct link_end *
+other_end(struct link_end *e)
+{
+	return e == &e->link->client ? &e->link->server : &e->link->client;
+}
+
+static void
+discard_messages(struct link_end *e)
+{
+	struct link_message *m;
+
+	while ((m = STAILQ_FIRST(&e->input)) != NULL) {
+		STAILQ_REMOVE_HEAD(&e->input, entry);
+		free(m);
+	}
+	alarm_stop(&e->alarm);
+}
+
+static void
+link_free(struct link *l)
+{
+	discard_messages(&l->client);
+	discard_messages(&l->server);
+	if (l->counter != NULL)
+		--*l->counter;
+	LIST_REMOVE(l, entry);
+	free(l);
+}
+
+/* Pass on the first message.  Return false if the receiver does not take it. */
+static bool
+deliver_message(struct link_end *e)
+{
+	struct link_message *m = STAILQ_FIRST(&e->input);
+
+	STAILQ_REMOVE_HEAD(&e->input, entry);
+	if (m->len == 0) {
+		e->handler->closed(e->ctx);
+	} else if (!e->handler->receive(e->ctx, m->data, m->len)) {
+		STAILQ_INSERT_HEAD(&e->input, m, entry);
+		return false;
+	}
+	free(m);
+	return true;
+}
+
+static void
+on_link_alarm(void *ctx)
+{
+	struct link_end *e = ctx;
+	const struct link_message *m;
+
+	if (e->handler == NULL) {
+		link_free(e->link);
+		return;
+	}
+	while ((m = STAILQ_FIRST(&e->input)) != NULL) {
+		if (m->at > e->link->world->now) {
+			alarm_set(&e->alarm, m->at);
+			return;
+		}
+		if (!deliver_message(e))
+			return;
+	}
+}
+
+struct link *
+link_new(struct world *w, uint64_t delay_ns, uint64_t late_ppm)
+{
+	struct link *l = nonnull(calloc(1, sizeof(*l)));
+
+	l->world = w;
+	l->client.link = l->server.link = l;
+	l->delay_ns = delay_ns;
+	l->late_ppm = (uint32_t)late_ppm;
+	LIST_INSERT_HEAD(&w->links, l, entry);
+	return l;
+}
+
+void
+link_attach(struct link_end *e, const struct link_handler *handler, void *ctx,
+    const uint64_t *stalled_until)
+{
+	e->handler = handler;
+	e->ctx = ctx;
+	STAILQ_INIT(&e->input);
+	alarm_init(&e->alarm, e->link->world, stalled_until, on_link_alarm, e);
+}
+
+static uint64_t
+draw_delay(const struct link *l)
+{
+	struct world *w = l->world;
+
+	if (w->is_ending || !prng_ppm(&w->prng, l->late_ppm))
+		return 1 + prng_below(&w->prng, 2 * l->delay_ns);
+	mark(MARK_WORLD_LATE);
+	return 1 + prng_exp(&w->prng, w->conf.late_ms * SIM_MS);
+}
+
+void
+link_send(struct link_end *from, const void *data, size_t len)
+{
+	struct link_end *to = other_end(from);
+	struct link_message *m;
+	uint64_t at;
+
+	if (to->handler == NULL)
+		return;
+	at = from->link->world->now + draw_delay(from->link);
+	if (to->last_at < at)
+		to->last_at = at;
+	m = nonnull(malloc(sizeof(*m) + len));
+	m->at = to->last_at;
+	m->len = len;
+	memcpy(m->data, data, len);
+	if (STAILQ_EMPTY(&to->input))
+		alarm_set(&to->alarm, m->at);
+	STAILQ_INSERT_TAIL(&to->input, m, entry);
+}
+
+void
+link_retry(struct link_end *e, uint64_t wait_ns)
+{
+	alarm_set(&e->alarm, e->link->world->now + wait_ns);
+}
+
+void
+link_close(struct link_end *e)
+{
+	e->handler = NULL;
+	e->alarm.stalled_until = NULL;
+	discard_messages(e);
+	/* Free the link later, because one of its callbacks may be running. */
+	if (other_end(e)->handler == NULL)
+		link_retry(e, 0);
+	else
+		link_send(e, "", 0);
+}
+
+void
+links_free(struct world *w)
+{
+	struct link *l, *next;
+
+	for (l = LIST_FIRST(&w->links); l != NULL; l = next) {
+		next = LIST_NEXT(l, entry);
+		link_free(l);
+	}
+}

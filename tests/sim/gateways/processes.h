@@ -1,0 +1,28 @@
+/*
+ * processes.h - run raftd-kafka and raftd-gateway on a simulated process_env.
+ *
+ * A process runs while the server of group 1 on its node does.  After it was
+ * killed, it starts again with no state.
+ */
+#ifndef TESTS_SIM_GATEWAYS_PROCESSES_H
+#define TESTS_SIM_GATEWAYS_PROCESSES_H
+
+#include "raftd/gateway_common/process.h"
+#include "tests/sim/gateways/links.h"
+
+void processes_init(struct world *);
+void processes_free(struct world *);
+
+/* Return the running process, or NULL. */
+struct process *process_find(struct world *, unsigned node, enum service);
+void process_kill(struct world *, unsigned node, enum service);
+/* Stop the process for a while.  Its clock continues. */
+void process_stall(struct world *, unsigned node, enum service, uint64_t ns);
+/*
+ * Connect a client with the name `who`.  The caller must attach the client end
+ * of the link.  Return NULL if the process accepts no clients.
+ */
+struct link *process_connect(
+    struct world *, unsigned node, enum service, const char *who);
+
+#endif

@@ -1,0 +1,202 @@
+/*
+ * world.c - the main loop, and the start and end of a run with gateways.
+ */
+#include "tests/sim/gateways/world.h"
+
+#include <stdio.h>
+
+#include "tests/sim/check_storage.h"
+#include "tests/sim/gateways/links.h"
+#include "tests/sim/gateways/processes.h"
+#include "tests/sim/gateways/raftd_service.h"
+#include "tests/sim/gateways/tasks.h"
+#include "tests/sim/gateways/world_faults.h"
+#include "tests/sim/sim_faults.h"
+
+/* time for the clients to finish after the faults have ended */
+#define ENDING_NS (180 * SIM_S)
+
+static const struct workload *const workloads[] = {NULL};
+
+void
+alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,
+    void (*cb)(void *), void *ctx)
+{
+	*a = (struct alarm){
+	    .world = w, .stalled_until = stalled_until, .cb = cb, .ctx = ctx};
+}
+
+void
+alarm_set(struct alarm *a, uint64_t at)
+{
+	struct world *w = a->world;
+
+	if (deadlines_reserve(&w->alarms, w->alarms.count + 1) < 0)
+		abort();
+	deadline_set(&w->alarms, &a->deadline, at > w->now ? at : w->now);
+}
+
+void
+alarm_stop(struct alarm *a)
+{
+	deadline_cancel(&a->world->alarms, &a->deadline);
+}
+
+bool
+world_has_level(const struct world *w, uint32_t level)
+{
+	for (unsigned g = 1; g <= w->groups; g++) {
+		bool has = false;
+
+		for (unsigned n = 0; n < w->nodes; n++)
+			has |= w->group[g]->server[n]->level >= level;
+		if (!has)
+			return false;
+	}
+	return true;
+}
+
+static void
+on_server_down(void *ctx, const struct server *s)
+{
+	raftd_service_close_all(ctx, s);
+	/* The gateway processes are children of the process of group 1. */
+	for (int i = 0; i < SERVICE_COUNT && s->sim->group == 1; i++)
+		process_kill(ctx, s->number, (enum service)i);
+}
+
+static void
+open_groups(struct world *w, unsigned verbose)
+{
+	struct swarm_options *o = nonnull(malloc(sizeof(*o)));
+	struct sim_owner owner = {w, raftd_service_send, on_server_down, NULL};
+	struct swarm conf = w->conf;
+
+	*o = *w->options;
+	w->groups = 1 + (unsigned)w->conf.stream_groups;
+	if (w->groups > WORLD_GROUPS_MAX)
+		w->groups = WORLD_GROUPS_MAX;
+	for (unsigned g = 1; g <= w->groups; g++) {
+		o->seed = prng_mix(w->options->seed, g);
+		conf.streams = g > 1;
+		w->group[g] = sim_new_group(o, &conf, g, &owner, verbose);
+		owner.first = w->group[1];
+	}
+	w->nodes = w->group[1]->server_count;
+	free(o);
+}
+
+static const struct sim *
+find_failure(const struct world *w)
+{
+	for (unsigned g = 1; g <= w->groups; g++)
+		if (w->group[g]->failed)
+			return w->group[g];
+	return NULL;
+}
+
+static void
+run_alarm(struct world *w, struct alarm *a)
+{
+	if (a->stalled_until != NULL && *a->stalled_until > w->now) {
+		/* After a stall, the waiting events run in any order. */
+		alarm_set(a, *a->stalled_until + prng_below(&w->prng, SIM_US));
+		return;
+	}
+	alarm_stop(a);
+	w->group[1]->event_count++;
+	sim_trace(w->group[1], w->now);
+	a->cb(a->ctx);
+}
+
+/* Run the earliest event of all groups and alarms. */
+static void
+run_next_event(struct world *w)
+{
+	struct deadline *first = deadline_first(&w->alarms);
+	uint64_t at = first != NULL ? first->at_ns : UINT64_MAX;
+	struct sim *next = NULL;
+
+	for (unsigned g = 1; g <= w->groups; g++) {
+		const struct events *e = &w->group[g]->events;
+
+		if (e->count > 0 && e->heap[0].at < at) {
+			at = e->heap[0].at;
+			next = w->group[g];
+		}
+	}
+	w->now = at;
+	for (unsigned g = 1; g <= w->groups; g++)
+		w->group[g]->now = at;
+	if (next != NULL)
+		(void)sim_step(next);
+	else if (first != NULL)
+		run_alarm(w, (struct alarm *)first);
+}
+
+static void
+run_events(struct world *w)
+{
+	const uint64_t end = w->conf.duration_ms * SIM_MS;
+
+	while (find_failure(w) == NULL && !LIST_EMPTY(&w->tasks)) {
+		if (!w->is_ending && w->now >= end) {
+			w->is_ending = true;
+			world_end_faults(w);
+		}
+		if (w->now > end + ENDING_NS)
+			world_fail(w,
+			    "liveness: the %s has not finished after the "
+			    "faults ended",
+			    LIST_FIRST(&w->tasks)->name);
+		run_next_event(w);
+	}
+}
+
+static void
+fill_result(const struct world *w, struct run_result *r)
+{
+	const struct sim *failed = find_failure(w);
+
+	r->failed = failed != NULL;
+	if (failed != NULL)
+		snprintf(r->failure, sizeof(r->failure), "%s", failed->failure);
+	r->simulated_ns = w->now;
+	r->ops = w->requests;
+	r->steps = w->fault_steps;
+	for (unsigned g = 1; g <= w->groups; g++) {
+		const struct sim *sim = w->group[g];
+
+		r->trace = prng_mix(r->trace, sim->trace);
+		r->events += sim->event_count;
+		r->committed += check_committed(sim);
+		if (r->steps < nemesis_steps(sim))
+			r->steps = nemesis_steps(sim);
+	}
+}
+
+void
+world_run(const struct swarm_options *o, unsigned verbose, struct run_result *r)
+{
+	struct world w = {.options = o};
+
+	swarm_draw(&w.conf, o);
+	prng_init(&w.prng, o->seed, PRNG_WORLD);
+	open_groups(&w, verbose);
+	processes_init(&w);
+	world_start_faults(&w);
+	for (size_t i = 0; workloads[i] != NULL; i++)
+		w.workload[i] = workloads[i]->start(&w);
+	run_events(&w);
+	fill_result(&w, r);
+
+	tasks_end_all(&w);
+	processes_free(&w);
+	raftd_service_free(&w);
+	links_free(&w);
+	for (size_t i = 0; workloads[i] != NULL; i++)
+		workloads[i]->free(w.workload[i]);
+	for (unsigned g = 1; g <= w.groups; g++)
+		sim_free(w.group[g]);
+	deadlines_release(&w.alarms);
+}

@@ -1,0 +1,89 @@
+/*
+ * world.h - simulate a cluster with several groups and its gateway processes.
+ *
+ * Each group is a struct sim with its own disks, network, faults and checks of
+ * Raft.  Server n of each group runs on node n.  Each node also runs the real
+ * code of raftd-kafka and raftd-gateway.  All of them share one clock.
+ *
+ *	world.c		the main loop, and the start and end of a run
+ *	world_knobs.c	the properties that the seed determines
+ *	world_faults.c	faults of nodes and processes, and the operator
+ *	links.c		connections that delay messages
+ *	raftd_service.c	raftd's end of a connection
+ *	raftd_client.c	the other end: a model of the client library
+ *	processes.c	the process_env of the gateway processes
+ *	tasks.c		clients as sequential code
+ *	task_socket.c	their connections to the gateway processes
+ *	kafka/		Kafka clients, and the checks of their results
+ *
+ * A run has faults for conf.duration_ms.  Then the faults end, and all tasks
+ * must return within a time limit.
+ */
+#ifndef TESTS_SIM_GATEWAYS_WORLD_H
+#define TESTS_SIM_GATEWAYS_WORLD_H
+
+#include <sys/queue.h>
+
+#include "raftctl/lib/client/deadline.h"
+#include "tests/sim/run_seeds.h"
+#include "tests/sim/sim.h"
+
+#define WORLD_GROUPS_MAX 8
+
+enum service { SERVICE_KAFKA, SERVICE_GATEWAY, SERVICE_COUNT };
+
+/* A callback at a simulated time.  Stop it before its memory is freed. */
+struct alarm {
+	struct deadline deadline;
+	struct world *world;
+	/* The callback waits until this time; NULL: it never waits. */
+	const uint64_t *stalled_until;
+	void (*cb)(void *ctx);
+	void *ctx;
+};
+
+/* A kind of clients, with its checks.  world.c has the list. */
+struct workload {
+	void *(*start)(struct world *); /* start tasks; return the state */
+	void (*free)(void *state);	/* called after all tasks have ended */
+};
+#define WORLD_WORKLOADS_MAX 4
+
+struct world {
+	const struct swarm_options *options;
+	struct swarm conf;
+	uint64_t now;
+	struct prng prng;
+	unsigned groups, nodes;
+	struct sim *group[WORLD_GROUPS_MAX + 1]; /* by number, from 1 */
+	struct deadlines alarms;
+	LIST_HEAD(, link) links;
+	struct raftd_conn **raftd_conn; /* by number; NULL: closed */
+	size_t raftd_conn_count, raftd_conn_cap;
+	struct sim_process *process[SIM_SERVERS_MAX][SERVICE_COUNT];
+	LIST_HEAD(, task) tasks;
+	unsigned task_count; /* all that were ever started */
+	void *workload[WORLD_WORKLOADS_MAX];
+	/* the stream groups are registered, so the processes may start */
+	bool is_registered;
+	bool is_ending; /* the faults have ended; clients finish their work */
+	bool is_over;	/* after a failure: tasks return at once */
+	uint64_t requests; /* of all clients */
+	uint32_t fault_steps;
+};
+
+void world_run(
+    const struct swarm_options *, unsigned verbose, struct run_result *);
+
+/* Report a violation and end the run, or print an event in a verbose run. */
+#define world_fail(w, ...) sim_fail((w)->group[1], __VA_ARGS__)
+#define world_log(w, ...) sim_log((w)->group[1], __VA_ARGS__)
+/* Return true if all groups have reached this feature level on some node. */
+bool world_has_level(const struct world *, uint32_t level);
+
+void alarm_init(struct alarm *, struct world *, const uint64_t *stalled_until,
+    void (*cb)(void *), void *ctx);
+void alarm_set(struct alarm *, uint64_t at);
+void alarm_stop(struct alarm *);
+
+#endif

@@ -1,0 +1,88 @@
+/*
+ * world_knobs.c - the properties of a run with gateways.
+ *
+ * The other profiles test Raft with extreme settings.  Here the groups mostly
+ * work, so that the clients complete many requests between the faults.
+ */
+#include "tests/sim/gateways/world_knobs.h"
+
+#include "tests/sim/prng.h"
+
+/* Faults that each group has on its own.  None of them damages a disk. */
+static const enum fault group_faults[] = {FAULT_KILL, FAULT_POWER,
+    FAULT_KILL_LEADER, FAULT_PAUSE, FAULT_ISOLATE_LEADER, FAULT_ONEWAY,
+    FAULT_CLOG, FAULT_RESET, FAULT_STALL, FAULT_STOP};
+
+static void
+draw_groups(struct swarm *s, struct prng *p)
+{
+	*s = (struct swarm){
+	    .spares = 1,
+	    .heartbeat_us = 200000,
+	    .election_us = 1000000,
+	    .request_timeout_ms = 10000,
+	    .dial_ms = 100,
+	    .link_timeout_ms = 3000,
+	    .store_batch_max = 64,
+	    .turn_us = 100,
+	    .inflight_bytes_max = 1 << 20,
+	    .uncommitted_bytes_max = 1 << 20,
+	    .segment_size = 1 << 18,
+	    .checks = 1,
+	    .levels = 1u << 31,
+	};
+	s->servers = ONE_OF(p, 1, 3, 3, 3);
+	s->stream_groups = ONE_OF(p, 1, 2, 2, 3);
+	s->duration_ms = prng_range(p, 30000, 120000);
+	s->delay_us = ONE_OF(p, 100, 1000, 10000);
+	s->store_us = ONE_OF(p, 100, 2000, 20000);
+	s->store_spike_ppm = ONE_OF(p, 0, 1000, 10000);
+	s->append_entries_max = ONE_OF(p, 2, 16, 256);
+	s->cache_bytes_max = ONE_OF(p, 4096, 1 << 20);
+	s->snapshot_entries = ONE_OF(p, 100, 500, 5000);
+	if (prng_below(p, 5) == 0)
+		s->levels |= 1 + prng_below(p, 7);
+}
+
+static void
+draw_faults(struct swarm *s, struct prng *p)
+{
+	const size_t count = sizeof(group_faults) / sizeof(group_faults[0]);
+
+	s->nemesis_ms = ONE_OF(p, 10000, 30000, 60000);
+	s->fault_length_ms = ONE_OF(p, 300, 1500, 4000);
+	s->restart_ms = ONE_OF(p, 10, 500, 2000);
+	for (size_t i = 0; i < count; i++)
+		s->faults |= prng_below(p, 2) << group_faults[i];
+	s->world_faults = prng_below(p, 1 << 16);
+	s->world_nemesis_ms = ONE_OF(p, 2000, 5000, 15000);
+	s->late_ppm = ONE_OF(p, 0, 10000, 30000, 100000);
+	s->late_call_ppm = ONE_OF(p, 0, 1000, 5000, 20000);
+	s->late_ms = ONE_OF(p, 300, 1000, 3000);
+}
+
+static void
+draw_kafka_clients(struct swarm *s, struct prng *p)
+{
+	s->think_us = ONE_OF(p, 100000, 300000, 1000000);
+	s->client_timeout_ms = ONE_OF(p, 200, 500, 2000);
+	s->partitions = prng_range(p, 1, 4);
+	s->producers = ONE_OF(p, 0, 0, 1, 2);
+	s->transactors = ONE_OF(p, 0, 1, 2, 3);
+	s->shared_ids = prng_below(p, 4) == 0;
+	s->new_protocol_ppm = ONE_OF(p, 0, 500000, 1000000);
+	s->consumers = ONE_OF(p, 0, 1, 2);
+	s->group_members = ONE_OF(p, 0, 2, 3);
+	s->trim_ms = ONE_OF(p, 0, 0, 0, 1000, 10000);
+}
+
+void
+world_draw_knobs(struct swarm *s, uint64_t seed)
+{
+	struct prng p;
+
+	prng_init(&p, seed, PRNG_WORLD_KNOBS);
+	draw_groups(s, &p);
+	draw_faults(s, &p);
+	draw_kafka_clients(s, &p);
+}
