@@ -354,6 +354,11 @@ on_event(struct sim *sim, struct watcher *x, struct mp_span params)
 	}
 	if (mp_span_eq(type, "end")) {
 		mark(MARK_WATCH_ENDED);
+		/* The next watch repeats the events of an incomplete revision. */
+		if (x->rev != 0)
+			mark(MARK_WATCH_ENDED_INSIDE);
+		x->rev = 0;
+		x->at = x->at_pos;
 		on_progress(sim, x, rev);
 		return false;
 	}
