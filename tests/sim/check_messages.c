@@ -198,7 +198,7 @@ check_stream_write_done(
 }
 
 void
-check_stream_read_done(struct sim *sim, const struct op *op, uint64_t index)
+check_done_at(struct sim *sim, const struct op *op, uint64_t index)
 {
 	if (index > op->floor)
 		mark(MARK_READ_CONCURRENT);

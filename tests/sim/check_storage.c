@@ -78,7 +78,7 @@ check_model(const struct sim *sim)
 	return sim->checker->model;
 }
 
-const struct topics *
+struct topics *
 check_topics(const struct sim *sim)
 {
 	return sim->checker->topics;

@@ -55,12 +55,12 @@ void check_read_done(
     struct sim *, struct op *, bool found, const uint8_t *value, size_t len);
 void check_not_applied(struct sim *, struct op *);
 /*
- * The same for a stream group: a write, and a read that took effect at index
- * place.
+ * The same for a write to a stream group, and for any operation that its own
+ * check has placed at this index.
  */
 void check_stream_write_done(
     struct sim *, struct op *, bool succeeded, uint64_t offset);
-void check_stream_read_done(struct sim *, const struct op *, uint64_t index);
+void check_done_at(struct sim *, const struct op *, uint64_t index);
 
 /* Return the highest index that any server has committed. */
 uint64_t check_committed(const struct sim *);
@@ -83,7 +83,7 @@ bool check_converged(struct sim *, uint32_t servers);
 struct model;
 const struct model *check_model(const struct sim *);
 struct topics;
-const struct topics *check_topics(const struct sim *);
+struct topics *check_topics(const struct sim *);
 /* Return the operation that last set the current value of a key, or 0. */
 uint64_t check_key_op(const struct sim *, unsigned key);
 

@@ -60,17 +60,21 @@ history_at(const struct history *h, uint64_t index)
 }
 
 bool
-history_find(
-    const struct history *h, struct history_value value, uint64_t *index)
+history_advance(const struct history *h, uint64_t *index)
 {
 	size_t n = count_steps(h, *index);
 
-	if (is_equal(value_after(h, n), value))
-		return true;
-	for (; n < h->count; n++)
-		if (is_equal(h->step[n].value, value)) {
-			*index = h->step[n].index;
-			return true;
-		}
-	return false;
+	if (n < h->count)
+		*index = h->step[n].index;
+	return n < h->count;
+}
+
+bool
+history_find(
+    const struct history *h, struct history_value value, uint64_t *index)
+{
+	while (!is_equal(history_at(h, *index), value))
+		if (!history_advance(h, index))
+			return false;
+	return true;
 }

@@ -28,6 +28,8 @@ void history_release(struct history *);
 /* Set the value from this index on.  Indexes must not decrease. */
 void history_set(struct history *, uint64_t index, struct history_value);
 struct history_value history_at(const struct history *, uint64_t index);
+/* Raise *index to the next change.  Return false if there is none. */
+bool history_advance(const struct history *, uint64_t *index);
 /*
  * Raise *index to the first index at which the history has this value.  Return
  * false if it has not had the value since *index.

@@ -357,7 +357,7 @@ static bool
 is_repeatable(const struct sim *sim, const struct op *op)
 {
 	return op->seq > 0 ||
-	       (sim->conf.streams != 0 && op->stream_op == STREAM_OP_NUMBERED);
+	       (sim->conf.streams != 0 && streams_sim_is_repeatable(op));
 }
 
 static void
@@ -714,7 +714,7 @@ clients_reply(struct sim *sim, unsigned server, uint64_t conn,
 	    add_packet(sim->clients, p), 0);
 }
 
-uint64_t
+bool
 clients_check_response(struct sim *sim, const struct op *op,
     const struct expected *e, enum wire_status status, struct mp_span result)
 {
@@ -725,14 +725,14 @@ clients_check_response(struct sim *sim, const struct op *op,
 	struct mp_span method = {0};
 
 	if (wrong == NULL) {
-		check_stream_read_done(sim, op, index);
-		return index;
+		check_done_at(sim, op, index);
+		return true;
 	}
 	(void)mp_read_bytes(&cur, &method);
 	sim_fail(sim, "operation %" PRIu64 ", %.*s, returns %s with a wrong %s",
 	    op->id, (int)method.len, (const char *)method.p,
 	    wire_status_info(status)->name, wrong);
-	return 0;
+	return false;
 }
 
 /* Handle the response to an operation that has op->command. */
@@ -740,8 +740,12 @@ static void
 on_command_response(struct sim *sim, struct op *op, enum wire_status status,
     struct mp_span result)
 {
-	enum op_outcome outcome = txns_sim_response(sim, op, status, result);
+	enum op_outcome outcome = OUTCOME_DONE;
 
+	if (sim->conf.streams != 0)
+		streams_sim_response(sim, op, status, result);
+	else
+		outcome = txns_sim_response(sim, op, status, result);
 	if (!sim->failed)
 		finish_attempt(sim, op->client, outcome);
 }

@@ -3,7 +3,7 @@
  *
  * Each client has at most one open operation.  If a write belongs to a session,
  * the client retries it on any server, with up to 20 attempts.  It sends other
- * operations once, except numbered batches of a stream group.  Each written
+ * operations once, except some commands of a stream group.  Each written
  * value contains the ID of its operation ("o17.").  The checker therefore knows
  * the operation of each log entry, and compares its result with the response to
  * the client.
@@ -50,8 +50,26 @@ enum stream_op {
 	STREAM_OP_NUMBERED, /* stream.append with a sequence number */
 	STREAM_OP_TRIM,
 	STREAM_OP_COMMIT, /* commit a reader's position */
+	/* stream_txn_clients.h: */
+	STREAM_OP_TXN_BATCH,
+	STREAM_OP_TXN_NUMBERED,
+	STREAM_OP_TXN_COMMIT,
+	STREAM_OP_END,
+	STREAM_OP_FENCED_COMMIT, /* not in a transaction */
+	STREAM_OP_FENCE,
+	STREAM_OP_FORGET,
+	/* stream_cleaners.h: */
+	STREAM_OP_CONFIGURE,
+	STREAM_OP_CLEAN,
+	STREAM_OP_REWRITE,
+	STREAM_OP_REPLACE,
 	STREAM_OP_READ,
 	STREAM_OP_POSITION,
+	STREAM_OP_UNCOMMITTED, /* STREAM_OP_READ with this option */
+	STREAM_OP_OVERDUE,
+	STREAM_OP_PENDING, /* STREAM_OP_POSITION with this option */
+	STREAM_OP_TOPICS,
+	STREAM_OP_DIRTY,
 };
 
 enum op_outcome {
@@ -84,6 +102,8 @@ struct op {
 	uint64_t count;	       /* number of records */
 	uint64_t epoch, batch; /* the producer's */
 	uint64_t model_offset;
+	unsigned owner;	 /* of its transaction */
+	bool is_refused; /* the response says that nothing was appended */
 };
 
 void clients_init(struct sim *);
@@ -115,9 +135,9 @@ void clients_put_value(struct sim *, struct mp_buf *, uint64_t id);
 void clients_put_session(struct mp_buf *, const struct op *);
 /*
  * Check that the response to op->command is that of an entry that was committed
- * while the operation was open.  Return the index, or 0 after a violation.
+ * while the operation was open.  Return false after a violation.
  */
-uint64_t clients_check_response(struct sim *, const struct op *,
+bool clients_check_response(struct sim *, const struct op *,
     const struct expected *, enum wire_status, struct mp_span result);
 
 #endif

@@ -4,7 +4,8 @@
  *
  * It receives the committed entries in order.  For each key it keeps every
  * version and the index from which it was valid.  Reads are checked against
- * these versions.
+ * these versions.  For txn and incr it predicts the whole response
+ * (expected.h).  Its files share model_state.h.
  */
 #ifndef TESTS_SIM_MODEL_H
 #define TESTS_SIM_MODEL_H

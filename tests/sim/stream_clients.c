@@ -10,7 +10,9 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/wire.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/stream_cleaners.h"
 #include "tests/sim/stream_model.h"
+#include "tests/sim/stream_txn_clients.h"
 
 /* The state of a producer in one partition. */
 struct writer {
@@ -26,6 +28,12 @@ struct stream_clients {
 	struct writer writer[SIM_CLIENTS_MAX][TOPICS_PARTS];
 	uint64_t cursor[SIM_CLIENTS_MAX][TOPICS_PARTS];
 	struct session session[SIM_CLIENTS_MAX];
+	struct stream_owners owners;
+	struct {
+		unsigned part, reads; /* reads that are still to come */
+		uint64_t offset;
+	} race; /* see choose_race() */
+	struct stream_cleaner cleaner[SIM_CLIENTS_MAX];
 };
 
 void
@@ -93,23 +101,111 @@ choose_offset(struct sim *sim, const struct op *op, struct prng *p)
 						      : prng_below(p, end + 1);
 }
 
+static bool
+is_fetch(const struct op *op)
+{
+	return op->stream_op == STREAM_OP_READ ||
+	       op->stream_op == STREAM_OP_UNCOMMITTED;
+}
+
+static bool
+is_numbered(const struct op *op)
+{
+	return op->stream_op == STREAM_OP_NUMBERED ||
+	       op->stream_op == STREAM_OP_TXN_NUMBERED;
+}
+
+static bool
+is_cleaning(const struct op *op)
+{
+	return op->stream_op == STREAM_OP_DIRTY ||
+	       (op->stream_op >= STREAM_OP_CONFIGURE &&
+		   op->stream_op <= STREAM_OP_REPLACE);
+}
+
+bool
+streams_sim_is_repeatable(const struct op *op)
+{
+	return is_numbered(op) || op->stream_op == STREAM_OP_END ||
+	       op->stream_op == STREAM_OP_REWRITE ||
+	       op->stream_op == STREAM_OP_REPLACE;
+}
+
+/*
+ * Trim into an open transaction, while the next clients read the records before
+ * it.  Random operations rarely put such a trim into the middle of a scan.
+ */
+static bool
+choose_race(struct sim *sim, struct op *op, struct prng *p)
+{
+	struct stream_clients *s = sim->streams;
+	uint64_t held = topics_held(check_topics(sim), op->key);
+	uint64_t end = topics_end(check_topics(sim), op->key, op->floor);
+
+	if (s->race.reads > 0) {
+		s->race.reads--;
+		op->stream_op = STREAM_OP_READ;
+		op->key = s->race.part;
+		op->offset = s->race.offset;
+		return true;
+	}
+	if (held == 0 || held + 1 >= end || prng_below(p, 8) != 0 ||
+	    topics_may_be_deleted(check_topics(sim), op->key, held - 1))
+		return false;
+	s->race.part = op->key;
+	s->race.reads = (unsigned)sim->conf.clients - 1;
+	s->race.offset = held - 1;
+	op->stream_op = STREAM_OP_TRIM;
+	op->offset = end - 1;
+	return true;
+}
+
+/* Replace some operations by those of transactions and compaction. */
+static void
+choose_compound(struct sim *sim, struct op *op, struct prng *p)
+{
+	struct stream_cleaner *c = &sim->streams->cleaner[op->client];
+	/* An open transaction delays compaction, so the last partition has
+	 * only a few of them. */
+	uint64_t odds = op->key == TOPICS_PARTS - 1 ? 2 : 8;
+
+	if (c->run != 0 && prng_below(p, 4) != 0) {
+		stream_cleaner_create(sim, c, op, p);
+		return;
+	}
+	/* A request that is too early is refused, unless the level rises. */
+	if (!clients_draw_compound(sim, p) ||
+	    (topics_level(check_topics(sim)) < TOPICS_LEVEL_TRANSACTIONS &&
+		prng_below(p, 32) != 0))
+		return;
+	if (prng_below(p, odds) != 0)
+		stream_txns_create(sim, &sim->streams->owners, op, p);
+	else if (op->key >= CLEANER_FIRST_PART && prng_below(p, 2) == 0)
+		stream_cleaner_create(sim, c, op, p);
+	else
+		op->stream_op = STREAM_OP_UNCOMMITTED;
+}
+
 void
 streams_sim_next(struct sim *sim, struct op *op, struct prng *p, uint64_t *seq)
 {
 	struct writer *w;
+	bool is_race;
 
 	op->key = (unsigned)prng_below(p, TOPICS_PARTS);
 	op->stream_op = topics_exists(check_topics(sim), op->key)
 			    ? choose_stream_op(p)
 			    : STREAM_OP_CREATE;
-	op->kind = op->stream_op >= STREAM_OP_READ ? OP_GET : OP_PUT;
 	op->count = 1 + prng_below(p, 3);
 	w = &sim->streams->writer[op->client][op->key];
 	op->epoch = w->epoch;
 	op->batch = w->seq;
-	if (op->stream_op == STREAM_OP_READ ||
-	    op->stream_op == STREAM_OP_TRIM ||
-	    op->stream_op == STREAM_OP_COMMIT)
+	is_race = choose_race(sim, op, p);
+	if (!is_race && op->stream_op != STREAM_OP_CREATE)
+		choose_compound(sim, op, p);
+	op->kind = op->stream_op >= STREAM_OP_READ ? OP_GET : OP_PUT;
+	if (!is_race && (is_fetch(op) || op->stream_op == STREAM_OP_TRIM ||
+			    op->stream_op == STREAM_OP_COMMIT))
 		op->offset = choose_offset(sim, op, p);
 	/* These requests do not contain the ID of the operation.  Identify them
 	 * by a session number. */
@@ -120,6 +216,23 @@ streams_sim_next(struct sim *sim, struct op *op, struct prng *p, uint64_t *seq)
 		op->seq = ++*seq;
 		add_session_op(sim->streams, op);
 	}
+}
+
+void
+streams_sim_begin(
+    struct mp_buf *b, const char *method, const char *name, uint32_t params)
+{
+	mp_put_str(b, method);
+	mp_put_array(b, params);
+	mp_put_str(b, name);
+}
+
+void
+streams_sim_put_producer(struct mp_buf *b, const struct op *op)
+{
+	mp_put_kv_u64(b, "producer", op->client + 1);
+	mp_put_kv_u64(b, "epoch", op->epoch);
+	mp_put_kv_u64(b, "seq", op->batch);
 }
 
 static void
@@ -165,34 +278,27 @@ put_values(struct sim *sim, const struct op *op, struct mp_buf *b)
 static void
 put_batch(struct sim *sim, const struct op *op, struct mp_buf *b)
 {
-	bool is_numbered = op->stream_op == STREAM_OP_NUMBERED;
-
 	put_request(b, op, "stream.append", topics_name(op->key), 4);
 	mp_put_u64(b, topics_number(op->key));
 	clients_put_value(sim, b, op->id);
-	mp_put_map(b, is_numbered ? 4 : 1);
+	mp_put_map(b, 1 + (is_numbered(op) ? STREAM_PRODUCER_PAIRS : 0));
 	mp_put_kv_u64(b, "count", op->count);
-	if (!is_numbered)
-		return;
-	mp_put_kv_u64(b, "producer", op->client + 1);
-	mp_put_kv_u64(b, "epoch", op->epoch);
-	mp_put_kv_u64(b, "seq", op->batch);
+	if (is_numbered(op))
+		streams_sim_put_producer(b, op);
 }
 
-static void
-put_commit(const struct op *op, struct mp_buf *b)
+void
+streams_sim_put_position(struct mp_buf *b, const struct op *op)
 {
-	char reader[8], metadata[32];
+	char metadata[32];
 
-	snprintf(reader, sizeof(reader), "r%u", op->key);
 	snprintf(metadata, sizeof(metadata), "o%" PRIu64 ".", op->id);
-	put_request(b, op, "stream.commit", reader, 2);
 	mp_put_array(b, 1);
 	mp_put_array(b, 4);
 	mp_put_str(b, topics_name(op->key));
 	mp_put_u64(b, topics_number(op->key));
 	mp_put_u64(b, op->offset);
-	mp_put_str(b, metadata);
+	mp_put_str(b, op->offset != UINT64_MAX ? metadata : "");
 }
 
 /*
@@ -207,12 +313,27 @@ fetch_bytes(const struct op *op)
 	return bytes < max ? bytes : max;
 }
 
+static void
+put_fetch(const struct sim *sim, const struct op *op, struct mp_buf *b)
+{
+	bool is_uncommitted = op->stream_op == STREAM_OP_UNCOMMITTED;
+	bool is_brief = sim->conf.compound_ppm != 0 && op->id % 4 == 0;
+
+	put_request(b, op, "stream.read", topics_name(op->key), 4);
+	mp_put_u64(b, topics_number(op->key));
+	mp_put_u64(b, op->offset);
+	mp_put_map(b, 2 + is_uncommitted + is_brief);
+	mp_put_kv_u64(b, "bytes", fetch_bytes(op));
+	mp_put_kv_u64(b, "wait", op->id % 3 * 50);
+	if (is_uncommitted)
+		mp_put_kv_u64(b, "uncommitted", 1);
+	if (is_brief)
+		mp_put_kv_u64(b, "brief", 1);
+}
+
 void
 streams_sim_encode(struct sim *sim, const struct op *op, struct mp_buf *b)
 {
-	bool is_fetch = op->stream_op == STREAM_OP_READ;
-	char reader[8];
-
 	switch (op->stream_op) {
 	case STREAM_OP_CREATE:
 		put_create(sim, op, b);
@@ -225,26 +346,26 @@ streams_sim_encode(struct sim *sim, const struct op *op, struct mp_buf *b)
 		put_batch(sim, op, b);
 		break;
 	case STREAM_OP_COMMIT:
-		put_commit(op, b);
+		put_request(b, op, "stream.commit", topics_reader(op->key), 2);
+		streams_sim_put_position(b, op);
 		break;
 	case STREAM_OP_POSITION:
-		snprintf(reader, sizeof(reader), "r%u", op->key);
-		put_request(b, op, "stream.positions", reader, 1);
+		put_request(
+		    b, op, "stream.positions", topics_reader(op->key), 1);
 		break;
 	case STREAM_OP_TRIM:
-	case STREAM_OP_READ:
-		put_request(b, op, is_fetch ? "stream.read" : "stream.trim",
-		    topics_name(op->key), 4);
+		put_request(b, op, "stream.trim", topics_name(op->key), 4);
 		mp_put_u64(b, topics_number(op->key));
 		mp_put_u64(b, op->offset);
-		mp_put_map(b, is_fetch ? 2 : CLIENT_SESSION_PAIRS);
-		if (!is_fetch) {
-			clients_put_session(b, op);
-			break;
-		}
-		mp_put_kv_u64(b, "bytes", fetch_bytes(op));
-		mp_put_kv_u64(b, "wait", op->id % 3 * 50);
+		mp_put_map(b, CLIENT_SESSION_PAIRS);
+		clients_put_session(b, op);
 		break;
+	case STREAM_OP_READ:
+	case STREAM_OP_UNCOMMITTED:
+		put_fetch(sim, op, b);
+		break;
+	default:
+		abort(); /* the others have op->command */
 	}
 	if (b->failed)
 		abort();
@@ -256,8 +377,9 @@ static void
 on_fetch(struct sim *sim, struct op *op, const struct mp_map *m)
 {
 	uint64_t index = 0;
-	const char *why = topics_check_read(
-	    check_topics(sim), op->key, op->offset, m, op->floor, &index);
+	const char *why =
+	    topics_check_read(check_topics(sim), op->key, op->offset,
+		op->stream_op == STREAM_OP_UNCOMMITTED, m, op->floor, &index);
 	uint64_t *cursor = &sim->streams->cursor[op->client][op->key];
 	struct mp_map entry;
 	struct mp_cur list;
@@ -282,42 +404,54 @@ on_fetch(struct sim *sim, struct op *op, const struct mp_map *m)
 		(void)mp_get_u64(&entry, "count", &count);
 		*cursor += count;
 	}
-	check_stream_read_done(sim, op, index);
+	check_done_at(sim, op, index);
 }
 
-/*
- * The response is [{"reader", "positions": [[topic, partition, offset,
- * metadata, age]]}].
- */
+/* A position is [topic, partition, offset, metadata, age]. */
+uint64_t
+streams_sim_read_position(struct mp_cur *c)
+{
+	struct mp_span metadata;
+	uint64_t offset;
+	uint32_t n;
+
+	if (mp_read_array(c, &n) < 0 || n != 5 || mp_skip(c) < 0 ||
+	    mp_skip(c) < 0 || mp_read_u64(c, &offset) < 0 ||
+	    mp_read_bytes(c, &metadata) < 0 || mp_skip(c) < 0)
+		return 0;
+	return topics_position_hash(topics_read_op(metadata), offset);
+}
+
+/* The result is {readers: [{reader, positions: [position]}]}. */
+uint64_t
+streams_sim_committed(const struct mp_map *m)
+{
+	struct mp_map reader;
+	struct mp_cur c;
+	uint32_t n;
+
+	if (mp_get(m, "readers", &c) < 0 || mp_read_array(&c, &n) < 0 ||
+	    n != 1 || mp_read_mapping(&c, &reader) < 0 ||
+	    mp_get(&reader, "positions", &c) < 0 || mp_read_array(&c, &n) < 0 ||
+	    n != 1)
+		return 0;
+	return streams_sim_read_position(&c);
+}
+
 static void
 on_position(struct sim *sim, struct op *op, const struct mp_map *m)
 {
-	struct mp_span topic, metadata = {0};
-	uint64_t number, offset = 0, index, by = 0;
-	struct mp_cur c, list;
-	struct mp_map reader;
-	uint32_t n;
+	uint64_t index = op->floor;
 
-	if (mp_get(m, "readers", &c) == 0 && mp_read_array(&c, &n) == 0 &&
-	    n == 1 && mp_read_mapping(&c, &reader) == 0 &&
-	    mp_get(&reader, "positions", &list) == 0 &&
-	    mp_read_array(&list, &n) == 0 && n == 1 &&
-	    mp_read_array(&list, &n) == 0 && n == 5 &&
-	    mp_read_bytes(&list, &topic) == 0 &&
-	    mp_read_u64(&list, &number) == 0 &&
-	    mp_read_u64(&list, &offset) == 0 &&
-	    mp_read_bytes(&list, &metadata) == 0)
-		for (size_t i = 1; i + 1 < metadata.len; i++)
-			by = by * 10 + (uint64_t)(metadata.p[i] - '0');
-	if (!topics_check_position(
-		check_topics(sim), op->key, by, offset, op->floor, &index)) {
+	if (!topics_check_position(check_topics(sim), op->key,
+		streams_sim_committed(m), NULL, &index)) {
 		sim_fail(sim,
-		    "operation %" PRIu64 " returns for reader r%u the wrong "
-		    "position %" PRIu64 ", committed by operation %" PRIu64,
-		    op->id, op->key, offset, by);
+		    "operation %" PRIu64 " returns a position that reader r%u "
+		    "has not had since index %" PRIu64,
+		    op->id, op->key, op->floor);
 		return;
 	}
-	check_stream_read_done(sim, op, index);
+	check_done_at(sim, op, index);
 }
 
 void
@@ -333,7 +467,7 @@ streams_sim_result(struct sim *sim, struct op *op, struct mp_span result)
 		    "operation %" PRIu64 " returned an invalid result", op->id);
 		return;
 	}
-	if (op->stream_op == STREAM_OP_READ) {
+	if (is_fetch(op)) {
 		on_fetch(sim, op, &m);
 		return;
 	}
@@ -361,7 +495,7 @@ streams_sim_result(struct sim *sim, struct op *op, struct mp_span result)
 void
 streams_sim_error(struct sim *sim, struct op *op, const struct wire_error *e)
 {
-	if (e->status == WIRE_ABSENT && op->stream_op == STREAM_OP_READ &&
+	if (e->status == WIRE_ABSENT && is_fetch(op) &&
 	    topics_may_be_deleted(check_topics(sim), op->key, op->offset)) {
 		mark(MARK_STREAM_GONE);
 		sim->streams->cursor[op->client][op->key] =
@@ -373,15 +507,26 @@ streams_sim_error(struct sim *sim, struct op *op, const struct wire_error *e)
 }
 
 void
+streams_sim_response(struct sim *sim, struct op *op, enum wire_status status,
+    struct mp_span result)
+{
+	if (is_cleaning(op))
+		stream_cleaner_response(sim, &sim->streams->cleaner[op->client],
+		    op, status, result);
+	else
+		stream_txns_response(sim, op, status, result);
+}
+
+void
 streams_sim_finished(struct sim *sim, const struct op *op)
 {
 	struct writer *w = &sim->streams->writer[op->client][op->key];
 
-	if (op->stream_op != STREAM_OP_NUMBERED)
+	if (!is_numbered(op))
 		return;
 	/* The batch may be in the log or arrive later, so continue with a new
 	 * epoch. */
-	if (op->outcome != OUTCOME_DONE)
+	if (op->outcome != OUTCOME_DONE || op->is_refused)
 		*w = (struct writer){w->epoch + 1, 0};
 	else
 		w->seq += op->count;

@@ -3,63 +3,15 @@
  */
 #include "tests/sim/stream_model.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#define XXH_INLINE_ALL
-#include <xxhash.h>
+#include "tests/sim/alloc.h"
+#include "tests/sim/marks.h"
+#include "tests/sim/stream_state.h"
 
-#include "tests/sim/sim.h"
-
-#define PRODUCERS 32 /* maximum number of clients */
-#define BATCHES 5    /* per producer; a repetition is detected */
 /*
  * A segment of the log covers 1/PIECES of the retention time, and is deleted as
  * a whole.
  */
 #define PIECES 32
-#define IDLE_MS (7ull * 24 * 3600 * 1000) /* then a position expires */
-
-/* The records of one append. */
-struct batch {
-	uint64_t offset, count;
-	uint64_t index, time;
-	uint64_t hash;
-};
-
-struct trim {
-	uint64_t index, offset;
-};
-
-struct producer {
-	uint64_t epoch;
-	unsigned count;
-	uint64_t seq[BATCHES], records[BATCHES], offset[BATCHES];
-};
-
-struct part {
-	bool exists;
-	struct batch *batch;
-	size_t count, cap;
-	struct trim *trim;
-	size_t trims, trims_cap;
-	struct producer producer[PRODUCERS + 1];
-};
-
-struct position {
-	uint64_t index, time, op, offset;
-};
-
-struct reader {
-	struct position *position;
-	size_t count, cap;
-};
-
-struct topics {
-	struct part part[TOPICS_PARTS];
-	struct reader reader[TOPICS_READERS];
-	uint64_t time, keep_ms;
-};
 
 static const struct {
 	const char *topic;
@@ -81,11 +33,22 @@ topics_free(struct topics *t)
 	if (t == NULL)
 		return;
 	for (unsigned i = 0; i < TOPICS_PARTS; i++) {
-		free(t->part[i].batch);
-		free(t->part[i].trim);
+		struct part *p = &t->part[i];
+
+		for (size_t k = 0; k < p->runs; k++)
+			free(p->run[k].pieces.batch);
+		free(p->run);
+		free(p->appended.batch);
+		free(p->trim);
+		history_release(&p->ends);
 	}
 	for (unsigned i = 0; i < TOPICS_READERS; i++)
-		free(t->reader[i].position);
+		history_release(&t->reader[i].states);
+	for (unsigned i = 0; i < TOPICS_OWNERS; i++)
+		history_release(&t->owner[i].overdue);
+	history_release(&t->overdue);
+	expected_release(&t->expected);
+	free(t->txn);
 	free(t);
 }
 
@@ -101,30 +64,36 @@ topics_number(unsigned part)
 	return names[part].number;
 }
 
-/* ---- commands ------------------------------------------------------------ */
-
-struct stream_command {
-	struct mp_span method, topic, raw;
-	unsigned part; /* TOPICS_PARTS: not in names[] */
-	uint64_t offset, count, producer, epoch, seq;
-	bool is_numbered;
-	unsigned reader;
-	struct topics_command by;
-};
-
-/* Parse "o17.xxx" to 17. */
-static uint64_t
-read_op(struct mp_span s)
+const char *
+topics_reader(unsigned reader)
 {
-	uint64_t op = 0;
+	static const char *const name[TOPICS_READERS] = {
+	    "r0", "r1", "r2", "r3"};
 
-	for (size_t i = 1; i < s.len && s.p[0] == 'o' && s.p[i] != '.'; i++)
-		op = op * 10 + (uint64_t)(s.p[i] - '0');
-	return op;
+	return name[reader];
 }
 
-static unsigned
-find_part(struct mp_span topic, uint64_t number)
+const char *
+topics_owner(unsigned owner)
+{
+	static const char *const name[TOPICS_OWNERS + 1] = {
+	    "w0", "w1", "w2", ""};
+
+	return name[owner];
+}
+
+unsigned
+topics_find_owner(struct mp_span name)
+{
+	unsigned i = 0;
+
+	while (i < TOPICS_OWNERS && !mp_span_eq(name, topics_owner(i)))
+		i++;
+	return i;
+}
+
+unsigned
+topics_find_part(struct mp_span topic, uint64_t number)
 {
 	unsigned i = 0;
 
@@ -134,14 +103,78 @@ find_part(struct mp_span topic, uint64_t number)
 	return i;
 }
 
+uint64_t
+topics_level(const struct topics *t)
+{
+	return t->level;
+}
+
+const struct expected *
+topics_expected(const struct topics *t)
+{
+	return &t->expected;
+}
+
+/* ---- batches ------------------------------------------------------------- */
+
+uint64_t
+batches_end(const struct batches *s)
+{
+	const struct batch *last;
+
+	if (s->count == 0)
+		return 0;
+	last = &s->batch[s->count - 1];
+	return last->offset + last->count;
+}
+
+size_t
+batches_find(const struct batches *s, uint64_t offset)
+{
+	size_t lo = 0, hi = s->count;
+
+	while (lo < hi) {
+		size_t mid = lo + (hi - lo) / 2;
+
+		if (s->batch[mid].offset + s->batch[mid].count <= offset)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return lo;
+}
+
+void
+batches_add(struct batches *s, struct batch b)
+{
+	s->batch = grow_array(s->batch, &s->cap, s->count, sizeof(*s->batch));
+	s->batch[s->count++] = b;
+}
+
+/* ---- commands ------------------------------------------------------------ */
+
+uint64_t
+topics_read_op(struct mp_span s)
+{
+	uint64_t op = 0;
+
+	for (size_t i = 1; i < s.len && s.p[0] == 'o' && s.p[i] != '.'; i++)
+		op = op * 10 + (uint64_t)(s.p[i] - '0');
+	return op;
+}
+
 static void
 read_options(struct mp_cur *cur, struct stream_command *c, uint64_t *number)
 {
-	struct mp_span session = {0};
+	struct mp_span session = {0}, owner;
 	struct mp_map map;
 
 	if (mp_read_mapping(cur, &map) < 0)
 		return;
+	c->options = map;
+	if (mp_get_bytes(&map, "owner", &owner, SIZE_MAX) == 0)
+		c->owner = topics_find_owner(owner);
+	(void)mp_opt_u64(&map, "transaction", &c->transaction);
 	(void)mp_opt_u64(&map, "partition", number);
 	(void)mp_opt_u64(&map, "count", &c->count);
 	c->is_numbered = mp_get_u64(&map, "producer", &c->producer) == 0;
@@ -163,14 +196,13 @@ read_positions(struct mp_cur *cur, struct stream_command *c)
 	uint64_t number;
 	uint32_t n;
 
-	c->reader = c->topic.len == 2 ? c->topic.p[1] - '0' : TOPICS_READERS;
-	if (c->reader >= TOPICS_READERS || mp_read_array(cur, &n) < 0 ||
-	    n != 1 || mp_read_array(cur, &n) < 0 || n != 4 ||
+	if (mp_read_array(cur, &n) < 0 || n != 1 ||
+	    mp_read_array(cur, &n) < 0 || n != 4 ||
 	    mp_read_bytes(cur, &topic) < 0 || mp_read_u64(cur, &number) < 0 ||
 	    mp_read_u64(cur, &c->offset) < 0 ||
 	    mp_read_bytes(cur, &metadata) < 0)
 		return false;
-	c->by.op = read_op(metadata);
+	c->by.op = topics_read_op(metadata);
 	return true;
 }
 
@@ -183,11 +215,15 @@ read_stream_command(
 	struct mp_span first = {0};
 	uint32_t n, n_values;
 
-	*c = (struct stream_command){.part = TOPICS_PARTS, .count = 1};
+	*c = (struct stream_command){
+	    .payload = mp_span(payload, len), .count = 1};
 	if (mp_read_bytes(&cur, &c->method) < 0 ||
 	    mp_read_array(&cur, &n) < 0 || n == 0 ||
 	    mp_read_bytes(&cur, &c->topic) < 0)
 		return false;
+	while (c->reader < TOPICS_READERS &&
+	       !mp_span_eq(c->topic, topics_reader(c->reader)))
+		c->reader++;
 	if (mp_span_eq(c->method, "stream.commit")) {
 		if (!read_positions(&cur, c))
 			return false;
@@ -198,21 +234,35 @@ read_stream_command(
 		(void)mp_read_array(&values, &n_values);
 		(void)mp_read_bytes(&values, &first);
 		c->count = n_values;
-		c->by.op = read_op(first);
+		c->by.op = topics_read_op(first);
 	} else if (mp_span_eq(c->method, "stream.append")) {
 		if (mp_read_u64(&cur, &number) < 0 ||
 		    mp_read_bytes(&cur, &c->raw) < 0)
 			return false;
-		c->by.op = read_op(c->raw);
+		c->by.op = topics_read_op(c->raw);
 	} else if (mp_span_eq(c->method, "stream.trim")) {
 		if (mp_read_u64(&cur, &number) < 0 ||
 		    mp_read_u64(&cur, &c->offset) < 0)
 			return false;
-	} else if (mp_skip(&cur) < 0) {
+	} else if (mp_span_eq(c->method, "stream.rewrite")) {
+		if (mp_read_u64(&cur, &number) < 0 ||
+		    mp_read_u64(&cur, &c->offset) < 0 ||
+		    mp_read_bytes(&cur, &c->raw) < 0)
+			return false;
+	} else if (mp_span_eq(c->method, "stream.end")) {
+		c->owner = topics_find_owner(c->topic);
+		if (mp_read_u64(&cur, &c->transaction) < 0)
+			return false;
+	} else if (mp_span_eq(c->method, "stream.clean") ||
+		   mp_span_eq(c->method, "stream.replace")) {
+		if (mp_read_u64(&cur, &number) < 0)
+			return false;
+	} else if (mp_span_eq(c->method, "stream.create") &&
+		   mp_skip(&cur) < 0) {
 		return false;
 	}
 	read_options(&cur, c, &number);
-	c->part = find_part(c->topic, number);
+	c->part = topics_find_part(c->topic, number);
 	return true;
 }
 
@@ -229,46 +279,48 @@ topics_parse(const uint8_t *payload, size_t len, struct topics_command *out)
 void
 topics_time(struct topics *t, uint64_t index, uint64_t stamp)
 {
-	(void)index;
-	if (stamp > t->time)
-		t->time = stamp;
+	t->index = index;
+	if (stamp <= t->time)
+		return;
+	t->time = stamp;
+	if (t->txns > 0) /* they can become overdue */
+		topics_record(t);
 }
 
-static uint64_t
-end_of(const struct part *p)
+void
+topics_expect(struct topics *t, const struct stream_command *c,
+    enum wire_status status, bool succeeded)
 {
-	const struct batch *last;
-
-	if (p->count == 0)
-		return 0;
-	last = &p->batch[p->count - 1];
-	return last->offset + last->count;
+	if (status == WIRE_OK) {
+		mp_put_map(&t->expected.patterns, 1);
+		mp_put_kv_bool(&t->expected.patterns, "succeeded", succeeded);
+	}
+	expected_add(&t->expected, t->index, c->payload, status);
 }
 
 /*
- * Return true if a batch with a sequence number is a repetition, and set
- * *offset to its first record.  Otherwise set *refused if the number is out of
- * order.
+ * Return the cause for which a batch with a sequence number is refused, or
+ * NULL.  If it is a repetition, set r->is_repeat and r->offset.
  */
-static bool
-is_repeat(const struct producer *w, const struct stream_command *c,
-    bool *refused, uint64_t *offset)
+static const char *
+check_sequence(const struct producer *w, const struct stream_command *c,
+    struct topics_result *r)
 {
 	unsigned last = w->count - 1;
 
-	*refused = false;
-	if (w->count == 0 || c->epoch > w->epoch) {
-		*refused = c->seq != 0;
-		return false;
-	}
-	for (unsigned i = 0; c->epoch == w->epoch && i < w->count; i++)
+	if (w->count == 0)
+		return c->seq != 0 ? "producer" : NULL;
+	if (c->epoch < w->epoch)
+		return "epoch";
+	if (c->epoch > w->epoch)
+		return c->seq != 0 ? "sequence" : NULL;
+	for (unsigned i = 0; i < w->count; i++)
 		if (w->seq[i] == c->seq && w->records[i] == c->count) {
-			*offset = w->offset[i];
-			return true;
+			r->is_repeat = true;
+			r->offset = w->offset[i];
+			return NULL;
 		}
-	*refused =
-	    c->epoch < w->epoch || c->seq != w->seq[last] + w->records[last];
-	return false;
+	return c->seq != w->seq[last] + w->records[last] ? "sequence" : NULL;
 }
 
 static void
@@ -290,50 +342,141 @@ add_to_producer(
 }
 
 static void
-append_records(struct topics *t, uint64_t index, const struct stream_command *c,
-    struct topics_result *r)
+expect_append(struct topics *t, const struct stream_command *c,
+    const char *cause, const struct topics_result *r)
+{
+	struct mp_buf *b = &t->expected.patterns;
+
+	mp_put_map(b, 3);
+	mp_put_kv_bool(b, "succeeded", r->succeeded);
+	mp_put_kv_bool(b, "duplicate", r->is_repeat);
+	if (cause != NULL)
+		mp_put_kv_str(b, "cause", cause);
+	else
+		mp_put_kv_u64(b, "offset", r->offset);
+	expected_add(&t->expected, t->index, c->payload, WIRE_OK);
+}
+
+static void
+append_records(
+    struct topics *t, const struct stream_command *c, struct topics_result *r)
 {
 	struct part *p = &t->part[c->part];
 	struct producer *w =
 	    &p->producer[c->producer <= PRODUCERS ? c->producer : 0];
-	bool refused = false;
+	const char *cause = c->transaction != 0 ? topics_join(t, c) : NULL;
 
-	r->is_repeat = c->is_numbered && is_repeat(w, c, &refused, &r->offset);
-	r->succeeded = !refused;
-	if (refused || r->is_repeat)
-		return;
-	r->offset = end_of(p);
-	if (c->is_numbered)
-		add_to_producer(w, c, r->offset);
-	p->batch = grow_array(p->batch, &p->cap, p->count, sizeof(*p->batch));
-	p->batch[p->count++] = (struct batch){r->offset, c->count, index,
-	    t->time, XXH3_64bits(c->raw.p, c->raw.len)};
+	if (cause == NULL && c->is_numbered)
+		cause = check_sequence(w, c, r);
+	r->succeeded = cause == NULL;
+	if (r->succeeded && !r->is_repeat) {
+		r->offset = batches_end(&p->appended);
+		if (c->is_numbered)
+			add_to_producer(w, c, r->offset);
+		batches_add(&p->appended,
+		    (struct batch){.offset = r->offset,
+			.count = c->count,
+			.index = t->index,
+			.time = t->time,
+			.hash = expected_hash(c->raw.p, c->raw.len),
+			.txn =
+			    c->transaction != 0 ? t->owner[c->owner].txn : 0});
+	}
+	if (c->transaction != 0)
+		expect_append(t, c, cause, r);
 }
 
 /* Trim a partition and return the first offset that remains. */
 static uint64_t
-trim_part(struct part *p, uint64_t index, const struct stream_command *c)
+trim_part(struct topics *t, const struct stream_command *c)
 {
-	uint64_t before = p->trims == 0 ? 0 : p->trim[p->trims - 1].offset;
+	struct part *p = &t->part[c->part];
+	uint64_t before = topics_trimmed(p, UINT64_MAX);
 
 	if (c->offset <= before)
 		return before;
+	if (c->offset > topics_held(t, c->part))
+		mark(MARK_STREAM_TRIM_OPEN);
 	p->trim =
 	    grow_array(p->trim, &p->trims_cap, p->trims, sizeof(*p->trim));
-	p->trim[p->trims++] = (struct trim){index, c->offset};
+	p->trim[p->trims++] = (struct trim){t->index, c->offset};
 	return c->offset;
 }
 
-static void
-commit_position(
-    struct topics *t, uint64_t index, const struct stream_command *c)
+static bool
+create_topic(struct topics *t, const struct stream_command *c)
 {
-	struct reader *r = &t->reader[c->reader];
+	bool is_new = false;
 
-	r->position =
-	    grow_array(r->position, &r->cap, r->count, sizeof(*r->position));
-	r->position[r->count++] =
-	    (struct position){index, t->time, c->by.op, c->offset};
+	for (unsigned i = 0; i < TOPICS_PARTS; i++) {
+		if (!mp_span_eq(c->topic, names[i].topic))
+			continue;
+		is_new = !t->part[i].exists;
+		t->part[i].exists = true;
+	}
+	return is_new;
+}
+
+static bool
+is_run_method(struct mp_span method)
+{
+	return mp_span_eq(method, "stream.rewrite") ||
+	       mp_span_eq(method, "stream.replace");
+}
+
+static uint64_t
+level_of(const struct stream_command *c)
+{
+	if (option_of(c, "generation") != 0)
+		return TOPICS_LEVEL_FENCES;
+	if (c->transaction != 0)
+		return TOPICS_LEVEL_TRANSACTIONS;
+	return is_run_method(c->method) ||
+		       mp_span_eq(c->method, "stream.clean") ||
+		       mp_span_eq(c->method, "stream.configure")
+		   ? TOPICS_LEVEL_COMPACTION
+		   : 0;
+}
+
+static void
+apply_command(
+    struct topics *t, const struct stream_command *c, struct topics_result *r)
+{
+	if (t->level < level_of(c)) {
+		return; /* must not be in the log, so no response is right */
+	} else if (c->reader < TOPICS_READERS) {
+		r->succeeded = topics_write_reader(t, c);
+	} else if (mp_span_eq(c->method, "stream.end")) {
+		topics_end_transaction(t, c);
+		topics_expect(t, c, WIRE_OK, true);
+	} else if (mp_span_eq(c->method, "stream.create")) {
+		r->succeeded = create_topic(t, c);
+	} else if (c->part == TOPICS_PARTS || !t->part[c->part].exists) {
+		return;
+	} else if (mp_span_eq(c->method, "stream.configure")) {
+		topics_configure(t, c);
+	} else if (mp_span_eq(c->method, "stream.clean")) {
+		topics_clean(t, c);
+	} else if (is_run_method(c->method)) {
+		topics_continue_run(t, c);
+	} else if (mp_span_eq(c->method, "stream.trim")) {
+		r->offset = trim_part(t, c);
+	} else {
+		append_records(t, c, r);
+	}
+}
+
+static void
+apply_rules(struct topics *t, struct mp_cur cur)
+{
+	struct mp_span method;
+	uint64_t level;
+	uint32_t count;
+
+	if (mp_read_bytes(&cur, &method) == 0 && mp_span_eq(method, "rules") &&
+	    mp_read_array(&cur, &count) == 0 &&
+	    mp_read_u64(&cur, &level) == 0 && level > t->level)
+		t->level = level;
 }
 
 void
@@ -342,24 +485,15 @@ topics_apply(struct topics *t, uint64_t index, const uint8_t *payload,
 {
 	struct stream_command c;
 
+	t->index = index;
 	*r = (struct topics_result){.succeeded = true};
-	if (payload == NULL || !read_stream_command(payload, len, &c))
+	if (payload == NULL)
 		return;
-	if (mp_span_eq(c.method, "stream.commit")) {
-		commit_position(t, index, &c);
-	} else if (mp_span_eq(c.method, "stream.create")) {
-		for (unsigned i = 0; i < TOPICS_PARTS; i++) {
-			if (!mp_span_eq(c.topic, names[i].topic))
-				continue;
-			r->succeeded = !t->part[i].exists;
-			t->part[i].exists = true;
-		}
-	} else if (c.part < TOPICS_PARTS && t->part[c.part].exists) {
-		if (mp_span_eq(c.method, "stream.trim"))
-			r->offset = trim_part(&t->part[c.part], index, &c);
-		else
-			append_records(t, index, &c, r);
-	}
+	if (read_stream_command(payload, len, &c))
+		apply_command(t, &c, r);
+	else
+		apply_rules(t, mp_cur(payload, len));
+	topics_record(t);
 }
 
 /* ---- checks of responses ------------------------------------------------ */
@@ -370,51 +504,14 @@ topics_exists(const struct topics *t, unsigned part)
 	return t->part[part].exists;
 }
 
-/* Return the number of appends up to this index. */
-static size_t
-count_at(const struct part *p, uint64_t index)
-{
-	size_t lo = 0, hi = p->count;
-
-	while (lo < hi) {
-		size_t mid = lo + (hi - lo) / 2;
-
-		if (p->batch[mid].index <= index)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
-}
-
 uint64_t
 topics_end(const struct topics *t, unsigned part, uint64_t index)
 {
-	const struct part *p = &t->part[part];
-	size_t n = count_at(p, index);
-
-	return n == 0 ? 0 : p->batch[n - 1].offset + p->batch[n - 1].count;
+	return history_at(&t->part[part].ends, index).b;
 }
 
-/* Return the position in batch[] that contains the offset, or count. */
-static size_t
-find_batch(const struct part *p, uint64_t offset)
-{
-	size_t lo = 0, hi = p->count;
-
-	while (lo < hi) {
-		size_t mid = lo + (hi - lo) / 2;
-
-		if (p->batch[mid].offset + p->batch[mid].count <= offset)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
-}
-
-static uint64_t
-trimmed_at(const struct part *p, uint64_t index)
+uint64_t
+topics_trimmed(const struct part *p, uint64_t index)
 {
 	size_t n = p->trims;
 
@@ -434,114 +531,29 @@ bool
 topics_may_be_deleted(const struct topics *t, unsigned part, uint64_t offset)
 {
 	const struct part *p = &t->part[part];
-	size_t i = find_batch(p, offset);
+	size_t i = batches_find(&p->appended, offset);
 
-	return offset < trimmed_at(p, UINT64_MAX) ||
-	       (has_retention(t, part) && i < p->count &&
-		   p->batch[i].time + t->keep_ms <= t->time);
+	return offset < topics_trimmed(p, UINT64_MAX) ||
+	       (has_retention(t, part) && i < p->appended.count &&
+		   p->appended.batch[i].time + t->keep_ms <= t->time);
 }
 
-/*
- * Check that start can be the first remaining offset at some time since index
- * floor.  Return NULL or the reason.
- */
-static const char *
-check_start(
+const char *
+topics_check_start(
     const struct topics *t, unsigned part, uint64_t start, uint64_t floor)
 {
 	const struct part *p = &t->part[part];
-	size_t i = find_batch(p, start), then = count_at(p, floor);
+	const struct batch *batch = p->appended.batch;
+	size_t i = batches_find(&p->appended, start);
+	size_t then = batches_find(&p->appended, topics_end(t, part, floor));
 	uint64_t keep = t->keep_ms + t->keep_ms / PIECES + 1;
 
 	if (start > 0 && !topics_may_be_deleted(t, part, start - 1))
 		return "records were deleted too early";
-	if (start < trimmed_at(p, floor))
+	if (start < topics_trimmed(p, floor))
 		return "trimmed records still exist";
 	if (has_retention(t, part) && then > 0 && i < then &&
-	    p->batch[i].time + keep < p->batch[then - 1].time)
+	    batch[i].time + keep < batch[then - 1].time)
 		return "records exist after their retention time";
 	return NULL;
-}
-
-static const char *
-check_entry(const struct part *p, size_t i, struct mp_cur *cur)
-{
-	uint64_t offset, count;
-	struct mp_span raw;
-	struct mp_map m;
-	struct mp_cur c;
-
-	if (mp_read_mapping(cur, &m) < 0 ||
-	    mp_get_u64(&m, "offset", &offset) < 0 ||
-	    mp_get_u64(&m, "count", &count) < 0)
-		return "an invalid entry";
-	if (i >= p->count || p->batch[i].offset != offset ||
-	    p->batch[i].count != count)
-		return "an entry at a wrong offset";
-	if (mp_get_bytes(&m, "data", &raw, SIZE_MAX) < 0 &&
-	    (mp_get(&m, "values", &c) < 0 || mp_read_raw(&c, &raw) < 0))
-		return "an entry without records";
-	return XXH3_64bits(raw.p, raw.len) == p->batch[i].hash
-		   ? NULL
-		   : "an entry with wrong records";
-}
-
-const char *
-topics_check_read(const struct topics *t, unsigned part, uint64_t asked,
-    const struct mp_map *m, uint64_t floor, uint64_t *index)
-{
-	const struct part *p = &t->part[part];
-	uint64_t start, end;
-	struct mp_cur list;
-	const char *why;
-	uint32_t n;
-	size_t i = find_batch(p, asked), last;
-
-	if (mp_get_u64(m, "start", &start) < 0 ||
-	    mp_get_u64(m, "end", &end) < 0 || mp_get(m, "entries", &list) < 0 ||
-	    mp_read_array(&list, &n) < 0)
-		return "an invalid result";
-	last = find_batch(p, end);
-	if (end > end_of(p) ||
-	    (last < p->count && p->batch[last].offset != end))
-		return "the end is inside an entry or after the last one";
-	if (end < topics_end(t, part, floor))
-		return "the end is before acknowledged records";
-	why = check_start(t, part, start, floor);
-	if (why != NULL)
-		return why;
-	if (n == 0 && asked != end)
-		return "no entries, although there are records";
-	for (; n > 0 && why == NULL; n--, i++)
-		why = i < last ? check_entry(p, i, &list)
-			       : "entries after the end";
-	*index = last > 0 && p->batch[last - 1].index > floor
-		     ? p->batch[last - 1].index
-		     : floor;
-	return why;
-}
-
-bool
-topics_check_position(const struct topics *t, unsigned reader, uint64_t op,
-    uint64_t offset, uint64_t floor, uint64_t *index)
-{
-	const struct reader *r = &t->reader[reader];
-
-	*index = floor;
-	if (op == 0)
-		return r->count == 0 || r->position[0].index > floor ||
-		       r->position[r->count - 1].time + IDLE_MS <= t->time;
-	for (size_t i = r->count; i > 0; i--) {
-		const struct position *q = &r->position[i - 1];
-
-		if (q->op == op && q->offset == offset) {
-			*index = q->index > floor ? q->index : floor;
-			return true;
-		}
-		/* This position was valid at index floor.  Earlier ones were
-		 * not. */
-		if (q->index <= floor)
-			break;
-	}
-	return false;
 }

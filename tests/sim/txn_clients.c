@@ -451,7 +451,7 @@ on_list(struct sim *sim, struct op *op, struct mp_span result)
 		    wrong);
 	} else if (!op->is_stale) {
 		mark(MARK_LIST_DONE);
-		check_stream_read_done(sim, op, index);
+		check_done_at(sim, op, index);
 	} else if (model_rev_at(check_model(sim), index) <
 		   model_rev_at(check_model(sim), op->floor)) {
 		mark(MARK_LIST_STALE);
