@@ -28,6 +28,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/report.h"
 
 struct fsm; /* defined by the implementation */
 
@@ -142,16 +143,24 @@ enum fsm_writer {
 	/* any client: the command changes none of these records, or changes
 	 * them in the same way as 'raftctl group' */
 	FSM_WRITER_CLIENT,
+	FSM_WRITER_GATEWAY, /* also a gateway, in the name of a client */
 	/* only processes of a server, such as raftd-kafka */
 	FSM_WRITER_SERVER,
 	FSM_WRITER_NONE, /* no sender: the change would damage the records */
 };
 
-/* Properties of a command that decide whether it may enter the log. */
+struct fsm_txn_size {
+	uint32_t list_len; /* elements of the longest list */
+	uint32_t ops;	   /* operations in all lists */
+};
+
+/* Properties of a request that decide whether the host accepts it. */
 struct fsm_traits {
 	uint32_t level; /* feature level that the command needs */
 	bool grows; /* the command can enlarge the store, see state_size.h */
 	enum fsm_writer writer;
+	bool names_auth; /* the request names REGISTRY_AUTH */
+	struct fsm_txn_size txn;
 };
 
 struct fsm_ops {
@@ -162,8 +171,9 @@ struct fsm_ops {
 	 * servers delays deadlines by no more than a second.
 	 */
 	bool keeps_time;
-	const struct fsm_log_ops *log;	  /* NULL: the log is not needed */
-	const struct fsm_method *methods; /* ends with a NULL name */
+	const struct fsm_log_ops *log; /* NULL: the log is not needed */
+	/* Return the row of method i, or NULL after the last method. */
+	const struct fsm_method *(*method)(size_t i);
 	/* Return NULL if out of memory. */
 	struct fsm *(*new)(uint32_t group);
 	void (*free)(struct fsm *);
@@ -185,13 +195,15 @@ struct fsm_ops {
 	 * `id` is already stored. */
 	uint32_t (*ids_left)(const struct fsm *, struct mp_span id);
 	/*
-	 * Check a command before it enters the log, and return its traits.
-	 * This check is stricter than admit(), which must accept all commands
-	 * that earlier versions wrote to the log.  This function reads only the
-	 * bytes of the command, never the state.
+	 * Check a request of any kind when it arrives, and return its traits.
+	 * If the request is valid, report what it touches; the report can be
+	 * NULL.  This check is stricter than admit(), which must accept all
+	 * commands that earlier versions wrote to the log.  This function reads
+	 * only the bytes of the request, never the state.
 	 */
 	enum wire_status (*accept)(const struct fsm_command *,
-	    struct fsm_traits *, struct wire_error *);
+	    struct fsm_traits *, const struct fsm_report *,
+	    struct wire_error *);
 	/*
 	 * Apply a command.  After WIRE_OK, `reply` contains the result as one
 	 * MessagePack value.  After any other status, `reply` is unchanged and
@@ -358,23 +370,17 @@ bool fsm_read_clock(const struct fsm_command *, uint64_t *wall_ms);
 /*
  * The permission that a client must have in order to call a method, if the
  * server has access rules (raftd.access(5)).  A method that specifies no
- * permission is restricted to administrators.  In the comments below, FIRST
- * means the first parameter of the method.
+ * permission is restricted to administrators.  The client also needs the rights
+ * for everything that the request touches, see report.h.
  */
 enum fsm_right {
 	FSM_RIGHT_ADMIN,
 	FSM_RIGHT_BACKUP,    /* take and read snapshots */
 	FSM_RIGHT_ANY,	     /* any permission in the group */
-	FSM_RIGHT_READ,	     /* read the key or prefix FIRST */
-	FSM_RIGHT_WRITE,     /* write the key FIRST */
-	FSM_RIGHT_KEYS,	     /* write each key of the array FIRST */
-	FSM_RIGHT_TOPIC,     /* write keys that begin with FIRST and "/" */
-	FSM_RIGHT_RECORDS,   /* read keys that begin with FIRST and "/" */
-	FSM_RIGHT_LIST,	     /* read keys that begin with FIRST */
-	FSM_RIGHT_TXN,	     /* read and write the keys of a transaction */
+	FSM_RIGHT_READ_ALL,  /* read every key */
 	FSM_RIGHT_WRITE_ANY, /* write at least one key */
 	FSM_RIGHT_WRITE_ALL, /* write every key */
-	FSM_RIGHT_LEASE,     /* write all keys and locks of the lease FIRST */
+	FSM_RIGHT_TOUCHED,   /* only the rights for what the request touches */
 };
 
 /* Kind of a method.  Only commands go through the log. */

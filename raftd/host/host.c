@@ -285,6 +285,7 @@ host_client_request(
 	r->as_map = (flags & HOST_ERRORS_AS_MAP) != 0;
 	r->explains = (flags & HOST_EXPLAIN) != 0;
 	r->is_server = (flags & HOST_SERVER) != 0;
+	r->is_gateway = (flags & HOST_GATEWAY) != 0;
 	r->is_notify = f->type == FRAME_NOTIFY;
 	r->received_ns = dispatch_input_ns(h);
 	if (r == &full)
@@ -312,6 +313,29 @@ host_client_gone(struct host *h, uint64_t client)
 		r->is_notify = true;
 		answer_error(h, r, WIRE_NOT_APPLIED, "client gone");
 	}
+}
+
+static bool
+is_open_read(const struct request *r)
+{
+	return r->client != 0 &&
+	       (r->kind == REQUEST_QUERY || r->kind == REQUEST_STALE ||
+		   r->kind == REQUEST_WATCH || r->kind == REQUEST_AWAIT);
+}
+
+void
+host_review_reads(struct host *h, host_review_cb *allows, void *ctx)
+{
+	struct request *r, *tmp;
+
+	watchers_review(h, allows, ctx);
+	for (int s = REQUEST_FREE + 1; s < REQUEST_STATE_COUNT; s++)
+		TAILQ_FOREACH_SAFE (r, &h->queue[s], link, tmp)
+			if (is_open_read(r) &&
+			    !allows(r->client, r->method, r->params, ctx))
+				answer_error(h, r, WIRE_DENIED,
+				    "the access rules have changed, and no "
+				    "longer allow this request");
 }
 
 unsigned

@@ -183,10 +183,18 @@ enum host_request_flags {
 	HOST_ERRORS_AS_MAP = 1, /* encode errors as maps */
 	HOST_EXPLAIN = 2,	/* answers show where the time went */
 	HOST_SERVER = 4,	/* sent by a process of this server */
+	HOST_GATEWAY = 8,	/* sent by a gateway in the name of a client */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);
 void host_client_gone(struct host *, uint64_t client);
+/*
+ * End the open reads, long polls and watches for which allows() returns false,
+ * with WIRE_DENIED.  Call this when the rights of clients have changed.
+ */
+typedef bool host_review_cb(
+    uint64_t client, struct mp_span method, struct mp_span params, void *ctx);
+void host_review_reads(struct host *, host_review_cb *allows, void *ctx);
 /*
  * Reasons to stop reading from clients.  Reading resumes when host_pause()
  * returns 0.

@@ -373,14 +373,6 @@ void level_start_restored(struct host *);
 enum wire_status level_check_command(
     const struct host *, uint32_t needs, struct wire_error *err);
 
-/* key_limits.c */
-/*
- * Return true if this server accepts a write of this size.  If not, *err names
- * the part that is too long.
- */
-bool limits_allow(
-    const struct host *, const struct request *, struct wire_error *err);
-
 /* serve_log.c */
 void serve_log_request(struct host *, struct request *);
 void serve_log_done(struct host *, struct job *);

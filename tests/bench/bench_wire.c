@@ -59,8 +59,8 @@ decode_batch(struct frame_reader *r, const struct mp_buf *b)
 		memcpy(p, b->data + at, len);
 		frame_filled(r, len);
 		while (frame_next(r, &f) == 1)
-			n += kvargs_read(KV_PUT, f.params, &args, NULL) ==
-			     WIRE_OK;
+			n += kvargs_read(KV_PUT, &kvargs_key_value, f.params,
+				 &args, NULL) == WIRE_OK;
 	}
 	return n;
 }

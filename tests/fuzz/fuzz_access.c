@@ -2,9 +2,8 @@
  * fuzz_access.c - check that an authorized request accesses only authorized
  * keys.
  *
- * raftd parses the parameters of a request twice: first to check the rights,
- * and then in the state machine.  If the two parsers disagree, a client can
- * bypass the check.
+ * raftd checks the rights from the report of a request.  If the report omits a
+ * key that the method uses, a client can bypass the check.
  *
  * The input is a byte that selects the client and the method, followed by the
  * parameters.  One client may write a/ and read b/. The other one may write all
@@ -138,7 +137,8 @@ is_allowed(
 	struct wire_error err;
 	struct mp_buf b;
 	struct frame f;
-	bool admin, ok;
+	struct access_verdict v = {0};
+	bool ok;
 
 	if (file == NULL)
 		assert(access_parse(rules, strlen(rules), &file, NULL) == 0);
@@ -152,8 +152,9 @@ is_allowed(
 	mp_put_raw(&b, params, len);
 	ok = mp_scan(b.data, b.len) == 0 &&
 	     frame_parse(b.data, b.len, &f) == 0 &&
-	     access_check(grants[client], method_right(&kv_ops, f.method), &f,
-		 &leases, &admin, &err) == WIRE_OK;
+	     access_check(grants[client], &kv_ops, &f, &leases, &v, &err) ==
+		 WIRE_OK;
+	access_verdict_release(&v);
 	mp_buf_release(&b);
 	return ok;
 }

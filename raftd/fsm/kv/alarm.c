@@ -3,7 +3,6 @@
  */
 #include "raftd/fsm/kv/alarm.h"
 
-#include "raftd/fsm/kv/state_size.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
 bool
@@ -13,22 +12,12 @@ alarm_is_active(const struct fsm *f)
 }
 
 enum wire_status
-alarm_check_command(const struct fsm *f, unsigned method,
-    const struct kv_args *a, struct wire_error *err)
+alarm_apply(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
 {
-	if (!alarm_is_active(f) || !quota_grows(method, a))
-		return WIRE_OK;
-	return kvargs_fail(err, WIRE_NOSPACE,
-	    "a client has activated the alarm NOSPACE: use "
-	    "'etcdctl alarm disarm' to allow writes again");
-}
-
-enum wire_status
-alarm_apply(struct fsm *f, bool activates, uint64_t member,
-    struct mp_buf *reply, struct wire_error *err)
-{
+	bool activates = a->method == KV_ALARM_ACTIVATE;
 	uint8_t text[ALARM_KEY_LEN];
-	struct mp_span key = alarm_make_key(member, text);
+	struct mp_span key = alarm_make_key(a->number, text);
 	struct tree_path path;
 	bool changes = (kvstore_find(f, key, &path) == NULL) == activates;
 	int ret = 0;
@@ -53,16 +42,18 @@ alarm_apply(struct fsm *f, bool activates, uint64_t member,
 	return WIRE_OK;
 }
 
-void
-alarm_list(const struct fsm *f, uint64_t first, struct mp_buf *reply)
+enum wire_status
+alarm_list(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
 {
 	uint8_t text[ALARM_KEY_LEN];
-	struct mp_span key = alarm_make_key(first, text);
+	struct mp_span key = alarm_make_key(a->number, text);
 	struct tree_pos pos = tree_seek(&f->tree, key.p, key.len);
 	uint64_t member[ALARMS_MAX];
 	const struct record *r;
 	uint32_t count = 0;
 
+	(void)err;
 	while (count < ALARMS_MAX && (r = tree_next_live(&pos)) != NULL &&
 	       alarm_has_prefix(r))
 		count += alarm_read_member(r, &member[count]);
@@ -73,4 +64,5 @@ alarm_list(const struct fsm *f, uint64_t first, struct mp_buf *reply)
 	mp_put_array(reply, count);
 	for (uint32_t i = 0; i < count; i++)
 		mp_put_u64(reply, member[i]);
+	return WIRE_OK;
 }

@@ -16,13 +16,8 @@
 
 bool alarm_is_active(const struct fsm *);
 
-/* Return WIRE_NOSPACE if an alarm forbids this command, otherwise WIRE_OK. */
-enum wire_status alarm_check_command(const struct fsm *, unsigned method,
-    const struct kv_args *, struct wire_error *);
-/* Apply alarm.activate or alarm.deactivate.  `reply` can be NULL. */
-enum wire_status alarm_apply(struct fsm *, bool activates, uint64_t member,
-    struct mp_buf *reply, struct wire_error *);
-/* Pack the alarms of the member ID `first` and of all higher IDs. */
-void alarm_list(const struct fsm *, uint64_t first, struct mp_buf *reply);
+kv_apply_fn alarm_apply; /* alarm.activate and alarm.deactivate */
+/* Pack the alarms of a member ID and of all higher IDs. */
+kv_query_fn alarm_list;
 
 #endif

@@ -76,7 +76,6 @@
 #define KV_TOPIC_LEN_MAX (WIRE_KEY_LEN_MAX - 1 - KV_ENTRY_ID_LEN)
 
 extern const struct fsm_ops kv_ops;
-extern const struct fsm_method kv_methods[]; /* ends with a NULL name */
 
 /*
  * Return the name of method i, and set *level to the feature level that the

@@ -341,13 +341,15 @@ read_delete_keys(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return WIRE_OK;
 }
 
-/* Read the array of values for the method `append`. */
+/* Read the topic and the values for the method `append`. */
 static enum wire_status
 read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
 	struct mp_span value;
-	enum wire_status st;
+	enum wire_status st = kvargs_key(c, 1, "key", &a->key, err);
 
+	if (st != WIRE_OK)
+		return st;
 	if (a->key.len > KV_TOPIC_LEN_MAX)
 		return too_long(err, "topic", a->key.len, KV_TOPIC_LEN_MAX);
 	if (mp_read_array(c, &a->key_count) < 0)
@@ -370,12 +372,23 @@ read_values(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return WIRE_OK;
 }
 
-/* Check the array of lease IDs, and store it in kv_args.keys and key_count. */
+static enum wire_status
+read_first_number(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	if (mp_read_u64(c, &a->number) < 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the first parameter must be a non-negative integer");
+	return WIRE_OK;
+}
+
+/* Read one lease ID, or an array of IDs into kv_args.keys and key_count. */
 static enum wire_status
 read_leases(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
 	uint64_t id;
 
+	if (mp_peek(c) != MP_ARRAY)
+		return read_first_number(c, a, err);
 	if (mp_read_array(c, &a->key_count) < 0 || a->key_count == 0)
 		return kvargs_fail(
 		    err, WIRE_USAGE, "the array of leases is empty");
@@ -392,21 +405,52 @@ read_leases(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 	return WIRE_OK;
 }
 
-/*
- * Store the position and the length of a transaction.  The content is checked
- * later, in txnargs.c.
- */
 static enum wire_status
-read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+read_one_key(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
-	a->txn = *c;
-	if (mp_peek(c) != MP_MAP || mp_skip(c) < 0)
-		return kvargs_fail(err, WIRE_USAGE,
-		    "a transaction must be a map with the fields 'if', 'then' "
-		    "and 'else'");
-	a->txn_len = (size_t)(c->p - a->txn.p);
-	return WIRE_OK;
+	return kvargs_key(c, 1, "key", &a->key, err);
 }
+
+static enum wire_status
+read_prefix(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	return kvargs_key(c, 0, "prefix", &a->key, err);
+}
+
+static enum wire_status
+read_watched(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	return kvargs_key(c, 0, "key", &a->key, err);
+}
+
+static enum wire_status
+read_key_value(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	enum wire_status st = read_one_key(c, a, err);
+
+	return st != WIRE_OK ? st : kvargs_value(c, "value", &a->value, err);
+}
+
+static enum wire_status
+read_increment(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
+{
+	enum wire_status st = read_one_key(c, a, err);
+
+	if (st == WIRE_OK && mp_read_i64(c, &a->increment) < 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "the increment must be a signed 64-bit integer");
+	return st;
+}
+
+const struct kv_parser kvargs_one_key = {1, read_one_key};
+const struct kv_parser kvargs_keys = {1, read_delete_keys};
+const struct kv_parser kvargs_prefix = {1, read_prefix};
+const struct kv_parser kvargs_watched = {1, read_watched};
+const struct kv_parser kvargs_key_value = {2, read_key_value};
+const struct kv_parser kvargs_increment = {2, read_increment};
+const struct kv_parser kvargs_values = {2, read_values};
+const struct kv_parser kvargs_number = {1, read_first_number};
+const struct kv_parser kvargs_leases = {1, read_leases};
 
 static enum wire_status
 check_session(const struct kv_args *a, struct wire_error *err)
@@ -516,15 +560,15 @@ check_combinations(
 }
 
 enum wire_status
-kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
-    struct wire_error *err)
+kvargs_read(enum kv_method method, const struct kv_parser *parser,
+    struct mp_span params, struct kv_args *a, struct wire_error *err)
 {
-	uint32_t min = (method & (KV_PUT | KV_INCR | KV_APPEND)) != 0 ? 2 : 1;
-	uint32_t count;
+	uint32_t min = parser->count, count;
 	struct mp_cur c = mp_cur_span(params);
-	enum wire_status st = WIRE_OK;
+	enum wire_status st;
 
 	memset(a, 0, sizeof(*a));
+	a->method = method;
 	a->level = FSM_LEVEL_FIRST;
 	a->queue = true;
 	if (mp_read_array(&c, &count) < 0)
@@ -534,31 +578,7 @@ kvargs_read(enum kv_method method, struct mp_span params, struct kv_args *a,
 		    "wrong number of parameters: expected %u plus an optional "
 		    "map of options, got %u",
 		    min, count);
-	if (method == KV_DELETE)
-		st = read_delete_keys(&c, a, err);
-	else if (method == KV_TXN)
-		st = read_txn(&c, a, err);
-	else if (method == KV_LEASE_RENEW && mp_peek(&c) == MP_ARRAY)
-		st = read_leases(&c, a, err);
-	else if ((method & KV_NUMBER_FIRST) != 0)
-		st = mp_read_u64(&c, &a->number) == 0
-			 ? WIRE_OK
-			 : kvargs_fail(err, WIRE_USAGE,
-			       "the first parameter must be a non-negative "
-			       "integer");
-	else
-		st = kvargs_key(&c,
-		    (method & (KV_LIST | KV_WATCH | KV_LOCK_LIST)) != 0 ? 0 : 1,
-		    (method & (KV_LIST | KV_LOCK_LIST)) != 0 ? "prefix" : "key",
-		    &a->key, err);
-	if (st == WIRE_OK && method == KV_PUT)
-		st = kvargs_value(&c, "value", &a->value, err);
-	if (st == WIRE_OK && method == KV_APPEND)
-		st = read_values(&c, a, err);
-	if (st == WIRE_OK && method == KV_INCR &&
-	    mp_read_i64(&c, &a->increment) < 0)
-		st = kvargs_fail(err, WIRE_USAGE,
-		    "the increment must be a signed 64-bit integer");
+	st = parser->read(&c, a, err);
 	if (st == WIRE_OK && count > min && mp_read_nil(&c) < 0)
 		st = read_kv_options(&c, method, a, err);
 	if (st != WIRE_OK)

@@ -15,8 +15,12 @@
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/fsm/args.h"
+#include "raftd/fsm/fsm.h"
 
-/* bit flags, so that an option can list the methods that accept it */
+/*
+ * The numbers of the methods are bits, so that an option can list the methods
+ * that accept it.  NOTE: stored fingerprints of sessions depend on the numbers.
+ */
 enum kv_method {
 	KV_PUT = 1,
 	KV_DELETE = 2,
@@ -42,22 +46,14 @@ enum kv_method {
 	KV_ALARM_LIST = 1 << 26,
 	KV_HASH = 1 << 27, /* "keys.hash" */
 };
-#define KV_ALARM_COMMANDS (KV_ALARM_ACTIVATE | KV_ALARM_DEACTIVATE)
-/* Methods for leases of clients and for locks (lock_methods.h). */
-#define KV_LOCK_COMMANDS                                               \
-	(KV_LEASE_GRANT | KV_LEASE_RENEW | KV_LEASE_REVOKE | KV_LOCK | \
-	    KV_UNLOCK)
-#define KV_LOCK_QUERIES (KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST)
-#define KV_COMMANDS                                                       \
-	(KV_PUT | KV_DELETE | KV_INCR | KV_TXN | KV_APPEND | KV_COMPACT | \
-	    KV_LOCK_COMMANDS | KV_ALARM_COMMANDS)
-#define KV_QUERIES \
-	(KV_GET | KV_LIST | KV_LOCK_QUERIES | KV_ALARM_LIST | KV_HASH)
-/* Methods whose first parameter is a number. */
-#define KV_NUMBER_FIRST                                                      \
-	(KV_LEASE_GRANT | KV_LEASE_RENEW | KV_LEASE_REVOKE | KV_LEASE_SHOW | \
-	    KV_LEASE_LIST | KV_COMPACT | KV_ALARM_COMMANDS | KV_ALARM_LIST | \
-	    KV_HASH)
+#define KV_QUERIES                                                         \
+	(KV_GET | KV_LIST | KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST | \
+	    KV_ALARM_LIST | KV_HASH)
+#define KV_UNUSED (1 << 7)
+/* All other numbers are commands, and accept the options of sessions. */
+#define KV_COMMANDS                                                    \
+	(~(unsigned)(KV_QUERIES | KV_WATCH | KV_LOCK_WAIT | KV_RANGE | \
+		     KV_UNUSED))
 
 enum kv_option {	   /* bits of kv_args.given */
 	KV_OPT_NO_BIT = 0, /* the option has no bit, only a value */
@@ -107,6 +103,7 @@ enum kv_sort {
 };
 
 struct kv_args {
+	enum kv_method method;
 	struct mp_span key;   /* key, prefix, topic, or name of a lock */
 	struct mp_span value; /* value of a put */
 	struct mp_cur keys;   /* keys to delete, values to append, or leases */
@@ -114,6 +111,7 @@ struct kv_args {
 	int64_t increment; /* number that `incr` adds */
 	struct mp_cur txn; /* cursor at the map of the transaction */
 	size_t keys_len, txn_len;
+	struct fsm_txn_size txn_size;
 	uint64_t number; /* lease ID, time to live in ms, revision or member */
 
 	unsigned given; /* options in the request: enum kv_option */
@@ -129,19 +127,39 @@ struct kv_args {
 	uint64_t lease, ttl, if_token, slots, pid, order, changed;
 	struct mp_span if_lock, holder, host, read;
 	bool shared, queue;
-	struct guard guard; /* not in the params; set by kv.c */
+	/* kv.c sets these two members, which are not in the params. */
+	struct guard guard;
+	size_t reply_max; /* see txn_apply() */
 	/* name of a condition that was given as nil; NULL if there is none */
 	const char *nil_condition;
 	uint32_t level;	    /* feature level that the options need */
 	uint32_t nil_level; /* level required by options that are nil */
 };
 
+/* Apply a command.  `reply` and `err` can be NULL. */
+typedef enum wire_status kv_apply_fn(struct fsm *, const struct kv_args *,
+    struct mp_buf *reply, struct wire_error *err);
+/* Answer a query.  The function may change the arguments. */
+typedef enum wire_status kv_query_fn(struct fsm *, struct kv_args *,
+    struct mp_buf *reply, struct wire_error *err);
+
+/* A parser for the parameters before the options. */
+struct kv_parser {
+	uint32_t count; /* number of these parameters */
+	enum wire_status (*read)(
+	    struct mp_cur *, struct kv_args *, struct wire_error *);
+};
+
+extern const struct kv_parser kvargs_one_key, kvargs_keys, kvargs_prefix,
+    kvargs_watched, kvargs_key_value, kvargs_increment, kvargs_values,
+    kvargs_number, kvargs_leases;
+
 /*
  * Parse the params of a method.  Return WIRE_OK, or set *err and return its
  * status.  `err` can be NULL.
  */
-enum wire_status kvargs_read(enum kv_method, struct mp_span params,
-    struct kv_args *, struct wire_error *err);
+enum wire_status kvargs_read(enum kv_method, const struct kv_parser *,
+    struct mp_span params, struct kv_args *, struct wire_error *err);
 
 /*
  * Return the name of option i.  Set *methods to the methods that accept the

@@ -10,12 +10,12 @@
 #include "raftd/fsm/kv/lease_batch.h"
 
 uint64_t
-lockmethods_fingerprint(unsigned method, const struct kv_args *a)
+lockmethods_fingerprint(const struct kv_args *a)
 {
 	struct fsm_digest key = digest_of(a->key.p, a->key.len);
 	struct fsm_digest who = digest_of(a->holder.p, a->holder.len);
-	uint64_t n[10] = {method, key.lo, who.lo, a->number, a->lease, a->ttl,
-	    a->slots, a->shared, a->queue, a->pid};
+	uint64_t n[10] = {a->method, key.lo, who.lo, a->number, a->lease,
+	    a->ttl, a->slots, a->shared, a->queue, a->pid};
 
 	return digest_of_u64(n, 10).lo;
 }
@@ -144,19 +144,21 @@ lockmethods_leases_full(struct wire_error *err)
 	    "there are %u leases, which is the limit", LEASE_COUNT_MAX);
 }
 
-static enum wire_status
-apply_lease(struct fsm *f, enum kv_method method, const struct kv_args *a,
-    struct mp_buf *reply, struct wire_error *err)
+enum wire_status
+lockmethods_lease(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
 {
 	const struct lease *same =
 	    a->lease == 0 ? NULL : lease_find_above(f, a->lease - 1);
 	struct lease *l;
 	bool full = false;
 
+	if (a->key_count > 0)
+		return lease_batch_apply(f, a, reply);
 	if (same != NULL && same->id == a->lease)
 		return kvargs_fail(err, WIRE_CONDITION,
 		    "lease %llu already exists", (unsigned long long)a->lease);
-	if (method == KV_LEASE_GRANT) {
+	if (a->method == KV_LEASE_GRANT) {
 		l = a->lease == 0
 			? lease_grant(f, a->number, false, &full)
 			: lease_grant_as(f, a->lease, a->number, &full);
@@ -176,8 +178,8 @@ apply_lease(struct fsm *f, enum kv_method method, const struct kv_args *a,
 	return WIRE_OK;
 }
 
-static enum wire_status
-apply_revoke(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+enum wire_status
+lockmethods_revoke(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
 	struct lease *l = lease_find(f, a->number);
@@ -216,8 +218,8 @@ get_lock_lease(struct fsm *f, const struct kv_args *a, struct lease **l,
 	return full ? lockmethods_leases_full(err) : kvargs_no_memory(err);
 }
 
-static enum wire_status
-apply_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+enum wire_status
+lockmethods_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
 	struct lock_request place = {.host = a->host,
@@ -256,13 +258,15 @@ apply_lock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 	return WIRE_OK;
 }
 
-static enum wire_status
-apply_unlock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+enum wire_status
+lockmethods_unlock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
 {
 	const struct lock *lock = lock_find(f, a->key);
 	struct lease *l = lease_find(f, a->lease);
 	struct lock_place *e = NULL;
 
+	(void)err;
 	if (lock != NULL && l != NULL)
 		e = lock_find_place(lock, l);
 	if (e != NULL) {
@@ -274,25 +278,6 @@ apply_unlock(struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
 		mp_put_kv_bool(reply, "succeeded", e != NULL);
 	}
 	return WIRE_OK;
-}
-
-enum wire_status
-lockmethods_apply(struct fsm *f, enum kv_method method, const struct kv_args *a,
-    struct mp_buf *reply, struct wire_error *err)
-{
-	switch (method) {
-	case KV_LEASE_GRANT:
-	case KV_LEASE_RENEW:
-		if (a->key_count > 0)
-			return lease_batch_apply(f, a, reply);
-		return apply_lease(f, method, a, reply, err);
-	case KV_LEASE_REVOKE:
-		return apply_revoke(f, a, reply, err);
-	case KV_LOCK:
-		return apply_lock(f, a, reply, err);
-	default:
-		return apply_unlock(f, a, reply);
-	}
 }
 
 int
@@ -321,8 +306,8 @@ lockmethods_visit_lease(const struct fsm *f, uint64_t lease,
 
 /* ---- queries ----------------------------------------------------------- */
 
-static enum wire_status
-query_show(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+enum wire_status
+lockmethods_show(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
 	const struct lease *l = lease_find(f, a->number);
@@ -353,14 +338,16 @@ lease_size(const struct lease *l)
 	return size;
 }
 
-static void
-query_leases(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+enum wire_status
+lockmethods_list_leases(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
 {
 	const struct lease *l;
 	uint64_t id = a->number, limit = page_limit(a);
 	uint32_t count = 0, i;
 	size_t size = 0;
 
+	(void)err;
 	for (; (l = lease_find_above(f, id)) != NULL && count < limit &&
 	       size < WIRE_LIST_BYTES_MAX;
 	     id = l->id) {
@@ -382,6 +369,7 @@ query_leases(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
 		put_lease(f, reply, l);
 		put_lease_keys(reply, l);
 	}
+	return WIRE_OK;
 }
 
 static bool
@@ -391,14 +379,16 @@ lock_begins_with(const struct lock *l, struct mp_span prefix)
 	       (prefix.len == 0 || memcmp(l->name, prefix.p, prefix.len) == 0);
 }
 
-static void
-query_locks(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
+enum wire_status
+lockmethods_list_locks(struct fsm *f, struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
 {
 	const struct lock *first = lock_seek(f, a->key, false), *l;
 	const struct lock_place *e;
 	uint64_t rows = 0, limit = page_limit(a);
 	uint32_t locks = 0;
 
+	(void)err;
 	/* Ignore `after` if it is less than the prefix, because all lock names
 	 * with the prefix are then greater than `after`. */
 	if ((a->given & KV_OPT_AFTER) != 0 &&
@@ -419,18 +409,6 @@ query_locks(const struct fsm *f, const struct kv_args *a, struct mp_buf *reply)
 	for (l = first; locks > 0; locks--, l = lock_next(f, l))
 		TAILQ_FOREACH (e, &l->holders, link)
 			put_holder(f, reply, e);
-}
-
-enum wire_status
-lockmethods_query(const struct fsm *f, enum kv_method method,
-    const struct kv_args *a, struct mp_buf *reply, struct wire_error *err)
-{
-	if (method == KV_LEASE_SHOW)
-		return query_show(f, a, reply, err);
-	if (method == KV_LEASE_LIST)
-		query_leases(f, a, reply);
-	else
-		query_locks(f, a, reply);
 	return WIRE_OK;
 }
 
@@ -521,7 +499,8 @@ lockmethods_wait(const struct fsm *f, struct mp_span params, bool now,
 	const struct lock *lock;
 	const struct lease *l;
 	struct kv_args a;
-	enum wire_status st = kvargs_read(KV_LOCK_WAIT, params, &a, err);
+	enum wire_status st =
+	    kvargs_read(KV_LOCK_WAIT, &kvargs_one_key, params, &a, err);
 	uint64_t since = f->locks.changes;
 	bool ours, yet;
 

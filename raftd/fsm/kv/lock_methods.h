@@ -47,10 +47,9 @@
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 
-enum wire_status lockmethods_apply(struct fsm *, enum kv_method,
-    const struct kv_args *, struct mp_buf *reply, struct wire_error *);
-enum wire_status lockmethods_query(const struct fsm *, enum kv_method,
-    const struct kv_args *, struct mp_buf *reply, struct wire_error *);
+kv_apply_fn lockmethods_lease; /* lease.grant and lease.renew */
+kv_apply_fn lockmethods_revoke, lockmethods_lock, lockmethods_unlock;
+kv_query_fn lockmethods_show, lockmethods_list_leases, lockmethods_list_locks;
 enum wire_status lockmethods_wait(const struct fsm *, struct mp_span params,
     bool now, struct mp_buf *reply, struct wire_error *);
 uint64_t lockmethods_wait_counter(const struct fsm *);
@@ -58,7 +57,7 @@ uint64_t lockmethods_wait_counter(const struct fsm *);
 int lockmethods_visit_lease(const struct fsm *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);
 /* Return a fingerprint of the command, see session.h. */
-uint64_t lockmethods_fingerprint(unsigned method, const struct kv_args *);
+uint64_t lockmethods_fingerprint(const struct kv_args *);
 
 /*
  * Set the error for too many leases (LEASE_COUNT_MAX), and return its status.

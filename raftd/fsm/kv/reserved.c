@@ -6,13 +6,7 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/registry.h"
-#include "raftd/fsm/kv/store/range.h"
-#include "raftd/fsm/kv/txnargs.h"
-
-/* Options of a put that affect the request, but not the record. */
-#define REQUEST_OPTIONS                                            \
-	(KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK | KV_OPT_SINCE | \
-	    KV_OPT_HOST_GROUP)
+#include "raftd/fsm/kv/store/tree.h"
 
 /*
  * Return true if the key belongs to the registry: it is REGISTRY_LAST, or
@@ -86,162 +80,68 @@ is_packed_text(struct mp_span key)
 }
 
 /*
- * Return the class of senders that may submit this put.  `is_plain` means that
- * the put has no options that affect the record.
+ * A gateway writes REGISTRY_AUTH in the name of its client, so that the access
+ * rules apply.  It packs this key as text, but all keys of clients as bytes.
  */
 static enum fsm_writer
-writer_of_put(struct mp_span key, struct mp_span value, bool is_plain)
+writer_of_put(const struct fsm_touch *t)
 {
-	if (!registry_is_ours(key))
-		return FSM_WRITER_CLIENT;
+	struct mp_span key = t->name, value = t->value;
+
+	if (registry_is_auth(key) && t->is_simple && is_packed_text(key))
+		return FSM_WRITER_GATEWAY;
 	if (!is_registry_key(key))
 		return FSM_WRITER_SERVER;
-	if (!is_plain ||
+	if (!t->is_plain ||
 	    (mp_span_eq(key, REGISTRY_LAST) ? !is_number(value)
 					    : !is_registry_record(key, value)))
 		return FSM_WRITER_NONE;
 	return is_packed_text(key) ? FSM_WRITER_CLIENT : FSM_WRITER_SERVER;
 }
 
-/* ---- transactions ------------------------------------------------------ */
-
+/*
+ * A simple delete can reset the users of etcd clients.  It must be plain,
+ * because an option such as `prev` or `if_rev` could return the password
+ * hashes.  The processes of a server delete their keys in transactions.
+ */
 static enum fsm_writer
-writer_of_del(const struct txn_op *o)
+writer_of_delete(const struct fsm_touch *t)
 {
-	struct range g;
-
-	if (o->is_range) {
-		range_init(&g, &o->range, false);
-		return registry_is_ours(g.low) ? FSM_WRITER_NONE
-					       : FSM_WRITER_CLIENT;
-	}
-	if (!registry_is_ours(o->key) || registry_is_user_key(o->key))
+	if (registry_is_user_key(t->name) ||
+	    (registry_is_auth(t->name) && t->is_simple && t->is_plain &&
+		is_packed_text(t->name)))
 		return FSM_WRITER_CLIENT;
-	return is_registry_key(o->key) ? FSM_WRITER_NONE : FSM_WRITER_SERVER;
+	return t->is_simple || is_registry_key(t->name) ? FSM_WRITER_NONE
+							: FSM_WRITER_SERVER;
 }
 
-static enum fsm_writer writer_of_txn(struct mp_cur);
-
-static enum fsm_writer
-writer_of_list(struct mp_cur c, uint32_t count)
-{
-	enum fsm_writer all = FSM_WRITER_CLIENT, one;
-	struct txn_op o;
-
-	while (count-- > 0 && txn_read_op(&c, &o, NULL) == WIRE_OK) {
-		one = FSM_WRITER_CLIENT;
-		if (o.kind == TXN_GET && registry_is_auth(o.key))
-			one = FSM_WRITER_SERVER;
-		else if (o.kind == TXN_PUT)
-			one = writer_of_put(o.key, o.value,
-			    !o.append && !o.keep_value && o.lease == 0 &&
-				o.ttl == 0);
-		else if (o.kind == TXN_DEL)
-			one = writer_of_del(&o);
-		else if (o.kind == TXN_NESTED)
-			one = writer_of_txn(o.txn);
-		if (one > all)
-			all = one;
-	}
-	return all;
-}
-
+/* Return true if the lower bound of a range or topic is one of our keys. */
 static bool
-compares_auth(struct mp_cur c, uint32_t count)
+begins_in_ours(const struct fsm_touch *t)
 {
-	struct txn_compare m;
+	struct mp_span name = t->name, from = t->from;
 
-	while (count-- > 0 && txn_read_compare(&c, &m, NULL) == WIRE_OK)
-		if (!m.is_range && registry_is_auth(m.key))
-			return true;
-	return false;
-}
-
-/*
- * Return the class of senders that may submit this transaction.  This function
- * is recursive, but txn_check() has limited the depth of nested transactions.
- */
-static enum fsm_writer
-writer_of_txn(struct mp_cur c)
-{
-	enum fsm_writer yes, no;
-	struct txn_lists l;
-
-	if (txn_read_lists(c, &l, NULL) != WIRE_OK)
-		return FSM_WRITER_NONE;
-	yes = writer_of_list(l.yes, l.yes_ops);
-	no = writer_of_list(l.no, l.no_ops);
-	if (yes == FSM_WRITER_CLIENT && compares_auth(l.cond, l.conds))
-		yes = FSM_WRITER_SERVER;
-	return yes > no ? yes : no;
-}
-
-/*
- * Return true if REGISTRY_OURS, the prefix of the cluster's internal keys,
- * occurs anywhere in the text.  Most transactions do not contain this prefix
- * and need no further check.
- */
-static bool
-contains_own_prefix(const uint8_t *p, size_t len)
-{
-	for (; len >= REGISTRY_OURS_LEN; p++, len--)
-		if (*p == REGISTRY_OURS[0] &&
-		    memcmp(p, REGISTRY_OURS, REGISTRY_OURS_LEN) == 0)
-			return true;
-	return false;
-}
-
-/* ---- commands ---------------------------------------------------------- */
-
-/*
- * Return true if a delete resets the users of etcd clients.  An option such as
- * `prev` or `if_rev` could return the password hashes.
- */
-static bool
-resets_auth(const struct kv_args *a, struct mp_span key)
-{
-	return registry_is_auth(key) && is_packed_text(key) &&
-	       (a->given & ~(unsigned)REQUEST_OPTIONS) == 0;
-}
-
-static enum fsm_writer
-writer_of_delete(const struct kv_args *a)
-{
-	struct mp_cur keys = a->keys;
-	struct mp_span key;
-
-	for (uint32_t i = 0; i < a->key_count; i++)
-		if (mp_read_bytes(&keys, &key) < 0 ||
-		    (registry_is_ours(key) && !registry_is_user_key(key) &&
-			!resets_auth(a, key)))
-			return FSM_WRITER_NONE;
-	return FSM_WRITER_CLIENT;
+	if (t->object == FSM_TOPIC)
+		return registry_is_ours(name) ||
+		       (name.len == REGISTRY_OURS_LEN - 1 &&
+			   memcmp(name.p, REGISTRY_OURS, name.len) == 0);
+	if (from.len > 0 && (name.len == 0 || tree_compare(from.p, from.len,
+						  name.p, name.len) > 0))
+		return registry_is_ours(from);
+	return registry_is_ours(name);
 }
 
 enum fsm_writer
-reserved_writer(unsigned method, const struct kv_args *a)
+reserved_writer(const struct fsm_touch *t)
 {
-	switch (method) {
-	case KV_PUT:
-		return writer_of_put(a->key, a->value,
-		    (a->given & ~(unsigned)REQUEST_OPTIONS) == 0);
-	case KV_INCR:
-		return registry_is_ours(a->key) ? FSM_WRITER_NONE
-						: FSM_WRITER_CLIENT;
-	case KV_APPEND: /* creates keys that begin with the topic and "/" */
-		return registry_is_ours(a->key) ||
-			       (a->key.len == REGISTRY_OURS_LEN - 1 &&
-				   memcmp(a->key.p, REGISTRY_OURS,
-				       a->key.len) == 0)
-			   ? FSM_WRITER_NONE
-			   : FSM_WRITER_CLIENT;
-	case KV_DELETE:
-		return writer_of_delete(a);
-	case KV_TXN:
-		return contains_own_prefix(a->txn.p, a->txn_len)
-			   ? writer_of_txn(a->txn)
-			   : FSM_WRITER_CLIENT;
-	default:
+	if (t->use == FSM_READS || t->object == FSM_NAME)
+		return registry_is_auth(t->name) ? FSM_WRITER_SERVER
+						 : FSM_WRITER_CLIENT;
+	if (t->object == FSM_RANGE || t->object == FSM_TOPIC)
+		return begins_in_ours(t) ? FSM_WRITER_NONE : FSM_WRITER_CLIENT;
+	if (!registry_is_ours(t->name))
 		return FSM_WRITER_CLIENT;
-	}
+	if (t->use == FSM_COMPUTES)
+		return FSM_WRITER_NONE;
+	return t->use == FSM_STORES ? writer_of_put(t) : writer_of_delete(t);
 }

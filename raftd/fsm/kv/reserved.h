@@ -6,8 +6,8 @@
  * that begin with "raftkit/".  If one of these keys is lost, its group or topic
  * can no longer be reached.
  *
- * Therefore each server checks commands before they enter the log.  The check
- * reads only the bytes of a command.  This means that the check also works if a
+ * Therefore each server checks requests when they arrive.  The check
+ * reads only the report of a request.  This means that the check also works if a
  * server with an older release has forwarded the command.
  *
  *	registry	written by `raftctl group`, which packs its keys as
@@ -24,12 +24,8 @@
 #define RAFTD_FSM_KV_RESERVED_H
 
 #include "raftd/fsm/fsm.h"
-#include "raftd/fsm/kv/kvargs.h"
 
-/*
- * Return the class of senders that may submit this command.  The caller must
- * have parsed the command without an error.
- */
-enum fsm_writer reserved_writer(unsigned method, const struct kv_args *);
+/* Return the class of senders that may submit a request with this touch. */
+enum fsm_writer reserved_writer(const struct fsm_touch *);
 
 #endif

@@ -45,7 +45,7 @@ list_grows(const struct mp_map *txn, const char *list)
 	while (count-- > 0) {
 		if (mp_read_map(&c, &pairs) < 0 || pairs != 1 ||
 		    mp_read_bytes(&c, &name) < 0)
-			return true; /* txn_check() refuses it */
+			return true; /* txn_parser refuses it */
 		args = c;
 		if (mp_skip(&c) < 0 || mp_span_eq(name, "put") ||
 		    (mp_span_eq(name, "txn") && txn_grows(args)))
@@ -68,11 +68,16 @@ txn_grows(struct mp_cur txn)
 }
 
 bool
-quota_grows(unsigned method, const struct kv_args *a)
+quota_txn_grows(const struct kv_args *a)
 {
-	if (method == KV_TXN)
-		return txn_grows(a->txn);
-	return (method & (KV_PUT | KV_INCR | KV_APPEND | KV_LEASE_GRANT)) != 0;
+	return txn_grows(a->txn);
+}
+
+bool
+quota_always_grows(const struct kv_args *a)
+{
+	(void)a;
+	return true;
 }
 
 uint32_t

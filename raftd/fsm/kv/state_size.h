@@ -21,10 +21,11 @@
 uint64_t quota_used(const struct fsm *);
 /*
  * Return true if a valid command can add keys or leases, or make values longer.
- * Return false for all lock commands, because a job that deletes keys to free
- * space may need a lock.
+ * Most commands need no such function, because their report shows it.  Locks do
+ * not count, because a job that deletes keys to free space may need a lock.
  */
-bool quota_grows(unsigned method, const struct kv_args *);
+bool quota_txn_grows(const struct kv_args *);
+bool quota_always_grows(const struct kv_args *);
 /* see fsm_ops.ids_left */
 uint32_t quota_ids_left(const struct fsm *, struct mp_span id);
 

@@ -676,7 +676,7 @@ check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
 	    .rev = f->rev + 1};
 	enum wire_status st = WIRE_OK;
 
-	/* If there are no nested transactions, txn_check() has already checked
+	/* If there are no nested transactions, txn_parser has already checked
 	 * for conflicting writes. */
 	if (nests)
 		st = txn_check_writes(ops, count, choice, &twice, err);

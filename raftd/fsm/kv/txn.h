@@ -62,7 +62,7 @@
 #define TXN_SCAN_BYTES 256u
 
 /*
- * Execute a transaction that txn_check() accepted.  Append the results to
+ * Execute a transaction that txn_parser accepted.  Append the results to
  * `reply`.  Once `reply` contains reply_max bytes, append nil for each
  * remaining result.  This limit saves time if the reply will only be stored in
  * a session, because a session shortens long replies anyway.  If `reply` is

@@ -629,13 +629,31 @@ txn_check_writes(struct mp_cur ops, uint32_t count, struct txn_choice *choice,
 
 /* ---- whole transactions ------------------------------------------------ */
 
-/* length of the shortest valid element of a list: {"txn": {}} */
-#define ELEMENT_LEN_MIN 6
-
 struct txn_check_state {
-	uint32_t needs, ops, depth;
-	uint32_t ops_max, all_ops_max;
+	uint32_t needs, depth;
+	struct fsm_txn_size size;
 };
+
+enum wire_status
+txn_check_size(
+    struct fsm_txn_size size, uint32_t list_max, struct wire_error *err)
+{
+	uint32_t ops_max = list_max * (TXN_ALL_OPS_MAX / TXN_OPS_MAX);
+
+	if (ops_max > TXN_LARGE_ALL_OPS_MAX)
+		ops_max = TXN_LARGE_ALL_OPS_MAX;
+	if (size.list_len > list_max)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "too many elements in 'if', 'then' or 'else': %u, "
+		    "the limit is %u",
+		    size.list_len, list_max);
+	if (size.ops > ops_max)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the transaction has more than %u operations in total, "
+		    "including those in nested transactions",
+		    ops_max);
+	return WIRE_OK;
+}
 
 static enum wire_status check_lists(
     struct mp_cur, struct txn_check_state *, struct wire_error *);
@@ -649,14 +667,6 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 	struct txn_op o;
 	bool twice;
 
-	t->ops += count;
-	if (t->ops > t->all_ops_max)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "the transaction has more than %u operations in total, "
-		    "including those in nested transactions",
-		    t->all_ops_max);
-	if (t->ops > TXN_ALL_OPS_MAX)
-		raise_level(&t->needs, FSM_LEVEL_ETCD);
 	for (uint32_t i = 0; st == WIRE_OK && i < count; i++) {
 		st = txn_read_op(&c, &o, err);
 		raise_level(&t->needs, o.needs);
@@ -680,14 +690,12 @@ check_lengths(const struct txn_lists *l, struct txn_check_state *t,
 
 	if (l->conds > longest)
 		longest = l->conds;
-	if (longest > t->ops_max)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
-		    "too many elements in 'if', 'then' or 'else': %u, "
-		    "the limit is %u",
-		    longest, t->ops_max);
-	if (longest > TXN_OPS_MAX)
+	if (longest > t->size.list_len)
+		t->size.list_len = longest;
+	t->size.ops += l->yes_ops + l->no_ops;
+	if (longest > TXN_OPS_MAX || t->size.ops > TXN_ALL_OPS_MAX)
 		raise_level(&t->needs, FSM_LEVEL_ETCD);
-	return WIRE_OK;
+	return txn_check_size(t->size, TXN_LARGE_OPS_MAX, err);
 }
 
 static enum wire_status
@@ -719,28 +727,22 @@ check_lists(struct mp_cur c, struct txn_check_state *t, struct wire_error *err)
 	return st;
 }
 
-enum wire_status
-txn_check(struct mp_cur c, uint32_t *needs, struct wire_error *err)
+static enum wire_status
+read_txn(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 {
-	struct txn_check_state t = {.needs = FSM_LEVEL_FIRST,
-	    .ops_max = TXN_LARGE_OPS_MAX,
-	    .all_ops_max = TXN_LARGE_ALL_OPS_MAX};
-	enum wire_status st = check_lists(c, &t, err);
+	struct txn_check_state t = {.needs = FSM_LEVEL_FIRST};
+	enum wire_status st;
 
-	*needs = t.needs;
+	a->txn = *c;
+	if (mp_peek(c) != MP_MAP || mp_skip(c) < 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "a transaction must be a map with the fields 'if', 'then' "
+		    "and 'else'");
+	a->txn_len = (size_t)(c->p - a->txn.p);
+	st = check_lists(a->txn, &t, err);
+	a->level = t.needs;
+	a->txn_size = t.size;
 	return st;
 }
 
-enum wire_status
-txn_check_size(struct mp_cur c, uint32_t ops_max, struct wire_error *err)
-{
-	struct txn_check_state t = {.ops_max = ops_max,
-	    .all_ops_max = ops_max * (TXN_ALL_OPS_MAX / TXN_OPS_MAX)};
-
-	/* Each element needs several bytes, so most transactions are too short
-	 * to exceed a limit. */
-	if ((size_t)(c.end - c.p) <= (size_t)ops_max * ELEMENT_LEN_MIN)
-		return WIRE_OK;
-	return check_lists(c, &t, err) == WIRE_TOO_LARGE ? WIRE_TOO_LARGE
-							 : WIRE_OK;
-}
+const struct kv_parser txn_parser = {1, read_txn};

@@ -79,18 +79,15 @@ enum wire_status txn_read_compare(
 enum wire_status txn_read_op(
     struct mp_cur *, struct txn_op *, struct wire_error *);
 
-/*
- * Check a whole transaction, and set *needs to the feature level that it needs.
- */
-enum wire_status txn_check(struct mp_cur, uint32_t *needs, struct wire_error *);
+/* The parser checks the whole transaction, and sets its level and its size. */
+extern const struct kv_parser txn_parser;
 
 /*
- * Check a transaction against a server's setting: `ops_max` is the maximum
- * length of each list.  Return WIRE_TOO_LARGE or WIRE_OK.  Other errors are
- * left to txn_check().
+ * Check the size of a transaction.  `list_max` is the maximum length of each
+ * list.  Return WIRE_TOO_LARGE or WIRE_OK.
  */
 enum wire_status txn_check_size(
-    struct mp_cur, uint32_t ops_max, struct wire_error *);
+    struct fsm_txn_size, uint32_t list_max, struct wire_error *);
 
 /*
  * Branch (`then` or `else`) that the comparisons chose for each transaction.

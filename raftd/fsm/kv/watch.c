@@ -104,7 +104,8 @@ watch_args(
     struct mp_span params, struct fsm_watch *want, struct wire_error *err)
 {
 	struct kv_args a;
-	enum wire_status st = kvargs_read(KV_WATCH, params, &a, err);
+	enum wire_status st =
+	    kvargs_read(KV_WATCH, &kvargs_watched, params, &a, err);
 
 	if (st != WIRE_OK)
 		return st;
@@ -177,7 +178,8 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
     bool now, struct mp_buf *reply, struct wire_error *err)
 {
 	struct kv_args a;
-	enum wire_status st = kvargs_read(KV_WATCH, params, &a, err);
+	enum wire_status st =
+	    kvargs_read(KV_WATCH, &kvargs_watched, params, &a, err);
 	struct fsm_watch want = {.key = a.key, .prefix = a.prefix};
 	uint64_t from = *since, rev = f->floor;
 	bool begins = from == UINT64_MAX;

@@ -6,110 +6,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamstate.h"
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
 #define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
 #define PURGE_MS (3600u * 1000) /* how often idle readers are removed */
-
-const struct fsm_method stream_methods[] = {
-    {"append", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, [value, ...], {options}",
-	"bytes, array, {partition: integer, session: string, seq: integer, "
-	"ack: integer, since: integer}",
-	"append records to a topic; option partition"},
-    {"stream.append", FSM_COMMAND, FSM_RIGHT_TOPIC,
-	"topic, partition, data, {options}",
-	"bytes, integer, bytes, {count: integer, time: integer, "
-	"producer: integer, epoch: integer, seq: integer, owner: bytes, "
-	"transaction: integer, timeout_ms: integer}",
-	"append bytes that contain `count` records to a partition"},
-    {"stream.create", FSM_COMMAND, FSM_RIGHT_TOPIC,
-	"topic, [partition, ...], {options}",
-	"bytes, array, {retention_ms: integer, retention_bytes: integer, "
-	"version: integer, cleanup: integer, lag_ms: integer, "
-	"tombstone_ms: integer, "
-	"session: string, seq: integer, ack: integer, since: integer}",
-	"create partitions; the options limit the age and size of each"},
-    {"stream.delete", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
-	"bytes, {session: string, seq: integer, ack: integer, since: integer}",
-	"delete a topic and all its records"},
-    {"stream.trim", FSM_COMMAND, FSM_RIGHT_TOPIC,
-	"topic, partition, offset, {options}",
-	"bytes, integer, integer, {session: string, seq: integer, "
-	"ack: integer, since: integer}",
-	"delete the records before this offset"},
-    {"stream.keep", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}",
-	"{retention_ms: integer, retention_bytes: integer, session: string, "
-	"seq: integer, ack: integer, since: integer}",
-	"limit the age of all records and their total size; default: no limit"},
-    {"stream.producer", FSM_COMMAND, FSM_RIGHT_WRITE_ANY, "{options}",
-	"{session: string, seq: integer, ack: integer, since: integer}",
-	"return a new producer number, which is never reused"},
-    {"stream.commit", FSM_COMMAND, FSM_RIGHT_WRITE,
-	"reader, [[topic, partition, offset, metadata], ...], {options}",
-	"bytes, array, {term: integer, generation: integer, owner: bytes, "
-	"transaction: integer, timeout_ms: integer, session: string, "
-	"seq: integer, ack: integer, since: integer}",
-	"store positions of a reader for 7 days"},
-    {"stream.members", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, data, {options}",
-	"bytes, bytes, {term: integer, generation: integer}",
-	"store the members of a reader, which keeps its positions"},
-    {"stream.reset", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
-	"bytes, {}", "delete all positions in a topic of another group"},
-    {"stream.forget", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
-	"bytes, {term: integer, generation: integer, session: string, "
-	"seq: integer, ack: integer, since: integer}",
-	"delete the positions of a reader"},
-    {"stream.fence", FSM_COMMAND, FSM_RIGHT_WRITE, "reader, {options}",
-	"bytes, {term: integer, generation: integer}",
-	"refuse the writes of earlier generations of a reader"},
-    {"stream.configure", FSM_COMMAND, FSM_RIGHT_TOPIC, "topic, {options}",
-	"bytes, {retention_ms: integer, retention_bytes: integer, "
-	"version: integer, cleanup: integer, lag_ms: integer, "
-	"tombstone_ms: integer}",
-	"replace the settings of a topic"},
-    {"stream.clean", FSM_COMMAND, FSM_RIGHT_ADMIN,
-	"topic, partition, {options}", "bytes, integer, {}",
-	"begin a run that compacts a partition"},
-    {"stream.rewrite", FSM_COMMAND, FSM_RIGHT_ADMIN,
-	"topic, partition, offset, data, {options}",
-	"bytes, integer, integer, bytes, {run: integer, count: integer, "
-	"time: integer}",
-	"add surviving records to a run"},
-    {"stream.replace", FSM_COMMAND, FSM_RIGHT_ADMIN,
-	"topic, partition, {options}",
-	"bytes, integer, {run: integer, pieces: integer, tombstones: integer}",
-	"replace the oldest records with the records of a run"},
-    {"stream.end", FSM_COMMAND, FSM_RIGHT_WRITE,
-	"owner, transaction, {options}", "bytes, integer, {commit: integer}",
-	"commit or abort a transaction"},
-    {"stream.overdue", FSM_QUERY, FSM_RIGHT_WRITE, "owner, {options}",
-	"bytes, {term: integer, read: string, max_stale: integer}",
-	"a transaction that is still open after its timeout"},
-    {"stream.dirty", FSM_QUERY, FSM_RIGHT_ADMIN, "topic, partition, {options}",
-	"bytes, integer, {read: string, max_stale: integer}",
-	"the next partition that needs compaction"},
-    {"stream.topics", FSM_QUERY, FSM_RIGHT_LIST, "prefix, {options}",
-	"bytes, {after: bytes, limit: integer, read: string, "
-	"max_stale: integer}",
-	"topics and the existing records of their partitions"},
-    {"stream.read", FSM_QUERY, FSM_RIGHT_RECORDS,
-	"topic, partition, offset, {options}",
-	"bytes, integer, integer, {bytes: integer, wait: integer, "
-	"least: integer, brief: integer, uncommitted: integer, read: string, "
-	"max_stale: integer}",
-	"records from an offset on; options bytes, wait, least"},
-    {"stream.find", FSM_QUERY, FSM_RIGHT_RECORDS,
-	"topic, partition, time, {options}",
-	"bytes, integer, integer, {uncommitted: integer, read: string, "
-	"max_stale: integer}",
-	"the first offset whose time stamp is at least this time"},
-    {"stream.positions", FSM_QUERY, FSM_RIGHT_LIST, "reader, {options}",
-	"bytes, {after: bytes, limit: integer, members: integer, "
-	"pending: integer, read: string, max_stale: integer}",
-	"positions of a reader; with an empty name: of all readers"},
-    {NULL, FSM_NO_METHOD, FSM_RIGHT_ADMIN, NULL, NULL, NULL},
-};
 
 /* ---- creation and release ---------------------------------------------- */
 
@@ -206,8 +108,8 @@ find_or_create_part(struct fsm *f, const struct stream_args *a,
 	return *p == NULL ? kvargs_no_memory(err) : WIRE_OK;
 }
 
-static enum wire_status
-apply_stream_append(struct fsm *f, const struct fsm_command *c,
+enum wire_status
+stream_apply_append(struct fsm *f, const struct fsm_command *c,
     const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
 	uint64_t time = (a->given & STREAM_HAS_TIME) != 0
@@ -247,17 +149,18 @@ apply_stream_append(struct fsm *f, const struct fsm_command *c,
 	return WIRE_OK;
 }
 
-static enum wire_status
-apply_stream_create(struct fsm *f, const struct stream_args *a,
-    struct mp_buf *reply, struct wire_error *err)
+enum wire_status
+stream_apply_create(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
 	struct stream_topic *t = stream_topic(f, a->topic);
-	struct mp_cur c = a->list;
+	struct mp_cur list = a->list;
 	struct stream_part *p;
 	uint64_t number;
 
+	(void)c;
 	for (uint32_t i = 0; i < a->list_count; i++) {
-		(void)mp_read_u64(&c, &number);
+		(void)mp_read_u64(&list, &number);
 		if (stream_part(t, number) == NULL)
 			continue;
 		if (reply != NULL)
@@ -275,9 +178,9 @@ apply_stream_create(struct fsm *f, const struct stream_args *a,
 			return kvargs_no_memory(err);
 		stream_set_settings(t, a);
 	}
-	c = a->list;
+	list = a->list;
 	for (uint32_t i = 0; i < a->list_count; i++) {
-		(void)mp_read_u64(&c, &number);
+		(void)mp_read_u64(&list, &number);
 		p = stream_part_new(f, t, (uint32_t)number);
 		if (p == NULL)
 			return kvargs_no_memory(err);
@@ -288,13 +191,15 @@ apply_stream_create(struct fsm *f, const struct stream_args *a,
 	return WIRE_OK;
 }
 
-static enum wire_status
-apply_stream_delete(
-    struct fsm *f, const struct stream_args *a, struct mp_buf *reply)
+enum wire_status
+stream_apply_delete(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
 	struct stream_topic *t = stream_topic(f, a->topic);
 	uint32_t parts = t != NULL ? t->parts : 0;
 
+	(void)c;
+	(void)err;
 	if (t != NULL) {
 		f->rev++;
 		stream_topic_free(f, t);
@@ -308,14 +213,15 @@ apply_stream_delete(
 	return WIRE_OK;
 }
 
-static enum wire_status
-apply_stream_trim(struct fsm *f, const struct stream_args *a,
-    struct mp_buf *reply, struct wire_error *err)
+enum wire_status
+stream_apply_trim(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
 	struct stream_part *p =
 	    stream_part(stream_topic(f, a->topic), a->partition);
 	uint64_t next;
 
+	(void)c;
 	if (p == NULL)
 		return stream_no_partition(a->topic, a->partition, err);
 	next = p->end + stream_gap(f, p);
@@ -331,13 +237,14 @@ apply_stream_trim(struct fsm *f, const struct stream_args *a,
 	return WIRE_OK;
 }
 
-static enum wire_status
-apply_stream_other(struct fsm *f, const struct stream_args *a,
-    struct mp_buf *reply, struct wire_error *err)
+enum wire_status
+stream_apply_other(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
 {
 	bool known = true;
 	int error = 0;
 
+	(void)c;
 	if (a->method == STREAM_KEEP) {
 		f->retention = stream_retention_of(a);
 		f->due = 0; /* check all partitions */
@@ -389,8 +296,9 @@ check_term(const struct stream_args *a, uint64_t term, struct wire_error *err)
 }
 
 static enum wire_status
-stream_apply_method(struct fsm *f, const struct fsm_command *c,
-    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
+stream_apply_method(struct fsm *f, const struct stream_row *m,
+    const struct fsm_command *c, const struct stream_args *a,
+    struct mp_buf *reply, struct wire_error *err)
 {
 	if (check_term(a, c->term, err) != WIRE_OK)
 		return WIRE_CONDITION;
@@ -401,24 +309,7 @@ stream_apply_method(struct fsm *f, const struct fsm_command *c,
 		}
 		return WIRE_OK;
 	}
-	switch (a->method) {
-	case STREAM_APPEND_VALUES:
-	case STREAM_APPEND_DATA:
-		return apply_stream_append(f, c, a, reply, err);
-	case STREAM_CREATE:
-		return apply_stream_create(f, a, reply, err);
-	case STREAM_DELETE:
-		return apply_stream_delete(f, a, reply);
-	case STREAM_TRIM:
-		return apply_stream_trim(f, a, reply, err);
-	case STREAM_CONFIGURE:
-	case STREAM_CLEAN:
-	case STREAM_REWRITE:
-	case STREAM_REPLACE:
-		return streamclean_apply(f, c, a, reply, err);
-	default:
-		return apply_stream_other(f, a, reply, err);
-	}
+	return m->apply(f, c, a, reply, err);
 }
 
 /*
@@ -456,8 +347,9 @@ note_repeated_append(struct fsm *f, const struct fsm_command *c,
 }
 
 static enum wire_status
-stream_apply_in_session(struct fsm *f, const struct fsm_command *c,
-    const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
+stream_apply_in_session(struct fsm *f, const struct stream_row *m,
+    const struct fsm_command *c, const struct stream_args *a,
+    struct mp_buf *reply, struct wire_error *err)
 {
 	uint64_t fingerprint = stream_fingerprint(a);
 	struct sessions *t = &f->sessions;
@@ -468,7 +360,7 @@ stream_apply_in_session(struct fsm *f, const struct fsm_command *c,
 	if (!session_begin(
 		t, f->time, &a->session, fingerprint, &s, reply, err, &st))
 		return note_repeated_append(f, c, a, st, err);
-	st = stream_apply_method(f, c, a, &t->reply, &why);
+	st = stream_apply_method(f, m, c, a, &t->reply, &why);
 	t->is_cut = false;
 	if (st == WIRE_BUG ||
 	    !session_end(t, s, &a->session, fingerprint, st, &why))
@@ -518,12 +410,13 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 }
 
 static enum wire_status
-read_stream_command(
-    const struct fsm_command *c, struct stream_args *a, struct wire_error *err)
+read_stream_command(const struct fsm_command *c, const struct stream_row **m,
+    struct stream_args *a, struct wire_error *err)
 {
-	enum wire_status st = streamargs_read(c->method, c->params, a, err);
+	enum wire_status st =
+	    streammethods_read(c->method, c->params, m, a, err);
 
-	if (st == WIRE_OK && (a->method & STREAM_COMMANDS) == 0)
+	if (st == WIRE_OK && (*m)->apply == NULL)
 		return kvargs_fail(err, WIRE_METHOD, "not a command");
 	return st;
 }
@@ -532,6 +425,7 @@ static enum wire_status
 stream_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
     struct wire_error *err)
 {
+	const struct stream_row *m;
 	struct stream_args a;
 	enum wire_status st = stream_advance(f, c->index, c->stamp);
 	uint64_t wall_ms;
@@ -546,36 +440,21 @@ stream_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	}
 	if (mp_span_eq(c->method, FSM_RULES))
 		return apply_rules(f, c->params, err);
-	st = read_stream_command(c, &a, err);
+	st = read_stream_command(c, &m, &a, err);
 	if (st != WIRE_OK)
 		return st;
 	return (a.session.given & SESSION_HAS_ID) != 0
-		   ? stream_apply_in_session(f, c, &a, reply, err)
-		   : stream_apply_method(f, c, &a, reply, err);
+		   ? stream_apply_in_session(f, m, c, &a, reply, err)
+		   : stream_apply_method(f, m, c, &a, reply, err);
 }
 
 static enum wire_status
 stream_admit(const struct fsm_command *c, struct wire_error *err)
 {
+	const struct stream_row *m;
 	struct stream_args a;
 
-	return read_stream_command(c, &a, err);
-}
-
-static enum wire_status
-stream_accept(
-    const struct fsm_command *c, struct fsm_traits *t, struct wire_error *err)
-{
-	struct stream_args a;
-	enum wire_status st = read_stream_command(c, &a, err);
-
-	t->level = a.level;
-	t->grows = (a.method & (STREAM_APPEND_VALUES | STREAM_APPEND_DATA |
-				   STREAM_CREATE | STREAM_COMMIT |
-				   STREAM_CLEAN | STREAM_REWRITE)) != 0 ||
-		   (a.method == STREAM_MEMBERS && a.data.len > 0);
-	t->writer = FSM_WRITER_CLIENT;
-	return st;
+	return read_stream_command(c, &m, &a, err);
 }
 
 /* ---- queries ----------------------------------------------------------- */
@@ -657,8 +536,9 @@ first_position(const struct fsm *f, const struct stream_args *a,
 	return k > i ? k : i;
 }
 
-static void
-query_topics(const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+void
+stream_query_topics(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
 {
 	uint32_t first = first_position(f, a, stream_topic_search), i = first;
 	uint64_t limit = topics_limit(a);
@@ -754,29 +634,38 @@ query_positions(
 			put_reader_positions(f, b, f->reader[i]);
 }
 
+void
+stream_query_positions(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	if (a->members != 0)
+		query_members(f, a, b);
+	else
+		query_positions(f, a, b);
+}
+
+void
+stream_query_overdue(
+    const struct fsm *f, const struct stream_args *a, struct mp_buf *b)
+{
+	streamtxn_put_overdue(f, a->topic, b);
+}
+
 static enum wire_status
 stream_query(struct fsm *f, struct mp_span method, struct mp_span params,
     struct mp_buf *reply, struct wire_error *err)
 {
+	const struct stream_row *m;
 	struct stream_args a;
-	enum wire_status st = streamargs_read(method, params, &a, err);
+	enum wire_status st = streammethods_read(method, params, &m, &a, err);
 
 	if (st == WIRE_OK && f->terms > 0)
 		st = check_term(&a, f->term[f->terms - 1].term, err);
 	if (st != WIRE_OK)
 		return st;
-	if (a.method == STREAM_TOPICS)
-		query_topics(f, &a, reply);
-	else if (a.method == STREAM_POSITIONS && a.members != 0)
-		query_members(f, &a, reply);
-	else if (a.method == STREAM_POSITIONS)
-		query_positions(f, &a, reply);
-	else if (a.method == STREAM_DIRTY)
-		streamclean_query(f, &a, reply);
-	else if (a.method == STREAM_OVERDUE)
-		streamtxn_put_overdue(f, a.topic, reply);
-	else
+	if (m->query == NULL)
 		return kvargs_fail(err, WIRE_METHOD, "not a query");
+	m->query(f, &a, reply);
 	return WIRE_OK;
 }
 
@@ -968,17 +857,11 @@ stream_terms(const struct fsm *f, const struct fsm_term **out)
 	return f->terms;
 }
 
-static bool
-stream_scans(struct mp_span method)
-{
-	return (streamargs_method(method) & (STREAM_READ | STREAM_FIND)) != 0;
-}
-
 static const struct fsm_log_ops stream_log = {
     .term = stream_term,
     .needs = stream_first_needed,
     .terms = stream_terms,
-    .scans = stream_scans,
+    .scans = streammethods_scans,
     .scan_begin = streamscan_begin,
     .scan_take = streamscan_take,
     .scan_end = streamscan_end,
@@ -987,7 +870,7 @@ static const struct fsm_log_ops stream_log = {
 const struct fsm_ops stream_ops = {
     .name = "streams",
     .log = &stream_log,
-    .methods = stream_methods,
+    .method = streammethods_describe,
     .new = stream_new,
     .free = stream_free,
     .admit = stream_admit,
@@ -995,7 +878,7 @@ const struct fsm_ops stream_ops = {
     .used = stream_used,
     .keep = no_history_limits,
     .ids_left = stream_ids_left,
-    .accept = stream_accept,
+    .accept = streammethods_accept,
     .apply = stream_apply,
     .advance = stream_advance,
     .query = stream_query,

@@ -82,6 +82,5 @@ enum stream_cleanup {
 };
 
 extern const struct fsm_ops stream_ops;
-extern const struct fsm_method stream_methods[]; /* ends with a NULL name */
 
 #endif

@@ -23,10 +23,10 @@
 enum shape { NUMBER, BYTES };
 
 /*
- * Options and methods, and the feature level that each of them needs.  A server
- * with an older release stops when it finds an unknown option or method in an
- * entry.  Therefore a new option or method needs a new level, see level.h.  The
- * levels of queries have no effect, because queries are not in the log.
+ * Options and the feature level that each of them needs.  A server with an
+ * older release stops when it finds an unknown option in an entry.  Therefore a
+ * new option needs a new level, see level.h.  The levels of query options have
+ * no effect, because queries are not in the log.
  */
 static const struct option {
 	uint32_t level;
@@ -109,68 +109,14 @@ static const struct option {
 #undef AT
 };
 
-static const struct name {
-	uint32_t level;
-	const char *name;
-	enum stream_method method;
-} names[] = {
-    {1, "append", STREAM_APPEND_VALUES},
-    {1, "stream.append", STREAM_APPEND_DATA},
-    {1, "stream.create", STREAM_CREATE},
-    {1, "stream.delete", STREAM_DELETE},
-    {1, "stream.trim", STREAM_TRIM},
-    {1, "stream.keep", STREAM_KEEP},
-    {1, "stream.producer", STREAM_PRODUCER},
-    {1, "stream.commit", STREAM_COMMIT},
-    {1, "stream.forget", STREAM_FORGET},
-    {1, "stream.topics", STREAM_TOPICS},
-    {1, "stream.read", STREAM_READ},
-    {1, "stream.find", STREAM_FIND},
-    {1, "stream.positions", STREAM_POSITIONS},
-    {5, "stream.members", STREAM_MEMBERS},
-    {5, "stream.reset", STREAM_RESET},
-    {5, "stream.configure", STREAM_CONFIGURE},
-    {5, "stream.clean", STREAM_CLEAN},
-    {5, "stream.rewrite", STREAM_REWRITE},
-    {5, "stream.replace", STREAM_REPLACE},
-    {5, "stream.dirty", STREAM_DIRTY},
-    {6, "stream.end", STREAM_END},
-    {6, "stream.overdue", STREAM_OVERDUE},
-    {8, "stream.fence", STREAM_FENCE},
-};
-
-static const struct name *
-find_name(struct mp_span name)
-{
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (mp_span_eq(name, names[i].name))
-			return &names[i];
-	return NULL;
-}
-
-enum stream_method
-streamargs_method(struct mp_span name)
-{
-	const struct name *n = find_name(name);
-
-	return n == NULL ? 0 : n->method;
-}
-
 const char *
 streamargs_name(size_t i, unsigned *methods, uint32_t *level)
 {
-	const size_t count = sizeof(options) / sizeof(options[0]);
-
-	if (i < count) {
-		*methods = options[i].methods;
-		*level = options[i].level;
-		return options[i].name;
-	}
-	if (i - count >= sizeof(names) / sizeof(names[0]))
+	if (i >= sizeof(options) / sizeof(options[0]))
 		return NULL;
-	*methods = 0;
-	*level = names[i - count].level;
-	return names[i - count].name;
+	*methods = options[i].methods;
+	*level = options[i].level;
+	return options[i].name;
 }
 
 /* ---- options ----------------------------------------------------------- */
@@ -293,41 +239,6 @@ are_positions(const struct stream_args *a)
 	return true;
 }
 
-/* Number and types of the parameters before the options. */
-static const struct {
-	unsigned method;
-	/* One letter per parameter.  t: name, e: name that may be empty,
-	 * n: partition, o: offset, d: data, v: values, p: partitions,
-	 * c: positions */
-	const char *shape;
-	const char *help;
-} shapes[] = {
-    {STREAM_APPEND_VALUES, "tv", "topic, [1 to 16384 values], {}"},
-    {STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
-    {STREAM_CREATE, "tp", "topic, [partitions in ascending order], {}"},
-    {STREAM_DELETE, "t", "topic, {}"},
-    {STREAM_TRIM, "tno", "topic, partition, offset, {}"},
-    {STREAM_KEEP, "", "{retention_ms, retention_bytes}"},
-    {STREAM_PRODUCER, "", "{}"},
-    {STREAM_COMMIT, "tc",
-	"reader, [[topic, partition, offset, metadata], ...], {}"},
-    {STREAM_FORGET, "t", "reader, {}"},
-    {STREAM_TOPICS, "e", "prefix, {}"},
-    {STREAM_READ, "tno", "topic, partition, offset, {}"},
-    {STREAM_FIND, "tno", "topic, partition, time, {}"},
-    {STREAM_POSITIONS, "e", "reader, {}"},
-    {STREAM_MEMBERS, "td", "reader, data, {}"},
-    {STREAM_RESET, "t", "topic, {}"},
-    {STREAM_CONFIGURE, "t", "topic, {}"},
-    {STREAM_CLEAN, "tn", "topic, partition, {}"},
-    {STREAM_REWRITE, "tnod", "topic, partition, offset, data, {}"},
-    {STREAM_REPLACE, "tn", "topic, partition, {}"},
-    {STREAM_DIRTY, "en", "topic, partition, {}"},
-    {STREAM_END, "to", "owner, transaction, {}"},
-    {STREAM_OVERDUE, "e", "owner, {}"},
-    {STREAM_FENCE, "t", "reader, {}"},
-};
-
 static bool
 read_param(struct mp_cur *c, char shape, struct stream_args *a)
 {
@@ -396,37 +307,25 @@ check_stream_options(struct stream_args *a, struct wire_error *err)
 }
 
 enum wire_status
-streamargs_read(struct mp_span method, struct mp_span params,
+streamargs_read(const struct stream_syntax *syntax, struct mp_span params,
     struct stream_args *a, struct wire_error *err)
 {
 	struct mp_cur c = mp_cur_span(params);
 	enum wire_status st = WIRE_OK;
-	const struct name *name;
-	const char *shape;
+	const char *shape = syntax->shape;
 	uint32_t count;
-	size_t i = 0, n;
+	size_t n = strlen(shape);
 
 	memset(a, 0, sizeof(*a));
-	name = find_name(method);
-	if (name == NULL)
-		return kvargs_fail(err, WIRE_METHOD,
-		    "a stream group has no method '%.*s'",
-		    (int)(method.len < 64 ? method.len : 64),
-		    (const char *)method.p);
-	a->method = name->method;
-	a->level = name->level;
-	while (shapes[i].method != a->method)
-		i++;
-	shape = shapes[i].shape;
-	n = strlen(shape);
+	a->method = syntax->method;
+	a->level = syntax->level;
 	if (mp_read_array(&c, &count) < 0 || count < n || count > n + 1)
 		return kvargs_fail(err, WIRE_USAGE,
-		    "invalid parameters: expected [%s]", shapes[i].help);
+		    "invalid parameters: expected [%s]", syntax->usage);
 	for (; *shape != '\0'; shape++)
 		if (!read_param(&c, *shape, a))
 			return kvargs_fail(err, WIRE_USAGE,
-			    "invalid parameters: expected [%s]",
-			    shapes[i].help);
+			    "invalid parameters: expected [%s]", syntax->usage);
 	if (count > n)
 		st = read_stream_options(&c, a, err);
 	return st == WIRE_OK ? check_stream_options(a, err) : st;

@@ -94,22 +94,28 @@ struct stream_args {
 	uint32_t level; /* feature level that the method and its options need */
 };
 
-/* Return the method with this name, or 0 if there is none. */
-enum stream_method streamargs_method(struct mp_span name);
+/* The parameters of a method before its options. */
+struct stream_syntax {
+	uint32_t level; /* feature level that the method needs */
+	enum stream_method method;
+	/* One letter per parameter.  t: name, e: name that may be empty,
+	 * n: partition, o: offset, d: data, v: values, p: partitions,
+	 * c: positions */
+	const char *shape;
+	const char *usage; /* for error messages */
+};
+
 /*
  * Return the name of option i.  Set *methods to the methods that accept the
- * option, and *level to the feature level that it needs.
- *
- * The numbers after the last option refer to methods.  If i refers to a method,
- * return the name of the method and set *methods to 0.  Return NULL if i is
- * greater than the number of the last method.
+ * option, and *level to the feature level that it needs.  Return NULL if i is
+ * after the last option.
  */
 const char *streamargs_name(size_t i, unsigned *methods, uint32_t *level);
 /*
  * Parse the params of a method.  Return WIRE_OK, or set *err and return its
  * status.  `err` can be NULL.
  */
-enum wire_status streamargs_read(struct mp_span method, struct mp_span params,
-    struct stream_args *, struct wire_error *err);
+enum wire_status streamargs_read(const struct stream_syntax *,
+    struct mp_span params, struct stream_args *, struct wire_error *err);
 
 #endif

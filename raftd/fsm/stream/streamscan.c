@@ -6,6 +6,7 @@
  * are in different ranges of the log.  A scan of pieces has the method
  * STREAM_REWRITE.
  */
+#include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamstate.h"
 
 /*
@@ -130,7 +131,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	const struct stream_mark *m;
 	const struct stream_part *p;
 	struct stream_args a;
-	enum wire_status st = streamargs_read(method, params, &a, err);
+	enum wire_status st = streammethods_read(method, params, NULL, &a, err);
 
 	if (st != WIRE_OK)
 		return st;
@@ -306,8 +307,8 @@ take_piece(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
 	    m == NULL || m >= p->mark + p->clean.pieces || m->index > s->last;
 	if (s->is_late)
 		return false;
-	if (c->index == m->index &&
-	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK) {
+	if (c->index == m->index && streammethods_read(c->method, c->params,
+					NULL, &a, NULL) == WIRE_OK) {
 		if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
 			return false;
 		put_entry(entries, p, m, &a, a.offset, a.time, a.data.len == 0);
@@ -329,7 +330,8 @@ streamscan_take(const struct fsm *f, struct fsm_scan *s,
 	if (s->method == STREAM_REWRITE)
 		return take_piece(f, s, c, entries);
 	if (is_for_topic(s, c) &&
-	    streamargs_read(c->method, c->params, &a, NULL) == WIRE_OK &&
+	    streammethods_read(c->method, c->params, NULL, &a, NULL) ==
+		WIRE_OK &&
 	    a.partition == s->partition) {
 		p = find_scanned_part(f, s);
 		/* Stop if the segment was removed, because its part of p->skip

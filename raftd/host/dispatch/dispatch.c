@@ -12,6 +12,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "raftd/host/host_internal.h"
@@ -28,7 +29,7 @@
 /* ---- arrival ----------------------------------------------------------- */
 
 static bool
-set_kind(const struct host *h, struct request *r)
+set_kind(struct request *r, const struct fsm_method *m)
 {
 	static const enum request_kind kind[] = {
 	    [FSM_COMMAND] = REQUEST_COMMAND,
@@ -36,7 +37,6 @@ set_kind(const struct host *h, struct request *r)
 	    [FSM_WATCH] = REQUEST_WATCH,
 	    [FSM_WAIT] = REQUEST_AWAIT,
 	};
-	const struct fsm_method *m = method_find(h->ops, r->method);
 
 	if (m == NULL)
 		return false;
@@ -101,40 +101,53 @@ read_query_options(struct request *r)
  */
 static enum wire_status
 check_writer(
-    const struct request *r, enum fsm_writer writer, struct wire_error *err)
+    const struct request *r, const struct fsm_traits *t, struct wire_error *err)
 {
-	if (writer == FSM_WRITER_CLIENT ||
-	    (writer == FSM_WRITER_SERVER && (r->is_server || r->client == 0)))
+	enum fsm_writer sender = r->is_server || r->client == 0
+				     ? FSM_WRITER_SERVER
+				 : r->is_gateway ? FSM_WRITER_GATEWAY
+						 : FSM_WRITER_CLIENT;
+
+	if (t->writer <= sender)
 		return WIRE_OK;
-	(void)snprintf(err->message, sizeof(err->message),
+	if (t->names_auth && t->writer != FSM_WRITER_NONE)
+		return kvargs_fail(err, WIRE_DENIED,
+		    "the key '" REGISTRY_AUTH "' contains password hashes, and "
+		    "only the server can use it: see raftkit-etcd-auth(7)");
+	return kvargs_fail(err, WIRE_DENIED,
 	    "keys that begin with " REGISTRY_OURS
 	    " are reserved for the cluster: "
 	    "use 'raftctl group' to change a group, or a Kafka client to "
 	    "change a topic");
-	return WIRE_DENIED;
 }
 
 static enum wire_status
 check_command(struct host *h, struct request *r, struct wire_error *err)
 {
-	struct fsm_command c = {.method = r->method, .params = r->params};
-	struct fsm_traits t = {0};
-	enum wire_status st;
+	const struct fsm_command c = {.method = r->method, .params = r->params};
+	struct limits limits = {.host = h, .err = err};
+	const struct fsm_report report = {limits_check_touch, &limits};
+	struct fsm_traits t;
+	enum wire_status st = h->ops->accept(&c, &t, &report, err);
 
-	if (!limits_allow(h, r, err))
-		return WIRE_TOO_LARGE;
-	st = h->ops->accept(&c, &t, err);
+	if (st == WIRE_OK)
+		st = limits_check_request(&limits, r, &t);
 	if (st == WIRE_OK)
 		st = fields_check_unique(r->params, err);
 	if (st == WIRE_OK)
-		st = check_writer(r, t.writer, err);
+		st = check_writer(r, &t, err);
+	if (st != WIRE_OK)
+		return st;
 	r->grows = t.grows;
-	return st == WIRE_OK ? level_check_command(h, t.level, err) : st;
+	return level_check_command(h, t.level, err);
 }
 
 static enum wire_status
-check_request(struct host *h, struct request *r, struct wire_error *err)
+check_request(struct host *h, struct request *r, const struct fsm_method *m,
+    struct wire_error *err)
 {
+	struct fsm_traits t;
+	enum wire_status st;
 	const char *why;
 
 	if (r->guard.len > 0 && h->ops->check_guard == NULL)
@@ -143,11 +156,10 @@ check_request(struct host *h, struct request *r, struct wire_error *err)
 	if (r->kind == REQUEST_COMMAND)
 		return check_command(h, r, err);
 	why = r->kind == REQUEST_QUERY ? read_query_options(r) : NULL;
-	if (why != NULL) {
-		(void)snprintf(err->message, sizeof(err->message), "%s", why);
-		return WIRE_USAGE;
-	}
-	return WIRE_OK;
+	if (why != NULL)
+		return kvargs_fail(err, WIRE_USAGE, "%s", why);
+	st = method_accept(h->ops, m, r->params, &t, NULL, err);
+	return st != WIRE_OK ? st : check_writer(r, &t, err);
 }
 
 /*
@@ -242,12 +254,13 @@ is_for_group(const struct host *h, const struct request *r)
 void
 dispatch_call(struct host *h, struct request *r, struct mp_span call)
 {
+	const struct fsm_method *m = method_find(h->ops, r->method);
 	struct wire_error err = {0};
 
 	r->arrived_ns = h->now.mono_ns;
 	r->len = (uint32_t)call.len;
 	r->guard = guard_of_call(call, r->params);
-	if (!set_kind(h, r)) {
+	if (!set_kind(r, m)) {
 		answer_error(h, r, WIRE_METHOD, "no method '%.*s'%s",
 		    (int)(r->method.len < 64 ? r->method.len : 64),
 		    (const char *)r->method.p,
@@ -264,7 +277,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 		answer_error(h, r, WIRE_STOPPING, "the server is stopping");
 		return;
 	}
-	err.status = check_request(h, r, &err);
+	err.status = check_request(h, r, m, &err);
 	if (err.status != WIRE_OK) {
 		answer_failed(h, r, &err);
 		return;

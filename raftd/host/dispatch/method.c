@@ -62,13 +62,14 @@ static const struct method own[] = {
 	.kind = REQUEST_CHANGE},
     {{"transfer", HOST, ADMIN, "[id]", "integer", "transfer leadership"},
 	.kind = REQUEST_TRANSFER},
-    {{"watch", HOST, FSM_RIGHT_READ, "key, {options}",
+    {{"watch", HOST, FSM_RIGHT_TOUCHED, "key, {options}",
 	 "bytes, {prefix: boolean, since: integer, prev: boolean, "
 	 "progress: integer, state: boolean, stale: boolean, "
 	 "checkpoints: boolean}",
 	 "return an ID, then send a notification watch.event for each change; "
 	 "options prefix, since, prev, progress, state, stale, checkpoints"},
-	.kind = REQUEST_SUBSCRIBE, .begin = watchers_request},
+	.kind = REQUEST_SUBSCRIBE, .parsed_as = "watch.next",
+	.begin = watchers_request},
     {{"watch.cancel", HOST, ANY, "id", "integer", "end a watch"},
 	.kind = REQUEST_UNSUBSCRIBE, .begin = watchers_request},
     {{"watch.progress", HOST, ANY, "[id, ...]", "array",
@@ -93,10 +94,10 @@ method_at(const struct fsm_ops *ops, size_t i)
 {
 	size_t n = 0;
 
-	while (ops->methods[n].name != NULL && n < i)
+	while (ops->method(n) != NULL && n < i)
 		n++;
-	if (ops->methods[n].name != NULL)
-		return &ops->methods[n];
+	if (ops->method(n) != NULL)
+		return ops->method(n);
 	return i - n < OWN_COUNT ? &own[i - n].is : NULL;
 }
 
@@ -105,7 +106,7 @@ method_find(const struct fsm_ops *ops, struct mp_span name)
 {
 	const struct fsm_method *m;
 
-	for (m = ops->methods; m->name != NULL; m++)
+	for (size_t i = 0; (m = ops->method(i)) != NULL; i++)
 		if (mp_span_eq(name, m->name))
 			return m;
 	for (size_t i = 0; i < OWN_COUNT; i++)
@@ -114,12 +115,24 @@ method_find(const struct fsm_ops *ops, struct mp_span name)
 	return mp_span_eq(name, cancel.name) ? &cancel : NULL;
 }
 
-enum fsm_right
-method_right(const struct fsm_ops *ops, struct mp_span name)
+enum wire_status
+method_accept(const struct fsm_ops *ops, const struct fsm_method *m,
+    struct mp_span params, struct fsm_traits *t,
+    const struct fsm_report *report, struct wire_error *err)
 {
-	const struct fsm_method *m = method_find(ops, name);
+	const struct method *row =
+	    m->kind == FSM_NO_METHOD ? method_own(m) : NULL;
+	const char *name = m->kind != FSM_NO_METHOD ? m->name
+			   : row != NULL	    ? row->parsed_as
+						    : NULL;
+	struct fsm_command c = {.params = params};
 
-	return m != NULL ? m->right : FSM_RIGHT_ADMIN;
+	*t = (struct fsm_traits){0};
+	/* A stream group refuses a watch later, with a better text. */
+	if (name == NULL || (row != NULL && ops->log != NULL))
+		return WIRE_OK;
+	c.method = mp_span(name, strlen(name));
+	return ops->accept(&c, t, report, err);
 }
 
 const struct method *

@@ -24,6 +24,8 @@ struct method {
 	struct fsm_method is;
 	enum request_kind kind;
 	bool always; /* the method is allowed even during shutdown */
+	/* method of the state machine that has the same params, or NULL */
+	const char *parsed_as;
 	/* Handle a request as soon as it arrives.  If this function is NULL,
 	 * the request is queued according to its kind. */
 	void (*begin)(struct host *, struct request *);
@@ -37,10 +39,12 @@ const struct fsm_method *method_at(const struct fsm_ops *, size_t i);
 const struct fsm_method *method_find(
     const struct fsm_ops *, struct mp_span name);
 /*
- * Return the access right that a client needs to call the method.  Only
- * administrators may call an unknown method.
+ * Parse a request and report what it touches, see fsm_ops.accept.  Most methods
+ * of the server touch nothing, and check their params later.
  */
-enum fsm_right method_right(const struct fsm_ops *, struct mp_span name);
+enum wire_status method_accept(const struct fsm_ops *,
+    const struct fsm_method *, struct mp_span params, struct fsm_traits *,
+    const struct fsm_report *, struct wire_error *);
 /*
  * Return the server's table row for a method, or NULL if the state machine
  * implements the method.

@@ -142,6 +142,13 @@ interests_match(const struct interested *who, struct mp_span key)
 	return in->len == 0 || memcmp(key.p, in->key, in->len) == 0;
 }
 
+struct mp_span
+interests_get_key(const struct interested *who, bool *prefix)
+{
+	*prefix = who->in->prefix;
+	return mp_span(who->in->key, who->in->len);
+}
+
 static void
 visit_subscribers(struct interests *is, union probe *p, bool prefix, size_t len,
     void (*visit)(void *ctx, struct interested *), void *ctx)

@@ -54,5 +54,7 @@ bool interests_match(const struct interested *, struct mp_span key);
  */
 void interests_each(struct interests *, struct mp_span key,
     void (*visit)(void *ctx, struct interested *), void *ctx);
+/* Return the key of a subscriber, and set *prefix if it is a prefix. */
+struct mp_span interests_get_key(const struct interested *, bool *prefix);
 
 #endif

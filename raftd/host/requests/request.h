@@ -107,10 +107,11 @@ struct request {
 	uint64_t client; /* ID of the client; 0: sent by a peer */
 	uint64_t msgid;	 /* ID of the request, chosen by the sender */
 	uint64_t peer, peer_nonce;
-	bool as_map;	/* return errors as maps */
-	bool is_notify; /* the sender expects no answer */
-	bool is_server; /* internal request from a process of this server */
-	bool grows;	/* a command that may add to the store */
+	bool as_map;	 /* return errors as maps */
+	bool is_notify;	 /* the sender expects no answer */
+	bool is_server;	 /* internal request from a process of this server */
+	bool is_gateway; /* a gateway sends it in the name of a client */
+	bool grows;	 /* a command that may add to the store */
 	/* the call: method, params and an optional guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;

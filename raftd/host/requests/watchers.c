@@ -268,6 +268,29 @@ end_watch(struct host *h, struct watcher *w, enum wire_status why)
 	remove_watcher(h->watchers, w);
 }
 
+void
+watchers_review(struct host *h, host_review_cb *allows, void *ctx)
+{
+	struct watcher *w, *next;
+	struct mp_span key;
+	struct mp_buf b;
+	bool prefix;
+
+	mp_buf_init(&b);
+	RB_FOREACH_SAFE (w, watcher_tree, &h->watchers->all, next) {
+		key = interests_get_key(&w->interest, &prefix);
+		mp_buf_reset(&b);
+		mp_put_array(&b, 2);
+		mp_put_bin(&b, key.p, key.len);
+		mp_put_map(&b, 1);
+		mp_put_kv_bool(&b, "prefix", prefix);
+		if (b.failed || !allows(w->client, mp_span("watch", 5),
+				    mp_span(b.data, b.len), ctx))
+			end_watch(h, w, b.failed ? WIRE_BUSY : WIRE_DENIED);
+	}
+	mp_buf_release(&b);
+}
+
 /* ---- requests ---------------------------------------------------------- */
 
 static uint32_t

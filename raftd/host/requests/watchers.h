@@ -67,6 +67,8 @@ uint32_t watchers_count(const struct host *);
 /* Execute and answer a `watch`, `watch.cancel` or `watch.progress` request. */
 void watchers_request(struct host *, struct request *);
 void watchers_client_gone(struct host *, uint64_t client);
+/* see host_review_reads() */
+void watchers_review(struct host *, host_review_cb *allows, void *ctx);
 
 /*
  * Return true if watchers_send_changes() must be called before the next entry

@@ -11,7 +11,10 @@
 
 #include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftd/fsm/args.h"
+#include "raftd/host/dispatch/method.h"
 
 /*
  * Each right includes the rights before it in this list.  Exception: `read` and
@@ -401,6 +404,113 @@ access_is_admin(const struct access_grants *g)
 	return false;
 }
 
+static bool
+begins_with(struct mp_span key, const char *prefix, size_t len)
+{
+	return key.len >= len && (len == 0 || memcmp(key.p, prefix, len) == 0);
+}
+
+/* ---- ranges for a guard ------------------------------------------------ */
+
+/*
+ * A guard goes into the log with each request that names a lease.  It contains
+ * all ranges of a client only if their prefixes have at most this many bytes.
+ */
+#define ALL_RANGES_LEN_MAX 512
+
+struct ranges {
+	struct mp_buf bounds; /* the bounds of each range, as two values */
+	size_t count;
+	bool has_grant[3 * ACCESS_LINES_MAX + 1];
+};
+
+/* Append the first key after all keys with a prefix; "" if there is none. */
+static void
+put_prefix_end(struct mp_buf *b, const char *prefix, size_t len)
+{
+	while (len > 0 && (uint8_t)prefix[len - 1] == 0xff)
+		len--;
+	mp_put_bin(b, prefix, len);
+	if (len > 0 && !b->failed)
+		b->data[b->len - 1]++;
+}
+
+/* Add the keys that a grant allows to write.  They exclude REGISTRY_OURS. */
+static void
+ranges_add_grant(struct ranges *r, const struct access_grants *grants, size_t i)
+{
+	const struct mp_span ours = mp_span(REGISTRY_OURS, REGISTRY_OURS_LEN);
+	const struct grant *g = &grants->grant[i];
+
+	if (r->has_grant[i] || registry_is_ours(mp_span(g->keys, g->len)))
+		return;
+	r->has_grant[i] = true;
+	mp_put_bin(&r->bounds, g->keys, g->len);
+	if (begins_with(ours, g->keys, g->len)) {
+		mp_put_bin(&r->bounds, ours.p, ours.len);
+		put_prefix_end(&r->bounds, REGISTRY_OURS, ours.len);
+		r->count++;
+	}
+	put_prefix_end(&r->bounds, g->keys, g->len);
+	r->count++;
+}
+
+static void
+ranges_add_key(struct ranges *r, struct mp_span key)
+{
+	uint8_t end[WIRE_KEY_LEN_MAX + 1];
+
+	memcpy(end, key.p, key.len);
+	end[key.len] = 0;
+	mp_put_bin(&r->bounds, key.p, key.len);
+	mp_put_bin(&r->bounds, end, key.len + 1);
+	r->count++;
+}
+
+/* Add all keys that the client may write, or return false if they are many. */
+static bool
+ranges_add_all(struct ranges *r, const struct access_grants *g)
+{
+	size_t len = 0;
+
+	for (size_t i = 0; i < g->count; i++)
+		if (g->grant[i].right >= RIGHT_WRITE)
+			len += g->grant[i].len;
+	if (len > ALL_RANGES_LEN_MAX)
+		return false;
+	for (size_t i = 0; i < g->count; i++)
+		if (g->grant[i].right >= RIGHT_WRITE)
+			ranges_add_grant(r, g, i);
+	return true;
+}
+
+static enum wire_status
+ranges_put_set(
+    const struct ranges *r, struct mp_buf *set, struct wire_error *err)
+{
+	struct guard_range *range = calloc(r->count + 1, sizeof(*range));
+	struct mp_cur c = mp_cur(r->bounds.data, r->bounds.len);
+	bool fits;
+
+	if (range == NULL || r->bounds.failed) {
+		free(range);
+		return kvargs_fail(err, WIRE_BUSY, "out of memory");
+	}
+	for (size_t i = 0; i < r->count; i++) {
+		(void)mp_read_bytes(&c, &range[i].from);
+		(void)mp_read_bytes(&c, &range[i].to);
+	}
+	fits = guard_put_set(set, range, r->count);
+	free(range);
+	if (set->failed)
+		return kvargs_fail(err, WIRE_BUSY, "out of memory");
+	if (!fits)
+		return kvargs_fail(err, WIRE_TOO_LARGE,
+		    "the leases of this request hold keys under too many "
+		    "access rules: use fewer leases, or fewer keys per lease");
+	return WIRE_OK;
+}
+
 /* ---- rights that a request needs --------------------------------------- */
 
 struct need {
@@ -414,15 +524,13 @@ struct need {
 	bool for_any_key; /* a right for at least one key is enough */
 	bool admin;
 	bool is_refused;
-	bool is_early; /* this server does not know the lease yet */
-	bool is_one;   /* the request gets, puts or deletes a single key */
+	bool is_early;	     /* this server does not know the lease yet */
+	bool is_simple;	     /* of the current touch */
+	bool has_lease;	     /* the request needs a guard for its leases */
+	bool needs_content;  /* the client may not use an empty lease */
+	bool has_position;   /* the client writes the position of a reader */
+	struct ranges *used; /* NULL, or collects the ranges that are written */
 };
-
-static bool
-begins_with(struct mp_span key, const char *prefix, size_t len)
-{
-	return key.len >= len && (len == 0 || memcmp(key.p, prefix, len) == 0);
-}
 
 /*
  * Return true if `key` is TOPIC@NAME and the grant is for the prefix TOPIC/.
@@ -455,10 +563,19 @@ need_key(struct need *n, enum right right, struct mp_span key)
 	for (size_t i = 0; i < n->grants->count; i++) {
 		const struct grant *g = &n->grants->grant[i];
 
-		if (g->right >= right &&
-		    (begins_with(key, g->keys, g->len) ||
-			(n->is_one && is_reader_position(key, g))))
+		if (g->right < right)
+			continue;
+		if (begins_with(key, g->keys, g->len)) {
+			if (right == RIGHT_WRITE && n->used != NULL)
+				ranges_add_grant(n->used, n->grants, i);
 			return;
+		}
+		if (n->is_simple && is_reader_position(key, g)) {
+			n->has_position |= right == RIGHT_WRITE;
+			if (right == RIGHT_WRITE && n->used != NULL)
+				ranges_add_key(n->used, key);
+			return;
+		}
 	}
 	if (!n->is_refused) {
 		n->right = right;
@@ -480,13 +597,21 @@ need_all(struct need *n, enum right right)
 	need_key(n, right, mp_span("", 0));
 }
 
+static bool
+has_any_key(const struct need *n, enum right right)
+{
+	for (size_t i = 0; i < n->grants->count; i++)
+		if (n->grants->grant[i].right >= right)
+			return true;
+	return false;
+}
+
 /* Require that the client has `right` for at least one key. */
 static void
 need_any_key(struct need *n, enum right right)
 {
-	for (size_t i = 0; i < n->grants->count; i++)
-		if (n->grants->grant[i].right >= right)
-			return;
+	if (has_any_key(n, right))
+		return;
 	n->right = right;
 	n->for_any_key = true;
 	n->is_refused = true;
@@ -537,25 +662,19 @@ ends_within(struct mp_span to, const char *prefix, size_t len)
 }
 
 /*
- * Require a right for a range of keys.  If `args` has the options `from` and
- * `to`, a right for the keys in [from, to) is enough.  Otherwise the client
- * needs the right for all keys that begin with `prefix`.  The range includes
- * the server's internal keys only if `from` begins with REGISTRY_OURS.
+ * Require a right for a range of keys.  If the range has both bounds, a right
+ * for the keys in [from, to) is enough.  Otherwise the client needs the right
+ * for all keys that begin with the prefix.  The range includes the server's
+ * internal keys only if `from` begins with REGISTRY_OURS.
  */
 static void
-need_range(struct need *n, enum right right, struct mp_span prefix,
-    const struct mp_map *args)
+need_range(struct need *n, enum right right, const struct fsm_touch *t)
 {
-	struct mp_span from = {NULL, 0}, to = {NULL, 0};
-	bool has_from = args != NULL &&
-			mp_opt_bytes(args, "from", &from, SIZE_MAX) == 0 &&
-			from.p != NULL;
+	struct mp_span from = t->from, to = t->to;
 
-	if (right == RIGHT_WRITE && has_from &&
-	    begins_with(from, REGISTRY_OURS, strlen(REGISTRY_OURS)))
+	if (right == RIGHT_WRITE && registry_is_ours(from))
 		right = RIGHT_ADMIN;
-	if (has_from && mp_opt_bytes(args, "to", &to, SIZE_MAX) == 0 &&
-	    to.p != NULL)
+	if (from.p != NULL && to.p != NULL)
 		for (size_t i = 0; i < n->grants->count; i++) {
 			const struct grant *g = &n->grants->grant[i];
 
@@ -566,7 +685,7 @@ need_range(struct need *n, enum right right, struct mp_span prefix,
 				return;
 			}
 		}
-	need_key(n, right, prefix);
+	need_key(n, right, t->name);
 }
 
 static bool
@@ -595,6 +714,8 @@ need_lease(struct need *n, uint64_t lease, bool may_be_empty)
 	    (n->lease == lease && lease != 0))
 		return;
 	n->lease = lease;
+	n->has_lease = true;
+	n->needs_content |= !may_be_empty || !has_any_key(n, RIGHT_WRITE);
 	count = n->leases->holds(n->leases->ctx, lease, need_held_key, n);
 	if (count == -EAGAIN)
 		n->is_early = true;
@@ -605,35 +726,10 @@ need_lease(struct need *n, uint64_t lease, bool may_be_empty)
 	n->for_lease = n->is_refused;
 }
 
-/*
- * Return the key in the first parameter.  If the parameter is invalid, return
- * "".  The access check then requires the right for all keys.  If the check
- * passes, the state machine reports the invalid parameter.
- */
-static struct mp_span
-first_key(struct mp_span params)
-{
-	struct mp_cur c = mp_cur_span(params);
-	struct mp_span key = {(const uint8_t *)"", 0};
-	uint32_t count;
-
-	if (mp_read_array(&c, &count) < 0 || count == 0 ||
-	    mp_read_bytes(&c, &key) < 0)
-		return mp_span("", 0);
-	return key;
-}
-
-static void
-need_first(struct need *n, enum right right, struct mp_span params)
-{
-	need_key(n, right, first_key(params));
-}
-
 /* Require a right for the entries of a topic.  Their keys begin with TOPIC/. */
 static void
-need_topic(struct need *n, enum right right, struct mp_span params)
+need_topic(struct need *n, enum right right, struct mp_span topic)
 {
-	struct mp_span topic = first_key(params);
 	char text[WIRE_KEY_LEN_MAX + 1];
 
 	if (topic.len > WIRE_KEY_LEN_MAX) {
@@ -651,13 +747,14 @@ need_topic(struct need *n, enum right right, struct mp_span params)
  * record to detect an append to the wrong group.
  */
 static bool
-gets_own_topic_record(const struct need *n, const struct frame *f)
+gets_own_topic_record(const struct need *n, const struct fsm_touch *t)
 {
-	struct mp_span key = first_key(f->params);
+	struct mp_span key = t->name;
 	size_t skip = strlen(REGISTRY_TOPICS);
 	char text[WIRE_KEY_LEN_MAX + 1];
 
-	if (!mp_span_eq(f->method, "get") || key.len > WIRE_KEY_LEN_MAX ||
+	if (t->use != FSM_READS || !t->is_simple ||
+	    key.len > WIRE_KEY_LEN_MAX ||
 	    !begins_with(key, REGISTRY_TOPICS, skip))
 		return false;
 	memcpy(text, key.p, key.len);
@@ -673,263 +770,45 @@ gets_own_topic_record(const struct need *n, const struct frame *f)
 }
 
 static void
-need_keys(struct need *n, struct mp_span params)
+need_touch(void *ctx, const struct fsm_touch *t)
 {
-	struct mp_cur c = mp_cur_span(params);
-	struct mp_span key;
-	uint32_t count;
+	enum right right = t->use == FSM_READS ? RIGHT_READ : RIGHT_WRITE;
+	struct need *n = ctx;
 
-	if (mp_read_array(&c, &count) < 0 || count == 0 ||
-	    mp_peek(&c) != MP_ARRAY) {
-		need_first(n, RIGHT_WRITE, params);
+	if (n->is_refused)
 		return;
-	}
-	if (mp_read_array(&c, &count) < 0)
-		count = 0;
-	for (; count > 0; count--) {
-		if (mp_read_bytes(&c, &key) < 0)
-			key = mp_span("", 0);
-		need_key(n, RIGHT_WRITE, key);
-	}
-}
-
-bool
-access_read_options(struct mp_span params, struct mp_map *m)
-{
-	struct mp_cur c = mp_cur_span(params);
-	uint32_t count;
-
-	if (mp_read_array(&c, &count) < 0 || count == 0)
-		return false;
-	while (--count > 0)
-		if (mp_skip(&c) < 0)
-			return false;
-	return mp_peek(&c) == MP_MAP && mp_read_mapping(&c, m) == 0;
-}
-
-static void
-need_list(struct need *n, struct mp_span params)
-{
-	struct mp_map m;
-
-	need_range(n, RIGHT_READ, first_key(params),
-	    access_read_options(params, &m) ? &m : NULL);
-}
-
-/*
- * If the options in `m` contain a lease ID, require the right to use that
- * lease.  The options belong to a new key or lock.
- */
-static void
-need_named_lease(struct need *n, const struct mp_map *m)
-{
-	struct mp_cur c;
-	uint64_t lease;
-	int r = mp_get(m, "lease", &c);
-
-	if (r == -ENOENT || (r == 0 && mp_peek(&c) == MP_NIL))
-		return;
-	if (r < 0 || mp_read_u64(&c, &lease) < 0)
-		need_all(n, RIGHT_WRITE);
-	else
-		need_lease(n, lease, true);
-}
-
-/*
- * Check the options of a write.  The option `if_lock` names a lock, and the
- * result of the write shows whether this lock is held.  The client therefore
- * needs the right to read the lock.
- */
-static void
-need_options(struct need *n, const struct frame *f)
-{
-	struct mp_span lock = {NULL, 0}, owner = {NULL, 0};
-	struct mp_map m;
-
-	if (!access_read_options(f->params, &m))
-		return;
-	if (mp_opt_bytes(&m, "if_lock", &lock, SIZE_MAX) < 0)
-		need_all(n, RIGHT_WRITE);
-	else if (lock.p != NULL)
-		need_key(n, RIGHT_READ, lock);
-	/* A write in a stream transaction can abort the owner's earlier one. */
-	if (mp_opt_bytes(&m, "owner", &owner, SIZE_MAX) < 0)
-		need_all(n, RIGHT_WRITE);
-	else if (owner.p != NULL)
-		need_key(n, RIGHT_WRITE, owner);
-	/* `unlock` requires a right for the lock, but none for its lease. */
-	if (!mp_span_eq(f->method, "unlock"))
-		need_named_lease(n, &m);
-}
-
-/* Check a request of the method lease.renew, lease.revoke or lease.show. */
-static void
-need_first_lease(struct need *n, const struct frame *f)
-{
-	struct mp_cur c = mp_cur_span(f->params);
-	bool renews = mp_span_eq(f->method, "lease.renew");
-	uint32_t count, leases = 1;
-	uint64_t lease;
-
-	if (mp_read_array(&c, &count) < 0 || count == 0 ||
-	    (mp_peek(&c) == MP_ARRAY && mp_read_array(&c, &leases) < 0) ||
-	    leases == 0)
-		need_all(n, RIGHT_WRITE);
-	for (; leases > 0 && !n->is_refused; leases--)
-		if (mp_read_u64(&c, &lease) < 0)
-			need_all(n, RIGHT_WRITE);
-		else
-			need_lease(n, lease, renews);
-}
-
-/*
- * Require a right for the key or range in one part of a transaction, that is, a
- * comparison or an operation.  A part with neither a key nor a range applies to
- * all keys.  The state machine refuses a part that has both.
- */
-static void
-need_part(struct need *n, enum right right, const struct mp_map *m)
-{
-	static const char *const names[] = {"key", "prefix", "from", "to"};
-	struct mp_span key = {(const uint8_t *)"", 0};
-	struct mp_cur c;
-
-	/* If an option occurs twice, the state machine uses the last value, but
-	 * mp_get() fails.  The value cannot be checked here, so require all
-	 * rights. */
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (mp_get(m, names[i], &c) == -EPROTO)
-			need_all(n, RIGHT_ADMIN);
-	if (mp_get_bytes(m, "key", &key, SIZE_MAX) == 0) {
-		need_key(n, right, key);
-		return;
-	}
-	(void)mp_get_bytes(m, "prefix", &key, SIZE_MAX);
-	need_range(n, right, key, m);
-}
-
-static void need_lists(struct need *, const struct mp_map *);
-
-/* Check an operation such as {"put": {"key": k, ...}}. */
-static void
-need_operation(struct need *n, struct mp_cur *c)
-{
-	struct mp_span name;
-	struct mp_map args;
-	uint32_t count;
-	bool reads;
-
-	if (mp_read_map(c, &count) < 0 || count != 1 ||
-	    mp_read_bytes(c, &name) < 0 || mp_read_mapping(c, &args) < 0) {
-		need_all(n, RIGHT_WRITE);
-		return;
-	}
-	if (mp_span_eq(name, "txn")) {
-		need_lists(n, &args);
-		return;
-	}
-	reads = mp_span_eq(name, "get") || mp_span_eq(name, "range");
-	need_part(n, reads ? RIGHT_READ : RIGHT_WRITE, &args);
-	if (!reads)
-		need_named_lease(n, &args);
-}
-
-static void
-need_comparison(struct need *n, struct mp_cur *c)
-{
-	struct mp_span lock;
-	struct mp_map m;
-
-	if (mp_read_mapping(c, &m) < 0)
-		need_all(n, RIGHT_WRITE);
-	else if (mp_get_bytes(&m, "lock", &lock, SIZE_MAX) == 0)
-		need_key(n, RIGHT_READ, lock);
-	else
-		need_part(n, RIGHT_READ, &m);
-}
-
-/*
- * Check the comparisons and operations of a transaction, including nested
- * transactions.  The recursion is bounded because messages have a maximum
- * nesting depth.
- */
-static void
-need_lists(struct need *n, const struct mp_map *m)
-{
-	static const char *const lists[] = {"if", "then", "else"};
-	struct mp_cur list;
-	uint32_t count;
-	int r;
-
-	for (int i = 0; i < 3; i++) {
-		r = mp_get(m, lists[i], &list);
-		if (r == -ENOENT)
-			continue;
-		/* If a list occurs twice, the state machine uses the last one,
-		 * but mp_get() fails.  The list cannot be checked here, so
-		 * require all rights. */
-		if (r < 0 || mp_read_array(&list, &count) < 0) {
-			need_all(n, RIGHT_ADMIN);
-			continue;
-		}
-		for (; count > 0 && !n->is_refused; count--)
-			if (i == 0)
-				need_comparison(n, &list);
-			else
-				need_operation(n, &list);
+	n->is_simple = t->is_simple;
+	switch (t->object) {
+	case FSM_KEY:
+		if (!gets_own_topic_record(n, t))
+			need_key(n, right, t->name);
+		break;
+	case FSM_NAME:
+		need_key(n, right, t->name);
+		break;
+	case FSM_RANGE:
+		need_range(n, right, t);
+		break;
+	case FSM_TOPIC:
+		need_topic(n, right, t->name);
+		break;
+	case FSM_LEASE:
+		need_lease(n, t->lease, t->keeps_lease);
+		break;
 	}
 }
 
 static void
-need_txn(struct need *n, struct mp_span params)
-{
-	struct mp_cur c = mp_cur_span(params);
-	struct mp_map m;
-	uint32_t count;
-
-	if (mp_read_array(&c, &count) < 0 || count == 0 ||
-	    mp_read_mapping(&c, &m) < 0)
-		need_all(n, RIGHT_WRITE);
-	else
-		need_lists(n, &m);
-}
-
-static void
-need_for_method(struct need *n, enum fsm_right right, const struct frame *f)
+need_for_method(struct need *n, enum fsm_right right)
 {
 	switch (right) {
+	case FSM_RIGHT_TOUCHED:
+		break;
 	case FSM_RIGHT_ANY:
 		need_any_key(n, RIGHT_READ);
 		break;
-	case FSM_RIGHT_READ:
-		if (mp_span_eq(f->method, "list"))
-			need_list(n, f->params);
-		else if (!gets_own_topic_record(n, f))
-			need_first(n, RIGHT_READ, f->params);
-		break;
-	case FSM_RIGHT_WRITE:
-		need_first(n, RIGHT_WRITE, f->params);
-		need_options(n, f);
-		break;
-	case FSM_RIGHT_KEYS:
-		need_keys(n, f->params);
-		need_options(n, f);
-		break;
-	case FSM_RIGHT_TOPIC:
-		need_topic(n, RIGHT_WRITE, f->params);
-		need_options(n, f);
-		break;
-	case FSM_RIGHT_RECORDS:
-		need_topic(n, RIGHT_READ, f->params);
-		break;
-	case FSM_RIGHT_LIST:
-		need_list(n, f->params);
-		break;
-	case FSM_RIGHT_LEASE:
-		need_first_lease(n, f);
-		break;
-	case FSM_RIGHT_TXN:
-		need_txn(n, f->params);
+	case FSM_RIGHT_READ_ALL:
+		need_all(n, RIGHT_READ);
 		break;
 	case FSM_RIGHT_WRITE_ANY:
 		need_any_key(n, RIGHT_WRITE);
@@ -975,21 +854,69 @@ describe_refusal(const struct need *n, struct wire_error *err)
 				     : " for all keys");
 }
 
-enum wire_status
-access_check(const struct access_grants *g, enum fsm_right right,
-    const struct frame *f, const struct access_leases *leases, bool *admin,
+static enum wire_status
+need_touches(struct need *n, const struct fsm_ops *ops,
+    const struct fsm_method *m, const struct frame *f, struct wire_error *err)
+{
+	const struct fsm_report report = {need_touch, n};
+	struct fsm_traits t;
+
+	return method_accept(ops, m, f->params, &t, &report, err);
+}
+
+/*
+ * Put the client's ranges into the verdict.  If they are many, put only those
+ * that the request and its leases use now.
+ */
+static enum wire_status
+put_ranges(struct need *n, const struct fsm_ops *ops,
+    const struct fsm_method *m, const struct frame *f, struct access_verdict *v,
     struct wire_error *err)
 {
-	struct need n = {.grants = g,
-	    .leases = leases,
-	    .is_one = mp_span_eq(f->method, "get") ||
-		      mp_span_eq(f->method, "put") ||
-		      mp_span_eq(f->method, "delete")};
+	struct ranges r;
+	enum wire_status st;
 
-	need_for_method(&n, right, f);
-	*admin = n.admin;
+	mp_buf_init(&r.bounds);
+	r.count = 0;
+	memset(r.has_grant, 0, n->grants->count * sizeof(r.has_grant[0]));
+	v->needs_content = n->needs_content;
+	v->is_partial = !ranges_add_all(&r, n->grants) || n->has_position;
+	if (v->is_partial) {
+		struct need again = {
+		    .grants = n->grants, .leases = n->leases, .used = &r};
+
+		(void)need_touches(&again, ops, m, f, err);
+	}
+	st = ranges_put_set(&r, &v->set, err);
+	mp_buf_release(&r.bounds);
+	return st;
+}
+
+void
+access_verdict_release(struct access_verdict *v)
+{
+	mp_buf_release(&v->set);
+}
+
+enum wire_status
+access_check(const struct access_grants *g, const struct fsm_ops *ops,
+    const struct frame *f, const struct access_leases *leases,
+    struct access_verdict *v, struct wire_error *err)
+{
+	const struct fsm_method *m = method_find(ops, f->method);
+	struct need n = {.grants = g, .leases = leases};
+	enum wire_status st = WIRE_OK;
+
+	*v = (struct access_verdict){0};
+	need_for_method(&n, m != NULL ? m->right : FSM_RIGHT_ADMIN);
+	if (m != NULL && !n.is_refused)
+		st = need_touches(&n, ops, m, f, err);
+	v->is_admin = n.admin;
+	if (st != WIRE_OK)
+		return st;
 	if (!n.is_refused && !n.is_early)
-		return WIRE_OK;
+		return n.has_lease ? put_ranges(&n, ops, m, f, v, err)
+				   : WIRE_OK;
 	*err = (struct wire_error){
 	    .status = n.is_refused ? WIRE_DENIED : WIRE_BUSY};
 	if (n.is_refused)

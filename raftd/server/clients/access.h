@@ -12,7 +12,8 @@
  * file has a line for root, because root could edit the file anyway.
  *
  * A server checks each request as soon as it arrives from the client.  The
- * other servers trust this check, so all servers need the same file.
+ * other servers trust this check, so all servers need the same file.  The keys
+ * of a lease can change after the check, so such a request also gets a guard.
  *
  * Format: raftd.access(5).
  *
@@ -75,12 +76,6 @@ void access_grants_free(struct access_grants *); /* the argument can be NULL */
 bool access_is_admin(const struct access_grants *);
 
 /*
- * Read the options map, which is the last parameter of a request.  Return false
- * if the request has no options.
- */
-bool access_read_options(struct mp_span params, struct mp_map *);
-
-/*
  * Callback that visits the keys and locks of a lease, see
  * fsm_ops.visit_client_lease.
  */
@@ -90,15 +85,24 @@ struct access_leases {
 	    bool (*visit)(void *arg, struct mp_span name), void *arg);
 };
 
+struct access_verdict {
+	bool is_admin; /* only an administrator may send the request */
+	/* Fields for the guard of the request (raftctl/lib/wire/guard.h).  The
+	 * set is empty if the request needs no guard. */
+	struct mp_buf set;
+	bool is_partial, needs_content;
+};
+
 /*
- * Check whether the client may send this request.  The enum fsm_right argument
- * must be the result of method_right() for the request's method.  Return
- * WIRE_OK, or WIRE_DENIED with a reason.  Return WIRE_BUSY if the request names
- * a lease that this server does not know yet.  Set *admin if only an
- * administrator may send the request.
+ * Check whether the client may send this request to a group with this state
+ * machine.  Return WIRE_OK, WIRE_DENIED with a reason, or the error of the
+ * method's parser.  Return WIRE_BUSY if the request names a lease that this
+ * server does not know yet.  Only administrators may call an unknown method.
+ * The caller must release the verdict, also after an error.
  */
-enum wire_status access_check(const struct access_grants *, enum fsm_right,
-    const struct frame *, const struct access_leases *, bool *admin,
-    struct wire_error *);
+enum wire_status access_check(const struct access_grants *,
+    const struct fsm_ops *, const struct frame *, const struct access_leases *,
+    struct access_verdict *, struct wire_error *);
+void access_verdict_release(struct access_verdict *);
 
 #endif

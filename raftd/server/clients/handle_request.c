@@ -18,9 +18,11 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/args.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/connection.h"
+#include "raftd/server/clients/decide.h"
 #include "raftd/server/clients/request_id_share.h"
 #include "raftd/server/clients/user_connections.h"
 #include "raftd/server/os/log.h"
@@ -92,20 +94,13 @@ log_denial(struct service *s, struct mp_span who, struct mp_span method,
 		    quote_span(quoted[2], sizeof(quoted[2]), cause, cause.len));
 }
 
-/*
- * Log a request if access was denied, or if the request requires `admin`
- * access.  Quote the name of the method, because the client can send any bytes.
- */
+/* Log a request that requires the right `admin`. */
 static void
-log_decision(struct conn *c, const struct frame *f, const struct wire_error *e,
-    bool admin)
+log_admin(struct conn *c, const struct frame *f)
 {
 	char who[400], method[160];
 
-	if (e->status == WIRE_DENIED)
-		log_denial(c->service, mp_span(c->who, strlen(c->who)),
-		    f->method, mp_span(e->message, strlen(e->message)));
-	else if (admin && e->status == WIRE_OK && !continues_download(c, f))
+	if (!continues_download(c, f))
 		log_event(HOST_INFO, "event=admin who=%s method=%s",
 		    log_quote(who, sizeof(who), c->who),
 		    quote_span(method, sizeof(method), f->method, 32));
@@ -138,23 +133,15 @@ log_change(struct conn *c, const struct frame *f)
 	    m->name, log_quote(quoted, sizeof(quoted), key));
 }
 
-static int
-lease_holds(const void *ctx, uint64_t lease,
-    bool (*visit)(void *arg, struct mp_span name), void *arg)
-{
-	return host_lease_holds(ctx, lease, visit, arg);
-}
-
+/* Describe the client of a connection.  Return false if out of memory. */
 static bool
-is_allowed(struct conn *c, const struct frame *f)
+get_sender(struct conn *c, struct sender *s)
 {
 	const struct service_options *opt = &c->service->opt;
-	const struct access_leases leases = {c->service->host, lease_holds};
-	struct wire_error why = {
-	    .status = WIRE_BUSY, .message = "out of memory"};
-	struct mp_span id;
-	bool admin = false;
 
+	*s = (struct sender){.who = c->who, .represents = c->represents};
+	if (opt->access == NULL)
+		return true;
 	if (c->grants == NULL || c->grants_version != opt->access_version) {
 		identify_client(c);
 		access_grants_free(c->grants);
@@ -162,23 +149,57 @@ is_allowed(struct conn *c, const struct frame *f)
 		    opt->access, c->who, opt->group, opt->group_name);
 		c->grants_version = opt->access_version;
 	}
-	if (c->grants != NULL)
-		why.status = access_check(c->grants,
-		    method_right(host_machine(c->service->host), f->method), f,
-		    &leases, &admin, &why);
-	if (why.status == WIRE_OK && shares_get_id(f, &id) &&
-	    !shares_take_id(opt->shares, c->who,
-		host_ids_left(c->service->host, id), boot_ns()))
-		why = (struct wire_error){.status = WIRE_BUSY,
-		    .message =
-			"this user has used too many request IDs within a day: "
-			"the remaining ones are reserved for other users"};
-	log_decision(c, f, &why, admin);
-	if (why.status == WIRE_OK)
+	s->grants = c->grants;
+	return c->grants != NULL;
+}
+
+/* Decide about a request, see decide_request().  Answer it if it is refused. */
+static bool
+is_allowed(
+    struct conn *c, struct frame *f, struct mp_buf *room, unsigned *flags)
+{
+	struct service *s = c->service;
+	struct sender sender;
+	struct decision d;
+	enum wire_status st;
+	struct mp_span id;
+
+	if (get_sender(c, &sender))
+		st = decide_request(s->host, &sender, f, room, &d);
+	else
+		st = kvargs_fail(&d.why, WIRE_BUSY, "out of memory");
+	if (st == WIRE_OK && sender.grants != NULL && shares_get_id(f, &id) &&
+	    !shares_take_id(
+		s->opt.shares, c->who, host_ids_left(s->host, id), boot_ns()))
+		st = kvargs_fail(&d.why, WIRE_BUSY,
+		    "this user has used too many request IDs within a day: "
+		    "the remaining ones are reserved for other users");
+	if (st == WIRE_OK) {
+		if (d.is_admin)
+			log_admin(c, f);
+		*flags = d.flags;
 		return true;
+	}
+	if (st == WIRE_DENIED)
+		log_denial(s, mp_span(c->who, strlen(c->who)), f->method,
+		    mp_span(d.why.message, strlen(d.why.message)));
 	if (f->type == FRAME_REQUEST)
-		conn_send_error(c, f->msgid, why.status, "%s", why.message);
+		conn_send_error(c, f->msgid, st, "%s", d.why.message);
 	return false;
+}
+
+bool
+conn_may_continue(uint64_t client, struct mp_span method, struct mp_span params,
+    void *service)
+{
+	struct conn *c = conn_by_id(service, client);
+	struct sender sender;
+
+	/* The lookup of a group is the server's own request. */
+	if (c == NULL || c->wanted_group != NULL)
+		return true;
+	return get_sender(c, &sender) &&
+	       decide_may_continue(c->service->host, &sender, method, params);
 }
 
 /* ---- other groups ------------------------------------------------------ */
@@ -608,54 +629,33 @@ is_overloaded(const struct conn *c)
 	       host_is_overloaded(s->host);
 }
 
-/* Return true if the first parameter is REGISTRY_AUTH, and set its type. */
-static bool
-names_auth(const struct frame *f, enum mp_type *type)
+static void
+pass_request(struct conn *c, const struct frame *f, unsigned flags)
 {
-	struct mp_cur cur = mp_cur_span(f->params), first;
-	struct mp_span key;
-	uint32_t count;
+	struct service *s = c->service;
 
-	if (mp_read_array(&cur, &count) < 0 || count == 0)
-		return false;
-	first = cur;
-	if (mp_read_bytes(&cur, &key) < 0 || !registry_is_auth(key))
-		return false;
-	*type = mp_peek(&first);
-	return true;
-}
-
-/*
- * Decide whether a request comes from a process of this server.  Refuse other
- * requests for REGISTRY_AUTH, and return false.  reserved.h checks deletes and
- * transactions.
- *
- * A gateway writes this key in the name of its client, so that the access rules
- * apply.  It packs the key as text, but packs all keys of clients as bytes.
- */
-static bool
-check_sender(struct conn *c, const struct frame *f, bool *is_server)
-{
-	enum mp_type type;
-
-	*is_server = c->represents && strcmp(c->who, WIRE_SERVER) == 0;
-	if (*is_server || !names_auth(f, &type) ||
-	    mp_span_eq(f->method, "delete"))
-		return true;
-	*is_server =
-	    c->represents && type == MP_STR && mp_span_eq(f->method, "put");
-	if (!*is_server && f->type == FRAME_REQUEST)
-		conn_send_error(c, f->msgid, WIRE_DENIED,
-		    "the key '" REGISTRY_AUTH "' contains password hashes, and "
-		    "only the server can use it: see raftkit-etcd-auth(7)");
-	return *is_server;
+	c->requests_total++;
+	if (s->opt.log_changes)
+		log_change(c, f);
+	/* The host refuses these methods if they have a guard. */
+	if (guard_of_call(f->call, f->params).len == 0 &&
+	    handle_clients_method(c, f))
+		return;
+	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
+		conn_pause(c, PAUSE_CONN_REQUESTS);
+	host_client_request(s->host, c->id, f,
+	    flags | (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
+		(c->explains ? HOST_EXPLAIN : 0));
 }
 
 static void
 handle_frame(struct conn *c, struct frame *f)
 {
 	struct service *s = c->service;
-	bool is_server;
+	const struct sender sender = {
+	    .who = c->who, .represents = c->represents};
+	struct mp_buf room = {0};
+	unsigned flags;
 
 	if (f->type == FRAME_RESPONSE)
 		return; /* ignore the response: the server sends no requests */
@@ -690,27 +690,11 @@ handle_frame(struct conn *c, struct frame *f)
 			    "too many requests: the server is overloaded");
 		return;
 	}
-	if (guard_unwrap(f) < 0) {
-		if (f->type == FRAME_REQUEST)
-			conn_send_error(
-			    c, f->msgid, WIRE_USAGE, "%s", GUARD_USAGE);
+	if (decide_is_server(&sender) && handle_access_method(c, f))
 		return;
-	}
-	if (!check_sender(c, f, &is_server) ||
-	    (is_server && handle_access_method(c, f)) ||
-	    (s->opt.access != NULL && !is_allowed(c, f)))
-		return;
-	c->requests_total++;
-	if (s->opt.log_changes)
-		log_change(c, f);
-	if (handle_clients_method(c, f))
-		return;
-	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
-		conn_pause(c, PAUSE_CONN_REQUESTS);
-	host_client_request(s->host, c->id, f,
-	    (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
-		(c->explains ? HOST_EXPLAIN : 0) |
-		(is_server ? HOST_SERVER : 0));
+	if (is_allowed(c, f, &room, &flags))
+		pass_request(c, f, flags);
+	mp_buf_release(&room);
 }
 
 uint64_t

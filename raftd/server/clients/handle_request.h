@@ -16,5 +16,7 @@ void conn_read_frames(struct conn *);
 uint64_t conn_get_partial_msgid(const struct frame_reader *);
 /* Handle the host's answer to the lookup of the group `wanted_group`. */
 void conn_handle_lookup_answer(struct conn *, const struct host_reply *);
+/* Check an open read against the current rules, see host_review_reads(). */
+host_review_cb conn_may_continue;
 
 #endif

@@ -72,6 +72,21 @@ shares_free(struct shares *s)
 	free(s);
 }
 
+/* Read the options, which are the last parameter of a request. */
+static bool
+read_options(struct mp_span params, struct mp_map *m)
+{
+	struct mp_cur c = mp_cur_span(params);
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) < 0 || count == 0)
+		return false;
+	while (--count > 0)
+		if (mp_skip(&c) < 0)
+			return false;
+	return mp_peek(&c) == MP_MAP && mp_read_mapping(&c, m) == 0;
+}
+
 bool
 shares_get_id(const struct frame *f, struct mp_span *id)
 {
@@ -79,7 +94,7 @@ shares_get_id(const struct frame *f, struct mp_span *id)
 	struct mp_map m;
 
 	id->p = NULL;
-	return access_read_options(f->params, &m) &&
+	return read_options(f->params, &m) &&
 	       mp_opt_bytes(&m, "session", id, SIZE_MAX) == 0 &&
 	       id->p != NULL && mp_opt_u64(&m, "since", &since) == 0 &&
 	       since == UINT64_MAX;

@@ -434,9 +434,13 @@ service_free(struct service *s)
 void
 service_set_options(struct service *s, const struct service_options *opt)
 {
+	bool has_new_rules = opt->access_version != s->opt.access_version;
+
 	/* frame_len_max cannot change, because open connections use it. */
 	assert(opt->frame_len_max == s->opt.frame_len_max);
 	s->opt = *opt;
+	if (has_new_rules)
+		host_review_reads(s->host, conn_may_continue, s);
 }
 
 uint64_t

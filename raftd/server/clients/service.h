@@ -136,6 +136,7 @@ int service_new(struct event_base *, struct host *,
     const struct service_options *, struct net_listener *, unsigned count,
     struct service **);
 void service_free(struct service *);
+/* New access rules end the open reads and watches that they forbid. */
 void service_set_options(struct service *, const struct service_options *);
 
 /*

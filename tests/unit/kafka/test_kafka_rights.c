@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftd/fsm/stream/stream.h"
 #include "raftd/gateway_common/connection.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/consumers/group_rights.h"
@@ -64,49 +65,60 @@ free_rules(void)
 	access_free(rules);
 }
 
+/* Call a method with the params [name, 0, ...].  `count` can be 0. */
 static bool
-raftd_allows(const char *who, enum fsm_right right, const char *name)
+raftd_allows(
+    const char *who, const char *method, uint32_t count, const char *name)
 {
 	struct access_grants *g = access_grants_new(rules, who, 2, "s");
-	struct frame f = {.method = text("stream.any")};
+	struct frame f = {.method = text(method)};
+	struct access_verdict v;
 	struct wire_error err;
-	bool admin, allows;
+	enum wire_status st;
 	struct mp_buf b;
 
 	mp_buf_init(&b);
-	mp_put_array(&b, 1);
-	mp_put_str(&b, name);
+	mp_put_array(&b, count);
+	if (count > 0)
+		mp_put_str(&b, name);
+	for (uint32_t i = 1; i < count; i++)
+		mp_put_u64(&b, 0);
 	f.params = mp_span(b.data, b.len);
-	allows = access_check(g, right, &f, NULL, &admin, &err) == WIRE_OK;
+	st = access_check(g, &stream_ops, &f, NULL, &v, &err);
+	ck_assert_msg(st == WIRE_OK || st == WIRE_DENIED, "%s", err.message);
+	access_verdict_release(&v);
 	mp_buf_release(&b);
 	access_grants_free(g);
-	return allows;
+	return st == WIRE_OK;
 }
 
 static void
 compare_with_raftd(const char *who, const char *name, bool only_writes)
 {
 	static const struct {
-		enum fsm_right right;
+		const char *method;
+		uint32_t params;
 		struct rules_query query;
 	} ask[] = {
-	    {FSM_RIGHT_READ, {.kind = RULES_KEY}},
-	    {FSM_RIGHT_WRITE, {.kind = RULES_KEY, .writes = true}},
-	    {FSM_RIGHT_RECORDS, {.kind = RULES_TOPIC}},
-	    {FSM_RIGHT_TOPIC, {.kind = RULES_TOPIC, .writes = true}},
-	    {FSM_RIGHT_WRITE_ANY, {.kind = RULES_ANY_KEY, .writes = true}},
+	    {"stream.positions", 1, {.kind = RULES_KEY}},
+	    {"stream.forget", 1, {.kind = RULES_KEY, .writes = true}},
+	    {"stream.read", 3, {.kind = RULES_TOPIC}},
+	    {"stream.delete", 1, {.kind = RULES_TOPIC, .writes = true}},
+	    {"stream.producer", 0, {.kind = RULES_ANY_KEY, .writes = true}},
 	};
 	struct rules_query q;
 
 	for (size_t i = 0; i < sizeof(ask) / sizeof(ask[0]); i++) {
 		q = ask[i].query;
-		if (only_writes && !q.writes)
+		/* Only a list of positions accepts an empty name. */
+		if ((only_writes && !q.writes) ||
+		    (name[0] == '\0' && i > 0 && ask[i].params > 0))
 			continue;
 		q.who = text(who);
 		q.name = text(name);
 		q.streams = &kafka.cluster.streams[0];
 		if (rules_allow(&kafka, &q) !=
-		    raftd_allows(who, ask[i].right, name))
+		    raftd_allows(who, ask[i].method, ask[i].params, name))
 			ck_abort_msg("'%s', '%s', query %zu", who, name, i);
 	}
 }

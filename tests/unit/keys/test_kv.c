@@ -589,7 +589,7 @@ START_TEST(test_nil_condition_from_a_client_is_refused)
 		want = strcmp(names[i], "prev") == 0 ? WIRE_OK : WIRE_USAGE;
 		mp_put_kv_nil(put_params("k", 1, "w", 1, 1), names[i]);
 		c.params = mp_span(h.params.data, h.params.len);
-		ck_assert_int_eq(kv_ops.accept(&c, &t, &h.err), want);
+		ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, &h.err), want);
 		ck_assert(
 		    want == WIRE_OK || strstr(h.err.message, names[i]) != NULL);
 		ck_assert_int_eq(admit("put"), WIRE_OK);
@@ -1802,7 +1802,7 @@ START_TEST(test_every_method_is_listed)
 	const struct fsm_method *m;
 	unsigned commands = 0, queries = 0;
 
-	for (m = kv_methods; m->name != NULL; m++) {
+	for (size_t i = 0; (m = kv_ops.method(i)) != NULL; i++) {
 		ck_assert_ptr_nonnull(m->params);
 		ck_assert_ptr_nonnull(m->help);
 		mp_buf_reset(&h.params);

@@ -426,7 +426,7 @@ START_TEST(test_new_commands_require_the_feature_level)
 		mp_buf_reset(&h.params);
 		kvtext_pack(&h.params, cases[i].params);
 		c.params = mp_span(h.params.data, h.params.len);
-		ck_assert_int_eq(kv_ops.accept(&c, &t, &h.err), WIRE_OK);
+		ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, &h.err), WIRE_OK);
 		ck_assert_uint_eq(t.level, cases[i].level);
 	}
 }

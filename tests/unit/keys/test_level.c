@@ -12,6 +12,7 @@
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftd/fsm/kv/txn.h"
 #include "raftd/fsm/stream/streamargs.h"
+#include "raftd/fsm/stream/streammethods.h"
 #include "tests/common/suite.h"
 #include "tests/unit/keys/kvrun.h"
 
@@ -104,21 +105,23 @@ END_TEST
  * name requires a new level, and must not be added here.
  */
 static const char released[] = "1 put 0\n"
-			       "1 get 0\n"
 			       "1 delete 0\n"
-			       "1 list 0\n"
 			       "1 incr 0\n"
-			       "1 txn 0\n"
 			       "1 append 0\n"
+			       "1 txn 0\n"
+			       "1 get 0\n"
+			       "1 list 0\n"
 			       "2 history.compact 0\n"
-			       "1 lease.renew 0\n"
+			       "1 watch.next 0\n"
 			       "1 lease.grant 0\n"
+			       "1 lease.renew 0\n"
 			       "1 lease.revoke 0\n"
 			       "1 lease.show 0\n"
 			       "1 lease.list 0\n"
 			       "1 lock 0\n"
 			       "1 unlock 0\n"
 			       "1 lock.list 0\n"
+			       "1 lock.wait 0\n"
 			       "1 session 66733\n"
 			       "1 seq 66733\n"
 			       "1 ack 66733\n"
@@ -243,6 +246,18 @@ method_word(size_t i, unsigned *methods, uint32_t *level)
 	return kv_method_name(i, level);
 }
 
+static const char *
+stream_method_word(size_t i, unsigned *methods, uint32_t *level)
+{
+	const struct stream_row *m = streammethods_at(i);
+
+	if (m == NULL)
+		return NULL;
+	*methods = 0;
+	*level = m->syntax.level;
+	return m->is.name;
+}
+
 /* Return an option, and omit the methods that released servers do not know. */
 static const char *
 option_word(size_t i, unsigned *methods, uint32_t *level)
@@ -264,6 +279,7 @@ START_TEST(test_new_names_require_a_new_level)
 	print_words(f, option_word);
 	print_words(f, txn_word);
 	print_words(f, streamargs_name);
+	print_words(f, stream_method_word);
 	fclose(f);
 	ck_assert_str_eq(text, released);
 	free(text);
@@ -595,7 +611,7 @@ START_TEST(test_txn_puts_a_key_with_a_ttl)
 
 	put_with_ttl();
 	c.params = mp_span(h.params.data, h.params.len);
-	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL), WIRE_OK);
+	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, NULL), WIRE_OK);
 	ck_assert_uint_eq(t.level, 2);
 	ck_assert_int_eq(kvhelp_apply(&h, "txn"), WIRE_USAGE);
 	ck_assert_int_eq(set_rules(2, VALUE_MAX), WIRE_OK);
@@ -608,7 +624,7 @@ START_TEST(test_txn_puts_a_key_with_a_ttl)
 	begin_txn(1);
 	put_key("get", 1, "k");
 	c.params = mp_span(h.params.data, h.params.len);
-	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL), WIRE_OK);
+	ck_assert_int_eq(kv_ops.accept(&c, &t, NULL, NULL), WIRE_OK);
 	ck_assert_uint_eq(t.level, 1);
 }
 END_TEST

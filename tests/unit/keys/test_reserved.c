@@ -96,7 +96,7 @@ START_TEST(test_write_of_an_internal_record_requires_its_owner)
 		    make_command(writes[i].method, writes[i].params);
 		struct fsm_traits t;
 
-		ck_assert_msg(kv_ops.accept(&c, &t, &h.err) == WIRE_OK,
+		ck_assert_msg(kv_ops.accept(&c, &t, NULL, &h.err) == WIRE_OK,
 		    "%s: %s", writes[i].params, h.err.message);
 		ck_assert_msg(t.writer == writes[i].writer, "%s %s: %d",
 		    writes[i].method, writes[i].params, t.writer);

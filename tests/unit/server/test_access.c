@@ -56,6 +56,26 @@ call(const char *method, uint32_t params)
 	mp_put_array(&b, params);
 }
 
+/* Pack a valid call of a method, with this key if the method takes a key. */
+static void
+call_with_key(const char *method, const char *key)
+{
+	const char *more = strcmp(method, "put") == 0	   ? "'v'"
+			   : strcmp(method, "incr") == 0   ? "1"
+			   : strcmp(method, "append") == 0 ? "['v']"
+			   : strcmp(method, "lock") == 0   ? "{'ttl':1000}"
+			   : strcmp(method, "unlock") == 0 ? "{'lease':1}"
+							   : "";
+
+	call(method, 1 + (more[0] != '\0'));
+	if (strncmp(method, "lease.", 6) == 0 ||
+	    strcmp(method, "keys.hash") == 0)
+		mp_put_u64(&b, 2); /* a lease with the keys of two users */
+	else
+		mp_put_str(&b, key);
+	kvtext_pack(&b, more);
+}
+
 /*
  * Leases and the names that they hold.  Leases after the last one do not exist
  * yet.
@@ -99,11 +119,11 @@ check_call(const char *who, uint32_t group, const char *name)
 	struct wire_error err = {.status = WIRE_OK};
 	enum wire_status status;
 	struct frame f;
-	bool admin;
+	struct access_verdict v;
 
 	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
-	status = access_check(
-	    g, method_right(machine, f.method), &f, &leases, &admin, &err);
+	status = access_check(g, machine, &f, &leases, &v, &err);
+	access_verdict_release(&v);
 	ck_assert_int_eq(err.status, status);
 	ck_assert((err.message[0] != '\0') == (status != WIRE_OK));
 	(void)snprintf(refusal, sizeof(refusal), "%s", err.message);
@@ -132,7 +152,6 @@ static const struct {
     {"get", "site/a", "cn:web", 1, true},
     {"get", "site/a", "cn:web", 7, true},
     {"get", "sit", "cn:web", 1, false},
-    {"get", "", "cn:web", 1, false},
     {"put", "site/a", "cn:web", 1, false},
     {"list", "site/", "cn:web", 1, true},
     {"list", "", "cn:web", 1, false},
@@ -210,6 +229,8 @@ static const struct {
     {"list", "raftkit/", "cn:cron", 1, true},
     {"put", "raftkit/groups/2", "cn:cron", 1, false},
     {"lease.grant", "", "cn:cron", 1, false},
+    {"keys.hash", "", "cn:web", 1, false},
+    {"keys.hash", "", "cn:all", 1, true},
     {"status", "", "cn:cron", 1, true},
     {"status", "", "cn:web", 1, true},
     {"status", "", "", 7, false},
@@ -217,8 +238,7 @@ static const struct {
 
 START_TEST(test_rights_depend_on_method_key_and_group)
 {
-	call(keys[_i].method, 1);
-	mp_put_str(&b, keys[_i].key);
+	call_with_key(keys[_i].method, keys[_i].key);
 	ck_assert_msg(
 	    is_allowed(keys[_i].who, keys[_i].group,
 		keys[_i].group == 3 ? "orders" : NULL) == keys[_i].may,
@@ -347,8 +367,10 @@ START_TEST(test_transaction_needs_a_right_for_its_owner)
 		mp_put_str(&b, "site");
 		mp_put_u64(&b, 0);
 		mp_put_str(&b, "data");
-		mp_put_map(&b, 1);
+		mp_put_map(&b, 3);
 		mp_put_kv_str(&b, "owner", owners[i]);
+		mp_put_kv_u64(&b, "transaction", 1);
+		mp_put_kv_u64(&b, "timeout_ms", 1);
 		ck_assert(is_allowed("cn:deploy", 1, NULL) == (i == 0));
 	}
 	machine = &kv_ops;
@@ -407,13 +429,16 @@ txn(const char *compared, const char *op, const char *key)
 	mp_put_map(&b, 2);
 	mp_put_str(&b, "if");
 	mp_put_array(&b, 1);
-	mp_put_map(&b, 1);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "rev", 0);
 	mp_put_kv_str(&b, "key", compared);
 	mp_put_str(&b, "else");
 	mp_put_array(&b, 1);
 	mp_put_map(&b, 1);
 	mp_put_str(&b, op);
-	mp_put_map(&b, 1);
+	mp_put_map(&b, 1 + (strcmp(op, "put") == 0));
+	if (strcmp(op, "put") == 0)
+		mp_put_kv_str(&b, "value", "v");
 	mp_put_kv_str(&b, strcmp(op, "range") == 0 ? "prefix" : "key", key);
 	mp_put_map(&b, 0);
 }
@@ -431,7 +456,7 @@ START_TEST(test_txn_requires_rights_for_all_its_parts)
 	txn("conf/a", "range", "");
 	ck_assert(!is_allowed("cn:deploy", 1, NULL));
 	txn("conf/a", "what", "conf/a");
-	ck_assert(!is_allowed("cn:deploy", 1, NULL));
+	ck_assert_int_eq(check_call("cn:deploy", 1, NULL), WIRE_USAGE);
 }
 END_TEST
 
@@ -453,12 +478,15 @@ static const struct {
     {"{'del':{'from':'a','from':'raftkit/'}}", "cn:all", false},
     {"{'del':{'prefix':'a','prefix':'raftkit/'}}", "cn:all", false},
     {"{'del':{'key':'a','key':'raftkit/groups'}}", "cn:all", false},
-    {"{'txn':{'then':[{'put':{'key':'site/a'}}]}}", "cn:deploy", true},
-    {"{'txn':{'then':[{'put':{'key':'conf/a'}}]}}", "cn:deploy", false},
-    {"{'txn':{'if':[{'prefix':'conf/'}]}}", "cn:deploy", true},
-    {"{'txn':{'if':[{'from':'conf/a','to':'conf/b'}]}}", "cn:deploy", true},
-    {"{'txn':{'if':[{'from':'conf/a'}]}}", "cn:deploy", false},
-    {"{'txn':{'if':[{'prefix':''}]}}", "cn:deploy", false},
+    {"{'txn':{'then':[{'put':{'key':'site/a','value':''}}]}}", "cn:deploy",
+	true},
+    {"{'txn':{'then':[{'put':{'key':'conf/a','value':''}}]}}", "cn:deploy",
+	false},
+    {"{'txn':{'if':[{'rev':0,'prefix':'conf/'}]}}", "cn:deploy", true},
+    {"{'txn':{'if':[{'rev':0,'from':'conf/a','to':'conf/b'}]}}", "cn:deploy",
+	true},
+    {"{'txn':{'if':[{'rev':0,'from':'conf/a'}]}}", "cn:deploy", false},
+    {"{'txn':{'if':[{'rev':0,'prefix':''}]}}", "cn:deploy", false},
 };
 
 START_TEST(test_txn_checks_ranges_and_nested_txns)
@@ -493,7 +521,7 @@ START_TEST(test_duplicate_then_list_requires_admin)
 }
 END_TEST
 
-START_TEST(test_malformed_request_requires_access_to_all_keys)
+START_TEST(test_malformed_request_is_refused)
 {
 	static const char *const all[] = {
 	    "get", "put", "delete", "txn", "append", "list", "watch"};
@@ -503,8 +531,8 @@ START_TEST(test_malformed_request_requires_access_to_all_keys)
 			call(all[i], (uint32_t)n);
 			if (n == 1)
 				mp_put_u64(&b, 7);
-			ck_assert(!is_allowed("cn:deploy", 1, NULL));
-			ck_assert(is_allowed("cn:all", 1, NULL));
+			ck_assert_int_eq(
+			    check_call("cn:deploy", 1, NULL), WIRE_USAGE);
 		}
 }
 END_TEST
@@ -554,8 +582,7 @@ START_TEST(test_unix_user_is_matched_by_uid)
 
 	ck_assert_int_eq(access_parse(text, strlen(text), &a, NULL), 0);
 	rules = a;
-	call("put", 1);
-	mp_put_str(&b, "a");
+	call_with_key("put", "a");
 	ck_assert(is_allowed("uid:0", 1, NULL));
 	ck_assert(!is_allowed("user:root", 1, NULL));
 	ck_assert(is_allowed("uid:7", 1, NULL));
@@ -589,8 +616,7 @@ static const struct {
 
 START_TEST(test_a_refusal_names_the_missing_right)
 {
-	call(refusals[_i].method, 1);
-	mp_put_str(&b, refusals[_i].key);
+	call_with_key(refusals[_i].method, refusals[_i].key);
 	ck_assert(!is_allowed(refusals[_i].who, 1, NULL));
 	ck_assert_str_eq(refusal, refusals[_i].text);
 }
@@ -621,8 +647,7 @@ START_TEST(test_root_keeps_access_and_unknown_names_are_noted)
 	ck_assert_str_eq(access_warning(a), files[_i].note);
 	ck_assert_int_eq(access_is_empty(a), _i < 2);
 	rules = a;
-	call("put", 1);
-	mp_put_str(&b, "a");
+	call_with_key("put", "a");
 	ck_assert_int_eq(is_allowed("uid:0", 1, NULL), files[_i].root);
 	ck_assert_int_eq(is_allowed("cn:web", 1, NULL), files[_i].web);
 	ck_assert(!is_allowed("uid:1", 1, NULL));
@@ -658,7 +683,7 @@ main(void)
 	    sizeof(parts) / sizeof(parts[0]));
 	tcase_add_test(t, test_txn_requires_rights_for_all_its_parts);
 	tcase_add_test(t, test_duplicate_then_list_requires_admin);
-	tcase_add_test(t, test_malformed_request_requires_access_to_all_keys);
+	tcase_add_test(t, test_malformed_request_is_refused);
 	tcase_add_loop_test(
 	    t, test_invalid_rule_is_refused, 0, sizeof(bad) / sizeof(bad[0]));
 	tcase_add_test(t, test_nul_byte_is_reported_with_its_line);

@@ -150,12 +150,23 @@ method_find(const struct fsm_ops *ops, struct mp_span name)
 	return NULL;
 }
 
-enum fsm_right
-method_right(const struct fsm_ops *ops, struct mp_span name)
+enum wire_status
+method_accept(const struct fsm_ops *ops, const struct fsm_method *m,
+    struct mp_span params, struct fsm_traits *t,
+    const struct fsm_report *report, struct wire_error *err)
 {
-	(void)ops;
-	(void)name;
-	return FSM_RIGHT_READ;
+	const struct fsm_command c = {
+	    .method = mp_span(m->name, strlen(m->name)), .params = params};
+
+	return ops->accept(&c, t, report, err);
+}
+
+void
+host_review_reads(struct host *h, host_review_cb *allows, void *ctx)
+{
+	(void)h;
+	(void)allows;
+	(void)ctx;
 }
 
 int

@@ -1114,7 +1114,8 @@ START_TEST(test_invalid_parameters_are_refused)
 		mp_put_map(&params, 0);
 		mp_put_map(&params, 0);
 		c.params = mp_span(params.data, params.len);
-		ck_assert_int_ne(stream_ops.accept(&c, &t, &err), WIRE_OK);
+		ck_assert_int_ne(
+		    stream_ops.accept(&c, &t, NULL, &err), WIRE_OK);
 	}
 	mp_buf_reset(&params);
 	mp_put_array(&params, 3);
@@ -1125,7 +1126,7 @@ START_TEST(test_invalid_parameters_are_refused)
 	mp_put_kv_u64(&params, "ttl", 5);
 	c = (struct fsm_command){.method = mp_span("append", 6),
 	    .params = mp_span(params.data, params.len)};
-	ck_assert_int_eq(stream_ops.accept(&c, &t, &err), WIRE_USAGE);
+	ck_assert_int_eq(stream_ops.accept(&c, &t, NULL, &err), WIRE_USAGE);
 	ck_assert_ptr_nonnull(strstr(err.message, "'ttl'"));
 }
 END_TEST

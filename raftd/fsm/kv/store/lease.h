@@ -66,6 +66,7 @@ struct lease {
 	uint64_t id;
 	/* creation number on this server; not part of the state */
 	uint64_t born;
+	uint64_t checked;  /* leases.checks at its last check */
 	uint64_t ttl, due; /* ms, in replicated time */
 	struct attachment_tree keys;
 	uint32_t key_count;
@@ -83,6 +84,7 @@ struct leases {
 	uint32_t count;
 	uint64_t last_id; /* last assigned ID; clients may choose others */
 	uint64_t born;	  /* number of leases that were ever created */
+	uint64_t checks;  /* guards that were checked; not part of the state */
 	uint64_t due;	  /* earliest deadline, or UINT64_MAX */
 	struct fsm_digest sum;
 	struct lease_image *image; /* image that is being read, or NULL */

@@ -61,8 +61,8 @@
  *		A session does not store the status NOSPACE.
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
- * in kv.c, kvargs.c, txnargs.c and streamargs.c contain the level of each of
- * them.
+ * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
+ * level of each of them.
  *
  * At level 1, the state, its digest and its saved form are identical to those
  * of the first release, bit for bit (tests/unit/keys/test_level.c).

@@ -1,0 +1,303 @@
+/*
+ * streammethods.c - the table of the methods of stream groups.
+ */
+#include "raftd/fsm/stream/streammethods.h"
+
+#include "raftd/fsm/stream/streamstate.h"
+
+/* ---- reports and growth ------------------------------------------------ */
+
+static void
+report_first(const struct stream_args *a, const struct fsm_report *r,
+    enum fsm_object object, enum fsm_use use)
+{
+	const struct fsm_touch t = {
+	    .object = object, .use = use, .name = a->topic};
+
+	fsm_report(r, &t);
+}
+
+static void
+changes_topic(const struct stream_args *a, const struct fsm_report *r)
+{
+	report_first(a, r, FSM_TOPIC, FSM_CHANGES);
+}
+
+static void
+changes_name(const struct stream_args *a, const struct fsm_report *r)
+{
+	report_first(a, r, FSM_NAME, FSM_CHANGES);
+}
+
+static void
+reads_topic(const struct stream_args *a, const struct fsm_report *r)
+{
+	report_first(a, r, FSM_TOPIC, FSM_READS);
+}
+
+static void
+reads_prefix(const struct stream_args *a, const struct fsm_report *r)
+{
+	report_first(a, r, FSM_RANGE, FSM_READS);
+}
+
+static void
+appends_to_topic(const struct stream_args *a, const struct fsm_report *r)
+{
+	const struct fsm_touch t = {.object = FSM_TOPIC,
+	    .use = FSM_STORES,
+	    .name = a->topic,
+	    .value = a->list_count > 0
+			 ? fsm_longest_value(a->list, a->list_count)
+			 : a->data};
+
+	fsm_report(r, &t);
+}
+
+/* The right in the row protects such a method. */
+static void
+touches_nothing(const struct stream_args *a, const struct fsm_report *r)
+{
+	(void)a;
+	(void)r;
+}
+
+static bool
+always_grows(const struct stream_args *a)
+{
+	(void)a;
+	return true;
+}
+
+static bool
+has_data(const struct stream_args *a)
+{
+	return a->data.len > 0;
+}
+
+/* ---- the table --------------------------------------------------------- */
+
+/*
+ * A server with an older release stops when it finds an unknown method in an
+ * entry.  Therefore a new command needs a new level, see level.h.  The levels
+ * of queries have no effect, because queries are not in the log.
+ */
+static const struct stream_row rows[] = {
+    {{"append", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "topic, [value, ...], {options}",
+	 "bytes, array, {partition: integer, session: string, seq: integer, "
+	 "ack: integer, since: integer}",
+	 "append records to a topic; option partition"},
+	{1, STREAM_APPEND_VALUES, "tv", "topic, [1 to 16384 values], {}"},
+	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
+    {{"stream.append", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "topic, partition, data, {options}",
+	 "bytes, integer, bytes, {count: integer, time: integer, "
+	 "producer: integer, epoch: integer, seq: integer, owner: bytes, "
+	 "transaction: integer, timeout_ms: integer}",
+	 "append bytes that contain `count` records to a partition"},
+	{1, STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
+	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
+    {{"stream.create", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "topic, [partition, ...], {options}",
+	 "bytes, array, {retention_ms: integer, retention_bytes: integer, "
+	 "version: integer, cleanup: integer, lag_ms: integer, "
+	 "tombstone_ms: integer, "
+	 "session: string, seq: integer, ack: integer, since: integer}",
+	 "create partitions; the options limit the age and size of each"},
+	{1, STREAM_CREATE, "tp", "topic, [partitions in ascending order], {}"},
+	changes_topic, .apply = stream_apply_create, .grows = always_grows},
+    {{"stream.delete", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
+	 "bytes, {session: string, seq: integer, ack: integer, since: integer}",
+	 "delete a topic and all its records"},
+	{1, STREAM_DELETE, "t", "topic, {}"}, changes_topic,
+	.apply = stream_apply_delete},
+    {{"stream.trim", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "topic, partition, offset, {options}",
+	 "bytes, integer, integer, {session: string, seq: integer, "
+	 "ack: integer, since: integer}",
+	 "delete the records before this offset"},
+	{1, STREAM_TRIM, "tno", "topic, partition, offset, {}"}, changes_topic,
+	.apply = stream_apply_trim},
+    {{"stream.keep", FSM_COMMAND, FSM_RIGHT_ADMIN, "{options}",
+	 "{retention_ms: integer, retention_bytes: integer, session: string, "
+	 "seq: integer, ack: integer, since: integer}",
+	 "limit the age of all records and their total size; default: no "
+	 "limit"},
+	{1, STREAM_KEEP, "", "{retention_ms, retention_bytes}"},
+	touches_nothing, .apply = stream_apply_other},
+    {{"stream.producer", FSM_COMMAND, FSM_RIGHT_WRITE_ANY, "{options}",
+	 "{session: string, seq: integer, ack: integer, since: integer}",
+	 "return a new producer number, which is never reused"},
+	{1, STREAM_PRODUCER, "", "{}"}, touches_nothing,
+	.apply = stream_apply_other},
+    {{"stream.commit", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "reader, [[topic, partition, offset, metadata], ...], {options}",
+	 "bytes, array, {term: integer, generation: integer, owner: bytes, "
+	 "transaction: integer, timeout_ms: integer, session: string, "
+	 "seq: integer, ack: integer, since: integer}",
+	 "store positions of a reader for 7 days"},
+	{1, STREAM_COMMIT, "tc",
+	    "reader, [[topic, partition, offset, metadata], ...], {}"},
+	changes_name, .apply = stream_apply_other, .grows = always_grows},
+    {{"stream.members", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "reader, data, {options}",
+	 "bytes, bytes, {term: integer, generation: integer}",
+	 "store the members of a reader, which keeps its positions"},
+	{5, STREAM_MEMBERS, "td", "reader, data, {}"}, changes_name,
+	.apply = stream_apply_other, .grows = has_data},
+    {{"stream.reset", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
+	 "bytes, {}", "delete all positions in a topic of another group"},
+	{5, STREAM_RESET, "t", "topic, {}"}, changes_topic,
+	.apply = stream_apply_other},
+    {{"stream.forget", FSM_COMMAND, FSM_RIGHT_TOUCHED, "reader, {options}",
+	 "bytes, {term: integer, generation: integer, session: string, "
+	 "seq: integer, ack: integer, since: integer}",
+	 "delete the positions of a reader"},
+	{1, STREAM_FORGET, "t", "reader, {}"}, changes_name,
+	.apply = stream_apply_other},
+    {{"stream.fence", FSM_COMMAND, FSM_RIGHT_TOUCHED, "reader, {options}",
+	 "bytes, {term: integer, generation: integer}",
+	 "refuse the writes of earlier generations of a reader"},
+	{8, STREAM_FENCE, "t", "reader, {}"}, changes_name,
+	.apply = stream_apply_other},
+    {{"stream.configure", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
+	 "bytes, {retention_ms: integer, retention_bytes: integer, "
+	 "version: integer, cleanup: integer, lag_ms: integer, "
+	 "tombstone_ms: integer}",
+	 "replace the settings of a topic"},
+	{5, STREAM_CONFIGURE, "t", "topic, {}"}, changes_topic,
+	.apply = streamclean_apply},
+    {{"stream.clean", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	 "topic, partition, {options}", "bytes, integer, {}",
+	 "begin a run that compacts a partition"},
+	{5, STREAM_CLEAN, "tn", "topic, partition, {}"}, touches_nothing,
+	.apply = streamclean_apply, .grows = always_grows},
+    {{"stream.rewrite", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	 "topic, partition, offset, data, {options}",
+	 "bytes, integer, integer, bytes, {run: integer, count: integer, "
+	 "time: integer}",
+	 "add surviving records to a run"},
+	{5, STREAM_REWRITE, "tnod", "topic, partition, offset, data, {}"},
+	touches_nothing, .apply = streamclean_apply, .grows = always_grows},
+    {{"stream.replace", FSM_COMMAND, FSM_RIGHT_ADMIN,
+	 "topic, partition, {options}",
+	 "bytes, integer, {run: integer, pieces: integer, tombstones: integer}",
+	 "replace the oldest records with the records of a run"},
+	{5, STREAM_REPLACE, "tn", "topic, partition, {}"}, touches_nothing,
+	.apply = streamclean_apply},
+    {{"stream.end", FSM_COMMAND, FSM_RIGHT_TOUCHED,
+	 "owner, transaction, {options}", "bytes, integer, {commit: integer}",
+	 "commit or abort a transaction"},
+	{6, STREAM_END, "to", "owner, transaction, {}"}, changes_name,
+	.apply = stream_apply_other},
+    {{"stream.overdue", FSM_QUERY, FSM_RIGHT_TOUCHED, "owner, {options}",
+	 "bytes, {term: integer, read: string, max_stale: integer}",
+	 "a transaction that is still open after its timeout"},
+	{6, STREAM_OVERDUE, "e", "owner, {}"}, changes_name,
+	.query = stream_query_overdue},
+    {{"stream.dirty", FSM_QUERY, FSM_RIGHT_ADMIN, "topic, partition, {options}",
+	 "bytes, integer, {read: string, max_stale: integer}",
+	 "the next partition that needs compaction"},
+	{5, STREAM_DIRTY, "en", "topic, partition, {}"}, touches_nothing,
+	.query = streamclean_query},
+    {{"stream.topics", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
+	 "bytes, {after: bytes, limit: integer, read: string, "
+	 "max_stale: integer}",
+	 "topics and the existing records of their partitions"},
+	{1, STREAM_TOPICS, "e", "prefix, {}"}, reads_prefix,
+	.query = stream_query_topics},
+    {{"stream.read", FSM_QUERY, FSM_RIGHT_TOUCHED,
+	 "topic, partition, offset, {options}",
+	 "bytes, integer, integer, {bytes: integer, wait: integer, "
+	 "least: integer, brief: integer, uncommitted: integer, read: string, "
+	 "max_stale: integer}",
+	 "records from an offset on; options bytes, wait, least"},
+	{1, STREAM_READ, "tno", "topic, partition, offset, {}"}, reads_topic,
+	.query = NULL},
+    {{"stream.find", FSM_QUERY, FSM_RIGHT_TOUCHED,
+	 "topic, partition, time, {options}",
+	 "bytes, integer, integer, {uncommitted: integer, read: string, "
+	 "max_stale: integer}",
+	 "the first offset whose time stamp is at least this time"},
+	{1, STREAM_FIND, "tno", "topic, partition, time, {}"}, reads_topic,
+	.query = NULL},
+    {{"stream.positions", FSM_QUERY, FSM_RIGHT_TOUCHED, "reader, {options}",
+	 "bytes, {after: bytes, limit: integer, members: integer, "
+	 "pending: integer, read: string, max_stale: integer}",
+	 "positions of a reader; with an empty name: of all readers"},
+	{1, STREAM_POSITIONS, "e", "reader, {}"}, reads_prefix,
+	.query = stream_query_positions},
+};
+#define ROWS (sizeof(rows) / sizeof(rows[0]))
+
+const struct stream_row *
+streammethods_at(size_t i)
+{
+	return i < ROWS ? &rows[i] : NULL;
+}
+
+const struct fsm_method *
+streammethods_describe(size_t i)
+{
+	return i < ROWS ? &rows[i].is : NULL;
+}
+
+static const struct stream_row *
+find_row(struct mp_span name)
+{
+	for (size_t i = 0; i < ROWS; i++)
+		if (mp_span_eq(name, rows[i].is.name))
+			return &rows[i];
+	return NULL;
+}
+
+bool
+streammethods_scans(struct mp_span method)
+{
+	const struct stream_row *m = find_row(method);
+
+	return m != NULL && m->is.kind == FSM_QUERY && m->query == NULL;
+}
+
+enum wire_status
+streammethods_read(struct mp_span method, struct mp_span params,
+    const struct stream_row **row, struct stream_args *a,
+    struct wire_error *err)
+{
+	const struct stream_row *m = find_row(method);
+
+	if (m == NULL) {
+		memset(a, 0, sizeof(*a));
+		(void)kvargs_fail(err, WIRE_METHOD,
+		    "a stream group has no method '%.*s'",
+		    (int)(method.len < 64 ? method.len : 64),
+		    (const char *)method.p);
+		return WIRE_METHOD;
+	}
+	if (row != NULL)
+		*row = m;
+	return streamargs_read(&m->syntax, params, a, err);
+}
+
+enum wire_status
+streammethods_accept(const struct fsm_command *c, struct fsm_traits *t,
+    const struct fsm_report *report, struct wire_error *err)
+{
+	const struct stream_row *m;
+	struct stream_args a;
+	enum wire_status st =
+	    streammethods_read(c->method, c->params, &m, &a, err);
+
+	if (st != WIRE_OK)
+		return st;
+	*t = (struct fsm_traits){
+	    .level = a.level, .grows = m->grows != NULL && m->grows(&a)};
+	m->touches(&a, report);
+	/* A write in a transaction can abort the owner's earlier one. */
+	if (a.owner.len > 0)
+		fsm_report(report, &(struct fsm_touch){.object = FSM_NAME,
+				       .use = FSM_CHANGES,
+				       .name = a.owner});
+	return WIRE_OK;
+}

@@ -1,0 +1,32 @@
+/*
+ * key_limits.h - the longest keys and values that this server accepts.
+ *
+ * --key-max and --value-max can be lower than the limits of the protocol.
+ * These options apply to everything that a write would store, according to its
+ * report.  The limits are not part of the replicated state: entries in the log
+ * are applied even if the limits are lower now.
+ *
+ * --txn-ops-max limits the size of transactions in the same way.
+ *
+ * The limits do not apply to the cluster's own records about groups and topics,
+ * only to data that users store.
+ */
+#ifndef RAFTD_HOST_DISPATCH_KEY_LIMITS_H
+#define RAFTD_HOST_DISPATCH_KEY_LIMITS_H
+
+#include "raftd/host/host_internal.h"
+
+/* The check of one request.  `status` and *err show the first excess. */
+struct limits {
+	const struct host *host;
+	enum wire_status status;
+	struct wire_error *err;
+};
+
+/* Check one touch of the report.  `limits` is a struct limits. */
+void limits_check_touch(void *limits, const struct fsm_touch *);
+/* Check a command after its report.  Return WIRE_OK or WIRE_TOO_LARGE. */
+enum wire_status limits_check_request(
+    struct limits *, const struct request *, const struct fsm_traits *);
+
+#endif

@@ -1,0 +1,95 @@
+/*
+ * decide.c - decide whether a client may send a request.
+ */
+#include "raftd/server/clients/decide.h"
+
+#include "raftctl/lib/wire/guard.h"
+#include "raftd/fsm/args.h"
+
+bool
+decide_is_server(const struct sender *s)
+{
+	return s->represents && strcmp(s->who, WIRE_SERVER) == 0;
+}
+
+static int
+lease_holds(const void *ctx, uint64_t lease,
+    bool (*visit)(void *arg, struct mp_span name), void *arg)
+{
+	return host_lease_holds(ctx, lease, visit, arg);
+}
+
+static enum wire_status
+check_rights(const struct host *h, const struct sender *s,
+    const struct frame *f, struct access_verdict *v, struct wire_error *err)
+{
+	const struct access_leases leases = {h, lease_holds};
+
+	return access_check(s->grants, host_machine(h), f, &leases, v, err);
+}
+
+/*
+ * Copy the call to `room`, with a guard that also has the set of the verdict.
+ * All restrictions of the client's own guard remain.
+ */
+static enum wire_status
+add_to_guard(struct frame *f, const struct access_verdict *v,
+    struct mp_buf *room, struct wire_error *err)
+{
+	struct mp_span old = guard_of_call(f->call, f->params);
+	struct guard g;
+
+	if (guard_read(old, &g) < 0 || g.set_count == GUARD_SETS_MAX)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "a guard can have only one set of ranges");
+	g.set[g.set_count++] = mp_span(v->set.data, v->set.len);
+	g.is_partial |= v->is_partial;
+	g.needs_content |= v->needs_content;
+	mp_put_raw(room, f->call.p, f->call.len - old.len);
+	guard_put(room, &g);
+	if (room->failed)
+		return kvargs_fail(err, WIRE_BUSY, "out of memory");
+	f->method.p = room->data + (f->method.p - f->call.p);
+	f->params.p = room->data + (f->params.p - f->call.p);
+	f->call = mp_span(room->data, room->len);
+	return WIRE_OK;
+}
+
+enum wire_status
+decide_request(const struct host *h, const struct sender *s, struct frame *f,
+    struct mp_buf *room, struct decision *d)
+{
+	struct access_verdict v;
+	enum wire_status st;
+
+	d->flags = decide_is_server(s) ? HOST_SERVER
+		   : s->represents     ? HOST_GATEWAY
+				       : 0;
+	d->is_admin = false;
+	if (guard_unwrap(f) < 0)
+		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);
+	if (s->grants == NULL)
+		return WIRE_OK;
+	st = check_rights(h, s, f, &v, &d->why);
+	d->is_admin = v.is_admin;
+	if (st == WIRE_OK && v.set.len > 0)
+		st = add_to_guard(f, &v, room, &d->why);
+	access_verdict_release(&v);
+	return st;
+}
+
+bool
+decide_may_continue(const struct host *h, const struct sender *s,
+    struct mp_span method, struct mp_span params)
+{
+	const struct frame f = {.method = method, .params = params};
+	struct access_verdict v;
+	struct wire_error err;
+	enum wire_status st;
+
+	if (s->grants == NULL)
+		return true;
+	st = check_rights(h, s, &f, &v, &err);
+	access_verdict_release(&v);
+	return st != WIRE_DENIED;
+}
