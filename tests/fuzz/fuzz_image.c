@@ -12,6 +12,7 @@
 
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/image.h"
+#include "raftsnap/leased_keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -67,6 +68,7 @@ list_records(struct bytes *b, uint64_t *records, uint64_t *bytes)
 	static uint8_t key[WIRE_KEY_LEN_MAX];
 	struct image_record r;
 	struct snap_reader *reader;
+	struct leased_keys leases = {.count = 0};
 	struct image im = {0};
 	int error;
 
@@ -75,12 +77,15 @@ list_records(struct bytes *b, uint64_t *records, uint64_t *bytes)
 	error = snap_reader_new(read_bytes, b, &reader, NULL);
 	assert(error == 0);
 	error = image_open(&im, reader);
+	im.leases = &leases;
 	if (error == 0)
 		while ((error = image_next(&im, &r, key)) == 1) {
 			(*records)++;
 			*bytes += r.key_len + r.value_len;
 		}
 	assert(*bytes <= INPUT_MAX);
+	(void)leased_keys_find(&leases, key, 1);
+	leased_keys_release(&leases);
 	image_close(&im);
 	snap_reader_free(reader);
 	return error;

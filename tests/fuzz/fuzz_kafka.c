@@ -6,6 +6,9 @@
  * protocol.  The simulated raftd responds to each request with a map that
  * contains the fields for all of them.  After each client, all resources must
  * be free.  Each response must belong to a request.
+ *
+ * If the input contains the word "rules", the client may use only names that
+ * begin with t.
  */
 #include <assert.h>
 #include <event2/event.h>
@@ -137,6 +140,26 @@ put_reply(struct mp_buf *b, const struct frame *f)
 }
 
 static void
+load_rules(void)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "version", 1);
+	mp_put_str(&b, "rules");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 5);
+	mp_put_kv_str(&b, "who", "*");
+	mp_put_kv_str(&b, "group", "*");
+	mp_put_kv_str(&b, "prefix", "t");
+	mp_put_kv_bool(&b, "writes", true);
+	mp_put_kv_bool(&b, "admin", false);
+	assert(rules_read(&kafka.rules, mp_span(b.data, b.len)));
+	mp_buf_release(&b);
+}
+
+static void
 start_gateway(void)
 {
 	struct streams *s = &kafka.cluster.streams[0];
@@ -146,6 +169,7 @@ start_gateway(void)
 	    sizeof(os_of(&kafka.process)->socket), "%s",
 	    fake_raftd_start(os_of(&kafka.process)->base, put_reply));
 	timer_stop(kafka.cluster.timer);
+	load_rules();
 	kafka.process.is_unix = true;
 	kafka.process.connections_max = 4;
 	kafka.process.value_len_max = 4096;
@@ -218,6 +242,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		start_gateway();
 	if (size > 60000)
 		return 0;
+	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);

@@ -4,7 +4,7 @@
  * The input is a list of commands: a byte that selects the method and the
  * elapsed time, two bytes of length, and the parameters.  Unlike in raftd, the
  * parameters were not scanned before.  An input of odd length uses the second
- * feature level.
+ * or the last feature level.
  *
  * Two stores must return the same responses.  A command that was admitted must
  * not fail for a reason that admission checks.  The counters must equal a
@@ -12,6 +12,8 @@
  */
 #include <assert.h>
 
+#include "raftctl/lib/wire/guard.h"
+#include "raftd/host/dispatch/repeated_fields.h"
 #include "tests/unit/keys/kvhelp.h"
 
 #define COMMANDS_MAX 64
@@ -20,7 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 static const char *const methods[] = {"put", "delete", "get", "list", "append",
     "incr", "history.compact", "txn", "lease.grant", "lease.renew",
-    "lease.revoke", "lock", "unlock", "lock.list", "lease.list", "tick"};
+    "lease.revoke", "lock", "unlock", "lock.list", "lease.list", "tick",
+    "lease.show", "keys.hash", "alarm.activate", "alarm.deactivate",
+    "alarm.list", GUARD_METHOD};
 
 static void
 run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
@@ -31,6 +35,7 @@ run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
 	    .params = mp_span(a->params.data, a->params.len),
 	};
 	enum wire_status admitted, applied;
+	struct fsm_traits traits;
 	uint64_t rev;
 
 	/* Expire leases first, so that these changes are not attributed to the
@@ -40,6 +45,9 @@ run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
 	b->stamp = a->stamp;
 	rev = kv_ops.rev(a->f);
 	admitted = kv_ops.admit(&c, NULL);
+	if (mp_scan(c.params.p, c.params.len) == 0)
+		(void)fields_check_unique(c.params, &a->err);
+	(void)kv_ops.accept(&c, &traits, NULL);
 	applied = kvhelp_apply(a, method);
 	assert(kvhelp_apply(b, method) == applied);
 	assert(admitted == WIRE_OK || applied == admitted ||
@@ -48,7 +56,8 @@ run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
 	       applied == WIRE_DATA || applied == WIRE_SESSION ||
 	       applied == WIRE_ABSENT || applied == WIRE_BUSY ||
 	       applied == WIRE_USAGE || applied == WIRE_CONDITION ||
-	       applied == WIRE_COMPACTED || admitted != WIRE_OK);
+	       applied == WIRE_COMPACTED || applied == WIRE_NOSPACE ||
+	       admitted != WIRE_OK);
 	assert(applied == WIRE_OK || kv_ops.rev(a->f) == rev);
 	assert(a->reply.len == b->reply.len);
 	if (applied == WIRE_OK) {
@@ -61,9 +70,37 @@ run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
 		assert(mp_scan(a->reply.data, a->reply.len) == 0);
 }
 
+/* Unwrap a guarded request as a server does, and apply it to both stores. */
+static void
+run_guarded(struct kvhelp *a, struct kvhelp *b)
+{
+	struct kvhelp *const store[] = {a, b};
+	struct fsm_command c = {.term = 1, .stamp = a->stamp};
+	enum wire_status applied[2];
+	struct mp_buf request;
+	struct frame f;
+
+	mp_buf_init(&request);
+	frame_put_request(&request, 1, GUARD_METHOD);
+	mp_put_raw(&request, a->params.data, a->params.len);
+	if (mp_scan(request.data, request.len) == 0 &&
+	    frame_parse(request.data, request.len, &f) == 0 &&
+	    guard_unwrap(&f) == 0 && !mp_span_eq(f.method, FSM_RULES)) {
+		for (int i = 0; i < 2; i++) {
+			c.index = ++store[i]->index;
+			mp_buf_reset(&store[i]->reply);
+			applied[i] = fsm_run(&kv_ops, store[i]->f, &c, f.call,
+			    &store[i]->reply, &store[i]->err);
+		}
+		assert(applied[0] == applied[1]);
+	}
+	mp_buf_release(&request);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	const uint64_t level = size % 4 == 1 ? 2 : FSM_LEVEL_LAST;
 	struct fsm_digest d, again;
 	struct kvhelp a, b;
 	unsigned n;
@@ -72,8 +109,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	kvhelp_init(&a);
 	kvhelp_init(&b);
 	if (size % 2 == 1) {
-		assert(kvhelp_rules(&a, 2, WIRE_VALUE_LEN_MAX) == WIRE_OK);
-		assert(kvhelp_rules(&b, 2, WIRE_VALUE_LEN_MAX) == WIRE_OK);
+		assert(kvhelp_rules(&a, level, WIRE_VALUE_LEN_MAX) == WIRE_OK);
+		assert(kvhelp_rules(&b, level, WIRE_VALUE_LEN_MAX) == WIRE_OK);
 	}
 	for (n = 0; n < COMMANDS_MAX && size >= 3; n++) {
 		which = data[0] % (sizeof(methods) / sizeof(methods[0]));
@@ -89,7 +126,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		mp_put_raw(&b.params, data, len);
 		data += len;
 		size -= len;
-		run_command(&a, &b, methods[which]);
+		if (strcmp(methods[which], GUARD_METHOD) == 0)
+			run_guarded(&a, &b);
+		else
+			run_command(&a, &b, methods[which]);
 	}
 	d = kv_ops.digest(a.f);
 	again = kvstore_recount(a.f);

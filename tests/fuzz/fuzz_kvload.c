@@ -1,12 +1,15 @@
 /*
- * fuzz_kvload.c - load arbitrary bytes as a saved state.
+ * fuzz_kvload.c - load arbitrary bytes as the saved state of a group of keys,
+ * and of a stream group.
  *
- * If a state is accepted, it must be consistent, and must produce the same
- * bytes when it is saved again.
+ * An accepted state of keys must be consistent, and must produce the same bytes
+ * when it is saved again.  Streams accept several encodings of a state, so
+ * their digest must survive saving and loading.
  */
 #include <assert.h>
 #include <errno.h>
 
+#include "raftd/fsm/stream/stream.h"
 #include "tests/unit/keys/kvhelp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
@@ -36,6 +39,28 @@ output_write(void *ctx, const void *data, size_t len)
 	return 0;
 }
 
+static void
+load_streams(const uint8_t *data, size_t size)
+{
+	struct input in = {data, size};
+	struct fsm *f = stream_ops.new(1), *copy = stream_ops.new(1);
+	struct fsm_digest x, y;
+	struct mp_buf out;
+
+	mp_buf_init(&out);
+	if (stream_ops.load(f, input_read, &in) == 0) {
+		assert(stream_ops.save(f, output_write, &out) == 0);
+		in = (struct input){out.data, out.len};
+		assert(stream_ops.load(copy, input_read, &in) == 0);
+		x = stream_ops.digest(f);
+		y = stream_ops.digest(copy);
+		assert(x.hi == y.hi && x.lo == y.lo);
+	}
+	mp_buf_release(&out);
+	stream_ops.free(f);
+	stream_ops.free(copy);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -54,5 +79,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	mp_buf_release(&out);
 	kv_ops.free(f);
+	load_streams(data, size);
 	return 0;
 }

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/gateway/grpc/etcd_auth_messages.h"
 #include "raftd/gateway/grpc/etcd_messages.h"
 #include "raftd/gateway/grpc/pbjson.h"
 
@@ -20,7 +21,9 @@ static const struct pb_schema *const schemas[] = {&etcd_range_request,
     &etcd_put_request, &etcd_txn_request, &etcd_watch_request,
     &etcd_grant_request, &etcd_txn_response, &etcd_watch_response,
     &etcd_status_response, &etcd_lock_request, &etcd_campaign_response,
-    &etcd_proclaim_request, &etcd_leader_response};
+    &etcd_proclaim_request, &etcd_leader_response, &etcd_authenticate_request,
+    &etcd_user_add_request, &etcd_role_grant_request, &etcd_role_revoke_request,
+    &etcd_permissions_response};
 #define SCHEMAS (sizeof(schemas) / sizeof(schemas[0]))
 
 static void
