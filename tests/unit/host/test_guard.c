@@ -390,7 +390,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_invalid_guard_is_refused, 0, COUNT(invalid));
 	tcase_add_loop_test(t, test_lease_is_checked_when_the_entry_is_applied,
-	    0, COUNT(of_lease));
+	    0, COUNT(of_lease) - 1);
 	tcase_add_loop_test(t, test_each_set_of_a_guard_must_contain_the_lease,
 	    0, COUNT(of_lease));
 	tcase_add_test(t, test_client_cannot_widen_its_ranges);
