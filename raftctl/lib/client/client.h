@@ -85,7 +85,8 @@ enum client_flags {
 	/* A write in a session.  Its last parameter must be a map of options.
 	 * The client adds the options of the session to this map.  If the
 	 * servers do not support sessions, the client sends the params
-	 * unchanged, and treats the call like any other write. */
+	 * unchanged, and treats the call like any other write.  For the method
+	 * `guarded`, this applies to the params of the inner request. */
 	CLIENT_SESSION = 4,
 	/* A write whose params already contain a session name and a sequence
 	 * number. */

@@ -15,6 +15,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/client/client_internal.h"
+#include "raftctl/lib/wire/guard.h"
 
 #define OPTIONS 4 /* session, seq, ack, since */
 /*
@@ -139,27 +140,40 @@ put_session_options(struct mp_buf *b, const struct call *call)
 	mp_put_kv_u64(b, "since", call->since);
 }
 
+/* Move from a call's method to its options, which are its last parameter. */
+static void
+find_options(struct mp_cur *c)
+{
+	struct mp_span method = {NULL, 0};
+	uint32_t params = 0;
+	int r;
+
+	(void)mp_read_bytes(c, &method);
+	r = mp_read_array(c, &params);
+	if (r == 0 && mp_span_eq(method, GUARD_METHOD) && mp_skip(c) == 0)
+		r = mp_read_array(c, &params);
+	assert(r == 0 && params > 0);
+	while (params-- > 1 && mp_skip(c) == 0)
+		;
+}
+
 void
 session_put_call(struct mp_buf *b, struct call *call)
 {
-	struct mp_cur c = mp_cur(call->data, call->len);
-	uint32_t params = 0, pairs = 0;
+	struct mp_cur c = mp_cur(call->data, call->len), end;
+	uint32_t pairs = 0;
 	int r;
 
-	/* The last parameter is a map of options.  Copy everything before it
-	 * unchanged. */
-	if (mp_skip(&c) < 0)
-		return;
-	r = mp_read_array(&c, &params);
-	assert(r == 0 && params > 0);
-	while (params-- > 1 && mp_skip(&c) == 0)
-		;
+	find_options(&c);
 	mp_put_raw(b, call->data, (size_t)(c.p - call->data));
+	end = c;
+	(void)mp_skip(&end);
 	r = mp_read_map(&c, &pairs);
 	assert(r == 0);
 	mp_put_map(b, pairs + OPTIONS);
-	mp_put_raw(b, c.p, (size_t)(c.end - c.p));
+	mp_put_raw(b, c.p, (size_t)(end.p - c.p));
 	put_session_options(b, call);
+	mp_put_raw(b, end.p, (size_t)(end.end - end.p)); /* the guard */
 }
 
 bool
