@@ -50,7 +50,8 @@
 #define GATEWAY_CALLS_MAX 65536
 /*
  * Limit of the total size of the parameters of all open calls, in bytes.  Above
- * it, new requests are refused.
+ * it, new requests are refused.  The gateway and its client library each keep
+ * a copy.
  */
 #define GATEWAY_CALL_BYTES_MAX (256u << 20)
 #define GATEWAY_TXN_OPS 128	 /* default of txn_ops_max */

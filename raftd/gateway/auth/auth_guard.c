@@ -3,20 +3,17 @@
  */
 #include "raftd/gateway/auth/auth_guard.h"
 
-#include <stdlib.h>
 #include <strings.h>
 
+#include "raftd/gateway/auth/auth_log.h"
 #include "raftd/gateway/gateway.h"
-#include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway_common/connection.h"
-#include "raftd/gateway_common/reply.h"
-#include "raftd/gateway_common/upstream.h"
 
 #define BEARER "Bearer "
 #define CERTIFICATE "cn:"
 
-/* Bits of exchange.guard_steps: the steps that the request has waited for. */
-enum { STEP_KNOWN = 1, STEP_LATEST = 2, STEP_LEASES = 4 };
+/* Bits of exchange_auth.steps: the steps that the request has waited for. */
+enum { STEP_KNOWN = 1, STEP_LATEST = 2 };
 
 /* ---- the user ------------------------------------------------------------ */
 
@@ -45,7 +42,7 @@ find_user(const struct exchange *x, struct mp_span *name)
 
 	if (token != NULL) {
 		user = token_check(&s->table, token,
-		    x->guard != NULL ? NULL : &s->uses,
+		    x->auth.is_stream ? NULL : &s->uses,
 		    process_wall_ms(&x->gateway->process) / 1000);
 	} else if (strncmp(who, CERTIFICATE, strlen(CERTIFICATE)) == 0) {
 		who += strlen(CERTIFICATE);
@@ -90,174 +87,82 @@ auth_need_prefix(struct auth_check *c, unsigned rights, struct mp_span prefix)
 	auth_need_range(c, rights, prefix, mp_span(end, len > 0 ? len : 1));
 }
 
+static bool
+has_all_keys(const struct auth_table *t, struct mp_span user, unsigned right)
+{
+	return auth_permits(t, user, right, mp_span("", 1), mp_span("", 1));
+}
+
 void
-auth_need_lease(struct auth_check *c, unsigned rights, uint64_t id)
+auth_need_lease(struct auth_check *c, enum auth_right right, uint64_t id)
 {
-	const struct mp_span all = mp_span("", 1);
+	struct mp_buf *leases = &c->request->leases;
 
-	if (id == 0 || c->is_denied ||
-	    auth_permits(c->table, c->user, rights, all, all))
+	if (id == 0 || c->is_denied || has_all_keys(c->table, c->user, right))
 		return;
-	for (size_t at = 0; at < c->leases.len; at += sizeof(id))
-		if (memcmp(c->leases.data + at, &id, sizeof(id)) == 0)
+	for (size_t at = 0; at < leases->len; at += sizeof(id))
+		if (memcmp(leases->data + at, &id, sizeof(id)) == 0)
 			return;
-	mp_put_raw(&c->leases, &id, sizeof(id));
-	c->lease_rights |= rights;
+	mp_put_raw(leases, &id, sizeof(id));
+	/* NOTE: no later check clears the right, because earlier messages of a
+	 * stream can still wait for their calls. */
+	c->request->lease_right = (uint8_t)right;
 	c->is_denied =
-	    c->leases.failed || c->leases.len > AUTH_LEASES_MAX * sizeof(id);
+	    leases->failed || leases->len > AUTH_LEASES_MAX * sizeof(id);
 }
 
-/* ---- the keys of leases -------------------------------------------------- */
-
-struct lease_check {
-	struct exchange *x;
-	const struct auth_guard *guard;
-	struct auth_check check; /* `leases` contains the remaining leases */
-};
-
-static void query_lease(struct lease_check *);
-
-static void
-end_lease_check(struct lease_check *l, enum auth_verdict verdict)
+bool
+auth_limits_leases(const struct exchange *x)
 {
-	struct exchange *x = l->x;
+	const struct auth_table *t = &x->gateway->auth.table;
 
-	if (exchange_end_wait(x)) {
-		x->guard_steps |= STEP_KNOWN | STEP_LEASES;
-		x->lease_verdict = verdict;
-		l->guard->retry(x);
-	}
-	exchange_resume(x);
-	mp_buf_release(&l->check.leases);
-	free(l);
-}
-
-/* Check the keys in a response of lease.show. */
-static enum auth_verdict
-check_lease_keys(struct lease_check *l, const struct client_reply *r)
-{
-	struct auth_check *c = &l->check;
-	enum auth_verdict verdict = find_user(l->x, &c->user);
-	struct mp_span key;
-	struct mp_cur keys;
-	struct mp_map m;
-	uint32_t count;
-
-	if (verdict != AUTH_ALLOWED || r->status == WIRE_ABSENT)
-		return verdict;
-	if (reply_map(r, &m) < 0 || reply_list(&m, "keys", &keys, &count) < 0)
-		return AUTH_DENIED;
-	for (; count > 0 && mp_read_bytes(&keys, &key) == 0; count--)
-		auth_need_key(c, c->lease_rights, key);
-	return count > 0 || c->is_denied ? AUTH_DENIED : AUTH_ALLOWED;
-}
-
-static void
-on_lease(const struct client_reply *r, void *ctx)
-{
-	struct lease_check *l = ctx;
-	enum auth_verdict verdict = AUTH_DENIED;
-
-	if (r->status != WIRE_OK && r->status != WIRE_ABSENT)
-		exchange_fail(l->x, r->error);
-	else if (l->x->conn != NULL)
-		verdict = check_lease_keys(l, r);
-	if (verdict == AUTH_ALLOWED && l->check.leases.len > 0)
-		query_lease(l);
-	else
-		end_lease_check(l, verdict);
-}
-
-/*
- * Read the next lease.  Read it as the server, because raftd's access rules can
- * allow the client to use a lease but not to show it.
- */
-static void
-query_lease(struct lease_check *l)
-{
-	struct auth_check *c = &l->check;
-	struct mp_buf b;
-	uint64_t id;
-
-	c->leases.len -= sizeof(id);
-	memcpy(&id, c->leases.data + c->leases.len, sizeof(id));
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_u64(&b, id);
-	mp_put_map(&b, 1);
-	mp_put_kv_str(
-	    &b, "read", c->reads_latest_lease ? "linearizable" : "stale");
-	if (b.failed || upstream_call(l->x->gateway->auth.self, "lease.show",
-			    mp_span(b.data, b.len), CLIENT_READ,
-			    l->guard->timeout_ms(l->x), on_lease, l) < 0) {
-		exchange_refuse(l->x, WIRE_BUSY, "out of memory");
-		end_lease_check(l, AUTH_DENIED);
-	}
-	mp_buf_release(&b);
-}
-
-/* Begin to check the leases of a request.  Take ownership of c->leases. */
-static void
-check_leases(
-    struct exchange *x, const struct auth_guard *guard, struct auth_check *c)
-{
-	struct lease_check *l = malloc(sizeof(*l));
-
-	if (l == NULL)
-		exchange_refuse(x, WIRE_BUSY, "out of memory");
-	if (l == NULL || !exchange_begin_wait(x)) {
-		mp_buf_release(&c->leases);
-		free(l);
-		return;
-	}
-	*l = (struct lease_check){x, guard, *c};
-	query_lease(l);
+	return x->auth.lease_right != 0 && t->is_enabled &&
+	       !has_all_keys(t, x->auth.user, x->auth.lease_right);
 }
 
 /* ---- requests ------------------------------------------------------------ */
 
+/* Check a request against the current table.  Set *user if it is known. */
 static enum auth_verdict
 check_request(
-    struct exchange *x, const struct auth_guard *guard, struct auth_check *c)
+    struct exchange *x, const struct auth_guard *guard, struct mp_span *user)
 {
-	enum auth_verdict verdict = find_user(x, &c->user);
-
-	if (verdict != AUTH_ALLOWED || auth_is_root(c->table, c->user))
-		return verdict;
-	guard->need(c, x);
-	if (c->is_denied)
-		return AUTH_DENIED;
-	return (x->guard_steps & STEP_LEASES) != 0 ? x->lease_verdict
-						   : AUTH_ALLOWED;
-}
-
-/* Check a request while authentication is enabled. */
-static bool
-is_permitted(struct exchange *x, const struct auth_guard *guard)
-{
-	const struct auth_state *s = &x->gateway->auth;
-	struct auth_check c = {.table = &s->table};
+	struct auth_check c = {
+	    .table = &x->gateway->auth.table, .request = &x->auth};
 	enum auth_verdict verdict;
 
-	mp_buf_init(&c.leases);
-	verdict = check_request(x, guard, &c);
-	if (verdict == AUTH_ALLOWED && c.leases.len > 0 &&
-	    (x->guard_steps & STEP_LEASES) == 0) {
-		check_leases(x, guard, &c);
-		return false;
-	}
-	mp_buf_release(&c.leases);
-	if (verdict == AUTH_ALLOWED)
-		return true;
-	if ((x->guard_steps & STEP_LATEST) == 0 &&
-	    auth_is_known(s, AUTH_CURRENT)) {
-		x->guard_steps = STEP_KNOWN | STEP_LATEST;
-		auth_wait(x, AUTH_LATEST, guard->timeout_ms(x), guard->retry);
-		return false;
-	}
-	x->guard_steps = 0;
+	*user = mp_span(NULL, 0);
+	if (!c.table->is_enabled)
+		return AUTH_ALLOWED;
+	verdict = find_user(x, user);
+	if (verdict != AUTH_ALLOWED || auth_is_root(c.table, *user))
+		return verdict;
+	c.user = *user;
+	mp_buf_reset(&x->auth.leases);
+	guard->need(&c, x);
+	return c.is_denied ? AUTH_DENIED : AUTH_ALLOWED;
+}
+
+static void
+permit(struct exchange *x, struct mp_span user)
+{
+	x->auth.table_rev = x->gateway->auth.table_rev;
+	x->auth.user = user;
+}
+
+static void
+refuse(struct exchange *x, const struct auth_guard *guard, struct mp_span user,
+    enum auth_verdict verdict)
+{
+	static const char *const causes[] = {
+	    [AUTH_NO_TOKEN] = "no token",
+	    [AUTH_BAD_TOKEN] = "invalid token",
+	    [AUTH_DENIED] = "no permission",
+	    [AUTH_REVOKED] = "the stream has lost its user or a permission",
+	};
+
+	auth_log_refusal(x, user, causes[verdict]);
 	guard->refuse(x, verdict);
-	return false;
 }
 
 bool
@@ -266,34 +171,58 @@ auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 	struct auth_state *s = &x->gateway->auth;
 	enum auth_age age =
 	    (flags & GUARD_LOCAL) != 0 ? AUTH_LOCAL : AUTH_CURRENT;
+	enum auth_verdict verdict;
+	struct mp_span user;
 
-	if ((x->guard_steps & STEP_KNOWN) == 0 && !auth_is_known(s, age)) {
-		x->guard_steps = STEP_KNOWN;
+	if ((x->auth.steps & STEP_KNOWN) == 0 && !auth_is_known(s, age)) {
+		x->auth.steps = STEP_KNOWN;
 		auth_wait(x, age, guard->timeout_ms(x), guard->retry);
 		return false;
 	}
-	if (s->table.is_enabled && !is_permitted(x, guard))
+	verdict = check_request(x, guard, &user);
+	if (verdict != AUTH_ALLOWED && (x->auth.steps & STEP_LATEST) == 0 &&
+	    auth_is_known(s, AUTH_CURRENT)) {
+		x->auth.steps = STEP_KNOWN | STEP_LATEST;
+		auth_wait(x, AUTH_LATEST, guard->timeout_ms(x), guard->retry);
 		return false;
-	x->guard_steps = 0;
-	x->is_unconfirmed |= s->leader.valid_ns == 0;
-	if ((flags & GUARD_STREAM) != 0 && x->guard == NULL) {
-		x->guard = guard;
-		TAILQ_INSERT_TAIL(&s->streams, x, guarded);
+	}
+	x->auth.steps = 0;
+	if (verdict != AUTH_ALLOWED) {
+		refuse(x, guard, user, verdict);
+		return false;
+	}
+	permit(x, user);
+	x->auth.guard = guard;
+	if ((flags & GUARD_STREAM) != 0 && !x->auth.is_stream) {
+		x->auth.is_stream = true;
+		TAILQ_INSERT_TAIL(&s->streams, x, auth.link);
 	}
 	return true;
 }
 
 bool
-auth_may_send(struct exchange *x, uint64_t revision)
+auth_is_checked(const struct exchange *x)
+{
+	return x->auth.table_rev == x->gateway->auth.table_rev;
+}
+
+/* A stream is always checked or has ended, see auth_review_streams(). */
+bool
+auth_check_again(struct exchange *x)
 {
 	const struct auth_state *s = &x->gateway->auth;
+	enum auth_verdict verdict;
+	struct mp_span user;
 
-	if (!x->is_unconfirmed || s->leader.valid_ns != 0 ||
-	    revision <= s->store_rev)
+	if (x->auth.is_public || auth_is_checked(x))
 		return true;
-	exchange_refuse(
-	    x, WIRE_NO_LEADER, "this server is catching up: try again");
-	return false;
+	verdict = check_request(x, x->auth.guard, &user);
+	if (verdict == AUTH_ALLOWED)
+		permit(x, user);
+	else if (auth_is_confirmed_since(s, x->began_ns) ||
+		 !auth_is_known(s, AUTH_CURRENT))
+		refuse(x, x->auth.guard, user, verdict);
+	return verdict == AUTH_ALLOWED;
 }
 
 /* ---- streams ------------------------------------------------------------- */
@@ -304,11 +233,15 @@ auth_review_streams(struct auth_state *s, const struct auth_table *before)
 	struct mp_span user;
 	struct exchange *x;
 
-	if (!s->table.is_enabled)
-		return;
-	TAILQ_FOREACH (x, &s->streams, guarded)
-		if (!x->out_ended &&
-		    (find_user(x, &user) != AUTH_ALLOWED ||
-			!auth_keeps_rights(before, &s->table, user)))
-			x->guard->refuse(x, AUTH_REVOKED);
+	TAILQ_FOREACH (x, &s->streams, auth.link) {
+		if (x->out_ended)
+			continue;
+		user = mp_span(NULL, 0);
+		if (!s->table.is_enabled ||
+		    (find_user(x, &user) == AUTH_ALLOWED &&
+			auth_keeps_rights(before, &s->table, user)))
+			permit(x, user);
+		else
+			refuse(x, x->auth.guard, x->auth.user, AUTH_REVOKED);
+	}
 }

@@ -6,7 +6,8 @@
  *
  * The gateway's table can be slightly outdated.  Therefore the guard reads the
  * latest table before it refuses a request.  A new token or permission then
- * works at once on all servers.
+ * works at once on all servers.  raftd detects a request that an outdated table
+ * has permitted, see auth_call.h.
  *
  * Documented in raftkit-etcd-auth(7).
  */
@@ -14,6 +15,7 @@
 #define RAFTD_GATEWAY_AUTH_AUTH_GUARD_H
 
 #include "raftd/gateway/auth/auth_state.h"
+#include "raftd/gateway/http/exchange.h"
 
 #define AUTH_LEASES_MAX 1024 /* different leases in one request */
 
@@ -30,17 +32,18 @@ struct auth_check {
 	const struct auth_table *table;
 	struct mp_span user;
 	bool is_denied;
-	struct mp_buf leases; /* array of uint64_t */
-	unsigned lease_rights;
-	bool reads_latest_lease;
+	struct exchange_auth *request; /* receives the leases */
 };
 
 void auth_need_range(struct auth_check *, unsigned rights, struct mp_span key,
     struct mp_span end);
 void auth_need_key(struct auth_check *, unsigned rights, struct mp_span);
 void auth_need_prefix(struct auth_check *, unsigned rights, struct mp_span);
-/* Require the rights for all keys of a lease.  Ignore the ID 0. */
-void auth_need_lease(struct auth_check *, unsigned rights, uint64_t id);
+/*
+ * Require one right for all keys and locks of a lease.  raftd checks them.
+ * Ignore the ID 0.
+ */
+void auth_need_lease(struct auth_check *, enum auth_right, uint64_t id);
 
 struct auth_guard {
 	/* State the needs of the request.  Not called for the role root. */
@@ -64,15 +67,15 @@ enum {
  */
 bool auth_allows(struct exchange *, const struct auth_guard *, unsigned flags);
 
+/* Return true if the gateway's current table has permitted the request. */
+bool auth_is_checked(const struct exchange *);
 /*
- * Return true if the request may send data of this revision.  Otherwise refuse
- * the request.
- *
- * A server that has just joined or restarted can lack any part of the log, even
- * AuthEnable.  Until the leader has confirmed the table, the server must not
- * send data that is newer than the table.
+ * Check a permitted request against the current table.  If the result is false,
+ * either the request has ended, or the table is too old for a refusal.
  */
-bool auth_may_send(struct exchange *, uint64_t revision);
+bool auth_check_again(struct exchange *);
+/* Return true if a checked request may use leases only for some keys. */
+bool auth_limits_leases(const struct exchange *);
 
 /* End the streams that have lost their token or a permission. */
 void auth_review_streams(struct auth_state *, const struct auth_table *before);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/wire/registry.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
@@ -46,6 +47,12 @@ auth_is_known(const struct auth_state *s, enum auth_age age)
 {
 	return age != AUTH_LATEST &&
 	       is_valid_at(s, age == AUTH_LOCAL, process_now(s->process));
+}
+
+bool
+auth_is_confirmed_since(const struct auth_state *s, uint64_t ns)
+{
+	return is_valid_at(s, false, ns + AUTH_CURRENT_NS);
 }
 
 static void
@@ -124,6 +131,7 @@ set_table(struct auth_state *s, struct auth_table *t, uint64_t table_rev)
 	s->table_rev = table_rev;
 	auth_review_streams(s, &before);
 	auth_table_release(&before);
+	auth_wake_calls(s);
 }
 
 /* Use the result of a read, unless it is outdated.  Return false on error. */
@@ -209,6 +217,16 @@ watch_table(struct gateway *g)
 	    WATCH_MS + GATEWAY_REQUEST_MS, on_table_change);
 }
 
+void
+auth_server_joined(struct auth_state *s)
+{
+	uint64_t now = process_now(s->process);
+	uint64_t first = s->started_ns + AUTH_START_NS;
+
+	if (s->local_from_ns == UINT64_MAX)
+		s->local_from_ns = now > first ? now : first;
+}
+
 /* Handle the end of a read.  After an error, the next tick reads again. */
 static void
 end_read(
@@ -220,7 +238,10 @@ end_read(
 	reads->began_ns = 0;
 	if (!use_result(s, r))
 		return;
-	if (reads == &s->leader || began_ns - s->started_ns > AUTH_START_NS)
+	/* The copy never gets older than a table that the leader has sent. */
+	if (reads == &s->leader)
+		auth_server_joined(s);
+	if (reads == &s->leader || began_ns >= s->local_from_ns)
 		reads->valid_ns = began_ns + AUTH_CURRENT_NS;
 	watch_table(g);
 	wake_waiters(s);
@@ -262,6 +283,13 @@ read_table(struct gateway *g, struct auth_reads *reads)
 }
 
 void
+auth_refresh(struct gateway *g)
+{
+	read_table(g, &g->auth.local);
+	read_table(g, &g->auth.leader);
+}
+
+void
 auth_tick(struct process *d)
 {
 	struct gateway *g = gateway_of(d);
@@ -298,10 +326,11 @@ on_write(const struct client_reply *r, void *ctx)
 	struct mp_map m;
 	uint64_t rev = 0;
 
-	if (r->status != WIRE_OK)
+	if (r->status != WIRE_OK && !auth_is_outdated(r))
 		exchange_fail(w->x, r->error);
-	else if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
-		 mp_get_bool(&m, "succeeded", &is_done) < 0)
+	if (r->status == WIRE_OK &&
+	    (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+		mp_get_bool(&m, "succeeded", &is_done) < 0))
 		exchange_refuse(w->x, WIRE_BUG, "invalid response from raftd");
 	/* Use the new table now, because the client may depend on it as soon as
 	 * it has the response. */
@@ -318,6 +347,12 @@ void
 auth_write(struct exchange *x, struct mp_span table, uint32_t timeout_ms,
     auth_written_cb *then)
 {
+	const struct auth_call_options put = {.method = "put",
+	    .flags = CLIENT_SESSION,
+	    .timeout_ms = timeout_ms,
+	    .is_single = true,
+	    .cb = on_write,
+	    .ctx = x->gateway};
 	struct auth_state *s = &x->gateway->auth;
 	struct auth_write *w;
 	struct mp_buf b;
@@ -341,8 +376,7 @@ auth_write(struct exchange *x, struct mp_span table, uint32_t timeout_ms,
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "if_rev", s->table_rev);
 	if (b.failed || auth_table_read(&w->table, table) < 0 ||
-	    upstream_call(x->conn->upstream, "put", mp_span(b.data, b.len),
-		CLIENT_SESSION, timeout_ms, on_write, x->gateway) < 0) {
+	    !auth_begin_call(x, &put, &b)) {
 		exchange_refuse(x, WIRE_BUSY, "out of memory");
 		end_write(s, false);
 	}
@@ -358,7 +392,10 @@ auth_start(struct process *d)
 
 	s->process = d;
 	s->started_ns = process_now(d);
+	s->local_from_ns = UINT64_MAX;
 	TAILQ_INIT(&s->waiters);
+	TAILQ_INIT(&s->calls);
+	TAILQ_INIT(&s->paused);
 	TAILQ_INIT(&s->streams);
 	TAILQ_INIT(&s->hashes);
 	token_uses_init(&s->uses);
@@ -373,8 +410,7 @@ auth_stop(struct process *d)
 
 	while (!TAILQ_EMPTY(&s->waiters))
 		end_waiter(&s->waiters, TAILQ_FIRST(&s->waiters));
-	if (s->write != NULL)
-		end_write(s, false);
+	auth_end_calls(s);
 	password_queue_release(&s->hashes);
 	token_uses_release(&s->uses);
 	auth_table_release(&s->table);

@@ -8,7 +8,8 @@
  *
  * A request that reads only this server's data needs only this server's table.
  * Such requests work without a leader.  After a start, they first wait up to
- * AUTH_START_NS for a confirmation, see auth_may_send().
+ * AUTH_START_NS for a confirmation.  A server that has not yet applied the log
+ * up to its own admission does not know the table, see auth_server_joined().
  */
 #ifndef RAFTD_GATEWAY_AUTH_AUTH_STATE_H
 #define RAFTD_GATEWAY_AUTH_AUTH_STATE_H
@@ -22,6 +23,7 @@
 #define AUTH_START_NS 1500000000ull
 
 struct exchange;
+struct gateway;
 
 /* The age that a request accepts for the table. */
 enum auth_age {
@@ -43,10 +45,13 @@ struct auth_state {
 	uint64_t store_rev; /* revision of the store at the last read */
 	struct auth_reads local, leader;
 	uint64_t started_ns;
+	/* local reads count if they begin at this time or later */
+	uint64_t local_from_ns;
 	struct upstream *self;
 	bool is_watching;
 	TAILQ_HEAD(auth_waiters, auth_waiter) waiters;
 	struct auth_write *write; /* the open write, or NULL */
+	TAILQ_HEAD(auth_calls, auth_call) calls, paused; /* see auth_call.h */
 	/* long requests, see auth_guard.h */
 	TAILQ_HEAD(, exchange) streams;
 	unsigned logged; /* refusals since the last tick, see auth_log.h */
@@ -58,6 +63,16 @@ struct auth_state {
 bool auth_start(struct process *);
 void auth_stop(struct process *);
 void auth_tick(struct process *);
+
+/*
+ * Report that this server has applied the entry that made it a member.  Before
+ * that, its table can be older than an AuthEnable that preceded the server.
+ */
+void auth_server_joined(struct auth_state *);
+/* Read the table now, because raftd has reported a change. */
+void auth_refresh(struct gateway *);
+/* Return true if a read that began after this time has confirmed the table. */
+bool auth_is_confirmed_since(const struct auth_state *, uint64_t ns);
 
 /* Return true if a request can use the table without waiting. */
 bool auth_is_known(const struct auth_state *, enum auth_age);

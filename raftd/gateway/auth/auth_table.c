@@ -310,27 +310,58 @@ auth_permits(const struct auth_table *t, struct mp_span user, unsigned rights,
 	return true;
 }
 
+const struct auth_row *
+auth_next_grant(struct auth_grants *g)
+{
+	const struct auth_row roles = {.kind = AUTH_MEMBER, .name = g->user};
+	struct auth_row all = {.kind = AUTH_PERMISSION};
+	const struct auth_table *t = g->table;
+	const struct auth_row *p = g->permission;
+
+	if (g->member == NULL)
+		g->member = auth_first(t, roles);
+	while (g->member != NULL) {
+		all.name = g->member->key;
+		p = p == NULL ? auth_first(t, all) : auth_next(t, all, p);
+		if (p == NULL)
+			g->member = auth_next(t, roles, g->member);
+		else if ((p->number & g->right) != 0 &&
+			 !is_empty_range(p->key, p->end))
+			break;
+	}
+	return g->permission = p;
+}
+
+const struct auth_row *
+auth_find_grant(const struct auth_table *t, struct mp_span user, unsigned right,
+    struct mp_span key)
+{
+	struct auth_grants g = {.table = t, .user = user, .right = right};
+	const struct bound at = start_of(key);
+	const struct auth_row *p;
+
+	while ((p = auth_next_grant(&g)) != NULL)
+		if (!is_before(at, start_of(p->key)) &&
+		    is_before(at, end_of(p->key, p->end)))
+			break;
+	return p;
+}
+
 bool
 auth_keeps_rights(const struct auth_table *before, const struct auth_table *now,
     struct mp_span user)
 {
-	const struct auth_row roles = {.kind = AUTH_MEMBER, .name = user};
-	struct auth_row all = {.kind = AUTH_PERMISSION};
-	const struct auth_row *m, *p;
+	struct auth_grants g = {
+	    .table = before, .user = user, .right = AUTH_READ_WRITE};
+	const struct auth_row *p;
 
 	if (!now->is_enabled || auth_is_root(now, user))
 		return true;
 	if (!before->is_enabled || auth_is_root(before, user))
 		return false;
-	for (m = auth_first(before, roles); m != NULL;
-	     m = auth_next(before, roles, m)) {
-		all.name = m->key;
-		for (p = auth_first(before, all); p != NULL;
-		     p = auth_next(before, all, p))
-			if (!is_empty_range(p->key, p->end) &&
-			    !auth_permits(
-				now, user, (unsigned)p->number, p->key, p->end))
-				return false;
-	}
+	while ((p = auth_next_grant(&g)) != NULL)
+		if (!auth_permits(
+			now, user, (unsigned)p->number, p->key, p->end))
+			return false;
 	return true;
 }

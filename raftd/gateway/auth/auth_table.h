@@ -95,6 +95,21 @@ bool auth_is_root(const struct auth_table *, struct mp_span user);
  */
 bool auth_permits(const struct auth_table *, struct mp_span user,
     unsigned rights, struct mp_span key, struct mp_span end);
+
+/* A walk through the permissions of a user that include a right. */
+struct auth_grants {
+	const struct auth_table *table;
+	struct mp_span user;
+	unsigned right;
+	const struct auth_row *member, *permission; /* NULL at the start */
+};
+
+/* Return the next permission, or NULL after the last.  Skip empty ranges. */
+const struct auth_row *auth_next_grant(struct auth_grants *);
+/* Return a permission that gives the user a right for a key, or NULL. */
+const struct auth_row *auth_find_grant(const struct auth_table *,
+    struct mp_span user, unsigned right, struct mp_span key);
+
 /* Return true if the user has all rights in `now` that it had `before`. */
 bool auth_keeps_rights(const struct auth_table *before,
     const struct auth_table *now, struct mp_span user);

@@ -13,6 +13,7 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/client.h"
 #include "raftctl/lib/program/output.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/curl/etcd_metrics.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
@@ -290,7 +291,8 @@ refuse_request(struct exchange *x, enum auth_verdict verdict)
 			     "again",
 	};
 
-	if (verdict == AUTH_NO_TOKEN || verdict == AUTH_BAD_TOKEN) {
+	if (!x->is_started &&
+	    (verdict == AUTH_NO_TOKEN || verdict == AUTH_BAD_TOKEN)) {
 		exchange_set_status(x, 401, NULL);
 		exchange_add_header(x, "www-authenticate", "Bearer");
 	}
@@ -436,8 +438,11 @@ wait_for_change(struct exchange *x, uint64_t rev, exchange_reply_cb *cb)
 	mp_put_kv_u64(&b, "since", rev);
 	mp_put_kv_u64(&b, "wait", ms);
 	mp_put_kv_u64(&b, "limit", 1);
-	exchange_call(
-	    x, "watch.next", &b, CLIENT_READ, ms + GATEWAY_REQUEST_MS, cb);
+	if (ms > 0)
+		auth_poll(x, &b, ms + GATEWAY_REQUEST_MS, cb, p->run);
+	else
+		auth_call(
+		    x, "watch.next", &b, CLIENT_READ, GATEWAY_REQUEST_MS, cb);
 }
 
 /*
@@ -515,7 +520,7 @@ on_key(struct exchange *x, const struct client_reply *r)
 	    mp_get(&m, "record", &value) < 0 ||
 	    mp_read_raw(&value, &record) < 0)
 		refuse_bad_reply(x);
-	else if (auth_may_send(x, now))
+	else
 		send_key(x, now, record);
 }
 
@@ -532,7 +537,7 @@ get_key(struct exchange *x)
 		mp_put_kv_u64(&b, "rev", p->rev);
 	if (p->read[0] != '\0')
 		mp_put_kv_str(&b, "read", p->read);
-	exchange_call(x, "get", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_key);
+	auth_call(x, "get", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_key);
 }
 
 /* ---- list keys ----------------------------------------------------------- */
@@ -591,8 +596,6 @@ on_key_page(struct exchange *x, const struct client_reply *r)
 		refuse_bad_reply(x);
 		return;
 	}
-	if (!auth_may_send(x, rev))
-		return;
 	p->rev = rev;
 	p->listed += count;
 	if (p->limit > 0 && p->listed >= p->limit)
@@ -631,8 +634,7 @@ query_key_page(struct exchange *x)
 		mp_put_kv_bin(&b, "after", p->last_key.data, p->last_key.len);
 	if (p->read[0] != '\0')
 		mp_put_kv_str(&b, "read", p->read);
-	exchange_call(
-	    x, "list", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_key_page);
+	auth_call(x, "list", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_key_page);
 }
 
 /*
@@ -752,8 +754,6 @@ on_events(struct exchange *x, const struct client_reply *r)
 		refuse_bad_reply(x);
 		return;
 	}
-	if (!auth_may_send(x, p->since))
-		return;
 	if (x->status == 0) {
 		exchange_set_status(x, 200, "text/event-stream");
 		exchange_disable_buffering(x);
@@ -793,8 +793,8 @@ query_events(struct exchange *x)
 		mp_put_kv_u64(&b, "since", p->since);
 		mp_put_kv_u64(&b, "wait", STREAM_WAIT_MS);
 	}
-	exchange_call(x, "watch.next", &b, CLIENT_READ,
-	    STREAM_WAIT_MS + GATEWAY_REQUEST_MS, on_events);
+	auth_poll(x, &b, STREAM_WAIT_MS + GATEWAY_REQUEST_MS, on_events,
+	    query_events);
 }
 
 /* ---- GET ----------------------------------------------------------------- */
@@ -907,8 +907,7 @@ replace_key(struct exchange *x)
 	put_key_and_value(&b, x, p);
 	put_ttl_or_lease(&b, p);
 	mp_put_map(&b, 0);
-	exchange_call(
-	    x, "txn", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_write);
+	auth_call(x, "txn", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_write);
 }
 
 /*
@@ -959,8 +958,7 @@ run_put(struct exchange *x)
 	if (p->has_none_match)
 		mp_put_kv_bool(&b, "if_absent", true);
 	put_ttl_or_lease(&b, p);
-	exchange_call(
-	    x, "put", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_write);
+	auth_call(x, "put", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_write);
 }
 
 static void
@@ -986,7 +984,7 @@ run_delete(struct exchange *x)
 	mp_put_map(&b, has_rev);
 	if (has_rev)
 		mp_put_kv_u64(&b, "if_rev", p->match);
-	exchange_call(
+	auth_call(
 	    x, "delete", &b, CLIENT_SESSION, GATEWAY_REQUEST_MS, on_write);
 }
 
@@ -1131,8 +1129,10 @@ curl_api_find(struct exchange *x)
 	if (strcmp(x->method, "OPTIONS") == 0)
 		return &options_handler;
 	for (size_t i = 0; reads && i < sizeof(pages) / sizeof(*pages); i++)
-		if (strcmp(x->path, pages[i].path) == 0)
+		if (strcmp(x->path, pages[i].path) == 0) {
+			x->auth.is_public = true;
 			return &pages[i].handler;
+		}
 	if (strncmp(x->path, KEYS, strlen(KEYS)) != 0 ||
 	    (x->path[strlen(KEYS)] != '/' && x->path[strlen(KEYS)] != '\0'))
 		return NULL;

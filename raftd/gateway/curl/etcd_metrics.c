@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/curl/process_usage.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
@@ -307,6 +308,5 @@ metrics_input(struct exchange *x)
 		return;
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
-	exchange_call(
-	    x, "status", &b, CLIENT_READ, STATUS_MS, on_metrics_status);
+	auth_call(x, "status", &b, CLIENT_READ, STATUS_MS, on_metrics_status);
 }

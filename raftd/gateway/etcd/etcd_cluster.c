@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/map_fields.h"
@@ -112,6 +113,30 @@ etcd_await_first_revision(struct exchange *x)
 	rpc_call(x, "lock", &b, CLIENT_IDEMPOTENT, resume_write);
 }
 
+/*
+ * Return true if the server has applied a configuration that contains it.  A
+ * server that has lost its data is in the configurations of its earlier life.
+ */
+static bool
+has_joined(const struct client_reply *r, uint64_t self)
+{
+	uint64_t applied, index, id = 0;
+	struct mp_map m, member;
+	bool is_quarantined;
+	struct mp_cur c;
+	uint32_t count;
+
+	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "applied", &applied) < 0 ||
+	    mp_get_bool(&m, "quarantined", &is_quarantined) < 0 ||
+	    mp_get(&m, "config", &c) < 0 || mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_u64(&m, "index", &index) < 0 ||
+	    reply_list(&m, "members", &c, &count) < 0)
+		return false;
+	while (id != self && count-- > 0 && mp_read_mapping(&c, &member) == 0)
+		(void)mp_get_u64(&member, "id", &id);
+	return id == self && !is_quarantined && applied > 0 && applied >= index;
+}
+
 static void
 on_raftd_status(const struct client_reply *r, void *ctx)
 {
@@ -143,6 +168,8 @@ on_raftd_status(const struct client_reply *r, void *ctx)
 	else if (g->leaderless_ns == 0)
 		g->leaderless_ns = process_now(&g->process);
 	require_leader_probe(g);
+	if (has_joined(r, g->member))
+		auth_server_joined(&g->auth);
 	(void)field_opt_u64(v[LEVEL], &g->level);
 	if (rev > g->revision)
 		g->revision = rev;
@@ -178,7 +205,7 @@ query_raftd(struct exchange *x, const char *method, uint32_t timeout_ms,
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
-	exchange_call(x, method, &b, CLIENT_READ, timeout_ms, cb);
+	auth_call(x, method, &b, CLIENT_READ, timeout_ms, cb);
 }
 
 /* ---- MemberList ---------------------------------------------------------- */
@@ -311,7 +338,7 @@ change_member(struct exchange *x, struct pb m, const char *op)
 	mp_put_kv_str(&b, "op", op);
 	mp_put_kv_u64(&b, "id", id);
 	x->handles_errors = true;
-	exchange_call(x, "member.change", &b, CLIENT_ONCE, MAINTENANCE_MS,
+	auth_call(x, "member.change", &b, CLIENT_ONCE, MAINTENANCE_MS,
 	    on_member_change);
 }
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/etcd/lock_queue.h"
 #include "raftd/gateway/gateway.h"
@@ -143,7 +144,7 @@ query_leader(struct exchange *x, const struct mp_buf *prefix,
 	mp_put_kv_str(&b, "sort", "create_rev");
 	mp_put_kv_u64(&b, "limit", 1);
 	b.failed |= prefix->failed;
-	exchange_call(x, "list", &b, CLIENT_READ, timeout_ms, cb);
+	auth_call(x, "list", &b, CLIENT_READ, timeout_ms, cb);
 }
 
 /*

@@ -72,9 +72,8 @@ remove_renewal(struct keepalive *k, struct renewal *n)
 
 /* Send the results that are next in order. */
 static void
-on_renewal_done(void *ctx)
+on_renewal_done(struct exchange *x)
 {
-	struct exchange *x = ctx;
 	struct keepalive *k = rpc_of(x)->stream;
 	struct renewal *n;
 
@@ -98,8 +97,7 @@ etcd_lease_keep_alive(struct exchange *x, struct pb m)
 		rpc_of(x)->stream = k;
 	}
 	if (k != NULL)
-		n = renewal_add(
-		    x->conn->upstream, pb_u64(m, LEASE_ID), on_renewal_done, x);
+		n = renewal_add(x, pb_u64(m, LEASE_ID), on_renewal_done);
 	if (n == NULL) {
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 		return;

@@ -9,13 +9,14 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftctl/lib/wire/guard.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/map_fields.h"
 #include "raftd/gateway_common/reply.h"
 
 #define PUT_ROOM 64 /* size of a put request to raftd without key and value */
 /* MessagePack objects of a call, in addition to the objects of its params */
-#define CALL_OBJECTS 32
+#define CALL_OBJECTS (48 + 2 * GUARD_RANGES_MAX)
 
 /* ---- convert the results ------------------------------------------------- */
 

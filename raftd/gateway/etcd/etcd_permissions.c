@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/etcd/etcd_kv.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/etcd_auth_messages.h"
 #include "raftd/gateway/grpc/rpc.h"
@@ -94,14 +95,14 @@ need_renewal(struct auth_check *c, struct pb m)
 static void
 need_revoke(struct auth_check *c, struct pb m)
 {
-	c->reads_latest_lease = true;
+	c->request->needs_latest_lease = true;
 	auth_need_lease(c, AUTH_WRITE, pb_u64(m, LEASE_ID));
 }
 
 static void
 need_time_to_live(struct auth_check *c, struct pb m)
 {
-	c->reads_latest_lease = true;
+	c->request->needs_latest_lease = true;
 	if (pb_u64(m, TTL_KEYS) != 0)
 		auth_need_lease(c, AUTH_READ, pb_u64(m, LEASE_ID));
 }
@@ -252,7 +253,7 @@ find_rule(const struct rpc_method *m)
 static void
 need_request(struct auth_check *c, struct exchange *x)
 {
-	find_rule(rpc_of(x)->method)->need(c, rpc_of(x)->request);
+	find_rule(rpc_of(x)->method)->need(c, rpc_of(x)->checked);
 }
 
 /* Refuse one watch, and keep the other watches of the stream. */
@@ -290,12 +291,17 @@ refuse_request(struct exchange *x, enum auth_verdict verdict)
 	    [AUTH_REVOKED] = {GRPC_UNAVAILABLE, "Unavailable",
 		"the permissions of this client have changed: try again"},
 	};
+	static const struct wire_error denied = {
+	    .status = WIRE_DENIED, .message = "permission denied"};
 	const struct rpc *r = rpc_of(x);
 	struct pb create;
 
-	if (verdict != AUTH_REVOKED &&
-	    r->method->request == &etcd_watch_request &&
-	    pb_message(r->request, WATCH_CREATE, &create))
+	/* A client would repeat an applied transaction with a new token. */
+	if (r->past_txn != NULL)
+		etcd_txn_read_failed(x, &denied);
+	else if (verdict != AUTH_REVOKED &&
+		 r->method->request == &etcd_watch_request &&
+		 pb_message(r->request, WATCH_CREATE, &create))
 		refuse_watch(x, errors[verdict].name, errors[verdict].message);
 	else
 		rpc_end(x, errors[verdict].code, errors[verdict].message);
@@ -324,22 +330,17 @@ is_allowed(struct exchange *x)
 	    .refuse = refuse_request,
 	    .retry = etcd_dispatch,
 	    .timeout_ms = rpc_timeout_ms};
-	const struct auth_state *s = &x->gateway->auth;
-	const struct rpc *r = rpc_of(x);
+	struct rpc *r = rpc_of(x);
 	const struct rpc_method *m = r->method;
 	unsigned flags = m->is_stream || m->close != NULL ? GUARD_STREAM : 0;
-	const struct rule *rule;
+	const struct rule *rule = find_rule(m);
 
-	/* Skip the lookup in the usual case. */
-	if (!s->table.is_enabled && x->guard_steps == 0 &&
-	    (flags == 0 || x->guard != NULL) && auth_is_known(s, AUTH_CURRENT))
-		return true;
-	rule = find_rule(m);
+	r->checked = r->request;
+	x->auth.is_public = rule->need == NULL;
 	if (rule->need == need_range &&
 	    pb_u64(r->request, RANGE_SERIALIZABLE) != 0)
 		flags |= GUARD_LOCAL;
-	return rule->need == NULL ||
-	       auth_allows(x, &guard, flags | rule->flags);
+	return x->auth.is_public || auth_allows(x, &guard, flags | rule->flags);
 }
 
 void

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
 
@@ -30,7 +31,7 @@ health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
 	mp_put_map(&b, 1);
 	mp_put_kv_str(&b, "read", read);
 	x->handles_errors = true;
-	exchange_call(x, "get", &b, CLIENT_READ, HEALTH_MS, cb);
+	auth_call(x, "get", &b, CLIENT_READ, HEALTH_MS, cb);
 }
 
 /*

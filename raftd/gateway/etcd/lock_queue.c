@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/watch/etcd_watch.h"
@@ -129,7 +130,8 @@ put_entry(struct mp_buf *b, const struct queued_client *t)
 
 /*
  * Delete the client's key from the queue, unless a later call has rewritten the
- * key.
+ * key.  The call has no guard, because the key of a client that has lost its
+ * right would otherwise block the queue.
  */
 static void
 delete_entry(const struct queued_client *t)
@@ -275,8 +277,7 @@ query_own_key(struct queued_client *t)
 	mp_put_bin(&b, t->key.data, t->key.len);
 	mp_put_map(&b, 1);
 	mp_put_kv_bool(&b, "state", true);
-	exchange_call(
-	    t->x, "get", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_own_key);
+	auth_call(t->x, "get", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_own_key);
 }
 
 static void
@@ -324,7 +325,7 @@ query_previous_key(struct queued_client *t)
 	mp_put_kv_bool(&b, "keys_only", true);
 	mp_put_kv_u64(&b, "limit", 1);
 	t->x->handles_errors = true;
-	exchange_call(
+	auth_call(
 	    t->x, "list", &b, CLIENT_READ, GATEWAY_REQUEST_MS, on_previous_key);
 }
 
@@ -387,12 +388,17 @@ on_entry_written(const struct client_reply *r, void *ctx)
 /*
  * Write the key of this client.  If the client disconnects before raftd
  * responds, the gateway still needs the response in order to delete the key.
- * This call therefore does not use exchange_call() or the client's timeout.
+ * This call therefore does not use auth_call() or the client's timeout.
  */
 static void
 write_entry(struct exchange *x, uint64_t lease)
 {
 	struct queued_client *t = rpc_of(x)->waiter;
+	const struct auth_call_options txn = {.method = "txn",
+	    .flags = CLIENT_SESSION,
+	    .timeout_ms = KEY_MS,
+	    .cb = on_entry_written,
+	    .ctx = t};
 	char text[LEASE_LEN];
 	struct mp_buf b;
 	int n;
@@ -401,11 +407,8 @@ write_entry(struct exchange *x, uint64_t lease)
 	n = snprintf(text, sizeof(text), "/%" PRIx64, lease);
 	mp_put_raw(&t->key, text, (size_t)n);
 	put_entry(&b, t);
-	t->is_writing =
-	    !t->key.failed && !b.failed &&
-	    upstream_call(t->upstream, "txn", mp_span(b.data, b.len),
-		CLIENT_SESSION, KEY_MS, on_entry_written, t) == 0;
-	mp_buf_release(&b);
+	b.failed |= t->key.failed;
+	t->is_writing = auth_begin_call(x, &txn, &b);
 	if (!t->is_writing)
 		rpc_end(x, GRPC_RESOURCE_EXHAUSTED, "out of memory");
 }

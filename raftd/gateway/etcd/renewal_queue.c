@@ -5,28 +5,30 @@
 
 #include <stdlib.h>
 
+#include "raftd/gateway/auth/auth_call.h"
+#include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/gateway.h"
+#include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/reply.h"
 #include "raftd/gateway_common/upstream.h"
 
 #define BATCH_LEVEL 5	      /* feature level that a batch needs */
 #define BATCH_LEASES_MAX 1000 /* raftd's limit, see raftrpc(5) */
-/* Number of open batches.  Further renewals wait, and form the next batch. */
+/* With this many open batches, further renewals wait for the next batches. */
 #define BATCHES_MAX 2
 /* Timeout of a batch.  It is short, because a batch delays later renewals. */
 #define BATCH_MS 3000
 
 struct batch {
 	struct renewal_queue *queue;
-	struct renewal_list renewals; /* empty: the batch is unused */
+	struct renewal_list renewals;
 };
 
 struct renewal_queue {
 	struct upstream *upstream;
 	struct timer send;
 	struct renewal_list waiting;
-	struct batch batch[BATCHES_MAX];
-	struct renewal_list separate; /* sent as separate requests */
+	unsigned batches; /* number of open batches */
 	size_t count;
 };
 
@@ -44,7 +46,7 @@ finish_renewal(struct renewal *n, enum wire_status status)
 	n->is_done = true;
 	n->status = status;
 	if (n->on_done != NULL)
-		n->on_done(n->ctx);
+		n->on_done(n->x);
 	else
 		renewal_free(n);
 }
@@ -60,20 +62,6 @@ take_first(struct renewal_list *list)
 	return n;
 }
 
-/* Call lease.renew and release `params`.  Return false if out of memory. */
-static bool
-call_renew(struct renewal_queue *q, struct mp_buf *params, unsigned flags,
-    uint32_t timeout_ms, client_cb *cb, void *ctx)
-{
-	bool is_sent =
-	    !params->failed && upstream_call(q->upstream, "lease.renew",
-				   mp_span(params->data, params->len), flags,
-				   timeout_ms, cb, ctx) == 0;
-
-	mp_buf_release(params);
-	return is_sent;
-}
-
 /* ---- separate requests --------------------------------------------------- */
 
 static void
@@ -83,7 +71,6 @@ on_separate_reply(const struct client_reply *r, void *ctx)
 	enum wire_status status = r->status;
 	struct mp_map m;
 
-	TAILQ_REMOVE(&n->queue->separate, n, link);
 	if (status == WIRE_ABSENT)
 		status = WIRE_OK;
 	else if (status == WIRE_OK &&
@@ -93,29 +80,37 @@ on_separate_reply(const struct client_reply *r, void *ctx)
 	finish_renewal(n, status);
 }
 
-/* Send each renewal of the list as a separate request, with retries. */
 static void
-send_separately(struct renewal_queue *q, struct renewal_list *list)
+send_renewal(struct renewal *n)
 {
-	struct renewal *n;
+	const struct auth_call_options renew = {.method = "lease.renew",
+	    .flags = CLIENT_SESSION,
+	    .timeout_ms = GATEWAY_REQUEST_MS,
+	    .lease = n->id,
+	    .cb = on_separate_reply,
+	    .ctx = n};
 	struct mp_buf b;
 
-	while ((n = take_first(list)) != NULL) {
-		if (n->on_done == NULL) {
+	n->is_sent = true;
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, n->id);
+	mp_put_map(&b, 0);
+	if (!auth_begin_call(n->x, &renew, &b))
+		finish_renewal(n, WIRE_BUSY);
+}
+
+/* Send each renewal of the list as a separate request, with retries. */
+static void
+send_separately(struct renewal_list *list)
+{
+	struct renewal *n;
+
+	while ((n = take_first(list)) != NULL)
+		if (n->on_done == NULL)
 			renewal_free(n);
-			continue;
-		}
-		n->is_sent = true;
-		mp_buf_init(&b);
-		mp_put_array(&b, 2);
-		mp_put_u64(&b, n->id);
-		mp_put_map(&b, 0);
-		if (call_renew(q, &b, CLIENT_SESSION, GATEWAY_REQUEST_MS,
-			on_separate_reply, n))
-			TAILQ_INSERT_TAIL(&q->separate, n, link);
 		else
-			finish_renewal(n, WIRE_BUSY);
-	}
+			send_renewal(n);
 }
 
 /* ---- batches ------------------------------------------------------------- */
@@ -148,36 +143,90 @@ on_batch_reply(const struct client_reply *r, void *ctx)
 				      : WIRE_PROTOCOL_ERROR);
 	}
 	/* Renewals remain only if the batch has failed. */
-	send_separately(batch->queue, &batch->renewals);
+	send_separately(&batch->renewals);
+	batch->queue->batches--;
 	schedule_send(batch->queue);
+	free(batch);
 }
 
 /*
- * Move waiting renewals to an unused batch, and send it.  A batch needs no
- * session, because applying a renewal twice is harmless.
+ * Send the renewals of a list as one batch.  Return false if out of memory.  A
+ * batch needs no session, because applying a renewal twice is harmless.
  */
-static void
-send_batch(struct renewal_queue *q, struct batch *batch)
+static bool
+send_batch(struct renewal_queue *q, struct renewal_list *list, uint32_t count)
 {
+	struct batch *batch = malloc(sizeof(*batch));
+	const struct auth_call_options renew = {.method = "lease.renew",
+	    .flags = CLIENT_ONCE,
+	    .timeout_ms = BATCH_MS,
+	    .is_single = true,
+	    .cb = on_batch_reply,
+	    .ctx = batch};
 	struct renewal *n;
 	struct mp_buf b;
-	uint32_t count = 0;
 
-	while (
-	    count < BATCH_LEASES_MAX && (n = take_first(&q->waiting)) != NULL) {
-		n->is_sent = true;
-		TAILQ_INSERT_TAIL(&batch->renewals, n, link);
-		count++;
-	}
+	if (batch == NULL)
+		return false;
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_array(&b, count);
-	TAILQ_FOREACH (n, &batch->renewals, link)
+	TAILQ_FOREACH (n, list, link)
 		mp_put_u64(&b, n->id);
-	if (call_renew(q, &b, CLIENT_ONCE, BATCH_MS, on_batch_reply, batch))
-		return;
-	send_separately(q, &batch->renewals);
-	schedule_send(q);
+	if (!auth_begin_call(TAILQ_FIRST(list)->x, &renew, &b)) {
+		free(batch);
+		return false;
+	}
+	batch->queue = q;
+	TAILQ_INIT(&batch->renewals);
+	TAILQ_CONCAT(&batch->renewals, list, link);
+	q->batches++;
+	return true;
+}
+
+/* Send one batch for each user that has renewals in the list. */
+static void
+send_by_user(struct renewal_queue *q, struct renewal_list *list)
+{
+	struct renewal_list same = TAILQ_HEAD_INITIALIZER(same);
+	struct renewal *n, *next;
+	const void *user;
+	uint32_t count;
+
+	while ((n = TAILQ_FIRST(list)) != NULL) {
+		for (user = n->user, count = 0; n != NULL; n = next) {
+			next = TAILQ_NEXT(n, link);
+			if (n->user != user)
+				continue;
+			TAILQ_REMOVE(list, n, link);
+			TAILQ_INSERT_TAIL(&same, n, link);
+			count++;
+		}
+		if (!send_batch(q, &same, count))
+			while ((n = take_first(&same)) != NULL)
+				send_renewal(n);
+	}
+}
+
+static void
+send_some(struct renewal_queue *q)
+{
+	struct renewal_list list = TAILQ_HEAD_INITIALIZER(list);
+	struct renewal *n;
+
+	for (int i = 0;
+	     i < BATCH_LEASES_MAX && (n = take_first(&q->waiting)) != NULL;
+	     i++) {
+		n->is_sent = true;
+		/* The guard of another stream must not cover a revoked one. */
+		if (!auth_is_checked(n->x)) {
+			finish_renewal(n, WIRE_DENIED);
+			continue;
+		}
+		n->user = auth_limits_leases(n->x) ? n->x->auth.user.p : NULL;
+		TAILQ_INSERT_TAIL(&list, n, link);
+	}
+	send_by_user(q, &list);
 }
 
 static void
@@ -186,10 +235,9 @@ send_waiting_cb(void *arg)
 	struct renewal_queue *q = arg;
 
 	if (gateway_of(q->upstream->process)->level < BATCH_LEVEL)
-		send_separately(q, &q->waiting);
-	for (int i = 0; i < BATCHES_MAX && !TAILQ_EMPTY(&q->waiting); i++)
-		if (TAILQ_EMPTY(&q->batch[i].renewals))
-			send_batch(q, &q->batch[i]);
+		send_separately(&q->waiting);
+	while (q->batches < BATCHES_MAX && !TAILQ_EMPTY(&q->waiting))
+		send_some(q);
 }
 
 /* ---- the queue ----------------------------------------------------------- */
@@ -208,25 +256,19 @@ queue_of(struct upstream *u)
 	q->upstream = u;
 	timer_init(&q->send, u->process, send_waiting_cb, q);
 	TAILQ_INIT(&q->waiting);
-	TAILQ_INIT(&q->separate);
-	for (int i = 0; i < BATCHES_MAX; i++) {
-		q->batch[i].queue = q;
-		TAILQ_INIT(&q->batch[i].renewals);
-	}
 	u->renewals = q;
 	return q;
 }
 
 struct renewal *
-renewal_add(struct upstream *u, uint64_t id, renewal_cb *on_done, void *ctx)
+renewal_add(struct exchange *x, uint64_t id, renewal_cb *on_done)
 {
-	struct renewal_queue *q = queue_of(u);
+	struct renewal_queue *q = queue_of(x->conn->upstream);
 	struct renewal *n = q != NULL ? malloc(sizeof(*n)) : NULL;
 
 	if (n == NULL)
 		return NULL;
-	*n = (struct renewal){
-	    .id = id, .on_done = on_done, .ctx = ctx, .queue = q};
+	*n = (struct renewal){.id = id, .on_done = on_done, .x = x, .queue = q};
 	if (TAILQ_EMPTY(&q->waiting))
 		schedule_send(q);
 	TAILQ_INSERT_TAIL(&q->waiting, n, link);
@@ -256,14 +298,9 @@ void
 renewal_queue_free(struct upstream *u)
 {
 	struct renewal_queue *q = u->renewals;
-	struct renewal *n;
 
 	if (q == NULL)
 		return;
-	for (int i = 0; i < BATCHES_MAX; i++)
-		TAILQ_CONCAT(&q->separate, &q->batch[i].renewals, link);
-	while ((n = take_first(&q->separate)) != NULL)
-		renewal_free(n);
 	timer_stop(&q->send);
 	free(q);
 	u->renewals = NULL;

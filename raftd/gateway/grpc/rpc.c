@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "raftctl/lib/client/client.h"
-#include "raftd/gateway/auth/auth_guard.h"
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/map_fields.h"
 #include "raftd/gateway/grpc/pbjson.h"
@@ -280,8 +280,6 @@ rpc_begin(struct exchange *x, struct mp_buf *b, uint64_t revision)
 	struct gateway *g = x->gateway;
 	size_t begun;
 
-	/* If this check ends the call, rpc_send() discards the message. */
-	(void)auth_may_send(x, revision);
 	/* If the response has no revision, use the latest known revision. */
 	if (revision > g->revision)
 		g->revision = revision;
@@ -494,7 +492,7 @@ void
 rpc_call(struct exchange *x, const char *method, struct mp_buf *params,
     unsigned flags, exchange_reply_cb *cb)
 {
-	exchange_call(x, method, params, flags, rpc_timeout_ms(x), cb);
+	auth_call(x, method, params, flags, rpc_timeout_ms(x), cb);
 }
 
 /* ---- input --------------------------------------------------------------- */
@@ -504,7 +502,7 @@ rpc_free_request(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 
-	r->request = pb_of(mp_span(NULL, 0));
+	r->request = r->checked = pb_of(mp_span(NULL, 0));
 	mp_buf_release(&r->text);
 	mp_buf_init(&r->text);
 	exchange_free_input(x);

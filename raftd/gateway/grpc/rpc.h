@@ -63,6 +63,8 @@ struct rpc {
 	struct mp_buf text; /* a JSON request, converted to a message */
 	/* the last request message; valid until the end of a unary call */
 	struct pb request;
+	/* the same, but not replaced by the parts of a transaction */
+	struct pb checked;
 	struct mp_buf answer; /* a response that consists of several parts */
 	/* bytes of `answer` included in process.output_bytes */
 	size_t answer_counted;
@@ -145,7 +147,7 @@ bool rpc_is_final(enum wire_status);
 /* Return the timeout for a call. */
 uint32_t rpc_timeout_ms(const struct exchange *);
 
-/* Do the same as exchange_call(), with the timeout of rpc_timeout_ms(). */
+/* Do the same as auth_call(), with the timeout of rpc_timeout_ms(). */
 void rpc_call(struct exchange *, const char *method, struct mp_buf *params,
     unsigned flags, exchange_reply_cb *);
 

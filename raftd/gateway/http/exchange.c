@@ -17,12 +17,6 @@
 #include "raftd/gateway_common/connection.h"
 #include "raftd/gateway_common/upstream.h"
 
-/*
- * Maximum size of the fields that a call to raftd has in addition to its
- * parameters: request number, method and session.
- */
-#define CALL_HEAD_MAX 128
-
 #define NAME(text)                     \
 	{                              \
 		text, sizeof(text) - 1 \
@@ -63,6 +57,7 @@ exchange_new(struct gateway *g, struct conn *c, exchange_ready_cb *ready)
 	*x = (struct exchange){
 	    .gateway = g, .conn = c, .ready = ready, .refs = 1};
 	mp_buf_init(&x->in);
+	mp_buf_init(&x->auth.leases);
 	mp_buf_init(&x->out_headers);
 	mp_buf_init(&x->out);
 	return x;
@@ -120,6 +115,7 @@ exchange_unref(struct exchange *x)
 		x->handler->release(x);
 	exchange_free_input(x);
 	x->gateway->process.output_bytes -= x->out.len;
+	mp_buf_release(&x->auth.leases);
 	mp_buf_release(&x->out_headers);
 	mp_buf_release(&x->out);
 	for (int i = 0; i < HEADER_COUNT; i++)
@@ -133,9 +129,9 @@ exchange_unref(struct exchange *x)
 static void
 forget_guarded_stream(struct exchange *x)
 {
-	if (x->guard != NULL)
-		TAILQ_REMOVE(&x->gateway->auth.streams, x, guarded);
-	x->guard = NULL;
+	if (x->auth.is_stream)
+		TAILQ_REMOVE(&x->gateway->auth.streams, x, auth.link);
+	x->auth.is_stream = false;
 }
 
 void
@@ -515,23 +511,6 @@ exchange_resume(struct exchange *x)
 	exchange_unref(x);
 }
 
-static void
-exchange_call_cb(const struct client_reply *r, void *ctx)
-{
-	struct exchange *x = ctx;
-	exchange_reply_cb *cb = x->reply;
-
-	x->reply = NULL;
-	x->gateway->call_bytes -= x->call_len;
-	if (x->conn != NULL && !x->out_ended) {
-		if (r->status == WIRE_OK || x->handles_errors)
-			cb(x, r);
-		else
-			exchange_fail(x, r->error);
-	}
-	exchange_resume(x);
-}
-
 bool
 exchange_check_limits(struct exchange *x)
 {
@@ -548,53 +527,6 @@ exchange_check_limits(struct exchange *x)
 		exchange_refuse(x, WIRE_UNREACHABLE,
 		    "too many requests are waiting for a response from raftd");
 	return x->is_accepted;
-}
-
-/*
- * Refuse a message that is too long for raftd.  Otherwise raftd would close the
- * connection, which also carries the calls of other clients.
- */
-static bool
-check_call_len(struct exchange *x, size_t len)
-{
-	size_t max = x->gateway->process.value_len_max;
-
-	if (x->gateway->request_max > max)
-		max = x->gateway->request_max;
-	max += WIRE_OVERHEAD_MAX;
-	if (len + CALL_HEAD_MAX <= max)
-		return true;
-	exchange_refuse(
-	    x, WIRE_TOO_LARGE, "request too long: limit %zu bytes", max);
-	return false;
-}
-
-void
-exchange_call(struct exchange *x, const char *method, struct mp_buf *params,
-    unsigned flags, uint32_t timeout_ms, exchange_reply_cb *cb)
-{
-	int ret = -ENOMEM;
-
-	if (x->conn == NULL || !check_call_len(x, params->len) ||
-	    !exchange_check_limits(x)) {
-		mp_buf_release(params);
-		return;
-	}
-	exchange_ref(x);
-	x->reply = cb;
-	if (!params->failed)
-		ret = upstream_call(x->conn->upstream, method,
-		    mp_span(params->data, params->len), flags, timeout_ms,
-		    exchange_call_cb, x);
-	x->call_len = params->len;
-	mp_buf_release(params);
-	if (ret == 0) {
-		x->gateway->call_bytes += x->call_len;
-		return;
-	}
-	x->reply = NULL;
-	exchange_refuse(x, WIRE_BUSY, "out of memory");
-	exchange_unref(x);
 }
 
 /* Serve as the value of x->reply during a wait. */

@@ -31,7 +31,7 @@
  */
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
-#define EXCHANGE_STATE_MAX 224
+#define EXCHANGE_STATE_MAX 240
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */
 #define EXCHANGE_TEXT_LEN 160
 /*
@@ -101,6 +101,24 @@ struct exchange_router {
 	void (*fail_grpc)(struct exchange *, const struct wire_error *);
 };
 
+/* What auth/ knows about a request. */
+struct exchange_auth {
+	bool is_public; /* the request needs no right */
+	/* NULL until auth_allows() has permitted the request */
+	const struct auth_guard *guard;
+	bool is_stream; /* the request is in the list auth_state.streams */
+	TAILQ_ENTRY(exchange) link;
+	uint8_t steps;
+	uint64_t table_rev; /* the table that has permitted the request */
+	/* points into that table; empty without authentication */
+	struct mp_span user;
+	/* right that the keys of the named leases require; 0: no leases */
+	uint8_t lease_right;
+	bool needs_latest_lease;
+	struct mp_buf leases;		    /* array of uint64_t */
+	void (*restart)(struct exchange *); /* see auth_poll() */
+};
+
 struct exchange {
 	struct gateway *gateway;
 	/* NULL: the client has disconnected or has the whole response */
@@ -137,11 +155,7 @@ struct exchange {
 	TAILQ_ENTRY(exchange) unfinished;
 	LIST_ENTRY(exchange) needs_leader; /* see require_leader.h */
 
-	/* used by auth_guard.c; `guard` is set only for streams */
-	const struct auth_guard *guard;
-	TAILQ_ENTRY(exchange) guarded;
-	uint8_t guard_steps, lease_verdict;
-	bool is_unconfirmed; /* see auth_may_send() */
+	struct exchange_auth auth;
 
 	int status; /* 0: no response yet */
 	const char *type;
@@ -231,15 +245,7 @@ void exchange_end_with_error(struct exchange *);
  */
 bool exchange_check_limits(struct exchange *);
 /*
- * Call raftd with the rights of the client.  A request can have only one open
- * call at a time.  The function releases `params`.  The callback runs if the
- * call succeeds and the client is still connected.  An error goes to
- * exchange_fail(), or to the callback if handles_errors is set.
- */
-void exchange_call(struct exchange *, const char *method, struct mp_buf *params,
-    unsigned flags, uint32_t timeout_ms, exchange_reply_cb *);
-/*
- * Wait for an event other than the response to exchange_call().  The wait
+ * Wait for an event other than the response to auth_call().  The wait
  * counts as the open call of the request, and holds a reference.
  *
  * exchange_begin_wait() returns false if it has refused the request.

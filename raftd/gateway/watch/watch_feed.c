@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/watch/watch_feed.h"
 #include "raftd/gateway_common/reply.h"
@@ -193,6 +194,12 @@ on_watch_started(const struct client_reply *r, void *ctx)
 void
 watch_start_remote(struct watch *w)
 {
+	const struct auth_call_options watch = {.method = "watch",
+	    .flags = CLIENT_READ,
+	    .timeout_ms = needs_leader(w) ? LEADER_MS : GATEWAY_REQUEST_MS,
+	    .caller = &w->feed->caller,
+	    .cb = on_watch_started,
+	    .ctx = w};
 	struct mp_buf b;
 
 	mp_buf_init(&b);
@@ -209,12 +216,7 @@ watch_start_remote(struct watch *w)
 	w->progress_ms = w->stream->x->gateway->progress_ms;
 	if (w->progress)
 		mp_put_kv_u64(&b, "progress", w->progress_ms);
-	w->is_starting =
-	    !b.failed &&
-	    caller_call(&w->feed->caller, "watch", mp_span(b.data, b.len),
-		CLIENT_READ, needs_leader(w) ? LEADER_MS : GATEWAY_REQUEST_MS,
-		on_watch_started, w) == 0;
-	mp_buf_release(&b);
+	w->is_starting = auth_begin_call(w->stream->x, &watch, &b);
 	if (!w->is_starting)
 		watch_set_due(w, RETRY_MS);
 }
@@ -325,7 +327,8 @@ handle_end(struct watch *w, const struct mp_map *m)
 
 	(void)mp_opt_bytes(m, "code", &code, SIZE_MAX);
 	detach_remote(w);
-	watch_set_due(w, RETRY_MS);
+	/* Each change of the users ends the watch with CONDITION. */
+	watch_set_due(w, mp_span_eq(code, "CONDITION") ? 0 : RETRY_MS);
 	if (mp_span_eq(code, "NO_LEADER") && needs_leader(w))
 		require_leader_fail(w->stream->x);
 }

@@ -183,6 +183,18 @@ for path in cluster/member/remove cluster/member/promote maintenance/hash \
 done >"$T/admin"
 is "calls without a token are refused" "$(expect '' <"$T/users")" ""
 is "administration requires the role root" "$(expect "$web" <"$T/admin")" ""
+before=$(grep -c event=denied "$RAFT_LAB/$first.log")
+began=$(date +%s)
+curl -s -o /dev/null "$at/v1/kv/flood[1-300]" >/dev/null
+is_refusal_logged() {
+	try "$web" maintenance/hash >/dev/null
+	tail -n 1 "$RAFT_LAB/$first.log" |
+	    grep -q "maintenance/hash.*user 'web' at 127.0.0.1: no permission"
+}
+ok "a refusal is logged with its user" wait_for 30 is_refusal_logged
+ok "the log has at most 20 refusals per second" test \
+    $(($(grep -c event=denied "$RAFT_LAB/$first.log") - before)) -le \
+    $((20 * ($(date +%s) - began + 2)))
 is "status, members and health need no token" \
     "$(try '' maintenance/status) $(try '' cluster/member/list) $(http '' \
     "$at/health")" "ok ok 200 "

@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/exchange.h"
 #include "raftd/gateway/startup.h"
@@ -259,7 +260,8 @@ START_TEST(test_abandoned_call_counts_until_it_ends)
 	mp_buf_init(&b);
 	mp_put_array(&b, 1);
 	mp_put_str(&b, "key");
-	exchange_call(x, "get", &b, CLIENT_READ, 10, NULL);
+	x->auth.is_public = true;
+	auth_call(x, "get", &b, CLIENT_READ, 10, NULL);
 	ck_assert_uint_eq(gateway.call_bytes, 5);
 	exchange_detach(x);
 	ck_assert_uint_eq(gateway.call_bytes, 5);

@@ -1,0 +1,390 @@
+/*
+ * test_guarded_calls.c - the guards of the gateway's calls.  The test acts as
+ * raftd, and so decides the order of all events.
+ */
+#include <check.h>
+#include <event2/event.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "raftctl/lib/wire/guard.h"
+#include "raftd/gateway/gateway.h"
+#include "raftd/gateway/startup.h"
+#include "raftd/gateway_common/os/os_process.h"
+#include "tests/common/suite.h"
+
+#define S(text) mp_span(text, sizeof(text) - 1)
+#define CALLS_MAX 64
+#define CLIENTS 2
+#define PUT "{\"key\": \"YQ==\"}" /* the key "a" */
+
+struct seen_call {
+	struct upstream_call call;
+	char method[32]; /* of the inner request; "": answered */
+	struct mp_buf params;
+	struct guard guard;
+};
+
+static struct gateway gateway;
+static struct auth_table table; /* raftd's table */
+static uint64_t table_rev, now_ns;
+static struct seen_call calls[CALLS_MAX];
+static unsigned call_count;
+static int client[CLIENTS];
+
+/* ---- raftd --------------------------------------------------------------- */
+
+static uint64_t
+read_clock(const struct process *d)
+{
+	(void)d;
+	return now_ns;
+}
+
+static int
+record_call(struct caller *caller, const struct upstream_call *call)
+{
+	struct seen_call *s = &calls[call_count++];
+	struct mp_span method = mp_span(call->method, strlen(call->method));
+	struct mp_span guard;
+	struct mp_cur c;
+	uint32_t count;
+
+	(void)caller;
+	ck_assert_uint_le(call_count, CALLS_MAX);
+	*s = (struct seen_call){.call = *call};
+	mp_put_raw(&s->params, call->params.p, call->params.len);
+	c = mp_cur(s->params.data, s->params.len);
+	if (mp_span_eq(method, GUARD_METHOD))
+		ck_assert(mp_read_array(&c, &count) == 0 && count == 3 &&
+			  mp_read_bytes(&c, &method) == 0 && mp_skip(&c) == 0 &&
+			  mp_read_raw(&c, &guard) == 0 && mp_done(&c) &&
+			  guard_read(guard, &s->guard) == 0);
+	memcpy(s->method, method.p, method.len);
+	return 0;
+}
+
+static void
+run_events(void)
+{
+	for (int i = 0; i < 10; i++)
+		(void)event_base_loop(
+		    os_of(&gateway.process)->base, EVLOOP_NONBLOCK);
+}
+
+/* Return the oldest open call of a method, or NULL. */
+static struct seen_call *
+find_call(const char *method)
+{
+	for (unsigned i = 0; i < call_count; i++)
+		if (strcmp(calls[i].method, method) == 0)
+			return &calls[i];
+	return NULL;
+}
+
+static void
+end_call(struct seen_call *s, const struct client_reply *r)
+{
+	ck_assert_ptr_nonnull(s);
+	s->method[0] = '\0';
+	s->call.cb(r, s->call.ctx);
+}
+
+static void
+answer(struct seen_call *s, struct mp_buf *b)
+{
+	end_call(s, &(struct client_reply){.result = mp_span(b->data, b->len)});
+	mp_buf_release(b);
+}
+
+static void
+refuse_guard(const char *method, uint32_t attempts)
+{
+	const struct wire_error e = {
+	    .status = WIRE_CONDITION, .reason = WIRE_REASON_GUARD};
+
+	end_call(find_call(method),
+	    &(struct client_reply){
+		.status = e.status, .error = &e, .attempts = attempts});
+}
+
+static void
+send_table(struct seen_call *s)
+{
+	struct mp_buf value = {0}, b = {0};
+
+	auth_table_write(&table, &(struct auth_change){0}, &value);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "rev", table_rev);
+	mp_put_str(&b, "record");
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "mod_rev", table_rev);
+	mp_put_kv_bin(&b, "value", value.data, value.len);
+	mp_buf_release(&value);
+	answer(s, &b);
+}
+
+/* Answer the open reads of the table. */
+static void
+send_tables(void)
+{
+	for (int i = 0; i < 2 && find_call("get") != NULL; i++)
+		send_table(find_call("get"));
+	run_events();
+}
+
+static void
+change_table(struct auth_change c)
+{
+	struct mp_buf b = {0};
+
+	auth_table_write(&table, &c, &b);
+	auth_table_release(&table);
+	ck_assert_int_eq(auth_table_read(&table, mp_span(b.data, b.len)), 0);
+	mp_buf_release(&b);
+	table_rev++;
+}
+
+static void
+add(struct auth_row row)
+{
+	change_table((struct auth_change){.add = row, .has_add = true});
+}
+
+/* Add a user that can use only the key with its own name. */
+static void
+add_user(struct mp_span name)
+{
+	add((struct auth_row){AUTH_USER, .name = name});
+	add((struct auth_row){AUTH_MEMBER, name, .key = name});
+	add((struct auth_row){
+	    AUTH_PERMISSION, name, name, .number = AUTH_READ_WRITE});
+}
+
+/* ---- clients ------------------------------------------------------------- */
+
+/* Send a request as the user "a" (client 0) or "b" (client 1). */
+static void
+post(int i, const char *path, const char *body)
+{
+	char token[TOKEN_SIZE];
+
+	token_create(&table, auth_user(&table, mp_span(&"ab"[i], 1)),
+	    process_wall_ms(&gateway.process) / 1000, token);
+	ck_assert_int_gt(dprintf(client[i],
+			     "POST /v3/%s HTTP/1.1\r\nHost: x\r\nToken: %s\r\n"
+			     "Content-Length: %zu\r\n\r\n%s",
+			     path, token, strlen(body), body),
+	    0);
+}
+
+static bool
+has_response(const char *part)
+{
+	char text[1024] = "";
+
+	run_events();
+	return read(client[0], text, sizeof(text) - 1) > 0 &&
+	       strstr(text, part) != NULL;
+}
+
+static void
+setup_without_table(void)
+{
+	int pair[2];
+
+	memset(&gateway, 0, sizeof(gateway));
+	ck_assert(os_process_open(&gateway.process, &gateway_service));
+	os_of(&gateway.process)->env.call = record_call;
+	os_of(&gateway.process)->env.now_ns = read_clock;
+	(void)strcpy(os_of(&gateway.process)->socket, "/nowhere");
+	now_ns = gateway.auth.started_ns + 2 * AUTH_START_NS;
+	gateway.process.is_unix = gateway.process.is_open = true;
+	gateway.process.connections_max = CLIENTS;
+	gateway.in_max = 4096;
+	gateway.level = 8;
+	for (int i = 0; i < CLIENTS; i++) {
+		ck_assert_int_eq(
+		    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair),
+		    0);
+		sockets_add(&gateway.process, pair[0]);
+		client[i] = pair[1];
+	}
+	add((struct auth_row){AUTH_ENABLED, .key = S("secret")});
+	add_user(S("a"));
+	add_user(S("b"));
+}
+
+static void
+setup(void)
+{
+	setup_without_table();
+	auth_tick(&gateway.process);
+	send_tables();
+}
+
+static void
+teardown(void)
+{
+	for (int i = 0; i < CLIENTS; i++)
+		(void)close(client[i]);
+	os_process_close(&gateway.process);
+	while (call_count > 0)
+		mp_buf_release(&calls[--call_count].params);
+	auth_table_release(&table);
+}
+
+/* ---- a change of the table ----------------------------------------------- */
+
+static void
+start_put(void)
+{
+	post(0, "kv/put", PUT);
+	run_events();
+	ck_assert_uint_eq(find_call("put")->guard.auth, table_rev);
+}
+
+START_TEST(test_call_is_repeated_with_the_new_table)
+{
+	start_put();
+	add_user(S("c"));
+	refuse_guard("put", 2);
+	send_tables();
+	ck_assert_uint_eq(find_call("put")->guard.auth, table_rev);
+	ck_assert_uint_eq(find_call("put")->guard.set_count, 0);
+}
+END_TEST
+
+START_TEST(test_call_without_permission_is_not_repeated)
+{
+	start_put();
+	change_table((struct auth_change){
+	    .remove = {{.kind = AUTH_MEMBER}}, .remove_count = 1});
+	refuse_guard("put", 1);
+	send_tables();
+	ck_assert(has_response("permission denied"));
+	ck_assert_ptr_null(find_call("put"));
+}
+END_TEST
+
+START_TEST(test_call_is_repeated_only_until_its_timeout)
+{
+	start_put();
+	add_user(S("c"));
+	now_ns += 60000 * TIMER_MS;
+	refuse_guard("put", 1);
+	send_tables();
+	ck_assert(has_response("too many requests"));
+}
+END_TEST
+
+START_TEST(test_uncertain_write_is_not_repeated_below_level_8)
+{
+	gateway.level = 7;
+	start_put();
+	refuse_guard("put", 2);
+	ck_assert(has_response("request timed out"));
+}
+END_TEST
+
+/* ---- leases -------------------------------------------------------------- */
+
+static bool
+allows_only(const struct seen_call *s, struct mp_span key, struct mp_span other)
+{
+	static struct guard_set set;
+
+	ck_assert_uint_eq(s->guard.set_count, 1);
+	guard_unpack_set(s->guard.set[0], &set);
+	return guard_set_contains(&set, key) &&
+	       !guard_set_contains(&set, other);
+}
+
+START_TEST(test_each_user_gets_its_own_batch_of_renewals)
+{
+	unsigned first = call_count;
+
+	post(0, "lease/keepalive", "{\"ID\": 1}");
+	post(1, "lease/keepalive", "{\"ID\": 2}");
+	run_events();
+	ck_assert_uint_eq(call_count, first + 2);
+	ck_assert(allows_only(&calls[first], S("a"), S("a\0")) !=
+		  allows_only(&calls[first + 1], S("a"), S("b")));
+}
+END_TEST
+
+START_TEST(test_revoke_reads_the_latest_lease_below_level_8)
+{
+	struct mp_buf b = {0};
+
+	gateway.level = 7;
+	post(0, "lease/revoke", "{\"ID\": 1}");
+	run_events();
+	mp_put_map(&b, 1);
+	mp_put_str(&b, "keys");
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, &"ab"[_i], 1);
+	answer(find_call("lease.show"), &b);
+	ck_assert_int_eq(find_call("lease.revoke") != NULL, _i == 0);
+	ck_assert_int_eq(has_response("permission denied"), _i == 1);
+}
+END_TEST
+
+/* ---- a server without a leader ------------------------------------------- */
+
+static const struct {
+	uint64_t member, applied;
+	bool is_quarantined, knows_users;
+} servers[] = {{4, 9, false, true}, {1, 9, false, false}, {4, 8, false, false},
+    {4, 9, true, false}};
+
+START_TEST(test_only_a_member_trusts_its_own_table)
+{
+	struct mp_buf b = {0};
+
+	gateway_service.tick(&gateway.process);
+	mp_put_map(&b, 7);
+	mp_put_kv_u64(&b, "id", 4);
+	mp_put_kv_str(&b, "cluster", "00");
+	mp_put_kv_u64(&b, "term", 1);
+	mp_put_kv_u64(&b, "rev", 1);
+	mp_put_kv_u64(&b, "applied", servers[_i].applied);
+	mp_put_kv_bool(&b, "quarantined", servers[_i].is_quarantined);
+	mp_put_str(&b, "config");
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "index", 9);
+	mp_put_str(&b, "members");
+	mp_put_array(&b, 1);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "id", servers[_i].member);
+	answer(find_call("status"), &b);
+	send_table(find_call("get")); /* the local read comes first */
+	post(0, "kv/range", "{\"key\": \"YQ==\", \"serializable\": true}");
+	run_events();
+	ck_assert_int_eq(find_call("list") != NULL, servers[_i].knows_users);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("guarded_calls");
+	TCase *t = tcase_create("with a table");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_test(t, test_call_is_repeated_with_the_new_table);
+	tcase_add_test(t, test_call_without_permission_is_not_repeated);
+	tcase_add_test(t, test_call_is_repeated_only_until_its_timeout);
+	tcase_add_test(t, test_uncertain_write_is_not_repeated_below_level_8);
+	tcase_add_test(t, test_each_user_gets_its_own_batch_of_renewals);
+	tcase_add_loop_test(
+	    t, test_revoke_reads_the_latest_lease_below_level_8, 0, 2);
+	suite_add_tcase(s, t);
+	t = tcase_create("without a leader");
+	tcase_add_checked_fixture(t, setup_without_table, teardown);
+	tcase_add_loop_test(t, test_only_a_member_trusts_its_own_table, 0,
+	    sizeof(servers) / sizeof(*servers));
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
