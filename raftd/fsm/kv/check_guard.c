@@ -52,7 +52,8 @@ check_touch(void *ctx, const struct fsm_touch *t)
 		c->is_refused = c->guard->needs_content;
 }
 
-static enum wire_status
+/* Not inline, so that a write without ranges needs no large stack frame. */
+static __attribute__((noinline)) enum wire_status
 check_sets(struct fsm *f, const struct kv_args *a, touches_fn *touches,
     struct wire_error *err)
 {

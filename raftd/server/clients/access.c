@@ -866,9 +866,10 @@ need_touches(struct need *n, const struct fsm_ops *ops,
 
 /*
  * Put the client's ranges into the verdict.  If they are many, put only those
- * that the request and its leases use now.
+ * that the request and its leases use now.  The function is not inline, because
+ * it needs a large stack frame.
  */
-static enum wire_status
+static __attribute__((noinline)) enum wire_status
 put_ranges(struct need *n, const struct fsm_ops *ops,
     const struct fsm_method *m, const struct frame *f, struct access_verdict *v,
     struct wire_error *err)
