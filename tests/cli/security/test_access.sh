@@ -156,10 +156,25 @@ kill -s HUP $server
 ok "SIGHUP loads a new right" wait_for 5 as web raftctl put site/a 5
 ok "SIGHUP loads a new right in all groups" \
     wait_for 5 as web raftctl -g jobs put site/a 5
+watch_site() { # GROUP
+	as deploy timeout 60 raftctl -g "$1" watch site/w >"heard.$1" 2>&1
+	echo $? >"status.$1"
+}
+hears() { raftctl -g "$1" put site/w early && grep -q early "heard.$1"; }
+for group in 1 jobs; do
+	watch_site $group &
+	child $!
+	ok "a watch in group $group reports changes" wait_for 10 hears $group
+done
 sed -i '/cn:deploy/d' access
 kill -s HUP $server
 taken() { as deploy raftctl put site/a 6 2>/dev/null; [ $? -eq 77 ]; }
 ok "SIGHUP removes a deleted right" wait_for 5 taken
+for group in 1 jobs; do
+	wait_for 20 test -s status.$group
+	is "SIGHUP ends a watch without a right in group $group" \
+	    "$(cat status.$group)" 77
+done
 echo 'bob read' >>access
 kill -s HUP $server
 failed() { grep -q "event=reload.failed.*bob" log; }
@@ -183,7 +198,7 @@ ok "the log escapes a newline in a method name" grep -q \
     'event=denied who=cn:web method="a\\nevent=x"' log
 i=0
 while [ $i -lt 300 ]; do
-	printf '\224\000\001\243put\220'
+	printf '\224\000\001\243put\222\241k\241v'
 	i=$((i + 1))
 done >many
 denials() { grep -c 'event=denied who=cn:web method=put' log; }
