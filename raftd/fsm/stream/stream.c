@@ -304,8 +304,9 @@ stream_apply_method(struct fsm *f, const struct stream_row *m,
 		return WIRE_CONDITION;
 	if (!stream_reader_fence(f, a)) {
 		if (reply != NULL) {
-			put_stream_result(f, reply, 1, false);
+			put_stream_result(f, reply, 2, false);
 			mp_put_kv_str(reply, "cause", "generation");
+			mp_put_kv_u64(reply, "generation", f->generation);
 		}
 		return WIRE_OK;
 	}

@@ -65,6 +65,11 @@
 #define STREAM_PRODUCERS_MAX 65536
 #define STREAM_PRODUCERS_SHARED 262144
 #define STREAM_BATCHES 5 /* stored batches per producer */
+/*
+ * A write can raise the highest generation of a group by at most this much, so
+ * that no client can use up the generations of all readers.
+ */
+#define STREAM_GENERATION_STEP (1u << 26)
 /* From level 8 on, this offset without metadata deletes a position. */
 #define STREAM_NO_POSITION UINT64_MAX
 /*

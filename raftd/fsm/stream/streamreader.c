@@ -87,6 +87,8 @@ stream_reader_fence(struct fsm *f, const struct stream_args *a)
 	r = stream_reader(f, a->topic);
 	if (a->generation < (r != NULL ? r->generation : f->generation))
 		return false;
+	if (a->generation > f->generation + STREAM_GENERATION_STEP)
+		return false;
 	if (a->generation > f->generation)
 		f->generation = a->generation;
 	if (r != NULL && a->generation > r->generation) {

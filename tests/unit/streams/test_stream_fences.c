@@ -83,6 +83,16 @@ START_TEST(test_fence_affects_no_other_existing_reader)
 }
 END_TEST
 
+START_TEST(test_generation_rises_in_limited_steps)
+{
+	set_level(FSM_LEVEL_FENCES);
+	ck_assert(commit(10, 1));
+	ck_assert(!commit(11, STREAM_GENERATION_STEP + 2));
+	ck_assert_int_eq(replied("generation"), 1);
+	ck_assert(commit(11, STREAM_GENERATION_STEP + 1));
+}
+END_TEST
+
 /* ---- positions ----------------------------------------------------------- */
 
 /* Commit one offset for `count` partitions of a topic. */
@@ -200,6 +210,7 @@ main(void)
 	    tc, test_each_write_fences_earlier_generations, 0, 3);
 	tcase_add_test(tc, test_generation_outlasts_its_reader);
 	tcase_add_test(tc, test_fence_affects_no_other_existing_reader);
+	tcase_add_test(tc, test_generation_rises_in_limited_steps);
 	tcase_add_loop_test(tc, test_deleted_positions_do_not_count, 0, 2);
 	tcase_add_test(tc, test_commit_that_does_not_fit_changes_nothing);
 	tcase_add_loop_test(
