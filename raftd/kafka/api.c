@@ -15,9 +15,18 @@
  */
 #include "raftd/kafka/api.h"
 
+#include "raftd/kafka/kafka.h"
+
 #define API_VERSIONS_KEY 18
 /* first version of ApiVersions with the compact encoding */
 #define COMPACT_SINCE 3
+/* first version of ApiVersions that can list a feature with the minimum 0 */
+#define FEATURE_ZERO_SINCE 4
+#define TRANSACTION_FEATURE "transaction.version"
+#define TRANSACTION_VERSION 2
+
+/* Tagged fields of the response to ApiVersions. */
+enum { TAG_SUPPORTED, TAG_FEATURES_EPOCH, TAG_FINALIZED };
 
 /* consumers/ */
 extern const struct api_handler offset_commit_handler;
@@ -65,7 +74,8 @@ const struct api api_table[] = {
     {.name = "Produce",
 	.needs = NEEDS_WRITE_TOPIC | NEEDS_TRANSACTION,
 	.key = 0,
-	.version_max = 7,
+	.version_max = 12,
+	.compact_from = 9,
 	.changes = true,
 	.overlaps = true,
 	.handler = &produce_handler},
@@ -144,7 +154,7 @@ const struct api api_table[] = {
     {.name = "ApiVersions",
 	.needs = NEEDS_NOTHING,
 	.key = API_VERSIONS_KEY,
-	.version_max = 3,
+	.version_max = 4,
 	.needs_no_cluster = true,
 	.handler = &api_versions_handler},
     {.name = "CreateTopics",
@@ -168,7 +178,7 @@ const struct api api_table[] = {
     {.name = "InitProducerId",
 	.needs = NEEDS_WRITE_ANY | NEEDS_TRANSACTION,
 	.key = 22,
-	.version_max = 4,
+	.version_max = 5,
 	.compact_from = 2,
 	.handler = &init_producer_id_handler},
     {.name = "AddPartitionsToTxn",
@@ -181,21 +191,21 @@ const struct api api_table[] = {
     {.name = "AddOffsetsToTxn",
 	.needs = NEEDS_TRANSACTION,
 	.key = 25,
-	.version_max = 3,
+	.version_max = 4,
 	.compact_from = 3,
 	.names_group = true,
 	.handler = &add_offsets_to_txn_handler},
     {.name = "EndTxn",
 	.needs = NEEDS_TRANSACTION,
 	.key = 26,
-	.version_max = 3,
+	.version_max = 5,
 	.compact_from = 3,
 	.names_group = true,
 	.handler = &end_txn_handler},
     {.name = "TxnOffsetCommit",
 	.needs = NEEDS_WRITE_GROUP | NEEDS_TRANSACTION,
 	.key = 28,
-	.version_max = 3,
+	.version_max = 5,
 	.compact_from = 3,
 	.handler = &txn_offset_commit_handler},
     {.name = "DescribeConfigs",
@@ -249,6 +259,46 @@ const struct api api_table[] = {
 
 #define APIS (sizeof(api_table) / sizeof(api_table[0]) - 1)
 
+/* Write a tagged field whose list contains only TRANSACTION_FEATURE. */
+static void
+put_feature(struct mp_buf *b, unsigned tag, int16_t first, int16_t second)
+{
+	const struct mp_span name =
+	    mp_span(TRANSACTION_FEATURE, sizeof(TRANSACTION_FEATURE) - 1);
+
+	kt_put_varint(b, tag);
+	kt_put_varint(b, 1 + 1 + name.len + 2 + 2 + 1);
+	kt_put_varint(b, 1 + 1);
+	kt_put_compact(b, name);
+	kt_put_i16(b, first);
+	kt_put_i16(b, second);
+	kt_put_tags(b);
+}
+
+/*
+ * Write the tagged fields.  Clients use transaction version 2 only once it is
+ * finalized, which needs all servers.  The list of requests does not depend on
+ * the level, because a client keeps that list for the life of a connection.
+ */
+static void
+put_features(struct request *r)
+{
+	const uint64_t level = r->kafka->cluster.level;
+	const bool lists_supported = r->version >= FEATURE_ZERO_SINCE;
+	const bool is_finalized = level >= CLUSTER_LEVEL_FENCES;
+
+	kt_put_varint(&r->out, lists_supported + (is_finalized ? 2u : 0u));
+	if (lists_supported)
+		put_feature(&r->out, TAG_SUPPORTED, 0, TRANSACTION_VERSION);
+	if (!is_finalized)
+		return;
+	kt_put_varint(&r->out, TAG_FEATURES_EPOCH);
+	kt_put_varint(&r->out, sizeof(int64_t));
+	kt_put_i64(&r->out, (int64_t)level);
+	put_feature(
+	    &r->out, TAG_FINALIZED, TRANSACTION_VERSION, TRANSACTION_VERSION);
+}
+
 /*
  * Send the list of versions.  If this ApiVersions request has an unsupported
  * version, use the oldest format, which all clients understand.  The content of
@@ -275,6 +325,6 @@ api_versions_start(struct request *r)
 	if (is_known)
 		request_put_throttle_time(r, 1);
 	if (is_compact)
-		kt_put_varint(&r->out, 0);
+		put_features(r);
 	request_respond(r);
 }

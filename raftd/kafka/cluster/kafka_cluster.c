@@ -646,7 +646,7 @@ cluster_poll_servers(struct kafka *k, bool all)
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
 	/* Poll a low level every time, because it disables features. */
-	if (c->self == -1 || all || c->level < CLUSTER_LEVEL_TRANSACTIONS)
+	if (c->self == -1 || all || c->level < CLUSTER_LEVEL_FENCES)
 		(void)own_call_run(&c->status, k, 1, "status", NULL,
 		    CLIENT_READ, on_self_status);
 	/* The list begins with the key REGISTRY_LAST, which contains the last

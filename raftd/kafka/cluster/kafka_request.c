@@ -122,6 +122,12 @@ request_reject(struct request *r)
 		conn_mark_dirty(c); /* later requests may still be valid */
 }
 
+bool
+request_is_abandoned(const struct request *r)
+{
+	return r->queue->conn->discards_output;
+}
+
 struct mp_span
 request_who(const struct request *r)
 {

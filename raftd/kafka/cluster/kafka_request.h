@@ -112,6 +112,10 @@ struct request_queue {
 	unsigned count;
 	size_t bytes;
 	struct request *next; /* request that is being received */
+	/* The transaction that this connection has added to and not ended: the
+	 * hash of its ID, and its number or 0. */
+	uint32_t transaction_id;
+	uint64_t transaction_number;
 };
 
 /* One partition of a request, and the state of its processing. */
@@ -234,6 +238,8 @@ void request_count_output(struct request *, int64_t len);
  */
 enum kafka_error request_count_unpacked(struct request *, size_t len);
 
+/* Return true if the client has disconnected, and gets no response. */
+bool request_is_abandoned(const struct request *);
 /* Return the name of the client, as in raftd.access(5). */
 struct mp_span request_who(const struct request *);
 

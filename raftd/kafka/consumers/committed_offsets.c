@@ -1,5 +1,5 @@
 /*
- * committed_offsets.c - committed offsets of consumer groups.
+ * committed_offsets.c - read and delete the offsets of consumer groups.
  */
 #include "raftd/kafka/consumers/committed_offsets.h"
 
@@ -11,298 +11,12 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/consumers/group_rights.h"
+#include "raftd/kafka/consumers/offset_commit.h"
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/transactions/transaction_steps.h"
 
-/* limit for the metadata of a commit, as in Kafka */
-#define METADATA_LEN_MAX 4096
-/* size of an offset without its topic and metadata */
-#define OFFSET_HEAD_MAX 32
-/* size of a commit without its offsets and group name */
-#define COMMIT_HEAD_MAX (128 + TRANSACTION_ID_MAX)
 #define NO_OFFSET (-1) /* no offset, or a deleted one */
-
-/* ---- OffsetCommit -------------------------------------------------------- */
-
-static void
-read_offset_to_commit(struct request *r, struct part *p)
-{
-	p->offset = kt_i64(&r->reader);
-	if (r->version >= 6)
-		(void)kt_i32(&r->reader); /* epoch */
-	if (r->version == 1)
-		(void)kt_i64(&r->reader); /* time of the commit */
-	p->data = kt_text(&r->reader);
-}
-
-static enum kafka_error
-commit_error(const struct client_reply *reply)
-{
-	bool succeeded = true;
-	struct mp_map m;
-
-	if (reply->status == WIRE_CONDITION)
-		return KAFKA_NOT_COORDINATOR;
-	if (reply->status != WIRE_OK)
-		return kafka_group_error_of(reply->error);
-	/* The commit does not succeed if its transaction has ended. */
-	if (reply_map(reply, &m) == 0)
-		(void)mp_opt_bool(&m, "succeeded", &succeeded);
-	return succeeded ? KAFKA_NONE : KAFKA_INVALID_PRODUCER_EPOCH;
-}
-
-static void
-on_commit(struct request *r, struct part *p, const struct client_reply *reply)
-{
-	const enum kafka_error error = commit_error(reply);
-
-	(void)p;
-	for (uint32_t i = 0; error != KAFKA_NONE && i < r->parts; i++)
-		if (r->part[i].is_due)
-			r->part[i].error = error;
-}
-
-/*
- * Write a committed offset.  A negative offset is stored modulo 2^64.  Clients
- * treat a negative offset as missing, and start at their default position.
- * kafkajs relies on this behavior to reset a consumer group.
- */
-static void
-put_committed_offset(struct mp_buf *b, const struct part *p)
-{
-	mp_put_array(b, 4);
-	mp_put_strn(b, p->topic.p, p->topic.len);
-	mp_put_u64(b, (uint64_t)p->number);
-	mp_put_u64(b, (uint64_t)p->offset);
-	mp_put_bin(
-	    b, p->data.p == NULL ? (const void *)"" : p->data.p, p->data.len);
-}
-
-/*
- * Decrement the counter of pending commits, which r->state points to.  Each
- * coordinator slot has its own counter.
- */
-static void
-offset_commit_release(struct request *r)
-{
-	unsigned *commits = r->state;
-
-	if (commits != NULL)
-		--*commits;
-}
-
-/*
- * Return how many offsets fit into `room` bytes, starting at r->part[from].
- * Set *next to the index at which the next call to raftd must start.
- */
-static uint32_t
-count_offsets(
-    const struct request *r, uint32_t from, size_t room, uint32_t *next)
-{
-	const struct part *p;
-	uint32_t count = 0;
-	size_t len;
-
-	for (*next = from; *next < r->parts; ++*next) {
-		p = &r->part[*next];
-		if (!p->is_due)
-			continue;
-		len = OFFSET_HEAD_MAX + p->topic.len + p->data.len;
-		if (len > room)
-			break;
-		room -= len;
-		count++;
-	}
-	return count;
-}
-
-/* Commit the offset of each partition in r->part[] whose is_due is true. */
-static void
-commit_offsets(struct request *r)
-{
-	unsigned *commits =
-	    &r->kafka->slots.commits[coordinator_slot(r->group)];
-	size_t room = request_call_len_max(r->kafka) - COMMIT_HEAD_MAX;
-	uint32_t next, count;
-	struct mp_buf b;
-
-	room -= r->group.len < room ? r->group.len : room;
-	for (uint32_t from = 0; from < r->parts; from = next) {
-		count = count_offsets(r, from, room, &next);
-		if (count == 0)
-			break;
-		mp_buf_init(&b);
-		mp_put_array(&b, 3);
-		mp_put_bin(&b, r->group.p, r->group.len);
-		mp_put_array(&b, count);
-		for (uint32_t i = from; i < next; i++)
-			if (r->part[i].is_due)
-				put_committed_offset(&b, &r->part[i]);
-		coordinator_put_options(&b, r->kafka, r->group,
-		    r->transaction != NULL ? TRANSACTION_OPTIONS : 0);
-		if (r->transaction != NULL)
-			transaction_put_options(&b, r->transaction);
-		if (r->state == NULL)
-			++*commits;
-		r->state = commits;
-		request_call(r, NULL,
-		    coordinator_streams(r->kafka, r->group)->group,
-		    "stream.commit", &b, 0, REQUEST_MS, on_commit);
-	}
-}
-
-/*
- * Return the error for an offset whose topic was looked up.  Refuse an unknown
- * topic, because the offset would apply to a later topic with this name.
- */
-static enum kafka_error
-check_offset(const struct request *r, const struct part *p)
-{
-	if (p->error != KAFKA_NONE)
-		return KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (p->data.len > METADATA_LEN_MAX)
-		return KAFKA_METADATA_TOO_LARGE;
-	return part_is_valid(p) && partitions_find(r->kafka, p->topic) != NULL
-		   ? KAFKA_NONE
-		   : KAFKA_UNKNOWN_TOPIC;
-}
-
-/* Commit the valid offsets, or report `error` for all of them. */
-static void
-commit_valid_offsets(struct request *r, enum kafka_error error)
-{
-	for (uint32_t i = 0; i < r->parts; i++) {
-		struct part *p = &r->part[i];
-
-		p->error = error != KAFKA_NONE ? error : check_offset(r, p);
-		p->is_due = p->error == KAFKA_NONE;
-	}
-	commit_offsets(r);
-}
-
-static void
-check_and_commit(struct request *r)
-{
-	enum kafka_error error = rights_check_group(r, r->group);
-
-	if (error == KAFKA_NONE)
-		error = coordinator_check_commit(
-		    r->kafka, r->group, r->generation, r->member, r->instance);
-	commit_valid_offsets(r, error);
-}
-
-static void
-offset_commit_start(struct request *r)
-{
-	r->group = kt_text(&r->reader);
-	r->generation = -1;
-	if (r->version >= 1) {
-		r->generation = kt_i32(&r->reader);
-		r->member = kt_text(&r->reader);
-	}
-	if (r->version >= 7)
-		r->instance = kt_text(&r->reader);
-	if (r->version >= 2 && r->version <= 4)
-		(void)kt_i64(&r->reader); /* retention time */
-	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit))
-		partitions_look_up(r, PARTITIONS_LOCAL, check_and_commit);
-}
-
-static void
-put_part_error(struct request *r, const struct part *p)
-{
-	kt_put_i16(&r->out, (int16_t)p->error);
-}
-
-static void
-offset_commit_respond(struct request *r)
-{
-	request_put_throttle_time(r, 3);
-	request_put_parts(r, put_part_error);
-	request_respond(r);
-}
-
-/* ---- TxnOffsetCommit ----------------------------------------------------- */
-
-static void
-read_transactional_offset(struct request *r, struct part *p)
-{
-	p->offset = kt_i64(&r->reader);
-	if (r->version >= 2)
-		(void)kt_i32(&r->reader); /* epoch */
-	p->data = field_text(r);
-}
-
-/*
- * Check the member as Kafka does.  A producer need not name a member, and can
- * commit while the members wait for their assignments.
- */
-static enum kafka_error
-check_transactional_member(struct request *r)
-{
-	enum kafka_error error;
-
-	if (r->group.len == 0)
-		return KAFKA_INVALID_GROUP_ID;
-	error = rights_check_group(r, r->group);
-	if (error != KAFKA_NONE || (r->generation < 0 && r->member.len == 0))
-		return error;
-	error = coordinator_check_commit(
-	    r->kafka, r->group, r->generation, r->member, r->instance);
-	return error == KAFKA_REBALANCE_IN_PROGRESS ? KAFKA_NONE : error;
-}
-
-static void
-commit_in_transaction(struct request *r)
-{
-	const struct transaction *t = r->transaction;
-	enum kafka_error error = check_transactional_member(r);
-
-	if (error == KAFKA_NONE)
-		error = transaction_check_write(t, t->producer, t->epoch,
-		    coordinator_streams(r->kafka, r->group)->group);
-	commit_valid_offsets(r, error);
-}
-
-static void
-join_and_commit(struct request *r)
-{
-	const struct streams *s = coordinator_streams(r->kafka, r->group);
-
-	if (s != NULL)
-		transaction_add_group(&r->transaction->wanted, s->group);
-	transaction_join(r, commit_in_transaction);
-}
-
-static void
-txn_offset_commit_start(struct request *r)
-{
-	if (!transaction_new(r, field_text(r)))
-		return;
-	r->group = field_text(r);
-	r->transaction->producer = kt_i64(&r->reader);
-	r->transaction->epoch = kt_i16(&r->reader);
-	r->generation = -1;
-	if (r->version >= 3) {
-		r->generation = kt_i32(&r->reader);
-		r->member = field_text(r);
-		r->instance = field_text(r);
-	}
-	if (request_read_parts(r, 4 + 8 + 2, read_transactional_offset) &&
-	    field_end_request(r))
-		partitions_look_up(r, PARTITIONS_LOCAL, join_and_commit);
-}
-
-static void
-txn_offset_commit_respond(struct request *r)
-{
-	request_put_throttle_time(r, 0);
-	request_put_parts(r, put_part_error);
-	field_put_end(r, &r->out);
-	request_respond(r);
-}
 
 /* ---- OffsetFetch --------------------------------------------------------- */
 
@@ -507,11 +221,49 @@ on_offsets_to_fetch(
 		    r, ret < 0 ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_NONE);
 }
 
+/*
+ * Read the offsets.  A stream group that refuses all writes must not stop its
+ * consumers, so continue without the fence if no commit is in progress.
+ */
+static void
+on_group_fenced(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	const bool is_refused =
+	    reply->status == WIRE_BUSY || reply->status == WIRE_NOSPACE;
+
+	(void)p;
+	if (coordinator_is_fenced(r->kafka, r->group, reply))
+		respond_offset_fetch(r, KAFKA_COORDINATOR_LOADING);
+	else if (reply->status == WIRE_OK ||
+		 (is_refused &&
+		     r->kafka->slots.commits[coordinator_slot(r->group)] == 0))
+		query_offsets(r, r->group, on_offsets_to_fetch);
+	else
+		respond_offset_fetch(r, KAFKA_NOT_COORDINATOR);
+}
+
+/* Exclude the delayed commits of former members before a successor reads. */
+static void
+fence_and_fetch(struct request *r)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, r->group.p, r->group.len);
+	coordinator_put_fence(&b, r->kafka, r->group, 0);
+	request_call_internal(r, NULL,
+	    coordinator_streams(r->kafka, r->group)->group, "stream.fence", &b,
+	    0, on_group_fenced);
+}
+
 static void
 offset_fetch_start(struct request *r)
 {
-	struct mp_span group = field_text(r);
+	const struct mp_span group = field_text(r);
 
+	r->group = group;
 	r->wants_all = r->version >= 2 && field_peek_count(r) == -1;
 	if (!request_read_parts(r, 4, NULL))
 		return;
@@ -523,6 +275,8 @@ offset_fetch_start(struct request *r)
 				  : rights_check_group(r, group);
 	if (r->error != KAFKA_NONE)
 		respond_offset_fetch(r, r->error);
+	else if (!coordinator_is_stored(r->kafka, group))
+		fence_and_fetch(r);
 	else
 		query_offsets(r, group, on_offsets_to_fetch);
 }
@@ -600,59 +354,82 @@ is_subscribed(const struct group *g, struct mp_span topic)
 	return false;
 }
 
+static enum kafka_error
+check_offset_delete(struct request *r)
+{
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
+	const enum kafka_error error = r->group.len == 0
+					   ? KAFKA_INVALID_GROUP_ID
+					   : rights_check_group(r, r->group);
+
+	if (error == KAFKA_NONE && g != NULL &&
+	    !mp_span_eq(consumer_groups_text(&g->type), "consumer"))
+		return KAFKA_NON_EMPTY_GROUP;
+	return error;
+}
+
+/* Copy the committed and the uncommitted offsets of the reply to r->part[]. */
+static enum kafka_error
+read_offsets_to_delete(struct request *r, const struct client_reply *reply)
+{
+	struct mp_cur list;
+	struct mp_map m;
+	uint32_t count;
+
+	if (reply->status != WIRE_OK)
+		return kafka_group_error_of(reply->error);
+	if (reply_map(reply, &m) < 0 ||
+	    reply_list(&m, "readers", &list, &count) < 0)
+		return KAFKA_UNKNOWN_SERVER_ERROR;
+	if (count == 0 && coordinator_find_group(r->kafka, r->group) == NULL)
+		return KAFKA_GROUP_NOT_FOUND;
+	if (read_offset_list(reply->result, &list, &count) < 0 ||
+	    copy_offsets(r, &list, count, false) < 0 ||
+	    (reply_list(&m, "pending", &list, &count) == 0 &&
+		copy_offsets(r, &list, count, false) < 0))
+		return KAFKA_UNKNOWN_SERVER_ERROR;
+	return KAFKA_NONE;
+}
+
 /*
- * Delete the requested offsets by setting them to NO_OFFSET.  raftd can remove
- * all offsets of a consumer group at once, but not individual offsets.
+ * Delete the requested offsets by setting them to NO_OFFSET.  Check the group
+ * again, because it may have changed during the query.
  */
 static void
 on_offsets_to_delete(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
-	struct mp_cur list;
-	uint32_t count;
+	const struct group *g = coordinator_find_group(r->kafka, r->group);
 
-	(void)p;
-	if (reply->status != WIRE_OK)
-		r->error = kafka_group_error_of(reply->error);
-	else if (read_offset_list(reply->result, &list, &count) < 0 ||
-		 (count > 0 && copy_offsets(r, &list, count, false) < 0))
-		r->error = KAFKA_UNKNOWN_SERVER_ERROR;
-	else if (count == 0 &&
-		 coordinator_find_group(r->kafka, r->group) == NULL)
-		r->error = KAFKA_GROUP_NOT_FOUND;
-	for (uint32_t i = 0; i < r->parts; i++) {
-		p = &r->part[i];
-		p->is_due = p->error == KAFKA_NONE && p->offset != NO_OFFSET;
-		p->offset = NO_OFFSET;
-		p->data = mp_span(NULL, 0);
-	}
+	r->error = check_offset_delete(r);
 	if (r->error == KAFKA_NONE)
-		commit_offsets(r);
-}
-
-static void
-offset_delete_start(struct request *r)
-{
-	const struct group *g;
-	struct part *p;
-
-	r->group = kt_text(&r->reader);
-	if (!request_read_parts(r, 4, NULL))
-		return;
-	g = coordinator_find_group(r->kafka, r->group);
-	r->error = r->group.len == 0 ? KAFKA_INVALID_GROUP_ID
-				     : rights_check_group(r, r->group);
-	if (r->error == KAFKA_NONE && g != NULL &&
-	    !mp_span_eq(consumer_groups_text(&g->type), "consumer"))
-		r->error = KAFKA_NON_EMPTY_GROUP;
+		r->error = read_offsets_to_delete(r, reply);
 	if (r->error != KAFKA_NONE)
 		return;
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		if (g != NULL && is_subscribed(g, p->topic))
 			p->error = KAFKA_SUBSCRIBED;
+		/* copy_offsets() has set `data` if there is an offset. */
+		p->is_due = p->error == KAFKA_NONE && p->data.p != NULL;
+		p->offset = NO_OFFSET;
+		p->data = mp_span(NULL, 0);
 	}
-	query_offsets(r, r->group, on_offsets_to_delete);
+	/* Raise the fence, so that no earlier commit revives an offset. */
+	(void)coordinator_change(r->kafka);
+	offset_commit_unchecked(r);
+}
+
+static void
+offset_delete_start(struct request *r)
+{
+	r->group = kt_text(&r->reader);
+	r->reads_committed = true; /* also query the uncommitted offsets */
+	if (!request_read_parts(r, 4, NULL))
+		return;
+	r->error = check_offset_delete(r);
+	if (r->error == KAFKA_NONE)
+		query_offsets(r, r->group, on_offsets_to_delete);
 }
 
 static void
@@ -661,26 +438,14 @@ offset_delete_respond(struct request *r)
 	kt_put_i16(&r->out, (int16_t)r->error);
 	request_put_throttle_time(r, 0);
 	if (r->error == KAFKA_NONE)
-		request_put_parts(r, put_part_error);
+		request_put_parts(r, offset_commit_put_error);
 	else
 		kt_put_i32(&r->out, 0);
 	request_respond(r);
 }
 
-const struct api_handler offset_commit_handler = {
-    .start = offset_commit_start,
-    .respond = offset_commit_respond,
-    .release = offset_commit_release,
-};
-
 const struct api_handler offset_fetch_handler = {
     .start = offset_fetch_start,
-};
-
-const struct api_handler txn_offset_commit_handler = {
-    .start = txn_offset_commit_start,
-    .respond = txn_offset_commit_respond,
-    .release = offset_commit_release,
 };
 
 const struct api_handler offset_delete_handler = {

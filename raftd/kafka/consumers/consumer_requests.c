@@ -697,17 +697,36 @@ on_group_deleted(
 {
 	uint64_t rev;
 
-	(void)r;
-	if (reply->status != WIRE_OK)
+	if (reply->status == WIRE_CONDITION)
+		p->error = KAFKA_NOT_COORDINATOR;
+	else if (reply->status != WIRE_OK)
 		p->error = kafka_group_error_of(reply->error);
+	else if (coordinator_is_fenced(r->kafka, p->topic, reply))
+		p->error = KAFKA_COORDINATOR_LOADING;
 	else if (!own_keys_succeeded(reply, &rev))
 		p->error = KAFKA_GROUP_NOT_FOUND;
 }
 
 static void
+delete_group(struct request *r, struct part *p)
+{
+	const bool has_fences = coordinator_has_fences(r->kafka, p->topic);
+	struct mp_buf b;
+
+	/* Raise the fence, so that no earlier commit revives the group. */
+	(void)coordinator_change(r->kafka);
+	mp_buf_init(&b);
+	mp_put_array(&b, 1 + has_fences);
+	mp_put_bin(&b, p->topic.p, p->topic.len);
+	if (has_fences)
+		coordinator_put_fence(&b, r->kafka, p->topic, 0);
+	request_call(r, p, p->group, "stream.forget", &b, 0, REQUEST_MS,
+	    on_group_deleted);
+}
+
+static void
 delete_groups_start(struct request *r)
 {
-	struct mp_buf b;
 	struct part *p;
 
 	if (!request_read_list(r, 2, read_group_name))
@@ -721,13 +740,8 @@ delete_groups_start(struct request *r)
 		if (p->error == KAFKA_NONE &&
 		    coordinator_find_group(r->kafka, p->topic) != NULL)
 			p->error = KAFKA_NON_EMPTY_GROUP;
-		if (p->error != KAFKA_NONE)
-			continue;
-		mp_buf_init(&b);
-		mp_put_array(&b, 1);
-		mp_put_bin(&b, p->topic.p, p->topic.len);
-		request_call(r, p, p->group, "stream.forget", &b, 0, REQUEST_MS,
-		    on_group_deleted);
+		if (p->error == KAFKA_NONE)
+			delete_group(r, p);
 	}
 }
 

@@ -796,11 +796,8 @@ consumer_groups_check_commit(struct consumer_groups *gs, struct mp_span group,
 
 	if (group.len == 0)
 		return KAFKA_INVALID_GROUP_ID;
-	if (generation < 0 && member.len == 0)
-		return g == NULL || g->count == 0 ? KAFKA_NONE
-						  : KAFKA_UNKNOWN_MEMBER;
 	if (g == NULL || g->count == 0)
-		return KAFKA_ILLEGAL_GENERATION;
+		return generation < 0 ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
 	error = check_member(g, member, instance, generation, &m);
 	if (error != KAFKA_NONE)
 		return error;

@@ -163,8 +163,8 @@ enum kafka_error consumer_groups_leave(struct consumer_groups *,
     struct mp_span group, struct mp_span member, struct mp_span instance,
     uint64_t now_ms);
 /*
- * Check whether this member may commit offsets.  A client that has neither a
- * member ID nor a generation may commit while the group has no members.
+ * Check whether this member may commit offsets.  A client without a generation
+ * may commit while the group has no members.
  */
 enum kafka_error consumer_groups_check_commit(struct consumer_groups *,
     struct mp_span group, struct mp_span member, struct mp_span instance,

@@ -26,6 +26,11 @@
 #define PAUSE_MS 20
 #define STORES_MAX 256 /* open writes of members */
 #define STORE_RETRY_MS 1000
+/*
+ * Skip the fences of an earlier process, whose writes may still be queued.  The
+ * gap must stay well below raftd's STREAM_GENERATION_STEP.
+ */
+#define FENCE_GAP (1u << 24)
 
 /* The state of the coordinator for one stream group. */
 struct home {
@@ -37,6 +42,8 @@ struct home {
 	struct mp_buf after;   /* last consumer group that was loaded */
 	uint64_t old_until_ms; /* see OLD_MEMBERS_MS */
 	uint64_t retry_ms;     /* after a failed write, wait until this time */
+	uint64_t fence;	       /* see coordinator.h */
+	uint64_t changes; /* coordinator.changes when `fence` was last used */
 };
 
 /* An open write of the members of a consumer group. */
@@ -54,6 +61,7 @@ struct coordinator {
 	struct home home[CLUSTER_STREAMS_MAX]; /* parallel to cluster.streams */
 	LIST_HEAD(, store) stores;
 	unsigned store_count;
+	uint64_t changes;	    /* calls of coordinator_change() */
 	struct own_call floor_call; /* write of OWN_KEYS_GENERATION */
 	int32_t floor_sent;
 	uint64_t floor_rev; /* revision of that key; 0: missing or unknown */
@@ -133,7 +141,7 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	struct mp_span id, record;
 	struct mp_cur list;
 	struct mp_map m;
-	uint64_t level = 0;
+	uint64_t level = 0, fence = 0;
 	uint32_t count;
 	bool more;
 
@@ -142,8 +150,10 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	    r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_bool(&m, "more", &more) < 0 ||
 	    mp_opt_u64(&m, "level", &level) < 0 ||
+	    mp_opt_u64(&m, "generation", &fence) < 0 ||
 	    reply_list(&m, "readers", &list, &count) < 0)
 		return;
+	h->fence = fence + FENCE_GAP;
 	/* The last poll may have seen raftd before it had applied its log. */
 	cluster_raise_level(k, s->group, level);
 	h->old_until_ms = may_have_old_members(k, s)
@@ -253,6 +263,53 @@ coordinator_put_options(struct mp_buf *b, const struct kafka *k,
 		mp_put_kv_u64(b, "term", home_of(k, s)->term);
 }
 
+bool
+coordinator_has_fences(const struct kafka *k, struct mp_span group)
+{
+	return coordinator_streams(k, group)->level >= CLUSTER_LEVEL_FENCES;
+}
+
+void
+coordinator_put_fence(
+    struct mp_buf *b, struct kafka *k, struct mp_span group, uint32_t more)
+{
+	const bool has_fences = coordinator_has_fences(k, group);
+	struct home *h = home_of(k, coordinator_streams(k, group));
+
+	coordinator_put_options(b, k, group, has_fences + more);
+	if (!has_fences)
+		return;
+	h->fence += h->changes != k->coordinator->changes;
+	h->changes = k->coordinator->changes;
+	mp_put_kv_u64(b, "generation", h->fence);
+}
+
+bool
+coordinator_is_fenced(
+    struct kafka *k, struct mp_span group, const struct client_reply *r)
+{
+	const struct streams *s = coordinator_streams(k, group);
+	uint64_t highest;
+	struct mp_map m;
+
+	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
+	    mp_get_u64(&m, "generation", &highest) < 0)
+		return false;
+	/* Another client of raftd may have raised the generation. */
+	if (s != NULL && home_of(k, s)->fence < highest)
+		home_of(k, s)->fence = highest;
+	return true;
+}
+
+bool
+coordinator_is_stored(const struct kafka *k, struct mp_span group)
+{
+	const struct group *g = coordinator_find_group(k, group);
+
+	return g == NULL || !coordinator_has_fences(k, group) ||
+	       (!g->is_unstored && !g->is_storing);
+}
+
 static void
 store_free(struct coordinator *co, struct store *st)
 {
@@ -287,7 +344,8 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct store *st = (struct store *)call;
 	const struct mp_span id = consumer_groups_text(&st->group);
-	const enum store_result result = result_of_store(r);
+	const enum store_result result =
+	    coordinator_is_fenced(k, id, r) ? STORE_FAILED : result_of_store(r);
 	struct consumer_groups *groups = coordinator_change(k);
 
 	/* In a later term, the group was loaded again, and may have another
@@ -323,7 +381,7 @@ send_store(struct kafka *k, const struct streams *s, const struct group *g)
 	mp_put_array(&b, 3);
 	mp_put_bin(&b, g->id.data, g->id.len);
 	group_record_put(&b, g, k->process.value_len_max);
-	coordinator_put_options(&b, k, consumer_groups_text(&g->id), 0);
+	coordinator_put_fence(&b, k, consumer_groups_text(&g->id), 0);
 	b.failed |= st->group.failed;
 	if (own_call_run(
 		&st->call, k, s->group, "stream.members", &b, 0, on_stored))
@@ -368,6 +426,7 @@ store_changed_cb(void *arg)
 struct consumer_groups *
 coordinator_change(struct kafka *k)
 {
+	k->coordinator->changes++;
 	timer_fire(k->coordinator->changed);
 	return k->groups;
 }

@@ -12,6 +12,12 @@
  * loaded the groups.  raftd refuses the write in any other term, so a former
  * coordinator cannot change anything.
  *
+ * From feature level 8 on, each write also names a fence, in the option
+ * `generation` (raftd/fsm/stream/stream.h).  The fence is a counter that grows
+ * with each change of the groups.  Unlike Kafka's generation, it also covers
+ * a replaced static member and a deleted group.  A commit that was checked
+ * before a change is therefore refused once a later write has been applied.
+ *
  * The key OWN_KEYS_GENERATION in the first group holds the floor of generations
  * (consumer_group.h) for all coordinators, as a decimal number.
  *
@@ -28,6 +34,7 @@
 #include "raftd/kafka/coordinator/consumer_group.h"
 #include "raftd/kafka/protocol/kafka_errors.h"
 
+struct client_reply;
 struct kafka;
 struct request;
 struct streams;
@@ -63,6 +70,11 @@ bool coordinator_recheck(struct request *);
 void coordinator_read_floor(struct kafka *, struct mp_span value, uint64_t rev);
 /* Mark the slots (coordinator_slots.h) of all consumer groups with members. */
 void coordinator_mark_slots(const struct kafka *, bool *slots);
+/*
+ * Return false if members of the group may have partitions that the stream
+ * group does not know about yet.
+ */
+bool coordinator_is_stored(const struct kafka *, struct mp_span group);
 /* Check a member's commit or heartbeat, after rights_check_group(). */
 enum kafka_error coordinator_check_commit(struct kafka *, struct mp_span group,
     int32_t generation, struct mp_span member, struct mp_span instance);
@@ -74,5 +86,13 @@ enum kafka_error coordinator_heartbeat(struct kafka *, struct mp_span group,
  */
 void coordinator_put_options(
     struct mp_buf *, const struct kafka *, struct mp_span group, uint32_t more);
+/* Like coordinator_put_options(), for a write.  Add the fence if possible. */
+void coordinator_put_fence(
+    struct mp_buf *, struct kafka *, struct mp_span group, uint32_t more);
+/* Return true if the stream group of a consumer group checks fences. */
+bool coordinator_has_fences(const struct kafka *, struct mp_span group);
+/* Return true if a write was refused because of its fence, and catch up. */
+bool coordinator_is_fenced(
+    struct kafka *, struct mp_span group, const struct client_reply *);
 
 #endif

@@ -68,6 +68,7 @@ enum kafka_error {
 	KAFKA_INVALID_RECORD = 87,
 	KAFKA_UNSTABLE_OFFSET_COMMIT = 88,
 	KAFKA_PRODUCER_FENCED = 90,
+	KAFKA_TRANSACTION_ABORTABLE = 120,
 };
 
 /* Convert a raftd error to a Kafka error code for a topic. */

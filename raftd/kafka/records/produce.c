@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "raftd/gateway_common/reply.h"
+#include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/batch_records.h"
@@ -26,6 +27,8 @@
  * error, so that the client searches for the leader.
  */
 #define LEADERLESS_MS 5000
+#define ABORTABLE_SINCE 11 /* first version that knows TRANSACTION_ABORTABLE */
+#define IMPLICIT_SINCE 12  /* first version that adds its own partitions */
 
 static void
 on_append(struct request *r, struct part *p, const struct client_reply *reply)
@@ -140,9 +143,15 @@ check_transactional(
 	enum kafka_error error =
 	    r->transaction == NULL
 		? KAFKA_INVALID_RECORD
-		: transaction_check_write(
-		      r->transaction, batch->producer, batch->epoch, p->group);
+		: transaction_check_write(r->transaction, batch->producer,
+		      batch->epoch, p->group,
+		      transaction_partition_target(
+			  p->topic, (uint16_t)p->number));
 
+	/* A client that has given up may have aborted this batch, and added its
+	 * partition to the next transaction. */
+	if (error == KAFKA_NONE && !r->is_silent && request_is_abandoned(r))
+		return KAFKA_REQUEST_TIMED_OUT;
 	/* Producers do not expect errors of a coordinator here. */
 	return error == KAFKA_COORDINATOR_NOT_AVAILABLE
 		   ? KAFKA_NOT_ENOUGH_REPLICAS
@@ -200,7 +209,8 @@ append_batch(struct request *r, struct part *p, size_t *work)
 static void
 read_produce_partition(struct request *r, struct part *p)
 {
-	p->data = kt_bytes(&r->reader);
+	p->data = request_is_compact(r) ? kt_compact(&r->reader)
+					: kt_bytes(&r->reader);
 }
 
 /*
@@ -277,6 +287,23 @@ retry_appends(struct request *r)
 	return true;
 }
 
+/* Take the producer of the transaction from the first transactional batch. */
+static void
+prepare_transaction(struct request *r)
+{
+	struct transaction *t = r->transaction;
+	struct batch batch;
+
+	t->knows_abortable = r->version >= ABORTABLE_SINCE;
+	t->is_implicit = r->version >= IMPLICIT_SINCE;
+	for (uint32_t i = 0; i < r->parts && t->producer < 0; i++)
+		if (batch_parse_head(r->part[i].data, &batch) == 0 &&
+		    batch.is_transactional) {
+			t->producer = batch.producer;
+			t->epoch = batch.epoch;
+		}
+}
+
 static void
 produce_start(struct request *r)
 {
@@ -286,12 +313,14 @@ produce_start(struct request *r)
 	int16_t acks;
 
 	if (r->version >= 3)
-		transaction = kt_text(&r->reader);
+		transaction = field_text(r);
 	acks = kt_i16(&r->reader);
 	timeout = kt_i32(&r->reader);
 	if (!request_read_parts(r, 4 + 4, read_produce_partition) ||
 	    (transaction.p != NULL && !transaction_new(r, transaction)))
 		return;
+	if (r->transaction != NULL)
+		prepare_transaction(r);
 	r->is_silent = acks == 0;
 	if (acks < -1 || acks > 1)
 		error = KAFKA_INVALID_REQUIRED_ACKS;
@@ -321,6 +350,10 @@ put_appended(struct request *r, const struct part *p)
 		kt_put_i64(&r->out, -1); /* the producer's time is used */
 	if (r->version >= 5)
 		kt_put_i64(&r->out, p->start);
+	if (r->version >= 8) {
+		field_put_count(r, &r->out, 0);	 /* errors of single records */
+		field_put_str(r, &r->out, NULL); /* error message */
+	}
 }
 
 static void
@@ -338,6 +371,7 @@ produce_respond(struct request *r)
 		}
 	request_put_parts(r, put_appended);
 	request_put_throttle_time(r, 1);
+	field_put_end(r, &r->out);
 	request_respond(r);
 }
 

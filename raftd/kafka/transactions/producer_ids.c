@@ -5,13 +5,14 @@
  * the ID in the record of its transactional ID, and the next epoch.  The new
  * epoch fences all earlier producers with this transactional ID.
  */
+#include "raftd/kafka/transactions/producer_ids.h"
+
 #include "raftd/gateway_common/reply.h"
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/cluster/kafka_rights.h"
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/transactions/transaction_steps.h"
 
 #define FENCED_SINCE 4 /* first version that knows PRODUCER_FENCED */
 #define TIMEOUT_MS_MAX (24 * 3600 * 1000)
@@ -53,23 +54,21 @@ read_new_producer(const struct client_reply *reply, int64_t *out)
 	return KAFKA_NONE;
 }
 
-static void
+/* Call stream.producer.  Return false if no stream group is available. */
+static bool
 request_new_producer(struct request *r, request_cb *cb)
 {
 	const struct streams *s = cluster_local(r->kafka);
-	const enum kafka_error error =
-	    s == NULL ? KAFKA_COORDINATOR_LOADING : rights_check_cluster(r);
 	struct mp_buf b;
 
-	if (error != KAFKA_NONE) {
-		respond_producer_id(r, error, 0, 0);
-		return;
-	}
+	if (s == NULL)
+		return false;
 	/* Any group can issue a unique producer ID, because the ID contains the
 	 * group number. */
 	mp_buf_init(&b);
 	mp_put_array(&b, 0);
 	request_call_internal(r, NULL, s->group, "stream.producer", &b, 0, cb);
+	return true;
 }
 
 static void
@@ -83,6 +82,17 @@ on_idempotent_producer(
 	respond_producer_id(r, error, producer, 0);
 }
 
+static void
+issue_idempotent_producer(struct request *r)
+{
+	const enum kafka_error error = rights_check_cluster(r);
+
+	if (error != KAFKA_NONE)
+		respond_producer_id(r, error, 0, 0);
+	else if (!request_new_producer(r, on_idempotent_producer))
+		respond_producer_id(r, KAFKA_COORDINATOR_LOADING, 0, 0);
+}
+
 /* ---- transactional producers --------------------------------------------- */
 
 static void
@@ -93,7 +103,7 @@ respond_epoch(struct request *r)
 
 	/* The producer may start only after all groups have seen the abort. */
 	if (error == KAFKA_NONE && t->record.state == TRANSACTION_ABORTED &&
-	    t->delivered.groups < t->record.groups)
+	    t->delivered.count < t->record.groups.count)
 		error = KAFKA_CONCURRENT_TRANSACTIONS;
 	respond_producer_id(r, error, t->record.producer, t->record.epoch);
 }
@@ -105,6 +115,27 @@ on_transactional_producer(
 	(void)p;
 	r->transaction->error =
 	    read_new_producer(reply, &r->transaction->new_producer);
+}
+
+bool
+producer_next_epoch(struct request *r, struct transaction_record *to,
+    void (*again)(struct request *))
+{
+	struct transaction *t = r->transaction;
+
+	if (to->rev != 0 && to->epoch < EPOCH_MAX) {
+		to->epoch++;
+		return true;
+	}
+	if (t->new_producer >= 0) {
+		to->producer = t->new_producer;
+		to->epoch = 0;
+		return true;
+	}
+	r->next = again;
+	if (!request_new_producer(r, on_transactional_producer))
+		t->error = KAFKA_COORDINATOR_LOADING;
+	return false;
 }
 
 /*
@@ -129,17 +160,8 @@ issue_epoch(struct request *r)
 		respond_epoch(r);
 		return;
 	}
-	if (!repeats && (to.rev == 0 || to.epoch >= EPOCH_MAX)) {
-		if (t->new_producer < 0) {
-			r->next = issue_epoch;
-			request_new_producer(r, on_transactional_producer);
-			return;
-		}
-		to.producer = t->new_producer;
-		to.epoch = 0;
-	} else if (!repeats) {
-		to.epoch++;
-	}
+	if (!repeats && !producer_next_epoch(r, &to, issue_epoch))
+		return;
 	to.old_producer = recovers ? t->producer : -1;
 	to.old_epoch = recovers && t->epoch >= 0 ? t->epoch : -1;
 	to.timeout_ms = t->timeout_ms;
@@ -147,7 +169,7 @@ issue_epoch(struct request *r)
 		to.state = TRANSACTION_ABORTED;
 	} else {
 		to.state = TRANSACTION_READY;
-		to.groups = 0;
+		to.groups.count = 0;
 	}
 	transaction_store(r, &to, respond_epoch);
 }
@@ -165,7 +187,7 @@ init_producer_id_start(struct request *r)
 		return;
 	r->reader = unread;
 	if (id.p == NULL) {
-		request_new_producer(r, on_idempotent_producer);
+		issue_idempotent_producer(r);
 	} else if (timeout_ms <= 0 || timeout_ms > TIMEOUT_MS_MAX) {
 		respond_producer_id(r, KAFKA_INVALID_TRANSACTION_TIMEOUT, 0, 0);
 	} else if (coordinator_recheck(r)) {

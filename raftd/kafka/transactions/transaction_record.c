@@ -8,7 +8,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TEXT_MAX (160 + CLUSTER_STREAMS_MAX * 11)
+#include "raftd/kafka/protocol/kafka_types.h"
+
+/* length of a record without its targets */
+#define HEAD_MAX (160 + CLUSTER_STREAMS_MAX * 11)
+/* A target is the hash of a name, followed by a partition or by 65536. */
+#define TARGET_NUMBER_BITS 20
+#define TARGET_MAX ((UINT64_C(1) << (32 + TARGET_NUMBER_BITS)) - 1)
+#define TARGET_TEXT_MAX (13 + 1) /* hexadecimal, with a comma */
+#define TEXT_MAX (HEAD_MAX + TRANSACTION_TARGETS_MAX * TARGET_TEXT_MAX)
 
 static const char *const state_names[] = {
     [TRANSACTION_READY] = "ready",
@@ -44,6 +52,25 @@ next_state(char **rest, bool *is_bad)
 	return TRANSACTION_READY;
 }
 
+/* Read the list of targets.  Return false if it is invalid. */
+static bool
+parse_targets(char *rest, struct transaction_record *t)
+{
+	t->lists_targets = true;
+	if (*rest == '\0')
+		return true;
+	while (rest != NULL && t->targets < TRANSACTION_TARGETS_MAX) {
+		char *word = strsep(&rest, ","), *end;
+		const uint64_t n = strtoull(word, &end, 16);
+
+		if (end == word || *end != '\0' || n > TARGET_MAX ||
+		    (t->targets > 0 && n <= t->target[t->targets - 1]))
+			return false;
+		t->target[t->targets++] = n;
+	}
+	return rest == NULL;
+}
+
 bool
 transaction_parse(
     struct mp_span value, uint64_t rev, struct transaction_record *t)
@@ -64,10 +91,12 @@ transaction_parse(
 	t->time = next_number(&rest, 0, INT64_MAX, &is_bad);
 	t->state = next_state(&rest, &is_bad);
 	t->number = (uint64_t)next_number(&rest, 0, INT64_MAX, &is_bad);
-	while (rest != NULL && t->groups < CLUSTER_STREAMS_MAX)
-		t->group[t->groups++] =
+	while (rest != NULL && *rest != '+' &&
+	       t->groups.count < CLUSTER_STREAMS_MAX)
+		t->groups.group[t->groups.count++] =
 		    (uint32_t)next_number(&rest, 1, UINT32_MAX, &is_bad);
-	return !is_bad && rest == NULL;
+	return !is_bad &&
+	       (rest == NULL || (*rest == '+' && parse_targets(rest + 1, t)));
 }
 
 static struct own_key
@@ -100,26 +129,97 @@ transaction_read(const struct client_reply *r, struct transaction_record *t)
 /* ---- changes ------------------------------------------------------------- */
 
 bool
-transaction_has_group(const struct transaction_record *t, uint32_t group)
+transaction_has_group(const struct transaction_groups *set, uint32_t group)
 {
-	for (unsigned i = 0; i < t->groups; i++)
-		if (t->group[i] == group)
+	for (unsigned i = 0; i < set->count; i++)
+		if (set->group[i] == group)
 			return true;
 	return false;
 }
 
 void
-transaction_add_group(struct transaction_record *t, uint32_t group)
+transaction_add_group(struct transaction_groups *set, uint32_t group)
 {
-	if (!transaction_has_group(t, group) && t->groups < CLUSTER_STREAMS_MAX)
-		t->group[t->groups++] = group;
+	if (!transaction_has_group(set, group) &&
+	    set->count < CLUSTER_STREAMS_MAX)
+		set->group[set->count++] = group;
+}
+
+uint64_t
+transaction_partition_target(struct mp_span topic, uint16_t number)
+{
+	return (uint64_t)kt_hash(topic) << TARGET_NUMBER_BITS | number;
+}
+
+uint64_t
+transaction_offsets_target(struct mp_span consumers)
+{
+	return transaction_partition_target(consumers, 0) + UINT16_MAX + 1;
+}
+
+/* Return the index at which a target is, or would be inserted. */
+static unsigned
+search_target(const struct transaction_record *t, uint64_t target)
+{
+	unsigned low = 0, high = t->targets;
+
+	while (low < high) {
+		const unsigned mid = low + (high - low) / 2;
+
+		if (t->target[mid] < target)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low;
+}
+
+bool
+transaction_has_target(const struct transaction_record *t, uint64_t target)
+{
+	const unsigned i = search_target(t, target);
+
+	return !t->lists_targets || (i < t->targets && t->target[i] == target);
+}
+
+void
+transaction_add_target(
+    struct transaction_record *t, uint64_t target, size_t len_max)
+{
+	const unsigned i = search_target(t, target);
+
+	if (transaction_has_target(t, target))
+		return;
+	if (t->targets == TRANSACTION_TARGETS_MAX ||
+	    HEAD_MAX + (t->targets + 1) * TARGET_TEXT_MAX > len_max) {
+		t->lists_targets = false;
+		t->targets = 0;
+		return;
+	}
+	memmove(t->target + i + 1, t->target + i,
+	    (t->targets - i) * sizeof(target));
+	t->target[i] = target;
+	t->targets++;
+}
+
+void
+transaction_begin(struct transaction_record *t, bool lists_targets)
+{
+	if (t->state == TRANSACTION_OPEN)
+		return;
+	t->state = TRANSACTION_OPEN;
+	t->number = t->rev;
+	t->groups.count = t->targets = 0;
+	t->lists_targets = lists_targets;
 }
 
 void
 transaction_fence(struct transaction_record *t)
 {
 	t->state = TRANSACTION_ABORTED;
-	t->old_producer = t->old_epoch = -1;
+	t->old_producer = -1;
+	/* No producer may learn the last epoch, which cannot be raised. */
+	t->old_epoch = t->epoch < INT16_MAX - 1 ? t->epoch : -1;
 	if (t->epoch < INT16_MAX)
 		t->epoch++;
 }
@@ -128,15 +228,21 @@ static void
 put_record(struct mp_buf *b, struct mp_span id,
     const struct transaction_record *t, uint64_t now_ms)
 {
+	const bool lists = t->state == TRANSACTION_OPEN && t->lists_targets;
 	char text[TEXT_MAX];
 	size_t len = (size_t)snprintf(text, sizeof(text),
 	    "%" PRId64 " %d %" PRId64 " %d %" PRId32 " %lld %s %" PRIu64,
 	    t->producer, t->epoch, t->old_producer, t->old_epoch, t->timeout_ms,
 	    (long long)(now_ms / 1000), state_names[t->state], t->number);
 
-	for (unsigned i = 0; i < t->groups; i++)
-		len += (size_t)snprintf(
-		    text + len, sizeof(text) - len, " %" PRIu32, t->group[i]);
+	for (unsigned i = 0; i < t->groups.count; i++)
+		len += (size_t)snprintf(text + len, sizeof(text) - len,
+		    " %" PRIu32, t->groups.group[i]);
+	if (lists)
+		len += (size_t)snprintf(text + len, sizeof(text) - len, " +");
+	for (unsigned i = 0; lists && i < t->targets; i++)
+		len += (size_t)snprintf(text + len, sizeof(text) - len,
+		    "%s%" PRIx64, i > 0 ? "," : "", t->target[i]);
 	own_keys_put(b, record_key(id), text, len);
 }
 
@@ -146,8 +252,9 @@ put_notes(struct mp_buf *b, struct mp_span id,
 {
 	const struct own_key note = own_key_add(own_key(outcomes[commits]), id);
 
-	for (unsigned i = 0; i < t->groups; i++)
-		own_keys_put(b, transaction_note_key(t->group[i], t->number),
+	for (unsigned i = 0; i < t->groups.count; i++)
+		own_keys_put(b,
+		    transaction_note_key(t->groups.group[i], t->number),
 		    note.text, note.len);
 }
 
@@ -160,12 +267,13 @@ transaction_put_write(struct mp_buf *b, struct mp_span id,
 	const bool ends =
 	    is_open && (to == NULL || to->state != TRANSACTION_OPEN);
 
-	own_keys_begin(b, 1 + (is_open ? 0 : from->groups));
+	own_keys_begin(b, 1 + (is_open ? 0 : from->groups.count));
 	own_keys_if(b, record_key(id), from->rev);
-	for (unsigned i = 0; !is_open && i < from->groups; i++)
-		own_keys_if(
-		    b, transaction_note_key(from->group[i], from->number), 0);
-	own_keys_then(b, 1 + (ends ? from->groups : 0));
+	for (unsigned i = 0; !is_open && i < from->groups.count; i++)
+		own_keys_if(b,
+		    transaction_note_key(from->groups.group[i], from->number),
+		    0);
+	own_keys_then(b, 1 + (ends ? from->groups.count : 0));
 	if (to == NULL)
 		own_keys_delete(b, record_key(id));
 	else

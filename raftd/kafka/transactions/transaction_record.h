@@ -3,6 +3,7 @@
  * first group of the cluster (own_keys.h):
  *
  *	PRODUCER EPOCH OLD_PRODUCER OLD_EPOCH TIMEOUT TIME STATE NUMBER GROUP...
+ *	[+TARGET,TARGET,...]
  *
  * This record alone decides the outcome of a transaction.  Each write of the
  * record is conditional on the revision that was read, so no server keeps any
@@ -19,6 +20,13 @@
  * notes are deleted.  A group therefore learns the outcome of a transaction
  * before it sees the next one.
  *
+ * From feature level 8 on, an open transaction also lists its targets: the
+ * partitions and consumer groups that the client has added.  A write is checked
+ * against this list, and then names the number of the transaction.  The list
+ * only grows, and the stream group refuses the number once the transaction has
+ * ended.  The check therefore still holds when the write is applied.  Without a
+ * list, every target is allowed.
+ *
  * These functions make no calls to raftd.
  */
 #ifndef RAFTD_KAFKA_TRANSACTIONS_TRANSACTION_RECORD_H
@@ -30,6 +38,8 @@
 #define TRANSACTION_RECORDS REGISTRY_OURS "transactions/"
 #define TRANSACTION_NOTES OWN_KEYS_PREFIX "transactions/"
 #define TRANSACTION_ID_MAX 255
+/* Each write reads the list of targets, so a longer list is dropped. */
+#define TRANSACTION_TARGETS_MAX 1024
 
 enum transaction_state {
 	TRANSACTION_READY, /* no transaction in this epoch yet */
@@ -38,11 +48,18 @@ enum transaction_state {
 	TRANSACTION_ABORTED,
 };
 
+/* A set of stream groups. */
+struct transaction_groups {
+	uint32_t group[CLUSTER_STREAMS_MAX];
+	unsigned count;
+};
+
 struct transaction_record {
 	uint64_t rev; /* 0: the record does not exist */
 	int64_t producer;
 	int16_t epoch;
-	/* values before the last recovery, to detect a retry; -1: none */
+	/* Values before the producer raised its epoch, to detect a retry; -1:
+	 * none.  After a timeout, only old_epoch is set. */
 	int64_t old_producer;
 	int16_t old_epoch;
 	int32_t timeout_ms;
@@ -50,8 +67,10 @@ struct transaction_record {
 	enum transaction_state state;
 	/* revision of the record before the transaction began */
 	uint64_t number;
-	uint32_t group[CLUSTER_STREAMS_MAX];
-	unsigned groups;
+	struct transaction_groups groups;
+	bool lists_targets;
+	uint64_t target[TRANSACTION_TARGETS_MAX]; /* sorted */
+	unsigned targets;
 };
 
 /* Parse a record.  Return false if it is invalid. */
@@ -69,10 +88,21 @@ void transaction_put_write(struct mp_buf *, struct mp_span id,
     const struct transaction_record *from, const struct transaction_record *to,
     uint64_t now_ms);
 
-bool transaction_has_group(const struct transaction_record *, uint32_t group);
+bool transaction_has_group(const struct transaction_groups *, uint32_t group);
 /* Add a group.  Ignore a duplicate, and any group beyond the limit. */
-void transaction_add_group(struct transaction_record *, uint32_t group);
-/* Abort the open transaction, and fence its producer. */
+void transaction_add_group(struct transaction_groups *, uint32_t group);
+
+/* Return the target for a partition, or for the offsets of a consumer group. */
+uint64_t transaction_partition_target(struct mp_span topic, uint16_t number);
+uint64_t transaction_offsets_target(struct mp_span consumers);
+bool transaction_has_target(const struct transaction_record *, uint64_t target);
+/* Add a target.  Drop the list if the record could exceed len_max bytes. */
+void transaction_add_target(
+    struct transaction_record *, uint64_t target, size_t len_max);
+
+/* Begin the next transaction, unless one is open. */
+void transaction_begin(struct transaction_record *, bool lists_targets);
+/* Abort the open transaction after its timeout, and raise the epoch. */
 void transaction_fence(struct transaction_record *);
 
 struct own_key transaction_note_key(uint32_t group, uint64_t number);

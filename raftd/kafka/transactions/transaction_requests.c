@@ -4,9 +4,10 @@
 #include "raftd/kafka/cluster/kafka_fields.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
-#include "raftd/kafka/transactions/transaction_steps.h"
+#include "raftd/kafka/transactions/producer_ids.h"
 
 #define FENCED_SINCE 2 /* first version that knows PRODUCER_FENCED */
+#define EPOCHS_SINCE 5 /* first version of EndTxn that raises the epoch */
 
 /* Read the fields with which these requests begin. */
 static bool
@@ -35,23 +36,34 @@ put_transaction_error(struct request *r, enum kafka_error error)
 	kt_put_i16(&r->out, (int16_t)error);
 }
 
+/* Note on the connection which transaction it works on, see is_late_end(). */
 static void
-transaction_respond(struct request *r)
+remember_transaction(struct request *r)
 {
-	request_put_throttle_time(r, 0);
-	put_transaction_error(r, r->transaction->error);
-	field_put_end(r, &r->out);
-	request_respond(r);
-}
+	const struct transaction *t = r->transaction;
 
-static void
-add_wanted_groups(struct request *r)
-{
-	if (is_current_producer(r->transaction))
-		transaction_extend(r, NULL);
+	if (t->error != KAFKA_NONE)
+		return;
+	r->queue->transaction_id = kt_hash(t->id);
+	r->queue->transaction_number = t->record.number;
 }
 
 /* ---- AddPartitionsToTxn -------------------------------------------------- */
+
+static void
+add_partition_targets(struct request *r)
+{
+	struct transaction_record to = transaction_opened(r);
+
+	if (!is_current_producer(r->transaction))
+		return;
+	for (uint32_t i = 0; i < r->parts; i++)
+		transaction_add_target(&to,
+		    transaction_partition_target(
+			r->part[i].topic, (uint16_t)r->part[i].number),
+		    r->kafka->process.value_len_max);
+	transaction_extend(r, &to, remember_transaction);
+}
 
 /* Add either all partitions or none, as Kafka does. */
 static void
@@ -76,7 +88,7 @@ add_known_partitions(struct request *r)
 	if (r->transaction->error != KAFKA_NONE)
 		return;
 	transaction_want_parts(r);
-	transaction_load(r, add_wanted_groups);
+	transaction_load(r, add_partition_targets);
 }
 
 static void
@@ -106,36 +118,132 @@ add_partitions_to_txn_respond(struct request *r)
 /* ---- AddOffsetsToTxn ----------------------------------------------------- */
 
 static void
+add_offsets_target(struct request *r)
+{
+	struct transaction_record to = transaction_opened(r);
+
+	if (!is_current_producer(r->transaction))
+		return;
+	transaction_add_target(&to, transaction_offsets_target(r->group),
+	    r->kafka->process.value_len_max);
+	transaction_extend(r, &to, remember_transaction);
+}
+
+static void
 add_offsets_to_txn_start(struct request *r)
 {
 	const struct streams *s;
 
 	if (!read_producer(r))
 		return;
-	s = coordinator_streams(r->kafka, field_text(r));
+	r->group = field_text(r);
+	s = coordinator_streams(r->kafka, r->group);
 	if (!field_end_request(r))
 		return;
 	if (s != NULL)
 		transaction_add_group(&r->transaction->wanted, s->group);
-	transaction_load(r, add_wanted_groups);
+	transaction_load(r, add_offsets_target);
+}
+
+static void
+add_offsets_to_txn_respond(struct request *r)
+{
+	request_put_throttle_time(r, 0);
+	put_transaction_error(r, r->transaction->error);
+	field_put_end(r, &r->out);
+	request_respond(r);
 }
 
 /* ---- EndTxn -------------------------------------------------------------- */
 
+static enum transaction_state
+wanted_outcome(const struct transaction *t)
+{
+	return t->commits ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED;
+}
+
+/*
+ * Return true if this connection has added to an earlier transaction, which the
+ * client then ended on another connection.  The request is then probably a
+ * delayed copy of that end.
+ */
+static bool
+is_late_end(const struct request *r)
+{
+	const struct request_queue *q = r->queue;
+
+	return q->transaction_number != 0 &&
+	       q->transaction_id == kt_hash(r->transaction->id) &&
+	       q->transaction_number != r->transaction->record.number;
+}
+
+/* End a transaction of a client that keeps its epoch. */
 static void
-decide_outcome(struct request *r)
+end_in_same_epoch(struct request *r)
 {
 	struct transaction *t = r->transaction;
 	struct transaction_record to = t->record;
 
-	to.state = t->commits ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED;
+	to.state = wanted_outcome(t);
 	/* If the state is already the requested one, the client has retried. */
 	if (!is_current_producer(t) || t->record.state == to.state)
 		return;
-	if (t->record.state == TRANSACTION_OPEN)
-		transaction_store(r, &to, NULL);
-	else
+	if (t->record.state != TRANSACTION_OPEN) {
 		t->error = KAFKA_INVALID_TRANSACTION_STATE;
+	} else if (is_late_end(r)) {
+		/* A client that still uses this connection will retry. */
+		r->queue->transaction_number = 0;
+		t->error = KAFKA_CONCURRENT_TRANSACTIONS;
+	} else {
+		transaction_store(r, &to, NULL);
+	}
+}
+
+/*
+ * Return true if the transaction of this request has ended, and no other has
+ * begun.  The client has missed the response, or the transaction has timed out.
+ */
+static bool
+has_just_ended(const struct transaction *t)
+{
+	const struct transaction_record *now = &t->record;
+
+	return (now->state == TRANSACTION_COMMITTED ||
+		   now->state == TRANSACTION_ABORTED) &&
+	       t->epoch >= 0 && t->epoch == now->old_epoch &&
+	       t->producer ==
+		   (now->old_producer >= 0 ? now->old_producer : now->producer);
+}
+
+/*
+ * End a transaction and raise the epoch (KIP-890).  An abort needs no open
+ * transaction, because the client cannot know whether its first write arrived.
+ */
+static void
+end_with_next_epoch(struct request *r)
+{
+	struct transaction *t = r->transaction;
+	struct transaction_record to = t->record;
+
+	if (t->error == KAFKA_NONE && has_just_ended(t)) {
+		if (to.state != wanted_outcome(t))
+			t->error = KAFKA_INVALID_TRANSACTION_STATE;
+		return;
+	}
+	if (!is_current_producer(t))
+		return;
+	if (to.state != TRANSACTION_OPEN && t->commits) {
+		t->error = KAFKA_INVALID_TRANSACTION_STATE;
+		return;
+	}
+	if (!producer_next_epoch(r, &to, end_with_next_epoch))
+		return;
+	if (to.state != TRANSACTION_OPEN)
+		to.groups.count = 0;
+	to.state = wanted_outcome(t);
+	to.old_producer = t->producer;
+	to.old_epoch = t->epoch;
+	transaction_store(r, &to, NULL);
 }
 
 static void
@@ -145,7 +253,27 @@ end_txn_start(struct request *r)
 		return;
 	r->transaction->commits = kt_i8(&r->reader) != 0;
 	if (field_end_request(r))
-		transaction_load(r, decide_outcome);
+		transaction_load(r, r->version >= EPOCHS_SINCE
+					? end_with_next_epoch
+					: end_in_same_epoch);
+}
+
+static void
+end_txn_respond(struct request *r)
+{
+	const struct transaction *t = r->transaction;
+	const bool has_ended = t->error == KAFKA_NONE;
+
+	if (has_ended && r->queue->transaction_id == kt_hash(t->id))
+		r->queue->transaction_number = 0;
+	request_put_throttle_time(r, 0);
+	put_transaction_error(r, t->error);
+	if (r->version >= EPOCHS_SINCE) {
+		kt_put_i64(&r->out, has_ended ? t->record.producer : -1);
+		kt_put_i16(&r->out, has_ended ? t->record.epoch : -1);
+	}
+	field_put_end(r, &r->out);
+	request_respond(r);
 }
 
 const struct api_handler add_partitions_to_txn_handler = {
@@ -155,10 +283,10 @@ const struct api_handler add_partitions_to_txn_handler = {
 
 const struct api_handler add_offsets_to_txn_handler = {
     .start = add_offsets_to_txn_start,
-    .respond = transaction_respond,
+    .respond = add_offsets_to_txn_respond,
 };
 
 const struct api_handler end_txn_handler = {
     .start = end_txn_start,
-    .respond = transaction_respond,
+    .respond = end_txn_respond,
 };

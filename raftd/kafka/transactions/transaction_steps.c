@@ -11,6 +11,9 @@
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 
+#define JOIN_MS 1000 /* how long a write retries after conflicts */
+#define JOIN_PAUSE_MS 5
+
 bool
 transaction_new(struct request *r, struct mp_span id)
 {
@@ -20,7 +23,7 @@ transaction_new(struct request *r, struct mp_span id)
 		return false;
 	}
 	r->transaction->id = id;
-	r->transaction->new_producer = -1;
+	r->transaction->producer = r->transaction->new_producer = -1;
 	return true;
 }
 
@@ -126,7 +129,7 @@ on_notes_deleted(
 {
 	(void)p;
 	if (reply->status != WIRE_OK)
-		r->transaction->delivered.groups = 0;
+		r->transaction->delivered.count = 0;
 }
 
 static void
@@ -136,11 +139,11 @@ delete_delivered_notes(struct request *r)
 	struct mp_buf b;
 
 	finish_step(r);
-	if (t->delivered.groups == 0)
+	if (t->delivered.count == 0)
 		return;
 	own_keys_begin(&b, 0);
-	own_keys_then(&b, t->delivered.groups);
-	for (unsigned i = 0; i < t->delivered.groups; i++)
+	own_keys_then(&b, t->delivered.count);
+	for (unsigned i = 0; i < t->delivered.count; i++)
 		own_keys_delete(&b, transaction_note_key(t->delivered.group[i],
 					t->record.number));
 	request_call_internal(r, NULL, 1, "txn", &b, 0, on_notes_deleted);
@@ -172,9 +175,9 @@ deliver_outcome(struct request *r)
 	struct mp_buf b;
 
 	r->next = delete_delivered_notes;
-	for (unsigned i = 0; i < t->record.groups && t->error == KAFKA_NONE;
-	     i++) {
-		s = cluster_streams(r->kafka, t->record.group[i]);
+	for (unsigned i = 0;
+	     i < t->record.groups.count && t->error == KAFKA_NONE; i++) {
+		s = cluster_streams(r->kafka, t->record.groups.group[i]);
 		if (s == NULL || !s->has_replica || s->leader == -1)
 			continue;
 		transaction_put_end(&b, t->id, t->record.number,
@@ -226,7 +229,8 @@ transaction_want_parts(struct request *r)
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		topic = partitions_find(r->kafka, p->topic);
-		if (topic != NULL && part_is_valid(p) &&
+		if (p->error == KAFKA_NONE && topic != NULL &&
+		    part_is_valid(p) &&
 		    (uint32_t)p->number < topic->layout.parts)
 			transaction_add_group(&r->transaction->wanted,
 			    partition_record_group(
@@ -234,60 +238,92 @@ transaction_want_parts(struct request *r)
 	}
 }
 
+struct transaction_record
+transaction_opened(const struct request *r)
+{
+	struct transaction_record to = r->transaction->record;
+
+	/* Servers below this level cannot read the list of targets. */
+	transaction_begin(&to, r->kafka->cluster.level >= CLUSTER_LEVEL_FENCES);
+	return to;
+}
+
 void
-transaction_extend(struct request *r, void (*next)(struct request *))
+transaction_extend(struct request *r, struct transaction_record *to,
+    void (*next)(struct request *))
 {
 	const struct transaction *t = r->transaction;
-	struct transaction_record to = t->record;
 
-	if (to.state != TRANSACTION_OPEN) {
-		to.state = TRANSACTION_OPEN;
-		to.number = to.rev;
-		to.groups = 0;
-	}
-	for (unsigned i = 0; i < t->wanted.groups; i++)
-		transaction_add_group(&to, t->wanted.group[i]);
-	if (to.state == t->record.state && to.groups == t->record.groups)
+	for (unsigned i = 0; i < t->wanted.count; i++)
+		transaction_add_group(&to->groups, t->wanted.group[i]);
+	if (to->state == t->record.state &&
+	    to->groups.count == t->record.groups.count &&
+	    to->lists_targets == t->record.lists_targets &&
+	    to->targets == t->record.targets)
 		r->next = next;
 	else
-		transaction_store(r, &to, next);
+		transaction_store(r, to, next);
 }
 
 /* ---- writes in a transaction --------------------------------------------- */
 
+static void join_again(struct request *);
+
+/* Remember the transaction that the request has joined, or retry. */
+static void
+finish_join(struct request *r)
+{
+	struct transaction *t = r->transaction;
+
+	r->next = t->after_join;
+	if (t->error == KAFKA_CONCURRENT_TRANSACTIONS &&
+	    request_may_retry(r, JOIN_MS) && request_delay(r, JOIN_PAUSE_MS))
+		r->next = join_again;
+	else if (t->error == KAFKA_NONE && t->joined == 0 &&
+		 t->record.state == TRANSACTION_OPEN)
+		t->joined = t->record.number;
+}
+
 static void
 extend_if_allowed(struct request *r)
 {
-	finish_step(r);
+	struct transaction_record to = transaction_opened(r);
+
+	r->next = finish_join;
 	if (r->transaction->error == KAFKA_NONE)
-		transaction_extend(r, r->transaction->next);
+		transaction_extend(r, &to, finish_join);
 }
 
-/* Return a wanted group that the record lacks, or 0. */
+/* Return a wanted group that the open transaction lacks, or 0. */
 static uint32_t
 find_missing_group(const struct transaction *t)
 {
-	for (unsigned i = 0; i < t->wanted.groups; i++)
-		if (!transaction_has_group(&t->record, t->wanted.group[i]))
+	for (unsigned i = 0; i < t->wanted.count; i++)
+		if (t->record.state != TRANSACTION_OPEN ||
+		    !transaction_has_group(
+			&t->record.groups, t->wanted.group[i]))
 			return t->wanted.group[i];
 	return 0;
 }
 
 /*
- * Add the missing groups.  The client has announced its writes, but a topic or
- * a consumer group may since have moved to another stream group.  First check
- * that such a group responds, and that the client may use the ID.
+ * Add the missing groups.  Below transaction version 2, the client has
+ * announced its writes, but a topic or a consumer group may since have moved to
+ * another stream group.  First check that such a group responds, and that the
+ * client may use the ID.
  */
 static void
-extend_if_open(struct request *r)
+extend_if_needed(struct request *r)
 {
 	const struct transaction *t = r->transaction;
 	const uint32_t missing = find_missing_group(t);
+	const bool may_begin = t->is_implicit && t->joined == 0;
 	struct mp_buf b;
 
-	finish_step(r);
-	if (t->error != KAFKA_NONE || t->record.state != TRANSACTION_OPEN ||
-	    missing == 0)
+	r->next = finish_join;
+	if (transaction_check_producer(t, t->producer, t->epoch) !=
+		KAFKA_NONE ||
+	    (t->record.state != TRANSACTION_OPEN && !may_begin) || missing == 0)
 		return;
 	r->next = extend_if_allowed;
 	mp_buf_init(&b);
@@ -297,16 +333,22 @@ extend_if_open(struct request *r)
 	    CLIENT_READ | CLIENT_ONCE, REQUEST_MS, on_right_checked);
 }
 
+static void
+join_again(struct request *r)
+{
+	query_transaction(r, extend_if_needed);
+}
+
 void
 transaction_join(struct request *r, void (*next)(struct request *))
 {
-	r->transaction->next = next;
-	query_transaction(r, extend_if_open);
+	r->transaction->after_join = next;
+	join_again(r);
 }
 
 enum kafka_error
 transaction_check_write(const struct transaction *t, int64_t producer,
-    int16_t epoch, uint32_t group)
+    int16_t epoch, uint32_t group, uint64_t target)
 {
 	enum kafka_error error = transaction_check_producer(t, producer, epoch);
 
@@ -314,9 +356,12 @@ transaction_check_write(const struct transaction *t, int64_t producer,
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (error != KAFKA_NONE)
 		return error;
-	if (t->record.state != TRANSACTION_OPEN)
-		return KAFKA_INVALID_TRANSACTION_STATE;
-	return transaction_has_group(&t->record, group)
+	if (t->record.state != TRANSACTION_OPEN ||
+	    t->record.number != t->joined ||
+	    (!t->is_implicit && !transaction_has_target(&t->record, target)))
+		return t->knows_abortable ? KAFKA_TRANSACTION_ABORTABLE
+					  : KAFKA_INVALID_TRANSACTION_STATE;
+	return transaction_has_group(&t->record.groups, group)
 		   ? KAFKA_NONE
 		   : KAFKA_COORDINATOR_NOT_AVAILABLE;
 }

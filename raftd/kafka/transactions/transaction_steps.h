@@ -3,9 +3,9 @@
  * (transaction_record.h) on behalf of a request.
  *
  * Each step calls raftd, stores any error in transaction.error, and then
- * continues with the function `next`.  A step never retries.  If another
- * request has changed the record meanwhile, the client gets an error that it
- * retries.
+ * continues with the function `next`.  If another request has changed the
+ * record meanwhile, the client gets an error that it retries.  Only
+ * transaction_join() retries by itself, because parallel writes often conflict.
  *
  * The coordinator of a transactional ID is chosen like that of a consumer group
  * (coordinator.h).  Any server could change the record safely.  But a server
@@ -21,19 +21,26 @@
 /* The state of a request with a transactional ID. */
 struct transaction {
 	struct mp_span id; /* points into the request */
-	/* arguments of the request; Produce has them in its batches instead */
+	/* arguments of the request; for Produce, of its first batch */
 	int64_t producer;
 	int16_t epoch;
 	int32_t timeout_ms;
 	bool commits;
-	int64_t new_producer; /* for InitProducerId; -1: none was issued */
+	/* the version of the request knows TRANSACTION_ABORTABLE */
+	bool knows_abortable;
+	/* transaction version 2: the write itself can begin a transaction */
+	bool is_implicit;
+	/* number of the transaction that the write has joined; 0: none yet */
+	uint64_t joined;
+	int64_t new_producer; /* see producer_ids.h; -1: none was issued */
 	enum kafka_error error;
 	struct transaction_record record;
-	/* stream groups to add to the transaction; only `group` is used */
-	struct transaction_record wanted;
+	/* stream groups to add to the transaction */
+	struct transaction_groups wanted;
 	/* stream groups that have applied the end of the transaction */
-	struct transaction_record delivered;
+	struct transaction_groups delivered;
 	void (*next)(struct request *);
+	void (*after_join)(struct request *); /* see transaction_join() */
 };
 
 /*
@@ -57,17 +64,21 @@ void transaction_store(struct request *, const struct transaction_record *,
 enum kafka_error transaction_check_producer(
     const struct transaction *, int64_t producer, int16_t epoch);
 
+/* Return the loaded record.  If no transaction is open, begin one in it. */
+struct transaction_record transaction_opened(const struct request *);
 /*
- * Add transaction.wanted to the loaded record.  If no transaction is open,
- * begin one.
+ * Add transaction.wanted to a result of transaction_opened(), and store it if
+ * it differs from the loaded record.
  */
-void transaction_extend(struct request *, void (*next)(struct request *));
+void transaction_extend(struct request *, struct transaction_record *,
+    void (*next)(struct request *));
 /* Add the stream groups of the request's partitions to transaction.wanted. */
 void transaction_want_parts(struct request *);
 
 /*
  * Prepare the writes of Produce or TxnOffsetCommit.  Read the record, and add
- * transaction.wanted to an open transaction.
+ * transaction.wanted to the transaction.  If the step is repeated, the request
+ * stays in the transaction that it joined first.
  */
 void transaction_join(struct request *, void (*next)(struct request *));
 /*
@@ -75,7 +86,7 @@ void transaction_join(struct request *, void (*next)(struct request *));
  * errors are reported as COORDINATOR_NOT_AVAILABLE.
  */
 enum kafka_error transaction_check_write(const struct transaction *,
-    int64_t producer, int16_t epoch, uint32_t group);
+    int64_t producer, int16_t epoch, uint32_t group, uint64_t target);
 /* Write the options that put a write into the transaction. */
 #define TRANSACTION_OPTIONS 3
 void transaction_put_options(struct mp_buf *, const struct transaction *);

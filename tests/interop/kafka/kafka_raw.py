@@ -67,7 +67,7 @@ import time
 TOPIC = "versions"
 APIS = {
     0: ("s@3 h i [ s [ i B ] ]", [None, 1, 1000, [[TOPIC, [[0, None]]]]],
-        "[ s [ i h q q@2 q@5 ] ] i@1"),
+        "[ s [ i h q q@2 q@5 [ i s ]@8 s@8 ] ] i@1"),
     1: ("i i i i@3 b@4 i@7 i@7 [ s [ i i@9 q q@5 i ] ] [ s [ i ] ]@7 s@11",
         [-1, 0, 1, 1000000, 0, 0, -1, [[TOPIC, [[0, -1, 0, -1, 1000000]]]], [],
          ""],
@@ -102,7 +102,7 @@ APIS = {
     24: ("s q h [ s [ i ] ]", ["id", 1, 0, [[TOPIC, [[0]]]]],
          "i [ s [ i h ] ]"),
     25: ("s q h s", ["id", 1, 0, "g"], "i h"),
-    26: ("s q h b", ["id", 1, 0, 1], "i h"),
+    26: ("s q h b", ["id", 1, 0, 1], "i h q@5 h@5"),
     28: ("s s q h i@3 s@3 s@3 [ s [ i q i@2 s ] ]",
          ["id", "g", 1, 0, -1, "", None, [[TOPIC, [[0, 0, -1, ""]]]]],
          "i [ s [ i h ] ]"),
@@ -121,8 +121,8 @@ APIS = {
     44: ("[ b s [ s b s ] ] b",
          [[[2, TOPIC, [["retention.ms", 0, "1000"]]]], 1], "i [ h s b s ]"),
 }
-COMPACT = {2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3, 35: 2,
-           68: 0}
+COMPACT = {0: 9, 2: 6, 3: 9, 9: 6, 16: 3, 22: 2, 24: 3, 25: 3, 26: 3, 28: 3,
+           35: 2, 68: 0}
 # no leader epoch, no topic ID, false, true
 FIXED = {"E": b"\xff" * 4, "U": bytes(16), "F": b"\0", "T": b"\1"}
 NUMBERS = {"b": ">b", "h": ">h", "i": ">i", "q": ">q"}
@@ -265,9 +265,10 @@ class Client:
         return got
 
 
-def create(client, *topics):
-    """Create topics with one partition, unless they exist."""
-    client.ask(19, 0, [[[t, 1, 1, [], []] for t in topics], 10000, 0])
+def create(client, *topics, partitions=1):
+    """Create topics, unless they exist."""
+    client.ask(19, 0, [[[t, partitions, 1, [], []] for t in topics],
+                       10000, 0])
 
 
 def compacted(broker):
@@ -282,7 +283,7 @@ def versions(broker):
     Client(broker).ask(3, 6)
     for key, first, last in offered:
         for version in range(first, last + 1):
-            if (key, version) == (18, 3):  # uses a different encoding
+            if key == 18 and version >= 3:  # uses a different encoding
                 continue
             try:
                 Client(broker).ask(key, version)
@@ -358,7 +359,7 @@ def unset(broker):
 
 def forget(broker):
     client = Client(broker)
-    create(client, "a", "b")
+    create(client, "a", "b", partitions=2)
     client.ask(8, 2, ["forget", -1, "", None, -1,
                       [["a", [[0, 5, -1, -1, ""], [1, 6, -1, -1, ""]]],
                        ["b", [[0, 7, -1, -1, ""]]]]])
@@ -463,8 +464,9 @@ def large(broker):
     client, other = Client(broker), Client(broker)
     other.send(1, 4, [-1, 5000, 1, 1000000, 0, 0, -1,
                       [["wide", [[0, -1, 0, -1, 1000000]]]], [], ""])
+    create(client, "large", partitions=1000)
     parts = [[i, 7, -1, -1, "m" * 4000] for i in range(1000)]
-    errors = client.ask(8, 2, ["large", -1, "", None, -1, [["t", parts]]])
+    errors = client.ask(8, 2, ["large", -1, "", None, -1, [["large", parts]]])
     got = client.ask(9, 2, ["large", None])[0][0][1]
     return "%s %d %d" % ({p[1] for p in errors[0][0][1]}, len(got),
                          len(other.answer()) > 0)

@@ -173,10 +173,11 @@ class Raw:
         return raw.produce(self.client, self.name, [1],
                            (self.id, self.epoch, sequence), 0, self.name)[1]
 
-    def commit_offset(self, offset, generation=-1, member=""):
-        return self.client.ask(28, 3, [
-            self.name, self.name, self.id, self.epoch, generation, member, None,
-            [[self.name, [[0, offset, -1, ""]]]]])[1][0][1][0][1]
+    def commit_offset(self, offset, generation=-1, member="", instance=None,
+                      version=3):
+        return self.client.ask(28, version, [
+            self.name, self.name, self.id, self.epoch, generation, member,
+            instance, [[self.name, [[0, offset, -1, ""]]]]])[1][0][1][0][1]
 
     def offset(self, version=7):
         """Return the committed offset and the error code."""
@@ -223,9 +224,10 @@ def offsets():
     check([p.ask(25, "offsets"), p.commit_offset(7)], [0, 0])
     check([p.offset(), p.offset(version=6)], [[-1, UNSTABLE], [5, 0]])
     check([p.end(False), p.offset()], [0, [5, 0]])
-    # Write to a stream group that the client has not announced.
-    check([p.add(), p.commit_offset(8), p.end(True)], [[], 0, 0])
-    check(p.offset(), [8, 0])
+    # Write to a stream group that the record does not list.
+    check(p.ask(25, "offsets"), 0)
+    edit_record("offsets", lambda f: f[:8] + f[9:])
+    check([p.commit_offset(8), p.end(True), p.offset()], [0, 0, [8, 0]])
 
 
 def timeout():
@@ -259,7 +261,7 @@ def notes():
             {"put": {"key": "raftkit/kafka/transactions/0%d" % n, "value": ""}}
             for n in range(first, first + 100)]})
     check([p.ask(25, "notes"), p.commit_offset(5)], [0, 0])
-    fields = edit_record("notes", lambda f: f[:6] + ["committed"] + f[7:] +
+    fields = edit_record("notes", lambda f: f[:6] + ["committed"] + f[7:9] +
                          ["999"])
     for group in fields[8], "999":
         as_server("put", "raftkit/kafka/transactions/%s/%s" %
