@@ -47,7 +47,7 @@ run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
 	admitted = kv_ops.admit(&c, NULL);
 	if (mp_scan(c.params.p, c.params.len) == 0)
 		(void)fields_check_unique(c.params, &a->err);
-	(void)kv_ops.accept(&c, &traits, NULL);
+	(void)kv_ops.accept(&c, &traits, NULL, NULL);
 	applied = kvhelp_apply(a, method);
 	assert(kvhelp_apply(b, method) == applied);
 	assert(admitted == WIRE_OK || applied == admitted ||
