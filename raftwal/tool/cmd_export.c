@@ -233,9 +233,9 @@ has_condition(const struct mp_map *opts)
 
 static int
 put_op(struct export *e, const struct record *r, struct mp_cur *c,
-    const struct mp_map *opts)
+    const struct mp_map *opts, bool sure)
 {
-	struct write_op w = {.f = "put", .sure = !has_condition(opts)};
+	struct write_op w = {.f = "put", .sure = sure};
 	bool append = false;
 
 	(void)mp_opt_bool(opts, "append", &append);
@@ -248,10 +248,9 @@ put_op(struct export *e, const struct record *r, struct mp_cur *c,
 }
 
 static int
-delete_op(struct export *e, const struct record *r, struct mp_cur *c,
-    const struct mp_map *opts)
+delete_op(struct export *e, const struct record *r, struct mp_cur *c, bool sure)
 {
-	struct write_op w = {.f = "delete", .sure = !has_condition(opts)};
+	struct write_op w = {.f = "delete", .sure = sure};
 	uint32_t n = 1;
 	int error = 0;
 
@@ -332,7 +331,7 @@ history_entry(const struct record *r, void *ctx)
 	struct mp_span method, params;
 	struct mp_map opts;
 	uint32_t n;
-	bool copy;
+	bool copy, sure;
 	int error;
 
 	if (r->kind != RECORD_COMMAND || !is_wanted(e->tool, r) ||
@@ -363,10 +362,12 @@ history_entry(const struct record *r, void *ctx)
 	error = is_copy(e, &opts, &copy);
 	if (error < 0 || copy)
 		return error;
+	/* A guard after the params is also a condition. */
+	sure = mp_done(&c) && !has_condition(&opts);
 	if (mp_span_eq(method, "put"))
-		return put_op(e, r, &at, &opts);
+		return put_op(e, r, &at, &opts, sure);
 	if (mp_span_eq(method, "delete"))
-		return delete_op(e, r, &at, &opts);
+		return delete_op(e, r, &at, sure);
 	if (mp_span_eq(method, "txn") && mp_read_mapping(&at, &opts) == 0)
 		return txn_lists(e, r, &opts);
 	return 0;

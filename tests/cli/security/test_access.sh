@@ -212,4 +212,26 @@ ok "the log has at most 120 of 300 refusals of one client" \
     [ "$(denials)" -le 120 ]
 ok "the log has at least one of 300 refusals of one client" \
     [ "$(denials)" -ge 1 ]
+
+# ---- guards in the log ------------------------------------------------------
+
+# The request is [0, 1, "guarded", ["put", ["site/g", "v"], {"auth": 0}]].
+{
+	printf '\224\000\001\247guarded\223\243put\222\246site/g\241v'
+	printf '\201\244auth\000'
+	wait_for 15 raftctl get site/g >/dev/null
+} | timeout 20 openssl s_client -quiet -no_ign_eof \
+    -connect 127.0.0.1:8001 -cert web.pem \
+    -key web.key >answer 2>&1
+ok "the log names the method inside a guarded request" grep -q \
+    'event=asked who=cn:web .* method=put key=site/g' log
+raftctl put site/h v
+outcome() { # KEY
+	raftwal export --history d |
+	    jq -r --arg k "$1" 'select(.key == $k and .type != "invoke").type'
+}
+is_committed() { [ "$(outcome site/h)" = ok ]; }
+wait_for 10 is_committed
+is "raftwal does not know the outcome of a guarded write" \
+    "$(outcome site/g)" info
 end
