@@ -86,6 +86,11 @@ run_guarded(struct kvhelp *a, struct kvhelp *b)
 	if (mp_scan(request.data, request.len) == 0 &&
 	    frame_parse(request.data, request.len, &f) == 0 &&
 	    guard_unwrap(&f) == 0 && !mp_span_eq(f.method, FSM_RULES)) {
+		c.method = f.method;
+		c.params = f.params;
+		c.guard = guard_of_call(f.call, f.params);
+		/* A check on only one server must not change its state. */
+		(void)kv_ops.check_guard(a->f, &c, &a->err);
 		for (int i = 0; i < 2; i++) {
 			c.index = ++store[i]->index;
 			mp_buf_reset(&store[i]->reply);
