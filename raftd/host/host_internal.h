@@ -25,6 +25,7 @@
  *	disk/store_limit.c	the limit on the size of the store
  *	disk/disk_pressure.c	a full or slow disk
  *	requests/watchers.c	send changes to clients that watch keys
+ *	requests/guards.c	check the guards of requests
  *	disk/fetch_entries.c	get damaged entries from another member
  *	disk/retain_log.c	a log that is the only copy of its records
  *	snapshots/		snapshots: see snapshots.h

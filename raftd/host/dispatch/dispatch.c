@@ -690,6 +690,11 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 	    (int)(a->text.len < sizeof(err.message) ? a->text.len
 						    : sizeof(err.message) - 1),
 	    (const char *)a->text.p);
+	/* Below this level, the leader checks a guard before it has applied all
+	 * entries, which may include the earlier attempt. */
+	if (r->maybe_applied && host_level(h) < FSM_LEVEL_FENCES &&
+	    wire_reason_of(&err) == WIRE_REASON_GUARD)
+		err.status = WIRE_UNKNOWN;
 	answer_failed(h, r, &err);
 }
 
