@@ -8,7 +8,7 @@
  * be free.  Each response must belong to a request.
  *
  * If the input contains the word "rules", the client may use only names that
- * begin with t.
+ * begin with t.  With the word "old", the cluster has no fences yet.
  */
 #include <assert.h>
 #include <event2/event.h>
@@ -243,6 +243,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size > 60000)
 		return 0;
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
+	kafka.cluster.level = kafka.cluster.streams[0].level =
+	    memmem(data, size, "old", 3) != NULL ? CLUSTER_LEVEL_TRANSACTIONS
+						 : CLUSTER_LEVEL_FENCES;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);
