@@ -360,7 +360,7 @@ uint64_t host_unused_exit_ns(const struct host *);
  * list.  The status reports these names.
  */
 void host_set_restart_for(struct host *, const char *names);
-/* Add a warning to the status, or remove it with NULL.  The text is borrowed. */
+/* Show a borrowed text as a warning in the status.  NULL: no warning. */
 void host_set_warning(struct host *, const char *text);
 /*
  * Expiry times of this server's certificates, in ms since 1970, for status and

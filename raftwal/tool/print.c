@@ -69,7 +69,7 @@ tool_warn_if_secret(const void *data, size_t len)
 {
 	static bool has_warned;
 
-	/* Search instead of parsing, because damaged entries are printed too. */
+	/* Do not parse the entry, because it can be damaged. */
 	if (has_warned || data == NULL ||
 	    memmem(data, len, REGISTRY_AUTH, strlen(REGISTRY_AUTH)) == NULL)
 		return;

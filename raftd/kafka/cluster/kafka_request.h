@@ -301,10 +301,10 @@ void request_call(struct request *, struct part *, uint32_t group,
     const char *method, struct mp_buf *params, unsigned flags,
     uint32_t timeout_ms, request_cb *);
 /*
- * Run a `txn` in the first group with the identity of this process, for a change
- * that the client has requested.  Its right was checked against the copy of the
- * access rules, so raftd refuses the call if it has reloaded them since then.
- * The client then gets an error that it can retry.
+ * Run a `txn` in the first group as this process, for a change that the client
+ * has requested.  Its right was checked against the copy of the access rules,
+ * so raftd refuses the call if it has reloaded them since then.  The client
+ * then gets an error that it can retry.
  */
 void request_call_checked(
     struct request *, struct part *, struct mp_buf *params, request_cb *);

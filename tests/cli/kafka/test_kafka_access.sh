@@ -26,7 +26,8 @@ END
 {
 	raftctl cert init
 	raftctl cert server 1 127.0.0.1
-	for name in stranger $(sed -n 's/^cn:\([^ ]*\).*/\1/p' access | uniq); do
+	names=$(sed -n 's/^cn:\([^ ]*\).*/\1/p' access | uniq)
+	for name in stranger $names; do
 		raftctl cert client "$name"
 	done
 } >certs.log 2>&1
