@@ -27,8 +27,8 @@
 
 #define TURNS 24
 #define REQUESTS_MAX 16
-#define PLACE "0 0 1=2"			      /* one partition, in group 2 */
-#define TRANSACTION "7 1 7 0 1000 0 open 5 2" /* producer 7, epoch 1 */
+#define PLACE "0 0 1=2" /* one partition, in group 2 */
+#define TRANSACTION "7 1 7 0 1000 0 open 5 2 +1,2" /* producer 7, epoch 1 */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

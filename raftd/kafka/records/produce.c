@@ -242,11 +242,22 @@ append_due(struct request *r)
 	}
 }
 
+/*
+ * Let the event loop run once before the appends.  After a stall, it has not
+ * yet seen that the client closed its connection right after the request.
+ */
+static void
+append_after_input(struct request *r)
+{
+	(void)request_delay(r, 0);
+	r->next = append_due;
+}
+
 static void
 join_and_append(struct request *r)
 {
 	transaction_want_parts(r);
-	transaction_join(r, append_due);
+	transaction_join(r, append_after_input);
 }
 
 static void

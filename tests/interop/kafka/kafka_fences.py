@@ -6,6 +6,7 @@ client socket is in $SOCKET, and whose process for Kafka is $KAFKA_PID.
 """
 import json
 import os
+import pathlib
 import signal
 import struct
 import subprocess
@@ -74,10 +75,13 @@ def stalled_write():
     old = raw.Client(BROKERS)
     old.ask(18, 0)
     check([p.end(False), p.add(0)], [0, [0]])
-    os.kill(int(os.environ["KAFKA_PID"]), signal.SIGSTOP)
+    pid = int(os.environ["KAFKA_PID"])
+    os.kill(pid, signal.SIGSTOP)
+    stat = pathlib.Path("/proc/%d/stat" % pid)
+    wait_until(lambda: stat.read_text().split()[2], "T")
     old.send(0, 7, p.request("late", sequence=1))
     old.socket.close()
-    os.kill(int(os.environ["KAFKA_PID"]), signal.SIGCONT)
+    os.kill(pid, signal.SIGCONT)
     check([p.add(0), p.send(p.request("new", sequence=1), 7)], [[0], 0])
     check([p.end(True), p.values()], [0, "new"])
 
