@@ -6,9 +6,9 @@
  * that begin with "raftkit/".  If one of these keys is lost, its group or topic
  * can no longer be reached.
  *
- * Therefore each server checks requests when they arrive.  The check
- * reads only the report of a request.  This means that the check also works if a
- * server with an older release has forwarded the command.
+ * Therefore each server checks requests when they arrive.  The check reads only
+ * the report of a request.  This means that the check also works if a server
+ * with an older release has forwarded the command.
  *
  *	registry	written by `raftctl group`, which packs its keys as
  *			text.  The gateways and all other raftctl commands pack

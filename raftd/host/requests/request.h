@@ -112,7 +112,7 @@ struct request {
 	bool is_server;	 /* internal request from a process of this server */
 	bool is_gateway; /* a gateway sends it in the name of a client */
 	bool grows;	 /* a command that may add to the store */
-	/* the call: method, params and an optional guard, at blob->data + offset */
+	/* the call: method, params and guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;
 	struct mp_span method, params, guard;
