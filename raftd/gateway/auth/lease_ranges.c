@@ -98,7 +98,7 @@ end_survey(struct lease_survey *s, enum wire_status status, const char *message)
 	s->cb(&(struct client_reply){.status = status, .error = &e}, s->ctx);
 }
 
-/* Select a permission for each key of a lease.  Return false if one has none. */
+/* Select a permission for each key of a lease.  Return false if none fits. */
 static bool
 select_ranges(struct lease_survey *s, const struct client_reply *r)
 {
