@@ -91,14 +91,23 @@ fail_call(struct auth_call *c, enum wire_status status, const char *message)
 	end_call(c, &(struct client_reply){.status = status, .error = &e});
 }
 
+static void
+end_all(struct auth_calls *list)
+{
+	struct auth_call *c, *next;
+
+	for (c = TAILQ_FIRST(list); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, link);
+		fail_call(c, WIRE_STOPPING, "the gateway is stopping");
+	}
+}
+
+/* No callback begins another call, because all clients are disconnected. */
 void
 auth_end_calls(struct auth_state *s)
 {
-	struct auth_call *c;
-
-	while ((c = TAILQ_FIRST(&s->calls)) != NULL ||
-	       (c = TAILQ_FIRST(&s->paused)) != NULL)
-		fail_call(c, WIRE_STOPPING, "the gateway is stopping");
+	end_all(&s->calls);
+	end_all(&s->paused);
 }
 
 /* ---- attempts ------------------------------------------------------------ */

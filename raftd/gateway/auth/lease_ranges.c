@@ -125,15 +125,14 @@ static void
 on_lease(const struct client_reply *r, void *ctx)
 {
 	struct lease_survey *s = ctx;
+	bool is_void = s->table_rev != s->x->gateway->auth.table_rev;
 
 	if (r->status != WIRE_OK && r->status != WIRE_ABSENT)
 		end_survey(s, r->status, r->error->message);
-	else if (s->table_rev != s->x->gateway->auth.table_rev)
-		end_survey(s, WIRE_OK, "");
-	else if (r->status == WIRE_OK && !select_ranges(s, r))
+	else if (!is_void && r->status == WIRE_OK && !select_ranges(s, r))
 		end_survey(s, WIRE_DENIED,
 		    "the request is not allowed to use some keys of a lease");
-	else if (s->leases.len == 0)
+	else if (is_void || s->leases.len == 0)
 		end_survey(s, WIRE_OK, "");
 	else if (!query_lease(s))
 		end_survey(s, WIRE_BUSY, "out of memory");
