@@ -319,11 +319,14 @@ store_free(struct coordinator *co, struct store *st)
 	free(st);
 }
 
-/* Return true if the reply shows that another server may be the coordinator. */
+/*
+ * Return true if another server may be the coordinator, and may not know this
+ * generation.  It would give the same generation other assignments.
+ */
 static bool
 is_deposed(const struct client_reply *r)
 {
-	return r->status == WIRE_CONDITION ||
+	return r->status == WIRE_CONDITION || r->status == WIRE_UNKNOWN ||
 	       (r->status != WIRE_OK &&
 		   kafka_group_error_of(r->error) == KAFKA_NOT_COORDINATOR);
 }
