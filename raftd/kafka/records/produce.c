@@ -30,6 +30,20 @@
 #define ABORTABLE_SINCE 11 /* first version that knows TRANSACTION_ABORTABLE */
 #define IMPLICIT_SINCE 12  /* first version that adds its own partitions */
 
+/* Return true if an earlier request of the connection has not ended. */
+static bool
+follows_open_request(const struct request *r)
+{
+	const struct request *other;
+
+	if (r->queue == NULL)
+		return false;
+	TAILQ_FOREACH (other, &r->queue->open, entry)
+		if (!other->is_done)
+			return other != r;
+	return false;
+}
+
 static void
 on_append(struct request *r, struct part *p, const struct client_reply *reply)
 {
@@ -59,6 +73,9 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 	else
 		p->error = KAFKA_UNKNOWN_PRODUCER;
+	/* The batch may have overtaken one whose append is being repeated. */
+	p->is_due =
+	    p->error == KAFKA_OUT_OF_ORDER_SEQUENCE && follows_open_request(r);
 	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
 	 * Without it, the producer repeats the batch until its timeout. */
 	p->start = (int64_t)start;
