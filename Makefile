@@ -255,7 +255,7 @@ $(B)/commit: FORCE
 	@mkdir -p $(@D)
 	@$(call update,$(COMMIT))
 
-files_of = $(wildcard $(1)/*.c $(if $(filter tests/sim,$(1)),$(1)/*/*.c))
+files_of = $(wildcard $(1)/*.c $(if $(filter tests/sim,$(1)),$(1)/*/*.c $(1)/*/*/*.c))
 # $(1): folder; $(2): source of a program in it; $(3): additional linker flags.
 define test_rule
 $(call exe_of,$(2)): $(call obj_of,$(2) $(filter-out $(call prog_of,$(1)),$(call files_of,$(1)))) $(LIBS_BUILT) $(TEST_COMMON)

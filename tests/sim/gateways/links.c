@@ -3,6 +3,8 @@
  */
 #include "tests/sim/gateways/links.h"
 
+#define HOLD_PPM 150000
+
 struct link_message {
 	STAILQ_ENTRY(link_message) entry;
 	uint64_t at;
@@ -148,6 +150,51 @@ link_close(struct link_end *e)
 		link_retry(e, 0);
 	else
 		link_send(e, "", 0);
+}
+
+void
+link_hold(struct link_end *from, uint64_t at)
+{
+	if (other_end(from)->last_at < at)
+		other_end(from)->last_at = at;
+}
+
+void
+link_maybe_hold(struct link_end *from, uint64_t least_ns)
+{
+	struct world *w = from->link->world;
+
+	if (w->is_ending || !prng_ppm(&w->prng, HOLD_PPM))
+		return;
+	mark(MARK_WORLD_LATE);
+	link_hold(from, w->now + least_ns + prng_exp(&w->prng, w->conf.late_ms * SIM_MS));
+}
+
+static bool
+hides_close(const struct link *l)
+{
+	const struct link_message *m, *first = STAILQ_FIRST(&l->server.input);
+	const uint64_t closed_at = l->server.last_at;
+	unsigned requests = 0;
+
+	if (first == NULL)
+		return false;
+	STAILQ_FOREACH (m, &l->server.input, entry)
+		requests += m->len > 0;
+	/* Messages that have all arrived are read together. */
+	return requests < l->unanswered ||
+	       (closed_at > first->at && closed_at > l->world->now);
+}
+
+bool
+links_hide_close(const struct world *w, const unsigned *counter)
+{
+	const struct link *l;
+
+	LIST_FOREACH (l, &w->links, entry)
+		if (l->counter == counter && hides_close(l))
+			return true;
+	return false;
 }
 
 void

@@ -33,6 +33,7 @@ struct link {
 	uint32_t late_ppm; /* messages that take about conf.late_ms */
 	/* If not NULL, this counter is decremented when the link is freed. */
 	unsigned *counter;
+	unsigned unanswered; /* requests when the client closed its end */
 	LIST_ENTRY(link) entry;
 };
 
@@ -43,6 +44,15 @@ void link_attach(struct link_end *, const struct link_handler *, void *ctx,
 void link_send(struct link_end *from, const void *, size_t);
 void link_retry(struct link_end *, uint64_t wait_ns);
 void link_close(struct link_end *);
+/* Delay all further messages from this end until the time `at`. */
+void link_hold(struct link_end *from, uint64_t at);
+/*
+ * Return true if a server may still work on a request, without knowing that its
+ * client has closed.  Consider only the links with this counter.
+ */
+bool links_hide_close(const struct world *, const unsigned *counter);
+/* Sometimes delay the next message by `least_ns` and about conf.late_ms. */
+void link_maybe_hold(struct link_end *from, uint64_t least_ns);
 void links_free(struct world *);
 
 #endif

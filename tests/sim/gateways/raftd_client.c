@@ -298,6 +298,20 @@ connect_client(struct raftd_client *cl)
 	return why;
 }
 
+/* Return true if the knob late_methods has the bit of this call. */
+static bool
+is_often_late(const struct raftd_call *c)
+{
+	static const char *const methods[] = {"stream.append", "stream.commit",
+	    "stream.members", "stream.end", "stream.fence", "txn", "guarded"};
+
+	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
+		if ((c->client->world->conf.late_methods >> i & 1) != 0 &&
+		    strcmp(c->args.method, methods[i]) == 0)
+			return true;
+	return false;
+}
+
 static void
 send_attempt(struct raftd_call *c)
 {
@@ -320,6 +334,8 @@ send_attempt(struct raftd_call *c)
 	c->is_cancelled = is_read(c);
 	mp_buf_init(&b);
 	put_request(&b, c);
+	if (is_often_late(c))
+		link_maybe_hold(cl->end, 0);
 	link_send(cl->end, b.data, b.len);
 	mp_buf_release(&b);
 	await_response(c);

@@ -5,6 +5,8 @@
 
 #include "tests/sim/gateways/processes.h"
 
+#define HIDDEN_CLOSE_NS (10 * SIM_S) /* longest delay of a close */
+
 static bool
 on_bytes(void *ctx, const uint8_t *data, size_t len)
 {
@@ -44,6 +46,7 @@ void
 socket_send(struct task_socket *s, const void *data, size_t len)
 {
 	s->task->world->requests++;
+	s->unanswered++;
 	link_send(s->end, data, len);
 }
 
@@ -59,6 +62,7 @@ socket_await(struct task_socket *s, size_t len, uint64_t until)
 void
 socket_consume(struct task_socket *s, size_t len)
 {
+	s->unanswered -= s->unanswered > 0;
 	s->in.len -= len;
 	memmove(s->in.data, s->in.data + len, s->in.len);
 }
@@ -68,8 +72,15 @@ socket_close(struct task_socket *s, unsigned *strays)
 {
 	if (s->end == NULL)
 		return;
-	if (strays != NULL)
+	if (strays != NULL) {
+		struct world *w = s->task->world;
+
 		++*strays;
+		if (!w->is_ending && prng_below(&w->prng, 2) == 0)
+			link_hold(s->end,
+			    w->now + prng_below(&w->prng, HIDDEN_CLOSE_NS));
+	}
+	s->end->link->unanswered = s->unanswered;
 	s->end->link->counter = strays;
 	link_close(s->end);
 	mp_buf_release(&s->in);

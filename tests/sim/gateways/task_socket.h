@@ -11,6 +11,7 @@ struct task_socket {
 	struct task *task;
 	struct link_end *end; /* NULL: closed */
 	bool has_ended;	      /* the process has closed its end */
+	unsigned unanswered;  /* sends minus calls of socket_consume() */
 	struct mp_buf in;     /* received bytes that were not consumed */
 };
 
@@ -26,7 +27,8 @@ bool socket_await(struct task_socket *, size_t len, uint64_t until);
 void socket_consume(struct task_socket *, size_t len);
 /*
  * Close the socket.  Its requests may still arrive.  If `strays` is not NULL,
- * it is one higher until the process has closed the connection, too.
+ * it is one higher until the process has closed the connection, too, and the
+ * process may learn of the close only much later.
  */
 void socket_close(struct task_socket *, unsigned *strays);
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "tests/sim/check_storage.h"
+#include "tests/sim/gateways/kafka/workload.h"
 #include "tests/sim/gateways/links.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/raftd_service.h"
@@ -16,7 +17,7 @@
 /* time for the clients to finish after the faults have ended */
 #define ENDING_NS (180 * SIM_S)
 
-static const struct workload *const workloads[] = {NULL};
+static const struct workload *const workloads[] = {&kafka_workload, NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,

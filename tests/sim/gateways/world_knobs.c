@@ -38,7 +38,7 @@ draw_groups(struct swarm *s, struct prng *p)
 	s->store_us = ONE_OF(p, 100, 2000, 20000);
 	s->store_spike_ppm = ONE_OF(p, 0, 1000, 10000);
 	s->append_entries_max = ONE_OF(p, 2, 16, 256);
-	s->cache_bytes_max = ONE_OF(p, 4096, 1 << 20);
+	s->cache_bytes_max = ONE_OF(p, 512, 1 << 20);
 	s->snapshot_entries = ONE_OF(p, 100, 500, 5000);
 	if (prng_below(p, 5) == 0)
 		s->levels |= 1 + prng_below(p, 7);
@@ -56,15 +56,20 @@ draw_faults(struct swarm *s, struct prng *p)
 		s->faults |= prng_below(p, 2) << group_faults[i];
 	s->world_faults = prng_below(p, 1 << 16);
 	s->world_nemesis_ms = ONE_OF(p, 2000, 5000, 15000);
-	s->late_ppm = ONE_OF(p, 0, 10000, 30000, 100000);
-	s->late_call_ppm = ONE_OF(p, 0, 1000, 5000, 20000);
+	s->late_ppm = ONE_OF(p, 0, 3000, 10000, 50000);
+	s->late_call_ppm = ONE_OF(p, 0, 0, 1000, 10000);
 	s->late_ms = ONE_OF(p, 300, 1000, 3000);
+	/* A race needs one late message while the others are fast. */
+	s->late_requests = prng_below(p, 1 << 8);
+	s->late_requests &= prng_below(p, 1 << 8);
+	s->late_methods = prng_below(p, 1 << 16);
+	s->late_methods &= prng_below(p, 1 << 16);
 }
 
 static void
 draw_kafka_clients(struct swarm *s, struct prng *p)
 {
-	s->think_us = ONE_OF(p, 100000, 300000, 1000000);
+	s->think_us = ONE_OF(p, 100000, 200000, 500000);
 	s->client_timeout_ms = ONE_OF(p, 200, 500, 2000);
 	s->partitions = prng_range(p, 1, 4);
 	s->producers = ONE_OF(p, 0, 0, 1, 2);
@@ -73,7 +78,7 @@ draw_kafka_clients(struct swarm *s, struct prng *p)
 	s->new_protocol_ppm = ONE_OF(p, 0, 500000, 1000000);
 	s->consumers = ONE_OF(p, 0, 1, 2);
 	s->group_members = ONE_OF(p, 0, 2, 3);
-	s->trim_ms = ONE_OF(p, 0, 0, 0, 1000, 10000);
+	s->trim_ms = ONE_OF(p, 0, 0, 0, 300, 3000);
 }
 
 void

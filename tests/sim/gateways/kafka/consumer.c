@@ -1,0 +1,164 @@
+/*
+ * consumer.c - read and delete the records of a partition.
+ */
+#include "tests/sim/gateways/kafka/consumer.h"
+
+#include <inttypes.h>
+
+#define WAIT_MS 500 /* for new records */
+#define BATCH_CONTROL 0x20
+/* from the times to the sequence number, in the head of a batch */
+#define BATCH_UNUSED_LEN (8 + 8 + 8 + 2 + 4)
+
+static void
+skip_bytes(struct kt_reader *r, size_t len)
+{
+	while (len-- > 0)
+		(void)kt_i8(r);
+}
+
+/* Advance to an offset.  The consumer has got no records before it. */
+static void
+skip_to(struct kafka_history *h, struct position *at, int64_t offset)
+{
+	for (; at->offset < offset && !h->world->group[1]->failed; at->offset++)
+		if (at->reads_committed)
+			check_skipped(h, at->partition, at->offset);
+		else
+			world_fail(h->world,
+			    "kafka: lost record: read_uncommitted skips offset "
+			    "%" PRId64 " in partition %u",
+			    at->offset, at->partition);
+}
+
+static void
+read_record(struct kafka_history *h, struct position *at, struct kt_reader *r,
+    int64_t base)
+{
+	int64_t offset;
+	uint32_t record;
+
+	skip_bytes(r, 3); /* length, attributes and time */
+	offset = base + (int64_t)kt_varint(r) / 2;
+	skip_bytes(r, 2); /* lengths of the key and the value */
+	record = (uint32_t)kt_i32(r);
+	skip_bytes(r, 1); /* headers */
+	if (offset < at->offset)
+		return;
+	skip_to(h, at, offset);
+	mark(MARK_KAFKA_CONSUMED);
+	check_record_offset(h, record, at->partition, offset);
+	if (at->reads_committed && !h->world->group[1]->failed)
+		check_committed_read(h, record);
+	at->offset++;
+}
+
+static void
+read_batch(struct kafka_history *h, struct position *at, struct kt_reader *all)
+{
+	const int64_t base = kt_i64(all);
+	struct kt_reader r = kt_reader(kt_bytes(all));
+	int32_t last, count;
+	bool is_control;
+
+	skip_bytes(&r, 4 + 1 + 4); /* epoch, magic and checksum */
+	is_control = (kt_i16(&r) & BATCH_CONTROL) != 0;
+	last = kt_i32(&r);
+	skip_bytes(&r, BATCH_UNUSED_LEN);
+	count = kt_count(&r, 1);
+	if (base + last < at->offset)
+		world_fail(h->world,
+		    "kafka: reordered: a consumer at offset %" PRId64
+		    " gets offset %" PRId64,
+		    at->offset, base);
+	for (; !is_control && count > 0; count--)
+		read_record(h, at, &r, base);
+	if (all->is_bad || r.is_bad)
+		world_fail(h->world, "kafka: a consumer gets an invalid batch");
+	skip_to(h, at, base + last + 1);
+}
+
+static void
+put_fetch(struct kafka_client *c, const struct position *at)
+{
+	const int32_t len = (int32_t)ONE_OF(&c->task->prng, 1, 500, 1 << 20);
+
+	kafka_begin(c, API_FETCH, 4, false);
+	kt_put_i32(&c->out, -1); /* replica */
+	kt_put_i32(&c->out, WAIT_MS);
+	kt_put_i32(&c->out, 1); /* least and most bytes */
+	kt_put_i32(&c->out, len);
+	kt_put_i8(&c->out, (int8_t)at->reads_committed);
+	kafka_put_partition(c, at->partition);
+	kt_put_i64(&c->out, at->offset);
+	kt_put_i32(&c->out, len);
+}
+
+/* A consumer asks only for offsets that exist, unless they were deleted. */
+static void
+handle_out_of_range(struct kafka_history *h, struct position *at)
+{
+	const int64_t trimmed = h->partition[at->partition].trimmed;
+
+	if (at->offset >= trimmed)
+		world_fail(h->world,
+		    "kafka: lost record: offset %" PRId64
+		    " is out of range in partition %u",
+		    at->offset, at->partition);
+	mark(MARK_KAFKA_OUT_OF_RANGE);
+	at->offset = trimmed;
+}
+
+bool
+consumer_fetch(
+    struct kafka_client *c, struct kafka_history *h, struct position *at)
+{
+	const int node = kafka_leader(c, at->partition);
+	struct kt_reader batches;
+	int error = NO_ANSWER;
+
+	put_fetch(c, at);
+	if (kafka_send(c, node) && kafka_receive(c, node, WAIT_MS, NULL))
+		error = kafka_read_partition_code(c);
+	if (error == KAFKA_OFFSET_OUT_OF_RANGE)
+		handle_out_of_range(h, at);
+	if (error != KAFKA_NONE) {
+		kafka_back_off(c, error);
+		return false;
+	}
+	at->high_watermark = kt_i64(&c->in);
+	(void)kt_i64(&c->in); /* last stable offset */
+	if (kafka_count(c) > 0)
+		world_fail(h->world, "kafka: a list of aborted transactions");
+	batches = kt_reader(kt_bytes(&c->in));
+	while (!kt_done(&batches) && !batches.is_bad)
+		read_batch(h, at, &batches);
+	return true;
+}
+
+void
+consumer_delete_records(struct kafka_client *c, struct kafka_history *h,
+    unsigned partition, int64_t offset)
+{
+	const int node = kafka_leader(c, partition);
+
+	if (h->partition[partition].trimmed < offset)
+		h->partition[partition].trimmed = offset;
+	world_log(h->world, "c%u: delete before %" PRId64 " in partition %u",
+	    c->task->number, offset, partition);
+	kafka_begin(c, API_DELETE_RECORDS, 1, false);
+	kafka_put_partition(c, partition);
+	kt_put_i64(&c->out, offset);
+	kt_put_i32(&c->out, WAIT_MS);
+	if (!kafka_exchange(c, node, NULL)) {
+		kafka_back_off(c, NO_ANSWER);
+		return;
+	}
+	(void)kt_i32(&c->in);
+	kafka_skip_partition(c);
+	(void)kt_i64(&c->in); /* new start */
+	if (kt_i16(&c->in) == KAFKA_NONE)
+		mark(MARK_KAFKA_TRIMMED);
+	else
+		c->leader[partition] = NO_NODE;
+}

@@ -1,0 +1,22 @@
+/*
+ * consumer.h - read and delete the records of a partition.
+ */
+#ifndef TESTS_SIM_GATEWAYS_KAFKA_CONSUMER_H
+#define TESTS_SIM_GATEWAYS_KAFKA_CONSUMER_H
+
+#include "tests/sim/gateways/kafka/history.h"
+
+struct position {
+	unsigned partition;
+	bool reads_committed;
+	int64_t offset;
+	int64_t high_watermark; /* of the last response */
+};
+
+/* Fetch once, check the records and advance.  Return false after an error. */
+bool consumer_fetch(
+    struct kafka_client *, struct kafka_history *, struct position *);
+void consumer_delete_records(struct kafka_client *, struct kafka_history *,
+    unsigned partition, int64_t offset);
+
+#endif

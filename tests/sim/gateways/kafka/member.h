@@ -1,0 +1,32 @@
+/*
+ * member.h - a member of the consumer group, and the group's offsets.
+ */
+#ifndef TESTS_SIM_GATEWAYS_KAFKA_MEMBER_H
+#define TESTS_SIM_GATEWAYS_KAFKA_MEMBER_H
+
+#include "tests/sim/gateways/kafka/producer.h"
+
+#define MEMBER_ID_MAX 128
+#define MEMBER_SESSION_MS 3000
+
+struct member {
+	struct kafka_client *client;
+	struct kafka_history *history;
+	const char *instance; /* of a static member, or NULL */
+	char id[MEMBER_ID_MAX];
+	uint32_t id_number; /* later IDs have higher numbers */
+	int32_t generation; /* 0: it must join */
+	uint8_t partitions; /* its assignment, one bit each */
+};
+
+/* The functions return false after an error, which may end the generation. */
+bool member_join(struct member *);
+bool member_heartbeat(struct member *);
+/* A static member only forgets its ID, like a client that restarts. */
+void member_leave(struct member *);
+/* Read the stable offset.  The generation may be 0. */
+bool member_read_offset(struct member *, unsigned partition);
+/* Commit a new offset, in the producer's transaction unless that is NULL. */
+bool member_commit(struct member *, unsigned partition, struct producer *);
+
+#endif

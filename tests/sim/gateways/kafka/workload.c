@@ -1,0 +1,297 @@
+/*
+ * workload.c - the tasks of Kafka clients.
+ */
+#include "tests/sim/gateways/kafka/workload.h"
+
+#include <stdio.h>
+
+#include "tests/sim/gateways/kafka/consumer.h"
+#include "tests/sim/gateways/kafka/member.h"
+
+#define SEEK_BACK_MAX 30 /* records */
+#define POLL_NS (100 * SIM_MS)
+
+static bool
+is_chosen(struct task *t, unsigned percent)
+{
+	return prng_below(&t->prng, 100) < percent;
+}
+
+static unsigned
+any_partition(struct task *t, const struct kafka_history *h)
+{
+	return (unsigned)prng_below(&t->prng, h->partitions);
+}
+
+static void
+end_writer(struct kafka_client *c, struct kafka_history *h)
+{
+	kafka_client_release(c);
+	h->writers--;
+}
+
+/* ---- producers ----------------------------------------------------------- */
+
+static void
+run_producer(struct task *t, void *h)
+{
+	struct kafka_client c;
+	struct producer p = {.client = &c, .history = h};
+
+	kafka_client_init(&c, t);
+	for (; task_continues(t); task_think(t))
+		if (producer_prepare(&p))
+			(void)producer_send(&p, any_partition(t, h));
+	end_writer(&c, h);
+}
+
+static void
+run_transaction(struct task *t, struct producer *p)
+{
+	bool is_whole = true;
+
+	producer_begin(p);
+	for (uint64_t n = prng_range(&t->prng, 1, 3); n > 0 && is_whole; n--) {
+		is_whole = producer_send(p, any_partition(t, p->history));
+		if (is_whole && is_chosen(t, 50))
+			task_think(t);
+	}
+	if (is_chosen(t, 2)) {
+		/* The client dies.  A timeout or its successor aborts. */
+		p->is_broken = true;
+		task_sleep(t, prng_below(&t->prng, 5 * SIM_S));
+	} else {
+		producer_end(p, is_whole && is_chosen(t, 80));
+	}
+}
+
+static void
+run_transactor(struct task *t, void *h)
+{
+	char id[16];
+	struct kafka_client c;
+	struct producer p = {.client = &c, .history = h, .id = id};
+
+	snprintf(id, sizeof(id), "p%u",
+	    t->world->conf.shared_ids != 0 ? t->number / 2 : t->number);
+	kafka_client_init(&c, t);
+	while (task_continues(t)) {
+		if (producer_prepare(&p))
+			run_transaction(t, &p);
+		/* Give another producer with this ID time to work. */
+		if (p.is_broken && t->world->conf.shared_ids != 0)
+			task_sleep(t, prng_below(&t->prng, 5 * SIM_S));
+		if (is_chosen(t, 50))
+			task_think(t);
+	}
+	end_writer(&c, h);
+}
+
+/* ---- members of the consumer group --------------------------------------- */
+
+/* Begin a transaction, and commit an offset in it. */
+static bool
+begin_commit(
+    struct task *t, struct member *m, struct producer *p, unsigned partition)
+{
+	producer_begin(p);
+	return (is_chosen(t, 50) ||
+		       producer_send(p, any_partition(t, p->history))) &&
+		   producer_add(p, TARGET_OFFSETS) &&
+		   member_commit(m, partition, p);
+}
+
+/* Sometimes another commit happens while the transaction of p[0] is open. */
+static void
+commit_in_transaction(
+    struct task *t, struct member *m, struct producer p[2], unsigned partition)
+{
+	bool is_whole;
+
+	if (!producer_prepare(&p[0]))
+		return;
+	is_whole = begin_commit(t, m, &p[0], partition);
+	if (is_whole && is_chosen(t, 10))
+		(void)member_commit(m, partition, NULL);
+	else if (is_whole && is_chosen(t, 10) && producer_prepare(&p[1]))
+		producer_end(&p[1], begin_commit(t, m, &p[1], partition));
+	if (is_chosen(t, 30))
+		task_think(t);
+	producer_end(&p[0], is_whole && is_chosen(t, 80));
+}
+
+/* Work on a partition.  `known` has the partitions whose offsets were read. */
+static void
+work_as_member(
+    struct task *t, struct member *m, struct producer *p, unsigned *known)
+{
+	const unsigned partition = any_partition(t, m->history);
+	const unsigned bit = 1u << partition;
+
+	if ((m->partitions & bit) == 0 || is_chosen(t, 25))
+		(void)member_heartbeat(m);
+	else if ((*known & bit) == 0 || is_chosen(t, 50))
+		*known |= member_read_offset(m, partition) ? bit : 0;
+	else if (p->id != NULL && is_chosen(t, 80))
+		commit_in_transaction(t, m, p, partition);
+	else if (!member_commit(m, partition, NULL) && is_chosen(t, 50))
+		member_leave(m);
+}
+
+static void
+run_member(struct task *t, void *h)
+{
+	char id[2][16];
+	struct kafka_client c;
+	struct member m = {.client = &c, .history = h};
+	struct producer p[2];
+	unsigned known = 0;
+
+	for (unsigned i = 0; i < 2; i++) {
+		snprintf(id[i], sizeof(id[i]), "m%u-%u", t->number, i);
+		p[i] = (struct producer){.client = &c, .history = h, .id = id[i]};
+	}
+	if (is_chosen(t, 50))
+		p[0].id = NULL; /* it uses no transactions */
+	m.instance = is_chosen(t, 40) ? id[0] : NULL;
+	kafka_client_init(&c, t);
+	while (task_continues(t)) {
+		if (m.generation == 0) {
+			known = 0;
+			if (!member_join(&m))
+				continue;
+		}
+		work_as_member(t, &m, p, &known);
+		if (is_chosen(t, 1)) /* its session may end */
+			task_sleep(t, MEMBER_SESSION_MS * SIM_MS);
+		else if (is_chosen(t, m.instance != NULL ? 5 : 1))
+			member_leave(&m);
+		else if (is_chosen(t, 2))
+			m.generation = 0;
+		else
+			task_sleep(t, prng_below(&t->prng,
+					  t->world->conf.think_us * SIM_US));
+	}
+	end_writer(&c, h);
+}
+
+/* ---- consumers ----------------------------------------------------------- */
+
+static void
+run_consumer(struct task *t, void *ctx)
+{
+	struct kafka_history *h = ctx;
+	const bool reads_committed = is_chosen(t, 75);
+	struct position at[SIM_PARTITIONS_MAX];
+	struct kafka_client c;
+
+	for (unsigned p = 0; p < SIM_PARTITIONS_MAX; p++)
+		at[p] = (struct position){p, reads_committed, 0, 0};
+	kafka_client_init(&c, t);
+	for (; task_continues(t); task_think(t)) {
+		struct position *one = &at[any_partition(t, h)];
+
+		if (is_chosen(t, 10)) {
+			one->offset =
+			    h->partition[one->partition].end -
+			    (int64_t)prng_below(&t->prng, SEEK_BACK_MAX);
+			if (one->offset < 0)
+				one->offset = 0;
+		}
+		(void)consumer_fetch(&c, h, one);
+	}
+	kafka_client_release(&c);
+}
+
+static void
+run_trimmer(struct task *t, void *ctx)
+{
+	struct kafka_history *h = ctx;
+	struct kafka_client c;
+
+	kafka_client_init(&c, t);
+	while (task_continues(t)) {
+		const unsigned p = any_partition(t, h);
+		const int64_t kept =
+		    (int64_t)prng_below(&t->prng, SEEK_BACK_MAX);
+
+		if (h->partition[p].end > kept)
+			consumer_delete_records(
+			    &c, h, p, h->partition[p].end - kept);
+		task_sleep(t, 1 + prng_below(&t->prng,
+				      2 * t->world->conf.trim_ms * SIM_MS));
+	}
+	kafka_client_release(&c);
+}
+
+/* Read up to the last known record.  Open transactions must time out. */
+static void
+read_to_end(struct kafka_client *c, struct kafka_history *h, struct position at)
+{
+	const struct partition_history *p = &h->partition[at.partition];
+
+	at.offset = p->trimmed;
+	at.high_watermark = INT64_MAX;
+	while ((at.offset < p->end || at.offset < at.high_watermark) &&
+	       !h->world->is_over)
+		(void)consumer_fetch(c, h, &at);
+}
+
+static void
+run_last_reader(struct task *t, void *ctx)
+{
+	struct kafka_history *h = ctx;
+	struct kafka_client c;
+	struct member m = {.client = &c, .history = h};
+
+	kafka_client_init(&c, t);
+	while (h->writers > 0 && !t->world->is_over)
+		task_sleep(t, POLL_NS);
+	for (unsigned p = 0; p < h->partitions; p++) {
+		read_to_end(&c, h, (struct position){p, false, 0, 0});
+		read_to_end(&c, h, (struct position){p, true, 0, 0});
+		while (!member_read_offset(&m, p) && !t->world->is_over)
+			;
+	}
+	check_record_order(h);
+	kafka_client_release(&c);
+}
+
+/* ---- the workload -------------------------------------------------------- */
+
+static void
+start_tasks(struct kafka_history *h, uint64_t count, const char *name,
+    void (*run)(struct task *, void *))
+{
+	for (uint64_t i = 0; i < count; i++)
+		task_start(h->world, name, run, h);
+}
+
+static void *
+start_kafka_clients(struct world *w)
+{
+	const struct swarm *c = &w->conf;
+	struct kafka_history *h = history_new(w);
+
+	h->writers =
+	    (unsigned)(c->producers + c->transactors + c->group_members);
+	if (h->writers == 0)
+		return h;
+	start_tasks(h, 1, "last reader", run_last_reader);
+	start_tasks(
+	    h, c->transactors, "transactional producer", run_transactor);
+	start_tasks(h, c->producers, "producer", run_producer);
+	start_tasks(h, c->group_members, "group member", run_member);
+	start_tasks(h, c->consumers, "consumer", run_consumer);
+	start_tasks(h, c->trim_ms != 0, "deleter of records", run_trimmer);
+	return h;
+}
+
+static void
+free_kafka_clients(void *h)
+{
+	history_free(h);
+}
+
+const struct workload kafka_workload = {
+    start_kafka_clients, free_kafka_clients};
