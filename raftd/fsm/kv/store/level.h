@@ -60,6 +60,14 @@
  *		(txn.h).
  *		A session does not store the status NOSPACE.
  *
+ *	8	An entry can have a guard (raftctl/lib/wire/guard.h), which is
+ *		checked when the entry is applied.
+ *		The alarm NOSPACE allows a put of REGISTRY_AUTH.
+ *		A reader of a stream group has a generation, and its positions
+ *		can be deleted.  Of two transactions that commit a position, the
+ *		later write wins.  A partition remembers more producers
+ *		(stream.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
