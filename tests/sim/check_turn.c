@@ -55,6 +55,20 @@ has_durable_majority(struct sim *sim, const struct raft_config *config,
 	return config->count > 0;
 }
 
+static void
+report_to_owner(
+    struct sim *sim, uint64_t index, uint64_t term, const struct entry *e)
+{
+	struct fsm_command c = {.index = index, .term = term};
+	struct mp_span payload = {NULL, 0};
+
+	if (e != NULL) {
+		c.stamp = e->stamp;
+		payload = mp_span(e->payload, e->payload != NULL ? e->len : 0);
+	}
+	sim->owner.committed(sim->owner.ctx, sim->group, &c, payload);
+}
+
 /* Handle entry i, which no server has committed before. */
 static void
 apply_to_model(
@@ -87,8 +101,10 @@ apply_to_model(
 		return;
 	}
 	configs_committed(sim, i, e);
-	if (!sim_is_alone(sim))
+	if (!sim_is_alone(sim)) {
+		report_to_owner(sim, i, term, e);
 		return;
+	}
 	model_time(c->model, i, e != NULL ? e->stamp : 0);
 	topics_time(c->topics, i, e != NULL ? e->stamp : 0);
 	op = clients_op(sim, e != NULL ? e->op : 0);

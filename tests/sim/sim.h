@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/wire/mp.h"
+#include "raftd/fsm/fsm.h"
 #include "raftd/host/host.h"
 #include "tests/sim/alloc.h"
 #include "tests/sim/events.h"
@@ -94,6 +95,9 @@ struct sim_owner {
 	void (*send)(
 	    void *ctx, uint64_t conn, const struct piece *, unsigned count);
 	void (*server_down)(void *ctx, const struct server *);
+	/* Report the next committed entry; payload.p is NULL for no command. */
+	void (*committed)(void *ctx, uint32_t group, struct fsm_command *,
+	    struct mp_span payload);
 	const struct sim *first; /* group 1; NULL in group 1 itself */
 };
 

@@ -167,7 +167,8 @@ link_maybe_hold(struct link_end *from, uint64_t least_ns)
 	if (w->is_ending || !prng_ppm(&w->prng, HOLD_PPM))
 		return;
 	mark(MARK_WORLD_LATE);
-	link_hold(from, w->now + least_ns + prng_exp(&w->prng, w->conf.late_ms * SIM_MS));
+	link_hold(from,
+	    w->now + least_ns + prng_exp(&w->prng, w->conf.late_ms * SIM_MS));
 }
 
 static bool

@@ -27,7 +27,7 @@ struct sim_process {
 	/* The process is being freed.  Nothing that it sends may arrive. */
 	bool is_killed;
 	uint64_t stalled_until;
-	struct alarm start, job_alarm;
+	struct alarm start, job_alarm, reload;
 	struct process_job job;
 };
 
@@ -331,7 +331,7 @@ send_settings(struct sim_process *p)
 	mp_buf_init(&b);
 	mp_put_map(&b, 4);
 	mp_put_kv_u64(&b, "partitions", p->world->conf.partitions);
-	mp_put_kv_u64(&b, "access", 0);
+	mp_put_kv_u64(&b, "access", p->world->access_version[p->node]);
 	mp_put_kv_bool(&b, "creates", true);
 	mp_put_kv_u64(&b, "progress_ms", 5000);
 	cur = mp_cur(b.data, b.len);
@@ -339,6 +339,22 @@ send_settings(struct sim_process *p)
 	    !p->process->service->settings(p->process, &m))
 		abort();
 	mp_buf_release(&b);
+}
+
+static void
+on_reload_alarm(void *ctx)
+{
+	struct sim_process *p = ctx;
+
+	if (p->process != NULL)
+		send_settings(p);
+}
+
+void
+processes_reload(struct world *w, unsigned node)
+{
+	for (int i = 0; i < SERVICE_COUNT; i++)
+		alarm_set(&w->process[node][i]->reload, w->now);
 }
 
 static void
@@ -379,6 +395,8 @@ processes_init(struct world *w)
 		alarm_init(&p->start, w, NULL, on_start_alarm, p);
 		alarm_init(
 		    &p->job_alarm, w, &p->stalled_until, on_job_alarm, p);
+		alarm_init(
+		    &p->reload, w, &p->stalled_until, on_reload_alarm, p);
 		alarm_set(&p->start, prng_below(&w->prng, START_NS));
 		w->process[p->node][p->service] = p;
 	}
@@ -391,6 +409,7 @@ processes_free(struct world *w)
 		for (int i = 0; i < SERVICE_COUNT; i++) {
 			process_kill(w, n, (enum service)i);
 			alarm_stop(&w->process[n][i]->start);
+			alarm_stop(&w->process[n][i]->reload);
 			free(w->process[n][i]);
 		}
 }

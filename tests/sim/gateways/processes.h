@@ -16,6 +16,8 @@ void processes_free(struct world *);
 /* Return the running process, or NULL. */
 struct process *process_find(struct world *, unsigned node, enum service);
 void process_kill(struct world *, unsigned node, enum service);
+/* Pass the version of the node's access rules to its processes. */
+void processes_reload(struct world *, unsigned node);
 /* Stop the process for a while.  Its clock continues. */
 void process_stall(struct world *, unsigned node, enum service, uint64_t ns);
 /*

@@ -3,10 +3,10 @@
  */
 #include "tests/sim/gateways/raftd_service.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
-#include "raftctl/lib/wire/guard.h"
-#include "raftctl/lib/wire/registry.h"
+#include "raftd/server/clients/decide.h"
 #include "tests/sim/sim_clients.h"
 #include "tests/sim/sim_server.h"
 
@@ -20,6 +20,8 @@ struct raftd_conn {
 	uint32_t number;
 	char who[80];
 	bool represents;
+	uint64_t checked_version;     /* see WIRE_SERVER_CHECKED; 0: none */
+	struct access_grants *grants; /* NULL: not collected yet */
 };
 
 static uint64_t
@@ -33,23 +35,120 @@ close_conn(struct raftd_conn *c)
 {
 	c->world->raftd_conn[c->number] = NULL;
 	link_close(c->end);
+	access_grants_free(c->grants);
 	free(c);
 }
 
-/* Return true for the server's processes, and for their write of the users. */
-static bool
-is_from_server(const struct raftd_conn *c, const struct frame *f)
-{
-	struct mp_cur cur = mp_cur_span(f->params);
-	struct mp_span key;
-	uint32_t count;
+/* ---- access rules -------------------------------------------------------- */
 
-	return c->represents && (strcmp(c->who, WIRE_SERVER) == 0 ||
-				    (mp_span_eq(f->method, "put") &&
-					mp_read_array(&cur, &count) == 0 &&
-					mp_peek(&cur) == MP_STR &&
-					mp_read_bytes(&cur, &key) == 0 &&
-					registry_is_auth(key)));
+static struct sender
+sender_of(struct raftd_conn *c)
+{
+	const struct access *rules = c->world->access[c->server->number];
+
+	if (c->grants == NULL && rules != NULL)
+		c->grants = nonnull(access_grants_new(
+		    rules, c->who, c->server->sim->group, NULL));
+	return (struct sender){c->who, c->represents, c->grants};
+}
+
+static bool
+may_continue(
+    uint64_t conn, struct mp_span method, struct mp_span params, void *world)
+{
+	struct raftd_conn *c =
+	    ((struct world *)world)->raftd_conn[conn_epoch(conn)];
+	struct sender sender;
+
+	if (c == NULL)
+		return true;
+	sender = sender_of(c);
+	return decide_may_continue(c->server->host, &sender, method, params);
+}
+
+void
+raftd_service_reload(struct world *w, unsigned node, struct access *rules)
+{
+	for (size_t i = 0; i < w->raftd_conn_count; i++) {
+		struct raftd_conn *c = w->raftd_conn[i];
+
+		if (c != NULL && c->server->number == node) {
+			access_grants_free(c->grants);
+			c->grants = NULL;
+		}
+	}
+	access_free(w->access[node]);
+	w->access[node] = rules;
+	w->access_version[node]++;
+	for (unsigned g = 1; g <= w->groups; g++) {
+		struct server *s = w->group[g]->server[node];
+
+		if (!server_is_up(s))
+			continue;
+		host_review_reads(s->host, may_continue, w);
+		server_wake(s);
+	}
+}
+
+/* Answer the methods access.*.  Return false for all other methods. */
+static bool
+answer_access(struct raftd_conn *c, const struct frame *f)
+{
+	const struct world *w = c->world;
+	const unsigned node = c->server->number;
+	const bool wants_rules = mp_span_eq(f->method, "access.rules");
+	struct mp_buf b = {0};
+
+	if (wants_rules ? w->access[node] == NULL
+			: !mp_span_eq(f->method, "access.denied"))
+		return false;
+	frame_put_ok(&b, f->msgid);
+	if (wants_rules)
+		access_put_rules(&b, w->access[node], w->access_version[node]);
+	else
+		mp_put_nil(&b);
+	link_send(c->end, b.data, b.len);
+	mp_buf_release(&b);
+	return true;
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+static void
+refuse(struct raftd_conn *c, const struct frame *f, const struct wire_error *e)
+{
+	struct mp_buf b = {0};
+
+	if (f->type != FRAME_REQUEST)
+		return;
+	frame_put_error(&b, f->msgid);
+	wire_put_error(&b, e, true);
+	mp_put_nil(&b);
+	link_send(c->end, b.data, b.len);
+	mp_buf_release(&b);
+}
+
+static void
+handle_frame(struct raftd_conn *c, struct frame *f)
+{
+	static const struct wire_error reloaded = {
+	    .status = WIRE_CONDITION, .message = "the rules have changed"};
+	const struct sender sender = sender_of(c);
+	struct host *h = c->server->host;
+	struct mp_buf room = {0};
+	struct decision d;
+
+	if (c->checked_version != 0 &&
+	    c->checked_version != c->world->access_version[c->server->number])
+		refuse(c, f, &reloaded);
+	else if (decide_is_server(&sender) && answer_access(c, f))
+		return;
+	else if (decide_request(h, &sender, f, &room, &d) != WIRE_OK)
+		refuse(c, f, &d.why);
+	else
+		host_client_request(
+		    h, name_of(c), f, d.flags | HOST_ERRORS_AS_MAP);
+	mp_buf_release(&room);
 }
 
 static bool
@@ -63,13 +162,12 @@ on_request(void *ctx, const uint8_t *data, size_t len)
 		link_retry(c->end, PAUSE_NS);
 		return false;
 	}
-	if (frame_parse(data, len, &f) < 0 || guard_unwrap(&f) < 0)
+	if (frame_parse(data, len, &f) < 0)
 		abort();
 	sim_log_verbose(s->sim, "s%u gets %.*s %u.%u", s->number + 1,
 	    (int)f.method.len, (const char *)f.method.p, c->number,
 	    (unsigned)f.msgid);
-	host_client_request(s->host, name_of(c), &f,
-	    HOST_ERRORS_AS_MAP | (is_from_server(c, &f) ? HOST_SERVER : 0));
+	handle_frame(c, &f);
 	server_wake(s);
 	return true;
 }
@@ -108,6 +206,9 @@ raftd_service_connect(
 	    .number = (uint32_t)w->raftd_conn_count++,
 	    .represents = h->represents};
 	snprintf(c->who, sizeof(c->who), "%s", h->who);
+	if (sscanf(c->who, WIRE_SERVER_CHECKED "%" SCNu64,
+		&c->checked_version) == 1)
+		c->who[strlen(WIRE_SERVER)] = '\0';
 	w->raftd_conn = grow_array(w->raftd_conn, &w->raftd_conn_cap, c->number,
 	    sizeof(struct raftd_conn *));
 	w->raftd_conn[c->number] = c;
@@ -143,8 +244,13 @@ raftd_service_close_all(struct world *w, const struct server *s)
 void
 raftd_service_free(struct world *w)
 {
-	for (size_t i = 0; i < w->raftd_conn_count; i++)
+	for (size_t i = 0; i < w->raftd_conn_count; i++) {
+		if (w->raftd_conn[i] != NULL)
+			access_grants_free(w->raftd_conn[i]->grants);
 		free(w->raftd_conn[i]);
+	}
+	for (unsigned n = 0; n < w->nodes; n++)
+		access_free(w->access[n]);
 	free(w->raftd_conn);
 	w->raftd_conn_count = 0;
 }

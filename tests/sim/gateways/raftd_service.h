@@ -1,6 +1,6 @@
 /*
  * raftd_service.h - raftd's end of a connection, in place of
- * raftd/server/clients.
+ * raftd/server/clients.  The real decide.h applies the access rules.
  */
 #ifndef TESTS_SIM_GATEWAYS_RAFTD_SERVICE_H
 #define TESTS_SIM_GATEWAYS_RAFTD_SERVICE_H
@@ -23,6 +23,8 @@ struct link *raftd_service_connect(
     struct world *, const struct raftd_hello *, enum wire_status *why);
 void raftd_service_send(
     void *world, uint64_t conn, const struct piece *, unsigned count);
+/* Replace the access rules of a node.  Take ownership of them. */
+void raftd_service_reload(struct world *, unsigned node, struct access *);
 /* Close the connections of a server that has stopped. */
 void raftd_service_close_all(struct world *, const struct server *);
 void raftd_service_free(struct world *);

@@ -10,6 +10,7 @@
 #include "tests/sim/gateways/links.h"
 #include "tests/sim/gateways/processes.h"
 #include "tests/sim/gateways/raftd_service.h"
+#include "tests/sim/gateways/rights/rights.h"
 #include "tests/sim/gateways/tasks.h"
 #include "tests/sim/gateways/world_faults.h"
 #include "tests/sim/sim_faults.h"
@@ -17,7 +18,8 @@
 /* time for the clients to finish after the faults have ended */
 #define ENDING_NS (180 * SIM_S)
 
-static const struct workload *const workloads[] = {&kafka_workload, NULL};
+static const struct workload *const workloads[] = {
+    &kafka_workload, &rights_workload, NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,
@@ -67,10 +69,22 @@ on_server_down(void *ctx, const struct server *s)
 }
 
 static void
+on_commit(
+    void *ctx, uint32_t group, struct fsm_command *c, struct mp_span payload)
+{
+	const struct world *w = ctx;
+
+	for (size_t i = 0; group == 1 && workloads[i] != NULL; i++)
+		if (workloads[i]->committed != NULL && w->workload[i] != NULL)
+			workloads[i]->committed(w->workload[i], c, payload);
+}
+
+static void
 open_groups(struct world *w, unsigned verbose)
 {
 	struct swarm_options *o = nonnull(malloc(sizeof(*o)));
-	struct sim_owner owner = {w, raftd_service_send, on_server_down, NULL};
+	struct sim_owner owner = {
+	    w, raftd_service_send, on_server_down, on_commit, NULL};
 	struct swarm conf = w->conf;
 
 	*o = *w->options;

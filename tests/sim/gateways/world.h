@@ -15,6 +15,7 @@
  *	tasks.c		clients as sequential code
  *	task_socket.c	their connections to the gateway processes
  *	kafka/		Kafka clients, and the checks of their results
+ *	rights/		clients whose rights change, and the checks of them
  *
  * A run has faults for conf.duration_ms.  Then the faults end, and all tasks
  * must return within a time limit.
@@ -46,6 +47,9 @@ struct alarm {
 struct workload {
 	void *(*start)(struct world *); /* start tasks; return the state */
 	void (*free)(void *state);	/* called after all tasks have ended */
+	/* If not NULL, called for each committed entry of group 1, in order. */
+	void (*committed)(
+	    void *state, struct fsm_command *, struct mp_span payload);
 };
 #define WORLD_WORKLOADS_MAX 4
 
@@ -60,6 +64,9 @@ struct world {
 	LIST_HEAD(, link) links;
 	struct raftd_conn **raftd_conn; /* by number; NULL: closed */
 	size_t raftd_conn_count, raftd_conn_cap;
+	/* the access rules of each node, or NULL; their version, or 0 */
+	struct access *access[SIM_SERVERS_MAX];
+	uint64_t access_version[SIM_SERVERS_MAX];
 	struct sim_process *process[SIM_SERVERS_MAX][SERVICE_COUNT];
 	LIST_HEAD(, task) tasks;
 	unsigned task_count; /* all that were ever started */

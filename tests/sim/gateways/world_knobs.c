@@ -81,6 +81,18 @@ draw_kafka_clients(struct swarm *s, struct prng *p)
 	s->trim_ms = ONE_OF(p, 0, 0, 0, 300, 3000);
 }
 
+static void
+draw_rights_clients(struct swarm *s, struct prng *p)
+{
+	if (prng_below(p, 3) != 0)
+		return;
+	s->rights_clients = prng_range(p, 3, 5);
+	s->users_ms = ONE_OF(p, 0, 200, 500, 2000);
+	s->reload_ms = ONE_OF(p, 0, 0, 1000, 5000);
+	if (s->users_ms == 0 && s->reload_ms == 0)
+		s->reload_ms = 2000;
+}
+
 void
 world_draw_knobs(struct swarm *s, uint64_t seed)
 {
@@ -90,4 +102,5 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 	draw_groups(s, &p);
 	draw_faults(s, &p);
 	draw_kafka_clients(s, &p);
+	draw_rights_clients(s, &p);
 }

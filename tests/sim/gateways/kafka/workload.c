@@ -294,4 +294,4 @@ free_kafka_clients(void *h)
 }
 
 const struct workload kafka_workload = {
-    start_kafka_clients, free_kafka_clients};
+    .start = start_kafka_clients, .free = free_kafka_clients};

@@ -1,0 +1,43 @@
+/*
+ * send_request.h - send a request through its interface, and pass the response
+ * to check_rights.h.
+ */
+#ifndef TESTS_SIM_GATEWAYS_RIGHTS_SEND_REQUEST_H
+#define TESTS_SIM_GATEWAYS_RIGHTS_SEND_REQUEST_H
+
+#include "raftctl/lib/base/base64.h"
+#include "tests/sim/gateways/rights/rights.h"
+
+#define LEASE_S 3
+/* Time that an open watch gets for the changes that its node has applied. */
+#define CATCH_UP_NS (90 * SIM_S)
+
+struct base64_text {
+	char s[BASE64_LEN(NAME_LEN_MAX) + 1];
+};
+
+static inline struct base64_text
+in_base64(const char *name)
+{
+	struct base64_text t = {{0}};
+
+	base64_encode((const uint8_t *)name, strlen(name), t.s);
+	return t;
+}
+
+/* Return the lease that a grant has created, otherwise 0. */
+uint64_t gateway_request(struct rights *, struct task *, struct request *);
+uint64_t raftd_request(struct rights *, struct task *, struct request *);
+/*
+ * Watch until the time `until`, and then until the watch has caught up.  Return
+ * false if it remains open, but lacks events.
+ */
+bool gateway_watch(
+    struct rights *, struct task *, struct request *, uint64_t until);
+bool raftd_watch(
+    struct rights *, struct task *, struct request *, uint64_t until);
+/* Log in with token->password.  After a failure, the token is empty. */
+void gateway_login(struct rights *, struct task *, const struct request *as,
+    struct token *token);
+
+#endif
