@@ -3,8 +3,6 @@
  */
 #include "tests/sim/gateways/links.h"
 
-#define HOLD_PPM 150000
-
 struct link_message {
 	STAILQ_ENTRY(link_message) entry;
 	uint64_t at;
@@ -119,8 +117,11 @@ link_send(struct link_end *from, const void *data, size_t len)
 	struct link_message *m;
 	uint64_t at;
 
-	if (to->handler == NULL)
+	if (to->handler == NULL) {
+		/* A closed client has one open request less. */
+		from->link->unanswered -= from->link->unanswered > 0;
 		return;
+	}
 	at = from->link->world->now + draw_delay(from->link);
 	if (to->last_at < at)
 		to->last_at = at;
@@ -164,7 +165,8 @@ link_maybe_hold(struct link_end *from, uint64_t least_ns)
 {
 	struct world *w = from->link->world;
 
-	if (w->is_ending || !prng_ppm(&w->prng, HOLD_PPM))
+	if (w->is_ending ||
+	    !prng_ppm(&w->prng, (uint32_t)w->conf.often_late_ppm))
 		return;
 	mark(MARK_WORLD_LATE);
 	link_hold(from,
@@ -178,7 +180,7 @@ hides_close(const struct link *l)
 	const uint64_t closed_at = l->server.last_at;
 	unsigned requests = 0;
 
-	if (first == NULL)
+	if (first == NULL || l->unanswered == 0)
 		return false;
 	STAILQ_FOREACH (m, &l->server.input, entry)
 		requests += m->len > 0;

@@ -33,7 +33,7 @@ struct link {
 	uint32_t late_ppm; /* messages that take about conf.late_ms */
 	/* If not NULL, this counter is decremented when the link is freed. */
 	unsigned *counter;
-	unsigned unanswered; /* requests when the client closed its end */
+	unsigned unanswered; /* requests, once the client has closed */
 	LIST_ENTRY(link) entry;
 };
 

@@ -8,6 +8,10 @@
 
 #include "tests/sim/prng.h"
 
+/* bits of late_methods, see is_often_late() in raftd_client.c */
+#define LATE_COMMIT 2
+#define LATE_MEMBERS 4
+
 /* Faults that each group has on its own.  None of them damages a disk. */
 static const enum fault group_faults[] = {FAULT_KILL, FAULT_POWER,
     FAULT_KILL_LEADER, FAULT_PAUSE, FAULT_ISOLATE_LEADER, FAULT_ONEWAY,
@@ -61,9 +65,12 @@ draw_faults(struct swarm *s, struct prng *p)
 	s->late_ms = ONE_OF(p, 300, 1000, 3000);
 	/* A race needs one late message while the others are fast. */
 	s->late_requests = prng_below(p, 1 << 8);
-	s->late_requests &= prng_below(p, 1 << 8);
+	if (prng_below(p, 2) == 0)
+		s->late_requests &= prng_below(p, 1 << 8);
 	s->late_methods = prng_below(p, 1 << 16);
-	s->late_methods &= prng_below(p, 1 << 16);
+	if (prng_below(p, 2) == 0)
+		s->late_methods &= prng_below(p, 1 << 16);
+	s->often_late_ppm = ONE_OF(p, 50000, 150000, 300000);
 }
 
 static void
@@ -71,7 +78,7 @@ draw_kafka_clients(struct swarm *s, struct prng *p)
 {
 	s->think_us = ONE_OF(p, 100000, 200000, 500000);
 	s->client_timeout_ms = ONE_OF(p, 200, 500, 2000);
-	s->partitions = prng_range(p, 1, 4);
+	s->partitions = ONE_OF(p, 1, 2, 4, 8);
 	s->producers = ONE_OF(p, 0, 0, 1, 2);
 	s->transactors = ONE_OF(p, 0, 1, 2, 3);
 	s->shared_ids = prng_below(p, 4) == 0;
@@ -93,6 +100,28 @@ draw_rights_clients(struct swarm *s, struct prng *p)
 		s->reload_ms = 2000;
 }
 
+/* Some races need several knobs at once, which few seeds would draw. */
+static void
+draw_focus(struct swarm *s, struct prng *p)
+{
+	const uint64_t focus = prng_below(p, 16);
+
+	if (focus == 0) { /* DeleteRecords during a slow read */
+		s->trim_ms = 300;
+		s->cache_bytes_max = 512;
+		s->store_us = 20000;
+		s->partitions = 1;
+		s->consumers = 2;
+		s->transactors = 3;
+	} else if (focus <= 3) { /* late writes of the consumer group */
+		s->late_methods = LATE_COMMIT | LATE_MEMBERS;
+		s->often_late_ppm = 300000;
+		s->think_us = 100000;
+		s->group_members = 3;
+		s->producers = s->transactors = s->consumers = 0;
+	}
+}
+
 void
 world_draw_knobs(struct swarm *s, uint64_t seed)
 {
@@ -102,5 +131,6 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 	draw_groups(s, &p);
 	draw_faults(s, &p);
 	draw_kafka_clients(s, &p);
+	draw_focus(s, &p);
 	draw_rights_clients(s, &p);
 }

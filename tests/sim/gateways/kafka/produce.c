@@ -183,6 +183,9 @@ producer_send(struct producer *p, unsigned partition)
 		    w.batch[0].first);
 	/* Some clients abort after a timeout, and keep their epoch. */
 	p->epoch->has_gap = true;
+	/* Its next requests may overtake its calls to raftd. */
+	if (prng_below(&p->client->task->prng, 2) == 0)
+		kafka_client_move(p->client);
 	p->is_broken = p->id == NULL || !kafka_is_temporary(error);
 	return false;
 }

@@ -96,9 +96,9 @@ begin_commit(
 {
 	producer_begin(p);
 	return (is_chosen(t, 50) ||
-		       producer_send(p, any_partition(t, p->history))) &&
-		   producer_add(p, TARGET_OFFSETS) &&
-		   member_commit(m, partition, p);
+		   producer_send(p, any_partition(t, p->history))) &&
+	       producer_add(p, TARGET_OFFSETS) &&
+	       member_commit(m, partition, p);
 }
 
 /* Sometimes another commit happens while the transaction of p[0] is open. */
@@ -149,7 +149,8 @@ run_member(struct task *t, void *h)
 
 	for (unsigned i = 0; i < 2; i++) {
 		snprintf(id[i], sizeof(id[i]), "m%u-%u", t->number, i);
-		p[i] = (struct producer){.client = &c, .history = h, .id = id[i]};
+		p[i] =
+		    (struct producer){.client = &c, .history = h, .id = id[i]};
 	}
 	if (is_chosen(t, 50))
 		p[0].id = NULL; /* it uses no transactions */
@@ -213,7 +214,7 @@ run_trimmer(struct task *t, void *ctx)
 	while (task_continues(t)) {
 		const unsigned p = any_partition(t, h);
 		const int64_t kept =
-		    (int64_t)prng_below(&t->prng, SEEK_BACK_MAX);
+		    (int64_t)ONE_OF(&t->prng, 0, 1, 5, SEEK_BACK_MAX);
 
 		if (h->partition[p].end > kept)
 			consumer_delete_records(
