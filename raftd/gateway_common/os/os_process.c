@@ -167,7 +167,7 @@ fail_to_start(const struct process *d)
 int
 os_process_run(struct process *d, const struct process_service *s)
 {
-	struct sockaddr_storage sa;
+	struct sockaddr_storage sa = {.ss_family = AF_UNSPEC};
 	socklen_t len = sizeof(sa);
 	uint8_t data[SETTINGS_MAX];
 	ssize_t n = recv(PROCESS_FD_CHANNEL, data, sizeof(data), 0);

@@ -3,6 +3,7 @@
  */
 #include "tests/sim/gateways/tasks.h"
 
+#include <sanitizer/common_interface_defs.h>
 #include <ucontext.h>
 
 #define STACK_LEN (128 * 1024)
@@ -17,10 +18,8 @@ struct task_stack {
 };
 
 /* AddressSanitizer defines these functions, and must know the current stack. */
-__attribute__((weak)) void __sanitizer_start_switch_fiber(
-    void **, const void *, size_t);
-__attribute__((weak)) void __sanitizer_finish_switch_fiber(
-    void *, const void **, size_t *);
+#pragma weak __sanitizer_start_switch_fiber
+#pragma weak __sanitizer_finish_switch_fiber
 
 /* makecontext() cannot pass a pointer. */
 static struct task *resumed_task;

@@ -228,7 +228,7 @@ end_once(struct producer *p, bool commits)
 
 	kafka_begin(c, API_END_TXN, p->uses_kip890 ? 5 : 3, true);
 	producer_put_identity(p);
-	kt_put_i8(&c->out, commits);
+	kt_put_i8(&c->out, (int8_t)commits);
 	if (!kafka_send(c, node) ||
 	    !kafka_receive(c, node, 0,
 		c->connection[node] == p->adding_connection
