@@ -420,6 +420,14 @@ process_find(struct world *w, unsigned node, enum service service)
 	return w->process[node][service]->process;
 }
 
+uint64_t
+process_kafka_rules(struct world *w, unsigned node)
+{
+	struct process *d = process_find(w, node, SERVICE_KAFKA);
+
+	return d != NULL ? kafka_of(d)->rules.wanted : 0;
+}
+
 void
 process_kill(struct world *w, unsigned node, enum service service)
 {

@@ -18,6 +18,8 @@ struct process *process_find(struct world *, unsigned node, enum service);
 void process_kill(struct world *, unsigned node, enum service);
 /* Pass the version of the node's access rules to its processes. */
 void processes_reload(struct world *, unsigned node);
+/* Return the newest version of the access rules that raftd-kafka knows of. */
+uint64_t process_kafka_rules(struct world *, unsigned node);
 /* Stop the process for a while.  Its clock continues. */
 void process_stall(struct world *, unsigned node, enum service, uint64_t ns);
 /*

@@ -87,6 +87,17 @@ send_batch(struct producer *p, int node, unsigned partition,
 	return kafka_send(c, node);
 }
 
+bool
+producer_send_plain(struct kafka_client *c, int node, uint32_t number)
+{
+	const struct sent_batch s = {
+	    .first = number, .count = 1, .sequence = -1};
+	struct producer_epoch none = {.producer = -1, .epoch = -1};
+
+	return send_batch(
+	    &(struct producer){.client = c, .epoch = &none}, node, 0, &s);
+}
+
 static int
 read_ack(struct producer *p, unsigned partition, struct sent_batch *s)
 {

@@ -42,6 +42,9 @@ bool producer_prepare(struct producer *);
 /* Send a few batches.  Return true if all were acknowledged. */
 bool producer_send(struct producer *, unsigned partition);
 
+/* Send a request with one record and no producer ID to partition 0. */
+bool producer_send_plain(struct kafka_client *, int node, uint32_t number);
+
 void producer_begin(struct producer *);
 /* Add a target to the transaction if necessary.  Return false on failure. */
 bool producer_add(struct producer *, unsigned target);

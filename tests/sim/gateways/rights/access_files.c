@@ -32,7 +32,7 @@ print_rules(FILE *out, const char *who, const char *right, unsigned zones)
 	for (unsigned z = 0; z < ZONES; z++)
 		if (zones >> z & 1)
 			fprintf(
-			    out, "%s %s 1 %s\n", who, right, zone_prefix(z));
+			    out, "%s %s * %s\n", who, right, zone_prefix(z));
 }
 
 static struct access *
@@ -45,8 +45,10 @@ parse_file(const struct world *w, const struct access_file *f)
 	FILE *out = nonnull(open_memstream(&text, &len));
 
 	fputs("cn:root admin\n", out);
+	/* the topic, group and transactional IDs of the clients in kafka/ */
 	for (unsigned g = 2; g <= w->groups; g++)
-		fprintf(out, "* write %u\n", g);
+		for (const char *p = "tgmp"; *p != '\0'; p++)
+			fprintf(out, "* write %u %c\n", g, *p);
 	for (unsigned i = 0; i <= USERS; i++) {
 		snprintf(who, sizeof(who), i == EVERYBODY ? "*" : "cn:u%u", i);
 		print_rules(out, who, "read", f->zones[i].read);

@@ -29,7 +29,7 @@ fail(const struct rights *r, const struct request *q, const char *what)
 	static const char *const kinds[REQUEST_KINDS] = {"read", "watch", "put",
 	    "transaction", "delete", "grant", "show", "renewal", "revoke",
 	    "lock"};
-	static const char *const apis[] = {"etcd", "curl", "raftd"};
+	static const char *const apis[] = {"etcd", "curl", "raftd", "kafka"};
 
 	world_fail(r->world,
 	    "rights: request %" PRIu64 " (%s %s of u%u on n%u) %s", q->id,
@@ -82,7 +82,7 @@ static bool
 table_allows(const struct users *t, const struct request *q, struct zones need,
     unsigned held)
 {
-	if (q->api == API_RAFTD || t->secret == 0)
+	if (q->api == API_RAFTD || q->api == API_KAFKA || t->secret == 0)
 		return true;
 	if (q->kind == REQUEST_SHOW)
 		need.read |= held;
@@ -93,15 +93,16 @@ table_allows(const struct users *t, const struct request *q, struct zones need,
 
 static bool
 file_allows(const struct access_file *f, const struct request *q,
-    struct zones need, unsigned held)
+    struct zones need, unsigned held, bool may_lack_lease)
 {
 	const struct zones have = access_file_zones(f, q);
+	const bool is_empty = held == 0 && !may_lack_lease;
 
 	need.write |= held;
-
-	if (have.write == 0 &&
-	    (q->kind == REQUEST_GRANT || q->kind == REQUEST_RENEW))
-		return false;
+	if (is_empty && (q->kind == REQUEST_SHOW || q->kind == REQUEST_REVOKE))
+		need.write |= EVERY_KEY;
+	if (q->kind == REQUEST_GRANT || (is_empty && q->kind == REQUEST_RENEW))
+		return have.write != 0;
 	return covers(have, need);
 }
 
@@ -113,14 +114,10 @@ decide_with_lease(const struct rights *r, const struct request *q,
     const struct window *w, unsigned held)
 {
 	const struct access_file *file = r->files->version[q->node];
-	struct zones need = needs_of(q), file_need;
+	struct zones need = needs_of(q);
 	unsigned table = 0, files = 0;
 
 	need.read |= w->revealed;
-	file_need = need;
-	if (held == 0 && !w->may_lack_lease &&
-	    (q->kind == REQUEST_SHOW || q->kind == REQUEST_REVOKE))
-		file_need.write |= EVERY_KEY;
 	for (uint64_t i = w->first; i <= w->last; i++)
 		table |=
 		    table_allows(&r->ledger->moment[i].users, q, need, held)
@@ -128,8 +125,9 @@ decide_with_lease(const struct rights *r, const struct request *q,
 			: MAY_DENY;
 	for (size_t n = r->files->count[q->node];
 	     n-- > 0 && file[n].replaced_ns >= w->since_ns;)
-		files |= file_allows(&file[n], q, file_need, held) ? MAY_ALLOW
-								   : MAY_DENY;
+		files |= file_allows(&file[n], q, need, held, w->may_lack_lease)
+			     ? MAY_ALLOW
+			     : MAY_DENY;
 	return (table & files & MAY_ALLOW) | ((table | files) & MAY_DENY);
 }
 
@@ -206,6 +204,7 @@ check_request_start(struct rights *r, struct request *q)
 	q->life = s->life;
 	q->has_fences = server_is_up(s) && s->level >= FSM_LEVEL_FENCES;
 	q->watched = q->rev;
+	q->kafka_rules = process_kafka_rules(r->world, q->node);
 	if (gateway != NULL)
 		q->gateway_table =
 		    ledger_find(r->ledger, gateway_of(gateway)->auth.table_rev);
@@ -261,6 +260,9 @@ window_of_refusal(const struct rights *r, const struct request *q)
 		w.first = q->applied;
 	if (is_local(q))
 		w.first = q->gateway_table;
+	if (q->api == API_KAFKA && q->kafka_rules > 0)
+		w.since_ns =
+		    r->files->version[q->node][q->kafka_rules - 1].loaded_ns;
 	return w;
 }
 
@@ -363,6 +365,26 @@ check_watch_event(struct rights *r, struct request *q, struct revealed data)
 	else if (watch_is_behind(r, q, index - 1))
 		fail(r, q, "loses an event");
 	q->watched = data.rev;
+}
+
+void
+check_fetched_record(struct rights *r, struct request *q, uint64_t id)
+{
+	struct window w = window_of(r, q), written;
+	struct request *put = id <= r->request_count ? r->request[id] : NULL;
+
+	mark(MARK_RIGHTS_RECORD);
+	if (put == NULL || put->api != API_KAFKA || put->zone != q->zone) {
+		fail(r, q, "gets a record that was not sent to its topic");
+		return;
+	}
+	written = window_of(r, put);
+	put->is_applied = true;
+	if (put->is_denied || (decide(r, put, &written) & MAY_ALLOW) == 0)
+		fail(r, put, "takes effect without the right");
+	if (put->began_ns > w.since_ns)
+		w.since_ns = put->began_ns;
+	check_revealed(r, q, (struct revealed){0, 0}, w);
 }
 
 /* ---- entries ------------------------------------------------------------- */

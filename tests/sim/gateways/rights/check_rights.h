@@ -10,7 +10,8 @@
  * The access file of the node must allow a request at some time since its
  * start.  For an event, that time is not before the commit of the change.
  *
- * A refusal is wrong if both have allowed the request all the time.
+ * A refusal is wrong if both have allowed the request all the time.  A
+ * gateway process can also refuse by the copy that it had at the start.
  */
 #ifndef TESTS_SIM_GATEWAYS_RIGHTS_CHECK_RIGHTS_H
 #define TESTS_SIM_GATEWAYS_RIGHTS_CHECK_RIGHTS_H
@@ -34,6 +35,8 @@ void check_request_denied(struct rights *, struct request *);
 void check_request_revoked(struct rights *, struct request *);
 
 void check_watch_event(struct rights *, struct request *, struct revealed);
+/* A Fetch has returned the record of the request `id`. */
+void check_fetched_record(struct rights *, struct request *, uint64_t id);
 /* Return true if the watch lacks an event of the entries up to `index`. */
 bool watch_is_behind(
     const struct rights *, const struct request *, uint64_t index);

@@ -11,6 +11,7 @@
  *	http_client.c		HTTP/1.1 on a simulated socket
  *	gateway_requests.c	send a request as etcd's JSON, or like curl
  *	raftd_requests.c	send a request to raftd itself
+ *	kafka_requests.c	send a request as a Kafka client
  *	change_users.c		root, which changes the table of users
  *	rights_clients.c	the other clients, and the start of all tasks
  */
@@ -36,7 +37,7 @@ struct zones {
 	unsigned read, write;
 };
 
-enum api { API_ETCD, API_CURL, API_RAFTD };
+enum api { API_ETCD, API_CURL, API_RAFTD, API_KAFKA };
 
 enum request_kind {
 	REQUEST_READ,
@@ -77,13 +78,21 @@ struct request {
 	uint64_t committed; /* index of the last committed entry */
 	uint64_t applied;   /* the same for the state of the node */
 	uint64_t
-	    gateway_table; /* the entry of the gateway's copy of the users */
-	uint32_t life;	   /* of the node's server */
-	bool has_fences;   /* the node had reached feature level 8 */
+	    gateway_table;    /* the entry of the gateway's copy of the users */
+	uint64_t kafka_rules; /* see process_kafka_rules() */
+	uint32_t life;	      /* of the node's server */
+	bool has_fences;      /* the node had reached feature level 8 */
 
 	bool is_denied, is_applied;
 	bool has_ended;	  /* the server has ended the watch */
 	uint64_t watched; /* revision of the last event; at first `rev` */
+};
+
+/* What the clients know about the Kafka topic of a zone. */
+struct topic_view {
+	bool has_leader;
+	unsigned leader;
+	int64_t last_offset;
 };
 
 struct rights {
@@ -93,8 +102,9 @@ struct rights {
 	struct request **request;
 	size_t request_count, request_cap;
 	struct task *client[USERS]; /* NULL: not running */
-	unsigned client_count, watcher_count;
+	unsigned client_count, watcher_count, kafka_count;
 	uint64_t newest_lease;
+	struct topic_view topic[ZONES];
 	unsigned watched_zone[USERS];
 	/* a user that is about to lose rights; STEADY_USER: none */
 	unsigned suspect;

@@ -52,7 +52,7 @@ draw_zone(struct client *c, const struct request *q)
 	unsigned zones = access_file_zones(f, q).write;
 	uint64_t weight[ZONES];
 
-	if (q->api != API_RAFTD && t->secret != 0)
+	if (q->api < API_RAFTD && t->secret != 0)
 		zones &= t->user[c->user].zones.write;
 	for (unsigned z = 0; z < ZONES; z++)
 		weight[z] = zones >> z & 1 ? 8 : 1;
@@ -250,6 +250,27 @@ run_watcher(struct task *t, void *ctx)
 	}
 }
 
+static void
+run_kafka_client(struct task *t, void *ctx)
+{
+	struct rights *r = ctx;
+	struct client c = {r, t, &t->prng, r->kafka_count++, {.text = ""}};
+
+	for (task_think(t); task_continues(t); task_think(t)) {
+		struct request q = {.api = API_KAFKA, .user = c.user};
+
+		q.kind = c.user == STEADY_USER
+			     ? REQUEST_PUT
+			     : (enum request_kind)ONE_OF(c.prng, REQUEST_READ,
+				   REQUEST_WATCH, REQUEST_WATCH, REQUEST_PUT);
+		q.has_certificate = prng_below(c.prng, 6) != 0;
+		q.node = draw_node(&c);
+		q.zone = draw_zone(&c, &q);
+		kafka_choose_node(r, t, &q);
+		kafka_send_request(r, t, start_request(r, &q));
+	}
+}
+
 /* ---- the workload -------------------------------------------------------- */
 
 static void *
@@ -269,6 +290,8 @@ start_clients(struct world *w)
 	for (unsigned i = 0; i < w->conf.rights_clients && i < USERS; i++) {
 		task_start(w, "client", run_client, r);
 		task_start(w, "watcher", run_watcher, r);
+		if (w->conf.reload_ms != 0)
+			task_start(w, "Kafka client", run_kafka_client, r);
 	}
 	return r;
 }

@@ -36,6 +36,10 @@ bool gateway_watch(
     struct rights *, struct task *, struct request *, uint64_t until);
 bool raftd_watch(
     struct rights *, struct task *, struct request *, uint64_t until);
+/* Set the node of a request to the leader of its topic, if that is known. */
+void kafka_choose_node(struct rights *, struct task *, struct request *);
+/* Send a put as Produce, and a read or a watch as Fetch. */
+void kafka_send_request(struct rights *, struct task *, struct request *);
 /* Log in with token->password.  After a failure, the token is empty. */
 void gateway_login(struct rights *, struct task *, const struct request *as,
     struct token *token);
