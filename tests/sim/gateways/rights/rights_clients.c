@@ -35,10 +35,12 @@ draw_node(struct client *c)
 	uint64_t weight[SIM_SERVERS_MAX];
 
 	for (unsigned n = 0; n < w->nodes; n++)
-		weight[n] = w->group[1]->server[n]->starts == 0	       ? 0
-			    : node_applied(r, n) + 2 < r->ledger->last ? 2
-								       : 1;
-	return (unsigned)(prng_weighted(c->prng, weight, w->nodes) % w->nodes);
+		weight[n] =
+		    n >= w->conf.servers && w->group[1]->server[n]->starts == 0
+			? 0
+		    : node_applied(r, n) + 2 < r->ledger->last ? 2
+							       : 1;
+	return (unsigned)prng_weighted(c->prng, weight, w->nodes);
 }
 
 /* Prefer a zone in which the client may write. */
@@ -273,6 +275,18 @@ run_kafka_client(struct task *t, void *ctx)
 
 /* ---- the workload -------------------------------------------------------- */
 
+/* Start the spare server, which serves clients until the operator adds it. */
+static void
+start_spare(struct task *t, void *ctx)
+{
+	struct world *w = ctx;
+	struct server *spare = w->group[1]->server[w->nodes - 1];
+
+	task_sleep(t, prng_below(&t->prng, w->conf.duration_ms * SIM_MS));
+	if (task_continues(t) && spare->starts == 0)
+		server_start(spare);
+}
+
 static void *
 start_clients(struct world *w)
 {
@@ -285,6 +299,8 @@ start_clients(struct world *w)
 	r->ledger = ledger_new();
 	r->newest_lease = 1;
 	access_files_start(r);
+	if (prng_below(&w->prng, 3) == 0)
+		task_start(w, "starter of the spare", start_spare, w);
 	if (w->conf.users_ms != 0)
 		task_start(w, "root", change_users, r);
 	for (unsigned i = 0; i < w->conf.rights_clients && i < USERS; i++) {
