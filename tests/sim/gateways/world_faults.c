@@ -136,6 +136,8 @@ add_node(struct step *s)
 		mp_put_kv_str(&b, "address", address);
 		if (call_as_operator(s->task, 0, g, "member.change", &b))
 			mark(MARK_WORLD_ADDED);
+		else if (g == 1)
+			return; /* other groups use only members of group 1 */
 	}
 }
 
