@@ -695,17 +695,13 @@ mp_buf_reset(struct mp_buf *b)
 	b->failed = false;
 }
 
-uint8_t *
-mp_buf_reserve(struct mp_buf *b, size_t len)
+/* Not inline, so that the usual case needs no stack frame. */
+static __attribute__((noinline)) uint8_t *
+grow_buf(struct mp_buf *b, size_t len)
 {
+	uint8_t *p = NULL;
 	size_t need;
-	uint8_t *p;
 
-	if (b->failed)
-		return NULL;
-	if (b->data != NULL && len <= b->cap - b->len)
-		return b->data + b->len;
-	p = NULL;
 	if (!__builtin_add_overflow(b->len, len, &need))
 		p = array_grow(b->data, &b->cap,
 		    need > MP_BUF_CAP_MIN ? need : MP_BUF_CAP_MIN, 1);
@@ -717,7 +713,17 @@ mp_buf_reserve(struct mp_buf *b, size_t len)
 	return p + b->len;
 }
 
-static int
+uint8_t *
+mp_buf_reserve(struct mp_buf *b, size_t len)
+{
+	if (b->failed)
+		return NULL;
+	if (b->data != NULL && len <= b->cap - b->len)
+		return b->data + b->len;
+	return grow_buf(b, len);
+}
+
+static inline int
 buf_write(void *ctx, const char *data, size_t len)
 {
 	struct mp_buf *b = ctx;
@@ -793,8 +799,8 @@ mp_put_str(struct mp_buf *b, const char *s)
 	mp_put_strn(b, s, strlen(s));
 }
 
-void
-mp_put_strn(struct mp_buf *b, const void *p, size_t len)
+static __attribute__((noinline)) void
+put_any_str(struct mp_buf *b, const void *p, size_t len)
 {
 	msgpack_packer pk = new_packer(b);
 
@@ -805,6 +811,22 @@ mp_put_strn(struct mp_buf *b, const void *p, size_t len)
 	msgpack_pack_str(&pk, len);
 	if (len > 0)
 		msgpack_pack_str_body(&pk, p, len);
+}
+
+/* Most strings are short keys of a map, for which the buffer has room. */
+void
+mp_put_strn(struct mp_buf *b, const void *p, size_t len)
+{
+	uint8_t *to;
+
+	if (b->failed || len == 0 || len >= 32 || len >= b->cap - b->len) {
+		put_any_str(b, p, len);
+		return;
+	}
+	to = b->data + b->len;
+	b->len += 1 + len;
+	*to = (uint8_t)(MP_SHORT_STR + len);
+	memcpy(to + 1, p, len);
 }
 
 void

@@ -265,10 +265,12 @@ rpc_reply_answer(struct exchange *x, struct mp_buf *b)
 void
 rpc_reply_revision(struct exchange *x, const struct client_reply *r)
 {
-	struct mp_map m;
+	static const struct mp_span key = FIELD_KEY("rev");
+	struct mp_cur value;
 	uint64_t rev;
 
-	if (reply_map(r, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0)
+	if (map_fields(mp_cur_span(r->result), &key, &value, 1) < 0 ||
+	    mp_read_u64(&value, &rev) < 0)
 		rpc_end_bad_reply(x);
 	else
 		rpc_reply_header(x, rev);

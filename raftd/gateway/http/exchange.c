@@ -231,10 +231,12 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 {
 	for (int i = 0; i < HEADER_COUNT; i++)
 		if (header_name[i].len == name_len &&
+		    header_name[i].text[0] == (name[0] | 0x20) &&
 		    strncasecmp(header_name[i].text, name, name_len) == 0)
 			return save_header(x, (enum header)i, value, len);
 	/* All browsers name Gecko.  Some other programs also name Mozilla. */
-	if (name_len == 10 && strncasecmp(name, "user-agent", name_len) == 0)
+	if (name_len == 10 && len > 8 && memcmp(value, "Mozilla/", 8) == 0 &&
+	    strncasecmp(name, "user-agent", name_len) == 0)
 		x->has_browser_agent |= memmem(value, len, "Gecko", 5) != NULL;
 	return 0;
 }

@@ -246,7 +246,9 @@ is_for_group(const struct host *h, const struct request *r)
 	for (; count > 1; count--)
 		if (mp_skip(&cur) < 0)
 			return true;
+	/* Save two passes: the options of most writes contain no letter g. */
 	return count == 0 || mp_peek(&cur) != MP_MAP ||
+	       memchr(cur.p, 'g', (size_t)(cur.end - cur.p)) == NULL ||
 	       mp_read_mapping(&cur, &opts) < 0 ||
 	       (mp_opt_u64(&opts, "group", &id) == 0 && id == h->group_id);
 }
