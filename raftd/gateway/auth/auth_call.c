@@ -22,7 +22,7 @@
 #define PAUSE_MS 20
 /* From this feature level on, raftd checks a guard when it applies an entry. */
 #define APPLY_LEVEL 8
-/* Limit for the surveys of one call, whose leases can get new keys. */
+/* Limit for the surveys that a call repeats because a lease got new keys. */
 #define SURVEYS_MAX 16
 /*
  * Maximum size of the fields that a call to raftd has in addition to its
@@ -227,7 +227,6 @@ make_attempt(struct auth_call *c)
 		fail_call(c, WIRE_DENIED,
 		    "the keys of the leases are in too many ranges");
 	} else {
-		c->surveys++;
 		c->survey = lease_survey_start(
 		    c->x, c->opt.lease, remaining_ms(c), on_survey, c);
 		if (c->survey == NULL)
@@ -296,6 +295,7 @@ on_reply(const struct client_reply *r, void *ctx)
 		await_table(c);
 	} else if (is_denied && r->is_answered && c->survey != NULL &&
 		   c->surveys < SURVEYS_MAX) {
+		c->surveys++;
 		forget_survey(c);
 		continue_call(c);
 	} else {

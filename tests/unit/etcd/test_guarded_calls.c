@@ -15,7 +15,7 @@
 #include "tests/common/suite.h"
 
 #define S(text) mp_span(text, sizeof(text) - 1)
-#define CALLS_MAX 64
+#define CALLS_MAX 256
 #define CLIENTS 2
 #define PUT "{\"key\": \"YQ==\"}" /* the key "a" */
 
@@ -314,20 +314,47 @@ START_TEST(test_each_user_gets_its_own_batch_of_renewals)
 }
 END_TEST
 
-START_TEST(test_revoke_reads_the_latest_lease_below_level_8)
+static void
+send_lease(char key)
 {
 	struct mp_buf b = {0};
+
+	mp_put_map(&b, 1);
+	mp_put_str(&b, "keys");
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, &key, 1);
+	answer(find_call("lease.show"), &b);
+}
+
+START_TEST(test_revoke_reads_the_latest_lease_below_level_8)
+{
+	gateway.level = 7;
+	post(0, "lease/revoke", "{\"ID\": 1}");
+	run_events();
+	send_lease("ab"[_i]);
+	ck_assert_int_eq(find_call("lease.revoke") != NULL, _i == 0);
+	ck_assert_int_eq(has_response("permission denied"), _i == 1);
+}
+END_TEST
+
+START_TEST(test_changes_of_the_table_use_up_no_surveys)
+{
+	const struct wire_error e = {.status = WIRE_DENIED};
 
 	gateway.level = 7;
 	post(0, "lease/revoke", "{\"ID\": 1}");
 	run_events();
-	mp_put_map(&b, 1);
-	mp_put_str(&b, "keys");
-	mp_put_array(&b, 1);
-	mp_put_bin(&b, &"ab"[_i], 1);
-	answer(find_call("lease.show"), &b);
-	ck_assert_int_eq(find_call("lease.revoke") != NULL, _i == 0);
-	ck_assert_int_eq(has_response("permission denied"), _i == 1);
+	for (int i = 0; i < 20; i++) {
+		send_lease('a');
+		table_rev++;
+		refuse_guard("lease.revoke", 1);
+		send_tables();
+	}
+	send_lease('a');
+	end_call(find_call("lease.revoke"),
+	    &(struct client_reply){
+		.status = e.status, .error = &e, .is_answered = true});
+	ck_assert_ptr_nonnull(find_call("lease.show"));
 }
 END_TEST
 
@@ -380,6 +407,7 @@ main(void)
 	tcase_add_test(t, test_each_user_gets_its_own_batch_of_renewals);
 	tcase_add_loop_test(
 	    t, test_revoke_reads_the_latest_lease_below_level_8, 0, 2);
+	tcase_add_test(t, test_changes_of_the_table_use_up_no_surveys);
 	suite_add_tcase(s, t);
 	t = tcase_create("without a leader");
 	tcase_add_checked_fixture(t, setup_without_table, teardown);
