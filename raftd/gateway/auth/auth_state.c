@@ -15,6 +15,13 @@
 #include "raftd/gateway_common/upstream.h"
 
 #define WATCH_MS 30000
+/*
+ * A script can change the table faster than another server can repeat a call.
+ * The call then always loses, and a lease can expire.  Therefore a series of
+ * changes pauses for QUIET_NS after each SERIES_NS.
+ */
+#define SERIES_NS (400 * TIMER_MS)
+#define QUIET_NS (100 * TIMER_MS)
 
 struct auth_waiter {
 	struct exchange *x;
@@ -29,6 +36,7 @@ struct auth_write {
 	struct exchange *x;
 	auth_written_cb *then;
 	struct auth_table table;
+	struct timer pause; /* delays the response */
 };
 
 static void read_table(struct gateway *, struct auth_reads *);
@@ -309,11 +317,21 @@ end_write(struct auth_state *s, bool is_done)
 	struct auth_write *w = s->write;
 
 	s->write = NULL;
+	timer_stop(&w->pause);
 	if (exchange_end_wait(w->x))
 		w->then(w->x, is_done);
 	exchange_resume(w->x);
 	auth_table_release(&w->table);
 	free(w);
+}
+
+static void
+pause_cb(void *arg)
+{
+	struct auth_state *s = arg;
+
+	s->written_ns = 0;
+	end_write(s, true);
 }
 
 static void
@@ -340,7 +358,10 @@ on_write(const struct client_reply *r, void *ctx)
 		s->store_rev = rev;
 		watch_table(g);
 	}
-	end_write(s, is_done);
+	s->written_ns = process_now(s->process);
+	if (!is_done || s->written_ns - s->series_ns <= SERIES_NS ||
+	    !timer_start(&w->pause, QUIET_NS))
+		end_write(s, is_done);
 }
 
 void
@@ -370,7 +391,10 @@ auth_write(struct exchange *x, struct mp_span table, uint32_t timeout_ms,
 		return;
 	}
 	*w = (struct auth_write){.x = x, .then = then};
+	timer_init(&w->pause, &x->gateway->process, pause_cb, s);
 	s->write = w;
+	if (process_now(s->process) - s->written_ns >= QUIET_NS)
+		s->series_ns = process_now(s->process);
 	begin_params(&b, 3);
 	mp_put_bin(&b, table.p, table.len);
 	mp_put_map(&b, 1);
@@ -411,6 +435,8 @@ auth_stop(struct process *d)
 	while (!TAILQ_EMPTY(&s->waiters))
 		end_waiter(&s->waiters, TAILQ_FIRST(&s->waiters));
 	auth_end_calls(s);
+	if (s->write != NULL)
+		end_write(s, true);
 	password_queue_release(&s->hashes);
 	token_uses_release(&s->uses);
 	auth_table_release(&s->table);

@@ -51,6 +51,8 @@ struct auth_state {
 	bool is_watching;
 	TAILQ_HEAD(auth_waiters, auth_waiter) waiters;
 	struct auth_write *write; /* the open write, or NULL */
+	uint64_t series_ns;	  /* start of the current series of writes */
+	uint64_t written_ns;	  /* end of its last write; 0: no series */
 	TAILQ_HEAD(auth_calls, auth_call) calls, paused; /* see auth_call.h */
 	/* long requests, see auth_guard.h */
 	TAILQ_HEAD(, exchange) streams;

@@ -202,7 +202,7 @@ setup_without_table(void)
 	now_ns = gateway.auth.started_ns + 2 * AUTH_START_NS;
 	gateway.process.is_unix = gateway.process.is_open = true;
 	gateway.process.connections_max = CLIENTS;
-	gateway.in_max = 4096;
+	gateway.in_max = gateway.process.value_len_max = 4096;
 	gateway.level = 8;
 	for (int i = 0; i < CLIENTS; i++) {
 		ck_assert_int_eq(
@@ -285,6 +285,41 @@ START_TEST(test_uncertain_write_is_not_repeated_below_level_8)
 	start_put();
 	refuse_guard("put", 2);
 	ck_assert(has_response("request timed out"));
+}
+END_TEST
+
+/* Add a role as root.  Return true if the gateway responds at once. */
+static bool
+add_role(int i)
+{
+	struct mp_buf b = {0};
+	char body[32];
+
+	(void)snprintf(body, sizeof(body), "{\"name\": \"%d\"}", i);
+	post(0, "auth/role/add", body);
+	run_events();
+	send_tables();
+	if (find_call("members") != NULL)
+		answer(find_call("members"), &b);
+	send_tables();
+	now_ns += 50 * TIMER_MS;
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "rev", ++table_rev);
+	mp_put_kv_bool(&b, "succeeded", true);
+	answer(find_call("put"), &b);
+	return has_response("200 OK");
+}
+
+START_TEST(test_series_of_changes_has_pauses)
+{
+	int count = 0;
+
+	add((struct auth_row){AUTH_MEMBER, S("a"), .key = S(AUTH_ROOT)});
+	auth_tick(&gateway.process);
+	send_tables();
+	while (count < 20 && add_role(count))
+		count++;
+	ck_assert_int_eq(count, 8);
 }
 END_TEST
 
@@ -404,6 +439,7 @@ main(void)
 	tcase_add_test(t, test_call_without_permission_is_not_repeated);
 	tcase_add_test(t, test_call_is_repeated_only_until_its_timeout);
 	tcase_add_test(t, test_uncertain_write_is_not_repeated_below_level_8);
+	tcase_add_test(t, test_series_of_changes_has_pauses);
 	tcase_add_test(t, test_each_user_gets_its_own_batch_of_renewals);
 	tcase_add_loop_test(
 	    t, test_revoke_reads_the_latest_lease_below_level_8, 0, 2);
