@@ -11,8 +11,10 @@
 static const struct handler *
 find_handler(struct exchange *x)
 {
-	const struct handler *h = browser_find_refusal(x);
+	const struct handler *h = x->is_grpc ? NULL : curl_api_find_page(x);
 
+	if (h == NULL)
+		h = browser_find_refusal(x);
 	if (h != NULL)
 		return h;
 	if (x->is_grpc)

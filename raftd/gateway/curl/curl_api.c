@@ -1099,6 +1099,36 @@ handle_livez(struct exchange *x)
 
 /* ---- select the handler -------------------------------------------------- */
 
+static bool
+is_read(const struct exchange *x)
+{
+	return strcmp(x->method, "GET") == 0 || strcmp(x->method, "HEAD") == 0;
+}
+
+const struct handler *
+curl_api_find_page(struct exchange *x)
+{
+	static const struct {
+		const char *path;
+		struct handler handler;
+	} pages[] = {
+	    {"/version", {.input = handle_version}},
+	    {"/health", {.input = handle_health}},
+	    {"/livez", {.input = handle_livez}},
+	    {"/readyz", {.input = handle_readyz}},
+	    {"/metrics", {.input = metrics_input}},
+	};
+
+	if (!is_read(x))
+		return NULL;
+	for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
+		if (strcmp(x->path, pages[i].path) == 0) {
+			x->auth.is_public = true;
+			return &pages[i].handler;
+		}
+	return NULL;
+}
+
 const struct handler *
 curl_api_find(struct exchange *x)
 {
@@ -1113,30 +1143,13 @@ curl_api_find(struct exchange *x)
 	static const struct handler refuse_handler = {
 	    .input = refuse_key_method};
 	static const struct handler options_handler = {.input = handle_options};
-	static const struct {
-		const char *path;
-		struct handler handler;
-	} pages[] = {
-	    {"/version", {.input = handle_version}},
-	    {"/health", {.input = handle_health}},
-	    {"/livez", {.input = handle_livez}},
-	    {"/readyz", {.input = handle_readyz}},
-	    {"/metrics", {.input = metrics_input}},
-	};
-	bool reads =
-	    strcmp(x->method, "GET") == 0 || strcmp(x->method, "HEAD") == 0;
 
 	if (strcmp(x->method, "OPTIONS") == 0)
 		return &options_handler;
-	for (size_t i = 0; reads && i < sizeof(pages) / sizeof(*pages); i++)
-		if (strcmp(x->path, pages[i].path) == 0) {
-			x->auth.is_public = true;
-			return &pages[i].handler;
-		}
 	if (strncmp(x->path, KEYS, strlen(KEYS)) != 0 ||
 	    (x->path[strlen(KEYS)] != '/' && x->path[strlen(KEYS)] != '\0'))
 		return NULL;
-	return reads				  ? &get_handler
+	return is_read(x)			  ? &get_handler
 	       : strcmp(x->method, "PUT") == 0	  ? &put_handler
 	       : strcmp(x->method, "DELETE") == 0 ? &delete_handler
 						  : &refuse_handler;

@@ -16,5 +16,7 @@
  * API.
  */
 const struct handler *curl_api_find(struct exchange *);
+/* Do the same for the pages that reveal no keys, such as /health. */
+const struct handler *curl_api_find_page(struct exchange *);
 
 #endif

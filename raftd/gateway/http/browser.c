@@ -62,14 +62,17 @@ is_cross_site(const struct exchange *x)
 /*
  * Return true for a browser that uses plain HTTP.  Its GET requests within a
  * site have neither Origin nor Sec-Fetch-Site.  A page can replace User-Agent
- * in some browsers, but it cannot remove Accept-Language.  The function fetch()
- * of Node.js also sends Accept-Language, but adds Sec-Fetch-Mode.  A page
- * cannot add this header.
+ * in some browsers, but it cannot remove Accept-Language.
+ *
+ * Some other clients also send Accept-Language.  They differ in headers that a
+ * page cannot set: Node.js adds Sec-Fetch-Mode, Deno omits Connection, and Qt
+ * writes "Keep-Alive" with capitals.
  */
 static bool
 is_plain_browser(const struct exchange *x)
 {
 	const char *origin = x->header[HEADER_ORIGIN];
+	const char *connection = x->header[HEADER_CONNECTION];
 
 	if (x->gateway->process.has_tls)
 		return false;
@@ -78,8 +81,10 @@ is_plain_browser(const struct exchange *x)
 	if (x->header[HEADER_SEC_FETCH_SITE] != NULL ||
 	    x->header[HEADER_SEC_FETCH_MODE] != NULL)
 		return false;
-	return origin != NULL || x->has_browser_agent ||
-	       x->header[HEADER_ACCEPT_LANGUAGE] != NULL;
+	if (origin != NULL || x->has_browser_agent)
+		return true;
+	return x->header[HEADER_ACCEPT_LANGUAGE] != NULL &&
+	       connection != NULL && strcmp(connection, "keep-alive") == 0;
 }
 
 /* Return true if no stranger can decide which address the host has. */
@@ -130,7 +135,8 @@ refuse_foreign_host(struct exchange *x)
 	if (x->in_ended)
 		exchange_refuse(x, WIRE_DENIED,
 		    "a browser may not use the name '%.64s' without HTTPS: use "
-		    "an IP address, or the name in --gateway-advertise",
+		    "an IP address or the name in --gateway-advertise; for a "
+		    "proxy, see raftkit-http(7)",
 		    x->header[HEADER_HOST]);
 }
 

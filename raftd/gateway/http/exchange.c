@@ -39,6 +39,7 @@ static const struct {
     [HEADER_ORIGIN] = NAME("origin"),
     [HEADER_SEC_FETCH_MODE] = NAME("sec-fetch-mode"),
     [HEADER_ACCEPT_LANGUAGE] = NAME("accept-language"),
+    [HEADER_CONNECTION] = NAME("connection"),
     [HEADER_TOKEN] = NAME("token"),
     [HEADER_AUTHORIZATION] = NAME("authorization"),
 };

@@ -83,7 +83,7 @@ by_name() { # HOST [CURL'S ARGUMENTS]
 browser='Mozilla/5.0 (X11; Linux x86_64) Gecko/20100101 Firefox/128.0'
 is "a browser cannot use a foreign name that points to the server" "$(
 	by_name evil.example -A "$browser"
-	by_name evil.example -H 'Accept-Language: *' --http2-prior-knowledge
+	by_name evil.example -H 'Accept-Language: *' -H 'Connection: keep-alive'
 	by_name evil.example -A "$browser" -H 'X-Forwarded-Host: localhost'
 	by_name evil.example -X PUT -H 'Origin: http://evil.example'
 	by_name 127.0.0.1.evil.example -A "$browser"
@@ -94,11 +94,15 @@ is "a browser can use an address, localhost, and any name with HTTPS" "$(
 	by_name localhost -A "$browser"
 	by_name db.example -A "$browser" -H 'Sec-Fetch-Site: same-origin')" \
     "200 200 200 200 "
-is "curl, PowerShell and Node.js can use any name" "$(
+is "curl, PowerShell, Deno, Qt and Node.js can use any name" "$(
 	by_name db.example
 	by_name db.example -A 'Mozilla/5.0 (Linux) PowerShell/7.4'
-	by_name db.example -H 'Accept-Language: *' -H 'Sec-Fetch-Mode: cors')" \
-    "200 200 200 "
+	by_name db.example -H 'Accept-Language: *'
+	by_name db.example -H 'Accept-Language: en,*' -H 'Connection: Keep-Alive'
+	by_name db.example -H 'Accept-Language: *' -H 'Connection: keep-alive' \
+	    -H 'Sec-Fetch-Mode: cors')" "200 200 200 200 200 "
+is "a monitor that poses as a browser can check the health by any name" \
+    "$(status -H 'Host: db.example' -A "$browser" "http://$at/health")" 200
 
 # ---- events -----------------------------------------------------------------
 
