@@ -409,6 +409,7 @@ may_take_effect(const struct rights *r, const struct request *q)
 /*
  * Check an effect that does not name its request.  Some request of this kind
  * must have the right.  A lock of etcd can be denied while it is in the queue.
+ * A renewal can be denied when the gateway repeats it after a timeout.
  */
 static void
 check_effect(
@@ -423,7 +424,8 @@ check_effect(
 		    (name != NULL &&
 			strncmp(q->key, name, strlen(q->key)) != 0))
 			continue;
-		if ((!q->is_denied || kind == REQUEST_LOCK) &&
+		if ((!q->is_denied || kind == REQUEST_LOCK ||
+			kind == REQUEST_RENEW) &&
 		    may_take_effect(r, q))
 			return;
 		if (newest == NULL)
