@@ -507,23 +507,35 @@ core_refresh_status(struct host *h)
 
 /*
  * Write a proposed command to the log.  The record is built in the request's
- * buffer, without a copy.
+ * buffer, without a copy.  A request with a guard is copied, because the
+ * padding of the record could overwrite the guard.
  */
 static void
 append_command(struct host *h, struct request *r, uint64_t index)
 {
 	size_t offset = r->offset - RECORD_HEADER_LEN;
+	size_t size = record_size(r->entry_len);
+	struct blob *b = r->blob;
 	struct record rec = {.group = h->group_id,
 	    .kind = RECORD_COMMAND,
 	    .index = index,
 	    .term = h->hard.term,
 	    .stamp = h->stamp,
-	    .len = r->len};
+	    .len = r->entry_len};
 
-	record_seal(r->blob->data + offset, &rec);
-	host_put_record(h, r->blob, offset, record_size(r->len));
-	if (recent_append(
-		&h->recent, index, r->blob, offset, record_size(r->len)) < 0)
+	if (r->guard.len > 0) {
+		b = arena_reserve(&h->arena, size, &offset);
+		if (b == NULL) {
+			host_fail(h, 71, "out of memory");
+			return;
+		}
+		memcpy(b->data + offset + RECORD_HEADER_LEN,
+		    r->blob->data + r->offset, r->entry_len);
+		b->len = offset + size;
+	}
+	record_seal(b->data + offset, &rec);
+	host_put_record(h, b, offset, size);
+	if (recent_append(&h->recent, index, b, offset, size) < 0)
 		host_fail(h, 71, "out of memory");
 	h->log_last = index;
 	h->log_last_term = h->hard.term;
@@ -553,14 +565,15 @@ propose_batch(struct host *h)
 		return 0;
 	core_refresh_status(h);
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
-		if (r->kind != REQUEST_COMMAND || !guards_prepare_entry(h, r))
+		if (r->kind != REQUEST_COMMAND ||
+		    !guards_prepare_entry(h, r, h->st.last + n + 1))
 			continue;
 		if (n > 0 && h->st.uncommitted_bytes + ev.u.propose.bytes +
-				     record_size(r->len) >
+				     record_size(r->entry_len) >
 				 most)
 			break;
 		some[n++] = r;
-		ev.u.propose.bytes += record_size(r->len);
+		ev.u.propose.bytes += record_size(r->entry_len);
 		if (n == PROPOSE_MAX)
 			break;
 	}
@@ -571,7 +584,7 @@ propose_batch(struct host *h)
 	if (!o->rejected) {
 		assert(o->persist_last - o->persist_first + 1 == n);
 		(void)replicated_next_stamp(h);
-		for (uint32_t i = 0; i < n; i++)
+		for (uint32_t i = 0; i < n && !h->broken; i++)
 			append_command(h, some[i], o->persist_first + i);
 	}
 	handle_output(h);

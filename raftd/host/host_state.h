@@ -440,6 +440,8 @@ struct host {
 	unsigned queued[REQUEST_STATE_COUNT];
 	/* bytes of commands that are not in the log yet */
 	size_t request_bytes;
+	/* index of the last proposal that may change REGISTRY_AUTH */
+	uint64_t auth_index;
 	struct mp_buf reply; /* result of a request, reused */
 	struct gather gather;
 	bool is_gathering; /* the leader waits for more writes, see gather.h */

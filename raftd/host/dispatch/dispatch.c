@@ -139,6 +139,7 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 	if (st != WIRE_OK)
 		return st;
 	r->grows = t.grows;
+	r->names_auth = t.names_auth;
 	return level_check_command(h, t.level, err);
 }
 
@@ -203,8 +204,9 @@ start_long_poll(struct host *h, struct request *r)
 static int
 copy_call(struct host *h, struct request *r, struct mp_span call)
 {
-	struct blob **arena =
-	    r->kind == REQUEST_COMMAND ? &h->arena : &h->scratch;
+	struct blob **arena = r->kind == REQUEST_COMMAND && r->guard.len == 0
+				  ? &h->arena
+				  : &h->scratch;
 	size_t room = record_size((uint32_t)call.len), offset = 0;
 	struct blob *b;
 	uint8_t *copy;

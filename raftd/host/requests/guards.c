@@ -3,6 +3,8 @@
  */
 #include "raftd/host/requests/guards.h"
 
+#include "raftctl/lib/wire/guard.h"
+
 bool
 guards_refuse(struct host *h, struct request *r)
 {
@@ -20,18 +22,35 @@ guards_refuse(struct host *h, struct request *r)
 	return true;
 }
 
-bool
-guards_prepare_entry(struct host *h, struct request *r)
+/*
+ * Return true if the guard will hold when an entry that this leader appends now
+ * is applied.  Such an entry can be committed only together with the leader's
+ * log, so it is enough that no unapplied entry can change the users.
+ */
+static bool
+is_certain(const struct host *h, const struct request *r)
 {
-	if (r->guard.len == 0 ||
-	    h->ops->rules(h->fsm).level >= FSM_LEVEL_FENCES)
-		return true;
-	if (guards_refuse(h, r))
-		return false;
-	if (r->counted)
-		h->request_bytes -= r->guard.len;
-	r->len -= (uint32_t)r->guard.len;
-	r->guard.len = 0;
+	struct guard g;
+
+	return h->applied >= h->st.term_start && h->applied >= h->auth_index &&
+	       guard_read(r->guard, &g) == 0 && g.set_count == 0 &&
+	       !g.needs_content && g.auth == h->ops->auth_rev(h->fsm);
+}
+
+bool
+guards_prepare_entry(struct host *h, struct request *r, uint64_t index)
+{
+	r->entry_len = r->len;
+	if (r->guard.len > 0) {
+		bool can_log = host_level(h) >= FSM_LEVEL_FENCES;
+
+		if (!can_log && guards_refuse(h, r))
+			return false;
+		if (!can_log || is_certain(h, r))
+			r->entry_len -= (uint32_t)r->guard.len;
+	}
+	if (r->names_auth)
+		h->auth_index = index;
 	return true;
 }
 

@@ -4,8 +4,12 @@
  *
  * The host checks the guard of a read whenever it serves the read.  The state
  * machine checks the guard of a command when it applies the entry.  Below
- * FSM_LEVEL_FENCES, entries cannot contain guards.  The leader then checks and
- * removes the guard before it proposes the command.
+ * FSM_LEVEL_FENCES, entries cannot contain guards.  The leader then checks the
+ * guard before it proposes the command.
+ *
+ * The leader also omits a guard that is certain to hold, so that the log shows
+ * the outcome of the write.  The request always keeps its guard, because
+ * another leader may replace the entry.
  */
 #ifndef RAFTD_HOST_REQUESTS_GUARDS_H
 #define RAFTD_HOST_REQUESTS_GUARDS_H
@@ -14,8 +18,11 @@
 
 /* If the request's guard does not hold, answer the request and return true. */
 bool guards_refuse(struct host *, struct request *);
-/* Prepare a command for the log.  Return false if it was refused instead. */
-bool guards_prepare_entry(struct host *, struct request *);
+/*
+ * Set entry_len for a command that will be proposed at this index.  Return
+ * false if the command was refused instead.
+ */
+bool guards_prepare_entry(struct host *, struct request *, uint64_t index);
 /*
  * Return true if the leader can check guards.  Otherwise a follower must check
  * the guard itself, and forward the request without it.

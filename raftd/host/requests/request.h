@@ -112,9 +112,11 @@ struct request {
 	bool is_server;	 /* internal request from a process of this server */
 	bool is_gateway; /* a gateway sends it in the name of a client */
 	bool grows;	 /* a command that may add to the store */
+	bool names_auth; /* a command that may change REGISTRY_AUTH */
 	/* the call: method, params and guard, at blob->data + offset */
 	struct blob *blob;
 	uint32_t offset, len;
+	uint32_t entry_len; /* bytes of the call that go into the log */
 	struct mp_span method, params, guard;
 	/* time of the last turn before the request arrived */
 	uint64_t arrived_ns;

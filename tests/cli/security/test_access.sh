@@ -216,7 +216,10 @@ ok "the log has at least one of 300 refusals of one client" \
 # ---- guards in the log ------------------------------------------------------
 
 # The request is [0, 1, "guarded", ["put", ["site/g", "v"], {"auth": 0}]].
+# The request before it has the key "site/i" and the guard {"auth": 1}.
 {
+	printf '\224\000\001\247guarded\223\243put\222\246site/i\241v'
+	printf '\201\244auth\001'
 	printf '\224\000\001\247guarded\223\243put\222\246site/g\241v'
 	printf '\201\244auth\000'
 	wait_for 15 raftctl get site/g >/dev/null
@@ -232,6 +235,8 @@ outcome() { # KEY
 }
 is_committed() { [ "$(outcome site/h)" = ok ]; }
 wait_for 10 is_committed
-is "raftwal does not know the outcome of a guarded write" \
-    "$(outcome site/g)" info
+is "raftwal knows the outcome of a write whose guard was certain" \
+    "$(outcome site/g)" ok
+is "raftwal does not know the outcome of a write with another guard" \
+    "$(outcome site/i)" info
 end

@@ -71,6 +71,40 @@ START_TEST(test_write_behind_a_change_of_the_users_is_refused)
 }
 END_TEST
 
+/* The request is sent again if another leader replaces its entry. */
+START_TEST(test_proposed_write_keeps_its_guard)
+{
+	const struct request *r;
+	struct guard g;
+
+	restart_at_level((uint32_t)_i);
+	(void)submit(&anyone, "guarded", "['put',['k','v'],{'auth':0}]");
+	(void)host_turn(server.host, time_of(&server));
+	r = TAILQ_FIRST(&server.host->queue[REQUEST_PENDING]);
+	ck_assert_ptr_nonnull(r);
+	ck_assert_uint_eq(r->entry_len + r->guard.len, r->len);
+	ck_assert_int_eq(guard_read(r->guard, &g), 0);
+	ck_assert(g.has_auth);
+}
+END_TEST
+
+START_TEST(test_write_behind_an_inherited_change_is_refused)
+{
+	struct host_options o = server_options("peer:1", 1);
+	struct errtext et = {""};
+	struct job *j;
+
+	(void)submit(&gateway, "put", USERS);
+	(void)host_turn(server.host, time_of(&server));
+	STAILQ_FOREACH (j, &server.jobs, link)
+		job_run(host_wal(server.host), &j, 1);
+	server_close(&server);
+	ck_assert_int_eq(server_open_as(&server, mem, &o, &et), 0);
+	assert_users_changed(
+	    ask(&anyone, "guarded", "['put',['k','v'],{'auth':0}]"));
+}
+END_TEST
+
 START_TEST(test_server_that_lags_behind_the_guard_serves_reads)
 {
 	must(&anyone, "guarded", "['get',['k',{'read':'stale'}],{'auth':9}]");
@@ -380,6 +414,8 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_request_needs_the_revision_of_the_users, 0, COUNT(calls));
 	tcase_add_test(t, test_write_behind_a_change_of_the_users_is_refused);
+	tcase_add_loop_test(t, test_proposed_write_keeps_its_guard, 7, 9);
+	tcase_add_test(t, test_write_behind_an_inherited_change_is_refused);
 	tcase_add_test(t, test_server_that_lags_behind_the_guard_serves_reads);
 	tcase_add_loop_test(t, test_stored_result_wins_over_the_guard, 7, 9);
 	tcase_add_test(t, test_refused_write_can_be_repeated_with_a_new_guard);
