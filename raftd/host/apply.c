@@ -240,7 +240,9 @@ serve_read(struct host *h, struct request *r)
 			(void)scans_begin(h, r);
 		return true;
 	}
-	if (r->own != NULL)
+	if (r->own != NULL && r->is_limited && r->own->put_limited != NULL)
+		r->own->put_limited(h, reply);
+	else if (r->own != NULL)
 		r->own->put(h, reply);
 	else
 		status =

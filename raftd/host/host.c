@@ -286,6 +286,7 @@ host_client_request(
 	r->explains = (flags & HOST_EXPLAIN) != 0;
 	r->is_server = (flags & HOST_SERVER) != 0;
 	r->is_gateway = (flags & HOST_GATEWAY) != 0;
+	r->is_limited = (flags & HOST_LIMITED) != 0;
 	r->is_notify = f->type == FRAME_NOTIFY;
 	r->received_ns = dispatch_input_ns(h);
 	if (r == &full)

@@ -184,6 +184,7 @@ enum host_request_flags {
 	HOST_EXPLAIN = 2,	/* answers show where the time went */
 	HOST_SERVER = 4,	/* sent by a process of this server */
 	HOST_GATEWAY = 8,	/* sent by a gateway in the name of a client */
+	HOST_LIMITED = 16,	/* the client may not read all keys */
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);

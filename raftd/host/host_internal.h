@@ -438,6 +438,8 @@ bool hello_is_unbound(const uint8_t *cluster);
 
 /* status.c */
 void status_put(struct host *, struct mp_buf *);
+/* The same with the digest 0, because a digest can reveal short values. */
+void status_put_limited(struct host *, struct mp_buf *);
 const char *status_role(const struct raft_status *);
 /* Return true if this server can serve requests that need a leader. */
 bool status_ready(const struct host *, const struct raft_status *);

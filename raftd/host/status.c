@@ -217,7 +217,7 @@ put_config_now(const struct host *h, struct mp_buf *b)
 }
 
 static void
-put_log(struct host *h, struct mp_buf *b)
+put_log(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 {
 	struct raft_status *st = &h->st;
 
@@ -232,7 +232,7 @@ put_log(struct host *h, struct mp_buf *b)
 	mp_put_kv_u64(b, "commit", st->commit);
 	mp_put_kv_u64(b, "applied", h->applied);
 	mp_put_kv_u64(b, "rev", h->ops->rev(h->fsm));
-	put_digest(b, h->ops->digest(h->fsm));
+	put_digest(b, digest);
 	mp_put_kv_u64(b, "members", st->config.count);
 	mp_put_kv_bool(b, "ready", status_ready(h, st));
 }
@@ -291,8 +291,8 @@ put_days_left(
 		mp_put_i64(b, left / MS_PER_DAY - (left < 0));
 }
 
-void
-status_put(struct host *h, struct mp_buf *b)
+static void
+put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 {
 	struct host_hello self;
 
@@ -312,7 +312,7 @@ status_put(struct host *h, struct mp_buf *b)
 	mp_put_kv_u64(b, "level", h->ops->rules(h->fsm).level);
 	mp_put_kv_u64(b, "group", h->group_id);
 	mp_put_kv_str(b, "kind", h->ops->name);
-	put_log(h, b); /* appends 11 keys */
+	put_log(h, digest, b); /* appends 11 keys */
 	put_hex(b, "uuid", h->identity.uuid);
 	mp_put_kv_u64(b, "boot", h->identity.boot);
 	mp_put_kv_u64(b, "epoch", h->identity.epoch);
@@ -354,6 +354,18 @@ status_put(struct host *h, struct mp_buf *b)
 		h->env.put_links(h->env.ctx, b);
 	mp_put_kv_u64(b, "time_ms", h->now.wall_ms);
 	mp_put_kv_bool(b, "ok", true);
+}
+
+void
+status_put(struct host *h, struct mp_buf *b)
+{
+	put_status(h, h->ops->digest(h->fsm), b);
+}
+
+void
+status_put_limited(struct host *h, struct mp_buf *b)
+{
+	put_status(h, (struct fsm_digest){0, 0}, b);
 }
 
 /* ---- hash -------------------------------------------------------------- */

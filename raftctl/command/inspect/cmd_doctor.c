@@ -252,6 +252,15 @@ check_network(struct cli *cli, struct findings *f)
 	json_decref(members);
 }
 
+/* A client that may not read all keys gets the digest 0. */
+static bool
+has_digest(json_t *status)
+{
+	const char *hex = json_string_value(json_object_get(status, "digest"));
+
+	return hex != NULL && hex[strspn(hex, "0")] != '\0';
+}
+
 /* Find servers that have applied the same entries but have different states. */
 static void
 check_digests(struct findings *f, const struct member_answers *s)
@@ -260,7 +269,7 @@ check_digests(struct findings *f, const struct member_answers *s)
 		for (unsigned j = 0; j < i; j++) {
 			json_t *a = s->rows[i].status, *b = s->rows[j].status;
 
-			if (a == NULL || b == NULL ||
+			if (!has_digest(a) || !has_digest(b) ||
 			    jsontext_integer(a, "applied") !=
 				jsontext_integer(b, "applied") ||
 			    json_equal(json_object_get(a, "digest"),

@@ -31,6 +31,8 @@ struct method {
 	void (*begin)(struct host *, struct request *);
 	/* Append the method's result to the answer. */
 	void (*put)(struct host *, struct mp_buf *);
+	/* If not NULL, replaces `put` for a client with HOST_LIMITED. */
+	void (*put_limited)(struct host *, struct mp_buf *);
 };
 
 /* Return method i in the order of rpc.discover, or NULL after the last one. */

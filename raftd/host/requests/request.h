@@ -111,6 +111,7 @@ struct request {
 	bool is_notify;	 /* the sender expects no answer */
 	bool is_server;	 /* internal request from a process of this server */
 	bool is_gateway; /* a gateway sends it in the name of a client */
+	bool is_limited; /* the client may not read all keys */
 	bool grows;	 /* a command that may add to the store */
 	bool names_auth; /* a command that may change REGISTRY_AUTH */
 	/* the call: method, params and guard, at blob->data + offset */

@@ -54,6 +54,7 @@ struct grant {
 
 struct access_grants {
 	size_t count;
+	bool reads_all; /* every key, directly or in a backup */
 	char who[ACCESS_WHO_MAX];
 	struct grant grant[];
 };
@@ -386,6 +387,10 @@ access_grants_new(
 			g->grant[g->count++] = (struct grant){RIGHT_READ,
 			    REGISTRY_OURS, strlen(REGISTRY_OURS), false};
 	}
+	g->reads_all = false;
+	for (size_t i = 0; i < g->count; i++)
+		if (g->grant[i].right >= RIGHT_BACKUP && g->grant[i].len == 0)
+			g->reads_all = true;
 	return g;
 }
 
@@ -402,6 +407,12 @@ access_is_admin(const struct access_grants *g)
 		if (g->grant[i].right == RIGHT_ADMIN)
 			return true;
 	return false;
+}
+
+bool
+access_reads_all(const struct access_grants *g)
+{
+	return g->reads_all;
 }
 
 static bool
@@ -808,7 +819,8 @@ need_for_method(struct need *n, enum fsm_right right)
 		need_any_key(n, RIGHT_READ);
 		break;
 	case FSM_RIGHT_READ_ALL:
-		need_all(n, RIGHT_READ);
+		if (!n->grants->reads_all)
+			need_all(n, RIGHT_READ);
 		break;
 	case FSM_RIGHT_WRITE_ANY:
 		need_any_key(n, RIGHT_WRITE);

@@ -74,6 +74,8 @@ struct access_grants *access_grants_new(
     const struct access *, const char *who, uint32_t group, const char *name);
 void access_grants_free(struct access_grants *); /* the argument can be NULL */
 bool access_is_admin(const struct access_grants *);
+/* Return true if the client may read every key, or make a backup. */
+bool access_reads_all(const struct access_grants *);
 
 /*
  * Callback that visits the keys and locks of a lease, see

@@ -70,6 +70,8 @@ decide_request(const struct host *h, const struct sender *s, struct frame *f,
 		return kvargs_fail(&d->why, WIRE_USAGE, "%s", GUARD_USAGE);
 	if (s->grants == NULL)
 		return WIRE_OK;
+	if (!access_reads_all(s->grants))
+		d->flags |= HOST_LIMITED;
 	st = check_rights(h, s, f, &v, &d->why);
 	d->is_admin = v.is_admin;
 	if (st == WIRE_OK && v.set.len > 0)

@@ -358,6 +358,32 @@ START_TEST(test_set_is_sorted_and_merged)
 }
 END_TEST
 
+/* ---- digests ----------------------------------------------------------- */
+
+static const struct {
+	const char *rules;
+	bool sees_digest;
+} readers[] = {
+    {"cn:a write * a/\n", false},
+    {"cn:a read * a/\ncn:a read 2\n", false},
+    {"cn:a read\n", true},
+    {"cn:a backup\n", true},
+};
+
+START_TEST(test_digests_need_the_right_to_read_all_keys)
+{
+	enum wire_status st = readers[_i].sees_digest ? WIRE_OK : WIRE_DENIED;
+
+	must(&anyone, "put", "['b/pin','1234']");
+	set_rules(readers[_i].rules);
+	must(&limited, "status", "[]");
+	ck_assert(last_reply_has("00000000000000000000000000000000") !=
+		  readers[_i].sees_digest);
+	ck_assert_int_eq(ask(&limited, "hash", "[]"), st);
+	ck_assert_int_eq(ask(&limited, "keys.hash", "[1]"), st);
+}
+END_TEST
+
 /* ---- new access rules -------------------------------------------------- */
 
 static bool
@@ -437,6 +463,8 @@ main(void)
 	tcase_add_test(t, test_set_is_sorted_and_merged);
 	tcase_add_loop_test(
 	    t, test_open_read_ends_with_the_right, 0, COUNT(open_reads));
+	tcase_add_loop_test(
+	    t, test_digests_need_the_right_to_read_all_keys, 0, COUNT(readers));
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
