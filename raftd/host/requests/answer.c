@@ -216,6 +216,7 @@ answer_send_error(
 	struct host_reply reply = {.type = REPLY_ERROR,
 	    .msgid = r->msgid,
 	    .error = &e,
+	    .method = r->method,
 	    .errors_as_map = r->as_map};
 	struct request_times spent;
 

@@ -29,6 +29,7 @@ struct host_reply {
 	uint64_t msgid;
 	struct piece value; /* result or event: one MessagePack value */
 	const struct wire_error *error;
+	struct mp_span method; /* ERROR: the method of the request */
 	/* HOST_ERRORS_AS_MAP was set, see host_client_request() */
 	bool errors_as_map;
 	uint64_t watch; /* EVENT: the ID that the watch request returned */

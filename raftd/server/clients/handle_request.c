@@ -94,6 +94,15 @@ log_denial(struct service *s, struct mp_span who, struct mp_span method,
 		    quote_span(quoted[2], sizeof(quoted[2]), cause, cause.len));
 }
 
+void
+conn_log_denial(
+    struct conn *c, struct mp_span method, const struct wire_error *why)
+{
+	if (why->status == WIRE_DENIED && c->service->opt.access != NULL)
+		log_denial(c->service, mp_span(c->who, strlen(c->who)), method,
+		    mp_span(why->message, strlen(why->message)));
+}
+
 /* Log a request that requires the right `admin`. */
 static void
 log_admin(struct conn *c, const struct frame *f)
@@ -180,9 +189,7 @@ is_allowed(
 		*flags = d.flags;
 		return true;
 	}
-	if (st == WIRE_DENIED)
-		log_denial(s, mp_span(c->who, strlen(c->who)), f->method,
-		    mp_span(d.why.message, strlen(d.why.message)));
+	conn_log_denial(c, f->method, &d.why);
 	if (f->type == FRAME_REQUEST)
 		conn_send_error(c, f->msgid, st, "%s", d.why.message);
 	return false;

@@ -16,6 +16,9 @@ void conn_read_frames(struct conn *);
 uint64_t conn_get_partial_msgid(const struct frame_reader *);
 /* Handle the host's answer to the lookup of the group `wanted_group`. */
 void conn_handle_lookup_answer(struct conn *, const struct host_reply *);
+/* Log an error if it is DENIED and the server has access rules. */
+void conn_log_denial(
+    struct conn *, struct mp_span method, const struct wire_error *);
 /* Check an open read against the current rules, see host_review_reads(). */
 host_review_cb conn_may_continue;
 

@@ -124,6 +124,8 @@ service_send(struct service *s, uint64_t client, const struct host_reply *reply)
 		conn_handle_lookup_answer(c, reply);
 		return;
 	}
+	if (reply->type == REPLY_ERROR)
+		conn_log_denial(c, reply->method, reply->error);
 	if (reply->type == REPLY_EVENT)
 		c->watches = true;
 	else if (c->requests > 0)

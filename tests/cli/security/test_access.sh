@@ -215,9 +215,19 @@ ok "the log has at least one of 300 refusals of one client" \
 
 # ---- guards in the log ------------------------------------------------------
 
-# The request is [0, 1, "guarded", ["put", ["site/g", "v"], {"auth": 0}]].
-# The request before it has the key "site/i" and the guard {"auth": 1}.
+is_logging_again() {
+	as web raftctl get forbidden 2>/dev/null
+	grep -q "event=denied .*'forbidden'" log
+}
+wait_for 10 is_logging_again
+# The requests have the form [0, 1, "guarded", CALL], with these calls:
+#	["lease.renew", [LEASE], {"occupied": true}]
+#	["put", ["site/i", "v"], {"auth": 1}]
+#	["put", ["site/g", "v"], {"auth": 0}]
+lease=$(raftctl lease grant 10m)
 {
+	printf '\224\000\001\247guarded\223\253lease.renew\221'
+	printf '%b\201\250occupied\303' "\\0$(printf %o "$lease")"
 	printf '\224\000\001\247guarded\223\243put\222\246site/i\241v'
 	printf '\201\244auth\001'
 	printf '\224\000\001\247guarded\223\243put\222\246site/g\241v'
@@ -228,6 +238,8 @@ ok "the log has at least one of 300 refusals of one client" \
     -key web.key >answer 2>&1
 ok "the log names the method inside a guarded request" grep -q \
     'event=asked who=cn:web .* method=put key=site/g' log
+ok "the log has a refusal that is made when the entry is applied" grep -q \
+    'event=denied who=cn:web method=lease.renew .*keys of lease' log
 raftctl put site/h v
 outcome() { # KEY
 	raftwal export --history d |
