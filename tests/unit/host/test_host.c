@@ -1326,6 +1326,57 @@ START_TEST(test_a_removed_server_keeps_its_links_for_a_while)
 }
 END_TEST
 
+static size_t
+no_backlog(void *ctx, uint64_t peer)
+{
+	(void)ctx;
+	(void)peer;
+	return 0;
+}
+
+/* Below level 8, the leader may refuse a write that is already in its log. */
+START_TEST(test_repeated_write_with_a_refused_guard_has_an_unknown_outcome)
+{
+	static const char put[] =
+	    "\x94\x00\x01\xa7guarded\x93\xa3put\x93\xa1k\xa1v"
+	    "\x82\xa7session\xa1s\xa3seq\x01\x80";
+	static const char text[] = "the users have changed";
+	struct answer a = {.group = 1,
+	    .status = WIRE_CONDITION,
+	    .text = mp_span(text, strlen(text))};
+	const bool is_repeated = _i == 1;
+	struct wire_error err;
+	struct mp_buf b = {0};
+	struct frame f;
+
+	start_with_three_members();
+	server.host->env.peer_backlog = no_backlog;
+	receive_hello(NULL);
+	host_peer_linked(server.host, 2, time_of(&server));
+	send_entry(2);
+	ck_assert_int_eq(
+	    frame_parse((const uint8_t *)put, sizeof(put) - 1, &f), 0);
+	host_client_request(server.host, 1, &f, HOST_ERRORS_AS_MAP);
+	turn(&server);
+	if (is_repeated) {
+		dispatch_answers_lost(server.host, 2);
+		turn(&server);
+	}
+	ck_assert_uint_eq(server.host->queued[REQUEST_FORWARDED], 1);
+	a.nonce = server.host->nonce;
+	a.id = TAILQ_FIRST(&server.host->queue[REQUEST_FORWARDED])->id;
+	answer_put(&b, &a);
+	send_from(2, &b);
+	mp_buf_release(&b);
+	turn(&server);
+	ck_assert_int_eq(
+	    frame_parse(server.reply.data, server.reply.len, &f), 0);
+	wire_read_error(f.error, &err);
+	ck_assert_int_eq(
+	    err.status, is_repeated ? WIRE_UNKNOWN : WIRE_CONDITION);
+}
+END_TEST
+
 static void
 send_forward(void)
 {
@@ -1807,14 +1858,6 @@ START_TEST(test_leader_with_a_hung_disk_steps_down)
 	ck_assert_int_eq(server.host->st.role, RAFT_FOLLOWER);
 }
 END_TEST
-
-static size_t
-no_backlog(void *ctx, uint64_t peer)
-{
-	(void)ctx;
-	(void)peer;
-	return 0;
-}
 
 /*
  * The voter with the higher priority answers one heartbeat late.  Afterwards,
@@ -2723,6 +2766,9 @@ main(void)
 	tcase_add_test(t, test_a_removed_server_neither_votes_nor_campaigns);
 	tcase_add_test(t, test_a_removed_server_keeps_its_links_for_a_while);
 	tcase_add_test(t, test_a_removed_server_waits_for_late_forwards);
+	tcase_add_loop_test(t,
+	    test_repeated_write_with_a_refused_guard_has_an_unknown_outcome, 0,
+	    2);
 	tcase_add_test(t, test_paused_leader_ignores_earlier_responses);
 	tcase_add_test(t, test_new_address_is_accepted_only_from_the_member);
 	tcase_add_test(t, test_full_follower_truncates_only_durable_entries);
