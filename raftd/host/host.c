@@ -266,9 +266,9 @@ void
 host_client_request(
     struct host *h, uint64_t client, const struct frame *f, unsigned flags)
 {
-	struct wire_error err = {
+	static const struct wire_error err = {
 	    .status = WIRE_BUSY, .message = "too many requests"};
-	struct request *r, full = {0};
+	struct request *r, full;
 
 	if (f->type == FRAME_RESPONSE)
 		return; /* the specification says to ignore responses */
@@ -277,8 +277,10 @@ host_client_request(
 		return;
 	}
 	r = request_new(&h->pool);
-	if (r == NULL)
+	if (r == NULL) {
+		full = (struct request){0};
 		r = &full;
+	}
 	r->client = client;
 	r->msgid = f->msgid;
 	r->method = f->method;

@@ -91,15 +91,13 @@ guard_read(struct mp_span bytes, struct guard *out)
 }
 
 int
-guard_unwrap(struct frame *f)
+guard_open(struct frame *f)
 {
 	struct mp_cur c = mp_cur_span(f->params);
 	struct mp_span call, method, params;
 	struct guard g;
 	uint32_t count;
 
-	if (!mp_span_eq(f->method, GUARD_METHOD))
-		return 0;
 	if (mp_read_array(&c, &count) < 0 || count != 3)
 		return -EPROTO;
 	call = mp_span(c.p, (size_t)(c.end - c.p));

@@ -44,10 +44,17 @@ struct guard {
 
 /*
  * Replace the request GUARD_METHOD by the request that it contains.  f->call
- * then ends with the guard.  Leave other requests unchanged.  Return 0, or
- * -EPROTO if the params or the guard are invalid.
+ * then ends with the guard.  Return 0, or -EPROTO if the params or the guard
+ * are invalid.
  */
-int guard_unwrap(struct frame *f);
+int guard_open(struct frame *f);
+
+/* The same for any request.  Other requests remain unchanged. */
+static inline int
+guard_unwrap(struct frame *f)
+{
+	return mp_span_eq(f->method, GUARD_METHOD) ? guard_open(f) : 0;
+}
 
 /* Return the bytes after the params of a call.  They are empty or a guard. */
 static inline struct mp_span

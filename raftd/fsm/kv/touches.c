@@ -48,7 +48,7 @@ report_kept_lease(const struct fsm_report *r, uint64_t id, bool is_simple)
  * Report the options of a write.  The result of a write with `if_lock` shows
  * whether this lock is held.
  */
-static void
+static inline void
 report_options(
     const struct kv_args *a, const struct fsm_report *r, bool is_simple)
 {
@@ -61,7 +61,7 @@ report_options(
 		report_kept_lease(r, a->lease, is_simple);
 }
 
-static void
+static inline void
 report_simple(const struct kv_args *a, const struct fsm_report *r,
     enum fsm_use use, struct mp_span key)
 {

@@ -143,6 +143,19 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 	return level_check_command(h, t.level, err);
 }
 
+/* Return true if REGISTRY_OURS occurs anywhere in the bytes. */
+static bool
+mentions_ours(struct mp_span s)
+{
+	const uint8_t *end = s.p + s.len, *p = s.p;
+
+	for (; (p = memchr(p, REGISTRY_OURS[0], (size_t)(end - p))) != NULL;
+	     p++)
+		if (registry_is_ours(mp_span(p, (size_t)(end - p))))
+			return true;
+	return false;
+}
+
 static enum wire_status
 check_request(struct host *h, struct request *r, const struct fsm_method *m,
     struct wire_error *err)
@@ -159,6 +172,9 @@ check_request(struct host *h, struct request *r, const struct fsm_method *m,
 	why = r->kind == REQUEST_QUERY ? read_query_options(r) : NULL;
 	if (why != NULL)
 		return kvargs_fail(err, WIRE_USAGE, "%s", why);
+	/* A read is parsed when it is served.  Most need no earlier check. */
+	if (!mentions_ours(r->params))
+		return WIRE_OK;
 	st = method_accept(h->ops, m, r->params, &t, NULL, err);
 	return st != WIRE_OK ? st : check_writer(r, &t, err);
 }

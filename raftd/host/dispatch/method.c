@@ -107,8 +107,10 @@ method_find(const struct fsm_ops *ops, struct mp_span name)
 {
 	const struct fsm_method *m;
 
+	if (name.len == 0)
+		return NULL;
 	for (size_t i = 0; (m = ops->method(i)) != NULL; i++)
-		if (mp_span_eq(name, m->name))
+		if (m->name[0] == (char)name.p[0] && mp_span_eq(name, m->name))
 			return m;
 	for (size_t i = 0; i < OWN_COUNT; i++)
 		if (mp_span_eq(name, own[i].is.name))

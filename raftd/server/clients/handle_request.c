@@ -143,7 +143,7 @@ log_change(struct conn *c, const struct frame *f)
 }
 
 /* Describe the client of a connection.  Return false if out of memory. */
-static bool
+static inline bool
 get_sender(struct conn *c, struct sender *s)
 {
 	const struct service_options *opt = &c->service->opt;
