@@ -127,19 +127,26 @@ guard_unpack_set(struct mp_span bytes, struct guard_set *set)
 }
 
 bool
-guard_set_contains(const struct guard_set *set, struct mp_span key)
+guard_set_covers(
+    const struct guard_set *set, struct mp_span first, struct mp_span last)
 {
 	uint32_t low = 0, high = set->count;
 
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (compare_keys(key, set->range[mid].from) < 0)
+		if (compare_keys(first, set->range[mid].from) < 0)
 			high = mid;
 		else
 			low = mid + 1;
 	}
-	return low > 0 && ends_after(&set->range[low - 1], key);
+	return low > 0 && ends_after(&set->range[low - 1], last);
+}
+
+bool
+guard_set_contains(const struct guard_set *set, struct mp_span key)
+{
+	return guard_set_covers(set, key, key);
 }
 
 /* ---- writing ----------------------------------------------------------- */

@@ -95,5 +95,8 @@ struct guard_set {
 /* Unpack one of the sets that guard_read() has returned. */
 void guard_unpack_set(struct mp_span, struct guard_set *);
 bool guard_set_contains(const struct guard_set *, struct mp_span key);
+/* Return true if one range contains both keys, and so all keys between them. */
+bool guard_set_covers(
+    const struct guard_set *, struct mp_span first, struct mp_span last);
 
 #endif

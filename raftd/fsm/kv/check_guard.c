@@ -34,6 +34,26 @@ check_held_name(void *ctx, struct mp_span name)
 	return !c->is_refused;
 }
 
+static struct mp_span
+key_of(const struct record *r)
+{
+	return mp_span(record_key(r), record_key_len(r));
+}
+
+/* Most leases pass this check, which does not visit each key. */
+static bool
+is_in_one_range(const struct lease_check *c, const struct lease *l)
+{
+	if (l->key_count == 0 || !TAILQ_EMPTY(&l->places))
+		return false;
+	for (uint32_t i = 0; i < c->guard->set_count; i++)
+		if (!guard_set_covers(&c->set[i],
+			key_of(lease_next_key(l, NULL)),
+			key_of(lease_last_key(l))))
+			return false;
+	return true;
+}
+
 static void
 check_touch(void *ctx, const struct fsm_touch *t)
 {
@@ -48,6 +68,8 @@ check_touch(void *ctx, const struct fsm_touch *t)
 		return;
 	l->checked = c->fsm->leases.checks;
 	c->lease = l->id;
+	if (is_in_one_range(c, l))
+		return;
 	if (lockmethods_visit_lease(c->fsm, l->id, check_held_name, c) == 0)
 		c->is_refused = c->guard->needs_content;
 }

@@ -270,6 +270,24 @@ START_TEST(test_each_set_of_a_guard_must_contain_the_lease)
 }
 END_TEST
 
+START_TEST(test_each_key_of_a_lease_must_be_in_a_range)
+{
+	static const char *const sets[] = {
+	    "'a','b','c','d'", "'a','c'", "'b','d'"};
+
+	must(&anyone, "lease.grant", "[100000]");
+	for (const char *key = "abc"; *key != '\0'; key++)
+		must(&anyone, "put", format("['%c','v',{'lease':1}]", *key));
+	for (size_t i = 0; i < sizeof(sets) / sizeof(sets[0]); i++)
+		ck_assert_int_eq(
+		    ask(&anyone, "guarded",
+			format(
+			    "['lease.renew',[1],{'leases':[[%s]]}]", sets[i])),
+		    WIRE_DENIED);
+	must(&anyone, "guarded", "['lease.renew',[1],{'leases':[['a','d']]}]");
+}
+END_TEST
+
 START_TEST(test_client_cannot_widen_its_ranges)
 {
 	grant_own_lease();
@@ -455,6 +473,7 @@ main(void)
 	    0, COUNT(of_lease) - 1);
 	tcase_add_loop_test(t, test_each_set_of_a_guard_must_contain_the_lease,
 	    0, COUNT(of_lease));
+	tcase_add_test(t, test_each_key_of_a_lease_must_be_in_a_range);
 	tcase_add_test(t, test_client_cannot_widen_its_ranges);
 	tcase_add_test(t, test_next_lease_cannot_be_revoked_in_advance);
 	tcase_add_test(t, test_position_of_a_reader_can_have_a_lease);

@@ -289,6 +289,14 @@ lease_next_key(const struct lease *l, const struct record *r)
 	return a == NULL ? NULL : a->record;
 }
 
+const struct record *
+lease_last_key(const struct lease *l)
+{
+	struct lease *lease = (struct lease *)(uintptr_t)l;
+
+	return RB_MAX(attachment_tree, &lease->keys)->record;
+}
+
 /* ---- end of a lease ---------------------------------------------------- */
 
 void

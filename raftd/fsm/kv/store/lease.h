@@ -166,5 +166,7 @@ struct lease *lease_add(
  */
 const struct record *lease_next_key(
     const struct lease *, const struct record *r);
+/* Return the last key of a lease that has keys. */
+const struct record *lease_last_key(const struct lease *);
 
 #endif
