@@ -52,9 +52,8 @@ put_part(struct mp_buf *b, const struct stream_part *p)
 	mp_put_array(b, p->skips);
 	put_numbers(b, p->skip, p->skips);
 	mp_put_array(b, p->producers);
-	for (uint32_t i = 0; i < p->producers; i++) {
-		const struct stream_producer *w = &p->producer[i];
-
+	for (struct stream_producer *w = stream_producer_next(p, NULL);
+	     w != NULL; w = stream_producer_next(p, w)) {
 		PUT(b, w->id, w->epoch, w->stamp, w->count);
 		for (uint32_t k = 0; k < w->count; k++)
 			PUT(b, w->batch[k].seq, w->batch[k].count,
@@ -277,23 +276,28 @@ get_runs(struct stream_input *input, struct stream_part *p)
 }
 
 static void
-get_producers(struct stream_input *input, struct stream_part *p)
+get_producers(struct stream_input *input, struct fsm *f, struct stream_part *p)
 {
-	uint32_t n = get_count(input, STREAM_PRODUCERS_MAX);
+	const uint32_t n = get_count(input, STREAM_PRODUCERS_MAX);
+	struct stream_producer *w = NULL;
 
-	p->producer = new_array(input, n, sizeof(*p->producer));
-	p->producers_cap = p->producer != NULL ? n : 0;
-	for (; input->error == 0 && p->producers < n; p->producers++) {
-		struct stream_producer *w = &p->producer[p->producers];
-		uint64_t batches;
+	while (input->error == 0 && p->producers < n) {
+		const uint64_t id = get_number(input);
+		const uint64_t epoch = get_number(input);
+		const uint64_t stamp = get_number(input);
+		const uint64_t batches = get_number(input);
 
-		w->id = get_number(input);
-		w->epoch = get_number(input);
-		w->stamp = get_number(input);
-		batches = get_number(input);
 		if (batches == 0 || batches > STREAM_BATCHES ||
-		    (p->producers > 0 && w->id <= w[-1].id))
+		    (w != NULL && id <= w->id)) {
 			(void)set_input_error(input, -EBADMSG);
+			return;
+		}
+		w = stream_producer_new(f, p, id, stamp);
+		if (w == NULL) {
+			(void)set_input_error(input, -ENOMEM);
+			return;
+		}
+		w->epoch = epoch;
 		for (; input->error == 0 && w->count < batches; w->count++) {
 			w->batch[w->count].seq = get_number(input);
 			w->batch[w->count].count = get_number(input);
@@ -343,7 +347,7 @@ get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
 		if (p->skips > 0 && p->skip[p->skips] <= p->skip[p->skips - 1])
 			(void)set_input_error(input, -EBADMSG);
 	}
-	get_producers(input, p);
+	get_producers(input, f, p);
 	if (p->start > p->end || (p->marks == 0) != (p->start == p->end))
 		(void)set_input_error(input, -EBADMSG);
 	f->bytes += stream_bytes(p);

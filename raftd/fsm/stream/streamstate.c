@@ -86,6 +86,83 @@ oldest_part(struct fsm *f)
 	return p;
 }
 
+/* ---- the producers of a partition --------------------------------------- */
+
+static int
+compare_id(const struct stream_producer *a, const struct stream_producer *b)
+{
+	return a->id < b->id ? -1 : a->id > b->id;
+}
+
+static int
+compare_stamp(const struct stream_producer *a, const struct stream_producer *b)
+{
+	if (a->stamp != b->stamp)
+		return a->stamp < b->stamp ? -1 : 1;
+	return compare_id(a, b);
+}
+
+/* clang-format off */
+RB_GENERATE_INTERNAL(stream_producer_ids, stream_producer, by_id, compare_id,
+    __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(stream_producer_stamps, stream_producer, by_stamp,
+    compare_stamp, __attribute__((unused)) static)
+/* clang-format on */
+
+static struct stream_producer *
+find_producer(const struct stream_part *p, uint64_t id)
+{
+	struct stream_producer *w = RB_ROOT(&p->producer_ids);
+
+	while (w != NULL && w->id != id)
+		w = id < w->id ? RB_LEFT(w, by_id) : RB_RIGHT(w, by_id);
+	return w;
+}
+
+/* Return the producer with the longest idle time, or NULL. */
+static struct stream_producer *
+oldest_producer(struct stream_part *p)
+{
+	return RB_MIN(stream_producer_stamps, &p->producer_stamps);
+}
+
+struct stream_producer *
+stream_producer_next(const struct stream_part *p, struct stream_producer *w)
+{
+	struct stream_producer_ids ids = p->producer_ids;
+
+	return w == NULL ? RB_MIN(stream_producer_ids, &ids)
+			 : RB_NEXT(stream_producer_ids, &ids, w);
+}
+
+struct stream_producer *
+stream_producer_new(
+    struct fsm *f, struct stream_part *p, uint64_t id, uint64_t stamp)
+{
+	struct stream_producer *w = malloc(sizeof(*w));
+
+	if (w == NULL)
+		return NULL;
+	*w = (struct stream_producer){.id = id, .stamp = stamp};
+	(void)RB_INSERT(stream_producer_ids, &p->producer_ids, w);
+	(void)RB_INSERT(stream_producer_stamps, &p->producer_stamps, w);
+	if (p->producers++ >= STREAM_PRODUCERS_OWN)
+		f->shared_producers++;
+	return w;
+}
+
+static void
+drop_oldest_producer(struct fsm *f, struct stream_part *p)
+{
+	struct stream_producer *w = oldest_producer(p);
+
+	(void)RB_REMOVE(stream_producer_ids, &p->producer_ids, w);
+	(void)RB_REMOVE(stream_producer_stamps, &p->producer_stamps, w);
+	free(w);
+	if (--p->producers >= STREAM_PRODUCERS_OWN)
+		f->shared_producers--;
+}
+
 /* ---- topics and partitions --------------------------------------------- */
 
 int
@@ -196,12 +273,13 @@ stream_part_new(struct fsm *f, struct stream_topic *t, uint32_t number)
 }
 
 static void
-part_free(struct stream_part *p)
+part_free(struct fsm *f, struct stream_part *p)
 {
+	while (p->producers > 0)
+		drop_oldest_producer(f, p);
 	free(p->mark_array);
 	free(p->run.piece);
 	free(p->skip);
-	free(p->producer);
 	free(p);
 }
 
@@ -219,7 +297,7 @@ stream_topic_free(struct fsm *f, struct stream_topic *t)
 		f->bytes -= stream_bytes(t->part[i]);
 		remove_age(f, t->part[i]);
 		streamtxn_release_part(f, t->part[i]);
-		part_free(t->part[i]);
+		part_free(f, t->part[i]);
 	}
 	f->parts -= t->parts;
 	free(t->part);
@@ -611,37 +689,19 @@ stream_first_needed(const struct fsm *f)
 	return index;
 }
 
-/* ---- producers --------------------------------------------------------- */
+/* ---- batches of producers ---------------------------------------------- */
 
 #define SEQS ((uint64_t)INT32_MAX + 1)
-
-static uint32_t
-producer_search(const struct stream_part *p, uint64_t id)
-{
-	uint32_t low = 0, high = p->producers;
-
-	while (low < high) {
-		uint32_t mid = low + (high - low) / 2;
-
-		if (p->producer[mid].id < id)
-			low = mid + 1;
-		else
-			high = mid;
-	}
-	return low;
-}
 
 const char *
 stream_check_batch(
     const struct stream_part *p, const struct stream_args *a, uint64_t *offset)
 {
-	uint32_t i = producer_search(p, a->producer);
-	const struct stream_producer *w;
+	const struct stream_producer *w = find_producer(p, a->producer);
 	const struct stream_batch *last;
 
-	if (i == p->producers || p->producer[i].id != a->producer)
+	if (w == NULL)
 		return a->seq == 0 ? NULL : "producer";
-	w = &p->producer[i];
 	if (a->epoch < w->epoch)
 		return "epoch";
 	if (a->epoch > w->epoch)
@@ -658,71 +718,30 @@ stream_check_batch(
 
 /* Remove the producers that were idle too long.  Return false if none was. */
 static bool
-drop_idle_producers(const struct fsm *f, struct stream_part *p)
+drop_idle_producers(struct fsm *f, struct stream_part *p)
 {
 	const uint32_t before = p->producers;
-	uint32_t kept = 0;
 
-	for (uint32_t i = 0; i < p->producers; i++)
-		if (p->producer[i].stamp + STREAM_IDLE_MS > f->time)
-			p->producer[kept++] = p->producer[i];
-	p->producers = kept;
-	return kept < before;
-}
-
-/* Remove the producer with the longest idle time. */
-static void
-drop_oldest_producer(struct stream_part *p)
-{
-	uint32_t longest = 0;
-
-	for (uint32_t i = 1; i < p->producers; i++)
-		if (p->producer[i].stamp < p->producer[longest].stamp)
-			longest = i;
-	p->producers--;
-	memmove(p->producer + longest, p->producer + longest + 1,
-	    (p->producers - longest) * sizeof(*p->producer));
-}
-
-static uint32_t
-shared_producers(const struct stream_part *p)
-{
-	return p->producers > STREAM_PRODUCERS_OWN
-		   ? p->producers - STREAM_PRODUCERS_OWN
-		   : 0;
+	while (p->producers > 0 &&
+	       oldest_producer(p)->stamp + STREAM_IDLE_MS <= f->time)
+		drop_oldest_producer(f, p);
+	return p->producers < before;
 }
 
 static bool
 has_room_for_producer(const struct fsm *f, const struct stream_part *p)
 {
-	uint64_t shared = 0;
-
-	if (p->producers < STREAM_PRODUCERS_OWN)
-		return true;
-	if (f->rules.level < FSM_LEVEL_FENCES ||
-	    p->producers == STREAM_PRODUCERS_MAX)
-		return false;
-	for (uint32_t i = 0; i < f->topics; i++)
-		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
-			shared += shared_producers(f->topic[i]->part[k]);
-	return shared < STREAM_PRODUCERS_SHARED;
+	return p->producers < STREAM_PRODUCERS_OWN ||
+	       (f->rules.level >= FSM_LEVEL_FENCES &&
+		   p->producers < STREAM_PRODUCERS_MAX &&
+		   f->shared_producers < STREAM_PRODUCERS_SHARED);
 }
 
 static void
 purge_producers(struct fsm *f, struct stream_part *p)
 {
-	struct stream_producer *smaller;
-
 	if (p->producers > STREAM_PRODUCERS_OWN && drop_idle_producers(f, p))
 		stream_update_digest(f, p);
-	if (p->producers_cap <= STREAM_PRODUCERS_OWN ||
-	    p->producers >= p->producers_cap / 2)
-		return;
-	smaller = reallocarray(p->producer, p->producers + 1, sizeof(*smaller));
-	if (smaller == NULL)
-		return;
-	p->producer = smaller;
-	p->producers_cap = p->producers + 1;
 }
 
 void
@@ -737,27 +756,22 @@ int
 stream_store_batch(struct fsm *f, struct stream_part *p,
     const struct stream_args *a, uint64_t offset)
 {
-	struct stream_producer *w;
-	uint32_t i;
+	struct stream_producer *w = find_producer(p, a->producer);
 
-	i = producer_search(p, a->producer);
-	if (i == p->producers || p->producer[i].id != a->producer) {
+	if (w == NULL) {
 		if (!has_room_for_producer(f, p) && !drop_idle_producers(f, p))
-			drop_oldest_producer(p);
-		i = producer_search(p, a->producer);
-		if (stream_reserve(&p->producer, p->producers,
-			&p->producers_cap, sizeof(*p->producer)) < 0)
+			drop_oldest_producer(f, p);
+		w = stream_producer_new(f, p, a->producer, f->time);
+		if (w == NULL)
 			return -ENOMEM;
-		memmove(p->producer + i + 1, p->producer + i,
-		    (p->producers - i) * sizeof(*p->producer));
-		p->producers++;
-		p->producer[i] = (struct stream_producer){.id = a->producer};
+	} else if (w->stamp != f->time) {
+		(void)RB_REMOVE(stream_producer_stamps, &p->producer_stamps, w);
+		w->stamp = f->time;
+		(void)RB_INSERT(stream_producer_stamps, &p->producer_stamps, w);
 	}
-	w = &p->producer[i];
 	if (w->epoch != a->epoch)
 		w->count = 0;
 	w->epoch = a->epoch;
-	w->stamp = f->time;
 	if (w->count == STREAM_BATCHES) {
 		w->count--;
 		memmove(w->batch, w->batch + 1, w->count * sizeof(w->batch[0]));

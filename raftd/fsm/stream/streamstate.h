@@ -60,11 +60,15 @@ struct stream_batch {
 };
 
 struct stream_producer {
+	RB_ENTRY(stream_producer) by_id, by_stamp;
 	uint64_t id, epoch;
 	uint64_t stamp; /* time of its last batch */
 	uint32_t count;
 	struct stream_batch batch[STREAM_BATCHES]; /* latest batch last */
 };
+
+RB_HEAD(stream_producer_ids, stream_producer);
+RB_HEAD(stream_producer_stamps, stream_producer);
 
 /* The result of the runs that compacted a partition. */
 struct stream_clean {
@@ -110,8 +114,9 @@ struct stream_part {
 	struct stream_mark *mark_array;
 	uint64_t *skip; /* indexes of entries that added no records */
 	uint32_t skips, skips_cap;
-	struct stream_producer *producer;
-	uint32_t producers, producers_cap;
+	struct stream_producer_ids producer_ids;
+	struct stream_producer_stamps producer_stamps; /* the same producers */
+	uint32_t producers;
 	struct stream_clean clean;
 	struct stream_run run;
 	struct stream_part_txns txns;
@@ -180,6 +185,8 @@ struct fsm {
 	/* time when the next segment expires; UINT64_MAX: never */
 	uint64_t due;
 	uint64_t producers; /* last producer number that was assigned */
+	/* producers beyond STREAM_PRODUCERS_OWN, summed over all partitions */
+	uint64_t shared_producers;
 	/* A recovery may have lost records whose offsets clients have seen.
 	 * Therefore the next append to each partition leaves a gap; `offsets`
 	 * is the size of the gap. */
@@ -364,6 +371,12 @@ const char *stream_check_batch(
  */
 int stream_store_batch(struct fsm *, struct stream_part *,
     const struct stream_args *, uint64_t offset);
+/* Add a producer without batches.  Its ID must be new.  NULL: out of memory. */
+struct stream_producer *stream_producer_new(
+    struct fsm *, struct stream_part *, uint64_t id, uint64_t stamp);
+/* Return the producer with the next ID, or the first one after NULL. */
+struct stream_producer *stream_producer_next(
+    const struct stream_part *, struct stream_producer *);
 /* Remove the idle producers of partitions that use shared room. */
 void stream_producers_purge(struct fsm *);
 

@@ -179,6 +179,30 @@ START_TEST(test_full_partition_forgets_its_oldest_producer)
 }
 END_TEST
 
+/* A cost that grows with the number of producers would exceed the timeout. */
+START_TEST(test_full_partition_replaces_producers_quickly)
+{
+	const uint32_t count = 8 * STREAM_PRODUCERS_MAX;
+
+	set_level(FSM_LEVEL_FENCES);
+	add_producers(part(), count);
+	ck_assert(!knows_producer(part(), count - STREAM_PRODUCERS_MAX));
+	ck_assert(knows_producer(part(), count - STREAM_PRODUCERS_MAX + 1));
+}
+END_TEST
+
+START_TEST(test_new_batch_makes_its_producer_the_youngest)
+{
+	add_producers(part(), STREAM_PRODUCERS_OWN);
+	add_producers(part(), 1);
+	f->rules.level = FSM_LEVEL_BOUNDS;
+	ck_assert_int_eq(stream_store_batch(f, part(),
+			     &(struct stream_args){.producer = 9999}, 0),
+	    0);
+	ck_assert(knows_producer(part(), 1) && !knows_producer(part(), 2));
+}
+END_TEST
+
 START_TEST(test_partitions_share_the_room_for_more_producers)
 {
 	const uint32_t each =
@@ -192,7 +216,7 @@ START_TEST(test_partitions_share_the_room_for_more_producers)
 	ck_assert(!knows_producer(part(), 1));
 
 	stream_ops.advance(f, ++f->applied, f->time + STREAM_IDLE_MS);
-	ck_assert_uint_le(f->topic[0]->part[8]->producers_cap, 1);
+	ck_assert_uint_eq(f->topic[0]->part[8]->producers, 0);
 	add_producers(part(), STREAM_PRODUCERS_OWN + 1);
 	ck_assert_uint_eq(part()->producers, STREAM_PRODUCERS_OWN + 1);
 }
@@ -215,6 +239,8 @@ main(void)
 	tcase_add_test(tc, test_commit_that_does_not_fit_changes_nothing);
 	tcase_add_loop_test(
 	    tc, test_full_partition_forgets_its_oldest_producer, 0, 2);
+	tcase_add_test(tc, test_full_partition_replaces_producers_quickly);
+	tcase_add_test(tc, test_new_batch_makes_its_producer_the_youngest);
 	tcase_add_test(tc, test_partitions_share_the_room_for_more_producers);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
