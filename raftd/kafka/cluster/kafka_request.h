@@ -147,7 +147,8 @@ struct part {
 	 * first group for changes after revision `rev`. */
 	unsigned attempts;
 	uint64_t rev;
-	bool is_no_topic; /* `topic` names a resource that is not a topic */
+	bool is_no_topic;  /* `topic` names a resource that is not a topic */
+	bool skips_lookup; /* partitions_look_up() ignores this part */
 	/* For produce.c.  is_forwarded: this server is not the leader, so it
 	 * forwards the append to the leader.  is_idempotent: the producer
 	 * numbers its batches, and does its own retries. */

@@ -178,7 +178,24 @@ offset_commit_unchecked(struct request *r)
 }
 
 /*
- * Return the error for an offset whose topic was looked up.  Refuse an unknown
+ * Look up the topics that the client may read.  It can also commit offsets of
+ * other topics, but must not learn whether they exist.
+ */
+static void
+look_up_readable(struct request *r, void (*next)(struct request *))
+{
+	for (uint32_t i = 0; i < r->parts; i++) {
+		struct part *p = &r->part[i];
+
+		p->skips_lookup = i > 0 && p->topic_number == p[-1].topic_number
+				      ? p[-1].skips_lookup
+				      : !rights_may_read(r, p->topic, NULL);
+	}
+	partitions_look_up(r, PARTITIONS_LOCAL, next);
+}
+
+/*
+ * Return the error for an offset after look_up_readable().  Refuse an unknown
  * partition, because the offset would apply to a later one with this name.
  */
 static enum kafka_error
@@ -188,8 +205,9 @@ check_offset(const struct request *r, const struct part *p)
 
 	if (p->error != KAFKA_NONE)
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (!part_is_valid(p) || t == NULL ||
-	    (uint32_t)p->number >= t->layout.parts)
+	if (!part_is_valid(p) ||
+	    (!p->skips_lookup &&
+		(t == NULL || (uint32_t)p->number >= t->layout.parts)))
 		return KAFKA_UNKNOWN_TOPIC;
 	return p->data.len > METADATA_LEN_MAX ? KAFKA_METADATA_TOO_LARGE
 					      : KAFKA_NONE;
@@ -283,7 +301,7 @@ offset_commit_start(struct request *r)
 	if (r->version >= 2 && r->version <= 4)
 		(void)kt_i64(&r->reader); /* retention time */
 	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit))
-		partitions_look_up(r, PARTITIONS_LOCAL, commit_valid_offsets);
+		look_up_readable(r, commit_valid_offsets);
 }
 
 void
@@ -339,7 +357,7 @@ txn_offset_commit_start(struct request *r)
 	}
 	if (request_read_parts(r, 4 + 8 + 2, read_transactional_offset) &&
 	    field_end_request(r))
-		partitions_look_up(r, PARTITIONS_LOCAL, join_and_commit);
+		look_up_readable(r, join_and_commit);
 }
 
 static void

@@ -460,7 +460,8 @@ partitions_look_up(struct request *r, enum partitions_lookup lookup,
 	for (uint32_t i = 0; i < r->parts; i++) {
 		p = &r->part[i];
 		if (p->error != KAFKA_NONE || p->is_no_topic ||
-		    p->topic.len == 0 || p->topic.len > PART_TOPIC_MAX ||
+		    p->skips_lookup || p->topic.len == 0 ||
+		    p->topic.len > PART_TOPIC_MAX ||
 		    (i > 0 && is_same_topic(p, p - 1) &&
 			p[-1].error == KAFKA_NONE))
 			continue;

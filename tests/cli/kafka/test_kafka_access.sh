@@ -69,6 +69,8 @@ is "the owner of a group replaces a member with unrelated rights" \
     "$(run_case squatter)" "[0, 0, 30, 30, 0]"
 is "a transaction can commit an offset without a right for the topic" \
     "$(run_case relay)" "[0, 0, 0, 0]"
+is "a commit does not reveal whether a hidden partition exists" \
+    "$(run_case probe)" "[[0, 0], [0, 0], [0, 3]]"
 topics="['shop-a', 'shop-a.b', 'shop-ab', 'shop-b', 'stock']"
 is "each list has exactly the topics and groups that prefix rules allow" \
     "$(run_case lists)" "[$topics, $topics, ['shop-app'], ['shop-a']]"
@@ -99,6 +101,8 @@ wait_for 60 has_slots
 is "a topic is managed with the rights in its own stream groups" \
     "$(run_case topics)" \
     "([29, 29, 29, 29, 29], [0, 0, 29, 29, 29], [0, 0, 0, 0, 0], 0, 31, 31)"
+is "a waiting Fetch gets no record after a reload has removed its right" \
+    "$(run_case waiting $server)" "(29, b'')"
 kill $server
 wait $server
 serve_with

@@ -10,11 +10,13 @@ walk       send every supported request in every version as CLIENT, which has
 readers    join, describe and list groups with rights for topics only
 workers    join a group that has no subscriptions
 squatter   join a group before its owner does
+probe      commit offsets of topics that the client may not read
 relay      commit an offset in a transaction, without a right for its topic
 topics     manage topics with the right for one stream group
 lists      list topics, log directories, groups and offsets with prefix rules
 revoked    send changes that raftd-kafka reads before it learns of a reload;
            without TLS; CLIENT is the process ID of raftd
+waiting    remove the right of a client whose Fetch waits, and write a record
 beat       send a heartbeat as CLIENT to the group of the case `workers`
 
 The last line is the result."""
@@ -162,6 +164,14 @@ def relay():
             client.ask(26, 0, ids + [1])[1]]
 
 
+def probe():
+    create(Client("owner"), "secret", "relay")
+    topics = [[name, [[n, 3, -1, -1, ""] for n in (0, 999)]]
+              for name in ("secret", "missing", "relay")]
+    got = Client("relay").ask(8, 2, ["relay", -1, "", None, -1, topics])[0]
+    return [[p[1] for p in topic[1]] for topic in got]
+
+
 def topics():
     def manage(client, topic):
         return [client.ask(3, 4, [[[topic]], 0])[4][0][0],
@@ -206,28 +216,50 @@ def read_file(path):
         return f.read()
 
 
+def reload(server, text):
+    def reloads():
+        return read_file("log").count("event=reload\n")
+
+    before = reloads()
+    with open("rules", "w") as f:
+        f.write(text)
+    os.kill(int(server), signal.SIGHUP)
+    wait_until(lambda: reloads() > before)
+
+
+def waiting(server):
+    """Return the error and the records of the Fetch."""
+    rules, owner = read_file("rules"), Client("owner")
+    reload(server, rules + "cn:stranger read * awaited/\n")
+    create(owner, "awaited")
+    client = Client("stranger")
+
+    def fetch(wait_ms):
+        return [-1, wait_ms, 1, 9999, 0, 0, -1,
+                [["awaited", [[0, -1, 0, -1, 9999]]]], [], ""]
+
+    wait_until(lambda: client.ask(1, 4, fetch(0))[1][0][1][0][1] == 0)
+    client.send(1, 4, fetch(60000))
+    owner.ask(3, 4, [[["awaited"]], 0])  # gives the Fetch time to start
+    reload(server, rules)
+    wait_until(lambda: kafka_raw.produce(owner, "awaited", [1])[1] == 0)
+    got = kafka_raw.take(kafka_raw.shape(kafka_raw.APIS[1][2], 4),
+                         client.answer())[0][1][0][1][0]
+    return got[1], got[-1]
+
+
 def revoked(server):
-    def reload(text):
-        def reloads():
-            return read_file("log").count("event=reload\n")
-
-        before = reloads()
-        with open("rules", "w") as f:
-            f.write(text)
-        os.kill(int(server), signal.SIGHUP)
-        wait_until(lambda: reloads() > before)
-
     def is_refused(key, values):
         """Let raftd-kafka find a request before the notice of the reload.
         Return true if a retry of the request is refused."""
-        reload(rules + "* write * doomed\n")
+        reload(server, rules + "* write * doomed\n")
         client = kafka_raw.Client(broker)
         wait_until(lambda: client.ask(3, 4, [[["doomed"]], 1])[4][0][0] == 0)
         os.kill(gateway, signal.SIGSTOP)
         try:
             wait_until(lambda: ") T" in read_file("/proc/%d/stat" % gateway))
             client.send(key, 0, values)
-            reload(rules)
+            reload(server, rules)
         finally:
             os.kill(gateway, signal.SIGCONT)
         client.answer()
