@@ -368,6 +368,13 @@ append_records(
 
 	if (cause == NULL && c->is_numbered)
 		cause = check_sequence(w, c, r);
+	if (r->is_repeat && c->transaction != 0 &&
+	    t->level >= TOPICS_LEVEL_FENCES &&
+	    r->offset < t->owner[c->owner].first[c->part]) {
+		cause = "producer"; /* a batch of an earlier transaction */
+		r->is_repeat = false;
+		r->offset = 0;
+	}
 	r->succeeded = cause == NULL;
 	if (r->succeeded && !r->is_repeat) {
 		r->offset = batches_end(&p->appended);

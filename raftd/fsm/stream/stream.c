@@ -108,6 +108,26 @@ find_or_create_part(struct fsm *f, const struct stream_args *a,
 	return *p == NULL ? kvargs_no_memory(err) : WIRE_OK;
 }
 
+/*
+ * Check a batch as stream_check_batch() does.  After an abort, librdkafka can
+ * reuse the numbers of a batch whose response it has missed.  The new batch is
+ * no duplicate, and would be lost.  The cause "producer" makes the client raise
+ * its epoch, whereas "sequence" would be fatal.
+ */
+static const char *
+check_numbered(const struct fsm *f, const struct stream_part *p,
+    const struct stream_args *a, uint64_t *offset)
+{
+	const char *cause = stream_check_batch(p, a, offset);
+
+	if (cause == NULL || cause[0] != '\0' || a->transaction == 0 ||
+	    f->rules.level < FSM_LEVEL_FENCES ||
+	    *offset >= streamtxn_first(f, p, a->owner))
+		return cause;
+	*offset = 0;
+	return "producer";
+}
+
 enum wire_status
 stream_apply_append(struct fsm *f, const struct fsm_command *c,
     const struct stream_args *a, struct mp_buf *reply, struct wire_error *err)
@@ -130,7 +150,7 @@ stream_apply_append(struct fsm *f, const struct fsm_command *c,
 	if (error < 0)
 		cause = error == -ESTALE ? "ended" : "transactions";
 	else if (numbered)
-		cause = stream_check_batch(p, a, &offset);
+		cause = check_numbered(f, p, a, &offset);
 	if (cause != NULL) {
 		if (stream_skip_entry(p, c->index) < 0)
 			return kvargs_no_memory(err);

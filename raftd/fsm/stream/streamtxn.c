@@ -368,20 +368,35 @@ open_transaction(
 	return 0;
 }
 
+static const struct stream_hold *
+find_hold(const struct stream_part *p, const struct stream_txn *t)
+{
+	const struct stream_hold *h;
+
+	TAILQ_FOREACH (h, &p->txns.holds, in_part)
+		if (h->txn == t)
+			break;
+	return h;
+}
+
+uint64_t
+streamtxn_first(
+    const struct fsm *f, const struct stream_part *p, struct mp_span owner)
+{
+	return find_hold(p, streamtxn_find(f, owner))->first;
+}
+
 int
 streamtxn_hold(
     struct fsm *f, struct stream_part *p, const struct stream_args *a)
 {
-	const struct stream_hold *h;
 	struct stream_txn *t;
 	int error = open_transaction(f, a, &t);
 
 	if (error < 0)
 		return error;
-	TAILQ_FOREACH (h, &p->txns.holds, in_part)
-		if (h->txn == t)
-			return 0;
-	return streamtxn_add_hold(f, t, p, p->end);
+	return find_hold(p, t) != NULL ? 0
+				       : streamtxn_add_hold(f, t, p, p->end);
 }
 
 int

@@ -80,6 +80,9 @@ int streamtxn_hold(
     struct fsm *, struct stream_part *, const struct stream_args *);
 /* Add the positions of stream.commit to its transaction.  Return as above. */
 int streamtxn_add_positions(struct fsm *, const struct stream_args *);
+/* After streamtxn_hold(), return the offset at which the transaction began. */
+uint64_t streamtxn_first(
+    const struct fsm *, const struct stream_part *, struct mp_span owner);
 /* Apply stream.end.  Return 0 or -ENOMEM. */
 int streamtxn_end(struct fsm *, const struct stream_args *);
 

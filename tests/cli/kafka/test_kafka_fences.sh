@@ -45,7 +45,7 @@ is "a transaction continues after the upgrade" "$(step after_upgrade)" ok
 
 pids=
 for name in late_write late_end many_targets epochs parallel zombie overflow \
-    timeout; do
+    timeout reused_sequence; do
 	step $name >"$T/$name" &
 	child $!
 	pids="$pids $!"
@@ -56,6 +56,7 @@ passed() { # STEP DESCRIPTION
 	is "$2" "$(cat "$T/$1")" ok
 }
 passed late_write "a write needs a partition or group of the open transaction"
+passed reused_sequence "a new batch is not dropped as a copy of an aborted one"
 passed late_end "a delayed EndTxn on an old connection ends no transaction"
 passed many_targets "a transaction can have more partitions than are listed"
 passed epochs "each transaction has its own epoch, and EndTxn can be repeated"

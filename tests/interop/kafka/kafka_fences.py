@@ -21,7 +21,7 @@ from kafka_transactions import (CONCURRENT, EPOCH, FENCED, MAPPING, RPC, STATE,
 
 # error codes
 UNKNOWN_TOPIC, GENERATION, UNKNOWN_MEMBER = 3, 22, 25
-FENCED_INSTANCE, ABORTABLE = 82, 120
+UNKNOWN_PRODUCER, FENCED_INSTANCE, ABORTABLE = 59, 82, 120
 
 
 class Producer(Raw):
@@ -84,6 +84,15 @@ def stalled_write():
     os.kill(pid, signal.SIGCONT)
     check([p.add(0), p.send(p.request("new", sequence=1), 7)], [[0], 0])
     check([p.end(True), p.values()], [0, "new"])
+
+
+def reused_sequence():
+    """Reuse the sequence number of an aborted batch, as librdkafka does if it
+    has missed the response."""
+    p = Producer("reused_sequence")
+    check([p.add(0), p.send(p.request("aborted"), 7)], [[0], 0])
+    check([p.end(False), p.add(0)], [0, [0]])
+    check(p.send(p.request("new"), 7), UNKNOWN_PRODUCER)
 
 
 def late_end():

@@ -247,6 +247,24 @@ START_TEST(test_repeated_or_late_end_changes_nothing)
 }
 END_TEST
 
+static int
+write_first_batch_in(int number)
+{
+	MUST("stream.append", "# d count producer epoch seq" OPTIONS, 0, 2, 9,
+	    0, 0, IN("a", number));
+	return replied("offset");
+}
+
+START_TEST(test_batch_is_no_duplicate_of_an_earlier_transaction)
+{
+	set_level(_i == 0 ? FSM_LEVEL_BOUNDS : FSM_LEVEL_FENCES);
+	ck_assert_int_eq(write_first_batch_in(5), 0);
+	ck_assert_int_eq(write_first_batch_in(5), 0);
+	end("a", 5, false);
+	ck_assert_int_eq(write_first_batch_in(7), _i == 0 ? 0 : -1);
+}
+END_TEST
+
 START_TEST(test_later_transaction_aborts_the_open_one)
 {
 	(void)write_in("a", 5);
@@ -587,6 +605,8 @@ main(void)
 	tcase_add_test(tc, test_aborted_data_counts_towards_the_size_limit);
 	tcase_add_test(tc, test_late_write_is_refused);
 	tcase_add_test(tc, test_repeated_or_late_end_changes_nothing);
+	tcase_add_loop_test(
+	    tc, test_batch_is_no_duplicate_of_an_earlier_transaction, 0, 2);
 	tcase_add_loop_test(
 	    tc, test_later_transaction_aborts_the_open_one, 0, 2);
 	tcase_add_test(tc, test_reused_number_keeps_committed_records);
