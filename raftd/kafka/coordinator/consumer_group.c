@@ -743,7 +743,8 @@ consumer_groups_sync(struct consumer_groups *gs, struct mp_span group,
 	respond_sync(gs, m, KAFKA_UNKNOWN_MEMBER); /* end its earlier request */
 	m->heartbeat_ms = now_ms;
 	m->syncing = waiter;
-	if (g->state == GROUP_STABLE)
+	/* The next coordinator must know who has the partitions. */
+	if (g->state == GROUP_STABLE && !g->is_unstored && !g->is_storing)
 		respond_sync(gs, m, KAFKA_NONE);
 	else if (m == g->leader && !g->is_assigned)
 		set_assignments(gs, g, assignments, count);
@@ -919,13 +920,15 @@ consumer_groups_end_store(struct consumer_groups *gs, struct mp_span group,
 {
 	struct group *g = find_group(gs, group);
 	struct member *m;
+	bool has_changed;
 
 	if (g == NULL || !g->is_storing)
 		return;
+	has_changed = g->is_unstored;
 	g->is_storing = false;
 	g->is_unstored |= result != STORE_DONE;
 	g->is_refused = result == STORE_REFUSED;
-	if (g->state != GROUP_COMPLETING || !g->is_assigned ||
+	if (has_changed || g->count == 0 || !g->is_assigned ||
 	    g->generation != generation)
 		return;
 	g->state = GROUP_STABLE;
@@ -940,12 +943,12 @@ consumer_groups_discard_assignments(struct consumer_groups *gs,
 	struct group *g = find_group(gs, group);
 	struct member *m;
 
-	if (g == NULL || g->state != GROUP_COMPLETING ||
-	    g->generation != generation)
+	if (g == NULL || g->generation != generation)
 		return;
 	TAILQ_FOREACH (m, &g->members, link)
 		respond_sync(gs, m, KAFKA_NOT_COORDINATOR);
-	start_rebalance(gs, g, now_ms);
+	if (g->state == GROUP_COMPLETING)
+		start_rebalance(gs, g, now_ms);
 }
 
 int32_t
@@ -1013,7 +1016,6 @@ consumer_groups_restore_member(struct consumer_groups *gs, struct group *g,
 		g->leader = m;
 	g->state = GROUP_STABLE;
 	g->is_assigned = true;
-	g->is_unstored = false;
 }
 
 /* ---- finding groups ------------------------------------------------------ */

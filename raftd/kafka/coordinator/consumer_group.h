@@ -147,7 +147,7 @@ void consumer_groups_join(struct consumer_groups *, const struct join *,
 /*
  * Fetch the assignment of a member.  If the member is the leader, `assignments`
  * contains the assignments of all members, in the format of SyncGroup: member
- * IDs, each followed by bytes.
+ * IDs, each followed by bytes.  The response waits until the group is stored.
  */
 void consumer_groups_sync(struct consumer_groups *, struct mp_span group,
     struct mp_span member, struct mp_span instance, int32_t generation,
@@ -211,7 +211,7 @@ void consumer_groups_end_store(struct consumer_groups *, struct mp_span group,
     int32_t generation, enum store_result);
 /*
  * Discard the assignments of the given generation, unless the members already
- * have them.  The waiting members get NOT_COORDINATOR, and must join again.
+ * have them.  In both cases, the waiting members get NOT_COORDINATOR.
  * The next coordinator may give the same partitions to other members.
  */
 void consumer_groups_discard_assignments(struct consumer_groups *,
@@ -229,9 +229,9 @@ struct stored_group {
 };
 
 /*
- * Restore a stable group, and then each of its members.  A group that gets no
- * members is stored again as empty.  Do nothing if the group exists, a limit is
- * reached, or memory runs out; consumer_groups_restore() then returns NULL.
+ * Restore a stable group, and then each of its members.  The group must then be
+ * stored again.  Do nothing if the group exists, a limit is reached, or memory
+ * runs out; consumer_groups_restore() then returns NULL.
  */
 struct group *consumer_groups_restore(
     struct consumer_groups *, const struct stored_group *);

@@ -31,6 +31,7 @@
  * gap must stay well below raftd's STREAM_GENERATION_STEP.
  */
 #define FENCE_GAP (1u << 24)
+#define FENCE_READER "raftd-kafka" /* any name will do, see record_fence() */
 
 /* The state of the coordinator for one stream group. */
 struct home {
@@ -133,6 +134,51 @@ may_have_old_members(const struct kafka *k, const struct streams *s)
 		   process_wall_ms(&k->process) > s->born_ms + NEW_GROUP_MS);
 }
 
+/* Return true if a stream group is full, which must not stop its consumers. */
+static bool
+is_refused(const struct client_reply *r)
+{
+	return r->status == WIRE_BUSY || r->status == WIRE_NOSPACE;
+}
+
+static void
+on_fence_recorded(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct home *h = (struct home *)call;
+	bool succeeded = is_refused(r);
+	struct mp_map m;
+
+	if (r->status == WIRE_OK && reply_map(r, &m) == 0)
+		(void)mp_opt_bool(&m, "succeeded", &succeeded);
+	/* After an error, the next tick requests the last page again. */
+	if (!succeeded || !h->leads || h->call_term != h->term)
+		return;
+	h->is_loaded = true;
+	(void)coordinator_change(k);
+}
+
+/*
+ * Raise the stream group's generation to the first fence before using it.  If
+ * this process ends while all its writes are queued, the next one would
+ * otherwise start with the same fence.
+ */
+static void
+record_fence(struct kafka *k, const struct streams *s)
+{
+	struct home *h = home_of(k, s);
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, FENCE_READER);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "term", h->term);
+	mp_put_kv_u64(&b, "generation", h->fence);
+	(void)own_call_run(
+	    &h->call, k, s->group, "stream.fence", &b, 0, on_fence_recorded);
+}
+
 static void
 on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
@@ -170,9 +216,12 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		mp_buf_reset(&h->after);
 		mp_put_raw(&h->after, id.p, id.len);
 	}
-	h->is_loaded = !more;
 	if (more)
 		load_page(k, s);
+	else if (s->level >= CLUSTER_LEVEL_FENCES)
+		record_fence(k, s);
+	else
+		h->is_loaded = true;
 }
 
 static void
@@ -337,9 +386,7 @@ result_of_store(const struct client_reply *r)
 	/* A group whose name raftd refuses can never be stored. */
 	if (r->status == WIRE_OK || r->status == WIRE_USAGE)
 		return STORE_DONE;
-	return r->status == WIRE_BUSY || r->status == WIRE_NOSPACE
-		   ? STORE_REFUSED
-		   : STORE_FAILED;
+	return is_refused(r) ? STORE_REFUSED : STORE_FAILED;
 }
 
 static void
@@ -347,8 +394,9 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct store *st = (struct store *)call;
 	const struct mp_span id = consumer_groups_text(&st->group);
+	const bool is_fenced = coordinator_is_fenced(k, id, r);
 	const enum store_result result =
-	    coordinator_is_fenced(k, id, r) ? STORE_FAILED : result_of_store(r);
+	    is_fenced ? STORE_FAILED : result_of_store(r);
 	struct consumer_groups *groups = coordinator_change(k);
 
 	/* In a later term, the group was loaded again, and may have another
@@ -357,7 +405,7 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		if (result != STORE_DONE)
 			st->home->retry_ms =
 			    coordinator_now_ms(k) + STORE_RETRY_MS;
-		if (is_deposed(r))
+		if (is_fenced || is_deposed(r))
 			consumer_groups_discard_assignments(
 			    groups, id, st->generation, coordinator_now_ms(k));
 		consumer_groups_end_store(groups, id, st->generation, result);
@@ -400,7 +448,7 @@ store_group(struct kafka *k, const struct group *g)
 	const struct streams *s = coordinator_streams(k, id);
 
 	/* Do not delay a write that members are waiting for. */
-	if (!coordinator_leads(k, s) ||
+	if (!coordinator_leads(k, s) || !home_of(k, s)->is_loaded ||
 	    (g->state != GROUP_COMPLETING &&
 		coordinator_now_ms(k) < home_of(k, s)->retry_ms) ||
 	    consumer_groups_begin_store(k->groups, id) == NULL)

@@ -18,6 +18,9 @@
  * a replaced static member and a deleted group.  A commit that was checked
  * before a change is therefore refused once a later write has been applied.
  *
+ * A process that restarts within a term starts with a higher fence, and stores
+ * each loaded group again.  This excludes the queued writes of its predecessor.
+ *
  * The key OWN_KEYS_GENERATION in the first group holds the floor of generations
  * (consumer_group.h) for all coordinators, as a decimal number.
  *

@@ -71,6 +71,10 @@ for kind in left static deleted; do
 	is "a former member's delayed commit is refused: $kind" \
 	    "$(step late_commit $kind)" ok
 done
+for kind in empty stable; do
+	is "a commit of the previous process is refused: $kind group" \
+	    "$(step restart $kind)" ok
+done
 is "a member's overtaken commit is repeated" "$(step overtaken)" ok
 is "commits and deletions of offsets are checked as in Kafka" \
     "$(step checks)" ok

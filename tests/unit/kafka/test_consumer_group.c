@@ -392,6 +392,29 @@ START_TEST(test_unstored_successor_of_static_member_is_not_fenced)
 }
 END_TEST
 
+START_TEST(test_static_successor_gets_its_assignment_when_it_is_stored)
+{
+	struct asked a;
+
+	join_as(&a, "", "one", "first");
+	pass_time(GROUPS_INITIAL_DELAY_MS);
+	sync_as(&a, "first", 1, "first", "0");
+	join_as(&a, "", "one", "second");
+	ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, text("g")));
+	join_as(&a, "", "one", "third");
+	sync_as(&a, "third", 1, NULL, NULL);
+	/* This write names the second member. */
+	consumer_groups_end_store(ms, text("g"), 1, STORE_DONE);
+	ck_assert(!a.is_done);
+	ck_assert_ptr_nonnull(consumer_groups_begin_store(ms, text("g")));
+	consumer_groups_discard_assignments(ms, text("g"), 1, now);
+	consumer_groups_end_store(ms, text("g"), 1, STORE_FAILED);
+	ck_assert(a.is_done && a.error == KAFKA_NOT_COORDINATOR);
+	sync_as(&a, "third", 1, NULL, NULL);
+	ck_assert_str_eq(a.assignment, "0");
+}
+END_TEST
+
 START_TEST(test_members_that_start_together_share_a_generation)
 {
 	ck_assert_int_eq(send_heartbeat("a", start_group_of_two()), KAFKA_NONE);
@@ -685,6 +708,8 @@ main(void)
 	tcase_add_test(t, test_deposed_coordinator_sends_no_assignments);
 	tcase_add_test(
 	    t, test_unstored_successor_of_static_member_is_not_fenced);
+	tcase_add_test(
+	    t, test_static_successor_gets_its_assignment_when_it_is_stored);
 	tcase_add_test(t, test_removed_member_cannot_join_with_its_id);
 	tcase_add_test(t, test_pending_id_is_valid_once_and_for_one_session);
 	tcase_add_test(t, test_generation_of_an_empty_group_does_not_go_back);
