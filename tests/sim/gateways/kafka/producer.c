@@ -238,10 +238,24 @@ end_once(struct producer *p, bool commits)
 	return kafka_read_code(c);
 }
 
+/* Return true if another client has got a later epoch of this producer. */
+static bool
+has_successor(const struct producer *p)
+{
+	const struct producer_epoch *e;
+
+	SLIST_FOREACH (e, &p->history->epochs, entry)
+		if (e->producer == p->epoch->producer &&
+		    e->epoch > p->epoch->epoch)
+			return true;
+	return false;
+}
+
 void
 producer_end(struct producer *p, bool commits)
 {
 	struct kafka_history *h = p->history;
+	const bool may_commit = commits && !has_successor(p);
 	int error = NO_ANSWER;
 
 	/* A stray request can add the target to the next transaction, too. */
@@ -249,7 +263,7 @@ producer_end(struct producer *p, bool commits)
 		if (may_act(p, &p->epoch->stray_adds[t]) ||
 		    !history_is_fenced(h))
 			adopt_stray_writes(p, t);
-	h->transaction[p->transaction].is_commit_asked = commits;
+	h->transaction[p->transaction].is_commit_asked = may_commit;
 	world_log(h->world, "c%u: %s transaction %" PRIu32,
 	    p->client->task->number, commits ? "commit" : "abort",
 	    p->transaction);
@@ -261,6 +275,10 @@ producer_end(struct producer *p, bool commits)
 	if (error != KAFKA_NONE) {
 		mark(MARK_KAFKA_END_FAILED);
 		p->is_broken = true;
+	} else if (commits && !may_commit) {
+		world_fail(h->world,
+		    "kafka: a fenced producer commits transaction %" PRIu32,
+		    p->transaction);
 	} else {
 		mark(commits ? MARK_KAFKA_COMMITTED : MARK_KAFKA_ABORTED);
 		if (commits)

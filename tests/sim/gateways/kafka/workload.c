@@ -141,7 +141,8 @@ work_as_member(
 static void
 run_member(struct task *t, void *h)
 {
-	char id[2][16];
+	const bool shares_ids = t->world->conf.shared_ids != 0;
+	char id[2][16], instance[16];
 	struct kafka_client c;
 	struct member m = {.client = &c, .history = h};
 	struct producer p[2];
@@ -154,7 +155,9 @@ run_member(struct task *t, void *h)
 	}
 	if (is_chosen(t, 50))
 		p[0].id = NULL; /* it uses no transactions */
-	m.instance = is_chosen(t, 40) ? id[0] : NULL;
+	snprintf(instance, sizeof(instance), "i%u",
+	    shares_ids ? t->number / 2 : t->number);
+	m.instance = is_chosen(t, shares_ids ? 80 : 40) ? instance : NULL;
 	kafka_client_init(&c, t);
 	while (task_continues(t)) {
 		if (m.generation == 0) {
