@@ -103,8 +103,8 @@ process_random(const struct process *d, void *out, size_t len)
 void process_ignore_reply(const struct client_reply *, void *ctx);
 
 /*
- * Start the service and the timers.  The caller has set `service` and `env`, and
- * has passed the settings to the service.  The rest of the struct is zero,
+ * Start the service and the timers.  The caller has set `service` and `env`,
+ * and has passed the settings to the service.  The rest of the struct is zero,
  * except for the limits.  Return false if out of memory.
  */
 bool process_open(struct process *);

@@ -89,7 +89,7 @@ matches(struct mp_cur *want, struct mp_cur *got, char *field)
 	if (type == MP_UINT && mp_read_bytes(got, &b) == 0)
 		return mp_read_u64(want, &hash) == 0 &&
 		       hash == expected_hash(b.p, b.len);
-	/* A server encodes each value in its shortest form, as the model does. */
+	/* The server and the model encode each value in its shortest form. */
 	return mp_read_raw(want, &a) == 0 && mp_read_raw(got, &b) == 0 &&
 	       a.len == b.len && memcmp(a.p, b.p, a.len) == 0;
 }

@@ -479,7 +479,7 @@ choose_extra(struct sim *sim, struct op *op)
 bool
 clients_draw_compound(const struct sim *sim, struct prng *p)
 {
-	/* Without the knob, draw no number: kept seeds depend on the next ones. */
+	/* Without the knob, draw no number, so that kept seeds still hold. */
 	return sim->conf.compound_ppm != 0 &&
 	       prng_ppm(p, (uint32_t)sim->conf.compound_ppm);
 }

@@ -126,7 +126,7 @@ unsigned clients_open_ops(const struct sim *);
 
 struct op *clients_op(struct sim *, uint64_t id); /* NULL: no such operation */
 uint64_t clients_op_count(const struct sim *);
-/* Return true if the next operation is one of those of the knob compound_ppm. */
+/* Return true if the knob compound_ppm selects the next operation. */
 bool clients_draw_compound(const struct sim *, struct prng *);
 /* Write the value that operation id writes. */
 void clients_put_value(struct sim *, struct mp_buf *, uint64_t id);

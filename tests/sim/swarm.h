@@ -34,7 +34,7 @@ enum fault fault_by_name(const char *);
 enum profile {
 	PROFILE_NORMAL,	  /* all guarantees must hold */
 	PROFILE_BEYOND,	  /* more faults: raftd may halt, but must stay safe */
-	PROFILE_GATEWAYS, /* several groups and the gateways: gateways/world.h */
+	PROFILE_GATEWAYS, /* several groups, see gateways/world.h */
 	PROFILE_COUNT
 };
 

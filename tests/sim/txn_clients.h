@@ -11,7 +11,7 @@
 
 #include "tests/sim/kv_clients.h"
 
-/* Write op->command, for an operation of the kind OP_TXN, OP_INCR or OP_LIST. */
+/* Write op->command for OP_TXN, OP_INCR or OP_LIST. */
 void txns_sim_create(struct sim *, struct op *, struct prng *);
 /*
  * Check a result, or an error that does not allow a retry.  Return the outcome.

@@ -354,7 +354,7 @@ on_event(struct sim *sim, struct watcher *x, struct mp_span params)
 	}
 	if (mp_span_eq(type, "end")) {
 		mark(MARK_WATCH_ENDED);
-		/* The next watch repeats the events of an incomplete revision. */
+		/* The next watch repeats an incomplete revision. */
 		if (x->rev != 0)
 			mark(MARK_WATCH_ENDED_INSIDE);
 		x->rev = 0;

@@ -42,7 +42,7 @@ guards_prepare_entry(struct host *h, struct request *r, uint64_t index)
 {
 	r->entry_len = r->len;
 	if (r->guard.len > 0) {
-		bool can_log = host_level(h) >= FSM_LEVEL_FENCES;
+		bool can_log = h->ops->rules(h->fsm).level >= FSM_LEVEL_FENCES;
 
 		if (!can_log && guards_refuse(h, r))
 			return false;

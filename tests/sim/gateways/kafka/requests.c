@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #define LENGTH_LEN 4
-#define NAMES_MAX 8 /* of a client that moves */
+#define NAMES_MAX 8		  /* of a client that moves */
 #define BACKOFF_NS (100 * SIM_MS) /* mean */
 
 static void
@@ -40,7 +40,8 @@ void
 kafka_client_move(struct kafka_client *c)
 {
 	close_sockets(c);
-	snprintf(c->who, sizeof(c->who), "cn:c%u-%u", c->task->number, c->connections % NAMES_MAX);
+	snprintf(c->who, sizeof(c->who), "cn:c%u-%u", c->task->number,
+	    c->connections % NAMES_MAX);
 }
 
 void
@@ -146,7 +147,8 @@ is_often_late(const struct kafka_client *c)
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
 		if (c->key == keys[i])
-			return (c->task->world->conf.late_requests >> i & 1) != 0;
+			return (c->task->world->conf.late_requests >> i & 1) !=
+			       0;
 	return false;
 }
 
@@ -171,7 +173,8 @@ kafka_send(struct kafka_client *c, int node)
 	sim_log_verbose(c->task->world->group[1], "c%u: request %d to n%d",
 	    c->task->number, c->key, node + 1);
 	if (is_often_late(c))
-		link_maybe_hold(s->end, c->task->world->conf.client_timeout_ms * SIM_MS);
+		link_maybe_hold(
+		    s->end, c->task->world->conf.client_timeout_ms * SIM_MS);
 	socket_send(s, c->out.data, c->out.len);
 	return true;
 }
