@@ -26,6 +26,7 @@
 #define PAUSE_MS 20
 #define STORES_MAX 256 /* open writes of members */
 #define STORE_RETRY_MS 1000
+#define FLOOR_TRIES 3 /* reads of the floor while loading */
 /*
  * Skip the fences of an earlier process, whose writes may still be queued.  The
  * gap must stay well below raftd's STREAM_GENERATION_STEP.
@@ -38,6 +39,7 @@ struct home {
 	struct own_call call; /* first member, see on_members() */
 	bool leads;
 	bool is_loaded;
+	unsigned floor_failures;
 	uint64_t term;	       /* term for which the groups are loaded */
 	uint64_t call_term;    /* value of `term` when the open call was sent */
 	struct mp_buf after;   /* last consumer group that was loaded */
@@ -179,6 +181,43 @@ record_fence(struct kafka *k, const struct streams *s)
 	    &h->call, k, s->group, "stream.fence", &b, 0, on_fence_recorded);
 }
 
+/* If the first group is unavailable, continue with the last polled floor. */
+static void
+on_floor_loaded(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct home *h = (struct home *)call;
+	const struct streams *s = &k->cluster.streams[h - k->coordinator->home];
+	struct mp_span value;
+	uint64_t rev;
+
+	if (!h->leads || h->call_term != h->term ||
+	    (r->status != WIRE_OK && ++h->floor_failures < FLOOR_TRIES))
+		return;
+	if (own_keys_read(r, &value, &rev) == 1)
+		coordinator_read_floor(k, value, rev);
+	if (s->level >= CLUSTER_LEVEL_FENCES)
+		record_fence(k, s);
+	else
+		h->is_loaded = true;
+}
+
+/*
+ * Read the floor after the groups.  The previous coordinator may have raised it
+ * since the last poll, and deleted an empty group.
+ */
+static void
+load_floor(struct kafka *k, struct home *h)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 1);
+	mp_put_str(&b, OWN_KEYS_GENERATION);
+	(void)own_call_run(
+	    &h->call, k, 1, "get", &b, CLIENT_READ, on_floor_loaded);
+}
+
 static void
 on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
@@ -218,10 +257,8 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	}
 	if (more)
 		load_page(k, s);
-	else if (s->level >= CLUSTER_LEVEL_FENCES)
-		record_fence(k, s);
 	else
-		h->is_loaded = true;
+		load_floor(k, h);
 }
 
 static void
@@ -262,6 +299,7 @@ update_home(struct kafka *k, const struct streams *s)
 	if (leads && !h->leads) {
 		h->leads = true;
 		h->is_loaded = false;
+		h->floor_failures = 0;
 		h->term = s->term;
 		mp_buf_reset(&h->after);
 	}
