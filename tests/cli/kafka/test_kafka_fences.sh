@@ -67,13 +67,14 @@ passed timeout "a producer can abort after a timeout, and gets the new epoch"
 
 is "the write of a client that gave up during a stall is dropped" \
     "$(step stalled_write)" ok
-for kind in left static deleted; do
-	is "a former member's delayed commit is refused: $kind" \
-	    "$(step late_commit $kind)" ok
-done
+# No group has members yet, so no other write raises the fence.
 for kind in empty stable; do
 	is "a commit of the previous process is refused: $kind group" \
 	    "$(step restart $kind)" ok
+done
+for kind in left static deleted; do
+	is "a former member's delayed commit is refused: $kind" \
+	    "$(step late_commit $kind)" ok
 done
 is "a member's overtaken commit is repeated" "$(step overtaken)" ok
 is "commits and deletions of offsets are checked as in Kafka" \

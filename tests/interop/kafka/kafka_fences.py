@@ -273,30 +273,24 @@ def late_commit(kind):
                            "left": UNKNOWN_MEMBER}[kind])
 
 
-def restart_process(m):
-    """Kill the process for Kafka, and wait until its successor serves m."""
-    def offset():
-        try:
-            m.client = raw.Client(BROKERS)
-            return m.offset()
-        except (OSError, EOFError):
-            return None
-    expected, pid = m.offset(), int(os.environ["KAFKA_PID"])
-    os.kill(pid, signal.SIGKILL)
-    wait_until(lambda: os.path.exists("/proc/%d" % pid), False)
-    wait_until(offset, expected)
+def fetch_error(group):
+    try:
+        return raw.Client(BROKERS).ask(9, 7, [group, [[group, [[0]]]]])[2]
+    except (OSError, EOFError):
+        return None
 
 
 def restart(kind):
     """Send a write that the previous process may have left in a queue."""
-    m = Member("restart_" + kind)
-    check(m.commit(10), 0)
+    name, pid = "restart_" + kind, int(os.environ["KAFKA_PID"])
+    if kind == "stable":
+        check(Member(name).commit(10), 0)
+    wait_until(lambda: fetch_error(name), 0)
     queued = fence() + 1000
-    if kind == "empty":
-        m.leave()
-        check(m.client.ask(42, 0, [[[m.group]]])[1][0][1], 0)
-    restart_process(m)
-    check(call("stream.commit", m.group, [[m.group, 0, 11, ""]],
+    os.kill(pid, signal.SIGKILL)
+    wait_until(lambda: os.path.exists("/proc/%d" % pid), False)
+    wait_until(lambda: fetch_error(name), 0)
+    check(call("stream.commit", name, [[name, 0, 11, ""]],
                {"generation": queued})["succeeded"], False)
 
 
