@@ -124,7 +124,7 @@ sim_new_group(const struct swarm_options *options, const struct swarm *conf,
 struct sim *
 sim_new(const struct swarm_options *options, unsigned verbose)
 {
-	const struct sim_owner none = {NULL};
+	const struct sim_owner none = {.ctx = NULL};
 	struct swarm conf;
 	struct sim *sim;
 
