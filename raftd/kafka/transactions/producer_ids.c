@@ -14,7 +14,8 @@
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 
-#define FENCED_SINCE 4 /* first version that knows PRODUCER_FENCED */
+#define FENCED_SINCE 4	  /* first version that knows PRODUCER_FENCED */
+#define ABORTABLE_SINCE 5 /* first version that knows TRANSACTION_ABORTABLE */
 #define TIMEOUT_MS_MAX (24 * 3600 * 1000)
 /* Reserve one epoch for fencing after a timeout. */
 #define EPOCH_MAX (INT16_MAX - 1)
@@ -141,7 +142,7 @@ producer_next_epoch(struct request *r, struct transaction_record *to,
 /*
  * Write the record with a new epoch.  A producer that names its current epoch
  * wants to recover from an error.  If it names the previous epoch, it has
- * missed the response to such a request.
+ * missed the response to such a request, or its transaction has timed out.
  */
 static void
 issue_epoch(struct request *r)
@@ -149,8 +150,11 @@ issue_epoch(struct request *r)
 	struct transaction *t = r->transaction;
 	struct transaction_record to = t->record;
 	const bool recovers = t->producer >= 0;
-	const bool repeats = recovers && t->producer == to.old_producer &&
-			     t->epoch == to.old_epoch;
+	const bool repeats =
+	    (recovers && t->producer == to.old_producer &&
+		t->epoch == to.old_epoch) ||
+	    (r->version >= ABORTABLE_SINCE &&
+		transaction_has_timed_out(&to, t->producer, t->epoch));
 
 	if (t->error == KAFKA_NONE && recovers && !repeats && to.rev != 0 &&
 	    (t->producer != to.producer || t->epoch != to.epoch))

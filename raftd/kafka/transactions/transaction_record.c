@@ -224,6 +224,14 @@ transaction_fence(struct transaction_record *t)
 		t->epoch++;
 }
 
+bool
+transaction_has_timed_out(
+    const struct transaction_record *t, int64_t producer, int16_t epoch)
+{
+	return t->state == TRANSACTION_ABORTED && t->old_producer < 0 &&
+	       producer == t->producer && epoch >= 0 && epoch == t->old_epoch;
+}
+
 static void
 put_record(struct mp_buf *b, struct mp_span id,
     const struct transaction_record *t, uint64_t now_ms)

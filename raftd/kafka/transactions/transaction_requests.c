@@ -226,7 +226,10 @@ end_with_next_epoch(struct request *r)
 	struct transaction_record to = t->record;
 
 	if (t->error == KAFKA_NONE && has_just_ended(t)) {
-		if (to.state != wanted_outcome(t))
+		if (t->commits &&
+		    transaction_has_timed_out(&to, t->producer, t->epoch))
+			t->error = KAFKA_TRANSACTION_ABORTABLE;
+		else if (to.state != wanted_outcome(t))
 			t->error = KAFKA_INVALID_TRANSACTION_STATE;
 		return;
 	}

@@ -354,6 +354,9 @@ transaction_check_write(const struct transaction *t, int64_t producer,
 
 	if (error == KAFKA_CONCURRENT_TRANSACTIONS)
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (error == KAFKA_INVALID_PRODUCER_EPOCH && t->is_implicit &&
+	    transaction_has_timed_out(&t->record, producer, epoch))
+		return KAFKA_TRANSACTION_ABORTABLE;
 	if (error != KAFKA_NONE)
 		return error;
 	if (t->record.state != TRANSACTION_OPEN ||

@@ -191,8 +191,14 @@ def timeout():
     p = Producer("v2_timeout", 1000)
     check(p.send(p.request("a")), 0)
     wait_until(lambda: read(p.name), ("", 1))
-    check([p.send(p.request("b", 1)), p.finish(True)[0]], [EPOCH, STATE])
+    check([p.send(p.request("b", 1)), p.finish(True)[0]],
+          [ABORTABLE, ABORTABLE])
     p.advance(False)
+    # franz-go recovers with InitProducerId instead.
+    check(p.send(p.request("c")), 0)
+    wait_until(lambda: read(p.name), ("", 2))
+    again = [p.name, 1000, p.id, p.epoch]
+    wait_until(lambda: p.client.ask(22, 5, again)[1:], [0, p.id, p.epoch + 1])
 
 
 # ---- upgrade ----------------------------------------------------------------
