@@ -42,7 +42,7 @@ header_write(struct wal *w, struct disk_file *f, uint64_t number, uint64_t size)
 	static const size_t len = SEGMENT_HEADER_LEN;
 	struct segment_header h = {.server_id = w->opt.server_id,
 	    .number = number,
-	    .nonce = w->prepare_nonce,
+	    .nonce = w->next.nonce,
 	    .size = size};
 	uint8_t *block = aligned_alloc(DISK_ALIGN, len);
 	int error;
@@ -83,9 +83,9 @@ prepare_remove(struct wal *w)
 	int error = disk_unlink_tmp(&w->disk, PREPARE_PATH, "wal");
 
 	/* The previous call may have deleted the file, but failed to sync. */
-	if (error == 0 && w->remove_failed)
+	if (error == 0 && w->next.remove_failed)
 		error = w->disk.ops->sync_dir(w->disk.ctx, "wal");
-	w->remove_failed = error < 0;
+	w->next.remove_failed = error < 0;
 	return error;
 }
 
@@ -96,12 +96,12 @@ prepare_open(struct wal *w)
 
 	if (error < 0)
 		return error;
-	w->prepared = 0;
-	w->prepare_size = w->opt.segment_size;
+	w->next.filled = 0;
+	w->next.size = w->opt.segment_size;
 	error = w->disk.ops->open(w->disk.ctx, PREPARE_PATH,
-	    DISK_WRITE | DISK_CREATE | DISK_DIRECT, &w->prepare);
+	    DISK_WRITE | DISK_CREATE | DISK_DIRECT, &w->next.file);
 	if (error < 0)
-		w->prepare = NULL;
+		w->next.file = NULL;
 	return error;
 }
 
@@ -116,13 +116,13 @@ prepare_finish(struct wal *w)
 	char path[SEGMENT_PATH_LEN];
 	int error;
 
-	error = header_write(w, w->prepare, w->number + 1, w->prepared);
+	error = header_write(w, w->next.file, w->number + 1, w->next.filled);
 	if (error == 0)
-		error = ops->sync(w->disk.ctx, w->prepare);
+		error = ops->sync(w->disk.ctx, w->next.file);
 	if (error < 0)
 		return error;
-	ops->close(w->disk.ctx, w->prepare);
-	w->prepare = NULL;
+	ops->close(w->disk.ctx, w->next.file);
+	w->next.file = NULL;
 	segment_path(w->number + 1, path);
 	error = ops->rename(w->disk.ctx, PREPARE_PATH, path);
 	if (error == 0)
@@ -154,9 +154,9 @@ prepare_failed(struct wal *w, int error)
 {
 	int failed;
 
-	if (w->prepare != NULL)
-		w->disk.ops->close(w->disk.ctx, w->prepare);
-	w->prepare = NULL;
+	if (w->next.file != NULL)
+		w->disk.ops->close(w->disk.ctx, w->next.file);
+	w->next.file = NULL;
 	if (!is_nospace(error)) {
 		w->error = error;
 		return error;
@@ -177,8 +177,7 @@ prepare_failed(struct wal *w, int error)
 /*
  * Do one step to prepare the next segment.  Return 1 if more steps are
  * necessary, otherwise 0.  Another thread may write to the log at the same
- * time, so this function accesses only the fields of w that describe the next
- * segment.
+ * time, so this function changes only w->next.
  */
 static int
 prepare_step(struct wal *w)
@@ -186,20 +185,20 @@ prepare_step(struct wal *w)
 	uint64_t to;
 	int error;
 
-	if (w->prepare == NULL) {
+	if (w->next.file == NULL) {
 		error = prepare_open(w);
 		if (error < 0)
 			return error;
 	}
-	if (w->prepared >= w->prepare_size)
+	if (w->next.filled >= w->next.size)
 		return prepare_finish(w);
-	to = w->prepared + PREPARE_STEP;
-	if (to > w->prepare_size)
-		to = w->prepare_size;
-	error = w->disk.ops->truncate(w->disk.ctx, w->prepare, to);
+	to = w->next.filled + PREPARE_STEP;
+	if (to > w->next.size)
+		to = w->next.size;
+	error = w->disk.ops->truncate(w->disk.ctx, w->next.file, to);
 	if (error < 0)
 		return error;
-	w->prepared = to;
+	w->next.filled = to;
 	return 1;
 }
 
@@ -218,7 +217,7 @@ segment_prepare(struct wal *w)
 	assert(!w->preparing);
 	if (w->next_ready)
 		return 0;
-	w->prepare_nonce = nonce_make(w, w->number + 1);
+	w->next.nonce = nonce_make(w, w->number + 1);
 	return prepare_result(w, prepare_step(w));
 }
 
@@ -228,8 +227,8 @@ wal_prepare_begin(struct wal *w)
 	assert(!w->preparing);
 	if (w->error < 0 || w->opt.read_only || w->next_ready || w->is_short)
 		return false;
-	w->prepare_nonce = nonce_make(w, w->number + 1);
-	w->prepare_more = 1;
+	w->next.nonce = nonce_make(w, w->number + 1);
+	w->next.more = 1;
 	w->preparing = true;
 	return true;
 }
@@ -238,9 +237,9 @@ bool
 wal_prepare_step(struct wal *w)
 {
 	assert(w->preparing);
-	if (w->prepare_more > 0)
-		w->prepare_more = prepare_step(w);
-	return w->prepare_more > 0;
+	if (w->next.more > 0)
+		w->next.more = prepare_step(w);
+	return w->next.more > 0;
 }
 
 void
@@ -248,7 +247,7 @@ wal_prepare_end(struct wal *w)
 {
 	assert(w->preparing);
 	w->preparing = false;
-	(void)prepare_result(w, w->prepare_more);
+	(void)prepare_result(w, w->next.more);
 }
 
 bool
@@ -282,7 +281,7 @@ prepare_small(struct wal *w)
 	if (error < 0)
 		error = prepare_failed(w, error);
 	else
-		w->prepare_size = WAL_SEGMENT_SIZE_MIN;
+		w->next.size = WAL_SEGMENT_SIZE_MIN;
 	return error < 0 ? error : segment_prepare_all(w);
 }
 

@@ -406,8 +406,8 @@ wal_close(struct wal *w)
 		(void)ops->sync(w->disk.ctx, w->file);
 	if (w->file != NULL)
 		ops->close(w->disk.ctx, w->file);
-	if (w->prepare != NULL)
-		ops->close(w->disk.ctx, w->prepare);
+	if (w->next.file != NULL)
+		ops->close(w->disk.ctx, w->next.file);
 	readers_close(w);
 	groups_release(&w->groups);
 	free(w->buf);

@@ -18,6 +18,21 @@ struct reader {
 	struct disk_file *file;
 };
 
+/*
+ * All that wal_prepare_step() changes, possibly in another thread.  The
+ * compiler reads neighbouring flags with one load, so these fields must not
+ * share a word with the other fields of the log.
+ */
+struct next_segment {
+	struct disk_file *file; /* the file that is being filled, or NULL */
+	uint64_t filled;	/* number of bytes zeroed so far */
+	uint64_t size;		/* final size of the file */
+	uint64_t nonce;		/* nonce for its header */
+	int more;		/* result of the last step */
+	/* the last attempt to delete the temporary segment failed */
+	bool remove_failed;
+};
+
 struct wal {
 	struct disk disk;
 	struct wal_options opt;
@@ -48,14 +63,8 @@ struct wal {
 	/* the next segment */
 	/* segment `number` + 1 exists, and is empty */
 	bool next_ready;
-	struct disk_file *prepare; /* the file that is being filled, or NULL */
-	uint64_t prepared;	   /* number of bytes zeroed so far */
-	uint64_t prepare_size;	   /* final size of the file */
-	uint64_t prepare_nonce;	   /* nonce for its header */
-	bool preparing;		   /* between wal_prepare_begin() and _end() */
-	int prepare_more;	   /* result of the last step */
-	/* the last attempt to delete the temporary segment failed */
-	bool remove_failed;
+	struct next_segment next;
+	bool preparing;	      /* between wal_prepare_begin() and _end() */
 	bool is_short;	      /* no space for the next segment */
 	bool is_full;	      /* a batch was refused for lack of space */
 	uint64_t refused_len; /* length of that batch */
