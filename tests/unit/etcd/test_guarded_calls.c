@@ -3,34 +3,21 @@
  * raftd, and so decides the order of all events.
  */
 #include <check.h>
-#include <event2/event.h>
 #include <stdio.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftctl/lib/wire/guard.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/startup.h"
-#include "raftd/gateway_common/os/os_process.h"
+#include "tests/common/recorded_calls.h"
 #include "tests/common/suite.h"
 
 #define S(text) mp_span(text, sizeof(text) - 1)
-#define CALLS_MAX 256
 #define CLIENTS 2
 #define PUT "{\"key\": \"YQ==\"}" /* the key "a" */
-
-struct seen_call {
-	struct upstream_call call;
-	char method[32]; /* of the inner request; "": answered */
-	struct mp_buf params;
-	struct guard guard;
-};
 
 static struct gateway gateway;
 static struct auth_table table; /* raftd's table */
 static uint64_t table_rev, now_ns;
-static struct seen_call calls[CALLS_MAX];
-static unsigned call_count;
 static int client[CLIENTS];
 
 /* ---- raftd --------------------------------------------------------------- */
@@ -40,62 +27,6 @@ read_clock(const struct process *d)
 {
 	(void)d;
 	return now_ns;
-}
-
-static int
-record_call(struct caller *caller, const struct upstream_call *call)
-{
-	struct seen_call *s = &calls[call_count++];
-	struct mp_span method = mp_span(call->method, strlen(call->method));
-	struct mp_span guard;
-	struct mp_cur c;
-	uint32_t count;
-
-	(void)caller;
-	ck_assert_uint_le(call_count, CALLS_MAX);
-	*s = (struct seen_call){.call = *call};
-	mp_put_raw(&s->params, call->params.p, call->params.len);
-	c = mp_cur(s->params.data, s->params.len);
-	if (mp_span_eq(method, GUARD_METHOD))
-		ck_assert(mp_read_array(&c, &count) == 0 && count == 3 &&
-			  mp_read_bytes(&c, &method) == 0 && mp_skip(&c) == 0 &&
-			  mp_read_raw(&c, &guard) == 0 && mp_done(&c) &&
-			  guard_read(guard, &s->guard) == 0);
-	memcpy(s->method, method.p, method.len);
-	return 0;
-}
-
-static void
-run_events(void)
-{
-	for (int i = 0; i < 10; i++)
-		(void)event_base_loop(
-		    os_of(&gateway.process)->base, EVLOOP_NONBLOCK);
-}
-
-/* Return the oldest open call of a method, or NULL. */
-static struct seen_call *
-find_call(const char *method)
-{
-	for (unsigned i = 0; i < call_count; i++)
-		if (strcmp(calls[i].method, method) == 0)
-			return &calls[i];
-	return NULL;
-}
-
-static void
-end_call(struct seen_call *s, const struct client_reply *r)
-{
-	ck_assert_ptr_nonnull(s);
-	s->method[0] = '\0';
-	s->call.cb(r, s->call.ctx);
-}
-
-static void
-answer(struct seen_call *s, struct mp_buf *b)
-{
-	end_call(s, &(struct client_reply){.result = mp_span(b->data, b->len)});
-	mp_buf_release(b);
 }
 
 static void
@@ -192,25 +123,15 @@ has_response(const char *part)
 static void
 setup_without_table(void)
 {
-	int pair[2];
-
 	memset(&gateway, 0, sizeof(gateway));
-	ck_assert(os_process_open(&gateway.process, &gateway_service));
-	os_of(&gateway.process)->env.call = record_call;
+	recorded_open(&gateway.process, &gateway_service);
 	os_of(&gateway.process)->env.now_ns = read_clock;
-	(void)strcpy(os_of(&gateway.process)->socket, "/nowhere");
 	now_ns = gateway.auth.started_ns + 2 * AUTH_START_NS;
-	gateway.process.is_unix = gateway.process.is_open = true;
 	gateway.process.connections_max = CLIENTS;
 	gateway.in_max = gateway.process.value_len_max = 4096;
 	gateway.level = 8;
-	for (int i = 0; i < CLIENTS; i++) {
-		ck_assert_int_eq(
-		    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair),
-		    0);
-		sockets_add(&gateway.process, pair[0]);
-		client[i] = pair[1];
-	}
+	for (int i = 0; i < CLIENTS; i++)
+		client[i] = recorded_connect();
 	add((struct auth_row){AUTH_ENABLED, .key = S("secret")});
 	add_user(S("a"));
 	add_user(S("b"));
@@ -229,9 +150,7 @@ teardown(void)
 {
 	for (int i = 0; i < CLIENTS; i++)
 		(void)close(client[i]);
-	os_process_close(&gateway.process);
-	while (call_count > 0)
-		mp_buf_release(&calls[--call_count].params);
+	recorded_close();
 	auth_table_release(&table);
 }
 
@@ -288,7 +207,7 @@ START_TEST(test_uncertain_write_is_not_repeated_below_level_8)
 }
 END_TEST
 
-/* Add a role as root.  Return true if the gateway responds at once. */
+/* Add a role as root.  Return true if the gateway responds without a delay. */
 static bool
 add_role(int i)
 {
@@ -421,7 +340,7 @@ START_TEST(test_only_a_member_trusts_its_own_table)
 	mp_put_map(&b, 1);
 	mp_put_kv_u64(&b, "id", servers[_i].member);
 	answer(find_call("status"), &b);
-	send_table(find_call("get")); /* the local read comes first */
+	send_table(find_call("get")); /* the oldest call is the local read */
 	post(0, "kv/range", "{\"key\": \"YQ==\", \"serializable\": true}");
 	run_events();
 	ck_assert_int_eq(find_call("list") != NULL, servers[_i].knows_users);
