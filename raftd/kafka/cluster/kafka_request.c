@@ -451,13 +451,24 @@ request_delay(struct request *r, uint32_t ms)
 }
 
 bool
-request_may_retry(const struct request *r, uint32_t limit_ms)
+request_is_followed(const struct request *r)
 {
 	const struct request *next = TAILQ_NEXT(r, entry);
 
-	return (next == NULL || !next->is_started) &&
-	       process_now(&r->kafka->process) - r->began_ns <
-		   limit_ms * UINT64_C(1000000);
+	return next != NULL && next->is_started;
+}
+
+bool
+request_is_younger(const struct request *r, uint32_t limit_ms)
+{
+	return process_now(&r->kafka->process) - r->began_ns <
+	       limit_ms * UINT64_C(1000000);
+}
+
+bool
+request_may_retry(const struct request *r, uint32_t limit_ms)
+{
+	return !request_is_followed(r) && request_is_younger(r, limit_ms);
 }
 
 void

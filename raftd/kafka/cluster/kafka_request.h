@@ -151,8 +151,9 @@ struct part {
 	bool skips_lookup; /* partitions_look_up() ignores this part */
 	/* For produce.c.  is_forwarded: this server is not the leader, so it
 	 * forwards the append to the leader.  is_idempotent: the producer
-	 * numbers its batches, and does its own retries. */
-	bool is_forwarded, is_idempotent;
+	 * numbers its batches, and does its own retries.  may_overtake: an
+	 * earlier request was open when the append was sent. */
+	bool is_forwarded, is_idempotent, may_overtake;
 	uint32_t bytes_max; /* this and the following members are for fetch.c */
 	uint32_t count;	    /* number of records */
 	/* first offset of an open transaction, and the offset after the last
@@ -334,9 +335,12 @@ void request_put_partition(
  * Return false if out of memory.
  */
 bool request_delay(struct request *, uint32_t ms);
+/* Return true if a later request of the connection has started. */
+bool request_is_followed(const struct request *);
+bool request_is_younger(const struct request *, uint32_t limit_ms);
 /*
- * Return true if a failed operation may be repeated: no later request of the
- * connection has started, and the request is younger than limit_ms.
+ * Return true if a failed operation may be repeated: the request is not
+ * followed, and is younger than limit_ms.
  */
 bool request_may_retry(const struct request *, uint32_t limit_ms);
 /*

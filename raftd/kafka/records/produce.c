@@ -7,6 +7,11 @@
  * process retries an append only if it is certain that nothing was written.  In
  * all other cases, the client must retry, because only the client knows the
  * order of its batches.
+ *
+ * raftd may execute open calls in any order, and does so around an election.  A
+ * numbered batch that overtakes its predecessor is refused, but the client
+ * would treat that error as fatal.  Such a refusal is therefore final only if
+ * all earlier requests had ended when the batch was sent.
  */
 #include <string.h>
 
@@ -73,9 +78,11 @@ on_append(struct request *r, struct part *p, const struct client_reply *reply)
 		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
 	else
 		p->error = KAFKA_UNKNOWN_PRODUCER;
-	/* The batch may have overtaken one whose append is being repeated. */
-	p->is_due =
-	    p->error == KAFKA_OUT_OF_ORDER_SEQUENCE && follows_open_request(r);
+	if (p->may_overtake && (p->error == KAFKA_OUT_OF_ORDER_SEQUENCE ||
+				   p->error == KAFKA_UNKNOWN_PRODUCER)) {
+		p->error = KAFKA_NOT_ENOUGH_REPLICAS;
+		p->is_due = true;
+	}
 	/* Java's producer needs the start to recover from UNKNOWN_PRODUCER.
 	 * Without it, the producer repeats the batch until its timeout. */
 	p->start = (int64_t)start;
@@ -198,6 +205,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	}
 	has_producer = batch.producer >= 0;
 	p->is_idempotent = has_producer;
+	p->may_overtake = has_producer && follows_open_request(r);
 	has_time = batch.time > 0;
 	if (has_producer && p->is_forwarded) {
 		p->error = KAFKA_NOT_LEADER;
@@ -291,16 +299,19 @@ produce_look_up(struct request *r)
 static bool
 retry_appends(struct request *r)
 {
+	const bool is_followed = request_is_followed(r);
 	struct part *p;
 	bool is_any = false, is_leaderless = false;
 
 	for (uint32_t i = 0; i < r->parts; i++) {
-		is_any |= r->part[i].is_due;
-		is_leaderless |=
-		    r->part[i].is_due && r->part[i].error == KAFKA_NOT_LEADER;
+		p = &r->part[i];
+		/* Only its number keeps a batch ahead of a later request. */
+		p->is_due &= p->is_idempotent || !is_followed;
+		is_any |= p->is_due;
+		is_leaderless |= p->is_due && p->error == KAFKA_NOT_LEADER;
 	}
 	if (!is_any ||
-	    !request_may_retry(
+	    !request_is_younger(
 		r, is_leaderless && r->timeout_ms / 2 > LEADERLESS_MS
 		       ? LEADERLESS_MS
 		       : r->timeout_ms / 2) ||

@@ -10,7 +10,9 @@
 
 #define BACKOFF_MIN_NS (5 * SIM_MS)
 #define BACKOFF_MAX_NS (250 * SIM_MS)
-#define CANCEL_NS (250 * SIM_MS) /* before the deadline; also for NO_WAIT */
+#define OVERTAKEN_NS (5 * SIM_MS)
+#define LATE_OVERTAKEN (1u << 15) /* bit of the knob late_methods */
+#define CANCEL_NS (250 * SIM_MS)  /* before the deadline; also for NO_WAIT */
 
 struct raftd_call {
 	TAILQ_ENTRY(raftd_call) entry;
@@ -34,7 +36,7 @@ struct raftd_client {
 	TAILQ_HEAD(, raftd_call) calls;
 	size_t pending;
 	uint32_t last_msgid;
-	uint64_t session, since, last_seq; /* session 0: none has begun */
+	uint64_t session, since, last_seq; /* session 0: not begun yet */
 	client_notify_cb *notify;
 	void *notify_ctx;
 };
@@ -241,7 +243,7 @@ put_in_session(struct mp_buf *b, const struct raftd_call *c)
 		    other->seq < ack)
 			ack = other->seq;
 	if (strcmp(c->args.method, "guarded") == 0) {
-		/* The options are those of the inner request. */
+		/* Use the options of the inner request. */
 		(void)mp_read_array(&cur, &params);
 		(void)mp_skip(&cur);
 	}
@@ -369,6 +371,19 @@ on_call_alarm(void *ctx)
 		send_cancel(c);
 }
 
+/*
+ * Return true if later calls shall overtake this write.  raftd reorders open
+ * writes only around an election, which would make that too rare.
+ */
+static bool
+is_overtaken(const struct raftd_call *c)
+{
+	struct world *w = c->client->world;
+
+	return (w->conf.late_methods & LATE_OVERTAKEN) != 0 && !is_read(c) &&
+	       prng_ppm(&w->prng, (uint32_t)w->conf.often_late_ppm);
+}
+
 void
 raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 {
@@ -391,7 +406,12 @@ raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 	alarm_init(&c->alarm, cl->world, cl->stalled_until, on_call_alarm, c);
 	TAILQ_INSERT_TAIL(&cl->calls, c, entry);
 	cl->pending++;
-	send_attempt(c);
+	if (is_overtaken(c))
+		alarm_set(
+		    &c->alarm, cl->world->now +
+				   prng_below(&cl->world->prng, OVERTAKEN_NS));
+	else
+		send_attempt(c);
 }
 
 /* ---- clients ------------------------------------------------------------- */

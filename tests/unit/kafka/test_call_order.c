@@ -1,0 +1,386 @@
+/*
+ * test_call_order.c - Kafka requests that depend on an earlier call to raftd.
+ * The test acts as raftd, and so decides the order of all events.
+ */
+#include <check.h>
+#include <unistd.h>
+
+#include "raftd/kafka/coordinator/consumer_group.h"
+#include "raftd/kafka/kafka.h"
+#include "raftd/kafka/protocol/kafka_types.h"
+#include "raftd/kafka/protocol/record_batch.h"
+#include "raftwal/file/crc32c.h"
+#include "tests/common/recorded_calls.h"
+#include "tests/common/suite.h"
+
+#define S(text) mp_span(text, sizeof(text) - 1)
+#define WAIT_MS 10000
+#define STREAM_GROUP 2
+/* positions in the header of a batch */
+#define CRC_AT 17
+#define PRODUCER_AT 43
+#define EPOCH_AT 51
+#define SEQUENCE_AT 53
+
+enum { PRODUCE = 0, OFFSET_FETCH = 9, JOIN_GROUP = 11, SYNC_GROUP = 14 };
+
+static struct kafka kafka;
+static uint64_t now_ns;
+static int client;
+
+/* ---- raftd --------------------------------------------------------------- */
+
+static uint64_t
+read_clock(const struct process *d)
+{
+	(void)d;
+	return now_ns;
+}
+
+/* Wait until a timer of the process may have expired, and handle its events. */
+static void
+pause_briefly(void)
+{
+	(void)usleep(1000);
+	run_events();
+}
+
+static struct seen_call *
+await_call(const char *method)
+{
+	for (int ms = 0; ms < WAIT_MS && find_call(method) == NULL; ms++)
+		pause_briefly();
+	ck_assert_msg(find_call(method) != NULL, "no call of %s", method);
+	return find_call(method);
+}
+
+/* End a write.  `cause` is the reason for its failure, or NULL. */
+static void
+end_write(struct seen_call *s, const char *cause)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 1 + (cause != NULL));
+	mp_put_kv_bool(&b, "succeeded", cause == NULL);
+	if (cause != NULL)
+		mp_put_kv_str(&b, "cause", cause);
+	answer(s, &b);
+}
+
+/* End a call of stream.positions with an empty list. */
+static void
+send_no_readers(void)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 2);
+	mp_put_kv_bool(&b, "more", false);
+	mp_put_str(&b, "readers");
+	mp_put_array(&b, 0);
+	answer(await_call("stream.positions"), &b);
+}
+
+/* Return an option of a call.  The options are its last parameter. */
+static uint64_t
+option_of(const struct seen_call *s, const char *name)
+{
+	struct mp_cur c = mp_cur(s->params.data, s->params.len);
+	struct mp_map options;
+	uint64_t value;
+	uint32_t count;
+
+	ck_assert_int_eq(mp_read_array(&c, &count), 0);
+	for (; count > 1; count--)
+		ck_assert_int_eq(mp_skip(&c), 0);
+	ck_assert_int_eq(mp_read_mapping(&c, &options), 0);
+	ck_assert_int_eq(mp_get_u64(&options, name, &value), 0);
+	return value;
+}
+
+/* ---- the client ---------------------------------------------------------- */
+
+static void
+begin_request(struct mp_buf *b, int16_t api, int16_t version)
+{
+	mp_buf_init(b);
+	kt_put_i32(b, 0); /* length */
+	kt_put_i16(b, api);
+	kt_put_i16(b, version);
+	kt_put_i32(b, 0); /* correlation ID */
+	kt_put_str(b, "client");
+}
+
+static void
+send_request(struct mp_buf *b)
+{
+	kt_set_i32(b, 0, (int32_t)b->len - 4);
+	ck_assert_int_eq(write(client, b->data, b->len), b->len);
+	mp_buf_release(b);
+	run_events();
+}
+
+/* Read the next response, up to the end of its header. */
+static struct kt_reader
+read_response(void)
+{
+	static uint8_t data[1024];
+	struct kt_reader r = kt_reader(mp_span(data, 8));
+	int32_t len;
+
+	memset(data, 0, 8);
+	for (int ms = 0; ms < WAIT_MS && read(client, data, 8) < 0; ms++)
+		pause_briefly();
+	len = kt_i32(&r) - 4;
+	ck_assert_msg(len > 0 && (size_t)len <= sizeof(data), "no response");
+	ck_assert_int_eq(read(client, data, (size_t)len), len);
+	return kt_reader(mp_span(data, (size_t)len));
+}
+
+/* Name partition 0 of the topic "t". */
+static void
+put_partition(struct mp_buf *b)
+{
+	kt_put_i32(b, 1);
+	kt_put_str(b, "t");
+	kt_put_i32(b, 1);
+	kt_put_i32(b, 0);
+}
+
+static void
+setup(void)
+{
+	memset(&kafka, 0, sizeof(kafka));
+	recorded_open(&kafka.process, &kafka_service);
+	os_of(&kafka.process)->env.now_ns = read_clock;
+	now_ns = TIMER_MS;
+	kafka.process.connections_max = 1;
+	kafka.in_max = kafka.process.value_len_max = 4096;
+	ck_assert(kafka_service.start(&kafka.process));
+	kafka.cluster.is_ready = true;
+	kafka.cluster.self = 1;
+	kafka.cluster.groups = 1;
+	kafka.cluster.streams[0] = (struct streams){.group = STREAM_GROUP,
+	    .has_replica = true,
+	    .leader = 1,
+	    .term = 1,
+	    .level = CLUSTER_LEVEL_FENCES};
+	ck_assert(partitions_add(&kafka, S("t"), S("0 0 1=2"), 1));
+	partitions_find(&kafka, S("t"))->is_created[0] = true;
+	client = recorded_connect();
+}
+
+static void
+teardown(void)
+{
+	(void)close(client);
+	recorded_close();
+}
+
+/* ---- Produce ------------------------------------------------------------- */
+
+/* Send one record as an idempotent producer. */
+static void
+produce(int32_t sequence)
+{
+	struct mp_buf b, batch = {0};
+	struct batch_maker maker;
+
+	batch_begin(&maker, &batch, 0);
+	batch_add(&maker, 1, S("key"), S("value"));
+	batch_end(&maker);
+	kt_set_i64(&batch, PRODUCER_AT, 7);
+	memset(batch.data + EPOCH_AT, 0, 2);
+	kt_set_i32(&batch, SEQUENCE_AT, sequence);
+	kt_set_i32(&batch, CRC_AT,
+	    (int32_t)crc32c(
+		0, batch.data + CRC_AT + 4, batch.len - CRC_AT - 4));
+	begin_request(&b, PRODUCE, 3);
+	kt_put_i16(&b, -1); /* no transactional ID */
+	kt_put_i16(&b, -1); /* acks */
+	kt_put_i32(&b, WAIT_MS);
+	put_partition(&b);
+	kt_put_bytes(&b, mp_span(batch.data, batch.len));
+	mp_buf_release(&batch);
+	send_request(&b);
+}
+
+static enum kafka_error
+read_produce_error(void)
+{
+	struct kt_reader r = read_response();
+
+	(void)kt_i32(&r);
+	(void)kt_text(&r);
+	(void)kt_i32(&r);
+	(void)kt_i32(&r);
+	return kt_i16(&r);
+}
+
+/* Send three batches, and store their calls in append[]. */
+static void
+produce_three(struct seen_call *append[3])
+{
+	for (int32_t i = 0; i < 3; i++) {
+		produce(i);
+		append[i] = &calls[call_count - 1];
+		ck_assert_uint_eq(option_of(append[i], "seq"), i);
+	}
+}
+
+static const char *const refusals[] = {"sequence", "producer"};
+
+/* The second and third batch are applied before the first one. */
+START_TEST(test_batch_that_overtakes_is_repeated)
+{
+	struct seen_call *append[3];
+
+	produce_three(append);
+	end_write(append[1], refusals[_i]);
+	end_write(append[2], refusals[_i]);
+	end_write(append[0], NULL);
+	for (int i = 0; i < 2; i++)
+		end_write(await_call("stream.append"), NULL);
+	for (int i = 0; i < 3; i++)
+		ck_assert_int_eq(read_produce_error(), KAFKA_NONE);
+}
+END_TEST
+
+START_TEST(test_client_repeats_a_batch_that_overtakes_too_late)
+{
+	struct seen_call *append[3];
+
+	produce_three(append);
+	now_ns += WAIT_MS * TIMER_MS;
+	end_write(append[0], NULL);
+	end_write(append[1], "sequence");
+	ck_assert_int_eq(read_produce_error(), KAFKA_NONE);
+	ck_assert_int_eq(read_produce_error(), KAFKA_NOT_ENOUGH_REPLICAS);
+}
+END_TEST
+
+START_TEST(test_batch_after_a_gap_is_refused)
+{
+	produce(0);
+	produce(2);
+	end_write(await_call("stream.append"), NULL);
+	for (int i = 0; i < 2; i++)
+		end_write(await_call("stream.append"), "sequence");
+	ck_assert_int_eq(read_produce_error(), KAFKA_NONE);
+	ck_assert_int_eq(read_produce_error(), KAFKA_OUT_OF_ORDER_SEQUENCE);
+}
+END_TEST
+
+/* ---- OffsetFetch --------------------------------------------------------- */
+
+/* Let the coordinator load its state.  Return its first fence. */
+static uint64_t
+load_coordinator(void)
+{
+	struct mp_buf b = {0};
+	uint64_t fence;
+
+	send_no_readers();
+	mp_put_map(&b, 0);
+	answer(await_call("get"), &b);
+	fence = option_of(await_call("stream.fence"), "generation");
+	end_write(find_call("stream.fence"), NULL);
+	return fence;
+}
+
+/* Join the group "g" as the static member "i".  Return the new member ID. */
+static struct mp_span
+join(void)
+{
+	struct mp_buf b;
+	struct kt_reader r;
+
+	begin_request(&b, JOIN_GROUP, 5);
+	kt_put_str(&b, "g");
+	kt_put_i32(&b, 60000); /* session timeout */
+	kt_put_i32(&b, 60000); /* rebalance timeout */
+	kt_put_str(&b, "");    /* member ID */
+	kt_put_str(&b, "i");
+	kt_put_str(&b, "consumer");
+	kt_put_i32(&b, 1);
+	kt_put_str(&b, "range");
+	kt_put_bytes(&b, S(""));
+	send_request(&b);
+	now_ns += GROUPS_INITIAL_DELAY_MS * TIMER_MS;
+	r = read_response();
+	(void)kt_i32(&r); /* throttle time */
+	ck_assert_int_eq(kt_i16(&r), KAFKA_NONE);
+	ck_assert_int_eq(kt_i32(&r), 1); /* generation */
+	(void)kt_text(&r);		 /* protocol */
+	(void)kt_text(&r);		 /* leader */
+	return kt_text(&r);
+}
+
+/* Start the first generation of the group, and store it. */
+static void
+form_group(void)
+{
+	const struct mp_span member = join();
+	struct mp_buf b;
+
+	begin_request(&b, SYNC_GROUP, 0);
+	kt_put_str(&b, "g");
+	kt_put_i32(&b, 1); /* generation */
+	kt_put_text(&b, member);
+	kt_put_i32(&b, 0); /* assignments */
+	send_request(&b);
+	end_write(await_call("stream.members"), NULL);
+	(void)read_response();
+}
+
+static void
+fetch_offset(void)
+{
+	struct mp_buf b;
+
+	begin_request(&b, OFFSET_FETCH, 1);
+	kt_put_str(&b, "g");
+	put_partition(&b);
+	send_request(&b);
+}
+
+START_TEST(test_successor_reads_offsets_after_a_fence)
+{
+	const uint64_t old_fence = load_coordinator();
+
+	form_group();
+	(void)join(); /* replaces the member */
+	fetch_offset();
+	ck_assert_ptr_null(find_call("stream.positions"));
+	ck_assert_uint_gt(
+	    option_of(await_call("stream.fence"), "generation"), old_fence);
+	end_write(find_call("stream.fence"), NULL);
+	ck_assert_ptr_nonnull(find_call("stream.positions"));
+}
+END_TEST
+
+START_TEST(test_offsets_of_a_stored_group_need_no_write)
+{
+	(void)load_coordinator();
+	form_group();
+	fetch_offset();
+	ck_assert_ptr_null(find_call("stream.fence"));
+	ck_assert_ptr_nonnull(find_call("stream.positions"));
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("call_order");
+	TCase *t = tcase_create("order");
+
+	tcase_set_timeout(t, 60);
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_loop_test(t, test_batch_that_overtakes_is_repeated, 0, 2);
+	tcase_add_test(t, test_client_repeats_a_batch_that_overtakes_too_late);
+	tcase_add_test(t, test_batch_after_a_gap_is_refused);
+	tcase_add_test(t, test_successor_reads_offsets_after_a_fence);
+	tcase_add_test(t, test_offsets_of_a_stored_group_need_no_write);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
