@@ -5,19 +5,10 @@
 
 #include <stdlib.h>
 
-static int
-compare_keys(struct mp_span a, struct mp_span b)
-{
-	size_t len = a.len < b.len ? a.len : b.len;
-	int c = len == 0 ? 0 : memcmp(a.p, b.p, len);
-
-	return c != 0 ? c : (a.len > b.len) - (a.len < b.len);
-}
-
 static bool
 ends_after(const struct guard_range *r, struct mp_span key)
 {
-	return r->to.len == 0 || compare_keys(key, r->to) < 0;
+	return r->to.len == 0 || mp_span_compare(key, r->to) < 0;
 }
 
 /* ---- reading ----------------------------------------------------------- */
@@ -135,7 +126,7 @@ guard_set_covers(
 	while (low < high) {
 		uint32_t mid = low + (high - low) / 2;
 
-		if (compare_keys(first, set->range[mid].from) < 0)
+		if (mp_span_compare(first, set->range[mid].from) < 0)
 			high = mid;
 		else
 			low = mid + 1;
@@ -175,7 +166,7 @@ compare_starts(const void *a, const void *b)
 {
 	const struct guard_range *x = a, *y = b;
 
-	return compare_keys(x->from, y->from);
+	return mp_span_compare(x->from, y->from);
 }
 
 /* Merge sorted ranges that overlap or touch.  Return the new count. */
@@ -188,7 +179,7 @@ merge_ranges(struct guard_range *r, size_t count)
 		if (!ends_after(&r[i], r[i].from))
 			continue;
 		if (n == 0 || (r[n - 1].to.len > 0 &&
-				  compare_keys(r[n - 1].to, r[i].from) < 0))
+				  mp_span_compare(r[n - 1].to, r[i].from) < 0))
 			r[n++] = r[i];
 		else if (r[n - 1].to.len > 0 && ends_after(&r[i], r[n - 1].to))
 			r[n - 1].to = r[i].to;

@@ -51,6 +51,15 @@ mp_span_eq(struct mp_span s, const char *str)
 {
 	return s.len == strlen(str) && memcmp(s.p, str, s.len) == 0;
 }
+/* Compare two spans in the order of keys, with a result as for memcmp(). */
+static inline int
+mp_span_compare(struct mp_span a, struct mp_span b)
+{
+	const size_t len = a.len < b.len ? a.len : b.len;
+	const int order = len == 0 ? 0 : memcmp(a.p, b.p, len);
+
+	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
+}
 static inline struct mp_span
 mp_span(const void *p, size_t len)
 {

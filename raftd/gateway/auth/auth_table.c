@@ -10,30 +10,21 @@
 /* ---- find rows ----------------------------------------------------------- */
 
 static int
-compare_spans(struct mp_span a, struct mp_span b)
-{
-	size_t len = a.len < b.len ? a.len : b.len;
-	int order = len == 0 ? 0 : memcmp(a.p, b.p, len);
-
-	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
-}
-
-static int
 compare_rows(const struct auth_row *a, const struct auth_row *b)
 {
 	int order = (int)a->kind - (int)b->kind;
 
 	if (order == 0)
-		order = compare_spans(a->name, b->name);
+		order = mp_span_compare(a->name, b->name);
 	if (order == 0)
-		order = compare_spans(a->key, b->key);
-	return order != 0 ? order : compare_spans(a->end, b->end);
+		order = mp_span_compare(a->key, b->key);
+	return order != 0 ? order : mp_span_compare(a->end, b->end);
 }
 
 static bool
 matches_span(struct mp_span s, struct mp_span pattern)
 {
-	return pattern.p == NULL || compare_spans(s, pattern) == 0;
+	return pattern.p == NULL || mp_span_compare(s, pattern) == 0;
 }
 
 static bool
@@ -240,7 +231,7 @@ is_before(struct bound a, struct bound b)
 
 	if (a.is_last || b.is_last)
 		return !a.is_last;
-	order = compare_spans(a.key, b.key);
+	order = mp_span_compare(a.key, b.key);
 	if (order == 0)
 		return !a.is_after && b.is_after;
 	return order < 0 &&

@@ -33,8 +33,6 @@ struct etcd_keys {
 
 struct etcd_keys etcd_keys_of(struct mp_span key, struct mp_span end);
 bool etcd_keys_overlap(const struct etcd_keys *, const struct etcd_keys *);
-/* Compare like memcmp(3).  A prefix sorts before the longer string. */
-int etcd_compare_bytes(struct mp_span, struct mp_span);
 
 /*
  * Read the fields of a range request, and normalize them.  A negative limit

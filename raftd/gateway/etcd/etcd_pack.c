@@ -19,21 +19,12 @@ etcd_keys_of(struct mp_span key, struct mp_span end)
 	return r;
 }
 
-int
-etcd_compare_bytes(struct mp_span a, struct mp_span b)
-{
-	size_t len = a.len < b.len ? a.len : b.len;
-	int c = len == 0 ? 0 : memcmp(a.p, b.p, len);
-
-	return c != 0 ? c : (a.len > b.len) - (a.len < b.len);
-}
-
 static bool
 is_before_end(struct mp_span key, const struct etcd_keys *r)
 {
 	if (r->is_single)
-		return etcd_compare_bytes(key, r->from) <= 0;
-	return !r->has_to || etcd_compare_bytes(key, r->to) < 0;
+		return mp_span_compare(key, r->from) <= 0;
+	return !r->has_to || mp_span_compare(key, r->to) < 0;
 }
 
 bool

@@ -60,7 +60,7 @@ compare_targets(const struct item *a, const struct item *b)
 {
 	if (a->number != b->number)
 		return a->number < b->number ? -1 : 1;
-	return etcd_compare_bytes(a->bytes, b->bytes);
+	return mp_span_compare(a->bytes, b->bytes);
 }
 
 /* In both directions, items with equal targets are in the order of keys. */
@@ -70,7 +70,7 @@ compare_ascending(const void *first, const void *second)
 	const struct item *a = first, *b = second;
 	int c = compare_targets(a, b);
 
-	return c != 0 ? c : etcd_compare_bytes(a->key, b->key);
+	return c != 0 ? c : mp_span_compare(a->key, b->key);
 }
 
 static int
@@ -79,7 +79,7 @@ compare_descending(const void *first, const void *second)
 	const struct item *a = first, *b = second;
 	int c = compare_targets(b, a);
 
-	return c != 0 ? c : etcd_compare_bytes(a->key, b->key);
+	return c != 0 ? c : mp_span_compare(a->key, b->key);
 }
 
 static struct item

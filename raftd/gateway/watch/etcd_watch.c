@@ -104,7 +104,7 @@ is_empty_range(struct pb m)
 	struct mp_span end = pb_bytes(m, CREATE_END);
 
 	return end.len > 0 && !(end.len == 1 && end.p[0] == 0) &&
-	       watch_compare_keys(first_key(m), end) >= 0;
+	       mp_span_compare(first_key(m), end) >= 0;
 }
 
 static struct watch *

@@ -250,20 +250,12 @@ wake_cb(void *arg)
 
 /* ---- events from raftd --------------------------------------------------- */
 
-int
-watch_compare_keys(struct mp_span a, struct mp_span b)
-{
-	int order = memcmp(a.p, b.p, a.len < b.len ? a.len : b.len);
-
-	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
-}
-
 static bool
 is_in_range(const struct watch *w, struct mp_span key)
 {
 	return w->is_single ||
-	       (watch_compare_keys(key, w->key) >= 0 &&
-		   (!w->has_end || watch_compare_keys(key, w->end) < 0));
+	       (mp_span_compare(key, w->key) >= 0 &&
+		   (!w->has_end || mp_span_compare(key, w->end) < 0));
 }
 
 static void

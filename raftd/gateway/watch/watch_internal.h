@@ -116,7 +116,6 @@ void watch_set_due(struct watch *, unsigned ms);
  * in raftd has already ended.  Otherwise that watch will be canceled soon.
  */
 void watch_end(struct watch *, bool has_ended);
-int watch_compare_keys(struct mp_span, struct mp_span);
 
 /* ---- watch_responses.c --------------------------------------------------- */
 

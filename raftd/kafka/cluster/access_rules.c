@@ -43,21 +43,12 @@ read_rule(struct mp_cur *list, struct access_rule *l)
 }
 
 static int
-compare_spans(struct mp_span a, struct mp_span b)
-{
-	const size_t len = a.len < b.len ? a.len : b.len;
-	const int order = len == 0 ? 0 : memcmp(a.p, b.p, len);
-
-	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
-}
-
-static int
 compare_rules(const void *a, const void *b)
 {
 	const struct access_rule *l = a, *m = b;
-	const int order = compare_spans(l->who, m->who);
+	const int order = mp_span_compare(l->who, m->who);
 
-	return order != 0 ? order : compare_spans(l->prefix, m->prefix);
+	return order != 0 ? order : mp_span_compare(l->prefix, m->prefix);
 }
 
 static bool
@@ -157,7 +148,7 @@ is_after_name(const struct rules_query *q, struct mp_span prefix)
 	    begins_with(prefix, q->name))
 		return prefix.p[q->name.len] >= '/' &&
 		       !is_whole_topic(q, prefix);
-	return compare_spans(prefix, q->name) > 0;
+	return mp_span_compare(prefix, q->name) > 0;
 }
 
 /*
@@ -173,7 +164,7 @@ search_rule(const struct access_rules *a, struct mp_span who,
 
 	while (low < high) {
 		middle = low + (high - low) / 2;
-		order = compare_spans(a->rule[middle].who, who);
+		order = mp_span_compare(a->rule[middle].who, who);
 		if (order < 0 ||
 		    (order == 0 && !is_after_name(q, a->rule[middle].prefix)))
 			low = middle + 1;
