@@ -2,8 +2,8 @@
  * open_port.h - warn if a client port bypasses the passwords of etcd clients.
  *
  * Authentication protects only the gateway, see raftkit-etcd-auth(7).  A TCP
- * client port is open if it needs no certificate, and if either there is no
- * access file, or a rule for "*" applies to group 1.
+ * client port is open if it needs no certificate, and if the server has no
+ * access file or a rule for "*" applies to group 1.
  *
  * Each server checks its own ports against its own copy of the users, because
  * only that server knows its settings.  The warning goes to the log and to the
@@ -20,10 +20,10 @@
 struct server;
 
 struct open_port {
-	char address[HOST_ADDR_MAX]; /* first TCP client port; "": none */
+	char address[HOST_ADDR_MAX]; /* first TCP client port, or "" */
 	/* revision, version of the access rules and time of the last check */
 	uint64_t rev, access_version, checked_ns;
-	char warning[HOST_ADDR_MAX + 256]; /* "": none */
+	char warning[HOST_ADDR_MAX + 256]; /* "" if no port is open */
 };
 
 /*

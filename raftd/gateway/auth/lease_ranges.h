@@ -17,7 +17,7 @@ struct lease_survey;
 
 /*
  * Append the user's ranges as a set for a guard.  If they are too many, use the
- * ranges that the survey has selected.  Return false if there is no survey, or
+ * ranges that the survey has selected.  Return false if the survey is NULL, or
  * if these ranges are also too many.
  */
 bool lease_put_ranges(
@@ -30,7 +30,7 @@ bool lease_put_ranges(
  */
 struct lease_survey *lease_survey_start(struct exchange *, uint64_t lease,
     uint32_t timeout_ms, client_cb *, void *ctx);
-/* Free a survey whose callback has run, or whose process stops. */
+/* Free a survey after its callback, or when the process stops. */
 void lease_survey_free(struct lease_survey *);
 
 #endif

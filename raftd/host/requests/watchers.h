@@ -18,7 +18,7 @@
  * A watcher is dropped if its events stay unread for WATCH_SLOW_NS, or if the
  * history no longer has its next change.  All watchers are dropped when this
  * server shuts down.  Watchers without the option `stale` are also dropped when
- * this server loses its leader.  A watcher whose guard no longer holds is
+ * this server loses its leader.  If its guard no longer holds, a watcher is
  * dropped before the next pass.  A dropped watcher's last event
  * contains a revision.  The client has all changes up to that revision, and can
  * resume from there on any server.  This does not apply if the watcher was

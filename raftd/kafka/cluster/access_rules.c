@@ -195,8 +195,8 @@ is_for_group(const struct access_rule *l, const struct streams *s)
 }
 
 /*
- * Return true if the rule applies to a stream group.  While there is no such
- * group, accept every rule, so that clients get an error that they retry.
+ * Return true if the rule applies to a stream group.  Until such a group
+ * exists, accept every rule, so that clients get an error that they retry.
  */
 static bool
 is_for_streams(const struct kafka *k, const struct access_rule *l)
@@ -229,7 +229,7 @@ is_for_name(const struct access_rule *l, const struct rules_query *q)
 		   (!q->writes || l->is_admin || !has_prefix(q, ours)));
 }
 
-/* Return true if a rule whose first field is `who` allows the query. */
+/* Return true if a rule for `who` allows the query. */
 static bool
 has_rule(const struct kafka *k, struct mp_span who, const struct rules_query *q)
 {

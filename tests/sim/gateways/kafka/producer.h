@@ -28,13 +28,13 @@ struct producer {
 	struct kafka_client *client;
 	struct kafka_history *history;
 	const char *id;		      /* transactional ID, or NULL */
-	struct producer_epoch *epoch; /* NULL: none was issued */
+	struct producer_epoch *epoch; /* NULL before the first epoch */
 	bool is_broken;		      /* it needs a new epoch */
 	bool uses_kip890;
 	/* the open transaction: */
 	uint32_t transaction;
 	bool is_added[TARGETS];
-	unsigned adding_connection; /* the last one that has added a target */
+	unsigned adding_connection; /* connection of the last added target */
 };
 
 /* Get an epoch if necessary.  Return false after an error. */

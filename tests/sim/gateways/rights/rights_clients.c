@@ -1,6 +1,6 @@
 /*
- * rights_clients.c - the clients whose rights change, and the start of all
- * tasks.
+ * rights_clients.c - clients that work while their rights change.  This file
+ * also starts all tasks.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -191,7 +191,7 @@ make_request(struct client *c)
 		(void)send_request(c, &q);
 }
 
-/* Cause an event for a watcher whose rights are changing. */
+/* Cause an event for a watcher while its rights are changing. */
 static void
 write_to_suspect(struct client *c)
 {
