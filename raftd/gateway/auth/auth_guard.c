@@ -165,6 +165,14 @@ refuse(struct exchange *x, const struct auth_guard *guard, struct mp_span user,
 	guard->refuse(x, verdict);
 }
 
+/* Return true if a request can do without a leader, and no leader responds. */
+static bool
+relies_on_local_table(const struct exchange *x)
+{
+	return x->auth.is_local &&
+	       !auth_is_known(&x->gateway->auth, AUTH_CURRENT);
+}
+
 bool
 auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 {
@@ -174,6 +182,7 @@ auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 	enum auth_verdict verdict;
 	struct mp_span user;
 
+	x->auth.is_local = age == AUTH_LOCAL;
 	if ((x->auth.steps & STEP_KNOWN) == 0 && !auth_is_known(s, age)) {
 		x->auth.steps = STEP_KNOWN;
 		auth_wait(x, age, guard->timeout_ms(x), guard->retry);
@@ -181,7 +190,7 @@ auth_allows(struct exchange *x, const struct auth_guard *guard, unsigned flags)
 	}
 	verdict = check_request(x, guard, &user);
 	if (verdict != AUTH_ALLOWED && (x->auth.steps & STEP_LATEST) == 0 &&
-	    auth_is_known(s, AUTH_CURRENT)) {
+	    !relies_on_local_table(x)) {
 		x->auth.steps = STEP_KNOWN | STEP_LATEST;
 		auth_wait(x, AUTH_LATEST, guard->timeout_ms(x), guard->retry);
 		return false;
@@ -220,7 +229,7 @@ auth_check_again(struct exchange *x)
 	if (verdict == AUTH_ALLOWED)
 		permit(x, user);
 	else if (auth_is_confirmed_since(s, x->began_ns) ||
-		 !auth_is_known(s, AUTH_CURRENT))
+		 relies_on_local_table(x))
 		refuse(x, x->auth.guard, user, verdict);
 	return verdict == AUTH_ALLOWED;
 }

@@ -107,6 +107,7 @@ struct exchange_auth {
 	bool is_public; /* the request needs no right */
 	/* NULL until auth_allows() has permitted the request */
 	const struct auth_guard *guard;
+	bool is_local;	/* the request works without a leader */
 	bool is_stream; /* the request is in the list auth_state.streams */
 	TAILQ_ENTRY(exchange) link;
 	uint8_t steps;

@@ -187,6 +187,22 @@ START_TEST(test_call_without_permission_is_not_repeated)
 }
 END_TEST
 
+/* The read that the request waits for has begun before the request. */
+START_TEST(test_slow_read_of_the_table_causes_no_refusal)
+{
+	now_ns += AUTH_CURRENT_NS + 1;
+	auth_tick(&gateway.process);
+	post(0, "kv/put", "{\"key\": \"Yg==\"}"); /* the key "b" */
+	run_events();
+	now_ns += AUTH_CURRENT_NS + 1;
+	send_tables();
+	ck_assert(!has_response("permission denied"));
+	add((struct auth_row){AUTH_MEMBER, S("a"), .key = S("b")});
+	send_tables();
+	ck_assert_ptr_nonnull(find_call("put"));
+}
+END_TEST
+
 START_TEST(test_call_is_repeated_only_until_its_timeout)
 {
 	start_put();
@@ -356,6 +372,7 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_call_is_repeated_with_the_new_table);
 	tcase_add_test(t, test_call_without_permission_is_not_repeated);
+	tcase_add_test(t, test_slow_read_of_the_table_causes_no_refusal);
 	tcase_add_test(t, test_call_is_repeated_only_until_its_timeout);
 	tcase_add_test(t, test_uncertain_write_is_not_repeated_below_level_8);
 	tcase_add_test(t, test_series_of_changes_has_pauses);
