@@ -815,13 +815,13 @@ stream_digest(const struct fsm *f)
 	    f->applied, f->time, f->rev, f->log_bytes, f->producers,
 	    f->retention.ms, f->retention.bytes, f->topics, f->readers};
 	uint64_t recovery[] = {f->recovery.offsets, f->recovery.log_bytes};
-	uint64_t generation = f->generation;
+	uint64_t fences[] = {f->generation, f->claim};
 	struct fsm_digest sum = digest_of_u64(n, sizeof(n) / sizeof(n[0]));
 
 	if (f->recovery.offsets != 0)
 		digest_add(&sum, digest_of_u64(recovery, 2));
 	if (f->generation != 0)
-		digest_add(&sum, digest_of_u64(&generation, 1));
+		digest_add(&sum, digest_of_u64(fences, 2));
 	digest_add(&sum, f->sum);
 	digest_add(&sum, sessions_digest(&f->sessions));
 	return sum;

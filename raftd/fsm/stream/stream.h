@@ -40,6 +40,7 @@
  *	Only raise the generation of a reader.  stream.commit, stream.members
  *	and stream.forget accept the option `generation`, too.  Each of the four
  *	fails with the cause "generation" if the reader has seen a higher one.
+ *	With an empty name, stream.fence applies to all readers.
  *
  * Queries: stream.topics and stream.positions read only the state.  stream.read
  * and stream.find also read the log, see struct fsm_scan.

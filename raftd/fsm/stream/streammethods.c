@@ -158,8 +158,8 @@ static const struct stream_row rows[] = {
 	.apply = stream_apply_other},
     {{"stream.fence", FSM_COMMAND, FSM_RIGHT_TOUCHED, "reader, {options}",
 	 "bytes, {term: integer, generation: integer}",
-	 "refuse the writes of earlier generations of a reader"},
-	{8, STREAM_FENCE, "t", "reader, {}"}, changes_name,
+	 "refuse the writes of earlier generations of one or all readers"},
+	{8, STREAM_FENCE, "e", "reader, {}"}, changes_name,
 	.apply = stream_apply_other},
     {{"stream.configure", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
 	 "bytes, {retention_ms: integer, retention_bytes: integer, "

@@ -87,8 +87,15 @@ stream_reader_fence(struct fsm *f, const struct stream_args *a)
 	r = stream_reader(f, a->topic);
 	if (a->generation < (r != NULL ? r->generation : f->generation))
 		return false;
+	if (a->generation < f->claim)
+		return false;
 	if (a->generation > f->generation + STREAM_GENERATION_STEP)
 		return false;
+	if (a->topic.len == 0) {
+		if (a->generation == f->generation)
+			return false;
+		f->claim = a->generation;
+	}
 	if (a->generation > f->generation)
 		f->generation = a->generation;
 	if (r != NULL && a->generation > r->generation) {

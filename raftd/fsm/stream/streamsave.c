@@ -134,7 +134,7 @@ put_state(struct mp_buf *b, const struct fsm *f)
 			put_part(b, t->part[k]);
 	}
 	if (f->rules.level >= FSM_LEVEL_FENCES)
-		mp_put_u64(b, f->generation);
+		PUT(b, f->generation, f->claim);
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
 		streamsave_put_reader(b, f, f->reader[i]);
@@ -549,6 +549,7 @@ get_state(struct stream_input *input, struct fsm *f)
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_topic(input, f);
 	f->generation = get_fence(input, f);
+	f->claim = get_fence(input, f);
 	n = get_count(input, STREAM_READERS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_reader(input, f);

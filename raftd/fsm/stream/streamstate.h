@@ -196,6 +196,7 @@ struct fsm {
 	} recovery;
 	uint64_t purged;     /* time of the last search for expired readers */
 	uint64_t generation; /* highest generation that any reader has had */
+	uint64_t claim;	     /* generation of the last fence for all readers */
 	struct stream_topic **topic;
 	uint32_t topics, topics_cap, parts;
 	struct stream_reader **reader;
@@ -389,6 +390,7 @@ bool stream_reader_has_expired(
  * Check the option `generation` of a write, and raise the generation of its
  * reader.  Return false if the reader has a higher one.  A reader that does not
  * exist has fsm.generation, so deleting a reader never lowers its generation.
+ * The empty name means all readers, and needs a generation that is new.
  */
 bool stream_reader_fence(struct fsm *, const struct stream_args *);
 /* Apply stream.commit.  Return 0, -E2BIG or -ENOMEM. */

@@ -83,6 +83,23 @@ START_TEST(test_fence_affects_no_other_existing_reader)
 }
 END_TEST
 
+START_TEST(test_fence_for_all_readers_succeeds_once)
+{
+	set_level(FSM_LEVEL_FENCES);
+	ck_assert(commit(10, 1));
+	subject = "";
+	for (int i = 0; i < 2; i++) {
+		MUST("stream.fence", "generation", 5);
+		ck_assert_int_eq(succeeded(), i == 0);
+	}
+	subject = "other";
+	ck_assert(commit(10, 7));
+	subject = "reader";
+	ck_assert(!commit(11, 4));
+	ck_assert(commit(11, 5));
+}
+END_TEST
+
 START_TEST(test_generation_rises_in_limited_steps)
 {
 	set_level(FSM_LEVEL_FENCES);
@@ -234,6 +251,7 @@ main(void)
 	    tc, test_each_write_fences_earlier_generations, 0, 3);
 	tcase_add_test(tc, test_generation_outlasts_its_reader);
 	tcase_add_test(tc, test_fence_affects_no_other_existing_reader);
+	tcase_add_test(tc, test_fence_for_all_readers_succeeds_once);
 	tcase_add_test(tc, test_generation_rises_in_limited_steps);
 	tcase_add_loop_test(tc, test_deleted_positions_do_not_count, 0, 2);
 	tcase_add_test(tc, test_commit_that_does_not_fit_changes_nothing);
