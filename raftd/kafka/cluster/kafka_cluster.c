@@ -372,14 +372,15 @@ on_registry(
 
 /*
  * Return the node that clients use as the leader.  If the leader accepts no
- * Kafka clients, choose another replica.  All servers choose the same replica.
+ * Kafka clients, choose the first replica that does.  The Kafka address of a
+ * server is known only while group 1 has contact with that server.
  */
 static int32_t
 leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
 {
 	const struct broker *b = cluster_broker(k, node);
 
-	if (b == NULL || b->port != 0)
+	if (b == NULL || b->port != 0 || !b->is_up)
 		return node;
 	for (unsigned i = 0; i < s->replicas; i++) {
 		b = cluster_broker(k, s->replica[i].node);

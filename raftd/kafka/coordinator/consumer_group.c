@@ -1016,6 +1016,7 @@ consumer_groups_restore_member(struct consumer_groups *gs, struct group *g,
 		g->leader = m;
 	g->state = GROUP_STABLE;
 	g->is_assigned = true;
+	g->is_unstored = false;
 }
 
 /* ---- finding groups ------------------------------------------------------ */

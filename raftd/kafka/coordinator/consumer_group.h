@@ -229,9 +229,9 @@ struct stored_group {
 };
 
 /*
- * Restore a stable group, and then each of its members.  The group must then be
- * stored again.  Do nothing if the group exists, a limit is reached, or memory
- * runs out; consumer_groups_restore() then returns NULL.
+ * Restore a stable group, and then each of its members.  A group that gets no
+ * members is stored again as empty.  Do nothing if the group exists, a limit is
+ * reached, or memory runs out; consumer_groups_restore() then returns NULL.
  */
 struct group *consumer_groups_restore(
     struct consumer_groups *, const struct stored_group *);

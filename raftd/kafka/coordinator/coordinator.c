@@ -32,16 +32,17 @@
  * gap must stay well below raftd's STREAM_GENERATION_STEP.
  */
 #define FENCE_GAP (1u << 24)
-#define FENCE_READER "raftd-kafka" /* any name will do, see record_fence() */
 
 /* The state of the coordinator for one stream group. */
 struct home {
 	struct own_call call; /* first member, see on_members() */
 	bool leads;
+	bool is_claimed; /* the first fence is recorded, or is not needed */
 	bool is_loaded;
 	unsigned floor_failures;
 	uint64_t term;	       /* term for which the groups are loaded */
-	uint64_t call_term;    /* value of `term` when the open call was sent */
+	uint64_t tenure;       /* grows each time that this server takes over */
+	uint64_t call_tenure;  /* its value when the open call was sent */
 	struct mp_buf after;   /* last consumer group that was loaded */
 	uint64_t old_until_ms; /* see OLD_MEMBERS_MS */
 	uint64_t retry_ms;     /* after a failed write, wait until this time */
@@ -53,7 +54,7 @@ struct home {
 struct store {
 	struct own_call call; /* first member, see on_stored() */
 	struct home *home;
-	uint64_t term; /* value of home->term when the write was sent */
+	uint64_t tenure; /* value of home->tenure when the write was sent */
 	struct mp_buf group;
 	int32_t generation;
 	LIST_ENTRY(store) link;
@@ -123,6 +124,12 @@ coordinator_mark_slots(const struct kafka *k, bool *slots)
 
 static void load_page(struct kafka *, const struct streams *);
 
+static bool
+is_call_current(const struct home *h)
+{
+	return h->leads && h->call_tenure == h->tenure;
+}
+
 /*
  * Return true if a previous coordinator may have had members that it could not
  * store.  A new stream group has the first level for a moment, but has had no
@@ -144,41 +151,37 @@ is_refused(const struct client_reply *r)
 }
 
 static void
-on_fence_recorded(
-    struct kafka *k, struct own_call *call, const struct client_reply *r)
+on_claimed(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct home *h = (struct home *)call;
+	const struct streams *s = cluster_streams(k, call->group);
 	bool succeeded = is_refused(r);
 	struct mp_map m;
 
 	if (r->status == WIRE_OK && reply_map(r, &m) == 0)
 		(void)mp_opt_bool(&m, "succeeded", &succeeded);
-	/* After an error, the next tick requests the last page again. */
-	if (!succeeded || !h->leads || h->call_term != h->term)
+	/* After an error, the next tick starts again. */
+	if (s == NULL || !succeeded || !is_call_current(h))
 		return;
-	h->is_loaded = true;
-	(void)coordinator_change(k);
+	h->is_claimed = true;
+	load_page(k, s);
 }
 
-/*
- * Raise the stream group's generation to the first fence before using it.  If
- * this process ends while all its writes are queued, the next one would
- * otherwise start with the same fence.
- */
+/* Exclude the writes of all earlier coordinators, see coordinator.h. */
 static void
-record_fence(struct kafka *k, const struct streams *s)
+claim(struct kafka *k, const struct streams *s)
 {
 	struct home *h = home_of(k, s);
 	struct mp_buf b;
 
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
-	mp_put_str(&b, FENCE_READER);
+	mp_put_str(&b, "");
 	mp_put_map(&b, 2);
 	mp_put_kv_u64(&b, "term", h->term);
 	mp_put_kv_u64(&b, "generation", h->fence);
 	(void)own_call_run(
-	    &h->call, k, s->group, "stream.fence", &b, 0, on_fence_recorded);
+	    &h->call, k, s->group, "stream.fence", &b, 0, on_claimed);
 }
 
 /* If the first group is unavailable, continue with the last polled floor. */
@@ -187,19 +190,15 @@ on_floor_loaded(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct home *h = (struct home *)call;
-	const struct streams *s = &k->cluster.streams[h - k->coordinator->home];
 	struct mp_span value;
 	uint64_t rev;
 
-	if (!h->leads || h->call_term != h->term ||
+	if (!is_call_current(h) ||
 	    (r->status != WIRE_OK && ++h->floor_failures < FLOOR_TRIES))
 		return;
 	if (own_keys_read(r, &value, &rev) == 1)
 		coordinator_read_floor(k, value, rev);
-	if (s->level >= CLUSTER_LEVEL_FENCES)
-		record_fence(k, s);
-	else
-		h->is_loaded = true;
+	h->is_loaded = true;
 }
 
 /*
@@ -231,16 +230,20 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	bool more;
 
 	/* After an error, the next tick requests the page again. */
-	if (s == NULL || !h->leads || h->call_term != h->term ||
-	    r->status != WIRE_OK || reply_map(r, &m) < 0 ||
-	    mp_get_bool(&m, "more", &more) < 0 ||
+	if (s == NULL || !is_call_current(h) || r->status != WIRE_OK ||
+	    reply_map(r, &m) < 0 || mp_get_bool(&m, "more", &more) < 0 ||
 	    mp_opt_u64(&m, "level", &level) < 0 ||
 	    mp_opt_u64(&m, "generation", &fence) < 0 ||
 	    reply_list(&m, "readers", &list, &count) < 0)
 		return;
-	h->fence = fence + FENCE_GAP;
 	/* The last poll may have seen raftd before it had applied its log. */
 	cluster_raise_level(k, s->group, level);
+	if (!h->is_claimed && s->level >= CLUSTER_LEVEL_FENCES) {
+		h->fence = fence + FENCE_GAP;
+		claim(k, s);
+		return;
+	}
+	h->is_claimed = true;
 	h->old_until_ms = may_have_old_members(k, s)
 			      ? coordinator_now_ms(k) + OLD_MEMBERS_MS
 			      : 0;
@@ -276,7 +279,15 @@ load_page(struct kafka *k, const struct streams *s)
 		mp_put_kv_bin(&b, "after", h->after.data, h->after.len);
 	if (own_call_run(&h->call, k, s->group, "stream.positions", &b,
 		CLIENT_READ, on_members))
-		h->call_term = h->term;
+		h->call_tenure = h->tenure;
+}
+
+/* Stop coordinating, and drop the consumer groups. */
+static void
+resign(struct kafka *k, struct home *h)
+{
+	h->leads = false;
+	consumer_groups_remove_moved(k->groups, is_coordinator, k);
 }
 
 /*
@@ -292,13 +303,13 @@ update_home(struct kafka *k, const struct streams *s)
 
 	if (s->level < CLUSTER_LEVEL_MEMBERS) /* there is nothing to load */
 		h->term = s->term;
-	if (h->leads && (!leads || h->term != s->term)) {
-		h->leads = false;
-		consumer_groups_remove_moved(k->groups, is_coordinator, k);
-	}
+	if (h->leads && (!leads || h->term != s->term))
+		resign(k, h);
 	if (leads && !h->leads) {
 		h->leads = true;
-		h->is_loaded = false;
+		h->tenure++;
+		h->fence = 1; /* below any claim, in case of a later upgrade */
+		h->is_claimed = h->is_loaded = false;
 		h->floor_failures = 0;
 		h->term = s->term;
 		mp_buf_reset(&h->after);
@@ -382,9 +393,10 @@ coordinator_is_fenced(
 	if (r->status != WIRE_OK || reply_map(r, &m) < 0 ||
 	    mp_get_u64(&m, "generation", &highest) < 0)
 		return false;
-	/* Another client of raftd may have raised the generation. */
-	if (s != NULL && home_of(k, s)->fence < highest)
-		home_of(k, s)->fence = highest;
+	/* Another coordinator may have changed the groups. */
+	if (s != NULL && home_of(k, s)->is_loaded &&
+	    home_of(k, s)->fence < highest)
+		resign(k, home_of(k, s));
 	return true;
 }
 
@@ -437,9 +449,9 @@ on_stored(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	    is_fenced ? STORE_FAILED : result_of_store(r);
 	struct consumer_groups *groups = coordinator_change(k);
 
-	/* In a later term, the group was loaded again, and may have another
+	/* In a later tenure, the group was loaded again, and may have another
 	 * open write. */
-	if (st->term == st->home->term) {
+	if (st->tenure == st->home->tenure) {
 		if (result != STORE_DONE)
 			st->home->retry_ms =
 			    coordinator_now_ms(k) + STORE_RETRY_MS;
@@ -463,7 +475,7 @@ send_store(struct kafka *k, const struct streams *s, const struct group *g)
 	LIST_INSERT_HEAD(&k->coordinator->stores, st, link);
 	k->coordinator->store_count++;
 	st->home = home_of(k, s);
-	st->term = st->home->term;
+	st->tenure = st->home->tenure;
 	st->generation = g->generation;
 	mp_put_raw(&st->group, g->id.data, g->id.len);
 	mp_buf_init(&b);

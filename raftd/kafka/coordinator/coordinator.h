@@ -18,8 +18,11 @@
  * a replaced static member and a deleted group.  A commit that was checked
  * before a change is therefore refused once a later write has been applied.
  *
- * A process that restarts within a term starts with a higher fence, and stores
- * each loaded group again.  This excludes the queued writes of its predecessor.
+ * One term can have several coordinators: a process can restart, and servers
+ * can disagree on who replaces a leader without --kafka.  A coordinator
+ * therefore claims a higher fence for all groups before it loads them.  If its
+ * write meets a fence that it did not send, it drops its groups and starts
+ * again.
  *
  * The key OWN_KEYS_GENERATION in the first group holds the floor of generations
  * (consumer_group.h) for all coordinators, as a decimal number.
@@ -94,7 +97,7 @@ void coordinator_put_fence(
     struct mp_buf *, struct kafka *, struct mp_span group, uint32_t more);
 /* Return true if the stream group of a consumer group checks fences. */
 bool coordinator_has_fences(const struct kafka *, struct mp_span group);
-/* Return true if a write was refused because of its fence, and catch up. */
+/* Return true if a write was refused because of its fence. */
 bool coordinator_is_fenced(
     struct kafka *, struct mp_span group, const struct client_reply *);
 

@@ -303,7 +303,9 @@ def restart(kind):
 def overtaken():
     m = Member("overtaken")
     call("stream.fence", m.group, {"generation": fence() + 1000})
-    check([m.commit(10), m.offset()], [0, 10])
+    # The coordinator loads its groups again, and keeps the member.
+    wait_until(lambda: m.commit(10), 0)
+    check(m.offset(), 10)
 
 
 def checks():

@@ -5,7 +5,7 @@
 #include <check.h>
 #include <unistd.h>
 
-#include "raftd/kafka/coordinator/consumer_group.h"
+#include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/kafka_types.h"
 #include "raftd/kafka/protocol/record_batch.h"
@@ -280,10 +280,11 @@ load_coordinator(void)
 	uint64_t fence;
 
 	send_no_readers();
-	mp_put_map(&b, 0);
-	answer(await_call("get"), &b);
 	fence = option_of(await_call("stream.fence"), "generation");
 	end_write(find_call("stream.fence"), NULL);
+	send_no_readers();
+	mp_put_map(&b, 0);
+	answer(await_call("get"), &b);
 	return fence;
 }
 
@@ -368,6 +369,57 @@ START_TEST(test_offsets_of_a_stored_group_need_no_write)
 }
 END_TEST
 
+/* ---- two coordinators ---------------------------------------------------- */
+
+/* Server 2 leads and has no known Kafka address.  It is down, or up. */
+START_TEST(test_only_a_leader_known_to_lack_kafka_is_replaced)
+{
+	struct cluster *c = &kafka.cluster;
+	struct streams *s = &c->streams[0];
+	struct mp_buf b = {0};
+
+	c->brokers = s->replicas = 2;
+	c->broker[0] = (struct broker){.node = 1, .port = 1, .is_up = true};
+	c->broker[1] = (struct broker){.node = 2, .is_up = _i};
+	s->replica[0] = (struct replica){.node = 1, .member = 1};
+	s->replica[1] = (struct replica){.node = 2, .member = 2};
+	cluster_poll_streams(&kafka, false);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "leader", 2);
+	answer(find_call("status"), &b);
+	ck_assert_int_eq(s->leader, _i ? 1 : 2);
+}
+END_TEST
+
+START_TEST(test_groups_are_loaded_only_after_the_claim)
+{
+	send_no_readers();
+	end_write(await_call("stream.fence"), "generation");
+	ck_assert_ptr_null(find_call("get"));
+	(void)load_coordinator();
+	ck_assert(coordinator_is_here(&kafka, S("g")));
+}
+END_TEST
+
+/* A write meets the coordinator's own fence, or a higher one. */
+START_TEST(test_foreign_fence_drops_the_groups)
+{
+	struct mp_buf b = {0};
+	struct seen_call *store;
+
+	(void)load_coordinator();
+	form_group();
+	(void)join();
+	store = await_call("stream.members");
+	mp_put_map(&b, 2);
+	mp_put_kv_bool(&b, "succeeded", false);
+	mp_put_kv_u64(&b, "generation", option_of(store, "generation") + _i);
+	answer(store, &b);
+	ck_assert_int_eq(coordinator_find_group(&kafka, S("g")) == NULL, _i);
+	ck_assert_int_eq(coordinator_is_here(&kafka, S("g")), !_i);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -381,6 +433,10 @@ main(void)
 	tcase_add_test(t, test_batch_after_a_gap_is_refused);
 	tcase_add_test(t, test_successor_reads_offsets_after_a_fence);
 	tcase_add_test(t, test_offsets_of_a_stored_group_need_no_write);
+	tcase_add_loop_test(
+	    t, test_only_a_leader_known_to_lack_kafka_is_replaced, 0, 2);
+	tcase_add_test(t, test_groups_are_loaded_only_after_the_claim);
+	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
