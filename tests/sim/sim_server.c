@@ -593,7 +593,9 @@ add_gateways(const struct server *s, struct host_options *o)
 {
 	if (!server_is_upgraded(s))
 		o->level_max = FSM_LEVEL_LAST - 1;
-	snprintf(o->kafka, sizeof(o->kafka), "kafka%u:1", s->number + 1);
+	if (s->number + 1 != s->sim->conf.node_without_kafka)
+		snprintf(
+		    o->kafka, sizeof(o->kafka), "kafka%u:1", s->number + 1);
 	snprintf(o->gateway, sizeof(o->gateway), "gateway%u:1", s->number + 1);
 }
 

@@ -365,6 +365,8 @@ on_start_alarm(void *ctx)
 	const bool is_kafka = p->service == SERVICE_KAFKA;
 	struct process *d;
 
+	if (is_kafka && p->node + 1 == w->conf.node_without_kafka)
+		return;
 	if (!w->is_registered || !server_is_up(w->group[1]->server[p->node])) {
 		alarm_set(&p->start, w->now + START_NS);
 		return;

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftd/kafka/cluster/own_keys.h"
 #include "tests/sim/sim_server.h"
 
 #define BACKOFF_MIN_NS (5 * SIM_MS)
@@ -52,6 +53,18 @@ free_call(struct raftd_call *c)
 	free(c);
 }
 
+static bool
+reads_floor(const struct upstream_call *a)
+{
+	struct mp_cur c = mp_cur_span(a->params);
+	struct mp_span key;
+	uint32_t count;
+
+	return strcmp(a->method, "get") == 0 &&
+	       mp_read_array(&c, &count) == 0 && mp_read_bytes(&c, &key) == 0 &&
+	       mp_span_eq(key, OWN_KEYS_GENERATION);
+}
+
 static void
 end_call(
     struct raftd_call *c, struct mp_span result, const struct wire_error *e)
@@ -67,6 +80,8 @@ end_call(
 
 	if (reply.status == WIRE_UNKNOWN)
 		mark(MARK_WORLD_CALL_UNKNOWN);
+	if (e != NULL && reads_floor(&args))
+		c->client->world->has_missed_floor = true;
 	free_call(c);
 	args.cb(&reply, args.ctx);
 }

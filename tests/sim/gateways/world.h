@@ -77,6 +77,8 @@ struct world {
 	bool is_over;	/* after a failure: tasks return at once */
 	uint64_t requests; /* of all clients */
 	uint32_t fault_steps;
+	/* A read of the floor has failed, so Kafka's generations may repeat. */
+	bool has_missed_floor;
 };
 
 void world_run(

@@ -133,4 +133,6 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 	draw_kafka_clients(s, &p);
 	draw_focus(s, &p);
 	draw_rights_clients(s, &p);
+	if (s->servers > 1 && prng_below(&p, 4) == 0)
+		s->node_without_kafka = prng_range(&p, 1, s->servers);
 }

@@ -52,7 +52,8 @@ check_commit(struct kafka_history *h, const struct offset_read *r, uint32_t n)
 		    "kafka: the offset moves back from %" PRIu32 " to %" PRIu32
 		    " in partition %u",
 		    r->newest, n, r->partition);
-	if (w->is_fenced && w->rank < r->reader_rank && n != r->read_commit)
+	if (w->is_fenced && w->rank < r->reader_rank && n != r->read_commit &&
+	    !h->world->has_missed_floor)
 		world_fail(h->world,
 		    "kafka: expelled member: its offset %" PRIu32
 		    " lands after its successor has read offset %" PRIu32,
@@ -85,7 +86,8 @@ check_assignment(struct kafka_history *h, int32_t generation, unsigned assigner)
 {
 	h->assigner = grow_array(h->assigner, &h->assigner_cap,
 	    (uint64_t)generation, sizeof(h->assigner[0]));
-	if (h->assigner[generation] != 0 && h->assigner[generation] != assigner)
+	if (h->assigner[generation] != 0 &&
+	    h->assigner[generation] != assigner && !h->world->has_missed_floor)
 		world_fail(h->world,
 		    "kafka: generation %" PRId32 " has two assignments",
 		    generation);

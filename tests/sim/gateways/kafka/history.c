@@ -49,7 +49,8 @@ history_is_fenced(struct kafka_history *h)
 	for (unsigned n = 0; n < w->nodes && !h->is_fenced; n++) {
 		struct process *d = process_find(w, n, SERVICE_KAFKA);
 
-		if (d == NULL ? n < w->conf.servers
+		if (d == NULL ? n < w->conf.servers &&
+				    n + 1 != w->conf.node_without_kafka
 			      : !knows_fences(w, &kafka_of(d)->cluster))
 			return false;
 	}

@@ -72,7 +72,7 @@ struct kafka_history {
 	/* the member that assigned the partitions, by generation */
 	unsigned *assigner;
 	size_t assigner_cap;
-	uint32_t member_ids;	/* number of IDs that members have received */
+	uint32_t joins; /* requests for member IDs, plus their responses */
 	unsigned stray_commits; /* outside of transactions */
 	bool is_fenced;
 	unsigned writers; /* tasks that still write */

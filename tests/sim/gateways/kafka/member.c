@@ -24,14 +24,14 @@ find_coordinator(struct member *m)
 
 /*
  * Return a number that is higher for a later owner of a partition.  The
- * successor of a static member has the same generation, but a new ID.
+ * successor of a static member has the same generation, but a new ID.  The
+ * order of two IDs is certain only if their requests did not overlap, so a read
+ * passes id_requested, and a commit passes id_received.
  */
 static uint64_t
-rank_of(const struct member *m)
+rank_of(const struct member *m, uint32_t id_time)
 {
-	return m->generation == 0
-		   ? 0
-		   : (uint64_t)m->generation << 32 | m->id_number;
+	return m->generation == 0 ? 0 : (uint64_t)m->generation << 32 | id_time;
 }
 
 static bool
@@ -80,6 +80,8 @@ join_group(struct member *m, int32_t *generation, struct member_list *list)
 	const int node = find_coordinator(m);
 	int error;
 
+	if (m->id[0] == '\0')
+		m->id_requested = ++m->history->joins;
 	kafka_begin(c, API_JOIN_GROUP, 5, false);
 	kafka_put_text(c, c->group);
 	kt_put_i32(&c->out, MEMBER_SESSION_MS);
@@ -99,7 +101,7 @@ join_group(struct member *m, int32_t *generation, struct member_list *list)
 	if (error != KAFKA_NONE && error != KAFKA_MEMBER_ID_REQUIRED)
 		return error;
 	if (m->id[0] == '\0')
-		m->id_number = ++m->history->member_ids;
+		m->id_received = ++m->history->joins;
 	read_id(c, m->id);
 	for (int32_t n = kafka_count(c); n > 0 && list->count < MEMBERS_MAX;
 	     n--) {
@@ -136,6 +138,7 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 {
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
+	const bool is_fenced = history_is_fenced(m->history);
 	struct kt_reader assignment;
 	int error;
 
@@ -154,7 +157,9 @@ sync_group(struct member *m, int32_t generation, const struct member_list *list)
 	    "c%u: generation %" PRId32 ", partitions %#x", c->task->number,
 	    generation, m->partitions);
 	mark(MARK_KAFKA_JOINED);
-	check_assignment(m->history, generation, (unsigned)kt_i32(&assignment));
+	if (is_fenced)
+		check_assignment(
+		    m->history, generation, (unsigned)kt_i32(&assignment));
 	return KAFKA_NONE;
 }
 
@@ -224,7 +229,8 @@ member_read_offset(struct member *m, unsigned partition)
 		return false;
 	world_log(m->history->world, "c%u: partition %u has offset %" PRId64,
 	    c->task->number, partition, offset);
-	check_offset_read(m->history, &read, rank_of(m), offset);
+	check_offset_read(
+	    m->history, &read, rank_of(m, m->id_requested), offset);
 	return true;
 }
 
@@ -254,7 +260,7 @@ bool
 member_commit(struct member *m, unsigned partition, struct producer *p)
 {
 	const struct kafka_write commit = {
-	    .partition = partition, .rank = rank_of(m)};
+	    .partition = partition, .rank = rank_of(m, m->id_received)};
 	struct kafka_client *c = m->client;
 	const int node = find_coordinator(m);
 	const uint32_t n = p != NULL

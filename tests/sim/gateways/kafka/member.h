@@ -14,7 +14,8 @@ struct member {
 	struct kafka_history *history;
 	const char *instance; /* of a static member, or NULL */
 	char id[MEMBER_ID_MAX];
-	uint32_t id_number; /* later IDs have higher numbers */
+	/* history.joins when the ID was requested, and when it arrived */
+	uint32_t id_requested, id_received;
 	int32_t generation; /* 0: it must join */
 	uint8_t partitions; /* its assignment, one bit each */
 };
