@@ -713,7 +713,8 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 	/* Below this level, the leader checks a guard before it has applied all
 	 * entries, which may include the earlier attempt. */
 	if (r->maybe_applied && host_level(h) < FSM_LEVEL_FENCES &&
-	    wire_reason_of(&err) == WIRE_REASON_GUARD)
+	    (err.status == WIRE_DENIED ||
+		wire_reason_of(&err) == WIRE_REASON_GUARD))
 		err.status = WIRE_UNKNOWN;
 	answer_failed(h, r, &err);
 }
