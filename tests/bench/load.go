@@ -112,7 +112,8 @@ func main() {
 	op := flag.String("op", "put", "put, get, sget, watch, renew or renew1")
 	clients := flag.Int("clients", 1, "number of clients, each with one open operation")
 	conns := flag.Int("conns", 100, "maximum number of connections")
-	length := flag.Duration("time", 8*time.Second, "duration, after a warm-up of one second")
+	length := flag.Duration("time", 8*time.Second, "duration, after the warm-up")
+	warmup := flag.Duration("warmup", time.Second, "duration of the warm-up")
 	size := flag.Int("value-size", 256, "size of a value in bytes")
 	keys := flag.Int("keys", 10000, "number of keys")
 	ready := flag.Bool("prepare", false, "create all keys and exit")
@@ -145,7 +146,7 @@ func main() {
 		}
 		return
 	}
-	begin := time.Now().Add(time.Second)
+	begin := time.Now().Add(*warmup)
 	c := &config{*op, value, *keys, begin, begin.Add(*length)}
 	tallies := make([]tally, *clients)
 	if *op != "put" && *op != "get" && *op != "sget" {
