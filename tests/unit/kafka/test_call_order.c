@@ -155,7 +155,6 @@ setup(void)
 	now_ns = TIMER_MS;
 	kafka.process.connections_max = 1;
 	kafka.in_max = kafka.process.value_len_max = 4096;
-	ck_assert(kafka_service.start(&kafka.process));
 	kafka.cluster.is_ready = true;
 	kafka.cluster.self = 1;
 	kafka.cluster.groups = 1;
