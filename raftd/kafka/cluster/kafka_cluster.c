@@ -45,7 +45,6 @@ read_address(struct broker *b, struct mp_span kafka)
 	char text[REGISTRY_ADDRESS_MAX], *host = text, *port;
 	uint64_t number;
 
-	b->port = 0;
 	copy_text(text, sizeof(text), kafka);
 	port = strrchr(text, ':');
 	if (port == NULL)
@@ -78,6 +77,14 @@ cluster_broker(const struct kafka *k, int32_t node)
 		if (k->cluster.broker[i].node == node)
 			return &k->cluster.broker[i];
 	return NULL;
+}
+
+const struct broker *
+cluster_reachable_broker(const struct kafka *k, int32_t node)
+{
+	const struct broker *b = cluster_broker(k, node);
+
+	return b != NULL && b->port != 0 && b->is_up ? b : NULL;
 }
 
 /* ---- stream groups ------------------------------------------------------- */
@@ -268,6 +275,7 @@ read_server(struct kafka *k, struct mp_cur *list, struct broker *b)
 	uint64_t id, contact = UINT64_MAX;
 	struct mp_map m;
 
+	*b = (struct broker){0};
 	if (mp_read_mapping(list, &m) < 0 || mp_get_u64(&m, "id", &id) < 0 ||
 	    mp_get_bytes(&m, "address", &address, SIZE_MAX) < 0 ||
 	    mp_get_bytes(&m, "role", &role, SIZE_MAX) < 0 ||
@@ -382,11 +390,9 @@ leader_for_clients(const struct kafka *k, const struct streams *s, int32_t node)
 
 	if (b == NULL || b->port != 0 || !b->is_up)
 		return node;
-	for (unsigned i = 0; i < s->replicas; i++) {
-		b = cluster_broker(k, s->replica[i].node);
-		if (b != NULL && b->port != 0 && b->is_up)
-			return b->node;
-	}
+	for (unsigned i = 0; i < s->replicas; i++)
+		if (cluster_reachable_broker(k, s->replica[i].node) != NULL)
+			return s->replica[i].node;
 	return -1;
 }
 

@@ -165,6 +165,9 @@ void cluster_read_note(
     struct kafka *, struct mp_span group, struct mp_span value);
 
 const struct broker *cluster_broker(const struct kafka *, int32_t node);
+/* Return the broker only if it is up and its Kafka address is known. */
+const struct broker *cluster_reachable_broker(
+    const struct kafka *, int32_t node);
 /*
  * Return true if this server has no replica of any stream group.  Clients must
  * then use other servers.

@@ -54,10 +54,9 @@ choose_new_leader(const struct kafka *k, const struct streams *s, unsigned ours)
 
 	for (unsigned i = 0; i < s->replicas; i++) {
 		const struct replica *one = &s->replica[i];
-		const struct broker *b = cluster_broker(k, one->node);
 
-		if (!one->is_voter || !one->is_insync || b == NULL ||
-		    !b->is_up || b->port == 0)
+		if (!one->is_voter || !one->is_insync ||
+		    cluster_reachable_broker(k, one->node) == NULL)
 			continue;
 		count = count_led(&k->cluster, one->node);
 		if (count < least) {

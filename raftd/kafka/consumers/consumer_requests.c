@@ -40,7 +40,7 @@ find_coordinator_start(struct request *r)
 	const struct streams *s =
 	    coordinator_streams(r->kafka, kt_text(&r->reader));
 	const struct broker *b =
-	    s == NULL ? NULL : cluster_broker(r->kafka, s->leader);
+	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
 	enum kafka_error error =
 	    b == NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
 	const int8_t type = r->version >= 1 ? kt_i8(&r->reader) : FIND_GROUP;

@@ -54,9 +54,8 @@ put_partition(
 {
 	const struct streams *s = cluster_streams(r->kafka, group);
 	const struct broker *node =
-	    s == NULL ? NULL : cluster_broker(r->kafka, s->leader);
-	int32_t leader =
-	    node != NULL && node->port != 0 && node->is_up ? node->node : -1;
+	    s == NULL ? NULL : cluster_reachable_broker(r->kafka, s->leader);
+	int32_t leader = node != NULL ? node->node : -1;
 
 	kt_put_i16(b, leader == -1 ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_NONE);
 	kt_put_i32(b, number);

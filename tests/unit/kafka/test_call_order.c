@@ -22,7 +22,13 @@
 #define EPOCH_AT 51
 #define SEQUENCE_AT 53
 
-enum { PRODUCE = 0, OFFSET_FETCH = 9, JOIN_GROUP = 11, SYNC_GROUP = 14 };
+enum {
+	PRODUCE = 0,
+	OFFSET_FETCH = 9,
+	FIND_COORDINATOR = 10,
+	JOIN_GROUP = 11,
+	SYNC_GROUP = 14
+};
 
 static struct kafka kafka;
 static uint64_t now_ns;
@@ -390,6 +396,24 @@ START_TEST(test_only_a_leader_known_to_lack_kafka_is_replaced)
 }
 END_TEST
 
+/* The leader's Kafka address is unknown, or known. */
+START_TEST(test_coordinator_is_found_only_with_its_address)
+{
+	struct mp_buf b;
+	struct kt_reader r;
+
+	kafka.cluster.brokers = 1;
+	kafka.cluster.broker[0] =
+	    (struct broker){.node = 1, .port = _i, .is_up = true};
+	begin_request(&b, FIND_COORDINATOR, 0);
+	kt_put_str(&b, "g");
+	send_request(&b);
+	r = read_response();
+	ck_assert_int_eq(
+	    kt_i16(&r), _i ? KAFKA_NONE : KAFKA_COORDINATOR_NOT_AVAILABLE);
+}
+END_TEST
+
 START_TEST(test_groups_are_loaded_only_after_the_claim)
 {
 	send_no_readers();
@@ -434,6 +458,8 @@ main(void)
 	tcase_add_test(t, test_offsets_of_a_stored_group_need_no_write);
 	tcase_add_loop_test(
 	    t, test_only_a_leader_known_to_lack_kafka_is_replaced, 0, 2);
+	tcase_add_loop_test(
+	    t, test_coordinator_is_found_only_with_its_address, 0, 2);
 	tcase_add_test(t, test_groups_are_loaded_only_after_the_claim);
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
 	suite_add_tcase(s, t);

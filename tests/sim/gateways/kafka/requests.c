@@ -285,6 +285,22 @@ node_of_broker(const struct kafka_client *c, int32_t id)
 							       : NO_NODE;
 }
 
+/* Read the ID of a broker, and check its address.  Return its node. */
+static int
+read_broker(struct kafka_client *c)
+{
+	const int32_t id = kt_i32(&c->in);
+	const struct mp_span host = kafka_text(c);
+	char expected[32];
+
+	(void)snprintf(expected, sizeof(expected), "kafka%d", id);
+	if (kt_i32(&c->in) != 1 || !mp_span_eq(host, expected))
+		world_fail(c->task->world,
+		    "kafka: request %d returns a wrong address for broker %d",
+		    c->key, id);
+	return node_of_broker(c, id);
+}
+
 static void
 skip_numbers(struct kafka_client *c)
 {
@@ -295,11 +311,8 @@ skip_numbers(struct kafka_client *c)
 static void
 read_leaders(struct kafka_client *c)
 {
-	for (int32_t n = kafka_count(c); n > 0; n--) {
-		(void)kt_i32(&c->in); /* ID, host and port of a broker */
-		(void)kafka_text(c);
-		(void)kt_i32(&c->in);
-	}
+	for (int32_t n = kafka_count(c); n > 0; n--)
+		(void)read_broker(c);
 	(void)kafka_count(c); /* one topic, with its error and name */
 	(void)kt_i16(&c->in);
 	(void)kafka_text(c);
@@ -343,7 +356,7 @@ kafka_coordinator(
 	if (kafka_exchange(c, kafka_any_node(c), NULL) &&
 	    kafka_read_code(c) == KAFKA_NONE) {
 		(void)kafka_text(c); /* message */
-		c->coordinator[kind] = node_of_broker(c, kt_i32(&c->in));
+		c->coordinator[kind] = read_broker(c);
 	}
 	return c->coordinator[kind];
 }
