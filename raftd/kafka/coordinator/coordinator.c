@@ -26,10 +26,13 @@
 #define PAUSE_MS 20
 #define STORES_MAX 256 /* open writes of members */
 #define STORE_RETRY_MS 1000
-#define FLOOR_TRIES 3 /* reads of the floor while loading */
+#define FLOOR_TRIES 3  /* reads of the floor while loading */
+#define CLAIM_TRIES 10 /* refused claims before the groups are loaded anyway */
+#define CLAIM_RETRY_MS 50
 /*
- * Skip the fences of an earlier process, whose writes may still be queued.  The
- * gap must stay well below raftd's STREAM_GENERATION_STEP.
+ * Skip the fences of an earlier process, whose writes may still be queued.  Each
+ * claim is a multiple of this gap, so two claims are equal or far apart.  Twice
+ * the gap must stay below raftd's STREAM_GENERATION_STEP.
  */
 #define FENCE_GAP (1u << 24)
 
@@ -37,9 +40,10 @@
 struct home {
 	struct own_call call; /* first member, see on_members() */
 	bool leads;
-	bool is_claimed; /* the first fence is recorded, or is not needed */
+	bool is_claimed; /* the claim is recorded, not needed, or postponed */
 	bool is_loaded;
-	unsigned floor_failures;
+	unsigned floor_failures, claim_refusals;
+	uint64_t claim_ms;     /* after a refused claim, wait until this time */
 	uint64_t term;	       /* term for which the groups are loaded */
 	uint64_t tenure;       /* grows each time that this server takes over */
 	uint64_t call_tenure;  /* its value when the open call was sent */
@@ -150,26 +154,52 @@ is_refused(const struct client_reply *r)
 	return r->status == WIRE_BUSY || r->status == WIRE_NOSPACE;
 }
 
+/* Stop coordinating, and drop the consumer groups. */
+static void
+resign(struct kafka *k, struct home *h)
+{
+	h->leads = false;
+	consumer_groups_remove_moved(k->groups, is_coordinator, k);
+}
+
 static void
 on_claimed(struct kafka *k, struct own_call *call, const struct client_reply *r)
 {
 	struct home *h = (struct home *)call;
 	const struct streams *s = cluster_streams(k, call->group);
-	bool succeeded = is_refused(r);
 	struct mp_map m;
 
-	if (r->status == WIRE_OK && reply_map(r, &m) == 0)
-		(void)mp_opt_bool(&m, "succeeded", &succeeded);
-	/* After an error, the next tick starts again. */
-	if (s == NULL || !succeeded || !is_call_current(h))
+	if (s == NULL || !is_call_current(h))
 		return;
-	h->is_claimed = true;
-	load_page(k, s);
+	if (is_refused(r)) {
+		h->claim_ms = coordinator_now_ms(k) + CLAIM_RETRY_MS;
+		h->is_claimed = ++h->claim_refusals == CLAIM_TRIES;
+	} else if (r->status == WIRE_OK && reply_map(r, &m) == 0) {
+		(void)mp_opt_bool(&m, "succeeded", &h->is_claimed);
+	}
+	/* Otherwise the next tick starts again. */
+	if (h->is_claimed)
+		load_page(k, s);
+}
+
+/*
+ * If the stream group accepts writes again, load the consumer groups again.  An
+ * earlier coordinator may have changed them while the claim was postponed.
+ */
+static void
+on_postponed_claim(
+    struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	struct home *h = (struct home *)call;
+
+	h->claim_ms = coordinator_now_ms(k) + STORE_RETRY_MS;
+	if (is_call_current(h) && r->status == WIRE_OK)
+		resign(k, h);
 }
 
 /* Exclude the writes of all earlier coordinators, see coordinator.h. */
 static void
-claim(struct kafka *k, const struct streams *s)
+claim(struct kafka *k, const struct streams *s, own_call_cb *cb)
 {
 	struct home *h = home_of(k, s);
 	struct mp_buf b;
@@ -180,8 +210,7 @@ claim(struct kafka *k, const struct streams *s)
 	mp_put_map(&b, 2);
 	mp_put_kv_u64(&b, "term", h->term);
 	mp_put_kv_u64(&b, "generation", h->fence);
-	(void)own_call_run(
-	    &h->call, k, s->group, "stream.fence", &b, 0, on_claimed);
+	(void)own_call_run(&h->call, k, s->group, "stream.fence", &b, 0, cb);
 }
 
 /* If the first group is unavailable, continue with the last polled floor. */
@@ -239,8 +268,8 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 	/* The last poll may have seen raftd before it had applied its log. */
 	cluster_raise_level(k, s->group, level);
 	if (!h->is_claimed && s->level >= CLUSTER_LEVEL_FENCES) {
-		h->fence = fence + FENCE_GAP;
-		claim(k, s);
+		h->fence = (fence / FENCE_GAP + 2) * FENCE_GAP;
+		claim(k, s, on_claimed);
 		return;
 	}
 	h->is_claimed = true;
@@ -282,14 +311,6 @@ load_page(struct kafka *k, const struct streams *s)
 		h->call_tenure = h->tenure;
 }
 
-/* Stop coordinating, and drop the consumer groups. */
-static void
-resign(struct kafka *k, struct home *h)
-{
-	h->leads = false;
-	consumer_groups_remove_moved(k->groups, is_coordinator, k);
-}
-
 /*
  * Update the state of a stream group whose leader is known.  Drop its consumer
  * groups after each election, even if this server has won again, because
@@ -310,12 +331,17 @@ update_home(struct kafka *k, const struct streams *s)
 		h->tenure++;
 		h->fence = 1; /* below any claim, in case of a later upgrade */
 		h->is_claimed = h->is_loaded = false;
-		h->floor_failures = 0;
+		h->floor_failures = h->claim_refusals = 0;
+		h->claim_ms = 0;
 		h->term = s->term;
 		mp_buf_reset(&h->after);
 	}
-	if (leads && !h->is_loaded && cluster_is_ready(k))
+	if (!leads || coordinator_now_ms(k) < h->claim_ms)
+		return;
+	if (!h->is_loaded && cluster_is_ready(k))
 		load_page(k, s);
+	else if (h->is_loaded && h->claim_refusals == CLAIM_TRIES)
+		claim(k, s, on_postponed_claim);
 }
 
 static void

@@ -22,7 +22,8 @@
  * can disagree on who replaces a leader without --kafka.  A coordinator
  * therefore claims a higher fence for all groups before it loads them.  If its
  * write meets a fence that it did not send, it drops its groups and starts
- * again.
+ * again.  If the stream group keeps refusing the claim, the coordinator works
+ * without it, and starts again as soon as writes are accepted.
  *
  * The key OWN_KEYS_GENERATION in the first group holds the floor of generations
  * (consumer_group.h) for all coordinators, as a decimal number.

@@ -53,16 +53,17 @@ free_call(struct raftd_call *c)
 	free(c);
 }
 
+/* Return true if a call has this method and this first parameter. */
 static bool
-reads_floor(const struct upstream_call *a)
+is_call_of(const struct upstream_call *a, const char *method, const char *first)
 {
 	struct mp_cur c = mp_cur_span(a->params);
 	struct mp_span key;
 	uint32_t count;
 
-	return strcmp(a->method, "get") == 0 &&
+	return strcmp(a->method, method) == 0 &&
 	       mp_read_array(&c, &count) == 0 && mp_read_bytes(&c, &key) == 0 &&
-	       mp_span_eq(key, OWN_KEYS_GENERATION);
+	       mp_span_eq(key, first);
 }
 
 static void
@@ -80,7 +81,7 @@ end_call(
 
 	if (reply.status == WIRE_UNKNOWN)
 		mark(MARK_WORLD_CALL_UNKNOWN);
-	if (e != NULL && reads_floor(&args))
+	if (e != NULL && is_call_of(&args, "get", OWN_KEYS_GENERATION))
 		c->client->world->has_missed_floor = true;
 	free_call(c);
 	args.cb(&reply, args.ctx);
@@ -399,6 +400,17 @@ is_overtaken(const struct raftd_call *c)
 	       prng_ppm(&w->prng, (uint32_t)w->conf.often_late_ppm);
 }
 
+/* Return true to refuse a coordinator's claim, as an overloaded raftd does. */
+static bool
+is_busy(const struct raftd_call *c)
+{
+	struct world *w = c->client->world;
+
+	return w->conf.busy_claim_ppm != 0 &&
+	       is_call_of(&c->args, "stream.fence", "") &&
+	       prng_ppm(&w->prng, (uint32_t)w->conf.busy_claim_ppm);
+}
+
 void
 raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 {
@@ -421,7 +433,9 @@ raftd_client_call(struct raftd_client *cl, const struct upstream_call *a)
 	alarm_init(&c->alarm, cl->world, cl->stalled_until, on_call_alarm, c);
 	TAILQ_INSERT_TAIL(&cl->calls, c, entry);
 	cl->pending++;
-	if (is_overtaken(c))
+	if (is_busy(c))
+		retry_later(c, WIRE_BUSY);
+	else if (is_overtaken(c))
 		alarm_set(
 		    &c->alarm, cl->world->now +
 				   prng_below(&cl->world->prng, OVERTAKEN_NS));

@@ -135,4 +135,5 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 	draw_rights_clients(s, &p);
 	if (s->servers > 1 && prng_below(&p, 4) == 0)
 		s->node_without_kafka = prng_range(&p, 1, s->servers);
+	s->busy_claim_ppm = ONE_OF(&p, 0, 0, 200000);
 }

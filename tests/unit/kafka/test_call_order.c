@@ -31,7 +31,7 @@ enum {
 };
 
 static struct kafka kafka;
-static uint64_t now_ns;
+static uint64_t now_ns, highest_fence;
 static int client;
 
 /* ---- raftd --------------------------------------------------------------- */
@@ -73,13 +73,22 @@ end_write(struct seen_call *s, const char *cause)
 	answer(s, &b);
 }
 
+static void
+refuse_write(struct seen_call *s)
+{
+	const struct wire_error e = {.status = WIRE_BUSY};
+
+	end_call(s, &(struct client_reply){.status = e.status, .error = &e});
+}
+
 /* End a call of stream.positions with an empty list. */
 static void
 send_no_readers(void)
 {
 	struct mp_buf b = {0};
 
-	mp_put_map(&b, 2);
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "generation", highest_fence);
 	mp_put_kv_bool(&b, "more", false);
 	mp_put_str(&b, "readers");
 	mp_put_array(&b, 0);
@@ -159,6 +168,7 @@ setup(void)
 	recorded_open(&kafka.process, &kafka_service);
 	os_of(&kafka.process)->env.now_ns = read_clock;
 	now_ns = TIMER_MS;
+	highest_fence = 0;
 	kafka.process.connections_max = 1;
 	kafka.in_max = kafka.process.value_len_max = 4096;
 	kafka.cluster.is_ready = true;
@@ -277,19 +287,27 @@ END_TEST
 
 /* ---- OffsetFetch --------------------------------------------------------- */
 
+/* Answer the reads that follow the claim. */
+static void
+finish_loading(void)
+{
+	struct mp_buf b = {0};
+
+	send_no_readers();
+	mp_put_map(&b, 0);
+	answer(await_call("get"), &b);
+}
+
 /* Let the coordinator load its state.  Return its first fence. */
 static uint64_t
 load_coordinator(void)
 {
-	struct mp_buf b = {0};
 	uint64_t fence;
 
 	send_no_readers();
 	fence = option_of(await_call("stream.fence"), "generation");
 	end_write(find_call("stream.fence"), NULL);
-	send_no_readers();
-	mp_put_map(&b, 0);
-	answer(await_call("get"), &b);
+	finish_loading();
 	return fence;
 }
 
@@ -424,6 +442,53 @@ START_TEST(test_groups_are_loaded_only_after_the_claim)
 }
 END_TEST
 
+/* The writes after one claim must not reach the next claim. */
+START_TEST(test_claims_after_adjacent_fences_are_equal)
+{
+	uint64_t first;
+
+	highest_fence = 100;
+	send_no_readers();
+	first = option_of(await_call("stream.fence"), "generation");
+	end_write(find_call("stream.fence"), "generation");
+	highest_fence++;
+	ck_assert_uint_eq(load_coordinator(), first);
+}
+END_TEST
+
+static void
+refuse_claim(void)
+{
+	send_no_readers();
+	refuse_write(await_call("stream.fence"));
+	now_ns += WAIT_MS * TIMER_MS;
+}
+
+START_TEST(test_refused_claim_is_repeated)
+{
+	refuse_claim();
+	(void)load_coordinator();
+	ck_assert(coordinator_is_here(&kafka, S("g")));
+}
+END_TEST
+
+START_TEST(test_groups_are_loaded_again_after_a_full_disk)
+{
+	/* The coordinator reads at once when it postpones the claim. */
+	for (int i = 0; i < 50 && (i == 0 || !find_call("stream.positions"));
+	     i++)
+		refuse_claim();
+	finish_loading();
+	refuse_write(await_call("stream.fence"));
+	ck_assert(coordinator_is_here(&kafka, S("g")));
+	now_ns += WAIT_MS * TIMER_MS;
+	end_write(await_call("stream.fence"), NULL);
+	ck_assert(!coordinator_is_here(&kafka, S("g")));
+	(void)load_coordinator();
+	ck_assert(coordinator_is_here(&kafka, S("g")));
+}
+END_TEST
+
 /* A write meets the coordinator's own fence, or a higher one. */
 START_TEST(test_foreign_fence_drops_the_groups)
 {
@@ -461,6 +526,9 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_coordinator_is_found_only_with_its_address, 0, 2);
 	tcase_add_test(t, test_groups_are_loaded_only_after_the_claim);
+	tcase_add_test(t, test_claims_after_adjacent_fences_are_equal);
+	tcase_add_test(t, test_refused_claim_is_repeated);
+	tcase_add_test(t, test_groups_are_loaded_again_after_a_full_disk);
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
