@@ -170,6 +170,18 @@ is_local(const struct request *q)
 	return q->is_stale || q->kind == REQUEST_WATCH;
 }
 
+/*
+ * Return the oldest state that the request's server has had since the request
+ * began.  After a restart, a server applies its log again.
+ */
+static uint64_t
+oldest_applied(const struct rights *r, const struct request *q)
+{
+	return r->world->group[1]->server[q->node]->life != q->life
+		   ? 0
+		   : q->applied;
+}
+
 /* Return the window from the start of a request until now. */
 static struct window
 window_of(const struct rights *r, const struct request *q)
@@ -178,11 +190,9 @@ window_of(const struct rights *r, const struct request *q)
 	    .last = r->ledger->last,
 	    .since_ns = q->began_ns,
 	    .checks_lease = true};
-	const bool has_restarted =
-	    r->world->group[1]->server[q->node]->life != q->life;
 
 	if (is_local(q) || (!q->has_fences && is_write(q)))
-		w.first = has_restarted ? 0 : q->applied;
+		w.first = oldest_applied(r, q);
 	/* A new server must not rely on entries from before its start. */
 	if (w.first < r->joined[q->node])
 		w.first = r->joined[q->node];
@@ -256,8 +266,8 @@ window_of_refusal(const struct rights *r, const struct request *q)
 {
 	struct window w = window_of(r, q);
 
-	if (q->lease != 0 && q->applied < w.first)
-		w.first = q->applied;
+	if (q->lease != 0 && oldest_applied(r, q) < w.first)
+		w.first = oldest_applied(r, q);
 	if (is_local(q))
 		w.first = q->gateway_table;
 	if (q->api == API_KAFKA && q->kafka_rules > 0)
