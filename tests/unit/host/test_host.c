@@ -1340,11 +1340,12 @@ START_TEST(test_repeated_write_with_a_refused_guard_has_an_unknown_outcome)
 	static const char put[] =
 	    "\x94\x00\x01\xa7guarded\x93\xa3put\x93\xa1k\xa1v"
 	    "\x82\xa7session\xa1s\xa3seq\x01\x80";
-	static const char text[] = "the users have changed";
+	const bool is_repeated = _i % 2 == 1, has_lease = _i >= 2;
+	const char *text =
+	    has_lease ? "the lease has other keys" : "the users have changed";
 	struct answer a = {.group = 1,
-	    .status = WIRE_CONDITION,
+	    .status = has_lease ? WIRE_DENIED : WIRE_CONDITION,
 	    .text = mp_span(text, strlen(text))};
-	const bool is_repeated = _i == 1;
 	struct wire_error err;
 	struct mp_buf b = {0};
 	struct frame f;
@@ -1372,8 +1373,7 @@ START_TEST(test_repeated_write_with_a_refused_guard_has_an_unknown_outcome)
 	ck_assert_int_eq(
 	    frame_parse(server.reply.data, server.reply.len, &f), 0);
 	wire_read_error(f.error, &err);
-	ck_assert_int_eq(
-	    err.status, is_repeated ? WIRE_UNKNOWN : WIRE_CONDITION);
+	ck_assert_int_eq(err.status, is_repeated ? WIRE_UNKNOWN : a.status);
 }
 END_TEST
 
@@ -2768,7 +2768,7 @@ main(void)
 	tcase_add_test(t, test_a_removed_server_waits_for_late_forwards);
 	tcase_add_loop_test(t,
 	    test_repeated_write_with_a_refused_guard_has_an_unknown_outcome, 0,
-	    2);
+	    4);
 	tcase_add_test(t, test_paused_leader_ignores_earlier_responses);
 	tcase_add_test(t, test_new_address_is_accepted_only_from_the_member);
 	tcase_add_test(t, test_full_follower_truncates_only_durable_entries);
