@@ -224,7 +224,8 @@ static void
 register_groups(struct task *t)
 {
 	struct world *w = t->world;
-	struct registry_group g = {.streams = true, .born = 1};
+	struct registry_group g = {.streams = true,
+	    .born = server_time(w->group[1]->server[0]).wall_ms};
 	char key[32], value[REGISTRY_VALUE_MAX];
 
 	for (g.count = 0; g.count < w->conf.servers; g.count++) {
