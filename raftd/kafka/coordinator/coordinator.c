@@ -30,9 +30,9 @@
 #define CLAIM_TRIES 10 /* refused claims before the groups are loaded anyway */
 #define CLAIM_RETRY_MS 50
 /*
- * Skip the fences of an earlier process, whose writes may still be queued.  Each
- * claim is a multiple of this gap, so two claims are equal or far apart.  Twice
- * the gap must stay below raftd's STREAM_GENERATION_STEP.
+ * Skip the fences of an earlier process, whose writes may still be queued.
+ * Each claim is a multiple of this gap, so two claims are equal or far apart.
+ * Twice the gap must stay below raftd's STREAM_GENERATION_STEP.
  */
 #define FENCE_GAP (1u << 24)
 
