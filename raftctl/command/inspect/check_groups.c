@@ -32,15 +32,18 @@ struct probe {
 	struct placed_group *group;
 	struct client_set *set;
 	struct client *client;
+	json_t *status;		 /* of the replica; NULL: unknown */
 	struct wire_error error; /* of the method `members` */
 	bool pending;		 /* `members` has not returned yet */
+	bool awaits_status;
 	bool has_no_replica;
 };
 
 struct check {
 	struct placement placement;
 	struct event_base *base;
-	const char *endpoint[PROBES_MAX]; /* servers that respond */
+	/* servers that respond */
+	const struct member_answer_row *server[PROBES_MAX];
 	unsigned servers;
 	/* This client cannot reach a server that is in sync. */
 	bool has_hidden_server;
@@ -59,6 +62,9 @@ status_cb(const struct client_reply *reply, void *ctx)
 {
 	struct probe *p = ctx;
 
+	p->awaits_status = false;
+	if (reply->status == WIRE_OK)
+		p->status = output_json(reply->result, OUTPUT_AUTO);
 	p->has_no_replica =
 	    reply->status == WIRE_NO_LEADER &&
 	    strstr(error_reason(reply->error), "is not running") == NULL;
@@ -86,8 +92,9 @@ probe_open(struct probe *p, struct event_base *base, struct placed_group *g,
 	struct errtext et = {""};
 
 	(void)snprintf(id, sizeof(id), "%u", g->record.id);
+	json_decref(p->status);
 	*p = (struct probe){.group = g};
-	p->pending =
+	p->pending = p->awaits_status =
 	    client_set_new(base, &config, &p->set, &et) == 0 &&
 	    (p->client = client_new(p->set, 0)) != NULL &&
 	    client_call(p->client, "status", mp_span(NULL, 0),
@@ -121,14 +128,18 @@ is_hidden(const struct check *c, const struct probe *p)
 	return c->has_hidden_server;
 }
 
-/* Return true if one of the first `count` groups still needs a response. */
+/*
+ * Return true if one of the first `count` groups still needs a response.  A
+ * group needs one list of members, and the status of each replica.
+ */
 static bool
 is_waiting(const struct check *c, unsigned count)
 {
 	for (unsigned i = 0; i < count * c->servers; i++)
-		if (c->probe[i].pending &&
-		    c->probe[i].group->members.count == 0 &&
-		    !is_hidden(c, &c->probe[i - i % c->servers]))
+		if (c->probe[i].awaits_status ||
+		    (c->probe[i].pending &&
+			c->probe[i].group->members.count == 0 &&
+			!is_hidden(c, &c->probe[i - i % c->servers])))
 			return true;
 	return false;
 }
@@ -141,7 +152,7 @@ ask_servers(struct check *c, struct placed_group *g, unsigned count)
 		g[i].members.count = 0;
 	for (unsigned i = 0; i < count * c->servers; i++)
 		probe_open(&c->probe[i], c->base, &g[i / c->servers],
-		    c->endpoint[i % c->servers]);
+		    c->server[i % c->servers]->endpoint);
 	while (
 	    is_waiting(c, count) && event_base_loop(c->base, EVLOOP_ONCE) == 0)
 		;
@@ -149,9 +160,29 @@ ask_servers(struct check *c, struct placed_group *g, unsigned count)
 		probe_close(&c->probe[i]);
 }
 
-static bool
-has_lagging_member(const struct placed_group *g, unsigned count)
+/*
+ * Return the problems that a replica reports, or NULL.  A replica that is not
+ * ready may just be joining or leaving the group, so only its disk matters.
+ * The list of members shows whether the group needs it.
+ */
+static json_t *
+get_problems(const struct probe *p)
 {
+	const char *disk =
+	    json_string_value(json_object_get(p->status, "disk"));
+
+	if (json_is_true(json_object_get(p->status, "ready")) ||
+	    (disk != NULL && strcmp(disk, "ok") != 0))
+		return json_object_get(p->status, "problems");
+	return NULL;
+}
+
+static bool
+has_problem(const struct check *c, const struct placed_group *g, unsigned count)
+{
+	for (unsigned i = 0; i < count * c->servers; i++)
+		if (json_array_size(get_problems(&c->probe[i])) > 0)
+			return true;
 	for (unsigned i = 0; i < count; i++)
 		for (unsigned j = 0; j < g[i].members.count; j++)
 			if (!g[i].members.member[j].in_sync)
@@ -170,7 +201,29 @@ add_error(struct findings *f, const char *what, const struct wire_error *e)
 		add_finding(f, what, false, "%s", error_reason(e));
 }
 
-static void
+/* Add the problems of a group's replicas.  Return true if there are none. */
+static bool
+check_replicas(const struct check *c, struct findings *f, const char *what,
+    const struct probe *p)
+{
+	json_t *problem;
+	bool ok = true;
+	size_t k;
+
+	for (unsigned i = 0; i < c->servers; i++) {
+		json_array_foreach(get_problems(&p[i]), k, problem)
+		{
+			add_finding(f, what, false, "on server %llu: %s",
+			    (unsigned long long)c->server[i]->id,
+			    json_string_value(problem));
+			ok = false;
+		}
+	}
+	return ok;
+}
+
+/* Add the members that are not in sync.  Return true if there are none. */
+static bool
 check_members(struct findings *f, const char *what, const struct placement *p,
     const struct members *members)
 {
@@ -192,21 +245,24 @@ check_members(struct findings *f, const char *what, const struct placement *p,
 			    "its member on server %llu is not in sync",
 			    (unsigned long long)p->servers.member[server].id);
 	}
-	if (ok)
-		add_finding(
-		    f, what, true, "%u members in sync", members->count);
+	return ok;
 }
 
 /* Add the findings about one group.  `p` is its first probe. */
 static void
 report_group(const struct check *c, struct findings *f, const struct probe *p)
 {
+	const struct members *members = &p->group->members;
 	const struct wire_error *e = &p->error;
 	char what[64];
+	bool ok;
 
 	(void)snprintf(what, sizeof(what), "group %s", p->group->record.name);
-	if (p->group->members.count > 0) {
-		check_members(f, what, &c->placement, &p->group->members);
+	ok = check_replicas(c, f, what, p);
+	if (members->count > 0) {
+		if (check_members(f, what, &c->placement, members) && ok)
+			add_finding(f, what, true, "%u members in sync",
+			    members->count);
 		return;
 	}
 	if (is_hidden(c, p)) {
@@ -237,7 +293,7 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 	if (count > PROBES_MAX / c->servers)
 		count = PROBES_MAX / c->servers;
 	ask_servers(c, g, count);
-	while (!f->bad && has_lagging_member(g, count) && mono_ms() < end_ms) {
+	while (!f->bad && has_problem(c, g, count) && mono_ms() < end_ms) {
 		cli_sleep(POLL_MS);
 		ask_servers(c, g, count);
 	}
@@ -260,7 +316,7 @@ select_servers(struct check *c, const struct member_answers *s)
 		if (s->rows[i].status == NULL)
 			c->has_hidden_server |= m != NULL && m->in_sync;
 		else if (c->servers < PROBES_MAX)
-			c->endpoint[c->servers++] = s->rows[i].endpoint;
+			c->server[c->servers++] = &s->rows[i];
 	}
 }
 
@@ -300,6 +356,8 @@ check_groups(struct cli *cli, struct findings *f,
 	while (c->servers > 0 && done < c->placement.count &&
 	       (extent == CHECK_ALL || !f->bad))
 		done += check_batch(c, f, done);
+	for (unsigned i = 0; i < PROBES_MAX; i++)
+		json_decref(c->probe[i].status);
 	placement_release(&c->placement);
 	event_base_free(c->base);
 	free(c);

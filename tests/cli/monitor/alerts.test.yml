@@ -67,6 +67,8 @@ tests:
     values: 0+1x60
   - series: raftd_disk{instance="a",state="ok"}
     values: 0x60
+  - series: raftd_disk{instance="b",group="logs",state="ok"}
+    values: 0x60
   - series: raftd_disk_free_bytes{instance="a"}
     values: 5x60
   - series: raftd_disk_size_bytes{instance="a"}
@@ -96,6 +98,7 @@ tests:
     eval_time: 9m
     exp_alerts:
     - exp_labels: {instance: a, state: ok}
+    - exp_labels: {instance: b, group: logs, state: ok}
   - alertname: RaftDiskSoonFull
     eval_time: 9m
     exp_alerts:
