@@ -390,8 +390,11 @@ put_appended(struct request *r, const struct part *p)
 	if (r->version >= 5)
 		kt_put_i64(&r->out, p->start);
 	if (r->version >= 8) {
-		field_put_count(r, &r->out, 0);	 /* errors of single records */
-		field_put_str(r, &r->out, NULL); /* error message */
+		field_put_count(r, &r->out, 0); /* errors of single records */
+		field_put_str(r, &r->out,
+		    p->error == KAFKA_STORAGE_ERROR
+			? "the disk of the stream group is full"
+			: NULL);
 	}
 }
 

@@ -41,6 +41,7 @@ newest     use the newest versions of Metadata, OffsetFetch and InitProducerId,
            and print their results
 forgotten  continue the sequence of an unknown producer; print the error code and
            the start of the partition
+refusal    write a record to TOPIC, and print the error code and message
 times      print the offset and time of the largest timestamp, for an empty
            partition and after each change
 sizes      print the partitions that DescribeLogDirs reports for some requests
@@ -604,7 +605,7 @@ def crc32c(data):
 
 
 def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0,
-            transaction=None):
+            transaction=None, version=7):
     """Append a batch with one record per timestamp, and return the result.
     `producer` is an ID, an epoch and a sequence number.  `transaction` is a
     transactional ID."""
@@ -615,8 +616,13 @@ def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0,
         record = b"\0" + zigzag(stamp - stamps[0]) + zigzag(i) + b"\1\1\0"
         body += zigzag(len(record)) + record
     batch = struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body
-    return client.ask(0, 7, [transaction, -1, 30000,
-                             [[topic, [[partition, batch]]]]])[0][0][1][0]
+    return client.ask(0, version, [transaction, -1, 30000,
+                                   [[topic, [[partition, batch]]]]])[0][0][1][0]
+
+
+def refusal(broker, topic):
+    result = produce(Client(broker), topic, [1], version=8)
+    return "%d %s" % (result[1], (result[-1] or b"").decode())
 
 
 def forgotten(broker):
