@@ -3,7 +3,11 @@
 package main
 
 import (
+	"fmt"
+	"math"
+	"sort"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -11,10 +15,13 @@ import (
 
 type natsQueue struct {
 	js nats.JetStreamContext
+	// subject returns the subject of the next record.
+	subject func() string
 }
 
 const (
 	natsName       = "load"
+	natsTopics     = 100     // of the mixed load
 	natsPendingMax = 1 << 20 // more than the unacknowledged records of queueload
 )
 
@@ -33,12 +40,12 @@ func init() {
 				Subjects: []string{natsName}, Replicas: 3,
 				Storage: nats.FileStorage})
 		}
-		return natsQueue{js}, err
+		return natsQueue{js, func() string { return natsName }}, err
 	}
 }
 
 func (q natsQueue) publish(value []byte) (func() error, error) {
-	ack, err := q.js.PublishAsync(natsName, value)
+	ack, err := q.js.PublishAsync(q.subject(), value)
 	return func() error {
 		select {
 		case <-ack.Ok():
@@ -67,4 +74,74 @@ func (q natsQueue) read(until time.Time, done func()) error {
 		done()
 	}
 	return nil
+}
+
+// mixedConfig returns the stream for a topic of the mixed load.  Each topic
+// needs its own stream, because limits of size and age apply to whole streams.
+func mixedConfig(k int) *nats.StreamConfig {
+	name := fmt.Sprint("mixed", k)
+	config := &nats.StreamConfig{Name: name, Subjects: []string{name},
+		Replicas: 3, Storage: nats.FileStorage}
+	if k < 10 {
+		config.MaxBytes = 8 << 20
+	} else if k < 80 && k%2 == 0 {
+		config.MaxBytes = 1 << 20
+	} else if k < 80 {
+		config.MaxAge = 30 * time.Second
+	}
+	return config
+}
+
+// replay reads a stream from its start to its present end.
+func (q natsQueue) replay(name string, count *int64) error {
+	info, err := q.js.StreamInfo(name)
+	if err != nil || info.State.Msgs == 0 {
+		return err
+	}
+	sub, err := q.js.SubscribeSync(name, nats.OrderedConsumer())
+	if err != nil {
+		return err
+	}
+	defer sub.Unsubscribe()
+	for {
+		msg, err := sub.NextMsg(5 * time.Second)
+		if err != nil {
+			return err
+		}
+		atomic.AddInt64(count, 1)
+		meta, err := msg.Metadata()
+		if err != nil || meta.Sequence.Stream >= info.State.LastSeq {
+			return err
+		}
+	}
+}
+
+func (q natsQueue) mix(followed, replayed *int64) (queue, error) {
+	var names []string
+	var bounds []float64
+	sum, position := 0.0, 0.0
+	for k := 0; k < natsTopics; k++ {
+		config := mixedConfig(k)
+		_, err := q.js.AddStream(config)
+		if err == nil {
+			_, err = q.js.Subscribe(config.Name,
+				func(*nats.Msg) { atomic.AddInt64(followed, 1) },
+				nats.OrderedConsumer(), nats.DeliverNew())
+		}
+		if err != nil {
+			return nil, err
+		}
+		sum += 1 / float64((k+1)*(k+1))
+		names, bounds = append(names, config.Name), append(bounds, sum)
+	}
+	go func() { // until the program exits
+		for k := 0; ; k++ {
+			// After a timeout, continue with the next stream.
+			_ = q.replay(names[k%natsTopics], replayed)
+		}
+	}()
+	return natsQueue{q.js, func() string {
+		position = math.Mod(position+math.Phi, 1)
+		return names[sort.SearchFloat64s(bounds, position*sum)]
+	}}, nil
 }

@@ -2,12 +2,13 @@
 // client library of that system.  tests/bench/compare-streams uses it to
 // compare stream groups with other systems.
 //
-//	queueload -store nats|rabbitmq -endpoints a,b,c -op write|read
+//	queueload -store nats|rabbitmq -endpoints a,b,c -op write|read|mixed
 //	    -flight N -time 5s -size N
 //
 // -op write sends records and keeps up to -flight of them unacknowledged.  Each
 // record is acknowledged separately.  -op read reads all records from the
-// start.  The output is one JSON object.
+// start.  -op mixed creates the load of mixedload.c, only for nats.  The output
+// is one JSON object.
 //
 // The build needs only packages of Debian, with GO111MODULE=off
 // GOPATH=/usr/share/gocode.  Compile this file together with natsload.go,
@@ -22,6 +23,7 @@ import (
 	"os"
 	"sort"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,6 +33,13 @@ type queue interface {
 	// read calls done for each record.  It returns early if there are no
 	// more records.
 	read(until time.Time, done func()) error
+}
+
+// A mixer is a queue that can also run the load of mixedload.c.
+type mixer interface {
+	// mix creates the topics and starts their consumers, which count
+	// their records.  The result publishes to all topics.
+	mix(followed, replayed *int64) (queue, error)
 }
 
 // queues contains a function for each name of -store.  It connects, and creates
@@ -92,7 +101,7 @@ func write(q queue, value []byte, flight int, until time.Time,
 func main() {
 	name := flag.String("store", "nats", "nats or rabbitmq")
 	endpoints := flag.String("endpoints", "", "comma-separated")
-	op := flag.String("op", "write", "write or read")
+	op := flag.String("op", "write", "write, read or mixed")
 	flight := flag.Int("flight", 1000, "maximum number of unacknowledged records")
 	length := flag.Duration("time", 5*time.Second, "duration")
 	size := flag.Int("size", 100, "size of a record in bytes")
@@ -106,6 +115,16 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
+	var followed, replayed int64
+	if *op == "mixed" {
+		m, ok := q.(mixer)
+		if !ok {
+			fail(fmt.Errorf("no mixed load for %s", *name))
+		}
+		if q, err = m.mix(&followed, &replayed); err != nil {
+			fail(err)
+		}
+	}
 	time.AfterFunc(*length+time.Minute, func() {
 		fail(errors.New("timeout: no response for a minute"))
 	})
@@ -117,7 +136,7 @@ func main() {
 		count++
 		last = time.Now()
 	}
-	if *op == "write" {
+	if *op != "read" {
 		value := []byte(strings.Repeat("x", *size))
 		err = write(q, value, *flight, begin.Add(*length), func(sent time.Time) {
 			done()
@@ -136,6 +155,8 @@ func main() {
 	}
 	json.NewEncoder(os.Stdout).Encode(map[string]interface{}{
 		"records": count, "records_per_s": float64(count) / seconds,
-		"p50_us": percentile(us, .5), "p99_us": percentile(us, .99),
+		"followed_per_s": float64(atomic.LoadInt64(&followed)) / seconds,
+		"replayed_per_s": float64(atomic.LoadInt64(&replayed)) / seconds,
+		"p50_us":         percentile(us, .5), "p99_us": percentile(us, .99),
 	})
 }
