@@ -493,7 +493,8 @@ open_log(struct host *h, struct replay *rp, bool fresh,
 	    .must_exist = h->identity.boot > 0 && !h->identity.has_own_entries,
 	    .no_sync = h->opt.no_fsync,
 	    .server_id = h->opt.id,
-	    .nonce = h->opt.seed};
+	    .nonce = h->opt.seed,
+	    .snapshot_index = h->applied};
 	int err = fresh ? first_start_prepare(h, &o, et) : 0;
 
 	if (err < 0)

@@ -81,10 +81,11 @@ struct snapshots {
 	uint64_t index, term, started_ns, ended_ns;
 	/* longest time for which this snapshot blocked the event thread */
 	uint64_t stall_ns;
-	/* applied bytes and last applied index when the last snapshot began */
-	uint64_t bytes_at, index_at;
+	/* applied bytes, wal_growth() and last applied index when the last
+	 * snapshot began */
+	uint64_t bytes_at, disk_at, index_at;
 	/* the same values for the snapshot before the last one */
-	uint64_t bytes_before, index_before;
+	uint64_t bytes_before, disk_before, index_before;
 	bool requested, cut_requested;
 	uint64_t retry_ns;
 	unsigned failures;

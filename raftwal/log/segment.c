@@ -501,6 +501,7 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 		ops->close(w->disk.ctx, f);
 		return error;
 	}
+	w->growth += w->size - w->offset + SEGMENT_HEADER_LEN;
 	use_segment(w, f, w->number + 1, h.nonce, size, SEGMENT_HEADER_LEN);
 	w->next_ready = false;
 	w->dirty = false;

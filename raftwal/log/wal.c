@@ -269,6 +269,34 @@ make_writable(struct wal *w, struct scan *s, struct errtext *et)
 	return 0;
 }
 
+/*
+ * Return the distance from the first entry after opt.snapshot_index to the end
+ * of the log, or 0 if there is no such entry.
+ */
+static uint64_t
+measure_growth(struct wal *w, const struct scan *s)
+{
+	uint64_t from = UINT64_MAX, len = s->end.offset;
+
+	for (size_t i = 0; i < w->groups.count; i++) {
+		const struct wal_group *g = &w->groups.pub[i];
+		uint64_t after = w->opt.snapshot_index, pos;
+
+		if (g->last <= after || g->last < g->first)
+			continue;
+		pos = positions_get(&w->groups.log[i].places,
+		    after < g->first ? 0 : after + 1 - g->first);
+		if (pos < from)
+			from = pos;
+	}
+	if (from == UINT64_MAX)
+		return 0;
+	for (size_t i = 0; i < s->end.segment; i++)
+		if (s->segments[i].number >= pos_number(from))
+			len += s->segments[i].size;
+	return len > pos_offset(from) ? len - pos_offset(from) : 0;
+}
+
 static int
 recover_log(struct wal *w, wal_replay_cb replay, void *ctx,
     struct wal_report *report, struct errtext *et)
@@ -308,6 +336,7 @@ recover_log(struct wal *w, wal_replay_cb replay, void *ctx,
 	w->stat.segments = s.count;
 	w->stat.records = report->records;
 	w->stat.batches = s.end.batches;
+	w->growth = measure_growth(w, &s);
 	if (!w->opt.read_only) {
 		error = make_writable(w, &s, et);
 		if (error < 0)
@@ -586,6 +615,7 @@ batch_write(struct wal *w, struct batch_head *h)
 	    w->offset + (uint64_t)h->sectors * SECTOR);
 	w->offset += len;
 	w->stat.bytes += len;
+	w->growth += len;
 	return 0;
 }
 
@@ -875,6 +905,12 @@ wal_roll(struct wal *w)
 	     n <= w->number + w->next_ready && error == 0; n++)
 		error = segment_repair_header(w, n);
 	return error;
+}
+
+uint64_t
+wal_growth(const struct wal *w)
+{
+	return w->growth;
 }
 
 void

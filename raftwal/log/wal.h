@@ -104,6 +104,8 @@ struct wal_options {
 	/* This number should be random.  The nonce prevents clients from
 	 * sending payloads that look like a batch. */
 	uint64_t nonce;
+	/* wal_growth() also counts the existing log after this entry */
+	uint64_t snapshot_index;
 	const struct wal_keeper *keeper; /* NULL, or valid until wal_close() */
 };
 
@@ -258,6 +260,14 @@ int wal_roll(struct wal *);
  */
 int wal_read(struct wal *, uint32_t group, uint64_t from, uint64_t to,
     uint8_t *buf, size_t cap, size_t *len, uint64_t *last);
+
+/*
+ * Return the disk space that the log has consumed since the entry
+ * wal_options.snapshot_index.  This includes padding, marks, and the unused
+ * ends of segments.  Deleting segments does not reduce the result.  Any thread
+ * may call this function.
+ */
+uint64_t wal_growth(const struct wal *);
 
 struct wal_stat {
 	uint64_t segments, bytes, records, batches, syncs;

@@ -5,6 +5,7 @@
 #define RAFTWAL_LOG_WAL_PRIVATE_H
 
 #include <errno.h>
+#include <stdatomic.h>
 
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/scan.h"
@@ -75,6 +76,7 @@ struct wal {
 	struct reader readers[READERS];
 	unsigned reader_next;
 	struct wal_stat stat;
+	_Atomic uint64_t growth; /* see wal_growth() */
 };
 
 /* Return true if an error means that the disk or the quota is full. */

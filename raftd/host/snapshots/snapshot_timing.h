@@ -32,7 +32,7 @@ struct pace {
 };
 
 /*
- * Return true if a snapshot is due.  `grown` is the number of bytes applied
+ * Return true if a snapshot is due.  `grown` is the growth of the log in bytes
  * since the last snapshot began.
  */
 bool snapshot_is_due(const struct pace *, uint64_t grown, uint64_t now_ns);

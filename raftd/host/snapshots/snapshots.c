@@ -450,6 +450,7 @@ handle_failure(struct host *h, int error)
 	/* Restore these values, so that the next snapshot need not wait until
 	 * the log has grown again. */
 	s->bytes_at = s->bytes_before;
+	s->disk_at = s->disk_before;
 	s->index_at = s->index_before;
 	if (s->failures < RETRY_DOUBLINGS_MAX)
 		s->failures++;
@@ -524,10 +525,6 @@ handle_end(struct host *h)
  * Return true if the disk is full, and a new snapshot would allow this server
  * to delete entries from the log.  A new snapshot is useless if an existing one
  * covers all entries that were durable when the disk became full.
- *
- * Do not use the number of applied bytes here, because it is a poor measure of
- * disk usage: a batch with one small entry takes as much space as a batch with
- * forty.
  */
 static bool
 can_free_log(const struct host *h)
@@ -536,6 +533,21 @@ can_free_log(const struct host *h)
 
 	return h->pressure.is_short && h->opt.snapshot_bytes != 0 &&
 	       (s->count == 0 || s->held[0].file.index < h->pressure.last);
+}
+
+/*
+ * Return by how many bytes the log has grown since the last snapshot began.
+ * The disk space is usually the larger number, because each write is padded.
+ * The applied bytes are larger if many entries were written before that
+ * snapshot, but applied after it.
+ */
+static uint64_t
+get_growth(const struct host *h)
+{
+	uint64_t disk = wal_growth(h->wal) - h->snap->disk_at;
+	uint64_t applied = h->applied_bytes - h->snap->bytes_at;
+
+	return disk > applied ? disk : applied;
 }
 
 static bool
@@ -558,8 +570,7 @@ is_due(const struct host *h)
 	if (h->now.mono_ns < s->retry_ns)
 		return false;
 	return can_free_log(h) || is_urgent(h) ||
-	       snapshot_is_due(
-		   &pace, h->applied_bytes - s->bytes_at, h->now.mono_ns) ||
+	       snapshot_is_due(&pace, get_growth(h), h->now.mono_ns) ||
 	       (o->snapshot_entries != 0 &&
 		   h->applied - s->index_at >= o->snapshot_entries);
 }
@@ -596,8 +607,10 @@ start_snapshot(struct host *h)
 	s->term = s->meta.term;
 	s->started_ns = h->now.mono_ns;
 	s->bytes_before = s->bytes_at;
+	s->disk_before = s->disk_at;
 	s->index_before = s->index_at;
 	s->bytes_at = h->applied_bytes;
+	s->disk_at = wal_growth(h->wal);
 	s->index_at = h->applied;
 	s->log_most = get_log_limit(h);
 	s->used_begun = h->ops->used(h->fsm);
@@ -866,6 +879,7 @@ replace_state(struct host *h, struct snap_state *into)
 	h->config[0].e = into->config;
 	h->config_count = 1;
 	h->snap->bytes_at = h->applied_bytes;
+	h->snap->disk_at = wal_growth(h->wal);
 	h->snap->index_at = h->applied;
 	core_refresh_status(h);
 	if (retains(h))
