@@ -60,7 +60,8 @@ struct host_options {
 	uint64_t inflight_bytes_max, uncommitted_bytes_max;
 	uint64_t append_entries_max;
 	uint64_t wal_segment_size;
-	bool no_fsync; /* --unsafe-no-fsync */
+	uint32_t wal_first_size; /* for tests, see wal_options.first_size */
+	bool no_fsync;		 /* --unsafe-no-fsync */
 	/* Bytes or entries to apply before the next snapshot; 0: never. */
 	uint64_t snapshot_bytes, snapshot_entries;
 	uint64_t snapshot_rate; /* bytes per second to peers; 0: no limit */
