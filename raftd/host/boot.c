@@ -490,6 +490,7 @@ open_log(struct host *h, struct replay *rp, bool fresh,
 	/* Each server that has ever run has a log with its term and its vote.
 	 * A directory that raftsnap has restored has no log yet. */
 	struct wal_options o = {.segment_size = h->opt.wal_segment_size,
+	    .first_size = h->opt.wal_first_size,
 	    .must_exist = h->identity.boot > 0 && !h->identity.has_own_entries,
 	    .no_sync = h->opt.no_fsync,
 	    .server_id = h->opt.id,

@@ -89,6 +89,26 @@ prepare_remove(struct wal *w)
 	return error;
 }
 
+static uint64_t
+choose_next_size(const struct wal *w)
+{
+	uint64_t size = w->segment_size;
+
+	if (w->number < 2 || w->next.cannot_grow)
+		return size;
+	return 2 * size < w->opt.segment_size ? 2 * size : w->opt.segment_size;
+}
+
+/* Record that the log has used a segment of this size. */
+static void
+raise_segment_size(struct wal *w, uint64_t size)
+{
+	if (size > w->opt.segment_size)
+		size = w->opt.segment_size;
+	if (size > w->segment_size)
+		w->segment_size = size;
+}
+
 static int
 prepare_open(struct wal *w)
 {
@@ -97,7 +117,7 @@ prepare_open(struct wal *w)
 	if (error < 0)
 		return error;
 	w->next.filled = 0;
-	w->next.size = w->opt.segment_size;
+	w->next.size = choose_next_size(w);
 	error = w->disk.ops->open(w->disk.ctx, PREPARE_PATH,
 	    DISK_WRITE | DISK_CREATE | DISK_DIRECT, &w->next.file);
 	if (error < 0)
@@ -146,8 +166,8 @@ free_space(const struct wal *w)
  * Handle an error in the preparation of the next segment.  Never sync the file
  * again, because a successful sync after a failed one proves nothing.  If the
  * disk is full, delete the file; a later call creates a new file.  Return 1 if
- * free_space() succeeded and the caller can retry.  Any error other than a full
- * disk is a fatal disk fault.
+ * the caller can retry, because space was freed or a smaller segment may fit.
+ * Any error other than a full disk is a fatal disk fault.
  */
 static int
 prepare_failed(struct wal *w, int error)
@@ -170,6 +190,11 @@ prepare_failed(struct wal *w, int error)
 	}
 	if (free_space(w))
 		return 1;
+	/* The log can still reuse the space of the segments that it deletes. */
+	if (w->next.size > w->segment_size && !w->next.cannot_grow) {
+		w->next.cannot_grow = true;
+		return 1;
+	}
 	w->is_short = true;
 	return error;
 }
@@ -503,7 +528,8 @@ segment_advance(struct wal *w, uint64_t room, bool small)
 	}
 	w->growth += w->size - w->offset + SEGMENT_HEADER_LEN;
 	use_segment(w, f, w->number + 1, h.nonce, size, SEGMENT_HEADER_LEN);
-	w->next_ready = false;
+	raise_segment_size(w, size);
+	w->next_ready = w->next.cannot_grow = false;
 	w->dirty = false;
 	w->stat.segments++;
 	return 0;
@@ -592,6 +618,8 @@ segment_resume(struct wal *w, struct scan *s)
 		return 0;
 	if (!w->opt.no_sync && (error = sync_earlier(w, s)) < 0)
 		return error;
+	for (size_t i = 0; i < keep; i++)
+		raise_segment_size(w, s->segments[i].size);
 	g = &s->segments[s->end.segment];
 	segment_path(g->number, path);
 	error = ops->open(w->disk.ctx, path, DISK_WRITE | DISK_DIRECT, &f);
@@ -612,6 +640,7 @@ segment_resume(struct wal *w, struct scan *s)
 	    !s->segments[keep].truncated &&
 	    s->segments[keep].number == g->number + 1) {
 		w->next_ready = true;
+		w->next.size = s->segments[keep].size;
 		keep++;
 	}
 	return remove_unused(w, s, keep);

@@ -374,6 +374,12 @@ options_check(
 		    out->segment_size, WAL_SEGMENT_SIZE_MIN,
 		    WAL_SEGMENT_SIZE_MAX);
 	out->segment_size -= out->segment_size % BLOCK;
+	if (out->first_size == 0)
+		out->first_size = WAL_SEGMENT_SIZE_FIRST;
+	assert(out->first_size >= WAL_SEGMENT_SIZE_MIN);
+	assert(out->first_size % BLOCK == 0);
+	if (out->first_size > out->segment_size)
+		out->first_size = out->segment_size;
 	return 0;
 }
 
@@ -397,6 +403,7 @@ wal_open(struct disk *disk, const struct wal_options *opt, wal_replay_cb replay,
 		error = segment_find(disk, et);
 	if (error < 0)
 		goto fail;
+	w->segment_size = w->opt.first_size;
 	if (!opt->read_only) {
 		error = prepare_dir(disk);
 		if (error < 0) {
@@ -788,7 +795,7 @@ wal_retry(struct wal *w)
 	/* A batch larger than a segment needs an enlarged segment.  Create that
 	 * segment now, to find out whether there is enough space. */
 	if (error == 0 && w->is_full &&
-	    w->refused_len > w->opt.segment_size - SEGMENT_HEADER_LEN &&
+	    w->refused_len + SEGMENT_HEADER_LEN > w->next.size &&
 	    w->refused_len > w->size - w->offset) {
 		error = segment_advance(w, w->refused_len, false);
 		if (error == 0)
@@ -911,6 +918,12 @@ uint64_t
 wal_growth(const struct wal *w)
 {
 	return w->growth;
+}
+
+uint64_t
+wal_segment_size(const struct wal *w)
+{
+	return w->segment_size;
 }
 
 void

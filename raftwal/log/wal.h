@@ -32,7 +32,9 @@
  *
  * The log consists of files called segments.  Each segment is filled with
  * zeroes before use; merely allocating its space is not enough.  The next
- * segment is prepared before it is needed.
+ * segment is prepared before it is needed.  The first two segments are small,
+ * so that an idle group takes little space.  The size then doubles with each
+ * segment, up to the configured size, as long as the disk has room for that.
  *
  * Btrfs, ZFS and thin volumes reserve space only during a write or a sync.  If
  * a write or a sync fails for lack of space, the log remains usable:
@@ -65,6 +67,7 @@
 #include "raftwal/log/record.h"
 
 #define WAL_SEGMENT_SIZE_DEFAULT (16u * 1024 * 1024)
+#define WAL_SEGMENT_SIZE_FIRST (1024u * 1024)
 #define WAL_SEGMENT_SIZE_MIN (64u * 1024)
 #define WAL_SEGMENT_SIZE_MAX (1u << 30)
 /*
@@ -93,6 +96,8 @@ struct wal_options {
 	/* 0: use the default size.  A segment is enlarged if a single batch
 	 * exceeds segment_size. */
 	uint32_t segment_size;
+	/* size of the first segments, if less than segment_size; 0: default */
+	uint32_t first_size;
 	bool read_only;	 /* for tools: change nothing on disk */
 	bool must_exist; /* fail with -EBADMSG if there is no segment */
 	bool no_sync;	 /* --unsafe-no-fsync */
@@ -268,6 +273,11 @@ int wal_read(struct wal *, uint32_t group, uint64_t from, uint64_t to,
  * may call this function.
  */
 uint64_t wal_growth(const struct wal *);
+/*
+ * Return the size to which the segments have grown so far.  Any thread may call
+ * this function.
+ */
+uint64_t wal_segment_size(const struct wal *);
 
 struct wal_stat {
 	uint64_t segments, bytes, records, batches, syncs;

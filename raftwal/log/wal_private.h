@@ -32,6 +32,7 @@ struct next_segment {
 	int more;		/* result of the last step */
 	/* the last attempt to delete the temporary segment failed */
 	bool remove_failed;
+	bool cannot_grow; /* there was no space for a larger segment */
 };
 
 struct wal {
@@ -76,7 +77,8 @@ struct wal {
 	struct reader readers[READERS];
 	unsigned reader_next;
 	struct wal_stat stat;
-	_Atomic uint64_t growth; /* see wal_growth() */
+	_Atomic uint64_t growth;       /* see wal_growth() */
+	_Atomic uint64_t segment_size; /* see wal_segment_size() */
 };
 
 /* Return true if an error means that the disk or the quota is full. */

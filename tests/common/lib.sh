@@ -252,9 +252,8 @@ child() { # PID
 	children="$children $1"
 }
 
-# By default, each new server and group writes two segments of 16 MiB, and each
-# start reads them.  Use this function if the test starts many servers and does
-# not depend on the size.
+# By default, segments grow to 16 MiB, and each start reads them.  Use this
+# function if the test starts many servers and does not depend on the size.
 small_segments() {
 	export RAFT_WAL_SEGMENT=1M
 }

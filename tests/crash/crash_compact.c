@@ -151,6 +151,10 @@ workload(struct memdisk *m, uint64_t seed)
 	struct wal *wal;
 
 	promises = 0;
+	/* With every third seed, the segments grow. */
+	opt.first_size = WAL_SEGMENT_SIZE_MIN;
+	if (seed % 3 == 0)
+		opt.segment_size = 2 * WAL_SEGMENT_SIZE_MIN;
 	if (has_archive(seed)) {
 		opt.keeper = &keeper;
 		if (archive_open(&archive, &disk, 1, UINT64_MAX) != 0)

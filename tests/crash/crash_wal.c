@@ -24,8 +24,8 @@ struct run {
 };
 
 static uint64_t states, recrashes;
-static const struct wal_options options = {
-    .segment_size = WAL_SEGMENT_SIZE_MIN, .server_id = 1, .nonce = 77};
+static struct wal_options options = {
+    .first_size = WAL_SEGMENT_SIZE_MIN, .server_id = 1, .nonce = 77};
 
 static _Noreturn void
 fail(uint64_t seed, size_t at, uint64_t variant, const char *why)
@@ -83,6 +83,8 @@ run_workload(struct run *run, uint64_t seed)
 	uint64_t rnd = seed;
 	size_t acked = 0;
 
+	/* With every other seed, the segments grow. */
+	options.segment_size = WAL_SEGMENT_SIZE_MIN << (seed % 2 == 0 ? 2 : 0);
 	run->disk = mem_new();
 	run->disk->recording = true;
 	disk = mem_disk(run->disk);

@@ -572,7 +572,7 @@ vary_options(const struct server *s, struct host_options *o)
 	    ONE_OF(&p, FOLLOWER_READS_LOCAL, FOLLOWER_READS_LOCAL,
 		FOLLOWER_READS_FORWARD, FOLLOWER_READS_REFUSE);
 	o->snapshot_rate = ONE_OF(&p, 0, 0, 5000, 100000);
-	o->snapshot_bytes = ONE_OF(&p, 0, 5000, 100000);
+	o->snapshot_bytes = ONE_OF(&p, 0, 100000, 1 << 20);
 	o->in_sync_entries = ONE_OF(&p, 0, 1, 10);
 	o->in_sync_ns = ONE_OF(&p, 0, 0, 100 * SIM_MS);
 	o->append_entries_max = ONE_OF(&p, 1, 2, 16, 256, 1024);
@@ -621,6 +621,7 @@ set_options(const struct server *s, struct host_options *o)
 	    .uncommitted_bytes_max = c->uncommitted_bytes_max,
 	    .append_entries_max = (uint32_t)c->append_entries_max,
 	    .wal_segment_size = (uint32_t)c->segment_size,
+	    .wal_first_size = WAL_SEGMENT_SIZE_MIN,
 	    .snapshot_entries = c->snapshot_entries,
 	    .archive_bytes = c->archive_bytes,
 	    .streams = c->streams != 0,

@@ -186,7 +186,7 @@ bool
 host_has_entry_space(const struct host *h, uint64_t bytes, bool leads)
 {
 	const struct disk_pressure *s = &h->pressure;
-	uint64_t kept = leads ? 0 : h->opt.wal_segment_size / LEADERS_PART;
+	uint64_t kept = leads ? 0 : wal_segment_size(h->wal) / LEADERS_PART;
 
 	/* On a full disk, accept a few entries that certainly fit, one batch at
 	 * a time.  This is necessary because a new leader must commit its first

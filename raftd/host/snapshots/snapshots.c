@@ -237,7 +237,7 @@ host_set_space(struct host *h, uint64_t free_bytes, uint64_t log_bytes)
 
 	/* The log always has the current segment and the next one. */
 	if (s->log_bytes == 0)
-		s->log_least = 2 * h->opt.wal_segment_size;
+		s->log_least = 2 * wal_segment_size(h->wal);
 	s->free_bytes = free_bytes;
 	s->log_bytes = log_bytes;
 	if (log_bytes < s->log_least)
@@ -285,7 +285,7 @@ is_urgent(const struct host *h)
 	const struct snapshots *s = h->snap;
 
 	return is_space_low(h) && s->free_bytes >= estimate_next_size(h) &&
-	       s->log_bytes >= s->log_least + 2 * h->opt.wal_segment_size;
+	       s->log_bytes >= s->log_least + 2 * wal_segment_size(h->wal);
 }
 
 /*

@@ -6,21 +6,34 @@
 
 #include "raftd/host/disk/disk_pressure.h"
 #include "tests/common/suite.h"
+#include "tests/crash/memdisk.h"
 
+static struct memdisk *mem;
 static struct host *h;
 
 static void
 setup(void)
 {
+	const struct wal_options opt = {.server_id = 1};
+	struct errtext et = {""};
+	struct disk disk;
+
+	mem = mem_new();
+	disk = mem_disk(mem);
 	h = calloc(1, sizeof(*h));
 	STAILQ_INIT(&h->pressure.parked);
 	h->pressure.is_short = true;
-	h->opt.wal_segment_size = 1 << 20;
+	/* The segments have not grown to this size yet. */
+	h->opt.wal_segment_size = WAL_SEGMENT_SIZE_DEFAULT;
+	ck_assert_int_eq(
+	    wal_open(&disk, &opt, NULL, NULL, &h->wal, NULL, &et), 0);
 }
 
 static void
 teardown(void)
 {
+	wal_close(h->wal);
+	mem_free(mem);
 	free(h);
 }
 
