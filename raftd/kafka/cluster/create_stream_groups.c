@@ -144,22 +144,22 @@ on_groups_created(
 	cluster_poll_now(k);
 }
 
+/* Build the transaction that registers one group per server. */
 static void
 put_groups(struct mp_buf *b, const struct registry_state *state,
-    unsigned groups, const struct broker *list[], unsigned servers,
-    uint64_t now_ms)
+    const struct broker *list[], unsigned servers, uint64_t now_ms)
 {
 	uint32_t id = state->last < REGISTRY_FIRST ? REGISTRY_FIRST
 						   : (uint32_t)state->last + 1;
 	struct registry_group g;
 	char last[24];
 
-	(void)snprintf(last, sizeof(last), "%u", id + groups - 1);
+	(void)snprintf(last, sizeof(last), "%u", id + servers - 1);
 	own_keys_begin(b, 1);
 	own_keys_if(b, own_key(REGISTRY_LAST), state->rev);
-	own_keys_then(b, groups + 1);
+	own_keys_then(b, servers + 1);
 	own_keys_put(b, own_key(REGISTRY_LAST), last, strlen(last));
-	for (unsigned n = 0, i = 0; n < groups; i++) {
+	for (unsigned n = 0, i = 0; n < servers; i++) {
 		if (state->is_taken[i])
 			continue;
 		g = (struct registry_group){
@@ -175,7 +175,7 @@ newgroup_create(struct kafka *k, struct mp_span registry)
 {
 	const struct broker *list[CLUSTER_BROKERS_MAX];
 	const struct cluster *c = &k->cluster;
-	unsigned servers, groups, room = 0;
+	unsigned servers, room = 0;
 	struct registry_state state;
 	struct mp_buf b;
 	bool has_majority;
@@ -184,12 +184,10 @@ newgroup_create(struct kafka *k, struct mp_span registry)
 	    c->level < NEWGROUP_LEVEL || !read_registry(registry, &state))
 		return;
 	servers = list_servers(c, list, &has_majority);
-	groups = servers > 1 ? NEWGROUP_COUNT : 1;
 	for (unsigned i = 0; i < NAMES; i++)
 		room += !state.is_taken[i];
-	if (!has_majority || room < groups)
+	if (!has_majority || room < servers)
 		return;
-	put_groups(
-	    &b, &state, groups, list, servers, process_wall_ms(&k->process));
+	put_groups(&b, &state, list, servers, process_wall_ms(&k->process));
 	(void)own_call_run(&k->newgroup, k, 1, "txn", &b, 0, on_groups_created);
 }

@@ -1,9 +1,9 @@
 /*
  * create_stream_groups.h - create the first stream groups of a cluster.
  *
- * A partition never moves to another group.  Therefore several groups are
- * created from the start, so that every current or future server can lead some
- * of them.  A cluster with a single server gets only one group.
+ * The cluster gets one group per voter, so that each server can lead one.  More
+ * groups would split the writes into smaller batches, and each batch has a
+ * fixed cost.
  */
 #ifndef RAFTD_KAFKA_CLUSTER_CREATE_STREAM_GROUPS_H
 #define RAFTD_KAFKA_CLUSTER_CREATE_STREAM_GROUPS_H
@@ -12,8 +12,6 @@
 
 /* name of the first group; then streams-2, streams-3 and so on */
 #define NEWGROUP_NAME "streams"
-/* number of groups; divides evenly among two, three or six leaders */
-#define NEWGROUP_COUNT 6
 #define NEWGROUP_REPLICAS 3
 /* the groups are created only at this feature level or higher */
 #define NEWGROUP_LEVEL 3

@@ -30,7 +30,7 @@ three_lead() {
 	[ "$(listed '.brokers | length')" = 3 ]
 }
 ok "kcat lists the three servers as brokers" wait_for 30 three_lead
-ok "each of three servers leads two of six stream groups" \
+ok "each of three servers leads one of three stream groups" \
     "$top/tests/interop/kafka/kafka_balanced.sh"
 home() { # TOPIC: print the group with its first partition
 	raftctl -t 10s get "raftkit/topics/$1" | sed 's/.*=//; s/,.*//'

@@ -109,7 +109,7 @@ led() { # TOPIC: print how many partitions each server leads
 	k -L -t "$1" -J | jq -c --arg t "$1" '[.topics[] |
 	    select(.topic == $t).partitions[].leader] | group_by(.) | map(length)'
 }
-ok "three servers lead two groups each" "$top/tests/interop/kafka/kafka_balanced.sh"
+ok "three servers lead one group each" "$top/tests/interop/kafka/kafka_balanced.sh"
 # A leader that was slow for a moment may have lost its leadership.
 three_each() {
 	[ "$(led wide)" = "[3,3,3]" ]
@@ -126,8 +126,8 @@ is "the records are spread over nine partitions" \
 homes() { # TOPIC: print the groups with its partitions
 	raftctl -t 10s get "raftkit/topics/$1" | sed 's/.*=//'
 }
-is "six groups have the nine partitions" \
-    "$(homes wide | tr , '\n' | sort -u | wc -l)" 6
+is "three groups have the nine partitions" \
+    "$(homes wide | tr , '\n' | sort -u | wc -l)" 3
 
 # ---- concurrent and interrupted creation ------------------------------------
 
