@@ -490,7 +490,8 @@ connect_cli(struct cli *cli, struct client_answer *a)
 							  : SERVER_WAIT_MS,
 	    .greet_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
 							: SERVER_WAIT_MS,
-	    .explain = cli->explain};
+	    .explain = cli->explain,
+	    .seeks_leader = true};
 	struct errtext et = {""};
 	int r;
 

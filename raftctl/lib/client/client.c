@@ -385,10 +385,16 @@ call_handle_response(struct call *call, const struct frame *f)
 		cl->last.status = WIRE_OK;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
 		reply.endpoint = c->endpoint->text;
+		if (call->seq != 0)
+			leader_count_write(cl, c);
 		call_end(call, &reply);
 		return;
 	}
 	wire_read_error(f->error, &e);
+	if (!call->maybe_applied && leader_go_back(cl, c, e.status)) {
+		call_queue(call);
+		return;
+	}
 	if (e.cause[0] == '\0')
 		(void)snprintf(e.cause, sizeof(e.cause), "%.120s: %s",
 		    c->endpoint->text, e.message);
@@ -806,6 +812,7 @@ process_queue(struct client *cl)
 	struct conn *c;
 	bool is_denied;
 
+	leader_move(cl);
 	if (cl->has_switched)
 		close_idle_conns(cl);
 	requeue_held(cl);
@@ -906,6 +913,7 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	set->base = base;
 	set->group_id = 1;
 	set->explain = config->explain;
+	set->seeks_leader = config->seeks_leader && !config->explain;
 	set->connect_ns = MS * (config->connect_ms == 0 ? CONNECT_MS_DEFAULT
 							: config->connect_ms);
 	set->stall_ns =
@@ -965,6 +973,7 @@ client_new(struct client_set *set, unsigned first)
 	}
 	cl->set = set;
 	cl->current = first % n;
+	cl->leader.is_wanted = set->seeks_leader && n > 1;
 	TAILQ_INIT(&cl->queue);
 	TAILQ_INIT(&cl->held);
 	TAILQ_INIT(&cl->waiting);
@@ -994,6 +1003,7 @@ client_free(struct client *cl)
 
 	if (cl == NULL)
 		return;
+	client_free(cl->leader.scout);
 	set = cl->set;
 	drop_calls(&cl->queue);
 	drop_calls(&cl->held);
@@ -1075,6 +1085,9 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 		call->last_ns -= timeout_ms * MS / 4 < LAST_NS_MAX
 				     ? timeout_ms * MS / 4
 				     : LAST_NS_MAX;
+	/* A watch ends with its connection. */
+	if (cl->leader.is_wanted && strcmp(method, "watch") == 0)
+		cl->leader.is_wanted = false;
 	set->deadline_users++;
 	cl->pending++;
 	call_queue(call);

@@ -29,6 +29,7 @@
  * outcome is never sent again.
  *
  * Calls can go to any server: a follower forwards them to the leader.
+ * With seeks_leader, a client that writes often moves to the leader.
  *
  * Ownership: client_call() copies the spans passed to it.  Spans in a reply are
  * valid during the callback.  A callback may make calls, but must not free its
@@ -74,6 +75,9 @@ struct client_config {
 	size_t frame_len_max;
 	/* ask the servers to report how long each part of a call takes */
 	bool explain;
+	/* Move to the leader after several writes in a session.  A client does
+	 * not move after it has called `watch`, or if `explain` is set. */
+	bool seeks_leader;
 	/* TCP connections use TLS if the environment configures it; see
 	 * tls_environment.h */
 };

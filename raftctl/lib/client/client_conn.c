@@ -251,6 +251,7 @@ static void
 queue_first_hello(struct conn *c)
 {
 	c->next_msgid = 1;
+	c->leader_msgid = 0;
 	put_hello(c);
 	c->out_total = c->out.len;
 }
@@ -263,6 +264,21 @@ conn_send_hello(struct conn *c)
 	put_hello(c);
 	c->out_total += c->out.len - len;
 	client_schedule(c->client);
+}
+
+void
+conn_ask_for_leader(struct conn *c)
+{
+	size_t len = c->out.len;
+
+	c->leader_msgid = c->next_msgid++;
+	frame_put_request(&c->out, c->leader_msgid, "hello");
+	mp_put_array(&c->out, 0);
+	if (c->out.failed) {
+		c->out.failed = false;
+		c->out.len = len;
+	}
+	c->out_total += c->out.len - len;
 }
 
 static void
@@ -565,6 +581,8 @@ handle_response(struct conn *c, const struct frame *f)
 		call_handle_response(call, f);
 		return;
 	}
+	if (f->msgid == c->leader_msgid && f->msgid != 0)
+		leader_handle_hello(c->client, c, f->result);
 	if (f->msgid != c->hello_msgid && f->msgid != 0)
 		return; /* unknown msgid */
 	if (f->msgid == c->hello_msgid)

@@ -1,5 +1,5 @@
 /*
- * client_internal.h - shared by client.c, client_session.c and client_conn.c.
+ * client_internal.h - shared by client.c and the files client_*.c.
  *
  * A call is in exactly one place:
  *	queued	in client.queue, until a connection is open
@@ -23,6 +23,7 @@
 #define CLIENT_OUT_MAX (1024 * 1024) /* limit of unsent bytes per connection */
 /* largest number of read(2) calls per connection and turn of the event loop */
 #define CLIENT_READS_MAX 8
+#define CLIENT_CLUSTER_LEN_MAX 32 /* length of a cluster's ID as text */
 
 enum call_place {
 	CALL_QUEUED,
@@ -113,9 +114,29 @@ struct conn {
 	uint64_t received_ns;
 	uint32_t next_msgid;
 	uint32_t hello_msgid;
+	uint32_t leader_msgid; /* see conn_ask_for_leader(); 0: none */
 	struct call_list calls;
 	struct call **slots; /* indexed by msgid & (slot_count - 1) */
 	uint32_t slot_count, slots_used;
+};
+
+enum leader_state {
+	LEADER_IDLE,
+	LEADER_SEARCHING, /* the scout asks the endpoint `to` */
+	LEADER_FOUND,	  /* the client will move to the endpoint `to` */
+};
+
+struct leader_search {
+	bool is_wanted;
+	enum leader_state state;
+	unsigned writes;   /* number of writes since the last check */
+	uint64_t check_ns; /* earliest time of the next check */
+	unsigned searches; /* number of checks in a row that met a follower */
+	struct client *scout; /* NULL before the first search */
+	unsigned from, to;    /* `from` was current when the search began */
+	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
+	bool has_moved;
+	unsigned home; /* current endpoint before the first move */
 };
 
 struct client {
@@ -138,6 +159,7 @@ struct client {
 	struct wire_error last;
 	client_notify_cb *notify; /* or NULL */
 	void *notify_ctx;
+	struct leader_search leader; /* client_leader.c */
 	/* session: client_session.c */
 	enum session_state session_state;
 	char session_base[20], session_name[32];
@@ -158,7 +180,7 @@ struct client_set {
 	char *group;	 /* NULL: the first group, which always exists */
 	char *who;	 /* clients act on behalf of this user; or NULL */
 	uint32_t group_id;
-	bool explain;
+	bool explain, seeks_leader;
 	uint64_t connect_ns, greet_ns, stall_ns;
 	size_t frame_len_max;
 	struct event timer, flush;
@@ -222,7 +244,22 @@ void session_restart(struct client *, struct call *);
 /* Return true if the call can be repeated even if it may have been applied. */
 bool call_is_repeatable(const struct call *);
 
+/* client_leader.c */
+/* Count a successful write.  Now and then, ask its server who leads. */
+void leader_count_write(struct client *, struct conn *);
+/* Process the response to conn_ask_for_leader(). */
+void leader_handle_hello(struct client *, struct conn *, struct mp_span result);
+/* Make the leader the current server, if it was found and no call is open. */
+void leader_move(struct client *);
+/*
+ * Undo the move permanently if this error may come from the settings of the new
+ * server.  If the result is true, the caller sends the refused call again.
+ */
+bool leader_go_back(struct client *, const struct conn *, enum wire_status);
+
 /* client_conn.c */
+/* Send a `hello` request that changes no setting, together with the next call. */
+void conn_ask_for_leader(struct conn *);
 void conn_send_hello(struct conn *); /* send hello again */
 void conn_init(struct conn *, struct client *, struct endpoint *);
 void conn_release(struct conn *);

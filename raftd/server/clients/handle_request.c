@@ -18,6 +18,7 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/core/raft.h"
 #include "raftd/fsm/args.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
@@ -388,18 +389,24 @@ answer_hello(struct conn *c, uint64_t msgid)
 {
 	const struct identity *id = host_identity(c->service->host);
 	char cluster[2 * IDENTITY_ID_LEN + 1];
+	struct raft_status st;
 	struct mp_buf b;
 
+	raft_status(host_core(c->service->host, c->service->opt.group), &st);
 	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
-	mp_put_map(&b, 6 + c->explains);
+	mp_put_map(&b, 7 + c->explains);
 	if (c->explains)
 		mp_put_kv_bool(&b, "explain", true);
 	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
 	mp_put_kv_str(&b, "version", RAFTKIT_VERSION);
 	mp_put_kv_str(&b, "cluster", cluster);
 	mp_put_kv_u64(&b, "id", id->id);
+	if (st.leader != RAFT_NONE)
+		mp_put_kv_u64(&b, "leader", st.leader);
+	else
+		mp_put_kv_nil(&b, "leader");
 	mp_put_kv_u64(&b, "group", c->service->opt.group);
 	mp_put_kv_u64(&b, "time", host_replicated_ms(c->service->host));
 	conn_send_answer(c, &b);

@@ -57,6 +57,7 @@ struct server {
 	enum wire_status no_group; /* response to a request for a group */
 	unsigned group;		   /* group in hello, 0: groups unknown */
 	unsigned accepted, calls;  /* counters */
+	const char *cluster;	   /* cluster in hello, NULL: "ours" */
 	int fd;
 };
 
@@ -64,6 +65,7 @@ static char dir[] = "/tmp/test_client.XXXXXX";
 static char list[SERVERS * 120];
 static struct event_base *base;
 static struct server servers[SERVERS];
+static unsigned leader;	  /* leader in hello, 1 to SERVERS; 0: none */
 static bool has_sessions; /* hello contains the server's time */
 static struct {
 	char id[64];
@@ -168,7 +170,14 @@ answer(struct peer *p, const struct frame *f)
 			return true;
 		}
 		frame_put_ok(&p->out, f->msgid);
-		mp_put_map(&p->out, has_sessions + (s->group != 0));
+		mp_put_map(&p->out,
+		    has_sessions + (s->group != 0) + (leader != 0 ? 3 : 0));
+		if (leader != 0) {
+			mp_put_kv_u64(&p->out, "id", (size_t)(s - servers) + 1);
+			mp_put_kv_u64(&p->out, "leader", leader);
+			mp_put_kv_str(&p->out, "cluster",
+			    s->cluster != NULL ? s->cluster : "ours");
+		}
 		if (s->group != 0)
 			mp_put_kv_u64(&p->out, "group", s->group);
 		if (has_sessions)
@@ -1250,6 +1259,151 @@ START_TEST(test_unsent_writes_are_retried_when_connection_breaks)
 }
 END_TEST
 
+/* ---- moving to the leader --------------------------------------------- */
+
+/* Replace the client by one that seeks the leader, which is the last server. */
+static void
+seek_leader(void)
+{
+	struct client_config config = {
+	    .endpoints = list, .stall_ms = 50, .seeks_leader = true};
+
+	client_free(client);
+	client_set_free(set);
+	ck_assert_int_eq(client_set_new(base, &config, &set, NULL), 0);
+	client = client_new(set, 0);
+	has_sessions = true;
+	leader = SERVERS;
+}
+
+static void
+start_write(struct outcome *o)
+{
+	ck_assert_int_eq(client_call(client, "test", mp_span("\x91\x80", 2),
+			     CLIENT_SESSION, 5000, done_cb, o),
+	    0);
+}
+
+/* Write one after the other.  No write may fail, be repeated or be delayed. */
+static void
+write_promptly(unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		struct outcome o = {0};
+		uint64_t from_ms = clock_ms;
+
+		start_write(&o);
+		while (o.done == 0)
+			turn();
+		ck_assert_int_eq(o.status, WIRE_OK);
+		ck_assert_uint_eq(o.attempts, 1);
+		ck_assert_uint_lt(clock_ms - from_ms, 20);
+	}
+}
+
+static unsigned
+open_peers(const struct server *s)
+{
+	unsigned n = 0;
+
+	for (int i = 0; i < CONNS_MAX; i++)
+		n += s->peers[i].server != NULL;
+	return n;
+}
+
+START_TEST(test_few_writes_open_no_other_connection)
+{
+	seek_leader();
+	write_promptly(10);
+	ck_assert_uint_eq(servers[1].accepted + servers[2].accepted, 0);
+}
+END_TEST
+
+START_TEST(test_writer_follows_the_leader)
+{
+	seek_leader();
+	write_promptly(200);
+	ck_assert_uint_gt(servers[2].calls, 150);
+	ck_assert_uint_eq(calls_seen(), 200);
+	ck_assert_uint_eq(open_peers(&servers[0]) + open_peers(&servers[1]), 0);
+	ck_assert_uint_eq(open_peers(&servers[2]), 1);
+	leader = 2;
+	write_promptly(2000);
+	ck_assert_uint_eq(client_server(client), 1);
+}
+END_TEST
+
+/* The leader is down, hangs, or belongs to another cluster. */
+START_TEST(test_writer_stays_if_the_leader_is_out_of_reach)
+{
+	seek_leader();
+	if (_i == 0)
+		server_down(&servers[2]);
+	else if (_i == 1)
+		servers[2].mode = DEAF;
+	else
+		servers[2].cluster = "other";
+	write_promptly(5000);
+	ck_assert_uint_eq(servers[0].calls, 5000);
+	ck_assert_uint_le(servers[2].accepted, 5);
+}
+END_TEST
+
+START_TEST(test_writer_finds_the_leader_after_a_silent_server)
+{
+	seek_leader();
+	servers[1].mode = DEAF;
+	write_promptly(1000);
+	ck_assert_uint_eq(client_server(client), 2);
+}
+END_TEST
+
+START_TEST(test_writer_does_not_move_while_a_write_is_open)
+{
+	struct outcome unanswered = {0};
+
+	seek_leader();
+	servers[0].mode = SILENT;
+	start_write(&unanswered);
+	while (servers[0].calls == 0)
+		turn();
+	servers[0].mode = ECHO;
+	write_promptly(200);
+	ck_assert_int_eq(client->leader.state, LEADER_FOUND);
+	ck_assert_uint_eq(servers[2].calls, 0);
+}
+END_TEST
+
+START_TEST(test_watcher_keeps_its_connection)
+{
+	struct outcome o = {0};
+
+	seek_leader();
+	ck_assert_int_eq(client_call(client, "watch", mp_span(NULL, 0),
+			     CLIENT_READ, 5000, done_cb, &o),
+	    0);
+	write_promptly(200);
+	ck_assert_uint_eq(servers[0].calls, 201);
+}
+END_TEST
+
+START_TEST(test_writer_goes_back_if_the_leader_denies_access)
+{
+	struct outcome o = {0};
+
+	seek_leader();
+	servers[2].mode = FAIL;
+	servers[2].status = WIRE_DENIED;
+	servers[2].times = 1000;
+	for (int i = 0; i < 3000; i++) {
+		start_write(&o);
+		wait_for_calls();
+	}
+	ck_assert_uint_eq(o.by_status[WIRE_OK], 3000);
+	ck_assert_uint_eq(servers[2].calls, 1);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -1312,6 +1466,14 @@ main(void)
 	tcase_add_test(t, test_many_clients_call_from_their_callbacks);
 	tcase_add_test(
 	    t, test_unsent_writes_are_retried_when_connection_breaks);
+	tcase_add_test(t, test_few_writes_open_no_other_connection);
+	tcase_add_test(t, test_writer_follows_the_leader);
+	tcase_add_loop_test(
+	    t, test_writer_stays_if_the_leader_is_out_of_reach, 0, 3);
+	tcase_add_test(t, test_writer_finds_the_leader_after_a_silent_server);
+	tcase_add_test(t, test_writer_does_not_move_while_a_write_is_open);
+	tcase_add_test(t, test_watcher_keeps_its_connection);
+	tcase_add_test(t, test_writer_goes_back_if_the_leader_denies_access);
 	suite_add_tcase(s, t);
 	/* Some tests end in the middle of a call, so run each in its own
 	 * process. */

@@ -17,6 +17,7 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/core/raft.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/server/clients/accept.h"
 #include "raftd/server/clients/service.h"
@@ -200,6 +201,20 @@ host_replicated_ms(const struct host *h)
 {
 	(void)h;
 	return 1700000000123;
+}
+
+const struct raft *
+host_core(const struct host *h, uint32_t group)
+{
+	(void)h, (void)group;
+	return NULL;
+}
+
+void
+raft_status(const struct raft *r, struct raft_status *st)
+{
+	(void)r;
+	*st = (struct raft_status){.leader = RAFT_NONE};
 }
 
 /*
