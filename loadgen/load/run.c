@@ -180,6 +180,7 @@ up_cb(struct link *l)
 {
 	run_of(l)->answered = true;
 	run_of(l)->links[l->index].leaving = false;
+	run_of(l)->links[l->index].moving = false;
 }
 
 static void
@@ -298,7 +299,8 @@ slot_get(struct run *r, struct run_link *l)
 {
 	struct run_slot *s;
 
-	if (l->link.state != LINK_UP || l->leaving || l->free == RUN_NO_SLOT)
+	if (l->link.state != LINK_UP || l->leaving || l->moving ||
+	    l->free == RUN_NO_SLOT)
 		return NULL;
 	s = &r->slots[l->free];
 	l->free = s->next;
@@ -386,20 +388,34 @@ check_timeouts(struct run *r, uint64_t now)
 }
 
 /*
- * If the server is stopping, disconnect as soon as the link has no open
- * request.
+ * If the server is stopping or another server leads, disconnect as soon as the
+ * link has no open request.
  */
 static void
-leave_stopping(struct run *r, struct run_link *l)
+leave_server(struct run *r, struct run_link *l)
 {
 	uint32_t i;
 
-	if (!l->leaving || l->link.state != LINK_UP)
+	if (!(l->leaving || l->moving) || l->link.state != LINK_UP)
 		return;
 	for (i = 0; i < r->slot_count; i++)
 		if (r->slots[i].busy && r->slots[i].link == l->link.index)
 			return;
-	link_fail(&l->link, "the server is stopping");
+	if (l->leaving) {
+		link_fail(&l->link, "the server is stopping");
+	} else {
+		link_move(&l->link, r->leader);
+		link_tick(&l->link, mono_ns());
+	}
+}
+
+static void
+follow_leader(struct run *r, uint64_t now)
+{
+	if (!r->seeks_leader || !finder_poll(&r->finder, now, &r->leader))
+		return;
+	for (unsigned i = 0; i < r->opt->connections; i++)
+		r->links[i].moving = r->links[i].link.endpoint != r->leader;
 }
 
 /* ---- the loop ---------------------------------------------------------- */
@@ -496,7 +512,7 @@ flush_links(struct run *r)
 	for (i = 0; i < r->opt->connections; i++) {
 		if (r->links[i].link.out.len > 0)
 			link_flush(&r->links[i].link);
-		leave_stopping(r, &r->links[i]);
+		leave_server(r, &r->links[i]);
 	}
 }
 
@@ -507,6 +523,7 @@ run_timers(struct run *r, uint64_t now)
 		check_timeouts(r, now);
 		r->next_sweep_ns = now + RUN_SWEEP_NS;
 	}
+	follow_leader(r, now);
 	pauses_end(r, now);
 	if (now >= r->next_interval_ns)
 		end_interval(r, now);
@@ -589,6 +606,15 @@ run_go(struct run *r, const volatile int *stop)
 	return 0;
 }
 
+static bool
+only_writes(const struct work_options *o)
+{
+	for (unsigned i = 0; i < WORK_OPS; i++)
+		if (o->share[i] > 0 && !work_op_writes((enum work_op)i))
+			return false;
+	return true;
+}
+
 int
 run_init(struct run *r, const struct run_options *opt,
     struct endpoint *endpoints, unsigned count, struct recorder *recorder)
@@ -632,6 +658,11 @@ run_init(struct run *r, const struct run_options *opt,
 		r->slots[i].op.process = i;
 		slot_free(r, &r->slots[i], 0);
 	}
+	/* Followers can answer reads, so a load with reads uses all servers. */
+	r->seeks_leader =
+	    opt->target == RUN_ANY && count > 1 && only_writes(&opt->work);
+	if (r->seeks_leader)
+		finder_init(&r->finder, &r->set);
 	return 0;
 }
 
@@ -642,6 +673,9 @@ run_release(struct run *r)
 
 	for (i = 0; r->links != NULL && i < r->opt->connections; i++)
 		link_release(&r->links[i].link);
+	if (r->seeks_leader)
+		finder_release(&r->finder);
+	r->seeks_leader = false;
 	for (i = 0; i < r->set.count; i++)
 		endpoint_release(&r->set.endpoints[i]);
 	free(r->links);

@@ -11,11 +11,12 @@
  *
  * Each slot belongs to one link, which is a connection.  While the link is
  * down, the operations of its slots wait.  Their latency includes this time,
- * too.
+ * too.  If the load consists only of writes, the links move to the leader.
  */
 #ifndef LOADGEN_LOAD_RUN_H
 #define LOADGEN_LOAD_RUN_H
 
+#include "loadgen/load/find_leader.h"
 #include "loadgen/load/load_results.h"
 #include "loadgen/load/operations.h"
 #include "loadgen/load/run_options.h"
@@ -57,6 +58,7 @@ struct run_link {
 	/* the server is stopping: send no new requests, and disconnect after
 	 * the last response */
 	bool leaving;
+	bool moving; /* the same, but then connect to the leader */
 };
 
 enum run_phase { RUN_LOADING, RUN_WARMUP, RUN_MEASURE, RUN_DRAIN };
@@ -65,6 +67,9 @@ struct run {
 	const struct run_options *opt;
 	struct link_set set;
 	struct run_link *links;
+	bool seeks_leader;
+	struct leader_finder finder; /* only with seeks_leader */
+	unsigned leader;	     /* index of the leader's address */
 	struct run_slot *slots;
 	uint32_t slot_count;
 	uint32_t open; /* number of requests without a response */

@@ -87,6 +87,16 @@ link_fail(struct link *l, const char *why)
 		try_next_address(l, why);
 }
 
+void
+link_move(struct link *l, unsigned endpoint)
+{
+	close_socket(l);
+	l->state = LINK_CLOSED;
+	l->endpoint = endpoint;
+	l->failures = 0;
+	l->retry_ns = 0;
+}
+
 static int
 set_events(struct link *l, int op, uint32_t events)
 {

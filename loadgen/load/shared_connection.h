@@ -108,5 +108,10 @@ bool link_has_sent(const struct link *, uint64_t end);
  * down_cb.
  */
 void link_fail(struct link *, const char *why);
+/*
+ * Close a connection that has no open requests, without calling down_cb.  The
+ * next link_tick() connects to the address with this index.
+ */
+void link_move(struct link *, unsigned endpoint);
 
 #endif
