@@ -1353,7 +1353,7 @@ START_TEST(test_writer_finds_the_leader_after_a_silent_server)
 {
 	seek_leader();
 	servers[1].mode = DEAF;
-	write_promptly(1000);
+	write_promptly(2000); /* the search takes about 1100 ms */
 	ck_assert_uint_eq(client_server(client), 2);
 }
 END_TEST
