@@ -258,7 +258,7 @@ void leader_move(struct client *);
 bool leader_go_back(struct client *, const struct conn *, enum wire_status);
 
 /* client_conn.c */
-/* Send a `hello` request that changes no setting, together with the next call. */
+/* Send a `hello` request that changes no setting, with the next call. */
 void conn_ask_for_leader(struct conn *);
 void conn_send_hello(struct conn *); /* send hello again */
 void conn_init(struct conn *, struct client *, struct endpoint *);
