@@ -81,7 +81,8 @@ struct fsm_term {
 /*
  * A query that reads the log.  The host reads the entries from `index` to
  * `last`.  The host can skip ahead if it knows which entry contains a later
- * offset: it sets `index` to that entry and `next` to that offset.
+ * offset: it sets `index` to that entry and `next` to that offset.  The state
+ * machine can also raise `index`, and then ignores the entries before it.
  */
 struct fsm_scan {
 	uint64_t index, last; /* entries to read; none if index is 0 */
@@ -96,8 +97,10 @@ struct fsm_scan {
 	unsigned method;
 	struct mp_span topic; /* borrowed from the params */
 	uint64_t partition, born, found, time, bytes_max;
+	uint64_t segment; /* in a scan of copies: index of the next segment */
 	uint32_t count;
 	bool done;
+	bool is_search;		/* by time */
 	bool reads_uncommitted; /* ignore transactions */
 	bool is_late;		/* the records were removed during the scan */
 };
@@ -416,7 +419,8 @@ enum fsm_method_kind {
 #define FSM_LEVEL_KAFKA 5  /* additions for clients of Kafka, see level.h */
 #define FSM_LEVEL_BOUNDS 7 /* bounds on appends and on the work of an entry */
 #define FSM_LEVEL_FENCES 8 /* rights and fences are checked by apply() */
-#define FSM_LEVEL_LAST 8   /* highest level that this program knows */
+#define FSM_LEVEL_COPIES 9 /* stream groups copy old records forward */
+#define FSM_LEVEL_LAST 9   /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */
 #define FSM_NUMBER_MAX (UINT64_C(1) << 53)
 #define FSM_HISTORY_WEIGHT (8u * 1024 * 1024)

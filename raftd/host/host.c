@@ -13,6 +13,7 @@
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/dispatch/log_scans.h"
+#include "raftd/host/log/copy_forward.h"
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/watchers.h"
@@ -415,7 +416,9 @@ handle_done_jobs(struct host *h)
 		h->bytes_out -= j->bytes;
 		if (j->kind == JOB_WRITE && pressure_write_done(h, j))
 			continue;
-		if (j->kind == JOB_READ && j->request != 0) {
+		if (j->kind == JOB_READ && j->request == COPY_REQUEST) {
+			copy_read_done(h, j);
+		} else if (j->kind == JOB_READ && j->request != 0) {
 			handle_client_read(h, j);
 		} else if (j->kind == JOB_READ) {
 			send_read_done(h, j);
@@ -623,7 +626,7 @@ host_turn(struct host *h, struct host_time now)
 {
 	uint64_t next, fetch_ns;
 	int more;
-	bool slept = now.mono_ns - h->now.mono_ns >= h->opt.election_ns;
+	bool copies, slept = now.mono_ns - h->now.mono_ns >= h->opt.election_ns;
 
 	assert(now.mono_ns >= h->now.mono_ns);
 	replicated_time_advance(h, now.mono_ns);
@@ -648,6 +651,7 @@ host_turn(struct host *h, struct host_time now)
 	members_turn(h);
 	level_start_restored(h);
 	tick_note_clock(h);
+	copies = retains(h) && copy_turn(h);
 	dispatch_turn(h);
 	core_request_current_rev(h);
 	tick_turn(h);
@@ -698,7 +702,7 @@ host_turn(struct host *h, struct host_time now)
 		next = min_u64(next, h->sweep_ns);
 	if (expects_forwards(h))
 		next = min_u64(next, h->forwards_until);
-	return more > 0 || host_busy(h) ? now.mono_ns : next;
+	return more > 0 || copies || host_busy(h) ? now.mono_ns : next;
 }
 
 bool
@@ -812,6 +816,7 @@ host_close(struct host *h)
 	for (size_t i = 0; i < h->inbox_count; i++)
 		blob_unref(h->inbox[i].blob);
 	free(h->inbox);
+	copier_free(h->copier);
 	boot_free(h);
 	request_pool_release(&h->pool);
 	blob_unref(h->arena);

@@ -130,6 +130,7 @@ struct catchup {
 	struct blob *blob; /* whole records, or NULL */
 };
 
+struct copier;	  /* copy_forward.h */
 struct snapshots; /* snapshots.h */
 struct watchers;  /* watchers.h */
 
@@ -345,6 +346,7 @@ struct host {
 	 * log_scans.h. */
 	struct stream_log *stream_log;
 	struct scans *scans;
+	struct copier *copier;
 	/* Only in stream groups: wal/ contains the entries after this index. */
 	uint64_t log_from;
 

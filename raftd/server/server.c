@@ -447,7 +447,8 @@ exit_if_finished(struct server *s, uint64_t now_ns)
 
 /*
  * Report the free disk space and the log size to s->host.  Archived files count
- * as free space, because they are removed when the space is needed.
+ * as free space, because they are removed when the space is needed.  In a
+ * stream group, they count as log.
  */
 static void
 report_disk_space(struct server *s)
@@ -457,7 +458,10 @@ report_disk_space(struct server *s)
 	storage_stat(s->storage, &st);
 	if (st.disk_bytes == 0)
 		return;
-	st.free_bytes += st.archive_bytes;
+	if (host_identity(s->host)->streams)
+		st.wal_bytes += st.archive_bytes;
+	else
+		st.free_bytes += st.archive_bytes;
 	host_set_space(s->host, st.free_bytes, st.wal_bytes);
 	host_check_space(s->host, st.free_bytes, st.disk_bytes);
 }

@@ -6,7 +6,8 @@
  * by a snapshot, moved to the archive, and deleted after their records were
  * trimmed.  Meanwhile the server restarts several times.  After a crash at any
  * write or sync it starts, has all acknowledged records that were not trimmed,
- * and accepts new ones.
+ * and accepts new ones.  In a second workload, few records stay among many
+ * deleted ones, so that the server copies them forward.
  *
  *	crash_stream [STRIDE]
  */
@@ -31,6 +32,7 @@ struct promise {
 static struct promise promise[PROMISES_MAX];
 static unsigned promises;
 static uint64_t states, records, removed;
+static bool copies; /* the second workload is running */
 
 static _Noreturn void
 fail(size_t at, const char *why)
@@ -45,6 +47,18 @@ add_promise(const struct memdisk *m, uint64_t first, uint64_t end)
 	promise[promises++] = (struct promise){m->ops, first, end};
 }
 
+static uint64_t
+segments(struct memdisk *m, const char *dir)
+{
+	size_t len = strlen(dir);
+	uint64_t n = 0;
+
+	for (unsigned i = 0; i < MEM_FILES_MAX; i++)
+		n += m->name[i].used && !m->name[i].is_dir &&
+		     strncmp(m->name[i].path, dir, len) == 0;
+	return n;
+}
+
 static void
 open_server(struct server *s, struct memdisk *m, size_t at)
 {
@@ -53,8 +67,17 @@ open_server(struct server *s, struct memdisk *m, size_t at)
 
 	o.streams = true;
 	o.cache_bytes_max = 16 << 10; /* read the other records from disk */
+	if (copies) {
+		o.level_max = FSM_LEVEL_LAST;
+		o.snapshot_entries = 25;
+	}
 	if (server_open_as(s, m, &o, &et) != 0)
 		fail(at, et.text);
+	/* Report the size of the log, which lets a restarted server copy. */
+	if (copies)
+		host_set_space(s->host, UINT64_C(1) << 30,
+		    (segments(m, "wal/") + segments(m, "archive/wal/")) *
+			o.wal_segment_size);
 	if (!becomes_leader(s))
 		fail(at, "no leader");
 }
@@ -71,7 +94,7 @@ fill(uint8_t *value, uint64_t n)
 
 /* Append record n.  Return false after an error or if its offset is not n. */
 static bool
-append(struct server *s, uint64_t n)
+append_to(struct server *s, const char *topic, uint64_t n)
 {
 	uint8_t value[RECORD_LEN];
 	uint64_t offset = UINT64_MAX;
@@ -85,7 +108,7 @@ append(struct server *s, uint64_t n)
 	mp_buf_init(&b);
 	frame_put_request(&b, 7, "append");
 	mp_put_array(&b, 2);
-	mp_put_str(&b, "t");
+	mp_put_str(&b, topic);
 	mp_put_array(&b, 1);
 	mp_put_bin(&b, value, sizeof(value));
 	ok = send_and_wait(s, &b, &f);
@@ -185,25 +208,13 @@ read_all(struct server *s, uint64_t from, size_t at)
 
 /* ---- workload ----------------------------------------------------------- */
 
-static uint64_t
-segments(struct memdisk *m, const char *dir)
-{
-	size_t len = strlen(dir);
-	uint64_t n = 0;
-
-	for (unsigned i = 0; i < MEM_FILES_MAX; i++)
-		n += m->name[i].used && !m->name[i].is_dir &&
-		     strncmp(m->name[i].path, dir, len) == 0;
-	return n;
-}
-
 static void
 append_some(struct server *s, uint64_t first, uint64_t *end, unsigned count)
 {
 	struct memdisk *m = s->disk.ctx;
 
 	for (; count > 0; count--) {
-		if (!append(s, *end))
+		if (!append_to(s, "t", *end))
 			fail(m->ops, "a record is refused");
 		add_promise(m, first, ++*end);
 	}
@@ -255,6 +266,46 @@ run_workload(struct memdisk *m)
 	server_close(&s);
 }
 
+/* Write records that are deleted at once. */
+static void
+write_garbage(struct server *s, unsigned count)
+{
+	struct memdisk *m = s->disk.ctx;
+
+	for (unsigned i = 0; i < count; i++)
+		if (!append_to(s, "garbage", i))
+			fail(m->ops, "a record is refused");
+	if (!call(s, "stream.delete", "garbage", NULL))
+		fail(m->ops, "a topic cannot be deleted");
+}
+
+/* Keep all records of the topic, although the start of the log is deleted. */
+static void
+run_copy_workload(struct memdisk *m)
+{
+	uint64_t end = 0, first = 1;
+	struct raft_status st;
+	struct server s;
+
+	open_server(&s, m, 0);
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		for (int i = 0; i < 4; i++) {
+			append_some(&s, 0, &end, 2);
+			write_garbage(&s, RECORDS / 2);
+		}
+		take_snapshot(&s);
+		raft_status(host_core(s.host, 1), &st);
+		if (round > 0 && st.first <= first)
+			fail(m->ops, "the oldest records hold the log");
+		first = st.first;
+		server_close(&s);
+		open_server(&s, m, m->ops);
+		if (read_all(&s, 0, m->ops) != end)
+			fail(m->ops, "wrong end offset");
+	}
+	server_close(&s);
+}
+
 /*
  * Check that the log is complete from the first entry that the Raft core
  * reports.  A follower that lags receives all entries from there on.
@@ -299,8 +350,13 @@ check(struct memdisk *m, size_t at, const struct promise *p)
 	end = read_all(&s, p->first, at);
 	if (end < p->end)
 		fail(at, "the last records are missing");
-	if (!append(&s, end) || read_all(&s, end, at) != end + 1)
+	if (!append_to(&s, "t", end) || read_all(&s, end, at) != end + 1)
 		fail(at, "new records are refused");
+	if (copies) {
+		take_snapshot(&s); /* finish any copying, and delete segments */
+		if (read_all(&s, 0, at) != end + 1)
+			fail(at, "records are missing after more copies");
+	}
 	server_close(&s);
 	states++;
 }
@@ -336,20 +392,12 @@ check_damage(const struct memdisk *m, uint64_t first)
 		fail(m->ops, "no damage was found");
 }
 
-int
-main(int argc, char **argv)
+static void
+check_crashes(struct memdisk *m, uint64_t stride)
 {
-	uint64_t stride =
-	    argc > 1 ? strtoull(argv[1], NULL, 10) : MEM_CASES(1, 29);
-	struct memdisk *m = mem_new();
 	struct mem_world world;
 	unsigned p = 0;
 
-	m->recording = true;
-	run_workload(m);
-	if (removed == 0)
-		fail(0, "no segment was ever removed");
-	check_damage(m, promise[promises - 1].first);
 	mem_world_init(&world, m);
 	while (world.at < m->ops) {
 		struct memdisk *c;
@@ -366,10 +414,33 @@ main(int argc, char **argv)
 		check(c, world.at, &promise[p]);
 		mem_free(c);
 	}
+	mem_world_release(&world);
+}
+
+int
+main(int argc, char **argv)
+{
+	uint64_t stride =
+	    argc > 1 ? strtoull(argv[1], NULL, 10) : MEM_CASES(1, 29);
+	struct memdisk *m = mem_new();
+
+	m->recording = true;
+	run_workload(m);
+	if (removed == 0)
+		fail(0, "no segment was ever removed");
+	check_damage(m, promise[promises - 1].first);
+	check_crashes(m, stride);
+	mem_free(m);
+
+	copies = true;
+	promises = 0;
+	m = mem_new();
+	m->recording = true;
+	run_copy_workload(m);
+	check_crashes(m, stride);
+	mem_free(m);
 	printf("crash_stream: %" PRIu64 " segments removed, %" PRIu64
 	       " crash states recovered, %" PRIu64 " records read\n",
 	    removed, states, records);
-	mem_world_release(&world);
-	mem_free(m);
 	return 0;
 }

@@ -494,7 +494,7 @@ topics_apply(struct topics *t, uint64_t index, const uint8_t *payload,
 
 	t->index = index;
 	*r = (struct topics_result){.succeeded = true};
-	if (payload == NULL)
+	if (payload == NULL || topics_note_copy(t, mp_cur(payload, len)))
 		return;
 	if (read_stream_command(payload, len, &c))
 		apply_command(t, &c, r);

@@ -71,6 +71,10 @@ check_entry(struct reading *r, const struct batch *b, bool is_piece)
 		return "an entry without records";
 	if (is_aborted ? raw.len > 0 : expected_hash(raw.p, raw.len) != b->hash)
 		return "an entry with wrong records";
+	if (b->is_copied)
+		mark(is_piece	  ? MARK_COPY_READ_PIECE
+		     : is_aborted ? MARK_COPY_READ_ABORTED
+				  : MARK_COPY_READ);
 	return NULL;
 }
 

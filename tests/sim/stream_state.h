@@ -18,6 +18,7 @@ struct batch {
 	uint64_t hash;
 	size_t txn;    /* position in topics.txn plus 1; 0: no transaction */
 	bool is_empty; /* a piece without data */
+	bool is_copied;
 };
 
 struct batches {
@@ -152,6 +153,10 @@ bool topics_write_reader(struct topics *, const struct stream_command *);
 /* Commit a position.  It replaces the pending ones with a lower index. */
 void topics_set_position(struct topics *, unsigned reader, struct position);
 void topics_record_reader(struct topics *, unsigned reader);
+
+/* in stream_model_copy.c: */
+/* Note the batches of stream.copy.  Return false for any other entry. */
+bool topics_note_copy(struct topics *, struct mp_cur);
 
 /* in stream_model_clean.c: */
 void topics_configure(struct topics *, const struct stream_command *);

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streammethods.h"
-#include "raftd/fsm/stream/streamstate.h"
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
 #define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
@@ -451,6 +451,9 @@ stream_apply(struct fsm *f, const struct fsm_command *c, struct mp_buf *reply,
 	enum wire_status st = stream_advance(f, c->index, c->stamp);
 	uint64_t wall_ms;
 
+	/* Copies do not count, because they must not trigger compactions. */
+	if (streamcopy_apply(f, c))
+		return st;
 	f->log_bytes += c->params.len + ENTRY_EXTRA;
 	if (fsm_read_clock(c, &wall_ms))
 		stream_add_clock(f, c->index, wall_ms - c->stamp);
@@ -822,6 +825,8 @@ stream_digest(const struct fsm *f)
 		digest_add(&sum, digest_of_u64(recovery, 2));
 	if (f->generation != 0)
 		digest_add(&sum, digest_of_u64(fences, 2));
+	if (f->sealed != 0)
+		digest_add(&sum, digest_of_u64((uint64_t[]){f->sealed}, 1));
 	digest_add(&sum, f->sum);
 	digest_add(&sum, sessions_digest(&f->sessions));
 	return sum;

@@ -11,7 +11,8 @@
  *
  * Records are removed in whole segments, and only by the configured age or size
  * limit, by stream.trim, or by stream.delete.  In a compacted topic, a client
- * can also replace segments, see streamclean.c.
+ * can also replace segments, see streamclean.c.  The leader copies old segments
+ * to the end of the log, see streamcopy.h.
  *
  * Commands:
  *

@@ -11,8 +11,8 @@
  *
  * Readers see no piece before stream.replace, so a cleaner can fail at any
  * point.  A run is identified by the index of its first entry.  A later run
- * cancels it, and so does a change of the settings.  The pieces of a run need
- * no protection in the log, because the segments that they replace are older.
+ * cancels it, and so does a change of the settings.  The log keeps the pieces
+ * of a run, and they can be copied like any segment (streamcopy.h).
  *
  * A piece without data replaces an aborted record at the end of the range.
  */

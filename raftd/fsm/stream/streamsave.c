@@ -8,7 +8,8 @@
  *
  * The policy of a topic and the runs of a partition are written only if they
  * exist.  Both begin with a number, at a position where an array would follow.
- * Generations and the indexes of positions are written from level 8 on.
+ * Generations and the indexes of positions are written from level 8 on, and the
+ * places of copies from level 9 on.
  */
 #include <endian.h>
 #include <errno.h>
@@ -24,31 +25,35 @@
 /* ---- save -------------------------------------------------------------- */
 
 static void
-put_marks(struct mp_buf *b, const struct stream_mark *m, uint32_t count)
+put_marks(struct mp_buf *b, const struct fsm *f, const struct stream_mark *m,
+    uint32_t count)
 {
 	mp_put_array(b, count);
-	for (; count > 0; count--, m++)
+	for (; count > 0; count--, m++) {
 		PUT(b, m->offset, m->index, m->sum, m->time, m->stamp, m->last);
+		if (f->rules.level >= FSM_LEVEL_COPIES)
+			PUT(b, m->copy, m->records);
+	}
 }
 
 static void
-put_runs(struct mp_buf *b, const struct stream_part *p)
+put_runs(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
 {
 	PUT(b, p->clean.pieces, p->clean.end, p->clean.log_bytes,
 	    p->clean.tombstones_end, p->clean.tombstones_time, p->run.id,
 	    p->run.next, p->run.end, p->run.purge, p->run.sum,
 	    p->run.log_bytes);
-	put_marks(b, p->run.piece, p->run.pieces);
+	put_marks(b, f, p->run.piece, p->run.pieces);
 }
 
 static void
-put_part(struct mp_buf *b, const struct stream_part *p)
+put_part(struct mp_buf *b, const struct fsm *f, const struct stream_part *p)
 {
 	PUT(b, p->number, p->born, p->start, p->end, p->sum, p->opened,
 	    p->since, p->chain);
 	if (stream_has_runs(p))
-		put_runs(b, p);
-	put_marks(b, p->mark, p->marks);
+		put_runs(b, f, p);
+	put_marks(b, f, p->mark, p->marks);
 	mp_put_array(b, p->skips);
 	put_numbers(b, p->skip, p->skips);
 	mp_put_array(b, p->producers);
@@ -131,10 +136,12 @@ put_state(struct mp_buf *b, const struct fsm *f)
 			    t->policy.lag_ms, t->policy.tombstone_ms);
 		mp_put_array(b, t->parts);
 		for (uint32_t k = 0; k < t->parts; k++)
-			put_part(b, t->part[k]);
+			put_part(b, f, t->part[k]);
 	}
 	if (f->rules.level >= FSM_LEVEL_FENCES)
 		PUT(b, f->generation, f->claim);
+	if (f->rules.level >= FSM_LEVEL_COPIES)
+		mp_put_u64(b, f->sealed);
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
 		streamsave_put_reader(b, f, f->reader[i]);
@@ -220,13 +227,32 @@ new_array(struct stream_input *input, uint32_t n, size_t size)
 	return p;
 }
 
+/* Read a number that the saved form has only from level 9 on. */
+static uint64_t
+get_copy_number(struct stream_input *input, const struct fsm *f)
+{
+	return f->rules.level >= FSM_LEVEL_COPIES ? get_number(input) : 0;
+}
+
+/* `before` is the previous mark of the same list, or NULL. */
+static void
+get_copy(struct stream_input *input, const struct fsm *f, struct stream_mark *m,
+    const struct stream_mark *before)
+{
+	m->copy = get_copy_number(input, f);
+	m->records = get_copy_number(input, f);
+	if (m->copy != 0 && (m->copy <= m->last || m->records == 0 ||
+				(before != NULL && before->copy == 0)))
+		(void)set_input_error(input, -EBADMSG);
+}
+
 /*
  * Read marks whose offsets and sums are less than `end` and `sum`.  The order
  * by index begins again after the first `pieces` marks.
  */
 static struct stream_mark *
-get_marks(struct stream_input *input, uint32_t *count, uint64_t end,
-    uint64_t sum, uint32_t pieces)
+get_marks(struct stream_input *input, const struct fsm *f, uint32_t *count,
+    uint64_t end, uint64_t sum, uint32_t pieces)
 {
 	uint32_t n = get_count(input, UINT32_MAX / 2);
 	struct stream_mark *mark = new_array(input, n, sizeof(*mark));
@@ -241,6 +267,7 @@ get_marks(struct stream_input *input, uint32_t *count, uint64_t end,
 		m->time = get_number(input);
 		m->stamp = get_number(input);
 		m->last = get_number(input);
+		get_copy(input, f, m, *count != pieces ? before : NULL);
 		if (m->offset >= end || m->sum >= sum || m->last < m->index ||
 		    (before != NULL &&
 			(m->offset <= before->offset || m->sum <= before->sum ||
@@ -252,7 +279,7 @@ get_marks(struct stream_input *input, uint32_t *count, uint64_t end,
 }
 
 static void
-get_runs(struct stream_input *input, struct stream_part *p)
+get_runs(struct stream_input *input, const struct fsm *f, struct stream_part *p)
 {
 	struct stream_run *r = &p->run;
 	uint64_t pieces = get_number(input);
@@ -268,7 +295,7 @@ get_runs(struct stream_input *input, struct stream_part *p)
 	r->purge = get_number(input);
 	r->sum = get_number(input);
 	r->log_bytes = get_number(input);
-	r->piece = get_marks(input, &r->pieces, r->next, r->sum, 0);
+	r->piece = get_marks(input, f, &r->pieces, r->next, r->sum, 0);
 	r->pieces_cap = r->pieces;
 	if (pieces > UINT32_MAX || p->clean.end > p->end || r->next > r->end ||
 	    r->end > p->end)
@@ -331,9 +358,9 @@ get_partition(struct stream_input *input, struct fsm *f, struct stream_topic *t)
 	p->since = get_number(input);
 	p->chain = get_number(input);
 	if (mp_peek(&input->c) != MP_ARRAY)
-		get_runs(input, p);
+		get_runs(input, f, p);
 	p->mark_array = p->mark =
-	    get_marks(input, &p->marks, p->end, p->sum, p->clean.pieces);
+	    get_marks(input, f, &p->marks, p->end, p->sum, p->clean.pieces);
 	p->marks_cap = p->marks;
 	if (p->clean.pieces > p->marks) {
 		p->clean.pieces = 0;
@@ -550,6 +577,7 @@ get_state(struct stream_input *input, struct fsm *f)
 		get_topic(input, f);
 	f->generation = get_fence(input, f);
 	f->claim = get_fence(input, f);
+	f->sealed = get_copy_number(input, f);
 	n = get_count(input, STREAM_READERS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_reader(input, f);

@@ -2,12 +2,13 @@
  * streamscan.c - read records from the log: select the entries, and extract
  * their records.
  *
- * A scan reads either pieces (streamclean.c) or dirty segments, because the two
- * are in different ranges of the log.  A scan of pieces has the method
- * STREAM_REWRITE.
+ * A scan reads dirty segments, pieces (streamclean.c) or copies (streamcopy.h),
+ * because these are in different ranges of the log.  A scan of pieces or copies
+ * has the method STREAM_REWRITE, and jumps from entry to entry.  Only a scan of
+ * copies has fsm_scan.segment.
  */
+#include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streammethods.h"
-#include "raftd/fsm/stream/streamstate.h"
 
 /*
  * Maximum size of a reply in bytes, if the client sets no limit.  Only the
@@ -45,11 +46,11 @@ no_offset(const struct stream_part *p, uint64_t offset, struct wire_error *err)
 	    (unsigned long long)p->end);
 }
 
-/* Return the first segment that contains a time stamp of at least `time`. */
+/* Return the first segment from i on with a time stamp of at least `time`. */
 static const struct stream_mark *
-mark_by_time(const struct stream_part *p, uint64_t time)
+mark_by_time(const struct stream_part *p, uint32_t i, uint64_t time)
 {
-	for (uint32_t i = 0; i < p->marks; i++)
+	for (; i < p->marks; i++)
 		if (p->mark[i].time >= time)
 			return &p->mark[i];
 	return NULL;
@@ -101,6 +102,56 @@ scan_key(const struct fsm_scan *s, uint64_t generation)
 	return digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
 }
 
+static bool
+is_piece(const struct stream_part *p, const struct stream_mark *m)
+{
+	return m < p->mark + p->clean.pieces;
+}
+
+/* Return true if a scan of copies can continue with the segment after `m`. */
+static bool
+has_next_copy(const struct stream_part *p, const struct stream_mark *m)
+{
+	return m + 1 < p->mark + p->marks && m[1].copy >= m->copy &&
+	       is_piece(p, m + 1) == is_piece(p, m);
+}
+
+/* Begin a scan at the copied segment `m`. */
+static void
+begin_at_copy(const struct stream_part *p, const struct stream_mark *m,
+    bool is_brief, struct fsm_scan *s)
+{
+	const struct stream_mark *last = m, *later;
+
+	while (!is_brief && has_next_copy(p, last) &&
+	       last[1].sum - m->sum < s->bytes_max)
+		last++;
+	s->method = STREAM_REWRITE;
+	s->key = scan_key(s, m->copy);
+	s->index = m->copy;
+	s->last = last->copy;
+	s->next = m->offset;
+	s->segment = m->index;
+	if (!s->is_search)
+		return;
+	/* If the matching records of `m` were trimmed, the scan may not reach
+	 * the next match.  The result is then the start of its segment. */
+	later = mark_by_time(p, (uint32_t)(last + 1 - p->mark), s->time);
+	s->found = later != NULL ? later->offset : UINT64_MAX;
+}
+
+/* Skip the gap that a recovery has left after a copied segment. */
+static uint64_t
+skip_gap_after_copy(const struct stream_part *p, uint64_t offset)
+{
+	const struct stream_mark *m = stream_mark(p, offset);
+
+	if (m == NULL || m->copy == 0 || is_piece(p, m) ||
+	    offset < m->offset + m->records || m + 1 == p->mark + p->marks)
+		return offset;
+	return m[1].offset;
+}
+
 /* Begin a scan at the piece `m`.  A search by time needs no entries. */
 static void
 begin_at_piece(const struct stream_part *p, const struct stream_mark *m,
@@ -108,7 +159,7 @@ begin_at_piece(const struct stream_part *p, const struct stream_mark *m,
 {
 	const struct stream_mark *last = m;
 
-	if (s->method == STREAM_FIND) {
+	if (s->is_search) {
 		s->found = m->offset > s->from ? m->offset : s->from;
 		s->done = true;
 		return;
@@ -139,6 +190,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	    .topic = a.topic,
 	    .partition = a.partition,
 	    .time = a.offset,
+	    .is_search = a.method == STREAM_FIND,
 	    .reads_uncommitted = a.uncommitted != 0,
 	    .bytes_max = BYTES_DEFAULT};
 	if ((a.given & STREAM_HAS_BYTES) != 0)
@@ -151,7 +203,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 	s->found = p->end;
 	if (a.method == STREAM_FIND) {
 		s->from = p->start;
-		m = mark_by_time(p, s->time);
+		m = mark_by_time(p, 0, s->time);
 	} else {
 		if (a.offset < p->start || a.offset > p->end + stream_gap(f, p))
 			return no_offset(p, a.offset, err);
@@ -164,6 +216,7 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 		    a.offset >= p->clean.end &&
 		    a.offset < p->mark[p->clean.pieces].offset)
 			a.offset = p->mark[p->clean.pieces].offset;
+		a.offset = skip_gap_after_copy(p, a.offset);
 		s->from = a.offset;
 		s->waits = !over && needs_more_records(p, &a, scan_limit(p, s));
 		s->wait_ms = a.wait;
@@ -171,7 +224,12 @@ streamscan_begin(const struct fsm *f, struct mp_span method,
 			? stream_mark(p, a.offset)
 			: NULL;
 	}
-	if (m != NULL && m < p->mark + p->clean.pieces) {
+	if (m != NULL && m->copy != 0 &&
+	    (a.method == STREAM_READ || !is_piece(p, m))) {
+		begin_at_copy(p, m, a.brief != 0, s);
+		return WIRE_OK;
+	}
+	if (m != NULL && is_piece(p, m)) {
 		begin_at_piece(p, m, s);
 	} else if (m != NULL) {
 		s->key = scan_key(s, 0);
@@ -219,14 +277,14 @@ put_entry(struct mp_buf *b, const struct stream_part *p,
     uint64_t offset, uint64_t time, bool is_aborted)
 {
 	bool has_stamp = p->topic->policy.cleanup != STREAM_CLEANUP_DELETE;
-	bool is_piece = a->method == STREAM_REWRITE;
+	bool is_compacted = a->method == STREAM_REWRITE;
 
-	mp_put_map(b, 4 + has_stamp + is_piece + is_aborted);
+	mp_put_map(b, 4 + has_stamp + is_compacted + is_aborted);
 	if (is_aborted)
 		mp_put_kv_bool(b, "aborted", true);
 	if (has_stamp)
 		mp_put_kv_u64(b, "stamp", mark->stamp);
-	if (is_piece)
+	if (is_compacted)
 		mp_put_kv_bool(b, "compacted", true);
 	mp_put_kv_u64(b, "offset", offset);
 	mp_put_kv_u64(b, "count", a->count);
@@ -266,7 +324,7 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 		s->next += a->count;
 		return true;
 	}
-	if (s->method == STREAM_FIND) {
+	if (s->is_search) {
 		s->next += a->count;
 		if (time < s->time)
 			return true;
@@ -290,6 +348,20 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 	return true;
 }
 
+/* Process the entry of a piece, like take_records(). */
+static bool
+take_survivors(struct fsm_scan *s, const struct fsm_command *c,
+    const struct stream_args *a, const struct stream_part *p,
+    const struct stream_mark *m, struct mp_buf *entries)
+{
+	if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
+		return false;
+	put_entry(entries, p, m, a, a->offset, a->time, a->data.len == 0);
+	s->next = a->offset + a->count;
+	s->count++;
+	return true;
+}
+
 /* Process a log entry in a scan of pieces, like streamscan_take(). */
 static bool
 take_piece(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
@@ -309,14 +381,67 @@ take_piece(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
 		return false;
 	if (c->index == m->index && streammethods_read(c->method, c->params,
 					NULL, &a, NULL) == WIRE_OK) {
-		if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
+		if (!take_survivors(s, c, &a, p, m++, entries))
 			return false;
-		put_entry(entries, p, m, &a, a.offset, a.time, a.data.len == 0);
-		s->next = a.offset + a.count;
-		s->count++;
 	}
-	s->index = c->index + 1;
-	return true;
+	s->index =
+	    is_piece(p, m) && m->index > c->index ? m->index : c->index + 1;
+	return is_piece(p, m) && s->index <= s->last;
+}
+
+/*
+ * Process the segment `m`, whose entries are at or after the cursor in its
+ * copy.  Return false if the scan ends in this segment.
+ */
+static bool
+take_segment(const struct fsm *f, struct fsm_scan *s, struct mp_cur *cur,
+    const struct stream_part *p, const struct stream_mark *m,
+    struct mp_buf *entries)
+{
+	struct stream_original o;
+
+	s->next = m->offset;
+	while (streamcopy_next(cur, &o)) {
+		if (o.entry.index < m->index)
+			continue;
+		if (is_piece(p, m))
+			return take_survivors(
+			    s, &o.entry, &o.args, p, m, entries);
+		if (!take_records(f, s, &o.entry, &o.args, p, entries) ||
+		    s->done)
+			return false;
+		if (o.entry.index == m->last)
+			return true;
+	}
+	return false;
+}
+
+/* Process a log entry in a scan of copies, like streamscan_take(). */
+static bool
+take_copy(const struct fsm *f, struct fsm_scan *s, const struct fsm_command *c,
+    struct mp_buf *entries)
+{
+	const struct stream_part *p = find_scanned_part(f, s);
+	const struct stream_mark *m;
+	struct mp_cur cur;
+
+	if (p == NULL)
+		return false;
+	/* Stop if the next segment was removed, replaced or copied again. */
+	m = stream_mark(p, s->next);
+	s->is_late = m == NULL || m->index != s->segment || m->copy > s->last;
+	if (s->is_late)
+		return false;
+	if (c->index == m->copy && streamcopy_open(c, &cur))
+		for (; m->copy == c->index; m++) {
+			if (!take_segment(f, s, &cur, p, m, entries) ||
+			    !has_next_copy(p, m) || m[1].copy > s->last)
+				return false;
+			s->next = m[1].offset;
+			s->segment = m[1].index;
+		}
+	s->index = m->copy;
+	return m->copy > c->index;
 }
 
 bool
@@ -327,6 +452,8 @@ streamscan_take(const struct fsm *f, struct fsm_scan *s,
 	struct stream_args a;
 	bool taken = true;
 
+	if (s->segment != 0)
+		return take_copy(f, s, c, entries);
 	if (s->method == STREAM_REWRITE)
 		return take_piece(f, s, c, entries);
 	if (is_for_topic(s, c) &&
@@ -361,21 +488,25 @@ streamscan_end(const struct fsm *f, const struct fsm_scan *s,
 		return stream_no_partition(s->topic, s->partition, err);
 	/* The records still exist at another place.  This status makes the host
 	 * begin the scan again. */
-	if (s->is_late && s->count == 0 && stream_has_runs(p) &&
-	    (s->method == STREAM_FIND || s->from >= p->start))
+	if (s->is_late && s->count == 0 &&
+	    (stream_has_runs(p) || s->segment != 0) &&
+	    (s->is_search || s->from >= p->start))
 		return kvargs_fail(err, WIRE_COMPACTED,
 		    "the records were compacted during the scan");
-	if (s->is_late && s->method == STREAM_FIND)
+	if (s->is_late && s->is_search)
 		return kvargs_fail(err, WIRE_BUSY,
 		    "the oldest records were deleted during the search; try "
 		    "again");
 	if (s->is_late && s->count == 0)
 		return no_offset(p, s->from, err);
-	if (s->method == STREAM_FIND) {
+	if (s->is_search) {
+		bool is_found =
+		    s->done || (s->segment != 0 && s->found < scan_limit(p, s));
+
 		mp_put_map(b, 3);
 		mp_put_kv_u64(b, "group", f->group);
 		mp_put_kv_u64(
-		    b, "offset", s->done ? s->found : scan_limit(p, s));
+		    b, "offset", is_found ? s->found : scan_limit(p, s));
 		mp_put_kv_u64(b, "time", now);
 		return WIRE_OK;
 	}

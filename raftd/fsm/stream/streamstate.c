@@ -384,11 +384,15 @@ begin_segment(struct fsm *f, struct stream_part *p)
 }
 
 static bool
-is_segment_full(const struct fsm *f, const struct stream_part *p)
+is_segment_full(
+    const struct fsm *f, const struct stream_part *p, uint64_t bytes)
 {
 	uint64_t ms = keep_ms(f, p);
 
 	return p->marks == p->clean.pieces ||
+	       stream_is_sealed(f, &p->mark[p->marks - 1]) ||
+	       (f->rules.level >= FSM_LEVEL_COPIES &&
+		   bytes > SEGMENT_BATCH_MAX) ||
 	       (p->run.id != 0 && p->end == p->run.end) ||
 	       p->sum - p->mark[p->marks - 1].sum >= SEGMENT_BYTES ||
 	       f->log_bytes - p->opened >= SEGMENT_LOG ||
@@ -433,7 +437,8 @@ stream_add_records(struct fsm *f, struct stream_part *p, uint64_t count,
 	struct stream_mark *m;
 
 	p->end += gap;
-	if ((gap != 0 || is_segment_full(f, p)) && begin_segment(f, p) < 0)
+	if ((gap != 0 || is_segment_full(f, p, bytes)) &&
+	    begin_segment(f, p) < 0)
 		return -ENOMEM;
 	m = &p->mark[p->marks - 1];
 	*offset = p->end;
@@ -668,25 +673,6 @@ stream_wall_time(const struct fsm *f, uint64_t index, uint64_t stamp)
 	while (i > 0 && f->clock[i - 1].index > index)
 		i--;
 	return i > 0 ? stamp + f->clock[i - 1].ahead : stamp;
-}
-
-uint64_t
-stream_first_needed(const struct fsm *f)
-{
-	uint64_t index = f->applied + 1;
-
-	for (uint32_t i = 0; i < f->topics; i++)
-		for (uint32_t k = 0; k < f->topic[i]->parts; k++) {
-			const struct stream_part *p = f->topic[i]->part[k];
-
-			if (p->marks > 0 && p->mark[0].index < index)
-				index = p->mark[0].index;
-			/* Dirty segments can be older than the pieces. */
-			if (p->marks > p->clean.pieces &&
-			    p->mark[p->clean.pieces].index < index)
-				index = p->mark[p->clean.pieces].index;
-		}
-	return index;
 }
 
 /* ---- batches of producers ---------------------------------------------- */

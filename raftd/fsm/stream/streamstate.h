@@ -41,6 +41,8 @@
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
 /* a segment is also full when the log has grown by this many bytes */
 #define SEGMENT_LOG (64u << 20)
+/* From level 9 on, a larger batch begins a segment, so that copies fit. */
+#define SEGMENT_BATCH_MAX (32u << 20)
 #define SEGMENTS_PER_AGE 32  /* segments per retention time */
 #define ENTRY_EXTRA 48	     /* overhead of an entry in the log, in bytes */
 #define TERMS_MAX (1u << 20) /* maximum number of stored terms */
@@ -53,6 +55,9 @@ struct stream_mark {
 	uint64_t time;	/* largest time stamp in the segment */
 	uint64_t stamp; /* replicated time of the last entry in the segment */
 	uint64_t last;	/* index of the last entry in the segment */
+	/* Entry that contains a copy of the segment, or 0; see streamcopy.h.
+	 * The number of records is known only for a copied segment. */
+	uint64_t copy, records;
 };
 
 struct stream_batch {
@@ -108,7 +113,7 @@ struct stream_part {
 	uint64_t sum;	 /* size of all records, including removed records */
 	uint64_t opened; /* fsm.log_bytes when the last segment began */
 	uint64_t since;	 /* time when the last segment began */
-	uint64_t chain;	 /* hash over everything that was appended */
+	uint64_t chain;	 /* hash over all appends and copies */
 	struct stream_mark *mark; /* first mark, at ->mark_array + ->gone */
 	uint32_t marks, marks_cap, gone;
 	struct stream_mark *mark_array;
@@ -197,6 +202,7 @@ struct fsm {
 	uint64_t purged;     /* time of the last search for expired readers */
 	uint64_t generation; /* highest generation that any reader has had */
 	uint64_t claim;	     /* generation of the last fence for all readers */
+	uint64_t sealed; /* segments that begin before this index are full */
 	struct stream_topic **topic;
 	uint32_t topics, topics_cap, parts;
 	struct stream_reader **reader;
@@ -215,7 +221,8 @@ struct fsm {
 	struct stream_ages ages;
 	/* change[i % CHANGES] is the topic that changed in revision i + 1 */
 	struct stream_topic *change[CHANGES];
-	uint64_t floor; /* changes after this revision are available */
+	uint64_t floor;	    /* changes after this revision are available */
+	uint64_t last_copy; /* index of the last valid stream.copy */
 	struct mp_buf image;
 	size_t image_at;
 	bool imaging;
@@ -247,6 +254,13 @@ stream_stable(const struct stream_part *p)
 	const uint64_t held = stream_first_held(p);
 
 	return held > p->start ? held : p->start;
+}
+
+/* Return true if a copy exists or is planned, so the segment must not grow. */
+static inline bool
+stream_is_sealed(const struct fsm *f, const struct stream_mark *m)
+{
+	return m->copy != 0 || m->index < f->sealed;
 }
 
 /* Return true if the topic has settings that need feature level 5. */
@@ -340,8 +354,6 @@ void stream_retain(struct fsm *, struct stream_part *);
  * only such records.
  */
 void stream_trim_to(struct fsm *, struct stream_part *, uint64_t offset);
-/* Return the index of the first entry of the log that is still needed. */
-uint64_t stream_first_needed(const struct fsm *);
 /*
  * Store a wall-clock time that a leader wrote to the log.  If fsm.clock is
  * full, remove its oldest element.  The oldest remaining element then also
@@ -448,6 +460,9 @@ void streamclean_query(
  * The time of an idle group advances only at fsm.due.
  */
 void streamclean_set_due(struct fsm *, const struct stream_part *);
+
+/* In streamcopy.c: return the first entry of the log that is still needed. */
+uint64_t stream_first_needed(const struct fsm *);
 
 /* streamscan.c */
 enum wire_status stream_no_partition(

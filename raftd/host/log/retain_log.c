@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/stream/streamcollect.h"
 #include "raftwal/archive/stream_log.h"
 
 /* ---- start ------------------------------------------------------------- */
@@ -167,7 +168,9 @@ retain_turn(struct host *h)
 	    .type = RAFT_EV_SNAPSHOT_SAVED, .now = {h->now.mono_ns}};
 	const struct snap_held *held;
 
-	if (h->now.mono_ns - s->base_check_ns < RETAIN_CHECK_NS)
+	/* Delete no record before its copy is on this server's disk. */
+	if (h->now.mono_ns - s->base_check_ns < RETAIN_CHECK_NS ||
+	    collect_last_copy(h->fsm) > h->st.durable)
 		return;
 	s->base_check_ns = h->now.mono_ns;
 	held = find_next_base(h);
@@ -204,6 +207,8 @@ retain_cut(struct host *h, uint64_t index)
 	if (index <= h->log_from)
 		return;
 	h->log_from = index;
+	/* Look for a base now, because the log may be growing fast. */
+	h->snap->base_check_ns = h->now.mono_ns - RETAIN_CHECK_NS;
 	host_log(h, HOST_INFO, "event=log_cut group=%u first=%llu last=%llu",
 	    h->group_id, (unsigned long long)index + 1,
 	    (unsigned long long)h->st.last);

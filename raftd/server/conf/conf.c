@@ -26,7 +26,7 @@
 #define MB (1024 * KB)
 #define GB (1024 * MB)
 
-static_assert(FSM_LEVEL_LAST == 8,
+static_assert(FSM_LEVEL_LAST == 9,
     "the default of level-max must be equal to FSM_LEVEL_LAST");
 
 static const char *const words_storage[] = {
@@ -207,7 +207,7 @@ const struct conf_setting conf_settings[] = {
 	.max = 600 * SEC, .value = "500ms", .argument = "D",
 	.help = "log requests slower than D; 0s: off", .reload = true},
     {"level-max", 0, "RAFT_LEVEL_MAX", CONF_NUMBER, AT(host.level_max),
-	.min = 1, .max = FSM_LEVEL_LAST, .value = "8", .argument = "N",
+	.min = 1, .max = FSM_LEVEL_LAST, .value = "9", .argument = "N",
 	.help = "limit the cluster's feature level to N"},
     {"priority", 0, "RAFT_PRIORITY", CONF_NUMBER, AT(host.priority),
 	.max = 1000000, .value = "0", .argument = "N",

@@ -68,6 +68,9 @@
  *		later write wins.  A partition remembers more producers
  *		(stream.h).
  *
+ *	9	The leader of a stream group copies old records to the end of
+ *		the log (streamcopy.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.

@@ -1,0 +1,306 @@
+/*
+ * streamcollect.c - collect the oldest segments from the log, and build the
+ * entries that copy them.
+ */
+#include "raftd/fsm/stream/streamcollect.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "raftd/fsm/stream/streamcopy.h"
+
+/* A segment, as it was when the collection began. */
+struct wanted {
+	uint64_t index, copy;
+	struct mp_buf entries; /* in the form of stream.copy */
+	uint32_t count;
+	uint64_t last, bytes; /* of the collected entries */
+};
+
+struct range {
+	uint64_t from, to;
+};
+
+struct collection {
+	struct wanted *wanted; /* sorted by index */
+	struct range *range;   /* of each segment, sorted by `from` */
+	size_t count;
+	size_t begun;	/* number of ranges that the caller has reached */
+	uint64_t reach; /* last entry of these ranges */
+	uint64_t last;	/* last entry of all ranges */
+	size_t written; /* number of segments that need no more copy */
+};
+
+/* ---- selection ----------------------------------------------------------- */
+
+static void
+add_wanted(struct collection *c, const struct stream_mark *m)
+{
+	const struct range r = {
+	    streamcopy_place(m), m->copy != 0 ? m->copy : m->last};
+
+	c->wanted[c->count] =
+	    (struct wanted){.index = m->index, .copy = m->copy};
+	mp_buf_init(&c->wanted[c->count].entries);
+	c->range[c->count++] = r;
+	if (r.to > c->last)
+		c->last = r.to;
+}
+
+static void
+select_in_part(const struct fsm *f, const struct stream_part *p,
+    uint64_t before, struct collect_survey *s, struct collection *c)
+{
+	for (int kind = 0; kind < LIST_KINDS; kind++) {
+		const struct stream_list list = streamcopy_list(p, kind);
+
+		for (const struct stream_mark *m = list.mark;
+		     m != list.end && m->index < before; m++) {
+			if (m->copy >= before)
+				continue;
+			s->bytes += streamcopy_bytes(&list, m);
+			s->segments++;
+			s->needs_seal |= kind == LIST_DIRTY &&
+					 m + 1 == list.end &&
+					 !stream_is_sealed(f, m);
+			if (c != NULL)
+				add_wanted(c, m);
+		}
+	}
+}
+
+/* Survey the segments, and add them to the collection unless it is NULL. */
+static struct collect_survey
+select_segments(const struct fsm *f, uint64_t before, struct collection *c)
+{
+	struct collect_survey s = {.bytes = 0};
+
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+			select_in_part(f, f->topic[i]->part[k], before, &s, c);
+	return s;
+}
+
+struct collect_survey
+collect_survey(const struct fsm *f, uint64_t before)
+{
+	return select_segments(f, before, NULL);
+}
+
+uint64_t
+collect_record_bytes(const struct fsm *f)
+{
+	return f->bytes;
+}
+
+uint64_t
+collect_run_bytes(const struct fsm *f)
+{
+	uint64_t bytes = 0;
+
+	for (uint32_t i = 0; i < f->topics; i++)
+		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
+			bytes +=
+			    streamcopy_list(f->topic[i]->part[k], LIST_RUN).sum;
+	return bytes;
+}
+
+uint64_t
+collect_last_copy(const struct fsm *f)
+{
+	return f->last_copy;
+}
+
+void
+collect_put_seal(struct mp_buf *b, uint64_t before)
+{
+	mp_put_str(b, STREAM_SEAL);
+	mp_put_array(b, 1);
+	mp_put_u64(b, before);
+}
+
+/* Compare structs that begin with an index. */
+static int
+compare_indexes(const void *a, const void *b)
+{
+	const uint64_t *x = a, *y = b;
+
+	return *x < *y ? -1 : *x > *y;
+}
+
+struct collection *
+collect_new(const struct fsm *f, uint64_t before)
+{
+	const size_t room = collect_survey(f, before).segments + 1;
+	struct collection *c = calloc(1, sizeof(*c));
+
+	if (c == NULL)
+		return NULL;
+	c->wanted = calloc(room, sizeof(*c->wanted));
+	c->range = calloc(room, sizeof(*c->range));
+	if (c->wanted == NULL || c->range == NULL) {
+		collect_free(c);
+		return NULL;
+	}
+	(void)select_segments(f, before, c);
+	qsort(c->wanted, c->count, sizeof(*c->wanted), compare_indexes);
+	qsort(c->range, c->count, sizeof(*c->range), compare_indexes);
+	return c;
+}
+
+void
+collect_free(struct collection *c)
+{
+	if (c == NULL)
+		return;
+	for (size_t i = 0; i < c->count; i++)
+		mp_buf_release(&c->wanted[i].entries);
+	free(c->wanted);
+	free(c->range);
+	free(c);
+}
+
+/* ---- reading ------------------------------------------------------------- */
+
+bool
+collect_range(struct collection *c, uint64_t *from, uint64_t *to)
+{
+	for (; c->begun < c->count && c->range[c->begun].from <= *from;
+	     c->begun++)
+		if (c->range[c->begun].to > c->reach)
+			c->reach = c->range[c->begun].to;
+	if (*from > c->reach && c->begun < c->count)
+		*from = c->range[c->begun].from;
+	*to = c->last;
+	return *from <= c->last;
+}
+
+static struct wanted *
+find_wanted(const struct collection *c, const struct stream_mark *m)
+{
+	return bsearch(&m->index, c->wanted, c->count, sizeof(*c->wanted),
+	    compare_indexes);
+}
+
+static const struct stream_part *
+part_of(const struct fsm *f, const struct stream_original *o)
+{
+	return stream_part(stream_topic(f, o->args.topic), o->args.partition);
+}
+
+/* Collect an entry that was found in a copy, or at its place if `copy` is 0. */
+static void
+collect_original(struct collection *c, const struct fsm *f,
+    const struct stream_original *o, uint64_t copy)
+{
+	struct stream_list list;
+	const struct stream_mark *m = streamcopy_find(part_of(f, o), o, &list);
+	struct wanted *w = m != NULL ? find_wanted(c, m) : NULL;
+	const struct fsm_command *e = &o->entry;
+
+	if (w == NULL || w->copy != copy || e->index <= w->last)
+		return;
+	mp_put_array(&w->entries, 4);
+	mp_put_u64(&w->entries, e->index);
+	mp_put_u64(&w->entries, e->stamp);
+	mp_put_strn(&w->entries, e->method.p, e->method.len);
+	mp_put_raw(&w->entries, e->params.p, e->params.len);
+	w->count++;
+	w->last = e->index;
+	w->bytes += e->params.len + ENTRY_EXTRA;
+}
+
+void
+collect_entry(
+    struct collection *c, const struct fsm *f, const struct fsm_command *entry)
+{
+	struct stream_original o;
+	struct mp_cur cur;
+
+	o.entry = *entry;
+	if (streamcopy_open(entry, &cur))
+		while (streamcopy_next(&cur, &o))
+			collect_original(c, f, &o, entry->index);
+	else if (streamcopy_parse(&o))
+		collect_original(c, f, &o, 0);
+}
+
+/* ---- writing ------------------------------------------------------------- */
+
+static bool
+is_complete(const struct wanted *w, const struct stream_list *list,
+    const struct stream_mark *m)
+{
+	return w != NULL && !w->entries.failed && w->count > 0 &&
+	       w->last == m->last &&
+	       (list->kind != LIST_DIRTY ||
+		   w->bytes == streamcopy_bytes(list, m));
+}
+
+static void
+release_entries(struct wanted *w)
+{
+	mp_buf_release(&w->entries);
+	mp_buf_init(&w->entries);
+	w->count = 0;
+}
+
+/* Write a copy of segment m, and of as many following segments as fit. */
+static void
+put_segments(struct collection *c, const struct stream_args *a,
+    const struct stream_list *list, const struct stream_mark *m,
+    struct mp_buf *b)
+{
+	const struct stream_mark *end = m;
+	uint32_t count = 0;
+	struct wanted *w;
+	size_t len = 0;
+
+	for (; end != list->end; end++) {
+		w = find_wanted(c, end);
+		if (!is_complete(w, list, end) ||
+		    (len > 0 && len + w->entries.len > SEGMENT_BYTES))
+			break;
+		len += w->entries.len;
+		count += w->count;
+	}
+	mp_put_str(b, STREAM_COPY);
+	mp_put_array(b, 3);
+	mp_put_bin(b, a->topic.p, a->topic.len);
+	mp_put_u64(b, a->partition);
+	mp_put_array(b, count);
+	for (; m != end; m++) {
+		w = find_wanted(c, m);
+		mp_put_raw(b, w->entries.data, w->entries.len);
+		release_entries(w);
+	}
+}
+
+int
+collect_put_copy(struct collection *c, const struct fsm *f, struct mp_buf *b)
+{
+	const struct stream_mark *m;
+	struct stream_original o;
+	struct stream_list list;
+
+	while (c->written < c->count) {
+		const struct wanted *w = &c->wanted[c->written++];
+		struct mp_cur cur;
+
+		if (w->entries.failed)
+			return -ENOMEM;
+		if (w->count == 0)
+			continue;
+		cur = mp_cur(w->entries.data, w->entries.len);
+		if (!streamcopy_next(&cur, &o))
+			return -EBADMSG;
+		m = streamcopy_find(part_of(f, &o), &o, &list);
+		if (m == NULL) /* deleted or compacted meanwhile */
+			continue;
+		if (!is_complete(w, &list, m))
+			return -EBADMSG;
+		put_segments(c, &o.args, &list, m, b);
+		return b->failed ? -ENOMEM : 1;
+	}
+	return 0;
+}

@@ -1,0 +1,50 @@
+/*
+ * streamcollect.h - collect the oldest segments from the log, and build the
+ * entries that copy them (streamcopy.h).
+ *
+ * A collection wants all segments that need an entry before some index.  The
+ * caller reads the log once, in order, and passes each entry to the collection.
+ * The state can change meanwhile.  These functions never change the state.
+ */
+#ifndef RAFTD_FSM_STREAM_STREAMCOLLECT_H
+#define RAFTD_FSM_STREAM_STREAMCOLLECT_H
+
+#include "raftd/fsm/fsm.h"
+
+struct collection;
+
+/* The segments that need an entry before some index. */
+struct collect_survey {
+	uint64_t bytes;
+	size_t segments;
+	bool needs_seal; /* one of them can still grow */
+};
+
+struct collect_survey collect_survey(const struct fsm *, uint64_t before);
+/* Return the size of all records, in constant time. */
+uint64_t collect_record_bytes(const struct fsm *);
+/* Return the size of the pieces of all unfinished compactions. */
+uint64_t collect_run_bytes(const struct fsm *);
+/* Return the index of the last valid copy that this process has applied. */
+uint64_t collect_last_copy(const struct fsm *);
+/* Write the method and parameters of stream.seal. */
+void collect_put_seal(struct mp_buf *, uint64_t before);
+
+/* Return NULL if out of memory. */
+struct collection *collect_new(const struct fsm *, uint64_t before);
+void collect_free(struct collection *);
+/*
+ * Raise *from to the next entry that the collection wants, and set *to to the
+ * last one.  Return false if it wants no entry at or after *from.
+ */
+bool collect_range(struct collection *, uint64_t *from, uint64_t *to);
+void collect_entry(
+    struct collection *, const struct fsm *, const struct fsm_command *);
+/*
+ * After the last entry, write the method and parameters of the next copy.
+ * Return 1, or 0 if no segment is left.  Return -ENOMEM, or -EBADMSG if a
+ * segment is incomplete.
+ */
+int collect_put_copy(struct collection *, const struct fsm *, struct mp_buf *);
+
+#endif

@@ -1,0 +1,31 @@
+/*
+ * copy_forward.h - copy the oldest records of a stream group to the end of the
+ * log, so that the dead entries after them can be deleted.
+ *
+ * The log from the first needed entry on is "held".  When it exceeds a slack
+ * plus 2.5 times the size of the records, the leader starts a round.  A round
+ * reads the oldest part of the held log once, and proposes copies of the
+ * segments that begin there (raftd/fsm/stream/streamcopy.h).  Every server then
+ * advances its base as usual (retain_log.h).  The log must grow by 1.5 times
+ * the size of the records before a record is copied again.
+ *
+ * On a short disk, the limit is lower.  On a full disk, the few bytes that are
+ * left are also needed for commands that delete records.  The leader then
+ * copies only if the copies fit, and if they let the base advance.
+ *
+ * A round is not replicated.  It ends if the server loses its leadership.
+ */
+#ifndef RAFTD_HOST_LOG_COPY_FORWARD_H
+#define RAFTD_HOST_LOG_COPY_FORWARD_H
+
+#include "raftd/host/host_internal.h"
+
+/* Value of job.request in the reads of a round.  No request has this ID. */
+#define COPY_REQUEST UINT32_MAX
+
+/* Return true if there is more to do immediately. */
+bool copy_turn(struct host *);
+void copy_read_done(struct host *, struct job *);
+void copier_free(struct copier *);
+
+#endif
