@@ -200,6 +200,11 @@ env_log(void *ctx, enum host_log_level level, const char *fields)
 		mark(MARK_JOINER_LINKED);
 	if (strncmp(fields, "event=log_base", 14) == 0)
 		mark(MARK_STREAM_BASE);
+	if (strncmp(fields, "event=copy_failed", 17) == 0) {
+		simdisk_stat(s->disk, &disk);
+		if (disk.faults == 0 && !s->damaged && !s->unchecked)
+			sim_fail(s->sim, "s%u: %s", s->number + 1, fields);
+	}
 	if (strncmp(fields, "event=quarantine g", 18) == 0) {
 		mark(MARK_FORGOT_TOLD);
 		if (!s->replaced && !s->damaged)
@@ -587,12 +592,12 @@ vary_options(const struct server *s, struct host_options *o)
 	o->history_ns = ONE_OF(&p, 0, SIM_S, 100 * SIM_S);
 }
 
-/* With gateways, an upgrade begins at the level of the previous release. */
+/* With gateways, an upgrade begins at the last level without fences. */
 static void
 add_gateways(const struct server *s, struct host_options *o)
 {
 	if (!server_is_upgraded(s))
-		o->level_max = FSM_LEVEL_LAST - 1;
+		o->level_max = FSM_LEVEL_FENCES - 1;
 	if (s->number + 1 != s->sim->conf.node_without_kafka)
 		snprintf(
 		    o->kafka, sizeof(o->kafka), "kafka%u:1", s->number + 1);
