@@ -1,0 +1,276 @@
+/*
+ * test_copy_forward.c - when a leader copies old records, and what that frees.
+ */
+#include "raftd/host/log/log_sizes.h"
+#include "tests/common/suite.h"
+#include "tests/unit/host/requesthelp.h"
+
+#define KB 1024u
+#define MB (1024u * KB)
+#define SEGMENT (256 * KB) /* the slack is four segments */
+#define BATCH (30 * KB)
+
+static uint64_t rounds, copied, failures;
+static uint32_t level;
+
+static void
+count_events(void *ctx, enum host_log_level severity, const char *fields)
+{
+	(void)ctx, (void)severity;
+	failures += strncmp(fields, "event=copy_failed ", 18) == 0;
+	if (strncmp(fields, "event=copy ", 11) != 0)
+		return;
+	rounds++;
+	copied += strtoull(strstr(fields, "bytes=") + 6, NULL, 10);
+}
+
+static uint64_t
+disk_bytes(void)
+{
+	uint64_t bytes = 0;
+
+	for (unsigned i = 0; i < MEM_FILES_MAX; i++)
+		if (mem->name[i].used && !mem->name[i].is_dir)
+			bytes += mem->file[mem->name[i].file].size;
+	return bytes;
+}
+
+static void
+pass_seconds(int seconds)
+{
+	for (int i = 0; i < 10 * seconds; i++)
+		turn(&server);
+}
+
+static void
+open_group(void)
+{
+	struct host_options o = server_options("peer:1", 1);
+	struct errtext et = {""};
+
+	o.level_max = level;
+	o.streams = true;
+	o.wal_segment_size = SEGMENT;
+	o.snapshot_bytes = 2 * SEGMENT;
+	o.cache_bytes_max = 64 * KB;
+	ck_assert_msg(
+	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
+	server.host->env.log = count_events;
+	ck_assert(becomes_leader(&server));
+	pass_seconds(1);
+}
+
+static void
+start_at(uint32_t first_level)
+{
+	mem = mem_new();
+	level = first_level;
+	rounds = copied = failures = 0;
+	open_group();
+	must(&anyone, "stream.create", "[`busy`,[0]]");
+}
+
+static void
+limit_busy(unsigned bytes)
+{
+	must(&anyone, "stream.configure",
+	    format("[`busy`,{'retention_bytes':%u}]", bytes));
+}
+
+static bool
+append_bytes(const char *topic, size_t len)
+{
+	static const uint8_t value[BATCH];
+	struct mp_buf b = {0};
+	struct frame f;
+	bool ok;
+
+	frame_put_request(&b, 7, "append");
+	mp_put_array(&b, 2);
+	mp_put_str(&b, topic);
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, value, len);
+	ok = send_and_wait(&server, &b, &f);
+	mp_buf_release(&b);
+	return ok;
+}
+
+static void
+write_batches(const char *topic, unsigned bytes)
+{
+	for (unsigned i = 0; i < bytes / BATCH; i++)
+		ck_assert(append_bytes(topic, BATCH));
+}
+
+static void
+write_quiet(void)
+{
+	must(&anyone, "append", "[`quiet`,[`the old record`]]");
+}
+
+static void
+check_quiet(void)
+{
+	must(&anyone, "stream.read", "[`quiet`,0,0]");
+	ck_assert(last_reply_has("the old record"));
+	ck_assert_uint_eq(failures, 0);
+}
+
+START_TEST(test_old_records_hold_little_log_and_are_rarely_copied)
+{
+	start_at(FSM_LEVEL_COPIES);
+	write_quiet();
+	write_batches("quiet", MB);
+	limit_busy(1);
+	for (int i = 0; i < 20; i++) {
+		write_batches("busy", MB);
+		ck_assert_uint_lt(disk_bytes(), 7 * MB);
+	}
+	ck_assert_uint_gt(copied, 0);
+	ck_assert_uint_lt(copied, 20 * MB * 2 / 3);
+	check_quiet();
+}
+END_TEST
+
+START_TEST(test_one_busy_topic_is_never_copied)
+{
+	start_at(FSM_LEVEL_COPIES);
+	limit_busy(_i * 2 * MB);
+	write_batches("busy", 12 * MB);
+	server_close(&server);
+	open_group();
+	host_set_space(server.host, 1024 * MB, disk_bytes());
+	write_batches("busy", 2 * MB);
+	ck_assert_uint_eq(rounds, 0);
+}
+END_TEST
+
+START_TEST(test_padding_counts_as_dead_log)
+{
+	start_at(FSM_LEVEL_COPIES);
+	for (int i = 0; i < 3000; i++)
+		write_quiet();
+	ck_assert_uint_lt(disk_bytes(), 4 * MB);
+	check_quiet();
+}
+END_TEST
+
+START_TEST(test_old_log_is_freed_after_an_upgrade)
+{
+	start_at(FSM_LEVEL_COPIES - 1);
+	write_quiet();
+	limit_busy(1);
+	write_batches("busy", 10 * MB);
+	ck_assert_uint_eq(rounds, 0);
+	ck_assert_uint_gt(disk_bytes(), 10 * MB);
+	server_close(&server);
+	level = FSM_LEVEL_COPIES;
+	open_group();
+	host_set_space(server.host, 1024 * MB, disk_bytes());
+	pass_seconds(20);
+	ck_assert_uint_lt(disk_bytes(), 4 * MB);
+	check_quiet();
+}
+END_TEST
+
+START_TEST(test_short_disk_copies_earlier)
+{
+	start_at(FSM_LEVEL_COPIES);
+	host_set_space(server.host, 1024 * MB, disk_bytes());
+	write_batches("quiet", 2 * MB);
+	write_batches("busy", 2 * MB);
+	must(&anyone, "stream.delete", "[`busy`]");
+	pass_seconds(3);
+	ck_assert_uint_eq(rounds, 0);
+	host_set_space(server.host, 2 * MB, disk_bytes());
+	pass_seconds(3);
+	ck_assert_uint_gt(rounds, 0);
+	rounds = 0;
+	pass_seconds(30);
+	ck_assert_uint_eq(rounds, 0);
+}
+END_TEST
+
+static void
+fill_disk(void)
+{
+	mem->space_left = 8 * MB + SEGMENT / 2;
+	for (int i = 0; i < 1000 && append_bytes("busy", BATCH); i++)
+		while (wal_prepare(host_wal(server.host)) > 0)
+			; /* as the storage thread does */
+	ck_assert_int_eq(last_status(), WIRE_NOSPACE);
+	pass_seconds(10);
+	ck_assert(server.host->pressure.is_short);
+}
+
+START_TEST(test_full_disk_is_freed_despite_a_quiet_topic)
+{
+	start_at(FSM_LEVEL_COPIES);
+	write_quiet();
+	fill_disk();
+	if (_i == 0)
+		must(&anyone, "stream.delete", "[`busy`]");
+	else
+		limit_busy(MB);
+	pass_seconds(20);
+	ck_assert_uint_gt(mem->space_left, 4 * MB);
+	ck_assert(append_bytes("busy", BATCH));
+	check_quiet();
+}
+END_TEST
+
+/* Copies that cannot free anything would only use up the last space. */
+START_TEST(test_full_disk_keeps_room_for_deletions)
+{
+	start_at(FSM_LEVEL_COPIES);
+	write_batches("quiet", SEGMENT);
+	fill_disk();
+	must(&anyone, "stream.delete", "[`busy`]");
+	pass_seconds(20);
+	ck_assert_uint_eq(rounds, 0);
+	must(&anyone, "stream.delete", "[`quiet`]");
+	pass_seconds(20);
+	ck_assert(append_bytes("busy", BATCH));
+}
+END_TEST
+
+START_TEST(test_sizes_stay_accurate_with_few_samples)
+{
+	struct log_sizes s = {.count = 0};
+	uint64_t position = 0;
+
+	/* Entry 100000 and the later ones are ten times as large. */
+	for (uint64_t i = 0; i <= 200000; position += i++ < 100000 ? 10 : 100)
+		sizes_set_end(&s, (struct log_sample){i, position}, 1000);
+	ck_assert_uint_eq(sizes_between(&s, 0, 200000), 11000000);
+	ck_assert_uint_le(sizes_between(&s, 0, 100000), 1200000);
+	ck_assert_uint_le(
+	    sizes_advance(&s, 150000, 100000, 200000) - 150999, 2);
+	sizes_forget(&s, 150000);
+	ck_assert_uint_le(sizes_between(&s, 150000, 200000) - 4999999, 2);
+	ck_assert_uint_eq(sizes_advance(&s, 150000, 1u << 30, 170000), 170000);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("copy_forward");
+	TCase *t = tcase_create("rounds"), *sizes = tcase_create("sizes");
+
+	tcase_add_checked_fixture(t, NULL, stop_server);
+	tcase_set_timeout(t, 120);
+	tcase_add_test(
+	    t, test_old_records_hold_little_log_and_are_rarely_copied);
+	tcase_add_loop_test(t, test_one_busy_topic_is_never_copied, 0, 2);
+	tcase_add_test(t, test_padding_counts_as_dead_log);
+	tcase_add_test(t, test_old_log_is_freed_after_an_upgrade);
+	tcase_add_test(t, test_short_disk_copies_earlier);
+	tcase_add_loop_test(
+	    t, test_full_disk_is_freed_despite_a_quiet_topic, 0, 2);
+	tcase_add_test(t, test_full_disk_keeps_room_for_deletions);
+	tcase_add_test(sizes, test_sizes_stay_accurate_with_few_samples);
+	suite_add_tcase(s, t);
+	suite_add_tcase(s, sizes);
+	return run_suite(s);
+}
