@@ -110,13 +110,14 @@ measure_log(struct host *h, struct copier *c)
 
 /*
  * Return by how much the next round should shorten the held log, or 0.  `live`
- * is the size of the records.
+ * is the size of the records.  The base can lag by a fifth of the log, and the
+ * whole log should stay below three times `live`.
  */
 static uint64_t
 get_excess(const struct host *h, const struct copier *c, uint64_t live)
 {
 	const struct snapshots *s = h->snap;
-	uint64_t slack = get_slack(h), dead = live + live / 2;
+	uint64_t slack = get_slack(h), dead = live + live / 4;
 
 	if (s->log_bytes != 0 && s->free_bytes < 2 * slack + live / 2) {
 		slack /= 4;

@@ -3,10 +3,10 @@
  * log, so that the dead entries after them can be deleted.
  *
  * The log from the first needed entry on is "held".  When it exceeds a slack
- * plus 2.5 times the size of the records, the leader starts a round.  A round
+ * plus 2.25 times the size of the records, the leader starts a round.  A round
  * reads the oldest part of the held log once, and proposes copies of the
  * segments that begin there (raftd/fsm/stream/streamcopy.h).  Every server then
- * advances its base as usual (retain_log.h).  The log must grow by 1.5 times
+ * advances its base as usual (retain_log.h).  The log must grow by 1.25 times
  * the size of the records before a record is copied again.
  *
  * On a short disk, the limit is lower.  On a full disk, the few bytes that are

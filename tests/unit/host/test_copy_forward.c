@@ -127,7 +127,7 @@ START_TEST(test_old_records_hold_little_log_and_are_rarely_copied)
 		ck_assert_uint_lt(disk_bytes(), 7 * MB);
 	}
 	ck_assert_uint_gt(copied, 0);
-	ck_assert_uint_lt(copied, 20 * MB * 2 / 3);
+	ck_assert_uint_lt(copied, 20 * MB * 4 / 5);
 	check_quiet();
 }
 END_TEST
