@@ -129,6 +129,23 @@ get_excess(const struct host *h, const struct copier *c, uint64_t live)
 		   : 0;
 }
 
+/*
+ * Return true if the disk can hold the copies that are needed before the base
+ * can advance.  Otherwise they would fill the disk without freeing anything.
+ */
+static bool
+can_reach_snapshot(const struct host *h, const struct copier *c)
+{
+	const struct snapshots *s = h->snap;
+	uint64_t index = h->applied;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->held[i].file.index >= c->needs)
+			index = s->held[i].file.index;
+	return s->log_bytes == 0 ||
+	       collect_survey(h->fsm, index + 1).bytes <= s->free_bytes / 2;
+}
+
 /* Return the end of the next round, or 0. */
 static uint64_t
 choose_usual(const struct host *h, const struct copier *c)
@@ -137,7 +154,7 @@ choose_usual(const struct host *h, const struct copier *c)
 	    excess = get_excess(
 		h, c, collect_record_bytes(h->fsm) + collect_run_bytes(h->fsm));
 
-	if (excess == 0)
+	if (excess == 0 || !can_reach_snapshot(h, c))
 		return 0;
 	before = sizes_advance(&c->sizes, c->needs, excess, h->applied + 1);
 	while (before > c->needs + 1 &&
@@ -432,11 +449,14 @@ continue_round(struct host *h, struct copier *c)
 	return true;
 }
 
+/* A new leader must first apply the copies of its predecessors. */
 static bool
 may_copy(const struct host *h)
 {
-	return h->st.role == RAFT_LEADER && h->st.ready && !h->stopping &&
-	       !h->broken && host_level(h) >= FSM_LEVEL_COPIES &&
+	return h->st.role == RAFT_LEADER &&
+	       raft_term_at(h->raft, h->applied) == h->hard.term &&
+	       !h->stopping && !h->broken &&
+	       host_level(h) >= FSM_LEVEL_COPIES &&
 	       (h->opt.snapshot_bytes != 0 || h->opt.snapshot_entries != 0);
 }
 

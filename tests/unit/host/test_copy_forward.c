@@ -182,6 +182,10 @@ START_TEST(test_short_disk_copies_earlier)
 	must(&anyone, "stream.delete", "[`busy`]");
 	pass_seconds(3);
 	ck_assert_uint_eq(rounds, 0);
+	/* The copies up to the first snapshot would not fit. */
+	host_set_space(server.host, SEGMENT, disk_bytes());
+	pass_seconds(3);
+	ck_assert_uint_eq(rounds, 0);
 	host_set_space(server.host, 2 * MB, disk_bytes());
 	pass_seconds(3);
 	ck_assert_uint_gt(rounds, 0);
