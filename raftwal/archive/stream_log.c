@@ -10,7 +10,8 @@
 #include <string.h>
 
 #include "raftwal/archive/archive_view.h"
-#include "raftwal/file/bytes.h"
+#include "raftwal/archive/index_file.h"
+#include "raftwal/archive/segment_file.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/log/segment_format.h"
 
@@ -19,6 +20,7 @@
 #define PLACES 64
 /* Maximum number of later segments to search for an intact copy of an entry. */
 #define AGAIN_MAX 64
+#define HEAD_COPIES 13 /* summaries in the first sector of a batch */
 
 struct kept_segment {
 	uint64_t number;
@@ -42,12 +44,7 @@ struct stream_log {
 	size_t count, cap;
 	struct place place[PLACES];
 	unsigned place_next;
-	/* the open segment */
-	struct disk_file *file;
-	uint64_t number, nonce, size;
-	uint8_t *buf;
-	size_t buf_cap, buf_len;
-	uint64_t buf_offset;
+	struct segment_file file;
 };
 
 /* ---- segments ---------------------------------------------------------- */
@@ -96,178 +93,30 @@ list_segments(struct stream_log *k)
 	return error == -ENOENT ? 0 : error;
 }
 
-static void
-close_segment(struct stream_log *k)
-{
-	if (k->file != NULL)
-		k->disk.ops->close(k->disk.ctx, k->file);
-	k->file = NULL;
-	k->number = 0;
-	k->buf_len = 0;
-}
-
-/*
- * Read len bytes at `offset`.  *got is less than len only at the end of the
- * file.
- */
-static int
-read_window(struct stream_log *k, uint64_t offset, size_t len, uint8_t **out,
-    size_t *got)
-{
-	size_t want = len < WINDOW_LEN ? WINDOW_LEN : len;
-	uint8_t *more;
-	int64_t n;
-
-	if (offset < k->buf_offset ||
-	    offset + len > k->buf_offset + k->buf_len) {
-		k->buf_len = 0;
-		if (want > k->buf_cap) {
-			more = realloc(k->buf, want);
-			if (more == NULL)
-				return -ENOMEM;
-			k->buf = more;
-			k->buf_cap = want;
-		}
-		n = k->disk.ops->read(
-		    k->disk.ctx, k->file, k->buf, want, offset);
-		if (n < 0)
-			return n == -EIO ? -EBADMSG : (int)n;
-		k->buf_offset = offset;
-		k->buf_len = (size_t)n;
-	}
-	*out = k->buf + (offset - k->buf_offset);
-	*got = k->buf_len - (size_t)(offset - k->buf_offset);
-	return 0;
-}
-
-/*
- * Read the segment's nonce from its first batch, because the segment header is
- * damaged.
- */
-static int
-nonce_of_batch(struct stream_log *k)
-{
-	uint8_t *p;
-	size_t got;
-	int error = read_window(k, SEGMENT_HEADER_LEN, BLOCK, &p, &got);
-
-	if (error < 0)
-		return error;
-	if (got < BLOCK || !head_sector_ok(p))
-		return -EBADMSG;
-	k->nonce = get_le64(p + 8);
-	return 0;
-}
-
-static int
-open_segment(struct stream_log *k, uint64_t number)
-{
-	char path[SEGMENT_PATH_LEN];
-	struct segment_header h;
-	unsigned copies;
-	uint8_t *p;
-	size_t got;
-	int error;
-
-	if (k->number == number) {
-		/* Empty the buffer, because the file may have grown. */
-		k->buf_len = 0;
-		return 0;
-	}
-	close_segment(k);
-	segment_path(number, path);
-	error = k->disk.ops->open(k->disk.ctx, path, DISK_READ, &k->file);
-	if (error < 0) {
-		k->file = NULL;
-		return error;
-	}
-	k->number = number;
-	error = k->disk.ops->size(k->disk.ctx, k->file, &k->size);
-	if (error == 0)
-		error = read_window(k, 0, SEGMENT_HEADER_LEN, &p, &got);
-	if (error == 0 && got < SEGMENT_HEADER_LEN)
-		error = -EBADMSG;
-	if (error == 0)
-		error = segment_header_read(p, &h, &copies);
-	if (error == 0)
-		k->nonce = h.nonce;
-	else if (error == -EBADMSG)
-		error = nonce_of_batch(k);
-	if (error < 0)
-		close_segment(k);
-	return error;
-}
-
-/*
- * Read the whole batch at `offset`.  Return 1 on success, or 0 if no batch
- * begins there.
- */
-static int
-batch_at(
-    struct stream_log *k, uint64_t offset, struct batch_head *h, uint8_t **p)
-{
-	uint64_t len;
-	size_t got;
-	int error;
-
-	if (offset + BLOCK > k->size)
-		return 0;
-	error = read_window(k, offset, BLOCK, p, &got);
-	if (error < 0)
-		return error;
-	if (got < BLOCK || !batch_head_read(*p, k->nonce, h))
-		return 0;
-	len = batch_len(h->sectors, h->records_len);
-	if (len > k->size - offset)
-		return 0;
-	error = read_window(k, offset, (size_t)len, p, &got);
-	return error < 0 ? error : got >= len;
-}
-
-/*
- * Find the next batch at or after an offset, and skip damaged blocks.  Zeroes
- * mark the end of the segment.
- */
-static int
-next_batch(
-    struct stream_log *k, uint64_t *offset, struct batch_head *h, uint8_t **p)
-{
-	size_t got;
-	int error;
-
-	while ((error = batch_at(k, *offset, h, p)) == 0 &&
-	       *offset + BLOCK <= k->size) {
-		error = read_window(k, *offset, BLOCK, p, &got);
-		if (error < 0 || got < BLOCK || sector_is_zero(*p))
-			return error;
-		*offset += BLOCK;
-	}
-	return error;
-}
-
-/*
- * Read the fields of a record without checking its checksum.  Return the size
- * of the record, or 0 if its length is invalid.
- */
-static size_t
-peek_record(const uint8_t *p, size_t left, struct record *r)
-{
-	if (left < RECORD_HEADER_LEN)
-		return 0;
-	r->len = get_le32(p + 4);
-	if (r->len > RECORD_PAYLOAD_MAX || record_size(r->len) > left)
-		return 0;
-	r->group = get_le32(p + 8);
-	r->kind = (enum record_kind)p[12];
-	r->index = get_le64(p + 16);
-	r->term = get_le64(p + 24);
-	return record_size(r->len);
-}
-
 static bool
 is_entry(const struct stream_log *k, const struct record *r)
 {
 	return record_is_entry(r->kind) && r->group == k->group;
+}
+
+/*
+ * Return the index of the open segment's first entry if the first sector of its
+ * first batch names this entry.  Otherwise return 0.
+ */
+static uint64_t
+first_entry_of_head(struct stream_log *k)
+{
+	struct record_copy c;
+	struct batch_head h;
+	uint8_t *p;
+
+	if (segment_file_head(&k->file, SEGMENT_HEADER_LEN, &h, &p) <= 0)
+		return 0;
+	for (uint32_t i = 0; i < h.count && i < HEAD_COPIES; i++)
+		if (batch_copy(p, &h, i, &c) && c.group == k->group &&
+		    record_is_entry((enum record_kind)c.kind))
+			return c.index;
+	return 0;
 }
 
 /* Find the first entry of a segment, and set s->first or s->empty. */
@@ -282,17 +131,21 @@ find_first_entry(struct stream_log *k, struct kept_segment *s)
 
 	if (s->first != 0 || s->empty)
 		return 0;
-	error = open_segment(k, s->number);
+	error = segment_file_open(&k->file, s->number);
 	/* Treat an unreadable segment like one without entries. */
 	s->empty = error == -EBADMSG;
 	if (error < 0)
 		return s->empty ? 0 : error;
-	while ((error = next_batch(k, &offset, &h, &p)) > 0) {
+	s->first = first_entry_of_head(k);
+	if (s->first != 0)
+		return 0;
+	while ((error = segment_file_next(&k->file, &offset, &h, &p)) > 0) {
 		size_t at = 0, size;
 
 		p += (size_t)h.sectors * SECTOR;
 		for (uint32_t i = 0; i < h.count; i++, at += size) {
-			size = peek_record(p + at, h.records_len - at, &r);
+			size =
+			    segment_peek_record(p + at, h.records_len - at, &r);
 			if (size == 0)
 				break;
 			if (is_entry(k, &r) &&
@@ -364,7 +217,7 @@ copy_entries(const struct stream_log *k, struct reading *rd, const uint8_t *p,
 	     i++, at += size) {
 		bool seeks = rd->again && rd->len == 0;
 
-		size = peek_record(p + at, h->records_len - at, &r);
+		size = segment_peek_record(p + at, h->records_len - at, &r);
 		if (size == 0)
 			return 0;
 		if (!is_entry(k, &r) || r.index < rd->next ||
@@ -441,18 +294,19 @@ read_segments(struct stream_log *k, struct reading *rd, size_t i, size_t end,
 	int error = 0;
 
 	for (; i < end; i++, offset = SEGMENT_HEADER_LEN) {
-		error = open_segment(k, k->segment[i].number);
+		error = segment_file_open(&k->file, k->segment[i].number);
 		if (error == -EBADMSG) {
 			error = 0;
 			continue;
 		}
-		while (error == 0 &&
-		       (error = next_batch(k, &offset, &h, &p)) > 0) {
+		while (error == 0 && (error = segment_file_next(
+					  &k->file, &offset, &h, &p)) > 0) {
 			error = copy_entries(k, rd, p, &h);
 			if (error < 0)
 				return error;
 			if (rd->full || rd->next > rd->to) {
-				store_place(k, rd->next, k->number, offset);
+				store_place(
+				    k, rd->next, k->file.number, offset);
 				return 0;
 			}
 			offset += batch_len(h.sectors, h.records_len);
@@ -514,7 +368,7 @@ stream_log_read(struct stream_log *k, uint64_t from, uint64_t to, uint64_t term,
 			    (error == -ENOENT || error == -EBADMSG);
 	     tries++) {
 		if (tries > 0 || k->count == 0) {
-			close_segment(k);
+			segment_file_close(&k->file);
 			memset(k->place, 0, sizeof(k->place));
 			if (tries == 2)
 				k->count = 0;
@@ -548,15 +402,22 @@ stream_log_read(struct stream_log *k, uint64_t from, uint64_t to, uint64_t term,
 }
 
 int
-stream_log_segment(struct stream_log *k, uint64_t index, uint64_t *number)
+stream_log_known_segment(struct stream_log *k, uint64_t index, uint64_t *number)
 {
 	size_t i = 0;
-	int error = list_segments(k);
+	int error = find_segment(k, index, &i);
 
-	if (error == 0 && k->count > 0)
-		error = find_segment(k, index, &i);
 	*number = error == 0 && k->count > 0 ? k->segment[i].number : 0;
 	return error;
+}
+
+int
+stream_log_segment(struct stream_log *k, uint64_t index, uint64_t *number)
+{
+	int error = list_segments(k);
+
+	*number = 0;
+	return error < 0 ? error : stream_log_known_segment(k, index, number);
 }
 
 /* ---- deletion ---------------------------------------------------------- */
@@ -577,10 +438,15 @@ stream_log_drop(struct stream_log *k, uint64_t index)
 		return error;
 	segment_path(k->segment[0].number, path);
 	(void)snprintf(old, sizeof(old), ARCHIVE_VIEW_DIR "/%s", path);
-	close_segment(k);
+	segment_file_close(&k->file);
 	error = ops->unlink(ctx, old);
 	if (error == 0)
 		error = ops->sync_dir(ctx, ARCHIVE_VIEW_DIR "/wal");
+	/* This also deletes the indexes that a crash or an older release has
+	 * left behind.  After an error, the next call tries again. */
+	if (error == 0)
+		(void)index_file_trim(&k->archive.under, k->segment[1].number,
+		    k->segment[k->count - 1].number);
 	/* -ENOENT: the segment is still in wal/, and must not be deleted. */
 	return error == -ENOENT ? 0 : error < 0 ? error : needed > 1;
 }
@@ -597,6 +463,8 @@ stream_log_open(
 		return -ENOMEM;
 	k->archive = (struct archive_view){.under = *disk, .last = UINT64_MAX};
 	k->disk = archive_view_disk(&k->archive);
+	k->file.disk = k->disk;
+	k->file.ahead_len = WINDOW_LEN;
 	k->group = group;
 	*out = k;
 	return 0;
@@ -607,8 +475,7 @@ stream_log_close(struct stream_log *k)
 {
 	if (k == NULL)
 		return;
-	close_segment(k);
+	segment_file_release(&k->file);
 	free(k->segment);
-	free(k->buf);
 	free(k);
 }

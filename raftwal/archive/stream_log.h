@@ -54,10 +54,14 @@ int stream_log_read(struct stream_log *, uint64_t from, uint64_t to,
  * *number to 0 if there are no segments.
  */
 int stream_log_segment(struct stream_log *, uint64_t index, uint64_t *number);
+/* Like stream_log_segment(), but use the cached list of segments. */
+int stream_log_known_segment(
+    struct stream_log *, uint64_t index, uint64_t *number);
 
 /*
- * Delete the oldest archived segment if it contains no entry after `index`.
- * Return 1 if the next call may delete another segment, otherwise 0.
+ * Delete the oldest archived segment and its index file if the segment contains
+ * no entry after `index`.  Return 1 if the next call may delete another
+ * segment, otherwise 0.
  */
 int stream_log_drop(struct stream_log *, uint64_t index);
 
