@@ -14,6 +14,7 @@
 #include "raftctl/lib/base/errtext.h"
 
 #include "raftctl/lib/program/progress_meter.h"
+#include "raftwal/archive/index_check.h"
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/repair/directory_info.h"
@@ -487,6 +488,7 @@ run_check(struct tool *t)
 	struct problems all = {0};
 	struct wal_report report;
 	struct errtext et = {""};
+	uint64_t wrong = 0; /* index files */
 	int error, tries = 0;
 	bool ok;
 
@@ -500,12 +502,15 @@ run_check(struct tool *t)
 		(void)nanosleep(&pause, NULL);
 	}
 	meter_end();
+	/* In a damaged log, an index can know more than its segment. */
+	if (error == 0 && t->is_stream && report.damaged == 0)
+		error = index_check(&t->disk, store_problem, &all, &wrong);
 	if (error != 0) {
 		free(all.p);
 		return tool_fail(t, CHECK_ERROR, "'%s': %s", t->dir,
 		    et.text[0] != '\0' ? et.text : strerror(-error));
 	}
-	ok = report.damaged == 0;
+	ok = report.damaged + wrong == 0;
 	for (size_t i = 0; i < all.count && error == 0; i++)
 		error = problem_print(t, &all.p[i]);
 	if (all.unsaid > 0)
@@ -517,7 +522,8 @@ run_check(struct tool *t)
 		error = verdict_print(t, &report, ok);
 	if (ok || error == -EPIPE)
 		return ok ? CHECK_CLEAN : CHECK_DAMAGE;
-	return tool_fail(t, CHECK_DAMAGE, "'%s': the log is damaged", t->dir);
+	return tool_fail(t, CHECK_DAMAGE, "'%s': %s", t->dir,
+	    wrong > 0 ? "an index file is wrong" : "the log is damaged");
 }
 
 const struct tool_command tool_commands[] = {

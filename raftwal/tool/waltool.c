@@ -507,6 +507,7 @@ include_archive(struct tool *t, const struct tool_command *c,
 		    .last = UINT64_MAX,
 		    .is_writable = t->write};
 		*disk[i] = archive_view_disk(&archive[i]);
+		t->is_stream |= i == 0;
 	}
 	return 0;
 }

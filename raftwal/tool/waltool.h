@@ -33,6 +33,7 @@ enum tool_option {
 struct tool {
 	const char *dir, *dir2;
 	struct disk disk, disk2;
+	bool is_stream; /* `disk` is the directory of a stream group */
 	enum tool_output output;
 	bool chose_output; /* `output` was set by -o or -j */
 	bool json_errors;
