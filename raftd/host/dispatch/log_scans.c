@@ -8,8 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/fsm/stream/streamseek.h"
 #include "raftd/host/disk/repair_online.h"
+#include "raftd/host/dispatch/recent_index.h"
+#include "raftd/host/dispatch/scan_hints.h"
 #include "raftd/host/log/retain_log.h"
+#include "raftwal/archive/index_key.h"
 
 #define READ_FAILURES_MAX 3   /* failed reads of the same entry */
 #define HAS_WAITED UINT64_MAX /* value of request.since after a long poll */
@@ -21,26 +25,26 @@ struct scan {
 	/* entries that were read from disk, and the position in them */
 	struct blob *blob;
 	size_t at;
+	/* The blob has only the partition's entries up to this index; or 0. */
+	uint64_t filtered_last;
 	bool reading;
+	bool index_failed; /* the next read must not use the index */
+	bool is_full;	   /* the next entry does not fit into the answer */
 	unsigned failures;
-};
-
-/*
- * The position of an earlier scan, so that a later scan can continue there.  At
- * entry `index`, the next record of partition `key` has the offset `offset`.
- */
-struct hint {
-	uint64_t key, offset, index;
 };
 
 struct scans {
 	struct scan scan[SCANS_MAX];
 	unsigned count;
+	unsigned reads; /* unfinished jobs of kind JOB_READ_KEY */
+	unsigned first; /* the scan that goes first in the next turn */
 	bool has_ready; /* a query that waited can be served */
 	/* last entry of the log, and when it changed */
 	uint64_t last, log_grew_ns;
-	uint64_t next_ns; /* no scans before this time */
-	struct hint hint[SCANS_HINTS];
+	uint64_t next_ns;		   /* no scans before this time */
+	struct index_reader *index_reader; /* NULL until its first use */
+	struct recent_index recent;
+	struct scan_hints hints;
 };
 
 struct scans *
@@ -62,27 +66,41 @@ scans_free(struct scans *t)
 		blob_unref(t->scan[i].blob);
 		mp_buf_release(&t->scan[i].entries);
 	}
+	index_reader_free(t->index_reader);
+	recent_index_release(&t->recent);
 	free(t);
 }
 
-/* ---- hints ------------------------------------------------------------- */
+/* ---- the index on disk ------------------------------------------------- */
 
-static struct hint *
-hint_at(struct scans *t, uint64_t key, uint64_t offset)
+/* Return NULL if out of memory. */
+static struct index_reader *
+get_index_reader(struct host *h)
 {
-	return &t->hint[(key ^ offset * UINT64_C(0x9e3779b97f4a7c15)) >> 32 &
-			(SCANS_HINTS - 1)];
+	struct scans *t = h->scans;
+
+	if (t->index_reader == NULL)
+		t->index_reader =
+		    index_reader_new(h->disk, h->stream_log, h->group_id);
+	return t->index_reader;
 }
 
-static void
-use_hint(struct scans *t, struct fsm_scan *s)
+void
+scans_store_index(struct host *h, struct job *write)
 {
-	const struct hint *h = hint_at(t, s->key, s->from);
+	struct job *j = get_index_reader(h) != NULL
+			    ? host_new_job(h, JOB_STORE_INDEX)
+			    : NULL;
 
-	if (h->key != s->key || h->offset != s->from || h->index < s->index)
-		return;
-	s->index = h->index;
-	s->next = h->offset;
+	if (j != NULL) {
+		j->index_reader = h->scans->index_reader;
+		j->into = write->into;
+		j->release = write->release;
+		host_submit_job(h, j);
+	} else {
+		write->release(write->into); /* a read builds it again */
+	}
+	write->into = NULL;
 }
 
 /* ---- one scan ---------------------------------------------------------- */
@@ -121,6 +139,7 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 		if (st == WIRE_COMPACTED) {
 			blob_unref(s->blob);
 			s->blob = NULL;
+			s->is_full = false;
 			st = h->ops->log->scan_begin(
 			    h->fsm, r->method, r->params, true, &s->fsm, &err);
 			if (st == WIRE_OK)
@@ -134,8 +153,7 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 			answer_failed(h, r, &err);
 	}
 	if (s->fsm.index != 0)
-		*hint_at(h->scans, s->fsm.key, s->fsm.next) =
-		    (struct hint){s->fsm.key, s->fsm.next, s->fsm.index};
+		hints_store(&h->scans->hints, &s->fsm);
 	end_scan(h, s);
 	return true;
 }
@@ -158,26 +176,41 @@ scan_entry(struct host *h, struct scan *s, const struct record *r)
 
 enum step { STEP_MORE, STEP_WAIT, STEP_DONE, STEP_LOST };
 
+static uint64_t
+key_of(const struct stream_need *need)
+{
+	return need->is_appends
+		   ? index_key_of_partition(need->topic, need->partition)
+		   : INDEX_KEY_OTHER;
+}
+
 /* Scan entries that are in memory. */
 static enum step
-scan_memory(struct host *h, struct scan *s, size_t *budget)
+scan_memory(struct host *h, struct scan *s, const struct stream_need *need,
+    size_t *budget)
 {
+	uint64_t key = key_of(need);
+	const struct recent_slot *slot;
 	struct record r;
 
 	while (s->fsm.index <= s->fsm.last) {
-		const struct recent_slot *slot =
-		    recent_at(&h->recent, s->fsm.index);
-
-		if (slot == NULL)
-			return STEP_WAIT;
 		if (*budget == 0)
 			return STEP_MORE;
+		if (need->is_appends &&
+		    !recent_index_next(&h->scans->recent, &h->recent, key,
+			&s->fsm.index, s->fsm.last, budget))
+			return STEP_MORE;
+		slot = recent_at(&h->recent, s->fsm.index);
+		if (slot == NULL)
+			return STEP_WAIT;
 		*budget -= slot->size < *budget ? slot->size : *budget;
 		if (record_read(
 			slot->blob->data + slot->offset, slot->size, &r) == 0)
 			return STEP_LOST;
 		if (!scan_entry(h, s, &r))
 			return STEP_DONE;
+		if (!need->is_appends)
+			return STEP_MORE;
 	}
 	return STEP_DONE;
 }
@@ -189,7 +222,7 @@ scan_blob(struct host *h, struct scan *s, size_t *budget)
 	struct record r;
 	size_t size;
 
-	while (s->at < s->blob->len) {
+	for (; s->at < s->blob->len; s->at += size) {
 		if (*budget == 0)
 			return STEP_MORE;
 		size = record_read(
@@ -197,50 +230,128 @@ scan_blob(struct host *h, struct scan *s, size_t *budget)
 		if (size == 0)
 			return STEP_LOST;
 		*budget -= size < *budget ? size : *budget;
-		if (!scan_entry(h, s, &r))
+		if (r.index >= s->fsm.index && !scan_entry(h, s, &r))
 			return STEP_DONE;
-		s->at += size;
 	}
 	blob_unref(s->blob);
 	s->blob = NULL;
-	return s->fsm.index > s->fsm.last ? STEP_DONE : STEP_MORE;
+	if (s->fsm.index <= s->filtered_last)
+		s->fsm.index = s->filtered_last + 1;
+	return STEP_MORE;
+}
+
+/* Return the last entry in from..to that has the term of entry `from`. */
+static uint64_t
+last_of_term(const struct host *h, uint64_t from, uint64_t to)
+{
+	uint64_t term = raft_term_at(h->raft, from);
+
+	while (from < to) {
+		uint64_t mid = to - (to - from) / 2;
+
+		if (raft_term_at(h->raft, mid) == term)
+			from = mid;
+		else
+			to = mid - 1;
+	}
+	return from;
+}
+
+/* Return a job that reads only the needed entries up to `to`, or NULL. */
+static struct job *
+new_indexed_read(struct host *h, const struct scan *s,
+    const struct stream_need *need, uint64_t to)
+{
+	uint64_t len = need->is_appends ? need->bytes : 0;
+	struct job *j;
+
+	if (s->fsm.next < s->fsm.from && len < SCANS_SKIP_LEN)
+		len = SCANS_SKIP_LEN;
+	len = len < SCANS_READ_LEN ? len : SCANS_READ_LEN;
+	j = host_new_read(h, JOB_READ_KEY, len + INDEX_EXTENT_LEN_MAX);
+	if (j == NULL)
+		return NULL;
+	j->index_reader = h->scans->index_reader;
+	j->key = key_of(need);
+	j->len_max =
+	    s->entries.len > 0 ? need->bytes + INDEX_EXTENT_LEN_MAX : SIZE_MAX;
+	j->from = s->fsm.index;
+	j->to = last_of_term(h, j->from, to);
+	j->term = raft_term_at(h->raft, j->from);
+	return j;
+}
+
+/* Return a job that reads all entries up to `to`, or NULL. */
+static struct job *
+new_plain_read(struct host *h, const struct scan *s, uint64_t to)
+{
+	struct job *j = host_new_read(h, JOB_READ, SCANS_READ_LEN);
+
+	if (j == NULL)
+		return NULL;
+	j->from = s->fsm.index;
+	j->to = to;
+	retain_set_source(h, j);
+	return j;
 }
 
 static void
-submit_read(struct host *h, struct scan *s)
+submit_read(struct host *h, struct scan *s, const struct stream_need *need)
 {
+	uint64_t to =
+	    s->fsm.last < h->recent.first ? s->fsm.last : h->recent.first - 1;
 	struct job *j;
 
-	if (h->jobs_out >= CLIENT_JOBS_MAX)
+	if (h->jobs_out >= CLIENT_JOBS_MAX ||
+	    h->scans->reads == SCANS_READS_MAX)
 		return;
-	j = host_new_read(h, JOB_READ, SCANS_READ_LEN);
+	if (!need->is_appends)
+		to = s->fsm.index;
+	if (s->index_failed || s->fsm.index < h->st.first ||
+	    get_index_reader(h) == NULL)
+		j = new_plain_read(h, s, to);
+	else
+		j = new_indexed_read(h, s, need, to);
 	if (j == NULL)
 		return;
-	j->from = s->fsm.index;
-	j->to =
-	    s->fsm.last < h->recent.first ? s->fsm.last : h->recent.first - 1;
 	j->request = s->request;
-	retain_set_source(h, j);
+	s->filtered_last = 0;
 	s->reading = true;
+	h->scans->reads += j->kind == JOB_READ_KEY;
+	h->scans->first = (unsigned)(s - h->scans->scan) + 1;
 	host_submit_job(h, j);
 }
 
 static enum step
 continue_scan(struct host *h, struct scan *s, size_t *budget)
 {
-	enum step step = STEP_MORE;
+	enum step step = s->is_full ? STEP_DONE : STEP_MORE;
+	struct stream_need need;
 
 	while (step == STEP_MORE && *budget > 0) {
-		if (s->blob != NULL)
+		if (s->blob != NULL) {
 			step = scan_blob(h, s, budget);
+			continue;
+		}
+		need = streamseek(h->fsm, &s->fsm, &s->entries);
+		if (s->fsm.index > s->fsm.last)
+			step = STEP_DONE;
 		else if (s->fsm.index >= h->recent.first)
-			step = scan_memory(h, s, budget);
+			step = scan_memory(h, s, &need, budget);
 		else
 			step = STEP_WAIT;
+		if (step == STEP_WAIT)
+			submit_read(h, s, &need);
 	}
-	if (step == STEP_WAIT)
-		submit_read(h, s);
 	return step;
+}
+
+/* Return true if a scan must be answered now with the records that it has. */
+static bool
+is_overdue(const struct host *h, const struct scan *s, const struct request *r)
+{
+	return s->entries.len > 0 &&
+	       h->now.mono_ns > r->arrived_ns + h->opt.request_timeout_ns / 2;
 }
 
 /* ---- all scans --------------------------------------------------------- */
@@ -263,22 +374,28 @@ static bool
 run_scans(struct host *h, size_t budget)
 {
 	bool more = h->scans->has_ready, is_full = h->scans->count == SCANS_MAX;
+	unsigned first = h->scans->first;
 
 	for (unsigned i = 0; i < SCANS_MAX && h->scans->count > 0; i++) {
-		struct scan *s = &h->scans->scan[i];
+		struct scan *s = &h->scans->scan[(first + i) % SCANS_MAX];
 		struct request *r;
+		enum step step;
 
-		if (s->request == 0 || s->reading)
+		if (s->request == 0)
 			continue;
 		/*
 		 * The client may have disconnected, or the request timed out.
 		 */
 		r = request_by_id(&h->pool, s->request);
 		if (r == NULL) {
-			end_scan(h, s);
+			if (!s->reading)
+				end_scan(h, s);
 			continue;
 		}
-		switch (continue_scan(h, s, &budget)) {
+		step = s->reading ? STEP_WAIT : continue_scan(h, s, &budget);
+		if (step != STEP_LOST && is_overdue(h, s, r))
+			step = STEP_DONE;
+		switch (step) {
 		case STEP_MORE:
 			more = true;
 			break;
@@ -307,6 +424,7 @@ scans_turn(struct host *h)
 	bool beside = is_log_busy(h), more;
 	uint64_t begun_ns;
 
+	recent_index_trim(&t->recent, &h->recent);
 	if (t->count == 0 && !t->has_ready)
 		return false;
 	begun_ns = env->clock(env->ctx);
@@ -358,6 +476,7 @@ fetch_done(
 		memcpy(s->blob->data, records, len);
 		s->blob->len = len;
 		s->at = 0;
+		s->index_failed = false;
 		h->scans->has_ready = true;
 		return;
 	}
@@ -373,13 +492,35 @@ fetch_done(
 	end_scan(h, s);
 }
 
+/* Handle the result of a JOB_READ_KEY.  Return true if it has entries. */
+static bool
+check_indexed_read(struct scan *s, const struct job *j)
+{
+	bool has_result = j->error == 0 && j->last >= j->from;
+
+	s->is_full = j->error == -EMSGSIZE && s->entries.len > 0;
+	s->index_failed = j->error < 0;
+	if (has_result && j->key != INDEX_KEY_OTHER) {
+		s->filtered_last = j->last;
+	} else if (has_result && j->out->len == 0) {
+		s->index_failed = true; /* the single entry is an append */
+		has_result = false;
+	}
+	return has_result;
+}
+
 void
 scans_read_done(struct host *h, struct job *j)
 {
 	struct scan *s = find_scan(h->scans, j->request);
 
-	if (s != NULL && j->error == 0) {
+	h->scans->reads -= j->kind == JOB_READ_KEY;
+	if (s != NULL && j->kind == JOB_READ_KEY && !check_indexed_read(s, j)) {
 		s->reading = false;
+		s = NULL;
+	}
+	if (s != NULL && j->error == 0) {
+		s->reading = s->index_failed = false;
 		s->blob = j->out;
 		s->at = 0;
 		s->failures = 0;
@@ -468,13 +609,13 @@ scans_begin(struct host *h, struct request *r)
 	s->request = r->id;
 	s->fsm = is;
 	s->at = 0;
-	s->reading = false;
+	s->reading = s->index_failed = s->is_full = false;
 	s->failures = 0;
 	mp_buf_reset(&s->entries);
 	if (is.index == 0)
 		(void)answer_scan(h, s, r);
 	else
-		use_hint(t, &s->fsm);
+		hints_use(&t->hints, &s->fsm);
 	return true;
 }
 

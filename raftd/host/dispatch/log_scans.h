@@ -2,15 +2,17 @@
  * log_scans.h - queries that read the log: struct fsm_log_ops.
  *
  * The state machine determines which entries to read.  Recent entries are in
- * memory.  Older entries are read from disk in pieces.  A query that waits for
- * records becomes a long poll.
+ * memory.  Older entries are read from disk in pieces.  In both places, an
+ * index leads to the entries of the partition (recent_index.h,
+ * raftwal/archive/index_reader.h).  If the index on disk fails, the scan reads
+ * the next piece of the log without it.  A query that waits for records becomes
+ * a long poll.
  *
  * Writes have priority.  While new entries arrive, scans run in short steps and
  * get only a tenth of the time.
  *
- * At most SCANS_MAX scans run at the same time; other queries wait.  The host
- * records where the last scans ended, so that a reader's next query does not
- * scan the same entries again.
+ * At most SCANS_MAX scans run at the same time; other queries wait.  After half
+ * of its time limit, a query is answered as soon as it has records.
  */
 #ifndef RAFTD_HOST_DISPATCH_LOG_SCANS_H
 #define RAFTD_HOST_DISPATCH_LOG_SCANS_H
@@ -18,8 +20,11 @@
 #include "raftd/host/host_internal.h"
 
 #define SCANS_MAX 32
-#define SCANS_HINTS 1024
-#define SCANS_READ_LEN (1u << 20)   /* bytes per read from disk */
+/* Reads from disk at a time.  More would leave no jobs for writes. */
+#define SCANS_READS_MAX (CLIENT_JOBS_MAX / 2)
+#define SCANS_READ_LEN (1u << 20) /* bytes per read from disk */
+/* bytes per read while a scan is before the offset that the query wants */
+#define SCANS_SKIP_LEN (128u << 10)
 #define SCANS_TURN_BYTES (4u << 20) /* bytes of entries scanned in one turn */
 /* bytes of entries scanned in one turn while new entries arrive */
 #define SCANS_BUSY_BYTES (256u << 10)
@@ -51,5 +56,7 @@ bool scans_turn(struct host *);
  */
 uint64_t scans_deadline(const struct host *);
 void scans_read_done(struct host *, struct job *);
+/* Take the index of a complete segment from a write job, and store it. */
+void scans_store_index(struct host *, struct job *write);
 
 #endif

@@ -30,11 +30,27 @@ batch_end(struct job **jobs, size_t first, size_t n)
 	return i;
 }
 
+static void
+release_index(void *index)
+{
+	entry_index_free(index);
+}
+
+/* Index a batch that job `j` begins, and that is now in the log. */
+static void
+index_batch(
+    const struct wal *wal, struct job *j, const struct iovec *iov, int count)
+{
+	assert(j->into == NULL);
+	j->into = index_writer_add(j->index_writer, wal, iov, count);
+	j->release = release_index;
+}
+
 static int
 batch_write(struct wal *wal, struct job **jobs, size_t first, size_t end)
 {
 	struct iovec iov[PIECES_MAX];
-	int count = 0;
+	int count = 0, error;
 
 	for (size_t i = first; i < end; i++) {
 		assert(jobs[i]->iovcnt >= 0);
@@ -46,7 +62,12 @@ batch_write(struct wal *wal, struct job **jobs, size_t first, size_t end)
 		for (int k = 0; k < jobs[i]->iovcnt; k++)
 			iov[count++] = jobs[i]->iov[k];
 	}
-	return count == 0 ? 0 : wal_write(wal, iov, count);
+	if (count == 0)
+		return 0;
+	error = wal_write(wal, iov, count);
+	if (error == 0 && jobs[first]->index_writer != NULL)
+		index_batch(wal, jobs[first], iov, count);
+	return error;
 }
 
 static int
@@ -80,6 +101,34 @@ job_read(struct wal *wal, struct job *job)
 	}
 	job->out->len = job->error == 0 ? len : 0;
 	job->last = job->error == 0 ? last : 0;
+}
+
+static int
+read_key(struct job *j, struct index_result *result)
+{
+	const struct index_query q = {
+	    .key = j->key, .term = j->term, .from = j->from, .to = j->to};
+
+	*result =
+	    (struct index_result){.buf = j->out->data, .cap = j->out->cap};
+	return index_reader_read(j->index_reader, &q, result);
+}
+
+static void
+job_read_key(struct job *j)
+{
+	struct index_result result;
+	struct blob *wide;
+
+	j->error = read_key(j, &result);
+	if (j->error == -EMSGSIZE && result.len <= j->len_max) {
+		wide = blob_widen(j->out, result.len);
+		if (wide != NULL)
+			j->out = wide;
+		j->error = wide != NULL ? read_key(j, &result) : -ENOMEM;
+	}
+	j->out->len = j->error == 0 ? result.len : 0;
+	j->last = result.last;
 }
 
 /* ---- snapshots --------------------------------------------------------- */
@@ -240,6 +289,13 @@ run_other_job(struct wal *wal, struct job *j, int error)
 	switch (j->kind) {
 	case JOB_READ:
 		job_read(wal, j);
+		return;
+	case JOB_READ_KEY:
+		job_read_key(j);
+		return;
+	case JOB_STORE_INDEX:
+		j->error = index_reader_store(j->index_reader, j->into);
+		j->into = NULL;
 		return;
 	case JOB_COMPACT:
 		j->error = error;

@@ -20,6 +20,8 @@
 #include <sys/uio.h>
 
 #include "raftd/host/blob.h"
+#include "raftwal/archive/index_build.h"
+#include "raftwal/archive/index_reader.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/wal.h"
 #include "raftwal/snapshot/archive.h"
@@ -56,6 +58,10 @@ enum job_kind {
 	/* Delete archived segments that are no longer needed.  Result: `last`
 	 * is not 0 if there may be more such segments. */
 	JOB_DROP_ARCHIVED,
+	/* Like READ, but read only the entries with `key`.  `last` is the index
+	 * up to which the result is complete, see index_reader_read(). */
+	JOB_READ_KEY,
+	JOB_STORE_INDEX, /* store the index `into` of a complete segment */
 };
 
 struct job {
@@ -106,6 +112,14 @@ struct job {
 	 * `to`.  If this field is set, the job does not access the log, see
 	 * job_is_apart(). */
 	struct stream_log *stream_log;
+	/* WRITE: indexes the entries of a stream group, or NULL.  If the write
+	 * begins a segment, the job sets `into` to the index of the previous
+	 * one. */
+	struct index_writer *index_writer;
+	struct index_reader *index_reader; /* READ_KEY, STORE_INDEX */
+	uint64_t key;			   /* READ_KEY */
+	/* READ_KEY: fail with -EMSGSIZE if the first entry is longer */
+	size_t len_max;
 	uint64_t request; /* READ: ID of a client's request; 0: for a peer */
 	char path[SNAP_PATH_LEN];
 	/* SNAP_FINISH: the expected group, cluster, index and term.  The job
@@ -140,6 +154,8 @@ job_is_apart(const struct job *j)
 	case JOB_SNAP_FINISH:
 	case JOB_SNAP_DROP:
 	case JOB_RELEASE:
+	case JOB_READ_KEY:
+	case JOB_STORE_INDEX:
 		return true;
 	default:
 		return j->stream_log != NULL;

@@ -20,6 +20,7 @@
 #include "raftctl/lib/base/thread.h"
 #include "raftd/server/storage/disk_thread.h"
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/index_file.h"
 
 /*
  * While the log grows, the used and the free space are measured repeatedly.
@@ -412,7 +413,8 @@ measure_space(struct storage *s)
 	st.wal_bytes = get_used_space(s->dir, "wal");
 	st.snap_bytes = get_used_space(s->dir, "snap");
 	st.archive_bytes = get_used_space(s->dir, ARCHIVE_VIEW_DIR "/wal") +
-			   get_used_space(s->dir, ARCHIVE_VIEW_DIR "/snap");
+			   get_used_space(s->dir, ARCHIVE_VIEW_DIR "/snap") +
+			   get_used_space(s->dir, INDEX_DIR);
 	if (statvfs(s->dir, &fs) == 0) {
 		st.free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
 		st.disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;

@@ -1,0 +1,54 @@
+/*
+ * streamseek.c - which entries a scan needs next.
+ */
+#include "raftd/fsm/stream/streamseek.h"
+
+#include "raftd/fsm/stream/streamstate.h"
+
+/*
+ * Skip the log between two segments.  If the scan is before the first segment,
+ * its records may have been removed.  The scan then stays where it is, so that
+ * streamscan_take() notices the removal.
+ */
+static void
+seek_segment(const struct stream_part *p, struct fsm_scan *s)
+{
+	const struct stream_mark *m;
+
+	if (p->marks == p->clean.pieces)
+		return;
+	m = stream_mark_at(p, s->index);
+	if (s->index > m->last && m + 1 < p->mark + p->marks)
+		s->index = m[1].index;
+}
+
+static void
+seek_piece(const struct stream_part *p, struct fsm_scan *s)
+{
+	const struct stream_mark *m = stream_mark(p, s->next);
+
+	if (m != NULL && m < p->mark + p->clean.pieces && m->index > s->index &&
+	    m->index <= s->last)
+		s->index = m->index;
+}
+
+struct stream_need
+streamseek(
+    const struct fsm *f, struct fsm_scan *s, const struct mp_buf *entries)
+{
+	const struct stream_part *p =
+	    stream_part(stream_topic(f, s->topic), s->partition);
+	struct stream_need need = {.is_appends = s->method != STREAM_REWRITE,
+	    .topic = s->topic,
+	    .partition = s->partition};
+
+	if (entries->len < s->bytes_max)
+		need.bytes = s->bytes_max - entries->len;
+	if (p == NULL || p->born != s->born)
+		return need;
+	if (need.is_appends)
+		seek_segment(p, s);
+	else
+		seek_piece(p, s);
+	return need;
+}
