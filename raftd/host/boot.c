@@ -448,6 +448,9 @@ init_group(struct host *h)
 	h->ops = h->opt.streams ? &stream_ops : &kv_ops;
 	if (retains(h) && (h->scans = scans_new()) == NULL)
 		return -ENOMEM;
+	if (retains(h) &&
+	    (h->index_writer = index_writer_new(h->group_id)) == NULL)
+		return -ENOMEM;
 	h->watchers = watchers_new();
 	h->polls = polls_new();
 	h->snap = calloc(1, sizeof(*h->snap));

@@ -414,6 +414,8 @@ handle_done_jobs(struct host *h)
 		assert(h->jobs_out > 0 && h->bytes_out >= j->bytes);
 		h->jobs_out--;
 		h->bytes_out -= j->bytes;
+		if (j->kind == JOB_WRITE && j->into != NULL)
+			scans_store_index(h, j);
 		if (j->kind == JOB_WRITE && pressure_write_done(h, j))
 			continue;
 		if (j->kind == JOB_READ && j->request == COPY_REQUEST) {
@@ -422,6 +424,8 @@ handle_done_jobs(struct host *h)
 			handle_client_read(h, j);
 		} else if (j->kind == JOB_READ) {
 			send_read_done(h, j);
+		} else if (j->kind == JOB_READ_KEY) {
+			scans_read_done(h, j);
 		} else if (j->kind == JOB_COMPACT) {
 			if (j->error != 0)
 				host_log(h, HOST_ERROR,
@@ -437,7 +441,8 @@ handle_done_jobs(struct host *h)
 			pressure_retry_done(h, j);
 		} else if (j->kind == JOB_DROP_ARCHIVED) {
 			retain_drop_done(h, j);
-		} else if (j->kind == JOB_RELEASE) {
+		} else if (j->kind == JOB_RELEASE ||
+			   j->kind == JOB_STORE_INDEX) {
 			; /* nothing to do */
 		} else if (j->kind != JOB_WRITE) {
 			snapshot_job_done(h, j);
@@ -827,6 +832,7 @@ host_close(struct host *h)
 	free(h->msg);
 	wal_close(h->wal);
 	stream_log_close(h->stream_log);
+	index_writer_free(h->index_writer);
 	free(h);
 }
 

@@ -345,6 +345,7 @@ struct host {
 	/* Only in stream groups, otherwise NULL: see retain_log.h and
 	 * log_scans.h. */
 	struct stream_log *stream_log;
+	struct index_writer *index_writer;
 	struct scans *scans;
 	struct copier *copier;
 	/* Only in stream groups: wal/ contains the entries after this index. */

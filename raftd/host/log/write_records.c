@@ -67,6 +67,7 @@ host_new_job(struct host *h, enum job_kind kind)
 	j->into = NULL;
 	j->archive = h->archives ? &h->archive : NULL;
 	j->stream_log = NULL;
+	j->index_writer = h->index_writer;
 	j->request = 0;
 	return j;
 }
