@@ -37,6 +37,7 @@
 struct call;
 struct coordinator;
 struct consumer_groups;
+struct read_queue;
 struct request;
 struct tails;
 
@@ -45,6 +46,8 @@ struct kafka {
 	size_t in_max;		/* size limit for a request */
 	uint64_t partitions;	/* default number of partitions of a topic */
 	bool creates_topics;	/* auto-create missing topics */
+	/* --client-output of raftd; 0: unknown */
+	uint64_t client_output_max;
 	size_t input_bytes;
 	/* the only request that may be received beyond the memory limit */
 	struct request *allowed_request;
@@ -63,6 +66,7 @@ struct kafka {
 	struct delivery delivery[DELIVERIES_MAX];
 	struct transaction_expiry expiry;
 	struct own_call newgroup;
+	struct read_queue *reads;
 	struct tails *tails;
 	struct coordinator *coordinator;
 	struct consumer_groups

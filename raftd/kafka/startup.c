@@ -9,6 +9,7 @@
 #include "raftd/kafka/coordinator/coordinator.h"
 #include "raftd/kafka/poll.h"
 #include "raftd/kafka/read_requests.h"
+#include "raftd/kafka/records/read_queue.h"
 #include "raftd/kafka/records/wait_for_records.h"
 
 static bool
@@ -21,6 +22,7 @@ read_kafka_settings(struct process *d, const struct mp_map *m)
 	if (k->in_max < KAFKA_REQUEST_LEN)
 		k->in_max = KAFKA_REQUEST_LEN;
 	return mp_get_u64(m, "partitions", &k->partitions) == 0 &&
+	       mp_opt_u64(m, "client_output", &k->client_output_max) == 0 &&
 	       mp_get_u64(m, "access", &k->rules.wanted) == 0 &&
 	       mp_get_bool(m, "creates", &k->creates_topics) == 0;
 }
@@ -41,9 +43,10 @@ start_kafka(struct process *d)
 {
 	struct kafka *k = kafka_of(d);
 
+	k->reads = reads_new(k);
 	k->tails = tails_new(k);
-	return k->tails != NULL && coordinator_open(k, &consumer_responses) &&
-	       poll_open(k);
+	return k->reads != NULL && k->tails != NULL &&
+	       coordinator_open(k, &consumer_responses) && poll_open(k);
 }
 
 static void
@@ -58,6 +61,7 @@ stop_kafka(struct process *d)
 	slots_close(k);
 	coordinator_close(k);
 	tails_free(k->tails);
+	reads_free(k->reads);
 	rules_release(&k->rules);
 }
 

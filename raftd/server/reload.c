@@ -165,6 +165,7 @@ reload_get_gateway_options(
 	    .creates = !c->kafka_no_create,
 	    .access_version = s->access_version,
 	    .value_len_max = c->host.value_len_max,
+	    .client_output_max = c->client_output_max,
 	    .connections_max = c->connections_max};
 	conf_tls(c, &o->tls, &peer);
 }

@@ -118,6 +118,13 @@ struct request_queue {
 	uint64_t transaction_number;
 };
 
+/* The state of a read, see read_queue.h. */
+struct part_read {
+	void (*start)(struct part *);
+	size_t len; /* bytes to reserve; 0: the part has no read */
+	bool is_queued;
+};
+
 /* One partition of a request, and the state of its processing. */
 struct part {
 	struct request *request;
@@ -130,8 +137,9 @@ struct part {
 	int64_t offset, time;
 	int64_t start, end; /* offsets of the partition; -1: unknown */
 	enum kafka_error error;
-	/* stream group of the partition, see partitions_check() */
-	uint32_t group;
+	/* stream group of the partition, and its index in cluster.streams; see
+	 * partitions_check() */
+	uint32_t group, group_index;
 	/* For find_partitions.c: number of groups that were searched for the
 	 * topic, number of attempts to create its partitions, and the revision
 	 * of the last removal. */
@@ -161,7 +169,9 @@ struct part {
 	int64_t stable, written;
 	struct mp_buf records;
 	struct tail *tail;
-	TAILQ_ENTRY(part) waiting;
+	TAILQ_ENTRY(part) waiting; /* at `tail`, or in the queue of reads */
+	struct part_read read;
+	bool needs_batch; /* for offsets_by_time.c: read the batch at `offset` */
 	bool is_due; /* not yet sent to raftd; also used outside fetch.c */
 	size_t bytes_asked; /* size limit of the open stream.read call */
 };
@@ -207,6 +217,8 @@ struct request {
 	struct part *part;
 	uint32_t parts, parts_room;
 	unsigned calls; /* number of open calls */
+	unsigned reads; /* number of parts that have a read, see read_queue.h */
+	uint32_t next_part; /* the search for parts to read resumes here */
 	/* Called once instead of respond() when no call is open. */
 	void (*next)(struct request *);
 	/* for partitions_look_up() */

@@ -24,9 +24,9 @@
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
 #include "raftd/kafka/records/offsets_by_time.h"
+#include "raftd/kafka/records/read_queue.h"
 #include "raftd/kafka/records/wait_for_records.h"
 
-#define PARALLEL_MAX 16 /* partitions that are read in parallel */
 /*
  * Size limit for a response.  Do not start another read if the reads in
  * progress could fill the response.
@@ -36,6 +36,7 @@
 #define BYTES_MAX_SHORT (1u << 20)
 #define WAIT_MS_MAX 60000
 #define PAUSE_MS 20 /* delay to collect more records in one read */
+#define QUEUE_CHECK_NS (100 * TIMER_MS) /* see wait_for_turn() */
 
 struct fetch {
 	uint64_t end_ns;
@@ -200,21 +201,13 @@ handle_read(struct request *r, struct part *p, const struct client_reply *reply)
 {
 	struct fetch *f = r->state;
 
+	f->bytes_asked -= p->bytes_asked;
+	reads_end(p);
 	if (reply->status == WIRE_OK)
 		append_records(r, p, reply);
 	else if (reply->status == WIRE_ABSENT)
 		offsets_query(r, p, 0, on_start_offset);
 	f->has_error |= p->error != KAFKA_NONE;
-}
-
-static void
-on_leader_read(
-    struct request *r, struct part *p, const struct client_reply *reply)
-{
-	struct fetch *f = r->state;
-
-	f->bytes_asked -= p->bytes_asked;
-	handle_read(r, p, reply);
 }
 
 static void read_partition(struct request *, struct part *, bool from_leader);
@@ -223,9 +216,6 @@ static void
 on_local_read(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
-	struct fetch *f = r->state;
-
-	f->bytes_asked -= p->bytes_asked;
 	if (reply->status == WIRE_ABSENT) {
 		p->error = KAFKA_NONE;
 		read_partition(r, p, true);
@@ -237,13 +227,8 @@ static void
 read_partition(struct request *r, struct part *p, bool from_leader)
 {
 	const bool is_uncommitted = part_reads_uncommitted(p);
-	struct fetch *f = r->state;
 	struct mp_buf b;
 
-	p->bytes_asked = f->bytes < f->bytes_max ? f->bytes_max - f->bytes : 1;
-	if (p->bytes_asked > p->bytes_max)
-		p->bytes_asked = p->bytes_max;
-	f->bytes_asked += p->bytes_asked;
 	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
 	mp_put_map(&b, 1 + !from_leader + is_uncommitted);
@@ -253,7 +238,28 @@ read_partition(struct request *r, struct part *p, bool from_leader)
 	if (!from_leader)
 		mp_put_kv_str(&b, "read", "stale");
 	request_call(r, p, p->group, "stream.read", &b, CLIENT_READ, REQUEST_MS,
-	    from_leader ? on_leader_read : on_local_read);
+	    from_leader ? handle_read : on_local_read);
+}
+
+static void
+read_locally(struct part *p)
+{
+	read_partition(p->request, p, false);
+}
+
+/* Queue a read.  The response must not be full yet. */
+static void
+queue_read(struct request *r, struct part *p)
+{
+	struct fetch *f = r->state;
+
+	p->bytes_asked = f->bytes_max - f->bytes;
+	if (p->bytes_asked > p->bytes_max)
+		p->bytes_asked = p->bytes_max;
+	if (p->bytes_asked > reads_len_max(r->kafka))
+		p->bytes_asked = reads_len_max(r->kafka);
+	f->bytes_asked += p->bytes_asked;
+	reads_add(p, p->bytes_asked, read_locally);
 }
 
 /* ---- request ------------------------------------------------------------- */
@@ -317,6 +323,12 @@ check_partitions(struct request *r)
 	}
 }
 
+static bool
+is_memory_short(const struct request *r)
+{
+	return r->kafka->process.output_bytes > PROCESS_OUTPUT_MAX / 2;
+}
+
 static void
 fetch_start(struct request *r)
 {
@@ -343,9 +355,7 @@ fetch_start(struct request *r)
 	wait = wait < 0 ? 0 : wait > WAIT_MS_MAX ? WAIT_MS_MAX : wait;
 	f->end_ns = r->began_ns + (uint64_t)wait * 1000000;
 	f->bytes_min = least < 0 ? 0 : (size_t)least;
-	f->bytes_max = r->kafka->process.output_bytes > PROCESS_OUTPUT_MAX / 2
-			   ? BYTES_MAX_SHORT
-			   : BYTES_MAX;
+	f->bytes_max = is_memory_short(r) ? BYTES_MAX_SHORT : BYTES_MAX;
 	if (most < 1)
 		most = 1; /* raftd always returns at least one complete batch */
 	if ((size_t)most < f->bytes_max)
@@ -390,10 +400,18 @@ drop_records(struct request *r, struct part *p)
 }
 
 static void
+stop_waiting(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++) {
+		tail_cancel(&r->part[i]);
+		reads_end(&r->part[i]);
+	}
+}
+
+static void
 send_records(struct request *r)
 {
-	for (uint32_t i = 0; i < r->parts; i++)
-		tail_cancel(&r->part[i]);
+	stop_waiting(r);
 	request_put_throttle_time(r, 1);
 	if (r->version >= 7) {
 		kt_put_i16(&r->out, KAFKA_NONE);
@@ -447,9 +465,24 @@ wait_for_more(struct request *r, uint64_t now)
 }
 
 /*
- * Start reading the partitions whose `is_due` is true.  Stop at PARALLEL_MAX
- * calls, or when the replies could fill the response.  Return true if the
- * caller must wait for replies from raftd.
+ * Wait until a queued read starts.  Return false if the request must respond
+ * without its queued reads: other requests need the memory of its records, or
+ * the client could give up.
+ */
+static bool
+wait_for_turn(struct request *r, uint64_t now)
+{
+	const struct fetch *f = r->state;
+
+	return (f->bytes == 0 || !reads_lack_memory(r->kafka)) &&
+	       now < f->end_ns + REQUEST_MS * TIMER_MS &&
+	       set_timer(r, QUEUE_CHECK_NS);
+}
+
+/*
+ * Start reading the partitions whose `is_due` is true.  Stop at
+ * READS_PER_REQUEST reads, or when the replies could fill the response.  Return
+ * true if the caller must wait for replies from raftd.
  */
 static bool
 read_due(struct request *r)
@@ -457,7 +490,7 @@ read_due(struct request *r)
 	struct fetch *f = r->state;
 	struct part *p;
 
-	for (uint32_t i = 0; i < r->parts && r->calls < PARALLEL_MAX &&
+	for (uint32_t i = 0; i < r->parts && r->reads < READS_PER_REQUEST &&
 			     f->bytes + f->bytes_asked < f->bytes_max;
 	     i++) {
 		p = &r->part[i];
@@ -465,7 +498,7 @@ read_due(struct request *r)
 			continue;
 		drop_records(r, p);
 		p->is_due = false;
-		read_partition(r, p, false);
+		queue_read(r, p);
 	}
 	return r->calls > 0;
 }
@@ -480,8 +513,11 @@ fetch_respond(struct request *r)
 		if (read_due(r))
 			return;
 		now = process_now(&r->kafka->process);
-		if (f->has_error || f->bytes >= f->bytes_min ||
-		    f->bytes >= f->bytes_max || now >= f->end_ns)
+		if (r->reads > 0 && wait_for_turn(r, now))
+			return;
+		if (r->reads > 0 || f->has_error || f->bytes >= f->bytes_min ||
+		    f->bytes >= f->bytes_max || now >= f->end_ns ||
+		    (f->bytes > 0 && is_memory_short(r)))
 			break;
 		if (wait_for_more(r, now))
 			return;
@@ -515,8 +551,7 @@ fetch_release(struct request *r)
 {
 	struct fetch *f = r->state;
 
-	for (uint32_t i = 0; i < r->parts; i++)
-		tail_cancel(&r->part[i]);
+	stop_waiting(r);
 	if (f != NULL)
 		timer_free(f->timer);
 	free(f);

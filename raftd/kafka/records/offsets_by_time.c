@@ -8,6 +8,7 @@
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/old_messages.h"
+#include "raftd/kafka/records/read_queue.h"
 
 #define LATEST (-1)
 #define EARLIEST (-2)
@@ -77,6 +78,7 @@ on_batch(struct request *r, struct part *p, const struct client_reply *reply)
 	uint64_t time;
 
 	(void)r;
+	reads_end(p);
 	if (reply->status != WIRE_OK)
 		return;
 	if (reply_map(reply, &m) < 0 ||
@@ -90,7 +92,7 @@ on_batch(struct request *r, struct part *p, const struct client_reply *reply)
 }
 
 static void
-query_batch(struct request *r, struct part *p)
+query_batch(struct part *p)
 {
 	const bool is_uncommitted = part_reads_uncommitted(p);
 	struct mp_buf b;
@@ -101,8 +103,25 @@ query_batch(struct request *r, struct part *p)
 	if (is_uncommitted)
 		mp_put_kv_u64(&b, "uncommitted", 1);
 	mp_put_kv_u64(&b, "bytes", 1);
-	request_call(r, p, p->group, "stream.read", &b, CLIENT_READ, REQUEST_MS,
-	    on_batch);
+	request_call(p->request, p, p->group, "stream.read", &b, CLIENT_READ,
+	    REQUEST_MS, on_batch);
+}
+
+/* Read the next few batches.  Return false if all batches have been read. */
+static bool
+query_batches(struct request *r)
+{
+	struct part *p;
+
+	while (r->next_part < r->parts && r->reads < READS_PER_REQUEST) {
+		p = &r->part[r->next_part++];
+		if (p->needs_batch)
+			reads_add(p, 1, query_batch);
+		p->needs_batch = false;
+	}
+	if (r->reads == 0)
+		r->next_part = 0;
+	return r->reads > 0;
 }
 
 static void
@@ -120,7 +139,7 @@ on_offset(struct request *r, struct part *p, const struct client_reply *reply)
 	}
 	p->offset = (int64_t)offset;
 	if (p->time >= 0)
-		query_batch(r, p);
+		p->needs_batch = true;
 	else
 		p->time = -1;
 }
@@ -214,6 +233,8 @@ put_offset(struct request *r, const struct part *p)
 static void
 list_offsets_respond(struct request *r)
 {
+	if (query_batches(r))
+		return;
 	for (uint32_t i = 0; i < r->parts; i++)
 		if (r->part[i].is_due && r->part[i].error == KAFKA_NONE)
 			continue_search(r, &r->part[i]);
@@ -225,7 +246,15 @@ list_offsets_respond(struct request *r)
 	request_respond(r);
 }
 
+static void
+list_offsets_release(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		reads_end(&r->part[i]);
+}
+
 const struct api_handler list_offsets_handler = {
     .start = list_offsets_start,
     .respond = list_offsets_respond,
+    .release = list_offsets_release,
 };

@@ -495,8 +495,10 @@ partitions_check(struct request *r, struct part *p)
 		return KAFKA_UNKNOWN_TOPIC;
 	p->group = partition_record_group(&t->layout, (uint32_t)p->number);
 	s = cluster_streams(r->kafka, p->group);
-	return s != NULL && cluster_leads(r->kafka, s) ? KAFKA_NONE
-						       : KAFKA_NOT_LEADER;
+	if (s == NULL)
+		return KAFKA_NOT_LEADER;
+	p->group_index = (uint32_t)(s - r->kafka->cluster.streams);
+	return cluster_leads(r->kafka, s) ? KAFKA_NONE : KAFKA_NOT_LEADER;
 }
 
 void

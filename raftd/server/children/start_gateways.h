@@ -53,7 +53,7 @@ struct gateway_options {
 	const char *name; /* "gateway" or "kafka", a static string */
 	int listener;
 	const char *socket;
-	uint64_t value_len_max, connections_max;
+	uint64_t value_len_max, connections_max, client_output_max;
 	uint64_t progress_ms, request_max, txn_ops_max;
 	uint64_t partitions;
 	bool creates;
