@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "raftd/fsm/stream/streamchanges.h"
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streammethods.h"
 
@@ -794,7 +795,7 @@ stream_event(const struct fsm *f, size_t i, struct fsm_event *e)
 
 	if (i < f->floor || i >= f->rev)
 		return false;
-	t = f->change[i % CHANGES];
+	t = f->change[i % CHANGES]->topic;
 	*e = (struct fsm_event){.rev = i + 1, .key = mp_span(t->name, t->len)};
 	return true;
 }
@@ -908,7 +909,7 @@ const struct fsm_ops stream_ops = {
     .apply = stream_apply,
     .advance = stream_advance,
     .query = stream_query,
-    .watch = no_watch,
+    .watch = streamchanges_watch,
     .watch_args = no_watch_args,
     .since = stream_since,
     .event = stream_event,

@@ -103,6 +103,7 @@ static const struct option {
     {6, "uncommitted", STREAM_READ | STREAM_FIND, NUMBER, 1, 0, 0,
 	AT(uncommitted)},
     {6, "pending", STREAM_POSITIONS, NUMBER, 1, 0, 0, AT(pending)},
+    {8, "wait", STREAM_CHANGES, NUMBER, UINT64_MAX, 0, 0, AT(wait)},
     {8, "term", STREAM_FORGET | STREAM_FENCE, NUMBER, UINT64_MAX,
 	STREAM_HAS_TERM, 0, AT(term)},
     {8, "generation", FENCED, NUMBER, INT64_MAX, 0, 0, AT(generation)},

@@ -37,6 +37,7 @@ enum stream_method {		       /* bits */
 	STREAM_END = 1 << 20,
 	STREAM_OVERDUE = 1 << 21,
 	STREAM_FENCE = 1 << 22,
+	STREAM_CHANGES = 1 << 30,
 };
 /* commands of streamclean.c */
 #define STREAM_CLEANING \

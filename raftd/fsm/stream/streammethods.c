@@ -222,6 +222,10 @@ static const struct stream_row rows[] = {
 	 "the first offset whose time stamp is at least this time"},
 	{1, STREAM_FIND, "tno", "topic, partition, time, {}"}, reads_topic,
 	.query = NULL},
+    {{"stream.changes", FSM_WATCH, FSM_RIGHT_READ_ALL, "rev, {options}",
+	 "integer, {wait: integer}",
+	 "wait for changes of partitions, and return their offsets"},
+	{8, STREAM_CHANGES, "o", "rev, {}"}, touches_nothing, .query = NULL},
     {{"stream.positions", FSM_QUERY, FSM_RIGHT_TOUCHED, "reader, {options}",
 	 "bytes, {after: bytes, limit: integer, members: integer, "
 	 "pending: integer, read: string, max_stale: integer}",

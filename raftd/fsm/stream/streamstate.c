@@ -347,7 +347,7 @@ void
 stream_changed(struct fsm *f, struct stream_part *p)
 {
 	stream_update_digest(f, p);
-	f->change[f->rev % CHANGES] = p->topic;
+	f->change[f->rev % CHANGES] = p;
 	f->rev++;
 	if (f->rev - f->floor > CHANGES)
 		f->floor = f->rev - CHANGES;

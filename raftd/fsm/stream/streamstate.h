@@ -219,8 +219,8 @@ struct fsm {
 	/* The following members are not part of the replicated state. */
 	/* all partitions that have records, and possibly some empty ones */
 	struct stream_ages ages;
-	/* change[i % CHANGES] is the topic that changed in revision i + 1 */
-	struct stream_topic *change[CHANGES];
+	/* change[i % CHANGES] is the partition changed by revision i + 1 */
+	struct stream_part *change[CHANGES];
 	uint64_t floor;	    /* changes after this revision are available */
 	uint64_t last_copy; /* index of the last valid stream.copy */
 	struct mp_buf image;

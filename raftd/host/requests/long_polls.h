@@ -45,8 +45,8 @@ void polls_set_due(struct polls *, struct request *, uint64_t rev);
 void polls_recheck(struct polls *, struct request *);
 /*
  * Make the poll wait for a key, or for all keys with this prefix.  The poll
- * becomes due when such a key changes.  Return false if out of memory.  Do
- * nothing if the poll already waits for a key.
+ * becomes due when such a key changes.  An empty key means all keys.  Return
+ * false if out of memory.  Do nothing if the poll already waits for a key.
  */
 bool polls_set_key(
     struct polls *, struct request *, struct mp_span key, bool prefix);
