@@ -192,6 +192,15 @@ request_add_part(struct request *r)
 }
 
 bool
+request_reserve_parts(struct request *r, uint32_t count)
+{
+	assert(r->part == NULL);
+	r->part = reallocarray(NULL, count, sizeof(*r->part));
+	r->parts_room = r->part != NULL ? count : 0;
+	return r->part != NULL;
+}
+
+bool
 request_read_parts(struct request *r, size_t part_len_min,
     void (*read)(struct request *, struct part *))
 {

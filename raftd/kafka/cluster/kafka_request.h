@@ -48,6 +48,7 @@
 #define REQUEST_QUICK_MS 200
 
 struct conn;
+struct fetch_entry;
 struct kafka;
 struct part;
 struct request;
@@ -168,8 +169,8 @@ struct part {
 	 * record; -1: no transaction is open, so both are `end` */
 	int64_t stable, written;
 	struct mp_buf records;
-	struct tail *tail;
-	TAILQ_ENTRY(part) waiting; /* at `tail`, or in the queue of reads */
+	struct fetch_entry *entry;
+	TAILQ_ENTRY(part) waiting; /* in the queue of reads */
 	struct part_read read;
 	bool needs_batch; /* for offsets_by_time.c: read the batch at `offset` */
 	bool is_due; /* not yet sent to raftd; also used outside fetch.c */
@@ -280,6 +281,11 @@ int part_compare(const void *, const void *);
  * existing parts to another address.
  */
 struct part *request_add_part(struct request *);
+/*
+ * Allocate room for `count` parts, before the first one is added.  These parts
+ * never move, so they can be added at any time.  Return false if out of memory.
+ */
+bool request_reserve_parts(struct request *, uint32_t count);
 /*
  * Read a list of topics with their partitions, and add a part for each
  * partition.  The callback `read` reads the fields that follow the partition

@@ -7,6 +7,8 @@
  * request a minimum number of bytes.  Partitions with new records are then read
  * again, until the response reaches this minimum or the request times out.
  *
+ * Partitions without new records are not read, see wait_for_records.h.
+ *
  * Records are read from this server without asking the leader, because all
  * entries that this server has applied are committed.  If this server does not
  * have the requested offset, it may be lagging.  In this case, the records are
@@ -23,6 +25,7 @@
 #include "raftd/kafka/kafka.h"
 #include "raftd/kafka/protocol/old_messages.h"
 #include "raftd/kafka/protocol/record_batch.h"
+#include "raftd/kafka/records/fetch_list.h"
 #include "raftd/kafka/records/offsets_by_time.h"
 #include "raftd/kafka/records/read_queue.h"
 #include "raftd/kafka/records/wait_for_records.h"
@@ -43,12 +46,29 @@ struct fetch {
 	size_t bytes_min, bytes_max, bytes;
 	size_t bytes_asked;  /* bytes that pending reads may return */
 	struct timer *timer; /* fires after the timeout or a delay */
+	struct fetch_list list;
+	struct refresh *refresh;
+	unsigned refreshes, refreshed; /* how many have begun, and ended */
+	bool has_ends;	/* all groups of the list are refreshed */
+	bool is_sorted; /* each partition is known to be idle, or has a part */
 	/* the timer delays the next read, to collect more records */
 	bool is_delayed;
+	bool is_complete; /* new records are ignored, so do not wait again */
 	bool has_error;
 };
 
 /* ---- reading ------------------------------------------------------------- */
+
+static void
+mark_due(struct part *p)
+{
+	struct request *r = p->request;
+	const uint32_t i = (uint32_t)(p - r->part);
+
+	p->is_due = true;
+	if (i < r->next_part)
+		r->next_part = i;
+}
 
 /* First Fetch version in which clients support batches. */
 #define BATCHES_VERSION 4
@@ -109,7 +129,7 @@ skip_aborted(struct part *p, uint64_t end, uint64_t time, bool is_old)
 		batch_put_abort_marker(&p->records, end - 1, time);
 	} else if (p->records.len == 0) {
 		p->offset = (int64_t)end;
-		p->is_due = true;
+		mark_due(p);
 	}
 }
 
@@ -264,22 +284,6 @@ queue_read(struct request *r, struct part *p)
 
 /* ---- request ------------------------------------------------------------- */
 
-static void
-read_fetch_partition(struct request *r, struct part *p)
-{
-	int32_t most;
-
-	if (r->version >= 9)
-		(void)kt_i32(&r->reader); /* leader epoch of the client */
-	p->offset = kt_i64(&r->reader);
-	if (r->version >= 5)
-		/* log start offset, only for followers */
-		(void)kt_i64(&r->reader);
-	most = kt_i32(&r->reader);
-	p->bytes_max = most < 1 ? 1 : (uint32_t)most;
-	p->is_due = true;
-}
-
 static bool
 read_fetch_end(struct request *r)
 {
@@ -303,9 +307,32 @@ check_partition(struct request *r, struct part *p)
 	return partitions_check(r, p);
 }
 
+/* Refresh the offsets in the groups of the partitions that may be idle. */
+static bool
+refresh_groups(struct request *r)
+{
+	struct fetch *f = r->state;
+	uint64_t groups = f->list.groups;
+	struct refresh *w;
+
+	f->refresh = calloc(r->kafka->cluster.groups, sizeof(*f->refresh));
+	if (f->refresh == NULL)
+		return false;
+	for (uint8_t i = 0; groups != 0; i++, groups >>= 1) {
+		if ((groups & 1) == 0)
+			continue;
+		w = &f->refresh[f->refreshes];
+		*w = (struct refresh){.request = r, .group_index = i};
+		if (!tails_refresh(w))
+			return false;
+		f->refreshes++;
+	}
+	return true;
+}
+
 /*
- * Called after partitions_look_up(): check all partitions.  fetch_respond()
- * then reads them.
+ * Called after partitions_look_up(): check the partitions that it has looked
+ * up.  fetch_respond() then reads them.
  */
 static void
 check_partitions(struct request *r)
@@ -321,6 +348,9 @@ check_partitions(struct request *r)
 			f->has_error = true;
 		}
 	}
+	/* For one partition, a read is no more expensive than a refresh. */
+	f->has_ends =
+	    f->list.entries > 1 && f->list.groups != 0 && refresh_groups(r);
 }
 
 static bool
@@ -330,12 +360,24 @@ is_memory_short(const struct request *r)
 }
 
 static void
+fetch_timer_cb(void *arg)
+{
+	struct request *r = arg;
+	struct fetch *f = r->state;
+
+	f->is_delayed = false;
+	request_continue(r);
+}
+
+static void
 fetch_start(struct request *r)
 {
 	struct fetch *f = calloc(1, sizeof(*f));
 	int32_t wait, least, most = INT32_MAX;
 
 	r->state = f;
+	if (f != NULL)
+		f->timer = timer_new(&r->kafka->process, fetch_timer_cb, r);
 	(void)kt_i32(&r->reader); /* replica */
 	wait = kt_i32(&r->reader);
 	least = kt_i32(&r->reader);
@@ -345,11 +387,9 @@ fetch_start(struct request *r)
 		r->reads_committed = kt_i8(&r->reader) != 0;
 	if (r->version >= 7)
 		(void)kt_i64(&r->reader); /* session: not supported */
-	if (f == NULL ||
-	    !request_read_parts(r, 4 + 8 + 4, read_fetch_partition) ||
-	    !read_fetch_end(r)) {
-		if (!r->is_done)
-			request_reject(r);
+	if (f == NULL || f->timer == NULL ||
+	    !fetch_list_read(&f->list, r) || !read_fetch_end(r)) {
+		request_reject(r);
 		return;
 	}
 	wait = wait < 0 ? 0 : wait > WAIT_MS_MAX ? WAIT_MS_MAX : wait;
@@ -364,31 +404,6 @@ fetch_start(struct request *r)
 }
 
 static void
-put_fetched(struct request *r, const struct part *p)
-{
-	int64_t end = p->written >= 0 ? p->written : p->end;
-
-	/* After a recovery, the offset of a consumer can lie beyond the last
-	 * record, because records were lost.  Report the consumer's offset as
-	 * the end, because the consumer detects the end of the partition only
-	 * if the two are equal. */
-	if (p->error == KAFKA_NONE && end >= 0 && end < p->offset)
-		end = p->offset;
-	kt_put_i16(&r->out, (int16_t)kafka_read_error(p->error));
-	kt_put_i64(&r->out, end);
-	if (r->version >= 4)
-		kt_put_i64(&r->out, p->stable >= 0 ? p->stable : end);
-	if (r->version >= 5)
-		kt_put_i64(&r->out, p->start);
-	if (r->version >= 4)
-		kt_put_i32(&r->out, -1); /* no aborted transactions */
-	if (r->version >= 11)
-		kt_put_i32(&r->out, -1); /* no preferred replica */
-	kt_put_i32(&r->out, (int32_t)p->records.len);
-	mp_put_raw(&r->out, p->records.data, p->records.len);
-}
-
-static void
 drop_records(struct request *r, struct part *p)
 {
 	struct fetch *f = r->state;
@@ -400,37 +415,27 @@ drop_records(struct request *r, struct part *p)
 }
 
 static void
-stop_waiting(struct request *r)
+end_reads(struct request *r)
 {
-	for (uint32_t i = 0; i < r->parts; i++) {
-		tail_cancel(&r->part[i]);
+	for (uint32_t i = 0; i < r->parts; i++)
 		reads_end(&r->part[i]);
-	}
 }
 
 static void
 send_records(struct request *r)
 {
-	stop_waiting(r);
+	struct fetch *f = r->state;
+
+	end_reads(r);
 	request_put_throttle_time(r, 1);
 	if (r->version >= 7) {
 		kt_put_i16(&r->out, KAFKA_NONE);
 		kt_put_i32(&r->out, 0); /* no session */
 	}
-	request_put_parts(r, put_fetched);
+	fetch_list_put(&f->list, r);
 	for (uint32_t i = 0; i < r->parts; i++)
 		drop_records(r, &r->part[i]);
 	request_respond(r);
-}
-
-static void
-fetch_timer_cb(void *arg)
-{
-	struct request *r = arg;
-	struct fetch *f = r->state;
-
-	f->is_delayed = false;
-	request_continue(r);
 }
 
 static bool
@@ -438,9 +443,23 @@ set_timer(struct request *r, uint64_t ns)
 {
 	struct fetch *f = r->state;
 
-	if (f->timer == NULL)
-		f->timer = timer_new(&r->kafka->process, fetch_timer_cb, r);
-	return f->timer != NULL && timer_start(f->timer, ns + 1000);
+	return timer_start(f->timer, ns + 1000);
+}
+
+/* Let a part wait for records.  Return false if it is due instead. */
+static bool
+wait_at_end(struct part *p)
+{
+	struct waiter *w = &p->entry->waiter;
+
+	if (w->tail != NULL)
+		return true;
+	w->end = p->end;
+	w->group_index = (uint8_t)p->group_index;
+	if (tail_wait(w, p->topic, (uint32_t)p->number))
+		return true;
+	mark_due(p);
+	return false;
 }
 
 /*
@@ -459,8 +478,9 @@ wait_for_more(struct request *r, uint64_t now)
 		return false;
 	}
 	for (uint32_t i = 0; i < r->parts; i++)
-		if (r->part[i].tail == NULL && !tail_wait(&r->part[i]))
-			is_due = r->part[i].is_due = true;
+		is_due |= !wait_at_end(&r->part[i]);
+	if (!is_due)
+		tails_poll(r->kafka->tails);
 	return !is_due;
 }
 
@@ -490,10 +510,9 @@ read_due(struct request *r)
 	struct fetch *f = r->state;
 	struct part *p;
 
-	for (uint32_t i = 0; i < r->parts && r->reads < READS_PER_REQUEST &&
-			     f->bytes + f->bytes_asked < f->bytes_max;
-	     i++) {
-		p = &r->part[i];
+	while (r->next_part < r->parts && r->reads < READS_PER_REQUEST &&
+	       f->bytes + f->bytes_asked < f->bytes_max) {
+		p = &r->part[r->next_part++];
 		if (!p->is_due)
 			continue;
 		drop_records(r, p);
@@ -509,13 +528,20 @@ fetch_respond(struct request *r)
 	struct fetch *f = r->state;
 	uint64_t now;
 
+	if (f->refreshed < f->refreshes)
+		return;
+	/* If the access rules have changed, let raftd check each partition. */
+	if (!f->is_sorted)
+		fetch_list_find_idle(&f->list,
+		    f->has_ends && r->rules_version >= r->kafka->rules.wanted);
+	f->is_sorted = true;
 	for (;;) {
 		if (read_due(r))
 			return;
 		now = process_now(&r->kafka->process);
 		if (r->reads > 0 && wait_for_turn(r, now))
 			return;
-		if (r->reads > 0 || f->has_error || f->bytes >= f->bytes_min ||
+		if (r->reads > 0 || f->has_error || f->is_complete || f->bytes >= f->bytes_min ||
 		    f->bytes >= f->bytes_max || now >= f->end_ns ||
 		    (f->bytes > 0 && is_memory_short(r)))
 			break;
@@ -525,25 +551,39 @@ fetch_respond(struct request *r)
 	send_records(r);
 }
 
+void
+fetch_refreshed(struct request *r)
+{
+	struct fetch *f = r->state;
+
+	if (++f->refreshed == f->refreshes)
+		timer_fire(f->timer);
+}
+
 /*
  * Called when the partition has new records: read it again.  If the client
  * waits for more than one byte, delay the read by PAUSE_MS, so that one read
  * returns more records.
  */
 void
-fetch_continue(struct part *p)
+fetch_continue(struct waiter *w)
 {
-	struct fetch *f = p->request->state;
-	uint64_t pause = PAUSE_MS * 1000000ull;
+	struct request *r = w->request;
+	struct fetch *f = r->state;
+	const uint64_t now = process_now(&r->kafka->process);
+	const uint64_t pause = PAUSE_MS * TIMER_MS;
 
-	p->is_due = true;
+	/* A busy producer must not postpone a response that is complete. */
+	f->is_complete |= f->bytes >= f->bytes_min || now >= f->end_ns;
+	if (f->is_complete)
+		return;
+	mark_due(fetch_list_part(&f->list, (struct fetch_entry *)w));
 	if (f->is_delayed)
 		return;
-	if (f->bytes_min > 1 &&
-	    process_now(&p->request->kafka->process) + pause < f->end_ns)
-		f->is_delayed = set_timer(p->request, pause);
+	if (f->bytes_min > 1 && now + pause < f->end_ns)
+		f->is_delayed = set_timer(r, pause);
 	if (!f->is_delayed)
-		request_continue(p->request);
+		timer_fire(f->timer);
 }
 
 static void
@@ -551,9 +591,14 @@ fetch_release(struct request *r)
 {
 	struct fetch *f = r->state;
 
-	stop_waiting(r);
-	if (f != NULL)
-		timer_free(f->timer);
+	if (f == NULL)
+		return;
+	end_reads(r);
+	for (unsigned i = 0; i < f->refreshes; i++)
+		tails_cancel_refresh(&f->refresh[i]);
+	fetch_list_release(&f->list);
+	timer_free(f->timer);
+	free(f->refresh);
 	free(f);
 }
 

@@ -1,217 +1,318 @@
 /*
- * wait_for_records.c - wait for new records at the end of partitions.
+ * wait_for_records.c - find the idle partitions of a Fetch, and wait for their
+ * next records.
  */
 #include "raftd/kafka/records/wait_for_records.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "raftd/gateway_common/reply.h"
-#include "raftd/gateway_common/upstream.h"
 #include "raftd/kafka/cluster/kafka_request.h"
 #include "raftd/kafka/kafka.h"
+#include "raftd/kafka/records/partition_ends.h"
 
-#define POLL_MS 5000
-/* delay after an error, or after an immediate reply without new records */
-#define RETRY_NS (100 * TIMER_MS)
-#define BUCKETS 1024
+#define POLL_MS (OWN_CALL_MS / 2)
+#define RETRY_NS (100 * TIMER_MS) /* delay after an error */
+/*
+ * After this many polls that woke no waiter, other partitions are busy.  Pause
+ * before each further poll, so that not every write causes one.
+ */
+#define USELESS_POLLS_MAX 2
+#define PAUSE_NS (2 * TIMER_MS)
 
-struct tail {
-	struct tails *tails;
-	struct mp_buf topic;
-	int32_t number;
-	uint32_t group; /* stream group of the partition */
-	bool reads_uncommitted;
-	int64_t end; /* last known end offset */
-	TAILQ_HEAD(, part) waiting;
-	struct timer *retry;
-	struct upstream *upstream; /* NULL: no poll is open */
-	uint64_t polled_ns;	   /* start of the poll */
-	bool is_waking;
-	LIST_ENTRY(tail) link;
+/* A call of stream.changes. */
+struct changes_call {
+	struct own_call call; /* must be first */
+	struct group_tails *group;
+	uint64_t since;
+};
+
+struct group_tails {
+	struct kafka *kafka;
+	uint32_t group;
+	struct partition_ends *ends; /* NULL: the group was not used yet */
+	unsigned waiting;	     /* number of waiters */
+	unsigned useless_polls;
+	struct changes_call poll, refresh;
+	struct timer timer;	      /* ends a pause, or follows an error */
+	uint64_t refreshes;	      /* number of the last one that began */
+	TAILQ_HEAD(, refresh) refreshed; /* sorted by number */
 };
 
 struct tails {
 	struct kafka *kafka;
-	LIST_HEAD(, tail) bucket[BUCKETS];
+	/* in the order of cluster.streams */
+	struct group_tails group[CLUSTER_STREAMS_MAX];
 };
 
-static void
-tail_free(struct tail *t)
+static struct group_tails *
+tails_of(const struct waiter *w)
 {
-	LIST_REMOVE(t, link);
-	mp_buf_release(&t->topic);
-	timer_free(t->retry);
-	free(t);
+	return &w->request->kafka->tails->group[w->group_index];
+}
+
+/* Return the offset at which a read of the waiter would stop. */
+static int64_t
+readable_end(const struct tail *t, const struct waiter *w)
+{
+	const struct request *r = w->request;
+
+	if (t->stable == t->end ||
+	    (!r->reads_committed &&
+		cluster_has_transactions(r->kafka, tails_of(w)->group)))
+		return t->end;
+	return t->stable;
+}
+
+/* ---- waiters ------------------------------------------------------------- */
+
+static void
+add_waiter(struct group_tails *g, struct tail *t, struct waiter *w)
+{
+	w->tail = t;
+	LIST_INSERT_HEAD(&t->waiting, w, link);
+	g->waiting++;
 }
 
 static void
-free_if_unused(struct tail *t)
+remove_waiter(struct group_tails *g, struct waiter *w)
 {
-	if (TAILQ_EMPTY(&t->waiting) && t->upstream == NULL && !t->is_waking)
-		tail_free(t);
-}
-
-/*
- * Wake the waiting fetches that have not read up to t->end, or all of them if
- * `all` is true.  Restart the search after each wakeup, because
- * fetch_continue() may change the list.
- */
-static void
-wake_parts(struct tail *t, bool all)
-{
-	struct part *p, *due;
-
-	t->is_waking = true;
-	do {
-		due = NULL;
-		TAILQ_FOREACH (p, &t->waiting, waiting)
-			if (all || p->end < t->end) {
-				due = p;
-				break;
-			}
-		if (due != NULL) {
-			TAILQ_REMOVE(&t->waiting, due, waiting);
-			due->tail = NULL;
-			fetch_continue(due);
-		}
-	} while (due != NULL);
-	t->is_waking = false;
+	LIST_REMOVE(w, link);
+	w->tail = NULL;
+	g->waiting--;
 }
 
 static void
-tail_retry_cb(void *arg)
+wake_waiters_cb(struct tail *t, void *ctx)
 {
-	struct tail *t = arg;
+	struct group_tails *g = ctx;
+	struct waiter *w, *next;
 
-	wake_parts(t, true);
-	free_if_unused(t);
+	for (w = LIST_FIRST(&t->waiting); w != NULL; w = next) {
+		next = LIST_NEXT(w, link);
+		if (w->end == readable_end(t, w))
+			continue;
+		g->useless_polls = 0;
+		remove_waiter(g, w);
+		fetch_continue(w);
+	}
 }
 
-static void poll_end(struct tail *);
+/* ---- calls to raftd ------------------------------------------------------ */
 
-static void
-on_poll(const struct client_reply *r, void *ctx)
+static bool
+ask_for_changes(struct group_tails *g, struct changes_call *c, uint64_t wait_ms,
+    own_call_cb *cb)
 {
-	struct tail *t = ctx;
-	struct mp_map m;
-	uint64_t end, took = process_now(t->upstream->process) - t->polled_ns;
-
-	upstream_release(t->upstream);
-	t->upstream = NULL;
-	if (r->status == WIRE_OK && reply_map(r, &m) == 0 &&
-	    mp_get_u64(&m, "end", &end) == 0 &&
-	    ((int64_t)end > t->end ||
-		((int64_t)end == t->end && took > RETRY_NS))) {
-		t->end = (int64_t)end;
-		wake_parts(t, false);
-		if (!TAILQ_EMPTY(&t->waiting))
-			poll_end(t);
-	} else if (!TAILQ_EMPTY(&t->waiting))
-		(void)timer_start(t->retry, RETRY_NS);
-	free_if_unused(t);
-}
-
-static void
-poll_end(struct tail *t)
-{
-	struct kafka *k = t->tails->kafka;
-	char group[12];
 	struct mp_buf b;
-	int ret = -1;
 
-	if (t->upstream != NULL)
-		return;
-	t->polled_ns = process_now(&k->process);
-	(void)snprintf(group, sizeof(group), "%u", t->group);
-	t->upstream = upstream_get(&k->process, NULL, group);
-	if (t->upstream == NULL)
-		return;
+	c->group = g;
+	c->since = g->ends->rev;
 	mp_buf_init(&b);
-	mp_put_array(&b, 4);
-	mp_put_strn(&b, t->topic.data, t->topic.len);
-	mp_put_u64(&b, (uint64_t)t->number);
-	mp_put_u64(&b, (uint64_t)t->end);
-	mp_put_map(&b, 4 + t->reads_uncommitted);
-	if (t->reads_uncommitted)
-		mp_put_kv_u64(&b, "uncommitted", 1);
-	mp_put_kv_u64(&b, "bytes", 1);
-	mp_put_kv_u64(&b, "least", 1);
-	mp_put_kv_u64(&b, "wait", POLL_MS);
-	mp_put_kv_str(&b, "read", "stale");
-	if (!b.failed)
-		ret = upstream_call(t->upstream, "stream.read",
-		    mp_span(b.data, b.len), CLIENT_READ | CLIENT_ONCE,
-		    POLL_MS + REQUEST_MS, on_poll, t);
-	mp_buf_release(&b);
-	if (ret == 0)
-		return;
-	upstream_release(t->upstream);
-	t->upstream = NULL;
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, c->since);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "wait", wait_ms);
+	return own_call_run(&c->call, g->kafka, g->group, "stream.changes", &b,
+	    CLIENT_READ, cb);
 }
 
-static struct tail *
-tail_get(struct tails *ts, const struct part *p)
+/* Stop using the copy.  Unless a later call succeeds, wake all waiters soon. */
+static void
+distrust_copy(struct group_tails *g)
 {
-	unsigned bucket = (kt_hash(p->topic) ^ (uint32_t)p->number) % BUCKETS;
-	const bool is_uncommitted = part_reads_uncommitted(p);
-	struct tail *t;
+	g->ends->rev = ENDS_UNKNOWN;
+	if (!timer_is_pending(&g->timer))
+		(void)timer_start(&g->timer, RETRY_NS);
+}
 
-	LIST_FOREACH (t, &ts->bucket[bucket], link)
-		if (t->number == p->number && t->group == p->group &&
-		    t->reads_uncommitted == is_uncommitted &&
-		    kt_equal(mp_span(t->topic.data, t->topic.len), p->topic))
-			return t;
-	t = calloc(1, sizeof(*t));
-	if (t == NULL)
+static bool
+apply_changes(const struct changes_call *c, const struct client_reply *r)
+{
+	struct group_tails *g = c->group;
+
+	if (r->status == WIRE_OK &&
+	    ends_update(g->ends, c->since, r->result, wake_waiters_cb, g))
+		return true;
+	distrust_copy(g);
+	return false;
+}
+
+static void start_poll(struct group_tails *);
+
+static void
+on_poll(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	const struct changes_call *c = (struct changes_call *)call;
+	struct group_tails *g = c->group;
+
+	(void)k;
+	g->useless_polls++;
+	if (!apply_changes(c, r) || g->waiting == 0)
+		return;
+	if (g->useless_polls < USELESS_POLLS_MAX ||
+	    !timer_start(&g->timer, PAUSE_NS))
+		start_poll(g);
+}
+
+static void
+start_poll(struct group_tails *g)
+{
+	if (!own_call_is_open(&g->poll.call) &&
+	    !ask_for_changes(g, &g->poll, POLL_MS, on_poll))
+		distrust_copy(g);
+}
+
+static void
+resume_polls_cb(void *arg)
+{
+	struct group_tails *g = arg;
+
+	if (g->ends->rev == ENDS_UNKNOWN)
+		ends_reset(g->ends, wake_waiters_cb, g);
+	if (g->waiting > 0)
+		start_poll(g);
+}
+
+void
+tails_poll(struct tails *ts)
+{
+	for (unsigned i = 0; i < ts->kafka->cluster.groups; i++)
+		if (ts->group[i].waiting > 0) {
+			ts->group[i].useless_polls = 0;
+			start_poll(&ts->group[i]);
+		}
+}
+
+/* Return the state for a group, or NULL if out of memory. */
+static struct group_tails *
+open_group(struct kafka *k, unsigned index)
+{
+	struct group_tails *g = &k->tails->group[index];
+
+	if (g->ends != NULL)
+		return g;
+	g->ends = ends_new();
+	if (g->ends == NULL)
 		return NULL;
-	t->tails = ts;
-	t->number = p->number;
-	t->group = p->group;
-	t->reads_uncommitted = is_uncommitted;
-	t->end = p->end;
-	TAILQ_INIT(&t->waiting);
-	LIST_INSERT_HEAD(&ts->bucket[bucket], t, link);
-	mp_buf_init(&t->topic);
-	mp_put_raw(&t->topic, p->topic.p, p->topic.len);
-	t->retry = timer_new(&ts->kafka->process, tail_retry_cb, t);
-	if (t->retry != NULL && !t->topic.failed)
-		return t;
-	tail_free(t);
-	return NULL;
+	g->kafka = k;
+	g->group = k->cluster.streams[index].group;
+	timer_init(&g->timer, &g->kafka->process, resume_polls_cb, g);
+	TAILQ_INIT(&g->refreshed);
+	return g;
+}
+
+/* ---- refreshes ----------------------------------------------------------- */
+
+static own_call_cb on_refresh;
+
+static bool
+start_refresh(struct group_tails *g)
+{
+	g->refreshes++;
+	if (ask_for_changes(g, &g->refresh, 0, on_refresh))
+		return true;
+	distrust_copy(g);
+	return false;
+}
+
+void
+tails_cancel_refresh(struct refresh *w)
+{
+	struct tails *ts = w->request->kafka->tails;
+
+	if (w->number != 0)
+		TAILQ_REMOVE(&ts->group[w->group_index].refreshed, w, link);
+	w->number = 0;
+}
+
+/* Continue the requests that arrived before the last refresh began. */
+static void
+end_refresh(struct group_tails *g)
+{
+	struct refresh *w;
+
+	while ((w = TAILQ_FIRST(&g->refreshed)) != NULL &&
+	       w->number <= g->refreshes) {
+		tails_cancel_refresh(w);
+		fetch_refreshed(w->request);
+	}
+}
+
+static void
+on_refresh(struct kafka *k, struct own_call *call, const struct client_reply *r)
+{
+	const struct changes_call *c = (struct changes_call *)call;
+	struct group_tails *g = c->group;
+
+	(void)k;
+	(void)apply_changes(c, r);
+	end_refresh(g);
+	if (!TAILQ_EMPTY(&g->refreshed) && !start_refresh(g))
+		end_refresh(g);
 }
 
 bool
-tail_wait(struct part *p)
+tails_refresh(struct refresh *w)
 {
-	struct tail *t = tail_get(p->request->kafka->tails, p);
+	struct group_tails *g = open_group(w->request->kafka, w->group_index);
+	uint64_t next;
+
+	if (g == NULL)
+		return false;
+	next = g->refreshes + 1;
+	if (!own_call_is_open(&g->refresh.call) && !start_refresh(g))
+		return false;
+	w->number = next;
+	TAILQ_INSERT_TAIL(&g->refreshed, w, link);
+	return true;
+}
+
+/* ---- waits for records --------------------------------------------------- */
+
+bool
+tail_wait_if_idle(
+    struct waiter *w, struct mp_span topic, uint32_t hash, uint32_t number)
+{
+	struct group_tails *g = tails_of(w);
+	struct tail *t;
+
+	if (g->ends->rev == ENDS_UNKNOWN)
+		return false;
+	t = ends_find(g->ends, topic, hash, number);
+	if (t == NULL || w->end != readable_end(t, w))
+		return false;
+	add_waiter(g, t, w);
+	return true;
+}
+
+bool
+tail_wait(struct waiter *w, struct mp_span topic, uint32_t number)
+{
+	struct group_tails *g = open_group(w->request->kafka, w->group_index);
+	struct tail *t = g == NULL ? NULL : ends_get(g->ends, topic, number);
 
 	if (t == NULL)
 		return false;
-	if (t->end > p->end)
+	if (g->ends->rev != ENDS_UNKNOWN && readable_end(t, w) > w->end) {
+		/* The copy may describe a deleted topic of the same name. */
+		start_poll(g);
 		return false;
-	/* Do not change t->end while a poll is open.  If that poll reads from
-	 * an offset below p->end, it returns without waiting, because records
-	 * exist at that offset. */
-	if (t->upstream == NULL)
-		t->end = p->end;
-	p->tail = t;
-	TAILQ_INSERT_TAIL(&t->waiting, p, waiting);
-	poll_end(t);
+	}
+	add_waiter(g, t, w);
 	return true;
 }
 
 void
-tail_cancel(struct part *p)
+tail_cancel(struct waiter *w)
 {
-	struct tail *t = p->tail;
+	struct tail *t = w->tail;
+	struct group_tails *g;
 
 	if (t == NULL)
 		return;
-	p->tail = NULL;
-	TAILQ_REMOVE(&t->waiting, p, waiting);
-	free_if_unused(t);
+	g = tails_of(w);
+	remove_waiter(g, w);
+	ends_drop_if_unused(g->ends, t);
 }
 
 struct tails *
@@ -227,10 +328,10 @@ tails_new(struct kafka *k)
 void
 tails_free(struct tails *ts)
 {
-	struct tail *t;
-
-	for (unsigned i = 0; ts != NULL && i < BUCKETS; i++)
-		while ((t = LIST_FIRST(&ts->bucket[i])) != NULL)
-			tail_free(t);
+	for (unsigned i = 0; ts != NULL && i < CLUSTER_STREAMS_MAX; i++)
+		if (ts->group[i].ends != NULL) {
+			timer_stop(&ts->group[i].timer);
+			ends_free(ts->group[i].ends);
+		}
 	free(ts);
 }

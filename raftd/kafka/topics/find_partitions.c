@@ -501,6 +501,27 @@ partitions_check(struct request *r, struct part *p)
 	return cluster_leads(r->kafka, s) ? KAFKA_NONE : KAFKA_NOT_LEADER;
 }
 
+const struct partition_record *
+partitions_route(const struct request *r, struct mp_span topic,
+    uint8_t route[PARTITION_GROUPS_MAX])
+{
+	const struct kafka *k = r->kafka;
+	const struct topic *t = partitions_find(k, topic);
+	const struct streams *s;
+
+	if (t == NULL || t->checked != cluster_changes(&k->cluster))
+		return NULL;
+	for (unsigned i = 0; i < t->layout.groups; i++) {
+		s = cluster_streams(k, t->layout.group[i]);
+		route[i] = t->is_created[i] && s != NULL &&
+				   cluster_leads(k, s) &&
+				   rights_may_read_in(r, topic, s)
+			       ? (uint8_t)(s - k->cluster.streams)
+			       : PARTITIONS_NO_ROUTE;
+	}
+	return &t->layout;
+}
+
 void
 partitions_check_reply(
     struct request *r, const struct part *p, const struct client_reply *reply)

@@ -33,6 +33,7 @@
 
 #define PARTITIONS_MAX 100000 /* largest number of topics in the cache */
 #define PARTITIONS_BUCKETS 4096
+#define PARTITIONS_NO_ROUTE UINT8_MAX /* see partitions_route() */
 
 struct client_reply;
 struct part;
@@ -91,6 +92,14 @@ struct topic *partitions_find(const struct kafka *, struct mp_span topic);
  * group in the part.  The caller must have called partitions_look_up().
  */
 enum kafka_error partitions_check(struct request *, struct part *);
+/*
+ * Find the partitions of a topic that can be read without partitions_look_up():
+ * they exist, this server leads them, and the client has the right.  Return the
+ * topic's layout, or NULL if there are no such partitions.  Set route[i] to the
+ * index of layout->group[i] in cluster.streams, or to PARTITIONS_NO_ROUTE.
+ */
+const struct partition_record *partitions_route(const struct request *,
+    struct mp_span topic, uint8_t route[PARTITION_GROUPS_MAX]);
 /*
  * Process a reply about a partition: if the partition does not exist, remove
  * the topic from the cache.
