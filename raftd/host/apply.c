@@ -280,6 +280,22 @@ is_peer_slow(const struct host *h, const struct request *r)
 	return backlog > HOST_BACKLOG_MAX && backlog != SIZE_MAX;
 }
 
+/*
+ * Return true if a gateway sent this read, and has many unread answers.  The
+ * caller then delays the answer.  Otherwise the server would close the
+ * connection, which all clients of the gateway share.
+ */
+static bool
+is_gateway_slow(const struct host *h, const struct request *r)
+{
+	const struct host_env *env = &h->env;
+	const uint64_t max = h->opt.client_output_max;
+
+	return (r->is_gateway || r->is_server) && r->client != 0 && max != 0 &&
+	       env->client_backlog != NULL &&
+	       env->client_backlog(env->ctx, r->client) > max / 4;
+}
+
 bool
 apply_reads(struct host *h)
 {
@@ -288,7 +304,8 @@ apply_reads(struct host *h)
 
 	set_read_budget(h);
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp) {
-		if (r->index <= h->applied && !is_peer_slow(h, r))
+		if (r->index <= h->applied && !is_peer_slow(h, r) &&
+		    !is_gateway_slow(h, r))
 			more |= !serve_read(h, r);
 	}
 	return more;
