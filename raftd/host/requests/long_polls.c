@@ -114,7 +114,8 @@ polls_set_key(
     struct polls *p, struct request *r, struct mp_span key, bool prefix)
 {
 	return r->poll.interest.in != NULL ||
-	       interests_add(p->keys, &r->poll.interest, key, prefix || key.len == 0);
+	       interests_add(
+		   p->keys, &r->poll.interest, key, prefix || key.len == 0);
 }
 
 void

@@ -172,8 +172,9 @@ struct part {
 	struct fetch_entry *entry;
 	TAILQ_ENTRY(part) waiting; /* in the queue of reads */
 	struct part_read read;
-	bool needs_batch; /* for offsets_by_time.c: read the batch at `offset` */
-	bool is_due; /* not yet sent to raftd; also used outside fetch.c */
+	bool
+	    needs_batch; /* for offsets_by_time.c: read the batch at `offset` */
+	bool is_due;	 /* not yet sent to raftd; also used outside fetch.c */
 	size_t bytes_asked; /* size limit of the open stream.read call */
 };
 

@@ -7,7 +7,8 @@
  * request a minimum number of bytes.  Partitions with new records are then read
  * again, until the response reaches this minimum or the request times out.
  *
- * Partitions without new records are not read, see wait_for_records.h.
+ * Partitions without new records are not read, see fetch_list.h and
+ * wait_for_records.h.  The reads of all requests share a limit, read_queue.h.
  *
  * Records are read from this server without asking the leader, because all
  * entries that this server has applied are committed.  If this server does not
@@ -49,8 +50,8 @@ struct fetch {
 	struct fetch_list list;
 	struct refresh *refresh;
 	unsigned refreshes, refreshed; /* how many have begun, and ended */
-	bool has_ends;	/* all groups of the list are refreshed */
-	bool is_sorted; /* each partition is known to be idle, or has a part */
+	bool has_ends;	 /* all groups of the list are refreshed */
+	bool knows_idle; /* fetch_list_find_idle() has run */
 	/* the timer delays the next read, to collect more records */
 	bool is_delayed;
 	bool is_complete; /* new records are ignored, so do not wait again */
@@ -387,8 +388,8 @@ fetch_start(struct request *r)
 		r->reads_committed = kt_i8(&r->reader) != 0;
 	if (r->version >= 7)
 		(void)kt_i64(&r->reader); /* session: not supported */
-	if (f == NULL || f->timer == NULL ||
-	    !fetch_list_read(&f->list, r) || !read_fetch_end(r)) {
+	if (f == NULL || f->timer == NULL || !fetch_list_read(&f->list, r) ||
+	    !read_fetch_end(r)) {
 		request_reject(r);
 		return;
 	}
@@ -531,19 +532,19 @@ fetch_respond(struct request *r)
 	if (f->refreshed < f->refreshes)
 		return;
 	/* If the access rules have changed, let raftd check each partition. */
-	if (!f->is_sorted)
+	if (!f->knows_idle)
 		fetch_list_find_idle(&f->list,
 		    f->has_ends && r->rules_version >= r->kafka->rules.wanted);
-	f->is_sorted = true;
+	f->knows_idle = true;
 	for (;;) {
 		if (read_due(r))
 			return;
 		now = process_now(&r->kafka->process);
 		if (r->reads > 0 && wait_for_turn(r, now))
 			return;
-		if (r->reads > 0 || f->has_error || f->is_complete || f->bytes >= f->bytes_min ||
-		    f->bytes >= f->bytes_max || now >= f->end_ns ||
-		    (f->bytes > 0 && is_memory_short(r)))
+		if (r->reads > 0 || f->has_error || f->is_complete ||
+		    f->bytes >= f->bytes_min || f->bytes >= f->bytes_max ||
+		    now >= f->end_ns || (f->bytes > 0 && is_memory_short(r)))
 			break;
 		if (wait_for_more(r, now))
 			return;

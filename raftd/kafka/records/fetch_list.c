@@ -265,8 +265,8 @@ put_idle(struct request *r, const struct fetch_entry *e)
 void
 fetch_list_put(struct fetch_list *l, struct request *r)
 {
-	(void)mp_buf_reserve(&r->out,
-	    r->output_counted + (size_t)l->entries * HEAD_LEN_MAX);
+	(void)mp_buf_reserve(
+	    &r->out, r->output_counted + (size_t)l->entries * HEAD_LEN_MAX);
 	kt_put_i32(&r->out, (int32_t)l->topics);
 	for (uint32_t i = 0; i < l->topics; i++) {
 		const struct fetch_topic *topic = &l->topic[i];

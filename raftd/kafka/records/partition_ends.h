@@ -39,7 +39,7 @@ struct partition_ends {
 
 typedef void ends_cb(struct tail *, void *ctx);
 
-struct partition_ends *ends_new(void); /* NULL if out of memory */
+struct partition_ends *ends_new(void);	 /* NULL if out of memory */
 void ends_free(struct partition_ends *); /* accepts NULL */
 
 /* Return a partition, or NULL.  `hash` is the kt_hash() of the topic. */

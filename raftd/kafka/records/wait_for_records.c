@@ -33,8 +33,8 @@ struct group_tails {
 	unsigned waiting;	     /* number of waiters */
 	unsigned useless_polls;
 	struct changes_call poll, refresh;
-	struct timer timer;	      /* ends a pause, or follows an error */
-	uint64_t refreshes;	      /* number of the last one that began */
+	struct timer timer;		 /* ends a pause, or follows an error */
+	uint64_t refreshes;		 /* number of the last one that began */
 	TAILQ_HEAD(, refresh) refreshed; /* sorted by number */
 };
 
