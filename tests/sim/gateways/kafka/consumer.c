@@ -79,7 +79,7 @@ read_batch(struct kafka_history *h, struct position *at, struct kt_reader *all)
 }
 
 static void
-put_fetch(struct kafka_client *c, const struct position *at)
+put_fetch(struct kafka_client *c, struct position *const at[], unsigned count)
 {
 	const int32_t len = (int32_t)ONE_OF(&c->task->prng, 1, 500, 1 << 20);
 
@@ -88,10 +88,15 @@ put_fetch(struct kafka_client *c, const struct position *at)
 	kt_put_i32(&c->out, WAIT_MS);
 	kt_put_i32(&c->out, 1); /* least and most bytes */
 	kt_put_i32(&c->out, len);
-	kt_put_i8(&c->out, (int8_t)at->reads_committed);
-	kafka_put_partition(c, at->partition);
-	kt_put_i64(&c->out, at->offset);
-	kt_put_i32(&c->out, len);
+	kt_put_i8(&c->out, (int8_t)at[0]->reads_committed);
+	kafka_put_count(c, 1);
+	kafka_put_text(c, c->topic);
+	kafka_put_count(c, count);
+	for (unsigned i = 0; i < count; i++) {
+		kt_put_i32(&c->out, (int32_t)at[i]->partition);
+		kt_put_i64(&c->out, at[i]->offset);
+		kt_put_i32(&c->out, len);
+	}
 }
 
 /* A consumer asks only for offsets that exist, unless they were deleted. */
@@ -109,31 +114,87 @@ handle_out_of_range(struct kafka_history *h, struct position *at)
 	at->offset = trimmed;
 }
 
-bool
-consumer_fetch(
-    struct kafka_client *c, struct kafka_history *h, struct position *at)
+/*
+ * Read one partition of the response, and return its error.  `known_end` is the
+ * end that clients knew before the request.  Only with several servers can a
+ * former leader report an earlier end.
+ */
+static int
+read_fetched(struct kafka_client *c, struct kafka_history *h,
+    struct position *at, int64_t known_end)
 {
-	const int node = kafka_leader(c, at->partition);
+	const int32_t partition = kt_i32(&c->in);
+	const int error = kt_i16(&c->in);
+	const int64_t end = kt_i64(&c->in);
 	struct kt_reader batches;
-	int error = NO_ANSWER;
 
-	put_fetch(c, at);
-	if (kafka_send(c, node) && kafka_receive(c, node, WAIT_MS, NULL))
-		error = kafka_read_partition_code(c);
-	if (error == KAFKA_OFFSET_OUT_OF_RANGE)
-		handle_out_of_range(h, at);
-	if (error != KAFKA_NONE) {
-		kafka_back_off(c, error);
-		return false;
-	}
-	at->high_watermark = kt_i64(&c->in);
 	(void)kt_i64(&c->in); /* last stable offset */
 	if (kafka_count(c) > 0)
 		world_fail(h->world, "kafka: a list of aborted transactions");
 	batches = kt_reader(kt_bytes(&c->in));
+	if (c->in.is_bad || partition != (int32_t)at->partition)
+		world_fail(h->world, "kafka: a Fetch lacks partition %u",
+		    at->partition);
+	if (error == KAFKA_OFFSET_OUT_OF_RANGE)
+		handle_out_of_range(h, at);
+	if (error != KAFKA_NONE || end < 0) /* or it was not read */
+		return error;
+	if (end < known_end && h->world->conf.servers == 1)
+		world_fail(h->world,
+		    "kafka: stale end: %" PRId64 " instead of %" PRId64
+		    " in partition %u",
+		    end, known_end, at->partition);
+	at->high_watermark = end;
 	while (!kt_done(&batches) && !batches.is_bad)
 		read_batch(h, at, &batches);
-	return true;
+	return KAFKA_NONE;
+}
+
+static bool
+fetch_from(struct kafka_client *c, struct kafka_history *h, int node,
+    struct position *const at[], unsigned count)
+{
+	int64_t known_end[SIM_PARTITIONS_MAX];
+	int error = KAFKA_NONE, one;
+
+	for (unsigned i = 0; i < count; i++)
+		known_end[i] = h->partition[at[i]->partition].end;
+	put_fetch(c, at, count);
+	if (!kafka_send(c, node) || !kafka_receive(c, node, WAIT_MS, NULL)) {
+		kafka_back_off(c, NO_ANSWER);
+		return false;
+	}
+	(void)kt_i64(&c->in); /* throttle time, number of topics */
+	(void)kafka_text(c);
+	(void)kafka_count(c);
+	for (unsigned i = 0; i < count; i++) {
+		one = read_fetched(c, h, at[i], known_end[i]);
+		error = one != KAFKA_NONE ? one : error;
+	}
+	if (error != KAFKA_NONE)
+		kafka_back_off(c, error);
+	return error == KAFKA_NONE;
+}
+
+bool
+consumer_fetch(
+    struct kafka_client *c, struct kafka_history *h, struct position *at)
+{
+	return fetch_from(c, h, kafka_leader(c, at->partition), &at, 1);
+}
+
+void
+consumer_fetch_many(struct kafka_client *c, struct kafka_history *h,
+    struct position at[], unsigned first)
+{
+	const int node = kafka_leader(c, first);
+	struct position *chosen[SIM_PARTITIONS_MAX] = {&at[first]};
+	unsigned count = 1;
+
+	for (unsigned p = 0; p < h->partitions; p++)
+		if (p != first && c->leader[p] == node)
+			chosen[count++] = &at[p];
+	(void)fetch_from(c, h, node, chosen, count);
 }
 
 void

@@ -16,6 +16,9 @@ struct position {
 /* Fetch once, check the records and advance.  Return false after an error. */
 bool consumer_fetch(
     struct kafka_client *, struct kafka_history *, struct position *);
+/* Fetch partition `first`, and all other partitions that have its leader. */
+void consumer_fetch_many(struct kafka_client *, struct kafka_history *,
+    struct position all[], unsigned first);
 void consumer_delete_records(struct kafka_client *, struct kafka_history *,
     unsigned partition, int64_t offset);
 

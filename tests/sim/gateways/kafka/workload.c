@@ -202,7 +202,10 @@ run_consumer(struct task *t, void *ctx)
 			if (one->offset < 0)
 				one->offset = 0;
 		}
-		(void)consumer_fetch(&c, h, one);
+		if (is_chosen(t, 60))
+			consumer_fetch_many(&c, h, at, one->partition);
+		else
+			(void)consumer_fetch(&c, h, one);
 	}
 	kafka_client_release(&c);
 }

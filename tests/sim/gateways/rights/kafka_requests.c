@@ -81,10 +81,14 @@ check_batches(struct rights *r, struct request *q, struct kt_reader batches)
 	}
 }
 
-/* Read the last known record, or wait for the next one. */
+/*
+ * Read the last known record, or wait for the next one.  Every other request
+ * names the partition twice, so that raftd-kafka does not read it if it is idle.
+ */
 static int
 fetch(struct rights *r, struct kafka_client *c, struct request *q)
 {
+	const unsigned count = 1 + q->id % 2;
 	int error;
 
 	kafka_begin(c, API_FETCH, 4, false);
@@ -93,14 +97,22 @@ fetch(struct rights *r, struct kafka_client *c, struct request *q)
 	kt_put_i32(&c->out, 1); /* least and most bytes */
 	kt_put_i32(&c->out, FETCH_LEN_MAX);
 	kt_put_i8(&c->out, 0); /* read_uncommitted */
-	kafka_put_partition(c, 0);
-	kt_put_i64(&c->out,
-	    r->topic[q->zone].last_offset + (q->kind == REQUEST_WATCH));
-	kt_put_i32(&c->out, FETCH_LEN_MAX);
+	kafka_put_count(c, 1);
+	kafka_put_text(c, c->topic);
+	kafka_put_count(c, count);
+	for (unsigned i = 0; i < count; i++) {
+		kt_put_i32(&c->out, 0);
+		kt_put_i64(&c->out,
+		    r->topic[q->zone].last_offset + (q->kind == REQUEST_WATCH));
+		kt_put_i32(&c->out, FETCH_LEN_MAX);
+	}
 	if (!kafka_send(c, (int)q->node) ||
 	    !kafka_receive(c, (int)q->node, REQUEST_MS, NULL))
 		return NO_ANSWER;
-	error = kafka_read_partition_code(c);
+	(void)kt_i64(&c->in); /* throttle time, number of topics */
+	(void)kafka_text(c);
+	(void)kt_i64(&c->in); /* number of partitions, and the first number */
+	error = kt_i16(&c->in);
 	if (error != KAFKA_NONE)
 		return error;
 	(void)kt_i64(&c->in); /* end, stable offset, aborted transactions */
