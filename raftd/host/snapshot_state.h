@@ -107,6 +107,7 @@ struct snapshots {
 	/* when retain_log.c last looked for a new base index of the log */
 	uint64_t base_check_ns;
 	/* transfers */
+	uint64_t backup_until_ns; /* see serve_backup.h */
 	struct snap_send send[SNAP_SENDS_MAX];
 	struct snap_receive receive;
 	/* token bucket of the rate limit, in millionths of a byte */

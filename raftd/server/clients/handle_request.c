@@ -59,7 +59,10 @@ static bool
 continues_download(struct conn *c, const struct frame *f)
 {
 	const bool reads_snapshot = mp_span_eq(f->method, "snapshot.read");
-	const bool reads_log = mp_span_eq(f->method, "log.read");
+	const bool reads_log = mp_span_eq(f->method, "log.read") ||
+			       mp_span_eq(f->method, "backup.hold") ||
+			       mp_span_eq(f->method, "backup.index") ||
+			       mp_span_eq(f->method, "backup.read");
 
 	if ((reads_snapshot && c->has_logged_snapshot) ||
 	    (reads_log && c->has_logged_log))
