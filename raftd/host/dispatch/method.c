@@ -4,6 +4,7 @@
 #include "raftd/host/dispatch/method.h"
 
 #include "raftd/host/host_internal.h"
+#include "raftd/host/log/serve_backup.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -52,6 +53,15 @@ static const struct method own[] = {
 	 "string, integer, {limit: integer}",
 	 "a piece of an existing snapshot"},
 	.kind = REQUEST_SNAPSHOT_READ, .begin = snapshot_download_request},
+    {{"backup.hold", HOST, FSM_RIGHT_BACKUP, "", "",
+	 "keep the log of a stream group for a minute, and describe its start"},
+	.kind = REQUEST_LOCAL, .begin = serve_backup_hold},
+    {{"backup.index", HOST, FSM_RIGHT_BACKUP, "", "",
+	 "an index that includes all acknowledged writes"},
+	.kind = REQUEST_QUERY, .put = serve_backup_put_index},
+    {{"backup.read", HOST, FSM_RIGHT_BACKUP, "from, to, {}",
+	 "integer, integer, map", "entries of the log of a stream group"},
+	.kind = REQUEST_LOG_READ, .begin = serve_backup_read},
     {{"member.change", HOST, ADMIN,
 	 "{op, id, with, ids, learners, address, learner, name, zone, "
 	 "priority, dry_run, mode, until}",
