@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftd/fsm/stream/streamcollect.h"
+#include "raftd/host/log/serve_backup.h"
 #include "raftwal/archive/stream_log.h"
 
 /* ---- start ------------------------------------------------------------- */
@@ -176,7 +177,8 @@ retain_turn(struct host *h)
 	held = find_next_base(h);
 	/* Keep the current base while a peer is receiving a snapshot, because
 	 * the peer needs the entries after that snapshot. */
-	if (held == NULL || snapshot_is_sending(h))
+	if (held == NULL || snapshot_is_sending(h) ||
+	    serve_backup_holds_base(h))
 		return;
 	save_base(h, held->file.index, held->file.term);
 	if (h->broken)
