@@ -34,20 +34,30 @@ region_domain(const char *region)
 }
 
 /*
- * Escape an object key for signing: replace each byte that is not in `plain`
- * with %XX.
+ * Escape a text for signing: replace each byte that is not in `plain` with %XX.
+ * Return false if the result was cut off.
  */
-static void
-escape_key(const char *key, char *to, const char *end)
+static bool
+escape(const char *text, bool keeps_slash, char *to, const char *end)
 {
-	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	static const char plain[] = "/ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 				    "abcdefghijklmnopqrstuvwxyz"
-				    "0123456789-._~/";
+				    "0123456789-._~";
 
-	for (; *key != '\0' && end - to > 3; key++)
+	*to = '\0';
+	for (; *text != '\0' && end - to > 3; text++)
 		to += snprintf(to, (size_t)(end - to),
-		    strchr(plain, *key) != NULL ? "%c" : "%%%02X",
-		    (unsigned char)*key);
+		    strchr(keeps_slash ? plain : plain + 1, *text) != NULL
+			? "%c"
+			: "%%%02X",
+		    (unsigned char)*text);
+	return *text == '\0';
+}
+
+bool
+bucket_escape(const char *value, char *to, size_t size)
+{
+	return escape(value, false, to, to + size);
 }
 
 /* Split "https://user@host:1/base/" into the origin, the host and "/base". */
@@ -109,7 +119,8 @@ bucket_url(const char *name, const char *endpoint, const char *region,
 	if (in_path)
 		at += (size_t)snprintf(u->path + at, sizeof(u->path) - at,
 		    "/%.*s", (int)len, bucket);
-	escape_key(bucket + len, u->path + at, u->path + sizeof(u->path));
+	(void)escape(
+	    bucket + len, true, u->path + at, u->path + sizeof(u->path));
 	return true;
 }
 
@@ -200,7 +211,7 @@ bool
 bucket_sign(const struct bucket_signer *s, const struct bucket_request *r,
     char *text, size_t size)
 {
-	static char canonical[4 * BUCKET_URL_MAX];
+	static char canonical[5 * BUCKET_URL_MAX];
 	char scope[SCOPE_MAX], to_sign[2 * SCOPE_MAX + 128], names[128] = "";
 	char sum[SHA256_DIGEST_STRING_LENGTH];
 	struct bucket_header h[BUCKET_HEADERS_MAX];
@@ -212,8 +223,8 @@ bucket_sign(const struct bucket_signer *s, const struct bucket_request *r,
 	if (strlen(s->secret) > 1000 ||
 	    (s->token != NULL && strlen(s->token) >= BUCKET_URL_MAX))
 		return false;
-	(void)snprintf(canonical, sizeof(canonical), "%s\n%s\n\n", r->method,
-	    r->url->path);
+	(void)snprintf(canonical, sizeof(canonical), "%s\n%s\n%s\n", r->method,
+	    r->url->path, r->query != NULL ? r->query : "");
 	for (unsigned i = 0; i < count; i++) {
 		append_text(canonical, sizeof(canonical), "%s:%s\n", h[i].name,
 		    h[i].value);

@@ -33,6 +33,12 @@ struct bucket_url {
 bool bucket_url(const char *name, const char *endpoint, const char *region,
     struct bucket_url *);
 
+/*
+ * Escape the value of a query parameter.  Return false if the result does not
+ * fit.
+ */
+bool bucket_escape(const char *value, char *to, size_t size);
+
 struct bucket_signer {
 	const char *key, *secret, *region;
 	const char *token; /* session token, or NULL */
@@ -52,6 +58,8 @@ struct bucket_request {
 	const char *hash; /* SHA-256 of the content, in hex */
 	const char *md5;  /* MD5 of the content, in base64; or NULL */
 	const char *date;
+	/* escaped and sorted parameters, each with "="; or NULL */
+	const char *query;
 };
 
 /*

@@ -118,23 +118,37 @@ newdir_open(struct newdir *n, struct errtext *et)
 		   : 0;
 }
 
-/* Write the files of one group to its directory. */
+/*
+ * Write the identity file.  Call this last, because a directory without this
+ * file counts as new.  `base` is NULL unless the group is a stream group.
+ */
+static int
+write_identity(struct disk *disk, uint64_t id, const struct snap_meta *meta,
+    const struct snap_meta *base, struct errtext *et)
+{
+	struct identity who = {.id = id, .format = IDENTITY_FORMAT};
+
+	if (base != NULL) {
+		who.streams = true;
+		who.kept = base->index;
+		who.kept_term = base->term;
+	}
+	memcpy(who.cluster, meta->cluster, sizeof(who.cluster));
+	if (getrandom(who.uuid, sizeof(who.uuid), 0) != sizeof(who.uuid))
+		return errtext(et, -EIO, "cannot get random numbers");
+	return identity_write(disk, &who, et);
+}
+
+/* Write the files of a key-value group to its directory. */
 static int
 write_state(
     struct disk *disk, uint64_t id, const struct state *s, struct errtext *et)
 {
-	struct identity who = {.id = id, .format = IDENTITY_FORMAT};
 	struct snap_sum sum;
-	int error;
-
-	memcpy(who.cluster, s->meta.cluster, sizeof(who.cluster));
-	if (getrandom(who.uuid, sizeof(who.uuid), 0) != sizeof(who.uuid))
-		return errtext(et, -EIO, "cannot get random numbers");
-	/* Write the identity file last, because a directory without this file
-	 * counts as new. */
-	error = snap_save(
+	int error = snap_save(
 	    disk, &s->meta, 0, state_fill, (void *)(uintptr_t)s, &sum);
-	return error < 0 ? error : identity_write(disk, &who, et);
+
+	return error < 0 ? error : write_identity(disk, id, &s->meta, NULL, et);
 }
 
 /*
@@ -142,23 +156,28 @@ write_state(
  * layout as raftd, see raftd/server/children/group_process.h.
  */
 static int
-write_group(const char *path, uint64_t id, const struct state *s,
-    const struct registry_group *g, struct errtext *et)
+open_replica(struct newdir *n, const struct registry_group *g,
+    struct new_replica *r, struct errtext *et)
 {
-	struct registry_note note = {.born = g->born, .member = id};
+	struct registry_note note = {.born = g->born, .member = n->id};
 	char text[REGISTRY_NOTE_MAX];
-	struct disk disk;
-	int error = disk_real_open_stopped(path, true, &disk, et);
+	int error = disk_mkdir(&n->disk, GROUPS);
 
+	r->id = n->id;
+	(void)snprintf(
+	    r->path, sizeof(r->path), "%s/" GROUPS "/%u", n->path, g->id);
+	if (error == 0)
+		error = disk_real_open_stopped(r->path, true, &r->disk, et);
 	if (error < 0)
 		return error;
 	memcpy(note.name, g->name, sizeof(note.name));
 	error = disk_replace(
-	    &disk, REGISTRY_NOTE, text, registry_print_note(&note, text));
+	    &r->disk, REGISTRY_NOTE, text, registry_print_note(&note, text));
 	if (error == 0)
-		error = write_state(&disk, id, s, et);
-	disk_real_close(&disk);
-	return error < 0 ? error : sync_name(path, true);
+		error = sync_name(r->path, true);
+	if (error < 0)
+		disk_real_close(&r->disk);
+	return error;
 }
 
 static void
@@ -215,20 +234,35 @@ newdir_undo(struct newdir *n)
 
 static void
 add_report(struct new_directories *ds, const char *path, uint64_t id,
-    const struct state *s)
+    const struct snap_meta *m, uint64_t keys)
 {
-	struct kv_stat kv;
-
-	kv_stat(s->fsm, &kv);
 	(void)json_array_append_new(ds->reports,
 	    json_pack("{s:o,s:I,s:I,s:o,s:I,s:I,s:I,s:I,s:o,s:b}", "dir",
 		jsontext_string(path), "id", (json_int_t)id, "group",
-		(json_int_t)s->meta.group, "cluster",
-		jsontext_hex(s->meta.cluster, SNAP_ID_LEN), "index",
-		(json_int_t)s->meta.index, "term", (json_int_t)s->meta.term,
-		"rev", (json_int_t)s->meta.rev, "keys", (json_int_t)kv.keys,
-		"digest", jsontext_hex(s->meta.digest, sizeof(s->meta.digest)),
-		"ok", 1));
+		(json_int_t)m->group, "cluster",
+		jsontext_hex(m->cluster, SNAP_ID_LEN), "index",
+		(json_int_t)m->index, "term", (json_int_t)m->term, "rev",
+		(json_int_t)m->rev, "keys", (json_int_t)keys, "digest",
+		jsontext_hex(m->digest, sizeof(m->digest)), "ok", 1));
+}
+
+/* Write a key-value group to one directory.  Return an exit status. */
+static int
+write_store(struct new_directories *ds, struct disk *disk, const char *path,
+    uint64_t id, const struct state *s)
+{
+	struct errtext et = {""};
+	struct kv_stat kv;
+	int error;
+
+	meter_begin("restore", 0);
+	error = write_state(disk, id, s, &et);
+	meter_end();
+	if (error < 0)
+		return snaptool_fail(error, path, et.text);
+	kv_stat(s->fsm, &kv);
+	add_report(ds, path, id, &s->meta, kv.keys);
+	return TOOL_OK;
 }
 
 static int
@@ -292,18 +326,32 @@ directories_open(const char *dir, const uint64_t *ids, unsigned count,
 int
 directories_write(struct new_directories *ds, const struct state *s)
 {
+	int status = TOOL_OK;
+
+	for (unsigned i = 0; i < ds->count && status == TOOL_OK; i++) {
+		struct newdir *n = &ds->dir[i];
+
+		status = write_store(ds, &n->disk, n->path, n->id, s);
+	}
+	return status;
+}
+
+int
+directories_open_replicas(struct new_directories *ds,
+    const struct registry_group *g, const bool *has,
+    struct new_replica r[TOOL_MEMBERS_MAX], unsigned *count)
+{
 	struct errtext et = {""};
 	int error;
 
+	*count = 0;
 	for (unsigned i = 0; i < ds->count; i++) {
-		struct newdir *n = &ds->dir[i];
-
-		meter_begin("restore", 0);
-		error = write_state(&n->disk, n->id, s, &et);
-		meter_end();
+		if (!has[i])
+			continue;
+		error = open_replica(&ds->dir[i], g, &r[*count], &et);
 		if (error < 0)
-			return snaptool_fail(error, n->path, et.text);
-		add_report(ds, n->path, n->id, s);
+			return snaptool_fail(error, r[*count].path, et.text);
+		++*count;
 	}
 	return TOOL_OK;
 }
@@ -312,26 +360,29 @@ int
 directories_write_group(struct new_directories *ds, const struct state *s,
     const struct registry_group *g, const bool *has)
 {
-	char path[sizeof(ds->dir[0].path) + 32];
-	struct errtext et = {""};
-	int error;
+	struct new_replica r[TOOL_MEMBERS_MAX];
+	unsigned count;
+	int status = directories_open_replicas(ds, g, has, r, &count);
 
-	for (unsigned i = 0; i < ds->count; i++) {
-		struct newdir *n = &ds->dir[i];
-
-		if (!has[i])
-			continue;
-		error = disk_mkdir(&n->disk, GROUPS);
-		(void)snprintf(
-		    path, sizeof(path), "%s/" GROUPS "/%u", n->path, g->id);
-		meter_begin("restore", 0);
-		if (error == 0)
-			error = write_group(path, n->id, s, g, &et);
-		meter_end();
-		if (error < 0)
-			return snaptool_fail(error, path, et.text);
-		add_report(ds, path, n->id, s);
+	for (unsigned i = 0; i < count; i++) {
+		if (status == TOOL_OK)
+			status =
+			    write_store(ds, &r[i].disk, r[i].path, r[i].id, s);
+		disk_real_close(&r[i].disk);
 	}
+	return status;
+}
+
+int
+directories_finish_stream(struct new_directories *ds, struct new_replica *r,
+    const struct snap_meta *base, const struct snap_meta *last)
+{
+	struct errtext et = {""};
+	const int error = write_identity(&r->disk, r->id, last, base, &et);
+
+	if (error < 0)
+		return snaptool_fail(error, r->path, et.text);
+	add_report(ds, r->path, r->id, last, 0);
 	return TOOL_OK;
 }
 

@@ -155,9 +155,9 @@ import_all(struct tool_input *in, struct fsm *f)
 }
 
 static int
-write_all(void *ctx, int fd)
+write_all(void *ctx, struct tool_output *out)
 {
-	return state_write(ctx, fd);
+	return state_write(ctx, out);
 }
 
 int

@@ -77,3 +77,20 @@ json_print(json_t *o)
 	(void)putchar('\n');
 	json_decref(o);
 }
+
+json_t *
+json_members(const struct snap_meta *m)
+{
+	struct tool_member member[TOOL_OLD_MEMBERS_MAX];
+	unsigned n = tool_members(m, member);
+	json_t *a = json_array(), *o;
+
+	for (unsigned i = 0; i < n; i++) {
+		o = json_pack("{s:I,s:b}", "id", (json_int_t)member[i].id,
+		    "voter", member[i].voter);
+		json_put_bytes(
+		    o, "address", member[i].address.p, member[i].address.len);
+		(void)json_array_append_new(a, o);
+	}
+	return a;
+}

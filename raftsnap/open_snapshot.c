@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftsnap/s3.h"
 #include "raftsnap/snaptool.h"
 #include "raftwal/log/wal.h"
 
@@ -193,7 +194,7 @@ open_moment(struct tool_input *in, const char *dir)
 	if (in->fd < 0)
 		status = snaptool_fail(in->fd, "temporary file", NULL);
 	if (status == TOOL_OK)
-		status = state_write(&s, in->fd);
+		status = state_write(&s, &(struct tool_output){.fd = in->fd});
 	state_release(&s);
 	if (status != TOOL_OK)
 		return status;
@@ -218,21 +219,6 @@ open_file(struct tool_input *in, const char *path)
 	if (fstat(in->fd, &st) == 0 && S_ISREG(st.st_mode))
 		in->total = (uint64_t)st.st_size;
 	return TOOL_OK;
-}
-
-static int
-open_bucket(struct tool_input *in)
-{
-	struct stat st;
-	int status;
-
-	in->fd = snaptool_temp_file();
-	if (in->fd < 0)
-		return snaptool_fail(in->fd, "temporary file", NULL);
-	status = s3_get(in->name, in->fd);
-	if (status == TOOL_OK && fstat(in->fd, &st) == 0)
-		in->total = (uint64_t)st.st_size;
-	return status;
 }
 
 static bool
@@ -263,16 +249,16 @@ open_dir(struct tool_input *in, const char *dir, bool at_moment)
 static int
 read_head(struct tool_input *in)
 {
-	ssize_t n = 1;
+	int64_t n = 1;
 
 	while (n != 0 && in->head_len < sizeof(in->head) &&
 	       backup_may_be(in->head, in->head_len) && snaptool_signal == 0) {
-		n = read(in->fd, in->head + in->head_len,
+		n = snaptool_get_source(in, in->head + in->head_len,
 		    sizeof(in->head) - in->head_len);
 		if (n > 0)
 			in->head_len += (size_t)n;
-		else if (n < 0 && errno != EINTR)
-			return snaptool_fail(-errno, in->name, NULL);
+		else if (n < 0 && n != -EINTR)
+			return snaptool_input_fail(in, (int)n, NULL);
 		meter_poke();
 	}
 	in->is_backup = in->head_len == sizeof(in->head) && backup_is(in->head);
@@ -292,9 +278,10 @@ open_stream(struct tool_input *in)
 
 	if (strcmp(in->name, "-") == 0)
 		in->fd = STDIN_FILENO;
+	else if (s3_is(in->name))
+		status = s3_download_open(in->name, &in->object, &in->total);
 	else
-		status =
-		    s3_is(in->name) ? open_bucket(in) : open_file(in, in->name);
+		status = open_file(in, in->name);
 	return status == TOOL_OK ? read_head(in) : status;
 }
 
@@ -305,11 +292,11 @@ snaptool_open_whole(const char *name, struct tool_input *in)
 	int status;
 
 	memset(in, 0, sizeof(*in));
-	in->fd = in->copy = -1;
+	in->fd = -1;
 	in->name = name != NULL ? name : dir != NULL ? dir : snaptool.server;
 	if (name == NULL && dir == NULL)
-		return download_open(
-		    snaptool.server, snaptool.group, &in->remote, &in->total);
+		return download_open(snaptool.server, snaptool.group, 0,
+		    &in->remote, &in->total);
 	if (name == NULL)
 		return open_dir(in, dir, snaptool.at.kind != MOMENT_NOW);
 	if (strcmp(name, "-") != 0 && !s3_is(name) && is_dir(name))

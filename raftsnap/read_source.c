@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftsnap/s3.h"
 #include "raftsnap/snaptool.h"
 
 void
@@ -16,6 +17,8 @@ snaptool_close(struct tool_input *in)
 		(void)close(in->fd);
 	download_close(in->remote);
 	in->remote = NULL;
+	s3_download_close(in->object);
+	in->object = NULL;
 }
 
 static int64_t
@@ -31,26 +34,38 @@ get_head(struct tool_input *in, void *buf, size_t len)
 }
 
 int64_t
+snaptool_get_source(struct tool_input *in, void *buf, size_t len)
+{
+	ssize_t n;
+
+	if (in->remote != NULL)
+		return download_get(in->remote, buf, len);
+	if (in->object != NULL)
+		return s3_download_get(in->object, buf, len);
+	n = read(in->fd, buf, len);
+	return n < 0 ? -errno : n;
+}
+
+int64_t
 snaptool_get_raw(struct tool_input *in, void *buf, size_t len)
 {
 	int64_t n;
-	int error = 0;
 
 	do {
 		if (snaptool_signal != 0)
 			return -EINTR;
-		n = in->remote != NULL ? download_get(in->remote, buf, len)
-		    : in->head_at < in->head_len ? get_head(in, buf, len)
-						 : read(in->fd, buf, len);
+		n = in->head_at < in->head_len
+			? get_head(in, buf, len)
+			: snaptool_get_source(in, buf, len);
 		meter_poke();
-	} while (in->remote == NULL && n < 0 && errno == EINTR);
+	} while (n == -EINTR);
 	if (n < 0)
-		return in->remote != NULL ? n : -errno;
+		return n;
 	meter_add((uint64_t)n);
-	if (in->copy >= 0 && n > 0)
-		error = in->copy_error =
-		    snaptool_write(in->copy, buf, (size_t)n);
-	return error < 0 ? error : n;
+	if (in->copy != NULL && n > 0 &&
+	    output_put(in->copy, buf, (size_t)n) < 0)
+		return -EIO;
+	return n;
 }
 
 int64_t
@@ -78,8 +93,7 @@ snaptool_make_seekable(struct tool_input *in)
 	int64_t n = 0;
 	int fd, error = 0;
 
-	if (in->remote == NULL && fstat(in->fd, &st) == 0 &&
-	    S_ISREG(st.st_mode))
+	if (in->fd >= 0 && fstat(in->fd, &st) == 0 && S_ISREG(st.st_mode))
 		return TOOL_OK;
 	fd = snaptool_temp_file();
 	if (fd < 0)
@@ -104,8 +118,14 @@ int
 snaptool_reader(
     struct tool_input *in, struct snap_reader **r, struct errtext *et)
 {
-	int error = snap_reader_new(snaptool_get, in, r, et);
+	int error;
 
+	if (backup_at_stream(in))
+		return errtext(et, -EINVAL,
+		    "'%s' is a stream group, which has no keys: it can only be "
+		    "restored or copied with the whole backup",
+		    in->entry.name);
+	error = snap_reader_new(snaptool_get, in, r, et);
 	if (error == 0 && in->is_backup &&
 	    snap_reader_meta(*r)->group != in->entry.group)
 		error = errtext(et, -EBADMSG,
@@ -123,8 +143,11 @@ snaptool_input_fail(const struct tool_input *in, int error, const char *why)
 		    download_error(in->remote));
 		return download_status(in->remote);
 	}
-	if (in->copy_error < 0)
-		return snaptool_fail(in->copy_error, "output", NULL);
+	/* These two have printed their error. */
+	if (in->object != NULL && s3_download_status(in->object) != TOOL_OK)
+		return s3_download_status(in->object);
+	if (in->copy != NULL && in->copy->status != TOOL_OK)
+		return in->copy->status;
 	/* Print no error: the user has interrupted the program. */
 	if (error == -EINTR && snaptool_signal != 0)
 		return TOOL_IO;

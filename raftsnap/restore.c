@@ -14,6 +14,7 @@
 #include "raftctl/lib/client/endpoint.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftsnap/snaptool.h"
+#include "raftsnap/stream_backup.h"
 #include "raftwal/directory/membership.h"
 
 #define ADDRESS_MAX 127
@@ -166,7 +167,7 @@ hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
  * counts the groups whose data is not restored.
  */
 static int
-cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
+cluster_id(const uint8_t source[SNAP_ID_LEN], const struct mp_buf *config,
     unsigned lost, bool fixed_id, uint8_t *id)
 {
 	const char *name = snaptool.cluster != NULL ? snaptool.cluster : "";
@@ -179,7 +180,7 @@ cluster_id(const struct snap_sum *sum, const struct mp_buf *config,
 	if (s == NULL)
 		return -ENOMEM;
 	(void)XXH3_128bits_reset(s);
-	(void)XXH3_128bits_update(s, sum->id, sizeof(sum->id));
+	(void)XXH3_128bits_update(s, source, SNAP_ID_LEN);
 	(void)XXH3_128bits_update(s, name, strlen(name) + 1);
 	(void)XXH3_128bits_update(s, config->data, config->len);
 	if (snaptool.start_ms != 0)
@@ -224,7 +225,7 @@ struct restoring {
 	bool fixed_id;
 	struct new_directories *dirs;
 	/* State of group 1.  It contains a registry record for each other
-	 * group, which add_group() updates. */
+	 * group, which place_group() updates. */
 	struct state first;
 	/* IDs of the restored groups, except group 1 */
 	uint32_t restored[BACKUP_GROUPS_MAX];
@@ -246,8 +247,8 @@ make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
 	if (s->meta.rev >= RESTORED_REV_MAX ||
 	    revs >= RESTORED_REV_MAX - s->meta.rev)
 		return -EOVERFLOW;
-	error =
-	    cluster_id(&s->sum, config, r->lost, r->fixed_id, s->meta.cluster);
+	error = cluster_id(
+	    s->sum.id, config, r->lost, r->fixed_id, s->meta.cluster);
 	if (error < 0)
 		return error;
 	s->fsm->rules.unstarted = false;
@@ -294,59 +295,102 @@ put_first(struct restoring *r, const char *name)
 	return status;
 }
 
-/*
- * Write a group to the new directories.  has[i] is true if member i gets a
- * replica of the group.  With --id, write only to the directory of the selected
- * member.
- */
-static int
-put_group(struct restoring *r, const struct state *s,
-    const struct registry_group *g, const bool *has)
-{
-	if (r->self == 0)
-		return directories_write_group(r->dirs, s, g, has);
-	for (unsigned i = 0; i < r->members.count; i++)
-		if (r->members.member[i].id == r->self)
-			return directories_write_group(r->dirs, s, g, &has[i]);
-	return TOOL_OK;
-}
-
-/*
- * Restore one of the additional groups (not group 1) from a backup.  Choose the
- * group's members, and store them in the group's registry record.
- */
-static int
-add_group(struct restoring *r, struct state *s, const char *name)
-{
-	bool has[TOOL_MEMBERS_MAX];
-	struct registry_group g;
+/* The place of a group other than group 1 in the new cluster. */
+struct placement {
+	struct registry_group record;
 	struct mp_buf config;
-	int status = TOOL_OK, error;
+	/* has[i] is true if the i-th new directory gets a replica */
+	bool has[TOOL_MEMBERS_MAX];
+};
 
+/*
+ * Choose the members of the current group of a backup, and store them in the
+ * group's registry record.  The caller releases p->config, even after an error.
+ */
+static int
+place_group(struct restoring *r, const struct tool_input *in,
+    const struct snap_meta *meta, struct placement *p)
+{
+	const struct new_member *m = r->members.member;
+	struct registry_group *g = &p->record;
+	int error;
+
+	mp_buf_init(&p->config);
 	if (r->count == BACKUP_GROUPS_MAX ||
-	    regroup_find(r->first.fsm, s->meta.group, &g) < 0)
-		return snaptool_fail(-EBADMSG, name,
+	    regroup_find(r->first.fsm, meta->group, g) < 0 ||
+	    g->streams != (in->entry.part != BACKUP_SNAPSHOT))
+		return snaptool_fail(-EBADMSG, in->name,
 		    "the backup is inconsistent: it contains a group that is "
 		    "not in its list of groups (stored in group 1)");
-	regroup_choose(&r->members, &r->first.meta, &s->meta, has);
-	g.count = 0;
+	regroup_choose(&r->members, &r->first.meta, meta, p->has);
+	put_config(&p->config, m, r->members.count, p->has);
+	g->count = 0;
 	for (unsigned i = 0; i < r->members.count; i++) {
-		if (!has[i])
+		if (!p->has[i])
 			continue;
-		g.member[g.count].id = r->members.member[i].id;
-		(void)snprintf(g.member[g.count++].address,
-		    sizeof(g.member[0].address), "%s",
-		    r->members.member[i].address);
+		g->member[g->count].id = m[i].id;
+		(void)snprintf(g->member[g->count++].address,
+		    sizeof(g->member[0].address), "%s", m[i].address);
 	}
-	mp_buf_init(&config);
-	put_config(&config, r->members.member, r->members.count, has);
-	error = make_initial_state(s, s->meta.group, &config, r);
-	if (error == 0)
-		error = regroup_rewrite(r->first.fsm, &g);
-	status =
-	    error < 0 ? report_failure(name, error) : put_group(r, s, &g, has);
-	mp_buf_release(&config);
-	r->restored[r->count++] = g.id;
+	/* With --id, the selected member has the only directory. */
+	for (unsigned i = 0; i < r->members.count; i++)
+		if (m[i].id == r->self)
+			p->has[0] = p->has[i];
+	r->restored[r->count++] = g->id;
+	error = p->config.failed ? -ENOMEM : regroup_rewrite(r->first.fsm, g);
+	return error < 0 ? report_failure(in->name, error) : TOOL_OK;
+}
+
+/* Restore a key-value group other than group 1 from a backup. */
+static int
+add_group(struct restoring *r, struct state *s, const struct tool_input *in)
+{
+	struct placement p;
+	int status = place_group(r, in, &s->meta, &p), error;
+
+	if (status == TOOL_OK) {
+		error = make_initial_state(s, s->meta.group, &p.config, r);
+		status = error < 0 ? report_failure(in->name, error)
+				   : directories_write_group(
+					 r->dirs, s, &p.record, p.has);
+	}
+	mp_buf_release(&p.config);
+	return status;
+}
+
+static int
+put_stream(struct restoring *r, struct stream_backup *b)
+{
+	struct placement p;
+	int status = place_group(r, b->in, &b->meta, &p), error;
+
+	if (status == TOOL_OK) {
+		b->meta.config = p.config.data;
+		b->meta.config_len = (uint32_t)p.config.len;
+		b->meta.config_index = b->meta.index;
+		error = cluster_id(
+		    b->nonce, &p.config, 0, r->fixed_id, b->meta.cluster);
+		status = error < 0
+			     ? report_failure(b->in->name, error)
+			     : restore_stream(r->dirs, b, &p.record, p.has);
+	}
+	mp_buf_release(&p.config);
+	return status;
+}
+
+static int
+add_stream(struct restoring *r, struct tool_input *in, struct snap_sum *sum)
+{
+	struct stream_backup b;
+	int status;
+
+	meter_begin("restore", 0);
+	status = stream_backup_open(in, &b);
+	if (status == TOOL_OK)
+		status = put_stream(r, &b);
+	*sum = b.sum;
+	stream_backup_close(&b);
+	meter_end();
 	return status;
 }
 
@@ -355,13 +399,16 @@ add_snapshot(void *ctx, struct tool_input *in, struct snap_sum *sum)
 {
 	struct restoring *r = ctx;
 	struct state s;
-	int status = state_read(in, &s);
+	int status;
 
+	if (backup_at_stream(in) && r->first.fsm != NULL)
+		return add_stream(r, in, sum);
+	status = state_read(in, &s);
 	if (status != TOOL_OK)
 		return status;
 	*sum = s.sum;
 	if (r->first.fsm != NULL)
-		status = add_group(r, &s, in->name);
+		status = add_group(r, &s, in);
 	else {
 		r->first = s;
 		return TOOL_OK;

@@ -1,18 +1,16 @@
 /*
- * s3.c - read and write snapshots in a bucket: s3://BUCKET/KEY.
+ * s3.c - send a request to a bucket.
  *
  * curl(1) transfers the data.  It reads its options, including the signature,
  * from standard input, because other users could see them on the command line.
- *
- * The content always goes through an unnamed temporary file.  For an upload,
- * this is necessary because the request begins with the length and the hash of
- * the content.  For a download, the file allows curl to discard partial content
- * before a retry.
  *
  * Two hashes of the content allow the object store to detect damage during the
  * transfer.  SHA-256 is a part of the signature.  MD5 is also sent, because a
  * bucket requires it if Object Lock is on by default.
  */
+#include "raftsnap/s3.h"
+
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <md5.h>
@@ -39,6 +37,8 @@
  * signature.
  */
 #define RETRY_S 600
+#define SLOW_S 300    /* how long a store may be silent while it joins parts */
+#define XML_MAX 16384 /* has room for a key that is escaped twice */
 #define READ_LEN (256u * 1024)
 /* Exit statuses of curl(1). */
 #define CURL_HTTP_ERROR 22
@@ -144,15 +144,17 @@ hash_content(int fd, struct sums *s)
  * the request stays unsigned, and works only for a public bucket.
  */
 static int
-put_headers(
-    FILE *f, const struct bucket_url *u, const struct sums *sums, bool sends)
+put_headers(FILE *f, const struct s3_request *q, const struct bucket_url *u,
+    const struct sums *sums)
 {
+	const bool sends = strcmp(q->method, "PUT") == 0;
 	struct bucket_signer s = {.key = getenv("AWS_ACCESS_KEY_ID"),
 	    .secret = getenv("AWS_SECRET_ACCESS_KEY"),
 	    .token = getenv("AWS_SESSION_TOKEN"),
 	    .region = get_region()};
 	char date[BUCKET_DATE_LEN], text[HEADER_MAX / 2];
-	const struct bucket_request r = {.method = sends ? "PUT" : "GET",
+	const struct bucket_request r = {.method = q->method,
+	    .query = q->query,
 	    .url = u,
 	    .hash = sums->sha256,
 	    .md5 = sends ? sums->md5 : NULL,
@@ -186,19 +188,46 @@ put_headers(
  * name.
  */
 static void
-put_url(FILE *f, const struct bucket_url *u, bool sends)
+put_url(FILE *f, const struct s3_request *q, const struct bucket_url *u)
 {
-	fprintf(f, "url = \"%s%s\"\n", u->origin, u->path);
-	if (sends && u->path[strlen(u->path) - 1] == '/')
-		put_option(f, "request-target", u->path);
+	const char *mark = q->query != NULL ? "?" : "";
+	const char *query = q->query != NULL ? q->query : "";
+
+	fprintf(f, "url = \"%s%s%s%s\"\n", u->origin, u->path, mark, query);
+	if (q->content >= 0 && u->path[strlen(u->path) - 1] == '/')
+		fprintf(
+		    f, "request-target = \"%s%s%s\"\n", u->path, mark, query);
+}
+
+/* Write the options that the signature does not cover. */
+static void
+put_transfer(FILE *f, const struct s3_request *q)
+{
+	const unsigned long long limit_s = (snaptool.timeout_ms + 999) / 1000;
+
+	put_option(f, "request", q->method);
+	if (q->range != NULL)
+		put_header(f, "Range", q->range);
+	if (q->if_match != NULL)
+		put_header(f, "If-Match", q->if_match);
+	if (q->content >= 0)
+		put_fd(f, "upload-file", q->content);
+	put_fd(f, "output", q->answer);
+	fprintf(f,
+	    "silent\nshow-error\nfail-with-body\npath-as-is\ngloboff\n"
+	    "retry = 3\nretry-max-time = %d\n"
+	    "connect-timeout = %llu\nspeed-limit = 1\nspeed-time = %llu\n"
+	    "write-out = \"\\nstatus %%{http_code}\\n\"\n",
+	    RETRY_S, limit_s,
+	    q->is_slow && limit_s < SLOW_S ? SLOW_S : limit_s);
 }
 
 /*
  * Write the options for curl to a temporary file, and return its descriptor or
- * -errno.  -EINVAL means that `name` is invalid.
+ * -errno.  -EINVAL means that the name is invalid.
  */
 static int
-write_instructions(const char *name, int content, int answer)
+write_instructions(const struct s3_request *q, int headers)
 {
 	const char *at =
 	    get_setting("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "");
@@ -213,24 +242,16 @@ write_instructions(const char *name, int content, int answer)
 			(void)close(fd);
 		return error;
 	}
-	if (!bucket_url(name, at, get_region(), &u))
+	if (!bucket_url(q->name, at, get_region(), &u))
 		error = -EINVAL;
 	if (error == 0)
-		error = hash_content(content, &sums);
+		error = hash_content(q->content, &sums);
 	if (error == 0) {
-		put_url(f, &u, content >= 0);
-		error = put_headers(f, &u, &sums, content >= 0);
+		put_url(f, q, &u);
+		error = put_headers(f, q, &u, &sums);
 	}
-	if (error == 0 && content >= 0)
-		put_fd(f, "upload-file", content);
-	put_fd(f, "output", answer);
-	fprintf(f,
-	    "silent\nshow-error\nfail-with-body\npath-as-is\ngloboff\n"
-	    "retry = 3\nretry-max-time = %d\n"
-	    "connect-timeout = %llu\nspeed-limit = 1\nspeed-time = %llu\n"
-	    "write-out = \"\\nstatus %%{http_code}\\n\"\n",
-	    RETRY_S, (unsigned long long)(snaptool.timeout_ms + 999) / 1000,
-	    (unsigned long long)(snaptool.timeout_ms + 999) / 1000);
+	put_transfer(f, q);
+	put_fd(f, "dump-header", headers);
 	if (fclose(f) != 0 && error == 0)
 		error = -errno;
 	if (error == 0 && lseek(fd, 0, SEEK_SET) == 0)
@@ -289,7 +310,6 @@ report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
 		meter_add(now - *reported);
 		*reported = now;
 	}
-	meter_poke();
 }
 
 /*
@@ -297,16 +317,21 @@ report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
  * by a signal, or if waiting has failed.
  */
 static int
-wait_for_curl(pid_t pid, int answer, uint64_t sent)
+wait_for_curl(pid_t pid, const struct s3_request *q)
 {
 	struct pollfd end = {.fd = pidfd_open(pid, 0), .events = POLLIN};
-	uint64_t reported = 0;
+	uint64_t reported = 0, sent = 0;
+	struct stat st;
 	int status;
 
+	if (q->is_metered && fstat(q->content, &st) == 0)
+		sent = (uint64_t)st.st_size;
 	while (end.fd >= 0 && poll(&end, 1, PROGRESS_MS) <= 0) {
-		if (snaptool_signal != 0)
+		if (snaptool_signal != 0 && !q->cleans_up)
 			(void)kill(pid, SIGTERM);
-		report_progress(pid, answer, sent, &reported);
+		if (q->is_metered)
+			report_progress(pid, q->answer, sent, &reported);
+		meter_poke();
 	}
 	if (end.fd >= 0)
 		(void)close(end.fd);
@@ -320,7 +345,7 @@ wait_for_curl(pid_t pid, int answer, uint64_t sent)
 
 /* Run curl.  Its messages go to the descriptor `output`. */
 static int
-run_curl(int instructions_fd, int output, int answer, uint64_t sent)
+run_curl(int instructions_fd, int output, const struct s3_request *q)
 {
 	char words[][5] = {"curl", "-q", "-K", "-"};
 	char *argv[] = {words[0], words[1], words[2], words[3], NULL};
@@ -334,35 +359,58 @@ run_curl(int instructions_fd, int output, int answer, uint64_t sent)
 	pid_t pid;
 	int error = child_spawn(&program, &pid);
 
-	return error < 0 ? error : wait_for_curl(pid, answer, sent);
+	return error < 0 ? error : wait_for_curl(pid, q);
 }
 
-/* Find the text of an element in the XML response.  Return its length. */
-static int
-find_element(const char *xml, const char *name, const char **text)
+/*
+ * Read the beginning of an XML response.  Skip the white space with which a
+ * store keeps a slow request alive.
+ */
+static void
+read_xml(int fd, char *xml, size_t size)
 {
-	char tag[32];
+	size_t kept = 0;
+	char buf[4096];
+	ssize_t n;
+
+	for (off_t at = 0;
+	     kept < size - 1 && (n = pread(fd, buf, sizeof(buf), at)) > 0;
+	     at += n)
+		for (ssize_t i = 0; i < n && kept < size - 1; i++)
+			if (!isspace((unsigned char)buf[i]) ||
+			    (kept > 0 && xml[kept - 1] != '>'))
+				xml[kept++] = buf[i];
+	xml[kept] = '\0';
+}
+
+bool
+s3_element(
+    const struct s3_request *q, const char *name, char *text, size_t size)
+{
+	char xml[XML_MAX], tag[64];
 	const char *p;
 
-	(void)snprintf(tag, sizeof(tag), "<%s>", name);
+	read_xml(q->answer, xml, sizeof(xml));
+	(void)snprintf(tag, sizeof(tag), "<%s", name);
+	text[0] = '\0';
 	p = strstr(xml, tag);
-	*text = p == NULL ? "" : p + strlen(tag);
-	return (int)strcspn(*text, "<");
+	if (p == NULL || (p = strchr(p, '>')) == NULL)
+		return false;
+	(void)snprintf(text, size, "%.*s", (int)strcspn(p + 1, "<"), p + 1);
+	return true;
 }
 
-static int
-report_refusal(const char *name, long code, int answer)
+int
+s3_report_refusal(const struct s3_request *q)
 {
-	char xml[2048];
-	const char *what, *why;
-	int what_len, why_len;
+	const long code = q->code;
+	char what[128], why[1024];
 
-	read_text(answer, xml, sizeof(xml));
-	what_len = find_element(xml, "Code", &what);
-	why_len = find_element(xml, "Message", &why);
-	fprintf(stderr, "raftsnap: '%s': HTTP status %ld%s%.*s%s%.*s\n", name,
-	    code, what_len > 0 ? ": " : "", what_len, what,
-	    why_len > 0 ? ": " : "", why_len, why);
+	(void)s3_element(q, "Code", what, sizeof(what));
+	(void)s3_element(q, "Message", why, sizeof(why));
+	fprintf(stderr, "raftsnap: '%s': HTTP status %ld%s%s%s%s\n", q->name,
+	    code, what[0] != '\0' ? ": " : "", what, why[0] != '\0' ? ": " : "",
+	    why);
 	switch (code) {
 	case 401:
 	case 403:
@@ -370,6 +418,7 @@ report_refusal(const char *name, long code, int answer)
 	case 404:
 		return TOOL_INPUT;
 	case 408:
+	case 412: /* the object was replaced during a download */
 	case 429:
 		return TOOL_BUSY;
 	default:
@@ -378,8 +427,9 @@ report_refusal(const char *name, long code, int answer)
 }
 
 static int
-check_result(const char *name, int status, int output, int answer)
+check_result(struct s3_request *q, int status, int output)
 {
+	const char *name = q->name;
 	char text[1024], *line;
 	long code;
 
@@ -392,12 +442,15 @@ check_result(const char *name, int status, int output, int answer)
 	read_text(output, text, sizeof(text));
 	line = strstr(text, "\nstatus ");
 	code = line == NULL ? 0 : strtol(line + strlen("\nstatus "), NULL, 10);
-	if (status == 0 && code / 100 == 2)
+	q->code = code;
+	/* An empty object has no range. */
+	if ((status == 0 && code / 100 == 2) ||
+	    (code == S3_NO_RANGE && q->range != NULL && q->if_match == NULL))
 		return TOOL_OK;
 	/* If a bucket is in another region, the response is a redirect (301).
 	 * curl does not treat this as an error. */
 	if ((status == 0 || status == CURL_HTTP_ERROR) && code > 0)
-		return report_refusal(name, code, answer);
+		return s3_report_refusal(q);
 	text[strcspn(text, "\n")] = '\0';
 	if (snaptool_signal == 0)
 		fprintf(stderr, "raftsnap: '%s': %s\n", name,
@@ -405,63 +458,64 @@ check_result(const char *name, int status, int output, int answer)
 	return status == CURL_WRITE_ERROR ? TOOL_IO : TOOL_UNAVAILABLE;
 }
 
-/*
- * Send a request.  For an upload, `content` is the descriptor of a file with
- * `len` bytes.  For a download, `content` is -1.  Write the response to the
- * descriptor `answer`.
- */
-static int
-send_request(const char *name, int content, uint64_t len, int answer)
+static void
+copy_header(const char *line, const char *name, char *value, size_t size)
 {
-	/* Duplicate the descriptors, so that curl can inherit them. */
-	int sent = content < 0 ? -1 : dup(content), got = dup(answer);
-	int output = memfd_create("said", MFD_CLOEXEC), in, status;
+	if (strncasecmp(line, name, strlen(name)) != 0)
+		return;
+	line += strlen(name);
+	line += strspn(line, " \t");
+	(void)snprintf(value, size, "%.*s", (int)strcspn(line, "\r\n"), line);
+}
 
-	if (got < 0 || output < 0 || (content >= 0 && sent < 0))
+/* Read the headers of the last response.  The file also has those of retries. */
+static void
+read_headers(struct s3_request *q, int fd)
+{
+	FILE *f = fdopen(dup(fd), "r");
+	char line[1024];
+
+	while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
+		if (strncmp(line, "HTTP/", strlen("HTTP/")) == 0)
+			q->etag[0] = q->content_range[0] = '\0';
+		copy_header(line, "ETag:", q->etag, sizeof(q->etag));
+		copy_header(line, "Content-Range:", q->content_range,
+		    sizeof(q->content_range));
+	}
+	if (f != NULL)
+		(void)fclose(f);
+}
+
+int
+s3_send(struct s3_request *q)
+{
+	struct s3_request own = *q;
+	int output = memfd_create("said", MFD_CLOEXEC), in, status;
+	/* curl inherits this descriptor and the two duplicates. */
+	int headers = memfd_create("headers", 0);
+
+	own.content = q->content < 0 ? -1 : dup(q->content);
+	own.answer = dup(q->answer);
+	if (own.answer < 0 || output < 0 || headers < 0 ||
+	    (q->content >= 0 && own.content < 0) || ftruncate(q->answer, 0) < 0)
 		in = -errno;
 	else
-		in = write_instructions(name, sent, got);
+		in = write_instructions(&own, headers);
 	if (in == -EINVAL) {
 		fprintf(stderr,
-		    "raftsnap: invalid name '%s': use s3://BUCKET/KEY\n", name);
+		    "raftsnap: invalid name '%s': use s3://BUCKET/KEY\n",
+		    q->name);
 		status = TOOL_USAGE;
 	} else if (in < 0) {
-		status = snaptool_fail(in, name, NULL);
+		status = snaptool_fail(in, q->name, NULL);
 	} else {
-		status = check_result(
-		    name, run_curl(in, output, got, len), output, got);
+		status = check_result(q, run_curl(in, output, q), output);
+		read_headers(q, headers);
 		(void)close(in);
 	}
 	(void)close(output);
-	(void)close(sent);
-	(void)close(got);
-	return status;
-}
-
-int
-s3_get(const char *name, int fd)
-{
-	int status;
-
-	meter_begin("download", 0);
-	status = send_request(name, -1, 0, fd);
-	meter_end();
-	return status;
-}
-
-int
-s3_put(const char *name, int fd)
-{
-	int answer = snaptool_temp_file(), status;
-	struct stat st;
-	uint64_t len;
-
-	if (answer < 0)
-		return snaptool_fail(answer, "temporary file", NULL);
-	len = fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0;
-	meter_begin("upload", len);
-	status = send_request(name, fd, len, answer);
-	meter_end();
-	(void)close(answer);
+	(void)close(headers);
+	(void)close(own.content);
+	(void)close(own.answer);
 	return status;
 }

@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/program/replace_target.h"
+#include "raftsnap/s3.h"
 #include "raftsnap/snaptool.h"
+#include "raftsnap/stream_backup.h"
 
 #define TMP_SUFFIX ".tmp"
 
@@ -44,7 +46,7 @@ save_in_place(const char *to, save_fill fill, void *ctx)
 		(void)snaptool_fail(-errno, to, NULL);
 		return TOOL_CREATE;
 	}
-	status = fill(ctx, fd);
+	status = fill(ctx, &(struct tool_output){.fd = fd});
 	if (close(fd) < 0 && status == TOOL_OK)
 		status = snaptool_fail(-errno, to, NULL);
 	return status;
@@ -53,15 +55,11 @@ save_in_place(const char *to, save_fill fill, void *ctx)
 static int
 save_to_bucket(const char *to, save_fill fill, void *ctx)
 {
-	int fd = snaptool_temp_file(), status;
+	struct tool_output out = {.fd = -1};
+	int status = s3_upload_open(to, &out.upload);
 
-	if (fd < 0)
-		return snaptool_fail(fd, "temporary file", NULL);
-	status = fill(ctx, fd);
-	if (status == TOOL_OK)
-		status = s3_put(to, fd);
-	(void)close(fd);
-	return status;
+	return status != TOOL_OK ? status
+				 : s3_upload_close(out.upload, fill(ctx, &out));
 }
 
 int
@@ -71,7 +69,7 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 	int fd, status, error = 0;
 
 	if (strcmp(to, "-") == 0)
-		return fill(ctx, STDOUT_FILENO);
+		return fill(ctx, &(struct tool_output){.fd = STDOUT_FILENO});
 	if (s3_is(to))
 		return save_to_bucket(to, fill, ctx);
 	if (!target_file(to, file))
@@ -87,7 +85,7 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 		return TOOL_CREATE;
 	}
 	target_inherit(fd, file);
-	status = fill(ctx, fd);
+	status = fill(ctx, &(struct tool_output){.fd = fd});
 	if (status == TOOL_OK && fsync(fd) < 0)
 		error = -errno;
 	if (close(fd) < 0 && error == 0)
@@ -107,14 +105,14 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 
 /* Copy a snapshot, and verify it at the same time. */
 static int
-copy_snapshot(void *ctx, int fd)
+copy_snapshot(void *ctx, struct tool_output *out)
 {
 	struct tool_input *in = ctx;
 	struct snap_reader *r = NULL;
 	struct errtext et = {""};
 	int error;
 
-	in->copy = fd;
+	in->copy = out;
 	meter_begin("save", in->total);
 	error = snaptool_reader(in, &r, &et);
 	if (error == 0)
@@ -125,17 +123,22 @@ copy_snapshot(void *ctx, int fd)
 }
 
 /*
- * Verify the snapshot of one group in a backup.  Reading from `in` also copies
- * the bytes to the output file.
+ * Verify one group in a backup.  Reading from `in` also copies the bytes
+ * to the output file.
  */
 static int
 verify_copied_group(void *ctx, struct tool_input *in, struct snap_sum *sum)
 {
 	struct snap_reader *r = NULL;
 	struct errtext et = {""};
-	int error = snaptool_reader(in, &r, &et);
+	int error;
 
 	(void)ctx;
+	if (backup_at_stream(in)) {
+		output_expect_streams(in->copy);
+		return stream_backup_verify(in, sum, NULL);
+	}
+	error = snaptool_reader(in, &r, &et);
 	if (error == 0)
 		error = snap_reader_finish(r, sum, &et);
 	snap_reader_free(r);
@@ -143,12 +146,12 @@ verify_copied_group(void *ctx, struct tool_input *in, struct snap_sum *sum)
 }
 
 static int
-copy_backup(void *ctx, int fd)
+copy_backup(void *ctx, struct tool_output *out)
 {
 	struct tool_input *in = ctx;
 	int status;
 
-	in->copy = fd;
+	in->copy = out;
 	meter_begin("save", in->total);
 	status = backup_walk(in, verify_copied_group, NULL);
 	meter_end();
@@ -156,20 +159,28 @@ copy_backup(void *ctx, int fd)
 }
 
 static int
-save_groups(void *ctx, int fd)
+save_groups(void *ctx, struct tool_output *out)
 {
 	(void)ctx;
-	return backup_save(fd);
+	return backup_save(out);
 }
 
-/* Save all key-value groups.  The source must be a running server. */
+/* Save several groups.  The source must be a running server. */
 static int
 save_all(int argc, char **argv)
 {
-	if (argc == 1 && snaptool.dir == NULL && snaptool.group == NULL)
+	if (argc == 1 && snaptool.dir == NULL && snaptool.group == NULL &&
+	    !(snaptool.streams && snaptool.newest))
 		return snaptool_save(argv[0], save_groups, NULL);
-	fprintf(stderr, "raftsnap: --all saves all key-value groups: it cannot "
-			"be combined with --group, --dir or an input file\n");
+	if (snaptool.streams)
+		fprintf(stderr,
+		    "raftsnap: --streams saves all groups as they are now: it "
+		    "cannot be combined with --group, --dir, --newest or an "
+		    "input file\n");
+	else
+		fprintf(stderr,
+		    "raftsnap: --all saves all key-value groups: it cannot "
+		    "be combined with --group, --dir or an input file\n");
 	return TOOL_USAGE;
 }
 

@@ -8,6 +8,7 @@
  * existing snapshot instead, so no leader is needed.
  */
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,6 +21,7 @@
 #define HASH_LEN 32
 #define SNAPSHOT_MS 60000 /* time limit for writing a snapshot */
 #define SNAPSHOT_TRIES 60
+#define SNAPSHOT_PAUSE_MS 50 /* lets a lagging server catch up */
 
 struct download {
 	struct client_sync *sync;
@@ -43,25 +45,31 @@ set_error(struct download *r, const struct wire_error *e)
 	return -EREMOTEIO;
 }
 
+int
+download_set_error(struct download *r, int status, const char *why)
+{
+	r->status = status;
+	(void)snprintf(r->why, sizeof(r->why), "%s", why);
+	return -EREMOTEIO;
+}
+
 static int
 set_protocol_error(struct download *r, const char *what)
 {
-	struct wire_error e = {.status = WIRE_PROTOCOL_ERROR};
-
-	(void)snprintf(e.message, sizeof(e.message), "%s", what);
-	return set_error(r, &e);
+	return download_set_error(r, TOOL_PROTOCOL, what);
 }
 
 /* Send a request.  r->answer contains the response until the next call. */
 static enum wire_status
-call_server(struct download *r, const char *method, struct mp_buf *params,
+call_server(struct download *r, const char *method, const struct mp_buf *params,
     uint64_t limit_ms)
 {
 	mp_buf_release(&r->answer.result);
 	r->data = mp_span("", 0);
 	return client_sync_call(r->sync, method,
-	    mp_span(params->data, params->len), CLIENT_READ, (uint32_t)limit_ms,
-	    &r->answer);
+	    params != NULL ? mp_span(params->data, params->len)
+			   : mp_span("", 0),
+	    CLIENT_READ, (uint32_t)limit_ms, &r->answer);
 }
 
 static int
@@ -70,6 +78,18 @@ get_answer_map(struct download *r, struct mp_map *m)
 	struct mp_cur cur = mp_cur(r->answer.result.data, r->answer.result.len);
 
 	return mp_read_mapping(&cur, m);
+}
+
+int
+download_call(struct download *r, const char *method,
+    const struct mp_buf *params, struct mp_map *m)
+{
+	r->status = TOOL_OK;
+	if (call_server(r, method, params, snaptool.timeout_ms) != WIRE_OK)
+		return set_error(r, &r->answer.error);
+	return get_answer_map(r, m) < 0
+		   ? set_protocol_error(r, "the response is not a map")
+		   : 0;
 }
 
 /*
@@ -104,9 +124,8 @@ get_applied(struct download *r, struct mp_buf *b, uint64_t *applied)
 	return 0;
 }
 
-/* Send all further requests to the server that sent the last response. */
-static int
-stay_on_server(struct download *r)
+int
+download_stay(struct download *r)
 {
 	const struct client_config c = {.endpoints = r->answer.endpoint,
 	    .group = r->group,
@@ -121,19 +140,30 @@ stay_on_server(struct download *r)
 	return 0;
 }
 
+int
+download_select(struct download *r, const struct mp_map *m, uint64_t *total)
+{
+	struct mp_span hash;
+
+	if (mp_get_u64(m, "bytes", total) < 0 ||
+	    mp_get_bytes(m, "hash", &hash, HASH_LEN) < 0 ||
+	    hash.len != HASH_LEN)
+		return set_protocol_error(
+		    r, "invalid description of a snapshot");
+	memcpy(r->hash, hash.p, HASH_LEN);
+	r->total = *total;
+	r->offset = 0;
+	return 0;
+}
+
 static int
 read_snapshot_answer(struct download *r, uint64_t *index)
 {
-	struct mp_span hash;
 	struct mp_map m;
 
-	if (get_answer_map(r, &m) < 0 || mp_get_u64(&m, "index", index) < 0 ||
-	    mp_get_u64(&m, "bytes", &r->total) < 0 ||
-	    mp_get_bytes(&m, "hash", &hash, HASH_LEN) < 0 ||
-	    hash.len != HASH_LEN)
+	if (get_answer_map(r, &m) < 0 || mp_get_u64(&m, "index", index) < 0)
 		return set_protocol_error(r, "invalid response to 'snapshot'");
-	memcpy(r->hash, hash.p, HASH_LEN);
-	return 0;
+	return download_select(r, &m, &r->total);
 }
 
 /*
@@ -160,13 +190,14 @@ request_snapshot(struct download *r, struct mp_buf *b, uint64_t from)
 		error = read_snapshot_answer(r, &index);
 		if (error < 0 || index >= from)
 			return error;
+		(void)poll(NULL, 0, SNAPSHOT_PAUSE_MS);
 	}
 	return set_protocol_error(
 	    r, "the server did not write a new snapshot in time");
 }
 
 static int
-begin_transfer(struct download *r, struct mp_buf *b)
+begin_transfer(struct download *r, struct mp_buf *b, uint64_t index)
 {
 	uint64_t from = 0;
 	int error = 0;
@@ -174,13 +205,15 @@ begin_transfer(struct download *r, struct mp_buf *b)
 	if (!snaptool.newest) {
 		error = catch_up(r, b);
 		if (error == 0)
-			error = stay_on_server(r);
+			error = download_stay(r);
 		if (error == 0)
 			error = get_applied(r, b, &from);
+		if (from < index)
+			from = index;
 		return error == 0 ? request_snapshot(r, b, from) : error;
 	}
 	error = request_snapshot(r, b, 0);
-	return error == 0 ? stay_on_server(r) : error;
+	return error == 0 ? download_stay(r) : error;
 }
 
 /*
@@ -216,14 +249,12 @@ download_default(const char **endpoints)
 }
 
 int
-download_open(const char *endpoints, const char *group, struct download **out,
-    uint64_t *total)
+download_new(const char *endpoints, const char *group, struct download **out)
 {
 	const struct client_config c = {
 	    .endpoints = endpoints, .group = group, .stall_ms = SNAPSHOT_MS};
 	struct download *r = calloc(1, sizeof(*r));
 	struct errtext et = {""};
-	struct mp_buf b;
 	int status = read_settings(), error;
 
 	if (status != TOOL_OK || r == NULL) {
@@ -240,8 +271,22 @@ download_open(const char *endpoints, const char *group, struct download **out,
 		free(r);
 		return error == -EHOSTUNREACH ? TOOL_UNAVAILABLE : TOOL_USAGE;
 	}
+	*out = r;
+	return TOOL_OK;
+}
+
+int
+download_open(const char *endpoints, const char *group, uint64_t index,
+    struct download **out, uint64_t *total)
+{
+	struct download *r = NULL;
+	struct mp_buf b;
+	int status = download_new(endpoints, group, &r);
+
+	if (r == NULL)
+		return status;
 	mp_buf_init(&b);
-	if (begin_transfer(r, &b) < 0) {
+	if (begin_transfer(r, &b, index) < 0) {
 		status = r->status;
 		fprintf(stderr, "raftsnap: '%s': %s\n", endpoints, r->why);
 	}
@@ -309,43 +354,65 @@ download_get(struct download *r, void *buf, size_t len)
 	return (int64_t)n;
 }
 
-/*
- * Return true if the registry in group 1 lists other groups.  Return false if
- * there are none, or if the client has no permission to read the registry.
- */
-bool
-download_has_others(struct download *r)
+static int
+list_page(struct download *r, bool is_stale, const char *after,
+    struct registry_page *page)
+{
+	struct mp_buf b;
+	struct mp_map m;
+	int error;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, REGISTRY_PREFIX);
+	mp_put_map(&b, (uint32_t)is_stale + (after[0] != '\0'));
+	if (is_stale)
+		mp_put_kv_str(&b, "read", "stale");
+	if (after[0] != '\0')
+		mp_put_kv_str(&b, "after", after);
+	error = download_call(r, "list", &b, &m);
+	mp_buf_release(&b);
+	if (error == 0 &&
+	    registry_page(
+		mp_span(r->answer.result.data, r->answer.result.len), page) < 0)
+		return set_protocol_error(r, "invalid response to 'list'");
+	return error;
+}
+
+int
+download_list_groups(struct download *r, bool is_stale,
+    int (*each)(const struct registry_group *, void *), void *ctx)
 {
 	struct registry_page page = {.more = true};
 	char after[REGISTRY_NAME_MAX + sizeof(REGISTRY_PREFIX) + 20] = "";
 	struct registry_group g;
-	bool has_others = false;
-	struct mp_buf b;
+	int result = 0;
 
-	mp_buf_init(&b);
-	while (page.more && !has_others) {
-		mp_buf_reset(&b);
-		mp_put_array(&b, 2);
-		mp_put_str(&b, REGISTRY_PREFIX);
-		mp_put_map(&b, after[0] != '\0' ? 2 : 1);
-		mp_put_kv_str(&b, "read", "stale");
-		if (after[0] != '\0')
-			mp_put_kv_str(&b, "after", after);
-		if (call_server(r, "list", &b, snaptool.timeout_ms) !=
-			WIRE_OK ||
-		    registry_page(
-			mp_span(r->answer.result.data, r->answer.result.len),
-			&page) < 0)
-			break;
-		while (!has_others && registry_next(&page, &g) == 1)
-			has_others = !g.removed;
-		if (page.last.len == 0 || page.last.len >= sizeof(after))
+	while (page.more && result == 0) {
+		result = list_page(r, is_stale, after, &page);
+		while (result == 0 && registry_next(&page, &g) == 1)
+			result = g.removed ? 0 : each(&g, ctx);
+		if (result != 0 || page.last.len == 0 ||
+		    page.last.len >= sizeof(after))
 			break;
 		memcpy(after, page.last.p, page.last.len);
 		after[page.last.len] = '\0';
 	}
-	mp_buf_release(&b);
-	return has_others;
+	return result;
+}
+
+static int
+stop_at_group(const struct registry_group *g, void *ctx)
+{
+	(void)g, (void)ctx;
+	return 1;
+}
+
+/* The result is false if the client has no permission to read the registry. */
+bool
+download_has_others(struct download *r)
+{
+	return download_list_groups(r, true, stop_at_group, NULL) == 1;
 }
 
 int

@@ -10,23 +10,7 @@
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftsnap/snaptool.h"
-
-static json_t *
-members_json(const struct snap_meta *m)
-{
-	struct tool_member member[TOOL_OLD_MEMBERS_MAX];
-	unsigned n = tool_members(m, member);
-	json_t *a = json_array(), *o;
-
-	for (unsigned i = 0; i < n; i++) {
-		o = json_pack("{s:I,s:b}", "id", (json_int_t)member[i].id,
-		    "voter", member[i].voter);
-		json_put_bytes(
-		    o, "address", member[i].address.p, member[i].address.len);
-		(void)json_array_append_new(a, o);
-	}
-	return a;
-}
+#include "raftsnap/stream_backup.h"
 
 /* ---- reading ----------------------------------------------------------- */
 
@@ -158,12 +142,26 @@ each_group(const char *name, backup_each what)
 }
 
 static int
+verify_stream(struct tool_input *in, struct snap_sum *sum, json_t *info)
+{
+	int status;
+
+	meter_begin(snaptool.command, 0);
+	status = stream_backup_verify(in, sum, info);
+	meter_end();
+	return status;
+}
+
+static int
 verify_snapshot(void *ctx, struct tool_input *in, struct snap_sum *sum)
 {
 	struct source s = {.state = 0};
-	int status = source_begin(&s, in, false);
+	int status;
 
 	(void)ctx;
+	if (backup_at_stream(in))
+		return verify_stream(in, sum, NULL);
+	status = source_begin(&s, in, false);
 	if (status == TOOL_OK)
 		status = source_finish(&s, sum);
 	source_end(&s);
@@ -212,7 +210,7 @@ info_json(const struct source *s, const struct snap_sum *sum)
 	    "file", jsontext_string(s->in->name), "group", (json_int_t)m->group,
 	    "index", (json_int_t)m->index, "term", (json_int_t)m->term,
 	    "cluster", jsontext_hex(m->cluster, SNAP_ID_LEN), "members",
-	    members_json(m), "keys", (json_int_t)s->image.keys, "rev",
+	    json_members(m), "keys", (json_int_t)s->image.keys, "rev",
 	    (json_int_t)m->rev, "stamp", (json_int_t)m->stamp, "bytes",
 	    (json_int_t)sum->plain_len, "compressed_bytes",
 	    (json_int_t)sum->file_len, "digest",
@@ -231,26 +229,45 @@ info_json(const struct source *s, const struct snap_sum *sum)
 	return o;
 }
 
+static void
+print_object(json_t *o)
+{
+	meter_hide();
+	if (isatty(STDOUT_FILENO) == 1 && !snaptool.json)
+		print_lines(o);
+	else
+		json_print(o);
+}
+
+static int
+print_stream_info(struct tool_input *in, struct snap_sum *sum)
+{
+	json_t *o = json_object();
+	int status = verify_stream(in, sum, o);
+
+	if (status == TOOL_OK)
+		print_object(o);
+	else
+		json_decref(o);
+	return status;
+}
+
 static int
 print_info(void *ctx, struct tool_input *in, struct snap_sum *sum)
 {
 	struct source s = {.state = 0};
-	int status = source_begin(&s, in, true);
-	json_t *o;
+	int status;
 
 	(void)ctx;
+	if (backup_at_stream(in))
+		return print_stream_info(in, sum);
+	status = source_begin(&s, in, true);
 	while (status == TOOL_OK && source_next(&s) == 1)
 		;
 	if (status == TOOL_OK)
 		status = source_finish(&s, sum);
-	if (status == TOOL_OK) {
-		o = info_json(&s, sum);
-		meter_hide();
-		if (isatty(STDOUT_FILENO) == 1 && !snaptool.json)
-			print_lines(o);
-		else
-			json_print(o);
-	}
+	if (status == TOOL_OK)
+		print_object(info_json(&s, sum));
 	source_end(&s);
 	return status;
 }

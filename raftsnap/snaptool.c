@@ -45,6 +45,7 @@ static const struct program_option options[] = {
     {"dir", 'd', "DIR", "read from this data directory instead of FILE"},
     {"group", 'g', "GROUP", "select one Raft group by name or number"},
     {"all", 'a', NULL, "with save: all groups except stream groups"},
+    {"streams", 0, NULL, "with save: all groups, including stream groups"},
     {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
     {"newest", 0, NULL, "use the server's newest existing snapshot"},
     {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
@@ -66,6 +67,7 @@ enum {
 	DIR,
 	GROUP,
 	ALL,
+	STREAMS,
 	AT,
 	NEWEST,
 	TIMEOUT,
@@ -213,6 +215,9 @@ take_option(int i)
 		break;
 	case ALL:
 		snaptool.all = true;
+		break;
+	case STREAMS:
+		snaptool.all = snaptool.streams = true;
 		break;
 	case ID:
 		snaptool.id = optarg;

@@ -5,20 +5,29 @@
  *	option_values.c		values of the options
  *	errors.c		error messages and exit statuses
  *	write_file.c		temporary files and writes
+ *	output.c		write to a descriptor or a bucket
  *	read_source.c		read from a source of snapshots
  *	open_snapshot.c		open a source of snapshots
  *	server_snapshot.c	snapshots of a running server
- *	s3.c			snapshots in a bucket
+ *	s3_download.c		read an object in a bucket
+ *	s3_upload.c		write an object in a bucket
+ *	s3.c			send a request to a bucket
  *	bucket.c		URL and signature of a request to a bucket
  *	image.c			records of a snapshot, one by one
  *	json.c			records as JSON
  *	group_directory.c	-g: the directory of a group
- *	backup_groups.c		backups: all groups in one file
+ *	backup_groups.c		read a backup: all groups in one file
+ *	backup_writer.c		write the entries of a backup
+ *	save_groups.c		save --all
+ *	save_stream.c		save --streams: copy a group from a server
+ *	stream_cut.c		save --streams: make the groups consistent
+ *	stream_backup.c		read a stream group in a backup
  *	snapshot_commands.c	commands verify, info, ls, cat, export, diff
  *	save.c			command save
  *	state.c			the state of a snapshot in memory
  *	earlier_state.c		the state at an earlier moment
  *	restore.c		command restore
+ *	restore_stream.c	restore: the log of a stream group
  *	regroup.c		restore: members of the other groups
  *	create_directories.c	restore: the new data directories
  *	import.c		command import
@@ -48,6 +57,7 @@ enum {
 	TOOL_CREATE = 73,
 	TOOL_IO = 74,
 	TOOL_BUSY = 75,
+	TOOL_PROTOCOL = 76,
 	TOOL_DENIED = 77,
 	TOOL_CONFIG = 78,
 };
@@ -74,6 +84,7 @@ struct tool_options {
 	uint64_t timeout_ms; /* --timeout */
 	struct moment at;    /* --at */
 	bool all;	     /* --all */
+	bool streams;	     /* --streams */
 	bool newest;	     /* --newest */
 	bool json;	     /* --json */
 	bool zero;	     /* --zero */
@@ -103,7 +114,26 @@ int snaptool_fail(int error, const char *name, const char *why);
 int snaptool_temp_file(void);
 /* Write all bytes to a descriptor. */
 int snaptool_write(int fd, const void *, size_t);
-int snaptool_put(void *fd, const void *, size_t);
+
+/* ---- output.c ------------------------------------------------------------ */
+
+struct s3_upload;
+/* The file that a command writes. */
+struct tool_output {
+	int fd;
+	struct s3_upload *upload; /* if not NULL, replaces `fd` */
+	int status; /* exit status after a failed write, which was reported */
+	/* called before each write, unless it is NULL */
+	void (*write_cb)(void *ctx);
+	void *ctx;
+};
+
+/* Write all bytes.  Return 0, or an exit status after the error was printed. */
+int output_write(struct tool_output *, const void *, size_t);
+/* Call output_write() as a snap_put, and return 0 or -EIO. */
+int output_put(void *output, const void *, size_t);
+/* Announce records of streams, which may be too large for a temporary file. */
+void output_expect_streams(struct tool_output *);
 
 /* ---- read_source.c ------------------------------------------------------- */
 
@@ -112,14 +142,15 @@ int snaptool_put(void *fd, const void *, size_t);
  * directory, a server, or an object in a bucket.
  */
 struct download;
+struct s3_download;
 struct tool_input {
 	const char *name; /* name in messages */
 	char path[4096];  /* path of the file in a data directory */
 	int fd;
 	struct download *remote;
-	uint64_t total; /* length in bytes; 0: unknown */
-	int copy;	/* descriptor to copy all input to, or -1 */
-	int copy_error; /* 0 or -errno of the last write to `copy` */
+	struct s3_download *object;
+	uint64_t total;		  /* length in bytes; 0: unknown */
+	struct tool_output *copy; /* gets a copy of all input, or NULL */
 	/* first block of the file, which shows whether it is a backup */
 	uint8_t head[BACKUP_BLOCK_LEN];
 	size_t head_len, head_at;
@@ -141,6 +172,8 @@ int64_t snaptool_get(void *input, void *, size_t);
  */
 int snaptool_reader(
     struct tool_input *, struct snap_reader **, struct errtext *);
+/* Read the bytes after `head`, without a copy or a retry. */
+int64_t snaptool_get_source(struct tool_input *, void *, size_t);
 /* Read the next bytes of the file, including the headers of a backup. */
 int64_t snaptool_get_raw(struct tool_input *, void *, size_t);
 /*
@@ -177,11 +210,30 @@ int download_default(const char **endpoints);
 /*
  * Request a snapshot of a group from a server.  If `group` is NULL, use
  * RAFT_GROUP or the first group.  With --newest, the server sends an existing
- * snapshot, otherwise a new one.  Return 0, or an exit status after the error
- * was printed.
+ * snapshot, otherwise a new one that includes the entry `index`.  Return 0, or
+ * an exit status after the error was printed.
  */
-int download_open(const char *endpoints, const char *group, struct download **,
-    uint64_t *total);
+int download_open(const char *endpoints, const char *group, uint64_t index,
+    struct download **, uint64_t *total);
+/* Like download_open(), but send no request.  `group` must stay valid. */
+int download_new(const char *endpoints, const char *group, struct download **);
+/*
+ * The next five functions return 0, or -errno after they have set
+ * download_status() and download_error().
+ *
+ * Send a read.  Its result must be a map, which is valid until the next call.
+ * `params` can be NULL.
+ */
+int download_call(struct download *, const char *method,
+    const struct mp_buf *params, struct mp_map *);
+/* Send all further requests to the server that sent the last response. */
+int download_stay(struct download *);
+/* Let download_get() read the snapshot that a result describes. */
+int download_select(struct download *, const struct mp_map *, uint64_t *total);
+/* Call `each` for all groups except group 1, until it returns other than 0. */
+int download_list_groups(struct download *, bool is_stale,
+    int (*each)(const struct registry_group *, void *ctx), void *ctx);
+int download_set_error(struct download *, int status, const char *why);
 int64_t download_get(struct download *, void *, size_t);
 /*
  * Return true if the cluster has groups other than group 1.  The remote must
@@ -203,8 +255,9 @@ int groups_dir(const char *dir, char *path, size_t size);
 /* ---- backup_groups.c ---------------------------------------------------- */
 
 /*
- * A callback that reads the whole snapshot of one group from a backup.  It
- * reads with snaptool_get() and returns an exit status.
+ * A callback that reads one group from a backup, and returns an exit status.
+ * It reads a snapshot with snaptool_get(), and a stream group as described in
+ * stream_backup.h.
  */
 typedef int (*backup_each)(void *ctx, struct tool_input *, struct snap_sum *);
 /*
@@ -217,20 +270,28 @@ int backup_walk(struct tool_input *, backup_each, void *ctx);
  * skip to the first group.  Return an exit status.
  */
 int backup_find_group(struct tool_input *);
-/* Save all key-value groups at --endpoints.  Return an exit status. */
-int backup_save(int fd);
-
-/* ---- s3.c -------------------------------------------------------------- */
-
-bool s3_is(const char *name); /* s3://... */
 /*
- * s3_get() downloads an object to the empty file `fd`, and does not change the
- * file offset.  s3_put() uploads the whole file `fd`, and never creates a
- * partial object.  Both return 0, or an exit status after the error was
- * printed.
+ * Go to the next entry of the current stream group, or read the whole content
+ * of the current entry.  Return an exit status.
  */
-int s3_get(const char *name, int fd);
-int s3_put(const char *name, int fd);
+int backup_next_part(struct tool_input *);
+int backup_read_content(struct tool_input *, size_t len_max, struct mp_buf *);
+/* Print an error that occurred in a backup, and return the exit status. */
+int backup_fail(const struct tool_input *, int error);
+
+static inline bool
+backup_at_stream(const struct tool_input *in)
+{
+	return in->entry.part == BACKUP_HEAD;
+}
+
+/* ---- save_groups.c ------------------------------------------------------ */
+
+/*
+ * Save all key-value groups at --endpoints, and with --streams also the stream
+ * groups.  Return an exit status.
+ */
+int backup_save(struct tool_output *);
 
 /* ---- json.c ------------------------------------------------------------ */
 
@@ -246,6 +307,7 @@ void json_put_bytes(json_t *, const char *name, const uint8_t *, size_t);
  */
 uint8_t *json_get_bytes(const json_t *, const char *name, size_t *len);
 json_t *json_record(const struct image_record *);
+json_t *json_members(const struct snap_meta *);
 void json_print(json_t *); /* frees the object */
 
 /* ---- state.c ----------------------------------------------------------- */
@@ -276,7 +338,10 @@ int state_fill(void *ctx, struct snap_writer *);
  * Write the state as a complete snapshot.  Return 0, or an exit status after
  * the error was printed.
  */
-int state_write(struct state *, int fd);
+int state_write(struct state *, struct tool_output *);
+/* Convert the digest of a state to the form in the header of a snapshot. */
+struct fsm_ops;
+void state_digest(const struct fsm_ops *, const struct fsm *, uint8_t out[16]);
 
 /* A member in the configuration of a snapshot. */
 #define TOOL_OLD_MEMBERS_MAX 64
@@ -310,6 +375,25 @@ int directories_open(const char *dir, const uint64_t *ids, unsigned count,
  */
 int directories_write_group(struct new_directories *, const struct state *,
     const struct registry_group *, const bool *has);
+/* The directory of a group other than group 1, on one member. */
+struct new_replica {
+	char path[4096 + 32];
+	uint64_t id;
+	struct disk disk;
+};
+/*
+ * Create and open the directories of a group, as for directories_write_group().
+ * Even after an error, the caller must close the disks of *count replicas.
+ */
+int directories_open_replicas(struct new_directories *,
+    const struct registry_group *, const bool *has,
+    struct new_replica[TOOL_MEMBERS_MAX], unsigned *count);
+/*
+ * Complete the replica of a stream group.  `base` describes the snapshot before
+ * its log, and `last` the newest one.
+ */
+int directories_finish_stream(struct new_directories *, struct new_replica *,
+    const struct snap_meta *base, const struct snap_meta *last);
 /*
  * Write group 1.  Call this after writing all other groups, because a server
  * can start as soon as group 1 exists.
@@ -320,6 +404,17 @@ int directories_write(struct new_directories *, const struct state *);
  * directories instead.
  */
 void directories_close(struct new_directories *, int status);
+
+/* ---- restore_stream.c ---------------------------------------------------- */
+
+struct stream_backup;
+/*
+ * Read the log of a stream group from the backup, and write it to the members
+ * for which has[i] is true.  The caller has put the new cluster ID and members
+ * into the backup's `meta`.  Return an exit status.
+ */
+int restore_stream(struct new_directories *, struct stream_backup *,
+    const struct registry_group *, const bool *has);
 
 /* ---- regroup.c --------------------------------------------------------- */
 
@@ -366,7 +461,7 @@ int snapcmd_restore(int argc, char **argv);
 int snapcmd_import(int argc, char **argv);
 
 /* A callback that writes the content of a file and returns an exit status. */
-typedef int (*save_fill)(void *ctx, int fd);
+typedef int (*save_fill)(void *ctx, struct tool_output *);
 /* Write a file atomically.  Return an exit status. */
 int snaptool_save(const char *to, save_fill, void *ctx);
 

@@ -13,10 +13,10 @@
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/snaptool.h"
 
-static void
-get_digest(const struct fsm *f, uint8_t out[16])
+void
+state_digest(const struct fsm_ops *ops, const struct fsm *f, uint8_t out[16])
 {
-	struct fsm_digest d = kv_ops.digest(f);
+	struct fsm_digest d = ops->digest(f);
 
 	for (int i = 0; i < 8; i++) {
 		out[i] = (uint8_t)(d.hi >> (56 - 8 * i));
@@ -52,7 +52,7 @@ load_state(struct state *s, struct snap_reader *r, struct errtext *et)
 	error = snap_reader_finish(r, &s->sum, et);
 	if (error < 0)
 		return error;
-	get_digest(s->fsm, digest);
+	state_digest(&kv_ops, s->fsm, digest);
 	if (memcmp(digest, m->digest, sizeof(digest)) != 0 ||
 	    kv_ops.rev(s->fsm) != m->rev)
 		return errtext(et, -EBADMSG,
@@ -118,7 +118,7 @@ state_release(struct state *s)
 void
 state_update_meta(struct state *s)
 {
-	get_digest(s->fsm, s->meta.digest);
+	state_digest(&kv_ops, s->fsm, s->meta.digest);
 	s->meta.rev = kv_ops.rev(s->fsm);
 	s->meta.level = kv_ops.rules(s->fsm).level;
 }
@@ -165,18 +165,20 @@ state_fill(void *ctx, struct snap_writer *w)
 }
 
 int
-state_write(struct state *s, int fd)
+state_write(struct state *s, struct tool_output *out)
 {
 	struct snap_writer *w = NULL;
 	int error;
 
 	meter_begin("write", 0);
-	error = snap_writer_new(&s->meta, 0, snaptool_put, &fd, &w);
+	error = snap_writer_new(&s->meta, 0, output_put, out, &w);
 	if (error == 0)
 		error = state_fill(s, w);
 	if (error == 0)
 		error = snap_writer_finish(w, NULL);
 	snap_writer_free(w);
 	meter_end();
+	if (out->status != TOOL_OK)
+		return out->status;
 	return error < 0 ? snaptool_fail(error, "output", NULL) : TOOL_OK;
 }

@@ -64,9 +64,3 @@ snaptool_write(int fd, const void *data, size_t len)
 	}
 	return sync_part(fd, all);
 }
-
-int
-snaptool_put(void *fd, const void *data, size_t len)
-{
-	return snaptool_write(*(const int *)fd, data, len);
-}

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
@@ -40,14 +41,30 @@ enum {
 #define SIZE_DIGITS 11
 #define SUM_LEN 8
 
+/* The end of a file name, after the group and the index. */
+static const char *const suffixes[] = {
+    [BACKUP_SNAPSHOT] = SUFFIX,
+    [BACKUP_HEAD] = "head",
+    [BACKUP_BASE] = "base" SUFFIX,
+    [BACKUP_LOG] = ".log",
+    [BACKUP_END] = ".end",
+};
+
 static void
 print_name(const struct backup_entry *e, char name[NAME_LEN_MAX])
 {
+	char index[24] = "";
+
+	if (e->part >= BACKUP_LOG)
+		(void)snprintf(index, sizeof(index), "%020llu",
+		    (unsigned long long)e->index);
 	if (e->group == 0)
 		(void)snprintf(name, NAME_LEN_MAX, LAST_NAME);
 	else
-		(void)snprintf(name, NAME_LEN_MAX, "%u%s%s" SUFFIX, e->group,
-		    e->name[0] != '\0' ? "-" : "", e->name);
+		(void)snprintf(name, NAME_LEN_MAX, "%u%s%s%s%s%s", e->group,
+		    e->name[0] != '\0' ? "-" : "", e->name,
+		    e->part != BACKUP_SNAPSHOT ? "/" : "", index,
+		    suffixes[e->part]);
 }
 
 static void
@@ -137,27 +154,45 @@ get_size(const uint8_t *block)
 	return n;
 }
 
+/* Parse the file name after the slash.  Leave an unknown part unchanged. */
+static void
+read_part(const char *text, struct backup_entry *e)
+{
+	const char *suffix = text + strspn(text, "0123456789");
+
+	for (unsigned i = BACKUP_HEAD; i <= BACKUP_END; i++)
+		if (strcmp(suffix, suffixes[i]) == 0)
+			e->part = i;
+	if (e->part >= BACKUP_LOG)
+		e->index = strtoull(text, NULL, 10);
+}
+
 /*
- * Parse a file name of the form N.snap or N-NAME.snap, where N is the group
- * number.  For any other file name, e->group stays 0.
+ * Parse a file name of the form N.snap, N-NAME.snap or N-NAME/PART, where N is
+ * the group number.  For any other file name, e->group stays 0.
  */
 static void
 read_name(const char *text, struct backup_entry *e)
 {
+	const char *slash = strchr(text, '/');
+	const size_t digits = strspn(text, "0123456789");
+	const size_t end = strlen(slash != NULL ? slash : SUFFIX);
+	size_t len = strlen(text);
 	char number[12] = "";
-	size_t digits = strspn(text, "0123456789"), len = strlen(text);
 	uint64_t group;
 
-	if (digits >= sizeof(number) || len < digits + strlen(SUFFIX))
+	if (digits >= sizeof(number) || len < digits + end)
 		return;
 	memcpy(number, text, digits);
-	len -= digits + strlen(SUFFIX);
+	len -= digits + end;
 	if (units_u64(number, &group) < 0 || group > UINT32_MAX ||
 	    len > REGISTRY_NAME_MAX + 1)
 		return;
 	e->group = (uint32_t)group;
 	if (len > 0)
 		memcpy(e->name, text + digits + 1, len - 1);
+	if (slash != NULL && group > BACKUP_FIRST)
+		read_part(slash + 1, e);
 }
 
 int

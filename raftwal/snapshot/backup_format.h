@@ -4,6 +4,7 @@
  *
  *	1.snap		group 1, whose store lists the other groups
  *	N-NAME.snap	group N
+ *	N-NAME/...	stream group N, see enum backup_part
  *	complete	last entry: hash and name of each snapshot
  *
  * A backup is written and read sequentially, so it can go through pipes.  A
@@ -28,12 +29,24 @@
 #define BACKUP_GROUPS_MAX 4096
 #define BACKUP_FIRST 1 /* number of the first group */
 
+/* The kinds of entries.  A stream group has the last four, in this order. */
+enum backup_part {
+	BACKUP_SNAPSHOT, /* a key-value group, or the entry "complete" */
+	BACKUP_HEAD,	 /* N-NAME/head: members and range of the log */
+	BACKUP_BASE,	 /* N-NAME/base.snap: the state before the log */
+	BACKUP_LOG,	 /* N-NAME/INDEX.log: log entries; any number */
+	BACKUP_END,	 /* N-NAME/INDEX.end: empty */
+};
+
 struct backup_entry {
 	uint32_t group; /* 0 for the last entry, "complete" */
 	/* name of the group; "" for group 1 */
 	char name[REGISTRY_NAME_MAX + 1];
-	uint64_t len;	 /* length of the snapshot */
+	uint64_t len;	 /* length of the content */
 	uint64_t time_s; /* when the entry was written */
+	enum backup_part part;
+	/* BACKUP_LOG, BACKUP_END: index of the next log entry; otherwise 0 */
+	uint64_t index;
 };
 
 void backup_print(const struct backup_entry *, uint8_t block[BACKUP_BLOCK_LEN]);
@@ -55,7 +68,10 @@ bool backup_may_be(const uint8_t *, size_t len);
  */
 size_t backup_padding(uint64_t len);
 
-/* Append a line for one group to the text of the last entry, "complete". */
+/*
+ * Append a line for one group to the text of the last entry, "complete".  Pass
+ * the first entry of the group.
+ */
 void backup_note(struct mp_buf *, const struct backup_entry *,
     const uint8_t id[SNAP_ID_LEN]);
 

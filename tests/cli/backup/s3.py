@@ -5,13 +5,19 @@
 					"METHOD PATH STATUS" for each request
 
 The mock follows Amazon's documentation of signature version 4, of object keys,
-and of the calls GetObject and PutObject.  It shares no code with the client.
+and of the calls GetObject, PutObject, CreateMultipartUpload, UploadPart,
+CompleteMultipartUpload and AbortMultipartUpload.  It shares no code with the
+client.
 All buckets exist.  These words in a path trigger special behaviour:
 
-	flaky	the first request with each method fails
+	flaky	the first request with each method fails, and the first attempt
+		to complete an upload fails with status 200
 	cut	the response ends in the middle of the body
 	moved	the response is a permanent redirect
 	locked	a PUT without a checksum is refused
+	full	part 2 is refused
+	late	completing an upload always fails, with status 200
+	moving	the object is replaced after each GET
 """
 import base64
 import calendar
@@ -19,18 +25,23 @@ import functools
 import hashlib
 import hmac
 import http.server
+import os
 import re
 import sys
 import time
 import urllib.parse
+from xml.etree import ElementTree
 
 KEY, SECRET, REGION = sys.argv[1:4]
 KEY_MAX = 1024  # bytes of UTF-8
 OBJECT_MAX = 5 << 30
+PART_MIN, PARTS_MAX = 5 << 20, 10000
+XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
+XMLNS = "http://s3.amazonaws.com/doc/2006-03-01/"
 SKEW_MAX = 15 * 60
 AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=([^/]+)/([^,]+), ?"
                            r"SignedHeaders=([^,]+), ?Signature=([0-9a-f]{64})")
-objects, seen = {}, set()
+objects, uploads, seen = {}, {}, set()
 
 
 def mac(key, text):
@@ -49,7 +60,8 @@ def require(condition, status, code):
 def read_body(h):
     length = h.headers["Content-Length"]
     require("Transfer-Encoding" not in h.headers, 501, "NotImplemented")
-    require(length or h.command != "PUT", 411, "MissingContentLength")
+    require(length or h.command not in ("PUT", "POST"), 411,
+            "MissingContentLength")
     require(int(length or 0) <= OBJECT_MAX, 400, "EntityTooLarge")
     return h.rfile.read(int(length or 0))
 
@@ -57,11 +69,10 @@ def read_body(h):
 def read_path(h):
     """Return the decoded path, which is /BUCKET/KEY."""
     require(len(h.headers.get_all("Host", [])) == 1, 400, "InvalidRequest")
-    # A query selects another call than GetObject or PutObject.
-    require("?" not in h.path, 501, "NotImplemented")
     require(re.fullmatch(r"(/[!-~]+){2}", h.path), 400, "InvalidURI")
     try:
-        path = urllib.parse.unquote(h.path.replace("+", " "), errors="strict")
+        path = urllib.parse.unquote(h.path.partition("?")[0].replace("+", " "),
+                                    errors="strict")
     except UnicodeDecodeError:
         raise Refusal(400, "InvalidURI") from None
     key = path.split("/", 2)[2]
@@ -71,6 +82,16 @@ def read_path(h):
         depth += -1 if part == ".." else 1
         require(depth >= 0, 400, "InvalidURI")
     return path
+
+
+def read_query(h):
+    return dict(urllib.parse.parse_qsl(h.path.partition("?")[2], True))
+
+
+def canonical_query(h):
+    return "&".join(sorted(
+        "=".join(urllib.parse.quote(word, "~") for word in pair)
+        for pair in read_query(h).items()))
 
 
 def read_date(h):
@@ -105,7 +126,8 @@ def check_signature(h, path, body):
     require(scope == "/".join(parts), 400, "AuthorizationHeaderMalformed")
     payload = h.headers["x-amz-content-sha256"]
     require(payload, 400, "InvalidRequest")
-    canonical = "\n".join([h.command, urllib.parse.quote(path, "/~"), "",
+    canonical = "\n".join([h.command, urllib.parse.quote(path, "/~"),
+                           canonical_query(h),
                            canonical_headers(h, signed.split(";")), signed,
                            payload])
     text = "\n".join(["AWS4-HMAC-SHA256", date, scope,
@@ -125,24 +147,113 @@ def check_md5(h, body):
             "BadDigest")
 
 
+def new_etag():
+    """With encryption or parts, an ETag is not the MD5 of the content."""
+    return '"%s"' % os.urandom(16).hex()
+
+
+def error_xml(code):
+    return "<Error><Code>%s</Code><Message>it is %s</Message></Error>" % (
+        code, code)
+
+
+def join_parts(parts, body):
+    """Return the object that a CompleteMultipartUpload describes."""
+    try:
+        root = ElementTree.fromstring(body)
+        listed = [(int(p.findtext("{*}PartNumber")), p.findtext("{*}ETag"))
+                  for p in root.findall("{*}Part")]
+    except (ElementTree.ParseError, TypeError, ValueError):
+        raise Refusal(400, "MalformedXML") from None
+    require(listed and root.tag.endswith("CompleteMultipartUpload"), 400,
+            "MalformedXML")
+    numbers = [number for number, _ in listed]
+    require(numbers == sorted(set(numbers)), 400, "InvalidPartOrder")
+    require(all(n in parts and parts[n][0] == etag for n, etag in listed), 400,
+            "InvalidPart")
+    require(all(len(parts[n][1]) >= PART_MIN for n in numbers[:-1]), 400,
+            "EntityTooSmall")
+    return b"".join(parts[n][1] for n in numbers)
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def log_message(self, *args):
         pass
 
-    def answer(self, status, body=b"", cut=False):
+    def answer(self, status, body=b"", cut=False, headers=()):
         print(self.command, self.path, status, flush=True)
         self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
+        if status != 204:
+            self.send_header("Content-Length", str(len(body)))
+        for header in headers:
+            self.send_header(*header)
         self.end_headers()
         self.wfile.write(body[:len(body) // 2] if cut else body)
         self.close_connection = cut
 
     def refuse(self, status, code):
-        self.answer(status, (
-            '<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>%s</Code>'
-            '<Message>it is %s</Message></Error>' % (code, code)).encode())
+        self.answer(status, (XML + error_xml(code)).encode())
+
+    def get_object(self, path):
+        require(path in objects, 404, "NoSuchKey")
+        etag, body = objects[path]
+        require(self.headers.get("If-Match", etag) == etag, 412,
+                "PreconditionFailed")
+        if "moving" in path:
+            objects[path] = new_etag(), body
+        status, headers = 200, [("ETag", etag)]
+        wanted = re.fullmatch(r"bytes=(\d+)-(\d+)", self.headers["Range"] or "")
+        if wanted:
+            first, last = int(wanted[1]), min(int(wanted[2]), len(body) - 1)
+            require(first < len(body), 416, "InvalidRange")
+            headers.append(("Content-Range",
+                            "bytes %d-%d/%d" % (first, last, len(body))))
+            status, body = 206, body[first:last + 1]
+        self.answer(status, body, "cut" in path, headers)
+
+    def put(self, table, key, body):
+        check_md5(self, body)
+        table[key] = new_etag(), body
+        self.answer(200, headers=[("ETag", table[key][0])])
+
+    def create_upload(self, path):
+        upload = "a+/ =." + os.urandom(48).hex()  # clients must escape it
+        uploads[path, upload] = {}
+        self.answer(200, (
+            XML + '<InitiateMultipartUploadResult xmlns="%s"><UploadId>%s'
+            '</UploadId></InitiateMultipartUploadResult>' %
+            (XMLNS, upload)).encode())
+
+    def put_part(self, upload, number, body):
+        require(number.isdigit() and 1 <= int(number) <= PARTS_MAX, 400,
+                "InvalidArgument")
+        require("full" not in upload[0] or number != "2", 403, "AccessDenied")
+        self.put(uploads[upload], int(number), body)
+
+    def complete_upload(self, upload, body):
+        path = upload[0]
+        require(self.headers["Content-Type"] !=
+                "application/x-www-form-urlencoded", 400, "InvalidRequest")
+        content = join_parts(uploads[upload], body)
+        if "late" in path:
+            text = error_xml("InvalidPart")
+        elif "flaky" in path and upload not in seen:
+            seen.add(upload)
+            text = error_xml("InternalError")
+        else:
+            objects[path] = new_etag(), content
+            del uploads[upload]
+            text = ('<CompleteMultipartUploadResult xmlns="%s"><ETag>%s</ETag>'
+                    '</CompleteMultipartUploadResult>' %
+                    (XMLNS, objects[path][0]))
+        # White space keeps the connection alive while S3 joins the parts.
+        self.answer(200, (XML + " " * 20000 + text).encode())
+
+    def abort_upload(self, upload):
+        del uploads[upload]
+        self.answer(204)
 
     def serve(self):
         body = read_body(self)
@@ -152,12 +263,20 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "flaky" in path and (self.command, path) not in seen:
             seen.add((self.command, path))
             raise Refusal(503, "SlowDown")
-        if self.command == "PUT":
-            check_md5(self, body)
-            objects[path] = body
-            return self.answer(200)
-        require(path in objects, 404, "NoSuchKey")
-        return self.answer(200, objects[path], "cut" in path)
+        query = read_query(self)
+        upload = path, query.get("uploadId")
+        call = {
+            "GET": lambda: self.get_object(path),
+            "PUT": lambda: self.put(objects, path, body),
+            "POST uploads": lambda: self.create_upload(path),
+            "PUT partNumber uploadId":
+                lambda: self.put_part(upload, query["partNumber"], body),
+            "POST uploadId": lambda: self.complete_upload(upload, body),
+            "DELETE uploadId": lambda: self.abort_upload(upload),
+        }.get(" ".join([self.command, *sorted(query)]))
+        require(call, 501, "NotImplemented")
+        require(upload[1] is None or upload in uploads, 404, "NoSuchUpload")
+        call()
 
     def do(self):
         try:
@@ -165,7 +284,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         except Refusal as refusal:
             self.refuse(*refusal.args)
 
-    do_GET = do_PUT = do
+    do_GET = do_PUT = do_POST = do_DELETE = do
 
 
 server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)

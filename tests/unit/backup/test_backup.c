@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftsnap/s3.h"
 #include "raftsnap/snaptool.h"
 #include "tests/common/suite.h"
 
@@ -85,7 +86,8 @@ put_snapshot(uint32_t group, const char *record)
 	if (record != NULL)
 		add_record(s.fsm, "raftkit/groups/2", record);
 	state_update_meta(&s);
-	ck_assert_int_eq(state_write(&s, fd), TOOL_OK);
+	ck_assert_int_eq(
+	    state_write(&s, &(struct tool_output){.fd = fd}), TOOL_OK);
 	state_release(&s);
 	ck_assert_int_eq(lseek(fd, 0, SEEK_SET), 0);
 	room = mp_buf_reserve(&file, 65536);
@@ -230,6 +232,13 @@ static const struct backup_entry entries[] = {
     {.group = 7, .name = "x.y", .len = UINT64_C(1) << 33},
     {.group = 7, .name = "x-1", .len = UINT64_MAX},
     {.group = 0, .len = 70},
+    {.group = 2, .name = "a.snap", .part = BACKUP_HEAD},
+    {.group = 2, .name = "a", .part = BACKUP_BASE},
+    {.group = 2, .name = "a", .part = BACKUP_LOG, .index = 2},
+    {.group = UINT32_MAX,
+	.name = "abcdefghijklmnopqrstuvwxyz012345",
+	.part = BACKUP_END,
+	.index = UINT64_MAX},
 };
 
 START_TEST(test_headers_are_read_as_written)
@@ -243,6 +252,8 @@ START_TEST(test_headers_are_read_as_written)
 	ck_assert_uint_eq(got.group, e->group);
 	ck_assert_str_eq(got.name, e->name);
 	ck_assert_uint_eq(got.len, e->len);
+	ck_assert_uint_eq(got.part, e->part);
+	ck_assert_uint_eq(got.index, e->index);
 	ck_assert_uint_eq(got.time_s, e->time_s);
 	ck_assert_int_eq(backup_is(block), e->group == 1);
 }
@@ -269,6 +280,19 @@ START_TEST(test_header_has_the_tar_format)
 }
 END_TEST
 
+START_TEST(test_parts_of_an_upload_stay_within_the_limits_of_s3)
+{
+	uint64_t total = 0;
+
+	for (unsigned number = 1; number <= 10000; number++) {
+		ck_assert_uint_ge(s3_part_len(number), 5 << 20);
+		ck_assert_uint_le(s3_part_len(number), UINT64_C(5) << 30);
+		total += s3_part_len(number);
+	}
+	ck_assert_uint_ge(total, UINT64_C(8000000000000));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -286,6 +310,8 @@ main(void)
 	tcase_add_loop_test(tc, test_headers_are_read_as_written, 0,
 	    sizeof(entries) / sizeof(entries[0]));
 	tcase_add_test(tc, test_header_has_the_tar_format);
+	tcase_add_test(
+	    tc, test_parts_of_an_upload_stay_within_the_limits_of_s3);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }

@@ -665,7 +665,7 @@ END_TEST
 
 /* Start another save to the same file when half of the own data is written. */
 static int
-save_twice(void *depth, int fd)
+save_twice(void *depth, struct tool_output *out)
 {
 	struct state s;
 	int *left = depth, status = TOOL_OK;
@@ -674,7 +674,7 @@ save_twice(void *depth, int fd)
 	if (--*left > 0)
 		status = snaptool_save("same.snap", save_twice, depth);
 	if (status == TOOL_OK)
-		status = state_write(&s, fd);
+		status = state_write(&s, out);
 	state_release(&s);
 	return status;
 }

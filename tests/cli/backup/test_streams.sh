@@ -1,0 +1,119 @@
+#!/bin/sh
+# test_streams.sh: raftsnap saves and restores stream groups, refuses damaged
+# backups, and needs only the right to make backups.
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/restored.sh"
+small_segments
+
+cd "$T" || exit 71
+echo "uid:$(id -u) admin" >access
+raftd -n 1 -d data --bootstrap "1=unix:$T/peer" -c "unix:$T/client" \
+    --access access 2>log &
+server=$!
+child $!
+export RAFT_ENDPOINTS="unix:$T/client" RAFT_TIMEOUT=30s
+ok "the server starts" raftctl wait ready
+raftctl group add --streams logs >/dev/null
+raftctl group add orders >/dev/null
+raftctl -g orders put fruit fig
+seq -f '%0200.0f' 12000 >lines
+raftctl -g logs append web <lines
+raftctl -g logs tail --reader audit --from 0 --count 11990 web >/dev/null
+
+ok "save --all succeeds" raftsnap -t 30s save --all keys
+is "save --all omits stream groups" "$(tar tf keys | xargs)" \
+    "1.snap 3-orders.snap complete"
+ok "save --streams succeeds" raftsnap -t 30s save --streams backup
+like "the backup is a tar file with the parts of the stream group" \
+    "$(tar tf backup | xargs)" \
+    "1.snap 2-logs/head 2-logs/base.snap 2-logs/0*2.log 2-logs/*.end 3-orders.snap complete"
+is "info describes all groups" \
+    "$(raftsnap info backup | jq -c '[.name, .streams, .topics, .readers]' |
+    xargs)" "[null,null,null,null] [logs,true,1,1] [orders,null,null,null]"
+ok "verify reads only a stream group" raftsnap -g logs verify backup
+is "cat reads a group after a stream group" \
+    "$(raftsnap -g orders cat backup fruit)" fig
+ok "save copies the backup through a pipe" \
+    sh -c 'cat backup | raftsnap save - - | cmp - backup'
+for command in "ls backup" "save backup one" "restore -m 1=a:1 backup one"; do
+	# shellcheck disable=SC2086
+	must_fail "$command refuses a single stream group" 65 \
+	    raftsnap -g logs $command
+done
+like "the error says why" "$(cat err)" "*'logs' is a stream group*"
+for option in --newest --group=logs --dir=data; do
+	must_fail "--streams cannot be combined with $option" 64 \
+	    raftsnap save --streams $option one
+done
+
+size=$(wc -c <backup)
+head -c $((size / 2)) backup >half
+head -c $((size - 1024)) backup >almost
+{ cat half && printf '\377' && tail -c +$((size / 2 + 2)) backup; } >changed
+for file in half almost changed; do
+	must_fail "restore refuses the backup '$file'" 65 \
+	    raftsnap restore -m 1=a:1 -m 2=a:2 $file one
+done
+ok "a refused command leaves nothing" test ! -e one
+must_fail "save reports a full disk" 74 raftsnap -t 30s save --streams /dev/full
+
+# ---- access rules -----------------------------------------------------------
+
+has_right() { # RULES COMMAND...
+	echo "$1" | sed "s/^/uid:$(id -u) /" >access
+	shift
+	kill -s HUP $server
+	wait_for 60 "$@"
+}
+is_denied() { # COMMAND...
+	"$@"
+	[ $? = 77 ]
+}
+ok "the right to read and write allows no backup of a stream group" has_right \
+    "$(printf 'backup 1\nbackup orders\nwrite logs')" \
+    is_denied raftsnap -t 30s save --streams one
+ok "a denied backup leaves no file" test ! -e one
+ok "the right 'backup' allows no reads" \
+    has_right backup is_denied raftctl -g logs tail web
+ok "the right 'backup' is enough" raftsnap -t 30s save --streams backup
+like "the right 'backup' does not open the log of a key-value group" \
+    "$("$top/tests/common/rpc.py" "$RAFT_ENDPOINTS" call backup.read '[1, 1]')" \
+    "*not a stream group*"
+ok "the server does not log each read" \
+    test "$(grep -c 'method=backup.read' log)" -le 1
+
+# ---- restore ----------------------------------------------------------------
+
+restore_piped() { cat <backup | restore_cluster - new 2; }
+ok "restore reads a pipe" restore_piped
+ok "raftwal accepts the restored log" raftwal check new/1/groups/2
+start_restored new
+RAFT_ENDPOINTS=$restored
+ok "the restored group has all records" \
+    sh -c 'raftctl -g logs tail --all web | cmp - lines'
+is "a key-value group is restored, too" "$(raftctl -g orders get fruit)" fig
+ok "a restored group accepts records" raftctl -g logs append web last
+echo last >>lines
+is "a reader continues at its position" \
+    "$(raftctl -g logs tail --reader audit web)" "$(tail -n 11 lines)"
+ok "a restored group gets another replica" raftctl group grow logs
+same_state() {
+	raftctl -g logs status --all -j |
+	    jq -se 'length == 2 and (map(.digest) | unique | length) == 1'
+}
+ok "both replicas reach the same state" wait_for 60 same_state
+ok "the new replica can be saved" \
+    raftsnap -t 30s -s "${restored#*,},${restored%,*}" save --streams again
+stop_restored
+
+ids() { # ID
+	raftsnap restore -n "$1" -m "1=unix:$T/third.1.p" -m "2=unix:$T/third.2.p" \
+	    again "third/$1" | jq -c '[.group, .cluster, .digest]' | grep -v '^.3'
+}
+mkdir third
+is "separate runs of restore create the same cluster" "$(ids 1)" "$(ids 2)"
+start_restored third
+ok "the new replica had all records" \
+    sh -c 'raftctl -s "$1" -g logs tail --all web | cmp - lines' - "$restored"
+stop_restored
+end
