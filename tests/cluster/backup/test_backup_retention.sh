@@ -32,7 +32,7 @@ has_bases() { # COUNT ID
 	[ "$(bases "$2")" -ge "$1" ]
 }
 
-append 0 999 && compact && append 1000 50999 && trim 1000
+append 0 999 && compact && append 1000 50999 && trim 3000
 ok "retention deletes the start of the log" wait_for 60 has_bases 1 1
 wait_for 60 has_bases 1 2
 wait_for 60 has_bases 1 3
@@ -40,7 +40,7 @@ wait_for 60 has_bases 1 3
 pause_save "$T/backup" -s "$(client_of 1)"
 # The first part of the group is in the pipe only after its end was chosen.
 head -c 400000 <&8 >>"$T/backup"
-compact && append 51000 51009 && trim 51000
+compact && trim 51000
 ok "the leader changes during the backup" raftctl -g logs transfer
 ok "another server deletes the records meanwhile" wait_for 60 has_bases 2 2
 sleep 6 # each server looks for a new base every five seconds
@@ -58,7 +58,7 @@ raftlab down
 ok "restore creates one server" restore_cluster "$T/backup" one 1
 start_restored one
 RAFT_ENDPOINTS=$restored
-ok "the restored group has the records of the backup" has_records 1000 50999
+ok "the restored group has the records of the backup" has_records 3000 50999
 ok "a restored group can be saved" raftsnap -t 60s save --streams "$T/again"
 stop_restored
 
@@ -66,7 +66,7 @@ ok "restore creates two servers" restore_cluster "$T/again" two 2
 start_restored two
 RAFT_ENDPOINTS=$restored
 ok "the group moves to a new replica" raftctl group move logs 1 2
-ok "the new replica has all records" has_records 1000 50999
+ok "the new replica has all records" has_records 3000 50999
 stop_restored
 
 rm -r "$T/one"

@@ -183,14 +183,15 @@ def progress():
 
 def judge():
     """Check that each input is either copied or still to be consumed."""
-    p = producer("exact")  # ends the open transaction
     inputs = values("new", "in")
     left = values("exact", "in")
     assert len(left) < len(inputs), "nothing was copied"
+    # An open transaction hides records until its timeout.
     wait_until(lambda: sorted(values("new", "exact") + values("exact", "in")),
                sorted(inputs))
     check(set(inputs) - set(values("new", "plain") + values("plain", "in")),
           set())
+    p = producer("exact")
     p.begin_transaction()
     send(p, "in", "more")
     send(p, "exact", "more")
