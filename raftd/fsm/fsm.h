@@ -98,7 +98,7 @@ struct fsm_scan {
 	struct mp_span topic; /* borrowed from the params */
 	uint64_t partition, born, found, time, bytes_max;
 	uint64_t segment; /* in a scan of copies: index of the next segment */
-	uint32_t count;
+	uint32_t count, objects; /* entries of the reply, and their objects */
 	bool done;
 	bool is_search;		/* by time */
 	bool reads_uncommitted; /* ignore transactions */

@@ -17,6 +17,9 @@
 #define BYTES_DEFAULT (1u << 20)
 /* Highest limit that a client can set. */
 #define BYTES_LIMIT (16u << 20)
+/* Clients refuse a reply with too many objects, however short it is. */
+#define OBJECTS_MAX (MP_OBJECTS_MAX - 1024)
+#define ENTRY_OBJECTS 15 /* a map with up to seven fields */
 
 static const struct stream_part *
 find_scanned_part(const struct fsm *f, const struct fsm_scan *s)
@@ -266,6 +269,21 @@ is_for_topic(const struct fsm_scan *s, const struct fsm_command *c)
 	       memcmp(topic.p, s->topic.p, topic.len) == 0;
 }
 
+/* Count an entry of the reply.  Return false if the entry does not fit. */
+static bool
+reserve_entry(struct fsm_scan *s, const struct fsm_command *c,
+    const struct stream_args *a, const struct mp_buf *entries)
+{
+	uint32_t objects = s->objects + ENTRY_OBJECTS + a->list_count;
+
+	if (s->count > 0 && (entries->len + c->params.len > s->bytes_max ||
+				objects > OBJECTS_MAX))
+		return false;
+	s->objects = objects;
+	s->count++;
+	return true;
+}
+
 /*
  * Write an entry of the reply.  In a compacted topic, add the time from which
  * the retention of its segment counts.  An entry of an aborted transaction has
@@ -332,12 +350,11 @@ take_records(const struct fsm *f, struct fsm_scan *s,
 		s->done = true;
 		return true;
 	}
-	if (s->count > 0 && entries->len + c->params.len > s->bytes_max) {
+	if (!reserve_entry(s, c, a, entries)) {
 		s->done = true;
 		return false;
 	}
 	s->next += a->count;
-	s->count++;
 	is_aborted = a->transaction != 0 && !s->reads_uncommitted &&
 		     streamtxn_is_aborted(p, a, offset);
 	put_entry(entries, p, mark, a, offset, time, is_aborted);
@@ -354,11 +371,10 @@ take_survivors(struct fsm_scan *s, const struct fsm_command *c,
     const struct stream_args *a, const struct stream_part *p,
     const struct stream_mark *m, struct mp_buf *entries)
 {
-	if (s->count > 0 && entries->len + c->params.len > s->bytes_max)
+	if (!reserve_entry(s, c, a, entries))
 		return false;
 	put_entry(entries, p, m, a, a->offset, a->time, a->data.len == 0);
 	s->next = a->offset + a->count;
-	s->count++;
 	return true;
 }
 

@@ -313,6 +313,36 @@ START_TEST(test_append_is_found_by_its_option)
 }
 END_TEST
 
+/* Clients limit the number of objects in a reply, and not only its size. */
+START_TEST(test_reply_with_tiny_records_is_not_too_large)
+{
+	const uint32_t values = _i == 0 ? 1 : 10000,
+		       appends = _i == 0 ? 16000 : 15;
+	struct mp_cur list;
+	struct mp_buf b;
+
+	start(64u << 20);
+	for (uint32_t i = 0; i < appends; i++) {
+		begin_request(&b, "append", "t", 2);
+		mp_put_array(&b, values);
+		for (uint32_t n = 0; n < values; n++)
+			mp_put_str(&b, "x");
+		send_request(&b);
+		if (i % BATCH == 0)
+			flush();
+	}
+	flush();
+	for (uint32_t seen = 0, n; seen < appends; seen += n) {
+		send_read("t", 0, seen * values);
+		flush();
+		ck_assert_int_eq(
+		    mp_scan(server.reply.data, server.reply.len), 0);
+		n = get_entries(&list);
+		ck_assert_uint_gt(n, 0);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -327,6 +357,8 @@ main(void)
 	tcase_add_test(t, test_read_from_memory_skips_other_topics);
 	tcase_add_test(t, test_read_at_its_time_limit_returns_what_it_has);
 	tcase_add_loop_test(t, test_append_is_found_by_its_option, 0, 2);
+	tcase_add_loop_test(
+	    t, test_reply_with_tiny_records_is_not_too_large, 0, 2);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
