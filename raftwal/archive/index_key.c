@@ -1,8 +1,8 @@
 /*
  * index_key.c - the key under which an index lists an entry of a stream group.
  *
- * NOTE: this file must find the same partition in an append as
- * raftd/fsm/stream/streamargs.c, or reads miss the entry.
+ * NOTE: this file must find the same partition in an entry with records as
+ * raftd/fsm/stream, or reads miss the entry.
  */
 #include "raftwal/archive/index_key.h"
 
@@ -18,7 +18,13 @@ index_key_of_partition(struct mp_span topic, uint64_t partition)
 		hash = (hash ^ topic.p[i]) * FNV_PRIME;
 	for (unsigned shift = 0; shift < 32; shift += 8)
 		hash = (hash ^ (uint8_t)(partition >> shift)) * FNV_PRIME;
-	return hash == INDEX_KEY_OTHER ? 1 : hash;
+	return hash;
+}
+
+uint64_t
+index_key_of_rewrites(struct mp_span topic, uint64_t partition)
+{
+	return ~index_key_of_partition(topic, partition);
 }
 
 /*
@@ -56,11 +62,15 @@ index_key(const struct record *r)
 	    mp_read_array(&c, &params) < 0 || params < 2 ||
 	    mp_read_bytes(&c, &topic) < 0)
 		return INDEX_KEY_OTHER;
-	if (mp_span_eq(method, "stream.append") &&
-	    mp_read_u64(&c, &partition) == 0)
-		return index_key_of_partition(topic, partition);
 	if (mp_span_eq(method, "append"))
 		return index_key_of_partition(
 		    topic, params > 2 ? read_partition_option(&c) : 0);
+	if (mp_read_u64(&c, &partition) < 0)
+		return INDEX_KEY_OTHER;
+	if (mp_span_eq(method, "stream.append"))
+		return index_key_of_partition(topic, partition);
+	if (mp_span_eq(method, "stream.rewrite") ||
+	    mp_span_eq(method, "stream.copy"))
+		return index_key_of_rewrites(topic, partition);
 	return INDEX_KEY_OTHER;
 }

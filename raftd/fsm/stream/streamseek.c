@@ -22,16 +22,6 @@ seek_segment(const struct stream_part *p, struct fsm_scan *s)
 		s->index = m[1].index;
 }
 
-static void
-seek_piece(const struct stream_part *p, struct fsm_scan *s)
-{
-	const struct stream_mark *m = stream_mark(p, s->next);
-
-	if (m != NULL && m < p->mark + p->clean.pieces && m->index > s->index &&
-	    m->index <= s->last)
-		s->index = m->index;
-}
-
 struct stream_need
 streamseek(
     const struct fsm *f, struct fsm_scan *s, const struct mp_buf *entries)
@@ -44,11 +34,8 @@ streamseek(
 
 	if (entries->len < s->bytes_max)
 		need.bytes = s->bytes_max - entries->len;
-	if (p == NULL || p->born != s->born)
-		return need;
-	if (need.is_appends)
+	/* A scan of pieces or copies jumps in streamscan_take(). */
+	if (need.is_appends && p != NULL && p->born == s->born)
 		seek_segment(p, s);
-	else
-		seek_piece(p, s);
 	return need;
 }

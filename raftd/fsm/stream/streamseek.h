@@ -8,8 +8,7 @@
 #include "raftd/fsm/fsm.h"
 
 struct stream_need {
-	/* If set, the scan needs only the appends to this partition.  Otherwise
-	 * it needs entry fsm_scan.index, and then names the next entry. */
+	/* The scan needs the partition's appends, or its pieces and copies. */
 	bool is_appends;
 	struct mp_span topic;
 	uint64_t partition;

@@ -181,7 +181,7 @@ key_of(const struct stream_need *need)
 {
 	return need->is_appends
 		   ? index_key_of_partition(need->topic, need->partition)
-		   : INDEX_KEY_OTHER;
+		   : index_key_of_rewrites(need->topic, need->partition);
 }
 
 /* Scan entries that are in memory. */
@@ -189,16 +189,17 @@ static enum step
 scan_memory(struct host *h, struct scan *s, const struct stream_need *need,
     size_t *budget)
 {
-	uint64_t key = key_of(need);
+	uint64_t key = key_of(need), end = 0;
 	const struct recent_slot *slot;
 	struct record r;
 
 	while (s->fsm.index <= s->fsm.last) {
 		if (*budget == 0)
 			return STEP_MORE;
-		if (need->is_appends &&
-		    !recent_index_next(&h->scans->recent, &h->recent, key,
-			&s->fsm.index, s->fsm.last, budget))
+		if (s->fsm.index >= end)
+			end = recent_index_next(&h->scans->recent, &h->recent,
+			    key, &s->fsm.index, s->fsm.last, budget);
+		if (s->fsm.index == end)
 			return STEP_MORE;
 		slot = recent_at(&h->recent, s->fsm.index);
 		if (slot == NULL)
@@ -209,8 +210,6 @@ scan_memory(struct host *h, struct scan *s, const struct stream_need *need,
 			return STEP_LOST;
 		if (!scan_entry(h, s, &r))
 			return STEP_DONE;
-		if (!need->is_appends)
-			return STEP_MORE;
 	}
 	return STEP_DONE;
 }
@@ -262,7 +261,7 @@ static struct job *
 new_indexed_read(struct host *h, const struct scan *s,
     const struct stream_need *need, uint64_t to)
 {
-	uint64_t len = need->is_appends ? need->bytes : 0;
+	uint64_t len = need->bytes;
 	struct job *j;
 
 	if (s->fsm.next < s->fsm.from && len < SCANS_SKIP_LEN)
@@ -305,8 +304,6 @@ submit_read(struct host *h, struct scan *s, const struct stream_need *need)
 	if (h->jobs_out >= CLIENT_JOBS_MAX ||
 	    h->scans->reads == SCANS_READS_MAX)
 		return;
-	if (!need->is_appends)
-		to = s->fsm.index;
 	if (s->index_failed || s->fsm.index < h->st.first ||
 	    get_index_reader(h) == NULL)
 		j = new_plain_read(h, s, to);
@@ -500,12 +497,8 @@ check_indexed_read(struct scan *s, const struct job *j)
 
 	s->is_full = j->error == -EMSGSIZE && s->entries.len > 0;
 	s->index_failed = j->error < 0;
-	if (has_result && j->key != INDEX_KEY_OTHER) {
+	if (has_result)
 		s->filtered_last = j->last;
-	} else if (has_result && j->out->len == 0) {
-		s->index_failed = true; /* the single entry is an append */
-		has_result = false;
-	}
 	return has_result;
 }
 

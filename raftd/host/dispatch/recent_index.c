@@ -76,13 +76,15 @@ fill_chunk(struct entry_index *x, const struct recent_entries *recent,
 		const struct recent_slot *s = recent_at(recent, index);
 
 		(void)record_decode(s->blob->data + s->offset, &r);
-		error = entry_index_add(x, &r, 0);
+		/* Adjacent positions let small entries share an extent. */
+		error =
+		    entry_index_add(x, &r, (s->total - s->size) % INT32_MAX);
 		*budget -= ENTRY_COST < *budget ? ENTRY_COST : *budget;
 	}
 	return error;
 }
 
-bool
+uint64_t
 recent_index_next(struct recent_index *t, const struct recent_entries *recent,
     uint64_t key, uint64_t *index, uint64_t last, size_t *budget)
 {
@@ -95,12 +97,12 @@ recent_index_next(struct recent_index *t, const struct recent_entries *recent,
 	recent_index_trim(t, recent);
 	x = get_chunk(t, *index);
 	if (x == NULL || fill_chunk(x, recent, end, budget) < 0)
-		return true;
+		return end + 1;
 	if (entry_index_find(x, key, *index, &e) == 0 || e->first > end) {
 		*index = end + 1;
-		return false;
+		return *index;
 	}
 	if (e->first > *index)
 		*index = e->first;
-	return true;
+	return e->first + e->count;
 }

@@ -27,12 +27,12 @@ void recent_index_release(struct recent_index *);
 void recent_index_trim(struct recent_index *, const struct recent_entries *);
 /*
  * Advance *index towards the next entry with this key (index_key.h), at most to
- * last + 1.  Return false if the caller should call again with the new *index.
- * Otherwise the caller must process entry *index, which can have another key if
- * memory is short.  The entries *index..last must be in memory and applied.
+ * last + 1.  The caller processes the entries from *index to before the result,
+ * if there are any, and then calls again.  If memory is short, these entries can
+ * have other keys.  The entries *index..last must be in memory and applied.
  * Subtract the work from *budget, in bytes.
  */
-bool recent_index_next(struct recent_index *, const struct recent_entries *,
+uint64_t recent_index_next(struct recent_index *, const struct recent_entries *,
     uint64_t key, uint64_t *index, uint64_t last, size_t *budget);
 
 #endif

@@ -226,6 +226,74 @@ START_TEST(test_replay_of_many_partitions_reads_each_byte_about_once)
 }
 END_TEST
 
+/* Compact a partition into `count` pieces, among entries of topic "busy". */
+static void
+compact_into_pieces(uint32_t count)
+{
+	uint64_t run = 0;
+	struct mp_buf b;
+	struct mp_map m;
+	struct mp_cur c;
+	struct frame f;
+
+	begin_request(&b, "stream.configure", "t", 2);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "cleanup", 1);
+	send_request(&b);
+	begin_request(&b, "stream.clean", "t", 2);
+	mp_put_u64(&b, 0);
+	send_request(&b);
+	flush();
+	ck_assert_int_eq(
+	    frame_parse(server.reply.data, server.reply.len, &f), 0);
+	c = mp_cur_span(f.result);
+	ck_assert(
+	    mp_read_mapping(&c, &m) == 0 && mp_get_u64(&m, "run", &run) == 0);
+	for (uint32_t i = 0; i < count; i++) {
+		const uint32_t data[] = {0, i};
+
+		begin_request(&b, "stream.rewrite", "t", 5);
+		mp_put_u64(&b, 0);
+		mp_put_u64(&b, i);
+		mp_put_bin(&b, data, sizeof(data));
+		mp_put_map(&b, 1);
+		mp_put_kv_u64(&b, "run", run);
+		send_request(&b);
+		append("busy", 0, i, 8000);
+	}
+	begin_request(&b, "stream.replace", "t", 3);
+	mp_put_u64(&b, 0);
+	mp_put_map(&b, 2);
+	mp_put_kv_u64(&b, "run", run);
+	mp_put_kv_u64(&b, "pieces", count);
+	send_request(&b);
+	flush();
+}
+
+START_TEST(test_pieces_are_read_together)
+{
+	uint64_t before;
+
+	start(_i == 0 ? SMALL_CACHE : 64u << 20);
+	create("t", 1);
+	create("busy", 1);
+	for (uint32_t i = 0; i < 300; i++)
+		append("t", 0, i, 8);
+	flush();
+	compact_into_pieces(300);
+	(void)replay("t", 0, 300); /* indexes the first and the last segment */
+	ck_assert_uint_lt(replay("t", 0, 300), 100000);
+	before = server.replies;
+	send_read("t", 0, 0);
+	for (int i = 0; i < 20 && server.replies == before; i++)
+		turn(&server);
+	ck_assert_uint_gt(server.replies, before);
+	ck_assert_uint_eq(check_answer(0, 0), 300);
+	ck_assert_ptr_nonnull(
+	    memmem(server.reply.data, server.reply.len, "compacted", 9));
+}
+END_TEST
+
 /* Flip a bit in the data of all recent entries of topic "busy". */
 static void
 spoil_busy_entries(void)
@@ -354,6 +422,7 @@ main(void)
 	tcase_add_test(t, test_directory_without_indexes_gets_them);
 	tcase_add_loop_test(
 	    t, test_replay_of_many_partitions_reads_each_byte_about_once, 0, 2);
+	tcase_add_loop_test(t, test_pieces_are_read_together, 0, 2);
 	tcase_add_test(t, test_read_from_memory_skips_other_topics);
 	tcase_add_test(t, test_read_at_its_time_limit_returns_what_it_has);
 	tcase_add_loop_test(t, test_append_is_found_by_its_option, 0, 2);
