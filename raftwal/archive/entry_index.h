@@ -37,6 +37,15 @@ struct index_extent {
 	uint32_t offset, len;
 };
 
+/*
+ * The last batch with entries.  The checksum of a batch depends on all earlier
+ * batches, so a segment that has this batch has all entries of the index.
+ */
+struct index_anchor {
+	uint32_t offset; /* 0: the segment has no entries */
+	uint32_t check;
+};
+
 struct index_list {
 	uint64_t key;
 	struct index_extent *extent; /* NULL: this slot is free */
@@ -45,6 +54,7 @@ struct index_list {
 
 struct entry_index {
 	uint64_t segment; /* number of the segment, if there is one */
+	struct index_anchor anchor;
 	struct index_run *run;
 	uint32_t runs, runs_cap;
 	struct index_list *list; /* hash table */

@@ -35,19 +35,23 @@ index_writer_free(struct index_writer *w)
 	free(w);
 }
 
-/* Add the records of one piece of a batch, and advance *offset. */
+/* Add the records of one piece of a batch, and advance b->records. */
 static int
-add_piece(struct index_writer *w, const struct iovec *piece, uint64_t *offset)
+add_piece(
+    struct index_writer *w, const struct iovec *piece, struct last_batch *b)
 {
 	const uint8_t *p = piece->iov_base;
 	struct record r;
 	int error = 0;
 
 	for (size_t at = 0, size; at < piece->iov_len && error == 0;
-	     at += size, *offset += size) {
+	     at += size, b->records += size) {
 		size = record_decode(p + at, &r);
-		if (record_is_entry(r.kind) && r.group == w->group)
-			error = entry_index_add(w->index, &r, *offset);
+		if (!record_is_entry(r.kind) || r.group != w->group)
+			continue;
+		error = entry_index_add(w->index, &r, b->records);
+		w->index->anchor =
+		    (struct index_anchor){(uint32_t)b->offset, b->check};
 	}
 	return error;
 }
@@ -56,8 +60,8 @@ struct entry_index *
 index_writer_add(struct index_writer *w, const struct wal *wal,
     const struct iovec *iov, int count)
 {
-	uint64_t segment = wal_last_segment(wal),
-		 offset = wal_last_records(wal, iov, count);
+	struct last_batch batch = wal_last_batch(wal, iov, count);
+	uint64_t segment = wal_last_segment(wal);
 	struct entry_index *complete = NULL;
 
 	if (segment != w->segment) {
@@ -67,7 +71,7 @@ index_writer_add(struct index_writer *w, const struct wal *wal,
 		w->segment = segment;
 	}
 	for (int i = 0; i < count && w->index != NULL; i++)
-		if (add_piece(w, &iov[i], &offset) < 0) {
+		if (add_piece(w, &iov[i], &batch) < 0) {
 			entry_index_free(w->index);
 			w->index = NULL;
 		}
@@ -109,11 +113,13 @@ index_build_step(struct index_build *b, struct segment_file *s)
 		} else if (record_is_entry(r.kind)) {
 			if (b->group == INDEX_FIRST_GROUP)
 				b->group = r.group;
-			if (r.group == b->group)
-				error =
-				    entry_index_add(b->index, &r, offset + at);
+			if (r.group != b->group)
+				continue;
+			error = entry_index_add(b->index, &r, offset + at);
 			if (error < 0)
 				return error;
+			b->index->anchor =
+			    (struct index_anchor){(uint32_t)offset, h.check};
 		}
 	}
 	b->sequence = h.sequence;

@@ -55,7 +55,8 @@ compare_bytes(struct index_file *f, const uint8_t *want, size_t len)
 
 /*
  * Build the index again, and compare it with the file.  Return an enum verdict
- * or -errno.  A damaged segment proves nothing about its index.
+ * or -errno.  A damaged segment proves nothing about its index.  If the segment
+ * continues after the anchor, the file is only incomplete.
  */
 static int
 compare_with_segment(struct segment_file *s, struct index_file *f)
@@ -69,6 +70,8 @@ compare_with_segment(struct segment_file *s, struct index_file *f)
 		;
 	if (result == -EBADMSG || b.has_damage) {
 		result = MATCHES;
+	} else if (result == 0 && b.index->anchor.offset > f->anchor.offset) {
+		result = UNREADABLE;
 	} else if (result == 0) {
 		result = index_file_encode(b.index, s->nonce, &want, &len);
 		if (result == 0)
@@ -110,7 +113,7 @@ check_file(void *arg, uint64_t number)
 	/* wal_check() reports missing and damaged segments. */
 	if (result < 0)
 		return result == -ENOENT || result == -EBADMSG ? 0 : result;
-	result = index_file_open(&f, &s->disk, number, s->nonce);
+	result = index_file_open_for(&f, s);
 	if (result == 0) {
 		result = read_rows(&f);
 		if (result == 0)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftwal/archive/segment_file.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/file/crc32c.h"
 
@@ -108,6 +109,8 @@ index_file_encode(
 	put_le64(data + 24, base);
 	put_le32(data + 32, x->runs);
 	put_le32(data + 36, (uint32_t)extents);
+	put_le32(data + 40, x->anchor.offset);
+	put_le32(data + 44, x->anchor.check);
 	tag = nonce ^ crc32c(0, data, blocks * INDEX_BLOCK_LEN);
 	for (size_t i = 0; i < blocks; i++) {
 		uint8_t *p = data + i * INDEX_BLOCK_LEN;
@@ -217,8 +220,30 @@ index_file_open(struct index_file *f, const struct disk *d, uint64_t segment,
 	f->base = get_le64(f->block + 24);
 	f->runs = get_le32(f->block + 32);
 	f->extents = get_le32(f->block + 36);
+	f->anchor.offset = get_le32(f->block + 40);
+	f->anchor.check = get_le32(f->block + 44);
 	f->tag = get_le64(f->block + TAG_AT);
 	return 0;
+}
+
+/*
+ * The nonce is not enough.  After a restore from an older copy, the server
+ * continues the same segment with different entries.
+ */
+int
+index_file_open_for(struct index_file *f, struct segment_file *s)
+{
+	struct batch_head h;
+	uint8_t *p;
+	int result = index_file_open(f, &s->disk, s->number, s->nonce);
+
+	if (result < 0 || f->anchor.offset == 0)
+		return result;
+	result = segment_file_head(s, f->anchor.offset, &h, &p);
+	if (result > 0 && h.check == f->anchor.check)
+		return 0;
+	index_file_close(f);
+	return result < 0 ? result : -ENOENT;
 }
 
 void
@@ -329,7 +354,6 @@ index_file_list(
 struct trimming {
 	const struct disk *disk;
 	uint64_t first, last;
-	bool has_deleted;
 };
 
 static int
@@ -341,7 +365,6 @@ trim_file(void *arg, uint64_t segment)
 	if (segment >= t->first && segment <= t->last)
 		return 0;
 	index_file_path(segment, path);
-	t->has_deleted = true;
 	return t->disk->ops->unlink(t->disk->ctx, path);
 }
 
@@ -349,8 +372,6 @@ int
 index_file_trim(const struct disk *d, uint64_t first, uint64_t last)
 {
 	struct trimming t = {.disk = d, .first = first, .last = last};
-	int error = index_file_list(d, trim_file, &t);
 
-	return error == 0 && t.has_deleted ? d->ops->sync_dir(d->ctx, INDEX_DIR)
-					   : error;
+	return index_file_list(d, trim_file, &t);
 }

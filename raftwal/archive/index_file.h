@@ -19,11 +19,14 @@
 #define INDEX_PATH_LEN (sizeof(INDEX_DIR "/") + 16 + sizeof(".idx") - 1)
 #define INDEX_BLOCK_LEN 256
 
+struct segment_file;
+
 struct index_file {
 	struct disk disk;
 	struct disk_file *file;
 	uint64_t base; /* index of the first entry */
 	uint64_t tag;
+	struct index_anchor anchor;
 	uint32_t runs, extents;
 	uint32_t loaded; /* number of the block in `block` */
 	uint8_t block[INDEX_BLOCK_LEN];
@@ -42,6 +45,8 @@ int index_file_write(struct disk *, const struct entry_index *, uint64_t nonce);
 /* -ENOENT: the file is missing, empty, or the index of another segment. */
 int index_file_open(
     struct index_file *, const struct disk *, uint64_t segment, uint64_t nonce);
+/* Like index_file_open(), but also check the anchor in the open segment. */
+int index_file_open_for(struct index_file *, struct segment_file *);
 void index_file_close(struct index_file *);
 /* Read run i, which is less than `runs`. */
 int index_file_run(struct index_file *, uint32_t i, struct index_run *);

@@ -188,8 +188,7 @@ search_file(struct index_reader *r, const struct index_query *q)
 	struct index_run run;
 	int result = LATER;
 
-	if (index_file_open(
-		&f, &r->archive.under, r->segment.number, r->segment.nonce) < 0)
+	if (index_file_open_for(&f, &r->segment) < 0)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < f.runs && result == LATER; i++)
 		result = index_file_run(&f, i, &run) < 0
@@ -370,7 +369,13 @@ search_log(struct index_reader *r, const struct index_query *q)
 	result = LATER;
 	for (int i = 0; i < SKIPPED_MAX && result == LATER; i++)
 		result = search_segment(r, number + (uint64_t)i, q);
-	return result == LATER ? -ENOENT : result;
+	if (result != LATER && result != -ENOENT)
+		return result;
+	/* The segment may have grown since its index file was written. */
+	if (find_held(r, number) == NULL &&
+	    segment_file_open(&r->segment, number) == 0)
+		(void)begin_build(r);
+	return -ENOENT;
 }
 
 /* ---- reading ----------------------------------------------------------- */

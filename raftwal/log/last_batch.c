@@ -6,10 +6,11 @@
 #include "raftwal/file/bytes.h"
 #include "raftwal/log/wal_private.h"
 
-uint64_t
-wal_last_records(const struct wal *w, const struct iovec *iov, int iovcnt)
+struct last_batch
+wal_last_batch(const struct wal *w, const struct iovec *iov, int iovcnt)
 {
 	uint32_t count = 0, len = 0, sectors;
+	uint64_t offset;
 
 	for (int i = 0; i < iovcnt; i++) {
 		const uint8_t *p = iov[i].iov_base;
@@ -19,5 +20,8 @@ wal_last_records(const struct wal *w, const struct iovec *iov, int iovcnt)
 		len += (uint32_t)iov[i].iov_len;
 	}
 	sectors = batch_head_sectors(count, len);
-	return w->offset - batch_len(sectors, len) + (uint64_t)sectors * SECTOR;
+	offset = w->offset - batch_len(sectors, len);
+	return (struct last_batch){.offset = offset,
+	    .records = offset + (uint64_t)sectors * SECTOR,
+	    .check = w->chain};
 }

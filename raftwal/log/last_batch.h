@@ -6,10 +6,14 @@
 
 #include "raftwal/log/wal.h"
 
-/*
- * Return the offset of the first record in wal_last_segment().  Call this right
- * after a successful wal_write(), with the same records.
- */
-uint64_t wal_last_records(const struct wal *, const struct iovec *, int iovcnt);
+struct last_batch {
+	/* offsets of the batch and its first record in wal_last_segment() */
+	uint64_t offset, records;
+	uint32_t check; /* checksum of its head */
+};
+
+/* Call this right after a successful wal_write(), with the same records. */
+struct last_batch wal_last_batch(
+    const struct wal *, const struct iovec *, int iovcnt);
 
 #endif

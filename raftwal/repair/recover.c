@@ -19,6 +19,7 @@
 #include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/index_file.h"
 #include "raftwal/directory/membership.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/repair/directory_info.h"
@@ -573,7 +574,7 @@ found_name(void *arg, const char *name)
 
 /*
  * Move the archive to quarantine, because its segments do not belong to the new
- * log.
+ * log.  Delete their indexes.
  */
 static int
 move_archive(struct disk *disk, const struct recover_job *job)
@@ -588,6 +589,8 @@ move_archive(struct disk *disk, const struct recover_job *job)
 	error = quarantine_path(job, ARCHIVE_VIEW_DIR, to, sizeof(to));
 	if (error == 0)
 		error = disk_mkdir(disk, to);
+	if (error == 0)
+		error = empty_dir(disk, INDEX_DIR, NULL);
 	if (error == 0)
 		error = empty_dir(disk, ARCHIVE_VIEW_DIR "/wal", job);
 	return error == 0 ? empty_dir(disk, ARCHIVE_VIEW_DIR "/snap", job)

@@ -12,6 +12,7 @@
 #include "raftwal/archive/index_file.h"
 #include "raftwal/archive/index_key.h"
 #include "raftwal/archive/index_reader.h"
+#include "raftwal/archive/segment_file.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/snapshot/archive.h"
@@ -33,6 +34,7 @@ static struct stream_log *kept;
 static struct index_writer *writer;
 static struct index_reader *reader;
 static size_t data_len; /* of new entries */
+static unsigned shift;	/* added to the partition of new entries */
 
 /* the valid entries */
 static struct {
@@ -84,7 +86,7 @@ setup(void)
 	mem = mem_new();
 	disk = mem_disk(mem);
 	data_len = 100;
-	last = 0;
+	last = shift = 0;
 	open_log(WAL_SEGMENT_SIZE_MIN);
 }
 
@@ -140,7 +142,8 @@ write_entries(uint64_t from, uint64_t to, uint64_t term)
 	mp_buf_init(&b);
 	for (uint64_t i = from; i <= to; i++) {
 		model[i].term = term;
-		model[i].partition = (unsigned)((i / 3 + term) % PARTITIONS);
+		model[i].partition =
+		    (unsigned)((i / 3 + term + shift) % PARTITIONS);
 		put_append(&b, i, term, model[i].partition);
 		if (i % BATCH == 0 || i == to)
 			write_batch(&b);
@@ -387,6 +390,8 @@ forge_index(uint64_t nonce)
 {
 	struct entry_index *x = entry_index_new(2);
 
+	x->anchor = (struct index_anchor){
+	    get_le32(index_of(2)->data + 40), get_le32(index_of(2)->data + 44)};
 	for (uint64_t i = 1; i <= ENTRIES; i++)
 		ck_assert_int_eq(
 		    entry_index_add(x,
@@ -405,6 +410,59 @@ START_TEST(test_index_of_another_segment_is_ignored)
 	forge_index(get_le64(segment_of(2)->data + 32) + 1);
 	check_verdict(0, 0);
 	check_all();
+}
+END_TEST
+
+/* Replace the log with an older copy that ends at `offset` in segment 2. */
+static void
+restore_older_copy(size_t offset)
+{
+	char path[SEGMENT_PATH_LEN];
+
+	close_log();
+	memset(segment_of(2)->data + offset, 0, segment_of(2)->size - offset);
+	for (uint64_t n = 3; segment_path(n, path), mem_find(mem, path); n++)
+		ck_assert_int_eq(disk.ops->unlink(disk.ctx, path), 0);
+	open_log(WAL_SEGMENT_SIZE_MIN);
+}
+
+/* The same nonce, indexes and term now belong to other entries. */
+START_TEST(test_index_from_before_a_restore_is_ignored)
+{
+	uint64_t end;
+
+	while (wal_last_segment(wal) < 2)
+		write_entries(last + 1, last + BATCH, 1);
+	end = last;
+	write_entries(end + 1, ENTRIES, 2);
+	restore_older_copy(SEGMENT_HEADER_LEN + 2 * DISK_ALIGN);
+	shift = 1;
+	write_entries(end + 1, _i == 0 ? end + 60 : ENTRIES, 2);
+	check_verdict(0, 0);
+	check_all();
+}
+END_TEST
+
+/* The segment was full, but after a restore it has received smaller batches. */
+START_TEST(test_index_of_a_part_of_its_segment_is_completed)
+{
+	struct segment_file s = {.disk = disk};
+	uint64_t from = 1;
+	struct index_build b;
+	unsigned failed = 0;
+
+	write_entries(1, ENTRIES, 1);
+	ck_assert_int_eq(segment_file_open(&s, 2), 0);
+	ck_assert_int_eq(index_build_init(&b, GROUP, 2), 0);
+	ck_assert_int_eq(index_build_step(&b, &s), 1);
+	ck_assert_int_eq(index_file_write(&disk, b.index, s.nonce), 0);
+	entry_index_free(b.index);
+	segment_file_release(&s);
+	check_verdict(1, 0);
+	for (int n = 0; n < 1000 && from <= last; n++)
+		failed += read_once(0, &from, 1 << 20) < 0;
+	ck_assert_uint_eq(failed, 1);
+	check_verdict(0, 0);
 }
 END_TEST
 
@@ -533,6 +591,9 @@ main(void)
 	tcase_add_test(t, test_missing_files_are_built_once);
 	tcase_add_test(t, test_damage_to_any_part_of_a_file_is_repaired);
 	tcase_add_test(t, test_index_of_another_segment_is_ignored);
+	tcase_add_loop_test(
+	    t, test_index_from_before_a_restore_is_ignored, 0, 2);
+	tcase_add_test(t, test_index_of_a_part_of_its_segment_is_completed);
 	tcase_add_test(t, test_check_finds_a_wrong_index_with_valid_checksums);
 	tcase_add_loop_test(
 	    t, test_damaged_entry_is_an_error_and_never_skipped, 0, 4);
