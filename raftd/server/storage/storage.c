@@ -81,6 +81,8 @@ struct storage {
 	bool helper_awaited; /* a thread waits until is_preparing is false */
 	/* the helper is in a timed pause and needs no wake-up */
 	bool is_pausing;
+	/* time that the helper may spend on reads before its next step */
+	int64_t credit_ns;
 	struct storage_stat stat;
 };
 
@@ -472,6 +474,9 @@ prepare_segment(struct storage *s)
 	s->is_prepared = !more;
 	/* measure the space again, because the log grows */
 	s->must_measure |= from >= s->measure_ns;
+	if (s->credit_ns > 0 || !more)
+		s->credit_ns = 0;
+	s->credit_ns += (int64_t)(boot_ns() - from);
 	/* Use a broadcast, because two threads can be waiting while the server
 	 * stops. */
 	if (s->helper_awaited || s->is_prepared)
@@ -481,15 +486,40 @@ prepare_segment(struct storage *s)
 	s->helper_awaited = false;
 }
 
-/* Run a job that does not use the log.  The caller does not hold the lock. */
+static bool
+has_work_on_segment(const struct storage *s)
+{
+	return s->has_segment && !s->is_prepared && !s->stop;
+}
+
+/*
+ * Return true if a job may run between two steps of the preparation, in place
+ * of the pause.  Otherwise readers would wait for the whole segment.
+ */
+static bool
+fits_between_steps(const struct storage *s, const struct job *j)
+{
+	return j != NULL && s->credit_ns > 0 &&
+	       (j->kind == JOB_READ || j->kind == JOB_READ_KEY ||
+		   j->kind == JOB_STORE_INDEX || j->kind == JOB_DROP_ARCHIVED);
+}
+
+/* Run the first job of the helper's queue. */
 static void
 run_helper_job(struct storage *s, struct job *j)
 {
 	uint64_t from = boot_ns();
+	bool is_between_steps = has_work_on_segment(s);
 
+	STAILQ_REMOVE_HEAD(&s->apart, link);
+	pthread_mutex_unlock(&s->lock);
 	job_run(s->wal, &j, 1);
 	if (j->kind == JOB_SNAP_WRITE || j->kind == JOB_SNAP_DROP)
 		disk_thread_pause(boot_ns() - from);
+	pthread_mutex_lock(&s->lock);
+	if (is_between_steps)
+		s->credit_ns -= (int64_t)(boot_ns() - from);
+	return_finished(s, &j, 1);
 }
 
 static void *
@@ -500,19 +530,14 @@ helper_main(void *arg)
 
 	pthread_mutex_lock(&s->lock);
 	while ((j = STAILQ_FIRST(&s->apart)) != NULL || !s->stop) {
-		if (s->must_measure) {
+		if (s->must_measure)
 			measure_space(s);
-		} else if (s->has_segment && !s->is_prepared && !s->stop) {
+		else if (has_work_on_segment(s) && !fits_between_steps(s, j))
 			prepare_segment(s);
-		} else if (j == NULL) {
+		else if (j == NULL)
 			(void)pthread_cond_wait(&s->helper_work, &s->lock);
-		} else {
-			STAILQ_REMOVE_HEAD(&s->apart, link);
-			pthread_mutex_unlock(&s->lock);
+		else
 			run_helper_job(s, j);
-			pthread_mutex_lock(&s->lock);
-			return_finished(s, &j, 1);
-		}
 	}
 	pthread_mutex_unlock(&s->lock);
 	return NULL;

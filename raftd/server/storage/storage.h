@@ -18,7 +18,8 @@
  *
  * A third thread, the helper, does work that would delay writes.  It prepares
  * the next log segment, and runs jobs that do not use the log (job_is_apart),
- * such as writing a piece of a snapshot.
+ * such as writing a piece of a snapshot.  While it prepares a segment, reads of
+ * old entries get up to half of its time, and long jobs wait.
  *
  * Invariants: jobs that use the log are returned in the order of submission.
  * Only one thread at a time uses the log, and sets `busy` while it does.

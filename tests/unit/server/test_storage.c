@@ -422,6 +422,20 @@ START_TEST(test_next_segment_is_prepared_during_writes)
 }
 END_TEST
 
+START_TEST(test_reads_do_not_wait_for_the_next_segment)
+{
+	wal.prepares_left = UINT32_MAX;
+	start_storage(CONF_STORAGE_THREAD);
+	for (unsigned i = 0; i < 10; i++) {
+		job[i].kind = i % 2 == 0 ? JOB_STORE_INDEX : JOB_READ_KEY;
+		storage_submit(storage, &job[i]);
+		(void)storage_kick(storage, true);
+		wait_done(i + 1);
+	}
+	ck_assert_uint_gt(stat_now().prepares, 0);
+}
+END_TEST
+
 START_TEST(test_blocked_log_does_not_delay_snapshots)
 {
 	start_storage(CONF_STORAGE_THREAD);
@@ -621,6 +635,7 @@ suite(void)
 	tcase_add_test(t, test_timeouts_are_correct_after_the_machine_slept);
 	tcase_add_test(t, test_free_space_is_checked_while_the_log_grows);
 	tcase_add_test(t, test_next_segment_is_prepared_during_writes);
+	tcase_add_test(t, test_reads_do_not_wait_for_the_next_segment);
 	tcase_add_test(t, test_blocked_log_does_not_delay_snapshots);
 	tcase_add_test(t, test_other_thread_takes_over_when_the_disk_blocks);
 	tcase_add_test(t, test_other_thread_takes_over_after_the_machine_slept);
