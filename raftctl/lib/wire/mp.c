@@ -86,6 +86,17 @@ head_at(const uint8_t *p, const uint8_t *end)
 	return h->len <= end - p ? h : &heads[0xc1];
 }
 
+/*
+ * Return true for a complete str or bin whose length is in p[1].  An append can
+ * have thousands of them, and this check is faster than the table.
+ */
+static inline bool
+is_whole_bytes8(const uint8_t *p, const uint8_t *end)
+{
+	return end - p >= 2 && (*p == 0xc4 || *p == 0xd9) &&
+	       p[1] <= end - p - 2;
+}
+
 /* Decode the number in a MessagePack header that is `len` bytes long. */
 static inline uint64_t
 head_number(const struct head *h, const uint8_t *p, size_t len)
@@ -420,10 +431,16 @@ mp_read_double(struct mp_cur *c, double *v)
 int
 mp_read_long_bytes(struct mp_cur *c, struct mp_span *s)
 {
-	const struct head *h = head_at(c->p, c->end);
+	const struct head *h;
 	const uint8_t *p;
 	uint64_t len;
 
+	if (is_whole_bytes8(c->p, c->end)) {
+		*s = mp_span(c->p + 2, c->p[1]);
+		c->p = s->p + s->len;
+		return 0;
+	}
+	h = head_at(c->p, c->end);
 	if (h->type != MP_STR && h->type != MP_BIN)
 		return -EPROTO;
 	len = head_value(h, c->p);
@@ -471,6 +488,10 @@ skip_values(struct mp_cur *c, uint64_t pending)
 	for (; pending > 0; pending--) {
 		if (p < end && *p < 0x80) { /* an integer of one byte */
 			p++;
+			continue;
+		}
+		if (is_whole_bytes8(p, end)) {
+			p += 2 + p[1];
 			continue;
 		}
 		h = head_at(p, end);

@@ -43,15 +43,19 @@ check_value(struct mp_cur *c, struct wire_error *err)
 {
 	enum wire_status st = WIRE_OK;
 	enum mp_type type = mp_peek(c);
+	struct mp_span bytes;
 	uint32_t count;
 
 	if (type == MP_MAP && mp_read_map(c, &count) == 0)
 		return check_map(c, count, err);
-	if (type == MP_ARRAY && mp_read_array(c, &count) == 0)
+	if (type == MP_ARRAY && mp_read_array(c, &count) == 0) {
+		/* Skip the many values of an append without recursion. */
 		while (st == WIRE_OK && count-- > 0)
-			st = check_value(c, err);
-	else if (mp_skip(c) < 0)
+			if (mp_read_bytes(c, &bytes) < 0)
+				st = check_value(c, err);
+	} else if (mp_skip(c) < 0) {
 		st = kvargs_fail(err, WIRE_USAGE, "the params are truncated");
+	}
 	return st;
 }
 
