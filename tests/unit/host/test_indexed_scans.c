@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/host/dispatch/scan_hints.h"
 #include "raftd/host/host_internal.h"
 #include "raftwal/archive/index_file.h"
 #include "tests/common/suite.h"
@@ -415,6 +416,24 @@ START_TEST(test_reply_with_tiny_records_is_not_too_large)
 }
 END_TEST
 
+/* These keys share a slot of the table by offset. */
+START_TEST(test_hint_is_only_for_its_own_partition)
+{
+	static struct scan_hints hints;
+
+	for (uint64_t key = 1; key <= 2; key++)
+		hints_store(
+		    &hints, &(struct fsm_scan){
+				.key = key, .next = 5, .index = 100 * key});
+	for (uint64_t key = 1; key <= 3; key++) {
+		struct fsm_scan s = {.key = key, .from = 5, .index = 10};
+
+		hints_use(&hints, &s);
+		ck_assert_uint_eq(s.index, key == 3 ? 10 : 100 * key);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -432,6 +451,9 @@ main(void)
 	tcase_add_loop_test(t, test_append_is_found_by_its_option, 0, 2);
 	tcase_add_loop_test(
 	    t, test_reply_with_tiny_records_is_not_too_large, 0, 2);
+	suite_add_tcase(s, t);
+	t = tcase_create("hints");
+	tcase_add_test(t, test_hint_is_only_for_its_own_partition);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

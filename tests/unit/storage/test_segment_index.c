@@ -380,6 +380,7 @@ START_TEST(test_damage_to_any_part_of_a_file_is_repaired)
 	write_entries(701, 1200, 1);
 	memcpy(
 	    index_of(2)->data + 512, index_of(3)->data + 512, INDEX_BLOCK_LEN);
+	check_verdict(1, 0);
 	check_repair(intact, len);
 }
 END_TEST
