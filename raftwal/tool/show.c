@@ -220,11 +220,15 @@ static int
 command_read(const struct record *r, struct command *out)
 {
 	struct mp_cur c = mp_cur(r->payload, r->len);
+	struct mp_scan scan;
 	struct command cmd;
+	size_t len;
 
+	/* A stream.copy can have more objects than a request. */
+	mp_scan_init(&scan, r->len, r->len);
 	if (mp_read_bytes(&c, &cmd.method) < 0 ||
 	    mp_read_raw(&c, &cmd.params) < 0 ||
-	    mp_scan(cmd.params.p, cmd.params.len) < 0)
+	    mp_scan_feed(&scan, cmd.params.p, cmd.params.len, &len) != 1)
 		return -EPROTO;
 	*out = cmd;
 	return 0;
