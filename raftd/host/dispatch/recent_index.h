@@ -28,8 +28,8 @@ void recent_index_trim(struct recent_index *, const struct recent_entries *);
 /*
  * Advance *index towards the next entry with this key (index_key.h), at most to
  * last + 1.  The caller processes the entries from *index to before the result,
- * if there are any, and then calls again.  If memory is short, these entries can
- * have other keys.  The entries *index..last must be in memory and applied.
+ * if there are any, and then calls again.  If memory is short, these entries
+ * can have other keys.  The entries *index..last must be in memory and applied.
  * Subtract the work from *budget, in bytes.
  */
 uint64_t recent_index_next(struct recent_index *, const struct recent_entries *,
