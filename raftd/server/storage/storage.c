@@ -670,6 +670,9 @@ storage_submit(struct storage *s, struct job *j)
 {
 	STAILQ_INSERT_TAIL(&s->fresh, j, link);
 	s->open++;
+	/* The host waits for free space. */
+	if (j->kind == JOB_RETRY)
+		storage_measure_if_rested(s);
 }
 
 static bool
