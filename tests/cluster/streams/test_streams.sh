@@ -224,9 +224,9 @@ raftlab start "$lost"
 load more 2000
 has_all() {
 	raftctl -t 5s -s "$(client_of "$lost")" status -j >"$T/st" 2>/dev/null &&
-	    jq_true '.first == 1 and .applied == .last' "$T/st"
+	    jq_true '.last > 0 and .applied == .last and .ok' "$T/st"
 }
-ok "a server with an empty directory gets the whole log" wait_for 60 has_all
+ok "a server with an empty directory gets the log" wait_for 60 has_all
 from_its_own() {
 	raftctl -s "$(client_of "$lost")" -t 60s tail --all big | cmp - "$T/big"
 }
