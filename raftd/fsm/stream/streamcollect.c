@@ -94,6 +94,12 @@ collect_record_bytes(const struct fsm *f)
 }
 
 uint64_t
+collect_dead_bytes(const struct fsm *f)
+{
+	return f->log_bytes - f->bytes;
+}
+
+uint64_t
 collect_run_bytes(const struct fsm *f)
 {
 	uint64_t bytes = 0;

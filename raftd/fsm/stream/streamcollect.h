@@ -23,6 +23,8 @@ struct collect_survey {
 struct collect_survey collect_survey(const struct fsm *, uint64_t before);
 /* Return the size of all records, in constant time. */
 uint64_t collect_record_bytes(const struct fsm *);
+/* Return the size of all entries so far, except for copies and records. */
+uint64_t collect_dead_bytes(const struct fsm *);
 /* Return the size of the pieces of all unfinished compactions. */
 uint64_t collect_run_bytes(const struct fsm *);
 /* Return the index of the last valid copy that this process has applied. */

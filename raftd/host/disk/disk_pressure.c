@@ -26,6 +26,46 @@
  */
 #define SLOWER_FACTOR 4
 #define HANG_TIMEOUTS 3 /* minimum of pressure_hang_ns(), election timeouts */
+#define RESERVE_SEGMENTS 4 /* for the writes that are in progress */
+#define RESERVE_PART 32	   /* of the log, for copies of old records */
+
+/* ---- the reserve of a stream group ------------------------------------- */
+
+uint64_t
+pressure_reserve(const struct host *h)
+{
+	uint64_t log = h->snap->log_bytes;
+	uint64_t bytes =
+	    RESERVE_SEGMENTS * h->opt.wal_segment_size + log / RESERVE_PART;
+
+	return !retains(h) ? 0 : bytes < log ? bytes : log;
+}
+
+/*
+ * Return true if the queued writes leave less than the reserve.  Before the
+ * first write, the room in the log is unknown.
+ */
+static bool
+uses_reserve(const struct host *h)
+{
+	uint64_t reserve = pressure_reserve(h);
+
+	return reserve != 0 && h->stored_seq != 0 &&
+	       h->snap->free_bytes < reserve + h->bytes_out;
+}
+
+/*
+ * Estimate the room of a log that can still grow.  The second half of a segment
+ * is used only if the next one exists.
+ */
+static uint64_t
+estimate_room(const struct host *h)
+{
+	uint64_t unused = h->snap->free_bytes;
+
+	return wal_segment_size(h->wal) / 2 + unused -
+	       unused % h->opt.wal_segment_size;
+}
 
 /* ---- incomplete writes ------------------------------------------------- */
 
@@ -70,7 +110,7 @@ pressure_write_done(struct host *h, struct job *j)
 		s->write_ns = h->now.mono_ns - j->since_ns;
 	if (j->is_short)
 		start_shortage(h);
-	s->room = j->room;
+	s->room = j->is_short ? j->room : estimate_room(h);
 	if (!job_is_nospace(j->error))
 		return false;
 	start_shortage(h);
@@ -103,15 +143,24 @@ pressure_retry_done(struct host *h, const struct job *j)
 	struct disk_pressure *s = &h->pressure;
 
 	s->retrying = false;
-	if (job_is_nospace(j->error))
+	if (job_is_nospace(j->error)) {
+		/* The log cannot use the free space of the last estimate. */
+		if (retains(h) && s->room > wal_segment_size(h->wal))
+			s->room = wal_segment_size(h->wal) / 4;
 		return;
+	}
 	if (j->error != 0) {
 		host_fail_log(h, j->error);
 		return;
 	}
-	s->is_short = false;
-	s->report_ns = h->now.mono_ns;
-	host_log(h, HOST_INFO, "event=space waiting=%u", s->parked_count);
+	if (uses_reserve(h)) {
+		s->room = estimate_room(h);
+	} else {
+		s->is_short = false;
+		s->report_ns = h->now.mono_ns;
+		host_log(
+		    h, HOST_INFO, "event=space waiting=%u", s->parked_count);
+	}
 	submit_parked(h);
 }
 
@@ -251,6 +300,10 @@ handle_full_disk(struct host *h)
 	struct disk_pressure *s = &h->pressure;
 	struct job *j;
 
+	if (!s->is_short && uses_reserve(h)) {
+		s->room = estimate_room(h);
+		start_shortage(h);
+	}
 	report_space(h);
 	if (!s->is_short)
 		return;

@@ -15,6 +15,10 @@
  * reserved for APPEND messages that end with this first entry, because the
  * leader cannot serve reads until the entry is committed.
  *
+ * A stream group frees space only after more entries: a command that deletes
+ * records, and copies of the remaining old records.  Its disk therefore counts
+ * as full while a reserve is still free, see pressure_reserve().
+ *
  * A leader with a full disk transfers leadership to a voter that has space.
  * Each server reports to the others whether it has space.  Writes that failed
  * for lack of space wait in their original order until a periodic check finds
@@ -51,6 +55,9 @@ void pressure_retry_done(struct host *, const struct job *);
  * full disk blocks them.
  */
 bool pressure_drained(const struct host *);
+
+/* Return the free space below which the disk counts as full. */
+uint64_t pressure_reserve(const struct host *);
 
 void pressure_turn(struct host *);
 uint64_t pressure_deadline(const struct host *);

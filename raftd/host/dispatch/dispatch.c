@@ -16,6 +16,7 @@
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "raftd/host/host_internal.h"
+#include "raftd/host/log/copy_forward.h"
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/guards.h"
@@ -480,7 +481,7 @@ process_as_leader(struct host *h)
 	}
 	store_limit_refuse_writes(h);
 	if (gate == GATE_OPEN && host_can_submit(h) &&
-	    h->bytes_out < JOB_BYTES_MAX)
+	    h->bytes_out < JOB_BYTES_MAX && !copy_delays_writes(h))
 		gather_or_propose(h);
 	core_start_reads(h);
 	if (h->is_gathering)

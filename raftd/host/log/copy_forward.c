@@ -21,17 +21,28 @@
 #define READ_FAILURES_MAX 3
 #define PAUSE_NS UINT64_C(1000000000)	/* after a check without a round */
 #define FAILED_NS UINT64_C(10000000000) /* after an error */
+/* All servers need this time to advance their bases after a goal. */
+#define GOAL_PAUSE_NS (2 * RETAIN_CHECK_NS)
 /* Position at the start of the server.  Older entries have lower positions. */
 #define ORIGIN (UINT64_C(1) << 62)
 
 struct copier {
 	struct log_sizes sizes;
-	bool is_measured; /* `sizes` includes the log from before the start */
+	uint64_t first_sampled; /* older entries precede the server's start */
+	uint64_t log_bytes;	/* last size that was reported for the log */
 	uint64_t needs;	  /* the first needed entry is at least this one */
 	uint64_t next_ns; /* earliest time of the next round */
 	/* The last own entry.  The copier waits until it is applied. */
 	uint64_t index, term;
 	uint64_t copied; /* `before` of the last complete round of this term */
+	uint64_t proposed;   /* number of own entries */
+	uint64_t growth_max; /* clients wait above this wal_growth() */
+	/* The last entry and get_garbage() when the current pass began.  A pass
+	 * consists of the rounds that copy each record once. */
+	uint64_t pass_last, pass_garbage;
+	/* On a full disk: the entry before which all records are being copied,
+	 * or 0, and the earliest time for the next goal. */
+	uint64_t goal, goal_ns;
 	/* current round */
 	uint64_t before;	       /* copy all before it; 0: no round */
 	bool is_for_full_disk;	       /* it began while writes were refused */
@@ -92,20 +103,21 @@ measure_log(struct host *h, struct copier *c)
 {
 	const struct log_sample end = {
 	    h->applied + 1, ORIGIN + wal_growth(h->wal)};
-	const uint64_t step = get_slack(h) / SAMPLES_PER_SLACK;
 	uint64_t bytes = h->snap->log_bytes;
 
-	if (!c->is_measured && bytes != 0 && h->st.first <= end.index) {
-		/* The newest two segments can be unused. */
-		bytes -= min_u64(bytes, 2 * h->opt.wal_segment_size);
-		c->is_measured = true;
-		c->sizes.count = 0;
-		sizes_set_end(&c->sizes,
-		    (struct log_sample){h->st.first, end.position - bytes},
-		    step);
-	}
-	sizes_set_end(&c->sizes, end, step);
+	if (c->first_sampled == 0)
+		c->first_sampled = end.index;
+	sizes_set_end(&c->sizes, end, get_slack(h) / SAMPLES_PER_SLACK);
 	sizes_forget(&c->sizes, h->st.first);
+	if (bytes == c->log_bytes || h->st.first >= c->first_sampled)
+		return;
+	/* Only the total size of the older entries is known.  Their sizes can
+	 * differ greatly, so correct the estimate whenever the log shrinks. */
+	c->log_bytes = bytes;
+	/* The newest two segments can be unused. */
+	bytes -= min_u64(bytes, 2 * wal_segment_size(h->wal));
+	sizes_set_start(
+	    &c->sizes, (struct log_sample){h->st.first, end.position - bytes});
 }
 
 /*
@@ -146,33 +158,64 @@ can_reach_snapshot(const struct host *h, const struct copier *c)
 	       collect_survey(h->fsm, index + 1).bytes <= s->free_bytes / 2;
 }
 
-/* Return the end of the next round, or 0. */
+/* Estimate the dead bytes that all entries except for copies have caused. */
 static uint64_t
-choose_usual(const struct host *h, const struct copier *c)
+get_garbage(const struct host *h, const struct copier *c)
 {
-	uint64_t before,
-	    excess = get_excess(
-		h, c, collect_record_bytes(h->fsm) + collect_run_bytes(h->fsm));
+	return collect_dead_bytes(h->fsm) +
+	       (h->applied - min_u64(c->proposed, h->applied)) * DISK_ALIGN;
+}
 
-	if (excess == 0 || !can_reach_snapshot(h, c))
-		return 0;
-	before = sizes_advance(&c->sizes, c->needs, excess, h->applied + 1);
+/*
+ * Begin a new pass if necessary.  Return false if it would gain too little.
+ * Copies have their own overhead, which must not cause further copies.
+ */
+static bool
+continue_pass(const struct host *h, struct copier *c, uint64_t live)
+{
+	if (c->needs <= c->pass_last)
+		return true;
+	if (get_garbage(h, c) < c->pass_garbage + live / 2)
+		return false;
+	c->pass_last = h->applied;
+	c->pass_garbage = get_garbage(h, c);
+	return true;
+}
+
+/* Lower the end of a round until its records fit into memory. */
+static uint64_t
+limit_round(const struct host *h, const struct copier *c, uint64_t before)
+{
 	while (before > c->needs + 1 &&
 	       collect_survey(h->fsm, before).bytes > ROUND_BYTES)
 		before = c->needs + (before - c->needs) / 2;
 	return before;
 }
 
+/* Return the end of the next round, or 0. */
+static uint64_t
+choose_usual(const struct host *h, struct copier *c)
+{
+	const uint64_t live =
+	    collect_record_bytes(h->fsm) + collect_run_bytes(h->fsm);
+	const uint64_t excess = get_excess(h, c, live);
+
+	if (excess == 0 || !can_reach_snapshot(h, c) ||
+	    !continue_pass(h, c, live))
+		return 0;
+	return limit_round(
+	    h, c, sizes_advance(&c->sizes, c->needs, excess, h->applied + 1));
+}
+
 /*
- * Return how many bytes a round may write on a full disk.  The leader does not
- * know the room of other servers.
+ * Return how many bytes the leader may copy on a full disk.  It does not know
+ * the room of other servers.
  */
 static uint64_t
 get_room(const struct host *h)
 {
-	return min_u64(h->pressure.is_short ? h->pressure.room / 3
-					    : h->opt.wal_segment_size / 8,
-	    ROUND_BYTES);
+	return h->pressure.is_short ? h->pressure.room / 3
+				    : pressure_reserve(h) / 4;
 }
 
 static bool
@@ -181,15 +224,15 @@ makes_room(const struct host *h, const struct copier *c, uint64_t before)
 	const uint64_t freed = sizes_between(&c->sizes, c->needs, before);
 	uint64_t bytes;
 
-	if (freed < h->opt.wal_segment_size)
+	if (freed < wal_segment_size(h->wal))
 		return false;
 	bytes = collect_survey(h->fsm, before).bytes;
 	return bytes <= get_room(h) && 2 * bytes <= freed;
 }
 
-/* Like choose_usual(), but for a full disk. */
+/* Return the last entry up to which copies can free a full disk, or 0. */
 static uint64_t
-choose_when_full(const struct host *h, const struct copier *c)
+find_goal(const struct host *h, const struct copier *c)
 {
 	const struct snapshots *s = h->snap;
 
@@ -204,6 +247,15 @@ choose_when_full(const struct host *h, const struct copier *c)
 		if (makes_room(h, c, s->held[i].file.index + 1))
 			return s->held[i].file.index + 1;
 	return 0;
+}
+
+/* Like choose_usual(), but for a full disk. */
+static uint64_t
+choose_when_full(const struct host *h, struct copier *c)
+{
+	if (c->goal <= c->needs)
+		c->goal = h->now.mono_ns >= c->goal_ns ? find_goal(h, c) : 0;
+	return c->goal != 0 ? limit_round(h, c, c->goal) : 0;
 }
 
 static bool
@@ -243,6 +295,7 @@ begin_round(struct host *h, struct copier *c)
 	}
 	c->term = h->hard.term;
 	c->index = c->copied = 0;
+	c->growth_max += sizes_between(&c->sizes, c->needs, c->before) / 2;
 	c->failures = 0;
 	survey = collect_survey(h->fsm, c->before);
 	if (survey.needs_seal)
@@ -356,8 +409,10 @@ copy_read_done(struct host *h, struct job *j)
 static uint64_t
 get_burst(const struct host *h, const struct copier *c)
 {
-	return min_u64(c->is_for_full_disk ? get_room(h) / 2 : BURST_BYTES,
-	    h->opt.uncommitted_bytes_max / 4);
+	const uint64_t most =
+	    min_u64(BURST_BYTES, h->opt.uncommitted_bytes_max / 4);
+
+	return c->is_for_full_disk ? min_u64(most, get_room(h) / 2) : most;
 }
 
 static bool
@@ -373,6 +428,8 @@ propose_call(struct host *h, struct copier *c)
 	if (!core_propose_own(h, &c->call))
 		return false;
 	c->index = h->log_last;
+	c->proposed++;
+	c->growth_max += c->call.len;
 	mp_buf_reset(&c->call);
 	return true;
 }
@@ -392,6 +449,10 @@ prepare_copy(struct host *h, struct copier *c)
 	if (more != 0)
 		return more > 0;
 	c->copied = c->before;
+	if (c->before == c->goal) {
+		c->goal = 0;
+		c->goal_ns = h->now.mono_ns + GOAL_PAUSE_NS;
+	}
 	end_round(c);
 	return false;
 }
@@ -460,6 +521,12 @@ may_copy(const struct host *h)
 	       (h->opt.snapshot_bytes != 0 || h->opt.snapshot_entries != 0);
 }
 
+static bool
+has_pending_entry(const struct host *h, const struct copier *c)
+{
+	return c->term == h->hard.term && c->index > h->applied;
+}
+
 bool
 copy_turn(struct host *h)
 {
@@ -471,10 +538,25 @@ copy_turn(struct host *h)
 	if (c->before != 0 && (!may_copy(h) || c->term != h->hard.term ||
 				  c->is_for_full_disk != is_full(h)))
 		end_round(c);
-	if (!may_copy(h) || c->reading ||
-	    (c->term == h->hard.term && c->index > h->applied))
+	if (!may_copy(h) || !is_full(h))
+		c->goal = 0;
+	if (!may_copy(h) || c->term != h->hard.term)
+		c->growth_max = wal_growth(h->wal) + get_slack(h);
+	if (!may_copy(h) || c->reading || has_pending_entry(h, c))
 		return false;
 	if (c->before == 0)
 		begin_round(h, c);
-	return c->before != 0 && continue_round(h, c);
+	if (c->before != 0)
+		return continue_round(h, c);
+	c->growth_max = wal_growth(h->wal) + get_slack(h);
+	return false;
+}
+
+bool
+copy_delays_writes(const struct host *h)
+{
+	const struct copier *c = h->copier;
+
+	return c != NULL && (c->before != 0 || has_pending_entry(h, c)) &&
+	       wal_growth(h->wal) + h->bytes_out > c->growth_max;
 }

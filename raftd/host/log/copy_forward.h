@@ -9,9 +9,12 @@
  * advances its base as usual (retain_log.h).  The log must grow by 1.25 times
  * the size of the records before a record is copied again.
  *
- * On a short disk, the limit is lower.  On a full disk, the few bytes that are
- * left are also needed for commands that delete records.  The leader then
- * copies only if the copies fit, and if they let the base advance.
+ * While rounds follow each other without a pause, clients may write one slack
+ * plus half of what the rounds free.  Further writes wait for the next round.
+ *
+ * On a short disk, the limit is lower.  On a full disk, the reserve
+ * (disk_pressure.h) is also needed for commands that delete records.  The
+ * leader then copies only if the copies fit, and if they let the base advance.
  *
  * A round is not replicated.  It ends if the server loses its leadership.
  */
@@ -25,6 +28,8 @@
 
 /* Return true if there is more to do immediately. */
 bool copy_turn(struct host *);
+/* Return true if the writes of clients must wait for the copies. */
+bool copy_delays_writes(const struct host *);
 void copy_read_done(struct host *, struct job *);
 void copier_free(struct copier *);
 

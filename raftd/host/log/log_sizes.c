@@ -45,6 +45,21 @@ sizes_set_end(struct log_sizes *s, struct log_sample end, uint64_t step)
 }
 
 void
+sizes_set_start(struct log_sizes *s, struct log_sample start)
+{
+	if (start.index >= s->sample[s->count - 1].index)
+		return;
+	while (s->sample[0].index <= start.index)
+		remove_sample(s, 0);
+	if (s->count == LOG_SAMPLES_MAX)
+		thin_out(s);
+	if (start.position > s->sample[0].position)
+		start.position = s->sample[0].position;
+	memmove(s->sample + 1, s->sample, s->count++ * sizeof(s->sample[0]));
+	s->sample[0] = start;
+}
+
+void
 sizes_forget(struct log_sizes *s, uint64_t index)
 {
 	while (s->count > 2 && s->sample[1].index <= index)

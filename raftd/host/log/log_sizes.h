@@ -30,6 +30,8 @@ struct log_sizes {
  * `step` bytes apart, or further if they do not fit otherwise.
  */
 void sizes_set_end(struct log_sizes *, struct log_sample, uint64_t step);
+/* Replace the samples up to this one.  The end must have been recorded. */
+void sizes_set_start(struct log_sizes *, struct log_sample);
 /* Remove the samples that only describe entries before an index. */
 void sizes_forget(struct log_sizes *, uint64_t index);
 /* Return the size of the entries from `from` up to but not including `to`. */

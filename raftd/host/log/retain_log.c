@@ -173,6 +173,10 @@ retain_turn(struct host *h)
 	if (h->now.mono_ns - s->base_check_ns < RETAIN_CHECK_NS ||
 	    collect_last_copy(h->fsm) > h->st.durable)
 		return;
+	/* A restart can interrupt the deletion, and a segment may have reached
+	 * the archive only after the base had passed it. */
+	if (h->st.first > 1 && (s->base_check_ns == 0 || h->pressure.is_short))
+		drop_archived(h);
 	s->base_check_ns = h->now.mono_ns;
 	held = find_next_base(h);
 	/* Keep the current base while a peer is receiving a snapshot, because
@@ -222,6 +226,8 @@ retain_set_snapshot(struct host *h, const struct snap_meta *m)
 {
 	h->log_from = m->index;
 	save_base(h, m->index, m->term);
+	if (!h->broken)
+		drop_archived(h);
 }
 
 /*

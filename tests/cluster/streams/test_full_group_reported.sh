@@ -50,4 +50,12 @@ must_fail "wait healthy does not succeed" 124 raftctl -t 2s wait healthy
 ok "the series of the alert RaftDisk names the full group" \
     grep -q '^raftd_disk{group="streams",state="ok"} 0$' "$T/page" ||
     grep '^raftd_disk{' "$T/page"
+
+delete() {
+	[ "$("$python" "$top/tests/interop/kafka/kafka_raw.py" delete \
+	    "$broker" web)" = 0 ]
+}
+ok "the topic can be deleted on the full disk" wait_for 30 delete
+ok "the cluster becomes healthy again" raftctl -t 60s wait healthy
+ok "a producer can write again" wait_for 60 produce 1
 end

@@ -12,6 +12,7 @@
 
 static uint64_t rounds, copied, failures;
 static uint32_t level;
+static bool reports_space;
 
 static void
 count_events(void *ctx, enum host_log_level severity, const char *fields)
@@ -36,10 +37,19 @@ disk_bytes(void)
 }
 
 static void
+report_space(void)
+{
+	if (reports_space)
+		host_set_space(server.host, mem->space_left, disk_bytes());
+}
+
+static void
 pass_seconds(int seconds)
 {
-	for (int i = 0; i < 10 * seconds; i++)
+	for (int i = 0; i < 10 * seconds; i++) {
+		report_space();
 		turn(&server);
+	}
 }
 
 static void
@@ -66,6 +76,7 @@ start_at(uint32_t first_level)
 	mem = mem_new();
 	level = first_level;
 	rounds = copied = failures = 0;
+	reports_space = false;
 	open_group();
 	must(&anyone, "stream.create", "[`busy`,[0]]");
 }
@@ -77,22 +88,42 @@ limit_busy(unsigned bytes)
 	    format("[`busy`,{'retention_bytes':%u}]", bytes));
 }
 
-static bool
-append_bytes(const char *topic, size_t len)
+static struct mp_buf
+build_append(const char *topic, size_t len)
 {
-	static const uint8_t value[BATCH];
+	static const uint8_t value[SEGMENT];
 	struct mp_buf b = {0};
-	struct frame f;
-	bool ok;
 
 	frame_put_request(&b, 7, "append");
 	mp_put_array(&b, 2);
 	mp_put_str(&b, topic);
 	mp_put_array(&b, 1);
 	mp_put_bin(&b, value, len);
-	ok = send_and_wait(&server, &b, &f);
+	return b;
+}
+
+static bool
+append_bytes(const char *topic, size_t len)
+{
+	struct mp_buf b = build_append(topic, len);
+	struct frame f;
+	bool ok = send_and_wait(&server, &b, &f);
+
 	mp_buf_release(&b);
 	return ok;
+}
+
+/* Send batches without waiting for their responses. */
+static void
+send_batches(const char *topic, unsigned bytes)
+{
+	struct mp_buf b = build_append(topic, BATCH);
+	struct frame f;
+
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	for (unsigned i = 0; i < bytes / BATCH; i++)
+		host_client_request(server.host, 1, &f, HOST_ERRORS_AS_MAP);
+	mp_buf_release(&b);
 }
 
 static void
@@ -195,6 +226,60 @@ START_TEST(test_short_disk_copies_earlier)
 }
 END_TEST
 
+/* Each batch, and so each of its copies, leaves half a segment unused. */
+START_TEST(test_copies_cause_no_further_copies)
+{
+	start_at(FSM_LEVEL_COPIES);
+	for (int i = 0; i < 24; i++)
+		ck_assert(append_bytes(format("t%d", i), 135 * KB));
+	write_batches("busy", 2 * MB);
+	must(&anyone, "stream.delete", "[`busy`]");
+	server.host->opt.uncommitted_bytes_max = SEGMENT; /* small bursts */
+	host_set_space(server.host, 3 * MB, disk_bytes());
+	pass_seconds(30);
+	ck_assert_uint_gt(copied, 0);
+	ck_assert_uint_lt(copied, 4 * MB);
+}
+END_TEST
+
+/* The entries before the restart have very different sizes. */
+START_TEST(test_restarted_server_finds_the_dead_log)
+{
+	start_at(FSM_LEVEL_COPIES - 1);
+	for (int i = 0; i < 400; i++)
+		must(&anyone, "append", format("[`t%d`,[`x`]]", i));
+	for (int i = 0; i < 40; i++)
+		ck_assert(append_bytes("busy", 240 * KB));
+	must(&anyone, "stream.delete", "[`busy`]");
+	server_close(&server);
+	level = FSM_LEVEL_COPIES;
+	open_group();
+	mem->space_left = 1024 * MB;
+	reports_space = true;
+	pass_seconds(60);
+	ck_assert_uint_lt(disk_bytes(), 4 * MB);
+}
+END_TEST
+
+/* Each turn can bring twice as many bytes as a whole round frees. */
+START_TEST(test_fast_writers_wait_for_the_copies)
+{
+	int megabytes = 0;
+
+	start_at(FSM_LEVEL_COPIES);
+	limit_busy(1);
+	for (int i = 0; i < 1000 && megabytes < 60; i++) {
+		for (int n = server.host->pool.open == 0 ? 2 : 0; n > 0; n--) {
+			send_batches(format("t%d", megabytes++), BATCH);
+			send_batches("busy", MB);
+		}
+		turn(&server);
+		ck_assert_uint_lt(disk_bytes(), 20 * MB);
+	}
+	ck_assert_int_eq(megabytes, 60);
+}
+END_TEST
+
 static void
 fill_disk(void)
 {
@@ -218,6 +303,30 @@ START_TEST(test_full_disk_is_freed_despite_a_quiet_topic)
 		limit_busy(MB);
 	pass_seconds(20);
 	ck_assert_uint_gt(mem->space_left, 4 * MB);
+	ck_assert(append_bytes("busy", BATCH));
+	check_quiet();
+}
+END_TEST
+
+/* Many writes are in progress, and the old records fill half a segment. */
+START_TEST(test_reserve_lets_a_deletion_free_the_disk)
+{
+	start_at(FSM_LEVEL_COPIES);
+	write_quiet();
+	write_batches("quiet", 5 * BATCH);
+	mem->space_left = 8 * MB;
+	reports_space = true;
+	for (int i = 0; i < 100 && !server.host->pressure.is_short; i++) {
+		send_batches("busy", SEGMENT);
+		pass_seconds(1);
+	}
+	ck_assert(!append_bytes("busy", BATCH));
+	ck_assert_int_eq(last_status(), WIRE_NOSPACE);
+	ck_assert_uint_gt(mem->space_left, 2 * SEGMENT);
+	pass_seconds(10);
+	must(&anyone, "stream.delete", "[`busy`]");
+	pass_seconds(20);
+	ck_assert_uint_gt(mem->space_left, 6 * MB);
 	ck_assert(append_bytes("busy", BATCH));
 	check_quiet();
 }
@@ -272,6 +381,10 @@ main(void)
 	tcase_add_test(t, test_short_disk_copies_earlier);
 	tcase_add_loop_test(
 	    t, test_full_disk_is_freed_despite_a_quiet_topic, 0, 2);
+	tcase_add_test(t, test_copies_cause_no_further_copies);
+	tcase_add_test(t, test_restarted_server_finds_the_dead_log);
+	tcase_add_test(t, test_fast_writers_wait_for_the_copies);
+	tcase_add_test(t, test_reserve_lets_a_deletion_free_the_disk);
 	tcase_add_test(t, test_full_disk_keeps_room_for_deletions);
 	tcase_add_test(sizes, test_sizes_stay_accurate_with_few_samples);
 	suite_add_tcase(s, t);
