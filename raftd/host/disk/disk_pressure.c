@@ -43,15 +43,19 @@ pressure_reserve(const struct host *h)
 
 /*
  * Return true if the queued writes leave less than the reserve.  Before the
- * first write, the room in the log is unknown.
+ * first write, the room in the log is unknown.  A shortage ends only if there
+ * is room for more than a few writes.
  */
 static bool
 uses_reserve(const struct host *h)
 {
 	uint64_t reserve = pressure_reserve(h);
 
-	return reserve != 0 && h->stored_seq != 0 &&
-	       h->snap->free_bytes < reserve + h->bytes_out;
+	if (reserve == 0 || h->stored_seq == 0)
+		return false;
+	if (h->pressure.is_short)
+		reserve += wal_segment_size(h->wal);
+	return h->snap->free_bytes < reserve + h->bytes_out;
 }
 
 /*

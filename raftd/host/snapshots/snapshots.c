@@ -15,6 +15,7 @@
 #define RETRY_FIRST_NS UINT64_C(5000000000)
 #define RETRY_DOUBLINGS_MAX 6
 #define ROOM_MIN (64u << 20) /* space to free if no snapshot exists yet */
+#define LARGE_LOG 16	     /* in multiples of the size between snapshots */
 #define RUNNING_POLL_NS UINT64_C(50000000)
 /*
  * Longest pause between the deletion of one segment and the next.  The pause
@@ -550,6 +551,17 @@ get_growth(const struct host *h)
 	return disk > applied ? disk : applied;
 }
 
+/*
+ * A stream group keeps the log of its last two snapshots.  A pause would let
+ * that part dominate a small log.
+ */
+static bool
+needs_pause(const struct host *h)
+{
+	return !retains(h) ||
+	       h->snap->log_bytes / LARGE_LOG > h->opt.snapshot_bytes;
+}
+
 static bool
 is_due(const struct host *h)
 {
@@ -558,7 +570,7 @@ is_due(const struct host *h)
 	const struct pace pace = {.limit = o->snapshot_bytes,
 	    .last = s->count > 0 ? s->held[0].sum.file_len : 0,
 	    .server = o->id,
-	    .began_ns = s->started_ns,
+	    .began_ns = needs_pause(h) ? s->started_ns : s->ended_ns,
 	    .ended_ns = s->ended_ns};
 
 	if (h->env.snapshot_start == NULL || s->running || h->stopping ||

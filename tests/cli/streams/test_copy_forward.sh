@@ -17,20 +17,24 @@ python=$(find_python msgpack)
 call() { # METHOD PARAMS
 	"$python" "$top/tests/common/rpc.py" "$(client_of 1)" call "$@"
 }
-has_topic() {
-	call stream.create '["busy", [0], {"retention_bytes": 1}]' |
+write_busy() { # COUNT
+	for _ in $(seq 1 "$1"); do
+		raftctl -t 60s append busy <"$T/part"
+	done
+}
+has_limit() {
+	call stream.configure '["busy", {"retention_bytes": 1}]' |
 	    grep -q succeeded
 }
-ok "a topic keeps only its newest records" wait_for 30 has_topic
+seq 1 500 | awk '{printf "%999d\n", $1}' >"$T/part"
 seq 1 300 | raftctl -t 20s append quiet
 raftctl -t 20s tail --all -j quiet >"$T/before"
+write_busy 16
 wait_for 20 raftctl -s "$(client_of 3)" tail quiet
 raftlab kill 3
 
-seq 1 500 | awk '{printf "%999d\n", $1}' >"$T/part"
-for i in $(seq 1 24); do
-	raftctl -t 60s append busy <"$T/part"
-done
+ok "a topic keeps only its newest records" wait_for 30 has_limit
+write_busy 8
 is_small() { # ID
 	[ "$(du -sk "$RAFT_LAB/$1/groups/$number" | cut -f1)" -lt 7000 ]
 }
@@ -46,6 +50,7 @@ ok "the quiet topic has the same offsets, times and values" \
 raftlab start 3
 ok "a replica that missed the copies gets the records" \
     wait_for 60 is_unchanged 3
+ok "that replica frees its outdated log" wait_for 60 is_small 3
 raftlab kill 1
 raftlab start 1
 ok "a restarted replica has the records" wait_for 60 is_unchanged 1

@@ -2,6 +2,7 @@
  * test_copy_forward.c - when a leader copies old records, and what that frees.
  */
 #include "raftd/host/log/log_sizes.h"
+#include "raftd/host/snapshot_state.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 
@@ -280,6 +281,22 @@ START_TEST(test_fast_writers_wait_for_the_copies)
 }
 END_TEST
 
+START_TEST(test_slow_snapshots_do_not_let_a_small_log_grow)
+{
+	struct snapshots *s;
+
+	start_at(FSM_LEVEL_COPIES);
+	limit_busy(1);
+	s = server.host->snap;
+	for (int i = 0; i < 200; i++) {
+		write_batches("busy", BATCH);
+		if (s->count > 0 && !s->running)
+			s->started_ns = s->ended_ns - UINT64_C(1000000000);
+		ck_assert_uint_lt(disk_bytes(), 3 * MB);
+	}
+}
+END_TEST
+
 static void
 fill_disk(void)
 {
@@ -384,6 +401,7 @@ main(void)
 	tcase_add_test(t, test_copies_cause_no_further_copies);
 	tcase_add_test(t, test_restarted_server_finds_the_dead_log);
 	tcase_add_test(t, test_fast_writers_wait_for_the_copies);
+	tcase_add_test(t, test_slow_snapshots_do_not_let_a_small_log_grow);
 	tcase_add_test(t, test_reserve_lets_a_deletion_free_the_disk);
 	tcase_add_test(t, test_full_disk_keeps_room_for_deletions);
 	tcase_add_test(sizes, test_sizes_stay_accurate_with_few_samples);
