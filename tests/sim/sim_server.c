@@ -1067,6 +1067,9 @@ on_turn(struct server *s)
 		t.mono_ns = s->paused_clock_ns;
 	s->turn_queued = false;
 	s->turn_token++;
+	if (host_identity(s->host)->streams)
+		host_set_space(s->host, simdisk_free_space(s->disk),
+		    simdisk_memory(s->disk));
 	deadline = host_turn(s->host, t);
 	s->level = host_level(s->host);
 	check_turn(s);

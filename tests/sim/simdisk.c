@@ -595,6 +595,12 @@ simdisk_limit_space(struct simdisk *d, uint64_t bytes)
 	d->space = bytes;
 }
 
+uint64_t
+simdisk_free_space(const struct simdisk *d)
+{
+	return d->space < 1u << 30 ? d->space : 1u << 30;
+}
+
 bool
 simdisk_flip_bit(struct simdisk *d, const char *prefix, char *path, size_t size,
     uint64_t *offset)

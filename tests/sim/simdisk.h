@@ -86,6 +86,8 @@ void simdisk_fail_read(struct simdisk *, unsigned after);
 void simdisk_heal(struct simdisk *);
 /* Let files grow by this many bytes before -ENOSPC; UINT64_MAX: no limit. */
 void simdisk_limit_space(struct simdisk *, uint64_t bytes);
+/* Return by how many bytes files can grow, at most a gigabyte. */
+uint64_t simdisk_free_space(const struct simdisk *);
 /*
  * Flip one bit of the durable data in a file whose path begins with prefix.
  * Set path and *offset to the place.  Return false if no such file has data.

@@ -247,9 +247,9 @@ END_TEST
 START_TEST(test_restarted_server_finds_the_dead_log)
 {
 	start_at(FSM_LEVEL_COPIES - 1);
-	for (int i = 0; i < 400; i++)
+	for (int i = 0; i < 1400; i++)
 		must(&anyone, "append", format("[`t%d`,[`x`]]", i));
-	for (int i = 0; i < 40; i++)
+	for (int i = 0; i < 20; i++)
 		ck_assert(append_bytes("busy", 240 * KB));
 	must(&anyone, "stream.delete", "[`busy`]");
 	server_close(&server);
