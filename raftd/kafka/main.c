@@ -1,11 +1,15 @@
 /*
  * main.c - raftd-kafka, which raftd starts to serve Kafka clients.
  */
+#include <malloc.h>
 #include <signal.h>
 
 #include "raftctl/lib/program/standard_streams.h"
 #include "raftd/gateway_common/os/os_process.h"
 #include "raftd/kafka/kafka.h"
+
+/* malloc keeps freed blocks up to this size, and twice as much in total */
+#define HEAP_KEEP (8 << 20)
 
 int
 main(void)
@@ -13,6 +17,12 @@ main(void)
 	struct kafka k = {.input_bytes = 0};
 
 	streams_init();
+	/*
+	 * A Fetch of many partitions allocates and frees megabytes.  Keep them,
+	 * because the kernel would have to clear them again for each request.
+	 */
+	(void)mallopt(M_MMAP_THRESHOLD, HEAP_KEEP);
+	(void)mallopt(M_TRIM_THRESHOLD, 2 * HEAP_KEEP);
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN);
 	/*
