@@ -36,9 +36,10 @@ struct scan {
 struct scans {
 	struct scan scan[SCANS_MAX];
 	unsigned count;
-	unsigned reads; /* unfinished jobs of kind JOB_READ_KEY */
-	unsigned first; /* the scan that goes first in the next turn */
-	bool has_ready; /* a query that waited can be served */
+	unsigned reads;	       /* unfinished jobs of kind JOB_READ_KEY */
+	unsigned first;	       /* the scan that goes first in the next turn */
+	unsigned first_recent; /* the same for the scans in memory */
+	bool has_ready;	       /* a query that waited can be served */
 	/* last entry of the log, and when it changed */
 	uint64_t last, log_grew_ns;
 	uint64_t next_ns;		   /* no scans before this time */
@@ -368,18 +369,28 @@ is_log_busy(struct host *h)
 }
 
 static bool
-run_scans(struct host *h, size_t budget)
+is_in_memory(const struct host *h, const struct scan *s)
+{
+	return !s->reading && s->blob == NULL &&
+	       s->fsm.index >= h->recent.first;
+}
+
+/* Continue either the scans whose entries are in memory, or the others. */
+static bool
+run_scans(struct host *h, bool in_memory, size_t budget)
 {
 	bool more = h->scans->has_ready, is_full = h->scans->count == SCANS_MAX;
-	unsigned first = h->scans->first;
+	unsigned first = in_memory ? h->scans->first_recent : h->scans->first;
 
 	for (unsigned i = 0; i < SCANS_MAX && h->scans->count > 0; i++) {
 		struct scan *s = &h->scans->scan[(first + i) % SCANS_MAX];
 		struct request *r;
 		enum step step;
 
-		if (s->request == 0)
+		if (s->request == 0 || is_in_memory(h, s) != in_memory)
 			continue;
+		if (in_memory && budget > 0)
+			h->scans->first_recent = (first + i + 1) % SCANS_MAX;
 		/*
 		 * The client may have disconnected, or the request timed out.
 		 */
@@ -418,19 +429,21 @@ scans_turn(struct host *h)
 {
 	const struct host_env *env = &h->env;
 	struct scans *t = h->scans;
-	bool beside = is_log_busy(h), more;
+	bool beside = is_log_busy(h), more, more_recent;
 	uint64_t begun_ns;
 
 	recent_index_trim(&t->recent, &h->recent);
 	if (t->count == 0 && !t->has_ready)
 		return false;
+	more_recent = run_scans(h, true, SCANS_TURN_BYTES);
 	begun_ns = env->clock(env->ctx);
 	if (beside && begun_ns < t->next_ns)
-		return false;
-	more = run_scans(h, beside ? SCANS_BUSY_BYTES : SCANS_TURN_BYTES);
+		return more_recent;
+	more =
+	    run_scans(h, false, beside ? SCANS_BUSY_BYTES : SCANS_TURN_BYTES);
 	t->next_ns = env->clock(env->ctx);
 	t->next_ns += (t->next_ns - begun_ns) * (SCANS_BUSY_DIVISOR - 1);
-	return more && !beside;
+	return more_recent || (more && !beside);
 }
 
 uint64_t

@@ -8,8 +8,9 @@
  * the next piece of the log without it.  A query that waits for records becomes
  * a long poll.
  *
- * Writes have priority.  While new entries arrive, scans run in short steps and
- * get only a tenth of the time.
+ * While new entries arrive, scans of the disk run in short steps and get only a
+ * tenth of the time.  Scans in memory have no such limit, because the consumers
+ * that follow a partition must keep up with its writers.
  *
  * At most SCANS_MAX scans run at the same time; other queries wait.  After half
  * of its time limit, a query is answered as soon as it has records.
