@@ -91,15 +91,24 @@ check_answer(void)
 	return NULL;
 }
 
+/* Send the request in b without waiting, and release b. */
+static void
+send_request(struct mp_buf *b)
+{
+	struct frame f;
+
+	ck_assert_int_eq(frame_parse(b->data, b->len, &f), 0);
+	host_client_request(server.host, 1, &f, false);
+	mp_buf_release(b);
+}
+
 /* Send the request in b and release b.  The disk needs 1.5 seconds. */
 static void
 call_with_slow_disk(struct mp_buf *b)
 {
 	uint64_t before = server.replies;
-	struct frame f;
 
-	ck_assert_int_eq(frame_parse(b->data, b->len, &f), 0);
-	host_client_request(server.host, 1, &f, false);
+	send_request(b);
 	for (int i = 0; i < 100 && server.replies == before; i++) {
 		for (int k = 0; k < 5; k++) {
 			server.now_ns += 300000000;
@@ -108,7 +117,6 @@ call_with_slow_disk(struct mp_buf *b)
 		turn(&server);
 	}
 	ck_assert_uint_eq(server.replies, before + 1);
-	mp_buf_release(b);
 }
 
 START_TEST(test_scan_on_a_full_disk_returns_the_right_records)
@@ -212,6 +220,69 @@ START_TEST(test_read_continues_in_its_own_partition)
 }
 END_TEST
 
+/* ---- reads beside writes ------------------------------------------------- */
+
+/* Write 900 KB to the topic "live".  The records stay in memory. */
+static void
+write_live_records(void)
+{
+	static const uint8_t value[100000];
+	struct mp_buf b;
+	struct frame f;
+
+	server.host->opt.cache_bytes_max = 16 << 20;
+	for (int i = 0; i < 9; i++) {
+		begin_request(&b, "append", "live", 2);
+		mp_put_array(&b, 1);
+		mp_put_bin(&b, value, sizeof(value));
+		ck_assert(send_and_wait(&server, &b, &f));
+		mp_buf_release(&b);
+	}
+}
+
+static void
+send_live_read(void)
+{
+	struct mp_buf b;
+
+	begin_request(&b, "stream.read", "live", 4);
+	mp_put_u64(&b, 0);
+	mp_put_u64(&b, 0);
+	mp_put_map(&b, 1);
+	mp_put_kv_str(&b, "read", "stale");
+	send_request(&b);
+}
+
+/* The clock stands still, so the log remains busy. */
+START_TEST(test_writes_do_not_slow_down_reads_from_memory)
+{
+	write_live_records();
+	send_live_read();
+	(void)host_turn(server.host, time_of(&server));
+	ck_assert_uint_eq(server.host->pool.open, 0);
+	ck_assert_uint_gt(server.reply.len, 900000);
+}
+END_TEST
+
+/* One turn serves only a few of the reads, and new ones take their slots. */
+START_TEST(test_new_reads_do_not_starve_an_earlier_one)
+{
+	struct host *h = server.host;
+	uint64_t last;
+
+	write_live_records();
+	while (h->pool.open < 16)
+		send_live_read();
+	last = TAILQ_LAST(&h->queue[REQUEST_READY], request_queue)->id;
+	for (int i = 0; i < 8; i++) {
+		(void)host_turn(h, time_of(&server));
+		while (h->pool.open < 16)
+			send_live_read();
+	}
+	ck_assert_ptr_null(request_by_id(&h->pool, last));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -222,6 +293,8 @@ main(void)
 	tcase_add_test(t, test_scan_on_a_full_disk_returns_the_right_records);
 	tcase_add_test(t, test_scan_on_a_slow_disk_returns_the_right_records);
 	tcase_add_test(t, test_read_continues_in_its_own_partition);
+	tcase_add_test(t, test_writes_do_not_slow_down_reads_from_memory);
+	tcase_add_test(t, test_new_reads_do_not_starve_an_earlier_one);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
