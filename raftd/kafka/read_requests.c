@@ -152,6 +152,8 @@ read_header(struct request *r)
 	r->version = kt_i16(&r->reader);
 	r->correlation = kt_i32(&r->reader);
 	r->client = kt_text(&r->reader);
+	kt_put_i32(&r->out, 0); /* length, see move_response() */
+	kt_put_i32(&r->out, r->correlation);
 	r->api = find_api(key);
 	if (r->api != NULL && request_is_compact(r)) {
 		kt_skip_tags(&r->reader);
@@ -281,6 +283,20 @@ remove_request(struct request_queue *q, struct request *r)
 	q->bytes -= r->in.len;
 }
 
+/* Append a response to the output.  If possible, avoid copying a large one. */
+static void
+move_response(struct conn *c, struct request *r)
+{
+	kt_set_i32(&r->out, 0, (int32_t)(r->out.len - REQUEST_LENGTH_LEN));
+	if (c->out.len > 0 || r->out.len <= c->out.cap) {
+		mp_put_raw(&c->out, r->out.data, r->out.len);
+		return;
+	}
+	mp_buf_release(&c->out);
+	c->out = r->out;
+	mp_buf_init(&r->out);
+}
+
 static void
 queue_output(struct conn *c)
 {
@@ -289,12 +305,8 @@ queue_output(struct conn *c)
 
 	while ((r = TAILQ_FIRST(&q->open)) != NULL && r->is_done &&
 	       r->calls == 0 && c->out.len < CONN_OUT_HIGH) {
-		if (!r->is_silent) {
-			kt_put_i32(&c->out,
-			    (int32_t)(r->out.len + REQUEST_LENGTH_LEN));
-			kt_put_i32(&c->out, r->correlation);
-			mp_put_raw(&c->out, r->out.data, r->out.len);
-		}
+		if (!r->is_silent)
+			move_response(c, r);
 		remove_request(q, r);
 		kafka_request_free(r);
 	}

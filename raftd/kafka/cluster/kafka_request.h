@@ -235,7 +235,7 @@ struct request {
 };
 
 /*
- * Add the header to the response in r->out, and send it.  No other request
+ * Send the response in r->out, which begins with its header.  No other request
  * starts before this function returns.
  */
 void request_respond(struct request *);
