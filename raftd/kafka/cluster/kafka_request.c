@@ -15,6 +15,12 @@
 #include "raftd/kafka/kafka.h"
 
 #define CALL_HEAD_MAX 128 /* size of a call to raftd without its parameters */
+/*
+ * Reads of records wait at PROCESS_OUTPUT_MAX (read_queue.h).  Other responses
+ * have no size in advance.  Beyond this total, large ones are not sent.
+ */
+#define UNSENT_MAX (2 * (size_t)PROCESS_OUTPUT_MAX)
+#define SMALL_RESPONSE_LEN (16u << 10)
 
 /* A call to raftd, or a delay. */
 struct call {
@@ -105,7 +111,9 @@ request_respond(struct request *r)
 	if (r->queue == NULL)
 		return;
 	request_count_output(r, (int64_t)r->out.len);
-	if (r->out.failed || r->out.len > INT32_MAX - REQUEST_LENGTH_LEN)
+	if (r->out.failed || r->out.len > INT32_MAX ||
+	    (r->out.len > SMALL_RESPONSE_LEN &&
+		r->kafka->process.output_bytes > UNSENT_MAX))
 		conn_abort(r->queue->conn);
 	conn_mark_dirty(r->queue->conn); /* this also starts the next request */
 }

@@ -181,7 +181,7 @@ send_fetch(int client, int32_t parts, int32_t wait_ms)
 	kt_put_str(&b, "t");
 	kt_put_i32(&b, parts);
 	for (int32_t i = 0; i < parts; i++) {
-		kt_put_i32(&b, i);
+		kt_put_i32(&b, i % PARTS);
 		kt_put_i64(&b, END);
 		kt_put_i32(&b, 1);
 	}
@@ -494,6 +494,17 @@ START_TEST(test_fetch_without_a_turn_is_empty)
 }
 END_TEST
 
+START_TEST(test_large_response_is_dropped_beyond_the_memory_limit)
+{
+	kafka.process.output_bytes = 2 * (size_t)PROCESS_OUTPUT_MAX;
+	fetch_idle(0, 0);
+	ck_assert_str_eq(next_response(0), "5 5 5 ");
+	send_fetch(1, 1000, 0);
+	report_changes(false, REV, false, NULL, 0);
+	ck_assert_uint_eq(kafka.process.connections, CLIENTS - 1);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -520,6 +531,8 @@ main(void)
 	tcase_add_test(t, test_disconnected_clients_free_their_places);
 	tcase_add_test(t, test_stalled_client_makes_room);
 	tcase_add_test(t, test_fetch_without_a_turn_is_empty);
+	tcase_add_test(
+	    t, test_large_response_is_dropped_beyond_the_memory_limit);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
