@@ -153,10 +153,16 @@ func main() {
 	if count == 0 {
 		seconds = 1
 	}
-	json.NewEncoder(os.Stdout).Encode(map[string]interface{}{
+	result := map[string]interface{}{
 		"records": count, "records_per_s": float64(count) / seconds,
-		"followed_per_s": float64(atomic.LoadInt64(&followed)) / seconds,
-		"replayed_per_s": float64(atomic.LoadInt64(&replayed)) / seconds,
-		"p50_us":         percentile(us, .5), "p99_us": percentile(us, .99),
-	})
+	}
+	if *op != "read" {
+		result["p50_us"] = percentile(us, .5)
+		result["p99_us"] = percentile(us, .99)
+	}
+	if *op == "mixed" {
+		result["followed_per_s"] = float64(atomic.LoadInt64(&followed)) / seconds
+		result["replayed_per_s"] = float64(atomic.LoadInt64(&replayed)) / seconds
+	}
+	json.NewEncoder(os.Stdout).Encode(result)
 }
