@@ -83,7 +83,7 @@ check_batches(struct rights *r, struct request *q, struct kt_reader batches)
 
 /*
  * Read the last known record, or wait for the next one.  Every other request
- * names the partition twice, so that raftd-kafka does not read it if it is idle.
+ * names the partition twice, so that raftd-kafka skips it if it is idle.
  */
 static int
 fetch(struct rights *r, struct kafka_client *c, struct request *q)
