@@ -725,6 +725,25 @@ stream_ids_left(const struct fsm *f, struct mp_span id)
 	return sessions_room(&f->sessions, id);
 }
 
+/* Serve stream.changes.  The revision in the params replaces `since`. */
+static enum wire_status
+watch_changes(const struct fsm *f, struct mp_span params, uint64_t *since,
+    bool now, struct mp_buf *reply, struct wire_error *err)
+{
+	static const char method[] = "stream.changes";
+	struct stream_args a;
+	enum wire_status st = streammethods_read(
+	    mp_span(method, sizeof(method) - 1), params, NULL, &a, err);
+
+	if (st != WIRE_OK)
+		return st;
+	*since = f->rev;
+	if (a.offset == f->rev && !now)
+		return WIRE_ABSENT;
+	streamchanges_put(f, a.offset, reply);
+	return WIRE_OK;
+}
+
 /* Refuse a watch.  In a stream group, clients must read the records instead. */
 static enum wire_status
 no_watch(const struct fsm *f, struct mp_span params, uint64_t *since, bool now,
@@ -909,7 +928,7 @@ const struct fsm_ops stream_ops = {
     .apply = stream_apply,
     .advance = stream_advance,
     .query = stream_query,
-    .watch = streamchanges_watch,
+    .watch = watch_changes,
     .watch_args = no_watch_args,
     .since = stream_since,
     .event = stream_event,

@@ -3,10 +3,7 @@
  */
 #include "raftd/fsm/stream/streamchanges.h"
 
-#include "raftd/fsm/stream/streammethods.h"
 #include "raftd/fsm/stream/streamstate.h"
-
-#define METHOD "stream.changes"
 
 static void
 put_offsets(struct mp_buf *b, const struct stream_part *p)
@@ -49,21 +46,11 @@ put_changed_parts(const struct fsm *f, uint64_t rev, struct mp_buf *b)
 			put_offsets(b, f->change[i % CHANGES]);
 }
 
-enum wire_status
-streamchanges_watch(const struct fsm *f, struct mp_span params, uint64_t *since,
-    bool now, struct mp_buf *reply, struct wire_error *err)
+void
+streamchanges_put(const struct fsm *f, uint64_t rev, struct mp_buf *reply)
 {
-	struct stream_args a;
-	enum wire_status st = streammethods_read(
-	    mp_span(METHOD, sizeof(METHOD) - 1), params, NULL, &a, err);
-	bool is_complete;
+	const bool is_complete = rev < f->floor || rev > f->rev;
 
-	if (st != WIRE_OK)
-		return st;
-	*since = f->rev;
-	if (a.offset == f->rev && !now)
-		return WIRE_ABSENT;
-	is_complete = a.offset < f->floor || a.offset > f->rev;
 	mp_put_map(reply, 4);
 	mp_put_kv_u64(reply, "group", f->group);
 	mp_put_kv_u64(reply, "rev", f->rev);
@@ -72,6 +59,5 @@ streamchanges_watch(const struct fsm *f, struct mp_span params, uint64_t *since,
 	if (is_complete)
 		put_all_parts(f, reply);
 	else
-		put_changed_parts(f, a.offset, reply);
-	return WIRE_OK;
+		put_changed_parts(f, rev, reply);
 }

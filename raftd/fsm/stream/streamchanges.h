@@ -7,8 +7,7 @@
 
 #include "raftd/fsm/fsm.h"
 
-/* Implement fsm_ops.watch.  The revision in the params replaces `since`. */
-enum wire_status streamchanges_watch(const struct fsm *, struct mp_span params,
-    uint64_t *since, bool now, struct mp_buf *reply, struct wire_error *);
+/* Write the result for a client that knows the revision `rev`. */
+void streamchanges_put(const struct fsm *, uint64_t rev, struct mp_buf *reply);
 
 #endif
