@@ -2,14 +2,24 @@
  * import.c - raftsnap import: create a snapshot from JSON lines in the format
  * that the `export` command writes.
  */
+#include "raftsnap/import.h"
+
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftsnap/snaptool.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/io/output.h"
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/save/save.h"
+#include "raftsnap/state/json.h"
+#include "raftsnap/state/open_snapshot.h"
+#include "raftsnap/state/state.h"
 
 /* maximum length of a line; enough for the longest value in base64 */
 #define LINE_MAX_LEN ((size_t)96 * 1024 * 1024)

@@ -1,16 +1,27 @@
 /*
  * snapshot_commands.c - the commands verify, info, ls, cat, export and diff.
  */
+#include "raftsnap/snapshot_commands.h"
+
 #include <errno.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
-#include "raftsnap/snaptool.h"
-#include "raftsnap/stream_backup.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
+#include "raftsnap/io/backup_groups.h"
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/state/image.h"
+#include "raftsnap/state/json.h"
+#include "raftsnap/state/leased_keys.h"
+#include "raftsnap/state/open_snapshot.h"
+#include "raftsnap/state/stream_backup.h"
 
 /* ---- reading ----------------------------------------------------------- */
 

@@ -4,6 +4,7 @@
 #include "raftsnap/snaptool.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,8 +14,16 @@
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/options.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/registry.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
+#include "raftsnap/import.h"
+#include "raftsnap/restore/restore.h"
+#include "raftsnap/save/save.h"
+#include "raftsnap/snapshot_commands.h"
+#include "raftsnap/state/earlier_state.h"
 
 #define TIMEOUT_MS 10000
 

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftsnap/image.h"
-#include "raftsnap/leased_keys.h"
+#include "raftsnap/state/image.h"
+#include "raftsnap/state/leased_keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

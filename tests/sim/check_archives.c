@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "raftd/fsm/kv/kv.h"
-#include "raftsnap/snaptool.h"
+#include "raftsnap/base/option_values.h"
+#include "raftsnap/state/earlier_state.h"
+#include "raftsnap/state/state.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/file/bytes.h"

@@ -10,8 +10,11 @@
 #include <unistd.h>
 
 #include "raftd/fsm/kv/store/kvstore.h"
-#include "raftsnap/s3.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/bucket/s3_upload.h"
+#include "raftsnap/io/output.h"
 #include "raftsnap/snaptool.h"
+#include "raftsnap/state/state.h"
 #include "tests/common/suite.h"
 
 static char dir[32];

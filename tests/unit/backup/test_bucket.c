@@ -6,7 +6,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "raftsnap/bucket.h"
+#include "raftsnap/bucket/bucket.h"
 
 static void
 assert_url(const char *name, const char *endpoint, const char *region,

@@ -11,7 +11,14 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftd/fsm/kv/store/kvstore.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/io/output.h"
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/restore/create_directories.h"
+#include "raftsnap/save/save.h"
 #include "raftsnap/snaptool.h"
+#include "raftsnap/state/open_snapshot.h"
+#include "raftsnap/state/state.h"
 #include "raftwal/directory/identity.h"
 #include "tests/common/suite.h"
 

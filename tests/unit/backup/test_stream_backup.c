@@ -12,9 +12,13 @@
 #include <xxhash.h>
 
 #include "raftd/fsm/stream/streamstate.h"
-#include "raftsnap/backup_writer.h"
-#include "raftsnap/stream_backup.h"
-#include "raftsnap/stream_cut.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/io/backup_writer.h"
+#include "raftsnap/io/output.h"
+#include "raftsnap/save/stream_cut.h"
+#include "raftsnap/snaptool.h"
+#include "raftsnap/state/image.h"
+#include "raftsnap/state/stream_backup.h"
 #include "tests/common/suite.h"
 
 #define GROUP 2

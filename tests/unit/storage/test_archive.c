@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftsnap/earlier_state.h"
+#include "raftsnap/state/earlier_state.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/snapshot/archive.h"
 #include "raftwal/snapshot/snapshot.h"

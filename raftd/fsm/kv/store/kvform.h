@@ -3,7 +3,7 @@
  * kvstore.h describes the format, and kvform_write.h has its constants.
  *
  * kvsave.c writes a state, and kvload.c loads it.  raftsnap lists the records
- * without loading the state (raftsnap/image.h).
+ * without loading the state (raftsnap/state/image.h).
  */
 #ifndef RAFTD_FSM_KV_STORE_KVFORM_H
 #define RAFTD_FSM_KV_STORE_KVFORM_H

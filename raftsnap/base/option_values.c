@@ -1,0 +1,14 @@
+/*
+ * option_values.c - the values of the options, which snaptool.c sets.
+ */
+#include "raftsnap/base/option_values.h"
+
+#include <stddef.h>
+
+struct tool_options snaptool;
+
+bool
+snaptool_has_source(void)
+{
+	return snaptool.dir != NULL || snaptool.server != NULL;
+}

@@ -1,0 +1,53 @@
+/*
+ * option_values.h - the values of the options.
+ */
+#ifndef RAFTSNAP_BASE_OPTION_VALUES_H
+#define RAFTSNAP_BASE_OPTION_VALUES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define TOOL_MEMBERS_MAX 16
+#define ADVANCE_BY_TIME UINT64_MAX
+
+enum earlier_state_kind {
+	MOMENT_NOW,   /* the current state */
+	MOMENT_TIME,  /* n: ms since 1970, by the clock in the log */
+	MOMENT_REV,   /* n: highest revision that the state may have */
+	MOMENT_INDEX, /* n: index of the last entry */
+};
+
+struct moment {
+	enum earlier_state_kind kind;
+	uint64_t n;
+};
+
+/* The values of the options. */
+struct tool_options {
+	const char *command; /* name of the command */
+	const char *dir;     /* --dir */
+	const char *server;  /* --endpoints */
+	const char *group;   /* --group */
+	const char *id;	     /* --id */
+	const char *cluster; /* --cluster */
+	/* arguments of --member, terminated by NULL */
+	const char *member[TOOL_MEMBERS_MAX + 1];
+	uint64_t advance;    /* --advance */
+	uint64_t start_ms;   /* --start; 0: not set */
+	uint64_t timeout_ms; /* --timeout */
+	struct moment at;    /* --at */
+	bool all;	     /* --all */
+	bool streams;	     /* --streams */
+	bool newest;	     /* --newest */
+	bool json;	     /* --json */
+	bool zero;	     /* --zero */
+};
+extern struct tool_options snaptool;
+
+/*
+ * Return true if --dir or --endpoints selects the source.  The command then has
+ * no operand for the input file.
+ */
+bool snaptool_has_source(void);
+
+#endif

@@ -1,0 +1,17 @@
+/*
+ * write_file.h - create temporary files, and write to a descriptor.
+ */
+#ifndef RAFTSNAP_BASE_WRITE_FILE_H
+#define RAFTSNAP_BASE_WRITE_FILE_H
+
+#include <stddef.h>
+
+/*
+ * Create an unnamed temporary file, which is deleted when its descriptor is
+ * closed.  Return the descriptor or -errno.
+ */
+int snaptool_temp_file(void);
+/* Write all bytes to a descriptor. */
+int snaptool_write(int fd, const void *, size_t);
+
+#endif

@@ -1,0 +1,524 @@
+/*
+ * s3.c - send a request to a bucket.
+ *
+ * curl(1) transfers the data.  It reads its options, including the signature,
+ * from standard input, because other users could see them on the command line.
+ *
+ * Two hashes of the content allow the object store to detect damage during the
+ * transfer.  SHA-256 is a part of the signature.  MD5 is also sent, because a
+ * bucket requires it if Object Lock is on by default.
+ */
+#include "raftsnap/bucket/s3.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <md5.h>
+#include <poll.h>
+#include <sha2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "raftctl/lib/base/base64.h"
+#include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
+#include "raftsnap/bucket/bucket.h"
+
+#define PROGRESS_MS 200 /* interval of progress reports */
+#define HEADER_MAX (BUCKET_URL_MAX + 64)
+/*
+ * Time limit for retries.  It must be less than 15 minutes, the lifetime of a
+ * signature.
+ */
+#define RETRY_S 600
+#define SLOW_S 300    /* how long a store may be silent while it joins parts */
+#define XML_MAX 16384 /* has room for a key that is escaped twice */
+#define READ_LEN (256u * 1024)
+/* Exit statuses of curl(1). */
+#define CURL_HTTP_ERROR 22
+#define CURL_WRITE_ERROR 23
+
+bool
+s3_is(const char *name)
+{
+	return strncmp(name, BUCKET_SCHEME, strlen(BUCKET_SCHEME)) == 0;
+}
+
+/*
+ * Return the value of the environment variable `a`.  If `a` is unset or empty,
+ * try `b`.  If that fails too, return the default in `otherwise`.
+ */
+static const char *
+get_setting(const char *a, const char *b, const char *otherwise)
+{
+	const char *value = getenv(a);
+
+	if (value == NULL || value[0] == '\0')
+		value = getenv(b);
+	return value != NULL && value[0] != '\0' ? value : otherwise;
+}
+
+static const char *
+get_region(void)
+{
+	return get_setting("AWS_REGION", "AWS_DEFAULT_REGION", "us-east-1");
+}
+
+/* ---- instructions for curl --------------------------------------------- */
+
+/*
+ * Write an option with a quoted value.  Escape quotes and backslashes in the
+ * value.
+ */
+static void
+put_option(FILE *f, const char *name, const char *value)
+{
+	fprintf(f, "%s = \"", name);
+	for (const char *p = value; *p != '\0'; p++)
+		fprintf(f, *p == '"' || *p == '\\' ? "\\%c" : "%c", *p);
+	fprintf(f, "\"\n");
+}
+
+static void
+put_header(FILE *f, const char *name, const char *value)
+{
+	char header[HEADER_MAX];
+
+	(void)snprintf(header, sizeof(header), "%s: %s", name, value);
+	put_option(f, "header", header);
+}
+
+static void
+put_fd(FILE *f, const char *name, int fd)
+{
+	fprintf(f, "%s = \"/dev/fd/%d\"\n", name, fd);
+}
+
+/* Hashes of the content.  The object store verifies them. */
+struct sums {
+	char sha256[SHA256_DIGEST_STRING_LENGTH];
+	char md5[BASE64_LEN(MD5_DIGEST_LENGTH) + 1]; /* in base64 */
+};
+
+/*
+ * Calculate the hashes of a whole file.  If `fd` is -1, calculate the hashes of
+ * empty content.
+ */
+static int
+hash_content(int fd, struct sums *s)
+{
+	uint8_t *buf = malloc(READ_LEN), md5[MD5_DIGEST_LENGTH];
+	ssize_t n = 0;
+	off_t at = 0;
+	int error = 0;
+	SHA2_CTX sha;
+	MD5_CTX md;
+
+	if (buf == NULL)
+		return -ENOMEM;
+	SHA256Init(&sha);
+	MD5Init(&md);
+	while (fd >= 0 && (n = pread(fd, buf, READ_LEN, at)) > 0) {
+		SHA256Update(&sha, buf, (size_t)n);
+		MD5Update(&md, buf, (size_t)n);
+		at += n;
+	}
+	if (n < 0)
+		error = -errno;
+	free(buf);
+	(void)SHA256End(&sha, s->sha256);
+	MD5Final(md5, &md);
+	base64_encode(md5, sizeof(md5), s->md5);
+	s->md5[BASE64_LEN(sizeof(md5))] = '\0';
+	return error;
+}
+
+/*
+ * Write the headers of the request, and sign them.  Without an AWS access key,
+ * the request stays unsigned, and works only for a public bucket.
+ */
+static int
+put_headers(FILE *f, const struct s3_request *q, const struct bucket_url *u,
+    const struct sums *sums)
+{
+	const bool sends = strcmp(q->method, "PUT") == 0;
+	struct bucket_signer s = {.key = getenv("AWS_ACCESS_KEY_ID"),
+	    .secret = getenv("AWS_SECRET_ACCESS_KEY"),
+	    .token = getenv("AWS_SESSION_TOKEN"),
+	    .region = get_region()};
+	char date[BUCKET_DATE_LEN], text[HEADER_MAX / 2];
+	const struct bucket_request r = {.method = q->method,
+	    .query = q->query,
+	    .url = u,
+	    .hash = sums->sha256,
+	    .md5 = sends ? sums->md5 : NULL,
+	    .date = date};
+	struct bucket_header h[BUCKET_HEADERS_MAX];
+	time_t now = time(NULL);
+	unsigned count;
+	struct tm tm;
+
+	if (s.key == NULL || s.secret == NULL || s.key[0] == '\0') {
+		if (sends)
+			put_header(f, "content-md5", sums->md5);
+		return 0;
+	}
+	if (s.token != NULL && s.token[0] == '\0')
+		s.token = NULL;
+	(void)strftime(
+	    date, sizeof(date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	if (!bucket_sign(&s, &r, text, sizeof(text)))
+		return -E2BIG;
+	count = bucket_headers(&s, &r, h);
+	for (unsigned i = 0; i < count; i++)
+		put_header(f, h[i].name, h[i].value);
+	put_header(f, "Authorization", text);
+	return 0;
+}
+
+/*
+ * Write the URL to curl's configuration.  If an upload URL ends with a slash,
+ * also set the option "request-target", so that curl does not append a file
+ * name.
+ */
+static void
+put_url(FILE *f, const struct s3_request *q, const struct bucket_url *u)
+{
+	const char *mark = q->query != NULL ? "?" : "";
+	const char *query = q->query != NULL ? q->query : "";
+
+	fprintf(f, "url = \"%s%s%s%s\"\n", u->origin, u->path, mark, query);
+	if (q->content >= 0 && u->path[strlen(u->path) - 1] == '/')
+		fprintf(
+		    f, "request-target = \"%s%s%s\"\n", u->path, mark, query);
+}
+
+/* Write the options that the signature does not cover. */
+static void
+put_transfer(FILE *f, const struct s3_request *q)
+{
+	const unsigned long long limit_s = (snaptool.timeout_ms + 999) / 1000;
+
+	put_option(f, "request", q->method);
+	if (q->range != NULL)
+		put_header(f, "Range", q->range);
+	if (q->if_match != NULL)
+		put_header(f, "If-Match", q->if_match);
+	if (q->content >= 0)
+		put_fd(f, "upload-file", q->content);
+	put_fd(f, "output", q->answer);
+	fprintf(f,
+	    "silent\nshow-error\nfail-with-body\npath-as-is\ngloboff\n"
+	    "retry = 3\nretry-max-time = %d\n"
+	    "connect-timeout = %llu\nspeed-limit = 1\nspeed-time = %llu\n"
+	    "write-out = \"\\nstatus %%{http_code}\\n\"\n",
+	    RETRY_S, limit_s,
+	    q->is_slow && limit_s < SLOW_S ? SLOW_S : limit_s);
+}
+
+/*
+ * Write the options for curl to a temporary file, and return its descriptor or
+ * -errno.  -EINVAL means that the name is invalid.
+ */
+static int
+write_instructions(const struct s3_request *q, int headers)
+{
+	const char *at =
+	    get_setting("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "");
+	int fd = memfd_create("curl", MFD_CLOEXEC), error = 0;
+	struct bucket_url u;
+	struct sums sums;
+	FILE *f;
+
+	if (fd < 0 || (f = fdopen(dup(fd), "w")) == NULL) {
+		error = -errno;
+		if (fd >= 0)
+			(void)close(fd);
+		return error;
+	}
+	if (!bucket_url(q->name, at, get_region(), &u))
+		error = -EINVAL;
+	if (error == 0)
+		error = hash_content(q->content, &sums);
+	if (error == 0) {
+		put_url(f, q, &u);
+		error = put_headers(f, q, &u, &sums);
+	}
+	put_transfer(f, q);
+	put_fd(f, "dump-header", headers);
+	if (fclose(f) != 0 && error == 0)
+		error = -errno;
+	if (error == 0 && lseek(fd, 0, SEEK_SET) == 0)
+		return fd;
+	(void)close(fd);
+	return error < 0 ? error : -EIO;
+}
+
+/* ---- curl ---------------------------------------------------------------- */
+
+/* Read the beginning of a file as a string. */
+static void
+read_text(int fd, char *text, size_t size)
+{
+	ssize_t n = pread(fd, text, size - 1, 0);
+
+	text[n < 0 ? 0 : n] = '\0';
+}
+
+/*
+ * Return how many bytes the curl process has read.  During an upload, most of
+ * these bytes come from the uploaded file.
+ */
+static uint64_t
+bytes_read(pid_t pid)
+{
+	char path[64], text[256] = "";
+	const char *line;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/io", (int)pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return 0;
+	read_text(fd, text, sizeof(text));
+	(void)close(fd);
+	line = strstr(text, "rchar: ");
+	return line == NULL ? 0 : strtoull(line + strlen("rchar: "), NULL, 10);
+}
+
+/*
+ * Report curl's progress.  The parameter `sent` is the total size of the
+ * upload, or 0 for a download.
+ */
+static void
+report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
+{
+	uint64_t now = sent > 0 ? bytes_read(pid) : 0;
+	struct stat st;
+
+	if (sent > 0 && now > sent)
+		now = sent;
+	if (sent == 0 && fstat(answer, &st) == 0)
+		now = (uint64_t)st.st_size;
+	if (now > *reported) {
+		meter_add(now - *reported);
+		*reported = now;
+	}
+}
+
+/*
+ * Wait for curl and return its exit status.  Return -errno if curl was killed
+ * by a signal, or if waiting has failed.
+ */
+static int
+wait_for_curl(pid_t pid, const struct s3_request *q)
+{
+	struct pollfd end = {.fd = pidfd_open(pid, 0), .events = POLLIN};
+	uint64_t reported = 0, sent = 0;
+	struct stat st;
+	int status;
+
+	if (q->is_metered && fstat(q->content, &st) == 0)
+		sent = (uint64_t)st.st_size;
+	while (end.fd >= 0 && poll(&end, 1, PROGRESS_MS) <= 0) {
+		if (snaptool_signal != 0 && !q->cleans_up)
+			(void)kill(pid, SIGTERM);
+		if (q->is_metered)
+			report_progress(pid, q->answer, sent, &reported);
+		meter_poke();
+	}
+	if (end.fd >= 0)
+		(void)close(end.fd);
+	while (waitpid(pid, &status, 0) < 0)
+		if (errno != EINTR)
+			return -errno;
+	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
+		meter_add(sent > reported ? sent - reported : 0);
+	return WIFEXITED(status) ? WEXITSTATUS(status) : -EINTR;
+}
+
+/* Run curl.  Its messages go to the descriptor `output`. */
+static int
+run_curl(int instructions_fd, int output, const struct s3_request *q)
+{
+	char words[][5] = {"curl", "-q", "-K", "-"};
+	char *argv[] = {words[0], words[1], words[2], words[3], NULL};
+	/* Do not use child_start(), because it forks.  During a restore, this
+	 * process may have the whole key-value store in memory, which makes a
+	 * fork expensive. */
+	const struct child_program program = {.path = argv[0],
+	    .argv = argv,
+	    .fd = {{instructions_fd, 0}, {output, 1}, {output, 2}},
+	    .fds = 3};
+	pid_t pid;
+	int error = child_spawn(&program, &pid);
+
+	return error < 0 ? error : wait_for_curl(pid, q);
+}
+
+/*
+ * Read the beginning of an XML response.  Skip the white space with which a
+ * store keeps a slow request alive.
+ */
+static void
+read_xml(int fd, char *xml, size_t size)
+{
+	size_t kept = 0;
+	char buf[4096];
+	ssize_t n;
+
+	for (off_t at = 0;
+	     kept < size - 1 && (n = pread(fd, buf, sizeof(buf), at)) > 0;
+	     at += n)
+		for (ssize_t i = 0; i < n && kept < size - 1; i++)
+			if (!isspace((unsigned char)buf[i]) ||
+			    (kept > 0 && xml[kept - 1] != '>'))
+				xml[kept++] = buf[i];
+	xml[kept] = '\0';
+}
+
+bool
+s3_element(
+    const struct s3_request *q, const char *name, char *text, size_t size)
+{
+	char xml[XML_MAX], tag[64];
+	const char *p;
+
+	read_xml(q->answer, xml, sizeof(xml));
+	(void)snprintf(tag, sizeof(tag), "<%s", name);
+	text[0] = '\0';
+	p = strstr(xml, tag);
+	if (p == NULL || (p = strchr(p, '>')) == NULL)
+		return false;
+	(void)snprintf(text, size, "%.*s", (int)strcspn(p + 1, "<"), p + 1);
+	return true;
+}
+
+int
+s3_report_refusal(const struct s3_request *q)
+{
+	const long code = q->code;
+	char what[128], why[1024];
+
+	(void)s3_element(q, "Code", what, sizeof(what));
+	(void)s3_element(q, "Message", why, sizeof(why));
+	fprintf(stderr, "raftsnap: '%s': HTTP status %ld%s%s%s%s\n", q->name,
+	    code, what[0] != '\0' ? ": " : "", what, why[0] != '\0' ? ": " : "",
+	    why);
+	switch (code) {
+	case 401:
+	case 403:
+		return TOOL_DENIED;
+	case 404:
+		return TOOL_INPUT;
+	case 408:
+	case 412: /* the object was replaced during a download */
+	case 429:
+		return TOOL_BUSY;
+	default:
+		return code >= 500 ? TOOL_BUSY : TOOL_IO;
+	}
+}
+
+static int
+check_result(struct s3_request *q, int status, int output)
+{
+	const char *name = q->name;
+	char text[1024], *line;
+	long code;
+
+	if (status < 0 && status != -EINTR) {
+		(void)snprintf(
+		    text, sizeof(text), "curl: %s", strerror(-status));
+		(void)snaptool_fail(status, name, text);
+		return TOOL_OS;
+	}
+	read_text(output, text, sizeof(text));
+	line = strstr(text, "\nstatus ");
+	code = line == NULL ? 0 : strtol(line + strlen("\nstatus "), NULL, 10);
+	q->code = code;
+	/* An empty object has no range. */
+	if ((status == 0 && code / 100 == 2) ||
+	    (code == S3_NO_RANGE && q->range != NULL && q->if_match == NULL))
+		return TOOL_OK;
+	/* If a bucket is in another region, the response is a redirect (301).
+	 * curl does not treat this as an error. */
+	if ((status == 0 || status == CURL_HTTP_ERROR) && code > 0)
+		return s3_report_refusal(q);
+	text[strcspn(text, "\n")] = '\0';
+	if (snaptool_signal == 0)
+		fprintf(stderr, "raftsnap: '%s': %s\n", name,
+		    text[0] != '\0' ? text : "curl was killed");
+	return status == CURL_WRITE_ERROR ? TOOL_IO : TOOL_UNAVAILABLE;
+}
+
+static void
+copy_header(const char *line, const char *name, char *value, size_t size)
+{
+	if (strncasecmp(line, name, strlen(name)) != 0)
+		return;
+	line += strlen(name);
+	line += strspn(line, " \t");
+	(void)snprintf(value, size, "%.*s", (int)strcspn(line, "\r\n"), line);
+}
+
+/* Read the headers of the last response.  The file has all responses. */
+static void
+read_headers(struct s3_request *q, int fd)
+{
+	FILE *f = fdopen(dup(fd), "r");
+	char line[1024];
+
+	while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
+		if (strncmp(line, "HTTP/", strlen("HTTP/")) == 0)
+			q->etag[0] = q->content_range[0] = '\0';
+		copy_header(line, "ETag:", q->etag, sizeof(q->etag));
+		copy_header(line, "Content-Range:", q->content_range,
+		    sizeof(q->content_range));
+	}
+	if (f != NULL)
+		(void)fclose(f);
+}
+
+int
+s3_send(struct s3_request *q)
+{
+	struct s3_request own = *q;
+	int output = memfd_create("said", MFD_CLOEXEC), in, status;
+	/* curl inherits this descriptor and the two duplicates. */
+	int headers = memfd_create("headers", 0);
+
+	own.content = q->content < 0 ? -1 : dup(q->content);
+	own.answer = dup(q->answer);
+	if (own.answer < 0 || output < 0 || headers < 0 ||
+	    (q->content >= 0 && own.content < 0) || ftruncate(q->answer, 0) < 0)
+		in = -errno;
+	else
+		in = write_instructions(&own, headers);
+	if (in == -EINVAL) {
+		fprintf(stderr,
+		    "raftsnap: invalid name '%s': use s3://BUCKET/KEY\n",
+		    q->name);
+		status = TOOL_USAGE;
+	} else if (in < 0) {
+		status = snaptool_fail(in, q->name, NULL);
+	} else {
+		status = check_result(q, run_curl(in, output, q), output);
+		read_headers(q, headers);
+		(void)close(in);
+	}
+	(void)close(output);
+	(void)close(headers);
+	(void)close(own.content);
+	(void)close(own.answer);
+	return status;
+}

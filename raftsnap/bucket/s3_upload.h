@@ -1,0 +1,26 @@
+/*
+ * s3_upload.h - write an object of unknown size to a bucket.
+ *
+ * Results are as in s3.h.
+ */
+#ifndef RAFTSNAP_BUCKET_S3_UPLOAD_H
+#define RAFTSNAP_BUCKET_S3_UPLOAD_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct s3_upload;
+
+int s3_upload_open(const char *name, struct s3_upload **);
+/* Use small parts, although a single request might be enough. */
+void s3_upload_use_parts(struct s3_upload *);
+int s3_upload_write(struct s3_upload *, const void *, size_t);
+/*
+ * Create the object if `status` is 0, and otherwise discard the parts.  The
+ * bucket never has a partial object.  Return the final status.
+ */
+int s3_upload_close(struct s3_upload *, int status);
+/* Return the length of a small part.  Part numbers begin at 1. */
+uint64_t s3_part_len(unsigned number);
+
+#endif

@@ -1,0 +1,39 @@
+/*
+ * output.c - write the file of a command to a descriptor or to a bucket.
+ */
+#include "raftsnap/io/output.h"
+
+#include <errno.h>
+
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/write_file.h"
+#include "raftsnap/bucket/s3_upload.h"
+
+int
+output_write(struct tool_output *out, const void *data, size_t len)
+{
+	int error;
+
+	if (out->status != TOOL_OK)
+		return out->status;
+	if (out->write_cb != NULL)
+		out->write_cb(out->ctx);
+	if (out->upload != NULL)
+		out->status = s3_upload_write(out->upload, data, len);
+	else if ((error = snaptool_write(out->fd, data, len)) < 0)
+		out->status = snaptool_fail(error, "output", NULL);
+	return out->status;
+}
+
+int
+output_put(void *out, const void *data, size_t len)
+{
+	return output_write(out, data, len) == TOOL_OK ? 0 : -EIO;
+}
+
+void
+output_expect_streams(struct tool_output *out)
+{
+	if (out->upload != NULL)
+		s3_upload_use_parts(out->upload);
+}

@@ -1,0 +1,162 @@
+/*
+ * read_source.c - read from an open source of snapshots, and close it.
+ */
+#include "raftsnap/io/read_source.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/write_file.h"
+#include "raftsnap/bucket/s3_download.h"
+#include "raftsnap/io/output.h"
+#include "raftsnap/io/server_snapshot.h"
+
+void
+snaptool_close(struct tool_input *in)
+{
+	if (in->fd > STDIN_FILENO)
+		(void)close(in->fd);
+	download_close(in->remote);
+	in->remote = NULL;
+	s3_download_close(in->object);
+	in->object = NULL;
+}
+
+static int64_t
+get_head(struct tool_input *in, void *buf, size_t len)
+{
+	size_t n = in->head_len - in->head_at;
+
+	if (n > len)
+		n = len;
+	memcpy(buf, in->head + in->head_at, n);
+	in->head_at += n;
+	return (int64_t)n;
+}
+
+int64_t
+snaptool_get_source(struct tool_input *in, void *buf, size_t len)
+{
+	ssize_t n;
+
+	if (in->remote != NULL)
+		return download_get(in->remote, buf, len);
+	if (in->object != NULL)
+		return s3_download_get(in->object, buf, len);
+	n = read(in->fd, buf, len);
+	return n < 0 ? -errno : n;
+}
+
+int64_t
+snaptool_get_raw(struct tool_input *in, void *buf, size_t len)
+{
+	int64_t n;
+
+	do {
+		if (snaptool_signal != 0)
+			return -EINTR;
+		n = in->head_at < in->head_len
+			? get_head(in, buf, len)
+			: snaptool_get_source(in, buf, len);
+		meter_poke();
+	} while (n == -EINTR);
+	if (n < 0)
+		return n;
+	meter_add((uint64_t)n);
+	if (in->copy != NULL && n > 0 &&
+	    output_put(in->copy, buf, (size_t)n) < 0)
+		return -EIO;
+	return n;
+}
+
+int64_t
+snaptool_get(void *input, void *buf, size_t len)
+{
+	struct tool_input *in = input;
+	int64_t n;
+
+	if (!in->is_backup)
+		return snaptool_get_raw(in, buf, len);
+	if (len > in->left)
+		len = (size_t)in->left;
+	n = len > 0 ? snaptool_get_raw(in, buf, len) : 0;
+	if (n > 0)
+		in->left -= (uint64_t)n;
+	return n;
+}
+
+int
+snaptool_make_seekable(struct tool_input *in)
+{
+	const uint64_t left = in->left;
+	uint8_t buf[65536];
+	struct stat st;
+	int64_t n = 0;
+	int fd, error = 0;
+
+	if (in->fd >= 0 && fstat(in->fd, &st) == 0 && S_ISREG(st.st_mode))
+		return TOOL_OK;
+	fd = snaptool_temp_file();
+	if (fd < 0)
+		fd = memfd_create("snapshot", MFD_CLOEXEC);
+	if (fd < 0)
+		return snaptool_fail(-errno, "temporary file", NULL);
+	while (error == 0 && (n = snaptool_get(in, buf, sizeof(buf))) > 0)
+		error = snaptool_write(fd, buf, (size_t)n);
+	if (error < 0 || n < 0) {
+		(void)close(fd);
+		return error < 0 ? snaptool_fail(error, "temporary file", NULL)
+				 : snaptool_input_fail(in, (int)n, NULL);
+	}
+	snaptool_close(in);
+	(void)lseek(fd, 0, SEEK_SET);
+	in->fd = fd;
+	in->left = left;
+	return TOOL_OK;
+}
+
+int
+snaptool_reader(
+    struct tool_input *in, struct snap_reader **r, struct errtext *et)
+{
+	int error;
+
+	if (backup_at_stream(in))
+		return errtext(et, -EINVAL,
+		    "'%s' is a stream group, which has no keys: it can only be "
+		    "restored or copied with the whole backup",
+		    in->entry.name);
+	error = snap_reader_new(snaptool_get, in, r, et);
+	if (error == 0 && in->is_backup &&
+	    snap_reader_meta(*r)->group != in->entry.group)
+		error = errtext(et, -EBADMSG,
+		    "the backup entry for group %u contains a snapshot of "
+		    "another group",
+		    in->entry.group);
+	return error;
+}
+
+int
+snaptool_input_fail(const struct tool_input *in, int error, const char *why)
+{
+	if (in->remote != NULL && download_status(in->remote) != TOOL_OK) {
+		fprintf(stderr, "raftsnap: '%s': %s\n", in->name,
+		    download_error(in->remote));
+		return download_status(in->remote);
+	}
+	/* These two have printed their error. */
+	if (in->object != NULL && s3_download_status(in->object) != TOOL_OK)
+		return s3_download_status(in->object);
+	if (in->copy != NULL && in->copy->status != TOOL_OK)
+		return in->copy->status;
+	/* Print no error: the user has interrupted the program. */
+	if (error == -EINTR && snaptool_signal != 0)
+		return TOOL_IO;
+	return snaptool_fail(error, in->name, why);
+}

@@ -1,0 +1,66 @@
+/*
+ * read_source.h - read from an open source of snapshots, and close it.
+ */
+#ifndef RAFTSNAP_IO_READ_SOURCE_H
+#define RAFTSNAP_IO_READ_SOURCE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftsnap/bucket/s3_download.h"
+#include "raftsnap/io/output.h"
+#include "raftsnap/io/server_snapshot.h"
+#include "raftwal/snapshot/backup_format.h"
+#include "raftwal/snapshot/snapshot.h"
+
+/*
+ * A source of snapshots: a file, standard input, the newest snapshot in a data
+ * directory, a server, or an object in a bucket.
+ */
+struct tool_input {
+	const char *name; /* name in messages */
+	char path[4096];  /* path of the file in a data directory */
+	int fd;
+	struct download *remote;
+	struct s3_download *object;
+	uint64_t total;		  /* length in bytes; 0: unknown */
+	struct tool_output *copy; /* gets a copy of all input, or NULL */
+	/* first block of the file, which shows whether it is a backup */
+	uint8_t head[BACKUP_BLOCK_LEN];
+	size_t head_len, head_at;
+	bool is_backup;		   /* false: a single snapshot */
+	struct backup_entry entry; /* current entry of a backup */
+	uint64_t left;		   /* unread bytes of the current entry */
+};
+
+void snaptool_close(struct tool_input *);
+/*
+ * Copy a snapshot from a pipe or a server to a temporary file, so that it can
+ * be read twice.  Return 0, or an exit status after the error was printed.
+ */
+int snaptool_make_seekable(struct tool_input *);
+/* Read from the snapshot, or from the current snapshot of a backup. */
+int64_t snaptool_get(void *input, void *, size_t);
+/*
+ * Create a reader for this snapshot, and read its header.  Return 0 or -errno.
+ */
+int snaptool_reader(
+    struct tool_input *, struct snap_reader **, struct errtext *);
+/* Read the bytes after `head`, without a copy or a retry. */
+int64_t snaptool_get_source(struct tool_input *, void *, size_t);
+/* Read the next bytes of the file, including the headers of a backup. */
+int64_t snaptool_get_raw(struct tool_input *, void *, size_t);
+/*
+ * Print an error about the source, and return the matching exit status.  `why`
+ * can be NULL or empty.
+ */
+int snaptool_input_fail(const struct tool_input *, int error, const char *why);
+
+static inline bool
+backup_at_stream(const struct tool_input *in)
+{
+	return in->entry.part == BACKUP_HEAD;
+}
+
+#endif

@@ -1,0 +1,442 @@
+/*
+ * server_snapshot.c - read a snapshot from a running server, in pieces with
+ * checksums: raftrpc(5).
+ *
+ * The first request is a linearizable read.  It makes the server apply all
+ * writes that any server has acknowledged so far.  raftsnap then requests a new
+ * snapshot, which includes these writes.  With --newest, the server sends an
+ * existing snapshot instead, so no leader is needed.
+ */
+#include "raftsnap/io/server_snapshot.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/wire/registry.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
+#include "raftwal/file/crc32c.h"
+
+#define HASH_LEN 32
+#define SNAPSHOT_MS 60000 /* time limit for writing a snapshot */
+#define SNAPSHOT_TRIES 60
+#define SNAPSHOT_PAUSE_MS 50 /* lets a lagging server catch up */
+
+struct download {
+	struct client_sync *sync;
+	const char *group; /* name or number, or NULL */
+	char hash[HASH_LEN + 1];
+	uint64_t total, offset;
+	/* last piece; `data` is its unread part */
+	struct client_answer answer;
+	struct mp_span data;
+	int status;
+	char why[WIRE_ERROR_TEXT_MAX];
+};
+
+static int
+set_error(struct download *r, const struct wire_error *e)
+{
+	r->status = wire_status_info(e->status)->exit;
+	if (wire_error_text(e, r->why)[0] == '\0')
+		(void)snprintf(r->why, sizeof(r->why), "%s",
+		    wire_status_info(e->status)->name);
+	return -EREMOTEIO;
+}
+
+int
+download_set_error(struct download *r, int status, const char *why)
+{
+	r->status = status;
+	(void)snprintf(r->why, sizeof(r->why), "%s", why);
+	return -EREMOTEIO;
+}
+
+static int
+set_protocol_error(struct download *r, const char *what)
+{
+	return download_set_error(r, TOOL_PROTOCOL, what);
+}
+
+/* Send a request.  r->answer contains the response until the next call. */
+static enum wire_status
+call_server(struct download *r, const char *method, const struct mp_buf *params,
+    uint64_t limit_ms)
+{
+	mp_buf_release(&r->answer.result);
+	r->data = mp_span("", 0);
+	return client_sync_call(r->sync, method,
+	    params != NULL ? mp_span(params->data, params->len)
+			   : mp_span("", 0),
+	    CLIENT_READ, (uint32_t)limit_ms, &r->answer);
+}
+
+static int
+get_answer_map(struct download *r, struct mp_map *m)
+{
+	struct mp_cur cur = mp_cur(r->answer.result.data, r->answer.result.len);
+
+	return mp_read_mapping(&cur, m);
+}
+
+int
+download_call(struct download *r, const char *method,
+    const struct mp_buf *params, struct mp_map *m)
+{
+	r->status = TOOL_OK;
+	if (call_server(r, method, params, snaptool.timeout_ms) != WIRE_OK)
+		return set_error(r, &r->answer.error);
+	return get_answer_map(r, m) < 0
+		   ? set_protocol_error(r, "the response is not a map")
+		   : 0;
+}
+
+/*
+ * Do a linearizable read, so that the server applies all acknowledged requests.
+ * Read only raftkit's own keys, because a backup client might lack the
+ * permission to read other keys.
+ */
+static int
+catch_up(struct download *r, struct mp_buf *b)
+{
+	mp_put_array(b, 2);
+	mp_put_str(b, REGISTRY_OURS);
+	mp_put_map(b, 2);
+	mp_put_kv_u64(b, "limit", 1);
+	mp_put_kv_bool(b, "keys_only", true);
+	return call_server(r, "list", b, snaptool.timeout_ms) == WIRE_OK
+		   ? 0
+		   : set_error(r, &r->answer.error);
+}
+
+static int
+get_applied(struct download *r, struct mp_buf *b, uint64_t *applied)
+{
+	struct mp_map m;
+
+	mp_buf_reset(b);
+	mp_put_array(b, 0);
+	if (call_server(r, "status", b, snaptool.timeout_ms) != WIRE_OK)
+		return set_error(r, &r->answer.error);
+	if (get_answer_map(r, &m) < 0 || mp_get_u64(&m, "applied", applied) < 0)
+		return set_protocol_error(r, "invalid response to 'status'");
+	return 0;
+}
+
+int
+download_stay(struct download *r)
+{
+	const struct client_config c = {.endpoints = r->answer.endpoint,
+	    .group = r->group,
+	    .stall_ms = SNAPSHOT_MS};
+	struct client_sync *sync;
+	struct errtext et = {""};
+
+	if (client_sync_open(&c, &sync, &et) < 0)
+		return set_protocol_error(r, et.text);
+	client_sync_close(r->sync);
+	r->sync = sync;
+	return 0;
+}
+
+int
+download_select(struct download *r, const struct mp_map *m, uint64_t *total)
+{
+	struct mp_span hash;
+
+	if (mp_get_u64(m, "bytes", total) < 0 ||
+	    mp_get_bytes(m, "hash", &hash, HASH_LEN) < 0 ||
+	    hash.len != HASH_LEN)
+		return set_protocol_error(
+		    r, "invalid description of a snapshot");
+	memcpy(r->hash, hash.p, HASH_LEN);
+	r->total = *total;
+	r->offset = 0;
+	return 0;
+}
+
+static int
+read_snapshot_answer(struct download *r, uint64_t *index)
+{
+	struct mp_map m;
+
+	if (get_answer_map(r, &m) < 0 || mp_get_u64(&m, "index", index) < 0)
+		return set_protocol_error(r, "invalid response to 'snapshot'");
+	return download_select(r, &m, &r->total);
+}
+
+/*
+ * Ask the server for a snapshot.  The parameter `from` is the lowest acceptable
+ * snapshot index.
+ */
+static int
+request_snapshot(struct download *r, struct mp_buf *b, uint64_t from)
+{
+	mp_buf_reset(b);
+	mp_put_array(b, 1);
+	mp_put_map(b, 1);
+	mp_put_kv_bool(b, "newest", snaptool.newest);
+	for (unsigned i = 0; i < SNAPSHOT_TRIES && snaptool_signal == 0; i++) {
+		uint64_t index = 0;
+		enum wire_status s = call_server(r, "snapshot", b,
+		    snaptool.newest ? snaptool.timeout_ms : SNAPSHOT_MS);
+		int error;
+
+		if (s == WIRE_UNKNOWN)
+			continue; /* the server is still writing the snapshot */
+		if (s != WIRE_OK)
+			return set_error(r, &r->answer.error);
+		error = read_snapshot_answer(r, &index);
+		if (error < 0 || index >= from)
+			return error;
+		(void)poll(NULL, 0, SNAPSHOT_PAUSE_MS);
+	}
+	return set_protocol_error(
+	    r, "the server did not write a new snapshot in time");
+}
+
+static int
+begin_transfer(struct download *r, struct mp_buf *b, uint64_t index)
+{
+	uint64_t from = 0;
+	int error = 0;
+
+	if (!snaptool.newest) {
+		error = catch_up(r, b);
+		if (error == 0)
+			error = download_stay(r);
+		if (error == 0)
+			error = get_applied(r, b, &from);
+		if (from < index)
+			from = index;
+		return error == 0 ? request_snapshot(r, b, from) : error;
+	}
+	error = request_snapshot(r, b, 0);
+	return error == 0 ? download_stay(r) : error;
+}
+
+/*
+ * Read the settings on the first call only, so that the strings from
+ * settings_get() stay valid.
+ */
+static int
+read_settings(void)
+{
+	static bool are_read;
+	struct errtext et = {""};
+
+	if (are_read)
+		return TOOL_OK;
+	if (settings_read(&et) < 0) {
+		fprintf(stderr, "raftsnap: %s\n", et.text);
+		return TOOL_CONFIG;
+	}
+	are_read = true;
+	return TOOL_OK;
+}
+
+int
+download_default(const char **endpoints)
+{
+	int status = read_settings();
+
+	if (status == TOOL_OK)
+		*endpoints = settings_get("RAFT_ENDPOINTS");
+	if (*endpoints != NULL && **endpoints == '\0')
+		*endpoints = NULL;
+	return status;
+}
+
+int
+download_new(const char *endpoints, const char *group, struct download **out)
+{
+	const struct client_config c = {
+	    .endpoints = endpoints, .group = group, .stall_ms = SNAPSHOT_MS};
+	struct download *r = calloc(1, sizeof(*r));
+	struct errtext et = {""};
+	int status = read_settings(), error;
+
+	if (status != TOOL_OK || r == NULL) {
+		free(r);
+		return status != TOOL_OK
+			   ? status
+			   : snaptool_fail(-ENOMEM, endpoints, NULL);
+	}
+	r->group = group;
+	mp_buf_init(&r->answer.result);
+	error = client_sync_open(&c, &r->sync, &et);
+	if (error < 0) {
+		fprintf(stderr, "raftsnap: %s\n", et.text);
+		free(r);
+		return error == -EHOSTUNREACH ? TOOL_UNAVAILABLE : TOOL_USAGE;
+	}
+	*out = r;
+	return TOOL_OK;
+}
+
+int
+download_open(const char *endpoints, const char *group, uint64_t index,
+    struct download **out, uint64_t *total)
+{
+	struct download *r = NULL;
+	struct mp_buf b;
+	int status = download_new(endpoints, group, &r);
+
+	if (r == NULL)
+		return status;
+	mp_buf_init(&b);
+	if (begin_transfer(r, &b, index) < 0) {
+		status = r->status;
+		fprintf(stderr, "raftsnap: '%s': %s\n", endpoints, r->why);
+	}
+	mp_buf_release(&b);
+	if (status == TOOL_OK) {
+		*total = r->total;
+		*out = r;
+	} else {
+		download_close(r);
+	}
+	return status;
+}
+
+/* Fetch the next piece of the snapshot, starting at r->offset. */
+static int
+fetch_piece(struct download *r)
+{
+	struct mp_buf b;
+	struct mp_map m;
+	uint64_t offset, total, check;
+	enum wire_status s;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, r->hash);
+	mp_put_u64(&b, r->offset);
+	s = call_server(r, "snapshot.read", &b, snaptool.timeout_ms);
+	mp_buf_release(&b);
+	if (s != WIRE_OK)
+		return set_error(r, &r->answer.error);
+	if (get_answer_map(r, &m) < 0 ||
+	    mp_get_u64(&m, "offset", &offset) < 0 ||
+	    mp_get_u64(&m, "total", &total) < 0 ||
+	    mp_get_u64(&m, "check", &check) < 0 ||
+	    mp_get_bytes(&m, "data", &r->data, SIZE_MAX) < 0 ||
+	    offset != r->offset || total != r->total ||
+	    r->data.len > total - offset ||
+	    (r->data.len == 0 && offset < total))
+		return set_protocol_error(
+		    r, "invalid response to 'snapshot.read'");
+	/* Detect corruption in transit here, because no other check covers
+	 * these bytes. */
+	if (crc32c(0, r->data.p, r->data.len) != check)
+		return set_protocol_error(
+		    r, "checksum error in the received data");
+	r->offset += r->data.len;
+	return 0;
+}
+
+int64_t
+download_get(struct download *r, void *buf, size_t len)
+{
+	size_t n;
+
+	if (r->data.len == 0 && r->offset < r->total) {
+		int error = fetch_piece(r);
+
+		if (error < 0)
+			return error;
+	}
+	n = r->data.len < len ? r->data.len : len;
+	memcpy(buf, r->data.p, n);
+	r->data.p += n;
+	r->data.len -= n;
+	return (int64_t)n;
+}
+
+static int
+list_page(struct download *r, bool is_stale, const char *after,
+    struct registry_page *page)
+{
+	struct mp_buf b;
+	struct mp_map m;
+	int error;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_str(&b, REGISTRY_PREFIX);
+	mp_put_map(&b, (uint32_t)is_stale + (after[0] != '\0'));
+	if (is_stale)
+		mp_put_kv_str(&b, "read", "stale");
+	if (after[0] != '\0')
+		mp_put_kv_str(&b, "after", after);
+	error = download_call(r, "list", &b, &m);
+	mp_buf_release(&b);
+	if (error == 0 &&
+	    registry_page(
+		mp_span(r->answer.result.data, r->answer.result.len), page) < 0)
+		return set_protocol_error(r, "invalid response to 'list'");
+	return error;
+}
+
+int
+download_list_groups(struct download *r, bool is_stale,
+    int (*each)(const struct registry_group *, void *), void *ctx)
+{
+	struct registry_page page = {.more = true};
+	char after[REGISTRY_NAME_MAX + sizeof(REGISTRY_PREFIX) + 20] = "";
+	struct registry_group g;
+	int result = 0;
+
+	while (page.more && result == 0) {
+		result = list_page(r, is_stale, after, &page);
+		while (result == 0 && registry_next(&page, &g) == 1)
+			result = g.removed ? 0 : each(&g, ctx);
+		if (result != 0 || page.last.len == 0 ||
+		    page.last.len >= sizeof(after))
+			break;
+		memcpy(after, page.last.p, page.last.len);
+		after[page.last.len] = '\0';
+	}
+	return result;
+}
+
+static int
+stop_at_group(const struct registry_group *g, void *ctx)
+{
+	(void)g, (void)ctx;
+	return 1;
+}
+
+/* The result is false if the client has no permission to read the registry. */
+bool
+download_has_others(struct download *r)
+{
+	return download_list_groups(r, true, stop_at_group, NULL) == 1;
+}
+
+int
+download_status(const struct download *r)
+{
+	return r->status;
+}
+
+const char *
+download_error(const struct download *r)
+{
+	return r->why;
+}
+
+void
+download_close(struct download *r)
+{
+	if (r == NULL)
+		return;
+	mp_buf_release(&r->answer.result);
+	client_sync_close(r->sync);
+	free(r);
+}

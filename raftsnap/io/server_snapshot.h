@@ -1,0 +1,58 @@
+/*
+ * server_snapshot.h - send requests to a running server, and read snapshots.
+ */
+#ifndef RAFTSNAP_IO_SERVER_SNAPSHOT_H
+#define RAFTSNAP_IO_SERVER_SNAPSHOT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/registry.h"
+
+struct download;
+
+/*
+ * Set *endpoints to the default servers from the environment or from the client
+ * settings.  Set it to NULL if there are none.  Return an exit status.
+ */
+int download_default(const char **endpoints);
+/*
+ * Request a snapshot of a group from a server.  If `group` is NULL, use
+ * RAFT_GROUP or the first group.  With --newest, the server sends an existing
+ * snapshot, otherwise a new one that includes the entry `index`.  Return 0, or
+ * an exit status after the error was printed.
+ */
+int download_open(const char *endpoints, const char *group, uint64_t index,
+    struct download **, uint64_t *total);
+/* Like download_open(), but send no request.  `group` must stay valid. */
+int download_new(const char *endpoints, const char *group, struct download **);
+/*
+ * The next five functions return 0, or -errno after they have set
+ * download_status() and download_error().
+ *
+ * Send a read.  Its result must be a map, which is valid until the next call.
+ * `params` can be NULL.
+ */
+int download_call(struct download *, const char *method,
+    const struct mp_buf *params, struct mp_map *);
+/* Send all further requests to the server that sent the last response. */
+int download_stay(struct download *);
+/* Let download_get() read the snapshot that a result describes. */
+int download_select(struct download *, const struct mp_map *, uint64_t *total);
+/* Call `each` for all groups except group 1, until it returns other than 0. */
+int download_list_groups(struct download *, bool is_stale,
+    int (*each)(const struct registry_group *, void *ctx), void *ctx);
+int download_set_error(struct download *, int status, const char *why);
+int64_t download_get(struct download *, void *, size_t);
+/*
+ * Return true if the cluster has groups other than group 1.  The remote must
+ * have been opened for group 1.
+ */
+bool download_has_others(struct download *);
+int download_status(const struct download *); /* exit status after an error */
+const char *download_error(const struct download *);
+void download_close(struct download *);
+
+#endif

@@ -1,0 +1,45 @@
+/*
+ * regroup.h - assign the additional groups to the servers of a new cluster.
+ */
+#ifndef RAFTSNAP_RESTORE_REGROUP_H
+#define RAFTSNAP_RESTORE_REGROUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/registry.h"
+#include "raftd/fsm/fsm.h"
+#include "raftsnap/base/option_values.h"
+#include "raftwal/snapshot/snapshot.h"
+
+struct new_member {
+	uint64_t id;
+	const char *address;
+};
+/*
+ * Choose the members that get a replica of a group.  Separate runs of raftsnap
+ * make the same choices if they call regroup_choose() for all groups in the
+ * same order.
+ */
+struct regroup {
+	const struct new_member *member;
+	unsigned count;
+	unsigned replicas[TOOL_MEMBERS_MAX]; /* replicas per member so far */
+};
+void regroup_choose(struct regroup *, const struct snap_meta *first,
+    const struct snap_meta *group, bool has[TOOL_MEMBERS_MAX]);
+/*
+ * Read the record of a group from the store of the first group.  Return -ENOENT
+ * if the group does not exist.
+ */
+int regroup_find(const struct fsm *, uint32_t group, struct registry_group *);
+int regroup_rewrite(struct fsm *, const struct registry_group *);
+/*
+ * Mark the groups that were not restored: replace the addresses in their
+ * records, so that these groups are unreachable.  The array `restored` lists
+ * the other groups.  Add the number of marked groups to *lost.
+ */
+int regroup_mark_lost(
+    struct fsm *, const uint32_t *restored, unsigned count, unsigned *lost);
+
+#endif

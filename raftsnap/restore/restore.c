@@ -1,0 +1,494 @@
+/*
+ * restore.c - raftsnap restore: create the data directories of a new cluster
+ * that begins with a snapshot.
+ */
+#include "raftsnap/restore/restore.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/units.h"
+#include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftd/fsm/kv/store/restored_cluster.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
+#include "raftsnap/io/backup_groups.h"
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/restore/create_directories.h"
+#include "raftsnap/restore/regroup.h"
+#include "raftsnap/restore/restore_stream.h"
+#include "raftsnap/state/open_snapshot.h"
+#include "raftsnap/state/state.h"
+#include "raftsnap/state/stream_backup.h"
+#include "raftwal/directory/membership.h"
+
+#define ADDRESS_MAX 127
+
+static int
+compare_members(const void *a, const void *b)
+{
+	const struct new_member *x = a, *y = b;
+
+	return x->id < y->id ? -1 : x->id > y->id;
+}
+
+static bool
+parse_member(const char *text, struct new_member *m)
+{
+	char *end;
+
+	m->id = strtoull(text, &end, 10);
+	m->address = end + 1;
+	return m->id != 0 && m->id <= INT64_MAX && *end == '=' &&
+	       text[0] != '-' && end[1] != '\0' &&
+	       strlen(end + 1) <= ADDRESS_MAX;
+}
+
+/*
+ * Check the peer addresses of the members.  Skip the check for a one-member
+ * cluster, because that member publishes its own address at startup.
+ */
+static bool
+addresses_are_valid(const struct new_member *m, unsigned n)
+{
+	struct errtext et = {""};
+	struct endpoint e;
+
+	for (unsigned i = 0; i < n && n > 1; i++)
+		if (endpoint_parse(
+			m[i].address, strlen(m[i].address), &e, &et) < 0) {
+			fprintf(stderr, "raftsnap: --member: %s\n", et.text);
+			return false;
+		}
+	return true;
+}
+
+/*
+ * Parse the ID=ADDR argument of each --member option, and sort the members by
+ * ID.  Return the number of members, or 0 after printing an error.
+ */
+static unsigned
+read_members(struct new_member *m)
+{
+	unsigned n = 0;
+
+	for (; snaptool.member[n] != NULL; n++) {
+		if (parse_member(snaptool.member[n], &m[n]))
+			continue;
+		fprintf(stderr,
+		    "raftsnap: invalid value for --member: '%s': use ID=ADDR, "
+		    "such as 1=10.0.0.1:7000\n",
+		    snaptool.member[n]);
+		return 0;
+	}
+	if (n == 0)
+		fprintf(stderr, "raftsnap: no members: name each member of the "
+				"new cluster with --member ID=ADDR\n");
+	qsort(m, n, sizeof(m[0]), compare_members);
+	for (unsigned i = 1; i < n; i++) {
+		if (m[i].id != m[i - 1].id)
+			continue;
+		fprintf(stderr, "raftsnap: two members have the ID %llu\n",
+		    (unsigned long long)m[i].id);
+		return 0;
+	}
+	return addresses_are_valid(m, n) ? n : 0;
+}
+
+/*
+ * Return the argument of --id, or 0 if the option is not set.  Return
+ * UINT64_MAX after printing an error.
+ */
+static uint64_t
+read_id(const struct new_member *m, unsigned n)
+{
+	uint64_t id;
+
+	if (snaptool.id == NULL || n == 0)
+		return 0;
+	if (units_u64(snaptool.id, &id) == 0)
+		for (unsigned i = 0; i < n; i++)
+			if (m[i].id == id)
+				return id;
+	fprintf(stderr, "raftsnap: --id '%s': no --member has this ID\n",
+	    snaptool.id);
+	return UINT64_MAX;
+}
+
+/*
+ * Write a Raft configuration that includes member m[i] if has[i] is true.  If
+ * `has` is NULL, include all members.
+ */
+static void
+put_config(
+    struct mp_buf *b, const struct new_member *m, unsigned n, const bool *has)
+{
+	struct membership all = {.count = 0};
+
+	for (unsigned i = 0; i < n; i++)
+		all.count += has == NULL || has[i];
+	membership_begin(b, &all);
+	for (unsigned i = 0; i < n; i++)
+		if (has == NULL || has[i])
+			membership_put(
+			    b, &(struct membership_member){.id = m[i].id,
+				   .voter = 1,
+				   .address = m[i].address});
+	membership_end(b, &all);
+}
+
+/* ---- id and revision of the new cluster -------------------------------- */
+
+/*
+ * Return true if separate runs of raftsnap must all choose the same cluster ID.
+ * This is necessary if the cluster has several members and --id, --cluster or
+ * --start is given.
+ *
+ * The ID is then calculated from all options that determine the initial state.
+ * Servers that were restored with different options therefore refuse each
+ * other's connections.
+ */
+static bool
+is_id_fixed(uint64_t self, unsigned members)
+{
+	return members > 1 && (self != 0 || snaptool.cluster != NULL ||
+				  snaptool.start_ms != 0);
+}
+
+/*
+ * Add a name and a value to the hash for the cluster ID.  Callers do not add a
+ * value that is the default, because earlier releases did not hash these
+ * values.  With the defaults, all releases therefore calculate the same ID.
+ */
+static void
+hash_choice(XXH3_state_t *s, const char *name, uint64_t value)
+{
+	(void)XXH3_128bits_update(s, name, strlen(name) + 1);
+	(void)XXH3_128bits_update(s, &value, sizeof(value));
+}
+
+/*
+ * Create the new cluster ID, which always differs from the old one.  `lost`
+ * counts the groups whose data is not restored.
+ */
+static int
+cluster_id(const uint8_t source[SNAP_ID_LEN], const struct mp_buf *config,
+    unsigned lost, bool fixed_id, uint8_t *id)
+{
+	const char *name = snaptool.cluster != NULL ? snaptool.cluster : "";
+	XXH128_canonical_t out;
+	XXH3_state_t *s;
+
+	if (!fixed_id)
+		return getrandom(id, SNAP_ID_LEN, 0) == SNAP_ID_LEN ? 0 : -EIO;
+	s = XXH3_createState();
+	if (s == NULL)
+		return -ENOMEM;
+	(void)XXH3_128bits_reset(s);
+	(void)XXH3_128bits_update(s, source, SNAP_ID_LEN);
+	(void)XXH3_128bits_update(s, name, strlen(name) + 1);
+	(void)XXH3_128bits_update(s, config->data, config->len);
+	if (snaptool.start_ms != 0)
+		(void)XXH3_128bits_update(
+		    s, &snaptool.start_ms, sizeof(snaptool.start_ms));
+	if (snaptool.advance != ADVANCE_BY_TIME)
+		hash_choice(s, "advance", snaptool.advance);
+	if (lost != 0)
+		hash_choice(s, "lost", lost);
+	XXH128_canonicalFromHash(&out, XXH3_128bits_digest(s));
+	(void)XXH3_freeState(s);
+	memcpy(id, out.digest, SNAP_ID_LEN);
+	return 0;
+}
+
+/*
+ * Return true if the first leader of the new cluster advances the revision.
+ * Otherwise raftsnap advances it.  See raftd/fsm/kv/store/restored_cluster.h.
+ */
+static bool
+starts_later(bool fixed_id)
+{
+	return fixed_id && snaptool.start_ms == 0 &&
+	       snaptool.advance == ADVANCE_BY_TIME;
+}
+
+static uint64_t
+revs_to_add(const struct fsm *f)
+{
+	uint64_t now = snaptool.start_ms;
+
+	if (snaptool.advance != ADVANCE_BY_TIME)
+		return snaptool.advance;
+	return restored_revs(f, now != 0 ? now : wall_ms());
+}
+
+/* ---- the command ------------------------------------------------------- */
+
+struct restoring {
+	struct regroup members;
+	uint64_t self; /* member whose directory is created; 0: all */
+	bool fixed_id;
+	struct new_directories *dirs;
+	/* State of group 1.  It contains a registry record for each other
+	 * group, which place_group() updates. */
+	struct state first;
+	/* IDs of the restored groups, except group 1 */
+	uint32_t restored[BACKUP_GROUPS_MAX];
+	unsigned count;
+	unsigned lost; /* number of groups that were not restored */
+};
+
+/* Turn the state from a snapshot into the initial state of the new cluster. */
+static int
+make_initial_state(struct state *s, uint32_t group, const struct mp_buf *config,
+    const struct restoring *r)
+{
+	uint64_t revs = revs_to_add(s->fsm);
+	int error;
+
+	if (config->failed)
+		return -ENOMEM;
+	s->meta.group = s->fsm->group = group;
+	if (s->meta.rev >= RESTORED_REV_MAX ||
+	    revs >= RESTORED_REV_MAX - s->meta.rev)
+		return -EOVERFLOW;
+	error = cluster_id(
+	    s->sum.id, config, r->lost, r->fixed_id, s->meta.cluster);
+	if (error < 0)
+		return error;
+	s->fsm->rules.unstarted = false;
+	if (starts_later(r->fixed_id))
+		restored_mark_unstarted(s->fsm);
+	else
+		kvstore_advance(s->fsm, revs);
+	s->meta.config = config->data;
+	s->meta.config_len = (uint32_t)config->len;
+	s->meta.config_index = s->meta.index;
+	state_update_meta(s);
+	return 0;
+}
+
+static int
+report_failure(const char *name, int error)
+{
+	return snaptool_fail(error, name,
+	    error == -EOVERFLOW
+		? "the new revision would exceed the limit of 2^53"
+		: NULL);
+}
+
+/*
+ * Write the state r->first as group 1, which every cluster needs.  If the input
+ * is the snapshot of a single group, that group becomes group 1, regardless of
+ * its old number.
+ */
+static int
+put_first(struct restoring *r, const char *name)
+{
+	struct mp_buf config;
+	int status, error;
+
+	mp_buf_init(&config);
+	put_config(&config, r->members.member, r->members.count, NULL);
+	error =
+	    regroup_mark_lost(r->first.fsm, r->restored, r->count, &r->lost);
+	if (error == 0)
+		error = make_initial_state(&r->first, BACKUP_FIRST, &config, r);
+	status = error < 0 ? report_failure(name, error)
+			   : directories_write(r->dirs, &r->first);
+	mp_buf_release(&config);
+	return status;
+}
+
+/* The place of a group other than group 1 in the new cluster. */
+struct placement {
+	struct registry_group record;
+	struct mp_buf config;
+	/* has[i] is true if the i-th new directory gets a replica */
+	bool has[TOOL_MEMBERS_MAX];
+};
+
+/*
+ * Choose the members of the current group of a backup, and store them in the
+ * group's registry record.  The caller releases p->config, even after an error.
+ */
+static int
+place_group(struct restoring *r, const struct tool_input *in,
+    const struct snap_meta *meta, struct placement *p)
+{
+	const struct new_member *m = r->members.member;
+	struct registry_group *g = &p->record;
+	int error;
+
+	mp_buf_init(&p->config);
+	if (r->count == BACKUP_GROUPS_MAX ||
+	    regroup_find(r->first.fsm, meta->group, g) < 0 ||
+	    g->streams != (in->entry.part != BACKUP_SNAPSHOT))
+		return snaptool_fail(-EBADMSG, in->name,
+		    "the backup is inconsistent: it contains a group that is "
+		    "not in its list of groups (stored in group 1)");
+	regroup_choose(&r->members, &r->first.meta, meta, p->has);
+	put_config(&p->config, m, r->members.count, p->has);
+	g->count = 0;
+	for (unsigned i = 0; i < r->members.count; i++) {
+		if (!p->has[i])
+			continue;
+		g->member[g->count].id = m[i].id;
+		(void)snprintf(g->member[g->count++].address,
+		    sizeof(g->member[0].address), "%s", m[i].address);
+	}
+	/* With --id, the selected member has the only directory. */
+	for (unsigned i = 0; i < r->members.count; i++)
+		if (m[i].id == r->self)
+			p->has[0] = p->has[i];
+	r->restored[r->count++] = g->id;
+	error = p->config.failed ? -ENOMEM : regroup_rewrite(r->first.fsm, g);
+	return error < 0 ? report_failure(in->name, error) : TOOL_OK;
+}
+
+/* Restore a key-value group other than group 1 from a backup. */
+static int
+add_group(struct restoring *r, struct state *s, const struct tool_input *in)
+{
+	struct placement p;
+	int status = place_group(r, in, &s->meta, &p), error;
+
+	if (status == TOOL_OK) {
+		error = make_initial_state(s, s->meta.group, &p.config, r);
+		status = error < 0 ? report_failure(in->name, error)
+				   : directories_write_group(
+					 r->dirs, s, &p.record, p.has);
+	}
+	mp_buf_release(&p.config);
+	return status;
+}
+
+static int
+put_stream(struct restoring *r, struct stream_backup *b)
+{
+	struct placement p;
+	int status = place_group(r, b->in, &b->meta, &p), error;
+
+	if (status == TOOL_OK) {
+		b->meta.config = p.config.data;
+		b->meta.config_len = (uint32_t)p.config.len;
+		b->meta.config_index = b->meta.index;
+		error = cluster_id(
+		    b->nonce, &p.config, 0, r->fixed_id, b->meta.cluster);
+		status = error < 0
+			     ? report_failure(b->in->name, error)
+			     : restore_stream(r->dirs, b, &p.record, p.has);
+	}
+	mp_buf_release(&p.config);
+	return status;
+}
+
+static int
+add_stream(struct restoring *r, struct tool_input *in, struct snap_sum *sum)
+{
+	struct stream_backup b;
+	int status;
+
+	meter_begin("restore", 0);
+	status = stream_backup_open(in, &b);
+	if (status == TOOL_OK)
+		status = put_stream(r, &b);
+	*sum = b.sum;
+	stream_backup_close(&b);
+	meter_end();
+	return status;
+}
+
+static int
+add_snapshot(void *ctx, struct tool_input *in, struct snap_sum *sum)
+{
+	struct restoring *r = ctx;
+	struct state s;
+	int status;
+
+	if (backup_at_stream(in) && r->first.fsm != NULL)
+		return add_stream(r, in, sum);
+	status = state_read(in, &s);
+	if (status != TOOL_OK)
+		return status;
+	*sum = s.sum;
+	if (r->first.fsm != NULL)
+		status = add_group(r, &s, in);
+	else {
+		r->first = s;
+		return TOOL_OK;
+	}
+	state_release(&s);
+	return status;
+}
+
+static int
+create_cluster(const char *file, const char *dir, struct restoring *r)
+{
+	uint64_t ids[TOOL_MEMBERS_MAX];
+	unsigned n = 0;
+	struct tool_input in;
+	struct snap_sum sum;
+	int status = snaptool_open_whole(file, &in);
+
+	for (; n < r->members.count && r->self == 0; n++)
+		ids[n] = r->members.member[n].id;
+	if (r->self != 0)
+		ids[n++] = r->self;
+	if (status == TOOL_OK && in.is_backup && snaptool.group == NULL) {
+		status = directories_open(dir, ids, n, r->self == 0, &r->dirs);
+		if (status == TOOL_OK)
+			status = backup_walk(&in, add_snapshot, r);
+	} else if (status == TOOL_OK) {
+		/* Verify the whole snapshot before anything is created. */
+		status = add_snapshot(r, &in, &sum);
+		if (status == TOOL_OK)
+			status = directories_open(
+			    dir, ids, n, r->self == 0, &r->dirs);
+	}
+	if (status == TOOL_OK)
+		status = put_first(r, in.name);
+	directories_close(r->dirs, status);
+	state_release(&r->first);
+	snaptool_close(&in);
+	return status;
+}
+
+int
+snapcmd_restore(int argc, char **argv)
+{
+	struct new_member m[TOOL_MEMBERS_MAX + 1];
+	struct restoring *r;
+	unsigned n = read_members(m), files = snaptool_has_source() ? 0 : 1;
+	uint64_t self = read_id(m, n);
+	const char *dir;
+	int status, error;
+
+	if (argc != (int)files + 1 || n == 0 || self == UINT64_MAX)
+		return TOOL_USAGE;
+	dir = argv[files];
+	/* Check the directory first, because reading the snapshot takes
+	 * time. */
+	error = directories_check(dir);
+	if (error < 0) {
+		(void)snaptool_fail(error, dir, NULL);
+		return TOOL_CREATE;
+	}
+	r = calloc(1, sizeof(*r));
+	if (r == NULL)
+		return snaptool_fail(-ENOMEM, dir, NULL);
+	r->members.member = m;
+	r->members.count = n;
+	r->self = self;
+	r->fixed_id = is_id_fixed(self, n);
+	status = create_cluster(files == 1 ? argv[0] : NULL, dir, r);
+	free(r);
+	return status;
+}

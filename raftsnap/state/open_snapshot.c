@@ -1,0 +1,344 @@
+/*
+ * open_snapshot.c - open a snapshot from a file, standard input, a data
+ * directory, a server or a bucket.
+ */
+#include "raftsnap/state/open_snapshot.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "raftctl/lib/program/progress_meter.h"
+#include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
+#include "raftsnap/base/write_file.h"
+#include "raftsnap/bucket/s3.h"
+#include "raftsnap/bucket/s3_download.h"
+#include "raftsnap/io/backup_groups.h"
+#include "raftsnap/io/group_directory.h"
+#include "raftsnap/io/output.h"
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/io/server_snapshot.h"
+#include "raftsnap/state/earlier_state.h"
+#include "raftsnap/state/state.h"
+#include "raftwal/log/wal.h"
+
+#define GROUP_DEFAULT 1 /* group to assume if a directory has no data */
+#define LISTINGS_MAX 10 /* attempts to find a snapshot that still exists */
+
+static int
+set_group_of_name(void *group, const char *name)
+{
+	struct snap_file f;
+
+	if (snap_name(name, &f))
+		*(uint32_t *)group = f.group;
+	return 0;
+}
+
+/*
+ * Store the record's group number in *group.  Return 1, so that the caller
+ * stops after the first log record.
+ */
+static int
+set_group_of_record(const struct record *r, void *group)
+{
+	*(uint32_t *)group = r->group;
+	return 1;
+}
+
+/*
+ * Return the number of the Raft group whose data is in this directory.  Each
+ * directory holds only one group, see raftkit-groups(7).
+ */
+static uint32_t
+group_of(struct disk *disk)
+{
+	const struct wal_options opt = {.read_only = true};
+	struct wal_report report;
+	struct wal *wal = NULL;
+	uint32_t group = 0;
+
+	(void)disk->ops->list(disk->ctx, "snap", set_group_of_name, &group);
+	if (group == 0 && wal_open(disk, &opt, set_group_of_record, &group,
+			      &wal, &report, NULL) == 0)
+		wal_close(wal);
+	return group != 0 ? group : GROUP_DEFAULT;
+}
+
+/*
+ * Open a snapshot in a data directory and verify it.  Return -ENOENT if the
+ * server has deleted the snapshot in the meantime.
+ *
+ * To delete an old snapshot, a running server renames the file and truncates it
+ * in steps (disk_shorten()).  This function locks the file with flock(2), so
+ * that the server does not truncate the file while it is read.
+ */
+static int
+open_valid(struct tool_input *in, struct disk *disk, const char *path,
+    struct errtext *et)
+{
+	int error;
+
+	in->fd = open(in->path, O_RDONLY | O_CLOEXEC);
+	if (in->fd < 0)
+		return errtext(
+		    et, -errno, "cannot open the file: %s", strerror(errno));
+	(void)flock(in->fd, LOCK_SH | LOCK_NB);
+	error = snap_load(disk, path, NULL, NULL, NULL, NULL, et);
+	if (error == -EBADMSG && access(in->path, F_OK) < 0)
+		error = -ENOENT;
+	if (error < 0) {
+		(void)close(in->fd);
+		in->fd = -1;
+	}
+	return error;
+}
+
+/*
+ * Open the newest valid snapshot.  Return -ENOENT if there are no snapshots, or
+ * if the server deleted them all after they were listed.
+ */
+static int
+open_newest_listed(
+    struct tool_input *in, struct disk *disk, const char *dir, int *seen)
+{
+	struct snap_file file[SNAP_FILES_MAX];
+	struct errtext et = {""};
+	int n = snap_list(disk, group_of(disk), file, SNAP_FILES_MAX);
+	int error = n < 0 ? n : -ENOENT;
+
+	*seen = n;
+	for (int i = 0; i < n; i++) {
+		if ((size_t)snprintf(in->path, sizeof(in->path), "%s/%s", dir,
+			file[i].path) >= sizeof(in->path))
+			return -ENAMETOOLONG;
+		error = open_valid(in, disk, file[i].path, &et);
+		if (error == 0)
+			break;
+		if (error != -ENOENT)
+			fprintf(
+			    stderr, "raftsnap: '%s': %s\n", in->path, et.text);
+		/* After a read error, do not fall back to an older snapshot,
+		 * because this one may be intact. */
+		if (error != -ENOENT && error != -EBADMSG)
+			break;
+	}
+	return error;
+}
+
+/*
+ * Return the exit status for a failure to open a file.  The usual cause is a
+ * wrong file name, which counts as an input error, not as an I/O error.
+ */
+static int
+open_error_status(int error)
+{
+	return error == -ENOENT || error == -ENOTDIR || error == -EACCES
+		   ? TOOL_INPUT
+		   : TOOL_IO;
+}
+
+static int
+open_disk(const char *dir, struct disk *disk)
+{
+	struct errtext et = {""};
+	int error = disk_real_open(dir, false, false, disk, &et);
+
+	if (error == 0)
+		return TOOL_OK;
+	fprintf(stderr, "raftsnap: %s\n", et.text);
+	return open_error_status(error);
+}
+
+static int
+open_newest(struct tool_input *in, const char *dir)
+{
+	struct stat st;
+	struct disk disk;
+	int error, seen = 1, status = open_disk(dir, &disk);
+
+	if (status != TOOL_OK)
+		return status;
+	/* The server may have replaced all listed snapshots while they were
+	 * being verified.  List them again. */
+	error = -ENOENT;
+	for (int i = 0; i < LISTINGS_MAX && error == -ENOENT && seen > 0; i++)
+		error = open_newest_listed(in, &disk, dir, &seen);
+	disk_real_close(&disk);
+	if (error < 0)
+		return snaptool_fail(error, dir,
+		    error == -ENOENT	? "no snapshot found"
+		    : error == -EBADMSG ? "no valid snapshot found"
+					: NULL);
+	if (fstat(in->fd, &st) == 0)
+		in->total = (uint64_t)st.st_size;
+	in->name = in->path;
+	return TOOL_OK;
+}
+
+/*
+ * Reconstruct the earlier state that --at selects, and save this state as a
+ * temporary snapshot.
+ */
+static int
+open_moment(struct tool_input *in, const char *dir)
+{
+	struct errtext et = {""};
+	struct state s;
+	struct disk disk;
+	int error, status = open_disk(dir, &disk);
+
+	if (status != TOOL_OK)
+		return status;
+	meter_begin("replay", 0);
+	error =
+	    earlier_state_load(&disk, group_of(&disk), &snaptool.at, &s, &et);
+	meter_end();
+	disk_real_close(&disk);
+	if (error < 0)
+		return snaptool_fail(error, dir, et.text);
+	if (et.text[0] != '\0')
+		fprintf(stderr, "raftsnap: '%s': %s\n", dir, et.text);
+	in->fd = snaptool_temp_file();
+	if (in->fd < 0)
+		status = snaptool_fail(in->fd, "temporary file", NULL);
+	if (status == TOOL_OK)
+		status = state_write(&s, &(struct tool_output){.fd = in->fd});
+	state_release(&s);
+	if (status != TOOL_OK)
+		return status;
+	in->total = (uint64_t)lseek(in->fd, 0, SEEK_CUR);
+	(void)lseek(in->fd, 0, SEEK_SET);
+	return TOOL_OK;
+}
+
+static int
+open_file(struct tool_input *in, const char *path)
+{
+	struct stat st;
+	int error;
+
+	in->fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (in->fd < 0) {
+		error = -errno;
+		fprintf(stderr, "raftsnap: cannot open '%s': %s\n", path,
+		    strerror(-error));
+		return open_error_status(error);
+	}
+	if (fstat(in->fd, &st) == 0 && S_ISREG(st.st_mode))
+		in->total = (uint64_t)st.st_size;
+	return TOOL_OK;
+}
+
+static bool
+is_dir(const char *name)
+{
+	struct stat st;
+
+	return stat(name, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* Open a data directory.  With --group, open the subdirectory of that group. */
+static int
+open_dir(struct tool_input *in, const char *dir, bool at_moment)
+{
+	char path[4096];
+	int status = groups_dir(dir, path, sizeof(path));
+
+	if (status != TOOL_OK)
+		return status;
+	return at_moment ? open_moment(in, path) : open_newest(in, path);
+}
+
+/*
+ * Read the first bytes, which show whether the file is a backup.  Keep these
+ * bytes, because a pipe delivers them only once.  Read in a loop, because the
+ * writer of the pipe may be slow.
+ */
+static int
+read_head(struct tool_input *in)
+{
+	int64_t n = 1;
+
+	while (n != 0 && in->head_len < sizeof(in->head) &&
+	       backup_may_be(in->head, in->head_len) && snaptool_signal == 0) {
+		n = snaptool_get_source(in, in->head + in->head_len,
+		    sizeof(in->head) - in->head_len);
+		if (n > 0)
+			in->head_len += (size_t)n;
+		else if (n < 0 && n != -EINTR)
+			return snaptool_input_fail(in, (int)n, NULL);
+		meter_poke();
+	}
+	in->is_backup = in->head_len == sizeof(in->head) && backup_is(in->head);
+	if (in->is_backup || snaptool.group == NULL)
+		return TOOL_OK;
+	fprintf(stderr,
+	    "raftsnap: '%s' is a snapshot of one group: --group can be used "
+	    "only with backups, servers and data directories\n",
+	    in->name);
+	return TOOL_USAGE;
+}
+
+static int
+open_stream(struct tool_input *in)
+{
+	int status = TOOL_OK;
+
+	if (strcmp(in->name, "-") == 0)
+		in->fd = STDIN_FILENO;
+	else if (s3_is(in->name))
+		status = s3_download_open(in->name, &in->object, &in->total);
+	else
+		status = open_file(in, in->name);
+	return status == TOOL_OK ? read_head(in) : status;
+}
+
+int
+snaptool_open_whole(const char *name, struct tool_input *in)
+{
+	const char *dir = name == NULL ? snaptool.dir : name;
+	int status;
+
+	memset(in, 0, sizeof(*in));
+	in->fd = -1;
+	in->name = name != NULL ? name : dir != NULL ? dir : snaptool.server;
+	if (name == NULL && dir == NULL)
+		return download_open(snaptool.server, snaptool.group, 0,
+		    &in->remote, &in->total);
+	if (name == NULL)
+		return open_dir(in, dir, snaptool.at.kind != MOMENT_NOW);
+	if (strcmp(name, "-") != 0 && !s3_is(name) && is_dir(name))
+		return open_dir(in, name, false);
+	status = open_stream(in);
+	return status == TOOL_OK && in->is_backup && snaptool.group != NULL
+		   ? backup_find_group(in)
+		   : status;
+}
+
+int
+snaptool_open(const char *name, struct tool_input *in)
+{
+	int status = snaptool_open_whole(name, in);
+
+	return status == TOOL_OK && in->is_backup && snaptool.group == NULL
+		   ? backup_find_group(in)
+		   : status;
+}
+
+int
+state_load(const char *name, struct state *s)
+{
+	struct tool_input in;
+	int status = snaptool_open(name, &in);
+
+	if (status == TOOL_OK)
+		status = state_read(&in, s);
+	snaptool_close(&in);
+	return status;
+}

@@ -1,0 +1,25 @@
+/*
+ * open_snapshot.h - open a source of snapshots.
+ */
+#ifndef RAFTSNAP_STATE_OPEN_SNAPSHOT_H
+#define RAFTSNAP_STATE_OPEN_SNAPSHOT_H
+
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/state/state.h"
+
+/*
+ * Open a source.  `name` is a file, "-", s3://BUCKET/KEY, or a data directory.
+ * From a data directory, the newest valid snapshot is used.  If `name` is NULL,
+ * the source is set by --dir (and --at) or by --endpoints.  Return 0, or an
+ * exit status after the error was printed.
+ */
+int snaptool_open(const char *name, struct tool_input *);
+/*
+ * Like snaptool_open(), but do not select a group of a backup unless --group is
+ * set.  The caller can then read all groups with backup_walk().
+ */
+int snaptool_open_whole(const char *name, struct tool_input *);
+/* Open the source `name` and call state_read(). */
+int state_load(const char *name, struct state *);
+
+#endif
