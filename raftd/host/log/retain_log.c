@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "raftd/fsm/stream/streamcollect.h"
-#include "raftd/host/log/serve_backup.h"
 #include "raftwal/archive/stream_log.h"
 
 /* ---- start ------------------------------------------------------------- */
@@ -161,6 +160,14 @@ drop_archived(struct host *h)
 	host_submit_job(h, j);
 }
 
+/* Return true if the base must stay.  A full disk overrides a backup. */
+static bool
+backup_holds_base(const struct host *h)
+{
+	return h->now.mono_ns < h->snap->backup_until_ns &&
+	       !h->pressure.is_short;
+}
+
 void
 retain_turn(struct host *h)
 {
@@ -181,8 +188,7 @@ retain_turn(struct host *h)
 	held = find_next_base(h);
 	/* Keep the current base while a peer is receiving a snapshot, because
 	 * the peer needs the entries after that snapshot. */
-	if (held == NULL || snapshot_is_sending(h) ||
-	    serve_backup_holds_base(h))
+	if (held == NULL || snapshot_is_sending(h) || backup_holds_base(h))
 		return;
 	save_base(h, held->file.index, held->file.term);
 	if (h->broken)

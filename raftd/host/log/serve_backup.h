@@ -18,12 +18,4 @@ void serve_backup_hold(struct host *, struct request *);
 void serve_backup_read(struct host *, struct request *);
 void serve_backup_put_index(struct host *, struct mp_buf *);
 
-/* Return true if the base must stay.  A full disk overrides a backup. */
-static inline bool
-serve_backup_holds_base(const struct host *h)
-{
-	return h->now.mono_ns < h->snap->backup_until_ns &&
-	       !h->pressure.is_short;
-}
-
 #endif

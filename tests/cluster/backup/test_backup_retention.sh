@@ -46,8 +46,8 @@ ok "another server deletes the records meanwhile" wait_for 60 has_bases 2 2
 sleep 6 # each server looks for a new base every five seconds
 is "the server of the backup keeps its log" "$(bases 1)" 1
 ok "the backup succeeds" resume_save
-ok "the backup begins with a snapshot of the server" \
-    sh -c 'raftsnap -g logs info "$1" | jq -e ".base > 1"' - "$T/backup"
+is "the backup begins with a snapshot of the server" \
+    "$(raftsnap -g logs info "$T/backup" | jq '.base > 1')" true
 
 pause_save "$T/broken" -s "$(client_of 1)" -t 2s
 raftlab kill 1
