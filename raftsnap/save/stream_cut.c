@@ -140,6 +140,9 @@ is_late(const struct stream_cut *c, const struct stream_args *a)
 		return is_late_transaction(c, a->topic, a->offset, true);
 	if (a->transaction != 0)
 		return is_late_transaction(c, a->owner, a->transaction, false);
+	/* The version of settings is the revision of the topic's record. */
+	if (a->method == STREAM_CREATE || a->method == STREAM_CONFIGURE)
+		return a->version > c->rev;
 	if (a->method != STREAM_DELETE && a->method != STREAM_RESET)
 		return false;
 	r = find_record(c, REGISTRY_TOPICS, a->topic);

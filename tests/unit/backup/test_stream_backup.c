@@ -199,6 +199,26 @@ START_TEST(test_late_entries_are_voided_or_end_the_log)
 }
 END_TEST
 
+START_TEST(test_settings_after_the_snapshot_end_the_log)
+{
+	const bool creates = _i % 2 == 0, is_late = _i / 2 == 1;
+	const struct stream_cut c = {.rev_before = 90, .rev = 100};
+	struct record r = command(MARK + 1, "append", "t", 0);
+
+	mp_buf_reset(&payload);
+	mp_put_str(&payload, creates ? "stream.create" : "stream.configure");
+	mp_put_array(&payload, 2 + creates);
+	mp_put_str(&payload, "t");
+	if (creates)
+		mp_put_raw(&payload, "\x91\x00", 2);
+	mp_put_map(&payload, 1);
+	mp_put_kv_u64(&payload, "version", c.rev + is_late);
+	r.payload = payload.data;
+	r.len = (uint32_t)payload.len;
+	ck_assert_int_eq(stream_cut_copy(&c, MARK, &r, &log_part), !is_late);
+}
+END_TEST
+
 START_TEST(test_old_members_are_not_saved)
 {
 	struct record r = command(5, "append", "t", 0);
@@ -422,6 +442,8 @@ main(void)
 	tcase_set_timeout(tc, 120);
 	tcase_add_loop_test(tc, test_late_entries_are_voided_or_end_the_log, 0,
 	    sizeof(fates) / sizeof(fates[0]));
+	tcase_add_loop_test(
+	    tc, test_settings_after_the_snapshot_end_the_log, 0, 4);
 	tcase_add_test(tc, test_old_members_are_not_saved);
 	tcase_add_test(
 	    tc, test_restore_skips_producer_numbers_in_all_snapshots);
