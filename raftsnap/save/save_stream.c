@@ -22,6 +22,7 @@
 #include "raftsnap/state/stream_backup.h"
 
 #define POLL_MS 20 /* pause while the server catches up */
+#define READ_TRIES 3
 
 struct stream_source {
 	struct tool_input in;
@@ -120,6 +121,7 @@ wait_for_log(struct stream_source *s)
 static int
 read_entries(struct stream_source *s, uint64_t from, struct mp_span *records)
 {
+	unsigned tries = 0;
 	struct mp_buf b;
 	struct mp_map m;
 	int error;
@@ -130,7 +132,11 @@ read_entries(struct stream_source *s, uint64_t from, struct mp_span *records)
 	mp_put_array(&b, 2);
 	mp_put_u64(&b, from);
 	mp_put_u64(&b, s->last);
-	error = download_call(s->in.remote, "backup.read", &b, &m);
+	/* A read fails if its segment has just moved to the archive. */
+	do
+		error = download_call(s->in.remote, "backup.read", &b, &m);
+	while (error < 0 && download_status(s->in.remote) == TOOL_NO &&
+	       ++tries < READ_TRIES);
 	mp_buf_release(&b);
 	if (error < 0)
 		return download_status(s->in.remote) == TOOL_NO
