@@ -46,6 +46,9 @@
 /* Exit statuses of curl(1). */
 #define CURL_HTTP_ERROR 22
 #define CURL_WRITE_ERROR 23
+/* The pauses add up to 15 s, so a server keeps its log: save_stream.h. */
+#define RESENDS_MAX 4
+#define SEND_AGAIN (-1) /* not an exit status */
 
 bool
 s3_is(const char *name)
@@ -429,6 +432,26 @@ s3_report_refusal(const struct s3_request *q)
 	}
 }
 
+/* Return true for a failed connection.  curl retries only after a timeout. */
+static bool
+is_connection_error(int curl_status)
+{
+	switch (curl_status) {
+	case 6:	 /* cannot resolve the host */
+	case 7:	 /* cannot connect */
+	case 16: /* HTTP/2 */
+	case 18: /* partial response */
+	case 35: /* TLS handshake */
+	case 52: /* empty response */
+	case 55: /* cannot send */
+	case 56: /* cannot receive */
+	case 92: /* HTTP/2 stream */
+		return true;
+	default:
+		return false;
+	}
+}
+
 static int
 check_result(struct s3_request *q, int status, int output)
 {
@@ -489,8 +512,8 @@ read_headers(struct s3_request *q, int fd)
 		(void)fclose(f);
 }
 
-int
-s3_send(struct s3_request *q)
+static int
+send_once(struct s3_request *q, bool may_resend)
 {
 	struct s3_request own = *q;
 	int output = memfd_create("said", MFD_CLOEXEC), in, status;
@@ -512,7 +535,10 @@ s3_send(struct s3_request *q)
 	} else if (in < 0) {
 		status = snaptool_fail(in, q->name, NULL);
 	} else {
-		status = check_result(q, run_curl(in, output, q), output);
+		status = run_curl(in, output, q);
+		status = may_resend && is_connection_error(status)
+			     ? SEND_AGAIN
+			     : check_result(q, status, output);
 		read_headers(q, headers);
 		(void)close(in);
 	}
@@ -521,4 +547,19 @@ s3_send(struct s3_request *q)
 	(void)close(own.content);
 	(void)close(own.answer);
 	return status;
+}
+
+int
+s3_send(struct s3_request *q)
+{
+	for (unsigned i = 0;; i++) {
+		const int status = send_once(q, q->resends && i < RESENDS_MAX);
+
+		if (status != SEND_AGAIN)
+			return status;
+		if (snaptool_signal == 0)
+			(void)sleep(1u << i);
+		if (snaptool_signal != 0)
+			return TOOL_IO;
+	}
 }

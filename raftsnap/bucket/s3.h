@@ -30,6 +30,7 @@ struct s3_request {
 	bool is_metered;	      /* report the progress of the transfer */
 	bool is_slow;		      /* the response can take minutes */
 	bool cleans_up;		      /* continue after a signal */
+	bool resends;		      /* send again if the connection fails */
 	/* the response */
 	long code;
 	char etag[S3_ETAG_MAX], content_range[96];

@@ -122,6 +122,7 @@ send_part(struct s3_upload *u)
 		    -EFBIG, u->name, "the object needs more than 10000 parts");
 	(void)snprintf(query, sizeof(query), "partNumber=%u&uploadId=%s",
 	    ++u->parts, u->id);
+	q.resends = true;
 	status = s3_send(&q);
 	if (status != TOOL_OK)
 		return status;
@@ -166,7 +167,7 @@ complete_multipart(struct s3_upload *u)
 		return snaptool_fail(-ENOMEM, u->name, NULL);
 	status = append_to_part(u, u->list.data, u->list.len);
 	(void)snprintf(query, sizeof(query), "uploadId=%s", u->id);
-	q.is_slow = true;
+	q.is_slow = q.resends = true;
 	for (unsigned tries = 1; status == TOOL_OK; tries++) {
 		status = s3_send(&q);
 		if (status != TOOL_OK ||

@@ -17,6 +17,8 @@ All buckets exist.  These words in a path trigger special behaviour:
 	locked	a PUT without a checksum is refused
 	full	part 2 is refused
 	late	completing an upload always fails, with status 200
+	drops	the connection closes at the first attempt to send part 2, to
+		complete an upload, and to read a later range
 	moving	the object is replaced after each GET
 """
 import base64
@@ -255,6 +257,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
         del uploads[upload]
         self.answer(204)
 
+    def drops(self, path, query):
+        is_chosen = {"PUT": query.get("partNumber") == "2",
+                     "POST": "uploadId" in query,
+                     "GET": "If-Match" in self.headers}.get(self.command)
+        if not is_chosen or ("drop", self.command, path) in seen:
+            return False
+        seen.add(("drop", self.command, path))
+        return True
+
     def serve(self):
         body = read_body(self)
         path = read_path(self)
@@ -264,6 +275,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
             seen.add((self.command, path))
             raise Refusal(503, "SlowDown")
         query = read_query(self)
+        if "drops" in path and self.drops(path, query):
+            print(self.command, self.path, "---", flush=True)
+            self.close_connection = True
+            return
         upload = path, query.get("uploadId")
         call = {
             "GET": lambda: self.get_object(path),

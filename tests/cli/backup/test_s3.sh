@@ -2,22 +2,7 @@
 # test_s3.sh: raftsnap reads and writes snapshots in S3 buckets, and reports
 # errors of the store.
 . "$(dirname "$0")/../../common/lib.sh"
-
-# The secret has characters that are special in a configuration file of curl.
-# shellcheck disable=SC2089
-AWS_SECRET_ACCESS_KEY='s3cr"et\with/+=and #'
-# -I keeps Python from importing the http.py in this directory.
-"$(find_python http.server)" -I "$(dirname "$0")/s3.py" me "$AWS_SECRET_ACCESS_KEY" eu-north-1 \
-    >"$T/s3" 2>"$T/s3.err" &
-child $!
-started() { test -s "$T/s3"; }
-ok "the S3 test server starts" wait_for 60 started
-AWS_ENDPOINT_URL=http://127.0.0.1:$(head -n 1 "$T/s3")/
-AWS_ACCESS_KEY_ID=me AWS_REGION=eu-north-1
-# shellcheck disable=SC2090
-export AWS_ENDPOINT_URL AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_REGION
-TMPDIR=$T
-export TMPDIR
+. "$top/tests/common/mock_s3.sh"
 
 lab -n 1
 i=0
@@ -119,56 +104,6 @@ must_fail "raftsnap does not pass the secret key to curl" 1 \
     grep -q s3cr "$T/told"
 must_fail "verify without curl exits with 71" 71 \
     env PATH="$(dirname "$(command -v raftsnap)")" raftsnap verify s3://b/one
-
-# ---- several parts ----------------------------------------------------------
-
-requests() { # KEY
-	sed -n "s|^\([A-Z]*\) /b/$1[? ].*\(...\)\$|\1 \2|p" "$T/s3" | xargs
-}
-raftctl -t 20s group add --streams logs >/dev/null
-seq -f '%0100000.0f' 175 | raftctl -t 60s -g logs append web
-# The limit is in blocks of 512 or 1024 bytes, depending on the shell.
-ok "save --streams needs no temporary copy of the backup" \
-    sh -c 'ulimit -f 16384 && raftsnap -t 60s save --streams s3://b/large/'
-is "a large backup is uploaded in parts" "$(requests large/)" \
-    "POST 200 PUT 200 PUT 200 PUT 200 POST 200"
-ok "save downloads a large backup" raftsnap save s3://b/large/ "$T/large"
-is "a large backup is downloaded in ranges" \
-    "$(grep -c '^GET /b/large/ 206' "$T/s3")" 2
-ok "restore reads streams from a bucket" \
-    raftsnap -m "1=unix:$T/p" restore s3://b/large/ "$T/streams"
-ok "save retries each step of an upload in parts" \
-    raftsnap save "$T/large" s3://b/flaky-locked-moving
-is "save notices an error with status 200" "$(requests flaky-locked-moving)" \
-    "POST 503 POST 200 PUT 503 PUT 200 PUT 200 PUT 200 POST 200 POST 200"
-must_fail "verify fails if the object is replaced meanwhile" 75 \
-    raftsnap verify s3://b/flaky-locked-moving
-like "the error names the failed condition" "$(cat "$T/err")" "*412*"
-must_fail "save fails if a part is refused" 77 \
-    raftsnap save "$T/large" s3://b/full
-is "save aborts the upload after a refused part" "$(requests full)" \
-    "POST 200 PUT 200 PUT 403 DELETE 204"
-must_fail "save fails if the parts are not joined" 74 \
-    raftsnap save "$T/large" s3://b/late
-like "save aborts an upload that is not completed" "$(requests late)" \
-    "* POST 200 DELETE 204"
-head -c 10000000 "$T/large" >"$T/half"
-must_fail "save of a truncated backup exits with 65" 65 \
-    raftsnap save "$T/half" s3://b/short
-is "save aborts the upload of a truncated backup" "$(requests short)" \
-    "POST 200 PUT 200 DELETE 204"
-mkfifo "$T/fifo"
-raftsnap save "$T/fifo" s3://b/ended 2>/dev/null &
-saver=$!
-child $saver
-exec 3>"$T/fifo"
-cat "$T/half" >&3
-kill $saver
-exec 3>&-
-wait $saver 2>/dev/null
-is "save aborts the upload after a signal" "$? $(requests ended)" \
-    "143 POST 200 PUT 200 DELETE 204"
-
 is "raftsnap leaves no temporary files" "$(find "$T" -name 'raftsnap.*')" ""
 is "the S3 test server reports no error" "$(cat "$T/s3.err")" ""
 end

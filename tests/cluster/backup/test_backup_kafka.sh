@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_kafka_backup.sh: a restored backup gives each consumer group the same
+# test_backup_kafka.sh: a restored backup gives each consumer group the same
 # remaining records, although clients change the cluster during the backup.
 . "$(dirname "$0")/../../common/lib.sh"
 . "$top/tests/common/restored.sh"
