@@ -13,9 +13,10 @@
  *
  * - A position of a reader may be ahead of a partition in another group, or of
  *   the records that the reader has produced there.  Such an entry is voided.
- * - Group 1 decides on transactions and Kafka topics.  If an entry executes a
- *   decision that the snapshot lacks, the log ends before this entry.  The
- *   entry was written after step 2, so the log still has all earlier ones.
+ * - Group 1 decides on transactions, Kafka topics and their settings.  If an
+ *   entry executes a decision that the snapshot lacks, the log ends before this
+ *   entry.  The entry was written after step 2, so the log still has all
+ *   earlier ones.
  *
  * A transaction that is committed in the snapshot therefore has all its records
  * and positions in the backup, and no group shows any other as committed.

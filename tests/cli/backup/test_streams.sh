@@ -57,6 +57,16 @@ done
 ok "a refused command leaves nothing" test ! -e one
 must_fail "save reports a full disk" 74 raftsnap -t 30s save --streams /dev/full
 
+# The first save gives up after three reads, and the second one needs three.
+"$(find_python socket)" -I "$top/tests/cli/backup/fail_reads.py" proxy client 5 \
+    >proxy.out &
+child $!
+wait_for 60 test -s proxy.out
+must_fail "save fails if the server lacks entries" 75 \
+    raftsnap -t 30s -s "unix:$T/proxy" save --streams one
+ok "save repeats a read that fails" \
+    raftsnap -t 30s -s "unix:$T/proxy" save --streams retried
+
 # ---- access rules -----------------------------------------------------------
 
 has_right() { # RULES COMMAND...

@@ -30,6 +30,14 @@ is "clients write records, offsets and transactions" "$(step prepare)" ok
 before=$(step remaining)
 like "consumer groups have remaining records" "$before" '{"slow": *'
 
+partitions() { raftsnap info "$1" | jq -s 'map(.partitions) | add'; }
+raftsnap -t 60s save --streams "$T/early"
+pause_save "$T/backup"
+is "a client creates a topic during a backup" "$(step probe late)" ok
+ok "this backup succeeds" resume_save
+is "this backup has no partition of the new topic" \
+    "$(partitions "$T/backup")" "$(partitions "$T/early")"
+
 pause_save "$T/backup"
 is "clients commit and delete during the backup" "$(step late)" ok
 ok "the backup succeeds" resume_save
