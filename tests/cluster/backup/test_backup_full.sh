@@ -17,7 +17,7 @@ export RAFT_ENDPOINTS="unix:$T/client" RAFT_TIMEOUT=60s
 ok "the server starts" raftctl wait ready
 raftctl group add --streams logs >/dev/null
 seq -f '%010000.0f' 200 >part
-for i in 1 2 3; do
+for _ in 1 2 3; do
 	raftctl -g logs append web <part
 done
 ok "a backup succeeds" raftsnap -t 60s save --streams backup
@@ -35,7 +35,7 @@ call() { RAFT_GROUP=logs "$top/tests/common/rpc.py" "$RAFT_ENDPOINTS" call "$@";
 raftctl group keep --keep-size 1M logs >/dev/null
 # Together, these records are larger than the disk.
 append_while_held() {
-	for i in $(seq 30); do
+	for _ in $(seq 30); do
 		call backup.hold '[]' | grep -q applied &&
 		    wait_for 30 raftctl -t 20s -g logs append web <part || return
 	done
