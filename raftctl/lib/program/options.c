@@ -46,6 +46,8 @@ static const struct {
     {"lease-drift", "level-max"},
     {"log-level", "log-changes"},
     {"storage", "store-max"},
+    /* raftsnap */
+    {"start", "streams"},
     /* raftwal */
     {"follow", "force"},
 };
