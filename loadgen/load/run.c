@@ -190,6 +190,7 @@ down_cb(struct link *l, const char *why)
 	uint64_t now = mono_ns();
 	uint32_t i;
 
+	r->connected_ns = now;
 	(void)snprintf(r->why, sizeof(r->why), "%s", why);
 	for (i = 0; i < r->slot_count; i++) {
 		struct run_slot *s = &r->slots[i];
@@ -381,8 +382,9 @@ check_timeouts(struct run *r, uint64_t now)
 	for (i = 0; i < r->opt->connections; i++) {
 		l = &r->links[i].link;
 		link_tick(l, now);
-		if (l->state == LINK_CLOSED && l->why[0] != '\0' &&
-		    !r->answered)
+		if (l->state == LINK_UP)
+			r->connected_ns = now;
+		if (l->state == LINK_CLOSED && l->why[0] != '\0')
 			memcpy(r->why, l->why, sizeof(r->why));
 	}
 }
@@ -570,12 +572,26 @@ end_outage(struct run *r)
 		tally_write(&r->tally, (double)(end - r->begin_ns) / 1e9);
 }
 
+/* Return true if the run should fail, because it reaches no server. */
+static bool
+is_unreachable(const struct run *r, uint64_t now)
+{
+	uint64_t limit = r->opt->timeout_ms * UINT64_C(1000000);
+
+	if (!r->answered)
+		return now - r->zero_ns > limit;
+	/* A measurement with --time ends without a server, too. */
+	if (r->opt->ops == 0 && r->phase != RUN_LOADING)
+		return false;
+	return now > r->connected_ns + limit + r->reconnect_ns;
+}
+
 int
 run_go(struct run *r, const volatile int *stop)
 {
 	uint64_t now = mono_ns();
 
-	r->zero_ns = now;
+	r->zero_ns = r->connected_ns = now;
 	r->next_interval_ns = now + 1000000000u;
 	phase_enter(r, r->opt->load ? RUN_LOADING : RUN_WARMUP, now);
 	for (;;) {
@@ -583,8 +599,7 @@ run_go(struct run *r, const volatile int *stop)
 		phase_advance(r, now);
 		if (r->phase == RUN_DRAIN && r->open == 0)
 			break;
-		if (!r->answered &&
-		    now - r->zero_ns > r->opt->timeout_ms * UINT64_C(1000000))
+		if (is_unreachable(r, now))
 			return -EHOSTUNREACH;
 		if (*stop != 0 && !may_finish(r, now))
 			break;
@@ -624,6 +639,7 @@ run_init(struct run *r, const struct run_options *opt,
 
 	memset(r, 0, sizeof(*r));
 	r->opt = opt;
+	r->reconnect_ns = RUN_RECONNECT_NS;
 	r->slot_count = opt->clients * opt->pipeline;
 	r->pause_first = r->pause_last = RUN_NO_SLOT;
 	r->set = (struct link_set){.endpoints = endpoints,

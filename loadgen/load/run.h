@@ -27,6 +27,8 @@
 #define RUN_SWEEP_NS 20000000u /* interval for checking timeouts */
 /* after a signal, wait up to this time for the responses to open requests */
 #define RUN_FINISH_NS 1000000000u
+/* With --ops or --load, wait this long, plus --timeout, for a lost cluster. */
+#define RUN_RECONNECT_NS UINT64_C(60000000000)
 /*
  * An open loop starts due operations in batches, at this interval.  It uses
  * batches because one system call per operation would take too much processor
@@ -92,8 +94,10 @@ struct run {
 	uint64_t pumped_ns; /* open loop: when operations were last started */
 	uint64_t stray;	    /* number of responses to abandoned requests */
 	unsigned last_link;
-	bool answered;	   /* a server has accepted a connection */
-	uint64_t began_ms; /* start of the measurement, in ms since 1970 */
+	bool answered;	       /* a server has accepted a connection */
+	uint64_t connected_ns; /* last time at which a link was up */
+	uint64_t reconnect_ns; /* RUN_RECONNECT_NS, except in tests */
+	uint64_t began_ms;     /* start of the measurement, in ms since 1970 */
 	/* Called at the start of each phase; can be NULL.  Set this member
 	 * after run_init(), which clears the structure. */
 	void (*phase_cb)(enum run_phase, void *ctx);
@@ -111,8 +115,8 @@ void run_release(struct run *);
 
 /*
  * Run the load until it is complete, or until a signal sets *stop.  Return 0,
- * or -EHOSTUNREACH if no server could be reached within opt->timeout_ms.  In
- * that case, `why` contains the reason.
+ * or -EHOSTUNREACH if no server could be reached within opt->timeout_ms, or
+ * later within RUN_RECONNECT_NS.  In that case, `why` contains the reason.
  */
 int run_go(struct run *, const volatile int *stop);
 

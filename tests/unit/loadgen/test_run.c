@@ -314,6 +314,34 @@ START_TEST(test_missing_server_is_reported)
 }
 END_TEST
 
+static void
+stop_server_cb(enum run_phase phase, void *ctx)
+{
+	(void)ctx;
+	if (phase != RUN_MEASURE)
+		return;
+	kvserver_stop(&other);
+	other.pid = 0;
+	opt.timeout_ms = 50;
+}
+
+START_TEST(test_counted_run_ends_if_its_server_is_gone)
+{
+	unsigned count;
+
+	kvserver_start(&server, NULL);
+	kvserver_start(&other, NULL);
+	ck_assert_int_eq(
+	    endpoint_parse_list(other.path, &endpoints, &count, NULL), 0);
+	ck_assert_int_eq(run_init(&run, &opt, endpoints, count, NULL), 0);
+	run.phase_cb = stop_server_cb;
+	run.reconnect_ns = 0;
+	ck_assert_int_eq(run_go(&run, &never), -EHOSTUNREACH);
+	ck_assert(run.answered);
+	ck_assert_ptr_nonnull(strstr(run.why, other.path));
+}
+END_TEST
+
 /*
  * A name such as localhost may resolve to ::1 first.  The client must also try
  * the other addresses, however many servers there are.
@@ -564,6 +592,7 @@ main(void)
 	tcase_add_test(load, test_missing_answer_ends_at_the_timeout);
 	tcase_add_test(load, test_unsent_requests_are_not_unknown);
 	tcase_add_test(load, test_missing_server_is_reported);
+	tcase_add_test(load, test_counted_run_ends_if_its_server_is_gone);
 	tcase_add_test(load, test_each_address_of_a_name_is_tried);
 	tcase_add_test(load, test_the_leader_is_found);
 	tcase_add_test(load, test_a_signal_ends_the_run);
