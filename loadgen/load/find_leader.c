@@ -31,6 +31,7 @@ finder_init(struct leader_finder *f, const struct link_set *set)
 	f->set.down_cb = down_cb;
 	f->set.answer_cb = answer_cb;
 	f->next_ns = 0;
+	f->pass = 0;
 	link_init(&f->link, &f->set, 0);
 }
 
@@ -41,20 +42,22 @@ finder_release(struct leader_finder *f)
 }
 
 bool
-finder_poll(struct leader_finder *f, uint64_t now_ns, unsigned *endpoint)
+finder_poll(struct leader_finder *f, uint64_t now_ns)
 {
 	struct link *l = &f->link;
 	bool is_found = l->state == LINK_UP;
 
 	if (now_ns < f->next_ns)
 		return false;
-	f->next_ns = 0;
-	if (!is_found && l->failures < f->set.count) {
+	if (!is_found && l->failures / f->set.count == f->pass) {
 		link_tick(l, now_ns);
 		return false;
 	}
-	*endpoint = l->endpoint;
-	link_move(l, l->endpoint);
+	if (is_found)
+		f->found = (struct link_place){l->endpoint, f->pass};
+	else
+		f->pass++;
+	link_move(l, (struct link_place){l->endpoint, f->pass});
 	f->next_ns = now_ns + FINDER_PAUSE_NS;
 	return is_found;
 }

@@ -15,16 +15,15 @@
 struct leader_finder {
 	struct link_set set;
 	struct link link;
-	uint64_t next_ns; /* start of the next search; 0: a search is running */
+	uint64_t next_ns; /* the search pauses until this time */
+	unsigned pass;	  /* see link_place; grows with each failed search */
+	struct link_place found; /* result of the last successful search */
 };
 
 /* Prepare a search with the addresses and the epoll descriptor of `set`. */
 void finder_init(struct leader_finder *, const struct link_set *set);
 void finder_release(struct leader_finder *);
-/*
- * Continue the search.  Return true once for each search that succeeds, and set
- * *endpoint to the index of the leader's address.
- */
-bool finder_poll(struct leader_finder *, uint64_t now_ns, unsigned *endpoint);
+/* Continue the search.  Return true once for each search that succeeds. */
+bool finder_poll(struct leader_finder *, uint64_t now_ns);
 
 #endif

@@ -406,7 +406,7 @@ leave_server(struct run *r, struct run_link *l)
 	if (l->leaving) {
 		link_fail(&l->link, "the server is stopping");
 	} else {
-		link_move(&l->link, r->leader);
+		link_move(&l->link, r->finder.found);
 		link_tick(&l->link, mono_ns());
 	}
 }
@@ -414,10 +414,11 @@ leave_server(struct run *r, struct run_link *l)
 static void
 follow_leader(struct run *r, uint64_t now)
 {
-	if (!r->seeks_leader || !finder_poll(&r->finder, now, &r->leader))
+	if (!r->seeks_leader || !finder_poll(&r->finder, now))
 		return;
 	for (unsigned i = 0; i < r->opt->connections; i++)
-		r->links[i].moving = r->links[i].link.endpoint != r->leader;
+		r->links[i].moving =
+		    r->links[i].link.endpoint != r->finder.found.endpoint;
 }
 
 /* ---- the loop ---------------------------------------------------------- */
@@ -621,11 +622,17 @@ run_go(struct run *r, const volatile int *stop)
 	return 0;
 }
 
+/*
+ * Return true if the links should move to the leader.  Followers can answer
+ * reads, and a history should include the writes that followers forward.
+ */
 static bool
-only_writes(const struct work_options *o)
+prefers_leader(const struct run_options *o)
 {
+	if (o->has_target || o->history != NULL)
+		return false;
 	for (unsigned i = 0; i < WORK_OPS; i++)
-		if (o->share[i] > 0 && !work_op_writes((enum work_op)i))
+		if (o->work.share[i] > 0 && !work_op_writes((enum work_op)i))
 			return false;
 	return true;
 }
@@ -674,9 +681,8 @@ run_init(struct run *r, const struct run_options *opt,
 		r->slots[i].op.process = i;
 		slot_free(r, &r->slots[i], 0);
 	}
-	/* Followers can answer reads, so a load with reads uses all servers. */
 	r->seeks_leader =
-	    opt->target == RUN_ANY && count > 1 && only_writes(&opt->work);
+	    count > 1 && opt->target == RUN_ANY && prefers_leader(opt);
 	if (r->seeks_leader)
 		finder_init(&r->finder, &r->set);
 	return 0;

@@ -71,7 +71,6 @@ struct run {
 	struct run_link *links;
 	bool seeks_leader;
 	struct leader_finder finder; /* only with seeks_leader */
-	unsigned leader;	     /* index of the leader's address */
 	struct run_slot *slots;
 	uint32_t slot_count;
 	uint32_t open; /* number of requests without a response */

@@ -97,7 +97,7 @@ static const struct program_option run_options[] = {
     [OPT_READ] = {"read", 0, "MODE",
 	"read mode: linearizable (default), lease or stale"},
     [OPT_TARGET] = {"target", 0, "WHICH",
-	"servers to connect to: any (default) or leader"},
+	"connect to any or leader; default: depends on the mix"},
     [OPT_SEED] = {"seed", 0, "N", "seed of all random choices; default 1"},
     [OPT_HISTORY] = {"history", 0, "FILE",
 	"record all operations in FILE for 'loadgen check'"},
@@ -373,6 +373,7 @@ set_run_option(int c, const char *name, const char *arg, struct run_options *o)
 		r = parse_name(
 		    name, arg, run_target_names, RUN_TARGETS, &choice);
 		o->target = r < 0 ? (enum run_target)choice : o->target;
+		o->has_target = true;
 		return r;
 	case OPT_PROGRESS:
 		r = parse_name(

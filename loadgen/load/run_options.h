@@ -41,6 +41,7 @@ struct run_options {
 	bool load; /* store each key once before the warm-up */
 	enum run_read read;
 	enum run_target target;
+	bool has_target; /* --target was given */
 	enum run_progress progress;
 	enum run_output output;
 	const char *prefix;  /* beginning of each key */

@@ -88,13 +88,14 @@ link_fail(struct link *l, const char *why)
 }
 
 void
-link_move(struct link *l, unsigned endpoint)
+link_move(struct link *l, struct link_place to)
 {
 	close_socket(l);
 	l->state = LINK_CLOSED;
-	l->endpoint = endpoint;
-	l->failures = 0;
+	l->endpoint = to.endpoint;
+	l->failures = to.pass * l->set->count;
 	l->retry_ns = 0;
+	l->has_moved = true;
 }
 
 static int
@@ -200,7 +201,7 @@ finish_connect(struct link *l)
 	/* With TLS, only a response shows that the server accepts the
 	 * connection. */
 	if (!l->set->leader_only && l->set->tls == NULL &&
-	    l->set->group == NULL) {
+	    l->set->group == NULL && !l->has_moved) {
 		set_link_up(l);
 		return;
 	}

@@ -63,6 +63,11 @@ struct link_set {
 	void (*answer_cb)(struct link *, const struct frame *, uint64_t now_ns);
 };
 
+struct link_place {
+	unsigned endpoint; /* index in the list of addresses */
+	unsigned pass;	   /* selects one of the IP addresses of a host name */
+};
+
 struct link {
 	struct link_set *set;
 	unsigned index;
@@ -73,6 +78,7 @@ struct link {
 	/* in LINK_CLOSED, when to connect; while connecting, when to give up */
 	uint64_t retry_ns;
 	bool wants_write; /* the socket's send buffer is full */
+	bool has_moved;	  /* see link_move() */
 	struct frame_reader in;
 	struct mp_buf out;
 	size_t out_sent;
@@ -110,8 +116,9 @@ bool link_has_sent(const struct link *, uint64_t end);
 void link_fail(struct link *, const char *why);
 /*
  * Close a connection that has no open requests, without calling down_cb.  The
- * next link_tick() connects to the address with this index.
+ * next link_tick() connects to the new place.  From then on, the link is up only
+ * after a response, because the new server may have too many connections.
  */
-void link_move(struct link *, unsigned endpoint);
+void link_move(struct link *, struct link_place);
 
 #endif

@@ -17,15 +17,13 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftd/fsm/kv/kv.h"
 
-#define CONNS_MAX 256
-
 struct conn {
 	struct frame_reader in;
 	struct mp_buf out;
 };
 
-static struct conn conns[CONNS_MAX];
-static struct pollfd polled[CONNS_MAX + 1]; /* the listener is last */
+static struct conn conns[KVSERVER_CONNS_MAX];
+static struct pollfd polled[KVSERVER_CONNS_MAX + 1]; /* the listener is last */
 static struct fsm *f;
 static uint64_t entry, requests;
 static struct kvserver_faults faults;
@@ -168,7 +166,7 @@ accept_client(int listener)
 {
 	int fd = accept(listener, NULL, NULL), i;
 
-	for (i = 0; fd >= 0 && i < CONNS_MAX; i++) {
+	for (i = 0; fd >= 0 && i < KVSERVER_CONNS_MAX; i++) {
 		if (polled[i].fd >= 0)
 			continue;
 		polled[i].fd = fd;
@@ -187,13 +185,14 @@ run_server(int listener)
 
 	f = kv_ops.new(1);
 	mp_buf_init(&before);
-	for (i = 0; i < CONNS_MAX; i++)
+	for (i = 0; i < KVSERVER_CONNS_MAX; i++)
 		polled[i] = (struct pollfd){.fd = -1, .events = POLLIN};
-	polled[CONNS_MAX] = (struct pollfd){.fd = listener, .events = POLLIN};
+	polled[KVSERVER_CONNS_MAX] =
+	    (struct pollfd){.fd = listener, .events = POLLIN};
 	for (;;) {
-		if (poll(polled, CONNS_MAX + 1, -1) < 0)
+		if (poll(polled, KVSERVER_CONNS_MAX + 1, -1) < 0)
 			fail("poll");
-		for (i = 0; i < CONNS_MAX; i++) {
+		for (i = 0; i < KVSERVER_CONNS_MAX; i++) {
 			if (polled[i].fd < 0 || polled[i].revents == 0 ||
 			    serve_client(&conns[i], polled[i].fd))
 				continue;
@@ -202,7 +201,7 @@ run_server(int listener)
 			frame_reader_release(&conns[i].in);
 			mp_buf_release(&conns[i].out);
 		}
-		if (polled[CONNS_MAX].revents != 0)
+		if (polled[KVSERVER_CONNS_MAX].revents != 0)
 			accept_client(listener);
 	}
 }
@@ -220,7 +219,7 @@ kvserver_start(struct kvserver *s, const struct kvserver_faults *wanted)
 	(void)snprintf(sa.sun_path, sizeof(sa.sun_path), "%s", s->path);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || bind(fd, (struct sockaddr *)&sa, sizeof(sa)) < 0 ||
-	    listen(fd, CONNS_MAX) < 0)
+	    listen(fd, KVSERVER_CONNS_MAX) < 0)
 		fail("listen");
 	s->pid = fork();
 	if (s->pid < 0)

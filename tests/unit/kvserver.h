@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#define KVSERVER_CONNS_MAX 256 /* the server closes further connections */
+
 struct kvserver_faults {
 	uint32_t refuse_every; /* return BUSY for each n-th request */
 	uint32_t drop_every;   /* close the connection on each n-th */

@@ -385,6 +385,83 @@ START_TEST(test_the_leader_is_found)
 }
 END_TEST
 
+static void (*run_up_cb)(struct link *);
+static unsigned connects_left;
+
+static void
+count_connects_cb(struct link *l)
+{
+	run_up_cb(l);
+	if (--connects_left == 0)
+		opt.ops = run.issued + 200;
+}
+
+/* Start a follower and a leader, in this order. */
+static void
+start_two_servers(void)
+{
+	struct kvserver_faults faults = {.follower = true};
+	unsigned count;
+	char list[256];
+
+	kvserver_start(&other, &faults);
+	kvserver_start(&server, NULL);
+	(void)snprintf(list, sizeof(list), "%s,%s", other.path, server.path);
+	ck_assert_int_eq(
+	    endpoint_parse_list(list, &endpoints, &count, NULL), 0);
+	opt.work.share[WORK_GET] = 0;
+}
+
+/* Write until the links have connected this often.  No write may fail. */
+static void
+write_until_connects(unsigned count)
+{
+	opt.ops = UINT64_MAX;
+	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
+	connects_left = count;
+	run_up_cb = run.set.up_cb;
+	run.set.up_cb = count_connects_cb;
+	ck_assert_int_eq(run_go(&run, &never), 0);
+	ck_assert_uint_eq(run.tally.all.count, run.issued);
+}
+
+START_TEST(test_writes_move_to_the_second_address_of_the_leader)
+{
+	struct endpoint dead;
+
+	start_two_servers();
+	ck_assert_int_eq(endpoint_parse("/nowhere", 8, &dead, NULL), 0);
+	endpoints[1].addr[1] = endpoints[1].addr[0];
+	endpoints[1].addr[0] = dead.addr[0];
+	endpoints[1].count = 2;
+	opt.connections = 1;
+	opt.rate = 500;
+	write_until_connects(2);
+	ck_assert_uint_eq(run.links[0].link.endpoint, 1);
+}
+END_TEST
+
+/* The leader has room for only a part of the connections. */
+START_TEST(test_no_write_fails_if_the_leader_refuses_a_connection)
+{
+	start_two_servers();
+	opt.clients = opt.connections = KVSERVER_CONNS_MAX * 3 / 2;
+	write_until_connects(opt.connections * 3 / 2);
+}
+END_TEST
+
+START_TEST(test_reads_histories_and_target_any_keep_all_servers)
+{
+	start_two_servers();
+	opt.work.share[WORK_GET] = _i == 0;
+	opt.history = _i == 1 ? "-" : NULL;
+	opt.has_target = _i == 2;
+	ck_assert_int_eq(run_init(&run, &opt, endpoints, 2, NULL), 0);
+	ck_assert_int_eq(run_go(&run, &never), 0);
+	ck_assert_uint_eq(run.links[0].link.endpoint, 0);
+}
+END_TEST
+
 START_TEST(test_a_signal_ends_the_run)
 {
 	volatile int stop = 2;
@@ -544,6 +621,9 @@ START_TEST(test_options_are_parsed)
 	ck_assert_uint_eq(o.warmup_ms, 0);
 	ck_assert_uint_eq(o.connections, 1);
 	ck_assert(o.load);
+	ck_assert(!o.has_target);
+	ck_assert_int_eq(parse("-s a:1 --target any", &o), -1);
+	ck_assert(o.has_target);
 }
 END_TEST
 
@@ -595,6 +675,12 @@ main(void)
 	tcase_add_test(load, test_counted_run_ends_if_its_server_is_gone);
 	tcase_add_test(load, test_each_address_of_a_name_is_tried);
 	tcase_add_test(load, test_the_leader_is_found);
+	tcase_add_test(
+	    load, test_writes_move_to_the_second_address_of_the_leader);
+	tcase_add_test(
+	    load, test_no_write_fails_if_the_leader_refuses_a_connection);
+	tcase_add_loop_test(
+	    load, test_reads_histories_and_target_any_keep_all_servers, 0, 3);
 	tcase_add_test(load, test_a_signal_ends_the_run);
 	tcase_add_test(load, test_the_history_of_a_good_server_is_linearizable);
 	tcase_add_test(load, test_unknown_outcomes_are_recorded);
