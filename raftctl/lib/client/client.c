@@ -1085,9 +1085,7 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 		call->last_ns -= timeout_ms * MS / 4 < LAST_NS_MAX
 				     ? timeout_ms * MS / 4
 				     : LAST_NS_MAX;
-	/* A watch ends with its connection. */
-	if (cl->leader.is_wanted && strcmp(method, "watch") == 0)
-		cl->leader.is_wanted = false;
+	leader_note_call(cl, method, flags);
 	set->deadline_users++;
 	cl->pending++;
 	call_queue(call);

@@ -75,8 +75,8 @@ struct client_config {
 	size_t frame_len_max;
 	/* ask the servers to report how long each part of a call takes */
 	bool explain;
-	/* Move to the leader after several writes in a session.  A client does
-	 * not move after it has called `watch`, or if `explain` is set. */
+	/* Move to the leader after several session writes in a row.  A
+	 * client does not move after a `watch`, or if `explain` is set. */
 	bool seeks_leader;
 	/* TCP connections use TLS if the environment configures it; see
 	 * tls_environment.h */

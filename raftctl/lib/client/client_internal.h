@@ -129,7 +129,7 @@ enum leader_state {
 struct leader_search {
 	bool is_wanted;
 	enum leader_state state;
-	unsigned writes;   /* number of writes since the last check */
+	unsigned writes;   /* writes since the last check or read */
 	uint64_t check_ns; /* earliest time of the next check */
 	unsigned searches; /* number of checks in a row that met a follower */
 	struct client *scout; /* NULL before the first search */
@@ -245,6 +245,8 @@ void session_restart(struct client *, struct call *);
 bool call_is_repeatable(const struct call *);
 
 /* client_leader.c */
+/* Delay or prevent the move if this new call needs the current server. */
+void leader_note_call(struct client *, const char *method, unsigned flags);
 /* Count a successful write.  Now and then, ask its server who leads. */
 void leader_count_write(struct client *, struct conn *);
 /* Process the response to conn_ask_for_leader(). */

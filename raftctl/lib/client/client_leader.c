@@ -2,11 +2,11 @@
  * client_leader.c - move a client that writes often to the leader.
  *
  * A follower forwards each write and relays its response, which costs both
- * servers processor time.  After several writes, the client therefore sends
- * `hello` to learn whether its server leads.  If another server leads, a second
- * client (the scout) asks the other endpoints in the background.  The client
- * moves only to a leader that has responded to the scout, so an unreachable
- * endpoint delays no call.
+ * servers processor time.  After several writes in a row, the client therefore
+ * sends `hello` to learn whether its server leads.  If another server leads, a
+ * second client (the scout) asks the other endpoints in the background.  The
+ * client moves only to a leader that has responded to the scout, so an
+ * unreachable endpoint delays no call.
  */
 #include <string.h>
 
@@ -96,6 +96,19 @@ ask_next_endpoint(struct client *cl)
 		(uint32_t)((set->connect_ns + set->greet_ns) / 1000000),
 		scout_cb, cl) < 0)
 		end_search(cl, LEADER_IDLE);
+}
+
+void
+leader_note_call(struct client *cl, const char *method, unsigned flags)
+{
+	struct leader_search *s = &cl->leader;
+
+	/* A client that also reads keeps its server, which may be nearer. */
+	if (flags & CLIENT_READ)
+		s->writes = 0;
+	/* A watch ends with its connection. */
+	if (s->is_wanted && strcmp(method, "watch") == 0)
+		s->is_wanted = false;
 }
 
 void

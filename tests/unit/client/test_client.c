@@ -1387,6 +1387,22 @@ START_TEST(test_watcher_keeps_its_connection)
 }
 END_TEST
 
+START_TEST(test_client_that_also_reads_keeps_its_server)
+{
+	struct outcome o = {0};
+
+	seek_leader();
+	for (int i = 0; i < 50; i++) {
+		write_promptly(2);
+		ck_assert_int_eq(client_call(client, "test", mp_span(NULL, 0),
+				     CLIENT_READ, 5000, done_cb, &o),
+		    0);
+		wait_for_calls();
+	}
+	ck_assert_uint_eq(servers[0].calls, 150);
+}
+END_TEST
+
 START_TEST(test_writer_goes_back_if_the_leader_denies_access)
 {
 	struct outcome o = {0};
@@ -1473,6 +1489,7 @@ main(void)
 	tcase_add_test(t, test_writer_finds_the_leader_after_a_silent_server);
 	tcase_add_test(t, test_writer_does_not_move_while_a_write_is_open);
 	tcase_add_test(t, test_watcher_keeps_its_connection);
+	tcase_add_test(t, test_client_that_also_reads_keeps_its_server);
 	tcase_add_test(t, test_writer_goes_back_if_the_leader_denies_access);
 	suite_add_tcase(s, t);
 	/* Some tests end in the middle of a call, so run each in its own
