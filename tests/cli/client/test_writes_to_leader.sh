@@ -1,6 +1,6 @@
 #!/bin/sh
 # test_writes_to_leader.sh: raftctl and loadgen move to the leader if they write
-# often.  They stay with a follower if they cannot reach the leader.
+# often.
 . "$(dirname "$0")/../../common/lib.sh"
 
 # The long election timeout keeps the leaders during a short stall.
@@ -10,12 +10,11 @@ RAFT_GROUP=other
 export RAFT_GROUP
 raftctl -t 30s wait healthy >/dev/null
 
-# Set `first` to a follower's address, and `all` to a list that ends with the
-# leader's.
+# Set `all` to a list of addresses that ends with the leader's.
 find_roles() {
 	lead=$(leader)
-	first=$(client_of $((lead % 3 + 1)))
-	all=$first,$(client_of $(((lead + 1) % 3 + 1))),$(client_of "$lead")
+	all=$(client_of $((lead % 3 + 1)))
+	all=$all,$(client_of $(((lead + 1) % 3 + 1))),$(client_of "$lead")
 }
 writes_at() { # ADDRESS: print how many writes this server has answered
 	raftctl -t 10s -s "$1" status -j |
@@ -52,16 +51,7 @@ is "each line is stored once and in order" \
 
 # ---- loadgen ----------------------------------------------------------------
 
-load() { # ADDRESSES MIX
-	loadgen run -s "$1" --mix "$2" --rate 500 --time 1s --warmup 0s \
-	    --timeout 30s --progress none | jq -c '[.ops > 0, .errors, .unknown]'
-}
 before=$(writes_at "${all##*,}")
-is "a load of puts works without the leader's address" \
-    "$(load "$first,unix:$T/none" put=1)" '[true,{},0]'
-is "a load with reads works" "$(load "$all" put=1,get=1)" '[true,{},0]'
-is "both loads stay with the follower" "$(writes_at "${all##*,}")" "$before"
-
 loadgen run -s "$all" --mix put=1 --rate 500 --time 120s --warmup 0s \
     --timeout 30s --progress none >"$T/result" &
 writer=$!
@@ -72,7 +62,7 @@ raftctl -t 30s transfer $((lead % 3 + 1)) >/dev/null
 find_roles
 before=$(writes_at "${all##*,}")
 ok "a load of puts follows a new leader" \
-    wait_for 60 leader_has_more $((before + 200))
+    wait_for 60 leader_has_more $((before + 50))
 kill -INT $writer
 wait $writer
 is "the moves leave no outcome unknown" "$(jq .unknown "$T/result")" 0

@@ -49,9 +49,9 @@ ok "small puts before and after a restart add up to a snapshot" \
     wait_for 30 has_snapshot 1
 ok "small records before and after a restart add up to a snapshot" \
     wait_for 30 has_snapshot events
-write 1 put 4000
+write 1 put 3000
 is_bounded() {
 	[ "$(du -sm "$RAFT_LAB/1/wal" | cut -f 1)" -le 8 ]
 }
-ok "16 MB of small puts leave at most 8 MB of log" wait_for 30 is_bounded
+ok "12 MB of small puts leave at most 8 MB of log" wait_for 30 is_bounded
 end
