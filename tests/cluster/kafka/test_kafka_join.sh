@@ -18,6 +18,11 @@ fi
 lab -n 3 -- --kafka 127.0.0.1:0 --kafka-partitions 9 --election 2s
 ok "a new cluster becomes healthy" raftctl -t 20s wait healthy
 brokers=$(kafka_of 1 2 3)
+# A fourth server can lead partitions only if they are in at least four groups.
+ok "three servers lead one group each" \
+    "$top/tests/interop/kafka/kafka_balanced.sh"
+ok "group add creates more stream groups" \
+    raftctl -t 60s group add --streams more-1 more-2 more-3
 
 # Print three counts: partitions of the topic, distinct leaders, and partitions
 # without a leader.
