@@ -116,8 +116,8 @@ bool link_has_sent(const struct link *, uint64_t end);
 void link_fail(struct link *, const char *why);
 /*
  * Close a connection that has no open requests, without calling down_cb.  The
- * next link_tick() connects to the new place.  From then on, the link is up only
- * after a response, because the new server may have too many connections.
+ * next link_tick() connects to the new place.  From then on, the link is up
+ * only after a response, because the server may have too many connections.
  */
 void link_move(struct link *, struct link_place);
 
