@@ -16,11 +16,11 @@ ok "an idle key-value group has two segments of 1 MB" \
     wait_for 30 has_segments . 1 1
 ok "an idle stream group has two segments of 1 MB" \
     wait_for 30 has_segments groups/2 1 1
-write() { # GROUP OPERATION COUNT
-	loadgen run -g "$1" --clients 1 --mix "$2=1" --keys 10 --value-size 16 \
-	    --ops "$3" --timeout 60s --progress none >/dev/null
+write() { # GROUP OPERATION COUNT [SIZE]
+	loadgen run -g "$1" --clients 1 --mix "$2=1" --keys 10 --ops "$3" \
+	    --value-size "${4:-16}" --timeout 60s --progress none >/dev/null
 }
-write 1 put 1100
+write 1 put 80 60K
 ok "the segments double up to --wal-segment" \
     wait_for 30 has_segments . 1 1 2 4 4 || note "$(ls -l "$wal")"
 raftlab down
@@ -28,7 +28,7 @@ raftlab down
 # ---- the snapshot threshold -------------------------------------------------
 
 # Each write takes 4 KB of log, but its entry has only about 100 bytes.
-lab -n 1 -- --unsafe-no-fsync --wal-segment 256K --snapshot-size 1M
+lab -n 1 -- --unsafe-no-fsync --wal-segment 128K --snapshot-size 512K
 raftctl -t 30s group add --streams events >/dev/null
 has_snapshot() { # GROUP
 	[ "$(raftctl -t 10s -g "$1" status -j | jq .snapshots.count)" -gt 0 ]
@@ -37,8 +37,8 @@ has_no_snapshot() {
 	! has_snapshot 1 && ! has_snapshot events
 }
 write_both() {
-	write 1 put 180
-	write events produce 180
+	write 1 put 90
+	write events produce 90
 }
 write_both
 ok "a log below --snapshot-size causes no snapshot" has_no_snapshot
@@ -49,9 +49,9 @@ ok "small puts before and after a restart add up to a snapshot" \
     wait_for 30 has_snapshot 1
 ok "small records before and after a restart add up to a snapshot" \
     wait_for 30 has_snapshot events
-write 1 put 3000
+write 1 put 1500
 is_bounded() {
-	[ "$(du -sm "$RAFT_LAB/1/wal" | cut -f 1)" -le 8 ]
+	[ "$(du -sm "$RAFT_LAB/1/wal" | cut -f 1)" -le 4 ]
 }
-ok "12 MB of small puts leave at most 8 MB of log" wait_for 30 is_bounded
+ok "6 MB of small puts leave at most 4 MB of log" wait_for 30 is_bounded
 end
