@@ -126,7 +126,9 @@ def feature():
     tags = data[3 + (data[2] - 1) * 7 + 4:]
     name = b"\x1a\2\x14transaction.version"
     supported = b"\0" + name + b"\0\0\0\2\0"
-    final = b"\1\x08" + struct.pack(">q", 8) + b"\2" + name + b"\0\2\0\2\0"
+    # The epoch of the features is the feature level, which can exceed 8.
+    epoch = max(tags[len(supported) + 3:][:8], struct.pack(">q", 8))
+    final = b"\1\x08" + epoch + b"\2" + name + b"\0\2\0\2\0"
     print({b"\1" + supported: 0, b"\3" + supported + final: 2}[tags])
 
 
