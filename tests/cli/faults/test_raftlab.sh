@@ -192,6 +192,18 @@ must_fail "up exits with 69 if the cluster has no leader" 69 \
     raftlab up -d "$T/f"
 ok "a failed up leaves no process" \
     sh -c '! grep -qs "$1/f/" /proc/[0-9]*/cmdline' _ "$T"
+# Send the signal from a program that `up` runs, at each step of the start.
+fake 'while :; do sleep 0.1; done'
+for step in flock od date setsid; do
+	mkdir "$T/$step"
+	printf '#!/bin/sh\nkill "$UP"\nexec %s "$@"\n' "$(command -v $step)" \
+	    >"$T/$step/$step"
+	chmod +x "$T/$step/$step"
+	PATH=$T/$step:$PATH sh -c 'UP=$$ exec raftlab up -d "$1"' _ "$T/f"
+	is "up exits with 143 after SIGTERM during $step" $? 143
+	ok "SIGTERM during $step leaves no files or processes" sh -c \
+	    '[ ! -e "$1/f" ] && ! grep -qs "$1/f/" /proc/[0-9]*/cmdline' _ "$T"
+done
 fake 'trap "" TERM; echo ready >&3; while :; do sleep 0.1; done'
 ok "up starts a server that ignores SIGTERM" raftlab up -n 1 -d "$T/f"
 pid=$(raftlab -d "$T/f" ps | jq .pid)
