@@ -18,8 +18,8 @@
  *
  * A round is not replicated.  It ends if the server loses its leadership.
  */
-#ifndef RAFTD_HOST_LOG_COPY_FORWARD_H
-#define RAFTD_HOST_LOG_COPY_FORWARD_H
+#ifndef RAFTD_HOST_DISPATCH_COPY_FORWARD_H
+#define RAFTD_HOST_DISPATCH_COPY_FORWARD_H
 
 #include "raftd/host/host_internal.h"
 

@@ -2,7 +2,7 @@
  * copy_forward.c - copy the oldest records of a stream group to the end of the
  * log.
  */
-#include "raftd/host/log/copy_forward.h"
+#include "raftd/host/dispatch/copy_forward.h"
 
 #include <errno.h>
 #include <stdlib.h>
