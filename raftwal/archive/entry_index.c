@@ -3,6 +3,7 @@
  */
 #include "raftwal/archive/entry_index.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -55,8 +56,10 @@ static int
 grow_table(struct entry_index *x)
 {
 	uint32_t cap = x->lists_cap * 2;
-	struct index_list *list = calloc(cap, sizeof(*list));
+	struct index_list *list;
 
+	assert(cap > LISTS_MIN);
+	list = calloc(cap, sizeof(*list));
 	if (list == NULL)
 		return -ENOMEM;
 	for (uint32_t i = 0; i < x->lists_cap; i++)

@@ -74,7 +74,7 @@ compare_with_segment(struct segment_file *s, struct index_file *f)
 		result = UNREADABLE;
 	} else if (result == 0) {
 		result = index_file_encode(b.index, s->nonce, &want, &len);
-		if (result == 0)
+		if (want != NULL)
 			result = compare_bytes(f, want, len);
 	}
 	free(want);

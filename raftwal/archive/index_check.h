@@ -12,8 +12,8 @@
  *
  * A file with a wrong checksum is the problem "index": the server notices it,
  * and builds the file again.  A file that looks intact, but contradicts its
- * intact segment, is the problem "damaged"; *damaged counts these files.  Return
- * 0, -errno, or a result of the callback other than 0.
+ * intact segment, is the problem "damaged"; *damaged counts these files.
+ * Return 0, -errno, or a result of the callback other than 0.
  */
 int index_check(
     const struct disk *, wal_problem_cb, void *ctx, uint64_t *damaged);

@@ -54,7 +54,7 @@ compare_keys(const void *a, const void *b)
 static int
 put_rows(const struct entry_index *x, uint8_t *data)
 {
-	struct index_list *sorted = calloc(x->lists_cap, sizeof(*sorted));
+	struct index_list *sorted = calloc(x->lists + 1, sizeof(*sorted));
 	size_t lists = 0, row = 0;
 
 	if (sorted == NULL)
