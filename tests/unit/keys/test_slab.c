@@ -134,6 +134,47 @@ random_pointer(const char *last, bool near)
 	return (char *)(at + rand_u64() % 100 * 2);
 }
 
+/* Return true if the kernel may use huge pages for this address. */
+static bool
+is_advised_huge(const void *p)
+{
+	FILE *f = fopen("/proc/self/smaps", "r");
+	bool is_inside = false, is_huge = false;
+	char line[4096], *end;
+
+	ck_assert_ptr_nonnull(f);
+	while (fgets(line, sizeof(line), f) != NULL) {
+		uintptr_t from = strtoul(line, &end, 16);
+
+		if (*end == '-')
+			is_inside = from <= (uintptr_t)p &&
+				    (uintptr_t)p < strtoul(end + 1, NULL, 16);
+		else if (is_inside && strncmp(line, "VmFlags:", 8) == 0)
+			is_huge = strstr(line, " hg") != NULL;
+	}
+	(void)fclose(f);
+	return is_huge;
+}
+
+/* The blocks fill two regions and a part of the third. */
+START_TEST(test_only_a_load_waits_for_huge_pages)
+{
+	slab_init(&slab);
+	slab.is_loading = _i;
+	for (size_t i = 0; i < PIECES; i++)
+		get_piece(i, SLAB_PIECE_MAX);
+	if (slab.others == 0 &&
+	    access("/sys/kernel/mm/transparent_hugepage", F_OK) == 0) {
+		ck_assert(!is_advised_huge(piece[0].p));
+		ck_assert(is_advised_huge(piece[PIECES / 2].p));
+		ck_assert_int_eq(is_advised_huge(piece[PIECES - 1].p), _i);
+	}
+	for (size_t i = 0; i < PIECES; i++)
+		put_piece(i);
+	slab_release(&slab);
+}
+END_TEST
+
 START_TEST(test_queue_keeps_its_order)
 {
 	static char *model[PIECES * 10];
@@ -202,6 +243,7 @@ main(void)
 	tcase_set_timeout(tc, 60);
 	tcase_add_test(tc, test_pieces_do_not_overlap);
 	tcase_add_test(tc, test_empty_pages_are_reused);
+	tcase_add_loop_test(tc, test_only_a_load_waits_for_huge_pages, 0, 2);
 	tcase_add_test(tc, test_queue_keeps_its_order);
 	tcase_add_test(tc, test_queue_keeps_pointers_at_any_distance);
 	suite_add_tcase(s, tc);

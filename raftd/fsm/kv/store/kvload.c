@@ -407,8 +407,10 @@ kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 	f->compacted = h.compacted;
 	f->time = h.time;
 	f->applied = h.applied;
+	f->slab.is_loading = true;
 	for (i = 0; r == 0 && i < h.keys; i++)
 		r = load_record(&in, f, &last);
+	f->slab.is_loading = false;
 	if (r == 0)
 		r = load_sessions(&in, f);
 	if (r == 0 && h.version >= 3)

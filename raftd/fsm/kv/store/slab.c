@@ -4,7 +4,6 @@
 #include "raftd/fsm/kv/store/slab.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -46,6 +45,7 @@ struct slab_region {
 	struct slab_pages empty;
 	uint16_t busy;	/* pages in use */
 	uint16_t fresh; /* first page that was never used */
+	bool is_first;	/* has only the memory that its blocks have touched */
 };
 
 static_assert(SLAB_PAGE_LEN <= UINT16_MAX + 1, "offsets are short");
@@ -118,11 +118,11 @@ region_new(struct slab *s)
 	if (before > 0)
 		(void)munmap(room, before);
 	(void)munmap(at + REGION_LEN, REGION_LEN - before);
-	/* The first region has no huge pages, so that a small store needs less
-	 * memory. */
-	if (s->pages > 0)
-		(void)madvise(at, REGION_LEN, MADV_HUGEPAGE);
+	/* Without advice, some systems would use huge pages at once. */
+	(void)madvise(at, REGION_LEN,
+	    s->is_loading && s->pages > 0 ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
 	r = region_of((struct slab_page *)(void *)at);
+	r->is_first = s->pages == 0;
 	LIST_INSERT_HEAD(&s->idle, r, link);
 	LIST_INSERT_HEAD(&s->all, r, all);
 	s->pages += SLAB_REGION_PAGES;
@@ -141,6 +141,20 @@ region_free(struct slab *s, struct slab_region *r)
 	s->empties -= SLAB_REGION_PAGES;
 }
 
+/* Return the next page of a region that was never used. */
+static struct slab_page *
+page_get_fresh(struct slab_region *r)
+{
+	char *p = (char *)first_page(r) + (size_t)r->fresh++ * SLAB_PAGE_LEN;
+
+	/* One call costs less than a fault for each page of the kernel. */
+	if (!r->is_first)
+		(void)madvise(p, SLAB_PAGE_LEN, MADV_POPULATE_WRITE);
+	if (!r->is_first && r->fresh == SLAB_REGION_PAGES)
+		(void)madvise(first_page(r), REGION_LEN, MADV_HUGEPAGE);
+	return (struct slab_page *)(void *)p;
+}
+
 static struct slab_page *
 page_get_empty(struct slab *s)
 {
@@ -157,9 +171,7 @@ page_get_empty(struct slab *s)
 	if (p != NULL)
 		LIST_REMOVE(p, link);
 	else
-		p = (struct slab_page *)(void *)((char *)first_page(r) +
-						 (size_t)r->fresh++ *
-						     SLAB_PAGE_LEN);
+		p = page_get_fresh(r);
 	if (r->busy++ == 0) {
 		LIST_REMOVE(r, link);
 		LIST_INSERT_HEAD(&s->partial, r, link);

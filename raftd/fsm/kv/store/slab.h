@@ -13,11 +13,16 @@
  * for some spare regions.  malloc often cannot return freed memory to the
  * kernel, because its heap shrinks only from the end, and other objects lie
  * between the records.
+ *
+ * Huge pages make a large store faster, but the kernel needs milliseconds to
+ * clear one, and all requests wait meanwhile.  A region therefore begins with
+ * small pages.  When it is full, the kernel may merge them in the background.
  */
 #ifndef RAFTD_FSM_KV_STORE_SLAB_H
 #define RAFTD_FSM_KV_STORE_SLAB_H
 
 #include <bsd/sys/queue.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -39,6 +44,7 @@ struct slab {
 	struct slab_regions all;
 	size_t pages, empties; /* empties: pages that are not in use */
 	size_t others;	       /* number of blocks from malloc */
+	bool is_loading;       /* no request waits: begin with huge pages */
 };
 
 void slab_init(struct slab *);
