@@ -3,8 +3,8 @@
  *
  * The log can be deleted only from its start, so one old record would keep all
  * later entries.  From feature level 9 on, the leader therefore writes copies
- * of the oldest segments (raftd/host/dispatch/copy_forward.h).  It uses two entries
- * that clients cannot send:
+ * of the oldest segments (raftd/host/dispatch/copy_forward.h).  It uses two
+ * entries that clients cannot send:
  *
  *   stream.seal [index]
  *	Close the segments that begin before this index.  Otherwise an append

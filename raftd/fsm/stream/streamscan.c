@@ -30,16 +30,6 @@ find_scanned_part(const struct fsm *f, const struct fsm_scan *s)
 	return p != NULL && p->born == s->born ? p : NULL;
 }
 
-enum wire_status
-stream_no_partition(
-    struct mp_span topic, uint64_t partition, struct wire_error *err)
-{
-	return kvargs_fail(err, WIRE_ABSENT,
-	    "there is no partition %llu of topic '%.*s'",
-	    (unsigned long long)partition,
-	    (int)(topic.len < 128 ? topic.len : 128), (const char *)topic.p);
-}
-
 static enum wire_status
 no_offset(const struct stream_part *p, uint64_t offset, struct wire_error *err)
 {

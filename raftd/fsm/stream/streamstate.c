@@ -227,6 +227,16 @@ stream_part(const struct stream_topic *t, uint64_t number)
 		   : NULL;
 }
 
+enum wire_status
+stream_no_partition(
+    struct mp_span topic, uint64_t partition, struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_ABSENT,
+	    "there is no partition %llu of topic '%.*s'",
+	    (unsigned long long)partition,
+	    (int)(topic.len < 128 ? topic.len : 128), (const char *)topic.p);
+}
+
 struct stream_topic *
 stream_topic_new(struct fsm *f, struct mp_span name)
 {

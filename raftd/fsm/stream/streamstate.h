@@ -295,6 +295,8 @@ struct stream_topic *stream_topic(const struct fsm *, struct mp_span name);
 /* Return the position of the first topic whose name is not less than `name`. */
 uint32_t stream_topic_search(const struct fsm *, struct mp_span name);
 struct stream_part *stream_part(const struct stream_topic *, uint64_t number);
+enum wire_status stream_no_partition(
+    struct mp_span topic, uint64_t partition, struct wire_error *);
 /*
  * Create a topic or a partition.  It must not exist yet.  Return NULL if out of
  * memory.  After stream_topic_new(), the caller must immediately add a
@@ -465,8 +467,6 @@ void streamclean_set_due(struct fsm *, const struct stream_part *);
 uint64_t stream_first_needed(const struct fsm *);
 
 /* streamscan.c */
-enum wire_status stream_no_partition(
-    struct mp_span topic, uint64_t partition, struct wire_error *);
 enum wire_status streamscan_begin(const struct fsm *, struct mp_span method,
     struct mp_span params, bool over, struct fsm_scan *, struct wire_error *);
 bool streamscan_take(const struct fsm *, struct fsm_scan *,
