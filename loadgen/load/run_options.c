@@ -97,7 +97,7 @@ static const struct program_option run_options[] = {
     [OPT_READ] = {"read", 0, "MODE",
 	"read mode: linearizable (default), lease or stale"},
     [OPT_TARGET] = {"target", 0, "WHICH",
-	"connect to any or leader; default: depends on the mix"},
+	"connect to any or leader; default: by the mix"},
     [OPT_SEED] = {"seed", 0, "N", "seed of all random choices; default 1"},
     [OPT_HISTORY] = {"history", 0, "FILE",
 	"record all operations in FILE for 'loadgen check'"},

@@ -44,11 +44,13 @@ static int
 compare_bytes(struct index_file *f, const uint8_t *want, size_t len)
 {
 	uint8_t *have = malloc(len);
-	int64_t n = have == NULL
-			? -ENOMEM
-			: f->disk.ops->read(f->disk.ctx, f->file, have, len, 0);
-	bool is_same = n == (int64_t)len && memcmp(have, want, len) == 0;
+	int64_t n;
+	bool is_same;
 
+	if (have == NULL)
+		return -ENOMEM;
+	n = f->disk.ops->read(f->disk.ctx, f->file, have, len, 0);
+	is_same = n == (int64_t)len && memcmp(have, want, len) == 0;
 	free(have);
 	return n < 0 ? (int)n : is_same ? MATCHES : DIFFERS;
 }
@@ -74,7 +76,7 @@ compare_with_segment(struct segment_file *s, struct index_file *f)
 		result = UNREADABLE;
 	} else if (result == 0) {
 		result = index_file_encode(b.index, s->nonce, &want, &len);
-		if (want != NULL)
+		if (result == 0)
 			result = compare_bytes(f, want, len);
 	}
 	free(want);
