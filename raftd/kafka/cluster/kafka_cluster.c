@@ -338,12 +338,16 @@ add_streams(struct kafka *k, const struct registry_group *g)
 		s->is_listed = true;
 }
 
-/* Mark a group as deleted if no page of the registry listed it. */
+/*
+ * Mark a group as deleted if no page of the registry listed it.  The pages come
+ * from the local replica, which may not yet have a group that the leader named.
+ */
 static void
 finish_registry(struct cluster *c)
 {
 	for (unsigned i = 0; i < c->groups; i++) {
-		c->streams[i].is_deleted = !c->streams[i].is_listed;
+		c->streams[i].is_deleted = !c->streams[i].is_listed &&
+					   c->streams[i].group <= c->last_group;
 		c->streams[i].is_listed = false;
 	}
 	mp_buf_reset(&c->after);
@@ -731,6 +735,39 @@ cluster_refresh_all(struct request *r)
 	c->refreshed_ns = now;
 	own_keys_put_list(&b, OWN_KEYS_PREFIX, mp_span(NULL, 0), true);
 	request_call_quick(r, 1, "list", &b, c->notes_cb);
+}
+
+static void
+on_new_groups(
+    struct request *r, struct part *p, const struct client_reply *reply)
+{
+	struct kafka *k = r->kafka;
+	struct registry_group g;
+	struct registry_page page;
+
+	for (uint32_t i = 0; reply->status != WIRE_OK && i < r->parts; i++) {
+		p = &r->part[i];
+		if (p->is_due && p->error == KAFKA_NONE)
+			p->error = kafka_error_of(reply->error);
+	}
+	if (reply->status != WIRE_OK || registry_page(reply->result, &page) < 0)
+		return;
+	while (registry_next(&page, &g) > 0)
+		if (g.streams && !g.removed &&
+		    find_streams(&k->cluster, g.id) == NULL) {
+			add_streams(k, &g);
+			cluster_refresh(r, g.id);
+		}
+}
+
+void
+cluster_find_new_groups(struct request *r)
+{
+	struct mp_buf b;
+
+	own_keys_put_list(&b, REGISTRY_LAST, mp_span(NULL, 0), false);
+	request_call_internal(
+	    r, NULL, 1, "list", &b, CLIENT_READ, on_new_groups);
 }
 
 /* ---- timer --------------------------------------------------------------- */

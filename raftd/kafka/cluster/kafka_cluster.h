@@ -188,6 +188,12 @@ bool cluster_is_usable(const struct kafka *, const struct broker *);
  */
 void cluster_refresh(struct request *, uint32_t group);
 void cluster_refresh_all(struct request *);
+/*
+ * Ask the leader of the first group for new stream groups.  Do this before
+ * placing partitions, because they never move to another group.  If the call
+ * fails, the parts that are due get its error.
+ */
+void cluster_find_new_groups(struct request *);
 
 /* Return the group with this number, or NULL. */
 const struct streams *cluster_streams(const struct kafka *, uint32_t group);

@@ -52,10 +52,12 @@ create_partitions_start(struct request *r)
 		return;
 	(void)kt_i32(&r->reader); /* timeout */
 	r->validates_only = kt_i8(&r->reader) != 0;
-	if (kt_done(&r->reader))
-		topics_look_up(r, PARTITIONS_LEADER, add_all_partitions);
-	else
+	if (!kt_done(&r->reader)) {
 		request_reject(r);
+		return;
+	}
+	cluster_find_new_groups(r);
+	topics_look_up(r, PARTITIONS_LEADER, add_all_partitions);
 }
 
 static void

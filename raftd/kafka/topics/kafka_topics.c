@@ -186,10 +186,12 @@ create_topics_start(struct request *r)
 	(void)kt_i32(&r->reader); /* timeout */
 	if (r->version >= 1)
 		r->validates_only = kt_i8(&r->reader) != 0;
-	if (kt_done(&r->reader))
-		topics_look_up(r, PARTITIONS_LEADER, create_topics);
-	else
+	if (!kt_done(&r->reader)) {
 		request_reject(r);
+		return;
+	}
+	cluster_find_new_groups(r);
+	topics_look_up(r, PARTITIONS_LEADER, create_topics);
 }
 
 void

@@ -249,10 +249,12 @@ select_missing(struct request *r)
 		if (p->is_due)
 			p->error = rights_check_new_topic(r, p->topic);
 	}
-	if (any)
-		create_missing_topics(r);
-	else
+	if (!any) {
 		check_found(r);
+		return;
+	}
+	r->next = create_missing_topics;
+	cluster_find_new_groups(r);
 }
 
 static void

@@ -262,4 +262,26 @@ else
 	skip "static members keep their partitions in a rebalance" \
 	    "python3-confluent-kafka is not installed"
 fi
+
+# ---- new groups -------------------------------------------------------------
+
+# The servers poll the list of groups only once a second.
+is "new partitions use a group that was just added" "$(ask <<'END'
+import subprocess
+import sys
+from kafka.admin import KafkaAdminClient, NewPartitions, NewTopic
+brokers = sys.argv[1]
+admin = KafkaAdminClient(bootstrap_servers=brokers.split(","))
+def run(*args):
+    return subprocess.check_output(args, text=True).strip()
+def uses(name, topic, create):
+    group = run("raftctl", "-t", "20s", "group", "add", "--streams", name)
+    create()
+    record = run("raftctl", "-t", "10s", "get", "raftkit/topics/" + topic)
+    return group in record.split("=")[-1].split(",")
+print(uses("a", "new", lambda: admin.create_topics([NewTopic("new", 9, 3)])),
+      uses("b", "new", lambda: admin.create_partitions({"new": NewPartitions(18)})),
+      uses("c", "auto", lambda: run("kcat", "-b", brokers, "-L", "-t", "auto")))
+END
+)" "True True True"
 end
