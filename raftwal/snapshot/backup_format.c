@@ -45,7 +45,7 @@ enum {
 static const char *const suffixes[] = {
     [BACKUP_SNAPSHOT] = SUFFIX,
     [BACKUP_HEAD] = "head",
-    [BACKUP_BASE] = "base" SUFFIX,
+    [BACKUP_BASE] = ("base" SUFFIX),
     [BACKUP_LOG] = ".log",
     [BACKUP_END] = ".end",
 };
