@@ -32,7 +32,7 @@ def send(p, topic, *values, key=None):
     check((p.flush(60), errors), (0, []))
 
 
-def read(group, *topics):
+def read(group, *topics, attempts=5):
     """Return [topic, partition, offset, value] of the remaining records."""
     c = consumer(group, enable_partition_eof=True)
     left = {(t, i) for t in topics for i in range(PARTITIONS)}
@@ -43,6 +43,12 @@ def read(group, *topics):
         assert m is not None, "the consumer does not reach the end"
         if m.error() and m.error().name() == "_PARTITION_EOF":
             left.discard((m.topic(), m.partition()))
+        elif m.error() and "COORDINATOR" in m.error().name():
+            # After assign(), librdkafka does not ask for the offsets again if
+            # the coordinator moves, as it can in a cluster that just started.
+            c.close()
+            assert attempts > 1, m.error()
+            return read(group, *topics, attempts=attempts - 1)
         elif not m.error():
             found.append([m.topic(), m.partition(), m.offset(),
                           m.value().decode()[:20]])
