@@ -15,14 +15,14 @@ struct download;
 
 /*
  * Set *endpoints to the default servers from the environment or from the client
- * settings.  Set it to NULL if there are none.  Return an exit status.
+ * settings.  Set it to NULL if no server is set.  Return an exit status.
  */
 int download_default(const char **endpoints);
 /*
  * Request a snapshot of a group from a server.  If `group` is NULL, use
  * RAFT_GROUP or the first group.  With --newest, the server sends an existing
- * snapshot, otherwise a new one that includes the entry `index`.  Return 0, or
- * an exit status after the error was printed.
+ * snapshot.  Otherwise it takes a snapshot that includes the entry `index`.
+ * Return 0, or an exit status after the error was printed.
  */
 int download_open(const char *endpoints, const char *group, uint64_t index,
     struct download **, uint64_t *total);

@@ -15,7 +15,7 @@
 #define RETRY_NS (10 * TIMER_MS)
 /* a client that accepts no byte for this long has stopped reading */
 #define STALL_NS (3000 * TIMER_MS)
-/* bytes to free at once by disconnecting such clients */
+/* bytes to free in one pass by disconnecting such clients */
 #define EVICT_BYTES (PROCESS_OUTPUT_MAX / 16)
 
 struct group_reads {
@@ -148,7 +148,7 @@ disconnect_stalled(struct process *d)
 		conn_abort(c);
 }
 
-/* Start the first read of the next group.  Return false if there is none. */
+/* Serve the next group.  Return false if it has no read or no room. */
 static bool
 serve_next_group(struct read_queue *q)
 {

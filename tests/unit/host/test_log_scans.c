@@ -220,7 +220,7 @@ START_TEST(test_read_continues_in_its_own_partition)
 }
 END_TEST
 
-/* ---- reads beside writes ------------------------------------------------- */
+/* ---- reads during writes ------------------------------------------------- */
 
 /* Write 900 KB to the topic "live".  The records stay in memory. */
 static void
@@ -253,7 +253,7 @@ send_live_read(void)
 	send_request(&b);
 }
 
-/* The clock stands still, so the log remains busy. */
+/* The clock does not advance, so the log remains busy. */
 START_TEST(test_writes_do_not_slow_down_reads_from_memory)
 {
 	write_live_records();

@@ -1,6 +1,6 @@
 /*
  * test_segment_index.c - read the entries of one partition through the index of
- * each segment, whatever has happened to the index files.
+ * each segment, even if index files are missing, outdated or damaged.
  */
 #include <check.h>
 #include <errno.h>
@@ -319,7 +319,7 @@ START_TEST(test_replaced_entries_are_not_returned)
 	write_entries(497, 1200, 2); /* in the same segment */
 	write_entries(601, 1300, 4); /* several segments later */
 	write_entries(1290, 1295, 6);
-	write_entries(1290, ENTRIES, 4); /* the earlier term comes back */
+	write_entries(1290, ENTRIES, 4); /* the earlier term again */
 	check_verdict(0, 0);
 	check_all();
 	delete_indexes();
@@ -344,7 +344,7 @@ START_TEST(test_missing_files_are_built_once)
 }
 END_TEST
 
-/* Read all of segment 2, whose index is bad, and check that it is repaired. */
+/* Read all of segment 2, and check that its bad index is repaired. */
 static void
 check_repair(const uint8_t *intact, size_t len)
 {
