@@ -14,6 +14,7 @@
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/bytes.h"
+#include "raftwal/file/crc32c.h"
 #include "raftwal/log/scan.h"
 
 #define NEW_SEGMENT \
@@ -737,14 +738,17 @@ write_batch(struct rebuild *r, struct disk_file *f, uint64_t nonce,
 /* ---- segments ---------------------------------------------------------- */
 
 /*
- * Return a nonce that no segment has used.  The result is derived from the
- * random nonce of the current boot.
+ * Return a nonce that no segment with other content has used, because an index
+ * file relies on that.  The result is derived from the random nonce of the
+ * current boot.  One boot can rebuild a segment twice, with different plans.
  */
 static uint64_t
 nonce_of(const struct rebuild *r, uint64_t number)
 {
-	return (r->id.nonce[r->id.boot % IDENTITY_NONCES_MAX] ^ number << 32) |
-	       1;
+	const uint64_t plan[] = {r->first, r->next, r->from, r->to, r->batches};
+	uint64_t nonce = r->id.nonce[r->id.boot % IDENTITY_NONCES_MAX];
+
+	return (nonce ^ number << 32 ^ crc32c(0, plan, sizeof(plan))) | 1;
 }
 
 /* Write all entries, evenly distributed over the batches. */

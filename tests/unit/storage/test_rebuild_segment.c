@@ -12,6 +12,10 @@
 #include <string.h>
 
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/index_build.h"
+#include "raftwal/archive/index_check.h"
+#include "raftwal/archive/index_file.h"
+#include "raftwal/archive/segment_file.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/repair/rebuild_segment.h"
@@ -24,7 +28,7 @@
 #define CUT 450	    /* wal/ begins after this entry */
 #define CHANGED 200 /* first entry of term 3 */
 #define AGAIN 300   /* first entry that was replaced and written again */
-#define AT_ONCE 380 /* start of entries written in one batch and alone */
+#define AT_ONCE 380 /* start of two segments with one batch each */
 
 static struct memdisk *mem;
 static struct disk disk;
@@ -147,7 +151,9 @@ setup(void)
 	ck_assert_int_eq(wal_roll(wal), 0);
 	write_many(AT_ONCE, AT_ONCE + 20, 3);
 	ck_assert_int_eq(wal_roll(wal), 0);
-	for (uint64_t i = AT_ONCE + 20; i <= ENTRIES; i++)
+	write_many(AT_ONCE + 20, AT_ONCE + 25, 3);
+	ck_assert_int_eq(wal_roll(wal), 0);
+	for (uint64_t i = AT_ONCE + 25; i <= ENTRIES; i++)
 		write_one(RECORD_COMMAND, i, 3, i);
 	make_snapshot("snap/1-3-450.snap");
 	start_log_after(CUT, 3);
@@ -603,6 +609,56 @@ START_TEST(test_crash_during_a_repair_loses_no_entry)
 }
 END_TEST
 
+static void
+write_index(struct disk *all, uint64_t number)
+{
+	struct segment_file s = {.disk = *all};
+	struct index_build b;
+	int more;
+
+	ck_assert_int_eq(segment_file_open(&s, number), 0);
+	ck_assert_int_eq(index_build_init(&b, GROUP, number), 0);
+	while ((more = index_build_step(&b, &s)) > 0)
+		;
+	ck_assert_int_eq(more, 0);
+	ck_assert_int_eq(index_file_write(&disk, b.index, s.nonce), 0);
+	entry_index_free(b.index);
+	segment_file_release(&s);
+}
+
+static int
+fail_on_problem(const struct wal_problem *p, void *ctx)
+{
+	(void)ctx;
+	ck_abort_msg("%s", p->detail);
+	return 0;
+}
+
+/*
+ * The second repair puts the entries of two segments into one.  If each had one
+ * batch, the new batch has the same position and checksum as the old one.
+ */
+START_TEST(test_second_repair_outdates_the_index)
+{
+	struct archive_view past = {.under = disk, .last = UINT64_MAX};
+	struct disk all = archive_view_disk(&past);
+	struct stream_log *kept;
+	uint64_t number, wrong;
+
+	ck_assert_int_eq(stream_log_open(&disk, GROUP, &kept), 0);
+	ck_assert_int_eq(stream_log_segment(kept, AT_ONCE + 20, &number), 0);
+	stream_log_close(kept);
+	delete_segment(number);
+	ck_assert_uint_eq(repair_all(&disk), 1);
+	write_index(&all, number);
+	delete_segment(number - 1);
+	delete_segment(number);
+	ck_assert_uint_eq(repair_all(&disk), 1);
+	ck_assert_int_eq(index_check(&all, fail_on_problem, NULL, &wrong), 0);
+	ck_assert_uint_eq(wrong, 0);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -625,6 +681,7 @@ main(void)
 	tcase_add_test(
 	    tc, test_repair_without_another_member_restores_headers_only);
 	tcase_add_test(tc, test_crash_during_a_repair_loses_no_entry);
+	tcase_add_test(tc, test_second_repair_outdates_the_index);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
