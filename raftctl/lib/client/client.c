@@ -381,6 +381,8 @@ call_handle_response(struct call *call, const struct frame *f)
 	call->answered = true;
 	call->explained_as = c->explains ? call->msgid : 0;
 	call_unlink(call);
+	if (cl->leader.state == LEADER_DRAINING)
+		client_schedule(cl);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0) {
 		cl->last.status = WIRE_OK;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
@@ -812,7 +814,8 @@ process_queue(struct client *cl)
 	struct conn *c;
 	bool is_denied;
 
-	leader_move(cl);
+	if (!leader_move(cl))
+		return;
 	if (cl->has_switched)
 		close_idle_conns(cl);
 	requeue_held(cl);
@@ -961,7 +964,8 @@ client_new(struct client_set *set, unsigned first)
 	unsigned n = set->endpoint_count;
 	struct client *cl;
 
-	if (deadlines_reserve(&set->deadlines, set->deadline_users + n) < 0)
+	/* Each connection has a deadline, and so has the move to the leader. */
+	if (deadlines_reserve(&set->deadlines, set->deadline_users + n + 1) < 0)
 		return NULL;
 	cl = calloc(1, sizeof(*cl));
 	if (cl == NULL)
@@ -980,7 +984,7 @@ client_new(struct client_set *set, unsigned first)
 	session_init(cl);
 	for (unsigned i = 0; i < n; i++)
 		conn_init(&cl->conns[i], cl, &set->endpoints[i]);
-	set->deadline_users += n;
+	set->deadline_users += n + 1;
 	set->client_count++;
 	return cl;
 }
@@ -1015,7 +1019,8 @@ client_free(struct client *cl)
 	assert(cl->pending == 0);
 	if (cl->is_scheduled)
 		TAILQ_REMOVE(&set->scheduled, cl, schedule_link);
-	set->deadline_users -= set->endpoint_count;
+	deadline_cancel(&set->deadlines, &cl->leader.drain_limit);
+	set->deadline_users -= set->endpoint_count + 1;
 	set->client_count--;
 	free(cl->conns);
 	free(cl);
