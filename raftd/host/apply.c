@@ -18,6 +18,9 @@
  * of the same size.
  */
 #define TURN_READS_MAX (1u << 15)
+/* entries applied per turn, see count_for_turn() */
+#define APPLY_TURN_MIN 128
+#define APPLY_TURN_MAX 4096
 
 static enum wire_status
 apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
@@ -161,6 +164,22 @@ prefetch_keys(const struct host *h, uint64_t last)
 		kv_prefetch(h->fsm, payloads, count);
 }
 
+/*
+ * Return how many of the waiting entries to apply in this turn.  If a large
+ * batch is answered in parts, its clients, the network and the disk already
+ * work on the next requests while this server applies the rest.  The parts grow
+ * with the backlog, so that a server that is behind catches up.
+ */
+static uint64_t
+count_for_turn(uint64_t waiting)
+{
+	uint64_t count = APPLY_TURN_MIN + waiting / 32;
+
+	if (count > APPLY_TURN_MAX)
+		count = APPLY_TURN_MAX;
+	return count < waiting ? count : waiting;
+}
+
 int
 apply_committed(struct host *h)
 {
@@ -172,8 +191,7 @@ apply_committed(struct host *h)
 
 	h->done_ns = h->env.clock(h->env.ctx);
 	until = h->done_ns + h->opt.heartbeat_ns / 4;
-	if (to - before > APPLY_TURN_MAX)
-		to = before + APPLY_TURN_MAX;
+	to = before + count_for_turn(to - before);
 	while (h->applied < to && h->done_ns <= until) {
 		const struct recent_slot *s =
 		    recent_at(&h->recent, h->applied + 1);

@@ -53,7 +53,6 @@
 #include "raftd/host/members/group_members.h"
 
 #define ARENA_SIZE (256u * 1024)  /* size of a blob for records */
-#define APPLY_TURN_MAX 4096	  /* entries applied per turn */
 #define PROPOSE_MAX 256		  /* commands per proposal */
 #define SEND_BYTES_MAX (1u << 20) /* bytes of entries per message, soft limit */
 #define SEND_PIECES_MAX 32

@@ -697,6 +697,25 @@ START_TEST(test_time_to_apply_entries_per_turn_is_limited)
 }
 END_TEST
 
+/* A batch of a hundred writes needs one turn, and a larger one several. */
+START_TEST(test_large_batch_is_answered_in_parts)
+{
+	const unsigned puts = _i == 0 ? 100 : 1000;
+	const uint64_t all = server.replies + puts;
+	unsigned turns = 1;
+
+	for (unsigned i = 0; i < puts; i++)
+		send_put(1);
+	(void)turn_without_disk();
+	run_one_job(JOB_WRITE);
+	for (; turn_without_disk() <= server.now_ns && server.replies < all;
+	     turns++)
+		ck_assert_uint_lt(turns, 10);
+	ck_assert_uint_eq(server.replies, all);
+	ck_assert_int_eq(turns > 1, puts > 100);
+}
+END_TEST
+
 /* Together these values exceed the limit of the history. */
 #define LARGE_KEYS 24
 
@@ -2725,6 +2744,7 @@ main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, test_records_of_a_turn_may_exceed_a_batch);
 	tcase_add_test(t, test_time_to_apply_entries_per_turn_is_limited);
+	tcase_add_loop_test(t, test_large_batch_is_answered_in_parts, 0, 2);
 	tcase_add_test(t, test_large_delete_loses_no_event_of_a_watcher);
 	tcase_add_test(
 	    t, test_batch_over_the_uncommitted_limit_is_accepted_in_part);
