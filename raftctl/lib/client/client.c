@@ -381,8 +381,6 @@ call_handle_response(struct call *call, const struct frame *f)
 	call->answered = true;
 	call->explained_as = c->explains ? call->msgid : 0;
 	call_unlink(call);
-	if (cl->leader.state == LEADER_DRAINING)
-		client_schedule(cl);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0) {
 		cl->last.status = WIRE_OK;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
@@ -814,8 +812,7 @@ process_queue(struct client *cl)
 	struct conn *c;
 	bool is_denied;
 
-	if (!leader_move(cl))
-		return;
+	leader_move(cl);
 	if (cl->has_switched)
 		close_idle_conns(cl);
 	requeue_held(cl);
@@ -964,8 +961,7 @@ client_new(struct client_set *set, unsigned first)
 	unsigned n = set->endpoint_count;
 	struct client *cl;
 
-	/* Each connection has a deadline, and so has the move to the leader. */
-	if (deadlines_reserve(&set->deadlines, set->deadline_users + n + 1) < 0)
+	if (deadlines_reserve(&set->deadlines, set->deadline_users + n) < 0)
 		return NULL;
 	cl = calloc(1, sizeof(*cl));
 	if (cl == NULL)
@@ -984,7 +980,7 @@ client_new(struct client_set *set, unsigned first)
 	session_init(cl);
 	for (unsigned i = 0; i < n; i++)
 		conn_init(&cl->conns[i], cl, &set->endpoints[i]);
-	set->deadline_users += n + 1;
+	set->deadline_users += n;
 	set->client_count++;
 	return cl;
 }
@@ -1019,8 +1015,7 @@ client_free(struct client *cl)
 	assert(cl->pending == 0);
 	if (cl->is_scheduled)
 		TAILQ_REMOVE(&set->scheduled, cl, schedule_link);
-	deadline_cancel(&set->deadlines, &cl->leader.drain_limit);
-	set->deadline_users -= set->endpoint_count + 1;
+	set->deadline_users -= set->endpoint_count;
 	set->client_count--;
 	free(cl->conns);
 	free(cl);

@@ -124,7 +124,6 @@ enum leader_state {
 	LEADER_IDLE,
 	LEADER_SEARCHING, /* the scout asks the endpoint `to` */
 	LEADER_FOUND,	  /* the client will move to the endpoint `to` */
-	LEADER_DRAINING,  /* it sends nothing until its open calls have ended */
 };
 
 struct leader_search {
@@ -136,7 +135,6 @@ struct leader_search {
 	struct client *scout; /* NULL before the first search */
 	unsigned from, to;    /* `from` was current when the search began */
 	char cluster[CLIENT_CLUSTER_LEN_MAX + 1];
-	struct deadline drain_limit;
 	bool has_moved;
 	unsigned home; /* current endpoint before the first move */
 };
@@ -253,11 +251,8 @@ void leader_note_call(struct client *, const char *method, unsigned flags);
 void leader_count_write(struct client *, struct conn *);
 /* Process the response to conn_ask_for_leader(). */
 void leader_handle_hello(struct client *, struct conn *, struct mp_span result);
-/*
- * Make the leader the current server, if it was found and no call is open.
- * Return false if new calls must wait for the open ones.
- */
-bool leader_move(struct client *);
+/* Make the leader the current server, if it was found and no call is open. */
+void leader_move(struct client *);
 /*
  * Undo the move permanently if this error may come from the settings of the new
  * server.  If the result is true, the caller sends the refused call again.

@@ -6,10 +6,8 @@
  * sends `hello` to learn whether its server leads.  If another server leads, a
  * second client (the scout) asks the other endpoints in the background.  The
  * client moves only to a leader that has responded to the scout, so an
- * unreachable endpoint delays no call.  Before the move, new calls wait briefly
- * for the open ones.
+ * unreachable endpoint delays no call.
  */
-#include <stddef.h>
 #include <string.h>
 
 #include "raftctl/lib/base/clock.h"
@@ -157,68 +155,24 @@ move_to(struct client *cl, unsigned endpoint)
 	cl->has_switched = true;
 }
 
-static void
-cancel_move(struct client *cl)
-{
-	cl->leader.state = LEADER_IDLE;
-	deadline_cancel(&cl->set->deadlines, &cl->leader.drain_limit);
-}
-
-static void
-drain_limit_cb(struct deadline *d)
-{
-	struct client *cl =
-	    (struct client *)((char *)d -
-			      offsetof(struct client, leader.drain_limit));
-
-	cancel_move(cl);
-	client_schedule(cl);
-}
-
-/*
- * Pause the queue, because a busy client always has open calls otherwise.  The
- * pause must neither use up the time of the next call, nor make the server seem
- * silent.
- */
-static void
-begin_drain(struct client *cl)
-{
-	struct leader_search *s = &cl->leader;
-	uint64_t now = mono_ns(), limit = TAILQ_FIRST(&cl->queue)->limit_ns;
-	uint64_t ns = limit > now ? limit - now : 0;
-
-	s->state = LEADER_DRAINING;
-	s->drain_limit.expired_cb = drain_limit_cb;
-	client_set_deadline(cl->set, &s->drain_limit,
-	    now + (ns < cl->set->stall_ns ? ns : cl->set->stall_ns) / 4);
-}
-
-bool
+void
 leader_move(struct client *cl)
 {
 	struct leader_search *s = &cl->leader;
 
-	if (s->state != LEADER_DRAINING &&
-	    (s->state != LEADER_FOUND || TAILQ_EMPTY(&cl->queue)))
-		return true;
-	if (!s->is_wanted || cl->current != s->from) {
-		cancel_move(cl);
-		return true;
-	}
 	/* Wait for all responses, so that no call overtakes an earlier one. */
-	if (!TAILQ_EMPTY(&cl->conns[cl->current].calls)) {
-		if (s->state == LEADER_FOUND)
-			begin_drain(cl);
-		return false;
-	}
-	cancel_move(cl);
+	if (s->state != LEADER_FOUND || TAILQ_EMPTY(&cl->queue) ||
+	    !TAILQ_EMPTY(&cl->conns[cl->current].calls))
+		return;
+	s->state = LEADER_IDLE;
+	if (!s->is_wanted || cl->current != s->from)
+		return;
 	if (cl->conns[s->to].state == CONN_CLOSED)
 		cl->conns[s->to].addr = s->scout->conns[s->to].addr;
 	if (!s->has_moved)
 		s->home = s->from;
 	s->has_moved = true;
 	move_to(cl, s->to);
-	return true;
 }
 
 bool

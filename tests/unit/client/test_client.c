@@ -29,7 +29,6 @@ enum mode {
 	HANG_UP,    /* close on a request, .times times, then echo */
 	GARBAGE,    /* send bytes that are not MessagePack-RPC */
 	REVERSE,    /* answer groups of ten requests in reverse order */
-	LATE,	    /* answer only in answer_oldest() */
 	DENY_HELLO, /* refuse hello */
 	REFUSE,	    /* send .status and close the connection */
 	STRANGER,   /* the same with another protocol */
@@ -222,9 +221,6 @@ answer(struct peer *p, const struct frame *f)
 			frame_put_ok(&p->out, p->held[p->held_count]);
 			mp_put_u64(&p->out, p->held[p->held_count]);
 		}
-	} else if (s->mode == LATE) {
-		ck_assert_uint_lt(p->held_count, 10);
-		p->held[p->held_count++] = f->msgid;
 	} else if (s->mode == PATIENT)
 		return true;
 	else if (s->mode == GARBAGE)
@@ -1362,41 +1358,9 @@ START_TEST(test_writer_finds_the_leader_after_a_silent_server)
 }
 END_TEST
 
-static void
-answer_oldest(struct peer *p)
-{
-	if (p->held_count == 0)
-		return;
-	frame_put_ok(&p->out, p->held[0]);
-	mp_put_nil(&p->out);
-	memmove(p->held, p->held + 1, --p->held_count * sizeof(p->held[0]));
-	ck_assert_int_eq(send(p->fd, p->out.data, p->out.len, 0), p->out.len);
-	mp_buf_reset(&p->out);
-}
-
-/* Each response starts another write, so there are always open ones. */
-START_TEST(test_busy_writer_moves_to_the_leader)
-{
-	struct outcome o = {0};
-
-	seek_leader();
-	servers[0].mode = LATE;
-	for (unsigned started = 0; o.done < 1000; turn()) {
-		for (; started < 1000 && client_pending(client) < 4; started++)
-			start_write(&o);
-		answer_oldest(&servers[0].peers[0]);
-	}
-	ck_assert_uint_eq(o.by_status[WIRE_OK], 1000);
-	ck_assert_uint_eq(calls_seen(), 1000);
-	ck_assert_uint_gt(servers[2].calls, 900);
-}
-END_TEST
-
-/* The later writes wait only once, and briefly. */
 START_TEST(test_writer_does_not_move_while_a_write_is_open)
 {
-	struct outcome unanswered = {0}, o = {0};
-	unsigned delayed = 0;
+	struct outcome unanswered = {0};
 
 	seek_leader();
 	servers[0].mode = SILENT;
@@ -1404,17 +1368,8 @@ START_TEST(test_writer_does_not_move_while_a_write_is_open)
 	while (servers[0].calls == 0)
 		turn();
 	servers[0].mode = ECHO;
-	for (unsigned i = 1; i <= 200; i++) {
-		uint64_t from_ms = clock_ms;
-
-		start_write(&o);
-		while (o.done < i)
-			turn();
-		delayed += clock_ms - from_ms >= 10;
-		ck_assert_uint_lt(clock_ms - from_ms, 25);
-	}
-	ck_assert_uint_eq(o.by_status[WIRE_OK], 200);
-	ck_assert_uint_eq(delayed, 1);
+	write_promptly(200);
+	ck_assert_int_eq(client->leader.state, LEADER_FOUND);
 	ck_assert_uint_eq(servers[2].calls, 0);
 }
 END_TEST
@@ -1529,7 +1484,6 @@ main(void)
 	    t, test_unsent_writes_are_retried_when_connection_breaks);
 	tcase_add_test(t, test_few_writes_open_no_other_connection);
 	tcase_add_test(t, test_writer_follows_the_leader);
-	tcase_add_test(t, test_busy_writer_moves_to_the_leader);
 	tcase_add_loop_test(
 	    t, test_writer_stays_if_the_leader_is_out_of_reach, 0, 3);
 	tcase_add_test(t, test_writer_finds_the_leader_after_a_silent_server);
