@@ -151,6 +151,18 @@ store_limit_state(const struct host *h)
 	return used < limit ? QUOTA_LOW : QUOTA_FULL;
 }
 
+/* Return the size of the committed entries that wait for a later turn. */
+static uint64_t
+get_backlog_bytes(const struct host *h)
+{
+	const struct recent_slot *first = recent_at(&h->recent, h->applied + 1),
+				 *last = recent_at(&h->recent, h->commit);
+
+	return h->applied < h->commit && first != NULL && last != NULL
+		   ? last->total - first->total + first->size
+		   : 0;
+}
+
 void
 store_limit_refuse_writes(struct host *h)
 {
@@ -160,7 +172,8 @@ store_limit_refuse_writes(struct host *h)
 	if (limit == 0)
 		return;
 	/* Count all bytes of each entry that is not applied yet. */
-	used = h->ops->used(h->fsm) + h->st.uncommitted_bytes;
+	used = h->ops->used(h->fsm) + get_backlog_bytes(h) +
+	       h->st.uncommitted_bytes;
 	if (used + h->request_bytes < limit)
 		return;
 	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {

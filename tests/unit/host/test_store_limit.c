@@ -147,35 +147,67 @@ START_TEST(test_full_store_accepts_only_deletes)
 }
 END_TEST
 
+/* Send a put, but do not wait for its response. */
+static void
+send_put(unsigned key, size_t value_len)
+{
+	static const uint8_t value[VALUE];
+	char name[16];
+	struct frame f;
+	struct mp_buf b;
+
+	(void)snprintf(name, sizeof(name), "%u", key);
+	begin_request(&b, "put", 2);
+	mp_put_str(&b, name);
+	mp_put_bin(&b, value, value_len);
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	host_client_request(server.host, 1, &f, false);
+	mp_buf_release(&b);
+}
+
 /* The limit includes waiting writes, because all of them may be applied. */
 START_TEST(test_waiting_writes_count_toward_the_limit)
 {
-	static const uint8_t value[VALUE];
 	const struct host *h = server.host;
 	uint64_t before;
-	struct frame f;
-	struct mp_buf b;
 
 	/* A single turn accepts as much data as the limit allows in total. */
 	for (unsigned i = 100; i < 107; i++)
 		ck_assert(!put_is_refused(i));
 	before = server.replies;
-	for (unsigned i = 0; i < 30; i++) {
-		char name[16];
-
-		(void)snprintf(name, sizeof(name), "%u", i);
-		begin_request(&b, "put", 2);
-		mp_put_str(&b, name);
-		mp_put_bin(&b, value, sizeof(value));
-		ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
-		host_client_request(server.host, 1, &f, false);
-		mp_buf_release(&b);
-	}
+	for (unsigned i = 0; i < 30; i++)
+		send_put(i, VALUE);
 	for (int i = 0; i < 1000 && server.replies < before + 30; i++)
 		turn(&server);
 	ck_assert_uint_eq(server.replies, before + 30);
 	ck_assert_uint_gt(h->ops->used(h->fsm), LIMIT / 2);
 	ck_assert_uint_le(h->ops->used(h->fsm), LIMIT + VALUE + 200);
+}
+END_TEST
+
+/* A large batch is applied in several turns, and more writes arrive. */
+START_TEST(test_committed_writes_count_toward_the_limit)
+{
+	struct host *h = server.host;
+	const uint64_t before = server.replies;
+	struct job *j;
+
+	for (unsigned i = 0; i < 900; i++)
+		send_put(i, 1000);
+	(void)host_turn(h, time_of(&server));
+	while ((j = STAILQ_FIRST(&server.jobs)) != NULL) {
+		STAILQ_REMOVE_HEAD(&server.jobs, link);
+		job_run(host_wal(h), &j, 1);
+		host_stored(h, j);
+	}
+	(void)host_turn(h, time_of(&server));
+	ck_assert_uint_gt(h->commit, h->applied + 500);
+	for (unsigned i = 900; i < 1800; i++)
+		send_put(i, 1000);
+	for (int i = 0; i < 1000 && server.replies < before + 1800; i++)
+		turn(&server);
+	ck_assert_uint_eq(server.replies, before + 1800);
+	ck_assert_uint_le(h->ops->used(h->fsm), LIMIT + LIMIT / 8);
 }
 END_TEST
 
@@ -416,6 +448,7 @@ main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, test_full_store_accepts_only_deletes);
 	tcase_add_test(t, test_waiting_writes_count_toward_the_limit);
+	tcase_add_test(t, test_committed_writes_count_toward_the_limit);
 	tcase_add_test(t, test_warning_precedes_a_full_store);
 	tcase_add_test(t, test_full_store_still_grants_locks);
 	tcase_add_test(t, test_smallest_limit_of_a_member_applies);
