@@ -11,6 +11,7 @@ read_partition_count(struct request *r, struct part *p)
 {
 	int32_t n;
 
+	p->is_due = true;
 	p->topic = kt_text(&r->reader);
 	p->offset = kt_i32(&r->reader);
 	n = kt_count(&r->reader, 4);

@@ -124,6 +124,7 @@ read_new_topic(struct request *r, struct part *p)
 	int16_t replicas;
 	int32_t n;
 
+	p->is_due = true;
 	p->topic = kt_text(&r->reader);
 	p->offset = kt_i32(&r->reader);
 	replicas = kt_i16(&r->reader);
