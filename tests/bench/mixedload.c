@@ -14,7 +14,7 @@
  * records that is proportional to 1/k^2.  See put_retention() for their limits.
  * Each topic has a consumer that follows it.  One more consumer reads all
  * topics from their start, again and again.  natsload.go creates the same load
- * for NATS.
+ * for NATS.  The writer moves to the leader, as raftctl does.
  *
  * Each record contains its topic and its offset.  At the end, the program reads
  * all topics once more, and fails if a record is missing that the limits keep.
@@ -484,7 +484,8 @@ read_options(int argc, char **argv)
 int
 main(int argc, char **argv)
 {
-	struct client_config config = {.endpoints = getenv("RAFT_ENDPOINTS")};
+	struct client_config config = {
+	    .endpoints = getenv("RAFT_ENDPOINTS"), .seeks_leader = true};
 	const double seconds = read_options(argc, argv);
 	struct errtext et = {""};
 	struct client_set *set;
