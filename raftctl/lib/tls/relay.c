@@ -98,12 +98,18 @@ read_files(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 	r = authority_use(ctx, f, et);
 	if (r < 0)
 		return r;
-	if (SSL_CTX_use_certificate_chain_file(ctx, f->certificate) != 1)
-		return authority_file_error(f->certificate, et);
-	if (SSL_CTX_use_PrivateKey_file(ctx, f->key, SSL_FILETYPE_PEM) != 1 ||
-	    SSL_CTX_check_private_key(ctx) != 1)
-		return authority_file_error(f->key, et);
-	return 0;
+	/* The files can be replaced after the certificate was read. */
+	for (int attempt = 0; attempt < 2; attempt++) {
+		ERR_clear_error();
+		if (SSL_CTX_use_certificate_chain_file(ctx, f->certificate) !=
+		    1)
+			return authority_file_error(f->certificate, et);
+		if (SSL_CTX_use_PrivateKey_file(
+			ctx, f->key, SSL_FILETYPE_PEM) == 1 &&
+		    SSL_CTX_check_private_key(ctx) == 1)
+			return 0;
+	}
+	return authority_file_error(f->key, et);
 }
 
 /*

@@ -73,6 +73,15 @@ export RAFT_TLS_KEY=mme/client.pem RAFT_TIMEOUT=30s
 ok "the servers form a healthy cluster" raftctl wait healthy
 is "the servers report the lifetime of their certificates" "$(days)" 100
 
+# A pipe delivers the old file once, and is replaced while it is being read.
+raftctl cert renew me
+mkfifo swapped.pem
+{ cp certs/me/client.pem new.pem && mv new.pem swapped.pem &&
+    cat mme/client.pem; } >swapped.pem &
+child $!
+ok "a client file can be replaced between its certificate and its key" \
+    env RAFT_TLS_CERT=swapped.pem RAFT_TLS_KEY=swapped.pem raftctl put k v
+
 # Each write makes a new connection with the current files of the client.
 : >failures
 while [ ! -e stop ] && [ -d "$T" ]; do
