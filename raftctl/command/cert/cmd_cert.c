@@ -135,6 +135,11 @@ append_host(struct cli *cli, const char *arg, char hosts[ISSUE_HOSTS_MAX])
 		    "HOST must be an address that other machines connect to, "
 		    "not '%s'",
 		    arg);
+	if (host[0] == '*' && strchr(host + 2, '.') == NULL)
+		return cli_usage(cli,
+		    "TLS clients never match '%.100s': a wildcard needs two "
+		    "more labels, as in '*.example.org'",
+		    arg);
 	if ((size_t)snprintf(hosts + used, ISSUE_HOSTS_MAX - used, "%s%s",
 		used > 0 ? "," : "", host) >= ISSUE_HOSTS_MAX - used)
 		return cli_usage(cli,

@@ -90,6 +90,7 @@ refused "an unknown name" 1 "*no server or client 'bob'*" renew alice bob
 refused "a host with a port" 64 '*without a port*' server 2 10.0.0.2:7001
 for args in '' nonsense 'init here' 'server 2' 'server 2 10.0.0.256' \
     'server 2 0.0.0.0' 'server 2 a..b' 'server 2 a,b' 'client ../x' \
+    'server 2 *.raftkit' \
     'client authority.pem' "client $(printf %065d 0)" 'client a b' renew \
     'renew --all alice' 'ls --force' 'ls --all' 'ls --valid 1d' rotate \
     'rotate switch --valid 1d' 'client x --valid 30' 'client x --valid 99999d' \
