@@ -271,6 +271,7 @@ struct host_hello {
 	char kafka[HOST_ADDR_MAX];   /* address for Kafka, or "" */
 	char http[HOST_ADDR_MAX];    /* address for metrics and health, or "" */
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
+	char ip[48]; /* IP address from which the sender connects, or "" */
 };
 /* Reason for refusing a hello whose field `to` is not this server's ID. */
 #define HELLO_OTHER_ID \

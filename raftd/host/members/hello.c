@@ -315,7 +315,8 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 			  (h->store_max != 0) + h->store_is_default +
 			  h->untrusted + h->seeks + other +
 			  (h->gateway[0] != '\0') + (h->kafka[0] != '\0') +
-			  (h->http[0] != '\0') + (h->name[0] != '\0'));
+			  (h->http[0] != '\0') + (h->name[0] != '\0') +
+			  (h->ip[0] != '\0'));
 	mp_put_kv_u64(b, "protocol_min", h->protocol_min);
 	mp_put_kv_u64(b, "protocol_max", h->protocol_max);
 	mp_put_kv_bin(b, "cluster", h->cluster, IDENTITY_ID_LEN);
@@ -356,6 +357,8 @@ host_hello_put(struct mp_buf *b, const struct host_hello *h)
 		mp_put_kv_str(b, "http", h->http);
 	if (h->name[0] != '\0')
 		mp_put_kv_str(b, "name", h->name);
+	if (h->ip[0] != '\0')
+		mp_put_kv_str(b, "ip", h->ip);
 	mp_put_str(b, "sum");
 	checksum_put(b, start);
 }
@@ -439,6 +442,8 @@ host_hello_read(struct mp_span params, struct host_hello *out)
 		get_text(&m, "http", h.http, sizeof(h.http)) < 0) ||
 	    (mp_get(&m, "name", &at) == 0 &&
 		get_text(&m, "name", h.name, sizeof(h.name)) < 0) ||
+	    (mp_get(&m, "ip", &at) == 0 &&
+		get_text(&m, "ip", h.ip, sizeof(h.ip)) < 0) ||
 	    mp_get_u64(&m, "protocol_min", &h.protocol_min) < 0 ||
 	    mp_get_u64(&m, "protocol_max", &h.protocol_max) < 0 ||
 	    get_id(&m, "cluster", h.cluster) < 0 ||

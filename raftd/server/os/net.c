@@ -143,6 +143,28 @@ net_addr_is_local(const struct net_addr *a)
 	return net_addr_numeric(a, &s) == 0 && net_sock_is_loopback(&s);
 }
 
+void
+net_get_own_ip(int fd, char ip[INET6_ADDRSTRLEN])
+{
+	struct net_sock s = {.len = sizeof(s.un)};
+
+	ip[0] = '\0';
+	if (getsockname(fd, &s.sa, &s.len) == 0)
+		net_sock_ip(&s, ip);
+}
+
+bool
+net_addr_is_wildcard(const struct net_addr *addr)
+{
+	struct net_sock s;
+
+	if (addr->is_unix || net_addr_numeric(addr, &s) != 0)
+		return false;
+	return s.sa.sa_family == AF_INET
+		   ? s.in4.sin_addr.s_addr == INADDR_ANY
+		   : IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
+}
+
 bool
 net_sock_is_loopback(const struct net_sock *s)
 {

@@ -52,9 +52,13 @@ bool net_addr_is_local(const struct net_addr *);
  * Return 0, or -EADDRNOTAVAIL if the host is a name.
  */
 int net_addr_numeric(const struct net_addr *, struct net_sock *);
+/* Return true for the hosts 0.0.0.0 and [::]. */
+bool net_addr_is_wildcard(const struct net_addr *);
 bool net_sock_is_loopback(const struct net_sock *);
 /* Format the IP address of a socket.  Set `ip` to "" if it has none. */
 void net_sock_ip(const struct net_sock *, char ip[INET6_ADDRSTRLEN]);
+/* Like net_sock_ip(), for the local end of a connection. */
+void net_get_own_ip(int fd, char ip[INET6_ADDRSTRLEN]);
 
 struct net_listener {
 	int fd;

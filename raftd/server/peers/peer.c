@@ -57,6 +57,7 @@ struct named {
 	unsigned answers;	 /* number of successful lookups */
 	unsigned guesses;	 /* attempts with a cached address */
 	bool is_new;		 /* `last` was resolved, but not tried yet */
+	bool has_resolved;	 /* link_dial_back() gets the next attempt */
 };
 
 /* Our connection to a member. */
@@ -91,6 +92,7 @@ struct inbound {
 	uint64_t boot, nonce;
 	uint64_t deadline_ns;
 	char from[USERS_NAME_MAX]; /* origin of the connection; "" if unknown */
+	char ip[INET6_ADDRSTRLEN]; /* the sender's own report, or "" */
 	bool closing;		   /* refused: close after sending the error */
 	TAILQ_ENTRY(inbound) link;
 };
@@ -331,6 +333,11 @@ link_send_hello(struct link *p)
 	struct mp_buf b;
 	int ret;
 
+	host_hello_fill(ps->host, p->id, &h);
+	h.seeks = p->is_second;
+	/* The receiver cannot read this from its socket: behind TLS, the
+	 * process of a group gets only a local socket. */
+	net_get_own_ip(p->chan.fd, h.ip);
 	p->state = LINK_HELLO;
 	if (p->hello_factor == 0)
 		p->hello_factor = link_uses_tls(p) ? 2 : 1;
@@ -340,8 +347,6 @@ link_send_hello(struct link *p)
 		link_fail_errno(p, ret);
 		return;
 	}
-	host_hello_fill(ps->host, p->id, &h);
-	h.seeks = p->is_second;
 	mp_buf_init(&b);
 	frame_put_request(&b, 0, "hello");
 	mp_put_array(&b, 1);
@@ -442,6 +447,28 @@ resolved_cb(
 }
 
 /*
+ * In every second attempt, try the IP address from which the member is
+ * connected to this server.  A DNS cache can still have the member's previous
+ * address.  Return false if this attempt needs the resolver.
+ */
+static bool
+link_dial_back(struct link *p)
+{
+	struct named *n = &p->named[p->is_second];
+	struct net_addr addr = p->addr;
+	struct net_sock to;
+
+	n->has_resolved = !n->has_resolved;
+	if (n->has_resolved || p->inbound == NULL)
+		return false;
+	memcpy(addr.host, p->inbound->ip, sizeof(p->inbound->ip));
+	if (net_addr_numeric(&addr, &to) < 0)
+		return false;
+	link_dial_named(p, &to);
+	return true;
+}
+
+/*
  * Resolve the host name of a link.  Do this for each attempt, because a member
  * can have a different address after a restart.  If the resolver does not
  * respond soon, link_resolve_timeout() tries a known address.  A late result
@@ -493,7 +520,7 @@ link_dial(struct link *p, uint64_t now_ns)
 	p->deadline_ns = now_ns + handshake_ns(p->peers);
 	if (net_addr_numeric(&p->addr, &to) == 0)
 		link_dial_sock(p, &to);
-	else
+	else if (!link_dial_back(p))
 		link_resolve(p);
 }
 
@@ -505,6 +532,7 @@ link_set_up(struct link *p)
 	p->hello_factor = 0;
 	p->named[p->is_second].linked = p->named[p->is_second].dialled;
 	p->named[0].is_new = p->named[1].is_new = false;
+	p->named[0].has_resolved = p->named[1].has_resolved = false;
 	p->peers->stat.links++;
 	link_report_up(&p->report, &p->addr);
 	host_link_up(p->peers->host, p->id);
@@ -723,6 +751,7 @@ inbound_accept(struct inbound *in, uint64_t msgid, const struct host_hello *h)
 	in->id = h->id;
 	in->boot = h->boot;
 	in->nonce = h->nonce;
+	(void)snprintf(in->ip, sizeof(in->ip), "%.45s", h->ip);
 	TAILQ_INSERT_TAIL(&ps->linked, in, link);
 	chan_set_frame_max(&in->chan, ps->opt.frame_len_max);
 	if (old != NULL) {

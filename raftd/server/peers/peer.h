@@ -22,8 +22,9 @@
  * After a failure, the server reconnects immediately.  If that attempt fails,
  * the delay between attempts grows up to a quarter of the election timeout.
  * The server resolves host names for each attempt.  If the resolver does not
- * respond, the server uses the last known address.  If a member has two
- * possible addresses, the server tries them alternately.
+ * respond, the server uses the last known address.  If the member is connected
+ * from another IP address, every second attempt uses that address.  If a member
+ * has two possible addresses, the server tries them alternately.
  *
  * Limits: the send queue of a link holds at most backlog_bytes_max bytes plus
  * the longest message.  If a peer reads so slowly that the queue exceeds this

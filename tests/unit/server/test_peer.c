@@ -87,10 +87,13 @@ host_hello_put_removed(const struct host *h, const char *why, struct mp_buf *b)
 	mp_put_array(b, 0);
 }
 
+static bool reports_ip; /* false: as in earlier releases */
+
 void
 host_hello_put(struct mp_buf *b, const struct host_hello *h)
 {
-	mp_put_map(b, 5);
+	mp_put_map(b, 6);
+	mp_put_kv_str(b, "ip", reports_ip ? h->ip : "");
 	mp_put_kv_u64(b, "group", h->group);
 	mp_put_kv_u64(b, "id", h->id);
 	mp_put_kv_u64(b, "to", h->to);
@@ -103,6 +106,7 @@ host_hello_read(struct mp_span map, struct host_hello *out)
 {
 	struct mp_cur cur = mp_cur_span(map);
 	uint64_t group = 0;
+	struct mp_span ip;
 	struct mp_map m;
 
 	memset(out, 0, sizeof(*out));
@@ -113,6 +117,8 @@ host_hello_read(struct mp_span map, struct host_hello *out)
 	    mp_get_u64(&m, "nonce", &out->nonce) < 0 ||
 	    mp_get_u64(&m, "group", &group) < 0)
 		return -EPROTO;
+	if (mp_get_bytes(&m, "ip", &ip, sizeof(out->ip) - 1) == 0)
+		memcpy(out->ip, ip.p, ip.len);
 	out->group = (uint32_t)group;
 	return 0;
 }
@@ -239,6 +245,7 @@ setup(void)
 	memset(peers, 0, sizeof(peers));
 	backlog_max = 8 << 20;
 	resolver = NULL;
+	reports_ip = false;
 	(void)snprintf(dir, sizeof(dir), "/tmp/test_peer.XXXXXX");
 	ck_assert_ptr_nonnull(mkdtemp(dir));
 	(void)snprintf(address[1], HOST_ADDR_MAX, "unix:%s/1", dir);
@@ -432,6 +439,22 @@ START_TEST(test_changed_address_of_a_name_is_found)
 		turn();
 	ck_assert_uint_eq(host[1].up, 0);
 	found_at = "127.0.0.2";
+	UNTIL(host[1].up == 1);
+}
+END_TEST
+
+/* The name of server 2 leads to its old address, as with a DNS cache. */
+START_TEST(test_server_connects_back_to_the_address_of_a_member)
+{
+	char port[8];
+
+	reports_ip = true;
+	start_named("127.0.0.3", 0);
+	/* Server 2 learns the port of server 1 when it starts again. */
+	(void)snprintf(port, sizeof(port), "%s", strrchr(address[2], ':'));
+	halt(2);
+	(void)snprintf(address[2], HOST_ADDR_MAX, "127.0.0.2%s", port);
+	start(2);
 	UNTIL(host[1].up == 1);
 }
 END_TEST
@@ -817,6 +840,7 @@ suite(void)
 	tcase_add_test(t, test_servers_connect_and_exchange_messages);
 	tcase_add_test(t, test_links_work_over_tcp);
 	tcase_add_test(t, test_changed_address_of_a_name_is_found);
+	tcase_add_test(t, test_server_connects_back_to_the_address_of_a_member);
 	tcase_add_test(t, test_server_connects_after_a_slow_lookup);
 	tcase_add_test(t, test_last_address_is_used_while_lookups_hang_or_fail);
 	tcase_add_test(t, test_last_working_address_is_used_while_lookups_fail);
