@@ -667,6 +667,7 @@ raft_status(const struct raft *r, struct raft_status *s)
 	s->durable = r->durable;
 	s->commit = r->commit;
 	s->applied = r->applied;
+	s->told = r->told;
 	s->damaged = r->damaged;
 	s->doubt = r->doubt;
 	s->config_index = config_now_index(r);

@@ -524,6 +524,7 @@ struct raft_status {
 	uint64_t leader; /* RAFT_NONE: unknown */
 	struct raft_hard hard;
 	uint64_t first, last, last_term, durable, commit, applied;
+	uint64_t told; /* follower: highest commit index from this leader */
 	/* leader: index of the no-op that began its term */
 	uint64_t term_start;
 	bool ready; /* leader: an entry of its own term is committed */

@@ -7,6 +7,7 @@
 
 #include "raftd/fsm/kv/alarm.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/snapshot_state.h"
 
 /*
  * Warn if less than DISK_LOW_PERCENT of the disk is free.  The warning ends at
@@ -58,6 +59,18 @@ add_problem(struct host_health *out, bool condition, const char *problem)
 		out->problem[out->problems++] = problem;
 }
 
+/* Return true if the leader has committed many entries that are missing here. */
+static bool
+is_behind(const struct host *h, const struct raft_status *st)
+{
+	const uint64_t lag_max = h->opt.in_sync_entries != 0
+				     ? h->opt.in_sync_entries
+				     : IN_SYNC_ENTRIES;
+
+	return st->commit == 0 || st->told > st->last + lag_max ||
+	       h->snap->receive.active;
+}
+
 void
 host_health(const struct host *h, struct host_health *out)
 {
@@ -72,6 +85,9 @@ host_health(const struct host *h, struct host_health *out)
 	    h->pressure.is_low && strcmp(disk, "full") != 0);
 	out->leader = st.leader;
 	out->ready = status_ready(h, &st);
+	out->in_sync = out->ready && st.member && !is_behind(h, &st) &&
+		       strcmp(disk, "ok") == 0 && !st.damaged &&
+		       !h->identity.forgetful;
 	leads = st.role == RAFT_LEADER && out->ready;
 	add_problem(out, h->stopping, "the server is stopping");
 	add_problem(out, h->removed, "the server was removed from its cluster");

@@ -15,6 +15,8 @@
 struct host_health {
 	/* the server can serve requests */
 	bool ready;
+	/* it is ready, has the committed entries, and can store and vote */
+	bool in_sync;
 	uint64_t leader; /* ID of the leader; 0: unknown */
 	const char *problem[HEALTH_PROBLEMS_MAX]; /* current problems */
 	unsigned problems;

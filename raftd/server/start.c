@@ -26,7 +26,7 @@
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/conf/start_advice.h"
 #include "raftd/server/host_env.h"
-#include "raftd/server/monitor/merge_metrics.h"
+#include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/monitor/monitor.h"
 #include "raftd/server/os/clocks.h"
 #include "raftd/server/os/log.h"
@@ -231,6 +231,24 @@ segment_size(const struct conf *c)
 	return size < most ? size : most;
 }
 
+/*
+ * Copy the address at which clients reach a listener.  They cannot connect to a
+ * wildcard address, so use the host of the peer address instead.
+ */
+static void
+copy_client_address(
+    char out[HOST_ADDR_MAX], const struct net_addr *listener, const char *peer)
+{
+	struct net_addr own;
+
+	if (!net_addr_is_wildcard(listener) ||
+	    net_addr_parse(peer, &own, NULL) < 0 || own.is_unix ||
+	    snprintf(out, HOST_ADDR_MAX, "%.*s:%u",
+		(int)(strrchr(peer, ':') - peer), peer,
+		listener->port) >= HOST_ADDR_MAX)
+		memcpy(out, listener->text, HOST_ADDR_MAX);
+}
+
 /* Copy the address that clients should use, if the gateway is enabled. */
 static void
 copy_gateway_address(char out[HOST_ADDR_MAX], const struct net_listener *l,
@@ -261,8 +279,8 @@ get_host_options(const struct server *s, struct host_options *o)
 	memcpy(o->join, c->join, sizeof(o->join));
 	o->join_count = c->join_count;
 	for (i = 0; i < s->clients; i++)
-		memcpy(
-		    o->client[i], s->client[i].addr.text, sizeof(o->client[i]));
+		copy_client_address(
+		    o->client[i], &s->client[i].addr, o->address);
 	o->client_count = s->clients;
 	if (s->group_process != NULL) {
 		o->group = s->group_process->group;
@@ -324,39 +342,43 @@ open_service(struct server *s)
 }
 
 /*
- * Send the metrics of all groups on this server to an HTTP client.  Return
- * false after an error.
+ * Send a page about all groups on this server to an HTTP client.  Return false
+ * after an error.
  */
 static bool
-send_all_metrics(struct server *s, int fd, bool with_body)
+send_summary(struct server *s, const struct group_summary *summary, int fd,
+    bool with_body)
 {
-	struct merge_metrics_part part[1 + GROUPS_MAX];
+	struct group_page part[1 + GROUPS_MAX];
 	struct http_answer own = {.status = 200};
 
 	mp_buf_init(&own.body);
-	monitor_page(&s->monitor, "/metrics", &own);
+	monitor_page(&s->monitor, summary->page, &own);
+	if (own.status != 200)
+		mp_buf_reset(&own.body);
 	mp_put_raw(&own.body, "", 1);
 	if (own.body.failed) {
 		mp_buf_release(&own.body);
 		return false;
 	}
 	own.body.len--;
-	part[0] = (struct merge_metrics_part){
-	    .name = "1", .fd = -1, .text = own.body};
-	return merge_metrics_send(fd, with_body, part,
-	    1 + groups_request_metrics(s->groups, part + 1, GROUPS_MAX));
+	part[0] = (struct group_page){.name = "1", .fd = -1, .text = own.body};
+	return group_pages_send(summary, fd, with_body, part,
+	    1 + groups_request_pages(
+		    s->groups, summary->page, part + 1, GROUPS_MAX));
 }
 
 static bool
 pass_http(void *ctx, const char *path, int fd, const void *data, size_t len)
 {
+	const struct group_summary *summary = group_pages_find(path);
 	struct server *s = ctx;
 	bool is_get = len > 4 && memcmp(data, "GET ", 4) == 0;
 
-	if (strcmp(path, MERGE_METRICS_PATH) != 0)
+	if (summary == NULL)
 		return groups_pass_http(s->groups, path, fd, data, len);
 	return (is_get || (len > 5 && memcmp(data, "HEAD ", 5) == 0)) &&
-	       send_all_metrics(s, fd, is_get);
+	       send_summary(s, summary, fd, is_get);
 }
 
 static int

@@ -757,8 +757,8 @@ groups_pass_http(
 }
 
 unsigned
-groups_request_metrics(
-    const struct groups *gs, struct merge_metrics_part *part, unsigned max)
+groups_request_pages(const struct groups *gs, const char *page,
+    struct group_page *part, unsigned max)
 {
 	unsigned n = 0;
 
@@ -773,7 +773,7 @@ groups_request_metrics(
 			memcpy(
 			    part[n].name, p->record.name, sizeof(part[n].name));
 		part[n].fd =
-		    p->pid > 0 ? merge_metrics_request(p->channel) : -1;
+		    p->pid > 0 ? group_pages_request(p->channel, page) : -1;
 		mp_buf_init(&part[n++].text);
 	}
 	return n;

@@ -36,7 +36,7 @@
 #include "raftd/host/host.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/conf.h"
-#include "raftd/server/monitor/merge_metrics.h"
+#include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/peers/peer.h"
 
 #define GROUPS_MAX 64
@@ -104,10 +104,10 @@ bool groups_pass_peer(
 bool groups_pass_http(
     void *ctx, const char *path, int fd, const void *, size_t len);
 /*
- * Request the metrics of the groups that run here.  Initialize one element of
+ * Request an HTTP page from the groups that run here.  Initialize one element of
  * the array for each group, and return the number of these elements.
  */
-unsigned groups_request_metrics(
-    const struct groups *, struct merge_metrics_part *, unsigned max);
+unsigned groups_request_pages(
+    const struct groups *, const char *page, struct group_page *, unsigned max);
 
 #endif

@@ -358,15 +358,7 @@ check_tls_complete(
 static bool
 is_connectable(const struct net_addr *addr)
 {
-	struct net_sock s;
-
-	if (addr->port == 0)
-		return false;
-	if (net_addr_numeric(addr, &s) != 0)
-		return true;
-	return s.sa.sa_family == AF_INET
-		   ? s.in4.sin_addr.s_addr != INADDR_ANY
-		   : !IN6_IS_ADDR_UNSPECIFIED(&s.in6.sin6_addr);
+	return addr->port != 0 && !net_addr_is_wildcard(addr);
 }
 
 /* Check that other servers can connect to the advertised peer address. */

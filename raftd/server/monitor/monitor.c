@@ -13,7 +13,7 @@
 #include "raftd/host/host.h"
 #include "raftd/host/metrics.h"
 #include "raftd/server/clients/service.h"
-#include "raftd/server/monitor/merge_metrics.h"
+#include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/monitor/status_page.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/storage/storage.h"
@@ -265,9 +265,9 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		mp_put_raw(&a->body, "ok\n", 3);
 		return;
 	}
-	/* A request for the merged metrics gets here only if the merge could
-	 * not start, usually because too many merges are in progress. */
-	if (strcmp(path, MERGE_METRICS_PATH) == 0 && !m->is_group_process) {
+	/* A request for all groups gets here only if its thread could not
+	 * start, usually because too many such requests are in progress. */
+	if (group_pages_find(path) != NULL && !m->is_group_process) {
 		a->status = 503;
 		return;
 	}
@@ -276,6 +276,8 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		a->status = h.problems == 0 ? 200 : 503;
 	else if (strcmp(path, "/readyz") == 0)
 		a->status = h.ready ? 200 : 503;
+	else if (strcmp(path, "/syncz") == 0)
+		a->status = h.in_sync ? 200 : 503;
 	else {
 		a->status = 404;
 		return;

@@ -94,6 +94,11 @@ export RAFT_ENDPOINTS
 for i in 0 1 2; do start $i; done
 ok "three pods form a healthy cluster" \
     raftctl -t 60s wait healthy || show ./*.log
+ok "status -a reaches servers that listen at a wildcard address" \
+    raftctl -t 20s status -a
+is "a server reports the host of its peer address to clients" \
+    "$(raftctl -t 20s members -j | jq -r 'select(.id == 2).client[]')" \
+    raftkit-1.raftkit:7002
 loadgen run --clients 4 --rate 200 --time 500s --progress none \
     --history history >load 2>&1 &
 load=$!

@@ -50,6 +50,10 @@ must_fail "wait healthy does not succeed" 124 raftctl -t 2s wait healthy
 ok "the series of the alert RaftDisk names the full group" \
     grep -q '^raftd_disk{group="streams",state="ok"} 0$' "$T/page" ||
     grep '^raftd_disk{' "$T/page"
+sync_page() {
+	"$python" "$top/tests/common/http.py" get "$http" /groups/syncz | paste -s
+}
+like "/groups/syncz names the full group" "$(sync_page)" '503 *"streams"*'
 
 delete() {
 	[ "$("$python" "$top/tests/interop/kafka/kafka_raw.py" delete \
@@ -58,4 +62,5 @@ delete() {
 ok "the topic can be deleted on the full disk" wait_for 30 delete
 ok "the cluster becomes healthy again" raftctl -t 60s wait healthy
 ok "a producer can write again" wait_for 60 produce 1
+like "/groups/syncz succeeds again" "$(sync_page)" '200 *"ok":true*'
 end
