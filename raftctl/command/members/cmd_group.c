@@ -47,12 +47,13 @@ member_json(const struct placement *p, const struct placed_group *g, unsigned i)
 {
 	const struct member *m = &g->members.member[i];
 
-	return json_pack("{s:I, s:o, s:s, s:b}", "id", (json_int_t)m->id,
-	    "server",
+	return json_pack("{s:I, s:o, s:s, s:b, s:b, s:b}", "id",
+	    (json_int_t)m->id, "server",
 	    g->server[i] == PLACEMENT_NOWHERE
 		? json_null()
 		: json_integer(placement_server_id(p, g->server[i])),
-	    "address", m->address, "voter", m->voter);
+	    "address", m->address, "voter", m->voter, "in_sync", m->in_sync,
+	    "quarantined", m->quarantined);
 }
 
 static json_t *
@@ -66,14 +67,16 @@ group_json(const struct placement *p, const struct placed_group *g)
 			    servers, json_integer(placement_server_id(p, i)));
 	for (unsigned i = 0; i < g->members.count; i++)
 		(void)json_array_append_new(members, member_json(p, g, i));
-	j = json_pack("{s:I, s:s, s:s, s:b, s:o, s:o, s:o}", "group",
+	j = json_pack("{s:I, s:s, s:s, s:b, s:o, s:o, s:o, s:b}", "group",
 	    (json_int_t)g->record.id, "name", g->record.name, "kind",
 	    g->record.streams ? "streams" : "kv", "ok", g->members.count > 0,
 	    "leader",
 	    g->leader == PLACEMENT_NOWHERE
 		? json_null()
 		: json_integer(placement_server_id(p, g->leader)),
-	    "servers", servers, "members", members);
+	    "servers", servers, "members", members, "changing",
+	    g->members.count > 0 &&
+		(g->members.joint || !g->members.config_committed));
 	if (g->members.count == 0)
 		(void)json_object_set_new(j, "error", output_error(&g->error));
 	return j;

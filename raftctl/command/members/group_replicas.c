@@ -8,6 +8,7 @@
 
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
+#include "raftctl/command/members/drained.h"
 #include "raftctl/command/members/group_commands.h"
 #include "raftctl/lib/base/units.h"
 
@@ -363,6 +364,8 @@ group_drain(struct cli *cli, const struct group_args *a)
 	if (status < 0 && from == PLACEMENT_NOWHERE)
 		status = cli_fail(cli, WIRE_CONDITION,
 		    "the cluster has no server with ID %s", a->operand[0]);
+	if (status < 0)
+		status = drained_update(cli, &p, from, a->dry_run);
 	if (status < 0)
 		status = placement_wait_in_sync(cli, &p, from);
 	for (unsigned i = 0; i < p.count && status < 0; i++) {

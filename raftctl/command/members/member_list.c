@@ -36,6 +36,7 @@ read_member_row(json_t *row, struct member *m)
 	m->in_sync = json_is_true(json_object_get(row, "in_sync")) &&
 		     !json_is_string(json_object_get(row, "link_error"));
 	m->leaving = json_is_true(json_object_get(row, "leaving"));
+	m->quarantined = json_is_true(json_object_get(row, "quarantined"));
 	m->leader = role != NULL && strcmp(role, "leader") == 0;
 }
 

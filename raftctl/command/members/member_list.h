@@ -16,7 +16,7 @@ struct member {
 	uint64_t contact_ms;
 	char address[128];
 	char name[64], zone[32];
-	bool voter, in_sync, leader, leaving;
+	bool voter, in_sync, leader, leaving, quarantined;
 };
 
 struct members {

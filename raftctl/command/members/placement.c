@@ -374,18 +374,18 @@ placement_choose(
     const struct placement *p, const bool has[MEMBERS_MAX], int but)
 {
 	int best = PLACEMENT_NOWHERE;
-	bool best_zone = false, zone;
+	int best_rank = 0, rank;
 
 	for (int i = 0; i < (int)p->servers.count; i++) {
 		const struct member *m = &p->servers.member[i];
 
 		if (has[i] || i == but || !m->in_sync || m->leaving)
 			continue;
-		zone = is_new_zone(p, has, but, i);
-		if (best == PLACEMENT_NOWHERE || zone > best_zone ||
-		    (zone == best_zone && p->replicas[i] < p->replicas[best])) {
+		rank = 2 * !p->drained[i] + is_new_zone(p, has, but, i);
+		if (best == PLACEMENT_NOWHERE || rank > best_rank ||
+		    (rank == best_rank && p->replicas[i] < p->replicas[best])) {
 			best = i;
-			best_zone = zone;
+			best_rank = rank;
 		}
 	}
 	return best;

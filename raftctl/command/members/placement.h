@@ -26,6 +26,7 @@ struct placed_group {
 struct placement {
 	struct members servers;
 	unsigned replicas[MEMBERS_MAX], leaders[MEMBERS_MAX];
+	bool drained[MEMBERS_MAX];  /* set by drained_update() */
 	struct placed_group *group; /* all groups except removed ones */
 	size_t cap;
 	unsigned count;
@@ -80,9 +81,10 @@ int64_t placement_server_id(const struct placement *, int server);
 
 /*
  * Choose a server for another replica of a group.  `has` marks the servers that
- * already have a replica.  The new server must be in sync.  Prefer a zone
- * without a replica, then the server with the fewest replicas.  Ignore the
- * server with index `but`.  Return PLACEMENT_NOWHERE if no server is suitable.
+ * already have a replica.  The new server must be in sync.  Prefer a server
+ * that was not drained, then a zone without a replica, then the server with the
+ * fewest replicas.  Ignore the server with index `but`.
+ *  Return PLACEMENT_NOWHERE if no server is suitable.
  */
 int placement_choose(
     const struct placement *, const bool has[MEMBERS_MAX], int but);

@@ -9,6 +9,7 @@
  *	raftkit/groups/ID	NAME BORN MEMBER=ADDRESS,...
  *				or NAME BORN streams MEMBER=ADDRESS,...
  *				or NAME BORN removed
+ *	raftkit/groups/1	drained 0 ,SERVER,...,
  *
  * The word "streams" marks a stream group.  Servers without stream support
  * ignore such a record.  The word "removed" marks a removed group.  Its record
@@ -41,6 +42,8 @@
 #define REGISTRY_OURS_LEN (sizeof(REGISTRY_OURS) - 1)
 #define REGISTRY_LAST "raftkit/groups"
 #define REGISTRY_PREFIX "raftkit/groups/"
+/* All releases accept a record for group 1, and do not treat it as a group. */
+#define REGISTRY_DRAINED REGISTRY_PREFIX "1"
 /* prefix of the records of Kafka topics, see raftkit-kafka(7) */
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
 /* users and passwords of etcd clients; all ranges and watches skip this key */
