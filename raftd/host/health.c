@@ -59,7 +59,7 @@ add_problem(struct host_health *out, bool condition, const char *problem)
 		out->problem[out->problems++] = problem;
 }
 
-/* Return true if the leader has committed many entries that are missing here. */
+/* Return true if the leader has committed many entries that we lack. */
 static bool
 is_behind(const struct host *h, const struct raft_status *st)
 {

@@ -104,8 +104,8 @@ bool groups_pass_peer(
 bool groups_pass_http(
     void *ctx, const char *path, int fd, const void *, size_t len);
 /*
- * Request an HTTP page from the groups that run here.  Initialize one element of
- * the array for each group, and return the number of these elements.
+ * Request an HTTP page from the groups that run here.  Initialize one element
+ * of the array for each group, and return the number of these elements.
  */
 unsigned groups_request_pages(
     const struct groups *, const char *page, struct group_page *, unsigned max);

@@ -2,8 +2,8 @@
  * group_pages.h - HTTP pages that cover all groups of a server.
  *
  * For /groups/PAGE, the process of the first group asks each other group for
- * its /PAGE.  A group can be slow to respond, so a separate thread waits for the
- * pages, combines them, and responds to the client.
+ * its /PAGE.  A group can be slow to respond, so a separate thread waits for
+ * the pages, combines them, and responds to the client.
  *
  * Limits: at most GROUP_PAGES_AT_ONCE such threads run at the same time.  A
  * group has no page if it does not respond with status 200 within
