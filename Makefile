@@ -80,7 +80,7 @@ TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -
 DEPS = make gcc libc6-dev clang clang-format clang-tidy llvm \
 	libevent-dev libmsgpack-dev libjansson-dev libinih-dev libbsd-dev libmd-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev \
-	libc-ares-dev libssl-dev openssl check \
+	libc-ares-dev libcurl4-openssl-dev libssl-dev openssl check \
 	libsubunit-dev mandoc jq xxd git curl \
 	iptables libnetfilter-queue-dev libfuse3-dev iproute2 procps strace \
 	e2fsprogs xfsprogs util-linux zstd \
@@ -162,11 +162,16 @@ UNPACK = lib/raftkit/unpack.so
 GATEWAY = lib/raftkit/raftd-gateway
 KAFKA = lib/raftkit/raftd-kafka
 
+# The Kubernetes operator, and the objects that it creates.
+OPERATOR = lib/raftkit/raftd-operator
+OBJECTS = lib/raftkit/operator-objects.json
+
 # The script that shells run to complete the words of a command line.
 WORDS = lib/raftkit/words
 
 # All files that the programs need at run time.
-HELPERS = $(SHIM) $(DISK) $(VIEW) $(TLS) $(UNPACK) $(GATEWAY) $(KAFKA) $(WORDS)
+HELPERS = $(SHIM) $(DISK) $(VIEW) $(TLS) $(UNPACK) $(GATEWAY) $(KAFKA) \
+	$(OPERATOR) $(OBJECTS) $(WORDS)
 
 all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) \
 	$(if $(filter gcc,$(VARIANT)),$(PROGRAMS:%=bin/%))
@@ -194,6 +199,8 @@ $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
 		-shared -o $@ $(filter %.c,$^) $(LDFLAGS_ALL) $(LIBS_unpack)
 
 $(B)/$(WORDS): raftctl/words
+$(B)/$(OBJECTS): raftd/operator/objects.json
+$(B)/$(WORDS) $(B)/$(OBJECTS):
 	@mkdir -p $(@D)
 	@cp -f $< $@
 
@@ -216,6 +223,11 @@ $(B)/$(KAFKA): $(call parts_of,raftd/kafka/main.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) $(LIBS_unpack) $(LIBS)
+
+$(B)/$(OPERATOR): $(call parts_of,raftd/operator/main.c)
+	@mkdir -p $(@D)
+	$(call say,link $@)
+	$(LINK) -lcurl $(LIBS)
 
 bin/%: $(B)/bin/%
 	@ln -f $< $@ 2>/dev/null || cp -f $< $@
@@ -397,6 +409,7 @@ install: all
 	sed -i 's/^version=.*/&$(COMMIT:%=+%)/' "$(DESTDIR)$(PREFIX)/bin/raftlab"
 	install -d "$(DESTDIR)$(PREFIX)/lib/raftkit"
 	install -m 755 $(HELPERS:%=$(B)/%) "$(DESTDIR)$(PREFIX)/lib/raftkit"
+	chmod 644 "$(DESTDIR)$(PREFIX)/$(OBJECTS)"
 	install -d "$(DESTDIR)$(PREFIX)/$(dir $(SERVICE))"
 	sed 's|@BIN@|$(PREFIX)/bin|' raftd/$(notdir $(SERVICE)) | \
 		install -m 644 /dev/stdin "$(DESTDIR)$(PREFIX)/$(SERVICE)"
@@ -409,6 +422,8 @@ install: all
 	install -d "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
 	install $(filter-out %.yaml,$(KUBERNETES)) "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
 	install -m 644 $(filter %.yaml,$(KUBERNETES)) "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes"
+	cat raftd/kubernetes/crd.yaml raftd/kubernetes/controller.yaml | install -m 644 \
+		/dev/stdin "$(DESTDIR)$(PREFIX)/share/raftkit/kubernetes/install.yaml"
 	@for p in $(PAGES); do \
 		dir="$(DESTDIR)$(PREFIX)/share/man/man$${p##*.}"; \
 		install -d "$$dir" && install -m 644 $$p "$$dir" || exit 1; \

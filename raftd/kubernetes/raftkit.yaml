@@ -1,5 +1,6 @@
 # A cluster of three servers with status pages, metrics and a gateway for etcd
-# clients.  The operator adds new pods to the cluster: raftkit-operations(7).
+# clients.  The script "operator" adds new pods to the cluster.  For a new
+# cluster, use a RaftCluster instead: raftkit-kubernetes(7).
 #
 #	kubectl apply -f raftkit.yaml
 #	kubectl scale statefulset raftkit --replicas=5

@@ -1,0 +1,88 @@
+---
+# The operator for the RaftClusters of all namespaces.  install.yaml consists of
+# crd.yaml and this file.  Replace the name of the image with your own.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: raftkit-system
+  labels: {pod-security.kubernetes.io/enforce: restricted}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: raftd-operator, namespace: raftkit-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: raftd-operator}
+rules:
+- {apiGroups: [raftkit.io], resources: [raftclusters], verbs: [get, list]}
+- {apiGroups: [raftkit.io], resources: [raftclusters/status], verbs: [patch]}
+- {apiGroups: [""], resources: [pods], verbs: [list, patch, delete]}
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  verbs: [list, create, patch, delete]
+- {apiGroups: [""], resources: [services, secrets], verbs: [get, create, patch]}
+- {apiGroups: [""], resources: [events], verbs: [create]}
+- {apiGroups: [apps], resources: [statefulsets], verbs: [get, create, patch]}
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [get, create, patch]
+- {apiGroups: [batch], resources: [cronjobs], verbs: [get, create, patch, delete]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: raftd-operator}
+roleRef:
+  {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: raftd-operator}
+subjects:
+- {kind: ServiceAccount, name: raftd-operator, namespace: raftkit-system}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: raftd-operator, namespace: raftkit-system}
+rules:
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, create, update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: raftd-operator, namespace: raftkit-system}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: raftd-operator}
+subjects:
+- {kind: ServiceAccount, name: raftd-operator, namespace: raftkit-system}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: raftd-operator, namespace: raftkit-system}
+spec:
+  replicas: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: raftd-operator}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: raftd-operator}
+    spec:
+      serviceAccountName: raftd-operator
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+      - name: operator
+        image: localhost/raftkit:latest
+        command: [/usr/lib/raftkit/raftd-operator]
+        securityContext:
+          allowPrivilegeEscalation: false
+          readOnlyRootFilesystem: true
+          capabilities: {drop: [ALL]}
+        resources:
+          requests: {cpu: 50m, memory: 64Mi}
+          limits: {memory: 512Mi}
+        volumeMounts:
+        - {name: tmp, mountPath: /tmp}
+      volumes:
+      # The private keys of the clusters are written here for a moment.
+      - {name: tmp, emptyDir: {medium: Memory}}

@@ -1,0 +1,251 @@
+# The custom resource RaftCluster, see raftkit-kubernetes(7).
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: raftclusters.raftkit.io
+spec:
+  group: raftkit.io
+  scope: Namespaced
+  names: {kind: RaftCluster, plural: raftclusters, singular: raftcluster,
+          shortNames: [raft]}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    subresources:
+      status: {}
+      scale:
+        specReplicasPath: .spec.replicas
+        statusReplicasPath: .status.replicas
+        labelSelectorPath: .status.selector
+    additionalPrinterColumns:
+    - {name: Phase, type: string, jsonPath: .status.phase}
+    - {name: Leader, type: string, jsonPath: .status.leader}
+    - {name: Voters, type: integer, jsonPath: .status.voters}
+    - {name: In-Sync, type: integer, jsonPath: .status.inSync}
+    - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
+    - {name: Step, type: string, jsonPath: .status.step}
+    schema:
+      openAPIV3Schema:
+        type: object
+        description: A raftkit cluster.
+        required: [spec]
+        x-kubernetes-validations:
+        - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$')
+          message: the name must begin with a letter, and have at most 40
+            lower-case letters, digits and hyphens
+        properties:
+          spec:
+            type: object
+            required: [image]
+            properties:
+              replicas:
+                description: The number of servers. 0 stops all pods, and keeps
+                  the members and their data.
+                type: integer
+                minimum: 0
+                maximum: 9
+                default: 3
+              image:
+                description: The container image of the servers.
+                type: string
+                minLength: 1
+              confirmedImage:
+                description: Set this to the value of image to allow the
+                  features of a new release. The previous image can then no
+                  longer run the cluster.
+                type: string
+              storage:
+                type: object
+                default: {}
+                x-kubernetes-validations:
+                - rule: has(self.className) == has(oldSelf.className) &&
+                    (!has(self.className) || self.className == oldSelf.className)
+                  message: className cannot be changed
+                properties:
+                  size:
+                    description: The size of each volume. It can only grow.
+                    type: string
+                    pattern: '^[1-9][0-9]*(\.[0-9]+)?[MGTP]i?$'
+                    default: 10Gi
+                  className:
+                    description: The storage class of the volumes.
+                    type: string
+                    maxLength: 253
+                  keepOnDeletion:
+                    description: Keep the claims when the resource is deleted.
+                    type: boolean
+                    default: true
+              paused:
+                description: Change nothing, and only report the status.
+                type: boolean
+                default: false
+              safetyMode:
+                description: The unsafe modes break a rule of Raft, and lose
+                  writes. Use them only for demonstrations.
+                type: string
+                enum: [safe, unsafe-early-vote, unsafe-no-joint]
+                default: safe
+              reconfigPolicy:
+                description: Limits for changes of the servers.
+                type: object
+                default: {}
+                properties:
+                  cooldown:
+                    description: The shortest time between two changes.
+                    type: string
+                    pattern: '^[0-9]{1,6}(ms|s|m|h|d)$'
+                    default: 5s
+                  rate:
+                    description: The most changes within a time.
+                    type: object
+                    required: [changes, window]
+                    properties:
+                      changes: {type: integer, minimum: 1, maximum: 64}
+                      window:
+                        type: string
+                        pattern: '^[1-9][0-9]{0,5}(ms|s|m|h|d)$'
+                  catchUpEntries:
+                    description: A learner becomes a voter only if it lacks at
+                      most this many entries.
+                    type: integer
+                    minimum: 0
+              tls:
+                type: object
+                default: {}
+                properties:
+                  enabled:
+                    description: Encrypt all connections, and admit only clients
+                      with a certificate.
+                    type: boolean
+                    default: true
+                    x-kubernetes-validations:
+                    - rule: self == oldSelf
+                      message: TLS cannot be switched on or off in a running
+                        cluster
+                  validity:
+                    description: The lifetime of the certificates, in hours or
+                      days.
+                    type: string
+                    pattern: '^[1-9][0-9]{0,3}[hd]$'
+                    default: 365d
+              kafka:
+                description: Serve Kafka clients at port 9092.
+                type: boolean
+                default: false
+              settings:
+                description: Further settings of raftd.conf(5).
+                type: object
+                maxProperties: 100
+                additionalProperties:
+                  x-kubernetes-int-or-string: true
+                x-kubernetes-validations:
+                - rule: self.all(key, key.matches('^[a-z][-a-z]{0,39}$'))
+                  message: the name of a setting has lower-case letters and
+                    hyphens
+                - rule: self.all(key, !key.matches('^(id|name|dir|peer|advertise|client|http|gateway|kafka|bootstrap|join|cluster|insecure.*|.*-tls-.*|unsafe-early-vote|unsafe-no-joint)$'))
+                  message: the operator sets the ID, the directory, the
+                    addresses, TLS and the safety mode
+              podTemplate:
+                description: Merged into the template of the pods. The container
+                  of the server is named raftd.
+                type: object
+                x-kubernetes-preserve-unknown-fields: true
+              backup:
+                type: object
+                required: [schedule, target]
+                properties:
+                  schedule:
+                    description: The schedule, in the format of a CronJob.
+                    type: string
+                  target:
+                    description: s3://BUCKET/PREFIX or claim://CLAIM/DIRECTORY
+                    type: string
+                    pattern: '^(s3|claim)://[^/]+'
+                  secretName:
+                    description: A Secret with the AWS_ variables of
+                      raftsnap(8).
+                    type: string
+                  streams:
+                    description: Include the stream groups, and therefore the
+                      Kafka topics.
+                    type: boolean
+                    default: true
+                  keep:
+                    description: The number of backups to keep in a claim.
+                    type: integer
+                    minimum: 1
+                    default: 7
+              restoreFrom:
+                description: The backup with which a new cluster begins.
+                type: object
+                required: [source]
+                properties:
+                  source:
+                    description: s3://BUCKET/KEY or claim://CLAIM/FILE
+                    type: string
+                    pattern: '^(s3|claim)://[^/]+/.'
+                  secretName:
+                    description: A Secret with the AWS_ variables of
+                      raftsnap(8).
+                    type: string
+          status:
+            type: object
+            properties:
+              observedGeneration: {type: integer, format: int64}
+              phase:
+                type: string
+                enum: [Creating, Running, Reconfiguring, Updating, Degraded,
+                       Stopped]
+              step:
+                description: What the operator does, or waits for.
+                type: string
+              clusterId: {type: string}
+              epoch:
+                description: The number of recoveries after a lost majority.
+                type: integer
+              level:
+                description: The feature level of the cluster.
+                type: integer
+              leader:
+                description: The pod of the leader of group 1.
+                type: string
+              jointState:
+                type: string
+                enum: [Stable, Joint, Committing]
+              voters: {type: integer}
+              inSync:
+                description: The number of voters that are in sync.
+                type: integer
+              members:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    id: {type: integer, format: int64}
+                    pod: {type: string}
+                    role: {type: string}
+                    inSync: {type: boolean}
+                    lag:
+                      description: The entries that the member lacks, or 0 if it
+                        is in sync.
+                      type: integer
+                      format: int64
+              replicas:
+                description: The number of pods.
+                type: integer
+              selector: {type: string}
+              conditions:
+                type: array
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys: [type]
+                items:
+                  type: object
+                  required: [type, status]
+                  properties:
+                    type: {type: string}
+                    status: {type: string}
+                    reason: {type: string}
+                    message: {type: string}
+                    lastTransitionTime: {type: string, format: date-time}
+                    observedGeneration: {type: integer, format: int64}

@@ -1,0 +1,220 @@
+/*
+ * act.c - carry out a step of the plan.
+ */
+#include "raftd/operator/act.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "raftd/operator/manifests.h"
+#include "raftd/operator/objects.h"
+#include "raftd/operator/observe.h"
+#include "raftd/operator/report.h"
+#include "raftd/operator/run_raftctl.h"
+
+/* ---- Kubernetes ---------------------------------------------------------- */
+
+/* Return a patch that sets NOTE_SERVER.  Take ownership of the value. */
+static json_t *
+make_note(json_t *value)
+{
+	return json_pack(
+	    "{s:{s:{s:o}}}", "metadata", "annotations", NOTE_SERVER, value);
+}
+
+static int
+write_claim(const struct cluster *c, const struct step *s, struct errtext *et)
+{
+	const unsigned long long id = s->id;
+	json_t *note = make_note(s->founders != 0 ? json_sprintf("%llu %u %s",
+							id, s->founders, c->uid)
+						  : json_sprintf("%llu", id));
+	json_t *claim;
+
+	if (c->claim[s->pod] != NULL)
+		return kube_patch(KUBE_CLAIM, c->claim[s->pod], note, et);
+	claim = manifest_claim(c, s->pod);
+	doc_merge(claim, note);
+	json_decref(note);
+	return kube_call(
+	    KUBE_CREATE, cluster_target(c, KUBE_CLAIM, ""), claim, NULL, et);
+}
+
+static int
+scale(struct cluster *c, unsigned replicas, struct errtext *et)
+{
+	if (c->set == NULL)
+		return objects_apply(
+		    c, KUBE_SET, manifest_set(c, replicas), &c->set, et);
+	return kube_patch(KUBE_SET, c->set,
+	    json_pack("{s:{s:i}}", "spec", "replicas", (int)replicas), et);
+}
+
+/* ---- members ------------------------------------------------------------- */
+
+static json_t *
+declare_member(const struct cluster *c, const struct step *s, int pod)
+{
+	const uint64_t id = c->view.group[s->group].id[pod];
+	char own[ADDRESS_MAX];
+	const char *address = own;
+	const json_t *m;
+	size_t i;
+
+	(void)cluster_address(c, pod, PEER_PORT, own);
+	/* A member of an adopted cluster can still have a shorter name. */
+	json_array_foreach(observe_members(c, s->group), i, m)
+	{
+		if (doc_number(m, "id") == id)
+			address = doc_text(m, "address");
+	}
+	return json_pack("{s:I, s:s, s:s}", "id",
+	    (json_int_t)(id != 0 ? id : c->view.id[pod]), "address", address,
+	    "role", s->voters & pod_bit(pod) ? "voter" : "learner");
+}
+
+static json_t *
+declare_policy(const struct cluster *c)
+{
+	const json_t *spec = doc_get(c->resource, "spec.reconfigPolicy");
+	json_t *policy = json_pack("{s:s, s:I, s:O*}", "mode", observe_mode(c),
+	    "cooldown_ms",
+	    (json_int_t)cluster_duration_ms(c, "spec.reconfigPolicy.cooldown"),
+	    "catch_up_entries", doc_get(spec, "catchUpEntries"));
+
+	if (doc_get(spec, "rate") != NULL)
+		doc_set(policy, "rate",
+		    json_pack("{s:O, s:I}", "changes",
+			doc_get(spec, "rate.changes"), "window_ms",
+			(json_int_t)cluster_duration_ms(
+			    c, "spec.reconfigPolicy.rate.window")));
+	return policy;
+}
+
+static json_t *
+declare(const struct cluster *c, const struct step *s)
+{
+	json_t *members = json_array();
+
+	for (int pod = 0; pod < PODS_MAX; pod++)
+		if ((s->voters | s->learners) & pod_bit(pod))
+			(void)json_array_append_new(
+			    members, declare_member(c, s, pod));
+	return json_pack("{s:o, s:o*}", "members", members, "policy",
+	    s->group == 0 ? declare_policy(c) : NULL);
+}
+
+/* Do not quote raftctl's reason, because its numbers change in each pass. */
+static void
+postpone(struct step *s, const json_t *line)
+{
+	const size_t len = strlen(s->text);
+
+	s->kind = STEP_WAIT;
+	s->reason = doc_is(line, "phase", "cooldown")	  ? "Cooldown"
+		    : doc_is(line, "phase", "rate-limit") ? "RateLimit"
+		    : doc_is(line, "phase", "catch-up")	  ? "CatchUp"
+							  : "MembersChanging";
+	(void)snprintf(s->text + len, sizeof(s->text) - len, ": wait for %s",
+	    doc_text(line, "phase"));
+}
+
+/* Send an event for each phase of a change that reconcile has completed. */
+static void
+report_phases(const struct cluster *c, const json_t *lines)
+{
+	char text[256];
+	const json_t *line;
+	size_t i;
+
+	json_array_foreach(lines, i, line)
+	{
+		if (!doc_is(line, "step", "done") ||
+		    doc_is(line, "phase", "converged"))
+			continue;
+		(void)snprintf(text, sizeof(text), "%s: %s",
+		    doc_text(line, "phase"), doc_text(line, "reason"));
+		report_event(c, false, "Reconcile", text);
+	}
+}
+
+/* Try a dry run first, so that reconcile never waits with this declaration. */
+static int
+reconcile(const struct cluster *c, struct step *s, struct errtext *et)
+{
+	const char *group = c->view.group[s->group].name;
+	json_t *declaration = declare(c, s), *lines;
+	struct raftctl r;
+	int status;
+
+	raftctl_start(&r, declaration, "-s %s -g %s -t 2s reconcile -n -",
+	    c->endpoints, group);
+	status = raftctl_finish(&r, &lines, et);
+	if (status == 0 && doc_is(json_array_get(lines, 0), "step", "wait")) {
+		postpone(s, json_array_get(lines, 0));
+	} else if (status == 0) {
+		json_decref(lines);
+		report_log(c, "info", "step", s->text);
+		raftctl_start(&r, declaration, "-s %s -g %s -t 3s reconcile -",
+		    c->endpoints, group);
+		status = raftctl_finish(&r, &lines, et);
+		if (s->group == 0)
+			report_phases(c, lines);
+	}
+	json_decref(lines);
+	json_decref(declaration);
+	return status == 0 ? 0 : -EIO;
+}
+
+/* After a timeout, the new replica is a learner and continues to catch up. */
+static int
+change_groups(const struct cluster *c, const struct step *s, struct errtext *et)
+{
+	const char *group = c->view.group[s->group].name;
+	const unsigned long long from = c->view.group[0].id[s->pod],
+				 to = c->view.group[0].id[s->to];
+	struct raftctl r;
+	int status;
+
+	if (s->kind == STEP_MOVE)
+		raftctl_start(&r, NULL, "-s %s -t 3s group move %s %llu %llu",
+		    c->endpoints, group, from, to);
+	else if (s->kind == STEP_GROW)
+		raftctl_start(&r, NULL, "-s %s -t 3s group grow %s %llu",
+		    c->endpoints, group, to);
+	else
+		raftctl_start(
+		    &r, NULL, "-s %s -t 3s group balance", c->endpoints);
+	status = raftctl_finish(&r, NULL, et);
+	return status == 0 || status == RAFTCTL_TIMED_OUT ? 0 : -EIO;
+}
+
+int
+act(struct cluster *c, struct step *s, struct errtext *et)
+{
+	if (s->kind > STEP_BLOCKED && s->kind != STEP_RECONCILE)
+		report_log(c, "info", "step", s->text);
+	switch (s->kind) {
+	case STEP_WRITE_CLAIM:
+		return write_claim(c, s, et);
+	case STEP_DELETE_CLAIM:
+		return kube_delete(KUBE_CLAIM, c->claim[s->pod], et);
+	case STEP_SCALE:
+		return scale(c, s->replicas, et);
+	case STEP_INFORM_POD:
+		return kube_patch(KUBE_POD, c->pod[s->pod],
+		    make_note(json_string(
+			doc_annotation(c->claim[s->pod], NOTE_SERVER))),
+		    et);
+	case STEP_DELETE_POD:
+		return kube_delete(KUBE_POD, c->pod[s->pod], et);
+	case STEP_RECONCILE:
+		return reconcile(c, s, et);
+	case STEP_MOVE:
+	case STEP_GROW:
+	case STEP_BALANCE:
+		return change_groups(c, s, et);
+	default:
+		return 0;
+	}
+}

@@ -1,0 +1,19 @@
+/*
+ * certificates.h - create and renew the Secrets with a cluster's certificates.
+ *
+ * `raftctl cert` makes the files.  NAME-authority has the authority,
+ * NAME-servers the files of all possible pods, and NAME-client those of the
+ * client "admin".  Certificates are renewed after two thirds of their lifetime.
+ */
+#ifndef RAFTD_OPERATOR_CERTIFICATES_H
+#define RAFTD_OPERATOR_CERTIFICATES_H
+
+#include "raftd/operator/cluster.h"
+
+/*
+ * Update the Secrets, unless the cluster is paused.  Then let raftctl use the
+ * client's files, which are written to the current directory.
+ */
+int certificates_update(struct cluster *, struct errtext *);
+
+#endif

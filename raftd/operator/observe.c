@@ -1,0 +1,378 @@
+/*
+ * observe.c - read a cluster's objects and members, and fill in its view.
+ */
+#include "raftd/operator/observe.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftctl/lib/base/clock.h"
+#include "raftd/operator/run_raftctl.h"
+
+#define YOUNG_SECONDS 120
+
+const char *const phase_names[PHASE_COUNT] = {
+    [PHASE_CREATING] = "Creating",
+    [PHASE_RUNNING] = "Running",
+    [PHASE_RECONFIGURING] = "Reconfiguring",
+    [PHASE_UPDATING] = "Updating",
+    [PHASE_DEGRADED] = "Degraded",
+    [PHASE_STOPPED] = "Stopped",
+};
+
+static void
+add_if(unsigned *pods, int pod, bool condition)
+{
+	if (condition && pod != NO_POD)
+		*pods |= pod_bit(pod);
+}
+
+/* ---- Kubernetes ---------------------------------------------------------- */
+
+void
+observe_resource(struct cluster *c)
+{
+	const json_t *members = doc_get(c->resource, "status.members");
+	struct view *v = &c->view;
+
+	v->name = c->name;
+	v->replicas = (unsigned)doc_number(c->resource, "spec.replicas");
+	v->is_paused = doc_flag(c->resource, "spec.paused");
+	v->has_cluster_id = !doc_is(c->resource, "status.clusterId", "");
+	for (int i = 0; i < PHASE_COUNT; i++)
+		if (doc_is(c->resource, "status.phase", phase_names[i]))
+			v->phase = (enum phase)i;
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const json_t *m = json_array_get(members, i);
+
+		add_if(&v->last_voters, cluster_pod_of(c, doc_text(m, "pod")),
+		    !doc_is(m, "role", "learner"));
+	}
+}
+
+/* List the objects of the cluster whose names are PREFIX and a pod's name. */
+static int
+list_objects(const struct cluster *c, enum kube_kind kind, const char *prefix,
+    json_t *out[PODS_MAX], struct errtext *et)
+{
+	json_t *list, *item;
+	char query[128];
+	size_t i;
+	int error;
+
+	(void)snprintf(query, sizeof(query),
+	    "?labelSelector=" LABEL_CLUSTER "%%3D%s", c->name);
+	error = kube_call(
+	    KUBE_GET, cluster_target(c, kind, query), NULL, &list, et);
+	json_array_foreach(doc_get(list, "items"), i, item)
+	{
+		const char *name = doc_text(item, "metadata.name");
+		const int pod = strncmp(name, prefix, strlen(prefix)) == 0
+				    ? cluster_pod_of(c, name + strlen(prefix))
+				    : NO_POD;
+
+		if (pod != NO_POD)
+			out[pod] = json_incref(item);
+	}
+	json_decref(list);
+	return error;
+}
+
+static bool
+is_deleted(const json_t *object)
+{
+	return doc_get(object, "metadata.deletionTimestamp") != NULL;
+}
+
+/* Kubernetes will delete a claim that an earlier resource has owned. */
+static bool
+is_orphan(const struct cluster *c, const json_t *claim)
+{
+	return doc_find(doc_get(claim, "metadata.ownerReferences"), "kind",
+		   "RaftCluster") != NULL &&
+	       !cluster_owns(c, claim);
+}
+
+int
+observe_claims(struct cluster *c, struct errtext *et)
+{
+	const int error = list_objects(c, KUBE_CLAIM, "data-", c->claim, et);
+	struct view *v = &c->view;
+
+	for (int i = 0; i < PODS_MAX; i++) {
+		const json_t *claim = c->claim[i];
+		unsigned long founders;
+		char *rest;
+
+		v->id[i] =
+		    strtoull(doc_annotation(claim, NOTE_SERVER), &rest, 10);
+		founders = strtoul(rest, &rest, 10);
+		v->founders[i] = founders <= PODS_MAX ? (unsigned)founders : 0;
+		add_if(&v->claims, i, claim != NULL);
+		add_if(&v->deleted_claims, i,
+		    is_deleted(claim) || is_orphan(c, claim));
+		add_if(&v->own_founders, i,
+		    v->founders[i] != 0 && strstr(rest, c->uid) != NULL);
+	}
+	return error;
+}
+
+static void
+observe_pod(struct cluster *c, int i)
+{
+	const json_t *pod = c->pod[i],
+		     *template = doc_get(c->set, "spec.template");
+	const json_t *server =
+	    doc_find(doc_get(pod, "status.containerStatuses"), "name", "raftd");
+	const json_t *ready =
+	    doc_find(doc_get(pod, "status.conditions"), "type", "Ready");
+	struct view *v = &c->view;
+
+	add_if(&v->pods, i, true);
+	add_if(&v->terminating, i, is_deleted(pod));
+	add_if(&v->scheduled, i, !doc_is(pod, "spec.nodeName", ""));
+	add_if(&v->started, i, doc_flag(server, "started"));
+	add_if(&v->ready, i, doc_is(ready, "status", "True"));
+	add_if(&v->young, i,
+	    (int64_t)(wall_ms() / 1000) <
+		doc_time(pod, "metadata.creationTimestamp") + YOUNG_SECONDS);
+	add_if(&v->outdated, i,
+	    c->set != NULL && strcmp(doc_annotation(pod, NOTE_HASH),
+				  doc_annotation(template, NOTE_HASH)) != 0);
+	add_if(&v->informed, i,
+	    strcmp(doc_annotation(pod, NOTE_SERVER),
+		doc_annotation(c->claim[i], NOTE_SERVER)) == 0);
+}
+
+int
+observe_pods(struct cluster *c, struct errtext *et)
+{
+	const int error = list_objects(c, KUBE_POD, "", c->pod, et);
+	const uint64_t replicas = doc_number(c->set, "spec.replicas");
+	struct view *v = &c->view;
+
+	v->has_set = c->set != NULL;
+	v->set_replicas =
+	    replicas <= PODS_MAX ? (unsigned)replicas : PODS_MAX + 1;
+	v->is_set_pending = doc_number(c->set, "metadata.generation") >
+			    doc_number(c->set, "status.observedGeneration");
+	for (int i = 0; i < PODS_MAX; i++)
+		if (c->pod[i] != NULL)
+			observe_pod(c, i);
+	return error;
+}
+
+/* ---- servers ------------------------------------------------------------- */
+
+/*
+ * Rank a server as the source of the members; 0 means that it is none.  The
+ * recorded cluster comes first.  A cluster with another ID counts only if a
+ * person has made it with `raftwal recover`, which raises the epoch.
+ */
+static int
+rank_leader(const struct cluster *c, const json_t *status)
+{
+	if (!doc_is(status, "role", "leader"))
+		return 0;
+	if (doc_is(
+		c->resource, "status.clusterId", doc_text(status, "cluster")))
+		return 2;
+	return !c->view.has_cluster_id ||
+	       doc_number(status, "epoch") >
+		   doc_number(c->resource, "status.epoch");
+}
+
+static bool
+is_better_leader(const struct cluster *c, const json_t *status)
+{
+	const int rank = rank_leader(c, status),
+		  best = rank_leader(c, c->leader);
+
+	return rank > best ||
+	       (rank > 0 && rank == best &&
+		   doc_number(status, "term") > doc_number(c->leader, "term"));
+}
+
+static void
+append_endpoint(struct cluster *c, int pod)
+{
+	const size_t len = strlen(c->endpoints);
+	char address[ADDRESS_MAX];
+
+	(void)cluster_address(c, pod, CLIENT_PORT, address);
+	(void)snprintf(c->endpoints + len, sizeof(c->endpoints) - len, "%s%s",
+	    len > 0 ? "," : "", address);
+}
+
+/* Ask all pods at once, by the names that their clients use. */
+static void
+query_pods(struct cluster *c)
+{
+	struct raftctl query[PODS_MAX];
+	struct view *v = &c->view;
+	char address[ADDRESS_MAX];
+	int leader = NO_POD;
+
+	for (int i = 0; i < PODS_MAX; i++)
+		if ((v->started & pod_bit(i)) &&
+		    cluster_address(c, i, CLIENT_PORT, address))
+			raftctl_start(
+			    &query[i], NULL, "-s %s -t 2s status", address);
+	for (int i = 0; i < PODS_MAX; i++) {
+		json_t *lines = NULL, *status;
+
+		if (v->started & pod_bit(i))
+			(void)raftctl_finish(&query[i], &lines, &c->silence);
+		status = json_array_get(lines, 0);
+		add_if(&v->responding, i,
+		    status != NULL && doc_number(status, "id") == v->id[i]);
+		if (is_better_leader(c, status)) {
+			json_decref(c->leader);
+			c->leader = json_incref(status);
+			leader = i;
+		}
+		v->is_other_cluster |= doc_is(status, "role", "leader") &&
+				       rank_leader(c, status) == 0;
+		json_decref(lines);
+	}
+	if (leader == NO_POD)
+		return;
+	append_endpoint(c, leader);
+	for (int i = 0; i < PODS_MAX; i++)
+		if (i != leader && (v->responding & pod_bit(i)))
+			append_endpoint(c, i);
+}
+
+/*
+ * Read the groups first.  That read is linearizable, so a deposed leader cannot
+ * respond with old members afterwards.
+ */
+static bool
+query_members(struct cluster *c)
+{
+	struct raftctl r;
+
+	if (c->leader == NULL)
+		return false;
+	raftctl_start(&r, NULL, "-s %s -t 5s group ls", c->endpoints);
+	if (raftctl_finish(&r, &c->groups, &c->silence) != 0)
+		return false;
+	raftctl_start(&r, NULL, "-s %s -t 2s members", c->endpoints);
+	return raftctl_finish(&r, &c->members, &c->silence) == 0;
+}
+
+json_t *
+observe_members(const struct cluster *c, unsigned group)
+{
+	return group == 0
+		   ? c->members
+		   : doc_get(json_array_get(c->groups, group - 1), "members");
+}
+
+static void
+observe_group(const struct cluster *c, unsigned index)
+{
+	const json_t *row = json_array_get(c->groups, index - 1), *m;
+	struct group_view *g = &c->view.group[index];
+	size_t i;
+
+	(void)snprintf(g->name, sizeof(g->name), "%s",
+	    index == 0 ? "1" : doc_text(row, "name"));
+	g->leader = NO_POD;
+	g->is_changing = doc_flag(row, "changing");
+	json_array_foreach(observe_members(c, index), i, m)
+	{
+		const int pod = cluster_pod_of(c, doc_text(m, "address"));
+
+		if (pod == NO_POD || g->id[pod] != 0) {
+			g->has_stranger = true;
+			continue;
+		}
+		g->id[pod] = doc_number(m, "id");
+		add_if(doc_flag(m, "voter") ? &g->voters : &g->learners, pod,
+		    true);
+		add_if(&g->in_sync, pod,
+		    doc_flag(m, "in_sync") && !doc_flag(m, "quarantined") &&
+			doc_is(m, "link_error", ""));
+		/* `group ls` names no leader if it is on a removed server. */
+		if (index == 0
+			? doc_is(m, "role", "leader")
+			: doc_number(m, "server") == doc_number(row, "leader"))
+			g->leader = pod;
+	}
+}
+
+static bool
+was_removed(const struct cluster *c, int pod, uint64_t id)
+{
+	const json_t *removed = doc_get(c->leader, "config.removed");
+
+	for (size_t i = 0; i < json_array_size(removed); i++)
+		if ((uint64_t)json_integer_value(json_array_get(removed, i)) ==
+		    id)
+			return true;
+	return id != 0 && id != c->view.group[0].id[pod] &&
+	       id <= doc_number(c->leader, "config.removed_floor");
+}
+
+/* The list of removed IDs is valid only for a committed configuration. */
+static void
+observe_configuration(struct cluster *c)
+{
+	const json_t *m = json_array_get(c->members, 0);
+	const uint64_t floor = doc_number(c->leader, "config.removed_floor");
+	struct view *v = &c->view;
+
+	v->group[0].is_changing = doc_flag(m, "joint") ||
+				  !doc_flag(m, "config_committed") ||
+				  doc_number(m, "config_index") !=
+				      doc_number(c->leader, "config.index");
+	v->is_cooling =
+	    json_is_integer(doc_get(m, "config_age_ms")) &&
+	    doc_number(m, "config_age_ms") <
+		cluster_duration_ms(c, "spec.reconfigPolicy.cooldown");
+	for (int i = 0; i < PODS_MAX && !v->group[0].is_changing; i++) {
+		add_if(&v->removed, i, was_removed(c, i, v->id[i]));
+		v->unused_id[i] = floor / ID_STEP * ID_STEP + (uint64_t)i + 1;
+		while (was_removed(c, i, v->unused_id[i]))
+			v->unused_id[i] += ID_STEP;
+	}
+}
+
+const char *
+observe_mode(const struct cluster *c)
+{
+	const char *mode = doc_text(c->resource, "spec.safetyMode");
+	const json_t *option;
+	size_t i;
+
+	json_array_foreach(doc_get(c->leader, "unsafe"), i, option)
+	{
+		if (json_is_string(option) &&
+		    strstr(mode, json_string_value(option)) != NULL)
+			return mode;
+	}
+	return "safe";
+}
+
+void
+observe_servers(struct cluster *c)
+{
+	struct view *v = &c->view;
+
+	query_pods(c);
+	if (!query_members(c)) {
+		json_decref(c->leader);
+		c->leader = NULL;
+		return;
+	}
+	v->groups = 1 + (unsigned)json_array_size(c->groups);
+	v->group = calloc(v->groups, sizeof(*v->group));
+	if (v->group == NULL)
+		abort();
+	for (unsigned i = 0; i < v->groups; i++)
+		observe_group(c, i);
+	observe_configuration(c);
+	v->votes_early = strcmp(observe_mode(c), "unsafe-early-vote") == 0;
+	v->is_new_cluster = rank_leader(c, c->leader) == 1;
+}

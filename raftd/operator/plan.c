@@ -1,0 +1,157 @@
+/*
+ * plan.c - the order in which the operator takes its steps.
+ */
+#include "raftd/operator/plan.h"
+
+#include <string.h>
+
+#include "raftd/operator/plan_internal.h"
+
+static void
+summarize(struct plan *p)
+{
+	const struct view *v = p->v;
+
+	p->wanted = pod_bit((int)v->replicas) - 1;
+	for (unsigned i = 0; i < v->groups; i++) {
+		const struct group_view *g = &v->group[i];
+
+		p->used |= g->voters | g->learners;
+		p->hosts |= i > 0 ? g->voters | g->learners : 0;
+		if (p->unsettled == NULL &&
+		    (g->leader == NO_POD || g->is_changing || g->has_stranger))
+			p->unsettled = g;
+	}
+	if (v->groups > 0) {
+		p->servers = v->group[0].voters | v->group[0].learners;
+		p->healthy = v->group[0].in_sync & v->responding & v->ready &
+			     ~v->terminating;
+	}
+}
+
+/* Return the phase of a step that starts or repairs a pod. */
+static enum phase
+get_phase(const struct plan *p)
+{
+	const struct view *v = p->v;
+
+	if (!v->has_cluster_id)
+		return PHASE_CREATING;
+	if (v->groups > 0 && v->group[0].voters != p->wanted)
+		return PHASE_RECONFIGURING;
+	if (v->outdated != 0 || v->is_set_pending)
+		return PHASE_UPDATING;
+	return v->phase == PHASE_RUNNING || v->phase == PHASE_STOPPED
+		   ? PHASE_DEGRADED
+		   : v->phase;
+}
+
+static bool
+plan_stop(struct plan *p)
+{
+	const struct view *v = p->v;
+
+	if (v->is_paused) {
+		p->phase = v->phase;
+		return step_choose(
+		    p, STEP_BLOCKED, "Paused", "spec.paused is true");
+	}
+	if (v->replicas > 0)
+		return false;
+	p->phase = PHASE_STOPPED;
+	if (v->set_replicas == 0)
+		return step_choose(
+		    p, STEP_DONE, "Stopped", "spec.replicas is 0");
+	p->step->replicas = 0;
+	return step_choose(p, STEP_SCALE, "Scale", "stop all pods");
+}
+
+static bool
+plan_record(struct plan *p)
+{
+	return p->v->is_new_cluster &&
+	       step_choose(
+		   p, STEP_RECORD, "ClusterFormed", "record the cluster ID");
+}
+
+static bool
+plan_wait_for_leader(struct plan *p)
+{
+	const struct view *v = p->v;
+	const unsigned alive = v->pods & ~v->terminating;
+	unsigned kept = 0;
+
+	if (v->groups > 0)
+		return p->unsettled == v->group && step_wait_for_group(p);
+	for (int i = 0; i < PODS_MAX; i++)
+		kept |= v->id[i] != 0 ? pod_bit(i) : 0;
+	if (!v->has_cluster_id && v->claims != 0 && (alive & ~v->young) == 0)
+		return step_choose(p, STEP_WAIT, "PodStarting",
+		    "wait until the pods have elected a leader");
+	p->phase = PHASE_DEGRADED;
+	if (v->is_other_cluster)
+		return step_choose(p, STEP_BLOCKED, "OtherCluster",
+		    "the leader belongs to another cluster than "
+		    "status.clusterId: check the volumes");
+	if (v->claims == 0)
+		return step_choose(p, STEP_BLOCKED, "MajorityLost",
+		    "all volumes are lost: see raftkit-kubernetes(7)");
+	if (v->last_voters != 0 && !pods_are_majority(kept, v->last_voters))
+		return step_choose(p, STEP_BLOCKED, "MajorityLost",
+		    "only %u of %u voters still have their volumes: see "
+		    "raftkit-kubernetes(7)",
+		    pods_count(kept & v->last_voters),
+		    pods_count(v->last_voters));
+	return step_choose(p, STEP_BLOCKED, "NoLeader",
+	    "there is no leader: %u of %u pods respond",
+	    pods_count(v->responding), v->set_replicas);
+}
+
+static bool
+plan_wait_for_health(struct plan *p)
+{
+	const struct view *v = p->v;
+	unsigned behind = p->servers & ~p->healthy;
+
+	if (p->unsettled != NULL)
+		return step_wait_for_group(p);
+	for (unsigned i = 1; i < v->groups; i++)
+		behind |= v->group[i].voters & ~v->group[i].in_sync;
+	if (behind != 0)
+		return step_wait_for_pods(p, behind, "to be ready and in sync");
+	return v->is_set_pending &&
+	       step_choose(p, STEP_WAIT, "SetPending",
+		   "wait until Kubernetes has seen the changed StatefulSet");
+}
+
+void
+plan_next_step(const struct view *v, struct step *step)
+{
+	/* Members change before pods go, and never during a restart. */
+	static bool (*const order[])(struct plan *) = {
+	    plan_stop,
+	    plan_found,
+	    plan_record,
+	    plan_replace_stopped_pod,
+	    plan_start_pods,
+	    plan_wait_for_leader,
+	    plan_release_pods,
+	    plan_replace_broken_pod,
+	    plan_add_servers,
+	    plan_place_replicas,
+	    plan_remove_servers,
+	    plan_wait_for_health,
+	    plan_replace_working_pod,
+	    plan_balance,
+	};
+	struct plan p = {.v = v, .step = step};
+
+	memset(step, 0, sizeof(*step));
+	summarize(&p);
+	p.phase = get_phase(&p);
+	for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
+		if (order[i](&p))
+			return;
+	p.phase = PHASE_RUNNING;
+	(void)step_choose(&p, STEP_DONE, "Converged", "%s", "");
+}

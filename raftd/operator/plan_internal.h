@@ -1,0 +1,49 @@
+/*
+ * plan_internal.h - the parts of the decision.
+ *
+ * Each plan_*() function returns true if it has chosen the step.
+ */
+#ifndef RAFTD_OPERATOR_PLAN_INTERNAL_H
+#define RAFTD_OPERATOR_PLAN_INTERNAL_H
+
+#include "raftd/operator/plan.h"
+
+struct plan {
+	const struct view *v;
+	struct step *step;
+	enum phase phase; /* for the step that is chosen next */
+	unsigned wanted;  /* pods that the resource asks for */
+	unsigned servers; /* members of group 1 */
+	unsigned used;	  /* members of any group that has a leader */
+	unsigned hosts;	  /* members of such a group other than group 1 */
+	unsigned healthy; /* servers that are ready and in sync */
+	/* the first group that has no leader or is changing, or NULL */
+	const struct group_view *unsettled;
+};
+
+/* Set the step, and return true. */
+bool step_choose(struct plan *, enum step_kind, const char *reason,
+    const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Wait until these pods work.  The format names the purpose. */
+bool step_wait_for_pods(struct plan *, unsigned pods, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Wait until p->unsettled has a leader and a stable configuration. */
+bool step_wait_for_group(struct plan *);
+
+/* Return the pod with the highest number, or NO_POD. */
+int pods_last(unsigned pods);
+bool pods_are_majority(unsigned pods, unsigned voters);
+
+bool plan_found(struct plan *);
+bool plan_start_pods(struct plan *);
+bool plan_release_pods(struct plan *);
+bool plan_replace_stopped_pod(struct plan *);
+bool plan_replace_broken_pod(struct plan *);
+bool plan_replace_working_pod(struct plan *);
+
+bool plan_add_servers(struct plan *);
+bool plan_place_replicas(struct plan *);
+bool plan_remove_servers(struct plan *);
+bool plan_balance(struct plan *);
+
+#endif

@@ -1,0 +1,95 @@
+/*
+ * view.h - the facts from which the operator decides its next step.
+ *
+ * A view is one snapshot of a RaftCluster, its Kubernetes objects and its
+ * members.  Pods are numbered from 0, and a set of pods is a mask with one bit
+ * for each.  A claim or a member has the number of its pod.
+ *
+ * The ID of a pod's server is stored in the pod's claim.  A founder's claim may
+ * begin a new cluster; a pod with any other empty volume only joins one.
+ */
+#ifndef RAFTD_OPERATOR_VIEW_H
+#define RAFTD_OPERATOR_VIEW_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftctl/lib/wire/registry.h"
+
+#define PODS_MAX 9
+#define NO_POD (-1)
+/* The IDs of pod n are n + 1, n + 11, n + 21 and so on. */
+#define ID_STEP 10
+
+enum phase {
+	PHASE_CREATING,
+	PHASE_RUNNING,
+	PHASE_RECONFIGURING,
+	PHASE_UPDATING,
+	PHASE_DEGRADED,
+	PHASE_STOPPED,
+	PHASE_COUNT,
+};
+
+/* A Raft group as its leader sees it.  Without a leader, the sets are empty. */
+struct group_view {
+	char name[REGISTRY_NAME_MAX + 1];
+	int leader;	   /* NO_POD: none, or it is not a pod */
+	bool is_changing;  /* a change of the members is not complete */
+	bool has_stranger; /* a member is not a pod */
+	unsigned voters, learners;
+	unsigned in_sync; /* excludes quarantined members */
+	uint64_t id[PODS_MAX];
+};
+
+struct view {
+	/* the resource */
+	const char *name;
+	unsigned replicas;
+	bool is_paused;
+	bool votes_early;     /* learners need not catch up */
+	bool has_cluster_id;  /* in the status */
+	enum phase phase;     /* in the status */
+	unsigned last_voters; /* in the status */
+
+	/* the StatefulSet */
+	bool has_set;
+	unsigned set_replicas;
+	bool is_set_pending; /* Kubernetes has not seen its last change yet */
+
+	/* the claims */
+	unsigned claims, deleted_claims;
+	uint64_t id[PODS_MAX];	     /* 0: none */
+	unsigned founders[PODS_MAX]; /* size of the new cluster, or 0 */
+	unsigned own_founders;	     /* founders of this very resource */
+
+	/* the pods */
+	unsigned pods, terminating, scheduled, started, ready;
+	unsigned young;	   /* created a short while ago */
+	unsigned outdated; /* not made from the current template */
+	unsigned informed; /* has the same ID and founders as its claim */
+
+	/* the servers */
+	unsigned responding;
+	bool is_other_cluster; /* the only leader has a wrong cluster ID */
+	bool is_new_cluster;   /* the leader's cluster is not in the status */
+	bool is_cooling;       /* the members have changed too recently */
+	unsigned removed;      /* the claim has the ID of a removed member */
+	uint64_t unused_id[PODS_MAX];
+	struct group_view *group; /* group[0] is group 1 */
+	unsigned groups;	  /* 0: group 1 has no leader */
+};
+
+static inline unsigned
+pod_bit(int pod)
+{
+	return 1u << pod;
+}
+
+static inline unsigned
+pods_count(unsigned pods)
+{
+	return (unsigned)__builtin_popcount(pods);
+}
+
+#endif
