@@ -1,0 +1,166 @@
+#!/bin/sh
+# test_operator_upkeep.sh: validation, clients, certificates, volumes, deletion,
+# and the adoption of a cluster that raftkit.yaml has made.
+# long: starts Kubernetes, and waits for the kubelet
+# seconds: 900 each change waits for pods
+. "$(dirname "$0")/../../common/lib.sh"
+# shellcheck source=tests/cluster/kubernetes/node.sh
+. "$top/tests/cluster/kubernetes/node.sh"
+
+create main '{storage: {size: "2Gi"}}' >out
+create single '{replicas: 1, kafka: false, storage: {keepOnDeletion: false},
+    settings: {"election-timeout": "400ms"}}' >out
+kubectl create namespace old >out
+sed 's|image: raftkit$|image: localhost/raftkit:1|
+    s/cpu: 500m, memory: 1Gi/cpu: 1m/' "$files/raftkit.yaml" |
+    kubectl -n old create -f - >out
+
+# ---- validation -------------------------------------------------------------
+
+refuses() { # NAME SPEC PATTERN
+	like "the API server refuses $1" "$(change main "$2" 2>&1)" "$3"
+}
+refuses "ten replicas" '{"replicas": 10}' '*less than or equal to 9*'
+refuses "an unknown mode" '{"safetyMode": "fast"}' '*supported values*'
+refuses "a setting of the operator" '{"settings": {"id": 7}}' '*operator sets*'
+refuses "the end of TLS" '{"tls": {"enabled": false}}' '*cannot be switched*'
+refuses "another storage class" '{"storage": {"className": "x"}}' \
+    '*cannot be changed*'
+
+# ---- clients ----------------------------------------------------------------
+
+must "a cluster of three becomes ready" converges main
+connect main
+change main '{"tls": {"validity": "100d"}}'
+for command in 'status -a' 'hash -a'; do
+	# shellcheck disable=SC2086 # words
+	ok "raftctl $command works in a pod" \
+	    kubectl exec main-1 -- raftctl -t 30s $command
+done
+is "doctor finds no problem" "$(complaints)" ""
+must_fail "a client without a certificate is refused" 69 \
+    env -u RAFT_TLS_CA -u RAFT_TLS_CERT -u RAFT_TLS_KEY raftctl -t 2s get k
+
+kubectl create namespace apps >out
+kubectl -n apps create secret generic tls --from-file "ca=$RAFT_TLS_CA" \
+    --from-file "client=$RAFT_TLS_CERT" >out
+wait_for 60 kubectl -n apps run app --image localhost/raftkit:1 --overrides '{
+    "spec": {"volumes": [{"name": "tls", "secret": {"secretName": "tls"}}],
+    "containers": [{"name": "app", "image": "localhost/raftkit:1",
+    "command": ["sleep", "900"],
+    "volumeMounts": [{"name": "tls", "mountPath": "/tls"}]}]}}'
+must "a pod starts in another namespace" \
+    kubectl -n apps wait pod app --for condition=Ready --timeout 120s
+etcd_client() {
+	kubectl -n apps exec app -- etcdctl --command-timeout 30s \
+	    --endpoints https://main-client.default:2379 --cacert /tls/ca \
+	    --cert /tls/client --key /tls/client "$@"
+}
+kafka_client() {
+	timeout 60 kubectl -n apps exec -i app -- kcat -t events \
+	    -b main-client.default:9092 -X security.protocol=ssl \
+	    -X ssl.ca.location=/tls/ca -X ssl.certificate.location=/tls/client \
+	    -X ssl.key.location=/tls/client \
+	    -X ssl.endpoint.identification.algorithm=https "$@"
+}
+ok "an etcd client writes from another namespace" etcd_client put from etcd
+is "the key is in the cluster" "$(raftctl get from)" etcd
+seq 100 >records
+ok "a Kafka client writes from another namespace" kafka_client -P <records
+is "a Kafka client reads the records" \
+    "$(kafka_client -C -e -q </dev/null | sort -n | cmp - records 2>&1)" ""
+
+# ---- certificates -----------------------------------------------------------
+
+is_renewed() {
+	raftctl incr count >>written 2>>failures
+	[ "$(raftctl status -a -j | jq .peer_cert_days | sort -u)" = 99 ]
+}
+ok "the servers take over renewed certificates" wait_for 120 is_renewed
+is "the renewal restarts no server and fails no write" \
+    "$(cat failures)$(kubectl get pods -l raftkit.io/cluster=main -o \
+	'jsonpath={.items[*].status.containerStatuses[0].restartCount}')" "0 0 0"
+secret_version() {
+	kubectl get secret main-client -o 'jsonpath={.data}'
+}
+has_other_secret() {
+	[ "$(secret_version)" != "$before" ]
+}
+before=$(secret_version)
+kubectl annotate --overwrite secret main-client raftkit.io/renew-at=1 >out
+ok "a certificate is renewed when its time has come" \
+    wait_for 60 has_other_secret
+
+# ---- volumes ----------------------------------------------------------------
+
+change main '{"storage": {"size": "1Gi"}}'
+must "a smaller volume is refused" reaches main Refused
+like "the status says why" "$(field main step)" '*cannot shrink from 2Gi to 1Gi*'
+kubectl patch storageclass local -p '{"allowVolumeExpansion": true}' >out
+change main '{"storage": {"size": "3Gi"}}'
+must "a larger volume is accepted" converges main
+is "all claims request the larger size" "$(kubectl get pvc -l \
+    raftkit.io/cluster=main -o 'jsonpath={..spec.resources.requests.storage}')" \
+    "3Gi 3Gi 3Gi"
+
+# ---- one replica ------------------------------------------------------------
+
+must "a cluster of one becomes ready" converges single
+change single '{"image": "localhost/raftkit:2"}'
+must "the only pod is not restarted" reaches single RestartRefused
+kubectl delete pod single-0 >out
+must "a person completes the update" converges single
+held_level() {
+	kubectl get statefulset single -o json |
+	    jq -r '.. | select(.name? == "RAFT_LEVEL_MAX").value'
+}
+is "the level is held until the image is confirmed" \
+    "$(held_level)" "$(field single level)"
+change single '{"confirmedImage": "localhost/raftkit:2"}'
+must "the confirmation needs another restart" reaches single RestartRefused
+is "the level is no longer held" "$(held_level)" ""
+
+# ---- stopping and deleting --------------------------------------------------
+
+has_none() { # KINDS CLUSTER
+	left=$(kubectl get "$1" -l "raftkit.io/cluster=$2" -o name) && [ -z "$left" ]
+}
+kubectl scale raftcluster main --replicas 0 >out
+must "zero replicas stop the cluster" reaches main Stopped
+kubectl scale raftcluster main --replicas 3 >out
+must "the stopped cluster starts again" converges main
+id=$(field main clusterId)
+kubectl delete raftcluster main single >out
+all=pods,statefulsets,services,secrets,poddisruptionbudgets
+ok "a deletion removes the claims if the spec says so" \
+    wait_for 120 has_none $all,pvc single
+ok "a deletion removes all other objects" wait_for 120 has_none $all main
+create main '{storage: {size: "3Gi"}}' >out
+must "a new resource takes over the kept claims" converges main
+connect main
+is "it has the same ID and data" "$(field main clusterId) $(raftctl get from)" \
+    "$id etcd"
+
+# ---- adoption ---------------------------------------------------------------
+
+old() {
+	kubectl -n old "$@"
+}
+must "raftkit.yaml starts a cluster" \
+    old rollout status statefulset raftkit --timeout 120s
+old exec raftkit-0 -- raftctl -t 30s -s localhost:7002 put old data >out
+old delete deployment raftkit-operator >out
+old delete --cascade=foreground statefulset,service,poddisruptionbudget raftkit \
+    >out
+old label pvc data-raftkit-0 data-raftkit-1 data-raftkit-2 \
+    raftkit.io/cluster=raftkit >out
+cp "$KUBECONFIG" config
+export KUBECONFIG="$T/config"
+kubectl config set-context --current --namespace old >out
+create raftkit '{kafka: false}' >out
+must "a RaftCluster adopts its volumes" converges raftkit
+kubectl scale raftcluster raftkit --replicas 4 >out
+must "the adopted cluster grows" converges raftkit
+is "the new pod has the old data" \
+    "$(kubectl exec raftkit-3 -- raftctl get --read stale old)" data
+end
