@@ -107,15 +107,19 @@ is_named_list(const json_t *list)
 static void
 merge_lists(json_t *list, const json_t *patch)
 {
+	/* The patch can repeat a name: a volume can have several mounts. */
+	json_t *before = json_copy(list);
+
 	for (size_t i = 0; i < json_array_size(patch); i++) {
 		json_t *item = json_array_get(patch, i);
-		json_t *old = doc_find(list, "name", doc_text(item, "name"));
+		json_t *old = doc_find(before, "name", doc_text(item, "name"));
 
 		if (old != NULL)
 			doc_merge(old, item);
 		else
 			(void)json_array_append_new(list, json_deep_copy(item));
 	}
+	json_decref(before);
 }
 
 void
