@@ -12,6 +12,9 @@
 #include "raftd/operator/report.h"
 #include "raftd/operator/run_raftctl.h"
 
+#define CHANGE_MS 3000
+#define GROUP_QUERY_MS 300
+
 /* ---- Kubernetes ---------------------------------------------------------- */
 
 /* Return a patch that sets NOTE_SERVER.  Take ownership of the value. */
@@ -51,6 +54,16 @@ scale(struct cluster *c, unsigned replicas, struct errtext *et)
 }
 
 /* ---- members ------------------------------------------------------------- */
+
+/*
+ * Return the time limit of a command that first asks each group for its
+ * members, `rounds` times.  A short limit lets a changed resource take effect.
+ */
+static unsigned
+get_limit_ms(const struct cluster *c, unsigned rounds)
+{
+	return CHANGE_MS + rounds * (c->view.groups - 1) * GROUP_QUERY_MS;
+}
 
 static json_t *
 declare_member(const struct cluster *c, const struct step *s, int pod)
@@ -142,21 +155,27 @@ report_phases(const struct cluster *c, const json_t *lines)
 static int
 reconcile(const struct cluster *c, struct step *s, struct errtext *et)
 {
-	const char *group = c->view.group[s->group].name;
+	const struct group_view *g = &c->view.group[s->group];
+	const unsigned leaving =
+	    (g->voters | g->learners) & ~(s->voters | s->learners);
+	/* reconcile checks that no group needs a server that leaves. */
+	const unsigned limit_ms =
+	    get_limit_ms(c, s->group == 0 ? pods_count(leaving) : 0);
 	json_t *declaration = declare(c, s), *lines;
 	struct raftctl r;
 	int status;
 
-	raftctl_start(&r, declaration, "-s %s -g %s -t 2s reconcile -n -",
-	    c->endpoints, group);
+	raftctl_start(&r, declaration, "-s %s -g %s -t %ums reconcile -n -",
+	    c->endpoints, g->name, limit_ms);
 	status = raftctl_finish(&r, &lines, et);
 	if (status == 0 && doc_is(json_array_get(lines, 0), "step", "wait")) {
 		postpone(s, json_array_get(lines, 0));
 	} else if (status == 0) {
 		json_decref(lines);
 		report_log(c, "info", "step", s->text);
-		raftctl_start(&r, declaration, "-s %s -g %s -t 3s reconcile -",
-		    c->endpoints, group);
+		raftctl_start(&r, declaration,
+		    "-s %s -g %s -t %ums reconcile -", c->endpoints, g->name,
+		    limit_ms);
 		status = raftctl_finish(&r, &lines, et);
 		if (s->group == 0)
 			report_phases(c, lines);
@@ -173,18 +192,19 @@ change_groups(const struct cluster *c, const struct step *s, struct errtext *et)
 	const char *group = c->view.group[s->group].name;
 	const unsigned long long from = c->view.group[0].id[s->pod],
 				 to = c->view.group[0].id[s->to];
+	const unsigned limit_ms = get_limit_ms(c, 1);
 	struct raftctl r;
 	int status;
 
 	if (s->kind == STEP_MOVE)
-		raftctl_start(&r, NULL, "-s %s -t 3s group move %s %llu %llu",
-		    c->endpoints, group, from, to);
+		raftctl_start(&r, NULL, "-s %s -t %ums group move %s %llu %llu",
+		    c->endpoints, limit_ms, group, from, to);
 	else if (s->kind == STEP_GROW)
-		raftctl_start(&r, NULL, "-s %s -t 3s group grow %s %llu",
-		    c->endpoints, group, to);
+		raftctl_start(&r, NULL, "-s %s -t %ums group grow %s %llu",
+		    c->endpoints, limit_ms, group, to);
 	else
-		raftctl_start(
-		    &r, NULL, "-s %s -t 3s group balance", c->endpoints);
+		raftctl_start(&r, NULL, "-s %s -t %ums group balance",
+		    c->endpoints, limit_ms);
 	status = raftctl_finish(&r, NULL, et);
 	return status == 0 || status == RAFTCTL_TIMED_OUT ? 0 : -EIO;
 }

@@ -33,7 +33,7 @@ struct cluster {
 	json_t *groups;	 /* output of `group ls` */
 	char endpoints[PODS_MAX * (ADDRESS_MAX + 1)]; /* the leader is first */
 
-	struct errtext silence; /* why a server has not responded, or "" */
+	struct errtext silence; /* why the members are unknown, or "" */
 
 	struct view view;
 	/* the first failure that does not prevent steps, or "" */

@@ -135,7 +135,9 @@ observe_pod(struct cluster *c, int i)
 	add_if(&v->ready, i, doc_is(ready, "status", "True"));
 	add_if(&v->young, i,
 	    (int64_t)(wall_ms() / 1000) <
-		doc_time(pod, "metadata.creationTimestamp") + YOUNG_SECONDS);
+		doc_time(pod, is_deleted(pod) ? "metadata.deletionTimestamp"
+					      : "metadata.creationTimestamp") +
+		    YOUNG_SECONDS);
 	add_if(&v->outdated, i,
 	    c->set != NULL && strcmp(doc_annotation(pod, NOTE_HASH),
 				  doc_annotation(template, NOTE_HASH)) != 0);
@@ -235,6 +237,9 @@ query_pods(struct cluster *c)
 				       rank_leader(c, status) == 0;
 		json_decref(lines);
 	}
+	/* If no pod responds, they may only be out of the operator's reach. */
+	if (v->responding != 0)
+		c->silence.text[0] = '\0';
 	if (leader == NO_POD)
 		return;
 	append_endpoint(c, leader);
@@ -254,7 +259,8 @@ query_members(struct cluster *c)
 
 	if (c->leader == NULL)
 		return false;
-	raftctl_start(&r, NULL, "-s %s -t 5s group ls", c->endpoints);
+	/* After the time limit, all further groups would seem leaderless. */
+	raftctl_start(&r, NULL, "-s %s -t 30s group ls", c->endpoints);
 	if (raftctl_finish(&r, &c->groups, &c->silence) != 0)
 		return false;
 	raftctl_start(&r, NULL, "-s %s -t 2s members", c->endpoints);

@@ -74,8 +74,12 @@ plan_add_servers(struct plan *p)
 		return step_wait_for_pods(p, missing, "to start");
 	if (extra != NO_POD)
 		return false;
+	if (behind & ~alive)
+		return step_wait_for_pods(p, behind & ~alive, "to catch up");
 	if (behind != 0)
-		return step_wait_for_pods(p, behind, "to catch up");
+		return step_choose(p, STEP_WAIT, "CatchUp",
+		    "wait for pod %s-%d to catch up", v->name,
+		    pods_last(behind));
 	return step_choose(p, STEP_RECONCILE, "PromoteLearners",
 	    "enlarge group 1 from %u to %u voters", pods_count(g->voters),
 	    pods_count(p->step->voters));

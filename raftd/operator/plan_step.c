@@ -39,7 +39,7 @@ step_wait_for_pods(struct plan *p, unsigned pods, const char *format, ...)
 {
 	const struct view *v = p->v;
 	/* A pod needs some time to start, or to be replaced. */
-	const unsigned broken = pods & v->pods & ~v->young & ~v->terminating;
+	const unsigned broken = pods & v->pods & ~v->young;
 	char purpose[128];
 	va_list ap;
 

@@ -65,7 +65,7 @@ struct view {
 
 	/* the pods */
 	unsigned pods, terminating, scheduled, started, ready;
-	unsigned young;	   /* created a short while ago */
+	unsigned young;	   /* created or deleted a short while ago */
 	unsigned outdated; /* not made from the current template */
 	unsigned informed; /* has the same ID and founders as its claim */
 

@@ -367,7 +367,7 @@ observe_pod(const struct model *m, struct view *v, int i)
 	v->scheduled |= p->is_scheduled ? bit : 0;
 	v->started |= p->is_started ? bit : 0;
 	v->ready |= p->is_ready ? bit : 0;
-	v->young |= p->age < YOUNG_AGE ? bit : 0;
+	v->young |= p->age < YOUNG_AGE || p->is_terminating ? bit : 0;
 	v->outdated |= p->image != m->set_image ? bit : 0;
 	if (p->note.id == c->note.id && p->note.founders == c->note.founders)
 		v->informed |= bit;

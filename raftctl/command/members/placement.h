@@ -83,8 +83,8 @@ int64_t placement_server_id(const struct placement *, int server);
  * Choose a server for another replica of a group.  `has` marks the servers that
  * already have a replica.  The new server must be in sync.  Prefer a server
  * that was not drained, then a zone without a replica, then the server with the
- * fewest replicas.  Ignore the server with index `but`.
- *  Return PLACEMENT_NOWHERE if no server is suitable.
+ * fewest replicas.  Ignore the server with index `but`.  Return
+ * PLACEMENT_NOWHERE if no server is suitable.
  */
 int placement_choose(
     const struct placement *, const bool has[MEMBERS_MAX], int but);

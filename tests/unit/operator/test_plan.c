@@ -230,6 +230,47 @@ START_TEST(test_random_schedules_are_safe_and_converge)
 }
 END_TEST
 
+/* Return the step for a cluster that grows by pod 3, an old learner. */
+static struct step
+plan_with_learner(unsigned responding, unsigned terminating)
+{
+	struct group_view g = {.voters = 07, .learners = 010, .in_sync = 07};
+	const struct view v = {.name = "c",
+	    .replicas = 4,
+	    .has_cluster_id = true,
+	    .has_set = true,
+	    .set_replicas = 4,
+	    .claims = 017,
+	    .id = {1, 2, 3, 4},
+	    .pods = 017,
+	    .terminating = terminating,
+	    .scheduled = 017,
+	    .started = 017,
+	    .ready = 07,
+	    .informed = 017,
+	    .responding = responding,
+	    .group = &g,
+	    .groups = 1};
+	struct step s;
+
+	plan_next_step(&v, &s);
+	return s;
+}
+
+START_TEST(test_long_catch_up_is_progress)
+{
+	ck_assert_int_eq(plan_with_learner(017, 0).kind, STEP_WAIT);
+	ck_assert_int_eq(plan_with_learner(07, 0).kind, STEP_BLOCKED);
+}
+END_TEST
+
+/* The pod of a dead node stays until a person deletes the node or the pod. */
+START_TEST(test_pod_that_does_not_terminate_blocks)
+{
+	ck_assert_int_eq(plan_with_learner(07, 010).kind, STEP_BLOCKED);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -238,6 +279,8 @@ main(void)
 
 	tcase_set_timeout(t, 200);
 	tcase_add_test(t, test_random_schedules_are_safe_and_converge);
+	tcase_add_test(t, test_long_catch_up_is_progress);
+	tcase_add_test(t, test_pod_that_does_not_terminate_blocks);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
