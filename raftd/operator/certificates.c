@@ -142,6 +142,7 @@ struct secret {
 	int (*issue)(const struct cluster *, json_t *data, struct errtext *);
 	/* a hash of the authority and the lifetime; NULL: never renew */
 	const char *source;
+	char name[80];
 	json_t *actual;
 };
 
@@ -158,20 +159,33 @@ is_due(const struct secret *s)
 }
 
 static int
+find_secret(const struct cluster *c, struct secret *s, struct errtext *et)
+{
+	int error;
+
+	(void)snprintf(s->name, sizeof(s->name), "%s-%s", c->name, s->suffix);
+	error = objects_find(c, KUBE_SECRET, s->name, &s->actual, et);
+	if (error < 0 || s->actual == NULL || c->view.is_paused ||
+	    cluster_owns(c, s->actual))
+		return error;
+	return kube_patch(KUBE_SECRET, s->actual,
+	    json_pack(
+		"{s:{s:o}}", "metadata", "ownerReferences", cluster_owners(c)),
+	    et);
+}
+
+static int
 update_secret(const struct cluster *c, struct secret *s, struct errtext *et)
 {
 	const uint64_t renew_ms =
 	    wall_ms() + cluster_duration_ms(c, "spec.tls.validity") / 3 * 2;
 	json_t *wanted;
-	char name[80];
 	int error;
 
-	(void)snprintf(name, sizeof(name), "%s-%s", c->name, s->suffix);
-	error = objects_find(c, KUBE_SECRET, name, &s->actual, et);
-	if (error < 0 || c->view.is_paused || !is_due(s))
-		return error;
+	if (!is_due(s))
+		return 0;
 	wanted = manifest_object(c, "secret");
-	doc_set(wanted, "metadata.name", json_string(name));
+	doc_set(wanted, "metadata.name", json_string(s->name));
 	doc_set(wanted, "data", json_object());
 	if (s->source != NULL)
 		doc_set(wanted, "metadata.annotations",
@@ -199,19 +213,28 @@ use_client(const json_t *secret, struct errtext *et)
 	return 0;
 }
 
-int
-certificates_update(struct cluster *c, struct errtext *et)
+static int
+renew(const struct cluster *c, struct secret *servers, struct secret *client,
+    struct errtext *et)
 {
 	struct secret authority = {
 	    .suffix = "authority", .issue = issue_authority};
-	struct secret servers = {.suffix = "servers", .issue = issue_servers};
-	struct secret client = {.suffix = "client", .issue = issue_client};
-	int error = update_secret(c, &authority, et);
-	json_t *source = json_pack(
-	    "[O?, s]", doc_get(authority.actual, "data"), get_validity(c));
-	json_t *hash = doc_hash(source);
+	json_t *source, *hash;
+	int error = find_secret(c, &authority, et);
 
-	servers.source = client.source = json_string_value(hash);
+	if (error < 0)
+		return error;
+	/* A new authority would lock out all clients that have a copy. */
+	if (authority.actual == NULL && servers->actual != NULL)
+		return errtext(et, -ENOENT,
+		    "the Secret '%s' is missing: restore it, or delete the "
+		    "Secret '%s' to replace all certificates",
+		    authority.name, servers->name);
+	error = update_secret(c, &authority, et);
+	source = json_pack(
+	    "[O?, s]", doc_get(authority.actual, "data"), get_validity(c));
+	hash = doc_hash(source);
+	servers->source = client->source = json_string_value(hash);
 	if (error == 0 && mkdir("certs", 0700) < 0)
 		error = errtext(
 		    et, -EIO, "cannot create 'certs': %s", strerror(errno));
@@ -219,14 +242,32 @@ certificates_update(struct cluster *c, struct errtext *et)
 		error = unpack_file(authority.actual, "authority.pem",
 		    "certs/authority.pem", et);
 	if (error == 0)
-		error = update_secret(c, &servers, et);
+		error = update_secret(c, servers, et);
 	if (error == 0)
-		error = update_secret(c, &client, et);
-	if (error == 0)
-		error = use_client(client.actual, et);
+		error = update_secret(c, client, et);
 	json_decref(source);
 	json_decref(hash);
 	json_decref(authority.actual);
+	return error;
+}
+
+int
+certificates_update(struct cluster *c, struct errtext *et)
+{
+	struct secret servers = {.suffix = "servers", .issue = issue_servers};
+	struct secret client = {.suffix = "client", .issue = issue_client};
+	int error = find_secret(c, &servers, et);
+
+	if (error == 0)
+		error = find_secret(c, &client, et);
+	if (error == 0 && !c->view.is_paused &&
+	    renew(c, &servers, &client, et) < 0) {
+		/* Continue with the current certificates, if they exist. */
+		cluster_note_problem(c, et);
+		error = servers.actual && client.actual ? 0 : -EIO;
+	}
+	if (error == 0 && client.actual != NULL)
+		error = use_client(client.actual, et);
 	json_decref(servers.actual);
 	json_decref(client.actual);
 	return error;

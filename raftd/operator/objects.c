@@ -4,8 +4,20 @@
 #include "raftd/operator/objects.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "raftd/operator/manifests.h"
+
+/* Backup tools and `kubectl delete --cascade=orphan` remove the owner. */
+static bool
+can_adopt(const struct cluster *c, const json_t *object)
+{
+	const char *label = json_string_value(
+	    json_object_get(doc_get(object, "metadata.labels"), LABEL_CLUSTER));
+
+	return label != NULL && strcmp(label, c->name) == 0 &&
+	       doc_get(object, "metadata.ownerReferences") == NULL;
+}
 
 int
 objects_find(const struct cluster *c, enum kube_kind kind, const char *name,
@@ -13,7 +25,8 @@ objects_find(const struct cluster *c, enum kube_kind kind, const char *name,
 {
 	const int error = kube_find(cluster_target(c, kind, name), out, et);
 
-	if (error < 0 || *out == NULL || cluster_owns(c, *out))
+	if (error < 0 || *out == NULL || cluster_owns(c, *out) ||
+	    can_adopt(c, *out))
 		return error;
 	(void)errtext(et, 0,
 	    "the %s '%s' exists, but does not belong to this RaftCluster",
@@ -47,11 +60,12 @@ objects_apply(const struct cluster *c, enum kube_kind kind, json_t *wanted,
 	return error;
 }
 
+/* Take ownership of `wanted`. */
 static int
-update_plain(const struct cluster *c, enum kube_kind kind, const char *key,
+update_plain(const struct cluster *c, enum kube_kind kind, json_t *wanted,
     struct errtext *et)
 {
-	json_t *wanted = manifest_object(c, key), *actual;
+	json_t *actual;
 	int error = objects_find(
 	    c, kind, doc_text(wanted, "metadata.name"), &actual, et);
 
@@ -119,10 +133,9 @@ int
 objects_update(struct cluster *c, struct errtext *et)
 {
 	struct errtext problem;
-	int error = update_plain(c, KUBE_SERVICE, "service", et);
+	const int error =
+	    update_plain(c, KUBE_SERVICE, manifest_object(c, "service"), et);
 
-	if (error == 0)
-		error = update_plain(c, KUBE_SERVICE, "clientService", et);
 	if (error < 0)
 		return error;
 	if (c->set != NULL &&
@@ -130,7 +143,8 @@ objects_update(struct cluster *c, struct errtext *et)
 		manifest_set(c, (unsigned)doc_number(c->set, "spec.replicas")),
 		&c->set, &problem) < 0)
 		cluster_note_problem(c, &problem);
-	if (update_plain(c, KUBE_BUDGET, "budget", &problem) < 0)
+	if (update_plain(
+		c, KUBE_BUDGET, manifest_object(c, "budget"), &problem) < 0)
 		cluster_note_problem(c, &problem);
 	if (update_cron_job(c, &problem) < 0)
 		cluster_note_problem(c, &problem);
@@ -140,4 +154,20 @@ objects_update(struct cluster *c, struct errtext *et)
 			update_claim_size(c, c->claim[i], &problem) < 0))
 			cluster_note_problem(c, &problem);
 	return 0;
+}
+
+/*
+ * No pod is ready while one group has no leader, or while all disks are full.
+ * Clients must then still reach the other groups, read, and delete data.
+ */
+void
+objects_update_client_service(struct cluster *c)
+{
+	json_t *service = manifest_object(c, "clientService");
+	struct errtext problem;
+
+	if (c->view.ready == 0)
+		doc_set(service, "spec.publishNotReadyAddresses", json_true());
+	if (update_plain(c, KUBE_SERVICE, service, &problem) < 0)
+		cluster_note_problem(c, &problem);
 }

@@ -9,7 +9,7 @@
 
 #include "raftd/operator/cluster.h"
 
-/* Read an object, or set *out to NULL.  Fail if it has another owner. */
+/* Read an object, or set *out to NULL.  Fail if it is not this cluster's. */
 int objects_find(const struct cluster *, enum kube_kind, const char *name,
     json_t **out, struct errtext *);
 /*
@@ -20,10 +20,12 @@ int objects_apply(const struct cluster *, enum kube_kind, json_t *wanted,
     json_t **actual, struct errtext *);
 
 /*
- * Update the Services, the budget, the CronJob, the claims, and the template of
- * an existing StatefulSet.  Return 0, or -errno if no pod may be started.
- * Other failures become the cluster's problem.
+ * Update the Service of the pods, the budget, the CronJob, the claims, and the
+ * template of an existing StatefulSet.  Return 0, or -errno if no pod may be
+ * started.  Other failures become the cluster's problem.
  */
 int objects_update(struct cluster *, struct errtext *);
+/* Update the Service for clients, after the pods have been observed. */
+void objects_update_client_service(struct cluster *);
 
 #endif

@@ -37,6 +37,8 @@ prepare(struct cluster *c, struct errtext *et)
 		error = certificates_update(c, et);
 	if (error == 0)
 		error = observe_pods(c, et);
+	if (error == 0 && !c->view.is_paused)
+		objects_update_client_service(c);
 	if (error == 0)
 		observe_servers(c);
 	return error;
@@ -48,6 +50,16 @@ block(struct step *s, const char *text)
 	*s = (struct step){
 	    .kind = STEP_BLOCKED, .phase = PHASE_DEGRADED, .reason = "Refused"};
 	(void)snprintf(s->text, sizeof(s->text), "%s", text);
+}
+
+static void
+add_cause(struct step *s, const struct errtext *cause)
+{
+	const size_t len = strlen(s->text);
+
+	if (cause->text[0] != '\0')
+		(void)snprintf(
+		    s->text + len, sizeof(s->text) - len, "; %s", cause->text);
 }
 
 static enum pass_result
@@ -90,14 +102,13 @@ pass_run(json_t *templates, const char *space, const char *name)
 	} else {
 		plan_next_step(&c.view, &s);
 		has_failed = act(&c, &s, &failure) < 0;
+		if (s.kind == STEP_BLOCKED) {
+			add_cause(&s, &c.problem);
+			add_cause(&s, &c.silence);
+		}
 	}
 	if (s.kind == STEP_DONE && c.problem.text[0] != '\0')
 		block(&s, c.problem.text);
-	/* The pods may work, and only be out of the operator's reach. */
-	if (s.kind == STEP_BLOCKED && c.view.responding == 0 &&
-	    c.silence.text[0] != '\0')
-		(void)snprintf(s.text + strlen(s.text),
-		    sizeof(s.text) - strlen(s.text), "; %s", c.silence.text);
 	if (report_step(&c, &s, has_failed ? failure.text : NULL, &et) < 0) {
 		report_log(&c, "warn", "status.failed", et.text);
 		has_failed = true;
