@@ -3,7 +3,6 @@
  */
 #include "raftd/operator/manifests.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -103,15 +102,29 @@ set_variable(json_t *container, const char *name, const char *value)
 	free(text);
 }
 
+/* Pass the text of a file, because raftd ignores an unknown variable. */
 static void
-set_setting(json_t *container, const char *setting, const char *value)
+set_settings(json_t *container, json_t *settings)
 {
-	char name[80];
+	json_t *text = json_string(""), *value;
+	const char *key;
 
-	(void)snprintf(name, sizeof(name), "RAFT_%s", setting);
-	for (char *p = name; *p != '\0'; p++)
-		*p = (char)(*p == '-' ? '_' : toupper((unsigned char)*p));
-	set_variable(container, name, value);
+	json_object_foreach(settings, key, value)
+	{
+		const char *head = json_string_value(text);
+		json_t *longer =
+		    json_is_string(value)
+			? json_sprintf("%s%s = %s\n", head, key,
+			      json_string_value(value))
+			: json_sprintf("%s%s = %lld\n", head, key,
+			      (long long)json_integer_value(value));
+
+		json_decref(text);
+		text = longer;
+	}
+	if (json_string_length(text) > 0)
+		set_variable(container, "SETTINGS", json_string_value(text));
+	json_decref(text);
 }
 
 /* Return a container that has the common settings and the template `key`. */
@@ -161,8 +174,7 @@ get_held_level(const struct cluster *c)
 {
 	const char *image = doc_text(c->resource, "spec.image");
 
-	if (c->set == NULL ||
-	    doc_is(c->resource, "spec.confirmedImage", image) ||
+	if (doc_is(c->resource, "spec.confirmedImage", image) ||
 	    strcmp(doc_annotation(c->set, NOTE_IMAGE), image) == 0)
 		return 0;
 	return doc_number(c->resource, "status.level");
@@ -172,23 +184,16 @@ static void
 add_server(const struct cluster *c, json_t *pod)
 {
 	json_t *container = add_container(c, pod, "spec.containers", "server");
-	const char *mode = doc_text(c->resource, "spec.safetyMode"), *key;
+	const char *mode = doc_text(c->resource, "spec.safetyMode");
 	const uint64_t level = get_held_level(c);
 	char text[24];
-	json_t *value;
 
-	json_object_foreach(doc_get(c->resource, "spec.settings"), key, value)
-	{
-		(void)snprintf(text, sizeof(text), "%lld",
-		    (long long)json_integer_value(value));
-		set_setting(container, key,
-		    json_is_string(value) ? json_string_value(value) : text);
-	}
+	set_settings(container, doc_get(c->resource, "spec.settings"));
 	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)level);
 	if (level != 0 && !doc_get(c->resource, "spec.settings.level-max"))
-		set_setting(container, "level-max", text);
+		set_variable(container, "RAFT_LEVEL_MAX", text);
 	if (strcmp(mode, "safe") != 0)
-		set_setting(container, mode, "yes");
+		set_variable(container, "UNSAFE", mode);
 	if (doc_flag(c->resource, "spec.kafka"))
 		set_variable(container, "KAFKA", "yes");
 	if (doc_get(c->resource, "spec.restoreFrom") != NULL)
