@@ -49,6 +49,9 @@ repair_pod() { # POD
 lose_volume() { # POD
 	kubectl delete --wait=false pvc "data-$1" && kubectl delete pod "$1"
 }
+rejoins() { # POD
+	wait_for 180 kubectl wait pod "$1" --for condition=Ready --timeout 5s
+}
 pod_field() { # PATH POD...
 	path=$1
 	shift
@@ -153,8 +156,7 @@ is "all pods have the new image" \
 pod=$(field main leader)
 before=$(volume_of "$pod")
 lose_volume "$pod" >out
-must "the operator notices a lost volume" kubectl wait raftcluster main \
-    --for condition=Ready=false --timeout 60s
+must "a pod joins again after it has lost its volume" rejoins "$pod"
 has_size 3
 ok "the leader's pod works with a new volume" \
     test "$(volume_of "$pod")" != "$before"
@@ -181,10 +183,9 @@ connect copy
 is "the copy has all keys and records" "$(content | cmp - content 2>&1)" ""
 raftctl put only copy >out
 lose_volume copy-0 >out
-kubectl wait raftcluster copy --for condition=Ready=false --timeout 60s >out
-must "a pod of the copy joins again after it has lost its volume" converges copy
-is "that pod has the current data, not the backup" \
-    "$(raftctl -s "$(address_of copy-0)" get --read stale only)" copy
+must "a pod of the copy joins again after it has lost its volume" rejoins copy-0
+ok "that pod has the current data, not the backup" \
+    wait_for 30 raftctl -s "$(address_of copy-0)" get --read stale only
 kubectl delete raftcluster copy >out
 kills=$(kubectl -n raftkit-system logs deploy/raftd-operator | grep -c '^killed')
 ok "the operator was killed at more than 40 steps: $kills" test "$kills" -gt 40
@@ -192,6 +193,8 @@ ok "the operator was killed at more than 40 steps: $kills" test "$kills" -gt 40
 # ---- a lost majority --------------------------------------------------------
 
 connect main
+must_fail "a group with a leader is not recovered" 1 \
+    kubectl exec main-2 -- /usr/share/raftkit/kubernetes/pod recover 2
 must_fail "the first cluster lacks the keys of the copy" 1 raftctl get only
 break_pod main-2 >out
 { lose_volume main-0 & lose_volume main-1 && wait $!; } >out

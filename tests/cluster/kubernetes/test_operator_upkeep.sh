@@ -9,7 +9,7 @@
 
 create main '{storage: {size: "2Gi"}}' >out
 create single '{replicas: 1, kafka: false, storage: {keepOnDeletion: false},
-    settings: {"election-timeout": "400ms"}}' >out
+    settings: {connections: 500}}' >out
 kubectl create namespace old >out
 sed 's|image: raftkit$|image: localhost/raftkit:1|
     s/cpu: 500m, memory: 1Gi/cpu: 1m/' "$files/raftkit.yaml" |
@@ -91,6 +91,26 @@ kubectl annotate --overwrite secret main-client raftkit.io/renew-at=1 >out
 ok "a certificate is renewed when its time has come" \
     wait_for 60 has_other_secret
 
+kubectl get secret main-authority -o json |
+    jq '.metadata |= {name, labels}' >authority.json
+before=$(secret_version)
+kubectl delete secret main-authority >out
+must "a missing authority is reported" reaches main Refused
+is "the certificates stay" "$(secret_version)" "$before"
+kubectl create -f authority.json >out
+must "a copy of the authority without an owner is accepted" converges main
+
+# ---- a mistyped setting -----------------------------------------------------
+
+has_complaint() {
+	kubectl logs -l raftkit.io/cluster=main | grep "no such setting 'typo'"
+}
+change main '{"settings": {"typo": 1}}'
+must "a pod rejects a mistyped setting" wait_for 120 has_complaint
+ok "the other pods continue to work" raftctl put typo harmless
+change main '{"settings": null}'
+must "the change can be undone" converges main
+
 # ---- volumes ----------------------------------------------------------------
 
 change main '{"storage": {"size": "1Gi"}}'
@@ -119,6 +139,18 @@ is "the level is held until the image is confirmed" \
 change single '{"confirmedImage": "localhost/raftkit:2"}'
 must "the confirmation needs another restart" reaches single RestartRefused
 is "the level is no longer held" "$(held_level)" ""
+
+# ---- no ready pod -----------------------------------------------------------
+
+# Full disks have the same effect as this gate, which never opens.
+change single '{"podTemplate": {"spec":
+    {"readinessGates": [{"conditionType": "raftkit.io/never"}]}}}'
+must "the pods get the gate" kubectl wait statefulset single --timeout 60s \
+    --for 'jsonpath={.spec.template.spec.readinessGates[0].conditionType}'
+kubectl delete pod single-0 >out
+connect single
+ok "the Service leads to pods that are not ready if there are no others" \
+    wait_for 120 raftctl -t 2s put not ready
 
 # ---- stopping and deleting --------------------------------------------------
 
