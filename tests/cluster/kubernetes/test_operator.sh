@@ -76,7 +76,9 @@ stop_writer() { # NAME
 	is "no change pauses the $1 for more than 2 s" \
 	    "$(jq -c '.began_ms as $began | [.outages[] | select(.ms > 2000) |
 		.at = ($began / 1000 + .t | todate)]' "$1.json")" '[]' ||
-	    kubectl -n raftkit-system logs --tail 200 deploy/raftd-operator
+	    kubectl get events --field-selector involvedObject.kind=RaftCluster \
+		--sort-by .lastTimestamp -o custom-columns=:lastTimestamp,:message |
+	    sed 's/^/# /'
 }
 
 kubectl create -f - >out <<-END
