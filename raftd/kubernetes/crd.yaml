@@ -139,6 +139,7 @@ spec:
                 maxProperties: 100
                 additionalProperties:
                   x-kubernetes-int-or-string: true
+                  pattern: '^[^\r\n]*$'
                 x-kubernetes-validations:
                 - rule: self.all(key, key.matches('^[a-z][-a-z]{0,39}$'))
                   message: the name of a setting has lower-case letters and

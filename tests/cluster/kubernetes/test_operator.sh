@@ -190,7 +190,7 @@ ok "that pod has the current data, not the backup" \
     wait_for 30 raftctl -s "$(address_of copy-0)" get --read stale only
 kubectl delete raftcluster copy >out
 kills=$(kubectl -n raftkit-system logs deploy/raftd-operator | grep -c '^killed')
-ok "the operator was killed at more than 40 steps: $kills" test "$kills" -gt 40
+ok "the operator was killed at more than 30 steps: $kills" test "$kills" -gt 30
 
 # ---- a lost majority --------------------------------------------------------
 

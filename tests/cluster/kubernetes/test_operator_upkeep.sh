@@ -23,6 +23,8 @@ refuses() { # NAME SPEC PATTERN
 refuses "ten replicas" '{"replicas": 10}' '*less than or equal to 9*'
 refuses "an unknown mode" '{"safetyMode": "fast"}' '*supported values*'
 refuses "a setting of the operator" '{"settings": {"id": 7}}' '*operator sets*'
+refuses "a setting of two lines" '{"settings": {"zone": "a\nid = 7"}}' \
+    '*should match*'
 refuses "the end of TLS" '{"tls": {"enabled": false}}' '*cannot be switched*'
 refuses "another storage class" '{"storage": {"className": "x"}}' \
     '*cannot be changed*'
