@@ -71,6 +71,8 @@ stop_writer() { # NAME
 	wait "$(cat "$1.pid")"
 	ok "the history of the $1 is linearizable and complete" \
 	    loadgen check "$1.history"
+}
+has_no_pause() { # NAME
 	note "$1: $(jq -c '{ops, unknown, errors,
 	    longest_pause_ms: ([.outages[].ms] | max)}' "$1.json")"
 	is "no change pauses the $1 for more than 2 s" \
@@ -93,6 +95,7 @@ connect main
 has_size 3
 like "kubectl shows the phase and the leader" \
     "$(kubectl get raftcluster main --no-headers)" 'main*Running*main-[012]*'
+seq 20 | xargs -I N raftctl put fixed/N N >out
 seq 1000 | raftctl -g streams-2 append numbers >out
 start_writer keys --mix append=2,get=1 --keys 200 --prefix k/
 start_writer records -g streams --mix produce=2,fetch=1
@@ -165,14 +168,13 @@ ok "the leader's pod works with a new volume" \
 
 # ---- backup and restore -----------------------------------------------------
 
-stop_writer keys
-stop_writer records
 content() {
-	raftctl get --prefix k/ && raftctl -g streams-2 tail -j --all numbers
+	raftctl get -j --prefix fixed/ &&
+	    raftctl -g streams-2 tail -j --all numbers
 }
 content >content
-ok "the cluster has keys and records" \
-    test "$(grep -c k/ content)" -gt 100 -a "$(grep -c offset content)" = 1000
+is "the cluster has its first keys and records" \
+    "$(grep -c fixed/ content) $(grep -c offset content)" "20 1000"
 kubectl create job backup --from cronjob/main-backup >out
 must "the job of the schedule makes a backup" \
     kubectl wait job backup --for condition=Complete --timeout 120s
@@ -189,17 +191,31 @@ must "a pod of the copy joins again after it has lost its volume" rejoins copy-0
 ok "that pod has the current data, not the backup" \
     wait_for 30 raftctl -s "$(address_of copy-0)" get --read stale only
 kubectl delete raftcluster copy >out
+stop_writer keys
+has_no_pause keys
+stop_writer records
+has_no_pause records
 kills=$(kubectl -n raftkit-system logs deploy/raftd-operator | grep -c '^killed')
 ok "the operator was killed at more than 30 steps: $kills" test "$kills" -gt 30
 
 # ---- a lost majority --------------------------------------------------------
 
+has_written() {
+	[ "$(raftctl get --prefix s/ | cksum)" != "$before" ]
+}
 connect main
+before=$(cksum </dev/null)
+start_writer survivor --mix append=2,get=1 --keys 20 --prefix s/
 must_fail "a group with a leader is not recovered" 1 \
     kubectl exec main-2 -- /usr/share/raftkit/kubernetes/pod recover 2
 must_fail "the first cluster lacks the keys of the copy" 1 raftctl get only
+must "a client writes" wait_for 60 has_written
+# Writes that only pods 0 and 1 receive would be lost with their volumes.
+kill -s STOP "$(cat survivor.pid)"
+must "all servers have all writes" wait_for 60 same_digest
 break_pod main-2 >out
 { lose_volume main-0 & lose_volume main-1 && wait $!; } >out
+kill -s CONT "$(cat survivor.pid)"
 must "the operator reports a lost majority" reaches main MajorityLost
 kubectl wait pod main-0 main-1 --for jsonpath='{.status.phase}=Running' >out
 must_fail "two empty volumes acknowledge no write" 69 \
@@ -214,4 +230,7 @@ ok "a person recovers the cluster from the third pod" \
     kubectl exec main-2 -- /usr/share/raftkit/kubernetes/pod recover
 has_size 3
 is "the cluster has all keys and records" "$(content | cmp - content 2>&1)" ""
+before=$(raftctl get --prefix s/ | cksum)
+ok "the client writes again" wait_for 60 has_written
+stop_writer survivor
 end
