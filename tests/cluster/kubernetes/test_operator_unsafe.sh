@@ -67,15 +67,20 @@ has_leader() { # POD
 }
 
 # Pods 2, 3 and 4 are a majority if the votes of learners count.
-early_vote() { # NAME
+early_vote() { # NAME SECONDS
 	begin "$1" 0
+	# Prevent their election until the write is done: it would depose pod 0.
+	cut_off 2 3 4
+	cut_off 3 4
 	cut_off 0 2 3 4
 	cut_off 1 2 3 4
 	# Pod 1 receives the write, but not the message that it is committed.
 	firewall 1 -A INPUT -m recent --rcheck -j DROP
 	firewall 1 -A INPUT -s "$(ip_of 0)" -m length --length 600: -m recent --set
 	outcome=$(write 0)
-	wait_for 10 has_leader 2
+	firewall 2 -F
+	firewall 3 -F
+	wait_for "$2" has_leader 2
 	cut_off 0 1
 	firewall 1 -F
 	outcome="$outcome, $(read_at 2)"
@@ -104,18 +109,20 @@ recovers() { # PATTERN
 		uniq -c | xargs)" "5 $1"
 }
 
+# The steps need a certain leader, which a short stall must not replace.
+slow='settings: {election: "2s"}'
 for mode in early-vote no-joint; do
-	create $mode '{}' example-$mode.yaml
-	create $mode-safe '{safetyMode: "safe"}' example-$mode.yaml
+	create $mode "{$slow}" example-$mode.yaml
+	create $mode-safe "{$slow, safetyMode: \"safe\"}" example-$mode.yaml
 done >out
 for name in early-vote early-vote-safe no-joint no-joint-safe; do
 	prepare $name
 done
 
-early_vote early-vote
+early_vote early-vote 60
 is "learners that vote lose a write" "$outcome" "wrote new, read old"
 kubectl delete raftcluster "$name" >out
-early_vote early-vote-safe
+early_vote early-vote-safe 10
 is "learners that do not vote lose nothing" "$outcome" "wrote new, read new"
 recovers new
 kubectl delete raftcluster "$name" >out
