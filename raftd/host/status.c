@@ -1,5 +1,5 @@
 /*
- * status.c - report the status, the members and the digests.  raftctl(1)
+ * status.c - report the status, the members and the digests.  raftrpc(5)
  * describes the keys.
  */
 #include <errno.h>

@@ -2,7 +2,7 @@
  * declaration.h - the file that declares the members for `reconcile`.
  *
  * The user can change the file at any time, so the caller reads it again before
- * each decision.  raftctl(1) documents the format.
+ * each decision.  raftctl-members(1) documents the format.
  */
 #ifndef RAFTCTL_COMMAND_MEMBERS_DECLARATION_H
 #define RAFTCTL_COMMAND_MEMBERS_DECLARATION_H
