@@ -2,6 +2,7 @@
  * test_conf.c - options, environment variables and configuration file of raftd.
  */
 #include <check.h>
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -498,6 +499,7 @@ entry(const char *page, const char *name)
 {
 	char head[80];
 	const char *p, *end;
+	char *text;
 
 	(void)snprintf(head, sizeof(head), "\n.It Cm %s\n", name);
 	p = strstr(page, head);
@@ -506,8 +508,41 @@ entry(const char *page, const char *name)
 	if (end == NULL)
 		end = strstr(p, "\n.El");
 	ck_assert_ptr_nonnull(end);
-	return strndup(p, (size_t)(end - p));
+	text = strndup(p, (size_t)(end - p));
+	for (char *c = text; (c = strchr(c, '\n')) != NULL;)
+		*c = ' ';
+	return text;
 }
+
+/* Return true if the text says "default VALUE", followed by ';' or '.'. */
+static bool
+states_default(const char *text, const char *value)
+{
+	char want[80];
+	const char *p;
+
+	(void)snprintf(want, sizeof(want), "default %s", value);
+	p = strstr(text, want);
+	return p != NULL && strspn(p + strlen(want), ";.") > 0;
+}
+
+/* The page gives a rule for the names of the variables, instead of a list. */
+START_TEST(test_variables_are_named_after_their_settings)
+{
+	char want[80];
+
+	for (size_t i = 0; i < conf_settings_count(); i++) {
+		const struct conf_setting *s = &conf_settings[i];
+
+		if (s->flag_only)
+			continue;
+		(void)snprintf(want, sizeof(want), "RAFT_%s", s->name);
+		for (char *c = want; *c != '\0'; c++)
+			*c = *c == '-' ? '_' : (char)toupper((unsigned char)*c);
+		ck_assert_str_eq(s->env, want);
+	}
+}
+END_TEST
 
 START_TEST(test_manual_page_has_every_setting)
 {
@@ -520,22 +555,17 @@ START_TEST(test_manual_page_has_every_setting)
 	(void)fclose(f);
 	for (size_t i = 0; i < conf_settings_count(); i++) {
 		const struct conf_setting *s = &conf_settings[i];
-		char *text, want[80];
+		char *text;
 
 		if (s->flag_only)
 			continue;
 		text = entry(page, s->name);
 		found++;
-		ck_assert_msg(strstr(text, s->env), "%s: %s", s->name, s->env);
-		ck_assert_msg(
-		    (strstr(text, "\n.Em reload") != NULL) == s->reload,
+		ck_assert_msg((strstr(text, "; reload.") != NULL) == s->reload,
 		    "%s: reload", s->name);
-		if (s->value != NULL && s->type != CONF_WORD) {
-			(void)snprintf(
-			    want, sizeof(want), "default %s;", s->value);
-			ck_assert_msg(
-			    strstr(text, want), "%s: %s", s->name, want);
-		}
+		if (s->value != NULL && s->type != CONF_WORD)
+			ck_assert_msg(states_default(text, s->value),
+			    "%s: default %s", s->name, s->value);
 		free(text);
 	}
 	for (const char *p = page; (p = strstr(p, "\n.It Cm ")); p++)
@@ -595,6 +625,7 @@ suite(void)
 	tcase_add_test(t, test_several_listeners_may_use_port_0);
 	tcase_add_test(t, test_insecure_http_opens_only_the_http_port);
 	tcase_add_test(t, test_missing_required_setting_is_reported);
+	tcase_add_test(t, test_variables_are_named_after_their_settings);
 	tcase_add_test(t, test_manual_page_has_every_setting);
 	tcase_add_test(t, test_help_has_a_line_for_each_option);
 	tcase_add_test(t, test_reload_changes_only_reloadable_settings);
