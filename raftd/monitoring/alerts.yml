@@ -1,5 +1,5 @@
 # Alert rules for Prometheus.  raftkit-metrics(7) describes the metrics, and
-# raftkit-operations(7) describes how to respond to each alert.
+# how to respond to each alert.
 groups:
 - name: raftkit
   rules:

@@ -1,5 +1,5 @@
 #!/bin/sh
-# secured.sh: check the steps of raftkit-operations(7) and raftsnap(8) for
+# secured.sh: check the steps of raftkit-setup(7) and raftkit-backup(7) for
 # certificates, access rules, a backup by cron and renewed certificates.
 #
 # tests/release/install runs this script as root in a Debian that has three
@@ -9,7 +9,7 @@
 cd /etc/raftkit || exit 1
 services="raftd@1 raftd@2 raftd@3"
 
-# ---- certificates, as in raftkit-operations(7) ------------------------------
+# ---- certificates, as in raftkit-setup(7) -----------------------------------
 
 cert() {
 	raftctl cert -d /root/certs "$@"
@@ -82,13 +82,13 @@ check "a client without a certificate is refused" refused . \
 
 # ---- a backup by cron --------------------------------------------------------
 
-# Use the crontab lines from raftsnap(8), but run the job every minute.  Move
-# the program to the directory in which `make install` puts it.
-MANWIDTH=200 man raftsnap | sed -n 's/^ *PATH=/PATH=/p
+# Use the crontab lines from raftkit-backup(7), but run the job every minute.
+# Move the program to the directory in which `make install` puts it.
+MANWIDTH=200 man raftkit-backup | sed -n 's/^ *PATH=/PATH=/p
     s/^ *0 \(\* \* \* \* raftsnap save\)/* \1/p' >/tmp/line
 mv /usr/bin/raftsnap /usr/local/bin
 ln -s /usr/lib/raftkit /usr/local/lib
-check "raftsnap(8) has a line for crontab" grep -q raftsnap /tmp/line
+check "raftkit-backup(7) has a line for crontab" grep -q raftsnap /tmp/line
 systemctl start cron
 crontab /tmp/line
 for _ in $(seq 90); do

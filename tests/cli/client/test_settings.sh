@@ -65,9 +65,9 @@ ok "the file in RAFT_CLIENT_CONFIG replaces client.conf" \
 # ---- the crontab line in the manual -----------------------------------------
 
 # In a crontab, \% is a percent sign, and a bare % ends the command.
-line=$(mandoc -T utf8 -O width=200 "$top/man/raftsnap.8" | col -bx |
+line=$(mandoc -T utf8 -O width=200 "$top/man/raftkit-backup.7" | col -bx |
     sed -n 's/^ *0 \* \* \* \* \(raftsnap .*\)/\1/p')
-like "raftsnap(8) has a crontab line for backups" \
+like "raftkit-backup(7) has a crontab line for backups" \
     "$line" '*--all /var/backups/*'
 command=$(printf '%s\n' "$line" | sed "s|/var/backups|$T|; s/\\\\%/%/g")
 ok "the backup command of the crontab line succeeds" \

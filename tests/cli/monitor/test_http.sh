@@ -89,8 +89,8 @@ else
 	skip "promtool accepts the alert rules" "there is no promtool"
 fi
 for alert in $(sed -n 's/^  - alert: //p' "$T/alerts.yml"); do
-	ok "raftkit-operations(7) describes the alert $alert" \
-	    grep -q "^\.It .*$alert" "$top/man/raftkit-operations.7"
+	ok "raftkit-metrics(7) describes the alert $alert" \
+	    grep -q "^\.It .*$alert" "$top/man/raftkit-metrics.7"
 done
 page "$f" /metrics >/dev/null
 ok "the metrics of a follower are well-formed" \

@@ -20,7 +20,7 @@ ok "the disabled settings in the example are valid" \
     raftd -f 4.conf --check-config
 cd "$T" || exit 71
 is "the example has the five lines that the manual asks to edit" \
-    "$(sed -n '/^edit these lines/,/^\.Ed/p' "$top/man/raftkit-operations.7" |
+    "$(sed -n '/^edit these lines/,/^\.Ed/p' "$top/man/raftkit-setup.7" |
     grep -cxFf "$top/raftd/example.conf")" 5
 raftctl cert client me
 is "the client example names the files of raftctl cert" \
@@ -31,11 +31,12 @@ ok "the client example is valid" \
     env RAFT_CLIENT_CONFIG="$top/raftctl/lib/client/example.conf" \
     raftctl -s "$RAFT_ENDPOINTS" -t 30s status
 
-# ---- the crontab lines of raftsnap(8) ---------------------------------------
+# ---- the crontab lines of raftkit-backup(7) ---------------------------------
 
 mkdir local backups
 ln -s "$build/bin/raftsnap" local
-sed -n '/crontab of root/,/^To store/ s/^\.Dl //p' "$top/man/raftsnap.8" |
+sed -n '/crontab of root/,/^To store/ s/^\.Dl //p' \
+    "$top/man/raftkit-backup.7" |
     sed "s/\\\\e/\\\\/g; s,/usr/local/bin,$T/local,; s,/var/backups,$T/backups," \
     >lines
 # Do what crontab(5) describes: an unescaped % ends the command.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# test_reinstalled.sh: follow the runbooks of raftkit-operations(7) for two
+# test_reinstalled.sh: follow the runbooks of raftkit-recovery(7) for two
 # reinstalled machines and for a lost majority in several groups.
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
@@ -45,7 +45,7 @@ must_fail "the reinstalled machines accept no write" 69 \
 stop 3
 
 sed -n '/^\.\\" recover$/,/^\.Ed/ { /^\./d; s/\\e$/\\/; s,^data=.*,data=3,; p }' \
-    "$top/man/raftkit-operations.7" >recover.sh
+    "$top/man/raftkit-recovery.7" >recover.sh
 is "the loop of the runbook recovers both groups" \
     "$(sh recover.sh | jq -r .role | xargs)" "donor donor"
 start 3 3 --bootstrap "$first"
