@@ -215,7 +215,7 @@ struct raft_msg {
 			uint64_t match;
 			/* if not ok: prev_index of the refused append */
 			uint64_t prev_index;
-			/* if not ok: see raftrpc(5) */
+			/* if not ok: raftkit-internals(5) */
 			uint64_t hint_index, hint_term;
 			uint64_t last; /* last index in the follower's log */
 			uint64_t round;

@@ -21,7 +21,7 @@
  * the group from an older group with the same name and number.  The older group
  * may be left over from an earlier cluster, or from a registry that was lost.
  *
- * Documented in raftkit-groups(7).
+ * Documented in raftkit-internals(5).
  */
 #ifndef RAFTCTL_LIB_WIRE_REGISTRY_H
 #define RAFTCTL_LIB_WIRE_REGISTRY_H
@@ -44,7 +44,7 @@
 #define REGISTRY_PREFIX "raftkit/groups/"
 /* All releases accept a record for group 1, and do not treat it as a group. */
 #define REGISTRY_DRAINED REGISTRY_PREFIX "1"
-/* prefix of the records of Kafka topics, see raftkit-kafka(7) */
+/* prefix of the records of Kafka topics, see raftkit-internals(5) */
 #define REGISTRY_TOPICS REGISTRY_OURS "topics/"
 /* users and passwords of etcd clients; all ranges and watches skip this key */
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"

@@ -1,6 +1,6 @@
 /*
  * streamchanges.h - the long poll stream.changes, which reports the offsets of
- * the partitions that have changed.  See raftkit-streams(7).
+ * the partitions that have changed.  See raftkit-internals(5).
  */
 #ifndef RAFTD_FSM_STREAM_STREAMCHANGES_H
 #define RAFTD_FSM_STREAM_STREAMCHANGES_H

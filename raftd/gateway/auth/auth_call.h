@@ -2,7 +2,7 @@
  * auth_call.h - call raftd for a client, with a guard.
  *
  * The gateway checks a request against its copy of the table of users.  Each
- * call for the request therefore carries a guard (raftrpc(5)): the revision of
+ * call for the request therefore carries a guard (see guard.h): the revision of
  * this copy, and the ranges in which the request may use leases.  raftd refuses
  * the call if its table has changed.  The gateway then reads the table, checks
  * the request again, and repeats the call until its timeout.  Only the refused

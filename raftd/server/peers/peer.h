@@ -33,7 +33,7 @@
  *
  * Threads: the event thread.
  *
- * Format: raftrpc(5).
+ * Format: raftkit-internals(5).
  */
 #ifndef RAFTD_SERVER_PEERS_PEER_H
 #define RAFTD_SERVER_PEERS_PEER_H

@@ -12,9 +12,18 @@ helped() { # PROGRAM
 	    grep -xE -e '--[a-z][a-z0-9-]*|-[A-Za-z0-9]' | sort -u
 }
 
-# Print the options that a manual page marks up as Fl j, Fl \-json or Fl -json.
-paged() { # PAGE
-	sed 's/^\.\\".*//' "$1" |
+# Print the pages of a program.  The settings of raftd are its options, too.
+pages() { # PROGRAM
+	cat "$top/man/$1".[18]
+	case $1 in
+	raftctl) cat "$top"/man/raftctl-*.1 "$top/man/raftkit-jobs.7" ;;
+	raftd) sed -n 's/^\.It Cm /.Fl -/p' "$top/man/raftd.conf.5" ;;
+	esac
+}
+
+# Print the options that the pages mark up as Fl j, Fl \-json or Fl -json.
+paged() { # PROGRAM
+	pages "$1" | sed 's/^\.\\".*//' |
 	    grep -oE '(^\.|[ (])Fl +(\\?-)?[A-Za-z0-9][A-Za-z0-9-]*' |
 	    sed -E 's/.*Fl +(\\?-)/--/; s/.*Fl +/-/; s/^--(.)$/--\1/' | sort -u
 }
@@ -24,7 +33,7 @@ for page in "$top"/man/*.[18]; do
 	program=${name%.?}
 	command -v "$program" >/dev/null || continue
 	helped "$program" >"$T/helped"
-	paged "$page" >"$T/paged"
+	paged "$program" >"$T/paged"
 	is "$program: each option of --help is on its page" \
 	    "$(comm -23 "$T/helped" "$T/paged" | tr '\n' ' ')" ""
 	is "$program: each option on its page is in --help" \
@@ -35,6 +44,11 @@ for page in "$top"/man/*.[18]; do
 		    "(Cm|Ic|Sq|Nm) .*$command" "$page"
 	done
 done
+for command in $("$print_help" -c raftctl); do
+	grep -qE "^\.(It )?Cm ([a-z]+ [|,] )*$command( |\$)" \
+	    "$top"/man/raftctl*.1 "$top/man/raftkit-jobs.7" || echo "$command"
+done >"$T/undescribed"
+is "each command of raftctl has an entry" "$(cat "$T/undescribed")" ""
 for program in "$build"/bin/* "$top/bin/raftlab"; do
 	name=${program##*/}
 	ok "$name has a manual page" \
@@ -56,7 +70,7 @@ examples() { # PAGE
 export RAFT_ELECTION=1s RAFT_TIMEOUT=30s
 lab -n 3
 printf 'a value\n' >"$T/file"
-for page in "$top"/man/*.[178]; do
+for page in "$top"/man/*.[178] "$top/man/raftd.conf.5" "$top/man/raftrpc.5"; do
 	name=${page##*/}
 	examples "$page" >"$T/examples"
 	[ -s "$T/examples" ] || continue
@@ -80,5 +94,10 @@ for page in "$top"/man/*.[178]; do
 	ok "the examples in $name run without an error" sh -c \
 	    'cd "$1" && exec timeout 60 sh -e "$2"' _ "$T/$name" "$T/script"
 done
+client=$T/raftrpc.5/client.py
+is "the client in raftrpc(5) has ten lines" "$(wc -l <"$client")" 10
+raftctl del word
+is "the client writes and reads a key" \
+    "$(/usr/bin/python3 "$client") $(raftctl get word)" "hello hello"
 
 end
