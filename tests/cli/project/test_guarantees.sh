@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_guarantees.sh: each guarantee in raftkit-guarantees(7) names tests, and
-# these files exist and are executable.
+# test_guarantees.sh: each guarantee in raftkit-guarantees(7) names tests in
+# comments, and these files exist and are executable.
 . "$(dirname "$0")/../../common/lib.sh"
 
 page=$top/man/raftkit-guarantees.7
@@ -9,7 +9,7 @@ named() { # PAGE: print "PROMISE<TAB>FILE", or PROMISE if it has no file
 	function ended() { if (promise != "" && !tests) print promise }
 	/^\.It Sy / { ended(); promise = substr($0, 8); tests = 0 }
 	/^\.Sh / { ended(); promise = "" }
-	/^\.Pa tests\// && promise != "" { print promise "\t" $2; tests++ }' "$1"
+	/^\.\\" tests\// && promise != "" { print promise "\t" $2; tests++ }' "$1"
 }
 unproven() { # PAGE
 	named "$1" | while IFS="$(printf '\t')" read -r promise file; do
@@ -30,8 +30,7 @@ sed 's|/test_rounds\.sh|/test_gone.sh|' "$page" >"$T/page"
 like "the check finds a guarantee whose test file is missing" \
     "$(unproven "$T/page")" \
     '*acknowledged write is not lost.: tests/cluster/failover/test_gone.sh*'
-sed '/^\.Pa tests\/cluster\/jobs\/test_lock/d; /^\.Pa tests\/cli\/jobs\/test_lock/d' \
-    "$page" >"$T/page"
+sed '/ tests\/[a-z]*\/jobs\/test_lock/d' "$page" >"$T/page"
 is "the check finds a guarantee that names no test" "$(unproven "$T/page")" \
     "A lock never has more holders than it allows.: no test"
 end
