@@ -14,8 +14,10 @@
 #include "raftd/host/disk/repair_online.h"
 #include "raftd/host/dispatch/copy_forward.h"
 #include "raftd/host/dispatch/log_scans.h"
+#include "raftd/host/dispatch/method.h"
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
+#include "raftd/host/requests/request_trace.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -164,6 +166,18 @@ dispatch_frame(struct host *h, struct request *r, const struct frame *outer)
 		dispatch_call(h, r, f.call);
 }
 
+/* Begin the span of a request.  Never name it with the client's own text. */
+static void
+begin_trace(struct host *h, struct request *r, struct frame f,
+    const struct trace_context *context)
+{
+	const struct fsm_method *m =
+	    guard_unwrap(&f) == 0 ? method_find(h->ops, f.method) : NULL;
+
+	r->trace.context = *context;
+	trace_begin(h, r, m != NULL ? m->name : "unknown");
+}
+
 /* Accept a request that a peer has forwarded. */
 static int
 handle_forward(struct host *h, uint64_t peer, const struct frame *f)
@@ -195,11 +209,14 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 	r->msgid = fw.id;
 	r->explains = fw.explains;
 	r->received_ns = dispatch_input_ns(h);
-	if (read_call(fw.call, &call))
-		dispatch_frame(h, r, &call);
-	else
+	if (!read_call(fw.call, &call)) {
 		answer_error(h, r, WIRE_USAGE,
 		    "the request must consist of a method and its parameters");
+		return 0;
+	}
+	if (trace_is_sampled(&fw.trace))
+		begin_trace(h, r, call, &fw.trace);
+	dispatch_frame(h, r, &call);
 	return 0;
 }
 
@@ -263,9 +280,9 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	return 0;
 }
 
-void
-host_client_request(
-    struct host *h, uint64_t client, const struct frame *f, unsigned flags)
+static inline void
+accept_request(struct host *h, uint64_t client, const struct frame *f,
+    unsigned flags, const struct trace_context *trace)
 {
 	static const struct wire_error err = {
 	    .status = WIRE_BUSY, .message = "too many requests"};
@@ -292,10 +309,26 @@ host_client_request(
 	r->is_limited = (flags & HOST_LIMITED) != 0;
 	r->is_notify = f->type == FRAME_NOTIFY;
 	r->received_ns = dispatch_input_ns(h);
+	if (trace != NULL)
+		begin_trace(h, r, *f, trace);
 	if (r == &full)
 		answer_send_error(h, r, &err);
 	else
 		dispatch_frame(h, r, f);
+}
+
+void
+host_client_request(
+    struct host *h, uint64_t client, const struct frame *f, unsigned flags)
+{
+	accept_request(h, client, f, flags, NULL);
+}
+
+void
+host_client_traced(struct host *h, uint64_t client, const struct frame *f,
+    unsigned flags, const struct trace_context *trace)
+{
+	accept_request(h, client, f, flags, trace);
 }
 
 void

@@ -34,6 +34,7 @@
 #include "raftd/host/host_options.h"
 #include "raftd/host/log/job.h"
 #include "raftd/host/requests/reply.h"
+#include "raftd/host/requests/span.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/repair/rebuild_segment.h"
@@ -108,6 +109,9 @@ struct host_env {
 	/* Log one event, such as "event=leader term=7".  `fields` does not
 	 * include the timestamp or the log level. */
 	void (*log)(void *ctx, enum host_log_level, const char *fields);
+	/* Report spans of one traced request.  The array is valid during the
+	 * call.  If this function is NULL, this server reports no spans. */
+	void (*spans)(void *ctx, const struct span *, unsigned count);
 	/*
 	 * Begin to write a snapshot with this header.  The process can then get
 	 * the content from host_snapshot_read().  The header is valid until
@@ -188,6 +192,9 @@ enum host_request_flags {
 };
 void host_client_request(
     struct host *, uint64_t client, const struct frame *, unsigned flags);
+/* Do the same for a request of a sampled trace. */
+void host_client_traced(struct host *, uint64_t client, const struct frame *,
+    unsigned flags, const struct trace_context *);
 void host_client_gone(struct host *, uint64_t client);
 /*
  * End the open reads, long polls and watches for which allows() returns false,

@@ -13,6 +13,7 @@
  *	members/group_config.c	configurations, and the servers to link with
  *	requests/long_polls.c	requests that wait; interests.h: their keys
  *	requests/request_times.c	where the time of a request went
+ *	requests/request_trace.c	spans of sampled requests
  *	requests/answer.c	the queues of requests, and answers
  *	disk/log_records.c	small records for the log
  *	core_events.c		events for the core, and its outputs

@@ -453,6 +453,7 @@ struct host {
 	uint64_t last_leader;
 	uint64_t leader_seen_ns; /* last time when a leader was reachable */
 	struct explain explain;
+	uint64_t span_count; /* span IDs that request_trace.c has generated */
 	struct polls *polls;
 	uint64_t polls_rev; /* revision up to which long polls were checked */
 	uint64_t waits;	    /* fsm_ops.waits() at the last tick_check_locks() */

@@ -525,15 +525,19 @@ removed_read(const struct frame *f, uint32_t *group_out)
 void
 forward_put(struct mp_buf *b, const struct forward *f)
 {
-	size_t start = checksum_begin(b, "forward", 4 + f->explains);
+	const bool is_traced = trace_is_sampled(&f->trace);
+	size_t start =
+	    checksum_begin(b, "forward", is_traced ? 6 : 4 + f->explains);
 
 	mp_put_u64(b, f->group);
 	mp_put_u64(b, f->nonce);
 	mp_put_u64(b, f->id);
 	mp_put_bin(b, f->call.p, f->call.len);
 	checksum_put(b, start);
-	if (f->explains)
-		mp_put_bool(b, true);
+	if (f->explains || is_traced)
+		mp_put_bool(b, f->explains);
+	if (is_traced)
+		traceparent_put(b, &f->trace);
 }
 
 int
@@ -551,7 +555,9 @@ forward_read(const struct frame *fr, struct forward *f)
 		return -EPROTO;
 	v.group = (uint32_t)group;
 	v.explains = false;
-	(void)mp_read_bool(&cur, &v.explains);
+	v.trace = mp_read_bool(&cur, &v.explains) == 0
+		      ? traceparent_read(&cur)
+		      : (struct trace_context){0};
 	*f = v;
 	return 0;
 }

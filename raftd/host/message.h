@@ -14,11 +14,12 @@
  *
  * `sum` is a checksum (message_checksum.h) that covers the header of the
  * parameter array and all parameters before `sum`.  Except for `records`, the
- * parameters after `sum` are used only to report timings.  A server that does
- * not know these parameters ignores them:
+ * parameters after `sum` are used only for timings and traces.  A server that
+ * does not know these parameters ignores them:
  *
  *	"raft", the answer to an append		[took_ns, sync_ns]
- *	"forward"				true: return the times, too
+ *	"forward"				true: return the times, too;
+ *						then a traceparent
  *	"answer"				a value of time_report.h
  *
  * `records` is a MessagePack bin with consecutive, complete, sealed records
@@ -37,6 +38,7 @@
 
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/core/raft.h"
 #include "raftd/host/host.h"
@@ -146,6 +148,7 @@ struct forward {
 	uint64_t nonce, id;
 	struct mp_span call;
 	bool explains; /* the answer should contain the times */
+	struct trace_context trace;
 };
 /* Append a whole frame. */
 void forward_put(struct mp_buf *, const struct forward *);

@@ -10,6 +10,7 @@
 #include "raftd/server/clients/service.h"
 #include "raftd/server/conf/setup_hints.h"
 #include "raftd/server/monitor/monitor.h"
+#include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/net.h"
 #include "raftd/server/peers/peer.h"
@@ -97,6 +98,14 @@ env_log(void *ctx, enum host_log_level level, const char *fields)
 {
 	(void)ctx;
 	log_fields(level, fields);
+}
+
+static void
+env_spans(void *ctx, const struct span *span, unsigned count)
+{
+	struct server *s = ctx;
+
+	span_writer_add(s->spans, span, count);
 }
 
 struct setup
@@ -253,6 +262,7 @@ env_get_host_env(struct server *s)
 	    .client_user = env_client_user,
 	    .clock = env_clock,
 	    .log = env_log,
+	    .spans = s->spans != NULL ? env_spans : NULL,
 	    .snapshot_start = env_snapshot_start,
 	    .check_entries = env_check_entries,
 	    .fatal = env_fatal,

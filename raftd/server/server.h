@@ -81,6 +81,7 @@ struct server {
 	uint64_t measure_ns;	/* next measurement of the free space */
 	struct saver *snapshot; /* NULL: no snapshot is being written */
 	struct scrub *scrub;
+	struct span_writer *spans; /* NULL: no trace file */
 	struct monitor monitor;
 	struct groups *groups; /* NULL except in the first process */
 	/* the next two are NULL in the first process */

@@ -27,7 +27,9 @@
 #include "raftd/server/conf/start_advice.h"
 #include "raftd/server/host_env.h"
 #include "raftd/server/monitor/group_pages.h"
+#include "raftd/server/monitor/line_file.h"
 #include "raftd/server/monitor/monitor.h"
+#include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/os/clocks.h"
 #include "raftd/server/os/log.h"
 #include "raftd/server/os/memory.h"
@@ -308,6 +310,33 @@ get_host_options(const struct server *s, struct host_options *o)
 	o->history_bytes = server_history_bytes(s);
 }
 
+/*
+ * Start writing spans, if there is a trace file.  A wrong path prevents the
+ * first start.  After any other error, the server only drops spans.
+ */
+static int
+open_trace_file(struct server *s, struct errtext *et)
+{
+	const struct conf *c = s->conf;
+	const struct span_writer_options opt = {.path = c->trace_file,
+	    .size_max = c->trace_size,
+	    .name = c->name,
+	    .group = s->group_process != NULL ? s->group_process->group
+					      : HOST_GROUP_DEFAULT};
+	int ret = 0;
+
+	if (opt.path[0] == '\0')
+		return 0;
+	if (s->group_process == NULL && !s->is_restart)
+		ret = line_file_check(opt.path);
+	if (ret == 0 || ret == -ENOSPC || ret == -EDQUOT || ret == -EIO)
+		ret = span_writer_new(s->base, &opt, &s->spans);
+	return ret == 0
+		   ? 0
+		   : errtext(et, ret, "cannot open trace file '%.128s': %s",
+			 opt.path, line_file_strerror(ret));
+}
+
 static int
 open_host(struct server *s, struct errtext *et)
 {
@@ -390,6 +419,7 @@ open_monitor(struct server *s)
 	s->monitor.service = s->service;
 	s->monitor.peers = s->peers;
 	s->monitor.storage = s->storage;
+	s->monitor.spans = s->spans;
 	s->monitor.is_group_process = s->group_process != NULL;
 	storage_measure(s->storage);
 	ret = http_new(
@@ -468,6 +498,8 @@ start_server(struct server *s)
 		ret = reload_access_rules(s, &et);
 	if (ret < 0)
 		return log_start_failed(EXIT_CONFIG, et.text);
+	if (open_trace_file(s, &et) < 0)
+		return log_start_failed(EXIT_CREATE, et.text);
 	ret = open_sockets(s, &et);
 	if (ret < 0)
 		return log_start_advice(exit_status_of_listen(ret), et.text,
@@ -538,6 +570,7 @@ close_storage(struct server *s)
 	shares_free(s->shares);
 	storage_free(s->storage);
 	host_close(s->host);
+	span_writer_free(s->spans);
 	if (s->has_disk)
 		disk_real_close(&s->disk);
 	for (i = 0; i < SERVER_SIGNALS; i++)

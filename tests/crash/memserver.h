@@ -23,6 +23,8 @@ struct server {
 	struct request_times
 	    spent; /* times in the last response; may be empty */
 	uint64_t replies;
+	struct span span[8]; /* of the last traced request */
+	unsigned spans;
 	const struct snap_meta *snapshot;	     /* requested */
 	struct host_member linked[HOST_MEMBERS_MAX]; /* to be dialed */
 	unsigned linked_count;
@@ -98,6 +100,15 @@ env_log(void *ctx, enum host_log_level level, const char *fields)
 	(void)ctx;
 	(void)level;
 	(void)fields;
+}
+
+static inline void
+env_spans(void *ctx, const struct span *span, unsigned count)
+{
+	struct server *s = ctx;
+
+	for (s->spans = 0; s->spans < count && s->spans < 8; s->spans++)
+		s->span[s->spans] = span[s->spans];
 }
 
 static inline int
@@ -179,6 +190,7 @@ server_open_as(struct server *s, struct memdisk *m,
 	    .client_send = env_client_send,
 	    .clock = env_clock,
 	    .log = env_log,
+	    .spans = env_spans,
 	    .snapshot_start = env_snapshot,
 	    .fatal = env_fatal};
 

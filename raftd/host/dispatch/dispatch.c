@@ -20,6 +20,7 @@
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/guards.h"
+#include "raftd/host/requests/request_trace.h"
 
 /*
  * Delay before the next attempt after a server has replied that it is not the
@@ -353,6 +354,8 @@ forward_request(struct host *h, struct request *r, uint64_t leader)
 		f.call.len -= r->guard.len;
 	else if (r->guard.len > 0)
 		f.call = wrap_guarded(h, f.call);
+	if (request_is_traced(r))
+		f.trace = trace_forward(h, r);
 	mp_buf_reset(&h->wire);
 	forward_put(&h->wire, &f);
 	if (h->wire.failed || f.call.len == 0)
@@ -568,6 +571,14 @@ may_repeat(const struct request *r)
 	return !changes_state(r) || has_session(r);
 }
 
+static void
+requeue_forwarded(struct host *h, struct request *r)
+{
+	if (request_is_traced(r))
+		trace_forward_failed(h, r);
+	request_move(h, r, REQUEST_WAITING);
+}
+
 /*
  * Handle forwarded requests after the leader has changed.  The old leader might
  * never answer, for example if it is paused or its messages are lost.
@@ -591,7 +602,7 @@ retry_forwarded(struct host *h)
 			continue;
 		}
 		r->maybe_applied = r->kind == REQUEST_COMMAND;
-		request_move(h, r, REQUEST_WAITING);
+		requeue_forwarded(h, r);
 	}
 }
 
@@ -661,7 +672,7 @@ dispatch_peer_lost(struct host *h, uint64_t peer)
 			continue;
 		}
 		r->maybe_applied = r->kind == REQUEST_COMMAND;
-		request_move(h, r, REQUEST_WAITING);
+		requeue_forwarded(h, r);
 	}
 }
 
@@ -675,7 +686,7 @@ dispatch_answers_lost(struct host *h, uint64_t peer)
 			continue;
 		if (may_repeat(r)) {
 			r->maybe_applied = r->kind == REQUEST_COMMAND;
-			request_move(h, r, REQUEST_WAITING);
+			requeue_forwarded(h, r);
 		} else if (r->kind == REQUEST_COMMAND && r->until_ns == 0) {
 			r->until_ns = h->now.mono_ns + h->opt.election_ns;
 		}
@@ -702,7 +713,7 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 	case WIRE_STOPPING:
 		/* The request was not applied.  Ask the next leader. */
 		r->retry_ns = h->now.mono_ns + RETRY_NS;
-		request_move(h, r, REQUEST_WAITING);
+		requeue_forwarded(h, r);
 		return;
 	default:
 		break;
@@ -740,7 +751,8 @@ dispatch_handle_answer(struct host *h, const struct answer *a, uint64_t peer)
 	r = request_by_id(&h->pool, a->id);
 	if (r == NULL || r->state != REQUEST_FORWARDED || r->sent_to != peer)
 		return;
-	now_ns = r->explains ? h->env.clock(h->env.ctx) : dispatch_input_ns(h);
+	now_ns = r->explains || request_is_traced(r) ? h->env.clock(h->env.ctx)
+						     : dispatch_input_ns(h);
 	if (h->done_ns < now_ns)
 		h->done_ns = now_ns;
 	if (r->explains && request_times_read(a->spent, &leader_times) == 0)

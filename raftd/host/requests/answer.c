@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftd/host/host_internal.h"
+#include "raftd/host/requests/request_trace.h"
 
 /* ---- queues ------------------------------------------------------------ */
 
@@ -193,6 +194,8 @@ answer_ok(struct host *h, struct request *r)
 		    h->reply.len, (unsigned long long)h->opt.client_output_max);
 		return;
 	}
+	if (request_is_traced(r))
+		trace_end(h, r, WIRE_OK);
 	if (h->reply.failed)
 		host_fail(h, 71, "out of memory");
 	else if (r->client == 0)
@@ -220,6 +223,8 @@ answer_send_error(
 	    .errors_as_map = r->as_map};
 	struct request_times spent;
 
+	if (request_is_traced(r))
+		trace_end(h, r, e.status);
 	if (r->client == 0) {
 		send_to_peer(h, r, e.status, e.message, NULL,
 		    explain_answer(h, r, kind, &spent));

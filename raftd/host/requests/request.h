@@ -41,6 +41,7 @@
 #include <stdint.h>
 
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/traceparent.h"
 #include "raftd/host/blob.h"
 #include "raftd/host/requests/interests.h"
 
@@ -94,6 +95,14 @@ struct poll {
 	struct interested interest;
 	TAILQ_ENTRY(request) due;
 	bool is_due;
+};
+
+/* The part of a request that request_trace.c uses. */
+struct request_trace {
+	struct trace_context context; /* of the sender */
+	/* IDs of the spans for the request and for the last forwarding */
+	uint64_t span, forward_span;
+	const char *method;
 };
 
 struct request {
@@ -156,8 +165,15 @@ struct request {
 	 * answer may have been lost; otherwise the field is 0. */
 	uint64_t until_ns;
 	struct poll poll; /* used by long_polls.c */
+	struct request_trace trace;
 };
 TAILQ_HEAD(request_queue, request);
+
+static inline bool
+request_is_traced(const struct request *r)
+{
+	return trace_is_sampled(&r->trace.context);
+}
 
 /*
  * Return true for a READY request whose answer is being read from disk.  Its

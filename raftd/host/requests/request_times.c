@@ -276,6 +276,17 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 }
 
 void
+explain_own_times(
+    struct host *h, const struct request *r, struct request_times *s)
+{
+	s->done_ns = h->done_ns;
+	s->count = s->stores = 0;
+	add_parts(h, r, s);
+	if (r->state == REQUEST_PENDING)
+		add_stores(h, r, s);
+}
+
+void
 explain_log(struct host *h, const struct request_times *s)
 {
 	char parts[400] = "";

@@ -89,6 +89,12 @@ void explain_committed(struct host *, uint64_t index);
  */
 const struct request_times *explain_answer(struct host *,
     const struct request *, enum request_class, struct request_times *s);
+/*
+ * Store in *s the times that this server has measured, without those that the
+ * leader has reported.  Update no counters.
+ */
+void explain_own_times(
+    struct host *, const struct request *, struct request_times *s);
 /* Log a slow request in one line. */
 void explain_log(struct host *, const struct request_times *);
 

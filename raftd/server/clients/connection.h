@@ -20,6 +20,7 @@
 #include <sys/queue.h>
 
 #include "raftctl/lib/wire/frame.h"
+#include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/clients/user_connections.h"
@@ -65,6 +66,7 @@ struct conn {
 	bool explains;
 	STAILQ_HEAD(, answer_times) times;
 	unsigned times_count;
+	struct trace_context trace; /* for the next message */
 	struct user *user;
 	/* start of the turn in which the last request arrived */
 	uint64_t request_ns;

@@ -399,7 +399,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 	(void)hex_encode(id->cluster, IDENTITY_ID_LEN, cluster);
 	mp_buf_init(&b);
 	frame_put_ok(&b, msgid);
-	mp_put_map(&b, 7 + c->explains);
+	mp_put_map(&b, 8 + c->explains);
 	if (c->explains)
 		mp_put_kv_bool(&b, "explain", true);
 	mp_put_kv_u64(&b, "protocol", WIRE_PROTOCOL);
@@ -412,6 +412,7 @@ answer_hello(struct conn *c, uint64_t msgid)
 		mp_put_kv_nil(&b, "leader");
 	mp_put_kv_u64(&b, "group", c->service->opt.group);
 	mp_put_kv_u64(&b, "time", host_replicated_ms(c->service->host));
+	mp_put_kv_bool(&b, TRACE_METHOD, true);
 	conn_send_answer(c, &b);
 }
 
@@ -660,9 +661,12 @@ pass_request(struct conn *c, const struct frame *f, unsigned flags)
 		return;
 	if (f->type == FRAME_REQUEST && ++c->requests >= s->opt.requests_max)
 		conn_pause(c, PAUSE_CONN_REQUESTS);
-	host_client_request(s->host, c->id, f,
-	    flags | (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
-		(c->explains ? HOST_EXPLAIN : 0));
+	flags |= (c->errors_as_map ? HOST_ERRORS_AS_MAP : 0) |
+		 (c->explains ? HOST_EXPLAIN : 0);
+	if (trace_is_sampled(&c->trace))
+		host_client_traced(s->host, c->id, f, flags, &c->trace);
+	else
+		host_client_request(s->host, c->id, f, flags);
 }
 
 static void
@@ -747,6 +751,17 @@ refuse_malformed(struct conn *c, int err)
 	conn_stop_reading(c);
 }
 
+/* Keep the context of a notification TRACE_METHOD for the next message. */
+static void
+handle_trace(struct conn *c, const struct frame *f)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) == 0)
+		c->trace = traceparent_read(&cur);
+}
+
 void
 conn_read_frames(struct conn *c)
 {
@@ -763,6 +778,12 @@ conn_read_frames(struct conn *c)
 			refuse_malformed(c, ret);
 		if (ret <= 0)
 			return;
+		if (f.type == FRAME_NOTIFY &&
+		    mp_span_eq(f.method, TRACE_METHOD)) {
+			handle_trace(c, &f);
+			continue;
+		}
 		handle_frame(c, &f);
+		c->trace.parent = 0;
 	}
 }

@@ -102,6 +102,8 @@ struct conf {
 	uint64_t storage;   /* enum conf_storage */
 	uint64_t log_level; /* enum host_log_level */
 	bool log_changes;
+	char trace_file[256]; /* "": write no spans */
+	uint64_t trace_size;
 	uint64_t ready_fd; /* UINT64_MAX: not set */
 	uint64_t group;	   /* group to serve; 0: the first group */
 	bool insecure, insecure_http;

@@ -14,6 +14,7 @@
 #include "raftd/host/metrics.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/monitor/group_pages.h"
+#include "raftd/server/monitor/span_writer.h"
 #include "raftd/server/monitor/status_page.h"
 #include "raftd/server/peers/peer.h"
 #include "raftd/server/storage/storage.h"
@@ -128,6 +129,21 @@ put_storage(struct storage *s, struct mp_buf *b)
 }
 
 static void
+put_tracing(struct span_writer *w, struct mp_buf *b)
+{
+	const struct span_writer_stat st = span_writer_stat(w);
+
+	metric_counter(b, "raftd_trace_lines_total",
+	    "Number of lines written to the trace file.", st.written);
+	metric_counter(b, "raftd_trace_dropped_total",
+	    "Number of lines that could not be written to the trace file.",
+	    st.dropped);
+	metric_counter(b, "raftd_trace_rotations_total",
+	    "Number of times that the trace file was full and was renamed.",
+	    st.rotations);
+}
+
+static void
 put_metrics(const struct monitor *m, struct mp_buf *b)
 {
 	struct http_stat st;
@@ -136,6 +152,8 @@ put_metrics(const struct monitor *m, struct mp_buf *b)
 	put_clients(m->service, b);
 	put_peers(m->peers, b);
 	put_storage(m->storage, b);
+	if (m->spans != NULL)
+		put_tracing(m->spans, b);
 	metric_counter(b, "raftd_turns_total",
 	    "Number of iterations of the event loop.", m->turns);
 	http_stat(m->http, &st);

@@ -18,6 +18,7 @@
 struct host;
 struct peers;
 struct service;
+struct span_writer;
 struct storage;
 
 /*
@@ -29,6 +30,7 @@ struct monitor {
 	struct service *service;
 	struct peers *peers;
 	struct storage *storage;
+	struct span_writer *spans; /* NULL: no trace file */
 	struct http *http;
 	uint64_t turns; /* number of event loop turns */
 	/* this process serves a group other than the first */

@@ -293,7 +293,11 @@ END_TEST
 
 START_TEST(test_forwards_and_answers_read_back)
 {
-	struct forward f = {1, 2, 3, mp_span("call", 4), false}, f2;
+	struct forward f = {.group = 1,
+			   .nonce = 2,
+			   .id = 3,
+			   .call = mp_span("call", 4)},
+		       f2;
 	struct answer a = {.group = 1,
 			  .nonce = 2,
 			  .id = (uint64_t)1 << 63,
@@ -350,7 +354,12 @@ START_TEST(test_times_follow_the_checksum)
 {
 	static const struct message_times times = {UINT64_MAX, 7};
 	struct raft_msg m = {.type = RAFT_APPEND_REPLY, .term = 9}, back;
-	struct forward f = {1, 2, 3, mp_span("call", 4), true}, f2;
+	struct forward f = {.group = 1,
+			   .nonce = 2,
+			   .id = 3,
+			   .call = mp_span("call", 4),
+			   .explains = true},
+		       f2;
 	struct answer a = {.group = 1,
 			  .status = WIRE_BUSY,
 			  .text = mp_span("why", 3),

@@ -14,12 +14,14 @@
 
 static struct memdisk *mem;
 static struct server server;
+static struct trace_context trace; /* for send_request() */
 
 static void
 setup(void)
 {
 	struct errtext et = {""};
 
+	trace.parent = 0;
 	mem = mem_new();
 	ck_assert_msg(server_open(&server, mem, &et) == 0, "%s", et.text);
 	ck_assert(becomes_leader(&server));
@@ -46,7 +48,10 @@ send_request(const char *method, unsigned style)
 	if (method[0] == 'p')
 		mp_put_bin(&b, "v", 1);
 	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
-	host_client_request(server.host, 1, &f, style);
+	if (trace_is_sampled(&trace))
+		host_client_traced(server.host, 1, &f, style, &trace);
+	else
+		host_client_request(server.host, 1, &f, style);
 	mp_buf_release(&b);
 }
 
@@ -104,6 +109,41 @@ START_TEST(test_times_of_a_write_are_reported_by_part)
 	ck_assert_uint_eq(s->store[0].server, 1);
 	ck_assert_uint_eq(s->store[0].after_ns, 40 * MS);
 	ck_assert_uint_eq(s->store[0].sync_ns, 30 * MS);
+}
+END_TEST
+
+/* Check a span.  The times are relative to the start of the request. */
+static void
+check_span(unsigned i, const char *name, uint64_t parent, uint64_t from_ms,
+    uint64_t to_ms)
+{
+	const struct span *s = &server.span[i];
+
+	ck_assert_str_eq(s->name, name);
+	ck_assert_uint_eq(s->context.parent, parent);
+	ck_assert_uint_eq(s->start_ns - server.span[0].start_ns, from_ms * MS);
+	ck_assert_uint_eq(s->end_ns - server.span[0].start_ns, to_ms * MS);
+}
+
+START_TEST(test_spans_have_the_times_of_the_parts)
+{
+	const struct span *span = server.span;
+
+	trace = (struct trace_context){.trace = {1}, .parent = 9};
+	send_request("put", 0);
+	turn_after(3);
+	server.look_ns = 2 * MS;
+	server.now_ns += 40 * MS;
+	complete_jobs(30);
+	turn_after(0);
+	ck_assert_uint_eq(server.spans, 6);
+	check_span(0, "put", 9, 0, 49);
+	check_span(1, "queue", span[0].id, 0, 3);
+	check_span(2, "replication", span[0].id, 3, 43);
+	check_span(3, "apply", span[0].id, 43, 47);
+	check_span(4, "answer", span[0].id, 47, 49);
+	check_span(5, "sync", span[2].id, 13, 43);
+	ck_assert_uint_eq(span[0].index, host_applied(server.host));
 }
 END_TEST
 
@@ -204,6 +244,7 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_times_of_a_write_are_reported_by_part);
+	tcase_add_test(t, test_spans_have_the_times_of_the_parts);
 	tcase_add_test(t, test_gathering_and_queueing_are_separate_parts);
 	tcase_add_test(t, test_times_of_a_read_are_reported_by_part);
 	tcase_add_test(t, test_only_some_slow_requests_are_logged);

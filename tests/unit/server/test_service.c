@@ -111,6 +111,14 @@ host_client_request(
 }
 
 void
+host_client_traced(struct host *h, uint64_t client, const struct frame *f,
+    unsigned style, const struct trace_context *trace)
+{
+	ck_assert(trace_is_sampled(trace));
+	host_client_request(h, client, f, style);
+}
+
+void
 host_client_gone(struct host *h, uint64_t client)
 {
 	(void)client;
