@@ -400,6 +400,7 @@ read_environment(struct cli *cli)
 		return CLI_EXIT_CONFIG;
 	}
 	cli->endpoints = settings_get("RAFT_ENDPOINTS");
+	cli->traceparent = getenv("TRACEPARENT");
 	v = settings_get("RAFT_OUTPUT");
 	if (v != NULL && *v != '\0')
 		r = set_format(cli, "RAFT_OUTPUT", v);
@@ -491,6 +492,7 @@ connect_cli(struct cli *cli, struct client_answer *a)
 	    .greet_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
 							: SERVER_WAIT_MS,
 	    .explain = cli->explain,
+	    .traceparent = cli->traceparent,
 	    .seeks_leader = true};
 	struct errtext et = {""};
 	int r;

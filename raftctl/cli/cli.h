@@ -38,6 +38,7 @@ struct cli {
 	const char *subject;	  /* group to name in error messages, or NULL */
 	bool quiet;		  /* print errors as JSON; print no progress */
 	bool explain;		  /* print how long each part of a call took */
+	const char *traceparent;  /* from the environment, or NULL */
 };
 
 struct command {

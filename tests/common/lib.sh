@@ -44,7 +44,7 @@ LC_ALL=C.UTF-8
 export LC_ALL
 RAFT_CLIENT_CONFIG= # ignore the client configuration of this machine
 export RAFT_CLIENT_CONFIG
-unset RAFT_LAB RAFT_ENDPOINTS RAFT_OUTPUT RAFT_GROUP RAFT_TIMEOUT
+unset RAFT_LAB RAFT_ENDPOINTS RAFT_OUTPUT RAFT_GROUP RAFT_TIMEOUT TRACEPARENT
 top=$(cd "$(dirname "$0")" && pwd)
 top=${top%/tests/*}
 build=${RAFTKIT_BUILD:-.build/gcc}

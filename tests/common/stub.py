@@ -43,6 +43,8 @@ def answer(connection, message, what):
         waiting.remove(message[2][0])
         error = [0, "NOT_APPLIED: cancelled"]
         connection.sendall(msgpack.packb([1, message[2][0], error, None]))
+    if kind == 2 and message[1] == b"trace":
+        return False  # the response to hello does not offer traces
     if kind != 0:
         return True
     if method in (b"hello", "hello"):

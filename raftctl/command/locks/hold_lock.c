@@ -678,6 +678,7 @@ open_client(struct held_lock *h)
 {
 	struct client_config config = {.endpoints = h->cli->endpoints,
 	    .group = h->cli->group,
+	    .traceparent = h->cli->traceparent,
 	    .connect_ms = stall_ms(h->options),
 	    .stall_ms = stall_ms(h->options)};
 	struct errtext et = {""};

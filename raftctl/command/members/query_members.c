@@ -291,8 +291,9 @@ static bool
 query_next_address(struct cli *cli, const char *method, struct query *p,
     struct event_base *base, uint32_t left_ms)
 {
-	struct client_config config = {
-	    .endpoints = p->address, .group = cli->group};
+	struct client_config config = {.endpoints = p->address,
+	    .group = cli->group,
+	    .traceparent = cli->traceparent};
 	struct wire_error e = {.status = WIRE_UNREACHABLE};
 	uint32_t addresses = 1;
 	struct errtext et = {""};

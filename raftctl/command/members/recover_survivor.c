@@ -297,8 +297,9 @@ read_status(struct survivor *s, json_t *st)
 static void
 query_server(struct cli *cli, struct survivor *s)
 {
-	struct client_config config = {
-	    .endpoints = s->where, .group = cli->group};
+	struct client_config config = {.endpoints = s->where,
+	    .group = cli->group,
+	    .traceparent = cli->traceparent};
 	uint32_t left = cli_left_ms(cli);
 	struct client_sync *sync = NULL;
 	struct client_answer a;

@@ -726,12 +726,13 @@ delay_calls(struct client *cl, struct call_list *list, bool is_denied)
  * this response arrives, handle_response() schedules the client again.
  */
 static bool
-waits_for_hello(const struct conn *c)
+waits_for_hello(const struct conn *c, const struct call *call)
 {
 	const struct client_set *set = c->client->set;
 
 	return !c->has_responded &&
-	       (c->uses_tls || set->group != NULL || set->explain);
+	       (c->uses_tls || set->group != NULL || set->explain ||
+		   trace_is_sampled(&call->trace));
 }
 
 /*
@@ -778,7 +779,8 @@ send_queue(struct client *cl, struct conn *c)
 			call->place = CALL_HELD;
 			continue;
 		}
-		if (waits_for_hello(c) || !session_assign_number(cl, call))
+		if (waits_for_hello(c, call) ||
+		    !session_assign_number(cl, call))
 			break;
 		TAILQ_REMOVE(&cl->queue, call, link);
 		if (!conn_send(c, call)) {
@@ -913,6 +915,9 @@ client_set_new(struct event_base *base, const struct client_config *config,
 	set->base = base;
 	set->group_id = 1;
 	set->explain = config->explain;
+	if (config->traceparent != NULL)
+		set->trace = traceparent_parse(
+		    mp_span(config->traceparent, strlen(config->traceparent)));
 	set->seeks_leader = config->seeks_leader && !config->explain;
 	set->connect_ns = MS * (config->connect_ms == 0 ? CONNECT_MS_DEFAULT
 							: config->connect_ms);
@@ -973,6 +978,7 @@ client_new(struct client_set *set, unsigned first)
 	}
 	cl->set = set;
 	cl->current = first % n;
+	cl->trace = set->trace;
 	cl->leader.is_wanted = set->seeks_leader && n > 1;
 	TAILQ_INIT(&cl->queue);
 	TAILQ_INIT(&cl->held);
@@ -1042,6 +1048,12 @@ client_leave(struct client *cl)
 			  mono_ns() >= c->received_ns + cl->set->stall_ns;
 }
 
+void
+client_use_trace(struct client *cl, const struct trace_context *trace)
+{
+	cl->trace = trace != NULL ? *trace : (struct trace_context){0};
+}
+
 size_t
 client_pending(const struct client *cl)
 {
@@ -1074,6 +1086,7 @@ client_call(struct client *cl, const char *method, struct mp_span params,
 		call->data[head] = 0x90; /* [] */
 	call->len = head + (params.len > 0 ? params.len : 1);
 	call->client = cl;
+	call->trace = cl->trace;
 	call->cb = cb;
 	call->ctx = ctx;
 	call->flags = (uint8_t)flags;

@@ -47,6 +47,7 @@
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/wire/frame.h"
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 
 struct client;
@@ -75,6 +76,8 @@ struct client_config {
 	size_t frame_len_max;
 	/* ask the servers to report how long each part of a call takes */
 	bool explain;
+	/* trace of all calls, as text; NULL or an invalid text: none */
+	const char *traceparent;
 	/* Move to the leader after several session writes in a row.  A
 	 * client does not move after a `watch`, or if `explain` is set. */
 	bool seeks_leader;
@@ -157,6 +160,12 @@ void client_free(struct client *);
  */
 int client_call(struct client *, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
+
+/*
+ * Set the trace of the calls that begin from now on; NULL: none.  The client
+ * does not send it to a server without support for traces.
+ */
+void client_use_trace(struct client *, const struct trace_context *);
 
 /* Return the number of pending calls. */
 size_t client_pending(const struct client *);

@@ -395,6 +395,11 @@ conn_send(struct conn *c, struct call *call)
 
 	if (len - c->out_sent > CLIENT_OUT_MAX || slot_assign(c, call) < 0)
 		return false;
+	if (trace_is_sampled(&call->trace) && c->accepts_traces) {
+		frame_put_notify(&c->out, TRACE_METHOD);
+		mp_put_array(&c->out, 1);
+		traceparent_put(&c->out, &call->trace);
+	}
 	/*
 	 * Pack the start of the request.  client_call() has already packed the
 	 * method and the params.
@@ -543,18 +548,21 @@ check_group_response(struct conn *c, const struct frame *f)
 }
 
 /*
- * Record whether the server can report the timings of calls.  Such a server
- * includes the field "explain" in its response to the `hello` request.
+ * Record whether the server can report the timings of calls, and whether it
+ * accepts traces.  Its response to the `hello` request has a field for each.
  */
 static void
-read_explain_support(struct conn *c, const struct frame *f)
+read_support(struct conn *c, const struct frame *f)
 {
 	struct mp_cur result = mp_cur_span(f->result);
 	struct mp_map m;
 
-	c->explains = false;
-	if (mp_read_mapping(&result, &m) == 0)
+	c->explains = c->accepts_traces = false;
+	if (mp_read_mapping(&result, &m) < 0)
+		return;
+	if (c->client->set->explain)
 		(void)mp_opt_bool(&m, "explain", &c->explains);
+	(void)mp_opt_bool(&m, TRACE_METHOD, &c->accepts_traces);
 }
 
 static void
@@ -565,8 +573,8 @@ handle_response(struct conn *c, const struct frame *f)
 
 	if (f->msgid == c->hello_msgid && !check_group_response(c, f))
 		return;
-	if (f->msgid == c->hello_msgid && c->client->set->explain)
-		read_explain_support(c, f);
+	if (f->msgid == c->hello_msgid)
+		read_support(c, f);
 	call = slot_find(c, f->msgid);
 	if (!c->has_responded && (call != NULL || f->msgid == c->hello_msgid)) {
 		c->has_responded = true;

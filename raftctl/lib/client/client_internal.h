@@ -65,6 +65,7 @@ struct call {
 	 * of that session.  `seq` is the call's sequence number. */
 	uint64_t seq, since;
 	uint32_t epoch;
+	struct trace_context trace;
 	size_t len;
 	uint8_t data[]; /* method and params, packed */
 };
@@ -97,7 +98,8 @@ struct conn {
 	/* the connection uses TLS, so the server might reject our
 	 * certificate */
 	bool uses_tls;
-	bool explains; /* the server reports the timings of calls */
+	bool explains;	     /* the server reports the timings of calls */
+	bool accepts_traces; /* the server knows TRACE_METHOD */
 	/* opened_ns is the time at which the client began to connect.
 	 * responded_ns is the time at which the first response arrived. */
 	uint64_t opened_ns, responded_ns;
@@ -159,6 +161,7 @@ struct client {
 	struct wire_error last;
 	client_notify_cb *notify; /* or NULL */
 	void *notify_ctx;
+	struct trace_context trace;  /* for new calls */
 	struct leader_search leader; /* client_leader.c */
 	/* session: client_session.c */
 	enum session_state session_state;
@@ -181,6 +184,7 @@ struct client_set {
 	char *who;	 /* clients act on behalf of this user; or NULL */
 	uint32_t group_id;
 	bool explain, seeks_leader;
+	struct trace_context trace; /* for new clients */
 	uint64_t connect_ns, greet_ns, stall_ns;
 	size_t frame_len_max;
 	struct event timer, flush;
