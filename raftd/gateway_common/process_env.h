@@ -30,6 +30,7 @@ struct upstream_call {
 	uint32_t timeout_ms;
 	client_cb *cb;
 	void *ctx;
+	const struct trace_context *trace; /* NULL: none */
 };
 
 /* Work that would take too long for the event loop. */

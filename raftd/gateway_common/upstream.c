@@ -28,6 +28,12 @@ caller_pending(const struct caller *c)
 }
 
 int
+caller_send(struct caller *c, const struct upstream_call *call)
+{
+	return c->upstream->process->env->call(c, call);
+}
+
+int
 caller_call(struct caller *c, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *cb, void *ctx)
 {
@@ -38,7 +44,7 @@ caller_call(struct caller *c, const char *method, struct mp_span params,
 	    .cb = cb,
 	    .ctx = ctx};
 
-	return c->upstream->process->env->call(c, &call);
+	return caller_send(c, &call);
 }
 
 int

@@ -150,11 +150,16 @@ put_guard(struct auth_call *c)
 static bool
 send_message(struct auth_call *c, uint32_t timeout_ms)
 {
-	return !c->message.failed &&
-	       caller_call(c->opt.caller,
-		   c->x->auth.is_public ? c->opt.method : GUARD_METHOD,
-		   mp_span(c->message.data, c->message.len), c->opt.flags,
-		   timeout_ms, on_reply, c) == 0;
+	const struct upstream_call call = {
+	    .method = c->x->auth.is_public ? c->opt.method : GUARD_METHOD,
+	    .params = mp_span(c->message.data, c->message.len),
+	    .flags = c->opt.flags,
+	    .timeout_ms = timeout_ms,
+	    .cb = on_reply,
+	    .ctx = c,
+	    .trace = &c->x->trace};
+
+	return !c->message.failed && caller_send(c->opt.caller, &call) == 0;
 }
 
 static void

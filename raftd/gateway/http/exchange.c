@@ -226,6 +226,15 @@ exchange_set_target(struct exchange *x, const char *target, size_t len)
 	return 0;
 }
 
+/* Read the header traceparent.  A repeated header is invalid. */
+static void
+save_trace(struct exchange *x, const char *value, size_t len)
+{
+	x->trace =
+	    traceparent_parse(mp_span(value, x->has_traceparent ? 0 : len));
+	x->has_traceparent = true;
+}
+
 int
 exchange_store_header(struct exchange *x, const char *name, size_t name_len,
     const char *value, size_t len)
@@ -235,6 +244,8 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 		    header_name[i].text[0] == (name[0] | 0x20) &&
 		    strncasecmp(header_name[i].text, name, name_len) == 0)
 			return save_header(x, (enum header)i, value, len);
+	if (name_len == 11 && strncasecmp(name, "traceparent", name_len) == 0)
+		save_trace(x, value, len);
 	/* All browsers name Gecko.  Some other programs also name Mozilla. */
 	if (name_len == 10 && len > 8 && memcmp(value, "Mozilla/", 8) == 0 &&
 	    strncasecmp(name, "user-agent", name_len) == 0)

@@ -22,6 +22,7 @@
 #include <sys/queue.h>
 
 #include "raftctl/lib/wire/mp.h"
+#include "raftctl/lib/wire/traceparent.h"
 #include "raftctl/lib/wire/wire.h"
 
 #define EXCHANGE_BODY_NS 60000000000ull
@@ -144,6 +145,8 @@ struct exchange {
 	size_t text_len;
 	bool is_grpc;		/* the content type is that of gRPC */
 	bool has_browser_agent; /* the header User-Agent names a browser */
+	bool has_traceparent;
+	struct trace_context trace; /* for the calls to raftd */
 	struct mp_buf in;
 	size_t in_read; /* bytes that the handler has processed */
 	bool in_ended;

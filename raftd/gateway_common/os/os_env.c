@@ -128,6 +128,7 @@ open_caller(struct caller *c, client_notify_cb *notify, void *ctx)
 static int
 call(struct caller *c, const struct upstream_call *a)
 {
+	client_use_trace(c->handle, a->trace);
 	return client_call(c->handle, a->method, a->params, a->flags,
 	    a->timeout_ms, a->cb, a->ctx);
 }
