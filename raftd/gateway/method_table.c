@@ -73,7 +73,7 @@ static const struct rpc_method methods[] = {
     {MAINTENANCE "Snapshot", {"/maintenance/snapshot"}, &etcd_empty,
 	&etcd_snapshot_response, .call = etcd_snapshot,
 	.resume = etcd_snapshot_resume, .close = etcd_snapshot_close,
-	.is_stream = true, .outlives_input = true},
+	.is_stream = true, .outlives_input = true, .is_download = true},
     {AUTH "Authenticate", {"/auth/authenticate"}, &etcd_authenticate_request,
 	&etcd_token_response, .call = etcd_authenticate},
     {AUTH "AuthEnable", {"/auth/enable"}, &etcd_empty, &etcd_header_only,

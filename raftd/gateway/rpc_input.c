@@ -128,6 +128,17 @@ resume_method(struct exchange *x)
 		rpc_of(x)->method->resume(x);
 }
 
+/* End a call that would otherwise continue until its client ends it. */
+static void
+drain_method(struct exchange *x)
+{
+	const struct rpc_method *m = rpc_of(x)->method;
+
+	if (!m->is_download &&
+	    (x->is_endless || (m->takes_many && !x->in_ended)))
+		rpc_end_waiting(x);
+}
+
 static void
 close_method(struct exchange *x)
 {
@@ -156,12 +167,14 @@ rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
 	static const struct handler call = {.input = input_call,
 	    .close = close_method,
 	    .release = free_rpc,
-	    .fail = rpc_fail};
+	    .fail = rpc_fail,
+	    .drain = drain_method};
 	static const struct handler stream = {.input = input_stream,
 	    .resume = resume_method,
 	    .close = close_method,
 	    .release = free_rpc,
 	    .fail = rpc_fail,
+	    .drain = drain_method,
 	    .is_stream = true};
 	struct rpc *r = exchange_state(x);
 

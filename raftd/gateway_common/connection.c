@@ -47,6 +47,13 @@ conn_set_reset(struct conn *c, bool resets)
 	c->process->env->conn_set_reset(c, resets);
 }
 
+void
+conn_end_output(struct conn *c)
+{
+	if (!c->process->env->conn_shutdown(c))
+		conn_abort(c);
+}
+
 int
 conn_set_protocol(struct conn *c, const struct conn_protocol *p)
 {
@@ -172,6 +179,8 @@ conn_input(struct conn *c, const uint8_t *data, size_t len)
 {
 	if (c->is_lingering) {
 		c->linger_bytes += len;
+		if (c->process->is_draining)
+			c->active_ns = process_now(c->process);
 		if (c->linger_bytes > CONN_LINGER_BYTES)
 			conn_abort(c);
 		return false;
@@ -349,6 +358,29 @@ has_unsent_output(const struct conn *c)
 	return c->out.len > 0 ||
 	       (c->protocol != NULL && c->protocol->has_unsent != NULL &&
 		   c->protocol->has_unsent(c));
+}
+
+/*
+ * Close only silent connections.  An active client may have sent a request that
+ * has not arrived yet, and could not know its outcome.
+ */
+void
+conn_drain_all(struct process *d)
+{
+	uint64_t now = process_now(d);
+	struct conn *c;
+
+	TAILQ_FOREACH (c, &d->conns, link) {
+		uint64_t silence =
+		    c->has_who ? PROCESS_REACTION_NS : CONN_FIRST_INPUT_NS;
+
+		if (c->is_dead || c->protocol == NULL)
+			continue;
+		if ((c->is_lingering || c->protocol->drain(c)) &&
+		    !c->is_dirty && c->out.len == 0 &&
+		    now - c->active_ns >= silence)
+			conn_abort(c);
+	}
 }
 
 void

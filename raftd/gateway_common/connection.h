@@ -36,6 +36,11 @@
  */
 #define CONN_LINGER_NS 2000000000ull
 #define CONN_LINGER_BYTES (8u << 20)
+/*
+ * While the process drains, wait this long for the first bytes of a new
+ * connection.  They may follow a TLS handshake.
+ */
+#define CONN_FIRST_INPUT_NS 1000000000ull
 #define CONN_OUT_HIGH (256u * 1024) /* limit of a connection's output buffer */
 #define CONN_ADDRESS_MAX 64
 #define CONN_WHO_MAX 72
@@ -68,6 +73,12 @@ struct conn_protocol {
 	 * connection immediately.
 	 */
 	void (*on_disconnect)(struct conn *);
+	/*
+	 * Called repeatedly while the process drains.  Make the client leave,
+	 * and end the requests that wait for an event.  Return true if the
+	 * connection can be closed once the client is silent.
+	 */
+	bool (*drain)(struct conn *);
 	void (*close)(struct conn *);
 };
 
@@ -118,6 +129,9 @@ void conn_abort(struct conn *); /* close now, without writing the rest */
  * this process dies.  This works only for TCP without TLS.
  */
 void conn_set_reset(struct conn *, bool resets);
+/* Show the client the end of the connection, but keep handling its input. */
+void conn_end_output(struct conn *);
+void conn_drain_all(struct process *); /* see process_drain() */
 void conn_flush_all(struct process *);
 void conn_tick(struct process *); /* check timeouts, about once per second */
 void conn_close_all(struct process *);

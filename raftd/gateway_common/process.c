@@ -43,6 +43,16 @@ process_accept_clients(struct process *d)
 }
 
 bool
+process_drain(struct process *d)
+{
+	if (!d->is_draining)
+		d->drain_ns = process_now(d);
+	d->is_draining = true;
+	conn_drain_all(d);
+	return d->connections == 0 && d->cleanups == 0;
+}
+
+bool
 process_open(struct process *d)
 {
 	TAILQ_INIT(&d->conns);

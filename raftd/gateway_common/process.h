@@ -3,7 +3,9 @@
  * and calls to raftd.
  *
  * The process has no persistent state: if it is killed, raftd starts it again,
- * and clients reconnect.
+ * and clients reconnect.  Before an orderly stop, the process drains: it
+ * accepts no new clients, finishes the open requests, and closes each
+ * connection when the client loses nothing.
  *
  *	connection.h	connections: read and write bytes, for any protocol
  *	upstream.h	calls to raftd, with the rights of a client
@@ -34,6 +36,11 @@
  * are refused.
  */
 #define PROCESS_OUTPUT_MAX (512u << 20)
+/*
+ * While the process drains, a client gets this long to react: to read a
+ * response, or to send a request that it has already begun.
+ */
+#define PROCESS_REACTION_NS (200 * TIMER_MS)
 
 struct conn;
 struct conn_protocol;
@@ -70,6 +77,10 @@ struct process {
 	bool is_unix; /* the listening socket is a Unix socket */
 	bool has_tls; /* clients over TCP use TLS */
 	bool is_open; /* the process accepts clients */
+	bool is_draining;
+	uint64_t drain_ns; /* time when the draining began */
+	/* tasks that outlive their connections, and delay the end of a drain */
+	size_t cleanups;
 	size_t value_len_max;
 	uint32_t connections_max, connections;
 	struct conn_list conns, dirty;
@@ -111,5 +122,10 @@ bool process_open(struct process *);
 void process_close(struct process *);
 /* Begin to accept clients.  Call this when the service is ready. */
 void process_accept_clients(struct process *);
+/*
+ * Begin or continue to drain.  Call this every few milliseconds after the last
+ * client was accepted.  Return true when the process can exit.
+ */
+bool process_drain(struct process *);
 
 #endif

@@ -1,6 +1,11 @@
 /*
  * read_requests.c - read the requests of a connection, start their handlers,
  * and send the responses in order.
+ *
+ * Kafka's protocol cannot ask a client to leave.  A process that drains serves
+ * its clients for a moment longer, and then discards new requests.  It ends a
+ * connection after responding to all other requests.  A client then repeats
+ * only requests that were not executed, so it writes no record twice.
  */
 #include "raftd/kafka/read_requests.h"
 
@@ -191,6 +196,13 @@ pause_if_full(struct request_queue *q)
 }
 
 static bool
+discards_requests(const struct process *d)
+{
+	return d->is_draining &&
+	       process_now(d) - d->drain_ns >= PROCESS_REACTION_NS;
+}
+
+static bool
 accept_request(struct request_queue *q)
 {
 	struct request *r = q->next;
@@ -201,6 +213,13 @@ accept_request(struct request_queue *q)
 	if (!read_header(r)) {
 		kafka_request_free(r);
 		return false;
+	}
+	r->is_silent =
+	    r->api->handler->is_silent != NULL && r->api->handler->is_silent(r);
+	/* A client never repeats a request that has no response. */
+	if (!r->is_silent && discards_requests(q->conn->process)) {
+		kafka_request_free(r);
+		return true;
 	}
 	TAILQ_INSERT_TAIL(&q->open, r, entry);
 	q->count++;
@@ -305,8 +324,10 @@ queue_output(struct conn *c)
 
 	while ((r = TAILQ_FIRST(&q->open)) != NULL && r->is_done &&
 	       r->calls == 0 && c->out.len < CONN_OUT_HIGH) {
-		if (!r->is_silent)
+		if (!r->is_silent) {
 			move_response(c, r);
+			q->responded_ns = process_now(c->process);
+		}
 		remove_request(q, r);
 		kafka_request_free(r);
 	}
@@ -361,6 +382,43 @@ queue_on_disconnect(struct conn *c)
 	}
 }
 
+/* End all waits.  Return true if the client still expects a response. */
+static bool
+end_waits(struct request_queue *q)
+{
+	bool owes_response = q->conn->out.len > 0;
+	struct request *r;
+
+	TAILQ_FOREACH (r, &q->open, entry) {
+		owes_response |= !r->is_silent;
+		if (r->is_started && !r->is_done && r->calls == 0 &&
+		    r->next == NULL && r->api->handler->end_wait != NULL)
+			r->api->handler->end_wait(r);
+	}
+	return owes_response;
+}
+
+/*
+ * Pause between the last response and the end of the connection.  kafka-python
+ * discards the responses that it reads together with the end.
+ */
+static bool
+queue_drain(struct conn *c)
+{
+	struct request_queue *q = c->state;
+	const uint64_t now = process_now(c->process);
+
+	if (discards_requests(c->process) && !q->is_output_ended) {
+		if (end_waits(q))
+			q->responded_ns = now;
+		q->is_output_ended =
+		    now - q->responded_ns >= PROCESS_REACTION_NS;
+		if (q->is_output_ended)
+			conn_end_output(c);
+	}
+	return TAILQ_EMPTY(&q->open) && q->next == NULL;
+}
+
 static void
 queue_close(struct conn *c)
 {
@@ -383,5 +441,6 @@ const struct conn_protocol request_protocol = {
     .has_partial_head = queue_has_partial_head,
     .is_idle = queue_is_idle,
     .on_disconnect = queue_on_disconnect,
+    .drain = queue_drain,
     .close = queue_close,
 };

@@ -133,13 +133,22 @@ notify_stopping(const struct server *s)
 	notify_send(text);
 }
 
-static void
-start_stopping(struct server *s)
+static bool
+has_running_gateway(const struct server *s)
 {
-	s->stopping = true;
-	s->stopping_ns = boot_ns();
-	s->stop_ns = s->stopping_ns + s->conf->grace_ns;
-	log_event(HOST_INFO, "event=stopping");
+	for (unsigned i = 0; i < GATEWAYS; i++)
+		if (s->gateway[i] != NULL &&
+		    gateway_process_is_running(s->gateway[i]))
+			return true;
+	return false;
+}
+
+/* Refuse new requests, hand over the leadership, and stop the other groups. */
+static void
+stop_serving(struct server *s, uint64_t now_ns)
+{
+	s->drain_ns = 0;
+	s->stopping_ns = now_ns;
 	/* A client in the backlog may already have sent a request.  Closing the
 	 * listener would reset its connection without a response. */
 	service_accept_waiting(s->service);
@@ -147,6 +156,28 @@ start_stopping(struct server *s)
 	if (s->groups != NULL)
 		groups_stop(s->groups);
 	host_stop(s->host);
+}
+
+/*
+ * Stop the gateways first, because they need this server to finish their
+ * requests.  They get half of the grace period, so that a gateway that hangs
+ * leaves time to hand over the leadership.  A restart cannot wait for them.
+ */
+static void
+start_stopping(struct server *s)
+{
+	uint64_t now_ns = boot_ns();
+
+	s->stopping = true;
+	s->stop_ns = now_ns + s->conf->grace_ns;
+	log_event(HOST_INFO, "event=stopping");
+	for (unsigned i = 0; i < GATEWAYS; i++)
+		if (s->gateway[i] != NULL)
+			gateway_process_drain(s->gateway[i]);
+	if (has_running_gateway(s) && !s->restarts)
+		s->drain_ns = now_ns + s->conf->grace_ns / 2;
+	else
+		stop_serving(s, now_ns);
 }
 
 static void
@@ -427,6 +458,12 @@ has_no_new_requests(struct server *s, uint64_t now_ns)
 static uint64_t
 exit_if_finished(struct server *s, uint64_t now_ns)
 {
+	if (s->drain_ns != 0) {
+		if (now_ns < s->drain_ns && has_running_gateway(s))
+			return s->drain_ns;
+		stop_serving(s, now_ns);
+		return now_ns;
+	}
 	if (now_ns >= s->stop_ns) {
 		s->done = true;
 		return now_ns;

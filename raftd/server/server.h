@@ -70,8 +70,10 @@ struct server {
 	bool due;	   /* run the next turn without waiting for an event */
 	struct event *signal[SERVER_SIGNALS];
 	bool stopping, done;
-	uint64_t stop_ns;     /* end of the grace period */
-	uint64_t stopping_ns; /* start of the grace period */
+	uint64_t stop_ns; /* end of the grace period */
+	/* end of the wait for the gateways; 0: the server is not waiting */
+	uint64_t drain_ns;
+	uint64_t stopping_ns; /* time when the server stopped serving */
 	/* the last measurement: its message count and its time */
 	uint64_t input, input_ns;
 	uint64_t input_rate; /* messages per millisecond */

@@ -318,6 +318,23 @@ keep_kafka_ports() { # ID...
 	: >"$RAFT_LAB/args"
 }
 
+# Do the same for the ports of --gateway.
+keep_gateway_ports() { # ID...
+	for tap_server; do
+		echo "RAFT_GATEWAY=$(gateway_of "$tap_server")" \
+		    >>"$RAFT_LAB/$tap_server.env"
+	done
+	: >"$RAFT_LAB/args"
+}
+
+# Restart servers one at a time, as in a rolling upgrade.
+restart_in_turn() { # ID...
+	for tap_server; do
+		raftlab stop "$tap_server" && raftlab start "$tap_server" &&
+		    raftctl -t 60s wait healthy || return
+	done
+}
+
 # Print the problems that raftctl doctor finds.  Ignore slowness, because the
 # disk and the servers of a busy machine may be slow for a while.
 complaints() {

@@ -49,6 +49,10 @@ struct kv_request {
 	uint64_t listed; /* records in the pages so far */
 	/* the list is read twice, and the first pass only counts its bytes */
 	bool is_measuring;
+	/* Status if ?wait= ends without a change: 304, or 404 for a missing key.
+	 * 0: the request is not waiting. */
+	int unchanged_status;
+	uint64_t unchanged_rev;
 	bool writes;
 	void (*run)(struct exchange *); /* execute the permitted request */
 };
@@ -417,7 +421,10 @@ remaining_ms(const struct exchange *x, const struct kv_request *p)
 static void
 on_key_change(struct exchange *x, const struct client_reply *r)
 {
+	struct kv_request *p = x->state;
+
 	(void)r;
+	p->unchanged_status = 0;
 	get_key(x);
 }
 
@@ -462,6 +469,14 @@ content_type(const struct exchange *x)
 		   : "application/octet-stream";
 }
 
+static void
+refuse_missing_key(struct exchange *x)
+{
+	const struct kv_request *p = x->state;
+
+	exchange_refuse(x, WIRE_ABSENT, "no such key: '%.128s'", p->key);
+}
+
 /*
  * Send the value of a key.  With ?wait=, first wait for a change if the client
  * already knows the current state.  The client knows the current state if it
@@ -488,12 +503,13 @@ send_key(struct exchange *x, uint64_t now, struct mp_span record)
 	    is_there ? p->has_none_match && (p->is_any || p->none_match == rev)
 		     : !p->has_none_match || p->none_match == 0;
 	if (is_known && remaining_ms(x, p) > 0) {
+		p->unchanged_status = is_there ? 304 : 404;
+		p->unchanged_rev = rev;
 		wait_for_change(x, now, on_key_change);
 		return;
 	}
 	if (!is_there) {
-		exchange_refuse(
-		    x, WIRE_ABSENT, "no such key: '%.128s'", p->key);
+		refuse_missing_key(x);
 		return;
 	}
 	if (p->has_match && !p->is_any && p->match != rev) {
@@ -649,6 +665,7 @@ on_prefix_change(struct exchange *x, const struct client_reply *r)
 	struct mp_map m;
 	uint32_t count = 1;
 
+	p->unchanged_status = 0;
 	if (r->status != WIRE_OK && r->status != WIRE_COMPACTED) {
 		exchange_fail(x, r->error);
 		return;
@@ -812,12 +829,31 @@ resume_output(struct exchange *x)
 		query_key_page(x);
 }
 
+/* End an event stream, and end ?wait= as if its time were over. */
+static void
+drain_get(struct exchange *x)
+{
+	const struct kv_request *p = x->state;
+
+	if (p == NULL || !x->is_endless)
+		return;
+	if (p->is_streaming)
+		exchange_end(x);
+	else if (p->unchanged_status == 404)
+		refuse_missing_key(x);
+	else if (p->unchanged_status == 304) {
+		set_status_and_etag(x, 304, NULL, p->unchanged_rev);
+		exchange_end(x);
+	}
+}
+
 static void
 run_get(struct exchange *x)
 {
 	const char *last = x->header[HEADER_LAST_EVENT_ID];
 	struct kv_request *p = x->state;
 
+	p->unchanged_status = 0;
 	if (accepts_events(x)) {
 		p->has_since |= last != NULL;
 		if (last != NULL && !parse_number(last, &p->since))
@@ -829,6 +865,8 @@ run_get(struct exchange *x)
 		get_key(x);
 	else if (p->has_none_match && !p->is_any) {
 		x->handles_errors = true;
+		p->unchanged_status = 304;
+		p->unchanged_rev = p->none_match;
 		wait_for_change(x, p->none_match, on_prefix_change);
 	} else
 		query_key_page(x);
@@ -1135,6 +1173,7 @@ curl_api_find(struct exchange *x)
 	static const struct handler get_handler = {.input = handle_get,
 	    .resume = resume_output,
 	    .fail = fail_get,
+	    .drain = drain_get,
 	    .release = free_kv_request};
 	static const struct handler put_handler = {
 	    .input = handle_put, .release = free_kv_request};

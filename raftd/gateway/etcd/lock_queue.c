@@ -128,6 +128,15 @@ put_entry(struct mp_buf *b, const struct queued_client *t)
 
 /* ---- leave the queue ----------------------------------------------------- */
 
+static void
+on_entry_deleted(const struct client_reply *r, void *ctx)
+{
+	struct process *d = ctx;
+
+	(void)r;
+	d->cleanups--;
+}
+
 /*
  * Delete the client's key from the queue, unless a later call has rewritten the
  * key.  The call has no guard, because the key of a client that has lost its
@@ -136,14 +145,16 @@ put_entry(struct mp_buf *b, const struct queued_client *t)
 static void
 delete_entry(const struct queued_client *t)
 {
+	struct process *d = t->upstream->process;
 	struct mp_buf b;
 
 	begin_txn(&b, key_of(t), "rev", t->entered);
 	lock_queue_delete(&b, key_of(t));
 	mp_put_map(&b, 0);
-	if (!b.failed)
-		(void)upstream_call(t->upstream, "txn", mp_span(b.data, b.len),
-		    CLIENT_SESSION, KEY_MS, process_ignore_reply, NULL);
+	if (!b.failed &&
+	    upstream_call(t->upstream, "txn", mp_span(b.data, b.len),
+		CLIENT_SESSION, KEY_MS, on_entry_deleted, d) == 0)
+		d->cleanups++;
 	mp_buf_release(&b);
 }
 
@@ -152,6 +163,7 @@ lock_queue_free(struct queued_client *t)
 {
 	if (t->owns_key)
 		delete_entry(t);
+	t->upstream->process->cleanups--;
 	mp_buf_release(&t->key);
 	free(t);
 }
@@ -437,6 +449,8 @@ lock_queue_wait(struct exchange *x, struct mp_span name, uint64_t lease,
 	mp_put_raw(&t->key, name.p, name.len);
 	timer_init(&t->retry, &x->gateway->process, queue_retry_cb, t);
 	rpc_of(x)->waiter = t;
+	/* The write of the key can outlast the client. */
+	x->gateway->process.cleanups++;
 	/* If a client closes its sending side, treat this as leaving the
 	 * queue. */
 	x->is_endless = true;

@@ -10,7 +10,7 @@
  *
  * Limits: a waiting client costs one key and one watch; there is no polling.
  * If a client leaves before its turn, the gateway deletes the client's key.  If
- * the gateway exits, the key exists until the lease expires.
+ * the gateway is killed, the key exists until the lease expires.
  */
 #ifndef RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H
 #define RAFTD_GATEWAY_ETCD_LOCK_QUEUE_H

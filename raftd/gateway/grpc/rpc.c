@@ -34,6 +34,7 @@
  * fail while that server has no leader.
  */
 #define TRY_OTHER_SERVER "there is no connection available"
+#define SERVER_STOPPED "etcdserver: server stopped"
 
 void
 rpc_count_call(const struct exchange *x, enum grpc_code code)
@@ -415,7 +416,7 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 		*message = "etcdserver: no leader";
 		return GRPC_UNAVAILABLE;
 	case WIRE_STOPPING:
-		*message = "etcdserver: server stopped";
+		*message = SERVER_STOPPED;
 		return GRPC_UNAVAILABLE;
 	case WIRE_UNKNOWN:
 	case WIRE_SESSION:
@@ -460,6 +461,17 @@ rpc_fail(struct exchange *x, const struct wire_error *e)
 		 r != NULL && !r->is_json)
 		message = TRY_OTHER_SERVER;
 	rpc_end(x, code, message);
+}
+
+/* The only unary calls that wait are Lock and Campaign.  A retry is safe. */
+void
+rpc_end_waiting(struct exchange *x)
+{
+	const struct rpc *r = rpc_of(x);
+
+	rpc_end(x, GRPC_UNAVAILABLE,
+	    r->method->is_stream || r->is_json ? SERVER_STOPPED
+					       : TRY_OTHER_SERVER);
 }
 
 void

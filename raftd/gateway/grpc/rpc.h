@@ -46,7 +46,8 @@ struct rpc_method {
 	bool is_stream;
 	/* the method continues after the client has closed its sending side */
 	bool outlives_input;
-	bool takes_many; /* the client can send several messages */
+	bool is_download; /* the stream ends by itself */
+	bool takes_many;  /* the client can send several messages */
 	/* The error code of this method is always Unknown.  etcd behaves this
 	 * way because it executes the method through an internal client, which
 	 * keeps the text of an error but drops the code. */
@@ -130,6 +131,8 @@ void rpc_end(struct exchange *, enum grpc_code, const char *message);
  * raftd.
  */
 void rpc_fail(struct exchange *, const struct wire_error *);
+/* End a call that waits for an event, so that its client uses another server. */
+void rpc_end_waiting(struct exchange *);
 /* End the call because the response of raftd is invalid. */
 void rpc_end_bad_reply(struct exchange *);
 /*

@@ -59,6 +59,14 @@ return_true(const struct conn *c)
 	return true;
 }
 
+static bool
+first_drain(struct conn *c)
+{
+	const struct first *f = c->state;
+
+	return f->len == 0;
+}
+
 static void
 first_close(struct conn *c)
 {
@@ -72,5 +80,6 @@ const struct conn_protocol first_protocol = {
     .output = first_output,
     .has_partial_head = return_true,
     .is_idle = return_true,
+    .drain = first_drain,
     .close = first_close,
 };

@@ -315,6 +315,16 @@ exchange_input_end(struct exchange *x)
 		x->handler->input(x);
 }
 
+/* Spare a new request, because it may complete without waiting. */
+void
+exchange_drain(struct exchange *x)
+{
+	if (!x->out_ended && x->handler != NULL && x->handler->drain != NULL &&
+	    process_now(&x->gateway->process) - x->began_ns >=
+		PROCESS_REACTION_NS)
+		x->handler->drain(x);
+}
+
 /* ---- the response -------------------------------------------------------- */
 
 void

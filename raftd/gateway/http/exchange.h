@@ -91,6 +91,9 @@ struct handler {
 	/* Send an error.  NULL: errors are sent as JSON in the format of
 	 * raftctl. */
 	void (*fail)(struct exchange *, const struct wire_error *);
+	/* Called repeatedly while the process drains.  End the response if it
+	 * waits for an event.  NULL: the response always ends by itself. */
+	void (*drain)(struct exchange *);
 	bool is_stream; /* the body can continue indefinitely */
 };
 
@@ -213,6 +216,8 @@ int exchange_store_header(struct exchange *, const char *name, size_t name_len,
 void exchange_start(struct exchange *);
 void exchange_input(struct exchange *, const void *, size_t len);
 void exchange_input_end(struct exchange *);
+/* Called repeatedly while the process drains, see handler.drain(). */
+void exchange_drain(struct exchange *);
 /* Drop the reference of the connection. */
 void exchange_detach(struct exchange *);
 

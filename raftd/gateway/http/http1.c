@@ -481,6 +481,8 @@ put_head(struct conn *c, struct exchange *x)
 	x->is_started = true;
 	if (!x->in_ended && h->state != RESPONSE)
 		h->is_last = true; /* the rest of the request is not read */
+	if (c->process->is_draining)
+		h->is_last = true;
 	mp_put_fmt(
 	    &c->out, "HTTP/1.1 %d %s\r\n", x->status, reason_phrase(x->status));
 	if (has_body && x->type != NULL)
@@ -619,6 +621,17 @@ http1_is_idle(const struct conn *c)
 	return h->x == NULL;
 }
 
+/* The next response ends the connection, see put_head(). */
+static bool
+http1_drain(struct conn *c)
+{
+	struct http1 *h = c->state;
+
+	if (h->x != NULL)
+		exchange_drain(h->x);
+	return h->x == NULL && h->in.len == 0;
+}
+
 const struct conn_protocol http1_protocol = {
     .open = http1_open,
     .input = http1_input,
@@ -626,5 +639,6 @@ const struct conn_protocol http1_protocol = {
     .has_partial_head = http1_has_partial_head,
     .is_idle = http1_is_idle,
     .may_still_read = http1_may_still_read,
+    .drain = http1_drain,
     .close = http1_close,
 };

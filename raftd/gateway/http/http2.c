@@ -3,6 +3,11 @@
  *
  * The library handles frames, headers and flow control.  Each HTTP/2 stream is
  * one exchange.
+ *
+ * A process that drains sends GOAWAY twice (RFC 9113, 6.8).  The first one only
+ * asks the client to begin no more requests.  A ping follows.  When the client
+ * has answered the ping, all its requests have arrived, and the second GOAWAY
+ * names the last of them.
  */
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
@@ -27,6 +32,8 @@
 #define PING_LEN 8
 #define PING_WAIT_NS 10000000ull
 
+enum goaway { GOAWAY_NONE, GOAWAY_NOTICE, GOAWAY_FINAL };
+
 struct http2 {
 	nghttp2_session *session;
 	struct exchange_list open; /* exchanges in progress, one per stream */
@@ -40,6 +47,8 @@ struct http2 {
 	uint64_t pinged_ns;
 	struct timer ping_timer;
 	bool is_timer_pending; /* ping_timer is pending */
+	enum goaway goaway;    /* the last GOAWAY that was submitted */
+	uint64_t notice_ns;    /* time of the first GOAWAY */
 };
 
 static exchange_ready_cb http2_ready;
@@ -63,6 +72,10 @@ on_begin_headers(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 
 	if (f->hd.type != NGHTTP2_HEADERS ||
 	    f->headers.cat != NGHTTP2_HCAT_REQUEST)
+		return 0;
+	/* The library delivers new requests until it has sent the GOAWAY.  The
+	 * client will repeat them elsewhere, so they must not run here. */
+	if (h->goaway == GOAWAY_FINAL)
 		return 0;
 	x = exchange_new(gateway_of(c->process), c, http2_ready);
 	if (x == NULL)
@@ -160,6 +173,21 @@ ping_timer_cb(void *arg)
 	conn_mark_dirty(c);
 }
 
+static void
+send_final_goaway(struct conn *c)
+{
+	struct http2 *h = c->state;
+
+	if (h->goaway != GOAWAY_NOTICE)
+		return;
+	h->goaway = GOAWAY_FINAL;
+	if (nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
+		nghttp2_session_get_last_proc_stream_id(h->session),
+		NGHTTP2_NO_ERROR, NULL, 0) != 0)
+		conn_abort(c);
+	conn_mark_dirty(c);
+}
+
 static int
 on_frame(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 {
@@ -169,6 +197,8 @@ on_frame(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 	(void)session;
 	if (f->hd.type == NGHTTP2_PING && !(f->hd.flags & NGHTTP2_FLAG_ACK))
 		return on_ping(c->state, f->ping.opaque_data);
+	if (f->hd.type == NGHTTP2_PING)
+		send_final_goaway(c);
 	if (f->hd.type != NGHTTP2_HEADERS && f->hd.type != NGHTTP2_DATA)
 		return 0;
 	x = exchange_of(arg, f->hd.stream_id);
@@ -381,13 +411,17 @@ http2_ready(struct conn *c, struct exchange *x)
 
 /*
  * Reset a stream if the response is complete but the client is still sending
- * the request.
+ * the request.  Submit the ping after the first GOAWAY only now, because the
+ * library would let the ping overtake it.
  */
 static int
 on_frame_sent(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 {
+	const struct http2 *h = ((struct conn *)arg)->state;
 	struct exchange *x;
 
+	if (f->hd.type == NGHTTP2_GOAWAY && h->goaway == GOAWAY_NOTICE)
+		(void)nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, NULL);
 	if ((f->hd.type != NGHTTP2_HEADERS && f->hd.type != NGHTTP2_DATA) ||
 	    !(f->hd.flags & NGHTTP2_FLAG_END_STREAM))
 		return 0;
@@ -486,6 +520,25 @@ http2_is_idle(const struct conn *c)
 	return TAILQ_EMPTY(&h->open) || c->is_closing;
 }
 
+static bool
+http2_drain(struct conn *c)
+{
+	struct http2 *h = c->state;
+	uint64_t now = process_now(c->process);
+	struct exchange *x;
+
+	if (h->goaway == GOAWAY_NONE) {
+		h->goaway = GOAWAY_NOTICE;
+		h->notice_ns = now;
+		(void)nghttp2_submit_shutdown_notice(h->session);
+		conn_mark_dirty(c);
+	} else if (now - h->notice_ns >= PROCESS_REACTION_NS)
+		send_final_goaway(c);
+	TAILQ_FOREACH (x, &h->open, open)
+		exchange_drain(x);
+	return h->goaway == GOAWAY_FINAL && TAILQ_EMPTY(&h->open);
+}
+
 static void
 http2_close(struct conn *c)
 {
@@ -581,5 +634,6 @@ const struct conn_protocol http2_protocol = {
     .has_partial_head = http2_has_partial_head,
     .has_unsent = http2_has_unsent,
     .is_idle = http2_is_idle,
+    .drain = http2_drain,
     .close = http2_close,
 };

@@ -17,6 +17,7 @@
 #define RESERVED_FDS 128
 /* descriptors per TLS connection: the client's socket and a socket pair */
 #define TLS_FDS 3
+#define DRAIN_STEP_US 5000
 
 static void
 print_error(const struct process *d, const char *what, const char *why)
@@ -98,6 +99,40 @@ read_settings(struct process *d, const uint8_t *data, size_t len)
 	return d->service->settings(d, &m);
 }
 
+/* ---- the channel and the stop -------------------------------------------- */
+
+static void
+drain_cb(evutil_socket_t fd, short what, void *arg)
+{
+	struct process *d = arg;
+
+	(void)fd;
+	(void)what;
+	if (!d->is_draining)
+		sockets_close_listener(d);
+	if (process_drain(d))
+		(void)event_base_loopbreak(os_of(d)->base);
+}
+
+static void
+start_draining(struct process *d)
+{
+	const struct timeval step = {0, DRAIN_STEP_US};
+
+	sockets_hold_new_clients(d);
+	if (event_add(&os_of(d)->drain, &step) < 0)
+		(void)event_base_loopbreak(os_of(d)->base);
+}
+
+static bool
+is_drain_packet(const uint8_t *data, size_t len)
+{
+	struct mp_cur c = mp_cur(data, len);
+	struct mp_map m;
+
+	return mp_read_mapping(&c, &m) == 0 && mp_get(&m, "drain", &c) == 0;
+}
+
 static void
 channel_cb(evutil_socket_t fd, short what, void *arg)
 {
@@ -110,6 +145,8 @@ channel_cb(evutil_socket_t fd, short what, void *arg)
 		return;
 	if (n <= 0) /* raftd has exited */
 		(void)event_base_loopbreak(os_of(d)->base);
+	else if (is_drain_packet(data, (size_t)n))
+		start_draining(d);
 	else
 		(void)read_settings(d, data, (size_t)n);
 }
@@ -134,6 +171,7 @@ open_env(struct process *d, int listener, int channel)
 	    EV_READ | EV_PERSIST, sockets_accept_cb, d);
 	(void)event_assign(&os->channel, os->base, channel,
 	    EV_READ | EV_PERSIST, channel_cb, d);
+	(void)event_assign(&os->drain, os->base, -1, EV_PERSIST, drain_cb, d);
 	return event_add(&os->channel, NULL) == 0;
 }
 
@@ -152,6 +190,7 @@ os_process_close(struct process *d)
 	process_close(d);
 	(void)event_del(&os->accept);
 	(void)event_del(&os->channel);
+	(void)event_del(&os->drain);
 	event_base_free(os->base);
 	tls_free(os->tls);
 	free(os);

@@ -3,7 +3,7 @@
  *
  * raftd starts such a process (raftd/server/children/start_gateways.h) with a
  * listening socket on PROCESS_FD_LISTENER and settings on PROCESS_FD_CHANNEL.
- * The process exits when raftd closes this channel.
+ * The process exits when it has drained, or when raftd closes this channel.
  *
  *	os_process.c	the event loop and the settings
  *	os_env.c	clocks, timers, calls to raftd, and the thread for jobs
@@ -26,7 +26,7 @@
 struct os_process {
 	struct process_env env; /* first member, see os_of() */
 	struct event_base *base;
-	struct event accept, channel;
+	struct event accept, channel, drain;
 	struct tls *tls;  /* for clients over TCP; NULL: no TLS */
 	char socket[256]; /* of raftd */
 	struct process_job job;
@@ -60,6 +60,12 @@ void os_env_init(struct process_env *);
 /* sockets.c */
 void sockets_init_env(struct process_env *);
 void sockets_accept_cb(evutil_socket_t listener, short what, void *process);
+/*
+ * Stop listening in two steps, a few milliseconds apart.  The first step admits
+ * no new clients.  The second step accepts those that have connected.
+ */
+void sockets_hold_new_clients(struct process *);
+void sockets_close_listener(struct process *);
 /* Serve a client.  The process closes the descriptor. */
 void sockets_add(struct process *, int fd);
 

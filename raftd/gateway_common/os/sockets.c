@@ -2,6 +2,7 @@
  * sockets.c - the sockets of the clients of a gateway process.
  */
 #include <errno.h>
+#include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -22,6 +23,7 @@
  * gone.
  */
 #define KEEPALIVE_S 60
+#define TCP_FLAGS_AT 13 /* offset in the TCP header */
 
 struct socket_conn {
 	struct conn conn; /* first member, see socket_of() */
@@ -187,14 +189,12 @@ sockets_add(struct process *d, int fd)
 	conn_start(d, &s->conn);
 }
 
-void
-sockets_accept_cb(evutil_socket_t listener, short what, void *arg)
+static void
+accept_clients(struct process *d, int listener, int max)
 {
-	struct process *d = arg;
 	int fd;
 
-	(void)what;
-	for (int i = 0; i < ACCEPT_MAX; i++) {
+	for (int i = 0; i < max; i++) {
 		fd =
 		    accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 		if (fd >= 0) {
@@ -211,10 +211,58 @@ sockets_accept_cb(evutil_socket_t listener, short what, void *arg)
 	}
 }
 
+void
+sockets_accept_cb(evutil_socket_t listener, short what, void *arg)
+{
+	(void)what;
+	accept_clients(arg, listener, ACCEPT_MAX);
+}
+
 static void
 start_accepting(struct process *d)
 {
-	(void)event_add(&os_of(d)->accept, NULL);
+	if (!d->is_draining)
+		(void)event_add(&os_of(d)->accept, NULL);
+}
+
+/*
+ * Closing a TCP listener resets the connections that are not accepted yet, and
+ * their clients may have sent requests.  Therefore drop SYN packets first.  A
+ * client repeats its SYN and is refused, so it knows that it has sent nothing.
+ */
+void
+sockets_hold_new_clients(struct process *d)
+{
+	struct sock_filter drop_syn[] = {
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, TCP_FLAGS_AT),
+	    BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, 0),
+	    BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog filter = {
+	    sizeof(drop_syn) / sizeof(drop_syn[0]), drop_syn};
+	int listener = event_get_fd(&os_of(d)->accept);
+
+	if (!d->is_unix)
+		(void)setsockopt(listener, SOL_SOCKET, SO_ATTACH_FILTER,
+		    &filter, sizeof(filter));
+}
+
+/*
+ * Use shutdown(), because raftd has the listener open, too.  A Unix socket
+ * keeps its waiting clients after shutdown(), but a TCP socket does not.
+ */
+void
+sockets_close_listener(struct process *d)
+{
+	int listener = event_get_fd(&os_of(d)->accept);
+
+	(void)event_del(&os_of(d)->accept);
+	if (d->is_unix)
+		(void)shutdown(listener, SHUT_RD);
+	if (d->is_open)
+		accept_clients(d, listener, SOMAXCONN);
+	(void)shutdown(listener, SHUT_RD);
 }
 
 void

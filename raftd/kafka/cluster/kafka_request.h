@@ -88,6 +88,11 @@ struct api_handler {
 	/* Free the state of the API at the end of the request, with or without
 	 * a response.  `release` can be NULL. */
 	void (*release)(struct request *);
+	/* Stop waiting for records or other members, because the process
+	 * drains.  Runs only while no call is open.  Can be NULL. */
+	void (*end_wait)(struct request *);
+	/* Return true if an unread request wants no response.  Can be NULL. */
+	bool (*is_silent)(const struct request *);
 };
 
 /* A row of the table in api.c. */
@@ -117,6 +122,8 @@ struct request_queue {
 	 * hash of its ID, and its number or 0. */
 	uint32_t transaction_id;
 	uint64_t transaction_number;
+	uint64_t responded_ns; /* last time that a response was being sent */
+	bool is_output_ended;
 };
 
 /* The state of a read, see read_queue.h. */

@@ -220,6 +220,14 @@ join_group_start(struct request *r)
 		join_group(r);
 }
 
+static void
+join_group_end_wait(struct request *r)
+{
+	consumer_groups_remove_waiter(r->kafka->groups, r);
+	respond_join_group(
+	    r, KAFKA_NOT_COORDINATOR, NULL, NULL, mp_span("", 0));
+}
+
 /* Free a JoinGroup or SyncGroup request, which may still be waiting. */
 static void
 join_or_sync_release(struct request *r)
@@ -262,6 +270,13 @@ sync_group_start(struct request *r)
 		    coordinator_now_ms(r->kafka));
 	else
 		respond_sync_group(r, r->error, mp_span("", 0));
+}
+
+static void
+sync_group_end_wait(struct request *r)
+{
+	consumer_groups_remove_waiter(r->kafka->groups, r);
+	respond_sync_group(r, KAFKA_NOT_COORDINATOR, mp_span("", 0));
 }
 
 static void
@@ -766,6 +781,7 @@ const struct api_handler find_coordinator_handler = {
 
 const struct api_handler join_group_handler = {
     .start = join_group_start,
+    .end_wait = join_group_end_wait,
     .release = join_or_sync_release,
 };
 
@@ -779,6 +795,7 @@ const struct api_handler leave_group_handler = {
 
 const struct api_handler sync_group_handler = {
     .start = sync_group_start,
+    .end_wait = sync_group_end_wait,
     .release = join_or_sync_release,
 };
 

@@ -588,6 +588,15 @@ fetch_continue(struct waiter *w)
 }
 
 static void
+fetch_end_wait(struct request *r)
+{
+	struct fetch *f = r->state;
+
+	f->is_complete = true;
+	request_continue(r);
+}
+
+static void
 fetch_release(struct request *r)
 {
 	struct fetch *f = r->state;
@@ -607,4 +616,5 @@ const struct api_handler fetch_handler = {
     .start = fetch_start,
     .respond = fetch_respond,
     .release = fetch_release,
+    .end_wait = fetch_end_wait,
 };

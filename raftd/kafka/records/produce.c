@@ -343,6 +343,18 @@ prepare_transaction(struct request *r)
 		}
 }
 
+static bool
+produce_is_silent(const struct request *r)
+{
+	struct kt_reader unread = r->reader;
+
+	if (request_is_compact(r))
+		(void)kt_compact(&unread);
+	else if (r->version >= 3)
+		(void)kt_text(&unread);
+	return kt_i16(&unread) == 0 && !unread.is_bad; /* acks */
+}
+
 static void
 produce_start(struct request *r)
 {
@@ -360,7 +372,6 @@ produce_start(struct request *r)
 		return;
 	if (r->transaction != NULL)
 		prepare_transaction(r);
-	r->is_silent = acks == 0;
 	if (acks < -1 || acks > 1)
 		error = KAFKA_INVALID_REQUIRED_ACKS;
 	if (timeout < APPEND_MS_MIN)
@@ -420,4 +431,5 @@ produce_respond(struct request *r)
 const struct api_handler produce_handler = {
     .start = produce_start,
     .respond = produce_respond,
+    .is_silent = produce_is_silent,
 };

@@ -28,6 +28,7 @@ struct gateway_process {
 	struct mp_buf settings; /* encoded settings to send to the program */
 	pid_t pid;		/* 0: not running */
 	int channel;
+	bool is_draining;
 	struct restart_delay delay;
 	struct event *ended, *retry;
 };
@@ -133,13 +134,15 @@ child_cb(evutil_socket_t sig, short what, void *arg)
 	(void)what;
 	if (g->pid == 0 || waitpid(g->pid, &status, WNOHANG) <= 0)
 		return;
-	log_event(HOST_ERROR, "event=%s.end pid=%d status=%d signal=%d",
-	    g->name, (int)g->pid, WIFEXITED(status) ? WEXITSTATUS(status) : -1,
+	log_event(g->is_draining && status == 0 ? HOST_INFO : HOST_ERROR,
+	    "event=%s.end pid=%d status=%d signal=%d", g->name, (int)g->pid,
+	    WIFEXITED(status) ? WEXITSTATUS(status) : -1,
 	    WIFSIGNALED(status) ? WTERMSIG(status) : 0);
 	(void)close(g->channel);
 	g->channel = -1;
 	g->pid = 0;
-	schedule_restart(g);
+	if (!g->is_draining)
+		schedule_restart(g);
 }
 
 int
@@ -178,17 +181,42 @@ gateway_process_new(struct event_base *base, const struct gateway_options *o,
 	return 0;
 }
 
+static void
+send_packet(const struct gateway_process *g, const struct mp_buf *b)
+{
+	if (b->failed || g->channel < 0)
+		return;
+	if (send(g->channel, b->data, b->len, MSG_NOSIGNAL) < 0)
+		log_event(HOST_WARN, "event=%s.deaf error=\"%s\"", g->name,
+		    strerror(errno));
+}
+
 void
 gateway_process_update(
     struct gateway_process *g, const struct gateway_options *o)
 {
 	pack_settings(&g->settings, o);
-	if (g->settings.failed || g->channel < 0)
-		return;
-	if (send(g->channel, g->settings.data, g->settings.len, MSG_NOSIGNAL) <
-	    0)
-		log_event(HOST_WARN, "event=%s.deaf error=\"%s\"", g->name,
-		    strerror(errno));
+	send_packet(g, &g->settings);
+}
+
+void
+gateway_process_drain(struct gateway_process *g)
+{
+	struct mp_buf b;
+
+	g->is_draining = true;
+	(void)event_del(g->retry);
+	mp_buf_init(&b);
+	mp_put_map(&b, 1);
+	mp_put_kv_bool(&b, "drain", true);
+	send_packet(g, &b);
+	mp_buf_release(&b);
+}
+
+bool
+gateway_process_is_running(const struct gateway_process *g)
+{
+	return g->pid > 0;
 }
 
 void
@@ -201,6 +229,11 @@ gateway_process_free(struct gateway_process *g)
 	if (g->retry != NULL)
 		event_free(g->retry);
 	if (g->pid > 0) {
+		if (g->is_draining)
+			log_event(HOST_WARN,
+			    "event=%s.killed pid=%d text=\"the process did not "
+			    "finish its requests in time\"",
+			    g->name, (int)g->pid);
 		(void)close(g->channel);
 		(void)kill(g->pid, SIGKILL);
 		(void)waitpid(g->pid, NULL, 0);

@@ -24,8 +24,9 @@
  *	creates		true: create a missing Kafka topic when a client uses it
  *	access		version of the access rules; 0: there are none
  *	ca, cert, key	TLS files; missing without TLS
- * The gateway exits when the channel is closed.  It therefore also exits if
- * raftd is killed.
+ * A packet with the key `drain` has no settings.  It makes the gateway refuse
+ * new clients, finish its requests and exit.  The gateway exits immediately
+ * when the channel is closed.  It therefore also exits if raftd is killed.
  *
  * Threads: the event thread.
  */
@@ -77,7 +78,10 @@ int gateway_process_new(struct event_base *, const struct gateway_options *,
  */
 void gateway_process_update(
     struct gateway_process *, const struct gateway_options *);
-/* the argument can be NULL */
+/* Ask the program to finish its requests and exit.  Do not restart it. */
+void gateway_process_drain(struct gateway_process *);
+bool gateway_process_is_running(const struct gateway_process *);
+/* Kill the program if it is still running.  The argument can be NULL. */
 void gateway_process_free(struct gateway_process *);
 
 #endif

@@ -3,6 +3,7 @@
 //
 //	etcd HOST:PORT			print "all of it" if all checks pass
 //	etcd HOST:PORT leaderless	check a server that has no leader
+//	etcd HOST:PORT,... rolling	write, watch and renew until stdin ends
 //
 // The build needs only Debian packages, like tests/bench/etcdload.go.
 package main
@@ -10,8 +11,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
@@ -20,6 +24,7 @@ import (
 	"go.etcd.io/etcd/etcdserver/api/v3lock/v3lockpb"
 	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
+	"google.golang.org/grpc"
 )
 
 func check(what string, err error) {
@@ -277,18 +282,78 @@ func leaderless(ctx context.Context, c *clientv3.Client) {
 	must("a watch that requires a leader gets a response", false)
 }
 
+// rolling checks that no call fails and no put is applied twice while the
+// servers restart.
+func rolling(ctx context.Context, c *clientv3.Client) {
+	session, err := concurrency.NewSession(c, concurrency.WithTTL(10))
+	check("session", err)
+	defer session.Close()
+	held := concurrency.NewMutex(session, "rolling-lock")
+	check("lock", held.Lock(ctx))
+	other, err := concurrency.NewSession(c, concurrency.WithTTL(10))
+	check("session", err)
+	defer other.Close()
+	locked := make(chan error)
+	go func() {
+		// Wait for a connection, as the calls of clientv3 do.
+		_, err := v3lockpb.NewLockClient(c.ActiveConnection()).Lock(ctx,
+			&v3lockpb.LockRequest{Name: []byte("rolling-lock"), Lease: int64(other.Lease())},
+			grpc.WaitForReady(true))
+		locked <- err
+	}()
+	events := c.Watch(ctx, "rolling", clientv3.WithRev(held.Header().Revision))
+	var puts, ended int64
+	var writers sync.WaitGroup
+	for i := 0; i < 8; i++ {
+		writers.Add(1)
+		go func() {
+			defer writers.Done()
+			for atomic.LoadInt64(&ended) == 0 {
+				_, err := c.Put(ctx, "rolling", "x")
+				check("put", err)
+				atomic.AddInt64(&puts, 1)
+			}
+		}()
+	}
+	fmt.Println("writing")
+	io.Copy(io.Discard, os.Stdin)
+	atomic.StoreInt64(&ended, 1)
+	writers.Wait()
+	get, err := c.Get(ctx, "rolling")
+	check("get", err)
+	must("each put is applied once", get.Kvs[0].Version == puts)
+	for seen := int64(0); seen < puts; {
+		r, ok := <-events
+		must("the watch stays open", ok && r.Err() == nil)
+		for _, e := range r.Events {
+			seen++
+			must("the watch reports each put once", e.Kv.Version == seen)
+		}
+	}
+	ttl, err := c.TimeToLive(ctx, session.Lease())
+	check("time to live", err)
+	must("the lease is alive", ttl.TTL > 0)
+	check("unlock", held.Unlock(ctx))
+	check("wait for the lock", <-locked)
+	fmt.Println(puts, "puts")
+}
+
 func main() {
 	if len(os.Args) != 2 && len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: etcd HOST:PORT [leaderless]")
+		fmt.Fprintln(os.Stderr, "usage: etcd HOST:PORT [leaderless | rolling]")
 		os.Exit(64)
 	}
 	c, err := clientv3.New(clientv3.Config{
-		Endpoints: os.Args[1:2], DialTimeout: 30 * time.Second})
+		Endpoints: strings.Split(os.Args[1], ","), DialTimeout: 30 * time.Second})
 	check("connect", err)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	if len(os.Args) == 3 {
-		leaderless(ctx, c)
+		if os.Args[2] == "rolling" {
+			rolling(ctx, c)
+		} else {
+			leaderless(ctx, c)
+		}
 		fmt.Println("all of it")
 		return
 	}

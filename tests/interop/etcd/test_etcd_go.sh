@@ -12,7 +12,9 @@ if ! command -v go >/dev/null || [ ! -d $GOPATH/src/go.etcd.io/etcd ]; then
 fi
 ok "the Go program with etcd's client is built" \
     go build -o "$T/client" "$top/tests/interop/etcd/etcd.go"
-lab -n 3 -- --gateway 127.0.0.1:0
+# Each server restarts on its first port.  Other tests could take that port on
+# 127.0.0.1 in the meantime.
+lab -n 3 -- --gateway 127.0.0.95:0
 ok "the cluster becomes healthy" raftctl -t 20s wait healthy
 gateway=$(raftctl -s "$(client_of 1)" status -j | jq -r .gateway)
 timeout 200 "$T/client" "$gateway" >"$T/go.out" 2>&1
@@ -33,6 +35,25 @@ while read -r test; do
 	    -test.run "^$test\$" </dev/null
 done <tests
 cd "$top" || exit 71
+
+keep_gateway_ports 1 2 3
+mkfifo "$T/input"
+: >"$T/go.out"
+timeout 200 "$T/client" "$gateway,$(gateway_of 2),$(gateway_of 3)" rolling \
+    <"$T/input" >"$T/go.out" 2>&1 &
+client=$!
+child $client
+sleep 200 >"$T/input" &
+input=$!
+child $input
+ok "the Go client begins to write" wait_for 60 grep -q writing "$T/go.out"
+ok "all servers restart twice" restart_in_turn 1 2 3 1 2 3
+kill $input
+wait $client
+is "no call of the Go client fails during a rolling restart" \
+    "$(tail -n 1 "$T/go.out")" "all of it"
+note "$(grep ' puts$' "$T/go.out")"
+
 raftlab kill 2 3
 timeout 200 "$T/client" "$gateway" leaderless >"$T/go.out" 2>&1
 is "a watch that requires a leader ends when the majority is down" \

@@ -604,18 +604,22 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0,
-            transaction=None, version=7):
-    """Append a batch with one record per timestamp, and return the result.
-    `producer` is an ID, an epoch and a sequence number.  `transaction` is a
-    transactional ID."""
+def pack_batch(stamps, producer=(-1, -1, -1), transaction=None):
     body = struct.pack(">hiqqqhii", 16 * (transaction is not None),
                        len(stamps) - 1, stamps[0], max(stamps), *producer,
                        len(stamps))
     for i, stamp in enumerate(stamps):
         record = b"\0" + zigzag(stamp - stamps[0]) + zigzag(i) + b"\1\1\0"
         body += zigzag(len(record)) + record
-    batch = struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body
+    return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body
+
+
+def produce(client, topic, stamps, producer=(-1, -1, -1), partition=0,
+            transaction=None, version=7):
+    """Append a batch with one record per timestamp, and return the result.
+    `producer` is an ID, an epoch and a sequence number.  `transaction` is a
+    transactional ID."""
+    batch = pack_batch(stamps, producer, transaction)
     return client.ask(0, version, [transaction, -1, 30000,
                                    [[topic, [[partition, batch]]]]])[0][0][1][0]
 

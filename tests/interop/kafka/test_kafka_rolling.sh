@@ -26,12 +26,9 @@ child $group
 has_handled() { # COUNT
 	[ "$(grep -c handled "$T/out")" -ge "$1" ]
 }
-restart() { # ID
-	raftlab stop "$1" && raftlab start "$1" && raftctl -t 60s wait healthy
-}
 for i in 1 2 3; do
 	wait_for 60 has_handled $(($(grep -c handled "$T/out") + 1))
-	ok "server $i restarts while the consumers work" restart $i
+	ok "server $i restarts while the consumers work" restart_in_turn $i
 done
 : >"$T/stop"
 wait $group
