@@ -16,8 +16,8 @@
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/curl/etcd_metrics.h"
+#include "raftd/gateway/curl/health_pages.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
-#include "raftd/gateway/etcd/health_service.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/reply.h"
 
@@ -49,8 +49,8 @@ struct kv_request {
 	uint64_t listed; /* records in the pages so far */
 	/* the list is read twice, and the first pass only counts its bytes */
 	bool is_measuring;
-	/* Status if ?wait= ends without a change: 304, or 404 for a missing key.
-	 * 0: the request is not waiting. */
+	/* Status if ?wait= ends without a change: 304, or 404 for a missing
+	 * key.  0: the request is not waiting. */
 	int unchanged_status;
 	uint64_t unchanged_rev;
 	bool writes;
@@ -737,6 +737,18 @@ event_rev(struct mp_cur event)
 	return rev;
 }
 
+/* End an event stream without an error.  A browser then reconnects. */
+static void
+end_events(struct exchange *x)
+{
+	if (x->status == 0) {
+		exchange_set_status(x, 200, "text/event-stream");
+		exchange_disable_buffering(x);
+		exchange_put(x, ":\n\n", 3);
+	}
+	exchange_end(x);
+}
+
 /*
  * Send the error of a GET request.  A browser reconnects when a stream ends,
  * but gives up permanently if the new request gets an error status.  Therefore,
@@ -747,14 +759,10 @@ static void
 fail_get(struct exchange *x, const struct wire_error *e)
 {
 	if (x->is_started || x->header[HEADER_LAST_EVENT_ID] == NULL ||
-	    !accepts_events(x) || exchange_http_status(e->status) < 500) {
+	    !accepts_events(x) || exchange_http_status(e->status) < 500)
 		exchange_fail_json(x, e);
-		return;
-	}
-	exchange_set_status(x, 200, "text/event-stream");
-	exchange_disable_buffering(x);
-	exchange_put(x, ":\n\n", 3);
-	exchange_end(x);
+	else
+		end_events(x);
 }
 
 static void
@@ -808,7 +816,8 @@ query_events(struct exchange *x)
 	mp_put_kv_bool(&b, "prefix", p->is_prefix);
 	if (is_continued) {
 		mp_put_kv_u64(&b, "since", p->since);
-		mp_put_kv_u64(&b, "wait", STREAM_WAIT_MS);
+		/* The header of the response must not wait for an event. */
+		mp_put_kv_u64(&b, "wait", p->is_streaming ? STREAM_WAIT_MS : 0);
 	}
 	auth_poll(x, &b, STREAM_WAIT_MS + GATEWAY_REQUEST_MS, on_events,
 	    query_events);
@@ -837,8 +846,8 @@ drain_get(struct exchange *x)
 
 	if (p == NULL || !x->is_endless)
 		return;
-	if (p->is_streaming)
-		exchange_end(x);
+	if (p->is_streaming || (accepts_events(x) && p->has_since))
+		end_events(x);
 	else if (p->unchanged_status == 404)
 		refuse_missing_key(x);
 	else if (p->unchanged_status == 304) {
@@ -1057,82 +1066,17 @@ handle_options(struct exchange *x)
 /* ---- pages that etcd has, too -------------------------------------------- */
 
 static void
-send_text(struct exchange *x, int status, const char *type, const char *text)
-{
-	exchange_set_status(x, status, type);
-	exchange_put(x, text, strlen(text));
-	exchange_end(x);
-}
-
-static void
-send_json(struct exchange *x, int status, const char *text)
-{
-	send_text(x, status, "application/json", text);
-}
-
-static void
 handle_version(struct exchange *x)
 {
-	if (x->in_ended)
-		send_json(x, 200,
-		    "{\"etcdserver\":\"" ETCD_VERSION
-		    "\",\"etcdcluster\":\"" ETCD_VERSION
-		    "\",\"raftkit\":\"" RAFTKIT_VERSION "\"}\n");
-}
+	static const char text[] = "{\"etcdserver\":\"" ETCD_VERSION
+				   "\",\"etcdcluster\":\"" ETCD_VERSION
+				   "\",\"raftkit\":\"" RAFTKIT_VERSION "\"}\n";
 
-static void
-on_health(struct exchange *x, const struct client_reply *r)
-{
-	char text[160];
-
-	if (health_is_served(r)) {
-		send_json(x, 200, "{\"health\":\"true\",\"reason\":\"\"}\n");
+	if (!x->in_ended)
 		return;
-	}
-	(void)snprintf(text, sizeof(text),
-	    "{\"health\":\"false\",\"reason\":\"%s\"}\n",
-	    wire_status_info(r->status)->name);
-	send_json(x, 503, text);
-}
-
-static void
-handle_health(struct exchange *x)
-{
-	if (x->in_ended)
-		health_query(x, "linearizable", on_health);
-}
-
-static void
-on_probe(struct exchange *x, const struct client_reply *r)
-{
-	char text[160];
-
-	if (health_is_served(r)) {
-		send_text(x, 200, "text/plain", "ok\n");
-		return;
-	}
-	(void)snprintf(
-	    text, sizeof(text), "%s\n", wire_status_info(r->status)->name);
-	send_text(x, 503, "text/plain", text);
-}
-
-static void
-handle_readyz(struct exchange *x)
-{
-	if (x->in_ended)
-		health_query(x, "linearizable", on_probe);
-}
-
-/*
- * Check only whether this server responds; a leader is not required.  The
- * reason is that a supervisor restarts a server that fails this check, and a
- * restart does not help a cluster without a leader.
- */
-static void
-handle_livez(struct exchange *x)
-{
-	if (x->in_ended)
-		health_query(x, "stale", on_probe);
+	exchange_set_status(x, 200, "application/json");
+	exchange_put(x, text, sizeof(text) - 1);
+	exchange_end(x);
 }
 
 /* ---- select the handler -------------------------------------------------- */
@@ -1151,20 +1095,15 @@ curl_api_find_page(struct exchange *x)
 		struct handler handler;
 	} pages[] = {
 	    {"/version", {.input = handle_version}},
-	    {"/health", {.input = handle_health}},
-	    {"/livez", {.input = handle_livez}},
-	    {"/readyz", {.input = handle_readyz}},
 	    {"/metrics", {.input = metrics_input}},
 	};
 
-	if (!is_read(x))
-		return NULL;
 	for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
-		if (strcmp(x->path, pages[i].path) == 0) {
+		if (is_read(x) && strcmp(x->path, pages[i].path) == 0) {
 			x->auth.is_public = true;
 			return &pages[i].handler;
 		}
-	return NULL;
+	return health_pages_find(x);
 }
 
 const struct handler *

@@ -10,7 +10,6 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
 
-#define HEALTH_MS 2000
 #define POLL_S 2 /* interval of checks for clients that watch the status */
 
 enum { SERVING = 1, NOT_SERVING, SERVICE_UNKNOWN };
@@ -20,8 +19,9 @@ struct health_watcher {
 	uint64_t sent_status; /* last status that the client received */
 };
 
-void
-health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
+/* Check raftd by reading a key.  The callback also receives errors. */
+static void
+health_query(struct exchange *x, exchange_reply_cb *cb)
 {
 	struct mp_buf b;
 
@@ -29,7 +29,7 @@ health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
 	mp_put_array(&b, 2);
 	mp_put_str(&b, "health");
 	mp_put_map(&b, 1);
-	mp_put_kv_str(&b, "read", read);
+	mp_put_kv_str(&b, "read", "linearizable");
 	x->handles_errors = true;
 	auth_call(x, "get", &b, CLIENT_READ, HEALTH_MS, cb);
 }
@@ -39,7 +39,7 @@ health_query(struct exchange *x, const char *read, exchange_reply_cb *cb)
  * counts as healthy, because raftd works and the client merely lacks permission
  * to read the key.
  */
-bool
+static bool
 health_is_served(const struct client_reply *r)
 {
 	return r->status == WIRE_OK || r->status == WIRE_DENIED;
@@ -71,7 +71,7 @@ health_check(struct exchange *x, struct pb m)
 	if (pb_bytes(m, HEALTH_SERVICE).len > 0)
 		rpc_end(x, GRPC_NOT_FOUND, "unknown service");
 	else
-		health_query(x, "linearizable", on_health_check);
+		health_query(x, on_health_check);
 }
 
 static void
@@ -92,7 +92,7 @@ on_health_poll(struct exchange *x, const struct client_reply *r)
 static void
 health_poll_cb(void *arg)
 {
-	health_query(arg, "linearizable", on_health_poll);
+	health_query(arg, on_health_poll);
 }
 
 void
@@ -113,7 +113,7 @@ health_watch(struct exchange *x, struct pb m)
 	}
 	rpc_of(x)->stream = w;
 	if (pb_bytes(m, HEALTH_SERVICE).len == 0) {
-		health_query(x, "linearizable", on_health_poll);
+		health_query(x, on_health_poll);
 		return;
 	}
 	put_status(&b, SERVICE_UNKNOWN);

@@ -191,6 +191,23 @@ is "an alarm refuses puts" "$(etcd kv/put '{key: "YQ=="}' .)" \
 is "an alarm allows deletes" "$(etcd kv/deleterange '{key: "YQ=="}' .deleted)" 1
 like "the status reports the alarm as a problem" \
     "$(etcd maintenance/status '{}' .errors)" "*activated the alarm NOSPACE*"
+page() { # PATH [CURL'S ARGUMENTS]
+	page=$1
+	shift
+	curl -sS -m 20 -w '%{http_code}' "$@" "http://$at/$page" | paste -sd ' '
+}
+for query in '' '?exclude=CORRUPT' '?serializable=true'; do
+	is "/health$query reports the alarm" "$(page "health$query")" \
+	    '{"health":"false","reason":"ALARM NOSPACE"} 503'
+done
+is "/health can exclude several alarms" \
+    "$(page 'health?exclude=CORRUPT&exclude=NO%53PACE&other')" \
+    '{"health":"true","reason":""} 200'
+is "/readyz ignores NOSPACE, and lists the checks that are not excluded" \
+    "$(page 'readyz?verbose&exclude=serializable_read')" \
+    "[+]data_corruption ok [+]linearizable_read ok ok 200"
+is "a check has a page of its own" "$(page livez/serializable_read)" "ok 200"
+like "POST of /health returns 405" "$(page health -d x)" "* 405"
 is "a client deactivates each alarm once" \
     "$(alarm DEACTIVATE 0); $(alarm DEACTIVATE 0); $(alarm DEACTIVATE 2)" \
     "0 NOSPACE; ; 2 NOSPACE"

@@ -413,6 +413,15 @@ is_unready() { [ "$(http "$at/readyz")" = 503 ]; }
 ok "/readyz returns 503 without a majority" wait_for 30 is_unready
 is "/livez returns 200 without a majority" \
     "$(http "$at/livez") $(cat "$T/body")" "200 ok"
+has_no_leader() {
+	[ "$(http "$at/health") $(jq -r .reason "$T/body")" = \
+	    "503 RAFT NO LEADER" ]
+}
+ok "/health reports the missing leader" wait_for 30 has_no_leader
+is "/health?serializable=true returns 200 without a majority" \
+    "$(http "$at/health?serializable=true")" 200
+is "/readyz returns 200 without a majority if that check is excluded" \
+    "$(http "$at/readyz?exclude=linearizable_read")" 200
 # A quick 503 lets the client try another server instead of waiting for 7 s.
 refuses_soon() {
 	[ "$(http -m 2 "$at/v3/kv/put" -d '{"key": "YQ=="}')" = 503 ]
