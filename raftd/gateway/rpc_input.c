@@ -75,18 +75,36 @@ read_message(struct exchange *x)
 	return 1;
 }
 
-static void
+/*
+ * Do the same as read_message() for JSON.  The body is one object, or a
+ * sequence of objects if the method takes many.  An empty body is one empty
+ * message.
+ */
+static int
 read_json(struct exchange *x)
 {
+	size_t left = x->in.len - x->in_read, len = 0;
+	const char *p = left > 0 ? (const char *)x->in.data + x->in_read : "";
 	struct errtext et = {"out of memory"};
 	struct rpc *r = rpc_of(x);
 
-	x->in_read = x->in.len;
-	if (pbjson_read((const char *)x->in.data, x->in.len, r->method->request,
-		&r->text, &et) < 0)
+	if (r->method->takes_many)
+		len = pbjson_find_end(&r->scan, p, left);
+	if (len == 0) {
+		if (!x->in_ended || (r->is_taken && r->scan.depth == 0))
+			return 0;
+		r->scan = (struct pbjson_scan){.len = 0};
+		len = left;
+	}
+	x->in_read += len;
+	r->is_taken = true;
+	mp_buf_reset(&r->text);
+	if (pbjson_read(p, len, r->method->request, &r->text, &et) < 0) {
 		rpc_end(x, GRPC_INVALID_ARGUMENT, et.text);
-	else
-		call_method(x, mp_span(r->text.data, r->text.len));
+		return -1;
+	}
+	call_method(x, mp_span(r->text.data, r->text.len));
+	return 1;
 }
 
 /* Handle a unary call when its message is complete. */
@@ -96,7 +114,7 @@ input_call(struct exchange *x)
 	if (!x->in_ended || x->out_ended)
 		return;
 	if (rpc_of(x)->is_json)
-		read_json(x);
+		(void)read_json(x);
 	else if (read_message(x) == 0)
 		rpc_end(x, GRPC_INTERNAL, "incomplete message");
 }
@@ -106,15 +124,8 @@ input_stream(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 
-	if (r->is_json) {
-		if (x->in_ended && !r->is_taken) {
-			r->is_taken = true;
-			read_json(x);
-		}
-	}
-	while (!r->is_json && !x->out_ended && x->reply == NULL &&
-	       !r->is_input_paused)
-		if (read_message(x) <= 0)
+	while (!x->out_ended && x->reply == NULL && !r->is_input_paused)
+		if ((r->is_json ? read_json(x) : read_message(x)) <= 0)
 			break;
 	if (x->in_ended && !x->out_ended && x->reply == NULL &&
 	    !r->owes_responses && !r->method->outlives_input)

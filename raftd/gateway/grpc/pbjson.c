@@ -24,10 +24,16 @@ struct reader {
 
 /* ---- tokens -------------------------------------------------------------- */
 
+static bool
+is_blank(char c)
+{
+	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
 static void
 skip_blanks(struct reader *r)
 {
-	while (r->p < r->end && strchr(" \t\r\n", *r->p) != NULL && *r->p != 0)
+	while (r->p < r->end && is_blank(*r->p))
 		r->p++;
 }
 
@@ -322,6 +328,38 @@ pbjson_read(const char *text, size_t len, const struct pb_schema *schema,
 	if (ret == 0 && b->failed)
 		ret = errtext(et, -ENOMEM, "out of memory");
 	return ret;
+}
+
+/* Examine the next character.  Return true if it ends the message. */
+static bool
+scan_char(struct pbjson_scan *s, char c)
+{
+	if (s->is_escaped)
+		s->is_escaped = false;
+	else if (s->is_in_string) {
+		s->is_escaped = c == '\\';
+		s->is_in_string = c != '"';
+	} else if (c == '{')
+		s->depth++;
+	else if (s->depth == 0)
+		return !is_blank(c);
+	else if (c == '"')
+		s->is_in_string = true;
+	else if (c == '}')
+		return --s->depth == 0;
+	return false;
+}
+
+size_t
+pbjson_find_end(struct pbjson_scan *s, const char *text, size_t len)
+{
+	while (s->len < len)
+		if (scan_char(s, text[s->len++])) {
+			len = s->len;
+			*s = (struct pbjson_scan){.len = 0};
+			return len;
+		}
+	return 0;
 }
 
 /* ---- message to JSON ----------------------------------------------------- */

@@ -23,6 +23,22 @@
 int pbjson_read(const char *text, size_t len, const struct pb_schema *,
     struct mp_buf *, struct errtext *);
 
+/* The progress of pbjson_find_end().  The initial state is all zero. */
+struct pbjson_scan {
+	size_t len; /* bytes that were examined */
+	uint32_t depth;
+	bool is_in_string, is_escaped;
+};
+
+/*
+ * Find the end of the first object in a text that arrives in parts.  Call this
+ * function again with the same scan when the text has grown.  Return the length
+ * up to the end of the object and reset the scan, or return 0 if the object is
+ * incomplete.  If the text begins with something else, return the length up to
+ * its first byte, for which pbjson_read() reports the error.
+ */
+size_t pbjson_find_end(struct pbjson_scan *, const char *text, size_t len);
+
 /*
  * Append a message as JSON.  The message must have been validated, or written
  * by this program.

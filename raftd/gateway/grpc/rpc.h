@@ -9,6 +9,7 @@
 #define RAFTD_GATEWAY_GRPC_RPC_H
 
 #include "raftd/gateway/grpc/etcd_messages.h"
+#include "raftd/gateway/grpc/pbjson.h"
 #include "raftd/gateway/http/exchange.h"
 
 /* size of the prefix of a gRPC message: a flag and a length */
@@ -61,7 +62,8 @@ struct rpc {
 	/* set by a stream's method: do not read the next message yet; do not
 	 * end the stream yet */
 	bool is_input_paused, owes_responses;
-	struct mp_buf text; /* a JSON request, converted to a message */
+	struct mp_buf text;	 /* a JSON request, converted to a message */
+	struct pbjson_scan scan; /* of the next JSON message in a stream */
 	/* the last request message; valid until the end of a unary call */
 	struct pb request;
 	/* the same, but not replaced by the parts of a transaction */
@@ -131,7 +133,7 @@ void rpc_end(struct exchange *, enum grpc_code, const char *message);
  * raftd.
  */
 void rpc_fail(struct exchange *, const struct wire_error *);
-/* End a call that waits for an event, so that its client uses another server. */
+/* End a call that waits for an event, so that its client goes elsewhere. */
 void rpc_end_waiting(struct exchange *);
 /* End the call because the response of raftd is invalid. */
 void rpc_end_bad_reply(struct exchange *);

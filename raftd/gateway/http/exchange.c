@@ -26,6 +26,7 @@ static const struct {
 	size_t len;
 } header_name[HEADER_COUNT] = {
     [HEADER_ACCEPT] = NAME("accept"),
+    [HEADER_CONTENT_ENCODING] = NAME("content-encoding"),
     [HEADER_CONTENT_RANGE] = NAME("content-range"),
     [HEADER_CONTENT_TYPE] = NAME("content-type"),
     [HEADER_IF_MATCH] = NAME("if-match"),
@@ -242,11 +243,36 @@ exchange_store_header(struct exchange *x, const char *name, size_t name_len,
 	return 0;
 }
 
+static bool
+has_encoded_body(const struct exchange *x)
+{
+	const char *coding = x->header[HEADER_CONTENT_ENCODING];
+
+	return coding != NULL && coding[0] != '\0' &&
+	       strcasecmp(coding, "identity") != 0 && !x->is_grpc &&
+	       (strcmp(x->method, "PUT") == 0 ||
+		   strcmp(x->method, "POST") == 0);
+}
+
+/* RFC 9110, 12.5.3: name the codings that are accepted. */
+static void
+refuse_encoded_body(struct exchange *x)
+{
+	exchange_set_status(x, 415, NULL);
+	exchange_add_header(x, "accept-encoding", "identity");
+	exchange_refuse(x, WIRE_USAGE,
+	    "cannot decode the body: send it without Content-Encoding");
+}
+
 void
 exchange_start(struct exchange *x)
 {
 	x->began_ns = process_now(&x->gateway->process);
 	x->gateway->requests++;
+	if (has_encoded_body(x)) {
+		refuse_encoded_body(x);
+		return;
+	}
 	x->handler = x->gateway->router->find_handler(x);
 	if (x->handler == NULL) {
 		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,
@@ -474,7 +500,9 @@ exchange_fail_json(struct exchange *x, const struct wire_error *e)
 	json_decref(j);
 	if (!x->is_started) {
 		exchange_set_status(x,
-		    x->status == 401 ? 401 : exchange_http_status(e->status),
+		    x->status == 401 || x->status == 415
+			? x->status
+			: exchange_http_status(e->status),
 		    "application/json");
 		if (wire_status_info(e->status)->retry)
 			exchange_add_header(x, "retry-after", "1");

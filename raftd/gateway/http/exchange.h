@@ -31,7 +31,7 @@
  */
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
-#define EXCHANGE_STATE_MAX 240
+#define EXCHANGE_STATE_MAX 256
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */
 #define EXCHANGE_TEXT_LEN 160
 /*
@@ -48,6 +48,7 @@ struct gateway;
 /* The request headers that the gateway uses. */
 enum header {
 	HEADER_ACCEPT,
+	HEADER_CONTENT_ENCODING,
 	HEADER_CONTENT_RANGE,
 	HEADER_CONTENT_TYPE,
 	HEADER_IF_MATCH,

@@ -461,9 +461,10 @@ reason_phrase(int status)
 	    {304, "Not Modified"}, {400, "Bad Request"}, {401, "Unauthorized"},
 	    {403, "Forbidden"}, {404, "Not Found"}, {405, "Method Not Allowed"},
 	    {409, "Conflict"}, {410, "Gone"}, {412, "Precondition Failed"},
-	    {413, "Content Too Large"}, {429, "Too Many Requests"},
-	    {502, "Bad Gateway"}, {503, "Service Unavailable"},
-	    {504, "Gateway Timeout"}, {507, "Insufficient Storage"}};
+	    {413, "Content Too Large"}, {415, "Unsupported Media Type"},
+	    {429, "Too Many Requests"}, {502, "Bad Gateway"},
+	    {503, "Service Unavailable"}, {504, "Gateway Timeout"},
+	    {507, "Insufficient Storage"}};
 
 	for (size_t i = 0; i < sizeof(row) / sizeof(row[0]); i++)
 		if (row[i].status == status)
@@ -577,6 +578,7 @@ http1_output(struct conn *c)
 		return;
 	}
 	h->state = HEAD;
+	h->is_head = false;
 	if (!c->is_input_ended)
 		(void)conn_set_reading(c, true);
 	if (!process_buffer(c))

@@ -54,6 +54,24 @@ def closes(s, stream, data):
     return [status, "closed" if stream.read(1) == b"" else "open"]
 
 
+def after_head(s, stream, data):
+    """Send a HEAD request and a GET request; return both statuses."""
+    s.sendall(data + request(path="/version"))
+    return [answer(stream)[0], answer(stream)[0]]
+
+
+def two_watches(s, stream, data):
+    """Send a second message, in two chunks, after the response to the first."""
+    s.sendall(data)
+    message = b'{"create_request": {"key": "YQ=="}}'
+    created = 0
+    for chunks in [message], [message[:25], message[25:]]:
+        for chunk in chunks:
+            s.sendall(b"%x\r\n%s\r\n" % (len(chunk), chunk))
+        created += any(b'"created":true' in line for line in stream)
+    return [created]
+
+
 CASES = {
     "get": (half_closed, request()),
     "put": (half_closed, request("PUT", body="x" * 9)),
@@ -63,6 +81,11 @@ CASES = {
     "old": (asked_twice,
             request(fields="Connection: Keep-Alive\r\n", version="1.0")),
     "list": (closes, request(fields="Connection: TE, close\r\n")),
+    "head": (after_head,
+             request("HEAD", KEY + "/none?since=1",
+                     "Accept: text/event-stream\r\n")),
+    "watches": (two_watches,
+                request("POST", "/v3/watch", "Transfer-Encoding: chunked\r\n")),
 }
 
 host, port = sys.argv[1].rsplit(":", 1)

@@ -28,6 +28,8 @@ is "HTTP/1.0 keeps the connection with Connection: Keep-Alive" "$(raw old)" \
     "200 keep-alive 200 keep-alive"
 is "the server closes the connection for 'Connection: TE, close'" \
     "$(raw list)" "200 closed"
+is "HEAD of a quiet event stream does not delay the next request" \
+    "$(raw head)" "200 200"
 
 # ---- headers ----------------------------------------------------------------
 
@@ -43,7 +45,16 @@ for version in --http1.1 --http2-prior-knowledge; do
 	    -H 'If-Match: "1"' -H 'If-Match: "2"' "http://$at/v1/kv/raw")" 413
 	is "a path of 20000 bytes returns 413: $version" \
 	    "$(status $version "http://$at/v1/kv/$long")" 413
+	is "a compressed value returns 415: $version" "$(echo x | gzip |
+	    status $version -H 'Content-Encoding: gzip' -T - \
+		"http://$at/v1/kv/packed")" 415
 done
+must_fail "a compressed value is not stored" 1 raftctl get packed
+is "a compressed request of an etcd client returns 415" "$(echo {} | gzip |
+    status -H 'Content-Encoding: gzip' --data-binary @- \
+	"http://$at/v3/maintenance/status")" 415
+is "the content encoding 'identity' is accepted" "$(status -X PUT -d x \
+    -H 'Content-Encoding: Identity' "http://$at/v1/kv/packed")" 204
 
 is "OPTIONS over HTTP/1.0, as haproxy sends it, returns 204" \
     "$(status --http1.0 -X OPTIONS "http://$at/")" 204
@@ -126,6 +137,23 @@ events -m 60 -H "Last-Event-ID: $last" >"$T/missed" 2>"$T/curl" &
 child $!
 ok "a client that reconnects with Last-Event-ID gets missed events" \
     wait_for 20 grep -q '"value":"missed"' "$T/missed"
+
+# ---- JSON streams -----------------------------------------------------------
+
+is "a JSON watch reads messages as they arrive" "$(raw watches)" 2
+lease=$(raftctl -o raw lease grant 60s)
+renew() { # BODY
+	curl -s -m 20 -d "$1" "http://$at/v3/lease/keepalive" |
+	    jq -r '.error // .result.ID' | cut -d : -f 1 | paste -sd ' '
+}
+is "a JSON stream gets a response for each message" \
+    "$(renew "{\"ID\": \"$lease\"}{\"ID\": 7} {\"ID\": 8} ")" "$lease 7 8"
+like "a JSON stream reports an incomplete last message" \
+    "$(renew '{"ID": 7} {"ID": 8')" "*invalid JSON"
+like "a JSON stream reports text that is not a message" \
+    "$(renew '{"ID": 7}, {"ID": 8}')" "*invalid JSON"
+is "a unary JSON call refuses a second message" \
+    "$(status -d '{} {}' "http://$at/v3/maintenance/status")" 400
 
 # ---- content types ----------------------------------------------------------
 

@@ -220,6 +220,22 @@ START_TEST(test_depth_of_json_is_limited)
 }
 END_TEST
 
+START_TEST(test_end_of_json_object_is_found_in_any_parts)
+{
+	static const char first[] = " {\"a\": {\"}\\\"{\": \"\\\\\"}}";
+	const size_t len = sizeof(first) - 1;
+	struct pbjson_scan scan = {.len = 0};
+	char all[64];
+
+	(void)snprintf(all, sizeof(all), "%s\n{} x{}", first);
+	for (size_t i = 0; i < len; i++)
+		ck_assert_uint_eq(pbjson_find_end(&scan, all, i), 0);
+	ck_assert_uint_eq(pbjson_find_end(&scan, all, strlen(all)), len);
+	ck_assert_uint_eq(pbjson_find_end(&scan, all + len, 7), 3);
+	ck_assert_uint_eq(pbjson_find_end(&scan, all + len + 3, 4), 2);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -236,6 +252,7 @@ main(void)
 	tcase_add_test(t, test_all_json_notations_are_accepted);
 	tcase_add_test(t, test_malformed_json_is_refused);
 	tcase_add_test(t, test_depth_of_json_is_limited);
+	tcase_add_test(t, test_end_of_json_object_is_found_in_any_parts);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }
