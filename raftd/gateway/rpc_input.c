@@ -75,18 +75,36 @@ read_message(struct exchange *x)
 	return 1;
 }
 
-static void
+/*
+ * Do the same as read_message() for JSON.  The body is one object, or a
+ * sequence of objects if the method takes many.  An empty body is one empty
+ * message.
+ */
+static int
 read_json(struct exchange *x)
 {
+	size_t left = x->in.len - x->in_read, len = 0;
+	const char *p = left > 0 ? (const char *)x->in.data + x->in_read : "";
 	struct errtext et = {"out of memory"};
 	struct rpc *r = rpc_of(x);
 
-	x->in_read = x->in.len;
-	if (pbjson_read((const char *)x->in.data, x->in.len, r->method->request,
-		&r->text, &et) < 0)
+	if (r->method->takes_many)
+		len = pbjson_find_end(&r->scan, p, left);
+	if (len == 0) {
+		if (!x->in_ended || (r->is_taken && r->scan.depth == 0))
+			return 0;
+		r->scan = (struct pbjson_scan){.len = 0};
+		len = left;
+	}
+	x->in_read += len;
+	r->is_taken = true;
+	mp_buf_reset(&r->text);
+	if (pbjson_read(p, len, r->method->request, &r->text, &et) < 0) {
 		rpc_end(x, GRPC_INVALID_ARGUMENT, et.text);
-	else
-		call_method(x, mp_span(r->text.data, r->text.len));
+		return -1;
+	}
+	call_method(x, mp_span(r->text.data, r->text.len));
+	return 1;
 }
 
 /* Handle a unary call when its message is complete. */
@@ -96,7 +114,7 @@ input_call(struct exchange *x)
 	if (!x->in_ended || x->out_ended)
 		return;
 	if (rpc_of(x)->is_json)
-		read_json(x);
+		(void)read_json(x);
 	else if (read_message(x) == 0)
 		rpc_end(x, GRPC_INTERNAL, "incomplete message");
 }
@@ -106,15 +124,8 @@ input_stream(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
 
-	if (r->is_json) {
-		if (x->in_ended && !r->is_taken) {
-			r->is_taken = true;
-			read_json(x);
-		}
-	}
-	while (!r->is_json && !x->out_ended && x->reply == NULL &&
-	       !r->is_input_paused)
-		if (read_message(x) <= 0)
+	while (!x->out_ended && x->reply == NULL && !r->is_input_paused)
+		if ((r->is_json ? read_json(x) : read_message(x)) <= 0)
 			break;
 	if (x->in_ended && !x->out_ended && x->reply == NULL &&
 	    !r->owes_responses && !r->method->outlives_input)
@@ -126,6 +137,17 @@ resume_method(struct exchange *x)
 {
 	if (rpc_of(x)->method->resume != NULL)
 		rpc_of(x)->method->resume(x);
+}
+
+/* End a call that would otherwise continue until its client ends it. */
+static void
+drain_method(struct exchange *x)
+{
+	const struct rpc_method *m = rpc_of(x)->method;
+
+	if (!m->is_download &&
+	    (x->is_endless || (m->takes_many && !x->in_ended)))
+		rpc_end_waiting(x);
 }
 
 static void
@@ -156,12 +178,14 @@ rpc_start(struct exchange *x, const struct rpc_method *m, bool json)
 	static const struct handler call = {.input = input_call,
 	    .close = close_method,
 	    .release = free_rpc,
-	    .fail = rpc_fail};
+	    .fail = rpc_fail,
+	    .drain = drain_method};
 	static const struct handler stream = {.input = input_stream,
 	    .resume = resume_method,
 	    .close = close_method,
 	    .release = free_rpc,
 	    .fail = rpc_fail,
+	    .drain = drain_method,
 	    .is_stream = true};
 	struct rpc *r = exchange_state(x);
 

@@ -16,8 +16,8 @@
 #include "raftd/gateway/auth/auth_call.h"
 #include "raftd/gateway/auth/auth_guard.h"
 #include "raftd/gateway/curl/etcd_metrics.h"
+#include "raftd/gateway/curl/health_pages.h"
 #include "raftd/gateway/etcd/etcd_methods.h"
-#include "raftd/gateway/etcd/health_service.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway_common/reply.h"
 
@@ -49,6 +49,10 @@ struct kv_request {
 	uint64_t listed; /* records in the pages so far */
 	/* the list is read twice, and the first pass only counts its bytes */
 	bool is_measuring;
+	/* Status if ?wait= ends without a change: 304, or 404 for a missing
+	 * key.  0: the request is not waiting. */
+	int unchanged_status;
+	uint64_t unchanged_rev;
 	bool writes;
 	void (*run)(struct exchange *); /* execute the permitted request */
 };
@@ -417,7 +421,10 @@ remaining_ms(const struct exchange *x, const struct kv_request *p)
 static void
 on_key_change(struct exchange *x, const struct client_reply *r)
 {
+	struct kv_request *p = x->state;
+
 	(void)r;
+	p->unchanged_status = 0;
 	get_key(x);
 }
 
@@ -462,6 +469,14 @@ content_type(const struct exchange *x)
 		   : "application/octet-stream";
 }
 
+static void
+refuse_missing_key(struct exchange *x)
+{
+	const struct kv_request *p = x->state;
+
+	exchange_refuse(x, WIRE_ABSENT, "no such key: '%.128s'", p->key);
+}
+
 /*
  * Send the value of a key.  With ?wait=, first wait for a change if the client
  * already knows the current state.  The client knows the current state if it
@@ -488,12 +503,13 @@ send_key(struct exchange *x, uint64_t now, struct mp_span record)
 	    is_there ? p->has_none_match && (p->is_any || p->none_match == rev)
 		     : !p->has_none_match || p->none_match == 0;
 	if (is_known && remaining_ms(x, p) > 0) {
+		p->unchanged_status = is_there ? 304 : 404;
+		p->unchanged_rev = rev;
 		wait_for_change(x, now, on_key_change);
 		return;
 	}
 	if (!is_there) {
-		exchange_refuse(
-		    x, WIRE_ABSENT, "no such key: '%.128s'", p->key);
+		refuse_missing_key(x);
 		return;
 	}
 	if (p->has_match && !p->is_any && p->match != rev) {
@@ -649,6 +665,7 @@ on_prefix_change(struct exchange *x, const struct client_reply *r)
 	struct mp_map m;
 	uint32_t count = 1;
 
+	p->unchanged_status = 0;
 	if (r->status != WIRE_OK && r->status != WIRE_COMPACTED) {
 		exchange_fail(x, r->error);
 		return;
@@ -720,6 +737,18 @@ event_rev(struct mp_cur event)
 	return rev;
 }
 
+/* End an event stream without an error.  A browser then reconnects. */
+static void
+end_events(struct exchange *x)
+{
+	if (x->status == 0) {
+		exchange_set_status(x, 200, "text/event-stream");
+		exchange_disable_buffering(x);
+		exchange_put(x, ":\n\n", 3);
+	}
+	exchange_end(x);
+}
+
 /*
  * Send the error of a GET request.  A browser reconnects when a stream ends,
  * but gives up permanently if the new request gets an error status.  Therefore,
@@ -730,14 +759,10 @@ static void
 fail_get(struct exchange *x, const struct wire_error *e)
 {
 	if (x->is_started || x->header[HEADER_LAST_EVENT_ID] == NULL ||
-	    !accepts_events(x) || exchange_http_status(e->status) < 500) {
+	    !accepts_events(x) || exchange_http_status(e->status) < 500)
 		exchange_fail_json(x, e);
-		return;
-	}
-	exchange_set_status(x, 200, "text/event-stream");
-	exchange_disable_buffering(x);
-	exchange_put(x, ":\n\n", 3);
-	exchange_end(x);
+	else
+		end_events(x);
 }
 
 static void
@@ -791,7 +816,8 @@ query_events(struct exchange *x)
 	mp_put_kv_bool(&b, "prefix", p->is_prefix);
 	if (is_continued) {
 		mp_put_kv_u64(&b, "since", p->since);
-		mp_put_kv_u64(&b, "wait", STREAM_WAIT_MS);
+		/* The header of the response must not wait for an event. */
+		mp_put_kv_u64(&b, "wait", p->is_streaming ? STREAM_WAIT_MS : 0);
 	}
 	auth_poll(x, &b, STREAM_WAIT_MS + GATEWAY_REQUEST_MS, on_events,
 	    query_events);
@@ -812,12 +838,31 @@ resume_output(struct exchange *x)
 		query_key_page(x);
 }
 
+/* End an event stream, and end ?wait= as if its time were over. */
+static void
+drain_get(struct exchange *x)
+{
+	const struct kv_request *p = x->state;
+
+	if (p == NULL || !x->is_endless)
+		return;
+	if (p->is_streaming || (accepts_events(x) && p->has_since))
+		end_events(x);
+	else if (p->unchanged_status == 404)
+		refuse_missing_key(x);
+	else if (p->unchanged_status == 304) {
+		set_status_and_etag(x, 304, NULL, p->unchanged_rev);
+		exchange_end(x);
+	}
+}
+
 static void
 run_get(struct exchange *x)
 {
 	const char *last = x->header[HEADER_LAST_EVENT_ID];
 	struct kv_request *p = x->state;
 
+	p->unchanged_status = 0;
 	if (accepts_events(x)) {
 		p->has_since |= last != NULL;
 		if (last != NULL && !parse_number(last, &p->since))
@@ -829,6 +874,8 @@ run_get(struct exchange *x)
 		get_key(x);
 	else if (p->has_none_match && !p->is_any) {
 		x->handles_errors = true;
+		p->unchanged_status = 304;
+		p->unchanged_rev = p->none_match;
 		wait_for_change(x, p->none_match, on_prefix_change);
 	} else
 		query_key_page(x);
@@ -1019,82 +1066,17 @@ handle_options(struct exchange *x)
 /* ---- pages that etcd has, too -------------------------------------------- */
 
 static void
-send_text(struct exchange *x, int status, const char *type, const char *text)
-{
-	exchange_set_status(x, status, type);
-	exchange_put(x, text, strlen(text));
-	exchange_end(x);
-}
-
-static void
-send_json(struct exchange *x, int status, const char *text)
-{
-	send_text(x, status, "application/json", text);
-}
-
-static void
 handle_version(struct exchange *x)
 {
-	if (x->in_ended)
-		send_json(x, 200,
-		    "{\"etcdserver\":\"" ETCD_VERSION
-		    "\",\"etcdcluster\":\"" ETCD_VERSION
-		    "\",\"raftkit\":\"" RAFTKIT_VERSION "\"}\n");
-}
+	static const char text[] = "{\"etcdserver\":\"" ETCD_VERSION
+				   "\",\"etcdcluster\":\"" ETCD_VERSION
+				   "\",\"raftkit\":\"" RAFTKIT_VERSION "\"}\n";
 
-static void
-on_health(struct exchange *x, const struct client_reply *r)
-{
-	char text[160];
-
-	if (health_is_served(r)) {
-		send_json(x, 200, "{\"health\":\"true\",\"reason\":\"\"}\n");
+	if (!x->in_ended)
 		return;
-	}
-	(void)snprintf(text, sizeof(text),
-	    "{\"health\":\"false\",\"reason\":\"%s\"}\n",
-	    wire_status_info(r->status)->name);
-	send_json(x, 503, text);
-}
-
-static void
-handle_health(struct exchange *x)
-{
-	if (x->in_ended)
-		health_query(x, "linearizable", on_health);
-}
-
-static void
-on_probe(struct exchange *x, const struct client_reply *r)
-{
-	char text[160];
-
-	if (health_is_served(r)) {
-		send_text(x, 200, "text/plain", "ok\n");
-		return;
-	}
-	(void)snprintf(
-	    text, sizeof(text), "%s\n", wire_status_info(r->status)->name);
-	send_text(x, 503, "text/plain", text);
-}
-
-static void
-handle_readyz(struct exchange *x)
-{
-	if (x->in_ended)
-		health_query(x, "linearizable", on_probe);
-}
-
-/*
- * Check only whether this server responds; a leader is not required.  The
- * reason is that a supervisor restarts a server that fails this check, and a
- * restart does not help a cluster without a leader.
- */
-static void
-handle_livez(struct exchange *x)
-{
-	if (x->in_ended)
-		health_query(x, "stale", on_probe);
+	exchange_set_status(x, 200, "application/json");
+	exchange_put(x, text, sizeof(text) - 1);
+	exchange_end(x);
 }
 
 /* ---- select the handler -------------------------------------------------- */
@@ -1113,20 +1095,15 @@ curl_api_find_page(struct exchange *x)
 		struct handler handler;
 	} pages[] = {
 	    {"/version", {.input = handle_version}},
-	    {"/health", {.input = handle_health}},
-	    {"/livez", {.input = handle_livez}},
-	    {"/readyz", {.input = handle_readyz}},
 	    {"/metrics", {.input = metrics_input}},
 	};
 
-	if (!is_read(x))
-		return NULL;
 	for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++)
-		if (strcmp(x->path, pages[i].path) == 0) {
+		if (is_read(x) && strcmp(x->path, pages[i].path) == 0) {
 			x->auth.is_public = true;
 			return &pages[i].handler;
 		}
-	return NULL;
+	return health_pages_find(x);
 }
 
 const struct handler *
@@ -1135,6 +1112,7 @@ curl_api_find(struct exchange *x)
 	static const struct handler get_handler = {.input = handle_get,
 	    .resume = resume_output,
 	    .fail = fail_get,
+	    .drain = drain_get,
 	    .release = free_kv_request};
 	static const struct handler put_handler = {
 	    .input = handle_put, .release = free_kv_request};

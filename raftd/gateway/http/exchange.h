@@ -32,7 +32,7 @@
  */
 #define EXCHANGE_PATH_MAX 16384
 #define EXCHANGE_HEADER_MAX 1024 /* longest header value that we use */
-#define EXCHANGE_STATE_MAX 240
+#define EXCHANGE_STATE_MAX 256
 /* size of the buffer for path and headers; a gRPC call needs 100 bytes */
 #define EXCHANGE_TEXT_LEN 160
 /*
@@ -49,6 +49,7 @@ struct gateway;
 /* The request headers that the gateway uses. */
 enum header {
 	HEADER_ACCEPT,
+	HEADER_CONTENT_ENCODING,
 	HEADER_CONTENT_RANGE,
 	HEADER_CONTENT_TYPE,
 	HEADER_IF_MATCH,
@@ -92,6 +93,9 @@ struct handler {
 	/* Send an error.  NULL: errors are sent as JSON in the format of
 	 * raftctl. */
 	void (*fail)(struct exchange *, const struct wire_error *);
+	/* Called repeatedly while the process drains.  End the response if it
+	 * waits for an event.  NULL: the response always ends by itself. */
+	void (*drain)(struct exchange *);
 	bool is_stream; /* the body can continue indefinitely */
 };
 
@@ -216,6 +220,8 @@ int exchange_store_header(struct exchange *, const char *name, size_t name_len,
 void exchange_start(struct exchange *);
 void exchange_input(struct exchange *, const void *, size_t len);
 void exchange_input_end(struct exchange *);
+/* Called repeatedly while the process drains, see handler.drain(). */
+void exchange_drain(struct exchange *);
 /* Drop the reference of the connection. */
 void exchange_detach(struct exchange *);
 

@@ -461,9 +461,10 @@ reason_phrase(int status)
 	    {304, "Not Modified"}, {400, "Bad Request"}, {401, "Unauthorized"},
 	    {403, "Forbidden"}, {404, "Not Found"}, {405, "Method Not Allowed"},
 	    {409, "Conflict"}, {410, "Gone"}, {412, "Precondition Failed"},
-	    {413, "Content Too Large"}, {429, "Too Many Requests"},
-	    {502, "Bad Gateway"}, {503, "Service Unavailable"},
-	    {504, "Gateway Timeout"}, {507, "Insufficient Storage"}};
+	    {413, "Content Too Large"}, {415, "Unsupported Media Type"},
+	    {429, "Too Many Requests"}, {502, "Bad Gateway"},
+	    {503, "Service Unavailable"}, {504, "Gateway Timeout"},
+	    {507, "Insufficient Storage"}};
 
 	for (size_t i = 0; i < sizeof(row) / sizeof(row[0]); i++)
 		if (row[i].status == status)
@@ -481,6 +482,8 @@ put_head(struct conn *c, struct exchange *x)
 	x->is_started = true;
 	if (!x->in_ended && h->state != RESPONSE)
 		h->is_last = true; /* the rest of the request is not read */
+	if (c->process->is_draining)
+		h->is_last = true;
 	mp_put_fmt(
 	    &c->out, "HTTP/1.1 %d %s\r\n", x->status, reason_phrase(x->status));
 	if (has_body && x->type != NULL)
@@ -575,6 +578,7 @@ http1_output(struct conn *c)
 		return;
 	}
 	h->state = HEAD;
+	h->is_head = false;
 	if (!c->is_input_ended)
 		(void)conn_set_reading(c, true);
 	if (!process_buffer(c))
@@ -619,6 +623,17 @@ http1_is_idle(const struct conn *c)
 	return h->x == NULL;
 }
 
+/* The next response ends the connection, see put_head(). */
+static bool
+http1_drain(struct conn *c)
+{
+	struct http1 *h = c->state;
+
+	if (h->x != NULL)
+		exchange_drain(h->x);
+	return h->x == NULL && h->in.len == 0;
+}
+
 const struct conn_protocol http1_protocol = {
     .open = http1_open,
     .input = http1_input,
@@ -626,5 +641,6 @@ const struct conn_protocol http1_protocol = {
     .has_partial_head = http1_has_partial_head,
     .is_idle = http1_is_idle,
     .may_still_read = http1_may_still_read,
+    .drain = http1_drain,
     .close = http1_close,
 };
