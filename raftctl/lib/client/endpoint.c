@@ -89,6 +89,10 @@ parse_inet(struct endpoint *e, struct errtext *et)
 {
 	const char *host = e->text, *host_end, *colon;
 
+	if (strstr(host, "://") != NULL)
+		return errtext(et, -EINVAL,
+		    "'%s' is a URL: write host:port, without a scheme",
+		    e->text);
 	if (host[0] == '[') {
 		host++;
 		host_end = strchr(host, ']');

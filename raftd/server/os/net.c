@@ -46,6 +46,10 @@ parse_tcp(const char *text, struct net_addr *a, struct errtext *et)
 	const char *colon = strrchr(text, ':'), *host = text;
 	size_t len;
 
+	if (strstr(text, "://") != NULL)
+		return errtext(et, -EINVAL,
+		    "address '%s' is a URL: write host:port, without a scheme",
+		    text);
 	if (colon == NULL)
 		return errtext(et, -EINVAL,
 		    "invalid address '%s': use unix:/path, /path or host:port",

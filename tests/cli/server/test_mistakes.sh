@@ -23,6 +23,8 @@ bootstrap = 1=[::1]:1;2=[::1]:2|a comma is missing
 bootstrap = 1=unix:/a 2=unix:/b|a comma is missing
 bootstrap = 1=/a 2=/b|a comma is missing
 join = localhost:1 localhost:2|a comma is missing
+bootstrap = 1=http://localhost:2380|is a URL: write host:port, without a scheme
+client = https://localhost|is a URL
 bootstrap = 1=localhost:1,2=localhost:1|servers 1 and 2 have the same address
 bootstrap = 1=unix:/a,2=/b,3=/a|servers 1 and 3 have the same address
 dir = /var/lib/onepeer = localhost:1|conf:4: *newline is missing before 'peer'
@@ -43,6 +45,10 @@ END
 raftd -n 1 -d d --bootstrap 1=localhost:1 -c localhost:1 --check-config 2>err
 like "raftd names the client port in 'bootstrap'" "$? $(cat err)" \
     "78 *same address*'bootstrap'*need different ports"
+
+raftctl -s http://127.0.0.1:1 get k 2>err
+like "raftctl refuses a URL as an address" "$? $(cat err)" \
+    "64 *is a URL: write host:port, without a scheme*"
 
 # ---- relative paths ---------------------------------------------------------
 
