@@ -175,9 +175,9 @@ cli_error(struct cli *cli, const struct wire_error *e)
 enum wire_status
 cli_client_status(int error)
 {
-	return error == -EINVAL		? WIRE_USAGE
-	       : error == -EHOSTUNREACH ? WIRE_UNREACHABLE
-					: WIRE_BUG;
+	return error == -EINVAL || error == -ENOKEY ? WIRE_USAGE
+	       : error == -EHOSTUNREACH		    ? WIRE_UNREACHABLE
+						    : WIRE_BUG;
 }
 
 int

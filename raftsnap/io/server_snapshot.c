@@ -273,7 +273,9 @@ download_new(const char *endpoints, const char *group, struct download **out)
 	if (error < 0) {
 		fprintf(stderr, "raftsnap: %s\n", et.text);
 		free(r);
-		return error == -EHOSTUNREACH ? TOOL_UNAVAILABLE : TOOL_USAGE;
+		return error == -EHOSTUNREACH ? TOOL_UNAVAILABLE
+		       : error == -ENOKEY     ? TOOL_CONFIG
+					      : TOOL_USAGE;
 	}
 	*out = r;
 	return TOOL_OK;

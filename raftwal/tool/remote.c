@@ -35,7 +35,9 @@ remote_open(const char *endpoints, struct remote **out, struct errtext *et)
 	error = client_sync_open(&config, &r->sync, et);
 	if (error < 0) {
 		free(r);
-		return error == -EHOSTUNREACH ? EX_UNAVAILABLE : EX_USAGE;
+		return error == -EHOSTUNREACH ? EX_UNAVAILABLE
+		       : error == -ENOKEY     ? EX_CONFIG
+					      : EX_USAGE;
 	}
 	*out = r;
 	return 0;

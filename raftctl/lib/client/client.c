@@ -894,9 +894,9 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		    found != NULL ? found : config->endpoints, &set->endpoints,
 		    &set->endpoint_count, et);
 	free(found);
-	if (r == 0)
-		r = tls_from_environment(
-		    set->endpoints, set->endpoint_count, &set->tls, et);
+	if (r == 0 && tls_from_environment(set->endpoints, set->endpoint_count,
+			  &set->tls, et) < 0)
+		r = -ENOKEY;
 	group = client_group(config->group);
 	if (r == 0 && group != NULL && (set->group = strdup(group)) == NULL)
 		r = -ENOMEM;

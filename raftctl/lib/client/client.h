@@ -121,8 +121,8 @@ struct client_reply {
 typedef void client_cb(const struct client_reply *, void *ctx);
 
 /*
- * Return 0, -ENOMEM, -EINVAL or -EHOSTUNREACH.  For the last two errors, the
- * errtext contains a message for the user.
+ * Return 0, -ENOMEM, -EINVAL, -EHOSTUNREACH, or -ENOKEY if the TLS settings are
+ * unusable.  Except for -ENOMEM, the errtext contains a message for the user.
  */
 int client_set_new(struct event_base *, const struct client_config *,
     struct client_set **, struct errtext *);

@@ -113,6 +113,12 @@ must_fail "TLS settings without RAFT_TLS_KEY exit with 64" 64 \
     env -u RAFT_TLS_KEY raftctl get k
 must_fail "a missing TLS key file exits with 64" 64 \
     env RAFT_TLS_KEY=none raftctl get k
+for command in "raftsnap save --all backup" "raftwal compact"; do
+	# shellcheck disable=SC2086 # words
+	RAFT_TLS_KEY=none $command -s 127.0.0.1:8001 2>err
+	is "$command reports a missing TLS key with 78, and prints no usage" \
+	    "$? $(wc -l <err)" "78 1"
+done
 is "refused clients have not changed the key" "$(raftctl get k)" v
 
 # ---- reloaded certificates --------------------------------------------------
