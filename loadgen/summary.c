@@ -31,7 +31,7 @@ summary_overload(const json_t *result, char text[SUMMARY_OVERLOAD_LEN])
 	const char *key;
 
 	json_object_foreach(errors, key, value) due += draw_value(errors, key);
-	/* The last operation can become due just as the run ends. */
+	/* The last operation can become due just as a signal ends the run. */
 	if (late < 2 || late < due * OVERLOAD_SHARE)
 		return false;
 	(void)snprintf(text, SUMMARY_OVERLOAD_LEN,

@@ -252,6 +252,20 @@ phase_enter(struct run *r, enum run_phase phase, uint64_t now)
 		r->phase_cb(phase, r->phase_ctx);
 }
 
+/* Return the time at which a measurement with --time ends. */
+static uint64_t
+planned_end_ns(const struct run *r)
+{
+	return r->begin_ns + r->opt->time_ms * 1000000u;
+}
+
+static bool
+is_time_over(const struct run *r, uint64_t now)
+{
+	return r->phase == RUN_MEASURE && r->opt->ops == 0 &&
+	       now >= planned_end_ns(r);
+}
+
 static void
 phase_advance(struct run *r, uint64_t now)
 {
@@ -265,9 +279,8 @@ phase_advance(struct run *r, uint64_t now)
 	if (r->phase == RUN_WARMUP && r->answered &&
 	    now >= r->phase_ns + o->warmup_ms * 1000000u)
 		phase_enter(r, RUN_MEASURE, now);
-	if (r->phase == RUN_MEASURE &&
-	    (o->ops > 0 ? r->issued >= o->ops
-			: now >= r->begin_ns + o->time_ms * 1000000u))
+	if (is_time_over(r, now) ||
+	    (r->phase == RUN_MEASURE && o->ops > 0 && r->issued >= o->ops))
 		phase_enter(r, RUN_DRAIN, now);
 }
 
@@ -343,15 +356,14 @@ slot_get_any(struct run *r)
 	return NULL;
 }
 
+/* Start the operations that are due until `until`, while slots are free. */
 static void
-pump_open(struct run *r, uint64_t now)
+start_due(struct run *r, uint64_t until, uint64_t now)
 {
 	struct run_slot *s;
 	uint64_t due;
 
-	if (now < r->pumped_ns + RUN_TICK_NS)
-		return;
-	while (may_begin(r) && (due = due_ns(r)) <= now) {
+	while (may_begin(r) && (due = due_ns(r)) <= until) {
 		s = slot_get_any(r);
 		if (s == NULL)
 			return;
@@ -359,6 +371,13 @@ pump_open(struct run *r, uint64_t now)
 		r->pumped_ns = now;
 		slot_begin(r, s, due, now);
 	}
+}
+
+static void
+pump_open(struct run *r, uint64_t now)
+{
+	if (now >= r->pumped_ns + RUN_TICK_NS)
+		start_due(r, now, now);
 }
 
 static void
@@ -597,6 +616,9 @@ run_go(struct run *r, const volatile int *stop)
 	phase_enter(r, r->opt->load ? RUN_LOADING : RUN_WARMUP, now);
 	for (;;) {
 		run_timers(r, now);
+		/* The loop may have slept past the last operations. */
+		if (is_open_loop(r) && is_time_over(r, now))
+			start_due(r, planned_end_ns(r) - 1, now);
 		phase_advance(r, now);
 		if (r->phase == RUN_DRAIN && r->open == 0)
 			break;
@@ -725,10 +747,14 @@ run_seconds(const struct run *r)
 uint64_t
 run_late(const struct run *r)
 {
+	uint64_t end = r->end_ns;
 	double due;
 
 	if (r->opt->rate <= 0 || r->opt->ops > 0 || r->end_ns == 0)
 		return 0;
-	due = ceil((double)(r->end_ns - r->begin_ns) / 1e9 * r->opt->rate);
+	if (end > planned_end_ns(r))
+		end = planned_end_ns(r);
+	/* Do not count the operation that is due exactly at the end. */
+	due = ceil(((double)(end - r->begin_ns) - 0.5) * r->opt->rate / 1e9);
 	return due > (double)r->issued ? (uint64_t)due - r->issued : 0;
 }

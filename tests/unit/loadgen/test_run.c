@@ -206,9 +206,19 @@ START_TEST(test_open_loop_starts_operations_on_time)
 	opt.rate = 2000;
 	opt.time_ms = 500;
 	run_load(NULL);
-	ck_assert_uint_le(run.issued, 1001);
-	ck_assert_uint_ge(run.issued + run_late(&run), 999);
+	ck_assert_uint_eq(run.issued + run_late(&run), 1000);
 	assert_adds_up(run.issued);
+}
+END_TEST
+
+START_TEST(test_no_operation_is_late_while_slots_are_free)
+{
+	opt.ops = 0;
+	opt.rate = 100;
+	opt.time_ms = 100;
+	run_load(NULL);
+	ck_assert_uint_eq(run.issued, 10);
+	ck_assert_uint_eq(run_late(&run), 0);
 }
 END_TEST
 
@@ -666,6 +676,7 @@ main(void)
 	tcase_add_test(load, test_load_continues_after_errors);
 	tcase_add_test(load, test_each_kind_of_operation_succeeds);
 	tcase_add_test(load, test_open_loop_starts_operations_on_time);
+	tcase_add_test(load, test_no_operation_is_late_while_slots_are_free);
 	tcase_add_test(load, test_open_loop_latency_includes_the_waiting_time);
 	tcase_add_test(load, test_errors_are_counted_by_status);
 	tcase_add_test(load, test_a_lost_connection_leaves_writes_unknown);
