@@ -16,6 +16,7 @@
 #define HOLDER_VALID_S (730 * CERT_DAY_S)
 #define VALID_DAYS_MAX 36500
 #define HOST_LEN_MAX 253 /* RFC 1035 2.3.4 */
+#define LABEL_LEN_MAX 63
 #define VERBS "init, server, client, ls, renew or rotate"
 
 enum { CERT_DIR, CERT_VALID, CERT_FORCE, CERT_ALL };
@@ -81,8 +82,6 @@ is_dns_name(const char *name)
 	bool is_number = true;
 	size_t label_len = 0;
 
-	if (strlen(name) > HOST_LEN_MAX)
-		return false;
 	if (strncmp(name, "*.", 2) == 0)
 		name += 2;
 	for (const char *p = name; *p != '\0'; p++) {
@@ -93,7 +92,8 @@ is_dns_name(const char *name)
 		}
 		if (!isalnum((unsigned char)*p) && *p != '-' && *p != '_')
 			return false;
-		label_len++;
+		if (++label_len > LABEL_LEN_MAX)
+			return false;
 		is_number = is_number && isdigit((unsigned char)*p);
 	}
 	return !is_number;
@@ -108,15 +108,36 @@ parse_host(const char *host, char out[HOST_LEN_MAX + 1])
 {
 	const size_t len = strlen(host);
 	const int bracket = len > 2 && host[0] == '[' && host[len - 1] == ']';
+	const int dot = len > 1 && host[len - 1] == '.';
 	struct in6_addr ip;
 	int family;
 
 	(void)snprintf(out, HOST_LEN_MAX + 1, "%.*s", (int)len - 2 * bracket,
 	    host + bracket);
 	family = strchr(out, ':') != NULL ? AF_INET6 : AF_INET;
-	if (inet_pton(family, out, &ip) != 1)
-		return is_dns_name(host);
-	return inet_ntop(family, &ip, out, HOST_LEN_MAX + 1) != NULL;
+	if (family == AF_INET6)
+		out[strcspn(out, "%")] = '\0'; /* the zone is local */
+	if (inet_pton(family, out, &ip) == 1)
+		return inet_ntop(family, &ip, out, HOST_LEN_MAX + 1) != NULL;
+	return snprintf(out, HOST_LEN_MAX + 1, "%.*s", (int)len - dot, host) <=
+		   HOST_LEN_MAX &&
+	       is_dns_name(out);
+}
+
+/* Return the rule of OpenSSL that a name with "*." breaks, or NULL. */
+static const char *
+check_wildcard(const char *name)
+{
+	if (strchr(name + 2, '.') == NULL)
+		return "a wildcard needs two more labels, as in "
+		       "'*.example.org'";
+	if (strchr(name, '_') != NULL)
+		return "a name with a wildcard cannot contain '_'";
+	if (strstr(name, ".-") != NULL || strstr(name, "-.") != NULL ||
+	    name[strlen(name) - 1] == '-')
+		return "in a name with a wildcard, no label can begin or end "
+		       "with '-'";
+	return NULL;
 }
 
 static int
@@ -124,7 +145,13 @@ append_host(struct cli *cli, const char *arg, char hosts[ISSUE_HOSTS_MAX])
 {
 	const size_t used = strlen(hosts);
 	char host[HOST_LEN_MAX + 1];
+	const char *rule;
 
+	if (strstr(arg, "://") != NULL)
+		return cli_usage(cli,
+		    "'%.100s' is a URL: write only the host, without a scheme "
+		    "or a port",
+		    arg);
 	if (!parse_host(arg, host))
 		return cli_usage(cli,
 		    "HOST must be an IP address or a DNS name without a port, "
@@ -135,11 +162,9 @@ append_host(struct cli *cli, const char *arg, char hosts[ISSUE_HOSTS_MAX])
 		    "HOST must be an address that other machines connect to, "
 		    "not '%s'",
 		    arg);
-	if (host[0] == '*' && strchr(host + 2, '.') == NULL)
-		return cli_usage(cli,
-		    "TLS clients never match '%.100s': a wildcard needs two "
-		    "more labels, as in '*.example.org'",
-		    arg);
+	if (host[0] == '*' && (rule = check_wildcard(host)) != NULL)
+		return cli_usage(
+		    cli, "TLS clients never match '%.100s': %s", arg, rule);
 	if ((size_t)snprintf(hosts + used, ISSUE_HOSTS_MAX - used, "%s%s",
 		used > 0 ? "," : "", host) >= ISSUE_HOSTS_MAX - used)
 		return cli_usage(cli,

@@ -148,14 +148,28 @@ format_names(const X509 *x, char names[TLS_NAMES_MAX])
 	return make_printable(names);
 }
 
+void
+certificate_host(const char *host, char out[CERTIFICATE_HOST_MAX])
+{
+	size_t len = strcspn(host, "%");
+
+	if (len > 1 && host[len - 1] == '.')
+		len--;
+	(void)snprintf(out, CERTIFICATE_HOST_MAX, "%.*s", (int)len, host);
+}
+
 bool
 certificate_is_for(SSL_CTX *ctx, const char *host, char names[TLS_NAMES_MAX])
 {
 	X509 *own = SSL_CTX_get0_certificate(ctx);
-	int found = X509_check_ip_asc(own, host, 0);
+	char plain[CERTIFICATE_HOST_MAX];
+	int found;
 
+	certificate_host(host, plain);
+	found = X509_check_ip_asc(own, plain, 0);
 	if (found == -2) /* not an IP address */
-		found = X509_check_host(own, host, 0, 0, NULL);
+		found = X509_check_host(own, plain, 0, 0, NULL) == 1 ||
+			X509_check_host(own, host, 0, 0, NULL) == 1;
 	(void)format_names(own, names);
 	ERR_clear_error();
 	return found == 1;

@@ -10,6 +10,12 @@
 
 /* Describe the certificate that this context sends to peers. */
 void certificate_about(SSL_CTX *, struct tls_about *);
+/*
+ * Copy a host without the parts that certificates lack: the final dot of an
+ * absolute DNS name, and the zone of an IPv6 address.
+ */
+#define CERTIFICATE_HOST_MAX 256
+void certificate_host(const char *host, char out[CERTIFICATE_HOST_MAX]);
 /* Implement tls_is_for() for the certificate of this context. */
 bool certificate_is_for(SSL_CTX *, const char *host, char names[TLS_NAMES_MAX]);
 /*

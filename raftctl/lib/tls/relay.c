@@ -739,14 +739,14 @@ start_thread(struct tls *t)
 static bool
 set_expected_name(SSL *ssl, const char *name)
 {
-	char host[TLSEXT_MAXLEN_host_name + 1];
+	char host[CERTIFICATE_HOST_MAX];
 
-	if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name) == 1)
+	certificate_host(name, host);
+	if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1)
 		return true;
-	/* The OpenSSL macro takes a non-const pointer, although it does not
-	 * modify the name. */
-	(void)snprintf(host, sizeof(host), "%s", name);
-	return SSL_set1_host(ssl, name) == 1 &&
+	/* Also accept a certificate that has the final dot. */
+	return SSL_set1_host(ssl, host) == 1 &&
+	       (strcmp(host, name) == 0 || SSL_add1_host(ssl, name) == 1) &&
 	       SSL_set_tlsext_host_name(ssl, host) == 1;
 }
 

@@ -87,6 +87,13 @@ refused "other hosts" 1 '*other hosts (10.0.0.1,*--force*' server 1 10.0.0.9
 refused "another lifetime" 1 '*--force*' client alice --valid 9d
 refused "a client with a server's name" 1 '*name of a server*' client --force 1
 refused "an unknown name" 1 "*no server or client 'bob'*" renew alice bob
+for host in '*.org.' '*.my_zone.org' '*.a-.org' '*.-a.org' '*.a.org-'; do
+	refused "the wildcard $host" 64 '*never match*' server 2 "$host"
+done
+refused "a URL" 64 '*is a URL*' server 2 https://one.example.org
+for host in 10.0.0.2. a.org.. . "$(printf a%063d 0).org"; do
+	must_fail "cert refuses the host $host" 64 raftctl cert server 2 "$host"
+done
 refused "a host with a port" 64 '*without a port*' server 2 10.0.0.2:7001
 for args in '' nonsense 'init here' 'server 2' 'server 2 10.0.0.256' \
     'server 2 0.0.0.0' 'server 2 a..b' 'server 2 a,b' 'client ../x' \
@@ -128,6 +135,10 @@ ok "--force changes the hosts" raftctl cert server --force 1 10.0.0.9
 is "both certificates have the new hosts" \
     "$(field 1/peer.pem hosts)$(field 1/server.pem hosts)" \
     '["10.0.0.9"]["10.0.0.9"]'
+
+raftctl cert server --force 1 one.example.org. 'fe80::1%eth0'
+is "a certificate has no final dot and no zone" "$(field 1/peer.pem hosts)" \
+    '["one.example.org","fe80::1"]'
 
 # ---- the steps of a rotation ------------------------------------------------
 

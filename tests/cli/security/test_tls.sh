@@ -5,7 +5,7 @@
 . "$top/tests/common/certificates.sh"
 small_segments
 
-own_network "servers and clients authenticate each other with TLS"
+own_network -m "servers and clients authenticate each other with TLS"
 cd "$T" || exit 71
 
 # ---- certificates -----------------------------------------------------------
@@ -15,7 +15,7 @@ cd "$T" || exit 71
 	authority clients
 	authority others
 	certificate servers peer DNS:localhost
-	certificate clients front IP:127.0.0.1
+	certificate clients front IP:127.0.0.1,DNS:front
 	certificate clients me DNS:me
 	certificate others stranger DNS:me
 } 2>openssl.log || cat openssl.log
@@ -28,7 +28,9 @@ i_am() { # CERTIFICATE
 
 # ---- a cluster --------------------------------------------------------------
 
-all=1=localhost:7001,2=localhost:7002,3=localhost:7003
+echo '127.0.0.1 localhost localhost. front. other.' >hosts
+mount --bind hosts /etc/hosts
+all=1=localhost:7001,2=localhost:7002,3=localhost.:7003
 start() { # ID
 	# shellcheck disable=SC2086 # words
 	raftd -n "$1" -d "d$1" --bootstrap $all -c "127.0.0.1:800$1" \
@@ -43,6 +45,13 @@ i_am me
 ok "servers with TLS form a healthy cluster" raftctl -t 10s wait healthy
 ok "put works with TLS" raftctl put k v
 is "get works with TLS" "$(raftctl get k)" v
+is "a name with a final dot matches the certificate" \
+    "$(raftctl -s front.:8001 get k)" v
+like "another name with a final dot does not match" \
+    "$(raftctl -t 2s -s other.:8001 get k 2>&1)" '*ostname mismatch*'
+is "--check-config accepts a certificate for a name with a final dot" \
+    "$(eval "raftd -n 3 -d d3 --bootstrap $all $peers --check-config" 2>&1 |
+    grep -c subjectAltName)" 0
 is "status --all works with TLS" \
     "$(raftctl status --all | jq .id | xargs)" '1 2 3'
 ok "lock works with TLS" raftctl lock l -- raftctl put --if-absent locked 1
