@@ -122,7 +122,9 @@ int
 reload_access_rules(struct server *s, struct errtext *et)
 {
 	struct access *old = s->access, *new;
+	const char *warning;
 	char quoted[300];
+	size_t next = 0;
 	int ret;
 
 	if (s->conf->access[0] == '\0')
@@ -137,9 +139,9 @@ reload_access_rules(struct server *s, struct errtext *et)
 		return errtext(et, -EINVAL, "'%.100s' contains no access rule",
 		    s->conf->access);
 	}
-	if (access_warning(new)[0] != '\0')
+	while ((warning = access_next_warning(new, &next)) != NULL)
 		log_event(HOST_WARN, "event=access.line cause=%s",
-		    log_quote(quoted, sizeof(quoted), access_warning(new)));
+		    log_quote(quoted, sizeof(quoted), warning));
 	s->access = new;
 	s->access_version++;
 	if (s->service != NULL)

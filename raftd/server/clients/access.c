@@ -33,14 +33,14 @@ static const char *const right_name[] = {
 struct rule {
 	char *who; /* "*": any client */
 	enum right right;
-	char *group; /* "*": any group */
-	char *keys;  /* prefix of the keys; "": all keys */
+	char *group;   /* "*": any group */
+	char *keys;    /* prefix of the keys; "": all keys */
+	char *warning; /* or NULL */
 };
 
 struct access {
 	struct rule *rule;
 	size_t count;
-	char note[128]; /* warning about the first ignored line, or "" */
 };
 
 struct grant {
@@ -70,6 +70,7 @@ access_free(struct access *a)
 		free(a->rule[i].who);
 		free(a->rule[i].group);
 		free(a->rule[i].keys);
+		free(a->rule[i].warning);
 	}
 	free(a->rule);
 	free(a);
@@ -136,6 +137,40 @@ parse_client(const char *word, struct errtext *et)
 	return strdup(word);
 }
 
+static bool
+is_quoted(const char *text)
+{
+	return (text[0] == '"' || text[0] == '\'') &&
+	       strchr(text + 1, text[0]) != NULL;
+}
+
+/* Put a warning into *et if the rule uses the quotes or patterns of a shell. */
+static void
+check_literals(const char *who, const char *keys, struct errtext *et)
+{
+	const char *name = strncmp(who, "cn:", 3) == 0 ? who + 3 : "";
+
+	if (is_quoted(name))
+		(void)errtext(et, 0,
+		    "the quotes in %.80s are part of the name: remove them",
+		    who);
+	else if (name[0] != '\0' && name[strlen(name) - 1] == '*')
+		(void)errtext(et, 0,
+		    "'*' is no wildcard in '%.80s': name each client, or use * "
+		    "alone for all clients",
+		    who);
+	else if (is_quoted(keys))
+		(void)errtext(et, 0,
+		    "the quotes in %.80s are part of the key prefix: remove "
+		    "them",
+		    keys);
+	else if (strchr(keys, '*') != NULL)
+		(void)errtext(et, 0,
+		    "'*' is no wildcard in the key prefix '%.80s': write only "
+		    "the beginning of the keys, or nothing for all keys",
+		    keys);
+}
+
 static int
 parse_rule(char *text, struct rule *l, struct errtext *et)
 {
@@ -180,6 +215,7 @@ parse_rule(char *text, struct rule *l, struct errtext *et)
 		    "the right '%s' applies to the whole group: remove the "
 		    "key prefix",
 		    right_name[l->right]);
+	check_literals(who, keys, et);
 	l->group = strdup(registry_group_text(group));
 	l->keys = strdup(keys);
 	return l->group == NULL || l->keys == NULL
@@ -207,6 +243,18 @@ add_rule(struct access *a, char *text, struct errtext *et)
 	return parse_rule(text, rule, et);
 }
 
+/* Attach a warning to the newest rule. */
+static int
+add_warning(struct access *a, unsigned line, struct errtext *warning)
+{
+	char *text;
+
+	if (asprintf(&text, "line %u: %s", line, warning->text) < 0)
+		return errtext(warning, -ENOMEM, "out of memory");
+	a->rule[a->count - 1].warning = text;
+	return 0;
+}
+
 int
 access_parse(
     const char *text, size_t len, struct access **out, struct errtext *et)
@@ -228,12 +276,11 @@ access_parse(
 		}
 		*end = '\0';
 		error = add_rule(a, at, &why);
+		if (error == 0 && why.text[0] != '\0')
+			error = add_warning(a, number, &why);
 		if (error != 0)
 			break;
 		at = end + 1;
-		if (why.text[0] != '\0' && a->note[0] == '\0')
-			(void)snprintf(a->note, sizeof(a->note),
-			    "line %u: %.100s", number, why.text);
 		why.text[0] = '\0';
 	}
 	free(copy);
@@ -269,9 +316,13 @@ access_is_empty(const struct access *a)
 }
 
 const char *
-access_warning(const struct access *a)
+access_next_warning(const struct access *a, size_t *next)
 {
-	return a->note;
+	const char *warning = NULL;
+
+	while (warning == NULL && *next < a->count)
+		warning = a->rule[(*next)++].warning;
+	return warning;
 }
 
 /* ---- rights of a client ------------------------------------------------ */

@@ -53,11 +53,12 @@ bool access_is_empty(const struct access *);
 /* Return true if a client without a name has a right in group 1. */
 bool access_admits_everybody(const struct access *);
 /*
- * Return a warning about the first ignored line, such as "line 2: no such user
- * 'x'".  Return "" if no line was ignored.  An unknown user is not an error,
- * because the server must start even if a user was deleted.
+ * Return the next warning about a rule that probably grants nothing, such as
+ * "line 2: no such user 'x'", or NULL after the last.  Set *next to 0 before
+ * the first call.  These rules are no errors: a user may have been deleted, and
+ * keys can contain '*' and quotes.
  */
-const char *access_warning(const struct access *);
+const char *access_next_warning(const struct access *, size_t *next);
 
 /*
  * Write the rules that allow reading, for raftd-kafka: a map of `version` and

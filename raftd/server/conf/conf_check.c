@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "raftd/server/clients/access.h"
 #include "raftd/server/conf/certificates.h"
 #include "raftd/server/conf/setup_hints.h"
 
@@ -76,6 +77,20 @@ print_certificate(
 	return tls;
 }
 
+static void
+print_access_warnings(const char *path, FILE *to)
+{
+	const char *warning;
+	struct access *a;
+	size_t next = 0;
+
+	if (path[0] == '\0' || access_read_file(path, &a, NULL) < 0)
+		return;
+	while ((warning = access_next_warning(a, &next)) != NULL)
+		(void)fprintf(to, "raftd: warning: '%s': %s\n", path, warning);
+	access_free(a);
+}
+
 void
 conf_check_print(const struct conf *c, FILE *to)
 {
@@ -87,4 +102,5 @@ conf_check_print(const struct conf *c, FILE *to)
 	tls = print_certificate(&peer, CERTIFICATE_PEERS, to);
 	setup_print_hints(c, tls, to);
 	tls_free(tls);
+	print_access_warnings(c->access, to);
 }

@@ -26,8 +26,8 @@ int conf_check_switch_user(const char *file, struct errtext *);
 /* If the error text reports a denied permission, add the name of our user. */
 void conf_check_name_user(struct errtext *);
 /*
- * Print how long each certificate is valid, and the warnings of setup_hints.h.
- * Ignore unreadable files.
+ * Print how long each certificate is valid, and the warnings of setup_hints.h
+ * and about access rules.  Ignore unreadable files.
  */
 void conf_check_print(const struct conf *, FILE *);
 

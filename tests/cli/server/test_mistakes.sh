@@ -50,6 +50,28 @@ raftctl -s http://127.0.0.1:1 get k 2>err
 like "raftctl refuses a URL as an address" "$? $(cat err)" \
     "64 *is a URL: write host:port, without a scheme*"
 
+# ---- access rules that grant nothing ----------------------------------------
+
+cat >rules <<'END'
+cn:web write * site/*
+cn:web write * "site/"
+cn:web write * site/it's
+cn:'web' read
+cn:web-* read
+cn:*.example.org read
+cn:web read * *
+END
+check 'access = rules'
+is "--check-config warns of each rule with quotes or a pattern" \
+    "$? $(grep -oE 'line [0-9]|quotes|no wildcard' err | xargs)" "0 line 1 \
+no wildcard line 2 quotes line 4 quotes line 5 no wildcard line 7 no wildcard"
+raftd -n 1 -d ruled --bootstrap 1=unix:ruled.peer --access rules 2>ruled.log &
+ruled=$!
+child $ruled
+ok "a server logs these warnings" \
+    wait_for 20 grep -q 'level=warn event=access.line .*line 7' ruled.log
+kill $ruled
+
 # ---- relative paths ---------------------------------------------------------
 
 mkdir etc

@@ -647,10 +647,14 @@ static const struct {
 START_TEST(test_root_keeps_access_and_unknown_names_are_noted)
 {
 	struct access *a, *was = rules;
+	const char *warning;
+	size_t next = 0;
 
 	ck_assert_int_eq(
 	    access_parse(files[_i].text, strlen(files[_i].text), &a, NULL), 0);
-	ck_assert_str_eq(access_warning(a), files[_i].note);
+	warning = access_next_warning(a, &next);
+	ck_assert_str_eq(warning != NULL ? warning : "", files[_i].note);
+	ck_assert_ptr_null(access_next_warning(a, &next));
 	ck_assert_int_eq(access_is_empty(a), _i < 2);
 	rules = a;
 	call_with_key("put", "a");
