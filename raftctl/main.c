@@ -9,5 +9,6 @@ int
 main(int argc, char **argv)
 {
 	streams_init();
-	return cli_main(cli_command_table, cli_example_table, argc, argv);
+	return cli_main(cli_command_table, cli_subject_table, cli_example_table,
+	    argc, argv);
 }

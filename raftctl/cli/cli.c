@@ -99,6 +99,7 @@ print_examples(const char *lines)
 static void
 print_help(const struct cli *cli)
 {
+	const struct command_subject *subject = cli->subjects;
 	const struct command *c = cli->command;
 
 	if (c != NULL) {
@@ -116,8 +117,11 @@ print_help(const struct cli *cli)
 		return;
 	}
 	printf("usage: raftctl [-s ADDR,...] [-g GROUP] [-o FORMAT | -j] "
-	       "[-t TIMEOUT]\n               COMMAND ...\n\ncommands:\n");
+	       "[-t TIMEOUT]\n               COMMAND ...\n");
 	for (c = cli->commands; c->name != NULL; c++) {
+		if (subject->first != NULL &&
+		    strcmp(subject->first, c->name) == 0)
+			printf("\n%s:\n", subject++->title);
 		print_args(c->args,
 		    printf("  %s%s", c->name, c->args[0] != '\0' ? " " : ""));
 		printf("\n      %s\n", c->help);
@@ -815,10 +819,11 @@ run_command(struct cli *cli, int argc, char **argv)
 }
 
 int
-cli_main(const struct command *commands,
+cli_main(const struct command *commands, const struct command_subject *subjects,
     const struct command_examples *examples, int argc, char **argv)
 {
 	struct cli cli = {.commands = commands,
+	    .subjects = subjects,
 	    .examples = examples,
 	    .timeout_ms = TIMEOUT_MS_DEFAULT};
 	int status, closed;

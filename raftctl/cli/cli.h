@@ -22,6 +22,7 @@
 struct cli {
 	const char *program;
 	const struct command *commands; /* all commands */
+	const struct command_subject *subjects;
 	const struct command_examples *examples;
 	const struct command *command;
 	const char *endpoints;
@@ -50,14 +51,20 @@ struct command {
 	const struct program_option *options; /* the last row's name is NULL */
 };
 
+/* A heading in the list of commands, and the command that follows it. */
+struct command_subject {
+	const char *first, *title;
+};
+
 struct command_examples {
 	const char *command, *lines;
 };
 
 /*
- * Run raftctl and return its exit status.  Both tables end with a row of NULLs.
+ * Run raftctl and return its exit status.  The tables end with a row of NULLs.
  */
 int cli_main(const struct command *commands,
+    const struct command_subject *subjects,
     const struct command_examples *examples, int argc, char **argv);
 /*
  * Run another command with the settings of *cli, and return its exit status.

@@ -12,6 +12,18 @@
 
 static const struct program_option cmd_none_options[] = {{0}};
 
+const struct command_subject cli_subject_table[] = {
+    {"get", "keys"},
+    {"append", "topics"},
+    {"lease", "leases, locks and jobs"},
+    {"members", "members of the cluster"},
+    {"group", "groups and certificates"},
+    {"status", "monitoring"},
+    {"snapshot", "maintenance"},
+    {"shell", "interactive use"},
+    {0},
+};
+
 const struct command cli_command_table[] = {
     {"get", "KEY | --prefix PREFIX",
 	"print the value of a key, or all keys and values below a prefix",
@@ -66,8 +78,6 @@ const struct command cli_command_table[] = {
 	"retry QUEUE [ID...] | rm QUEUE ID...",
 	"use a job queue: add jobs, run them with retries, list failed jobs",
 	cmd_job, cmd_job_options},
-    {"status", "", "print the status of one server, or of all members with -a",
-	cmd_status, cmd_all_options},
     {"members", "", "list the members of the cluster, as seen by the leader",
 	cmd_members, cmd_none_options},
     {"add", "ID=ADDR", "add a server; it becomes a voter once it has caught up",
@@ -106,6 +116,8 @@ const struct command cli_command_table[] = {
 	"rotate STEP",
 	"create, list and renew the TLS certificates of a cluster", cmd_cert,
 	cmd_cert_options},
+    {"status", "", "print the status of one server, or of all members with -a",
+	cmd_status, cmd_all_options},
     {"wait",
 	"leader | ready | healthy | applied REV | member ID voter | key KEY",
 	"wait until a condition is true", cmd_wait, cmd_none_options},

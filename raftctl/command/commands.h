@@ -9,6 +9,7 @@
 
 /* All commands, in the order of the help text: command_list.c. */
 extern const struct command cli_command_table[];
+extern const struct command_subject cli_subject_table[];
 /* The examples of each command: command_examples.c. */
 extern const struct command_examples cli_example_table[];
 

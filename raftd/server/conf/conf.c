@@ -1,6 +1,6 @@
 /*
- * conf.c - the settings of raftd: their table, the rules for valid
- * combinations, and the usage text.
+ * conf.c - the settings of raftd: their table, and the rules for valid
+ * combinations.
  */
 #include "raftd/server/conf/conf.h"
 
@@ -612,57 +612,4 @@ conf_validate(struct conf *c, struct errtext *et)
 		    "setting 'peer-backlog' is too small to hold two requests "
 		    "of size 'gateway-request-max'");
 	return 0;
-}
-
-/* ---- usage ------------------------------------------------------------ */
-
-static void
-print_synopsis(FILE *f)
-{
-	const struct conf_setting *s;
-	char word[96];
-	int column, len;
-	size_t i;
-
-	column = fprintf(f, "usage: raftd");
-	for (i = 0; i < SETTINGS; i++) {
-		s = &conf_settings[i];
-		len = s->letter != 0
-			  ? snprintf(word, sizeof(word), "[-%c", s->letter)
-			  : snprintf(word, sizeof(word), "[--%s", s->name);
-		if (len < 0)
-			return;
-		len += snprintf(word + len, sizeof(word) - (size_t)len, "%s%s]",
-		    s->argument != NULL ? " " : "",
-		    s->argument != NULL ? s->argument : "");
-		if (column + 1 + len > 79)
-			column = fprintf(f, "\n            ") - 1;
-		column += fprintf(f, " %s", word);
-	}
-	(void)fprintf(f, "\n");
-}
-
-void
-conf_usage(FILE *f)
-{
-	const struct conf_setting *s;
-	char left[64];
-	size_t i;
-
-	print_synopsis(f);
-	(void)fprintf(f, "\n");
-	for (i = 0; i < SETTINGS; i++) {
-		s = &conf_settings[i];
-		if (s->letter != 0)
-			(void)snprintf(left, sizeof(left), "-%c, --%s %s",
-			    s->letter, s->name,
-			    s->argument != NULL ? s->argument : "");
-		else
-			(void)snprintf(left, sizeof(left), "    --%s %s",
-			    s->name, s->argument != NULL ? s->argument : "");
-		(void)fprintf(f, "  %-27s %s", left, s->help);
-		if (s->value != NULL)
-			(void)fprintf(f, "; default %s", s->value);
-		(void)fprintf(f, "\n");
-	}
 }

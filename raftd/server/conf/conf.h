@@ -163,6 +163,4 @@ const char *conf_own_address(const struct conf *);
 void conf_tls(
     const struct conf *, struct tls_files *client, struct tls_files *peer);
 
-void conf_usage(FILE *);
-
 #endif

@@ -14,6 +14,7 @@
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_file.h"
 #include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/conf/conf_usage.h"
 #include "raftd/server/conf/parse_values.h"
 
 static int

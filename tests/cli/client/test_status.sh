@@ -28,6 +28,18 @@ for word in --help --version; do
 	is "raftctl $word writes nothing to stderr" \
 	    "$(raftctl $word 2>&1 >/dev/null | wc -c)" 0
 done
+subject() { # PROGRAM ENTRY: print the heading above an entry of the help
+	"$1" --help | awk -v entry=" $2 " '/^[a-z].*:$/ { heading = $0 }
+	    /^  ([a-z]|-|    -)/ && index($0 " ", entry) { print heading; exit }'
+}
+is "raftctl --help groups the commands by subject" \
+    "$(for entry in get tail complete; do subject raftctl $entry; done | xargs)" \
+    "keys: topics: interactive use:"
+is "raftd --help groups the options by subject" \
+    "$(for entry in --client --client-tls-ca --client-output --version; do
+	subject raftd $entry
+    done | xargs)" "addresses: security: limits: other options:"
+is "the usage of raftd is short" "$(raftd --help | sed '/^$/Q' | wc -l)" 3
 ok "get --help exits with 0" raftctl get --help
 is "help prints the same text as --help" "$(raftctl help)" "$(raftctl --help)"
 is "help get prints the same text as get --help" \

@@ -10,6 +10,7 @@
 
 #include "raftd/server/conf/conf.h"
 #include "raftd/server/conf/conf_file.h"
+#include "raftd/server/conf/conf_usage.h"
 #include "raftd/server/conf/load.h"
 #include "raftd/server/conf/parse_values.h"
 #include "tests/common/suite.h"
