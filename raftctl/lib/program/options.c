@@ -45,6 +45,7 @@ static const struct {
     {"key-max", "kafka-partitions"},
     {"lease-drift", "level-max"},
     {"log-level", "log-changes"},
+    {"priority", "print-config"},
     {"storage", "store-max"},
     /* raftsnap */
     {"start", "streams"},

@@ -106,7 +106,7 @@ struct conf {
 	uint64_t group;	   /* group to serve; 0: the first group */
 	bool insecure, insecure_http;
 
-	bool check, help, version;	   /* can be set only by options */
+	bool check, print, help, version;  /* can be set only by options */
 	uint8_t source[CONF_SETTINGS_MAX]; /* enum conf_source */
 };
 

@@ -8,12 +8,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/lib/program/flush_output.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/wire.h"
 #include "raftd/server/clients/access.h"
 #include "raftd/server/conf/conf_check.h"
 #include "raftd/server/conf/conf_file.h"
 #include "raftd/server/conf/conf_mistakes.h"
+#include "raftd/server/conf/conf_print.h"
 #include "raftd/server/conf/conf_usage.h"
 #include "raftd/server/conf/parse_values.h"
 
@@ -72,6 +74,20 @@ read_sources(struct conf *c, struct errtext *et)
 	return ret;
 }
 
+static int
+print_settings(const struct conf *c)
+{
+	int error;
+
+	conf_print(c, stdout);
+	error = flush_output();
+	if (error == 0)
+		return EXIT_OK;
+	(void)fprintf(
+	    stderr, "raftd: cannot print the settings: %s\n", strerror(-error));
+	return EXIT_IO;
+}
+
 int
 conf_load(struct conf *c, int argc, char **argv)
 {
@@ -91,6 +107,7 @@ conf_load(struct conf *c, int argc, char **argv)
 		(void)printf("raftd %s\n", raftkit_version);
 		return EXIT_OK;
 	}
+	c->check |= c->print;
 	if (read_sources(c, &et) < 0) {
 		(void)fprintf(stderr, "raftd: %s\n", et.text);
 		return EXIT_CONFIG;
@@ -98,7 +115,7 @@ conf_load(struct conf *c, int argc, char **argv)
 	if (!c->check)
 		return -1;
 	conf_check_print(c, stderr);
-	return EXIT_OK;
+	return c->print ? print_settings(c) : EXIT_OK;
 }
 
 static bool

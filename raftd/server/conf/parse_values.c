@@ -63,9 +63,8 @@ units_of(enum conf_type type)
 				     : unit_none;
 }
 
-/* Format `n` in the largest unit that gives a whole number. */
-static const char *
-format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
+const char *
+conf_format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
 {
 	const struct unit *u, *best = units_of(type);
 
@@ -74,7 +73,8 @@ format_quantity(char *buf, size_t size, enum conf_type type, uint64_t n)
 		    n % u->factor == 0)
 			best = u;
 	(void)snprintf(buf, size, "%llu%s",
-	    (unsigned long long)(n / best->factor), best->name);
+	    (unsigned long long)(n / best->factor),
+	    n == 0 && type == CONF_DURATION ? "s" : best->name);
 	return buf;
 }
 
@@ -108,8 +108,8 @@ parse_quantity(const struct conf_setting *s, const char *value, uint64_t *out,
 	    v > s->max)
 		return errtext(et, -EINVAL,
 		    "'%.64s' is out of range: use %s to %s", value,
-		    format_quantity(low, sizeof(low), s->type, s->min),
-		    format_quantity(high, sizeof(high), s->type, s->max));
+		    conf_format_quantity(low, sizeof(low), s->type, s->min),
+		    conf_format_quantity(high, sizeof(high), s->type, s->max));
 	*out = v;
 	return 0;
 }

@@ -21,5 +21,8 @@ int conf_set(struct conf *, const char *name, const char *value,
  */
 int conf_parse_options(struct conf *, int argc, char **argv, struct errtext *);
 int conf_read_environment(struct conf *, struct errtext *);
+/* Format `n` in the largest unit that gives a whole number.  Return `buf`. */
+const char *conf_format_quantity(
+    char *buf, size_t size, enum conf_type, uint64_t n);
 
 #endif

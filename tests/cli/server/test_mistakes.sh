@@ -50,6 +50,26 @@ raftctl -s http://127.0.0.1:1 get k 2>err
 like "raftctl refuses a URL as an address" "$? $(cat err)" \
     "64 *is a URL: write host:port, without a scheme*"
 
+# ---- effective settings -----------------------------------------------------
+
+printf '%s\n' 'id = 1' 'dir = d' 'election = 2000ms' 'cache = 1M' >conf
+RAFT_WAL_SEGMENT= RAFT_CACHE=2048K RAFT_GRACE=1s raftd -f conf --grace 2s \
+    --print-config --bootstrap 1=unix:p,2=unix:q >printed
+is "--print-config shows the source of each setting" \
+    "$(sed '/^# defaults/Q' printed | xargs)" "# from the command line \
+bootstrap = 1=unix:p bootstrap = 2=unix:q grace = 2s # from the environment \
+cache = 2M # from the configuration file id = 1 dir = d election = 2s"
+is "--print-config shows defaults and derived values" \
+    "$(grep -E '^(# )?(peer|http|heartbeat|store-max) ' printed | xargs)" \
+    "peer = unix:p # http is not set heartbeat = 50ms # store-max is automatic"
+is "the output of --print-config is a file with the same settings" \
+    "$(RAFT_WAL_SEGMENT= raftd -f printed --print-config | grep '=' | sort)" \
+    "$(grep '=' printed | sort)"
+raftd -f printed --print-config >/dev/full 2>err
+is "--print-config reports a full disk" $? 74
+is "--print-config prints nothing for invalid settings" \
+    "$(raftd -f printed --election 10ms --print-config 2>err; echo $?)" 78
+
 # ---- access rules that grant nothing ----------------------------------------
 
 cat >rules <<'END'
