@@ -22,8 +22,9 @@ watch_batch_add(struct watch *w, json_t *event)
 {
 	struct watch_batch *b = &w->batch;
 
-	if (b->count++ == 0)
+	if (b->last == NULL)
 		b->begun_at = w->event_at;
+	b->count++;
 	json_decref(b->last);
 	b->last = event;
 	mp_buf_reset(&b->last_raw);
@@ -35,6 +36,21 @@ watch_batch_add(struct watch *w, json_t *event)
 	if (b->lines.failed || b->last_raw.failed)
 		return cli_fail(w->cli, WIRE_BUG, "out of memory");
 	return -1;
+}
+
+void
+watch_batch_force(struct watch *w, json_t *event)
+{
+	struct watch_batch *b = &w->batch;
+
+	if (b->last != NULL) {
+		json_decref(event);
+		return;
+	}
+	(void)clock_gettime(CLOCK_MONOTONIC, &w->event_at);
+	b->begun_at = w->event_at;
+	b->last = event;
+	mp_put_map(&b->last_raw, 0); /* no key and no value */
 }
 
 static uint64_t
@@ -51,7 +67,7 @@ watch_batch_wait_ms(const struct watch *w)
 	uint64_t quiet, limit;
 
 	/* Never split the changes of one revision. */
-	if (w->batch.count == 0 || w->handled != 0)
+	if (w->batch.last == NULL || w->handled != 0)
 		return UINT64_MAX;
 	if (w->batch.lines.len >= BATCH_BYTES_MAX)
 		return 0;
@@ -85,7 +101,8 @@ watch_batch_write(const struct watch *w, json_t *event, FILE *f)
 	const struct mp_buf *lines = &w->batch.lines;
 
 	(void)event;
-	return fwrite(lines->data, 1, lines->len, f) == lines->len;
+	return lines->len == 0 ||
+	       fwrite(lines->data, 1, lines->len, f) == lines->len;
 }
 
 void

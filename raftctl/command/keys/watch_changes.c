@@ -276,7 +276,7 @@ write_position(struct watch *w)
 	 * a new revision. */
 	if (w->is_topic && !w->is_unsaved)
 		return -1;
-	if (w->batch.count > 0)
+	if (w->batch.last != NULL)
 		return -1;
 	w->is_unsaved = false;
 	return w->position_key != NULL ? write_position_key(w)
@@ -645,6 +645,10 @@ report_all_keys(struct watch *w)
 	if (status >= 0)
 		return status;
 	w->synced = true;
+	/* The handler must also learn that there are no keys. */
+	if (w->settle_ms != 0)
+		watch_batch_force(w, json_pack("{s:s, s:I}", "type", "sync",
+					 "rev", (json_int_t)l.rev));
 	status = advance_position(w, l.rev);
 	return status < 0 ? report_event(w, "sync") : status;
 }

@@ -28,7 +28,7 @@
 struct watch_batch {
 	uint64_t count;
 	struct mp_buf lines;	  /* the events as JSON lines */
-	json_t *last;		  /* newest event */
+	json_t *last;		  /* newest event; NULL: no run is due */
 	struct mp_buf last_raw;	  /* newest event, as the server sent it */
 	struct timespec begun_at; /* time of the first event */
 };

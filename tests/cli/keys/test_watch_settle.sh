@@ -29,6 +29,21 @@ must_fail "a missing command ends the watch" 127 \
     raftctl watch --prefix --settle 1ms --cursor at s/ -- ./none
 is "the cursor stays before a batch that was not handled" "$(cat at)" 3
 
+is "--initial runs the command once if there are no keys" \
+    "$(RAFT_WATCH_KEY=stale timeout 30 raftctl watch --prefix --initial \
+    --settle 1ms --once none/ -- sh -c \
+    'echo $RAFT_WATCH_COUNT $RAFT_WATCH_TYPE ${RAFT_WATCH_KEY-unset} $(wc -c)')" \
+    "0 sync unset 0"
+raftctl compact "$(raftctl put -j other 1 | jq .rev)"
+resync() { # COMMAND...
+	timeout 30 raftctl watch --prefix --settle 1ms --once --cursor at \
+	    --on-compacted resync none/ -- "$@"
+}
+must_fail "a resync without keys starts the command" 127 resync ./none
+is "the cursor stays before that resync" "$(cat at)" 3
+is "the next watch repeats the resync" "$(resync echo ran)" ran
+ok "the cursor advances after the resync" [ "$(cat at)" -gt 3 ]
+
 # The writer never pauses for 100 ms, unless the machine stalls.
 yes 'incr busy' | head -n 100000 | raftctl shell >out &
 writer=$!
