@@ -446,12 +446,10 @@ print_cell(const char *text, size_t width, bool first, bool last)
 		output_text(" ");
 }
 
-#define COLUMNS_MAX 24
-
 /* The columns to print, in this order. */
 struct shown {
-	const struct output_column *column[COLUMNS_MAX];
-	size_t width[COLUMNS_MAX], count;
+	const struct output_column *column[OUTPUT_COLUMNS_MAX];
+	size_t width[OUTPUT_COLUMNS_MAX], count;
 };
 
 /* Print one line of a table, or the titles if row is NULL. */
@@ -482,43 +480,78 @@ print_row(enum output_format format, const struct shown *s, json_t *row)
 
 /*
  * Select the nonempty columns for text output.  If `errors` is true, add only
- * the "error.*" columns; otherwise, add all the others.
+ * the "error.*" columns; otherwise, add all the others.  Return true if a
+ * column was not shown before.
  */
-static void
-show_columns(struct shown *s, const struct output_table *t, bool errors)
+static bool
+show_columns(struct shown *s, struct output_table *t, bool errors)
 {
+	bool has_new = false;
 	size_t width;
 
-	for (const struct output_column *c = t->columns; c->title != NULL;
-	     c++) {
-		if ((strncmp(c->path, "error.", 6) == 0) != errors ||
-		    (width = column_width(t->rows, c)) == 0)
+	for (size_t i = 0; t->columns[i].title != NULL; i++) {
+		const struct output_column *c = &t->columns[i];
+
+		assert(i < OUTPUT_COLUMNS_MAX);
+		if ((strncmp(c->path, "error.", 6) == 0) != errors)
 			continue;
-		assert(s->count < COLUMNS_MAX);
-		s->width[s->count] = width;
+		width = column_width(t->rows, c);
+		has_new |= width > 0 && t->width[i] == 0;
+		if (width > t->width[i])
+			t->width[i] = width;
+		if (t->width[i] == 0)
+			continue;
+		s->width[s->count] = t->width[i];
 		s->column[s->count++] = c;
 	}
+	return has_new;
 }
 
+/* Print the rows of a text table that were kept, and release them. */
 static void
-print_table(const struct output_table *t)
+print_kept_rows(struct output_table *t)
 {
 	struct shown s = {.count = 0};
+	bool has_new = show_columns(&s, t, false);
 	json_t *row;
 	size_t i;
 
-	if (t->format == OUTPUT_RAW) {
-		for (; t->columns[s.count].title != NULL; s.count++) {
-			assert(s.count < COLUMNS_MAX);
-			s.column[s.count] = &t->columns[s.count];
-		}
-	} else {
-		show_columns(&s, t, false);
-		show_columns(&s, t, true);
-		if (json_array_size(t->rows) > 0)
-			print_row(t->format, &s, NULL);
+	has_new |= show_columns(&s, t, true);
+	if (has_new)
+		print_row(OUTPUT_TEXT, &s, NULL);
+	json_array_foreach(t->rows, i, row) print_row(OUTPUT_TEXT, &s, row);
+	(void)json_array_clear(t->rows);
+}
+
+/* Keep a copy of a row, without the ends of strings that a cell cannot show. */
+static void
+keep_row(struct output_table *t, json_t *record)
+{
+	json_t *row = json_copy(record), *v;
+	const char *name;
+
+	json_object_foreach(record, name, v)
+	{
+		if (json_string_length(v) > CELL_MAX + 1)
+			(void)json_object_set_new(row, name,
+			    json_stringn_nocheck(
+				json_string_value(v), CELL_MAX + 1));
 	}
-	json_array_foreach(t->rows, i, row) print_row(t->format, &s, row);
+	(void)json_array_append_new(t->rows, row);
+	if (json_array_size(t->rows) == OUTPUT_ROWS_MAX)
+		print_kept_rows(t);
+}
+
+static void
+print_raw_row(const struct output_table *t, json_t *row)
+{
+	struct shown s = {.count = 0};
+
+	for (; t->columns[s.count].title != NULL; s.count++) {
+		assert(s.count < OUTPUT_COLUMNS_MAX);
+		s.column[s.count] = &t->columns[s.count];
+	}
+	print_row(OUTPUT_RAW, &s, row);
 }
 
 size_t
@@ -540,7 +573,8 @@ output_begin(struct output_table *t, enum output_format format,
 		format = isatty(STDOUT_FILENO) ? OUTPUT_TEXT : OUTPUT_JSON;
 	if (columns == NULL && format != OUTPUT_FIELDS)
 		format = OUTPUT_JSON;
-	*t = (struct output_table){format, columns, json_array(), false};
+	*t = (struct output_table){
+	    .format = format, .columns = columns, .rows = json_array()};
 }
 
 void
@@ -552,8 +586,10 @@ output_record(struct output_table *t, json_t *record)
 		if (t->any)
 			output_text("\n");
 		print_fields(record);
-	} else
-		(void)json_array_append(t->rows, record);
+	} else if (t->format == OUTPUT_RAW)
+		print_raw_row(t, record);
+	else
+		keep_row(t, record);
 	t->any = true;
 	json_decref(record);
 }
@@ -561,8 +597,8 @@ output_record(struct output_table *t, json_t *record)
 void
 output_end(struct output_table *t)
 {
-	if (t->format == OUTPUT_TEXT || t->format == OUTPUT_RAW)
-		print_table(t);
+	if (t->format == OUTPUT_TEXT)
+		print_kept_rows(t);
 	json_decref(t->rows);
 }
 

@@ -61,20 +61,26 @@ struct output_column {
 
 /*
  * A series of records of the same kind.  In the formats "json" and "fields",
- * each record is printed immediately.  A table is printed by output_end(), when
- * the width of all columns is known.
+ * each record is printed immediately, as is each row in the format "raw".  A
+ * text table is printed in parts of OUTPUT_ROWS_MAX rows, so that its memory is
+ * bounded.  A later part can widen a column.  If it adds a column, the titles
+ * are printed again.
  *
  * The format "raw" prints all columns in the order of the array `columns`.  Add
  * new columns at the end, because scripts select columns by number.
  * tests/release/columns lists the existing columns.  Text output omits columns
  * without values, and puts the error columns last.
  */
+#define OUTPUT_ROWS_MAX 5000
+#define OUTPUT_COLUMNS_MAX 24
 struct output_table {
 	enum output_format format;
 	/* the last column's title is NULL */
 	const struct output_column *columns;
-	json_t *rows;
+	json_t *rows; /* not printed yet */
 	bool any;
+	/* width of each column in the printed rows; 0: not shown */
+	size_t width[OUTPUT_COLUMNS_MAX];
 };
 
 /*
@@ -84,14 +90,14 @@ struct output_table {
 void output_begin(
     struct output_table *, enum output_format, const struct output_column *);
 /*
- * Print a record, or keep it for output_end() if the output is a table.  Take
+ * Print a record, or keep it for later if the output is a text table.  Take
  * ownership of the caller's reference to the record.
  */
 void output_record(struct output_table *, json_t *);
-/* Return the width that the table has in text output. */
+/* Return the width that the unprinted rows have in text output. */
 size_t output_width(const struct output_table *);
 void output_end(struct output_table *);
-void output_drop(struct output_table *); /* end without printing */
+void output_drop(struct output_table *); /* discard the unprinted rows */
 
 /* Print bytes unchanged. */
 void output_bytes(const void *, size_t len);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/program/output.h"
@@ -160,6 +161,101 @@ START_TEST(test_formats_and_encodings_are_found_by_name)
 }
 END_TEST
 
+static const struct output_column columns[] = {
+    {"A", "a"}, {"B", "b"}, {"C", "c"}, {0}};
+static FILE *captured;
+static int saved_stdout;
+
+static void
+begin_capture(struct output_table *t, enum output_format format)
+{
+	captured = tmpfile();
+	ck_assert_ptr_nonnull(captured);
+	ck_assert(output_flush());
+	saved_stdout = dup(STDOUT_FILENO);
+	ck_assert_int_ge(dup2(fileno(captured), STDOUT_FILENO), 0);
+	output_begin(t, format, columns);
+}
+
+/* Check the output since the previous call. */
+static void
+assert_printed(const char *end, size_t len)
+{
+	static char text[16 * OUTPUT_ROWS_MAX];
+
+	ck_assert(output_flush());
+	ck_assert_int_eq(pread(STDOUT_FILENO, text, sizeof(text), 0), len);
+	text[len] = '\0';
+	ck_assert_str_eq(text + len - strlen(end), end);
+	ck_assert_int_eq(ftruncate(STDOUT_FILENO, 0), 0);
+	ck_assert_int_eq(lseek(STDOUT_FILENO, 0, SEEK_SET), 0);
+}
+
+static void
+end_capture(void)
+{
+	ck_assert_int_ge(dup2(saved_stdout, STDOUT_FILENO), 0);
+	(void)close(saved_stdout);
+	(void)fclose(captured);
+}
+
+static void
+add_rows(struct output_table *t, const char *a, size_t count)
+{
+	while (count-- > 0)
+		output_record(t, json_pack("{s:s, s:i}", "a", a, "c", 1));
+}
+
+START_TEST(test_long_table_is_printed_in_parts)
+{
+	struct output_table t;
+
+	begin_capture(&t, OUTPUT_TEXT);
+	add_rows(&t, "x", OUTPUT_ROWS_MAX - 1);
+	assert_printed("", 0);
+	add_rows(&t, "xxx", 1);
+	assert_printed("x    1\nxxx  1\n", (size_t)7 * (OUTPUT_ROWS_MAX + 1));
+	/* A column keeps its width, and the titles are not repeated. */
+	add_rows(&t, "x", OUTPUT_ROWS_MAX);
+	assert_printed("x    1\n", (size_t)7 * OUTPUT_ROWS_MAX);
+	output_record(&t, json_pack("{s:s, s:i}", "a", "wide", "b", 2));
+	output_end(&t);
+	assert_printed("A     B  C\nwide  2  -\n", 22);
+	end_capture();
+}
+END_TEST
+
+START_TEST(test_table_keeps_only_the_visible_part_of_a_cell)
+{
+	struct output_table t;
+	char text[1001] = "";
+
+	for (size_t i = 0; i + 1 < sizeof(text); i++)
+		text[i] = "\xc3\xa4"[i % 2];
+	begin_capture(&t, OUTPUT_TEXT);
+	output_record(&t, json_pack("{s:s}", "a", text));
+	ck_assert_uint_le(
+	    json_string_length(json_object_get(json_array_get(t.rows, 0), "a")),
+	    256);
+	output_end(&t);
+	assert_printed("\xc3\xa4\n", 2 + 254 + 1);
+	end_capture();
+}
+END_TEST
+
+START_TEST(test_raw_rows_are_printed_immediately)
+{
+	struct output_table t;
+
+	begin_capture(&t, OUTPUT_RAW);
+	add_rows(&t, "x", 1);
+	assert_printed("x\t-\t1\n", 6);
+	output_end(&t);
+	assert_printed("", 0);
+	end_capture();
+}
+END_TEST
+
 START_TEST(test_durations_require_a_unit)
 {
 	static const struct {
@@ -222,6 +318,9 @@ main(void)
 	tcase_add_test(t, test_damaged_bytes_return_null);
 	tcase_add_test(t, test_error_contains_all_keys);
 	tcase_add_test(t, test_formats_and_encodings_are_found_by_name);
+	tcase_add_test(t, test_long_table_is_printed_in_parts);
+	tcase_add_test(t, test_table_keeps_only_the_visible_part_of_a_cell);
+	tcase_add_test(t, test_raw_rows_are_printed_immediately);
 	tcase_add_test(t, test_durations_require_a_unit);
 	tcase_add_test(t, test_sizes_and_numbers_are_parsed);
 	suite_add_tcase(s, t);
