@@ -20,7 +20,8 @@ const struct command_examples cli_example_table[] = {
 	   "raftctl ls --count app/\n"
 	   "raftctl ls --sort mod_rev -r --limit 5\n"},
     {"ttl", "raftctl put --ttl 5m session/7 alice\n"
-	    "raftctl ttl session/7\n"},
+	    "raftctl ttl session/7\n"
+	    "raftctl ttl session/7 1h\n"},
     {"incr", "raftctl incr visits\n"
 	     "raftctl incr stock -12\n"},
     {"edit", "raftctl edit app/nginx.conf\n"},

@@ -47,6 +47,28 @@ must_fail "ttl exits with 1 for a missing key" 1 raftctl ttl none
 has_aged() { [ "$(raftctl ttl app/up)" -lt 600 ]; }
 ok "the remaining time decreases in an idle cluster" wait_for 30 has_aged
 
+raftctl put t value
+is "ttl KEY TIME prints nothing" "$(raftctl ttl t 10m)" ""
+like "ttl KEY TIME keeps the value" "$(raftctl get t) $(raftctl ttl t)" \
+    'value [56]??'
+is "ttl -j KEY TIME prints the new lease" \
+    "$(raftctl ttl -j t 1h | jq -c '[.ttl_ms, .lease]')" \
+    "$(raftctl get -j t | jq -c '[3600000, .lease]')"
+is "the previous lease of the key ends" "$(raftctl lease ls | wc -l)" 2
+raftctl ttl t forever
+raftctl ttl t forever
+is "ttl KEY forever removes the lease, and writes only once" \
+    "$(raftctl get -j t | jq -c '[.value, .lease, .version]')" '["value",null,4]'
+raftctl ttl t 100ms
+has_expired() { [ "$(raftctl ls --count t)" = 0 ]; }
+ok "the key expires after its new time" wait_for 30 has_expired
+for time in 1m forever; do
+	must_fail "ttl KEY $time exits with 1 for a missing key" 1 \
+	    raftctl ttl t $time
+done
+ok "ttl creates no key" has_expired
+must_fail "ttl refuses a time without a unit" 64 raftctl ttl apple 60
+
 # ---- export -----------------------------------------------------------------
 
 echo '{"key_b64":"YXBwL/8A","value_b64":"AP8="}' | raftctl import
