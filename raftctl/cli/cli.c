@@ -18,6 +18,7 @@
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/program/child.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/registry.h"
 
@@ -35,6 +36,7 @@ static const struct program_option globals[] = {
 	"time limit for COMMAND; default 5s (RAFT_TIMEOUT)"},
     {"encoding", 0, "FORM", "encoding of bytes in JSON: auto, base64 or hex"},
     {"explain", 0, NULL, "print how long each part of a request took"},
+    {"progress", 0, "FORMAT", "show progress of long work: text, json or none"},
     {"help", 'h', NULL, "print this help and exit"},
     {"version", 'V', NULL, "print the version and exit"},
     {0},
@@ -47,6 +49,7 @@ enum {
 	TIMEOUT,
 	ENCODING,
 	EXPLAIN,
+	PROGRESS,
 	HELP,
 	VERSION
 };
@@ -167,6 +170,7 @@ cli_error(struct cli *cli, const struct wire_error *e)
 	if (cli->subject != NULL)
 		(void)snprintf(
 		    subject, sizeof(subject), "group '%s': ", cli->subject);
+	meter_hide();
 	fflush(stdout);
 	if (cli->format == OUTPUT_JSON || cli->quiet)
 		print_error_json(error_json(e, subject));
@@ -315,6 +319,13 @@ apply_global_option(struct cli *cli, int option, const char *value)
 		return -1;
 	case EXPLAIN:
 		cli->explain = true;
+		return -1;
+	case PROGRESS:
+		if (meter_set_format(value) < 0)
+			return cli_usage(cli,
+			    "--progress must be text, json or none, not '%s'",
+			    value);
+		cli->progress = value;
 		return -1;
 	case HELP:
 		print_help(cli);
@@ -479,9 +490,8 @@ set_error(struct client_answer *a, enum wire_status status, const char *text)
 	return status;
 }
 
-/* Connect to the cluster, unless this command is already connected. */
-static enum wire_status
-connect_cli(struct cli *cli, struct client_answer *a)
+enum wire_status
+cli_connect(struct cli *cli, struct client_answer *a)
 {
 	const uint32_t left = cli_left_ms(cli), server_wait_ms = left / 3 + 1;
 	struct client_config config = {.endpoints = cli->endpoints,
@@ -539,7 +549,7 @@ cli_try_call(struct cli *cli, const char *method, const struct mp_buf *params,
 	struct mp_buf options;
 	uint32_t left;
 
-	if (connect_cli(cli, a) != WIRE_OK)
+	if (cli_connect(cli, a) != WIRE_OK)
 		return a->status;
 	mp_buf_init(&options);
 	if (params == NULL) {
@@ -831,9 +841,11 @@ cli_main(const struct command *commands, const struct command_subject *subjects,
 	opterr = 0;
 	cli.started_ns = mono_ns();
 	child_ignore(SIGPIPE);
+	(void)meter_set_format(NULL);
 	status = read_environment(&cli);
 	if (status < 0)
 		status = run_command(&cli, argc, argv);
+	meter_hide();
 	client_sync_close(cli.sync);
 	closed = output_close();
 	return closed != 0 ? closed : status;
@@ -850,6 +862,7 @@ cli_run_line(const struct cli *base, int argc, char **argv)
 	cli.started_ns = mono_ns();
 	optind = 0;
 	status = run_command(&cli, argc, argv);
+	meter_hide();
 	client_sync_close(cli.sync);
 	closed = output_close();
 	return closed != 0 ? closed : status;

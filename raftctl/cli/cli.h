@@ -39,6 +39,7 @@ struct cli {
 	const char *subject;	  /* group to name in error messages, or NULL */
 	bool quiet;		  /* print errors as JSON; print no progress */
 	bool explain;		  /* print how long each part of a call took */
+	const char *progress;	  /* format of --progress, or NULL */
 };
 
 struct command {
@@ -111,6 +112,11 @@ void cli_sleep(uint32_t ms);
  */
 void cli_set_time_left(struct cli *, uint32_t left_ms);
 
+/*
+ * Create cli->sync, unless it exists.  The calls below do this themselves.
+ * After an error, fill in the answer, and do not print the error.
+ */
+enum wire_status cli_connect(struct cli *, struct client_answer *);
 /*
  * Send a request, and wait for the response within the time limit.  After an
  * error, print it.  Return WIRE_OK or the error.  params may be NULL.  The

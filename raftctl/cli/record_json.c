@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/lib/program/progress_meter.h"
 
 const struct output_column cli_record_columns[] = {
     {"KEY", "key"},
@@ -116,6 +117,7 @@ cli_print_record(
 {
 	struct output_table t;
 
+	meter_hide();
 	output_begin(&t, cli->format, columns);
 	output_record(&t, record);
 	output_end(&t);

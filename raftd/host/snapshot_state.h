@@ -79,6 +79,7 @@ struct snapshots {
 	struct snap_meta meta;
 	struct mp_buf config; /* encoded configuration for `meta` */
 	uint64_t index, term, started_ns, ended_ns;
+	uint64_t written_bytes; /* of the state, before compression */
 	/* longest time for which this snapshot blocked the event thread */
 	uint64_t stall_ns;
 	/* applied bytes, wal_growth() and last applied index when the last

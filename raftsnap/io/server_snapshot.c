@@ -15,15 +15,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/await_snapshot.h"
 #include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
 #include "raftwal/file/crc32c.h"
 
 #define HASH_LEN 32
-#define SNAPSHOT_MS 60000 /* time limit for writing a snapshot */
+#define SNAPSHOT_MS 60000 /* time limit for a snapshot without progress */
 #define SNAPSHOT_TRIES 60
 #define SNAPSHOT_PAUSE_MS 50 /* lets a lagging server catch up */
 
@@ -170,6 +171,41 @@ read_snapshot_answer(struct download *r, uint64_t *index)
 	return download_select(r, &m, &r->total);
 }
 
+static bool is_snapshot_shown;
+
+/* Show the progress of the server, but only if the snapshot takes a while. */
+static void
+show_snapshot_cb(uint64_t bytes)
+{
+	if (!is_snapshot_shown)
+		meter_begin("snapshot", 0);
+	is_snapshot_shown = true;
+	meter_add(bytes);
+}
+
+static enum wire_status
+call_snapshot(struct download *r, const struct mp_buf *params)
+{
+	const struct snapshot_call call = {.method = "snapshot",
+	    .params = mp_span(params->data, params->len),
+	    .idle_ms =
+		snaptool.newest ? (uint32_t)snaptool.timeout_ms : SNAPSHOT_MS,
+	    .progress_cb = show_snapshot_cb,
+	    .stop = &snaptool_signal};
+
+	mp_buf_release(&r->answer.result);
+	r->data = mp_span("", 0);
+	is_snapshot_shown = false;
+	if (await_snapshot(r->sync, &call, &r->answer) == WIRE_OK &&
+	    is_snapshot_shown)
+		meter_end();
+	meter_hide();
+	/* This program has no exit status for a time limit. */
+	if (r->answer.status == WIRE_TIMEOUT)
+		r->answer.error.status = WIRE_UNREACHABLE;
+	return r->answer.status;
+}
+
 /*
  * Ask the server for a snapshot.  The parameter `from` is the lowest acceptable
  * snapshot index.
@@ -183,13 +219,9 @@ request_snapshot(struct download *r, struct mp_buf *b, uint64_t from)
 	mp_put_kv_bool(b, "newest", snaptool.newest);
 	for (unsigned i = 0; i < SNAPSHOT_TRIES && snaptool_signal == 0; i++) {
 		uint64_t index = 0;
-		enum wire_status s = call_server(r, "snapshot", b,
-		    snaptool.newest ? snaptool.timeout_ms : SNAPSHOT_MS);
 		int error;
 
-		if (s == WIRE_UNKNOWN)
-			continue; /* the server is still writing the snapshot */
-		if (s != WIRE_OK)
+		if (call_snapshot(r, b) != WIRE_OK)
 			return set_error(r, &r->answer.error);
 		error = read_snapshot_answer(r, &index);
 		if (error < 0 || index >= from)

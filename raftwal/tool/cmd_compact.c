@@ -163,7 +163,7 @@ compact_server(struct tool *t)
 	error = remote_open(t->server, &server, &et);
 	if (error != 0)
 		return tool_fail(t, error, "'%s': %s", t->server, et.text);
-	error = remote_call(server, "compact", &result, &status, &et);
+	error = remote_compact(server, &result, &status, &et);
 	if (error < 0) {
 		status = tool_fail(t, status, "%s", et.text);
 	} else if (mp_scan(result.p, result.len) < 0) {

@@ -8,8 +8,9 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "raftctl/lib/client/client.h"
+#include "raftctl/lib/client/await_snapshot.h"
 #include "raftctl/lib/client/settings.h"
+#include "raftctl/lib/program/progress_meter.h"
 
 struct remote {
 	struct client_sync *sync;
@@ -62,16 +63,12 @@ remote_close(struct remote *r)
 }
 
 static enum wire_status
-call_method(struct remote *r, const char *method, struct mp_span params,
-    struct mp_span *result, struct errtext *et)
+read_answer(struct remote *r, struct mp_span *result, struct errtext *et)
 {
+	const enum wire_status status = r->answer.status;
 	char text[WIRE_ERROR_TEXT_MAX];
-	enum wire_status status;
 	bool is_named;
 
-	free_answer(r);
-	status = client_sync_call(r->sync, method, params, CLIENT_READ,
-	    REMOTE_TIMEOUT_MS, &r->answer);
 	if (status != WIRE_OK) {
 		(void)wire_error_text(&r->answer.error, text);
 		/* The error text often contains the address already. */
@@ -84,6 +81,37 @@ call_method(struct remote *r, const char *method, struct mp_span params,
 	r->answered = true;
 	*result = mp_span(r->answer.result.data, r->answer.result.len);
 	return WIRE_OK;
+}
+
+static enum wire_status
+call_method(struct remote *r, const char *method, struct mp_span params,
+    struct mp_span *result, struct errtext *et)
+{
+	free_answer(r);
+	(void)client_sync_call(r->sync, method, params, CLIENT_READ,
+	    REMOTE_TIMEOUT_MS, &r->answer);
+	return read_answer(r, result, et);
+}
+
+int
+remote_compact(
+    struct remote *r, struct mp_span *result, int *status, struct errtext *et)
+{
+	const struct snapshot_call call = {.method = "compact",
+	    .idle_ms = REMOTE_TIMEOUT_MS,
+	    .progress_cb = meter_add};
+	enum wire_status st;
+
+	free_answer(r);
+	meter_begin("compact", 0);
+	if (await_snapshot(r->sync, &call, &r->answer) == WIRE_OK)
+		meter_end();
+	meter_hide();
+	st = read_answer(r, result, et);
+	/* This program has no exit status for a time limit. */
+	*status =
+	    st == WIRE_TIMEOUT ? EX_UNAVAILABLE : wire_status_info(st)->exit;
+	return st == WIRE_OK ? 0 : -EIO;
 }
 
 int

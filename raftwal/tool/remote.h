@@ -30,6 +30,9 @@ int remote_cluster(
  */
 int remote_call(struct remote *, const char *method, struct mp_span *result,
     int *status, struct errtext *);
+/* Call "compact" like remote_call(), and wait while the snapshot advances. */
+int remote_compact(
+    struct remote *, struct mp_span *result, int *status, struct errtext *);
 /* Implements repair_fetch for a struct remote. */
 int remote_fetch(void *remote, uint32_t group, uint64_t from, uint64_t to,
     struct repair_entries *, struct errtext *);

@@ -4,6 +4,8 @@
 #include "raftctl/command/inspect/take_snapshot.h"
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/lib/client/await_snapshot.h"
+#include "raftctl/lib/program/progress_meter.h"
 
 static const struct output_column columns[] = {
     {"ID", "id"},
@@ -18,12 +20,29 @@ static const struct output_column columns[] = {
 int
 take_snapshot(struct cli *cli, const char *method)
 {
-	int status;
+	const struct snapshot_call call = {.method = method,
+	    .idle_ms = (uint32_t)cli->timeout_ms,
+	    .progress_cb = meter_add};
+	struct client_answer a;
 	json_t *j;
 
-	j = cli_call_object(cli, method, &status);
-	if (j == NULL)
-		return status;
+	if (cli_connect(cli, &a) != WIRE_OK)
+		return cli_error(cli, &a.error);
+	meter_begin(method, 0);
+	if (await_snapshot(cli->sync, &call, &a) == WIRE_OK)
+		meter_end();
+	meter_hide();
+	if (cli->explain)
+		cli_print_times(cli, method, a.endpoint);
+	j = output_json(mp_span(a.result.data, a.result.len), cli->encoding);
+	mp_buf_release(&a.result);
+	if (!json_is_object(j)) {
+		json_decref(j);
+		return a.status != WIRE_OK
+			   ? cli_error(cli, &a.error)
+			   : cli_fail(cli, WIRE_PROTOCOL_ERROR,
+				 "the response to '%s' is not a map", method);
+	}
 	cli_print_record(cli, j, columns);
 	return 0;
 }

@@ -495,6 +495,25 @@ call_expired(struct call *call)
 		client_leave(cl);
 }
 
+static void
+expire_list(struct call_list *list)
+{
+	struct call *call;
+
+	while ((call = TAILQ_FIRST(list)) != NULL)
+		call_expired(call);
+}
+
+void
+client_expire_calls(struct client *cl)
+{
+	for (unsigned i = 0; i < cl->set->endpoint_count; i++)
+		expire_list(&cl->conns[i].calls);
+	expire_list(&cl->queue);
+	expire_list(&cl->held);
+	expire_list(&cl->waiting);
+}
+
 /*
  * Return the deadline for the next message from the call's server.  After this
  * deadline, the call counts as stalled.

@@ -209,6 +209,10 @@ int client_sync_open(
     const struct client_config *, struct client_sync **, struct errtext *);
 void client_sync_close(struct client_sync *);
 uint32_t client_sync_group(const struct client_sync *);
+/* Return the client, for calls that run at the same time. */
+struct client *client_sync_client(struct client_sync *);
+/* Run the event loop until all such calls have ended. */
+void client_sync_finish(struct client_sync *);
 unsigned client_sync_server(
     const struct client_sync *); /* same as client_server() */
 /*

@@ -193,6 +193,8 @@ struct client_set {
 };
 
 /* client.c */
+/* End all calls as if their deadlines had passed. */
+void client_expire_calls(struct client *);
 void client_set_deadline(
     struct client_set *, struct deadline *, uint64_t at_ns);
 /* Process the queue of the client in this turn of the event loop. */

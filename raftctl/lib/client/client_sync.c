@@ -161,6 +161,21 @@ client_sync_server(const struct client_sync *s)
 	return client_server(s->client);
 }
 
+struct client *
+client_sync_client(struct client_sync *s)
+{
+	return s->client;
+}
+
+void
+client_sync_finish(struct client_sync *s)
+{
+	while (client_pending(s->client) > 0)
+		if (event_base_loop(s->base, EVLOOP_ONCE) != 0 &&
+		    client_pending(s->client) > 0)
+			abort(); /* cannot happen: each call has a timer */
+}
+
 static void
 store_times(struct waiter *w, const struct client_reply *reply)
 {

@@ -33,6 +33,9 @@ static const struct {
     {"value-size", "values"},
     {"warmup", "watchers"},
     /* raftctl */
+    {"partition", "progress"},
+    {"prefix", "progress"},
+    {"priority", "progress"},
     {"version", "values"},
     /* raftd */
     {"gateway", "gateway-advertise"},
@@ -70,26 +73,6 @@ options_print(FILE *f, const struct program_option *o)
 	}
 }
 
-static void
-add_options(struct getopt_tables *t, const struct program_option *o, int base)
-{
-	for (int i = 0; o != NULL && o[i].name != NULL; i++) {
-		int arg = o[i].arg == NULL     ? no_argument
-			  : o[i].arg[0] == '[' ? optional_argument
-					       : required_argument;
-
-		assert(i < OPTIONS_MAX);
-		t->longs[t->count++] =
-		    (struct option){o[i].name, arg, NULL, base + i};
-		if (o[i].letter == 0 ||
-		    memchr(t->shorts, o[i].letter, t->letters) != NULL)
-			continue;
-		t->shorts[t->letters++] = (char)o[i].letter;
-		if (arg == required_argument)
-			t->shorts[t->letters++] = ':';
-	}
-}
-
 /* Return the index of a long option, or t->count if there is no such option. */
 static size_t
 find_long(const struct getopt_tables *t, const char *name)
@@ -99,6 +82,27 @@ find_long(const struct getopt_tables *t, const char *name)
 	while (i < t->count && strcmp(t->longs[i].name, name) != 0)
 		i++;
 	return i;
+}
+
+static void
+add_options(struct getopt_tables *t, const struct program_option *o, int base)
+{
+	for (int i = 0; o != NULL && o[i].name != NULL; i++) {
+		int arg = o[i].arg == NULL     ? no_argument
+			  : o[i].arg[0] == '[' ? optional_argument
+					       : required_argument;
+
+		assert(i < OPTIONS_MAX);
+		if (find_long(t, o[i].name) == t->count)
+			t->longs[t->count++] =
+			    (struct option){o[i].name, arg, NULL, base + i};
+		if (o[i].letter == 0 ||
+		    memchr(t->shorts, o[i].letter, t->letters) != NULL)
+			continue;
+		t->shorts[t->letters++] = (char)o[i].letter;
+		if (arg == required_argument)
+			t->shorts[t->letters++] = ':';
+	}
 }
 
 /* Return the next word that looks like an option, or "". */

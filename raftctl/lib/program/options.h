@@ -3,8 +3,8 @@
  * getopt_long(3).
  *
  * A program with commands has two tables: the options of the command, and those
- * that are common to all commands.  If both tables use the same letter, the
- * letter means the option of the command.
+ * that are common to all commands.  If both tables use the same letter or name,
+ * it means the option of the command.
  *
  * Long options can be abbreviated.  A new option never takes an abbreviation
  * away from a released one, see `precedence` in options.c.

@@ -22,6 +22,7 @@ static volatile sig_atomic_t is_requested;
 
 static struct {
 	const char *what; /* name of the current operation; NULL: none */
+	const char *unit; /* NULL: bytes */
 	uint64_t done, total;
 	uint64_t began_ms, printed_ms;
 	bool is_terminal, is_json;
@@ -36,17 +37,11 @@ requested_cb(int sig)
 }
 
 int
-meter_init(const char *how)
+meter_set_format(const char *how)
 {
-	/* Without SA_RESTART, the signal interrupts a blocked read, so that the
-	 * line is printed immediately. */
-	struct sigaction sa = {.sa_handler = requested_cb};
-
 	if (how != NULL && strcmp(how, "text") != 0 &&
 	    strcmp(how, "json") != 0 && strcmp(how, "none") != 0)
 		return -EINVAL;
-	(void)sigemptyset(&sa.sa_mask);
-	(void)sigaction(SIGUSR1, &sa, NULL);
 	progress.is_json = how != NULL && strcmp(how, "json") == 0;
 	progress.is_terminal = !progress.is_json &&
 			       (how == NULL || strcmp(how, "text") == 0) &&
@@ -54,11 +49,24 @@ meter_init(const char *how)
 	return 0;
 }
 
+int
+meter_init(const char *how)
+{
+	/* Without SA_RESTART, the signal interrupts a blocked read, so that the
+	 * line is printed immediately. */
+	struct sigaction sa = {.sa_handler = requested_cb};
+
+	(void)sigemptyset(&sa.sa_mask);
+	(void)sigaction(SIGUSR1, &sa, NULL);
+	return meter_set_format(how);
+}
+
 static void
 print_json_progress(uint64_t ms, bool done)
 {
 	json_t *o = json_pack("{s:s,s:I,s:o,s:f,s:b}", "what", progress.what,
-	    "bytes", (json_int_t)progress.done, "total",
+	    progress.unit != NULL ? progress.unit : "bytes",
+	    (json_int_t)progress.done, "total",
 	    progress.total > 0 ? json_integer((json_int_t)progress.total)
 			       : json_null(),
 	    "seconds", (double)ms / 1e3, "done", (int)done);
@@ -71,19 +79,24 @@ print_json_progress(uint64_t ms, bool done)
 static void
 print_text_progress(uint64_t ms, const char *end)
 {
-	double mb = (double)progress.done / 1e6;
+	const bool is_bytes = progress.unit == NULL;
+	const char *unit = is_bytes ? "MB" : progress.unit;
+	const double scale = is_bytes ? 1e6 : 1;
+	const double done = (double)progress.done / scale;
+	const int digits = is_bytes ? 1 : 0;
 	char line[COLUMNS + 1];
 	int n;
 
-	n = snprintf(line, sizeof(line), "%s: %.1f MB", progress.what, mb);
+	n = snprintf(line, sizeof(line), "%s: %.*f %s", progress.what, digits,
+	    done, unit);
 	if (progress.total > 0)
 		n += snprintf(line + n, sizeof(line) - (size_t)n,
-		    " of %.1f, %d%%", (double)progress.total / 1e6,
+		    " of %.*f, %d%%", digits, (double)progress.total / scale,
 		    (int)(100 * (double)progress.done /
 			  (double)progress.total));
-	if (ms > 0)
+	if (ms > 0 && n < COLUMNS)
 		(void)snprintf(line + n, sizeof(line) - (size_t)n,
-		    ", %.1f MB/s", mb * 1e3 / (double)ms);
+		    ", %.*f %s/s", digits, done * 1e3 / (double)ms, unit);
 	fprintf(
 	    stderr, "%s%-*s%s", *end == '\0' ? "\r" : "", COLUMNS, line, end);
 }
@@ -103,7 +116,14 @@ meter_poke(void)
 void
 meter_begin(const char *what, uint64_t total)
 {
+	meter_begin_count(what, NULL, total);
+}
+
+void
+meter_begin_count(const char *what, const char *unit, uint64_t total)
+{
 	progress.what = what;
+	progress.unit = unit;
 	progress.done = 0;
 	progress.total = total;
 	progress.began_ms = progress.printed_ms = mono_ms();

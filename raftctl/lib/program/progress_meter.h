@@ -15,7 +15,11 @@
  * for any other word.
  */
 int meter_init(const char *how);
+/* Like meter_init(), for a program that must not catch SIGUSR1. */
+int meter_set_format(const char *how);
 void meter_begin(const char *what, uint64_t total); /* total 0: unknown */
+/* Like meter_begin(), but count a `unit` such as "keys" instead of bytes. */
+void meter_begin_count(const char *what, const char *unit, uint64_t total);
 void meter_add(uint64_t bytes);
 void meter_poke(void); /* print a line if SIGUSR1 has requested it */
 void meter_hide(void); /* call this before printing anything else */

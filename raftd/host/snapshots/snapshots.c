@@ -626,7 +626,7 @@ start_snapshot(struct host *h)
 	s->index_at = h->applied;
 	s->log_most = get_log_limit(h);
 	s->used_begun = h->ops->used(h->fsm);
-	s->stall_ns = 0;
+	s->stall_ns = s->written_bytes = 0;
 	s->superseded = false;
 	error = s->config.failed ? -ENOMEM : h->ops->image(h->fsm);
 	if (error == 0) {
@@ -646,11 +646,13 @@ int
 host_snapshot_read(struct host *h, struct mp_buf *b, size_t want)
 {
 	uint64_t before = h->env.clock(h->env.ctx);
+	size_t len = b->len;
 	int more;
 
 	if (!h->snap->running || h->snap->superseded)
 		return -ECANCELED;
 	more = h->ops->image_read(h->fsm, b, want);
+	h->snap->written_bytes += b->len - len;
 	measure_stall(h, before);
 	return more;
 }
@@ -775,7 +777,7 @@ snapshot_put_state(struct host *h, struct mp_buf *b)
 {
 	const struct snapshots *s = h->snap;
 
-	mp_put_map(b, 7);
+	mp_put_map(b, 8);
 	mp_put_kv_u64(b, "count", s->count);
 	if (s->count > 0) {
 		mp_put_kv_u64(b, "index", s->held[0].file.index);
@@ -785,6 +787,7 @@ snapshot_put_state(struct host *h, struct mp_buf *b)
 		mp_put_kv_nil(b, "bytes");
 	}
 	mp_put_kv_bool(b, "running", s->running);
+	mp_put_kv_u64(b, "written_bytes", s->running ? s->written_bytes : 0);
 	mp_put_kv_u64(b, "sent_bytes", s->sent_bytes);
 	mp_put_kv_u64(b, "received_bytes", s->received_bytes);
 	snapshot_receive_put(h, b);

@@ -59,8 +59,10 @@ meaning() { # COMMAND ABBREVIATION
 	done
 }
 
-# The one exception: `ls --rev` has been an option of its own since eaff6c5d.
-contested released today | grep -vx 'raftctl ls:rev:reverse' >contested
+# `ls --rev` has been an option of its own since eaff6c5d.  The help of raftctl
+# names --prefix, but only its commands have that option.
+contested released today |
+    grep -vxE 'raftctl ls:rev:reverse|raftctl:pr?:prefix' >contested
 while IFS=: read -r command short option; do
 	is "$command --$short means --$option" \
 	    "$(meaning "$command" "$short")" "$option"

@@ -491,6 +491,49 @@ fill_store(unsigned puts, unsigned keys)
 	return true;
 }
 
+static uint64_t
+reported_snapshot_bytes(void)
+{
+	uint64_t bytes = UINT64_MAX;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_buf_init(&b);
+	snapshot_put_state(server.host, &b);
+	c = mp_cur(b.data, b.len);
+	ck_assert_int_eq(mp_read_mapping(&c, &m), 0);
+	ck_assert_int_eq(mp_get_u64(&m, "written_bytes", &bytes), 0);
+	mp_buf_release(&b);
+	return bytes;
+}
+
+START_TEST(test_status_shows_the_progress_of_a_snapshot)
+{
+	struct mp_buf piece;
+
+	for (int i = 0; i < 20; i++) {
+		send_put(20000);
+		turn(&server);
+	}
+	snapshot_take_and_cut(server.host);
+	turn_without_disk();
+	ck_assert_uint_eq(reported_snapshot_bytes(), 0);
+	mp_buf_init(&piece);
+	for (int i = 0; i < 2; i++) {
+		ck_assert_int_ge(
+		    host_snapshot_read(server.host, &piece, 100), 0);
+		ck_assert_uint_gt(piece.len, 0);
+		ck_assert_uint_eq(reported_snapshot_bytes(), piece.len);
+	}
+	mp_buf_release(&piece);
+	server.snapshot = NULL;
+	host_snapshot_done(server.host, -EIO);
+	turn_without_disk();
+	ck_assert_uint_eq(reported_snapshot_bytes(), 0);
+}
+END_TEST
+
 /* A log that has filled the disk would leave no space for the snapshot. */
 START_TEST(test_snapshot_starts_before_the_disk_is_full)
 {
@@ -2762,6 +2805,7 @@ main(void)
 	    t, test_full_disk_replaces_small_entries_with_a_snapshot);
 	tcase_add_test(t, test_unusable_snapshot_is_deleted_for_the_next_one);
 	tcase_add_test(t, test_space_check_waits_for_a_retried_snapshot);
+	tcase_add_test(t, test_status_shows_the_progress_of_a_snapshot);
 	tcase_add_test(t, test_snapshot_starts_before_the_disk_is_full);
 	tcase_add_test(t, test_store_larger_than_the_free_space_is_saved);
 	tcase_add_test(t, test_short_log_causes_no_early_snapshot);
