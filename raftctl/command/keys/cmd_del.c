@@ -9,6 +9,7 @@
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
 
 /* largest number of keys that a server accepts in a delete request */
@@ -103,6 +104,7 @@ read_del_response(struct cli *cli, struct del_args *a, struct mp_span raw)
 		return cli_fail(cli, WIRE_PROTOCOL_ERROR,
 		    "the response does not contain the outcome of 'delete'");
 	a->deleted += deleted;
+	meter_add(deleted);
 	a->refused |= !succeeded;
 	a->found_rev = 0;
 	if (mp_get(&m, "prev", &c) == 0 && mp_read_mapping(&c, &prev) == 0)
@@ -138,6 +140,7 @@ delete_batch(struct cli *cli, struct del_args *a, struct batch *b)
 	if (a->has_rev)
 		mp_put_kv_u64(&params, "if_rev", a->if_rev);
 	params.failed = params.failed || b->keys.failed;
+	cli_restart_timeout(cli);
 	if (cli_write(cli, "delete", &params, a->request_id, &answer) ==
 	    WIRE_OK)
 		status = read_del_response(
@@ -207,6 +210,7 @@ delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
 	int status = -1, any;
 
 	p->keys_only = true;
+	meter_begin_count("del", "keys", 0);
 	while (p->more && status < 0) {
 		status = pages_next(cli, p, &records, &count);
 		for (uint32_t i = 0; i < count && status < 0; i++) {
@@ -219,6 +223,8 @@ delete_matching(struct cli *cli, struct del_args *a, struct pages *p)
 	}
 	if (status < 0)
 		status = delete_batch(cli, a, &b);
+	if (status < 0)
+		meter_end();
 	mp_buf_release(&b.keys);
 	return status;
 }
@@ -274,6 +280,7 @@ count_named(struct cli *cli, struct del_args *a, int count, char **keys)
 		mp_put_bin(&params, keys[i], strlen(keys[i]));
 		mp_put_map(&params, 1);
 		mp_put_kv_bool(&params, "state", true);
+		cli_restart_timeout(cli);
 		if (cli_call(cli, "get", &params, CLIENT_READ, &answer) !=
 		    WIRE_OK)
 			status = wire_status_info(answer.status)->exit;

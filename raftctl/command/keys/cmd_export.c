@@ -6,10 +6,13 @@
  */
 #include <getopt.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/list_pages.h"
 #include "raftctl/lib/base/units.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
 
 const struct program_option cmd_export_options[] = {
@@ -40,6 +43,7 @@ export_record_cb(
 	struct export *x = ctx;
 
 	(void)key;
+	meter_add(1);
 	print_held_record(x, false);
 	x->held = cli_record_json(cli, raw);
 	if (json_object_size(x->held) == 0)
@@ -81,6 +85,16 @@ warn_of_omitted_keys(struct cli *cli, const struct pages *exported)
 	return status;
 }
 
+/* Return false if the data could mix with the progress line on a terminal. */
+static bool
+shows_progress(const struct cli *cli)
+{
+	struct stat st;
+
+	return cli->progress != NULL ||
+	       (fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode));
+}
+
 int
 cmd_export(struct cli *cli, int argc, char **argv)
 {
@@ -108,7 +122,11 @@ cmd_export(struct cli *cli, int argc, char **argv)
 	/* Fail if the revision is compacted.  Never mix two revisions. */
 	p.has_rev = true;
 	output_begin(&x.table, OUTPUT_JSON, NULL);
+	if (shows_progress(cli))
+		meter_begin_count("export", "keys", 0);
 	status = pages_each(cli, &p, export_record_cb, &x);
+	if (status < 0)
+		meter_end();
 	print_held_record(&x, status < 0);
 	output_end(&x.table);
 	pages_release(&p);

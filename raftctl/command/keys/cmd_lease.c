@@ -197,6 +197,7 @@ lease_ls(struct cli *cli, const struct lease_args *a)
 		mp_put_array(&params, 2);
 		mp_put_u64(&params, id);
 		mp_put_map(&params, 0);
+		cli_restart_timeout(cli);
 		if (cli_call(cli, "lease.list", &params, CLIENT_READ,
 			&answer) == WIRE_OK)
 			status = print_lease_page(cli, &t,

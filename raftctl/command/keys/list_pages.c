@@ -84,6 +84,8 @@ pages_next(
 	struct mp_map m;
 	int status = -1;
 
+	if (p->first_rev != 0)
+		cli_restart_timeout(cli);
 	mp_buf_release(&p->page.result);
 	mp_buf_init(&params);
 	put_list_params(&params, p);

@@ -44,8 +44,9 @@ void pages_release(struct pages *);
 void pages_start_after(struct pages *, const void *key, size_t len);
 /*
  * Read the next page.  Set *records to the first record, and *count to the
- * number of records.  The records are valid until the next call.  Return a
- * negative number if the command should continue, else the exit status.
+ * number of records.  The records are valid until the next call.  The time
+ * limit restarts for each page after the first.  Return a negative number if
+ * the command should continue, else the exit status.
  */
 int pages_next(
     struct cli *, struct pages *, struct mp_cur *records, uint32_t *count);

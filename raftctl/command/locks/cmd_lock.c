@@ -75,6 +75,7 @@ request_locks(struct cli *cli, const char *prefix, const struct mp_buf *after,
 	mp_put_map(&b, after->len > 0);
 	if (after->len > 0)
 		mp_put_kv_bin(&b, "after", after->data, after->len);
+	cli_restart_timeout(cli);
 	st = cli_call(cli, "lock.list", &b, CLIENT_READ, a);
 	mp_buf_release(&b);
 	return st;
