@@ -7,11 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/members/catch_up.h"
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/program/progress_meter.h"
 
 #define POLL_MS 50
 #define RETRY_MS 50
@@ -185,10 +187,22 @@ fail_timeout(struct cli *cli, uint64_t id, const char *goal)
 	    goal);
 }
 
+/* Return true if a line about the wait is wanted, and make room for it. */
+static bool
+begin_message(const struct cli *cli)
+{
+	if (cli->quiet ||
+	    (cli->progress != NULL && strcmp(cli->progress, "text") != 0))
+		return false;
+	meter_hide();
+	return true;
+}
+
 int
 member_wait(struct cli *cli, uint64_t id, bool voter)
 {
 	struct wire_error e = {0};
+	struct catch_up progress = {0};
 	struct members m;
 	const struct member *member;
 	uint64_t lag = UINT64_MAX;
@@ -197,16 +211,17 @@ member_wait(struct cli *cli, uint64_t id, bool voter)
 
 	for (;;) {
 		if (read_members(cli, &m, &e) == WIRE_OK) {
+			catch_up_poll(cli, &progress, &m);
 			member = find_member(&m, id);
 			if (member == NULL)
 				return cli_fail(cli, WIRE_CONDITION,
 				    "%llu is not a member",
 				    (unsigned long long)id);
 			is_reached = voter ? member->voter && !m.joint
-					   : member->in_sync &&
-						 member->lag <= MEMBERS_LAG_MAX;
-			if (!is_reached && !cli->quiet && member->lag != lag &&
-			    polls++ % POLLS_PER_MESSAGE == 0) {
+					   : member_has_caught_up(member);
+			if (!is_reached && member->lag != lag &&
+			    polls++ % POLLS_PER_MESSAGE == 0 &&
+			    begin_message(cli)) {
 				lag = member->lag;
 				fprintf(stderr,
 				    "raftctl: member %llu: %s, %llu entries "
@@ -285,15 +300,19 @@ change_run(
 {
 	struct wire_error e = {0};
 	enum wire_status status;
+	struct catch_up progress = {0};
 	json_t *answer = NULL;
+	struct members now;
 	unsigned polls = 0;
 
 	(void)json_object_set_new(change, "dry_run", json_boolean(dry_run));
 	while ((status = try_change_members(cli, change, &answer, &e)) !=
 		   WIRE_OK &&
 	       is_worth_waiting(retry, &e) && !cli_timed_out(cli)) {
-		if (!cli->quiet && polls++ % POLLS_PER_MESSAGE == 0)
+		if (polls++ % POLLS_PER_MESSAGE == 0 && begin_message(cli))
 			fprintf(stderr, "raftctl: waiting: %s\n", e.message);
+		if (read_members(cli, &now, &(struct wire_error){0}) == WIRE_OK)
+			catch_up_poll(cli, &progress, &now);
 		cli_sleep(POLL_MS);
 		/* Do not retry if no time is left: the request would time out,
 		 * and its outcome would be unknown. */
@@ -301,8 +320,10 @@ change_run(
 			break;
 	}
 	json_decref(change);
-	if (status == WIRE_OK)
+	if (status == WIRE_OK) {
+		meter_end();
 		return change_print(cli, answer, dry_run);
+	}
 	if (is_worth_waiting(retry, &e))
 		return cli_fail(cli, WIRE_TIMEOUT, "timeout: %s", e.message);
 	return cli_error(cli, &e);

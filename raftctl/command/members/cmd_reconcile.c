@@ -23,10 +23,12 @@
 #include <string.h>
 #include <time.h>
 
+#include "raftctl/command/members/catch_up.h"
 #include "raftctl/command/members/change_members.h"
 #include "raftctl/command/members/commands.h"
 #include "raftctl/command/members/declaration.h"
 #include "raftctl/command/members/placement.h"
+#include "raftctl/lib/program/progress_meter.h"
 
 #define ROUND_MS 50  /* pause between two rounds */
 #define CLOSE_MS 5   /* pause during a joint change */
@@ -297,6 +299,7 @@ print_phase(const struct members *now, enum phase p, const char *state,
 				 now->member[i].leader));
 	line = json_pack("{s:s, s:s, s:o, s:b, s:s}", "phase", phase[p], "step",
 	    state, "members", members, "joint", now->joint, "reason", reason);
+	meter_hide();
 	(void)json_dumpf(line, stdout, JSON_COMPACT);
 	(void)fputc('\n', stdout);
 	(void)fflush(stdout);
@@ -314,6 +317,7 @@ struct reconcile {
 	/* index of the joint configuration that we began, or 0 */
 	uint64_t entered;
 	enum phase joint; /* last known phase of that joint change */
+	struct catch_up progress;
 };
 
 static void
@@ -531,6 +535,7 @@ run_round(struct cli *cli, struct reconcile *rc)
 			return -1;
 		return cli_error(cli, &e);
 	}
+	catch_up_poll(cli, &rc->progress, &now);
 	print_joint_steps(rc, &now);
 	status = declaration_read(cli, &rc->file);
 	rc->bad_reads = status >= 0 ? rc->bad_reads + 1 : 0;

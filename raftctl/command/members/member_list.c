@@ -26,6 +26,10 @@ read_member_row(json_t *row, struct member *m)
 	m->contact_ms = json_is_integer(json_object_get(row, "contact_ms"))
 			    ? jsontext_u64(row, "contact_ms")
 			    : UINT64_MAX;
+	m->snapshot_sent =
+	    jsontext_u64(json_object_get(row, "snapshot"), "sent");
+	m->snapshot_total =
+	    jsontext_u64(json_object_get(row, "snapshot"), "total");
 	m->priority = jsontext_u64(row, "priority");
 	copy_member_text(m->address, sizeof(m->address), row, "address");
 	copy_member_text(m->name, sizeof(m->name), row, "name");

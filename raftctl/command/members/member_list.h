@@ -14,6 +14,8 @@ struct member {
 	uint64_t id, lag, priority;
 	/* time since the member's last message; UINT64_MAX: no message yet */
 	uint64_t contact_ms;
+	/* bytes of the snapshot that the member is receiving; 0: none */
+	uint64_t snapshot_sent, snapshot_total;
 	char address[128];
 	char name[64], zone[32];
 	bool voter, in_sync, leader, leaving, quarantined;
@@ -38,6 +40,12 @@ enum wire_status read_members(
 /* Like read_members(), for a result that the caller has already received. */
 enum wire_status parse_members(
     struct mp_span result, struct members *, struct wire_error *);
+static inline bool
+member_has_caught_up(const struct member *m)
+{
+	return m->in_sync && m->lag <= MEMBERS_LAG_MAX &&
+	       m->snapshot_total == 0;
+}
 /* Return a member, or NULL. */
 const struct member *find_member(const struct members *, uint64_t id);
 

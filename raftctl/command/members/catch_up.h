@@ -1,0 +1,31 @@
+/*
+ * catch_up.h - keep a command waiting while members catch up with the leader.
+ *
+ * A member advances while it receives or loads a snapshot, and whenever its lag
+ * is lower than before.  A member that receives entries more slowly than
+ * clients write them does not advance, because it would never catch up.
+ */
+#ifndef RAFTCTL_COMMAND_MEMBERS_CATCH_UP_H
+#define RAFTCTL_COMMAND_MEMBERS_CATCH_UP_H
+
+#include "raftctl/command/members/member_list.h"
+
+/* Must be zero at first. */
+struct catch_up {
+	/* the previous poll, in the order of the list of members */
+	struct catch_up_member {
+		uint64_t id;
+		uint64_t lowest_lag, snapshot_sent, snapshot_total;
+		uint64_t loaded_by_ms; /* deadline for loading the snapshot */
+	} member[MEMBERS_MAX];
+	uint64_t shown; /* the member on the progress meter, or 0 */
+	bool shows_snapshot;
+};
+
+/*
+ * Compare the members with the previous poll, and show their progress.  Restart
+ * the time limit if a member has advanced.
+ */
+void catch_up_poll(struct cli *, struct catch_up *, const struct members *);
+
+#endif
