@@ -2,8 +2,8 @@
  * cmd_import.c - import: load keys and values from an export or from another
  * key-value store.
  *
- * Each JSON object has a key and a value.  Several objects are stored in one
- * transaction, so that disk speed, not round trips, limits the import.
+ * Each JSON object has a key and a value.  This file reads the objects, and
+ * import_queue.c stores them.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,19 +11,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/keys/etcd_output.h"
+#include "raftctl/command/keys/import_queue.h"
 #include "raftctl/command/keys/prune_keys.h"
-#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/program/json_input.h"
+#include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
 
-/* largest number of operations in a transaction */
-#define BATCH_OPS 128
-#define BATCH_BYTES (256 * 1024) /* send a transaction at this size */
 /*
  * Limit for the length of a JSON object.  An object with the longest allowed
  * value fits, even if each byte is written as an escape sequence.
@@ -34,21 +33,24 @@ const struct program_option cmd_import_options[] = {
     {"prune", 0, "PREFIX", "delete the keys with PREFIX that the input lacks"},
     {"prune-all", 0, NULL, "delete all keys that the input lacks"},
     {"skip-leased", 0, NULL, "skip keys that had a lease or a time to live"},
-    {"dry-run", 'n', NULL, "change nothing; print the keys to be deleted"},
+    {"dry-run", 'n', NULL, "check the input and show the changes; make none"},
+    {"changes", 0, NULL, "print a record per added, changed or deleted key"},
     {0},
 };
-enum { IMPORT_PRUNE, IMPORT_PRUNE_ALL, IMPORT_SKIP_LEASED, IMPORT_DRY_RUN };
+enum {
+	IMPORT_PRUNE,
+	IMPORT_PRUNE_ALL,
+	IMPORT_SKIP_LEASED,
+	IMPORT_DRY_RUN,
+	IMPORT_CHANGES
+};
 
 struct import {
-	struct mp_buf op[BATCH_OPS]; /* {"put": {"key": k, "value": v}} */
-	/* offset in op[i] at which the key ends */
-	size_t key_end[BATCH_OPS];
-	uint64_t line[BATCH_OPS];
-	unsigned count;
-	/* bytes_max is BATCH_BYTES, or less if the server accepts less */
-	size_t bytes, bytes_max;
-	uint64_t keys, rev, skipped, leased;
-	bool skip_leased, dry_run;
+	struct import_changes changes;
+	struct import_queue queue;
+	uint64_t skipped, leased;
+	bool skip_leased;
+	bool is_offline; /* a dry run without a server checks only the input */
 	struct prune prune;
 	/* the newest field "last" was false, so more objects must follow */
 	bool expects_more;
@@ -71,121 +73,6 @@ struct import {
 	struct jsonreader in;
 };
 
-/* Return the key of an operation from put_operation(). */
-static struct mp_span
-operation_key(const struct mp_buf *op)
-{
-	struct mp_cur c = mp_cur(op->data, op->len);
-	struct mp_span key = mp_span("", 0);
-	struct mp_map m, put;
-
-	if (mp_read_mapping(&c, &m) == 0 && mp_get(&m, "put", &c) == 0 &&
-	    mp_read_mapping(&c, &put) == 0)
-		(void)mp_get_bytes(&put, "key", &key, SIZE_MAX);
-	return key;
-}
-
-/*
- * Choose the operations for the next transaction, starting at index `from`.
- * Return their count, and set *len to their total size.
- */
-static unsigned
-choose_operations(const struct import *im, unsigned from, size_t *len)
-{
-	unsigned n = 1;
-
-	*len = im->op[from].len;
-	while (from + n < im->count &&
-	       *len + im->op[from + n].len <= im->bytes_max)
-		*len += im->op[from + n++].len;
-	return n;
-}
-
-static enum wire_status
-write_operations(struct cli *cli, struct import *im, unsigned from, unsigned n)
-{
-	struct client_answer answer;
-	struct mp_buf b;
-	struct mp_cur c;
-	struct mp_map m;
-
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_map(&b, 1);
-	mp_put_str(&b, "then");
-	mp_put_array(&b, n);
-	for (unsigned i = from; i < from + n; i++)
-		mp_put_raw(&b, im->op[i].data, im->op[i].len);
-	mp_put_map(&b, 0);
-	/* the time limit applies to each transaction */
-	cli_restart_timeout(cli);
-	if (write_records(cli, "txn", &b, n, &answer) == WIRE_OK) {
-		c = mp_cur(answer.result.data, answer.result.len);
-		if (mp_read_mapping(&c, &m) == 0)
-			(void)mp_get_u64(&m, "rev", &im->rev);
-		im->keys += n;
-	} else if (answer.status != WIRE_TOO_LARGE || n == 1) {
-		(void)cli_error(cli, &answer.error);
-	}
-	mp_buf_release(&b);
-	mp_buf_release(&answer.result);
-	return answer.status;
-}
-
-/*
- * Store all queued objects.  Return a negative number if the command should
- * continue, else the exit status.
- */
-static int
-write_queue(struct cli *cli, struct import *im)
-{
-	enum wire_status st = WIRE_OK;
-	unsigned from = 0, n;
-	int status = -1;
-	size_t len;
-
-	while (from < im->count) {
-		n = choose_operations(im, from, &len);
-		st = write_operations(cli, im, from, n);
-		if (st == WIRE_OK)
-			from += n;
-		else if (st == WIRE_TOO_LARGE && n > 1)
-			/* The server has stored nothing.  Retry with smaller
-			 * transactions: the limit depends on the server's
-			 * --value-max. */
-			im->bytes_max = len / 2;
-		else
-			break;
-	}
-	if (st != WIRE_OK) {
-		status = wire_status_info(st)->exit;
-		fprintf(stderr,
-		    "raftctl: %llu keys were stored; keys on line %llu and "
-		    "later may be missing\n",
-		    (unsigned long long)im->keys,
-		    (unsigned long long)im->line[from]);
-	}
-	for (unsigned i = 0; i < im->count; i++)
-		mp_buf_release(&im->op[i]);
-	im->count = 0;
-	im->bytes = 0;
-	return status;
-}
-
-/*
- * Return true if a queued operation has the same key as `op`.  This matters
- * because a transaction can write each key only once.
- */
-static bool
-is_queued(const struct import *im, const struct mp_buf *op, size_t end)
-{
-	for (unsigned i = 0; i < im->count; i++)
-		if (im->key_end[i] == end &&
-		    memcmp(im->op[i].data, op->data, end) == 0)
-			return true;
-	return false;
-}
-
 /*
  * Return true for an object of `consul kv export`, whose value is base64.
  * Consul writes an array, so JSON lines were already converted by a script.
@@ -203,32 +90,55 @@ is_of_consul(const struct import *im, json_t *j)
 	       json_object_size(j) == 3 + optional;
 }
 
-/*
- * Append {"put": {"key": k, "value": v}} to `b`.  Set *end to the offset in `b`
- * at which the key ends.
- */
+/* Point the item's key and value into its data.  Return 0 or -ENOMEM. */
 static int
-put_operation(const struct import *im, struct mp_buf *b, json_t *j, size_t *end)
+finish_item(struct import_item *item)
 {
-	int r;
+	struct mp_cur c = mp_cur(item->data.data, item->data.len);
 
-	mp_put_map(b, 1);
-	mp_put_str(b, "put");
-	mp_put_map(b, 2);
-	mp_put_str(b, "key");
-	r = json_input_put_bytes(b, j, "key");
-	*end = b->len;
-	mp_put_str(b, "value");
-	if (r < 0)
-		return r;
-	return is_of_consul(im, j)
-		   ? json_input_put_base64(b, json_object_get(j, "value"))
-		   : json_input_put_bytes(b, j, "value");
+	return item->data.failed || mp_read_bytes(&c, &item->key) < 0 ||
+		       mp_read_bytes(&c, &item->value) < 0
+		   ? -ENOMEM
+		   : 0;
+}
+
+/* Read the key and the value of an object.  Return 0 or -errno. */
+static int
+read_item(const struct import *im, struct import_item *item, json_t *j)
+{
+	struct mp_buf *b = &item->data;
+	int r = json_input_put_bytes(b, j, "key");
+
+	if (r == 0)
+		r = is_of_consul(im, j)
+			? json_input_put_base64(b, json_object_get(j, "value"))
+			: json_input_put_bytes(b, j, "value");
+	return r == 0 ? finish_item(item) : r;
+}
+
+/* Check the limits of the protocol.  A server can have lower ones. */
+static int
+check_item(
+    struct cli *cli, const struct import *im, const struct import_item *item)
+{
+	const bool is_key = item->key.len > WIRE_KEY_LEN_MAX;
+
+	if (item->key.len == 0)
+		return cli_fail(cli, WIRE_USAGE,
+		    "'%.100s' line %llu: the key is empty", im->name,
+		    (unsigned long long)item->line);
+	if (!is_key && item->value.len <= (size_t)WIRE_VALUE_LEN_MAX)
+		return -1;
+	return cli_fail(cli, WIRE_TOO_LARGE,
+	    "'%.100s' line %llu: %s too long: %zu bytes, the limit is %u",
+	    im->name, (unsigned long long)item->line, is_key ? "key" : "value",
+	    is_key ? item->key.len : item->value.len,
+	    is_key ? WIRE_KEY_LEN_MAX : WIRE_VALUE_LEN_MAX);
 }
 
 /*
  * Return true if the key and the value in `j` are both strings.  The caller
- * passes an object that put_operation() has rejected, so true means that a
+ * passes an object that read_item() has rejected, so true means that a
  * string is invalid base64.
  */
 static bool
@@ -244,7 +154,7 @@ has_bad_base64(json_t *j)
 	return json_is_string(key) && json_is_string(value);
 }
 
-/* Report an invalid object.  `error` is the result of put_operation(). */
+/* Report an invalid object.  `error` is the result of read_item(). */
 static int
 fail_invalid_object(struct cli *cli, struct import *im, json_t *j, int error)
 {
@@ -327,31 +237,8 @@ accept_object(struct import *im, json_t *j, struct mp_span key)
 	if ((im->skip_leased || im->etcd.is_key) && had_lease(j))
 		return false;
 	count_undecoded(im, j);
-	im->keys += im->dry_run;
-	return !im->dry_run;
-}
-
-/* Queue an operation whose key ends at `end`.  Takes ownership of `op`. */
-static int
-queue_operation(struct cli *cli, struct import *im, struct mp_buf *op,
-    size_t end, uint64_t line)
-{
-	int status = -1;
-
-	if (op->failed)
-		status = cli_fail(cli, WIRE_BUG, "out of memory");
-	else if (im->count == BATCH_OPS ||
-		 im->bytes + op->len > im->bytes_max || is_queued(im, op, end))
-		status = write_queue(cli, im);
-	if (status >= 0) {
-		mp_buf_release(op);
-		return status;
-	}
-	im->bytes += op->len;
-	im->line[im->count] = line;
-	im->key_end[im->count] = end;
-	im->op[im->count++] = *op;
-	return -1;
+	im->queue.keys += im->is_offline;
+	return !im->is_offline;
 }
 
 /* Queue a put of an empty value.  With `keeps`, an existing value stays. */
@@ -359,27 +246,23 @@ static int
 queue_empty(struct cli *cli, struct import *im, struct mp_span key, bool keeps,
     uint64_t line)
 {
-	struct mp_buf op;
-	size_t end;
+	struct import_item item = {.line = line, .keeps = keeps};
 
-	mp_buf_init(&op);
-	mp_put_map(&op, 1);
-	mp_put_str(&op, "put");
-	mp_put_map(&op, 2 + keeps);
-	mp_put_kv_bin(&op, "key", key.p, key.len);
-	end = op.len;
-	mp_put_kv_bin(&op, "value", "", 0);
-	if (keeps)
-		mp_put_kv_bool(&op, "append", true);
+	mp_put_bin(&item.data, key.p, key.len);
+	mp_put_bin(&item.data, "", 0);
+	if (finish_item(&item) < 0) {
+		mp_buf_release(&item.data);
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	}
 	im->etcd.unsure += keeps;
-	return queue_operation(cli, im, &op, end, line);
+	return import_queue_add(cli, &im->queue, &item);
 }
 
 /*
  * In etcd's output, an empty value looks like the effect of --keys-only, so the
  * keys before the first value are held back.  Store these keys now.  If no key
- * has had a value, erase no existing value.  Use transactions of their own,
- * because is_queued() compares only operations of the same form.
+ * has had a value, erase no existing value.  Use batches of their own, because
+ * a key that keeps its value must not replace a queued key.
  */
 static int
 write_held(struct cli *cli, struct import *im)
@@ -393,12 +276,12 @@ write_held(struct cli *cli, struct import *im)
 	if (held->len == 0)
 		return -1;
 	c = mp_cur(held->data, held->len);
-	status = write_queue(cli, im);
+	status = import_queue_flush(cli, &im->queue);
 	while (status < 0 && mp_read_u64(&c, &line) == 0 &&
 	       mp_read_bytes(&c, &key) == 0)
 		status = queue_empty(cli, im, key, !im->etcd.has_value, line);
 	mp_buf_reset(held);
-	return status < 0 ? write_queue(cli, im) : status;
+	return status < 0 ? import_queue_flush(cli, &im->queue) : status;
 }
 
 static int
@@ -415,24 +298,19 @@ queue_object(struct cli *cli, struct import *im, json_t *j)
 {
 	bool holds = im->etcd.is_key && !im->etcd.has_value;
 	int status = holds ? -1 : write_held(cli, im), r;
-	struct mp_buf op;
-	size_t end = 0;
+	struct import_item item = {.line = jsonreader_line(&im->in)};
 
 	if (status >= 0)
 		return status;
-	mp_buf_init(&op);
-	r = put_operation(im, &op, j, &end);
-	if (r == 0 && op.failed)
-		r = -ENOMEM;
-	if (r < 0) {
-		status = fail_invalid_object(cli, im, j, r);
-	} else if (accept_object(im, j, operation_key(&op))) {
+	r = read_item(im, &item, j);
+	status = r < 0 ? fail_invalid_object(cli, im, j, r)
+		       : check_item(cli, im, &item);
+	if (status < 0 && accept_object(im, j, item.key)) {
 		if (!holds)
-			return queue_operation(
-			    cli, im, &op, end, jsonreader_line(&im->in));
-		status = hold_key(cli, im, operation_key(&op));
+			return import_queue_add(cli, &im->queue, &item);
+		status = hold_key(cli, im, item.key);
 	}
-	mp_buf_release(&op);
+	mp_buf_release(&item.data);
 	return status;
 }
 
@@ -501,7 +379,9 @@ parse_object(
 	if (j == NULL)
 		return cli_fail(
 		    cli, WIRE_DATA, "'%.100s' %s", im->name, et.text);
-	if (json_is_boolean(last))
+	/* An array has an end of its own, and jq may have filtered or sorted
+	 * the objects of an export. */
+	if (json_is_boolean(last) && im->in.split.array == 0)
 		im->expects_more = json_is_false(last);
 	im->has_end =
 	    json_is_boolean(last) || im->in.split.array != 0 || im->has_end;
@@ -542,7 +422,7 @@ import_objects(struct cli *cli, struct import *im)
 	/* After an error, still store the valid objects that came before it. */
 	last = write_held(cli, im);
 	if (last < 0)
-		last = write_queue(cli, im);
+		last = import_queue_flush(cli, &im->queue);
 	return status < 0 ? last : status;
 }
 
@@ -558,8 +438,10 @@ prune_missing_keys(struct cli *cli, struct import *im)
 		    im->prune.prefix, im->prune.prefix[0] != '\0' ? "'" : "");
 	if (im->expects_more)
 		return cli_fail(cli, WIRE_DATA,
-		    "nothing was deleted: '%.100s' is truncated: its last "
-		    "object has \"last\": false",
+		    "nothing was deleted: '%.80s' is truncated: its last "
+		    "object has \"last\": false; if you have filtered an "
+		    "export, "
+		    "make an array of it with 'jq -s'",
 		    im->name);
 	if (!im->has_end)
 		return cli_fail(cli, WIRE_DATA,
@@ -586,7 +468,10 @@ print_notes(const struct import *im, int status)
 		    "raftctl: %llu keys had a lease, but imported keys never "
 		    "expire: use --skip-leased to omit them\n",
 		    (unsigned long long)(im->leased - im->etcd.leased));
-	if (status >= 0 && im->prune.deleted > 0 && !im->dry_run)
+	if (status < 0 && im->is_offline)
+		fprintf(stderr,
+		    "raftctl: no server given: only the input was checked\n");
+	if (status >= 0 && im->prune.deleted > 0 && !im->changes.dry_run)
 		fprintf(stderr,
 		    "raftctl: %llu keys were deleted before the error\n",
 		    (unsigned long long)im->prune.deleted);
@@ -625,7 +510,10 @@ parse_import_option(struct cli *cli, int option, struct import *im)
 		im->skip_leased = true;
 		return -1;
 	case IMPORT_DRY_RUN:
-		im->dry_run = im->prune.dry_run = true;
+		im->changes.dry_run = true;
+		return -1;
+	case IMPORT_CHANGES:
+		im->changes.prints_records = true;
 		return -1;
 	}
 	if (im->prune.prefix != NULL)
@@ -637,10 +525,60 @@ parse_import_option(struct cli *cli, int option, struct import *im)
 	return -1;
 }
 
+static ssize_t
+read_input_cb(void *buf, size_t len, void *fd)
+{
+	ssize_t n = jsonreader_from_fd(buf, len, fd);
+
+	if (n > 0)
+		meter_add((uint64_t)n);
+	return n;
+}
+
+static int
+import_file(struct cli *cli, struct import *im, int fd)
+{
+	struct stat st;
+	int status;
+
+	im->in = (struct jsonreader){
+	    .fill = read_input_cb, .ctx = &fd, .len_max = OBJECT_LEN_MAX};
+	im->in.split.is_wrapper_cb = etcd_output_is_head;
+	if (cli->progress != NULL || !isatty(fd))
+		meter_begin("import", fstat(fd, &st) == 0 && S_ISREG(st.st_mode)
+					  ? (uint64_t)st.st_size
+					  : 0);
+	status = import_objects(cli, im);
+	if (status < 0)
+		meter_end();
+	mp_buf_release(&im->etcd.held);
+	jsonreader_release(&im->in);
+	im->in.ctx = NULL;
+	return status;
+}
+
+static void
+print_summary(struct cli *cli, const struct import *im)
+{
+	const uint64_t *count = im->changes.count;
+	uint64_t rev = im->prune.rev != 0 ? im->prune.rev : im->queue.rev;
+
+	cli_print_record(cli,
+	    json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "keys",
+		(json_int_t)im->queue.keys, "skipped", (json_int_t)im->skipped,
+		"rev", (json_int_t)(im->changes.dry_run ? 0 : rev), "group",
+		(json_int_t)cli_group(cli), "leased", (json_int_t)im->leased,
+		"deleted", (json_int_t)im->prune.deleted, "added",
+		(json_int_t)count[IMPORT_ADD], "changed",
+		(json_int_t)count[IMPORT_CHANGE], "unchanged",
+		(json_int_t)count[IMPORT_KEEP]),
+	    NULL);
+}
+
 int
 cmd_import(struct cli *cli, int argc, char **argv)
 {
-	struct import im = {.name = "-", .bytes_max = BATCH_BYTES};
+	struct import im = {.name = "-"};
 	int option, status, fd = STDIN_FILENO;
 
 	while ((option = cli_next_option(cli, argc, argv)) >= 0)
@@ -656,33 +594,25 @@ cmd_import(struct cli *cli, int argc, char **argv)
 		fd = open(im.name, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return cli_fail_file(cli, CLI_EXIT_INPUT, "open", im.name);
-	im.in = (struct jsonreader){
-	    .fill = jsonreader_from_fd, .ctx = &fd, .len_max = OBJECT_LEN_MAX};
-	im.in.split.is_wrapper_cb = etcd_output_is_head;
-	mp_buf_init(&im.etcd.held);
-	status = import_objects(cli, &im);
-	mp_buf_release(&im.etcd.held);
-	jsonreader_release(&im.in);
+	im.is_offline = im.changes.dry_run && !im.changes.prints_records &&
+			(cli->endpoints == NULL || cli->endpoints[0] == '\0');
+	im.queue.name = im.name;
+	im.queue.changes = im.prune.changes = &im.changes;
+	import_changes_begin(cli, &im.changes);
+	status = import_file(cli, &im, fd);
 	if (fd != STDIN_FILENO)
 		(void)close(fd);
 	if (status < 0 && im.prune.prefix != NULL)
 		status = prune_missing_keys(cli, &im);
 	prune_release(&im.prune);
+	import_changes_end(&im.changes);
 	if (status < 0 || cli->format != OUTPUT_JSON)
 		print_warnings(&im);
 	if (cli->format != OUTPUT_JSON)
 		print_notes(&im, status);
 	if (status >= 0)
 		return status;
-	if (cli_wants_record(cli))
-		cli_print_record(cli,
-		    json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "keys",
-			(json_int_t)im.keys, "skipped", (json_int_t)im.skipped,
-			"rev",
-			(json_int_t)(im.prune.rev != 0 ? im.prune.rev : im.rev),
-			"group", (json_int_t)cli_group(cli), "leased",
-			(json_int_t)im.leased, "deleted",
-			(json_int_t)im.prune.deleted),
-		    NULL);
+	if (cli_wants_record(cli) && !im.changes.prints_records)
+		print_summary(cli, &im);
 	return 0;
 }

@@ -7,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/command/keys/import_queue.h"
 #include "raftctl/command/keys/list_pages.h"
+#include "raftctl/lib/program/progress_meter.h"
 
 #define BATCH_KEYS_MAX 1000 /* the servers' limit for a delete request */
 /* fits into a request even if the servers have a small --value-max */
@@ -61,11 +63,30 @@ sort_kept_keys(const struct prune *p)
 	return keys;
 }
 
+/* Append the parameters of a transaction that only checks the deletions. */
+static void
+put_dry_deletion(struct mp_buf *b, const struct deletion *d)
+{
+	struct mp_cur c = mp_cur(d->keys.data, d->keys.len);
+	struct mp_span key;
+
+	for (uint32_t i = 0; mp_read_bytes(&c, &key) == 0; i++) {
+		if (i == 0)
+			import_begin_txn(d->prune->changes, b, key, d->count);
+		mp_put_map(b, 1);
+		mp_put_str(b, "del");
+		mp_put_map(b, 1);
+		mp_put_kv_bin(b, "key", key.p, key.len);
+	}
+}
+
 static int
 delete_queued_keys(struct cli *cli, struct deletion *d)
 {
+	const bool dry_run = d->prune->changes->dry_run;
 	struct client_answer a;
-	uint64_t deleted = 0;
+	uint64_t deleted = d->count;
+	struct mp_span key;
 	struct mp_buf b;
 	struct mp_cur c;
 	struct mp_map m;
@@ -73,19 +94,28 @@ delete_queued_keys(struct cli *cli, struct deletion *d)
 	if (d->count == 0)
 		return -1;
 	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_array(&b, d->count);
-	mp_put_raw(&b, d->keys.data, d->keys.len);
+	if (dry_run) {
+		put_dry_deletion(&b, d);
+	} else {
+		mp_put_array(&b, 2);
+		mp_put_array(&b, d->count);
+		mp_put_raw(&b, d->keys.data, d->keys.len);
+	}
 	mp_put_map(&b, 0);
 	b.failed = b.failed || d->keys.failed;
 	cli_restart_timeout(cli);
-	(void)cli_write(cli, "delete", &b, NULL, &a);
+	(void)cli_write(cli, dry_run ? "txn" : "delete", &b, NULL, &a);
 	c = mp_cur(a.result.data, a.result.len);
 	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
-		(void)mp_get_u64(&m, "deleted", &deleted);
+		(void)mp_opt_u64(&m, "deleted", &deleted);
 		(void)mp_get_u64(&m, "rev", &d->prune->rev);
+		d->prune->deleted += deleted;
+		meter_add(deleted);
+		c = mp_cur(d->keys.data, d->keys.len);
+		while (mp_read_bytes(&c, &key) == 0)
+			import_changes_add(
+			    cli, d->prune->changes, IMPORT_DELETE, key);
 	}
-	d->prune->deleted += deleted;
 	mp_buf_release(&b);
 	mp_buf_release(&a.result);
 	mp_buf_reset(&d->keys);
@@ -97,21 +127,15 @@ static int
 prune_key_cb(struct cli *cli, struct mp_span raw, struct mp_span key, void *ctx)
 {
 	struct deletion *d = ctx;
+	const uint32_t count_max =
+	    d->prune->changes->dry_run ? IMPORT_BATCH_KEYS : BATCH_KEYS_MAX;
 
 	(void)raw;
 	if (bsearch(&key, d->sorted, d->prune->kept_count, sizeof(key),
 		compare_spans) != NULL)
 		return -1;
-	if (d->prune->dry_run) {
-		d->prune->deleted++;
-		if (!cli_wants_record(cli)) {
-			output_bytes(key.p, key.len);
-			output_bytes("\n", 1);
-		}
-		return -1;
-	}
 	mp_put_bin(&d->keys, key.p, key.len);
-	if (++d->count < BATCH_KEYS_MAX && d->keys.len < BATCH_BYTES_MAX)
+	if (++d->count < count_max && d->keys.len < BATCH_BYTES_MAX)
 		return -1;
 	return delete_queued_keys(cli, d);
 }
@@ -129,9 +153,12 @@ prune_run(struct cli *cli, struct prune *p)
 		return cli_fail(cli, WIRE_BUG, "out of memory");
 	pages_init(&pages, p->prefix);
 	pages.keys_only = true;
+	meter_begin_count("prune", "keys", 0);
 	status = pages_each(cli, &pages, prune_key_cb, &d);
 	if (status < 0)
 		status = delete_queued_keys(cli, &d);
+	if (status < 0)
+		meter_end();
 	pages_release(&pages);
 	mp_buf_release(&d.keys);
 	free(d.sorted);

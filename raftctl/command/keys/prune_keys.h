@@ -6,13 +6,13 @@
 #ifndef RAFTCTL_COMMAND_KEYS_PRUNE_KEYS_H
 #define RAFTCTL_COMMAND_KEYS_PRUNE_KEYS_H
 
-#include "raftctl/cli/cli.h"
+#include "raftctl/command/keys/import_changes.h"
 
 struct prune {
 	const char *prefix; /* NULL: delete nothing */
-	bool dry_run;	    /* print the keys instead of deleting them */
-	uint64_t deleted;
-	uint64_t rev; /* revision of the last deletion, or 0 */
+	struct import_changes *changes;
+	uint64_t deleted; /* fewer than reported if other clients delete, too */
+	uint64_t rev;	  /* revision of the last deletion, or 0 */
 	/* the input's keys that begin with the prefix, as MessagePack */
 	struct mp_buf kept;
 	size_t kept_count;

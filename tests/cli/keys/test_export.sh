@@ -129,16 +129,35 @@ must_fail "import refuses an empty prefix" 64 raftctl import --prune '' "$T/app"
 
 raftctl put app/extra 1
 raftctl put app/a changed
+raftctl del app/b
 is "import -n prints the keys to be deleted" \
-    "$(raftctl import -n --skip-leased --prune app/ "$T/app")" app/extra
+    "$(raftctl import -n --skip-leased --prune app/ "$T/app" 2>"$T/err")" app/extra
+is "import -n shows all changes" "$(cut -d ' ' -f 2- "$T/err" | flat)" \
+    "would change 'app/a';would add 'app/b';would delete 'app/extra';"
+is "import --changes prints records" \
+    "$(raftctl import -n --changes --skip-leased --prune app/ "$T/app" |
+    jq -r '.action, .key' | xargs)" "change app/a add app/b delete app/extra"
 is "import -n changes nothing" \
     "$(raftctl get app/a) $(raftctl get app/extra)" "changed 1"
-is "import --prune counts the deleted keys" \
+is "import --prune counts the keys" \
     "$(raftctl import -j --skip-leased --prune app/ "$T/app" |
-    jq -c '[.keys, .leased, .deleted]')" '[3,1,1]'
+    jq -c '[.keys, .leased, .added, .changed, .unchanged, .deleted]')" \
+    '[3,1,1,1,1,1]'
 raftctl get --prefix -0 app/ >"$T/after"
 ok "import --prune restores the exported state" cmp "$T/before" "$T/after"
 is "import --prune keeps the keys outside the prefix" "$(raftctl get apple)" 3
+before=$(raftctl status -j | jq -c '[.rev, .requests.writes]')
+is "a repeated import changes nothing" \
+    "$(raftctl import --changes --skip-leased --prune app/ "$T/app")" ""
+printf '{"key":"app/a","value":"%s"}\n' default 1 | raftctl import
+is "a repeated import sends no write, also for a key that occurs twice" \
+    "$(raftctl status -j | jq -c '[.rev, .requests.writes]')" "$before"
+raftctl import "$T/app" 2>"$T/err"
+is "import removes the lease of a key with the same value" \
+    "$(raftctl ttl app/up)" forever
+jq -s 'map(select(.last | not))' "$T/app" | raftctl import --prune app/
+is "import --prune accepts an export that was filtered into an array" \
+    "$? $(raftctl ls app/ | xargs)" "0 app/a app/b app/up"
 seq 1 100 | jq -c '{key: ("long " * 400 + "\(.)"), value: ""}' | raftctl import
 echo '[{"key":"n/2000","value":"1"}]' | raftctl import --prune-all
 is "import --prune-all deletes many keys" "$(raftctl ls | head -n 3)" n/2000

@@ -169,7 +169,7 @@ like "the line number for resuming includes blank lines" \
 # ---- servers with a small request limit --------------------------------------
 
 raftlab down
-lab -n 1 -- --value-max 4K
+lab -n 1 -- --value-max 4K --store-max 6M
 objects() { # FIRST LAST BYTES
 	seq "$1" "$2" | jq -c --arg value "$(printf "%$3s" '')" \
 	    '{key: "s/\(.)", $value}'
@@ -194,6 +194,25 @@ like "the error gives the line of the long value" \
     "$(cat "$T/err")" '*50 keys were stored; keys on line 51 and later*'
 is "import stores the lines before the long value" \
     "$(raftctl ls --count s/)" 451
+for bad in '"key":"","value":""' "\"key\":\"$(printf %5000s k)\",\"value\":\"\"" \
+    "\"key\":\"dry/c\",\"value\":\"$(printf %5000s v)\""; do
+	printf '{"key":"dry/%s","value":"a secret"}\n' a b >"$T/bad"
+	echo "{$bad}" >>"$T/bad"
+	must_fail "import -n refuses an object that a server refuses" 64 \
+	    raftctl import -n "$T/bad"
+	like "import -n names the line of that object" "$(cat "$T/err")" \
+	    '*line 3: *'
+done
+is "import -n stores no key" "$(raftctl ls dry/)" ""
+is "import -n writes no value to the log" \
+    "$(grep -rl 'a secret' "$RAFT_LAB/1")" ""
+objects 1001 3000 4000 >"$T/big"
+must_fail "import -n refuses more data than the store can hold" 75 \
+    raftctl import -n "$T/big"
+like "the error says that the store would be full" "$(tail -n 1 "$T/err")" \
+    '*store would be full*'
+ok "import -n checks the input without a server" \
+    env RAFT_ENDPOINTS= raftctl import -n "$T/big"
 knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
 ok "the server reaches level 3, which has stream groups" \
     wait_for 30 knows_streams

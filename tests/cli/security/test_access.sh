@@ -77,6 +77,17 @@ must_fail "a reader cannot get a key outside its prefix" 77 \
 like "the error names the user and the key" \
     "$(cat "$T/err")" "*uid:65534 is not allowed to read 'site/a'*"
 must_fail "a reader cannot put a key" 77 nobody raftctl put public/a 2
+dry_import() { # VALUE OPTION...
+	value=$1
+	shift
+	echo "[{\"key\":\"public/b\",\"value\":\"$value\"}]" |
+	    nobody raftctl import -n "$@"
+}
+raftctl put public/b 1
+ok "import -n of unchanged keys needs only the right to read" dry_import 1
+must_fail "import -n checks the right to write" 77 dry_import 2
+must_fail "import -n checks the right to delete" 77 dry_import 1 --prune public/
+raftctl del public/b
 must_fail "a reader cannot list all keys" 77 nobody raftctl ls
 is "a reader can list its prefix" "$(nobody raftctl ls public/)" public/a
 must_fail "a reader cannot transfer the leadership" 77 nobody raftctl transfer

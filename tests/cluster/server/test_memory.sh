@@ -66,7 +66,7 @@ records() {
 		for (v = "x"; length(v) < 1000000; v = v v v v v v v v v v)
 			continue
 	}
-	{ print "{\"key\":\"" $1 "\",\"value\":\"" v "\"}" }'
+	{ print "{\"key\":\"" $1 "\",\"value\":\"" NR v "\"}" }'
 }
 seq -f k%g 170 | records >"$T/records"
 RAFT_ENDPOINTS=unix:$T/3/raftd.sock

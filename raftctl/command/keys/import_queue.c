@@ -1,0 +1,327 @@
+/*
+ * import_queue.c - store the keys of `import` in batches.
+ */
+#include "raftctl/command/keys/import_queue.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "raftctl/command/keys/write_in_parts.h"
+#include "raftctl/lib/base/jsontext.h"
+
+#define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
+#define OPERATION_OVERHEAD 32 /* bytes of a put, apart from its data */
+
+static size_t
+item_len(const struct import_item *item)
+{
+	return item->key.len + item->value.len + OPERATION_OVERHEAD;
+}
+
+/* Return BATCH_BYTES, or less if the server accepts less. */
+static size_t
+batch_bytes_max(const struct import_queue *q)
+{
+	return q->refused_bytes != 0 ? q->refused_bytes / 2 : BATCH_BYTES;
+}
+
+/* ---- comparing --------------------------------------------------------- */
+
+/* Choose the action of an item.  Return false if the record is malformed. */
+static bool
+compare_record(struct import_item *item, struct mp_span record)
+{
+	struct mp_cur c = mp_cur_span(record);
+	uint64_t lease = 0, rev;
+	struct mp_span value;
+	struct mp_map m;
+
+	if (mp_peek(&c) == MP_NIL)
+		return true;
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "mod_rev", &rev) < 0 ||
+	    mp_opt_u64(&m, "lease", &lease) < 0)
+		return false;
+	item->old_len = item->key.len + value.len;
+	item->action = item->keeps || (lease == 0 && mp_span_compare(value,
+							 item->value) == 0)
+			   ? IMPORT_KEEP
+			   : IMPORT_CHANGE;
+	if (rev > item->queue->rev)
+		item->queue->rev = rev;
+	return true;
+}
+
+static void
+set_error(struct import_queue *q, enum wire_status status, const char *text)
+{
+	q->error = (struct wire_error){.status = status};
+	(void)snprintf(q->error.message, sizeof(q->error.message), "%s", text);
+}
+
+static void
+record_cb(const struct client_reply *reply, void *ctx)
+{
+	struct import_item *item = ctx;
+	struct import_queue *q = item->queue;
+
+	if (q->error.status != WIRE_OK)
+		return;
+	if (reply->status != WIRE_OK)
+		q->error = *reply->error;
+	else if (!compare_record(item, reply->result))
+		set_error(
+		    q, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
+}
+
+static void
+begin_read(struct cli *cli, struct import_item *item)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, item->key.p, item->key.len);
+	mp_put_map(&b, 0);
+	if (b.failed || client_call(client_sync_client(cli->sync), "get",
+			    mp_span(b.data, b.len), CLIENT_READ,
+			    cli_left_ms(cli), record_cb, item) < 0)
+		set_error(item->queue, WIRE_BUG, "out of memory");
+	mp_buf_release(&b);
+}
+
+/* Read all queued keys at the same time, and choose their actions. */
+static int
+compare_items(struct cli *cli, struct import_queue *q)
+{
+	struct client_answer a;
+
+	cli_restart_timeout(cli);
+	if (cli_connect(cli, &a) != WIRE_OK)
+		return cli_error(cli, &a.error);
+	q->error.status = WIRE_OK;
+	for (unsigned i = 0; i < q->count; i++)
+		if (!q->item[i].is_replaced)
+			begin_read(cli, &q->item[i]);
+	client_sync_finish(cli->sync);
+	return q->error.status == WIRE_OK ? -1 : cli_error(cli, &q->error);
+}
+
+/* ---- writing ----------------------------------------------------------- */
+
+/* Items that one transaction covers. */
+struct part {
+	unsigned from, to;
+	unsigned writes; /* items that need a write */
+	size_t len;	 /* of these writes */
+};
+
+static bool
+needs_write(const struct import_item *item)
+{
+	return !item->is_replaced && item->action != IMPORT_KEEP;
+}
+
+/* Choose a part that begins with a write, or one item that needs no write. */
+static struct part
+choose_part(const struct import_queue *q, unsigned from)
+{
+	struct part p = {.from = from, .to = from + 1};
+
+	if (!needs_write(&q->item[from]))
+		return p;
+	for (p.to = from; p.to < q->count; p.to++) {
+		const struct import_item *item = &q->item[p.to];
+
+		if (!needs_write(item))
+			continue;
+		if (p.writes > 0 && p.len + item_len(item) > batch_bytes_max(q))
+			break;
+		p.writes++;
+		p.len += item_len(item);
+	}
+	return p;
+}
+
+/*
+ * Append a value that makes the server check this length.  The transaction of a
+ * dry run is written to the log, so it must not contain the real value.
+ */
+static void
+put_dummy_value(struct mp_buf *b, struct mp_span value, size_t *checked_len)
+{
+	if (value.len <= *checked_len)
+		value.len = 0;
+	else
+		*checked_len = value.len;
+	mp_put_kv_bin(b, "value", value.p, value.len);
+	if (!b->failed)
+		memset(b->data + b->len - value.len, 0, value.len);
+}
+
+static void
+put_operation(const struct import_queue *q, struct mp_buf *b,
+    const struct import_item *item, size_t *checked_len)
+{
+	mp_put_map(b, 1);
+	mp_put_str(b, "put");
+	mp_put_map(b, 2 + item->keeps);
+	mp_put_kv_bin(b, "key", item->key.p, item->key.len);
+	if (q->changes->dry_run)
+		put_dummy_value(b, item->value, checked_len);
+	else
+		mp_put_kv_bin(b, "value", item->value.p, item->value.len);
+	if (item->keeps)
+		mp_put_kv_bool(b, "append", true);
+}
+
+/* Send the transaction.  After an error, store it in q->error. */
+static enum wire_status
+write_part(struct cli *cli, struct import_queue *q, const struct part *p)
+{
+	size_t checked_len = q->dry.value_len;
+	struct client_answer a;
+	struct mp_buf b;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_buf_init(&b);
+	import_begin_txn(q->changes, &b, q->item[p->from].key, p->writes);
+	for (unsigned i = p->from; i < p->to; i++)
+		if (needs_write(&q->item[i]))
+			put_operation(q, &b, &q->item[i], &checked_len);
+	mp_put_map(&b, 0);
+	cli_restart_timeout(cli);
+	if (write_records(cli, "txn", &b, p->writes, &a) == WIRE_OK) {
+		c = mp_cur(a.result.data, a.result.len);
+		if (mp_read_mapping(&c, &m) == 0)
+			(void)mp_get_u64(&m, "rev", &q->rev);
+		q->dry.value_len = checked_len;
+	} else {
+		q->error = a.error;
+	}
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return a.status;
+}
+
+/*
+ * Fail if the earlier parts of a dry run would have filled the store.  Count
+ * only the bytes of keys and values, because the server's overhead is unknown.
+ */
+static int
+check_room(struct cli *cli, struct import_queue *q, const struct part *p)
+{
+	json_t *j;
+	int status;
+
+	if (!q->dry.knows_room) {
+		j = cli_call_object(cli, "status", &status);
+		if (j == NULL)
+			return status;
+		q->dry.room = jsontext_integer(j, "store_max") == 0
+				  ? INT64_MAX / 2
+				  : jsontext_integer(j, "store_max") -
+					jsontext_integer(j, "store_bytes");
+		q->dry.knows_room = true;
+		json_decref(j);
+	}
+	if (q->dry.room < 0)
+		return cli_fail(cli, WIRE_NOSPACE,
+		    "'%.100s' line %llu: the store would be full: delete keys, "
+		    "or raise the servers' --store-max",
+		    q->name, (unsigned long long)q->item[p->from].line);
+	for (unsigned i = p->from; i < p->to; i++)
+		if (needs_write(&q->item[i]))
+			q->dry.room -= (int64_t)(q->item[i].key.len +
+						 q->item[i].value.len) -
+				       (int64_t)q->item[i].old_len;
+	return -1;
+}
+
+static int
+fail_write(struct cli *cli, struct import_queue *q, const struct part *p)
+{
+	if (q->error.status != WIRE_TOO_LARGE)
+		return cli_error(cli, &q->error);
+	return cli_fail(cli, WIRE_TOO_LARGE, "'%.100s' line %llu: %.120s",
+	    q->name, (unsigned long long)q->item[p->from].line,
+	    q->error.message);
+}
+
+/* Write the items that differ.  Set *done to the number of finished items. */
+static int
+write_items(struct cli *cli, struct import_queue *q, unsigned *done)
+{
+	int status = -1;
+
+	while (*done < q->count && status < 0) {
+		const struct part p = choose_part(q, *done);
+		enum wire_status st =
+		    p.writes > 0 ? write_part(cli, q, &p) : WIRE_OK;
+
+		/* The server has stored nothing.  Retry with smaller
+		 * transactions: the limit depends on its --value-max. */
+		if (st == WIRE_TOO_LARGE && p.writes > 1) {
+			q->refused_bytes = p.len;
+			continue;
+		}
+		if (st != WIRE_OK)
+			status = fail_write(cli, q, &p);
+		else if (q->changes->dry_run && p.writes > 0)
+			status = check_room(cli, q, &p);
+		for (; status < 0 && *done < p.to; ++*done)
+			if (!q->item[*done].is_replaced)
+				import_changes_add(cli, q->changes,
+				    q->item[*done].action, q->item[*done].key);
+	}
+	return status;
+}
+
+int
+import_queue_flush(struct cli *cli, struct import_queue *q)
+{
+	int status = q->count > 0 ? compare_items(cli, q) : -1;
+	unsigned done = 0;
+
+	if (status < 0)
+		status = write_items(cli, q, &done);
+	q->keys += done;
+	if (status >= 0 && !q->changes->dry_run)
+		fprintf(stderr,
+		    "raftctl: %llu keys were stored; keys on line %llu and "
+		    "later may be missing\n",
+		    (unsigned long long)q->keys,
+		    (unsigned long long)q->item[done].line);
+	for (unsigned i = 0; i < q->count; i++)
+		mp_buf_release(&q->item[i].data);
+	q->count = 0;
+	q->bytes = 0;
+	return status;
+}
+
+int
+import_queue_add(
+    struct cli *cli, struct import_queue *q, struct import_item *item)
+{
+	int status = -1;
+
+	if (q->count == IMPORT_BATCH_KEYS ||
+	    q->bytes + item_len(item) > BATCH_BYTES)
+		status = import_queue_flush(cli, q);
+	if (status >= 0) {
+		mp_buf_release(&item->data);
+		return status;
+	}
+	/* A transaction can write each key only once. */
+	for (unsigned i = 0; i < q->count; i++)
+		if (q->item[i].key.len == item->key.len &&
+		    memcmp(q->item[i].key.p, item->key.p, item->key.len) == 0)
+			q->item[i].is_replaced = true;
+	item->action = IMPORT_ADD;
+	item->queue = q;
+	q->bytes += item_len(item);
+	q->item[q->count++] = *item;
+	return -1;
+}
