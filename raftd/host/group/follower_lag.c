@@ -46,10 +46,23 @@ members_lag(const struct host *h, uint64_t id)
 	return h->st.last > ps.match ? h->st.last - ps.match : 0;
 }
 
+/* Return true if the member receives a snapshot, or may still need one. */
+static bool
+needs_snapshot(const struct host *h, uint64_t id)
+{
+	struct raft_peer_status ps;
+
+	return id != h->opt.id && raft_peer_status(h->raft, id, &ps) == 0 &&
+	       (ps.state == RAFT_SNAPSHOTTING ||
+		   (ps.match == 0 && h->st.first > 1));
+}
+
 bool
 members_lag_within(const struct host *h, uint64_t id, uint64_t lag_max)
 {
-	return members_is_reachable(h, id) && members_lag(h, id) <= lag_max;
+	/* A snapshot of few entries can be large. */
+	return members_is_reachable(h, id) && members_lag(h, id) <= lag_max &&
+	       !needs_snapshot(h, id);
 }
 
 uint64_t

@@ -95,7 +95,10 @@ uint64_t members_match(const struct host *, uint64_t id);
  * position, for example after the link has closed, count all entries.
  */
 uint64_t members_lag(const struct host *, uint64_t id);
-/* Return true if the member is reachable and lacks at most lag_max entries. */
+/*
+ * Return true if the member is reachable, lacks at most lag_max entries, and
+ * needs no snapshot.
+ */
 bool members_lag_within(const struct host *, uint64_t id, uint64_t lag_max);
 /*
  * Return true if the member's lag is small, measured either in entries or in
