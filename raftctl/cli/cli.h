@@ -22,6 +22,7 @@
 struct cli {
 	const char *program;
 	const struct command *commands; /* all commands */
+	const struct command_subject *subjects;
 	const struct command_examples *examples;
 	const struct command *command;
 	const char *endpoints;
@@ -39,6 +40,7 @@ struct cli {
 	bool quiet;		  /* print errors as JSON; print no progress */
 	bool explain;		  /* print how long each part of a call took */
 	const char *traceparent;  /* from the environment, or NULL */
+	const char *progress;	  /* format of --progress, or NULL */
 };
 
 struct command {
@@ -51,14 +53,20 @@ struct command {
 	const struct program_option *options; /* the last row's name is NULL */
 };
 
+/* A heading in the list of commands, and the command that follows it. */
+struct command_subject {
+	const char *first, *title;
+};
+
 struct command_examples {
 	const char *command, *lines;
 };
 
 /*
- * Run raftctl and return its exit status.  Both tables end with a row of NULLs.
+ * Run raftctl and return its exit status.  The tables end with a row of NULLs.
  */
 int cli_main(const struct command *commands,
+    const struct command_subject *subjects,
     const struct command_examples *examples, int argc, char **argv);
 /*
  * Run another command with the settings of *cli, and return its exit status.
@@ -105,6 +113,11 @@ void cli_sleep(uint32_t ms);
  */
 void cli_set_time_left(struct cli *, uint32_t left_ms);
 
+/*
+ * Create cli->sync, unless it exists.  The calls below do this themselves.
+ * After an error, fill in the answer, and do not print the error.
+ */
+enum wire_status cli_connect(struct cli *, struct client_answer *);
 /*
  * Send a request, and wait for the response within the time limit.  After an
  * error, print it.  Return WIRE_OK or the error.  params may be NULL.  The

@@ -12,6 +12,18 @@
 
 static const struct program_option cmd_none_options[] = {{0}};
 
+const struct command_subject cli_subject_table[] = {
+    {"get", "keys"},
+    {"append", "topics"},
+    {"lease", "leases, locks and jobs"},
+    {"members", "members of the cluster"},
+    {"group", "groups and certificates"},
+    {"status", "monitoring"},
+    {"snapshot", "maintenance"},
+    {"shell", "interactive use"},
+    {0},
+};
+
 const struct command cli_command_table[] = {
     {"get", "KEY | --prefix PREFIX",
 	"print the value of a key, or all keys and values below a prefix",
@@ -22,8 +34,9 @@ const struct command cli_command_table[] = {
     {"del", "KEY... | --prefix P | --range A B | --all", "delete keys", cmd_del,
 	cmd_del_options},
     {"ls", "[PREFIX]", "list the keys, sorted by name", cmd_ls, cmd_ls_options},
-    {"ttl", "KEY", "print the number of seconds until a key expires", cmd_ttl,
-	cmd_none_options},
+    {"ttl", "KEY [TIME|forever]",
+	"print the seconds until a key expires, or set its time to live",
+	cmd_ttl, cmd_none_options},
     {"incr", "KEY [N]",
 	"add N (default 1) to the number stored in KEY and print the result",
 	cmd_incr, cmd_incr_options},
@@ -66,8 +79,6 @@ const struct command cli_command_table[] = {
 	"retry QUEUE [ID...] | rm QUEUE ID...",
 	"use a job queue: add jobs, run them with retries, list failed jobs",
 	cmd_job, cmd_job_options},
-    {"status", "", "print the status of one server, or of all members with -a",
-	cmd_status, cmd_all_options},
     {"members", "", "list the members of the cluster, as seen by the leader",
 	cmd_members, cmd_none_options},
     {"add", "ID=ADDR", "add a server; it becomes a voter once it has caught up",
@@ -106,6 +117,8 @@ const struct command cli_command_table[] = {
 	"rotate STEP",
 	"create, list and renew the TLS certificates of a cluster", cmd_cert,
 	cmd_cert_options},
+    {"status", "", "print the status of one server, or of all members with -a",
+	cmd_status, cmd_all_options},
     {"wait",
 	"leader | ready | healthy | applied REV | member ID voter | key KEY",
 	"wait until a condition is true", cmd_wait, cmd_none_options},

@@ -495,6 +495,25 @@ call_expired(struct call *call)
 		client_leave(cl);
 }
 
+static void
+expire_list(struct call_list *list)
+{
+	struct call *call;
+
+	while ((call = TAILQ_FIRST(list)) != NULL)
+		call_expired(call);
+}
+
+void
+client_expire_calls(struct client *cl)
+{
+	for (unsigned i = 0; i < cl->set->endpoint_count; i++)
+		expire_list(&cl->conns[i].calls);
+	expire_list(&cl->queue);
+	expire_list(&cl->held);
+	expire_list(&cl->waiting);
+}
+
 /*
  * Return the deadline for the next message from the call's server.  After this
  * deadline, the call counts as stalled.
@@ -896,9 +915,9 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		    found != NULL ? found : config->endpoints, &set->endpoints,
 		    &set->endpoint_count, et);
 	free(found);
-	if (r == 0)
-		r = tls_from_environment(
-		    set->endpoints, set->endpoint_count, &set->tls, et);
+	if (r == 0 && tls_from_environment(set->endpoints, set->endpoint_count,
+			  &set->tls, et) < 0)
+		r = -ENOKEY;
 	group = client_group(config->group);
 	if (r == 0 && group != NULL && (set->group = strdup(group)) == NULL)
 		r = -ENOMEM;

@@ -124,8 +124,8 @@ struct client_reply {
 typedef void client_cb(const struct client_reply *, void *ctx);
 
 /*
- * Return 0, -ENOMEM, -EINVAL or -EHOSTUNREACH.  For the last two errors, the
- * errtext contains a message for the user.
+ * Return 0, -ENOMEM, -EINVAL, -EHOSTUNREACH, or -ENOKEY if the TLS settings are
+ * unusable.  Except for -ENOMEM, the errtext contains a message for the user.
  */
 int client_set_new(struct event_base *, const struct client_config *,
     struct client_set **, struct errtext *);
@@ -218,6 +218,10 @@ int client_sync_open(
     const struct client_config *, struct client_sync **, struct errtext *);
 void client_sync_close(struct client_sync *);
 uint32_t client_sync_group(const struct client_sync *);
+/* Return the client, for calls that run at the same time. */
+struct client *client_sync_client(struct client_sync *);
+/* Run the event loop until all such calls have ended. */
+void client_sync_finish(struct client_sync *);
 unsigned client_sync_server(
     const struct client_sync *); /* same as client_server() */
 /*

@@ -108,7 +108,7 @@ struct conf {
 	uint64_t group;	   /* group to serve; 0: the first group */
 	bool insecure, insecure_http;
 
-	bool check, help, version;	   /* can be set only by options */
+	bool check, print, help, version;  /* can be set only by options */
 	uint8_t source[CONF_SETTINGS_MAX]; /* enum conf_source */
 };
 
@@ -164,7 +164,5 @@ const char *conf_own_address(const struct conf *);
  */
 void conf_tls(
     const struct conf *, struct tls_files *client, struct tls_files *peer);
-
-void conf_usage(FILE *);
 
 #endif

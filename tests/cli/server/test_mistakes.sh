@@ -23,6 +23,8 @@ bootstrap = 1=[::1]:1;2=[::1]:2|a comma is missing
 bootstrap = 1=unix:/a 2=unix:/b|a comma is missing
 bootstrap = 1=/a 2=/b|a comma is missing
 join = localhost:1 localhost:2|a comma is missing
+bootstrap = 1=http://localhost:2380|is a URL: write host:port, without a scheme
+client = https://localhost|is a URL
 bootstrap = 1=localhost:1,2=localhost:1|servers 1 and 2 have the same address
 bootstrap = 1=unix:/a,2=/b,3=/a|servers 1 and 3 have the same address
 dir = /var/lib/onepeer = localhost:1|conf:4: *newline is missing before 'peer'
@@ -43,6 +45,52 @@ END
 raftd -n 1 -d d --bootstrap 1=localhost:1 -c localhost:1 --check-config 2>err
 like "raftd names the client port in 'bootstrap'" "$? $(cat err)" \
     "78 *same address*'bootstrap'*need different ports"
+
+raftctl -s http://127.0.0.1:1 get k 2>err
+like "raftctl refuses a URL as an address" "$? $(cat err)" \
+    "64 *is a URL: write host:port, without a scheme*"
+
+# ---- effective settings -----------------------------------------------------
+
+printf '%s\n' 'id = 1' 'dir = d' 'election = 2000ms' 'cache = 1M' >conf
+RAFT_WAL_SEGMENT= RAFT_CACHE=2048K RAFT_GRACE=1s raftd -f conf --grace 2s \
+    --print-config --bootstrap 1=unix:p,2=unix:q >printed
+is "--print-config shows the source of each setting" \
+    "$(sed '/^# defaults/Q' printed | xargs)" "# from the command line \
+bootstrap = 1=unix:p bootstrap = 2=unix:q grace = 2s # from the environment \
+cache = 2M # from the configuration file id = 1 dir = d election = 2s"
+is "--print-config shows defaults and derived values" \
+    "$(grep -E '^(# )?(peer|http|heartbeat|store-max) ' printed | xargs)" \
+    "peer = unix:p # http is not set heartbeat = 50ms # store-max is automatic"
+is "the output of --print-config is a file with the same settings" \
+    "$(RAFT_WAL_SEGMENT= raftd -f printed --print-config | grep '=' | sort)" \
+    "$(grep '=' printed | sort)"
+raftd -f printed --print-config >/dev/full 2>err
+is "--print-config reports a full disk" $? 74
+is "--print-config prints nothing for invalid settings" \
+    "$(raftd -f printed --election 10ms --print-config 2>err; echo $?)" 78
+
+# ---- access rules that grant nothing ----------------------------------------
+
+cat >rules <<'END'
+cn:web write * site/*
+cn:web write * "site/"
+cn:web write * site/it's
+cn:'web' read
+cn:web-* read
+cn:*.example.org read
+cn:web read * *
+END
+check 'access = rules'
+is "--check-config warns of each rule with quotes or a pattern" \
+    "$? $(grep -oE 'line [0-9]|quotes|no wildcard' err | xargs)" "0 line 1 \
+no wildcard line 2 quotes line 4 quotes line 5 no wildcard line 7 no wildcard"
+raftd -n 1 -d ruled --bootstrap 1=unix:ruled.peer --access rules 2>ruled.log &
+ruled=$!
+child $ruled
+ok "a server logs these warnings" \
+    wait_for 20 grep -q 'level=warn event=access.line .*line 7' ruled.log
+kill $ruled
 
 # ---- relative paths ---------------------------------------------------------
 
