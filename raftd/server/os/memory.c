@@ -119,6 +119,17 @@ get_cgroup_limit(const char *root)
 	return limit;
 }
 
+/* Return a limit of getrlimit(2), or 0 if it is not set. */
+static uint64_t
+get_process_limit(int resource)
+{
+	struct rlimit r;
+
+	if (getrlimit(resource, &r) < 0 || r.rlim_cur == RLIM_INFINITY)
+		return 0;
+	return r.rlim_cur;
+}
+
 uint64_t
 memory_limit_below(const char *root)
 {
@@ -130,14 +141,13 @@ memory_limit(void)
 {
 	uint64_t limit = memory_limit_below("");
 	struct sysinfo machine_is;
-	struct rlimit r;
 
 	/* Also use sysinfo(2), because the systemd setting ProcSubset= can hide
 	 * /proc/meminfo from a service, see systemd.exec(5). */
 	if (sysinfo(&machine_is) == 0)
 		limit = min_limit(
 		    limit, (uint64_t)machine_is.totalram * machine_is.mem_unit);
-	if (getrlimit(RLIMIT_AS, &r) == 0 && r.rlim_cur != RLIM_INFINITY)
-		limit = min_limit(limit, r.rlim_cur);
-	return limit;
+	/* Since Linux 4.7, RLIMIT_DATA also limits private mappings. */
+	limit = min_limit(limit, get_process_limit(RLIMIT_DATA));
+	return min_limit(limit, get_process_limit(RLIMIT_AS));
 }

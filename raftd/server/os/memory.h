@@ -8,8 +8,8 @@
 
 /*
  * Return how many bytes of memory this process can use.  The result is the
- * minimum of the machine's physical memory, the cgroup limits and the address
- * space limit (ulimit -v).  Return 0 if all of them are unknown.
+ * minimum of the machine's physical memory, the cgroup limits and the limits of
+ * the process (ulimit -v and -d).  Return 0 if all of them are unknown.
  */
 uint64_t memory_limit(void);
 /*

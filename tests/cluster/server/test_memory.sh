@@ -86,14 +86,16 @@ ok "the log of the upgraded server suggests setting store-max" \
 
 # ---- groups share the memory for old revisions ------------------------------
 
-# A tenth of the address space, 102 MB, is for old revisions.
+# A tenth of the limit, 102 MB, is for old revisions.
 (
-	ulimit -v 1000000
+	ulimit -d 1000000
 	exec raftd -n 4 -d "$T/4" --bootstrap "4=unix:$T/4.peer" 2>"$T/4.log"
 ) &
 child $!
 RAFT_ENDPOINTS=unix:$T/4/raftd.sock
-ok "a server starts with an address space of 1 GB" raftctl -t 20s wait ready
+ok "a server starts with a data limit of 1 GB" raftctl -t 20s wait ready
+ok "the store limit is two fifths of the data limit" wait_for 20 sh -c \
+    'raftctl status -j | jq_true ".store_max == 409600000"'
 for group in one two; do
 	raftctl -t 20s group add $group >/dev/null
 done
