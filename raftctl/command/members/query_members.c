@@ -182,6 +182,23 @@ is_listed(const struct query *queries, unsigned count, const char *text)
 	return false;
 }
 
+/* Return true if a member has this address, apart from the name's final dot. */
+static bool
+is_member_address(
+    const struct query *queries, unsigned count, const struct endpoint *e)
+{
+	const char *dot = strstr(e->text, ".:");
+	char text[ENDPOINT_TEXT_MAX];
+
+	if (is_listed(queries, count, e->text))
+		return true;
+	if (dot == NULL)
+		return false;
+	(void)snprintf(text, sizeof(text), "%.*s%s", (int)(dot - e->text),
+	    e->text, dot + 1);
+	return is_listed(queries, count, text);
+}
+
 /*
  * Add a row for each endpoint that the user gave, unless it is a known member
  * address.  Always add a row for a Unix socket, because a member with the same
@@ -204,7 +221,7 @@ add_named(struct cli *cli, struct member_answers *s, struct query *queries)
 	for (unsigned i = 0; i < n; i++) {
 		is_here |= is_path(v[i].text);
 		if (is_path(v[i].text) ||
-		    !is_listed(queries, s->count, v[i].text))
+		    !is_member_address(queries, s->count, &v[i]))
 			(void)add_row(s, queries, 0, v[i].text);
 	}
 	free(v);

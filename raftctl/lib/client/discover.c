@@ -27,6 +27,8 @@
 #define TRIES 3 /* number of queries to each DNS server */
 /* pause before a retry if no DNS server could be reached */
 #define AGAIN_MS 100
+/* time limit of a lookup if the list has other entries; covers three servers */
+#define SHARED_MS_MAX 2000
 #define RECORDS_MAX 64
 #define SOCKETS_MAX 8 /* sockets that c-ares uses for one query */
 
@@ -114,32 +116,17 @@ static int
 query_srv(const char *name, int64_t end_ms, struct service *l)
 {
 	ares_channel channel;
-	int status = open_channel(&channel);
-
-	if (status != ARES_SUCCESS)
-		return status;
-	*l = (struct service){.status = ARES_ETIMEOUT};
-	ares_search(channel, name, ns_c_in, ns_t_srv, service_cb, l);
-	run_channel(channel, &l->ended, end_ms);
-	status = l->status;
-	ares_destroy(channel);
-	return status;
-}
-
-static int
-query_srv_with_retries(const char *name, int64_t end, struct service *l)
-{
-	const struct timespec nap = {0, AGAIN_MS * 1000000};
 	int status = ares_library_init(ARES_LIB_INIT_ALL);
 
 	if (status != ARES_SUCCESS)
 		return status;
-	/* Retry, because an unreachable DNS server may be available soon. */
-	while ((status = query_srv(name, end, l)) == ARES_ECONNREFUSED ||
-	       status == ARES_ESERVFAIL || status == ARES_ETIMEOUT) {
-		if ((int64_t)mono_ms() + AGAIN_MS >= end)
-			break;
-		(void)nanosleep(&nap, NULL);
+	status = open_channel(&channel);
+	if (status == ARES_SUCCESS) {
+		*l = (struct service){.status = ARES_ETIMEOUT};
+		ares_search(channel, name, ns_c_in, ns_t_srv, service_cb, l);
+		run_channel(channel, &l->ended, end_ms);
+		status = l->status;
+		ares_destroy(channel);
 	}
 	ares_library_cleanup();
 	return status;
@@ -238,9 +225,24 @@ sort_records(
 
 /* ---- the list --------------------------------------------------------- */
 
-static int
-put_servers(
-    FILE *out, const char *entry, size_t len, int64_t end, struct errtext *et)
+/* The list of addresses that replaces a list with srv: entries. */
+struct new_list {
+	FILE *out;
+	unsigned count;
+	bool may_retry; /* a lookup failed, but DNS may be available soon */
+};
+
+static void
+begin_item(struct new_list *list)
+{
+	if (list->count++ > 0)
+		(void)fputc(',', list->out);
+}
+
+/* Add the servers of a name.  If there are none, put the reason into `et`. */
+static void
+put_servers(struct new_list *list, const char *entry, size_t len, int64_t end,
+    struct errtext *et)
 {
 	const struct ares_srv_reply *record[RECORDS_MAX];
 	struct service l = {0};
@@ -251,24 +253,25 @@ put_servers(
 	if (len <= NAME_MAX_LEN) {
 		memcpy(name, entry, len);
 		name[len] = '\0';
-		status = query_srv_with_retries(name, end, &l);
+		status = query_srv(name, end, &l);
 	}
 	if (status == ARES_SUCCESS)
 		count = sort_records(l.records, record);
-	for (size_t i = 0; i < count; i++)
-		(void)fprintf(out, "%s%s:%u", i > 0 ? "," : "", record[i]->host,
-		    record[i]->port);
+	/* A target is a complete name.  The dot turns the search list off. */
+	for (size_t i = 0; i < count; i++) {
+		begin_item(list);
+		(void)fprintf(
+		    list->out, "%s.:%u", record[i]->host, record[i]->port);
+	}
 	if (l.records != NULL)
 		ares_free_data(l.records);
-	if (status != ARES_SUCCESS)
-		return errtext(et, -EHOSTUNREACH,
-		    "cannot look up '" PREFIX "%.*s': %s", (int)len, entry,
-		    ares_strerror(status));
+	list->may_retry |= status == ARES_ECONNREFUSED ||
+			   status == ARES_ESERVFAIL || status == ARES_ETIMEOUT;
 	if (count == 0)
-		return errtext(et, -EHOSTUNREACH,
-		    "cannot look up '" PREFIX "%.*s': no server found",
-		    (int)len, entry);
-	return 0;
+		(void)errtext(et, 0, "cannot look up '" PREFIX "%.*s': %s",
+		    (int)len, entry,
+		    status == ARES_SUCCESS ? "no server found"
+					   : ares_strerror(status));
 }
 
 static bool
@@ -277,46 +280,84 @@ is_name(const char *entry)
 	return strncmp(entry, PREFIX, strlen(PREFIX)) == 0;
 }
 
-static bool
-has_names(const char *endpoints)
+static unsigned
+count_names(const char *endpoints)
 {
+	unsigned count = 0;
 	size_t len;
 
-	while (!is_name(units_item(&endpoints, &len)))
-		if (*endpoints++ == '\0')
-			return false;
-	return true;
+	do {
+		count += is_name(units_item(&endpoints, &len));
+	} while (*endpoints++ != '\0');
+	return count;
+}
+
+/*
+ * Return how long one lookup may take.  If the list has other entries, leave
+ * half of the time for connecting to them.
+ */
+static int64_t
+get_lookup_ms(const char *endpoints, int64_t left_ms)
+{
+	const unsigned names = count_names(endpoints);
+
+	if (names == 0 || strchr(endpoints, ',') == NULL)
+		return left_ms;
+	left_ms = left_ms / 2 / names + 1;
+	return left_ms < SHARED_MS_MAX ? left_ms : SHARED_MS_MAX;
+}
+
+/* Look up each name once, and write the new list. */
+static void
+put_list(struct new_list *list, const char *endpoints, int64_t left_ms,
+    struct errtext *et)
+{
+	const int64_t lookup_ms = get_lookup_ms(endpoints, left_ms);
+	size_t len;
+
+	list->may_retry = false;
+	do {
+		const char *item = units_item(&endpoints, &len);
+
+		if (is_name(item)) {
+			put_servers(list, item + strlen(PREFIX),
+			    len - strlen(PREFIX),
+			    (int64_t)mono_ms() + lookup_ms, et);
+		} else {
+			begin_item(list);
+			(void)fwrite(item, 1, len, list->out);
+		}
+	} while (*endpoints++ != '\0');
 }
 
 int
 discover(
     const char *endpoints, uint32_t limit_ms, char **out, struct errtext *et)
 {
+	const struct timespec nap = {0, AGAIN_MS * 1000000};
 	const int64_t end = (int64_t)mono_ms() + limit_ms;
-	const char *p = endpoints, *item;
-	size_t size, len;
-	FILE *f;
+	struct new_list list = {0};
+	struct errtext why = {""};
+	size_t size;
 	int r = 0;
 
 	*out = NULL;
-	if (!has_names(endpoints))
+	if (count_names(endpoints) == 0)
 		return 0;
-	f = open_memstream(out, &size);
-	if (f == NULL)
+	list.out = open_memstream(out, &size);
+	if (list.out == NULL)
 		return errtext(et, -ENOMEM, "out of memory");
 	for (;;) {
-		item = units_item(&p, &len);
-		if (is_name(item))
-			r = put_servers(f, item + strlen(PREFIX),
-			    len - strlen(PREFIX), end, et);
-		else
-			(void)fwrite(item, 1, len, f);
-		if (r < 0 || *p++ == '\0')
+		put_list(&list, endpoints, end - (int64_t)mono_ms(), &why);
+		if (list.count > 0 || !list.may_retry ||
+		    (int64_t)mono_ms() + AGAIN_MS >= end)
 			break;
-		(void)fputc(',', f);
+		(void)nanosleep(&nap, NULL);
 	}
-	if (fclose(f) != 0 && r == 0)
+	if (fclose(list.out) != 0)
 		r = errtext(et, -ENOMEM, "out of memory");
+	else if (list.count == 0)
+		r = errtext(et, -EHOSTUNREACH, "%s", why.text);
 	if (r < 0) {
 		free(*out);
 		*out = NULL;

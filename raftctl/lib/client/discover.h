@@ -2,7 +2,7 @@
  * discover.h - find servers through DNS.
  *
  * An entry "srv:NAME" in a list of addresses means all servers in the SRV
- * records of NAME (RFC 2782), each as host:port.  A program queries the SRV
+ * records of NAME (RFC 2782), each as "host.:port".  A program queries the SRV
  * records once, when it begins to use the list.  Like all other host names, the
  * host names in the records are resolved later, when the program connects.
  */
@@ -19,7 +19,8 @@
  * *out to the new list, which the caller frees.  If there are no srv: entries,
  * set *out to NULL.  Servers are sorted by priority.  Servers of the same
  * priority are in random order, according to their weights.  Wait at most
- * limit_ms.  Return 0, -ENOMEM, or -EHOSTUNREACH with the reason.
+ * limit_ms.  Skip an entry whose lookup fails.  Return 0, -ENOMEM, or
+ * -EHOSTUNREACH with the reason if no address remains.
  */
 int discover(
     const char *endpoints, uint32_t limit_ms, char **out, struct errtext *);

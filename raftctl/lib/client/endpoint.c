@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
+#include <resolv.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -223,13 +224,34 @@ store_result(struct lookup *l, int error, const struct endpoint_addr *addr,
 	atomic_store(&l->done, true);
 }
 
+/*
+ * Call the system's resolver.  A name with a final dot does not match the usual
+ * entry in /etc/hosts.  Therefore try it without the dot first, and turn the
+ * search list off instead.  Each thread has its own resolver options.
+ */
+static int
+resolve(const struct lookup *l, struct addrinfo **list)
+{
+	const size_t len = strlen(l->host);
+	char name[ENDPOINT_TEXT_MAX];
+
+	if (len > 1 && l->host[len - 1] == '.' && res_init() == 0) {
+		_res.options &= ~(unsigned long)(RES_DNSRCH | RES_DEFNAMES);
+		memcpy(name, l->host, len - 1);
+		name[len - 1] = '\0';
+		if (getaddrinfo(name, l->port, &hints, list) == 0)
+			return 0;
+	}
+	return getaddrinfo(l->host, l->port, &hints, list);
+}
+
 static void *
 resolver_thread(void *arg)
 {
 	struct lookup *l = arg;
 	struct endpoint_addr addr[ENDPOINT_ADDRS_MAX];
 	struct addrinfo *list = NULL;
-	int error = getaddrinfo(l->host, l->port, &hints, &list);
+	int error = resolve(l, &list);
 
 	store_result(
 	    l, error, addr, error == 0 ? copy_addresses(list, addr) : 0);

@@ -740,13 +740,17 @@ static bool
 set_expected_name(SSL *ssl, const char *name)
 {
 	char host[TLSEXT_MAXLEN_host_name + 1];
+	size_t len = strlen(name);
 
-	if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name) == 1)
+	/* RFC 6066, section 3: send a complete name without its final dot.  The
+	 * certificate may have either form. */
+	if (len > 1 && name[len - 1] == '.')
+		len--;
+	(void)snprintf(host, sizeof(host), "%.*s", (int)len, name);
+	if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1)
 		return true;
-	/* The OpenSSL macro takes a non-const pointer, although it does not
-	 * modify the name. */
-	(void)snprintf(host, sizeof(host), "%s", name);
-	return SSL_set1_host(ssl, name) == 1 &&
+	return SSL_set1_host(ssl, host) == 1 &&
+	       (name[len] == '\0' || SSL_add1_host(ssl, name) == 1) &&
 	       SSL_set_tlsext_host_name(ssl, host) == 1;
 }
 

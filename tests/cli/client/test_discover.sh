@@ -38,6 +38,8 @@ _none._tcp.example.org 0 0 0 .
 END
 all=srv:_raft._tcp.example.org
 
+ok "a client uses the other addresses while DNS is down" \
+    raftctl -t 20s -s "$all,$(head -n 1 "$T/servers")" wait ready
 (
 	sleep 0.5
 	exec "$python" "$top/tests/common/names.py" "$T/zone"
@@ -62,6 +64,17 @@ ok "loadgen accepts an SRV name" loadgen run -s $all --ops 100 --progress none
 ok "lock accepts an SRV name" raftctl -s $all lock l -- true
 ok "raftsnap accepts an SRV name" raftsnap info -s $all
 
+one=$(head -n 1 "$T/servers")
+ok "get skips an unknown SRV name" raftctl -s "srv:_x.example.org,$one" get k
+ok "get skips an SRV name if the DNS server is silent" \
+    raftctl -t 20s -s "srv:_mute.example.org,$all" get k
+is "status --all skips an unknown SRV name" \
+    "$(raftctl -s "$one,srv:_x.example.org" status --all | jq .id | xargs)" \
+    '1 2 3'
+ok "loadgen skips an unknown SRV name" \
+    loadgen run -s "srv:_x.example.org,$one" --ops 10 --progress none
+must_fail "get with two unknown SRV names exits with 69" 69 \
+    raftctl -s srv:_x.example.org,srv:_y.example.org get k
 must_fail "get with an unknown SRV name exits with 69" 69 \
     raftctl -s srv:_x.example.org get k
 like "the error of get contains the unknown SRV name" \
@@ -78,6 +91,37 @@ must_fail "loadgen with an unknown SRV name exits with 69" 69 \
     loadgen run -s srv:_x.example.org --ops 1
 must_fail "get exits with 69 if the DNS server is silent" 69 \
     raftctl -t 500ms -s srv:_mute.example.org get k
+
+# ---- the target of a record is a complete name -------------------------------
+
+cat >>"$T/zone" <<END
+_tls._tcp.example.org 0 0 7000 tls.test
+tls.test 127.0.0.9
+tls.test.other.test 127.0.0.10
+END
+raftctl cert -d "$T/certs" init
+raftctl cert -d "$T/certs" server 9 tls.test
+raftctl cert -d "$T/certs" client me
+raftd -n 9 -d "$T/9" --bootstrap "9=unix:$T/9.peer" \
+    -c tls.test:7000 -c "unix:$T/9.sock" \
+    --client-tls-ca "$T/certs/9/client-ca.pem" \
+    --client-tls-cert "$T/certs/9/server.pem" \
+    --client-tls-key "$T/certs/9/server.pem" 2>"$T/9.log" &
+child $!
+ok "a server with TLS starts" raftctl -t 20s -s "$T/9.sock" wait ready ||
+    show "$T/9.log"
+printf 'search other.test\noptions ndots:5\n' >>"$T/resolv.conf"
+with_tls() {
+	RAFT_TLS_CA=$T/certs/me/client-ca.pem \
+	    RAFT_TLS_CERT=$T/certs/me/client.pem \
+	    RAFT_TLS_KEY=$T/certs/me/client.pem \
+	    raftctl -t 20s -s srv:_tls._tcp.example.org "$@"
+}
+ok "a target bypasses the search list, and matches its certificate" \
+    with_tls wait ready
+echo 'nameserver 127.0.0.1' >"$T/resolv.conf"
+is "status --all shows the address of a member without a final dot" \
+    "$(with_tls status --all | jq -r .endpoint)" tls.test:7000
 
 # ---- host names --------------------------------------------------------------
 
