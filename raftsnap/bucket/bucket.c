@@ -12,6 +12,13 @@
 
 #define DATE_LEN 8 /* length of the part YYYYMMDD of a date */
 #define SCOPE_MAX 128
+/* Characters of a bucket's name that can be a part of a host name. */
+#define LABEL_CHARS "abcdefghijklmnopqrstuvwxyz0123456789-"
+/*
+ * Characters that any store allows in a bucket's name.  Google allows
+ * underscores, Backblaze upper case, and Ceph has TENANT:BUCKET.
+ */
+#define NAME_CHARS LABEL_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._:"
 
 /* ---- URL --------------------------------------------------------------- */
 
@@ -93,7 +100,7 @@ bucket_url(const char *name, const char *endpoint, const char *region,
 	bool in_path = true;
 
 	if (len == 0 || bucket[len] == '\0' || bucket[len + 1] == '\0' ||
-	    strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-") < len ||
+	    strspn(bucket, NAME_CHARS) < len ||
 	    strlen(bucket) > BUCKET_URL_MAX / 4 ||
 	    strlen(endpoint) > BUCKET_URL_MAX / 8 ||
 	    strlen(region) > BUCKET_URL_MAX / 8 ||
@@ -103,10 +110,10 @@ bucket_url(const char *name, const char *endpoint, const char *region,
 		split_endpoint(endpoint, u);
 	} else {
 		/* A wildcard certificate does not match a bucket name that
-		 * contains a dot.  Put such a name in the path of the URL
-		 * instead of the host name.  S3 requires the same for the key
-		 * "soap". */
-		in_path = memchr(bucket, '.', len) != NULL ||
+		 * contains a dot, and old buckets have names that DNS does not
+		 * allow.  Put such a name in the path of the URL instead of the
+		 * host name.  S3 requires the same for the key "soap". */
+		in_path = strspn(bucket, LABEL_CHARS) < len ||
 			  strcmp(bucket + len, "/soap") == 0;
 		(void)snprintf(u->host, sizeof(u->host), "%.*s%ss3.%s.%s",
 		    in_path ? 0 : (int)len, bucket, in_path ? "" : ".", region,
@@ -117,10 +124,9 @@ bucket_url(const char *name, const char *endpoint, const char *region,
 	}
 	at = strlen(u->path);
 	if (in_path)
-		at += (size_t)snprintf(u->path + at, sizeof(u->path) - at,
-		    "/%.*s", (int)len, bucket);
-	(void)escape(
-	    bucket + len, true, u->path + at, u->path + sizeof(u->path));
+		u->path[at++] = '/';
+	(void)escape(in_path ? bucket : bucket + len, true, u->path + at,
+	    u->path + sizeof(u->path));
 	return true;
 }
 

@@ -31,49 +31,26 @@
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/option_values.h"
+#include "raftsnap/bucket/account.h"
 #include "raftsnap/bucket/bucket.h"
 
 #define PROGRESS_MS 200 /* interval of progress reports */
 #define HEADER_MAX (BUCKET_URL_MAX + 64)
-/*
- * Time limit for retries.  It must be less than 15 minutes, the lifetime of a
- * signature.
- */
-#define RETRY_S 600
 #define SLOW_S 300    /* how long a store may be silent while it joins parts */
 #define XML_MAX 16384 /* has room for a key that is escaped twice */
 #define READ_LEN (256u * 1024)
-/* Exit statuses of curl(1). */
-#define CURL_HTTP_ERROR 22
-#define CURL_WRITE_ERROR 23
+#define CURL_WRITE_ERROR 23 /* an exit status of curl(1) */
 /* The pauses add up to 15 s, so a server keeps its log: save_stream.h. */
 #define RESENDS_MAX 4
+#define PAUSE_S_MAX 20	/* limit for Retry-After, as in Amazon's guide */
 #define SEND_AGAIN (-1) /* not an exit status */
+
+static struct account account; /* loaded for the first request */
 
 bool
 s3_is(const char *name)
 {
 	return strncmp(name, BUCKET_SCHEME, strlen(BUCKET_SCHEME)) == 0;
-}
-
-/*
- * Return the value of the environment variable `a`.  If `a` is unset or empty,
- * try `b`.  If that fails too, return the default in `otherwise`.
- */
-static const char *
-get_setting(const char *a, const char *b, const char *otherwise)
-{
-	const char *value = getenv(a);
-
-	if (value == NULL || value[0] == '\0')
-		value = getenv(b);
-	return value != NULL && value[0] != '\0' ? value : otherwise;
-}
-
-static const char *
-get_region(void)
-{
-	return get_setting("AWS_REGION", "AWS_DEFAULT_REGION", "us-east-1");
 }
 
 /* ---- instructions for curl --------------------------------------------- */
@@ -154,10 +131,7 @@ put_headers(FILE *f, const struct s3_request *q, const struct bucket_url *u,
     const struct sums *sums)
 {
 	const bool sends = strcmp(q->method, "PUT") == 0;
-	struct bucket_signer s = {.key = getenv("AWS_ACCESS_KEY_ID"),
-	    .secret = getenv("AWS_SECRET_ACCESS_KEY"),
-	    .token = getenv("AWS_SESSION_TOKEN"),
-	    .region = get_region()};
+	const struct bucket_signer *s = &account.signer;
 	char date[BUCKET_DATE_LEN], text[HEADER_MAX / 2];
 	const struct bucket_request r = {.method = q->method,
 	    .query = q->query,
@@ -170,18 +144,16 @@ put_headers(FILE *f, const struct s3_request *q, const struct bucket_url *u,
 	unsigned count;
 	struct tm tm;
 
-	if (s.key == NULL || s.secret == NULL || s.key[0] == '\0') {
+	if (s->key == NULL) {
 		if (sends)
 			put_header(f, "content-md5", sums->md5);
 		return 0;
 	}
-	if (s.token != NULL && s.token[0] == '\0')
-		s.token = NULL;
 	(void)strftime(
 	    date, sizeof(date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-	if (!bucket_sign(&s, &r, text, sizeof(text)))
+	if (!bucket_sign(s, &r, text, sizeof(text)))
 		return -E2BIG;
-	count = bucket_headers(&s, &r, h);
+	count = bucket_headers(s, &r, h);
 	for (unsigned i = 0; i < count; i++)
 		put_header(f, h[i].name, h[i].value);
 	put_header(f, "Authorization", text);
@@ -220,12 +192,10 @@ put_transfer(FILE *f, const struct s3_request *q)
 		put_fd(f, "upload-file", q->content);
 	put_fd(f, "output", q->answer);
 	fprintf(f,
-	    "silent\nshow-error\nfail-with-body\npath-as-is\ngloboff\n"
-	    "retry = 3\nretry-max-time = %d\n"
+	    "silent\nshow-error\npath-as-is\ngloboff\n"
 	    "connect-timeout = %llu\nspeed-limit = 1\nspeed-time = %llu\n"
 	    "write-out = \"\\nstatus %%{http_code}\\n\"\n",
-	    RETRY_S, limit_s,
-	    q->is_slow && limit_s < SLOW_S ? SLOW_S : limit_s);
+	    limit_s, q->result != NULL && limit_s < SLOW_S ? SLOW_S : limit_s);
 }
 
 /*
@@ -235,8 +205,6 @@ put_transfer(FILE *f, const struct s3_request *q)
 static int
 write_instructions(const struct s3_request *q, int headers)
 {
-	const char *at =
-	    get_setting("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "");
 	int fd = memfd_create("curl", MFD_CLOEXEC), error = 0;
 	struct bucket_url u;
 	struct sums sums;
@@ -248,7 +216,7 @@ write_instructions(const struct s3_request *q, int headers)
 			(void)close(fd);
 		return error;
 	}
-	if (!bucket_url(q->name, at, get_region(), &u))
+	if (!bucket_url(q->name, account.endpoint, account.signer.region, &u))
 		error = -EINVAL;
 	if (error == 0)
 		error = hash_content(q->content, &sums);
@@ -323,10 +291,10 @@ report_progress(pid_t pid, int answer, uint64_t sent, uint64_t *reported)
  * by a signal, or if waiting has failed.
  */
 static int
-wait_for_curl(pid_t pid, const struct s3_request *q)
+wait_for_curl(pid_t pid, struct s3_request *q)
 {
 	struct pollfd end = {.fd = pidfd_open(pid, 0), .events = POLLIN};
-	uint64_t reported = 0, sent = 0;
+	uint64_t sent = 0;
 	struct stat st;
 	int status;
 
@@ -336,7 +304,7 @@ wait_for_curl(pid_t pid, const struct s3_request *q)
 		if (snaptool_signal != 0 && !q->cleans_up)
 			(void)kill(pid, SIGTERM);
 		if (q->is_metered)
-			report_progress(pid, q->answer, sent, &reported);
+			report_progress(pid, q->answer, sent, &q->reported);
 		meter_poke();
 	}
 	if (end.fd >= 0)
@@ -344,14 +312,17 @@ wait_for_curl(pid_t pid, const struct s3_request *q)
 	while (waitpid(pid, &status, 0) < 0)
 		if (errno != EINTR)
 			return -errno;
-	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
-		meter_add(sent > reported ? sent - reported : 0);
+	if (WIFEXITED(status) && WEXITSTATUS(status) == 0 &&
+	    sent > q->reported) {
+		meter_add(sent - q->reported);
+		q->reported = sent;
+	}
 	return WIFEXITED(status) ? WEXITSTATUS(status) : -EINTR;
 }
 
 /* Run curl.  Its messages go to the descriptor `output`. */
 static int
-run_curl(int instructions_fd, int output, const struct s3_request *q)
+run_curl(int instructions_fd, int output, struct s3_request *q)
 {
 	char words[][5] = {"curl", "-q", "-K", "-"};
 	char *argv[] = {words[0], words[1], words[2], words[3], NULL};
@@ -406,41 +377,73 @@ s3_element(
 	return true;
 }
 
-int
-s3_report_refusal(const struct s3_request *q)
+/*
+ * Return true for a response that Amazon's guide "Retry behavior" calls
+ * transient or throttled.  Some of these errors come with status 400.
+ */
+static bool
+is_transient(const struct s3_request *q)
 {
+	static const char *const errors[] = {"BadDigest",
+	    "BandwidthLimitExceeded", "InternalError",
+	    "PriorRequestNotComplete", "RequestLimitExceeded",
+	    "RequestThrottled", "RequestTimeout", "RequestTimeoutException",
+	    "ServiceUnavailable", "SlowDown", "Throttling",
+	    "ThrottlingException"};
+	char error[64];
+
+	if (q->code == 408 || q->code == 429 || q->code == 500 ||
+	    (q->code >= 502 && q->code <= 504))
+		return true;
+	(void)s3_element(q, "Code", error, sizeof(error));
+	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
+		if (strcmp(error, errors[i]) == 0)
+			return true;
+	return false;
+}
+
+/* Print the error in a response, and return its exit status. */
+static int
+report_refusal(const struct s3_request *q)
+{
+	const char *bucket = q->name + strlen(BUCKET_SCHEME);
 	const long code = q->code;
+	const bool is_denied = code == 401 || code == 403;
 	char what[128], why[1024];
 
 	(void)s3_element(q, "Code", what, sizeof(what));
 	(void)s3_element(q, "Message", why, sizeof(why));
+	if (strcmp(what, "NoSuchBucket") == 0)
+		(void)snprintf(why, sizeof(why), "bucket '%.*s' does not exist",
+		    (int)strcspn(bucket, "/"), bucket);
 	fprintf(stderr, "raftsnap: '%s': HTTP status %ld%s%s%s%s\n", q->name,
 	    code, what[0] != '\0' ? ": " : "", what, why[0] != '\0' ? ": " : "",
 	    why);
-	switch (code) {
-	case 401:
-	case 403:
+	if (is_denied && account.signer.key == NULL)
+		fprintf(stderr,
+		    "raftsnap: no credentials found: set AWS_ACCESS_KEY_ID and "
+		    "AWS_SECRET_ACCESS_KEY, or use a profile: %s\n",
+		    account.why_no_key.text);
+	if (is_denied)
 		return TOOL_DENIED;
-	case 404:
+	if (code == 404)
 		return TOOL_INPUT;
-	case 408:
-	case 412: /* the object was replaced during a download */
-	case 429:
-		return TOOL_BUSY;
-	default:
-		return code >= 500 ? TOOL_BUSY : TOOL_IO;
-	}
+	/* 412: the object was replaced during a download */
+	return code == 412 || code >= 500 || is_transient(q) ? TOOL_BUSY
+							     : TOOL_IO;
 }
 
-/* Return true for a failed connection.  curl retries only after a timeout. */
+/* Return true for a failed connection. */
 static bool
 is_connection_error(int curl_status)
 {
 	switch (curl_status) {
+	case 5:	 /* cannot resolve the proxy */
 	case 6:	 /* cannot resolve the host */
 	case 7:	 /* cannot connect */
 	case 16: /* HTTP/2 */
 	case 18: /* partial response */
+	case 28: /* timeout */
 	case 35: /* TLS handshake */
 	case 52: /* empty response */
 	case 55: /* cannot send */
@@ -452,11 +455,12 @@ is_connection_error(int curl_status)
 	}
 }
 
+/* Return an exit status, or SEND_AGAIN.  `status` is from run_curl(). */
 static int
-check_result(struct s3_request *q, int status, int output)
+check_result(struct s3_request *q, int status, int output, bool may_resend)
 {
 	const char *name = q->name;
-	char text[1024], *line;
+	char text[1024], unused[8], *line;
 	long code;
 
 	if (status < 0 && status != -EINTR) {
@@ -470,13 +474,18 @@ check_result(struct s3_request *q, int status, int output)
 	code = line == NULL ? 0 : strtol(line + strlen("\nstatus "), NULL, 10);
 	q->code = code;
 	/* An empty object has no range. */
-	if ((status == 0 && code / 100 == 2) ||
-	    (code == S3_NO_RANGE && q->range != NULL && q->if_match == NULL))
+	if (code == S3_NO_RANGE && q->range != NULL && q->if_match == NULL)
 		return TOOL_OK;
-	/* If a bucket is in another region, the response is a redirect (301).
-	 * curl does not treat this as an error. */
-	if ((status == 0 || status == CURL_HTTP_ERROR) && code > 0)
-		return s3_report_refusal(q);
+	if (status == 0 && code / 100 == 2 &&
+	    (q->result == NULL ||
+		s3_element(q, q->result, unused, sizeof(unused))))
+		return TOOL_OK;
+	/* A store can refuse an upload early, and close the connection. */
+	if ((status == 0 && code > 0) || code >= 300)
+		return may_resend && is_transient(q) ? SEND_AGAIN
+						     : report_refusal(q);
+	if (may_resend && is_connection_error(status))
+		return SEND_AGAIN;
 	text[strcspn(text, "\n")] = '\0';
 	if (snaptool_signal == 0)
 		fprintf(stderr, "raftsnap: '%s': %s\n", name,
@@ -501,9 +510,12 @@ read_headers(struct s3_request *q, int fd)
 	FILE *f = fdopen(dup(fd), "r");
 	char line[1024];
 
+	q->retry_after[0] = '\0';
 	while (f != NULL && fgets(line, sizeof(line), f) != NULL) {
 		if (strncmp(line, "HTTP/", strlen("HTTP/")) == 0)
 			q->etag[0] = q->content_range[0] = '\0';
+		copy_header(line, "Retry-After:", q->retry_after,
+		    sizeof(q->retry_after));
 		copy_header(line, "ETag:", q->etag, sizeof(q->etag));
 		copy_header(line, "Content-Range:", q->content_range,
 		    sizeof(q->content_range));
@@ -536,9 +548,7 @@ send_once(struct s3_request *q, bool may_resend)
 		status = snaptool_fail(in, q->name, NULL);
 	} else {
 		status = run_curl(in, output, q);
-		status = may_resend && is_connection_error(status)
-			     ? SEND_AGAIN
-			     : check_result(q, status, output);
+		status = check_result(q, status, output, may_resend);
 		read_headers(q, headers);
 		(void)close(in);
 	}
@@ -549,17 +559,43 @@ send_once(struct s3_request *q, bool may_resend)
 	return status;
 }
 
+/*
+ * Wait before a retry, unless a signal arrives.  The pause doubles each time,
+ * up to --timeout.  The store can ask for a longer pause.
+ */
+static void
+pause_before_retry(const struct s3_request *q, unsigned retries)
+{
+	const uint64_t asked_s = strtoull(q->retry_after, NULL, 10);
+	uint64_t ms = UINT64_C(1000) << retries;
+
+	if (ms > snaptool.timeout_ms)
+		ms = snaptool.timeout_ms;
+	if (asked_s > ms / 1000)
+		ms = 1000 * (asked_s < PAUSE_S_MAX ? asked_s : PAUSE_S_MAX);
+	if (snaptool_signal == 0)
+		(void)poll(NULL, 0, (int)ms);
+}
+
 int
 s3_send(struct s3_request *q)
 {
+	struct errtext et;
+
+	if (account.endpoint == NULL && account_load(&account, &et) < 0) {
+		fprintf(stderr, "raftsnap: %s\n", et.text);
+		return TOOL_CONFIG;
+	}
 	for (unsigned i = 0;; i++) {
-		const int status = send_once(q, q->resends && i < RESENDS_MAX);
+		/* After a signal, only a cleanup is repeated, and only once. */
+		const int status =
+		    send_once(q, snaptool_signal == 0 ? i < RESENDS_MAX
+						      : i == 0 && q->cleans_up);
 
 		if (status != SEND_AGAIN)
 			return status;
-		if (snaptool_signal == 0)
-			(void)sleep(1u << i);
-		if (snaptool_signal != 0)
+		pause_before_retry(q, i);
+		if (snaptool_signal != 0 && !q->cleans_up)
 			return TOOL_IO;
 	}
 }

@@ -3,8 +3,8 @@
  *
  * The content goes through an unnamed temporary file, one part at a time.  For
  * an upload, this is necessary because a request begins with the length and the
- * hash of its content.  For a download, the file allows curl to discard partial
- * content before a retry.
+ * hash of its content.  For a download, the file allows a retry to discard
+ * partial content.
  *
  * Unless stated otherwise, an int result is 0, or an exit status after the
  * error was printed.
@@ -28,20 +28,21 @@ struct s3_request {
 	int content;		      /* file to send, or -1 */
 	int answer;		      /* file for the body of the response */
 	bool is_metered;	      /* report the progress of the transfer */
-	bool is_slow;		      /* the response can take minutes */
 	bool cleans_up;		      /* continue after a signal */
-	bool resends;		      /* send again if the connection fails */
+	/* If not NULL, the response can take minutes.  It is then a failure
+	 * despite status 200, unless it has this XML element. */
+	const char *result;
+	uint64_t reported; /* bytes of progress, from all attempts */
 	/* the response */
 	long code;
-	char etag[S3_ETAG_MAX], content_range[96];
+	char etag[S3_ETAG_MAX], content_range[96], retry_after[32];
 };
 
 bool s3_is(const char *name); /* s3://... */
+/* Send a request, and repeat it after a transient error. */
 int s3_send(struct s3_request *);
 /* Copy the text of an XML element.  Return false if the response lacks it. */
 bool s3_element(
     const struct s3_request *, const char *name, char *text, size_t size);
-/* Print the error in a response, and return its exit status. */
-int s3_report_refusal(const struct s3_request *);
 
 #endif

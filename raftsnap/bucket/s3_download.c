@@ -51,8 +51,7 @@ fetch_range(struct s3_download *d)
 	    .if_match = d->etag[0] != '\0' ? d->etag : NULL,
 	    .content = -1,
 	    .answer = d->fd,
-	    .is_metered = d->end == 0,
-	    .resends = d->end > 0};
+	    .is_metered = d->end == 0};
 	struct stat st;
 	uint64_t len;
 	int status;

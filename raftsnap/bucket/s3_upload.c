@@ -31,7 +31,6 @@
 #define SINGLE_LEN_MAX (UINT64_C(5) << 30)
 #define ID_MAX 2048
 #define QUERY_MAX (ID_MAX + 64)
-#define COMPLETE_TRIES 4
 
 struct s3_upload {
 	const char *name;
@@ -122,7 +121,6 @@ send_part(struct s3_upload *u)
 		    -EFBIG, u->name, "the object needs more than 10000 parts");
 	(void)snprintf(query, sizeof(query), "partNumber=%u&uploadId=%s",
 	    ++u->parts, u->id);
-	q.resends = true;
 	status = s3_send(&q);
 	if (status != TOOL_OK)
 		return status;
@@ -142,23 +140,11 @@ put_text(struct mp_buf *b, const char *text)
 	mp_put_raw(b, text, strlen(text));
 }
 
-/* Return true if the error in a response is temporary. */
-static bool
-may_retry(const struct s3_request *q)
-{
-	char code[64];
-
-	return s3_element(q, "Code", code, sizeof(code)) &&
-	       (strcmp(code, "InternalError") == 0 ||
-		   strcmp(code, "ServiceUnavailable") == 0 ||
-		   strcmp(code, "SlowDown") == 0);
-}
-
 /* Join the parts.  S3 can report a failure in a response with status 200. */
 static int
 complete_multipart(struct s3_upload *u)
 {
-	char query[QUERY_MAX], text[8];
+	char query[QUERY_MAX];
 	struct s3_request q = new_request(u, "POST", query);
 	int status;
 
@@ -167,18 +153,8 @@ complete_multipart(struct s3_upload *u)
 		return snaptool_fail(-ENOMEM, u->name, NULL);
 	status = append_to_part(u, u->list.data, u->list.len);
 	(void)snprintf(query, sizeof(query), "uploadId=%s", u->id);
-	q.is_slow = q.resends = true;
-	for (unsigned tries = 1; status == TOOL_OK; tries++) {
-		status = s3_send(&q);
-		if (status != TOOL_OK ||
-		    s3_element(&q, "CompleteMultipartUploadResult", text,
-			sizeof(text)))
-			break;
-		if (tries == COMPLETE_TRIES || !may_retry(&q))
-			return s3_report_refusal(&q);
-		(void)sleep(tries);
-	}
-	return status;
+	q.result = "CompleteMultipartUploadResult";
+	return status == TOOL_OK ? s3_send(&q) : status;
 }
 
 static void

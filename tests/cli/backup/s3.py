@@ -8,7 +8,7 @@ The mock follows Amazon's documentation of signature version 4, of object keys,
 and of the calls GetObject, PutObject, CreateMultipartUpload, UploadPart,
 CompleteMultipartUpload and AbortMultipartUpload.  It shares no code with the
 client.
-All buckets exist.  These words in a path trigger special behaviour:
+All buckets exist, except "none".  These words in a path have special effects:
 
 	flaky	the first request with each method fails, and the first attempt
 		to complete an upload fails with status 200
@@ -19,10 +19,14 @@ All buckets exist.  These words in a path trigger special behaviour:
 	late	completing an upload always fails, with status 200
 	drops	the connection closes at the first attempt to send part 2, to
 		complete an upload, and to read a later range
+	shaky	the first requests with each method get a closed connection, then
+		RequestTimeout, then status 502, then status 429
+	busy	each request fails, and the first asks for a pause of 2 seconds
 	moving	the object is replaced after each GET
 """
 import base64
 import calendar
+import collections
 import functools
 import hashlib
 import hmac
@@ -44,6 +48,9 @@ SKEW_MAX = 15 * 60
 AUTHORIZATION = re.compile(r"AWS4-HMAC-SHA256 Credential=([^/]+)/([^,]+), ?"
                            r"SignedHeaders=([^,]+), ?Signature=([0-9a-f]{64})")
 objects, uploads, seen = {}, {}, set()
+attempts = collections.Counter()
+SHAKY = {2: (400, "RequestTimeout"), 3: (502, "BadGateway"),
+         4: (429, "TooManyRequests")}
 
 
 def mac(key, text):
@@ -51,7 +58,7 @@ def mac(key, text):
 
 
 class Refusal(Exception):
-    """The arguments are the HTTP status and the S3 error code."""
+    """The arguments are the HTTP status, the S3 error code, and headers."""
 
 
 def require(condition, status, code):
@@ -195,8 +202,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body[:len(body) // 2] if cut else body)
         self.close_connection = cut
 
-    def refuse(self, status, code):
-        self.answer(status, (XML + error_xml(code)).encode())
+    def refuse(self, status, code, *headers):
+        self.answer(status, (XML + error_xml(code)).encode(), headers=headers)
 
     def get_object(self, path):
         require(path in objects, 404, "NoSuchKey")
@@ -270,12 +277,19 @@ class Handler(http.server.BaseHTTPRequestHandler):
         body = read_body(self)
         path = read_path(self)
         check_signature(self, path, body)
+        require(not path.startswith("/none/"), 404, "NoSuchBucket")
         require("moved" not in path, 301, "PermanentRedirect")
-        if "flaky" in path and (self.command, path) not in seen:
-            seen.add((self.command, path))
-            raise Refusal(503, "SlowDown")
+        attempts[self.command, path] += 1
+        attempt = attempts[self.command, path]
+        if "busy" in path and attempt == 1:
+            raise Refusal(503, "SlowDown", ("Retry-After", "2"))
+        require("busy" not in path, 400, "RequestTimeout")
+        require("flaky" not in path or attempt > 1, 503, "SlowDown")
+        if "shaky" in path and attempt in SHAKY:
+            raise Refusal(*SHAKY[attempt])
         query = read_query(self)
-        if "drops" in path and self.drops(path, query):
+        if ("drops" in path and self.drops(path, query) or
+                "shaky" in path and attempt == 1):
             print(self.command, self.path, "---", flush=True)
             self.close_connection = True
             return

@@ -60,6 +60,31 @@ ok "save succeeds after a retry if the store is busy" \
 is "save sends two requests if the store is busy once" \
     "$(grep -c 'PUT /b/flaky' "$T/s3")" 2
 ok "verify succeeds if the store is busy once" raftsnap verify s3://b/flaky
+statuses() { # METHOD PATH
+	sed -n "s|^$1 $2 ||p" "$T/s3" | xargs
+}
+# A short timeout shortens the pauses, too.
+ok "save survives four transient errors" \
+    raftsnap -t 300ms --progress=json save "$T/one" s3://b/shaky
+cp "$T/tap.err" "$T/progress"
+is "save repeats the request after each of them" "$(statuses PUT /b/shaky)" \
+    "--- 400 502 429 200"
+ok "the progress counts a repeated upload once" \
+    jq -se '.[-1] | .bytes == .total' "$T/progress"
+ok "verify survives four transient errors" raftsnap -t 300ms verify s3://b/shaky
+began=$(date +%s)
+must_fail "verify exits with 75 if the store stays busy" 75 \
+    raftsnap -t 10ms verify s3://b/busy
+ok "verify waits as long as the store asks" [ $(($(date +%s) - began)) -ge 2 ]
+is "verify gives up after five requests" "$(statuses GET /b/busy)" \
+    "503 400 400 400 400"
+must_fail "save to a missing bucket exits with 66" 66 \
+    raftsnap save "$T/one" s3://none/k
+like "the error names the missing bucket" "$(cat "$T/err")" \
+    "*bucket 'none' does not exist"
+is "save does not repeat a refused request" "$(statuses PUT /none/k)" 404
+ok "save accepts the bucket names of other stores" \
+    raftsnap save "$T/one" s3://Team:my_backups/k
 must_fail "verify of a missing key exits with 66" 66 raftsnap verify s3://b/none
 like "the error for a missing key has the message of the store" \
     "$(cat "$T/err")" "*404: NoSuchKey: it is NoSuchKey"
@@ -75,12 +100,28 @@ like "the error for a wrong secret has the message of the store" \
     "$(cat "$T/err")" "*SignatureDoesNotMatch*"
 must_fail "verify without an access key exits with 77" 77 \
     env -u AWS_ACCESS_KEY_ID raftsnap verify s3://b/one
+like "the error says where raftsnap looked for credentials" "$(cat "$T/err")" \
+    "*no credentials found*AWS_ACCESS_KEY_ID*$T/credentials*"
 ok "save to a public bucket needs no access key" env -u AWS_ACCESS_KEY_ID \
     raftsnap save "$T/one" s3://public/locked
+cat >"$T/credentials" <<END
+[default]
+aws_access_key_id = you
+aws_secret_access_key = wrong
+[backup]
+aws_access_key_id = me
+aws_secret_access_key = $AWS_SECRET_ACCESS_KEY
+END
+printf '[profile backup]\nregion = %s\n' "$AWS_REGION" >"$T/config"
+ok "verify takes the keys and the region from a profile" \
+    env -u AWS_ACCESS_KEY_ID -u AWS_SECRET_ACCESS_KEY -u AWS_REGION \
+    AWS_PROFILE=backup raftsnap verify s3://b/one
+must_fail "verify with an unknown profile exits with 78" 78 \
+    env -u AWS_ACCESS_KEY_ID AWS_PROFILE=other raftsnap verify s3://b/one
 must_fail "verify exits with 69 if the store is unreachable" 69 \
-    env AWS_ENDPOINT_URL=http://127.0.0.1:1 raftsnap -t 1s verify s3://b/one
+    env AWS_ENDPOINT_URL=http://127.0.0.1:1 raftsnap -t 10ms verify s3://b/one
 must_fail "save exits with 69 if a download is cut short" 69 sh -c \
-    'raftsnap save "$1" s3://b/cut && raftsnap -t 1s save s3://b/cut "$2"' - \
+    'raftsnap save "$1" s3://b/cut && raftsnap -t 10ms save s3://b/cut "$2"' - \
     "$T/one" "$T/cut"
 ok "an interrupted download leaves no file" test ! -e "$T/cut"
 head -c 1000 "$T/one" >"$T/half"

@@ -42,6 +42,19 @@ START_TEST(test_region_selects_the_domain)
 }
 END_TEST
 
+START_TEST(test_names_of_other_stores_go_into_the_path)
+{
+	static struct bucket_url u;
+
+	assert_url("s3://T:a_b/k", "http://h", "x", "http://h/T%3Aa_b/k", "h");
+	assert_url("s3://Old_name/k", "", "us-east-1",
+	    "https://s3.us-east-1.amazonaws.com/Old_name/k",
+	    "s3.us-east-1.amazonaws.com");
+	ck_assert(!bucket_url("s3://a b/k", "http://h", "x", &u));
+	ck_assert(!bucket_url("s3://a@b/k", "", "x", &u));
+}
+END_TEST
+
 START_TEST(test_endpoint_accepts_all_notations)
 {
 	assert_url(
@@ -65,6 +78,7 @@ main(void)
 	int failed;
 
 	tcase_add_test(tc, test_region_selects_the_domain);
+	tcase_add_test(tc, test_names_of_other_stores_go_into_the_path);
 	tcase_add_test(tc, test_endpoint_accepts_all_notations);
 	suite_add_tcase(s, tc);
 	srunner_run_all(sr, CK_NORMAL);
