@@ -10,7 +10,10 @@
 #	make [CC=clang] [SAN=address,undefined] [V=1] [TARGET]
 #
 #	all		the programs (the default)
-#	deps		install the missing packages of Debian or Ubuntu
+#	deps		install the packages of Debian or Ubuntu for the build
+#	deps-check deps-long deps-lint deps-clang
+#			install the packages for the tests, the linters or clang;
+#			check, long, rights, lint and fuzz do this themselves
 #	check		run the tests that every change must pass
 #	long		run the tests that take longer
 #	rights		run the tests that depend on root or capabilities
@@ -49,6 +52,10 @@ HASH := \#
 VARIANT := $(if $(FUZZ),fuzz,$(notdir $(CC)))$(if $(SAN),-$(subst $(,),-,$(SAN)))
 B := .build/$(VARIANT)
 
+# NAME = $(call once,NAME,VALUE) finds the value at its first use.  When make
+# starts, `make deps all` has not installed the compiler and the libraries yet.
+once = $(eval $(1) := $$(2))$($(1))
+
 # With Ubuntu's defaults, gcc reports unused results even after (void).
 WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 -Werror \
@@ -57,9 +64,10 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 OPT = $(if $(SAN),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
 # By default, gcc copies structures of a few hundred bytes with `rep movs`.
 # At that size, the instruction's startup takes longer than the copy itself.
-COPY := $(if $(SAN)$(FUZZ),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
+STRATEGY = $(if $(SAN)$(FUZZ),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
 	-mmemset-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign)
-COPY := $(shell $(CC) $(COPY) -E -x c /dev/null >/dev/null 2>&1 && echo "$(COPY)")
+COPY = $(call once,COPY,$(shell $(CC) $(STRATEGY) -E -x c /dev/null \
+	>/dev/null 2>&1 && echo "$(STRATEGY)"))
 SANITIZE = $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all)
 FUZZING = $(if $(FUZZ),-fsanitize=address$(,)undefined -fno-sanitize-recover=all)
 CPPFLAGS_ALL = -I. -D_GNU_SOURCE -DRAFTKIT_VERSION='"$(VERSION)"' \
@@ -68,7 +76,8 @@ CFLAGS_ALL = -std=c11 $(WARN) $(OPT) $(COPY) -pthread -MMD -MP $(SANITIZE) \
 	$(FUZZING) $(if $(FUZZ),-fsanitize=fuzzer-no-link) $(CFLAGS)
 LDFLAGS_ALL = -pthread $(SANITIZE) $(FUZZING) $(LDFLAGS)
 # The name of msgpack-c depends on its version.
-MSGPACK := $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so 2>/dev/null)),-lmsgpack-c,-lmsgpackc)
+MSGPACK = $(call once,MSGPACK,$(if $(filter /%,$(shell \
+	$(CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
 LIBS = -levent_extra -levent_core $(MSGPACK) -ljansson -linih -lzstd -lcares -lmd -lbsd -lm
 LIBS_faults = -lnetfilter_queue -lnfnetlink
 LIBS_raftctl = -ledit
@@ -76,17 +85,19 @@ LIBS_raftstep = -ledit
 LIBS_unpack = -lz -llz4 -lsnappy -lzstd
 TEST_LIBS = -Wl,--as-needed -lnghttp2 -lcrypt $(LIBS_unpack) -lcheck -lsubunit -lrt -Wl,--no-as-needed
 
-# Packages for `make deps`, in Debian 12 and 13 and Ubuntu 24.04.
-DEPS = make gcc libc6-dev clang clang-format clang-tidy llvm \
+# Packages in Debian 12 and 13 and Ubuntu 24.04.  DEPS is only for building and
+# running the programs, and for the demo.
+DEPS = make gcc libc6-dev \
 	libevent-dev libmsgpack-dev libjansson-dev libinih-dev libbsd-dev libmd-dev \
 	libzstd-dev zlib1g-dev liblz4-dev libsnappy-dev libxxhash-dev \
-	libc-ares-dev libcurl4-openssl-dev libssl-dev openssl check \
-	libsubunit-dev mandoc jq xxd git curl \
-	iptables libnetfilter-queue-dev libfuse3-dev iproute2 procps strace \
-	e2fsprogs xfsprogs util-linux zstd \
-	libnghttp2-dev libcrypt-dev libedit-dev debootstrap systemd-container \
-	zsh fish shellcheck pyflakes3 python3-minimal python3-msgpack \
-	python3-pynvim neovim kcat python3-kafka python3-confluent-kafka
+	libc-ares-dev libcurl4-openssl-dev libssl-dev libnetfilter-queue-dev \
+	libfuse3-dev libnghttp2-dev libcrypt-dev libedit-dev curl iproute2 jq
+LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mandoc
+# `make check` also tests the linters.
+CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
+	strace e2fsprogs xfsprogs util-linux systemd zsh fish neovim kcat \
+	python3-msgpack python3-pynvim python3-kafka python3-confluent-kafka
+LONG_DEPS = $(CHECK_DEPS) debootstrap systemd-container
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
 # layer that it may use, itself included.
@@ -136,7 +147,8 @@ exe_of = $(B)/tests/$(call kind_of,$(1))/$(patsubst main,$(call kind_of,$(1)),$(
 exes_of = $(foreach s,$(call prog_of,$(1)),$(call exe_of,$(s)))
 TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
-.PHONY: all deps check long rights lint format demo install uninstall deb clean tests FORCE \
+.PHONY: deps deps-check deps-long deps-lint deps-clang
+.PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim mutants bench torture
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -291,25 +303,46 @@ FORCE:
 
 tests: $(TESTS_BUILT)
 
-# This needs root or sudo only if packages are missing.  The package name of
-# clang's runtime library depends on the version of clang.
+# ---- packages -------------------------------------------------------------
+
+# $(call install_packages,NAMES) needs root or sudo only if one is missing.
+# The lock keeps `make -j` from running apt-get twice at the same time.
+define install_packages
+@exec 9<Makefile; flock 9; \
+missing=$$(printf '%s\n' $(1) | grep -vxF "$$(dpkg-query -W \
+    -f '$${db:Status-Abbrev}$${Package}\n' 2>/dev/null | sed -n 's/^.i //p')"); \
+[ -n "$$missing" ] || exit 0; \
+run=env; [ "$$(id -u)" = 0 ] || run="sudo -n env"; \
+run="$$run DEBIAN_FRONTEND=noninteractive"; \
+echo installing $$missing; \
+$$run apt-get update -qq 9<&-; \
+$$run apt-get install -qq -y --no-install-recommends $$missing \
+    </dev/null >/dev/null 9<&- || { \
+echo "make $@: install as root:" $$missing >&2; exit 1; }
+endef
+
 deps:
-	@missing() { \
-		runtime=$$({ dpkg-query -W -f '$${Depends}\n' clang | grep . || \
-		    apt-cache depends clang; } 2>/dev/null | \
-		    sed -n 's/.*clang-\([0-9]*\).*/libclang-rt-\1-dev/p' | head -n 1); \
-		for p in $(DEPS) $$runtime; do \
-			dpkg-query -W -f '$${db:Status-Abbrev}' $$p 2>/dev/null | \
-			grep -q '^ii' || echo $$p; done; \
-	}; \
-	[ -n "$$(missing)" ] || exit 0; \
-	run=; [ "$$(id -u)" = 0 ] || run="sudo -n env"; \
-	export DEBIAN_FRONTEND=noninteractive; \
-	$$run apt-get update -qq; missing=$$(missing); \
-	echo "installing" $$missing; \
-	$$run apt-get install -qq -y --no-install-recommends $$missing \
-	</dev/null >/dev/null || { \
-	echo "make deps: install as root:" $$missing >&2; exit 1; }
+	$(call install_packages,$(DEPS))
+deps-check:
+	$(call install_packages,$(CHECK_DEPS))
+deps-long:
+	$(call install_packages,$(LONG_DEPS))
+
+# The linters for Go and JavaScript are large, so install each only if a file
+# needs it.
+NEW = $(shell git ls-files -co --exclude-standard '*.go' '*.js' | \
+	grep -vxFf tests/lint-exempt.txt)
+deps-lint:
+	$(call install_packages,$(LINT_DEPS) \
+	    $(if $(filter %.go,$(NEW)),golang-go) $(if $(filter %.js,$(NEW)),eslint))
+
+# The name of clang's runtime library depends on the version of clang.
+deps-clang:
+	$(call install_packages,$(DEPS) check libsubunit-dev clang llvm)
+	$(call install_packages,libclang-rt-$$(clang -dumpversion | cut -d. -f1)-dev)
+
+# With `make -j deps install`, the build must wait for the packages.
+$(B)/flags $(B)/commit: | $(filter deps deps-%,$(MAKECMDGOALS))
 
 # ---- tests ----------------------------------------------------------------
 
@@ -323,12 +356,13 @@ AT_ONCE = $(JOBS)
 
 # Most of these tests wait for servers and clocks, so run three per processor.
 check rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
-check: deps
+check: deps-check
 	@+$(MAKE) --no-print-directory all tests
 	@$(RUN) \
 		$(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
 		$(foreach d,crash script unit,$(call exes_of,tests/$(d)))
-long: all
+long: deps-long
+	@+$(MAKE) --no-print-directory all
 	@$(RUN) $(LONG)
 
 # Select the scripts of `make check` that use privileged commands.  Some users
@@ -336,7 +370,8 @@ long: all
 RIGHT = \<(uid|id -u|own_network|unshare|mount|setpriv|mknod|chown|iptables)\>
 RIGHTS = $(filter-out $(LONG),$(shell grep -lE '$(RIGHT)|^needs |--disk' \
 	$(call scripts_of,cluster cli interop)))
-rights: all
+rights: deps-check
+	@+$(MAKE) --no-print-directory all
 	@$(RUN) $(RIGHTS)
 
 unit: $(call exes_of,tests/unit)
@@ -349,7 +384,7 @@ cli interop cluster: all
 	@$(RUN) $(call scripts_of,$@)
 
 fuzzers: $(call exes_of,tests/fuzz)
-fuzz:
+fuzz: deps-clang
 	@+$(MAKE) --no-print-directory CC=clang FUZZ=1 SAN= fuzzers
 	@tests/fuzz/run -j $(JOBS) -t $(TIME)
 
@@ -369,12 +404,7 @@ torture: all
 bench: all $(call exes_of,tests/bench)
 	@RAFTKIT_BUILD=$(B) tests/bench/run
 
-# The linters for Go and JavaScript are large, so install each only if a file
-# needs it.
-NEW = $(shell git ls-files -co --exclude-standard '*.go' '*.js' | \
-	grep -vxFf tests/lint-exempt.txt)
-lint: DEPS += $(if $(filter %.go,$(NEW)),golang-go) $(if $(filter %.js,$(NEW)),eslint)
-lint: deps
+lint: deps-lint
 	@+$(MAKE) --no-print-directory all
 	@RAFTKIT_BUILD=$(B) tests/lint
 

@@ -5,6 +5,8 @@
 #	debian_root DIR			creates the system in DIR, with apt and
 #					systemd.  On failure it returns 1 and
 #					sets $debian_why to the reason
+#	debian_run DIR COMMANDS		runs shell commands in the system, with
+#					the network of this machine
 #	debian_boot DIR SCRIPT SECONDS	boots the system in a separate network
 #					and runs SCRIPT as root.  The output is
 #					in DIR/log.  If SCRIPT exits with status
@@ -61,7 +63,20 @@ debian_root() { # DIR
 	[ -f "$debian_tar" ] || debian_fetch "$debian_tar"
 	debian_status=$?
 	exec 8>&-
-	[ $debian_status -eq 0 ] && tar -C "$1" -xpf "$debian_tar"
+	[ $debian_status -eq 0 ] && tar -C "$1" -xpf "$debian_tar" || return
+	# The system is temporary, so it needs no syncs and no translations.
+	echo force-unsafe-io >"$1/etc/dpkg/dpkg.cfg.d/temporary"
+	echo 'Acquire::Languages "none";' >"$1/etc/apt/apt.conf.d/temporary"
+}
+
+# A separate PID namespace ensures that no process outlives the commands.
+debian_run() { # DIR COMMANDS
+	# shellcheck disable=SC2016 # for the shell inside
+	unshare --mount --pid --fork --kill-child sh -c '
+		mount -t proc proc "$1/proc" && cd "$1" && shift &&
+		    exec env -i HOME=/root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+		    DEBIAN_FRONTEND=noninteractive chroot . sh -ec "$1"
+	' - "$1" "$2"
 }
 
 # Print the control groups for the system in DIR, one per line.  Two systems
