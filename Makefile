@@ -61,7 +61,7 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 -Werror \
 	-Wno-unused-result
 # Sanitizers find the same errors with -O1, and the build takes half the time.
-OPT = $(if $(SAN),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
+OPT = $(if $(SAN)$(FUZZ),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
 # By default, gcc copies structures of a few hundred bytes with `rep movs`.
 # At that size, the instruction's startup takes longer than the copy itself.
 STRATEGY = $(if $(SAN)$(FUZZ),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
@@ -280,14 +280,23 @@ $(B)/commit: FORCE
 	@$(call update,$(COMMIT))
 
 files_of = $(wildcard $(1)/*.c $(if $(filter tests/sim,$(1)),$(1)/*/*.c $(1)/*/*/*.c))
-# $(1): folder; $(2): source of a program in it; $(3): additional linker flags.
+# $(1): folder; $(2): source of a program in it; $(3): archives and linker flags.
 define test_rule
-$(call exe_of,$(2)): $(call obj_of,$(2) $(filter-out $(call prog_of,$(1)),$(call files_of,$(1)))) $(LIBS_BUILT) $(TEST_COMMON)
+$(call exe_of,$(2)): $(call obj_of,$(2) $(filter-out $(call prog_of,$(1)),$(call files_of,$(1)))) $(filter %.a,$(3)) $(TEST_COMMON)
 	$$(call say,link $$@)
-	$$(LINK) $(3) $$(TEST_LIBS) $$(LIBS)
+	$$(LINK) $(filter-out %.a,$(3)) $$(TEST_LIBS) $$(LIBS)
 endef
-$(foreach d,tests/unit $(TEST_DIRS),$(foreach s,$(call prog_of,$(d)),$(eval $(call test_rule,$(d),$(s)))))
-$(foreach s,$(call prog_of,tests/fuzz),$(eval $(call test_rule,tests/fuzz,$(s),-fsanitize=fuzzer)))
+$(foreach d,tests/unit $(TEST_DIRS),$(foreach s,$(call prog_of,$(d)),$(eval $(call test_rule,$(d),$(s),$(LIBS_BUILT)))))
+# Instrumented code compiles slowly, so omit the layers that no fuzzer calls.
+UNFUZZED = faults faults/% loadgen loadgen/load raftd/operator raftwal/tool
+LIBS_FUZZED := $(foreach d,$(filter-out $(UNFUZZED),$(LIBDIRS)),$(call lib_of,$(d)))
+$(foreach s,$(call prog_of,tests/fuzz),$(eval $(call test_rule,tests/fuzz,$(s),$(LIBS_FUZZED) -fsanitize=fuzzer)))
+
+# Most unit tests spend their time in the libraries, and their own code compiles
+# twice as fast without optimization.  gcc then cannot tell if a text fits.
+BUSY_TESTS = %/test_lincheck.c %/test_orderbrute.c %/test_plan.c
+$(call obj_of,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit))): private \
+	CFLAGS_ALL += -O0 $(if $(findstring clang,$(CC)),,-Wno-format-truncation)
 
 $(B)/%.o: %.c $(B)/flags
 	@mkdir -p $(@D)
