@@ -39,4 +39,17 @@ mv -T /root/new/1 "$dir"
 chown -R raftkit: "$dir"
 check "the service starts with a restored directory" systemctl start raftd@1
 check "the restored server has the key" [ "$(raftctl get k)" = precious ]
+systemctl stop raftd@1
+
+# On a new machine, the service has not created its directory yet.
+sed 's,raftkit/1$,raftkit/new,; s,/run/raftkit/1,/run/raftkit/new,' \
+    /etc/raftkit/1.conf >/etc/raftkit/new.conf
+raftsnap restore /root/backup /root/other -m 1=127.0.0.1:7001
+dir=$(realpath -m /var/lib/raftkit/new)
+mkdir -p "$dir" && mv "$dir" "$dir.old"
+mv -T /root/other/1 "$dir"
+chown -R raftkit: "$dir"
+check "a new service starts with a restored directory" systemctl start raftd@new
+check "the new service has the key" \
+    [ "$(raftctl -s unix:/run/raftkit/new/raftd.sock get k)" = precious ]
 echo "ok the end" >>/out
