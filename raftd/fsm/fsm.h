@@ -164,6 +164,15 @@ struct fsm_traits {
 	enum fsm_writer writer;
 	bool names_auth; /* the request names REGISTRY_AUTH */
 	struct fsm_txn_size txn;
+	uint64_t wait_ms; /* the command waits for work, see fsm_ops.supply */
+};
+
+/* The work that is available to a command, such as the jobs of its queue. */
+struct fsm_supply {
+	uint64_t count; /* number of such commands that would find work */
+	bool is_urgent; /* this command has a result even without work */
+	bool is_empty;	/* no work is in progress or delayed, either */
+	bool is_over;	/* is_empty, and this command does not wait then */
 };
 
 struct fsm_ops {
@@ -260,6 +269,16 @@ struct fsm_ops {
 	enum wire_status (*wait)(const struct fsm *, struct mp_span params,
 	    bool now, struct mp_buf *reply, struct wire_error *err);
 	uint64_t (*waits)(const struct fsm *);
+	/*
+	 * Return the work for a command that has fsm_traits.wait_ms.  Commands
+	 * with the same first parameter share their supply.  If `nothing` is
+	 * not NULL, pack the command's result for "no work" into it.
+	 * supply_changes() returns a counter that grows whenever a supply has
+	 * grown or become empty.  Both are NULL if no command waits.
+	 */
+	struct fsm_supply (*supply)(
+	    const struct fsm *, struct mp_span params, struct mp_buf *nothing);
+	uint64_t (*supply_changes)(const struct fsm *);
 	/* Call `visit` with the name of each key and each lock that belongs to
 	 * a client's lease, until `visit` returns false.  Return the number of
 	 * calls, -ENOENT if the lease has ended, or -EAGAIN if no applied entry
@@ -420,7 +439,7 @@ enum fsm_method_kind {
 #define FSM_LEVEL_BOUNDS 7 /* bounds on appends and on the work of an entry */
 #define FSM_LEVEL_FENCES 8 /* rights and fences are checked by apply() */
 #define FSM_LEVEL_COPIES 9 /* stream groups copy old records forward */
-#define FSM_LEVEL_LAST 9   /* highest level that this program knows */
+#define FSM_LEVEL_LAST 10  /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */
 #define FSM_NUMBER_MAX (UINT64_C(1) << 53)
 #define FSM_HISTORY_WEIGHT (8u * 1024 * 1024)

@@ -8,6 +8,7 @@
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/host/dispatch/log_scans.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/host_internal.h"
 #include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/watchers.h"
@@ -367,6 +368,10 @@ serve_poll(struct host *h, struct request *r)
 		tick_check_lock(h, r);
 		return true;
 	}
+	if (r->state == REQUEST_PARKED) {
+		parked_answer_no_work(h, r);
+		return true;
+	}
 	if (scans_is_query(h, r)) {
 		scans_check_poll(h, r, over);
 		return true;
@@ -417,10 +422,10 @@ static void
 end_polls(struct host *h, enum wire_status status, const char *why)
 {
 	static const enum request_state states[] = {
-	    REQUEST_WATCHING, REQUEST_AWAITING};
+	    REQUEST_WATCHING, REQUEST_AWAITING, REQUEST_PARKED};
 	struct request *r;
 
-	for (int i = 0; i < 2; i++)
+	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
 		while ((r = TAILQ_FIRST(&h->queue[states[i]])) != NULL)
 			answer_error(h, r, status, "%s", why);
 }

@@ -96,7 +96,8 @@ host_disk_is_full(const struct host *h, uint64_t peer)
 uint32_t
 host_count_polls(const struct host *h)
 {
-	return h->queued[REQUEST_WATCHING] + h->queued[REQUEST_AWAITING];
+	return h->queued[REQUEST_WATCHING] + h->queued[REQUEST_AWAITING] +
+	       h->queued[REQUEST_PARKED];
 }
 
 void

@@ -460,6 +460,7 @@ init_group(struct host *h)
 	 * joins a cluster has no configuration at first. */
 	h->config_count = 1;
 	STAILQ_INIT(&h->held);
+	TAILQ_INIT(&h->released);
 	for (int i = 0; i < REQUEST_STATE_COUNT; i++)
 		TAILQ_INIT(&h->queue[i]);
 	h->fsm = host_new_fsm(h);

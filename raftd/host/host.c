@@ -15,6 +15,7 @@
 #include "raftd/host/dispatch/copy_forward.h"
 #include "raftd/host/dispatch/log_scans.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/request_trace.h"
@@ -399,6 +400,9 @@ host_is_overloaded(const struct host *h)
 
 	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++) {
 		r = TAILQ_FIRST(&h->queue[waits[i]]);
+		/* The leader may have parked a command that waits for work. */
+		while (r != NULL && r->wait_ms > 0)
+			r = TAILQ_NEXT(r, link);
 		if (r != NULL && h->now.mono_ns > r->arrived_ns &&
 		    h->now.mono_ns - r->arrived_ns > HOST_OVERLOAD_NS)
 			return true;
@@ -719,6 +723,8 @@ host_turn(struct host *h, struct host_time now)
 	if (h->scans != NULL && scans_turn(h))
 		more = 1;
 	tick_check_locks(h);
+	if (parked_is_due(h))
+		more = 1;
 	if (now.mono_ns >= h->sweep_ns) {
 		dispatch_check_timeouts(h);
 		explain_copy_counters(h);

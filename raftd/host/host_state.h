@@ -441,6 +441,11 @@ struct host {
 	struct request_pool pool;
 	struct request_queue queue[REQUEST_STATE_COUNT];
 	unsigned queued[REQUEST_STATE_COUNT];
+	/* see parked_commands.h */
+	struct request_queue released;
+	unsigned released_count;
+	bool has_ended_release;	 /* since the last check of parked commands */
+	uint64_t supply_changes; /* at that check */
 	/* bytes of commands that are not in the log yet */
 	size_t request_bytes;
 	/* index of the last proposal that may change REGISTRY_AUTH */

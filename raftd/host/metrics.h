@@ -2,9 +2,6 @@
  * metrics.h - metrics of a running server in the text format of Prometheus.
  * raftkit-metrics(7) describes their names and meaning.
  *
- * Call metric_begin() to start a family, and then add its samples.
- * metric_label() escapes the text in labels.
- *
  * Like status.c, this file reads the state of the host and changes nothing.
  * Threads: the event thread.
  */
@@ -16,29 +13,9 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftd/host/host_counters.h"
-
-#define METRIC_LABEL_MAX 512
+#include "raftd/host/metrics_text.h"
 
 struct host;
-
-/* Start a metric family.  `type` is "counter", "gauge" or "histogram". */
-void metric_begin(
-    struct mp_buf *, const char *name, const char *type, const char *help);
-/* Append a sample.  `labels` is "" or, for example, "a=\"1\",b=\"2\"". */
-void metric_u64(
-    struct mp_buf *, const char *name, const char *labels, uint64_t);
-void metric_seconds(
-    struct mp_buf *, const char *name, const char *labels, uint64_t ns);
-void metric_histogram(struct mp_buf *, const char *name, const char *labels,
-    const struct histogram *);
-/* Append a metric family with one sample and no labels. */
-void metric_gauge(
-    struct mp_buf *, const char *name, const char *help, uint64_t);
-void metric_counter(
-    struct mp_buf *, const char *name, const char *help, uint64_t);
-/* Write key="value" to buf, escaping the value.  Return buf. */
-const char *metric_label(
-    char buf[METRIC_LABEL_MAX], const char *key, const char *value);
 
 void host_metrics(struct host *, struct mp_buf *);
 const struct host_counters *host_counters(const struct host *);

@@ -26,6 +26,11 @@ static const char *const methods[] = {"put", "delete", "get", "list", "append",
     "lease.show", "keys.hash", "alarm.activate", "alarm.deactivate",
     "alarm.list", GUARD_METHOD};
 
+/* The first bytes that the list above leaves over select these methods. */
+#define JOB_BYTE_MIN 252
+static const char *const job_methods[] = {
+    "job.take", "job.renew", "job.end", "job.queues"};
+
 static void
 run_command(struct kvhelp *a, struct kvhelp *b, const char *method)
 {
@@ -110,6 +115,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct kvhelp a, b;
 	unsigned n;
 	size_t len, which;
+	const char *method;
 
 	kvhelp_init(&a);
 	kvhelp_init(&b);
@@ -119,6 +125,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	for (n = 0; n < COMMANDS_MAX && size >= 3; n++) {
 		which = data[0] % (sizeof(methods) / sizeof(methods[0]));
+		method = data[0] >= JOB_BYTE_MIN
+			     ? job_methods[data[0] - JOB_BYTE_MIN]
+			     : methods[which];
 		a.stamp += data[0] / (sizeof(methods) / sizeof(methods[0]));
 		len = (size_t)data[1] << 8 | data[2];
 		data += 3;
@@ -131,10 +140,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		mp_put_raw(&b.params, data, len);
 		data += len;
 		size -= len;
-		if (strcmp(methods[which], GUARD_METHOD) == 0)
+		if (strcmp(method, GUARD_METHOD) == 0)
 			run_guarded(&a, &b);
 		else
-			run_command(&a, &b, methods[which]);
+			run_command(&a, &b, method);
 	}
 	d = kv_ops.digest(a.f);
 	again = kvstore_recount(a.f);

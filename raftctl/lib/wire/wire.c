@@ -86,14 +86,8 @@ utf8_len(const uint8_t *p, size_t len)
 	return n;
 }
 
-/*
- * Copy text to a C string of at most cap - 1 bytes.  Write '?' for each control
- * character or invalid UTF-8 byte.  The result is then safe for terminals and
- * for clients that require valid UTF-8.  Truncate the text before the first
- * character that does not fit.
- */
-static void
-text_copy(char *dst, size_t cap, const uint8_t *p, size_t len)
+void
+wire_copy_text(char *dst, size_t cap, const uint8_t *p, size_t len)
 {
 	size_t n, used = 0;
 
@@ -120,7 +114,7 @@ put_text(struct mp_buf *b, const char *text, size_t cap, bool or_nil)
 	static_assert(
 	    sizeof(clean) >= sizeof(((struct wire_error *)0)->message),
 	    "every text of an error fits");
-	text_copy(
+	wire_copy_text(
 	    clean, sizeof(clean), (const uint8_t *)text, strnlen(text, cap));
 	if (clean[0] == '\0' && or_nil)
 		mp_put_nil(b);
@@ -155,7 +149,8 @@ wire_put_error(struct mp_buf *b, const struct wire_error *e, bool as_map)
 	}
 	(void)snprintf(line, sizeof(line), "%s: %.*s", info->name,
 	    (int)strnlen(e->message, sizeof(e->message)), e->message);
-	text_copy(clean, sizeof(clean), (const uint8_t *)line, strlen(line));
+	wire_copy_text(
+	    clean, sizeof(clean), (const uint8_t *)line, strlen(line));
 	mp_put_array(b, 2);
 	mp_put_u64(b, 0);
 	mp_put_str(b, clean);
@@ -177,7 +172,8 @@ read_pair(struct mp_cur c, struct wire_error *e)
 	name = colon == NULL ? text : mp_span(text.p, (size_t)(colon - text.p));
 	if (!status_find(name, &e->status)) {
 		/* The server is not raftd: keep the whole error text. */
-		text_copy(e->message, sizeof(e->message), text.p, text.len);
+		wire_copy_text(
+		    e->message, sizeof(e->message), text.p, text.len);
 		return true;
 	}
 	skip = name.len;
@@ -185,7 +181,7 @@ read_pair(struct mp_cur c, struct wire_error *e)
 		skip++;
 	if (skip < text.len && text.p[skip] == ' ')
 		skip++;
-	text_copy(
+	wire_copy_text(
 	    e->message, sizeof(e->message), text.p + skip, text.len - skip);
 	return true;
 }
@@ -206,9 +202,9 @@ read_map(struct mp_cur c, struct wire_error *e)
 		return false;
 	if (!status_find(code, &e->status) && message.len == 0)
 		message = code;
-	text_copy(e->message, sizeof(e->message), message.p, message.len);
-	text_copy(e->leader, sizeof(e->leader), leader.p, leader.len);
-	text_copy(e->cause, sizeof(e->cause), cause.p, cause.len);
+	wire_copy_text(e->message, sizeof(e->message), message.p, message.len);
+	wire_copy_text(e->leader, sizeof(e->leader), leader.p, leader.len);
+	wire_copy_text(e->cause, sizeof(e->cause), cause.p, cause.len);
 	e->reason = wire_reason_by_name(reason);
 	return true;
 }
@@ -221,7 +217,8 @@ describe_unknown_error(struct mp_span raw, struct wire_error *e)
 	size_t used;
 
 	if (mp_read_bytes(&c, &text) == 0) {
-		text_copy(e->message, sizeof(e->message), text.p, text.len);
+		wire_copy_text(
+		    e->message, sizeof(e->message), text.p, text.len);
 		return;
 	}
 	used = (size_t)snprintf(e->message, sizeof(e->message),

@@ -156,6 +156,14 @@ const char *wire_reason_name(enum wire_reason);
 /* Return NONE for an unknown name. */
 enum wire_reason wire_reason_by_name(struct mp_span name);
 
+/*
+ * Copy text to a C string of at most cap - 1 bytes.  Write '?' for each control
+ * character or invalid UTF-8 byte.  The result is then safe for terminals and
+ * for clients that require valid UTF-8.  Truncate the text before the first
+ * character that does not fit.
+ */
+void wire_copy_text(char *dst, size_t cap, const uint8_t *p, size_t len);
+
 void wire_put_error(struct mp_buf *, const struct wire_error *, bool as_map);
 /*
  * Decode an error in either format of wire_put_error().  If neither format

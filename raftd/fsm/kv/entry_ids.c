@@ -25,7 +25,7 @@ static_assert(
 /* Leave half of all revisions unused even if the clock is wrong. */
 #define TIME_MAX_MS (FSM_NUMBER_MAX / 2 / US_A_MS)
 
-/* The topics of a job queue, see raftctl/command/topics/job_queue.h. */
+/* The topics of a job queue, see raftctl/lib/wire/job_keys.h. */
 #define JOBS "jobs/"
 #define JOBS_OPEN "/open"
 #define JOBS_FAILED "/failed"

@@ -7,6 +7,7 @@
 
 #include "raftd/fsm/digest.h"
 #include "raftd/fsm/kv/entry_ids.h"
+#include "raftd/fsm/kv/job_methods.h"
 #include "raftd/fsm/kv/keys_hash.h"
 #include "raftd/fsm/kv/kvlist.h"
 #include "raftd/fsm/kv/lock_methods.h"
@@ -80,20 +81,9 @@ is_unchanged(const struct kv_args *a, const struct record *cur)
 }
 
 /*
- * Return the lease of a key, or NULL.  The key keeps this lease after an
- * `incr`, and after a put with the option `append`.
- */
-static struct lease *
-key_lease(const struct record *cur)
-{
-	return cur != NULL && (cur->flags & RECORD_LEASED) != 0
-		   ? record_attachment(cur)->lease
-		   : NULL;
-}
-
-/*
  * Find or create the lease for a put.  With the option `append`, the key keeps
- * its current lease unless `lease` or `ttl` is given.
+ * its current lease unless `lease` or `ttl` is given.  An append with the
+ * option `delay` gets a lease for that delay.
  */
 static enum wire_status
 get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
@@ -101,9 +91,10 @@ get_put_lease(struct fsm *f, const struct kv_args *a, const struct record *cur,
 {
 	bool full = false;
 
-	*l = a->append ? key_lease(cur) : NULL;
-	if ((a->given & KV_OPT_TTL) != 0) {
-		*l = lease_grant(f, a->ttl, true, &full);
+	*l = a->append ? record_live_lease(cur) : NULL;
+	if ((a->given & KV_OPT_TTL) != 0 || a->delay > 0) {
+		*l = lease_grant(
+		    f, a->delay > 0 ? a->delay : a->ttl, true, &full);
 		if (*l == NULL && !full)
 			return kvargs_no_memory(err);
 		if (*l == NULL)
@@ -123,7 +114,7 @@ static bool
 is_renewal(
     const struct fsm *f, const struct kv_args *a, const struct record *cur)
 {
-	const struct lease *l = key_lease(cur);
+	const struct lease *l = record_live_lease(cur);
 
 	return f->rules.level >= LEVEL_2 && (a->given & KV_OPT_TTL) != 0 &&
 	       !a->append && l != NULL && l->automatic && l->key_count == 1 &&
@@ -151,7 +142,7 @@ keymethods_put(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		return WIRE_OK;
 	}
 	if (a->if_changed && is_renewal(f, a, cur)) {
-		lease_renew(f, key_lease(cur));
+		lease_renew(f, record_live_lease(cur));
 		put_write_result(
 		    f, reply, true, a->prev ? cur : NULL, NULL, NULL);
 		return WIRE_OK;
@@ -277,7 +268,7 @@ keymethods_incr(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 		    err, WIRE_DATA, "the sum does not fit into 64 bits");
 	len = print_number(sum, text);
 	if (kvstore_put(f, f->rev + 1, &path, a->key, mp_span(text, len), false,
-		key_lease(cur)) < 0)
+		record_live_lease(cur)) < 0)
 		return kvargs_no_memory(err);
 	put_write_result(f, reply, true, NULL, NULL, &sum);
 	return WIRE_OK;
@@ -310,7 +301,9 @@ keymethods_append(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 			return kvargs_fail(err, WIRE_BUG, "values changed");
 		key = entry_key(a->key, rev, i, text);
 		tree_find(&f->tree, key.p, key.len, &path);
-		if (kvstore_put(f, rev, &path, key, value, false, lease) < 0)
+		if (kvstore_put(f, rev, &path, key, value, false,
+			a->delay > 0 ? NULL : lease) < 0 ||
+		    jobmethods_add(f, a, key, lease) < 0)
 			return kvargs_no_memory(err);
 	}
 	put_write_result(f, reply, true, NULL, NULL, NULL);

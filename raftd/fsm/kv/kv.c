@@ -9,6 +9,8 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/alarm.h"
 #include "raftd/fsm/kv/check_guard.h"
+#include "raftd/fsm/kv/job_methods.h"
+#include "raftd/fsm/kv/job_queues.h"
 #include "raftd/fsm/kv/key_methods.h"
 #include "raftd/fsm/kv/kvargs.h"
 #include "raftd/fsm/kv/lock_methods.h"
@@ -64,9 +66,10 @@ static const struct row rows[] = {
 	.fingerprint = keymethods_fingerprint},
     {{"append", FSM_COMMAND, FSM_RIGHT_TOUCHED,
 	 "topic, [value, ...], {options}",
-	 "bytes, array, {ttl: integer, if_lock: bytes, if_token: integer}",
+	 "bytes, array, {ttl: integer, if_lock: bytes, if_token: integer, "
+	 "delay: integer, attempts: integer}",
 	 "add values to a topic, each under a new key; options ttl, if_lock, "
-	 "if_token"},
+	 "if_token, delay, attempts"},
 	1, KV_APPEND, &kvargs_values, touches_append,
 	.apply = keymethods_append, .fingerprint = keymethods_fingerprint},
     {{"txn", FSM_COMMAND, FSM_RIGHT_TOUCHED, "{if, then, else}, {options}",
@@ -161,6 +164,30 @@ static const struct row rows[] = {
 	 "wait for a lock or for its next change; options lease, order, "
 	 "changed, wait"},
 	1, KV_LOCK_WAIT, &kvargs_one_key, touches_lock_wait, .query = NULL},
+    {{"job.take", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
+	 "bytes, {claim: bytes, ttl: integer, attempts: integer, "
+	 "wait: integer, drain: boolean}",
+	 "wait for a job of a queue, and claim it; options claim, ttl, "
+	 "attempts, wait, drain"},
+	JOBS_LEVEL, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
+	.apply = jobmethods_take, .fingerprint = jobmethods_fingerprint},
+    {{"job.renew", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
+	 "bytes, {id: bytes, claim: bytes}",
+	 "restart the time of the claim on a job; options id, claim"},
+	JOBS_LEVEL, KV_JOB_RENEW, &kvargs_one_key, touches_queue,
+	.apply = jobmethods_renew, .fingerprint = jobmethods_fingerprint},
+    {{"job.end", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
+	 "bytes, {id: bytes, claim: bytes, status: integer, delay: integer, "
+	 "next: bytes, ttl: integer, attempts: integer}",
+	 "end an attempt of a job, and take the next job; options id, claim, "
+	 "status, delay, next, ttl, attempts"},
+	JOBS_LEVEL, KV_JOB_END, &kvargs_one_key, touches_queue,
+	.apply = jobmethods_end, .fingerprint = jobmethods_fingerprint},
+    {{"job.queues", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
+	 "bytes, {after: bytes, limit: integer}",
+	 "job queues and their numbers of jobs; options after, limit"},
+	JOBS_LEVEL, KV_JOB_QUEUES, &kvargs_prefix, touches_range,
+	.query = job_queues_list},
 };
 #define ROWS (sizeof(rows) / sizeof(rows[0]))
 
@@ -270,6 +297,7 @@ survey_request(const struct row *m, const struct kv_args *a,
 	struct survey s = {.traits = t, .next = report};
 
 	*t = (struct fsm_traits){.txn = a->txn_size,
+	    .wait_ms = a->method == KV_JOB_TAKE ? a->wait : 0,
 	    .level = a->level > a->nil_level ? a->level : a->nil_level};
 	m->touches(a, &(struct fsm_report){survey_touch, &s});
 	if (m->grows != NULL)
@@ -578,6 +606,8 @@ const struct fsm_ops kv_ops = {
     .weight = kv_weight,
     .wait = lockmethods_wait,
     .waits = lockmethods_wait_counter,
+    .supply = jobmethods_supply,
+    .supply_changes = jobmethods_supply_changes,
     .visit_client_lease = lockmethods_visit_lease,
     .due = kv_due,
     .digest = kvstore_digest,

@@ -6,11 +6,13 @@
 #include <assert.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/job_keys.h"
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/session.h"
 
+#define JOB_COMMANDS (KV_JOB_TAKE | KV_JOB_RENEW | KV_JOB_END)
 #define BATCH_LEASES_MAX 1000 /* limits the work of one entry */
 
 enum option_type {
@@ -53,8 +55,11 @@ static const struct option {
     {1, "prev", KV_PUT | KV_DELETE | KV_WATCH, KV_OPT_PREV, OPT_BOOL, AT(prev)},
     {1, "from", KV_LIST | KV_RANGE, KV_OPT_FROM, OPT_KEY, AT(from)},
     {1, "to", KV_LIST | KV_RANGE, KV_OPT_TO, OPT_KEY, AT(to)},
-    {1, "after", KV_LIST | KV_LOCK_LIST, KV_OPT_AFTER, OPT_KEY, AT(after)},
-    {1, "limit", KV_LIST | KV_RANGE | KV_WATCH | KV_LEASE_LIST | KV_LOCK_LIST,
+    {1, "after", KV_LIST | KV_LOCK_LIST | KV_JOB_QUEUES, KV_OPT_AFTER, OPT_KEY,
+	AT(after)},
+    {1, "limit",
+	KV_LIST | KV_RANGE | KV_WATCH | KV_LEASE_LIST | KV_LOCK_LIST |
+	    KV_JOB_QUEUES,
 	KV_OPT_LIMIT, OPT_U64, AT(limit)},
     {2, "reverse", KV_LIST | KV_RANGE, KV_OPT_REVERSE, OPT_BOOL, AT(reverse)},
     {2, "sort", KV_LIST | KV_RANGE, KV_OPT_NO_BIT, OPT_SORT, AT(sort)},
@@ -80,11 +85,13 @@ static const struct option {
     {5, "state", KV_WATCH, KV_OPT_STATE, OPT_BOOL, AT(state)},
     {5, "stale", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(stale)},
     {5, "checkpoints", KV_WATCH, KV_OPT_NO_BIT, OPT_BOOL, AT(checkpoints)},
-    {1, "wait", KV_WATCH | KV_LOCK_WAIT, KV_OPT_WAIT, OPT_U64, AT(wait)},
+    {1, "wait", KV_WATCH | KV_LOCK_WAIT | KV_JOB_TAKE, KV_OPT_WAIT, OPT_U64,
+	AT(wait)},
     {1, "lease", KV_PUT | KV_LOCK | KV_UNLOCK | KV_LOCK_WAIT, KV_OPT_LEASE,
 	OPT_U64, AT(lease)},
     {2, "lease", KV_LEASE_GRANT, KV_OPT_LEASE, OPT_U64, AT(lease)},
-    {1, "ttl", KV_PUT | KV_APPEND | KV_LOCK, KV_OPT_TTL, OPT_U64, AT(ttl)},
+    {1, "ttl", KV_PUT | KV_APPEND | KV_LOCK | KV_JOB_TAKE | KV_JOB_END,
+	KV_OPT_TTL, OPT_U64, AT(ttl)},
     {1, "if_lock", KV_PUT | KV_DELETE | KV_INCR | KV_APPEND, KV_OPT_IF_LOCK,
 	OPT_KEY, AT(if_lock)},
     {1, "if_token", KV_PUT | KV_DELETE | KV_INCR | KV_APPEND, KV_OPT_IF_TOKEN,
@@ -97,6 +104,16 @@ static const struct option {
     {1, "pid", KV_LOCK, KV_OPT_NO_BIT, OPT_U64, AT(pid)},
     {1, "order", KV_LOCK_WAIT, KV_OPT_NO_BIT, OPT_U64, AT(order)},
     {1, "changed", KV_LOCK_WAIT, KV_OPT_CHANGED, OPT_U64, AT(changed)},
+    {JOBS_LEVEL, "claim", JOB_COMMANDS, KV_OPT_NO_BIT, OPT_KEY, AT(claim)},
+    {JOBS_LEVEL, "id", KV_JOB_RENEW | KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY,
+	AT(id)},
+    {JOBS_LEVEL, "attempts", KV_APPEND | KV_JOB_TAKE | KV_JOB_END,
+	KV_OPT_NO_BIT, OPT_U64, AT(attempts)},
+    {JOBS_LEVEL, "delay", KV_APPEND | KV_JOB_END, KV_OPT_NO_BIT, OPT_U64,
+	AT(delay)},
+    {JOBS_LEVEL, "drain", KV_JOB_TAKE, KV_OPT_NO_BIT, OPT_BOOL, AT(drain)},
+    {JOBS_LEVEL, "status", KV_JOB_END, KV_OPT_NO_BIT, OPT_U64, AT(status)},
+    {JOBS_LEVEL, "next", KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY, AT(next)},
 #undef AT
 };
 
@@ -519,6 +536,48 @@ check_lock_options(
 	return WIRE_OK;
 }
 
+static enum wire_status
+check_job_name(struct mp_span name, const char *option, struct wire_error *err)
+{
+	if (job_key_is_name(name))
+		return WIRE_OK;
+	return kvargs_fail(err, WIRE_USAGE,
+	    "option '%s' must be 1 to %u bytes without a NUL", option,
+	    (unsigned)JOB_NAME_MAX);
+}
+
+static enum wire_status
+check_job_options(
+    enum kv_method method, const struct kv_args *a, struct wire_error *err)
+{
+	struct mp_span queue;
+
+	if (a->delay > LEASE_TTL_MAX_MS || a->attempts > FSM_NUMBER_MAX ||
+	    (a->status > UINT32_MAX && a->status != KV_NO_STATUS))
+		return kvargs_fail(err, WIRE_USAGE,
+		    "option 'delay', 'attempts' or 'status' is too large");
+	if (method == KV_APPEND && a->delay > 0 && a->ttl > 0)
+		return kvargs_fail(err, WIRE_USAGE,
+		    "options 'delay' and 'ttl' cannot be combined");
+	if (method == KV_APPEND)
+		return (a->delay == 0 && a->attempts == 0) ||
+			       job_key_read_topic(a->key, &queue)
+			   ? WIRE_OK
+			   : kvargs_fail(err, WIRE_USAGE,
+				 "options 'delay' and 'attempts' require a "
+				 "topic of the form jobs/QUEUE/open");
+	if ((method == KV_JOB_TAKE || a->next.len > 0) && a->ttl == 0)
+		return kvargs_fail(
+		    err, WIRE_USAGE, "taking a job requires option 'ttl'");
+	if (check_job_name(a->claim, "claim", err) != WIRE_OK ||
+	    (method != KV_JOB_TAKE &&
+		check_job_name(a->id, "id", err) != WIRE_OK) ||
+	    (a->next.len > 0 &&
+		check_job_name(a->next, "next", err) != WIRE_OK))
+		return WIRE_USAGE;
+	return WIRE_OK;
+}
+
 enum wire_status
 kvargs_check_range(const struct kv_args *a, struct wire_error *err)
 {
@@ -540,6 +599,9 @@ check_combinations(
 	if ((method & KV_COMMANDS & ~(unsigned)KV_TXN) != 0 &&
 	    check_lock_options(method, a, err) != WIRE_OK)
 		return err == NULL ? WIRE_USAGE : err->status;
+	if ((method & (JOB_COMMANDS | KV_APPEND)) != 0 &&
+	    check_job_options(method, a, err) != WIRE_OK)
+		return WIRE_USAGE;
 	if ((method & (KV_WATCH | KV_LOCK_WAIT)) == 0 &&
 	    (a->given & (KV_OPT_SESSION | KV_OPT_SEQ | KV_OPT_ACK |
 			    KV_OPT_SINCE)) != 0 &&
@@ -571,6 +633,7 @@ kvargs_read(enum kv_method method, const struct kv_parser *parser,
 	a->method = method;
 	a->level = FSM_LEVEL_FIRST;
 	a->queue = true;
+	a->status = KV_NO_STATUS;
 	if (mp_read_array(&c, &count) < 0)
 		return kvargs_fail(err, WIRE_USAGE, "params must be an array");
 	if (count < min || count > min + 1)

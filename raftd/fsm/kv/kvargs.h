@@ -41,6 +41,10 @@ enum kv_method {
 	KV_APPEND = 1 << 17,  /* adds values to a topic */
 	KV_COMPACT = 1 << 18, /* "history.compact" */
 	KV_RANGE = 1 << 19,   /* not a method: the range of a transaction */
+	KV_JOB_TAKE = 1 << 20,
+	KV_JOB_RENEW = 1 << 21,
+	KV_JOB_END = 1 << 22,
+	KV_JOB_QUEUES = 1 << 23,
 	KV_ALARM_ACTIVATE = 1 << 24,
 	KV_ALARM_DEACTIVATE = 1 << 25,
 	KV_ALARM_LIST = 1 << 26,
@@ -48,7 +52,7 @@ enum kv_method {
 };
 #define KV_QUERIES                                                         \
 	(KV_GET | KV_LIST | KV_LEASE_SHOW | KV_LEASE_LIST | KV_LOCK_LIST | \
-	    KV_ALARM_LIST | KV_HASH)
+	    KV_ALARM_LIST | KV_HASH | KV_JOB_QUEUES)
 #define KV_UNUSED (1 << 7)
 /* All other numbers are commands, and accept the options of sessions. */
 #define KV_COMMANDS                                                    \
@@ -102,6 +106,8 @@ enum kv_sort {
 	KV_SORT_VALUE,
 };
 
+#define KV_NO_STATUS UINT64_MAX /* the option `status` is missing */
+
 struct kv_args {
 	enum kv_method method;
 	struct mp_span key;   /* key, prefix, topic, or name of a lock */
@@ -126,7 +132,9 @@ struct kv_args {
 	uint64_t seq, ack, since, wait, progress;
 	uint64_t lease, ttl, if_token, slots, pid, order, changed;
 	struct mp_span if_lock, holder, host, read;
-	bool shared, queue;
+	bool shared, queue, drain;
+	struct mp_span id, claim, next; /* see job_methods.h */
+	uint64_t attempts, delay, status;
 	/* kv.c sets these two members, which are not in the params. */
 	struct guard guard;
 	size_t reply_max; /* see txn_apply() */

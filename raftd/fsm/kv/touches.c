@@ -128,6 +128,12 @@ touches_range(const struct kv_args *a, const struct fsm_report *r)
 }
 
 void
+touches_queue(const struct kv_args *a, const struct fsm_report *r)
+{
+	report_range(r, FSM_CHANGES, a);
+}
+
+void
 touches_watch(const struct kv_args *a, const struct fsm_report *r)
 {
 	report_named(r, a->prefix ? FSM_RANGE : FSM_KEY, FSM_READS, a->key);

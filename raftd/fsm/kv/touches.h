@@ -19,6 +19,7 @@ touches_fn touches_watch;
 touches_fn touches_renewal; /* of one lease or of several */
 touches_fn touches_lease;   /* show or revoke a lease */
 touches_fn touches_lock, touches_unlock, touches_lock_wait;
+touches_fn touches_queue; /* change the keys of a job queue */
 /* For a method that names nothing.  The right in its row protects it. */
 touches_fn touches_nothing;
 

@@ -15,6 +15,7 @@
 #include "raftd/host/dispatch/copy_forward.h"
 #include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/dispatch/repeated_fields.h"
 #include "raftd/host/host_internal.h"
 #include "raftd/host/log/fetch_entries.h"
@@ -141,6 +142,8 @@ check_command(struct host *h, struct request *r, struct wire_error *err)
 	if (st != WIRE_OK)
 		return st;
 	r->grows = t.grows;
+	r->wait_ms =
+	    (uint32_t)(t.wait_ms < PARK_MS_MAX ? t.wait_ms : PARK_MS_MAX);
 	r->names_auth = t.names_auth;
 	return level_check_command(h, t.level, err);
 }
@@ -634,6 +637,7 @@ dispatch_turn(struct host *h)
 	bool leads = h->st.role == RAFT_LEADER;
 
 	check_ages(h);
+	parked_turn(h);
 	h->is_gathering = false;
 	if (leads ||
 	    (h->st.leader != RAFT_NONE && host_is_linked(h, h->st.leader)))
@@ -839,7 +843,8 @@ dispatch_check_timeouts(struct host *h)
 
 	core_refresh_status(h);
 	for (int s = REQUEST_FREE + 1; s < REQUEST_STATE_COUNT; s++) {
-		if (s == REQUEST_WATCHING || s == REQUEST_AWAITING)
+		if (s == REQUEST_WATCHING || s == REQUEST_AWAITING ||
+		    s == REQUEST_PARKED)
 			continue; /* long polls have their own timeout */
 		TAILQ_FOREACH_SAFE (r, &h->queue[s], link, tmp) {
 			if (h->now.mono_ns - r->arrived_ns >

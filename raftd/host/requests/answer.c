@@ -19,7 +19,8 @@ may_move(enum request_state from, enum request_state to)
 			     1 << REQUEST_WATCHING | 1 << REQUEST_AWAITING,
 	    [REQUEST_WAITING] = 1 << REQUEST_PENDING | 1 << REQUEST_FORWARDED |
 				1 << REQUEST_READING | 1 << REQUEST_READY |
-				1 << REQUEST_CHANGING,
+				1 << REQUEST_CHANGING | 1 << REQUEST_PARKED,
+	    [REQUEST_PARKED] = 1 << REQUEST_WAITING,
 	    [REQUEST_CHANGING] = 1 << REQUEST_WAITING,
 	    [REQUEST_PENDING] = 1 << REQUEST_WAITING,
 	    [REQUEST_FORWARDED] = 1 << REQUEST_WAITING,
@@ -52,6 +53,18 @@ remove_from_queue(struct host *h, struct request *r)
 	h->queued[r->state]--;
 }
 
+/* Let another parked command have the work that this one was released for. */
+static void
+end_release(struct host *h, struct request *r)
+{
+	if (!r->is_released)
+		return;
+	r->is_released = false;
+	TAILQ_REMOVE(&h->released, r, released);
+	h->released_count--;
+	h->has_ended_release = true;
+}
+
 /*
  * Insert a request into PENDING, which is sorted by index.  A new request
  * nearly always goes to the end.
@@ -77,6 +90,8 @@ request_move(struct host *h, struct request *r, enum request_state to)
 	remove_from_queue(h, r);
 	if (to == REQUEST_WAITING)
 		r->work_ns = r->gathered_ns = 0;
+	if (to == REQUEST_FORWARDED)
+		end_release(h, r);
 	r->state = to;
 	h->queued[to]++;
 	count_bytes(h, r, to == REQUEST_WAITING || to == REQUEST_FORWARDED);
@@ -106,6 +121,7 @@ end_request(struct host *h, struct request *r)
 	if (h->transfer.request == r)
 		h->transfer.request = NULL;
 	polls_remove(h->polls, r);
+	end_release(h, r);
 	request_free(&h->pool, r);
 }
 
@@ -139,7 +155,8 @@ send_to_peer(struct host *h, const struct request *r, enum wire_status status,
 static enum request_class
 get_request_class(const struct request *r)
 {
-	return r->kind == REQUEST_COMMAND ? CLASS_WRITE
+	/* The duration of a command that waits for work is not a latency. */
+	return r->kind == REQUEST_COMMAND && r->wait_ms == 0 ? CLASS_WRITE
 	       : r->kind == REQUEST_QUERY || r->kind == REQUEST_STALE
 		   ? CLASS_READ
 		   : CLASS_OTHER;

@@ -4,7 +4,8 @@
  * A request is always in exactly one queue of its group.  There is one queue
  * for each state.  Allowed transitions:
  *
- *	WAITING   -> PENDING | FORWARDED | READING | READY | CHANGING | answered
+ *	WAITING   -> PENDING | FORWARDED | READING | READY | CHANGING | PARKED |
+ *		     answered
  *	PENDING   -> WAITING (certainly not applied) | answered
  *	FORWARDED -> WAITING (certainly not applied, or in a session, which
  *		     makes another copy harmless) | answered
@@ -14,6 +15,7 @@
  *		     WATCHING (a read that waits for records) | answered
  *	WATCHING  -> READY (the records have arrived) | answered
  *	AWAITING  -> answered
+ *	PARKED    -> WAITING | answered
  *
  * WAITING		not started; needs a leader, a link or the next turn
  * PENDING		in this server's log at (index, term); may be committed
@@ -23,6 +25,7 @@
  * READY		waits until the read index is applied
  * WATCHING	waits for a change, up to a time limit
  * AWAITING	waits for a lock, up to a time limit
+ * PARKED		a command that waits for work, see parked_commands.h
  *
  * The call (method and parameters) is copied once, into a buffer that leaves
  * room in front for a record header.  A command can therefore go into the log
@@ -55,6 +58,7 @@ enum request_state {
 	REQUEST_WATCHING,
 	REQUEST_AWAITING,
 	REQUEST_CHANGING,
+	REQUEST_PARKED,
 	REQUEST_STATE_COUNT
 };
 
@@ -160,12 +164,16 @@ struct request {
 	uint64_t confirmed_by;
 	bool explains;	/* the answer should report the times */
 	uint64_t since; /* WATCHING: the poll was checked up to this revision */
-	/* Deadline for the answer in the states WATCHING and AWAITING.  In
+	/* Deadline for the answer of a long poll.  In the state
 	 * FORWARDED, there is a deadline only if the leader has changed or the
 	 * answer may have been lost; otherwise the field is 0. */
 	uint64_t until_ns;
 	struct poll poll; /* used by long_polls.c */
 	struct request_trace trace;
+	/* A command that may wait for work, see parked_commands.h. */
+	uint32_t wait_ms;
+	bool is_released;
+	TAILQ_ENTRY(request) released;
 };
 TAILQ_HEAD(request_queue, request);
 

@@ -108,7 +108,7 @@ static void
 add_parts(struct host *h, const struct request *r, struct request_times *s)
 {
 	uint64_t self = h->opt.id;
-	bool waits = r->kind > REQUEST_LEADER;
+	bool waits = r->kind > REQUEST_LEADER || r->state == REQUEST_PARKED;
 
 	if (r->work_ns == 0) {
 		request_times_add(s, waits ? TIME_WAITING : TIME_QUEUEING, self,

@@ -82,7 +82,8 @@ count_names(const struct sample *s)
 static const char *
 get_params(const struct sample *s, struct fsm_traits *t)
 {
-	static const char *const options[] = {"{}", "{'lease':1}"};
+	static const char *const options[] = {"{}", "{'lease':1}",
+	    "{'claim':'c','ttl':1}", "{'claim':'c','id':'1'}"};
 	struct fsm_command c = {
 	    .method = mp_span(s->method->name, strlen(s->method->name))};
 	struct mp_buf text = {0}, b = {0};
@@ -91,7 +92,7 @@ get_params(const struct sample *s, struct fsm_traits *t)
 
 	(void)put_params(s, &text);
 	mp_put_raw(&text, "", 1);
-	for (size_t i = 0; i < 2 && st != WIRE_OK; i++) {
+	for (size_t i = 0; i < 4 && st != WIRE_OK; i++) {
 		params = format("[%s%s]", (const char *)text.data, options[i]);
 		mp_buf_reset(&b);
 		kvtext_pack(&b, params);

@@ -1814,8 +1814,8 @@ START_TEST(test_every_method_is_listed)
 			ck_assert_int_eq(kvhelp_query(&h, m->name), WIRE_USAGE);
 		}
 	}
-	ck_assert_uint_eq(commands, 13);
-	ck_assert_uint_eq(queries, 7);
+	ck_assert_uint_eq(commands, 16);
+	ck_assert_uint_eq(queries, 8);
 }
 END_TEST
 

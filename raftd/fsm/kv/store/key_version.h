@@ -155,6 +155,18 @@ record_value(const struct record *r)
 	return record_key(r) + record_key_len(r);
 }
 
+static inline struct mp_span
+record_key_span(const struct record *r)
+{
+	return mp_span(record_key(r), record_key_len(r));
+}
+
+static inline struct mp_span
+record_value_span(const struct record *r)
+{
+	return mp_span(record_value(r), record_value_len(r));
+}
+
 /* Return the memory for key and value, which the caller fills. */
 static inline uint8_t *
 record_bytes(struct record *r)

@@ -419,6 +419,8 @@ kvload(struct fsm *f, int (*read)(void *ctx, void *, size_t), void *ctx)
 		r = load_locks(&in, f);
 	if (r == 0)
 		r = kvform_read(&in, trailer, sizeof(trailer));
+	if (r == 0 && f->broken)
+		r = -ENOMEM;
 	digest = kvstore_digest(f);
 	if (r == 0 &&
 	    (f->bytes != h.bytes || digest.lo != kvform_get64(trailer) ||

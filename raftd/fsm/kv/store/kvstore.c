@@ -132,6 +132,7 @@ kvstore_reset(struct fsm *f)
 		}
 	}
 	tree_release(&f->tree);
+	job_index_release(&f->jobs);
 	slab_release(&f->slab);
 	ring_release(&f->history.changes);
 	sessions_release(&f->sessions);
@@ -406,6 +407,7 @@ add_to_totals(struct fsm *f, struct record *r)
 	if (is_auth_record(r))
 		f->auth_rev = record_mod_rev(r);
 	f->bytes += record_key_len(r) + record_value_len(r);
+	job_index_add(f, r);
 }
 
 static void
@@ -417,6 +419,7 @@ remove_from_totals(struct fsm *f, const struct record *r)
 	if (is_auth_record(r))
 		f->auth_rev = 0;
 	f->bytes -= record_key_len(r) + record_value_len(r);
+	job_index_remove(f, r);
 }
 
 /* Insert r at `path`, and replace the existing record of the key, if any. */
@@ -686,5 +689,6 @@ kvstore_check(const struct fsm *f)
 	 * the tombstone. */
 	return keys == f->keys && bytes == f->bytes && charge == h->bytes &&
 	       h->changes.count <= kept && tree_check(&f->tree) &&
-	       sessions_check(&f->sessions) && leases_are_complete(f, leased);
+	       sessions_check(&f->sessions) && leases_are_complete(f, leased) &&
+	       job_index_check(f);
 }

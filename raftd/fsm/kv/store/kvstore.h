@@ -112,6 +112,7 @@
 
 #include "raftd/fsm/fsm.h"
 #include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/kv/store/job_index.h"
 #include "raftd/fsm/kv/store/lock.h"
 #include "raftd/fsm/kv/store/ring.h"
 #include "raftd/fsm/kv/store/slab.h"
@@ -161,9 +162,10 @@ struct fsm {
 	struct sessions sessions;
 	struct leases leases;
 	struct locks locks;
+	struct job_index jobs;
 	struct kv_image *image;	   /* image that is being read, or NULL */
 	struct progress *progress; /* progress of long queries, or NULL */
-	/* ending a lease ran out of memory; no more entries may be applied */
+	/* a change ran out of memory halfway; no more entries may be applied */
 	bool broken;
 };
 

@@ -78,6 +78,15 @@ struct lease {
 RB_HEAD(lease_id_tree, lease);
 RB_HEAD(lease_due_tree, lease);
 
+/* Return the lease of a live record, or NULL.  The record can be NULL. */
+static inline struct lease *
+record_live_lease(const struct record *r)
+{
+	return r != NULL && (r->flags & RECORD_LEASED) != 0
+		   ? record_attachment(r)->lease
+		   : NULL;
+}
+
 struct leases {
 	struct lease_id_tree by_id;
 	struct lease_due_tree by_due;

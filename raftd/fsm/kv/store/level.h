@@ -71,6 +71,10 @@
  *	9	The leader of a stream group copies old records to the end of
  *		the log (streamcopy.h).
  *
+ *	10	The servers hand out jobs (job_methods.h).  An append to a job
+ *		queue also stores the time, and can set a delay and the number
+ *		of attempts.
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.

@@ -1,0 +1,489 @@
+/*
+ * job_methods.c - the methods that hand out the jobs of a queue and end them.
+ */
+#include "raftd/fsm/kv/job_methods.h"
+
+#include <assert.h>
+
+#include "raftd/fsm/digest.h"
+#include "raftd/fsm/kv/lock_methods.h"
+
+#define USUAL_ATTEMPTS 3
+/* One command delays at most this many stuck jobs, and skips as many others. */
+#define WORK_MAX 256
+#define BYTES_A_WORK 4096 /* moving this much of a value counts as one job */
+/* The leases of claims have IDs from here to FSM_NUMBER_MAX. */
+#define CLAIM_LEASE_MIN (FSM_NUMBER_MAX / 2)
+
+static_assert(JOB_VALUE_INLINE_MAX + JOB_NAME_MAX + 200 <= SESSION_REPLY_MAX,
+    "a session stores the whole result");
+
+/*
+ * A job while a command changes it.  All changes are in one revision.  If
+ * memory runs out, the functions set f->broken and do nothing more.
+ */
+struct job_change {
+	struct fsm *f;
+	struct job_name name;
+	uint64_t rev;
+};
+
+struct take_result {
+	const struct record *open; /* NULL: no job was taken */
+	uint64_t given_up;	   /* jobs that had no attempt left */
+};
+
+/* ---- the keys of a job --------------------------------------------------- */
+
+static struct job_name
+get_name(const struct record *r)
+{
+	struct job_name name = {0};
+	enum job_part part;
+	bool is_job = job_key_read(record_key_span(r), &name, &part);
+
+	assert(is_job);
+	return name;
+}
+
+static const struct record *
+find_part(const struct fsm *f, struct job_name name, enum job_part part)
+{
+	char key[JOB_KEY_MAX];
+	struct tree_path path;
+
+	return kvstore_find(f, job_key_write(name, part, key), &path);
+}
+
+struct job_attempts
+jobmethods_attempts(const struct fsm *f, struct job_name name)
+{
+	const struct record *r = find_part(f, name, JOB_PART_ATTEMPTS);
+
+	return job_attempts_read(
+	    r == NULL ? mp_span("", 0) : record_value_span(r));
+}
+
+static struct job_change
+begin_change(struct fsm *f, struct job_name name)
+{
+	return (struct job_change){f, name, f->rev + 1};
+}
+
+static void
+put_part(const struct job_change *j, enum job_part part, struct mp_span value,
+    struct lease *lease)
+{
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(j->name, part, text);
+	struct tree_path path;
+
+	(void)kvstore_find(j->f, key, &path);
+	if (!j->f->broken &&
+	    kvstore_put(j->f, j->rev, &path, key, value, false, lease) < 0)
+		j->f->broken = true;
+}
+
+static void
+delete_part(const struct job_change *j, enum job_part part)
+{
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(j->name, part, text);
+	struct tree_path path;
+
+	if (!j->f->broken && kvstore_find(j->f, key, &path) != NULL &&
+	    kvstore_delete(j->f, j->rev, &path, 0) < 0)
+		j->f->broken = true;
+}
+
+static void
+put_attempts(const struct job_change *j, const struct job_attempts *a,
+    struct lease *lease)
+{
+	char text[JOB_ATTEMPTS_LEN_MAX];
+
+	put_part(j, JOB_PART_ATTEMPTS, job_attempts_write(a, text), lease);
+}
+
+/* Replace the attempts.  If the job has a time to live, they keep it. */
+static void
+update_attempts(const struct job_change *j, const struct job_attempts *a)
+{
+	put_attempts(j, a,
+	    record_live_lease(find_part(j->f, j->name, JOB_PART_ATTEMPTS)));
+}
+
+/* Create a lease for a delay.  The caller has checked that there is room. */
+static struct lease *
+grant_delay(struct fsm *f, uint64_t ms)
+{
+	bool full;
+	struct lease *l = lease_grant(f, ms, true, &full);
+
+	assert(!full);
+	if (l == NULL)
+		f->broken = true;
+	return l;
+}
+
+static void
+delay_job(const struct job_change *j, struct lease *delay)
+{
+	put_part(j, JOB_PART_TAKEN, mp_span("", 0), delay);
+}
+
+static void
+give_up(const struct job_change *j, const struct record *open,
+    const struct job_attempts *a)
+{
+	put_part(j, JOB_PART_FAILED, record_value_span(open), NULL);
+	put_attempts(j, a, NULL);
+	delete_part(j, JOB_PART_OPEN);
+}
+
+int
+jobmethods_add(struct fsm *f, const struct kv_args *a, struct mp_span key,
+    struct lease *lease)
+{
+	struct job_change j = {.f = f, .rev = f->rev};
+	struct job_attempts attempts = {.limit = a->attempts, .added = f->time};
+	enum job_part part;
+
+	if (f->rules.level < JOBS_LEVEL || !job_key_read(key, &j.name, &part) ||
+	    part != JOB_PART_OPEN || j.name.id.len != KV_ENTRY_ID_LEN)
+		return 0;
+	if (a->delay > 0) {
+		attempts.due = lease->due;
+		delay_job(&j, lease);
+	}
+	put_attempts(&j, &attempts, a->delay > 0 ? NULL : lease);
+	return f->broken ? -ENOMEM : 0;
+}
+
+/* ---- claims -------------------------------------------------------------- */
+
+static uint64_t
+get_claim_lease_id(struct job_name name)
+{
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(name, JOB_PART_TAKEN, text);
+
+	return CLAIM_LEASE_MIN + digest_of(key.p, key.len).lo % CLAIM_LEASE_MIN;
+}
+
+/* Return the lease of the job's claim if that claim is `claim`, else NULL. */
+static struct lease *
+find_claim(const struct fsm *f, struct job_name name, struct mp_span claim)
+{
+	const struct record *taken = find_part(f, name, JOB_PART_TAKEN);
+
+	if (taken == NULL ||
+	    mp_span_compare(record_value_span(taken), claim) != 0 ||
+	    record_lease(taken) != get_claim_lease_id(name))
+		return NULL;
+	return lease_find(f, record_lease(taken));
+}
+
+/* Return the open job that already has this claim, or NULL. */
+static const struct record *
+find_claimed_job(
+    const struct fsm *f, struct mp_span queue, struct mp_span claim)
+{
+	const struct record *taken =
+	    job_index_find_claim(&f->jobs, queue, claim);
+
+	if (taken == NULL || find_claim(f, get_name(taken), claim) == NULL)
+		return NULL;
+	return find_part(f, get_name(taken), JOB_PART_OPEN);
+}
+
+/* ---- taking a job -------------------------------------------------------- */
+
+static uint64_t
+get_usual_limit(const struct kv_args *a)
+{
+	return a->attempts != 0 ? a->attempts : USUAL_ATTEMPTS;
+}
+
+/* Return true if a command can create all leases that it may need. */
+static bool
+has_lease_room(const struct fsm *f)
+{
+	return f->leases.count + WORK_MAX + 1 <= LEASE_COUNT_MAX;
+}
+
+static void
+delay_stuck_jobs(struct fsm *f, struct mp_span queue)
+{
+	const uint64_t rev = f->rev + 1;
+	struct lease *delay = NULL;
+	const struct record *open;
+
+	for (unsigned i = 0; i < WORK_MAX && !f->broken; i++) {
+		open = job_index_first(&f->jobs, queue, JOB_IS_STUCK);
+		if (open == NULL)
+			return;
+		if (delay == NULL)
+			delay = grant_delay(f, JOB_IMPORT_DELAY_MS);
+		delay_job(&(struct job_change){f, get_name(open), rev}, delay);
+	}
+}
+
+/* Give a waiting job to the claim, or else delay it or give up on it. */
+static void
+try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
+    const struct record *open, struct take_result *result)
+{
+	const struct job_change j = begin_change(f, get_name(open));
+	const uint64_t id = get_claim_lease_id(j.name);
+	const struct lease *earlier = lease_find_above(f, id - 1);
+	struct job_attempts attempts = jobmethods_attempts(f, j.name);
+	struct lease *lease;
+	bool full;
+
+	if (earlier != NULL && earlier->id == id) {
+		delay_job(&j, grant_delay(f, lease_is_live(f, earlier)
+						 ? earlier->due - f->time
+						 : 1));
+		return;
+	}
+	if (attempts.count >=
+	    job_attempts_limit(&attempts, get_usual_limit(a))) {
+		give_up(&j, open, &attempts);
+		result->given_up++;
+		return;
+	}
+	lease = lease_grant_as(f, id, a->ttl, &full);
+	if (lease == NULL)
+		f->broken = true;
+	put_part(&j, JOB_PART_TAKEN, claim, lease);
+	job_attempts_begin(&attempts, get_usual_limit(a), f->time);
+	update_attempts(&j, &attempts);
+	result->open = open;
+}
+
+static struct take_result
+take_job(struct fsm *f, const struct kv_args *a, struct mp_span claim)
+{
+	struct take_result result = {find_claimed_job(f, a->key, claim), 0};
+	const struct record *open;
+	size_t work = 0;
+
+	if (result.open != NULL) {
+		lease_renew(f, find_claim(f, get_name(result.open), claim));
+		return result;
+	}
+	if (!has_lease_room(f))
+		return result;
+	delay_stuck_jobs(f, a->key);
+	while (result.open == NULL && work < WORK_MAX && !f->broken &&
+	       (open = job_index_first(&f->jobs, a->key, JOB_IS_WAITING)) !=
+		   NULL) {
+		work += 1 + record_value_len(open) / BYTES_A_WORK;
+		try_job(f, a, claim, open, &result);
+	}
+	return result;
+}
+
+/* ---- results ------------------------------------------------------------- */
+
+static void
+put_head(const struct fsm *f, struct mp_buf *b, bool succeeded, uint32_t more)
+{
+	mp_put_map(b, 4 + more);
+	mp_put_kv_u64(b, "rev", f->rev);
+	mp_put_kv_u64(b, "group", f->group);
+	mp_put_kv_bool(b, "duplicate", false);
+	mp_put_kv_bool(b, "succeeded", succeeded);
+}
+
+static void
+put_job(const struct fsm *f, struct mp_buf *b, const struct kv_args *a,
+    const struct record *open)
+{
+	const struct job_name name = get_name(open);
+	const struct job_attempts attempts = jobmethods_attempts(f, name);
+	const struct mp_span value = record_value_span(open);
+
+	mp_put_map(b, 4);
+	mp_put_kv_bin(b, "id", name.id.p, name.id.len);
+	mp_put_kv_u64(b, "attempt", attempts.count);
+	mp_put_kv_u64(
+	    b, "attempts", job_attempts_limit(&attempts, get_usual_limit(a)));
+	if (value.len <= JOB_VALUE_INLINE_MAX)
+		mp_put_kv_bin(b, "value", value.p, value.len);
+	else
+		mp_put_kv_nil(b, "value");
+}
+
+static void
+put_result(const struct fsm *f, struct mp_buf *b, const struct kv_args *a,
+    bool succeeded, struct take_result result)
+{
+	if (b == NULL)
+		return;
+	put_head(f, b, succeeded, 3);
+	mp_put_kv_u64(b, "open",
+	    job_index_count_open(job_index_find_queue(&f->jobs, a->key)));
+	mp_put_kv_u64(b, "given_up", result.given_up);
+	mp_put_str(b, "job");
+	if (result.open != NULL)
+		put_job(f, b, a, result.open);
+	else
+		mp_put_nil(b);
+}
+
+/* ---- commands ------------------------------------------------------------ */
+
+static enum wire_status
+fail_queue(struct wire_error *err)
+{
+	return kvargs_fail(err, WIRE_USAGE,
+	    "the prefix of a queue must have the form jobs/QUEUE/");
+}
+
+enum wire_status
+jobmethods_take(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct take_result result;
+
+	if (!job_key_is_queue(a->key))
+		return fail_queue(err);
+	if (!has_lease_room(f))
+		return lockmethods_leases_full(err);
+	result = take_job(f, a, a->claim);
+	if (f->broken)
+		return kvargs_no_memory(err);
+	put_result(f, reply, a, result.open != NULL, result);
+	return WIRE_OK;
+}
+
+enum wire_status
+jobmethods_renew(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct lease *lease;
+
+	if (!job_key_is_queue(a->key))
+		return fail_queue(err);
+	lease = find_claim(f, (struct job_name){a->key, a->id}, a->claim);
+	if (lease != NULL)
+		lease_renew(f, lease);
+	if (reply != NULL)
+		put_head(f, reply, lease != NULL, 0);
+	return WIRE_OK;
+}
+
+/*
+ * Record an attempt that has failed or was interrupted.  Return true if the job
+ * must be delayed.
+ */
+static bool
+record_attempt(const struct job_change *j, const struct kv_args *a)
+{
+	const struct record *open = find_part(j->f, j->name, JOB_PART_OPEN);
+	struct job_attempts attempts = jobmethods_attempts(j->f, j->name);
+
+	if (open == NULL)
+		return false;
+	if (a->status == KV_NO_STATUS) {
+		job_attempts_undo(&attempts);
+		update_attempts(j, &attempts);
+		return false;
+	}
+	attempts.status = a->status;
+	attempts.ended = j->f->time;
+	if (attempts.count >=
+	    job_attempts_limit(&attempts, get_usual_limit(a))) {
+		give_up(j, open, &attempts);
+		return false;
+	}
+	attempts.due = j->f->time + a->delay;
+	update_attempts(j, &attempts);
+	return a->delay > 0;
+}
+
+enum wire_status
+jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	const struct job_change j =
+	    begin_change(f, (struct job_name){a->key, a->id});
+	struct take_result next = {NULL, 0};
+	struct lease *lease;
+	bool is_delayed = false, has_claim;
+
+	if (!job_key_is_queue(a->key))
+		return fail_queue(err);
+	lease = find_claim(f, j.name, a->claim);
+	has_claim = lease != NULL;
+	/* A job that has succeeded is done even if its claim has expired.  A
+	 * later attempt keeps its claim, so that it is not killed halfway. */
+	if (a->status == 0) {
+		delete_part(&j, JOB_PART_OPEN);
+		delete_part(&j, JOB_PART_FAILED);
+		delete_part(&j, JOB_PART_ATTEMPTS);
+	} else if (has_claim) {
+		is_delayed = record_attempt(&j, a);
+	}
+	if (has_claim) {
+		delete_part(&j, JOB_PART_TAKEN);
+		lease = lease_find(f, get_claim_lease_id(j.name));
+		if (lease != NULL && lease_end(f, lease, false) < 0)
+			f->broken = true;
+	}
+	/* The end of the claim has made room for this lease. */
+	if (is_delayed && !f->broken) {
+		const struct job_change later = begin_change(f, j.name);
+
+		delay_job(&later, grant_delay(f, a->delay));
+	}
+	if (a->next.len > 0)
+		next = take_job(f, a, a->next);
+	if (f->broken)
+		return kvargs_no_memory(err);
+	put_result(f, reply, a, has_claim, next);
+	return WIRE_OK;
+}
+
+uint64_t
+jobmethods_fingerprint(const struct kv_args *a)
+{
+	uint64_t n[5] = {a->method, digest_of(a->key.p, a->key.len).lo,
+	    digest_of(a->claim.p, a->claim.len).lo,
+	    digest_of(a->id.p, a->id.len).lo, a->status};
+
+	return digest_of_u64(n, 5).lo;
+}
+
+/* ---- waiting for jobs ---------------------------------------------------- */
+
+struct fsm_supply
+jobmethods_supply(
+    const struct fsm *f, struct mp_span params, struct mp_buf *nothing)
+{
+	struct fsm_supply s = {.is_urgent = true};
+	const struct queue_counts *q;
+	struct kv_args a;
+
+	if (kvargs_read(KV_JOB_TAKE, &kvargs_one_key, params, &a, NULL) !=
+		WIRE_OK ||
+	    !job_key_is_queue(a.key))
+		return s;
+	q = job_index_find_queue(&f->jobs, a.key);
+	s.is_urgent = find_claimed_job(f, a.key, a.claim) != NULL;
+	s.is_empty = job_index_count_open(q) == 0;
+	s.is_over = s.is_empty && a.drain;
+	if (q != NULL)
+		s.count =
+		    q->count[JOB_IS_WAITING] + (q->count[JOB_IS_STUCK] > 0);
+	put_result(f, nothing, &a, false, (struct take_result){NULL, 0});
+	return s;
+}
+
+uint64_t
+jobmethods_supply_changes(const struct fsm *f)
+{
+	return f->jobs.changes;
+}

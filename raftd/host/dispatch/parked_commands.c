@@ -1,0 +1,147 @@
+/*
+ * parked_commands.c - commands that wait for work before they enter the log.
+ */
+#include "raftd/host/dispatch/parked_commands.h"
+
+#include "raftd/host/host_internal.h"
+
+/* Return the name of a command's supply, which is its first parameter. */
+static struct mp_span
+get_supply_name(const struct request *r)
+{
+	struct mp_cur c = mp_cur_span(r->params);
+	struct mp_span name = {NULL, 0};
+	uint32_t count;
+
+	if (mp_read_array(&c, &count) == 0)
+		(void)mp_read_bytes(&c, &name);
+	return name;
+}
+
+/* Return true if the released commands leave work for this one. */
+static bool
+has_work(const struct host *h, const struct request *r, struct fsm_supply s)
+{
+	const struct mp_span name = get_supply_name(r);
+	const struct request *other;
+
+	if (s.is_urgent || s.count > h->released_count)
+		return true;
+	TAILQ_FOREACH (other, &h->released, released) {
+		if (s.count == 0)
+			break;
+		s.count -= mp_span_compare(get_supply_name(other), name) == 0;
+	}
+	return s.count > 0;
+}
+
+static void
+unpark(struct host *h, struct request *r)
+{
+	polls_remove(h->polls, r);
+	r->until_ns = 0;
+	r->arrived_ns = h->now.mono_ns;
+	request_move(h, r, REQUEST_WAITING);
+}
+
+static void
+release(struct host *h, struct request *r)
+{
+	if (r->state == REQUEST_PARKED)
+		unpark(h, r);
+	r->is_released = true;
+	h->released_count++;
+	TAILQ_INSERT_TAIL(&h->released, r, released);
+}
+
+void
+parked_answer_no_work(struct host *h, struct request *r)
+{
+	(void)h->ops->supply(h->fsm, r->params, answer_begin(h));
+	answer_ok(h, r);
+}
+
+static void
+park(struct host *h, struct request *r)
+{
+	uint64_t wait_ns = r->wait_ms * MS_NS;
+	int error;
+
+	/* The follower that has forwarded the command must not give up. */
+	if (wait_ns > h->opt.request_timeout_ns / 2)
+		wait_ns = h->opt.request_timeout_ns / 2;
+	r->until_ns = h->now.mono_ns + wait_ns;
+	error = polls_add(h->polls, r, host_client_user(h, r->client));
+	if (error < 0)
+		answer_error(h, r, WIRE_BUSY, "%s",
+		    error == -EBUSY ? "too many long polls" : "out of memory");
+	else
+		request_move(h, r, REQUEST_PARKED);
+}
+
+static void
+check_parked(struct host *h)
+{
+	/* The last supply that has nothing for its parked commands.  The span
+	 * points into a request that stays parked. */
+	struct mp_span used_up = {NULL, 0};
+	struct request *r, *tmp;
+	struct fsm_supply s;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_PARKED], link, tmp) {
+		if (mp_span_compare(get_supply_name(r), used_up) == 0)
+			continue;
+		s = h->ops->supply(h->fsm, r->params, NULL);
+		if (has_work(h, r, s))
+			release(h, r);
+		else if (s.is_over)
+			parked_answer_no_work(h, r);
+		else if (!s.is_empty)
+			used_up = get_supply_name(r);
+	}
+}
+
+static void
+check_arrivals(struct host *h)
+{
+	struct request *r, *tmp;
+	struct fsm_supply s;
+
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+		if (r->wait_ms == 0 || r->is_released)
+			continue;
+		s = h->ops->supply(h->fsm, r->params, NULL);
+		if (has_work(h, r, s))
+			release(h, r);
+		else if (s.is_over)
+			parked_answer_no_work(h, r);
+		else
+			park(h, r);
+	}
+}
+
+bool
+parked_is_due(const struct host *h)
+{
+	return h->queued[REQUEST_PARKED] > 0 &&
+	       (h->has_ended_release ||
+		   h->supply_changes != h->ops->supply_changes(h->fsm));
+}
+
+void
+parked_turn(struct host *h)
+{
+	struct request *r;
+
+	if (h->ops->supply == NULL)
+		return;
+	if (h->st.role != RAFT_LEADER || h->broken)
+		while ((r = TAILQ_FIRST(&h->queue[REQUEST_PARKED])) != NULL)
+			unpark(h, r);
+	if (parked_is_due(h))
+		check_parked(h);
+	h->has_ended_release = false;
+	h->supply_changes = h->ops->supply_changes(h->fsm);
+	if (h->st.role == RAFT_LEADER && !h->broken)
+		check_arrivals(h);
+}

@@ -1,0 +1,39 @@
+/*
+ * parked_commands.h - commands that wait for work before they enter the log.
+ *
+ * If fifty idle workers each proposed `job.take` when a job arrives, 49 entries
+ * would have no effect.  The leader therefore parks such a command, and
+ * releases only as many as the applied state has work for, oldest first.  A
+ * command whose time is up gets the result "no work" without an entry.
+ *
+ * Parking only decides when a command is proposed.  The state machine decides
+ * who gets which job when it applies the entry, so a stale view is harmless.
+ *
+ * A parked command is a long poll in the state REQUEST_PARKED.  A released one
+ * is in host.released until it ends or goes to another leader.
+ */
+#ifndef RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
+#define RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
+
+#include "raftd/host/host_state.h"
+
+/*
+ * Longest wait.  It limits the time in which a job can go to a worker that has
+ * died, because the leader does not see the connection of a follower's client.
+ */
+#define PARK_MS_MAX 1000
+
+/*
+ * Release parked commands that have work, and park new ones that have none.
+ * If this server does not lead, release all, so that they are forwarded.
+ */
+void parked_turn(struct host *);
+/* Return true if parked_turn() has something to do. */
+bool parked_is_due(const struct host *);
+/*
+ * End the wait of a command.  If an earlier copy of it has found work, the
+ * client's next command is urgent, and returns that work.
+ */
+void parked_answer_no_work(struct host *, struct request *);
+
+#endif

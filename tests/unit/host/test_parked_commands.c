@@ -1,0 +1,176 @@
+/*
+ * test_parked_commands.c - job.take waits outside the log until it has a job.
+ */
+#include "raftctl/lib/wire/job_keys.h"
+#include "tests/common/suite.h"
+#include "tests/unit/host/requesthelp.h"
+
+static uint64_t replies; /* before the first take */
+
+static void
+setup(void)
+{
+	start_server(JOBS_LEVEL, false);
+	turn(&server);
+	replies = server.replies;
+}
+
+static void
+take(const char *queue, int claim, const char *options)
+{
+	ck_assert_int_eq(
+	    submit(&anyone, "job.take",
+		format("['jobs/%s/',{'claim':'c%d','ttl':60000,'wait':5000%s}]",
+		    queue, claim, options)),
+	    WIRE_OK);
+}
+
+/* Run turns in which no time passes. */
+static void
+settle(void)
+{
+	for (int i = 0; i < 8; i++) {
+		server.now_ns -= 100000000;
+		turn(&server);
+	}
+}
+
+static void
+add_jobs(const char *queue, const char *values)
+{
+	ck_assert_int_eq(submit(&anyone, "append",
+			     format("['jobs/%s/open',[%s]]", queue, values)),
+	    WIRE_OK);
+	settle();
+}
+
+static unsigned
+count_parked(void)
+{
+	return server.host->queued[REQUEST_PARKED];
+}
+
+START_TEST(test_each_job_releases_one_worker_of_its_queue)
+{
+	uint64_t last;
+
+	for (int i = 0; i < 10; i++)
+		take(i % 2 == 0 ? "a" : "b", i, "");
+	settle();
+	last = server.host->log_last;
+	ck_assert_uint_eq(count_parked(), 10);
+	add_jobs("b", "'x','y'");
+	ck_assert_uint_eq(count_parked(), 8);
+	ck_assert_uint_eq(server.host->log_last, last + 1 + 2);
+	ck_assert_uint_eq(server.replies, replies + 1 + 2);
+	must(&anyone, "list", "['jobs/b/taken/']");
+	ck_assert(last_reply_has("c1") && last_reply_has("c3"));
+}
+END_TEST
+
+START_TEST(test_workers_that_arrive_together_share_one_job)
+{
+	uint64_t last;
+
+	add_jobs("a", "'x'");
+	last = server.host->log_last;
+	for (int i = 0; i < 10; i++)
+		take("a", i, "");
+	settle();
+	ck_assert_uint_eq(server.host->log_last, last + 1);
+	ck_assert_uint_eq(count_parked(), 9);
+}
+END_TEST
+
+START_TEST(test_wait_ends_after_a_second_without_an_entry)
+{
+	const uint64_t last = server.host->log_last, began_ns = server.now_ns;
+
+	take("a", 1, "");
+	await_replies(replies + 1);
+	ck_assert_int_eq(last_status(), WIRE_OK);
+	ck_assert(last_reply_has("job\xc0"));
+	ck_assert_uint_ge(server.now_ns - began_ns, 1000 * MS_NS);
+	ck_assert_uint_le(server.now_ns - began_ns, 1300 * MS_NS);
+	ck_assert_uint_eq(server.host->log_last, last);
+	ck_assert_uint_eq(
+	    server.host->counters.answered[CLASS_WRITE][WIRE_OK], 0);
+}
+END_TEST
+
+START_TEST(test_claim_that_has_a_job_does_not_wait)
+{
+	add_jobs("a", "'x'");
+	for (int copy = 0; copy < 2; copy++) {
+		take("a", 1, "");
+		settle();
+		ck_assert_uint_eq(count_parked(), 0);
+		ck_assert(last_reply_has("attempt\x01"));
+	}
+}
+END_TEST
+
+START_TEST(test_draining_worker_waits_only_while_a_job_is_open)
+{
+	add_jobs("a", "'x'");
+	take("a", 1, "");
+	take("a", 2, "");
+	take("a", 3, ",'drain':t");
+	settle();
+	ck_assert_uint_eq(count_parked(), 2);
+	ck_assert_int_eq(
+	    submit(&anyone, "txn", "[{'then':[{'del':{'prefix':'jobs/'}}]}]"),
+	    WIRE_OK);
+	settle();
+	ck_assert_uint_eq(count_parked(), 1);
+}
+END_TEST
+
+START_TEST(test_worker_that_is_gone_gets_no_job)
+{
+	take("a", 1, "");
+	settle();
+	host_client_gone(server.host, 1);
+	add_jobs("a", "'x'");
+	must(&anyone, "job.queues", "['jobs/']");
+	ck_assert(last_reply_has("waiting\x01"));
+}
+END_TEST
+
+START_TEST(test_stop_ends_the_wait)
+{
+	take("a", 1, "");
+	settle();
+	host_stop(server.host);
+	settle();
+	ck_assert_int_eq(last_status(), WIRE_STOPPING);
+}
+END_TEST
+
+START_TEST(test_full_store_hands_out_jobs)
+{
+	add_jobs("a", "'x'");
+	server.host->opt.store_max = 1;
+	must(&anyone, "job.take", "['jobs/a/',{'claim':'c','ttl':60000}]");
+	ck_assert(last_reply_has("attempt\x01"));
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("parked_commands");
+	TCase *t = tcase_create("parked_commands");
+
+	tcase_add_checked_fixture(t, setup, stop_server);
+	tcase_add_test(t, test_each_job_releases_one_worker_of_its_queue);
+	tcase_add_test(t, test_workers_that_arrive_together_share_one_job);
+	tcase_add_test(t, test_wait_ends_after_a_second_without_an_entry);
+	tcase_add_test(t, test_claim_that_has_a_job_does_not_wait);
+	tcase_add_test(t, test_draining_worker_waits_only_while_a_job_is_open);
+	tcase_add_test(t, test_worker_that_is_gone_gets_no_job);
+	tcase_add_test(t, test_stop_ends_the_wait);
+	tcase_add_test(t, test_full_store_hands_out_jobs);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}

@@ -1,0 +1,439 @@
+/*
+ * test_job_methods.c - the methods job.*, and the index of the queues.
+ */
+#include <check.h>
+#include <stdarg.h>
+
+#include "raftd/fsm/kv/job_methods.h"
+#include "tests/common/random.h"
+#include "tests/common/suite.h"
+#include "tests/unit/keys/kvhelp.h"
+#include "tests/unit/keys/kvtext.h"
+
+#define FIRST "0000000000000001-0000"
+#define SECOND "0000000000000001-0001"
+
+static struct kvhelp h;
+
+static __attribute__((format(printf, 1, 2))) void
+pack(const char *fmt, ...)
+{
+	char text[2048];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	mp_buf_reset(&h.params);
+	kvtext_pack(&h.params, text);
+}
+
+#define apply(method, ...) (pack(__VA_ARGS__), kvhelp_apply(&h, method))
+#define must(method, ...) \
+	ck_assert_msg(    \
+	    apply(method, __VA_ARGS__) == WIRE_OK, "%s", h.err.message)
+#define assert_reply(text)                                             \
+	ck_assert_msg(strstr(kvtext_of(&h.reply), text) != NULL, "%s", \
+	    kvtext_of(&h.reply))
+
+static void
+take(const char *claim)
+{
+	must("job.take", "['jobs/q/',{'claim':'%s','ttl':1000}]", claim);
+}
+
+static void
+end(const char *id, const char *claim, const char *options)
+{
+	must("job.end", "['jobs/q/',{'id':'%s','claim':'%s'%s}]", id, claim,
+	    options);
+}
+
+static void
+assert_counts(int waiting, int running, int delayed, int failed)
+{
+	char want[128];
+
+	(void)snprintf(want, sizeof(want),
+	    "'waiting':%d,'running':%d,'delayed':%d,'failed':%d", waiting,
+	    running, delayed, failed);
+	must("tick", "[]");
+	pack("['jobs/q/']");
+	ck_assert_int_eq(kvhelp_query(&h, "job.queues"), WIRE_OK);
+	assert_reply(want);
+}
+
+/* Begin with two waiting jobs. */
+static void
+setup(void)
+{
+	kvhelp_init(&h);
+	ck_assert_int_eq(
+	    kvhelp_rules(&h, JOBS_LEVEL, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	must("append", "['jobs/q/open',['one','two']]");
+}
+
+static void
+teardown(void)
+{
+	ck_assert(kvstore_check(h.f));
+	kvhelp_release(&h);
+}
+
+START_TEST(test_jobs_are_handed_out_once_and_in_order)
+{
+	take("a");
+	assert_reply(FIRST "','attempt':1,'attempts':3,'value':'one'");
+	take("b");
+	assert_reply(SECOND);
+	take("c");
+	assert_reply("'open':2,'given_up':0,'job':n");
+	assert_counts(0, 2, 0, 0);
+}
+END_TEST
+
+START_TEST(test_repeated_take_returns_the_same_attempt_and_renews_it)
+{
+	take("a");
+	h.stamp += 900;
+	take("a");
+	assert_reply(FIRST "','attempt':1");
+	h.stamp += 900;
+	assert_counts(1, 1, 0, 0);
+}
+END_TEST
+
+START_TEST(test_end_takes_the_next_job_and_leaves_nothing)
+{
+	take("a");
+	for (int copy = 0; copy < 2; copy++) {
+		end(FIRST, "a", ",'status':0,'next':'b','ttl':1000");
+		assert_reply(SECOND "','attempt':1");
+	}
+	end(SECOND, "b", ",'status':0");
+	ck_assert_uint_eq(h.f->keys, 0);
+	ck_assert_uint_eq(h.f->leases.count, 0);
+}
+END_TEST
+
+START_TEST(test_expired_claim_can_neither_renew_nor_fail_its_job)
+{
+	take("a");
+	h.stamp += 1000;
+	take("b");
+	assert_reply(FIRST "','attempt':2");
+	must("job.renew", "['jobs/q/',{'id':'" FIRST "','claim':'a'}]");
+	assert_reply("'succeeded':f");
+	end(FIRST, "a", ",'status':1,'delay':50");
+	assert_reply("'succeeded':f");
+	assert_counts(1, 1, 0, 0);
+}
+END_TEST
+
+START_TEST(test_late_success_ends_the_job_but_not_the_next_attempt)
+{
+	take("a");
+	h.stamp += 1000;
+	take("b");
+	end(FIRST, "a", ",'status':0");
+	assert_counts(1, 0, 0, 0);
+	must("job.renew", "['jobs/q/',{'id':'" FIRST "','claim':'b'}]");
+	assert_reply("'succeeded':t");
+}
+END_TEST
+
+START_TEST(test_first_worker_sets_the_number_of_attempts)
+{
+	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':2}]");
+	end(FIRST, "a", ",'status':7,'delay':50,'attempts':1");
+	assert_counts(1, 0, 1, 0);
+	h.stamp += 50;
+	must("job.take", "['jobs/q/',{'claim':'b','ttl':1000,'attempts':9}]");
+	assert_reply(FIRST "','attempt':2,'attempts':2");
+	end(FIRST, "b", ",'status':7,'attempts':9");
+	assert_counts(1, 0, 0, 1);
+}
+END_TEST
+
+START_TEST(test_interrupted_attempt_does_not_count)
+{
+	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
+	end(FIRST, "a", "");
+	take("b");
+	assert_reply(FIRST "','attempt':1,'attempts':3");
+}
+END_TEST
+
+START_TEST(test_job_fails_if_the_worker_of_its_last_attempt_dies)
+{
+	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
+	h.stamp += 1000;
+	take("b");
+	assert_reply("'given_up':1,'job':{'id':'" SECOND);
+	assert_counts(0, 1, 0, 1);
+}
+END_TEST
+
+START_TEST(test_new_job_has_its_own_delay_and_attempts)
+{
+	must("txn", "[{'then':[{'del':{'prefix':'jobs/'}}]}]");
+	must("append", "['jobs/q/open',['late'],{'delay':500,'attempts':7}]");
+	h.stamp += 499;
+	assert_counts(0, 0, 1, 0);
+	h.stamp += 1;
+	take("a");
+	assert_reply("'attempts':7,'value':'late'");
+}
+END_TEST
+
+START_TEST(test_job_with_a_time_to_live_leaves_no_attempts)
+{
+	must("txn", "[{'then':[{'del':{'prefix':'jobs/'}}]}]");
+	must("append", "['jobs/q/open',['x'],{'ttl':500}]");
+	take("a");
+	end("0000000000000003-0000", "a", ",'status':1");
+	assert_counts(1, 0, 0, 0);
+	h.stamp += 500;
+	must("tick", "[]");
+	ck_assert_uint_eq(h.f->keys, 0);
+}
+END_TEST
+
+START_TEST(test_deleted_claim_blocks_its_job_until_it_would_expire)
+{
+	take("a");
+	must("delete", "['jobs/q/taken/" FIRST "']");
+	h.stamp += 999;
+	take("b");
+	assert_reply(SECOND);
+	h.stamp += 1;
+	take("c");
+	assert_reply(FIRST "','attempt':2");
+}
+END_TEST
+
+START_TEST(test_imported_claim_ends_after_a_minute)
+{
+	must("put", "['jobs/q/taken/" FIRST "','elsewhere']");
+	take("elsewhere");
+	assert_reply(SECOND);
+	end(SECOND, "elsewhere", ",'status':0");
+	h.stamp += JOB_IMPORT_DELAY_MS - 1;
+	assert_counts(0, 0, 1, 0);
+	h.stamp += 1;
+	assert_counts(1, 0, 0, 0);
+}
+END_TEST
+
+START_TEST(test_claim_of_an_earlier_release_is_respected)
+{
+	must("put", "['jobs/q/taken/" FIRST "','old',{'ttl':500}]");
+	must("put", "['jobs/q/attempts/" FIRST "','x']");
+	take("old");
+	assert_reply(SECOND);
+	ck_assert_uint_eq(
+	    job_attempts_read(mp_span("{\"attempts\":2,\"status\":null}", 28))
+		.count,
+	    2);
+}
+END_TEST
+
+START_TEST(test_alarm_does_not_stop_workers)
+{
+	must("alarm.activate", "[1]");
+	take("a");
+	must("job.renew", "['jobs/q/',{'id':'" FIRST "','claim':'a'}]");
+	end(FIRST, "a", ",'status':1,'delay':50");
+	assert_counts(1, 0, 1, 0);
+}
+END_TEST
+
+START_TEST(test_lower_level_appends_only_the_job)
+{
+	teardown();
+	kvhelp_init(&h);
+	ck_assert_int_eq(
+	    kvhelp_rules(&h, JOBS_LEVEL - 1, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	must("append", "['jobs/q/open',['one']]");
+	ck_assert_uint_eq(h.f->keys, 1);
+	ck_assert_int_eq(
+	    apply("append", "['jobs/q/open',['x'],{'delay':5}]"), WIRE_USAGE);
+	assert_counts(1, 0, 0, 0);
+}
+END_TEST
+
+static const char *const invalid[][2] = {
+    {"job.take", "['jobs/q',{'claim':'a','ttl':1}]"},
+    {"job.take", "['jobs/q/x/',{'claim':'a','ttl':1}]"},
+    {"job.take", "['jobs/q/',{'claim':'a'}]"},
+    {"job.take", "['jobs/q/',{'ttl':1}]"},
+    {"job.renew", "['jobs/q/',{'claim':'a'}]"},
+    {"job.renew", "['q',{'claim':'a','id':'1'}]"},
+    {"job.end", "['q',{'claim':'a','id':'1'}]"},
+    {"job.end", "['jobs/q/',{'claim':'a','id':'1','next':'b'}]"},
+    {"job.end", "['jobs/q/',{'claim':'a','id':'1','delay':99999999999}]"},
+    {"append", "['topic',['x'],{'delay':1}]"},
+    {"append", "['jobs/q/open',['x'],{'delay':1,'ttl':1}]"},
+};
+
+START_TEST(test_invalid_request_changes_nothing)
+{
+	ck_assert_int_eq(
+	    apply(invalid[_i][0], "%s", invalid[_i][1]), WIRE_USAGE);
+	ck_assert_uint_eq(h.f->rev, 1);
+}
+END_TEST
+
+START_TEST(test_queues_are_listed_in_pages)
+{
+	must("append", "['jobs/q2/open',['x']]");
+	must("append", "['jobs',['not a queue']]");
+	pack("['jobs/',{'limit':1}]");
+	ck_assert_int_eq(kvhelp_query(&h, "job.queues"), WIRE_OK);
+	assert_reply("'more':t,'queues':[{'name':'q',");
+	assert_reply("'since':1000}]");
+	pack("['jobs/',{'after':'jobs/q/'}]");
+	ck_assert_int_eq(kvhelp_query(&h, "job.queues"), WIRE_OK);
+	assert_reply("'more':f,'queues':[{'name':'q2',");
+}
+END_TEST
+
+/* ---- random commands ----------------------------------------------------- */
+
+static int
+write_image(void *ctx, const void *data, size_t len)
+{
+	mp_put_raw(ctx, data, len);
+	return 0;
+}
+
+static int
+read_image(void *ctx, void *data, size_t len)
+{
+	struct mp_cur *c = ctx;
+
+	ck_assert_uint_le(len, (size_t)(c->end - c->p));
+	memcpy(data, c->p, len);
+	c->p += len;
+	return 0;
+}
+
+static struct fsm *
+save_and_load(struct fsm *old)
+{
+	struct fsm *f = kv_ops.new(1);
+	struct mp_buf image = {0};
+	struct mp_cur c;
+
+	ck_assert_int_eq(kv_ops.save(old, write_image, &image), 0);
+	c = mp_cur(image.data, image.len);
+	ck_assert_int_eq(kv_ops.load(f, read_image, &c), 0);
+	mp_buf_release(&image);
+	kv_ops.free(old);
+	return f;
+}
+
+/* Pack a command for one of a few jobs and claims, and return its method. */
+static const char *
+pack_random(uint64_t r)
+{
+	static const char *const parts[] = {
+	    "open", "taken", "attempts", "failed"};
+	const char queue = (char)('q' + r % 2), id = (char)('0' + r / 2 % 5);
+	const char claim = (char)('a' + r / 10 % 3);
+	const char *part = parts[r / 30 % 4];
+
+	switch (r / 120 % 8) {
+	case 0:
+		pack("['jobs/%c/%s/%c','%c']", queue, part, id, claim);
+		return "put";
+	case 1:
+		pack("['jobs/%c/%s/%c','%.*s',{'ttl':300}]", queue, part, id,
+		    claim != 'a', &claim);
+		return "put";
+	case 2:
+		pack("['jobs/%c/%s/%c']", queue, part, id);
+		return "delete";
+	case 3:
+	case 4:
+		pack("['jobs/%c/',{'claim':'%c','ttl':2000}]", queue, claim);
+		return "job.take";
+	case 5:
+		pack("['jobs/%c/open',['x'],{'%s':200,'attempts':1}]", queue,
+		    claim == 'a' ? "ttl" : "delay");
+		return "append";
+	default:
+		pack("['jobs/%c/"
+		     "',{'id':'%c','claim':'%c','status':%c,'delay':%d,"
+		     "'next':'b','ttl':2000}]",
+		    queue, id, claim, "01n2"[r / 30 % 4],
+		    (int)(r / 960 % 2) * 90);
+		return "job.end";
+	}
+}
+
+/* The index is not saved, so a loaded store must derive the same decisions. */
+START_TEST(test_index_follows_all_changes_and_a_restart)
+{
+	uint64_t random = 12345 + (uint64_t)_i;
+	struct kvhelp other = {.f = kv_ops.new(1)};
+
+	teardown();
+	kvhelp_init(&h);
+	(void)kvhelp_rules(&h, JOBS_LEVEL, WIRE_VALUE_LEN_MAX);
+	other.stamp = h.stamp;
+	(void)kvhelp_rules(&other, JOBS_LEVEL, WIRE_VALUE_LEN_MAX);
+	for (int i = 0; i < 2000; i++) {
+		const char *method = pack_random(random_xor(&random) >> 11);
+
+		other.stamp = h.stamp += i % 500 == 0 ? 70000 : 20;
+		mp_buf_reset(&other.params);
+		mp_put_raw(&other.params, h.params.data, h.params.len);
+		if (kvhelp_apply(&h, method) != WIRE_OK ||
+		    kvhelp_apply(&other, method) != WIRE_OK ||
+		    kv_ops.digest(h.f).lo != kv_ops.digest(other.f).lo ||
+		    (i % 10 == 0 && !kvstore_check(h.f)))
+			ck_abort_msg("%s %s", method, kvtext_of(&h.params));
+		if (i % 50 == 0)
+			other.f = save_and_load(other.f);
+	}
+	kvhelp_release(&other);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("job_methods");
+	TCase *t = tcase_create("job_methods");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_set_timeout(t, 60);
+	tcase_add_test(t, test_jobs_are_handed_out_once_and_in_order);
+	tcase_add_test(
+	    t, test_repeated_take_returns_the_same_attempt_and_renews_it);
+	tcase_add_test(t, test_end_takes_the_next_job_and_leaves_nothing);
+	tcase_add_test(
+	    t, test_expired_claim_can_neither_renew_nor_fail_its_job);
+	tcase_add_test(
+	    t, test_late_success_ends_the_job_but_not_the_next_attempt);
+	tcase_add_test(t, test_first_worker_sets_the_number_of_attempts);
+	tcase_add_test(t, test_interrupted_attempt_does_not_count);
+	tcase_add_test(
+	    t, test_job_fails_if_the_worker_of_its_last_attempt_dies);
+	tcase_add_test(t, test_new_job_has_its_own_delay_and_attempts);
+	tcase_add_test(t, test_job_with_a_time_to_live_leaves_no_attempts);
+	tcase_add_test(
+	    t, test_deleted_claim_blocks_its_job_until_it_would_expire);
+	tcase_add_test(t, test_imported_claim_ends_after_a_minute);
+	tcase_add_test(t, test_claim_of_an_earlier_release_is_respected);
+	tcase_add_test(t, test_alarm_does_not_stop_workers);
+	tcase_add_test(t, test_lower_level_appends_only_the_job);
+	tcase_add_loop_test(t, test_invalid_request_changes_nothing, 0,
+	    sizeof(invalid) / sizeof(invalid[0]));
+	tcase_add_test(t, test_queues_are_listed_in_pages);
+	tcase_add_loop_test(
+	    t, test_index_follows_all_changes_and_a_restart, 0, 3);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
