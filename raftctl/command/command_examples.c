@@ -51,7 +51,7 @@ const struct command_examples cli_example_table[] = {
     {"elect", "raftctl elect scheduler web1 -- ./scheduler\n"
 	      "raftctl elect --observe scheduler\n"},
     {"job", "raftctl job add mail alice@example.org\n"
-	    "raftctl job run --drain --attempts 5 mail -- ./send-mail\n"
+	    "raftctl job run --drain -P 4 --xargs mail -- ./send-mail\n"
 	    "raftctl job ls --failed mail\n"},
     {"status", "raftctl status\n"
 	       "raftctl status -a\n"},

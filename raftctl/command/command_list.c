@@ -5,6 +5,7 @@
 #include "raftctl/command/cert/commands.h"
 #include "raftctl/command/commands.h"
 #include "raftctl/command/inspect/commands.h"
+#include "raftctl/command/jobs/commands.h"
 #include "raftctl/command/keys/commands.h"
 #include "raftctl/command/locks/commands.h"
 #include "raftctl/command/members/commands.h"
@@ -76,7 +77,8 @@ const struct command cli_command_table[] = {
 	cmd_elect, cmd_elect_options},
     {"job",
 	"add QUEUE [VALUE|-|@FILE] | run QUEUE -- COMMAND... | ls QUEUE | "
-	"retry QUEUE [ID...] | rm QUEUE ID...",
+	"queues [QUEUE] | wait QUEUE ID... | retry QUEUE [ID...] | "
+	"rm QUEUE ID...",
 	"use a job queue: add jobs, run them with retries, list failed jobs",
 	cmd_job, cmd_job_options},
     {"members", "", "list the members of the cluster, as seen by the leader",

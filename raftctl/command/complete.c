@@ -59,7 +59,7 @@ static const struct words {
     {NULL, "--on-compacted", "fail resync"},
     {"wait", NULL, "leader ready healthy applied member key"},
     {"lease", NULL, "grant ls show renew revoke"},
-    {"job", NULL, "add run ls retry rm"},
+    {"job", NULL, "add run ls queues wait retry rm"},
     {"group", NULL, "add ls keep rm grow move drain balance"},
     {"cert", NULL, "init server client ls renew rotate"},
 };

@@ -3,16 +3,10 @@
  */
 #include "raftctl/command/keys/temporary_key.h"
 
-#include <errno.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/signalfd.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include "raftctl/command/process/guard_process.h"
+#include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 
@@ -23,10 +17,6 @@
  */
 #define ASK_MS_MAX 1000
 #define RETRY_MS 200
-#define EXIT_OS 71
-
-static const int signals[] = {
-    SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
 
 struct temporary_key {
 	struct cli *cli;
@@ -36,9 +26,6 @@ struct temporary_key {
 	uint64_t lease;
 	uint64_t renewal_ns; /* time of the next renewal or put */
 	bool is_lost;	     /* the key is lost, and this was reported */
-	struct guard guard;
-	int status;
-	int end_signal; /* signal that ended the command, or 0 */
 };
 
 /* ---- the key ----------------------------------------------------------- */
@@ -176,95 +163,29 @@ renew_key(struct temporary_key *k)
 
 /* ---- the command ------------------------------------------------------- */
 
-/*
- * Handle an event from the guard process.  Return false if the command has
- * ended.
- */
-static bool
-handle_guard_event(struct temporary_key *k)
+/* Renew the key if that is due, and return the time until the next renewal. */
+static uint64_t
+renew_cb(void *ctx)
 {
-	int status = 0;
-
-	switch (guard_read_event(&k->guard, &status)) {
-	case GUARD_STOPPED:
-		guard_suspend(&k->guard, status);
-		return true;
-	case GUARD_ENDED:
-		k->status = child_status(status);
-		k->end_signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-		return false;
-	case GUARD_DIED:
-		k->status = 128 + SIGKILL;
-		return false;
-	default:
-		return true;
-	}
-}
-
-static void
-wait_for_command(struct temporary_key *k, int fd)
-{
-	struct pollfd p[2] = {{.fd = k->guard.fd, .events = POLLIN},
-	    {.fd = fd, .events = POLLIN}};
-	struct signalfd_siginfo info;
+	struct temporary_key *k = ctx;
 	uint64_t now;
 
-	for (;;) {
-		now = boot_ns();
-		if (now >= k->renewal_ns) {
-			renew_key(k);
-			now = boot_ns();
-		}
-		if (poll(p, 2,
-			k->renewal_ns > now
-			    ? (int)((k->renewal_ns - now) / MS_NS) + 1
-			    : 0) <= 0)
-			continue;
-		if (p[1].revents != 0 &&
-		    read(fd, &info, sizeof(info)) == sizeof(info))
-			guard_signal(&k->guard, (int)info.ssi_signo);
-		if (p[0].revents != 0 && !handle_guard_event(k))
-			return;
-	}
-}
-
-static int
-run_guarded_command(struct temporary_key *k)
-{
-	struct guard_job job = {.command = k->options->command,
-	    .in = -1,
-	    .own_group = true,
-	    .term_ns = GUARD_NEVER,
-	    .kill_ns = GUARD_NEVER};
-	sigset_t set, old;
-	int fd, error;
-
-	(void)sigemptyset(&set);
-	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
-		if (signals[i] == SIGINT || signals[i] == SIGQUIT ||
-		    !child_was_ignored(signals[i]))
-			(void)sigaddset(&set, signals[i]);
-	(void)sigprocmask(SIG_BLOCK, &set, &old);
-	fd = signalfd(-1, &set, SFD_CLOEXEC);
-	error = fd < 0 ? -errno : guard_start(&k->guard, &job);
-	if (error == 0) {
-		wait_for_command(k, fd);
-		guard_close(&k->guard);
-	} else {
-		fprintf(stderr, "raftctl: cannot start a process: %s\n",
-		    strerror(-error));
-		k->status = EXIT_OS;
-	}
-	if (fd >= 0)
-		(void)close(fd);
-	(void)sigprocmask(SIG_SETMASK, &old, NULL);
-	return k->status;
+	if (boot_ns() >= k->renewal_ns)
+		renew_key(k);
+	now = boot_ns();
+	return k->renewal_ns > now ? (k->renewal_ns - now) / MS_NS + 1 : 0;
 }
 
 int
 run_with_temporary_key(struct cli *cli, const struct temporary_key_options *o)
 {
+	const struct guard_job job = {.command = o->command,
+	    .in = -1,
+	    .mode = GUARD_COMMAND,
+	    .term_ns = GUARD_NEVER,
+	    .kill_ns = GUARD_NEVER};
 	struct temporary_key k = {.cli = cli, .options = o};
+	struct run run = {0};
 	struct client_answer a;
 	enum wire_status st = put_temporary_key(&k, UINT32_MAX, &a);
 	int status;
@@ -275,13 +196,14 @@ run_with_temporary_key(struct cli *cli, const struct temporary_key_options *o)
 		status = cli_error(cli, &a.error);
 	else {
 		set_next_renewal(&k, o->ttl_ms / 3);
-		status = run_guarded_command(&k);
+		(void)run_to_end(&run, &job, renew_cb, &k);
+		status = run.status;
 		/* Ignore errors: if the lease is not revoked, the key will
 		 * expire. */
 		if (k.lease != 0)
 			(void)call_with_lease(&k, "lease.revoke");
 	}
 	mp_buf_release(&a.result);
-	child_end_by(k.end_signal, k.guard.has_terminal);
+	child_end_by(run.signal, run.guard.has_terminal);
 	return status;
 }

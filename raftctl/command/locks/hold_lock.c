@@ -3,17 +3,16 @@
  */
 #include "raftctl/command/locks/hold_lock.h"
 
-#include <errno.h>
 #include <event2/event_struct.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "raftctl/command/process/guard_process.h"
+#include "raftctl/command/process/lease_client.h"
+#include "raftctl/command/process/lease_times.h"
+#include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 
@@ -25,7 +24,6 @@
  * returns.
  */
 #define RETURN_MS 100
-#define STALL_MS_MAX 1000
 #define RELEASE_MS 2000 /* timeout for revoking the lease */
 /*
  * timeout for revoking the lease of a lost lock; it is short, because the lease
@@ -35,10 +33,6 @@
 #define RETRY_MS 50 /* pause after a failed renewal */
 #define EXIT_LOST 125
 #define EXIT_OS 71
-
-static const int signals[] = {
-    SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
-#define SIGNALS (sizeof(signals) / sizeof(signals[0]))
 
 enum hold_lock_state {
 	REQUESTING, /* the lock was requested, but no response has arrived */
@@ -62,10 +56,9 @@ struct held_lock {
 	/* time at which the last successful renewal was sent */
 	uint64_t renewed_ns;
 	uint64_t started_ns;
-	struct event renew_timer, limit_timer, expiry_timer, return_timer,
-	    guard_ready, signal[SIGNALS];
-	struct guard guard;
-	bool running; /* the command or processes that it started are running */
+	struct event renew_timer, limit_timer, expiry_timer, return_timer;
+	struct runner runner;
+	struct run run;
 	bool is_lost;
 	/* the command has ended, but has left processes running */
 	bool has_exited;
@@ -77,15 +70,6 @@ struct held_lock {
 static void request_lock(struct held_lock *);
 static void wait_in_queue(struct held_lock *);
 static void renew_lease(struct held_lock *);
-
-static void
-start_timer(struct event *ev, uint64_t ms)
-{
-	struct timeval tv = {
-	    (time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
-
-	(void)event_add(ev, &tv);
-}
 
 /* ---- giving back the lock --------------------------------------------- */
 
@@ -118,7 +102,7 @@ release_lock(struct held_lock *h, int status)
 	if (h->state == REQUESTING) {
 		/* Wait for the response, which contains the ID of the lease. */
 		h->release_pending = true;
-		start_timer(&h->expiry_timer, RELEASE_MS);
+		run_set_timer(&h->expiry_timer, RELEASE_MS);
 		return;
 	}
 	h->state = RELEASING;
@@ -152,8 +136,8 @@ handle_loss(struct held_lock *h)
 {
 	report_loss(h);
 	(void)event_del(&h->renew_timer);
-	if (h->running)
-		guard_set_times(&h->guard, 0, 0);
+	if (h->run.is_running)
+		guard_set_times(&h->run.guard, 0, 0);
 	else
 		release_lock(h, EXIT_LOST);
 }
@@ -167,8 +151,7 @@ handle_loss(struct held_lock *h)
 static uint64_t
 kill_time_ns(const struct held_lock *h)
 {
-	return h->renewed_ns +
-	       (h->options->ttl_ms - h->options->ttl_ms / 20) * MS_NS;
+	return lease_kill_ns(h->renewed_ns, h->options->ttl_ms);
 }
 
 static uint64_t
@@ -184,10 +167,10 @@ update_deadlines(struct held_lock *h)
 
 	if (h->state != HOLDING)
 		return;
-	if (h->running)
-		guard_set_times(&h->guard, term_time_ns(h), end);
+	if (h->run.is_running)
+		guard_set_times(&h->run.guard, term_time_ns(h), end);
 	else
-		start_timer(
+		run_set_timer(
 		    &h->expiry_timer, end > now ? (end - now) / MS_NS : 0);
 }
 
@@ -195,8 +178,7 @@ static void
 renewed_cb(const struct client_reply *reply, void *ctx)
 {
 	struct held_lock *h = ctx;
-	uint64_t ms = h->options->ttl_ms / 3;
-	uint64_t sent = h->sent_ns, spent = (boot_ns() - sent) / MS_NS;
+	uint64_t sent = h->sent_ns;
 
 	h->sent_ns = 0;
 	if (h->state != WAITING && h->state != HOLDING)
@@ -207,9 +189,10 @@ renewed_cb(const struct client_reply *reply, void *ctx)
 	if (reply->status == WIRE_OK) {
 		h->renewed_ns = sent;
 		update_deadlines(h);
-		start_timer(&h->renew_timer, ms > spent ? ms - spent : 0);
+		run_set_timer(&h->renew_timer,
+		    lease_renewal_ms(sent, h->options->ttl_ms, boot_ns()));
 	} else if (reply->status != WIRE_ABSENT) {
-		start_timer(&h->renew_timer, RETRY_MS);
+		run_set_timer(&h->renew_timer, RETRY_MS);
 	} else if (h->state == HOLDING) {
 		handle_loss(h);
 	} /* while waiting, waited_cb() detects that the lease has expired */
@@ -232,7 +215,7 @@ renew_lease(struct held_lock *h)
 		CLIENT_IDEMPOTENT, (uint32_t)(h->options->ttl_ms / 2 + 1),
 		renewed_cb, h) < 0) {
 		h->sent_ns = 0;
-		start_timer(&h->renew_timer, RETRY_MS);
+		run_set_timer(&h->renew_timer, RETRY_MS);
 	}
 	mp_buf_release(&b);
 }
@@ -265,23 +248,12 @@ expiry_cb(evutil_socket_t fd, short what, void *ctx)
 
 /* ---- holding the lock ------------------------------------------------- */
 
-/* Set raftctl's exit status.  `status` is the command's waitpid(2) status. */
+/* Set raftctl's exit status from that of the command. */
 static void
-set_exit_status(struct held_lock *h, int status)
+set_exit_status(struct held_lock *h)
 {
-	h->status = h->is_lost ? EXIT_LOST : child_status(status);
-	h->end_signal =
-	    !h->is_lost && WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-}
-
-static void
-finish_command(struct held_lock *h, int status)
-{
-	(void)event_del(&h->guard_ready);
-	guard_close(&h->guard);
-	h->running = false;
-	set_exit_status(h, status);
-	release_lock(h, h->status);
+	h->status = h->is_lost ? EXIT_LOST : h->run.status;
+	h->end_signal = h->is_lost ? 0 : h->run.signal;
 }
 
 /*
@@ -300,47 +272,23 @@ return_cb(evutil_socket_t fd, short what, void *ctx)
 }
 
 static void
-guard_cb(evutil_socket_t fd, short what, void *ctx)
+command_cb(enum guard_event event, void *ctx)
 {
 	struct held_lock *h = ctx;
-	int status = 0;
 
-	(void)fd;
-	(void)what;
-	switch (guard_read_event(&h->guard, &status)) {
-	case GUARD_NOTHING:
-		break;
-	case GUARD_TIME_UP:
+	if (event == GUARD_TIME_UP || event == GUARD_DIED)
 		report_loss(h);
-		break;
-	case GUARD_STOPPED:
-		guard_suspend(&h->guard, status);
-		break;
-	case GUARD_COMMAND_EXITED:
+	if (event == GUARD_COMMAND_EXITED) {
 		if (!h->has_exited)
-			start_timer(&h->return_timer, RETURN_MS);
+			run_set_timer(&h->return_timer, RETURN_MS);
 		h->has_exited = true;
-		set_exit_status(h, status);
-		break;
-	case GUARD_TERMINATING:
+		set_exit_status(h);
+	} else if (event == GUARD_TERMINATING) {
 		(void)event_del(&h->return_timer);
-		break;
-	case GUARD_ENDED:
-		finish_command(h, status);
-		break;
-	case GUARD_DIED:
-		report_loss(h);
-		finish_command(h, 0);
-		break;
+	} else if (!h->run.is_running) {
+		set_exit_status(h);
+		release_lock(h, h->status);
 	}
-}
-
-static void
-listen_to_guard(struct held_lock *h)
-{
-	(void)event_assign(&h->guard_ready, h->base, h->guard.fd,
-	    EV_READ | EV_PERSIST, guard_cb, h);
-	(void)event_add(&h->guard_ready, NULL);
 }
 
 static void
@@ -385,8 +333,7 @@ use_lock(struct held_lock *h)
 {
 	struct guard_job job = {.command = h->options->command,
 	    .in = -1,
-	    .own_group = true,
-	    .wait_for_all = !h->options->no_leftovers};
+	    .mode = h->options->no_leftovers ? GUARD_COMMAND : GUARD_ALL};
 	int r;
 
 	h->state = HOLDING;
@@ -408,15 +355,7 @@ use_lock(struct held_lock *h)
 	set_lock_environment(h);
 	job.term_ns = term_time_ns(h);
 	job.kill_ns = kill_time_ns(h);
-	r = guard_start(&h->guard, &job);
-	if (r < 0) {
-		fprintf(stderr, "raftctl: cannot start a process: %s\n",
-		    strerror(-r));
-		release_lock(h, EXIT_OS);
-		return;
-	}
-	h->running = true;
-	listen_to_guard(h);
+	run_start(&h->run, &job);
 }
 
 static int
@@ -481,17 +420,10 @@ waited_cb(const struct client_reply *reply, void *ctx)
 		wait_in_queue(h);
 }
 
-static uint32_t
-stall_ms(const struct lock_options *o)
-{
-	return o->ttl_ms / 4 < STALL_MS_MAX ? (uint32_t)(o->ttl_ms / 4 + 1)
-					    : STALL_MS_MAX;
-}
-
 static void
 wait_in_queue(struct held_lock *h)
 {
-	uint32_t stall = stall_ms(h->options);
+	uint32_t stall = lease_stall_ms(h->options->ttl_ms);
 	struct mp_buf b;
 
 	h->state = WAITING;
@@ -521,7 +453,7 @@ start_limit_timer(struct held_lock *h, uint64_t ms)
 {
 	uint64_t spent = (boot_ns() - h->started_ns) / MS_NS;
 
-	start_timer(&h->limit_timer, ms > spent ? ms - spent : 0);
+	run_set_timer(&h->limit_timer, ms > spent ? ms - spent : 0);
 }
 
 static void
@@ -558,7 +490,7 @@ requested_cb(const struct client_reply *reply, void *ctx)
 		    h->options->busy_status < 0 ? 1 : h->options->busy_status);
 	} else {
 		h->renewed_ns = h->requested_ns;
-		start_timer(&h->renew_timer, h->options->ttl_ms / 3);
+		run_set_timer(&h->renew_timer, h->options->ttl_ms / 3);
 		if (held) {
 			use_lock(h);
 			return;
@@ -617,26 +549,13 @@ request_lock(struct held_lock *h)
 
 /* ---- signals and limits ----------------------------------------------- */
 
-/*
- * Return true if this signal must stay ignored, for example because of
- * nohup(1).  SIGINT and SIGQUIT never stay ignored: a shell starts every
- * background process with these signals ignored, but a script may send them to
- * terminate this process.
- */
-static bool
-is_ignored(int sig)
-{
-	return sig != SIGINT && sig != SIGQUIT && child_was_ignored(sig);
-}
-
 static void
-signal_cb(evutil_socket_t sig, short what, void *ctx)
+signal_cb(int sig, void *ctx)
 {
 	struct held_lock *h = ctx;
 
-	(void)what;
-	if (h->running)
-		guard_signal(&h->guard, sig);
+	if (h->run.is_running)
+		guard_signal(&h->run.guard, sig);
 	else if (h->state == HOLDING)
 		release_lock(h, 0);
 	else if (h->state != RELEASING) {
@@ -676,26 +595,11 @@ limit_cb(evutil_socket_t fd, short what, void *ctx)
 static int
 open_client(struct held_lock *h)
 {
-	struct client_config config = {.endpoints = h->cli->endpoints,
-	    .group = h->cli->group,
-	    .traceparent = h->cli->traceparent,
-	    .connect_ms = stall_ms(h->options),
-	    .stall_ms = stall_ms(h->options)};
-	struct errtext et = {""};
-	int r;
-
-	if (config.endpoints == NULL || config.endpoints[0] == '\0')
-		return cli_fail(h->cli, WIRE_USAGE,
-		    "no server given: use -s ADDR or set RAFT_ENDPOINTS");
 	h->base = event_base_new();
 	if (h->base == NULL)
 		return EXIT_OS;
-	r = client_set_new(h->base, &config, &h->set, &et);
-	if (r < 0)
-		return cli_fail(h->cli, cli_client_status(r), "%s",
-		    et.text[0] != '\0' ? et.text : strerror(-r));
-	h->client = client_new(h->set, 0);
-	return h->client == NULL ? EXIT_OS : -1;
+	return lease_client_open(
+	    h->cli, h->base, h->options->ttl_ms, false, &h->set, &h->client);
 }
 
 static void
@@ -725,26 +629,20 @@ open_events(struct held_lock *h)
 	(void)evtimer_assign(&h->limit_timer, h->base, limit_cb, h);
 	(void)evtimer_assign(&h->expiry_timer, h->base, expiry_cb, h);
 	(void)evtimer_assign(&h->return_timer, h->base, return_cb, h);
-	for (size_t i = 0; i < SIGNALS; i++) {
-		(void)evsignal_assign(
-		    &h->signal[i], h->base, signals[i], signal_cb, h);
-		if (!is_ignored(signals[i]))
-			(void)event_add(&h->signal[i], NULL);
-	}
+	status = runner_open(&h->runner, h->base, RUNNER_WRAPS, signal_cb, h);
+	if (status < 0)
+		run_attach(&h->run, &h->runner, command_cb, h);
 	return status;
 }
 
 static void
 close_events(struct held_lock *h)
 {
-	for (size_t i = 0; i < SIGNALS; i++)
-		(void)event_del(&h->signal[i]);
+	runner_close(&h->runner);
 	(void)event_del(&h->renew_timer);
 	(void)event_del(&h->limit_timer);
 	(void)event_del(&h->expiry_timer);
 	(void)event_del(&h->return_timer);
-	if (h->running)
-		(void)event_del(&h->guard_ready);
 	close_client(h);
 }
 
@@ -760,7 +658,6 @@ hold_until_exit(struct held_lock *h)
 		cli_sleep(RETRY_MS);
 	}
 	h->sent_ns = 0;
-	listen_to_guard(h);
 	renew_lease(h);
 	(void)event_base_dispatch(h->base);
 	close_events(h);
@@ -775,7 +672,7 @@ static void
 hold_in_background(struct held_lock *h)
 {
 	const int status = h->status, ended_by = h->end_signal;
-	pid_t pid = guard_fork(&h->guard);
+	pid_t pid = guard_fork(&h->run.guard);
 
 	if (pid > 0)
 		return;
@@ -807,8 +704,8 @@ run_with_lock(struct cli *cli, const struct lock_options *o)
 	request_lock(&h);
 	(void)event_base_dispatch(h.base);
 	close_events(&h);
-	if (h.running)
+	if (h.run.is_running)
 		hold_in_background(&h);
-	child_end_by(h.end_signal, h.guard.has_terminal);
+	child_end_by(h.end_signal, h.run.guard.has_terminal);
 	return h.status;
 }

@@ -7,8 +7,7 @@
  * renewal was sent.
  *
  * The guard (guard_process.h) kills the command and all its descendants shortly
- * before the earliest possible expiry.  The margin is TTL/20, to allow for
- * clock differences and for processes that exit slowly.
+ * before the earliest possible expiry, see lease_times.h.
  *
  * run_with_lock() returns when the command has ended.  If processes that the
  * command has started are still running, another process keeps the lock until

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,11 +19,14 @@
 #include <unistd.h>
 
 #include "raftctl/command/process/descendants.h"
+#include "raftctl/command/process/descriptors.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 #include "raftctl/lib/program/standard_streams.h"
 
 #define GUARD_NAME "lock-guard" /* name in ps(1) and for killall(1) */
+#define EXIT_OS 71
+#define EXIT_WRAPPER 125
 #define SECOND_NS UINT64_C(1000000000)
 /*
  * Time from SIGTERM to SIGKILL for processes that the command left running.
@@ -37,9 +41,10 @@
 #define KILL_MS_MIN 1	/* first interval */
 #define KILL_MS_MAX 100 /* longest interval */
 
-/* A message to the guard: new deadlines, or a signal for the command. */
+/* A message to the guard. */
 struct guard_request {
-	int sig; /* signal for the command, or 0 to set new deadlines */
+	enum { REQUEST_DEADLINES, REQUEST_SIGNAL, REQUEST_START } kind;
+	int sig;
 	uint64_t term_ns, kill_ns;
 };
 
@@ -47,20 +52,24 @@ struct guard_request {
 struct guard_report {
 	enum guard_event event;
 	int status;
+	pid_t group;  /* of the command */
+	bool is_idle; /* GUARD_ENDED: the guard waits for another command */
 };
 
 /* ---- the guard --------------------------------------------------------- */
 
 struct guard_state {
-	const struct guard_job *job;
-	pid_t group; /* process group of the guard's owner */
-	pid_t command;
+	const struct guard_job *job; /* the first one */
+	struct program_image *image;
+	bool has_terminal;
+	pid_t self, command;
 	int fd, timer, signals;
 	uint64_t term_ns, kill_ns;
 	bool wait_for_all; /* wait for all processes that the command started */
 	bool sigterm_sent; /* term_ns has passed, and SIGTERM was sent */
 	/* a termination signal was forwarded to the command */
 	bool end_requested;
+	bool has_sent_all_sigterm; /* as such a signal */
 	bool is_terminating; /* the remaining processes are being terminated */
 	bool is_killing;     /* all processes are being killed */
 	bool has_ended;	     /* the command has ended */
@@ -68,10 +77,23 @@ struct guard_state {
 	int status, kill_ms;
 };
 
+static bool
+is_handler(const struct guard_state *w)
+{
+	return w->job->mode == GUARD_HANDLER;
+}
+
+/* Return true if the guard can run another command after this one. */
+static bool
+is_reusable(const struct guard_state *w)
+{
+	return is_handler(w) && !w->has_children && w->fd >= 0;
+}
+
 static void
 send_event(struct guard_state *w, enum guard_event event, int status)
 {
-	struct guard_report r = {event, status};
+	struct guard_report r = {event, status, w->command, is_reusable(w)};
 
 	if (w->fd >= 0)
 		(void)send(w->fd, &r, sizeof(r), MSG_NOSIGNAL);
@@ -92,7 +114,7 @@ signal_all(int sig)
 static void
 signal_command(struct guard_state *w, int sig)
 {
-	if (!w->job->own_group || w->has_ended) {
+	if (is_handler(w) || w->has_ended) {
 		signal_all(sig);
 		return;
 	}
@@ -157,14 +179,14 @@ terminate_rest(struct guard_state *w)
 
 /*
  * Return true for a signal that asks for termination.  SIGHUP does not count
- * while the command runs in its own process group, because many daemons treat
- * SIGHUP as a request to reload their configuration.
+ * while a command other than a handler runs, because many daemons treat SIGHUP
+ * as a request to reload their configuration.
  */
 static bool
 is_termination(const struct guard_state *w, int sig)
 {
 	return sig == SIGTERM || sig == SIGINT || sig == SIGQUIT ||
-	       (sig == SIGHUP && (w->has_ended || !w->job->own_group));
+	       (sig == SIGHUP && (w->has_ended || is_handler(w)));
 }
 
 static void
@@ -182,16 +204,13 @@ handle_request(struct guard_state *w)
 		w->is_killing = true;
 		(void)close(w->fd);
 		w->fd = -1;
-	} else if (o.sig != 0 && is_termination(w, o.sig) && w->has_ended) {
+	} else if (o.kind == REQUEST_SIGNAL && is_termination(w, o.sig) &&
+		   w->has_ended) {
 		signal_all(SIGTERM);
 		terminate_rest(w);
-	} else if (o.sig != 0) {
-		/* After a termination signal, wait for all processes of the
-		 * command.  Otherwise, a restarted raftctl could run the same
-		 * handler while these processes are still running. */
+	} else if (o.kind == REQUEST_SIGNAL) {
 		w->end_requested = w->end_requested || is_termination(w, o.sig);
-		w->wait_for_all =
-		    w->wait_for_all || (w->end_requested && !w->job->own_group);
+		w->has_sent_all_sigterm |= is_handler(w) && o.sig == SIGTERM;
 		signal_command(w, o.sig);
 	} else if (!(w->sigterm_sent || w->is_terminating) || o.kill_ns == 0) {
 		w->term_ns = o.term_ns;
@@ -220,12 +239,17 @@ reap_children(struct guard_state *w)
 	/* The guard adopts orphaned processes.  Therefore, if it has no
 	 * children, it has no descendants at all. */
 	w->has_children = pid == 0;
-	if (!w->has_ended || !w->has_children || !w->wait_for_all)
+	if (!w->has_ended || !w->has_children)
+		return;
+	/* A handler that has failed or was interrupted runs again, and must not
+	 * meet the processes of its last run. */
+	if (is_handler(w) && (w->status != 0 || w->end_requested))
+		w->wait_for_all = w->end_requested = true;
+	if (!w->wait_for_all)
 		return;
 	if (w->end_requested && !w->is_terminating) {
-		/* Signal all descendants, because the forwarded signal reached
-		 * only the command's process group. */
-		if (w->job->own_group)
+		/* The processes may have got no signal yet, or another one. */
+		if (!w->has_sent_all_sigterm)
 			signal_all(SIGTERM);
 		terminate_rest(w);
 	}
@@ -259,7 +283,7 @@ kill_all(struct guard_state *w)
 	return w->kill_ms;
 }
 
-/* Supervise the command's processes until all have ended, then exit. */
+/* Supervise the command's processes until all have ended. */
 static void
 run_guard_loop(struct guard_state *w)
 {
@@ -279,64 +303,84 @@ run_guard_loop(struct guard_state *w)
 		if (p[2].revents != 0)
 			handle_request(w);
 	}
-	send_event(w, GUARD_ENDED, w->status);
-	_exit(0);
 }
 
 /* ---- the command ------------------------------------------------------- */
 
-/* Execute the command in the child process.  Does not return. */
-static void
-exec_command(const struct guard_state *w, pid_t guard, bool has_terminal)
+/*
+ * Execute the command in the child process, and return an exit status if that
+ * fails.  NOTE: the child shares the guard's memory until then.
+ */
+static int
+exec_command(void *ctx)
 {
-	const struct guard_job *job = w->job;
-	char **command = job->command;
-	int error;
+	const struct guard_state *w = ctx;
 
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != guard)
-		_exit(125);
-	(void)setpgid(0, job->own_group ? 0 : w->group);
+	if (getppid() != w->self)
+		return EXIT_WRAPPER;
+	(void)setpgid(0, 0);
 	/* tcsetpgrp() does not stop this background process, because SIGTTOU is
 	 * blocked. */
-	if (has_terminal)
+	if (w->has_terminal)
 		(void)tcsetpgrp(STDIN_FILENO, getpid());
-	if (job->in >= 0)
-		(void)dup2(job->in, STDIN_FILENO);
+	if (w->job->in >= 0)
+		(void)dup2(w->job->in, STDIN_FILENO);
 	child_restore();
-	(void)execvp(command[0], command);
-	if (errno == E2BIG && job->omissible != NULL) {
-		(void)unsetenv(job->omissible);
-		(void)execvp(command[0], command);
+	return image_execute(w->image) == ENOENT ? 127 : 126;
+}
+
+/* Start the child, as posix_spawn(3) does: fork(2) takes twice as long. */
+static pid_t
+spawn_command(struct guard_state *w)
+{
+#ifdef SANITIZED /* sanitizers do not know the child's stack */
+	const pid_t pid = fork();
+
+	if (pid == 0)
+		_exit(exec_command(w));
+	if (pid > 0)
+		(void)setpgid(pid, pid);
+	return pid;
+#else
+	return clone(exec_command, image_stack(w->image),
+	    CLONE_VM | CLONE_VFORK | SIGCHLD, w);
+#endif
+}
+
+static void
+run_command(struct guard_state *w)
+{
+	w->command = spawn_command(w);
+	if (w->command < 0) {
+		w->image->error = errno;
+		w->status = W_EXITCODE(EXIT_OS, 0);
+		w->has_children = false;
+		return;
 	}
-	error = errno; /* fprintf() may change errno if stderr is closed */
-	fprintf(stderr, "raftctl: cannot run '%s': %s\n", command[0],
-	    strerror(error));
-	_exit(error == ENOENT ? 127 : 126);
+	if (!is_handler(w))
+		descriptors_close_others(
+		    (int[]){w->fd, w->timer, w->signals}, 3);
+	run_guard_loop(w);
+}
+
+/* Wait for the next command.  Return false if the owner has closed the guard. */
+static bool
+await_command(struct guard_state *w, const struct guard_state *first)
+{
+	struct guard_request o = {.kind = REQUEST_SIGNAL};
+
+	/* Skip requests that were meant for the last command. */
+	while (o.kind != REQUEST_START)
+		if (recv(w->fd, &o, sizeof(o), 0) != (ssize_t)sizeof(o))
+			return false;
+	*w = *first;
+	w->term_ns = o.term_ns;
+	w->kill_ns = o.kill_ns;
+	return true;
 }
 
 /* ---- start of the guard ----------------------------------------------- */
-
-/*
- * Close all descriptors except those in `keep`, because another program may be
- * waiting for a pipe to close.
- */
-static void
-close_others(const int *keep, size_t count)
-{
-	unsigned from = 0, next = 0;
-
-	while (next != ~0u) {
-		next = ~0u;
-		for (size_t i = 0; i < count; i++)
-			if ((unsigned)keep[i] >= from &&
-			    (unsigned)keep[i] < next)
-				next = (unsigned)keep[i];
-		if (next > from)
-			(void)close_range(from, next - 1, 0);
-		from = next + 1;
-	}
-}
 
 /*
  * Set up the calling process, which is the guard or the guard's parent.  Adopt
@@ -354,28 +398,31 @@ init_guard_process(void)
 
 /* Run the guard.  Does not return. */
 static void
-run_guard(struct guard_state *w, bool has_terminal)
+run_guard(struct guard_state *first)
 {
-	pid_t self = getpid();
+	struct guard_state w;
 	sigset_t child;
 
 	init_guard_process();
+	/* Each guard must see the end of its socket when the owner dies. */
+	if (is_handler(first))
+		descriptors_close_private(
+		    (int[]){first->fd, first->job->in}, 2);
 	(void)sigemptyset(&child);
 	(void)sigaddset(&child, SIGCHLD);
-	w->signals = signalfd(-1, &child, SFD_CLOEXEC);
-	w->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-	if (w->signals < 0 || w->timer < 0)
-		_exit(71);
-	w->command = fork();
-	if (w->command < 0)
-		_exit(71);
-	if (w->command == 0)
-		exec_command(w, self, has_terminal);
-	if (w->job->own_group)
-		(void)setpgid(w->command, w->command);
-	send_event(w, GUARD_NOTHING, w->command);
-	close_others((int[]){w->fd, w->timer, w->signals}, 3);
-	run_guard_loop(w);
+	first->self = getpid();
+	first->signals = signalfd(-1, &child, SFD_CLOEXEC);
+	first->timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+	if (first->signals < 0 || first->timer < 0) {
+		first->image->error = errno;
+		_exit(EXIT_OS);
+	}
+	w = *first;
+	do {
+		run_command(&w);
+		send_event(&w, GUARD_ENDED, w.status);
+	} while (is_reusable(&w) && await_command(&w, first));
+	_exit(0);
 }
 
 /*
@@ -384,7 +431,7 @@ run_guard(struct guard_state *w, bool has_terminal)
  * because raftctl waits for that descriptor to close.  Does not return.
  */
 static void
-run_outer_guard(struct guard_state *w, bool has_terminal)
+run_outer_guard(struct guard_state *w)
 {
 	int status = 0, ms = KILL_MS_MIN;
 	pid_t guard, pid;
@@ -392,8 +439,10 @@ run_outer_guard(struct guard_state *w, bool has_terminal)
 	init_guard_process();
 	guard = fork();
 	if (guard == 0)
-		run_guard(w, has_terminal);
-	close_others(&w->fd, 1);
+		run_guard(w);
+	if (guard < 0)
+		w->image->error = errno;
+	descriptors_close_others(&w->fd, 1);
 	while (guard > 0 && waitpid(guard, &status, 0) < 0 && errno == EINTR)
 		continue;
 	if (guard < 0 || (WIFEXITED(status) && WEXITSTATUS(status) == 0))
@@ -411,22 +460,25 @@ run_outer_guard(struct guard_state *w, bool has_terminal)
 
 /* ---- functions for the caller ----------------------------------------- */
 
-int
-guard_start(struct guard *g, const struct guard_job *job)
+static bool
+send_request(const struct guard *g, struct guard_request o)
+{
+	return send(g->fd, &o, sizeof(o), MSG_NOSIGNAL) == (ssize_t)sizeof(o);
+}
+
+static int
+fork_guard(struct guard *g, const struct guard_job *job)
 {
 	struct guard_state w = {.job = job,
-	    .group = getpgrp(),
+	    .image = g->image,
+	    .has_terminal = g->has_terminal,
 	    .term_ns = job->term_ns,
 	    .kill_ns = job->kill_ns,
-	    .wait_for_all = job->wait_for_all,
+	    .wait_for_all = job->mode == GUARD_ALL,
 	    .has_children = true};
-	struct guard_report r = {GUARD_DIED, 0};
 	sigset_t all, old;
-	int fds[2];
+	int fds[2], error;
 
-	*g = (struct guard){
-	    .has_terminal = job->own_group && isatty(STDIN_FILENO) &&
-			    tcgetpgrp(STDIN_FILENO) == getpgrp()};
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
 		return -errno;
 	(void)fflush(NULL);
@@ -439,41 +491,62 @@ guard_start(struct guard *g, const struct guard_job *job)
 	if (g->pid == 0) {
 		(void)close(fds[0]);
 		w.fd = fds[1];
-		run_outer_guard(&w, g->has_terminal);
+		run_outer_guard(&w);
 	}
+	error = g->pid < 0 ? -errno : 0;
 	(void)sigprocmask(SIG_SETMASK, &old, NULL);
 	(void)close(fds[1]);
-	if (g->pid < 0) {
-		(void)close(fds[0]);
-		return -EAGAIN;
-	}
 	g->fd = fds[0];
-	while (recv(g->fd, &r, sizeof(r), 0) < 0 && errno == EINTR)
-		continue;
-	if (r.event != GUARD_NOTHING) {
-		(void)close(g->fd);
-		(void)child_wait(g->pid);
-		return -EAGAIN;
+	if (error < 0) {
+		(void)close(fds[0]);
+		g->pid = 0;
 	}
-	g->group = (pid_t)r.status;
-	return 0;
+	return error;
+}
+
+int
+guard_start(struct guard *g, const struct guard_job *job)
+{
+	int error;
+
+	*g = (struct guard){.image = image_new(job->command, job->variables),
+	    .has_terminal = job->mode != GUARD_HANDLER &&
+			    isatty(STDIN_FILENO) &&
+			    tcgetpgrp(STDIN_FILENO) == getpgrp()};
+	error = g->image == NULL ? -ENOMEM : fork_guard(g, job);
+	if (error < 0)
+		guard_close(g);
+	return error;
+}
+
+bool
+guard_restart(struct guard *g, const struct guard_job *job)
+{
+	if (!g->is_idle || !image_fill(g->image, job->command, job->variables))
+		return false;
+	g->is_idle = g->has_terminal = g->got_sighup = false;
+	return send_request(g, (struct guard_request){REQUEST_START, 0,
+				   job->term_ns, job->kill_ns});
+}
+
+int
+guard_start_error(const struct guard *g)
+{
+	return g->image->error;
 }
 
 void
 guard_set_times(struct guard *g, uint64_t term_ns, uint64_t kill_ns)
 {
-	struct guard_request o = {
-	    .sig = 0, .term_ns = term_ns, .kill_ns = kill_ns};
-
-	(void)send(g->fd, &o, sizeof(o), MSG_NOSIGNAL);
+	(void)send_request(
+	    g, (struct guard_request){REQUEST_DEADLINES, 0, term_ns, kill_ns});
 }
 
 void
 guard_signal(struct guard *g, int sig)
 {
-	struct guard_request o = {.sig = sig};
-
-	(void)send(g->fd, &o, sizeof(o), MSG_NOSIGNAL);
+	(void)send_request(
+	    g, (struct guard_request){.kind = REQUEST_SIGNAL, .sig = sig});
 }
 
 /*
@@ -499,7 +572,11 @@ set_terminal_group(pid_t group)
 static void
 take_back_terminal(struct guard *g)
 {
-	if (g->has_terminal && tcgetpgrp(STDIN_FILENO) == g->group)
+	pid_t group = g->has_terminal ? tcgetpgrp(STDIN_FILENO) : -1;
+
+	/* If the guard was killed, only its command's group can be empty. */
+	if (group > 0 &&
+	    (group == g->group || (g->group == 0 && kill(-group, 0) < 0)))
 		set_terminal_group(getpgrp());
 }
 
@@ -512,9 +589,12 @@ guard_read_event(struct guard *g, int *status)
 	if (n < 0 && (errno == EINTR || errno == EAGAIN))
 		return GUARD_NOTHING;
 	if (n != (ssize_t)sizeof(r))
-		return GUARD_DIED;
+		r = (struct guard_report){
+		    .event = GUARD_DIED, .group = g->group};
+	g->group = r.group;
+	g->is_idle = r.event == GUARD_ENDED && r.is_idle;
 	/* Take back the terminal, so that ^C reaches this process. */
-	if (r.event == GUARD_COMMAND_EXITED || r.event == GUARD_TERMINATING)
+	if (r.event != GUARD_TIME_UP && r.event != GUARD_STOPPED)
 		take_back_terminal(g);
 	*status = r.status;
 	return r.event;
@@ -577,9 +657,14 @@ guard_suspend(struct guard *g, int status)
 void
 guard_close(struct guard *g)
 {
-	(void)close(g->fd);
-	(void)child_wait(g->pid);
-	take_back_terminal(g);
+	if (g->pid != 0) {
+		(void)close(g->fd);
+		(void)child_wait(g->pid);
+	}
+	image_free(g->image);
+	g->image = NULL;
+	g->pid = 0;
+	g->is_idle = false;
 }
 
 pid_t
@@ -599,7 +684,7 @@ guard_fork(struct guard *g)
 		while (sigtimedwait(&all, NULL, &now) > 0)
 			continue;
 		(void)prctl(PR_SET_NAME, GUARD_NAME);
-		close_others(&g->fd, 1);
+		descriptors_close_others(&g->fd, 1);
 		streams_init();
 		g->has_terminal = false;
 	}

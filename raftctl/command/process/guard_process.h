@@ -27,33 +27,42 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "raftctl/command/process/program_image.h"
+
 #define GUARD_NEVER UINT64_MAX
+
+/* In each mode, the command runs in a new process group. */
+enum guard_mode {
+	/* The command gets the terminal if we have it.  Its process group gets
+	 * the signals from guard_signal(). */
+	GUARD_COMMAND,
+	/* the same, but the job lasts until all its processes have ended */
+	GUARD_ALL,
+	/* The command is one of many that we run, such as a job of a queue.  It
+	 * gets the terminal only if it uses it, so that ^C reaches us.  All its
+	 * processes get the signals.  Its remaining processes are terminated if
+	 * it has failed or got a termination signal. */
+	GUARD_HANDLER,
+};
 
 struct guard_job {
 	char **command;
+	const struct image_variable *variables; /* can be NULL */
 	/* standard input of the command; negative: the command inherits ours */
 	int in;
-	/* environment variable to omit if the environment is too large, or
-	 * NULL */
-	const char *omissible;
-	/* If true, run the command in a new process group.  That group receives
-	 * the signals from guard_signal(), and gets the terminal if we have it.
-	 * If false, the command runs in our process group, so that it also gets
-	 * ^C.  In that case, guard_signal() sends signals to all processes that
-	 * the command has started. */
-	bool own_group;
-	/* Delay GUARD_ENDED until all processes that the command started have
-	 * ended. */
-	bool wait_for_all;
+	enum guard_mode mode;
 	uint64_t term_ns, kill_ns; /* as boot_ns(); GUARD_NEVER: no limit */
 };
 
+/* A guard that is filled with zeroes is closed. */
 struct guard {
 	pid_t pid, group;
 	int fd; /* when this descriptor is readable, call guard_read_event() */
+	struct program_image *image;
 	bool has_terminal;
 	/* SIGHUP was sent, because the command cannot get the terminal */
 	bool got_sighup;
+	bool is_idle; /* a handler has ended, and the guard can run another */
 };
 
 enum guard_event {
@@ -73,11 +82,18 @@ enum guard_event {
 	GUARD_STOPPED,
 };
 
-/*
- * Start the command.  Return 0 or -errno.  A command that cannot be executed
- * ends with status 126 or 127.
- */
+/* Start a guard and the command.  Return 0 or -errno. */
 int guard_start(struct guard *, const struct guard_job *);
+/*
+ * Start another handler, which is much faster.  It inherits the same standard
+ * input as the first one.  Return false if the guard cannot run it.
+ */
+bool guard_restart(struct guard *, const struct guard_job *);
+/*
+ * Return the errno if the command that has ended could not start, else 0.  Its
+ * exit status is then 126 or 127, or 71 if no process could be created.
+ */
+int guard_start_error(const struct guard *);
 void guard_set_times(struct guard *, uint64_t term_ns, uint64_t kill_ns);
 /*
  * Pass a signal on to the command.  After GUARD_COMMAND_EXITED, a termination
@@ -93,7 +109,7 @@ enum guard_event guard_read_event(struct guard *, int *status);
  * stopped.
  */
 void guard_suspend(struct guard *, int status);
-/* Release the guard after GUARD_ENDED or GUARD_DIED. */
+/* Release the guard after GUARD_ENDED or GUARD_DIED, unless it is closed. */
 void guard_close(struct guard *);
 /*
  * Start a process that replaces this one as the owner of the guard.  The return

@@ -1,6 +1,6 @@
 /*
- * append_entries.c - append entries to a topic.  The commands `append` and
- * `ask` share this code.
+ * append_entries.c - append entries to a topic.  The commands `append`, `ask`
+ * and `job add` share this code.
  */
 #include "raftctl/command/topics/append_entries.h"
 
@@ -20,6 +20,7 @@
 #include "raftctl/command/topics/replicated_program.h"
 #include "raftctl/command/topics/stream_tail.h"
 #include "raftctl/lib/base/array.h"
+#include "raftctl/lib/base/text_file.h"
 #include "raftctl/lib/base/units.h"
 
 const struct program_option cmd_append_options[] = {
@@ -75,7 +76,13 @@ struct append {
 	bool has_partition;
 	uint64_t partition;
 	bool raw_value;
-	bool asks; /* the command is `ask`, not `append` */
+	bool asks;		     /* the command is `ask`, not `append` */
+	const struct new_jobs *jobs; /* NULL unless the command is `job add` */
+	/* For jobs: the number of blank lines before each queued entry, and
+	 * after the last one. */
+	uint64_t blanks[BATCH_ENTRIES_MAX + 1];
+	char separator; /* of the entries in the input */
+	bool has_line;	/* a separator was read */
 	/* queued entries, encoded as MessagePack */
 	struct mp_buf values;
 	uint32_t count, entries_max;
@@ -122,6 +129,20 @@ parse_append_option(struct cli *cli, int option, struct append *a)
 	return -1;
 }
 
+/* Print the outcome once for each new job, with the ID of the job. */
+static void
+print_jobs(struct append *a, json_t *outcome, uint64_t rev, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		json_t *job = json_copy(outcome);
+
+		(void)json_object_set_new(job, "id",
+		    json_sprintf("%016llu-%04u", (unsigned long long)rev, i));
+		cli_print_record(a->cli, job, NULL);
+	}
+	json_decref(outcome);
+}
+
 static int
 print_append(struct append *a, uint32_t count, struct mp_span raw)
 {
@@ -141,7 +162,10 @@ print_append(struct append *a, uint32_t count, struct mp_span raw)
 		outcome = cli_outcome_json(a->cli, raw);
 		if (json_object_get(outcome, "prev") == NULL)
 			(void)json_object_set_new(outcome, "prev", json_null());
-		cli_print_record(a->cli, outcome, NULL);
+		if (a->jobs != NULL)
+			print_jobs(a, outcome, rev, count);
+		else
+			cli_print_record(a->cli, outcome, NULL);
 	} else if (!succeeded)
 		fprintf(stderr, "raftctl: not appended: the lock given with "
 				"--if-lock is no longer held\n");
@@ -173,6 +197,8 @@ write_entries(struct append *a, struct mp_span values, uint32_t count,
     struct client_answer *answer)
 {
 	const bool waits = a->follows && a->has_server;
+	const uint64_t attempts = a->jobs != NULL ? a->jobs->attempts : 0;
+	const uint64_t delay_ms = a->jobs != NULL ? a->jobs->delay_ms : 0;
 	struct outage outage = {0};
 	enum wire_status st;
 	struct mp_buf b;
@@ -184,10 +210,15 @@ write_entries(struct append *a, struct mp_span values, uint32_t count,
 	mp_put_raw(&b, values.p, values.len);
 	cli_put_write_options(&b,
 	    (uint32_t)(a->ttl_ms != 0) + (uint32_t)a->has_partition +
+		(attempts != 0) + (delay_ms != 0) +
 		(a->if_lock.name != NULL ? CLI_IF_LOCK_PAIRS : 0),
 	    a->request_id);
 	if (a->ttl_ms != 0)
 		mp_put_kv_u64(&b, "ttl", a->ttl_ms);
+	if (attempts != 0)
+		mp_put_kv_u64(&b, "attempts", attempts);
+	if (delay_ms != 0)
+		mp_put_kv_u64(&b, "delay", delay_ms);
 	if (a->has_partition)
 		mp_put_kv_u64(&b, "partition", a->partition);
 	cli_put_if_lock(&b, &a->if_lock);
@@ -210,7 +241,7 @@ write_entries(struct append *a, struct mp_span values, uint32_t count,
  * exit status.
  */
 static int
-fail_lines(struct append *a, uint32_t count, const struct wire_error *e)
+fail_lines(struct append *a, uint64_t count, const struct wire_error *e)
 {
 	unsigned long long line = a->line;
 	int status;
@@ -234,6 +265,24 @@ fail_lines(struct append *a, uint32_t count, const struct wire_error *e)
 }
 
 /*
+ * Skip the blank lines before the queued entry `first`.  Return the number of
+ * lines from this entry to the last of `count` entries.
+ */
+static uint64_t
+count_lines(struct append *a, uint32_t first, uint32_t count)
+{
+	uint64_t lines = count;
+
+	if (a->jobs == NULL)
+		return lines;
+	a->line += a->blanks[first];
+	a->blanks[first] = 0;
+	for (uint32_t i = 1; i < count; i++)
+		lines += a->blanks[first + i];
+	return lines;
+}
+
+/*
  * Send all queued entries.  Return a negative number if the command should
  * continue, else the exit status.
  */
@@ -244,11 +293,12 @@ send_queued_entries(struct append *a)
 	struct client_answer answer;
 	enum wire_status st;
 	int status = -1;
-	uint32_t n;
+	uint32_t n, sent = 0;
 
 	if (a->values.failed)
 		return cli_fail(a->cli, WIRE_BUG, "out of memory");
 	while (status < 0 && (n = choose_entries(a, &next)) > 0) {
+		const uint64_t lines = count_lines(a, sent, n);
 		size_t len = (size_t)(next.p - c.p);
 
 		st = write_entries(a, mp_span(c.p, len), n, &answer);
@@ -256,17 +306,22 @@ send_queued_entries(struct append *a)
 			status = print_append(a, n,
 			    mp_span(answer.result.data, answer.result.len));
 			a->count -= n;
-			a->line += a->line != 0 ? n : 0;
+			sent += n;
+			a->line += a->line != 0 ? lines : 0;
 			c = next;
 		} else if (st == WIRE_TOO_LARGE && n > 1) {
 			a->bytes_max = len / 2;
 			next = c;
 		} else if (a->line != 0) {
-			status = fail_lines(a, n, &answer.error);
+			status = fail_lines(a, lines, &answer.error);
 		} else {
 			status = wire_status_info(st)->exit;
 		}
 		mp_buf_release(&answer.result);
+	}
+	if (a->jobs != NULL) {
+		(void)count_lines(a, sent, 0);
+		memset(a->blanks, 0, sent * sizeof(a->blanks[0]));
 	}
 	mp_buf_reset(&a->values);
 	a->count = 0;
@@ -300,6 +355,56 @@ fail_long_line(struct append *a)
 	return status >= 0 ? status : fail_lines(a, 1, &e);
 }
 
+/* Queue a job of a list, which may have been saved on another system. */
+static int
+queue_listed_job(struct append *a, const char *line, size_t len)
+{
+	struct errtext et = {""};
+	size_t blank = 0;
+	int mark;
+
+	if (!a->jobs->ends_with_nul) {
+		mark = a->has_line ? 0 : text_mark(line, len, &et);
+		if (mark < 0)
+			return cli_fail(
+			    a->cli, WIRE_DATA, "standard input: %s", et.text);
+		line += mark;
+		len -= (size_t)mark;
+		len -= len > 0 && line[len - 1] == '\r';
+		while (
+		    blank < len && (line[blank] == ' ' || line[blank] == '\t'))
+			blank++;
+	}
+	if (blank < len)
+		return queue_entry(a, line, len);
+	a->blanks[a->count]++;
+	return -1;
+}
+
+static int
+queue_line(struct append *a, const char *line, size_t len)
+{
+	const int status = a->jobs != NULL ? queue_listed_job(a, line, len)
+					   : queue_entry(a, line, len);
+
+	a->has_line = true;
+	return status;
+}
+
+/* Look for other line ends in a list of jobs that has no newline. */
+static void
+check_single_line(struct append *a)
+{
+	if (memchr(a->data, '\0', a->len) != NULL) {
+		fprintf(stderr,
+		    "raftctl: the input has NUL bytes and no newline, "
+		    "so it is one job; -0 would split it\n");
+	} else {
+		a->separator = '\r';
+		a->scanned = 0;
+	}
+}
+
 /*
  * Queue the complete lines of the input.  If at_end is true, also queue a last
  * line that has no newline.
@@ -312,14 +417,15 @@ queue_lines(struct append *a, bool at_end)
 	int status = -1;
 
 	while (status < 0 && from < end &&
-	       (newline = memchr(from, '\n', (size_t)(end - from))) != NULL) {
-		status = queue_entry(a, p, (size_t)(newline - p));
+	       (newline = memchr(from, a->separator, (size_t)(end - from))) !=
+		   NULL) {
+		status = queue_line(a, p, (size_t)(newline - p));
 		from = p = newline + 1;
 	}
 	if (status < 0 && (size_t)(end - p) > WIRE_VALUE_LEN_MAX)
 		return fail_long_line(a);
 	if (status < 0 && at_end && p < end) {
-		status = queue_entry(a, p, (size_t)(end - p));
+		status = queue_line(a, p, (size_t)(end - p));
 		p = end;
 	}
 	a->scanned = a->len = (size_t)(end - p);
@@ -385,6 +491,9 @@ append_lines(struct append *a)
 			return cli_fail_file(
 			    a->cli, CLI_EXIT_IO, "read", "standard input");
 		a->len += (size_t)n;
+		if (n == 0 && a->jobs != NULL && !a->jobs->ends_with_nul &&
+		    !a->has_line)
+			check_single_line(a);
 		status = queue_lines(a, n == 0);
 		if (status < 0 && (n == 0 || !stdin_has_data(0)))
 			status = send_queued_entries(a);
@@ -392,15 +501,52 @@ append_lines(struct append *a)
 	return status;
 }
 
+/* Append a value, which is an operand, or the input if it is NULL. */
+static int
+append_values(struct append *a, const char *operand)
+{
+	struct cli *cli = a->cli;
+	struct cli_bytes value = {0};
+	int status, streams;
+
+	if (operand == NULL && a->request_id != NULL)
+		return cli_usage(cli,
+		    "--request-id cannot be used when reading from standard "
+		    "input: give the value or question as an operand");
+	if (operand == NULL && isatty(STDIN_FILENO) == 1)
+		return cli_usage(
+		    cli, "no value given, and standard input is a terminal");
+	status = check_append_group(cli, a->topic, a->partition);
+	if (status >= 0)
+		return status;
+	streams = !a->asks && a->jobs == NULL && operand == NULL
+		      ? is_stream_group(cli)
+		      : 0;
+	if (streams < 0)
+		return cli->status;
+	a->entries_max = streams > 0 ? STREAM_ENTRIES_MAX : BATCH_ENTRIES_MAX;
+	a->bytes_max = streams > 0 ? STREAM_BYTES_MAX : BATCH_BYTES_MAX;
+	mp_buf_init(&a->values);
+	if (operand == NULL) {
+		status = append_lines(a);
+	} else {
+		status = cli_read_value(cli, operand, a->raw_value, &value);
+		if (status < 0)
+			status = queue_entry(a, value.p, value.len);
+		if (status < 0)
+			status = send_queued_entries(a);
+		free(value.owned);
+	}
+	free(a->data);
+	mp_buf_release(&a->values);
+	return status < 0 ? 0 : status;
+}
+
 int
 append_entries(struct cli *cli, int argc, char **argv, bool asks)
 {
-	struct append a = {.cli = cli,
-	    .asks = asks,
-	    .entries_max = BATCH_ENTRIES_MAX,
-	    .bytes_max = BATCH_BYTES_MAX};
-	struct cli_bytes value = {0};
-	int option, status, streams;
+	struct append a = {.cli = cli, .asks = asks, .separator = '\n'};
+	int option, status;
 
 	while ((option = cli_next_option(cli, argc, argv)) >= 0) {
 		status = parse_append_option(cli, option, &a);
@@ -415,35 +561,18 @@ append_entries(struct cli *cli, int argc, char **argv, bool asks)
 		return cli_usage(cli, "'%s' takes a topic and at most one %s",
 		    cli->command->name, asks ? "question" : "value");
 	a.topic = argv[0];
-	if (argc == 1 && a.request_id != NULL)
-		return cli_usage(cli,
-		    "--request-id cannot be used when reading from standard "
-		    "input: give the value or question as an operand");
-	if (argc == 1 && isatty(STDIN_FILENO) == 1)
-		return cli_usage(
-		    cli, "no value given, and standard input is a terminal");
-	status = check_append_group(cli, a.topic, a.partition);
-	if (status >= 0)
-		return status;
-	streams = !asks && argc == 1 ? is_stream_group(cli) : 0;
-	if (streams < 0)
-		return cli->status;
-	if (streams > 0) {
-		a.entries_max = STREAM_ENTRIES_MAX;
-		a.bytes_max = STREAM_BYTES_MAX;
-	}
-	mp_buf_init(&a.values);
-	if (argc == 1) {
-		status = append_lines(&a);
-	} else {
-		status = cli_read_value(cli, argv[1], a.raw_value, &value);
-		if (status < 0)
-			status = queue_entry(&a, value.p, value.len);
-		if (status < 0)
-			status = send_queued_entries(&a);
-		free(value.owned);
-	}
-	free(a.data);
-	mp_buf_release(&a.values);
-	return status < 0 ? 0 : status;
+	return append_values(&a, argc == 2 ? argv[1] : NULL);
+}
+
+int
+append_jobs(struct cli *cli, const struct new_jobs *jobs)
+{
+	struct append a = {.cli = cli,
+	    .topic = jobs->topic,
+	    .request_id = jobs->request_id,
+	    .raw_value = jobs->is_raw,
+	    .jobs = jobs,
+	    .separator = jobs->ends_with_nul ? '\0' : '\n'};
+
+	return append_values(&a, jobs->value);
 }

@@ -1,6 +1,5 @@
 /*
- * commands.h - the functions and the options of the commands for topics and
- * jobs.
+ * commands.h - the functions and the options of the commands for topics.
  */
 #ifndef RAFTCTL_COMMAND_TOPICS_COMMANDS_H
 #define RAFTCTL_COMMAND_TOPICS_COMMANDS_H
@@ -11,12 +10,10 @@ int cmd_append(struct cli *, int, char **);
 int cmd_tail(struct cli *, int, char **);
 int cmd_replicate(struct cli *, int, char **);
 int cmd_ask(struct cli *, int, char **);
-int cmd_job(struct cli *, int, char **);
 
 extern const struct program_option cmd_append_options[];
 extern const struct program_option cmd_tail_options[];
 extern const struct program_option cmd_replicate_options[];
 extern const struct program_option cmd_ask_options[];
-extern const struct program_option cmd_job_options[];
 
 #endif

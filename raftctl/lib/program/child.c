@@ -287,18 +287,18 @@ is_executable_file(const char *path)
 }
 
 bool
-child_is_executable(const char *name)
+child_find(const char *name, char path[PATH_MAX])
 {
 	const char *dirs = getenv("PATH");
-	char path[PATH_MAX];
 
 	if (strchr(name, '/') != NULL)
-		return is_executable_file(name);
+		return snprintf(path, PATH_MAX, "%s", name) < PATH_MAX &&
+		       is_executable_file(path);
 	for (dirs = dirs != NULL ? dirs : "/bin:/usr/bin";; dirs++) {
 		size_t len = strcspn(dirs, ":");
 
 		/* An empty element means the current directory. */
-		(void)snprintf(path, sizeof(path), "%.*s%s%s", (int)len, dirs,
+		(void)snprintf(path, PATH_MAX, "%.*s%s%s", (int)len, dirs,
 		    len > 0 ? "/" : "", name);
 		if (is_executable_file(path))
 			return true;
@@ -306,4 +306,12 @@ child_is_executable(const char *name)
 		if (*dirs == '\0')
 			return false;
 	}
+}
+
+bool
+child_is_executable(const char *name)
+{
+	char path[PATH_MAX];
+
+	return child_find(name, path);
 }

@@ -21,6 +21,7 @@
 #ifndef RAFTCTL_LIB_PROGRAM_CHILD_H
 #define RAFTCTL_LIB_PROGRAM_CHILD_H
 
+#include <limits.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <sys/types.h>
@@ -57,6 +58,8 @@ struct child {
 
 /* Return true if execvp(3) would find an executable file for this name. */
 bool child_is_executable(const char *name);
+/* Do the same, and store the path of that file. */
+bool child_find(const char *name, char path[PATH_MAX]);
 /* Return 0, or -errno if the program cannot be executed. */
 int child_start(const struct child *, pid_t *);
 

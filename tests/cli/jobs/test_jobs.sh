@@ -3,7 +3,8 @@
 # shellcheck disable=SC2016 # the commands of the jobs expand their variables
 . "$(dirname "$0")/../../common/lib.sh"
 
-lab -n 1
+# test_jobs_level.sh sets JOBS_LEVEL.
+lab -n 1 -- ${JOBS_LEVEL:+--level-max "$JOBS_LEVEL"}
 cd "$T" || exit 71
 export RAFT_TIMEOUT=30s
 
@@ -54,7 +55,7 @@ like "the worker reports that it gives up" "$(cat "$T/err")" \
 is "a job is tried until it succeeds, at most three times" \
     "$(sort tried | uniq -c | tr -s ' \n' ' ')" " 3 bad 2 flaky 1 good "
 is "the failed job is kept with its status" \
-    "$(raftctl job ls --failed mixed | jq -c 'del(.id)')" \
+    "$(raftctl job ls --failed mixed | jq -c 'del(.id, .age_ms, .run_ms, .delay_ms)')" \
     '{"state":"failed","attempts":3,"status":7,"worker":null,"value":"bad"}'
 id=$(raftctl job ls mixed | jq -r .id)
 must_fail "retry reports an unknown job" 1 raftctl job retry mixed nope "$id"
@@ -104,8 +105,8 @@ is "a worker exits after it has passed on SIGTERM" $? 143
 is "SIGTERM returns the job and does not count the attempt" \
     "$(field long '.state, .attempts')" "waiting 0 "
 
-sleeper --ttl 3s
-raftctl job run --drain --attempts 1 long -- touch overlap 2>other.err &
+sleeper --ttl 3s --attempts 1
+raftctl job run --drain --attempts 5 long -- touch overlap 2>other.err &
 other=$!
 child $other
 first=$(cat pid)
@@ -152,6 +153,8 @@ must_fail "a queue is required" 64 raftctl job ls
 must_fail "a queue name has no slash" 64 raftctl job add a/b x
 must_fail "run requires a command" 64 raftctl job run q
 must_fail "rm requires an ID" 64 raftctl job rm q
+must_fail "wait requires an ID" 64 raftctl job wait q
+must_fail "-P 0 is refused" 64 raftctl job run -P 0 q -- true
 must_fail "--attempts 0 is refused" 64 raftctl job run --attempts 0 q -- true
 must_fail "a short --ttl is refused" 64 raftctl job run --ttl 5ms q -- true
 must_fail "an option of another subcommand is refused" 64 \

@@ -1,0 +1,180 @@
+/*
+ * job_records.c - read the keys of a queue, and print its jobs.
+ */
+#include "raftctl/command/jobs/job_records.h"
+
+/* Decode a record.  It does not exist if it is nil or not a key of a job. */
+static struct job_record
+read_record(struct mp_span raw)
+{
+	struct mp_cur c = mp_cur_span(raw);
+	struct job_record r = {0};
+	struct job_name name;
+	enum job_part part;
+	struct mp_span key;
+	struct mp_map m;
+
+	if (mp_read_mapping(&c, &m) < 0 ||
+	    mp_get_bytes(&m, "key", &key, SIZE_MAX) < 0 ||
+	    mp_get_bytes(&m, "value", &r.value, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "mod_rev", &r.rev) < 0 ||
+	    mp_opt_u64(&m, "lease", &r.lease) < 0 ||
+	    !job_key_read(key, &name, &part))
+		return (struct job_record){0};
+	r.exists = true;
+	r.id = name.id;
+	return r;
+}
+
+enum wire_status
+job_record_get(const struct queue *q, enum job_part part, struct mp_span id,
+    uint64_t rev, struct job_record *r, struct client_answer *storage)
+{
+	char text[JOB_KEY_MAX];
+	const struct mp_span key =
+	    job_key_write((struct job_name){q->prefix, id}, part, text);
+	struct mp_buf b = {0};
+
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, key.p, key.len);
+	mp_put_map(&b, 1);
+	mp_put_kv_u64(&b, "rev", rev);
+	mp_buf_release(&storage->result);
+	(void)cli_try_call(q->cli, "get", &b, CLIENT_READ, UINT32_MAX, storage);
+	mp_buf_release(&b);
+	*r = read_record(mp_span(storage->result.data, storage->result.len));
+	return storage->status;
+}
+
+/* ---- walks --------------------------------------------------------------- */
+
+int
+job_walk_next(struct job_walk *w)
+{
+	struct cli *cli = w->queue->cli;
+	struct mp_span raw, key;
+	int status = -1, found;
+
+	w->record.exists = false;
+	while (
+	    status < 0 && !w->record.exists && (w->left > 0 || w->pages.more))
+		if (w->left == 0) {
+			cli_restart_timeout(cli);
+			status =
+			    pages_next(cli, &w->pages, &w->records, &w->left);
+		} else {
+			w->left--;
+			found = pages_next_record(
+			    &w->pages, &w->records, &raw, &key);
+			if (found < 0)
+				status = pages_fail(cli);
+			else if (found > 0)
+				w->record = read_record(raw);
+		}
+	return status;
+}
+
+int
+job_walk_open(
+    struct job_walk *w, const struct queue *q, enum job_part part, uint64_t rev)
+{
+	*w = (struct job_walk){.queue = q};
+	(void)job_key_write(
+	    (struct job_name){.queue = q->prefix}, part, w->prefix);
+	pages_init(&w->pages, w->prefix);
+	w->pages.rev = rev;
+	return job_walk_next(w);
+}
+
+void
+job_walk_close(struct job_walk *w)
+{
+	pages_release(&w->pages);
+}
+
+/* ---- output -------------------------------------------------------------- */
+
+int
+job_read_clock(struct cli *cli, uint64_t *now)
+{
+	struct client_answer a;
+	struct mp_cur c;
+	struct mp_map m;
+	enum wire_status st;
+
+	cli_restart_timeout(cli);
+	st = cli_call(cli, "hello", NULL, CLIENT_READ, &a);
+	c = mp_cur(a.result.data, a.result.len);
+	*now = 0;
+	if (st == WIRE_OK && mp_read_mapping(&c, &m) == 0)
+		(void)mp_opt_u64(&m, "time", now);
+	mp_buf_release(&a.result);
+	return st == WIRE_OK ? -1 : wire_status_info(st)->exit;
+}
+
+void
+job_table_begin(struct cli *cli, struct output_table *table)
+{
+	static const struct output_column columns[] = {{"ID", "id"},
+	    {"STATE", "state"}, {"ATTEMPTS", "attempts"}, {"STATUS", "status"},
+	    {"WORKER", "worker"}, {"VALUE", "value"},
+	    {"VALUE_B64", "value_b64"}, {"VALUE_HEX", "value_hex"},
+	    {"AGE_MS", "age_ms"}, {"RUN_MS", "run_ms"},
+	    {"DELAY_MS", "delay_ms"}, {0}};
+
+	output_begin(table, cli->format, columns);
+}
+
+json_t *
+job_duration(uint64_t from, uint64_t to)
+{
+	return from == 0 || to == 0
+		   ? json_null()
+		   : json_integer(to > from ? (json_int_t)(to - from) : 0);
+}
+
+static json_t *
+worker_json(struct mp_span claim)
+{
+	char name[JOB_NAME_MAX + 1];
+
+	if (claim.len == 0)
+		return json_null();
+	wire_copy_text(name, sizeof(name), claim.p, claim.len);
+	return json_stringn(name, strcspn(name, " "));
+}
+
+int
+job_table_add(struct cli *cli, struct output_table *table,
+    const struct job_row *row, uint64_t now)
+{
+	const struct job_attempts *a = &row->attempts;
+	const bool is_delayed = strcmp(row->state, "delayed") == 0;
+	json_t *j = json_object(), *rest, *times;
+	bool ok;
+
+	rest = json_pack("{s:s,s:I,s:o,s:o}", "state", row->state, "attempts",
+	    (json_int_t)a->count, "status",
+	    row->is_done || a->status != 0 ? json_integer((json_int_t)a->status)
+					   : json_null(),
+	    "worker", worker_json(row->claim));
+	times = json_pack("{s:o,s:o,s:o}", "age_ms",
+	    job_duration(a->added, now), "run_ms",
+	    job_duration(a->started, row->claim.len > 0 ? now : a->ended),
+	    "delay_ms", job_duration(is_delayed ? now : 0, a->due));
+	ok =
+	    output_set_bytes(j, "id", row->id, OUTPUT_AUTO) == 0 &&
+	    json_object_update(j, rest) == 0 &&
+	    (row->value.p == NULL ? json_object_set_new(j, "value", json_null())
+				  : output_set_bytes(j, "value", row->value,
+					cli->encoding)) == 0 &&
+	    json_object_update(j, times) == 0;
+	json_decref(rest);
+	json_decref(times);
+	if (!ok) {
+		json_decref(j);
+		return cli_fail(cli, WIRE_BUG, "out of memory");
+	}
+	output_record(table, j);
+	return -1;
+}

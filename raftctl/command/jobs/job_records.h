@@ -1,0 +1,64 @@
+/*
+ * job_records.h - read the keys of a queue, and print its jobs.
+ *
+ * Functions that return int return a negative number if the command should
+ * continue.  Otherwise, they print an error and return the exit status.
+ */
+#ifndef RAFTCTL_COMMAND_JOBS_JOB_RECORDS_H
+#define RAFTCTL_COMMAND_JOBS_JOB_RECORDS_H
+
+#include "raftctl/command/keys/list_pages.h"
+#include "raftctl/lib/wire/job_keys.h"
+
+struct queue {
+	struct cli *cli;
+	const char *name;
+	struct mp_span prefix; /* "jobs/NAME/" */
+};
+
+/* A key of a job. */
+struct job_record {
+	bool exists;
+	struct mp_span id, value;
+	uint64_t rev, lease;
+};
+
+/* Read a key at revision `rev`; 0: now.  The record points into *storage. */
+enum wire_status job_record_get(const struct queue *, enum job_part,
+    struct mp_span id, uint64_t rev, struct job_record *,
+    struct client_answer *storage);
+
+/* The keys of one part of a queue, in the order of their IDs. */
+struct job_walk {
+	const struct queue *queue;
+	char prefix[JOB_KEY_MAX];
+	struct pages pages;
+	struct mp_cur records;
+	uint32_t left;
+	struct job_record record; /* the current one; none after the last */
+};
+
+/* Read the first record, at revision `rev` if possible; 0: now. */
+int job_walk_open(
+    struct job_walk *, const struct queue *, enum job_part, uint64_t rev);
+int job_walk_next(struct job_walk *);
+void job_walk_close(struct job_walk *);
+
+/* Set *now to the cluster's replicated time, in which jobs have their times. */
+int job_read_clock(struct cli *, uint64_t *now);
+/* Return the time between two moments, or null if one of them is 0. */
+json_t *job_duration(uint64_t from, uint64_t to);
+
+struct job_row {
+	struct mp_span id, value; /* value.p is NULL for a job that is gone */
+	const char *state;
+	struct mp_span claim; /* of a running job */
+	struct job_attempts attempts;
+	bool is_done;
+};
+
+void job_table_begin(struct cli *, struct output_table *);
+int job_table_add(
+    struct cli *, struct output_table *, const struct job_row *, uint64_t now);
+
+#endif

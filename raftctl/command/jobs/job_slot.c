@@ -1,0 +1,435 @@
+/*
+ * job_slot.c - the decisions of a worker for one job after another.
+ */
+#include "raftctl/command/jobs/job_slot.h"
+
+#include <stdio.h>
+
+#include "raftctl/command/jobs/slot_steps.h"
+#include "raftctl/command/process/lease_times.h"
+
+#define MS_NS UINT64_C(1000000)
+#define RENEW_RETRY_MS 50 /* pause after a failed renewal */
+#define RETRY_MS 200	  /* pause after another failed request */
+
+static const struct mp_cur no_result;
+
+static uint64_t
+now_ns(const struct job_slot *s)
+{
+	return s->env->now_ns(s);
+}
+
+static void
+finish(struct job_slot *s, enum slot_event why, const struct wire_error *error)
+{
+	s->state = SLOT_DONE;
+	s->env->report(s, why, error);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+struct mp_buf *
+slot_request(struct job_slot *s, const char *method, uint32_t count)
+{
+	s->method = method;
+	mp_buf_reset(&s->params);
+	mp_put_array(&s->params, count);
+	return &s->params;
+}
+
+static void
+send_again(struct job_slot *s, struct mp_cur unused)
+{
+	const uint64_t ttl_ms = s->options->ttl_ms;
+	/* The limit excludes the time in which the leader waits for a job. */
+	const uint64_t limit_ms =
+	    s->state == SLOT_RUNNING
+		? ttl_ms / 2 + 1
+		: (uint64_t)s->options->call_ms + lease_stall_ms(ttl_ms);
+
+	(void)unused;
+	s->is_calling = true;
+	s->sent_ns = now_ns(s);
+	s->env->call(s, s->method,
+	    mp_span(s->params.data, s->params.failed ? 0 : s->params.len),
+	    s->flags, limit_ms < UINT32_MAX ? (uint32_t)limit_ms : UINT32_MAX);
+}
+
+void
+slot_send(struct job_slot *s, unsigned flags, slot_step *then)
+{
+	s->flags = flags;
+	s->then = then;
+	send_again(s, no_result);
+	s->first_sent_ns = s->sent_ns;
+}
+
+void
+slot_pause(struct job_slot *s, uint64_t ms, slot_step *then)
+{
+	s->after_pause = then;
+	s->env->set_timer(s, ms);
+}
+
+void
+slot_handle_timer(struct job_slot *s)
+{
+	s->after_pause(s, no_result);
+}
+
+void
+slot_refuse_result(struct job_slot *s)
+{
+	struct wire_error e = {.status = WIRE_PROTOCOL_ERROR};
+
+	(void)snprintf(e.message, sizeof(e.message),
+	    "cannot decode the result of '%s'", s->method);
+	finish(s, SLOT_STOPPED, &e);
+}
+
+/* Return true if the same request can succeed later. */
+static bool
+is_temporary(enum wire_status status)
+{
+	return wire_status_info(status)->retry || status == WIRE_UNKNOWN ||
+	       status == WIRE_SESSION;
+}
+
+static void
+handle_error(struct job_slot *s, const struct wire_error *e)
+{
+	const bool is_late =
+	    s->options->gives_up &&
+	    now_ns(s) - s->first_sent_ns >= s->options->call_ms * MS_NS;
+
+	if (s->is_stopping && s->state == SLOT_TAKING) {
+		finish(s, SLOT_STOPPED, NULL);
+	} else if (!is_temporary(e->status) || s->is_hurried || is_late) {
+		finish(s, SLOT_STOPPED, e);
+	} else {
+		if (!s->has_retried)
+			s->env->report(s, SLOT_RETRIES, e);
+		s->has_retried = true;
+		slot_pause(s, RETRY_MS, send_again);
+	}
+}
+
+void
+slot_put_key(struct job_slot *s, enum job_part part)
+{
+	const struct job_name name = {
+	    s->options->queue, mp_span(s->job.id, strlen(s->job.id))};
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(name, part, text);
+
+	mp_put_bin(&s->params, key.p, key.len);
+}
+
+struct mp_span
+slot_claim(
+    const struct job_slot *s, unsigned ahead, char text[JOB_NAME_MAX + 1])
+{
+	const int len = snprintf(text, JOB_NAME_MAX + 1, "%s.%llx", s->worker,
+	    (unsigned long long)s->claim_number + ahead);
+
+	return mp_span(text, (size_t)len);
+}
+
+void
+slot_list(struct job_slot *s, enum job_part part, const char *after,
+    unsigned limit, slot_step *then)
+{
+	const struct job_name name = {
+	    s->options->queue, mp_span(after, strlen(after))};
+	struct mp_buf *b = slot_request(s, "list", 2);
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(name, part, text);
+
+	mp_put_bin(b, key.p, key.len - name.id.len);
+	mp_put_map(b, 3);
+	mp_put_kv_bin(b, "after", key.p, key.len);
+	mp_put_kv_u64(b, "limit", limit);
+	mp_put_kv_bool(b, "keys_only", true);
+	slot_send(s, CLIENT_READ, then);
+}
+
+bool
+slot_read_page(
+    struct mp_cur result, struct mp_cur *records, uint32_t *count, bool *more)
+{
+	struct mp_map m;
+
+	return mp_read_mapping(&result, &m) == 0 &&
+	       mp_get_bool(&m, "more", more) == 0 &&
+	       mp_get(&m, "records", records) == 0 &&
+	       mp_read_array(records, count) == 0;
+}
+
+/* ---- the end of an attempt ----------------------------------------------- */
+
+static void
+end_attempt(struct job_slot *s, int status)
+{
+	s->state = SLOT_ENDING;
+	s->status = status;
+	if (status > 0)
+		s->env->report(s, SLOT_FAILED, NULL);
+	s->protocol->end(s);
+}
+
+static void
+end_command(struct job_slot *s)
+{
+	/* A command that was told to stop may exit with 0 halfway. */
+	const bool counts = !s->is_lost && (s->status == 0 || !s->is_hurried);
+
+	if (s->is_lost)
+		s->env->report(s, SLOT_LOST, NULL);
+	end_attempt(s, counts ? s->status : SLOT_INTERRUPTED);
+}
+
+void
+slot_handle_deadline(struct job_slot *s)
+{
+	s->is_lost = true;
+}
+
+void
+slot_handle_exit(struct job_slot *s, int status)
+{
+	s->has_exited = true;
+	s->status = status;
+	if (s->is_calling)
+		return;
+	s->env->set_timer(s, UINT64_MAX);
+	end_command(s);
+}
+
+/* ---- keeping the claim --------------------------------------------------- */
+
+static void
+renew(struct job_slot *s, struct mp_cur unused)
+{
+	(void)unused;
+	s->protocol->renew(s);
+}
+
+static uint64_t
+get_renewal_ms(const struct job_slot *s)
+{
+	return s->renewed_ns == 0 ? 0
+				  : lease_renewal_ms(s->renewed_ns,
+					s->options->ttl_ms, now_ns(s));
+}
+
+static void
+update_deadlines(struct job_slot *s)
+{
+	s->kill_ns = lease_kill_ns(s->renewed_ns, s->options->ttl_ms);
+	s->term_ns = s->kill_ns - s->options->ttl_ms / 4 * MS_NS;
+}
+
+static void prepare(struct job_slot *);
+
+void
+slot_handle_renewal(struct job_slot *s, struct mp_cur result)
+{
+	bool has_claim = false;
+	struct mp_map m;
+
+	if (mp_read_mapping(&result, &m) == 0)
+		(void)mp_get_bool(&m, "succeeded", &has_claim);
+	if (has_claim) {
+		s->renewed_ns = s->sent_ns;
+		update_deadlines(s);
+	} else {
+		s->is_lost = true;
+		s->term_ns = s->kill_ns = 0;
+	}
+	if (s->state == SLOT_PREPARING) {
+		prepare(s);
+		return;
+	}
+	s->env->set_deadlines(s);
+	if (has_claim)
+		slot_pause(s, get_renewal_ms(s), renew);
+}
+
+void
+slot_handle_reply(struct job_slot *s, const struct client_reply *reply)
+{
+	s->is_calling = false;
+	if (s->state == SLOT_RUNNING && s->has_exited) {
+		end_command(s);
+	} else if (reply->status == WIRE_OK) {
+		if (s->has_retried)
+			s->env->report(s, SLOT_RECOVERS, NULL);
+		s->has_retried = false;
+		s->then(s, mp_cur_span(reply->result));
+	} else if (s->state == SLOT_RUNNING) {
+		slot_pause(s, RENEW_RETRY_MS, renew);
+	} else {
+		handle_error(s, reply->error);
+	}
+}
+
+/* ---- the start of an attempt --------------------------------------------- */
+
+static void
+handle_value(struct job_slot *s, struct mp_cur result)
+{
+	struct mp_span value;
+	struct mp_map m;
+
+	if (mp_read_mapping(&result, &m) == 0 &&
+	    mp_get_bytes(&m, "value", &value, SIZE_MAX) == 0) {
+		mp_put_raw(&s->job.value, value.p, value.len);
+		s->job.has_value = true;
+	} else {
+		s->is_lost = true; /* the job was removed */
+	}
+	prepare(s);
+}
+
+/* Do the next thing that the command needs before it can start. */
+static void
+prepare(struct job_slot *s)
+{
+	static const struct wire_error no_memory = {
+	    .status = WIRE_BUG, .message = "out of memory"};
+	/* After a slow response, the command would be terminated too soon. */
+	const bool is_stale =
+	    s->renewed_ns == 0 ||
+	    now_ns(s) - s->renewed_ns > s->options->ttl_ms / 3 * MS_NS;
+
+	if (s->job.value.failed) {
+		finish(s, SLOT_STOPPED, &no_memory);
+	} else if (s->is_lost || s->is_stopping) {
+		end_attempt(s, SLOT_INTERRUPTED);
+	} else if (!s->job.has_value) {
+		(void)slot_request(s, "get", 2);
+		slot_put_key(s, JOB_PART_OPEN);
+		mp_put_map(&s->params, 0);
+		slot_send(s, CLIENT_READ, handle_value);
+	} else if (s->job.attempt > s->job.attempts) {
+		end_attempt(
+		    s, SLOT_INTERRUPTED); /* job_txns.c gives up on it */
+	} else if (is_stale) {
+		s->protocol->renew(s);
+	} else {
+		s->state = SLOT_RUNNING;
+		update_deadlines(s);
+		slot_pause(s, get_renewal_ms(s), renew);
+		s->env->start(s);
+	}
+}
+
+void
+slot_use_job(struct job_slot *s)
+{
+	s->state = SLOT_PREPARING;
+	s->is_lost = s->has_exited = false;
+	prepare(s);
+}
+
+/* ---- taking a job -------------------------------------------------------- */
+
+static void
+handle_level(struct job_slot *s, struct mp_cur result)
+{
+	uint64_t level = 0;
+	struct mp_map m;
+
+	if (mp_read_mapping(&result, &m) == 0)
+		(void)mp_opt_u64(&m, "level", &level);
+	s->protocol = level >= JOBS_LEVEL ? &slot_calls : &slot_txns;
+	s->protocol->take(s);
+}
+
+void
+slot_take_next(struct job_slot *s, struct mp_cur unused)
+{
+	(void)unused;
+	s->state = SLOT_TAKING;
+	if (s->is_stopping) {
+		finish(s, SLOT_STOPPED, NULL);
+	} else if (s->protocol == &slot_calls) {
+		s->protocol->take(s);
+	} else {
+		/* The level rises when the last server has been upgraded. */
+		mp_put_map(slot_request(s, "status", 1), 0);
+		slot_send(s, CLIENT_READ, handle_level);
+	}
+}
+
+static void
+handle_failed_jobs(struct job_slot *s, struct mp_cur result)
+{
+	struct mp_cur records;
+	uint32_t count;
+	bool more;
+
+	if (slot_read_page(result, &records, &count, &more))
+		finish(s, count > 0 ? SLOT_DRAINED_FAILED : SLOT_DRAINED, NULL);
+	else
+		slot_refuse_result(s);
+}
+
+static void
+handle_open_jobs(struct job_slot *s, struct mp_cur result)
+{
+	struct mp_cur records;
+	uint32_t count;
+	bool more;
+
+	if (!slot_read_page(result, &records, &count, &more))
+		slot_refuse_result(s);
+	else if (count == 0)
+		slot_list(s, JOB_PART_FAILED, "", 1, handle_failed_jobs);
+	else
+		slot_pause(s, RENEW_RETRY_MS, slot_take_next);
+}
+
+void
+slot_found_none(struct job_slot *s, bool is_empty, uint64_t pause_ms)
+{
+	s->state = SLOT_TAKING;
+	/* Read the keys, because a former leader may report an old state. */
+	if (is_empty && s->options->drain && !s->is_stopping)
+		slot_list(s, JOB_PART_OPEN, "", 1, handle_open_jobs);
+	else if (pause_ms > 0)
+		slot_pause(s, pause_ms, slot_take_next);
+	else
+		slot_take_next(s, no_result);
+}
+
+void
+slot_start(struct job_slot *s, const struct slot_env *env,
+    const struct slot_options *options, const char *worker)
+{
+	*s = (struct job_slot){.env = env, .options = options};
+	(void)snprintf(s->worker, sizeof(s->worker), "%s", worker);
+	slot_take_next(s, no_result);
+}
+
+void
+slot_stop(struct job_slot *s, bool hurries)
+{
+	s->is_stopping = true;
+	s->is_hurried |= hurries;
+	/* A request that has failed may have taken a job.  If so, the job
+	 * returns to the queue when its claim expires. */
+	if (s->state == SLOT_TAKING && !s->is_calling) {
+		s->env->set_timer(s, UINT64_MAX);
+		finish(s, SLOT_STOPPED, NULL);
+	}
+}
+
+void
+slot_release(struct job_slot *s)
+{
+	mp_buf_release(&s->job.value);
+	mp_buf_release(&s->params);
+	mp_buf_release(&s->page);
+}
