@@ -402,6 +402,7 @@ sim: $(call exes_of,tests/sim)
 	    xargs -L 1 $(B)/tests/sim/sim --quiet --no-shrink
 	@$(B)/tests/sim/sim --hours $(HOURS) --marks
 	@$(B)/tests/sim/sim --profile gateways --hours $(HOURS)
+	@$(B)/tests/sim/sim --profile jobs --hours $(HOURS)
 
 mutants:
 	@tests/mutants/run

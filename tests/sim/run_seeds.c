@@ -68,7 +68,7 @@ run_here(const struct swarm_options *o, unsigned verbose, struct run_result *r)
 
 	*r = (struct run_result){0};
 	marks_reset();
-	if (o->profile == PROFILE_GATEWAYS)
+	if (o->profile == PROFILE_GATEWAYS || o->profile == PROFILE_JOBS)
 		world_run(o, verbose, r);
 	else
 		run_alone(o, verbose, r);

@@ -39,7 +39,8 @@ fault_name(enum fault f)
 const char *
 profile_name(enum profile p)
 {
-	static const char *const names[] = {"normal", "beyond", "gateways"};
+	static const char *const names[] = {
+	    "normal", "beyond", "gateways", "jobs"};
 
 	return names[p];
 }
@@ -512,6 +513,8 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		draw_slowness(s, o);
 	if (o->profile == PROFILE_GATEWAYS)
 		world_draw_knobs(s, o->seed);
+	if (o->profile == PROFILE_JOBS)
+		world_draw_job_knobs(s, o->seed);
 	for (unsigned i = 0; i < o->set_count; i++) {
 		uint64_t *k = find_knob(s, o->set[i].name);
 

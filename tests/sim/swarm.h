@@ -35,6 +35,7 @@ enum profile {
 	PROFILE_NORMAL,	  /* all guarantees must hold */
 	PROFILE_BEYOND,	  /* more faults: raftd may halt, but must stay safe */
 	PROFILE_GATEWAYS, /* several groups, see gateways/world.h */
+	PROFILE_JOBS, /* the same, with job queues instead of gateway clients */
 	PROFILE_COUNT
 };
 

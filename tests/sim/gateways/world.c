@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "tests/sim/check_storage.h"
+#include "tests/sim/gateways/jobs/workload.h"
 #include "tests/sim/gateways/kafka/workload.h"
 #include "tests/sim/gateways/links.h"
 #include "tests/sim/gateways/processes.h"
@@ -19,7 +20,7 @@
 #define ENDING_NS (180 * SIM_S)
 
 static const struct workload *const workloads[] = {
-    &kafka_workload, &rights_workload, NULL};
+    &kafka_workload, &rights_workload, &jobs_workload, NULL};
 
 void
 alarm_init(struct alarm *a, struct world *w, const uint64_t *stalled_until,

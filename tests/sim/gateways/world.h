@@ -16,6 +16,7 @@
  *	task_socket.c	their connections to the gateway processes
  *	kafka/		Kafka clients, and the checks of their results
  *	rights/		clients whose rights change, and the checks of them
+ *	jobs/		job queues and their workers, in the profile "jobs"
  *
  * A run has faults for conf.duration_ms.  Then the faults end, and all tasks
  * must return within a time limit.

@@ -137,3 +137,22 @@ world_draw_knobs(struct swarm *s, uint64_t seed)
 		s->node_without_kafka = prng_range(&p, 1, s->servers);
 	s->busy_claim_ppm = ONE_OF(&p, 0, 0, 200000);
 }
+
+void
+world_draw_job_knobs(struct swarm *s, uint64_t seed)
+{
+	struct prng p;
+
+	prng_init(&p, seed, PRNG_WORLD_KNOBS);
+	draw_groups(s, &p);
+	draw_faults(s, &p);
+	s->stream_groups = 1;
+	s->partitions = 1;
+	s->think_us = ONE_OF(&p, 100000, 500000);
+	s->client_timeout_ms = ONE_OF(&p, 500, 2000, 5000);
+	s->job_workers = ONE_OF(&p, 2, 4, 8);
+	s->job_fault_ms = ONE_OF(&p, 0, 3000, 20000);
+	s->job_old_workers = prng_below(&p, 4) == 0;
+	if (s->job_old_workers == 0)
+		s->job_import_ms = ONE_OF(&p, 0, 3000, 20000);
+}

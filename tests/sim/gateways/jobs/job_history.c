@@ -1,0 +1,168 @@
+/*
+ * job_history.c - what happened to each job, and the checks of it.
+ */
+#include "tests/sim/gateways/jobs/job_history.h"
+
+#include <inttypes.h>
+
+struct mp_span
+job_queue_prefix(unsigned queue)
+{
+	const char *prefix = queue == QUEUE_FIRST ? "jobs/a/" : "jobs/b/";
+
+	return mp_span(prefix, strlen(prefix));
+}
+
+unsigned
+job_number(struct mp_span value)
+{
+	unsigned n = 0;
+
+	for (size_t i = 0; i < value.len && value.p[i] != '.'; i++)
+		n = n * 10 + (unsigned)(value.p[i] - '0');
+	if (value.len == 0 || n >= JOBS_MAX)
+		abort();
+	return n;
+}
+
+enum wire_status
+job_call(struct task *t, const char *method, const struct mp_buf *params,
+    unsigned flags, struct mp_buf *result)
+{
+	const struct raftd_hello hello = {
+	    .node = (unsigned)prng_below(&t->prng, t->world->conf.servers),
+	    .group = 1,
+	    .who = WIRE_SERVER};
+
+	t->world->requests++;
+	return task_call(t, &hello,
+	    (struct upstream_call){.method = method,
+		.params = mp_span(params->data, params->len),
+		.flags = flags,
+		.timeout_ms = (uint32_t)t->world->conf.client_timeout_ms},
+	    result);
+}
+
+uint32_t
+job_list_keys(struct task *t, unsigned queue, struct mp_buf *result,
+    struct mp_cur *records)
+{
+	const struct mp_span prefix = job_queue_prefix(queue);
+	struct mp_buf b = {0};
+	uint32_t count = 0;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_put_array(&b, 1);
+	mp_put_bin(&b, prefix.p, prefix.len);
+	while (job_call(t, "list", &b, CLIENT_READ, result) != WIRE_OK &&
+	       !t->world->is_over)
+		task_sleep(t, 100 * SIM_MS);
+	mp_buf_release(&b);
+	c = mp_cur(result->data, result->len);
+	if (!t->world->is_over && (mp_read_mapping(&c, &m) < 0 ||
+				      mp_get(&m, "records", records) < 0 ||
+				      mp_read_array(records, &count) < 0))
+		abort();
+	return count;
+}
+
+bool
+job_read_record(
+    struct mp_cur *records, struct mp_span *key, struct mp_span *value)
+{
+	struct mp_map m;
+	uint64_t lease;
+
+	if (mp_read_mapping(records, &m) < 0 ||
+	    mp_get_bytes(&m, "key", key, SIZE_MAX) < 0 ||
+	    mp_get_bytes(&m, "value", value, SIZE_MAX) < 0 ||
+	    mp_get_u64(&m, "lease", &lease) < 0)
+		abort();
+	return lease != 0;
+}
+
+/* ---- checks -------------------------------------------------------------- */
+
+static bool
+is_exact(const struct job_history *h, unsigned queue)
+{
+	return queue == QUEUE_FIRST && !h->was_reimported;
+}
+
+struct job_fate *
+job_check_start(
+    struct job_history *h, unsigned queue, const struct slot_job *job)
+{
+	const unsigned n = job_number(mp_span(job->value.data, job->value.len));
+	struct job_fate *f = &h->job[queue][n];
+	struct world *w = h->world;
+
+	if (w->now < f->busy_until_ns)
+		world_fail(w,
+		    "jobs: attempt %" PRIu64 " of job %u starts while another "
+		    "one runs",
+		    job->attempt, n);
+	if (!is_exact(h, queue))
+		return f;
+	if (w->now < f->not_before_ns)
+		world_fail(
+		    w, "jobs: job %u starts before its delay has passed", n);
+	if (job->attempt > job->attempts ||
+	    (f->limit != 0 && job->attempts != f->limit))
+		world_fail(w,
+		    "jobs: job %u gets attempt %" PRIu64 " of %" PRIu64, n,
+		    job->attempt, job->attempts);
+	return f;
+}
+
+/* Check a key that is left after the workers have drained the queue. */
+static void
+check_key(struct job_history *h, unsigned queue, struct mp_cur *records,
+    int *counts_left)
+{
+	struct mp_span key, value;
+	struct job_attempts a;
+	struct job_name name;
+	enum job_part part;
+
+	(void)job_read_record(records, &key, &value);
+	if (!job_key_read(key, &name, &part))
+		abort();
+	if (part == JOB_PART_FAILED)
+		h->job[queue][job_number(value)].has_ended = true;
+	if (part != JOB_PART_TAKEN)
+		*counts_left += part == JOB_PART_ATTEMPTS ? 1 : -1;
+	if (part != JOB_PART_ATTEMPTS || !is_exact(h, queue))
+		return;
+	a = job_attempts_read(value);
+	/* A job that was added late has no attempt yet. */
+	if (a.count != 0 && a.count != job_attempts_limit(&a, 0))
+		world_fail(h->world,
+		    "jobs: a job has failed with the attempts %.*s",
+		    (int)value.len, (const char *)value.p);
+}
+
+void
+job_check_end(struct task *t, struct job_history *h)
+{
+	for (unsigned queue = 0; queue < QUEUES; queue++) {
+		struct mp_buf result = {0};
+		struct mp_cur records;
+		uint32_t count = job_list_keys(t, queue, &result, &records);
+		int counts_left = 0;
+
+		while (count-- > 0)
+			check_key(h, queue, &records, &counts_left);
+		mp_buf_release(&result);
+		if (counts_left > 0 && is_exact(h, queue))
+			world_fail(
+			    h->world, "jobs: a job that is done has keys");
+		for (unsigned n = 0; n < h->count && !h->world->is_over; n++)
+			if (h->job[queue][n].must_end &&
+			    !h->job[queue][n].has_ended)
+				world_fail(h->world,
+				    "jobs: job %u of queue %u is lost", n,
+				    queue);
+	}
+}
