@@ -82,7 +82,7 @@ metric_label(char buf[METRIC_LABEL_MAX], const char *key, const char *value)
 	for (; *value != '\0' && at + 4 <= METRIC_LABEL_MAX; value++) {
 		if (*value == '\\' || *value == '"' || *value == '\n')
 			buf[at++] = '\\';
-		buf[at++] = *value == '\n' ? 'n' : *value;
+		buf[at++] = (char)(*value == '\n' ? 'n' : *value);
 	}
 	buf[at++] = '"';
 	buf[at] = '\0';

@@ -21,7 +21,7 @@
 #define QUEUE_SPANS_MAX 16384 /* about 2,000 writes, or 1.3 MB */
 #define PAUSE_NS 100000000u   /* after each batch */
 #define STOP_S 1	      /* longest wait for a disk that hangs */
-/* One write has about this length, much less than the smallest file. */
+/* approximate length of a write, much less than the smallest file */
 #define CHUNK_LEN (128u << 10)
 #define CLOCK_READS 3
 
