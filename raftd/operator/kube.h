@@ -57,9 +57,9 @@ int kube_call(enum kube_verb, struct kube_target, json_t *body, json_t **out,
     struct errtext *);
 /* Read an object.  If it does not exist, return 0 and set *out to NULL. */
 int kube_find(struct kube_target, json_t **out, struct errtext *);
-/* Delete an object, unless another one has taken its name. */
+/* Delete an object, unless it was replaced meanwhile. */
 int kube_delete(enum kube_kind, const json_t *object, struct errtext *);
-/* Change an object, unless another one has taken its name.  Free the patch. */
+/* Change an object, unless it was replaced meanwhile.  Free the patch. */
 int kube_patch(
     enum kube_kind, const json_t *object, json_t *patch, struct errtext *);
 

@@ -50,7 +50,7 @@ observe_resource(struct cluster *c)
 	}
 }
 
-/* List the objects of the cluster whose names are PREFIX and a pod's name. */
+/* List the cluster's objects that are named PREFIX followed by a pod name. */
 static int
 list_objects(const struct cluster *c, enum kube_kind kind, const char *prefix,
     json_t *out[PODS_MAX], struct errtext *et)
@@ -167,9 +167,9 @@ observe_pods(struct cluster *c, struct errtext *et)
 /* ---- servers ------------------------------------------------------------- */
 
 /*
- * Rank a server as the source of the members; 0 means that it is none.  The
- * recorded cluster comes first.  A cluster with another ID counts only if a
- * person has made it with `raftwal recover`, which raises the epoch.
+ * Rank a server as the source of the member list; 0 means unusable.  Prefer the
+ * recorded cluster.  A cluster with another ID counts only if an administrator
+ * has created it with `raftwal recover`, which raises the epoch.
  */
 static int
 rank_leader(const struct cluster *c, const json_t *status)
@@ -206,7 +206,7 @@ append_endpoint(struct cluster *c, int pod)
 	    len > 0 ? "," : "", address);
 }
 
-/* Ask all pods at once, by the names that their clients use. */
+/* Query all pods in parallel, by the names that their clients use. */
 static void
 query_pods(struct cluster *c)
 {

@@ -57,7 +57,7 @@ get_members(const struct model_group *g)
 	return g->voters | g->old_voters | g->learners;
 }
 
-/* Return the members whose server runs. */
+/* Return the members that have a running server. */
 static unsigned
 get_running(const struct model *m, const struct model_group *g)
 {
@@ -183,7 +183,7 @@ change_members(
 	if (!has_leader(m, g) || g->old_voters != 0)
 		return;
 	require(m, voters != 0, "a group loses all voters");
-	require(m, (voters & ~members) == 0, "a new member votes at once");
+	require(m, (voters & ~members) == 0, "a new member is not a learner");
 	FOR_PODS (i, learners & ~members) {
 		g->id[i] = m->claim[i].note.id;
 		g->holders &= ~pod_bit(i);
