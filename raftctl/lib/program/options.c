@@ -50,6 +50,8 @@ static const struct {
     {"log-level", "log-changes"},
     {"priority", "print-config"},
     {"storage", "store-max"},
+    {"txn-ops-max", "trace-file"},
+    {"txn-ops-max", "trace-size"},
     /* raftsnap */
     {"start", "streams"},
     /* raftwal */
