@@ -31,7 +31,7 @@ static const struct {
 	"level-max"},
     {"etcd, HTTP and Kafka clients", "gateway kafka"},
     {"log and snapshots", "storage cache wal-segment snapshot archive scrub"},
-    {"monitoring", "http log slow-request"},
+    {"monitoring", "http log slow-request trace"},
     {"unsafe options, for tests only", "unsafe"},
     {"other options", ""},
 };

@@ -36,9 +36,10 @@ is "raftctl --help groups the commands by subject" \
     "$(for entry in get tail complete; do subject raftctl $entry; done | xargs)" \
     "keys: topics: interactive use:"
 is "raftd --help groups the options by subject" \
-    "$(for entry in --client --client-tls-ca --client-output --version; do
+    "$(for entry in --client --client-tls-ca --client-output --trace-file \
+	--version; do
 	subject raftd $entry
-    done | xargs)" "addresses: security: limits: other options:"
+    done | xargs)" "addresses: security: limits: monitoring: other options:"
 is "the usage of raftd is short" "$(raftd --help | sed '/^$/Q' | wc -l)" 3
 ok "get --help exits with 0" raftctl get --help
 is "help prints the same text as --help" "$(raftctl help)" "$(raftctl --help)"
