@@ -29,10 +29,9 @@ batch_bytes_max(const struct import_queue *q)
 
 /* Choose the action of an item.  Return false if the record is malformed. */
 static bool
-compare_record(struct import_item *item, struct mp_span record)
+compare_record(struct import_item *item, struct mp_cur c)
 {
-	struct mp_cur c = mp_cur_span(record);
-	uint64_t lease = 0, rev;
+	uint64_t lease = 0;
 	struct mp_span value;
 	struct mp_map m;
 
@@ -40,7 +39,6 @@ compare_record(struct import_item *item, struct mp_span record)
 		return true;
 	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
-	    mp_get_u64(&m, "mod_rev", &rev) < 0 ||
 	    mp_opt_u64(&m, "lease", &lease) < 0)
 		return false;
 	item->old_len = item->key.len + value.len;
@@ -48,9 +46,23 @@ compare_record(struct import_item *item, struct mp_span record)
 							 item->value) == 0)
 			   ? IMPORT_KEEP
 			   : IMPORT_CHANGE;
+	return true;
+}
+
+/* Do the same for the result of `get`, and remember the store's revision. */
+static bool
+compare_result(struct import_item *item, struct mp_span result)
+{
+	struct mp_cur c = mp_cur_span(result);
+	struct mp_map m;
+	uint64_t rev;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+	    mp_get(&m, "record", &c) < 0)
+		return false;
 	if (rev > item->queue->rev)
 		item->queue->rev = rev;
-	return true;
+	return compare_record(item, c);
 }
 
 static void
@@ -70,7 +82,7 @@ record_cb(const struct client_reply *reply, void *ctx)
 		return;
 	if (reply->status != WIRE_OK)
 		q->error = *reply->error;
-	else if (!compare_record(item, reply->result))
+	else if (!compare_result(item, reply->result))
 		set_error(
 		    q, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
 }
@@ -83,7 +95,8 @@ begin_read(struct cli *cli, struct import_item *item)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, item->key.p, item->key.len);
-	mp_put_map(&b, 0);
+	mp_put_map(&b, 1);
+	mp_put_kv_bool(&b, "state", true);
 	if (b.failed || client_call(client_sync_client(cli->sync), "get",
 			    mp_span(b.data, b.len), CLIENT_READ,
 			    cli_left_ms(cli), record_cb, item) < 0)

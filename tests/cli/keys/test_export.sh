@@ -149,7 +149,9 @@ is "import --prune keeps the keys outside the prefix" "$(raftctl get apple)" 3
 before=$(raftctl status -j | jq -c '[.rev, .requests.writes]')
 is "a repeated import changes nothing" \
     "$(raftctl import --changes --skip-leased --prune app/ "$T/app")" ""
-printf '{"key":"app/a","value":"%s"}\n' default 1 | raftctl import
+is "an import without changes reports the current revision" \
+    "$(printf '{"key":"app/a","value":"%s"}\n' default 1 | raftctl import -j |
+    jq .rev)" "$(echo "$before" | jq '.[0]')"
 is "a repeated import sends no write, also for a key that occurs twice" \
     "$(raftctl status -j | jq -c '[.rev, .requests.writes]')" "$before"
 raftctl import "$T/app" 2>"$T/err"
