@@ -11,6 +11,7 @@
 
 #define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
 #define OPERATION_OVERHEAD 32 /* bytes of a put, apart from its data */
+#define READS_GROWTH 8	      /* factor between the first rounds of reads */
 
 static size_t
 item_len(const struct import_item *item)
@@ -104,7 +105,32 @@ begin_read(struct cli *cli, struct import_item *item)
 	mp_buf_release(&b);
 }
 
-/* Read all queued keys at the same time, and choose their actions. */
+/*
+ * Read some keys at the same time, and choose the size of the next round.  The
+ * stored values can be much longer than the new ones, and a server disconnects
+ * a client that has too much unread output.  Return the index of the next item.
+ */
+static unsigned
+read_round(struct cli *cli, struct import_queue *q, unsigned from)
+{
+	size_t longest = 1, count = q->round_keys > 0 ? q->round_keys : 1;
+	unsigned to;
+
+	cli_restart_timeout(cli);
+	for (to = from; to < q->count && to - from < count; to++)
+		if (!q->item[to].is_replaced)
+			begin_read(cli, &q->item[to]);
+	client_sync_finish(cli->sync);
+	for (unsigned i = from; i < to; i++)
+		if (q->item[i].old_len > longest)
+			longest = q->item[i].old_len;
+	count *= READS_GROWTH;
+	q->round_keys =
+	    count < BATCH_BYTES / longest ? count : BATCH_BYTES / longest;
+	return to;
+}
+
+/* Read the queued keys, and choose their actions. */
 static int
 compare_items(struct cli *cli, struct import_queue *q)
 {
@@ -114,10 +140,8 @@ compare_items(struct cli *cli, struct import_queue *q)
 	if (cli_connect(cli, &a) != WIRE_OK)
 		return cli_error(cli, &a.error);
 	q->error.status = WIRE_OK;
-	for (unsigned i = 0; i < q->count; i++)
-		if (!q->item[i].is_replaced)
-			begin_read(cli, &q->item[i]);
-	client_sync_finish(cli->sync);
+	for (unsigned i = 0; i < q->count && q->error.status == WIRE_OK;)
+		i = read_round(cli, q, i);
 	return q->error.status == WIRE_OK ? -1 : cli_error(cli, &q->error);
 }
 

@@ -223,4 +223,15 @@ ok "append of 400 lines splits data that exceeds the limit" \
     "$T/lines"
 raftctl -g logs tail --all web >"$T/all"
 ok "the topic has all 400 lines once and in order" cmp "$T/lines" "$T/all"
+
+# ---- a server with a small output limit --------------------------------------
+
+raftlab down
+lab -n 1 -- --client-output 2M
+for i in 1 2 3 4 5 6; do
+	head -c 1000000 /dev/zero | raftctl -t 20s put s/$i -
+done
+objects 1 6 1 | raftctl -t 20s import
+is "import replaces long values without exceeding --client-output" \
+    "$? $(grep -c event=client.slow "$RAFT_LAB/1.log")" "0 0"
 end
