@@ -98,9 +98,10 @@ begin_read(struct cli *cli, struct import_item *item)
 	mp_put_bin(&b, item->key.p, item->key.len);
 	mp_put_map(&b, 1);
 	mp_put_kv_bool(&b, "state", true);
-	if (b.failed || client_call(client_sync_client(cli->sync), "get",
-			    mp_span(b.data, b.len), CLIENT_READ,
-			    cli_left_ms(cli), record_cb, item) < 0)
+	if (b.failed ||
+	    client_call(client_sync_client(cli->sync), "get",
+		mp_span(b.data, b.len), CLIENT_READ | CLIENT_FOR_WRITE,
+		cli_left_ms(cli), record_cb, item) < 0)
 		set_error(item->queue, WIRE_BUG, "out of memory");
 	mp_buf_release(&b);
 }

@@ -102,6 +102,9 @@ enum client_flags {
 	 * up or cancels it if it has waited 250 ms for a connection or a
 	 * leader.  A write that has begun has until its deadline. */
 	CLIENT_NO_WAIT = 16,
+	/* With CLIENT_READ: the read only prepares a write, so it does not keep
+	 * the client from moving to the leader. */
+	CLIENT_FOR_WRITE = 32,
 };
 
 struct client_reply {

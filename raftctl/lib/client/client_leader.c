@@ -104,7 +104,7 @@ leader_note_call(struct client *cl, const char *method, unsigned flags)
 	struct leader_search *s = &cl->leader;
 
 	/* A client that also reads keeps its server, which may be nearer. */
-	if (flags & CLIENT_READ)
+	if ((flags & (CLIENT_READ | CLIENT_FOR_WRITE)) == CLIENT_READ)
 		s->writes = 0;
 	/* A watch ends with its connection. */
 	if (s->is_wanted && strcmp(method, "watch") == 0)

@@ -49,6 +49,20 @@ is "each line is stored once and in order" \
     "$(raftctl -t 20s tail --all lines | md5sum)" \
     "$(seq "$(cat "$T/count")" | md5sum)"
 
+# Each line becomes one batch of changed keys.
+rm "$T/stop"
+before=$(writes_at "${all##*,}")
+count | while read -r n; do
+	seq -f "{\"key\":\"k%g\",\"value\":\"$n\"}" 128
+done | raftctl -t 60s -s "$all" import &
+writer=$!
+child $writer
+ok "raftctl import moves to the leader" \
+    wait_for 60 leader_has_more $((before + 5))
+touch "$T/stop"
+wait $writer
+is "raftctl import exits with 0 after the move" $? 0
+
 # ---- loadgen ----------------------------------------------------------------
 
 before=$(writes_at "${all##*,}")
