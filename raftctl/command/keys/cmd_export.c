@@ -127,6 +127,9 @@ cmd_export(struct cli *cli, int argc, char **argv)
 	status = pages_each(cli, &p, export_record_cb, &x);
 	if (status < 0)
 		meter_end();
+	/* In an array, "last": false does not reveal the failure. */
+	else if (x.held != NULL)
+		(void)json_object_set_new(x.held, "failed", json_true());
 	print_held_record(&x, status < 0);
 	output_end(&x.table);
 	pages_release(&p);

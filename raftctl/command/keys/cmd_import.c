@@ -54,6 +54,7 @@ struct import {
 	struct prune prune;
 	/* the newest field "last" was false, so more objects must follow */
 	bool expects_more;
+	bool has_failed_export; /* an object had the field "failed" */
 	bool has_end; /* the input marks its end with "last" or with ']' */
 	struct {
 		bool is_key;	/* the current object is an element of "kvs" */
@@ -383,6 +384,8 @@ parse_object(
 	 * the objects of an export. */
 	if (json_is_boolean(last) && im->in.split.array == 0)
 		im->expects_more = json_is_false(last);
+	im->has_failed_export |=
+	    json_is_false(last) && json_is_true(json_object_get(j, "failed"));
 	im->has_end =
 	    json_is_boolean(last) || im->in.split.array != 0 || im->has_end;
 	if (o->part == JSONSPLIT_ITEM)
@@ -436,6 +439,11 @@ prune_missing_keys(struct cli *cli, struct import *im)
 		    im->name,
 		    im->prune.prefix[0] != '\0' ? " that begins with '" : "",
 		    im->prune.prefix, im->prune.prefix[0] != '\0' ? "'" : "");
+	if (im->has_failed_export)
+		return cli_fail(cli, WIRE_DATA,
+		    "nothing was deleted: '%.100s' is truncated: the export "
+		    "has failed",
+		    im->name);
 	if (im->expects_more)
 		return cli_fail(cli, WIRE_DATA,
 		    "nothing was deleted: '%.80s' is truncated: its last "

@@ -117,6 +117,8 @@ refused() { # NAME FILE PREFIX CAUSE
 	is "import deletes nothing after $1" "$(raftctl ls --count "$3")" "$count"
 }
 refused "a failed export" "$T/n" n/ 'is truncated'
+jq -s reverse "$T/n" >"$T/part"
+refused "a failed export in an array" "$T/part" n/ 'export has failed'
 refused "an empty input" /dev/null app/ 'contains no key'
 refused "the export of another prefix" "$T/app" n/ "begins with 'n/'"
 head -n 1 "$T/app" >"$T/part"
