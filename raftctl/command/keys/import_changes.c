@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/program/progress_meter.h"
 
 static const char *const action_names[] = {[IMPORT_ADD] = "add",
@@ -92,4 +93,43 @@ import_begin_txn(const struct import_changes *c, struct mp_buf *b,
 	}
 	mp_put_str(b, "then");
 	mp_put_array(b, count);
+}
+
+/*
+ * Return true if the client has no right to write any key.  A server checks
+ * this right for a new lease before it refuses the duration 0.
+ */
+static bool
+may_only_read(struct cli *cli)
+{
+	struct client_answer a;
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, 0);
+	mp_put_map(&b, 0);
+	(void)cli_try_call(cli, "lease.grant", &b, CLIENT_READ, UINT32_MAX, &a);
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return a.status == WIRE_DENIED;
+}
+
+enum wire_status
+import_send_txn(struct cli *cli, struct import_changes *c,
+    const struct mp_buf *params, uint32_t count, struct client_answer *a)
+{
+	if (!c->is_reader) {
+		if (write_records(cli, "txn", params, count, a) !=
+			WIRE_DENIED ||
+		    !c->dry_run || !may_only_read(cli))
+			return a->status;
+		mp_buf_release(&a->result);
+		c->is_reader = true;
+		meter_hide();
+		fprintf(stderr, "raftctl: you have no right to write, so the "
+				"server's limits are not checked\n");
+	}
+	*a = (struct client_answer){.status = WIRE_OK};
+	return WIRE_OK;
 }

@@ -12,6 +12,7 @@ enum import_action { IMPORT_ADD, IMPORT_CHANGE, IMPORT_DELETE, IMPORT_KEEP };
 struct import_changes {
 	bool dry_run;
 	bool prints_records; /* --changes */
+	bool is_reader; /* the client of a dry run may write no key at all */
 	uint64_t count[IMPORT_KEEP + 1];
 	struct output_table table;
 };
@@ -30,5 +31,11 @@ void import_changes_end(struct import_changes *);
  */
 void import_begin_txn(const struct import_changes *, struct mp_buf *,
     struct mp_span key, uint32_t count);
+/*
+ * Send such a transaction like write_records().  A dry run of a client that may
+ * only read succeeds with a warning and an empty result.
+ */
+enum wire_status import_send_txn(struct cli *, struct import_changes *,
+    const struct mp_buf *, uint32_t count, struct client_answer *);
 
 #endif

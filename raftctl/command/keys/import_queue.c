@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
@@ -231,7 +230,7 @@ write_part(struct cli *cli, struct import_queue *q, const struct part *p)
 			put_operation(q, &b, &q->item[i], &checked_len);
 	mp_put_map(&b, 0);
 	cli_restart_timeout(cli);
-	if (write_records(cli, "txn", &b, p->writes, &a) == WIRE_OK) {
+	if (import_send_txn(cli, q->changes, &b, p->writes, &a) == WIRE_OK) {
 		c = mp_cur(a.result.data, a.result.len);
 		if (mp_read_mapping(&c, &m) == 0)
 			(void)mp_get_u64(&m, "rev", &q->rev);
@@ -307,7 +306,8 @@ write_items(struct cli *cli, struct import_queue *q, unsigned *done)
 		}
 		if (st != WIRE_OK)
 			status = fail_write(cli, q, &p);
-		else if (q->changes->dry_run && p.writes > 0)
+		else if (q->changes->dry_run && !q->changes->is_reader &&
+			 p.writes > 0)
 			status = check_room(cli, q, &p);
 		for (; status < 0 && *done < p.to; ++*done)
 			if (!q->item[*done].is_replaced)

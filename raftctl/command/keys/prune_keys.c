@@ -104,11 +104,17 @@ delete_queued_keys(struct cli *cli, struct deletion *d)
 	mp_put_map(&b, 0);
 	b.failed = b.failed || d->keys.failed;
 	cli_restart_timeout(cli);
-	(void)cli_write(cli, dry_run ? "txn" : "delete", &b, NULL, &a);
+	if (!dry_run)
+		(void)cli_write(cli, "delete", &b, NULL, &a);
+	else if (import_send_txn(cli, d->prune->changes, &b, d->count, &a) !=
+		 WIRE_OK)
+		(void)cli_error(cli, &a.error);
 	c = mp_cur(a.result.data, a.result.len);
-	if (a.status == WIRE_OK && mp_read_mapping(&c, &m) == 0) {
-		(void)mp_opt_u64(&m, "deleted", &deleted);
-		(void)mp_get_u64(&m, "rev", &d->prune->rev);
+	if (a.status == WIRE_OK) {
+		if (!dry_run && mp_read_mapping(&c, &m) == 0) {
+			(void)mp_opt_u64(&m, "deleted", &deleted);
+			(void)mp_get_u64(&m, "rev", &d->prune->rev);
+		}
 		d->prune->deleted += deleted;
 		meter_add(deleted);
 		c = mp_cur(d->keys.data, d->keys.len);

@@ -18,7 +18,7 @@ PATH=$T/bin:$PATH
 long=$(printf %064d 0)
 {
 	authority ca
-	for name in front deploy web; do
+	for name in front deploy web editor; do
 		certificate ca $name IP:127.0.0.1
 	done
 	titled ca somebody /O=raftkit
@@ -31,6 +31,8 @@ cn:deploy	write	*	site/
 cn:web		read	*	site/
 cn:deploy	write	jobs
 cn:$long	read
+cn:editor	write	*	site/
+cn:editor	read	*	public/
 END
 must_fail "raftd rejects an access file with a syntax error" 78 \
     sh -c "echo 'bob read' >bad
@@ -85,8 +87,16 @@ dry_import() { # VALUE OPTION...
 }
 raftctl put public/b 1
 ok "import -n of unchanged keys needs only the right to read" dry_import 1
-must_fail "import -n checks the right to write" 77 dry_import 2
-must_fail "import -n checks the right to delete" 77 dry_import 1 --prune public/
+is "import -n shows a reader the keys to be deleted" \
+    "$(dry_import 2 --prune public/ 2>"$T/err"; echo $?)" "public/a
+0"
+like "import -n warns a reader" "$(cat "$T/err")" "*no right to write*"
+echo '[{"key":"site/b","value":""},{"key":"public/b","value":""}]' >mixed
+must_fail "import -n checks the rights of a writer" 77 \
+    as editor raftctl import -n mixed
+echo '[{"key":"public/b","value":"1"}]' >same
+must_fail "import -n checks a writer's right to delete" 77 \
+    as editor raftctl import -n --prune public/ same
 raftctl del public/b
 must_fail "a reader cannot list all keys" 77 nobody raftctl ls
 is "a reader can list its prefix" "$(nobody raftctl ls public/)" public/a
