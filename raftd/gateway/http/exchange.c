@@ -277,10 +277,15 @@ has_encoded_body(const struct exchange *x)
 		   strcmp(x->method, "POST") == 0);
 }
 
-/* RFC 9110, 12.5.3: name the codings that are accepted. */
+/*
+ * Wait for the end of the body, because curl drops an earlier response over
+ * HTTP/2.  RFC 9110, 12.5.3: name the codings that are accepted.
+ */
 static void
 refuse_encoded_body(struct exchange *x)
 {
+	if (!x->in_ended)
+		return;
 	exchange_set_status(x, 415, NULL);
 	exchange_add_header(x, "accept-encoding", "identity");
 	exchange_refuse(x, WIRE_USAGE,
@@ -290,13 +295,12 @@ refuse_encoded_body(struct exchange *x)
 void
 exchange_start(struct exchange *x)
 {
+	static const struct handler encoded = {.input = refuse_encoded_body};
+
 	x->began_ns = process_now(&x->gateway->process);
 	x->gateway->requests++;
-	if (has_encoded_body(x)) {
-		refuse_encoded_body(x);
-		return;
-	}
-	x->handler = x->gateway->router->find_handler(x);
+	x->handler = has_encoded_body(x) ? &encoded
+					 : x->gateway->router->find_handler(x);
 	if (x->handler == NULL) {
 		exchange_refuse(x, x->is_grpc ? WIRE_METHOD : WIRE_ABSENT,
 		    "not found: '%.64s'", x->path);

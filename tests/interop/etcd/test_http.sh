@@ -45,7 +45,7 @@ for version in --http1.1 --http2-prior-knowledge; do
 	    -H 'If-Match: "1"' -H 'If-Match: "2"' "http://$at/v1/kv/raw")" 413
 	is "a path of 20000 bytes returns 413: $version" \
 	    "$(status $version "http://$at/v1/kv/$long")" 413
-	is "a compressed value returns 415: $version" "$(echo x | gzip |
+	is "a compressed value returns 415: $version" "$(seq 200000 | gzip |
 	    status $version -H 'Content-Encoding: gzip' -T - \
 		"http://$at/v1/kv/packed")" 415
 done
