@@ -6,11 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/keys/write_in_parts.h"
 #include "raftctl/lib/base/jsontext.h"
 
 #define BATCH_BYTES ((size_t)256 * 1024) /* send a batch at this size */
 #define OPERATION_OVERHEAD 32 /* bytes of a put, apart from its data */
+#define READS_GROWTH 8	      /* factor between the first rounds of reads */
 
 static size_t
 item_len(const struct import_item *item)
@@ -29,10 +29,9 @@ batch_bytes_max(const struct import_queue *q)
 
 /* Choose the action of an item.  Return false if the record is malformed. */
 static bool
-compare_record(struct import_item *item, struct mp_span record)
+compare_record(struct import_item *item, struct mp_cur c)
 {
-	struct mp_cur c = mp_cur_span(record);
-	uint64_t lease = 0, rev;
+	uint64_t lease = 0;
 	struct mp_span value;
 	struct mp_map m;
 
@@ -40,7 +39,6 @@ compare_record(struct import_item *item, struct mp_span record)
 		return true;
 	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get_bytes(&m, "value", &value, SIZE_MAX) < 0 ||
-	    mp_get_u64(&m, "mod_rev", &rev) < 0 ||
 	    mp_opt_u64(&m, "lease", &lease) < 0)
 		return false;
 	item->old_len = item->key.len + value.len;
@@ -48,9 +46,23 @@ compare_record(struct import_item *item, struct mp_span record)
 							 item->value) == 0)
 			   ? IMPORT_KEEP
 			   : IMPORT_CHANGE;
+	return true;
+}
+
+/* Do the same for the result of `get`, and remember the store's revision. */
+static bool
+compare_result(struct import_item *item, struct mp_span result)
+{
+	struct mp_cur c = mp_cur_span(result);
+	struct mp_map m;
+	uint64_t rev;
+
+	if (mp_read_mapping(&c, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
+	    mp_get(&m, "record", &c) < 0)
+		return false;
 	if (rev > item->queue->rev)
 		item->queue->rev = rev;
-	return true;
+	return compare_record(item, c);
 }
 
 static void
@@ -70,7 +82,7 @@ record_cb(const struct client_reply *reply, void *ctx)
 		return;
 	if (reply->status != WIRE_OK)
 		q->error = *reply->error;
-	else if (!compare_record(item, reply->result))
+	else if (!compare_result(item, reply->result))
 		set_error(
 		    q, WIRE_PROTOCOL_ERROR, "malformed response to 'get'");
 }
@@ -83,15 +95,42 @@ begin_read(struct cli *cli, struct import_item *item)
 	mp_buf_init(&b);
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, item->key.p, item->key.len);
-	mp_put_map(&b, 0);
-	if (b.failed || client_call(client_sync_client(cli->sync), "get",
-			    mp_span(b.data, b.len), CLIENT_READ,
-			    cli_left_ms(cli), record_cb, item) < 0)
+	mp_put_map(&b, 1);
+	mp_put_kv_bool(&b, "state", true);
+	if (b.failed ||
+	    client_call(client_sync_client(cli->sync), "get",
+		mp_span(b.data, b.len), CLIENT_READ | CLIENT_FOR_WRITE,
+		cli_left_ms(cli), record_cb, item) < 0)
 		set_error(item->queue, WIRE_BUG, "out of memory");
 	mp_buf_release(&b);
 }
 
-/* Read all queued keys at the same time, and choose their actions. */
+/*
+ * Read some keys at the same time, and choose the size of the next round.  The
+ * stored values can be much longer than the new ones, and a server disconnects
+ * a client that has too much unread output.  Return the index of the next item.
+ */
+static unsigned
+read_round(struct cli *cli, struct import_queue *q, unsigned from)
+{
+	size_t longest = 1, count = q->round_keys > 0 ? q->round_keys : 1;
+	unsigned to;
+
+	cli_restart_timeout(cli);
+	for (to = from; to < q->count && to - from < count; to++)
+		if (!q->item[to].is_replaced)
+			begin_read(cli, &q->item[to]);
+	client_sync_finish(cli->sync);
+	for (unsigned i = from; i < to; i++)
+		if (q->item[i].old_len > longest)
+			longest = q->item[i].old_len;
+	count *= READS_GROWTH;
+	q->round_keys =
+	    count < BATCH_BYTES / longest ? count : BATCH_BYTES / longest;
+	return to;
+}
+
+/* Read the queued keys, and choose their actions. */
 static int
 compare_items(struct cli *cli, struct import_queue *q)
 {
@@ -101,10 +140,8 @@ compare_items(struct cli *cli, struct import_queue *q)
 	if (cli_connect(cli, &a) != WIRE_OK)
 		return cli_error(cli, &a.error);
 	q->error.status = WIRE_OK;
-	for (unsigned i = 0; i < q->count; i++)
-		if (!q->item[i].is_replaced)
-			begin_read(cli, &q->item[i]);
-	client_sync_finish(cli->sync);
+	for (unsigned i = 0; i < q->count && q->error.status == WIRE_OK;)
+		i = read_round(cli, q, i);
 	return q->error.status == WIRE_OK ? -1 : cli_error(cli, &q->error);
 }
 
@@ -193,7 +230,7 @@ write_part(struct cli *cli, struct import_queue *q, const struct part *p)
 			put_operation(q, &b, &q->item[i], &checked_len);
 	mp_put_map(&b, 0);
 	cli_restart_timeout(cli);
-	if (write_records(cli, "txn", &b, p->writes, &a) == WIRE_OK) {
+	if (import_send_txn(cli, q->changes, &b, p->writes, &a) == WIRE_OK) {
 		c = mp_cur(a.result.data, a.result.len);
 		if (mp_read_mapping(&c, &m) == 0)
 			(void)mp_get_u64(&m, "rev", &q->rev);
@@ -269,7 +306,8 @@ write_items(struct cli *cli, struct import_queue *q, unsigned *done)
 		}
 		if (st != WIRE_OK)
 			status = fail_write(cli, q, &p);
-		else if (q->changes->dry_run && p.writes > 0)
+		else if (q->changes->dry_run && !q->changes->is_reader &&
+			 p.writes > 0)
 			status = check_room(cli, q, &p);
 		for (; status < 0 && *done < p.to; ++*done)
 			if (!q->item[*done].is_replaced)

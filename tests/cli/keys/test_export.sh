@@ -117,6 +117,8 @@ refused() { # NAME FILE PREFIX CAUSE
 	is "import deletes nothing after $1" "$(raftctl ls --count "$3")" "$count"
 }
 refused "a failed export" "$T/n" n/ 'is truncated'
+jq -s reverse "$T/n" >"$T/part"
+refused "a failed export in an array" "$T/part" n/ 'export has failed'
 refused "an empty input" /dev/null app/ 'contains no key'
 refused "the export of another prefix" "$T/app" n/ "begins with 'n/'"
 head -n 1 "$T/app" >"$T/part"
@@ -149,7 +151,9 @@ is "import --prune keeps the keys outside the prefix" "$(raftctl get apple)" 3
 before=$(raftctl status -j | jq -c '[.rev, .requests.writes]')
 is "a repeated import changes nothing" \
     "$(raftctl import --changes --skip-leased --prune app/ "$T/app")" ""
-printf '{"key":"app/a","value":"%s"}\n' default 1 | raftctl import
+is "an import without changes reports the current revision" \
+    "$(printf '{"key":"app/a","value":"%s"}\n' default 1 | raftctl import -j |
+    jq .rev)" "$(echo "$before" | jq '.[0]')"
 is "a repeated import sends no write, also for a key that occurs twice" \
     "$(raftctl status -j | jq -c '[.rev, .requests.writes]')" "$before"
 raftctl import "$T/app" 2>"$T/err"
