@@ -4,6 +4,7 @@
 #include "raftctl/command/process/guard_process.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -549,6 +550,33 @@ guard_signal(struct guard *g, int sig)
 	    g, (struct guard_request){.kind = REQUEST_SIGNAL, .sig = sig});
 }
 
+/* Open our terminal.  Standard input may be redirected, or /dev be missing. */
+static int
+open_terminal(void)
+{
+	const int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	return fd >= 0 ? fd : STDIN_FILENO;
+}
+
+static void
+close_terminal(int fd)
+{
+	if (fd != STDIN_FILENO)
+		(void)close(fd);
+}
+
+/* Return the process group in the foreground, or -1 without a terminal. */
+static pid_t
+get_terminal_group(void)
+{
+	const int fd = open_terminal();
+	const pid_t group = tcgetpgrp(fd);
+
+	close_terminal(fd);
+	return group;
+}
+
 /*
  * Give the terminal to a process group.  Block SIGTTOU during the call, because
  * that signal would stop a background process.
@@ -556,13 +584,15 @@ guard_signal(struct guard *g, int sig)
 static void
 set_terminal_group(pid_t group)
 {
+	const int fd = open_terminal();
 	sigset_t set, old;
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTTOU);
 	(void)sigprocmask(SIG_BLOCK, &set, &old);
-	(void)tcsetpgrp(STDIN_FILENO, group);
+	(void)tcsetpgrp(fd, group);
 	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	close_terminal(fd);
 }
 
 /*
@@ -572,7 +602,7 @@ set_terminal_group(pid_t group)
 static void
 take_back_terminal(struct guard *g)
 {
-	pid_t group = g->has_terminal ? tcgetpgrp(STDIN_FILENO) : -1;
+	pid_t group = g->has_terminal ? get_terminal_group() : -1;
 
 	/* If the guard was killed, only its command's group can be empty. */
 	if (group > 0 &&
@@ -629,7 +659,6 @@ guard_suspend(struct guard *g, int status)
 {
 	int sig = WSTOPSIG(status);
 	bool wants_terminal = sig == SIGTTIN || sig == SIGTTOU;
-	bool has_tty = isatty(STDIN_FILENO);
 
 	/* Another process has stopped the command, but not the rest of the job.
 	 * Keep running, so that the lock stays held. */
@@ -638,8 +667,7 @@ guard_suspend(struct guard *g, int status)
 	take_back_terminal(g);
 	/* Stop the job.  Exception: the command stopped only because it needs
 	 * the terminal, and the job is now in the foreground. */
-	if (!(wants_terminal && has_tty &&
-		tcgetpgrp(STDIN_FILENO) == getpgrp()) &&
+	if (!(wants_terminal && get_terminal_group() == getpgrp()) &&
 	    !stop_job(sig) && wants_terminal) {
 		/* The command needs the terminal, but no shell can move the job
 		 * to the foreground, so terminate the command.  It could not
@@ -647,7 +675,7 @@ guard_suspend(struct guard *g, int status)
 		guard_signal(g, g->got_sighup ? SIGKILL : SIGHUP);
 		g->got_sighup = true;
 	}
-	if (has_tty && tcgetpgrp(STDIN_FILENO) == getpgrp()) {
+	if (get_terminal_group() == getpgrp()) {
 		set_terminal_group(g->group);
 		g->has_terminal = true;
 	}

@@ -146,6 +146,12 @@ if [ -n "$python" ]; then
 	ok "a job can read from the terminal" \
 	    terminal asks 'yes\r' 'got yes' -- raftctl job run --drain tty -- \
 	    sh -c 'echo as""ks; read -r a </dev/tty; echo "got $a"'
+	echo 'echo asks; while read -r a && [ "$a" ]; do echo "got $a"; done' \
+	    '</dev/tty' | script asks
+	raftctl job add redirected x
+	ok "a job can read from the terminal if the worker does not" \
+	    terminal asks 'one\r\r' 'got one' -- \
+	    sh -c 'exec raftctl job run --drain redirected -- ./asks </dev/null'
 else
 	skip "a terminal" "python3 is missing"
 fi
