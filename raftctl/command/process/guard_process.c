@@ -647,9 +647,16 @@ continued_cb(int sig)
 static bool
 stop_job(int sig)
 {
+	sigset_t set, old;
+
 	was_continued = 0;
 	(void)signal(SIGCONT, continued_cb);
+	/* The caller may block SIGTSTP, to handle it in its event loop. */
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, sig);
+	(void)sigprocmask(SIG_UNBLOCK, &set, &old);
 	(void)kill(0, sig);
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
 	(void)signal(SIGCONT, SIG_DFL);
 	return was_continued != 0;
 }

@@ -152,6 +152,15 @@ if [ -n "$python" ]; then
 	ok "a job can read from the terminal if the worker does not" \
 	    terminal asks 'one\r\r' 'got one' -- \
 	    sh -c 'exec raftctl job run --drain redirected -- ./asks </dev/null'
+	typed() { # STEP...
+		terminal 'ready ' "$@" 'ready ' 'exit\r' '' -- \
+		    env PS1='ready ' bash --noprofile --norc -i
+	}
+	raftctl job add suspended x
+	ok "fg resumes a job that has got ^Z from the terminal" typed \
+	    'raftctl job run --drain --ttl 60s suspended -- ./as""ks\r' \
+	    asks 'one\r' 'got one' '\x1a' Stopped '' 'ready ' 'fg\r' \
+	    'raftctl job' 'two\r' 'got two' '\r'
 else
 	skip "a terminal" "python3 is missing"
 fi
