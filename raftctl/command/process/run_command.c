@@ -93,6 +93,43 @@ close_guard(struct run *r)
 	guard_close(&r->guard);
 }
 
+/* Return true if another command of the runner has the terminal. */
+static bool
+is_terminal_taken(const struct run *r)
+{
+	const struct run *other;
+
+	SLIST_FOREACH (other, &r->runner->runs, link)
+		if (other != r && other->is_running &&
+		    other->guard.has_terminal)
+			return true;
+	return false;
+}
+
+static void
+handle_stop(struct run *r, int status)
+{
+	const int sig = WSTOPSIG(status);
+
+	r->awaits_terminal =
+	    (sig == SIGTTIN || sig == SIGTTOU) && is_terminal_taken(r);
+	if (!r->awaits_terminal)
+		guard_suspend(&r->guard, status);
+}
+
+/* Resume the commands that wait for the terminal, so that they ask again. */
+static void
+offer_terminal(struct runner *runner)
+{
+	struct run *r;
+
+	SLIST_FOREACH (r, &runner->runs, link) {
+		if (r->is_running && r->awaits_terminal)
+			guard_signal(&r->guard, SIGCONT);
+		r->awaits_terminal = false;
+	}
+}
+
 static void
 end_run(struct run *r, enum guard_event event)
 {
@@ -106,7 +143,9 @@ end_run(struct run *r, enum guard_event event)
 		report_start_error(r);
 	if (!r->guard.is_idle)
 		close_guard(r);
-	r->is_running = false;
+	r->is_running = r->awaits_terminal = false;
+	if (r->guard.has_terminal)
+		offer_terminal(r->runner);
 	r->cb(event, r->ctx);
 }
 
@@ -128,7 +167,7 @@ guard_cb(evutil_socket_t fd, short what, void *ctx)
 		return;
 	}
 	if (event == GUARD_STOPPED) {
-		guard_suspend(&r->guard, status);
+		handle_stop(r, status);
 		return;
 	}
 	if (event != GUARD_TIME_UP)

@@ -49,6 +49,7 @@ struct run {
 	/* private: */
 	struct runner *runner;
 	struct event ready;
+	bool awaits_terminal; /* stopped until another command has ended */
 	void (*cb)(enum guard_event, void *ctx);
 	void *ctx;
 	SLIST_ENTRY(run) link;

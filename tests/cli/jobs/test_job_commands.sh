@@ -161,6 +161,18 @@ if [ -n "$python" ]; then
 	    'raftctl job run --drain --ttl 60s suspended -- ./as""ks\r' \
 	    asks 'one\r' 'got one' '\x1a' Stopped '' 'ready ' 'fg\r' \
 	    'raftctl job' 'two\r' 'got two' '\r'
+	script turns <<'END'
+await() { for _ in $(seq 600); do "$@" && return; sleep 0.1; done; }
+is_stopped() { ps -o stat= -p "$(cat second)" | grep -q T; }
+[ "$RAFT_JOB_VALUE" = 1 ] || { echo $$ >second && await test -e first; }
+echo asks; read -r a </dev/tty; touch first
+[ "$RAFT_JOB_VALUE" = 2 ] || { await test -s second; await is_stopped; }
+echo "got $a"
+END
+	seq 2 | raftctl job add turns
+	ok "parallel jobs take turns at the terminal" typed \
+	    'raftctl job run --drain -P 2 turns -- ./turns\r' \
+	    asks 'one\r' 'got one' 'two\r' 'got two' ''
 else
 	skip "a terminal" "python3 is missing"
 fi
