@@ -17,6 +17,11 @@
 #define EXIT_OS 71
 #define EXIT_CANNOT_EXECUTE 126
 #define EXIT_NOT_FOUND 127
+/*
+ * After a second signal, wait only this long for the servers.  It is not 0,
+ * because timeout(1) and terminals send their signals twice.
+ */
+#define LAST_REPORT_S 2
 
 struct worker {
 	struct cli *cli;
@@ -92,9 +97,9 @@ signal_cb(int sig, void *ctx)
 			guard_signal(&w->slots[i].run.guard, sig);
 			is_running = true;
 		}
-	/* After a second signal, wait only for commands, not for the servers. */
 	if (w->end_signal != 0 && !is_running)
-		(void)event_base_loopbreak(w->base);
+		(void)event_base_loopexit(
+		    w->base, &(struct timeval){.tv_sec = LAST_REPORT_S});
 	w->end_signal = sig;
 }
 

@@ -128,6 +128,17 @@ kill -s KILL $worker
 # shellcheck disable=SC2046 # several
 ok "all commands end when their worker is killed" wait_for 5 gone $(cat begun)
 
+raftctl job add twice x
+sh -c 'exec raftctl job run --ttl 60s twice -- \
+    sh -c "kill -s STOP $$; echo \$PPID >twice"' &
+worker=$!
+child $worker
+is_idle() { [ -s twice ] && ! pgrep -P "$(cat twice)"; }
+wait_for 30 is_idle
+for signal in TERM HUP CONT; do kill -s $signal $worker; done
+wait $worker
+is "a worker reports its job even after two signals" "$(field twice .state)" ""
+
 # ---- a terminal
 
 python=$(find_python pty)
