@@ -352,6 +352,13 @@ spawn_command(struct guard_state *w)
 static void
 run_command(struct guard_state *w)
 {
+	/* After a stall, another client may have the lock or the job. */
+	if (boot_ns() >= w->term_ns) {
+		send_event(w, GUARD_TIME_UP, 0);
+		w->status = W_EXITCODE(0, SIGTERM);
+		w->has_children = false;
+		return;
+	}
 	w->command = spawn_command(w);
 	if (w->command < 0) {
 		w->image->error = errno;

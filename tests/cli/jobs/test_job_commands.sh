@@ -139,6 +139,25 @@ for signal in TERM HUP CONT; do kill -s $signal $worker; done
 wait $worker
 is "a worker reports its job even after two signals" "$(field twice .state)" ""
 
+# A stopped guard finds the request to start a command when it is too late.
+raftctl job add late first
+raftctl job run --ttl 1s late -- sh -c 'echo $PPID >late' 2>/dev/null &
+worker=$!
+child $worker
+is_late() { [ "$(field late .state)" = "$1" ]; }
+wait_for 30 is_late ''
+guard=$(cat late)
+child "$guard"
+kill -s STOP "$guard"
+rm late
+raftctl job add late second
+wait_for 30 is_late running
+kill -s KILL $worker
+wait_for 30 is_late waiting
+kill -s CONT "$guard"
+wait_for 30 gone "$guard"
+ok "a command does not start after its claim has expired" test ! -e late
+
 # ---- a terminal
 
 python=$(find_python pty)
