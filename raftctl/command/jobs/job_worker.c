@@ -3,9 +3,11 @@
  */
 #include "raftctl/command/jobs/job_worker.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftctl/command/jobs/job_arguments.h"
@@ -105,15 +107,44 @@ signal_cb(int sig, void *ctx)
 
 /* ---- commands ------------------------------------------------------------ */
 
+static bool
+is_broken_pipe(int fd)
+{
+	struct pollfd p = {.fd = fd};
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode) &&
+	       poll(&p, 1, 0) == 1 && (p.revents & POLLERR) != 0;
+}
+
+/*
+ * If the command has failed for a cause that would use up the attempts of all
+ * jobs, return the exit status for the worker.  Otherwise, return 0.
+ */
+static int
+check_failure(const struct worker_slot *s)
+{
+	const struct worker_options *o = s->worker->options;
+
+	if (s->run.start_error == E2BIG &&
+	    (o->appends_value || o->placeholder != NULL))
+		return 0; /* this value is too long */
+	if (s->run.start_error != 0)
+		return s->run.status;
+	if (s->run.status == 0 || s->slot.is_hurried ||
+	    !(is_broken_pipe(STDOUT_FILENO) || is_broken_pipe(STDERR_FILENO)))
+		return 0;
+	fprintf(stderr,
+	    "raftctl: job %s: the output pipe has no reader; stopping\n",
+	    s->slot.job.id);
+	return CLI_EXIT_IO;
+}
+
 static void
 command_cb(enum guard_event event, void *ctx)
 {
 	struct worker_slot *s = ctx;
-	const struct worker_options *o = s->worker->options;
-	const bool is_value_too_long =
-	    s->run.start_error == E2BIG &&
-	    (o->appends_value || o->placeholder != NULL);
-	int status = s->run.status;
+	int failure;
 
 	if (event == GUARD_TIME_UP)
 		slot_handle_deadline(&s->slot);
@@ -123,13 +154,13 @@ command_cb(enum guard_event event, void *ctx)
 		s->worker->had_terminal = true;
 		signal_cb(run_interruption(&s->run), s->worker);
 	}
-	/* A command that cannot start would use up the attempts of all jobs. */
-	if (s->run.start_error != 0 && !is_value_too_long) {
+	failure = check_failure(s);
+	if (failure != 0) {
 		slot_stop(&s->slot, false);
-		fail_worker(s->worker, status);
-		status = SLOT_INTERRUPTED;
+		fail_worker(s->worker, failure);
 	}
-	slot_handle_exit(&s->slot, status);
+	slot_handle_exit(
+	    &s->slot, failure != 0 ? SLOT_INTERRUPTED : s->run.status);
 }
 
 /* Replace the content of the slot's standard input.  Return 0 or -errno. */

@@ -74,6 +74,8 @@ must_fail "a missing interpreter stops the worker" 127 \
 like "the error names the interpreter" "$(cat "$T/err")" "*interpreter*"
 must_fail "a script that disappears stops the worker" 127 \
     raftctl job run --drain start -- ./removed
+must_fail "a closed output stops the worker" 74 \
+    into_closed_pipe raftctl job run --drain --delay 0s start -- echo
 is "a command that cannot start uses no attempt" \
     "$(field start '.state, .attempts')" "waiting 0 waiting 0"
 
