@@ -174,9 +174,10 @@ store_input(struct worker_slot *s, struct mp_span value)
 	}
 	if (s->input < 0)
 		s->input = memfd_create("job", MFD_CLOEXEC);
+	if (s->input < 0)
+		return -errno;
 	errno = ENOMEM; /* the cause of a short write */
-	if (s->input < 0 ||
-	    pwrite(s->input, value.p, value.len, 0) != (ssize_t)value.len ||
+	if (pwrite(s->input, value.p, value.len, 0) != (ssize_t)value.len ||
 	    ftruncate(s->input, (off_t)value.len) < 0 ||
 	    lseek(s->input, 0, SEEK_SET) < 0)
 		return -errno;
@@ -193,8 +194,9 @@ refuse_command(struct worker_slot *s, int error)
 		    error == -EINVAL ? "it contains a NUL" : "it is too long");
 		s->refusal_status = EXIT_CANNOT_EXECUTE;
 	} else {
-		fprintf(stderr, "raftctl: cannot start a process: %s\n",
-		    strerror(-error));
+		if (s->worker->status != EXIT_OS)
+			fprintf(stderr, "raftctl: cannot start a process: %s\n",
+			    strerror(-error));
 		fail_worker(s->worker, EXIT_OS);
 		s->refusal_status = SLOT_INTERRUPTED;
 	}

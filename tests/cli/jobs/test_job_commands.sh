@@ -76,6 +76,11 @@ must_fail "a script that disappears stops the worker" 127 \
     raftctl job run --drain start -- ./removed
 must_fail "a closed output stops the worker" 74 \
     into_closed_pipe raftctl job run --drain --delay 0s start -- echo
+seq 20 | raftctl job add files
+must_fail "a lack of descriptors stops the worker" 71 \
+    prlimit --nofile=24 raftctl job run --drain -P 20 files -- sleep 0.5
+is "the error names the descriptors" "$(sort -u "$T/err")" \
+    "raftctl: cannot start a process: Too many open files"
 is "a command that cannot start uses no attempt" \
     "$(field start '.state, .attempts')" "waiting 0 waiting 0"
 
