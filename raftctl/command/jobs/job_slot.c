@@ -11,6 +11,8 @@
 #define MS_NS UINT64_C(1000000)
 #define RENEW_RETRY_MS 50 /* pause after a failed renewal */
 #define RETRY_MS 200	  /* pause after another failed request */
+/* If this many renewals before a start were slow, the next will be, too. */
+#define EARLY_RENEWALS_MAX 2
 
 static const struct mp_cur no_result;
 
@@ -315,8 +317,12 @@ prepare(struct job_slot *s)
 	} else if (s->job.attempt > s->job.attempts) {
 		end_attempt(
 		    s, SLOT_INTERRUPTED); /* job_txns.c gives up on it */
-	} else if (is_stale) {
+	} else if (is_stale && s->early_renewals < EARLY_RENEWALS_MAX) {
+		s->early_renewals++;
 		s->protocol->renew(s);
+	} else if (is_stale && now_ns(s) >= s->term_ns) {
+		s->is_lost = true;
+		end_command(s);
 	} else {
 		s->state = SLOT_RUNNING;
 		update_deadlines(s);
@@ -330,6 +336,7 @@ slot_use_job(struct job_slot *s)
 {
 	s->state = SLOT_PREPARING;
 	s->is_lost = s->has_exited = false;
+	s->early_renewals = 0;
 	prepare(s);
 }
 

@@ -102,6 +102,7 @@ struct job_slot {
 	/* when the last successful claim or renewal was sent; 0: not known */
 	uint64_t renewed_ns;
 	uint64_t term_ns, kill_ns; /* SIGTERM and SIGKILL for the command */
+	unsigned early_renewals;   /* before the start of the command */
 	bool is_lost, has_exited;
 	int status; /* of the command, or SLOT_INTERRUPTED */
 	uint64_t given_up;

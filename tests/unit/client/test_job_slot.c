@@ -1,0 +1,144 @@
+/*
+ * test_job_slot.c - the decisions of a worker whose servers respond slowly.
+ */
+#include <check.h>
+
+#include "raftctl/command/jobs/job_slot.h"
+#include "tests/common/suite.h"
+
+#define MS_NS UINT64_C(1000000)
+
+static struct job_slot slot;
+static uint64_t now_ms = 1;
+static bool has_started, is_lost;
+
+static uint64_t
+get_now_ns(const struct job_slot *s)
+{
+	(void)s;
+	return now_ms * MS_NS;
+}
+
+/* The test finds the request in the slot. */
+static void
+ignore_call(struct job_slot *s, const char *method, struct mp_span params,
+    unsigned flags, uint32_t limit_ms)
+{
+	(void)s;
+	(void)method;
+	(void)params;
+	(void)flags;
+	(void)limit_ms;
+}
+
+static void
+ignore_timer(struct job_slot *s, uint64_t ms)
+{
+	(void)s;
+	(void)ms;
+}
+
+static void
+note_start(struct job_slot *s)
+{
+	ck_assert_uint_lt(get_now_ns(s), s->term_ns);
+	has_started = true;
+}
+
+static void
+note_event(struct job_slot *s, enum slot_event e, const struct wire_error *why)
+{
+	(void)s;
+	ck_assert_ptr_null(why);
+	is_lost |= e == SLOT_LOST;
+}
+
+/* Respond after this time, with a result that suits each method. */
+static void
+respond(uint64_t ms)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 5);
+	mp_put_kv_u64(&b, "level", JOBS_LEVEL);
+	mp_put_kv_bool(&b, "succeeded", true);
+	mp_put_kv_u64(&b, "open", 1);
+	mp_put_kv_u64(&b, "given_up", 0);
+	mp_put_str(&b, "job");
+	mp_put_map(&b, 4);
+	mp_put_kv_str(&b, "id", "1");
+	mp_put_kv_u64(&b, "attempt", 1);
+	mp_put_kv_u64(&b, "attempts", 3);
+	mp_put_kv_str(&b, "value", "x");
+	now_ms += ms;
+	ck_assert(slot.is_calling);
+	slot_handle_reply(
+	    &slot, &(struct client_reply){.result = mp_span(b.data, b.len)});
+	mp_buf_release(&b);
+}
+
+/* Begin with a claim for a second, whose response has taken two seconds. */
+static void
+setup(void)
+{
+	static const struct slot_env env = {.now_ns = get_now_ns,
+	    .call = ignore_call,
+	    .set_timer = ignore_timer,
+	    .start = note_start,
+	    .report = note_event};
+	static struct slot_options options = {.attempts = 3, .ttl_ms = 1000};
+
+	options.queue = mp_span("jobs/q/", strlen("jobs/q/"));
+	has_started = is_lost = false;
+	slot_start(&slot, &env, &options, "worker 1");
+	respond(0);
+	respond(2000);
+	ck_assert_str_eq(slot.method, "job.renew");
+}
+
+static void
+teardown(void)
+{
+	slot_release(&slot);
+}
+
+START_TEST(test_slow_renewal_is_repeated_before_the_start)
+{
+	respond(600);
+	ck_assert(!has_started);
+	respond(1);
+	ck_assert(has_started);
+}
+END_TEST
+
+START_TEST(test_command_starts_although_all_renewals_are_slow)
+{
+	respond(400);
+	respond(400);
+	ck_assert(has_started);
+}
+END_TEST
+
+START_TEST(test_job_is_returned_if_no_renewal_leaves_time)
+{
+	respond(800);
+	respond(800);
+	ck_assert(is_lost);
+	ck_assert_str_eq(slot.method, "job.end");
+	ck_assert_int_eq(slot.status, SLOT_INTERRUPTED);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("job_slot");
+	TCase *t = tcase_create("job_slot");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_test(t, test_slow_renewal_is_repeated_before_the_start);
+	tcase_add_test(t, test_command_starts_although_all_renewals_are_slow);
+	tcase_add_test(t, test_job_is_returned_if_no_renewal_leaves_time);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
