@@ -2,7 +2,8 @@
  * await_jobs.c - job wait: wait until jobs are no longer open.
  *
  * A job that is done leaves no keys, so the history of the store must show how
- * it has ended: it has lost its `open` key and its claim in the same revision.
+ * it has ended.  The servers record a success in the `attempts` key.  A worker
+ * that uses transactions deletes the `open` key and its claim in one revision.
  */
 #include <stdlib.h>
 
@@ -114,14 +115,32 @@ read_state(struct awaited *j, uint64_t *rev, bool *is_open)
 }
 
 static enum wire_status
-set_outcome(struct awaited *j, const char *state, uint64_t rev)
+read_attempts(struct awaited *j, uint64_t rev)
 {
 	struct job_record counted;
 	const enum wire_status st =
 	    get_part(j, JOB_PART_ATTEMPTS, rev, &counted);
 
 	j->row.attempts = job_attempts_read(counted.value);
-	j->row.state = st == WIRE_OK ? state : NULL;
+	return st;
+}
+
+/* Set j->row.is_done for a job that a worker with transactions may have run. */
+static enum wire_status
+infer_success(struct awaited *j)
+{
+	struct job_record r;
+	enum wire_status st =
+	    get_part(j, JOB_PART_TAKEN, j->deleted_rev - 1, &r);
+
+	if (st != WIRE_OK || r.value.len == 0)
+		return st;
+	st = get_part(j, JOB_PART_TAKEN, j->deleted_rev, &r);
+	if (st != WIRE_OK || r.exists)
+		return st;
+	/* A job that has failed loses both keys, too, and can be removed later. */
+	st = get_part(j, JOB_PART_FAILED, j->deleted_rev, &r);
+	j->row.is_done = st == WIRE_OK && !r.exists;
 	return st;
 }
 
@@ -129,9 +148,8 @@ set_outcome(struct awaited *j, const char *state, uint64_t rev)
 static enum wire_status
 explain_absence(struct awaited *j, uint64_t rev)
 {
-	struct job_record claim = {0};
+	const struct job_attempts *a = &j->row.attempts;
 	enum wire_status st = WIRE_OK;
-	bool was_running;
 
 	while (st == WIRE_OK && j->since < rev)
 		st = read_changes(j, 0);
@@ -139,19 +157,14 @@ explain_absence(struct awaited *j, uint64_t rev)
 		j->row.state = st == WIRE_OK ? "missing" : NULL;
 		return st;
 	}
-	st = get_part(j, JOB_PART_TAKEN, j->deleted_rev - 1, &claim);
-	was_running = claim.value.len > 0;
+	st = read_attempts(j, j->deleted_rev - 1);
+	j->row.is_done = a->ended != 0 && a->status == 0;
+	/* Only the servers record the start of an attempt. */
+	if (st == WIRE_OK && !j->row.is_done && a->started == 0)
+		st = infer_success(j);
 	if (st == WIRE_OK)
-		st = get_part(j, JOB_PART_TAKEN, j->deleted_rev, &claim);
-	j->row.is_done = was_running && !claim.exists;
-	/* A job that has failed loses both keys, too, and can be removed later. */
-	if (st == WIRE_OK)
-		st = get_part(j, JOB_PART_FAILED, j->deleted_rev, &claim);
-	j->row.is_done &= !claim.exists;
-	return st != WIRE_OK
-		   ? st
-		   : set_outcome(j, j->row.is_done ? "done" : "removed",
-			 j->deleted_rev - 1);
+		j->row.state = j->row.is_done ? "done" : "removed";
+	return st;
 }
 
 /* Set j->row.state if the job has ended, or else wait for a change. */
@@ -176,7 +189,9 @@ check_job(struct awaited *j)
 	j->row.value = failed.value;
 	j->row.is_done = false;
 	if (st == WIRE_OK && failed.exists)
-		st = set_outcome(j, "failed", rev);
+		st = read_attempts(j, rev);
+	if (st == WIRE_OK && failed.exists)
+		j->row.state = "failed";
 	if (st != WIRE_OK || failed.exists)
 		return st == WIRE_COMPACTED ? WIRE_OK : st;
 	st = explain_absence(j, rev);

@@ -404,19 +404,36 @@ record_attempt(const struct job_change *j, const struct kv_args *a)
 	return a->delay > 0;
 }
 
+/* Leave the success of a job in the history, in a revision of its own. */
+static void
+record_success(struct fsm *f, struct job_name name)
+{
+	const struct job_change j = begin_change(f, name);
+	struct job_attempts attempts = jobmethods_attempts(f, name);
+
+	if (find_part(f, name, JOB_PART_OPEN) == NULL)
+		return;
+	attempts.status = 0;
+	attempts.ended = f->time;
+	update_attempts(&j, &attempts);
+}
+
 enum wire_status
 jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	const struct job_change j =
-	    begin_change(f, (struct job_name){a->key, a->id});
+	const struct job_name name = {a->key, a->id};
 	struct take_result next = {NULL, 0};
+	struct job_change j;
 	struct lease *lease;
 	bool is_delayed = false, has_claim;
 
 	if (!job_key_is_queue(a->key))
 		return fail_queue(err);
-	lease = find_claim(f, j.name, a->claim);
+	if (a->status == 0)
+		record_success(f, name);
+	j = begin_change(f, name);
+	lease = find_claim(f, name, a->claim);
 	has_claim = lease != NULL;
 	/* A job that has succeeded is done even if its claim has expired.  A
 	 * later attempt keeps its claim, so that it is not killed halfway. */

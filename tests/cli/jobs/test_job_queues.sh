@@ -55,6 +55,18 @@ must_fail "wait refuses an unknown job" 1 raftctl job wait w 17-0
 raftctl job rm w "$2"
 is "a failed job that was removed is not done" \
     "$(raftctl job wait w "$2" | jq -r .state)" removed
+is "a job that is done has its duration" \
+    "$(jq -rs '.[0].run_ms | type' waited)" number
+
+run_one() { # CODE
+	id=$(raftctl -j job add ends x | jq -r .id)
+	raftctl job run --drain --ttl 10m ends -- sh -c "$1" >/dev/null 2>&1
+}
+outcome() { raftctl job wait ends "$1" | jq -r .state; }
+run_one 'raftctl del --prefix jobs/ends/; exit 1'
+is "a running job of a deleted queue is not done" "$(outcome "$id")" removed
+run_one 'raftctl del "jobs/ends/taken/$RAFT_JOB_ID"'
+is "a job that succeeds without its claim is done" "$(outcome "$id")" "done"
 
 raftctl job add --delay 1h --attempts 5 counts later
 printf 'fails\nruns\nwaits\n' | raftctl job add counts

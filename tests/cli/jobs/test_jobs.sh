@@ -26,6 +26,7 @@ ok "--drain exits with 0 when all jobs are done" \
 is "each job runs once, with its value" "$(tr '\n' , <ran)" \
     "first first 1 order,second second 1 order,third third 1 order,"
 is "the command gets the ID of its job" "$(head -n 1 ids)" "$id"
+ok "wait knows that a job is done" raftctl job wait order "$id"
 is "a job that is done leaves no keys" "$(raftctl ls jobs/order/)" ""
 
 head -c 900000 /dev/urandom >blob
