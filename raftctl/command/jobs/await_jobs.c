@@ -12,24 +12,33 @@
 /* longest wait for a change; shorter than the timeout for a silent server */
 #define WAIT_MS 700
 #define RETRY_MS 50 /* pause after a failed request */
+/* An append issues IDs of the form REVISION-POSITION. */
+#define ID_LEN 21
+#define ID_REV_LEN 16
 
 struct awaited {
 	const struct queue *queue;
 	struct mp_span id;
+	uint64_t append_rev; /* 0: no append has issued such an ID */
 	uint64_t since; /* the changes of its `open` key are known up to here */
 	uint64_t deleted_rev; /* of that key; 0: no such change is known */
+	bool was_found;	      /* an earlier revision has a key of the job */
 	struct job_row row;   /* row.state is NULL while the job is open */
 	struct client_answer answer, failed; /* memory for records */
 };
 
-/* Return the revision before an append issued this ID, or else 0. */
+/* Return the revision of the append that has issued this ID, or else 0. */
 static uint64_t
-get_rev_before(const char *id)
+get_append_rev(const char *id)
 {
-	char *end;
-	const uint64_t rev = strtoull(id, &end, 10);
+	static const char digits[] = "0123456789";
 
-	return *end == '-' && rev > 0 ? rev - 1 : 0;
+	return strlen(id) == ID_LEN && strspn(id, digits) == ID_REV_LEN &&
+		       id[ID_REV_LEN] == '-' &&
+		       strspn(id + ID_REV_LEN + 1, digits) ==
+			   ID_LEN - ID_REV_LEN - 1
+		   ? strtoull(id, NULL, 10)
+		   : 0;
 }
 
 static enum wire_status
@@ -84,13 +93,16 @@ read_changes(struct awaited *j, uint64_t wait_ms)
 	return j->answer.status;
 }
 
-/* Set *rev to the current revision, and *is_open, without reading the value. */
+/*
+ * Set *exists for a key at revision *rev, without reading its value.  If *rev
+ * is 0, set it to the current revision.
+ */
 static enum wire_status
-read_state(struct awaited *j, uint64_t *rev, bool *is_open)
+find_part(struct awaited *j, enum job_part part, uint64_t *rev, bool *exists)
 {
 	char text[JOB_KEY_MAX];
 	const struct mp_span key = job_key_write(
-	    (struct job_name){j->queue->prefix, j->id}, JOB_PART_OPEN, text);
+	    (struct job_name){j->queue->prefix, j->id}, part, text);
 	struct mp_buf b = {0};
 	uint64_t count = 0;
 	struct mp_cur c;
@@ -98,7 +110,8 @@ read_state(struct awaited *j, uint64_t *rev, bool *is_open)
 
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, key.p, key.len);
-	mp_put_map(&b, 2);
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "rev", *rev);
 	mp_put_kv_bin(&b, "to", key.p, key.len + 1); /* with its NUL */
 	mp_put_kv_bool(&b, "count", true);
 	mp_buf_release(&j->answer.result);
@@ -107,10 +120,11 @@ read_state(struct awaited *j, uint64_t *rev, bool *is_open)
 	mp_buf_release(&b);
 	c = mp_cur(j->answer.result.data, j->answer.result.len);
 	if (mp_read_mapping(&c, &m) == 0) {
-		(void)mp_get_u64(&m, "rev", rev);
+		if (*rev == 0)
+			(void)mp_get_u64(&m, "rev", rev);
 		(void)mp_get_u64(&m, "count", &count);
 	}
-	*is_open = count > 0;
+	*exists = count > 0;
 	return j->answer.status;
 }
 
@@ -154,7 +168,8 @@ explain_absence(struct awaited *j, uint64_t rev)
 	while (st == WIRE_OK && j->since < rev)
 		st = read_changes(j, 0);
 	if (st != WIRE_OK || j->deleted_rev == 0) {
-		j->row.state = st == WIRE_OK ? "missing" : NULL;
+		if (st == WIRE_OK)
+			j->row.state = j->was_found ? "removed" : "missing";
 		return st;
 	}
 	st = read_attempts(j, j->deleted_rev - 1);
@@ -167,6 +182,34 @@ explain_absence(struct awaited *j, uint64_t rev)
 	return st;
 }
 
+/*
+ * Move j->since, which was discarded, to a revision before `gone` in which the
+ * job exists.  Return WIRE_COMPACTED if the history has none.
+ */
+static enum wire_status
+search_history(struct awaited *j, uint64_t gone)
+{
+	while (j->since + 1 < gone) {
+		uint64_t rev = j->since + (gone - j->since) / 2;
+		bool exists;
+		enum wire_status st =
+		    find_part(j, JOB_PART_OPEN, &rev, &exists);
+
+		if (st == WIRE_OK && !exists)
+			st = find_part(j, JOB_PART_FAILED, &rev, &exists);
+		if (st != WIRE_OK && st != WIRE_COMPACTED)
+			return st;
+		if (st == WIRE_OK && !exists)
+			gone = rev;
+		else
+			j->since = rev;
+		j->was_found |= exists;
+		if (exists)
+			return WIRE_OK;
+	}
+	return WIRE_COMPACTED;
+}
+
 /* Set j->row.state if the job has ended, or else wait for a change. */
 static enum wire_status
 check_job(struct awaited *j)
@@ -174,7 +217,7 @@ check_job(struct awaited *j)
 	struct job_record failed;
 	uint64_t rev = 0;
 	bool is_open;
-	enum wire_status st = read_state(j, &rev, &is_open);
+	enum wire_status st = find_part(j, JOB_PART_OPEN, &rev, &is_open);
 
 	if (st == WIRE_OK && is_open) {
 		j->since = rev;
@@ -195,11 +238,14 @@ check_job(struct awaited *j)
 	if (st != WIRE_OK || failed.exists)
 		return st == WIRE_COMPACTED ? WIRE_OK : st;
 	st = explain_absence(j, rev);
+	if (st == WIRE_COMPACTED)
+		st = search_history(j, rev);
 	if (st != WIRE_COMPACTED)
 		return st;
 	/* The job has ended long ago, and has not failed. */
-	j->row =
-	    (struct job_row){.id = j->id, .state = "done", .is_done = true};
+	j->row = (struct job_row){.id = j->id,
+	    .state = j->append_rev != 0 ? "done" : "missing",
+	    .is_done = j->append_rev != 0};
 	return WIRE_OK;
 }
 
@@ -240,9 +286,11 @@ await_jobs(const struct queue *q, char *const *ids)
 	job_table_begin(q->cli, &table);
 	for (; *ids != NULL && status < 0; ids++) {
 		const struct mp_span id = mp_span(*ids, strlen(*ids));
+		const uint64_t rev = get_append_rev(*ids);
 		struct awaited j = {.queue = q,
 		    .id = id,
-		    .since = get_rev_before(*ids),
+		    .append_rev = rev,
+		    .since = rev > 0 ? rev - 1 : 0,
 		    .row.id = id};
 
 		status = await_job(&j);

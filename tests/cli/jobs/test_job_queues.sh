@@ -67,6 +67,14 @@ run_one 'raftctl del --prefix jobs/ends/; exit 1'
 is "a running job of a deleted queue is not done" "$(outcome "$id")" removed
 run_one 'raftctl del "jobs/ends/taken/$RAFT_JOB_ID"'
 is "a job that succeeds without its claim is done" "$(outcome "$id")" "done"
+old=$(raftctl -j job add ends x | jq -r .id)
+raftctl compact "$(raftctl -j put later x | jq .rev)" >/dev/null
+raftctl job rm ends "$old"
+is "a removed job that is older than the history is not done" \
+    "$(outcome "$old")" removed
+is "a job that has ended before the history counts as done" \
+    "$(outcome "$id")" "done"
+must_fail "a text that is no ID is not done" 1 raftctl job wait ends null
 
 raftctl job add --delay 1h --attempts 5 counts later
 printf 'fails\nruns\nwaits\n' | raftctl job add counts
