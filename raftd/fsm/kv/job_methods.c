@@ -209,7 +209,24 @@ get_usual_limit(const struct kv_args *a)
 static bool
 has_lease_room(const struct fsm *f)
 {
-	return f->leases.count + WORK_MAX + 1 <= LEASE_COUNT_MAX;
+	return f->leases.count + 2 * WORK_MAX + 1 <= LEASE_COUNT_MAX;
+}
+
+/*
+ * Return the delay for an imported job: the rest of its own delay, if that is
+ * longer than usual.  Its times are from another cluster, and may be far ahead.
+ */
+static uint64_t
+get_import_delay_ms(const struct fsm *f, struct job_name name)
+{
+	const struct job_attempts a = jobmethods_attempts(f, name);
+	const uint64_t began = a.ended != 0 ? a.ended : a.added;
+	const uint64_t from = began > f->time ? began : f->time;
+
+	if (a.due <= from || a.due - from < JOB_IMPORT_DELAY_MS)
+		return JOB_IMPORT_DELAY_MS;
+	return a.due - from < LEASE_TTL_MAX_MS ? a.due - from
+					       : LEASE_TTL_MAX_MS;
 }
 
 static void
@@ -218,13 +235,15 @@ delay_stuck_jobs(struct fsm *f, struct mp_span queue)
 	const uint64_t rev = f->rev + 1;
 	struct lease *delay = NULL;
 	const struct record *open;
+	uint64_t ms;
 
 	for (unsigned i = 0; i < WORK_MAX && !f->broken; i++) {
 		open = job_index_first(&f->jobs, queue, JOB_IS_STUCK);
 		if (open == NULL)
 			return;
-		if (delay == NULL)
-			delay = grant_delay(f, JOB_IMPORT_DELAY_MS);
+		ms = get_import_delay_ms(f, get_name(open));
+		if (delay == NULL || delay->ttl != ms)
+			delay = grant_delay(f, ms);
 		delay_job(&(struct job_change){f, get_name(open), rev}, delay);
 	}
 }

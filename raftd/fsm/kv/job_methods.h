@@ -21,8 +21,8 @@
 #include "raftd/fsm/kv/store/kvstore.h"
 
 /*
- * Delay of a job whose `taken` key has lost its time to live in an import.  Its
- * attempt may still run in the cluster that was exported.
+ * Shortest delay of a job whose `taken` key has lost its time to live in an
+ * import.  Its attempt may still run in the cluster that was exported.
  */
 #define JOB_IMPORT_DELAY_MS 60000
 /* A result contains a value up to this length, so that it fits a session. */

@@ -225,6 +225,38 @@ START_TEST(test_imported_claim_ends_after_a_minute)
 }
 END_TEST
 
+/* The first job is from a cluster whose time is far ahead. */
+START_TEST(test_imported_job_keeps_its_delay)
+{
+	static const char *const ids[] = {FIRST, SECOND};
+	const uint64_t began[] = {9000000, h.stamp}, delay_ms = 500000;
+
+	for (int i = 0; i < 2; i++) {
+		char key[64], text[JOB_ATTEMPTS_LEN_MAX];
+		const struct mp_span value =
+		    job_attempts_write(&(struct job_attempts){.added = began[i],
+					   .due = began[i] + delay_ms},
+			text);
+
+		must("put", "['jobs/q/taken/%s','']", ids[i]);
+		(void)snprintf(key, sizeof(key), "jobs/q/attempts/%s", ids[i]);
+		mp_buf_reset(&h.params);
+		mp_put_array(&h.params, 2);
+		mp_put_str(&h.params, key);
+		mp_put_bin(&h.params, value.p, value.len);
+		ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+	}
+	h.stamp += 100;
+	take("a");
+	h.stamp += delay_ms - 101;
+	assert_counts(0, 0, 2, 0);
+	h.stamp += 1;
+	assert_counts(1, 0, 1, 0);
+	h.stamp += 100;
+	assert_counts(2, 0, 0, 0);
+}
+END_TEST
+
 START_TEST(test_claim_of_an_earlier_release_is_respected)
 {
 	must("put", "['jobs/q/taken/" FIRST "','old',{'ttl':500}]");
@@ -426,6 +458,7 @@ main(void)
 	tcase_add_test(
 	    t, test_deleted_claim_blocks_its_job_until_it_would_expire);
 	tcase_add_test(t, test_imported_claim_ends_after_a_minute);
+	tcase_add_test(t, test_imported_job_keeps_its_delay);
 	tcase_add_test(t, test_claim_of_an_earlier_release_is_respected);
 	tcase_add_test(t, test_alarm_does_not_stop_workers);
 	tcase_add_test(t, test_lower_level_appends_only_the_job);
