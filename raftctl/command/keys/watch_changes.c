@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_batch.h"
@@ -757,7 +758,7 @@ watch_raise_signal(const struct watch *w)
 	if (w->end_signal == 0)
 		return;
 	(void)signal(w->end_signal, SIG_DFL);
-	(void)raise(w->end_signal);
+	(void)kill(w->had_terminal ? 0 : getpid(), w->end_signal);
 }
 
 int

@@ -89,6 +89,7 @@ struct watch {
 	uint64_t handled, received;
 	/* signal that ends this process, or 0 */
 	int end_signal;
+	bool had_terminal; /* only the handler has received that signal */
 	char last_id[ENTRY_ID_LEN + 1]; /* last handled entry, or "" */
 	bool subscribed;		/* a server sends the changes */
 	bool begun;	      /* a server has accepted the watch before */

@@ -57,6 +57,7 @@ start_handler(struct watch *w, json_t *event, int in)
 	struct run run = {0};
 
 	w->end_signal = run_to_end(&run, &job, NULL, NULL);
+	w->had_terminal = w->end_signal == run_interruption(&run);
 	return run.status;
 }
 

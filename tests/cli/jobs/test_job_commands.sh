@@ -210,6 +210,11 @@ END
 	ok "parallel jobs take turns at the terminal" typed \
 	    'raftctl job run --drain -P 2 turns -- ./turns\r' \
 	    asks 'one\r' 'got one' 'two\r' 'got two' ''
+	raftctl put watched x
+	terminal asks 'one\r' 'got one' '\x03' '' -- env --default-signal=INT \
+	    bash -c 'raftctl watch --initial watched -- ./asks; touch next'
+	ok "^C for a handler that has the terminal ends the calling script" \
+	    test ! -e next
 else
 	skip "a terminal" "python3 is missing"
 fi
