@@ -304,19 +304,19 @@ prepare(struct job_slot *s)
 	const bool is_stale =
 	    s->renewed_ns == 0 ||
 	    now_ns(s) - s->renewed_ns > s->options->ttl_ms / 3 * MS_NS;
+	/* job_txns.c needs the value to give up on such a job. */
+	const bool is_used_up =
+	    s->job.has_value && s->job.attempt > s->job.attempts;
 
 	if (s->job.value.failed) {
 		finish(s, SLOT_STOPPED, &no_memory);
-	} else if (s->is_lost || s->is_stopping) {
+	} else if (s->is_lost || s->is_stopping || is_used_up) {
 		end_attempt(s, SLOT_INTERRUPTED);
 	} else if (!s->job.has_value) {
 		(void)slot_request(s, "get", 2);
 		slot_put_key(s, JOB_PART_OPEN);
 		mp_put_map(&s->params, 0);
 		slot_send(s, CLIENT_READ, handle_value);
-	} else if (s->job.attempt > s->job.attempts) {
-		end_attempt(
-		    s, SLOT_INTERRUPTED); /* job_txns.c gives up on it */
 	} else if (is_stale && s->early_renewals < EARLY_RENEWALS_MAX) {
 		s->early_renewals++;
 		s->protocol->renew(s);
