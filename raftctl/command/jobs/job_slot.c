@@ -11,6 +11,8 @@
 #define MS_NS UINT64_C(1000000)
 #define RENEW_RETRY_MS 50 /* pause after a failed renewal */
 #define RETRY_MS 200	  /* pause after another failed request */
+/* If this many renewals before a start were slow, the next will be, too. */
+#define EARLY_RENEWALS_MAX 2
 
 static const struct mp_cur no_result;
 
@@ -302,21 +304,25 @@ prepare(struct job_slot *s)
 	const bool is_stale =
 	    s->renewed_ns == 0 ||
 	    now_ns(s) - s->renewed_ns > s->options->ttl_ms / 3 * MS_NS;
+	/* job_txns.c needs the value to give up on such a job. */
+	const bool is_used_up =
+	    s->job.has_value && s->job.attempt > s->job.attempts;
 
 	if (s->job.value.failed) {
 		finish(s, SLOT_STOPPED, &no_memory);
-	} else if (s->is_lost || s->is_stopping) {
+	} else if (s->is_lost || s->is_stopping || is_used_up) {
 		end_attempt(s, SLOT_INTERRUPTED);
 	} else if (!s->job.has_value) {
 		(void)slot_request(s, "get", 2);
 		slot_put_key(s, JOB_PART_OPEN);
 		mp_put_map(&s->params, 0);
 		slot_send(s, CLIENT_READ, handle_value);
-	} else if (s->job.attempt > s->job.attempts) {
-		end_attempt(
-		    s, SLOT_INTERRUPTED); /* job_txns.c gives up on it */
-	} else if (is_stale) {
+	} else if (is_stale && s->early_renewals < EARLY_RENEWALS_MAX) {
+		s->early_renewals++;
 		s->protocol->renew(s);
+	} else if (is_stale && now_ns(s) >= s->term_ns) {
+		s->is_lost = true;
+		end_command(s);
 	} else {
 		s->state = SLOT_RUNNING;
 		update_deadlines(s);
@@ -330,6 +336,7 @@ slot_use_job(struct job_slot *s)
 {
 	s->state = SLOT_PREPARING;
 	s->is_lost = s->has_exited = false;
+	s->early_renewals = 0;
 	prepare(s);
 }
 

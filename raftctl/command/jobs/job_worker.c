@@ -3,9 +3,11 @@
  */
 #include "raftctl/command/jobs/job_worker.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "raftctl/command/jobs/job_arguments.h"
@@ -17,6 +19,11 @@
 #define EXIT_OS 71
 #define EXIT_CANNOT_EXECUTE 126
 #define EXIT_NOT_FOUND 127
+/*
+ * After a second signal, wait only this long for the servers.  It is not 0,
+ * because timeout(1) and terminals send their signals twice.
+ */
+#define LAST_REPORT_S 2
 
 struct worker {
 	struct cli *cli;
@@ -92,23 +99,52 @@ signal_cb(int sig, void *ctx)
 			guard_signal(&w->slots[i].run.guard, sig);
 			is_running = true;
 		}
-	/* After a second signal, wait only for commands, not for the servers. */
 	if (w->end_signal != 0 && !is_running)
-		(void)event_base_loopbreak(w->base);
+		(void)event_base_loopexit(
+		    w->base, &(struct timeval){.tv_sec = LAST_REPORT_S});
 	w->end_signal = sig;
 }
 
 /* ---- commands ------------------------------------------------------------ */
 
+static bool
+is_broken_pipe(int fd)
+{
+	struct pollfd p = {.fd = fd};
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode) &&
+	       poll(&p, 1, 0) == 1 && (p.revents & POLLERR) != 0;
+}
+
+/*
+ * If the command has failed for a cause that would use up the attempts of all
+ * jobs, return the exit status for the worker.  Otherwise, return 0.
+ */
+static int
+check_failure(const struct worker_slot *s)
+{
+	const struct worker_options *o = s->worker->options;
+
+	if (s->run.start_error == E2BIG &&
+	    (o->appends_value || o->placeholder != NULL))
+		return 0; /* this value is too long */
+	if (s->run.start_error != 0)
+		return s->run.status;
+	if (s->run.status == 0 || s->slot.is_hurried ||
+	    !(is_broken_pipe(STDOUT_FILENO) || is_broken_pipe(STDERR_FILENO)))
+		return 0;
+	fprintf(stderr,
+	    "raftctl: job %s: the output pipe has no reader; stopping\n",
+	    s->slot.job.id);
+	return CLI_EXIT_IO;
+}
+
 static void
 command_cb(enum guard_event event, void *ctx)
 {
 	struct worker_slot *s = ctx;
-	const struct worker_options *o = s->worker->options;
-	const bool is_value_too_long =
-	    s->run.start_error == E2BIG &&
-	    (o->appends_value || o->placeholder != NULL);
-	int status = s->run.status;
+	int failure;
 
 	if (event == GUARD_TIME_UP)
 		slot_handle_deadline(&s->slot);
@@ -118,13 +154,13 @@ command_cb(enum guard_event event, void *ctx)
 		s->worker->had_terminal = true;
 		signal_cb(run_interruption(&s->run), s->worker);
 	}
-	/* A command that cannot start would use up the attempts of all jobs. */
-	if (s->run.start_error != 0 && !is_value_too_long) {
+	failure = check_failure(s);
+	if (failure != 0) {
 		slot_stop(&s->slot, false);
-		fail_worker(s->worker, status);
-		status = SLOT_INTERRUPTED;
+		fail_worker(s->worker, failure);
 	}
-	slot_handle_exit(&s->slot, status);
+	slot_handle_exit(
+	    &s->slot, failure != 0 ? SLOT_INTERRUPTED : s->run.status);
 }
 
 /* Replace the content of the slot's standard input.  Return 0 or -errno. */
@@ -138,9 +174,10 @@ store_input(struct worker_slot *s, struct mp_span value)
 	}
 	if (s->input < 0)
 		s->input = memfd_create("job", MFD_CLOEXEC);
+	if (s->input < 0)
+		return -errno;
 	errno = ENOMEM; /* the cause of a short write */
-	if (s->input < 0 ||
-	    pwrite(s->input, value.p, value.len, 0) != (ssize_t)value.len ||
+	if (pwrite(s->input, value.p, value.len, 0) != (ssize_t)value.len ||
 	    ftruncate(s->input, (off_t)value.len) < 0 ||
 	    lseek(s->input, 0, SEEK_SET) < 0)
 		return -errno;
@@ -157,8 +194,9 @@ refuse_command(struct worker_slot *s, int error)
 		    error == -EINVAL ? "it contains a NUL" : "it is too long");
 		s->refusal_status = EXIT_CANNOT_EXECUTE;
 	} else {
-		fprintf(stderr, "raftctl: cannot start a process: %s\n",
-		    strerror(-error));
+		if (s->worker->status != EXIT_OS)
+			fprintf(stderr, "raftctl: cannot start a process: %s\n",
+			    strerror(-error));
 		fail_worker(s->worker, EXIT_OS);
 		s->refusal_status = SLOT_INTERRUPTED;
 	}

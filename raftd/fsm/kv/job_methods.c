@@ -209,7 +209,24 @@ get_usual_limit(const struct kv_args *a)
 static bool
 has_lease_room(const struct fsm *f)
 {
-	return f->leases.count + WORK_MAX + 1 <= LEASE_COUNT_MAX;
+	return f->leases.count + 2 * WORK_MAX + 1 <= LEASE_COUNT_MAX;
+}
+
+/*
+ * Return the delay for an imported job: the rest of its own delay, if that is
+ * longer than usual.  Its times are from another cluster, and may be far ahead.
+ */
+static uint64_t
+get_import_delay_ms(const struct fsm *f, struct job_name name)
+{
+	const struct job_attempts a = jobmethods_attempts(f, name);
+	const uint64_t began = a.ended != 0 ? a.ended : a.added;
+	const uint64_t from = began > f->time ? began : f->time;
+
+	if (a.due <= from || a.due - from < JOB_IMPORT_DELAY_MS)
+		return JOB_IMPORT_DELAY_MS;
+	return a.due - from < LEASE_TTL_MAX_MS ? a.due - from
+					       : LEASE_TTL_MAX_MS;
 }
 
 static void
@@ -218,13 +235,15 @@ delay_stuck_jobs(struct fsm *f, struct mp_span queue)
 	const uint64_t rev = f->rev + 1;
 	struct lease *delay = NULL;
 	const struct record *open;
+	uint64_t ms;
 
 	for (unsigned i = 0; i < WORK_MAX && !f->broken; i++) {
 		open = job_index_first(&f->jobs, queue, JOB_IS_STUCK);
 		if (open == NULL)
 			return;
-		if (delay == NULL)
-			delay = grant_delay(f, JOB_IMPORT_DELAY_MS);
+		ms = get_import_delay_ms(f, get_name(open));
+		if (delay == NULL || delay->ttl != ms)
+			delay = grant_delay(f, ms);
 		delay_job(&(struct job_change){f, get_name(open), rev}, delay);
 	}
 }
@@ -404,19 +423,36 @@ record_attempt(const struct job_change *j, const struct kv_args *a)
 	return a->delay > 0;
 }
 
+/* Leave the success of a job in the history, in a revision of its own. */
+static void
+record_success(struct fsm *f, struct job_name name)
+{
+	const struct job_change j = begin_change(f, name);
+	struct job_attempts attempts = jobmethods_attempts(f, name);
+
+	if (find_part(f, name, JOB_PART_OPEN) == NULL)
+		return;
+	attempts.status = 0;
+	attempts.ended = f->time;
+	update_attempts(&j, &attempts);
+}
+
 enum wire_status
 jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	const struct job_change j =
-	    begin_change(f, (struct job_name){a->key, a->id});
+	const struct job_name name = {a->key, a->id};
 	struct take_result next = {NULL, 0};
+	struct job_change j;
 	struct lease *lease;
 	bool is_delayed = false, has_claim;
 
 	if (!job_key_is_queue(a->key))
 		return fail_queue(err);
-	lease = find_claim(f, j.name, a->claim);
+	if (a->status == 0)
+		record_success(f, name);
+	j = begin_change(f, name);
+	lease = find_claim(f, name, a->claim);
 	has_claim = lease != NULL;
 	/* A job that has succeeded is done even if its claim has expired.  A
 	 * later attempt keeps its claim, so that it is not killed halfway. */

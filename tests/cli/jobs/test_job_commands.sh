@@ -74,6 +74,13 @@ must_fail "a missing interpreter stops the worker" 127 \
 like "the error names the interpreter" "$(cat "$T/err")" "*interpreter*"
 must_fail "a script that disappears stops the worker" 127 \
     raftctl job run --drain start -- ./removed
+must_fail "a closed output stops the worker" 74 \
+    into_closed_pipe raftctl job run --drain --delay 0s start -- echo
+seq 20 | raftctl job add files
+must_fail "a lack of descriptors stops the worker" 71 \
+    prlimit --nofile=24 raftctl job run --drain -P 20 files -- sleep 0.5
+is "the error names the descriptors" "$(sort -u "$T/err")" \
+    "raftctl: cannot start a process: Too many open files"
 is "a command that cannot start uses no attempt" \
     "$(field start '.state, .attempts')" "waiting 0 waiting 0"
 
@@ -128,6 +135,36 @@ kill -s KILL $worker
 # shellcheck disable=SC2046 # several
 ok "all commands end when their worker is killed" wait_for 5 gone $(cat begun)
 
+raftctl job add twice x
+sh -c 'exec raftctl job run --ttl 60s twice -- \
+    sh -c "kill -s STOP $$; echo \$PPID >twice"' &
+worker=$!
+child $worker
+is_idle() { [ -s twice ] && ! pgrep -P "$(cat twice)"; }
+wait_for 30 is_idle
+for signal in TERM HUP CONT; do kill -s $signal $worker; done
+wait $worker
+is "a worker reports its job even after two signals" "$(field twice .state)" ""
+
+# A stopped guard finds the request to start a command when it is too late.
+raftctl job add late first
+raftctl job run --ttl 1s late -- sh -c 'echo $PPID >late' 2>/dev/null &
+worker=$!
+child $worker
+is_late() { [ "$(field late .state)" = "$1" ]; }
+wait_for 30 is_late ''
+guard=$(cat late)
+child "$guard"
+kill -s STOP "$guard"
+rm late
+raftctl job add late second
+wait_for 30 is_late running
+kill -s KILL $worker
+wait_for 30 is_late waiting
+kill -s CONT "$guard"
+wait_for 30 gone "$guard"
+ok "a command does not start after its claim has expired" test ! -e late
+
 # ---- a terminal
 
 python=$(find_python pty)
@@ -146,6 +183,38 @@ if [ -n "$python" ]; then
 	ok "a job can read from the terminal" \
 	    terminal asks 'yes\r' 'got yes' -- raftctl job run --drain tty -- \
 	    sh -c 'echo as""ks; read -r a </dev/tty; echo "got $a"'
+	echo 'echo asks; while read -r a && [ "$a" ]; do echo "got $a"; done' \
+	    '</dev/tty' | script asks
+	raftctl job add redirected x
+	ok "a job can read from the terminal if the worker does not" \
+	    terminal asks 'one\r\r' 'got one' -- \
+	    sh -c 'exec raftctl job run --drain redirected -- ./asks </dev/null'
+	typed() { # STEP...
+		terminal 'ready ' "$@" 'ready ' 'exit\r' '' -- \
+		    env PS1='ready ' bash --noprofile --norc -i
+	}
+	raftctl job add suspended x
+	ok "fg resumes a job that has got ^Z from the terminal" typed \
+	    'raftctl job run --drain --ttl 60s suspended -- ./as""ks\r' \
+	    asks 'one\r' 'got one' '\x1a' Stopped '' 'ready ' 'fg\r' \
+	    'raftctl job' 'two\r' 'got two' '\r'
+	script turns <<'END'
+await() { for _ in $(seq 600); do "$@" && return; sleep 0.1; done; }
+is_stopped() { ps -o stat= -p "$(cat second)" | grep -q T; }
+[ "$RAFT_JOB_VALUE" = 1 ] || { echo $$ >second && await test -e first; }
+echo asks; read -r a </dev/tty; touch first
+[ "$RAFT_JOB_VALUE" = 2 ] || { await test -s second; await is_stopped; }
+echo "got $a"
+END
+	seq 2 | raftctl job add turns
+	ok "parallel jobs take turns at the terminal" typed \
+	    'raftctl job run --drain -P 2 turns -- ./turns\r' \
+	    asks 'one\r' 'got one' 'two\r' 'got two' ''
+	raftctl put watched x
+	terminal asks 'one\r' 'got one' '\x03' '' -- env --default-signal=INT \
+	    bash -c 'raftctl watch --initial watched -- ./asks; touch next'
+	ok "^C for a handler that has the terminal ends the calling script" \
+	    test ! -e next
 else
 	skip "a terminal" "python3 is missing"
 fi
