@@ -16,6 +16,8 @@
 #define ID_LEN 21
 #define ID_REV_LEN 16
 
+static const char missing[] = "missing"; /* the state of an unknown job */
+
 struct awaited {
 	const struct queue *queue;
 	struct mp_span id;
@@ -152,7 +154,7 @@ infer_success(struct awaited *j)
 	st = get_part(j, JOB_PART_TAKEN, j->deleted_rev, &r);
 	if (st != WIRE_OK || r.exists)
 		return st;
-	/* A job that has failed loses both keys, too, and can be removed later. */
+	/* A failed job loses both keys, too, and can be removed later. */
 	st = get_part(j, JOB_PART_FAILED, j->deleted_rev, &r);
 	j->row.is_done = st == WIRE_OK && !r.exists;
 	return st;
@@ -169,7 +171,7 @@ explain_absence(struct awaited *j, uint64_t rev)
 		st = read_changes(j, 0);
 	if (st != WIRE_OK || j->deleted_rev == 0) {
 		if (st == WIRE_OK)
-			j->row.state = j->was_found ? "removed" : "missing";
+			j->row.state = j->was_found ? "removed" : missing;
 		return st;
 	}
 	st = read_attempts(j, j->deleted_rev - 1);
@@ -244,7 +246,7 @@ check_job(struct awaited *j)
 		return st;
 	/* The job has ended long ago, and has not failed. */
 	j->row = (struct job_row){.id = j->id,
-	    .state = j->append_rev != 0 ? "done" : "missing",
+	    .state = j->append_rev != 0 ? "done" : missing,
 	    .is_done = j->append_rev != 0};
 	return WIRE_OK;
 }
@@ -294,7 +296,7 @@ await_jobs(const struct queue *q, char *const *ids)
 		    .row.id = id};
 
 		status = await_job(&j);
-		if (status < 0 && strcmp(j.row.state, "missing") == 0) {
+		if (status < 0 && j.row.state == missing) {
 			(void)cli_fail(q->cli, WIRE_ABSENT,
 			    "queue '%s' has no job '%s'", q->name, *ids);
 		} else if (status < 0) {

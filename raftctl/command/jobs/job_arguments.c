@@ -46,8 +46,9 @@ job_arguments(
 		error = put_word(&words, "%", "%", value);
 		count++;
 	}
-	*argv =
-	    error < 0 ? NULL : malloc((count + 1) * sizeof(char *) + words.len);
+	*argv = error < 0 || words.data == NULL
+		    ? NULL
+		    : malloc((count + 1) * sizeof(char *) + words.len);
 	if (*argv != NULL) {
 		p = memcpy(*argv + count + 1, words.data, words.len);
 		for (size_t i = 0; i < count; i++, p += strlen(p) + 1)

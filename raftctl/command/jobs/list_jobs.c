@@ -49,7 +49,7 @@ print_job(struct listing *l, const struct job_record *job, bool is_failed,
 	return job_table_add(l->queue->cli, &l->table, &row, l->now);
 }
 
-/* Merge the three parts that describe a job, with one page of each in memory. */
+/* Merge the three parts that describe a job.  Keep one page of each. */
 static int
 list_part(struct listing *l, enum job_part part)
 {

@@ -372,7 +372,7 @@ run_command(struct guard_state *w)
 	run_guard_loop(w);
 }
 
-/* Wait for the next command.  Return false if the owner has closed the guard. */
+/* Wait for the next command.  Return false if the guard was closed. */
 static bool
 await_command(struct guard_state *w, const struct guard_state *first)
 {

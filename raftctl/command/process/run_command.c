@@ -325,7 +325,7 @@ runner_close(struct runner *runner)
 	const int fd = event_get_fd(&runner->signals);
 	struct run *r;
 
-	/* A pending signal must not kill this process before it has finished. */
+	/* A pending signal must not kill this process when it is unblocked. */
 	signals_cb(fd, EV_READ, runner);
 	SLIST_FOREACH (r, &runner->runs, link) {
 		if (r->is_running)

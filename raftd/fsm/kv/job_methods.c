@@ -9,7 +9,7 @@
 #include "raftd/fsm/kv/lock_methods.h"
 
 #define USUAL_ATTEMPTS 3
-/* One command delays at most this many stuck jobs, and skips as many others. */
+/* most stuck jobs that a command delays, and most other jobs that it skips */
 #define WORK_MAX 256
 #define BYTES_A_WORK 4096 /* moving this much of a value counts as one job */
 /* The leases of claims have IDs from here to FSM_NUMBER_MAX. */

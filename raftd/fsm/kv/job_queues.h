@@ -10,7 +10,7 @@
 struct queue_summary {
 	struct mp_span prefix, name;
 	uint64_t waiting, running, delayed, failed;
-	/* replicated time since which the next job waits; 0: none, or unknown */
+	/* replicated time since which the next job waits, or 0 */
 	uint64_t since;
 };
 

@@ -216,7 +216,9 @@ list_job(struct job_index *x, struct queue_counts *q, struct job_pair job)
 	if (c == NULL)
 		return false;
 	*c = make_claim(job.taken);
-	RB_INSERT(job_claim_tree, &x->claims, c);
+	/* The ID makes each claim unique. */
+	if (RB_INSERT(job_claim_tree, &x->claims, c) != NULL)
+		abort();
 	return true;
 }
 
@@ -293,14 +295,31 @@ job_index_remove(struct fsm *f, const struct record *r)
 	update(f, (struct record *)(uintptr_t)r, false);
 }
 
+static void
+free_claims(struct job_claim *c)
+{
+	if (c == NULL)
+		return;
+	free_claims(RB_LEFT(c, node));
+	free_claims(RB_RIGHT(c, node));
+	free(c);
+}
+
+static void
+free_queues(struct queue_counts *q)
+{
+	if (q == NULL)
+		return;
+	free_queues(RB_LEFT(q, node));
+	free_queues(RB_RIGHT(q, node));
+	free(q);
+}
+
 void
 job_index_release(struct job_index *x)
 {
-	/* The records may be freed already, but RB_REMOVE compares no keys. */
-	while (!RB_EMPTY(&x->claims))
-		free_claim(x, RB_ROOT(&x->claims));
-	while (!RB_EMPTY(&x->queues))
-		free_queue(x, RB_ROOT(&x->queues));
+	free_claims(RB_ROOT(&x->claims));
+	free_queues(RB_ROOT(&x->queues));
 	tree_release(&x->waiting);
 	tree_release(&x->stuck);
 }
@@ -312,18 +331,21 @@ is_listed(
     const struct fsm *f, const struct record *open, const struct record *taken)
 {
 	struct job_index *x = searchable(&f->jobs);
-	const struct tree *tree = get_tree(x, get_state(taken));
+	const enum job_state state = get_state(taken);
 	struct job_claim probe, *c;
+	const struct tree *tree;
 	struct tree_path path;
 
-	if (tree != NULL) {
-		tree_find(tree, record_key(open), record_key_len(open), &path);
-		return path.found && tree_record(tree, &path) == open;
+	if (state == JOB_IS_DELAYED)
+		return true;
+	if (state == JOB_IS_RUNNING) {
+		probe = make_claim(taken);
+		c = RB_FIND(job_claim_tree, &x->claims, &probe);
+		return c != NULL && c->taken == taken;
 	}
-	probe = make_claim(taken);
-	c = RB_FIND(job_claim_tree, &x->claims, &probe);
-	return get_state(taken) == JOB_IS_DELAYED ||
-	       (c != NULL && c->taken == taken);
+	tree = get_tree(x, state);
+	tree_find(tree, record_key(open), record_key_len(open), &path);
+	return path.found && tree_record(tree, &path) == open;
 }
 
 bool

@@ -43,7 +43,7 @@ struct job_index {
 	struct job_queue_tree queues;
 	struct job_claim_tree claims;
 	struct tree waiting, stuck; /* `open` records */
-	/* grows when a job becomes available, or a queue has no more open job */
+	/* grows when a job becomes available, or no job of a queue is open */
 	uint64_t changes;
 };
 

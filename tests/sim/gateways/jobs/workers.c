@@ -28,6 +28,7 @@ struct sim_worker {
 	bool has_reply;
 	struct wire_error error;
 	struct mp_buf result;
+	uint64_t call_ns; /* start of the last call */
 	uint64_t timer_ns, fault_ns, paused_until;
 	/* the command; `fate` is NULL if none is running */
 	struct job_fate *fate;
@@ -89,6 +90,7 @@ env_call(struct job_slot *s, const char *method, struct mp_span params,
 		k->client = raftd_client_new(w, &hello, &k->paused_until);
 	}
 	w->requests++;
+	k->call_ns = w->now;
 	raftd_client_call(k->client, &(struct upstream_call){.method = method,
 					 .params = params,
 					 .flags = flags,
@@ -114,6 +116,11 @@ env_set_deadlines(struct job_slot *s)
 	const uint64_t kill_ns =
 	    s->kill_ns > now + BOOT_NS ? s->kill_ns - BOOT_NS : now;
 
+	/* The servers may have applied the last call at the moment it began. */
+	if (s->kill_ns > BOOT_NS + k->call_ns + k->options.ttl_ms * SIM_MS)
+		world_fail(k->task->world,
+		    "jobs: a command may outlive the claim of job %s",
+		    s->job.id);
 	/* After SIGTERM, the guard accepts only an earlier deadline. */
 	if (k->fate == NULL || now >= k->end_ns ||
 	    (now >= k->term_ns && s->kill_ns != 0))
@@ -196,7 +203,7 @@ cause_fault(struct sim_worker *k)
 	return kind < 4;
 }
 
-/* Handle the next event, or wait for one.  Return false if the worker is gone. */
+/* Handle or await the next event.  Return false if the worker is gone. */
 static bool
 handle_event(struct sim_worker *k)
 {
