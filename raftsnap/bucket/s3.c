@@ -419,7 +419,8 @@ report_refusal(const struct s3_request *q)
 	fprintf(stderr, "raftsnap: '%s': HTTP status %ld%s%s%s%s\n", q->name,
 	    code, what[0] != '\0' ? ": " : "", what, why[0] != '\0' ? ": " : "",
 	    why);
-	if (is_denied && account.signer.key == NULL)
+	/* Some stores refuse an unsigned request with status 400. */
+	if ((is_denied || code == 400) && account.signer.key == NULL)
 		fprintf(stderr,
 		    "raftsnap: no credentials found: set AWS_ACCESS_KEY_ID and "
 		    "AWS_SECRET_ACCESS_KEY, or use a profile: %s\n",

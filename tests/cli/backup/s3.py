@@ -23,6 +23,7 @@ All buckets exist, except "none".  These words in a path have special effects:
 		RequestTimeout, then status 502, then status 429
 	busy	each request fails, and the first asks for a pause of 2 seconds
 	moving	the object is replaced after each GET
+	terse	an unsigned request gets status 400, as from "rclone serve s3"
 """
 import base64
 import calendar
@@ -125,6 +126,7 @@ def canonical_headers(h, signed):
 
 def check_signature(h, path, body):
     if "Authorization" not in h.headers:
+        require("terse" not in path, 400, "UnsupportedAlgorithm")
         return require(path.startswith("/public/"), 403, "AccessDenied")
     fields = AUTHORIZATION.fullmatch(h.headers["Authorization"])
     require(fields, 400, "AuthorizationHeaderMalformed")

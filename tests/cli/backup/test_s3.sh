@@ -102,6 +102,9 @@ must_fail "verify without an access key exits with 77" 77 \
     env -u AWS_ACCESS_KEY_ID raftsnap verify s3://b/one
 like "the error says where raftsnap looked for credentials" "$(cat "$T/err")" \
     "*no credentials found*AWS_ACCESS_KEY_ID*$T/credentials*"
+like "the error says so also if the store refuses with status 400" \
+    "$(env -u AWS_ACCESS_KEY_ID raftsnap verify s3://b/terse 2>&1)" \
+    "*HTTP status 400*no credentials found*"
 ok "save to a public bucket needs no access key" env -u AWS_ACCESS_KEY_ID \
     raftsnap save "$T/one" s3://public/locked
 cat >"$T/credentials" <<END
