@@ -270,8 +270,11 @@ START_TEST(test_impossible_configurations_are_refused)
 
 	ck_assert_int_eq(reread_config(&e), -EPROTO); /* no member */
 	e.config.count = 2;
-	e.config.member[0] = (struct raft_member){1, RAFT_VOTER_NEW};
-	e.config.member[1] = (struct raft_member){2, RAFT_VOTER_NEW};
+	/* Assign single fields, because reread_config() compares padding. */
+	for (unsigned i = 0; i < e.config.count; i++) {
+		e.config.member[i].id = i + 1;
+		e.config.member[i].voter = RAFT_VOTER_NEW;
+	}
 	ck_assert_int_eq(reread_config(&e), 0);
 	e.config.joint = true; /* without an old half */
 	ck_assert_int_eq(reread_config(&e), -EPROTO);
