@@ -64,7 +64,9 @@ put_each_queue(const struct host *h, struct mp_buf *b, put_fn *put)
 void
 job_metrics_put(const struct host *h, struct mp_buf *b)
 {
-	if (h->ops != &kv_ops)
+	struct queue_summary first = {0};
+
+	if (h->ops != &kv_ops || !job_queues_next(h->fsm, &first))
 		return;
 	metric_begin(b, depth, "gauge", "Number of jobs by queue and state.");
 	put_each_queue(h, b, put_depth);

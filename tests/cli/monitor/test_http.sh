@@ -40,6 +40,7 @@ lab -n 3 -- --http 127.0.0.1:0 --name 'say "hi"\' --unsafe-early-vote \
 all_synced() {
 	raftctl members -j | jq -se 'map(.lag_entries) == [0, 0, 0]'
 }
+raftctl job add queue job >/dev/null # for the metrics of queues
 i=0
 while [ $i -lt 10 ]; do
 	i=$((i + 1))
@@ -117,7 +118,7 @@ writes() {
 	done
 	echo $w
 }
-is "each write is counted once in the cluster" "$(writes)" 10
+is "each write is counted once in the cluster" "$(writes)" 11
 ok "the metrics count at least 10 syncs" [ \
     "$(told "$l" raftd_fsync_duration_seconds_count)" -ge 10 ]
 space() {
