@@ -201,7 +201,7 @@ list_job(struct job_index *x, struct queue_counts *q, struct job_pair job)
 	const enum job_state state = get_state(job.taken);
 	struct tree *tree = get_tree(x, state);
 	struct tree_path path;
-	struct job_claim *c;
+	struct job_claim *c, *twin;
 
 	q->count[state]++;
 	if (tree != NULL) {
@@ -216,9 +216,8 @@ list_job(struct job_index *x, struct queue_counts *q, struct job_pair job)
 	if (c == NULL)
 		return false;
 	*c = make_claim(job.taken);
-	/* The ID makes each claim unique. */
-	if (RB_INSERT(job_claim_tree, &x->claims, c) != NULL)
-		abort();
+	twin = RB_INSERT(job_claim_tree, &x->claims, c);
+	assert(twin == NULL); /* the ID makes each claim unique */
 	return true;
 }
 
