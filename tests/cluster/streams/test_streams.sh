@@ -169,9 +169,15 @@ load big 40000
 archived() {
 	ls "$RAFT_LAB/$1/groups/$number/archive/wal" 2>/dev/null | wc -l
 }
+# Print the first archived segment that has records of the topic big.
+big_segment() { # ID
+	grep -ls abcdefghijkl "$RAFT_LAB/$1/groups/$number"/archive/wal/*.wal |
+	    head -n 1
+}
 is_archived() {
 	for id in 1 2 3; do
-		[ "$(archived $id)" -gt 5 ] || return 1
+		[ "$(archived $id)" -gt 5 ] && [ -n "$(big_segment $id)" ] ||
+		    return 1
 	done
 }
 ok "all servers move old segments into the archive" wait_for 30 is_archived
@@ -198,14 +204,16 @@ same_hash() {
 ok "all replicas have the same state after kill -9 of all servers" \
     wait_for 30 same_hash
 
-# Damage an archived segment.  Another member still has its records.
+# Damage an archived record that another member still has.  Its position
+# depends on how the writes were batched.
 rotten=$(raftctl group ls -j | jq '(.servers - [.leader])[0]')
 raftlab kill "$rotten"
 dir=$RAFT_LAB/$rotten/groups/$number
-segment=$dir/archive/wal/$(ls "$dir/archive/wal" | sed -n 3p)
+segment=$(big_segment "$rotten")
+at=$(grep -abo -m 1 abcdefghijkl "$segment" | sed -n '1s/:.*//p')
 cp "$segment" "$T/segment"
 printf 'this is not what stood there' |
-    dd of="$segment" bs=1 seek=9000 conv=notrunc 2>/dev/null
+    dd of="$segment" bs=1 seek="$at" conv=notrunc 2>/dev/null
 must_fail "raftwal check exits with 4 if an archived segment is damaged" 4 \
     raftwal check -d "$dir"
 ok "raftwal repair --from-peer repairs the archived segment" \
