@@ -4,7 +4,7 @@
  * If fifty idle workers each proposed `job.take` when a job arrives, 49 entries
  * would have no effect.  The leader therefore parks such a command, and
  * releases only as many as the applied state has work for, oldest first.  A
- * command whose time is up gets the result "no work" without an entry.
+ * command that times out gets the result "no work" without an entry.
  *
  * Parking only decides when a command is proposed.  The state machine decides
  * who gets which job when it applies the entry, so a stale view is harmless.
@@ -24,7 +24,7 @@
 #define PARK_MS_MAX 1000
 
 /*
- * Release parked commands that have work, and park new ones that have none.
+ * Release each parked command that has work.  Park new commands without work.
  * If this server does not lead, release all, so that they are forwarded.
  */
 void parked_turn(struct host *);
