@@ -439,7 +439,9 @@ enum fsm_method_kind {
 #define FSM_LEVEL_BOUNDS 7 /* bounds on appends and on the work of an entry */
 #define FSM_LEVEL_FENCES 8 /* rights and fences are checked by apply() */
 #define FSM_LEVEL_COPIES 9 /* stream groups copy old records forward */
-#define FSM_LEVEL_LAST 10  /* highest level that this program knows */
+/* topics have an identity, and a job waits until it is due */
+#define FSM_LEVEL_IDENTITY 11
+#define FSM_LEVEL_LAST 11 /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */
 #define FSM_NUMBER_MAX (UINT64_C(1) << 53)
 #define FSM_HISTORY_WEIGHT (8u * 1024 * 1024)
