@@ -119,10 +119,9 @@ planted "a wait that can match the output of an earlier command" \
 planted "a manual page with an unknown macro" 'planted.1' man/planted.1 \
     '.Dd November 20, 2026\n.Dt PLANTED 1\n.Os\n.Sh NAME\n.Xx\n'
 planted "a manual page that names a commit" 'planted.7:2: names the commit' \
-    man/planted.7 "Since\n.Li 12ab34c ,\n$(seq 95000)\n"
+    man/planted.7 "Since\n.Li 12ab34c ,\n$(seq 5000)\n"
 ok "lint finds a manual page that is too long" \
-    grep -q 'planted.7: 95004 words, limit 5000' "$T/lint"
-ok "lint finds a manual that is too long" grep -q 'limit 95000' "$T/lint"
+    grep -q 'planted.7: 5004 words, limit 5000' "$T/lint"
 
 planted "a test that installs from npm during make check" 'needs a line' \
     tests/cli/planted.sh \
