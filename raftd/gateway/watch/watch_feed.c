@@ -352,9 +352,13 @@ handle_event(struct watch *w, struct mp_cur event, bool more)
 	 * raftd sends these events again. */
 	if (more || (w->is_catching_up && w->events.len < BATCH_LEN))
 		return;
-	if (rev > w->sent_rev)
-		w->sent_rev = rev;
-	watch_send_events(w, rev);
+	/* raftd can end a watch within a revision.  Its notice then names an
+	 * earlier revision, and handle_end() drops the collected events. */
+	if (w->events.len == 0 || w->events_rev <= rev) {
+		if (rev > w->sent_rev)
+			w->sent_rev = rev;
+		watch_send_events(w, rev);
+	}
 	if (mp_span_eq(type, "end"))
 		handle_end(w, &m);
 	else if (mp_span_eq(type, "progress"))
