@@ -66,6 +66,11 @@ read_message(struct exchange *x)
 	}
 	if (left - RPC_PREFIX_LEN < len)
 		return 0;
+	/* The length may be wrong, and a part of a message can look valid. */
+	if (!r->method->is_stream && left - RPC_PREFIX_LEN > len) {
+		rpc_end(x, GRPC_INTERNAL, "data after the message");
+		return -1;
+	}
 	x->in_read += RPC_PREFIX_LEN + len;
 	/* Ignore further messages if the method takes only one. */
 	if (r->is_taken)
@@ -119,14 +124,32 @@ input_call(struct exchange *x)
 		rpc_end(x, GRPC_INTERNAL, "incomplete message");
 }
 
+/*
+ * Return true if the input of a gRPC stream has ended within a message, or
+ * before the only message of its method.  Call this after all complete messages
+ * were read.
+ */
+static bool
+lacks_input(struct exchange *x)
+{
+	const struct rpc *r = rpc_of(x);
+
+	return x->in_ended && !r->is_json &&
+	       (x->in_read < x->in.len ||
+		   (!r->method->takes_many && !r->is_taken));
+}
+
 static void
 input_stream(struct exchange *x)
 {
 	struct rpc *r = rpc_of(x);
+	int got = 1;
 
-	while (!x->out_ended && x->reply == NULL && !r->is_input_paused)
-		if ((r->is_json ? read_json(x) : read_message(x)) <= 0)
-			break;
+	while (
+	    got > 0 && !x->out_ended && x->reply == NULL && !r->is_input_paused)
+		got = r->is_json ? read_json(x) : read_message(x);
+	if (got == 0 && lacks_input(x))
+		rpc_end(x, GRPC_INTERNAL, "incomplete message");
 	if (x->in_ended && !x->out_ended && x->reply == NULL &&
 	    !r->owes_responses && !r->method->outlives_input)
 		rpc_end(x, GRPC_OK, "");

@@ -189,6 +189,9 @@ struct exchange {
 	int32_t stream;
 	bool is_started, is_deferred, is_drained;
 	bool has_long_header; /* the request header is too long */
+	/* HTTP/2: the request has a valid or an invalid Content-Length */
+	bool has_length, has_bad_length;
+	uint64_t length_left; /* announced bytes that have not arrived */
 	TAILQ_ENTRY(exchange) drained, open;
 	/* the callback of the outstanding call also handles errors */
 	bool handles_errors;

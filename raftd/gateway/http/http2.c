@@ -2,7 +2,8 @@
  * http2.c - HTTP/2 (RFC 9113), with libnghttp2.
  *
  * The library handles frames, headers and flow control.  Each HTTP/2 stream is
- * one exchange.
+ * one exchange.  The library does not compare a body with its Content-Length,
+ * see open_session(), so this file does (RFC 9113, 8.1.1).
  *
  * A process that drains sends GOAWAY twice (RFC 9113, 6.8).  The first one only
  * asks the client to begin no more requests.  A ping follows.  When the client
@@ -14,7 +15,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
+#include "raftctl/lib/base/units.h"
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/http/detect_http.h"
 #include "raftd/gateway/http/exchange.h"
@@ -87,6 +90,18 @@ on_begin_headers(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 	return 0;
 }
 
+/* Read Content-Length.  As over HTTP/1.1, a repeated header is invalid. */
+static void
+read_length(struct exchange *x, const uint8_t *value, size_t len)
+{
+	/* The library terminates each value with a NUL. */
+	const char *text = (const char *)value;
+
+	x->has_bad_length |= x->has_length || strlen(text) != len ||
+			     units_u64(text, &x->length_left) < 0;
+	x->has_length = true;
+}
+
 static int
 on_header(nghttp2_session *session, const nghttp2_frame *f, const uint8_t *name,
     size_t name_len, const uint8_t *value, size_t len, uint8_t flags, void *arg)
@@ -111,6 +126,9 @@ on_header(nghttp2_session *session, const nghttp2_frame *f, const uint8_t *name,
 	} else if (name_len == 10 && memcmp(name, ":authority", 10) == 0)
 		ret = exchange_store_header(
 		    x, "host", 4, (const char *)value, len);
+	else if (name_len == 14 &&
+		 strncasecmp((const char *)name, "content-length", 14) == 0)
+		read_length(x, value, len);
 	else if (name_len > 0 && name[0] != ':')
 		ret = exchange_store_header(
 		    x, (const char *)name, name_len, (const char *)value, len);
@@ -188,6 +206,15 @@ send_final_goaway(struct conn *c)
 	conn_mark_dirty(c);
 }
 
+static void
+end_body(struct exchange *x)
+{
+	if (x->length_left > 0)
+		exchange_refuse(x, WIRE_USAGE,
+		    "the request body is shorter than its Content-Length");
+	exchange_input_end(x);
+}
+
 static int
 on_frame(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 {
@@ -210,13 +237,16 @@ on_frame(nghttp2_session *session, const nghttp2_frame *f, void *arg)
 		if (x->has_long_header)
 			exchange_refuse(
 			    x, WIRE_TOO_LARGE, "request header too long");
+		else if (x->has_bad_length)
+			exchange_refuse(
+			    x, WIRE_USAGE, "invalid Content-Length");
 		else if (x->path == NULL) /* CONNECT has no path */
 			return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
 		else
 			exchange_start(x);
 	}
 	if (f->hd.flags & NGHTTP2_FLAG_END_STREAM)
-		exchange_input_end(x);
+		end_body(x);
 	return 0;
 }
 
@@ -228,8 +258,14 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
 
 	(void)session;
 	(void)flags;
-	if (x != NULL)
-		exchange_input(x, p, len);
+	if (x == NULL)
+		return 0;
+	if (x->has_length && len > x->length_left)
+		exchange_refuse(x, WIRE_USAGE,
+		    "the request body is longer than its Content-Length");
+	else if (x->has_length)
+		x->length_left -= len;
+	exchange_input(x, p, len);
 	return 0;
 }
 
