@@ -443,6 +443,20 @@ auth_call(struct exchange *x, const char *method, struct mp_buf *params,
 }
 
 void
+auth_probe(struct exchange *x, const char *method, struct mp_buf *params,
+    uint32_t timeout_ms, exchange_reply_cb *cb)
+{
+	struct upstream *self = x->gateway->self;
+	const struct auth_call_options opt = {.method = method,
+	    .flags = CLIENT_READ,
+	    .timeout_ms = timeout_ms,
+	    .caller = self != NULL ? &self->caller : NULL};
+
+	assert(x->auth.is_public);
+	begin_next_call(x, opt, params, cb);
+}
+
+void
 auth_poll(struct exchange *x, struct mp_buf *params, uint32_t timeout_ms,
     exchange_reply_cb *cb, void (*restart)(struct exchange *))
 {

@@ -55,8 +55,15 @@ bool auth_is_outdated(const struct client_reply *);
 void auth_call(struct exchange *, const char *method, struct mp_buf *params,
     unsigned flags, uint32_t timeout_ms, exchange_reply_cb *);
 /*
- * Do the same for watch.next, whose parameters contain the time to wait.  If
- * the table has changed, call restart() instead of repeating the call.
+ * Do the same for a read of a public request, but with the rights of the server
+ * instead of those of the client.  The client must not get the result.
+ */
+void auth_probe(struct exchange *, const char *method, struct mp_buf *params,
+    uint32_t timeout_ms, exchange_reply_cb *);
+/*
+ * Do the same as auth_call() for watch.next, whose parameters contain the time
+ * to wait.  If the table has changed, call restart() instead of repeating the
+ * call.
  */
 void auth_poll(struct exchange *, struct mp_buf *params, uint32_t timeout_ms,
     exchange_reply_cb *, void (*restart)(struct exchange *));

@@ -12,7 +12,6 @@
 #include "raftd/gateway/gateway.h"
 #include "raftd/gateway/grpc/rpc.h"
 #include "raftd/gateway_common/reply.h"
-#include "raftd/gateway_common/upstream.h"
 
 #define PARAMETER_MAX 128 /* longer query parameters are ignored */
 #define TEXT_MAX 512
@@ -108,6 +107,8 @@ send_healthy(struct exchange *x)
 
 	exchange_set_status(
 	    x, 200, p->is_json ? "application/json" : "text/plain");
+	/* Name the only group that was checked.  The body must be etcd's. */
+	exchange_add_header(x, "raftkit-checked-group", "1");
 	if (!p->is_json && p->is_verbose)
 		put_checks(x, "");
 	put_string(
@@ -210,19 +211,14 @@ read_result(struct probe *p, const struct client_reply *r)
 static void run_checks(struct exchange *);
 
 static void
-on_check(const struct client_reply *r, void *ctx)
+on_check(struct exchange *x, const struct client_reply *r)
 {
-	struct exchange *x = ctx;
-
-	if (exchange_end_wait(x)) {
-		if (r->status != WIRE_OK)
-			send_error(x, r->status);
-		else if (!read_result(x->state, r))
-			send_error(x, WIRE_PROTOCOL_ERROR);
-		else
-			run_checks(x);
-	}
-	exchange_resume(x);
+	if (r->status != WIRE_OK)
+		send_error(x, r->status);
+	else if (!read_result(x->state, r))
+		send_error(x, WIRE_PROTOCOL_ERROR);
+	else
+		run_checks(x);
 }
 
 /* Write the parameters of the call for a check, and return its method. */
@@ -248,19 +244,11 @@ pack_check(struct mp_buf *b, unsigned check)
 static void
 start_check(struct exchange *x)
 {
-	struct upstream *self = x->gateway->self;
-	struct auth_call_options call = {.flags = CLIENT_READ,
-	    .timeout_ms = HEALTH_MS,
-	    .caller = self != NULL ? &self->caller : NULL,
-	    .cb = on_check,
-	    .ctx = x};
 	struct mp_buf b;
+	const char *method = pack_check(&b, next_check(x->state));
 
-	if (!exchange_begin_wait(x))
-		return;
-	call.method = pack_check(&b, next_check(x->state));
-	if (!auth_begin_call(x, &call, &b))
-		on_check(&(struct client_reply){.status = WIRE_BUSY}, x);
+	x->handles_errors = true;
+	auth_probe(x, method, &b, HEALTH_MS, on_check);
 }
 
 static void

@@ -19,7 +19,10 @@ struct health_watcher {
 	uint64_t sent_status; /* last status that the client received */
 };
 
-/* Check raftd by reading a key.  The callback also receives errors. */
+/*
+ * Check raftd by reading a key.  The callback also receives errors.  Use the
+ * rights of the server, because raftd denies a read even without a leader.
+ */
 static void
 health_query(struct exchange *x, exchange_reply_cb *cb)
 {
@@ -31,18 +34,7 @@ health_query(struct exchange *x, exchange_reply_cb *cb)
 	mp_put_map(&b, 1);
 	mp_put_kv_str(&b, "read", "linearizable");
 	x->handles_errors = true;
-	auth_call(x, "get", &b, CLIENT_READ, HEALTH_MS, cb);
-}
-
-/*
- * Return true if the reply shows that raftd is serving requests.  WIRE_DENIED
- * counts as healthy, because raftd works and the client merely lacks permission
- * to read the key.
- */
-static bool
-health_is_served(const struct client_reply *r)
-{
-	return r->status == WIRE_OK || r->status == WIRE_DENIED;
+	auth_probe(x, "get", &b, HEALTH_MS, cb);
 }
 
 static void
@@ -57,7 +49,7 @@ on_health_check(struct exchange *x, const struct client_reply *r)
 {
 	struct mp_buf b;
 
-	put_status(&b, health_is_served(r) ? SERVING : NOT_SERVING);
+	put_status(&b, r->status == WIRE_OK ? SERVING : NOT_SERVING);
 	rpc_reply(x, &b);
 }
 
@@ -77,7 +69,7 @@ health_check(struct exchange *x, struct pb m)
 static void
 on_health_poll(struct exchange *x, const struct client_reply *r)
 {
-	uint64_t status = health_is_served(r) ? SERVING : NOT_SERVING;
+	uint64_t status = r->status == WIRE_OK ? SERVING : NOT_SERVING;
 	struct health_watcher *w = rpc_of(x)->stream;
 	struct mp_buf b;
 
