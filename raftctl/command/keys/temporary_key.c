@@ -6,13 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftctl/command/process/lease_times.h"
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/child.h"
 
 #define MS_NS UINT64_C(1000000)
 /*
- * Timeout of one request.  It is short, because this process cannot handle
+ * Timeout of one request while the command runs.  It is short, because this process cannot handle
  * signals or the command's exit while it waits for a response.
  */
 #define ASK_MS_MAX 1000
@@ -24,6 +25,7 @@ struct temporary_key {
 	/* lease of the key, or 0 if the key is missing or another client has
 	 * changed it */
 	uint64_t lease;
+	uint64_t sent_ns; /* time at which the last renewal or put was sent */
 	uint64_t renewal_ns; /* time of the next renewal or put */
 	bool is_lost;	     /* the key is lost, and this was reported */
 };
@@ -32,9 +34,9 @@ struct temporary_key {
 
 /* Call a method with the lease as its only parameter. */
 static enum wire_status
-call_with_lease(struct temporary_key *k, const char *method)
+call_with_lease(struct temporary_key *k, const char *method, uint64_t limit_ms,
+    struct client_answer *a)
 {
-	struct client_answer a;
 	struct mp_buf b;
 	enum wire_status st;
 
@@ -43,10 +45,10 @@ call_with_lease(struct temporary_key *k, const char *method)
 	mp_put_u64(&b, k->lease);
 	mp_put_map(&b, 0);
 	cli_restart_timeout(k->cli);
-	st =
-	    cli_try_call(k->cli, method, &b, CLIENT_IDEMPOTENT, ASK_MS_MAX, &a);
+	k->sent_ns = boot_ns();
+	st = cli_try_call(k->cli, method, &b, CLIENT_IDEMPOTENT, limit_ms, a);
 	mp_buf_release(&b);
-	mp_buf_release(&a.result);
+	mp_buf_release(&a->result);
 	return st;
 }
 
@@ -97,6 +99,7 @@ put_temporary_key(
 	if (k->options->if_absent)
 		mp_put_kv_bool(&b, "if_absent", true);
 	cli_restart_timeout(k->cli);
+	k->sent_ns = boot_ns();
 	st = cli_try_call(k->cli, "put", &b, CLIENT_SESSION, limit_ms, a);
 	mp_buf_release(&b);
 	if (st != WIRE_OK)
@@ -117,6 +120,14 @@ set_next_renewal(struct temporary_key *k, uint64_t ms)
 	k->renewal_ns = boot_ns() + ms * MS_NS;
 }
 
+/* Count from the request, because the lease may be as old as the request. */
+static void
+plan_renewal(struct temporary_key *k)
+{
+	set_next_renewal(
+	    k, lease_renewal_ms(k->sent_ns, k->options->ttl_ms, boot_ns()));
+}
+
 /*
  * Store the key again after it has disappeared or another client has changed
  * it.
@@ -133,7 +144,7 @@ put_key_again(struct temporary_key *k)
 			fprintf(stderr, "raftctl: key '%s' was stored again\n",
 			    k->options->key);
 		k->is_lost = false;
-		set_next_renewal(k, k->options->ttl_ms / 3);
+		plan_renewal(k);
 		return;
 	}
 	set_next_renewal(
@@ -143,11 +154,13 @@ put_key_again(struct temporary_key *k)
 static void
 renew_key(struct temporary_key *k)
 {
+	struct client_answer a;
 	enum wire_status st =
-	    k->lease != 0 ? call_with_lease(k, "lease.renew") : WIRE_ABSENT;
+	    k->lease != 0 ? call_with_lease(k, "lease.renew", ASK_MS_MAX, &a)
+			  : WIRE_ABSENT;
 
 	if (st == WIRE_OK) {
-		set_next_renewal(k, k->options->ttl_ms / 3);
+		plan_renewal(k);
 	} else if (st != WIRE_ABSENT) {
 		set_next_renewal(k, RETRY_MS);
 	} else {
@@ -159,6 +172,20 @@ renew_key(struct temporary_key *k)
 		k->lease = 0;
 		put_key_again(k);
 	}
+}
+
+static void
+remove_key(struct temporary_key *k)
+{
+	struct client_answer a;
+	enum wire_status st =
+	    call_with_lease(k, "lease.revoke", UINT32_MAX, &a);
+
+	if (st != WIRE_OK && st != WIRE_ABSENT)
+		fprintf(stderr,
+		    "raftctl: the deletion of key '%s' was not confirmed, so "
+		    "it may remain for its time to live: %s\n",
+		    k->options->key, a.error.message);
 }
 
 /* ---- the command ------------------------------------------------------- */
@@ -195,13 +222,11 @@ run_with_temporary_key(struct cli *cli, const struct temporary_key_options *o)
 	else if (st != WIRE_OK)
 		status = cli_error(cli, &a.error);
 	else {
-		set_next_renewal(&k, o->ttl_ms / 3);
+		plan_renewal(&k);
 		(void)run_to_end(&run, &job, renew_cb, &k);
 		status = run.status;
-		/* Ignore errors: if the lease is not revoked, the key will
-		 * expire. */
 		if (k.lease != 0)
-			(void)call_with_lease(&k, "lease.revoke");
+			remove_key(&k);
 	}
 	mp_buf_release(&a.result);
 	child_end_by(run.signal, run.guard.has_terminal);

@@ -24,19 +24,29 @@
  * returns.
  */
 #define RETURN_MS 100
-#define RELEASE_MS 2000 /* timeout for revoking the lease */
+/*
+ * Timeout for revoking the lease if this client does not hold the lock, or gets
+ * a signal meanwhile.  Otherwise, -t applies if it is longer.
+ */
+#define RELEASE_MS 2000
 /*
  * timeout for revoking the lease of a lost lock; it is short, because the lease
  * has probably expired
  */
 #define LOST_MS 300
 #define RETRY_MS 50 /* pause after a failed renewal */
+/*
+ * Limit for the renewals before the command starts.  On a link that is too slow
+ * for the time to live, every renewal is late.
+ */
+#define EARLY_RENEWALS_MAX 3
 #define EXIT_LOST 125
 #define EXIT_OS 71
 
 enum hold_lock_state {
 	REQUESTING, /* the lock was requested, but no response has arrived */
 	WAITING,    /* in the queue of the lock */
+	CONFIRMING, /* granted, but the lease must be renewed first */
 	HOLDING,
 	RELEASING, /* revoking the lease */
 };
@@ -53,6 +63,11 @@ struct held_lock {
 	uint64_t requested_ns;
 	/* time at which the pending renewal was sent, or 0 */
 	uint64_t sent_ns;
+	uint64_t sent_lease; /* lease of that renewal */
+	/* time at which a server last reported that the lease was created or
+	 * the lock was granted */
+	uint64_t granted_ns;
+	unsigned early_renewals;
 	/* time at which the last successful renewal was sent */
 	uint64_t renewed_ns;
 	uint64_t started_ns;
@@ -70,17 +85,41 @@ struct held_lock {
 static void request_lock(struct held_lock *);
 static void wait_in_queue(struct held_lock *);
 static void renew_lease(struct held_lock *);
+static void confirm_lock(struct held_lock *, const struct client_reply *);
 
 /* ---- giving back the lock --------------------------------------------- */
+
+/* Give up the release.  The exit status stays that of the command. */
+static void
+abandon_release(struct held_lock *h, const char *cause)
+{
+	if (!h->is_lost)
+		fprintf(stderr,
+		    "raftctl: the release of lock '%s' was not confirmed, so "
+		    "it may block others for its time to live: %s\n",
+		    h->options->name, cause);
+	(void)event_base_loopbreak(h->base);
+}
 
 static void
 revoked_cb(const struct client_reply *reply, void *ctx)
 {
 	struct held_lock *h = ctx;
 
-	/* Ignore errors: if the lease was not revoked, it will expire. */
-	(void)reply;
-	(void)event_base_loopbreak(h->base);
+	if (reply->status == WIRE_OK || reply->status == WIRE_ABSENT)
+		(void)event_base_loopbreak(h->base);
+	else
+		abandon_release(h, reply->error->message);
+}
+
+static uint32_t
+release_timeout_ms(const struct held_lock *h)
+{
+	if (h->is_lost)
+		return LOST_MS;
+	return h->state == HOLDING && h->cli->timeout_ms > RELEASE_MS
+		   ? (uint32_t)h->cli->timeout_ms
+		   : RELEASE_MS;
 }
 
 /*
@@ -90,6 +129,7 @@ revoked_cb(const struct client_reply *reply, void *ctx)
 static void
 release_lock(struct held_lock *h, int status)
 {
+	const uint32_t timeout_ms = release_timeout_ms(h);
 	struct mp_buf b;
 
 	if (h->state == RELEASING)
@@ -110,11 +150,12 @@ release_lock(struct held_lock *h, int status)
 	mp_put_array(&b, 2);
 	mp_put_u64(&b, h->lease);
 	mp_put_map(&b, 0);
-	if (h->lease == 0 || b.failed ||
-	    client_call(h->client, "lease.revoke", mp_span(b.data, b.len),
-		CLIENT_IDEMPOTENT, h->is_lost ? LOST_MS : RELEASE_MS,
-		revoked_cb, h) < 0)
+	if (h->lease == 0)
 		(void)event_base_loopbreak(h->base);
+	else if (b.failed ||
+		 client_call(h->client, "lease.revoke", mp_span(b.data, b.len),
+		     CLIENT_IDEMPOTENT, timeout_ms, revoked_cb, h) < 0)
+		abandon_release(h, "out of memory");
 	mp_buf_release(&b);
 }
 
@@ -160,6 +201,23 @@ term_time_ns(const struct held_lock *h)
 	return kill_time_ns(h) - h->options->grace_ms * MS_NS;
 }
 
+/* Return the time until the next renewal, or 0 if it is due. */
+static uint64_t
+renewal_ms(const struct held_lock *h)
+{
+	return lease_renewal_ms(h->renewed_ns, h->options->ttl_ms, boot_ns());
+}
+
+/* Return true if no server has confirmed the lease for its time to live. */
+static bool
+has_lease_lapsed(const struct held_lock *h)
+{
+	const uint64_t seen_ns =
+	    h->granted_ns > h->renewed_ns ? h->granted_ns : h->renewed_ns;
+
+	return boot_ns() >= lease_kill_ns(seen_ns, h->options->ttl_ms);
+}
+
 static void
 update_deadlines(struct held_lock *h)
 {
@@ -181,21 +239,26 @@ renewed_cb(const struct client_reply *reply, void *ctx)
 	uint64_t sent = h->sent_ns;
 
 	h->sent_ns = 0;
-	if (h->state != WAITING && h->state != HOLDING)
+	if (h->state == REQUESTING || h->state == RELEASING)
 		return;
+	if (h->sent_lease != h->lease) { /* see request_again() */
+		renew_lease(h);
+		return;
+	}
 	/* Accept a late renewal even if the command is already being
 	 * terminated.  The command may need more time to exit, and the renewal
 	 * keeps other clients from getting the lock. */
 	if (reply->status == WIRE_OK) {
 		h->renewed_ns = sent;
 		update_deadlines(h);
-		run_set_timer(&h->renew_timer,
-		    lease_renewal_ms(sent, h->options->ttl_ms, boot_ns()));
+		run_set_timer(&h->renew_timer, renewal_ms(h));
 	} else if (reply->status != WIRE_ABSENT) {
 		run_set_timer(&h->renew_timer, RETRY_MS);
 	} else if (h->state == HOLDING) {
 		handle_loss(h);
 	} /* while waiting, waited_cb() detects that the lease has expired */
+	if (h->state == CONFIRMING)
+		confirm_lock(h, reply);
 }
 
 static void
@@ -210,6 +273,7 @@ renew_lease(struct held_lock *h)
 	mp_put_u64(&b, h->lease);
 	mp_put_map(&b, 0);
 	h->sent_ns = boot_ns();
+	h->sent_lease = h->lease;
 	if (b.failed ||
 	    client_call(h->client, "lease.renew", mp_span(b.data, b.len),
 		CLIENT_IDEMPOTENT, (uint32_t)(h->options->ttl_ms / 2 + 1),
@@ -243,7 +307,7 @@ expiry_cb(evutil_socket_t fd, short what, void *ctx)
 	if (h->state == HOLDING)
 		handle_loss(h);
 	else
-		(void)event_base_loopbreak(h->base);
+		abandon_release(h, "no server has responded");
 }
 
 /* ---- holding the lock ------------------------------------------------- */
@@ -358,6 +422,23 @@ use_lock(struct held_lock *h)
 	run_start(&h->run, &job);
 }
 
+/*
+ * Use a lock that was granted.  If a renewal is overdue, wait for it first.
+ * Otherwise, the command would have little or no time until SIGTERM.
+ */
+static void
+accept_lock(struct held_lock *h)
+{
+	h->granted_ns = boot_ns();
+	if (renewal_ms(h) > 0 || h->early_renewals == EARLY_RENEWALS_MAX) {
+		use_lock(h);
+		return;
+	}
+	h->early_renewals++;
+	h->state = CONFIRMING;
+	renew_lease(h);
+}
+
 static int
 fail_bad_response(struct held_lock *h)
 {
@@ -368,8 +449,8 @@ fail_bad_response(struct held_lock *h)
 /* ---- waiting ---------------------------------------------------------- */
 
 /*
- * Request the lock again, because the lease expired while this client was in
- * the queue.
+ * Request the lock again, because the lease expired before this client could
+ * use the lock.
  */
 static void
 request_again(struct held_lock *h)
@@ -394,6 +475,18 @@ is_refused(const struct client_reply *reply)
 	       !wire_status_info(reply->status)->retry;
 }
 
+/* Continue after a renewal in the state CONFIRMING. */
+static void
+confirm_lock(struct held_lock *h, const struct client_reply *reply)
+{
+	if (reply->status == WIRE_OK)
+		accept_lock(h);
+	else if (reply->status == WIRE_ABSENT || has_lease_lapsed(h))
+		request_again(h);
+	else if (reply->status == WIRE_DENIED)
+		release_lock(h, cli_error(h->cli, reply->error));
+}
+
 static void
 waited_cb(const struct client_reply *reply, void *ctx)
 {
@@ -413,8 +506,8 @@ waited_cb(const struct client_reply *reply, void *ctx)
 		     mp_get_u64(&m, "token", &h->token) < 0))
 		release_lock(h, fail_bad_response(h));
 	else if (held)
-		use_lock(h);
-	else if (!waiting || boot_ns() >= kill_time_ns(h))
+		accept_lock(h);
+	else if (!waiting || has_lease_lapsed(h))
 		request_again(h);
 	else
 		wait_in_queue(h);
@@ -490,9 +583,10 @@ requested_cb(const struct client_reply *reply, void *ctx)
 		    h->options->busy_status < 0 ? 1 : h->options->busy_status);
 	} else {
 		h->renewed_ns = h->requested_ns;
-		run_set_timer(&h->renew_timer, h->options->ttl_ms / 3);
+		h->granted_ns = boot_ns();
+		run_set_timer(&h->renew_timer, renewal_ms(h));
 		if (held) {
-			use_lock(h);
+			accept_lock(h);
 			return;
 		}
 		if (h->options->has_wait)
@@ -561,7 +655,8 @@ signal_cb(int sig, void *ctx)
 	else if (h->state != RELEASING) {
 		h->end_signal = sig;
 		release_lock(h, 128 + sig);
-	}
+	} else if (!evtimer_pending(&h->expiry_timer, NULL))
+		run_set_timer(&h->expiry_timer, RELEASE_MS);
 }
 
 static void
@@ -574,7 +669,7 @@ limit_cb(evutil_socket_t fd, short what, void *ctx)
 	(void)what;
 	if (h->state == HOLDING || h->state == RELEASING)
 		return;
-	if (h->state == REQUESTING) {
+	if (h->state != WAITING) {
 		release_lock(h,
 		    cli_fail(h->cli, WIRE_TIMEOUT,
 			"timeout: no server reported whether lock '%s' is free",
