@@ -12,6 +12,7 @@
 
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_batch.h"
+#include "raftctl/command/process/defer_signals.h"
 #include "raftctl/lib/base/units.h"
 
 /* interval at which the server must send heartbeats */
@@ -29,6 +30,13 @@ elapsed_ms(const struct timespec *then)
 			  (now.tv_nsec - then->tv_nsec) / 1000000);
 }
 
+/* Return the signal that will end this process, or 0. */
+static int
+pending_signal(const struct watch *w)
+{
+	return w->end_signal != 0 ? w->end_signal : signals_deferred();
+}
+
 /*
  * Return true if the watch should wait until a server responds again.  A watch
  * that never started successfully does not wait.
@@ -36,7 +44,7 @@ elapsed_ms(const struct timespec *then)
 static bool
 wait_for_server(struct watch *w, enum wire_status status)
 {
-	return w->begun && w->end_signal == 0 &&
+	return w->begun && pending_signal(w) == 0 &&
 	       cli_should_retry(w->cli, status, &w->outage_reported);
 }
 
@@ -87,16 +95,13 @@ watch_entry_id(const struct watch *w, char id[ENTRY_ID_LEN + 1])
  * server sends all changes of the last revision again.
  */
 static bool
-is_new_entry(struct watch *w, const json_t *event)
+is_new_entry(const struct watch *w, const json_t *event)
 {
 	const char *type = json_string_value(json_object_get(event, "type"));
 	char id[ENTRY_ID_LEN + 1];
 
-	if (strcmp(type, "put") != 0 ||
-	    strcmp(watch_entry_id(w, id), w->last_id) <= 0)
-		return false;
-	memcpy(w->last_id, id, sizeof(id));
-	return true;
+	return strcmp(type, "put") == 0 &&
+	       strcmp(watch_entry_id(w, id), w->last_id) > 0;
 }
 
 /* ---- position --------------------------------------------------------- */
@@ -272,20 +277,32 @@ read_position(struct watch *w)
 static int
 write_position(struct watch *w)
 {
+	int status;
+
 	/* For a topic, write the position only after new entries were handled.
 	 * Otherwise, each write would trigger another write, because it creates
-	 * a new revision. */
-	if (w->is_topic && !w->is_unsaved)
+	 * a new revision.  Other watches have no position while they report the
+	 * existing keys. */
+	if (w->is_topic ? !w->is_unsaved : !w->has_since)
 		return -1;
 	if (w->batch.last != NULL)
 		return -1;
 	w->is_unsaved = false;
-	return w->position_key != NULL ? write_position_key(w)
-	       : w->cursor != NULL     ? write_position_file(w)
-				       : -1;
+	status = w->position_key != NULL ? write_position_key(w)
+		 : w->cursor != NULL	 ? write_position_file(w)
+					 : -1;
+	signals_deliver();
+	return status;
 }
 
 /* ---- events ----------------------------------------------------------- */
+
+/* Return true if an event was handled, given the result of handle_event(). */
+static bool
+is_handled(int status)
+{
+	return status <= 0 && output_ok();
+}
 
 /*
  * Handle an event and release its reference.  Return a negative number if the
@@ -294,11 +311,12 @@ write_position(struct watch *w)
 static int
 handle_event(struct watch *w, json_t *event)
 {
+	char id[ENTRY_ID_LEN + 1];
 	int status, written;
 
-	if (w->end_signal != 0) {
+	if (pending_signal(w) != 0) {
 		json_decref(event);
-		return 128 + w->end_signal;
+		return 128 + pending_signal(w);
 	}
 	if (w->is_topic && !is_new_entry(w, event)) {
 		status =
@@ -307,16 +325,22 @@ handle_event(struct watch *w, json_t *event)
 		return status;
 	}
 	(void)clock_gettime(CLOCK_MONOTONIC, &w->event_at);
-	w->is_unsaved = true;
 	if (w->settle_ms != 0)
 		return watch_batch_add(w, event);
+	if (w->handler == NULL && w->stores_position)
+		signals_defer();
 	status = w->handler != NULL ? watch_run_handler(w, event)
 				    : w->handle_change(w, event);
 	json_decref(event);
+	if (!is_handled(status))
+		return status;
+	w->is_unsaved = true;
+	if (w->is_topic)
+		memcpy(w->last_id, watch_entry_id(w, id), sizeof(id));
 	if (status < 0 && w->left != UINT64_MAX && --w->left == 0)
 		status = 0;
 	/* Without a handler, the position is stored only once per page. */
-	if (w->is_topic && status <= 0 && (w->handler != NULL || status == 0)) {
+	if (w->is_topic && (w->handler != NULL || status == 0)) {
 		written = write_position(w);
 		status = written >= 0 ? written : status;
 	}
@@ -415,7 +439,7 @@ handle_change(struct watch *w, struct mp_span raw, uint64_t rev, bool more)
 	if (++w->received > w->handled || w->is_topic) {
 		w->raw = raw;
 		status = handle_event(w, cli_outcome_json(w->cli, raw));
-		if (status > 0)
+		if (!is_handled(status))
 			return status;
 		w->handled = w->received;
 	}
@@ -608,7 +632,7 @@ handle_page(struct watch *w, struct listing *l, const struct client_answer *a)
 	/* If the requested number of events was reached exactly at the last key
 	 * of the listing, move the position to the revision of the listing.
 	 * The next run then reports only later changes. */
-	if (status == 0 && !w->is_topic &&
+	if (status == 0 && is_handled(status) && !w->is_topic &&
 	    (!w->prefix || (count == 0 && !l->more)))
 		written = advance_position(w, l->rev);
 	if (written >= 0)
@@ -731,11 +755,14 @@ watch_for_changes(struct watch *w)
 	struct client_answer a;
 	int status = -1;
 
-	while (status < 0 && w->end_signal == 0) {
+	while (status < 0 && pending_signal(w) == 0) {
 		if (w->handler == NULL && !output_is_read())
 			return 0;
 		if (w->subscribed) {
 			status = wait_for_notice(w);
+		} else if (w->is_unsaved) {
+			/* The server was lost within a revision. */
+			status = write_position(w);
 		} else {
 			if (subscribe(w, &a) != WIRE_OK &&
 			    !wait_for_server(w, a.error.status))
@@ -755,6 +782,7 @@ watch_for_changes(struct watch *w)
 void
 watch_raise_signal(const struct watch *w)
 {
+	signals_deliver();
 	if (w->end_signal == 0)
 		return;
 	(void)signal(w->end_signal, SIG_DFL);
@@ -764,16 +792,23 @@ watch_raise_signal(const struct watch *w)
 int
 watch_run(struct watch *w)
 {
-	int status;
+	int status, written;
 
 	(void)clock_gettime(CLOCK_MONOTONIC, &w->event_at);
 	w->progress_at = w->event_at;
+	w->stores_position = w->cursor != NULL || w->position_key != NULL;
 	status = read_position(w);
 	if (status < 0 && w->initial && (w->is_topic || !w->has_since))
 		status = report_all_keys(w);
 	if (status < 0)
 		status = w->only_existing ? 0 : watch_for_changes(w);
+	/* A signal or an error of the output can interrupt a revision or a page
+	 * of entries. */
+	if (w->is_unsaved && (pending_signal(w) != 0 || !output_ok()) &&
+	    (written = write_position(w)) >= 0)
+		status = written;
 	watch_batch_release(&w->batch);
 	watch_raise_signal(w);
-	return status;
+	/* The first process of a container survives its own signal. */
+	return status < 0 ? 128 + pending_signal(w) : status;
 }

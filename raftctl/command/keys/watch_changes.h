@@ -7,7 +7,8 @@
  * and the number of changes already handled in the next revision.  The position
  * may be stored in a file or under a key.  The position moves past a change
  * only after the change was printed, or after the handler for the change has
- * exited with status 0.
+ * exited with status 0.  From then until the position is stored, signals that
+ * end the process are deferred (defer_signals.h).
  *
  * The first line of a position file contains the revision.  The second line
  * contains the number of changes and is omitted if that number is 0.  Earlier
@@ -80,7 +81,8 @@ struct watch {
 
 	/* ---- internal ---- */
 	struct watch_batch batch;
-	bool synced; /* "sync" was reported */
+	bool stores_position; /* in a file, under a key, or in another way */
+	bool synced;	      /* "sync" was reported */
 	/* changes were handled since the position was stored */
 	bool is_unsaved;
 	/* Both fields count changes of revision `since` + 1: the changes that
@@ -112,8 +114,8 @@ int watch_run(struct watch *);
  */
 int watch_run_handler(struct watch *, json_t *event);
 /*
- * Raise the signal that arrived while a handler ran, if any.  Call this after
- * the position was stored.
+ * Raise the signal that was deferred, or that arrived while a handler ran, if
+ * any.  Call this after the position was stored.
  */
 void watch_raise_signal(const struct watch *);
 /* Return a field of the current change, such as "key", or an empty span. */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/process/defer_signals.h"
 #include "raftctl/command/process/run_command.h"
 
 #define RETRY_MS_MIN 100 /* pause after a handler has failed */
@@ -51,12 +52,20 @@ start_handler(struct watch *w, json_t *event, int in)
 	const struct guard_job job = {.command = w->handler,
 	    .variables = variables,
 	    .in = in,
-	    .mode = GUARD_HANDLER,
+	    .mode = GUARD_WATCH_HANDLER,
 	    .term_ns = GUARD_NEVER,
 	    .kill_ns = GUARD_NEVER};
 	struct run run = {0};
+	sigset_t old;
 
+	/* Block the signals, so that none can end this process between the
+	 * handler's success and signals_defer(). */
+	signals_deliver();
+	signals_block(&old);
 	w->end_signal = run_to_end(&run, &job, NULL, NULL);
+	if (run.status == 0 && w->stores_position)
+		signals_defer();
+	(void)sigprocmask(SIG_SETMASK, &old, NULL);
 	w->had_terminal = w->end_signal == run_interruption(&run);
 	return run.status;
 }

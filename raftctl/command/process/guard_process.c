@@ -81,7 +81,7 @@ struct guard_state {
 static bool
 is_handler(const struct guard_state *w)
 {
-	return w->job->mode == GUARD_HANDLER;
+	return guard_is_handler(w->job->mode);
 }
 
 /* Return true if the guard can run another command after this one. */
@@ -242,9 +242,10 @@ reap_children(struct guard_state *w)
 	w->has_children = pid == 0;
 	if (!w->has_ended || !w->has_children)
 		return;
-	/* A handler that has failed or was interrupted runs again, and must not
-	 * meet the processes of its last run. */
-	if (is_handler(w) && (w->status != 0 || w->end_requested))
+	/* A job that has failed and a handler that was interrupted run again,
+	 * and must not meet the processes of their last run. */
+	if ((w->job->mode == GUARD_HANDLER && w->status != 0) ||
+	    (is_handler(w) && w->end_requested))
 		w->wait_for_all = w->end_requested = true;
 	if (!w->wait_for_all)
 		return;
@@ -518,7 +519,7 @@ guard_start(struct guard *g, const struct guard_job *job)
 	int error;
 
 	*g = (struct guard){.image = image_new(job->command, job->variables),
-	    .has_terminal = job->mode != GUARD_HANDLER &&
+	    .has_terminal = !guard_is_handler(job->mode) &&
 			    isatty(STDIN_FILENO) &&
 			    tcgetpgrp(STDIN_FILENO) == getpgrp()};
 	error = g->image == NULL ? -ENOMEM : fork_guard(g, job);

@@ -43,7 +43,16 @@ enum guard_mode {
 	 * processes get the signals.  Its remaining processes are terminated if
 	 * it has failed or got a termination signal. */
 	GUARD_HANDLER,
+	/* The same, but a failure leaves the remaining processes running: the
+	 * handler of a watch may fail until its daemon is ready. */
+	GUARD_WATCH_HANDLER,
 };
+
+static inline bool
+guard_is_handler(enum guard_mode mode)
+{
+	return mode == GUARD_HANDLER || mode == GUARD_WATCH_HANDLER;
+}
 
 struct guard_job {
 	char **command;

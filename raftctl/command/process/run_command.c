@@ -402,7 +402,7 @@ run_to_end(struct run *r, const struct guard_job *job,
 	if (base == NULL)
 		return 0;
 	if (runner_open(&runner, base,
-		job->mode == GUARD_HANDLER ? RUNNER_HANDLES : RUNNER_WRAPS,
+		guard_is_handler(job->mode) ? RUNNER_HANDLES : RUNNER_WRAPS,
 		single_signal_cb, &s) < 0) {
 		(void)evtimer_assign(&s.timer, base, single_timer_cb, &s);
 		if (tick != NULL)
