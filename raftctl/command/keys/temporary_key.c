@@ -13,8 +13,9 @@
 
 #define MS_NS UINT64_C(1000000)
 /*
- * Timeout of one request while the command runs.  It is short, because this process cannot handle
- * signals or the command's exit while it waits for a response.
+ * Timeout of one request while the command runs.  It is short, because this
+ * process cannot handle signals or the command's exit while it waits for a
+ * response.
  */
 #define ASK_MS_MAX 1000
 #define RETRY_MS 200
