@@ -12,6 +12,7 @@
 
 #include "raftctl/command/keys/position_file.h"
 #include "raftctl/command/keys/watch_changes.h"
+#include "raftctl/command/process/defer_signals.h"
 #include "raftctl/command/topics/kafka_batch.h"
 #include "raftctl/command/topics/kafka_topic.h"
 #include "raftctl/lib/base/array.h"
@@ -377,12 +378,17 @@ write_reader_offsets(struct tail *t)
 static int
 store_offsets(struct tail *t)
 {
-	if (!t->is_unsaved)
+	int status;
+
+	/* After an error of the output, the offsets are too far ahead. */
+	if (!t->is_unsaved || !output_ok())
 		return -1;
 	t->is_unsaved = false;
-	return t->options->reader != NULL   ? write_reader_offsets(t)
-	       : t->options->cursor != NULL ? write_offsets_file(t)
-					    : -1;
+	status = t->options->reader != NULL   ? write_reader_offsets(t)
+		 : t->options->cursor != NULL ? write_offsets_file(t)
+					      : -1;
+	watch_raise_signal(&t->watch);
+	return status;
 }
 
 /* ---- first records ---------------------------------------------------- */
@@ -603,6 +609,8 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 		/* Skip this record.  It was sent only because it is in the same
 		 * entry as a requested record. */
 		return -1;
+	if (t->options->handler == NULL && t->watch.stores_position)
+		signals_defer();
 	if (t->options->handler != NULL) {
 		status = run_record_handler(t, p, e);
 	} else if (cli_wants_record(t->cli)) {
@@ -858,6 +866,8 @@ tail_stream(const struct stream_tail_options *options)
 	    .left = options->left,
 	    .watch = {.cli = options->cli,
 		.handler = options->handler,
+		.stores_position =
+		    options->cursor != NULL || options->reader != NULL,
 		.write_input = watch_write_value}};
 	int status = find_parts(&t);
 

@@ -82,6 +82,16 @@ raftctl tail --cursor full topic >printed
 ok "tail does not move past an entry that it could not print" \
     cmp entries printed
 
+# ---- stream groups ----------------------------------------------------------
+
+raftctl group add --streams logs >out
+raftctl -g logs append topic <entries >out
+raftctl -g logs tail --cursor offsets topic >/dev/full 2>err
+interrupt reading -g logs tail -f --cursor offsets topic
+raftctl -g logs tail --cursor offsets topic >>printed
+ok "tail prints each record of a stream once despite an error and SIGTERM" \
+    cmp entries printed
+
 # ---- daemons ----------------------------------------------------------------
 
 # The first run starts a daemon and fails.
