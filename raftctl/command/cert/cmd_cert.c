@@ -3,6 +3,7 @@
  */
 #include <arpa/inet.h>
 #include <ctype.h>
+#include <err.h>
 #include <getopt.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -140,8 +141,14 @@ check_wildcard(const char *name)
 	return NULL;
 }
 
+/*
+ * Append a host to the list, and count it in *usable if it can match.  Keep a
+ * wildcard that cannot match, so that the list equals that of a certificate
+ * from an earlier release.
+ */
 static int
-append_host(struct cli *cli, const char *arg, char hosts[ISSUE_HOSTS_MAX])
+append_host(
+    struct cli *cli, const char *arg, char hosts[ISSUE_HOSTS_MAX], int *usable)
 {
 	const size_t used = strlen(hosts);
 	char host[HOST_LEN_MAX + 1];
@@ -163,8 +170,10 @@ append_host(struct cli *cli, const char *arg, char hosts[ISSUE_HOSTS_MAX])
 		    "not '%s'",
 		    arg);
 	if (host[0] == '*' && (rule = check_wildcard(host)) != NULL)
-		return cli_usage(
-		    cli, "TLS clients never match '%.100s': %s", arg, rule);
+		warnx(
+		    "warning: TLS clients never match '%.100s': %s", arg, rule);
+	else
+		(*usable)++;
 	if ((size_t)snprintf(hosts + used, ISSUE_HOSTS_MAX - used, "%s%s",
 		used > 0 ? "," : "", host) >= ISSUE_HOSTS_MAX - used)
 		return cli_usage(cli,
@@ -177,7 +186,7 @@ static int
 check_add(struct cli *cli, struct cert_args *a)
 {
 	struct cert_holder *h = &a->holder;
-	int status = -1;
+	int status = -1, usable = 0;
 
 	h->is_server = strcmp(a->verb, "server") == 0;
 	h->valid_s = lifetime(a, HOLDER_VALID_S);
@@ -194,7 +203,11 @@ check_add(struct cli *cli, struct cert_args *a)
 	(void)snprintf(
 	    h->subject.name, sizeof(h->subject.name), "%s", a->operand[0]);
 	for (int i = 1; status < 0 && i < a->operands; i++)
-		status = append_host(cli, a->operand[i], h->subject.hosts);
+		status =
+		    append_host(cli, a->operand[i], h->subject.hosts, &usable);
+	if (status < 0 && h->is_server && usable == 0)
+		return cli_usage(
+		    cli, "'cert server' requires a HOST that can match");
 	return status;
 }
 

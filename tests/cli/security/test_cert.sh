@@ -90,6 +90,14 @@ refused "an unknown name" 1 "*no server or client 'bob'*" renew alice bob
 for host in '*.org.' '*.my_zone.org' '*.a-.org' '*.-a.org' '*.a.org-'; do
 	refused "the wildcard $host" 64 '*never match*' server 2 "$host"
 done
+set -- cert -d wild server 1 10.0.0.1 '*.raftkit' '*.raftkit.default.svc'
+raftctl cert -d wild init
+ok "a wildcard that cannot match is accepted with other hosts" raftctl "$@"
+like "that wildcard gives one warning" "$(cat "$T/tap.err")" \
+    "raftctl: warning: TLS clients never match '?.raftkit': *example.org'"
+is "the certificate has all hosts" "$(raftctl cert -d wild ls |
+    jq -c 'select(.kind == "server").hosts')" \
+    '["10.0.0.1","*.raftkit","*.raftkit.default.svc"]'
 refused "a URL" 64 '*is a URL*' server 2 https://one.example.org
 for host in 10.0.0.2. a.org.. . "$(printf a%063d 0).org"; do
 	must_fail "cert refuses the host $host" 64 raftctl cert server 2 "$host"
