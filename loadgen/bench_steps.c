@@ -327,7 +327,8 @@ run_load(struct bench *b, const struct run_options *opt, bool with_steps,
 	result = measure(&how, &status);
 	if (m.started)
 		(void)pthread_join(m.thread, NULL);
-	if (result != NULL && b->why[0] == '\0' && signalled == 0) {
+	if (result != NULL && status == 0 && b->why[0] == '\0' &&
+	    signalled == 0) {
 		out = select_results(result);
 		*conditions =
 		    json_incref(json_object_get(result, "conditions"));

@@ -410,6 +410,43 @@ count_keys(const struct check *c)
 	return c->calls.calls_n > 0 ? c->calls.keys.items_n : c->h.keys.items_n;
 }
 
+static size_t
+count_results(const struct check *c, enum history_result result)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < c->h.ops_n; i++)
+		n += c->h.ops[i].result == result;
+	for (size_t i = 0; i < c->calls.calls_n; i++)
+		n += c->calls.calls[i].result == result;
+	return n;
+}
+
+/* Return true if a successful operation can have shown the stored data. */
+static bool
+has_read(const struct check *c)
+{
+	for (size_t i = 0; i < c->h.ops_n; i++) {
+		const struct history_op *op = &c->h.ops[i];
+
+		if (op->result == HISTORY_OK &&
+		    (op->f == HISTORY_GET || op->f == HISTORY_CAS ||
+			op->f == HISTORY_TXN))
+			return true;
+	}
+	for (size_t i = 0; i < c->calls.calls_n; i++) {
+		const struct call *call = &c->calls.calls[i];
+
+		if (call->result == HISTORY_OK &&
+		    (call->method == CALL_GET || call->method == CALL_LIST ||
+			call->method == CALL_TXN ||
+			call->method == CALL_WATCH ||
+			call->method == CALL_READ))
+			return true;
+	}
+	return false;
+}
+
 static json_t *
 detail_json(const struct check *c, const struct result *a)
 {
@@ -461,6 +498,11 @@ print_check_json(const struct check *c, const struct result *a)
 	json_object_set_new(
 	    o, "limit", a->limit != NULL ? json_string(a->limit) : json_null());
 	json_object_set_new(o, "detail", detail_json(c, a));
+	json_object_update_new(
+	    o, json_pack("{s:b,s:I,s:I,s:I}", "has_read", has_read(c),
+		   "succeeded", (json_int_t)count_results(c, HISTORY_OK),
+		   "failed", (json_int_t)count_results(c, HISTORY_FAIL),
+		   "unknown", (json_int_t)count_results(c, HISTORY_UNKNOWN)));
 	json_dumpf(o, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
 	putchar('\n');
 	json_decref(o);
@@ -522,6 +564,20 @@ print_value(json_t *value)
 	json_decref(value);
 }
 
+/* Print the limits of the verdict "ok", on the same line. */
+static void
+print_coverage(const struct check *c)
+{
+	const size_t succeeded = count_results(c, HISTORY_OK);
+
+	if (succeeded < count_ops(c))
+		printf("; %zu succeeded, %zu failed, %zu with unknown outcome",
+		    succeeded, count_results(c, HISTORY_FAIL),
+		    count_results(c, HISTORY_UNKNOWN));
+	if (!has_read(c))
+		printf("; no read succeeded, so no stored value was checked");
+}
+
 static void
 print_text(const struct check *c, const struct result *a)
 {
@@ -529,9 +585,12 @@ print_text(const struct check *c, const struct result *a)
 	const struct intern_item *key;
 	size_t i;
 
-	printf("%s: %zu operations, %u keys, %.2f s\n",
+	printf("%s: %zu operations, %u keys, %.2f s",
 	    lincheck_verdict_name(a->verdict), count_ops(c), count_keys(c),
 	    elapsed_s(c));
+	if (a->verdict == LINCHECK_OK)
+		print_coverage(c);
+	putchar('\n');
 	if (a->limit != NULL)
 		printf("reached the limit --%s, %zu keys undecided\n", a->limit,
 		    a->keys_undecided);
@@ -583,25 +642,13 @@ write_html(const struct check *c, const struct result *a)
 
 /* --- checks --- */
 
-static bool
-has_success(const struct check *c)
-{
-	for (size_t i = 0; i < c->h.ops_n; i++)
-		if (c->h.ops[i].result == HISTORY_OK)
-			return true;
-	for (size_t i = 0; i < c->calls.calls_n; i++)
-		if (c->calls.calls[i].result == HISTORY_OK)
-			return true;
-	return false;
-}
-
 static int
 print_result(const struct check *c, struct result *a)
 {
 	int status = 0;
 
 	/* A history without a successful operation proves nothing. */
-	if (a->verdict == LINCHECK_OK && !has_success(c)) {
+	if (a->verdict == LINCHECK_OK && count_results(c, HISTORY_OK) == 0) {
 		a->verdict = LINCHECK_UNDECIDED;
 		a->why = "no operation succeeded, so nothing was tested";
 		a->keys_undecided = count_keys(c);

@@ -291,7 +291,7 @@ write_sweep_page(struct sweep *s, FILE *page)
 static int
 run_steps(struct sweep *s, bool as_text)
 {
-	int status = 0;
+	int status = 0, failed = 0;
 
 	if (as_text && !s->is_page)
 		print_head(s);
@@ -304,6 +304,9 @@ run_steps(struct sweep *s, bool as_text)
 		s->result[i] = measure(&m, &status);
 		if (s->result[i] == NULL)
 			break;
+		/* A step without a success does not end the sweep. */
+		failed = status != 0 ? status : failed;
+		status = 0;
 		json_object_set_new(s->result[i], "sweep",
 		    json_pack("{s:s,s:o,s:i,s:i}", "over", s->over, "at",
 			at == floor(at) ? json_integer((json_int_t)at)
@@ -323,7 +326,7 @@ run_steps(struct sweep *s, bool as_text)
 	}
 	if (as_text && !s->is_page && status == 0 && s->result[0] != NULL)
 		print_curve(s);
-	return status;
+	return status != 0 ? status : failed;
 }
 
 int

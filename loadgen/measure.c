@@ -101,6 +101,46 @@ start_probes(struct running *r)
 	return 0;
 }
 
+static bool
+is_connected(const struct run *run)
+{
+	for (unsigned i = 0; i < run->opt->connections; i++)
+		if (run->links[i].link.state == LINK_UP)
+			return true;
+	return false;
+}
+
+/*
+ * Return the exit status of a run, which fails without a successful operation.
+ * A signal or a short --time can also end a run before its first operation.
+ */
+static int
+check_outcomes(const struct run *run, bool is_interrupted)
+{
+	const struct tally *t = &run->tally;
+	enum wire_status most = WIRE_UNKNOWN;
+	uint64_t count = t->unknown;
+
+	if (t->all.count > 0)
+		return 0;
+	for (int i = 0; i < WIRE_STATUS_COUNT; i++)
+		if (t->errors[i] > count) {
+			most = (enum wire_status)i;
+			count = t->errors[i];
+		}
+	if (count > 0) {
+		warnx("no operation succeeded: %llu ended with %s",
+		    (unsigned long long)count, wire_status_info(most)->name);
+		return EX_UNAVAILABLE;
+	}
+	if (!is_interrupted && !is_connected(run)) {
+		warnx("no operation succeeded: %s", run->why);
+		return EX_UNAVAILABLE;
+	}
+	warnx("the run ended before its first measured operation");
+	return 0;
+}
+
 static json_t *
 run_measurement(struct running *r, struct run *run, int *status)
 {
@@ -121,6 +161,7 @@ run_measurement(struct running *r, struct run *run, int *status)
 		*status = EX_UNAVAILABLE;
 		return NULL;
 	}
+	*status = check_outcomes(run, *stop != 0);
 	result = conditions_result(run, *stop != 0);
 	/* Without a result, this call only frees `leader`. */
 	json_object_set_new(

@@ -214,6 +214,23 @@ must_fail "check of a history without a success exits with 75" 75 \
     loadgen check "$T/failed"
 is "check of a history without a success prints 'undecided'" \
     "$(jq -r .verdict "$T/out")" undecided
+{
+	cat "$T/failed"
+	put '"a"'
+	call 2 get null
+} >"$T/unread"
+is "check counts the outcomes of a history that ends early" \
+    "$(loadgen check "$T/unread" |
+    jq -c '[.verdict,.succeeded,.failed,.unknown,.has_read]')" \
+    '["ok",1,1,1,false]'
+like "check -o text says that no read succeeded" \
+    "$(loadgen check -o text "$T/unread")" \
+    'ok: *1 succeeded, 1 failed, 1 with unknown outcome*no read succeeded*'
+is "check notices a successful read" \
+    "$(loadgen check "$T/good" | jq .has_read)" true
+head -c -9 "$T/good" >"$T/cut"
+must_fail "check of a history that ends within a line exits with 65" 65 \
+    loadgen check "$T/cut"
 must_fail "check with too little memory for the file exits with 75" 75 \
     loadgen check --max-mem 1K "$T/good"
 

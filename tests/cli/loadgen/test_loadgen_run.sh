@@ -140,6 +140,10 @@ is "a history of txn calls uses text values" \
     --history "$T/calls" --progress none | jq -r .conditions.values)" text
 must_fail "run with both keys and streams exits with 64" 64 \
     loadgen run --mix put=1,produce=1 --ops 1
+must_fail "run without a successful operation exits with 69" 69 \
+    loadgen run --mix produce=1 --ops 3 --progress none
+like "that run prints its result and the most frequent error" \
+    "$(jq .ops "$T/out") $(cat "$T/err")" "0 *no operation succeeded: *METHOD"
 must_fail "run --load with a stream mix exits with 64" 64 \
     loadgen run --mix produce=1 --load --ops 1
 must_fail "run with an unknown kind of values exits with 64" 64 \

@@ -61,6 +61,9 @@ is "sweep --html - prints only the page" \
 must_fail "sweep --html into a missing directory exits with 73" 73 \
     loadgen sweep --clients 1 \
     --time 100ms --html "$T/none/page"
+must_fail "sweep without a successful operation exits with 69" 69 \
+    loadgen sweep --clients 1,2 --mix produce=1 --ops 3 --progress none
+is "that sweep runs all its steps" "$(jq -sc 'map(.ops)' "$T/out")" '[0,0]'
 must_fail "sweep to a full disk exits with 74" 74 \
     sh -c 'loadgen sweep --clients 1,2 --time 100ms \
     --warmup 0s --progress none >/dev/full'
