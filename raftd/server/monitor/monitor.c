@@ -169,31 +169,43 @@ put_metrics(const struct monitor *m, struct mp_buf *b)
 /* ---- health ------------------------------------------------------------ */
 
 static void
-put_health(const struct host_health *h, struct mp_buf *b)
+put_text(struct mp_buf *b, const char *text)
 {
-	char text[160];
-	int len;
+	mp_put_raw(b, text, strlen(text));
+}
 
-	len = snprintf(text, sizeof(text),
-	    "{\"ok\":%s,\"ready\":%s,\"leader\":",
-	    h->problems == 0 ? "true" : "false", h->ready ? "true" : "false");
-	mp_put_raw(b, text, (size_t)len);
-	if (h->leader == 0)
-		len = snprintf(text, sizeof(text), "null,\"problems\":[");
-	else
-		len = snprintf(text, sizeof(text), "%llu,\"problems\":[",
-		    (unsigned long long)h->leader);
-	mp_put_raw(b, text, (size_t)len);
-	for (unsigned i = 0; i < h->problems; i++) {
-		len = snprintf(text, sizeof(text), "%s\"%s\"", i > 0 ? "," : "",
-		    h->problem[i]);
-		mp_put_raw(b, text, (size_t)len);
+/* Append a JSON array.  The sentences need no escapes. */
+static void
+put_sentences(struct mp_buf *b, const char *const *sentence, unsigned count)
+{
+	put_text(b, "[");
+	for (unsigned i = 0; i < count; i++) {
+		put_text(b, i > 0 ? ",\"" : "\"");
+		put_text(b, sentence[i]);
+		put_text(b, "\"");
 	}
-	len = snprintf(text, sizeof(text), "],\"warnings\":[%s%s%s]}\n",
-	    h->warning != NULL ? "\"" : "",
-	    h->warning != NULL ? h->warning : "",
-	    h->warning != NULL ? "\"" : "");
-	mp_put_raw(b, text, (size_t)len);
+	put_text(b, "]");
+}
+
+/* Append the health of one group, and name that group. */
+static void
+put_health(const struct host_health *h, uint32_t group, struct mp_buf *b)
+{
+	char text[96], leader[24] = "null";
+
+	if (h->leader != 0)
+		(void)snprintf(leader, sizeof(leader), "%llu",
+		    (unsigned long long)h->leader);
+	(void)snprintf(text, sizeof(text),
+	    "{\"ok\":%s,\"ready\":%s,\"leader\":%s,\"problems\":",
+	    h->problems == 0 ? "true" : "false", h->ready ? "true" : "false",
+	    leader);
+	put_text(b, text);
+	put_sentences(b, h->problem, h->problems);
+	put_text(b, ",\"warnings\":");
+	put_sentences(b, &h->warning, h->warning != NULL);
+	(void)snprintf(text, sizeof(text), ",\"group\":%u}\n", group);
+	put_text(b, text);
 }
 
 /* ---- the status page --------------------------------------------------- */
@@ -301,5 +313,5 @@ monitor_page(void *ctx, const char *path, struct http_answer *a)
 		return;
 	}
 	a->type = "application/json";
-	put_health(&h, &a->body);
+	put_health(&h, m->group, &a->body);
 }

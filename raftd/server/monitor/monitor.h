@@ -32,6 +32,7 @@ struct monitor {
 	struct storage *storage;
 	struct span_writer *spans; /* NULL: no trace file */
 	struct http *http;
+	uint32_t group; /* the only group that these pages describe */
 	uint64_t turns; /* number of event loop turns */
 	/* this process serves a group other than the first */
 	bool is_group_process;
