@@ -14,6 +14,7 @@
 
 #include "raftctl/command/members/placement.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/client/client.h"
 
 /*
@@ -32,7 +33,8 @@ struct probe {
 	struct placed_group *group;
 	struct client_set *set;
 	struct client *client;
-	json_t *status;		 /* of the replica; NULL: unknown */
+	json_t *status; /* of the replica; NULL: unknown */
+	struct wire_error status_error;
 	struct wire_error error; /* of the method `members` */
 	bool pending;		 /* `members` has not returned yet */
 	bool awaits_status;
@@ -65,6 +67,8 @@ status_cb(const struct client_reply *reply, void *ctx)
 	p->awaits_status = false;
 	if (reply->status == WIRE_OK)
 		p->status = output_json(reply->result, OUTPUT_AUTO);
+	else
+		p->status_error = *reply->error;
 	p->has_no_replica =
 	    reply->status == WIRE_NO_LEADER &&
 	    strstr(error_reason(reply->error), "is not running") == NULL;
@@ -106,6 +110,7 @@ probe_open(struct probe *p, struct event_base *base, struct placed_group *g,
 	p->error.status = WIRE_UNREACHABLE;
 	(void)snprintf(p->error.message, sizeof(p->error.message),
 	    "cannot send a request: %.200s", et.text);
+	p->status_error = p->error;
 }
 
 static void
@@ -160,92 +165,132 @@ ask_servers(struct check *c, struct placed_group *g, unsigned count)
 		probe_close(&c->probe[i]);
 }
 
-/*
- * Return the problems that a replica reports, or NULL.  A replica that is not
- * ready may just be joining or leaving the group, so only its disk matters.
- * The list of members shows whether the group needs it.
- */
-static json_t *
-get_problems(const struct probe *p)
-{
-	const char *disk =
-	    json_string_value(json_object_get(p->status, "disk"));
-
-	if (json_is_true(json_object_get(p->status, "ready")) ||
-	    (disk != NULL && strcmp(disk, "ok") != 0))
-		return json_object_get(p->status, "problems");
-	return NULL;
-}
-
-static bool
-has_problem(const struct check *c, const struct placed_group *g, unsigned count)
-{
-	for (unsigned i = 0; i < count * c->servers; i++)
-		if (json_array_size(get_problems(&c->probe[i])) > 0)
-			return true;
-	for (unsigned i = 0; i < count; i++)
-		for (unsigned j = 0; j < g[i].members.count; j++)
-			if (!g[i].members.member[j].in_sync)
-				return true;
-	return false;
-}
-
 /* ---- findings --------------------------------------------------------- */
 
 static void
 add_error(struct findings *f, const char *what, const struct wire_error *e)
 {
 	if (e->status == WIRE_DENIED)
-		add_finding(f, what, true, "not checked: %s", error_reason(e));
+		add_finding(f, what, true, NOT_CHECKED "%s", error_reason(e));
 	else
 		add_finding(f, what, false, "%s", error_reason(e));
 }
 
-/* Add the problems of a group's replicas.  Return true if there are none. */
+/*
+ * Return true if the problems of a replica matter.  A replica that is not ready
+ * may just be joining or leaving the group, so only its disk matters, unless
+ * the leader counts on it.
+ */
 static bool
+is_relevant(const struct probe *p)
+{
+	const char *disk =
+	    json_string_value(json_object_get(p->status, "disk"));
+	const struct member *m = find_member(
+	    &p->group->members, (uint64_t)jsontext_integer(p->status, "id"));
+
+	return json_is_true(json_object_get(p->status, "ready")) ||
+	       json_is_true(json_object_get(p->status, "damaged")) ||
+	       (disk != NULL && strcmp(disk, "ok") != 0) ||
+	       (m != NULL && m->in_sync);
+}
+
+/* Add the problems that the replicas of a group report about themselves. */
+static void
 check_replicas(const struct check *c, struct findings *f, const char *what,
     const struct probe *p)
 {
-	json_t *problem;
-	bool ok = true;
+	json_t *problems, *problem;
 	size_t k;
 
 	for (unsigned i = 0; i < c->servers; i++) {
-		json_array_foreach(get_problems(&p[i]), k, problem)
+		if (!is_relevant(&p[i]))
+			continue;
+		problems = list_problems(p[i].status);
+		json_array_foreach(problems, k, problem)
 		{
 			add_finding(f, what, false, "on server %llu: %s",
 			    (unsigned long long)c->server[i]->id,
 			    json_string_value(problem));
-			ok = false;
 		}
+		json_decref(problems);
 	}
-	return ok;
 }
 
-/* Add the members that are not in sync.  Return true if there are none. */
-static bool
-check_members(struct findings *f, const char *what, const struct placement *p,
-    const struct members *members)
+/*
+ * Return the probe that was sent to a member, or NULL.  `server` is the ID of
+ * the member's server, or 0.  `p` is the first probe of the group.
+ */
+static const struct probe *
+find_probe(const struct check *c, const struct probe *p, const struct member *m,
+    uint64_t server)
 {
-	bool ok = true;
+	for (unsigned i = 0; i < c->servers; i++)
+		if (p[i].status != NULL
+			? (uint64_t)jsontext_integer(p[i].status, "id") == m->id
+			: c->server[i]->id == server)
+			return &p[i];
+	return NULL;
+}
 
-	for (unsigned i = 0; i < members->count; i++) {
-		const struct member *m = &members->member[i];
-		int server = placement_find_address(p, m->address);
+/*
+ * Check one member of a group.  If this client cannot or may not ask the
+ * member, append its name to `skipped`.
+ */
+static void
+check_member(const struct check *c, struct findings *f, const char *what,
+    const struct probe *p, const struct member *m,
+    char skipped[FINDING_LEN_MAX])
+{
+	const int at = placement_find_address(&c->placement, m->address);
+	const uint64_t server =
+	    at != PLACEMENT_NOWHERE ? c->placement.servers.member[at].id : 0;
+	const struct probe *own = find_probe(c, p, m, server);
+	const size_t len = strlen(skipped);
+	char who[64];
 
-		if (m->in_sync)
-			continue;
-		ok = false;
-		if (server == PLACEMENT_NOWHERE)
-			add_finding(f, what, false,
-			    "member %llu is not in sync",
-			    (unsigned long long)m->id);
-		else
-			add_finding(f, what, false,
-			    "its member on server %llu is not in sync",
-			    (unsigned long long)p->servers.member[server].id);
+	(void)snprintf(who, sizeof(who), "%s %llu",
+	    server != 0 ? "its member on server" : "member",
+	    (unsigned long long)(server != 0 ? server : m->id));
+	if (!m->in_sync)
+		add_finding(f, what, false, "%s is not in sync", who);
+	else if (own != NULL && own->status != NULL)
+		return;
+	else if (own != NULL && own->status_error.status != WIRE_DENIED)
+		add_finding(f, what, false, "%s does not respond: %s", who,
+		    error_reason(&own->status_error));
+	else if (m->quarantined)
+		add_finding(f, what, false, "%s: " QUARANTINED, who);
+	else
+		(void)snprintf(skipped + len, FINDING_LEN_MAX - len, "%s%s",
+		    len == 0 ? "; " NOT_CHECKED "the disk of " : ", ", who);
+}
+
+/* Report a group whose members are unknown.  `p` is its first probe. */
+static void
+report_silent_group(const struct check *c, struct findings *f, const char *what,
+    const struct probe *p)
+{
+	const struct wire_error *e = &p->error;
+
+	if (is_hidden(c, p)) {
+		add_finding(f, what, true,
+		    NOT_CHECKED "no server that responds to this client has a "
+				"replica");
+		return;
 	}
-	return ok;
+	for (unsigned i = 0; i < c->servers; i++) {
+		if (p[i].error.status == WIRE_USAGE) {
+			add_finding(f, what, true,
+			    NOT_CHECKED "server %llu does not know the group, "
+					"which was probably just removed",
+			    (unsigned long long)c->server[i]->id);
+			return;
+		}
+		if (!p[i].has_no_replica)
+			e = &p[i].error;
+	}
+	add_error(f, what, e);
 }
 
 /* Add the findings about one group.  `p` is its first probe. */
@@ -253,31 +298,31 @@ static void
 report_group(const struct check *c, struct findings *f, const struct probe *p)
 {
 	const struct members *members = &p->group->members;
-	const struct wire_error *e = &p->error;
-	char what[64];
-	bool ok;
+	const size_t before = json_array_size(f->list);
+	char what[64], skipped[FINDING_LEN_MAX] = "";
 
 	(void)snprintf(what, sizeof(what), "group %s", p->group->record.name);
-	ok = check_replicas(c, f, what, p);
-	if (members->count > 0) {
-		if (check_members(f, what, &c->placement, members) && ok)
-			add_finding(f, what, true, "%u members in sync",
-			    members->count);
-		return;
-	}
-	if (is_hidden(c, p)) {
-		add_finding(f, what, true,
-		    "not checked: no server that responds to this client has a "
-		    "replica");
-		return;
-	}
-	for (unsigned i = 0; i < c->servers; i++) {
-		if (p[i].error.status == WIRE_USAGE)
-			return; /* the group was just removed */
-		if (!p[i].has_no_replica)
-			e = &p[i].error;
-	}
-	add_error(f, what, e);
+	check_replicas(c, f, what, p);
+	for (unsigned i = 0; i < members->count; i++)
+		check_member(c, f, what, p, &members->member[i], skipped);
+	if (members->count == 0)
+		report_silent_group(c, f, what, p);
+	else if (json_array_size(f->list) == before)
+		add_finding(f, what, true, "%u members in sync%s",
+		    members->count, skipped);
+}
+
+/* Return true if a responding group among the first `count` has a problem. */
+static bool
+has_problem(const struct check *c, unsigned count)
+{
+	struct findings f = {json_array(), false};
+
+	for (unsigned i = 0; i < count * c->servers; i += c->servers)
+		if (c->probe[i].group->members.count > 0)
+			report_group(c, &f, &c->probe[i]);
+	json_decref(f.list);
+	return f.bad;
 }
 
 /* ---- the check -------------------------------------------------------- */
@@ -293,7 +338,7 @@ check_batch(struct check *c, struct findings *f, unsigned first)
 	if (count > PROBES_MAX / c->servers)
 		count = PROBES_MAX / c->servers;
 	ask_servers(c, g, count);
-	while (!f->bad && has_problem(c, g, count) && mono_ms() < end_ms) {
+	while (!f->bad && has_problem(c, count) && mono_ms() < end_ms) {
 		cli_sleep(POLL_MS);
 		ask_servers(c, g, count);
 	}
@@ -340,8 +385,14 @@ check_groups(struct cli *cli, struct findings *f,
 	struct check *c;
 	unsigned done = 0;
 
-	/* Without a leader, the servers of the cluster are unknown. */
-	if (client_group(cli->group) != NULL || (!s->members_known && f->bad))
+	if (!s->members_known) {
+		/* Without a leader, the cause was already reported. */
+		add_finding(f, "members", f->bad,
+		    NOT_CHECKED "other groups, and servers that are not "
+				"endpoints, because the members are unknown");
+		return;
+	}
+	if (client_group(cli->group) != NULL)
 		return;
 	c = calloc(1, sizeof(*c));
 	if (c == NULL || (c->base = event_base_new()) == NULL) {

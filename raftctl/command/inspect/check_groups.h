@@ -8,12 +8,13 @@
 #include "raftctl/command/inspect/find_problems.h"
 
 /*
- * Check that each group has a leader and that its members are in sync.  Do
- * nothing if the user has selected a group other than group 1.  `servers` are
- * the responses to the method `status`.
+ * Check that each group has a leader, and that its members are in sync and
+ * report no problem.  Skip this if the user has selected a group other than
+ * group 1.  `servers` are the responses to the method `status`.  The check
+ * fails if they were collected without a list of members.
  *
- * A group that this client may not use or cannot reach gets only a warning,
- * because the cluster can be healthy.
+ * A group or a replica that this client may not use, or whose server it cannot
+ * reach, is only reported as not checked, because the cluster can be healthy.
  */
 void check_groups(struct cli *, struct findings *,
     const struct member_answers *servers, enum check_extent);

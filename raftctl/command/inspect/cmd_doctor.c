@@ -12,7 +12,6 @@
 #include "raftctl/lib/base/jsontext.h"
 
 #define CLOCK_WRONG_MS 2000
-#define ENDPOINT_SOURCES "-s, RAFT_ENDPOINTS or client.conf"
 
 /*
  * Check that a server's address matches the cluster configuration.  The other
@@ -252,28 +251,31 @@ check_network(struct cli *cli, struct findings *f)
 	json_decref(members);
 }
 
-/* A client that may not read all keys gets the digest 0. */
+/* Return true if two servers report digests for the same log index. */
 static bool
-has_digest(json_t *status)
+is_comparable(json_t *a, json_t *b)
 {
-	const char *hex = json_string_value(json_object_get(status, "digest"));
-
-	return hex != NULL && hex[strspn(hex, "0")] != '\0';
+	return a != b && status_has_digest(a) && status_has_digest(b) &&
+	       jsontext_integer(a, "applied") == jsontext_integer(b, "applied");
 }
 
 /* Find servers that have applied the same entries but have different states. */
 static void
 check_digests(struct findings *f, const struct member_answers *s)
 {
-	for (unsigned i = 0; i < s->count; i++)
-		for (unsigned j = 0; j < i; j++) {
+	unsigned compared = 0;
+
+	for (unsigned i = 0; i < s->count; i++) {
+		bool is_compared = false;
+
+		for (unsigned j = 0; j < s->count; j++) {
 			json_t *a = s->rows[i].status, *b = s->rows[j].status;
 
-			if (!has_digest(a) || !has_digest(b) ||
-			    jsontext_integer(a, "applied") !=
-				jsontext_integer(b, "applied") ||
-			    json_equal(json_object_get(a, "digest"),
-				json_object_get(b, "digest")) == 1)
+			if (!is_comparable(a, b))
+				continue;
+			is_compared = true;
+			if (j > i || json_equal(json_object_get(a, "digest"),
+					 json_object_get(b, "digest")) == 1)
 				continue;
 			add_finding(f, "state", false,
 			    "the states of servers %lld and %lld differ at "
@@ -282,36 +284,15 @@ check_digests(struct findings *f, const struct member_answers *s)
 			    (long long)jsontext_integer(a, "id"),
 			    (long long)jsontext_integer(a, "applied"));
 		}
-}
-
-/*
- * Find servers that belong to different clusters.  Such servers ignore each
- * other, and report only that they have no leader.
- */
-static void
-check_clusters(struct findings *f, const struct member_answers *s)
-{
-	const struct member_answer_row *first = NULL;
-
-	for (unsigned i = 0; i < s->count; i++) {
-		const struct member_answer_row *row = &s->rows[i];
-
-		if (row->status == NULL)
-			continue;
-		if (first == NULL)
-			first = row;
-		if (json_equal(json_object_get(first->status, "cluster"),
-			json_object_get(row->status, "cluster")) != 1)
-			add_finding(f, "cluster", false,
-			    "server %llu is not in the same cluster as server "
-			    "%llu: 'bootstrap' or 'cluster' differed at their "
-			    "first start, or they were restored with different "
-			    "snapshots or options; empty the directory of the "
-			    "server that was set up incorrectly, and set it up "
-			    "again with matching options",
-			    (unsigned long long)row->id,
-			    (unsigned long long)first->id);
+		compared += is_compared;
 	}
+	if (s->count > 1)
+		add_finding(f, "digests", true,
+		    "compared %u of %u servers; " NOT_CHECKED
+		    "%sthe digests of "
+		    "other groups, see 'raftctl hash --all'",
+		    compared, s->count,
+		    compared < s->count ? "the other servers and " : "");
 }
 
 /* Check that a majority of the servers responds. */

@@ -2,10 +2,20 @@
  * cmd_hash.c - hash: print a digest of one server's state, or compare all
  * members.
  */
+#include <err.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
 #include "raftctl/command/inspect/commands.h"
+#include "raftctl/command/inspect/find_problems.h"
+#include "raftctl/command/members/placement.h"
 #include "raftctl/command/members/query_members.h"
+#include "raftctl/lib/base/jsontext.h"
+#include "raftctl/lib/client/client.h"
 
 #define HASH_POLL_MS 20
+#define SCOPE_MS_MAX 2000 /* time limit for finding out what was skipped */
 
 static const struct output_column hash_columns[] = {
     {"ID", "id"},
@@ -162,6 +172,118 @@ no_response(const struct member_answers *s)
 	return true;
 }
 
+/* Print a warning on standard error, in JSON if the user has chosen JSON. */
+static void __attribute__((format(printf, 2, 3)))
+print_warning(const struct cli *cli, const char *fmt, ...)
+{
+	char text[200];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	(void)fflush(stdout);
+	if (cli->format == OUTPUT_JSON) /* the texts need no escapes */
+		fprintf(stderr, "{\"warning\":\"%s\"}\n", text);
+	else
+		warnx("%s", text);
+}
+
+/*
+ * Warn that the digest of a stream group says nothing about stored records.
+ * Without a status, the group may be a stream group.
+ */
+static void
+warn_of_records(const struct cli *cli, json_t *status)
+{
+	const char *kind = json_string_value(json_object_get(status, "kind"));
+
+	if (status == NULL || (kind != NULL && strcmp(kind, "streams") == 0))
+		print_warning(cli,
+		    NOT_CHECKED "the stored records; the digest covers only "
+				"the state, see 'raftctl health'");
+}
+
+static void
+warn_of_groups(struct cli *cli, const struct member_answers *s)
+{
+	struct placement p = {0};
+	struct wire_error e;
+
+	if (client_group(cli->group) == NULL &&
+	    (!s->members_known ||
+		placement_peek_registry(cli, &p, &e) != WIRE_OK || p.count > 0))
+		print_warning(cli,
+		    NOT_CHECKED "groups other than group 1; select each with "
+				"-g");
+	placement_release(&p);
+}
+
+static bool
+has_row(const struct member_answers *s, uint64_t id)
+{
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->rows[i].id == id)
+			return true;
+	return false;
+}
+
+/*
+ * Return true if all members in a server's configuration have a row.  Print the
+ * others.  Without a leader, only the endpoints have rows.
+ */
+static bool
+covers_members(
+    const struct cli *cli, const struct member_answers *s, json_t *status)
+{
+	json_t *config = json_object_get(status, "config"), *m;
+	json_t *members = json_object_get(config, "members");
+	bool ok = json_array_size(members) > 0;
+	size_t i;
+
+	if (!ok)
+		print_warning(cli,
+		    NOT_CHECKED "servers that are not endpoints, because the "
+				"members are unknown");
+	json_array_foreach(members, i, m)
+	{
+		if (has_row(s, (uint64_t)jsontext_integer(m, "id")))
+			continue;
+		ok = false;
+		print_warning(cli,
+		    NOT_CHECKED "server %lld, because no endpoint leads to "
+				"it, and no leader reports its address",
+		    jsontext_integer(m, "id"));
+	}
+	return ok;
+}
+
+/*
+ * Print what a successful comparison has not covered.  Return the exit status,
+ * which is 1 if a member is missing.
+ */
+static int
+check_scope(struct cli *cli, const struct member_answers *s)
+{
+	struct cli own = *cli;
+	struct wire_error e;
+	json_t *status;
+	bool ok;
+
+	own.timeout_ms = SCOPE_MS_MAX;
+	cli_restart_timeout(&own);
+	status = call_for_json(&own, "status", &e);
+	ok = s->members_known || covers_members(cli, s, status);
+	if (ok && s->count == 1)
+		print_warning(
+		    cli, "nothing to compare: the group has only one member");
+	warn_of_records(cli, status);
+	warn_of_groups(&own, s);
+	json_decref(status);
+	cli->sync = own.sync;
+	return ok ? 0 : 1;
+}
+
 static int
 hash_all(struct cli *cli)
 {
@@ -183,6 +305,8 @@ hash_all(struct cli *cli)
 			 ((index = common_index(&s)) > 0 || no_response(&s))) {
 			use_digests_at(&s, index);
 			status = print_hashes(cli, &s);
+			if (status == 0)
+				status = check_scope(cli, &s);
 		} else if (cli_timed_out(cli))
 			status = cli_fail(cli, WIRE_TIMEOUT,
 			    "timeout: cannot compare the hashes: the servers "
@@ -210,7 +334,14 @@ cmd_hash(struct cli *cli, int argc, char **argv)
 	j = cli_call_object(cli, "status", &status);
 	if (j == NULL)
 		return status;
-	cli_print_record(cli, hash_record(j, true), hash_columns);
+	status = 0;
+	if (status_has_digest(j)) {
+		cli_print_record(cli, hash_record(j, true), hash_columns);
+		warn_of_records(cli, j);
+	} else
+		status = cli_fail(cli, WIRE_DENIED,
+		    "the server withholds its digest: 'hash' needs the right "
+		    "to read all keys");
 	json_decref(j);
-	return 0;
+	return status;
 }

@@ -1,6 +1,7 @@
 /*
  * cmd_wait.c - wait: wait until a condition is true.
  */
+#include <err.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
@@ -22,6 +23,7 @@ struct goal {
 	int (*reached)(struct cli *, const struct goal *, struct wire_error *e);
 	uint64_t number;  /* operand REV or ID */
 	const char *text; /* operand KEY */
+	json_t *skipped;  /* sentences on what the last attempt did not check */
 };
 
 static int
@@ -92,17 +94,19 @@ reached_healthy(struct cli *cli, const struct goal *g, struct wire_error *e)
 	json_t *finding;
 	size_t i;
 
-	(void)g;
+	(void)json_array_clear(g->skipped);
 	check_leadership(cli, &f, e);
 	if (!f.bad)
 		check_servers(cli, &f, CHECK_UNTIL_PROBLEM);
 	json_array_foreach(f.list, i, finding)
 	{
-		if (!json_is_false(json_object_get(finding, "ok")))
-			continue;
 		(void)json_unpack(
 		    finding, "{s:s, s:s}", "what", &what, "detail", &detail);
-		if (e->message[0] == '\0')
+		if (strstr(detail, NOT_CHECKED) != NULL)
+			(void)json_array_append_new(
+			    g->skipped, json_sprintf("%s: %s", what, detail));
+		if (json_is_false(json_object_get(finding, "ok")) &&
+		    e->message[0] == '\0')
 			(void)snprintf(e->message, sizeof(e->message),
 			    "%.60s: %.180s", what, detail);
 	}
@@ -123,7 +127,10 @@ reached_member(struct cli *cli, const struct goal *g, struct wire_error *e)
 		if ((uint64_t)jsontext_integer(m, "id") != g->number)
 			continue;
 		r = json_is_true(json_object_get(m, "voter"));
-		is = "is a learner";
+		is = r ? "is a voter in an uncommitted configuration"
+		       : "is a learner";
+		if (json_is_false(json_object_get(m, "config_committed")))
+			r = 0;
 	}
 	if (!r && members != NULL)
 		(void)snprintf(e->message, sizeof(e->message), "server %llu %s",
@@ -149,12 +156,12 @@ reached_key(struct cli *cli, const struct goal *g, struct wire_error *e)
 }
 
 static const struct goal goals[] = {
-    {"leader", 0, reached_leader, 0, NULL},
-    {"ready", 0, reached_ready, 0, NULL},
-    {"healthy", 0, reached_healthy, 0, NULL},
-    {"applied", 1, reached_applied, 0, NULL},
-    {"member", 2, reached_member, 0, NULL},
-    {"key", 1, reached_key, 0, NULL},
+    {.name = "leader", .reached = reached_leader},
+    {.name = "ready", .reached = reached_ready},
+    {.name = "healthy", .reached = reached_healthy},
+    {.name = "applied", .operands = 1, .reached = reached_applied},
+    {.name = "member", .operands = 2, .reached = reached_member},
+    {.name = "key", .operands = 1, .reached = reached_key},
 };
 
 /*
@@ -185,6 +192,29 @@ read_goal(struct cli *cli, int argc, char **argv, struct goal *g)
 		    "'wait member ID' must be followed by 'voter', not '%s'",
 		    argv[2]);
 	return -1;
+}
+
+/* Report success, with the parts that were not checked. */
+static void
+print_success(struct cli *cli, const struct goal *g, const char *what)
+{
+	char detail[FINDING_LEN_MAX] = "";
+	size_t i, len;
+	json_t *line;
+
+	json_array_foreach(g->skipped, i, line)
+	{
+		if (!cli_wants_record(cli))
+			warnx("%s", json_string_value(line));
+		len = strlen(detail);
+		(void)snprintf(detail + len, sizeof(detail) - len, "%s%s",
+		    i > 0 ? "; " : "", json_string_value(line));
+	}
+	if (cli_wants_record(cli))
+		cli_print_record(cli,
+		    json_pack("{s:o, s:b, s:o}", "what", jsontext_string(what),
+			"ok", 1, "detail", jsontext_string(detail)),
+		    NULL);
 }
 
 static int
@@ -219,11 +249,7 @@ wait_for_goal(struct cli *cli, const struct goal *g, const char *what)
 		/* discard the errors of this request */
 		memset(&e, 0, sizeof(e));
 	}
-	if (cli_wants_record(cli))
-		cli_print_record(cli,
-		    json_pack("{s:o, s:b, s:s}", "what", jsontext_string(what),
-			"ok", 1, "detail", ""),
-		    NULL);
+	print_success(cli, g, what);
 	return 0;
 }
 
@@ -245,5 +271,8 @@ cmd_wait(struct cli *cli, int argc, char **argv)
 	for (int i = 0; i < argc && used < sizeof(what); i++)
 		used += (size_t)snprintf(what + used, sizeof(what) - used,
 		    "%s%s", i > 0 ? " " : "", argv[i]);
-	return wait_for_goal(cli, &g, what);
+	g.skipped = json_array();
+	status = wait_for_goal(cli, &g, what);
+	json_decref(g.skipped);
+	return status;
 }

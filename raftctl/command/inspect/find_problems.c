@@ -15,6 +15,8 @@
 #include "raftctl/lib/base/jsontext.h"
 
 #define ASK_MS_MAX 1000 /* timeout of one request */
+/* time limit for the list of members and the status of all servers */
+#define SERVERS_MS_MAX 4000
 /* Longest detail in one row of a table, which truncates cells at 255 bytes. */
 #define ROW_LEN_MAX 200
 /* A table repeats advice only if it is at most this long. */
@@ -118,12 +120,28 @@ check_leader(struct findings *f, json_t *status)
 	return leader && ready;
 }
 
+json_t *
+list_problems(json_t *status)
+{
+	json_t *list = json_object_get(status, "problems");
+	const char *disk = json_string_value(json_object_get(status, "disk"));
+
+	if (list != NULL)
+		return json_incref(list);
+	/* A server of an earlier release does not send the list of problems. */
+	list = json_array();
+	if (disk != NULL && strcmp(disk, "ok") != 0)
+		(void)json_array_append_new(
+		    list, json_sprintf("its disk is %s", disk));
+	if (json_is_true(json_object_get(status, "quarantined")))
+		(void)json_array_append_new(list, json_string(QUARANTINED));
+	return list;
+}
+
 void
 add_server_problems(struct findings *f, const struct member_answer_row *row)
 {
-	json_t *problems = json_object_get(row->status, "problems"), *p;
-	const char *disk =
-	    json_string_value(json_object_get(row->status, "disk"));
+	json_t *problems = list_problems(row->status), *p;
 	char what[32];
 	size_t i;
 
@@ -133,28 +151,90 @@ add_server_problems(struct findings *f, const struct member_answer_row *row)
 	    add_finding(f, what, false, "%s", json_string_value(p));
 	json_array_foreach(json_object_get(row->status, "warnings"), i, p)
 	    add_finding(f, what, true, "%s", json_string_value(p));
-	/* A server of an earlier release does not send the list of problems. */
-	if (problems == NULL && disk != NULL && strcmp(disk, "ok") != 0)
-		add_finding(f, what, false, "its disk is %s", disk);
-	if (problems == NULL &&
-	    json_is_true(json_object_get(row->status, "quarantined")))
-		add_finding(f, what, false,
-		    "it restarted with an empty or old directory, and has no "
-		    "vote until it has caught up");
+	json_decref(problems);
+}
+
+/*
+ * Return the cluster ID of a server, or NULL.  A server that waits to be added
+ * has the ID 0.
+ */
+static const char *
+get_cluster(json_t *server)
+{
+	const char *hex = json_string_value(json_object_get(server, "cluster"));
+
+	return hex != NULL && hex[strspn(hex, "0")] != '\0' ? hex : NULL;
+}
+
+void
+check_clusters(struct findings *f, const struct member_answers *s)
+{
+	const char *address, *first_address = NULL;
+	json_t *server, *first = NULL;
+
+	json_object_foreach(s->server_at, address, server)
+	{
+		if (get_cluster(server) == NULL)
+			continue;
+		if (first == NULL) {
+			first = server;
+			first_address = address;
+		}
+		if (strcmp(get_cluster(first), get_cluster(server)) == 0)
+			continue;
+		add_finding(f, "cluster", false,
+		    "server %lld at %s is not in the same cluster as server "
+		    "%lld at %s; if an address is wrong, remove it "
+		    "from " ENDPOINT_SOURCES "; otherwise 'bootstrap' or "
+		    "'cluster' differed at their first start, or they were "
+		    "restored with different snapshots or options: empty the "
+		    "directory of the server that was set up incorrectly, and "
+		    "set it up again with matching options",
+		    jsontext_integer(server, "id"), address,
+		    jsontext_integer(first, "id"), first_address);
+	}
+}
+
+/* Report a member that does not respond to this client. */
+static void
+add_silent_member(struct findings *f, const struct member_answer_row *row)
+{
+	char what[32];
+
+	(void)snprintf(
+	    what, sizeof(what), "server %llu", (unsigned long long)row->id);
+	if (row->is_quarantined)
+		add_finding(f, what, false, QUARANTINED);
+	else
+		add_finding(f, what, true,
+		    NOT_CHECKED "its disk and its own problems, because it "
+				"does not respond to this client (%s)",
+		    error_reason(&row->error));
 }
 
 void
 check_servers(struct cli *cli, struct findings *f, enum check_extent extent)
 {
+	struct cli own = *cli;
 	struct wire_error e;
 	struct member_answers s;
 
-	(void)query_members(cli, "status", &s, &e);
+	/* The command's time limit may be nearly over.  A server with a problem
+	 * must not pass the check because it had no time to respond. */
+	if (!f->bad) {
+		own.timeout_ms = SERVERS_MS_MAX;
+		cli_restart_timeout(&own);
+	}
+	(void)query_members(&own, "status", &s, &e);
+	cli->sync = own.sync;
+	check_clusters(f, &s);
 	for (unsigned i = 0; i < s.count; i++) {
 		json_t *status = s.rows[i].status;
 
 		if (status != NULL)
 			add_server_problems(f, &s.rows[i]);
+		else if (s.rows[i].id != 0)
+			add_silent_member(f, &s.rows[i]);
 		if (json_is_false(json_object_get(status, "ready")))
 			check_links(f, status);
 	}

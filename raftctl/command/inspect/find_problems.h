@@ -9,6 +9,12 @@
 #include "raftctl/command/members/query_members.h"
 
 #define FINDING_LEN_MAX 2048 /* longer details are truncated */
+/* A finding that is ok names with these words the parts that it has skipped. */
+#define NOT_CHECKED "not checked: "
+#define QUARANTINED                                                           \
+	"it restarted with an empty or old directory, and has no vote until " \
+	"it has caught up"
+#define ENDPOINT_SOURCES "-s, RAFT_ENDPOINTS or client.conf"
 
 struct findings {
 	json_t *list;
@@ -30,10 +36,14 @@ void check_leadership(struct cli *, struct findings *, struct wire_error *);
  * page lists the same problems.
  */
 void add_server_problems(struct findings *, const struct member_answer_row *);
+/* Return a new list of the problems in the status of a server or replica. */
+json_t *list_problems(json_t *status);
+/* Check that all endpoints and members belong to the same cluster. */
+void check_clusters(struct findings *, const struct member_answers *);
 /*
- * Add the problems of all servers that respond.  Ignore servers that do not
- * respond, because they may be unreachable only from this client.
- * check_leadership() reports whether the ignored servers follow the leader.
+ * Add the problems of all servers that respond.  A server that does not respond
+ * is only reported as not checked, because it may be unreachable only from this
+ * client.  check_leadership() reports whether that server follows the leader.
  * For a server that is not ready, add the state of its connections too.  Then
  * check the other groups on these servers, see check_groups.h.
  */

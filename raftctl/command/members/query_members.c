@@ -149,6 +149,7 @@ static bool
 add_members(struct member_answers *s, struct query *queries, struct mp_span raw)
 {
 	struct mp_cur c = mp_cur_span(raw);
+	struct member_answer_row *row;
 	struct mp_map m;
 	char list[LIST_MAX];
 	uint64_t id;
@@ -161,8 +162,10 @@ add_members(struct member_answers *s, struct query *queries, struct mp_span raw)
 		    mp_get_u64(&m, "id", &id) < 0)
 			return false;
 		join_addresses(&m, list);
-		if (add_row(s, queries, id, list) == NULL)
+		row = add_row(s, queries, id, list);
+		if (row == NULL)
 			return false;
+		(void)mp_get_bool(&m, "quarantined", &row->is_quarantined);
 	}
 	return n > 0;
 }
@@ -220,6 +223,7 @@ add_named(struct cli *cli, struct member_answers *s, struct query *queries)
 	free(found);
 	for (unsigned i = 0; i < n; i++) {
 		is_here |= is_path(v[i].text);
+		(void)json_object_set_new(s->server_at, v[i].text, json_null());
 		if (is_path(v[i].text) ||
 		    !is_member_address(queries, s->count, &v[i]))
 			(void)add_row(s, queries, 0, v[i].text);
@@ -253,6 +257,15 @@ set_row_error(struct query *p, const struct wire_error *e)
 	(void)snprintf(row->endpoint, sizeof(row->endpoint), "%s", p->address);
 }
 
+/* Record which server has responded at the current address. */
+static void
+record_server(const struct query *p, json_t *status)
+{
+	(void)json_object_set_new(p->answers->server_at, p->address,
+	    json_pack("{s:O?, s:O?}", "id", json_object_get(status, "id"),
+		"cluster", json_object_get(status, "cluster")));
+}
+
 static void
 query_cb(const struct client_reply *reply, void *ctx)
 {
@@ -273,6 +286,8 @@ query_cb(const struct client_reply *reply, void *ctx)
 		(void)snprintf(e.message, sizeof(e.message),
 		    "the response does not contain the server's status");
 	} else if (row->id != 0 && (uint64_t)id != row->id) {
+		if (json_object_get(p->answers->server_at, p->address) != NULL)
+			record_server(p, status);
 		e.status = WIRE_UNREACHABLE;
 		(void)snprintf(e.message, sizeof(e.message),
 		    "a connection from this machine to %.100s reached server "
@@ -282,6 +297,7 @@ query_cb(const struct client_reply *reply, void *ctx)
 		memset(&row->error, 0, sizeof(row->error));
 		(void)snprintf(
 		    row->endpoint, sizeof(row->endpoint), "%s", p->address);
+		record_server(p, status);
 		row->status = status;
 		row->ahead_ms = clock_difference_ms(status);
 		return;
@@ -480,8 +496,10 @@ query_members(struct cli *cli, const char *method, struct member_answers *s,
 	memset(s, 0, sizeof(*s));
 	memset(e, 0, sizeof(*e));
 	s->rows = calloc(ROWS_MAX, sizeof(*s->rows));
+	s->server_at = json_object();
 	e->status = WIRE_BUG;
-	if (base == NULL || queries == NULL || s->rows == NULL)
+	if (base == NULL || queries == NULL || s->rows == NULL ||
+	    s->server_at == NULL)
 		goto out;
 	status = cli_try_call(cli, "members", NULL, CLIENT_READ,
 	    limit < MEMBERS_MS_MAX ? limit : MEMBERS_MS_MAX, &answer);
@@ -523,6 +541,7 @@ member_answers_release(struct member_answers *s)
 		json_decref(s->rows[i].status);
 	free(s->rows);
 	json_decref(s->stray);
+	json_decref(s->server_at);
 }
 
 const char *
@@ -544,6 +563,14 @@ slowest_request_part(json_t *status, const char *kind, double *ms)
 		*ms = json_number_value(part);
 	}
 	return longest;
+}
+
+bool
+status_has_digest(json_t *status)
+{
+	const char *hex = json_string_value(json_object_get(status, "digest"));
+
+	return hex != NULL && hex[strspn(hex, "0")] != '\0';
 }
 
 json_t *

@@ -21,6 +21,7 @@ struct member_answer_row {
 	struct wire_error error;
 	char endpoint[256]; /* address that responded, or that was tried last */
 	int64_t ahead_ms;   /* the server's clock minus ours */
+	bool is_quarantined; /* according to the leader */
 };
 
 struct member_answers {
@@ -32,6 +33,9 @@ struct member_answers {
 	/* The user's endpoints that lead to no member, each with the reason.
 	 * These endpoints have no row.  NULL: there are none. */
 	json_t *stray;
+	/* The `id` and `cluster` of the server at each address, or null.  This
+	 * includes the user's endpoints that have no row. */
+	json_t *server_at;
 };
 
 /*
@@ -48,6 +52,9 @@ void member_answers_release(struct member_answers *);
  * time.  Return NULL if there were no such requests.
  */
 const char *slowest_request_part(json_t *status, const char *kind, double *ms);
+
+/* Return true unless a status has the digest 0, which means "not allowed". */
+bool status_has_digest(json_t *status);
 
 /* Convert a row to a JSON record for output. */
 json_t *member_answer_record(const struct member_answer_row *);

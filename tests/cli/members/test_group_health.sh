@@ -132,5 +132,7 @@ raftlab down
 echo "uid:$(id -u) read * public/" >"$T/access"
 lab -n 1 -- --access "$T/access"
 ok "wait healthy needs no right to read the list of groups" raftctl wait healthy
-is "it prints no error" "$(cat "$T/tap.err")" ""
+like "it says that it has skipped the groups" "$(cat "$T/tap.err")" \
+    "raftctl: groups: not checked: *"
+must_fail "hash needs the right to read all keys" 77 raftctl hash
 end
