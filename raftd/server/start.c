@@ -421,6 +421,8 @@ open_monitor(struct server *s)
 	s->monitor.storage = s->storage;
 	s->monitor.spans = s->spans;
 	s->monitor.is_group_process = s->group_process != NULL;
+	s->monitor.group = s->group_process != NULL ? s->group_process->group
+						    : HOST_GROUP_DEFAULT;
 	storage_measure(s->storage);
 	ret = http_new(
 	    s->base, &s->http, monitor_page, &s->monitor, &s->monitor.http);
