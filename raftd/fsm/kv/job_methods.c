@@ -31,6 +31,7 @@ struct job_change {
 struct take_result {
 	const struct record *open; /* NULL: no job was taken */
 	uint64_t given_up;	   /* jobs that had no attempt left */
+	struct lease *delay;	   /* of the last imported job, or NULL */
 };
 
 /* ---- the keys of a job --------------------------------------------------- */
@@ -212,28 +213,72 @@ has_lease_room(const struct fsm *f)
 	return f->leases.count + 2 * WORK_MAX + 1 <= LEASE_COUNT_MAX;
 }
 
+static uint64_t
+min_u64(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
 /*
- * Return the delay for an imported job: the rest of its own delay, if that is
- * longer than usual.  Its times are from another cluster, and may be far ahead.
+ * Return the rest of a job's delay.  The times of an imported job are from
+ * another cluster, and may be far ahead.
  */
 static uint64_t
-get_import_delay_ms(const struct fsm *f, struct job_name name)
+get_rest_ms(const struct fsm *f, const struct job_attempts *a)
 {
-	const struct job_attempts a = jobmethods_attempts(f, name);
-	const uint64_t began = a.ended != 0 ? a.ended : a.added;
+	const uint64_t began = a->ended != 0 ? a->ended : a->added;
 	const uint64_t from = began > f->time ? began : f->time;
 
-	if (a.due <= from || a.due - from < JOB_IMPORT_DELAY_MS)
+	return a->due > from ? min_u64(a->due - from, LEASE_TTL_MAX_MS) : 0;
+}
+
+/*
+ * Return the time for which a job without a `taken` key must still wait.  An
+ * import stores `attempts` first and `taken` last, and can omit `taken`.
+ */
+static uint64_t
+get_early_ms(const struct fsm *f, const struct record *open,
+    const struct job_attempts *a)
+{
+	if (f->rules.level < FSM_LEVEL_IDENTITY)
+		return 0;
+	/* An attempt that is older than the job's key has begun elsewhere. */
+	if (a->started != 0 && a->ended == 0 &&
+	    record_mod_rev(find_part(f, get_name(open), JOB_PART_ATTEMPTS)) <=
+		record_create_rev(open))
 		return JOB_IMPORT_DELAY_MS;
-	return a.due - from < LEASE_TTL_MAX_MS ? a.due - from
-					       : LEASE_TTL_MAX_MS;
+	return get_rest_ms(f, a);
+}
+
+/*
+ * Delay an imported job.  Convert its times to those of this cluster, so that
+ * the job is due when the delay ends.
+ */
+static void
+delay_imported_job(
+    const struct job_change *j, uint64_t ms, struct take_result *result)
+{
+	struct job_attempts a = jobmethods_attempts(j->f, j->name);
+	const uint64_t now = j->f->time;
+
+	if (result->delay == NULL || result->delay->ttl != ms)
+		result->delay = grant_delay(j->f, ms);
+	delay_job(j, result->delay);
+	if (j->f->rules.level < FSM_LEVEL_IDENTITY)
+		return;
+	a.added = min_u64(a.added, now);
+	a.started = min_u64(a.started, now);
+	a.ended = min_u64(a.ended, now);
+	a.due = now + ms;
+	update_attempts(j, &a);
 }
 
 static void
-delay_stuck_jobs(struct fsm *f, struct mp_span queue)
+delay_stuck_jobs(
+    struct fsm *f, struct mp_span queue, struct take_result *result)
 {
-	const uint64_t rev = f->rev + 1;
-	struct lease *delay = NULL;
+	struct job_change j = {.f = f, .rev = f->rev + 1};
+	struct job_attempts attempts;
 	const struct record *open;
 	uint64_t ms;
 
@@ -241,10 +286,12 @@ delay_stuck_jobs(struct fsm *f, struct mp_span queue)
 		open = job_index_first(&f->jobs, queue, JOB_IS_STUCK);
 		if (open == NULL)
 			return;
-		ms = get_import_delay_ms(f, get_name(open));
-		if (delay == NULL || delay->ttl != ms)
-			delay = grant_delay(f, ms);
-		delay_job(&(struct job_change){f, get_name(open), rev}, delay);
+		j.name = get_name(open);
+		attempts = jobmethods_attempts(f, j.name);
+		ms = get_rest_ms(f, &attempts);
+		if (ms < JOB_IMPORT_DELAY_MS)
+			ms = JOB_IMPORT_DELAY_MS;
+		delay_imported_job(&j, ms, result);
 	}
 }
 
@@ -257,6 +304,7 @@ try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
 	const uint64_t id = get_claim_lease_id(j.name);
 	const struct lease *earlier = lease_find_above(f, id - 1);
 	struct job_attempts attempts = jobmethods_attempts(f, j.name);
+	const uint64_t early_ms = get_early_ms(f, open, &attempts);
 	struct lease *lease;
 	bool full;
 
@@ -264,6 +312,10 @@ try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
 		delay_job(&j, grant_delay(f, lease_is_live(f, earlier)
 						 ? earlier->due - f->time
 						 : 1));
+		return;
+	}
+	if (early_ms > 0) {
+		delay_imported_job(&j, early_ms, result);
 		return;
 	}
 	if (attempts.count >=
@@ -284,7 +336,8 @@ try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
 static struct take_result
 take_job(struct fsm *f, const struct kv_args *a, struct mp_span claim)
 {
-	struct take_result result = {find_claimed_job(f, a->key, claim), 0};
+	struct take_result result = {
+	    .open = find_claimed_job(f, a->key, claim)};
 	const struct record *open;
 	size_t work = 0;
 
@@ -294,7 +347,7 @@ take_job(struct fsm *f, const struct kv_args *a, struct mp_span claim)
 	}
 	if (!has_lease_room(f))
 		return result;
-	delay_stuck_jobs(f, a->key);
+	delay_stuck_jobs(f, a->key, &result);
 	while (result.open == NULL && work < WORK_MAX && !f->broken &&
 	       (open = job_index_first(&f->jobs, a->key, JOB_IS_WAITING)) !=
 		   NULL) {
@@ -442,7 +495,7 @@ jobmethods_end(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
 	const struct job_name name = {a->key, a->id};
-	struct take_result next = {NULL, 0};
+	struct take_result next = {0};
 	struct job_change j;
 	struct lease *lease;
 	bool is_delayed = false, has_claim;
@@ -514,7 +567,7 @@ jobmethods_supply(
 	if (q != NULL)
 		s.count =
 		    q->count[JOB_IS_WAITING] + (q->count[JOB_IS_STUCK] > 0);
-	put_result(f, nothing, &a, false, (struct take_result){NULL, 0});
+	put_result(f, nothing, &a, false, (struct take_result){0});
 	return s;
 }
 

@@ -63,14 +63,33 @@ assert_counts(int waiting, int running, int delayed, int failed)
 	assert_reply(want);
 }
 
+static void
+put_attempts(const char *id, struct job_attempts a)
+{
+	char key[64], text[JOB_ATTEMPTS_LEN_MAX];
+	const struct mp_span value = job_attempts_write(&a, text);
+
+	(void)snprintf(key, sizeof(key), "jobs/q/attempts/%s", id);
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 2);
+	mp_put_str(&h.params, key);
+	mp_put_bin(&h.params, value.p, value.len);
+	ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+}
+
 /* Begin with two waiting jobs. */
+static void
+begin_at_level(uint32_t level)
+{
+	kvhelp_init(&h);
+	ck_assert_int_eq(kvhelp_rules(&h, level, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	must("append", "['jobs/q/open',['one','two']]");
+}
+
 static void
 setup(void)
 {
-	kvhelp_init(&h);
-	ck_assert_int_eq(
-	    kvhelp_rules(&h, JOBS_LEVEL, WIRE_VALUE_LEN_MAX), WIRE_OK);
-	must("append", "['jobs/q/open',['one','two']]");
+	begin_at_level(FSM_LEVEL_LAST);
 }
 
 static void
@@ -232,19 +251,9 @@ START_TEST(test_imported_job_keeps_its_delay)
 	const uint64_t began[] = {9000000, h.stamp}, delay_ms = 500000;
 
 	for (int i = 0; i < 2; i++) {
-		char key[64], text[JOB_ATTEMPTS_LEN_MAX];
-		const struct mp_span value =
-		    job_attempts_write(&(struct job_attempts){.added = began[i],
-					   .due = began[i] + delay_ms},
-			text);
-
 		must("put", "['jobs/q/taken/%s','']", ids[i]);
-		(void)snprintf(key, sizeof(key), "jobs/q/attempts/%s", ids[i]);
-		mp_buf_reset(&h.params);
-		mp_put_array(&h.params, 2);
-		mp_put_str(&h.params, key);
-		mp_put_bin(&h.params, value.p, value.len);
-		ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+		put_attempts(ids[i], (struct job_attempts){.added = began[i],
+					 .due = began[i] + delay_ms});
 	}
 	h.stamp += 100;
 	take("a");
@@ -254,6 +263,87 @@ START_TEST(test_imported_job_keeps_its_delay)
 	assert_counts(1, 0, 1, 0);
 	h.stamp += 100;
 	assert_counts(2, 0, 0, 0);
+	take("a");
+	assert_reply(FIRST);
+}
+END_TEST
+
+/* Replace the jobs by one whose `taken` key an import has not stored yet. */
+static void
+begin_import(struct job_attempts a)
+{
+	must("txn", "[{'then':[{'del':{'prefix':'jobs/'}}]}]");
+	put_attempts(FIRST, a);
+	must("put", "['jobs/q/open/" FIRST "','one']");
+}
+
+static void
+assert_start_after(uint64_t ms)
+{
+	take("a");
+	assert_reply("'job':n");
+	h.stamp += ms - 1;
+	take("a");
+	assert_reply("'job':n");
+	h.stamp += 1;
+	take("a");
+	assert_reply(FIRST);
+}
+
+/* The time of the source is equal or far ahead; `taken` comes late or never. */
+START_TEST(test_half_imported_job_keeps_its_delay)
+{
+	const uint64_t added = _i % 2 == 0 ? h.stamp : 9000000;
+
+	begin_import(
+	    (struct job_attempts){.added = added, .due = added + 500000});
+	take("a");
+	assert_reply("'job':n");
+	h.stamp += 100;
+	if (_i / 2 == 0)
+		must("put", "['jobs/q/taken/" FIRST "','']");
+	assert_start_after(500000 - 100);
+}
+END_TEST
+
+START_TEST(test_half_imported_job_that_was_running_waits_a_minute)
+{
+	begin_import((struct job_attempts){.count = 1, .started = h.stamp});
+	assert_start_after(JOB_IMPORT_DELAY_MS);
+}
+END_TEST
+
+START_TEST(test_imported_job_that_is_due_starts_at_once)
+{
+	begin_import((struct job_attempts){
+	    .count = 1, .started = 1, .ended = 2, .due = h.stamp});
+	take("a");
+	assert_reply(FIRST "','attempt':2");
+}
+END_TEST
+
+START_TEST(test_half_imported_jobs_share_a_lease)
+{
+	put_attempts(FIRST, (struct job_attempts){.due = 500000});
+	put_attempts(SECOND, (struct job_attempts){.due = 500000});
+	take("a");
+	assert_counts(0, 0, 2, 0);
+	ck_assert_uint_eq(h.f->leases.count, 1);
+}
+END_TEST
+
+START_TEST(test_level_10_ignores_the_due_time)
+{
+	teardown();
+	begin_at_level(JOBS_LEVEL);
+	put_attempts(FIRST, (struct job_attempts){.due = 500000});
+	must("put", "['jobs/q/taken/" FIRST "','']");
+	put_attempts(SECOND, (struct job_attempts){.due = 500000});
+	take("a");
+	assert_reply(SECOND);
+	pack("['jobs/q/attempts/" FIRST "']");
+	ck_assert_int_eq(kvhelp_query(&h, "get"), WIRE_OK);
+	assert_reply("'version':2");
 }
 END_TEST
 
@@ -407,14 +497,15 @@ pack_random(uint64_t r)
 /* The index is not saved, so a loaded store must derive the same decisions. */
 START_TEST(test_index_follows_all_changes_and_a_restart)
 {
+	const uint32_t level = _i == 0 ? JOBS_LEVEL : FSM_LEVEL_LAST;
 	uint64_t random = 12345 + (uint64_t)_i;
 	struct kvhelp other = {.f = kv_ops.new(1)};
 
 	teardown();
 	kvhelp_init(&h);
-	(void)kvhelp_rules(&h, JOBS_LEVEL, WIRE_VALUE_LEN_MAX);
+	(void)kvhelp_rules(&h, level, WIRE_VALUE_LEN_MAX);
 	other.stamp = h.stamp;
-	(void)kvhelp_rules(&other, JOBS_LEVEL, WIRE_VALUE_LEN_MAX);
+	(void)kvhelp_rules(&other, level, WIRE_VALUE_LEN_MAX);
 	for (int i = 0; i < 2000; i++) {
 		const char *method = pack_random(random_xor(&random) >> 11);
 
@@ -459,6 +550,12 @@ main(void)
 	    t, test_deleted_claim_blocks_its_job_until_it_would_expire);
 	tcase_add_test(t, test_imported_claim_ends_after_a_minute);
 	tcase_add_test(t, test_imported_job_keeps_its_delay);
+	tcase_add_loop_test(t, test_half_imported_job_keeps_its_delay, 0, 4);
+	tcase_add_test(
+	    t, test_half_imported_job_that_was_running_waits_a_minute);
+	tcase_add_test(t, test_imported_job_that_is_due_starts_at_once);
+	tcase_add_test(t, test_half_imported_jobs_share_a_lease);
+	tcase_add_test(t, test_level_10_ignores_the_due_time);
 	tcase_add_test(t, test_claim_of_an_earlier_release_is_respected);
 	tcase_add_test(t, test_alarm_does_not_stop_workers);
 	tcase_add_test(t, test_lower_level_appends_only_the_job);

@@ -103,11 +103,12 @@ job_check_start(
 		    "jobs: attempt %" PRIu64 " of job %u starts while another "
 		    "one runs",
 		    job->attempt, n);
-	if (!is_exact(h, queue))
-		return f;
-	if (w->now < f->not_before_ns)
+	if ((is_exact(h, queue) || !h->was_imported_early) &&
+	    w->now < h->job[QUEUE_FIRST][n].not_before_ns)
 		world_fail(
 		    w, "jobs: job %u starts before its delay has passed", n);
+	if (!is_exact(h, queue))
+		return f;
 	if (job->attempt > job->attempts ||
 	    (f->limit != 0 && job->attempts != f->limit))
 		world_fail(w,

@@ -4,9 +4,10 @@
  * The value of a job begins with its number.  The checks are:
  *  - No command of a job starts while another one can still be running.
  *  - In the end, each acknowledged job has succeeded or is listed as failed.
- *  - Without an import, no job starts before its delay has passed, or gets more
- *    attempts than it was added with.  A job fails only after all of them, and
- *    a job that is done leaves no keys.
+ *  - No job starts before its delay has passed, even while it is imported into
+ *    a queue whose workers are waiting.
+ *  - Without an import, no job gets more attempts than it was added with.
+ *    A job fails only after all of them, and a job that is done leaves no keys.
  */
 #ifndef TESTS_SIM_GATEWAYS_JOBS_JOB_HISTORY_H
 #define TESTS_SIM_GATEWAYS_JOBS_JOB_HISTORY_H
@@ -31,11 +32,12 @@ struct job_history {
 	struct world *world;
 	struct job_fate job[QUEUES][JOBS_MAX];
 	unsigned count;
-	unsigned writers;     /* tasks that can still add or import jobs */
-	unsigned workers;     /* that have not drained the queues */
-	unsigned txn_claims;  /* workers that may be using job_txns.c */
-	bool was_reimported;  /* the first queue was written by an import */
-	unsigned import_step; /* see move_queue.c */
+	unsigned writers;	 /* tasks that can still add or import jobs */
+	unsigned workers;	 /* that have not drained the queues */
+	unsigned txn_claims;	 /* workers that may be using job_txns.c */
+	bool was_reimported;	 /* the first queue was written by an import */
+	bool was_imported_early; /* below FSM_LEVEL_IDENTITY */
+	unsigned import_step;	 /* see move_queue.c */
 };
 
 struct mp_span job_queue_prefix(unsigned queue);

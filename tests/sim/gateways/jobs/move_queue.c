@@ -2,7 +2,8 @@
  * move_queue.c - export a queue, and import it while jobs run.
  *
  * As with raftctl, the import is not atomic, and its keys have no lease.  It
- * writes to a new queue or to the same one, which it may delete first.
+ * writes to a new queue or to the same one, which it may delete first.  Workers
+ * wait at both queues, so they see jobs whose keys have only partly arrived.
  */
 #include "tests/sim/gateways/jobs/job_history.h"
 
@@ -102,7 +103,9 @@ put_record(struct queue_import *im, struct mp_buf *b, struct mp_cur *records,
 static void
 import_records(struct queue_import *im, struct mp_cur records, uint32_t count)
 {
-	const bool skips_leased = prng_below(&im->task->prng, 3) == 0;
+	struct prng *p = &im->task->prng;
+	const bool skips_leased = prng_below(p, 3) == 0;
+	const uint64_t pause_ms = ONE_OF(p, 0, 100);
 
 	while (count > 0 && !im->task->world->is_over) {
 		struct mp_buf b = {0}, puts = {0};
@@ -115,6 +118,7 @@ import_records(struct queue_import *im, struct mp_cur records, uint32_t count)
 			mp_put_raw(&b, puts.data, puts.len);
 		mp_buf_release(&puts);
 		commit_txn(im, &b);
+		task_sleep(im->task, pause_ms * SIM_MS);
 	}
 }
 
@@ -130,6 +134,8 @@ move_queue(struct queue_import *im, bool deletes)
 	world_log(t->world, "import of queue %u%s", im->queue,
 	    deletes ? ", deleted first" : "");
 	im->history->was_reimported |= im->queue == QUEUE_FIRST;
+	im->history->was_imported_early |=
+	    !world_has_level(t->world, FSM_LEVEL_IDENTITY);
 	if (deletes)
 		delete_queue(im);
 	import_records(im, records, count);

@@ -26,7 +26,7 @@ add_jobs(struct task *t, struct job_history *h, unsigned count)
 	const bool has_options = world_has_level(t->world, JOBS_LEVEL);
 	const uint64_t limit = has_options ? ONE_OF(&t->prng, 0, 0, 1, 4) : 0;
 	const uint64_t delay_ms =
-	    has_options ? ONE_OF(&t->prng, 0, 0, 0, 50, 3000) : 0;
+	    has_options ? ONE_OF(&t->prng, 0, 0, 0, 50, 3000, 20000) : 0;
 	struct job_fate *first = &h->job[QUEUE_FIRST][h->count];
 	const unsigned import_step = h->import_step;
 	struct mp_buf b = {0};
