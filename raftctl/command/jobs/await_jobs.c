@@ -149,7 +149,7 @@ infer_success(struct awaited *j)
 	enum wire_status st =
 	    get_part(j, JOB_PART_TAKEN, j->deleted_rev - 1, &r);
 
-	if (st != WIRE_OK || r.value.len == 0)
+	if (st != WIRE_OK || r.value.len == 0 || r.lease == 0)
 		return st;
 	st = get_part(j, JOB_PART_TAKEN, j->deleted_rev, &r);
 	if (st != WIRE_OK || r.exists)

@@ -161,6 +161,51 @@ jobmethods_add(struct fsm *f, const struct kv_args *a, struct mp_span key,
 	return f->broken ? -ENOMEM : 0;
 }
 
+/* Delete a key unless the revision has changed it already. */
+static void
+delete_older_part(const struct job_change *j, enum job_part part)
+{
+	const struct record *r = find_part(j->f, j->name, part);
+
+	if (r != NULL && record_mod_rev(r) < j->rev)
+		delete_part(j, part);
+}
+
+/* Delete the keys that remain of a job.  A live claim ends with its worker. */
+static void
+delete_remains(const struct job_change *j)
+{
+	const struct record *taken = find_part(j->f, j->name, JOB_PART_TAKEN);
+
+	if (find_part(j->f, j->name, JOB_PART_OPEN) != NULL ||
+	    find_part(j->f, j->name, JOB_PART_FAILED) != NULL)
+		return;
+	delete_older_part(j, JOB_PART_ATTEMPTS);
+	if (taken != NULL &&
+	    (record_value_len(taken) == 0 || record_lease(taken) == 0))
+		delete_older_part(j, JOB_PART_TAKEN);
+}
+
+int
+jobmethods_clean(struct fsm *f, size_t first_change)
+{
+	const size_t end = f->history.changes.count;
+	struct job_change j = {.f = f, .rev = f->rev};
+	enum job_part part;
+
+	if (f->rules.level < FSM_LEVEL_IDENTITY)
+		return 0;
+	for (size_t i = first_change; i < end; i++) {
+		const struct record *r = kvstore_change(f, i);
+
+		if (!record_is_live(r) &&
+		    job_key_read(record_key_span(r), &j.name, &part) &&
+		    (part == JOB_PART_OPEN || part == JOB_PART_FAILED))
+			delete_remains(&j);
+	}
+	return f->broken ? -ENOMEM : 0;
+}
+
 /* ---- claims -------------------------------------------------------------- */
 
 static uint64_t

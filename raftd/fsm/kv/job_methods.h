@@ -44,6 +44,13 @@ uint64_t jobmethods_supply_changes(const struct fsm *);
 int jobmethods_add(
     struct fsm *, const struct kv_args *, struct mp_span key, struct lease *);
 
+/*
+ * Delete the other keys of the jobs that a client has deleted, in the same
+ * revision.  The command's changes begin at this index of the history.  Return
+ * 0 or -ENOMEM.
+ */
+int jobmethods_clean(struct fsm *, size_t first_change);
+
 /* Return the attempts of a job.  They are zero if the job has no such key. */
 struct job_attempts jobmethods_attempts(const struct fsm *, struct job_name);
 

@@ -166,6 +166,7 @@ enum wire_status
 keymethods_delete(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
+	const size_t first_change = f->history.changes.count;
 	uint64_t rev = f->rev + 1, deleted = 0;
 	const struct record *cur = NULL;
 	struct mp_cur keys = a->keys;
@@ -187,6 +188,8 @@ keymethods_delete(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
 			return kvargs_no_memory(err);
 		deleted++;
 	}
+	if (jobmethods_clean(f, first_change) < 0)
+		return kvargs_no_memory(err);
 	put_write_result(f, reply, true, a->prev ? cur : NULL, &deleted, NULL);
 	return WIRE_OK;
 }
@@ -338,7 +341,12 @@ enum wire_status
 keymethods_txn(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
-	return txn_apply(f, a->txn, reply, a->reply_max, err);
+	const size_t first_change = f->history.changes.count;
+	enum wire_status st = txn_apply(f, a->txn, reply, a->reply_max, err);
+
+	if (st == WIRE_OK && jobmethods_clean(f, first_change) < 0)
+		return kvargs_no_memory(err);
+	return st;
 }
 
 uint64_t

@@ -347,6 +347,66 @@ START_TEST(test_level_10_ignores_the_due_time)
 }
 END_TEST
 
+static const char *const purges[][2] = {
+    {"delete", "[['jobs/q/open/" FIRST "','jobs/q/open/" SECOND "']]"},
+    {"txn", "[{'then':[{'del':{'prefix':'jobs/q/open/'}}]}]"},
+};
+
+START_TEST(test_deleted_jobs_leave_no_keys)
+{
+	uint64_t rev;
+
+	take("a");
+	end(FIRST, "a", ",'status':1,'delay':5000");
+	must("put", "['jobs/q/taken/" SECOND "','imported']");
+	rev = h.f->rev;
+	must(purges[_i][0], "%s", purges[_i][1]);
+	assert_reply("'deleted':2");
+	ck_assert_uint_eq(h.f->rev, rev + 1);
+	ck_assert_uint_eq(h.f->keys, 0);
+	ck_assert_uint_eq(h.f->leases.count, 0);
+}
+END_TEST
+
+START_TEST(test_level_10_deletes_only_the_named_keys)
+{
+	teardown();
+	begin_at_level(JOBS_LEVEL);
+	must(purges[_i][0], "%s", purges[_i][1]);
+	ck_assert_uint_eq(h.f->keys, 2);
+}
+END_TEST
+
+START_TEST(test_deleted_job_keeps_its_claim_until_the_attempt_ends)
+{
+	take("a");
+	must(purges[0][0], "%s", purges[0][1]);
+	end(FIRST, "a", ",'status':1,'delay':5000");
+	assert_reply("'succeeded':t");
+	ck_assert_uint_eq(h.f->keys, 0);
+}
+END_TEST
+
+START_TEST(test_attempts_stay_until_the_failed_job_is_deleted)
+{
+	must("txn",
+	    "[{'then':[{'del':{'prefix':'jobs/q/open/'}},"
+	    "{'put':{'key':'jobs/q/failed/" FIRST "','value':'one'}}]}]");
+	ck_assert_uint_eq(h.f->keys, 2);
+	must("delete", "['jobs/q/failed/" FIRST "']");
+	ck_assert_uint_eq(h.f->keys, 0);
+}
+END_TEST
+
+START_TEST(test_key_that_the_same_transaction_puts_is_not_deleted)
+{
+	must("txn",
+	    "[{'then':[{'del':{'prefix':'jobs/q/open/'}},"
+	    "{'put':{'key':'jobs/q/attempts/" FIRST "','value':''}}]}]");
+	ck_assert_uint_eq(h.f->keys, 1);
+}
+END_TEST
+
 START_TEST(test_claim_of_an_earlier_release_is_respected)
 {
 	must("put", "['jobs/q/taken/" FIRST "','old',{'ttl':500}]");
@@ -556,6 +616,13 @@ main(void)
 	tcase_add_test(t, test_imported_job_that_is_due_starts_at_once);
 	tcase_add_test(t, test_half_imported_jobs_share_a_lease);
 	tcase_add_test(t, test_level_10_ignores_the_due_time);
+	tcase_add_loop_test(t, test_deleted_jobs_leave_no_keys, 0, 2);
+	tcase_add_loop_test(t, test_level_10_deletes_only_the_named_keys, 0, 2);
+	tcase_add_test(
+	    t, test_deleted_job_keeps_its_claim_until_the_attempt_ends);
+	tcase_add_test(t, test_attempts_stay_until_the_failed_job_is_deleted);
+	tcase_add_test(
+	    t, test_key_that_the_same_transaction_puts_is_not_deleted);
 	tcase_add_test(t, test_claim_of_an_earlier_release_is_respected);
 	tcase_add_test(t, test_alarm_does_not_stop_workers);
 	tcase_add_test(t, test_lower_level_appends_only_the_job);

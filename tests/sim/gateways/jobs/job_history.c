@@ -117,6 +117,27 @@ job_check_start(
 	return f;
 }
 
+void
+job_check_remains(struct task *t, struct job_history *h, unsigned queue)
+{
+	struct mp_buf result = {0};
+	struct mp_span key, value;
+	struct mp_cur records;
+	uint32_t count = job_list_keys(t, queue, &result, &records);
+	struct job_name name;
+	enum job_part part;
+	int surplus = 0;
+
+	while (count-- > 0) {
+		(void)job_read_record(&records, &key, &value);
+		if (job_key_read(key, &name, &part) && part != JOB_PART_TAKEN)
+			surplus += part == JOB_PART_ATTEMPTS ? 1 : -1;
+	}
+	mp_buf_release(&result);
+	if (surplus > 0)
+		world_fail(h->world, "jobs: a deleted job has keys");
+}
+
 /* Check a key that is left after the workers have drained the queue. */
 static void
 check_key(struct job_history *h, unsigned queue, struct mp_cur *records,

@@ -6,6 +6,7 @@
  *  - In the end, each acknowledged job has succeeded or is listed as failed.
  *  - No job starts before its delay has passed, even while it is imported into
  *    a queue whose workers are waiting.
+ *  - A client that deletes the value of a job also deletes its attempts.
  *  - Without an import, no job gets more attempts than it was added with.
  *    A job fails only after all of them, and a job that is done leaves no keys.
  */
@@ -55,6 +56,8 @@ bool job_read_record(
 /* Check the start of a command, and return the fate of its job. */
 struct job_fate *job_check_start(
     struct job_history *, unsigned queue, const struct slot_job *);
+/* Check that each `attempts` key of a queue belongs to a job. */
+void job_check_remains(struct task *, struct job_history *, unsigned queue);
 void job_check_end(struct task *, struct job_history *);
 
 void run_job_worker(struct task *, void *history);

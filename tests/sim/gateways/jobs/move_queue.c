@@ -54,22 +54,39 @@ commit_txn(struct queue_import *im, struct mp_buf *b)
 }
 
 static void
+put_deletion(struct mp_buf *b, struct mp_span prefix)
+{
+	mp_put_map(b, 1);
+	mp_put_str(b, "del");
+	mp_put_map(b, 1);
+	mp_put_kv_bin(b, "prefix", prefix.p, prefix.len);
+}
+
+/* Delete all keys of the queue, or only the values of its jobs. */
+static void
 delete_queue(struct queue_import *im)
 {
-	const struct mp_span prefix = job_queue_prefix(im->queue);
+	const struct job_name all = {.queue = job_queue_prefix(im->queue)};
 	struct job_history *h = im->history;
+	const bool only_values =
+	    !h->was_imported_early && prng_below(&im->task->prng, 2) == 0;
+	char text[JOB_KEY_MAX];
 	struct mp_buf b = {0};
 
 	h->import_step++;
-	begin_txn(im, &b, 1);
-	mp_put_map(&b, 1);
-	mp_put_str(&b, "del");
-	mp_put_map(&b, 1);
-	mp_put_kv_bin(&b, "prefix", prefix.p, prefix.len);
+	begin_txn(im, &b, only_values ? 2 : 1);
+	if (only_values) {
+		put_deletion(&b, job_key_write(all, JOB_PART_OPEN, text));
+		put_deletion(&b, job_key_write(all, JOB_PART_FAILED, text));
+	} else {
+		put_deletion(&b, all.queue);
+	}
 	commit_txn(im, &b);
 	h->import_step++;
 	for (unsigned n = 0; n < h->count; n++)
 		h->job[im->queue][n].must_end = false;
+	if (only_values)
+		job_check_remains(im->task, h, im->queue);
 }
 
 /* Append the put of an exported record.  Return false if it is skipped. */
