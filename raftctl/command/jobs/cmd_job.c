@@ -130,6 +130,7 @@ job_run(struct job_args *a)
 	o->queue = a->queue.name;
 	o->appends_value = is_given(a, XARGS);
 	o->slot.queue = a->queue.prefix;
+	o->slot.overrides = is_given(a, ATTEMPTS);
 	o->slot.drain = is_given(a, DRAIN);
 	o->slot.gives_up = cli->has_timeout;
 	o->slot.call_ms = (uint32_t)cli->timeout_ms;

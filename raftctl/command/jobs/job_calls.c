@@ -27,11 +27,20 @@ begin_request(struct job_slot *s, const char *method, uint32_t pairs)
 	return b;
 }
 
+static bool
+overrides(const struct job_slot *s)
+{
+	return s->options->overrides && s->level >= JOBS_OVERRIDE_LEVEL;
+}
+
+/* Append two options, and a third one if overrides() is true. */
 static void
 put_limits(struct job_slot *s)
 {
 	mp_put_kv_u64(&s->params, "ttl", s->options->ttl_ms);
 	mp_put_kv_u64(&s->params, "attempts", s->options->attempts);
+	if (overrides(s))
+		mp_put_kv_bool(&s->params, "override", true);
 }
 
 static bool
@@ -88,7 +97,7 @@ handle_result(struct job_slot *s, struct mp_cur result)
 static void
 take_job(struct job_slot *s)
 {
-	struct mp_buf *b = begin_request(s, "job.take", 4);
+	struct mp_buf *b = begin_request(s, "job.take", 4u + overrides(s));
 
 	put_limits(s);
 	/* The response must arrive before the client gives up on the server. */
@@ -108,8 +117,8 @@ static void
 end_job(struct job_slot *s)
 {
 	const bool counts = s->status != SLOT_INTERRUPTED;
-	struct mp_buf *b =
-	    begin_request(s, "job.end", 4u + counts + !s->is_stopping);
+	struct mp_buf *b = begin_request(
+	    s, "job.end", 4u + overrides(s) + counts + !s->is_stopping);
 
 	mp_put_kv_str(b, "id", s->job.id);
 	mp_put_kv_u64(b, "delay", s->options->delay_ms);

@@ -350,18 +350,24 @@ handle_level(struct job_slot *s, struct mp_cur result)
 
 	if (mp_read_mapping(&result, &m) == 0)
 		(void)mp_opt_u64(&m, "level", &level);
-	s->protocol = level >= JOBS_LEVEL ? &slot_calls : &slot_txns;
+	/* A server that lags can report an older level. */
+	if (level > s->level)
+		s->level = level;
+	s->protocol = s->level >= JOBS_LEVEL ? &slot_calls : &slot_txns;
 	s->protocol->take(s);
 }
 
 void
 slot_take_next(struct job_slot *s, struct mp_cur unused)
 {
+	const uint64_t wanted_level =
+	    s->options->overrides ? JOBS_OVERRIDE_LEVEL : JOBS_LEVEL;
+
 	(void)unused;
 	s->state = SLOT_TAKING;
 	if (s->is_stopping) {
 		finish(s, SLOT_STOPPED, NULL);
-	} else if (s->protocol == &slot_calls) {
+	} else if (s->level >= wanted_level) {
 		s->protocol->take(s);
 	} else {
 		/* The level rises when the last server has been upgraded. */

@@ -26,8 +26,9 @@ struct slot_options {
 	uint64_t delay_ms;    /* between a failed attempt and the next one */
 	uint64_t ttl_ms;
 	uint32_t call_ms; /* time limit of one call */
-	bool gives_up;	  /* stop if a request fails for that long */
-	bool drain;	  /* stop when no job is open */
+	bool overrides; /* `attempts` wins over that of a job's first worker */
+	bool gives_up;	/* stop if a request fails for that long */
+	bool drain;	/* stop when no job is open */
 };
 
 enum slot_event {
@@ -95,6 +96,7 @@ struct job_slot {
 	const struct slot_env *env;
 	const struct slot_options *options;
 	const struct slot_protocol *protocol;
+	uint64_t level; /* the last known feature level of the cluster */
 	enum slot_state state;
 	char worker[JOB_NAME_MAX - 20];
 	uint64_t claim_number;

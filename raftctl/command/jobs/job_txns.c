@@ -128,7 +128,8 @@ claim_job(struct job_slot *s, struct mp_cur result)
 	}
 	job->record = job_attempts_read(value);
 	job->attempt = job->record.count + 1;
-	job->attempts = job_attempts_limit(&job->record, s->options->attempts);
+	job->attempts = job_attempts_limit(
+	    &job->record, s->options->attempts, s->options->overrides);
 	if (job->attempt <= job->attempts)
 		job_attempts_begin(&job->record, s->options->attempts, 0);
 	job->has_value = false;

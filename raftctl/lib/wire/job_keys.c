@@ -195,11 +195,11 @@ job_attempts_write(
 }
 
 uint64_t
-job_attempts_limit(const struct job_attempts *a, uint64_t usual)
+job_attempts_limit(const struct job_attempts *a, uint64_t usual, bool overrides)
 {
-	return a->limit != 0	      ? a->limit
-	       : a->worker_limit != 0 ? a->worker_limit
-				      : usual;
+	if (a->limit != 0)
+		return a->limit;
+	return a->worker_limit == 0 || overrides ? usual : a->worker_limit;
 }
 
 void

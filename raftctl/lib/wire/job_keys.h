@@ -24,7 +24,8 @@
 
 #define JOBS_PREFIX "jobs/"
 #define JOBS_PREFIX_LEN (sizeof(JOBS_PREFIX) - 1)
-#define JOBS_LEVEL 10 /* feature level of the methods job.* */
+#define JOBS_LEVEL 10	       /* feature level of the methods job.* */
+#define JOBS_OVERRIDE_LEVEL 11 /* of their option `override` */
 /* bytes in the name of a queue, the ID of a job, or a claim */
 #define JOB_NAME_MAX 255
 #define JOB_KEY_MAX (2 * JOB_NAME_MAX + 32)
@@ -73,8 +74,12 @@ struct job_attempts {
 struct job_attempts job_attempts_read(struct mp_span);
 struct mp_span job_attempts_write(
     const struct job_attempts *, char text[JOB_ATTEMPTS_LEN_MAX]);
-/* Return the job's number of attempts, or `usual` if it has none yet. */
-uint64_t job_attempts_limit(const struct job_attempts *, uint64_t usual);
+/*
+ * Return the job's number of attempts, or `usual` if it has none yet.  With
+ * `overrides`, `usual` also wins over the number of the first worker.
+ */
+uint64_t job_attempts_limit(
+    const struct job_attempts *, uint64_t usual, bool overrides);
 /* Count a new attempt.  `usual` is the limit that the worker proposes. */
 void job_attempts_begin(struct job_attempts *, uint64_t usual, uint64_t now);
 /* Remove the last attempt from the count, because it was interrupted. */

@@ -17,6 +17,7 @@
 
 static_assert(JOB_VALUE_INLINE_MAX + JOB_NAME_MAX + 200 <= SESSION_REPLY_MAX,
     "a session stores the whole result");
+static_assert(JOBS_OVERRIDE_LEVEL == FSM_LEVEL_IDENTITY, "level of the option");
 
 /*
  * A job while a command changes it.  All changes are in one revision.  If
@@ -251,6 +252,12 @@ get_usual_limit(const struct kv_args *a)
 	return a->attempts != 0 ? a->attempts : USUAL_ATTEMPTS;
 }
 
+static uint64_t
+get_limit(const struct kv_args *a, const struct job_attempts *attempts)
+{
+	return job_attempts_limit(attempts, get_usual_limit(a), a->override);
+}
+
 /* Return true if a command can create all leases that it may need. */
 static bool
 has_lease_room(const struct fsm *f)
@@ -363,8 +370,7 @@ try_job(struct fsm *f, const struct kv_args *a, struct mp_span claim,
 		delay_imported_job(&j, early_ms, result);
 		return;
 	}
-	if (attempts.count >=
-	    job_attempts_limit(&attempts, get_usual_limit(a))) {
+	if (attempts.count >= get_limit(a, &attempts)) {
 		give_up(&j, open, &attempts);
 		result->given_up++;
 		return;
@@ -425,8 +431,7 @@ put_job(const struct fsm *f, struct mp_buf *b, const struct kv_args *a,
 	mp_put_map(b, 4);
 	mp_put_kv_bin(b, "id", name.id.p, name.id.len);
 	mp_put_kv_u64(b, "attempt", attempts.count);
-	mp_put_kv_u64(
-	    b, "attempts", job_attempts_limit(&attempts, get_usual_limit(a)));
+	mp_put_kv_u64(b, "attempts", get_limit(a, &attempts));
 	if (value.len <= JOB_VALUE_INLINE_MAX)
 		mp_put_kv_bin(b, "value", value.p, value.len);
 	else
@@ -511,8 +516,7 @@ record_attempt(const struct job_change *j, const struct kv_args *a)
 	}
 	attempts.status = a->status;
 	attempts.ended = j->f->time;
-	if (attempts.count >=
-	    job_attempts_limit(&attempts, get_usual_limit(a))) {
+	if (attempts.count >= get_limit(a, &attempts)) {
 		give_up(j, open, &attempts);
 		return false;
 	}

@@ -166,9 +166,9 @@ static const struct row rows[] = {
 	1, KV_LOCK_WAIT, &kvargs_one_key, touches_lock_wait, .query = NULL},
     {{"job.take", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {claim: bytes, ttl: integer, attempts: integer, "
-	 "wait: integer, drain: boolean}",
+	 "override: boolean, wait: integer, drain: boolean}",
 	 "wait for a job of a queue, and claim it; options claim, ttl, "
-	 "attempts, wait, drain"},
+	 "attempts, override, wait, drain"},
 	JOBS_LEVEL, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_take, .fingerprint = jobmethods_fingerprint},
     {{"job.renew", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
@@ -178,9 +178,9 @@ static const struct row rows[] = {
 	.apply = jobmethods_renew, .fingerprint = jobmethods_fingerprint},
     {{"job.end", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {id: bytes, claim: bytes, status: integer, delay: integer, "
-	 "next: bytes, ttl: integer, attempts: integer}",
+	 "next: bytes, ttl: integer, attempts: integer, override: boolean}",
 	 "end an attempt of a job, and take the next job; options id, claim, "
-	 "status, delay, next, ttl, attempts"},
+	 "status, delay, next, ttl, attempts, override"},
 	JOBS_LEVEL, KV_JOB_END, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_end, .fingerprint = jobmethods_fingerprint},
     {{"job.queues", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",

@@ -114,6 +114,8 @@ static const struct option {
     {JOBS_LEVEL, "drain", KV_JOB_TAKE, KV_OPT_NO_BIT, OPT_BOOL, AT(drain)},
     {JOBS_LEVEL, "status", KV_JOB_END, KV_OPT_NO_BIT, OPT_U64, AT(status)},
     {JOBS_LEVEL, "next", KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY, AT(next)},
+    {JOBS_OVERRIDE_LEVEL, "override", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
+	OPT_BOOL, AT(override)},
 #undef AT
 };
 

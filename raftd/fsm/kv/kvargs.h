@@ -132,7 +132,7 @@ struct kv_args {
 	uint64_t seq, ack, since, wait, progress;
 	uint64_t lease, ttl, if_token, slots, pid, order, changed;
 	struct mp_span if_lock, holder, host, read;
-	bool shared, queue, drain;
+	bool shared, queue, drain, override;
 	struct mp_span id, claim, next; /* see job_methods.h */
 	uint64_t attempts, delay, status;
 	/* kv.c sets these two members, which are not in the params. */

@@ -68,6 +68,19 @@ is "a mistyped command uses no attempt" "$(field mixed .attempts)" "0 "
 ok "rm deletes a job" raftctl job rm mixed "$id"
 must_fail "rm reports a missing job" 1 raftctl job rm mixed "$id"
 
+raftctl job add limits x
+raftctl job run --attempts 2 --delay 0s limits -- \
+    sh -c '[ "$RAFT_JOB_ATTEMPT" = 1 ] || { touch second; sleep 300; }; false' \
+    2>/dev/null &
+worker=$!
+child $worker
+wait_for 30 test -e second
+kill $worker
+wait $worker
+ok "--attempts of a later worker applies to a job that has begun" \
+    raftctl job run --drain --attempts 9 --delay 0s limits -- \
+    sh -c '[ "$RAFT_JOB_ATTEMPT" = 4 ]'
+
 # More delayed jobs than one page holds must not hide a later job.
 seq 70 | raftctl job add slow
 raftctl job run --delay 1h slow -- sh -c '[ "$RAFT_JOB_VALUE" = late ]' \
@@ -107,7 +120,7 @@ is "SIGTERM returns the job and does not count the attempt" \
     "$(field long '.state, .attempts')" "waiting 0 "
 
 sleeper --ttl 3s --attempts 1
-raftctl job run --drain --attempts 5 long -- touch overlap 2>other.err &
+raftctl job run --drain long -- touch overlap 2>other.err &
 other=$!
 child $other
 first=$(cat pid)

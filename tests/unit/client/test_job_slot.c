@@ -3,13 +3,14 @@
  */
 #include <check.h>
 
-#include "raftctl/command/jobs/job_slot.h"
+#include "raftctl/command/jobs/slot_steps.h"
 #include "tests/common/suite.h"
 
 #define MS_NS UINT64_C(1000000)
 
 static struct job_slot slot;
-static uint64_t now_ms = 1;
+static struct slot_options options;
+static uint64_t now_ms = 1, level;
 static bool has_started, is_lost;
 
 static uint64_t
@@ -60,7 +61,7 @@ respond(uint64_t ms)
 	struct mp_buf b = {0};
 
 	mp_put_map(&b, 5);
-	mp_put_kv_u64(&b, "level", JOBS_LEVEL);
+	mp_put_kv_u64(&b, "level", level);
 	mp_put_kv_bool(&b, "succeeded", true);
 	mp_put_kv_u64(&b, "open", 1);
 	mp_put_kv_u64(&b, "given_up", 0);
@@ -86,8 +87,10 @@ setup(void)
 	    .set_timer = ignore_timer,
 	    .start = note_start,
 	    .report = note_event};
-	static struct slot_options options = {.attempts = 3, .ttl_ms = 1000};
 
+	level = JOBS_LEVEL;
+	options = (struct slot_options){
+	    .attempts = 3, .overrides = true, .ttl_ms = 1000};
 	options.queue = mp_span("jobs/q/", strlen("jobs/q/"));
 	has_started = is_lost = false;
 	slot_start(&slot, &env, &options, "worker 1");
@@ -129,6 +132,26 @@ START_TEST(test_job_is_returned_if_no_renewal_leaves_time)
 }
 END_TEST
 
+static bool
+sends_override(void)
+{
+	return memmem(slot.params.data, slot.params.len, "override", 8) != NULL;
+}
+
+START_TEST(test_override_is_sent_after_the_level_has_risen)
+{
+	respond(1);
+	slot_handle_exit(&slot, 1);
+	ck_assert_str_eq(slot.method, "job.end");
+	ck_assert(!sends_override());
+	level = JOBS_OVERRIDE_LEVEL;
+	slot_found_none(&slot, false, 0);
+	respond(1);
+	ck_assert_str_eq(slot.method, "job.take");
+	ck_assert(sends_override());
+}
+END_TEST
+
 int
 main(void)
 {
@@ -139,6 +162,7 @@ main(void)
 	tcase_add_test(t, test_slow_renewal_is_repeated_before_the_start);
 	tcase_add_test(t, test_command_starts_although_all_renewals_are_slow);
 	tcase_add_test(t, test_job_is_returned_if_no_renewal_leaves_time);
+	tcase_add_test(t, test_override_is_sent_after_the_level_has_risen);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

@@ -174,6 +174,38 @@ START_TEST(test_first_worker_sets_the_number_of_attempts)
 }
 END_TEST
 
+#define OVERRIDE(n) ",'ttl':1000,'override':t,'attempts':" #n
+
+START_TEST(test_override_raises_the_attempts_only_for_its_worker)
+{
+	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
+	h.stamp += 1000;
+	must("job.take", "['jobs/q/',{'claim':'b'" OVERRIDE(9) "}]");
+	assert_reply(FIRST "','attempt':2,'attempts':9");
+	end(FIRST, "b", ",'status':7" OVERRIDE(9));
+	assert_counts(2, 0, 0, 0);
+	take("c");
+	assert_reply("'given_up':1");
+}
+END_TEST
+
+START_TEST(test_override_lowers_the_attempts)
+{
+	take("a");
+	end(FIRST, "a", ",'status':7");
+	must("job.take", "['jobs/q/',{'claim':'b'" OVERRIDE(1) "}]");
+	assert_reply("'given_up':1,'job':{'id':'" SECOND);
+}
+END_TEST
+
+START_TEST(test_number_of_the_job_wins_over_an_override)
+{
+	must("append", "['jobs/r/open',['x'],{'attempts':7}]");
+	must("job.take", "['jobs/r/',{'claim':'a'" OVERRIDE(1) "}]");
+	assert_reply("'attempts':7");
+}
+END_TEST
+
 START_TEST(test_interrupted_attempt_does_not_count)
 {
 	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
@@ -601,6 +633,10 @@ main(void)
 	tcase_add_test(
 	    t, test_late_success_ends_the_job_but_not_the_next_attempt);
 	tcase_add_test(t, test_first_worker_sets_the_number_of_attempts);
+	tcase_add_test(
+	    t, test_override_raises_the_attempts_only_for_its_worker);
+	tcase_add_test(t, test_override_lowers_the_attempts);
+	tcase_add_test(t, test_number_of_the_job_wins_over_an_override);
 	tcase_add_test(t, test_interrupted_attempt_does_not_count);
 	tcase_add_test(
 	    t, test_job_fails_if_the_worker_of_its_last_attempt_dies);

@@ -91,12 +91,13 @@ is_exact(const struct job_history *h, unsigned queue)
 }
 
 struct job_fate *
-job_check_start(
-    struct job_history *h, unsigned queue, const struct slot_job *job)
+job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 {
+	const struct slot_job *job = &s->job;
 	const unsigned n = job_number(mp_span(job->value.data, job->value.len));
 	struct job_fate *f = &h->job[queue][n];
 	struct world *w = h->world;
+	uint64_t limit = f->limit;
 
 	if (w->now < f->busy_until_ns)
 		world_fail(w,
@@ -109,8 +110,11 @@ job_check_start(
 		    w, "jobs: job %u starts before its delay has passed", n);
 	if (!is_exact(h, queue))
 		return f;
+	/* Level 10 has the methods job.*, but not their option `override`. */
+	if (limit == 0 && s->options->overrides && s->level != JOBS_LEVEL)
+		limit = s->options->attempts;
 	if (job->attempt > job->attempts ||
-	    (f->limit != 0 && job->attempts != f->limit))
+	    (limit != 0 && job->attempts != limit))
 		world_fail(w,
 		    "jobs: job %u gets attempt %" PRIu64 " of %" PRIu64, n,
 		    job->attempt, job->attempts);
@@ -158,8 +162,10 @@ check_key(struct job_history *h, unsigned queue, struct mp_cur *records,
 	if (part != JOB_PART_ATTEMPTS || !is_exact(h, queue))
 		return;
 	a = job_attempts_read(value);
+	if (a.limit == 0 && h->override_min != 0 && a.count >= h->override_min)
+		return;
 	/* A job that was added late has no attempt yet. */
-	if (a.count != 0 && a.count != job_attempts_limit(&a, 0))
+	if (a.count != 0 && a.count != job_attempts_limit(&a, 0, false))
 		world_fail(h->world,
 		    "jobs: a job has failed with the attempts %.*s",
 		    (int)value.len, (const char *)value.p);

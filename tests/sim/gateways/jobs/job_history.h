@@ -7,6 +7,7 @@
  *  - No job starts before its delay has passed, even while it is imported into
  *    a queue whose workers are waiting.
  *  - A client that deletes the value of a job also deletes its attempts.
+ *  - A worker's --attempts applies to each job without a number of its own.
  *  - Without an import, no job gets more attempts than it was added with.
  *    A job fails only after all of them, and a job that is done leaves no keys.
  */
@@ -33,6 +34,7 @@ struct job_history {
 	struct world *world;
 	struct job_fate job[QUEUES][JOBS_MAX];
 	unsigned count;
+	uint64_t override_min;	 /* fewest attempts that a worker has imposed */
 	unsigned writers;	 /* tasks that can still add or import jobs */
 	unsigned workers;	 /* that have not drained the queues */
 	unsigned txn_claims;	 /* workers that may be using job_txns.c */
@@ -55,7 +57,7 @@ bool job_read_record(
 
 /* Check the start of a command, and return the fate of its job. */
 struct job_fate *job_check_start(
-    struct job_history *, unsigned queue, const struct slot_job *);
+    struct job_history *, unsigned queue, const struct job_slot *);
 /* Check that each `attempts` key of a queue belongs to a job. */
 void job_check_remains(struct task *, struct job_history *, unsigned queue);
 void job_check_end(struct task *, struct job_history *);

@@ -139,7 +139,7 @@ env_start(struct job_slot *s)
 	const uint64_t mean_ms =
 	    prng_below(p, 10) == 0 && !w->is_ending ? k->options.ttl_ms : 100;
 
-	k->fate = job_check_start(k->history, k->queue, &s->job);
+	k->fate = job_check_start(k->history, k->queue, s);
 	k->complete_ns = w->now + 1 + prng_exp(p, mean_ms * SIM_MS);
 	k->status = prng_below(p, 4) == 0;
 	k->term_ns = k->end_ns = NEVER;
@@ -261,6 +261,10 @@ run_process(struct task *t, struct job_history *h, unsigned queue, bool drains)
 	    .call_ms = (uint32_t)w->conf.client_timeout_ms,
 	    .drain = drains};
 	k.options.attempts = ONE_OF(&t->prng, 1, 3, 10);
+	k.options.overrides = prng_below(&t->prng, 4) == 0;
+	if (k.options.overrides &&
+	    (h->override_min == 0 || k.options.attempts < h->override_min))
+		h->override_min = k.options.attempts;
 	k.options.delay_ms = ONE_OF(&t->prng, 0, 100, 1000);
 	k.options.ttl_ms = ONE_OF(&t->prng, 1000, 3000, 10000);
 	(void)snprintf(name, sizeof(name), "w %" PRIx64, prng_next(&t->prng));
