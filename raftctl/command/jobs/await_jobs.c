@@ -1,318 +1,214 @@
 /*
  * await_jobs.c - job wait: wait until jobs are no longer open.
  *
- * A job that is done leaves no keys, so the history of the store must show how
- * it has ended.  The servers record a success in the `attempts` key.  A worker
- * that uses transactions deletes the `open` key and its claim in one revision.
+ * The history of the store shows only for a while how a job has ended.  One
+ * watch therefore covers all jobs, and each job is checked as soon as it ends.
  */
 #include <stdlib.h>
 
 #include "raftctl/command/jobs/job_commands.h"
+#include "raftctl/command/jobs/job_outcome.h"
 
 /* longest wait for a change; shorter than the timeout for a silent server */
 #define WAIT_MS 700
 #define RETRY_MS 50 /* pause after a failed request */
-/* An append issues IDs of the form REVISION-POSITION. */
-#define ID_LEN 21
-#define ID_REV_LEN 16
 
-static const char missing[] = "missing"; /* the state of an unknown job */
-
-struct awaited {
+struct waiter {
 	const struct queue *queue;
-	struct mp_span id;
-	uint64_t append_rev; /* 0: no append has issued such an ID */
-	uint64_t since; /* the changes of its `open` key are known up to here */
-	uint64_t deleted_rev; /* of that key; 0: no such change is known */
-	bool was_found;	      /* an earlier revision has a key of the job */
-	struct job_row row;   /* row.state is NULL while the job is open */
-	struct client_answer answer, failed; /* memory for records */
+	struct awaited *jobs; /* in the order of the arguments */
+	struct awaited **by_id;
+	size_t count, printed;
+	STAILQ_HEAD(, awaited) unchecked;
+	uint64_t since; /* deletions are known up to here; 0: none is known */
+	struct client_answer answer;
+	struct output_table table;
+	int outcome; /* exit status for the printed jobs */
 };
 
-/* Return the revision of the append that has issued this ID, or else 0. */
-static uint64_t
-get_append_rev(const char *id)
+static int
+compare_ids(const void *a, const void *b)
 {
-	static const char digits[] = "0123456789";
-
-	return strlen(id) == ID_LEN && strspn(id, digits) == ID_REV_LEN &&
-		       id[ID_REV_LEN] == '-' &&
-		       strspn(id + ID_REV_LEN + 1, digits) ==
-			   ID_LEN - ID_REV_LEN - 1
-		   ? strtoull(id, NULL, 10)
-		   : 0;
-}
-
-static enum wire_status
-get_part(
-    struct awaited *j, enum job_part part, uint64_t rev, struct job_record *r)
-{
-	return job_record_get(j->queue, part, j->id, rev, r, &j->answer);
+	return mp_span_compare((*(struct awaited *const *)a)->row.id,
+	    (*(struct awaited *const *)b)->row.id);
 }
 
 static void
-note_changes(struct awaited *j, struct mp_cur result)
+plan_check(struct waiter *w, struct awaited *j)
 {
-	struct mp_span type;
-	struct mp_cur events;
-	struct mp_map m, event;
-	uint32_t count;
-	uint64_t rev;
-
-	if (mp_read_mapping(&result, &m) < 0 ||
-	    mp_get(&m, "events", &events) < 0 ||
-	    mp_read_array(&events, &count) < 0)
-		return;
-	(void)mp_get_u64(&m, "rev", &j->since);
-	while (count-- > 0 && mp_read_mapping(&events, &event) == 0 &&
-	       mp_get_bytes(&event, "type", &type, SIZE_MAX) == 0 &&
-	       mp_get_u64(&event, "rev", &rev) == 0)
-		j->deleted_rev = mp_span_eq(type, "put") ? 0 : rev;
-}
-
-/* Read the changes of the `open` key, and wait a moment if there is none. */
-static enum wire_status
-read_changes(struct awaited *j, uint64_t wait_ms)
-{
-	const uint32_t left_ms = cli_left_ms(j->queue->cli);
-	char text[JOB_KEY_MAX];
-	const struct mp_span key = job_key_write(
-	    (struct job_name){j->queue->prefix, j->id}, JOB_PART_OPEN, text);
-	struct mp_buf b = {0};
-
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, key.p, key.len);
-	mp_put_map(&b, 2);
-	mp_put_kv_u64(&b, "since", j->since);
-	mp_put_kv_u64(
-	    &b, "wait", wait_ms < left_ms / 2 ? wait_ms : left_ms / 2);
-	mp_buf_release(&j->answer.result);
-	if (cli_try_call(j->queue->cli, "watch.next", &b, CLIENT_READ,
-		UINT32_MAX, &j->answer) == WIRE_OK)
-		note_changes(
-		    j, mp_cur(j->answer.result.data, j->answer.result.len));
-	mp_buf_release(&b);
-	return j->answer.status;
-}
-
-/*
- * Set *exists for a key at revision *rev, without reading its value.  If *rev
- * is 0, set it to the current revision.
- */
-static enum wire_status
-find_part(struct awaited *j, enum job_part part, uint64_t *rev, bool *exists)
-{
-	char text[JOB_KEY_MAX];
-	const struct mp_span key = job_key_write(
-	    (struct job_name){j->queue->prefix, j->id}, part, text);
-	struct mp_buf b = {0};
-	uint64_t count = 0;
-	struct mp_cur c;
-	struct mp_map m;
-
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, key.p, key.len);
-	mp_put_map(&b, 3);
-	mp_put_kv_u64(&b, "rev", *rev);
-	mp_put_kv_bin(&b, "to", key.p, key.len + 1); /* with its NUL */
-	mp_put_kv_bool(&b, "count", true);
-	mp_buf_release(&j->answer.result);
-	(void)cli_try_call(
-	    j->queue->cli, "list", &b, CLIENT_READ, UINT32_MAX, &j->answer);
-	mp_buf_release(&b);
-	c = mp_cur(j->answer.result.data, j->answer.result.len);
-	if (mp_read_mapping(&c, &m) == 0) {
-		if (*rev == 0)
-			(void)mp_get_u64(&m, "rev", rev);
-		(void)mp_get_u64(&m, "count", &count);
-	}
-	*exists = count > 0;
-	return j->answer.status;
+	if (j->is_open)
+		STAILQ_INSERT_TAIL(&w->unchecked, j, next);
+	j->is_open = false;
 }
 
 static enum wire_status
-read_attempts(struct awaited *j, uint64_t rev)
+check_next_job(struct waiter *w)
 {
-	struct job_record counted;
-	const enum wire_status st =
-	    get_part(j, JOB_PART_ATTEMPTS, rev, &counted);
+	struct awaited *j = STAILQ_FIRST(&w->unchecked);
+	const enum wire_status st = job_outcome_check(j);
 
-	j->row.attempts = job_attempts_read(counted.value);
+	w->answer.error = j->answer.error;
+	if (j->is_open || j->row.state != NULL)
+		STAILQ_REMOVE_HEAD(&w->unchecked, next);
+	if (j->is_open && w->since == 0)
+		w->since = j->since;
 	return st;
 }
 
-/* Set j->row.is_done for a job that a worker with transactions may have run. */
-static enum wire_status
-infer_success(struct awaited *j)
+/* Check the jobs with this ID, whose `open` key was deleted at `rev`. */
+static void
+note_deletion(struct waiter *w, struct mp_span id, uint64_t rev)
 {
-	struct job_record r;
-	enum wire_status st =
-	    get_part(j, JOB_PART_TAKEN, j->deleted_rev - 1, &r);
+	size_t low = 0, high = w->count;
 
-	if (st != WIRE_OK || r.value.len == 0 || r.lease == 0)
-		return st;
-	st = get_part(j, JOB_PART_TAKEN, j->deleted_rev, &r);
-	if (st != WIRE_OK || r.exists)
-		return st;
-	/* A failed job loses both keys, too, and can be removed later. */
-	st = get_part(j, JOB_PART_FAILED, j->deleted_rev, &r);
-	j->row.is_done = st == WIRE_OK && !r.exists;
-	return st;
-}
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
 
-/* Find out why the job has no keys at revision `rev`. */
-static enum wire_status
-explain_absence(struct awaited *j, uint64_t rev)
-{
-	const struct job_attempts *a = &j->row.attempts;
-	enum wire_status st = WIRE_OK;
-
-	while (st == WIRE_OK && j->since < rev)
-		st = read_changes(j, 0);
-	if (st != WIRE_OK || j->deleted_rev == 0) {
-		if (st == WIRE_OK)
-			j->row.state = j->was_found ? "removed" : missing;
-		return st;
-	}
-	st = read_attempts(j, j->deleted_rev - 1);
-	j->row.is_done = a->ended != 0 && a->status == 0;
-	/* Only the servers record the start of an attempt. */
-	if (st == WIRE_OK && !j->row.is_done && a->started == 0)
-		st = infer_success(j);
-	if (st == WIRE_OK)
-		j->row.state = j->row.is_done ? "done" : "removed";
-	return st;
-}
-
-/*
- * Move j->since, which was discarded, to a revision before `gone` in which the
- * job exists.  Return WIRE_COMPACTED if the history has none.
- */
-static enum wire_status
-search_history(struct awaited *j, uint64_t gone)
-{
-	while (j->since + 1 < gone) {
-		uint64_t rev = j->since + (gone - j->since) / 2;
-		bool exists;
-		enum wire_status st =
-		    find_part(j, JOB_PART_OPEN, &rev, &exists);
-
-		if (st == WIRE_OK && !exists)
-			st = find_part(j, JOB_PART_FAILED, &rev, &exists);
-		if (st != WIRE_OK && st != WIRE_COMPACTED)
-			return st;
-		if (st == WIRE_OK && !exists)
-			gone = rev;
+		if (mp_span_compare(w->by_id[middle]->row.id, id) < 0)
+			low = middle + 1;
 		else
-			j->since = rev;
-		j->was_found |= exists;
-		if (exists)
-			return WIRE_OK;
+			high = middle;
 	}
-	return WIRE_COMPACTED;
+	for (;
+	     low < w->count && mp_span_compare(w->by_id[low]->row.id, id) == 0;
+	     low++) {
+		if (w->by_id[low]->since < rev - 1)
+			w->by_id[low]->since = rev - 1;
+		plan_check(w, w->by_id[low]);
+	}
 }
 
-/* Set j->row.state if the job has ended, or else wait for a change. */
-static enum wire_status
-check_job(struct awaited *j)
+/* Return the beginning that all IDs have in common. */
+static struct mp_span
+get_common_id(const struct waiter *w)
 {
-	struct job_record failed;
-	uint64_t rev = 0;
-	bool is_open;
-	enum wire_status st = find_part(j, JOB_PART_OPEN, &rev, &is_open);
+	const struct mp_span first = w->by_id[0]->row.id;
+	const struct mp_span last = w->by_id[w->count - 1]->row.id;
+	size_t len = 0;
 
-	if (st == WIRE_OK && is_open) {
-		j->since = rev;
-		st = read_changes(j, WAIT_MS);
-		return st == WIRE_COMPACTED ? WIRE_OK : st;
-	}
-	if (st != WIRE_OK)
-		return st;
-	st = job_record_get(
-	    j->queue, JOB_PART_FAILED, j->id, rev, &failed, &j->failed);
-	j->answer.error = j->failed.error;
-	j->row.value = failed.value;
-	j->row.is_done = false;
-	if (st == WIRE_OK && failed.exists)
-		st = read_attempts(j, rev);
-	if (st == WIRE_OK && failed.exists)
-		j->row.state = "failed";
-	if (st != WIRE_OK || failed.exists)
-		return st == WIRE_COMPACTED ? WIRE_OK : st;
-	st = explain_absence(j, rev);
-	if (st == WIRE_COMPACTED)
-		st = search_history(j, rev);
+	while (len < first.len && len < last.len && first.p[len] == last.p[len])
+		len++;
+	return mp_span(first.p, len);
+}
+
+/* Wait a moment for the deletion of any of the jobs. */
+static enum wire_status
+watch_jobs(struct waiter *w)
+{
+	struct job_changes changes = {.since = w->since};
+	const enum wire_status st = job_changes_read(
+	    w->queue, get_common_id(w), WAIT_MS, &changes, &w->answer);
+	struct job_event e;
+
+	while (job_changes_next(&changes, &e))
+		if (e.is_deletion)
+			note_deletion(w, e.id, e.rev);
+	w->since = changes.since;
 	if (st != WIRE_COMPACTED)
 		return st;
-	/* The job has ended long ago, and has not failed. */
-	j->row = (struct job_row){.id = j->id,
-	    .state = j->append_rev != 0 ? "done" : missing,
-	    .is_done = j->append_rev != 0};
+	w->since = 0;
+	for (size_t i = w->printed; i < w->count; i++)
+		plan_check(w, &w->jobs[i]);
 	return WIRE_OK;
 }
 
 static int
-await_job(struct awaited *j)
+print_job(struct waiter *w, const struct awaited *j)
 {
-	struct cli *cli = j->queue->cli;
-	bool is_reported = false, is_open = false;
-	enum wire_status st;
+	struct cli *cli = w->queue->cli;
+	const uint32_t left_ms = cli_left_ms(cli);
+	const char *id = (const char *)j->row.id.p;
+	uint64_t now;
+	int status;
 
-	while (j->row.state == NULL) {
+	if (j->row.state == job_state_missing) {
+		w->outcome = cli_fail(cli, WIRE_ABSENT,
+		    "queue '%s' has no job '%s'", w->queue->name, id);
+		return -1;
+	}
+	status = job_read_clock(cli, &now);
+	cli_set_time_left(cli, left_ms);
+	if (status < 0)
+		status = job_table_add(cli, &w->table, &j->row, now);
+	(void)output_flush();
+	if (j->row.state == job_state_unknown) {
+		const int unknown = cli_fail(cli, WIRE_UNKNOWN,
+		    "outcome unknown: job '%s' is neither in queue '%s' nor in "
+		    "the history",
+		    id, w->queue->name);
+
+		w->outcome = w->outcome != 0 ? w->outcome : unknown;
+	} else if (!j->row.is_done) {
+		w->outcome = 1;
+	}
+	return status;
+}
+
+/* Print the jobs in their order as they end.  Return the exit status. */
+static int
+follow_jobs(struct waiter *w)
+{
+	struct cli *cli = w->queue->cli;
+	bool is_reported = false;
+	enum wire_status st;
+	int status = -1;
+
+	while (w->printed < w->count && status < 0) {
+		struct awaited *first = &w->jobs[w->printed];
+
+		if (first->row.state != NULL) {
+			status = print_job(w, first);
+			w->printed++;
+			continue;
+		}
 		if (!cli->has_timeout)
 			cli_restart_timeout(cli);
-		st = check_job(j);
-		is_open |= st == WIRE_OK;
+		st = STAILQ_EMPTY(&w->unchecked) ? watch_jobs(w)
+						 : check_next_job(w);
 		is_reported &= st != WIRE_OK;
-		if (j->row.state == NULL && is_open && cli->has_timeout &&
+		if (first->row.state == NULL && first->was_found &&
+		    cli->has_timeout &&
 		    (cli_timed_out(cli) || cli_left_ms(cli) <= RETRY_MS))
 			return cli_fail(cli, WIRE_TIMEOUT,
-			    "timeout: job '%.*s' is still open", (int)j->id.len,
-			    (const char *)j->id.p);
+			    "timeout: job '%s' is still open",
+			    (const char *)first->row.id.p);
 		if (st == WIRE_OK)
 			continue;
 		if (!cli_should_retry(cli, st, &is_reported))
-			return cli_error(cli, &j->answer.error);
+			return cli_error(cli, &w->answer.error);
 		cli_sleep(RETRY_MS);
 	}
-	return -1;
+	return status < 0 ? w->outcome : status;
 }
 
 int
 await_jobs(const struct queue *q, char *const *ids)
 {
-	struct output_table table;
-	int status = -1, outcome = 0;
-	uint64_t now = 0;
+	struct waiter w = {.queue = q, .count = 1};
+	int status;
 
-	job_table_begin(q->cli, &table);
-	for (; *ids != NULL && status < 0; ids++) {
-		const struct mp_span id = mp_span(*ids, strlen(*ids));
-		const uint64_t rev = get_append_rev(*ids);
-		struct awaited j = {.queue = q,
-		    .id = id,
-		    .append_rev = rev,
-		    .since = rev > 0 ? rev - 1 : 0,
-		    .row.id = id};
-
-		status = await_job(&j);
-		if (status < 0 && j.row.state == missing) {
-			(void)cli_fail(q->cli, WIRE_ABSENT,
-			    "queue '%s' has no job '%s'", q->name, *ids);
-		} else if (status < 0) {
-			const uint32_t left_ms = cli_left_ms(q->cli);
-
-			status = job_read_clock(q->cli, &now);
-			cli_set_time_left(q->cli, left_ms);
-			if (status < 0)
-				status =
-				    job_table_add(q->cli, &table, &j.row, now);
-			(void)output_flush();
-		}
-		outcome |= !j.row.is_done;
-		mp_buf_release(&j.answer.result);
-		mp_buf_release(&j.failed.result);
+	while (ids[w.count] != NULL)
+		w.count++;
+	w.jobs = calloc(w.count, sizeof(*w.jobs));
+	w.by_id = calloc(w.count, sizeof(struct awaited *));
+	if (w.jobs == NULL || w.by_id == NULL) {
+		status = cli_fail(q->cli, WIRE_BUG, "out of memory");
+		goto out;
 	}
-	output_end(&table);
-	return status < 0 ? outcome : status;
+	STAILQ_INIT(&w.unchecked);
+	for (size_t i = 0; i < w.count; i++) {
+		job_outcome_init(&w.jobs[i], q, ids[i]);
+		w.by_id[i] = &w.jobs[i];
+		STAILQ_INSERT_TAIL(&w.unchecked, &w.jobs[i], next);
+	}
+	qsort(w.by_id, w.count, sizeof(struct awaited *), compare_ids);
+	job_table_begin(q->cli, &w.table);
+	status = follow_jobs(&w);
+	output_end(&w.table);
+	for (size_t i = 0; i < w.count; i++)
+		job_outcome_release(&w.jobs[i]);
+	mp_buf_release(&w.answer.result);
+out:
+	free(w.jobs);
+	free(w.by_id);
+	return status;
 }

@@ -110,7 +110,7 @@ reopen_job(const struct queue *q, const struct job_record *failed)
 
 /*
  * Delete a job, and then its claim.  Only a job that is done loses both in one
- * revision, see await_jobs.c.
+ * revision, see job_outcome.h.
  */
 static int
 remove_job(const struct queue *q, const struct job_record *job)

@@ -92,6 +92,62 @@ job_walk_close(struct job_walk *w)
 	pages_release(&w->pages);
 }
 
+/* ---- changes ------------------------------------------------------------- */
+
+enum wire_status
+job_changes_read(const struct queue *q, struct mp_span id, uint64_t wait_ms,
+    struct job_changes *page, struct client_answer *storage)
+{
+	const uint32_t left_ms = cli_left_ms(q->cli);
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(
+	    (struct job_name){q->prefix, id}, JOB_PART_OPEN, text);
+	struct mp_buf b = {0};
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, key.p, key.len);
+	mp_put_map(&b, 3);
+	mp_put_kv_bool(&b, "prefix", true);
+	mp_put_kv_u64(&b, "since", page->since);
+	mp_put_kv_u64(
+	    &b, "wait", wait_ms < left_ms / 2 ? wait_ms : left_ms / 2);
+	mp_buf_release(&storage->result);
+	(void)cli_try_call(
+	    q->cli, "watch.next", &b, CLIENT_READ, UINT32_MAX, storage);
+	mp_buf_release(&b);
+	c = mp_cur(storage->result.data, storage->result.len);
+	page->left = 0;
+	if (mp_read_mapping(&c, &m) == 0 &&
+	    mp_get(&m, "events", &page->events) == 0 &&
+	    mp_read_array(&page->events, &page->left) == 0)
+		(void)mp_get_u64(&m, "rev", &page->since);
+	return storage->status;
+}
+
+bool
+job_changes_next(struct job_changes *page, struct job_event *e)
+{
+	struct mp_span key, type;
+	struct job_name name;
+	enum job_part part;
+	struct mp_map m;
+
+	while (page->left > 0 && mp_read_mapping(&page->events, &m) == 0) {
+		page->left--;
+		if (mp_get_bytes(&m, "key", &key, SIZE_MAX) == 0 &&
+		    mp_get_bytes(&m, "type", &type, SIZE_MAX) == 0 &&
+		    mp_get_u64(&m, "rev", &e->rev) == 0 &&
+		    job_key_read(key, &name, &part)) {
+			e->id = name.id;
+			e->is_deletion = !mp_span_eq(type, "put");
+			return true;
+		}
+	}
+	return false;
+}
+
 /* ---- output -------------------------------------------------------------- */
 
 int

@@ -44,6 +44,28 @@ int job_walk_open(
 int job_walk_next(struct job_walk *);
 void job_walk_close(struct job_walk *);
 
+/* A page of the changes of `open` keys. */
+struct job_changes {
+	uint64_t since; /* the revision before the page; afterwards, its last */
+	struct mp_cur events;
+	uint32_t left;
+};
+
+struct job_event {
+	struct mp_span id;
+	uint64_t rev;
+	bool is_deletion;
+};
+
+/*
+ * Read the changes of the jobs whose IDs begin with `id`.  Wait up to wait_ms
+ * if there is none.  The page points into *storage.
+ */
+enum wire_status job_changes_read(const struct queue *, struct mp_span id,
+    uint64_t wait_ms, struct job_changes *, struct client_answer *storage);
+/* Read the next event of the page, or return false. */
+bool job_changes_next(struct job_changes *, struct job_event *);
+
 /* Set *now to the cluster's replicated time, in which jobs have their times. */
 int job_read_clock(struct cli *, uint64_t *now);
 /* Return the time between two moments, or null if one of them is 0. */

@@ -72,8 +72,40 @@ raftctl compact "$(raftctl -j put later x | jq .rev)" >/dev/null
 raftctl job rm ends "$old"
 is "a removed job that is older than the history is not done" \
     "$(outcome "$old")" removed
-is "a job that has ended before the history counts as done" \
-    "$(outcome "$id")" "done"
+is "a job that has ended before the history is unknown" \
+    "$(outcome "$id")" unknown
+old=$(raftctl -j job add ends x | jq -r .id)
+forget() { raftctl compact "$(raftctl -j put later x | jq .rev)" >/dev/null; }
+raftctl put later x
+forget
+must_fail "wait exits with 3 for a job of another queue" 3 \
+    raftctl job wait typo "$old"
+raftctl job rm ends "$old"
+
+# The second and the third job end long before the first.
+# shellcheck disable=SC2046 # three words
+set -- $(seq 3 | raftctl -j job add early | jq -r .id)
+: >calls
+raftctl --explain job wait early "$3" "$1" "$2" "$1" >waited 2>calls &
+waiter=$!
+child $waiter
+has_calls() { [ "$(grep -c 'watch\.next' calls)" -ge "$1" ]; }
+wait_for 30 has_calls 1
+raftctl job rm early "$2"
+raftctl job run early -- sh -c \
+    '[ "$RAFT_JOB_VALUE" = 1 ] || { touch third; exec sleep 300; }' &
+worker=$!
+child $worker
+wait_for 30 test -e third
+kill $worker
+wait $worker
+# Each job that has ended needs two calls.  The fifth call follows them.
+wait_for 30 has_calls $(($(grep -c 'watch\.next' calls) + 5))
+forget
+raftctl job run --drain early -- true
+wait $waiter
+is "wait sees each job end, even if it prints the job much later" \
+    "$? $(jq -r .state waited | xargs)" "1 done done removed done"
 must_fail "a text that is no ID is not done" 1 raftctl job wait ends null
 
 raftctl job add --delay 1h --attempts 5 counts later

@@ -1,0 +1,221 @@
+/*
+ * job_outcome.c - find out whether a job is open, or how it has ended.
+ */
+#include "raftctl/command/jobs/job_outcome.h"
+
+#include <stdlib.h>
+
+/* An append issues IDs of the form REVISION-POSITION. */
+#define ID_LEN 21
+#define ID_REV_LEN 16
+
+const char job_state_missing[] = "missing";
+const char job_state_unknown[] = "unknown";
+
+/* Return the revision of the append that has issued this ID, or else 0. */
+static uint64_t
+get_append_rev(const char *id)
+{
+	static const char digits[] = "0123456789";
+
+	return strlen(id) == ID_LEN && strspn(id, digits) == ID_REV_LEN &&
+		       id[ID_REV_LEN] == '-' &&
+		       strspn(id + ID_REV_LEN + 1, digits) ==
+			   ID_LEN - ID_REV_LEN - 1
+		   ? strtoull(id, NULL, 10)
+		   : 0;
+}
+
+static enum wire_status
+get_part(
+    struct awaited *j, enum job_part part, uint64_t rev, struct job_record *r)
+{
+	return job_record_get(j->queue, part, j->row.id, rev, r, &j->answer);
+}
+
+/* Read the next changes of the `open` key. */
+static enum wire_status
+read_changes(struct awaited *j)
+{
+	struct job_changes changes = {.since = j->since};
+	const enum wire_status st =
+	    job_changes_read(j->queue, j->row.id, 0, &changes, &j->answer);
+	struct job_event e;
+
+	while (job_changes_next(&changes, &e))
+		if (mp_span_compare(e.id, j->row.id) == 0)
+			j->deleted_rev = e.is_deletion ? e.rev : 0;
+	j->since = changes.since;
+	return st;
+}
+
+/*
+ * Set *exists for a key at revision *rev, without reading its value.  If *rev
+ * is 0, set it to the current revision.
+ */
+static enum wire_status
+find_part(struct awaited *j, enum job_part part, uint64_t *rev, bool *exists)
+{
+	char text[JOB_KEY_MAX];
+	const struct mp_span key = job_key_write(
+	    (struct job_name){j->queue->prefix, j->row.id}, part, text);
+	struct mp_buf b = {0};
+	uint64_t count = 0;
+	struct mp_cur c;
+	struct mp_map m;
+
+	mp_put_array(&b, 2);
+	mp_put_bin(&b, key.p, key.len);
+	mp_put_map(&b, 3);
+	mp_put_kv_u64(&b, "rev", *rev);
+	mp_put_kv_bin(&b, "to", key.p, key.len + 1); /* with its NUL */
+	mp_put_kv_bool(&b, "count", true);
+	mp_buf_release(&j->answer.result);
+	(void)cli_try_call(
+	    j->queue->cli, "list", &b, CLIENT_READ, UINT32_MAX, &j->answer);
+	mp_buf_release(&b);
+	c = mp_cur(j->answer.result.data, j->answer.result.len);
+	if (mp_read_mapping(&c, &m) == 0) {
+		if (*rev == 0)
+			(void)mp_get_u64(&m, "rev", rev);
+		(void)mp_get_u64(&m, "count", &count);
+	}
+	*exists = count > 0;
+	return j->answer.status;
+}
+
+static enum wire_status
+read_attempts(struct awaited *j, uint64_t rev)
+{
+	struct job_record counted;
+	const enum wire_status st =
+	    get_part(j, JOB_PART_ATTEMPTS, rev, &counted);
+
+	j->row.attempts = job_attempts_read(counted.value);
+	return st;
+}
+
+/* Set j->row.is_done for a job that a worker with transactions may have run. */
+static enum wire_status
+infer_success(struct awaited *j)
+{
+	struct job_record r;
+	enum wire_status st =
+	    get_part(j, JOB_PART_TAKEN, j->deleted_rev - 1, &r);
+
+	if (st != WIRE_OK || r.value.len == 0 || r.lease == 0)
+		return st;
+	st = get_part(j, JOB_PART_TAKEN, j->deleted_rev, &r);
+	if (st != WIRE_OK || r.exists)
+		return st;
+	/* A failed job loses both keys, too, and can be removed later. */
+	st = get_part(j, JOB_PART_FAILED, j->deleted_rev, &r);
+	j->row.is_done = st == WIRE_OK && !r.exists;
+	return st;
+}
+
+/* Find out why the job has no keys at revision `rev`. */
+static enum wire_status
+explain_absence(struct awaited *j, uint64_t rev)
+{
+	const struct job_attempts *a = &j->row.attempts;
+	enum wire_status st = WIRE_OK;
+
+	while (st == WIRE_OK && j->since < rev)
+		st = read_changes(j);
+	if (st != WIRE_OK || j->deleted_rev == 0) {
+		if (st == WIRE_OK)
+			j->row.state =
+			    j->was_found ? "removed" : job_state_missing;
+		return st;
+	}
+	st = read_attempts(j, j->deleted_rev - 1);
+	j->row.is_done = a->ended != 0 && a->status == 0;
+	/* Only the servers record the start of an attempt. */
+	if (st == WIRE_OK && !j->row.is_done && a->started == 0)
+		st = infer_success(j);
+	if (st == WIRE_OK)
+		j->row.state = j->row.is_done ? "done" : "removed";
+	return st;
+}
+
+/*
+ * Move j->since, which was discarded, to a revision before `gone` in which the
+ * job exists.  Return WIRE_COMPACTED if the history has none.
+ */
+static enum wire_status
+search_history(struct awaited *j, uint64_t gone)
+{
+	while (j->since + 1 < gone) {
+		uint64_t rev = j->since + (gone - j->since) / 2;
+		bool exists;
+		enum wire_status st =
+		    find_part(j, JOB_PART_OPEN, &rev, &exists);
+
+		if (st == WIRE_OK && !exists)
+			st = find_part(j, JOB_PART_FAILED, &rev, &exists);
+		if (st != WIRE_OK && st != WIRE_COMPACTED)
+			return st;
+		if (st == WIRE_OK && !exists)
+			gone = rev;
+		else
+			j->since = rev;
+		j->was_found |= exists;
+		if (exists)
+			return WIRE_OK;
+	}
+	return WIRE_COMPACTED;
+}
+
+enum wire_status
+job_outcome_check(struct awaited *j)
+{
+	struct job_record failed;
+	uint64_t rev = 0;
+	enum wire_status st = find_part(j, JOB_PART_OPEN, &rev, &j->is_open);
+
+	if (j->is_open) {
+		j->since = rev;
+		j->was_found = true;
+	}
+	if (st != WIRE_OK || j->is_open)
+		return st;
+	st = job_record_get(
+	    j->queue, JOB_PART_FAILED, j->row.id, rev, &failed, &j->failed);
+	j->answer.error = j->failed.error;
+	j->row.value = failed.value;
+	j->row.is_done = false;
+	if (st == WIRE_OK && failed.exists)
+		st = read_attempts(j, rev);
+	if (st == WIRE_OK && failed.exists)
+		j->row.state = "failed";
+	if (st != WIRE_OK || failed.exists)
+		return st == WIRE_COMPACTED ? WIRE_OK : st;
+	st = explain_absence(j, rev);
+	if (st == WIRE_COMPACTED)
+		st = search_history(j, rev);
+	if (st != WIRE_COMPACTED)
+		return st;
+	j->row = (struct job_row){.id = j->row.id,
+	    .state = j->append_rev != 0 || j->was_found ? job_state_unknown
+							: job_state_missing};
+	return WIRE_OK;
+}
+
+void
+job_outcome_init(struct awaited *j, const struct queue *q, const char *id)
+{
+	const uint64_t rev = get_append_rev(id);
+
+	*j = (struct awaited){.queue = q,
+	    .append_rev = rev,
+	    .since = rev > 0 ? rev - 1 : 0,
+	    .row.id = mp_span(id, strlen(id))};
+}
+
+void
+job_outcome_release(struct awaited *j)
+{
+	mp_buf_release(&j->answer.result);
+	mp_buf_release(&j->failed.result);
+}
