@@ -64,18 +64,34 @@ is_given(const struct job_args *a, int option)
 
 /* ---- subcommands --------------------------------------------------------- */
 
-/* Warn if `... | raftctl job add QUEUE -0` ignores its input. */
+/* Return true if the word would be an option before the queue. */
+static bool
+is_option_word(char *word)
+{
+	char error[OPTIONS_ERROR_MAX], empty[] = "";
+	/* The last word is the argument of an option that needs one. */
+	char *argv[] = {empty, word, empty, NULL};
+
+	optind = 0;
+	return options_next(
+		   cmd_job_options, cli_globals(), false, 3, argv, error) >= 0;
+}
+
+/*
+ * Warn if `... | raftctl job add QUEUE --delay=1h` ignores its input.  Do not
+ * refuse the command, because a loop that reads its values has an input, too.
+ */
 static void
-warn_of_late_option(const char *value)
+warn_of_late_option(char *value)
 {
 	struct stat st;
 
-	if ((strcmp(value, "-0") == 0 || strcmp(value, "-j") == 0) &&
-	    fstat(STDIN_FILENO, &st) == 0 &&
-	    (S_ISFIFO(st.st_mode) || S_ISREG(st.st_mode)))
+	if (is_option_word(value) && fstat(STDIN_FILENO, &st) == 0 &&
+	    !S_ISCHR(st.st_mode))
 		fprintf(stderr,
-		    "raftctl: '%s' is the value of the job; as an option, it "
-		    "must come before the queue\n",
+		    "raftctl: standard input is not read, because '%.100s' is "
+		    "the value of the job; as an option, it must come before "
+		    "the queue\n",
 		    value);
 }
 
@@ -100,7 +116,7 @@ job_add(struct job_args *a)
 		return cli_usage(
 		    cli, "-0 reads standard input, and takes no value");
 	if (a->argc == 1)
-		warn_of_late_option(jobs.value);
+		warn_of_late_option(a->argv[0]);
 	/* A stream group would store jobs that no worker can take. */
 	streams = is_stream_group(cli);
 	if (streams < 0)

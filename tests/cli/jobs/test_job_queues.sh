@@ -29,6 +29,11 @@ like "a list in UTF-16 is refused" "$(added '\377\376a\0\n\0' 2>&1)" \
 like "a forgotten -0 is reported" "$(added 'a\0b\0' 2>&1)" '*-0 would split*'
 like "a misplaced -0 is reported" "$(echo | raftctl job add list -0 2>&1)" \
     '*before the queue'
+for word in --delay=1h --attempts=2 --null --del -t5s; do
+	like "a misplaced $word is reported" \
+	    "$(echo | raftctl job add list $word 2>&1)" '*input is not read*'
+done
+is "a negative number is a value" "$(echo | raftctl job add list -5 2>&1)" ""
 { printf '\na\n\n\n' && head -c 1100000 /dev/zero | tr '\0' x; } >list
 must_fail "a line that is too long is refused" 64 raftctl job add list <list
 like "the error counts blank lines" "$(cat "$T/err")" '*line 5:*'
