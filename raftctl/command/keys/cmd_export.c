@@ -2,7 +2,8 @@
  * cmd_export.c - export: print keys and values in the format of `import`.
  *
  * Each record has the field "last", which is true only in the last record.
- * `import --prune` uses this field to detect an export that was cut off.
+ * `import` uses this field to detect an export that was cut off.  An export
+ * that fails ends with a record that has the field "failed".
  */
 #include <getopt.h>
 #include <stdio.h>
@@ -34,6 +35,18 @@ print_held_record(struct export *x, bool is_last)
 	(void)json_object_set_new(x->held, "last", json_boolean(is_last));
 	output_record(&x->table, x->held);
 	x->held = NULL;
+}
+
+/*
+ * Mark the last record, because "last": false does not reveal a failure in an
+ * array.  Without any record, print only the mark: an empty export is valid.
+ */
+static void
+mark_failure(struct export *x)
+{
+	if (x->held == NULL)
+		x->held = json_object();
+	(void)json_object_set_new(x->held, "failed", json_true());
 }
 
 static int
@@ -117,19 +130,17 @@ cmd_export(struct cli *cli, int argc, char **argv)
 	if (argc > optind)
 		p.prefix = argv[optind];
 	status = warn_of_omitted_keys(cli, &p);
-	if (status >= 0)
-		return status;
 	/* Fail if the revision is compacted.  Never mix two revisions. */
 	p.has_rev = true;
 	output_begin(&x.table, OUTPUT_JSON, NULL);
-	if (shows_progress(cli))
+	if (status < 0 && shows_progress(cli))
 		meter_begin_count("export", "keys", 0);
-	status = pages_each(cli, &p, export_record_cb, &x);
+	if (status < 0)
+		status = pages_each(cli, &p, export_record_cb, &x);
 	if (status < 0)
 		meter_end();
-	/* In an array, "last": false does not reveal the failure. */
-	else if (x.held != NULL)
-		(void)json_object_set_new(x.held, "failed", json_true());
+	else if (status != 0)
+		mark_failure(&x);
 	print_held_record(&x, status < 0);
 	output_end(&x.table);
 	pages_release(&p);

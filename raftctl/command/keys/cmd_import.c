@@ -51,6 +51,8 @@ struct import {
 	uint64_t skipped, leased;
 	bool skip_leased;
 	bool is_offline; /* a dry run without a server checks only the input */
+	struct wire_error
+	    outage; /* why no server was found; WIRE_OK: no error */
 	struct prune prune;
 	/* the newest field "last" was false, so more objects must follow */
 	bool expects_more;
@@ -375,6 +377,8 @@ parse_object(
 	json_t *j = jsontext_parse(o->text, o->len, jsonreader_line(&im->in),
 	    JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &et);
 	json_t *last = json_object_get(j, "last");
+	const bool has_failed =
+	    json_is_false(last) && json_is_true(json_object_get(j, "failed"));
 	int status;
 
 	if (j == NULL)
@@ -384,11 +388,12 @@ parse_object(
 	 * the objects of an export. */
 	if (json_is_boolean(last) && im->in.split.array == 0)
 		im->expects_more = json_is_false(last);
-	im->has_failed_export |=
-	    json_is_false(last) && json_is_true(json_object_get(j, "failed"));
+	im->has_failed_export |= has_failed;
 	im->has_end =
 	    json_is_boolean(last) || im->in.split.array != 0 || im->has_end;
-	if (o->part == JSONSPLIT_ITEM)
+	if (has_failed && json_object_size(j) == 2)
+		status = -1; /* the export has failed before its first key */
+	else if (o->part == JSONSPLIT_ITEM)
 		status = queue_etcd_key(cli, im, j);
 	else if (etcd_output_is_empty(j))
 		status = end_etcd_response(cli, im, j);
@@ -421,6 +426,11 @@ import_objects(struct cli *cli, struct import *im)
 		    "'%.100s' is incomplete: etcd has more keys; run etcdctl "
 		    "without --limit",
 		    im->name);
+	} else if (status < 0 && im->has_failed_export) {
+		status = cli_fail(cli, WIRE_DATA,
+		    "%s'%.100s' is truncated: the export has failed",
+		    im->prune.prefix != NULL ? "nothing was deleted: " : "",
+		    im->name);
 	}
 	/* After an error, still store the valid objects that came before it. */
 	last = write_held(cli, im);
@@ -439,11 +449,6 @@ prune_missing_keys(struct cli *cli, struct import *im)
 		    im->name,
 		    im->prune.prefix[0] != '\0' ? " that begins with '" : "",
 		    im->prune.prefix, im->prune.prefix[0] != '\0' ? "'" : "");
-	if (im->has_failed_export)
-		return cli_fail(cli, WIRE_DATA,
-		    "nothing was deleted: '%.100s' is truncated: the export "
-		    "has failed",
-		    im->name);
 	if (im->expects_more)
 		return cli_fail(cli, WIRE_DATA,
 		    "nothing was deleted: '%.80s' is truncated: its last "
@@ -476,7 +481,7 @@ print_notes(const struct import *im, int status)
 		    "raftctl: %llu keys had a lease, but imported keys never "
 		    "expire: use --skip-leased to omit them\n",
 		    (unsigned long long)(im->leased - im->etcd.leased));
-	if (status < 0 && im->is_offline)
+	if (status < 0 && im->is_offline && im->outage.status == WIRE_OK)
 		fprintf(stderr,
 		    "raftctl: no server given: only the input was checked\n");
 	if (status >= 0 && im->prune.deleted > 0 && !im->changes.dry_run)
@@ -487,13 +492,18 @@ print_notes(const struct import *im, int status)
 
 /* Print the warnings that the JSON record cannot express. */
 static void
-print_warnings(const struct import *im)
+print_warnings(const struct import *im, int status)
 {
+	char text[WIRE_ERROR_TEXT_MAX];
+
 	if (im->etcd.leased > 0 && !im->skip_leased)
 		fprintf(stderr,
 		    "raftctl: %llu keys were skipped, because they have a "
 		    "lease in etcd: their owners must create them again\n",
 		    (unsigned long long)im->etcd.leased);
+	if (im->outage.status != WIRE_OK && status < 0)
+		fprintf(stderr, "raftctl: only the input was checked: %s\n",
+		    wire_error_text(&im->outage, text));
 	if (im->undecoded > 0 && !im->is_decoded)
 		fprintf(stderr,
 		    "raftctl: %llu objects look like base64 from Consul or "
@@ -502,6 +512,12 @@ print_warnings(const struct import *im)
 		    "and 'value_b64'\n",
 		    (unsigned long long)im->undecoded,
 		    (unsigned long long)im->first_undecoded_line);
+	/* A filter that drops the last line has the same effect as a cut. */
+	if (im->expects_more && status < 0)
+		fprintf(stderr,
+		    "raftctl: '%.100s' lacks the last line of its export: keys "
+		    "are missing, unless you have filtered it\n",
+		    im->name);
 	if (im->etcd.unsure > 0)
 		fprintf(stderr,
 		    "raftctl: %llu keys have no value, as after 'etcdctl get "
@@ -583,6 +599,35 @@ print_summary(struct cli *cli, const struct import *im)
 	    NULL);
 }
 
+/*
+ * Return true for a dry run that has no cluster, and needs none for its output.
+ * Set im->outage if the cluster is out of reach or has no leader.
+ */
+static bool
+checks_only_input(struct cli *cli, struct import *im)
+{
+	struct client_answer a;
+	struct mp_buf b = {0};
+
+	if (!im->changes.dry_run || im->changes.prints_records)
+		return false;
+	if (cli->endpoints == NULL || cli->endpoints[0] == '\0')
+		return true;
+	if (im->prune.prefix != NULL)
+		return false;
+	/* This query needs a leader, but no right. */
+	mp_put_array(&b, 2);
+	mp_put_u64(&b, 0);
+	mp_put_map(&b, 0);
+	(void)cli_try_call(cli, "alarm.list", &b, CLIENT_READ, UINT32_MAX, &a);
+	if (wire_status_info(a.status)->exit ==
+	    wire_status_info(WIRE_UNREACHABLE)->exit)
+		im->outage = a.error;
+	mp_buf_release(&b);
+	mp_buf_release(&a.result);
+	return im->outage.status != WIRE_OK;
+}
+
 int
 cmd_import(struct cli *cli, int argc, char **argv)
 {
@@ -602,8 +647,7 @@ cmd_import(struct cli *cli, int argc, char **argv)
 		fd = open(im.name, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return cli_fail_file(cli, CLI_EXIT_INPUT, "open", im.name);
-	im.is_offline = im.changes.dry_run && !im.changes.prints_records &&
-			(cli->endpoints == NULL || cli->endpoints[0] == '\0');
+	im.is_offline = checks_only_input(cli, &im);
 	im.queue.name = im.name;
 	im.queue.changes = im.prune.changes = &im.changes;
 	import_changes_begin(cli, &im.changes);
@@ -615,7 +659,7 @@ cmd_import(struct cli *cli, int argc, char **argv)
 	prune_release(&im.prune);
 	import_changes_end(&im.changes);
 	if (status < 0 || cli->format != OUTPUT_JSON)
-		print_warnings(&im);
+		print_warnings(&im, status);
 	if (cli->format != OUTPUT_JSON)
 		print_notes(&im, status);
 	if (status >= 0)

@@ -107,6 +107,16 @@ is "export prints all pages at one revision" \
 compact() { raftctl compact "$(raftctl put -j n/3499 newer | jq .rev)"; }
 export_during compact
 is "export fails if its revision is discarded" "$(cat "$T/status")" 75
+must_fail "import exits with 65 after a failed export" 65 raftctl import "$T/n"
+like "the error names the failed export" "$(cat "$T/err")" '*export has failed*'
+raftctl -t 200ms -s "unix:$T/none" export >"$T/part" 2>"$T/err"
+must_fail "import notices an export that has failed before its first key" 65 \
+    raftctl import "$T/part"
+like "the error names that export, too" "$(cat "$T/err")" '*export has failed*'
+ok "import accepts the export of an empty prefix" \
+    sh -c 'raftctl export none/ | raftctl import'
+like "import warns about an export without its last line" \
+    "$(head -n 1 "$T/n" | raftctl import 2>&1; echo $?)" '*lacks the last line*0'
 
 # ---- import --prune ---------------------------------------------------------
 

@@ -213,6 +213,13 @@ like "the error says that the store would be full" "$(tail -n 1 "$T/err")" \
     '*store would be full*'
 ok "import -n checks the input without a server" \
     env RAFT_ENDPOINTS= raftctl import -n "$T/big"
+offline() { raftctl -t 300ms -s "unix:$T/none" import -n "$@"; }
+like "import -n warns if the cluster is out of reach" \
+    "$(offline "$T/big" 2>&1; echo $?)" '*only the input was checked: *0'
+echo '[{"key":"a","value":"1"}]' >"$T/one"
+must_fail "import -n --prune needs the cluster" 69 offline --prune a "$T/one"
+echo '{"key":"a"}' >"$T/bad"
+must_fail "import -n finds a bad object without the cluster" 65 offline "$T/bad"
 knows_streams() { [ "$(raftctl status -j | jq .level)" -ge 3 ]; }
 ok "the server reaches level 3, which has stream groups" \
     wait_for 30 knows_streams
