@@ -75,6 +75,10 @@
  *		queue also stores the time, and can set a delay and the number
  *		of attempts.
  *
+ *	11	A job waits until it is due, even without a `taken` key.
+ *		Deleting the value of a job deletes its other keys.  A worker
+ *		can override the number of attempts (job_methods.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
