@@ -29,6 +29,11 @@ like "a list in UTF-16 is refused" "$(added '\377\376a\0\n\0' 2>&1)" \
 like "a forgotten -0 is reported" "$(added 'a\0b\0' 2>&1)" '*-0 would split*'
 like "a misplaced -0 is reported" "$(echo | raftctl job add list -0 2>&1)" \
     '*before the queue'
+for word in --delay=1h --attempts=2 --null --del -t5s; do
+	like "a misplaced $word is reported" \
+	    "$(echo | raftctl job add list $word 2>&1)" '*input is not read*'
+done
+is "a negative number is a value" "$(echo | raftctl job add list -5 2>&1)" ""
 { printf '\na\n\n\n' && head -c 1100000 /dev/zero | tr '\0' x; } >list
 must_fail "a line that is too long is refused" 64 raftctl job add list <list
 like "the error counts blank lines" "$(cat "$T/err")" '*line 5:*'
@@ -72,8 +77,40 @@ raftctl compact "$(raftctl -j put later x | jq .rev)" >/dev/null
 raftctl job rm ends "$old"
 is "a removed job that is older than the history is not done" \
     "$(outcome "$old")" removed
-is "a job that has ended before the history counts as done" \
-    "$(outcome "$id")" "done"
+is "a job that has ended before the history is unknown" \
+    "$(outcome "$id")" unknown
+old=$(raftctl -j job add ends x | jq -r .id)
+forget() { raftctl compact "$(raftctl -j put later x | jq .rev)" >/dev/null; }
+raftctl put later x
+forget
+must_fail "wait exits with 3 for a job of another queue" 3 \
+    raftctl job wait typo "$old"
+raftctl job rm ends "$old"
+
+# The second and the third job end long before the first.
+# shellcheck disable=SC2046 # three words
+set -- $(seq 3 | raftctl -j job add early | jq -r .id)
+: >calls
+raftctl --explain job wait early "$3" "$1" "$2" "$1" >waited 2>calls &
+waiter=$!
+child $waiter
+has_calls() { [ "$(grep -c 'watch\.next' calls)" -ge "$1" ]; }
+wait_for 30 has_calls 1
+raftctl job rm early "$2"
+raftctl job run early -- sh -c \
+    '[ "$RAFT_JOB_VALUE" = 1 ] || { touch third; exec sleep 300; }' &
+worker=$!
+child $worker
+wait_for 30 test -e third
+kill $worker
+wait $worker
+# Each job that has ended needs two calls.  The fifth call follows them.
+wait_for 30 has_calls $(($(grep -c 'watch\.next' calls) + 5))
+forget
+raftctl job run --drain early -- true
+wait $waiter
+is "wait sees each job end, even if it prints the job much later" \
+    "$? $(jq -r .state waited | xargs)" "1 done done removed done"
 must_fail "a text that is no ID is not done" 1 raftctl job wait ends null
 
 raftctl job add --delay 1h --attempts 5 counts later

@@ -63,14 +63,33 @@ assert_counts(int waiting, int running, int delayed, int failed)
 	assert_reply(want);
 }
 
+static void
+put_attempts(const char *id, struct job_attempts a)
+{
+	char key[64], text[JOB_ATTEMPTS_LEN_MAX];
+	const struct mp_span value = job_attempts_write(&a, text);
+
+	(void)snprintf(key, sizeof(key), "jobs/q/attempts/%s", id);
+	mp_buf_reset(&h.params);
+	mp_put_array(&h.params, 2);
+	mp_put_str(&h.params, key);
+	mp_put_bin(&h.params, value.p, value.len);
+	ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+}
+
 /* Begin with two waiting jobs. */
+static void
+begin_at_level(uint32_t level)
+{
+	kvhelp_init(&h);
+	ck_assert_int_eq(kvhelp_rules(&h, level, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	must("append", "['jobs/q/open',['one','two']]");
+}
+
 static void
 setup(void)
 {
-	kvhelp_init(&h);
-	ck_assert_int_eq(
-	    kvhelp_rules(&h, JOBS_LEVEL, WIRE_VALUE_LEN_MAX), WIRE_OK);
-	must("append", "['jobs/q/open',['one','two']]");
+	begin_at_level(FSM_LEVEL_LAST);
 }
 
 static void
@@ -155,6 +174,38 @@ START_TEST(test_first_worker_sets_the_number_of_attempts)
 }
 END_TEST
 
+#define OVERRIDE(n) ",'ttl':1000,'override':t,'attempts':" #n
+
+START_TEST(test_override_raises_the_attempts_only_for_its_worker)
+{
+	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
+	h.stamp += 1000;
+	must("job.take", "['jobs/q/',{'claim':'b'" OVERRIDE(9) "}]");
+	assert_reply(FIRST "','attempt':2,'attempts':9");
+	end(FIRST, "b", ",'status':7" OVERRIDE(9));
+	assert_counts(2, 0, 0, 0);
+	take("c");
+	assert_reply("'given_up':1");
+}
+END_TEST
+
+START_TEST(test_override_lowers_the_attempts)
+{
+	take("a");
+	end(FIRST, "a", ",'status':7");
+	must("job.take", "['jobs/q/',{'claim':'b'" OVERRIDE(1) "}]");
+	assert_reply("'given_up':1,'job':{'id':'" SECOND);
+}
+END_TEST
+
+START_TEST(test_number_of_the_job_wins_over_an_override)
+{
+	must("append", "['jobs/r/open',['x'],{'attempts':7}]");
+	must("job.take", "['jobs/r/',{'claim':'a'" OVERRIDE(1) "}]");
+	assert_reply("'attempts':7");
+}
+END_TEST
+
 START_TEST(test_interrupted_attempt_does_not_count)
 {
 	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
@@ -232,19 +283,9 @@ START_TEST(test_imported_job_keeps_its_delay)
 	const uint64_t began[] = {9000000, h.stamp}, delay_ms = 500000;
 
 	for (int i = 0; i < 2; i++) {
-		char key[64], text[JOB_ATTEMPTS_LEN_MAX];
-		const struct mp_span value =
-		    job_attempts_write(&(struct job_attempts){.added = began[i],
-					   .due = began[i] + delay_ms},
-			text);
-
 		must("put", "['jobs/q/taken/%s','']", ids[i]);
-		(void)snprintf(key, sizeof(key), "jobs/q/attempts/%s", ids[i]);
-		mp_buf_reset(&h.params);
-		mp_put_array(&h.params, 2);
-		mp_put_str(&h.params, key);
-		mp_put_bin(&h.params, value.p, value.len);
-		ck_assert_int_eq(kvhelp_apply(&h, "put"), WIRE_OK);
+		put_attempts(ids[i], (struct job_attempts){.added = began[i],
+					 .due = began[i] + delay_ms});
 	}
 	h.stamp += 100;
 	take("a");
@@ -254,6 +295,147 @@ START_TEST(test_imported_job_keeps_its_delay)
 	assert_counts(1, 0, 1, 0);
 	h.stamp += 100;
 	assert_counts(2, 0, 0, 0);
+	take("a");
+	assert_reply(FIRST);
+}
+END_TEST
+
+/* Replace the jobs by one whose `taken` key an import has not stored yet. */
+static void
+begin_import(struct job_attempts a)
+{
+	must("txn", "[{'then':[{'del':{'prefix':'jobs/'}}]}]");
+	put_attempts(FIRST, a);
+	must("put", "['jobs/q/open/" FIRST "','one']");
+}
+
+static void
+assert_start_after(uint64_t ms)
+{
+	take("a");
+	assert_reply("'job':n");
+	h.stamp += ms - 1;
+	take("a");
+	assert_reply("'job':n");
+	h.stamp += 1;
+	take("a");
+	assert_reply(FIRST);
+}
+
+/* The time of the source is equal or far ahead; `taken` comes late or never. */
+START_TEST(test_half_imported_job_keeps_its_delay)
+{
+	const uint64_t added = _i % 2 == 0 ? h.stamp : 9000000;
+
+	begin_import(
+	    (struct job_attempts){.added = added, .due = added + 500000});
+	take("a");
+	assert_reply("'job':n");
+	h.stamp += 100;
+	if (_i / 2 == 0)
+		must("put", "['jobs/q/taken/" FIRST "','']");
+	assert_start_after(500000 - 100);
+}
+END_TEST
+
+START_TEST(test_half_imported_job_that_was_running_waits_a_minute)
+{
+	begin_import((struct job_attempts){.count = 1, .started = h.stamp});
+	assert_start_after(JOB_IMPORT_DELAY_MS);
+}
+END_TEST
+
+START_TEST(test_imported_job_that_is_due_starts_at_once)
+{
+	begin_import((struct job_attempts){
+	    .count = 1, .started = 1, .ended = 2, .due = h.stamp});
+	take("a");
+	assert_reply(FIRST "','attempt':2");
+}
+END_TEST
+
+START_TEST(test_half_imported_jobs_share_a_lease)
+{
+	put_attempts(FIRST, (struct job_attempts){.due = 500000});
+	put_attempts(SECOND, (struct job_attempts){.due = 500000});
+	take("a");
+	assert_counts(0, 0, 2, 0);
+	ck_assert_uint_eq(h.f->leases.count, 1);
+}
+END_TEST
+
+START_TEST(test_level_10_ignores_the_due_time)
+{
+	teardown();
+	begin_at_level(JOBS_LEVEL);
+	put_attempts(FIRST, (struct job_attempts){.due = 500000});
+	must("put", "['jobs/q/taken/" FIRST "','']");
+	put_attempts(SECOND, (struct job_attempts){.due = 500000});
+	take("a");
+	assert_reply(SECOND);
+	pack("['jobs/q/attempts/" FIRST "']");
+	ck_assert_int_eq(kvhelp_query(&h, "get"), WIRE_OK);
+	assert_reply("'version':2");
+}
+END_TEST
+
+static const char *const purges[][2] = {
+    {"delete", "[['jobs/q/open/" FIRST "','jobs/q/open/" SECOND "']]"},
+    {"txn", "[{'then':[{'del':{'prefix':'jobs/q/open/'}}]}]"},
+};
+
+START_TEST(test_deleted_jobs_leave_no_keys)
+{
+	uint64_t rev;
+
+	take("a");
+	end(FIRST, "a", ",'status':1,'delay':5000");
+	must("put", "['jobs/q/taken/" SECOND "','imported']");
+	rev = h.f->rev;
+	must(purges[_i][0], "%s", purges[_i][1]);
+	assert_reply("'deleted':2");
+	ck_assert_uint_eq(h.f->rev, rev + 1);
+	ck_assert_uint_eq(h.f->keys, 0);
+	ck_assert_uint_eq(h.f->leases.count, 0);
+}
+END_TEST
+
+START_TEST(test_level_10_deletes_only_the_named_keys)
+{
+	teardown();
+	begin_at_level(JOBS_LEVEL);
+	must(purges[_i][0], "%s", purges[_i][1]);
+	ck_assert_uint_eq(h.f->keys, 2);
+}
+END_TEST
+
+START_TEST(test_deleted_job_keeps_its_claim_until_the_attempt_ends)
+{
+	take("a");
+	must(purges[0][0], "%s", purges[0][1]);
+	end(FIRST, "a", ",'status':1,'delay':5000");
+	assert_reply("'succeeded':t");
+	ck_assert_uint_eq(h.f->keys, 0);
+}
+END_TEST
+
+START_TEST(test_attempts_stay_until_the_failed_job_is_deleted)
+{
+	must("txn",
+	    "[{'then':[{'del':{'prefix':'jobs/q/open/'}},"
+	    "{'put':{'key':'jobs/q/failed/" FIRST "','value':'one'}}]}]");
+	ck_assert_uint_eq(h.f->keys, 2);
+	must("delete", "['jobs/q/failed/" FIRST "']");
+	ck_assert_uint_eq(h.f->keys, 0);
+}
+END_TEST
+
+START_TEST(test_key_that_the_same_transaction_puts_is_not_deleted)
+{
+	must("txn",
+	    "[{'then':[{'del':{'prefix':'jobs/q/open/'}},"
+	    "{'put':{'key':'jobs/q/attempts/" FIRST "','value':''}}]}]");
+	ck_assert_uint_eq(h.f->keys, 1);
 }
 END_TEST
 
@@ -407,14 +589,15 @@ pack_random(uint64_t r)
 /* The index is not saved, so a loaded store must derive the same decisions. */
 START_TEST(test_index_follows_all_changes_and_a_restart)
 {
+	const uint32_t level = _i == 0 ? JOBS_LEVEL : FSM_LEVEL_LAST;
 	uint64_t random = 12345 + (uint64_t)_i;
 	struct kvhelp other = {.f = kv_ops.new(1)};
 
 	teardown();
 	kvhelp_init(&h);
-	(void)kvhelp_rules(&h, JOBS_LEVEL, WIRE_VALUE_LEN_MAX);
+	(void)kvhelp_rules(&h, level, WIRE_VALUE_LEN_MAX);
 	other.stamp = h.stamp;
-	(void)kvhelp_rules(&other, JOBS_LEVEL, WIRE_VALUE_LEN_MAX);
+	(void)kvhelp_rules(&other, level, WIRE_VALUE_LEN_MAX);
 	for (int i = 0; i < 2000; i++) {
 		const char *method = pack_random(random_xor(&random) >> 11);
 
@@ -450,6 +633,10 @@ main(void)
 	tcase_add_test(
 	    t, test_late_success_ends_the_job_but_not_the_next_attempt);
 	tcase_add_test(t, test_first_worker_sets_the_number_of_attempts);
+	tcase_add_test(
+	    t, test_override_raises_the_attempts_only_for_its_worker);
+	tcase_add_test(t, test_override_lowers_the_attempts);
+	tcase_add_test(t, test_number_of_the_job_wins_over_an_override);
 	tcase_add_test(t, test_interrupted_attempt_does_not_count);
 	tcase_add_test(
 	    t, test_job_fails_if_the_worker_of_its_last_attempt_dies);
@@ -459,6 +646,19 @@ main(void)
 	    t, test_deleted_claim_blocks_its_job_until_it_would_expire);
 	tcase_add_test(t, test_imported_claim_ends_after_a_minute);
 	tcase_add_test(t, test_imported_job_keeps_its_delay);
+	tcase_add_loop_test(t, test_half_imported_job_keeps_its_delay, 0, 4);
+	tcase_add_test(
+	    t, test_half_imported_job_that_was_running_waits_a_minute);
+	tcase_add_test(t, test_imported_job_that_is_due_starts_at_once);
+	tcase_add_test(t, test_half_imported_jobs_share_a_lease);
+	tcase_add_test(t, test_level_10_ignores_the_due_time);
+	tcase_add_loop_test(t, test_deleted_jobs_leave_no_keys, 0, 2);
+	tcase_add_loop_test(t, test_level_10_deletes_only_the_named_keys, 0, 2);
+	tcase_add_test(
+	    t, test_deleted_job_keeps_its_claim_until_the_attempt_ends);
+	tcase_add_test(t, test_attempts_stay_until_the_failed_job_is_deleted);
+	tcase_add_test(
+	    t, test_key_that_the_same_transaction_puts_is_not_deleted);
 	tcase_add_test(t, test_claim_of_an_earlier_release_is_respected);
 	tcase_add_test(t, test_alarm_does_not_stop_workers);
 	tcase_add_test(t, test_lower_level_appends_only_the_job);

@@ -91,29 +91,55 @@ is_exact(const struct job_history *h, unsigned queue)
 }
 
 struct job_fate *
-job_check_start(
-    struct job_history *h, unsigned queue, const struct slot_job *job)
+job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 {
+	const struct slot_job *job = &s->job;
 	const unsigned n = job_number(mp_span(job->value.data, job->value.len));
 	struct job_fate *f = &h->job[queue][n];
 	struct world *w = h->world;
+	uint64_t limit = f->limit;
 
 	if (w->now < f->busy_until_ns)
 		world_fail(w,
 		    "jobs: attempt %" PRIu64 " of job %u starts while another "
 		    "one runs",
 		    job->attempt, n);
-	if (!is_exact(h, queue))
-		return f;
-	if (w->now < f->not_before_ns)
+	if ((is_exact(h, queue) || !h->was_imported_early) &&
+	    w->now < h->job[QUEUE_FIRST][n].not_before_ns)
 		world_fail(
 		    w, "jobs: job %u starts before its delay has passed", n);
+	if (!is_exact(h, queue))
+		return f;
+	/* Level 10 has the methods job.*, but not their option `override`. */
+	if (limit == 0 && s->options->overrides && s->level != JOBS_LEVEL)
+		limit = s->options->attempts;
 	if (job->attempt > job->attempts ||
-	    (f->limit != 0 && job->attempts != f->limit))
+	    (limit != 0 && job->attempts != limit))
 		world_fail(w,
 		    "jobs: job %u gets attempt %" PRIu64 " of %" PRIu64, n,
 		    job->attempt, job->attempts);
 	return f;
+}
+
+void
+job_check_remains(struct task *t, struct job_history *h, unsigned queue)
+{
+	struct mp_buf result = {0};
+	struct mp_span key, value;
+	struct mp_cur records;
+	uint32_t count = job_list_keys(t, queue, &result, &records);
+	struct job_name name;
+	enum job_part part;
+	int surplus = 0;
+
+	while (count-- > 0) {
+		(void)job_read_record(&records, &key, &value);
+		if (job_key_read(key, &name, &part) && part != JOB_PART_TAKEN)
+			surplus += part == JOB_PART_ATTEMPTS ? 1 : -1;
+	}
+	mp_buf_release(&result);
+	if (surplus > 0)
+		world_fail(h->world, "jobs: a deleted job has keys");
 }
 
 /* Check a key that is left after the workers have drained the queue. */
@@ -136,8 +162,10 @@ check_key(struct job_history *h, unsigned queue, struct mp_cur *records,
 	if (part != JOB_PART_ATTEMPTS || !is_exact(h, queue))
 		return;
 	a = job_attempts_read(value);
+	if (a.limit == 0 && h->override_min != 0 && a.count >= h->override_min)
+		return;
 	/* A job that was added late has no attempt yet. */
-	if (a.count != 0 && a.count != job_attempts_limit(&a, 0))
+	if (a.count != 0 && a.count != job_attempts_limit(&a, 0, false))
 		world_fail(h->world,
 		    "jobs: a job has failed with the attempts %.*s",
 		    (int)value.len, (const char *)value.p);

@@ -4,9 +4,12 @@
  * The value of a job begins with its number.  The checks are:
  *  - No command of a job starts while another one can still be running.
  *  - In the end, each acknowledged job has succeeded or is listed as failed.
- *  - Without an import, no job starts before its delay has passed, or gets more
- *    attempts than it was added with.  A job fails only after all of them, and
- *    a job that is done leaves no keys.
+ *  - No job starts before its delay has passed, even while it is imported into
+ *    a queue whose workers are waiting.
+ *  - A client that deletes the value of a job also deletes its attempts.
+ *  - A worker's --attempts applies to each job without a number of its own.
+ *  - Without an import, no job gets more attempts than it was added with.
+ *    A job fails only after all of them, and a job that is done leaves no keys.
  */
 #ifndef TESTS_SIM_GATEWAYS_JOBS_JOB_HISTORY_H
 #define TESTS_SIM_GATEWAYS_JOBS_JOB_HISTORY_H
@@ -31,11 +34,13 @@ struct job_history {
 	struct world *world;
 	struct job_fate job[QUEUES][JOBS_MAX];
 	unsigned count;
-	unsigned writers;     /* tasks that can still add or import jobs */
-	unsigned workers;     /* that have not drained the queues */
-	unsigned txn_claims;  /* workers that may be using job_txns.c */
-	bool was_reimported;  /* the first queue was written by an import */
-	unsigned import_step; /* see move_queue.c */
+	uint64_t override_min;	 /* fewest attempts that a worker has imposed */
+	unsigned writers;	 /* tasks that can still add or import jobs */
+	unsigned workers;	 /* that have not drained the queues */
+	unsigned txn_claims;	 /* workers that may be using job_txns.c */
+	bool was_reimported;	 /* the first queue was written by an import */
+	bool was_imported_early; /* below FSM_LEVEL_IDENTITY */
+	unsigned import_step;	 /* see move_queue.c */
 };
 
 struct mp_span job_queue_prefix(unsigned queue);
@@ -52,7 +57,9 @@ bool job_read_record(
 
 /* Check the start of a command, and return the fate of its job. */
 struct job_fate *job_check_start(
-    struct job_history *, unsigned queue, const struct slot_job *);
+    struct job_history *, unsigned queue, const struct job_slot *);
+/* Check that each `attempts` key of a queue belongs to a job. */
+void job_check_remains(struct task *, struct job_history *, unsigned queue);
 void job_check_end(struct task *, struct job_history *);
 
 void run_job_worker(struct task *, void *history);

@@ -2,7 +2,8 @@
  * move_queue.c - export a queue, and import it while jobs run.
  *
  * As with raftctl, the import is not atomic, and its keys have no lease.  It
- * writes to a new queue or to the same one, which it may delete first.
+ * writes to a new queue or to the same one, which it may delete first.  Workers
+ * wait at both queues, so they see jobs whose keys have only partly arrived.
  */
 #include "tests/sim/gateways/jobs/job_history.h"
 
@@ -53,22 +54,39 @@ commit_txn(struct queue_import *im, struct mp_buf *b)
 }
 
 static void
+put_deletion(struct mp_buf *b, struct mp_span prefix)
+{
+	mp_put_map(b, 1);
+	mp_put_str(b, "del");
+	mp_put_map(b, 1);
+	mp_put_kv_bin(b, "prefix", prefix.p, prefix.len);
+}
+
+/* Delete all keys of the queue, or only the values of its jobs. */
+static void
 delete_queue(struct queue_import *im)
 {
-	const struct mp_span prefix = job_queue_prefix(im->queue);
+	const struct job_name all = {.queue = job_queue_prefix(im->queue)};
 	struct job_history *h = im->history;
+	const bool only_values =
+	    !h->was_imported_early && prng_below(&im->task->prng, 2) == 0;
+	char text[JOB_KEY_MAX];
 	struct mp_buf b = {0};
 
 	h->import_step++;
-	begin_txn(im, &b, 1);
-	mp_put_map(&b, 1);
-	mp_put_str(&b, "del");
-	mp_put_map(&b, 1);
-	mp_put_kv_bin(&b, "prefix", prefix.p, prefix.len);
+	begin_txn(im, &b, only_values ? 2 : 1);
+	if (only_values) {
+		put_deletion(&b, job_key_write(all, JOB_PART_OPEN, text));
+		put_deletion(&b, job_key_write(all, JOB_PART_FAILED, text));
+	} else {
+		put_deletion(&b, all.queue);
+	}
 	commit_txn(im, &b);
 	h->import_step++;
 	for (unsigned n = 0; n < h->count; n++)
 		h->job[im->queue][n].must_end = false;
+	if (only_values)
+		job_check_remains(im->task, h, im->queue);
 }
 
 /* Append the put of an exported record.  Return false if it is skipped. */
@@ -102,7 +120,9 @@ put_record(struct queue_import *im, struct mp_buf *b, struct mp_cur *records,
 static void
 import_records(struct queue_import *im, struct mp_cur records, uint32_t count)
 {
-	const bool skips_leased = prng_below(&im->task->prng, 3) == 0;
+	struct prng *p = &im->task->prng;
+	const bool skips_leased = prng_below(p, 3) == 0;
+	const uint64_t pause_ms = ONE_OF(p, 0, 100);
 
 	while (count > 0 && !im->task->world->is_over) {
 		struct mp_buf b = {0}, puts = {0};
@@ -115,6 +135,7 @@ import_records(struct queue_import *im, struct mp_cur records, uint32_t count)
 			mp_put_raw(&b, puts.data, puts.len);
 		mp_buf_release(&puts);
 		commit_txn(im, &b);
+		task_sleep(im->task, pause_ms * SIM_MS);
 	}
 }
 
@@ -130,6 +151,8 @@ move_queue(struct queue_import *im, bool deletes)
 	world_log(t->world, "import of queue %u%s", im->queue,
 	    deletes ? ", deleted first" : "");
 	im->history->was_reimported |= im->queue == QUEUE_FIRST;
+	im->history->was_imported_early |=
+	    !world_has_level(t->world, FSM_LEVEL_IDENTITY);
 	if (deletes)
 		delete_queue(im);
 	import_records(im, records, count);
