@@ -288,17 +288,20 @@ put_batch(struct sim *sim, const struct op *op, struct mp_buf *b)
 }
 
 void
-streams_sim_put_position(struct mp_buf *b, const struct op *op)
+streams_sim_put_position(
+    struct mp_buf *b, const struct op *op, uint64_t topic_id)
 {
 	char metadata[32];
 
 	snprintf(metadata, sizeof(metadata), "o%" PRIu64 ".", op->id);
 	mp_put_array(b, 1);
-	mp_put_array(b, 4);
+	mp_put_array(b, 4 + (topic_id != 0));
 	mp_put_str(b, topics_name(op->key));
 	mp_put_u64(b, topics_number(op->key));
 	mp_put_u64(b, op->offset);
 	mp_put_str(b, op->offset != UINT64_MAX ? metadata : "");
+	if (topic_id != 0)
+		mp_put_u64(b, topic_id);
 }
 
 /*
@@ -347,7 +350,7 @@ streams_sim_encode(struct sim *sim, const struct op *op, struct mp_buf *b)
 		break;
 	case STREAM_OP_COMMIT:
 		put_request(b, op, "stream.commit", topics_reader(op->key), 2);
-		streams_sim_put_position(b, op);
+		streams_sim_put_position(b, op, 0);
 		break;
 	case STREAM_OP_POSITION:
 		put_request(

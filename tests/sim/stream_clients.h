@@ -41,7 +41,8 @@ void streams_sim_begin(
 #define STREAM_PRODUCER_PAIRS 3
 void streams_sim_put_producer(struct mp_buf *, const struct op *);
 /* Write the list of positions for stream.commit.  Offset 2^64-1 deletes. */
-void streams_sim_put_position(struct mp_buf *, const struct op *);
+void streams_sim_put_position(
+    struct mp_buf *, const struct op *, uint64_t topic_id);
 
 /* Return the hash of the next position in a list; 0 if it is invalid. */
 uint64_t streams_sim_read_position(struct mp_cur *);

@@ -175,6 +175,7 @@ read_options(struct mp_cur *cur, struct stream_command *c, uint64_t *number)
 	if (mp_get_bytes(&map, "owner", &owner, SIZE_MAX) == 0)
 		c->owner = topics_find_owner(owner);
 	(void)mp_opt_u64(&map, "transaction", &c->transaction);
+	(void)mp_opt_u64(&map, "topic_id", &c->topic_id);
 	(void)mp_opt_u64(&map, "partition", number);
 	(void)mp_opt_u64(&map, "count", &c->count);
 	c->is_numbered = mp_get_u64(&map, "producer", &c->producer) == 0;
@@ -188,19 +189,20 @@ read_options(struct mp_cur *cur, struct stream_command *c, uint64_t *number)
 		c->by.client = c->by.client * 10 + (session.p[i] - '0');
 }
 
-/* Parse [[topic, partition, offset, "o17."]]. */
+/* Parse [[topic, partition, offset, "o17.", optional ID]]. */
 static bool
 read_positions(struct mp_cur *cur, struct stream_command *c)
 {
-	struct mp_span topic, metadata;
+	struct mp_span metadata;
 	uint64_t number;
 	uint32_t n;
 
 	if (mp_read_array(cur, &n) < 0 || n != 1 ||
-	    mp_read_array(cur, &n) < 0 || n != 4 ||
-	    mp_read_bytes(cur, &topic) < 0 || mp_read_u64(cur, &number) < 0 ||
-	    mp_read_u64(cur, &c->offset) < 0 ||
-	    mp_read_bytes(cur, &metadata) < 0)
+	    mp_read_array(cur, &n) < 0 || n < 4 ||
+	    mp_read_bytes(cur, &c->id_name) < 0 ||
+	    mp_read_u64(cur, &number) < 0 || mp_read_u64(cur, &c->offset) < 0 ||
+	    mp_read_bytes(cur, &metadata) < 0 ||
+	    (n > 4 && mp_read_u64(cur, &c->topic_id) < 0))
 		return false;
 	c->by.op = topics_read_op(metadata);
 	return true;
@@ -221,6 +223,7 @@ read_stream_command(
 	    mp_read_array(&cur, &n) < 0 || n == 0 ||
 	    mp_read_bytes(&cur, &c->topic) < 0)
 		return false;
+	c->id_name = c->topic;
 	while (c->reader < TOPICS_READERS &&
 	       !mp_span_eq(c->topic, topics_reader(c->reader)))
 		c->reader++;
@@ -425,6 +428,26 @@ create_topic(struct topics *t, const struct stream_command *c)
 }
 
 static bool
+is_for_deleted_topic(const struct topics *t, const struct stream_command *c)
+{
+	const unsigned part = topics_find_part(c->id_name, 0);
+
+	return c->topic_id != 0 && part < TOPICS_PARTS &&
+	       c->topic_id < t->part[part].id_min;
+}
+
+/* Apply stream.reset.  The group has the topic, so only its ID changes. */
+static void
+reset_topic(struct topics *t, const struct stream_command *c)
+{
+	if (c->part == TOPICS_PARTS)
+		return;
+	if (!is_for_deleted_topic(t, c))
+		t->part[c->part].id_min = c->topic_id + 1;
+	topics_expect(t, c, WIRE_OK, false);
+}
+
+static bool
 is_run_method(struct mp_span method)
 {
 	return mp_span_eq(method, "stream.rewrite") ||
@@ -434,6 +457,8 @@ is_run_method(struct mp_span method)
 static uint64_t
 level_of(const struct stream_command *c)
 {
+	if (c->topic_id != 0)
+		return TOPICS_LEVEL_IDS;
 	if (option_of(c, "generation") != 0)
 		return TOPICS_LEVEL_FENCES;
 	if (c->transaction != 0)
@@ -451,6 +476,11 @@ apply_command(
 {
 	if (t->level < level_of(c)) {
 		return; /* must not be in the log, so no response is right */
+	} else if (mp_span_eq(c->method, "stream.reset")) {
+		reset_topic(t, c);
+	} else if (is_for_deleted_topic(t, c)) {
+		r->succeeded = false;
+		topics_expect(t, c, WIRE_ABSENT, false);
 	} else if (c->reader < TOPICS_READERS) {
 		r->succeeded = topics_write_reader(t, c);
 	} else if (mp_span_eq(c->method, "stream.end")) {

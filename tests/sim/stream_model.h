@@ -8,8 +8,8 @@
  * begin and end.  For records that were deleted because of their age it
  * therefore checks only limits.
  *
- * The model also has transactions, readers and compaction.  It follows the
- * feature level in the log.  Its files share stream_state.h.
+ * The model also has transactions, readers, compaction and the IDs of topics.
+ * It follows the feature level in the log.  Its files share stream_state.h.
  */
 #ifndef TESTS_SIM_STREAM_MODEL_H
 #define TESTS_SIM_STREAM_MODEL_H
@@ -27,6 +27,7 @@
 #define TOPICS_LEVEL_COMPACTION 5
 #define TOPICS_LEVEL_TRANSACTIONS 6
 #define TOPICS_LEVEL_FENCES 8
+#define TOPICS_LEVEL_IDS 11
 
 struct expected;
 struct topics;

@@ -52,6 +52,7 @@ struct run {
 
 struct part {
 	bool exists;
+	uint64_t id_min; /* lowest valid ID of the topic */
 	struct batches appended;
 	struct history ends; /* {offset of the first hold or the end, end} */
 	struct trim *trim;
@@ -113,7 +114,9 @@ struct stream_command {
 	bool is_numbered;
 	unsigned reader; /* TOPICS_READERS: not a command for a reader */
 	unsigned owner;
-	uint64_t transaction; /* 0: none */
+	uint64_t transaction;	/* 0: none */
+	uint64_t topic_id;	/* 0: none */
+	struct mp_span id_name; /* topic that has this ID */
 	struct topics_command by;
 };
 

@@ -21,6 +21,21 @@ draw_number(const struct stream_owners *w, unsigned owner, struct prng *p)
 	return w->ended[owner] + 1 - (back <= w->ended[owner] ? back : 0);
 }
 
+static bool
+has_ids(struct sim *sim)
+{
+	return topics_level(check_topics(sim)) >= TOPICS_LEVEL_IDS;
+}
+
+/* Return the current ID of the topics, that of the last stream.reset, or 0. */
+static uint64_t
+draw_topic_id(struct sim *sim, const struct stream_owners *w, struct prng *p)
+{
+	if (!has_ids(sim) || prng_below(p, 2) == 0)
+		return 0;
+	return w->topic_id + ONE_OF(p, 0, 1, 1, 1);
+}
+
 /* Write the options of a write.  The caller adds `more` fields. */
 static void
 put_transaction(
@@ -41,13 +56,16 @@ create_append(
     struct sim *sim, struct stream_owners *w, struct op *op, struct prng *p)
 {
 	bool is_numbered = op->stream_op == STREAM_OP_TXN_NUMBERED;
+	const uint64_t id = draw_topic_id(sim, w, p);
 	struct mp_buf *b = &op->command;
 
 	streams_sim_begin(b, "stream.append", topics_name(op->key), 4);
 	mp_put_u64(b, topics_number(op->key));
 	clients_put_value(sim, b, op->id);
-	put_transaction(
-	    w, op, p, 1 + (is_numbered ? STREAM_PRODUCER_PAIRS : 0));
+	put_transaction(w, op, p,
+	    1 + (id != 0) + (is_numbered ? STREAM_PRODUCER_PAIRS : 0));
+	if (id != 0)
+		mp_put_kv_u64(b, "topic_id", id);
 	mp_put_kv_u64(b, "count", op->count);
 	if (is_numbered)
 		streams_sim_put_producer(b, op);
@@ -75,7 +93,7 @@ create_for_reader(
 		if (has_fences && prng_below(p, 8) == 0)
 			op->offset = UINT64_MAX;
 		streams_sim_begin(b, "stream.commit", reader, 3);
-		streams_sim_put_position(b, op);
+		streams_sim_put_position(b, op, draw_topic_id(sim, w, p));
 	}
 	if (op->stream_op == STREAM_OP_TXN_COMMIT)
 		put_transaction(w, op, p, has_generation);
@@ -84,6 +102,16 @@ create_for_reader(
 	if (has_generation)
 		mp_put_kv_u64(
 		    b, "generation", w->generation + ONE_OF(p, 1, 3, 4, 4));
+}
+
+static void
+create_reset(struct stream_owners *w, struct op *op)
+{
+	struct mp_buf *b = &op->command;
+
+	streams_sim_begin(b, "stream.reset", topics_name(op->key), 2);
+	mp_put_map(b, 1);
+	mp_put_kv_u64(b, "topic_id", ++w->topic_id);
 }
 
 static void
@@ -123,8 +151,13 @@ stream_txns_create(
 	case STREAM_OP_TXN_COMMIT:
 	case STREAM_OP_FENCED_COMMIT:
 	case STREAM_OP_FENCE:
-	case STREAM_OP_FORGET:
 		create_for_reader(sim, w, op, p);
+		break;
+	case STREAM_OP_FORGET:
+		if (has_ids(sim) && prng_below(p, 2) == 0)
+			create_reset(w, op);
+		else
+			create_for_reader(sim, w, op, p);
 		break;
 	case STREAM_OP_END:
 		create_end(w, op, p);

@@ -3,8 +3,8 @@
  *
  * Several clients share an owner, and do not wait for each other.  Some also
  * use an earlier number on purpose.  Writes and ends therefore arrive late,
- * early and repeatedly.  The same holds for the generations of readers.
- *  stream_clients.c calls these functions.
+ * early and repeatedly.  The same holds for the generations of readers,
+ * and for the IDs of topics.  stream_clients.c calls these functions.
  */
 #ifndef TESTS_SIM_STREAM_TXN_CLIENTS_H
 #define TESTS_SIM_STREAM_TXN_CLIENTS_H
@@ -15,6 +15,7 @@
 struct stream_owners {
 	uint64_t ended[TOPICS_OWNERS]; /* the next number is the current one */
 	uint64_t generation;	       /* grows with each stream.fence */
+	uint64_t topic_id;	       /* grows with each stream.reset */
 };
 
 /* Choose op->stream_op, and write op->command. */

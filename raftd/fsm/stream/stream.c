@@ -41,9 +41,11 @@ stream_free(struct fsm *f)
 	for (uint32_t i = 0; i < f->readers; i++)
 		stream_reader_free(f->reader[i]);
 	streamtxn_release(f);
+	streamids_reset(f);
 	sessions_release(&f->sessions);
 	mp_buf_release(&f->image);
 	free(f->topic);
+	free(f->name);
 	free(f->reader);
 	free(f->term);
 	free(f);
@@ -193,6 +195,8 @@ stream_apply_create(struct fsm *f, const struct fsm_command *c,
 		    "too many partitions: the group already has %u, the limit "
 		    "is %u",
 		    f->parts, STREAM_PARTS_MAX);
+	if (streamids_store(f, a) < 0)
+		return kvargs_no_memory(err);
 	if (t == NULL) {
 		t = stream_topic_new(f, a->topic);
 		if (t == NULL)
@@ -220,7 +224,8 @@ stream_apply_delete(struct fsm *f, const struct fsm_command *c,
 	uint32_t parts = t != NULL ? t->parts : 0;
 
 	(void)c;
-	(void)err;
+	if (streamids_store(f, a) < 0)
+		return kvargs_no_memory(err);
 	if (t != NULL) {
 		f->rev++;
 		stream_topic_free(f, t);
@@ -282,6 +287,7 @@ stream_apply_other(struct fsm *f, const struct fsm_command *c,
 	} else if (a->method == STREAM_MEMBERS) {
 		error = stream_reader_set_members(f, a->topic, a->data);
 	} else if (a->method == STREAM_RESET) {
+		error = streamids_store(f, a);
 		known = stream_topic(f, a->topic) == NULL;
 		if (known)
 			stream_readers_reset(f, a->topic);
@@ -316,13 +322,57 @@ check_term(const struct stream_args *a, uint64_t term, struct wire_error *err)
 	    (unsigned long long)term, (unsigned long long)a->term);
 }
 
+/* Mark log entry `c`, which is an append, as having added no records. */
+static int
+skip_append(
+    struct fsm *f, const struct fsm_command *c, const struct stream_args *a)
+{
+	struct stream_part *p =
+	    stream_part(stream_topic(f, a->topic), a->partition);
+
+	if (p == NULL)
+		return 0;
+	if (stream_skip_entry(p, c->index) < 0)
+		return -ENOMEM;
+	stream_changed(f, p);
+	return 0;
+}
+
+/*
+ * Answer a command for a deleted topic.  Another deletion is no error, because
+ * its client must learn that the topic is gone.
+ */
+static enum wire_status
+refuse_late(struct fsm *f, const struct fsm_command *c,
+    const struct stream_args *a, struct mp_span topic, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	if (a->method == STREAM_APPEND_DATA && skip_append(f, c, a) < 0)
+		return kvargs_no_memory(err);
+	if (a->method != STREAM_DELETE && a->method != STREAM_RESET)
+		return kvargs_fail(err, WIRE_ABSENT,
+		    "the topic '%.*s' with this ID was deleted",
+		    (int)(topic.len < 128 ? topic.len : 128),
+		    (const char *)topic.p);
+	if (reply == NULL)
+		return WIRE_OK;
+	put_stream_result(f, reply, a->method == STREAM_DELETE, false);
+	if (a->method == STREAM_DELETE)
+		mp_put_kv_u64(reply, "deleted", 0);
+	return WIRE_OK;
+}
+
 static enum wire_status
 stream_apply_method(struct fsm *f, const struct stream_row *m,
     const struct fsm_command *c, const struct stream_args *a,
     struct mp_buf *reply, struct wire_error *err)
 {
+	struct mp_span topic;
+
 	if (check_term(a, c->term, err) != WIRE_OK)
 		return WIRE_CONDITION;
+	if (streamids_is_late(f, a, &topic))
+		return refuse_late(f, c, a, topic, reply, err);
 	if (!stream_reader_fence(f, a)) {
 		if (reply != NULL) {
 			put_stream_result(f, reply, 2, false);
@@ -343,8 +393,9 @@ stream_fingerprint(const struct stream_args *a)
 {
 	struct fsm_digest topic = digest_of(a->topic.p, a->topic.len);
 	struct fsm_digest list = digest_of(a->raw.p, a->raw.len);
-	uint64_t n[] = {a->method, topic.lo, list.lo, a->partition, a->offset,
-	    a->retention_ms, a->retention_bytes, a->given};
+	uint64_t n[] = {a->method, topic.lo + a->topic_id, list.lo,
+	    a->partition, a->offset, a->retention_ms, a->retention_bytes,
+	    a->given};
 
 	return digest_of_u64(n, sizeof(n) / sizeof(n[0])).lo;
 }
@@ -357,15 +408,9 @@ static enum wire_status
 note_repeated_append(struct fsm *f, const struct fsm_command *c,
     const struct stream_args *a, enum wire_status st, struct wire_error *err)
 {
-	struct stream_part *p =
-	    stream_part(stream_topic(f, a->topic), a->partition);
-
-	if (a->method != STREAM_APPEND_VALUES || p == NULL || st == WIRE_BUG)
+	if (a->method != STREAM_APPEND_VALUES || st == WIRE_BUG)
 		return st;
-	if (stream_skip_entry(p, c->index) < 0)
-		return kvargs_no_memory(err);
-	stream_changed(f, p);
-	return st;
+	return skip_append(f, c, a) < 0 ? kvargs_no_memory(err) : st;
 }
 
 static enum wire_status
@@ -408,6 +453,7 @@ stream_advance(struct fsm *f, uint64_t index, uint64_t stamp)
 		f->purged = f->time;
 		stream_readers_purge(f);
 		stream_producers_purge(f);
+		streamids_purge(f, STREAM_IDLE_MS);
 	}
 	return WIRE_OK;
 }

@@ -43,6 +43,9 @@
  *	fails with the cause "generation" if the reader has seen a higher one.
  *	With an empty name, stream.fence applies to all readers.
  *
+ * The commands that change a topic accept the option topic_id, and a position
+ * can have such an ID as its fifth element, see streamids.h.
+ *
  * Queries: stream.topics and stream.positions read only the state.  stream.read
  * and stream.find also read the log, see struct fsm_scan.
  */

@@ -16,6 +16,9 @@
 #define POLICY (STREAM_CREATE | STREAM_CONFIGURE)
 #define TRANSACTIONAL (STREAM_APPEND_DATA | STREAM_COMMIT)
 #define FENCED (STREAM_COMMIT | STREAM_MEMBERS | STREAM_FORGET | STREAM_FENCE)
+#define IDENTIFIED                                                             \
+	(STREAM_APPEND_DATA | STREAM_CREATE | STREAM_CONFIGURE | STREAM_TRIM | \
+	    STREAM_DELETE | STREAM_RESET)
 #define LISTS (STREAM_TOPICS | STREAM_POSITIONS)
 /* largest sequence number of a producer, as in Kafka */
 #define SEQ_MAX INT32_MAX
@@ -107,6 +110,7 @@ static const struct option {
     {8, "term", STREAM_FORGET | STREAM_FENCE, NUMBER, UINT64_MAX,
 	STREAM_HAS_TERM, 0, AT(term)},
     {8, "generation", FENCED, NUMBER, INT64_MAX, 0, 0, AT(generation)},
+    {11, "topic_id", IDENTIFIED, NUMBER, INT64_MAX, 0, 0, AT(topic_id)},
 #undef AT
 };
 
@@ -217,25 +221,49 @@ are_partitions(const struct stream_args *a)
 	return true;
 }
 
+/* Read a position.  Raise *level if it has the ID of its topic. */
 static bool
-are_positions(const struct stream_args *a)
+read_position(struct mp_cur *c, struct listed_position *p, uint32_t *level)
+{
+	uint32_t count;
+
+	*p = (struct listed_position){.topic_id = 0};
+	if (mp_read_array(c, &count) < 0 || count < 4 || count > 5 ||
+	    mp_read_bytes(c, &p->topic) < 0 ||
+	    mp_read_u64(c, &p->partition) < 0 ||
+	    mp_read_u64(c, &p->offset) < 0 ||
+	    mp_read_bytes(c, &p->metadata) < 0)
+		return false;
+	if (count == 4)
+		return true;
+	*level = FSM_LEVEL_IDENTITY;
+	return mp_read_u64(c, &p->topic_id) == 0;
+}
+
+struct listed_position
+streamargs_next_position(struct mp_cur *c)
+{
+	struct listed_position p;
+	uint32_t level;
+
+	(void)read_position(c, &p, &level);
+	return p;
+}
+
+static bool
+are_positions(struct stream_args *a)
 {
 	struct mp_cur c = a->list;
-	struct mp_span topic, metadata;
-	uint64_t partition, offset;
-	uint32_t four;
+	struct listed_position p;
 
 	if (a->list_count > STREAM_POSITIONS_MAX)
 		return false;
 	for (uint32_t i = 0; i < a->list_count; i++)
-		if (mp_read_array(&c, &four) < 0 || four != 4 ||
-		    mp_read_bytes(&c, &topic) < 0 || topic.len == 0 ||
-		    topic.len > STREAM_TOPIC_LEN_MAX ||
-		    mp_read_u64(&c, &partition) < 0 ||
-		    partition > STREAM_PARTITION_MAX ||
-		    mp_read_u64(&c, &offset) < 0 ||
-		    mp_read_bytes(&c, &metadata) < 0 ||
-		    metadata.len > STREAM_METADATA_MAX)
+		if (!read_position(&c, &p, &a->level) || p.topic.len == 0 ||
+		    p.topic.len > STREAM_TOPIC_LEN_MAX ||
+		    p.partition > STREAM_PARTITION_MAX ||
+		    p.metadata.len > STREAM_METADATA_MAX ||
+		    p.topic_id > INT64_MAX)
 			return false;
 	return true;
 }

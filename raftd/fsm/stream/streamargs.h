@@ -81,6 +81,7 @@ struct stream_args {
 	uint64_t bytes_max, wait, bytes_min, limit;
 	struct mp_span after;
 	uint64_t term;
+	uint64_t topic_id;   /* 0: none, see streamids.h */
 	uint64_t generation; /* 0: none, see stream_reader_fence() */
 	uint64_t members; /* not 0: list the members instead of the positions */
 	uint64_t version, cleanup, lag_ms, tombstone_ms;
@@ -93,6 +94,13 @@ struct stream_args {
 	/* options of a session, for session.h */
 	struct session_args session;
 	uint32_t level; /* feature level that the method and its options need */
+};
+
+/* An element of the list of stream.commit. */
+struct listed_position {
+	struct mp_span topic, metadata;
+	uint64_t partition, offset;
+	uint64_t topic_id; /* 0: none */
 };
 
 /* The parameters of a method before its options. */
@@ -118,5 +126,7 @@ const char *streamargs_name(size_t i, unsigned *methods, uint32_t *level);
  */
 enum wire_status streamargs_read(const struct stream_syntax *,
     struct mp_span params, struct stream_args *, struct wire_error *err);
+/* Read an element from a copy of stream_args.list of stream.commit. */
+struct listed_position streamargs_next_position(struct mp_cur *);
 
 #endif

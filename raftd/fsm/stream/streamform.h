@@ -1,6 +1,6 @@
 /*
  * streamform.h - write and read the items of the saved state of a stream group.
- * Only streamsave.c and streamtxnsave.c use these functions.
+ * Only streamsave.c, streamtxnsave.c and streamids.c use these functions.
  */
 #ifndef RAFTD_FSM_STREAM_STREAMFORM_H
 #define RAFTD_FSM_STREAM_STREAMFORM_H

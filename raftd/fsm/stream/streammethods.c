@@ -94,7 +94,7 @@ static const struct stream_row rows[] = {
 	 "topic, partition, data, {options}",
 	 "bytes, integer, bytes, {count: integer, time: integer, "
 	 "producer: integer, epoch: integer, seq: integer, owner: bytes, "
-	 "transaction: integer, timeout_ms: integer}",
+	 "transaction: integer, timeout_ms: integer, topic_id: integer}",
 	 "append bytes that contain `count` records to a partition"},
 	{1, STREAM_APPEND_DATA, "tnd", "topic, partition, data, {}"},
 	appends_to_topic, .apply = stream_apply_append, .grows = always_grows},
@@ -102,20 +102,21 @@ static const struct stream_row rows[] = {
 	 "topic, [partition, ...], {options}",
 	 "bytes, array, {retention_ms: integer, retention_bytes: integer, "
 	 "version: integer, cleanup: integer, lag_ms: integer, "
-	 "tombstone_ms: integer, "
+	 "tombstone_ms: integer, topic_id: integer, "
 	 "session: string, seq: integer, ack: integer, since: integer}",
 	 "create partitions; the options limit the age and size of each"},
 	{1, STREAM_CREATE, "tp", "topic, [partitions in ascending order], {}"},
 	changes_topic, .apply = stream_apply_create, .grows = always_grows},
     {{"stream.delete", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
-	 "bytes, {session: string, seq: integer, ack: integer, since: integer}",
+	 "bytes, {topic_id: integer, session: string, seq: integer, "
+	 "ack: integer, since: integer}",
 	 "delete a topic and all its records"},
 	{1, STREAM_DELETE, "t", "topic, {}"}, changes_topic,
 	.apply = stream_apply_delete},
     {{"stream.trim", FSM_COMMAND, FSM_RIGHT_TOUCHED,
 	 "topic, partition, offset, {options}",
-	 "bytes, integer, integer, {session: string, seq: integer, "
-	 "ack: integer, since: integer}",
+	 "bytes, integer, integer, {topic_id: integer, session: string, "
+	 "seq: integer, ack: integer, since: integer}",
 	 "delete the records before this offset"},
 	{1, STREAM_TRIM, "tno", "topic, partition, offset, {}"}, changes_topic,
 	.apply = stream_apply_trim},
@@ -147,7 +148,8 @@ static const struct stream_row rows[] = {
 	{5, STREAM_MEMBERS, "td", "reader, data, {}"}, changes_name,
 	.apply = stream_apply_other, .grows = has_data},
     {{"stream.reset", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
-	 "bytes, {}", "delete all positions in a topic of another group"},
+	 "bytes, {topic_id: integer}",
+	 "delete all positions in a topic of another group"},
 	{5, STREAM_RESET, "t", "topic, {}"}, changes_topic,
 	.apply = stream_apply_other},
     {{"stream.forget", FSM_COMMAND, FSM_RIGHT_TOUCHED, "reader, {options}",
@@ -164,7 +166,7 @@ static const struct stream_row rows[] = {
     {{"stream.configure", FSM_COMMAND, FSM_RIGHT_TOUCHED, "topic, {options}",
 	 "bytes, {retention_ms: integer, retention_bytes: integer, "
 	 "version: integer, cleanup: integer, lag_ms: integer, "
-	 "tombstone_ms: integer}",
+	 "tombstone_ms: integer, topic_id: integer}",
 	 "replace the settings of a topic"},
 	{5, STREAM_CONFIGURE, "t", "topic, {}"}, changes_topic,
 	.apply = streamclean_apply},

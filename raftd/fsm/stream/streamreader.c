@@ -280,26 +280,6 @@ open_reader(struct fsm *f, struct mp_span name, struct stream_reader **out)
 	return *out == NULL ? -ENOMEM : 0;
 }
 
-/* An element of the list of stream.commit. */
-struct listed_position {
-	struct mp_span topic, metadata;
-	uint64_t partition, offset;
-};
-
-static struct listed_position
-next_position(struct mp_cur *c)
-{
-	struct listed_position p;
-	uint32_t four;
-
-	(void)mp_read_array(c, &four);
-	(void)mp_read_bytes(c, &p.topic);
-	(void)mp_read_u64(c, &p.partition);
-	(void)mp_read_u64(c, &p.offset);
-	(void)mp_read_bytes(c, &p.metadata);
-	return p;
-}
-
 int
 stream_reader_set_positions(
     struct stream_reader *r, const struct stream_args *a, uint64_t index)
@@ -308,7 +288,7 @@ stream_reader_set_positions(
 	int error = 0;
 
 	for (uint32_t i = 0; i < a->list_count && error == 0; i++) {
-		struct listed_position p = next_position(&c);
+		struct listed_position p = streamargs_next_position(&c);
 
 		error = set_position(
 		    r, p.topic, p.partition, p.offset, p.metadata, index);
@@ -387,7 +367,7 @@ has_room(const struct fsm *f, const struct stream_reader *r,
 		    r, mp_span(p->data, p->topic_len), p->partition);
 	}
 	for (uint32_t i = 0; i < a->list_count; i++) {
-		struct listed_position p = next_position(&c);
+		struct listed_position p = streamargs_next_position(&c);
 
 		added += lacks_position(r, p.topic, p.partition) &&
 			 lacks_position(pending, p.topic, p.partition) &&
@@ -431,7 +411,7 @@ stream_reader_commit(struct fsm *f, const struct stream_args *a)
 		return error;
 	digest_sub(&f->sum, stream_reader_digest(r));
 	for (uint32_t i = 0; i < a->list_count && error == 0; i++)
-		error = commit_position(f, r, next_position(&c));
+		error = commit_position(f, r, streamargs_next_position(&c));
 	r->stamp = f->time;
 	digest_add(&f->sum, stream_reader_digest(r));
 	return error;
@@ -452,7 +432,7 @@ stream_reader_merge(struct fsm *f, const struct stream_reader *from)
 		error = commit_position(f, r,
 		    (struct listed_position){mp_span(p->data, p->topic_len),
 			mp_span(p->data + p->topic_len, p->metadata_len),
-			p->partition, p->offset});
+			p->partition, p->offset, 0});
 	}
 	r->stamp = f->time;
 	digest_add(&f->sum, stream_reader_digest(r));
@@ -542,7 +522,7 @@ stream_reader_drop_listed(struct stream_reader *r, const struct stream_args *a)
 	struct mp_cur c = a->list;
 
 	for (uint32_t n = 0; n < a->list_count; n++) {
-		struct listed_position p = next_position(&c);
+		struct listed_position p = streamargs_next_position(&c);
 
 		drop_position(r, p.topic, p.partition);
 	}

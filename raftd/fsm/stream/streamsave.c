@@ -8,8 +8,8 @@
  *
  * The policy of a topic and the runs of a partition are written only if they
  * exist.  Both begin with a number, at a position where an array would follow.
- * Generations and the indexes of positions are written from level 8 on, and the
- * places of copies from level 9 on.
+ * Generations and the indexes of positions are written from level 8 on, the
+ * places of copies from level 9 on, and the IDs of topics from level 11 on.
  */
 #include <endian.h>
 #include <errno.h>
@@ -142,6 +142,8 @@ put_state(struct mp_buf *b, const struct fsm *f)
 		PUT(b, f->generation, f->claim);
 	if (f->rules.level >= FSM_LEVEL_COPIES)
 		mp_put_u64(b, f->sealed);
+	if (f->rules.level >= FSM_LEVEL_IDENTITY)
+		streamids_save(b, f);
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
 		streamsave_put_reader(b, f, f->reader[i]);
@@ -578,6 +580,8 @@ get_state(struct stream_input *input, struct fsm *f)
 	f->generation = get_fence(input, f);
 	f->claim = get_fence(input, f);
 	f->sealed = get_copy_number(input, f);
+	if (level >= FSM_LEVEL_IDENTITY)
+		streamids_load(input, f);
 	n = get_count(input, STREAM_READERS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_reader(input, f);

@@ -36,6 +36,7 @@
 #include "raftd/fsm/session.h"
 #include "raftd/fsm/stream/stream.h"
 #include "raftd/fsm/stream/streamargs.h"
+#include "raftd/fsm/stream/streamids.h"
 #include "raftd/fsm/stream/streamtxn.h"
 
 #define SEGMENT_BYTES (512u * 1024) /* a segment is full at this size */
@@ -205,6 +206,8 @@ struct fsm {
 	uint64_t sealed; /* segments that begin before this index are full */
 	struct stream_topic **topic;
 	uint32_t topics, topics_cap, parts;
+	struct stream_name **name; /* see streamids.h */
+	uint32_t names, names_cap;
 	struct stream_reader **reader;
 	uint32_t readers, readers_cap;
 	struct stream_txn **txn;
@@ -213,7 +216,7 @@ struct fsm {
 	uint32_t terms, terms_cap;
 	struct stream_clock clock[CLOCKS_MAX]; /* sorted by index */
 	uint32_t clocks;
-	/* sum of the digests of partitions, readers and transactions */
+	/* sum of the digests of partitions, names, readers and transactions */
 	struct fsm_digest sum;
 	struct sessions sessions;
 	/* The following members are not part of the replicated state. */
