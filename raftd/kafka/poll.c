@@ -46,7 +46,7 @@ read_notes(struct kafka *k, const struct client_reply *r)
 		} else if (mp_span_eq(key, OWN_KEYS_REMOVALS))
 			k->cluster.removals = rev;
 		else if ((rest = own_key_rest(key, OWN_KEYS_REMOVED)).p != NULL)
-			removal_handle_note(k, rest, value);
+			removal_handle_note(k, rest, value, rev);
 		else if (mp_span_eq(key, SETTINGS_KEY))
 			k->cluster.settings = rev;
 		else if ((rest = own_key_rest(key, SETTINGS_NOTES)).p != NULL)

@@ -100,6 +100,14 @@ cluster_streams(const struct kafka *k, uint32_t group)
 	return NULL;
 }
 
+uint64_t
+cluster_topic_id(const struct kafka *k, uint32_t group, uint64_t id)
+{
+	const struct streams *s = cluster_streams(k, group);
+
+	return s != NULL && s->level >= CLUSTER_LEVEL_TOPIC_IDS ? id : 0;
+}
+
 bool
 cluster_has_transactions(const struct kafka *k, uint32_t group)
 {

@@ -61,6 +61,7 @@
 #define CLUSTER_LEVEL_TRANSACTIONS 6
 /* feature level of stream.fence and of Kafka's transaction version 2 */
 #define CLUSTER_LEVEL_FENCES 8
+#define CLUSTER_LEVEL_TOPIC_IDS 11
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
 
 struct timer;
@@ -205,6 +206,11 @@ void cluster_raise_level(struct kafka *, uint32_t group, uint64_t level);
  * transaction can begin before the next poll.
  */
 bool cluster_has_transactions(const struct kafka *, uint32_t group);
+/*
+ * Return the value of the option topic_id for a call to this group: `id`, or 0
+ * if the feature level of the group is too low for the option.
+ */
+uint64_t cluster_topic_id(const struct kafka *, uint32_t group, uint64_t id);
 /* Return the group with the lowest number, or NULL. */
 const struct streams *cluster_first(const struct kafka *);
 /*

@@ -423,6 +423,17 @@ request_call_quick(struct request *r, uint32_t group, const char *method,
 }
 
 void
+request_put_options(struct mp_buf *b, const struct part *p, uint32_t more)
+{
+	const uint64_t id =
+	    cluster_topic_id(p->request->kafka, p->group, p->topic_id);
+
+	mp_put_map(b, (id != 0) + more);
+	if (id != 0)
+		mp_put_kv_u64(b, "topic_id", id);
+}
+
+void
 request_put_partition(struct mp_buf *b, const struct part *p, uint32_t count)
 {
 	mp_buf_init(b);

@@ -148,6 +148,7 @@ struct part {
 	/* stream group of the partition, and its index in cluster.streams; see
 	 * partitions_check() */
 	uint32_t group, group_index;
+	uint64_t topic_id; /* the topic that the name meant; 0: not known */
 	/* For find_partitions.c: number of groups that were searched for the
 	 * topic, number of attempts to create its partitions, and the revision
 	 * of the last removal. */
@@ -155,6 +156,7 @@ struct part {
 	uint64_t removals;
 	bool from_leader;
 	enum { CREATION_NONE, CREATION_DONE, CREATION_CHECKED } creation;
+	bool has_created_without_id; /* see write_removal() */
 	/* For add_partitions.c: the new total number of partitions. */
 	uint32_t parts_wanted;
 	bool is_new; /* the topic is to be created */
@@ -355,6 +357,11 @@ void request_call_quick(struct request *, uint32_t group, const char *method,
  */
 void request_put_partition(
     struct mp_buf *, const struct part *, uint32_t count);
+/*
+ * Begin the options of a write to a partition, with the ID of its topic.  The
+ * caller adds `more` options.
+ */
+void request_put_options(struct mp_buf *, const struct part *, uint32_t more);
 
 /*
  * Delay the request by `ms` milliseconds.  The delay counts as an open call.

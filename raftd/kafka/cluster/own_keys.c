@@ -129,6 +129,17 @@ own_keys_read(
 		   : 1;
 }
 
+uint64_t
+own_keys_created(const struct client_reply *r)
+{
+	uint64_t rev = 0;
+	struct mp_map m;
+
+	if (reply_map(r, &m) == 0)
+		(void)mp_opt_u64(&m, "create_rev", &rev);
+	return rev;
+}
+
 void
 own_keys_put_list(
     struct mp_buf *b, const char *prefix, struct mp_span after, bool is_stale)

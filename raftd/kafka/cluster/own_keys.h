@@ -79,5 +79,7 @@ void own_keys_put_list(
  */
 int own_keys_read(
     const struct client_reply *, struct mp_span *value, uint64_t *rev);
+/* Return the revision that created the key in such a reply, or 0. */
+uint64_t own_keys_created(const struct client_reply *);
 
 #endif

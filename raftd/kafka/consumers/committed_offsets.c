@@ -421,6 +421,18 @@ on_offsets_to_delete(
 }
 
 static void
+query_offsets_to_delete(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++)
+		if (r->part[i].error != KAFKA_NONE)
+			r->part[i].error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+	offset_commit_take_ids(r);
+	r->error = check_offset_delete(r);
+	if (r->error == KAFKA_NONE)
+		query_offsets(r, r->group, on_offsets_to_delete);
+}
+
+static void
 offset_delete_start(struct request *r)
 {
 	r->group = kt_text(&r->reader);
@@ -429,7 +441,7 @@ offset_delete_start(struct request *r)
 		return;
 	r->error = check_offset_delete(r);
 	if (r->error == KAFKA_NONE)
-		query_offsets(r, r->group, on_offsets_to_delete);
+		offset_commit_look_up(r, query_offsets_to_delete);
 }
 
 static void

@@ -93,12 +93,18 @@ on_checked_commit(
 static void
 put_committed_offset(struct mp_buf *b, const struct part *p)
 {
-	mp_put_array(b, 4);
+	const struct request *r = p->request;
+	const uint64_t id = cluster_topic_id(r->kafka,
+	    coordinator_streams(r->kafka, r->group)->group, p->topic_id);
+
+	mp_put_array(b, 4 + (id != 0));
 	mp_put_strn(b, p->topic.p, p->topic.len);
 	mp_put_u64(b, (uint64_t)p->number);
 	mp_put_u64(b, (uint64_t)p->offset);
 	mp_put_bin(
 	    b, p->data.p == NULL ? (const void *)"" : p->data.p, p->data.len);
+	if (id != 0)
+		mp_put_u64(b, id);
 }
 
 /* r->state points to the counter of pending commits of a coordinator slot. */
@@ -177,12 +183,8 @@ offset_commit_unchecked(struct request *r)
 	commit_offsets(r, on_commit);
 }
 
-/*
- * Look up the topics that the client may read.  It can also commit offsets of
- * other topics, but must not learn whether they exist.
- */
-static void
-look_up_readable(struct request *r, void (*next)(struct request *))
+void
+offset_commit_look_up(struct request *r, void (*next)(struct request *))
 {
 	for (uint32_t i = 0; i < r->parts; i++) {
 		struct part *p = &r->part[i];
@@ -194,8 +196,19 @@ look_up_readable(struct request *r, void (*next)(struct request *))
 	partitions_look_up(r, PARTITIONS_LOCAL, next);
 }
 
+void
+offset_commit_take_ids(struct request *r)
+{
+	for (uint32_t i = 0; i < r->parts; i++) {
+		struct part *p = &r->part[i];
+		const struct topic *t = partitions_find(r->kafka, p->topic);
+
+		p->topic_id = t == NULL || p->skips_lookup ? 0 : t->id;
+	}
+}
+
 /*
- * Return the error for an offset after look_up_readable().  Refuse an unknown
+ * Return the error for an offset after offset_commit_look_up().  Refuse an unknown
  * partition, because the offset would apply to a later one with this name.
  */
 static enum kafka_error
@@ -284,6 +297,7 @@ commit_valid_offsets(struct request *r)
 		p->error = check_offset(r, p);
 		p->is_due = p->error == KAFKA_NONE;
 	}
+	offset_commit_take_ids(r);
 	check_and_commit(r);
 }
 
@@ -301,7 +315,7 @@ offset_commit_start(struct request *r)
 	if (r->version >= 2 && r->version <= 4)
 		(void)kt_i64(&r->reader); /* retention time */
 	if (request_read_parts(r, 4 + 8 + 2, read_offset_to_commit))
-		look_up_readable(r, commit_valid_offsets);
+		offset_commit_look_up(r, commit_valid_offsets);
 }
 
 void
@@ -357,7 +371,7 @@ txn_offset_commit_start(struct request *r)
 	}
 	if (request_read_parts(r, 4 + 8 + 2, read_transactional_offset) &&
 	    field_end_request(r))
-		look_up_readable(r, join_and_commit);
+		offset_commit_look_up(r, join_and_commit);
 }
 
 static void

@@ -17,5 +17,12 @@ void offset_commit_unchecked(struct request *);
 void offset_commit_release(struct request *);
 /* Write the error of a part to the response. */
 void offset_commit_put_error(struct request *, const struct part *);
+/*
+ * Look up the topics that the client may read.  It can also commit offsets of
+ * other topics, but must not learn whether they exist.
+ */
+void offset_commit_look_up(struct request *, void (*next)(struct request *));
+/* Store the IDs of these topics in r->part[], for the commit. */
+void offset_commit_take_ids(struct request *);
 
 #endif

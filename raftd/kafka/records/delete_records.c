@@ -34,8 +34,9 @@ trim_partition(struct request *r, struct part *p)
 {
 	struct mp_buf b;
 
-	request_put_partition(&b, p, 3);
+	request_put_partition(&b, p, 4);
 	mp_put_u64(&b, (uint64_t)p->offset);
+	request_put_options(&b, p, 0);
 	request_call(r, p, p->group, "stream.trim", &b, 0, REQUEST_MS, on_trim);
 }
 

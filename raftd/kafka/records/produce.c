@@ -32,6 +32,11 @@
  * error, so that the client searches for the leader.
  */
 #define LEADERLESS_MS 5000
+/*
+ * The cache can be outdated when a request arrives.  A retry within this time
+ * may therefore go to a later topic with the same name.
+ */
+#define SUCCESSOR_MS 1000
 #define ABORTABLE_SINCE 11 /* first version that knows TRANSACTION_ABORTABLE */
 #define IMPLICIT_SINCE 12  /* first version that adds its own partitions */
 
@@ -215,8 +220,9 @@ append_batch(struct request *r, struct part *p, size_t *work)
 	request_put_partition(&b, p, 4);
 	mp_put_bin(&b, data.p, data.len);
 	mp_buf_release(&made);
-	mp_put_map(&b, 1 + has_time + (has_producer ? 3 : 0) +
-			   (batch.is_transactional ? TRANSACTION_OPTIONS : 0));
+	request_put_options(&b, p,
+	    1 + has_time + (has_producer ? 3 : 0) +
+		(batch.is_transactional ? TRANSACTION_OPTIONS : 0));
 	if (batch.is_transactional)
 		transaction_put_options(&b, r->transaction);
 	mp_put_kv_u64(&b, "count", batch.count);
@@ -239,6 +245,19 @@ read_produce_partition(struct request *r, struct part *p)
 }
 
 /*
+ * Return true if the topic of an earlier attempt was replaced, and the request
+ * may be older than the new topic.
+ */
+static bool
+is_for_deleted_topic(const struct request *r, const struct part *p)
+{
+	const struct topic *t = partitions_find(r->kafka, p->topic);
+
+	return p->topic_id != 0 && t != NULL && t->id != p->topic_id &&
+	       !request_is_younger(r, SUCCESSOR_MS);
+}
+
+/*
  * Called after partitions_look_up(): append the batch of each partition whose
  * is_due is true.
  */
@@ -258,7 +277,8 @@ append_due(struct request *r)
 			 * unknown */
 			continue;
 		p->is_due = false;
-		p->error = partitions_check(r, p);
+		p->error = is_for_deleted_topic(r, p) ? KAFKA_UNKNOWN_TOPIC
+						      : partitions_check(r, p);
 		s = cluster_streams(r->kafka, p->group);
 		p->is_forwarded = p->error == KAFKA_NOT_LEADER && s != NULL &&
 				  cluster_forwards(r->kafka, s);

@@ -156,7 +156,8 @@ on_topic_written(
 		return;
 	if (own_keys_succeeded(reply, &p->rev)) {
 		if (partitions_add(r->kafka, p->topic,
-			mp_span(p->records.data, p->records.len), p->rev))
+			mp_span(p->records.data, p->records.len), p->rev,
+			p->is_new ? p->rev : p->topic_id))
 			partitions_create(r, p);
 		return;
 	}
@@ -177,7 +178,6 @@ static void
 write_topic(struct request *r, struct part *p)
 {
 	const struct topic *t = partitions_find(r->kafka, p->topic);
-	const struct cluster *c = &r->kafka->cluster;
 	uint32_t from = t == NULL ? 0 : t->layout.parts;
 	uint32_t group[CLUSTER_STREAMS_MAX];
 	struct mp_buf b;
@@ -201,11 +201,9 @@ write_topic(struct request *r, struct part *p)
 		p->error = KAFKA_LEADER_NOT_AVAILABLE;
 		return;
 	}
-	own_keys_begin(&b, 1 + c->groups);
+	p->topic_id = t == NULL ? 0 : t->id;
+	removal_begin_if_done(&b, r->kafka, p->topic, 1);
 	own_keys_if(&b, own_keys_topic(p->topic), t == NULL ? 0 : t->rev);
-	for (unsigned i = 0; i < c->groups; i++)
-		own_keys_if(
-		    &b, own_keys_removed(c->streams[i].group, p->topic), 0);
 	own_keys_then(&b, 1);
 	own_keys_put(
 	    &b, own_keys_topic(p->topic), p->records.data, p->records.len);

@@ -39,7 +39,8 @@ on_record_changed(
 {
 	if (own_keys_succeeded(reply, &p->rev)) {
 		(void)partitions_add(r->kafka, p->topic,
-		    mp_span(p->records.data, p->records.len), p->rev);
+		    mp_span(p->records.data, p->records.len), p->rev,
+		    p->topic_id);
 		cluster_poll_now(r->kafka);
 	} else if (reply->status == WIRE_OK) {
 		topics_set_error(p, KAFKA_REQUEST_TIMED_OUT,
@@ -53,6 +54,7 @@ change_record(struct request *r, struct part *p, const struct topic *t,
 {
 	struct mp_buf b;
 
+	p->topic_id = t->id;
 	mp_buf_reset(&p->records);
 	partition_record_change(
 	    &p->records, mp_span(t->record.data, t->record.len), s);

@@ -58,6 +58,7 @@ static void
 on_partitions_created(
     struct request *r, struct part *p, const struct client_reply *reply)
 {
+	partitions_check_reply(r, p, reply);
 	if (reply->status != WIRE_OK)
 		share_error(r, p);
 	else { /* also successful if some partitions already existed */
@@ -99,10 +100,12 @@ create_partitions(struct request *r, struct part *p, const struct topic *t,
 	const struct streams *s = cluster_streams(r->kafka, p->group);
 	bool has_version = t->layout.settings.cleanup != CLEANUP_DELETE ||
 			   (s != NULL && s->level >= CLUSTER_LEVEL_SETTINGS);
+	const uint64_t id = cluster_topic_id(r->kafka, p->group, t->id);
 	struct mp_buf b;
 
 	if (p->creation == CREATION_NONE)
 		p->rev = t->rev;
+	p->has_created_without_id |= id == 0;
 	mp_buf_init(&b);
 	mp_put_array(&b, 3);
 	mp_put_strn(&b, p->topic.p, p->topic.len);
@@ -111,7 +114,8 @@ create_partitions(struct request *r, struct part *p, const struct topic *t,
 		if (partition_record_group(&t->layout, i) == p->group &&
 		    !has[i])
 			mp_put_u64(&b, i);
-	settings_put_options(&b, &t->layout.settings, has_version ? t->rev : 0);
+	settings_put_options(
+	    &b, &t->layout.settings, has_version ? t->rev : 0, id);
 	request_call_internal(
 	    r, p, p->group, "stream.create", &b, 0, on_partitions_created);
 }
@@ -215,7 +219,8 @@ on_removal_written(
 
 /*
  * Write the topic's removal notes (remove_topics.h) again, because the topic
- * was deleted while its partitions were being created.
+ * was deleted while its partitions were being created.  With the ID of the topic,
+ * a group creates no partitions after it has processed its note.
  */
 static void
 write_removal(struct request *r, struct part *p, const struct topic *t)
@@ -299,7 +304,7 @@ on_topic_search(
 	if (reply->status == WIRE_OK && topics_find(reply, p->topic, &topic) &&
 	    partitions_put_record(&topic, p->group, &record)) {
 		partitions_put_adoption(
-		    &b, p->group, p->topic, &record, p->removals);
+		    &b, r->kafka, p->topic, &record, p->removals);
 		request_call_internal(r, p, 1, "txn", &b, 0, on_topic_adopted);
 	} else
 		search_topic(r, p);
@@ -369,7 +374,8 @@ on_topic_record(
 	uint64_t rev;
 	int found = own_keys_read(reply, &record, &rev);
 
-	if (found > 0 && !partitions_add(r->kafka, p->topic, record, rev))
+	if (found > 0 && !partitions_add(r->kafka, p->topic, record, rev,
+			     own_keys_created(reply)))
 		found = -1;
 	if (found < 0) {
 		if (p->error == KAFKA_NONE)
@@ -378,7 +384,8 @@ on_topic_record(
 		return;
 	}
 	t = partitions_find(r->kafka, p->topic);
-	if (found == 0 && p->creation == CREATION_CHECKED && t != NULL)
+	if (found == 0 && p->creation == CREATION_CHECKED && t != NULL &&
+	    p->has_created_without_id)
 		write_removal(r, p, t);
 	if (found > 0 && p->creation == CREATION_CHECKED && rev != p->rev &&
 	    settings_can_change(r->kafka))
@@ -493,6 +500,7 @@ partitions_check(struct request *r, struct part *p)
 	if (!part_is_valid(p) || t == NULL ||
 	    (uint32_t)p->number >= t->layout.parts)
 		return KAFKA_UNKNOWN_TOPIC;
+	p->topic_id = t->id;
 	p->group = partition_record_group(&t->layout, (uint32_t)p->number);
 	s = cluster_streams(r->kafka, p->group);
 	if (s == NULL)

@@ -61,8 +61,8 @@ partitions_remove(struct kafka *k, struct mp_span topic)
 }
 
 bool
-partitions_add(
-    struct kafka *k, struct mp_span topic, struct mp_span record, uint64_t rev)
+partitions_add(struct kafka *k, struct mp_span topic, struct mp_span record,
+    uint64_t rev, uint64_t id)
 {
 	struct topic *t = partitions_find(k, topic);
 	struct partition_record layout;
@@ -85,6 +85,7 @@ partitions_add(
 	}
 	t->layout = layout;
 	t->rev = rev;
+	t->id = id;
 	t->checked = cluster_changes(&k->cluster);
 	mp_buf_init(&t->name);
 	mp_put_raw(&t->name, topic.p, topic.len);
@@ -136,12 +137,11 @@ partitions_put_record(
 }
 
 void
-partitions_put_adoption(struct mp_buf *b, uint32_t group, struct mp_span topic,
-    const struct mp_buf *record, uint64_t removals)
+partitions_put_adoption(struct mp_buf *b, const struct kafka *k,
+    struct mp_span topic, const struct mp_buf *record, uint64_t removals)
 {
-	own_keys_begin(b, 3);
+	removal_begin_if_done(b, k, topic, 2);
 	own_keys_if(b, own_keys_topic(topic), 0);
-	own_keys_if(b, own_keys_removed(group, topic), 0);
 	own_keys_if(b, own_key(OWN_KEYS_REMOVALS), removals);
 	own_keys_then(b, 1);
 	own_keys_put(b, own_keys_topic(topic), record->data, record->len);
@@ -168,12 +168,12 @@ on_adoption_record(
 	(void)call;
 	switch (own_keys_read(r, &record, &rev)) {
 	case 0:
-		partitions_put_adoption(
-		    &b, a->group, topic, &a->record, a->removals);
+		partitions_put_adoption(&b, k, topic, &a->record, a->removals);
 		(void)own_call_run(&a->call, k, 1, "txn", &b, 0, on_adopted);
 		break;
 	case 1:
-		(void)partitions_add(k, topic, record, rev);
+		(void)partitions_add(
+		    k, topic, record, rev, own_keys_created(r));
 		query_adoption_page(k);
 		break;
 	default:

@@ -10,6 +10,12 @@
  * reads the record again.  It also reads the record again after any topic was
  * deleted or got new settings (spread_settings.h).
  *
+ * The ID of a topic is the revision that created its record.  It never changes,
+ * is the same for all partitions, and is higher for a later topic with the same
+ * name.  From feature level 11 on, each write to a stream group carries the ID,
+ * so that a late write cannot change a later topic
+ * (raftd/fsm/stream/streamids.h).
+ *
  * The record of a topic is written before the partitions are created in the
  * stream groups.  Before a server handles its first request for a topic, it
  * creates any missing partitions.  If one server fails midway, another server
@@ -44,6 +50,7 @@ struct topic {
 	struct mp_buf record;
 	struct partition_record layout; /* parsed record */
 	uint64_t rev;			/* revision of the record */
+	uint64_t id;
 	/* value of cluster_changes() when the record was last read */
 	uint64_t checked;
 	/* ID of the last Metadata response that included this topic */
@@ -89,7 +96,8 @@ void partitions_look_up(
 struct topic *partitions_find(const struct kafka *, struct mp_span topic);
 /*
  * Check whether this server accepts requests for the partition, and store its
- * group in the part.  The caller must have called partitions_look_up().
+ * group and the ID of its topic in the part.  The caller must have called
+ * partitions_look_up().
  */
 enum kafka_error partitions_check(struct request *, struct part *);
 /*
@@ -111,8 +119,8 @@ void partitions_check_reply(
  * Add a record to the cache.  Return false if the record is invalid, or if out
  * of memory.
  */
-bool partitions_add(
-    struct kafka *, struct mp_span topic, struct mp_span record, uint64_t rev);
+bool partitions_add(struct kafka *, struct mp_span topic, struct mp_span record,
+    uint64_t rev, uint64_t id);
 void partitions_remove(struct kafka *, struct mp_span topic);
 /*
  * Create the missing partitions of a topic in all groups that have a replica on
@@ -129,10 +137,10 @@ bool partitions_put_record(
     const struct mp_map *topic, uint32_t group, struct mp_buf *record);
 /*
  * Write the transaction that stores this record.  The transaction fails if the
- * topic already has a record, or if any topic was deleted after revision
- * `removals`.
+ * topic already has a record or a removal note, or if any topic was deleted
+ * after revision `removals`.
  */
-void partitions_put_adoption(struct mp_buf *, uint32_t group,
+void partitions_put_adoption(struct mp_buf *, const struct kafka *,
     struct mp_span topic, const struct mp_buf *record, uint64_t removals);
 
 /* Create records for topics that have none.  Called regularly. */

@@ -48,6 +48,17 @@ removal_put_operations(struct mp_buf *b, const struct kafka *k,
 			    REMOVAL_OFFSETS, strlen(REMOVAL_OFFSETS));
 }
 
+void
+removal_begin_if_done(struct mp_buf *b, const struct kafka *k,
+    struct mp_span topic, uint32_t more)
+{
+	const struct cluster *c = &k->cluster;
+
+	own_keys_begin(b, c->groups + more);
+	for (unsigned i = 0; i < c->groups; i++)
+		own_keys_if(b, own_keys_removed(c->streams[i].group, topic), 0);
+}
+
 static void
 on_note_deleted(
     struct kafka *k, struct own_call *call, const struct client_reply *r)
@@ -57,16 +68,19 @@ on_note_deleted(
 		cluster_poll_now(k); /* there may be further notes */
 }
 
+/* Delete the note, unless a later deletion has written it again. */
 static void
 delete_note(struct kafka *k)
 {
 	struct removal *m = &k->removal;
+	const struct own_key key =
+	    own_keys_removed(m->group, mp_span(m->topic, m->len));
 	struct mp_buf b;
 
-	own_keys_begin(&b, 0);
+	own_keys_begin(&b, 1);
+	own_keys_if(&b, key, m->rev);
 	own_keys_then(&b, 2);
-	own_keys_delete(
-	    &b, own_keys_removed(m->group, mp_span(m->topic, m->len)));
+	own_keys_delete(&b, key);
 	own_keys_put(&b, own_key(OWN_KEYS_REMOVALS), "", 0);
 	(void)own_call_run(&m->call, k, 1, "txn", &b, 0, on_note_deleted);
 }
@@ -100,17 +114,20 @@ handle_missing_group(struct kafka *k)
 }
 
 void
-removal_handle_note(struct kafka *k, struct mp_span name, struct mp_span value)
+removal_handle_note(
+    struct kafka *k, struct mp_span name, struct mp_span value, uint64_t rev)
 {
 	struct removal *m = &k->removal;
 	const uint8_t *slash = memchr(name.p, '/', name.len);
 	const struct streams *s;
 	struct mp_buf b;
+	uint64_t id;
 
 	if (own_call_is_open(&m->call) || slash == NULL ||
 	    (size_t)(name.p + name.len - slash) > sizeof(m->topic))
 		return;
 	m->group = (uint32_t)strtoul((const char *)name.p, NULL, 10);
+	m->rev = rev;
 	m->len = (size_t)(name.p + name.len - slash) - 1;
 	memcpy(m->topic, slash + 1, m->len);
 	s = cluster_streams(k, m->group);
@@ -119,9 +136,13 @@ removal_handle_note(struct kafka *k, struct mp_span name, struct mp_span value)
 	if (s == NULL || !s->has_replica || s->leader != k->cluster.self ||
 	    m->len == 0)
 		return;
+	id = cluster_topic_id(k, m->group, rev);
 	mp_buf_init(&b);
-	mp_put_array(&b, 1);
+	mp_put_array(&b, 2);
 	mp_put_strn(&b, m->topic, m->len);
+	mp_put_map(&b, id != 0);
+	if (id != 0)
+		mp_put_kv_u64(&b, "topic_id", id);
 	(void)own_call_run(&m->call, k, m->group,
 	    mp_span_eq(value, REMOVAL_OFFSETS) ? "stream.reset"
 					       : "stream.delete",

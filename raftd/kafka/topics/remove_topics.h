@@ -10,6 +10,11 @@
  * Any stream group can have committed offsets of the topic.  From feature level
  * 5 on, the other groups therefore get a note, too.  Its value is
  * REMOVAL_OFFSETS, and their leaders remove only the offsets.
+ *
+ * A former leader can process a note long after its deletion.  The revision of
+ * the note is higher than the ID of the deleted topic, and lower than that of
+ * its successor (partition_cache.h).  The leader sends this revision as the
+ * topic's ID, so the group never removes a successor.
  */
 #ifndef RAFTD_KAFKA_TOPICS_REMOVE_TOPICS_H
 #define RAFTD_KAFKA_TOPICS_REMOVE_TOPICS_H
@@ -26,6 +31,7 @@
 /* State of the removal.  Topics are removed one at a time. */
 struct removal {
 	uint32_t group;
+	uint64_t rev; /* of the note */
 	uint8_t topic[REMOVAL_NAME_MAX];
 	size_t len;
 	/* an unknown group that has a note, or 0, and since when */
@@ -42,8 +48,14 @@ struct partition_record;
  */
 void removal_put_operations(struct mp_buf *, const struct kafka *,
     struct mp_span topic, const struct partition_record *);
+/*
+ * Begin a transaction that fails while a topic with this name has a note.  The
+ * caller adds `more` comparisons.
+ */
+void removal_begin_if_done(
+    struct mp_buf *, const struct kafka *, struct mp_span topic, uint32_t more);
 /* Process a note.  `name` is GROUP/TOPIC. */
 void removal_handle_note(
-    struct kafka *, struct mp_span name, struct mp_span value);
+    struct kafka *, struct mp_span name, struct mp_span value, uint64_t rev);
 
 #endif

@@ -229,12 +229,14 @@ settings_apply(const struct kafka *k, struct topic_settings *s, int operation,
 }
 
 void
-settings_put_options(
-    struct mp_buf *b, const struct topic_settings *s, uint64_t version)
+settings_put_options(struct mp_buf *b, const struct topic_settings *s,
+    uint64_t version, uint64_t id)
 {
 	bool deletes = s->cleanup != CLEANUP_COMPACT;
 
-	mp_put_map(b, version != 0 ? 6 : 2);
+	mp_put_map(b, (version != 0 ? 6 : 2) + (id != 0));
+	if (id != 0)
+		mp_put_kv_u64(b, "topic_id", id);
 	mp_put_kv_u64(b, "retention_ms", deletes ? s->retention_ms : 0);
 	mp_put_kv_u64(b, "retention_bytes", deletes ? s->retention_bytes : 0);
 	if (version == 0)

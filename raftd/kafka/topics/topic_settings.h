@@ -24,9 +24,9 @@ const char *settings_policy_name(const struct topic_settings *);
 /*
  * Write the options of stream.create or stream.configure.  `version` is the
  * revision of the topic's record.  With version 0, write only the retention,
- * which needs no feature level.
+ * which needs no feature level.  `id` is the result of cluster_topic_id().
  */
-void settings_put_options(
-    struct mp_buf *, const struct topic_settings *, uint64_t version);
+void settings_put_options(struct mp_buf *, const struct topic_settings *,
+    uint64_t version, uint64_t id);
 
 #endif

@@ -16,6 +16,9 @@
 #define S(text) mp_span(text, sizeof(text) - 1)
 #define WAIT_MS 10000
 #define STREAM_GROUP 2
+#define TOPIC_ID 5
+#define NOTE_REV 20
+#define SUCCESSOR_ID 30
 /* positions in the header of a batch */
 #define CRC_AT 17
 #define PRODUCER_AT 43
@@ -24,10 +27,12 @@
 
 enum {
 	PRODUCE = 0,
+	OFFSET_COMMIT = 8,
 	OFFSET_FETCH = 9,
 	FIND_COORDINATOR = 10,
 	JOIN_GROUP = 11,
-	SYNC_GROUP = 14
+	SYNC_GROUP = 14,
+	DELETE_RECORDS = 21
 };
 
 static struct kafka kafka;
@@ -179,7 +184,8 @@ setup(void)
 	    .leader = 1,
 	    .term = 1,
 	    .level = CLUSTER_LEVEL_FENCES};
-	ck_assert(partitions_add(&kafka, S("t"), S("0 0 1=2"), 1));
+	ck_assert(
+	    partitions_add(&kafka, S("t"), S("0 0 1=2"), TOPIC_ID, TOPIC_ID));
 	partitions_find(&kafka, S("t"))->is_created[0] = true;
 	client = recorded_connect();
 }
@@ -508,6 +514,135 @@ START_TEST(test_foreign_fence_drops_the_groups)
 }
 END_TEST
 
+/* ---- topics that are created again --------------------------------------- */
+
+static void
+enable_topic_ids(void)
+{
+	kafka.cluster.streams[0].level = CLUSTER_LEVEL_TOPIC_IDS;
+}
+
+/* End a `get` with the record of a topic that was changed once. */
+static void
+send_record(uint64_t id)
+{
+	struct mp_buf b = {0};
+
+	mp_put_map(&b, 3);
+	mp_put_kv_str(&b, "value", "0 0 1=2");
+	mp_put_kv_u64(&b, "create_rev", id);
+	mp_put_kv_u64(&b, "mod_rev", id + 1);
+	answer(await_call("get"), &b);
+}
+
+static bool
+has_bytes(const struct seen_call *s, struct mp_span bytes)
+{
+	return memmem(s->params.data, s->params.len, bytes.p, bytes.len) !=
+	       NULL;
+}
+
+START_TEST(test_removal_names_the_revision_of_its_note)
+{
+	struct seen_call *s;
+
+	enable_topic_ids();
+	removal_handle_note(
+	    &kafka, S("2/t"), _i ? S(REMOVAL_OFFSETS) : S(""), NOTE_REV);
+	s = await_call(_i ? "stream.reset" : "stream.delete");
+	ck_assert_uint_eq(option_of(s, "topic_id"), NOTE_REV);
+	end_write(s, NULL);
+	ck_assert(has_bytes(await_call("txn"), S("removed/2/t\xa3rev\x14")));
+}
+END_TEST
+
+START_TEST(test_no_id_is_sent_below_its_level)
+{
+	removal_handle_note(&kafka, S("2/t"), S(""), NOTE_REV);
+	produce(0);
+	ck_assert(!has_bytes(await_call("stream.delete"), S("topic_id")));
+	ck_assert(!has_bytes(await_call("stream.append"), S("topic_id")));
+}
+END_TEST
+
+/* The refusal arrives at once, or after a stall. */
+START_TEST(test_only_a_young_batch_goes_to_the_successor)
+{
+	const struct wire_error e = {.status = WIRE_ABSENT};
+	struct seen_call *s;
+	struct mp_buf b = {0};
+
+	enable_topic_ids();
+	produce(0);
+	s = await_call("stream.append");
+	ck_assert_uint_eq(option_of(s, "topic_id"), TOPIC_ID);
+	now_ns += (_i ? 2000 : 0) * TIMER_MS;
+	kafka.cluster.streams[0].refreshed_ns = now_ns; /* no `status` call */
+	end_call(s, &(struct client_reply){.status = e.status, .error = &e});
+	send_record(SUCCESSOR_ID);
+	mp_put_map(&b, 0); /* the group lacks the partition */
+	answer(await_call("stream.topics"), &b);
+	send_record(SUCCESSOR_ID);
+	mp_put_map(&b, 0);
+	answer(await_call("stream.topics"), &b);
+	s = await_call("stream.create");
+	ck_assert_uint_eq(option_of(s, "topic_id"), SUCCESSOR_ID);
+	partitions_find(&kafka, S("t"))->is_created[0] = true;
+	end_write(s, NULL);
+	send_record(SUCCESSOR_ID);
+	if (_i)
+		ck_assert_int_eq(read_produce_error(), KAFKA_UNKNOWN_TOPIC);
+	else
+		ck_assert_uint_eq(
+		    option_of(await_call("stream.append"), "topic_id"),
+		    SUCCESSOR_ID);
+}
+END_TEST
+
+START_TEST(test_trim_names_its_topic)
+{
+	struct mp_buf b;
+
+	enable_topic_ids();
+	begin_request(&b, DELETE_RECORDS, 1);
+	put_partition(&b);
+	kt_put_i64(&b, 1); /* offset */
+	kt_put_i32(&b, WAIT_MS);
+	send_request(&b);
+	send_record(TOPIC_ID);
+	ck_assert_uint_eq(
+	    option_of(await_call("stream.trim"), "topic_id"), TOPIC_ID);
+}
+END_TEST
+
+START_TEST(test_settings_name_their_topic)
+{
+	enable_topic_ids();
+	settings_handle_note(&kafka, S("2/t"), NOTE_REV);
+	send_record(TOPIC_ID);
+	ck_assert_uint_eq(
+	    option_of(await_call("stream.configure"), "topic_id"), TOPIC_ID);
+}
+END_TEST
+
+START_TEST(test_commit_names_its_topics)
+{
+	struct mp_buf b;
+
+	enable_topic_ids();
+	(void)load_coordinator();
+	begin_request(&b, OFFSET_COMMIT, 0);
+	kt_put_str(&b, "g");
+	put_partition(&b);
+	kt_put_i64(&b, 1); /* offset */
+	kt_put_str(&b, "");
+	send_request(&b);
+	send_record(TOPIC_ID);
+	ck_assert(has_bytes(
+	    await_call("stream.commit"), S("\x95\xa1t\x00\x01\xc4\x00\x05")));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -530,6 +665,14 @@ main(void)
 	tcase_add_test(t, test_refused_claim_is_repeated);
 	tcase_add_test(t, test_groups_are_loaded_again_after_a_full_disk);
 	tcase_add_loop_test(t, test_foreign_fence_drops_the_groups, 0, 2);
+	tcase_add_loop_test(
+	    t, test_removal_names_the_revision_of_its_note, 0, 2);
+	tcase_add_test(t, test_no_id_is_sent_below_its_level);
+	tcase_add_loop_test(
+	    t, test_only_a_young_batch_goes_to_the_successor, 0, 2);
+	tcase_add_test(t, test_trim_names_its_topic);
+	tcase_add_test(t, test_settings_name_their_topic);
+	tcase_add_test(t, test_commit_names_its_topics);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

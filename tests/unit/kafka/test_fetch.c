@@ -243,7 +243,7 @@ open_kafka(void)
 	kafka.cluster.groups = 1;
 	kafka.cluster.streams[0] = (struct streams){
 	    .group = 2, .name = "s", .has_replica = true, .leader = 1};
-	ck_assert(partitions_add(&kafka, S("t"), S("0 0 3=2"), 1));
+	ck_assert(partitions_add(&kafka, S("t"), S("0 0 3=2"), 1, 1));
 	partitions_find(&kafka, S("t"))->is_created[0] = true;
 	for (int i = 0; i < CLIENTS; i++)
 		sockets[i] = recorded_connect();

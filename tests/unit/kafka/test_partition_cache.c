@@ -14,7 +14,7 @@ add(struct kafka *k, const char *record, uint64_t rev)
 	const struct mp_span topic = mp_span("t", 1);
 
 	ck_assert(
-	    partitions_add(k, topic, mp_span(record, strlen(record)), rev));
+	    partitions_add(k, topic, mp_span(record, strlen(record)), rev, 1));
 	return partitions_find(k, topic)->layout.settings.retention_ms;
 }
 

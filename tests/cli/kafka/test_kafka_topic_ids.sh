@@ -1,0 +1,97 @@
+#!/bin/sh
+# test_kafka_topic_ids.sh: late calls for a deleted topic leave its successor
+# alone, also after an upgrade, a restart and a restore.
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/restored.sh"
+small_segments
+
+python=$(find_python msgpack)
+if [ -z "$python" ]; then
+	skip "IDs of topics" "python3-msgpack is missing"
+	end
+fi
+export RAFT_ENDPOINTS="unix:$T/d/raftd.sock" RAFT_TIMEOUT=30s
+has_level() { # LEVEL
+	[ "$(raftctl -g streams status -j | jq .level)" -ge "$1" ]
+}
+serve() { # LEVEL
+	raftd -n 1 -d "$T/d" -p "unix:$T/p" --bootstrap "1=unix:$T/p" \
+	    --kafka 127.0.0.1:0 --level-max "$1" 2>>"$T/log" &
+	server=$!
+	child $server
+	raftctl wait healthy >/dev/null
+	wait_for 60 has_level "$1"
+}
+stop() {
+	raftctl -g streams snapshot >/dev/null
+	kill "$server"
+	wait "$server"
+}
+kafka() { # EXPRESSION: evaluate it with the client `c` of kafka_raw.py
+	PYTHONPATH=$top/tests/interop/kafka "$python" -c "
+from kafka_raw import *
+broker = sys.argv[1]
+c = Client(broker)
+print($1)" "$(raftctl status -j | jq -r .kafka)"
+}
+produce() { # print the error and the offset of a new record
+	kafka '*produce(c, "t", [1])[1:3]'
+}
+accepts_record() {
+	produce | grep -q '^0 '
+}
+topic_id() {
+	raftctl -j get raftkit/topics/t | jq -r .create_rev
+}
+call() { # METHOD PARAMS
+	RAFT_GROUP=streams "$python" "$top/tests/common/rpc.py" \
+	    "$RAFT_ENDPOINTS" call "$@" 2>&1
+}
+# The Kafka process learns the level shortly after the group.
+replace_with_id() {
+	old=$(topic_id)
+	kafka 'delete(broker, "t"), create(c, "t")' >/dev/null
+	[ -n "$(topic_id)" ] &&
+	    call stream.trim "[\"t\", 0, 0, {\"topic_id\": $old}]" |
+	    grep -q 'this ID was deleted'
+}
+check_late_calls() { # WHEN
+	ok "$1, the new topic accepts records" wait_for 60 accepts_record
+	next=$(kafka 'end_offset(broker, "t")')
+	like "$1, a late append is refused" \
+	    "$(call stream.append "[\"t\", 0, \"x\", {\"topic_id\": $old}]")" \
+	    "*this ID was deleted*"
+	like "$1, a late deletion has no effect" \
+	    "$(call stream.delete "[\"t\", {\"topic_id\": $old}]")" \
+	    '*"deleted": 0*'
+	is "$1, the new topic continues" "$(produce)" "0 $next"
+}
+
+serve 10
+kafka 'create(c, "t")' >/dev/null
+ok "below level 11, a topic accepts records" wait_for 60 accepts_record
+first=$(topic_id)
+like "below level 11, an ID is refused" \
+    "$(call stream.delete '["t", {"topic_id": 1}]')" "*needs feature level 11*"
+stop
+
+serve 11
+ok "after the upgrade, the topic accepts records" wait_for 60 accepts_record
+is "after the upgrade, the topic has its ID" "$(topic_id)" "$first"
+ok "the ID of a deleted topic is refused" wait_for 60 replace_with_id
+check_late_calls "after the deletion"
+id=$(topic_id)
+stop
+
+serve 11
+check_late_calls "after a restart"
+raftsnap save --streams "$T/backup"
+stop
+
+restore_cluster "$T/backup" new 1 >/dev/null
+start_restored new --kafka 127.0.0.1:0
+RAFT_ENDPOINTS=$restored
+is "a backup keeps the ID" "$(topic_id)" "$id"
+check_late_calls "after a restore"
+stop_restored
+end
