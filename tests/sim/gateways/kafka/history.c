@@ -33,29 +33,36 @@ history_free(struct kafka_history *h)
 }
 
 static bool
-knows_fences(const struct world *w, const struct cluster *c)
+knows_level(const struct world *w, const struct cluster *c, uint64_t level)
 {
 	for (unsigned i = 0; i < c->groups; i++)
-		if (c->streams[i].level < FSM_LEVEL_FENCES)
+		if (c->streams[i].level < level)
 			return false;
-	return c->groups == w->groups - 1 && c->level >= FSM_LEVEL_FENCES;
+	return c->groups == w->groups - 1 && c->level >= level;
+}
+
+bool
+history_knows_level(const struct kafka_history *h, uint64_t level)
+{
+	struct world *w = h->world;
+
+	for (unsigned n = 0; n < w->nodes; n++) {
+		struct process *d = process_find(w, n, SERVICE_KAFKA);
+
+		if (d == NULL ? n < w->conf.servers &&
+				    n + 1 != w->conf.node_without_kafka
+			      : !knows_level(w, &kafka_of(d)->cluster, level))
+			return false;
+	}
+	return true;
 }
 
 bool
 history_is_fenced(struct kafka_history *h)
 {
-	struct world *w = h->world;
-
-	for (unsigned n = 0; n < w->nodes && !h->is_fenced; n++) {
-		struct process *d = process_find(w, n, SERVICE_KAFKA);
-
-		if (d == NULL ? n < w->conf.servers &&
-				    n + 1 != w->conf.node_without_kafka
-			      : !knows_fences(w, &kafka_of(d)->cluster))
-			return false;
-	}
-	h->is_fenced = true;
-	return true;
+	if (!h->is_fenced)
+		h->is_fenced = history_knows_level(h, FSM_LEVEL_FENCES);
+	return h->is_fenced;
 }
 
 uint32_t

@@ -81,6 +81,8 @@ struct kafka_history {
 /* history.c */
 struct kafka_history *history_new(struct world *);
 void history_free(struct kafka_history *);
+/* Return true if all Kafka processes know this feature level now. */
+bool history_knows_level(const struct kafka_history *, uint64_t level);
 /*
  * Return true once all Kafka processes have known feature level 8.  The fences
  * apply only to requests that begin from then on.

@@ -3,7 +3,7 @@
  *
  * A client has one connection to each node.  If a response is late, the client
  * closes the connection, and the request becomes a stray: it can still arrive.
- * All clients use one topic and one consumer group.
+ * By default, all clients use one topic and one consumer group.
  */
 #ifndef TESTS_SIM_GATEWAYS_KAFKA_REQUESTS_H
 #define TESTS_SIM_GATEWAYS_KAFKA_REQUESTS_H
@@ -28,6 +28,8 @@ enum api_key {
 	API_LEAVE_GROUP = 13,
 	API_SYNC_GROUP = 14,
 	API_VERSIONS = 18,
+	API_CREATE_TOPICS = 19,
+	API_DELETE_TOPICS = 20,
 	API_DELETE_RECORDS = 21,
 	API_INIT_PRODUCER_ID = 22,
 	API_ADD_PARTITIONS = 24,

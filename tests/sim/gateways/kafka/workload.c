@@ -7,6 +7,7 @@
 
 #include "tests/sim/gateways/kafka/consumer.h"
 #include "tests/sim/gateways/kafka/member.h"
+#include "tests/sim/gateways/kafka/replace_topic.h"
 
 #define SEEK_BACK_MAX 30 /* records */
 #define POLL_NS (100 * SIM_MS)
@@ -282,6 +283,9 @@ start_kafka_clients(struct world *w)
 
 	h->writers =
 	    (unsigned)(c->producers + c->transactors + c->group_members);
+	/* The access files have no rules for its topic. */
+	start_tasks(h, c->trim_ms != 0 && c->reload_ms == 0,
+	    "replacer of a topic", replace_topic_run);
 	if (h->writers == 0)
 		return h;
 	start_tasks(h, 1, "last reader", run_last_reader);

@@ -5,6 +5,7 @@
  *	producer.c	epochs and transactions; produce.c sends the records
  *	consumer.c	Fetch and DeleteRecords
  *	member.c	the consumer group and its offsets
+ *	replace_topic.c	a topic that is deleted and created again
  *	requests.c	connections, and the encoding of requests
  *	history.h	the checks
  */
