@@ -434,7 +434,7 @@ stream_recover(struct fsm *f, uint64_t start_ms)
 	 * remaining numbers. */
 	if (f->producers < UINT32_MAX)
 		f->producers += (UINT32_MAX - f->producers) / 256;
-	/* The lost entries may have deleted a topic, whose ID is valid again. */
+	/* The deletion of a topic may be lost, so its ID is valid again. */
 	streamids_reset(f);
 	f->rev += skipped;
 	f->floor = f->rev;

@@ -208,8 +208,9 @@ offset_commit_take_ids(struct request *r)
 }
 
 /*
- * Return the error for an offset after offset_commit_look_up().  Refuse an unknown
- * partition, because the offset would apply to a later one with this name.
+ * Return the error for an offset after offset_commit_look_up().  Refuse an
+ * unknown partition, because the offset would apply to a later one with this
+ * name.
  */
 static enum kafka_error
 check_offset(const struct request *r, const struct part *p)

@@ -219,8 +219,8 @@ on_removal_written(
 
 /*
  * Write the topic's removal notes (remove_topics.h) again, because the topic
- * was deleted while its partitions were being created.  With the ID of the topic,
- * a group creates no partitions after it has processed its note.
+ * was deleted while its partitions were being created.  A creation with the
+ * topic's ID needs no new notes, because it fails after the removal.
  */
 static void
 write_removal(struct request *r, struct part *p, const struct topic *t)
