@@ -145,6 +145,9 @@ is_late(const struct stream_cut *c, const struct stream_args *a)
 		return a->version > c->rev;
 	if (a->method != STREAM_DELETE && a->method != STREAM_RESET)
 		return false;
+	/* The ID in a deletion is the revision of its decision. */
+	if (a->topic_id != 0)
+		return a->topic_id > c->rev;
 	r = find_record(c, REGISTRY_TOPICS, a->topic);
 	return r != NULL && r->create_rev <= c->rev_before;
 }

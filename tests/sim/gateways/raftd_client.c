@@ -321,7 +321,8 @@ static bool
 is_often_late(const struct raftd_call *c)
 {
 	static const char *const methods[] = {"stream.append", "stream.commit",
-	    "stream.members", "stream.end", "stream.fence", "txn", "guarded"};
+	    "stream.members", "stream.end", "stream.fence", "txn", "guarded",
+	    "stream.create", "stream.delete", "stream.reset", "stream.trim"};
 
 	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
 		if ((c->client->world->conf.late_methods >> i & 1) != 0 &&

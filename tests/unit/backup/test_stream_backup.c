@@ -219,6 +219,26 @@ START_TEST(test_settings_after_the_snapshot_end_the_log)
 }
 END_TEST
 
+/* The topic was created during the backup, so only the ID shows the order. */
+START_TEST(test_deletion_after_the_snapshot_ends_the_log)
+{
+	struct stream_cut c = {.rev_before = 90, .rev = 100};
+	struct record r = command(MARK + 1, "append", "t", 0);
+
+	add_key(&c, "raftkit/topics/t", "0 0 1=2", 95);
+	mp_buf_reset(&payload);
+	mp_put_str(&payload, "stream.delete");
+	mp_put_array(&payload, 2);
+	mp_put_str(&payload, "t");
+	mp_put_map(&payload, 1);
+	mp_put_kv_u64(&payload, "topic_id", _i ? 101 : 94);
+	r.payload = payload.data;
+	r.len = (uint32_t)payload.len;
+	ck_assert_int_eq(stream_cut_copy(&c, MARK, &r, &log_part), !_i);
+	stream_cut_release(&c);
+}
+END_TEST
+
 START_TEST(test_old_members_are_not_saved)
 {
 	struct record r = command(5, "append", "t", 0);
@@ -444,6 +464,8 @@ main(void)
 	    sizeof(fates) / sizeof(fates[0]));
 	tcase_add_loop_test(
 	    tc, test_settings_after_the_snapshot_end_the_log, 0, 4);
+	tcase_add_loop_test(
+	    tc, test_deletion_after_the_snapshot_ends_the_log, 0, 2);
 	tcase_add_test(tc, test_old_members_are_not_saved);
 	tcase_add_test(
 	    tc, test_restore_skips_producer_numbers_in_all_snapshots);

@@ -75,6 +75,9 @@
  *		queue also stores the time, and can set a delay and the number
  *		of attempts.
  *
+ *	11	A command of a stream group can give the ID of its topic, and
+ *		has no effect if this topic was deleted (streamids.h).
+ *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
  * level of each of them.
