@@ -78,6 +78,8 @@
  *	11	A job waits until it is due, even without a `taken` key.
  *		Deleting the value of a job deletes its other keys.  A worker
  *		can override the number of attempts (job_methods.h).
+ *		A command of a stream group can give the ID of its topic, and
+ *		has no effect if this topic was deleted (streamids.h).
  *
  * Each new method, option or transaction keyword needs a new level.  The tables
  * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
