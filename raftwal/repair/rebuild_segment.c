@@ -20,7 +20,8 @@
 #define NEW_SEGMENT \
 	ARCHIVE_VIEW_DIR "/renewed" /* temporary name of the new segment */
 #define READ_LEN (1u << 20)
-#define RUN_MAX 16 /* maximum number of new segments per call */
+#define TRY_ENTRIES 16 /* entries that rebuild_try() holds in memory */
+#define RUN_MAX 16     /* maximum number of new segments per call */
 
 struct numbers {
 	uint64_t *number; /* in ascending order */
@@ -121,8 +122,8 @@ struct content {
 	uint64_t batches;
 };
 
-static uint64_t
-term_of(const struct rebuild_options *o, uint64_t index)
+uint64_t
+rebuild_term_of(const struct rebuild_options *o, uint64_t index)
 {
 	size_t lo = 0, hi = o->terms;
 
@@ -169,7 +170,7 @@ visit_record(void *ctx, const struct record *r, uint64_t pos,
 		s->start = get_le64(r->payload);
 	if (!record_is_entry(r->kind))
 		return 0;
-	if (r->term != term_of(s->opt, r->index)) {
+	if (r->term != rebuild_term_of(s->opt, r->index)) {
 		if (r->index < s->replaced)
 			s->replaced = r->index;
 		return 0;
@@ -491,7 +492,6 @@ plan_segments(struct rebuild *r, uint64_t number)
 		return errtext(r->et, -EBADMSG,
 		    "the segments before and after the damage do not belong to "
 		    "the same log");
-	limit_segments(r);
 	return error;
 }
 
@@ -521,11 +521,11 @@ reserve_records(struct rebuild *r, size_t len)
 static int
 copy_local(struct rebuild *r, uint64_t *at, uint64_t end)
 {
-	uint64_t term = term_of(r->opt, *at), to = *at, last = 0;
+	uint64_t term = rebuild_term_of(r->opt, *at), to = *at, last = 0;
 	size_t len = READ_LEN;
 	int error = -EMSGSIZE;
 
-	while (to + 1 < end && term_of(r->opt, to + 1) == term)
+	while (to + 1 < end && rebuild_term_of(r->opt, to + 1) == term)
 		to++;
 	for (int tries = 0; tries < 2 && error == -EMSGSIZE; tries++) {
 		error = reserve_records(r, len);
@@ -572,7 +572,7 @@ copy_fetched(struct rebuild *r, uint64_t *at)
 
 	size = record_read(r->received, left, &e);
 	if (size == 0 || e.group != r->opt->group || e.index != *at ||
-	    !record_is_entry(e.kind) || e.term != term_of(r->opt, *at))
+	    !record_is_entry(e.kind) || e.term != rebuild_term_of(r->opt, *at))
 		return errtext(r->et, -EPROTO,
 		    "another member sent wrong data for entry %" PRIu64, *at);
 	error = reserve_records(r, size);
@@ -850,32 +850,91 @@ write_segment(struct rebuild *r, uint64_t number)
 			  : error;
 }
 
-int
-rebuild_run(struct disk *disk, const struct rebuild_options *opt,
-    uint64_t *number, struct errtext *et)
+/* Release the state, and make sure that an error has a text. */
+static int
+end_rebuild(struct rebuild *r, int error)
+{
+	stream_log_close(r->kept);
+	free(r->segments.number);
+	free(r->records);
+	free(r->batch);
+	return error < 0 && r->et != NULL && r->et->text[0] == '\0'
+		   ? errtext(r->et, error, "%s", strerror(-error))
+		   : error;
+}
+
+static int
+write_segments(struct rebuild *r)
+{
+	int error = stream_log_open(r->disk, r->opt->group, &r->kept);
+
+	/* An operator may have deleted the whole archive. */
+	if (error == 0)
+		error = disk_mkdir(r->disk, ARCHIVE_VIEW_DIR);
+	if (error == 0)
+		error = disk_mkdir(r->disk, ARCHIVE_VIEW_DIR "/wal");
+	/* Begin with the last segment, which contains all entries.  This order
+	 * ensures that an old segment is replaced only after its entries have
+	 * been stored in the last segment. */
+	for (uint64_t n = r->next; n > r->first && error == 0; n--)
+		error = write_segment(r, n - 1);
+	return error;
+}
+
+/* Rebuild up to RUN_MAX segments.  Clear *is_complete if more are missing. */
+static int
+rebuild_part(struct disk *disk, const struct rebuild_options *opt,
+    uint64_t *number, bool *is_complete, struct errtext *et)
 {
 	struct rebuild r = {.disk = disk, .opt = opt, .et = et};
 	int error = plan_segments(&r, *number);
 
-	if (error == 0)
-		error = stream_log_open(disk, opt->group, &r.kept);
-	/* An operator may have deleted the whole archive. */
-	if (error == 0)
-		error = disk_mkdir(disk, ARCHIVE_VIEW_DIR);
-	if (error == 0)
-		error = disk_mkdir(disk, ARCHIVE_VIEW_DIR "/wal");
-	/* Begin with the last segment, which contains all entries.  This order
-	 * ensures that an old segment is replaced only after its entries have
-	 * been stored in the last segment. */
-	for (uint64_t n = r.next; n > r.first && error == 0; n--)
-		error = write_segment(&r, n - 1);
+	if (error == 0) {
+		limit_segments(&r);
+		error = write_segments(&r);
+	}
 	if (error == 0)
 		*number = r.first;
-	stream_log_close(r.kept);
-	free(r.segments.number);
-	free(r.records);
-	free(r.batch);
-	return error < 0 && et != NULL && et->text[0] == '\0'
-		   ? errtext(et, error, "%s", strerror(-error))
-		   : error;
+	*is_complete = r.must_fit;
+	return end_rebuild(&r, error);
+}
+
+int
+rebuild_run(struct disk *disk, const struct rebuild_options *opt,
+    uint64_t *number, struct errtext *et)
+{
+	bool is_complete;
+
+	return rebuild_part(disk, opt, number, &is_complete, et);
+}
+
+int
+rebuild_all(struct disk *disk, const struct rebuild_options *opt,
+    uint64_t number, struct errtext *et)
+{
+	bool is_complete = false;
+	int error = 0;
+
+	/* Each part shortens the gap by RUN_MAX segments. */
+	for (uint64_t part = number; error == 0 && !is_complete;
+	     part += RUN_MAX)
+		error = rebuild_part(disk, opt, &part, &is_complete, et);
+	return error;
+}
+
+int
+rebuild_try(struct disk *disk, const struct rebuild_options *opt,
+    uint64_t number, struct rebuild_plan *plan, struct errtext *et)
+{
+	struct rebuild r = {.disk = disk, .opt = opt, .et = et};
+	int error = plan_segments(&r, number);
+
+	if (error == 0) {
+		*plan = (struct rebuild_plan){r.next, r.from, r.to - 1};
+		error = stream_log_open(disk, opt->group, &r.kept);
+	}
+	for (uint64_t at = r.from; at < r.to && error == 0; at += TRY_ENTRIES)
+		error = collect_entries(
+		    &r, at, r.to - at > TRY_ENTRIES ? at + TRY_ENTRIES : r.to);
+	return end_rebuild(&r, error);
 }

@@ -46,6 +46,15 @@ struct rebuild_options {
 	void *fetch_ctx;
 };
 
+/* What a rebuild replaces. */
+struct rebuild_plan {
+	uint64_t next;	   /* first segment that stays */
+	uint64_t from, to; /* entries [from..to] of the new segments */
+};
+
+/* Return the term of an entry, or 0 if it is unknown. */
+uint64_t rebuild_term_of(const struct rebuild_options *, uint64_t index);
+
 /*
  * Check the archived segments [first..last] and their order, without changing
  * them.  Return 1 if a segment must be rebuilt, and set *number to the first
@@ -70,5 +79,14 @@ int rebuild_range(
  */
 int rebuild_run(struct disk *, const struct rebuild_options *, uint64_t *number,
     struct errtext *);
+/* Like rebuild_run(), but rebuild all of the missing segments. */
+int rebuild_all(struct disk *, const struct rebuild_options *, uint64_t number,
+    struct errtext *);
+/*
+ * Read and fetch all entries that rebuild_all() needs, but write nothing.  Set
+ * the plan even if an entry is unavailable.
+ */
+int rebuild_try(struct disk *, const struct rebuild_options *, uint64_t number,
+    struct rebuild_plan *, struct errtext *);
 
 #endif

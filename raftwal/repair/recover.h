@@ -38,6 +38,7 @@ struct recover_plan {
 	uint64_t epoch, term;
 	uint32_t group;
 	uint64_t donor, donor_last, donor_last_term;
+	uint64_t missing; /* number of old entries that the donor may lack */
 	bool has_uuid;
 	uint8_t donor_uuid[IDENTITY_ID_LEN];
 	struct recover_member member[RECOVER_MEMBERS_MAX];

@@ -135,6 +135,25 @@ get_removed(const json_t *o, struct recover_plan *p, struct errtext *et)
 	return 0;
 }
 
+/* Count the old entries whose loss the plan states.  The key is optional. */
+static int
+get_missing(const json_t *o, struct recover_plan *p, struct errtext *et)
+{
+	const json_t *list = json_object_get(o, "missing");
+	uint64_t from = 0, to = 0;
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *range = json_array_get(list, i);
+
+		if (get_number(range, "from", to + 1, &from, et) < 0 ||
+		    get_number(range, "to", from, &to, et) < 0 ||
+		    to == INT64_MAX)
+			return bad_key(et, "missing");
+		p->missing += to - from + 1;
+	}
+	return 0;
+}
+
 static int
 plan_get(const json_t *o, struct recover_plan *p, struct errtext *et)
 {
@@ -166,6 +185,8 @@ plan_get(const json_t *o, struct recover_plan *p, struct errtext *et)
 		error = get_donor(o, p, et);
 	if (error == 0 && p->term <= p->donor_last_term)
 		error = bad_key(et, "term");
+	if (error == 0)
+		error = get_missing(o, p, et);
 	if (error == 0)
 		error = get_members(o, p, et);
 	return error == 0 ? get_removed(o, p, et) : error;

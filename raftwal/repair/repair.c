@@ -28,6 +28,7 @@ struct place {
 	enum place_kind kind;
 	size_t segment; /* index in the scan */
 	uint64_t offset, len;
+	bool follows_gap; /* the previous segment is missing */
 	struct batch_head head;
 	char detail[192];
 };
@@ -81,6 +82,7 @@ add_problem(void *ctx, const struct wal_problem *p)
 	new->segment = r->scan.at;
 	new->offset = p->offset;
 	new->len = p->len;
+	new->follows_gap = strcmp(p->problem, "missing") == 0;
 	(void)snprintf(new->detail, sizeof(new->detail), "%s", p->detail);
 	if (strcmp(p->problem, "torn") == 0)
 		new->kind = PLACE_TORN;
@@ -229,6 +231,26 @@ repair_batch(struct repair *r, const struct place *p, uint8_t *now,
 	return 0;
 }
 
+/* Report that p stays damaged, unless the caller rebuilds its segment. */
+static int
+leave_place(struct repair *r, const struct place *p, struct repair_step *s)
+{
+	int result = 0;
+
+	/* The scan reports a gap at the start of the segment after it. */
+	if (r->opt->defer != NULL && p->segment < r->scan.count)
+		result = r->opt->defer(
+		    r->scan.segments[p->segment].number - p->follows_gap,
+		    r->opt->defer_ctx);
+	if (result != 0)
+		return result < 0 ? result : 0;
+	if (r->et != NULL && r->et->text[0] != '\0')
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "%.60s; error from the peer: %.108s", p->detail,
+		    r->et->text);
+	return report_step(r, s, "leave");
+}
+
 /* Repair the damaged byte range p, or report that it stays damaged. */
 static int
 repair_place(struct repair *r, const struct place *p)
@@ -239,12 +261,14 @@ repair_place(struct repair *r, const struct place *p)
 	int error = -ENODATA;
 
 	step_at(r, p, &s);
+	if (r->et != NULL)
+		r->et->text[0] = '\0';
 	/* The file may end before this place. */
 	size =
 	    p->segment < r->scan.count ? r->scan.segments[p->segment].size : 0;
 	if (p->kind == PLACE_LOST || p->len == 0 || p->offset > size ||
 	    p->len > size - p->offset)
-		return report_step(r, &s, "leave");
+		return leave_place(r, p, &s);
 	old = malloc((size_t)p->len);
 	now = aligned_alloc(DISK_ALIGN, (size_t)p->len);
 	if (old == NULL || now == NULL) {
@@ -260,7 +284,7 @@ repair_place(struct repair *r, const struct place *p)
 	error = p->kind == PLACE_HEADER ? repair_header(r, p, now, &s)
 					: repair_batch(r, p, now, &s);
 	if (error == -ENODATA) {
-		error = report_step(r, &s, "leave");
+		error = leave_place(r, p, &s);
 		goto out;
 	}
 	error = report_step(r, &s, "restore");

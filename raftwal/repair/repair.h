@@ -47,9 +47,10 @@ struct repair_step {
 	/* name of the file, or "" if the step appends entries */
 	char file[BADBLOCK_PATH_LEN];
 	uint64_t offset, len;
-	uint32_t group;	   /* set if the action is "append" or "whole" */
+	uint32_t group;	   /* set if the step is about entries */
 	uint64_t from, to; /* range of entries */
-	/* "overwrite", "restore", "cut", "append", "whole" or "leave" */
+	/* "overwrite", "restore", "cut", "append", "whole", "rebuild" or
+	 * "leave" */
 	const char *action;
 	char detail[192];
 };
@@ -64,13 +65,18 @@ struct repair_options {
 	/* Called before each step.  A nonzero result stops the repair. */
 	int (*step)(const struct repair_step *, void *);
 	void *step_ctx;
+	/* NULL, or called for a segment whose damage cannot be repaired in
+	 * place.  Returns 1 if the caller will rebuild the segment, 0 to report
+	 * the damage as "leave", or -errno. */
+	int (*defer)(uint64_t segment, void *);
+	void *defer_ctx;
 };
 
 struct repair_result {
 	uint64_t steps; /* number of steps, not counting "leave" */
 	uint64_t left;	/* number of places and groups that remain damaged */
 	/* True if no group lacks entries after the repair.  A dry run predicts
-	 * this value. */
+	 * this value.  Entries before the start of the log do not count. */
 	bool whole;
 };
 

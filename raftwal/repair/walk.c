@@ -138,11 +138,14 @@ wal_walk(struct disk *disk, wal_walk_cb cb, void *ctx, struct errtext *et)
 
 /* ---- checking ---------------------------------------------------------- */
 
+/* "index" and "snapshot" describe files that a server can do without. */
 bool
 wal_is_damage(const struct wal_problem *p)
 {
 	return strcmp(p->problem, "torn") != 0 &&
-	       strcmp(p->problem, "mended") != 0;
+	       strcmp(p->problem, "mended") != 0 &&
+	       strcmp(p->problem, "index") != 0 &&
+	       strcmp(p->problem, "snapshot") != 0;
 }
 
 static int

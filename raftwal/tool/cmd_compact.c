@@ -158,9 +158,12 @@ compact_server(struct tool *t)
 	struct mp_span result;
 	struct mp_cur cur;
 	struct errtext et = {""};
+	char group[16];
 	int status = EX_UNAVAILABLE, error;
 
-	error = remote_open(t->server, &server, &et);
+	(void)snprintf(group, sizeof(group), "%" PRIu32, t->group);
+	error =
+	    remote_open(t->server, t->has_group ? group : NULL, &server, &et);
 	if (error != 0)
 		return tool_fail(t, error, "'%s': %s", t->server, et.text);
 	error = remote_compact(server, &result, &status, &et);

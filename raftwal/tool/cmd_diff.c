@@ -15,10 +15,12 @@
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
 #define READ_LEN (1u << 20)
 #define DIFFERS 1
+#define UNKNOWN 3 /* the logs of a group have no entry in common */
 
 /* One of the two logs, which is read entry by entry. */
 struct side {
@@ -40,6 +42,17 @@ struct verdict {
 	 * NULL. */
 	const char *only;
 };
+
+struct summary {
+	unsigned groups;
+	bool differs, is_unknown;
+};
+
+static bool
+is_unknown(const struct verdict *v)
+{
+	return v->only == NULL && v->from > v->to;
+}
 
 static int
 side_open(struct side *s, struct disk *disk, struct errtext *et)
@@ -143,7 +156,7 @@ verdict_print(const struct tool *t, const struct verdict *v)
 {
 	bool committed =
 	    v->at > 0 && v->at <= v->commit[0] && v->at <= v->commit[1];
-	bool same = v->at == 0 && v->only == NULL;
+	bool same = v->at == 0 && v->only == NULL && !is_unknown(v);
 	json_t *a = NULL, *b = NULL;
 
 	meter_hide();
@@ -163,10 +176,17 @@ verdict_print(const struct tool *t, const struct verdict *v)
 	if (t->output == OUTPUT_FIELDS)
 		printf("%" PRIu32 "\t%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64
 		       "\t%" PRIu64 "\t%" PRIu64 "\n",
-		    v->group, same ? "same" : "differs", v->from, v->to,
-		    v->last[0], v->last[1], v->at);
+		    v->group,
+		    same	    ? "same"
+		    : is_unknown(v) ? "unknown"
+				    : "differs",
+		    v->from, v->to, v->last[0], v->last[1], v->at);
 	else if (v->only != NULL)
 		printf("group %" PRIu32 ": only in '%s'\n", v->group, v->only);
+	else if (is_unknown(v))
+		printf("group %" PRIu32 ": no common entries; the logs end at "
+		       "%" PRIu64 " and %" PRIu64 "\n",
+		    v->group, v->last[0], v->last[1]);
 	else if (same)
 		printf("group %" PRIu32 ": identical from index %" PRIu64
 		       " to %" PRIu64 "; the logs end at %" PRIu64
@@ -186,7 +206,7 @@ verdict_print(const struct tool *t, const struct verdict *v)
  */
 static int
 diff_group(struct tool *t, struct side side[2],
-    const struct group_facts *const has[2], bool *differs)
+    const struct group_facts *const has[2], struct summary *sum)
 {
 	struct verdict v = {.from = 0};
 	int error;
@@ -206,7 +226,9 @@ diff_group(struct tool *t, struct side side[2],
 	error = v.only == NULL ? compare_logs(side, &v) : 0;
 	if (error < 0)
 		return error;
-	*differs |= v.at > 0 || v.only != NULL;
+	sum->groups++;
+	sum->differs |= v.at > 0 || v.only != NULL;
+	sum->is_unknown |= is_unknown(&v);
 	return verdict_print(t, &v);
 }
 
@@ -216,7 +238,7 @@ diff_group(struct tool *t, struct side side[2],
  * log 0 also has, because they have already been compared.
  */
 static int
-diff_groups(struct tool *t, struct side side[2], int log, bool *differs)
+diff_groups(struct tool *t, struct side side[2], int log, struct summary *sum)
 {
 	const struct group_facts *has[2];
 	const struct facts *facts = &side[log].facts;
@@ -228,9 +250,22 @@ diff_groups(struct tool *t, struct side side[2], int log, bool *differs)
 		    &side[1 - log].facts, has[log]->log.group);
 		if ((log == 0 || has[0] == NULL) &&
 		    (!t->has_group || has[log]->log.group == t->group))
-			error = diff_group(t, side, has, differs);
+			error = diff_group(t, side, has, sum);
 	}
 	return error;
+}
+
+/* Name the parts of a directory that the comparison skips. */
+static void
+warn_skipped(const struct tool *t, const struct side *s)
+{
+	const struct facts *f = &s->facts;
+
+	if (!t->has_group)
+		skipped_warn_groups(t, s->dir);
+	for (size_t i = 0; i < f->count; i++)
+		if (!t->has_group || f->group[i].log.group == t->group)
+			skipped_warn_entries(t, s->dir, f, &f->group[i].log);
 }
 
 int
@@ -238,7 +273,7 @@ run_diff(struct tool *t)
 {
 	struct side side[2] = {{.dir = t->dir}, {.dir = t->dir2}};
 	struct errtext et = {""};
-	bool differs = false;
+	struct summary sum = {0};
 	int error = side_open(&side[0], &t->disk, &et);
 
 	if (error == 0) {
@@ -248,10 +283,20 @@ run_diff(struct tool *t)
 			t->dir = t->dir2;
 	}
 	for (int i = 0; i < 2 && error == 0; i++)
-		error = diff_groups(t, side, i, &differs);
+		error = diff_groups(t, side, i, &sum);
+	for (int i = 0; i < 2 && error == 0; i++)
+		warn_skipped(t, &side[i]);
 	side_close(&side[0]);
 	side_close(&side[1]);
-	if (error != 0)
+	if (sum.differs && (error == 0 || error == -EPIPE))
+		return DIFFERS;
+	if (error != 0 && error != -EPIPE)
 		return tool_finish(t, error, &et);
-	return differs ? DIFFERS : 0;
+	if (sum.groups == 0)
+		return tool_fail(t, EX_NOINPUT,
+		    "nothing was compared: neither log contains the group");
+	if (sum.is_unknown)
+		return tool_fail(t, UNKNOWN,
+		    "nothing was compared: the logs have no common entries");
+	return 0;
 }

@@ -19,6 +19,7 @@
 
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
 /*
@@ -384,6 +385,26 @@ read_log(struct export *e, wal_replay_cb cb, struct errtext *et)
 	return error;
 }
 
+/* Name the entries that were not printed.  Fail if damage is the reason. */
+static int
+check_complete(const struct export *e, struct errtext *et)
+{
+	const struct tool *t = e->tool;
+	int error = 0;
+
+	for (size_t i = 0; i < e->facts.count; i++) {
+		const struct wal_group *g = &e->facts.group[i].log;
+
+		if (t->has_group && g->group != t->group)
+			continue;
+		skipped_warn_entries(t, t->dir, &e->facts, g);
+		if (g->damaged && t->to > g->last)
+			error =
+			    errtext(et, -EBADMSG, "the export is incomplete");
+	}
+	return error;
+}
+
 int
 run_export(struct tool *t)
 {
@@ -401,6 +422,8 @@ run_export(struct tool *t)
 			error = read_log(&e, history_entry, &et);
 	} else
 		error = read_log(&e, export_entry, &et);
+	if (error == 0)
+		error = check_complete(&e, &et);
 	directory_info_release(&e.facts);
 	free(e.counters.slot);
 	free(e.seen.slot);

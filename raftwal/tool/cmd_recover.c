@@ -3,6 +3,7 @@
  * of the servers was lost.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,8 +13,10 @@
 
 #include "raftctl/lib/base/jsontext.h"
 #include "raftctl/lib/base/text_file.h"
+#include "raftctl/lib/client/endpoint.h"
 #include "raftwal/repair/recover.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/stream_replica.h"
 #include "raftwal/tool/waltool.h"
 
 static int
@@ -57,6 +60,64 @@ print_result(const struct tool *t, const struct recover_plan *p,
 	return ferror(stdout) ? -EPIPE : 0;
 }
 
+/* Check that each member of the plan has one address of its own. */
+static int
+check_addresses(const struct recover_plan *p, struct errtext *et)
+{
+	for (unsigned i = 0; i < p->members; i++) {
+		const struct recover_member *m = &p->member[i];
+		struct errtext why = {"it is a list"};
+		struct endpoint parsed;
+
+		if (strchr(m->address, ',') != NULL ||
+		    endpoint_parse(
+			m->address, strlen(m->address), &parsed, &why) < 0)
+			return errtext(et, -EBADMSG,
+			    "invalid address of server %" PRIu64 ": %.200s",
+			    m->id, why.text);
+		for (unsigned k = 0; k < i; k++)
+			if (strcmp(p->member[k].address, m->address) == 0)
+				return errtext(et, -EBADMSG,
+				    "servers %" PRIu64 " and %" PRIu64
+				    " have the same address '%s'",
+				    p->member[k].id, m->id, m->address);
+	}
+	return 0;
+}
+
+/*
+ * Refuse a donor that lacks more records than the plan states.  A plan that was
+ * made from a running server or by an older raftctl does not know the archive.
+ */
+static int
+check_records(struct tool *t, const struct recover_plan *p, struct errtext *et)
+{
+	struct stream_replica r;
+	struct identity id;
+	uint64_t missing = 0;
+	int error = identity_read(&t->files, &id, et);
+
+	if (error < 0 || !id.streams)
+		return error;
+	error = stream_replica_inspect(&t->files, &r, et);
+	for (size_t i = 0; i < r.gaps.count; i++)
+		if (stream_replica_needs(&r, r.gaps.range[i]))
+			missing +=
+			    r.gaps.range[i].to - r.gaps.range[i].from + 1;
+	if (error == 0 && !r.has_state)
+		error = errtext(et, -EBADMSG,
+		    "the donor has no valid snapshot: make a new plan from the "
+		    "directories of all survivors");
+	else if (error == 0 && missing > p->missing)
+		error = errtext(et, -EBADMSG,
+		    "the donor lacks %" PRIu64 " old entries, but the plan "
+		    "states a loss of %" PRIu64 ": make a new plan from the "
+		    "directories of all survivors",
+		    missing, p->missing);
+	stream_replica_release(&r);
+	return error;
+}
+
 static int
 recover_dir(struct tool *t, const struct recover_plan *p)
 {
@@ -75,6 +136,8 @@ recover_dir(struct tool *t, const struct recover_plan *p)
 		    "--write requires --confirm with the ID of the old "
 		    "cluster: copy the value of 'cluster' in the plan");
 	error = recover_check(&t->disk, p, &job, &et);
+	if (error == 0 && job.role == RECOVER_DONOR && !job.done)
+		error = check_records(t, p, &et);
 	if (error == 0 && t->write && !job.done) {
 		if (getrandom(random, sizeof(random), 0) != sizeof(random))
 			return tool_fail(
@@ -106,6 +169,8 @@ run_recover(struct tool *t)
 		    tool_status(error == -EFBIG ? -EBADMSG : error), "%s",
 		    et.text);
 	error = recover_plan_read(text, len, &plan, &et);
+	if (error == 0)
+		error = check_addresses(&plan, &et);
 	status = error < 0 ? tool_fail(t, tool_status(error), "'%s': %s",
 				 t->plan, et.text)
 			   : recover_dir(t, &plan);

@@ -11,10 +11,14 @@
 
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftwal/directory/identity.h"
+#include "raftwal/repair/directory_info.h"
 #include "raftwal/repair/repair.h"
+#include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/offline.h"
 #include "raftwal/tool/print.h"
 #include "raftwal/tool/remote.h"
+#include "raftwal/tool/repair_archive.h"
+#include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
 #define SOMETHING_TO_DO 1
@@ -25,11 +29,18 @@ struct source {
 	struct offline *offline;
 };
 
-static int
-print_step(const struct repair_step *s, void *ctx)
-{
-	const struct tool *t = ctx;
+struct outcome {
+	struct tool *tool;
+	struct repair_result result;
+	/* A damage note will declare the unrepaired places obsolete. */
+	bool has_note;
+	bool skips_index;
+	bool is_ok; /* `check` passes, or would pass after a real run */
+};
 
+static int
+print_step(const struct tool *t, const struct repair_step *s)
+{
 	meter_hide();
 	if (t->output == OUTPUT_JSON)
 		return tool_print_json(
@@ -54,22 +65,94 @@ print_step(const struct repair_step *s, void *ctx)
 }
 
 static int
-print_end(const struct tool *t, const struct repair_result *r)
+print_step_cb(const struct repair_step *s, void *ctx)
 {
+	struct outcome *o = ctx;
+
+	o->has_note |=
+	    strcmp(s->action, "append") == 0 || strcmp(s->action, "whole") == 0;
+	return print_step(o->tool, s);
+}
+
+/* Print the damage that a check has found as a step "leave". */
+static int
+leave_cb(const struct wal_problem *p, struct entry_range entries, void *ctx)
+{
+	struct repair_step s = {.offset = p->offset,
+	    .len = p->len,
+	    .group = p->group,
+	    .from = entries.from,
+	    .to = entries.to,
+	    .action = "leave"};
+	struct outcome *o = ctx;
+
+	if (!wal_is_damage(p))
+		return 0;
+	o->is_ok = false;
+	o->result.left++;
+	(void)snprintf(s.file, sizeof(s.file), "%s", p->file);
+	(void)snprintf(s.detail, sizeof(s.detail), "%s", p->detail);
+	return print_step(o->tool, &s);
+}
+
+/* Note damage in the segments.  Print it unless the repair has done so. */
+static int
+leave_once_cb(
+    const struct wal_problem *p, struct entry_range entries, void *ctx)
+{
+	struct outcome *o = ctx;
+
+	o->is_ok &= !wal_is_damage(p);
+	return o->result.left == 0 ? leave_cb(p, entries, ctx) : 0;
+}
+
+/* Run the checks of `raftwal check`, or predict their result. */
+static int
+judge_repair(struct outcome *o, struct errtext *et)
+{
+	struct check c = {
+	    .tool = o->tool, .problem_cb = leave_once_cb, .ctx = o};
+	const struct repair_result *r = &o->result;
+	int error = 0;
+
+	o->is_ok = r->whole;
+	if (o->tool->write) {
+		error = check_log(&c);
+	} else {
+		o->is_ok &= r->left == 0 || o->has_note;
+		c.is_repair_pending = r->steps + r->left > 0;
+	}
+	c.problem_cb = leave_cb;
+	if (error == 0)
+		error = check_other_files(&c);
+	o->skips_index = c.log.damaged > 0 || c.is_repair_pending;
+	*et = c.error;
+	return error;
+}
+
+static int
+print_end(const struct tool *t, const struct outcome *o)
+{
+	const struct repair_result *r = &o->result;
+	json_t *skipped = skipped_files(t, o->skips_index);
+
 	if (t->output == OUTPUT_JSON)
-		return tool_print_json(json_pack("{s:b,s:b,s:I,s:I}", "ok",
-		    r->whole, "written", t->write, "steps",
-		    (json_int_t)r->steps, "left", (json_int_t)r->left));
+		return tool_print_json(
+		    json_pack("{s:b,s:b,s:I,s:I,s:o}", "ok", o->is_ok,
+			"written", t->write, "steps", (json_int_t)r->steps,
+			"left", (json_int_t)r->left, "skipped", skipped));
+	json_decref(skipped);
 	printf(t->output == OUTPUT_FIELDS ? "%s\t%" PRIu64 "\t%" PRIu64 "\n"
 					  : "%s: %" PRIu64 " steps, %" PRIu64
 					    " places not repaired\n",
-	    r->whole ? "ok" : "damaged", r->steps, r->left);
+	    o->is_ok ? "ok" : "damaged", r->steps, r->left);
 	return ferror(stdout) ? -EPIPE : 0;
 }
 
 static int
 repair_log(struct tool *t, const struct source *from)
 {
+	struct outcome o = {.tool = t};
 	struct repair_options opt = {.write = t->write,
 	    .force = t->force,
 	    .fetch = from->remote != NULL    ? remote_fetch
@@ -77,9 +160,8 @@ repair_log(struct tool *t, const struct source *from)
 					     : NULL,
 	    .fetch_ctx = from->remote != NULL ? (void *)from->remote
 					      : (void *)from->offline,
-	    .step = print_step,
-	    .step_ctx = t};
-	struct repair_result result;
+	    .step = print_step_cb,
+	    .step_ctx = &o};
 	struct identity id;
 	struct errtext et = {""};
 	int error;
@@ -90,18 +172,25 @@ repair_log(struct tool *t, const struct source *from)
 	if (getrandom(&opt.wal.nonce, sizeof(opt.wal.nonce), 0) !=
 	    sizeof(opt.wal.nonce))
 		return tool_fail(t, EX_OSERR, "cannot get random numbers");
-	error = repair_run(&t->disk, &opt, &result, &et);
-	meter_end();
+	error = t->is_stream
+		    ? repair_with_archive(&t->files, &opt, &o.result, &et)
+		    : repair_run(&t->disk, &opt, &o.result, &et);
 	if (error == 0)
-		error = print_end(t, &result);
+		error = judge_repair(&o, &et);
+	meter_end();
+	if (error == -EPIPE)
+		return tool_fail(t, EX_IOERR,
+		    "'%s': the repair stopped, because its output was closed",
+		    t->dir);
 	if (error != 0)
 		return tool_finish(t, error, &et);
-	if (t->write)
-		return result.whole
-			   ? 0
-			   : tool_fail(t, EX_DATAERR,
-				 "'%s': entries are still missing", t->dir);
-	return result.steps + result.left > 0 ? SOMETHING_TO_DO : 0;
+	(void)print_end(t, &o);
+	if (!t->write)
+		return o.result.steps + o.result.left > 0 ? SOMETHING_TO_DO : 0;
+	return o.is_ok ? 0
+		       : tool_fail(t, EX_DATAERR, "'%s': %s", t->dir,
+			     o.result.whole ? "some damage is not repaired"
+					    : "entries are still missing");
 }
 
 /*
@@ -134,6 +223,24 @@ check_cluster(struct tool *t, const struct source *from)
 	return 0;
 }
 
+/* Connect to the peer's replica of the group that is being repaired. */
+static int
+open_remote(struct tool *t, struct remote **remote, struct errtext *et)
+{
+	char group[16] = "";
+	struct facts f;
+
+	/* Without a readable log, RAFT_GROUP names the group. */
+	if (directory_info_read(&t->files, &f, NULL) == 0) {
+		if (f.count == 1)
+			(void)snprintf(group, sizeof(group), "%" PRIu32,
+			    f.group[0].log.group);
+		directory_info_release(&f);
+	}
+	return remote_open(
+	    t->peer, group[0] != '\0' ? group : NULL, remote, et);
+}
+
 int
 run_repair(struct tool *t)
 {
@@ -146,7 +253,7 @@ run_repair(struct tool *t)
 		error = offline_open(t->peer, &from.offline, &et);
 		status = error < 0 ? tool_status(error) : 0;
 	} else if (t->peer != NULL) {
-		status = remote_open(t->peer, &from.remote, &et);
+		status = open_remote(t, &from.remote, &et);
 	}
 	if (status != 0)
 		return tool_fail(t, status, "'%s': %s", t->peer, et.text);

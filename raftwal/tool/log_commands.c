@@ -14,11 +14,12 @@
 #include "raftctl/lib/base/errtext.h"
 
 #include "raftctl/lib/program/progress_meter.h"
-#include "raftwal/archive/index_check.h"
 #include "raftwal/log/log_groups.h"
 #include "raftwal/log/scan.h"
 #include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/check_directory.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/skipped.h"
 #include "raftwal/tool/waltool.h"
 
 /* The exit statuses of fsck(8). */
@@ -180,7 +181,45 @@ struct listing {
 	char file[32]; /* "" before the first file */
 	uint64_t used, batches, records, first, last;
 	bool ok;
+	/* Numbers of the damaged segments, ascending.  A walk cannot show a
+	 * batch that is lost completely. */
+	uint64_t *damaged;
+	size_t count, cap, at;
 };
+
+static int
+store_damaged_cb(const struct wal_problem *p, void *ctx)
+{
+	struct listing *l = ctx;
+	uint64_t number, *more;
+
+	if (p->file[0] == '\0' || strcmp(p->problem, "damaged") != 0 ||
+	    !segment_name_parse(p->file + strlen("wal/"), &number))
+		return 0;
+	if (l->count == l->cap) {
+		l->cap = l->cap == 0 ? 16 : l->cap * 2;
+		more = reallocarray(l->damaged, l->cap, sizeof(*more));
+		if (more == NULL)
+			return -ENOMEM;
+		l->damaged = more;
+	}
+	l->damaged[l->count++] = number;
+	return 0;
+}
+
+/* Begin the line of the next segment. */
+static void
+listing_begin(struct listing *l, const char *file)
+{
+	uint64_t number = 0;
+
+	(void)segment_name_parse(file + strlen("wal/"), &number);
+	while (l->at < l->count && l->damaged[l->at] < number)
+		l->at++;
+	l->ok = l->at == l->count || l->damaged[l->at] != number;
+	l->used = l->batches = l->records = l->first = l->last = 0;
+	(void)snprintf(l->file, sizeof(l->file), "%s", file);
+}
 
 static int
 listing_print(struct listing *l)
@@ -212,15 +251,10 @@ ls_place(const struct wal_place *p, const struct record *r, void *ctx)
 	int error;
 
 	if (strcmp(l->file, p->file) != 0) {
-		struct tool *t = l->tool;
-
 		error = listing_print(l);
 		if (error < 0)
 			return error;
-		memset(l, 0, sizeof(*l));
-		l->tool = t;
-		l->ok = true;
-		(void)snprintf(l->file, sizeof(l->file), "%s", p->file);
+		listing_begin(l, p->file);
 	}
 	l->ok = l->ok && p->checksum_ok;
 	if (p->offset + p->len > l->used)
@@ -243,15 +277,19 @@ static int
 run_ls(struct tool *t)
 {
 	struct listing l = {.tool = t};
+	struct wal_report report;
 	struct errtext et = {""};
 	int error;
 
 	if (t->output == OUTPUT_TEXT)
 		printf("%-24s %10s %8s %8s %10s %10s %s\n", "FILE", "USED",
 		    "BATCHES", "RECORDS", "FIRST", "LAST", "SUM");
-	error = wal_walk(&t->disk, ls_place, &l, &et);
+	error = wal_check(&t->disk, store_damaged_cb, &l, &report, &et);
+	if (error == 0)
+		error = wal_walk(&t->disk, ls_place, &l, &et);
 	if (error == 0)
 		error = listing_print(&l);
+	free(l.damaged);
 	return tool_finish(t, error, &et);
 }
 
@@ -278,6 +316,23 @@ group_json(const struct group_facts *g)
 	    (json_int_t)g->commit, "committed", (json_int_t)g->committed,
 	    "damaged", g->log.damaged, "last_known",
 	    (json_int_t)g->log.last_known, "config", g->config);
+}
+
+/* Describe the old entries of a stream group. */
+static json_t *
+stream_json(const struct stream_replica *r)
+{
+	json_t *missing = r->has_state ? json_array() : json_null();
+
+	for (size_t i = 0; i < r->gaps.count; i++)
+		if (stream_replica_needs(r, r->gaps.range[i]))
+			(void)json_array_append_new(missing,
+			    json_pack("{s:I,s:I}", "from",
+				(json_int_t)r->gaps.range[i].from, "to",
+				(json_int_t)r->gaps.range[i].to));
+	return json_pack("{s:I,s:I,s:o,s:b,s:b}", "base", (json_int_t)r->base,
+	    "needs", (json_int_t)r->needs, "missing", missing, "base_snapshot",
+	    r->has_base_snapshot, "complete", stream_replica_is_complete(r));
 }
 
 static json_t *
@@ -312,20 +367,22 @@ peers_json(const struct facts *f)
 }
 
 static int
-stat_json(const struct facts *f, uint64_t batches)
+stat_json(const struct facts *f, const struct stream_replica *stream,
+    uint64_t batches)
 {
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < f->count; i++)
 		json_array_append_new(list, group_json(&f->group[i]));
 	return tool_print_json(
-	    json_pack("{s:o,s:o,s:I,s:I,s:I,s:I,s:I,s:I,s:o}", "identity",
+	    json_pack("{s:o,s:o,s:I,s:I,s:I,s:I,s:I,s:I,s:o,s:o}", "identity",
 		identity_json(f), "peers", peers_json(f), "segments",
 		(json_int_t)f->report.segments, "bytes",
 		(json_int_t)f->report.bytes, "batches", (json_int_t)batches,
 		"records", (json_int_t)f->report.records, "torn_bytes",
 		(json_int_t)f->report.torn_bytes, "problems",
-		(json_int_t)f->report.damaged, "groups", list));
+		(json_int_t)f->report.damaged, "groups", list, "stream",
+		stream != NULL ? stream_json(stream) : json_null()));
 }
 
 static void
@@ -350,10 +407,14 @@ stat_head(const struct facts *f, uint64_t batches)
 }
 
 static int
-stat_print(const struct tool *t, const struct facts *f, uint64_t batches)
+stat_print(const struct tool *t, const struct facts *f,
+    const struct stream_replica *stream, uint64_t batches)
 {
+	const bool is_complete =
+	    stream == NULL || stream_replica_is_complete(stream);
+
 	if (t->output == OUTPUT_JSON)
-		return stat_json(f, batches);
+		return stat_json(f, stream, batches);
 	if (t->output == OUTPUT_TEXT)
 		stat_head(f, batches);
 	for (size_t i = 0; i < f->count; i++) {
@@ -366,7 +427,7 @@ stat_print(const struct tool *t, const struct facts *f, uint64_t batches)
 			     "\t%" PRIu64 "\t%" PRIu64 "\t%s\n",
 		    g->log.group, g->log.first, g->log.last, g->log.term,
 		    g->log.vote, g->commit,
-		    g->log.damaged ? "damaged" : "whole");
+		    g->log.damaged || !is_complete ? "damaged" : "whole");
 	}
 	return ferror(stdout) ? -EPIPE : 0;
 }
@@ -375,6 +436,7 @@ static int
 run_stat(struct tool *t)
 {
 	struct errtext et = {""};
+	struct stream_replica stream = {0};
 	uint64_t batches = 0;
 	struct facts f;
 	int error;
@@ -384,7 +446,12 @@ run_stat(struct tool *t)
 		error = directory_info_read(&t->disk, &f, &et);
 	if (error != 0)
 		return tool_finish(t, error, &et);
-	error = stat_print(t, &f, batches);
+	if (t->is_stream)
+		error = stream_replica_inspect(&t->files, &stream, &et);
+	if (error == 0)
+		error =
+		    stat_print(t, &f, t->is_stream ? &stream : NULL, batches);
+	stream_replica_release(&stream);
 	directory_info_release(&f);
 	return tool_finish(t, error, &et);
 }
@@ -400,11 +467,13 @@ struct problems {
 #define PROBLEMS_MAX 100000
 
 static int
-store_problem(const struct wal_problem *p, void *ctx)
+store_problem(
+    const struct wal_problem *p, struct entry_range entries, void *ctx)
 {
 	struct problems *all = ctx;
 	struct wal_problem *more;
 
+	(void)entries;
 	if (all->count == PROBLEMS_MAX) {
 		all->unsaid++;
 		return 0;
@@ -443,12 +512,15 @@ problem_print(const struct tool *t, const struct wal_problem *p)
 static int
 verdict_print(const struct tool *t, const struct wal_report *r, bool ok)
 {
+	json_t *skipped = skipped_files(t, r->damaged > 0);
+
 	if (t->output == OUTPUT_JSON)
-		return tool_print_json(json_pack("{s:b,s:I,s:I,s:I,s:I,s:I}",
-		    "ok", ok, "segments", (json_int_t)r->segments, "records",
-		    (json_int_t)r->records, "first", (json_int_t)r->first,
-		    "last", (json_int_t)r->last, "bytes",
-		    (json_int_t)r->bytes));
+		return tool_print_json(json_pack(
+		    "{s:b,s:I,s:I,s:I,s:I,s:I,s:o}", "ok", ok, "segments",
+		    (json_int_t)r->segments, "records", (json_int_t)r->records,
+		    "first", (json_int_t)r->first, "last", (json_int_t)r->last,
+		    "bytes", (json_int_t)r->bytes, "skipped", skipped));
+	json_decref(skipped);
 	printf(t->output == OUTPUT_TEXT ? "%s: %" PRIu64 " segments, %" PRIu64
 					  " records, entries %" PRIu64
 					  " to %" PRIu64 ", %" PRIu64 " bytes\n"
@@ -481,36 +553,44 @@ is_live(const struct tool *t)
 	return live;
 }
 
+/* Check the directory.  Repeat the check if a server may be changing it. */
+static int
+find_problems(struct check *c, struct problems *all)
+{
+	const struct timespec pause = {.tv_nsec = POLL_NS};
+
+	for (int tries = 1;; tries++) {
+		bool is_clean;
+		int error;
+
+		all->count = 0;
+		all->unsaid = 0;
+		error = check_log(c);
+		is_clean = all->count == 0;
+		if (error == 0)
+			error = check_other_files(c);
+		is_clean &= error == 0 && c->damaged == 0;
+		if (is_clean || (error != 0 && error != -ENOENT) ||
+		    tries == CHECK_TRIES || !is_live(c->tool))
+			return error;
+		(void)nanosleep(&pause, NULL);
+	}
+}
+
 static int
 run_check(struct tool *t)
 {
-	const struct timespec pause = {.tv_nsec = POLL_NS};
 	struct problems all = {0};
-	struct wal_report report;
-	struct errtext et = {""};
-	uint64_t wrong = 0; /* index files */
-	int error, tries = 0;
-	bool ok;
+	struct check c = {.tool = t, .problem_cb = store_problem, .ctx = &all};
+	int error = find_problems(&c, &all);
+	const bool ok = c.damaged == 0;
 
-	for (;;) {
-		all.count = 0;
-		all.unsaid = 0;
-		error = wal_check(&t->disk, store_problem, &all, &report, &et);
-		if (error != 0 || all.count == 0 || ++tries == CHECK_TRIES ||
-		    !is_live(t))
-			break;
-		(void)nanosleep(&pause, NULL);
-	}
 	meter_end();
-	/* In a damaged log, an index can know more than its segment. */
-	if (error == 0 && t->is_stream && report.damaged == 0)
-		error = index_check(&t->disk, store_problem, &all, &wrong);
 	if (error != 0) {
 		free(all.p);
 		return tool_fail(t, CHECK_ERROR, "'%s': %s", t->dir,
-		    et.text[0] != '\0' ? et.text : strerror(-error));
+		    c.error.text[0] != '\0' ? c.error.text : strerror(-error));
 	}
-	ok = report.damaged + wrong == 0;
 	for (size_t i = 0; i < all.count && error == 0; i++)
 		error = problem_print(t, &all.p[i]);
 	if (all.unsaid > 0)
@@ -519,11 +599,12 @@ run_check(struct tool *t)
 		    all.unsaid);
 	free(all.p);
 	if (error == 0)
-		error = verdict_print(t, &report, ok);
+		error = verdict_print(t, &c.log, ok);
 	if (ok || error == -EPIPE)
 		return ok ? CHECK_CLEAN : CHECK_DAMAGE;
 	return tool_fail(t, CHECK_DAMAGE, "'%s': %s", t->dir,
-	    wrong > 0 ? "an index file is wrong" : "the log is damaged");
+	    c.log.damaged > 0 ? "the log is damaged"
+			      : "a file is damaged or missing");
 }
 
 const struct tool_command tool_commands[] = {
@@ -541,7 +622,7 @@ const struct tool_command tool_commands[] = {
 	    OPTION_FOLLOW | OPTION_COUNT,
 	run_tail},
     {"check", "[--progress HOW] [DIR]",
-	"check the log; exit with 0 if intact, 4 if damaged, 8 if unreadable",
+	"check one group; exit with 0 if intact, 4 if damaged, 8 if unreadable",
 	OPTION_PROGRESS, run_check},
     {"diff", "[-g GROUP] [--progress HOW] DIR1 DIR2",
 	"find the first difference between two logs; exit with 1 if they "

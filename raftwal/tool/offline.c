@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 #include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/stream_log.h"
 #include "raftwal/repair/directory_info.h"
 #include "raftwal/tool/print.h"
+#include "raftwal/tool/stream_replica.h"
 
 #define READ_LEN (1u << 20)
 
@@ -18,9 +20,22 @@ struct offline {
 	struct disk view;
 	struct facts facts;
 	struct wal *wal;
+	/* for a stream group: the entries before the start of `wal` */
+	struct stream_replica replica;
+	struct stream_log *old;
 	uint8_t *buf;
 	size_t cap;
 };
+
+static int
+open_old_entries(struct offline *o, struct errtext *et)
+{
+	int error = stream_replica_read(&o->disk, &o->replica, et);
+
+	if (error < 0 || !o->replica.has_state)
+		return error;
+	return stream_log_open(&o->disk, o->replica.log.group, &o->old);
+}
 
 int
 offline_open(const char *dir, struct offline **out, struct errtext *et)
@@ -42,6 +57,8 @@ offline_open(const char *dir, struct offline **out, struct errtext *et)
 	error = directory_info_read(&o->view, &o->facts, et);
 	if (error == 0)
 		error = wal_open(&o->view, &opt, NULL, NULL, &o->wal, NULL, et);
+	if (error == 0 && o->facts.has_identity && o->facts.identity.streams)
+		error = open_old_entries(o, et);
 	if (error == 0) {
 		o->cap = READ_LEN;
 		o->buf = malloc(o->cap);
@@ -59,6 +76,8 @@ offline_close(struct offline *o)
 {
 	if (o == NULL)
 		return;
+	stream_log_close(o->old);
+	stream_replica_release(&o->replica);
 	wal_close(o->wal);
 	directory_info_release(&o->facts);
 	disk_real_close(&o->disk);
@@ -76,16 +95,36 @@ offline_cluster(const struct offline *o, char text[33], struct errtext *et)
 	return 0;
 }
 
+/* Read from the log, or from the old entries that precede it. */
+static int
+read_log(struct offline *o, const struct wal_group *g, uint64_t from,
+    uint64_t to, size_t *len, uint64_t *last)
+{
+	if (from >= g->first)
+		return wal_read(
+		    o->wal, g->group, from, to, o->buf, o->cap, len, last);
+	if (o->old == NULL)
+		return -ENOENT;
+	/* Stop before the next term, as stream_log_read() requires. */
+	for (size_t i = 0; i < o->replica.log.terms; i++) {
+		const uint64_t first = o->replica.log.term[i].first;
+
+		if (first > from && first <= to)
+			to = first - 1;
+	}
+	return stream_log_read(o->old, from, to < g->first ? to : g->first - 1,
+	    rebuild_term_of(&o->replica.log, from), o->buf, o->cap, len, last);
+}
+
 /*
  * Read whole entries into o->buf.  Enlarge the buffer if the first entry does
  * not fit.
  */
 static int
-read_entries(struct offline *o, uint32_t group, uint64_t from, uint64_t to,
-    size_t *len, uint64_t *last)
+read_entries(struct offline *o, const struct wal_group *g, uint64_t from,
+    uint64_t to, size_t *len, uint64_t *last)
 {
-	int error =
-	    wal_read(o->wal, group, from, to, o->buf, o->cap, len, last);
+	int error = read_log(o, g, from, to, len, last);
 	uint8_t *more;
 
 	if (error != -EMSGSIZE)
@@ -95,7 +134,7 @@ read_entries(struct offline *o, uint32_t group, uint64_t from, uint64_t to,
 		return -ENOMEM;
 	o->buf = more;
 	o->cap = *len;
-	return wal_read(o->wal, group, from, to, o->buf, o->cap, len, last);
+	return read_log(o, g, from, to, len, last);
 }
 
 int
@@ -110,18 +149,22 @@ offline_fetch(void *ctx, uint32_t group, uint64_t from, uint64_t to,
 
 	/* Return only committed entries, unless the caller requests a single
 	 * entry.  In that case, the caller verifies the entry's checksum. */
-	if (g != NULL && to != from && to > g->commit)
+	if (g != NULL && to != from && from >= g->log.first && to > g->commit)
 		to = g->commit;
-	if (g == NULL || from < g->log.first || from > to || from > g->log.last)
+	if (g == NULL || from > to || from > g->log.last)
 		return errtext(et, -ENOENT, "entry %llu not found",
 		    (unsigned long long)from);
-	if (from == g->log.first)
+	if (from < g->log.first)
+		prev_term = rebuild_term_of(&o->replica.log, from - 1);
+	else if (from == g->log.first)
 		prev_term = g->log.prev_term;
-	else if (read_entries(o, group, from - 1, from - 1, &len, &last) == 0 &&
+	else if (read_entries(o, &g->log, from - 1, from - 1, &len, &last) ==
+		     0 &&
 		 record_read(o->buf, len, &r) > 0)
 		prev_term = r.term;
-	if (read_entries(o, group, from, to, &len, &last) < 0)
-		return errtext(et, -ENOENT, "cannot read entry %llu",
+	if (read_entries(o, &g->log, from, to, &len, &last) < 0)
+		return errtext(et, -ENOENT,
+		    "the peer lacks entry %llu, or cannot read it",
 		    (unsigned long long)from);
 	*e = (struct repair_entries){.records = o->buf,
 	    .len = len,

@@ -20,6 +20,8 @@ static const char *
 status_name(int status)
 {
 	switch (status) {
+	case 3:
+		return "UNKNOWN";
 	case EX_USAGE:
 		return "USAGE";
 	case EX_DATAERR:
@@ -62,6 +64,29 @@ tool_fail(const struct tool *t, int status, const char *fmt, ...)
 	free(line);
 	json_decref(o);
 	return status;
+}
+
+void
+tool_warn(const struct tool *t, const char *fmt, ...)
+{
+	char text[512], *line = NULL;
+	json_t *o = NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	meter_hide();
+	if (t->output == OUTPUT_JSON)
+		o = json_pack("{s:o}", "warning", jsontext_string(text));
+	if (o != NULL)
+		line = json_dumps(o, JSON_COMPACT);
+	if (line != NULL)
+		fprintf(stderr, "%s\n", line);
+	else
+		fprintf(stderr, "raftwal: warning: %s\n", text);
+	free(line);
+	json_decref(o);
 }
 
 void

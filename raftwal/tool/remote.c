@@ -19,9 +19,11 @@ struct remote {
 };
 
 int
-remote_open(const char *endpoints, struct remote **out, struct errtext *et)
+remote_open(const char *endpoints, const char *group, struct remote **out,
+    struct errtext *et)
 {
-	const struct client_config config = {.endpoints = endpoints};
+	const struct client_config config = {
+	    .endpoints = endpoints, .group = group};
 	struct remote *r = calloc(1, sizeof(*r));
 	int error;
 

@@ -13,10 +13,12 @@
 struct remote;
 
 /*
- * Connect to one of the servers in `endpoints`, a comma-separated list.  Return
- * 0, or an exit status with an error text.
+ * Connect to one of the servers in `endpoints`, a comma-separated list.
+ * `group` is as in struct client_config.  Return 0, or an exit status with an
+ * error text.
  */
-int remote_open(const char *endpoints, struct remote **, struct errtext *);
+int remote_open(const char *endpoints, const char *group, struct remote **,
+    struct errtext *);
 void remote_close(struct remote *);
 /*
  * Read the id of the server's cluster, as 32 hex digits.  Set *status as

@@ -394,26 +394,30 @@ metered_read(
 }
 
 /*
- * Run a command, and report its progress.  Progress is the number of bytes
- * read, because the command spends nearly all of its time reading.
+ * Count the bytes that are read from the directories as progress, because a
+ * command spends nearly all of its time reading.
  */
-static int
-run_metered(struct tool *t, const struct tool_command *c)
+static void
+meter_disks(struct tool *t)
 {
-	struct disk_ops metered = *t->disk.ops;
-	int status;
+	static struct disk_ops metered;
 
 	plain = t->disk.ops;
+	metered = *plain;
 	metered.read = metered_read;
 	t->disk.ops = &metered;
 	if (t->dir2 != NULL)
 		t->disk2.ops = &metered;
+}
+
+static int
+run_metered(struct tool *t, const struct tool_command *c)
+{
+	int status;
+
 	meter_begin(c->name, 0);
 	status = c->run(t);
 	meter_end();
-	t->disk.ops = plain;
-	if (t->dir2 != NULL)
-		t->disk2.ops = plain;
 	return status;
 }
 
@@ -487,6 +491,7 @@ include_archive(struct tool *t, const struct tool_command *c,
 	/* The `repair` command treats unreadable blocks as damage, because it
 	 * overwrites them. */
 	t->disk.eio_is_damage = c->run == run_repair;
+	t->files = t->disk;
 	for (int i = 0; i < 2 && disk[i] != NULL; i++) {
 		error = identity_read(disk[i], &id, &et);
 		if (error < 0 && error != -ENOENT && error != -EBADMSG)
@@ -555,6 +560,8 @@ tool_main(int argc, char **argv)
 	}
 	real = t.disk;
 	real2 = t.disk2;
+	if ((c->options & OPTION_PROGRESS) != 0)
+		meter_disks(&t);
 	status = check_dirs(&t, c);
 	if (status == 0)
 		status = include_archive(&t, c, archive);

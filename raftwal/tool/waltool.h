@@ -32,8 +32,9 @@ enum tool_option {
 
 struct tool {
 	const char *dir, *dir2;
-	struct disk disk, disk2;
-	bool is_stream; /* `disk` is the directory of a stream group */
+	struct disk disk, disk2; /* with the archive of a stream group */
+	struct disk files;	 /* `disk` without that archive */
+	bool is_stream;		 /* `disk` is the directory of a stream group */
 	enum tool_output output;
 	bool chose_output; /* `output` was set by -o or -j */
 	bool json_errors;

@@ -17,7 +17,7 @@ ok "check accepts the log of a running server" raftwal check "$d"
 raftwal check "$d" >"$T/check"
 is "the summary of check has the expected keys" \
     "$(tail -n 1 "$T/check" | jq -c keys)" \
-    '["bytes","first","last","ok","records","segments"]'
+    '["bytes","first","last","ok","records","segments","skipped"]'
 raftwal dump --type entry "$d" >"$T/dump"
 is "dump prints the requests of clients in order" \
     "$(jq -r '.op | [.method, .key, .value // .value_b64] | @csv' "$T/dump" |

@@ -1,0 +1,160 @@
+/*
+ * check_directory.c - check the files of one group in a data directory.
+ */
+#include "raftwal/tool/check_directory.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftwal/archive/index_check.h"
+#include "raftwal/repair/directory_info.h"
+#include "raftwal/tool/snapshot_list.h"
+
+static int
+report(struct check *c, const struct wal_problem *p, struct entry_range entries)
+{
+	c->damaged += wal_is_damage(p);
+	return c->problem_cb(p, entries, c->ctx);
+}
+
+static int
+report_cb(const struct wal_problem *p, void *ctx)
+{
+	return report(ctx, p, (struct entry_range){0, 0});
+}
+
+int
+check_log(struct check *c)
+{
+	c->damaged = 0;
+	c->error.text[0] = '\0';
+	return wal_check(&c->tool->disk, report_cb, c, &c->log, &c->error);
+}
+
+/* ---- snapshots --------------------------------------------------------- */
+
+/* Report an invalid snapshot.  It is damage if the server needs it to start. */
+static int
+report_snapshot(struct check *c, const struct snapshot_list *l,
+    const struct snap_file *f, const struct facts *facts)
+{
+	const struct group_facts *g = directory_info_group(facts, f->group);
+	const bool is_needed =
+	    g != NULL && g->log.first > 1 &&
+	    snapshot_list_find(l, g->log.first - 1, UINT64_MAX) == NULL;
+	struct wal_problem p = {.group = f->group,
+	    .index = f->index,
+	    .term = f->term,
+	    .problem = is_needed ? "damaged" : "snapshot"};
+
+	(void)snprintf(p.file, sizeof(p.file), "%.31s", f->path);
+	(void)snprintf(p.detail, sizeof(p.detail),
+	    "'%.70s' is damaged or belongs to another cluster; %s", f->path,
+	    is_needed ? "no valid snapshot contains the data before the log"
+		      : "the server can start without it");
+	return report_cb(&p, c);
+}
+
+static int
+check_snapshots(struct check *c, const struct identity *id)
+{
+	struct snapshot_list l;
+	struct facts facts = {0};
+	int error = snapshot_list_read(&c->tool->files, id, &l, &c->error);
+
+	for (size_t i = 0; i < l.count && error == 0; i++) {
+		if (l.snapshot[i].is_valid)
+			continue;
+		if (facts.count == 0)
+			error = directory_info_read(
+			    &c->tool->files, &facts, &c->error);
+		if (error == 0)
+			error =
+			    report_snapshot(c, &l, &l.snapshot[i].file, &facts);
+	}
+	directory_info_release(&facts);
+	snapshot_list_release(&l);
+	return error;
+}
+
+/* ---- stream groups ----------------------------------------------------- */
+
+static int
+report_gap(
+    struct check *c, const struct stream_replica *r, struct entry_range gap)
+{
+	struct wal_problem p = {
+	    .group = r->log.group, .index = gap.from, .problem = "missing"};
+
+	(void)snprintf(p.detail, sizeof(p.detail),
+	    "the log lacks entries %" PRIu64 " to %" PRIu64 "; %s", gap.from,
+	    gap.to,
+	    stream_replica_needs(r, gap)
+		? "this replica cannot return their records"
+		: "no record is lost, but a new replica or a backup needs "
+		  "these entries");
+	return report(c, &p, gap);
+}
+
+static int
+report_no_base(struct check *c, const struct stream_replica *r)
+{
+	struct wal_problem p = {
+	    .group = r->log.group, .index = r->base, .problem = "missing"};
+
+	(void)snprintf(p.detail, sizeof(p.detail),
+	    "the snapshot at entry %" PRIu64 " is damaged or missing; no "
+	    "record is lost, but a new replica or a backup needs this snapshot",
+	    r->base);
+	return report(c, &p, (struct entry_range){r->base, r->base});
+}
+
+static int
+check_old_entries(struct check *c)
+{
+	struct wal_problem unknown = {.problem = "missing",
+	    .detail = "the old entries were not checked, because no valid "
+		      "snapshot says which ones are needed"};
+	struct stream_replica r;
+	int error = stream_replica_inspect(&c->tool->files, &r, &c->error);
+
+	/* The repair will lead to a later state, which may need less. */
+	if (error == 0 && c->is_repair_pending && r.has_state && r.is_damaged)
+		goto out;
+	for (size_t i = 0; i < r.gaps.count && error == 0; i++)
+		if (!c->is_repair_pending || r.gaps.range[i].to <= r.base)
+			error = report_gap(c, &r, r.gaps.range[i]);
+	if (error == 0 && !r.has_state)
+		error = report_cb(&unknown, c);
+	else if (error == 0 && !r.has_base_snapshot && r.needs > r.base)
+		error = report_no_base(c, &r);
+out:
+	stream_replica_release(&r);
+	return error;
+}
+
+int
+check_other_files(struct check *c)
+{
+	struct wal_problem p = {.file = "identity", .problem = "damaged"};
+	struct errtext why = {""};
+	struct identity id;
+	uint64_t wrong;
+	const int found = identity_read(&c->tool->files, &id, &why);
+	int error = 0;
+
+	(void)snprintf(p.detail, sizeof(p.detail), "%.190s", why.text);
+	if (found < 0 && found != -ENOENT)
+		error = report_cb(&p, c);
+	if (error == 0)
+		error = check_snapshots(c, found == 0 ? &id : NULL);
+	if (error != 0 || !c->tool->is_stream)
+		return error;
+	error = check_old_entries(c);
+	/* In a damaged log, an index can know more than its segment. */
+	if (error == 0 && c->log.damaged == 0 && !c->is_repair_pending)
+		error = index_check(&c->tool->disk, report_cb, c, &wrong);
+	return error;
+}

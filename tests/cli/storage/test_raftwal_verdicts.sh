@@ -1,0 +1,108 @@
+#!/bin/sh
+# test_raftwal_verdicts.sh: the commands of raftwal succeed only for what they
+# have checked, and name what they skip.
+. "$(dirname "$0")/../../common/lib.sh"
+small_segments
+
+export RAFT_TIMEOUT=60s
+lab -n 1
+raftctl put apple first-value
+raftlab stop 1
+cp -r "$RAFT_LAB/1" "$T/early"
+raftlab start 1
+raftctl put pear second-value
+raftctl compact >/dev/null
+raftctl put plum third-value
+raftctl snapshot >/dev/null
+raftctl put fig fourth-value
+raftctl group add more >/dev/null
+wait_for 60 raftctl -t 5s -g more put key value
+ok "compact -s -g succeeds" raftwal compact -s "$(client_of 1)" -g 2
+raftlab stop 1
+ok "compact -s -g truncates the log of that group" \
+    test "$(raftwal stat "$RAFT_LAB/1/groups/2" | jq '.groups[0].first')" -gt 1
+
+d=$T/copy
+fresh() {
+	rm -rf "$d"
+	cp -r "$RAFT_LAB/1" "$d"
+}
+spoil() { # FILE OFFSET
+	printf XXXXXXX | dd of="$1" bs=1 seek="$2" conv=notrunc 2>/dev/null
+}
+segment=$d/wal/0000000000000001.wal
+offset_of() { # TEXT
+	grep -abo "$1" "$segment" | sed -n '1s/:.*//p'
+}
+
+# ---- check and repair -------------------------------------------------------
+
+fresh
+mkdir -p "$d/archive/wal"
+for command in check repair; do
+	ok "$command accepts an intact directory" raftwal $command "$d"
+	is "$command names what it skips" "$(jq -c .skipped "$T/tap.out")" \
+	    '["groups","archive"]'
+	like "$command -o text warns of what it skips" \
+	    "$(raftwal $command -o text "$d" 2>&1)" \
+	    '*skipped the other groups*skipped the archive*'
+done
+
+fresh
+spoil "$(find "$d/snap" -name '*.snap' | sort -t - -k 3n | tail -n 1)" 200
+ok "check accepts a damaged snapshot that is not needed" raftwal check "$d"
+is "check names that snapshot" "$(jq -r '.problem // .ok' "$T/tap.out" |
+    xargs)" "snapshot true"
+for file in "$d"/snap/*.snap; do
+	spoil "$file" 200
+done
+must_fail "check exits with 4 if all snapshots are damaged" 4 raftwal check "$d"
+must_fail "repair exits with 65 if all snapshots are damaged" 65 \
+    raftwal repair --write "$d"
+
+fresh
+spoil "$d/identity" 100
+spoil "$d/identity" 4196
+must_fail "check exits with 4 for a damaged identity" 4 raftwal check "$d"
+
+fresh
+spoil "$segment" "$(offset_of first-value)"
+must_fail "repair exits with 65 for damage before the start of the log" 65 \
+    raftwal repair --write "$d"
+is "the verdict of that repair is not ok" "$(tail -n 1 "$T/out" | jq .ok)" false
+ok "repair succeeds with a peer that has the old entry" \
+    raftwal repair --write --from-peer "$T/early" "$d"
+ok "check agrees with that repair" raftwal check "$d"
+
+# ---- ls, export and diff ----------------------------------------------------
+
+fresh
+dd if=/dev/zero of="$segment" bs=4096 count=1 conv=notrunc \
+    seek=$(($(offset_of third-value) / 4096)) 2>/dev/null
+is "ls reports a segment that has lost a whole batch" \
+    "$(raftwal ls "$d" | head -n 1 | jq .ok)" false
+must_fail "export exits with 65 if damage hides entries" 65 raftwal export "$d"
+
+must_fail "diff exits with 3 if the logs have no common entries" 3 \
+    raftwal diff "$T/early" "$RAFT_LAB/1"
+is "diff does not call such logs identical" "$(jq .ok "$T/out")" false
+must_fail "diff exits with 66 for a group that neither log has" 66 \
+    raftwal diff -g 9 "$RAFT_LAB/1" "$RAFT_LAB/1"
+
+# ---- recover ----------------------------------------------------------------
+
+plan() { # ADDRESS ADDRESS
+	raftwal stat -j "$T/early" | jq --arg a "$1" --arg b "$2" '.identity as
+	    $i | .groups[0] | {format: 1, cluster: $i.cluster, epoch: 1, group,
+	    new_cluster: ("ab" * 16), term: (.term + 1), removed: [],
+	    donor: {id: 1, last, last_term},
+	    members: [{id: 1, address: $a}, {id: 2, address: $b}]}' >"$T/plan"
+}
+plan 127.0.0.1:7001 unix:/peer
+ok "recover accepts valid addresses" raftwal recover --plan "$T/plan" "$T/early"
+for bad in 127.0.0.2 unix:/a,3=unix:/b 127.0.0.1:7001; do
+	plan 127.0.0.1:7001 $bad
+	must_fail "recover refuses '$bad' as the second address" 65 \
+	    raftwal recover --plan "$T/plan" "$T/early"
+done
+end

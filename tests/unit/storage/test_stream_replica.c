@@ -1,0 +1,334 @@
+/*
+ * test_stream_replica.c - raftwal finds the old entries that the directory of a
+ * stream group lacks, and gets them from a peer.
+ */
+#include <check.h>
+#include <errno.h>
+#include <string.h>
+
+#include "raftd/fsm/stream/stream.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/directory/identity.h"
+#include "raftwal/snapshot/archive.h"
+#include "raftwal/snapshot/snapshot.h"
+#include "raftwal/tool/repair_archive.h"
+#include "raftwal/tool/stream_replica.h"
+#include "tests/common/suite.h"
+#include "tests/crash/logmodel.h"
+
+#define GROUP 2
+#define TERM 1
+#define EACH 10	   /* entries in one segment */
+#define OLD_END 20 /* last entry of the topic "old"; a snapshot ends here */
+#define CUT 250	   /* wal/ begins after the snapshot of this entry */
+#define DELETE 255 /* this entry deletes the topic "old" */
+
+static struct memdisk *mem;
+static struct disk disk;
+static struct stream_replica replica;
+static uint64_t peer_lacks; /* an entry, or 0 */
+static uint8_t buf[64 * 1024];
+
+static size_t
+put_entry(uint8_t *p, uint64_t index)
+{
+	struct record r = {.group = GROUP,
+	    .kind = RECORD_COMMAND,
+	    .index = index,
+	    .term = TERM,
+	    .stamp = 1000 + index};
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	mp_put_str(&b, index == DELETE ? "stream.delete" : "append");
+	mp_put_array(&b, index == DELETE ? 2 : 3);
+	mp_put_str(&b, index <= OLD_END || index == DELETE ? "old" : "new");
+	if (index != DELETE) {
+		mp_put_array(&b, 1);
+		mp_put_str(&b, "value");
+	}
+	mp_put_map(&b, 0);
+	r.len = (uint32_t)b.len;
+	memcpy(p + RECORD_HEADER_LEN, b.data, b.len);
+	mp_buf_release(&b);
+	record_seal(p, &r);
+	return record_size(r.len);
+}
+
+static void
+write_batch(struct wal *wal, size_t len)
+{
+	const struct iovec iov = {buf, len};
+
+	ck_assert_int_eq(wal_write(wal, &iov, 1), 0);
+	ck_assert_int_eq(wal_sync(wal), 0);
+}
+
+static void
+write_number(struct wal *wal, enum record_kind kind, uint64_t number)
+{
+	struct record r = {
+	    .group = GROUP, .kind = kind, .term = TERM, .len = 8};
+
+	put_le64(buf + RECORD_HEADER_LEN, number);
+	record_seal(buf, &r);
+	write_batch(wal, record_size(r.len));
+}
+
+static int
+save_state_cb(void *fsm, struct snap_writer *w)
+{
+	return stream_ops.save(fsm, snap_write, w);
+}
+
+/* Write and apply an entry, and take the snapshot that ends with it. */
+static void
+add_entry(struct wal *wal, struct fsm *fsm, uint64_t index)
+{
+	const struct snap_meta m = {
+	    .group = GROUP, .index = index, .term = TERM, .config = buf};
+	struct fsm_command c = {.index = index, .term = TERM};
+	const size_t len = put_entry(buf, index);
+	struct wire_error why;
+	struct snap_sum sum;
+	struct record r;
+
+	ck_assert_uint_eq(record_read(buf, len, &r), len);
+	c.stamp = r.stamp;
+	ck_assert_int_eq(fsm_run(&stream_ops, fsm, &c,
+			     mp_span(r.payload, r.len), NULL, &why),
+	    WIRE_OK);
+	write_batch(wal, len);
+	if (index == OLD_END || index == CUT)
+		ck_assert_int_eq(
+		    snap_save(&disk, &m, 0, save_state_cb, fsm, &sum), 0);
+}
+
+/* Create a replica with the entries up to `last`. */
+static void
+create(uint64_t base, uint64_t last)
+{
+	const struct identity id = {.id = 1,
+	    .boot = 1,
+	    .format = IDENTITY_FORMAT_STREAMS,
+	    .streams = true,
+	    .kept = base,
+	    .kept_term = base > 0 ? TERM : 0};
+	struct archive archive;
+	const struct wal_keeper keeper = {.ctx = &archive,
+	    .take = archive_take,
+	    .yield = archive_yield,
+	    .keeps_all = true};
+	const struct wal_options opt = {.segment_size = WAL_SEGMENT_SIZE_MIN,
+	    .server_id = 1,
+	    .keeper = &keeper};
+	struct fsm *fsm = stream_ops.new(GROUP);
+	struct wal *wal;
+
+	mem = mem_new();
+	disk = mem_disk(mem);
+	peer_lacks = 0;
+	ck_assert_int_eq(identity_write(&disk, &id, NULL), 0);
+	ck_assert_int_eq(archive_open(&archive, &disk, GROUP, UINT64_MAX), 0);
+	archive.keeps_all = true;
+	ck_assert_int_eq(
+	    wal_open(&disk, &opt, NULL, NULL, &wal, NULL, NULL), 0);
+	write_number(wal, RECORD_STATE, 1);
+	for (uint64_t i = 1; i <= last; i++) {
+		add_entry(wal, fsm, i);
+		if (i % EACH == 0)
+			ck_assert_int_eq(wal_roll(wal), 0);
+	}
+	write_number(wal, RECORD_START, CUT);
+	write_number(wal, RECORD_STATE, 1);
+	for (uint64_t dropped = 1; dropped > 0;)
+		ck_assert_int_eq(wal_compact(wal, &dropped), 0);
+	wal_close(wal);
+	stream_ops.free(fsm);
+}
+
+static void
+teardown(void)
+{
+	stream_replica_release(&replica);
+	mem_free(mem);
+}
+
+static void
+delete_segments(unsigned first, unsigned last)
+{
+	char path[64];
+
+	for (unsigned n = first; n <= last; n++) {
+		(void)snprintf(path, sizeof(path), "archive/wal/%016x.wal", n);
+		ck_assert_int_eq(disk.ops->unlink(disk.ctx, path), 0);
+	}
+}
+
+/* Inspect the replica, and list its gaps.  "?" marks those without records. */
+static const char *
+gaps(void)
+{
+	static char text[128];
+	struct errtext et = {""};
+	size_t len = 0;
+
+	stream_replica_release(&replica);
+	ck_assert_msg(
+	    stream_replica_inspect(&disk, &replica, &et) == 0, "%s", et.text);
+	text[0] = '\0';
+	for (size_t i = 0; i < replica.gaps.count; i++) {
+		const struct entry_range gap = replica.gaps.range[i];
+
+		len += (size_t)snprintf(text + len, sizeof(text) - len,
+		    "%u-%u%s ", (unsigned)gap.from, (unsigned)gap.to,
+		    stream_replica_needs(&replica, gap) ? "" : "?");
+	}
+	return text;
+}
+
+START_TEST(test_intact_replica_is_complete)
+{
+	create(0, DELETE - 1);
+	ck_assert_str_eq(gaps(), "");
+	ck_assert(stream_replica_is_complete(&replica));
+}
+END_TEST
+
+START_TEST(test_records_before_the_base_are_missing)
+{
+	create(OLD_END, DELETE - 1);
+	ck_assert_str_eq(gaps(), "1-20 ");
+	ck_assert(!stream_replica_is_complete(&replica));
+}
+END_TEST
+
+START_TEST(test_entries_after_the_snapshot_free_old_records)
+{
+	create(OLD_END, DELETE);
+	delete_segments(1, 2);
+	ck_assert_str_eq(gaps(), "");
+	ck_assert(stream_replica_is_complete(&replica));
+}
+END_TEST
+
+START_TEST(test_missing_base_snapshot_is_found)
+{
+	create(OLD_END, DELETE);
+	ck_assert_int_eq(disk.ops->unlink(disk.ctx, "snap/2-1-20.snap"), 0);
+	ck_assert_str_eq(gaps(), "");
+	ck_assert(!stream_replica_is_complete(&replica));
+}
+END_TEST
+
+START_TEST(test_state_is_unknown_without_the_newest_snapshot)
+{
+	create(0, DELETE);
+	ck_assert_int_eq(disk.ops->unlink(disk.ctx, "snap/2-1-250.snap"), 0);
+	ck_assert_str_eq(gaps(), "");
+	ck_assert(!replica.has_state);
+	ck_assert(!stream_replica_is_complete(&replica));
+}
+END_TEST
+
+START_TEST(test_missing_segments_are_gaps)
+{
+	create(0, DELETE);
+	delete_segments(1, 3);
+	delete_segments(7, 7);
+	delete_segments(25, 25);
+	ck_assert_str_eq(gaps(), "1-20? 21-30 61-70 241-250 ");
+}
+END_TEST
+
+/* ---- repair ------------------------------------------------------------ */
+
+static int
+fetch_cb(void *ctx, uint32_t group, uint64_t from, uint64_t to,
+    struct repair_entries *e, struct errtext *et)
+{
+	(void)ctx, (void)group, (void)to;
+	if (from == peer_lacks)
+		return errtext(et, -ENOENT, "entry not found");
+	*e = (struct repair_entries){.records = buf,
+	    .len = put_entry(buf, from),
+	    .from = from,
+	    .to = from};
+	return 0;
+}
+
+static struct repair_result
+repair(bool write)
+{
+	const struct repair_options opt = {
+	    .wal = {.server_id = 1}, .write = write, .fetch = fetch_cb};
+	struct repair_result result;
+	struct errtext et = {""};
+
+	ck_assert_msg(
+	    repair_with_archive(&disk, &opt, &result, &et) == 0, "%s", et.text);
+	return result;
+}
+
+static uint64_t
+count_damage(void)
+{
+	struct archive_view view = {.under = disk, .last = UINT64_MAX};
+	struct disk all = archive_view_disk(&view);
+	struct wal_report report;
+
+	ck_assert_int_eq(wal_check(&all, NULL, NULL, &report, NULL), 0);
+	return report.damaged;
+}
+
+static const unsigned lost[][2] = {{1, 1}, {7, 7}, {25, 25}, {2, 24}, {1, 25}};
+
+START_TEST(test_repair_rebuilds_missing_segments)
+{
+	create(0, DELETE);
+	delete_segments(lost[_i][0], lost[_i][1]);
+	ck_assert_uint_eq(repair(false).steps, 1);
+	ck_assert_str_ne(gaps(), "");
+	ck_assert(repair(true).whole);
+	ck_assert_str_eq(gaps(), "");
+	ck_assert_uint_eq(count_damage(), 0);
+	ck_assert_uint_eq(repair(false).steps, 0);
+}
+END_TEST
+
+START_TEST(test_repair_continues_after_an_entry_that_the_peer_lacks)
+{
+	struct repair_result result;
+
+	create(0, DELETE);
+	delete_segments(4, 4);
+	delete_segments(7, 7);
+	peer_lacks = 35;
+	result = repair(_i == 1);
+	ck_assert(!result.whole);
+	ck_assert_uint_eq(result.steps, 1);
+	ck_assert_uint_eq(result.left, 1);
+	ck_assert_str_eq(gaps(), _i == 1 ? "31-40 " : "31-40 61-70 ");
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("stream_replica");
+	TCase *tc = tcase_create("directory");
+
+	tcase_add_checked_fixture(tc, NULL, teardown);
+	tcase_add_test(tc, test_intact_replica_is_complete);
+	tcase_add_test(tc, test_records_before_the_base_are_missing);
+	tcase_add_test(tc, test_entries_after_the_snapshot_free_old_records);
+	tcase_add_test(tc, test_missing_base_snapshot_is_found);
+	tcase_add_test(tc, test_state_is_unknown_without_the_newest_snapshot);
+	tcase_add_test(tc, test_missing_segments_are_gaps);
+	tcase_add_loop_test(tc, test_repair_rebuilds_missing_segments, 0,
+	    sizeof(lost) / sizeof(lost[0]));
+	tcase_add_loop_test(
+	    tc, test_repair_continues_after_an_entry_that_the_peer_lacks, 0, 2);
+	suite_add_tcase(s, tc);
+	return run_suite(s);
+}
