@@ -10,6 +10,7 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,44 +18,13 @@
 #include <sys/stat.h>
 
 #include "raftctl/command/members/commands.h"
+#include "raftctl/command/members/recover_compare.h"
 #include "raftctl/command/members/recover_survivor.h"
+#include "raftctl/command/members/recover_text.h"
 #include "raftctl/lib/base/hex.h"
 #include "raftctl/lib/base/jsontext.h"
 
-#define ULL(n) ((unsigned long long)(n))
-
-/* The voters of one configuration. */
-struct quorum {
-	unsigned voters;
-	unsigned left;	     /* voters that can still vote */
-	unsigned repairable; /* voters that can vote now or after a repair */
-};
-
-struct recovery {
-	struct survivor s[SURVIVORS_MAX];
-	unsigned count;
-	struct survivor *donor;
-	/* highest log index that is known to be committed */
-	uint64_t committed;
-	/* `old` is used only in a joint configuration */
-	struct quorum now, old;
-};
-
 /* ---- donor ------------------------------------------------------------ */
-
-/*
- * Return true if the log of `a` is more up to date than the log of `b`.  As in
- * an election, compare the last terms first, then the last indexes.
- */
-static bool
-is_better(const struct survivor *a, const struct survivor *b)
-{
-	if (a->last_term != b->last_term)
-		return a->last_term > b->last_term;
-	if (a->last != b->last)
-		return a->last > b->last;
-	return b->damaged && !a->damaged;
-}
 
 static const struct survivor *
 find_survivor(const struct recovery *r, uint64_t id)
@@ -123,17 +93,6 @@ restore_membership(const struct recovery *r, struct survivor *s)
 }
 
 /*
- * Return true if the surviving server can start alone, either now or after a
- * repair.
- */
-static bool
-can_lead(const struct survivor *s)
-{
-	return s->ok && s->config != NULL &&
-	       (!s->no_snapshot || s->repair != NULL);
-}
-
-/*
  * Find the surviving server with the most up-to-date log.  Servers that
  * restarted with empty directories may have formed a new cluster.  Ignore the
  * log of that cluster, even if it is longer.  However, a server that restarted
@@ -150,10 +109,12 @@ find_best(struct recovery *r)
 	for (unsigned i = 0; i < r->count; i++) {
 		struct survivor *s = &r->s[i], **b = &best[s->lost_data];
 
-		if (can_lead(s) && (*b == NULL || is_better(s, *b)))
+		if (survivor_can_lead(s) &&
+		    (*b == NULL || survivor_is_better(s, *b)))
 			*b = s;
 	}
-	if (best[0] == NULL || best[1] == NULL || !is_better(best[1], best[0]))
+	if (best[0] == NULL || best[1] == NULL ||
+	    !survivor_is_better(best[1], best[0]))
 		return best[0] != NULL ? best[0] : best[1];
 	if (survivor_continues(best[1], best[0]))
 		return best[1];
@@ -207,6 +168,22 @@ check_identities(struct cli *cli, const struct recovery *r)
 	return -1;
 }
 
+/* Omit the survivors that are not members according to the donor's log. */
+static void
+omit_removed(struct recovery *r)
+{
+	for (struct survivor *s = r->s; s < r->s + r->count; s++) {
+		if (!s->ok ||
+		    find_config_member(r->donor->config, s->id) != NULL)
+			continue;
+		s->ok = false;
+		(void)snprintf(s->detail, sizeof(s->detail),
+		    "according to the log of server %llu, server %llu was "
+		    "removed from the cluster",
+		    ULL(r->donor->id), ULL(s->id));
+	}
+}
+
 /*
  * Choose the donor: the server whose log the new cluster starts from.  Return a
  * negative number on success, else the exit status.
@@ -234,14 +211,8 @@ evaluate_survivors(struct cli *cli, struct recovery *r)
 		if ((!s->lost_data || s == r->donor) &&
 		    s->committed > r->committed)
 			r->committed = s->committed;
-		if (find_config_member(r->donor->config, s->id) != NULL)
-			continue;
-		s->ok = false;
-		(void)snprintf(s->detail, sizeof(s->detail),
-		    "according to the log of server %llu, server %llu was "
-		    "removed from the cluster",
-		    ULL(r->donor->id), ULL(s->id));
 	}
+	omit_removed(r);
 	return -1;
 }
 
@@ -265,12 +236,18 @@ is_majority(unsigned n, const struct quorum *q)
 	return q->voters == 0 || n * 2 > q->voters;
 }
 
+static const char *
+repair_of(const struct survivor *s)
+{
+	return s->repair != NULL ? s->repair : s->refill;
+}
+
 /* Print the repair command of each survivor that can be repaired. */
 static void
 print_repairs(const struct cli *cli, const struct recovery *r)
 {
 	for (unsigned i = 0; i < r->count; i++) {
-		const char *repair = r->s[i].repair;
+		const char *repair = repair_of(&r->s[i]);
 		json_t *line;
 		char *text;
 
@@ -348,6 +325,64 @@ check_donor(struct cli *cli, const struct recovery *r)
 	    "server %llu has the most entries, but cannot start without its "
 	    "snapshot: run the command above, then run 'recover plan' again",
 	    ULL(r->donor->id));
+}
+
+/* ---- records of a stream group ---------------------------------------- */
+
+/*
+ * Refuse to make a plan while a command can restore old entries of the donor.
+ * Return a negative number if the command should continue, else the exit
+ * status.
+ */
+static int
+check_refill(struct cli *cli, const struct recovery *r)
+{
+	if (!r->donor->is_incomplete || repair_of(r->donor) == NULL)
+		return -1;
+	print_repairs(cli, r);
+	return cli_fail(cli, WIRE_CONDITION,
+	    "server %llu lacks old data that a repair can restore: run the "
+	    "commands above, then run 'recover plan' again",
+	    ULL(r->donor->id));
+}
+
+/* Leave the directory of `s` out of the recovery, which would empty it. */
+static void
+keep_directory(struct survivor *s, const struct survivor *donor)
+{
+	s->ok = false;
+	(void)snprintf(s->detail, sizeof(s->detail),
+	    "it has entries that server %llu lacks: keep this directory, and "
+	    "do not start its server",
+	    ULL(donor->id));
+}
+
+/*
+ * If the donor lacks records, prefer a survivor that has them all, even though
+ * its log is shorter.  A donor with a gap cannot fill the other members.
+ */
+static void
+prefer_all_records(struct recovery *r)
+{
+	struct survivor *longest = r->donor, *best = NULL;
+
+	for (struct survivor *s = r->s; s < r->s + r->count; s++)
+		if (survivor_can_lead(s) && !s->no_snapshot && !s->lost_data &&
+		    find_config_member(s->config, s->id) != NULL &&
+		    !survivor_lacks_records(s) &&
+		    survivor_supplies(s, longest) &&
+		    (best == NULL || survivor_is_better(s, best)))
+			best = s;
+	if (best != NULL) {
+		r->donor = best;
+		omit_removed(r);
+	}
+	for (struct survivor *s = r->s; s < r->s + r->count; s++)
+		if (s->ok && s != r->donor &&
+		    (survivor_supplies(s, r->donor) ||
+			(best != NULL && !s->lost_data &&
+			    survivor_is_better(s, best))))
+			keep_directory(s, r->donor);
 }
 
 /* ---- plan ------------------------------------------------------------- */
@@ -441,7 +476,7 @@ plan_survivors(const struct recovery *r)
 
 		(void)json_array_append_new(list,
 		    json_pack("{s:o, s:I, s:o, s:I, s:I, s:I, s:I, s:I, s:b, "
-			      "s:b, s:b, s:o, s:o}",
+			      "s:b, s:b, s:o, s:o, s:O?}",
 			"where", jsontext_string(s->where), "id",
 			(json_int_t)s->id, "uuid",
 			s->uuid[0] != '\0' ? json_string(s->uuid) : json_null(),
@@ -451,9 +486,10 @@ plan_survivors(const struct recovery *r)
 			(json_int_t)s->last_known, "commit",
 			(json_int_t)s->commit, "damaged", s->damaged,
 			"quarantined", s->lost_data, "ok", s->ok, "repair",
-			s->repair != NULL ? jsontext_string(s->repair)
-					  : json_null(),
-			"detail", jsontext_string(s->detail)));
+			repair_of(s) != NULL ? jsontext_string(repair_of(s))
+					     : json_null(),
+			"detail", jsontext_string(s->detail), "missing",
+			s->missing));
 	}
 	return list;
 }
@@ -514,7 +550,7 @@ make_plan(const struct recovery *r)
 	}
 	return json_pack("{s:i, s:s, s:s, s:I, s:I, s:I, "
 			 "s:{s:I, s:o, s:I, s:I}, s:o, s:o, s:o, s:o, s:o, "
-			 "s:o, s:o}",
+			 "s:o, s:o, s:O?}",
 	    "format", 1, "cluster", d->cluster, "new_cluster", renewed, "epoch",
 	    (json_int_t)epoch + 1, "group", (json_int_t)d->group, "term",
 	    (json_int_t)term + 1, "donor", "id", (json_int_t)d->id, "uuid",
@@ -524,183 +560,29 @@ make_plan(const struct recovery *r)
 	    plan_survivors(r), "unproven",
 	    plan_range(r->committed + 1, d->last), "lost",
 	    plan_range(d->last + 1, r->committed), "destroy", plan_destroy(r),
-	    "groups", plan_groups(r));
-}
-
-/* ---- text output ------------------------------------------------------ */
-
-static void
-print_survivor(const struct recovery *r, const struct survivor *s)
-{
-	if (!s->ok) {
-		printf("unusable %s: %s\n", s->where, s->detail);
-		return;
-	}
-	printf("%s %s: server %llu has entries up to %llu (term %llu)",
-	    s == r->donor ? "donor" : "survivor", s->where, ULL(s->id),
-	    ULL(s->last), ULL(s->last_term));
-	if (s->damaged && s->last_known > s->last)
-		printf(
-		    "; its log is damaged, and used to have entries up to %llu",
-		    ULL(s->last_known));
-	else if (s->damaged)
-		printf("; its log is damaged");
-	if (s->lost_data && s->detail[0] == '\0')
-		printf("; it restarted with an empty or old directory");
-	printf("%s%s\n", s->detail[0] != '\0' ? "; " : "", s->detail);
-}
-
-/* Print "entry 5" or "entries 5 to 7". */
-static void
-print_range(uint64_t from, uint64_t to)
-{
-	if (from == to)
-		printf("entry %llu", ULL(from));
-	else
-		printf("entries %llu to %llu", ULL(from), ULL(to));
-}
-
-/* Print which entries the new cluster lacks. */
-static void
-print_losses(const struct recovery *r, json_t *plan)
-{
-	json_t *lost = json_object_get(plan, "lost"), *u;
-	const struct survivor *d = r->donor;
-	uint64_t known = r->committed > d->last ? r->committed : d->last;
-	struct mp_buf dir;
-
-	u = json_object_get(plan, "unproven");
-	if (json_is_object(lost)) {
-		printf("lost: ");
-		print_range(
-		    jsontext_u64(lost, "from"), jsontext_u64(lost, "to"));
-		printf(", although these writes were reported as "
-		       "successful\n");
-	}
-	if (d->damaged && d->is_dir) {
-		mp_buf_init(&dir);
-		survivor_quote(&dir, d->where);
-		printf("      to print the readable entries after the damage, "
-		       "run: "
-		       "raftwal dump --from %llu --type entry %.*s\n",
-		    ULL(d->last) + 1, (int)dir.len, (const char *)dir.data);
-		mp_buf_release(&dir);
-	}
-	printf("lost: entries after %llu, if the missing servers had any\n",
-	    ULL(known));
-	if (json_is_object(u)) {
-		printf("unproven: ");
-		print_range(jsontext_u64(u, "from"), jsontext_u64(u, "to"));
-		printf(" may never have been acknowledged; the new cluster "
-		       "keeps such writes\n");
-	}
-}
-
-/*
- * Print the other servers that could be the donor, and the entries that each of
- * them lacks.
- */
-static void
-print_alternatives(const struct recovery *r)
-{
-	for (unsigned i = 0; i < r->count; i++) {
-		const struct survivor *s = &r->s[i];
-
-		/* Skip a server that restarted with an empty or old directory,
-		 * unless its log is better than the log of the donor. */
-		if (s == r->donor || !can_lead(s) ||
-		    (s->lost_data && !is_better(s, r->donor)))
-			continue;
-		printf("instead: server %llu can be the donor if you leave out "
-		       "%s; ",
-		    ULL(s->id), r->donor->where);
-		if (s->last < r->donor->last) {
-			printf("this loses ");
-			print_range(s->last + 1, r->donor->last);
-			printf(" as well\n");
-		} else {
-			printf("it has entries up to %llu\n", ULL(s->last));
-		}
-	}
-}
-
-static void
-print_command(const char *dir, const char *cluster)
-{
-	struct mp_buf b;
-
-	mp_buf_init(&b);
-	survivor_quote(&b, dir);
-	printf("raftwal recover --plan plan.json --write --confirm %s %.*s\n",
-	    cluster, (int)b.len, (const char *)b.data);
-	mp_buf_release(&b);
-}
-
-/*
- * Print the commands that the user must run next.  The user must check the
- * recovered data before emptying the directories of the other servers.
- */
-static void
-print_next(const struct recovery *r)
-{
-	const struct survivor *d = r->donor;
-	struct mp_buf b;
-
-	mp_buf_init(&b);
-	for (unsigned i = 0; i < r->count; i++) {
-		mp_put_raw(&b, " ", 1);
-		survivor_quote(&b, r->s[i].where);
-	}
-	printf("next: 1. stop all servers of the old cluster\n"
-	       "      2. raftctl -o json recover plan%.*s >plan.json\n"
-	       "      3. ",
-	    (int)b.len, (const char *)b.data);
-	mp_buf_release(&b);
-	print_command(d->where, d->cluster);
-	printf("      4. start server %llu and check your data\n", ULL(d->id));
-	for (unsigned i = 0, step = 5; i < r->count; i++) {
-		const struct survivor *s = &r->s[i];
-
-		if (s == d || !s->ok)
-			continue;
-		printf("      %u. ", step++);
-		print_command(s->where, d->cluster);
-		printf("         and start server %llu: it copies everything "
-		       "from server %llu\n",
-		    ULL(s->id), ULL(d->id));
-	}
-}
-
-static void
-print_plan_text(const struct recovery *r, json_t *plan)
-{
-	json_t *m;
-	size_t i;
-
-	print_survivor(r, r->donor);
-	for (unsigned k = 0; k < r->count; k++)
-		if (&r->s[k] != r->donor)
-			print_survivor(r, &r->s[k]);
-	printf("quorum: %u of %u voters can still vote, %u are needed\n",
-	    r->now.left, r->now.voters, r->now.voters / 2 + 1);
-	print_losses(r, plan);
-	print_alternatives(r);
-	json_array_foreach(json_object_get(plan, "destroy"), i, m)
-	    printf("destroy: server %llu at %s must never start again\n",
-		ULL(jsontext_u64(m, "id")),
-		json_string_value(json_object_get(m, "address")));
-	json_array_foreach(json_object_get(plan, "groups"), i, m)
-	    printf("group: %s has a log of its own: recover it in the same "
-		   "way\n",
-		json_string_value(m));
-	print_next(r);
+	    "groups", plan_groups(r), "missing", d->missing);
 }
 
 /* ---- the command ------------------------------------------------------- */
 
+static void __attribute__((format(printf, 2, 3)))
+print_warning(const struct cli *cli, const char *format, ...)
+{
+	char text[256];
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(text, sizeof(text), format, ap);
+	va_end(ap);
+	if (cli->format == OUTPUT_JSON)
+		fprintf(stderr, "{\"warning\":\"%s\"}\n", text);
+	else
+		fprintf(stderr, "raftctl: %s\n", text);
+}
+
 /* Print a note if a repair can restore entries that the plan treats as lost. */
 static void
-print_warning(const struct cli *cli, const struct recovery *r)
+warn_of_repairs(const struct cli *cli, const struct recovery *r)
 {
 	uint64_t to = 0;
 
@@ -711,18 +593,27 @@ print_warning(const struct cli *cli, const struct recovery *r)
 	if (to <= r->donor->last)
 		return;
 	print_repairs(cli, r);
-	if (cli->format == OUTPUT_JSON)
-		fprintf(stderr,
-		    "{\"warning\":\"the commands above restore log entries up "
-		    "to index %llu: run these commands, then run 'recover "
-		    "plan' again\"}\n",
-		    ULL(to));
-	else
-		fprintf(stderr,
-		    "raftctl: the commands above restore log entries up to "
-		    "index %llu: run these commands, then run 'recover plan' "
-		    "again\n",
-		    ULL(to));
+	print_warning(cli,
+	    "the commands above restore log entries up to index %llu: run "
+	    "these commands, then run 'recover plan' again",
+	    ULL(to));
+}
+
+/* Warn of a loss that a script would not find in the key `lost`. */
+static void
+warn_of_donor(const struct cli *cli, const struct survivor *d)
+{
+	if (survivor_lacks_records(d))
+		print_warning(cli,
+		    "server %llu lacks old records, which the new cluster "
+		    "cannot return; the plan lists their entries",
+		    ULL(d->id));
+	else if (d->is_incomplete)
+		print_warning(cli,
+		    "server %llu has all records, but lacks old files that a "
+		    "new replica needs: wait until 'raftwal check' passes "
+		    "before you recover the other servers",
+		    ULL(d->id));
 }
 
 static int
@@ -734,12 +625,13 @@ print_plan(struct cli *cli, const struct recovery *r)
 		return cli_fail(
 		    cli, WIRE_BUG, "the system provides no random numbers");
 	if (cli->format == OUTPUT_TEXT)
-		print_plan_text(r, plan);
+		recover_print_text(r, plan);
 	else
 		cli_print_record(cli, json_incref(plan), NULL);
 	json_decref(plan);
 	(void)fflush(stdout);
-	print_warning(cli, r);
+	warn_of_repairs(cli, r);
+	warn_of_donor(cli, r->donor);
 	return 0;
 }
 
@@ -771,6 +663,10 @@ cmd_recover(struct cli *cli, int argc, char **argv)
 		status = check_quorum_lost(cli, &r);
 	if (status < 0)
 		status = check_donor(cli, &r);
+	if (status < 0)
+		status = check_refill(cli, &r);
+	if (status < 0)
+		prefer_all_records(&r);
 	if (status < 0)
 		status = print_plan(cli, &r);
 	survivor_release_all(r.s, r.count);

@@ -204,22 +204,38 @@ check_snapshots(struct survivor *s)
 }
 
 /*
- * Search server `from` for a snapshot that can replace the missing snapshot of
- * `s`.  If there is one, set s->repair to a command that copies it.
+ * Search server `from` for a snapshot whose last entry is in [index, last].
+ * Return a command that copies it to server `s`, or NULL.
  */
-static void
-find_peer_snapshot(struct survivor *s, const struct survivor *from)
+static char *
+copy_snapshot(const struct survivor *s, const struct survivor *from,
+    uint64_t index, uint64_t last)
 {
 	char folder[PATH_MAX], path[PATH_MAX];
 
 	(void)snprintf(folder, sizeof(folder), "%.3000s/snap", from->where);
-	if (!find_snapshot(folder, s->group, s->first - 1, s->last, path))
-		return;
+	if (!find_snapshot(folder, s->group, index, last, path))
+		return NULL;
 	(void)snprintf(folder, sizeof(folder), "%.3000s/snap/", s->where);
-	s->repair = make_command("cp", path, folder);
+	return make_command("cp", path, folder);
 }
 
 /* ---- data directories ------------------------------------------------- */
+
+static void
+read_stream(struct survivor *s, json_t *stream)
+{
+	json_t *missing = json_object_get(stream, "missing");
+
+	if (!json_is_array(missing))
+		return;
+	s->missing = json_incref(missing);
+	s->base = jsontext_u64(stream, "base");
+	s->needs = jsontext_u64(stream, "needs");
+	s->is_incomplete = !json_is_true(json_object_get(stream, "complete"));
+	s->lacks_base_snapshot =
+	    !json_is_true(json_object_get(stream, "base_snapshot"));
+}
 
 static void
 read_directory(struct survivor *s)
@@ -263,6 +279,7 @@ read_directory(struct survivor *s)
 	s->damaged = json_is_true(json_object_get(group, "damaged"));
 	s->config = json_incref(json_object_get(group, "config"));
 	s->peers = json_incref(json_object_get(stat, "peers"));
+	read_stream(s, json_object_get(stat, "stream"));
 	json_decref(lines);
 	if (s->ok)
 		check_snapshots(s);
@@ -291,7 +308,8 @@ read_status(struct survivor *s, json_t *st)
 	s->has_leader = json_is_integer(json_object_get(st, "leader"));
 	s->config = json_incref(json_object_get(st, "config"));
 	(void)snprintf(s->detail, sizeof(s->detail),
-	    "the server is running: stop it before you run 'raftwal recover'");
+	    "the server is running, so its files were not checked: stop it "
+	    "before you run 'raftwal recover'");
 }
 
 static void
@@ -357,34 +375,97 @@ has_lost_data(const struct survivor *s, json_t *peers)
 }
 
 /*
- * Return true if `raftwal repair` would restore the complete log.  `from` is
- * the directory of another server that can provide missing entries, or NULL.
+ * Return the output of `raftwal repair` in a dry run.  `from` is the directory
+ * of another server that can provide missing entries, or NULL.
  */
-static bool
-is_repairable(const struct survivor *s, const char *from)
+static json_t *
+try_repair(const struct survivor *s, const char *from)
 {
 	const char *alone[] = {
 	    "repair", "-j", "--progress", "none", "--", s->where, NULL};
 	const char *helped[] = {"repair", "-j", "--progress", "none",
 	    "--from-peer", from, "--", s->where, NULL};
-	json_t *lines = json_array(), *line;
-	const char *action;
+	json_t *lines = json_array();
+
+	(void)run_tool("raftwal", from != NULL ? helped : alone, &lines);
+	return lines;
+}
+
+static bool
+has_action(json_t *step, const char *action)
+{
+	const char *text = json_string_value(json_object_get(step, "action"));
+
+	return text != NULL && strcmp(text, action) == 0;
+}
+
+/* Return true if `raftwal repair` would restore the end of the log. */
+static bool
+is_repairable(const struct survivor *s, const char *from)
+{
+	json_t *lines = try_repair(s, from), *line;
 	bool is_complete = false;
 	size_t i;
 
-	(void)run_tool("raftwal", from != NULL ? helped : alone, &lines);
 	json_array_foreach(lines, i, line)
 	{
-		action = json_string_value(json_object_get(line, "action"));
-		if (action != NULL && (strcmp(action, "append") == 0 ||
-					  strcmp(action, "leave") == 0)) {
-			is_complete = false;
+		const uint64_t to = jsontext_u64(line, "to");
+		/* Old entries of a stream group are a separate matter. */
+		const bool is_old = to > 0 && to <= s->last;
+
+		if (has_action(line, "append") ||
+		    (has_action(line, "leave") && !is_old))
 			break;
-		}
-		is_complete = json_is_true(json_object_get(line, "ok"));
+		is_complete = json_object_get(line, "ok") != NULL;
 	}
 	json_decref(lines);
 	return is_complete;
+}
+
+/* Return true if `raftwal repair` would repair at least one place. */
+static bool
+is_refillable(const struct survivor *s, const char *from)
+{
+	json_t *lines = try_repair(s, from), *line;
+	bool is_useful = false;
+	size_t i;
+
+	json_array_foreach(lines, i, line)
+	{
+		is_useful |=
+		    has_action(line, "restore") || has_action(line, "rebuild");
+	}
+	json_decref(lines);
+	return is_useful;
+}
+
+/* Return true if the directory of `from` can provide data for `s`. */
+static bool
+is_source(const struct survivor *from, const struct survivor *s)
+{
+	return from->ok && from->is_dir && from != s &&
+	       from->group == s->group &&
+	       strcmp(from->cluster, s->cluster) == 0;
+}
+
+/* Find a command that restores old entries or the snapshot before them. */
+static void
+find_refill(struct survivor *s, const struct survivor *all, unsigned count)
+{
+	for (unsigned i = 0; i < count && s->refill == NULL; i++) {
+		if (!is_source(&all[i], s) || all[i].lost_data)
+			continue;
+		if (is_refillable(s, all[i].where))
+			s->refill =
+			    make_command("raftwal repair --write --from-peer",
+				all[i].where, s->where);
+		else if (s->lacks_base_snapshot)
+			s->refill =
+			    copy_snapshot(s, &all[i], s->base, s->needs - 1);
+	}
+	if (s->refill == NULL && is_refillable(s, NULL))
+		s->refill =
+		    make_command("raftwal repair --write", NULL, s->where);
 }
 
 /* Find a command that restores the missing data of a survivor. */
@@ -395,12 +476,11 @@ find_repair(struct survivor *s, const struct survivor *all, unsigned count)
 		s->repair =
 		    make_command("raftwal repair --write", NULL, s->where);
 	for (unsigned i = 0; i < count && s->repair == NULL; i++) {
-		if (!all[i].ok || !all[i].is_dir || &all[i] == s ||
-		    all[i].group != s->group ||
-		    strcmp(all[i].cluster, s->cluster) != 0)
+		if (!is_source(&all[i], s))
 			continue;
 		if (s->no_snapshot)
-			find_peer_snapshot(s, &all[i]);
+			s->repair =
+			    copy_snapshot(s, &all[i], s->first - 1, s->last);
 		else if (is_repairable(s, all[i].where))
 			s->repair =
 			    make_command("raftwal repair --write --from-peer",
@@ -424,8 +504,12 @@ read_survivors(struct cli *cli, struct survivor *all, unsigned count)
 		for (unsigned k = 0; k < count && s->ok; k++)
 			s->lost_data |=
 			    all[k].ok && has_lost_data(s, all[k].peers);
+	}
+	for (struct survivor *s = all; s < all + count; s++) {
 		if (s->ok && s->is_dir && (s->damaged || s->no_snapshot))
 			find_repair(s, all, count);
+		if (s->ok && s->is_incomplete && s->repair == NULL)
+			find_refill(s, all, count);
 	}
 }
 
@@ -435,7 +519,9 @@ survivor_release_all(struct survivor *all, unsigned count)
 	for (unsigned i = 0; i < count; i++) {
 		json_decref(all[i].config);
 		json_decref(all[i].peers);
+		json_decref(all[i].missing);
 		free(all[i].repair);
+		free(all[i].refill);
 	}
 }
 

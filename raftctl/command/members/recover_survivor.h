@@ -42,6 +42,16 @@ struct survivor {
 	bool lost_data;
 	/* Shell command that repairs one of these problems, or NULL. */
 	char *repair;
+	/* The next fields describe the directory of a stream group, see
+	 * "stream" in the output of `raftwal stat`. */
+	uint64_t base, needs;
+	json_t *missing; /* ranges of needed entries; NULL: not checked */
+	/* An old entry or the snapshot at the base is missing, so a new replica
+	 * cannot copy the group from this server. */
+	bool is_incomplete;
+	bool lacks_base_snapshot;
+	/* Shell command that restores some of these, or NULL. */
+	char *refill;
 	char detail[256];
 };
 

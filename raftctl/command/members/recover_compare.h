@@ -1,0 +1,25 @@
+/*
+ * recover_compare.h - compare the logs of the servers that survived the loss of
+ * a majority.  These functions read no files.
+ */
+#ifndef RAFTCTL_COMMAND_MEMBERS_RECOVER_COMPARE_H
+#define RAFTCTL_COMMAND_MEMBERS_RECOVER_COMPARE_H
+
+#include "raftctl/command/members/recover_survivor.h"
+
+/*
+ * Return true if the log of `a` is more up to date than the log of `b`.  As in
+ * an election, compare the last terms first, then the last indexes.
+ */
+bool survivor_is_better(const struct survivor *a, const struct survivor *b);
+/*
+ * Return true if the surviving server can start alone, either now or after a
+ * repair.
+ */
+bool survivor_can_lead(const struct survivor *);
+/* Return true if the state of a stream group refers to missing entries. */
+bool survivor_lacks_records(const struct survivor *);
+/* Return true if `from` has at least one of the old entries that `s` lacks. */
+bool survivor_supplies(const struct survivor *from, const struct survivor *s);
+
+#endif
