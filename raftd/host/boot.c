@@ -698,6 +698,10 @@ boot_open(struct host *h, struct errtext *et)
 	}
 	if (err == 0)
 		err = start_core(h, &rp, et);
+	if (err == 0 && retains(h)) {
+		retain_check(h);
+		h->repair.suspects_archive = retain_lacks_segments(h);
+	}
 	if (err == 0 && report.damaged + (retains(h) ? report.repaired : 0) > 0)
 		repair_plan(h);
 	free(rp.run);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshot_state.h"
@@ -90,6 +91,7 @@ send_message(struct host *h, const struct raft_msg *m)
 {
 	uint64_t seq = h->next_write != NULL ? h->job_seq + 1 : h->job_seq;
 
+	replica_report_to(h, m->to);
 	mp_buf_reset(&h->wire);
 	if (m->type == RAFT_APPEND_REPLY)
 		message_put_reply(&h->wire, h->group_id, m, h->explain.times);
@@ -119,6 +121,7 @@ send_held(struct host *h)
 	    (m = STAILQ_FIRST(&h->held)) != NULL && m->seq <= h->stored_seq) {
 		STAILQ_REMOVE_HEAD(&h->held, link);
 		h->held_count--;
+		replica_report_to(h, m->peer);
 		piece = (struct piece){NULL, m->data, m->len};
 		h->env.peer_send(h->env.ctx, m->peer, &piece, 1);
 		free(m);

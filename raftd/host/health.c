@@ -59,7 +59,7 @@ add_problem(struct host_health *out, bool condition, const char *problem)
 		out->problem[out->problems++] = problem;
 }
 
-/* Return true if the leader has committed many entries that we lack. */
+/* Return true if this server lacks many entries, or old records. */
 static bool
 is_behind(const struct host *h, const struct raft_status *st)
 {
@@ -68,7 +68,18 @@ is_behind(const struct host *h, const struct raft_status *st)
 				     : IN_SYNC_ENTRIES;
 
 	return st->commit == 0 || st->told > st->last + lag_max ||
-	       h->snap->receive.active;
+	       h->snap->receive.active || h->retained.lack.records;
+}
+
+static const char *
+describe_damage(const struct host *h)
+{
+	if (!h->retained.is_damaged)
+		return "data on the disk is damaged";
+	return h->retained.lack.records
+		   ? "data on the disk is damaged: old records are missing"
+		   : "data on the disk is damaged: the oldest snapshot is "
+		     "missing";
 }
 
 void
@@ -117,7 +128,7 @@ host_health(const struct host *h, struct host_health *out)
 	add_problem(
 	    out, strcmp(disk, "stalled") == 0, "the disk does not respond");
 	add_problem(out, strcmp(disk, "damaged") == 0 || st.damaged,
-	    "data on the disk is damaged");
+	    describe_damage(h));
 	add_problem(out, h->identity.forgetful,
 	    "the server started with an empty or an old data directory");
 }

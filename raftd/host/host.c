@@ -16,6 +16,7 @@
 #include "raftd/host/dispatch/log_scans.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/log/fetch_entries.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/requests/request_trace.h"
@@ -73,6 +74,7 @@ host_link_up(struct host *h, uint64_t peer)
 	if (p == NULL)
 		return;
 	p->link_up = true;
+	p->report_ns = 0;
 	p->link_error[0] = '\0';
 	core_reset_rtt(p);
 	queue_event(h, RAFT_EV_PEER_UP, peer);
@@ -250,6 +252,8 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 			members_set_removed(h, peer);
 		return 0;
 	}
+	if (mp_span_eq(f->method, "lack"))
+		return replica_handle_report(h, p, f);
 	if (mp_span_eq(f->method, "space")) {
 		if (space_read(f, &group, &full) < 0)
 			return -EPROTO;

@@ -123,6 +123,9 @@ struct host_env {
 	 * read some of them.  host_scrubbed() reports the result.  If this
 	 * function is NULL, only the periodic scrub checks entries. */
 	void (*check_entries)(void *ctx, uint64_t from, uint64_t to);
+	/* Check all snapshots soon, because one could not be sent.  This
+	 * function can be NULL, like check_entries. */
+	void (*check_snapshots)(void *ctx);
 	/* Stop with this exit status after a fatal error, for example if the
 	 * log can no longer be trusted. */
 	void (*fatal)(void *ctx, int status, const char *cause);
@@ -437,7 +440,8 @@ struct scrub_result {
 	unsigned snapshots;
 	char snapshot[SCRUB_SNAPSHOTS_MAX][SNAP_PATH_LEN];
 	struct scrub_old old;
-	bool is_part; /* only some segments of `old` were checked */
+	/* only some segments of `old`, or only the snapshots were checked */
+	bool is_part, is_snapshots_only;
 };
 
 void host_scrubbed(struct host *, const struct scrub_result *);

@@ -16,6 +16,7 @@
  *	requests/request_trace.c	spans of sampled requests
  *	requests/answer.c	the queues of requests, and answers
  *	disk/log_records.c	small records for the log
+ *	group/replica_report.c	what the replicas of a stream group lack
  *	core_events.c		events for the core, and its outputs
  *	members/data_loss.c	servers with an empty or an old directory
  *	members/member_address.c  members whose address has changed
@@ -27,8 +28,8 @@
  *	disk/disk_pressure.c	a full or slow disk
  *	requests/watchers.c	send changes to clients that watch keys
  *	requests/guards.c	check the guards of requests
- *	disk/fetch_entries.c	get damaged entries from another member
  *	disk/retain_log.c	a log that is the only copy of its records
+ *	disk/fetch_entries.c	get damaged entries from another member
  *	snapshots/		snapshots: see snapshots.h
  *	disk/repair_online.c	repair damage that a running server finds
  *	send_entries.c		send entries to peers

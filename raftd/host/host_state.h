@@ -74,6 +74,11 @@ struct peer {
 	uint64_t linger_until;
 	/* the peer's disk counts as full until this time */
 	uint64_t full_until;
+	/* See replica_report.h: the last report from the peer, the last report
+	 * to the peer, and the time of the next one. */
+	struct replica_lack lack, reported;
+	uint64_t report_ns;
+	bool reads_reports;
 	/* duration of the peer's last write that it reported; 0: unknown */
 	uint64_t write_ns;
 	bool link_up;	/* link from this server to the peer */
@@ -235,10 +240,22 @@ struct online_repair {
 	/* The archive has damaged records that still need to be fetched from
 	 * another member. */
 	bool archive_damaged;
+	bool suspects_archive; /* the first turn must request a check */
 };
 
-/* State of fetch_entries.c. */
-#define FETCHES_MAX 33 /* one per scan (SCANS_MAX), one for the scrub */
+/* State of retain_log.c: does this replica have all that it must keep? */
+struct retained {
+	struct replica_lack lack;
+	/* The replica lacks data although it has caught up. */
+	bool is_damaged;
+	/* The state needs no entry before this index.  The value is updated
+	 * only if it is too low for the base, and not before next_ns. */
+	uint64_t needs, next_ns;
+};
+
+/* State of fetch_entries.c.  Each scan (SCANS_MAX), the scrub and the copier
+ * can have one fetch. */
+#define FETCHES_MAX 34
 struct fetch {
 	uint32_t number; /* number of the fetch; 0: unused */
 	uint64_t from, to;
@@ -350,6 +367,7 @@ struct host {
 	struct copier *copier;
 	/* Only in stream groups: wal/ contains the entries after this index. */
 	uint64_t log_from;
+	struct retained retained;
 
 	/* ---- storage jobs ---- */
 	/* job that collects the records for the next write, or NULL */

@@ -497,6 +497,37 @@ space_read(const struct frame *f, uint32_t *group_out, bool *full_out)
 	return 0;
 }
 
+/* ---- missing records --------------------------------------------------- */
+
+void
+lack_put(struct mp_buf *b, uint32_t group, const struct replica_lack *lack)
+{
+	size_t start = checksum_begin(b, "lack", 3);
+
+	mp_put_u64(b, group);
+	mp_put_bool(b, lack->records);
+	mp_put_u64(b, lack->copy_before);
+	checksum_put(b, start);
+}
+
+int
+lack_read(const struct frame *f, uint32_t *group_out, struct replica_lack *out)
+{
+	struct mp_cur cur = mp_cur_span(f->params);
+	struct replica_lack lack;
+	uint32_t count;
+	uint64_t group;
+
+	if (mp_read_array(&cur, &count) < 0 || mp_read_u64(&cur, &group) < 0 ||
+	    group > UINT32_MAX || mp_read_bool(&cur, &lack.records) < 0 ||
+	    mp_read_u64(&cur, &lack.copy_before) < 0 ||
+	    checksum_read(&cur, f->params.p) < 0)
+		return -EPROTO;
+	*group_out = (uint32_t)group;
+	*out = lack;
+	return 0;
+}
+
 /* ---- removed members, forwarded requests ------------------------------- */
 
 void

@@ -133,6 +133,18 @@ int message_read(const struct frame *, uint64_t from, uint64_t to,
 void space_put(struct mp_buf *, uint32_t group, bool full);
 int space_read(const struct frame *, uint32_t *group, bool *full);
 
+/* The data that a replica of a stream group lacks, see retain_log.h. */
+struct replica_lack {
+	bool records; /* its state refers to entries that it cannot read */
+	/* 0 if it has a usable base.  Otherwise it has one again as soon as all
+	 * records before this index have been copied forward. */
+	uint64_t copy_before;
+};
+
+/* Encode and decode "lack". */
+void lack_put(struct mp_buf *, uint32_t group, const struct replica_lack *);
+int lack_read(const struct frame *, uint32_t *group, struct replica_lack *);
+
 /*
  * Encode and decode "removed", which says that the receiver is no longer a
  * member.  removed_put() appends a whole frame.

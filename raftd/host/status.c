@@ -9,6 +9,7 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/health.h"
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -298,7 +299,7 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 
 	raft_status(h->raft, &h->st);
 	host_hello_fill(h, 0, &self);
-	mp_put_map(b, 51 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
+	mp_put_map(b, 52 + (h->env.put_links != NULL ? HOST_LINK_KEYS : 0));
 	mp_put_kv_u64(b, "id", h->opt.id);
 	put_name(b, h, h->opt.id);
 	mp_put_kv_str(b, "address", self.address);
@@ -318,6 +319,8 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	mp_put_kv_u64(b, "epoch", h->identity.epoch);
 	mp_put_kv_u64(b, "last_term", h->st.last_term);
 	mp_put_kv_bool(b, "damaged", h->st.damaged);
+	mp_put_kv_bool(
+	    b, "lacks_records", replica_lack_of(h, h->opt.id).records);
 	put_config_now(h, b);
 	put_fsync(h, b);
 	put_syncs(&h->counters.fsync, b);

@@ -232,6 +232,14 @@ env_check_entries(void *ctx, uint64_t from, uint64_t to)
 	scrub_check_entries(s->scrub, from, to);
 }
 
+static void
+env_check_snapshots(void *ctx)
+{
+	struct server *s = ctx;
+
+	scrub_check_snapshots(s->scrub);
+}
+
 void
 env_job_done(struct job *j, void *ctx)
 {
@@ -265,6 +273,7 @@ env_get_host_env(struct server *s)
 	    .spans = s->spans != NULL ? env_spans : NULL,
 	    .snapshot_start = env_snapshot_start,
 	    .check_entries = env_check_entries,
+	    .check_snapshots = env_check_snapshots,
 	    .fatal = env_fatal,
 	    .put_links = env_put_links,
 	    .first_group_level =

@@ -23,11 +23,12 @@ enum message_type {
 	REMOVED,
 	FORWARD,
 	ANSWER,
+	LACK,
 	TYPE_COUNT
 };
 
 static const char *const method[TYPE_COUNT] = {
-    "hello", "raft", "append", "space", "removed", "forward", "answer"};
+    "hello", "raft", "append", "space", "removed", "forward", "answer", "lack"};
 
 /* Parse a message and encode it again.  Return false if it is invalid. */
 static bool
@@ -40,6 +41,7 @@ encode_again(
 	struct forward fw;
 	struct answer a;
 	struct request_times spent;
+	struct replica_lack lack;
 	struct frame f;
 	uint32_t group;
 	bool full;
@@ -67,6 +69,11 @@ encode_again(
 		if (space_read(&f, &group, &full) < 0)
 			return false;
 		space_put(out, group, full);
+		return true;
+	case LACK:
+		if (lack_read(&f, &group, &lack) < 0)
+			return false;
+		lack_put(out, group, &lack);
 		return true;
 	case REMOVED:
 		if (removed_read(&f, &group) < 0)

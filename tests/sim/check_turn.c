@@ -5,6 +5,7 @@
 
 #include "raftd/host/disk/disk_pressure.h"
 #include "tests/sim/check_state.h"
+#include "tests/sim/lost_base.h"
 
 /*
  * Return true if the server may have acknowledged this entry although its disk
@@ -540,27 +541,6 @@ check_level(struct server *s)
 		}
 }
 
-/*
- * Check that a leader has all entries that its records need.  Clients would
- * only get errors that they retry.  Other servers may still be catching up.
- */
-static void
-check_records_kept(struct server *s, const struct raft_status *st)
-{
-	const struct host *h = s->host;
-	uint64_t needs;
-
-	if (!retains(h) || st->role != RAFT_LEADER || !st->ready ||
-	    h->applied < st->commit)
-		return;
-	needs = h->ops->log->needs(h->fsm);
-	if (needs < st->first)
-		sim_fail(s->sim,
-		    "s%u needs entry %" PRIu64
-		    ", but its log begins at %" PRIu64,
-		    s->number + 1, needs, st->first);
-}
-
 void
 check_turn(struct server *s)
 {
@@ -599,8 +579,8 @@ check_turn(struct server *s)
 		check_leases(s, &st);
 	if (!sim->failed)
 		check_digest(s);
-	if (!sim->failed)
-		check_records_kept(s, &st);
+	if (!sim->failed && retains(s->host))
+		lost_base_check(s, &st);
 	if (!sim->failed && sim_is_alone(sim))
 		check_level(s);
 	sh->hard = st.hard;

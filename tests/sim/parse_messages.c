@@ -45,6 +45,7 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 	struct answer ans;
 	struct chunk chunk;
 	struct chunk_ack ack;
+	struct replica_lack lack;
 	size_t n = peer_frame_read(data, len, frame);
 	uint32_t g;
 	bool full;
@@ -62,6 +63,8 @@ parse_message(const uint8_t *data, size_t len, struct frame *frame,
 		return chunk_ack_read(frame, &ack) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "removed"))
 		return n;
+	if (mp_span_eq(frame->method, "lack"))
+		return lack_read(frame, &g, &lack) == 0 ? n : 0;
 	if (mp_span_eq(frame->method, "space"))
 		return space_read(frame, &g, &full) == 0 ? n : 0;
 	if (message_read(frame, 1, 2, group, m, &records) < 0)

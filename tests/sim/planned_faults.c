@@ -7,12 +7,13 @@
 
 #include "raftd/host/host_internal.h"
 #include "tests/sim/check_storage.h"
+#include "tests/sim/lost_base.h"
 #include "tests/sim/sim_faults.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_server.h"
 
 /* Actions of EV_PLANNED events. */
-enum { TWO_LEADERS, HEAL, LATE_SNAPSHOT, OLD_COPY, REMOVED };
+enum { TWO_LEADERS, HEAL, LATE_SNAPSHOT, OLD_COPY, REMOVED, LOST_BASE };
 
 /* Steps of PLANNED_TWO_LEADERS. */
 enum step {
@@ -59,6 +60,9 @@ planned_init(struct sim *sim)
 		sim_schedule(sim, 2 * SIM_S, EV_PLANNED, LATE_SNAPSHOT, 0, 0);
 	if ((sim->conf.plots & PLANNED_REMOVED) != 0)
 		sim_schedule(sim, 2 * SIM_S, EV_PLANNED, REMOVED, 0, 0);
+	if ((sim->conf.plots & PLANNED_LOST_BASE) != 0 &&
+	    sim->conf.streams != 0)
+		sim_schedule(sim, 2 * SIM_S, EV_PLANNED, LOST_BASE, 0, 0);
 	if ((sim->conf.plots & PLANNED_OLD_COPY) != 0)
 		sim_schedule(sim, prng_below(&w->prng, 2 * SIM_S), EV_PLANNED,
 		    OLD_COPY, 0, 0);
@@ -469,6 +473,11 @@ planned_event(struct sim *sim, const struct event *ev)
 		    election_ns(
 			sim, 200 + prng_below(&sim->planned->prng, 300)),
 		    EV_PLANNED, REMOVED, 0, 0);
+	} else if (ev->target == LOST_BASE) {
+		lost_base_step(
+		    sim, &sim->planned->prng, &sim->planned->replaced);
+		sim_schedule(
+		    sim, election_ns(sim, 20), EV_PLANNED, LOST_BASE, 0, 0);
 	} else if (ev->target == OLD_COPY) {
 		step_old_copy(sim);
 		sim_schedule(

@@ -19,6 +19,7 @@
  *  - PLANNED_REMOVED: two of three servers are removed, one of them while it is
  *    cut off.  The other one loses its disk.  These two servers must not elect
  *    a leader.
+ *  - PLANNED_LOST_BASE: a stream replica loses old data, see lost_base.h.
  *
  * The seed selects the faults of a run.  The knob "plots" contains them as a
  * sum of enum planned_fault.
@@ -37,6 +38,7 @@ enum planned_fault {
 	 * three. */
 	PLANNED_OLD_COPY = 8,
 	PLANNED_REMOVED = 16,
+	PLANNED_LOST_BASE = 32,
 };
 
 struct planned_faults;

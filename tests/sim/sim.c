@@ -436,7 +436,7 @@ is_repairing(struct sim *sim)
 		const struct server *s = sim->server[i];
 
 		/* A server that lost its term or vote must be replaced. */
-		if (s->state == SERVER_HALTED)
+		if (s->state == SERVER_HALTED || (s->damaged && !s->repairable))
 			sim->to_repair &= ~(1u << i);
 		if ((sim->to_repair & (1u << i)) && s->damaged)
 			return true;

@@ -10,6 +10,7 @@
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/scan.h"
 #include "tests/sim/check_archives.h"
+#include "tests/sim/lost_base.h"
 #include "tests/sim/sim_scrub.h"
 
 /*
@@ -27,7 +28,8 @@ schedule_scrub(struct server *s, uint64_t bytes)
 	s->scrub_wait = sim->conf.scrub_ms * SIM_MS;
 	if (s->scrub_wait < least)
 		s->scrub_wait = least;
-	sim_schedule(sim, s->scrub_wait, EV_SCRUB, s->number, 0, s->life);
+	sim_schedule(
+	    sim, s->scrub_wait, EV_SCRUB, s->number, SCRUB_ALL, s->life);
 }
 
 void
@@ -41,11 +43,19 @@ void
 scrub_sim_request(struct server *s, uint64_t from, uint64_t to)
 {
 	if (s->rot_from == 0)
-		sim_schedule(s->sim, SIM_MS, EV_SCRUB, s->number, 1, s->life);
+		sim_schedule(s->sim, SIM_MS, EV_SCRUB, s->number, SCRUB_ENTRIES,
+		    s->life);
 	if (s->rot_from == 0 || from < s->rot_from)
 		s->rot_from = from > 0 ? from : 1;
 	if (to > s->rot_to)
 		s->rot_to = to;
+}
+
+void
+scrub_sim_request_snapshots(struct server *s)
+{
+	sim_schedule(
+	    s->sim, SIM_MS, EV_SCRUB, s->number, SCRUB_SNAPSHOTS, s->life);
 }
 
 /* ---- old segments of a stream group -------------------------------------- */
@@ -192,6 +202,12 @@ mark_repaired(struct server *s)
 	if (!s->repairable || s->replaced || !server_status(s, &st) ||
 	    st.damaged || is_repairing_log(s))
 		return;
+	if (s->sim->conf.streams != 0 && !lost_base_is_back(s)) {
+		/* The repair needs a level at which records are copied. */
+		s->repairable = host_level(s->host) >= FSM_LEVEL_COPIES ||
+				s->host->retained.lack.records;
+		return;
+	}
 	mark(MARK_SCRUB_MENDED);
 	sim_log(s->sim, "s%u has repaired its disk", s->number + 1);
 	s->damaged = s->repairable = false;
@@ -201,12 +217,14 @@ mark_repaired(struct server *s)
 }
 
 void
-scrub_sim_round(struct server *s, bool is_part)
+scrub_sim_round(struct server *s, enum scrub_scope scope)
 {
-	struct scrub_limit limit = {.ctx = s};
+	struct scrub_limit limit = {
+	    .ctx = s, .snapshots_only = scope == SCRUB_SNAPSHOTS};
 	struct scrub_result r;
+	bool found;
 
-	if (is_part) {
+	if (scope == SCRUB_ENTRIES) {
 		limit.from = s->rot_from;
 		limit.to = s->rot_to;
 		s->rot_from = s->rot_to = 0;
@@ -217,12 +235,14 @@ scrub_sim_round(struct server *s, bool is_part)
 	}
 	scrub_check(simdisk_disk(s->disk), s->sim->group, &limit, &r);
 	r.ms = 0; /* real time, which must not affect the simulation */
-	if (r.log_damaged || r.snapshots > 0 || r.old.mended + r.old.left > 0)
+	found =
+	    r.log_damaged || r.snapshots > 0 || r.old.mended + r.old.left > 0;
+	if (found)
 		handle_findings(s, &r);
-	else if (r.error == 0 && !is_part)
-		mark_repaired(s);
 	host_scrubbed(s->host, &r);
-	if (!is_part)
+	if (!found && r.error == 0 && scope == SCRUB_ALL)
+		mark_repaired(s);
+	if (scope == SCRUB_ALL)
 		schedule_scrub(s, r.bytes);
 	server_wake(s);
 }

@@ -15,6 +15,11 @@
 void scrub_sim_started(struct server *);
 /* Called when some old entries were unreadable: check this range soon. */
 void scrub_sim_request(struct server *, uint64_t from, uint64_t to);
-void scrub_sim_round(struct server *, bool is_part); /* EV_SCRUB */
+/* Called when a snapshot could not be sent: check all snapshots soon. */
+void scrub_sim_request_snapshots(struct server *);
+
+enum scrub_scope { SCRUB_ALL, SCRUB_ENTRIES, SCRUB_SNAPSHOTS };
+
+void scrub_sim_round(struct server *, enum scrub_scope); /* EV_SCRUB */
 
 #endif

@@ -250,6 +250,12 @@ env_check_entries(void *ctx, uint64_t from, uint64_t to)
 }
 
 static void
+env_check_snapshots(void *ctx)
+{
+	scrub_sim_request_snapshots(ctx);
+}
+
+static void
 env_fatal(void *ctx, int status, const char *cause)
 {
 	struct server *s = ctx;
@@ -706,6 +712,7 @@ server_start(struct server *s)
 	    .log = env_log,
 	    .snapshot_start = env_snapshot_start,
 	    .check_entries = env_check_entries,
+	    .check_snapshots = env_check_snapshots,
 	    .fatal = env_fatal,
 	    .first_group_level = env_first_group_level,
 	};
@@ -1168,7 +1175,7 @@ server_event(struct sim *sim, const struct event *ev)
 		on_snapshot(s);
 		break;
 	case EV_SCRUB:
-		scrub_sim_round(s, ev->a != 0);
+		scrub_sim_round(s, (enum scrub_scope)ev->a);
 		break;
 	default:
 		break;

@@ -339,6 +339,32 @@ draw_compound(struct swarm *s, const struct swarm_options *o)
 		s->first_group_ms = prng_below(&p, s->duration_ms / 2);
 }
 
+/*
+ * In some stream groups, servers lose old data.  These groups must be busy and
+ * calm enough to free the beginning of their log.
+ */
+static void
+draw_lost_base(struct swarm *s, const struct swarm_options *o)
+{
+	struct prng p;
+
+	prng_init(&p, o->seed, ((uint64_t)PRNG_PLOT << 32) + PLANNED_LOST_BASE);
+	if (s->streams == 0 || s->plots != 0 || s->slow_disk_us != 0 ||
+	    s->slow_link_us != 0 || prng_below(&p, 3) != 0)
+		return;
+	s->plots = PLANNED_LOST_BASE;
+	s->servers = s->clients = 3;
+	s->spares = s->operator_ms = s->first_group_ms = 0;
+	s->levels = 1u << 31;
+	s->think_us = 20000;
+	s->delay_us = s->store_us = 1000;
+	s->duration_ms = 30000;
+	s->nemesis_ms = 2000;
+	s->keep_ms = 5000;
+	s->snapshot_entries = 20;
+	s->scrub_ms = 2000;
+}
+
 static void
 adapt_to_streams(struct swarm *s)
 {
@@ -511,6 +537,9 @@ swarm_draw(struct swarm *s, const struct swarm_options *o)
 		draw_compound(s, o);
 	if (!is_set(o, "slow_disk_us") && !is_set(o, "slow_link_us"))
 		draw_slowness(s, o);
+	if (!is_set(o, "plots") && !is_set(o, "streams") &&
+	    o->profile == PROFILE_NORMAL)
+		draw_lost_base(s, o);
 	if (o->profile == PROFILE_GATEWAYS)
 		world_draw_knobs(s, o->seed);
 	if (o->profile == PROFILE_JOBS)

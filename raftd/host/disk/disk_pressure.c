@@ -447,7 +447,7 @@ const char *
 pressure_disk_state(const struct host *h)
 {
 	return h->repair.segment != 0 || h->repair.planned_from != 0 ||
-		       h->repair.archive_damaged
+		       h->repair.archive_damaged || h->retained.is_damaged
 		   ? "damaged"
 	       : h->pressure.is_short	? "full"
 	       : h->pressure.is_stalled ? "stalled"

@@ -17,6 +17,7 @@
  * Damage found at startup needs this repair, too, because a leader resends only
  * the entries that the state machine lacks, not the whole segment.
  */
+#include <errno.h>
 #include <string.h>
 
 #include "raftd/host/disk/repair_online.h"
@@ -121,6 +122,10 @@ repair_turn(struct host *h)
 {
 	struct online_repair *m = &h->repair;
 
+	if (m->suspects_archive) {
+		m->suspects_archive = false;
+		repair_archived(h, h->st.first, h->st.last);
+	}
 	if (can_repair_planned(h) && h->now.mono_ns >= m->next_ns) {
 		m->next_ns = h->now.mono_ns + RETRY_NS;
 		repair_log(h);
@@ -167,11 +172,45 @@ log_archive_damage(struct host *h, const struct scrub_old *o)
 		    group, o->left, (unsigned long long)o->segment, o->why);
 }
 
+static bool
+is_missing(struct disk *d, const char *path)
+{
+	struct disk_file *f;
+	int error = d->ops->open(d->ctx, path, DISK_READ, &f);
+
+	if (error == 0)
+		d->ops->close(d->ctx, f);
+	return error == -ENOENT;
+}
+
+/* Give up the snapshots that are damaged, and those whose file was deleted. */
+static void
+drop_bad_snapshots(struct host *h, const struct scrub_result *r)
+{
+	const struct snapshots *s = h->snap;
+
+	for (unsigned i = 0; i < r->snapshots; i++) {
+		h->repair.problems++;
+		snapshot_replace_damaged(h, r->snapshot[i]);
+	}
+	for (unsigned i = s->count; i > 0; i--) {
+		if (!is_missing(h->disk, s->held[i - 1].file.path))
+			continue;
+		h->repair.problems++;
+		snapshot_replace_lost(h, i - 1);
+	}
+}
+
 void
 host_scrubbed(struct host *h, const struct scrub_result *r)
 {
 	struct online_repair *m = &h->repair;
 
+	if (r->is_snapshots_only) {
+		if (!h->broken)
+			drop_bad_snapshots(h, r);
+		return;
+	}
 	if (retains(h) && r->error == 0)
 		log_archive_damage(h, &r->old);
 	if (r->is_part)
@@ -185,10 +224,7 @@ host_scrubbed(struct host *h, const struct scrub_result *r)
 	    strerror(-r->error));
 	if (h->broken)
 		return;
-	for (unsigned i = 0; i < r->snapshots; i++) {
-		m->problems++;
-		snapshot_replace_damaged(h, r->snapshot[i]);
-	}
+	drop_bad_snapshots(h, r);
 	if (!r->log_damaged)
 		return;
 	m->problems++;

@@ -11,6 +11,7 @@
 #include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/repair_online.h"
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/log/log_sizes.h"
 #include "raftd/host/log/retain_log.h"
 
@@ -46,6 +47,7 @@ struct copier {
 	/* current round */
 	uint64_t before;	       /* copy all before it; 0: no round */
 	bool is_for_full_disk;	       /* it began while writes were refused */
+	bool is_repair;		       /* a replica lacks what it copies */
 	struct collection *collection; /* NULL while the round seals */
 	uint64_t from;		       /* next entry to read */
 	bool reading;
@@ -267,7 +269,42 @@ is_full(const struct host *h)
 static bool
 is_worth_checking(const struct host *h, const struct copier *c)
 {
+	if (h->opt.snapshot_bytes == 0 && h->opt.snapshot_entries == 0)
+		return false;
 	return is_full(h) || get_excess(h, c, collect_record_bytes(h->fsm)) > 0;
+}
+
+/* Return the index before which a replica needs all records copied, or 0. */
+static uint64_t
+get_repair_goal(const struct host *h, const struct copier *c)
+{
+	const uint64_t goal = replica_copy_goal(h);
+
+	return goal > c->needs && goal <= h->applied + 1 ? goal : 0;
+}
+
+/* Set the end and the purpose of the next round.  The end can be 0. */
+static void
+choose_round(const struct host *h, struct copier *c)
+{
+	const uint64_t goal = get_repair_goal(h, c);
+
+	c->is_for_full_disk = is_full(h);
+	c->is_repair =
+	    goal != 0 && !is_full(h) &&
+	    (h->snap->log_bytes == 0 ||
+		collect_survey(h->fsm, goal).bytes <= h->snap->free_bytes / 2);
+	if (c->is_repair)
+		c->before = limit_round(h, c, goal);
+	else if (is_worth_checking(h, c))
+		c->before =
+		    is_full(h) ? choose_when_full(h, c) : choose_usual(h, c);
+}
+
+static bool
+may_have_work(const struct host *h, const struct copier *c)
+{
+	return get_repair_goal(h, c) != 0 || is_worth_checking(h, c);
 }
 
 static void
@@ -276,10 +313,10 @@ begin_round(struct host *h, struct copier *c)
 	struct collect_survey survey;
 
 	/* The search for the first needed entry visits all partitions. */
-	if (h->now.mono_ns < c->next_ns || !is_worth_checking(h, c))
+	if (h->now.mono_ns < c->next_ns || !may_have_work(h, c))
 		return;
 	c->needs = h->ops->log->needs(h->fsm);
-	if (!is_worth_checking(h, c))
+	if (!may_have_work(h, c))
 		return;
 	/* Never fill the log with copies that have no effect. */
 	if (c->term == h->hard.term && c->needs < c->copied) {
@@ -287,8 +324,11 @@ begin_round(struct host *h, struct copier *c)
 		fail_round(h, -ESTALE);
 		return;
 	}
-	c->is_for_full_disk = is_full(h);
-	c->before = is_full(h) ? choose_when_full(h, c) : choose_usual(h, c);
+	choose_round(h, c);
+	if (c->before == 0 && !is_full(h) && get_repair_goal(h, c) != 0) {
+		fail_round(h, -ENOSPC);
+		return;
+	}
 	if (c->before == 0) {
 		c->next_ns = h->now.mono_ns + PAUSE_NS;
 		return;
@@ -383,23 +423,52 @@ handle_failed_read(struct host *h, const struct job *j)
 	fail_round(h, j->error);
 }
 
+static void
+collect_records(struct host *h, const uint8_t *data, size_t len)
+{
+	size_t size;
+
+	for (size_t at = 0; h->copier->before != 0 && at < len; at += size) {
+		size = collect_record(h, data + at, len - at);
+		if (size == 0)
+			fail_round(h, -EBADMSG);
+	}
+}
+
+static void
+fetch_done(
+    void *ctx, uint64_t id, int error, const uint8_t *records, size_t len)
+{
+	struct host *h = ctx;
+
+	(void)id;
+	h->copier->reading = false;
+	if (error == 0)
+		collect_records(h, records, len);
+	else if (h->copier->before != 0)
+		fail_round(h, error);
+}
+
+/* Read entries that precede this leader's log from another member. */
+static void
+read_member(struct host *h, struct copier *c, uint64_t to)
+{
+	c->reading = true;
+	host_fetch_entries(
+	    h, c->from, min_u64(to, h->st.first - 1), fetch_done, h, 0);
+}
+
 void
 copy_read_done(struct host *h, struct job *j)
 {
 	struct copier *c = h->copier;
-	const struct blob *b = j->out;
-	size_t size;
 
 	c->reading = false;
 	if (j->error == 0)
 		c->failures = 0;
 	else if (c->before != 0)
 		handle_failed_read(h, j);
-	for (size_t at = 0; c->before != 0 && at < b->len; at += size) {
-		size = collect_record(h, b->data + at, b->len - at);
-		if (size == 0)
-			fail_round(h, -EBADMSG);
-	}
+	collect_records(h, j->out->data, j->out->len);
 	blob_unref(j->out);
 	j->out = NULL;
 }
@@ -418,8 +487,9 @@ get_burst(const struct host *h, const struct copier *c)
 static bool
 can_write(const struct host *h, uint64_t bytes)
 {
-	return members_enough_in_sync(h) && host_can_submit(h) &&
-	       host_has_entry_space(h, bytes, false);
+	/* The members may need these copies to get in sync. */
+	return (h->copier->is_repair || members_enough_in_sync(h)) &&
+	       host_can_submit(h) && host_has_entry_space(h, bytes, false);
 }
 
 static bool
@@ -490,16 +560,20 @@ continue_round(struct host *h, struct copier *c)
 	}
 	if (c->collection == NULL) {
 		c->collection = collect_new(h->fsm, c->before);
-		c->from = 0;
+		c->from = 1;
 	}
 	if (c->collection == NULL || c->call.failed) {
 		fail_round(h, -ENOMEM);
 		return false;
 	}
-	if (c->from < h->st.first)
+	if (c->from < h->st.first && !h->retained.lack.records)
 		c->from = h->st.first;
 	if (!collect_range(c->collection, &c->from, &to)) {
 		write_copies(h, c);
+		return false;
+	}
+	if (c->from < h->st.first) {
+		read_member(h, c, to);
 		return false;
 	}
 	if (c->from < h->recent.first) {
@@ -516,9 +590,7 @@ may_copy(const struct host *h)
 {
 	return h->st.role == RAFT_LEADER &&
 	       raft_term_at(h->raft, h->applied) == h->hard.term &&
-	       !h->stopping && !h->broken &&
-	       host_level(h) >= FSM_LEVEL_COPIES &&
-	       (h->opt.snapshot_bytes != 0 || h->opt.snapshot_entries != 0);
+	       !h->stopping && !h->broken && host_level(h) >= FSM_LEVEL_COPIES;
 }
 
 static bool

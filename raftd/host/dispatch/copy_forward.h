@@ -16,6 +16,10 @@
  * (disk_pressure.h) is also needed for commands that delete records.  The
  * leader then copies only if the copies fit, and if they let the base advance.
  *
+ * Rounds also repair a replica that lacks old records or its base
+ * (retain_log.h).  If the leader lacks the records, too, it reads them from
+ * another member.
+ *
  * A round is not replicated.  It ends if the server loses its leadership.
  */
 #ifndef RAFTD_HOST_DISPATCH_COPY_FORWARD_H

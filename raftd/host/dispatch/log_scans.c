@@ -543,7 +543,11 @@ scans_read_done(struct host *h, struct job *j)
 		return;
 	}
 	if (j->from < h->st.first) {
-		fetch_done(h, s->request, -ENOENT, NULL, 0);
+		if (h->retained.lack.records)
+			host_fetch_entries(
+			    h, j->from, j->to, fetch_done, h, s->request);
+		else
+			fetch_done(h, s->request, -ENOENT, NULL, 0);
 		return;
 	}
 	host_log(h, HOST_ERROR,

@@ -1,6 +1,7 @@
 /*
  * follower_lag.c - how far each member lags, as the leader sees it.
  */
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/host_internal.h"
 
 bool
@@ -108,6 +109,8 @@ members_caught_up(const struct host *h, uint64_t id)
 {
 	struct raft_peer_status ps;
 
+	if (replica_lack_of(h, id).records)
+		return false;
 	if (members_lag_within(h, id, CATCH_UP_ENTRIES))
 		return true;
 	return members_is_reachable(h, id) &&
@@ -122,6 +125,8 @@ members_in_sync(const struct host *h, uint64_t id)
 	const struct host_options *o = &h->opt;
 	struct raft_peer_status ps;
 
+	if (replica_lack_of(h, id).records)
+		return false;
 	if (id == o->id)
 		return true;
 	if (!members_lag_within(h, id,

@@ -1,11 +1,13 @@
 /*
  * fetch_entries.c - fetch committed entries from another member when the local
- * copies are damaged.
+ * copies are damaged or missing.
  */
 #include "raftd/host/log/fetch_entries.h"
 
 #include <errno.h>
 #include <string.h>
+
+#include "raftd/host/log/retain_log.h"
 
 /*
  * Return the request ID for this fetch.  It cannot collide with the ID of a
@@ -114,7 +116,7 @@ check_entries(
 		size = record_read(records.p + at, records.len - at, &r);
 		if (size == 0 || r.group != h->group_id || r.index != index ||
 		    !record_is_entry(r.kind) || index > f->to ||
-		    index > h->commit || r.term != raft_term_at(h->raft, index))
+		    index > h->commit || r.term != retain_term_at(h, index))
 			return false;
 	}
 	return index > f->from;

@@ -1,6 +1,6 @@
 /*
  * fetch_entries.h - fetch committed entries from another member when the local
- * copies are damaged.
+ * copies are damaged or missing.
  *
  * The server requests the entries with the client method log.read.  Every
  * release with stream groups supports this method.  The server checks index,

@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "raftd/fsm/stream/streamcollect.h"
+#include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
+#include "raftwal/log/scan.h"
 
 /* ---- start ------------------------------------------------------------- */
 
@@ -101,6 +103,136 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 	return 0;
 }
 
+/* ---- completeness ------------------------------------------------------ */
+
+/* Return the oldest snapshot that the log continues, or NULL. */
+static const struct snap_held *
+find_oldest(const struct host *h)
+{
+	const struct snapshots *s = h->snap;
+
+	for (unsigned i = s->count; i > 0; i--)
+		if (s->held[i - 1].file.index + 1 >= h->st.first)
+			return &s->held[i - 1];
+	return NULL;
+}
+
+const struct snap_held *
+retain_find_base(const struct host *h)
+{
+	const struct snap_held *oldest = find_oldest(h);
+
+	return oldest != NULL && oldest->file.index < h->ops->log->needs(h->fsm)
+		   ? oldest
+		   : NULL;
+}
+
+/* Return what this replica lacks if its state needs entry `needs` and later. */
+static struct replica_lack
+find_lack(const struct host *h, uint64_t needs)
+{
+	const struct snap_held *oldest = find_oldest(h);
+	struct replica_lack lack = {.records = needs < h->st.first};
+
+	/* A log that begins with the first entry needs no snapshot. */
+	if (h->st.first > 1 && (oldest == NULL || oldest->file.index >= needs))
+		lack.copy_before =
+		    oldest != NULL ? oldest->file.index + 1 : h->st.first;
+	return lack;
+}
+
+/*
+ * Return true if the state is as new as the leader's.  An older state can need
+ * entries that all servers have rightly deleted.
+ */
+static bool
+has_caught_up(const struct host *h)
+{
+	return h->st.role == RAFT_LEADER
+		   ? h->st.ready && h->applied == h->st.commit
+		   : h->st.told != 0 && h->applied == h->st.told;
+}
+
+static void
+set_damaged(struct host *h, bool is_damaged)
+{
+	struct retained *k = &h->retained;
+
+	if (is_damaged == k->is_damaged)
+		return;
+	k->is_damaged = is_damaged;
+	host_log(h, is_damaged ? HOST_ERROR : HOST_INFO,
+	    "event=%s group=%u first=%llu needs=%llu",
+	    !is_damaged	      ? "complete"
+	    : k->lack.records ? "records_missing"
+			      : "base_missing",
+	    h->group_id, (unsigned long long)h->st.first,
+	    (unsigned long long)k->needs);
+}
+
+void
+retain_check(struct host *h)
+{
+	struct retained *k = &h->retained;
+
+	/* The search for the first needed entry visits all partitions. */
+	k->needs = h->ops->log->needs(h->fsm);
+	k->next_ns = h->now.mono_ns + h->opt.heartbeat_ns;
+	k->lack = find_lack(h, k->needs);
+	set_damaged(
+	    h, k->lack.copy_before != 0 && (k->is_damaged || has_caught_up(h)));
+}
+
+/* Check again while something is missing, and after the loss of a snapshot. */
+static void
+watch_lack(struct host *h)
+{
+	const struct retained *k = &h->retained;
+
+	if (h->now.mono_ns < k->next_ns ||
+	    (k->lack.copy_before == 0 &&
+		find_lack(h, k->needs).copy_before == 0))
+		return;
+	retain_check(h);
+	if (find_oldest(h) == NULL && h->now.mono_ns >= h->snap->retry_ns)
+		h->snap->requested = true;
+}
+
+struct segment_numbers {
+	uint64_t low, high, count;
+};
+
+static int
+count_segment(void *arg, const char *name)
+{
+	struct segment_numbers *n = arg;
+	uint64_t number;
+
+	if (!segment_name_parse(name, &number))
+		return 0;
+	if (n->count++ == 0 || number < n->low)
+		n->low = number;
+	if (number > n->high)
+		n->high = number;
+	return 0;
+}
+
+bool
+retain_lacks_segments(const struct host *h)
+{
+	struct archive_view view = {.under = *h->disk, .last = UINT64_MAX};
+	struct disk all = archive_view_disk(&view);
+	struct segment_numbers n = {0};
+	uint64_t first = 0;
+
+	if (all.ops->list(all.ctx, "wal", count_segment, &n) < 0 ||
+	    n.count <= n.high - n.low)
+		return true;
+	return n.low > 1 &&
+	       (archive_view_first(&view, h->group_id, n.low, &first) < 0 ||
+		   first > h->st.first);
+}
+
 /* ---- the base ---------------------------------------------------------- */
 
 /*
@@ -176,6 +308,7 @@ retain_turn(struct host *h)
 	    .type = RAFT_EV_SNAPSHOT_SAVED, .now = {h->now.mono_ns}};
 	const struct snap_held *held;
 
+	watch_lack(h);
 	/* Delete no record before its copy is on this server's disk. */
 	if (h->now.mono_ns - s->base_check_ns < RETAIN_CHECK_NS ||
 	    collect_last_copy(h->fsm) > h->st.durable)
@@ -228,9 +361,17 @@ retain_cut(struct host *h, uint64_t index)
 }
 
 void
+retain_expect_snapshot(struct host *h, uint64_t index)
+{
+	h->retained.lack =
+	    (struct replica_lack){.records = true, .copy_before = index + 1};
+}
+
+void
 retain_set_snapshot(struct host *h, const struct snap_meta *m)
 {
 	h->log_from = m->index;
+	h->retained.is_damaged = false;
 	save_base(h, m->index, m->term);
 	if (!h->broken)
 		drop_archived(h);
@@ -266,18 +407,27 @@ retain_needs_all(const struct host *h, unsigned *i)
 	return false;
 }
 
-const struct snap_held *
-retain_find_base(const struct host *h)
-{
-	const struct snapshots *s = h->snap;
-
-	for (unsigned i = s->count; i > 0; i--)
-		if (s->held[i - 1].file.index + 1 >= h->st.first)
-			return &s->held[i - 1];
-	return NULL;
-}
-
 /* ---- reading ----------------------------------------------------------- */
+
+uint64_t
+retain_term_at(const struct host *h, uint64_t index)
+{
+	const struct fsm_term *term;
+	uint32_t low = 0, high;
+
+	if (!retains(h) || index >= h->st.first)
+		return raft_term_at(h->raft, index);
+	high = h->ops->log->terms(h->fsm, &term);
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (term[mid].first <= index)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low > 0 ? term[low - 1].term : 0;
+}
 
 int
 host_log_terms(const struct host *h, struct rebuild_options *o)

@@ -16,6 +16,13 @@
  * before that snapshot.  Snapshots of a stream group are small, so the server
  * keeps several snapshots, spread across the log, as future bases.  The new
  * base is saved before files are deleted.
+ *
+ * A replica is complete if it has all entries that its state needs, and a
+ * snapshot before the first of them.  Only such a snapshot may be sent or
+ * saved.  A replica that lacks either reports an index (replica_report.h), and
+ * the leader copies all records before that index to the end of the log
+ * (copy_forward.h).  The state then needs only entries after a snapshot that
+ * the replica has.  This repair only appends to the log.
  */
 #ifndef RAFTD_HOST_LOG_RETAIN_LOG_H
 #define RAFTD_HOST_LOG_RETAIN_LOG_H
@@ -36,8 +43,20 @@ int retain_init_core(struct host *, bool reset, struct raft_boot *,
     struct raft_run **runs, struct errtext *);
 /* Make wal/ begin after the snapshot at this index. */
 void retain_cut(struct host *, uint64_t index);
+/*
+ * Count the old records as missing until the next retain_check().  Call this
+ * before the core confirms a snapshot to the leader.
+ */
+void retain_expect_snapshot(struct host *, uint64_t index);
 /* Record that a snapshot from the leader has replaced the log. */
 void retain_set_snapshot(struct host *, const struct snap_meta *);
+/* Update h->retained.  Call this whenever the state was loaded or replaced. */
+void retain_check(struct host *);
+/*
+ * Return true if files of the archive may be missing.  This reads only their
+ * names and the oldest one.  Call it before storage starts.
+ */
+bool retain_lacks_segments(const struct host *);
 void retain_turn(struct host *);
 void retain_drop_done(struct host *, const struct job *);
 /*
@@ -47,9 +66,12 @@ void retain_drop_done(struct host *, const struct job *);
 bool retain_needs_all(const struct host *, unsigned *i);
 /*
  * Return the snapshot to send when a peer needs entries that this server has
- * deleted.  Return NULL if there is no suitable snapshot.
+ * deleted.  Return NULL if the state needs an entry that precedes the end of
+ * every snapshot.
  */
 const struct snap_held *retain_find_base(const struct host *);
+/* Return the term of an entry, even before the base, or 0 if it is unknown. */
+uint64_t retain_term_at(const struct host *, uint64_t index);
 /* Make a JOB_READ use the archive if wal/ no longer has the entries. */
 void retain_set_source(const struct host *, struct job *);
 

@@ -1,7 +1,8 @@
 /*
- * choose_leader.c - transfer leadership on request, or to a member with a
- * higher priority.
+ * choose_leader.c - transfer leadership on request, to a member with a higher
+ * priority, or to a member that can send a snapshot.
  */
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/host_internal.h"
 
 #define ULL(n) ((unsigned long long)(n))
@@ -28,7 +29,8 @@ find_best_voter(struct host *h, bool any)
 
 		if (id == h->opt.id ||
 		    (e->config.member[i].voter & RAFT_VOTER_NEW) == 0 ||
-		    host_disk_is_full(h, id) || !members_caught_up(h, id))
+		    host_disk_is_full(h, id) || !members_caught_up(h, id) ||
+		    replica_lack_of(h, id).copy_before != 0)
 			continue;
 		if (priority > best ||
 		    (any &&
@@ -145,6 +147,22 @@ is_too_slow(const struct host *h, uint64_t id)
 	return p != NULL && p->rtt_ns + 2 * p->write_ns > h->opt.election_ns;
 }
 
+/* Return true if a member waits for a base that this leader does not have. */
+static bool
+blocks_member(const struct host *h)
+{
+	struct raft_peer_status ps;
+
+	if (replica_lack_of(h, h->opt.id).copy_before == 0)
+		return false;
+	for (uint32_t i = 0; i < h->st.config.count; i++)
+		if (raft_peer_status(h->raft, h->st.config.member[i].id, &ps) ==
+			0 &&
+		    ps.state == RAFT_SNAPSHOTTING)
+			return true;
+	return false;
+}
+
 void
 transfer_turn(struct host *h)
 {
@@ -165,7 +183,7 @@ transfer_turn(struct host *h)
 	    h->now.mono_ns - h->transfer.preferred_ns < every)
 		return;
 	h->transfer.preferred_ns = h->now.mono_ns;
-	to = find_best_voter(h, false);
+	to = find_best_voter(h, blocks_member(h));
 	if (to == RAFT_NONE)
 		return;
 	if (is_too_slow(h, to)) {

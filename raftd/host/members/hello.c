@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/host_internal.h"
 #include "raftd/host/message.h"
 #include "raftd/host/message_checksum.h"
@@ -257,6 +258,7 @@ host_hello_check(
 		return why;
 	data_loss_update_peer(h, p, hello);
 	level_read_hello(p, hello);
+	replica_read_hello(p, hello);
 	p->nonce = hello->nonce;
 	p->heard_ns = now.mono_ns;
 	memcpy(p->client, hello->client, sizeof(p->client));

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/host_internal.h"
 
 #define ULL(n) ((unsigned long long)(n))
@@ -129,6 +130,51 @@ unreachable_status(const struct host *h)
 	return is_new ? WIRE_BUSY : WIRE_CONDITION;
 }
 
+static const char *
+describe_obstacle(const struct host *h, uint64_t id)
+{
+	if (!members_is_reachable(h, id))
+		return " and cannot be reached";
+	return replica_lack_of(h, id).records ? " and lacks old records" : "";
+}
+
+/* Return true if the change removes a member that may have all records. */
+static bool
+removes_records(const struct host *h, const struct config_entry *target)
+{
+	const struct raft_config *now = &group_config(h)->config;
+
+	for (uint32_t i = 0; i < now->count; i++)
+		if (config_find_member(target, now->member[i].id) < 0 &&
+		    !replica_lack_of(h, now->member[i].id).records)
+			return true;
+	return false;
+}
+
+/* Check that a majority of the remaining voters has all records. */
+static enum wire_status
+check_records(
+    const struct host *h, const struct half *after, struct wire_error *err)
+{
+	uint64_t lacking = RAFT_NONE;
+	unsigned complete = 0;
+
+	for (unsigned i = 0; i < after->count; i++) {
+		if (replica_lack_of(h, after->id[i]).records)
+			lacking = after->id[i];
+		else
+			complete += members_is_reachable(h, after->id[i]);
+	}
+	if (lacking == RAFT_NONE || complete >= after->quorum)
+		return WIRE_OK;
+	err->status = WIRE_CONDITION;
+	(void)snprintf(err->message, sizeof(err->message),
+	    "unsafe: member %llu lacks records, so only %u of the %u remaining "
+	    "voters would have all of them",
+	    ULL(lacking), complete, after->count);
+	return err->status;
+}
+
 /*
  * Check that the change is safe.  New voters must have caught up, so that they
  * can use their votes immediately.
@@ -143,6 +189,9 @@ quorums_check(struct host *h, const struct change *c,
 
 	count_voters(h, now, &before);
 	count_voters(h, target, &after);
+	if (removes_records(h, target) &&
+	    check_records(h, &after, err) != WIRE_OK)
+		return err->status;
 	if (same_voter_ids(&before, &after))
 		return WIRE_OK;
 	for (unsigned i = 0; i < after.count; i++) {
@@ -158,9 +207,7 @@ quorums_check(struct host *h, const struct change *c,
 			    "unsafe: member %llu has not caught up: it is "
 			    "%llu entries behind%s",
 			    ULL(after.id[i]), ULL(members_lag(h, after.id[i])),
-			    members_is_reachable(h, after.id[i])
-				? ""
-				: " and cannot be reached");
+			    describe_obstacle(h, after.id[i]));
 			return err->status;
 		}
 	}

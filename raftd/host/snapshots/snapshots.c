@@ -810,6 +810,19 @@ snapshot_take_and_cut(struct host *h)
 	s->requested = s->cut_requested = true;
 }
 
+/*
+ * Forget snapshot i, and take a new one.  At startup the server needs a
+ * snapshot that contains all entries before the beginning of the log.
+ */
+static void
+replace_snapshot(struct snapshots *s, unsigned i)
+{
+	s->count--;
+	memmove(
+	    s->held + i, s->held + i + 1, (s->count - i) * sizeof(s->held[0]));
+	s->requested = true;
+}
+
 void
 snapshot_replace_damaged(struct host *h, const char *path)
 {
@@ -822,14 +835,17 @@ snapshot_replace_damaged(struct host *h, const char *path)
 		    "event=snapshot_damaged group=%u file=%s", h->group_id,
 		    path);
 		snapshot_quarantine(h, &s->held[i].file);
-		s->count--;
-		memmove(s->held + i, s->held + i + 1,
-		    (s->count - i) * sizeof(s->held[0]));
-		/* Take a new snapshot, because at startup the server needs one
-		 * that contains all entries before the beginning of the log. */
-		s->requested = true;
+		replace_snapshot(s, i);
 		return;
 	}
+}
+
+void
+snapshot_replace_lost(struct host *h, unsigned i)
+{
+	host_log(h, HOST_ERROR, "event=snapshot_lost group=%u file=%s",
+	    h->group_id, h->snap->held[i].file.path);
+	replace_snapshot(h->snap, i);
 }
 
 /* ---- installing -------------------------------------------------------- */
@@ -915,6 +931,8 @@ snapshot_install(struct host *h, struct snap_state *into)
 	ev.u.snapshot.term = into->meta.term;
 	ev.u.snapshot.config_index = into->meta.config_index;
 	ev.u.snapshot.config = into->config.config;
+	if (retains(h))
+		retain_expect_snapshot(h, into->meta.index);
 	installed = core_install_snapshot(h, &ev);
 	host_log(h, HOST_INFO,
 	    "event=snapshot_install group=%u index=%llu term=%llu used=%d",
@@ -922,5 +940,7 @@ snapshot_install(struct host *h, struct snap_state *into)
 	    (unsigned long long)into->meta.term, installed);
 	if (installed)
 		replace_state(h, into);
+	if (retains(h))
+		retain_check(h);
 	return installed;
 }

@@ -40,6 +40,8 @@ void snapshot_put_state(struct host *, struct mp_buf *);
 void snapshot_take_and_cut(struct host *);
 /* Move a damaged snapshot to quarantine/, and take a new one. */
 void snapshot_replace_damaged(struct host *, const char *path);
+/* Forget the snapshot at position i, whose file is gone, and take a new one. */
+void snapshot_replace_lost(struct host *, unsigned i);
 /*
  * Add a file to the list of kept snapshots, which is sorted newest first.  If
  * there are too many, delete the oldest one.

@@ -339,7 +339,12 @@ scrub_check(struct disk *disk, uint32_t group, struct scrub_limit *l,
 	memset(out, 0, sizeof(*out));
 	l->bytes = 0;
 	l->begun_ns = boot_ns();
-	out->is_part = l->from != 0 || l->segment != 0;
+	out->is_snapshots_only = l->snapshots_only;
+	out->is_part = l->from != 0 || l->segment != 0 || l->snapshots_only;
+	if (l->snapshots_only) {
+		out->error = check_snapshots(&slow, group, l, out);
+		return;
+	}
 	if (!out->is_part)
 		out->error = check_live_log(&slow, l, out);
 	if (out->error == 0 && identity_read(disk, &id, NULL) == 0 &&
@@ -373,6 +378,7 @@ struct scrub {
 	bool stop, fresh;
 	struct scrub_result result;
 	uint64_t check_from, check_to; /* entries to check now, or 0 */
+	bool check_snapshots;	       /* check the snapshots now */
 	enum want want;
 	bool asked; /* the event thread has seen `want` */
 	uint64_t from, to;
@@ -481,6 +487,17 @@ scrub_check_entries(struct scrub *s, uint64_t from, uint64_t to)
 	pthread_mutex_unlock(&s->lock);
 }
 
+void
+scrub_check_snapshots(struct scrub *s)
+{
+	if (s == NULL)
+		return;
+	pthread_mutex_lock(&s->lock);
+	s->check_snapshots = true;
+	pthread_cond_signal(&s->change);
+	pthread_mutex_unlock(&s->lock);
+}
+
 static void
 wake_cb(void *ctx)
 {
@@ -516,7 +533,8 @@ wait_for_check(struct scrub *s, uint64_t due_ns)
 	struct timespec ts = disk_thread_deadline(left);
 	int error = 0;
 
-	while (!s->stop && s->check_from == 0 && error != ETIMEDOUT)
+	while (!s->stop && s->check_from == 0 && !s->check_snapshots &&
+	       error != ETIMEDOUT)
 		error = due_ns == NEVER
 			    ? pthread_cond_wait(&s->change, &s->lock)
 			    : pthread_cond_timedwait(&s->change, &s->lock, &ts);
@@ -553,6 +571,10 @@ thread_main(void *arg)
 		wait_for_check(s, retry < next ? retry : next);
 		if (s->stop)
 			break;
+		s->limit.snapshots_only =
+		    s->check_snapshots && s->check_from == 0;
+		if (s->limit.snapshots_only)
+			s->check_snapshots = false;
 		s->limit.from = s->check_from;
 		s->limit.to = s->check_to;
 		s->limit.segment =
@@ -560,7 +582,8 @@ thread_main(void *arg)
 		s->check_from = s->check_to = 0;
 		pthread_mutex_unlock(&s->lock);
 		scrub_check(&s->worker.disk, s->group, &s->limit, &r);
-		retry = schedule_retry(s, &r);
+		if (!r.is_snapshots_only)
+			retry = schedule_retry(s, &r);
 		if (!r.is_part && s->interval_ns > 0)
 			next = boot_ns() + s->interval_ns;
 		pthread_mutex_lock(&s->lock);

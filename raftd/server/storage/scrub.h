@@ -55,6 +55,8 @@ void scrub_put_entries(
  * this if some of the entries could not be read.
  */
 void scrub_check_entries(struct scrub *, uint64_t from, uint64_t to);
+/* Check the snapshots as soon as no other check is running. */
+void scrub_check_snapshots(struct scrub *);
 
 /*
  * Parameters of one check.  Both the scrub thread and the tests use this
@@ -74,6 +76,7 @@ struct scrub_limit {
 	 * [from..to].  If `segment` is not 0, check only the archived segment
 	 * with this number and its neighbours. */
 	uint64_t from, to, segment;
+	bool snapshots_only; /* check no segment at all */
 };
 void scrub_check(
     struct disk *, uint32_t group, struct scrub_limit *, struct scrub_result *);

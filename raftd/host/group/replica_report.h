@@ -1,0 +1,25 @@
+/*
+ * replica_report.h - tell the other members of a stream group what this replica
+ * lacks, and remember what they lack.
+ *
+ * retain_log.h decides what a replica lacks.  A report precedes the next Raft
+ * message to a peer, so the leader never learns that a follower has caught up
+ * before it learns that the follower lacks records.  Releases before feature
+ * level 11 neither send nor get reports, and count as complete.
+ */
+#ifndef RAFTD_HOST_GROUP_REPLICA_REPORT_H
+#define RAFTD_HOST_GROUP_REPLICA_REPORT_H
+
+#include "raftd/host/host_state.h"
+
+/* Send a report to a peer if one is due.  This overwrites h->wire. */
+void replica_report_to(struct host *, uint64_t peer);
+/* Handle the report of a peer.  Return 0 or -EPROTO. */
+int replica_handle_report(struct host *, struct peer *, const struct frame *);
+void replica_read_hello(struct peer *, const struct host_hello *);
+/* Return what a member lacks, according to its last report. */
+struct replica_lack replica_lack_of(const struct host *, uint64_t id);
+/* Return the highest value of copy_before among all members. */
+uint64_t replica_copy_goal(const struct host *);
+
+#endif

@@ -1,0 +1,289 @@
+/*
+ * test_retain_log.c - a stream replica notices that it lacks its base or old
+ * records, and the leader repairs that.
+ */
+#include "raftd/host/group/replica_report.h"
+#include "raftd/host/health.h"
+#include "raftd/host/log/retain_log.h"
+#include "tests/common/suite.h"
+#include "tests/unit/host/requesthelp.h"
+
+#define RECORDS 60
+
+static uint32_t level;
+static bool takes_snapshots;
+static char events[1 << 16];
+
+static void
+store_event(void *ctx, enum host_log_level severity, const char *fields)
+{
+	const size_t len = strlen(events);
+
+	(void)ctx, (void)severity;
+	(void)snprintf(events + len, sizeof(events) - len, "%s\n", fields);
+}
+
+static void
+pass_seconds(int seconds)
+{
+	for (int i = 0; i < 10 * seconds; i++)
+		turn(&server);
+}
+
+static void
+open_group(void)
+{
+	struct host_options o = server_options("peer:1", 1);
+	struct errtext et = {""};
+
+	o.level_max = level;
+	o.streams = true;
+	o.snapshot_entries = takes_snapshots ? 10 : 0;
+	o.wal_segment_size = 256 * 1024; /* too large for other copies */
+	o.cache_bytes_max = 4096;
+	ck_assert_msg(
+	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
+	server.host->env.log = store_event;
+	events[0] = '\0';
+}
+
+/* Free the beginning of the log.  Several snapshots then follow the base. */
+static void
+start_at(uint32_t first_level)
+{
+	mem = mem_new();
+	level = first_level;
+	takes_snapshots = true;
+	open_group();
+	ck_assert(becomes_leader(&server));
+	pass_seconds(1);
+	for (int i = 0; i < 15; i++)
+		must(&anyone, "append", "[`scratch`,[`x`]]");
+	for (int i = 0; i < RECORDS; i++)
+		must(&anyone, "append",
+		    format("[`orders`,[`order %d.%900s`]]", i, ""));
+	must(&anyone, "stream.delete", "[`scratch`]");
+	pass_seconds(6);
+	ck_assert_uint_gt(server.host->st.first, 1);
+	ck_assert_uint_gt(server.host->snap->count, 4);
+}
+
+static const struct snap_held *
+get_base(void)
+{
+	const struct snap_held *base = retain_find_base(server.host);
+
+	ck_assert_ptr_nonnull(base);
+	return base;
+}
+
+static void
+delete_base(void)
+{
+	ck_assert_int_eq(
+	    server.disk.ops->unlink(server.disk.ctx, get_base()->file.path), 0);
+}
+
+/* Leave the directory as if the leader had sent the second snapshot. */
+static void
+lose_records(void)
+{
+	struct identity id = server.host->identity;
+
+	id.kept = get_base()[-1].file.index;
+	id.kept_term = get_base()[-1].file.term;
+	ck_assert_int_eq(identity_write(&server.disk, &id, NULL), 0);
+}
+
+static void
+restart(void)
+{
+	server_close(&server);
+	open_group();
+}
+
+static bool
+has_problem(const char *text)
+{
+	struct host_health health;
+
+	host_health(server.host, &health);
+	for (unsigned i = 0; i < health.problems; i++)
+		if (strstr(health.problem[i], text) != NULL)
+			return true;
+	return false;
+}
+
+static void
+check_complete(void)
+{
+	ck_assert(!has_problem("damaged"));
+	ck_assert(members_in_sync(server.host, 1));
+	must(&anyone, "backup.hold", "[]");
+	for (int i = 0; i < RECORDS; i++) {
+		must(&anyone, "stream.read", format("[`orders`,0,%d]", i));
+		ck_assert(last_reply_has(format("order %d.", i)));
+	}
+}
+
+START_TEST(test_intact_replica_reports_and_copies_nothing)
+{
+	start_at(FSM_LEVEL_COPIES);
+	restart();
+	pass_seconds(10);
+	ck_assert_ptr_null(strstr(events, "_missing"));
+	ck_assert_ptr_null(strstr(events, "event=copy"));
+	check_complete();
+}
+END_TEST
+
+START_TEST(test_later_snapshot_does_not_replace_the_base)
+{
+	start_at(FSM_LEVEL_COPIES - 1);
+	delete_base();
+	restart();
+	pass_seconds(10);
+	ck_assert_ptr_null(retain_find_base(server.host));
+	ck_assert(has_problem("the oldest snapshot is missing"));
+	ck_assert_ptr_nonnull(strstr(events, "event=base_missing"));
+	ck_assert(members_in_sync(server.host, 1));
+}
+END_TEST
+
+START_TEST(test_only_server_repairs_its_base)
+{
+	start_at(FSM_LEVEL_COPIES);
+	delete_base();
+	takes_snapshots = _i == 0;
+	restart();
+	pass_seconds(10);
+	ck_assert_ptr_nonnull(strstr(events, "event=complete"));
+	check_complete();
+}
+END_TEST
+
+START_TEST(test_scrub_notices_a_deleted_base)
+{
+	const struct scrub_result result = {
+	    .is_part = _i == 1, .is_snapshots_only = _i == 1};
+	uint64_t index;
+
+	start_at(FSM_LEVEL_COPIES);
+	index = get_base()->file.index;
+	delete_base();
+	host_scrubbed(server.host, &result);
+	pass_seconds(10);
+	ck_assert_uint_gt(get_base()->file.index, index);
+	check_complete();
+}
+END_TEST
+
+START_TEST(test_repair_waits_for_disk_space)
+{
+	start_at(FSM_LEVEL_COPIES);
+	delete_base();
+	restart();
+	host_set_space(server.host, 1500, 1);
+	pass_seconds(5);
+	ck_assert_ptr_nonnull(strstr(events, "event=copy_failed"));
+	ck_assert_ptr_null(strstr(events, "event=copy "));
+	host_set_space(server.host, 1u << 30, 1);
+	pass_seconds(15);
+	check_complete();
+}
+END_TEST
+
+START_TEST(test_replica_without_old_records_is_not_in_sync)
+{
+	struct host_health health;
+
+	start_at(FSM_LEVEL_COPIES);
+	lose_records();
+	restart();
+	ck_assert(replica_lack_of(server.host, 1).records);
+	pass_seconds(10);
+	host_health(server.host, &health);
+	ck_assert(health.ready && !health.in_sync);
+	ck_assert(!members_in_sync(server.host, 1));
+	ck_assert(!members_caught_up(server.host, 1));
+	ck_assert(has_problem("old records are missing"));
+	ck_assert_ptr_nonnull(strstr(events, "event=records_missing"));
+	/* No server has the records, so the operator gives them up. */
+	must(&anyone, "stream.delete", "[`orders`]");
+	pass_seconds(1);
+	ck_assert(members_in_sync(server.host, 1));
+	ck_assert(!has_problem("damaged"));
+}
+END_TEST
+
+START_TEST(test_replica_with_a_damaged_archive_is_not_in_sync)
+{
+	struct scrub_result result = {.old = {.left = 1}};
+
+	start_at(FSM_LEVEL_COPIES);
+	result.old.problem.problem = "missing";
+	host_scrubbed(server.host, &result);
+	ck_assert(!members_in_sync(server.host, 1));
+	host_scrubbed(server.host, &(struct scrub_result){0});
+	ck_assert(members_in_sync(server.host, 1));
+}
+END_TEST
+
+/* Delete the oldest archived segment, or the one after it. */
+START_TEST(test_start_notices_a_deleted_segment)
+{
+	const char *path = NULL;
+
+	start_at(FSM_LEVEL_COPIES - 1);
+	for (int i = 0; i < 300; i++)
+		must(&anyone, "append", "[`orders`,[`x`]]");
+	restart();
+	pass_seconds(1);
+	ck_assert(!has_problem("damaged"));
+	for (int number = 1, left = _i + 1; left > 0; number++) {
+		ck_assert_int_lt(number, 20);
+		path = format("archive/wal/%016x.wal", number);
+		left -= mem_find(mem, path) != NULL;
+	}
+	ck_assert_int_eq(server.disk.ops->unlink(server.disk.ctx, path), 0);
+	restart();
+	pass_seconds(1);
+	ck_assert(has_problem("damaged"));
+	ck_assert(!members_in_sync(server.host, 1));
+}
+END_TEST
+
+START_TEST(test_terms_before_the_base_are_known)
+{
+	uint64_t first, term;
+
+	start_at(FSM_LEVEL_COPIES);
+	first = server.host->st.first;
+	term = raft_term_at(server.host->raft, first);
+	ck_assert_uint_eq(raft_term_at(server.host->raft, first - 2), 0);
+	ck_assert_uint_eq(retain_term_at(server.host, first - 2), term);
+	ck_assert_uint_eq(retain_term_at(server.host, 2), term);
+	ck_assert_uint_eq(retain_term_at(server.host, 1), 1);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("retain_log");
+	TCase *t = tcase_create("completeness");
+
+	tcase_add_checked_fixture(t, NULL, stop_server);
+	tcase_set_timeout(t, 120);
+	tcase_add_test(t, test_intact_replica_reports_and_copies_nothing);
+	tcase_add_test(t, test_later_snapshot_does_not_replace_the_base);
+	tcase_add_loop_test(t, test_only_server_repairs_its_base, 0, 2);
+	tcase_add_loop_test(t, test_scrub_notices_a_deleted_base, 0, 2);
+	tcase_add_test(t, test_repair_waits_for_disk_space);
+	tcase_add_test(t, test_replica_without_old_records_is_not_in_sync);
+	tcase_add_test(t, test_replica_with_a_damaged_archive_is_not_in_sync);
+	tcase_add_loop_test(t, test_start_notices_a_deleted_segment, 0, 2);
+	tcase_add_test(t, test_terms_before_the_base_are_known);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
