@@ -415,7 +415,7 @@ void host_check_space(struct host *, uint64_t free_bytes, uint64_t disk_bytes);
 /* ---- damage on disk ----------------------------------------------------- */
 
 /* Results of a scrub, which reads the whole data directory. */
-#define SCRUB_SNAPSHOTS_MAX 4 /* damaged snapshots to report */
+#define SCRUB_SNAPSHOTS_MAX 16 /* all that a server can have */
 
 /*
  * Results for the archived segments of a stream group.  These segments are kept

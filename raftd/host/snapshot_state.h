@@ -5,12 +5,16 @@
 #ifndef RAFTD_HOST_SNAPSHOT_STATE_H
 #define RAFTD_HOST_SNAPSHOT_STATE_H
 
+#include <assert.h>
+
 #include "raftd/host/host_internal.h"
 #include "raftwal/snapshot/snapshot.h"
 
 #define SNAP_KEEP 2 /* snapshots to keep */
 /* maximum number of kept snapshots, including those being sent */
 #define SNAP_HELD_MAX 16
+static_assert(SCRUB_SNAPSHOTS_MAX >= SNAP_HELD_MAX,
+    "the scrub must check every snapshot");
 /* snapshots to keep in a stream group, see retain_log.h */
 #define SNAP_RETAINED_MAX 12
 #define SNAP_SENDS_MAX 2 /* peers that get a snapshot at the same time */

@@ -164,6 +164,23 @@ START_TEST(test_snapshot_deleted_during_the_scrub_is_not_damage)
 }
 END_TEST
 
+START_TEST(test_oldest_of_many_snapshots_is_checked)
+{
+	struct snap_meta meta = {.group = 1, .term = 1};
+
+	for (meta.index = 1; meta.index <= 16; meta.index++)
+		ck_assert_int_eq(
+		    snap_save(&disk, &meta, 0, fill, NULL, NULL), 0);
+	flip("snap/1-1-1.snap", 60);
+	flip("wal/0000000000000001.wal", 4096 + 600);
+	limit.snapshots_only = _i == 1;
+	scrub_check(&disk, 1, &limit, &result);
+	ck_assert_uint_eq(result.snapshots, 1);
+	ck_assert_str_eq(result.snapshot[0], "snap/1-1-1.snap");
+	ck_assert(result.log_damaged == !limit.snapshots_only);
+}
+END_TEST
+
 static bool
 always(void *ctx)
 {
@@ -220,6 +237,7 @@ main(void)
 	tcase_add_test(t, test_intact_log_has_no_finding);
 	tcase_add_test(t, test_segment_is_read_once);
 	tcase_add_test(t, test_damage_is_found);
+	tcase_add_loop_test(t, test_oldest_of_many_snapshots_is_checked, 0, 2);
 	tcase_add_test(t, test_unfinished_write_is_not_damage);
 	tcase_add_test(t, test_snapshot_deleted_during_the_scrub_is_not_damage);
 	tcase_add_test(t, test_stop_ends_the_scrub_without_a_finding);
