@@ -3,7 +3,9 @@
 # its oldest snapshot, and a replica that lacks records gets them back.
 . "$(dirname "$0")/../../common/lib.sh"
 
-lab -n 3 -- --election 1s --snapshot-size 4M --wal-segment 64K --cache 64K
+# The repair must work while --min-insync refuses the writes of clients.
+lab -n 3 -- --election 1s --snapshot-size 4M --wal-segment 64K --cache 64K \
+    --min-insync 2
 on() { # ID COMMAND...
 	server=$1
 	shift
@@ -42,7 +44,8 @@ ok "both replicas free the beginning of their log" wait_for 60 has_freed
 snapshots_of() { # ID
 	printf '%s\n' "$RAFT_LAB/$1/groups/$number"/snap/*.snap |
 	    awk -F - -v first="$(on "$1" status -j | jq .first)" \
-		'$NF + 1 >= first { print $NF + 0, $0 }' | sort -n | cut -d ' ' -f 2-
+		'$NF + 1 >= first { print $NF + 0, $0 }' | sort -n |
+	    cut -d ' ' -f 2-
 }
 is_complete() { # ID
 	status_is "$1" '.disk == "ok" and .lacks_records == false' &&
