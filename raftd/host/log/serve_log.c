@@ -1,9 +1,11 @@
 /*
- * serve_log.c - send committed entries to clients, for `raftwal repair`.
+ * serve_log.c - send committed entries to clients, for `raftwal repair` and
+ * backups.
  */
 #include <errno.h>
 #include <string.h>
 
+#include "raftd/host/failed_read.h"
 #include "raftd/host/log/retain_log.h"
 
 #define LOG_READ_LEN (1u << 20) /* bytes of records per answer, soft limit */
@@ -76,6 +78,8 @@ serve_log_done(struct host *h, struct job *j)
 	/* The client may have disconnected. */
 	if (r != NULL && r->kind == REQUEST_LOG_READ) {
 		if (j->error < 0) {
+			failed_read_report(
+			    h, j, mp_span_eq(r->method, "backup.read"));
 			answer_error(h, r, WIRE_ABSENT,
 			    "the entries cannot be read: %s",
 			    strerror(-j->error));
