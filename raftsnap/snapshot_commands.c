@@ -1,5 +1,5 @@
 /*
- * snapshot_commands.c - the commands verify, info, ls, cat, export and diff.
+ * snapshot_commands.c - the commands info, ls, cat, export and diff.
  */
 #include "raftsnap/snapshot_commands.h"
 
@@ -133,62 +133,6 @@ take_operands(int *argc, char ***argv, int min, int max, const char **file)
 
 /* ---- commands ---------------------------------------------------------- */
 
-/*
- * Open the file `name`, and run the callback on the snapshot in it.  If the
- * file is a backup, run the callback on each snapshot.
- */
-static int
-each_group(const char *name, backup_each what)
-{
-	struct tool_input in;
-	struct snap_sum sum;
-	int status = snaptool_open_whole(name, &in);
-
-	if (status == TOOL_OK)
-		status = in.is_backup && snaptool.group == NULL
-			     ? backup_walk(&in, what, NULL)
-			     : what(NULL, &in, &sum);
-	snaptool_close(&in);
-	return status;
-}
-
-static int
-verify_stream(struct tool_input *in, struct snap_sum *sum, json_t *info)
-{
-	int status;
-
-	meter_begin(snaptool.command, 0);
-	status = stream_backup_verify(in, sum, info);
-	meter_end();
-	return status;
-}
-
-static int
-verify_snapshot(void *ctx, struct tool_input *in, struct snap_sum *sum)
-{
-	struct source s = {.state = 0};
-	int status;
-
-	(void)ctx;
-	if (backup_at_stream(in))
-		return verify_stream(in, sum, NULL);
-	status = source_begin(&s, in, false);
-	if (status == TOOL_OK)
-		status = source_finish(&s, sum);
-	source_end(&s);
-	return status;
-}
-
-int
-snapcmd_verify(int argc, char **argv)
-{
-	const char *file;
-
-	if (!take_operands(&argc, &argv, 0, 0, &file))
-		return TOOL_USAGE;
-	return each_group(file, verify_snapshot);
-}
-
 /* Print a JSON object for a terminal, one field per line. */
 static void
 print_lines(json_t *o)
@@ -254,8 +198,11 @@ static int
 print_stream_info(struct tool_input *in, struct snap_sum *sum)
 {
 	json_t *o = json_object();
-	int status = verify_stream(in, sum, o);
+	int status;
 
+	meter_begin(snaptool.command, 0);
+	status = stream_backup_verify(in, sum, o);
+	meter_end();
 	if (status == TOOL_OK)
 		print_object(o);
 	else
@@ -286,11 +233,20 @@ print_info(void *ctx, struct tool_input *in, struct snap_sum *sum)
 int
 snapcmd_info(int argc, char **argv)
 {
+	struct tool_input in;
+	struct snap_sum sum;
 	const char *file;
+	int status;
 
 	if (!take_operands(&argc, &argv, 0, 0, &file))
 		return TOOL_USAGE;
-	return each_group(file, print_info);
+	status = snaptool_open_whole(file, &in);
+	if (status == TOOL_OK)
+		status = in.is_backup && snaptool.group == NULL
+			     ? backup_walk(&in, print_info, NULL)
+			     : print_info(NULL, &in, &sum);
+	snaptool_close(&in);
+	return status;
 }
 
 /* Run the callback on each record of a snapshot. */
@@ -568,6 +524,11 @@ snapcmd_diff(int argc, char **argv)
 		    "select a group with --group\n");
 		status = TOOL_USAGE;
 	}
+	if (status == TOOL_OK && snaptool.group == NULL &&
+	    (s[0].own.is_backup || s[1].own.is_backup))
+		fprintf(stderr,
+		    "raftsnap: comparing only group 1 of the backup: "
+		    "select another group with --group\n");
 	if (status == TOOL_OK)
 		differ = differ_in_records(&s[0], &s[1]);
 	read_on = !ferror(stdout);

@@ -1,10 +1,9 @@
 /*
- * snapshot_commands.h - the commands verify, info, ls, cat, export and diff.
+ * snapshot_commands.h - the commands info, ls, cat, export and diff.
  */
 #ifndef RAFTSNAP_SNAPSHOT_COMMANDS_H
 #define RAFTSNAP_SNAPSHOT_COMMANDS_H
 
-int snapcmd_verify(int argc, char **argv);
 int snapcmd_info(int argc, char **argv);
 int snapcmd_ls(int argc, char **argv);
 int snapcmd_cat(int argc, char **argv);

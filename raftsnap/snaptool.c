@@ -24,6 +24,7 @@
 #include "raftsnap/save/save.h"
 #include "raftsnap/snapshot_commands.h"
 #include "raftsnap/state/earlier_state.h"
+#include "raftsnap/verify.h"
 
 #define TIMEOUT_MS 10000
 
@@ -33,7 +34,7 @@ static const struct command {
 } commands[] = {
     {"save", "[FILE|-] FILE|-", "verify a snapshot and copy it to a file",
 	snapcmd_save},
-    {"verify", "FILE|-", "verify a snapshot", snapcmd_verify},
+    {"verify", "FILE|-", "check that a file can be restored", snapcmd_verify},
     {"info", "FILE|-", "verify and describe a snapshot", snapcmd_info},
     {"ls", "FILE|- [PREFIX]", "list the keys", snapcmd_ls},
     {"cat", "FILE|- KEY", "print the value of a key", snapcmd_cat},
@@ -58,8 +59,8 @@ static const struct program_option options[] = {
     {"at", 0, "MOMENT", "with --dir: read the state as it was at MOMENT"},
     {"newest", 0, NULL, "use the server's newest existing snapshot"},
     {"timeout", 't', "TIME", "timeout for each server response; default 10s"},
-    {"member", 'm', "ID=ADDR",
-	"with restore: add this member to the new cluster"},
+    {"member", 'm', "ID=ADDR,...",
+	"with restore: the members of the new cluster"},
     {"id", 'n', "ID", "with restore: create only this member's directory"},
     {"cluster", 0, "NAME", "with restore: derive the new cluster ID from NAME"},
     {"start", 0, "MOMENT", "with restore: treat MOMENT as the current time"},
@@ -182,7 +183,8 @@ check_option(int i)
 			   ? -1
 			   : bad_value("group", optarg);
 	case ADVANCE:
-		return units_u64(optarg, &snaptool.advance) < 0
+		return units_u64(optarg, &snaptool.advance) < 0 ||
+			       snaptool.advance == ADVANCE_BY_TIME
 			   ? bad_value("advance", optarg)
 			   : -1;
 	case AT:

@@ -17,6 +17,8 @@
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/server_snapshot.h"
 
+#define STREAM_STATE "raftst" /* start of a stream group's state: raftsnap(5) */
+
 void
 snaptool_close(struct tool_input *in)
 {
@@ -139,7 +141,19 @@ snaptool_reader(
 		    "the backup entry for group %u contains a snapshot of "
 		    "another group",
 		    in->entry.group);
+	if (error == 0 && in->entry.part == BACKUP_SNAPSHOT &&
+	    snaptool_is_stream_state(*r))
+		error = errtext(et, -EINVAL,
+		    "the snapshot of a stream group contains neither records "
+		    "nor keys, and cannot be restored: use 'raftsnap save "
+		    "--streams', or stop the server and copy its directory");
 	return error;
+}
+
+bool
+snaptool_is_stream_state(struct snap_reader *r)
+{
+	return snap_state_begins_with(r, STREAM_STATE);
 }
 
 int

@@ -44,9 +44,12 @@ int snaptool_make_seekable(struct tool_input *);
 int64_t snaptool_get(void *input, void *, size_t);
 /*
  * Create a reader for this snapshot, and read its header.  Return 0 or -errno.
+ * -EINVAL means a stream group, or its snapshot without the log.
  */
 int snaptool_reader(
     struct tool_input *, struct snap_reader **, struct errtext *);
+/* Return true if a new reader has the state of a stream group. */
+bool snaptool_is_stream_state(struct snap_reader *);
 /* Read the bytes after `head`, without a copy or a retry. */
 int64_t snaptool_get_source(struct tool_input *, void *, size_t);
 /* Read the next bytes of the file, including the headers of a backup. */

@@ -20,8 +20,9 @@ int directories_check(const char *dir);
 /*
  * The data directories of the new members.  If `below` is set, each member gets
  * the directory `dir`/ID.  Otherwise there is only one member, and its
- * directory is `dir`.  Either all directories are created or none.  Each
- * function returns an exit status, and prints the error if it fails.
+ * directory is `dir`.  Either all directories are created or none.  If `count`
+ * is 0, nothing is written.  Each function returns an exit status, and prints
+ * the error if it fails.
  */
 struct new_directories;
 int directories_open(const char *dir, const uint64_t *ids, unsigned count,

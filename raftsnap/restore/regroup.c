@@ -122,7 +122,8 @@ regroup_rewrite(struct fsm *f, const struct registry_group *g)
  * the same name.
  */
 static int
-mark_group_lost(struct fsm *f, struct registry_group *g)
+mark_group_lost(
+    struct fsm *f, struct registry_group *g, regroup_lost_cb *lost_cb)
 {
 	int error;
 
@@ -130,13 +131,8 @@ mark_group_lost(struct fsm *f, struct registry_group *g)
 		(void)snprintf(g->member[i].address,
 		    sizeof(g->member[i].address), "%s", NO_ADDRESS);
 	error = regroup_rewrite(f, g);
-	if (error == 0)
-		fprintf(stderr,
-		    "raftsnap: group '%s' is not in this snapshot and has no "
-		    "data in the new cluster: delete the group with 'raftctl "
-		    "group rm %s', then create it again with 'raftctl group "
-		    "add'\n",
-		    g->name, g->name);
+	if (error == 0 && lost_cb != NULL)
+		lost_cb(g->name);
 	return error == -ENOENT ? 0 : error;
 }
 
@@ -150,8 +146,8 @@ contains_group(uint32_t group, const uint32_t *restored, unsigned count)
 }
 
 int
-regroup_mark_lost(
-    struct fsm *f, const uint32_t *restored, unsigned count, unsigned *lost)
+regroup_mark_lost(struct fsm *f, const uint32_t *restored, unsigned count,
+    regroup_lost_cb *lost_cb, unsigned *lost)
 {
 	const char *prefix = REGISTRY_PREFIX;
 	size_t len = strlen(prefix);
@@ -167,7 +163,7 @@ regroup_mark_lost(
 			mp_span(record_value(r), record_value_len(r)),
 			&g) == 0 &&
 		    !g.removed && !contains_group(g.id, restored, count)) {
-			error = mark_group_lost(f, &g);
+			error = mark_group_lost(f, &g, lost_cb);
 			++*lost;
 		}
 	return error;

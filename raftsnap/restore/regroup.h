@@ -10,12 +10,9 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/fsm.h"
 #include "raftsnap/base/option_values.h"
+#include "raftsnap/restore/new_members.h"
 #include "raftwal/snapshot/snapshot.h"
 
-struct new_member {
-	uint64_t id;
-	const char *address;
-};
 /*
  * Choose the members that get a replica of a group.  Separate runs of raftsnap
  * make the same choices if they call regroup_choose() for all groups in the
@@ -34,12 +31,14 @@ void regroup_choose(struct regroup *, const struct snap_meta *first,
  */
 int regroup_find(const struct fsm *, uint32_t group, struct registry_group *);
 int regroup_rewrite(struct fsm *, const struct registry_group *);
+typedef void regroup_lost_cb(const char *name);
 /*
  * Mark the groups that were not restored: replace the addresses in their
  * records, so that these groups are unreachable.  The array `restored` lists
- * the other groups.  Add the number of marked groups to *lost.
+ * the other groups.  Run the callback, unless it is NULL, for each marked
+ * group.  Add the number of marked groups to *lost.
  */
-int regroup_mark_lost(
-    struct fsm *, const uint32_t *restored, unsigned count, unsigned *lost);
+int regroup_mark_lost(struct fsm *, const uint32_t *restored, unsigned count,
+    regroup_lost_cb *, unsigned *lost);
 
 #endif

@@ -14,7 +14,6 @@
 
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/base/units.h"
-#include "raftctl/lib/client/endpoint.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/kv/store/restored_cluster.h"
 #include "raftsnap/base/errors.h"
@@ -22,85 +21,13 @@
 #include "raftsnap/io/backup_groups.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/restore/create_directories.h"
+#include "raftsnap/restore/new_members.h"
 #include "raftsnap/restore/regroup.h"
 #include "raftsnap/restore/restore_stream.h"
 #include "raftsnap/state/open_snapshot.h"
 #include "raftsnap/state/state.h"
 #include "raftsnap/state/stream_backup.h"
 #include "raftwal/directory/membership.h"
-
-#define ADDRESS_MAX 127
-
-static int
-compare_members(const void *a, const void *b)
-{
-	const struct new_member *x = a, *y = b;
-
-	return x->id < y->id ? -1 : x->id > y->id;
-}
-
-static bool
-parse_member(const char *text, struct new_member *m)
-{
-	char *end;
-
-	m->id = strtoull(text, &end, 10);
-	m->address = end + 1;
-	return m->id != 0 && m->id <= INT64_MAX && *end == '=' &&
-	       text[0] != '-' && end[1] != '\0' &&
-	       strlen(end + 1) <= ADDRESS_MAX;
-}
-
-/*
- * Check the peer addresses of the members.  Skip the check for a one-member
- * cluster, because that member publishes its own address at startup.
- */
-static bool
-addresses_are_valid(const struct new_member *m, unsigned n)
-{
-	struct errtext et = {""};
-	struct endpoint e;
-
-	for (unsigned i = 0; i < n && n > 1; i++)
-		if (endpoint_parse(
-			m[i].address, strlen(m[i].address), &e, &et) < 0) {
-			fprintf(stderr, "raftsnap: --member: %s\n", et.text);
-			return false;
-		}
-	return true;
-}
-
-/*
- * Parse the ID=ADDR argument of each --member option, and sort the members by
- * ID.  Return the number of members, or 0 after printing an error.
- */
-static unsigned
-read_members(struct new_member *m)
-{
-	unsigned n = 0;
-
-	for (; snaptool.member[n] != NULL; n++) {
-		if (parse_member(snaptool.member[n], &m[n]))
-			continue;
-		fprintf(stderr,
-		    "raftsnap: invalid value for --member: '%s': use ID=ADDR, "
-		    "such as 1=10.0.0.1:7000\n",
-		    snaptool.member[n]);
-		return 0;
-	}
-	if (n == 0)
-		fprintf(stderr, "raftsnap: no members: name each member of the "
-				"new cluster with --member ID=ADDR\n");
-	qsort(m, n, sizeof(m[0]), compare_members);
-	for (unsigned i = 1; i < n; i++) {
-		if (m[i].id != m[i - 1].id)
-			continue;
-		fprintf(stderr, "raftsnap: two members have the ID %llu\n",
-		    (unsigned long long)m[i].id);
-		return 0;
-	}
-	return addresses_are_valid(m, n) ? n : 0;
-}
 
 /*
  * Return the argument of --id, or 0 if the option is not set.  Return
@@ -243,6 +170,7 @@ struct restoring {
 	uint32_t restored[BACKUP_GROUPS_MAX];
 	unsigned count;
 	unsigned lost; /* number of groups that were not restored */
+	regroup_lost_cb *lost_cb;
 };
 
 /* Turn the state from a snapshot into the initial state of the new cluster. */
@@ -297,8 +225,8 @@ put_first(struct restoring *r, const char *name)
 
 	mp_buf_init(&config);
 	put_config(&config, r->members.member, r->members.count, NULL);
-	error =
-	    regroup_mark_lost(r->first.fsm, r->restored, r->count, &r->lost);
+	error = regroup_mark_lost(
+	    r->first.fsm, r->restored, r->count, r->lost_cb, &r->lost);
 	if (error == 0)
 		error = make_initial_state(&r->first, BACKUP_FIRST, &config, r);
 	status = error < 0 ? report_failure(name, error)
@@ -350,6 +278,10 @@ place_group(struct restoring *r, const struct tool_input *in,
 			p->has[0] = p->has[i];
 	r->restored[r->count++] = g->id;
 	error = p->config.failed ? -ENOMEM : regroup_rewrite(r->first.fsm, g);
+	if (error == -ENOENT)
+		return snaptool_fail(-EBADMSG, in->name,
+		    "the backup is inconsistent: the record of a group has a "
+		    "lease");
 	return error < 0 ? report_failure(in->name, error) : TOOL_OK;
 }
 
@@ -396,7 +328,7 @@ add_stream(struct restoring *r, struct tool_input *in, struct snap_sum *sum)
 	struct stream_backup b;
 	int status;
 
-	meter_begin("restore", 0);
+	meter_begin(snaptool.command, 0);
 	status = stream_backup_open(in, &b);
 	if (status == TOOL_OK)
 		status = put_stream(r, &b);
@@ -429,34 +361,74 @@ add_snapshot(void *ctx, struct tool_input *in, struct snap_sum *sum)
 	return status;
 }
 
+/* Create a directory in `dir` for each of the `count` members `ids`. */
 static int
-create_cluster(const char *file, const char *dir, struct restoring *r)
+create_cluster(struct restoring *r, struct tool_input *in, const char *dir,
+    const uint64_t *ids, unsigned count)
+{
+	const bool below = count > 0 && r->self == 0;
+	struct snap_sum sum;
+	int status;
+
+	if (in->is_backup && snaptool.group == NULL) {
+		status = directories_open(dir, ids, count, below, &r->dirs);
+		if (status == TOOL_OK)
+			status = backup_walk(in, add_snapshot, r);
+	} else {
+		/* Verify the whole snapshot before anything is created. */
+		status = add_snapshot(r, in, &sum);
+		if (status == TOOL_OK)
+			status =
+			    directories_open(dir, ids, count, below, &r->dirs);
+	}
+	if (status == TOOL_OK)
+		status = put_first(r, in->name);
+	directories_close(r->dirs, status);
+	state_release(&r->first);
+	return status;
+}
+
+int
+restore_dry_run(struct tool_input *in, regroup_lost_cb *lost_cb)
+{
+	static const struct new_member anyone = {.id = 1, .address = "/"};
+	struct restoring *r = calloc(1, sizeof(*r));
+	int status;
+
+	if (r == NULL)
+		return snaptool_fail(-ENOMEM, in->name, NULL);
+	r->members.member = &anyone;
+	r->members.count = 1;
+	r->lost_cb = lost_cb;
+	status = create_cluster(r, in, in->name, NULL, 0);
+	free(r);
+	return status;
+}
+
+static void
+explain_lost_cb(const char *name)
+{
+	fprintf(stderr,
+	    "raftsnap: group '%s' is not in this snapshot and has no data in "
+	    "the new cluster: delete the group with 'raftctl group rm %s', "
+	    "then create it again with 'raftctl group add'\n",
+	    name, name);
+}
+
+static int
+restore_file(const char *file, const char *dir, struct restoring *r)
 {
 	uint64_t ids[TOOL_MEMBERS_MAX];
 	unsigned n = 0;
 	struct tool_input in;
-	struct snap_sum sum;
 	int status = snaptool_open_whole(file, &in);
 
 	for (; n < r->members.count && r->self == 0; n++)
 		ids[n] = r->members.member[n].id;
 	if (r->self != 0)
 		ids[n++] = r->self;
-	if (status == TOOL_OK && in.is_backup && snaptool.group == NULL) {
-		status = directories_open(dir, ids, n, r->self == 0, &r->dirs);
-		if (status == TOOL_OK)
-			status = backup_walk(&in, add_snapshot, r);
-	} else if (status == TOOL_OK) {
-		/* Verify the whole snapshot before anything is created. */
-		status = add_snapshot(r, &in, &sum);
-		if (status == TOOL_OK)
-			status = directories_open(
-			    dir, ids, n, r->self == 0, &r->dirs);
-	}
 	if (status == TOOL_OK)
-		status = put_first(r, in.name);
-	directories_close(r->dirs, status);
-	state_release(&r->first);
+		status = create_cluster(r, &in, dir, ids, n);
 	snaptool_close(&in);
 	return status;
 }
@@ -464,9 +436,9 @@ create_cluster(const char *file, const char *dir, struct restoring *r)
 int
 snapcmd_restore(int argc, char **argv)
 {
-	struct new_member m[TOOL_MEMBERS_MAX + 1];
+	struct new_member m[TOOL_MEMBERS_MAX];
 	struct restoring *r;
-	unsigned n = read_members(m), files = snaptool_has_source() ? 0 : 1;
+	unsigned n = new_members_read(m), files = snaptool_has_source() ? 0 : 1;
 	uint64_t self = read_id(m, n);
 	const char *dir;
 	int status, error;
@@ -488,7 +460,8 @@ snapcmd_restore(int argc, char **argv)
 	r->members.count = n;
 	r->self = self;
 	r->fixed_id = is_id_fixed(self, n);
-	status = create_cluster(files == 1 ? argv[0] : NULL, dir, r);
+	r->lost_cb = explain_lost_cb;
+	status = restore_file(files == 1 ? argv[0] : NULL, dir, r);
 	free(r);
 	return status;
 }

@@ -4,6 +4,14 @@
 #ifndef RAFTSNAP_RESTORE_RESTORE_H
 #define RAFTSNAP_RESTORE_RESTORE_H
 
+#include "raftsnap/io/read_source.h"
+#include "raftsnap/restore/regroup.h"
+
 int snapcmd_restore(int argc, char **argv);
+/*
+ * Do all steps of a restore, but create no directory.  Run the callback, unless
+ * it is NULL, for each group that the input lacks.  Return an exit status.
+ */
+int restore_dry_run(struct tool_input *, regroup_lost_cb *);
 
 #endif

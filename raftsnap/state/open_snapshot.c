@@ -25,6 +25,7 @@
 #include "raftsnap/io/server_snapshot.h"
 #include "raftsnap/state/earlier_state.h"
 #include "raftsnap/state/state.h"
+#include "raftwal/directory/identity.h"
 #include "raftwal/log/wal.h"
 
 #define GROUP_DEFAULT 1 /* group to assume if a directory has no data */
@@ -111,6 +112,7 @@ open_newest_listed(
 	struct errtext et = {""};
 	int n = snap_list(disk, group_of(disk), file, SNAP_FILES_MAX);
 	int error = n < 0 ? n : -ENOENT;
+	bool is_newest = true;
 
 	*seen = n;
 	for (int i = 0; i < n; i++) {
@@ -118,8 +120,13 @@ open_newest_listed(
 			file[i].path) >= sizeof(in->path))
 			return -ENAMETOOLONG;
 		error = open_valid(in, disk, file[i].path, &et);
+		if (error == 0 && !is_newest)
+			fprintf(stderr,
+			    "raftsnap: using the older snapshot '%s'\n",
+			    in->path);
 		if (error == 0)
 			break;
+		is_newest &= error == -ENOENT;
 		if (error != -ENOENT)
 			fprintf(
 			    stderr, "raftsnap: '%s': %s\n", in->path, et.text);
@@ -189,6 +196,7 @@ static int
 open_moment(struct tool_input *in, const char *dir)
 {
 	struct errtext et = {""};
+	struct identity who;
 	struct state s;
 	struct disk disk;
 	int error, status = open_disk(dir, &disk);
@@ -196,8 +204,12 @@ open_moment(struct tool_input *in, const char *dir)
 	if (status != TOOL_OK)
 		return status;
 	meter_begin("replay", 0);
-	error =
-	    earlier_state_load(&disk, group_of(&disk), &snaptool.at, &s, &et);
+	if (identity_read(&disk, &who, NULL) == 0 && who.streams)
+		error = errtext(&et, -EINVAL,
+		    "this is a stream group: --at works only with keys");
+	else
+		error = earlier_state_load(
+		    &disk, group_of(&disk), &snaptool.at, &s, &et);
 	meter_end();
 	disk_real_close(&disk);
 	if (error < 0)

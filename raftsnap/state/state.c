@@ -15,6 +15,7 @@
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftd/fsm/kv/store/kvstore.h"
 #include "raftsnap/base/errors.h"
+#include "raftsnap/base/option_values.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
 
@@ -69,12 +70,17 @@ load_state(struct state *s, struct snap_reader *r, struct errtext *et)
 int
 state_read(struct tool_input *in, struct state *s)
 {
+	/* Reading is the only step of verify. */
+	const char *what =
+	    snaptool.command != NULL && strcmp(snaptool.command, "verify") == 0
+		? "verify"
+		: "read";
 	struct snap_reader *r = NULL;
 	struct errtext et = {""};
 	int status = TOOL_OK, error;
 
 	memset(s, 0, sizeof(*s));
-	meter_begin("read", in->is_backup ? in->left : in->total);
+	meter_begin(what, in->is_backup ? in->left : in->total);
 	error = snaptool_reader(in, &r, &et);
 	if (error == 0)
 		error = load_state(s, r, &et);

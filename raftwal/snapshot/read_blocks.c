@@ -205,6 +205,13 @@ snap_read_some(struct snap_reader *r, void *buf, size_t len)
 	return (int64_t)n;
 }
 
+bool
+snap_state_begins_with(struct snap_reader *r, const char *prefix)
+{
+	return snap_read_some(r, NULL, 0) == 0 && r->len >= strlen(prefix) &&
+	       memcmp(r->plain, prefix, strlen(prefix)) == 0;
+}
+
 int
 snap_read(void *reader, void *buf, size_t len)
 {

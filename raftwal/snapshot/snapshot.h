@@ -108,6 +108,11 @@ int snap_read(void *reader, void *, size_t);
 /* Read up to `len` bytes.  Return 0 at the end of the state. */
 int64_t snap_read_some(struct snap_reader *, void *, size_t);
 /*
+ * Compare the start of the state, without consuming it.  Call this before the
+ * first read.  After an error, return false; the next read reports the error.
+ */
+bool snap_state_begins_with(struct snap_reader *, const char *prefix);
+/*
  * Read the rest of the snapshot.  Check that the footer is valid, and that no
  * data follows the footer.
  */

@@ -439,6 +439,9 @@ START_TEST(test_restore_refuses_invalid_options_and_used_directories)
 	ck_assert_int_eq(
 	    run("restore a.snap new -m 1=h:1 -m 1=h:2"), TOOL_USAGE);
 	ck_assert_int_eq(run("restore a.snap new -m 1=h:1 -n 2"), TOOL_USAGE);
+	ck_assert_int_eq(
+	    run("restore a.snap new -m 1=h:1 --advance 18446744073709551615"),
+	    TOOL_USAGE);
 	ck_assert_int_eq(run("restore none new -m 1=h:1"), TOOL_INPUT);
 	ck_assert_int_eq(
 	    run("restore a.snap new -m 1=h:1 --advance 9007199254740992"),
@@ -582,6 +585,61 @@ START_TEST(test_restore_reports_groups_that_are_missing)
 }
 END_TEST
 
+static void
+must_refuse_made(void)
+{
+	ck_assert_int_eq(run("verify made"), TOOL_DATA);
+	ck_assert_int_eq(run("restore made new -m 1=h:1"), TOOL_DATA);
+}
+
+START_TEST(test_verify_refuses_a_revision_that_restore_cannot_raise)
+{
+	write_file("high", "{\"key\":\"a\",\"value\":\"\",\"create_rev\":1,"
+			   "\"mod_rev\":9007199254740000,\"version\":1}");
+	ck_assert_int_eq(run("import high made"), TOOL_OK);
+	must_refuse_made();
+	ck_assert_int_eq(run("verify --advance 1 made"), TOOL_OK);
+}
+END_TEST
+
+START_TEST(test_restore_takes_a_list_of_members)
+{
+	char listed[4096];
+
+	import_some("a.snap");
+	ck_assert_int_eq(
+	    run("restore a.snap one --cluster c -m 3=h:3,1=/p -m 2=[::1]:2"),
+	    TOOL_OK);
+	ck_assert_int_eq(run("info one/3"), TOOL_OK);
+	(void)snprintf(
+	    listed, sizeof(listed), "%.4000s", strstr(output(), "\"cluster\""));
+	ck_assert_int_eq(run("restore a.snap two --cluster c -m 1=/p "
+			     "-m 2=[::1]:2 -m 3=h:3"),
+	    TOOL_OK);
+	ck_assert_int_eq(run("info two/3"), TOOL_OK);
+	ck_assert_str_eq(strstr(output(), "\"cluster\""), listed);
+}
+END_TEST
+
+static const char *const invalid_members[] = {"1=10.0.0.1", "1=h:99999",
+    "1=http://h:1", "1=a b", "1=h:1,", ",1=h:1", "1=h:1,h:2", "1=h:1,2=h",
+    "1=/p 2=/q", "1=h:1,1=h:2", "1=h:1,2=h:1",
+    ("1=/1,2=/2,3=/3,4=/4,5=/5,6=/6,7=/7,8=/8,9=/9,10=/a,11=/b,12=/c,13=/d,"
+     "14=/e,15=/f,16=/g,17=/h")};
+
+START_TEST(test_restore_refuses_invalid_members)
+{
+	char list[128];
+	char *argv[] = {(char[]){"raftsnap"}, (char[]){"restore"},
+	    (char[]){"-m"}, list, (char[]){"a.snap"}, (char[]){"new"}, NULL};
+
+	import_some("a.snap");
+	(void)snprintf(list, sizeof(list), "%s", invalid_members[_i]);
+	ck_assert_int_eq(snaptool_main(6, argv), TOOL_USAGE);
+	ck_assert(!is_there("new"));
+}
+END_TEST
+
 /* All checksums are correct, but the state does not match its digest. */
 START_TEST(test_restore_verifies_the_digest_of_the_state)
 {
@@ -591,14 +649,13 @@ START_TEST(test_restore_verifies_the_digest_of_the_state)
 	ck_assert_int_eq(state_load("a.snap", &s), TOOL_OK);
 	s.meta.digest[3] ^= 1;
 	write_snap(&s, state_fill);
-	ck_assert_int_eq(run("verify made"), TOOL_OK);
-	ck_assert_int_eq(run("restore made new -m 1=h:1"), TOOL_DATA);
+	must_refuse_made();
 	state_update_meta(&s);
 	write_snap(&s, fill_more);
-	ck_assert_int_eq(run("restore made new -m 1=h:1"), TOOL_DATA);
+	must_refuse_made();
 	s.meta.rev++;
 	write_snap(&s, state_fill);
-	ck_assert_int_eq(run("restore made new -m 1=h:1"), TOOL_DATA);
+	must_refuse_made();
 	s.meta.rev--;
 	write_snap(&s, state_fill);
 	ck_assert(!is_there("new"));
@@ -782,6 +839,11 @@ main(void)
 	    tc, test_restores_with_other_options_are_another_cluster);
 	tcase_add_test(
 	    tc, test_restore_refuses_invalid_options_and_used_directories);
+	tcase_add_test(
+	    tc, test_verify_refuses_a_revision_that_restore_cannot_raise);
+	tcase_add_test(tc, test_restore_takes_a_list_of_members);
+	tcase_add_loop_test(tc, test_restore_refuses_invalid_members, 0,
+	    sizeof(invalid_members) / sizeof(invalid_members[0]));
 	tcase_add_test(tc, test_restore_verifies_the_digest_of_the_state);
 	tcase_add_test(tc, test_diff_compares_records_and_tables);
 	tcase_add_test(tc, test_restore_keeps_leases_and_advances_their_ids);
