@@ -53,6 +53,24 @@ find_group_directory(
 	return error;
 }
 
+bool
+groups_exist(const char *dir)
+{
+	char path[4096];
+	struct dirent *e;
+	bool found = false;
+	uint64_t id;
+	DIR *d;
+
+	(void)snprintf(path, sizeof(path), "%s/groups", dir);
+	d = opendir(path);
+	while (d != NULL && !found && (e = readdir(d)) != NULL)
+		found = units_u64(e->d_name, &id) == 0;
+	if (d != NULL)
+		(void)closedir(d);
+	return found;
+}
+
 int
 groups_dir(const char *dir, char *path, size_t size)
 {

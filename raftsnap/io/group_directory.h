@@ -4,6 +4,7 @@
 #ifndef RAFTSNAP_IO_GROUP_DIRECTORY_H
 #define RAFTSNAP_IO_GROUP_DIRECTORY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /*
@@ -11,5 +12,7 @@
  * of a server.  Write its path to `path`.  Return an exit status.
  */
 int groups_dir(const char *dir, char *path, size_t size);
+/* Return true if a data directory has replicas of groups other than group 1. */
+bool groups_exist(const char *dir);
 
 #endif

@@ -4,6 +4,7 @@
 #include "raftsnap/io/output.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "raftsnap/base/errors.h"
 #include "raftsnap/base/write_file.h"
@@ -22,7 +23,20 @@ output_write(struct tool_output *out, const void *data, size_t len)
 		out->status = s3_upload_write(out->upload, data, len);
 	else if ((error = snaptool_write(out->fd, data, len)) < 0)
 		out->status = snaptool_fail(error, "output", NULL);
+	out->len += len;
 	return out->status;
+}
+
+bool
+output_rewind(struct tool_output *out, uint64_t len)
+{
+	if (out->status == TOOL_OK && out->can_rewind) {
+		if (ftruncate(out->fd, (off_t)len) < 0 ||
+		    lseek(out->fd, (off_t)len, SEEK_SET) < 0)
+			out->status = snaptool_fail(-errno, "output", NULL);
+		out->len = len;
+	}
+	return out->status == TOOL_OK && out->len == len;
 }
 
 int

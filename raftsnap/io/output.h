@@ -4,7 +4,9 @@
 #ifndef RAFTSNAP_IO_OUTPUT_H
 #define RAFTSNAP_IO_OUTPUT_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "raftsnap/bucket/s3_upload.h"
 
@@ -12,7 +14,9 @@
 struct tool_output {
 	int fd;
 	struct s3_upload *upload; /* if not NULL, replaces `fd` */
-	int status; /* exit status after a failed write, which was reported */
+	int status;   /* exit status after a failed write, which was reported */
+	uint64_t len; /* bytes written */
+	bool can_rewind; /* `fd` is a new file that no other process reads */
 	/* called before each write, unless it is NULL */
 	void (*write_cb)(void *ctx);
 	void *ctx;
@@ -22,6 +26,8 @@ struct tool_output {
 int output_write(struct tool_output *, const void *, size_t);
 /* Call output_write() as a snap_put, and return 0 or -EIO. */
 int output_put(void *output, const void *, size_t);
+/* Discard all but the first `len` bytes.  Return false on failure. */
+bool output_rewind(struct tool_output *, uint64_t len);
 /* Announce records of streams, which may be too large for a temporary file. */
 void output_expect_streams(struct tool_output *);
 

@@ -156,6 +156,18 @@ snaptool_is_stream_state(struct snap_reader *r)
 	return snap_state_begins_with(r, STREAM_STATE);
 }
 
+bool
+snaptool_fail_over(
+    struct tool_input *in, uint64_t out_len, uint64_t index, int *status)
+{
+	if (*status == TOOL_OK || in->remote == NULL ||
+	    !output_rewind(in->copy, out_len) ||
+	    !download_fail_over(in->remote, *status))
+		return false;
+	*status = download_begin(in->remote, index, &in->total);
+	return *status == TOOL_OK;
+}
+
 int
 snaptool_input_fail(const struct tool_input *in, int error, const char *why)
 {

@@ -9,13 +9,16 @@
  */
 #include "raftsnap/io/server_snapshot.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/base/units.h"
 #include "raftctl/lib/client/await_snapshot.h"
+#include "raftctl/lib/client/discover.h"
 #include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/program/progress_meter.h"
 #include "raftctl/lib/wire/registry.h"
@@ -24,13 +27,18 @@
 #include "raftwal/file/crc32c.h"
 
 #define HASH_LEN 32
+#define LOOKUP_MS 2000	  /* time limit for SRV records */
 #define SNAPSHOT_MS 60000 /* time limit for a snapshot without progress */
 #define SNAPSHOT_TRIES 60
 #define SNAPSHOT_PAUSE_MS 50 /* lets a lagging server catch up */
 
 struct download {
 	struct client_sync *sync;
-	const char *group; /* name or number, or NULL */
+	const char *endpoints;
+	const char *group;		/* name or number, or NULL */
+	char server[ENDPOINT_TEXT_MAX]; /* set by download_stay() */
+	struct mp_buf failed;		/* addresses, each between two commas */
+	unsigned failures;
 	char hash[HASH_LEN + 1];
 	uint64_t total, offset;
 	/* last piece; `data` is its unread part */
@@ -129,12 +137,11 @@ get_applied(struct download *r, struct mp_buf *b, uint64_t *applied)
 	return 0;
 }
 
-int
-download_stay(struct download *r)
+static int
+use_servers(struct download *r, const char *endpoints)
 {
-	const struct client_config c = {.endpoints = r->answer.endpoint,
-	    .group = r->group,
-	    .stall_ms = SNAPSHOT_MS};
+	const struct client_config c = {
+	    .endpoints = endpoints, .group = r->group, .stall_ms = SNAPSHOT_MS};
 	struct client_sync *sync;
 	struct errtext et = {""};
 
@@ -143,6 +150,89 @@ download_stay(struct download *r)
 	client_sync_close(r->sync);
 	r->sync = sync;
 	return 0;
+}
+
+int
+download_stay(struct download *r)
+{
+	static_assert(sizeof(r->server) == sizeof(r->answer.endpoint),
+	    "both contain an address");
+	memcpy(r->server, r->answer.endpoint, sizeof(r->server));
+	return use_servers(r, r->server);
+}
+
+/* Put the servers that have not failed into a list, and count them. */
+static unsigned
+list_usable(const struct download *r, struct mp_buf *list)
+{
+	struct errtext et = {""};
+	char *found = NULL, name[ENDPOINT_TEXT_MAX + 2];
+	unsigned count = 0;
+	const char *at;
+
+	if (discover(r->endpoints, LOOKUP_MS, &found, &et) < 0)
+		return 0;
+	at = found != NULL ? found : r->endpoints;
+	do {
+		size_t len;
+		const char *item = units_item(&at, &len);
+
+		(void)snprintf(name, sizeof(name), ",%.*s,", (int)len, item);
+		if (memmem(r->failed.data, r->failed.len, name, strlen(name)) !=
+		    NULL)
+			continue;
+		if (count++ > 0)
+			mp_put_raw(list, ",", 1);
+		mp_put_raw(list, item, len);
+	} while (*at++ != '\0');
+	mp_put_raw(list, "", 1);
+	free(found);
+	return list->failed ? 0 : count;
+}
+
+bool
+download_fail_over(struct download *r, int status)
+{
+	const char *server =
+	    r->server[0] != '\0' ? r->server : r->answer.endpoint;
+	const bool is_known = server[0] != '\0';
+	struct mp_buf list;
+	bool has_moved;
+	unsigned count;
+
+	/* Before download_stay(), the client skips unreachable servers. */
+	if (status == TOOL_OK || status == TOOL_USAGE || status == TOOL_OS ||
+	    snaptool_signal != 0 || (!is_known && status == TOOL_UNAVAILABLE) ||
+	    ++r->failures == ENDPOINTS_MAX)
+		return false;
+	mp_put_raw(&r->failed, ",", 1);
+	mp_put_raw(&r->failed, server, strlen(server));
+	mp_put_raw(&r->failed, ",", 1);
+	mp_buf_init(&list);
+	count = r->failed.failed ? 0 : list_usable(r, &list);
+	if (is_known)
+		has_moved =
+		    count > 0 && use_servers(r, (const char *)list.data) == 0;
+	else if ((has_moved = r->failures < count))
+		client_sync_leave(r->sync); /* it was busy until the timeout */
+	mp_buf_release(&list);
+	if (!has_moved)
+		return false;
+	meter_hide();
+	if (is_known)
+		fprintf(stderr, "raftsnap: skipping the server '%s'\n", server);
+	else
+		fputs("raftsnap: trying another server\n", stderr);
+	r->server[0] = '\0';
+	r->status = TOOL_OK;
+	return true;
+}
+
+void
+download_forget_failures(struct download *r)
+{
+	mp_buf_reset(&r->failed);
+	r->failures = 0;
 }
 
 int
@@ -299,7 +389,9 @@ download_new(const char *endpoints, const char *group, struct download **out)
 			   ? status
 			   : snaptool_fail(-ENOMEM, endpoints, NULL);
 	}
+	r->endpoints = endpoints;
 	r->group = group;
+	mp_buf_init(&r->failed);
 	mp_buf_init(&r->answer.result);
 	error = client_sync_open(&c, &r->sync, &et);
 	if (error < 0) {
@@ -314,27 +406,39 @@ download_new(const char *endpoints, const char *group, struct download **out)
 }
 
 int
+download_begin(struct download *r, uint64_t index, uint64_t *total)
+{
+	struct mp_buf b;
+	int status;
+
+	mp_buf_init(&b);
+	do {
+		mp_buf_reset(&b);
+		status = begin_transfer(r, &b, index) < 0 ? r->status : TOOL_OK;
+		if (status != TOOL_OK)
+			fprintf(stderr, "raftsnap: '%s': %s\n", r->endpoints,
+			    r->why);
+	} while (download_fail_over(r, status));
+	mp_buf_release(&b);
+	if (status == TOOL_OK)
+		*total = r->total;
+	return status;
+}
+
+int
 download_open(const char *endpoints, const char *group, uint64_t index,
     struct download **out, uint64_t *total)
 {
 	struct download *r = NULL;
-	struct mp_buf b;
 	int status = download_new(endpoints, group, &r);
 
 	if (r == NULL)
 		return status;
-	mp_buf_init(&b);
-	if (begin_transfer(r, &b, index) < 0) {
-		status = r->status;
-		fprintf(stderr, "raftsnap: '%s': %s\n", endpoints, r->why);
-	}
-	mp_buf_release(&b);
-	if (status == TOOL_OK) {
-		*total = r->total;
+	status = download_begin(r, index, total);
+	if (status == TOOL_OK)
 		*out = r;
-	} else {
+	else
 		download_close(r);
-	}
 	return status;
 }
 
@@ -446,11 +550,10 @@ stop_at_group(const struct registry_group *g, void *ctx)
 	return 1;
 }
 
-/* The result is false if the client has no permission to read the registry. */
-bool
+int
 download_has_others(struct download *r)
 {
-	return download_list_groups(r, true, stop_at_group, NULL) == 1;
+	return download_list_groups(r, true, stop_at_group, NULL);
 }
 
 int
@@ -470,6 +573,7 @@ download_close(struct download *r)
 {
 	if (r == NULL)
 		return;
+	mp_buf_release(&r->failed);
 	mp_buf_release(&r->answer.result);
 	client_sync_close(r->sync);
 	free(r);

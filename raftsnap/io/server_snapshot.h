@@ -26,8 +26,17 @@ int download_default(const char **endpoints);
  */
 int download_open(const char *endpoints, const char *group, uint64_t index,
     struct download **, uint64_t *total);
-/* Like download_open(), but send no request.  `group` must stay valid. */
+/* The two steps of download_open().  Both strings must stay valid. */
 int download_new(const char *endpoints, const char *group, struct download **);
+int download_begin(struct download *, uint64_t index, uint64_t *total);
+/*
+ * After a step has failed with this exit status, send further requests to the
+ * servers that have not failed yet.  Return false if none is left, or if the
+ * status shows that no other server can help.
+ */
+bool download_fail_over(struct download *, int status);
+/* Allow download_fail_over() to choose any server again. */
+void download_forget_failures(struct download *);
 /*
  * The next five functions return 0, or -errno after they have set
  * download_status() and download_error().
@@ -47,10 +56,10 @@ int download_list_groups(struct download *, bool is_stale,
 int download_set_error(struct download *, int status, const char *why);
 int64_t download_get(struct download *, void *, size_t);
 /*
- * Return true if the cluster has groups other than group 1.  The remote must
- * have been opened for group 1.
+ * Return 1 if the cluster has groups other than group 1, otherwise 0 or -errno.
+ * The remote must have been opened for group 1.
  */
-bool download_has_others(struct download *);
+int download_has_others(struct download *);
 int download_status(const struct download *); /* exit status after an error */
 const char *download_error(const struct download *);
 void download_close(struct download *);

@@ -18,6 +18,7 @@
 #include "raftsnap/bucket/s3.h"
 #include "raftsnap/bucket/s3_upload.h"
 #include "raftsnap/io/backup_groups.h"
+#include "raftsnap/io/group_directory.h"
 #include "raftsnap/io/output.h"
 #include "raftsnap/io/read_source.h"
 #include "raftsnap/io/server_snapshot.h"
@@ -97,7 +98,7 @@ snaptool_save(const char *to, save_fill fill, void *ctx)
 		return TOOL_CREATE;
 	}
 	target_inherit(fd, file);
-	status = fill(ctx, &(struct tool_output){.fd = fd});
+	status = fill(ctx, &(struct tool_output){.fd = fd, .can_rewind = true});
 	if (status == TOOL_OK && fsync(fd) < 0)
 		error = -errno;
 	if (close(fd) < 0 && error == 0)
@@ -120,18 +121,23 @@ static int
 copy_snapshot(void *ctx, struct tool_output *out)
 {
 	struct tool_input *in = ctx;
-	struct snap_reader *r = NULL;
-	struct errtext et = {""};
-	int error;
+	int error, status;
 
 	in->copy = out;
-	meter_begin("save", in->total);
-	error = snaptool_reader(in, &r, &et);
-	if (error == 0)
-		error = snap_reader_finish(r, NULL, &et);
-	snap_reader_free(r);
-	meter_end();
-	return error < 0 ? snaptool_input_fail(in, error, et.text) : TOOL_OK;
+	do {
+		struct snap_reader *r = NULL;
+		struct errtext et = {""};
+
+		meter_begin("save", in->total);
+		error = snaptool_reader(in, &r, &et);
+		if (error == 0)
+			error = snap_reader_finish(r, NULL, &et);
+		snap_reader_free(r);
+		meter_end();
+		status = error < 0 ? snaptool_input_fail(in, error, et.text)
+				   : TOOL_OK;
+	} while (error != -EINVAL && snaptool_fail_over(in, 0, 0, &status));
+	return status;
 }
 
 /*
@@ -196,6 +202,27 @@ save_all(int argc, char **argv)
 	return TOOL_USAGE;
 }
 
+/* Tell the user if a server or its directory has groups that were not saved. */
+static void
+warn_of_other_groups(const struct tool_input *in, const char *source)
+{
+	const int has_others = in->remote != NULL
+				   ? download_has_others(in->remote)
+				   : groups_exist(source);
+
+	if (has_others > 0)
+		fprintf(stderr,
+		    "raftsnap: saved only group 1: to also save the other "
+		    "groups, use --all (it skips stream groups) or "
+		    "--streams%s\n",
+		    in->remote != NULL ? "" : " with a running server");
+	else if (has_others < 0)
+		fprintf(stderr,
+		    "raftsnap: saved one group, but cannot list the others: "
+		    "%s\n",
+		    download_error(in->remote));
+}
+
 int
 snapcmd_save(int argc, char **argv)
 {
@@ -222,11 +249,8 @@ snapcmd_save(int argc, char **argv)
 		    in.is_backup && snaptool.group == NULL ? copy_backup
 							   : copy_snapshot,
 		    &in);
-	if (status == TOOL_OK && in.remote != NULL && snaptool.group == NULL &&
-	    download_has_others(in.remote))
-		fprintf(stderr,
-		    "raftsnap: saved only group 1: to also save "
-		    "the other groups, use --all (it skips stream groups)\n");
+	if (status == TOOL_OK && snaptool.group == NULL)
+		warn_of_other_groups(&in, argc == 2 ? argv[0] : snaptool.dir);
 	snaptool_close(&in);
 	return status;
 }

@@ -30,7 +30,7 @@
 
 struct saved_group {
 	struct backup_entry entry;
-	bool is_listed; /* the snapshot of group 1 has the group */
+	bool is_listed; /* in the last list that was read from group 1 */
 	struct stream_source *source; /* of a stream group, until it is saved */
 };
 
@@ -47,13 +47,13 @@ struct saving {
 
 /* Find a group in s->other, or add it. */
 static int
-add_group(struct saving *s, const struct registry_group *g, bool is_listed)
+add_group(struct saving *s, const struct registry_group *g)
 {
 	struct saved_group *more;
 
 	for (unsigned i = 0; i < s->count; i++)
 		if (s->other[i].entry.group == g->id) {
-			s->other[i].is_listed = is_listed;
+			s->other[i].is_listed = true;
 			return 0;
 		}
 	if (s->count == BACKUP_GROUPS_MAX)
@@ -63,7 +63,7 @@ add_group(struct saving *s, const struct registry_group *g, bool is_listed)
 		return -ENOMEM;
 	s->other = more;
 	more += s->count++;
-	*more = (struct saved_group){.is_listed = is_listed,
+	*more = (struct saved_group){.is_listed = true,
 	    .entry = {.group = g->id,
 		.part = g->streams ? BACKUP_HEAD : BACKUP_SNAPSHOT}};
 	memcpy(more->entry.name, g->name, sizeof(g->name));
@@ -73,7 +73,7 @@ add_group(struct saving *s, const struct registry_group *g, bool is_listed)
 static int
 add_stream_group(const struct registry_group *g, void *saving)
 {
-	return g->streams ? add_group(saving, g, false) : 0;
+	return g->streams ? add_group(saving, g) : 0;
 }
 
 /* Process a record in the snapshot of group 1. */
@@ -88,7 +88,7 @@ add_record(struct saving *s, const struct image_record *r)
 	if (g.removed)
 		return 0;
 	if (!g.streams || snaptool.streams)
-		return add_group(s, &g, true);
+		return add_group(s, &g);
 	fprintf(stderr,
 	    "raftsnap: the backup does not include stream group '%s', "
 	    "because snapshots do not contain the records of streams: use "
@@ -106,6 +106,11 @@ add_records(void *saving, struct snap_reader *reader)
 	uint8_t *key = malloc(WIRE_KEY_LEN_MAX);
 	int error = key != NULL ? image_open(&image, reader) : -ENOMEM;
 
+	/* Forget the records of an earlier attempt. */
+	stream_cut_release(&s->cut);
+	s->cut = (struct stream_cut){.rev_before = s->cut.rev_before};
+	for (unsigned i = 0; i < s->count; i++)
+		s->other[i].is_listed = false;
 	if (error == 0) {
 		s->cut.rev = image.rev;
 		while ((error = image_next(&image, &r, key)) == 1 &&
@@ -128,13 +133,46 @@ by_number(const void *a, const void *b)
 }
 
 static int
-report_group(const struct backup_entry *e, int status)
+is_group_cb(const struct registry_group *g, void *id)
 {
-	if (status != TOOL_OK)
+	return g->id == *(const uint32_t *)id;
+}
+
+/* Return true if group 1 confirms that a group no longer exists. */
+static bool
+is_removed(uint32_t id)
+{
+	struct download *d = NULL;
+	const bool removed =
+	    download_new(snaptool.server, "1", &d) == TOOL_OK &&
+	    download_list_groups(d, false, is_group_cb, &id) == 0;
+
+	download_close(d);
+	return removed;
+}
+
+/*
+ * Report the failure of a step for a group.  Return TOOL_OK if the backup can
+ * continue without the group, whose entries begin after out_len bytes.
+ */
+static int
+report_group(
+    struct saving *s, struct saved_group *g, uint64_t out_len, int status)
+{
+	if (status == TOOL_OK)
+		return TOOL_OK;
+	if (status == TOOL_USAGE && output_rewind(s->writer.out, out_len) &&
+	    is_removed(g->entry.group)) {
 		fprintf(stderr,
-		    "raftsnap: backup canceled: cannot save group '%s'\n",
-		    e->name);
-	return status;
+		    "raftsnap: the backup does not include group '%s', because "
+		    "the group was removed meanwhile\n",
+		    g->entry.name);
+		g->is_listed = false;
+		return TOOL_OK;
+	}
+	fprintf(stderr, "raftsnap: backup canceled: cannot save group '%s'\n",
+	    g->entry.name);
+	return status == TOOL_USAGE ? TOOL_BUSY : status;
 }
 
 /* ---- stream groups ------------------------------------------------------- */
@@ -152,52 +190,79 @@ hold_logs_cb(void *saving)
 	s->held_ms = mono_ms();
 }
 
-/* Run a step for each stream group, unless the group was removed meanwhile. */
+/* Run a step for each stream group that is listed. */
 static int
 for_each_stream(struct saving *s, int (*step)(struct stream_source *))
 {
-	for (unsigned i = 0; i < s->count; i++) {
-		struct saved_group *g = &s->other[i];
-		int status = TOOL_OK;
+	int status = TOOL_OK;
 
-		if (g->entry.part != BACKUP_HEAD)
-			continue;
-		if (g->source == NULL)
-			status = stream_source_open(g->entry.group, &g->source);
-		if (status == TOOL_OK)
-			status = step(g->source);
-		if (status == TOOL_USAGE) {
+	for (unsigned i = 0; i < s->count && status == TOOL_OK; i++) {
+		struct saved_group *g = &s->other[i];
+
+		if (g->entry.part == BACKUP_HEAD && g->is_listed) {
+			if (g->source == NULL)
+				status = stream_source_open(
+				    g->entry.group, &g->source);
+			if (status == TOOL_OK)
+				status = step(g->source);
+			status = report_group(s, g, s->writer.out->len, status);
+		}
+		if (!g->is_listed) {
 			stream_source_close(g->source);
 			g->source = NULL;
-		} else if (status != TOOL_OK) {
-			return report_group(&g->entry, status);
 		}
 	}
-	return TOOL_OK;
+	return status;
+}
+
+/* Read the revision of group 1, and the stream groups in its list. */
+static int
+list_streams(struct saving *s, struct download *d)
+{
+	uint64_t index;
+	const int error = download_index(d, &index, &s->cut.rev_before);
+
+	return error < 0 ? error
+			 : download_list_groups(d, false, add_stream_group, s);
+}
+
+static int
+read_first_index(struct saving *s, struct download *d)
+{
+	uint64_t rev;
+
+	return download_index(d, &s->first_index, &rev);
+}
+
+static int
+ask_first_group(
+    struct saving *s, int (*step)(struct saving *, struct download *))
+{
+	struct tool_input in = {.name = snaptool.server, .fd = -1};
+	int status = download_new(snaptool.server, "1", &in.remote);
+
+	if (status != TOOL_OK)
+		return status;
+	do {
+		const int error = step(s, in.remote);
+
+		status =
+		    error < 0 ? snaptool_input_fail(&in, error, NULL) : TOOL_OK;
+	} while (download_fail_over(in.remote, status));
+	snaptool_close(&in);
+	return status;
 }
 
 /* Do step 1, and make sure that the snapshot of group 1 is later. */
 static int
 mark_streams(struct saving *s)
 {
-	struct tool_input in = {.name = snaptool.server, .fd = -1};
-	uint64_t unused;
-	int error, status = download_new(snaptool.server, "1", &in.remote);
+	int status = ask_first_group(s, list_streams);
 
-	if (status != TOOL_OK)
-		return status;
-	error = download_index(in.remote, &unused, &s->cut.rev_before);
-	if (error == 0)
-		error =
-		    download_list_groups(in.remote, false, add_stream_group, s);
-	if (error == 0)
+	if (status == TOOL_OK)
 		status = for_each_stream(s, stream_source_mark);
-	if (error == 0 && status == TOOL_OK)
-		error = download_index(in.remote, &s->first_index, &unused);
-	if (error < 0)
-		status = snaptool_input_fail(&in, error, NULL);
-	snaptool_close(&in);
-	return status;
+	return status == TOOL_OK ? ask_first_group(s, read_first_index)
+				 : status;
 }
 
 /* ---- the backup ---------------------------------------------------------- */
@@ -206,21 +271,25 @@ static int
 save_store(struct saving *s, const struct backup_entry *e)
 {
 	const bool is_first = e->group == BACKUP_FIRST;
-	struct tool_input in = {.name = snaptool.server, .fd = -1};
+	const uint64_t index = is_first ? s->first_index : 0;
+	const uint64_t out_len = s->writer.out->len;
+	struct tool_input in = {
+	    .name = snaptool.server, .fd = -1, .copy = s->writer.out};
 	struct snap_sum sum;
 	char number[12];
 	int status;
 
 	(void)snprintf(number, sizeof(number), "%u", e->group);
-	status = download_open(snaptool.server, number,
-	    is_first ? s->first_index : 0, &in.remote, &in.total);
-	/* Skip a group that was removed after the first group was read. */
+	status = download_open(
+	    snaptool.server, number, index, &in.remote, &in.total);
 	if (status != TOOL_OK)
-		return status == TOOL_USAGE && !is_first ? TOOL_OK : status;
-	meter_begin("save", in.total);
-	status = backup_write_snapshot(
-	    &s->writer, e, &in, is_first ? add_records : NULL, s, &sum);
-	meter_end();
+		return status;
+	do {
+		meter_begin("save", in.total);
+		status = backup_write_snapshot(
+		    &s->writer, e, &in, is_first ? add_records : NULL, s, &sum);
+		meter_end();
+	} while (snaptool_fail_over(&in, out_len, index, &status));
 	snaptool_close(&in);
 	if (status == TOOL_OK)
 		backup_note(&s->writer.list, e, sum.id);
@@ -230,16 +299,18 @@ save_store(struct saving *s, const struct backup_entry *e)
 static int
 save_other(struct saving *s, struct saved_group *g)
 {
-	int status = TOOL_OK;
+	const uint64_t out_len = s->writer.out->len;
+	int status;
 
-	if (g->entry.part == BACKUP_SNAPSHOT)
-		status = save_store(s, &g->entry);
-	else if (g->is_listed && g->source != NULL)
-		status = stream_source_save(
-		    g->source, &s->cut, &s->writer, &g->entry);
+	if (!g->is_listed)
+		return TOOL_OK;
+	status =
+	    g->entry.part == BACKUP_SNAPSHOT
+		? save_store(s, &g->entry)
+		: stream_source_save(g->source, &s->cut, &s->writer, &g->entry);
 	stream_source_close(g->source);
 	g->source = NULL;
-	return report_group(&g->entry, status);
+	return report_group(s, g, out_len, status);
 }
 
 int

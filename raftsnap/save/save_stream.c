@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/random.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -23,6 +24,9 @@
 
 #define POLL_MS 20 /* pause while the server catches up */
 #define READ_TRIES 3
+#define READ_PAUSE_MS 250 /* lets the server repair a segment */
+#define COPIES_MAX 4	  /* attempts to copy a group, each with a later base */
+#define PIECE_LEN 65536
 
 struct stream_source {
 	struct tool_input in;
@@ -31,18 +35,25 @@ struct stream_source {
 	/* from the last response to backup.hold */
 	uint64_t base, applied;
 	struct mp_buf config;
-	bool is_copying; /* `base` is final */
+	/* the bases in the first response, and the highest in any response */
+	uint64_t first_base, base_max;
 };
 
 /* A copy in progress. */
 struct copy {
 	struct stream_source *source;
+	const struct stream_cut *cut;
 	struct backup_writer *writer;
 	struct backup_entry entry;
-	struct mp_buf content;
+	struct stream_backup state; /* after the entries that were written */
+	uint64_t base_min;
+	struct mp_buf base;
+	uint8_t base_id[SNAP_ID_LEN];
 	XXH3_state_t *hash;
-	uint64_t next; /* index of the next log entry */
 };
+
+/* A step that any server can do.  It returns an exit status. */
+typedef int source_step(struct stream_source *, void *ctx);
 
 /* ---- requests ------------------------------------------------------------ */
 
@@ -75,13 +86,15 @@ hold_log(struct stream_source *s)
 	struct mp_map m;
 	const int error = download_call(s->in.remote, "backup.hold", NULL, &m);
 
-	if (error < 0 || s->is_copying)
+	if (error < 0)
 		return error;
 	if (mp_get_u64(&m, "base", &s->base) < 0 ||
 	    mp_get_u64(&m, "applied", &s->applied) < 0 ||
 	    mp_get(&m, "config", &cur) < 0 || mp_read_raw(&cur, &config) < 0)
 		return download_set_error(s->in.remote, TOOL_PROTOCOL,
 		    "invalid response to 'backup.hold'");
+	if (s->base > s->base_max)
+		s->base_max = s->base;
 	mp_buf_reset(&s->config);
 	mp_put_raw(&s->config, config.p, config.len);
 	if (s->config.failed)
@@ -98,7 +111,7 @@ report_deleted(struct stream_source *s)
 	    "needs: try again, or use another server");
 }
 
-/* Wait until the server has the last entry, and choose the base. */
+/* Hold the log, and wait until the server has the last entry. */
 static int
 wait_for_log(struct stream_source *s)
 {
@@ -113,7 +126,6 @@ wait_for_log(struct stream_source *s)
 			    "the server lags behind its leader");
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	s->is_copying = true;
 	return error;
 }
 
@@ -132,16 +144,18 @@ read_entries(struct stream_source *s, uint64_t from, struct mp_span *records)
 	mp_put_array(&b, 2);
 	mp_put_u64(&b, from);
 	mp_put_u64(&b, s->last);
-	/* A read fails if its segment has just moved to the archive. */
-	do
-		error = download_call(s->in.remote, "backup.read", &b, &m);
-	while (error < 0 && download_status(s->in.remote) == TOOL_NO &&
-	       ++tries < READ_TRIES);
+	/* A read fails if its segment has just moved, or is being repaired. */
+	while (
+	    (error = download_call(s->in.remote, "backup.read", &b, &m)) < 0 &&
+	    download_status(s->in.remote) == TOOL_NO && ++tries < READ_TRIES)
+		(void)poll(NULL, 0, tries > 1 ? READ_PAUSE_MS : 0);
 	mp_buf_release(&b);
+	if (error < 0 && download_status(s->in.remote) == TOOL_NO) {
+		(void)hold_log(s); /* the base may have moved */
+		return report_deleted(s);
+	}
 	if (error < 0)
-		return download_status(s->in.remote) == TOOL_NO
-			   ? report_deleted(s)
-			   : error;
+		return error;
 	if (mp_get_bytes(&m, "records", records, SIZE_MAX) < 0 ||
 	    records->len == 0)
 		return download_set_error(s->in.remote, TOOL_PROTOCOL,
@@ -166,12 +180,57 @@ take_entry(struct stream_source *s, uint64_t index, struct mp_span *records,
 
 /* ---- steps --------------------------------------------------------------- */
 
+static int
+choose_server(struct stream_source *s)
+{
+	uint64_t index, rev;
+	/* This read finds a server that is in contact with a leader. */
+	const int error = download_index(s->in.remote, &index, &rev);
+
+	return report(s, error < 0 ? error : download_stay(s->in.remote));
+}
+
+/*
+ * Run a step until it succeeds on some server.  A server that has failed in an
+ * earlier step gets another chance, because its damage may be elsewhere.
+ */
+static int
+run_step(struct stream_source *s, source_step *step, void *ctx)
+{
+	int status = step(s, ctx);
+
+	download_forget_failures(s->in.remote);
+	while (download_fail_over(s->in.remote, status)) {
+		status = choose_server(s);
+		if (status != TOOL_OK)
+			continue;
+		/* A server that has lost its base can still send entries. */
+		(void)wait_for_log(s);
+		status = step(s, ctx);
+	}
+	return status;
+}
+
+static int
+hold_step(struct stream_source *s, void *ctx)
+{
+	(void)ctx;
+	return report(s, hold_log(s));
+}
+
+static int
+index_step(struct stream_source *s, void *index)
+{
+	uint64_t rev;
+
+	return report(s, download_index(s->in.remote, index, &rev));
+}
+
 int
 stream_source_open(uint32_t group, struct stream_source **out)
 {
 	struct stream_source *s = calloc(1, sizeof(*s));
-	uint64_t index, rev;
-	int status, error;
+	int status;
 
 	if (s == NULL)
 		return snaptool_fail(-ENOMEM, snaptool.server, NULL);
@@ -179,13 +238,13 @@ stream_source_open(uint32_t group, struct stream_source **out)
 	(void)snprintf(s->number, sizeof(s->number), "%u", group);
 	mp_buf_init(&s->config);
 	status = download_new(snaptool.server, s->number, &s->in.remote);
-	if (status == TOOL_OK) {
-		/* This read finds a server that is in contact with a leader. */
-		error = download_index(s->in.remote, &index, &rev);
-		if (error == 0)
-			error = download_stay(s->in.remote);
-		status = report(s, error < 0 ? error : hold_log(s));
-	}
+	if (status == TOOL_OK)
+		do {
+			status = choose_server(s);
+			if (status == TOOL_OK)
+				status = hold_step(s, NULL);
+		} while (download_fail_over(s->in.remote, status));
+	s->first_base = s->base;
 	if (status == TOOL_OK)
 		*out = s;
 	else
@@ -206,133 +265,238 @@ stream_source_close(struct stream_source *s)
 int
 stream_source_mark(struct stream_source *s)
 {
-	uint64_t rev;
-
-	return report(s, download_index(s->in.remote, &s->mark, &rev));
+	return run_step(s, index_step, &s->mark);
 }
 
 int
 stream_source_limit(struct stream_source *s)
 {
-	uint64_t rev;
-
-	return report(s, download_index(s->in.remote, &s->last, &rev));
+	return run_step(s, index_step, &s->last);
 }
 
 void
 stream_source_hold(struct stream_source *s)
 {
-	struct mp_map m;
+	(void)run_step(s, hold_step, NULL);
+}
 
-	/* A request would discard the unread piece of the base. */
-	if (s->in.copy == NULL)
-		(void)download_call(s->in.remote, "backup.hold", NULL, &m);
+/* ---- the base ------------------------------------------------------------ */
+
+/* Make the state after entry 1, for a server that has its whole log. */
+static int
+make_first_state(struct stream_source *s, struct mp_buf *file)
+{
+	struct mp_span records = mp_span(NULL, 0);
+	struct snap_sum sum;
+	struct record r;
+	int error = read_entries(s, 1, &records);
+
+	if (error == 0)
+		error = take_entry(s, 1, &records, &r);
+	return error < 0 ? error : stream_backup_first_state(&r, file, &sum);
+}
+
+static int
+fetch_base(struct stream_source *s, struct mp_buf *file)
+{
+	int64_t n;
+
+	do {
+		uint8_t *room = mp_buf_reserve(file, PIECE_LEN);
+
+		n = room != NULL ? snaptool_get(&s->in, room, PIECE_LEN)
+				 : -ENOMEM;
+		if (n > 0)
+			file->len += (size_t)n;
+	} while (n > 0);
+	return (int)n;
+}
+
+static int64_t
+get_from_span(void *span, void *buf, size_t len)
+{
+	struct mp_span *rest = span;
+	const size_t n = len < rest->len ? len : rest->len;
+
+	memcpy(buf, rest->p, n);
+	*rest = mp_span(rest->p + n, rest->len - n);
+	return (int64_t)n;
+}
+
+static int
+load_base(struct copy *c)
+{
+	struct mp_span rest = mp_span(c->base.data, c->base.len);
+	struct errtext et = {"wrong digest"}, why;
+	struct snap_reader *r = NULL;
+	struct snap_sum sum;
+	int error = snap_reader_new(get_from_span, &rest, &r, &et);
+
+	if (error == 0)
+		error = stream_backup_load(&c->state, r, &sum, &et);
+	/* Damage is the likely cause of a state that does not load. */
+	if (error < 0 && r != NULL)
+		(void)snap_reader_finish(r, NULL, &et);
+	snap_reader_free(r);
+	if (error == 0) {
+		memcpy(c->base_id, sum.id, SNAP_ID_LEN);
+		return TOOL_OK;
+	}
+	(void)errtext(&why, error,
+	    "cannot load the snapshot before the log: %.200s",
+	    error == -EBADMSG ? et.text : strerror(-error));
+	return snaptool_fail(error, c->source->in.name, why.text);
+}
+
+/*
+ * Get the server's base, and load it.  Write nothing yet, so that another
+ * server can replace a damaged base.
+ */
+static int
+base_step(struct stream_source *s, void *copy)
+{
+	struct copy *c = copy;
+	int status, error = wait_for_log(s);
+
+	mp_buf_reset(&c->base);
+	if (error == 0 && s->base < c->base_min)
+		error = report_deleted(s);
+	if (error == 0)
+		error = s->base > 0 ? fetch_base(s, &c->base)
+				    : make_first_state(s, &c->base);
+	if (error < 0)
+		return report(s, error);
+	stream_backup_close(&c->state);
+	status = stream_backup_init(&c->state, &s->in, c->entry.group);
+	/* A later base may lack records that the state at `last` needs. */
+	c->state.limit = s->base > s->first_base ? s->applied : s->last;
+	return status == TOOL_OK ? load_base(c) : status;
 }
 
 /* ---- the copy ------------------------------------------------------------ */
 
 static int
-write_part(struct copy *c, enum backup_part part, uint64_t index)
+write_part(struct copy *c, enum backup_part part, uint64_t index,
+    const struct mp_buf *content)
 {
-	int status;
-
 	c->entry.part = part;
 	c->entry.index = index;
-	status = backup_write_entry(c->writer, &c->entry, &c->content);
-	if (part != BACKUP_BASE && c->content.len > 0)
-		(void)XXH3_128bits_update(
-		    c->hash, c->content.data, c->content.len);
-	mp_buf_reset(&c->content);
-	return status;
+	if (part == BACKUP_BASE)
+		(void)XXH3_128bits_update(c->hash, c->base_id, SNAP_ID_LEN);
+	else if (content->len > 0)
+		(void)XXH3_128bits_update(c->hash, content->data, content->len);
+	return backup_write_entry(c->writer, &c->entry, content);
 }
 
 static int
 write_head(struct copy *c)
 {
 	const struct stream_source *s = c->source;
+	struct mp_buf *head = &c->state.head;
 	uint8_t nonce[SNAP_ID_LEN];
 
 	if (getrandom(nonce, sizeof(nonce), 0) != sizeof(nonce))
 		return snaptool_fail(
 		    -EIO, "output", "cannot get random numbers");
-	mp_put_map(&c->content, 3);
-	mp_put_kv_bin(&c->content, "nonce", nonce, sizeof(nonce));
-	mp_put_kv_u64(&c->content, "limit", s->last);
-	mp_put_kv_bin(&c->content, "config", s->config.data, s->config.len);
-	return write_part(c, BACKUP_HEAD, 0);
+	mp_put_map(head, 3);
+	mp_put_kv_bin(head, "nonce", nonce, sizeof(nonce));
+	mp_put_kv_u64(head, "limit", s->last);
+	mp_put_kv_bin(head, "config", s->config.data, s->config.len);
+	return write_part(c, BACKUP_HEAD, 0, head);
 }
 
-/* Write the state after entry 1, for a server that has its whole log. */
-static int
-write_first_state(struct copy *c, struct snap_sum *sum)
+static uint64_t
+next_index(const struct copy *c)
 {
-	struct stream_source *s = c->source;
-	struct mp_span records;
-	struct record r;
-	int error = read_entries(s, 1, &records);
-
-	if (error == 0)
-		error = take_entry(s, 1, &records, &r);
-	if (error == 0)
-		error = stream_backup_first_state(&r, &c->content, sum);
-	return error < 0 ? report(s, error) : write_part(c, BACKUP_BASE, 0);
+	return c->state.meta.index + 1;
 }
 
+/* Get the entries of one response.  Lower `last` if the log must end. */
 static int
-write_base(struct copy *c)
+entries_step(struct stream_source *s, void *copy)
 {
-	struct stream_source *s = c->source;
-	struct snap_sum sum = {.blocks = 0};
-	int status;
-
-	c->entry.part = BACKUP_BASE;
-	c->next = s->base > 0 ? s->base + 1 : 2;
-	status = s->base > 0 ? backup_write_snapshot(c->writer, &c->entry,
-				   &s->in, NULL, NULL, &sum)
-			     : write_first_state(c, &sum);
-	s->in.copy = NULL;
-	(void)XXH3_128bits_update(c->hash, sum.id, sizeof(sum.id));
-	return status;
-}
-
-/* Copy the entries of one response.  Lower `last` if the log must end. */
-static int
-write_some_entries(struct copy *c, const struct stream_cut *cut)
-{
-	struct stream_source *s = c->source;
-	const uint64_t first = c->next;
+	struct copy *c = copy;
+	struct mp_buf *entries = &c->state.entries;
 	struct mp_span records = mp_span(NULL, 0);
+	uint64_t next = next_index(c);
 	struct record r;
-	int error = read_entries(s, first, &records);
+	int error = read_entries(s, next, &records);
 
-	while (error == 0 && records.len > 0 && c->next <= s->last &&
-	       (error = take_entry(s, c->next, &records, &r)) == 0)
-		if (stream_cut_copy(cut, s->mark, &r, &c->content))
-			c->next++;
+	mp_buf_reset(entries);
+	while (error == 0 && records.len > 0 && next <= s->last &&
+	       (error = take_entry(s, next, &records, &r)) == 0)
+		if (stream_cut_copy(c->cut, s->mark, &r, entries))
+			next++;
 		else
-			s->last = c->next - 1;
-	if (error < 0 || c->next == first)
-		return report(s, error);
-	return write_part(c, BACKUP_LOG, first);
+			s->last = next - 1;
+	return report(s, entries->failed ? -ENOMEM : error);
 }
 
 static int
-write_group(struct copy *c, const struct stream_cut *cut)
+write_some_entries(struct copy *c)
+{
+	const uint64_t first = next_index(c);
+	int status = run_step(c->source, entries_step, c);
+
+	if (status != TOOL_OK || c->state.entries.len == 0)
+		return status;
+	status = stream_backup_apply(&c->state);
+	return status == TOOL_OK
+		   ? write_part(c, BACKUP_LOG, first, &c->state.entries)
+		   : status;
+}
+
+static int
+write_end(struct copy *c)
+{
+	if (!stream_backup_has_records(&c->state))
+		return report(c->source, report_deleted(c->source));
+	return write_part(c, BACKUP_END, next_index(c), &(struct mp_buf){0});
+}
+
+/*
+ * Write the group.  If no server could send an entry, but one has a base after
+ * that entry, raise base_min.
+ */
+static int
+write_group(struct copy *c)
 {
 	struct stream_source *s = c->source;
-	const uint64_t first_base = s->base;
-	int status = report(s, wait_for_log(s));
+	int status = run_step(s, base_step, c);
 
-	/* A later base may lack records that the state at `last` needs. */
-	if (status == TOOL_OK && s->base != first_base)
-		status = report(s, report_deleted(s));
+	if (status != TOOL_OK)
+		return status;
+	s->last = c->state.limit;
+	(void)XXH3_128bits_reset(c->hash);
+	status = write_head(c);
 	if (status == TOOL_OK)
-		status = write_head(c);
-	if (status == TOOL_OK)
-		status = write_base(c);
-	while (status == TOOL_OK && c->next <= s->last)
-		status = write_some_entries(c, cut);
-	return status == TOOL_OK ? write_part(c, BACKUP_END, c->next) : status;
+		status = write_part(c, BACKUP_BASE, 0, &c->base);
+	while (status == TOOL_OK && next_index(c) <= s->last)
+		status = write_some_entries(c);
+	if (status != TOOL_OK && s->base_max >= next_index(c))
+		c->base_min = next_index(c);
+	return status == TOOL_OK ? write_end(c) : status;
+}
+
+/* Write the group, and begin again if only a later base can succeed. */
+static int
+write_with_any_base(struct copy *c)
+{
+	struct tool_output *out = c->writer->out;
+	const uint64_t out_len = out->len;
+
+	for (unsigned copies = 1;; copies++) {
+		const uint64_t base_min = c->base_min;
+		const int status = write_group(c);
+
+		if (c->base_min == base_min || copies == COPIES_MAX ||
+		    snaptool_signal != 0 || !output_rewind(out, out_len))
+			return status;
+		fprintf(stderr,
+		    "raftsnap: copying group '%s' again, without the entries "
+		    "that a server has deleted\n",
+		    c->entry.name);
+	}
 }
 
 int
@@ -340,6 +504,7 @@ stream_source_save(struct stream_source *s, const struct stream_cut *cut,
     struct backup_writer *w, const struct backup_entry *group)
 {
 	struct copy c = {.source = s,
+	    .cut = cut,
 	    .writer = w,
 	    .entry = *group,
 	    .hash = XXH3_createState()};
@@ -348,14 +513,15 @@ stream_source_save(struct stream_source *s, const struct stream_cut *cut,
 
 	if (c.hash == NULL)
 		return snaptool_fail(-ENOMEM, "output", NULL);
-	(void)XXH3_128bits_reset(c.hash);
-	mp_buf_init(&c.content);
 	meter_begin("save", 0);
-	status = write_group(&c, cut);
+	status = write_with_any_base(&c);
 	meter_end();
-	XXH128_canonicalFromHash(&id, XXH3_128bits_digest(c.hash));
-	backup_note(&w->list, group, id.digest);
+	if (status == TOOL_OK) {
+		XXH128_canonicalFromHash(&id, XXH3_128bits_digest(c.hash));
+		backup_note(&w->list, group, id.digest);
+	}
 	(void)XXH3_freeState(c.hash);
-	mp_buf_release(&c.content);
+	stream_backup_close(&c.state);
+	mp_buf_release(&c.base);
 	return status;
 }

@@ -1,9 +1,12 @@
 /*
  * save_stream.h - copy a stream group from a running server to a backup.
  *
- * All entries come from one server, which need not be the leader.  The server
- * keeps its log while raftsnap repeats the method backup.hold: raftrpc(5).  The
- * steps of a backup are described in stream_cut.h.
+ * The entries come from one server at a time, which need not be the leader.
+ * The server keeps its log while raftsnap repeats the method backup.hold:
+ * raftrpc(5).  If a step fails, another server repeats it, because all servers
+ * have the same committed entries.  Their bases differ, however.  raftsnap
+ * therefore applies the entries, and checks that the last state needs none
+ * before the base.  The steps of a backup are described in stream_cut.h.
  *
  * An int result is 0, or an exit status after the error was printed.
  */

@@ -155,19 +155,17 @@ read_head(struct stream_backup *b)
 	return TOOL_OK;
 }
 
-static int
-load_base(struct stream_backup *b, struct snap_reader *r, struct errtext *et)
+int
+stream_backup_load(struct stream_backup *b, struct snap_reader *r,
+    struct snap_sum *sum, struct errtext *et)
 {
 	struct snap_meta m = *snap_reader_meta(r);
-	struct snap_sum sum;
 	int error = stream_ops.load(b->fsm, snap_read, r);
 
 	if (error == 0)
-		error = snap_reader_finish(r, &sum, et);
+		error = snap_reader_finish(r, sum, et);
 	if (error < 0)
 		return error;
-	(void)XXH3_128bits_update(b->hash, sum.id, sizeof(sum.id));
-	b->sum.file_len += sum.file_len;
 	m.config = b->meta.config;
 	m.config_len = b->meta.config_len;
 	b->meta = m;
@@ -185,31 +183,42 @@ read_base(struct stream_backup *b)
 {
 	struct snap_reader *r = NULL;
 	struct errtext et = {""};
+	struct snap_sum sum;
 	int error = snaptool_reader(b->in, &r, &et);
 
 	if (error == 0)
-		error = load_base(b, r, &et);
+		error = stream_backup_load(b, r, &sum, &et);
 	snap_reader_free(r);
-	if (error == 0)
+	if (error == 0) {
+		(void)XXH3_128bits_update(b->hash, sum.id, sizeof(sum.id));
+		b->sum.file_len += sum.file_len;
 		return TOOL_OK;
+	}
 	return et.text[0] != '\0' ? snaptool_input_fail(b->in, error, et.text)
 				  : backup_fail(b->in, error);
 }
 
 int
-stream_backup_open(struct tool_input *in, struct stream_backup *b)
+stream_backup_init(
+    struct stream_backup *b, struct tool_input *in, uint32_t group)
 {
-	int status;
-
-	*b = (struct stream_backup){.in = in,
-	    .fsm = stream_ops.new(in->entry.group),
-	    .hash = XXH3_createState()};
+	*b = (struct stream_backup){
+	    .in = in, .fsm = stream_ops.new(group), .hash = XXH3_createState()};
 	mp_buf_init(&b->head);
 	mp_buf_init(&b->entries);
 	if (b->fsm == NULL || b->hash == NULL)
 		return backup_fail(in, -ENOMEM);
 	(void)XXH3_128bits_reset(b->hash);
-	status = read_head(b);
+	return TOOL_OK;
+}
+
+int
+stream_backup_open(struct tool_input *in, struct stream_backup *b)
+{
+	int status = stream_backup_init(b, in, in->entry.group);
+
+	if (status == TOOL_OK)
+		status = read_head(b);
 	if (status == TOOL_OK)
 		status = backup_next_part(in);
 	return status == TOOL_OK ? read_base(b) : status;
@@ -235,8 +244,8 @@ is_next_entry(const struct stream_backup *b, const struct record *r)
 	       b->meta.index < b->limit && r->term >= b->meta.term;
 }
 
-static int
-apply_entries(struct stream_backup *b)
+int
+stream_backup_apply(struct stream_backup *b)
 {
 	struct errtext et = {""};
 	struct record r;
@@ -252,14 +261,23 @@ apply_entries(struct stream_backup *b)
 	return TOOL_OK;
 }
 
+bool
+stream_backup_has_records(const struct stream_backup *b)
+{
+	return stream_ops.log->needs(b->fsm) > b->base;
+}
+
 static int
 read_end(struct stream_backup *b)
 {
 	XXH128_canonical_t id;
 
 	mp_buf_reset(&b->entries);
-	if (b->in->left != 0 || stream_ops.log->needs(b->fsm) <= b->base)
+	if (b->in->left != 0)
 		return backup_fail(b->in, -EBADMSG);
+	if (!stream_backup_has_records(b))
+		return snaptool_fail(-EBADMSG, b->in->name,
+		    "the backup lacks the oldest records of a stream group");
 	XXH128_canonicalFromHash(&id, XXH3_128bits_digest(b->hash));
 	memcpy(b->sum.id, id.digest, SNAP_ID_LEN);
 	update_meta(b);
@@ -278,7 +296,7 @@ stream_backup_next(struct stream_backup *b)
 	if (b->in->entry.part == BACKUP_END)
 		return read_end(b);
 	status = read_part(b, record_size(RECORD_PAYLOAD_MAX), &b->entries);
-	return status == TOOL_OK ? apply_entries(b) : status;
+	return status == TOOL_OK ? stream_backup_apply(b) : status;
 }
 
 /* ---- verify and info ----------------------------------------------------- */

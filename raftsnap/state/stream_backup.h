@@ -13,6 +13,7 @@
 #define RAFTSNAP_STATE_STREAM_BACKUP_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "raftctl/lib/wire/mp.h"
@@ -43,6 +44,20 @@ int stream_backup_open(struct tool_input *, struct stream_backup *);
 /* Read the next part of the log into `entries`, and apply it. */
 int stream_backup_next(struct stream_backup *);
 void stream_backup_close(struct stream_backup *);
+
+/*
+ * The steps of the reader, with which save checks the group that it writes.
+ * After stream_backup_init(), the caller sets `limit`.
+ */
+int stream_backup_init(
+    struct stream_backup *, struct tool_input *, uint32_t group);
+/* Load the base.  Return 0 or -errno. */
+int stream_backup_load(struct stream_backup *, struct snap_reader *,
+    struct snap_sum *, struct errtext *);
+/* Apply `entries`. */
+int stream_backup_apply(struct stream_backup *);
+/* Return true if all records of the current state are after the base. */
+bool stream_backup_has_records(const struct stream_backup *);
 
 /*
  * Skip the producer numbers that the old cluster may have issued later.  Call

@@ -18,6 +18,7 @@
 #include "raftsnap/save/stream_cut.h"
 #include "raftsnap/snaptool.h"
 #include "raftsnap/state/image.h"
+#include "raftsnap/state/state.h"
 #include "raftsnap/state/stream_backup.h"
 #include "tests/common/suite.h"
 
@@ -248,6 +249,9 @@ enum flaw {
 	BEYOND_LIMIT,
 	OLD_MEMBERS,
 	UNKNOWN_METHOD,
+	RECORD_IN_BASE,
+	NOT_LISTED,
+	LISTED_WITH_KEYS,
 	FLAWS
 };
 
@@ -275,12 +279,15 @@ write_file(const char *name, const void *data, size_t len)
 }
 
 static void
-put_first_group(struct backup_writer *w)
+put_first_group(struct backup_writer *w, enum flaw flaw)
 {
-	static const char line[] = "{\"key\":\"raftkit/groups/2\","
-				   "\"value\":\"logs 17 streams 1=a:1\"}\n";
 	const struct backup_entry e = {.group = 1};
+	char line[128];
 
+	(void)snprintf(line, sizeof(line),
+	    "{\"key\":\"raftkit/groups/%d\",\"value\":\"logs 17 %s1=a:1\"}\n",
+	    GROUP + (flaw == NOT_LISTED),
+	    flaw == LISTED_WITH_KEYS ? "" : "streams ");
 	write_file("lines", line, strlen(line));
 	ck_assert_int_eq(run("import lines first"), TOOL_OK);
 	read_file("first", &file);
@@ -314,6 +321,31 @@ make_log(enum flaw flaw)
 	record_put(&log_part, &r);
 }
 
+static int
+put_in_buffer(void *b, const void *data, size_t len)
+{
+	mp_put_raw(b, data, len);
+	return 0;
+}
+
+/* Make a snapshot at index 1 whose state refers to a record in that entry. */
+static void
+make_state_with_record(struct mp_buf *b, struct snap_sum *sum)
+{
+	const struct record r = command(1, "append", "t", 0);
+	struct snap_meta m = {.group = GROUP, .index = 1, .term = r.term};
+	struct fsm *f = apply(&r);
+	struct snap_writer *w;
+
+	mp_buf_reset(b);
+	state_digest(&stream_ops, f, m.digest);
+	ck_assert_int_eq(snap_writer_new(&m, 0, put_in_buffer, b, &w), 0);
+	ck_assert_int_eq(stream_ops.save(f, snap_write, w), 0);
+	ck_assert_int_eq(snap_writer_finish(w, sum), 0);
+	snap_writer_free(w);
+	stream_ops.free(f);
+}
+
 static void
 put_stream_group(struct backup_writer *w, enum flaw flaw)
 {
@@ -336,6 +368,8 @@ put_stream_group(struct backup_writer *w, enum flaw flaw)
 	for (int i = 0; i <= (flaw == TWO_HEADS); i++)
 		put_part(w, BACKUP_HEAD, 0, "logs", &hashed);
 	ck_assert_int_eq(stream_backup_first_state(&first, &base, &sum), 0);
+	if (flaw == RECORD_IN_BASE)
+		make_state_with_record(&base, &sum);
 	if (flaw != NO_BASE)
 		put_part(w, BACKUP_BASE, 0, "logs", &base);
 	make_log(flaw);
@@ -361,7 +395,7 @@ make_backup(enum flaw flaw)
 	    .fd = open("backup", O_WRONLY | O_CREAT | O_TRUNC, 0600)};
 	struct backup_writer w = {.out = &out, .time_s = 1700000000};
 
-	put_first_group(&w);
+	put_first_group(&w, flaw);
 	put_stream_group(&w, flaw);
 	ck_assert_int_eq(backup_write_end(&w), TOOL_OK);
 	(void)close(out.fd);
@@ -408,6 +442,70 @@ START_TEST(test_restore_refuses_a_flaw_and_leaves_nothing)
 }
 END_TEST
 
+/* Run raftsnap, and check its exit status and a part of its messages. */
+static void
+must_say(const char *line, int status, const char *message)
+{
+	struct mp_buf err = {0};
+
+	ck_assert_ptr_nonnull(freopen("err", "w", stderr));
+	ck_assert_int_eq(run(line), status);
+	ck_assert_int_eq(fflush(stderr), 0);
+	read_file("err", &err);
+	ck_assert_msg(
+	    memmem(err.data, err.len, message, strlen(message)) != NULL,
+	    "%s: %.*s", line, (int)err.len, (const char *)err.data);
+	mp_buf_release(&err);
+}
+
+START_TEST(test_state_that_needs_entries_before_the_base_is_refused)
+{
+	make_backup(RECORD_IN_BASE);
+	must_say("verify backup", TOOL_DATA, "lacks the oldest records");
+	must_say("save backup copy", TOOL_DATA, "lacks the oldest records");
+}
+END_TEST
+
+START_TEST(test_snapshot_of_a_stream_group_is_no_backup)
+{
+	static const char why[] = "contains neither records nor keys";
+	struct snap_sum sum;
+
+	make_backup(NO_FLAW);
+	ck_assert_int_eq(run("restore -n 1 -m 1=a:1 backup new"), TOOL_OK);
+	must_say("-d new -g logs save copy", TOOL_DATA, why);
+	must_say("-d new -g logs --at index:3 save copy", TOOL_DATA,
+	    "this is a stream group");
+	ck_assert_int_eq(access("copy", F_OK), -1);
+	make_state_with_record(&file, &sum);
+	write_file("2-2-1.snap", file.data, file.len);
+	must_say("verify 2-2-1.snap", TOOL_DATA, why);
+	must_say("restore -m 1=a:1 2-2-1.snap other", TOOL_DATA, why);
+	/* A server's own file is valid where it is. */
+	ck_assert_int_eq(
+	    rename("2-2-1.snap", "new/groups/2/snap/2-2-1.snap"), 0);
+	must_say(
+	    "verify new/groups/2/snap/2-2-1.snap", TOOL_OK, "not a backup");
+	must_say("-d new -g logs verify", TOOL_OK, "not a backup");
+	write_file("new/groups/2/snap/2-2-1.snap", file.data, file.len - 1);
+	must_say("verify new/groups/2/snap/2-2-1.snap", TOOL_DATA, "truncated");
+}
+END_TEST
+
+START_TEST(test_commands_name_the_groups_that_they_skip)
+{
+	make_backup(NO_FLAW);
+	ck_assert_int_eq(run("restore -n 1 -m 1=a:1 backup new"), TOOL_OK);
+	must_say("verify first", TOOL_OK, "group 'logs' is not in this");
+	must_say("verify new", TOOL_OK, "group 'logs' is not in this");
+	must_say("verify -g logs backup", TOOL_OK, "checked only group 'logs'");
+	must_say("save new copy", TOOL_OK, "saved only group 1");
+	must_say("diff backup first", TOOL_OK, "comparing only group 1");
+	write_file("new/snap/1-9-9.snap", "damaged", 7);
+	must_say("verify new", TOOL_OK, "using the older snapshot");
+}
+END_TEST
+
 START_TEST(test_verify_detects_every_changed_byte)
 {
 	make_backup(NO_FLAW);
@@ -449,6 +547,10 @@ main(void)
 	    tc, test_restore_skips_producer_numbers_in_all_snapshots);
 	tcase_add_loop_test(tc, test_restore_refuses_a_flaw_and_leaves_nothing,
 	    NO_FLAW + 1, FLAWS);
+	tcase_add_test(
+	    tc, test_state_that_needs_entries_before_the_base_is_refused);
+	tcase_add_test(tc, test_snapshot_of_a_stream_group_is_no_backup);
+	tcase_add_test(tc, test_commands_name_the_groups_that_they_skip);
 	tcase_add_test(tc, test_verify_detects_every_changed_byte);
 	tcase_add_test(tc, test_verify_detects_truncation);
 	suite_add_tcase(s, tc);
