@@ -44,13 +44,23 @@ int snaptool_make_seekable(struct tool_input *);
 int64_t snaptool_get(void *input, void *, size_t);
 /*
  * Create a reader for this snapshot, and read its header.  Return 0 or -errno.
+ * -EINVAL means a stream group, or its snapshot without the log.
  */
 int snaptool_reader(
     struct tool_input *, struct snap_reader **, struct errtext *);
+/* Return true if a new reader has the state of a stream group. */
+bool snaptool_is_stream_state(struct snap_reader *);
 /* Read the bytes after `head`, without a copy or a retry. */
 int64_t snaptool_get_source(struct tool_input *, void *, size_t);
 /* Read the next bytes of the file, including the headers of a backup. */
 int64_t snaptool_get_raw(struct tool_input *, void *, size_t);
+/*
+ * If the copy of a server's snapshot has failed with *status, rewind `copy` to
+ * out_len bytes, and request a snapshot with the entry `index` from another
+ * server.  Return true if the caller should copy that snapshot.
+ */
+bool snaptool_fail_over(
+    struct tool_input *, uint64_t out_len, uint64_t index, int *status);
 /*
  * Print an error about the source, and return the matching exit status.  `why`
  * can be NULL or empty.
