@@ -123,7 +123,7 @@ struct host_env {
 	 * read some of them.  host_scrubbed() reports the result.  If this
 	 * function is NULL, only the periodic scrub checks entries. */
 	void (*check_entries)(void *ctx, uint64_t from, uint64_t to);
-	/* Check all snapshots soon, because one could not be sent.  This
+	/* Check all snapshots soon, because one may be damaged.  This
 	 * function can be NULL, like check_entries. */
 	void (*check_snapshots)(void *ctx);
 	/* Stop with this exit status after a fatal error, for example if the

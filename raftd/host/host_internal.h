@@ -8,14 +8,14 @@
  * but not those below it (tests/lint looks for cycles).
  *
  *	base.c			logging, fatal errors, peers
- *	disk/write_records.c	records and jobs for storage
+ *	log/write_records.c	records and jobs for storage
  *	lease_clock.c	replicated time
  *	members/group_config.c	configurations, and the servers to link with
  *	requests/long_polls.c	requests that wait; interests.h: their keys
  *	requests/request_times.c	where the time of a request went
  *	requests/request_trace.c	spans of sampled requests
  *	requests/answer.c	the queues of requests, and answers
- *	disk/log_records.c	small records for the log
+ *	log/log_records.c	small records for the log
  *	group/replica_report.c	what the replicas of a stream group lack
  *	core_events.c		events for the core, and its outputs
  *	members/data_loss.c	servers with an empty or an old directory
@@ -28,12 +28,12 @@
  *	disk/disk_pressure.c	a full or slow disk
  *	requests/watchers.c	send changes to clients that watch keys
  *	requests/guards.c	check the guards of requests
- *	disk/retain_log.c	a log that is the only copy of its records
- *	disk/fetch_entries.c	get damaged entries from another member
+ *	log/retain_log.c	a log that is the only copy of its records
+ *	log/fetch_entries.c	get damaged entries from another member
  *	snapshots/		snapshots: see snapshots.h
  *	disk/repair_online.c	repair damage that a running server finds
  *	send_entries.c		send entries to peers
- *	disk/serve_log.c	send entries to clients
+ *	log/serve_log.c	send entries to clients
  *	tick.c			entries that are written as time passes
  *	requests/log_scans.c	queries that read the log
  *	apply.c			apply committed entries, answer requests

@@ -56,9 +56,7 @@ serve_backup_hold(struct host *h, struct request *r)
 	if (h->applied == 0 || c == NULL) {
 		answer_error(h, r, WIRE_NOT_APPLIED,
 		    "this server has not applied any entry yet");
-	} else if (h->st.first > 1 &&
-		   (base == NULL ||
-		       base->file.index >= h->ops->log->needs(h->fsm))) {
+	} else if (h->st.first > 1 && base == NULL) {
 		answer_error(h, r, WIRE_ABSENT,
 		    "this server has lost the snapshot before entry %llu: use "
 		    "another server",

@@ -119,6 +119,10 @@ snapshot_download_request(struct host *h, struct request *r)
 			: "the offset is after the end of the snapshot");
 		return;
 	}
+	/* Only the client sees a wrong checksum.  The snapshots of a stream
+	 * group are small; check others only if a client begins again. */
+	if (offset == 0 && (retains(h) || held->read_ns != 0))
+		snapshot_check_all(h);
 	held->read_ns = h->now.mono_ns;
 	left = held->sum.file_len - offset;
 	limit = limit < CHUNK_LEN_MAX ? limit : CHUNK_LEN_MAX;
@@ -149,6 +153,7 @@ snapshot_download_done(struct host *h, struct job *j)
 	/* The client may have disconnected. */
 	if (r != NULL && r->kind == REQUEST_SNAPSHOT_READ) {
 		if (j->error < 0) {
+			snapshot_check_all(h);
 			answer_error(h, r, WIRE_ABSENT,
 			    "the snapshot cannot be read: %s",
 			    strerror(-j->error));

@@ -177,14 +177,6 @@ read_piece(struct host *h, struct snap_send *w)
 	host_submit_job(h, j);
 }
 
-/* Start a check of the snapshots, because a transfer has failed. */
-static void
-suspect_snapshots(struct host *h)
-{
-	if (h->env.check_snapshots != NULL)
-		h->env.check_snapshots(h->env.ctx);
-}
-
 static void
 handle_piece(struct host *h, struct job *j)
 {
@@ -198,7 +190,7 @@ handle_piece(struct host *h, struct job *j)
 			    "event=snapshot_read group=%u file=%s error=\"%s\"",
 			    h->group_id, j->path, strerror(-j->error));
 			w->peer = 0; /* the transfer begins again */
-			suspect_snapshots(h);
+			snapshot_check_all(h);
 		} else if (w->is_known && j->from == w->next) {
 			send_chunk(h, w, j->from, j->out, j->out->len);
 			w->next += j->out->len;
@@ -245,7 +237,7 @@ snapshot_send_ack(struct host *h, const struct chunk_ack *a, uint64_t peer)
 	w->heard_ns = h->now.mono_ns;
 	/* The receiver has discarded the whole file, which may be damaged. */
 	if (w->acked == w->held.sum.file_len && a->offset == 0)
-		suspect_snapshots(h);
+		snapshot_check_all(h);
 	/* If this is the receiver's first answer, or if the receiver has lost
 	 * data, continue at the offset that it reports. */
 	if (!w->is_known || a->offset < w->acked) {

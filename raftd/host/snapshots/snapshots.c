@@ -810,6 +810,13 @@ snapshot_take_and_cut(struct host *h)
 	s->requested = s->cut_requested = true;
 }
 
+void
+snapshot_check_all(struct host *h)
+{
+	if (h->env.check_snapshots != NULL)
+		h->env.check_snapshots(h->env.ctx);
+}
+
 /*
  * Forget snapshot i, and take a new one.  At startup the server needs a
  * snapshot that contains all entries before the beginning of the log.

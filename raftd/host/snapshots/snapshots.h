@@ -38,6 +38,8 @@ void snapshot_put_state(struct host *, struct mp_buf *);
  * lacks applied entries, take a new one first.
  */
 void snapshot_take_and_cut(struct host *);
+/* Let the scrub check all snapshots soon, because one may be damaged. */
+void snapshot_check_all(struct host *);
 /* Move a damaged snapshot to quarantine/, and take a new one. */
 void snapshot_replace_damaged(struct host *, const char *path);
 /* Forget the snapshot at position i, whose file is gone, and take a new one. */

@@ -4,7 +4,9 @@
 #include <check.h>
 #include <errno.h>
 
+#include "raftctl/lib/base/hex.h"
 #include "raftd/host/failed_read.h"
+#include "raftd/host/snapshot_state.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 
@@ -98,6 +100,26 @@ START_TEST(test_entries_that_were_moved_or_deleted_are_no_damage)
 }
 END_TEST
 
+static void
+count_snapshot_checks(void *ctx)
+{
+	(void)ctx;
+	checks++;
+}
+
+START_TEST(test_backup_of_a_snapshot_starts_its_check)
+{
+	char hash[2 * SNAP_ID_LEN + 1], params[64];
+
+	server.host->env.check_snapshots = count_snapshot_checks;
+	must(&anyone, "snapshot", "[]");
+	(void)hex_encode(server.host->snap->held[0].sum.id, SNAP_ID_LEN, hash);
+	(void)snprintf(params, sizeof(params), "[`%s`,0]", hash);
+	must(&anyone, "snapshot.read", params);
+	ck_assert_uint_eq(checks, 1);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -111,6 +133,7 @@ main(void)
 	    tc, test_only_a_backup_restarts_the_repair_of_the_archive);
 	tcase_add_test(
 	    tc, test_entries_that_were_moved_or_deleted_are_no_damage);
+	tcase_add_test(tc, test_backup_of_a_snapshot_starts_its_check);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
