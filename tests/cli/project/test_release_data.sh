@@ -2,9 +2,12 @@
 # test_release_data.sh: the current programs read and serve the data that each
 # release wrote, without loss.
 #
+# seconds: 600 on a busy machine
+#
 # The script tests/release/store created each tests/release/COMMIT.tar.zst with
 # the programs of release COMMIT.  The archive also contains their output.
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/restored.sh"
 
 # Check that the new output contains all of the old output.  New fields are OK.
 # shellcheck disable=SC2016 # of jq
@@ -60,6 +63,31 @@ etcd_get() { # USER PASSWORD KEY
 	    jq -r '.error // (.kvs[0].value | @base64d)'
 }
 
+# Succeed for a release that has stored the data of feature level 10.
+is_level_10() {
+	case $name in 682571c | eaff6c5d | 559a4cd2 | 2856ef7f) false ;; esac
+}
+
+has_bulk() { # OPTION...
+	[ "$(raftctl -t 20s "$@" -g events tail --all bulk | cksum)" = \
+	    "$(seq -f '%0999.0f' 4000 | cksum)" ]
+}
+
+# Restore the backup of all groups of release $name, and read from its cluster.
+check_whole_backup() {
+	ok "$name: the backup of all groups can be restored" \
+	    restore_cluster "$data/whole.backup" "r$name" 1
+	start_restored "r$name" --wal-segment 1M
+	is "$name: the restored cluster has every saved key" \
+	    "$(raftctl -t 10s -s "$restored" -j ls | jq -c "$kept" | cksum)" \
+	    "$(cksum <"$T/then")"
+	is "$name: the restored cluster has the second group" \
+	    "$(raftctl -t 20s -s "$restored" -g orders get item)" 2
+	ok "$name: the restored cluster has the records of the stream" \
+	    has_bulk -s "$restored"
+	stop_restored
+}
+
 # Check the job queue, the etcd users and the Kafka data of release $name.
 check_apps() {
 	lab -d "$data/apps"
@@ -74,6 +102,11 @@ check_apps() {
 	is "$name: a worker runs the archived jobs" \
 	    "$(raftctl job run --drain mail -- sh -c 'echo "$RAFT_JOB_VALUE"' |
 		sort | xargs)" "bad first second third"
+	if is_level_10; then
+		is "$name: a job with a delay has not started" \
+		    "$(raftctl -t 20s -j job ls later |
+			jq -c '[.value, .attempts]')" '["report",0]'
+	fi
 
 	is "$name: an etcd user has its password and its role" \
 	    "$(etcd_get web w page), $(etcd_get web w secret)" \
@@ -180,8 +213,17 @@ for release in "$top"/tests/release/*.tar.zst; do
 		is "$name: a new record of the stream gets the next offset" \
 		    "$(raftctl -t 10s -g events tail --from 4 web)" five
 	fi
+	! is_level_10 ||
+	    ok "$name: the stream group has its archived records" has_bulk
 	ok "$name: the cluster accepts a write" raftctl -t 10s put new 1
 	raftlab down
+
+	ok "$name: the saved snapshot can be restored" \
+	    restore_cluster "$data/saved.snap" "s$name" 1
+	is "$name: the restored directory has every saved key" \
+	    "$(raftsnap export -d "$T/s$name/1" | jq -c "$kept" | cksum)" \
+	    "$(cksum <"$T/then")"
+	! is_level_10 || check_whole_backup
 
 	# Remove the long election timeout, needed only to create the data.
 	sed -i '/^--election$/,+1d' "$data/joint/args"
