@@ -135,7 +135,7 @@ coproc_write_line(
 static bool
 next_answer(struct coproc *p, struct mp_span *answer)
 {
-	const uint8_t *from = p->output.data + p->output_read, *newline;
+	const uint8_t *from, *newline;
 
 	if (p->output.len == p->output_searched)
 		return false;
@@ -145,6 +145,7 @@ next_answer(struct coproc *p, struct mp_span *answer)
 		p->output_searched = p->output.len;
 		return false;
 	}
+	from = p->output.data + p->output_read;
 	*answer = mp_span(from, (size_t)(newline - from));
 	p->output_read = p->output_searched =
 	    (size_t)(newline - p->output.data) + 1;
