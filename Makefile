@@ -34,8 +34,9 @@
 CC = gcc
 PREFIX = /usr/local
 DESTDIR =
-SAN =
 FUZZ =
+# The build for the fuzzers can run all other tests, too.
+SAN = $(if $(FUZZ),address$(,)undefined)
 VERSION = 1.0.0
 # The commit for --version; empty outside a git repository.
 ifndef COMMIT
@@ -49,8 +50,16 @@ JOBS := $(shell nproc 2>/dev/null || echo 2)
 
 , := ,
 HASH := \#
-VARIANT := $(if $(FUZZ),fuzz,$(notdir $(CC)))$(if $(SAN),-$(subst $(,),-,$(SAN)))
+VARIANT := $(notdir $(CC))$(if $(SAN),-$(subst $(,),-,$(SAN)))$(if $(FUZZ),-fuzz)
 B := .build/$(VARIANT)
+
+# Compile on all processors, unless this make or its caller has -j.  Other goals
+# stay in their order, as `make clean all` and `make check lint` need.
+ifeq ($(filter-out all tests fuzzers deps install,$(MAKECMDGOALS)),)
+ifeq ($(filter -j%,$(shell echo "$$MAKEFLAGS")),)
+MAKEFLAGS += -j$(JOBS)
+endif
+endif
 
 # NAME = $(call once,NAME,VALUE) finds the value at its first use.  When make
 # starts, `make deps all` has not installed the compiler and the libraries yet.
@@ -61,20 +70,20 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 -Werror \
 	-Wno-unused-result
 # Sanitizers find the same errors with -O1, and the build takes half the time.
-OPT = $(if $(SAN)$(FUZZ),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
+OPT = $(if $(SAN),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
 # By default, gcc copies structures of a few hundred bytes with `rep movs`.
 # At that size, the instruction's startup takes longer than the copy itself.
-STRATEGY = $(if $(SAN)$(FUZZ),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
+STRATEGY = $(if $(SAN),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
 	-mmemset-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign)
 COPY = $(call once,COPY,$(shell $(CC) $(STRATEGY) -E -x c /dev/null \
 	>/dev/null 2>&1 && echo "$(STRATEGY)"))
 SANITIZE = $(if $(SAN),-fsanitize=$(SAN) -fno-sanitize-recover=all)
-FUZZING = $(if $(FUZZ),-fsanitize=address$(,)undefined -fno-sanitize-recover=all)
+COVERAGE = $(if $(FUZZ),-fsanitize=fuzzer-no-link)
 CPPFLAGS_ALL = -I. -D_GNU_SOURCE -DRAFTKIT_VERSION='"$(VERSION)"' \
-	$(CPPFLAGS)$(if $(SAN)$(FUZZ), -DSANITIZED)
+	$(CPPFLAGS)$(if $(SAN), -DSANITIZED)
 CFLAGS_ALL = -std=c11 $(WARN) $(OPT) $(COPY) -pthread -MMD -MP $(SANITIZE) \
-	$(FUZZING) $(if $(FUZZ),-fsanitize=fuzzer-no-link) $(CFLAGS)
-LDFLAGS_ALL = -pthread $(SANITIZE) $(FUZZING) $(LDFLAGS)
+	$(COVERAGE) $(CFLAGS)
+LDFLAGS_ALL = -pthread $(SANITIZE) $(LDFLAGS)
 # The name of msgpack-c depends on its version.
 MSGPACK = $(call once,MSGPACK,$(if $(filter /%,$(shell \
 	$(CC) -print-file-name=libmsgpack-c.so)),-lmsgpack-c,-lmsgpackc))
@@ -292,6 +301,9 @@ UNFUZZED = faults faults/% loadgen loadgen/load raftd/operator raftwal/tool
 LIBS_FUZZED := $(foreach d,$(filter-out $(UNFUZZED),$(LIBDIRS)),$(call lib_of,$(d)))
 $(foreach s,$(call prog_of,tests/fuzz),$(eval $(call test_rule,tests/fuzz,$(s),$(LIBS_FUZZED) -fsanitize=fuzzer)))
 
+# Only the code that a fuzzer can reach must report its coverage.
+$(foreach d,tests/unit $(TEST_DIRS),$(B)/$(d)/%.o): private COVERAGE =
+
 # Most unit tests spend their time in the libraries, and their own code compiles
 # twice as fast without optimization.  gcc then cannot tell if a text fits.
 BUSY_TESTS = %/test_lincheck.c %/test_orderbrute.c %/test_plan.c
@@ -370,6 +382,7 @@ check: deps-check
 	@$(RUN) \
 		$(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
 		$(foreach d,crash script unit,$(call exes_of,tests/$(d)))
+long: AT_ONCE = $(shell echo $$(($(JOBS) * 3 / 2)))
 long: deps-long
 	@+$(MAKE) --no-print-directory all
 	@$(RUN) $(LONG)
@@ -394,7 +407,7 @@ cli interop cluster: all
 
 fuzzers: $(call exes_of,tests/fuzz)
 fuzz: deps-clang
-	@+$(MAKE) --no-print-directory CC=clang FUZZ=1 SAN= fuzzers
+	@+$(MAKE) --no-print-directory CC=clang FUZZ=1 fuzzers
 	@tests/fuzz/run -j $(JOBS) -t $(TIME)
 
 sim: $(call exes_of,tests/sim)
