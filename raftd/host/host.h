@@ -423,10 +423,12 @@ void host_check_space(struct host *, uint64_t free_bytes, uint64_t disk_bytes);
  */
 struct scrub_old {
 	unsigned mended; /* repaired segments */
-	/* Number of segments that could not be repaired.  `segment` is the
-	 * first of these segments, and `why` the reason. */
+	/* Number of segments that could not be repaired.  They are in the range
+	 * [segment..last_segment], and `why` is the reason for one of them. */
 	unsigned left;
-	uint64_t segment;
+	uint64_t segment, last_segment;
+	/* their last entry that cannot be read; UINT64_MAX: unknown */
+	uint64_t last_unreadable;
 	char why[256];
 	struct wal_problem problem; /* the first problem */
 };

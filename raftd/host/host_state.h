@@ -240,7 +240,8 @@ struct online_repair {
 	/* The archive has damaged records that still need to be fetched from
 	 * another member. */
 	bool archive_damaged;
-	bool suspects_archive; /* the first turn must request a check */
+	uint64_t last_unreadable; /* the damage affects no later entry */
+	bool suspects_archive;	  /* the first turn must request a check */
 };
 
 /* State of retain_log.c: does this replica have all that it must keep? */
@@ -249,7 +250,7 @@ struct retained {
 	/* The replica lacks data although it has caught up. */
 	bool is_damaged;
 	/* The state needs no entry before this index.  The value is updated
-	 * only if it is too low for the base, and not before next_ns. */
+	 * only if something seems to be missing, and not before next_ns. */
 	uint64_t needs, next_ns;
 };
 

@@ -30,6 +30,8 @@ void
 repair_archived(struct host *h, uint64_t from, uint64_t to)
 {
 	h->repair.archive_damaged = true;
+	if (to > h->repair.last_unreadable)
+		h->repair.last_unreadable = to;
 	if (h->env.check_entries != NULL)
 		h->env.check_entries(h->env.ctx, from, to);
 }
@@ -155,6 +157,7 @@ log_archive_damage(struct host *h, const struct scrub_old *o)
 	uint32_t group = h->group_id;
 
 	m->archive_damaged = o->left > 0;
+	m->last_unreadable = o->last_unreadable;
 	if (o->left + o->mended == 0)
 		return;
 	m->problems++;

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "raftd/host/host_internal.h"
+#include "raftd/host/log/retain_log.h"
 
 void
 replica_report_to(struct host *h, uint64_t peer)
@@ -58,7 +59,7 @@ replica_lack_of(const struct host *h, uint64_t id)
 
 	if (id != h->opt.id)
 		return p != NULL ? p->lack : (struct replica_lack){0};
-	own.records |= h->repair.archive_damaged;
+	own.records |= retain_needs_damaged(h);
 	return own;
 }
 

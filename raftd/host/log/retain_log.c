@@ -105,9 +105,8 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 
 /* ---- completeness ------------------------------------------------------ */
 
-/* Return the oldest snapshot that the log continues, or NULL. */
-static const struct snap_held *
-find_oldest(const struct host *h)
+const struct snap_held *
+retain_find_oldest(const struct host *h)
 {
 	const struct snapshots *s = h->snap;
 
@@ -120,7 +119,7 @@ find_oldest(const struct host *h)
 const struct snap_held *
 retain_find_base(const struct host *h)
 {
-	const struct snap_held *oldest = find_oldest(h);
+	const struct snap_held *oldest = retain_find_oldest(h);
 
 	return oldest != NULL && oldest->file.index < h->ops->log->needs(h->fsm)
 		   ? oldest
@@ -131,7 +130,7 @@ retain_find_base(const struct host *h)
 static struct replica_lack
 find_lack(const struct host *h, uint64_t needs)
 {
-	const struct snap_held *oldest = find_oldest(h);
+	const struct snap_held *oldest = retain_find_oldest(h);
 	struct replica_lack lack = {.records = needs < h->st.first};
 
 	/* A log that begins with the first entry needs no snapshot. */
@@ -183,6 +182,13 @@ retain_check(struct host *h)
 	    h, k->lack.copy_before != 0 && (k->is_damaged || has_caught_up(h)));
 }
 
+bool
+retain_needs_damaged(const struct host *h)
+{
+	return h->repair.archive_damaged &&
+	       h->repair.last_unreadable >= h->retained.needs;
+}
+
 /* Check again while something is missing, and after the loss of a snapshot. */
 static void
 watch_lack(struct host *h)
@@ -190,11 +196,12 @@ watch_lack(struct host *h)
 	const struct retained *k = &h->retained;
 
 	if (h->now.mono_ns < k->next_ns ||
-	    (k->lack.copy_before == 0 &&
+	    (k->lack.copy_before == 0 && !retain_needs_damaged(h) &&
 		find_lack(h, k->needs).copy_before == 0))
 		return;
 	retain_check(h);
-	if (find_oldest(h) == NULL && h->now.mono_ns >= h->snap->retry_ns)
+	if (retain_find_oldest(h) == NULL &&
+	    h->now.mono_ns >= h->snap->retry_ns)
 		h->snap->requested = true;
 }
 

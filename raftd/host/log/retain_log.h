@@ -18,11 +18,11 @@
  * base is saved before files are deleted.
  *
  * A replica is complete if it has all entries that its state needs, and a
- * snapshot before the first of them.  Only such a snapshot may be sent or
- * saved.  A replica that lacks either reports an index (replica_report.h), and
- * the leader copies all records before that index to the end of the log
- * (copy_forward.h).  The state then needs only entries after a snapshot that
- * the replica has.  This repair only appends to the log.
+ * snapshot before the first of them.  Only such a snapshot may be saved, or
+ * sent while the group can commit.  A replica that lacks either reports an
+ * index (replica_report.h), and the leader copies all records before that index
+ * to the end of the log (copy_forward.h).  The state then needs only entries
+ * after a snapshot that the replica has.  This repair only appends to the log.
  */
 #ifndef RAFTD_HOST_LOG_RETAIN_LOG_H
 #define RAFTD_HOST_LOG_RETAIN_LOG_H
@@ -53,6 +53,11 @@ void retain_set_snapshot(struct host *, const struct snap_meta *);
 /* Update h->retained.  Call this whenever the state was loaded or replaced. */
 void retain_check(struct host *);
 /*
+ * Return true if the state may need a damaged entry of the archive.  Damage in
+ * older entries can be beyond repair, because other members have deleted them.
+ */
+bool retain_needs_damaged(const struct host *);
+/*
  * Return true if files of the archive may be missing.  This reads only their
  * names and the oldest one.  Call it before storage starts.
  */
@@ -64,6 +69,8 @@ void retain_drop_done(struct host *, const struct job *);
  * to the position of a snapshot to delete.
  */
 bool retain_needs_all(const struct host *, unsigned *i);
+/* Return the oldest snapshot that the log continues, or NULL. */
+const struct snap_held *retain_find_oldest(const struct host *);
 /*
  * Return the snapshot to send when a peer needs entries that this server has
  * deleted.  Return NULL if the state needs an entry that precedes the end of

@@ -201,34 +201,106 @@ check_snapshots(struct disk *disk, uint32_t group, const struct scrub_limit *l,
 
 /* ---- archived segments of a stream group ------------------------------- */
 
-/*
- * Find the range of segments to check.  By default, check all segments.  If
- * l->from is set, check the segments that contain the entries [from..to], and
- * their neighbours.  If l->segment is set, check that segment and its
- * neighbours.
- */
-static int
-find_segments(struct disk *disk, const struct scrub_limit *l, uint32_t group,
-    uint64_t *first, uint64_t *last)
+struct range {
+	uint64_t first, last;
+};
+
+/* Extend a range so that it includes [first..last].  0 means an empty range. */
+static void
+extend_range(uint64_t *low, uint64_t *high, uint64_t first, uint64_t last)
 {
-	uint64_t low = l->segment, high = l->segment, other;
-	struct stream_log *kept = NULL;
+	if (first != 0 && (*low == 0 || first < *low))
+		*low = first;
+	if (last > *high)
+		*high = last;
+}
+
+/* Add the neighbours to the segments [low..high].  0 means no limit. */
+static int
+find_neighbours(
+    struct disk *disk, uint64_t low, uint64_t high, struct range *out)
+{
+	uint64_t other;
 	int error = 0;
 
-	*first = 0;
-	*last = UINT64_MAX;
-	if (l->from != 0)
-		error = stream_log_open(disk, group, &kept);
-	if (error == 0 && kept != NULL)
+	*out = (struct range){0, UINT64_MAX};
+	if (low != 0)
+		error = rebuild_range(disk, low, &out->first, &other);
+	if (error == 0 && high != 0)
+		error = rebuild_range(disk, high, &other, &out->last);
+	return error;
+}
+
+/* Find the segments with the entries [l->from..l->to], and their neighbours. */
+static int
+find_segments(struct disk *disk, const struct scrub_limit *l, uint32_t group,
+    struct range *out)
+{
+	struct stream_log *kept = NULL;
+	uint64_t low, high;
+	int error = stream_log_open(disk, group, &kept);
+
+	if (error == 0)
 		error = stream_log_segment(kept, l->from, &low);
-	if (error == 0 && kept != NULL)
+	if (error == 0)
 		error = stream_log_segment(kept, l->to, &high);
 	stream_log_close(kept);
-	if (error == 0 && low != 0)
-		error = rebuild_range(disk, low, first, &other);
-	if (error == 0 && high != 0)
-		error = rebuild_range(disk, high, &other, last);
-	return error;
+	return error < 0 ? error : find_neighbours(disk, low, high, out);
+}
+
+/* Return true if this server can read the entries [from..to]. */
+static bool
+can_read(struct stream_log *kept, const struct rebuild_options *o,
+    uint64_t from, uint64_t to)
+{
+	const size_t cap = record_size(RECORD_PAYLOAD_MAX);
+	uint8_t *buf = malloc(cap);
+	int error = buf == NULL ? -ENOMEM : 0;
+	size_t run = 0, len;
+
+	for (uint64_t last = 0; error == 0 && from <= to; from = last + 1) {
+		uint64_t end = to;
+
+		/* All entries of one read must have the same term. */
+		while (run < o->terms && o->term[run].first <= from)
+			run++;
+		if (run < o->terms && o->term[run].first <= end)
+			end = o->term[run].first - 1;
+		error = stream_log_read(kept, from, end,
+		    rebuild_term_of(o, from), buf, cap, &len, &last);
+	}
+	free(buf);
+	return error == 0;
+}
+
+/*
+ * Return the last unreadable entry of a damaged segment, 0 if there is none, or
+ * UINT64_MAX if it is unknown.  Use a binary search, because a failed read takes
+ * as long as reading the whole segment.
+ */
+static uint64_t
+find_last_unreadable(
+    struct disk *disk, const struct rebuild_options *o, uint64_t number)
+{
+	struct rebuild_options local = *o;
+	struct rebuild_plan plan = {0};
+	struct stream_log *kept;
+
+	local.fetch = NULL;
+	if (rebuild_try(disk, &local, number, &plan, NULL) == 0)
+		return 0;
+	if (plan.next == 0 || stream_log_open(disk, o->group, &kept) < 0)
+		return UINT64_MAX;
+	while (plan.from < plan.to) {
+		const uint64_t mid = plan.to - (plan.to - plan.from) / 2;
+
+		if (can_read(kept, o, mid, plan.to))
+			plan.to = mid - 1;
+		else
+			plan.from = mid;
+	}
+	stream_log_close(kept);
+	return plan.to;
 }
 
 /*
@@ -267,7 +339,7 @@ repair_segment(struct disk *disk, const struct rebuild_options *o,
     uint64_t number, uint64_t made_before, struct scrub_old *out)
 {
 	struct errtext et = {"the segment is still damaged"};
-	uint64_t made = number;
+	uint64_t made = number, unreadable;
 	int error = -ENOENT;
 
 	if (o->fetch != NULL)
@@ -276,23 +348,24 @@ repair_segment(struct disk *disk, const struct rebuild_options *o,
 		out->mended++;
 		return made;
 	}
-	if (out->left++ == 0) {
-		out->segment = number;
+	if (out->left++ == 0)
 		memcpy(out->why, et.text, sizeof(out->why));
-	}
+	extend_range(&out->segment, &out->last_segment, number, number);
+	unreadable = find_last_unreadable(disk, o, number);
+	if (unreadable > out->last_unreadable)
+		out->last_unreadable = unreadable;
 	return 0;
 }
 
 static int
 repair_segments(struct disk *slow, struct disk *disk, struct rebuild_options *o,
-    const struct scrub_limit *l, struct scrub_old *out)
+    const struct scrub_limit *l, struct range range, struct scrub_old *out)
 {
-	uint64_t first, last, number, made = 0;
+	uint64_t first = range.first, last = range.last, number, made = 0;
 	struct wal_problem p;
-	int error = find_segments(disk, l, o->group, &first, &last);
+	int error;
 
-	while (error == 0 &&
-	       (error = find_damage(slow, o, first, last, &number, &p)) > 0 &&
+	while ((error = find_damage(slow, o, first, last, &number, &p)) > 0 &&
 	       !is_stopped(l)) {
 		/* Get the terms again, because a check can take hours.
 		 * Segments that were archived meanwhile can contain entries
@@ -316,10 +389,24 @@ check_archive(struct disk *slow, struct disk *disk, uint32_t group,
 {
 	struct rebuild_options o = {
 	    .group = group, .fetch = l->fetch, .fetch_ctx = l->ctx};
+	struct range range = {0};
 	int error = update_terms(l, &o);
 
+	if (error == 0 && l->from != 0)
+		error = find_segments(disk, l, group, &range);
+	else if (error == 0)
+		error =
+		    find_neighbours(disk, l->segment, l->last_segment, &range);
 	if (error == 0)
-		error = repair_segments(slow, disk, &o, l, out);
+		error = repair_segments(slow, disk, &o, l, range, out);
+	/* The result must also cover the damage that earlier checks have left. */
+	if (error == 0 && l->segment != 0 &&
+	    (l->segment < range.first || l->last_segment > range.last)) {
+		error =
+		    find_neighbours(disk, l->segment, l->last_segment, &range);
+		if (error == 0)
+			error = repair_segments(slow, disk, &o, l, range, out);
+	}
 	free(o.term);
 	return error;
 }
@@ -366,10 +453,10 @@ struct scrub {
 	struct disk_thread worker;
 	uint32_t group;
 	uint64_t interval_ns;
-	struct scrub_limit limit;
 	struct scrub_calls calls;
 	/* fields that only the scrub thread uses */
-	uint64_t segment; /* segment that is still damaged, or 0 */
+	struct scrub_limit
+	    limit; /* its ranges are damaged or still unchecked */
 	uint64_t retry_ns;
 	uint8_t *given; /* received entries */
 	/* fields that both threads use, protected by `lock` */
@@ -479,10 +566,7 @@ scrub_check_entries(struct scrub *s, uint64_t from, uint64_t to)
 	if (s == NULL)
 		return;
 	pthread_mutex_lock(&s->lock);
-	if (s->check_from == 0 || from < s->check_from)
-		s->check_from = from > 0 ? from : 1;
-	if (to > s->check_to)
-		s->check_to = to;
+	extend_range(&s->check_from, &s->check_to, from > 0 ? from : 1, to);
 	pthread_cond_signal(&s->change);
 	pthread_mutex_unlock(&s->lock);
 }
@@ -510,6 +594,8 @@ wake_cb(void *ctx)
 	r = s->result;
 	fresh = s->fresh;
 	s->fresh = false;
+	if (fresh)
+		pthread_cond_signal(&s->change);
 	if (!s->asked)
 		want = s->want;
 	s->asked = true;
@@ -540,20 +626,57 @@ wait_for_check(struct scrub *s, uint64_t due_ns)
 			    : pthread_cond_timedwait(&s->change, &s->lock, &ts);
 }
 
-/* Return the time of the next attempt to repair the remaining damage. */
+/*
+ * Return the time of the next attempt to repair the remaining damage.  Also
+ * repeat a requested check that has failed, because the server counts as
+ * damaged until it gets a result.
+ */
 static uint64_t
-schedule_retry(struct scrub *s, const struct scrub_result *r)
+schedule_retry(struct scrub *s, const struct scrub_result *r, bool was_retry)
 {
-	s->segment = r->old.segment;
-	if (r->old.left == 0) {
+	struct scrub_limit *l = &s->limit;
+
+	if (r->error == 0)
+		l->from = l->to = l->segment = l->last_segment = 0;
+	extend_range(
+	    &l->segment, &l->last_segment, r->old.segment, r->old.last_segment);
+	if (l->from == 0 && l->segment == 0) {
 		s->retry_ns = RETRY_FIRST_NS;
 		return NEVER;
 	}
-	/* Double the delay only if this check was a retry.  Keep the delay if a
-	 * failed read triggered the check. */
-	if (s->limit.segment != 0 && s->retry_ns < RETRY_MAX_NS)
+	/* Keep the delay if a failed read triggered the check. */
+	if (was_retry && s->retry_ns < RETRY_MAX_NS)
 		s->retry_ns *= 2;
 	return boot_ns() + s->retry_ns;
+}
+
+/* Return the parameters of the next check.  The caller holds the lock. */
+static struct scrub_limit
+choose_check(struct scrub *s, bool is_retry)
+{
+	struct scrub_limit l;
+
+	extend_range(&s->limit.from, &s->limit.to, s->check_from, s->check_to);
+	l = s->limit;
+	l.snapshots_only = s->check_snapshots && s->check_from == 0;
+	if (l.snapshots_only)
+		s->check_snapshots = false;
+	if (s->check_from == 0 && !is_retry)
+		l.from = l.to = l.segment = l.last_segment = 0;
+	s->check_from = s->check_to = 0;
+	return l;
+}
+
+/* Pass a result to the event thread.  The caller holds the lock. */
+static void
+report_result(struct scrub *s, const struct scrub_result *r)
+{
+	/* This result may not cover what the previous check has found. */
+	while (s->fresh && !s->stop)
+		(void)pthread_cond_wait(&s->change, &s->lock);
+	s->result = *r;
+	s->fresh = true;
+	disk_thread_wake(&s->worker);
 }
 
 static void *
@@ -561,7 +684,9 @@ thread_main(void *arg)
 {
 	struct scrub *s = arg;
 	uint64_t next = NEVER, retry = NEVER;
+	struct scrub_limit limit;
 	struct scrub_result r;
+	bool is_retry;
 
 	s->retry_ns = RETRY_FIRST_NS;
 	if (s->interval_ns > 0)
@@ -571,25 +696,16 @@ thread_main(void *arg)
 		wait_for_check(s, retry < next ? retry : next);
 		if (s->stop)
 			break;
-		s->limit.snapshots_only =
-		    s->check_snapshots && s->check_from == 0;
-		if (s->limit.snapshots_only)
-			s->check_snapshots = false;
-		s->limit.from = s->check_from;
-		s->limit.to = s->check_to;
-		s->limit.segment =
-		    s->check_from == 0 && retry < next ? s->segment : 0;
-		s->check_from = s->check_to = 0;
+		is_retry = s->check_from == 0 && retry < next;
+		limit = choose_check(s, is_retry);
 		pthread_mutex_unlock(&s->lock);
-		scrub_check(&s->worker.disk, s->group, &s->limit, &r);
+		scrub_check(&s->worker.disk, s->group, &limit, &r);
 		if (!r.is_snapshots_only)
-			retry = schedule_retry(s, &r);
+			retry = schedule_retry(s, &r, is_retry);
 		if (!r.is_part && s->interval_ns > 0)
 			next = boot_ns() + s->interval_ns;
 		pthread_mutex_lock(&s->lock);
-		s->result = r;
-		s->fresh = true;
-		disk_thread_wake(&s->worker);
+		report_result(s, &r);
 	}
 	pthread_mutex_unlock(&s->lock);
 	return NULL;

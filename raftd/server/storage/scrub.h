@@ -72,10 +72,10 @@ struct scrub_limit {
 	int (*terms)(void *ctx, struct rebuild_options *);
 	repair_fetch fetch;
 	void *ctx;
-	/* If `from` is not 0, check only the archived segments with the entries
-	 * [from..to].  If `segment` is not 0, check only the archived segment
-	 * with this number and its neighbours. */
-	uint64_t from, to, segment;
+	/* If `from` or `segment` is not 0, check only some archived segments and
+	 * their neighbours: those with the entries [from..to], and those with
+	 * the numbers [segment..last_segment]. */
+	uint64_t from, to, segment, last_segment;
 	bool snapshots_only; /* check no segment at all */
 };
 void scrub_check(

@@ -5,6 +5,7 @@
 #include "raftd/host/group/replica_report.h"
 #include "raftd/host/health.h"
 #include "raftd/host/log/retain_log.h"
+#include "raftd/server/storage/scrub.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 
@@ -218,7 +219,8 @@ END_TEST
 
 START_TEST(test_replica_with_a_damaged_archive_is_not_in_sync)
 {
-	struct scrub_result result = {.old = {.left = 1}};
+	struct scrub_result result = {
+	    .old = {.left = 1, .last_unreadable = UINT64_MAX}};
 
 	start_at(FSM_LEVEL_COPIES);
 	result.old.problem.problem = "missing";
@@ -226,6 +228,95 @@ START_TEST(test_replica_with_a_damaged_archive_is_not_in_sync)
 	ck_assert(!members_in_sync(server.host, 1));
 	host_scrubbed(server.host, &(struct scrub_result){0});
 	ck_assert(members_in_sync(server.host, 1));
+}
+END_TEST
+
+/* Damage the entries with this text in all files. */
+static void
+damage(const char *text)
+{
+	for (unsigned i = 0; i < mem->files; i++) {
+		uint8_t *at = mem->file[i].size == 0
+				  ? NULL
+				  : memmem(mem->file[i].data, mem->file[i].size,
+					text, strlen(text));
+
+		if (at != NULL)
+			*at ^= 1;
+	}
+}
+
+static int
+read_terms(void *ctx, struct rebuild_options *o)
+{
+	(void)ctx;
+	return host_log_terms(server.host, o);
+}
+
+static struct scrub_old
+scrub(struct scrub_limit limit)
+{
+	struct scrub_result result;
+
+	limit.terms = read_terms;
+	scrub_check(&server.disk, server.host->group_id, &limit, &result);
+	ck_assert_int_eq(result.error, 0);
+	host_scrubbed(server.host, &result);
+	pass_seconds(1);
+	return result.old;
+}
+
+/* Archive a deleted record and two others that share its segment. */
+static void
+archive_deleted_record(void)
+{
+	mem = mem_new();
+	level = FSM_LEVEL_COPIES - 1;
+	takes_snapshots = false;
+	open_group();
+	ck_assert(becomes_leader(&server));
+	pass_seconds(1);
+	must(&anyone, "append", "[`scratch`,[`deleted record`]]");
+	must(&anyone, "append", "[`orders`,[`first order`]]");
+	must(&anyone, "append", "[`orders`,[`second order`]]");
+	must(&anyone, "stream.delete", "[`scratch`]");
+	for (int i = 1; i <= 600; i++) {
+		must(&anyone, "append", "[`orders`,[`x`]]");
+		if (i % 200 == 0)
+			must(&anyone, "snapshot", "[]");
+	}
+	pass_seconds(6);
+}
+
+START_TEST(test_only_damage_in_needed_entries_ends_the_sync)
+{
+	archive_deleted_record();
+	damage("deleted record");
+	ck_assert_uint_eq(scrub((struct scrub_limit){0}).left, 1);
+	ck_assert(has_problem("damaged"));
+	ck_assert(members_in_sync(server.host, 1));
+	damage(_i == 0 ? "first order" : "second order");
+	ck_assert_uint_eq(scrub((struct scrub_limit){0}).left, 1);
+	ck_assert(!members_in_sync(server.host, 1));
+	must(&anyone, "stream.delete", "[`orders`]");
+	pass_seconds(1);
+	ck_assert(members_in_sync(server.host, 1));
+}
+END_TEST
+
+START_TEST(test_check_of_other_entries_keeps_known_damage)
+{
+	struct scrub_old old;
+
+	archive_deleted_record();
+	damage("first order");
+	old = scrub((struct scrub_limit){0});
+	old = scrub((struct scrub_limit){.from = server.host->log_from,
+	    .to = server.host->log_from,
+	    .segment = old.segment,
+	    .last_segment = old.last_segment});
+	ck_assert_uint_eq(old.left, 1);
+	ck_assert(!members_in_sync(server.host, 1));
 }
 END_TEST
 
@@ -282,6 +373,9 @@ main(void)
 	tcase_add_test(t, test_repair_waits_for_disk_space);
 	tcase_add_test(t, test_replica_without_old_records_is_not_in_sync);
 	tcase_add_test(t, test_replica_with_a_damaged_archive_is_not_in_sync);
+	tcase_add_loop_test(
+	    t, test_only_damage_in_needed_entries_ends_the_sync, 0, 2);
+	tcase_add_test(t, test_check_of_other_entries_keeps_known_damage);
 	tcase_add_loop_test(t, test_start_notices_a_deleted_segment, 0, 2);
 	tcase_add_test(t, test_terms_before_the_base_are_known);
 	suite_add_tcase(s, t);
