@@ -180,12 +180,51 @@ check_members(struct server *leader)
 			    "s%u counts s%u as in sync, which lacks records",
 			    leader->number + 1, i + 1);
 	}
-	for (unsigned i = 0; i < SNAP_SENDS_MAX; i++)
-		if (h->snap->send[i].peer != 0 &&
-		    h->snap->send[i].held.file.index >= first_needed(leader))
-			sim_fail(sim,
-			    "s%u sends a snapshot that follows needed entries",
-			    leader->number + 1);
+}
+
+/* Return true if too many voters may be silent or wait for a snapshot. */
+static bool
+may_lack_majority(const struct host *h)
+{
+	struct raft_peer_status ps;
+	unsigned before = 0, after = 0, unable = 0;
+
+	for (uint32_t i = 0; i < h->st.config.count; i++) {
+		const uint64_t id = h->st.config.member[i].id;
+
+		if (h->st.config.member[i].voter == 0)
+			continue;
+		before += (h->st.config.member[i].voter & RAFT_VOTER_OLD) != 0;
+		after += (h->st.config.member[i].voter & RAFT_VOTER_NEW) != 0;
+		unable += id != h->opt.id &&
+			  (!members_is_reachable(h, id) ||
+			      raft_peer_status(h->raft, id, &ps) < 0 ||
+			      ps.state == RAFT_SNAPSHOTTING);
+	}
+	return 2 * unable >= after || (before > 0 && 2 * unable >= before);
+}
+
+/*
+ * Check that a leader begins to send a snapshot after its base only to regain a
+ * majority.  The receiver then lacks records until the repair.
+ */
+static void
+check_transfer(struct server *leader, const struct snap_send *w)
+{
+	struct sim *sim = leader->sim;
+
+	if (w->peer == 0 || w->is_known ||
+	    w->heard_ns != leader->host->now.mono_ns ||
+	    w->held.file.index < first_needed(leader))
+		return;
+	if (lacks_records(leader) || !may_lack_majority(leader->host))
+		sim_fail(sim,
+		    "s%u sends a snapshot that follows needed entries",
+		    leader->number + 1);
+	for (unsigned i = 0; i < sim->server_count; i++)
+		if (sim->server[i]->id == w->peer)
+			sim->server[i]->damaged = sim->server[i]->repairable =
+			    true;
 }
 
 void
@@ -195,6 +234,8 @@ lost_base_check(struct server *s, const struct raft_status *st)
 
 	if (st->role == RAFT_LEADER)
 		check_members(s);
+	for (unsigned i = 0; st->role == RAFT_LEADER && i < SNAP_SENDS_MAX; i++)
+		check_transfer(s, &s->host->snap->send[i]);
 	if (!lacks_records(s))
 		return;
 	host_health(s->host, &health);

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftd/host/group/replica_report.h"
 #include "raftd/host/log/retain_log.h"
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -70,6 +71,52 @@ snapshot_send_put(const struct host *h, struct mp_buf *b, uint64_t peer)
 	mp_put_kv_nil(b, "snapshot");
 }
 
+/* Return true if a majority of these voters can append the leader's entries. */
+static bool
+has_majority(const struct host *h, unsigned half)
+{
+	const struct raft_config *c = &h->st.config;
+	struct raft_peer_status ps;
+	unsigned voters = 0, able = 0;
+
+	for (uint32_t i = 0; i < c->count; i++) {
+		const uint64_t id = c->member[i].id;
+
+		if ((c->member[i].voter & half) == 0)
+			continue;
+		voters++;
+		able += id == h->opt.id ||
+			(members_is_reachable(h, id) &&
+			    raft_peer_status(h->raft, id, &ps) == 0 &&
+			    ps.state != RAFT_SNAPSHOTTING);
+	}
+	return voters == 0 || able > voters / 2;
+}
+
+/*
+ * Return the snapshot of a stream group for a peer, or NULL if the peer must
+ * wait until the leader has repaired its base.
+ *
+ * That repair needs a majority.  Without one, send a later snapshot to a peer
+ * that will report the missing records.  The leader must have these records,
+ * because the snapshot replaces the peer's log, which may contain some of them.
+ */
+static const struct snap_held *
+choose_stream_snapshot(const struct host *h, uint64_t peer)
+{
+	const struct snap_held *base = retain_find_base(h);
+	const struct peer *p = host_find_peer(h, peer);
+
+	if (base != NULL)
+		return base;
+	if (p == NULL || !p->reads_reports ||
+	    replica_lack_of(h, h->opt.id).records ||
+	    (has_majority(h, RAFT_VOTER_NEW) &&
+		has_majority(h, RAFT_VOTER_OLD)))
+		return NULL;
+	return retain_find_oldest(h);
+}
+
 void
 snapshot_send_start(struct host *h, uint64_t peer)
 {
@@ -79,8 +126,7 @@ snapshot_send_start(struct host *h, uint64_t peer)
 
 	if (w != NULL)
 		return;
-	/* Without a base, the peer waits until the leader has repaired it. */
-	if (retains(h) && (held = retain_find_base(h)) == NULL)
+	if (retains(h) && (held = choose_stream_snapshot(h, peer)) == NULL)
 		return;
 	if (held == NULL || held->is_former) {
 		s->requested = true; /* there is no snapshot to send yet */

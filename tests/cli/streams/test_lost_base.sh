@@ -1,6 +1,7 @@
 #!/bin/sh
 # test_lost_base.sh: a new replica gets all records although the leader has lost
-# its oldest snapshot, and a replica that lacks records gets them back.
+# its oldest snapshot, and a replica that lacks records gets them back.  A leader
+# without that snapshot does not leave the group without a majority.
 . "$(dirname "$0")/../../common/lib.sh"
 
 # The repair must work while --min-insync refuses the writes of clients.
@@ -33,9 +34,12 @@ fill() { # TOPIC ID...
 }
 fill scratch 1 2
 fill orders 1 2
-has_freed() {
+delete_topic() {
 	RAFT_GROUP=logs "$python" "$top/tests/common/rpc.py" "$(client_of 1)" \
-	    call stream.delete '["scratch"]'
+	    call stream.delete "[\"$1\"]"
+}
+has_freed() {
+	delete_topic scratch
 	status_is 1 '.first > 1' && status_is 2 '.first > 1'
 }
 ok "both replicas free the beginning of their log" wait_for 60 has_freed
@@ -104,5 +108,31 @@ raftlab kill 3
 for id in 1 2; do
 	ok "replica $id has its own copy of all records" \
 	    wait_for 60 is_complete $id
+done
+
+# Server 3 misses entries that the others delete.  Then it must form a majority
+# with a leader that has lost its base.
+raftctl -t 60s -g logs append scratch x
+wait_for 60 on 1 tail scratch
+missed=$(on 1 status -j | jq .commit)
+rm "$T/orders"
+wait_for 60 delete_topic orders
+fill scratch 1 2
+fill orders 1 2
+frees_missed() {
+	delete_topic scratch
+	status_is 1 ".first > $missed"
+}
+ok "replica 1 frees entries that replica 3 lacks" wait_for 60 frees_missed
+base=$(snapshots_of 1 | head -n -2)
+raftlab kill 1
+raftlab kill 2
+rm $base
+raftlab start 1
+raftlab start 3
+ok "a leader without a base regains its majority" \
+    raftctl -t 60s -g logs append scratch x
+for id in 1 3; do
+	ok "replica $id is complete afterwards" wait_for 60 is_complete $id
 done
 end
