@@ -275,8 +275,8 @@ can_read(struct stream_log *kept, const struct rebuild_options *o,
 
 /*
  * Return the last unreadable entry of a damaged segment, 0 if there is none, or
- * UINT64_MAX if it is unknown.  Use a binary search, because a failed read takes
- * as long as reading the whole segment.
+ * UINT64_MAX if it is unknown.  Use a binary search, because a failed read
+ * takes as long as reading the whole segment.
  */
 static uint64_t
 find_last_unreadable(
@@ -399,7 +399,7 @@ check_archive(struct disk *slow, struct disk *disk, uint32_t group,
 		    find_neighbours(disk, l->segment, l->last_segment, &range);
 	if (error == 0)
 		error = repair_segments(slow, disk, &o, l, range, out);
-	/* The result must also cover the damage that earlier checks have left. */
+	/* The result must also cover the damage that earlier checks left. */
 	if (error == 0 && l->segment != 0 &&
 	    (l->segment < range.first || l->last_segment > range.last)) {
 		error =

@@ -72,9 +72,9 @@ struct scrub_limit {
 	int (*terms)(void *ctx, struct rebuild_options *);
 	repair_fetch fetch;
 	void *ctx;
-	/* If `from` or `segment` is not 0, check only some archived segments and
-	 * their neighbours: those with the entries [from..to], and those with
-	 * the numbers [segment..last_segment]. */
+	/* If `from` or `segment` is not 0, check only some archived segments
+	 * and their neighbours: those with the entries [from..to], and those
+	 * with the numbers [segment..last_segment]. */
 	uint64_t from, to, segment, last_segment;
 	bool snapshots_only; /* check no segment at all */
 };
