@@ -122,6 +122,9 @@ import_object(struct fsm *f, const json_t *o)
 	uint8_t *key, *value;
 	const char *why;
 
+	if (json_is_true(json_object_get(o, "failed")) &&
+	    json_is_false(json_object_get(o, "last")))
+		return "the input is truncated: the export has failed";
 	key = json_get_bytes(o, "key", &key_len);
 	value = json_get_bytes(o, "value", &value_len);
 	why = key == NULL || value == NULL

@@ -393,6 +393,16 @@ print_record(const struct image_record *r, struct leased_keys *leases)
 	json_print(o);
 }
 
+/*
+ * End a failed export with the mark of `raftctl export`.  An import at the
+ * other end of a pipe cannot see the exit status.
+ */
+static void
+mark_failure(void)
+{
+	(void)puts("{\"failed\":true,\"last\":false}");
+}
+
 int
 snapcmd_export(int argc, char **argv)
 {
@@ -416,6 +426,8 @@ snapcmd_export(int argc, char **argv)
 		status = source_finish(&s, NULL);
 	source_close(&s);
 	leased_keys_release(&leases);
+	if (status != TOOL_OK || (ferror(stdout) && snaptool_signal != 0))
+		mark_failure();
 	return status;
 }
 

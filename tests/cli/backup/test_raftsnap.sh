@@ -193,6 +193,22 @@ must_fail "import of a duplicate key exits with 65" 65 \
 like "the error for a duplicate key names the line" "$(cat "$T/err")" '*line 2*'
 must_fail "import of a duplicate key creates no file" 1 test -e "$T/j.snap"
 
+# The records are readable without the end of the file.
+head -c -8 "$T/a.snap" >"$T/cut.snap"
+for file in cut.snap absent.snap; do
+	raftsnap export "$T/$file" >"$T/lines" 2>/dev/null
+	is "the export of '$file' ends with a mark of failure" \
+	    "$(tail -n 1 "$T/lines")" '{"failed":true,"last":false}'
+	must_fail "raftctl import refuses the export of '$file'" 65 \
+	    raftctl import -n "$T/lines"
+	must_fail "import refuses the export of '$file'" 65 \
+	    raftsnap import "$T/lines" "$T/j.snap"
+done
+echo '{"key":"a","value":"b","failed":true,"last":false}' >"$T/lines"
+must_fail "import refuses a failed export of raftctl" 65 \
+    raftsnap import "$T/lines" "$T/j.snap"
+like "the error names the failed export" "$(cat "$T/err")" '*export has failed*'
+
 # ---- a new cluster of three servers -----------------------------------------
 
 old=$(raftctl -s "$one" status -j | jq -r .cluster)
