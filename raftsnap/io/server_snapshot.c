@@ -26,6 +26,7 @@
 #include "raftsnap/base/option_values.h"
 #include "raftwal/file/crc32c.h"
 
+#define GREET_MS_MAX 5000 /* longest wait for a server that is not chosen yet */
 #define HASH_LEN 32
 #define LOOKUP_MS 2000	  /* time limit for SRV records */
 #define SNAPSHOT_MS 60000 /* time limit for a snapshot without progress */
@@ -137,11 +138,28 @@ get_applied(struct download *r, struct mp_buf *b, uint64_t *applied)
 	return 0;
 }
 
-static int
-use_servers(struct download *r, const char *endpoints)
+/*
+ * Configure a client.  While it chooses a server, it skips a silent one early
+ * enough to leave time for the others.
+ */
+static struct client_config
+configure_client(const char *endpoints, const char *group, bool is_choosing)
 {
-	const struct client_config c = {
-	    .endpoints = endpoints, .group = r->group, .stall_ms = SNAPSHOT_MS};
+	const uint64_t share_ms = snaptool.timeout_ms / 4;
+	struct client_config c = {
+	    .endpoints = endpoints, .group = group, .stall_ms = SNAPSHOT_MS};
+
+	if (is_choosing)
+		c.greet_ms =
+		    share_ms < GREET_MS_MAX ? (uint32_t)share_ms : GREET_MS_MAX;
+	return c;
+}
+
+static int
+use_servers(struct download *r, const char *endpoints, bool is_choosing)
+{
+	const struct client_config c =
+	    configure_client(endpoints, r->group, is_choosing);
 	struct client_sync *sync;
 	struct errtext et = {""};
 
@@ -158,7 +176,7 @@ download_stay(struct download *r)
 	static_assert(sizeof(r->server) == sizeof(r->answer.endpoint),
 	    "both contain an address");
 	memcpy(r->server, r->answer.endpoint, sizeof(r->server));
-	return use_servers(r, r->server);
+	return use_servers(r, r->server, false);
 }
 
 /* Put the servers that have not failed into a list, and count them. */
@@ -211,8 +229,8 @@ download_fail_over(struct download *r, int status)
 	mp_buf_init(&list);
 	count = r->failed.failed ? 0 : list_usable(r, &list);
 	if (is_known)
-		has_moved =
-		    count > 0 && use_servers(r, (const char *)list.data) == 0;
+		has_moved = count > 0 &&
+			    use_servers(r, (const char *)list.data, true) == 0;
 	else if ((has_moved = r->failures < count))
 		client_sync_leave(r->sync); /* it was busy until the timeout */
 	mp_buf_release(&list);
@@ -377,8 +395,7 @@ download_default(const char **endpoints)
 int
 download_new(const char *endpoints, const char *group, struct download **out)
 {
-	const struct client_config c = {
-	    .endpoints = endpoints, .group = group, .stall_ms = SNAPSHOT_MS};
+	const struct client_config c = configure_client(endpoints, group, true);
 	struct download *r = calloc(1, sizeof(*r));
 	struct errtext et = {""};
 	int status = read_settings(), error;

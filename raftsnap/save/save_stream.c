@@ -359,7 +359,8 @@ base_step(struct stream_source *s, void *copy)
 	int status, error = wait_for_log(s);
 
 	mp_buf_reset(&c->base);
-	if (error == 0 && s->base < c->base_min)
+	/* A base after the mark has entries that stream_cut_copy() must see. */
+	if (error == 0 && (s->base < c->base_min || s->base > s->mark))
 		error = report_deleted(s);
 	if (error == 0)
 		error = s->base > 0 ? fetch_base(s, &c->base)

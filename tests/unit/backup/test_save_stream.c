@@ -43,7 +43,7 @@ struct mock {
 	int listener;
 	_Atomic uint64_t base, applied;
 	_Atomic uint64_t bad_entry;
-	atomic_bool has_bad_base, has_lost_base;
+	atomic_bool has_bad_base, has_lost_base, is_silent;
 	atomic_int refusal; /* enum wire_status of the requests */
 };
 
@@ -236,7 +236,7 @@ serve_connection(void *connection)
 		n = read(c->fd, room, len);
 		frame_filled(&reader, n > 0 ? (size_t)n : 0);
 		while (frame_next(&reader, &f) == 1)
-			if (f.type == FRAME_REQUEST)
+			if (f.type == FRAME_REQUEST && !c->server->is_silent)
 				respond(c, &f);
 	} while (n > 0);
 	frame_reader_release(&reader);
@@ -420,6 +420,16 @@ START_TEST(test_server_without_replica_is_skipped)
 }
 END_TEST
 
+/* The server accepts connections, as a stopped process does. */
+START_TEST(test_silent_server_is_skipped)
+{
+	mock[0].is_silent = true;
+	snaptool.timeout_ms = 10000;
+	choose_range();
+	must_save(false, 1);
+}
+END_TEST
+
 START_TEST(test_servers_with_different_damage_complement_each_other)
 {
 	mock[0].bad_entry = FIRST_RECORD;
@@ -476,6 +486,20 @@ START_TEST(test_moved_base_fails_if_the_state_needs_earlier_entries)
 }
 END_TEST
 
+/* A base with DECISION would bypass the cut.  Server 1 may have an older one. */
+START_TEST(test_base_after_the_mark_is_refused)
+{
+	mock[0].applied = mock[1].applied = LATER_BASE;
+	choose_range();
+	mock[0].applied = mock[1].applied = LAST;
+	mock[0].base = DELETION;
+	mock[1].base = _i == 0 ? DELETION : 1;
+	cut.rev = 100;
+	ck_assert_int_eq(save(true), _i == 0 ? TOOL_BUSY : TOOL_OK);
+	ck_assert_uint_lt(saved.meta.index, DECISION);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -489,6 +513,7 @@ main(void)
 	tcase_add_loop_test(
 	    tc, test_save_fails_if_all_servers_have_the_fault, 0, FAULTS);
 	tcase_add_test(tc, test_server_without_replica_is_skipped);
+	tcase_add_test(tc, test_silent_server_is_skipped);
 	tcase_add_test(
 	    tc, test_servers_with_different_damage_complement_each_other);
 	tcase_add_test(tc, test_server_without_base_can_send_entries);
@@ -497,6 +522,7 @@ main(void)
 	tcase_add_test(tc, test_moved_base_extends_the_log);
 	tcase_add_test(
 	    tc, test_moved_base_fails_if_the_state_needs_earlier_entries);
+	tcase_add_loop_test(tc, test_base_after_the_mark_is_refused, 0, 2);
 	suite_add_tcase(s, tc);
 	return run_suite(s);
 }
