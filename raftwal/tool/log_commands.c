@@ -30,6 +30,41 @@
 #define CHECK_TRIES 5
 #define POLL_NS 100000000L
 
+/* ---- a running server -------------------------------------------------- */
+
+/*
+ * Return true if a process has locked the directory.  The log may then contain
+ * an unfinished write.
+ */
+static bool
+is_live(const struct tool *t)
+{
+	char path[4096];
+	bool live;
+	int fd, n = snprintf(path, sizeof(path), "%s/LOCK", t->dir);
+
+	if (n < 0 || (size_t)n >= sizeof(path))
+		return false;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	live = flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+	(void)close(fd);
+	return live;
+}
+
+/* Return true, after a pause, if another attempt may have a better result. */
+static bool
+wait_for_retry(const struct tool *t, int tries)
+{
+	const struct timespec pause = {.tv_nsec = POLL_NS};
+
+	if (tries == CHECK_TRIES || !is_live(t))
+		return false;
+	(void)nanosleep(&pause, NULL);
+	return true;
+}
+
 /* ---- printing ---------------------------------------------------------- */
 
 static void
@@ -432,28 +467,41 @@ stat_print(const struct tool *t, const struct facts *f,
 	return ferror(stdout) ? -EPIPE : 0;
 }
 
+/* Read the directory.  The caller releases the results even after an error. */
+static int
+stat_read(struct tool *t, struct facts *f, struct stream_replica *stream,
+    uint64_t *batches, struct errtext *et)
+{
+	int error = wal_walk(&t->disk, stat_place, batches, et);
+
+	if (error == 0)
+		error = directory_info_read(&t->disk, f, et);
+	if (error == 0 && t->is_stream)
+		error = stream_replica_inspect(&t->files, stream, et);
+	return error;
+}
+
 static int
 run_stat(struct tool *t)
 {
-	struct errtext et = {""};
-	struct stream_replica stream = {0};
-	uint64_t batches = 0;
-	struct facts f;
-	int error;
+	for (int tries = 1;; tries++) {
+		struct errtext et = {""};
+		struct stream_replica stream = {0};
+		struct facts f = {0};
+		uint64_t batches = 0;
+		int error = stat_read(t, &f, &stream, &batches, &et);
+		/* A server moves and deletes files after they were listed. */
+		const bool is_final =
+		    error != -ENOENT || !wait_for_retry(t, tries);
 
-	error = wal_walk(&t->disk, stat_place, &batches, &et);
-	if (error == 0)
-		error = directory_info_read(&t->disk, &f, &et);
-	if (error != 0)
-		return tool_finish(t, error, &et);
-	if (t->is_stream)
-		error = stream_replica_inspect(&t->files, &stream, &et);
-	if (error == 0)
-		error =
-		    stat_print(t, &f, t->is_stream ? &stream : NULL, batches);
-	stream_replica_release(&stream);
-	directory_info_release(&f);
-	return tool_finish(t, error, &et);
+		if (error == 0)
+			error = stat_print(
+			    t, &f, t->is_stream ? &stream : NULL, batches);
+		stream_replica_release(&stream);
+		directory_info_release(&f);
+		if (is_final)
+			return tool_finish(t, error, &et);
+	}
 }
 
 /* ---- check ------------------------------------------------------------- */
@@ -532,33 +580,10 @@ verdict_print(const struct tool *t, const struct wal_report *r, bool ok)
 	return ferror(stdout) ? -EPIPE : 0;
 }
 
-/*
- * Return true if a process has locked the directory.  The log may then contain
- * an unfinished write.
- */
-static bool
-is_live(const struct tool *t)
-{
-	char path[4096];
-	bool live;
-	int fd, n = snprintf(path, sizeof(path), "%s/LOCK", t->dir);
-
-	if (n < 0 || (size_t)n >= sizeof(path))
-		return false;
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	live = flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
-	(void)close(fd);
-	return live;
-}
-
 /* Check the directory.  Repeat the check if a server may be changing it. */
 static int
 find_problems(struct check *c, struct problems *all)
 {
-	const struct timespec pause = {.tv_nsec = POLL_NS};
-
 	for (int tries = 1;; tries++) {
 		bool is_clean;
 		int error;
@@ -571,9 +596,8 @@ find_problems(struct check *c, struct problems *all)
 			error = check_other_files(c);
 		is_clean &= error == 0 && c->damaged == 0;
 		if (is_clean || (error != 0 && error != -ENOENT) ||
-		    tries == CHECK_TRIES || !is_live(c->tool))
+		    !wait_for_retry(c->tool, tries))
 			return error;
-		(void)nanosleep(&pause, NULL);
 	}
 }
 

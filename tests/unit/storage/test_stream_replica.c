@@ -4,7 +4,12 @@
  */
 #include <check.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #include "raftd/fsm/stream/stream.h"
 #include "raftwal/archive/archive_view.h"
@@ -13,6 +18,7 @@
 #include "raftwal/snapshot/snapshot.h"
 #include "raftwal/tool/repair_archive.h"
 #include "raftwal/tool/stream_replica.h"
+#include "raftwal/tool/waltool.h"
 #include "tests/common/suite.h"
 #include "tests/crash/logmodel.h"
 
@@ -241,6 +247,49 @@ START_TEST(test_missing_segments_are_gaps)
 }
 END_TEST
 
+/* ---- a running server -------------------------------------------------- */
+
+static bool has_moved;
+
+/* Fail once for a segment, as if the server had just archived it. */
+static int
+open_moved(void *ctx, const char *path, int flags, struct disk_file **file)
+{
+	if (has_moved || strncmp(path, "wal/", 4) != 0)
+		return disk.ops->open(ctx, path, flags, file);
+	has_moved = true;
+	return -ENOENT;
+}
+
+START_TEST(test_stat_reads_again_if_a_segment_has_moved)
+{
+	char dir[] = "/tmp/rkstat.XXXXXX";
+	struct tool t = {.dir = ".", .is_stream = true};
+	const struct tool_command *c = tool_commands;
+	struct disk_ops ops;
+	int lock, status;
+
+	create(0, DELETE);
+	ops = *disk.ops;
+	ops.open = open_moved;
+	t.disk = t.files = disk;
+	t.files.ops = &ops;
+	ck_assert_ptr_nonnull(mkdtemp(dir));
+	ck_assert_int_eq(chdir(dir), 0);
+	lock = open("LOCK", O_RDWR | O_CREAT, 0600);
+	ck_assert_int_eq(flock(lock, LOCK_EX), 0);
+	ck_assert_ptr_nonnull(freopen("/dev/null", "w", stdout));
+	while (strcmp(c->name, "stat") != 0)
+		c++;
+	status = c->run(&t);
+	(void)close(lock);
+	(void)unlink("LOCK");
+	(void)rmdir(dir);
+	ck_assert(has_moved);
+	ck_assert_int_eq(status, 0);
+}
+END_TEST
+
 /* ---- repair ------------------------------------------------------------ */
 
 static int
@@ -325,6 +374,7 @@ main(void)
 	tcase_add_test(tc, test_missing_base_snapshot_is_found);
 	tcase_add_test(tc, test_state_is_unknown_without_the_newest_snapshot);
 	tcase_add_test(tc, test_missing_segments_are_gaps);
+	tcase_add_test(tc, test_stat_reads_again_if_a_segment_has_moved);
 	tcase_add_loop_test(tc, test_repair_rebuilds_missing_segments, 0,
 	    sizeof(lost) / sizeof(lost[0]));
 	tcase_add_loop_test(
