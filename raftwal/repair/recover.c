@@ -327,6 +327,8 @@ put_config(struct mp_buf *b, const struct recover_plan *p, const json_t *config)
 	for (unsigned i = 0; i < p->members; i++) {
 		const struct recover_member *m = &p->member[i];
 		bool donor = m->id == p->donor;
+		/* A voter that stops at a gap would block all writes. */
+		bool promote = !donor && p->missing == 0;
 
 		membership_put(b, &(struct membership_member){.id = m->id,
 				      .voter = donor,
@@ -334,7 +336,7 @@ put_config(struct mp_buf *b, const struct recover_plan *p, const json_t *config)
 				      .name = m->name,
 				      .zone = m->zone,
 				      .priority = m->priority,
-				      .promote = !donor});
+				      .promote = promote});
 	}
 	membership_end(b, &all);
 }

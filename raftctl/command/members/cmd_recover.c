@@ -606,7 +606,8 @@ warn_of_donor(const struct cli *cli, const struct survivor *d)
 	if (survivor_lacks_records(d))
 		print_warning(cli,
 		    "server %llu lacks old records, which the new cluster "
-		    "cannot return; the plan lists their entries",
+		    "cannot return; the plan lists their entries, and other "
+		    "members stay learners: see raftkit-recover(5)",
 		    ULL(d->id));
 	else if (d->is_incomplete)
 		print_warning(cli,

@@ -124,6 +124,17 @@ like "the plan as text states the loss" \
 ok "recover accepts a loss that the plan states" recover "$long"
 
 fresh
+# Give both survivors the same gap.
+rm -r "$(segment_with "$long" 777)" "$short/archive" "$short/snap" "$short/wal"
+cp -r "$long/archive" "$long/snap" "$long/wal" "$short"
+ok "recover plan succeeds if both survivors have a gap" plan "$long" "$short"
+recover "$long" >/dev/null
+is "a learner that cannot pass the gap is not promoted automatically" \
+    "$(raftwal stat -j "$long" |
+    jq -c '[.groups[0].config.members[] | [.voter, .promote // 0]]')" \
+    '[[1,0],[0,0]]'
+
+fresh
 set_base "$long" $(($(raftwal stat "$long" | jq .stream.needs) + 1))
 must_fail "check exits with 4 if the state needs entries before the base" 4 \
     raftwal check "$long"
