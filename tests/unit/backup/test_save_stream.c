@@ -486,7 +486,7 @@ START_TEST(test_moved_base_fails_if_the_state_needs_earlier_entries)
 }
 END_TEST
 
-/* A base with DECISION would bypass the cut.  Server 1 may have an older one. */
+/* A base with DECISION would bypass the cut. */
 START_TEST(test_base_after_the_mark_is_refused)
 {
 	mock[0].applied = mock[1].applied = LATER_BASE;
