@@ -99,8 +99,12 @@ transfer_data(struct coproc *p, int wait_ms)
 	    {.fd = p->input.len > p->input_sent ? p->in : -1,
 		.events = POLLOUT},
 	};
-	int n = poll(f, 2, wait_ms), error = 0;
+	int n, error = 0;
 
+	/* A deferred signal must not end a wait that has no time limit. */
+	do
+		n = poll(f, 2, wait_ms);
+	while (n < 0 && errno == EINTR && wait_ms < 0);
 	if (n <= 0)
 		return n == 0 || errno == EINTR ? 0 : -errno;
 	if (f[0].revents != 0)

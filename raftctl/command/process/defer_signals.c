@@ -13,11 +13,16 @@ static const int endings[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
 #define ENDING_COUNT (sizeof(endings) / sizeof(endings[0]))
 
 static volatile sig_atomic_t is_deferring, deferred, waited_s;
+static struct sigaction previous[ENDING_COUNT];
 
 static void
 end_by(int sig)
 {
-	(void)signal(sig, SIG_DFL);
+	is_deferring = 0;
+	(void)alarm(0);
+	for (size_t i = 0; i < ENDING_COUNT; i++)
+		if (endings[i] == sig)
+			(void)sigaction(sig, &previous[i], NULL);
 	(void)raise(sig);
 }
 
@@ -51,12 +56,11 @@ static void
 catch_endings(void)
 {
 	struct sigaction sa = {.sa_handler = ending_cb, .sa_flags = SA_RESTART};
-	struct sigaction old;
 
 	(void)sigemptyset(&sa.sa_mask);
 	for (size_t i = 0; i < ENDING_COUNT; i++)
-		if (sigaction(endings[i], NULL, &old) == 0 &&
-		    old.sa_handler == SIG_DFL)
+		if (sigaction(endings[i], NULL, &previous[i]) == 0 &&
+		    previous[i].sa_handler != SIG_IGN)
 			(void)sigaction(endings[i], &sa, NULL);
 }
 

@@ -2,10 +2,13 @@
  * defer_signals.h - postpone SIGINT, SIGTERM, SIGHUP and SIGQUIT until the
  * process has recorded the work that it has done.
  *
- * Only signals with the default action are deferred.  A deferred signal cannot
- * be kept waiting for long.  After a second, system calls that block begin to
- * fail with EINTR, such as a write to a full pipe.  After five seconds, the
- * signal ends the process.  The module uses SIGALRM for that.
+ * Ignored signals stay ignored.  A handler for these signals must end the
+ * process, and must be set before the first call of signals_defer().
+ *
+ * A deferred signal cannot be kept waiting for long.  After a second, system
+ * calls that block begin to fail with EINTR, such as a write to a full pipe.
+ * After five seconds, the signal ends the process.  The module uses SIGALRM for
+ * that.
  */
 #ifndef RAFTCTL_COMMAND_PROCESS_DEFER_SIGNALS_H
 #define RAFTCTL_COMMAND_PROCESS_DEFER_SIGNALS_H

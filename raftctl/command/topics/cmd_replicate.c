@@ -482,7 +482,8 @@ static struct coproc *running;
  * Close the replicated program's input, and wait for the program to exit.  Then
  * terminate raftctl with `sig`.  If raftctl exited before the program, a
  * restarted replica could run a second instance of the program on the same
- * files.  A second signal ends raftctl immediately.
+ * files.  Another signal during this wait ends raftctl immediately.  With
+ * --cursor, the watch can defer this call, see defer_signals.h.
  */
 static void
 termination_cb(int sig)

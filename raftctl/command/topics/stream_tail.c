@@ -609,6 +609,10 @@ process_record(struct tail *t, struct part *p, const struct entry *e)
 		/* Skip this record.  It was sent only because it is in the same
 		 * entry as a requested record. */
 		return -1;
+	/* Stop now, because a slow reader may need too long for the rest of the
+	 * response.  store_offsets() raises the signal. */
+	if (signals_deferred() != 0)
+		return 0;
 	if (t->options->handler == NULL && t->watch.stores_position)
 		signals_defer();
 	if (t->options->handler != NULL) {

@@ -1,6 +1,6 @@
 #!/bin/sh
-# test_watch_signals.sh: the position of watch and tail matches their output
-# after a signal or an error, and a failed handler keeps its daemon.
+# test_watch_signals.sh: the position of watch, tail and replicate matches their
+# work after a signal or an error, and a failed handler keeps its daemon.
 . "$(dirname "$0")/../../common/lib.sh"
 
 export RAFT_TIMEOUT=30s
@@ -88,9 +88,40 @@ raftctl group add --streams logs >out
 raftctl -g logs append topic <entries >out
 raftctl -g logs tail --cursor offsets topic >/dev/full 2>err
 interrupt reading -g logs tail -f --cursor offsets topic
+ok "tail does not print the rest of a response after SIGTERM" \
+    test "$(rest)" -gt 0
 raftctl -g logs tail --cursor offsets topic >>printed
 ok "tail prints each record of a stream once despite an error and SIGTERM" \
     cmp entries printed
+
+# ---- replicate --------------------------------------------------------------
+
+# The program sends SIGTERM before it answers the second question, and needs
+# time to exit.
+raftctl append questions >out <<END
+1
+2
+3
+END
+raftctl replicate --cursor answered questions -- sh -c 'while read -r q; do
+    echo "$q" >>asked; [ "$q" != 2 ] || { kill -s TERM $PPID; sleep 0.2; }
+    echo "$q" || exit; done; sleep 0.2; echo end >>asked' &
+pid=$!
+child $pid
+wait $pid 2>/dev/null
+is "replicate awaits the answer and the end of its program after SIGTERM" \
+    "$? $(paste -s -d ' ' asked)" "143 1 2 end"
+is "its position is after that answer" \
+    "$(raftctl tail --cursor answered questions)" 3
+
+# This program never answers.
+raftctl replicate --cursor unanswered questions -- \
+    sh -c 'read -r q; kill -s TERM $PPID; cat >/dev/null' &
+pid=$!
+child $pid
+wait $pid 2>/dev/null
+is "replicate does not move past a question without an answer" \
+    "$? $(raftctl tail --cursor unanswered questions | wc -l)" "143 3"
 
 # ---- daemons ----------------------------------------------------------------
 
