@@ -259,8 +259,36 @@ covers_members(
 }
 
 /*
+ * Check that all endpoints belong to one cluster.  A digest does not name its
+ * cluster, so a server of another cluster can pass for the member with its ID.
+ */
+static bool
+is_one_cluster(struct cli *cli)
+{
+	struct findings f = {json_array(), false};
+	struct member_answers s;
+	struct wire_error e;
+
+	cli_restart_timeout(cli);
+	(void)query_members(cli, "status", &s, &e);
+	check_clusters(&f, &s);
+	if (f.bad) {
+		const char *detail = json_string_value(
+		    json_object_get(json_array_get(f.list, 0), "detail"));
+
+		/* Omit the advice, which is too long for an error message. */
+		(void)fflush(stdout);
+		(void)cli_fail(cli, WIRE_CONDITION, "%.*s",
+		    (int)strcspn(detail, ";"), detail);
+	}
+	member_answers_release(&s);
+	json_decref(f.list);
+	return !f.bad;
+}
+
+/*
  * Print what a successful comparison has not covered.  Return the exit status,
- * which is 1 if a member is missing.
+ * which is 1 if a member is missing, or if an endpoint is in another cluster.
  */
 static int
 check_scope(struct cli *cli, const struct member_answers *s)
@@ -279,6 +307,7 @@ check_scope(struct cli *cli, const struct member_answers *s)
 		    cli, "nothing to compare: the group has only one member");
 	warn_of_records(cli, status);
 	warn_of_groups(&own, s);
+	ok = is_one_cluster(&own) && ok;
 	json_decref(status);
 	cli->sync = own.sync;
 	return ok ? 0 : 1;

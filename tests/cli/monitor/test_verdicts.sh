@@ -41,6 +41,9 @@ export RAFT_ENDPOINTS="$T/a/raftd.sock,$T/b/raftd.sock"
 all_fail "endpoints of two clusters" 'b/raftd.sock is not in the same cluster'
 RAFT_ENDPOINTS=$T/a/raftd.sock,$T/c/raftd.sock
 all_fail "two clusters with the same IDs" 'c/raftd.sock is not in the same'
+# Both clusters have the same digest, because they are empty.
+says "hash --all fails for two clusters with the same IDs" 1 \
+    'c/raftd.sock is not in the same' hash --all
 RAFT_ENDPOINTS=$T/a/raftd.sock,$T/gone
 ok "wait healthy accepts an endpoint that is down" raftctl -t 30s wait healthy
 RAFT_ENDPOINTS=$T/a/raftd.sock
