@@ -23,6 +23,8 @@
  */
 #define ASK_MS_MAX 2000
 #define PROBES_MAX 64 /* connections that are open at the same time */
+/* A busy machine may need too long for PROBES_MAX handshakes of TLS. */
+#define PROBES_FEW 9
 /* A group that was just created, as by raftd --kafka, gets this much time for
  * its members to connect. */
 #define SETTLE_MS 1000
@@ -47,6 +49,7 @@ struct check {
 	/* servers that respond */
 	const struct member_answer_row *server[PROBES_MAX];
 	unsigned servers;
+	unsigned batch_max; /* groups to ask at the same time */
 	/* This client cannot reach a server that is in sync. */
 	bool has_hidden_server;
 	struct probe probe[PROBES_MAX]; /* `servers` probes for each group */
@@ -327,17 +330,36 @@ has_problem(const struct check *c, unsigned count)
 
 /* ---- the check -------------------------------------------------------- */
 
-/* Check as many groups as possible at the same time.  Return their number. */
+/* Return true if a request for a status in `count` groups got no response. */
+static bool
+lacks_response(const struct check *c, unsigned count)
+{
+	for (unsigned i = 0; i < count * c->servers; i++)
+		if (c->probe[i].status_error.status == WIRE_UNREACHABLE ||
+		    c->probe[i].status_error.status == WIRE_TIMEOUT)
+			return true;
+	return false;
+}
+
+/*
+ * Check as many groups as possible at the same time.  Return their number, or 0
+ * if the check must be repeated with smaller batches.
+ */
 static unsigned
 check_batch(struct check *c, struct findings *f, unsigned first)
 {
 	struct placed_group *g = &c->placement.group[first];
 	const uint64_t end_ms = mono_ms() + SETTLE_MS;
+	const unsigned few = (PROBES_FEW + c->servers - 1) / c->servers;
 	unsigned count = c->placement.count - first;
 
-	if (count > PROBES_MAX / c->servers)
-		count = PROBES_MAX / c->servers;
+	if (count > c->batch_max)
+		count = c->batch_max;
 	ask_servers(c, g, count);
+	if (!f->bad && count > few && lacks_response(c, count)) {
+		c->batch_max = few;
+		return 0;
+	}
 	while (!f->bad && has_problem(c, count) && mono_ms() < end_ms) {
 		cli_sleep(POLL_MS);
 		ask_servers(c, g, count);
@@ -363,6 +385,8 @@ select_servers(struct check *c, const struct member_answers *s)
 		else if (c->servers < PROBES_MAX)
 			c->server[c->servers++] = &s->rows[i];
 	}
+	if (c->servers > 0)
+		c->batch_max = PROBES_MAX / c->servers;
 }
 
 static void

@@ -11,7 +11,8 @@
 #			the method `members`, in the row of that server
 #	a string	an error to return instead
 #
-# The member "delay" delays the response by this many seconds.
+# The member "delay" delays the response by this many seconds.  With the member
+# "connections", the server does not respond while it has more connections.
 
 import asyncio
 import json
@@ -21,6 +22,7 @@ import msgpack
 
 directory = sys.argv[1]
 SERVERS = (1, 2, 3)
+connections = dict.fromkeys(SERVERS, 0)
 
 
 def member_id(group, server):
@@ -79,6 +81,8 @@ async def respond(writer, msgid, method, group, server):
     if isinstance(change, str):
         writer.write(msgpack.packb([1, msgid, [0, change], None]))
         return
+    if connections[server] > change.get("connections", sys.maxsize):
+        return
     result = get_result(method, group, server)
     if isinstance(result, dict):
         result.update(change)
@@ -89,6 +93,7 @@ async def respond(writer, msgid, method, group, server):
 async def serve(server, reader, writer):
     group = 1
     unpacker = msgpack.Unpacker()
+    connections[server] += 1
     try:
         while data := await reader.read(65536):
             unpacker.feed(data)
@@ -101,6 +106,7 @@ async def serve(server, reader, writer):
                 await respond(writer, msgid, method, group, server)
     except ConnectionError:
         pass
+    connections[server] -= 1
     writer.close()
 
 

@@ -97,6 +97,12 @@ says "health names a replica that it may not ask" 0 \
 change "\"status 1 3\": {$damaged, \"delay\": 0.4}"
 says "wait healthy does not skip a server when its time ends" 124 \
     'server 3: .*damaged' -t 300ms wait healthy
+groups=$(jq -nc '[range(2; 22) | {key: "raftkit/groups/\(.)",
+    value: "g\(.) 5 streams 11=unix:/peer1"}]')
+change "\"list 1 1\": {\"records\": $groups},
+    \"status 2 3\": {\"connections\": 8}"
+says "health asks fewer groups at once if a server is overloaded" 0 \
+    '"group g21".*3 members in sync' health
 
 change ''
 mv 3.sock 3.hidden
