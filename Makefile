@@ -374,18 +374,24 @@ LONG := $(shell grep -l '^\# long: ' $(call scripts_of,cli interop cluster))
 # check would end with a search for leaks, which takes 0.2 s.
 RUN = $(if $(SAN),CK_FORK=no )RAFTKIT_BUILD=$(B) tests/run -j $(AT_ONCE)
 AT_ONCE = $(JOBS)
+# A slow test that starts last would leave the other processors idle.
+SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
+	test_house.sh test_change.sh explore test_promises.sh test_gateway.sh \
+	test_etcd.sh timed test_orderbrute test_plan test_operator_unsafe.sh \
+	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh)
+slowest_first = $(filter $(SLOWEST),$(1)) $(filter-out $(SLOWEST),$(1))
 
 # Most of these tests wait for servers and clocks, so run three per processor.
 check rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
 check: deps-check
 	@+$(MAKE) --no-print-directory all tests
-	@$(RUN) \
+	@$(RUN) $(call slowest_first, \
 		$(filter-out $(LONG),$(call scripts_of,cluster cli interop)) \
-		$(foreach d,crash script unit,$(call exes_of,tests/$(d)))
+		$(foreach d,crash script unit,$(call exes_of,tests/$(d))))
 long: AT_ONCE = $(shell echo $$(($(JOBS) * 3 / 2)))
 long: deps-long
 	@+$(MAKE) --no-print-directory all
-	@$(RUN) $(LONG)
+	@$(RUN) $(call slowest_first,$(LONG))
 
 # Select the scripts of `make check` that use privileged commands.  Some users
 # and containers lack these privileges.
@@ -397,7 +403,7 @@ rights: deps-check
 	@$(RUN) $(RIGHTS)
 
 unit: $(call exes_of,tests/unit)
-	@$(RUN) $^
+	@$(RUN) $(call slowest_first,$^)
 script: $(call exes_of,tests/script)
 	@$(RUN) $^
 crash: $(call exes_of,tests/crash)
