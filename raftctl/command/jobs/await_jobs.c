@@ -3,6 +3,8 @@
  *
  * The history of the store shows only for a while how a job has ended.  One
  * watch therefore covers all jobs, and each job is checked as soon as it ends.
+ * The checks read the revision that the watch has reached.  A job that ends
+ * meanwhile is thus left to the watch, and needs no search in the history.
  */
 #include <stdlib.h>
 
@@ -20,6 +22,7 @@ struct waiter {
 	size_t count, printed;
 	STAILQ_HEAD(, awaited) unchecked;
 	uint64_t since; /* deletions are known up to here; 0: none is known */
+	uint64_t now;	/* replicated time; 0: not read since the last watch */
 	struct client_answer answer;
 	struct output_table table;
 	int outcome; /* exit status for the printed jobs */
@@ -40,17 +43,24 @@ plan_check(struct waiter *w, struct awaited *j)
 	j->is_open = false;
 }
 
+/* Begin again at the current revision, because w->since was discarded. */
+static void
+plan_all_checks(struct waiter *w)
+{
+	w->since = 0;
+	for (size_t i = w->printed; i < w->count; i++)
+		plan_check(w, &w->jobs[i]);
+}
+
 static enum wire_status
 check_next_job(struct waiter *w)
 {
 	struct awaited *j = STAILQ_FIRST(&w->unchecked);
-	const enum wire_status st = job_outcome_check(j);
+	const enum wire_status st = job_outcome_check(j, &w->since);
 
 	w->answer.error = j->answer.error;
 	if (j->is_open || j->row.state != NULL)
 		STAILQ_REMOVE_HEAD(&w->unchecked, next);
-	if (j->is_open && w->since == 0)
-		w->since = j->since;
 	return st;
 }
 
@@ -71,8 +81,7 @@ note_deletion(struct waiter *w, struct mp_span id, uint64_t rev)
 	for (;
 	     low < w->count && mp_span_compare(w->by_id[low]->row.id, id) == 0;
 	     low++) {
-		if (w->by_id[low]->since < rev - 1)
-			w->by_id[low]->since = rev - 1;
+		w->by_id[low]->since = w->by_id[low]->deleted_rev = rev;
 		plan_check(w, w->by_id[low]);
 	}
 }
@@ -103,12 +112,8 @@ watch_jobs(struct waiter *w)
 		if (e.is_deletion)
 			note_deletion(w, e.id, e.rev);
 	w->since = changes.since;
-	if (st != WIRE_COMPACTED)
-		return st;
-	w->since = 0;
-	for (size_t i = w->printed; i < w->count; i++)
-		plan_check(w, &w->jobs[i]);
-	return WIRE_OK;
+	w->now = 0;
+	return st;
 }
 
 static int
@@ -117,18 +122,18 @@ print_job(struct waiter *w, const struct awaited *j)
 	struct cli *cli = w->queue->cli;
 	const uint32_t left_ms = cli_left_ms(cli);
 	const char *id = (const char *)j->row.id.p;
-	uint64_t now;
-	int status;
+	int status = -1;
 
 	if (j->row.state == job_state_missing) {
 		w->outcome = cli_fail(cli, WIRE_ABSENT,
 		    "queue '%s' has no job '%s'", w->queue->name, id);
 		return -1;
 	}
-	status = job_read_clock(cli, &now);
+	if (w->now == 0)
+		status = job_read_clock(cli, &w->now);
 	cli_set_time_left(cli, left_ms);
 	if (status < 0)
-		status = job_table_add(cli, &w->table, &j->row, now);
+		status = job_table_add(cli, &w->table, &j->row, w->now);
 	(void)output_flush();
 	if (j->row.state == job_state_unknown) {
 		const int unknown = cli_fail(cli, WIRE_UNKNOWN,
@@ -164,6 +169,10 @@ follow_jobs(struct waiter *w)
 			cli_restart_timeout(cli);
 		st = STAILQ_EMPTY(&w->unchecked) ? watch_jobs(w)
 						 : check_next_job(w);
+		if (st == WIRE_COMPACTED) {
+			plan_all_checks(w);
+			st = WIRE_OK;
+		}
 		is_reported &= st != WIRE_OK;
 		if (first->row.state == NULL && first->was_found &&
 		    cli->has_timeout &&

@@ -95,6 +95,17 @@ read_attempts(struct awaited *j, uint64_t rev)
 	return st;
 }
 
+/* Set j->row.is_done if the servers have recorded a success before deletion. */
+static enum wire_status
+read_success(struct awaited *j)
+{
+	const struct job_attempts *a = &j->row.attempts;
+	const enum wire_status st = read_attempts(j, j->deleted_rev - 1);
+
+	j->row.is_done = a->ended != 0 && a->status == 0;
+	return st;
+}
+
 /* Set j->row.is_done for a job that a worker with transactions may have run. */
 static enum wire_status
 infer_success(struct awaited *j)
@@ -118,7 +129,6 @@ infer_success(struct awaited *j)
 static enum wire_status
 explain_absence(struct awaited *j, uint64_t rev)
 {
-	const struct job_attempts *a = &j->row.attempts;
 	enum wire_status st = WIRE_OK;
 
 	while (st == WIRE_OK && j->since < rev)
@@ -129,10 +139,9 @@ explain_absence(struct awaited *j, uint64_t rev)
 			    j->was_found ? "removed" : job_state_missing;
 		return st;
 	}
-	st = read_attempts(j, j->deleted_rev - 1);
-	j->row.is_done = a->ended != 0 && a->status == 0;
+	st = read_success(j);
 	/* Only the servers record the start of an attempt. */
-	if (st == WIRE_OK && !j->row.is_done && a->started == 0)
+	if (st == WIRE_OK && !j->row.is_done && j->row.attempts.started == 0)
 		st = infer_success(j);
 	if (st == WIRE_OK)
 		j->row.state = j->row.is_done ? "done" : "removed";
@@ -167,21 +176,14 @@ search_history(struct awaited *j, uint64_t gone)
 	return WIRE_COMPACTED;
 }
 
-enum wire_status
-job_outcome_check(struct awaited *j)
+/* Set row.state for a job that is not open at revision `rev`. */
+static enum wire_status
+explain_end(struct awaited *j, uint64_t rev)
 {
 	struct job_record failed;
-	uint64_t rev = 0;
-	enum wire_status st = find_part(j, JOB_PART_OPEN, &rev, &j->is_open);
-
-	if (j->is_open) {
-		j->since = rev;
-		j->was_found = true;
-	}
-	if (st != WIRE_OK || j->is_open)
-		return st;
-	st = job_record_get(
+	enum wire_status st = job_record_get(
 	    j->queue, JOB_PART_FAILED, j->row.id, rev, &failed, &j->failed);
+
 	j->answer.error = j->failed.error;
 	j->row.value = failed.value;
 	j->row.is_done = false;
@@ -190,7 +192,7 @@ job_outcome_check(struct awaited *j)
 	if (st == WIRE_OK && failed.exists)
 		j->row.state = "failed";
 	if (st != WIRE_OK || failed.exists)
-		return st == WIRE_COMPACTED ? WIRE_OK : st;
+		return st;
 	st = explain_absence(j, rev);
 	if (st == WIRE_COMPACTED)
 		st = search_history(j, rev);
@@ -200,6 +202,25 @@ job_outcome_check(struct awaited *j)
 	    .state = j->append_rev != 0 || j->was_found ? job_state_unknown
 							: job_state_missing};
 	return WIRE_OK;
+}
+
+enum wire_status
+job_outcome_check(struct awaited *j, uint64_t *rev)
+{
+	enum wire_status st = j->deleted_rev != 0 ? read_success(j) : WIRE_OK;
+
+	if (st == WIRE_OK && j->deleted_rev != 0 && j->row.is_done) {
+		j->row.state = "done";
+		return st;
+	}
+	if (st == WIRE_OK || st == WIRE_COMPACTED)
+		st = find_part(j, JOB_PART_OPEN, rev, &j->is_open);
+	if (j->is_open) {
+		j->since = *rev;
+		j->deleted_rev = 0;
+		j->was_found = true;
+	}
+	return st != WIRE_OK || j->is_open ? st : explain_end(j, *rev);
 }
 
 void

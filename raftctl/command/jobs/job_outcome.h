@@ -32,9 +32,10 @@ struct awaited {
 void job_outcome_init(struct awaited *, const struct queue *, const char *id);
 void job_outcome_release(struct awaited *);
 /*
- * Set either is_open or row.state.  If neither is set, check the job again.
- * An error is in answer.error.
+ * Set either is_open or row.state, for revision *rev.  If neither is set, check
+ * the job again.  If *rev is 0, set it to the current revision.  Return
+ * WIRE_COMPACTED if *rev was discarded.  An error is in answer.error.
  */
-enum wire_status job_outcome_check(struct awaited *);
+enum wire_status job_outcome_check(struct awaited *, uint64_t *rev);
 
 #endif

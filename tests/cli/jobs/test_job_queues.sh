@@ -111,6 +111,22 @@ raftctl job run --drain early -- true
 wait $waiter
 is "wait sees each job end, even if it prints the job much later" \
     "$? $(jq -r .state waited | xargs)" "1 done done removed done"
+
+# The full pipe stops the waiter after its first job, while the others end.
+large=$(head -c 200000 /dev/zero | tr '\0' x | raftctl -j job add many |
+    jq -r .id)
+raftctl job run --drain --attempts 1 many -- false 2>/dev/null
+ids=$(seq 20 | raftctl -j job add many | jq -r .id)
+# shellcheck disable=SC2086 # twenty words
+raftctl --explain job wait many "$large" $ids 2>calls | {
+	head -c 1 >/dev/null
+	raftctl job run --drain many -- true 2>/dev/null
+	grep -c '"state":"done"' >waited
+}
+is "wait sees jobs end while it checks others" "$(cat waited)" 20
+ok "wait does not search the history for each of them" \
+    test "$(grep -c 'watch\.next' calls)" -lt 5
+raftctl job rm many "$large"
 must_fail "a text that is no ID is not done" 1 raftctl job wait ends null
 
 raftctl job add --delay 1h --attempts 5 counts later
