@@ -13,7 +13,8 @@
 
 /* longest wait for a change; shorter than the timeout for a silent server */
 #define WAIT_MS 700
-#define RETRY_MS 50 /* pause after a failed request */
+#define WATCH_LIMIT_MS 3000 /* for such a wait and its response */
+#define RETRY_MS 50	    /* pause after a failed request */
 
 struct waiter {
 	const struct queue *queue;
@@ -43,13 +44,16 @@ plan_check(struct waiter *w, struct awaited *j)
 	j->is_open = false;
 }
 
-/* Begin again at the current revision, because w->since was discarded. */
+/* Begin again at the current revision, because the watch cannot continue. */
 static void
 plan_all_checks(struct waiter *w)
 {
-	w->since = 0;
-	for (size_t i = w->printed; i < w->count; i++)
+	for (size_t i = w->printed; i < w->count; i++) {
+		if (w->jobs[i].is_open)
+			w->jobs[i].since = w->since;
 		plan_check(w, &w->jobs[i]);
+	}
+	w->since = 0;
 }
 
 static enum wire_status
@@ -103,9 +107,12 @@ get_common_id(const struct waiter *w)
 static enum wire_status
 watch_jobs(struct waiter *w)
 {
-	struct job_changes changes = {.since = w->since};
-	const enum wire_status st = job_changes_read(
-	    w->queue, get_common_id(w), WAIT_MS, &changes, &w->answer);
+	struct job_changes changes = {.since = w->since,
+	    .is_prefix = true,
+	    .wait_ms = WAIT_MS,
+	    .limit_ms = WATCH_LIMIT_MS};
+	const enum wire_status st =
+	    job_changes_read(w->queue, get_common_id(w), &changes, &w->answer);
 	struct job_event e;
 
 	while (job_changes_next(&changes, &e))
@@ -113,7 +120,14 @@ watch_jobs(struct waiter *w)
 			note_deletion(w, e.id, e.rev);
 	w->since = changes.since;
 	w->now = 0;
-	return st;
+	/* A revision that deletes thousands of jobs exceeds the limits of a
+	 * response, which can look like an outage.  The checks find out. */
+	if (st != WIRE_TOO_LARGE &&
+	    wire_status_info(st)->exit !=
+		wire_status_info(WIRE_UNREACHABLE)->exit)
+		return st;
+	plan_all_checks(w);
+	return WIRE_OK;
 }
 
 static int

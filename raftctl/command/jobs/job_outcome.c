@@ -37,14 +37,14 @@ get_part(
 static enum wire_status
 read_changes(struct awaited *j)
 {
-	struct job_changes changes = {.since = j->since};
+	struct job_changes changes = {
+	    .since = j->since, .limit_ms = UINT32_MAX};
 	const enum wire_status st =
-	    job_changes_read(j->queue, j->row.id, 0, &changes, &j->answer);
+	    job_changes_read(j->queue, j->row.id, &changes, &j->answer);
 	struct job_event e;
 
 	while (job_changes_next(&changes, &e))
-		if (mp_span_compare(e.id, j->row.id) == 0)
-			j->deleted_rev = e.is_deletion ? e.rev : 0;
+		j->deleted_rev = e.is_deletion ? e.rev : 0;
 	j->since = changes.since;
 	return st;
 }

@@ -95,7 +95,7 @@ job_walk_close(struct job_walk *w)
 /* ---- changes ------------------------------------------------------------- */
 
 enum wire_status
-job_changes_read(const struct queue *q, struct mp_span id, uint64_t wait_ms,
+job_changes_read(const struct queue *q, struct mp_span id,
     struct job_changes *page, struct client_answer *storage)
 {
 	const uint32_t left_ms = cli_left_ms(q->cli);
@@ -109,13 +109,13 @@ job_changes_read(const struct queue *q, struct mp_span id, uint64_t wait_ms,
 	mp_put_array(&b, 2);
 	mp_put_bin(&b, key.p, key.len);
 	mp_put_map(&b, 3);
-	mp_put_kv_bool(&b, "prefix", true);
+	mp_put_kv_bool(&b, "prefix", page->is_prefix);
 	mp_put_kv_u64(&b, "since", page->since);
-	mp_put_kv_u64(
-	    &b, "wait", wait_ms < left_ms / 2 ? wait_ms : left_ms / 2);
+	mp_put_kv_u64(&b, "wait",
+	    page->wait_ms < left_ms / 2 ? page->wait_ms : left_ms / 2);
 	mp_buf_release(&storage->result);
 	(void)cli_try_call(
-	    q->cli, "watch.next", &b, CLIENT_READ, UINT32_MAX, storage);
+	    q->cli, "watch.next", &b, CLIENT_READ, page->limit_ms, storage);
 	mp_buf_release(&b);
 	c = mp_cur(storage->result.data, storage->result.len);
 	page->left = 0;

@@ -47,6 +47,9 @@ void job_walk_close(struct job_walk *);
 /* A page of the changes of `open` keys. */
 struct job_changes {
 	uint64_t since; /* the revision before the page; afterwards, its last */
+	bool is_prefix; /* also read the jobs whose IDs begin with the ID */
+	uint64_t wait_ms;  /* longest wait for a change */
+	uint64_t limit_ms; /* of the request */
 	struct mp_cur events;
 	uint32_t left;
 };
@@ -57,12 +60,9 @@ struct job_event {
 	bool is_deletion;
 };
 
-/*
- * Read the changes of the jobs whose IDs begin with `id`.  Wait up to wait_ms
- * if there is none.  The page points into *storage.
- */
+/* Read the next changes of a job.  The page points into *storage. */
 enum wire_status job_changes_read(const struct queue *, struct mp_span id,
-    uint64_t wait_ms, struct job_changes *, struct client_answer *storage);
+    struct job_changes *, struct client_answer *storage);
 /* Read the next event of the page, or return false. */
 bool job_changes_next(struct job_changes *, struct job_event *);
 

@@ -127,6 +127,19 @@ is "wait sees jobs end while it checks others" "$(cat waited)" 20
 ok "wait does not search the history for each of them" \
     test "$(grep -c 'watch\.next' calls)" -lt 5
 raftctl job rm many "$large"
+
+# No response can contain the deletion of that many jobs.  Short IDs fit into
+# the store.
+seq 8000 | jq -c '{key: "jobs/purged/open/\(.)", value: ""}' | raftctl import
+: >calls
+raftctl --explain -t 1h job wait purged 1 8000 >waited 2>calls &
+child $!
+wait_for 30 has_calls 1
+is "one revision deletes thousands of jobs" \
+    "$(echo '{"then": [{"del": {"prefix": "jobs/purged/open/"}}]}' |
+    raftctl -j txn | jq '.results[0].deleted')" 8000
+are_removed() { [ "$(grep -c '"state":"removed"' waited)" -eq 2 ]; }
+ok "wait continues after that revision" wait_for 40 are_removed
 must_fail "a text that is no ID is not done" 1 raftctl job wait ends null
 
 raftctl job add --delay 1h --attempts 5 counts later
