@@ -111,6 +111,35 @@ raftctl job run --drain early -- true
 wait $waiter
 is "wait sees each job end, even if it prints the job much later" \
     "$? $(jq -r .state waited | xargs)" "1 done done removed done"
+
+# The full pipe stops the waiter after its first job, while the others end.
+large=$(head -c 200000 /dev/zero | tr '\0' x | raftctl -j job add many |
+    jq -r .id)
+raftctl job run --drain --attempts 1 many -- false 2>/dev/null
+ids=$(seq 20 | raftctl -j job add many | jq -r .id)
+# shellcheck disable=SC2086 # twenty words
+raftctl --explain job wait many "$large" $ids 2>calls | {
+	head -c 1 >/dev/null
+	raftctl job run --drain many -- true 2>/dev/null
+	grep -c '"state":"done"' >waited
+}
+is "wait sees jobs end while it checks others" "$(cat waited)" 20
+ok "wait does not search the history for each of them" \
+    test "$(grep -c 'watch\.next' calls)" -lt 5
+raftctl job rm many "$large"
+
+# No response can contain the deletion of that many jobs.  Short IDs fit into
+# the store.
+seq 8000 | jq -c '{key: "jobs/purged/open/\(.)", value: ""}' | raftctl import
+: >calls
+raftctl --explain -t 1h job wait purged 1 8000 >waited 2>calls &
+child $!
+wait_for 30 has_calls 1
+is "one revision deletes thousands of jobs" \
+    "$(echo '{"then": [{"del": {"prefix": "jobs/purged/open/"}}]}' |
+    raftctl -j txn | jq '.results[0].deleted')" 8000
+are_removed() { [ "$(grep -c '"state":"removed"' waited)" -eq 2 ]; }
+ok "wait continues after that revision" wait_for 40 are_removed
 must_fail "a text that is no ID is not done" 1 raftctl job wait ends null
 
 raftctl job add --delay 1h --attempts 5 counts later
