@@ -455,8 +455,7 @@ struct scrub {
 	uint64_t interval_ns;
 	struct scrub_calls calls;
 	/* fields that only the scrub thread uses */
-	struct scrub_limit
-	    limit; /* its ranges are damaged or still unchecked */
+	struct scrub_limit limit; /* its ranges are damaged or unchecked */
 	uint64_t retry_ns;
 	uint8_t *given; /* received entries */
 	/* fields that both threads use, protected by `lock` */
