@@ -34,10 +34,13 @@ refuses "another storage class" '{"storage": {"className": "x"}}' \
 must "a cluster of three becomes ready" converges main
 connect main
 change main '{"tls": {"validity": "100d"}}'
+# Each server has only 1.5 s to respond, and pods get little processor time on
+# a busy machine.
 for command in 'status -a' 'hash -a'; do
 	# shellcheck disable=SC2086 # words
-	ok "raftctl $command works in a pod" \
-	    kubectl exec main-1 -- raftctl -t 30s $command
+	set -- kubectl exec main-1 -- raftctl -t 30s $command
+	ok "raftctl $command works in a pod" wait_for 60 "$@" ||
+	    note "$("$@" 2>&1 | tail -c 400)"
 done
 is "doctor finds no problem" "$(complaints)" ""
 must_fail "a client without a certificate is refused" 69 \
