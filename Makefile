@@ -262,7 +262,7 @@ define lib_rule
 $(call lib_of,$(1)): $(call obj_of,$(call src_of,$(1))) $(call lib_of,$(1)).list
 	@rm -f $$@
 	@ar qcs $$@ $$(filter %.o,$$^)
-$(call lib_of,$(1)).list: FORCE
+$(call lib_of,$(1)).list: FORCE | $(B)/flags
 	@mkdir -p $$(@D)
 	@$$(call update,$(sort $(call src_of,$(1))))
 endef
