@@ -7,7 +7,6 @@
 #include <errno.h>
 
 #include "raftd/host/host_internal.h"
-#include "raftd/host/log/retain_log.h"
 
 void
 replica_report_to(struct host *h, uint64_t peer)
@@ -51,6 +50,13 @@ replica_read_hello(struct peer *p, const struct host_hello *hello)
 		p->lack = (struct replica_lack){0};
 }
 
+bool
+replica_needs_damaged(const struct host *h)
+{
+	return h->repair.archive_damaged &&
+	       h->repair.last_unreadable >= h->retained.needs;
+}
+
 struct replica_lack
 replica_lack_of(const struct host *h, uint64_t id)
 {
@@ -59,7 +65,7 @@ replica_lack_of(const struct host *h, uint64_t id)
 
 	if (id != h->opt.id)
 		return p != NULL ? p->lack : (struct replica_lack){0};
-	own.records |= retain_needs_damaged(h);
+	own.records |= replica_needs_damaged(h);
 	return own;
 }
 

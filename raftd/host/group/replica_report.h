@@ -17,6 +17,11 @@ void replica_report_to(struct host *, uint64_t peer);
 /* Handle the report of a peer.  Return 0 or -EPROTO. */
 int replica_handle_report(struct host *, struct peer *, const struct frame *);
 void replica_read_hello(struct peer *, const struct host_hello *);
+/*
+ * Return true if the state may need a damaged entry of the archive.  Damage in
+ * older entries can be beyond repair, because other members have deleted them.
+ */
+bool replica_needs_damaged(const struct host *);
 /* Return what a member lacks, according to its last report. */
 struct replica_lack replica_lack_of(const struct host *, uint64_t id);
 /* Return the highest value of copy_before among all members. */

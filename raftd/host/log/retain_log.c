@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "raftd/fsm/stream/streamcollect.h"
+#include "raftd/host/group/replica_report.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/scan.h"
@@ -182,13 +183,6 @@ retain_check(struct host *h)
 	    h, k->lack.copy_before != 0 && (k->is_damaged || has_caught_up(h)));
 }
 
-bool
-retain_needs_damaged(const struct host *h)
-{
-	return h->repair.archive_damaged &&
-	       h->repair.last_unreadable >= h->retained.needs;
-}
-
 /* Check again while something is missing, and after the loss of a snapshot. */
 static void
 watch_lack(struct host *h)
@@ -196,7 +190,7 @@ watch_lack(struct host *h)
 	const struct retained *k = &h->retained;
 
 	if (h->now.mono_ns < k->next_ns ||
-	    (k->lack.copy_before == 0 && !retain_needs_damaged(h) &&
+	    (k->lack.copy_before == 0 && !replica_needs_damaged(h) &&
 		find_lack(h, k->needs).copy_before == 0))
 		return;
 	retain_check(h);

@@ -53,11 +53,6 @@ void retain_set_snapshot(struct host *, const struct snap_meta *);
 /* Update h->retained.  Call this whenever the state was loaded or replaced. */
 void retain_check(struct host *);
 /*
- * Return true if the state may need a damaged entry of the archive.  Damage in
- * older entries can be beyond repair, because other members have deleted them.
- */
-bool retain_needs_damaged(const struct host *);
-/*
  * Return true if files of the archive may be missing.  This reads only their
  * names and the oldest one.  Call it before storage starts.
  */
