@@ -6,6 +6,9 @@
 #						their client addresses
 #	stop_restored				stop them and wait
 
+# The condition for which start_restored waits.
+restored_goal=healthy
+
 restore_cluster() { # FILE NAME COUNT
 	# shellcheck disable=SC2046 # one word for each member
 	raftsnap restore "$1" "$T/$2" \
@@ -24,8 +27,8 @@ start_restored() { # NAME [OPTION...]
 		restored_pids="$restored_pids $!"
 		restored=${restored:+$restored,}unix:$restored_at.c
 	done
-	ok "the restored cluster '$restored_name' becomes healthy" \
-	    raftctl -s "$restored" -t 60s wait healthy ||
+	ok "the restored cluster '$restored_name' becomes $restored_goal" \
+	    raftctl -s "$restored" -t 60s wait "$restored_goal" ||
 	    show "$T/$restored_name".*.log
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_lost_base.sh: a new replica gets all records although the leader has lost
-# its oldest snapshot, and a replica that lacks records gets them back.  A leader
-# without that snapshot does not leave the group without a majority.
+# its oldest snapshot, and a replica that lacks records gets them back.  A
+# leader without that snapshot does not leave the group without a majority.
 . "$(dirname "$0")/../../common/lib.sh"
 
 # The repair must work while --min-insync refuses the writes of clients.
