@@ -272,11 +272,13 @@ setup(void)
 	(void)snprintf(dir, sizeof(dir), "/tmp/rksave.XXXXXX");
 	ck_assert_ptr_nonnull(mkdtemp(dir));
 	ck_assert_int_eq(chdir(dir), 0);
-	ck_assert_ptr_nonnull(freopen("err", "w", stderr));
 	ck_assert_int_eq(setenv("RAFT_CLIENT_CONFIG", "", 1), 0);
 	snaptool = (struct tool_options){
 	    .server = "unix:0,unix:1", .timeout_ms = 60000};
 	cut = (struct stream_cut){.rev = 1000};
+	source = NULL;
+	memset(&saved, 0, sizeof(saved));
+	memset(mock, 0, sizeof(mock));
 	make_log();
 	for (int i = 0; i < SERVERS; i++) {
 		const struct sockaddr_un a = {
@@ -310,6 +312,11 @@ teardown(void)
 	for (int i = 0; i < SERVERS; i++) {
 		(void)shutdown(mock[i].listener, SHUT_RDWR);
 		(void)pthread_join(server_thread[i], NULL);
+		(void)close(mock[i].listener);
+	}
+	for (int i = 1; i <= LAST; i++) {
+		mp_buf_release(&entry[i]);
+		mp_buf_release(&snapshot[i]);
 	}
 	(void)nftw(dir, remove_cb, 16, FTW_DEPTH | FTW_PHYS);
 }

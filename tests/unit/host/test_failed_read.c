@@ -30,6 +30,7 @@ count_errors(void *ctx, enum host_log_level level, const char *fields)
 static void
 setup(void)
 {
+	checks = errors = 0;
 	start_server(FSM_LEVEL_LAST, true);
 	server.host->env.check_entries = count_checks;
 	server.host->env.log = count_errors;
