@@ -371,8 +371,10 @@ scripts_of = $(wildcard $(1:%=tests/%/test_*.sh) $(1:%=tests/%/*/test_*.sh))
 # Only `make long` runs the scripts that have a line "# long: WHY".
 LONG := $(shell grep -l '^\# long: ' $(call scripts_of,cli interop cluster))
 # With sanitizers, all checks of a program run in one process.  Otherwise, each
-# check would end with a search for leaks, which takes 0.2 s.
-RUN = $(if $(SAN),CK_FORK=no )RAFTKIT_BUILD=$(B) tests/run -j $(AT_ONCE)
+# check would end with a search for leaks, which takes 0.2 s.  The programs are
+# also several times slower, so they get more time.
+RUN = $(if $(SAN),CK_FORK=no )RAFTKIT_BUILD=$(B) tests/run -j $(AT_ONCE) \
+	$(if $(SAN),-t 900)
 AT_ONCE = $(JOBS)
 # A slow test that starts last would leave the other processors idle.
 SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
