@@ -223,6 +223,22 @@ cli_fail(struct cli *cli, enum wire_status status, const char *fmt, ...)
 	return cli_error(cli, &e);
 }
 
+void
+cli_warn(const struct cli *cli, const char *fmt, ...)
+{
+	char text[256];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	(void)fflush(stdout);
+	if (cli->format == OUTPUT_JSON)
+		fprintf(stderr, "{\"warning\":\"%s\"}\n", text);
+	else
+		fprintf(stderr, "raftctl: %s\n", text);
+}
+
 int
 cli_usage(struct cli *cli, const char *fmt, ...)
 {

@@ -2,8 +2,6 @@
  * cmd_hash.c - hash: print a digest of one server's state, or compare all
  * members.
  */
-#include <err.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -172,23 +170,6 @@ no_response(const struct member_answers *s)
 	return true;
 }
 
-/* Print a warning on standard error, in JSON if the user has chosen JSON. */
-static void __attribute__((format(printf, 2, 3)))
-print_warning(const struct cli *cli, const char *fmt, ...)
-{
-	char text[200];
-	va_list ap;
-
-	va_start(ap, fmt);
-	(void)vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	(void)fflush(stdout);
-	if (cli->format == OUTPUT_JSON) /* the texts need no escapes */
-		fprintf(stderr, "{\"warning\":\"%s\"}\n", text);
-	else
-		warnx("%s", text);
-}
-
 /*
  * Warn that the digest of a stream group says nothing about stored records.
  * Without a status, the group may be a stream group.
@@ -199,7 +180,7 @@ warn_of_records(const struct cli *cli, json_t *status)
 	const char *kind = json_string_value(json_object_get(status, "kind"));
 
 	if (status == NULL || (kind != NULL && strcmp(kind, "streams") == 0))
-		print_warning(cli,
+		cli_warn(cli,
 		    NOT_CHECKED "the stored records; the digest covers only "
 				"the state, see 'raftctl health'");
 }
@@ -213,7 +194,7 @@ warn_of_groups(struct cli *cli, const struct member_answers *s)
 	if (client_group(cli->group) == NULL &&
 	    (!s->members_known ||
 		placement_peek_registry(cli, &p, &e) != WIRE_OK || p.count > 0))
-		print_warning(cli,
+		cli_warn(cli,
 		    NOT_CHECKED "groups other than group 1; select each with "
 				"-g");
 	placement_release(&p);
@@ -242,7 +223,7 @@ covers_members(
 	size_t i;
 
 	if (!ok)
-		print_warning(cli,
+		cli_warn(cli,
 		    NOT_CHECKED "servers that are not endpoints, because the "
 				"members are unknown");
 	json_array_foreach(members, i, m)
@@ -250,7 +231,7 @@ covers_members(
 		if (has_row(s, (uint64_t)jsontext_integer(m, "id")))
 			continue;
 		ok = false;
-		print_warning(cli,
+		cli_warn(cli,
 		    NOT_CHECKED "server %lld, because no endpoint leads to "
 				"it, and no leader reports its address",
 		    jsontext_integer(m, "id"));
@@ -303,7 +284,7 @@ check_scope(struct cli *cli, const struct member_answers *s)
 	status = call_for_json(&own, "status", &e);
 	ok = s->members_known || covers_members(cli, s, status);
 	if (ok && s->count == 1)
-		print_warning(
+		cli_warn(
 		    cli, "nothing to compare: the group has only one member");
 	warn_of_records(cli, status);
 	warn_of_groups(&own, s);

@@ -10,7 +10,6 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -565,21 +564,6 @@ make_plan(const struct recovery *r)
 
 /* ---- the command ------------------------------------------------------- */
 
-static void __attribute__((format(printf, 2, 3)))
-print_warning(const struct cli *cli, const char *format, ...)
-{
-	char text[256];
-	va_list ap;
-
-	va_start(ap, format);
-	(void)vsnprintf(text, sizeof(text), format, ap);
-	va_end(ap);
-	if (cli->format == OUTPUT_JSON)
-		fprintf(stderr, "{\"warning\":\"%s\"}\n", text);
-	else
-		fprintf(stderr, "raftctl: %s\n", text);
-}
-
 /* Print a note if a repair can restore entries that the plan treats as lost. */
 static void
 warn_of_repairs(const struct cli *cli, const struct recovery *r)
@@ -593,7 +577,7 @@ warn_of_repairs(const struct cli *cli, const struct recovery *r)
 	if (to <= r->donor->last)
 		return;
 	print_repairs(cli, r);
-	print_warning(cli,
+	cli_warn(cli,
 	    "the commands above restore log entries up to index %llu: run "
 	    "these commands, then run 'recover plan' again",
 	    ULL(to));
@@ -604,13 +588,13 @@ static void
 warn_of_donor(const struct cli *cli, const struct survivor *d)
 {
 	if (survivor_lacks_records(d))
-		print_warning(cli,
+		cli_warn(cli,
 		    "server %llu lacks old records, which the new cluster "
 		    "cannot return; the plan lists their entries, and other "
 		    "members stay learners: see raftkit-recover(5)",
 		    ULL(d->id));
 	else if (d->is_incomplete)
-		print_warning(cli,
+		cli_warn(cli,
 		    "server %llu has all records, but lacks old files that a "
 		    "new replica needs: wait until 'raftwal check' passes "
 		    "before you recover the other servers",
