@@ -202,7 +202,7 @@ save_all(int argc, char **argv)
 	return TOOL_USAGE;
 }
 
-/* Tell the user if a server or its directory has groups that were not saved. */
+/* Warn if a server or its directory has groups that were not saved. */
 static void
 warn_of_other_groups(const struct tool_input *in, const char *source)
 {

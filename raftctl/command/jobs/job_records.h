@@ -47,7 +47,7 @@ void job_walk_close(struct job_walk *);
 /* A page of the changes of `open` keys. */
 struct job_changes {
 	uint64_t since; /* the revision before the page; afterwards, its last */
-	bool is_prefix; /* also read the jobs whose IDs begin with the ID */
+	bool is_prefix; /* treat the ID as a prefix */
 	uint64_t wait_ms;  /* longest wait for a change */
 	uint64_t limit_ms; /* of the request */
 	struct mp_cur events;

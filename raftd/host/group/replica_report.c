@@ -1,6 +1,6 @@
 /*
- * replica_report.c - tell the other members of a stream group what this replica
- * lacks, and remember what they lack.
+ * replica_report.c - exchange reports of missing data between the replicas of a
+ * stream group.
  */
 #include "raftd/host/group/replica_report.h"
 

@@ -1,8 +1,8 @@
 /*
- * replica_report.h - tell the other members of a stream group what this replica
- * lacks, and remember what they lack.
+ * replica_report.h - exchange reports of missing data between the replicas of a
+ * stream group.
  *
- * retain_log.h decides what a replica lacks.  A report precedes the next Raft
+ * retain_log.h detects the missing data.  A report precedes the next Raft
  * message to a peer, so the leader never learns that a follower has caught up
  * before it learns that the follower lacks records.  Releases before feature
  * level 11 neither send nor get reports, and count as complete.
@@ -22,7 +22,7 @@ void replica_read_hello(struct peer *, const struct host_hello *);
  * older entries can be beyond repair, because other members have deleted them.
  */
 bool replica_needs_damaged(const struct host *);
-/* Return what a member lacks, according to its last report. */
+/* Return a member's missing data, according to its last report. */
 struct replica_lack replica_lack_of(const struct host *, uint64_t id);
 /* Return the highest value of copy_before among all members. */
 uint64_t replica_copy_goal(const struct host *);

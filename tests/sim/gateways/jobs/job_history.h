@@ -7,7 +7,7 @@
  *  - No job starts before its delay has passed, even while it is imported into
  *    a queue whose workers are waiting.
  *  - A client that deletes the value of a job also deletes its attempts.
- *  - A worker's --attempts applies to each job without a number of its own.
+ *  - A worker's --attempts applies unless the job was added with a number.
  *  - Without an import, no job gets more attempts than it was added with.
  *    A job fails only after all of them, and a job that is done leaves no keys.
  */
