@@ -36,8 +36,9 @@
 #	complaints			print the problems that raftctl doctor
 #					finds, except for slowness
 #	child PID			register a process to kill at exit
-#	end				print the TAP plan and exit; call it on
-#					the last line of each test
+#	end				stop all labs, check their logs, print
+#					the TAP plan and exit; call it on the
+#					last line of each test
 
 set -u
 LC_ALL=C.UTF-8
@@ -50,7 +51,7 @@ top=${top%/tests/*}
 build=${RAFTKIT_BUILD:-.build/gcc}
 case $build in /*) ;; *) build=$top/$build ;; esac
 RAFTLAB_BIN=$build/bin
-PATH=$build/bin:$top/bin:$top/tests/common/bin:$PATH
+PATH=$build/bin:$top/tests/common/bin:$top/bin:$PATH
 export RAFTLAB_BIN PATH
 # Sanitizers exit with 99, which no test can mistake for a documented status.
 ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}exitcode=99:detect_leaks=1
@@ -66,15 +67,27 @@ tap_n=0
 tap_failed=0
 labs=
 children=
+# tests/common/bin/raftlab keeps the logs of stopped labs here.
+export KEPT_LOGS="$T/tap.logs"
+mkdir "$KEPT_LOGS" || exit 73
 
-finish() {
-	trap '' INT TERM HUP
-	for tap_pid in $children; do
-		kill -s KILL "$tap_pid" 2>/dev/null
-	done
+stop_labs() {
 	for tap_lab in $labs; do
 		[ ! -f "$tap_lab/lab" ] || raftlab -d "$tap_lab" down
 	done
+}
+
+kill_children() {
+	for tap_pid in $children; do
+		kill -s KILL "$tap_pid" 2>/dev/null
+	done
+	children=
+}
+
+finish() {
+	trap '' INT TERM HUP
+	kill_children
+	stop_labs
 	rm -rf "$T"
 }
 trap finish EXIT
@@ -411,17 +424,22 @@ npm_packages() {
 	) 9>"$top/.build/npm/lock"
 }
 
-# Succeed if no server log has a sanitizer report or a failed assertion.
-clean_logs() {
-	! grep -lE 'Sanitizer|runtime error:|Assertion .* failed' \
-	    "$RAFT_LAB"/*.log
+# Succeed if no log in the folder has a sanitizer report or a failed assertion.
+clean_logs() { # [FOLDER], default: the current lab
+	grep -ahE -A 12 'Sanitizer|runtime error:|Assertion .* failed' \
+	    "${1-$RAFT_LAB}"/*.log* >"$T/tap.reports" 2>/dev/null
+	[ ! -s "$T/tap.reports" ] || { head -n 60 "$T/tap.reports" && false; }
 }
 
 end() {
-	if [ -n "$labs" ] && [ -d "$RAFT_LAB" ]; then
-		ok "no server logs a sanitizer or assertion error" clean_logs ||
-		    grep -hE -A 12 'Sanitizer|runtime error|Assertion' \
-			"$RAFT_LAB"/*.log | head -n 60
+	if [ -n "$labs" ]; then
+		kill_children
+		stop_labs
+	fi
+	set -- "$KEPT_LOGS"/*
+	if [ -e "$1" ]; then
+		clean_logs "$KEPT_LOGS"
+		tap $? "no server logs a sanitizer or assertion error"
 	fi
 	echo "1..$tap_n"
 	[ "$tap_failed" -eq 0 ]

@@ -349,5 +349,4 @@ is "all servers run after ten kills and heals" \
 faults pause 1 >/dev/null
 ok "raftlab down succeeds with an active fault" raftlab down
 ok "raftlab down removes the directory of the lab" test ! -e "$RAFT_LAB"
-echo "1..$tap_n"
-[ "$tap_failed" -eq 0 ]
+end

@@ -152,5 +152,4 @@ ok "raftlab down stops the lab with disks" raftlab down
 # Search only for this lab's path, because other tests have disks, too.
 is "raftlab down removes all mounts and loop devices" \
     "$({ mount && losetup -a; } | grep -F "$ours")" ''
-echo "1..$tap_n"
-[ "$tap_failed" -eq 0 ]
+end

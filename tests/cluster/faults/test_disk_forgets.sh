@@ -266,5 +266,4 @@ else
 	skip "raftlab up --disk without FUSE" "no mount namespaces"
 fi
 raftlab down
-echo "1..$tap_n"
-[ "$tap_failed" -eq 0 ]
+end

@@ -91,5 +91,4 @@ done
 is "heal --all restores the machine after each kill -9 of faults" "$n" "$kills"
 ok "the cluster is healthy after all faults" raftctl -t 20s wait healthy
 ok "raftlab down stops the lab after all faults" raftlab down
-echo "1..$tap_n"
-[ "$tap_failed" -eq 0 ]
+end

@@ -138,5 +138,4 @@ if [ -z "$(missing disk)" ]; then
 else
 	skip "a lab with disks and namespaces grows" "needs $(missing disk)"
 fi
-echo "1..$tap_n"
-[ "$tap_failed" -eq 0 ]
+end

@@ -347,5 +347,4 @@ ok "raftlab down stops a lab with network namespaces" raftlab down
 machine >"$T/after"
 ok "raftlab down deletes all network namespaces and rules" \
     cmp "$T/before" "$T/after"
-echo "1..$tap_n"
-[ "$tap_failed" -eq 0 ]
+end
