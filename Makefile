@@ -381,10 +381,13 @@ SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
 	test_house.sh test_change.sh explore test_promises.sh test_gateway.sh \
 	test_etcd.sh timed test_orderbrute test_plan test_operator_unsafe.sh \
 	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh)
-slowest_first = $(filter $(SLOWEST),$(1)) $(filter-out $(SLOWEST),$(1))
+# The order of the names mixes programs that compute with scripts that wait.
+by_name = $(foreach n,$(sort $(notdir $(1))),$(filter %/$(n),$(1)))
+slowest_first = $(filter $(SLOWEST),$(1)) $(call by_name,$(filter-out $(SLOWEST),$(1)))
 
-# Most of these tests wait for servers and clocks, so run three per processor.
-check rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
+# Most of these tests wait for servers and clocks, so run several per processor.
+check: AT_ONCE = $(shell echo $$(($(JOBS) * 4)))
+rights: AT_ONCE = $(shell echo $$(($(JOBS) * 3)))
 check: deps-check
 	@+$(MAKE) --no-print-directory all tests
 	@$(RUN) $(call slowest_first, \
@@ -402,7 +405,14 @@ RIGHTS = $(filter-out $(LONG),$(shell grep -lE '$(RIGHT)|^needs |--disk' \
 	$(call scripts_of,cluster cli interop)))
 rights: deps-check
 	@+$(MAKE) --no-print-directory all
-	@$(RUN) $(RIGHTS)
+	@$(RUN) $(call slowest_first,$(RIGHTS))
+
+# CI runs the quick tests with sanitizers, and a share of the slow ones.  A slow
+# test is a script, or PROGRAM:SOURCE.
+QUICK_TESTS = $(foreach s,$(filter-out $(BUSY_TESTS),$(call prog_of,tests/unit)),$(call exe_of,$(s)))
+SLOW_TESTS = $(foreach s,$(call prog_of,tests/crash) $(call prog_of,tests/script) \
+	$(filter $(BUSY_TESTS),$(call prog_of,tests/unit)),$(call exe_of,$(s)):$(s)) \
+	$(filter-out $(LONG),$(call scripts_of,cli))
 
 unit: $(call exes_of,tests/unit)
 	@$(RUN) $(call slowest_first,$^)
