@@ -46,8 +46,10 @@ static uint64_t last;
 static void
 open_log(uint32_t segment_size)
 {
-	struct wal_options opt = {
-	    .segment_size = segment_size, .server_id = 1, .keeper = &keeper};
+	struct wal_options opt = {.segment_size = segment_size,
+	    .first_size = segment_size,
+	    .server_id = 1,
+	    .keeper = &keeper};
 	struct wal_report report;
 	struct errtext et = {""};
 
@@ -526,15 +528,21 @@ START_TEST(test_reads_work_on_a_full_disk)
 }
 END_TEST
 
-START_TEST(test_large_segments_are_indexed_in_short_steps)
+static void
+use_large_segments(void)
 {
-	uint64_t from[] = {1, 6000, 12000};
-
 	close_log();
 	mem_free(mem);
 	mem = mem_new();
 	disk = mem_disk(mem);
 	open_log(5u << 20);
+}
+
+START_TEST(test_large_segments_are_indexed_in_short_steps)
+{
+	uint64_t from[] = {1, 6000, 12000};
+
+	use_large_segments();
 	data_len = 1000;
 	write_entries(1, 13000, 1);
 	delete_indexes();
@@ -550,6 +558,21 @@ START_TEST(test_large_segments_are_indexed_in_short_steps)
 		}
 	for (unsigned p = 0; p < 3; p++)
 		ck_assert_uint_eq(from[p], last + 1);
+}
+END_TEST
+
+/* The buffer has room for all extents, but one read takes only some of them. */
+START_TEST(test_read_ends_after_its_last_extent)
+{
+	uint64_t from = 1;
+
+	use_large_segments();
+	write_entries(1, 12000, 1);
+	ck_assert_uint_eq(wal_last_segment(wal), 1);
+	(void)check_partition(1, last, 1 << 20); /* build the whole index */
+	ck_assert_int_eq(read_once(0, &from, 1 << 20), 0);
+	ck_assert(from > last / 2 && from <= last);
+	(void)check_partition(0, from, 1 << 20);
 }
 END_TEST
 
@@ -600,6 +623,7 @@ main(void)
 	    t, test_damaged_entry_is_an_error_and_never_skipped, 0, 4);
 	tcase_add_test(t, test_reads_work_on_a_full_disk);
 	tcase_add_test(t, test_large_segments_are_indexed_in_short_steps);
+	tcase_add_test(t, test_read_ends_after_its_last_extent);
 	tcase_add_test(t, test_index_is_deleted_with_its_segment);
 	tcase_add_test(t, test_key_does_not_change);
 	suite_add_tcase(s, t);
