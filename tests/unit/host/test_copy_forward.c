@@ -13,7 +13,7 @@
 
 static uint64_t rounds, copied, failures;
 static uint32_t level;
-static bool reports_space;
+static bool reports_space, takes_snapshots;
 
 static void
 count_events(void *ctx, enum host_log_level severity, const char *fields)
@@ -62,7 +62,10 @@ open_group(void)
 	o.level_max = level;
 	o.streams = true;
 	o.wal_segment_size = SEGMENT;
-	o.snapshot_bytes = 2 * SEGMENT;
+	if (takes_snapshots)
+		o.snapshot_bytes = 2 * SEGMENT;
+	else
+		o.snapshot_entries = UINT32_MAX; /* 0 would disable copies */
 	o.cache_bytes_max = 64 * KB;
 	ck_assert_msg(
 	    server_open_as(&server, mem, &o, &et) == 0, "%s", et.text);
@@ -78,6 +81,7 @@ start_at(uint32_t first_level)
 	level = first_level;
 	rounds = copied = failures = 0;
 	reports_space = false;
+	takes_snapshots = true;
 	open_group();
 	must(&anyone, "stream.create", "[`busy`,[0]]");
 }
@@ -297,6 +301,52 @@ START_TEST(test_slow_snapshots_do_not_let_a_small_log_grow)
 }
 END_TEST
 
+static uint64_t damaged_index;
+static bool is_repairing;
+
+static void
+note_repair(void *ctx, uint64_t from, uint64_t to)
+{
+	(void)ctx;
+	is_repairing |= from <= damaged_index && damaged_index <= to;
+}
+
+static void
+damage_text(const char *text)
+{
+	for (unsigned i = 0; i < mem->files; i++) {
+		const struct mem_file *f = &mem->file[i];
+		uint8_t *at =
+		    f->size == 0 ? NULL
+				 : memmem(f->data, f->size, text, strlen(text));
+
+		if (at != NULL)
+			*at ^= 1;
+	}
+}
+
+/* The damaged entry is archived, or without snapshots still in the log. */
+START_TEST(test_damage_that_the_copier_finds_is_repaired)
+{
+	start_at(FSM_LEVEL_COPIES);
+	server_close(&server);
+	takes_snapshots = _i == 0;
+	open_group();
+	server.host->env.check_entries = note_repair;
+	write_quiet();
+	damaged_index = host_applied(server.host);
+	is_repairing = false;
+	write_batches("busy", 3 * MB);
+	damage_text("the old record");
+	pass_seconds(3);
+	ck_assert(!is_repairing);
+	must(&anyone, "stream.delete", "[`busy`]");
+	pass_seconds(5);
+	ck_assert_uint_gt(failures, 0);
+	ck_assert(is_repairing);
+}
+END_TEST
+
 static void
 fill_disk(void)
 {
@@ -402,6 +452,8 @@ main(void)
 	tcase_add_test(t, test_restarted_server_finds_the_dead_log);
 	tcase_add_test(t, test_fast_writers_wait_for_the_copies);
 	tcase_add_test(t, test_slow_snapshots_do_not_let_a_small_log_grow);
+	tcase_add_loop_test(
+	    t, test_damage_that_the_copier_finds_is_repaired, 0, 2);
 	tcase_add_test(t, test_reserve_lets_a_deletion_free_the_disk);
 	tcase_add_test(t, test_full_disk_keeps_room_for_deletions);
 	tcase_add_test(sizes, test_sizes_stay_accurate_with_few_samples);
