@@ -11,7 +11,8 @@
 static struct job_slot slot;
 static struct slot_options options;
 static uint64_t now_ms = 1, level;
-static bool has_started, is_lost;
+static uint64_t kill_ns; /* the last deadline that the command has got */
+static bool has_started, is_lost, has_claim;
 
 static uint64_t
 get_now_ns(const struct job_slot *s)
@@ -47,6 +48,12 @@ note_start(struct job_slot *s)
 }
 
 static void
+note_deadlines(struct job_slot *s)
+{
+	kill_ns = s->kill_ns;
+}
+
+static void
 note_event(struct job_slot *s, enum slot_event e, const struct wire_error *why)
 {
 	(void)s;
@@ -62,7 +69,7 @@ respond(uint64_t ms)
 
 	mp_put_map(&b, 5);
 	mp_put_kv_u64(&b, "level", level);
-	mp_put_kv_bool(&b, "succeeded", true);
+	mp_put_kv_bool(&b, "succeeded", has_claim);
 	mp_put_kv_u64(&b, "open", 1);
 	mp_put_kv_u64(&b, "given_up", 0);
 	mp_put_str(&b, "job");
@@ -86,6 +93,7 @@ setup(void)
 	    .call = ignore_call,
 	    .set_timer = ignore_timer,
 	    .start = note_start,
+	    .set_deadlines = note_deadlines,
 	    .report = note_event};
 
 	level = JOBS_LEVEL;
@@ -93,6 +101,7 @@ setup(void)
 	    .attempts = 3, .overrides = true, .ttl_ms = 1000};
 	options.queue = mp_span("jobs/q/", strlen("jobs/q/"));
 	has_started = is_lost = false;
+	has_claim = true;
 	slot_start(&slot, &env, &options, "worker 1");
 	respond(0);
 	respond(2000);
@@ -132,6 +141,30 @@ START_TEST(test_job_is_returned_if_no_renewal_leaves_time)
 }
 END_TEST
 
+static void
+renew_while_running(void)
+{
+	now_ms += 100;
+	slot_handle_timer(&slot);
+	ck_assert_str_eq(slot.method, "job.renew");
+	respond(1);
+}
+
+START_TEST(test_command_is_killed_when_a_renewal_finds_no_claim)
+{
+	respond(1);
+	ck_assert(has_started);
+	renew_while_running();
+	ck_assert_uint_gt(kill_ns, get_now_ns(&slot));
+	has_claim = false;
+	renew_while_running();
+	ck_assert_uint_le(kill_ns, get_now_ns(&slot));
+	slot_handle_exit(&slot, 0);
+	ck_assert(is_lost);
+	ck_assert_int_eq(slot.status, SLOT_INTERRUPTED);
+}
+END_TEST
+
 static bool
 sends_override(void)
 {
@@ -162,6 +195,7 @@ main(void)
 	tcase_add_test(t, test_slow_renewal_is_repeated_before_the_start);
 	tcase_add_test(t, test_command_starts_although_all_renewals_are_slow);
 	tcase_add_test(t, test_job_is_returned_if_no_renewal_leaves_time);
+	tcase_add_test(t, test_command_is_killed_when_a_renewal_finds_no_claim);
 	tcase_add_test(t, test_override_is_sent_after_the_level_has_risen);
 	suite_add_tcase(s, t);
 	return run_suite(s);

@@ -161,6 +161,19 @@ START_TEST(test_late_success_ends_the_job_but_not_the_next_attempt)
 }
 END_TEST
 
+START_TEST(test_late_success_ends_a_job_that_has_failed)
+{
+	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':1}]");
+	h.stamp += 1000;
+	take("b");
+	assert_counts(0, 1, 0, 1);
+	end(FIRST, "a", ",'status':0");
+	assert_counts(0, 1, 0, 0);
+	end(SECOND, "b", ",'status':0");
+	ck_assert_uint_eq(h.f->keys, 0);
+}
+END_TEST
+
 START_TEST(test_first_worker_sets_the_number_of_attempts)
 {
 	must("job.take", "['jobs/q/',{'claim':'a','ttl':1000,'attempts':2}]");
@@ -632,6 +645,7 @@ main(void)
 	    t, test_expired_claim_can_neither_renew_nor_fail_its_job);
 	tcase_add_test(
 	    t, test_late_success_ends_the_job_but_not_the_next_attempt);
+	tcase_add_test(t, test_late_success_ends_a_job_that_has_failed);
 	tcase_add_test(t, test_first_worker_sets_the_number_of_attempts);
 	tcase_add_test(
 	    t, test_override_raises_the_attempts_only_for_its_worker);
