@@ -18,6 +18,7 @@
 #include "tests/common/suite.h"
 
 #define LARGE (1u << 30)
+#define LINE_SPANS 7 /* no divisor of the length of the queue */
 
 static char dir[32], path[48], old[48];
 
@@ -129,14 +130,14 @@ START_TEST(test_lines_are_dropped_and_counted_while_the_disk_hangs)
 	int fd = open(path, O_RDWR | O_CREAT, 0600);
 	struct span_writer_stat st;
 	struct span_writer *w;
-	struct span span[8];
+	struct span span[LINE_SPANS];
 
-	for (int i = 0; i < 8; i++)
+	for (int i = 0; i < LINE_SPANS; i++)
 		span[i] = (struct span){.name = "put", .kind = SPAN_SERVER};
 	ck_assert_int_eq(flock(fd, LOCK_EX), 0);
 	ck_assert_int_eq(span_writer_new(base, &opt, &w), 0);
 	for (unsigned i = 0; i < lines; i++)
-		span_writer_add(w, span, 8);
+		span_writer_add(w, span, LINE_SPANS);
 	st = span_writer_stat(w);
 	ck_assert_uint_eq(st.written, 0);
 	ck_assert_uint_gt(st.dropped, lines / 2);
