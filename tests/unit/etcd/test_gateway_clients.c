@@ -27,7 +27,7 @@
 #define HALF_HEAD "\0\0\x0c\1\1\0\0\0\1" FIELDS
 
 static struct gateway gateway;
-static int client;
+static int client, accepted; /* the two ends of the connection */
 
 static void
 run_events(void)
@@ -55,6 +55,7 @@ setup(void)
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
 	sockets_add(&gateway.process, pair[0]);
 	client = pair[1];
+	accepted = pair[0];
 }
 
 static void
@@ -106,6 +107,7 @@ START_TEST(test_connection_with_incomplete_header_is_closed)
 	ck_assert_uint_eq(gateway.process.connections, 1);
 	pass_time(CONN_HEAD_NS);
 	ck_assert_uint_eq(gateway.process.connections, 0);
+	ck_assert_int_lt(send(client, "x", 1, MSG_NOSIGNAL), 0);
 }
 END_TEST
 
@@ -116,6 +118,23 @@ START_TEST(test_idle_connection_stays_open)
 	send_bytes(hello, sizeof(hello) - 1);
 	pass_time(2 * CONN_STALL_NS);
 	ck_assert_uint_eq(gateway.process.connections, 1);
+}
+END_TEST
+
+START_TEST(test_response_waits_for_room_in_the_socket)
+{
+	const char request[] = "GET /version HTTP/1.1\r\nhost: x\r\n\r\n";
+	char text[4096] = "";
+
+	for (int i = 0; i < 100000 && write(accepted, text, sizeof(text)) > 0;
+	     i++)
+		continue;
+	send_bytes(request, sizeof(request) - 1);
+	while (read(client, text, sizeof(text)) > 0)
+		continue;
+	run_events();
+	ck_assert_int_gt(read(client, text, sizeof(text)), 0);
+	ck_assert_mem_eq(text, "HTTP/1.1 200", 12);
 }
 END_TEST
 
@@ -281,6 +300,7 @@ main(void)
 	tcase_add_test(tc, test_connection_that_reads_no_answer_is_closed);
 	tcase_add_test(tc, test_connection_with_incomplete_header_is_closed);
 	tcase_add_test(tc, test_idle_connection_stays_open);
+	tcase_add_test(tc, test_response_waits_for_room_in_the_socket);
 	suite_add_tcase(s, tc);
 	tc = tcase_create("a slow raftd");
 	tcase_add_checked_fixture(tc, setup, teardown);
