@@ -562,6 +562,33 @@ START_TEST(test_storage_error_during_start_loses_no_data)
 }
 END_TEST
 
+/* Let each sync of a start fail once, in turn. */
+START_TEST(test_failed_sync_during_start_keeps_the_snapshots)
+{
+	struct raft_status before = create_data(1, "compact");
+	struct memdisk *whole = mem;
+	bool was_hit = true;
+
+	for (unsigned n = 0; was_hit; n++) {
+		struct snap_file file[2];
+		struct disk disk;
+
+		mem = mem_clone(whole);
+		disk = mem_disk(mem);
+		mem->fail_sync = -EIO;
+		mem->fail_sync_after = n;
+		if (start() == 0)
+			server_close(&server);
+		was_hit = mem->fail_sync == 0;
+		mem->fail_sync = 0;
+		ck_assert_int_eq(snap_list(&disk, 1, file, 2), 2);
+		must_start_whole(&before);
+		mem_free(mem);
+	}
+	mem_free(whole);
+}
+END_TEST
+
 static int
 fill_nothing(void *ctx, struct snap_writer *w)
 {
@@ -615,6 +642,7 @@ main(void)
 	    t, test_damaged_record_without_an_entry_is_replaced, 0, 2);
 	tcase_add_loop_test(
 	    t, test_storage_error_during_start_loses_no_data, 0, 4);
+	tcase_add_test(t, test_failed_sync_during_start_keeps_the_snapshots);
 	tcase_add_test(t, test_snapshot_of_another_cluster_is_ignored);
 	suite_add_tcase(s, t);
 	sr = srunner_create(s);

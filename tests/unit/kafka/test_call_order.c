@@ -317,9 +317,12 @@ load_coordinator(void)
 	return fence;
 }
 
-/* Join the group "g" as the static member "i".  Return the new member ID. */
+/*
+ * Join the group "g" as the static member "i", and expect this generation.
+ * Return the new member ID.
+ */
 static struct mp_span
-join(void)
+join(int32_t generation)
 {
 	struct mp_buf b;
 	struct kt_reader r;
@@ -339,9 +342,9 @@ join(void)
 	r = read_response();
 	(void)kt_i32(&r); /* throttle time */
 	ck_assert_int_eq(kt_i16(&r), KAFKA_NONE);
-	ck_assert_int_eq(kt_i32(&r), 1); /* generation */
-	(void)kt_text(&r);		 /* protocol */
-	(void)kt_text(&r);		 /* leader */
+	ck_assert_int_eq(kt_i32(&r), generation);
+	(void)kt_text(&r); /* protocol */
+	(void)kt_text(&r); /* leader */
 	return kt_text(&r);
 }
 
@@ -349,7 +352,7 @@ join(void)
 static void
 form_group(void)
 {
-	const struct mp_span member = join();
+	const struct mp_span member = join(1);
 	struct mp_buf b;
 
 	begin_request(&b, SYNC_GROUP, 0);
@@ -378,7 +381,7 @@ START_TEST(test_successor_reads_offsets_after_a_fence)
 	const uint64_t old_fence = load_coordinator();
 
 	form_group();
-	(void)join(); /* replaces the member */
+	(void)join(1); /* replaces the member */
 	fetch_offset();
 	ck_assert_ptr_null(find_call("stream.positions"));
 	ck_assert_uint_gt(
@@ -448,6 +451,22 @@ START_TEST(test_groups_are_loaded_only_after_the_claim)
 }
 END_TEST
 
+/* The previous coordinator has raised the floor, and deleted the group. */
+START_TEST(test_first_generation_follows_the_stored_floor)
+{
+	struct mp_buf b = {0};
+
+	send_no_readers();
+	end_write(await_call("stream.fence"), NULL);
+	send_no_readers();
+	mp_put_map(&b, 2);
+	mp_put_kv_str(&b, "value", "7");
+	mp_put_kv_u64(&b, "mod_rev", 1);
+	answer(await_call("get"), &b);
+	(void)join(8);
+}
+END_TEST
+
 /* The writes after one claim must not reach the next claim. */
 START_TEST(test_claims_after_adjacent_fences_are_equal)
 {
@@ -503,7 +522,7 @@ START_TEST(test_foreign_fence_drops_the_groups)
 
 	(void)load_coordinator();
 	form_group();
-	(void)join();
+	(void)join(1);
 	store = await_call("stream.members");
 	mp_put_map(&b, 2);
 	mp_put_kv_bool(&b, "succeeded", false);
@@ -661,6 +680,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, test_coordinator_is_found_only_with_its_address, 0, 2);
 	tcase_add_test(t, test_groups_are_loaded_only_after_the_claim);
+	tcase_add_test(t, test_first_generation_follows_the_stored_floor);
 	tcase_add_test(t, test_claims_after_adjacent_fences_are_equal);
 	tcase_add_test(t, test_refused_claim_is_repeated);
 	tcase_add_test(t, test_groups_are_loaded_again_after_a_full_disk);

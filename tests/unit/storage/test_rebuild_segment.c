@@ -374,6 +374,25 @@ START_TEST(test_missing_segments_are_rebuilt)
 }
 END_TEST
 
+/* The first remaining segment ends with the entry before its first one. */
+START_TEST(test_segments_before_a_resent_entry_are_rebuilt)
+{
+	uint64_t next;
+
+	ck_assert_int_eq(wal_roll(wal), 0);
+	next = wal_last_segment(wal);
+	write_many(ENTRIES - 5, ENTRIES, 3);
+	write_one(RECORD_COMMAND, ENTRIES - 6, 3, ENTRIES - 6);
+	ck_assert_int_eq(wal_roll(wal), 0);
+	write_many(ENTRIES - 5, ENTRIES + 1, 3);
+	make_snapshot("snap/1-3-500.snap");
+	start_log_after(ENTRIES, 3);
+	for (uint64_t i = 1; i < next; i++)
+		delete_segment(i);
+	ck_assert_uint_gt(repair_all(&disk), 0);
+}
+END_TEST
+
 START_TEST(test_each_single_missing_segment_is_rebuilt)
 {
 	for (uint64_t i = 1; i < wal_first_segment(wal); i++) {
@@ -671,6 +690,7 @@ main(void)
 	tcase_add_test(tc, test_changed_bytes_are_repaired);
 	tcase_add_test(tc, test_truncated_segment_is_rebuilt);
 	tcase_add_test(tc, test_missing_segments_are_rebuilt);
+	tcase_add_test(tc, test_segments_before_a_resent_entry_are_rebuilt);
 	tcase_add_test(tc, test_each_single_missing_segment_is_rebuilt);
 	tcase_add_test(tc, test_needed_entries_survive_a_later_deletion);
 	tcase_add_test(tc, test_damage_in_the_live_log_is_not_repaired);

@@ -1,0 +1,112 @@
+/*
+ * test_peer_record.c - the record that a server keeps about a peer.  The peer
+ * needs this record to recognise an old copy of its own directory.
+ */
+#include <check.h>
+
+#include "raftd/host/message.h"
+#include "tests/common/suite.h"
+#include "tests/crash/memserver.h"
+
+#define PEER 2
+
+static struct memdisk *mem;
+static struct server server;
+
+static void
+setup(void)
+{
+	struct errtext et = {""};
+
+	mem = mem_new();
+	ck_assert_msg(server_open_of(&server, mem, 3, &et) == 0, "%s", et.text);
+}
+
+static void
+teardown(void)
+{
+	server_close(&server);
+	mem_free(mem);
+}
+
+/* Link the peer after one of its starts.  It has received the old record. */
+static void
+link_peer(uint64_t boot, uint64_t life)
+{
+	struct host_hello theirs;
+
+	host_hello_fill(server.host, PEER, &theirs);
+	theirs.id = PEER;
+	theirs.to = 1;
+	theirs.heard = theirs.nonce;
+	theirs.nonce = 100 + boot;
+	theirs.boot = boot;
+	theirs.life = life;
+	theirs.known = (struct host_peer_record){0};
+	(void)snprintf(theirs.address, HOST_ADDR_MAX, "peer:2");
+	ck_assert_ptr_null(
+	    host_hello_check(server.host, &theirs, time_of(&server)));
+	host_link_up(server.host, PEER);
+	host_peer_linked(server.host, PEER, time_of(&server));
+	turn(&server);
+}
+
+static void
+unlink_peer(void)
+{
+	host_link_down(server.host, PEER);
+	host_peer_gone(server.host, PEER, time_of(&server));
+	turn(&server);
+}
+
+/* Return the record that the next hello to the peer contains. */
+static struct host_peer_record
+get_record(void)
+{
+	struct host_hello ours;
+
+	host_hello_fill(server.host, PEER, &ours);
+	return ours.known;
+}
+
+START_TEST(test_empty_directory_does_not_lower_the_life_number)
+{
+	link_peer(5, 40);
+	unlink_peer();
+	link_peer(1, 0);
+	ck_assert_uint_eq(get_record().boot, 1);
+	ck_assert_uint_eq(get_record().life, 40);
+}
+END_TEST
+
+/* A leader acknowledges nothing, but it has its term on disk. */
+START_TEST(test_term_of_a_leader_is_recorded)
+{
+	const struct raft_msg m = {.type = RAFT_HEARTBEAT, .term = 7};
+	struct frame f;
+	struct mp_buf b;
+
+	link_peer(1, 0);
+	mp_buf_init(&b);
+	message_put(&b, 1, &m);
+	ck_assert_int_eq(frame_parse(b.data, b.len, &f), 0);
+	ck_assert_int_eq(host_peer_message(server.host, PEER, &f), 0);
+	mp_buf_release(&b);
+	turn(&server);
+	unlink_peer();
+	ck_assert_uint_eq(get_record().term, 7);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("peer_record");
+	TCase *t = tcase_create("record");
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_add_test(t, test_empty_directory_does_not_lower_the_life_number);
+	tcase_add_test(t, test_term_of_a_leader_is_recorded);
+	suite_add_tcase(s, t);
+	return run_suite(s);
+}
