@@ -419,7 +419,7 @@ fuzz: deps-clang
 	@tests/fuzz/run -j $(JOBS) -t $(TIME)
 
 sim: $(call exes_of,tests/sim)
-	@sed '/^#/d' tests/sim/kept | \
+	@sed -n 's/^[0-9][0-9]* //p' tests/sim/kept | \
 	    xargs -L 1 $(B)/tests/sim/sim --quiet --no-shrink
 	@$(B)/tests/sim/sim --hours $(HOURS) --marks
 	@$(B)/tests/sim/sim --profile gateways --hours $(HOURS)
