@@ -25,6 +25,7 @@
 #	unit script crash cli interop cluster	run one layer of the tests
 #	fuzz TIME=60	run each fuzzer for 60 seconds
 #	sim HOURS=1	simulate whole servers for one hour of simulated time
+#	soak TIME=60	search new seeds of the simulator for 60 seconds
 #	torture TIME=60 SEED=1	run five servers under load and faults
 #	mutants bench	see raftkit-testing(7)
 #
@@ -158,7 +159,7 @@ TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
 .PHONY: deps deps-check deps-long deps-lint deps-clang
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
-	unit script crash cli interop cluster fuzz fuzzers sim mutants bench torture
+	unit script crash cli interop cluster fuzz fuzzers sim soak mutants bench torture
 .DELETE_ON_ERROR:
 .SECONDARY:
 
@@ -424,6 +425,9 @@ sim: $(call exes_of,tests/sim)
 	@$(B)/tests/sim/sim --hours $(HOURS) --marks
 	@$(B)/tests/sim/sim --profile gateways --hours $(HOURS)
 	@$(B)/tests/sim/sim --profile jobs --hours $(HOURS)
+
+soak: $(call exes_of,tests/sim)
+	@RAFTKIT_BUILD=$(B) tests/sim/soak -j $(JOBS) -t $(TIME)
 
 mutants:
 	@tests/mutants/run
