@@ -106,7 +106,27 @@ LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mando
 CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
 	strace e2fsprogs xfsprogs util-linux systemd zsh fish neovim kcat \
 	python3-msgpack python3-pynvim python3-kafka python3-confluent-kafka
-LONG_DEPS = $(CHECK_DEPS) debootstrap systemd-container
+# The packages for `make long` have their names in Debian 12.  Other builds of
+# Node.js include npm, and Debian's package would replace them.
+LONG_DEPS = $(CHECK_DEPS) debootstrap systemd-container conntrack tzdata \
+	golang-go wget httpie apache2-utils nghttp2-client \
+	python3-requests python3-httpx python3-h2 python3-etcd3 python3-etcd3gw \
+	$(if $(shell command -v npm),,npm)
+# tests/fetch only unpacks these below .build.  Most of them would start a
+# service or replace another package if they were installed.
+UNPACKED_DEPS = etcd-server etcd-client patroni postgresql prometheus nginx \
+	haproxy rsyslog rsyslog-kafka syslog-ng-core syslog-ng-mod-rdkafka \
+	containerd runc containernetworking-plugins busybox-static \
+	chromium-headless-shell chromium-common chromium-driver $(GO_CLIENT)
+# The source of etcd's Go client and of its imports.  apt would add more than a
+# hundred packages that only the server needs.
+GO_CLIENT = $(patsubst %,golang-%-dev,etcd-server github-coreos-go-semver \
+	github-coreos-go-systemd github-coreos-pkg github-gogo-protobuf \
+	github-golang-protobuf-1-3 github-google-uuid go.uber-atomic \
+	go.uber-multierr go.uber-zap golang-x-net golang-x-sys golang-x-text \
+	google-genproto google-grpc)
+# Debian does not have these, so they come from conda-forge.
+CONDA_DEPS = kubernetes-server kubernetes-client kubernetes-node coredns seaweedfs
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
 # layer that it may use, itself included.
@@ -156,7 +176,8 @@ exe_of = $(B)/tests/$(call kind_of,$(1))/$(patsubst main,$(call kind_of,$(1)),$(
 exes_of = $(foreach s,$(call prog_of,$(1)),$(call exe_of,$(s)))
 TESTS_BUILT = $(foreach d,tests/unit $(TEST_DIRS),$(call exes_of,$(d)))
 
-.PHONY: deps deps-check deps-long deps-lint deps-clang
+.PHONY: deps deps-check deps-long deps-long-debian deps-long-conda deps-lint \
+	deps-clang
 .PHONY: all check long rights lint format demo install uninstall deb clean tests FORCE \
 	unit script crash cli interop cluster fuzz fuzzers sim mutants bench torture
 .DELETE_ON_ERROR:
@@ -346,8 +367,13 @@ deps:
 	$(call install_packages,$(DEPS))
 deps-check:
 	$(call install_packages,$(CHECK_DEPS))
-deps-long:
-	$(call install_packages,$(LONG_DEPS))
+deps-long: deps-long-debian deps-long-conda
+deps-long-debian:
+	@tests/fetch debian $(UNPACKED_DEPS)
+	$(call install_packages,$(LONG_DEPS) $$(cat .build/debian-root/libraries))
+	@tests/fetch npm
+deps-long-conda:
+	@tests/fetch conda $(CONDA_DEPS)
 
 # The linters for Go and JavaScript are large, so install each only if a file
 # needs it.
@@ -379,7 +405,8 @@ AT_ONCE = $(JOBS)
 # A slow test that starts last would leave the other processors idle.
 SLOWEST = $(addprefix %/,test_release_data.sh test_memory.sh test_kafka_raw.sh \
 	test_house.sh test_change.sh explore test_promises.sh test_gateway.sh \
-	test_etcd.sh timed test_orderbrute test_plan test_operator_unsafe.sh \
+	test_etcd.sh test_patroni.sh test_etcd_go.sh \
+	timed test_orderbrute test_plan test_operator_unsafe.sh \
 	test_operator_upkeep.sh test_service.sh test_kubernetes.sh test_kafka.sh)
 slowest_first = $(filter $(SLOWEST),$(1)) $(filter-out $(SLOWEST),$(1))
 
