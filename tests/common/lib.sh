@@ -395,20 +395,11 @@ find_python() { # MODULE
 	return 1
 }
 
-# Install the packages that tests/interop/npm pins below .build/npm, unless an
-# earlier test has installed them.  Set NODE_PATH for them.
+# Set NODE_PATH for the packages of tests/interop/npm.  Fail if `make deps-long`
+# has not installed them.
 npm_packages() {
-	command -v npm >/dev/null || return
-	tap_pins=$top/tests/interop/npm
 	export NODE_PATH="$top/.build/npm/node_modules"
-	mkdir -p "$top/.build/npm" && (
-		cd "$top/.build/npm" && flock -w 60 9 || exit
-		cmp -s "$tap_pins/package-lock.json" installed && exit
-		rm -f installed
-		cp "$tap_pins"/package*.json . &&
-		    timeout 120 npm ci --silent --ignore-scripts --omit=optional \
-			>"$T/npm.log" 2>&1 && cp package-lock.json installed
-	) 9>"$top/.build/npm/lock"
+	[ -f "$top/.build/npm/fetched" ]
 }
 
 # Succeed if no server log has a sanitizer report or a failed assertion.

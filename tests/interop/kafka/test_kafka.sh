@@ -63,6 +63,6 @@ if npm_packages; then
 	is "kafkajs creates a topic, reads and commits all, and deletes it" \
 	    "$(cat "$T/js")" '{"created":true,"seen":2000,"committed":2000,"grouped":true,"left":false}'
 else
-	skip "kafkajs" "npm cannot install it"
+	skip "kafkajs" "it is not installed"
 fi
 end

@@ -1,7 +1,7 @@
 #!/bin/sh
 # test_kafka_node.sh: kafka-node, a client without support for record batches,
 # works with raftd --kafka.
-# long: installs a client from npm
+# long: needs a client from npm
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
@@ -19,6 +19,6 @@ if npm_packages; then
 		"$top/tests/interop/kafka/kafka_node.js" "$brokers" node 2000 \
 		2>"$T/err")" 2000 || show "$T/err"
 else
-	skip "kafka-node" "npm cannot install it"
+	skip "kafka-node" "it is not installed"
 fi
 end
