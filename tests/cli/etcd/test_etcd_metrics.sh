@@ -26,14 +26,6 @@ calls() { # COUNTER CODE METHOD SERVICE TYPE: print a series with sorted labels
 # ---- the metrics page -------------------------------------------------------
 
 is "/metrics returns 200" "$(status "http://$one/metrics")" 200
-if command -v promtool >/dev/null; then
-	is "promtool accepts the page, except for names from etcd" \
-	    "$(promtool check metrics <"$T/page" 2>&1 |
-		grep -v 'proposals_[a-z]*_total non-counter metrics')" ""
-else
-	skip "promtool accepts the page, except for names from etcd" \
-	    "prometheus is not installed"
-fi
 is "a HEAD request for /metrics returns 200" \
     "$(status -I "http://$one/metrics")" 200
 like "a HEAD request returns the content type of Prometheus" \

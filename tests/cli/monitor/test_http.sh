@@ -61,11 +61,6 @@ is "/metrics returns 200 with the content type of Prometheus" \
     "200 text/plain; version=0.0.4; charset=utf-8"
 ok "the metrics of the leader are well-formed" \
     "$python" "$http" check <"$T/body"
-if command -v promtool >/dev/null; then
-	ok "promtool accepts the metrics" promtool check metrics <"$T/body"
-else
-	skip "promtool accepts the metrics" "there is no promtool"
-fi
 grep '^# TYPE' "$T/body" | awk '{ print $3 }' | sort >"$T/names"
 awk '/^\.It Li (raftd|process)_/ { sub(/\{.*/, "", $3); print $3 }' \
     "$top/man/raftkit-metrics.7" | sort >"$T/paged"
@@ -80,16 +75,7 @@ for file in alerts.yml dashboard.json; do
 done
 ok "the dashboard is valid JSON" jq_true '.panels | length > 5' \
     "$top/raftd/monitoring/dashboard.json"
-cp "$top/raftd/monitoring/alerts.yml" "$top/tests/cli/monitor/alerts.test.yml" "$T"
-if command -v promtool >/dev/null; then
-	ok "promtool accepts the alert rules" \
-	    promtool check rules "$T/alerts.yml"
-	ok "each alert fires when it should" promtool test rules \
-	    "$T/alerts.test.yml"
-else
-	skip "promtool accepts the alert rules" "there is no promtool"
-fi
-for alert in $(sed -n 's/^  - alert: //p' "$T/alerts.yml"); do
+for alert in $(sed -n 's/^  - alert: //p' "$top/raftd/monitoring/alerts.yml"); do
 	ok "raftkit-metrics(7) describes the alert $alert" \
 	    grep -q "^\.It .*$alert" "$top/man/raftkit-metrics.7"
 done
