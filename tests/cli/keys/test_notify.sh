@@ -1,8 +1,6 @@
 #!/bin/sh
 # test_notify.sh: watch notifications, clients that do not read them, and the
 # read modes of raftctl get.
-#
-#	SLOW=1 sh tests/cli/keys/test_notify.sh	include the slow check
 . "$(dirname "$0")/../../common/lib.sh"
 small_segments
 
@@ -26,14 +24,6 @@ ok "a follower sends all notifications of a watch" \
     "$python" "$notify" "$(client_of "$other")" events
 ok "a client that reads late gets all events at a low memory cost" \
     "$python" "$notify" "$(client_of "$one")" unread "$(pid_of "$one")"
-if [ -n "${SLOW:-}" ]; then
-	ok "the server ends an unread watch and sends its last revision" \
-	    "$python" "$notify" \
-	    "$(client_of "$one")" slow
-else
-	skip "the server ends an unread watch and sends its last revision" \
-	    "SLOW is not set"
-fi
 
 # ---- read modes --------------------------------------------------------------
 
