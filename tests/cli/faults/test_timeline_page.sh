@@ -1,12 +1,22 @@
 #!/bin/sh
 # test_timeline_page.sh: the important parts of the timeline page are visible in
-# a real browser, at desktop width and at phone width.  The test needs Debian's
-# chromium and chromium-driver, and is skipped without them.
+# a real browser, at desktop width and at phone width.
+# long: needs a browser
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
-if ! command -v chromedriver >/dev/null || ! command -v chromium >/dev/null; then
-	skip "the timeline page is readable in a browser" \
-	    "no chromium and chromedriver"
+name="the timeline page is readable in a browser"
+# The wrapper in usr/bin works only if the package is installed.
+PATH=$unpacked/usr/lib/chromium:$PATH
+needs_programs "$name" chromedriver chromium-headless-shell
+# With the pipe, the browser exits when its driver is killed.
+flags='--headless --disable-gpu --disable-quic --disable-dev-shm-usage
+    --no-first-run --disable-background-networking --disable-component-update
+    --disable-sync --remote-debugging-pipe'
+if [ "$(id -u)" = 0 ]; then
+	flags="$flags --no-sandbox" # Chromium's sandbox refuses to run as root
+elif ! unshare -U true 2>/dev/null; then
+	skip "$name" "needs user namespaces"
 	end
 fi
 
@@ -31,14 +41,17 @@ ask() {
 	curl -sS --noproxy '*' -H 'Content-Type: application/json' -d "$2" \
 	    "http://127.0.0.1:$(port)/session$1" | jq -cS .value
 }
-session=$(ask "" '{"capabilities":{"alwaysMatch":{"goog:chromeOptions":{"args":
-    ["--headless","--no-sandbox","--disable-gpu","--disable-dev-shm-usage",
-    "--user-data-dir='"$T/profile"'"]}}}}' | jq -r .sessionId)
-if [ "$session" = null ]; then
-	skip "the timeline page is readable in a browser" \
-	    "chromium does not start here"
+# shellcheck disable=SC2086 # words
+ask "" "$(printf '%s\n' $flags "--user-data-dir=$T/profile" | jq -Rn \
+    --arg binary "$(command -v chromium-headless-shell)" '{capabilities:
+    {alwaysMatch: {browserName: "chrome-headless-shell",
+    "goog:chromeOptions": {$binary, args: [inputs]}}}}')" \
+    >"$T/session"
+if ! ok "the browser starts" jq_true .sessionId "$T/session"; then
+	show "$T/session" "$T/driver"
 	end
 fi
+session=$(jq -r .sessionId "$T/session")
 
 # Measure positions in the window, in pixels.
 cat >"$T/look.js" <<'END'
