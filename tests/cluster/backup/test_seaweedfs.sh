@@ -1,14 +1,12 @@
 #!/bin/sh
 # test_seaweedfs.sh: a backup with streams goes to a real S3 server in parts,
-# and comes back in ranges.  conda-forge has the package seaweedfs.
+# and comes back in ranges.
 # long: SeaweedFS is large and starts slowly
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 . "$top/tests/common/restored.sh"
 
-if ! command -v weed >/dev/null; then
-	skip "SeaweedFS" "weed is missing"
-	end
-fi
+needs_programs "SeaweedFS" weed
 own_network "SeaweedFS"
 
 cd "$T" || exit 71

@@ -16,7 +16,8 @@
 
 here=$top/tests/cluster/kubernetes
 files=$top/raftd/kubernetes
-PATH=$PATH:$top/.build/kubernetes/bin
+. "$top/tests/common/fetched.sh"
+export CNI_PATH="$unpacked/usr/lib/cni"
 
 start_node() {
 	export ONE_NODE="$T/node"

@@ -9,6 +9,7 @@ if [ -z "${OWN_NAMES:-}" ] && unshare -mn true 2>/dev/null; then
 	OWN_NAMES=1 exec unshare -mn "$0"
 fi
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
 files=$top/raftd/kubernetes
 if command -v kubectl >/dev/null; then

@@ -1,13 +1,13 @@
 #!/bin/sh
 # test_etcd.sh: etcdctl prints the same text and exits with the same status for
 # etcd and for raftd --gateway.  Both run in a separate network namespace.
+# long: needs etcd and its clients
+# seconds: 900 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
 own_network "etcdctl"
-if ! command -v etcdctl >/dev/null; then
-	skip "etcdctl" "etcd-client is not installed"
-	end
-fi
+needs_programs "etcdctl" etcdctl etcd
 cd "$T" || exit 71
 ETCDCTL_API=3
 export ETCDCTL_API
@@ -22,16 +22,12 @@ is_up() { # PORT
 	etcdctl --endpoints "127.0.0.1:$1" --command-timeout 2s endpoint health
 }
 ok "raftd is up" wait_for 30 is_up 2479
-has_etcd=
-if command -v etcd >/dev/null; then
-	etcd --data-dir etcd --metrics extensive \
-	    --listen-client-urls http://127.0.0.1:2379 \
-	    --advertise-client-urls http://127.0.0.1:2379 \
-	    --listen-peer-urls http://127.0.0.1:2380 >etcd.log 2>&1 &
-	child $!
-	has_etcd=1
-	ok "etcd is up" wait_for 30 is_up 2379
-fi
+etcd --data-dir etcd --metrics extensive \
+    --listen-client-urls http://127.0.0.1:2379 \
+    --advertise-client-urls http://127.0.0.1:2379 \
+    --listen-peer-urls http://127.0.0.1:2380 >etcd.log 2>&1 &
+child $!
+ok "etcd is up" wait_for 30 is_up 2379
 
 # ---- the script -------------------------------------------------------------
 
@@ -241,15 +237,10 @@ script() { # PORT
 script 2479 >raft.out
 ok "the etcdctl script prints more than 300 lines for raftd" \
     [ "$(wc -l <raft.out)" -gt 300 ]
-if [ -n "$has_etcd" ]; then
-	script 2379 >etcd.out
-	ok "the etcdctl script prints the same for etcd and raftd" \
-	    diff etcd.out raft.out ||
-	    diff etcd.out raft.out | head -n 100 | sed 's/^/#  /'
-else
-	skip "the etcdctl script prints the same for etcd and raftd" \
-	    "etcd-server is not installed"
-fi
+script 2379 >etcd.out
+ok "the etcdctl script prints the same for etcd and raftd" \
+    diff etcd.out raft.out ||
+    diff etcd.out raft.out | head -n 100 | sed 's/^/#  /'
 like "an unsupported etcd call returns Unimplemented" \
     "$(etcdctl --endpoints 127.0.0.1:2479 \
     member update 1 --peer-urls http://127.0.0.1:1 2>&1)" "*code = Unimplemented*"
@@ -279,17 +270,12 @@ types 2479 >raft.types
 series 2479 >raft.series
 ok "the gateway exports etcd_server_has_leader" \
     grep -q etcd_server_has_leader raft.series
-if [ -n "$has_etcd" ]; then
-	types 2379 >etcd.types
-	series 2379 >etcd.series
-	is "etcd has each metric of raftd, with the same type" \
-	    "$(comm -23 raft.types etcd.types)" ""
-	is "etcd has each metric of raftd with the same labels" \
-	    "$(comm -23 raft.series etcd.series)" ""
-else
-	skip "etcd has each metric of raftd, with the same type" \
-	    "etcd-server is not installed"
-fi
+types 2379 >etcd.types
+series 2379 >etcd.series
+is "etcd has each metric of raftd, with the same type" \
+    "$(comm -23 raft.types etcd.types)" ""
+is "etcd has each metric of raftd with the same labels" \
+    "$(comm -23 raft.series etcd.series)" ""
 
 python=$(find_python etcd3)
 if [ -n "$python" ]; then

@@ -4,14 +4,11 @@
 # long: Go takes minutes to build the client
 # seconds: 900 to build the client
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
-export GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="$top/.build/go"
-if ! command -v go >/dev/null || [ ! -d $GOPATH/src/go.etcd.io/etcd ]; then
-	skip "Go's clientv3" "golang-go, golang-etcd-server-dev are not installed"
-	end
-fi
+needs_go_client "Go's clientv3"
 ok "the Go program with etcd's client is built" \
-    go build -o "$T/client" "$top/tests/interop/etcd/etcd.go"
+    go_in_turn build -o "$T/client" "$top/tests/interop/etcd/etcd.go"
 # Each server restarts on its first port.  Other tests could take that port on
 # 127.0.0.1 in the meantime.
 lab -n 3 -- --gateway 127.0.0.95:0
@@ -22,11 +19,11 @@ is "Go's clientv3 uses keys, transactions, leases, watches, locks, elections" \
     "$(tail -n 1 "$T/go.out")" "all of it"
 mkdir "$T/services"
 cp "$top/tests/interop/etcd/etcd_services.go" "$T/services"
-cp $GOPATH/src/go.etcd.io/etcd/integration/v3lock_grpc_test.go \
-    $GOPATH/src/go.etcd.io/etcd/integration/v3election_grpc_test.go "$T/services"
+cp "$GOPATH/src/go.etcd.io/etcd/integration/v3lock_grpc_test.go" \
+    "$GOPATH/src/go.etcd.io/etcd/integration/v3election_grpc_test.go" "$T/services"
 cd "$T/services" || exit 71
 ok "etcd's tests of v3lock and v3election are built" \
-    go test -vet=off -c -o run .
+    go_in_turn test -vet=off -c -o run .
 ./run -test.list . >tests
 ok "etcd has at least three tests of v3lock and v3election" \
     [ "$(wc -l <tests)" -ge 3 ]

@@ -1,8 +1,10 @@
 #!/bin/sh
 # test_etcd_programs.sh: existing HTTP and etcd clients and proxies work with
 # raftd --gateway, some of them while servers are killed.
-# long: installs a client from npm
+# long: needs many clients and proxies
+# seconds: 600 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
 python=$(find_python socket)
 if [ -z "$python" ]; then
@@ -97,7 +99,7 @@ etcd_through() { # ADDRESS
 	    [ "$(raftctl get through)" = "$1" ]
 }
 reads() { curl -sf "http://$1/v1/kv/web"; }
-if has nginx nginx-light; then
+if has nginx nginx; then
 	mkdir "$T/nginx"
 	cat >"$T/nginx/conf" <<END
 daemon off; master_process off; pid $T/nginx/pid; error_log $T/nginx/log; events {}
@@ -156,12 +158,13 @@ fi
 # ---- servers are killed -----------------------------------------------------
 
 if npm_packages; then
-	timeout 90 node "$top/tests/interop/etcd/etcd3.js" \
-	    "$endpoints" 60 >"$T/js" 2>"$T/js.err" &
+	timeout 400 node "$top/tests/interop/etcd/etcd3.js" \
+	    "$endpoints" 240 >"$T/js" 2>"$T/js.err" &
 	client=$!
 	child $client
 	writes() { raftctl get js/n; }
-	ok "npm's etcd3 writes a key" wait_for 20 writes
+	# Node.js needs seconds of processor time to load the client.
+	ok "npm's etcd3 writes a key" wait_for 120 writes
 	for id in 1 2 3; do
 		eval "kill -s KILL \$server$id"
 		if [ -n "$haproxy" ]; then
@@ -178,6 +181,6 @@ if npm_packages; then
 	    '{"missed":0,"ordered":true,"lost":0,"lease":"held"}' ||
 	    show "$T/js" "$T/js.err"
 else
-	skip "npm's etcd3" "npm cannot install it"
+	skip "npm's etcd3" "it is not installed"
 fi
 end

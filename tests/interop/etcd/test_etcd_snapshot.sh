@@ -1,13 +1,12 @@
 #!/bin/sh
 # test_etcd_snapshot.sh: etcd can start from a file that `etcdctl snapshot save`
 # wrote for raftd --gateway, with the same keys, revisions and leases.
+# long: needs etcd and etcdctl
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
 own_network "etcdctl snapshot"
-if ! command -v etcdctl >/dev/null; then
-	skip "etcdctl snapshot" "etcd-client is not installed"
-	end
-fi
+needs_programs "etcdctl snapshot" etcdctl etcd
 cd "$T" || exit 71
 ETCDCTL_API=3
 export ETCDCTL_API
@@ -58,10 +57,6 @@ is "an HTTP snapshot is as large as etcdctl's" "$(curl -sfN -X POST -d '{}' \
 
 # ---- etcd with the restored snapshot ----------------------------------------
 
-if ! command -v etcd >/dev/null; then
-	skip "etcd starts from the snapshot" "etcd-server is not installed"
-	end
-fi
 ok "etcdctl restores the snapshot" etcdctl snapshot restore full --data-dir etcd
 etcd --data-dir etcd --listen-client-urls http://127.0.0.1:2379 \
     --advertise-client-urls http://127.0.0.1:2379 \

@@ -1,14 +1,12 @@
 #!/bin/sh
 # test_gateway_alone.sh: clients of etcd that know all servers can write while
 # one server is isolated from the others.
+# long: needs etcdctl
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
 own_network "etcd clients avoid an isolated server"
-if ! command -v etcdctl >/dev/null || ! command -v iptables >/dev/null; then
-	skip "etcd clients avoid an isolated server" \
-	    "etcd-client or iptables is not installed"
-	end
-fi
+needs_programs "etcd clients avoid an isolated server" etcdctl iptables
 export ETCDCTL_API=3
 lab --tcp -n 3 -- --gateway 127.0.0.1:0
 ok "the cluster becomes healthy" raftctl -t 30s wait healthy

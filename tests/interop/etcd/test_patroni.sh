@@ -1,33 +1,28 @@
 #!/bin/sh
 # test_patroni.sh: Patroni keeps exactly one primary among three PostgreSQL
-# servers, first with raftd --gateway and then with etcd.  All of them run in a
-# separate network namespace.
+# servers that use raftd --gateway.  All of them run in a separate network
+# namespace.
 #
-#	test_patroni.sh [raftkit | etcd]	test only this store
+#	test_patroni.sh [etcd]	use etcd instead, to compare a failure
 # long: waits several times for a primary's key to expire
-# seconds: 3000 on a busy machine
+# seconds: 1500 on a busy machine
 if [ -z "${OWN_NETWORK:-}" ] && unshare -n true 2>/dev/null; then
 	OWN_NETWORK=1 exec unshare -n "$0" "$@"
 fi
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
 if [ -z "${OWN_NETWORK:-}" ]; then
 	skip "Patroni" "needs root"
 	end
 fi
-postgres=$(find /usr/lib/postgresql/*/bin -name initdb 2>/dev/null | tail -n 1)
-if ! command -v patroni >/dev/null || [ -z "$postgres" ] ||
-    ! id postgres >/dev/null 2>&1; then
-	skip "Patroni" "patroni or postgresql is not installed"
-	end
-fi
-if ! /usr/bin/python3 -c 'import patroni.dcs.etcd3' 2>/dev/null; then
-	skip "Patroni" "python3-etcd, which it needs for etcd, is not installed"
-	end
-fi
-postgres=${postgres%/*}
+needs_programs "Patroni" "$unpacked/usr/bin/patroni"
 ip link set lo up
+# PostgreSQL refuses to run as root, and other users may not reach this clone.
 chmod 711 "$T"
+(cd "$unpacked" && cp -a --parents usr/bin/patroni usr/lib/python3 \
+    usr/lib/postgresql usr/share/postgresql "$T") || exit 73
+postgres=$(echo "$T"/usr/lib/postgresql/*/bin)
 
 # ---- the store: raftkit or etcd ---------------------------------------------
 
@@ -81,7 +76,7 @@ etcd_end() { kill -s KILL "$etcd1" "$etcd2" "$etcd3" 2>/dev/null; }
 
 # Patroni's REST API listens on port 800N, PostgreSQL on port 540N.
 configure() { # N
-	install -d -o postgres -m 700 "pg$1"
+	install -d -o nobody -m 700 "pg$1"
 	cat >"pg$1/patroni.yml" <<-END
 	scope: test
 	name: pg$1
@@ -107,15 +102,15 @@ configure() { # N
 	    fsync: 'off'
 	    shared_buffers: 16MB
 	END
-	chown postgres "pg$1/patroni.yml"
+	chown nobody "pg$1/patroni.yml"
 }
 start() { # N
-	setpriv --reuid postgres --regid postgres --init-groups \
-	    patroni "$PWD/pg$1/patroni.yml" >>"patroni$1.log" 2>&1 &
+	PYTHONPATH=$T/usr/lib/python3/dist-packages setpriv --reuid nobody \
+	    --regid nogroup --clear-groups "$T/usr/bin/patroni" \
+	    "$PWD/pg$1/patroni.yml" >>"patroni$1.log" 2>&1 &
 	child $!
 	eval "patroni$1=$!"
 }
-# Call psql directly: Debian's wrapper script starts slowly.
 sql() { # N STATEMENT
 	PGCONNECT_TIMEOUT=5 timeout 20 "$postgres/psql" -h 127.0.0.1 -p "540$1" \
 	    -U postgres -d postgres -qAtc "$2" 2>/dev/null
@@ -240,12 +235,5 @@ round() { # raftkit | etcd
 	"${store}_end"
 }
 
-if [ "${1:-raftkit}" = raftkit ]; then
-	round raftkit
-fi
-if ! command -v etcd >/dev/null || ! command -v etcdctl >/dev/null; then
-	skip "etcd" "etcd-server or etcd-client is not installed"
-elif [ "${1:-etcd}" = etcd ]; then
-	round etcd
-fi
+round "${1:-raftkit}"
 end

@@ -8,14 +8,11 @@
 # long: Go takes minutes to build the client
 # seconds: 1200 to build the client
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 
-export GO111MODULE=off GOPATH=/usr/share/gocode GOCACHE="$top/.build/go"
-if ! command -v go >/dev/null || [ ! -d $GOPATH/src/go.etcd.io/etcd ]; then
-	skip "Kubernetes" "golang-go, golang-etcd-server-dev are not installed"
-	end
-fi
+needs_go_client "Kubernetes"
 ok "the Kubernetes workload kube.go is built" \
-    go build -o "$T/kube" "$top/tests/interop/kubernetes/kube.go"
+    go_in_turn build -o "$T/kube" "$top/tests/interop/kubernetes/kube.go"
 
 # Choose the ports in advance, so that a restarted server keeps its port.
 free_port() {

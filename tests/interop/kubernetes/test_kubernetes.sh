@@ -3,20 +3,15 @@
 # after the leader, the API server and all servers of the store were killed.
 #
 # The API server, controllers and scheduler run in a separate network namespace.
-# Pods are bound to a node that does not exist, so no container starts.  The
-# test looks for the programs in PATH and in .build/kubernetes/bin.
+# Pods are bound to a node that does not exist, so no container starts.
 # long: needs half a gigabyte of programs and takes two minutes
 # seconds: 900 on a busy machine
 . "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/fetched.sh"
 . "$top/tests/common/certificates.sh"
 
-PATH=$PATH:$top/.build/kubernetes/bin
-for program in kube-apiserver kube-controller-manager kube-scheduler kubectl; do
-	if ! command -v $program >/dev/null; then
-		skip "Kubernetes" "$program is not installed"
-		end
-	fi
-done
+needs_programs "Kubernetes" kube-apiserver kube-controller-manager \
+    kube-scheduler kubectl
 own_network "Kubernetes"
 # The API server cannot advertise a loopback address.
 ip address add 10.99.0.1/32 dev lo
