@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftd/host/base/message.h"
+#include "raftd/host/base/message_checksum.h"
 #include "raftd/host/host.h"
-#include "raftd/host/message.h"
-#include "raftd/host/message_checksum.h"
 #include "raftd/host/requests/time_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "raftd/host/message.h"
+#include "raftd/host/base/message.h"
 #include "tests/sim/check_state.h"
 
 bool

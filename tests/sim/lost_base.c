@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raftd/host/health.h"
-#include "raftd/host/snapshot_state.h"
+#include "raftd/host/report/health.h"
+#include "raftd/host/snapshots/state.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/sim_faults.h"
 

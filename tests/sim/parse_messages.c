@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "raftd/host/message.h"
+#include "raftd/host/base/message.h"
 #include "raftd/host/snapshots/snapshot_chunk.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/sim_server.h"

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/lost_base.h"
 #include "tests/sim/sim_faults.h"

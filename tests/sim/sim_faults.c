@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/sim_network.h"

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/scan.h"
 #include "tests/sim/check_archives.h"

@@ -3,7 +3,7 @@
  *
  * The log can be deleted only from its start, so one old record would keep all
  * later entries.  From feature level 9 on, the leader therefore writes copies
- * of the oldest segments (raftd/host/dispatch/copy_forward.h).  It uses two
+ * of the oldest segments (raftd/host/records/copy_forward.h).  It uses two
  * entries that clients cannot send:
  *
  *   stream.seal [index]

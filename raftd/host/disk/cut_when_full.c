@@ -8,7 +8,7 @@
  * needs the space that the deletion would free.  The job that checks for space
  * therefore writes a copy of the record ahead of the blocked writes.
  */
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 

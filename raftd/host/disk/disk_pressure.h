@@ -38,7 +38,7 @@
 #ifndef RAFTD_HOST_DISK_DISK_PRESSURE_H
 #define RAFTD_HOST_DISK_DISK_PRESSURE_H
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /*
  * Handle a completed write.  Return true if the write failed for lack of space

@@ -21,7 +21,7 @@
 #include <string.h>
 
 #include "raftd/host/disk/repair_online.h"
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftwal/archive/archive_view.h"
 
 #define RETRY_NS UINT64_C(5000000000) /* time between two attempts */

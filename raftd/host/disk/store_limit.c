@@ -17,7 +17,7 @@
  * 1.25 times the size of the store.  Servers also exchange store_room, and use
  * the largest value.
  */
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
 #define DEFAULT_LEVEL 2

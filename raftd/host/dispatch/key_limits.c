@@ -8,7 +8,7 @@
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/txnargs.h"
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/retain_log.h"
 
 static void
 check_length(struct limits *l, const char *what, size_t len, size_t max)

@@ -14,7 +14,7 @@
 #ifndef RAFTD_HOST_DISPATCH_KEY_LIMITS_H
 #define RAFTD_HOST_DISPATCH_KEY_LIMITS_H
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /* The check of one request.  `status` and *err show the first excess. */
 struct limits {

@@ -3,8 +3,8 @@
  */
 #include "raftd/host/dispatch/method.h"
 
-#include "raftd/host/host_internal.h"
-#include "raftd/host/log/serve_backup.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/records/serve_backup.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 

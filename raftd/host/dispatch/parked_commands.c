@@ -3,7 +3,7 @@
  */
 #include "raftd/host/dispatch/parked_commands.h"
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /* Return the name of a command's supply, which is its first parameter. */
 static struct mp_span

@@ -15,7 +15,7 @@
 #ifndef RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
 #define RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
 
-#include "raftd/host/host_state.h"
+#include "raftd/host/base/host_state.h"
 
 /*
  * Longest wait.  It limits the time in which a job can go to a worker that has

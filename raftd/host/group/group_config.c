@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "raftd/core/quorum.h"
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 const struct config_entry *
 group_config(const struct host *h)

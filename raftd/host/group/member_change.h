@@ -16,7 +16,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/host/message.h"
+#include "raftd/host/base/message.h"
 
 enum change_op {
 	/* add a learner; promote it later unless the field `learner` is set */

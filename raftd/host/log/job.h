@@ -19,7 +19,7 @@
 #include <sys/queue.h>
 #include <sys/uio.h>
 
-#include "raftd/host/blob.h"
+#include "raftd/host/base/blob.h"
 #include "raftwal/archive/index_build.h"
 #include "raftwal/archive/index_reader.h"
 #include "raftwal/archive/stream_log.h"

@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftwal/file/bytes.h"
 
 void

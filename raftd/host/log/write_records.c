@@ -4,7 +4,7 @@
  */
 #include <stdlib.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define BATCH_EXTRA 8192 /* header and footer of a batch, in whole blocks */
 /* reserve 1/8 of a segment for the first entry of a new leader */

@@ -2,8 +2,8 @@
  * choose_leader.c - transfer leadership on request, to a member with a higher
  * priority, or to a member that can send a snapshot.
  */
-#include "raftd/host/group/replica_report.h"
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/records/replica_report.h"
 
 #define ULL(n) ((unsigned long long)(n))
 /* minimum time between priority-based transfers, in election timeouts */

@@ -80,7 +80,7 @@
  */
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define ULL(n) ((unsigned long long)(n))
 

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define ULL(n) ((unsigned long long)(n))
 #define LINK_NS (2ull * 1000 * 1000 * 1000)

@@ -8,7 +8,7 @@
 #ifndef RAFTD_HOST_MEMBERS_GROUP_MEMBERS_H
 #define RAFTD_HOST_MEMBERS_GROUP_MEMBERS_H
 
-#include "raftd/host/host_state.h"
+#include "raftd/host/base/host_state.h"
 
 /* a learner counts as up to date if it lags by at most this many entries */
 #define CATCH_UP_ENTRIES 256

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/group/replica_report.h"
-#include "raftd/host/host_internal.h"
-#include "raftd/host/message.h"
-#include "raftd/host/message_checksum.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/base/message.h"
+#include "raftd/host/base/message_checksum.h"
+#include "raftd/host/records/replica_report.h"
 
 #define PEER_PROTOCOL 3
 #define PEER_PROTOCOL_MIN 3

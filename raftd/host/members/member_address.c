@@ -18,7 +18,7 @@
  */
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define ULL(n) ((unsigned long long)(n))
 #define DIFFERS "the address of the member has changed, but "

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/group/replica_report.h"
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/records/replica_report.h"
 
 #define ULL(n) ((unsigned long long)(n))
 

@@ -26,7 +26,7 @@
  */
 #include <stdio.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /* Return the highest feature level that this server allows. */
 static uint32_t

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 #include "raftd/host/requests/request_trace.h"
 
 /* ---- queues ------------------------------------------------------------ */

@@ -3,8 +3,8 @@
  */
 #include "raftd/host/requests/checkpoint.h"
 
-#include "raftd/host/host_internal.h"
-#include "raftd/host/snapshot_state.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/snapshots/state.h"
 
 /*
  * Return true if the history may soon discard the revision of the checkpoint.

@@ -14,7 +14,7 @@
 #ifndef RAFTD_HOST_REQUESTS_GUARDS_H
 #define RAFTD_HOST_REQUESTS_GUARDS_H
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /* If the request's guard does not hold, answer the request and return true. */
 bool guards_refuse(struct host *, struct request *);

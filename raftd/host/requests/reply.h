@@ -15,7 +15,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/wire.h"
-#include "raftd/host/blob.h"
+#include "raftd/host/base/blob.h"
 #include "raftd/host/requests/time_report.h"
 
 enum reply_type {

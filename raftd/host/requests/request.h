@@ -45,7 +45,7 @@
 
 #include "raftctl/lib/wire/mp.h"
 #include "raftctl/lib/wire/traceparent.h"
-#include "raftd/host/blob.h"
+#include "raftd/host/base/blob.h"
 #include "raftd/host/requests/interests.h"
 
 enum request_state {

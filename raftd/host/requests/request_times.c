@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /*
  * Return the time between two moments, or 0 if `to` is before `from`.  `to` can

@@ -13,7 +13,7 @@
 #ifndef RAFTD_HOST_REQUESTS_REQUEST_TIMES_H
 #define RAFTD_HOST_REQUESTS_REQUEST_TIMES_H
 
-#include "raftd/host/host_counters.h"
+#include "raftd/host/base/host_counters.h"
 #include "raftd/host/requests/time_report.h"
 
 #define EXPLAIN_STORED_MAX 1024

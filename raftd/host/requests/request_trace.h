@@ -11,7 +11,7 @@
 #ifndef RAFTD_HOST_REQUESTS_REQUEST_TRACE_H
 #define RAFTD_HOST_REQUESTS_REQUEST_TRACE_H
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 /* Begin the span of a request.  `method` must be a static text. */
 void trace_begin(struct host *, struct request *, const char *method);

@@ -33,7 +33,7 @@
 #ifndef RAFTD_HOST_REQUESTS_WATCHERS_H
 #define RAFTD_HOST_REQUESTS_WATCHERS_H
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define WATCHERS_MAX 65536
 #define WATCHERS_CLIENT_MAX 4096

@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 

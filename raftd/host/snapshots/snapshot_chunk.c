@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/host/message_checksum.h"
+#include "raftd/host/base/message_checksum.h"
 
 #define NUMBER_MAX (UINT64_C(1) << 53)
 

@@ -21,8 +21,8 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
-#include "raftd/host/group/replica_report.h"
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/replica_report.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #define WINDOW (4u * CHUNK_LEN_MAX)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/snapshot_timing.h"
 
 #define RETRY_FIRST_NS UINT64_C(5000000000)

@@ -19,9 +19,9 @@
 #ifndef RAFTD_HOST_SNAPSHOTS_SNAPSHOTS_H
 #define RAFTD_HOST_SNAPSHOTS_SNAPSHOTS_H
 
-#include "raftd/host/host_internal.h"
-#include "raftd/host/snapshot_state.h"
+#include "raftd/host/base/base.h"
 #include "raftd/host/snapshots/snapshot_chunk.h"
+#include "raftd/host/snapshots/state.h"
 #include "raftwal/snapshot/snapshot.h"
 
 /* ---- snapshots.c -------------------------------------------------------- */

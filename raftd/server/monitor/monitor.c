@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "raftctl/lib/base/clock.h"
-#include "raftd/host/health.h"
 #include "raftd/host/host.h"
-#include "raftd/host/metrics.h"
+#include "raftd/host/report/health.h"
+#include "raftd/host/report/metrics.h"
 #include "raftd/server/clients/service.h"
 #include "raftd/server/monitor/group_pages.h"
 #include "raftd/server/monitor/span_writer.h"

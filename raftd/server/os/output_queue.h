@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "raftd/host/blob.h"
+#include "raftd/host/base/blob.h"
 
 #define OUTQ_COPY_MAX 512   /* longest piece of a blob that is copied */
 #define OUTQ_IOV_MAX 128    /* items in one writev() */

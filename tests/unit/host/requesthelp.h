@@ -9,7 +9,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 #include "raftd/server/clients/decide.h"
 #include "tests/crash/memserver.h"
 #include "tests/unit/keys/kvtext.h"

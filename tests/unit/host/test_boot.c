@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "raftd/host/message.h"
+#include "raftd/host/base/message.h"
 #include "raftwal/directory/identity.h"
 #include "raftwal/log/record.h"
 #include "raftwal/repair/repair.h"

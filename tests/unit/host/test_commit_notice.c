@@ -4,7 +4,7 @@
  */
 #include <check.h>
 
-#include "raftd/host/commit_notice.h"
+#include "raftd/host/replicate/commit_notice.h"
 #include "tests/common/suite.h"
 
 #define US UINT64_C(1000)

@@ -1,8 +1,8 @@
 /*
  * test_copy_forward.c - when a leader copies old records, and what that frees.
  */
-#include "raftd/host/log/log_sizes.h"
-#include "raftd/host/snapshot_state.h"
+#include "raftd/host/records/log_sizes.h"
+#include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 

@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "raftctl/lib/base/hex.h"
-#include "raftd/host/failed_read.h"
-#include "raftd/host/snapshot_state.h"
+#include "raftd/host/records/failed_read.h"
+#include "raftd/host/snapshots/state.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"
 

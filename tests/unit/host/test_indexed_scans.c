@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/dispatch/scan_hints.h"
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/records/scan_hints.h"
 #include "raftwal/archive/index_file.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"

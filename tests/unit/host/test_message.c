@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/host/message.h"
-#include "raftd/host/message_checksum.h"
+#include "raftd/host/base/message.h"
+#include "raftd/host/base/message_checksum.h"
 #include "raftwal/log/record.h"
 #include "tests/common/suite.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/recent_entries.h"
+#include "raftd/host/base/recent_entries.h"
 #include "tests/common/suite.h"
 
 #define ENTRY 16

@@ -2,9 +2,9 @@
  * test_retain_log.c - a stream replica notices that it lacks its base or old
  * records, and the leader repairs that.
  */
-#include "raftd/host/group/replica_report.h"
-#include "raftd/host/health.h"
-#include "raftd/host/log/retain_log.h"
+#include "raftd/host/records/replica_report.h"
+#include "raftd/host/records/retain_log.h"
+#include "raftd/host/report/health.h"
 #include "raftd/server/storage/scrub.h"
 #include "tests/common/suite.h"
 #include "tests/unit/host/requesthelp.h"

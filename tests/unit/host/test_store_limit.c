@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "raftd/host/health.h"
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/report/health.h"
 #include "raftd/server/os/memory.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"

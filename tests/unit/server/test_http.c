@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "raftd/host/metrics.h"
+#include "raftd/host/report/metrics.h"
 #include "raftd/server/monitor/http.h"
 #include "tests/common/suite.h"
 

@@ -36,7 +36,7 @@
  *		(raftkit-recover(5)).  This entry also raises the level.
  *		The start of a restored cluster also increases the order
  *		numbers of lock places.
- *		Leaders write their wall clock to the log (raftd/host/tick.c),
+ *		Leaders write their wall clock to the log (raftd/host/replicate/tick.c),
  *		and the saved state of a stream group contains these times.
  *
  *	5	A reader of a stream group can have members, and its positions

@@ -1,0 +1,119 @@
+/*
+ * base.c - functions that all files of the host use: the server's log messages,
+ * fatal errors, an empty state machine, and the table of peers.
+ */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "raftd/host/base/base.h"
+
+void
+host_log(const struct host *h, enum host_log_level level, const char *fmt, ...)
+{
+	char line[512];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(line, sizeof(line), fmt, ap);
+	va_end(ap);
+	h->env.log(h->env.ctx, level, line);
+}
+
+void
+host_fail(struct host *h, int status, const char *cause)
+{
+	if (h->broken)
+		return;
+	h->broken = true;
+	h->env.fatal(h->env.ctx, status, cause);
+}
+
+void
+host_fail_log(struct host *h, int error)
+{
+	char cause[96];
+
+	(void)snprintf(
+	    cause, sizeof(cause), "cannot write the log: %s", strerror(-error));
+	host_fail(h, 74, cause);
+}
+
+void
+host_save_identity(struct host *h, const struct identity *id)
+{
+	struct errtext et = {""};
+
+	if (identity_write(h->disk, id, &et) < 0)
+		host_fail(h, 74, et.text);
+	else
+		h->identity = *id;
+}
+
+void
+host_send_wire(struct host *h, uint64_t peer)
+{
+	const struct piece piece = {NULL, h->wire.data, h->wire.len};
+
+	if (!h->wire.failed)
+		h->env.peer_send(h->env.ctx, peer, &piece, 1);
+}
+
+struct peer *
+host_peer(struct host *h, uint64_t id)
+{
+	for (unsigned i = 0; i < h->peer_count; i++)
+		if (h->peer[i].id == id)
+			return &h->peer[i];
+	return NULL;
+}
+
+const struct peer *
+host_find_peer(const struct host *h, uint64_t id)
+{
+	for (unsigned i = 0; i < h->peer_count; i++)
+		if (h->peer[i].id == id)
+			return &h->peer[i];
+	return NULL;
+}
+
+bool
+host_is_linked(const struct host *h, uint64_t peer)
+{
+	return h->env.peer_backlog(h->env.ctx, peer) != SIZE_MAX;
+}
+
+bool
+host_disk_is_full(const struct host *h, uint64_t peer)
+{
+	const struct peer *p = host_find_peer(h, peer);
+
+	if (peer == h->opt.id)
+		return h->pressure.is_short;
+	return p != NULL && p->full_until > h->now.mono_ns;
+}
+
+uint32_t
+host_count_polls(const struct host *h)
+{
+	return h->queued[REQUEST_WATCHING] + h->queued[REQUEST_AWAITING] +
+	       h->queued[REQUEST_PARKED];
+}
+
+void
+host_set_history(struct host *h, uint64_t bytes)
+{
+	h->opt.history_bytes = bytes;
+	h->ops->keep(h->fsm, bytes, h->opt.history_ns / MS_NS);
+}
+
+struct fsm *
+host_new_fsm(const struct host *h)
+{
+	const struct host_options *opt = &h->opt;
+	struct fsm *f = h->ops->new (h->group_id);
+
+	if (f != NULL)
+		h->ops->keep(f, opt->history_bytes, opt->history_ns / MS_NS);
+	return f;
+}

@@ -1,0 +1,459 @@
+/*
+ * apply.c - apply committed entries to the state machine, and answer the
+ * requests that wait for them.
+ */
+#include <assert.h>
+#include <string.h>
+
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/host/base/base.h"
+#include "raftd/host/dispatch/method.h"
+#include "raftd/host/dispatch/parked_commands.h"
+#include "raftd/host/records/log_scans.h"
+#include "raftd/host/requests/guards.h"
+#include "raftd/host/requests/watchers.h"
+
+/*
+ * Maximum number of records and changes that all queries together read in one
+ * turn.  These reads take a few ms in total.  Long polls have a separate limit
+ * of the same size.
+ */
+#define TURN_READS_MAX (1u << 15)
+/* entries applied per turn, see count_for_turn() */
+#define APPLY_TURN_MIN 128
+#define APPLY_TURN_MAX 4096
+
+static enum wire_status
+apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
+    struct wire_error *err)
+{
+	struct fsm_command c = {
+	    .index = r->index, .term = r->term, .stamp = r->stamp};
+	struct mp_span payload = mp_span(NULL, 0);
+	enum wire_status st;
+	uint64_t wall_ms;
+
+	if (r->kind == RECORD_COMMAND)
+		payload = mp_span(r->payload, r->len);
+	st = fsm_run(h->ops, h->fsm, &c, payload, reply, err);
+	if (fsm_read_clock(&c, &wall_ms))
+		h->clock_offset = wall_ms - r->stamp;
+	if (st == WIRE_BUG)
+		host_log(h, HOST_ERROR,
+		    "event=apply_failed group=%u index=%llu error=\"%s\"",
+		    h->group_id, (unsigned long long)r->index, err->message);
+	return st;
+}
+
+/*
+ * Save the digest of the state in h->mark.  The array slot depends only on the
+ * applied index, so all servers choose the same slot.  Because some slots are
+ * rarely overwritten, two servers have digests for some of the same indexes,
+ * even if one server lags.  The smaller the lag, the more recent the digests
+ * that can be compared.
+ */
+static void
+save_digest(struct host *h)
+{
+	unsigned i = (unsigned)__builtin_ctzll(h->applied / HASH_MARK_EVERY);
+
+	h->mark[i < HASH_MARKS ? i : HASH_MARKS - 1] =
+	    (struct hash_mark){.index = h->applied,
+		.rev = h->ops->rev(h->fsm),
+		.digest = h->ops->digest(h->fsm)};
+}
+
+static void
+set_applied(struct host *h, const struct record *r)
+{
+	h->applied = r->index;
+	h->applied_bytes += record_size(r->len);
+	if (r->stamp > h->applied_stamp)
+		h->applied_stamp = r->stamp;
+	core_update_current_rev(h);
+	if (h->applied % HASH_MARK_EVERY == 0)
+		save_digest(h);
+}
+
+int
+apply_entry(struct host *h, const struct record *r)
+{
+	struct wire_error err = {0};
+
+	assert(r->index == h->applied + 1);
+	if (apply_record(h, r, NULL, &err) == WIRE_BUG)
+		return -1;
+	set_applied(h, r);
+	return 0;
+}
+
+/*
+ * Move a request back to WAITING if a different entry was committed at its
+ * index.  The request's own entry can then never be committed.
+ */
+static void
+requeue_replaced(struct host *h, const struct record *r)
+{
+	struct request *q;
+
+	while ((q = TAILQ_FIRST(&h->queue[REQUEST_PENDING])) != NULL &&
+	       q->index <= r->index) {
+		if (q->index == r->index && q->term == r->term)
+			break;
+		request_move(h, q, REQUEST_WAITING);
+	}
+}
+
+static int
+apply_and_answer(struct host *h, const struct record *r)
+{
+	struct wire_error err = {0};
+	struct mp_buf *reply = NULL;
+	enum wire_status status;
+	struct request *q;
+
+	requeue_replaced(h, r);
+	q = TAILQ_FIRST(&h->queue[REQUEST_PENDING]);
+	if (q != NULL && (q->index != r->index || q->term != r->term))
+		q = NULL;
+	if (q != NULL)
+		reply = answer_begin(h);
+	status = apply_record(h, r, reply, &err);
+	if (status == WIRE_BUG)
+		return -1;
+	h->done_ns = h->env.clock(h->env.ctx);
+	set_applied(h, r);
+	if (q == NULL)
+		return 0;
+	if (status == WIRE_OK)
+		answer_ok(h, q);
+	else
+		answer_failed(h, q, &err);
+	return 0;
+}
+
+static void
+report_applied(struct host *h)
+{
+	struct raft_event ev = {
+	    .type = RAFT_EV_APPLIED, .now = {h->now.mono_ns}};
+
+	ev.u.applied.index = h->applied;
+	core_handle_event(h, &ev);
+}
+
+/*
+ * Prefetch the keys of the next entries, up to entry `last`.  In a large store,
+ * each search for a key would otherwise wait for several cache misses.
+ */
+static void
+prefetch_keys(const struct host *h, uint64_t last)
+{
+	struct mp_span payloads[KV_PREFETCH_MAX];
+	const struct recent_slot *s;
+	unsigned count = 0;
+	struct record r;
+
+	for (uint64_t i = h->applied + 1;
+	     i <= last && count < KV_PREFETCH_MAX &&
+	     (s = recent_at(&h->recent, i)) != NULL;
+	     i++) {
+		(void)record_decode(s->blob->data + s->offset, &r);
+		payloads[count++] = mp_span(r.payload, r.len);
+	}
+	if (count > 1 && h->ops == &kv_ops)
+		kv_prefetch(h->fsm, payloads, count);
+}
+
+/*
+ * Return how many of the waiting entries to apply in this turn.  If a large
+ * batch is answered in parts, its clients, the network and the disk already
+ * work on the next requests while this server applies the rest.  The parts grow
+ * with the backlog, so that a server that is behind catches up.
+ */
+static uint64_t
+count_for_turn(uint64_t waiting)
+{
+	uint64_t count = APPLY_TURN_MIN + waiting / 32;
+
+	if (count > APPLY_TURN_MAX)
+		count = APPLY_TURN_MAX;
+	return count < waiting ? count : waiting;
+}
+
+int
+apply_committed(struct host *h)
+{
+	uint64_t before = h->applied, to = h->commit;
+	/* Limit the time as well as the number of entries, because one entry
+	 * may take as long as thousands of others.  A leader that takes too
+	 * long loses its leadership. */
+	uint64_t until, keep;
+
+	h->done_ns = h->env.clock(h->env.ctx);
+	until = h->done_ns + h->opt.heartbeat_ns / 4;
+	to = before + count_for_turn(to - before);
+	while (h->applied < to && h->done_ns <= until) {
+		const struct recent_slot *s =
+		    recent_at(&h->recent, h->applied + 1);
+		struct record r;
+
+		if ((h->applied - before) % KV_PREFETCH_MAX == 0)
+			prefetch_keys(h, to);
+		if (s == NULL ||
+		    record_read(s->blob->data + s->offset, s->size, &r) == 0)
+			return -1;
+		if (apply_and_answer(h, &r) < 0)
+			return -1;
+		if (watchers_pass_is_due(h)) {
+			watchers_send_changes(h);
+			/* Serve the long polls now, because the next entry may
+			 * delete the changes that they wait for. */
+			while (apply_polls(h, false))
+				;
+			h->done_ns = h->env.clock(h->env.ctx);
+		}
+	}
+	if (h->applied == before)
+		return 0;
+	report_applied(h);
+	keep = h->st.durable < h->applied ? h->st.durable : h->applied;
+	recent_trim(&h->recent, h->opt.cache_bytes_max, keep);
+	return h->applied < h->commit;
+}
+
+/* ---- reads ------------------------------------------------------------- */
+
+/*
+ * Return true if the result of a read is still valid.  Return false if the read
+ * relied on a leader lease that has since expired.  In that case, move the
+ * request to WAITING, so that it is confirmed without a lease.
+ */
+static bool
+confirm_read(struct host *h, struct request *r)
+{
+	if (r->leased && !core_has_lease(h)) {
+		r->leased = false;
+		request_move(h, r, REQUEST_WAITING);
+		return false;
+	}
+	if (r->kind == REQUEST_QUERY && r->asked_ns > h->fresh_ns)
+		h->fresh_ns = r->asked_ns;
+	return true;
+}
+
+/* Answer a read.  Return false if the read must continue in the next turn. */
+static bool
+serve_read(struct host *h, struct request *r)
+{
+	struct wire_error err = {0};
+	struct mp_buf *reply = answer_begin(h);
+	enum wire_status status = WIRE_OK;
+
+	if (guards_refuse(h, r))
+		return true;
+	/* A scan sees the state as it was when the scan began, however long it
+	 * runs. */
+	if (r->own == NULL && scans_is_query(h, r)) {
+		if (confirm_read(h, r))
+			(void)scans_begin(h, r);
+		return true;
+	}
+	if (r->own != NULL && r->is_limited && r->own->put_limited != NULL)
+		r->own->put_limited(h, reply);
+	else if (r->own != NULL)
+		r->own->put(h, reply);
+	else
+		status =
+		    h->ops->query(h->fsm, r->method, r->params, reply, &err);
+	if (status == WIRE_NOT_APPLIED)
+		return false;
+	if (!confirm_read(h, r))
+		return true;
+	if (status == WIRE_OK)
+		answer_ok(h, r);
+	else
+		answer_failed(h, r, &err);
+	return true;
+}
+
+static void
+set_read_budget(struct host *h)
+{
+	if (h->ops->allow != NULL)
+		h->ops->allow(h->fsm, TURN_READS_MAX);
+}
+
+/*
+ * Return true if a peer forwarded this read, and too much data is already
+ * queued for that peer.  The caller then delays the answer, which could be
+ * large.
+ */
+static bool
+is_peer_slow(const struct host *h, const struct request *r)
+{
+	const struct host_env *env = &h->env;
+	size_t backlog =
+	    r->client == 0 ? env->peer_backlog(env->ctx, r->peer) : 0;
+
+	return backlog > HOST_BACKLOG_MAX && backlog != SIZE_MAX;
+}
+
+/*
+ * Return true if a gateway sent this read, and has many unread answers.  The
+ * caller then delays the answer.  Otherwise the server would close the
+ * connection, which all clients of the gateway share.
+ */
+static bool
+is_gateway_slow(const struct host *h, const struct request *r)
+{
+	const struct host_env *env = &h->env;
+	const uint64_t max = h->opt.client_output_max;
+
+	return (r->is_gateway || r->is_server) && r->client != 0 && max != 0 &&
+	       env->client_backlog != NULL &&
+	       env->client_backlog(env->ctx, r->client) > max / 4;
+}
+
+bool
+apply_reads(struct host *h)
+{
+	struct request *r, *tmp;
+	bool more = false;
+
+	set_read_budget(h);
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp) {
+		if (r->index <= h->applied && !is_peer_slow(h, r) &&
+		    !is_gateway_slow(h, r))
+			more |= !serve_read(h, r);
+	}
+	return more;
+}
+
+/* ---- long polls -------------------------------------------------------- */
+
+/*
+ * Make a long poll wait for its key or prefix.  Return false if out of memory.
+ * The parameters are valid, because the poll was checked before.
+ */
+static bool
+wait_for_key(struct host *h, struct request *r)
+{
+	struct mp_cur cur = mp_cur_span(r->params);
+	struct mp_span key = mp_span("", 0);
+	struct mp_map opts;
+	bool prefix = false;
+	uint32_t count;
+
+	if (mp_read_array(&cur, &count) == 0 &&
+	    mp_read_bytes(&cur, &key) == 0 && count > 1 &&
+	    mp_read_mapping(&cur, &opts) == 0)
+		(void)mp_opt_bool(&opts, "prefix", &prefix);
+	return polls_set_key(h->polls, r, key, prefix);
+}
+
+/*
+ * Check a long poll, and answer it if possible.  Return false if the check
+ * continues in the next turn.
+ */
+static bool
+serve_poll(struct host *h, struct request *r)
+{
+	struct wire_error err = {0};
+	struct mp_buf *reply = answer_begin(h);
+	bool over = h->now.mono_ns >= r->until_ns;
+	enum wire_status status;
+
+	if (r->state == REQUEST_AWAITING) {
+		tick_check_lock(h, r);
+		return true;
+	}
+	if (r->state == REQUEST_PARKED) {
+		parked_answer_no_work(h, r);
+		return true;
+	}
+	if (scans_is_query(h, r)) {
+		scans_check_poll(h, r, over);
+		return true;
+	}
+	if (guards_refuse(h, r))
+		return true;
+	status = h->ops->watch(h->fsm, r->params, &r->since, over, reply, &err);
+	if (status == WIRE_NOT_APPLIED) {
+		polls_recheck(h->polls, r);
+		return false;
+	}
+	if (status == WIRE_OK)
+		answer_ok(h, r);
+	else if (status != WIRE_ABSENT)
+		answer_failed(h, r, &err);
+	else if (!wait_for_key(h, r))
+		answer_error(h, r, WIRE_BUSY, "out of memory");
+	return true;
+}
+
+/* Find the long polls whose keys have changed. */
+static void
+find_due_polls(struct host *h)
+{
+	struct request_queue *q = &h->queue[REQUEST_WATCHING];
+	uint64_t rev = h->ops->rev(h->fsm);
+	struct request *r;
+	struct fsm_event e;
+
+	if (rev == h->polls_rev)
+		return;
+	if (TAILQ_EMPTY(q)) {
+		;
+	} else if (h->polls_rev < h->ops->floor(h->fsm)) {
+		/* The history no longer contains all changes since the last
+		 * check, so check all polls. */
+		TAILQ_FOREACH (r, q, link)
+			polls_set_due(h->polls, r, h->polls_rev);
+	} else {
+		for (size_t i = h->ops->since(h->fsm, h->polls_rev);
+		     h->ops->event(h->fsm, i, &e); i++)
+			polls_key_changed(h->polls, e.key, h->polls_rev);
+	}
+	h->polls_rev = rev;
+}
+
+static void
+end_polls(struct host *h, enum wire_status status, const char *why)
+{
+	static const enum request_state states[] = {
+	    REQUEST_WATCHING, REQUEST_AWAITING, REQUEST_PARKED};
+	struct request *r;
+
+	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
+		while ((r = TAILQ_FIRST(&h->queue[states[i]])) != NULL)
+			answer_error(h, r, status, "%s", why);
+}
+
+/*
+ * Check the long polls.  If no leader is known, end them all, because this
+ * server gets no new entries.  The clients can then ask another server.
+ */
+bool
+apply_polls(struct host *h, bool late)
+{
+	struct request *r;
+	bool more = false;
+
+	if (h->stopping) {
+		end_polls(h, WIRE_STOPPING, "the server is stopping");
+		return false;
+	}
+	if (h->now.mono_ns - h->leader_seen_ns > 2 * h->opt.election_ns) {
+		end_polls(h, WIRE_NO_LEADER, "no leader is known");
+		return false;
+	}
+	find_due_polls(h);
+	set_read_budget(h);
+	while (!more && (r = polls_next_due(h->polls)) != NULL)
+		more = !serve_poll(h, r);
+	while (
+	    late && (r = polls_find_expired(h->polls, h->now.mono_ns)) != NULL)
+		(void)serve_poll(h, r);
+	return more;
+}

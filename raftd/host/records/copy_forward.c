@@ -1,0 +1,634 @@
+/*
+ * copy_forward.c - copy the oldest records of a stream group to the end of the
+ * log.
+ */
+#include "raftd/host/records/copy_forward.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/fsm/stream/streamcollect.h"
+#include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/repair_online.h"
+#include "raftd/host/records/log_sizes.h"
+#include "raftd/host/records/replica_report.h"
+#include "raftd/host/records/retain_log.h"
+
+#define SLACK_SEGMENTS 4	/* minimum slack, in segments of the log */
+#define SAMPLES_PER_SLACK 16	/* precision of log_sizes.h */
+#define ROUND_BYTES (16u << 20) /* records that a round keeps in memory */
+#define BURST_BYTES (4u << 20)	/* copies that may be uncommitted */
+#define READ_FAILURES_MAX 3
+#define PAUSE_NS UINT64_C(1000000000)	/* after a check without a round */
+#define FAILED_NS UINT64_C(10000000000) /* after an error */
+/* All servers need this time to advance their bases after a goal. */
+#define GOAL_PAUSE_NS (2 * RETAIN_CHECK_NS)
+/* Position at the start of the server.  Older entries have lower positions. */
+#define ORIGIN (UINT64_C(1) << 62)
+
+struct copier {
+	struct log_sizes sizes;
+	uint64_t first_sampled; /* older entries precede the server's start */
+	uint64_t log_bytes;	/* last size that was reported for the log */
+	uint64_t needs;	  /* the first needed entry is at least this one */
+	uint64_t next_ns; /* earliest time of the next round */
+	/* The last own entry.  The copier waits until it is applied. */
+	uint64_t index, term;
+	uint64_t copied; /* `before` of the last complete round of this term */
+	uint64_t proposed;   /* number of own entries */
+	uint64_t growth_max; /* clients wait above this wal_growth() */
+	/* The last entry and get_garbage() when the current pass began.  A pass
+	 * consists of the rounds that copy each record once. */
+	uint64_t pass_last, pass_garbage;
+	/* On a full disk: the entry before which all records are being copied,
+	 * or 0, and the earliest time for the next goal. */
+	uint64_t goal, goal_ns;
+	/* current round */
+	uint64_t before;	       /* copy all before it; 0: no round */
+	bool is_for_full_disk;	       /* it began while writes were refused */
+	bool is_repair;		       /* a replica lacks what it copies */
+	struct collection *collection; /* NULL while the round seals */
+	uint64_t from;		       /* next entry to read */
+	bool reading;
+	unsigned failures;
+	struct mp_buf call; /* entry that is not proposed yet */
+};
+
+static uint64_t
+min_u64(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static void
+end_round(struct copier *c)
+{
+	collect_free(c->collection);
+	c->collection = NULL;
+	c->before = 0;
+	mp_buf_release(&c->call);
+	mp_buf_init(&c->call);
+}
+
+void
+copier_free(struct copier *c)
+{
+	if (c != NULL)
+		end_round(c);
+	free(c);
+}
+
+static void
+fail_round(struct host *h, int error)
+{
+	host_log(h, HOST_ERROR,
+	    "event=copy_failed group=%u first=%llu error=\"%s\"", h->group_id,
+	    (unsigned long long)h->copier->needs, strerror(-error));
+	h->copier->next_ns = h->now.mono_ns + FAILED_NS;
+	end_round(h->copier);
+}
+
+/* ---- when to copy -------------------------------------------------------- */
+
+/* The base advances only to snapshots, so a smaller slack would not help. */
+static uint64_t
+get_slack(const struct host *h)
+{
+	uint64_t least = SLACK_SEGMENTS * h->opt.wal_segment_size;
+
+	return h->opt.snapshot_bytes > least ? h->opt.snapshot_bytes : least;
+}
+
+static void
+measure_log(struct host *h, struct copier *c)
+{
+	const struct log_sample end = {
+	    h->applied + 1, ORIGIN + wal_growth(h->wal)};
+	uint64_t bytes = h->snap->log_bytes;
+
+	if (c->first_sampled == 0)
+		c->first_sampled = end.index;
+	sizes_set_end(&c->sizes, end, get_slack(h) / SAMPLES_PER_SLACK);
+	sizes_forget(&c->sizes, h->st.first);
+	if (bytes == c->log_bytes || h->st.first >= c->first_sampled)
+		return;
+	/* Only the total size of the older entries is known.  Their sizes can
+	 * differ greatly, so correct the estimate whenever the log shrinks. */
+	c->log_bytes = bytes;
+	/* The newest two segments can be unused. */
+	bytes -= min_u64(bytes, 2 * wal_segment_size(h->wal));
+	sizes_set_start(
+	    &c->sizes, (struct log_sample){h->st.first, end.position - bytes});
+}
+
+/*
+ * Return by how much the next round should shorten the held log, or 0.  `live`
+ * is the size of the records.  The base can lag by a fifth of the log, and the
+ * whole log should stay below three times `live`.
+ */
+static uint64_t
+get_excess(const struct host *h, const struct copier *c, uint64_t live)
+{
+	const struct snapshots *s = h->snap;
+	uint64_t slack = get_slack(h), dead = live + live / 4;
+
+	if (s->log_bytes != 0 && s->free_bytes < 2 * slack + live / 2) {
+		slack /= 4;
+		dead = live / 2;
+	}
+	return sizes_between(&c->sizes, c->needs, h->applied + 1) >
+		       live + dead + slack
+		   ? slack
+		   : 0;
+}
+
+/*
+ * Return true if the disk can hold the copies that are needed before the base
+ * can advance.  Otherwise they would fill the disk without freeing anything.
+ */
+static bool
+can_reach_snapshot(const struct host *h, const struct copier *c)
+{
+	const struct snapshots *s = h->snap;
+	uint64_t index = h->applied;
+
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->held[i].file.index >= c->needs)
+			index = s->held[i].file.index;
+	return s->log_bytes == 0 ||
+	       collect_survey(h->fsm, index + 1).bytes <= s->free_bytes / 2;
+}
+
+/* Estimate the dead bytes that all entries except for copies have caused. */
+static uint64_t
+get_garbage(const struct host *h, const struct copier *c)
+{
+	return collect_dead_bytes(h->fsm) +
+	       (h->applied - min_u64(c->proposed, h->applied)) * DISK_ALIGN;
+}
+
+/*
+ * Begin a new pass if necessary.  Return false if it would gain too little.
+ * Copies have their own overhead, which must not cause further copies.
+ */
+static bool
+continue_pass(const struct host *h, struct copier *c, uint64_t live)
+{
+	if (c->needs <= c->pass_last)
+		return true;
+	if (get_garbage(h, c) < c->pass_garbage + live / 2)
+		return false;
+	c->pass_last = h->applied;
+	c->pass_garbage = get_garbage(h, c);
+	return true;
+}
+
+/* Lower the end of a round until its records fit into memory. */
+static uint64_t
+limit_round(const struct host *h, const struct copier *c, uint64_t before)
+{
+	while (before > c->needs + 1 &&
+	       collect_survey(h->fsm, before).bytes > ROUND_BYTES)
+		before = c->needs + (before - c->needs) / 2;
+	return before;
+}
+
+/* Return the end of the next round, or 0. */
+static uint64_t
+choose_usual(const struct host *h, struct copier *c)
+{
+	const uint64_t live =
+	    collect_record_bytes(h->fsm) + collect_run_bytes(h->fsm);
+	const uint64_t excess = get_excess(h, c, live);
+
+	if (excess == 0 || !can_reach_snapshot(h, c) ||
+	    !continue_pass(h, c, live))
+		return 0;
+	return limit_round(
+	    h, c, sizes_advance(&c->sizes, c->needs, excess, h->applied + 1));
+}
+
+/*
+ * Return how many bytes the leader may copy on a full disk.  It does not know
+ * the room of other servers.
+ */
+static uint64_t
+get_room(const struct host *h)
+{
+	return h->pressure.is_short ? h->pressure.room / 3
+				    : pressure_reserve(h) / 4;
+}
+
+static bool
+makes_room(const struct host *h, const struct copier *c, uint64_t before)
+{
+	const uint64_t freed = sizes_between(&c->sizes, c->needs, before);
+	uint64_t bytes;
+
+	if (freed < wal_segment_size(h->wal))
+		return false;
+	bytes = collect_survey(h->fsm, before).bytes;
+	return bytes <= get_room(h) && 2 * bytes <= freed;
+}
+
+/* Return the last entry up to which copies can free a full disk, or 0. */
+static uint64_t
+find_goal(const struct host *h, const struct copier *c)
+{
+	const struct snapshots *s = h->snap;
+
+	/* Wait if the base can advance without copies. */
+	for (unsigned i = 0; h->pressure.is_short && i < s->count; i++)
+		if (s->held[i].file.index >= h->st.first &&
+		    s->held[i].file.index < c->needs)
+			return 0;
+	if (makes_room(h, c, h->applied + 1))
+		return h->applied + 1;
+	for (unsigned i = 0; i < s->count; i++)
+		if (makes_room(h, c, s->held[i].file.index + 1))
+			return s->held[i].file.index + 1;
+	return 0;
+}
+
+/* Like choose_usual(), but for a full disk. */
+static uint64_t
+choose_when_full(const struct host *h, struct copier *c)
+{
+	if (c->goal <= c->needs)
+		c->goal = h->now.mono_ns >= c->goal_ns ? find_goal(h, c) : 0;
+	return c->goal != 0 ? limit_round(h, c, c->goal) : 0;
+}
+
+static bool
+is_full(const struct host *h)
+{
+	return pressure_write_gate(h) != GATE_OPEN;
+}
+
+static bool
+is_worth_checking(const struct host *h, const struct copier *c)
+{
+	if (h->opt.snapshot_bytes == 0 && h->opt.snapshot_entries == 0)
+		return false;
+	return is_full(h) || get_excess(h, c, collect_record_bytes(h->fsm)) > 0;
+}
+
+/* Return the index before which a replica needs all records copied, or 0. */
+static uint64_t
+get_repair_goal(const struct host *h, const struct copier *c)
+{
+	const uint64_t goal = replica_copy_goal(h);
+
+	return goal > c->needs && goal <= h->applied + 1 ? goal : 0;
+}
+
+/* Set the end and the purpose of the next round.  The end can be 0. */
+static void
+choose_round(const struct host *h, struct copier *c)
+{
+	const uint64_t goal = get_repair_goal(h, c);
+
+	c->is_for_full_disk = is_full(h);
+	c->is_repair =
+	    goal != 0 && !is_full(h) &&
+	    (h->snap->log_bytes == 0 ||
+		collect_survey(h->fsm, goal).bytes <= h->snap->free_bytes / 2);
+	if (c->is_repair)
+		c->before = limit_round(h, c, goal);
+	else if (is_worth_checking(h, c))
+		c->before =
+		    is_full(h) ? choose_when_full(h, c) : choose_usual(h, c);
+}
+
+static bool
+may_have_work(const struct host *h, const struct copier *c)
+{
+	return get_repair_goal(h, c) != 0 || is_worth_checking(h, c);
+}
+
+static void
+begin_round(struct host *h, struct copier *c)
+{
+	struct collect_survey survey;
+
+	/* The search for the first needed entry visits all partitions. */
+	if (h->now.mono_ns < c->next_ns || !may_have_work(h, c))
+		return;
+	c->needs = h->ops->log->needs(h->fsm);
+	if (!may_have_work(h, c))
+		return;
+	/* Never fill the log with copies that have no effect. */
+	if (c->term == h->hard.term && c->needs < c->copied) {
+		c->copied = 0;
+		fail_round(h, -ESTALE);
+		return;
+	}
+	choose_round(h, c);
+	if (c->before == 0 && !is_full(h) && get_repair_goal(h, c) != 0) {
+		fail_round(h, -ENOSPC);
+		return;
+	}
+	if (c->before == 0) {
+		c->next_ns = h->now.mono_ns + PAUSE_NS;
+		return;
+	}
+	c->term = h->hard.term;
+	c->index = c->copied = 0;
+	c->growth_max += sizes_between(&c->sizes, c->needs, c->before) / 2;
+	c->failures = 0;
+	survey = collect_survey(h->fsm, c->before);
+	if (survey.needs_seal)
+		collect_put_seal(&c->call, c->before);
+	host_log(h, HOST_INFO,
+	    "event=copy group=%u first=%llu before=%llu bytes=%llu",
+	    h->group_id, (unsigned long long)c->needs,
+	    (unsigned long long)c->before, (unsigned long long)survey.bytes);
+}
+
+/* ---- reading ------------------------------------------------------------- */
+
+/* Pass the next entry to the collection.  Return its size, or 0 if damaged. */
+static size_t
+collect_record(struct host *h, const uint8_t *data, size_t len)
+{
+	struct copier *c = h->copier;
+	struct fsm_command entry;
+	struct mp_cur cur;
+	struct record r;
+	size_t size = record_read(data, len, &r);
+
+	if (size == 0 || r.index != c->from)
+		return 0;
+	c->from++;
+	cur = mp_cur(r.payload, r.len);
+	entry = (struct fsm_command){
+	    .index = r.index, .term = r.term, .stamp = r.stamp};
+	if (r.kind == RECORD_COMMAND &&
+	    mp_read_bytes(&cur, &entry.method) == 0 &&
+	    mp_read_raw(&cur, &entry.params) == 0)
+		collect_entry(c->collection, h->fsm, &entry);
+	return size;
+}
+
+static void
+read_memory(struct host *h, struct copier *c, uint64_t to)
+{
+	size_t size;
+
+	for (size_t len = 0; c->from <= to && len < JOB_READ_MAX; len += size) {
+		const struct recent_slot *s = recent_at(&h->recent, c->from);
+
+		size = s == NULL ? 0
+				 : collect_record(
+				       h, s->blob->data + s->offset, s->size);
+		if (size == 0) {
+			fail_round(h, -EBADMSG);
+			return;
+		}
+	}
+}
+
+static void
+read_disk(struct host *h, struct copier *c, uint64_t to)
+{
+	struct job *j;
+
+	if (h->jobs_out >= JOB_JOBS_MAX)
+		return;
+	j = host_new_read(h, JOB_READ, min_u64(JOB_READ_MAX, get_slack(h)));
+	if (j == NULL) {
+		fail_round(h, -ENOMEM);
+		return;
+	}
+	j->from = c->from;
+	j->to = min_u64(to, h->recent.first - 1);
+	j->request = COPY_REQUEST;
+	retain_set_source(h, j);
+	c->reading = true;
+	host_submit_job(h, j);
+}
+
+static void
+handle_failed_read(struct host *h, const struct job *j)
+{
+	/* The segment may just have been archived or deleted. */
+	if (j->from < h->st.first ||
+	    (j->error == -ENOENT && ++h->copier->failures < READ_FAILURES_MAX))
+		return;
+	if (j->stream_log != NULL)
+		repair_archived(h, j->from, j->from);
+	else if (j->error == -EBADMSG)
+		repair_log(h);
+	fail_round(h, j->error);
+}
+
+static void
+collect_records(struct host *h, const uint8_t *data, size_t len)
+{
+	size_t size;
+
+	for (size_t at = 0; h->copier->before != 0 && at < len; at += size) {
+		size = collect_record(h, data + at, len - at);
+		if (size == 0)
+			fail_round(h, -EBADMSG);
+	}
+}
+
+static void
+fetch_done(
+    void *ctx, uint64_t id, int error, const uint8_t *records, size_t len)
+{
+	struct host *h = ctx;
+
+	(void)id;
+	h->copier->reading = false;
+	if (error == 0)
+		collect_records(h, records, len);
+	else if (h->copier->before != 0)
+		fail_round(h, error);
+}
+
+/* Read entries that precede this leader's log from another member. */
+static void
+read_member(struct host *h, struct copier *c, uint64_t to)
+{
+	c->reading = true;
+	host_fetch_entries(
+	    h, c->from, min_u64(to, h->st.first - 1), fetch_done, h, 0);
+}
+
+void
+copy_read_done(struct host *h, struct job *j)
+{
+	struct copier *c = h->copier;
+
+	c->reading = false;
+	if (j->error == 0)
+		c->failures = 0;
+	else if (c->before != 0)
+		handle_failed_read(h, j);
+	collect_records(h, j->out->data, j->out->len);
+	blob_unref(j->out);
+	j->out = NULL;
+}
+
+/* ---- writing ------------------------------------------------------------- */
+
+static uint64_t
+get_burst(const struct host *h, const struct copier *c)
+{
+	const uint64_t most =
+	    min_u64(BURST_BYTES, h->opt.uncommitted_bytes_max / 4);
+
+	return c->is_for_full_disk ? min_u64(most, get_room(h) / 2) : most;
+}
+
+static bool
+can_write(const struct host *h, uint64_t bytes)
+{
+	/* The members may need these copies to get in sync. */
+	return (h->copier->is_repair || members_enough_in_sync(h)) &&
+	       host_can_submit(h) && host_has_entry_space(h, bytes, false);
+}
+
+static bool
+propose_call(struct host *h, struct copier *c)
+{
+	if (!core_propose_own(h, &c->call))
+		return false;
+	c->index = h->log_last;
+	c->proposed++;
+	c->growth_max += c->call.len;
+	mp_buf_reset(&c->call);
+	return true;
+}
+
+/* Build the next copy if necessary.  Return false if the round has ended. */
+static bool
+prepare_copy(struct host *h, struct copier *c)
+{
+	int more = c->call.len > 0
+		       ? 1
+		       : collect_put_copy(c->collection, h->fsm, &c->call);
+
+	if (c->call.len > RECORD_PAYLOAD_MAX)
+		more = -EMSGSIZE;
+	if (more < 0)
+		fail_round(h, more);
+	if (more != 0)
+		return more > 0;
+	c->copied = c->before;
+	if (c->before == c->goal) {
+		c->goal = 0;
+		c->goal_ns = h->now.mono_ns + GOAL_PAUSE_NS;
+	}
+	end_round(c);
+	return false;
+}
+
+/* Propose several copies at once, so that they share a write. */
+static void
+write_copies(struct host *h, struct copier *c)
+{
+	const uint64_t burst = get_burst(h, c);
+	uint64_t total = 0, size;
+
+	while (prepare_copy(h, c)) {
+		size = record_size((uint32_t)c->call.len);
+		if (total == 0 ? !can_write(h, size > burst ? size : burst)
+			       : total + size > burst)
+			return;
+		if (!propose_call(h, c))
+			return;
+		total += size;
+	}
+}
+
+/* ---- the turn ------------------------------------------------------------ */
+
+/* Return true if the round can continue immediately. */
+static bool
+continue_round(struct host *h, struct copier *c)
+{
+	uint64_t to;
+
+	if (c->collection == NULL && c->call.len > 0) {
+		if (can_write(h, record_size((uint32_t)c->call.len)))
+			(void)propose_call(h, c);
+		return false;
+	}
+	if (c->collection == NULL) {
+		c->collection = collect_new(h->fsm, c->before);
+		c->from = 1;
+	}
+	if (c->collection == NULL || c->call.failed) {
+		fail_round(h, -ENOMEM);
+		return false;
+	}
+	if (c->from < h->st.first && !h->retained.lack.records)
+		c->from = h->st.first;
+	if (!collect_range(c->collection, &c->from, &to)) {
+		write_copies(h, c);
+		return false;
+	}
+	if (c->from < h->st.first) {
+		read_member(h, c, to);
+		return false;
+	}
+	if (c->from < h->recent.first) {
+		read_disk(h, c, to);
+		return false;
+	}
+	read_memory(h, c, to);
+	return true;
+}
+
+/* A new leader must first apply the copies of its predecessors. */
+static bool
+may_copy(const struct host *h)
+{
+	return h->st.role == RAFT_LEADER &&
+	       raft_term_at(h->raft, h->applied) == h->hard.term &&
+	       !h->stopping && !h->broken && host_level(h) >= FSM_LEVEL_COPIES;
+}
+
+static bool
+has_pending_entry(const struct host *h, const struct copier *c)
+{
+	return c->term == h->hard.term && c->index > h->applied;
+}
+
+bool
+copy_turn(struct host *h)
+{
+	struct copier *c = h->copier;
+
+	if (c == NULL && (c = h->copier = calloc(1, sizeof(*c))) == NULL)
+		return false;
+	measure_log(h, c);
+	if (c->before != 0 && (!may_copy(h) || c->term != h->hard.term ||
+				  c->is_for_full_disk != is_full(h)))
+		end_round(c);
+	if (!may_copy(h) || !is_full(h))
+		c->goal = 0;
+	if (!may_copy(h) || c->term != h->hard.term)
+		c->growth_max = wal_growth(h->wal) + get_slack(h);
+	if (!may_copy(h) || c->reading || has_pending_entry(h, c))
+		return false;
+	if (c->before == 0)
+		begin_round(h, c);
+	if (c->before != 0)
+		return continue_round(h, c);
+	c->growth_max = wal_growth(h->wal) + get_slack(h);
+	return false;
+}
+
+bool
+copy_delays_writes(const struct host *h)
+{
+	const struct copier *c = h->copier;
+
+	return c != NULL && (c->before != 0 || has_pending_entry(h, c)) &&
+	       wal_growth(h->wal) + h->bytes_out > c->growth_max;
+}

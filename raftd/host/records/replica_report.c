@@ -1,0 +1,85 @@
+/*
+ * replica_report.c - exchange reports of missing data between the replicas of a
+ * stream group.
+ */
+#include "raftd/host/records/replica_report.h"
+
+#include <errno.h>
+
+#include "raftd/host/base/base.h"
+
+void
+replica_report_to(struct host *h, uint64_t peer)
+{
+	struct peer *p = retains(h) ? host_peer(h, peer) : NULL;
+	struct replica_lack own;
+
+	if (p == NULL || !p->reads_reports)
+		return;
+	own = replica_lack_of(h, h->opt.id);
+	if (h->now.mono_ns < p->report_ns &&
+	    own.records == p->reported.records &&
+	    own.copy_before == p->reported.copy_before)
+		return;
+	p->reported = own;
+	/* Repeat the report, because a link can drop a message. */
+	p->report_ns = h->now.mono_ns + h->opt.election_ns;
+	mp_buf_reset(&h->wire);
+	lack_put(&h->wire, h->group_id, &own);
+	host_send_wire(h, peer);
+}
+
+int
+replica_handle_report(struct host *h, struct peer *p, const struct frame *f)
+{
+	struct replica_lack lack;
+	uint32_t group;
+
+	if (lack_read(f, &group, &lack) < 0)
+		return -EPROTO;
+	if (group == h->group_id)
+		p->lack = lack;
+	return 0;
+}
+
+void
+replica_read_hello(struct peer *p, const struct host_hello *hello)
+{
+	p->reads_reports = hello->level_known >= FSM_LEVEL_IDENTITY;
+	if (!p->reads_reports)
+		p->lack = (struct replica_lack){0};
+}
+
+bool
+replica_needs_damaged(const struct host *h)
+{
+	return h->repair.archive_damaged &&
+	       h->repair.last_unreadable >= h->retained.needs;
+}
+
+struct replica_lack
+replica_lack_of(const struct host *h, uint64_t id)
+{
+	const struct peer *p = host_find_peer(h, id);
+	struct replica_lack own = h->retained.lack;
+
+	if (id != h->opt.id)
+		return p != NULL ? p->lack : (struct replica_lack){0};
+	own.records |= replica_needs_damaged(h);
+	return own;
+}
+
+uint64_t
+replica_copy_goal(const struct host *h)
+{
+	uint64_t goal = 0;
+
+	for (uint32_t i = 0; i < h->st.config.count; i++) {
+		const struct replica_lack lack =
+		    replica_lack_of(h, h->st.config.member[i].id);
+
+		if (lack.copy_before > goal)
+			goal = lack.copy_before;
+	}
+	return goal;
+}

@@ -1,0 +1,30 @@
+/*
+ * replica_report.h - exchange reports of missing data between the replicas of a
+ * stream group.
+ *
+ * retain_log.h detects the missing data.  A report precedes the next Raft
+ * message to a peer, so the leader never learns that a follower has caught up
+ * before it learns that the follower lacks records.  Releases before feature
+ * level 11 neither send nor get reports, and count as complete.
+ */
+#ifndef RAFTD_HOST_RECORDS_REPLICA_REPORT_H
+#define RAFTD_HOST_RECORDS_REPLICA_REPORT_H
+
+#include "raftd/host/base/host_state.h"
+
+/* Send a report to a peer if one is due.  This overwrites h->wire. */
+void replica_report_to(struct host *, uint64_t peer);
+/* Handle the report of a peer.  Return 0 or -EPROTO. */
+int replica_handle_report(struct host *, struct peer *, const struct frame *);
+void replica_read_hello(struct peer *, const struct host_hello *);
+/*
+ * Return true if the state may need a damaged entry of the archive.  Damage in
+ * older entries can be beyond repair, because other members have deleted them.
+ */
+bool replica_needs_damaged(const struct host *);
+/* Return a member's missing data, according to its last report. */
+struct replica_lack replica_lack_of(const struct host *, uint64_t id);
+/* Return the highest value of copy_before among all members. */
+uint64_t replica_copy_goal(const struct host *);
+
+#endif

@@ -1,0 +1,471 @@
+/*
+ * retain_log.c - keep old entries of a stream group.
+ */
+#include "raftd/host/records/retain_log.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "raftd/fsm/stream/streamcollect.h"
+#include "raftd/host/records/replica_report.h"
+#include "raftwal/archive/archive_view.h"
+#include "raftwal/archive/stream_log.h"
+#include "raftwal/log/scan.h"
+
+/* ---- start ------------------------------------------------------------- */
+
+int
+retain_open(struct host *h, struct errtext *et)
+{
+	int error;
+
+	error = archive_open(&h->archive, h->disk, h->group_id, UINT64_MAX);
+	if (error == 0)
+		error = stream_log_open(h->disk, h->group_id, &h->stream_log);
+	if (error < 0)
+		return errtext(et, error,
+		    "cannot open the archive of old log segments: %s",
+		    strerror(-error));
+	h->archive.keeps_all = true;
+	h->keeper = (struct wal_keeper){.ctx = &h->archive,
+	    .take = archive_take,
+	    .yield = archive_yield,
+	    .keeps_all = true};
+	return 0;
+}
+
+/*
+ * Build one table of terms for the whole log: first the archived entries, then
+ * the entries in wal/.
+ */
+static int
+join_runs(struct host *h, uint64_t base, const struct raft_boot *boot,
+    struct raft_run **out, uint32_t *count)
+{
+	const struct fsm_term *term;
+	uint32_t terms = h->ops->log->terms(h->fsm, &term), n = 0;
+	struct raft_run *run =
+	    calloc((size_t)terms + boot->run_count + 1, sizeof(*run));
+
+	if (run == NULL)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < terms && term[i].first <= h->log_from; i++) {
+		/* This term ends at or before the base. */
+		if (i + 1 < terms && term[i + 1].first <= base + 1)
+			continue;
+		run[n].first = term[i].first > base ? term[i].first : base + 1;
+		run[n++].term = term[i].term;
+	}
+	if (n == 0 || run[0].first != base + 1) {
+		free(run);
+		return -EBADMSG;
+	}
+	for (uint32_t i = 0; i < boot->run_count; i++)
+		if (boot->run[i].term != run[n - 1].term)
+			run[n++] = boot->run[i];
+	*out = run;
+	*count = n;
+	return 0;
+}
+
+int
+retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
+    struct raft_run **runs, struct errtext *et)
+{
+	uint64_t base = h->identity.kept;
+	uint32_t count;
+	int error;
+
+	h->log_from = boot->first - 1;
+	/* wal/ still contains all entries after the base, because the server
+	 * stopped before the new start of wal/ was durable. */
+	if (base >= h->log_from && base <= boot->last && !reset)
+		return 0;
+	if (reset && base == h->log_from)
+		return 0;
+	/* The server may have stopped after it installed a snapshot from the
+	 * leader, but before it saved the new base.  In that case, start with
+	 * the old base; retain_turn() advances it later. */
+	if (h->keeps_log || base > boot->last)
+		return errtext(et, -EBADMSG,
+		    "the log lacks the records after index %llu, but the other "
+		    "members have them: replace this server",
+		    (unsigned long long)base);
+	error = join_runs(h, base, boot, runs, &count);
+	if (error < 0)
+		return errtext(et, error,
+		    "the terms of the log after index %llu are unknown",
+		    (unsigned long long)base);
+	boot->first = base + 1;
+	boot->prev_term = h->identity.kept_term;
+	boot->run = *runs;
+	boot->run_count = count;
+	return 0;
+}
+
+/* ---- completeness ------------------------------------------------------ */
+
+const struct snap_held *
+retain_find_oldest(const struct host *h)
+{
+	const struct snapshots *s = h->snap;
+
+	for (unsigned i = s->count; i > 0; i--)
+		if (s->held[i - 1].file.index + 1 >= h->st.first)
+			return &s->held[i - 1];
+	return NULL;
+}
+
+const struct snap_held *
+retain_find_base(const struct host *h)
+{
+	const struct snap_held *oldest = retain_find_oldest(h);
+
+	return oldest != NULL && oldest->file.index < h->ops->log->needs(h->fsm)
+		   ? oldest
+		   : NULL;
+}
+
+/* Return what this replica lacks if its state needs entry `needs` and later. */
+static struct replica_lack
+find_lack(const struct host *h, uint64_t needs)
+{
+	const struct snap_held *oldest = retain_find_oldest(h);
+	struct replica_lack lack = {.records = needs < h->st.first};
+
+	/* A log that begins with the first entry needs no snapshot. */
+	if (h->st.first > 1 && (oldest == NULL || oldest->file.index >= needs))
+		lack.copy_before =
+		    oldest != NULL ? oldest->file.index + 1 : h->st.first;
+	return lack;
+}
+
+/*
+ * Return true if the state is as new as the leader's.  An older state can need
+ * entries that all servers have rightly deleted.
+ */
+static bool
+has_caught_up(const struct host *h)
+{
+	return h->st.role == RAFT_LEADER
+		   ? h->st.ready && h->applied == h->st.commit
+		   : h->st.told != 0 && h->applied == h->st.told;
+}
+
+static void
+set_damaged(struct host *h, bool is_damaged)
+{
+	struct retained *k = &h->retained;
+
+	if (is_damaged == k->is_damaged)
+		return;
+	k->is_damaged = is_damaged;
+	host_log(h, is_damaged ? HOST_ERROR : HOST_INFO,
+	    "event=%s group=%u first=%llu needs=%llu",
+	    !is_damaged	      ? "complete"
+	    : k->lack.records ? "records_missing"
+			      : "base_missing",
+	    h->group_id, (unsigned long long)h->st.first,
+	    (unsigned long long)k->needs);
+}
+
+void
+retain_check(struct host *h)
+{
+	struct retained *k = &h->retained;
+
+	/* The search for the first needed entry visits all partitions. */
+	k->needs = h->ops->log->needs(h->fsm);
+	k->next_ns = h->now.mono_ns + h->opt.heartbeat_ns;
+	k->lack = find_lack(h, k->needs);
+	set_damaged(
+	    h, k->lack.copy_before != 0 && (k->is_damaged || has_caught_up(h)));
+}
+
+/* Check again while something is missing, and after the loss of a snapshot. */
+static void
+watch_lack(struct host *h)
+{
+	const struct retained *k = &h->retained;
+
+	if (h->now.mono_ns < k->next_ns ||
+	    (k->lack.copy_before == 0 && !replica_needs_damaged(h) &&
+		find_lack(h, k->needs).copy_before == 0))
+		return;
+	retain_check(h);
+	if (retain_find_oldest(h) == NULL &&
+	    h->now.mono_ns >= h->snap->retry_ns)
+		h->snap->requested = true;
+}
+
+struct segment_numbers {
+	uint64_t low, high, count;
+};
+
+static int
+count_segment(void *arg, const char *name)
+{
+	struct segment_numbers *n = arg;
+	uint64_t number;
+
+	if (!segment_name_parse(name, &number))
+		return 0;
+	if (n->count++ == 0 || number < n->low)
+		n->low = number;
+	if (number > n->high)
+		n->high = number;
+	return 0;
+}
+
+bool
+retain_lacks_segments(const struct host *h)
+{
+	struct archive_view view = {.under = *h->disk, .last = UINT64_MAX};
+	struct disk all = archive_view_disk(&view);
+	struct segment_numbers n = {0};
+	uint64_t first = 0;
+
+	if (all.ops->list(all.ctx, "wal", count_segment, &n) < 0 ||
+	    n.count <= n.high - n.low)
+		return true;
+	return n.low > 1 &&
+	       (archive_view_first(&view, h->group_id, n.low, &first) < 0 ||
+		   first > h->st.first);
+}
+
+/* ---- the base ---------------------------------------------------------- */
+
+/*
+ * Save the base in the identity file.  The base is the index after which the
+ * log begins.  The file is overwritten in place, so saving works even on a full
+ * disk.
+ */
+static void
+save_base(struct host *h, uint64_t index, uint64_t term)
+{
+	struct identity id = h->identity;
+
+	id.kept = index;
+	id.kept_term = term;
+	host_save_identity(h, &id);
+}
+
+/*
+ * Return the newest snapshot that can become the base, the point after which
+ * the log begins.  The snapshot must end before the first entry that the state
+ * machine needs.  The core must also regard all of the snapshot's entries as
+ * applied and durable, which may not be true shortly after startup.
+ */
+static const struct snap_held *
+find_next_base(const struct host *h)
+{
+	const struct snapshots *s = h->snap;
+	uint64_t needs;
+
+	/* Usually the newest snapshot is already the base. */
+	if (s->count == 0 || s->held[0].file.index < h->st.first)
+		return NULL;
+	needs = h->ops->log->needs(h->fsm);
+	if (needs > h->st.applied + 1)
+		needs = h->st.applied + 1;
+	if (needs > h->st.durable + 1)
+		needs = h->st.durable + 1;
+	for (unsigned i = 0; i < s->count; i++)
+		if (s->held[i].file.index < needs &&
+		    s->held[i].file.index <= h->log_from)
+			return s->held[i].file.index >= h->st.first
+				   ? &s->held[i]
+				   : NULL;
+	return NULL;
+}
+
+/* Delete archived files that contain no needed entry. */
+static void
+drop_archived(struct host *h)
+{
+	struct job *j = host_new_job(h, JOB_DROP_ARCHIVED);
+
+	if (j == NULL)
+		return; /* retry when the base advances again */
+	j->stream_log = h->stream_log;
+	j->to = h->st.first - 1;
+	host_submit_job(h, j);
+}
+
+/* Return true if the base must stay.  A full disk overrides a backup. */
+static bool
+backup_holds_base(const struct host *h)
+{
+	return h->now.mono_ns < h->snap->backup_until_ns &&
+	       !h->pressure.is_short;
+}
+
+void
+retain_turn(struct host *h)
+{
+	struct snapshots *s = h->snap;
+	struct raft_event ev = {
+	    .type = RAFT_EV_SNAPSHOT_SAVED, .now = {h->now.mono_ns}};
+	const struct snap_held *held;
+
+	watch_lack(h);
+	/* Delete no record before its copy is on this server's disk. */
+	if (h->now.mono_ns - s->base_check_ns < RETAIN_CHECK_NS ||
+	    collect_last_copy(h->fsm) > h->st.durable)
+		return;
+	/* A restart can interrupt the deletion, and a segment may have reached
+	 * the archive only after the base had passed it. */
+	if (h->st.first > 1 && (s->base_check_ns == 0 || h->pressure.is_short))
+		drop_archived(h);
+	s->base_check_ns = h->now.mono_ns;
+	held = find_next_base(h);
+	/* Keep the current base while a peer is receiving a snapshot, because
+	 * the peer needs the entries after that snapshot. */
+	if (held == NULL || snapshot_is_sending(h) || backup_holds_base(h))
+		return;
+	save_base(h, held->file.index, held->file.term);
+	if (h->broken)
+		return;
+	ev.u.snapshot.index = held->file.index;
+	core_handle_event(h, &ev);
+	core_refresh_status(h);
+	host_log(h, HOST_INFO, "event=log_base group=%u first=%llu last=%llu",
+	    h->group_id, (unsigned long long)h->st.first,
+	    (unsigned long long)h->st.last);
+	drop_archived(h);
+}
+
+void
+retain_drop_done(struct host *h, const struct job *j)
+{
+	if (j->error < 0)
+		host_log(h, HOST_ERROR,
+		    "event=forget_failed group=%u error=\"%s\"", h->group_id,
+		    strerror(-j->error));
+	else if (j->last > 0)
+		drop_archived(h);
+}
+
+void
+retain_cut(struct host *h, uint64_t index)
+{
+	if (index <= h->log_from)
+		return;
+	h->log_from = index;
+	/* Look for a base now, because the log may be growing fast. */
+	h->snap->base_check_ns = h->now.mono_ns - RETAIN_CHECK_NS;
+	host_log(h, HOST_INFO, "event=log_cut group=%u first=%llu last=%llu",
+	    h->group_id, (unsigned long long)index + 1,
+	    (unsigned long long)h->st.last);
+	records_put_start(h, RECORD_START);
+}
+
+void
+retain_expect_snapshot(struct host *h, uint64_t index)
+{
+	h->retained.lack =
+	    (struct replica_lack){.records = true, .copy_before = index + 1};
+}
+
+void
+retain_set_snapshot(struct host *h, const struct snap_meta *m)
+{
+	h->log_from = m->index;
+	h->retained.is_damaged = false;
+	save_base(h, m->index, m->term);
+	if (!h->broken)
+		drop_archived(h);
+}
+
+/*
+ * Choose a snapshot to delete, or return true if all are needed.  Prefer a
+ * snapshot that is older than the base, the index after which the log begins.
+ * Otherwise, if there are too many snapshots, choose the one whose two
+ * neighbours are closest together.  The remaining snapshots then stay spread
+ * across the log.
+ */
+bool
+retain_needs_all(const struct host *h, unsigned *i)
+{
+	const struct snapshots *s = h->snap;
+	uint64_t least = UINT64_MAX, between;
+
+	if (s->count > 0 &&
+	    s->held[s->count - 1].file.index + 1 < h->st.first) {
+		*i = s->count - 1;
+		return false;
+	}
+	if (s->count <= SNAP_RETAINED_MAX)
+		return true;
+	for (unsigned k = SNAP_KEEP; k + 1 < s->count; k++) {
+		between = s->held[k - 1].file.index - s->held[k + 1].file.index;
+		if (between < least) {
+			least = between;
+			*i = k;
+		}
+	}
+	return false;
+}
+
+/* ---- reading ----------------------------------------------------------- */
+
+uint64_t
+retain_term_at(const struct host *h, uint64_t index)
+{
+	const struct fsm_term *term;
+	uint32_t low = 0, high;
+
+	if (!retains(h) || index >= h->st.first)
+		return raft_term_at(h->raft, index);
+	high = h->ops->log->terms(h->fsm, &term);
+	while (low < high) {
+		uint32_t mid = low + (high - low) / 2;
+
+		if (term[mid].first <= index)
+			low = mid + 1;
+		else
+			high = mid;
+	}
+	return low > 0 ? term[low - 1].term : 0;
+}
+
+int
+host_log_terms(const struct host *h, struct rebuild_options *o)
+{
+	const struct fsm_term *term;
+	uint32_t terms = retains(h) ? h->ops->log->terms(h->fsm, &term) : 0;
+
+	o->term = calloc((size_t)terms + 1, sizeof(*o->term));
+	if (o->term == NULL)
+		return -ENOMEM;
+	o->terms = terms;
+	for (uint32_t i = 0; i < terms; i++)
+		o->term[i] = (struct rebuild_term){term[i].first, term[i].term};
+	o->last = h->applied;
+	return 0;
+}
+
+void
+retain_set_source(const struct host *h, struct job *j)
+{
+	uint64_t low, high;
+
+	if (!retains(h) || j->from > h->log_from)
+		return;
+	j->stream_log = h->stream_log;
+	j->term = raft_term_at(h->raft, j->from);
+	/* Archived entries are found by index and term, so all entries of one
+	 * job must have the same term. */
+	low = j->from;
+	high = j->to < h->log_from ? j->to : h->log_from;
+	while (low < high) {
+		uint64_t mid = high - (high - low) / 2;
+
+		if (raft_term_at(h->raft, mid) == j->term)
+			low = mid;
+		else
+			high = mid - 1;
+	}
+	j->to = low;
+}

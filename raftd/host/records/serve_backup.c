@@ -1,0 +1,84 @@
+/*
+ * serve_backup.c - the methods with which raftsnap(8) saves a stream group.
+ */
+#include "raftd/host/records/serve_backup.h"
+
+#include "raftctl/lib/base/hex.h"
+#include "raftd/host/records/retain_log.h"
+
+/* The log of any other group contains deleted values, and is for admins. */
+static bool
+refuse_without_streams(struct host *h, struct request *r)
+{
+	if (!retains(h))
+		answer_error(h, r, WIRE_USAGE, "group %u is not a stream group",
+		    h->group_id);
+	return !retains(h);
+}
+
+static void
+put_base(struct mp_buf *b, const struct snap_held *base)
+{
+	char hash[2 * SNAP_ID_LEN + 1];
+
+	(void)hex_encode(base->sum.id, SNAP_ID_LEN, hash);
+	mp_put_kv_u64(b, "bytes", base->sum.file_len);
+	mp_put_kv_str(b, "hash", hash);
+}
+
+static void
+answer_hold(struct host *h, struct request *r, const struct snap_held *base,
+    const struct config_at *c)
+{
+	struct mp_buf *b = answer_begin(h);
+
+	mp_put_map(b, base != NULL ? 6 : 4);
+	mp_put_kv_u64(b, "group", h->group_id);
+	mp_put_kv_u64(b, "base", base != NULL ? base->file.index : 0);
+	mp_put_kv_u64(b, "applied", h->applied);
+	if (base != NULL)
+		put_base(b, base);
+	mp_put_str(b, "config");
+	config_put(b, &c->e);
+	answer_ok(h, r);
+}
+
+void
+serve_backup_hold(struct host *h, struct request *r)
+{
+	const struct config_at *c = group_config_at(h, h->applied);
+	const struct snap_held *base;
+
+	if (refuse_without_streams(h, r))
+		return;
+	core_refresh_status(h);
+	base = h->st.first > 1 ? retain_find_base(h) : NULL;
+	if (h->applied == 0 || c == NULL) {
+		answer_error(h, r, WIRE_NOT_APPLIED,
+		    "this server has not applied any entry yet");
+	} else if (h->st.first > 1 && base == NULL) {
+		answer_error(h, r, WIRE_ABSENT,
+		    "this server has lost the snapshot before entry %llu: use "
+		    "another server",
+		    (unsigned long long)h->st.first);
+	} else {
+		h->snap->backup_until_ns = h->now.mono_ns + BACKUP_HOLD_NS;
+		answer_hold(h, r, base, c);
+	}
+}
+
+void
+serve_backup_read(struct host *h, struct request *r)
+{
+	if (!refuse_without_streams(h, r))
+		serve_log_request(h, r);
+}
+
+void
+serve_backup_put_index(struct host *h, struct mp_buf *b)
+{
+	mp_put_map(b, 3);
+	mp_put_kv_u64(b, "group", h->group_id);
+	mp_put_kv_u64(b, "index", h->applied);
+	mp_put_kv_u64(b, "rev", h->ops->rev(h->fsm));
+}

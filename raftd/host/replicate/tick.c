@@ -1,0 +1,139 @@
+/*
+ * tick.c - entries that the leader writes as time passes, and requests that
+ * wait for a lock.
+ *
+ * A tick entry records the wall clock, or ends expired leases.  The leader
+ * writes a tick as soon as a lease expires.  While leases exist, the leader
+ * also writes a tick at least every DUE_TICK_MS.  A restart of all servers
+ * therefore adds at most DUE_TICK_MS to the remaining time of a lease.
+ *
+ * A tick takes effect only when it is committed, like any other entry.  A
+ * deposed leader that does not know about its successor therefore cannot end a
+ * lease.
+ */
+#include "raftd/host/base/base.h"
+#include "raftd/host/requests/guards.h"
+
+/* delay before retrying a refused proposal */
+#define TICK_RETRY_NS (10u * 1000 * 1000)
+
+#define CLOCK_SLACK_MS 1000 /* precision of the wall time of entries */
+/* minimum interval between entries that record the wall clock */
+#define CLOCK_NOTE_NS 1000000000ull
+
+/*
+ * Record the wall clock in the log if the last recorded clock offset is no
+ * longer correct.  This happens after all servers were down, or if an operator
+ * has set the clock.
+ *
+ * Readers of the log and of snapshots add this offset to a stamp to get the
+ * time of day.  Leases and the age of records do not depend on the offset, so a
+ * wrong clock cannot end a lease or delete a record.
+ */
+void
+tick_note_clock(struct host *h)
+{
+	uint64_t wall = h->now.wall_ms,
+		 noted = replicated_now(h) + h->clock_offset;
+
+	if (h->st.role != RAFT_LEADER || h->broken ||
+	    h->now.mono_ns < h->clock_note_ns ||
+	    h->ops->rules(h->fsm).level < FSM_LEVEL_CLOCK ||
+	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS)
+		return;
+	/* The offset changes only when the entry is applied.  More entries
+	 * meanwhile could arrive faster than a slow cluster commits them. */
+	if (h->clock_note_index > h->applied &&
+	    h->clock_note_term == h->hard.term)
+		return;
+	if (!core_propose_tick(h, wall))
+		return;
+	h->clock_note_ns = h->now.mono_ns + CLOCK_NOTE_NS;
+	h->clock_note_index = h->log_last;
+	h->clock_note_term = h->hard.term;
+}
+
+/*
+ * Set *at to the replicated time at which the next tick is due, and return
+ * true.  Return false if no tick is needed, or if an unapplied entry in the log
+ * will have the same effect as a tick.
+ */
+static bool
+get_next_tick(const struct host *h, uint64_t *at)
+{
+	uint64_t tick = h->stamp + DUE_TICK_MS, due;
+	bool is_pending = h->log_last > h->applied;
+
+	if (h->st.role != RAFT_LEADER)
+		return false;
+	due = h->ops->due(h->fsm);
+	if (due == UINT64_MAX ||
+	    (is_pending && (h->stamp >= due || h->tick_index > h->applied)))
+		return false;
+	*at = due < tick || !h->ops->keeps_time ? due : tick;
+	return true;
+}
+
+void
+tick_turn(struct host *h)
+{
+	uint64_t at;
+
+	if (h->broken || !get_next_tick(h, &at) || replicated_now(h) < at)
+		return;
+	if (core_propose_tick(h, 0))
+		h->tick_index = h->log_last;
+	else
+		h->tick_retry_ns = h->now.mono_ns + TICK_RETRY_NS;
+}
+
+uint64_t
+tick_deadline(const struct host *h)
+{
+	uint64_t now_ns = h->now.mono_ns, at, at_ns;
+
+	if (!get_next_tick(h, &at))
+		return UINT64_MAX;
+	/* Use h->steady_ns, which advances at the same rate as replicated
+	 * time. */
+	if (at <= h->stamp ||
+	    __builtin_mul_overflow(at - h->stamp, MS_NS, &at_ns))
+		at_ns = 0;
+	at_ns += h->stamp_ns;
+	if (at_ns > h->steady_ns)
+		return now_ns + (at_ns - h->steady_ns);
+	return h->tick_retry_ns > now_ns ? h->tick_retry_ns
+					 : now_ns + TICK_RETRY_NS;
+}
+
+/* ---- waiting for locks ------------------------------------------------- */
+
+void
+tick_check_lock(struct host *h, struct request *r)
+{
+	bool over = h->now.mono_ns >= r->until_ns;
+	struct wire_error err = {0};
+	struct mp_buf *reply = answer_begin(h);
+	enum wire_status status;
+
+	if (guards_refuse(h, r))
+		return;
+	status = h->ops->wait(h->fsm, r->params, over, reply, &err);
+	if (status == WIRE_OK)
+		answer_ok(h, r);
+	else if (status != WIRE_ABSENT)
+		answer_failed(h, r, &err);
+}
+
+void
+tick_check_locks(struct host *h)
+{
+	uint64_t waits = h->ops->waits(h->fsm);
+	struct request *r, *tmp;
+
+	if (waits == h->waits)
+		return;
+	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_AWAITING], link, tmp)
+		tick_check_lock(h, r);
+	h->waits = waits;
+}

@@ -1,0 +1,134 @@
+/*
+ * health.c - whether a server can serve requests, and its current problems.
+ */
+#include "raftd/host/report/health.h"
+
+#include <string.h>
+
+#include "raftd/fsm/kv/alarm.h"
+#include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/snapshots/state.h"
+
+/*
+ * Warn if less than DISK_LOW_PERCENT of the disk is free.  The warning ends at
+ * a higher value, so that it does not change with each log segment.
+ */
+#define DISK_LOW_PERCENT 5
+#define DISK_OK_PERCENT 6
+
+void
+host_check_space(struct host *h, uint64_t free_bytes, uint64_t disk_bytes)
+{
+	bool was_low = h->pressure.is_low;
+	unsigned percent = was_low ? DISK_OK_PERCENT : DISK_LOW_PERCENT;
+
+	h->pressure.is_low = free_bytes < disk_bytes / 100 * percent;
+	if (h->pressure.is_low && !was_low)
+		host_log(h, HOST_WARN, "event=disk_low free=%llu size=%llu",
+		    (unsigned long long)free_bytes,
+		    (unsigned long long)disk_bytes);
+}
+
+static const char *
+get_warning(bool is_store_low, bool is_disk_low)
+{
+	if (is_store_low && is_disk_low)
+		return "the store is nearly full, and the disk is nearly full";
+	if (is_disk_low)
+		return "the disk is nearly full: writes will be refused unless "
+		       "you free some space";
+	return is_store_low ? "the store is nearly full: writes will be "
+			      "refused at its limit"
+			    : NULL;
+}
+
+bool
+status_ready(const struct host *h, const struct raft_status *st)
+{
+	if (h->stopping || h->broken)
+		return false;
+	if (st->role == RAFT_LEADER)
+		return st->ready && raft_has_quorum(h->raft);
+	return st->leader != RAFT_NONE && host_is_linked(h, st->leader);
+}
+
+static void
+add_problem(struct host_health *out, bool condition, const char *problem)
+{
+	if (condition && out->problems < HEALTH_PROBLEMS_MAX)
+		out->problem[out->problems++] = problem;
+}
+
+/* Return true if this server lacks many entries, or old records. */
+static bool
+is_behind(const struct host *h, const struct raft_status *st)
+{
+	const uint64_t lag_max = h->opt.in_sync_entries != 0
+				     ? h->opt.in_sync_entries
+				     : IN_SYNC_ENTRIES;
+
+	return st->commit == 0 || st->told > st->last + lag_max ||
+	       h->snap->receive.active || h->retained.lack.records;
+}
+
+static const char *
+describe_damage(const struct host *h)
+{
+	if (!h->retained.is_damaged)
+		return "data on the disk is damaged";
+	return h->retained.lack.records
+		   ? "data on the disk is damaged: old records are missing"
+		   : "data on the disk is damaged: the oldest snapshot is "
+		     "missing";
+}
+
+void
+host_health(const struct host *h, struct host_health *out)
+{
+	enum quota_state quota = store_limit_state(h);
+	const char *disk = pressure_disk_state(h);
+	struct raft_status st;
+	bool leads, waits = hello_is_unbound(h->identity.cluster);
+
+	raft_status(h->raft, &st);
+	memset(out, 0, sizeof(*out));
+	out->warning = get_warning(quota == QUOTA_LOW,
+	    h->pressure.is_low && strcmp(disk, "full") != 0);
+	out->leader = st.leader;
+	out->ready = status_ready(h, &st);
+	out->in_sync = out->ready && st.member && !is_behind(h, &st) &&
+		       strcmp(disk, "ok") == 0 && !st.damaged &&
+		       !h->identity.forgetful;
+	leads = st.role == RAFT_LEADER && out->ready;
+	add_problem(out, h->stopping, "the server is stopping");
+	add_problem(out, h->removed, "the server was removed from its cluster");
+	add_problem(out, waits,
+	    "the server was not added to a cluster yet: use 'raftctl add'");
+	add_problem(
+	    out, st.leader == RAFT_NONE && !waits, "no leader is known");
+	add_problem(out, st.leader != RAFT_NONE && !out->ready && !h->stopping,
+	    st.role == RAFT_LEADER
+		? "the server is the leader, but cannot reach a majority"
+		: "the leader cannot be reached");
+	add_problem(out, strcmp(disk, "full") == 0, "the disk is full");
+	/* Without this check, a leader would seem healthy as long as its own
+	 * disk has space, although it refuses every write. */
+	add_problem(out,
+	    leads && !h->pressure.is_short &&
+		pressure_write_gate(h) != GATE_OPEN,
+	    "writes are refused: the disks of a majority are full");
+	add_problem(out, leads && !members_enough_in_sync(h),
+	    "writes are refused: fewer voters are in sync than --min-insync "
+	    "requires");
+	add_problem(out, quota == QUOTA_FULL,
+	    "writes are refused: the store is full, delete keys to free space");
+	add_problem(out, h->ops == &kv_ops && alarm_is_active(h->fsm),
+	    "writes are refused: a client has activated the alarm NOSPACE, "
+	    "use 'etcdctl alarm disarm'");
+	add_problem(
+	    out, strcmp(disk, "stalled") == 0, "the disk does not respond");
+	add_problem(out, strcmp(disk, "damaged") == 0 || st.damaged,
+	    describe_damage(h));
+	add_problem(out, h->identity.forgetful,
+	    "the server started with an empty or an old data directory");
+}
