@@ -10,8 +10,7 @@
 static bool
 has_guards(const struct fsm_ops *ops, const struct fsm *f)
 {
-	return ops->check_guard != NULL &&
-	       ops->rules(f).level >= FSM_LEVEL_FENCES;
+	return ops->guards != NULL && ops->rules(f).level >= FSM_LEVEL_FENCES;
 }
 
 enum wire_status

@@ -105,6 +105,14 @@ struct fsm_scan {
 	bool is_late;		/* the records were removed during the scan */
 };
 
+struct fsm_need {
+	/* The scan needs the partition's appends, or its pieces and copies. */
+	bool is_appends;
+	struct mp_span topic;
+	uint64_t partition;
+	uint64_t bytes; /* room left in the reply */
+};
+
 /*
  * Functions of a state machine whose records stay in the log.  The host keeps
  * the entries that the state machine still needs, and reads them to answer
@@ -130,11 +138,54 @@ struct fsm_log_ops {
 	enum wire_status (*scan_begin)(const struct fsm *,
 	    struct mp_span method, struct mp_span params, bool over,
 	    struct fsm_scan *, struct wire_error *);
+	/* Advance s->index over entries that have no records for the scan, and
+	 * return which entries the scan needs next. */
+	struct fsm_need (*scan_seek)(const struct fsm *, struct fsm_scan *s,
+	    const struct mp_buf *entries);
 	bool (*scan_take)(const struct fsm *, struct fsm_scan *,
 	    const struct fsm_command *, struct mp_buf *entries);
 	enum wire_status (*scan_end)(const struct fsm *,
 	    const struct fsm_scan *, const struct mp_buf *entries,
 	    struct mp_buf *reply, struct wire_error *);
+};
+
+struct collection; /* defined by the implementation */
+
+/* The segments that need an entry before some index. */
+struct fsm_survey {
+	uint64_t bytes;
+	size_t segments;
+	bool needs_seal; /* one of them can still grow */
+};
+
+/*
+ * Functions that copy the oldest records to the end of the log.  A collection
+ * wants all segments that need an entry before some index.  The host reads the
+ * log once, in order, and passes each entry to take().  None of these functions
+ * changes the state.
+ */
+struct fsm_copy_ops {
+	struct fsm_survey (*survey)(const struct fsm *, uint64_t before);
+	uint64_t (*record_bytes)(const struct fsm *); /* of all records */
+	/* Return the size of all entries except for copies and records. */
+	uint64_t (*dead_bytes)(const struct fsm *);
+	/* Return the size of the pieces of all unfinished compactions. */
+	uint64_t (*run_bytes)(const struct fsm *);
+	/* Return the index of the last copy that this process has applied. */
+	uint64_t (*last_copy)(const struct fsm *);
+	/* Write the command that keeps segments from growing. */
+	void (*put_seal)(struct mp_buf *, uint64_t before);
+	/* Return NULL if out of memory. */
+	struct collection *(*begin)(const struct fsm *, uint64_t before);
+	void (*end)(struct collection *); /* accepts NULL */
+	/* Raise *from to the next wanted entry, and set *to to the last one.
+	 * Return false if no entry is wanted any more. */
+	bool (*range)(struct collection *, uint64_t *from, uint64_t *to);
+	void (*take)(struct collection *, const struct fsm *,
+	    const struct fsm_command *);
+	/* Write the next copy.  Return 1, 0 if none is left, or -errno. */
+	int (*put_copy)(
+	    struct collection *, const struct fsm *, struct mp_buf *);
 };
 
 /*
@@ -164,7 +215,7 @@ struct fsm_traits {
 	enum fsm_writer writer;
 	bool names_auth; /* the request names REGISTRY_AUTH */
 	struct fsm_txn_size txn;
-	uint64_t wait_ms; /* the command waits for work, see fsm_ops.supply */
+	uint64_t wait_ms; /* the command waits for work, see fsm_supply_ops */
 };
 
 /* The work that is available to a command, such as the jobs of its queue. */
@@ -175,15 +226,141 @@ struct fsm_supply {
 	bool is_over;	/* is_empty, and this command does not wait then */
 };
 
-struct fsm_ops {
-	const char *name;
+/*
+ * The recent changes, for long polls: methods of the kind FSM_WATCH, and scans
+ * that wait.
+ */
+struct fsm_history_ops {
 	/*
-	 * If this flag is set, the leader writes the time to the log each
-	 * second while a deadline is pending.  Therefore a restart of all
-	 * servers delays deadlines by no more than a second.
+	 * Pack the changes that match `params` and are newer than revision
+	 * *since.  If *since is UINT64_MAX, begin at the revision in `params`.
+	 * Set *since to the revision up to which changes were scanned.
+	 *
+	 * If no change matches and `now` is set, pack an empty reply.  If no
+	 * change matches and `now` is not set, return WIRE_ABSENT, or
+	 * WIRE_NOT_APPLIED if the scan limit was reached.
 	 */
-	bool keeps_time;
-	const struct fsm_log_ops *log; /* NULL: the log is not needed */
+	enum wire_status (*poll)(const struct fsm *, struct mp_span params,
+	    uint64_t *since, bool now, struct mp_buf *reply,
+	    struct wire_error *err);
+	/* Return the number of the first change after revision `rev`, which
+	 * must be at least floor(). */
+	size_t (*since)(const struct fsm *, uint64_t rev);
+	/* Read change number `i`, or return false after the last change. */
+	bool (*event)(const struct fsm *, size_t i, struct fsm_event *);
+	uint64_t (*floor)(const struct fsm *);
+};
+
+/* Functions for the method `watch`, which sends the history to clients. */
+struct fsm_watch_ops {
+	enum wire_status (*args)(
+	    struct mp_span params, struct fsm_watch *, struct wire_error *err);
+	/* Pack change number `i` of the history. */
+	void (*put_event)(
+	    const struct fsm *, size_t i, bool prev, struct mp_buf *);
+	/*
+	 * Set *rev to the revision after which a watch begins.  This is
+	 * normally want->since.  It can be a later revision if no matching
+	 * change lies between the two revisions.  If the watch could miss
+	 * changes because they are no longer in the history, return false and
+	 * set *rev to the oldest possible revision.
+	 */
+	bool (*resume)(
+	    const struct fsm *, const struct fsm_watch *want, uint64_t *rev);
+	/*
+	 * Return the total weight of all changes so far.  A change is
+	 * guaranteed to stay in the history as long as the total weight of all
+	 * later changes is less than FSM_HISTORY_WEIGHT.  The history is
+	 * trimmed only before an entry is applied, so that the changes of the
+	 * last entry are complete.
+	 */
+	uint64_t (*weight)(const struct fsm *);
+	/* Set how much history to keep for reads and watches: the changes of
+	 * the last ms_max milliseconds, but no more than bytes_max bytes. */
+	void (*keep)(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
+};
+
+/* Functions for methods of the kind FSM_WAIT. */
+struct fsm_wait_ops {
+	/* Answer in the same way as fsm_history_ops.poll. */
+	enum wire_status (*answer)(const struct fsm *, struct mp_span params,
+	    bool now, struct mp_buf *reply, struct wire_error *err);
+	/* Return a counter that grows whenever an answer may have changed. */
+	uint64_t (*changes)(const struct fsm *);
+};
+
+/* A queue of work.  The spans are valid until the next entry is applied. */
+struct fsm_queue {
+	struct mp_span prefix, name;
+	uint64_t waiting, running, delayed, failed;
+	/* replicated time since which the next job waits, or 0 */
+	uint64_t since;
+};
+
+/* Functions for commands that wait for work, see fsm_traits.wait_ms. */
+struct fsm_supply_ops {
+	/*
+	 * Return the work for a command.  Commands with the same first
+	 * parameter share their supply.  If `nothing` is not NULL, pack the
+	 * command's result for "no work" into it.
+	 */
+	struct fsm_supply (*find)(
+	    const struct fsm *, struct mp_span params, struct mp_buf *nothing);
+	/* Return a counter that grows when a supply grows or becomes empty. */
+	uint64_t (*changes)(const struct fsm *);
+	/* Replace a queue by the next one, or return false.  Begin with a
+	 * struct that is filled with zeroes. */
+	bool (*next_queue)(const struct fsm *, struct fsm_queue *);
+};
+
+/* Functions for requests with a guard, see raftctl/lib/wire/guard.h. */
+struct fsm_guard_ops {
+	/* Check a guard against the current state.  Return WIRE_OK also if a
+	 * session has the result of this command. */
+	enum wire_status (*check)(
+	    struct fsm *, const struct fsm_command *, struct wire_error *);
+	/* Return the revision of REGISTRY_AUTH, or 0. */
+	uint64_t (*auth_rev)(const struct fsm *);
+};
+
+#define FSM_PREFETCH_MAX 16
+
+/* Functions of a state machine that stores keys. */
+struct fsm_key_ops {
+	/* Prefetch the keys of at most FSM_PREFETCH_MAX commands that will be
+	 * applied next.  A payload is a method followed by its parameters, and
+	 * may be invalid. */
+	void (*prefetch)(
+	    const struct fsm *, const struct mp_span *payloads, unsigned count);
+	/* Check the size of a transaction against the limit for one of its
+	 * lists.  0 means the default limit. */
+	enum wire_status (*check_txn)(
+	    struct fsm_txn_size, uint32_t list_max, struct wire_error *);
+	/* Return true if a client has activated the alarm NOSPACE. */
+	bool (*has_alarm)(const struct fsm *);
+	/*
+	 * Set a limit on how many records and changes may be scanned for
+	 * queries and watches.  The limit applies to the total of all queries
+	 * and watches, until the next call of allow().  Before the first call
+	 * there is no limit.  A query that reaches the limit returns
+	 * WIRE_NOT_APPLIED, and resumes when the host calls query() again.
+	 */
+	void (*allow)(struct fsm *, uint64_t scans);
+	/* Call `visit` with the name of each key and each lock that belongs to
+	 * a client's lease, until `visit` returns false.  Return the number of
+	 * calls, -ENOENT if the lease has ended, or -EAGAIN if no applied entry
+	 * has issued this lease ID yet. */
+	int (*visit_client_lease)(const struct fsm *, uint64_t lease,
+	    bool (*visit)(void *ctx, struct mp_span name), void *ctx);
+};
+
+/*
+ * A state machine.  plain.h implements these functions for a machine that only
+ * has commands and queries.
+ */
+struct fsm_ops {
+	const char *name; /* in the status */
+	const char *noun; /* in errors, such as "a stream group" */
 	/* Return the row of method i, or NULL after the last method. */
 	const struct fsm_method *(*method)(size_t i);
 	/* Return NULL if out of memory. */
@@ -194,18 +371,6 @@ struct fsm_ops {
 	 * the command, never the state. */
 	enum wire_status (*admit)(
 	    const struct fsm_command *, struct wire_error *);
-	struct fsm_rules (*rules)(const struct fsm *);
-	/*
-	 * Return the size of the store in bytes.  The host compares it with the
-	 * limit for the store, see state_size.h.
-	 */
-	uint64_t (*used)(const struct fsm *);
-	/* Set how much history to keep for reads and watches: the changes of
-	 * the last ms_max milliseconds, but no more than bytes_max bytes. */
-	void (*keep)(struct fsm *, uint64_t bytes_max, uint64_t ms_max);
-	/* Return how many new request IDs can be stored.  Return UINT32_MAX if
-	 * `id` is already stored. */
-	uint32_t (*ids_left)(const struct fsm *, struct mp_span id);
 	/*
 	 * Check a request of any kind when it arrives, and return its traits.
 	 * If the request is valid, report what it touches; the report can be
@@ -224,15 +389,6 @@ struct fsm_ops {
 	 */
 	enum wire_status (*apply)(struct fsm *, const struct fsm_command *,
 	    struct mp_buf *reply, struct wire_error *err);
-	/*
-	 * Check the guard of a request against the current state.  Return
-	 * WIRE_OK also if a session has the result of this command.  auth_rev()
-	 * returns the revision of REGISTRY_AUTH, or 0.  Both functions are NULL
-	 * if the state machine accepts no guards.
-	 */
-	enum wire_status (*check_guard)(
-	    struct fsm *, const struct fsm_command *, struct wire_error *);
-	uint64_t (*auth_rev)(const struct fsm *);
 	/* Apply an entry without a command (no-op or configuration): advance
 	 * the time and process expired deadlines.  Return WIRE_OK or
 	 * WIRE_BUG. */
@@ -242,87 +398,17 @@ struct fsm_ops {
 	enum wire_status (*query)(struct fsm *, struct mp_span method,
 	    struct mp_span params, struct mp_buf *reply,
 	    struct wire_error *err);
+	struct fsm_rules (*rules)(const struct fsm *);
 	/*
-	 * Set a limit on how many records and changes may be scanned for
-	 * queries and watches.  The limit applies to the total of all queries
-	 * and watches, until the next call of allow().  Before the first call
-	 * there is no limit.  A query that reaches the limit returns
-	 * WIRE_NOT_APPLIED, and resumes when the host calls query() again.
-	 * `allow` is NULL if the state machine has no long-running queries.
+	 * Return the size of the store in bytes.  The host compares it with the
+	 * limit for the store, see state_size.h.
 	 */
-	void (*allow)(struct fsm *, uint64_t scans);
-	/*
-	 * Pack the changes that match `params` and are newer than revision
-	 * *since.  If *since is UINT64_MAX, begin at the revision in `params`.
-	 * Set *since to the revision up to which changes were scanned.
-	 *
-	 * If no change matches and `now` is set, pack an empty reply.  If no
-	 * change matches and `now` is not set, return WIRE_ABSENT, or
-	 * WIRE_NOT_APPLIED if the scan limit was reached.
-	 */
-	enum wire_status (*watch)(const struct fsm *, struct mp_span params,
-	    uint64_t *since, bool now, struct mp_buf *reply,
-	    struct wire_error *err);
-	/* wait() answers a method of the kind FSM_WAIT, in the same way as
-	 * watch().  waits() returns a counter that grows whenever the result of
-	 * such a method may have changed. */
-	enum wire_status (*wait)(const struct fsm *, struct mp_span params,
-	    bool now, struct mp_buf *reply, struct wire_error *err);
-	uint64_t (*waits)(const struct fsm *);
-	/*
-	 * Return the work for a command that has fsm_traits.wait_ms.  Commands
-	 * with the same first parameter share their supply.  If `nothing` is
-	 * not NULL, pack the command's result for "no work" into it.
-	 * supply_changes() returns a counter that grows whenever a supply has
-	 * grown or become empty.  Both are NULL if no command waits.
-	 */
-	struct fsm_supply (*supply)(
-	    const struct fsm *, struct mp_span params, struct mp_buf *nothing);
-	uint64_t (*supply_changes)(const struct fsm *);
-	/* Call `visit` with the name of each key and each lock that belongs to
-	 * a client's lease, until `visit` returns false.  Return the number of
-	 * calls, -ENOENT if the lease has ended, or -EAGAIN if no applied entry
-	 * has issued this lease ID yet. */
-	int (*visit_client_lease)(const struct fsm *, uint64_t lease,
-	    bool (*visit)(void *ctx, struct mp_span name), void *ctx);
-	/* Return the replicated time at which the next deadline expires, or
-	 * UINT64_MAX.  The leader must append an entry at that time, because
-	 * only an entry advances the time of the state machine. */
-	uint64_t (*due)(const struct fsm *);
-	/*
-	 * With the next five functions, the host can process the changes for a
-	 * watch one by one.  watch_args() parses `params`.  since() returns the
-	 * number of the first change after revision `rev`.  The revision must
-	 * be at least floor().  event() reads change number `i`, or returns
-	 * false after the last change.  put_event() packs the whole change.
-	 */
-	enum wire_status (*watch_args)(
-	    struct mp_span params, struct fsm_watch *, struct wire_error *err);
-	size_t (*since)(const struct fsm *, uint64_t rev);
-	bool (*event)(const struct fsm *, size_t i, struct fsm_event *);
-	void (*put_event)(
-	    const struct fsm *, size_t i, bool prev, struct mp_buf *);
-	uint64_t (*floor)(const struct fsm *);
-	/*
-	 * Set *rev to the revision after which a watch begins.  This is
-	 * normally want->since.  It can be a later revision if no matching
-	 * change lies between the two revisions.  If the watch could miss
-	 * changes because they are no longer in the history, return false and
-	 * set *rev to the oldest possible revision.
-	 */
-	bool (*resume)(
-	    const struct fsm *, const struct fsm_watch *want, uint64_t *rev);
-	/*
-	 * Return the total weight of all changes so far.  A change is
-	 * guaranteed to stay in the history as long as the total weight of all
-	 * later changes is less than FSM_HISTORY_WEIGHT.  The history is
-	 * trimmed only before an entry is applied, so that the changes of the
-	 * last entry are complete.
-	 */
-	uint64_t (*weight)(const struct fsm *);
+	uint64_t (*used)(const struct fsm *);
+	/* Return how many new request IDs can be stored.  Return UINT32_MAX if
+	 * `id` is already stored. */
+	uint32_t (*ids_left)(const struct fsm *, struct mp_span id);
 	struct fsm_digest (*digest)(const struct fsm *);
-	uint64_t (*rev)(const struct fsm *); /* current revision */
-	uint64_t (*applied)(const struct fsm *);
+	uint64_t (*rev)(const struct fsm *);  /* current revision */
 	uint64_t (*time)(const struct fsm *); /* replicated, ms */
 	/*
 	 * An image is the serialized state at one point in time.  image()
@@ -334,11 +420,33 @@ struct fsm_ops {
 	int (*image)(struct fsm *);
 	int (*image_read)(struct fsm *, struct mp_buf *, size_t want);
 	void (*image_end)(struct fsm *);
-	/* Write or read the whole image in one call.  Return 0 or -errno. */
-	int (*save)(struct fsm *, int (*write)(void *ctx, const void *, size_t),
-	    void *ctx);
+	/* Read a whole image into an empty machine.  Return 0 or -errno. */
 	int (*load)(
 	    struct fsm *, int (*read)(void *ctx, void *, size_t), void *ctx);
+
+	/* The remaining members are optional, and can be NULL. */
+	/* For tools: return the last index, and write a whole image. */
+	uint64_t (*applied)(const struct fsm *);
+	int (*save)(struct fsm *, int (*write)(void *ctx, const void *, size_t),
+	    void *ctx);
+	/* Return the replicated time at which the next deadline expires, or
+	 * UINT64_MAX.  The leader must append an entry at that time, because
+	 * only an entry advances the time of the state machine. */
+	uint64_t (*due)(const struct fsm *);
+	/*
+	 * If this flag is set, the leader writes the time to the log each
+	 * second while a deadline is pending.  Therefore a restart of all
+	 * servers delays deadlines by no more than a second.
+	 */
+	bool keeps_time;
+	const struct fsm_history_ops *history;
+	const struct fsm_watch_ops *watch; /* needs `history` */
+	const struct fsm_wait_ops *waits;
+	const struct fsm_supply_ops *supply;
+	const struct fsm_guard_ops *guards;
+	const struct fsm_key_ops *keys;
+	const struct fsm_log_ops *log; /* needs `history` and `copy` */
+	const struct fsm_copy_ops *copy;
 };
 
 /*

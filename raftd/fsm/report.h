@@ -38,6 +38,8 @@ struct fsm_touch {
 	struct mp_span from, to; /* FSM_RANGE; p is NULL if there is no bound */
 	struct mp_span value;	 /* FSM_STORES; the longest of several values */
 	uint64_t lease;
+	/* FSM_TOPIC: length of the keys that the request creates, or 0 */
+	size_t key_len;
 	/* The request only gets, puts or deletes keys by name.  The positions
 	 * of a topic's readers can be used only in this way. */
 	bool is_simple;

@@ -142,6 +142,43 @@ bool session_end(struct sessions *, struct session *,
     const struct session_args *, uint64_t fingerprint, enum wire_status,
     const struct wire_error *);
 
+/* The result of a write, apart from its status. */
+struct session_result {
+	struct mp_buf *reply;
+	struct wire_error err;
+	bool is_cut;	  /* the reply is incomplete */
+	bool is_unstored; /* the write was refused, and a retry may succeed */
+};
+typedef enum wire_status session_apply_fn(void *ctx, struct session_result *);
+
+/*
+ * Call `apply` and store its outcome, unless the session already has an outcome
+ * for this write or refuses it.  Return the result as fsm_ops.apply does.  The
+ * function is inline, so that the call of `apply` is direct.
+ */
+static inline enum wire_status
+sessions_apply(struct sessions *t, uint64_t now, const struct session_args *a,
+    uint64_t fingerprint, session_apply_fn *apply, void *ctx,
+    struct mp_buf *reply, struct wire_error *err)
+{
+	struct session_result r = {.reply = &t->reply};
+	enum wire_status st = WIRE_OK;
+	struct session *s;
+
+	if (!session_begin(t, now, a, fingerprint, &s, reply, err, &st))
+		return st;
+	st = apply(ctx, &r);
+	t->is_cut = r.is_cut;
+	if (st == WIRE_BUG ||
+	    (!r.is_unstored && !session_end(t, s, a, fingerprint, st, &r.err)))
+		return kvargs_no_memory(err);
+	if (st != WIRE_OK && err != NULL)
+		*err = r.err;
+	if (st == WIRE_OK && reply != NULL)
+		mp_put_raw(reply, t->reply.data, t->reply.len);
+	return st;
+}
+
 /* Return true if the table has the outcome of this write. */
 bool sessions_have_outcome(
     const struct sessions *, struct mp_span id, uint64_t seq);
@@ -168,8 +205,12 @@ void sessions_image_end(struct sessions *);
 /* Called by session.c before a session changes or is removed. */
 void sessions_image_copy(struct sessions *, const struct session *);
 
+/* session_pack.c: append all sessions, or add those of the next values. */
+void sessions_pack(const struct sessions *, struct mp_buf *);
+int sessions_unpack(struct sessions *, struct mp_cur *); /* 0 or -EBADMSG */
+
 /*
- * For kvload.c: add a session, or an outcome of a session.  Return NULL if out
+ * For loading: add a session, or an outcome of a session.  Return NULL if out
  * of memory or if the ID or `seq` already exists.
  */
 struct session *session_add(struct sessions *, enum session_kind,

@@ -11,12 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/stream/stream.h"
-#include "raftd/host/disk/repair_online.h"
+#include "raftd/host/boot.h"
+#include "raftd/host/dispatch/dispatch.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/watchers.h"
+#include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 #include "raftwal/repair/recover.h"
 #define XXH_INLINE_ALL
@@ -88,7 +92,7 @@ static int
 replay_entry(struct replay *rp, struct host *h, const struct record *r)
 {
 	size_t size = record_size(r->len), offset;
-	struct blob *b = arena_reserve(&rp->host->arena, size, &offset);
+	struct blob *b = arena_reserve(&rp->host->log.arena, size, &offset);
 	struct config_entry e;
 
 	if (b == NULL)
@@ -108,17 +112,17 @@ replay_entry(struct replay *rp, struct host *h, const struct record *r)
 	if (recent_append(&h->recent, r->index, b, offset, size) < 0 ||
 	    add_run(rp, r->index, r->term) < 0)
 		return -ENOMEM;
-	h->log_last = r->index;
-	h->log_last_term = r->term;
+	h->log.last = r->index;
+	h->log.last_term = r->term;
 	replicated_set_stamp(h, r->stamp);
 	/* This entry replaces all known configurations at its index or higher.
 	 * The configuration of the snapshot can be one of them. */
-	while (h->config_count > 0 &&
-	       h->config[h->config_count - 1].index >= r->index)
-		h->config_count--;
-	if (h->config_count == 0) {
-		h->config[0] = (struct config_at){0};
-		h->config_count = 1;
+	while (h->group.config_count > 0 &&
+	       h->group.config[h->group.config_count - 1].index >= r->index)
+		h->group.config_count--;
+	if (h->group.config_count == 0) {
+		h->group.config[0] = (struct config_at){0};
+		h->group.config_count = 1;
 	}
 	rp->entries++;
 	if (r->kind != RECORD_CONFIG)
@@ -445,24 +449,25 @@ static int
 init_group(struct host *h)
 {
 	h->group_id = h->opt.group;
-	h->ops = h->opt.streams ? &stream_ops : &kv_ops;
-	if (retains(h) && (h->scans = scans_new()) == NULL)
+	h->ops = h->env.choose_machine(&h->identity);
+	if (retains(h) && (h->records.scans = scans_new()) == NULL)
 		return -ENOMEM;
 	if (retains(h) &&
-	    (h->index_writer = index_writer_new(h->group_id)) == NULL)
+	    (h->log.index_writer = index_writer_new(h->group_id)) == NULL)
 		return -ENOMEM;
-	h->watchers = watchers_new();
-	h->polls = polls_new();
+	h->requests.watchers = watchers_new();
+	h->requests.polls = polls_new();
 	h->snap = calloc(1, sizeof(*h->snap));
-	if (h->snap == NULL || h->watchers == NULL || h->polls == NULL)
+	if (h->snap == NULL || h->requests.watchers == NULL ||
+	    h->requests.polls == NULL)
 		return -ENOMEM;
 	/* Use an empty configuration until the log contains one.  A server that
 	 * joins a cluster has no configuration at first. */
-	h->config_count = 1;
-	STAILQ_INIT(&h->held);
-	TAILQ_INIT(&h->released);
+	h->group.config_count = 1;
+	STAILQ_INIT(&h->replicate.held);
+	TAILQ_INIT(&h->requests.released);
 	for (int i = 0; i < REQUEST_STATE_COUNT; i++)
-		TAILQ_INIT(&h->queue[i]);
+		TAILQ_INIT(&h->requests.queue[i]);
 	h->fsm = host_new_fsm(h);
 	if (h->fsm == NULL)
 		return -ENOMEM;
@@ -478,10 +483,11 @@ open_archive(struct host *h)
 	if (h->opt.archive_bytes == 0)
 		return;
 	error = archive_open(
-	    &h->archive, h->disk, h->group_id, h->opt.archive_bytes);
-	h->archives = error == 0;
-	h->keeper = (struct wal_keeper){
-	    .ctx = &h->archive, .take = archive_take, .yield = archive_yield};
+	    &h->log.archive, h->disk, h->group_id, h->opt.archive_bytes);
+	h->log.archives = error == 0;
+	h->log.keeper = (struct wal_keeper){.ctx = &h->log.archive,
+	    .take = archive_take,
+	    .yield = archive_yield};
 	if (error < 0)
 		host_log(h, HOST_ERROR, "event=archive_failed error=\"%s\"",
 		    strerror(-error));
@@ -508,10 +514,10 @@ open_log(struct host *h, struct replay *rp, bool fresh,
 		err = retain_open(h, et);
 		if (err < 0)
 			return err;
-		o.keeper = &h->keeper;
+		o.keeper = &h->log.keeper;
 	} else {
 		open_archive(h);
-		o.keeper = h->archives ? &h->keeper : NULL;
+		o.keeper = h->log.archives ? &h->log.keeper : NULL;
 	}
 	err = wal_open(h->disk, &o, replay_cb, rp, &h->wal, report, et);
 	if (err < 0)
@@ -570,11 +576,11 @@ start_core(struct host *h, const struct replay *rp, struct errtext *et)
 		    (unsigned long long)wg[i].last,
 		    (unsigned long long)wg[i].last_known);
 	}
-	for (unsigned i = 0; i < h->config_count; i++) {
-		if (h->config[i].e.config.count == 0)
+	for (unsigned i = 0; i < h->group.config_count; i++) {
+		if (h->group.config[i].e.config.count == 0)
 			continue;
-		config[boot.config_count] = h->config[i].e.config;
-		config_index[boot.config_count++] = h->config[i].index;
+		config[boot.config_count] = h->group.config[i].e.config;
+		config_index[boot.config_count++] = h->group.config[i].index;
 	}
 	if (retains(h))
 		err = retain_init_core(h, reset, &boot, &runs, et);
@@ -609,7 +615,7 @@ update_promise(struct host *h)
 	uint64_t before = h->identity.promise_ns;
 
 	if (before > get_promise_ns(h))
-		h->promise_until = h->now.mono_ns + before;
+		h->turn.promise_until = h->now.mono_ns + before;
 	else
 		h->identity.promise_ns = get_promise_ns(h);
 	return before;
@@ -620,7 +626,7 @@ boot_end_promise(struct host *h)
 {
 	struct identity id = h->identity;
 
-	h->promise_until = 0;
+	h->turn.promise_until = 0;
 	id.promise_ns = get_promise_ns(h);
 	host_save_identity(h, &id);
 }
@@ -657,8 +663,6 @@ boot_open(struct host *h, struct errtext *et)
 		return err;
 	if (fresh)
 		h->identity.streams = h->opt.streams;
-	else
-		h->opt.streams = h->identity.streams;
 	err = check_identity(h, fresh, et);
 	if (err == 0)
 		err = init_group(h);
@@ -667,18 +671,19 @@ boot_open(struct host *h, struct errtext *et)
 	if (err == 0 && !fresh)
 		err = snapshot_boot_load(h, et);
 	if (err == 0) {
-		rp.snapshot = h->config[0];
-		h->applied_at_boot = h->applied;
+		rp.snapshot = h->group.config[0];
+		h->state.applied_at_boot = h->applied;
 		err = open_log(h, &rp, fresh, &report, et);
 	}
 	if (err == 0 && fresh)
 		err = init_directory(h, &rp, et);
-	if (err == 0 && h->config_count == 1 &&
-	    h->config[0].e.config.count == 0 && rp.has_start)
-		h->config[0] = rp.start_config;
+	if (err == 0 && h->group.config_count == 1 &&
+	    h->group.config[0].e.config.count == 0 && rp.has_start)
+		h->group.config[0] = rp.start_config;
 	if (err == 0 && !fresh && report.records == 0)
 		err = !h->identity.has_own_entries &&
-			      (h->identity.boot > 0 || h->applied_at_boot == 0)
+			      (h->identity.boot > 0 ||
+				  h->state.applied_at_boot == 0)
 			  ? errtext(et, -EBADMSG, "the log is missing")
 			  : write_empty_state(h, &rp);
 	h->identity.has_own_entries = false;
@@ -700,7 +705,7 @@ boot_open(struct host *h, struct errtext *et)
 		err = start_core(h, &rp, et);
 	if (err == 0 && retains(h)) {
 		retain_check(h);
-		h->repair.suspects_archive = retain_lacks_segments(h);
+		h->records.damage.suspects_archive = retain_lacks_segments(h);
 	}
 	if (err == 0 && report.damaged + (retains(h) ? report.repaired : 0) > 0)
 		repair_plan(h);
@@ -723,18 +728,18 @@ boot_free(struct host *h)
 {
 	struct held_message *m;
 
-	while ((m = STAILQ_FIRST(&h->held)) != NULL) {
-		STAILQ_REMOVE_HEAD(&h->held, link);
+	while ((m = STAILQ_FIRST(&h->replicate.held)) != NULL) {
+		STAILQ_REMOVE_HEAD(&h->replicate.held, link);
 		free(m);
 	}
 	send_release(h);
-	watchers_free(h->watchers);
-	polls_free(h->polls);
-	scans_free(h->scans);
+	watchers_free(h->requests.watchers);
+	polls_free(h->requests.polls);
+	scans_free(h->records.scans);
 	if (h->fsm != NULL)
 		h->ops->free(h->fsm);
 	recent_release(&h->recent);
-	free(h->runs);
+	free(h->replicate.runs);
 	free(h->raft);
 	if (h->snap != NULL)
 		mp_buf_release(&h->snap->config);

@@ -13,7 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/boot.h"
+#include "raftd/host/group/group.h"
 
 static int
 check_record(const struct record *r, void *ctx)
@@ -102,7 +103,7 @@ host_first_list_differs(const struct host *h, char text[HOST_DIFFERENCE_MAX])
 	int at;
 
 	/* In a restored directory, entry 1 is part of a snapshot with data. */
-	if (h->log_last != 1 || h->applied_at_boot != 0 ||
+	if (h->log.last != 1 || h->state.applied_at_boot != 0 ||
 	    h->opt.bootstrap_count == 0 || first->config.count == 0)
 		return false;
 	for (unsigned i = 0; i < h->opt.bootstrap_count; i++) {

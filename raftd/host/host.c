@@ -10,19 +10,32 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/guard.h"
+#include "raftd/host/boot.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/repair_online.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftd/host/records/replica_report.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/request_trace.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
+#define SWEEP_NS (50u * 1000 * 1000) /* time between checks of timeouts */
+/*
+ * If there is no other record to write, the commit index is written on its own
+ * after this delay.
+ */
+#define COMMIT_IDLE_NS 1000000000ull
 #define INBOX_MAX 65536 /* messages per turn; links have limits, too */
 /*
  * Delay before an unused replica exits.  A leader that cannot add the replica
@@ -37,17 +50,19 @@ inbox_add(struct host *h)
 {
 	struct peer_event *in;
 
-	if (h->inbox_count == h->inbox_cap) {
-		size_t cap = h->inbox_cap != 0 ? h->inbox_cap * 2 : 64;
+	if (h->turn.inbox_count == h->turn.inbox_cap) {
+		size_t cap =
+		    h->turn.inbox_cap != 0 ? h->turn.inbox_cap * 2 : 64;
 
-		in = cap <= INBOX_MAX ? realloc(h->inbox, cap * sizeof(*in))
-				      : NULL;
+		in = cap <= INBOX_MAX
+			 ? realloc(h->turn.inbox, cap * sizeof(*in))
+			 : NULL;
 		if (in == NULL)
 			return NULL;
-		h->inbox = in;
-		h->inbox_cap = cap;
+		h->turn.inbox = in;
+		h->turn.inbox_cap = cap;
 	}
-	return &h->inbox[h->inbox_count++];
+	return &h->turn.inbox[h->turn.inbox_count++];
 }
 
 /*
@@ -113,7 +128,7 @@ host_peer_gone(struct host *h, uint64_t peer, struct host_time now)
 	if (p == NULL || !p->linked_in)
 		return;
 	p->linked_in = false;
-	h->links_stale = true;
+	h->group.links_stale = true;
 	queue_event(h, RAFT_EV_PEER_DOWN, peer);
 }
 
@@ -192,8 +207,8 @@ handle_forward(struct host *h, uint64_t peer, const struct frame *f)
 	if (forward_read(f, &fw) < 0 || fw.group != h->group_id)
 		return -EPROTO;
 	if (!h->removed)
-		h->forwards_until = h->now.mono_ns + h->opt.election_ns;
-	r = request_new(&h->pool);
+		h->turn.forwards_until = h->now.mono_ns + h->opt.election_ns;
+	r = request_new(&h->requests.pool);
 	if (r == NULL) {
 		struct answer a = {.group = fw.group,
 		    .nonce = fw.nonce,
@@ -269,8 +284,8 @@ host_peer_message(struct host *h, uint64_t peer, const struct frame *f)
 	 */
 	len = f->call.len;
 	b = arena_reserve(
-	    mp_span_eq(f->method, "append") ? &h->arena : &h->scratch, len,
-	    &offset);
+	    mp_span_eq(f->method, "append") ? &h->log.arena : &h->log.scratch,
+	    len, &offset);
 	if (b == NULL)
 		return -EPROTO;
 	memcpy(b->data + offset, f->call.p, len);
@@ -299,7 +314,7 @@ accept_request(struct host *h, uint64_t client, const struct frame *f,
 		dispatch_cancel(h, client, f->params);
 		return;
 	}
-	r = request_new(&h->pool);
+	r = request_new(&h->requests.pool);
 	if (r == NULL) {
 		full = (struct request){0};
 		r = &full;
@@ -339,7 +354,7 @@ host_client_traced(struct host *h, uint64_t client, const struct frame *f,
 void
 host_client_gone(struct host *h, uint64_t client)
 {
-	struct request_queue *q = &h->queue[REQUEST_WAITING];
+	struct request_queue *q = &h->requests.queue[REQUEST_WAITING];
 	struct request *r, *tmp;
 
 	watchers_client_gone(h, client);
@@ -351,7 +366,7 @@ host_client_gone(struct host *h, uint64_t client)
 		r->is_notify = true;
 		answer_error(h, r, WIRE_NOT_APPLIED, "client gone");
 	}
-	while ((r = polls_find_by_client(h->polls, client)) != NULL) {
+	while ((r = polls_find_by_client(h->requests.polls, client)) != NULL) {
 		r->is_notify = true;
 		answer_error(h, r, WIRE_NOT_APPLIED, "client gone");
 	}
@@ -372,7 +387,7 @@ host_review_reads(struct host *h, host_review_cb *allows, void *ctx)
 
 	watchers_review(h, allows, ctx);
 	for (int s = REQUEST_FREE + 1; s < REQUEST_STATE_COUNT; s++)
-		TAILQ_FOREACH_SAFE (r, &h->queue[s], link, tmp)
+		TAILQ_FOREACH_SAFE (r, &h->requests.queue[s], link, tmp)
 			if (is_open_read(r) &&
 			    !allows(r->client, r->method, r->params, ctx))
 				answer_error(h, r, WIRE_DENIED,
@@ -387,10 +402,12 @@ host_pause(const struct host *h)
 
 	/* Do not count long polls, because they wait for writes.  If the server
 	 * stopped reading from clients, these writes could not arrive. */
-	if (h->pool.open - host_count_polls(h) >= HOST_REQUESTS_MAX / 4 * 3 ||
-	    h->request_bytes >= HOST_REQUEST_BYTES_MAX)
+	if (h->requests.pool.open - host_count_polls(h) >=
+		HOST_REQUESTS_MAX / 4 * 3 ||
+	    h->requests.request_bytes >= HOST_REQUEST_BYTES_MAX)
 		bits |= PAUSE_REQUESTS;
-	if (h->jobs_out >= JOB_JOBS_MAX || h->bytes_out >= JOB_BYTES_MAX)
+	if (h->log.jobs_out >= JOB_JOBS_MAX ||
+	    h->log.bytes_out >= JOB_BYTES_MAX)
 		bits |= PAUSE_STORE;
 	return bits;
 }
@@ -403,7 +420,7 @@ host_is_overloaded(const struct host *h)
 	const struct request *r;
 
 	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++) {
-		r = TAILQ_FIRST(&h->queue[waits[i]]);
+		r = TAILQ_FIRST(&h->requests.queue[waits[i]]);
 		/* The leader may have parked a command that waits for work. */
 		while (r != NULL && r->wait_ms > 0)
 			r = TAILQ_NEXT(r, link);
@@ -419,7 +436,7 @@ host_is_overloaded(const struct host *h)
 void
 host_stored(struct host *h, struct job *j)
 {
-	STAILQ_INSERT_TAIL(&h->stored, j, link);
+	STAILQ_INSERT_TAIL(&h->log.stored, j, link);
 }
 
 static void
@@ -437,9 +454,7 @@ release_pieces(struct job *j)
 static void
 handle_client_read(struct host *h, struct job *j)
 {
-	const struct request *r = request_by_id(&h->pool, j->request);
-
-	if (h->scans != NULL && (r == NULL || r->own == NULL))
+	if (scans_is_read(h, j))
 		scans_read_done(h, j);
 	else
 		serve_log_done(h, j);
@@ -450,11 +465,11 @@ handle_done_jobs(struct host *h)
 {
 	struct job *j;
 
-	while ((j = STAILQ_FIRST(&h->stored)) != NULL) {
-		STAILQ_REMOVE_HEAD(&h->stored, link);
-		assert(h->jobs_out > 0 && h->bytes_out >= j->bytes);
-		h->jobs_out--;
-		h->bytes_out -= j->bytes;
+	while ((j = STAILQ_FIRST(&h->log.stored)) != NULL) {
+		STAILQ_REMOVE_HEAD(&h->log.stored, link);
+		assert(h->log.jobs_out > 0 && h->log.bytes_out >= j->bytes);
+		h->log.jobs_out--;
+		h->log.bytes_out -= j->bytes;
 		if (j->kind == JOB_WRITE && j->into != NULL)
 			scans_store_index(h, j);
 		if (j->kind == JOB_WRITE && pressure_write_done(h, j))
@@ -473,8 +488,8 @@ handle_done_jobs(struct host *h)
 				    "event=compact_failed error=\"%s\"",
 				    strerror(-j->error));
 			else if (j->last > 0)
-				h->snap->compact.wanted = true;
-			h->snap->compact.left = j->to;
+				h->log.compact.wanted = true;
+			h->log.compact.left = j->to;
 			repair_compact_done(h, j->from);
 		} else if (j->kind == JOB_ROLL) {
 			repair_roll_done(h, j);
@@ -490,9 +505,10 @@ handle_done_jobs(struct host *h)
 		} else if (j->error != 0) {
 			host_fail_log(h, j->error);
 		} else {
-			h->stored_seq = j->seq;
+			h->log.stored_seq = j->seq;
 			if (j->sync_ns != 0) {
-				h->sync[h->sync_count++ % FSYNC_SAMPLES] =
+				h->log
+				    .sync[h->log.sync_count++ % FSYNC_SAMPLES] =
 				    (struct sync_sample){
 					h->now.mono_ns, j->sync_ns};
 				histogram_add(&h->counters.fsync, j->sync_ns);
@@ -500,7 +516,7 @@ handle_done_jobs(struct host *h)
 			core_write_done(h, j);
 		}
 		release_pieces(j);
-		STAILQ_INSERT_HEAD(&h->idle, j, link);
+		STAILQ_INSERT_HEAD(&h->log.idle, j, link);
 	}
 }
 
@@ -546,20 +562,20 @@ handle_chunk(struct host *h, const struct peer_event *in, const struct frame *f)
 	m.u.snapshot.log_term = c.log_term;
 	core_handle_event(h, &ev);
 	snapshot_receive_chunk(
-	    h, &c, in->peer, in->blob, h->out->snapshot_wanted);
+	    h, &c, in->peer, in->blob, h->replicate.out->snapshot_wanted);
 	return 0;
 }
 
 /*
  * Record that a follower has entries on disk.  `times` is the last part of the
- * message in h->msg, and says how long the follower needed to write them.
+ * message in h->replicate.msg, and says how long the follower needed to write them.
  */
 static void
 record_stored(struct host *h, struct mp_span times)
 {
 	struct message_times t = message_read_times(times);
-	const struct stored_at at = {.server = h->msg->from,
-	    .match = h->msg->u.append_reply.match,
+	const struct stored_at at = {.server = h->replicate.msg->from,
+	    .match = h->replicate.msg->u.append_reply.match,
 	    .at_ns = h->now.mono_ns,
 	    .took_ns = t.took_ns,
 	    .sync_ns = t.sync_ns};
@@ -579,18 +595,21 @@ handle_frame(struct host *h, const struct peer_event *in, const struct frame *f)
 	if (mp_span_eq(f->method, "snapshot") ||
 	    mp_span_eq(f->method, "snapshot.ack"))
 		return handle_chunk(h, in, f);
-	if (message_read(f, in->peer, h->opt.id, &group, h->msg, &records) < 0)
+	if (message_read(
+		f, in->peer, h->opt.id, &group, h->replicate.msg, &records) < 0)
 		return -EPROTO;
 	if (group != h->group_id)
 		return 0;
-	if ((h->msg->type == RAFT_APPEND || h->msg->type == RAFT_HEARTBEAT) &&
+	if ((h->replicate.msg->type == RAFT_APPEND ||
+		h->replicate.msg->type == RAFT_HEARTBEAT) &&
 	    !data_loss_check_leader(h))
 		return 0;
-	if (h->msg->type == RAFT_APPEND_REPLY && h->msg->u.append_reply.ok)
+	if (h->replicate.msg->type == RAFT_APPEND_REPLY &&
+	    h->replicate.msg->u.append_reply.ok)
 		record_stored(h, records);
-	h->message_from = in->peer;
-	core_receive(h, h->msg, in->blob, records.p);
-	h->message_from = 0;
+	h->replicate.message_from = in->peer;
+	core_receive(h, h->replicate.msg, in->blob, records.p);
+	h->replicate.message_from = 0;
 	return 0;
 }
 
@@ -612,8 +631,8 @@ handle_message(struct host *h, const struct peer_event *in)
 static void
 handle_inbox(struct host *h)
 {
-	for (size_t i = 0; i < h->inbox_count; i++) {
-		struct peer_event *in = &h->inbox[i];
+	for (size_t i = 0; i < h->turn.inbox_count; i++) {
+		struct peer_event *in = &h->turn.inbox[i];
 
 		if (in->blob == NULL)
 			handle_link_event(h, in);
@@ -621,7 +640,7 @@ handle_inbox(struct host *h)
 			handle_message(h, in);
 		blob_unref(in->blob);
 	}
-	h->inbox_count = 0;
+	h->turn.inbox_count = 0;
 }
 
 static void
@@ -640,14 +659,14 @@ send_tick(struct host *h)
 static bool
 is_commit_due(struct host *h)
 {
-	if (h->commit <= h->commit_logged || h->pressure.is_short ||
+	if (h->commit <= h->log.commit_logged || h->log.space.is_short ||
 	    h->broken) {
-		h->commit_ns = 0;
+		h->log.commit_ns = 0;
 		return false;
 	}
-	if (h->commit_ns == 0)
-		h->commit_ns = h->now.mono_ns + COMMIT_IDLE_NS;
-	return h->now.mono_ns >= h->commit_ns;
+	if (h->log.commit_ns == 0)
+		h->log.commit_ns = h->now.mono_ns + COMMIT_IDLE_NS;
+	return h->now.mono_ns >= h->log.commit_ns;
 }
 
 static uint64_t
@@ -664,7 +683,21 @@ min_u64(uint64_t a, uint64_t b)
 static bool
 expects_forwards(const struct host *h)
 {
-	return h->removed && h->now.mono_ns < h->forwards_until;
+	return h->removed && h->now.mono_ns < h->turn.forwards_until;
+}
+
+/* Propose copies of old records.  Return true if there is more to do. */
+static bool
+copy_records(struct host *h)
+{
+	const bool more = copy_turn(h);
+	const struct mp_buf *call;
+
+	while (copy_has_calls(h) &&
+	       (call = copy_next_call(h, members_enough_in_sync(h))) != NULL &&
+	       core_propose_own(h, call))
+		copy_proposed(h);
+	return more;
 }
 
 uint64_t
@@ -677,8 +710,8 @@ host_turn(struct host *h, struct host_time now)
 	assert(now.mono_ns >= h->now.mono_ns);
 	replicated_time_advance(h, now.mono_ns);
 	h->now = now;
-	h->done_ns = now.mono_ns;
-	h->input_ns = 0;
+	h->requests.done_ns = now.mono_ns;
+	h->dispatch.input_ns = 0;
 	/* If the process was paused, the inbox may hold messages from before
 	 * the pause.  They do not prove that other servers still follow this
 	 * leader.  Step the core first, so that a leader without recent
@@ -686,18 +719,18 @@ host_turn(struct host *h, struct host_time now)
 	if (slept && h->st.role == RAFT_LEADER)
 		send_tick(h);
 	data_loss_turn(h);
-	if (h->promise_until != 0 && now.mono_ns >= h->promise_until)
+	if (h->turn.promise_until != 0 && now.mono_ns >= h->turn.promise_until)
 		boot_end_promise(h);
 	handle_done_jobs(h);
 	handle_inbox(h);
-	if (now.mono_ns >= h->deadline_ns)
+	if (now.mono_ns >= h->replicate.deadline_ns)
 		send_tick(h);
 	core_refresh_status(h);
 	pressure_turn(h);
 	members_turn(h);
 	level_start_restored(h);
 	tick_note_clock(h);
-	copies = retains(h) && copy_turn(h);
+	copies = copy_records(h);
 	dispatch_turn(h);
 	core_request_current_rev(h);
 	tick_turn(h);
@@ -706,39 +739,39 @@ host_turn(struct host *h, struct host_time now)
 	/* Submit the write before sending messages, so that the disk can work
 	 * in parallel.  The write contains the commit index, so that a replay
 	 * does not depend on other servers. */
-	if (h->next_write != NULL || is_commit_due(h))
+	if (h->log.next_write != NULL || is_commit_due(h))
 		records_put_commit(h);
-	if (h->next_write != NULL && host_can_submit(h))
+	if (h->log.next_write != NULL && host_can_submit(h))
 		host_submit_write(h);
 	send_entries(h);
 	more = apply_committed(h);
 	if (more < 0)
 		host_fail(h, 70, "the state machine cannot apply an entry");
 	repair_turn(h);
-	for (unsigned i = 0; i < h->needs_snapshot_count; i++)
-		snapshot_send_start(h, h->needs_snapshot[i]);
-	h->needs_snapshot_count = 0;
+	for (unsigned i = 0; i < h->replicate.needs_snapshot_count; i++)
+		snapshot_send_start(h, h->replicate.needs_snapshot[i]);
+	h->replicate.needs_snapshot_count = 0;
 	snapshot_turn(h);
 	if (apply_reads(h))
 		more = 1;
-	if (apply_polls(h, now.mono_ns >= h->sweep_ns))
+	if (apply_polls(h, now.mono_ns >= h->turn.sweep_ns))
 		more = 1;
 	fetch_ns = fetch_turn(h);
-	if (h->scans != NULL && scans_turn(h))
+	if (scans_turn(h))
 		more = 1;
 	tick_check_locks(h);
 	if (parked_is_due(h))
 		more = 1;
-	if (now.mono_ns >= h->sweep_ns) {
+	if (now.mono_ns >= h->turn.sweep_ns) {
 		dispatch_check_timeouts(h);
 		explain_copy_counters(h);
-		h->sweep_ns = now.mono_ns + SWEEP_NS;
+		h->turn.sweep_ns = now.mono_ns + SWEEP_NS;
 	}
-	next = min_u64(h->deadline_ns, h->notice.due_ns);
-	if (h->is_gathering)
-		next = min_u64(next, gather_deadline(&h->gather));
-	if (h->commit_ns != 0)
-		next = min_u64(next, h->commit_ns);
+	next = min_u64(h->replicate.deadline_ns, h->replicate.notice.due_ns);
+	if (h->dispatch.is_gathering)
+		next = min_u64(next, gather_deadline(&h->dispatch.gather));
+	if (h->log.commit_ns != 0)
+		next = min_u64(next, h->log.commit_ns);
 	next = min_u64(next, snapshot_deadline(h));
 	next = min_u64(next, tick_deadline(h));
 	next = min_u64(next, repair_deadline(h));
@@ -746,18 +779,19 @@ host_turn(struct host *h, struct host_time now)
 	next = min_u64(next, fetch_ns);
 	next = min_u64(next, scans_deadline(h));
 	next = min_u64(next, watchers_turn(h));
-	if (h->pool.open > 0)
-		next = min_u64(next, h->sweep_ns);
+	if (h->requests.pool.open > 0)
+		next = min_u64(next, h->turn.sweep_ns);
 	if (expects_forwards(h))
-		next = min_u64(next, h->forwards_until);
+		next = min_u64(next, h->turn.forwards_until);
 	return more > 0 || copies || host_busy(h) ? now.mono_ns : next;
 }
 
 bool
 host_busy(const struct host *h)
 {
-	return h->inbox_count > 0 || !STAILQ_EMPTY(&h->stored) ||
-	       (h->next_write != NULL && host_can_submit(h)) || h->snap->done;
+	return h->turn.inbox_count > 0 || !STAILQ_EMPTY(&h->log.stored) ||
+	       (h->log.next_write != NULL && host_can_submit(h)) ||
+	       h->snap->done;
 }
 
 void
@@ -777,19 +811,20 @@ host_stop(struct host *h)
 void
 host_set_warning(struct host *h, const char *text)
 {
-	h->warning = text;
+	h->report.warning = text;
 }
 
 void
 host_set_restart_for(struct host *h, const char *names)
 {
-	(void)snprintf(h->restart_for, sizeof(h->restart_for), "%s", names);
+	(void)snprintf(
+	    h->report.restart_for, sizeof(h->report.restart_for), "%s", names);
 }
 
 void
 host_set_certificates(struct host *h, const struct host_certificates *c)
 {
-	h->certificates = *c;
+	h->report.certificates = *c;
 }
 
 bool
@@ -824,8 +859,9 @@ host_unused_exit_ns(const struct host *h)
 bool
 host_drained(const struct host *h)
 {
-	return h->broken || (h->pool.open == 0 && h->jobs_out == 0 &&
-				pressure_drained(h) && !expects_forwards(h));
+	return h->broken ||
+	       (h->requests.pool.open == 0 && h->log.jobs_out == 0 &&
+		   pressure_drained(h) && !expects_forwards(h));
 }
 
 /* ---- start and end ------------------------------------------------------ */
@@ -854,28 +890,28 @@ host_close(struct host *h)
 {
 	if (h == NULL)
 		return;
-	free_jobs(&h->pressure.parked);
-	free_jobs(&h->stored);
-	if (h->next_write != NULL) {
-		release_pieces(h->next_write);
-		free(h->next_write);
+	free_jobs(&h->log.writes.parked);
+	free_jobs(&h->log.stored);
+	if (h->log.next_write != NULL) {
+		release_pieces(h->log.next_write);
+		free(h->log.next_write);
 	}
-	free_jobs(&h->idle);
-	for (size_t i = 0; i < h->inbox_count; i++)
-		blob_unref(h->inbox[i].blob);
-	free(h->inbox);
-	copier_free(h->copier);
+	free_jobs(&h->log.idle);
+	for (size_t i = 0; i < h->turn.inbox_count; i++)
+		blob_unref(h->turn.inbox[i].blob);
+	free(h->turn.inbox);
+	copier_free(h);
 	boot_free(h);
-	request_pool_release(&h->pool);
-	blob_unref(h->arena);
-	blob_unref(h->scratch);
-	mp_buf_release(&h->reply);
+	request_pool_release(&h->requests.pool);
+	blob_unref(h->log.arena);
+	blob_unref(h->log.scratch);
+	mp_buf_release(&h->requests.reply);
 	mp_buf_release(&h->wire);
-	free(h->out);
-	free(h->msg);
+	free(h->replicate.out);
+	free(h->replicate.msg);
 	wal_close(h->wal);
-	stream_log_close(h->stream_log);
-	index_writer_free(h->index_writer);
+	stream_log_close(h->records.stream_log);
+	index_writer_free(h->log.index_writer);
 	free(h);
 }
 
@@ -896,18 +932,19 @@ host_open(const struct host_options *opt, struct disk *disk,
 	h->disk = disk;
 	h->now = now;
 	h->started_ns = now.mono_ns;
-	STAILQ_INIT(&h->stored);
-	STAILQ_INIT(&h->pressure.parked);
-	h->pressure.report_ns = UINT64_MAX;
-	STAILQ_INIT(&h->idle);
-	mp_buf_init(&h->reply);
+	STAILQ_INIT(&h->log.stored);
+	STAILQ_INIT(&h->log.writes.parked);
+	h->log.space.log_most = UINT64_MAX;
+	h->disk_state.pressure.report_ns = UINT64_MAX;
+	STAILQ_INIT(&h->log.idle);
+	mp_buf_init(&h->requests.reply);
 	mp_buf_init(&h->wire);
-	h->out = malloc(sizeof(*h->out));
-	h->msg = calloc(1, sizeof(*h->msg));
-	err = h->out == NULL || h->msg == NULL
+	h->replicate.out = malloc(sizeof(*h->replicate.out));
+	h->replicate.msg = calloc(1, sizeof(*h->replicate.msg));
+	err = h->replicate.out == NULL || h->replicate.msg == NULL
 		  ? errtext(et, -ENOMEM, "out of memory")
 		  : request_pool_init(
-			&h->pool, HOST_REQUESTS_MAX + HOST_POLLS_MAX);
+			&h->requests.pool, HOST_REQUESTS_MAX + HOST_POLLS_MAX);
 	if (err == 0)
 		err = boot_open(h, et);
 	if (err < 0) {
@@ -921,7 +958,8 @@ host_open(const struct host_options *opt, struct disk *disk,
 bool
 host_has_queued_records(const struct host *h)
 {
-	return h->next_write != NULL || !STAILQ_EMPTY(&h->pressure.parked);
+	return h->log.next_write != NULL ||
+	       !STAILQ_EMPTY(&h->log.writes.parked);
 }
 
 enum wire_status
@@ -941,7 +979,7 @@ host_rev(const struct host *h)
 uint64_t
 host_current_rev(struct host *h)
 {
-	struct current_rev *c = &h->current_rev;
+	struct current_rev *c = &h->replicate.current_rev;
 
 	if (!c->is_wanted)
 		*c = (struct current_rev){.is_wanted = true, .rev = UINT64_MAX};

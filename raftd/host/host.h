@@ -60,12 +60,16 @@ struct host_time {
 
 enum host_log_level { HOST_ERROR, HOST_WARN, HOST_INFO, HOST_DEBUG };
 
+struct fsm_ops;
+
 /*
  * Functions that the process or the simulator provides.  None of them calls the
  * host.
  */
 struct host_env {
 	void *ctx;
+	/* Return the state machine for the directory with this identity. */
+	const struct fsm_ops *(*choose_machine)(const struct identity *);
 	/* Take ownership of a job and run it.  host_stored() returns the job to
 	 * the host. */
 	void (*job_submit)(void *ctx, struct job *);
@@ -409,6 +413,11 @@ void host_snapshot_done(struct host *, int error);
  * these values to take a snapshot while the disk still has room for one.
  */
 void host_set_space(struct host *, uint64_t free_bytes, uint64_t log_bytes);
+/*
+ * Return how many bytes of the archive are deleted when space is needed.  They
+ * count as free space, and the other bytes count as log.
+ */
+uint64_t host_spare_archive(const struct host *, uint64_t archive_bytes);
 /* Report the free and total disk space, to warn of a nearly full disk. */
 void host_check_space(struct host *, uint64_t free_bytes, uint64_t disk_bytes);
 
@@ -473,7 +482,6 @@ void host_fetch_entries(struct host *, uint64_t from, uint64_t to,
 /* ---- queries ------------------------------------------------------------ */
 
 struct fsm_digest;
-struct fsm_ops;
 struct raft;
 struct raft_status;
 /* Return the state machine of the group: keys, or streams of records. */
@@ -481,7 +489,7 @@ const struct fsm_ops *host_machine(const struct host *);
 /* Return the replicated time of the applied state, in ms. */
 uint64_t host_replicated_ms(const struct host *);
 /*
- * Call fsm_ops.visit_client_lease on the applied state, and return its result.
+ * Call fsm_key_ops.visit_client_lease on the applied state, and return its result.
  * On a leader that has applied all committed entries, return -ENOENT instead of
  * -EAGAIN, because that leader knows all leases.
  */

@@ -482,23 +482,19 @@ exit_if_finished(struct server *s, uint64_t now_ns)
 	return now_ns;
 }
 
-/*
- * Report the free disk space and the log size to s->host.  Archived files count
- * as free space, because they are removed when the space is needed.  In a
- * stream group, they count as log.
- */
+/* Report the free disk space and the log size to s->host. */
 static void
 report_disk_space(struct server *s)
 {
 	struct storage_stat st;
+	uint64_t spare;
 
 	storage_stat(s->storage, &st);
 	if (st.disk_bytes == 0)
 		return;
-	if (host_identity(s->host)->streams)
-		st.wal_bytes += st.archive_bytes;
-	else
-		st.free_bytes += st.archive_bytes;
+	spare = host_spare_archive(s->host, st.archive_bytes);
+	st.free_bytes += spare;
+	st.wal_bytes += st.archive_bytes - spare;
 	host_set_space(s->host, st.free_bytes, st.wal_bytes);
 	host_check_space(s->host, st.free_bytes, st.disk_bytes);
 }

@@ -18,6 +18,8 @@
 #include "raftctl/lib/base/clock.h"
 #include "raftctl/lib/program/version.h"
 #include "raftctl/lib/wire/wire.h"
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/stream/stream.h"
 #include "raftd/server/children/group_process.h"
 #include "raftd/server/children/start_gateways.h"
 #include "raftd/server/children/start_groups.h"
@@ -337,12 +339,19 @@ open_trace_file(struct server *s, struct errtext *et)
 			 opt.path, line_file_strerror(ret));
 }
 
+static const struct fsm_ops *
+choose_machine(const struct identity *id)
+{
+	return id->streams ? &stream_ops : &kv_ops;
+}
+
 static int
 open_host(struct server *s, struct errtext *et)
 {
-	const struct host_env env = env_get_host_env(s);
+	struct host_env env = env_get_host_env(s);
 	struct host_options opt;
 
+	env.choose_machine = choose_machine;
 	get_host_options(s, &opt);
 	return host_open(&opt, &s->disk, &env, now(), &s->host, et);
 }

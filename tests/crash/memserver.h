@@ -8,6 +8,8 @@
 #include "raftctl/lib/wire/frame.h"
 #include "raftd/core/raft.h"
 #include "raftd/fsm/fsm.h"
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/stream/stream.h"
 #include "raftd/host/host.h"
 #include "tests/crash/memdisk.h"
 
@@ -30,6 +32,12 @@ struct server {
 	unsigned linked_count;
 	bool fatal;
 };
+
+static inline const struct fsm_ops *
+env_machine(const struct identity *id)
+{
+	return id->streams ? &stream_ops : &kv_ops;
+}
 
 static inline void
 env_submit(void *ctx, struct job *j)
@@ -183,6 +191,7 @@ server_open_as(struct server *s, struct memdisk *m,
     const struct host_options *o, struct errtext *et)
 {
 	struct host_env env = {.ctx = s,
+	    .choose_machine = env_machine,
 	    .job_submit = env_submit,
 	    .peer_send = env_peer_send,
 	    .peer_backlog = env_backlog,

@@ -176,11 +176,13 @@ run_query(struct kvhelp *h, unsigned client, const char *method)
 	check_reply(h, client);
 	mp_buf_reset(&h->reply);
 	if (strcmp(method, "watch.next") == 0)
-		(void)kv_ops.watch(h->f, mp_span(h->params.data, h->params.len),
-		    &since, true, &h->reply, &h->err);
+		(void)kv_ops.history->poll(h->f,
+		    mp_span(h->params.data, h->params.len), &since, true,
+		    &h->reply, &h->err);
 	else if (strcmp(method, "lock.wait") == 0)
-		(void)kv_ops.wait(h->f, mp_span(h->params.data, h->params.len),
-		    true, &h->reply, &h->err);
+		(void)kv_ops.waits->answer(h->f,
+		    mp_span(h->params.data, h->params.len), true, &h->reply,
+		    &h->err);
 	check_reply(h, client);
 }
 

@@ -95,7 +95,7 @@ run_guarded(struct kvhelp *a, struct kvhelp *b)
 		c.params = f.params;
 		c.guard = guard_of_call(f.call, f.params);
 		/* A check on only one server must not change its state. */
-		(void)kv_ops.check_guard(a->f, &c, &a->err);
+		(void)kv_ops.guards->check(a->f, &c, &a->err);
 		for (int i = 0; i < 2; i++) {
 			c.index = ++store[i]->index;
 			mp_buf_reset(&store[i]->reply);

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/snapshots/state.h"
 #include "tests/sim/check_storage.h"
@@ -26,12 +27,12 @@ lacks_records(const struct server *s)
 bool
 lost_base_is_back(const struct server *s)
 {
-	const struct snapshots *snap = s->host->snap;
+	const struct records_state *kept = &s->host->records;
 	const uint64_t first = s->host->st.first;
 
-	for (unsigned i = 0; i < snap->count; i++)
-		if (snap->held[i].file.index + 1 >= first &&
-		    snap->held[i].file.index < first_needed(s))
+	for (unsigned i = 0; i < kept->count; i++)
+		if (kept->held[i].file.index + 1 >= first &&
+		    kept->held[i].file.index < first_needed(s))
 			return true;
 	return first == 1;
 }
@@ -48,12 +49,12 @@ find_needed_base(const struct server *s)
 	const struct host *h = s->host;
 	const struct snap_held *base;
 
-	if (h->snap->count < 4 || host_level(h) < FSM_LEVEL_COPIES)
+	if (h->records.count < 4 || host_level(h) < FSM_LEVEL_COPIES)
 		return NULL;
-	base = &h->snap->held[h->snap->count - 1];
+	base = &h->records.held[h->records.count - 1];
 	return base->file.index + 1 == h->st.first &&
 		       base[-1].file.index >= first_needed(s) &&
-		       base[-1].file.index < h->log_from
+		       base[-1].file.index < h->records.log_from
 		   ? base
 		   : NULL;
 }
@@ -66,7 +67,7 @@ is_calm(const struct sim *sim, const struct server *leader)
 		const struct server *s = sim->server[i];
 
 		if (!server_is_up(s) || s->damaged || !lost_base_is_back(s) ||
-		    s->host->st.durable < leader->host->log_from)
+		    s->host->st.durable < leader->host->records.log_from)
 			return false;
 	}
 	return true;
@@ -160,7 +161,7 @@ knows_member(const struct server *leader, const struct server *s)
 	       p->nonce == s->host->nonce &&
 	       s->host->hard.term == leader->host->hard.term &&
 	       raft_peer_status(leader->host->raft, s->id, &ps) == 0 &&
-	       ps.match > s->host->applied_at_boot &&
+	       ps.match > s->host->state.applied_at_boot &&
 	       ps.heard.ns == leader->host->now.mono_ns;
 }
 

@@ -546,11 +546,11 @@ is_start_stored(struct sim *sim, const struct server *s)
 		if (p == NULL || p->known.nonce != s->host->nonce)
 			return false;
 		if (again && o->life == n->life[i] &&
-		    o->host->stored_seq < n->seq[i])
+		    o->host->log.stored_seq < n->seq[i])
 			return false;
 		if (!again) {
 			n->life[i] = o->life;
-			n->seq[i] = o->host->job_seq + 1;
+			n->seq[i] = o->host->log.job_seq + 1;
 		}
 	}
 	n->seq_noted = true;
@@ -565,13 +565,13 @@ static bool
 could_lead_alone(const struct sim *sim, const struct server *s)
 {
 	const struct host *h = s->host;
-	unsigned i = h->config_count;
+	unsigned i = h->group.config_count;
 
 	while (i-- > 0) {
 		if (config_majority(
-			sim, &h->config[i].e.config, 1u << s->number))
+			sim, &h->group.config[i].e.config, 1u << s->number))
 			return true;
-		if (h->config[i].index <= h->st.durable)
+		if (h->group.config[i].index <= h->st.durable)
 			return false;
 	}
 	return true;

@@ -184,7 +184,7 @@ handle_findings(struct server *s, const struct scrub_result *r)
 static bool
 is_repairing_log(const struct server *s)
 {
-	const struct online_repair *m = &s->host->repair;
+	const struct damage *m = &s->host->records.damage;
 
 	return s->sim->conf.streams != 0 &&
 	       (m->planned_from != 0 || m->segment != 0 || m->archive_damaged);
@@ -205,7 +205,7 @@ mark_repaired(struct server *s)
 	if (s->sim->conf.streams != 0 && !lost_base_is_back(s)) {
 		/* The repair needs a level at which records are copied. */
 		s->repairable = host_level(s->host) >= FSM_LEVEL_COPIES ||
-				s->host->retained.lack.records;
+				s->host->records.retained.lack.records;
 		return;
 	}
 	mark(MARK_SCRUB_MENDED);

@@ -11,6 +11,8 @@
 #include <string.h>
 
 #include "raftd/fsm/fsm.h"
+#include "raftd/fsm/kv/kv.h"
+#include "raftd/fsm/stream/stream.h"
 #include "tests/sim/check_storage.h"
 #include "tests/sim/kv_clients.h"
 #include "tests/sim/lease_clients.h"
@@ -610,6 +612,12 @@ add_gateways(const struct server *s, struct host_options *o)
 	snprintf(o->gateway, sizeof(o->gateway), "gateway%u:1", s->number + 1);
 }
 
+static const struct fsm_ops *
+env_choose_machine(const struct identity *id)
+{
+	return id->streams ? &stream_ops : &kv_ops;
+}
+
 static void
 set_options(const struct server *s, struct host_options *o)
 {
@@ -702,6 +710,7 @@ server_start(struct server *s)
 	struct host_options options;
 	struct host_env env = {
 	    .ctx = s,
+	    .choose_machine = env_choose_machine,
 	    .job_submit = env_store_submit,
 	    .peer_send = env_peer_send,
 	    .peer_backlog = env_peer_backlog,

@@ -31,7 +31,7 @@
 kv_apply_fn jobmethods_take, jobmethods_renew, jobmethods_end;
 uint64_t jobmethods_fingerprint(const struct kv_args *);
 
-/* see fsm_ops.supply and fsm_ops.supply_changes */
+/* see struct fsm_supply_ops */
 struct fsm_supply jobmethods_supply(
     const struct fsm *, struct mp_span params, struct mp_buf *nothing);
 uint64_t jobmethods_supply_changes(const struct fsm *);

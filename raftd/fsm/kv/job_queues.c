@@ -5,12 +5,12 @@
 
 #include "raftd/fsm/kv/job_methods.h"
 
-static struct queue_summary
+static struct fsm_queue
 summarize(const struct fsm *f, const struct queue_counts *q)
 {
 	const struct record *next =
 	    job_index_first(&f->jobs, q->prefix, JOB_IS_WAITING);
-	struct queue_summary s = {.prefix = q->prefix,
+	struct fsm_queue s = {.prefix = q->prefix,
 	    .name = mp_span(q->prefix.p + JOBS_PREFIX_LEN,
 		q->prefix.len - JOBS_PREFIX_LEN - 1),
 	    .waiting = q->count[JOB_IS_WAITING],
@@ -42,7 +42,7 @@ find_after(const struct fsm *f, struct mp_span after)
 }
 
 bool
-job_queues_next(const struct fsm *f, struct queue_summary *s)
+job_queues_next(const struct fsm *f, struct fsm_queue *s)
 {
 	const struct queue_counts *q = find_after(f, s->prefix);
 
@@ -61,7 +61,7 @@ has_prefix(const struct queue_counts *q, struct mp_span prefix)
 static void
 put_queue(const struct fsm *f, struct mp_buf *b, const struct queue_counts *q)
 {
-	const struct queue_summary s = summarize(f, q);
+	const struct fsm_queue s = summarize(f, q);
 
 	mp_put_map(b, 6);
 	mp_put_kv_bin(b, "name", s.name.p, s.name.len);

@@ -38,7 +38,7 @@ struct row {
 	uint64_t (*fingerprint)(const struct kv_args *); /* see session.h */
 	/* NULL: the command grows if it reports that it stores a value */
 	bool (*grows)(const struct kv_args *);
-	/* NULL for long polls, see fsm_ops.watch and fsm_ops.wait */
+	/* NULL for long polls, see fsm_history_ops.poll and fsm_wait_ops */
 	kv_query_fn *query;
 };
 
@@ -401,14 +401,33 @@ apply_method(struct fsm *f, const struct row *m, const struct kv_args *a,
 	return st != WIRE_OK ? st : m->apply(f, a, reply, err);
 }
 
+struct session_write {
+	struct fsm *f;
+	const struct row *m;
+	const struct kv_args *a;
+};
+
+static inline enum wire_status
+apply_write(void *ctx, struct session_result *out)
+{
+	const struct session_write *w = ctx;
+	enum wire_status st = check_guard_auth(w->f, &w->a->guard, &out->err);
+
+	/* Do not store this refusal, so that the client can send the same write
+	 * with a new guard. */
+	out->is_unstored = st != WIRE_OK;
+	if (st == WIRE_OK)
+		st = apply_method(w->f, w->m, w->a, out->reply, &out->err);
+	out->is_cut =
+	    w->m->number == KV_TXN && out->reply->len > w->a->reply_max;
+	return st;
+}
+
 static enum wire_status
 apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
     struct mp_buf *reply, struct wire_error *err)
 {
-	uint64_t fingerprint = m->fingerprint(a);
-	struct sessions *t = &f->sessions;
-	struct wire_error why = {0};
-	enum wire_status st = WIRE_OK;
+	struct session_write w = {f, m, a};
 	const struct session_args options = {
 	    .given = SESSION_HAS_ID | SESSION_HAS_SEQ |
 		     ((a->given & KV_OPT_SINCE) != 0 ? SESSION_HAS_SINCE : 0),
@@ -416,30 +435,11 @@ apply_in_session(struct fsm *f, const struct row *m, struct kv_args *a,
 	    .seq = a->seq,
 	    .ack = a->ack,
 	    .since = a->since};
-	struct session *s;
 
-	if (!session_begin(
-		t, f->time, &options, fingerprint, &s, reply, err, &st))
-		return st;
-	/* Do not store this refusal, so that the client can send the same write
-	 * with a new guard. */
-	st = check_guard_auth(f, &a->guard, err);
-	if (st != WIRE_OK)
-		return st;
 	if (reply == NULL)
 		a->reply_max = SESSION_FULL_TXN_MAX;
-	st = apply_method(f, m, a, &t->reply, &why);
-	t->is_cut = m->number == KV_TXN && t->reply.len > a->reply_max;
-	if (st == WIRE_BUG ||
-	    !session_end(t, s, &options, fingerprint, st, &why))
-		return kvargs_no_memory(err);
-	if (st != WIRE_OK) {
-		if (err != NULL)
-			*err = why;
-	} else if (reply != NULL) {
-		mp_put_raw(reply, t->reply.data, t->reply.len);
-	}
-	return st;
+	return sessions_apply(&f->sessions, f->time, &options,
+	    m->fingerprint(a), apply_write, &w, reply, err);
 }
 
 static enum wire_status
@@ -489,16 +489,16 @@ kv_auth_rev(const struct fsm *f)
 	return f->auth_rev;
 }
 
-void
+static void
 kv_prefetch(const struct fsm *f, const struct mp_span *payloads, unsigned count)
 {
-	struct mp_span keys[KV_PREFETCH_MAX], method;
+	struct mp_span keys[FSM_PREFETCH_MAX], method;
 	unsigned found = 0;
 	uint32_t params;
 
 	static_assert(
-	    KV_PREFETCH_MAX <= TREE_PREFETCH_MAX, "one call is enough");
-	assert(count <= KV_PREFETCH_MAX);
+	    FSM_PREFETCH_MAX <= TREE_PREFETCH_MAX, "one call is enough");
+	assert(count <= FSM_PREFETCH_MAX);
 	for (unsigned i = 0; i < count; i++) {
 		struct mp_cur c = mp_cur_span(payloads[i]);
 
@@ -578,38 +578,67 @@ kv_stat(const struct fsm *f, struct kv_stat *s)
 	s->time = f->time;
 }
 
+static enum wire_status
+kv_check_txn(
+    struct fsm_txn_size size, uint32_t list_max, struct wire_error *err)
+{
+	return txn_check_size(
+	    size, list_max != 0 ? list_max : TXN_OPS_MAX, err);
+}
+
+static const struct fsm_history_ops history_ops = {
+    .poll = watch_query,
+    .since = kvstore_since,
+    .event = watch_event,
+    .floor = watch_floor,
+};
+
+static const struct fsm_watch_ops watch_ops = {
+    .args = watch_args,
+    .put_event = watch_put_event,
+    .resume = watch_resume,
+    .weight = kv_weight,
+    .keep = kvstore_set_history,
+};
+
+static const struct fsm_wait_ops wait_ops = {
+    .answer = lockmethods_wait,
+    .changes = lockmethods_wait_counter,
+};
+
+static const struct fsm_supply_ops supply_ops = {
+    .find = jobmethods_supply,
+    .changes = jobmethods_supply_changes,
+    .next_queue = job_queues_next,
+};
+
+static const struct fsm_guard_ops guard_ops = {
+    .check = kv_check_guard,
+    .auth_rev = kv_auth_rev,
+};
+
+static const struct fsm_key_ops key_ops = {
+    .prefetch = kv_prefetch,
+    .check_txn = kv_check_txn,
+    .has_alarm = alarm_is_active,
+    .allow = kv_allow,
+    .visit_client_lease = lockmethods_visit_lease,
+};
+
 const struct fsm_ops kv_ops = {
     .name = "kv",
-    .keeps_time = true,
+    .noun = "a key-value group",
     .method = kv_method,
     .new = kvstore_new,
     .free = kvstore_free,
     .admit = kv_admit,
-    .rules = kv_rules,
-    .used = quota_used,
-    .keep = kvstore_set_history,
-    .ids_left = quota_ids_left,
     .accept = kv_accept,
     .apply = kv_apply,
-    .check_guard = kv_check_guard,
-    .auth_rev = kv_auth_rev,
     .advance = advance_time,
     .query = kv_query,
-    .allow = kv_allow,
-    .watch = watch_query,
-    .watch_args = watch_args,
-    .since = kvstore_since,
-    .event = watch_event,
-    .put_event = watch_put_event,
-    .floor = watch_floor,
-    .resume = watch_resume,
-    .weight = kv_weight,
-    .wait = lockmethods_wait,
-    .waits = lockmethods_wait_counter,
-    .supply = jobmethods_supply,
-    .supply_changes = jobmethods_supply_changes,
-    .visit_client_lease = lockmethods_visit_lease,
-    .due = kv_due,
+    .rules = kv_rules,
+    .used = quota_used,
+    .ids_left = quota_ids_left,
     .digest = kvstore_digest,
     .rev = kv_rev,
     .applied = kv_applied,
@@ -619,4 +648,12 @@ const struct fsm_ops kv_ops = {
     .image_end = kvsave_end,
     .save = kvsave_all,
     .load = kvload,
+    .due = kv_due,
+    .keeps_time = true,
+    .history = &history_ops,
+    .watch = &watch_ops,
+    .waits = &wait_ops,
+    .supply = &supply_ops,
+    .guards = &guard_ops,
+    .keys = &key_ops,
 };

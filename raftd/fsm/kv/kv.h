@@ -83,15 +83,6 @@ extern const struct fsm_ops kv_ops;
  */
 const char *kv_method_name(size_t i, uint32_t *level);
 
-#define KV_PREFETCH_MAX 16
-/*
- * Prefetch the keys of commands that will be applied next.  Each payload is a
- * method followed by its parameters, and may be invalid.  The state does not
- * change.  `count` is at most KV_PREFETCH_MAX.
- */
-void kv_prefetch(
-    const struct fsm *, const struct mp_span *payloads, unsigned count);
-
 /* Statistics of a store, for tests and benchmarks. */
 struct kv_stat {
 	/* number of live keys; size of these keys and their values */

@@ -3,6 +3,7 @@
  */
 #include "raftd/fsm/kv/touches.h"
 
+#include "raftd/fsm/kv/kv.h"
 #include "raftd/fsm/kv/txnargs.h"
 
 /* Options that affect the request, but not the record. */
@@ -109,6 +110,7 @@ touches_append(const struct kv_args *a, const struct fsm_report *r)
 	const struct fsm_touch t = {.object = FSM_TOPIC,
 	    .use = FSM_STORES,
 	    .name = a->key,
+	    .key_len = a->key.len + 1 + KV_ENTRY_ID_LEN,
 	    .value = fsm_longest_value(a->keys, a->key_count)};
 
 	fsm_report(r, &t);

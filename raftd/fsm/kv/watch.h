@@ -17,7 +17,7 @@
 
 #include "raftd/fsm/kv/store/kvstore.h"
 
-/* See struct fsm_ops. */
+/* See struct fsm_history_ops and struct fsm_watch_ops. */
 enum wire_status watch_args(
     struct mp_span params, struct fsm_watch *, struct wire_error *err);
 bool watch_event(const struct fsm *, size_t i, struct fsm_event *);

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 
 #include "raftd/fsm/stream/streamchanges.h"
+#include "raftd/fsm/stream/streamcollect.h"
 #include "raftd/fsm/stream/streamcopy.h"
 #include "raftd/fsm/stream/streammethods.h"
+#include "raftd/fsm/stream/streamseek.h"
 
 #define TOPICS_LIMIT 1000	/* maximum number of topics per reply */
 #define MEMBERS_PAGE (1u << 20) /* bytes of members that end a reply */
@@ -413,30 +415,34 @@ note_repeated_append(struct fsm *f, const struct fsm_command *c,
 	return skip_append(f, c, a) < 0 ? kvargs_no_memory(err) : st;
 }
 
+struct session_write {
+	struct fsm *f;
+	const struct stream_row *m;
+	const struct fsm_command *c;
+	const struct stream_args *a;
+	bool is_applied;
+};
+
+static enum wire_status
+apply_write(void *ctx, struct session_result *out)
+{
+	struct session_write *w = ctx;
+
+	w->is_applied = true;
+	return stream_apply_method(
+	    w->f, w->m, w->c, w->a, out->reply, &out->err);
+}
+
 static enum wire_status
 stream_apply_in_session(struct fsm *f, const struct stream_row *m,
     const struct fsm_command *c, const struct stream_args *a,
     struct mp_buf *reply, struct wire_error *err)
 {
-	uint64_t fingerprint = stream_fingerprint(a);
-	struct sessions *t = &f->sessions;
-	struct wire_error why = {0};
-	enum wire_status st = WIRE_OK;
-	struct session *s;
+	struct session_write w = {f, m, c, a, false};
+	enum wire_status st = sessions_apply(&f->sessions, f->time, &a->session,
+	    stream_fingerprint(a), apply_write, &w, reply, err);
 
-	if (!session_begin(
-		t, f->time, &a->session, fingerprint, &s, reply, err, &st))
-		return note_repeated_append(f, c, a, st, err);
-	st = stream_apply_method(f, m, c, a, &t->reply, &why);
-	t->is_cut = false;
-	if (st == WIRE_BUG ||
-	    !session_end(t, s, &a->session, fingerprint, st, &why))
-		return kvargs_no_memory(err);
-	if (st != WIRE_OK && err != NULL)
-		*err = why;
-	if (st == WIRE_OK && reply != NULL)
-		mp_put_raw(reply, t->reply.data, t->reply.len);
-	return st;
+	return w.is_applied ? st : note_repeated_append(f, c, a, st, err);
 }
 
 /* ---- entries ----------------------------------------------------------- */
@@ -759,12 +765,6 @@ stream_used(const struct fsm *f)
 	       f->bytes / SEGMENT_BYTES * sizeof(struct stream_mark);
 }
 
-static void
-no_history_limits(struct fsm *f, uint64_t bytes_max, uint64_t ms_max)
-{
-	(void)f, (void)bytes_max, (void)ms_max;
-}
-
 static uint32_t
 stream_ids_left(const struct fsm *f, struct mp_span id)
 {
@@ -788,59 +788,6 @@ watch_changes(const struct fsm *f, struct mp_span params, uint64_t *since,
 		return WIRE_ABSENT;
 	streamchanges_put(f, a.offset, reply);
 	return WIRE_OK;
-}
-
-/* Refuse a watch.  In a stream group, clients must read the records instead. */
-static enum wire_status
-no_watch(const struct fsm *f, struct mp_span params, uint64_t *since, bool now,
-    struct mp_buf *reply, struct wire_error *err)
-{
-	(void)f, (void)params, (void)since, (void)now, (void)reply;
-	return kvargs_fail(err, WIRE_METHOD, "a stream group has no keys");
-}
-
-static enum wire_status
-no_wait(const struct fsm *f, struct mp_span params, bool now,
-    struct mp_buf *reply, struct wire_error *err)
-{
-	return no_watch(f, params, NULL, now, reply, err);
-}
-
-static enum wire_status
-no_watch_args(
-    struct mp_span params, struct fsm_watch *w, struct wire_error *err)
-{
-	(void)w;
-	return no_watch(NULL, params, NULL, false, NULL, err);
-}
-
-static void
-no_event(const struct fsm *f, size_t i, bool prev, struct mp_buf *b)
-{
-	(void)f, (void)i, (void)prev, (void)b;
-}
-
-static bool
-no_resume(const struct fsm *f, const struct fsm_watch *want, uint64_t *rev)
-{
-	(void)want;
-	*rev = f->rev;
-	return false;
-}
-
-static uint64_t
-return_zero(const struct fsm *f)
-{
-	(void)f;
-	return 0;
-}
-
-static int
-no_client_lease(const struct fsm *f, uint64_t lease,
-    bool (*visit)(void *ctx, struct mp_span name), void *ctx)
-{
-	(void)f, (void)lease, (void)visit, (void)ctx;
-	return -ENOENT;
 }
 
 /*
@@ -955,37 +902,46 @@ static const struct fsm_log_ops stream_log = {
     .terms = stream_terms,
     .scans = streammethods_scans,
     .scan_begin = streamscan_begin,
+    .scan_seek = streamseek,
     .scan_take = streamscan_take,
     .scan_end = streamscan_end,
 };
 
+static const struct fsm_copy_ops copy_ops = {
+    .survey = collect_survey,
+    .record_bytes = collect_record_bytes,
+    .dead_bytes = collect_dead_bytes,
+    .run_bytes = collect_run_bytes,
+    .last_copy = collect_last_copy,
+    .put_seal = collect_put_seal,
+    .begin = collect_new,
+    .end = collect_free,
+    .range = collect_range,
+    .take = collect_entry,
+    .put_copy = collect_put_copy,
+};
+
+static const struct fsm_history_ops history_ops = {
+    .poll = watch_changes,
+    .since = stream_since,
+    .event = stream_event,
+    .floor = stream_floor,
+};
+
 const struct fsm_ops stream_ops = {
     .name = "streams",
-    .log = &stream_log,
+    .noun = "a stream group",
     .method = streammethods_describe,
     .new = stream_new,
     .free = stream_free,
     .admit = stream_admit,
-    .rules = stream_rules,
-    .used = stream_used,
-    .keep = no_history_limits,
-    .ids_left = stream_ids_left,
     .accept = streammethods_accept,
     .apply = stream_apply,
     .advance = stream_advance,
     .query = stream_query,
-    .watch = watch_changes,
-    .watch_args = no_watch_args,
-    .since = stream_since,
-    .event = stream_event,
-    .put_event = no_event,
-    .floor = stream_floor,
-    .resume = no_resume,
-    .weight = return_zero,
-    .wait = no_wait,
-    .waits = return_zero,
-    .visit_client_lease = no_client_lease,
-    .due = stream_due,
+    .rules = stream_rules,
+    .used = stream_used,
+    .ids_left = stream_ids_left,
     .digest = stream_digest,
     .rev = stream_rev,
     .applied = stream_applied,
@@ -995,4 +951,8 @@ const struct fsm_ops stream_ops = {
     .image_end = streamsave_end,
     .save = streamsave_all,
     .load = stream_load,
+    .due = stream_due,
+    .history = &history_ops,
+    .log = &stream_log,
+    .copy = &copy_ops,
 };

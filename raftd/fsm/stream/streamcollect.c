@@ -49,7 +49,7 @@ add_wanted(struct collection *c, const struct stream_mark *m)
 
 static void
 select_in_part(const struct fsm *f, const struct stream_part *p,
-    uint64_t before, struct collect_survey *s, struct collection *c)
+    uint64_t before, struct fsm_survey *s, struct collection *c)
 {
 	for (int kind = 0; kind < LIST_KINDS; kind++) {
 		const struct stream_list list = streamcopy_list(p, kind);
@@ -70,10 +70,10 @@ select_in_part(const struct fsm *f, const struct stream_part *p,
 }
 
 /* Survey the segments, and add them to the collection unless it is NULL. */
-static struct collect_survey
+static struct fsm_survey
 select_segments(const struct fsm *f, uint64_t before, struct collection *c)
 {
-	struct collect_survey s = {.bytes = 0};
+	struct fsm_survey s = {.bytes = 0};
 
 	for (uint32_t i = 0; i < f->topics; i++)
 		for (uint32_t k = 0; k < f->topic[i]->parts; k++)
@@ -81,7 +81,7 @@ select_segments(const struct fsm *f, uint64_t before, struct collection *c)
 	return s;
 }
 
-struct collect_survey
+struct fsm_survey
 collect_survey(const struct fsm *f, uint64_t before)
 {
 	return select_segments(f, before, NULL);

@@ -11,16 +11,7 @@
 
 #include "raftd/fsm/fsm.h"
 
-struct collection;
-
-/* The segments that need an entry before some index. */
-struct collect_survey {
-	uint64_t bytes;
-	size_t segments;
-	bool needs_seal; /* one of them can still grow */
-};
-
-struct collect_survey collect_survey(const struct fsm *, uint64_t before);
+struct fsm_survey collect_survey(const struct fsm *, uint64_t before);
 /* Return the size of all records, in constant time. */
 uint64_t collect_record_bytes(const struct fsm *);
 /* Return the size of all entries so far, except for copies and records. */

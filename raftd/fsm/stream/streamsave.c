@@ -91,26 +91,6 @@ streamsave_put_reader(
 }
 
 static void
-put_sessions(struct mp_buf *b, const struct sessions *t)
-{
-	const struct session *s;
-	const struct outcome *o;
-
-	mp_put_u64(b, t->horizon);
-	mp_put_array(b, t->count[SESSION_TIMED] + t->count[SESSION_LASTING]);
-	for (int kind = 0; kind < SESSION_KINDS; kind++)
-		TAILQ_FOREACH (s, &t->idle[kind], link) {
-			mp_put_bin(b, s->id, s->id_len);
-			PUT(b, (uint64_t)kind, s->since, s->used, s->ack);
-			mp_put_array(b, s->outcome_count);
-			TAILQ_FOREACH (o, &s->outcomes, link) {
-				PUT(b, o->seq, o->fingerprint, o->status);
-				mp_put_bin(b, o->data, o->len);
-			}
-		}
-}
-
-static void
 put_state(struct mp_buf *b, const struct fsm *f)
 {
 	PUT(b, f->group, f->rules.level, f->rules.value_max, f->applied,
@@ -147,7 +127,7 @@ put_state(struct mp_buf *b, const struct fsm *f)
 	mp_put_array(b, f->readers);
 	for (uint32_t i = 0; i < f->readers; i++)
 		streamsave_put_reader(b, f, f->reader[i]);
-	put_sessions(b, &f->sessions);
+	sessions_pack(&f->sessions, b);
 	if (f->recovery.offsets != 0)
 		PUT(b, f->recovery.offsets, f->recovery.log_bytes);
 	streamtxn_save(b, f);
@@ -491,38 +471,6 @@ get_reader(struct stream_input *input, struct fsm *f)
 }
 
 static void
-get_session(struct stream_input *input, struct sessions *t)
-{
-	struct mp_span id = get_bytes(input, SESSION_ID_LEN_MAX);
-	uint64_t kind = get_number(input), since = get_number(input),
-		 used = get_number(input), ack = get_number(input), seq,
-		 fingerprint, status;
-	uint32_t n = get_count(input, SESSION_OUTCOMES_MAX);
-	struct session *s;
-	struct mp_span data;
-
-	if (id.len == 0 || kind >= SESSION_KINDS ||
-	    t->count[kind] >= SESSION_COUNT_MAX)
-		(void)set_input_error(input, -EBADMSG);
-	if (input->error != 0)
-		return;
-	s = session_add(t, (enum session_kind)kind, id, since, used, ack);
-	if (s == NULL)
-		(void)set_input_error(input, -EBADMSG);
-	for (uint32_t i = 0; i < n && input->error == 0; i++) {
-		seq = get_number(input);
-		fingerprint = get_number(input);
-		status = get_number(input);
-		data = get_bytes(input, SESSION_REPLY_MAX);
-		if (input->error != 0 || seq < ack ||
-		    status >= WIRE_STATUS_COUNT ||
-		    session_add_outcome(t, s, seq, fingerprint,
-			(enum wire_status)status, data) == NULL)
-			(void)set_input_error(input, -EBADMSG);
-	}
-}
-
-static void
 get_clocks(struct stream_input *input, struct fsm *f)
 {
 	uint32_t n = get_count(input, CLOCKS_MAX);
@@ -585,10 +533,8 @@ get_state(struct stream_input *input, struct fsm *f)
 	n = get_count(input, STREAM_READERS_MAX);
 	for (uint32_t i = 0; i < n && input->error == 0; i++)
 		get_reader(input, f);
-	f->sessions.horizon = get_number(input);
-	n = get_count(input, 2 * SESSION_COUNT_MAX);
-	for (uint32_t i = 0; i < n && input->error == 0; i++)
-		get_session(input, &f->sessions);
+	if (sessions_unpack(&f->sessions, &input->c) < 0)
+		(void)set_input_error(input, -EBADMSG);
 	/* Numbers follow only if the cluster was recovered. */
 	if (!mp_done(&input->c) && mp_peek(&input->c) != MP_ARRAY) {
 		f->recovery.offsets = get_number(input);

@@ -22,13 +22,13 @@ seek_segment(const struct stream_part *p, struct fsm_scan *s)
 		s->index = m[1].index;
 }
 
-struct stream_need
+struct fsm_need
 streamseek(
     const struct fsm *f, struct fsm_scan *s, const struct mp_buf *entries)
 {
 	const struct stream_part *p =
 	    stream_part(stream_topic(f, s->topic), s->partition);
-	struct stream_need need = {.is_appends = s->method != STREAM_REWRITE,
+	struct fsm_need need = {.is_appends = s->method != STREAM_REWRITE,
 	    .topic = s->topic,
 	    .partition = s->partition};
 

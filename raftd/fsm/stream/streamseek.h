@@ -7,19 +7,11 @@
 
 #include "raftd/fsm/fsm.h"
 
-struct stream_need {
-	/* The scan needs the partition's appends, or its pieces and copies. */
-	bool is_appends;
-	struct mp_span topic;
-	uint64_t partition;
-	uint64_t bytes; /* room left in the reply */
-};
-
 /*
  * Advance s->index over a part of the log that has no records for the scan.
  * `entries` is the reply so far.
  */
-struct stream_need streamseek(
+struct fsm_need streamseek(
     const struct fsm *, struct fsm_scan *s, const struct mp_buf *entries);
 
 #endif

@@ -83,37 +83,33 @@ host_is_linked(const struct host *h, uint64_t peer)
 	return h->env.peer_backlog(h->env.ctx, peer) != SIZE_MAX;
 }
 
-bool
-host_disk_is_full(const struct host *h, uint64_t peer)
+static void
+limit_history(const struct host *h, struct fsm *f)
 {
-	const struct peer *p = host_find_peer(h, peer);
-
-	if (peer == h->opt.id)
-		return h->pressure.is_short;
-	return p != NULL && p->full_until > h->now.mono_ns;
-}
-
-uint32_t
-host_count_polls(const struct host *h)
-{
-	return h->queued[REQUEST_WATCHING] + h->queued[REQUEST_AWAITING] +
-	       h->queued[REQUEST_PARKED];
+	if (h->ops->watch != NULL)
+		h->ops->watch->keep(
+		    f, h->opt.history_bytes, h->opt.history_ns / MS_NS);
 }
 
 void
 host_set_history(struct host *h, uint64_t bytes)
 {
 	h->opt.history_bytes = bytes;
-	h->ops->keep(h->fsm, bytes, h->opt.history_ns / MS_NS);
+	limit_history(h, h->fsm);
 }
 
 struct fsm *
 host_new_fsm(const struct host *h)
 {
-	const struct host_options *opt = &h->opt;
 	struct fsm *f = h->ops->new (h->group_id);
 
 	if (f != NULL)
-		h->ops->keep(f, opt->history_bytes, opt->history_ns / MS_NS);
+		limit_history(h, f);
 	return f;
+}
+
+uint32_t
+host_level(const struct host *h)
+{
+	return h->ops->rules(h->fsm).level;
 }

@@ -31,13 +31,14 @@ replicated_time_advance(struct host *h, uint64_t mono_ns)
 	uint64_t max = 2 * h->opt.election_ns + DUE_TICK_MS * MS_NS;
 
 	if (step <= max)
-		h->steady_ns += step;
+		h->clock.steady_ns += step;
 }
 
 uint64_t
 replicated_now(const struct host *h)
 {
-	return h->stamp + (h->steady_ns - h->stamp_ns) / MS_NS;
+	return h->clock.stamp +
+	       (h->clock.steady_ns - h->clock.stamp_ns) / MS_NS;
 }
 
 uint64_t
@@ -45,14 +46,14 @@ replicated_next_stamp(struct host *h)
 {
 	uint64_t now = replicated_now(h);
 
-	if (h->stamp == 0) {
-		h->stamp = h->now.wall_ms > 0 ? h->now.wall_ms : 1;
-		h->stamp_ns = h->steady_ns;
+	if (h->clock.stamp == 0) {
+		h->clock.stamp = h->now.wall_ms > 0 ? h->now.wall_ms : 1;
+		h->clock.stamp_ns = h->clock.steady_ns;
 	} else {
-		h->stamp_ns += (now - h->stamp) * MS_NS;
-		h->stamp = now;
+		h->clock.stamp_ns += (now - h->clock.stamp) * MS_NS;
+		h->clock.stamp = now;
 	}
-	return h->stamp;
+	return h->clock.stamp;
 }
 
 /*
@@ -68,6 +69,7 @@ replicated_set_stamp(struct host *h, uint64_t stamp)
 	 * stamp. */
 	if (stamp == 0)
 		return;
-	h->stamp = stamp > h->applied_stamp ? stamp : h->applied_stamp;
-	h->stamp_ns = h->steady_ns;
+	h->clock.stamp =
+	    stamp > h->state.applied_stamp ? stamp : h->state.applied_stamp;
+	h->clock.stamp_ns = h->clock.steady_ns;
 }

@@ -8,8 +8,9 @@
  * needs the space that the deletion would free.  The job that checks for space
  * therefore writes a copy of the record ahead of the blocked writes.
  */
-#include "raftd/host/records/retain_log.h"
-#include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
 #include "raftwal/file/bytes.h"
 
 /*
@@ -42,12 +43,12 @@ find_lowest_entry(const struct job *j, uint64_t first)
 static uint64_t
 find_first_waiting(const struct host *h)
 {
-	uint64_t first = h->next_write != NULL
-			     ? find_lowest_entry(h->next_write, UINT64_MAX)
+	uint64_t first = h->log.next_write != NULL
+			     ? find_lowest_entry(h->log.next_write, UINT64_MAX)
 			     : UINT64_MAX;
 	const struct job *j;
 
-	STAILQ_FOREACH (j, &h->pressure.parked, link)
+	STAILQ_FOREACH (j, &h->log.writes.parked, link)
 		first = find_lowest_entry(j, first);
 	return first;
 }
@@ -87,42 +88,40 @@ replace_cuts(const struct job *j, uint64_t first)
 static struct job *
 copy_cut(struct host *h, uint64_t commit)
 {
-	struct snapshots *s = h->snap;
-	struct job *fill = h->next_write, *j;
-	uint64_t logged = h->commit_logged, commit_ns = h->commit_ns;
+	struct job *fill = h->log.next_write, *j;
+	uint64_t logged = h->log.commit_logged, commit_ns = h->log.commit_ns;
 	uint64_t known = h->commit;
-	struct compaction compact = s->compact;
+	struct compaction compact = h->log.compact;
 
-	h->next_write = NULL;
+	h->log.next_write = NULL;
 	h->commit = commit;
 	records_put_start(h, RECORD_START);
 	h->commit = known;
-	j = h->next_write;
-	h->next_write = fill;
-	h->commit_logged = logged;
-	h->commit_ns = commit_ns;
-	s->compact = compact;
+	j = h->log.next_write;
+	h->log.next_write = fill;
+	h->log.commit_logged = logged;
+	h->log.commit_ns = commit_ns;
+	h->log.compact = compact;
 	return j;
 }
 
 struct job *
 cut_when_full(struct host *h)
 {
-	struct snapshots *s = h->snap;
 	struct job *j = NULL, *waiting;
-	uint64_t first;
+	uint64_t kept = retain_first_on_disk(h), first;
 
 	/* Write only one copy for each cut, because there is little space.
-	 * Write no copy in a stream group, where a cut frees no space. */
-	if (!retains(h) && !STAILQ_EMPTY(&h->pressure.parked) &&
-	    h->st.first > 1 && h->st.first > s->copied_cut) {
+	 * Write no copy if the cut frees no space. */
+	if (!STAILQ_EMPTY(&h->log.writes.parked) && kept > 1 &&
+	    kept > h->disk_state.copied_cut) {
 		first = find_first_waiting(h);
 		if (h->st.first <= first) {
-			s->copied_cut = h->st.first;
-			STAILQ_FOREACH (waiting, &h->pressure.parked, link)
+			h->disk_state.copied_cut = h->st.first;
+			STAILQ_FOREACH (waiting, &h->log.writes.parked, link)
 				replace_cuts(waiting, h->st.first);
-			if (h->next_write != NULL)
-				replace_cuts(h->next_write, h->st.first);
+			if (h->log.next_write != NULL)
+				replace_cuts(h->log.next_write, h->st.first);
 			j = copy_cut(
 			    h, h->commit < first ? h->commit : first - 1);
 		}

@@ -3,6 +3,9 @@
  */
 #include "raftd/host/disk/disk_pressure.h"
 
+#include "raftd/host/log/log.h"
+#include "raftd/host/replicate/replicate.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #include <assert.h>
@@ -17,8 +20,6 @@
  * times out.
  */
 #define SUCCESSOR_LAG_MAX 4096
-/* number of leadership transfers to try before clients get an error */
-#define HANDOVERS_MAX 3
 /*
  * A write is much slower than another one if it takes this many times as long.
  * Equal disks differ by a factor of two, because a write may first have to wait
@@ -26,20 +27,8 @@
  */
 #define SLOWER_FACTOR 4
 #define HANG_TIMEOUTS 3 /* minimum of pressure_hang_ns(), election timeouts */
-#define RESERVE_SEGMENTS 4 /* for the writes that are in progress */
-#define RESERVE_PART 32	   /* of the log, for copies of old records */
 
-/* ---- the reserve of a stream group ------------------------------------- */
-
-uint64_t
-pressure_reserve(const struct host *h)
-{
-	uint64_t log = h->snap->log_bytes;
-	uint64_t bytes =
-	    RESERVE_SEGMENTS * h->opt.wal_segment_size + log / RESERVE_PART;
-
-	return !retains(h) ? 0 : bytes < log ? bytes : log;
-}
+/* ---- the reserve ------------------------------------------------------- */
 
 /*
  * Return true if the queued writes leave less than the reserve.  Before the
@@ -51,11 +40,11 @@ uses_reserve(const struct host *h)
 {
 	uint64_t reserve = pressure_reserve(h);
 
-	if (reserve == 0 || h->stored_seq == 0)
+	if (reserve == 0 || h->log.stored_seq == 0)
 		return false;
-	if (h->pressure.is_short)
+	if (h->log.space.is_short)
 		reserve += wal_segment_size(h->wal);
-	return h->snap->free_bytes < reserve + h->bytes_out;
+	return h->log.space.free_bytes < reserve + h->log.bytes_out;
 }
 
 /*
@@ -65,7 +54,7 @@ uses_reserve(const struct host *h)
 static uint64_t
 estimate_room(const struct host *h)
 {
-	uint64_t unused = h->snap->free_bytes;
+	uint64_t unused = h->log.space.free_bytes;
 
 	return wal_segment_size(h->wal) / 2 + unused -
 	       unused % h->opt.wal_segment_size;
@@ -77,26 +66,25 @@ estimate_room(const struct host *h)
 static uint64_t
 oldest_write_age(const struct host *h)
 {
-	const struct disk_pressure *s = &h->pressure;
-
-	return s->writes_out == 0
+	return h->log.writes.writes_out == 0
 		   ? 0
 		   : h->now.mono_ns -
-			 s->begun_ns[s->oldest % PRESSURE_WRITES_MAX];
+			 h->log.writes.begun_ns[h->log.writes.oldest %
+						PRESSURE_WRITES_MAX];
 }
 
 static void
 start_shortage(struct host *h)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct disk_pressure *s = &h->disk_state.pressure;
 
-	if (s->is_short)
+	if (h->log.space.is_short)
 		return;
-	s->is_short = true;
-	s->last = h->st.durable;
+	h->log.space.is_short = true;
+	h->log.space.last = h->st.durable;
 	s->check_ns = h->now.mono_ns;
 	s->report_ns = h->now.mono_ns;
-	s->handovers = 0;
+	h->log.space.handovers = 0;
 	host_log(h, HOST_ERROR, "event=nospace text=\"%s\"",
 	    "no disk space for the log: the server accepts no writes");
 }
@@ -104,24 +92,25 @@ start_shortage(struct host *h)
 bool
 pressure_write_done(struct host *h, struct job *j)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct log_writes *w = &h->log.writes;
+	struct disk_pressure *s = &h->disk_state.pressure;
 
-	assert(s->writes_out > 0);
-	s->writes_out--;
-	s->oldest = j->seq + 1;
+	assert(w->writes_out > 0);
+	w->writes_out--;
+	w->oldest = j->seq + 1;
 	/* Do not count the time in which a write waited for space. */
 	if (!j->again)
 		s->write_ns = h->now.mono_ns - j->since_ns;
 	if (j->is_short)
 		start_shortage(h);
-	s->room = j->is_short ? j->room : estimate_room(h);
+	h->log.space.room = j->is_short ? j->room : estimate_room(h);
 	if (!job_is_nospace(j->error))
 		return false;
 	start_shortage(h);
 	j->error = 0;
 	j->again = true;
-	STAILQ_INSERT_TAIL(&s->parked, j, link);
-	s->parked_count++;
+	STAILQ_INSERT_TAIL(&w->parked, j, link);
+	w->parked_count++;
 	return true;
 }
 
@@ -129,12 +118,11 @@ pressure_write_done(struct host *h, struct job *j)
 static void
 submit_parked(struct host *h)
 {
-	struct disk_pressure *s = &h->pressure;
 	struct job_queue q = STAILQ_HEAD_INITIALIZER(q);
 	struct job *j;
 
-	STAILQ_CONCAT(&q, &s->parked);
-	s->parked_count = 0;
+	STAILQ_CONCAT(&q, &h->log.writes.parked);
+	h->log.writes.parked_count = 0;
 	while ((j = STAILQ_FIRST(&q)) != NULL) {
 		STAILQ_REMOVE_HEAD(&q, link);
 		host_submit_job(h, j);
@@ -144,13 +132,11 @@ submit_parked(struct host *h)
 void
 pressure_retry_done(struct host *h, const struct job *j)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct disk_pressure *s = &h->disk_state.pressure;
 
 	s->retrying = false;
 	if (job_is_nospace(j->error)) {
-		/* The log cannot use the free space of the last estimate. */
-		if (retains(h) && s->room > wal_segment_size(h->wal))
-			s->room = wal_segment_size(h->wal) / 4;
+		retain_correct_room(h);
 		return;
 	}
 	if (j->error != 0) {
@@ -158,12 +144,12 @@ pressure_retry_done(struct host *h, const struct job *j)
 		return;
 	}
 	if (uses_reserve(h)) {
-		s->room = estimate_room(h);
+		h->log.space.room = estimate_room(h);
 	} else {
-		s->is_short = false;
+		h->log.space.is_short = false;
 		s->report_ns = h->now.mono_ns;
-		host_log(
-		    h, HOST_INFO, "event=space waiting=%u", s->parked_count);
+		host_log(h, HOST_INFO, "event=space waiting=%u",
+		    h->log.writes.parked_count);
 	}
 	submit_parked(h);
 }
@@ -171,7 +157,8 @@ pressure_retry_done(struct host *h, const struct job *j)
 bool
 pressure_drained(const struct host *h)
 {
-	return h->next_write == NULL || !STAILQ_EMPTY(&h->pressure.parked);
+	return h->log.next_write == NULL ||
+	       !STAILQ_EMPTY(&h->log.writes.parked);
 }
 
 /* ---- space of the members ---------------------------------------------- */
@@ -189,39 +176,20 @@ pressure_set_peer(struct host *h, uint64_t peer, bool full)
 static void
 report_space(struct host *h)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct disk_pressure *s = &h->disk_state.pressure;
 
 	if (h->now.mono_ns < s->report_ns)
 		return;
 	/* Repeat the report while space is short.  When there is space again,
 	 * report that only once. */
-	s->report_ns =
-	    s->is_short ? h->now.mono_ns + h->opt.election_ns / 2 : UINT64_MAX;
+	s->report_ns = h->log.space.is_short
+			   ? h->now.mono_ns + h->opt.election_ns / 2
+			   : UINT64_MAX;
 	mp_buf_reset(&h->wire);
-	space_put(&h->wire, h->group_id, s->is_short);
+	space_put(&h->wire, h->group_id, h->log.space.is_short);
 	for (uint32_t i = 0; i < h->st.config.count; i++)
 		if (h->st.config.member[i].id != h->opt.id)
 			host_send_wire(h, h->st.config.member[i].id);
-}
-
-/*
- * Return true if a majority of the voters has space for an entry.  `half`
- * selects the old or the new voters of a joint configuration.
- */
-static bool
-majority_has_space(const struct host *h, uint8_t half)
-{
-	unsigned all = 0, able = 0;
-
-	for (uint32_t i = 0; i < h->st.config.count; i++) {
-		const struct raft_member *m = &h->st.config.member[i];
-
-		if ((m->voter & half) == 0)
-			continue;
-		all++;
-		able += !host_disk_is_full(h, m->id);
-	}
-	return all == 0 || able > all / 2;
 }
 
 /*
@@ -266,21 +234,6 @@ hand_over_leadership(struct host *h, uint64_t to, const char *why)
 	return true;
 }
 
-enum write_gate
-pressure_write_gate(const struct host *h)
-{
-	const struct disk_pressure *s = &h->pressure;
-
-	if (!s->is_short)
-		return majority_has_space(h, RAFT_VOTER_NEW) &&
-			       majority_has_space(h, RAFT_VOTER_OLD)
-			   ? GATE_OPEN
-			   : GATE_CLOSED;
-	return h->st.transfer_to != RAFT_NONE && s->handovers <= HANDOVERS_MAX
-		   ? GATE_WAIT
-		   : GATE_CLOSED;
-}
-
 /* ---- the turn ---------------------------------------------------------- */
 
 /*
@@ -292,7 +245,7 @@ requeue_reads(struct host *h)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp)
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
 		if (r->kind == REQUEST_QUERY && !request_is_begun(r) &&
 		    r->index > h->st.last)
 			request_move(h, r, REQUEST_WAITING);
@@ -301,15 +254,15 @@ requeue_reads(struct host *h)
 static void
 handle_full_disk(struct host *h)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct disk_pressure *s = &h->disk_state.pressure;
 	struct job *j;
 
-	if (!s->is_short && uses_reserve(h)) {
-		s->room = estimate_room(h);
+	if (!h->log.space.is_short && uses_reserve(h)) {
+		h->log.space.room = estimate_room(h);
 		start_shortage(h);
 	}
 	report_space(h);
-	if (!s->is_short)
+	if (!h->log.space.is_short)
 		return;
 	requeue_reads(h);
 	if (h->st.role == RAFT_LEADER && h->st.ready && !h->stopping &&
@@ -318,11 +271,12 @@ handle_full_disk(struct host *h)
 	    hand_over_leadership(
 		h, find_successor(h, 0, UINT64_MAX), "no space")) {
 		s->handover_ns = h->now.mono_ns + 2 * h->opt.election_ns;
-		s->handovers++;
+		h->log.space.handovers++;
 	}
 	/* Wait for the results of all writes, because more of them may fail for
 	 * lack of space. */
-	if (s->retrying || s->writes_out > 0 || h->now.mono_ns < s->check_ns)
+	if (s->retrying || h->log.writes.writes_out > 0 ||
+	    h->now.mono_ns < s->check_ns)
 		return;
 	/* The check for space allocates the next log segment.  Postpone the
 	 * check while a snapshot needs that space. */
@@ -366,7 +320,7 @@ uint64_t
 pressure_hang_ns(const struct host *h)
 {
 	uint64_t least = HANG_TIMEOUTS * h->opt.election_ns;
-	uint64_t usual = SLOWER_FACTOR * h->pressure.write_ns;
+	uint64_t usual = SLOWER_FACTOR * h->disk_state.pressure.write_ns;
 
 	return usual > least ? usual : least;
 }
@@ -388,7 +342,7 @@ yield_to_faster(struct host *h, uint64_t age)
 		step_down(h);
 	} else if (to != RAFT_NONE) {
 		(void)hand_over_leadership(h, to, "stalled disk");
-	} else if (h->st.durable == h->st.last && !h->pressure.is_short &&
+	} else if (h->st.durable == h->st.last && !h->log.space.is_short &&
 		   find_successor(h, 0, fast_ns) != RAFT_NONE) {
 		/* The slow write has no entry.  Add one for the comparison. */
 		(void)core_propose_tick(h, 0);
@@ -399,7 +353,7 @@ yield_to_faster(struct host *h, uint64_t age)
 static void
 handle_slow_disk(struct host *h)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct disk_pressure *s = &h->disk_state.pressure;
 	uint64_t age = oldest_write_age(h);
 	bool stalled = age > h->opt.election_ns / 2;
 
@@ -425,15 +379,16 @@ pressure_turn(struct host *h)
 uint64_t
 pressure_deadline(const struct host *h)
 {
-	const struct disk_pressure *s = &h->pressure;
+	const struct disk_pressure *s = &h->disk_state.pressure;
 	uint64_t at = UINT64_MAX, age = oldest_write_age(h);
 	uint64_t half = h->opt.election_ns / 2;
 
-	if (s->is_short && !s->retrying && s->writes_out == 0)
+	if (h->log.space.is_short && !s->retrying &&
+	    h->log.writes.writes_out == 0)
 		at = s->check_ns;
-	if (s->is_short && s->report_ns < at)
+	if (h->log.space.is_short && s->report_ns < at)
 		at = s->report_ns;
-	if (s->writes_out > 0 && age <= 2 * half + 1) {
+	if (h->log.writes.writes_out > 0 && age <= 2 * half + 1) {
 		uint64_t due = h->now.mono_ns - age +
 			       (age <= half ? half : h->opt.election_ns) + 1;
 
@@ -446,10 +401,8 @@ pressure_deadline(const struct host *h)
 const char *
 pressure_disk_state(const struct host *h)
 {
-	return h->repair.segment != 0 || h->repair.planned_from != 0 ||
-		       h->repair.archive_damaged || h->retained.is_damaged
-		   ? "damaged"
-	       : h->pressure.is_short	? "full"
-	       : h->pressure.is_stalled ? "stalled"
-					: "ok";
+	return replica_is_damaged(h)		   ? "damaged"
+	       : h->log.space.is_short		   ? "full"
+	       : h->disk_state.pressure.is_stalled ? "stalled"
+						   : "ok";
 }

@@ -56,9 +56,6 @@ void pressure_retry_done(struct host *, const struct job *);
  */
 bool pressure_drained(const struct host *);
 
-/* Return the free space below which the disk counts as full. */
-uint64_t pressure_reserve(const struct host *);
-
 void pressure_turn(struct host *);
 uint64_t pressure_deadline(const struct host *);
 /*
@@ -70,13 +67,13 @@ uint64_t pressure_hang_ns(const struct host *);
 
 /* Record whether a peer has space. */
 void pressure_set_peer(struct host *, uint64_t peer, bool full);
-/*
- * Return whether the leader may propose entries.  GATE_WAIT means that a
- * leadership transfer is in progress.
- */
-enum write_gate { GATE_OPEN, GATE_WAIT, GATE_CLOSED };
-enum write_gate pressure_write_gate(const struct host *);
 /* Return the state of the disk: "ok", "full", "stalled" or "damaged". */
 const char *pressure_disk_state(const struct host *);
+/*
+ * Return a job of kind JOB_RETRY, or NULL if out of memory.  If deleting the
+ * oldest entries could free space, the job contains the records that set the
+ * log's new first index.
+ */
+struct job *cut_when_full(struct host *);
 
 #endif

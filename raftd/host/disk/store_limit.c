@@ -17,7 +17,9 @@
  * 1.25 times the size of the store.  Servers also exchange store_room, and use
  * the largest value.
  */
-#include "raftd/host/base/base.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/requests/requests.h"
 
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
 #define DEFAULT_LEVEL 2
@@ -87,9 +89,9 @@ save_room(struct host *h, uint64_t room)
 static void
 warn_once(struct host *h, uint64_t limit)
 {
-	if (h->identity.store_room <= limit || h->store_warned)
+	if (h->identity.store_room <= limit || h->disk_state.store_warned)
 		return;
-	h->store_warned = true;
+	h->disk_state.store_warned = true;
 	host_log(h, HOST_WARN,
 	    "event=store_limit group=%u limit=%llu default=%llu text=\"the "
 	    "store has approached or exceeded the default limit, which "
@@ -174,9 +176,9 @@ store_limit_refuse_writes(struct host *h)
 	/* Count all bytes of each entry that is not applied yet. */
 	used = h->ops->used(h->fsm) + get_backlog_bytes(h) +
 	       h->st.uncommitted_bytes;
-	if (used + h->request_bytes < limit)
+	if (used + h->requests.request_bytes < limit)
 		return;
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind != REQUEST_COMMAND || !r->grows)
 			continue;
 		if (used >= limit)

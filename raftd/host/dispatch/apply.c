@@ -5,12 +5,13 @@
 #include <assert.h>
 #include <string.h>
 
-#include "raftd/fsm/kv/kv.h"
-#include "raftd/host/base/base.h"
+#include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/records/log_scans.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/guards.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
 
 /*
@@ -37,7 +38,7 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 		payload = mp_span(r->payload, r->len);
 	st = fsm_run(h->ops, h->fsm, &c, payload, reply, err);
 	if (fsm_read_clock(&c, &wall_ms))
-		h->clock_offset = wall_ms - r->stamp;
+		h->clock.offset = wall_ms - r->stamp;
 	if (st == WIRE_BUG)
 		host_log(h, HOST_ERROR,
 		    "event=apply_failed group=%u index=%llu error=\"%s\"",
@@ -46,7 +47,7 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 }
 
 /*
- * Save the digest of the state in h->mark.  The array slot depends only on the
+ * Save the digest of the state in h->state.mark.  The array slot depends only on the
  * applied index, so all servers choose the same slot.  Because some slots are
  * rarely overwritten, two servers have digests for some of the same indexes,
  * even if one server lags.  The smaller the lag, the more recent the digests
@@ -57,7 +58,7 @@ save_digest(struct host *h)
 {
 	unsigned i = (unsigned)__builtin_ctzll(h->applied / HASH_MARK_EVERY);
 
-	h->mark[i < HASH_MARKS ? i : HASH_MARKS - 1] =
+	h->state.mark[i < HASH_MARKS ? i : HASH_MARKS - 1] =
 	    (struct hash_mark){.index = h->applied,
 		.rev = h->ops->rev(h->fsm),
 		.digest = h->ops->digest(h->fsm)};
@@ -67,9 +68,9 @@ static void
 set_applied(struct host *h, const struct record *r)
 {
 	h->applied = r->index;
-	h->applied_bytes += record_size(r->len);
-	if (r->stamp > h->applied_stamp)
-		h->applied_stamp = r->stamp;
+	h->state.applied_bytes += record_size(r->len);
+	if (r->stamp > h->state.applied_stamp)
+		h->state.applied_stamp = r->stamp;
 	core_update_current_rev(h);
 	if (h->applied % HASH_MARK_EVERY == 0)
 		save_digest(h);
@@ -96,7 +97,7 @@ requeue_replaced(struct host *h, const struct record *r)
 {
 	struct request *q;
 
-	while ((q = TAILQ_FIRST(&h->queue[REQUEST_PENDING])) != NULL &&
+	while ((q = TAILQ_FIRST(&h->requests.queue[REQUEST_PENDING])) != NULL &&
 	       q->index <= r->index) {
 		if (q->index == r->index && q->term == r->term)
 			break;
@@ -113,7 +114,7 @@ apply_and_answer(struct host *h, const struct record *r)
 	struct request *q;
 
 	requeue_replaced(h, r);
-	q = TAILQ_FIRST(&h->queue[REQUEST_PENDING]);
+	q = TAILQ_FIRST(&h->requests.queue[REQUEST_PENDING]);
 	if (q != NULL && (q->index != r->index || q->term != r->term))
 		q = NULL;
 	if (q != NULL)
@@ -121,7 +122,7 @@ apply_and_answer(struct host *h, const struct record *r)
 	status = apply_record(h, r, reply, &err);
 	if (status == WIRE_BUG)
 		return -1;
-	h->done_ns = h->env.clock(h->env.ctx);
+	h->requests.done_ns = h->env.clock(h->env.ctx);
 	set_applied(h, r);
 	if (q == NULL)
 		return 0;
@@ -149,20 +150,20 @@ report_applied(struct host *h)
 static void
 prefetch_keys(const struct host *h, uint64_t last)
 {
-	struct mp_span payloads[KV_PREFETCH_MAX];
+	struct mp_span payloads[FSM_PREFETCH_MAX];
 	const struct recent_slot *s;
 	unsigned count = 0;
 	struct record r;
 
 	for (uint64_t i = h->applied + 1;
-	     i <= last && count < KV_PREFETCH_MAX &&
+	     i <= last && count < FSM_PREFETCH_MAX &&
 	     (s = recent_at(&h->recent, i)) != NULL;
 	     i++) {
 		(void)record_decode(s->blob->data + s->offset, &r);
 		payloads[count++] = mp_span(r.payload, r.len);
 	}
-	if (count > 1 && h->ops == &kv_ops)
-		kv_prefetch(h->fsm, payloads, count);
+	if (count > 1 && h->ops->keys != NULL)
+		h->ops->keys->prefetch(h->fsm, payloads, count);
 }
 
 /*
@@ -190,15 +191,15 @@ apply_committed(struct host *h)
 	 * long loses its leadership. */
 	uint64_t until, keep;
 
-	h->done_ns = h->env.clock(h->env.ctx);
-	until = h->done_ns + h->opt.heartbeat_ns / 4;
+	h->requests.done_ns = h->env.clock(h->env.ctx);
+	until = h->requests.done_ns + h->opt.heartbeat_ns / 4;
 	to = before + count_for_turn(to - before);
-	while (h->applied < to && h->done_ns <= until) {
+	while (h->applied < to && h->requests.done_ns <= until) {
 		const struct recent_slot *s =
 		    recent_at(&h->recent, h->applied + 1);
 		struct record r;
 
-		if ((h->applied - before) % KV_PREFETCH_MAX == 0)
+		if ((h->applied - before) % FSM_PREFETCH_MAX == 0)
 			prefetch_keys(h, to);
 		if (s == NULL ||
 		    record_read(s->blob->data + s->offset, s->size, &r) == 0)
@@ -211,7 +212,7 @@ apply_committed(struct host *h)
 			 * delete the changes that they wait for. */
 			while (apply_polls(h, false))
 				;
-			h->done_ns = h->env.clock(h->env.ctx);
+			h->requests.done_ns = h->env.clock(h->env.ctx);
 		}
 	}
 	if (h->applied == before)
@@ -237,8 +238,8 @@ confirm_read(struct host *h, struct request *r)
 		request_move(h, r, REQUEST_WAITING);
 		return false;
 	}
-	if (r->kind == REQUEST_QUERY && r->asked_ns > h->fresh_ns)
-		h->fresh_ns = r->asked_ns;
+	if (r->kind == REQUEST_QUERY && r->asked_ns > h->dispatch.fresh_ns)
+		h->dispatch.fresh_ns = r->asked_ns;
 	return true;
 }
 
@@ -280,8 +281,8 @@ serve_read(struct host *h, struct request *r)
 static void
 set_read_budget(struct host *h)
 {
-	if (h->ops->allow != NULL)
-		h->ops->allow(h->fsm, TURN_READS_MAX);
+	if (h->ops->keys != NULL)
+		h->ops->keys->allow(h->fsm, TURN_READS_MAX);
 }
 
 /*
@@ -322,7 +323,7 @@ apply_reads(struct host *h)
 	bool more = false;
 
 	set_read_budget(h);
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
 		if (r->index <= h->applied && !is_peer_slow(h, r) &&
 		    !is_gateway_slow(h, r))
 			more |= !serve_read(h, r);
@@ -349,7 +350,7 @@ wait_for_key(struct host *h, struct request *r)
 	    mp_read_bytes(&cur, &key) == 0 && count > 1 &&
 	    mp_read_mapping(&cur, &opts) == 0)
 		(void)mp_opt_bool(&opts, "prefix", &prefix);
-	return polls_set_key(h->polls, r, key, prefix);
+	return polls_set_key(h->requests.polls, r, key, prefix);
 }
 
 /*
@@ -378,9 +379,10 @@ serve_poll(struct host *h, struct request *r)
 	}
 	if (guards_refuse(h, r))
 		return true;
-	status = h->ops->watch(h->fsm, r->params, &r->since, over, reply, &err);
+	status = h->ops->history->poll(
+	    h->fsm, r->params, &r->since, over, reply, &err);
 	if (status == WIRE_NOT_APPLIED) {
-		polls_recheck(h->polls, r);
+		polls_recheck(h->requests.polls, r);
 		return false;
 	}
 	if (status == WIRE_OK)
@@ -396,26 +398,29 @@ serve_poll(struct host *h, struct request *r)
 static void
 find_due_polls(struct host *h)
 {
-	struct request_queue *q = &h->queue[REQUEST_WATCHING];
+	struct request_queue *q = &h->requests.queue[REQUEST_WATCHING];
 	uint64_t rev = h->ops->rev(h->fsm);
 	struct request *r;
 	struct fsm_event e;
 
-	if (rev == h->polls_rev)
+	if (rev == h->dispatch.polls_rev)
 		return;
 	if (TAILQ_EMPTY(q)) {
 		;
-	} else if (h->polls_rev < h->ops->floor(h->fsm)) {
+	} else if (h->dispatch.polls_rev < h->ops->history->floor(h->fsm)) {
 		/* The history no longer contains all changes since the last
 		 * check, so check all polls. */
 		TAILQ_FOREACH (r, q, link)
-			polls_set_due(h->polls, r, h->polls_rev);
+			polls_set_due(
+			    h->requests.polls, r, h->dispatch.polls_rev);
 	} else {
-		for (size_t i = h->ops->since(h->fsm, h->polls_rev);
-		     h->ops->event(h->fsm, i, &e); i++)
-			polls_key_changed(h->polls, e.key, h->polls_rev);
+		for (size_t i =
+			 h->ops->history->since(h->fsm, h->dispatch.polls_rev);
+		     h->ops->history->event(h->fsm, i, &e); i++)
+			polls_key_changed(
+			    h->requests.polls, e.key, h->dispatch.polls_rev);
 	}
-	h->polls_rev = rev;
+	h->dispatch.polls_rev = rev;
 }
 
 static void
@@ -426,7 +431,7 @@ end_polls(struct host *h, enum wire_status status, const char *why)
 	struct request *r;
 
 	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
-		while ((r = TAILQ_FIRST(&h->queue[states[i]])) != NULL)
+		while ((r = TAILQ_FIRST(&h->requests.queue[states[i]])) != NULL)
 			answer_error(h, r, status, "%s", why);
 }
 
@@ -444,16 +449,17 @@ apply_polls(struct host *h, bool late)
 		end_polls(h, WIRE_STOPPING, "the server is stopping");
 		return false;
 	}
-	if (h->now.mono_ns - h->leader_seen_ns > 2 * h->opt.election_ns) {
+	if (h->now.mono_ns - h->requests.leader_seen_ns >
+	    2 * h->opt.election_ns) {
 		end_polls(h, WIRE_NO_LEADER, "no leader is known");
 		return false;
 	}
 	find_due_polls(h);
 	set_read_budget(h);
-	while (!more && (r = polls_next_due(h->polls)) != NULL)
+	while (!more && (r = polls_next_due(h->requests.polls)) != NULL)
 		more = !serve_poll(h, r);
-	while (
-	    late && (r = polls_find_expired(h->polls, h->now.mono_ns)) != NULL)
+	while (late && (r = polls_find_expired(
+			    h->requests.polls, h->now.mono_ns)) != NULL)
 		(void)serve_poll(h, r);
 	return more;
 }

@@ -11,18 +11,25 @@
 #include "raftctl/lib/wire/guard.h"
 #include "raftctl/lib/wire/registry.h"
 #include "raftd/fsm/args.h"
-#include "raftd/host/base/base.h"
-#include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/dispatch/dispatch.h"
 #include "raftd/host/dispatch/key_limits.h"
 #include "raftd/host/dispatch/method.h"
 #include "raftd/host/dispatch/parked_commands.h"
 #include "raftd/host/dispatch/repeated_fields.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/copy_forward.h"
 #include "raftd/host/records/fetch_entries.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/records.h"
+#include "raftd/host/replicate/replicate.h"
+#include "raftd/host/report/report.h"
 #include "raftd/host/requests/guards.h"
 #include "raftd/host/requests/request_trace.h"
+#include "raftd/host/requests/requests.h"
 
+#define WATCH_WAIT_DEFAULT_MS 1000
+#define WATCH_WAIT_MAX_MS (60u * 1000)
 /*
  * Delay before the next attempt after a server has replied that it is not the
  * leader.
@@ -169,9 +176,9 @@ check_request(struct host *h, struct request *r, const struct fsm_method *m,
 	enum wire_status st;
 	const char *why;
 
-	if (r->guard.len > 0 && h->ops->check_guard == NULL)
+	if (r->guard.len > 0 && h->ops->guards == NULL)
 		return kvargs_fail(
-		    err, WIRE_USAGE, "a stream group accepts no guards");
+		    err, WIRE_USAGE, "%s accepts no guards", h->ops->noun);
 	if (r->kind == REQUEST_COMMAND)
 		return check_command(h, r, err);
 	why = r->kind == REQUEST_QUERY ? read_query_options(r) : NULL;
@@ -203,7 +210,7 @@ start_long_poll(struct host *h, struct request *r)
 	if (wait_ms > WATCH_WAIT_MAX_MS)
 		wait_ms = WATCH_WAIT_MAX_MS;
 	r->until_ns = h->now.mono_ns + wait_ms * 1000000;
-	error = polls_add(h->polls, r, host_client_user(h, r->client));
+	error = polls_add(h->requests.polls, r, host_client_user(h, r->client));
 	if (error < 0) {
 		answer_error(h, r, WIRE_BUSY, "%s",
 		    error == -EBUSY ? "too many long polls" : "out of memory");
@@ -215,7 +222,7 @@ start_long_poll(struct host *h, struct request *r)
 		r->since = UINT64_MAX;
 		request_move(h, r, REQUEST_WATCHING);
 	}
-	polls_set_due(h->polls, r, 0);
+	polls_set_due(h->requests.polls, r, 0);
 }
 
 /*
@@ -226,8 +233,8 @@ static int
 copy_call(struct host *h, struct request *r, struct mp_span call)
 {
 	struct blob **arena = r->kind == REQUEST_COMMAND && r->guard.len == 0
-				  ? &h->arena
-				  : &h->scratch;
+				  ? &h->log.arena
+				  : &h->log.scratch;
 	size_t room = record_size((uint32_t)call.len), offset = 0;
 	struct blob *b;
 	uint8_t *copy;
@@ -276,6 +283,20 @@ is_for_group(const struct host *h, const struct request *r)
 	       (mp_opt_u64(&opts, "group", &id) == 0 && id == h->group_id);
 }
 
+static void
+refuse_method(struct host *h, struct request *r)
+{
+	const int len = (int)(r->method.len < 64 ? r->method.len : 64);
+	const char *name = (const char *)r->method.p;
+
+	if (h->ops->keys != NULL)
+		answer_error(h, r, WIRE_METHOD, "no method '%.*s'", len, name);
+	else
+		answer_error(h, r, WIRE_METHOD,
+		    "no method '%.*s': this is %s, without keys", len, name,
+		    h->ops->noun);
+}
+
 void
 dispatch_call(struct host *h, struct request *r, struct mp_span call)
 {
@@ -286,10 +307,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 	r->len = (uint32_t)call.len;
 	r->guard = guard_of_call(call, r->params);
 	if (!set_kind(r, m)) {
-		answer_error(h, r, WIRE_METHOD, "no method '%.*s'%s",
-		    (int)(r->method.len < 64 ? r->method.len : 64),
-		    (const char *)r->method.p,
-		    retains(h) ? ": this is a stream group, without keys" : "");
+		refuse_method(h, r);
 		return;
 	}
 	if (!is_for_group(h, r)) {
@@ -327,7 +345,7 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 /* ---- the turn ---------------------------------------------------------- */
 
 /*
- * Return the call as a request GUARD_METHOD, in h->reply.  An earlier release
+ * Return the call as a request GUARD_METHOD, in h->requests.reply.  An earlier release
  * refuses this form.  It would write a call with three values to its log.
  */
 static struct mp_span
@@ -375,12 +393,12 @@ forward_waiting(struct host *h)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		/* Do not forward reads if this follower is configured to serve
 		 * them.  If its disk is full, forward them anyway, because it
 		 * gets no new entries. */
 		if (r->retry_ns > h->now.mono_ns ||
-		    (r->kind == REQUEST_QUERY && !h->pressure.is_short &&
+		    (r->kind == REQUEST_QUERY && !h->log.space.is_short &&
 			h->opt.follower_reads == FOLLOWER_READS_LOCAL))
 			continue;
 		if (r->client == 0) {
@@ -412,7 +430,7 @@ refuse_writes(struct host *h)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp)
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
 		if (r->kind == REQUEST_COMMAND)
 			answer_error(h, r, WIRE_BUSY,
 			    "writes are refused, because fewer than %llu "
@@ -420,27 +438,15 @@ refuse_writes(struct host *h)
 			    (unsigned long long)h->opt.min_insync);
 }
 
-/*
- * Return true if the command may be written although the disk is full.  A
- * stream group frees space only when a command deletes records or shortens
- * their retention.  Some space is reserved for such commands.
- */
-static bool
-makes_room(const struct host *h, const struct request *r)
-{
-	return retains(h) && !r->grows &&
-	       host_has_entry_space(h, record_size(r->len), false);
-}
-
 static void
 refuse_full(struct host *h)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp)
-		if (r->kind == REQUEST_COMMAND && !makes_room(h, r))
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp)
+		if (r->kind == REQUEST_COMMAND && !retain_makes_room(h, r))
 			answer_error(h, r, WIRE_NOSPACE, "%s",
-			    h->pressure.is_short
+			    h->log.space.is_short
 				? "the leader's disk is full"
 				: "the disks of a majority are full");
 }
@@ -452,17 +458,17 @@ refuse_full(struct host *h)
 static void
 gather_or_propose(struct host *h)
 {
-	unsigned waiting = h->queued[REQUEST_WAITING];
+	unsigned waiting = h->requests.queued[REQUEST_WAITING];
 
 	if (waiting == 0)
 		return;
-	h->is_gathering = !gather_is_complete(
-	    &h->gather, waiting, h->queued[REQUEST_PENDING], h->now.mono_ns);
-	if (!h->is_gathering) {
+	h->dispatch.is_gathering = !gather_is_complete(&h->dispatch.gather,
+	    waiting, h->requests.queued[REQUEST_PENDING], h->now.mono_ns);
+	if (!h->dispatch.is_gathering) {
 		core_propose_waiting(h);
-		h->explain.gather_ns = 0;
-	} else if (h->explain.gather_ns == 0)
-		h->explain.gather_ns = h->now.mono_ns;
+		h->requests.explain.gather_ns = 0;
+	} else if (h->requests.explain.gather_ns == 0)
+		h->requests.explain.gather_ns = h->now.mono_ns;
 }
 
 static void
@@ -471,7 +477,7 @@ process_as_leader(struct host *h)
 	struct request *r, *tmp;
 	enum write_gate gate;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind == REQUEST_LEADER) {
 			r->index = 0;
 			request_move(h, r, REQUEST_READY);
@@ -482,19 +488,18 @@ process_as_leader(struct host *h)
 	gate = pressure_write_gate(h);
 	if (gate == GATE_CLOSED) {
 		refuse_full(h);
-		if (retains(h))
-			core_propose_waiting(h);
+		core_propose_waiting(h); /* the commands that make room */
 	}
 	store_limit_refuse_writes(h);
 	if (gate == GATE_OPEN && host_can_submit(h) &&
-	    h->bytes_out < JOB_BYTES_MAX && !copy_delays_writes(h))
+	    h->log.bytes_out < JOB_BYTES_MAX && !copy_delays_writes(h))
 		gather_or_propose(h);
 	core_start_reads(h);
-	if (h->is_gathering)
+	if (h->dispatch.is_gathering)
 		return;
 	/* The core refuses writes while too many bytes are uncommitted.  Answer
 	 * the refused writes with an error. */
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		raft_status(h->raft, &h->st);
 		if (h->st.role != RAFT_LEADER ||
 		    h->st.uncommitted_bytes + record_size(r->len) <=
@@ -517,11 +522,11 @@ process_as_leader(struct host *h)
 static void
 refuse_waiting(struct host *h)
 {
-	bool hopeless =
-	    h->now.mono_ns - h->leader_seen_ns > 2 * h->opt.election_ns;
+	bool hopeless = h->now.mono_ns - h->requests.leader_seen_ns >
+			2 * h->opt.election_ns;
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->client == 0)
 			answer_error(h, r, WIRE_NO_LEADER,
 			    "this server is not the leader");
@@ -595,10 +600,11 @@ retry_forwarded(struct host *h)
 {
 	struct request *r, *tmp;
 
-	h->last_leader = h->st.leader;
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_FORWARDED], link, tmp) {
-		if (r->sent_to == h->last_leader || !may_repeat(r)) {
-			r->until_ns = r->sent_to != h->last_leader &&
+	h->dispatch.last_leader = h->st.leader;
+	TAILQ_FOREACH_SAFE (
+	    r, &h->requests.queue[REQUEST_FORWARDED], link, tmp) {
+		if (r->sent_to == h->dispatch.last_leader || !may_repeat(r)) {
+			r->until_ns = r->sent_to != h->dispatch.last_leader &&
 					      r->kind == REQUEST_COMMAND
 					  ? h->now.mono_ns + h->opt.election_ns
 					  : 0;
@@ -610,21 +616,21 @@ retry_forwarded(struct host *h)
 }
 
 /*
- * Enforce the option `max_stale` of stale reads.  h->fresh_ns is the last time
+ * Enforce the option `max_stale` of stale reads.  h->dispatch.fresh_ns is the last time
  * at which the applied state was known to be up to date.  If more than
  * `max_stale` has passed since then, make the read linearizable.  Serving a
- * linearizable read updates h->fresh_ns.
+ * linearizable read updates h->dispatch.fresh_ns.
  */
 static void
 check_ages(struct host *h)
 {
-	uint64_t age_ms = (h->now.mono_ns - h->fresh_ns) / MS_NS;
+	uint64_t age_ms = (h->now.mono_ns - h->dispatch.fresh_ns) / MS_NS;
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp) {
 		if (r->kind != REQUEST_STALE || !r->is_bounded ||
 		    request_is_begun(r) ||
-		    (h->fresh_ns != 0 && age_ms < r->max_stale_ms))
+		    (h->dispatch.fresh_ns != 0 && age_ms < r->max_stale_ms))
 			continue;
 		r->kind = REQUEST_QUERY;
 		request_move(h, r, REQUEST_WAITING);
@@ -638,21 +644,22 @@ dispatch_turn(struct host *h)
 
 	check_ages(h);
 	parked_turn(h);
-	h->is_gathering = false;
+	h->dispatch.is_gathering = false;
 	if (leads ||
 	    (h->st.leader != RAFT_NONE && host_is_linked(h, h->st.leader)))
-		h->leader_seen_ns = h->now.mono_ns;
-	if (h->st.leader != RAFT_NONE && h->st.leader != h->last_leader)
+		h->requests.leader_seen_ns = h->now.mono_ns;
+	if (h->st.leader != RAFT_NONE &&
+	    h->st.leader != h->dispatch.last_leader)
 		retry_forwarded(h);
-	if (!leads || TAILQ_EMPTY(&h->queue[REQUEST_WAITING]))
-		h->explain.gather_ns = 0;
-	if (h->broken || TAILQ_EMPTY(&h->queue[REQUEST_WAITING]))
+	if (!leads || TAILQ_EMPTY(&h->requests.queue[REQUEST_WAITING]))
+		h->requests.explain.gather_ns = 0;
+	if (h->broken || TAILQ_EMPTY(&h->requests.queue[REQUEST_WAITING]))
 		return;
 	if (leads) {
 		process_as_leader(h);
 		return;
 	}
-	if (h->leader_seen_ns != h->now.mono_ns || h->removed) {
+	if (h->requests.leader_seen_ns != h->now.mono_ns || h->removed) {
 		refuse_waiting(h);
 		return;
 	}
@@ -666,7 +673,8 @@ dispatch_peer_lost(struct host *h, uint64_t peer)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_FORWARDED], link, tmp) {
+	TAILQ_FOREACH_SAFE (
+	    r, &h->requests.queue[REQUEST_FORWARDED], link, tmp) {
 		if (r->sent_to != peer)
 			continue;
 		if (!may_repeat(r)) {
@@ -685,7 +693,8 @@ dispatch_answers_lost(struct host *h, uint64_t peer)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_FORWARDED], link, tmp) {
+	TAILQ_FOREACH_SAFE (
+	    r, &h->requests.queue[REQUEST_FORWARDED], link, tmp) {
 		if (r->sent_to != peer)
 			continue;
 		if (may_repeat(r)) {
@@ -738,9 +747,9 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 uint64_t
 dispatch_input_ns(struct host *h)
 {
-	if (h->input_ns == 0)
-		h->input_ns = h->env.clock(h->env.ctx);
-	return h->input_ns;
+	if (h->dispatch.input_ns == 0)
+		h->dispatch.input_ns = h->env.clock(h->env.ctx);
+	return h->dispatch.input_ns;
 }
 
 void
@@ -752,17 +761,17 @@ dispatch_handle_answer(struct host *h, const struct answer *a, uint64_t peer)
 
 	if (a->nonce != h->nonce || fetch_handle_answer(h, a, peer))
 		return;
-	r = request_by_id(&h->pool, a->id);
+	r = request_by_id(&h->requests.pool, a->id);
 	if (r == NULL || r->state != REQUEST_FORWARDED || r->sent_to != peer)
 		return;
 	now_ns = r->explains || request_is_traced(r) ? h->env.clock(h->env.ctx)
 						     : dispatch_input_ns(h);
-	if (h->done_ns < now_ns)
-		h->done_ns = now_ns;
+	if (h->requests.done_ns < now_ns)
+		h->requests.done_ns = now_ns;
 	if (r->explains && request_times_read(a->spent, &leader_times) == 0)
-		h->explain.leader_times = &leader_times;
+		h->requests.explain.leader_times = &leader_times;
 	handle_answer(h, r, a);
-	h->explain.leader_times = NULL;
+	h->requests.explain.leader_times = NULL;
 }
 
 /* ---- time limits ------------------------------------------------------- */
@@ -824,7 +833,7 @@ dispatch_cancel(struct host *h, uint64_t client, struct mp_span params)
 	 * execute requests that were forwarded or are in a log.  The search is
 	 * short, because clients cancel their oldest requests first, and these
 	 * are at the front of the queue. */
-	TAILQ_FOREACH (r, &h->queue[REQUEST_WAITING], link) {
+	TAILQ_FOREACH (r, &h->requests.queue[REQUEST_WAITING], link) {
 		if (r->client != client || r->msgid != msgid)
 			continue;
 		if (status_ready(h, &h->st))
@@ -846,7 +855,7 @@ dispatch_check_timeouts(struct host *h)
 		if (s == REQUEST_WATCHING || s == REQUEST_AWAITING ||
 		    s == REQUEST_PARKED)
 			continue; /* long polls have their own timeout */
-		TAILQ_FOREACH_SAFE (r, &h->queue[s], link, tmp) {
+		TAILQ_FOREACH_SAFE (r, &h->requests.queue[s], link, tmp) {
 			if (h->now.mono_ns - r->arrived_ns >
 			    h->opt.request_timeout_ns)
 				end_expired(h, r);

@@ -6,9 +6,7 @@
 #include <stdio.h>
 
 #include "raftctl/lib/wire/registry.h"
-#include "raftd/fsm/kv/kv.h"
-#include "raftd/fsm/kv/txnargs.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/fsm/args.h"
 
 static void
 check_length(struct limits *l, const char *what, size_t len, size_t max)
@@ -27,12 +25,9 @@ limits_check_touch(void *ctx, const struct fsm_touch *t)
 	if ((t->use != FSM_STORES && t->use != FSM_COMPUTES) ||
 	    (t->object == FSM_KEY && registry_is_ours(t->name)))
 		return;
-	/* A stream group has topics, but no keys. */
-	if (t->object != FSM_TOPIC)
-		check_length(l, "key", t->name.len, h->opt.key_len_max);
-	else if (!retains(h))
-		check_length(l, "key", t->name.len + 1 + KV_ENTRY_ID_LEN,
-		    h->opt.key_len_max);
+	check_length(l, "key",
+	    t->object == FSM_TOPIC ? t->key_len : t->name.len,
+	    h->opt.key_len_max);
 	check_length(l, "value", t->value.len, h->opt.value_len_max);
 }
 
@@ -41,12 +36,13 @@ limits_check_request(
     struct limits *l, const struct request *r, const struct fsm_traits *t)
 {
 	const struct host_options *opt = &l->host->opt;
-	uint64_t max = opt->txn_ops_max != 0 ? opt->txn_ops_max : TXN_OPS_MAX;
+	const struct fsm_key_ops *keys = l->host->ops->keys;
 
 	/* A leader does not check the size of a forwarded transaction, so that
 	 * the result does not depend on which server is the leader. */
 	if (t->txn.list_len > 0 && r->client != 0 &&
-	    txn_check_size(t->txn, (uint32_t)max, l->err) != WIRE_OK)
+	    keys->check_txn(t->txn, (uint32_t)opt->txn_ops_max, l->err) !=
+		WIRE_OK)
 		return WIRE_TOO_LARGE;
 	check_length(
 	    l, "request", r->len - r->guard.len, host_request_len_max(opt));

@@ -3,8 +3,8 @@
  */
 #include "raftd/host/dispatch/method.h"
 
-#include "raftd/host/base/base.h"
 #include "raftd/host/records/serve_backup.h"
+#include "raftd/host/report/report.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"
 
@@ -141,8 +141,8 @@ method_accept(const struct fsm_ops *ops, const struct fsm_method *m,
 	struct fsm_command c = {.params = params};
 
 	*t = (struct fsm_traits){0};
-	/* A stream group refuses a watch later, with a better text. */
-	if (name == NULL || (row != NULL && ops->log != NULL))
+	/* An impossible watch is refused later, with a better text. */
+	if (name == NULL || (row != NULL && ops->watch == NULL))
 		return WIRE_OK;
 	c.method = mp_span(name, strlen(name));
 	return ops->accept(&c, t, report, err);

@@ -3,7 +3,7 @@
  */
 #include "raftd/host/dispatch/parked_commands.h"
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/requests/requests.h"
 
 /* Return the name of a command's supply, which is its first parameter. */
 static struct mp_span
@@ -25,9 +25,9 @@ has_work(const struct host *h, const struct request *r, struct fsm_supply s)
 	const struct mp_span name = get_supply_name(r);
 	const struct request *other;
 
-	if (s.is_urgent || s.count > h->released_count)
+	if (s.is_urgent || s.count > h->requests.released_count)
 		return true;
-	TAILQ_FOREACH (other, &h->released, released) {
+	TAILQ_FOREACH (other, &h->requests.released, released) {
 		if (s.count == 0)
 			break;
 		s.count -= mp_span_compare(get_supply_name(other), name) == 0;
@@ -38,7 +38,7 @@ has_work(const struct host *h, const struct request *r, struct fsm_supply s)
 static void
 unpark(struct host *h, struct request *r)
 {
-	polls_remove(h->polls, r);
+	polls_remove(h->requests.polls, r);
 	r->until_ns = 0;
 	r->arrived_ns = h->now.mono_ns;
 	request_move(h, r, REQUEST_WAITING);
@@ -50,14 +50,14 @@ release(struct host *h, struct request *r)
 	if (r->state == REQUEST_PARKED)
 		unpark(h, r);
 	r->is_released = true;
-	h->released_count++;
-	TAILQ_INSERT_TAIL(&h->released, r, released);
+	h->requests.released_count++;
+	TAILQ_INSERT_TAIL(&h->requests.released, r, released);
 }
 
 void
 parked_answer_no_work(struct host *h, struct request *r)
 {
-	(void)h->ops->supply(h->fsm, r->params, answer_begin(h));
+	(void)h->ops->supply->find(h->fsm, r->params, answer_begin(h));
 	answer_ok(h, r);
 }
 
@@ -71,7 +71,7 @@ park(struct host *h, struct request *r)
 	if (wait_ns > h->opt.request_timeout_ns / 2)
 		wait_ns = h->opt.request_timeout_ns / 2;
 	r->until_ns = h->now.mono_ns + wait_ns;
-	error = polls_add(h->polls, r, host_client_user(h, r->client));
+	error = polls_add(h->requests.polls, r, host_client_user(h, r->client));
 	if (error < 0)
 		answer_error(h, r, WIRE_BUSY, "%s",
 		    error == -EBUSY ? "too many long polls" : "out of memory");
@@ -88,10 +88,10 @@ check_parked(struct host *h)
 	struct request *r, *tmp;
 	struct fsm_supply s;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_PARKED], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_PARKED], link, tmp) {
 		if (mp_span_compare(get_supply_name(r), used_up) == 0)
 			continue;
-		s = h->ops->supply(h->fsm, r->params, NULL);
+		s = h->ops->supply->find(h->fsm, r->params, NULL);
 		if (has_work(h, r, s))
 			release(h, r);
 		else if (s.is_over)
@@ -107,10 +107,10 @@ check_arrivals(struct host *h)
 	struct request *r, *tmp;
 	struct fsm_supply s;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->wait_ms == 0 || r->is_released)
 			continue;
-		s = h->ops->supply(h->fsm, r->params, NULL);
+		s = h->ops->supply->find(h->fsm, r->params, NULL);
 		if (has_work(h, r, s))
 			release(h, r);
 		else if (s.is_over)
@@ -123,9 +123,10 @@ check_arrivals(struct host *h)
 bool
 parked_is_due(const struct host *h)
 {
-	return h->queued[REQUEST_PARKED] > 0 &&
-	       (h->has_ended_release ||
-		   h->supply_changes != h->ops->supply_changes(h->fsm));
+	return h->requests.queued[REQUEST_PARKED] > 0 &&
+	       (h->requests.has_ended_release ||
+		   h->dispatch.supply_changes !=
+		       h->ops->supply->changes(h->fsm));
 }
 
 void
@@ -136,12 +137,13 @@ parked_turn(struct host *h)
 	if (h->ops->supply == NULL)
 		return;
 	if (h->st.role != RAFT_LEADER || h->broken)
-		while ((r = TAILQ_FIRST(&h->queue[REQUEST_PARKED])) != NULL)
+		while ((r = TAILQ_FIRST(&h->requests.queue[REQUEST_PARKED])) !=
+		       NULL)
 			unpark(h, r);
 	if (parked_is_due(h))
 		check_parked(h);
-	h->has_ended_release = false;
-	h->supply_changes = h->ops->supply_changes(h->fsm);
+	h->requests.has_ended_release = false;
+	h->dispatch.supply_changes = h->ops->supply->changes(h->fsm);
 	if (h->st.role == RAFT_LEADER && !h->broken)
 		check_arrivals(h);
 }

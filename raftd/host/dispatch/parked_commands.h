@@ -10,12 +10,12 @@
  * who gets which job when it applies the entry, so a stale view is harmless.
  *
  * A parked command is a long poll in the state REQUEST_PARKED.  A released one
- * is in host.released until it ends or goes to another leader.
+ * is in requests_state.released until it ends or goes to another leader.
  */
 #ifndef RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
 #define RAFTD_HOST_DISPATCH_PARKED_COMMANDS_H
 
-#include "raftd/host/base/host_state.h"
+#include "raftd/host/base/base.h"
 
 /*
  * Longest wait.  It limits the time in which a job can go to a worker that has

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "raftd/fsm/kv/kvargs.h"
+#include "raftd/fsm/args.h"
 
 /* No map of a valid write has this many different fields. */
 #define FIELDS_MAX 64

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "raftd/core/quorum.h"
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
 
 const struct config_entry *
 group_config(const struct host *h)
 {
-	return &h->config[h->config_count - 1].e;
+	return &h->group.config[h->group.config_count - 1].e;
 }
 
 bool
@@ -37,12 +37,12 @@ handle_removed_members(struct host *h, const struct config_entry *e)
 	for (uint32_t i = 0; i < e->config.count; i++) {
 		p = host_peer(h, e->config.member[i].id);
 		if (p == NULL ||
-		    config_find_member(&h->config[1].e, p->id) >= 0 ||
-		    !config_was_removed(&h->config[1].e, p->id))
+		    config_find_member(&h->group.config[1].e, p->id) >= 0 ||
+		    !config_was_removed(&h->group.config[1].e, p->id))
 			continue;
 		p->linger_until = h->now.mono_ns + 2 * h->opt.election_ns;
 		memcpy(p->address, e->address[i], HOST_ADDR_MAX);
-		h->linger_until = p->linger_until;
+		h->group.linger_until = p->linger_until;
 		if (h->raft == NULL || h->st.role != RAFT_LEADER)
 			continue;
 		mp_buf_reset(&h->wire);
@@ -56,11 +56,12 @@ group_config_drop_old(struct host *h)
 {
 	bool any = false;
 
-	while (h->config_count > 1 && h->config[1].index <= h->commit) {
-		handle_removed_members(h, &h->config[0].e);
-		memmove(h->config, h->config + 1,
-		    (h->config_count - 1) * sizeof(h->config[0]));
-		h->config_count--;
+	while (h->group.config_count > 1 &&
+	       h->group.config[1].index <= h->commit) {
+		handle_removed_members(h, &h->group.config[0].e);
+		memmove(h->group.config, h->group.config + 1,
+		    (h->group.config_count - 1) * sizeof(h->group.config[0]));
+		h->group.config_count--;
 		any = true;
 	}
 	return any;
@@ -74,34 +75,35 @@ group_config_drop_old(struct host *h)
 static void
 record_change(struct host *h, uint64_t index, uint64_t stamp, bool leaves)
 {
-	while (h->changed_count > 0 &&
-	       h->changed[h->changed_count - 1].index >= index)
-		h->changed_count--;
+	while (h->group.changed_count > 0 &&
+	       h->group.changed[h->group.changed_count - 1].index >= index)
+		h->group.changed_count--;
 	if (leaves || stamp == 0)
 		return;
-	if (h->changed_count == GROUP_CHANGES_KEPT)
-		memmove(h->changed, h->changed + 1,
-		    --h->changed_count * sizeof(h->changed[0]));
-	h->changed[h->changed_count++] = (struct changed_at){index, stamp};
+	if (h->group.changed_count == GROUP_CHANGES_KEPT)
+		memmove(h->group.changed, h->group.changed + 1,
+		    --h->group.changed_count * sizeof(h->group.changed[0]));
+	h->group.changed[h->group.changed_count++] =
+	    (struct changed_at){index, stamp};
 }
 
 int
 group_config_add(struct host *h, uint64_t index, uint64_t stamp,
     const struct config_entry *e)
 {
-	while (h->config_count > 1 &&
-	       h->config[h->config_count - 1].index >= index)
-		h->config_count--;
+	while (h->group.config_count > 1 &&
+	       h->group.config[h->group.config_count - 1].index >= index)
+		h->group.config_count--;
 	record_change(
 	    h, index, stamp, group_config(h)->config.joint && !e->config.joint);
 	(void)group_config_drop_old(h);
-	if (h->config_count == GROUP_CONFIGS_MAX)
+	if (h->group.config_count == GROUP_CONFIGS_MAX)
 		return -ENOBUFS;
-	h->config[h->config_count].index = index;
-	h->config[h->config_count].e = *e;
-	h->config[h->config_count].stamp = stamp;
-	h->config_count++;
-	h->addresses_current = false;
+	h->group.config[h->group.config_count].index = index;
+	h->group.config[h->group.config_count].e = *e;
+	h->group.config[h->group.config_count].stamp = stamp;
+	h->group.config_count++;
+	h->group.addresses_current = false;
 	return 0;
 }
 
@@ -112,10 +114,10 @@ group_config_at(const struct host *h, uint64_t index)
 {
 	const struct config_at *found = NULL;
 
-	for (unsigned i = 0; i < h->config_count; i++)
-		if (h->config[i].index <= index &&
-		    h->config[i].e.config.count > 0)
-			found = &h->config[i];
+	for (unsigned i = 0; i < h->group.config_count; i++)
+		if (h->group.config[i].index <= index &&
+		    h->group.config[i].e.config.count > 0)
+			found = &h->group.config[i];
 	return found;
 }
 
@@ -127,8 +129,8 @@ group_config_at(const struct host *h, uint64_t index)
 static bool
 is_possible_member(const struct host *h, uint64_t id)
 {
-	for (unsigned i = 0; i < h->config_count; i++)
-		if (config_find_member(&h->config[i].e, id) >= 0)
+	for (unsigned i = 0; i < h->group.config_count; i++)
+		if (config_find_member(&h->group.config[i].e, id) >= 0)
 			return true;
 	return false;
 }
@@ -253,22 +255,33 @@ host_update_links(struct host *h)
 	struct links l = {.count = 0};
 	/* A removed server keeps its links for a while, so that it still gets
 	 * the answers to its forwarded requests. */
-	bool has_left = h->removed && h->linger_until == 0;
+	bool has_left = h->removed && h->group.linger_until == 0;
 
-	h->links_stale = h->addresses_current = false;
-	for (unsigned c = has_left ? 0 : h->config_count; c-- > 0;) {
-		const struct config_entry *e = &h->config[c].e;
+	h->group.links_stale = h->group.addresses_current = false;
+	for (unsigned c = has_left ? 0 : h->group.config_count; c-- > 0;) {
+		const struct config_entry *e = &h->group.config[c].e;
 
 		for (uint32_t i = 0; i < e->config.count; i++)
 			add_link(h, &l, e->config.member[i].id, e->address[i]);
 	}
-	if (h->change.linking)
-		add_link(h, &l, h->change.change.id, h->change.change.address);
+	if (h->group.change.linking)
+		add_link(h, &l, h->group.change.change.id,
+		    h->group.change.change.address);
 	for (unsigned i = 0; i < h->peer_count && !has_left; i++)
 		if (h->peer[i].linger_until > h->now.mono_ns ||
 		    (h->peer[i].linked_in &&
-			!config_was_removed(&h->config[0].e, h->peer[i].id)))
+			!config_was_removed(
+			    &h->group.config[0].e, h->peer[i].id)))
 			add_link(h, &l, h->peer[i].id, h->peer[i].address);
 	mark_dropped(h, &l);
 	h->env.peers_changed(h->env.ctx, l.m, l.count);
+}
+
+bool
+group_has_member(const struct host *h, uint64_t peer)
+{
+	for (uint32_t i = 0; i < h->st.config.count; i++)
+		if (h->st.config.member[i].id == peer)
+			return true;
+	return false;
 }

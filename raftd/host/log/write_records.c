@@ -1,14 +1,12 @@
 /*
  * write_records.c - allocate memory for records, submit the jobs that write
- * them, and check whether storage can accept more.
+ * them, and check whether storage can accept more jobs.
  */
 #include <stdlib.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/log/log.h"
 
-#define BATCH_EXTRA 8192 /* header and footer of a batch, in whole blocks */
-/* reserve 1/8 of a segment for the first entry of a new leader */
-#define LEADERS_PART 8
+#define ARENA_SIZE (256u * 1024) /* size of a blob for records */
 
 struct blob *
 arena_reserve(struct blob **arena, size_t len, size_t *offset)
@@ -42,10 +40,10 @@ arena_reserve(struct blob **arena, size_t len, size_t *offset)
 struct job *
 host_new_job(struct host *h, enum job_kind kind)
 {
-	struct job *j = STAILQ_FIRST(&h->idle);
+	struct job *j = STAILQ_FIRST(&h->log.idle);
 
 	if (j != NULL)
-		STAILQ_REMOVE_HEAD(&h->idle, link);
+		STAILQ_REMOVE_HEAD(&h->log.idle, link);
 	else
 		j = malloc(sizeof(*j));
 	if (j == NULL)
@@ -65,9 +63,9 @@ host_new_job(struct host *h, enum job_kind kind)
 	j->from = j->to = j->last = 0;
 	j->out = NULL;
 	j->into = NULL;
-	j->archive = h->archives ? &h->archive : NULL;
+	j->archive = h->log.archives ? &h->log.archive : NULL;
 	j->stream_log = NULL;
-	j->index_writer = h->index_writer;
+	j->index_writer = h->log.index_writer;
 	j->request = 0;
 	return j;
 }
@@ -82,7 +80,7 @@ host_new_read(struct host *h, enum job_kind kind, size_t len)
 	j->out = blob_new(len);
 	if (j->out != NULL)
 		return j;
-	STAILQ_INSERT_HEAD(&h->idle, j, link);
+	STAILQ_INSERT_HEAD(&h->log.idle, j, link);
 	return NULL;
 }
 
@@ -94,17 +92,17 @@ host_new_read(struct host *h, enum job_kind kind, size_t len)
 static bool
 park_write(struct host *h, struct job *j)
 {
-	struct disk_pressure *s = &h->pressure;
+	struct log_writes *w = &h->log.writes;
 
-	if (!STAILQ_EMPTY(&s->parked)) {
-		STAILQ_INSERT_TAIL(&s->parked, j, link);
-		s->parked_count++;
+	if (!STAILQ_EMPTY(&w->parked)) {
+		STAILQ_INSERT_TAIL(&w->parked, j, link);
+		w->parked_count++;
 		return true;
 	}
-	if (s->writes_out++ == 0)
-		s->oldest = j->seq;
-	if (j->seq - s->oldest < PRESSURE_WRITES_MAX)
-		s->begun_ns[j->seq % PRESSURE_WRITES_MAX] = h->now.mono_ns;
+	if (w->writes_out++ == 0)
+		w->oldest = j->seq;
+	if (j->seq - w->oldest < PRESSURE_WRITES_MAX)
+		w->begun_ns[j->seq % PRESSURE_WRITES_MAX] = h->now.mono_ns;
 	return false;
 }
 
@@ -113,22 +111,22 @@ host_submit_job(struct host *h, struct job *j)
 {
 	if (j->kind == JOB_WRITE && park_write(h, j))
 		return;
-	h->jobs_out++;
-	h->bytes_out += j->bytes;
+	h->log.jobs_out++;
+	h->log.bytes_out += j->bytes;
 	h->env.job_submit(h->env.ctx, j);
 }
 
 void
 host_submit_write(struct host *h)
 {
-	struct job *j = h->next_write;
+	struct job *j = h->log.next_write;
 
-	h->next_write = NULL;
-	j->index = h->log_last;
-	j->term = h->log_last_term;
+	h->log.next_write = NULL;
+	j->index = h->log.last;
+	j->term = h->log.last_term;
 	j->hard_term = h->hard.term;
 	j->hard_vote = h->hard.vote;
-	j->seq = ++h->job_seq;
+	j->seq = ++h->log.job_seq;
 	j->since_ns = h->now.mono_ns;
 	host_submit_job(h, j);
 }
@@ -142,23 +140,24 @@ host_put_record(struct host *h, struct blob *b, size_t offset, size_t size)
 
 	/* Limit the size of a job, because the log accepts no batch longer than
 	 * WAL_BATCH_LEN_MAX.  A single record can nearly reach that length. */
-	if (h->next_write != NULL &&
-	    h->next_write->bytes + size > JOB_WRITE_MAX)
+	if (h->log.next_write != NULL &&
+	    h->log.next_write->bytes + size > JOB_WRITE_MAX)
 		host_submit_write(h);
-	if (h->next_write != NULL && h->next_write->iovcnt == JOB_PIECES_MAX) {
-		v = &h->next_write->iov[JOB_PIECES_MAX - 1];
-		if (h->next_write->blob[JOB_PIECES_MAX - 1] != b ||
+	if (h->log.next_write != NULL &&
+	    h->log.next_write->iovcnt == JOB_PIECES_MAX) {
+		v = &h->log.next_write->iov[JOB_PIECES_MAX - 1];
+		if (h->log.next_write->blob[JOB_PIECES_MAX - 1] != b ||
 		    (const uint8_t *)v->iov_base + v->iov_len != p)
 			host_submit_write(h);
 	}
-	if (h->next_write == NULL) {
-		h->next_write = host_new_job(h, JOB_WRITE);
-		if (h->next_write == NULL) {
+	if (h->log.next_write == NULL) {
+		h->log.next_write = host_new_job(h, JOB_WRITE);
+		if (h->log.next_write == NULL) {
 			host_fail(h, 71, "out of memory");
 			return;
 		}
 	}
-	j = h->next_write;
+	j = h->log.next_write;
 	j->bytes += size;
 	if (j->iovcnt > 0) {
 		v = &j->iov[j->iovcnt - 1];
@@ -179,23 +178,6 @@ host_put_record(struct host *h, struct blob *b, size_t offset, size_t size)
 bool
 host_can_submit(const struct host *h)
 {
-	return h->jobs_out < JOB_JOBS_MAX / 2 &&
-	       STAILQ_EMPTY(&h->pressure.parked);
-}
-
-bool
-host_has_entry_space(const struct host *h, uint64_t bytes, bool leads)
-{
-	const struct disk_pressure *s = &h->pressure;
-	uint64_t kept = leads ? 0 : wal_segment_size(h->wal) / LEADERS_PART;
-
-	/* On a full disk, accept a few entries that certainly fit, one batch at
-	 * a time.  This is necessary because a new leader must commit its first
-	 * entry before it can serve reads. */
-	if (s->is_short &&
-	    (s->writes_out > 0 || h->next_write != NULL ||
-		!STAILQ_EMPTY(&s->parked) || bytes > s->room / 2 ||
-		2 * bytes + BATCH_EXTRA + kept > s->room))
-		return false;
-	return h->jobs_out < JOB_JOBS_MAX && h->bytes_out < JOB_BYTES_MAX;
+	return h->log.jobs_out < JOB_JOBS_MAX / 2 &&
+	       STAILQ_EMPTY(&h->log.writes.parked);
 }

@@ -2,8 +2,12 @@
  * choose_leader.c - transfer leadership on request, to a member with a higher
  * priority, or to a member that can send a snapshot.
  */
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
+#include "raftd/host/requests/requests.h"
 
 #define ULL(n) ((unsigned long long)(n))
 /* minimum time between priority-based transfers, in election timeouts */
@@ -105,9 +109,9 @@ start_transfer(struct host *h, struct request *r)
 		    "and up to date");
 		return;
 	}
-	h->transfer.request = r;
-	h->transfer.to = to;
-	h->transfer.term = h->st.hard.term;
+	h->group.transfer.request = r;
+	h->group.transfer.to = to;
+	h->group.transfer.term = h->st.hard.term;
 	request_move(h, r, REQUEST_CHANGING);
 	core_refresh_status(h);
 }
@@ -115,12 +119,13 @@ start_transfer(struct host *h, struct request *r)
 void
 transfer_check(struct host *h)
 {
-	struct request *r = h->transfer.request;
-	uint64_t to = h->transfer.to, leader = h->st.leader;
+	struct request *r = h->group.transfer.request;
+	uint64_t to = h->group.transfer.to, leader = h->st.leader;
 
 	if (r == NULL)
 		return;
-	if (h->st.role == RAFT_LEADER && h->st.hard.term == h->transfer.term) {
+	if (h->st.role == RAFT_LEADER &&
+	    h->st.hard.term == h->group.transfer.term) {
 		if (h->st.transfer_to == RAFT_NONE)
 			answer_error(h, r, WIRE_BUSY,
 			    "server %llu did not become leader in time",
@@ -169,9 +174,9 @@ transfer_turn(struct host *h)
 	struct request *r, *tmp;
 	uint64_t to, every = PREFER_INTERVAL * h->opt.election_ns;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
-		if (h->transfer.request != NULL || h->st.role != RAFT_LEADER ||
-		    !h->st.ready)
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
+		if (h->group.transfer.request != NULL ||
+		    h->st.role != RAFT_LEADER || !h->st.ready)
 			return;
 		if (r->kind == REQUEST_TRANSFER)
 			start_transfer(h, r);
@@ -179,17 +184,17 @@ transfer_turn(struct host *h)
 	/* Transfer leadership if a member with a higher priority has caught
 	 * up. */
 	if (!h->st.ready || h->st.transfer_to != RAFT_NONE || h->stopping ||
-	    h->now.mono_ns - h->leads_ns < 2 * h->opt.election_ns ||
-	    h->now.mono_ns - h->transfer.preferred_ns < every)
+	    h->now.mono_ns - h->members.leads_ns < 2 * h->opt.election_ns ||
+	    h->now.mono_ns - h->group.transfer.preferred_ns < every)
 		return;
-	h->transfer.preferred_ns = h->now.mono_ns;
+	h->group.transfer.preferred_ns = h->now.mono_ns;
 	to = find_best_voter(h, blocks_member(h));
 	if (to == RAFT_NONE)
 		return;
 	if (is_too_slow(h, to)) {
 		/* Measure both times again for the next attempt. */
 		core_measure_rtts(h);
-		if (!h->pressure.is_short)
+		if (!h->log.space.is_short)
 			(void)core_propose_tick(h, 0);
 		return;
 	}

@@ -80,7 +80,10 @@
  */
 #include <string.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
+#include "raftd/host/replicate/replicate.h"
 
 #define ULL(n) ((unsigned long long)(n))
 
@@ -132,14 +135,16 @@ update_quorum(uint64_t *config, uint64_t *quorum, uint64_t index, uint64_t size)
 void
 data_loss_put_quorum(const struct host *h, struct host_hello *hello)
 {
-	const struct config_at *last = &h->config[h->config_count - 1];
+	const struct config_at *last =
+	    &h->group.config[h->group.config_count - 1];
 	/* A configuration in the log proves that the previous configuration is
 	 * committed. */
 	const struct config_at *sure =
-	    last->index <= h->commit || h->config_count == 1 ? last : last - 1;
+	    last->index <= h->commit || h->group.config_count == 1 ? last
+								   : last - 1;
 
-	hello->config = h->hello_config;
-	hello->quorum = h->hello_quorum;
+	hello->config = h->members.hello_config;
+	hello->quorum = h->members.hello_quorum;
 	update_quorum(&hello->config, &hello->quorum, sure->index,
 	    get_quorum(&sure->e.config));
 	if (hello->config <= sure->index)
@@ -201,7 +206,8 @@ has_lost_data(
 		if (!is_known_here && !was_always_alone(h) &&
 		    memcmp(m->uuid, id->uuid, IDENTITY_ID_LEN) != 0)
 			return false;
-		if (hello->config > h->config[h->config_count - 1].index)
+		if (hello->config >
+		    h->group.config[h->group.config_count - 1].index)
 			return true;
 	}
 	if (m->boot == 0)
@@ -241,7 +247,7 @@ has_lost_data(
 static bool
 may_have_written_alone(const struct host *h)
 {
-	return group_config_self_is_quorum(h) && h->log_last > 1;
+	return group_config_self_is_quorum(h) && h->log.last > 1;
 }
 
 /*
@@ -254,7 +260,7 @@ members_have_changed(
     const struct host *h, const struct host_hello *hello, bool is_known_here)
 {
 	return !is_known_here ||
-	       hello->config > h->config[h->config_count - 1].index;
+	       hello->config > h->group.config[h->group.config_count - 1].index;
 }
 
 void
@@ -267,13 +273,13 @@ data_loss_check_hello(
 	if (id.forgetful || !has_lost_data(h, hello, is_known_here))
 		return;
 	id.forgetful = true;
-	h->wrote_alone = may_have_written_alone(h);
-	id.has_own_entries =
-	    h->wrote_alone && members_have_changed(h, hello, is_known_here);
+	h->members.wrote_alone = may_have_written_alone(h);
+	id.has_own_entries = h->members.wrote_alone &&
+			     members_have_changed(h, hello, is_known_here);
 	host_save_identity(h, &id);
 	/* Use a new doubt ID, so that the new doubt is not ended by a
 	 * permission that a leader gave for the previous doubt. */
-	h->doubt = h->nonce + ++h->doubts;
+	h->members.doubt = h->nonce + ++h->members.doubts;
 	host_log(h, HOST_ERROR,
 	    "event=quarantine group=%u by=%llu text=\"server %llu reports that "
 	    "this server started with an empty or an old data directory: this "
@@ -287,20 +293,22 @@ data_loss_check_leader(struct host *h)
 {
 	struct identity id;
 
-	if (h->wrote_alone && !h->identity.has_own_entries) {
+	if (h->members.wrote_alone && !h->identity.has_own_entries) {
 		id = h->identity;
 		id.has_own_entries = true;
 		host_save_identity(h, &id);
 	}
-	return !h->wrote_alone;
+	return !h->members.wrote_alone;
 }
 
 uint64_t
 data_loss_start(struct host *h)
 {
-	h->wrote_alone = h->identity.forgetful && may_have_written_alone(h);
-	h->doubt = h->identity.forgetful || !has_heard_quorum(h) ? h->nonce : 0;
-	return h->doubt;
+	h->members.wrote_alone =
+	    h->identity.forgetful && may_have_written_alone(h);
+	h->members.doubt =
+	    h->identity.forgetful || !has_heard_quorum(h) ? h->nonce : 0;
+	return h->members.doubt;
 }
 
 /* ---- records about other servers --------------------------------------- */
@@ -324,8 +332,8 @@ data_loss_update_peer(
 		    "has no vote until it has caught up\"",
 		    h->group_id, ULL(p->id));
 	p->untrusted = hello->untrusted;
-	update_quorum(
-	    &h->hello_config, &h->hello_quorum, hello->config, hello->quorum);
+	update_quorum(&h->members.hello_config, &h->members.hello_quorum,
+	    hello->config, hello->quorum);
 	/* The peer has not received the old record yet, so do not replace
 	 * it. */
 	if (hello->heard != h->nonce)
@@ -398,16 +406,16 @@ end_doubt(struct host *h)
 {
 	struct identity id = h->identity;
 
-	id.life = h->cleared;
+	id.life = h->replicate.cleared;
 	id.life_boot = id.boot;
 	id.forgetful = false;
 	host_save_identity(h, &id);
 	if (h->broken)
 		return;
-	h->doubt = 0;
+	h->members.doubt = 0;
 	host_log(h, HOST_INFO,
 	    "event=trusted group=%u by=%llu term=%llu last=%llu", h->group_id,
-	    ULL(h->st.leader), ULL(h->hard.term), ULL(h->log_last));
+	    ULL(h->st.leader), ULL(h->hard.term), ULL(h->log.last));
 }
 
 static void
@@ -415,7 +423,7 @@ report_doubt(struct host *h)
 {
 	struct raft_event ev = {.type = RAFT_EV_DOUBT, .now = {h->now.mono_ns}};
 
-	ev.u.doubt = h->doubt;
+	ev.u.doubt = h->members.doubt;
 	core_handle_event(h, &ev);
 	core_refresh_status(h);
 }
@@ -429,8 +437,8 @@ report_doubt(struct host *h)
 static void
 start_removed_doubt(struct host *h)
 {
-	if (h->doubt == 0)
-		h->doubt = h->nonce + ++h->doubts;
+	if (h->members.doubt == 0)
+		h->members.doubt = h->nonce + ++h->members.doubts;
 }
 
 void
@@ -439,13 +447,13 @@ data_loss_turn(struct host *h)
 	core_refresh_status(h);
 	if (h->removed) {
 		start_removed_doubt(h);
-	} else if (h->doubt != 0 && h->doubt == h->st.doubt) {
-		if (h->cleared != 0 && !h->identity.has_own_entries)
+	} else if (h->members.doubt != 0 && h->members.doubt == h->st.doubt) {
+		if (h->replicate.cleared != 0 && !h->identity.has_own_entries)
 			end_doubt(h);
 		else if (!h->identity.forgetful && has_heard_quorum(h))
-			h->doubt = 0;
+			h->members.doubt = 0;
 	}
-	h->cleared = 0;
-	if (h->doubt != h->st.doubt)
+	h->replicate.cleared = 0;
+	if (h->members.doubt != h->st.doubt)
 		report_doubt(h);
 }

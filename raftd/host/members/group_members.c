@@ -13,7 +13,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
+#include "raftd/host/replicate/replicate.h"
+#include "raftd/host/requests/requests.h"
 
 #define ULL(n) ((unsigned long long)(n))
 #define LINK_NS (2ull * 1000 * 1000 * 1000)
@@ -26,7 +30,7 @@ members_set_removed(struct host *h, uint64_t by)
 	if (h->removed)
 		return;
 	h->removed = true;
-	h->linger_until = h->now.mono_ns + 2 * h->opt.election_ns;
+	h->group.linger_until = h->now.mono_ns + 2 * h->opt.election_ns;
 	host_log(h, HOST_WARN,
 	    "event=removed group=%u text=\"server %llu reports that this "
 	    "server was removed from the cluster\"",
@@ -43,9 +47,9 @@ end_reads(struct host *h)
 {
 	struct request *r, *tmp;
 
-	while ((r = TAILQ_FIRST(&h->queue[REQUEST_READING])) != NULL)
+	while ((r = TAILQ_FIRST(&h->requests.queue[REQUEST_READING])) != NULL)
 		request_move(h, r, REQUEST_WAITING);
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_READY], link, tmp)
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_READY], link, tmp)
 		if (r->index > h->commit)
 			answer_error(h, r, WIRE_NO_LEADER,
 			    "this server was removed from the cluster");
@@ -54,15 +58,17 @@ end_reads(struct host *h)
 static void
 check_removal(struct host *h)
 {
-	if (!h->removed && h->config[h->config_count - 1].index <= h->commit &&
+	if (!h->removed &&
+	    h->group.config[h->group.config_count - 1].index <= h->commit &&
 	    config_was_removed(group_config(h), h->opt.id))
 		members_set_removed(h, h->opt.id);
 	if (h->removed)
 		end_reads(h);
-	if (h->linger_until == 0 || h->now.mono_ns < h->linger_until)
+	if (h->group.linger_until == 0 ||
+	    h->now.mono_ns < h->group.linger_until)
 		return;
-	h->linger_until = 0;
-	h->links_stale = true;
+	h->group.linger_until = 0;
+	h->group.links_stale = true;
 }
 
 /* ---- proposals --------------------------------------------------------- */
@@ -79,8 +85,8 @@ propose_step(
 		return err->status;
 	}
 	quorums_log(h, e, e->config.joint ? "enter" : "change");
-	h->change.index = h->log_last;
-	h->change.term = h->log_last_term;
+	h->group.change.index = h->log.last;
+	h->group.change.term = h->log.last_term;
 	core_refresh_status(h);
 	return WIRE_OK;
 }
@@ -127,17 +133,17 @@ answer_change(struct host *h, struct request *r, uint64_t index,
 	mp_put_kv_u64(b, "members", target->config.count);
 	mp_put_str(b, "plan");
 	quorums_put(
-	    b, h, now, target, quorums_skip_joint(h, &h->change.change));
+	    b, h, now, target, quorums_skip_joint(h, &h->group.change.change));
 	answer_ok(h, r);
 }
 
 static void
 stop_linking(struct host *h)
 {
-	if (!h->change.linking)
+	if (!h->group.change.linking)
 		return;
-	h->change.linking = false;
-	h->links_stale = true;
+	h->group.change.linking = false;
+	h->group.links_stale = true;
 }
 
 /* ---- requests ---------------------------------------------------------- */
@@ -148,11 +154,11 @@ enter_change(struct host *h, struct request *r)
 	struct wire_error err = {0};
 
 	stop_linking(h);
-	if (begin_change(h, &h->change.change, &err) != WIRE_OK)
+	if (begin_change(h, &h->group.change.change, &err) != WIRE_OK)
 		answer_failed(h, r, &err);
-	else if (h->change.change.entered)
-		answer_change(
-		    h, r, h->change.index, group_config(h), group_config(h));
+	else if (h->group.change.change.entered)
+		answer_change(h, r, h->group.change.index, group_config(h),
+		    group_config(h));
 }
 
 /*
@@ -162,7 +168,7 @@ enter_change(struct host *h, struct request *r)
 static void
 wait_for_link(struct host *h, struct request *r)
 {
-	struct peer *p = host_peer(h, h->change.change.id);
+	struct peer *p = host_peer(h, h->group.change.change.id);
 	bool refused = p != NULL && strncmp(p->link_error, "refused: ", 9) == 0;
 
 	if (p != NULL && p->link_up) {
@@ -171,7 +177,7 @@ wait_for_link(struct host *h, struct request *r)
 	}
 	if (p != NULL && strcmp(p->link_error, HELLO_FOREIGN) == 0)
 		refused = true;
-	if (!refused && h->now.mono_ns < h->change.until_ns)
+	if (!refused && h->now.mono_ns < h->group.change.until_ns)
 		return;
 	/* Let the first attempt finish: it needs up to three round trips, and
 	 * has its own timeouts. */
@@ -180,8 +186,8 @@ wait_for_link(struct host *h, struct request *r)
 		return;
 	stop_linking(h);
 	answer_error(h, r, refused ? WIRE_CONDITION : WIRE_UNREACHABLE,
-	    "server %llu at %s cannot be added: %s", ULL(h->change.change.id),
-	    h->change.change.address,
+	    "server %llu at %s cannot be added: %s",
+	    ULL(h->group.change.change.id), h->group.change.change.address,
 	    p == NULL		       ? "too many servers"
 	    : p->link_error[0] != '\0' ? p->link_error
 				       : "no answer");
@@ -206,8 +212,9 @@ hand_over_change(struct host *h, const struct config_entry *target)
 
 	if (self >= 0 && target->config.member[self].voter != 0)
 		return false;
-	if (h->change.handover_ns != 0 &&
-	    h->now.mono_ns - h->change.handover_ns < 4 * h->opt.election_ns)
+	if (h->group.change.handover_ns != 0 &&
+	    h->now.mono_ns - h->group.change.handover_ns <
+		4 * h->opt.election_ns)
 		return false;
 	for (uint32_t i = 0; i < target->config.count; i++) {
 		uint64_t id = target->config.member[i].id;
@@ -220,7 +227,7 @@ hand_over_change(struct host *h, const struct config_entry *target)
 	}
 	if (to == RAFT_NONE || !core_transfer(h, to))
 		return false;
-	h->change.handover_ns = h->now.mono_ns;
+	h->group.change.handover_ns = h->now.mono_ns;
 	core_refresh_status(h);
 	return true;
 }
@@ -230,7 +237,7 @@ start_change(struct host *h, struct request *r)
 {
 	struct config_entry target;
 	struct wire_error err = {0};
-	struct change *c = &h->change.change;
+	struct change *c = &h->group.change.change;
 	struct peer *p;
 
 	if (change_read(r->params, c, &err) != WIRE_OK ||
@@ -247,21 +254,22 @@ start_change(struct host *h, struct request *r)
 	/* The change is already complete.  The client has sent the request
 	 * again, because it got no answer. */
 	if (memcmp(&target, group_config(h), sizeof(target)) == 0) {
-		answer_change(h, r, h->config[h->config_count - 1].index,
+		answer_change(h, r,
+		    h->group.config[h->group.config_count - 1].index,
 		    group_config(h), &target);
 		return;
 	}
 	if (hand_over_change(h, &target))
 		return;
-	h->change.index = 0;
-	h->change.request = r;
+	h->group.change.index = 0;
+	h->group.change.request = r;
 	request_move(h, r, REQUEST_CHANGING);
 	if (c->op != CHANGE_ADD) {
 		enter_change(h, r);
 		return;
 	}
-	h->change.linking = true;
-	h->change.until_ns =
+	h->group.change.linking = true;
+	h->group.change.until_ns =
 	    h->now.mono_ns + (h->opt.request_timeout_ns / 2 < LINK_NS
 				     ? h->opt.request_timeout_ns / 2
 				     : LINK_NS);
@@ -277,12 +285,13 @@ start_next_change(struct host *h)
 {
 	struct request *r, *tmp;
 
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind != REQUEST_CHANGE)
 			continue;
 		start_change(h, r);
-		if (h->change.request != NULL ||
-		    h->config[h->config_count - 1].index > h->commit ||
+		if (h->group.change.request != NULL ||
+		    h->group.config[h->group.config_count - 1].index >
+			h->commit ||
 		    h->st.transfer_to != RAFT_NONE || h->st.role != RAFT_LEADER)
 			return;
 	}
@@ -328,12 +337,12 @@ leave_joint(struct host *h)
 static void
 lead_changes(struct host *h)
 {
-	uint64_t index = h->config[h->config_count - 1].index;
-	struct request *r = h->change.request;
+	uint64_t index = h->group.config[h->group.config_count - 1].index;
+	struct request *r = h->group.change.request;
 
 	if (!h->st.ready || h->st.transfer_to != RAFT_NONE)
 		return;
-	if (r != NULL && h->change.linking) {
+	if (r != NULL && h->group.change.linking) {
 		wait_for_link(h, r);
 		return;
 	}
@@ -354,9 +363,9 @@ lead_changes(struct host *h)
 	if (address_propose_moves(h))
 		return;
 	start_next_change(h);
-	if (h->change.request == NULL && h->st.role == RAFT_LEADER &&
+	if (h->group.change.request == NULL && h->st.role == RAFT_LEADER &&
 	    h->st.transfer_to == RAFT_NONE &&
-	    h->config[h->config_count - 1].index <= h->commit)
+	    h->group.config[h->group.config_count - 1].index <= h->commit)
 		promote_ready(h);
 }
 
@@ -367,25 +376,29 @@ lead_changes(struct host *h)
 static void
 end_changes(struct host *h)
 {
-	struct request *r = h->change.request;
-	bool proposed = h->change.index != 0;
+	struct request *r = h->group.change.request;
+	bool proposed = h->group.change.index != 0;
 
 	stop_linking(h);
 	if (r == NULL)
 		return;
-	h->change.request = NULL;
+	h->group.change.request = NULL;
 	if (!proposed)
 		request_move(h, r, REQUEST_WAITING);
-	else if (h->config[h->config_count - 1].index <= h->commit &&
+	else if (h->group.config[h->group.config_count - 1].index <=
+		     h->commit &&
 		 !group_config(h)->config.joint &&
 		 /*
 		  * Another leader may have written its own entry at this index.
 		  */
-		 raft_term_at(h->raft, h->change.index) == h->change.term &&
-		 h->config[h->config_count - 1].index >= h->change.index)
+		 raft_term_at(h->raft, h->group.change.index) ==
+		     h->group.change.term &&
+		 h->group.config[h->group.config_count - 1].index >=
+		     h->group.change.index)
 		/* A leader that removed itself no longer leads, but knows the
 		 * result. */
-		answer_change(h, r, h->config[h->config_count - 1].index,
+		answer_change(h, r,
+		    h->group.config[h->group.config_count - 1].index,
 		    group_config(h), group_config(h));
 	else
 		answer_error(h, r, WIRE_UNKNOWN,
@@ -404,17 +417,17 @@ members_turn(struct host *h)
 	check_removal(h);
 	transfer_check(h);
 	if (h->st.role == RAFT_LEADER) {
-		if (h->leads_ns == 0) {
-			h->leads_ns = h->now.mono_ns;
-			h->transfer.preferred_ns = 0;
+		if (h->members.leads_ns == 0) {
+			h->members.leads_ns = h->now.mono_ns;
+			h->group.transfer.preferred_ns = 0;
 		}
 		lead_changes(h);
 		if (h->st.role == RAFT_LEADER)
 			transfer_turn(h);
 	} else {
-		h->leads_ns = 0;
+		h->members.leads_ns = 0;
 		end_changes(h);
 	}
-	if (h->links_stale)
+	if (h->group.links_stale)
 		host_update_links(h);
 }

@@ -1,6 +1,7 @@
 /*
- * group_members.h - the members of a group: their lag, changes of membership,
- * the choice of the leader, and servers that moved or lost data.
+ * group_members.h - the members of a group: the handshake, changes of
+ * membership and of the feature level, the choice of the leader, and servers
+ * that moved or lost data.
  *
  * The leader relies only on what it already knows about the other members.
  * Each file below calls only functions of the files above it.
@@ -8,11 +9,7 @@
 #ifndef RAFTD_HOST_MEMBERS_GROUP_MEMBERS_H
 #define RAFTD_HOST_MEMBERS_GROUP_MEMBERS_H
 
-#include "raftd/host/base/host_state.h"
-
-/* a learner counts as up to date if it lags by at most this many entries */
-#define CATCH_UP_ENTRIES 256
-#define IN_SYNC_ENTRIES 1024 /* default lag limit of an in-sync member */
+#include "raftd/host/base/base.h"
 
 /* ---- data_loss.c ------------------------------------------------------ */
 
@@ -75,52 +72,6 @@ bool address_all_current(const struct host *);
  */
 bool address_propose_moves(struct host *);
 
-/* ---- follower_lag.c ----------------------------------------------------- */
-
-/*
- * Return true if the leader heard from the member within the last election
- * timeout, and the member is not "in doubt" after a possible data loss.  The
- * leader itself always counts as reachable.
- */
-bool members_is_reachable(const struct host *, uint64_t id);
-/*
- * Return the highest index at which the member's log matches this leader's log.
- * If the member is unreachable, return the last index that it acknowledged in
- * this term.  If it has acknowledged nothing, return 0, so that the whole log
- * counts as lag.
- */
-uint64_t members_match(const struct host *, uint64_t id);
-/*
- * Return the member's lag in entries.  If the core does not know the member's
- * position, for example after the link has closed, count all entries.
- */
-uint64_t members_lag(const struct host *, uint64_t id);
-/*
- * Return true if the member is reachable, lacks at most lag_max entries, and
- * needs no snapshot.
- */
-bool members_lag_within(const struct host *, uint64_t id, uint64_t lag_max);
-/*
- * Return true if the member's lag is small, measured either in entries or in
- * time.
- */
-bool members_caught_up(const struct host *, uint64_t id);
-/*
- * Return true if the member is in sync according to the configured thresholds,
- * see in_sync_entries in struct host_options.
- */
-bool members_in_sync(const struct host *, uint64_t id);
-/* Return true if enough voters are in sync to accept writes, see min_insync. */
-bool members_enough_in_sync(const struct host *);
-/*
- * members_lag_bytes() returns the size of the entries after `match`, and
- * members_lag_ms() returns the age of the first of these entries in ms.  Only
- * entries in memory count.
- */
-uint64_t members_lag_bytes(const struct host *, uint64_t match);
-uint64_t members_lag_ms(const struct host *, uint64_t match);
-uint64_t members_priority(const struct host *, uint32_t at);
-
 /* ---- quorums.c --------------------------------------------------------- */
 
 /*
@@ -172,5 +123,39 @@ void members_turn(struct host *);
  * that reported the removal.
  */
 void members_set_removed(struct host *, uint64_t by);
+
+/* ---- raise_level.c ------------------------------------------------------- */
+
+/* Put this server's feature levels into its hello message. */
+void level_fill_hello(const struct host *, struct host_hello *);
+/*
+ * Check that the sender of a hello message supports the cluster's feature
+ * level.  Return NULL if it does, or else the reason for refusing the message.
+ */
+const char *level_check_hello(const struct host *, const struct host_hello *);
+/* Save the feature level from a peer's hello message. */
+void level_read_hello(struct peer *, const struct host_hello *);
+/* Raise the feature level if all members agree. */
+void level_turn(struct host *);
+/*
+ * Write the entry with which a restored cluster starts.  Call this before
+ * commands are proposed.
+ */
+void level_start_restored(struct host *);
+/*
+ * Return WIRE_OK if the cluster has the feature level that a command needs.
+ * Otherwise return an error.
+ */
+enum wire_status level_check_command(
+    const struct host *, uint32_t needs, struct wire_error *err);
+
+/* ---- hello.c ------------------------------------------------------------- */
+
+void hello_peer_linked(struct host *, uint64_t peer, struct host_time);
+/*
+ * Return true if the cluster ID is all zeros, which means that the server has
+ * not joined a cluster yet.
+ */
+bool hello_is_unbound(const uint8_t *cluster);
 
 #endif

@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/base/base.h"
 #include "raftd/host/base/message.h"
 #include "raftd/host/base/message_checksum.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
 
 #define PEER_PROTOCOL 3
 #define PEER_PROTOCOL_MIN 3
@@ -25,13 +28,13 @@ expected_address(const struct host *h, uint64_t id)
 {
 	int at;
 
-	for (unsigned c = h->config_count; c-- > 0;) {
-		at = config_find_member(&h->config[c].e, id);
+	for (unsigned c = h->group.config_count; c-- > 0;) {
+		at = config_find_member(&h->group.config[c].e, id);
 		if (at >= 0)
-			return h->config[c].e.address[at];
+			return h->group.config[c].e.address[at];
 	}
-	if (h->change.linking && h->change.change.id == id)
-		return h->change.change.address;
+	if (h->group.change.linking && h->group.change.change.id == id)
+		return h->group.change.change.address;
 	return NULL;
 }
 
@@ -178,7 +181,7 @@ check_member(const struct host *h, const struct host_hello *hello,
 			   : NULL;
 	/* Use only the committed configuration, because a removal that is not
 	 * committed may be rolled back. */
-	if (config_was_removed(&h->config[0].e, hello->id))
+	if (config_was_removed(&h->group.config[0].e, hello->id))
 		return HELLO_REMOVED;
 	return may_be_member(h, hello, p) ? NULL : not_member;
 }
@@ -267,7 +270,7 @@ host_hello_check(
 	memcpy(p->http, hello->http, sizeof(p->http));
 	memcpy(p->name, hello->name, sizeof(p->name));
 	memcpy(p->address, hello->address, sizeof(p->address));
-	h->addresses_current = false;
+	h->group.addresses_current = false;
 	p->priority = hello->priority;
 	store_limit_read_hello(h, p, hello);
 	return NULL;
@@ -289,7 +292,7 @@ hello_peer_linked(struct host *h, uint64_t peer, struct host_time now)
 	if (p == NULL)
 		return;
 	if (address == NULL || strcmp(address, p->address) != 0)
-		h->links_stale = true;
+		h->group.links_stale = true;
 	p->linked_in = true;
 	p->heard_ns = now.mono_ns;
 	core_reset_rtt(p);

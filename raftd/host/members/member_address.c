@@ -18,7 +18,10 @@
  */
 #include <string.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
+#include "raftd/host/replicate/replicate.h"
 
 #define ULL(n) ((unsigned long long)(n))
 #define DIFFERS "the address of the member has changed, but "
@@ -214,9 +217,9 @@ address_propose_moves(struct host *h)
 {
 	struct config_entry before, e;
 
-	if (!h->addresses_current)
-		h->addresses_current = address_all_current(h);
-	if (h->addresses_current || h->stopping ||
+	if (!h->group.addresses_current)
+		h->group.addresses_current = address_all_current(h);
+	if (h->group.addresses_current || h->stopping ||
 	    get_new_addresses(h, &e) == 0)
 		return false;
 	before = *group_config(h);
@@ -228,7 +231,7 @@ address_propose_moves(struct host *h)
 			host_log(h, HOST_WARN,
 			    "event=moved group=%u index=%llu member=%llu "
 			    "from=%s to=%s",
-			    h->group_id, ULL(h->log_last),
+			    h->group_id, ULL(h->log.last),
 			    ULL(e.config.member[i].id), before.address[i],
 			    e.address[i]);
 	return true;

@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
 
 #define ULL(n) ((unsigned long long)(n))
 
@@ -124,8 +126,8 @@ print_ids(char *out, size_t size, const struct half *q)
 static enum wire_status
 unreachable_status(const struct host *h)
 {
-	bool is_new = h->leads_ns == 0 ||
-		      h->now.mono_ns - h->leads_ns < h->opt.election_ns;
+	bool is_new = h->members.leads_ns == 0 ||
+		      h->now.mono_ns - h->members.leads_ns < h->opt.election_ns;
 
 	return is_new ? WIRE_BUSY : WIRE_CONDITION;
 }
@@ -237,6 +239,6 @@ quorums_log(struct host *h, const struct config_entry *e, const char *step)
 	host_log(h, HOST_INFO,
 	    "event=change group=%u step=%s index=%llu term=%llu members=%u "
 	    "voters=%s",
-	    h->group_id, step, ULL(h->log_last), ULL(h->hard.term),
+	    h->group_id, step, ULL(h->log.last), ULL(h->hard.term),
 	    e->config.count, ids);
 }

@@ -26,7 +26,8 @@
  */
 #include <stdio.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/members/group_members.h"
+#include "raftd/host/replicate/replicate.h"
 
 /* Return the highest feature level that this server allows. */
 static uint32_t
@@ -52,8 +53,9 @@ get_level_in_log(const struct host *h)
 {
 	uint32_t level = h->ops->rules(h->fsm).level;
 
-	return h->raise.index > h->applied && h->raise.level > level
-		   ? h->raise.level
+	return h->members.raise.index > h->applied &&
+		       h->members.raise.level > level
+		   ? h->members.raise.level
 		   : level;
 }
 
@@ -94,8 +96,8 @@ get_common_level(const struct host *h)
 {
 	uint32_t level = get_level_limit(h);
 
-	for (unsigned c = 0; c < h->config_count; c++) {
-		const struct raft_config *config = &h->config[c].e.config;
+	for (unsigned c = 0; c < h->group.config_count; c++) {
+		const struct raft_config *config = &h->group.config[c].e.config;
 
 		for (uint32_t i = 0; i < config->count; i++) {
 			const struct peer *p;
@@ -126,9 +128,9 @@ propose_rules(struct host *h, const struct fsm_rules *rules)
 	if (has_clock)
 		mp_put_u64(&b, h->now.wall_ms);
 	if (core_propose_own(h, &b)) {
-		h->raise.index = h->log_last;
-		h->raise.term = h->hard.term;
-		h->raise.level = rules->level;
+		h->members.raise.index = h->log.last;
+		h->members.raise.term = h->hard.term;
+		h->members.raise.level = rules->level;
 	}
 	mp_buf_release(&b);
 }
@@ -138,8 +140,8 @@ level_start_restored(struct host *h)
 {
 	struct fsm_rules now;
 
-	if (h->st.role != RAFT_LEADER || h->raise.term == h->hard.term ||
-	    h->broken)
+	if (h->st.role != RAFT_LEADER ||
+	    h->members.raise.term == h->hard.term || h->broken)
 		return;
 	now = h->ops->rules(h->fsm);
 	if (now.unstarted)
@@ -151,16 +153,18 @@ level_turn(struct host *h)
 {
 	struct fsm_rules now = h->ops->rules(h->fsm), want;
 
-	if (now.level != h->raise.logged) {
-		h->raise.logged = now.level;
+	if (now.level != h->members.raise.logged) {
+		h->members.raise.logged = now.level;
 		host_log(h, HOST_INFO, "event=level group=%u level=%u",
 		    h->group_id, now.level);
 	}
 	/* Wait while a server is being added, because its level is not known
 	 * yet. */
 	if (h->broken || get_allowed_level(h) == FSM_LEVEL_FIRST ||
-	    h->change.linking || h->st.role != RAFT_LEADER || !h->st.ready ||
-	    (h->raise.index > h->applied && h->raise.term == h->hard.term))
+	    h->group.change.linking || h->st.role != RAFT_LEADER ||
+	    !h->st.ready ||
+	    (h->members.raise.index > h->applied &&
+		h->members.raise.term == h->hard.term))
 		return;
 	want = now;
 	if (now.level < get_level_limit(h))
@@ -190,10 +194,4 @@ level_check_command(
 	    "the level",
 	    needs, now);
 	return WIRE_BUSY;
-}
-
-uint32_t
-host_level(const struct host *h)
-{
-	return h->ops->rules(h->fsm).level;
 }

@@ -8,10 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/stream/streamcollect.h"
-#include "raftd/host/disk/disk_pressure.h"
-#include "raftd/host/disk/repair_online.h"
+#include "raftd/host/log/log.h"
 #include "raftd/host/records/log_sizes.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/retain_log.h"
 
@@ -53,6 +52,9 @@ struct copier {
 	bool reading;
 	unsigned failures;
 	struct mp_buf call; /* entry that is not proposed yet */
+	/* in this turn */
+	bool has_calls;		    /* see copy_has_calls() */
+	uint64_t burst, burst_used; /* bytes of copies */
 };
 
 static uint64_t
@@ -62,9 +64,9 @@ min_u64(uint64_t a, uint64_t b)
 }
 
 static void
-end_round(struct copier *c)
+end_round(const struct host *h, struct copier *c)
 {
-	collect_free(c->collection);
+	h->ops->copy->end(c->collection);
 	c->collection = NULL;
 	c->before = 0;
 	mp_buf_release(&c->call);
@@ -72,11 +74,11 @@ end_round(struct copier *c)
 }
 
 void
-copier_free(struct copier *c)
+copier_free(struct host *h)
 {
-	if (c != NULL)
-		end_round(c);
-	free(c);
+	if (h->records.copier != NULL)
+		end_round(h, h->records.copier);
+	free(h->records.copier);
 }
 
 static void
@@ -84,9 +86,9 @@ fail_round(struct host *h, int error)
 {
 	host_log(h, HOST_ERROR,
 	    "event=copy_failed group=%u first=%llu error=\"%s\"", h->group_id,
-	    (unsigned long long)h->copier->needs, strerror(-error));
-	h->copier->next_ns = h->now.mono_ns + FAILED_NS;
-	end_round(h->copier);
+	    (unsigned long long)h->records.copier->needs, strerror(-error));
+	h->records.copier->next_ns = h->now.mono_ns + FAILED_NS;
+	end_round(h, h->records.copier);
 }
 
 /* ---- when to copy -------------------------------------------------------- */
@@ -105,7 +107,7 @@ measure_log(struct host *h, struct copier *c)
 {
 	const struct log_sample end = {
 	    h->applied + 1, ORIGIN + wal_growth(h->wal)};
-	uint64_t bytes = h->snap->log_bytes;
+	uint64_t bytes = h->log.space.log_bytes;
 
 	if (c->first_sampled == 0)
 		c->first_sampled = end.index;
@@ -130,10 +132,10 @@ measure_log(struct host *h, struct copier *c)
 static uint64_t
 get_excess(const struct host *h, const struct copier *c, uint64_t live)
 {
-	const struct snapshots *s = h->snap;
 	uint64_t slack = get_slack(h), dead = live + live / 4;
 
-	if (s->log_bytes != 0 && s->free_bytes < 2 * slack + live / 2) {
+	if (h->log.space.log_bytes != 0 &&
+	    h->log.space.free_bytes < 2 * slack + live / 2) {
 		slack /= 4;
 		dead = live / 2;
 	}
@@ -150,21 +152,21 @@ get_excess(const struct host *h, const struct copier *c, uint64_t live)
 static bool
 can_reach_snapshot(const struct host *h, const struct copier *c)
 {
-	const struct snapshots *s = h->snap;
 	uint64_t index = h->applied;
 
-	for (unsigned i = 0; i < s->count; i++)
-		if (s->held[i].file.index >= c->needs)
-			index = s->held[i].file.index;
-	return s->log_bytes == 0 ||
-	       collect_survey(h->fsm, index + 1).bytes <= s->free_bytes / 2;
+	for (unsigned i = 0; i < h->records.count; i++)
+		if (h->records.held[i].file.index >= c->needs)
+			index = h->records.held[i].file.index;
+	return h->log.space.log_bytes == 0 ||
+	       h->ops->copy->survey(h->fsm, index + 1).bytes <=
+		   h->log.space.free_bytes / 2;
 }
 
 /* Estimate the dead bytes that all entries except for copies have caused. */
 static uint64_t
 get_garbage(const struct host *h, const struct copier *c)
 {
-	return collect_dead_bytes(h->fsm) +
+	return h->ops->copy->dead_bytes(h->fsm) +
 	       (h->applied - min_u64(c->proposed, h->applied)) * DISK_ALIGN;
 }
 
@@ -189,7 +191,7 @@ static uint64_t
 limit_round(const struct host *h, const struct copier *c, uint64_t before)
 {
 	while (before > c->needs + 1 &&
-	       collect_survey(h->fsm, before).bytes > ROUND_BYTES)
+	       h->ops->copy->survey(h->fsm, before).bytes > ROUND_BYTES)
 		before = c->needs + (before - c->needs) / 2;
 	return before;
 }
@@ -198,8 +200,8 @@ limit_round(const struct host *h, const struct copier *c, uint64_t before)
 static uint64_t
 choose_usual(const struct host *h, struct copier *c)
 {
-	const uint64_t live =
-	    collect_record_bytes(h->fsm) + collect_run_bytes(h->fsm);
+	const uint64_t live = h->ops->copy->record_bytes(h->fsm) +
+			      h->ops->copy->run_bytes(h->fsm);
 	const uint64_t excess = get_excess(h, c, live);
 
 	if (excess == 0 || !can_reach_snapshot(h, c) ||
@@ -216,8 +218,8 @@ choose_usual(const struct host *h, struct copier *c)
 static uint64_t
 get_room(const struct host *h)
 {
-	return h->pressure.is_short ? h->pressure.room / 3
-				    : pressure_reserve(h) / 4;
+	return h->log.space.is_short ? h->log.space.room / 3
+				     : pressure_reserve(h) / 4;
 }
 
 static bool
@@ -228,7 +230,7 @@ makes_room(const struct host *h, const struct copier *c, uint64_t before)
 
 	if (freed < wal_segment_size(h->wal))
 		return false;
-	bytes = collect_survey(h->fsm, before).bytes;
+	bytes = h->ops->copy->survey(h->fsm, before).bytes;
 	return bytes <= get_room(h) && 2 * bytes <= freed;
 }
 
@@ -236,18 +238,18 @@ makes_room(const struct host *h, const struct copier *c, uint64_t before)
 static uint64_t
 find_goal(const struct host *h, const struct copier *c)
 {
-	const struct snapshots *s = h->snap;
+	const struct records_state *kept = &h->records;
 
 	/* Wait if the base can advance without copies. */
-	for (unsigned i = 0; h->pressure.is_short && i < s->count; i++)
-		if (s->held[i].file.index >= h->st.first &&
-		    s->held[i].file.index < c->needs)
+	for (unsigned i = 0; h->log.space.is_short && i < kept->count; i++)
+		if (kept->held[i].file.index >= h->st.first &&
+		    kept->held[i].file.index < c->needs)
 			return 0;
 	if (makes_room(h, c, h->applied + 1))
 		return h->applied + 1;
-	for (unsigned i = 0; i < s->count; i++)
-		if (makes_room(h, c, s->held[i].file.index + 1))
-			return s->held[i].file.index + 1;
+	for (unsigned i = 0; i < kept->count; i++)
+		if (makes_room(h, c, kept->held[i].file.index + 1))
+			return kept->held[i].file.index + 1;
 	return 0;
 }
 
@@ -271,7 +273,8 @@ is_worth_checking(const struct host *h, const struct copier *c)
 {
 	if (h->opt.snapshot_bytes == 0 && h->opt.snapshot_entries == 0)
 		return false;
-	return is_full(h) || get_excess(h, c, collect_record_bytes(h->fsm)) > 0;
+	return is_full(h) ||
+	       get_excess(h, c, h->ops->copy->record_bytes(h->fsm)) > 0;
 }
 
 /* Return the index before which a replica needs all records copied, or 0. */
@@ -290,10 +293,10 @@ choose_round(const struct host *h, struct copier *c)
 	const uint64_t goal = get_repair_goal(h, c);
 
 	c->is_for_full_disk = is_full(h);
-	c->is_repair =
-	    goal != 0 && !is_full(h) &&
-	    (h->snap->log_bytes == 0 ||
-		collect_survey(h->fsm, goal).bytes <= h->snap->free_bytes / 2);
+	c->is_repair = goal != 0 && !is_full(h) &&
+		       (h->log.space.log_bytes == 0 ||
+			   h->ops->copy->survey(h->fsm, goal).bytes <=
+			       h->log.space.free_bytes / 2);
 	if (c->is_repair)
 		c->before = limit_round(h, c, goal);
 	else if (is_worth_checking(h, c))
@@ -310,7 +313,7 @@ may_have_work(const struct host *h, const struct copier *c)
 static void
 begin_round(struct host *h, struct copier *c)
 {
-	struct collect_survey survey;
+	struct fsm_survey survey;
 
 	/* The search for the first needed entry visits all partitions. */
 	if (h->now.mono_ns < c->next_ns || !may_have_work(h, c))
@@ -337,9 +340,9 @@ begin_round(struct host *h, struct copier *c)
 	c->index = c->copied = 0;
 	c->growth_max += sizes_between(&c->sizes, c->needs, c->before) / 2;
 	c->failures = 0;
-	survey = collect_survey(h->fsm, c->before);
+	survey = h->ops->copy->survey(h->fsm, c->before);
 	if (survey.needs_seal)
-		collect_put_seal(&c->call, c->before);
+		h->ops->copy->put_seal(&c->call, c->before);
 	host_log(h, HOST_INFO,
 	    "event=copy group=%u first=%llu before=%llu bytes=%llu",
 	    h->group_id, (unsigned long long)c->needs,
@@ -352,7 +355,7 @@ begin_round(struct host *h, struct copier *c)
 static size_t
 collect_record(struct host *h, const uint8_t *data, size_t len)
 {
-	struct copier *c = h->copier;
+	struct copier *c = h->records.copier;
 	struct fsm_command entry;
 	struct mp_cur cur;
 	struct record r;
@@ -367,7 +370,7 @@ collect_record(struct host *h, const uint8_t *data, size_t len)
 	if (r.kind == RECORD_COMMAND &&
 	    mp_read_bytes(&cur, &entry.method) == 0 &&
 	    mp_read_raw(&cur, &entry.params) == 0)
-		collect_entry(c->collection, h->fsm, &entry);
+		h->ops->copy->take(c->collection, h->fsm, &entry);
 	return size;
 }
 
@@ -394,7 +397,7 @@ read_disk(struct host *h, struct copier *c, uint64_t to)
 {
 	struct job *j;
 
-	if (h->jobs_out >= JOB_JOBS_MAX)
+	if (h->log.jobs_out >= JOB_JOBS_MAX)
 		return;
 	j = host_new_read(h, JOB_READ, min_u64(JOB_READ_MAX, get_slack(h)));
 	if (j == NULL) {
@@ -414,12 +417,10 @@ handle_failed_read(struct host *h, const struct job *j)
 {
 	/* The segment may just have been archived or deleted. */
 	if (j->from < h->st.first ||
-	    (j->error == -ENOENT && ++h->copier->failures < READ_FAILURES_MAX))
+	    (j->error == -ENOENT &&
+		++h->records.copier->failures < READ_FAILURES_MAX))
 		return;
-	if (j->stream_log != NULL)
-		repair_archived(h, j->from, j->from);
-	else if (j->error == -EBADMSG)
-		repair_log(h);
+	repair_failed_read(h, j);
 	fail_round(h, j->error);
 }
 
@@ -428,7 +429,8 @@ collect_records(struct host *h, const uint8_t *data, size_t len)
 {
 	size_t size;
 
-	for (size_t at = 0; h->copier->before != 0 && at < len; at += size) {
+	for (size_t at = 0; h->records.copier->before != 0 && at < len;
+	     at += size) {
 		size = collect_record(h, data + at, len - at);
 		if (size == 0)
 			fail_round(h, -EBADMSG);
@@ -442,10 +444,10 @@ fetch_done(
 	struct host *h = ctx;
 
 	(void)id;
-	h->copier->reading = false;
+	h->records.copier->reading = false;
 	if (error == 0)
 		collect_records(h, records, len);
-	else if (h->copier->before != 0)
+	else if (h->records.copier->before != 0)
 		fail_round(h, error);
 }
 
@@ -461,7 +463,7 @@ read_member(struct host *h, struct copier *c, uint64_t to)
 void
 copy_read_done(struct host *h, struct job *j)
 {
-	struct copier *c = h->copier;
+	struct copier *c = h->records.copier;
 
 	c->reading = false;
 	if (j->error == 0)
@@ -485,32 +487,20 @@ get_burst(const struct host *h, const struct copier *c)
 }
 
 static bool
-can_write(const struct host *h, uint64_t bytes)
+can_write(const struct host *h, uint64_t bytes, bool in_sync)
 {
 	/* The members may need these copies to get in sync. */
-	return (h->copier->is_repair || members_enough_in_sync(h)) &&
+	return (h->records.copier->is_repair || in_sync) &&
 	       host_can_submit(h) && host_has_entry_space(h, bytes, false);
-}
-
-static bool
-propose_call(struct host *h, struct copier *c)
-{
-	if (!core_propose_own(h, &c->call))
-		return false;
-	c->index = h->log_last;
-	c->proposed++;
-	c->growth_max += c->call.len;
-	mp_buf_reset(&c->call);
-	return true;
 }
 
 /* Build the next copy if necessary.  Return false if the round has ended. */
 static bool
 prepare_copy(struct host *h, struct copier *c)
 {
-	int more = c->call.len > 0
-		       ? 1
-		       : collect_put_copy(c->collection, h->fsm, &c->call);
+	int more = c->call.len > 0 ? 1
+				   : h->ops->copy->put_copy(
+					 c->collection, h->fsm, &c->call);
 
 	if (c->call.len > RECORD_PAYLOAD_MAX)
 		more = -EMSGSIZE;
@@ -523,26 +513,52 @@ prepare_copy(struct host *h, struct copier *c)
 		c->goal = 0;
 		c->goal_ns = h->now.mono_ns + GOAL_PAUSE_NS;
 	}
-	end_round(c);
+	end_round(h, c);
 	return false;
 }
 
-/* Propose several copies at once, so that they share a write. */
-static void
-write_copies(struct host *h, struct copier *c)
+bool
+copy_has_calls(const struct host *h)
 {
-	const uint64_t burst = get_burst(h, c);
-	uint64_t total = 0, size;
+	return h->records.copier != NULL && h->records.copier->has_calls;
+}
 
-	while (prepare_copy(h, c)) {
-		size = record_size((uint32_t)c->call.len);
-		if (total == 0 ? !can_write(h, size > burst ? size : burst)
-			       : total + size > burst)
-			return;
-		if (!propose_call(h, c))
-			return;
-		total += size;
-	}
+/* Offer several copies in one turn, so that they share a write. */
+const struct mp_buf *
+copy_next_call(struct host *h, bool in_sync)
+{
+	struct copier *c = h->records.copier;
+	uint64_t size;
+
+	if (c->collection != NULL && !prepare_copy(h, c))
+		return NULL;
+	size = record_size((uint32_t)c->call.len);
+	if (c->burst_used == 0
+		? !can_write(h, size > c->burst ? size : c->burst, in_sync)
+		: c->burst_used + size > c->burst)
+		return NULL;
+	return &c->call;
+}
+
+void
+copy_proposed(struct host *h)
+{
+	struct copier *c = h->records.copier;
+
+	c->index = h->log.last;
+	c->proposed++;
+	c->growth_max += c->call.len;
+	c->burst_used += record_size((uint32_t)c->call.len);
+	c->has_calls = c->collection != NULL; /* a seal is a single call */
+	mp_buf_reset(&c->call);
+}
+
+static void
+offer_calls(struct copier *c, uint64_t burst)
+{
+	c->has_calls = true;
+	c->burst = burst;
+	c->burst_used = 0;
 }
 
 /* ---- the turn ------------------------------------------------------------ */
@@ -554,22 +570,21 @@ continue_round(struct host *h, struct copier *c)
 	uint64_t to;
 
 	if (c->collection == NULL && c->call.len > 0) {
-		if (can_write(h, record_size((uint32_t)c->call.len)))
-			(void)propose_call(h, c);
+		offer_calls(c, 0);
 		return false;
 	}
 	if (c->collection == NULL) {
-		c->collection = collect_new(h->fsm, c->before);
+		c->collection = h->ops->copy->begin(h->fsm, c->before);
 		c->from = 1;
 	}
 	if (c->collection == NULL || c->call.failed) {
 		fail_round(h, -ENOMEM);
 		return false;
 	}
-	if (c->from < h->st.first && !h->retained.lack.records)
+	if (c->from < h->st.first && !h->records.retained.lack.records)
 		c->from = h->st.first;
-	if (!collect_range(c->collection, &c->from, &to)) {
-		write_copies(h, c);
+	if (!h->ops->copy->range(c->collection, &c->from, &to)) {
+		offer_calls(c, get_burst(h, c));
 		return false;
 	}
 	if (c->from < h->st.first) {
@@ -602,14 +617,16 @@ has_pending_entry(const struct host *h, const struct copier *c)
 bool
 copy_turn(struct host *h)
 {
-	struct copier *c = h->copier;
+	struct copier *c = h->records.copier;
 
-	if (c == NULL && (c = h->copier = calloc(1, sizeof(*c))) == NULL)
+	if (!retains(h) || (c == NULL && (c = h->records.copier = calloc(
+					      1, sizeof(*c))) == NULL))
 		return false;
+	c->has_calls = false;
 	measure_log(h, c);
 	if (c->before != 0 && (!may_copy(h) || c->term != h->hard.term ||
 				  c->is_for_full_disk != is_full(h)))
-		end_round(c);
+		end_round(h, c);
 	if (!may_copy(h) || !is_full(h))
 		c->goal = 0;
 	if (!may_copy(h) || c->term != h->hard.term)
@@ -627,8 +644,8 @@ copy_turn(struct host *h)
 bool
 copy_delays_writes(const struct host *h)
 {
-	const struct copier *c = h->copier;
+	const struct copier *c = h->records.copier;
 
 	return c != NULL && (c->before != 0 || has_pending_entry(h, c)) &&
-	       wal_growth(h->wal) + h->bytes_out > c->growth_max;
+	       wal_growth(h->wal) + h->log.bytes_out > c->growth_max;
 }

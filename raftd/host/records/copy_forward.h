@@ -32,9 +32,18 @@
 
 /* Return true if there is more to do immediately. */
 bool copy_turn(struct host *);
+/*
+ * Return true if the turn may have produced entries.  The caller then proposes
+ * the result of copy_next_call() unless it is NULL, reports success with
+ * copy_proposed(), and asks again.  `in_sync` says that enough voters are in
+ * sync to accept writes.
+ */
+bool copy_has_calls(const struct host *);
+const struct mp_buf *copy_next_call(struct host *, bool in_sync);
+void copy_proposed(struct host *);
 /* Return true if the writes of clients must wait for the copies. */
 bool copy_delays_writes(const struct host *);
 void copy_read_done(struct host *, struct job *);
-void copier_free(struct copier *);
+void copier_free(struct host *);
 
 #endif

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "raftd/host/disk/repair_online.h"
+#include "raftd/host/records/records.h"
 
 void
 failed_read_report(struct host *h, const struct job *j, bool is_backup)
@@ -17,14 +17,11 @@ failed_read_report(struct host *h, const struct job *j, bool is_backup)
 		return;
 	/* Servers repair their archives with log.read.  Two servers with the
 	 * same damage must not keep restarting each other's repair. */
-	if (is_archived && h->repair.archive_damaged && !is_backup)
+	if (is_archived && h->records.damage.archive_damaged && !is_backup)
 		return;
 	host_log(h, HOST_ERROR,
 	    "event=log_read group=%u first=%llu last=%llu error=\"%s\"",
 	    h->group_id, (unsigned long long)j->from, (unsigned long long)j->to,
 	    strerror(-j->error));
-	if (is_archived)
-		repair_archived(h, j->from, j->from);
-	else if (j->error == -EBADMSG)
-		repair_log(h);
+	repair_failed_read(h, j);
 }

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftd/host/group/group.h"
 #include "raftd/host/records/retain_log.h"
 
 /*
@@ -27,7 +28,7 @@ end_fetch(struct host *h, struct fetch *f, int error, struct mp_span records)
 
 	/* Free the slot first, because the callback may start another fetch. */
 	f->number = 0;
-	h->fetch_count--;
+	h->records.fetch_count--;
 	was.done(was.ctx, was.id, error, records.p, records.len);
 }
 
@@ -80,23 +81,23 @@ void
 host_fetch_entries(struct host *h, uint64_t from, uint64_t to,
     host_entries_cb done, void *ctx, uint64_t name)
 {
-	struct fetch *f = h->fetch;
+	struct fetch *f = h->records.fetch;
 
-	while (f < h->fetch + FETCHES_MAX && f->number != 0)
+	while (f < h->records.fetch + FETCHES_MAX && f->number != 0)
 		f++;
-	if (f == h->fetch + FETCHES_MAX) {
+	if (f == h->records.fetch + FETCHES_MAX) {
 		done(ctx, name, -EBUSY, NULL, 0);
 		return;
 	}
-	if (++h->fetches_total == 0)
-		h->fetches_total++;
-	*f = (struct fetch){.number = h->fetches_total,
+	if (++h->records.fetches_total == 0)
+		h->records.fetches_total++;
+	*f = (struct fetch){.number = h->records.fetches_total,
 	    .from = from,
 	    .to = to,
 	    .done = done,
 	    .ctx = ctx,
 	    .id = name};
-	h->fetch_count++;
+	h->records.fetch_count++;
 	ask_next_member(h, f);
 }
 
@@ -126,14 +127,14 @@ bool
 fetch_handle_answer(struct host *h, const struct answer *a, uint64_t peer)
 {
 	struct mp_cur cur = mp_cur_span(a->result);
-	struct fetch *f = h->fetch;
+	struct fetch *f = h->records.fetch;
 	struct mp_span records;
 	struct mp_map m;
 
-	while (f < h->fetch + FETCHES_MAX &&
+	while (f < h->records.fetch + FETCHES_MAX &&
 	       (f->number == 0 || get_request_id(f->number) != a->id))
 		f++;
-	if (f == h->fetch + FETCHES_MAX)
+	if (f == h->records.fetch + FETCHES_MAX)
 		return false;
 	if (f->peer != peer)
 		return true;
@@ -151,8 +152,8 @@ fetch_turn(struct host *h)
 {
 	uint64_t next = UINT64_MAX;
 
-	for (int i = 0; i < FETCHES_MAX && h->fetch_count > 0; i++) {
-		struct fetch *f = &h->fetch[i];
+	for (int i = 0; i < FETCHES_MAX && h->records.fetch_count > 0; i++) {
+		struct fetch *f = &h->records.fetch[i];
 
 		if (f->number != 0 && h->now.mono_ns >= f->until_ns)
 			ask_next_member(h, f);

@@ -8,11 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/stream/streamseek.h"
-#include "raftd/host/disk/repair_online.h"
+#include "raftd/host/log/log.h"
 #include "raftd/host/records/recent_index.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/records/retain_log.h"
 #include "raftd/host/records/scan_hints.h"
+#include "raftd/host/requests/requests.h"
 #include "raftwal/archive/index_key.h"
 
 #define READ_FAILURES_MAX 3   /* failed reads of the same entry */
@@ -78,11 +79,11 @@ scans_free(struct scans *t)
 static struct index_reader *
 get_index_reader(struct host *h)
 {
-	struct scans *t = h->scans;
+	struct scans *t = h->records.scans;
 
 	if (t->index_reader == NULL)
-		t->index_reader =
-		    index_reader_new(h->disk, h->stream_log, h->group_id);
+		t->index_reader = index_reader_new(
+		    h->disk, h->records.stream_log, h->group_id);
 	return t->index_reader;
 }
 
@@ -94,7 +95,7 @@ scans_store_index(struct host *h, struct job *write)
 			    : NULL;
 
 	if (j != NULL) {
-		j->index_reader = h->scans->index_reader;
+		j->index_reader = h->records.scans->index_reader;
 		j->into = write->into;
 		j->release = write->release;
 		host_submit_job(h, j);
@@ -118,7 +119,7 @@ end_scan(struct host *h, struct scan *s)
 		mp_buf_init(&s->entries);
 	}
 	s->request = 0;
-	h->scans->count--;
+	h->records.scans->count--;
 }
 
 /*
@@ -154,7 +155,7 @@ answer_scan(struct host *h, struct scan *s, struct request *r)
 			answer_failed(h, r, &err);
 	}
 	if (s->fsm.index != 0)
-		hints_store(&h->scans->hints, &s->fsm);
+		hints_store(&h->records.scans->hints, &s->fsm);
 	end_scan(h, s);
 	return true;
 }
@@ -178,7 +179,7 @@ scan_entry(struct host *h, struct scan *s, const struct record *r)
 enum step { STEP_MORE, STEP_WAIT, STEP_DONE, STEP_LOST };
 
 static uint64_t
-key_of(const struct stream_need *need)
+key_of(const struct fsm_need *need)
 {
 	return need->is_appends
 		   ? index_key_of_partition(need->topic, need->partition)
@@ -187,8 +188,8 @@ key_of(const struct stream_need *need)
 
 /* Scan entries that are in memory. */
 static enum step
-scan_memory(struct host *h, struct scan *s, const struct stream_need *need,
-    size_t *budget)
+scan_memory(
+    struct host *h, struct scan *s, const struct fsm_need *need, size_t *budget)
 {
 	uint64_t key = key_of(need), end = 0;
 	const struct recent_slot *slot;
@@ -198,8 +199,9 @@ scan_memory(struct host *h, struct scan *s, const struct stream_need *need,
 		if (*budget == 0)
 			return STEP_MORE;
 		if (s->fsm.index >= end)
-			end = recent_index_next(&h->scans->recent, &h->recent,
-			    key, &s->fsm.index, s->fsm.last, budget);
+			end = recent_index_next(&h->records.scans->recent,
+			    &h->recent, key, &s->fsm.index, s->fsm.last,
+			    budget);
 		if (s->fsm.index == end)
 			return STEP_MORE;
 		slot = recent_at(&h->recent, s->fsm.index);
@@ -260,7 +262,7 @@ last_of_term(const struct host *h, uint64_t from, uint64_t to)
 /* Return a job that reads only the needed entries up to `to`, or NULL. */
 static struct job *
 new_indexed_read(struct host *h, const struct scan *s,
-    const struct stream_need *need, uint64_t to)
+    const struct fsm_need *need, uint64_t to)
 {
 	uint64_t len = need->bytes;
 	struct job *j;
@@ -271,7 +273,7 @@ new_indexed_read(struct host *h, const struct scan *s,
 	j = host_new_read(h, JOB_READ_KEY, len + INDEX_EXTENT_LEN_MAX);
 	if (j == NULL)
 		return NULL;
-	j->index_reader = h->scans->index_reader;
+	j->index_reader = h->records.scans->index_reader;
 	j->key = key_of(need);
 	j->len_max =
 	    s->entries.len > 0 ? need->bytes + INDEX_EXTENT_LEN_MAX : SIZE_MAX;
@@ -296,14 +298,14 @@ new_plain_read(struct host *h, const struct scan *s, uint64_t to)
 }
 
 static void
-submit_read(struct host *h, struct scan *s, const struct stream_need *need)
+submit_read(struct host *h, struct scan *s, const struct fsm_need *need)
 {
 	uint64_t to =
 	    s->fsm.last < h->recent.first ? s->fsm.last : h->recent.first - 1;
 	struct job *j;
 
-	if (h->jobs_out >= CLIENT_JOBS_MAX ||
-	    h->scans->reads == SCANS_READS_MAX)
+	if (h->log.jobs_out >= CLIENT_JOBS_MAX ||
+	    h->records.scans->reads == SCANS_READS_MAX)
 		return;
 	if (s->index_failed || s->fsm.index < h->st.first ||
 	    get_index_reader(h) == NULL)
@@ -315,8 +317,8 @@ submit_read(struct host *h, struct scan *s, const struct stream_need *need)
 	j->request = s->request;
 	s->filtered_last = 0;
 	s->reading = true;
-	h->scans->reads += j->kind == JOB_READ_KEY;
-	h->scans->first = (unsigned)(s - h->scans->scan) + 1;
+	h->records.scans->reads += j->kind == JOB_READ_KEY;
+	h->records.scans->first = (unsigned)(s - h->records.scans->scan) + 1;
 	host_submit_job(h, j);
 }
 
@@ -324,14 +326,14 @@ static enum step
 continue_scan(struct host *h, struct scan *s, size_t *budget)
 {
 	enum step step = s->is_full ? STEP_DONE : STEP_MORE;
-	struct stream_need need;
+	struct fsm_need need;
 
 	while (step == STEP_MORE && *budget > 0) {
 		if (s->blob != NULL) {
 			step = scan_blob(h, s, budget);
 			continue;
 		}
-		need = streamseek(h->fsm, &s->fsm, &s->entries);
+		need = h->ops->log->scan_seek(h->fsm, &s->fsm, &s->entries);
 		if (s->fsm.index > s->fsm.last)
 			step = STEP_DONE;
 		else if (s->fsm.index >= h->recent.first)
@@ -358,11 +360,11 @@ is_overdue(const struct host *h, const struct scan *s, const struct request *r)
 static bool
 is_log_busy(struct host *h)
 {
-	struct scans *t = h->scans;
+	struct scans *t = h->records.scans;
 	uint64_t now_ns = h->now.mono_ns;
 
-	if (t->last != h->log_last) {
-		t->last = h->log_last;
+	if (t->last != h->log.last) {
+		t->last = h->log.last;
 		t->log_grew_ns = now_ns;
 	}
 	return now_ns - t->log_grew_ns < SCANS_BUSY_NS;
@@ -379,22 +381,27 @@ is_in_memory(const struct host *h, const struct scan *s)
 static bool
 run_scans(struct host *h, bool in_memory, size_t budget)
 {
-	bool more = h->scans->has_ready, is_full = h->scans->count == SCANS_MAX;
-	unsigned first = in_memory ? h->scans->first_recent : h->scans->first;
+	bool more = h->records.scans->has_ready,
+	     is_full = h->records.scans->count == SCANS_MAX;
+	unsigned first = in_memory ? h->records.scans->first_recent
+				   : h->records.scans->first;
 
-	for (unsigned i = 0; i < SCANS_MAX && h->scans->count > 0; i++) {
-		struct scan *s = &h->scans->scan[(first + i) % SCANS_MAX];
+	for (unsigned i = 0; i < SCANS_MAX && h->records.scans->count > 0;
+	     i++) {
+		struct scan *s =
+		    &h->records.scans->scan[(first + i) % SCANS_MAX];
 		struct request *r;
 		enum step step;
 
 		if (s->request == 0 || is_in_memory(h, s) != in_memory)
 			continue;
 		if (in_memory && budget > 0)
-			h->scans->first_recent = (first + i + 1) % SCANS_MAX;
+			h->records.scans->first_recent =
+			    (first + i + 1) % SCANS_MAX;
 		/*
 		 * The client may have disconnected, or the request timed out.
 		 */
-		r = request_by_id(&h->pool, s->request);
+		r = request_by_id(&h->requests.pool, s->request);
 		if (r == NULL) {
 			if (!s->reading)
 				end_scan(h, s);
@@ -420,18 +427,21 @@ run_scans(struct host *h, bool in_memory, size_t budget)
 			break;
 		}
 	}
-	h->scans->has_ready = false;
-	return more || (is_full && h->scans->count < SCANS_MAX);
+	h->records.scans->has_ready = false;
+	return more || (is_full && h->records.scans->count < SCANS_MAX);
 }
 
 bool
 scans_turn(struct host *h)
 {
 	const struct host_env *env = &h->env;
-	struct scans *t = h->scans;
-	bool beside = is_log_busy(h), more, more_recent;
+	struct scans *t = h->records.scans;
+	bool beside, more, more_recent;
 	uint64_t begun_ns;
 
+	if (t == NULL)
+		return false;
+	beside = is_log_busy(h);
 	recent_index_trim(&t->recent, &h->recent);
 	if (t->count == 0 && !t->has_ready)
 		return false;
@@ -449,7 +459,7 @@ scans_turn(struct host *h)
 uint64_t
 scans_deadline(const struct host *h)
 {
-	const struct scans *t = h->scans;
+	const struct scans *t = h->records.scans;
 
 	return t != NULL && (t->count > 0 || t->has_ready) &&
 		       t->next_ns > h->now.mono_ns
@@ -475,7 +485,7 @@ fetch_done(
     void *ctx, uint64_t request, int error, const uint8_t *records, size_t len)
 {
 	struct host *h = ctx;
-	struct scan *s = find_scan(h->scans, request);
+	struct scan *s = find_scan(h->records.scans, request);
 	struct request *r;
 
 	if (s == NULL)
@@ -487,10 +497,10 @@ fetch_done(
 		s->blob->len = len;
 		s->at = 0;
 		s->index_failed = false;
-		h->scans->has_ready = true;
+		h->records.scans->has_ready = true;
 		return;
 	}
-	r = request_by_id(&h->pool, request);
+	r = request_by_id(&h->requests.pool, request);
 	if (r != NULL)
 		answer_error(h, r, WIRE_BUSY,
 		    s->fsm.index < h->st.first
@@ -518,9 +528,9 @@ check_indexed_read(struct scan *s, const struct job *j)
 void
 scans_read_done(struct host *h, struct job *j)
 {
-	struct scan *s = find_scan(h->scans, j->request);
+	struct scan *s = find_scan(h->records.scans, j->request);
 
-	h->scans->reads -= j->kind == JOB_READ_KEY;
+	h->records.scans->reads -= j->kind == JOB_READ_KEY;
 	if (s != NULL && j->kind == JOB_READ_KEY && !check_indexed_read(s, j)) {
 		s->reading = false;
 		s = NULL;
@@ -543,7 +553,7 @@ scans_read_done(struct host *h, struct job *j)
 		return;
 	}
 	if (j->from < h->st.first) {
-		if (h->retained.lack.records)
+		if (h->records.retained.lack.records)
 			host_fetch_entries(
 			    h, j->from, j->to, fetch_done, h, s->request);
 		else
@@ -554,11 +564,16 @@ scans_read_done(struct host *h, struct job *j)
 	    "event=log_read group=%u first=%llu last=%llu error=\"%s\"",
 	    h->group_id, (unsigned long long)j->from, (unsigned long long)j->to,
 	    strerror(-j->error));
-	if (j->stream_log != NULL)
-		repair_archived(h, j->from, j->from);
-	else if (j->error == -EBADMSG)
-		repair_log(h);
+	repair_failed_read(h, j);
 	host_fetch_entries(h, j->from, j->to, fetch_done, h, s->request);
+}
+
+bool
+scans_is_read(struct host *h, const struct job *j)
+{
+	const struct request *r = request_by_id(&h->requests.pool, j->request);
+
+	return h->records.scans != NULL && (r == NULL || r->own == NULL);
 }
 
 bool
@@ -576,10 +591,10 @@ wait_for_more(struct host *h, struct request *r, const struct fsm_scan *is)
 	int error;
 
 	r->until_ns = h->now.mono_ns + ms * MS_NS;
-	error = polls_add(h->polls, r, host_client_user(h, r->client));
+	error = polls_add(h->requests.polls, r, host_client_user(h, r->client));
 	if (error == 0) {
 		request_move(h, r, REQUEST_WATCHING);
-		if (!polls_set_key(h->polls, r, is->topic, false))
+		if (!polls_set_key(h->requests.polls, r, is->topic, false))
 			error = -ENOMEM;
 	}
 	if (error < 0)
@@ -593,7 +608,7 @@ scans_begin(struct host *h, struct request *r)
 	/* A forwarded query never waits.  Its answer contains the records that
 	 * exist now. */
 	bool over = r->client == 0 || r->since == HAS_WAITED;
-	struct scans *t = h->scans;
+	struct scans *t = h->records.scans;
 	struct wire_error err = {0};
 	struct scan *s = t->scan;
 	struct fsm_scan is;
@@ -642,15 +657,15 @@ scans_check_poll(struct host *h, struct request *r, bool over)
 		return;
 	}
 	if (is.waits) {
-		if (!polls_set_key(h->polls, r, is.topic, false))
+		if (!polls_set_key(h->requests.polls, r, is.topic, false))
 			answer_error(h, r, WIRE_BUSY, "out of memory");
 		return;
 	}
 	/* Queue the query, so that its scan starts once a slot is free. */
-	polls_remove(h->polls, r);
+	polls_remove(h->requests.polls, r);
 	r->since = over ? HAS_WAITED : 0;
 	r->arrived_ns = h->now.mono_ns;
 	r->index = 0;
 	request_move(h, r, REQUEST_READY);
-	h->scans->has_ready = true;
+	h->records.scans->has_ready = true;
 }

@@ -56,6 +56,8 @@ bool scans_turn(struct host *);
  * Return the time (mono_ns) at which the scans need the next turn.
  */
 uint64_t scans_deadline(const struct host *);
+/* Return true if a JOB_READ for a client belongs to a scan. */
+bool scans_is_read(struct host *, const struct job *);
 void scans_read_done(struct host *, struct job *);
 /* Take the index of a complete segment from a write job, and store it. */
 void scans_store_index(struct host *, struct job *write);

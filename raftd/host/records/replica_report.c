@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "raftd/host/base/base.h"
+#include "raftd/host/records/retain_log.h"
 
 void
 replica_report_to(struct host *h, uint64_t peer)
@@ -53,15 +53,15 @@ replica_read_hello(struct peer *p, const struct host_hello *hello)
 bool
 replica_needs_damaged(const struct host *h)
 {
-	return h->repair.archive_damaged &&
-	       h->repair.last_unreadable >= h->retained.needs;
+	return h->records.damage.archive_damaged &&
+	       h->records.damage.last_unreadable >= h->records.retained.needs;
 }
 
 struct replica_lack
 replica_lack_of(const struct host *h, uint64_t id)
 {
 	const struct peer *p = host_find_peer(h, id);
-	struct replica_lack own = h->retained.lack;
+	struct replica_lack own = h->records.retained.lack;
 
 	if (id != h->opt.id)
 		return p != NULL ? p->lack : (struct replica_lack){0};

@@ -10,7 +10,7 @@
 #ifndef RAFTD_HOST_RECORDS_REPLICA_REPORT_H
 #define RAFTD_HOST_RECORDS_REPLICA_REPORT_H
 
-#include "raftd/host/base/host_state.h"
+#include "raftd/host/base/base.h"
 
 /* Send a report to a peer if one is due.  This overwrites h->wire. */
 void replica_report_to(struct host *, uint64_t peer);

@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/fsm/stream/streamcollect.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
@@ -20,15 +21,16 @@ retain_open(struct host *h, struct errtext *et)
 {
 	int error;
 
-	error = archive_open(&h->archive, h->disk, h->group_id, UINT64_MAX);
+	error = archive_open(&h->log.archive, h->disk, h->group_id, UINT64_MAX);
 	if (error == 0)
-		error = stream_log_open(h->disk, h->group_id, &h->stream_log);
+		error = stream_log_open(
+		    h->disk, h->group_id, &h->records.stream_log);
 	if (error < 0)
 		return errtext(et, error,
 		    "cannot open the archive of old log segments: %s",
 		    strerror(-error));
-	h->archive.keeps_all = true;
-	h->keeper = (struct wal_keeper){.ctx = &h->archive,
+	h->log.archive.keeps_all = true;
+	h->log.keeper = (struct wal_keeper){.ctx = &h->log.archive,
 	    .take = archive_take,
 	    .yield = archive_yield,
 	    .keeps_all = true};
@@ -50,7 +52,8 @@ join_runs(struct host *h, uint64_t base, const struct raft_boot *boot,
 
 	if (run == NULL)
 		return -ENOMEM;
-	for (uint32_t i = 0; i < terms && term[i].first <= h->log_from; i++) {
+	for (uint32_t i = 0; i < terms && term[i].first <= h->records.log_from;
+	     i++) {
 		/* This term ends at or before the base. */
 		if (i + 1 < terms && term[i + 1].first <= base + 1)
 			continue;
@@ -77,17 +80,17 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 	uint32_t count;
 	int error;
 
-	h->log_from = boot->first - 1;
+	h->records.log_from = boot->first - 1;
 	/* wal/ still contains all entries after the base, because the server
 	 * stopped before the new start of wal/ was durable. */
-	if (base >= h->log_from && base <= boot->last && !reset)
+	if (base >= h->records.log_from && base <= boot->last && !reset)
 		return 0;
-	if (reset && base == h->log_from)
+	if (reset && base == h->records.log_from)
 		return 0;
 	/* The server may have stopped after it installed a snapshot from the
 	 * leader, but before it saved the new base.  In that case, start with
-	 * the old base; retain_turn() advances it later. */
-	if (h->keeps_log || base > boot->last)
+	 * the old base, which advances later. */
+	if (h->log.keeps_log || base > boot->last)
 		return errtext(et, -EBADMSG,
 		    "the log lacks the records after index %llu, but the other "
 		    "members have them: replace this server",
@@ -109,11 +112,9 @@ retain_init_core(struct host *h, bool reset, struct raft_boot *boot,
 const struct snap_held *
 retain_find_oldest(const struct host *h)
 {
-	const struct snapshots *s = h->snap;
-
-	for (unsigned i = s->count; i > 0; i--)
-		if (s->held[i - 1].file.index + 1 >= h->st.first)
-			return &s->held[i - 1];
+	for (unsigned i = h->records.count; i > 0; i--)
+		if (h->records.held[i - 1].file.index + 1 >= h->st.first)
+			return &h->records.held[i - 1];
 	return NULL;
 }
 
@@ -156,7 +157,7 @@ has_caught_up(const struct host *h)
 static void
 set_damaged(struct host *h, bool is_damaged)
 {
-	struct retained *k = &h->retained;
+	struct retained *k = &h->records.retained;
 
 	if (is_damaged == k->is_damaged)
 		return;
@@ -173,8 +174,10 @@ set_damaged(struct host *h, bool is_damaged)
 void
 retain_check(struct host *h)
 {
-	struct retained *k = &h->retained;
+	struct retained *k = &h->records.retained;
 
+	if (!retains(h))
+		return;
 	/* The search for the first needed entry visits all partitions. */
 	k->needs = h->ops->log->needs(h->fsm);
 	k->next_ns = h->now.mono_ns + h->opt.heartbeat_ns;
@@ -184,19 +187,17 @@ retain_check(struct host *h)
 }
 
 /* Check again while something is missing, and after the loss of a snapshot. */
-static void
-watch_lack(struct host *h)
+bool
+retain_watch_lack(struct host *h)
 {
-	const struct retained *k = &h->retained;
+	const struct retained *k = &h->records.retained;
 
-	if (h->now.mono_ns < k->next_ns ||
+	if (!retains(h) || h->now.mono_ns < k->next_ns ||
 	    (k->lack.copy_before == 0 && !replica_needs_damaged(h) &&
 		find_lack(h, k->needs).copy_before == 0))
-		return;
+		return false;
 	retain_check(h);
-	if (retain_find_oldest(h) == NULL &&
-	    h->now.mono_ns >= h->snap->retry_ns)
-		h->snap->requested = true;
+	return retain_find_oldest(h) == NULL;
 }
 
 struct segment_numbers {
@@ -260,22 +261,22 @@ save_base(struct host *h, uint64_t index, uint64_t term)
 static const struct snap_held *
 find_next_base(const struct host *h)
 {
-	const struct snapshots *s = h->snap;
+	const struct records_state *kept = &h->records;
 	uint64_t needs;
 
 	/* Usually the newest snapshot is already the base. */
-	if (s->count == 0 || s->held[0].file.index < h->st.first)
+	if (kept->count == 0 || kept->held[0].file.index < h->st.first)
 		return NULL;
 	needs = h->ops->log->needs(h->fsm);
 	if (needs > h->st.applied + 1)
 		needs = h->st.applied + 1;
 	if (needs > h->st.durable + 1)
 		needs = h->st.durable + 1;
-	for (unsigned i = 0; i < s->count; i++)
-		if (s->held[i].file.index < needs &&
-		    s->held[i].file.index <= h->log_from)
-			return s->held[i].file.index >= h->st.first
-				   ? &s->held[i]
+	for (unsigned i = 0; i < kept->count; i++)
+		if (kept->held[i].file.index < needs &&
+		    kept->held[i].file.index <= h->records.log_from)
+			return kept->held[i].file.index >= h->st.first
+				   ? &kept->held[i]
 				   : NULL;
 	return NULL;
 }
@@ -288,7 +289,7 @@ drop_archived(struct host *h)
 
 	if (j == NULL)
 		return; /* retry when the base advances again */
-	j->stream_log = h->stream_log;
+	j->stream_log = h->records.stream_log;
 	j->to = h->st.first - 1;
 	host_submit_job(h, j);
 }
@@ -297,39 +298,39 @@ drop_archived(struct host *h)
 static bool
 backup_holds_base(const struct host *h)
 {
-	return h->now.mono_ns < h->snap->backup_until_ns &&
-	       !h->pressure.is_short;
+	return h->now.mono_ns < h->records.backup_until_ns &&
+	       !h->log.space.is_short;
 }
 
-void
-retain_turn(struct host *h)
+uint64_t
+retain_save_next_base(struct host *h, const struct transfers *t)
 {
-	struct snapshots *s = h->snap;
-	struct raft_event ev = {
-	    .type = RAFT_EV_SNAPSHOT_SAVED, .now = {h->now.mono_ns}};
 	const struct snap_held *held;
 
-	watch_lack(h);
+	if (!retains(h))
+		return 0;
 	/* Delete no record before its copy is on this server's disk. */
-	if (h->now.mono_ns - s->base_check_ns < RETAIN_CHECK_NS ||
-	    collect_last_copy(h->fsm) > h->st.durable)
-		return;
+	if (h->now.mono_ns - h->records.base_check_ns < RETAIN_CHECK_NS ||
+	    h->ops->copy->last_copy(h->fsm) > h->st.durable)
+		return 0;
 	/* A restart can interrupt the deletion, and a segment may have reached
 	 * the archive only after the base had passed it. */
-	if (h->st.first > 1 && (s->base_check_ns == 0 || h->pressure.is_short))
+	if (h->st.first > 1 &&
+	    (h->records.base_check_ns == 0 || h->log.space.is_short))
 		drop_archived(h);
-	s->base_check_ns = h->now.mono_ns;
+	h->records.base_check_ns = h->now.mono_ns;
 	held = find_next_base(h);
 	/* Keep the current base while a peer is receiving a snapshot, because
 	 * the peer needs the entries after that snapshot. */
-	if (held == NULL || snapshot_is_sending(h) || backup_holds_base(h))
-		return;
+	if (held == NULL || t->count > 0 || backup_holds_base(h))
+		return 0;
 	save_base(h, held->file.index, held->file.term);
-	if (h->broken)
-		return;
-	ev.u.snapshot.index = held->file.index;
-	core_handle_event(h, &ev);
-	core_refresh_status(h);
+	return h->broken ? 0 : held->file.index;
+}
+
+void
+retain_base_moved(struct host *h)
+{
 	host_log(h, HOST_INFO, "event=log_base group=%u first=%llu last=%llu",
 	    h->group_id, (unsigned long long)h->st.first,
 	    (unsigned long long)h->st.last);
@@ -348,13 +349,13 @@ retain_drop_done(struct host *h, const struct job *j)
 }
 
 void
-retain_cut(struct host *h, uint64_t index)
+retain_archive_to(struct host *h, uint64_t index)
 {
-	if (index <= h->log_from)
+	if (index <= h->records.log_from)
 		return;
-	h->log_from = index;
+	h->records.log_from = index;
 	/* Look for a base now, because the log may be growing fast. */
-	h->snap->base_check_ns = h->now.mono_ns - RETAIN_CHECK_NS;
+	h->records.base_check_ns = h->now.mono_ns - RETAIN_CHECK_NS;
 	host_log(h, HOST_INFO, "event=log_cut group=%u first=%llu last=%llu",
 	    h->group_id, (unsigned long long)index + 1,
 	    (unsigned long long)h->st.last);
@@ -364,48 +365,22 @@ retain_cut(struct host *h, uint64_t index)
 void
 retain_expect_snapshot(struct host *h, uint64_t index)
 {
-	h->retained.lack =
+	if (!retains(h))
+		return;
+	h->records.retained.lack =
 	    (struct replica_lack){.records = true, .copy_before = index + 1};
 }
 
 void
 retain_set_snapshot(struct host *h, const struct snap_meta *m)
 {
-	h->log_from = m->index;
-	h->retained.is_damaged = false;
+	if (!retains(h))
+		return;
+	h->records.log_from = m->index;
+	h->records.retained.is_damaged = false;
 	save_base(h, m->index, m->term);
 	if (!h->broken)
 		drop_archived(h);
-}
-
-/*
- * Choose a snapshot to delete, or return true if all are needed.  Prefer a
- * snapshot that is older than the base, the index after which the log begins.
- * Otherwise, if there are too many snapshots, choose the one whose two
- * neighbours are closest together.  The remaining snapshots then stay spread
- * across the log.
- */
-bool
-retain_needs_all(const struct host *h, unsigned *i)
-{
-	const struct snapshots *s = h->snap;
-	uint64_t least = UINT64_MAX, between;
-
-	if (s->count > 0 &&
-	    s->held[s->count - 1].file.index + 1 < h->st.first) {
-		*i = s->count - 1;
-		return false;
-	}
-	if (s->count <= SNAP_RETAINED_MAX)
-		return true;
-	for (unsigned k = SNAP_KEEP; k + 1 < s->count; k++) {
-		between = s->held[k - 1].file.index - s->held[k + 1].file.index;
-		if (between < least) {
-			least = between;
-			*i = k;
-		}
-	}
-	return false;
 }
 
 /* ---- reading ----------------------------------------------------------- */
@@ -451,14 +426,14 @@ retain_set_source(const struct host *h, struct job *j)
 {
 	uint64_t low, high;
 
-	if (!retains(h) || j->from > h->log_from)
+	if (!retains(h) || j->from > h->records.log_from)
 		return;
-	j->stream_log = h->stream_log;
+	j->stream_log = h->records.stream_log;
 	j->term = raft_term_at(h->raft, j->from);
 	/* Archived entries are found by index and term, so all entries of one
 	 * job must have the same term. */
 	low = j->from;
-	high = j->to < h->log_from ? j->to : h->log_from;
+	high = j->to < h->records.log_from ? j->to : h->records.log_from;
 	while (low < high) {
 		uint64_t mid = high - (high - low) / 2;
 

@@ -8,8 +8,8 @@
  * The Raft core sees a log that begins after an index called the base.  The
  * base is 0 or the last index of an old snapshot.  Followers that lag can get
  * all entries after the base.  At startup, the server reads only the directory
- * wal/, which contains the entries after h->log_from.  That index is the end of
- * a recent snapshot.  Older segments are in the archive
+ * wal/, which contains the entries after records_state.log_from.  That index is
+ * the end of a recent snapshot.  Older segments are in the archive
  * (raftwal/archive/stream_log.h).
  *
  * The base advances to a later snapshot when the state machine needs no entry
@@ -27,10 +27,20 @@
 #ifndef RAFTD_HOST_RECORDS_RETAIN_LOG_H
 #define RAFTD_HOST_RECORDS_RETAIN_LOG_H
 
-#include "raftd/host/snapshots/state.h"
+#include "raftd/host/base/base.h"
 
 /* time between two searches for a base */
 #define RETAIN_CHECK_NS UINT64_C(5000000000)
+
+/*
+ * Return true if the group keeps old entries.  Only this folder and the start
+ * may ask; other code uses the answers in records.h.
+ */
+static inline bool
+retains(const struct host *h)
+{
+	return h->ops->log != NULL;
+}
 
 /* Open the archive for old segments.  Call this before the log is opened. */
 int retain_open(struct host *, struct errtext *);
@@ -42,28 +52,12 @@ int retain_open(struct host *, struct errtext *);
 int retain_init_core(struct host *, bool reset, struct raft_boot *,
     struct raft_run **runs, struct errtext *);
 /* Make wal/ begin after the snapshot at this index. */
-void retain_cut(struct host *, uint64_t index);
-/*
- * Count the old records as missing until the next retain_check().  Call this
- * before the core confirms a snapshot to the leader.
- */
-void retain_expect_snapshot(struct host *, uint64_t index);
-/* Record that a snapshot from the leader has replaced the log. */
-void retain_set_snapshot(struct host *, const struct snap_meta *);
-/* Update h->retained.  Call this whenever the state was loaded or replaced. */
-void retain_check(struct host *);
+void retain_archive_to(struct host *, uint64_t index);
 /*
  * Return true if files of the archive may be missing.  This reads only their
  * names and the oldest one.  Call it before storage starts.
  */
 bool retain_lacks_segments(const struct host *);
-void retain_turn(struct host *);
-void retain_drop_done(struct host *, const struct job *);
-/*
- * Return true if all snapshots are needed.  Otherwise return false, and set *i
- * to the position of a snapshot to delete.
- */
-bool retain_needs_all(const struct host *, unsigned *i);
 /* Return the oldest snapshot that the log continues, or NULL. */
 const struct snap_held *retain_find_oldest(const struct host *);
 /*
@@ -74,7 +68,5 @@ const struct snap_held *retain_find_oldest(const struct host *);
 const struct snap_held *retain_find_base(const struct host *);
 /* Return the term of an entry, even before the base, or 0 if it is unknown. */
 uint64_t retain_term_at(const struct host *, uint64_t index);
-/* Make a JOB_READ use the archive if wal/ no longer has the entries. */
-void retain_set_source(const struct host *, struct job *);
 
 #endif

@@ -4,7 +4,11 @@
 #include "raftd/host/records/serve_backup.h"
 
 #include "raftctl/lib/base/hex.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/requests/requests.h"
 
 /* The log of any other group contains deleted values, and is for admins. */
 static bool
@@ -62,7 +66,7 @@ serve_backup_hold(struct host *h, struct request *r)
 		    "another server",
 		    (unsigned long long)h->st.first);
 	} else {
-		h->snap->backup_until_ns = h->now.mono_ns + BACKUP_HOLD_NS;
+		h->records.backup_until_ns = h->now.mono_ns + BACKUP_HOLD_NS;
 		answer_hold(h, r, base, c);
 	}
 }

@@ -9,7 +9,7 @@
 #ifndef RAFTD_HOST_RECORDS_SERVE_BACKUP_H
 #define RAFTD_HOST_RECORDS_SERVE_BACKUP_H
 
-#include "raftd/host/snapshots/state.h"
+#include "raftd/host/base/base.h"
 
 /* how long one call of backup.hold keeps the base */
 #define BACKUP_HOLD_NS UINT64_C(60000000000)

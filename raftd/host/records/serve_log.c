@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "raftd/host/log/log.h"
 #include "raftd/host/records/failed_read.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/records.h"
+#include "raftd/host/requests/requests.h"
 
 #define LOG_READ_LEN (1u << 20) /* bytes of records per answer, soft limit */
 
@@ -52,7 +54,7 @@ serve_log_request(struct host *h, struct request *r)
 		    (unsigned long long)h->commit);
 		return;
 	}
-	j = h->jobs_out < CLIENT_JOBS_MAX
+	j = h->log.jobs_out < CLIENT_JOBS_MAX
 		? host_new_read(h, JOB_READ, LOG_READ_LEN)
 		: NULL;
 	if (j == NULL) {
@@ -72,7 +74,7 @@ serve_log_request(struct host *h, struct request *r)
 void
 serve_log_done(struct host *h, struct job *j)
 {
-	struct request *r = request_by_id(&h->pool, j->request);
+	struct request *r = request_by_id(&h->requests.pool, j->request);
 	struct mp_buf *b;
 
 	/* The client may have disconnected. */

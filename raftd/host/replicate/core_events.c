@@ -6,12 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/guards.h"
-#include "raftd/host/requests/watchers.h"
-#include "raftd/host/snapshots/state.h"
+#include "raftd/host/requests/requests.h"
 
+#define PROPOSE_MAX 256 /* commands per proposal */
 #define RUNS_CAP_MIN 1024
 /* largest size of a held message */
 #define HELD_BYTES_MAX (64u * 1024)
@@ -31,7 +34,7 @@ hold_message(struct host *h, uint64_t seq, uint64_t peer)
 	/* Dropping the message is safe, because Raft tolerates lost
 	 * messages. */
 	if (m == NULL || h->wire.len > HELD_BYTES_MAX ||
-	    h->held_count == HELD_MAX) {
+	    h->replicate.held_count == HELD_MAX) {
 		free(m);
 		return;
 	}
@@ -39,8 +42,8 @@ hold_message(struct host *h, uint64_t seq, uint64_t peer)
 	m->peer = peer;
 	m->len = h->wire.len;
 	memcpy(m->data, h->wire.data, m->len);
-	STAILQ_INSERT_TAIL(&h->held, m, link);
-	h->held_count++;
+	STAILQ_INSERT_TAIL(&h->replicate.held, m, link);
+	h->replicate.held_count++;
 }
 
 /*
@@ -89,19 +92,21 @@ core_reset_rtt(struct peer *p)
 static void
 send_message(struct host *h, const struct raft_msg *m)
 {
-	uint64_t seq = h->next_write != NULL ? h->job_seq + 1 : h->job_seq;
+	uint64_t seq =
+	    h->log.next_write != NULL ? h->log.job_seq + 1 : h->log.job_seq;
 
 	replica_report_to(h, m->to);
 	mp_buf_reset(&h->wire);
 	if (m->type == RAFT_APPEND_REPLY)
-		message_put_reply(&h->wire, h->group_id, m, h->explain.times);
+		message_put_reply(
+		    &h->wire, h->group_id, m, h->requests.explain.times);
 	else
 		message_put(&h->wire, h->group_id, m);
 	if (h->wire.failed)
 		return;
 	/* Rule 3 of the core's contract, see raft.h: the writes that a message
 	 * depends on must be durable first. */
-	if (m->wait && seq > h->stored_seq) {
+	if (m->wait && seq > h->log.stored_seq) {
 		hold_message(h, seq, m->to);
 		return;
 	}
@@ -117,10 +122,10 @@ send_held(struct host *h)
 	struct held_message *m;
 	struct piece piece;
 
-	while (
-	    (m = STAILQ_FIRST(&h->held)) != NULL && m->seq <= h->stored_seq) {
-		STAILQ_REMOVE_HEAD(&h->held, link);
-		h->held_count--;
+	while ((m = STAILQ_FIRST(&h->replicate.held)) != NULL &&
+	       m->seq <= h->log.stored_seq) {
+		STAILQ_REMOVE_HEAD(&h->replicate.held, link);
+		h->replicate.held_count--;
 		replica_report_to(h, m->peer);
 		piece = (struct piece){NULL, m->data, m->len};
 		h->env.peer_send(h->env.ctx, m->peer, &piece, 1);
@@ -133,7 +138,7 @@ send_held(struct host *h)
 static void
 handle_reads(struct host *h, const struct raft_output *o)
 {
-	struct request_queue *q = &h->queue[REQUEST_READING];
+	struct request_queue *q = &h->requests.queue[REQUEST_READING];
 	struct request *r;
 
 	for (uint32_t i = 0; i < o->read_count; i++) {
@@ -142,8 +147,9 @@ handle_reads(struct host *h, const struct raft_output *o)
 		while ((r = TAILQ_FIRST(q)) != NULL && r->read_id <= d->id) {
 			r->index = d->index;
 			r->confirmed_ns = h->now.mono_ns;
-			r->confirmed_by =
-			    h->message_from != 0 ? h->message_from : h->opt.id;
+			r->confirmed_by = h->replicate.message_from != 0
+					      ? h->replicate.message_from
+					      : h->opt.id;
 			request_move(
 			    h, r, d->ok ? REQUEST_READY : REQUEST_WAITING);
 		}
@@ -153,7 +159,7 @@ handle_reads(struct host *h, const struct raft_output *o)
 void
 core_update_current_rev(struct host *h)
 {
-	struct current_rev *c = &h->current_rev;
+	struct current_rev *c = &h->replicate.current_rev;
 
 	if (c->rev == UINT64_MAX && c->index != 0 && h->applied >= c->index)
 		c->rev = h->ops->rev(h->fsm);
@@ -162,7 +168,7 @@ core_update_current_rev(struct host *h)
 static void
 handle_current_rev(struct host *h, const struct raft_output *o)
 {
-	struct current_rev *c = &h->current_rev;
+	struct current_rev *c = &h->replicate.current_rev;
 
 	for (uint32_t i = 0; i < o->read_count && c->index == 0; i++) {
 		if (c->read_id == 0 || c->read_id > o->read[i].id)
@@ -214,12 +220,12 @@ log_vote(const struct host *h, const struct raft_hard *now)
 static void
 log_replaced(const struct host *h, uint64_t first, const struct raft_msg *m)
 {
-	if (first > h->log_last)
+	if (first > h->log.last)
 		return;
 	host_log(h, HOST_INFO,
 	    "event=replaced group=%u first=%llu last=%llu term=%llu by=%llu",
 	    h->group_id, (unsigned long long)first,
-	    (unsigned long long)h->log_last, (unsigned long long)m->term,
+	    (unsigned long long)h->log.last, (unsigned long long)m->term,
 	    (unsigned long long)m->from);
 }
 
@@ -247,11 +253,12 @@ put_entry(struct host *h, enum record_kind kind, uint64_t index,
 static void
 add_snapshot_peer(struct host *h, uint64_t peer)
 {
-	for (unsigned i = 0; i < h->needs_snapshot_count; i++)
-		if (h->needs_snapshot[i] == peer)
+	for (unsigned i = 0; i < h->replicate.needs_snapshot_count; i++)
+		if (h->replicate.needs_snapshot[i] == peer)
 			return;
-	if (h->needs_snapshot_count < RAFT_MEMBERS_MAX)
-		h->needs_snapshot[h->needs_snapshot_count++] = peer;
+	if (h->replicate.needs_snapshot_count < RAFT_MEMBERS_MAX)
+		h->replicate
+		    .needs_snapshot[h->replicate.needs_snapshot_count++] = peer;
 }
 
 /*
@@ -261,7 +268,7 @@ add_snapshot_peer(struct host *h, uint64_t peer)
 static void
 handle_output(struct host *h)
 {
-	struct raft_output *o = h->out;
+	struct raft_output *o = h->replicate.out;
 
 	for (uint32_t i = 0; i < o->msg_count; i++)
 		send_message(h, &o->msg[i]);
@@ -272,12 +279,12 @@ handle_output(struct host *h)
 		explain_committed(h, o->commit);
 	h->commit = o->commit;
 	if (o->cleared != 0)
-		h->cleared = o->cleared;
+		h->replicate.cleared = o->cleared;
 	/* A link to a removed member is only dropped after the removal is
 	 * committed. */
-	if (h->config_count > 1 && group_config_drop_old(h))
-		h->links_stale = true;
-	h->deadline_ns = o->deadline.ns;
+	if (h->group.config_count > 1 && group_config_drop_old(h))
+		h->group.links_stale = true;
+	h->replicate.deadline_ns = o->deadline.ns;
 	if (o->leader_changed)
 		update_role(h);
 	if (o->snapshot_to != 0)
@@ -308,7 +315,7 @@ enlarge_runs(struct host *h)
 		host_fail(h, 71, "out of memory");
 		return;
 	}
-	h->runs = runs;
+	h->replicate.runs = runs;
 	free(raft_runs_give(h->raft, runs, (uint32_t)cap));
 }
 
@@ -319,7 +326,7 @@ enlarge_runs(struct host *h)
 static struct raft_output *
 step_core(struct host *h, const struct raft_event *ev)
 {
-	struct raft_output *o = h->out;
+	struct raft_output *o = h->replicate.out;
 
 	enlarge_runs(h);
 	raft_step(h->raft, ev, o);
@@ -361,7 +368,7 @@ append_records(struct host *h, uint64_t first, struct blob *b, const uint8_t *p,
 	struct record r;
 	size_t size;
 
-	if (h->keeps_log)
+	if (h->log.keeps_log)
 		records_put_start(h, RECORD_RESET);
 	for (; p < end; p += size) {
 		size_t offset = (size_t)(p - b->data);
@@ -372,8 +379,8 @@ append_records(struct host *h, uint64_t first, struct blob *b, const uint8_t *p,
 		if (recent_append(&h->recent, r.index, b, offset, size) < 0)
 			host_fail(h, 71, "out of memory");
 		host_put_record(h, b, offset, size);
-		h->log_last = r.index;
-		h->log_last_term = r.term;
+		h->log.last = r.index;
+		h->log.last_term = r.term;
 		replicated_set_stamp(h, r.stamp);
 		if (r.kind == RECORD_CONFIG &&
 		    config_read(mp_span(r.payload, r.len), &e) == 0 &&
@@ -422,7 +429,7 @@ drop_entries_without_space(
 	if (m->type != RAFT_APPEND ||
 	    m->u.append.last <= m->u.append.prev_index)
 		return;
-	leads = (h->pressure.is_short || waits) &&
+	leads = (h->log.space.is_short || waits) &&
 		ends_with_noop(records, m->u.append.bytes);
 	if ((leads || !waits) &&
 	    host_has_entry_space(h, m->u.append.bytes, leads))
@@ -438,8 +445,8 @@ core_receive(
 {
 	struct raft_event ev = {
 	    .type = RAFT_EV_MESSAGE, .now = {h->now.mono_ns}, .u.msg = m};
-	unsigned configs = h->config_count;
-	uint64_t newest = h->config[configs - 1].index;
+	unsigned configs = h->group.config_count;
+	uint64_t newest = h->group.config[configs - 1].index;
 	bool replaced = false;
 	struct raft_output *o;
 
@@ -453,14 +460,15 @@ core_receive(
 		put_entry(h, RECORD_NOOP, o->persist_first, "", 0);
 	} else if (o->persist_last >= o->persist_first) {
 		/* A configuration is rolled back together with its entry. */
-		for (; h->config_count > 1 &&
-		       h->config[h->config_count - 1].index >= o->persist_first;
-		     h->config_count--)
+		for (; h->group.config_count > 1 &&
+		       h->group.config[h->group.config_count - 1].index >=
+			   o->persist_first;
+		     h->group.config_count--)
 			replaced = true;
 		log_replaced(h, o->persist_first, m);
 		append_records(h, o->persist_first, b, records, m);
-		if (replaced || h->config_count != configs ||
-		    h->config[h->config_count - 1].index != newest)
+		if (replaced || h->group.config_count != configs ||
+		    h->group.config[h->group.config_count - 1].index != newest)
 			host_update_links(h);
 	}
 	handle_output(h);
@@ -484,26 +492,9 @@ core_write_done(struct host *h, const struct job *j)
 	ev.u.persisted.hard.vote = j->hard_vote;
 	send_held(h);
 	explain_stored(h, &at);
-	h->explain.times = &times;
+	h->requests.explain.times = &times;
 	core_handle_event(h, &ev);
-	h->explain.times = NULL;
-}
-
-void
-core_refresh_status(struct host *h)
-{
-	if (h->dirty)
-		raft_status(h->raft, &h->st);
-	h->dirty = false;
-	if (h->damaged && !h->st.damaged) {
-		h->damaged = false;
-		/* Record that the log is repaired.  Otherwise, after its next
-		 * start, this server would not campaign or vote until it has
-		 * caught up again. */
-		records_put_number(h, RECORD_DAMAGE, h->hard.term, 0);
-		host_log(h, HOST_INFO, "event=repaired group=%u last=%llu",
-		    h->group_id, (unsigned long long)h->st.last);
-	}
+	h->requests.explain.times = NULL;
 }
 
 /* ---- proposals --------------------------------------------------------- */
@@ -523,11 +514,11 @@ append_command(struct host *h, struct request *r, uint64_t index)
 	    .kind = RECORD_COMMAND,
 	    .index = index,
 	    .term = h->hard.term,
-	    .stamp = h->stamp,
+	    .stamp = h->clock.stamp,
 	    .len = r->entry_len};
 
 	if (r->guard.len > 0) {
-		b = arena_reserve(&h->arena, size, &offset);
+		b = arena_reserve(&h->log.arena, size, &offset);
 		if (b == NULL) {
 			host_fail(h, 71, "out of memory");
 			return;
@@ -540,8 +531,8 @@ append_command(struct host *h, struct request *r, uint64_t index)
 	host_put_record(h, b, offset, size);
 	if (recent_append(&h->recent, index, b, offset, size) < 0)
 		host_fail(h, 71, "out of memory");
-	h->log_last = index;
-	h->log_last_term = h->hard.term;
+	h->log.last = index;
+	h->log.last_term = h->hard.term;
 	r->index = index;
 	r->term = h->hard.term;
 	explain_request_started(h, r);
@@ -564,10 +555,11 @@ propose_batch(struct host *h)
 	uint64_t most = h->opt.uncommitted_bytes_max;
 	uint32_t n = 0;
 
-	if (TAILQ_EMPTY(&h->queue[REQUEST_WAITING]) || snapshot_blocks_log(h))
+	if (TAILQ_EMPTY(&h->requests.queue[REQUEST_WAITING]) ||
+	    snapshot_blocks_log(h))
 		return 0;
 	core_refresh_status(h);
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind != REQUEST_COMMAND ||
 		    !guards_prepare_entry(h, r, h->st.last + n + 1))
 			continue;
@@ -656,13 +648,13 @@ core_start_reads(struct host *h)
 	bool leased = raft_lease(h->raft, ev.now);
 	struct request *r, *tmp;
 	struct raft_output *o;
-	uint64_t id = h->read_id + 1;
+	uint64_t id = h->replicate.read_id + 1;
 	bool any = false;
 
 	/* All reads of this turn share one ID.  Change their state before
 	 * stepping the core, because that step already confirms the reads if
 	 * this server is the only voter. */
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_WAITING], link, tmp) {
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_WAITING], link, tmp) {
 		if (r->kind != REQUEST_QUERY)
 			continue;
 		r->asked_ns = ev.now.ns;
@@ -682,11 +674,11 @@ core_start_reads(struct host *h)
 	}
 	if (!any)
 		return;
-	h->read_id = id;
+	h->replicate.read_id = id;
 	ev.u.read.id = id;
 	o = step_core(h, &ev);
 	if (o->rejected) {
-		struct request_queue *q = &h->queue[REQUEST_READING];
+		struct request_queue *q = &h->requests.queue[REQUEST_READING];
 
 		while ((r = TAILQ_LAST(q, request_queue)) != NULL &&
 		       r->read_id == id)
@@ -701,7 +693,7 @@ core_measure_rtts(struct host *h)
 	struct raft_event ev = {.type = RAFT_EV_READ, .now = {h->now.mono_ns}};
 
 	/* A read sends a heartbeat to each voter. */
-	ev.u.read.id = ++h->read_id;
+	ev.u.read.id = ++h->replicate.read_id;
 	(void)step_core(h, &ev);
 	handle_output(h);
 }
@@ -712,13 +704,14 @@ core_request_current_rev(struct host *h)
 	struct raft_event ev = {.type = RAFT_EV_READ, .now = {h->now.mono_ns}};
 	struct raft_output *o;
 
-	if (!h->current_rev.is_wanted || h->current_rev.read_id != 0 ||
-	    h->st.leader == RAFT_NONE)
+	if (!h->replicate.current_rev.is_wanted ||
+	    h->replicate.current_rev.read_id != 0 || h->st.leader == RAFT_NONE)
 		return;
-	ev.u.read.id = h->current_rev.read_id = ++h->read_id;
+	ev.u.read.id = h->replicate.current_rev.read_id =
+	    ++h->replicate.read_id;
 	o = step_core(h, &ev);
 	if (o->rejected)
-		h->current_rev.read_id = 0;
+		h->replicate.current_rev.read_id = 0;
 	handle_output(h);
 }
 
@@ -733,7 +726,7 @@ core_propose_config(struct host *h, const struct config_entry *e)
 	struct mp_buf b;
 	bool taken;
 
-	if (h->pressure.is_short)
+	if (h->log.space.is_short)
 		return "the disk is full";
 	mp_buf_init(&b);
 	config_put(&b, e);
@@ -747,7 +740,8 @@ core_propose_config(struct host *h, const struct config_entry *e)
 	if (taken) {
 		assert(o->persist_last == o->persist_first);
 		put_entry(h, RECORD_CONFIG, o->persist_first, b.data, b.len);
-		if (group_config_add(h, o->persist_first, h->stamp, e) < 0)
+		if (group_config_add(h, o->persist_first, h->clock.stamp, e) <
+		    0)
 			host_fail(h, 70, "too many configurations");
 		host_update_links(h);
 	}
@@ -796,17 +790,17 @@ core_create(struct host *h, const struct raft_boot *boot, struct errtext *et)
 	uint32_t cap = boot->run_count + RUNS_CAP_MIN;
 
 	h->raft = malloc(raft_sizeof());
-	h->runs = calloc(cap, sizeof(*h->runs));
-	if (h->raft == NULL || h->runs == NULL)
+	h->replicate.runs = calloc(cap, sizeof(*h->replicate.runs));
+	if (h->raft == NULL || h->replicate.runs == NULL)
 		return errtext(et, -ENOMEM, "out of memory");
-	if (raft_init(h->raft, &o, boot, h->runs, cap, now) < 0)
+	if (raft_init(h->raft, &o, boot, h->replicate.runs, cap, now) < 0)
 		return errtext(et, -EINVAL,
 		    "group %u: invalid options, or the log is inconsistent",
 		    h->group_id);
 	raft_status(h->raft, &h->st);
-	h->damaged = boot->damaged;
+	h->log.damaged = boot->damaged;
 	h->hard = boot->hard;
-	h->deadline_ns = now.ns;
-	h->leader_seen_ns = now.ns;
+	h->replicate.deadline_ns = now.ns;
+	h->requests.leader_seen_ns = now.ns;
 	return 0;
 }

@@ -1,8 +1,9 @@
 /*
  * follower_lag.c - how far each member lags, as the leader sees it.
  */
-#include "raftd/host/base/base.h"
+#include "raftd/host/group/group.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
 
 bool
 members_is_reachable(const struct host *h, uint64_t id)

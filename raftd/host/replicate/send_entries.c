@@ -7,10 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/disk/repair_online.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
+#include "raftd/host/replicate/replicate.h"
 
-#define SEND_MESSAGES_MAX 8 /* messages per peer and turn */
+#define SEND_BYTES_MAX (1u << 20) /* bytes of entries per message, soft limit */
+#define SEND_PIECES_MAX 32
+#define CATCHUP_READ_LEN (1u << 20) /* bytes of old entries per read */
+#define SEND_MESSAGES_MAX 8	    /* messages per peer and turn */
 
 static_assert(CATCHUP_READ_LEN <= JOB_READ_MAX,
     "the entries of one read must fit into a message to a peer");
@@ -26,18 +31,9 @@ static struct catchup *
 catchup_find(struct host *h, uint64_t peer)
 {
 	for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++)
-		if (h->catchup[i].peer == peer)
-			return &h->catchup[i];
+		if (h->replicate.catchup[i].peer == peer)
+			return &h->replicate.catchup[i];
 	return NULL;
-}
-
-static bool
-is_member(const struct host *h, uint64_t peer)
-{
-	for (uint32_t i = 0; i < h->st.config.count; i++)
-		if (h->st.config.member[i].id == peer)
-			return true;
-	return false;
 }
 
 /* Return the catchup state of a member.  There is room for every member. */
@@ -51,7 +47,7 @@ catchup_get(struct host *h, uint64_t peer)
 	c = catchup_find(h, 0);
 	assert(c != NULL);
 	c->peer = peer;
-	h->catchups++;
+	h->replicate.catchups++;
 	return c;
 }
 
@@ -62,51 +58,24 @@ catchup_get(struct host *h, uint64_t peer)
 static void
 free_catchups(struct host *h)
 {
-	for (unsigned i = 0; i < RAFT_MEMBERS_MAX && h->catchups > 0; i++) {
-		struct catchup *c = &h->catchup[i];
+	for (unsigned i = 0; i < RAFT_MEMBERS_MAX && h->replicate.catchups > 0;
+	     i++) {
+		struct catchup *c = &h->replicate.catchup[i];
 
 		if (c->peer == 0 ||
-		    (h->st.role == RAFT_LEADER && is_member(h, c->peer)))
+		    (h->st.role == RAFT_LEADER && group_has_member(h, c->peer)))
 			continue;
 		release_blob(c);
 		*c = (struct catchup){0};
-		h->catchups--;
+		h->replicate.catchups--;
 	}
-}
-
-const char *
-host_check(const struct host *h)
-{
-	unsigned catchups = 0, refetching = 0;
-
-	for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++) {
-		if (h->catchup[i].peer == 0)
-			continue;
-		catchups++;
-		if (!is_member(h, h->catchup[i].peer))
-			return "old entries are read for a server that is no "
-			       "longer a member";
-	}
-	for (unsigned i = 0; i < FETCHES_MAX; i++)
-		refetching += h->fetch[i].number != 0;
-	if (catchups != h->catchups || refetching != h->fetch_count)
-		return "the number of catch-ups or fetches is wrong";
-	if (h->addresses_current && !address_all_current(h))
-		return "a member's address has changed, but "
-		       "'addresses_current' is true";
-	for (unsigned i = 0; i < SNAP_SENDS_MAX; i++)
-		if (h->snap->send[i].peer != 0 &&
-		    !is_member(h, h->snap->send[i].peer))
-			return "a snapshot is sent to a server that is no "
-			       "longer a member";
-	return NULL;
 }
 
 void
 send_release(struct host *h)
 {
 	for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++)
-		release_blob(&h->catchup[i]);
+		release_blob(&h->replicate.catchup[i]);
 }
 
 /*
@@ -118,7 +87,7 @@ read_from_disk(struct host *h, struct catchup *c, const struct raft_want *w)
 {
 	struct job *j;
 
-	if (h->jobs_out >= JOB_JOBS_MAX)
+	if (h->log.jobs_out >= JOB_JOBS_MAX)
 		return;
 	j = host_new_read(h, JOB_READ, CATCHUP_READ_LEN);
 	if (j == NULL)
@@ -154,10 +123,7 @@ send_read_done(struct host *h, struct job *j)
 			 * snapshot of this state, and deletes the log entries
 			 * that the snapshot covers.  The peer then gets the
 			 * snapshot. */
-			if (j->error == -EBADMSG && j->stream_log == NULL)
-				repair_log(h);
-			else if (j->stream_log != NULL)
-				repair_archived(h, j->from, j->from);
+			repair_failed_read(h, j);
 			host_log(h, HOST_ERROR,
 			    "event=log_read group=%u first=%llu last=%llu "
 			    "error=\"%s\"",
@@ -218,7 +184,7 @@ send_append(struct host *h, uint64_t peer, struct raft_msg *m, uint64_t last,
 	piece[0] = (struct piece){NULL, h->wire.data, h->wire.len};
 	h->env.peer_send(h->env.ctx, peer, piece, count + 1);
 	if (bytes > 0)
-		notice_entries_sent(&h->notice, h->now.mono_ns);
+		notice_entries_sent(&h->replicate.notice, h->now.mono_ns);
 }
 
 /*
@@ -231,7 +197,7 @@ send_next(struct host *h, uint64_t peer)
 	/* the first piece is the header */
 	struct piece piece[1 + SEND_PIECES_MAX];
 	struct raft_want w;
-	struct raft_msg *m = h->msg;
+	struct raft_msg *m = h->replicate.msg;
 	struct catchup *c;
 	uint64_t last;
 	unsigned count = 0;
@@ -242,7 +208,7 @@ send_next(struct host *h, uint64_t peer)
 		return false;
 	if (w.last < w.first) {
 		if (m->u.append.round == 0 &&
-		    notice_should_wait(&h->notice, h->now.mono_ns))
+		    notice_should_wait(&h->replicate.notice, h->now.mono_ns))
 			return false;
 		send_append(h, peer, m, w.first - 1, piece, 0, 0);
 		return false;
@@ -252,7 +218,8 @@ send_next(struct host *h, uint64_t peer)
 							 : SEND_BYTES_MAX;
 		last = recent_pieces(&h->recent, w.first, w.last, bytes_max,
 		    piece + 1, SEND_PIECES_MAX, &count, &bytes);
-		if (h->config_count > 1 || w.first <= h->config[0].index)
+		if (h->group.config_count > 1 ||
+		    w.first <= h->group.config[0].index)
 			limit_configs(piece + 1, &count, &bytes, &last);
 		send_append(h, peer, m, last, piece, count, bytes);
 		return last < h->st.last;
@@ -280,7 +247,7 @@ send_entries(struct host *h)
 {
 	core_refresh_status(h);
 	free_catchups(h);
-	h->notice.due_ns = UINT64_MAX;
+	h->replicate.notice.due_ns = UINT64_MAX;
 	if (h->st.role != RAFT_LEADER)
 		return;
 	for (uint32_t i = 0; i < h->st.config.count; i++) {

@@ -11,8 +11,9 @@
  * deposed leader that does not know about its successor therefore cannot end a
  * lease.
  */
-#include "raftd/host/base/base.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/guards.h"
+#include "raftd/host/requests/requests.h"
 
 /* delay before retrying a refused proposal */
 #define TICK_RETRY_NS (10u * 1000 * 1000)
@@ -34,23 +35,23 @@ void
 tick_note_clock(struct host *h)
 {
 	uint64_t wall = h->now.wall_ms,
-		 noted = replicated_now(h) + h->clock_offset;
+		 noted = replicated_now(h) + h->clock.offset;
 
 	if (h->st.role != RAFT_LEADER || h->broken ||
-	    h->now.mono_ns < h->clock_note_ns ||
+	    h->now.mono_ns < h->replicate.clock_note_ns ||
 	    h->ops->rules(h->fsm).level < FSM_LEVEL_CLOCK ||
 	    (noted > wall ? noted - wall : wall - noted) < CLOCK_SLACK_MS)
 		return;
 	/* The offset changes only when the entry is applied.  More entries
 	 * meanwhile could arrive faster than a slow cluster commits them. */
-	if (h->clock_note_index > h->applied &&
-	    h->clock_note_term == h->hard.term)
+	if (h->replicate.clock_note_index > h->applied &&
+	    h->replicate.clock_note_term == h->hard.term)
 		return;
 	if (!core_propose_tick(h, wall))
 		return;
-	h->clock_note_ns = h->now.mono_ns + CLOCK_NOTE_NS;
-	h->clock_note_index = h->log_last;
-	h->clock_note_term = h->hard.term;
+	h->replicate.clock_note_ns = h->now.mono_ns + CLOCK_NOTE_NS;
+	h->replicate.clock_note_index = h->log.last;
+	h->replicate.clock_note_term = h->hard.term;
 }
 
 /*
@@ -61,14 +62,15 @@ tick_note_clock(struct host *h)
 static bool
 get_next_tick(const struct host *h, uint64_t *at)
 {
-	uint64_t tick = h->stamp + DUE_TICK_MS, due;
-	bool is_pending = h->log_last > h->applied;
+	uint64_t tick = h->clock.stamp + DUE_TICK_MS, due;
+	bool is_pending = h->log.last > h->applied;
 
-	if (h->st.role != RAFT_LEADER)
+	if (h->st.role != RAFT_LEADER || h->ops->due == NULL)
 		return false;
 	due = h->ops->due(h->fsm);
 	if (due == UINT64_MAX ||
-	    (is_pending && (h->stamp >= due || h->tick_index > h->applied)))
+	    (is_pending && (h->clock.stamp >= due ||
+			       h->replicate.tick_index > h->applied)))
 		return false;
 	*at = due < tick || !h->ops->keeps_time ? due : tick;
 	return true;
@@ -82,9 +84,9 @@ tick_turn(struct host *h)
 	if (h->broken || !get_next_tick(h, &at) || replicated_now(h) < at)
 		return;
 	if (core_propose_tick(h, 0))
-		h->tick_index = h->log_last;
+		h->replicate.tick_index = h->log.last;
 	else
-		h->tick_retry_ns = h->now.mono_ns + TICK_RETRY_NS;
+		h->replicate.tick_retry_ns = h->now.mono_ns + TICK_RETRY_NS;
 }
 
 uint64_t
@@ -94,16 +96,16 @@ tick_deadline(const struct host *h)
 
 	if (!get_next_tick(h, &at))
 		return UINT64_MAX;
-	/* Use h->steady_ns, which advances at the same rate as replicated
+	/* Use h->clock.steady_ns, which advances at the same rate as replicated
 	 * time. */
-	if (at <= h->stamp ||
-	    __builtin_mul_overflow(at - h->stamp, MS_NS, &at_ns))
+	if (at <= h->clock.stamp ||
+	    __builtin_mul_overflow(at - h->clock.stamp, MS_NS, &at_ns))
 		at_ns = 0;
-	at_ns += h->stamp_ns;
-	if (at_ns > h->steady_ns)
-		return now_ns + (at_ns - h->steady_ns);
-	return h->tick_retry_ns > now_ns ? h->tick_retry_ns
-					 : now_ns + TICK_RETRY_NS;
+	at_ns += h->clock.stamp_ns;
+	if (at_ns > h->clock.steady_ns)
+		return now_ns + (at_ns - h->clock.steady_ns);
+	return h->replicate.tick_retry_ns > now_ns ? h->replicate.tick_retry_ns
+						   : now_ns + TICK_RETRY_NS;
 }
 
 /* ---- waiting for locks ------------------------------------------------- */
@@ -118,7 +120,7 @@ tick_check_lock(struct host *h, struct request *r)
 
 	if (guards_refuse(h, r))
 		return;
-	status = h->ops->wait(h->fsm, r->params, over, reply, &err);
+	status = h->ops->waits->answer(h->fsm, r->params, over, reply, &err);
 	if (status == WIRE_OK)
 		answer_ok(h, r);
 	else if (status != WIRE_ABSENT)
@@ -128,12 +130,13 @@ tick_check_lock(struct host *h, struct request *r)
 void
 tick_check_locks(struct host *h)
 {
-	uint64_t waits = h->ops->waits(h->fsm);
+	uint64_t waits =
+	    h->ops->waits != NULL ? h->ops->waits->changes(h->fsm) : 0;
 	struct request *r, *tmp;
 
-	if (waits == h->waits)
+	if (waits == h->replicate.waits)
 		return;
-	TAILQ_FOREACH_SAFE (r, &h->queue[REQUEST_AWAITING], link, tmp)
+	TAILQ_FOREACH_SAFE (r, &h->requests.queue[REQUEST_AWAITING], link, tmp)
 		tick_check_lock(h, r);
-	h->waits = waits;
+	h->replicate.waits = waits;
 }

@@ -5,8 +5,13 @@
 
 #include <string.h>
 
-#include "raftd/fsm/kv/alarm.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
+#include "raftd/host/records/records.h"
+#include "raftd/host/replicate/replicate.h"
+#include "raftd/host/report/report.h"
 #include "raftd/host/snapshots/state.h"
 
 /*
@@ -19,11 +24,11 @@
 void
 host_check_space(struct host *h, uint64_t free_bytes, uint64_t disk_bytes)
 {
-	bool was_low = h->pressure.is_low;
+	bool was_low = h->disk_state.pressure.is_low;
 	unsigned percent = was_low ? DISK_OK_PERCENT : DISK_LOW_PERCENT;
 
-	h->pressure.is_low = free_bytes < disk_bytes / 100 * percent;
-	if (h->pressure.is_low && !was_low)
+	h->disk_state.pressure.is_low = free_bytes < disk_bytes / 100 * percent;
+	if (h->disk_state.pressure.is_low && !was_low)
 		host_log(h, HOST_WARN, "event=disk_low free=%llu size=%llu",
 		    (unsigned long long)free_bytes,
 		    (unsigned long long)disk_bytes);
@@ -68,18 +73,7 @@ is_behind(const struct host *h, const struct raft_status *st)
 				     : IN_SYNC_ENTRIES;
 
 	return st->commit == 0 || st->told > st->last + lag_max ||
-	       h->snap->receive.active || h->retained.lack.records;
-}
-
-static const char *
-describe_damage(const struct host *h)
-{
-	if (!h->retained.is_damaged)
-		return "data on the disk is damaged";
-	return h->retained.lack.records
-		   ? "data on the disk is damaged: old records are missing"
-		   : "data on the disk is damaged: the oldest snapshot is "
-		     "missing";
+	       h->snap->receive.active || replica_lacks_old_records(h);
 }
 
 void
@@ -93,7 +87,7 @@ host_health(const struct host *h, struct host_health *out)
 	raft_status(h->raft, &st);
 	memset(out, 0, sizeof(*out));
 	out->warning = get_warning(quota == QUOTA_LOW,
-	    h->pressure.is_low && strcmp(disk, "full") != 0);
+	    h->disk_state.pressure.is_low && strcmp(disk, "full") != 0);
 	out->leader = st.leader;
 	out->ready = status_ready(h, &st);
 	out->in_sync = out->ready && st.member && !is_behind(h, &st) &&
@@ -114,7 +108,7 @@ host_health(const struct host *h, struct host_health *out)
 	/* Without this check, a leader would seem healthy as long as its own
 	 * disk has space, although it refuses every write. */
 	add_problem(out,
-	    leads && !h->pressure.is_short &&
+	    leads && !h->log.space.is_short &&
 		pressure_write_gate(h) != GATE_OPEN,
 	    "writes are refused: the disks of a majority are full");
 	add_problem(out, leads && !members_enough_in_sync(h),
@@ -122,13 +116,14 @@ host_health(const struct host *h, struct host_health *out)
 	    "requires");
 	add_problem(out, quota == QUOTA_FULL,
 	    "writes are refused: the store is full, delete keys to free space");
-	add_problem(out, h->ops == &kv_ops && alarm_is_active(h->fsm),
+	add_problem(out,
+	    h->ops->keys != NULL && h->ops->keys->has_alarm(h->fsm),
 	    "writes are refused: a client has activated the alarm NOSPACE, "
 	    "use 'etcdctl alarm disarm'");
 	add_problem(
 	    out, strcmp(disk, "stalled") == 0, "the disk does not respond");
 	add_problem(out, strcmp(disk, "damaged") == 0 || st.damaged,
-	    describe_damage(h));
+	    replica_describe_damage(h));
 	add_problem(out, h->identity.forgetful,
 	    "the server started with an empty or an old data directory");
 }

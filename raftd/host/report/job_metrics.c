@@ -6,8 +6,6 @@
 #include <stdio.h>
 
 #include "raftctl/lib/wire/job_keys.h"
-#include "raftd/fsm/kv/job_queues.h"
-#include "raftd/fsm/kv/kv.h"
 #include "raftd/host/base/base.h"
 #include "raftd/host/report/metrics_text.h"
 
@@ -16,11 +14,11 @@
 static const char depth[] = "raftd_jobs", age[] = "raftd_job_wait_seconds";
 
 typedef void put_fn(const struct host *, struct mp_buf *, const char *label,
-    const struct queue_summary *);
+    const struct fsm_queue *);
 
 static void
 put_depth(const struct host *h, struct mp_buf *b, const char *label,
-    const struct queue_summary *s)
+    const struct fsm_queue *s)
 {
 	const struct {
 		const char *name;
@@ -39,7 +37,7 @@ put_depth(const struct host *h, struct mp_buf *b, const char *label,
 
 static void
 put_age(const struct host *h, struct mp_buf *b, const char *label,
-    const struct queue_summary *s)
+    const struct fsm_queue *s)
 {
 	const uint64_t now = replicated_now(h);
 
@@ -51,9 +49,10 @@ static void
 put_each_queue(const struct host *h, struct mp_buf *b, put_fn *put)
 {
 	char name[JOB_NAME_MAX + 1], label[METRIC_LABEL_MAX];
-	struct queue_summary s = {0};
+	struct fsm_queue s = {0};
 
-	for (int i = 0; i < QUEUES_MAX && job_queues_next(h->fsm, &s); i++) {
+	for (int i = 0;
+	     i < QUEUES_MAX && h->ops->supply->next_queue(h->fsm, &s); i++) {
 		/* Prometheus refuses the whole page if a label is not UTF-8. */
 		wire_copy_text(name, sizeof(name), s.name.p, s.name.len);
 		if (mp_span_eq(s.name, name))
@@ -64,9 +63,10 @@ put_each_queue(const struct host *h, struct mp_buf *b, put_fn *put)
 void
 job_metrics_put(const struct host *h, struct mp_buf *b)
 {
-	struct queue_summary first = {0};
+	struct fsm_queue first = {0};
 
-	if (h->ops != &kv_ops || !job_queues_next(h->fsm, &first))
+	if (h->ops->supply == NULL ||
+	    !h->ops->supply->next_queue(h->fsm, &first))
 		return;
 	metric_begin(b, depth, "gauge", "Number of jobs by queue and state.");
 	put_each_queue(h, b, put_depth);

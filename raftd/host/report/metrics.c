@@ -8,10 +8,13 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
 #include "raftd/host/report/job_metrics.h"
+#include "raftd/host/report/report.h"
 #include "raftd/host/requests/watchers.h"
-#include "raftd/host/snapshots/snapshots.h"
+#include "raftd/host/snapshots/state.h"
 
 /* ---- the group --------------------------------------------------------- */
 
@@ -240,14 +243,16 @@ put_queues(const struct host *h, struct mp_buf *b)
 	metric_begin(
 	    b, name, "gauge", "Number of unfinished requests by state.");
 	for (size_t i = 0; i < sizeof(queue) / sizeof(queue[0]); i++)
-		metric_u64(b, name, queue[i].labels, h->queued[queue[i].state]);
+		metric_u64(b, name, queue[i].labels,
+		    h->requests.queued[queue[i].state]);
 	metric_gauge(b, "raftd_request_bytes",
 	    "Size of all writes that are not in the log yet.",
-	    h->request_bytes);
+	    h->requests.request_bytes);
 	metric_gauge(b, "raftd_storage_jobs",
-	    "Number of unfinished storage jobs.", h->jobs_out);
+	    "Number of unfinished storage jobs.", h->log.jobs_out);
 	metric_gauge(b, "raftd_storage_job_bytes",
-	    "Size of the log data in unfinished storage jobs.", h->bytes_out);
+	    "Size of the log data in unfinished storage jobs.",
+	    h->log.bytes_out);
 	metric_gauge(b, "raftd_cache_bytes",
 	    "Size of recent entries kept in memory for followers.",
 	    h->recent.bytes);
@@ -281,23 +286,24 @@ put_disk(const struct host *h, struct mp_buf *b)
 	    h->counters.snapshots_failed);
 	metric_gauge(b, "raftd_snapshot_index",
 	    "Index of the last entry in the newest snapshot; 0: none.",
-	    s->count > 0 ? s->held[0].file.index : 0);
+	    h->records.count > 0 ? h->records.held[0].file.index : 0);
 	metric_counter(b, "raftd_snapshot_sent_bytes_total",
 	    "Bytes of snapshots sent to other servers.", s->sent_bytes);
 	metric_counter(b, "raftd_snapshot_received_bytes_total",
 	    "Bytes of snapshots received.", s->received_bytes);
 	metric_counter(b, "raftd_scrubs_total",
 	    "Number of scrubs (checks for damage in the log and snapshots).",
-	    h->repair.scrubs);
+	    h->disk_state.repair.scrubs);
 	metric_counter(b, "raftd_scrub_damaged_total",
-	    "Number of scrubs that found damage.", h->repair.problems);
+	    "Number of scrubs that found damage.",
+	    h->disk_state.repair.problems);
 }
 
 static void
 put_certificates(const struct host *h, struct mp_buf *b)
 {
 	static const char name[] = "raftd_certificate_end_seconds";
-	const struct host_certificates *c = &h->certificates;
+	const struct host_certificates *c = &h->report.certificates;
 
 	metric_begin(b, name, "gauge",
 	    "Expiry time of the server's certificate, in seconds since 1970.");

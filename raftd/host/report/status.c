@@ -9,10 +9,17 @@
 
 #include "raftctl/lib/base/hex.h"
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/disk/store_limit.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/members/group_members.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
+#include "raftd/host/report/report.h"
 #include "raftd/host/snapshots/snapshots.h"
 
+/* ignore the durations of syncs that are older than this */
+#define FSYNC_RECENT_NS 10000000000ull
 #define NS_PER_MS 1000000
 #define MS_PER_DAY (24 * 60 * 60 * 1000)
 
@@ -64,11 +71,11 @@ static size_t
 latest_syncs(const struct host *h, uint64_t took[FSYNC_SAMPLES])
 {
 	const struct sync_sample *s;
-	uint64_t count = h->sync_count;
+	uint64_t count = h->log.sync_count;
 	size_t n = 0;
 
 	for (; n < FSYNC_SAMPLES && n < count; n++) {
-		s = &h->sync[(count - 1 - n) % FSYNC_SAMPLES];
+		s = &h->log.sync[(count - 1 - n) % FSYNC_SAMPLES];
 		if (n > 0 && h->now.mono_ns - s->at_ns > FSYNC_RECENT_NS)
 			break;
 		took[n] = s->took_ns;
@@ -140,7 +147,8 @@ put_requests(const struct host *h, struct mp_buf *b)
 	    writes[WIRE_UNKNOWN] + writes[WIRE_NO_LEADER] +
 		writes[WIRE_NO_QUORUM] + writes[WIRE_NOT_APPLIED]);
 	mp_put_kv_u64(b, "writes_pending",
-	    h->queued[REQUEST_PENDING] + h->queued[REQUEST_FORWARDED]);
+	    h->requests.queued[REQUEST_PENDING] +
+		h->requests.queued[REQUEST_FORWARDED]);
 }
 
 static void
@@ -192,7 +200,7 @@ put_name(struct mp_buf *b, struct host *h, uint64_t id)
 static void
 put_config_now(const struct host *h, struct mp_buf *b)
 {
-	const struct config_at *c = &h->config[h->config_count - 1];
+	const struct config_at *c = &h->group.config[h->group.config_count - 1];
 	const struct config_entry *e = &c->e;
 
 	mp_put_str(b, "config");
@@ -250,11 +258,11 @@ put_problems(const struct host *h, struct mp_buf *b)
 	for (unsigned i = 0; i < health.problems; i++)
 		mp_put_str(b, health.problem[i]);
 	mp_put_str(b, "warnings");
-	mp_put_array(b, (health.warning != NULL) + (h->warning != NULL));
+	mp_put_array(b, (health.warning != NULL) + (h->report.warning != NULL));
 	if (health.warning != NULL)
 		mp_put_str(b, health.warning);
-	if (h->warning != NULL)
-		mp_put_str(b, h->warning);
+	if (h->report.warning != NULL)
+		mp_put_str(b, h->report.warning);
 }
 
 /*
@@ -350,9 +358,10 @@ put_status(struct host *h, struct fsm_digest digest, struct mp_buf *b)
 	snapshot_put_state(h, b);
 	put_problems(h, b);
 	put_alarms(h, b);
-	put_strings(b, "restart_for", h->restart_for);
-	put_days_left(h, b, "client_cert_days", h->certificates.client_ms);
-	put_days_left(h, b, "peer_cert_days", h->certificates.peer_ms);
+	put_strings(b, "restart_for", h->report.restart_for);
+	put_days_left(
+	    h, b, "client_cert_days", h->report.certificates.client_ms);
+	put_days_left(h, b, "peer_cert_days", h->report.certificates.peer_ms);
 	if (h->env.put_links != NULL)
 		h->env.put_links(h->env.ctx, b);
 	mp_put_kv_u64(b, "time_ms", h->now.wall_ms);
@@ -390,7 +399,7 @@ status_hash(struct host *h, struct mp_buf *b)
 	uint32_t n = 0;
 
 	for (int i = 0; i < HASH_MARKS; i++)
-		n += h->mark[i].index != 0;
+		n += h->state.mark[i].index != 0;
 	mp_put_map(b, 6);
 	mp_put_kv_u64(b, "id", h->opt.id);
 	mp_put_kv_u64(b, "group", h->group_id);
@@ -398,10 +407,10 @@ status_hash(struct host *h, struct mp_buf *b)
 	mp_put_str(b, "marks");
 	mp_put_array(b, n);
 	for (int i = 0; i < HASH_MARKS; i++) {
-		if (h->mark[i].index == 0)
+		if (h->state.mark[i].index == 0)
 			continue;
 		mp_put_map(b, 3);
-		put_mark(b, &h->mark[i]);
+		put_mark(b, &h->state.mark[i]);
 	}
 }
 
@@ -438,7 +447,7 @@ put_progress(struct host *h, struct mp_buf *b, uint64_t id)
 static void
 put_config(const struct host *h, struct mp_buf *b)
 {
-	const struct config_at *c = &h->config[h->config_count - 1];
+	const struct config_at *c = &h->group.config[h->group.config_count - 1];
 	uint64_t now = replicated_now(h);
 
 	mp_put_kv_bool(b, "joint", c->e.config.joint);
@@ -466,9 +475,9 @@ put_changes(const struct host *h, struct mp_buf *b, bool self)
 		mp_put_nil(b);
 		return;
 	}
-	mp_put_array(b, h->changed_count);
-	for (unsigned i = h->changed_count; i > 0; i--) {
-		stamp = h->changed[i - 1].stamp;
+	mp_put_array(b, h->group.changed_count);
+	for (unsigned i = h->group.changed_count; i > 0; i--) {
+		stamp = h->group.changed[i - 1].stamp;
 		mp_put_u64(b, now > stamp ? now - stamp : 0);
 	}
 }
@@ -548,7 +557,8 @@ put_member(
 void
 status_members(struct host *h, struct mp_buf *b)
 {
-	const struct config_entry *e = &h->config[h->config_count - 1].e;
+	const struct config_entry *e =
+	    &h->group.config[h->group.config_count - 1].e;
 
 	raft_status(h->raft, &h->st);
 	mp_put_array(b, e->config.count);
@@ -599,9 +609,11 @@ host_describe(const struct host *h, char *buf, size_t size)
 	    (unsigned long long)st.leader, (unsigned long long)st.hard.term,
 	    (unsigned long long)st.first, (unsigned long long)st.last,
 	    (unsigned long long)st.commit, (unsigned long long)h->applied,
-	    h->queued[REQUEST_WAITING], h->queued[REQUEST_PENDING],
-	    h->queued[REQUEST_FORWARDED], h->queued[REQUEST_READING],
-	    h->jobs_out, h->recent.bytes, h->request_bytes);
+	    h->requests.queued[REQUEST_WAITING],
+	    h->requests.queued[REQUEST_PENDING],
+	    h->requests.queued[REQUEST_FORWARDED],
+	    h->requests.queued[REQUEST_READING], h->log.jobs_out,
+	    h->recent.bytes, h->requests.request_bytes);
 }
 
 const struct fsm_ops *
@@ -614,7 +626,9 @@ int
 host_lease_holds(const struct host *h, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx)
 {
-	int count = h->ops->visit_client_lease(h->fsm, lease, visit, ctx);
+	int count = h->ops->keys == NULL ? -ENOENT
+					 : h->ops->keys->visit_client_lease(
+					       h->fsm, lease, visit, ctx);
 	struct raft_status st;
 
 	if (count != -EAGAIN)

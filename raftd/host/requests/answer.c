@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftd/host/base/base.h"
 #include "raftd/host/requests/request_trace.h"
+#include "raftd/host/requests/requests.h"
 
 /* ---- queues ------------------------------------------------------------ */
 
@@ -39,9 +39,9 @@ count_bytes(struct host *h, struct request *r, bool counted)
 		return;
 	r->counted = counted;
 	if (counted)
-		h->request_bytes += r->len;
+		h->requests.request_bytes += r->len;
 	else
-		h->request_bytes -= r->len;
+		h->requests.request_bytes -= r->len;
 }
 
 static void
@@ -49,8 +49,8 @@ remove_from_queue(struct host *h, struct request *r)
 {
 	if (r->state == REQUEST_FREE)
 		return;
-	TAILQ_REMOVE(&h->queue[r->state], r, link);
-	h->queued[r->state]--;
+	TAILQ_REMOVE(&h->requests.queue[r->state], r, link);
+	h->requests.queued[r->state]--;
 }
 
 /* Let another parked command have the work that this one was released for. */
@@ -60,9 +60,9 @@ end_release(struct host *h, struct request *r)
 	if (!r->is_released)
 		return;
 	r->is_released = false;
-	TAILQ_REMOVE(&h->released, r, released);
-	h->released_count--;
-	h->has_ended_release = true;
+	TAILQ_REMOVE(&h->requests.released, r, released);
+	h->requests.released_count--;
+	h->requests.has_ended_release = true;
 }
 
 /*
@@ -72,7 +72,7 @@ end_release(struct host *h, struct request *r)
 static void
 insert_pending(struct host *h, struct request *r)
 {
-	struct request_queue *q = &h->queue[REQUEST_PENDING];
+	struct request_queue *q = &h->requests.queue[REQUEST_PENDING];
 	struct request *at = TAILQ_LAST(q, request_queue);
 
 	while (at != NULL && at->index > r->index)
@@ -93,12 +93,12 @@ request_move(struct host *h, struct request *r, enum request_state to)
 	if (to == REQUEST_FORWARDED)
 		end_release(h, r);
 	r->state = to;
-	h->queued[to]++;
+	h->requests.queued[to]++;
 	count_bytes(h, r, to == REQUEST_WAITING || to == REQUEST_FORWARDED);
 	if (to == REQUEST_PENDING)
 		insert_pending(h, r);
 	else
-		TAILQ_INSERT_TAIL(&h->queue[to], r, link);
+		TAILQ_INSERT_TAIL(&h->requests.queue[to], r, link);
 }
 
 /* ---- answers ----------------------------------------------------------- */
@@ -106,8 +106,8 @@ request_move(struct host *h, struct request *r, enum request_state to)
 struct mp_buf *
 answer_begin(struct host *h)
 {
-	mp_buf_reset(&h->reply);
-	return &h->reply;
+	mp_buf_reset(&h->requests.reply);
+	return &h->requests.reply;
 }
 
 static void
@@ -116,13 +116,13 @@ end_request(struct host *h, struct request *r)
 	count_bytes(h, r, false);
 	remove_from_queue(h, r);
 	/* A change of members continues even if no client waits for it. */
-	if (h->change.request == r)
-		h->change.request = NULL;
-	if (h->transfer.request == r)
-		h->transfer.request = NULL;
-	polls_remove(h->polls, r);
+	if (h->group.change.request == r)
+		h->group.change.request = NULL;
+	if (h->group.transfer.request == r)
+		h->group.transfer.request = NULL;
+	polls_remove(h->requests.polls, r);
 	end_release(h, r);
-	request_free(&h->pool, r);
+	request_free(&h->requests.pool, r);
 }
 
 static void
@@ -191,9 +191,9 @@ is_too_long(
 	uint64_t max = h->opt.client_output_max;
 
 	return max != 0 && r->client != 0 && !r->is_notify &&
-	       !h->reply.failed &&
+	       !h->requests.reply.failed &&
 	       (kind == CLASS_READ || r->kind == REQUEST_WATCH) &&
-	       h->reply.len + HEAD_ROOM > max;
+	       h->requests.reply.len + HEAD_ROOM > max;
 }
 
 void
@@ -202,21 +202,22 @@ answer_ok(struct host *h, struct request *r)
 	enum request_class kind = get_request_class(r);
 	struct host_reply reply = {.type = REPLY_RESULT,
 	    .msgid = r->msgid,
-	    .value = {NULL, h->reply.data, h->reply.len}};
+	    .value = {NULL, h->requests.reply.data, h->requests.reply.len}};
 	struct request_times spent;
 
 	if (is_too_long(h, r, kind)) {
 		answer_error(h, r, WIRE_TOO_LARGE,
 		    "the answer is too long: %zu bytes, the limit is %llu",
-		    h->reply.len, (unsigned long long)h->opt.client_output_max);
+		    h->requests.reply.len,
+		    (unsigned long long)h->opt.client_output_max);
 		return;
 	}
 	if (request_is_traced(r))
 		trace_end(h, r, WIRE_OK);
-	if (h->reply.failed)
+	if (h->requests.reply.failed)
 		host_fail(h, 71, "out of memory");
 	else if (r->client == 0)
-		send_to_peer(h, r, WIRE_OK, "", &h->reply,
+		send_to_peer(h, r, WIRE_OK, "", &h->requests.reply,
 		    explain_answer(h, r, kind, &spent));
 	else if (!r->is_notify) {
 		h->counters.answered[kind][WIRE_OK]++;
@@ -282,4 +283,12 @@ answer_error(struct host *h, struct request *r, enum wire_status status,
 	(void)vsnprintf(err.message, sizeof(err.message), fmt, ap);
 	va_end(ap);
 	answer_failed(h, r, &err);
+}
+
+uint32_t
+host_count_polls(const struct host *h)
+{
+	return h->requests.queued[REQUEST_WATCHING] +
+	       h->requests.queued[REQUEST_AWAITING] +
+	       h->requests.queued[REQUEST_PARKED];
 }

@@ -17,7 +17,7 @@ struct host;
 /* The state of the server at the last checkpoint. */
 struct checkpoint {
 	uint64_t rev;
-	uint64_t weight;	 /* see fsm_ops.weight */
+	uint64_t weight;	 /* see fsm_watch_ops.weight */
 	uint64_t snapshot_index; /* of the last snapshot that began */
 };
 

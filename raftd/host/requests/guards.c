@@ -4,6 +4,7 @@
 #include "raftd/host/requests/guards.h"
 
 #include "raftctl/lib/wire/guard.h"
+#include "raftd/host/requests/requests.h"
 
 bool
 guards_refuse(struct host *h, struct request *r)
@@ -13,7 +14,7 @@ guards_refuse(struct host *h, struct request *r)
 	struct wire_error err;
 
 	if (r->guard.len == 0 ||
-	    h->ops->check_guard(h->fsm, &c, &err) == WIRE_OK)
+	    h->ops->guards->check(h->fsm, &c, &err) == WIRE_OK)
 		return false;
 	/* This server may not have applied the earlier attempt yet. */
 	if (r->maybe_applied)
@@ -32,9 +33,10 @@ is_certain(const struct host *h, const struct request *r)
 {
 	struct guard g;
 
-	return h->applied >= h->st.term_start && h->applied >= h->auth_index &&
+	return h->applied >= h->st.term_start &&
+	       h->applied >= h->requests.auth_index &&
 	       guard_read(r->guard, &g) == 0 && g.set_count == 0 &&
-	       !g.needs_content && g.auth == h->ops->auth_rev(h->fsm);
+	       !g.needs_content && g.auth == h->ops->guards->auth_rev(h->fsm);
 }
 
 bool
@@ -50,7 +52,7 @@ guards_prepare_entry(struct host *h, struct request *r, uint64_t index)
 			r->entry_len -= (uint32_t)r->guard.len;
 	}
 	if (r->names_auth)
-		h->auth_index = index;
+		h->requests.auth_index = index;
 	return true;
 }
 

@@ -139,7 +139,7 @@ struct request {
 	/* An earlier attempt may have been applied.  The request has a
 	 * session, so another attempt returns the same result. */
 	bool maybe_applied;
-	/* host->request_bytes includes the size of this request */
+	/* host->requests.request_bytes includes the size of this request */
 	bool counted;
 	/* PENDING: position in the log; READY: only the index */
 	uint64_t index, term;

@@ -24,7 +24,7 @@ time_between(uint64_t from, uint64_t to)
 void
 explain_request_started(const struct host *h, struct request *r)
 {
-	uint64_t now = h->now.mono_ns, since = h->explain.gather_ns;
+	uint64_t now = h->now.mono_ns, since = h->requests.explain.gather_ns;
 
 	r->work_ns = now;
 	if (r->kind == REQUEST_COMMAND && since != 0)
@@ -35,7 +35,7 @@ explain_request_started(const struct host *h, struct request *r)
 void
 explain_stored(struct host *h, const struct stored_at *at)
 {
-	struct explain *x = &h->explain;
+	struct explain *x = &h->requests.explain;
 
 	x->stored[x->stored_count++ % EXPLAIN_STORED_MAX] = *at;
 }
@@ -43,7 +43,7 @@ explain_stored(struct host *h, const struct stored_at *at)
 void
 explain_committed(struct host *h, uint64_t index)
 {
-	struct explain *x = &h->explain;
+	struct explain *x = &h->requests.explain;
 	uint64_t now = h->now.mono_ns;
 	const struct stored_at *last;
 	struct commit_at *c;
@@ -76,7 +76,7 @@ static void
 add_majority(struct host *h, const struct request *r, struct request_times *s)
 {
 	uint64_t self = h->opt.id, left, took;
-	struct explain *x = &h->explain;
+	struct explain *x = &h->requests.explain;
 	const struct stored_at *by;
 
 	/* Entries are applied in order, so older commits are not needed. */
@@ -174,7 +174,7 @@ static void
 add_stores(
     const struct host *h, const struct request *r, struct request_times *s)
 {
-	const struct explain *x = &h->explain;
+	const struct explain *x = &h->requests.explain;
 	const struct stored_at *a;
 	uint64_t i = time_between(EXPLAIN_STORED_MAX, x->stored_count);
 
@@ -252,7 +252,7 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 {
 	uint64_t took;
 
-	s->done_ns = h->done_ns;
+	s->done_ns = h->requests.done_ns;
 	s->count = s->stores = 0;
 	add_parts(h, r, s);
 	took = time_between(r->received_ns, s->done_ns);
@@ -262,7 +262,7 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 	}
 	s->is_slow = kind != CLASS_OTHER && h->opt.slow_ns != 0 &&
 		     took > h->opt.slow_ns &&
-		     is_logged(&h->explain, s->done_ns);
+		     is_logged(&h->requests.explain, s->done_ns);
 	if (!s->is_slow && !r->explains)
 		return NULL;
 	(void)snprintf(s->method, sizeof(s->method), "%.*s", (int)r->method.len,
@@ -270,8 +270,8 @@ explain_answer(struct host *h, const struct request *r, enum request_class kind,
 	if (r->state == REQUEST_PENDING)
 		add_stores(h, r, s);
 	else if (r->state == REQUEST_FORWARDED &&
-		 h->explain.leader_times != NULL)
-		add_leader_parts(s, h->explain.leader_times);
+		 h->requests.explain.leader_times != NULL)
+		add_leader_parts(s, h->requests.explain.leader_times);
 	return s;
 }
 
@@ -279,7 +279,7 @@ void
 explain_own_times(
     struct host *h, const struct request *r, struct request_times *s)
 {
-	s->done_ns = h->done_ns;
+	s->done_ns = h->requests.done_ns;
 	s->count = s->stores = 0;
 	add_parts(h, r, s);
 	if (r->state == REQUEST_PENDING)
@@ -302,8 +302,8 @@ explain_log(struct host *h, const struct request_times *s)
 	    "event=slow group=%u method=%s ms=%llu parts=\"%s\" left_out=%llu",
 	    h->group_id, s->method,
 	    (unsigned long long)(request_times_total_ns(s) / MS_NS), parts,
-	    (unsigned long long)h->explain.left_out);
-	h->explain.left_out = 0;
+	    (unsigned long long)h->requests.explain.left_out);
+	h->requests.explain.left_out = 0;
 }
 
 void
@@ -360,7 +360,7 @@ get_sums(const struct host *h, struct spent_sums *sums)
 void
 explain_copy_counters(struct host *h)
 {
-	struct explain *x = &h->explain;
+	struct explain *x = &h->requests.explain;
 	uint64_t age = h->now.mono_ns - x->newer.at_ns;
 
 	if (age < EXPLAIN_RECENT_NS)
@@ -412,7 +412,7 @@ explain_put_recent(struct host *h, struct mp_buf *b)
 	get_sums(h, &now);
 	mp_put_map(b, 2);
 	mp_put_str(b, "write");
-	put_recent(b, &now, &h->explain.older, CLASS_WRITE);
+	put_recent(b, &now, &h->requests.explain.older, CLASS_WRITE);
 	mp_put_str(b, "read");
-	put_recent(b, &now, &h->explain.older, CLASS_READ);
+	put_recent(b, &now, &h->requests.explain.older, CLASS_READ);
 }

@@ -40,7 +40,8 @@ min_ns(uint64_t a, uint64_t b)
 static uint64_t
 new_span_id(struct host *h)
 {
-	uint64_t z = h->opt.seed + ++h->span_count * 0x9e3779b97f4a7c15u;
+	uint64_t z =
+	    h->opt.seed + ++h->requests.span_count * 0x9e3779b97f4a7c15u;
 
 	z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
 	z = (z ^ z >> 27) * 0x94d049bb133111ebu;

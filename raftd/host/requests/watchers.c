@@ -14,6 +14,7 @@
 #include "raftd/host/requests/checkpoint.h"
 #include "raftd/host/requests/fair_share.h"
 #include "raftd/host/requests/interests.h"
+#include "raftd/host/requests/requests.h"
 
 /* limit on the unread bytes of a watcher that is catching up */
 #define CATCH_UNREAD_MAX (256u << 10)
@@ -58,7 +59,7 @@ struct watchers {
 	uint64_t next_id;
 	uint64_t rev;	   /* revision of the last pass */
 	uint64_t weight;   /* weight of all changes at the last pass */
-	uint64_t auth_rev; /* fsm_ops.auth_rev at the last pass */
+	uint64_t auth_rev; /* fsm_guard_ops.auth_rev at the last pass */
 	uint64_t look_ns;  /* when the next progress event is due */
 };
 
@@ -113,7 +114,7 @@ remove_watcher(struct watchers *ws, struct watcher *w)
 uint32_t
 watchers_count(const struct host *h)
 {
-	return h->watchers->takers.count;
+	return h->requests.watchers->takers.count;
 }
 
 void
@@ -144,8 +145,8 @@ watchers_client_gone(struct host *h, uint64_t client)
 {
 	struct watcher *w;
 
-	while ((w = find_first(h->watchers, client)) != NULL)
-		remove_watcher(h->watchers, w);
+	while ((w = find_first(h->requests.watchers, client)) != NULL)
+		remove_watcher(h->requests.watchers, w);
 }
 
 /* ---- output ------------------------------------------------------------ */
@@ -219,9 +220,9 @@ copy_to_blob(struct host *h, struct mp_buf *b)
 static struct blob *
 encode_event(struct host *h, size_t i, bool prev)
 {
-	mp_buf_reset(&h->reply);
-	h->ops->put_event(h->fsm, i, prev, &h->reply);
-	return copy_to_blob(h, &h->reply);
+	mp_buf_reset(&h->requests.reply);
+	h->ops->watch->put_event(h->fsm, i, prev, &h->requests.reply);
+	return copy_to_blob(h, &h->requests.reply);
 }
 
 /*
@@ -232,7 +233,7 @@ static void
 send_notice(struct host *h, const struct watcher *w, const char *type,
     uint64_t rev, const char *code)
 {
-	struct mp_buf *b = &h->reply;
+	struct mp_buf *b = &h->requests.reply;
 	struct blob *blob;
 
 	mp_buf_reset(b);
@@ -263,9 +264,9 @@ get_sent_rev(const struct watchers *ws, const struct watcher *w)
 static void
 end_watch(struct host *h, struct watcher *w, enum wire_status why)
 {
-	send_notice(h, w, "end", get_sent_rev(h->watchers, w),
+	send_notice(h, w, "end", get_sent_rev(h->requests.watchers, w),
 	    wire_status_info(why)->name);
-	remove_watcher(h->watchers, w);
+	remove_watcher(h->requests.watchers, w);
 }
 
 void
@@ -277,7 +278,7 @@ watchers_review(struct host *h, host_review_cb *allows, void *ctx)
 	bool prefix;
 
 	mp_buf_init(&b);
-	RB_FOREACH_SAFE (w, watcher_tree, &h->watchers->all, next) {
+	RB_FOREACH_SAFE (w, watcher_tree, &h->requests.watchers->all, next) {
 		key = interests_get_key(&w->interest, &prefix);
 		mp_buf_reset(&b);
 		mp_put_array(&b, 2);
@@ -309,7 +310,7 @@ static void
 set_start(struct host *h, struct watcher *w, const struct fsm_watch *want)
 {
 	w->pos = want->since;
-	if (!h->ops->resume(h->fsm, want, &w->too_old))
+	if (!h->ops->watch->resume(h->fsm, want, &w->too_old))
 		return;
 	w->pos = w->too_old;
 	w->too_old = 0;
@@ -323,7 +324,7 @@ static int
 watcher_new(struct host *h, const struct request *r,
     const struct fsm_watch *want, struct watcher **out)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct watcher *w = calloc(1, sizeof(*w));
 	uint64_t ms = want->progress_ms;
 	struct guard g = {0};
@@ -378,7 +379,8 @@ watcher_new(struct host *h, const struct request *r,
 static bool
 has_lost_leader(const struct host *h)
 {
-	return h->now.mono_ns - h->leader_seen_ns > 2 * h->opt.election_ns;
+	return h->now.mono_ns - h->requests.leader_seen_ns >
+	       2 * h->opt.election_ns;
 }
 
 static void
@@ -395,9 +397,9 @@ cancel_watch(struct host *h, struct request *r)
 		    "watch");
 		return;
 	}
-	w = RB_FIND(watcher_tree, &h->watchers->all, &probe);
+	w = RB_FIND(watcher_tree, &h->requests.watchers->all, &probe);
 	if (w != NULL)
-		remove_watcher(h->watchers, w);
+		remove_watcher(h->requests.watchers, w);
 	mp_put_bool(answer_begin(h), w != NULL);
 	answer_ok(h, r);
 }
@@ -427,7 +429,7 @@ add_progress(
 static void
 answer_progress(struct host *h, struct request *r)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct watcher probe = {.client = r->client}, *w;
 	struct progress p = {h->ops->rev(h->fsm), true};
 	struct mp_cur ids = mp_cur_span(r->params);
@@ -483,7 +485,7 @@ answer_started(
 void
 watchers_request(struct host *h, struct request *r)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct wire_error err = {0};
 	struct fsm_watch want;
 	struct watcher *w;
@@ -506,7 +508,11 @@ watchers_request(struct host *h, struct request *r)
 		answer_progress(h, r);
 		return;
 	}
-	if (h->ops->watch_args(r->params, &want, &err) != WIRE_OK) {
+	if (h->ops->watch == NULL) {
+		answer_error(h, r, WIRE_METHOD, "%s has no keys", h->ops->noun);
+		return;
+	}
+	if (h->ops->watch->args(r->params, &want, &err) != WIRE_OK) {
 		answer_failed(h, r, &err);
 		return;
 	}
@@ -572,7 +578,7 @@ add_event(void *ctx, struct interested *interested)
 	struct watcher *w =
 	    (struct watcher *)(void *)((char *)interested -
 				       offsetof(struct watcher, interest));
-	struct watchers *ws = f->host->watchers;
+	struct watchers *ws = f->host->requests.watchers;
 	struct host *h = f->host;
 	struct blob *event;
 
@@ -607,7 +613,7 @@ add_event(void *ctx, struct interested *interested)
 static void
 end_revision(struct host *h, uint64_t rev)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct watcher *w;
 
 	while ((w = TAILQ_FIRST(&ws->sending)) != NULL) {
@@ -632,7 +638,7 @@ add_change(struct host *h, const struct fsm_event *e, size_t i)
 {
 	struct forms f = {.host = h, .at = i, .rev = e->rev};
 
-	interests_each(h->watchers->interests, e->key, add_event, &f);
+	interests_each(h->requests.watchers->interests, e->key, add_event, &f);
 	blob_unref(f.form[0]);
 	blob_unref(f.form[1]);
 }
@@ -656,13 +662,13 @@ mark_all_behind(struct watchers *ws)
 static void
 check_guards(struct host *h)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct watcher *w, *next;
 
-	if (h->ops->auth_rev == NULL ||
-	    h->ops->auth_rev(h->fsm) == ws->auth_rev)
+	if (h->ops->guards == NULL ||
+	    h->ops->guards->auth_rev(h->fsm) == ws->auth_rev)
 		return;
-	ws->auth_rev = h->ops->auth_rev(h->fsm);
+	ws->auth_rev = h->ops->guards->auth_rev(h->fsm);
 	RB_FOREACH_SAFE (w, watcher_tree, &ws->all, next)
 		if (w->has_auth && !guard_auth_holds(w->auth, ws->auth_rev,
 				       h->ops->rev(h->fsm)))
@@ -672,25 +678,29 @@ check_guards(struct host *h)
 bool
 watchers_pass_is_due(const struct host *h)
 {
-	return h->ops->weight(h->fsm) - h->watchers->weight > WATCH_PASS_WEIGHT;
+	return h->ops->watch != NULL &&
+	       h->ops->watch->weight(h->fsm) - h->requests.watchers->weight >
+		   WATCH_PASS_WEIGHT;
 }
 
 void
 watchers_send_changes(struct host *h)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	uint64_t rev = h->ops->rev(h->fsm), in_hand = 0;
 	struct fsm_event e;
 	size_t i;
 
-	ws->weight = h->ops->weight(h->fsm);
+	ws->weight = h->ops->watch->weight(h->fsm);
 	if (rev == ws->rev)
 		return;
 	check_guards(h);
-	if (ws->takers.count > 0 && ws->rev < h->ops->floor(h->fsm))
+	if (ws->takers.count > 0 && ws->rev < h->ops->history->floor(h->fsm))
 		mark_all_behind(ws);
-	i = ws->takers.count > 0 ? h->ops->since(h->fsm, ws->rev) : SIZE_MAX;
-	for (; ws->takers.count > 0 && h->ops->event(h->fsm, i, &e); i++) {
+	i = ws->takers.count > 0 ? h->ops->history->since(h->fsm, ws->rev)
+				 : SIZE_MAX;
+	for (; ws->takers.count > 0 && h->ops->history->event(h->fsm, i, &e);
+	     i++) {
 		if (e.rev != in_hand && in_hand != 0)
 			end_revision(h, in_hand);
 		in_hand = e.rev;
@@ -723,13 +733,13 @@ send_old_event(struct host *h, struct watcher *w, size_t i, bool more)
 static void
 catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 {
-	size_t i = h->ops->since(h->fsm, w->pos), held = 0;
+	size_t i = h->ops->history->since(h->fsm, w->pos), held = 0;
 	uint32_t had = w->part;
 	struct fsm_event e;
 	uint64_t rev;
 	bool holds;
 
-	while (h->ops->event(h->fsm, i, &e)) {
+	while (h->ops->history->event(h->fsm, i, &e)) {
 		/* Hold back each event until the scan shows whether it is the
 		 * last of its revision. */
 		rev = e.rev;
@@ -751,7 +761,8 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 			}
 			holds = true;
 			held = i;
-		} while (h->ops->event(h->fsm, ++i, &e) && e.rev == rev);
+		} while (
+		    h->ops->history->event(h->fsm, ++i, &e) && e.rev == rev);
 		if (holds && !send_old_event(h, w, held, false))
 			return;
 		w->part = 0;
@@ -762,7 +773,7 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 	if (h->ops->rev(h->fsm) < w->pos)
 		return; /* the watch starts after this server's revision */
 	w->pos = h->ops->rev(h->fsm);
-	TAILQ_REMOVE(&h->watchers->behind, w, wait);
+	TAILQ_REMOVE(&h->requests.watchers->behind, w, wait);
 	w->live = true;
 	if (!w->synced)
 		send_notice(h, w, "sync", w->pos, NULL);
@@ -776,13 +787,13 @@ catch_up(struct host *h, struct watcher *w, uint32_t *scan)
 static bool
 check_behind(struct host *h, struct watcher *w)
 {
-	uint64_t oldest = h->ops->floor(h->fsm);
+	uint64_t oldest = h->ops->history->floor(h->fsm);
 
 	if (w->pos < oldest || w->too_old != 0) {
 		send_notice(h, w, "compacted",
 		    w->too_old != 0 ? w->too_old : oldest,
 		    wire_status_info(WIRE_COMPACTED)->name);
-		remove_watcher(h->watchers, w);
+		remove_watcher(h->requests.watchers, w);
 		return false;
 	}
 	if (has_room(h, w->client, CATCH_UNREAD_MAX)) {
@@ -804,7 +815,7 @@ check_behind(struct host *h, struct watcher *w)
 static bool
 serve_behind(struct host *h)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct watcher *last = TAILQ_LAST(&ws->behind, watcher_list), *w;
 	uint32_t scan = CATCH_SCAN_MAX;
 	bool more = last != NULL;
@@ -830,7 +841,7 @@ end_all(struct host *h, enum wire_status why)
 {
 	struct watcher *w, *next;
 
-	RB_FOREACH_SAFE (w, watcher_tree, &h->watchers->all, next)
+	RB_FOREACH_SAFE (w, watcher_tree, &h->requests.watchers->all, next)
 		if (why != WIRE_NO_LEADER || !w->stale)
 			end_watch(h, w, why);
 }
@@ -838,7 +849,7 @@ end_all(struct host *h, enum wire_status why)
 static void
 send_checkpoints(struct host *h)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	struct watcher *w;
 
 	RB_FOREACH (w, watcher_tree, &ws->all) {
@@ -861,7 +872,7 @@ send_checkpoints(struct host *h)
 static uint64_t
 send_progress(struct host *h)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	uint64_t now = h->now.mono_ns, next = UINT64_MAX;
 	struct watcher *w;
 
@@ -883,10 +894,12 @@ send_progress(struct host *h)
 uint64_t
 watchers_turn(struct host *h)
 {
-	struct watchers *ws = h->watchers;
+	struct watchers *ws = h->requests.watchers;
 	uint64_t now = h->now.mono_ns;
 	bool more;
 
+	if (h->ops->watch == NULL)
+		return UINT64_MAX;
 	watchers_send_changes(h);
 	if (checkpoint_advance(&ws->checkpoint, h))
 		send_checkpoints(h);

@@ -21,7 +21,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/records/retain_log.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/bytes.h"
 
@@ -45,40 +44,21 @@ load_state(struct host *h, const struct snap_file *f, struct errtext *et)
 		h->fsm = into->fsm;
 		into->fsm = NULL;
 		h->applied = h->commit = into->meta.index;
-		h->applied_stamp = into->meta.stamp;
-		h->clock_offset = into->meta.created_ms - into->meta.stamp;
+		h->state.applied_stamp = into->meta.stamp;
+		h->clock.offset = into->meta.created_ms - into->meta.stamp;
 		replicated_set_stamp(h, into->meta.stamp);
-		h->config[0].index = into->meta.config_index;
-		h->config[0].e = into->config;
-		h->config_count = 1;
+		h->group.config[0].index = into->meta.config_index;
+		h->group.config[0].e = into->config;
+		h->group.config_count = 1;
 		recent_reset(&h->recent, into->meta.index + 1);
-		h->log_last = into->meta.index;
-		h->log_last_term = into->meta.term;
+		h->log.last = into->meta.index;
+		h->log.last_term = into->meta.term;
 		h->snap->index = into->meta.index;
 		h->snap->term = into->meta.term;
-		h->snap->index_at = into->meta.index;
+		h->state.index_at = into->meta.index;
 	}
 	snapshot_state_free(into);
 	return error;
-}
-
-void
-snapshot_quarantine(struct host *h, const struct snap_file *f)
-{
-	const struct disk_ops *ops = h->disk->ops;
-	char to[SNAP_PATH_LEN + 16];
-	int error = disk_mkdir(h->disk, "quarantine");
-
-	(void)snprintf(to, sizeof(to), "quarantine/%s", f->path + 5);
-	if (error == 0)
-		error = ops->rename(h->disk->ctx, f->path, to);
-	if (error == 0)
-		error = ops->sync_dir(h->disk->ctx, "quarantine");
-	if (error == 0)
-		error = ops->sync_dir(h->disk->ctx, "snap");
-	host_log(h, error < 0 ? HOST_ERROR : HOST_WARN,
-	    "event=quarantine file=%s result=\"%s\"", f->path,
-	    error < 0 ? strerror(-error) : "moved");
 }
 
 /*
@@ -99,32 +79,6 @@ sync_file(struct host *h, const struct snap_file *f)
 	return error;
 }
 
-static int
-copy_state(void *ctx, struct snap_writer *w)
-{
-	uint8_t buf[4096];
-	int64_t n;
-
-	while ((n = snap_read_some(ctx, buf, sizeof(buf))) > 0) {
-		int error = snap_write(w, buf, (size_t)n);
-
-		if (error < 0)
-			return error;
-	}
-	return (int)n;
-}
-
-static int
-rewrite_snapshot(void *ctx, struct snap_reader *r)
-{
-	struct host *h = ctx;
-	struct snap_meta meta = *snap_reader_meta(r);
-	struct snap_sum sum;
-
-	memcpy(meta.cluster, h->identity.cluster, sizeof(meta.cluster));
-	return snap_save(h->disk, &meta, 0, copy_state, r, &sum);
-}
-
 /*
  * Add a file to the kept snapshots, and load its state unless a newer snapshot
  * is already loaded.
@@ -140,19 +94,10 @@ add_file(
 	if (error < 0)
 		return error;
 	held.is_former = identity_had_cluster(&h->identity, meta.cluster);
-	/* A stream group sends an old snapshot to a peer, so that the peer gets
-	 * all later records from the log.  Peers accept only the current
-	 * cluster ID, so rewrite the file with that ID. */
-	if (held.is_former && retains(h)) {
-		error = snap_load(
-		    h->disk, f->path, rewrite_snapshot, h, NULL, NULL, et);
-		if (error == 0)
-			error =
-			    snap_peek(h->disk, f->path, &meta, &held.sum, et);
-		if (error < 0)
-			return error;
-		held.is_former = false;
-	}
+	if (held.is_former)
+		error = retain_adopt_former(h, &held, &meta, et);
+	if (error < 0)
+		return error;
 	if (!held.is_former && memcmp(meta.cluster, h->identity.cluster,
 				   sizeof(meta.cluster)) != 0)
 		return errtext(
@@ -262,10 +207,10 @@ write_reset(struct host *h, uint64_t prev, uint64_t prev_term)
 	int error = -ENOMEM;
 
 	mp_buf_init(&config);
-	put_le64(index, h->config[0].index);
+	put_le64(index, h->group.config[0].index);
 	mp_put_raw(&config, index, sizeof(index));
-	if (h->config[0].e.config.count > 0)
-		config_put(&config, &h->config[0].e);
+	if (h->group.config[0].e.config.count > 0)
+		config_put(&config, &h->group.config[0].e);
 	if (!config.failed)
 		buf = malloc(3 * record_size(16) +
 			     record_size((uint32_t)config.len + 8));
@@ -291,15 +236,15 @@ static void
 start_without_log(struct host *h, const struct config_at *c, uint64_t index)
 {
 	if (index > 0)
-		h->config[0] = *c;
+		h->group.config[0] = *c;
 	else
-		h->config[0].index = 0;
-	h->config_count = 1;
+		h->group.config[0].index = 0;
+	h->group.config_count = 1;
 	if (h->hard.term < h->snap->term)
 		h->hard = (struct raft_hard){.term = h->snap->term};
 	recent_reset(&h->recent, index + 1);
-	h->log_last = index;
-	h->log_last_term = index > 0 ? h->snap->term : 0;
+	h->log.last = index;
+	h->log.last_term = index > 0 ? h->snap->term : 0;
 }
 
 /*
@@ -311,8 +256,8 @@ is_only_voter(const struct host *h)
 {
 	unsigned self = 0, others = 0;
 
-	for (unsigned i = 0; i < h->config_count; i++) {
-		const struct raft_config *c = &h->config[i].e.config;
+	for (unsigned i = 0; i < h->group.config_count; i++) {
+		const struct raft_config *c = &h->group.config[i].e.config;
 
 		for (uint32_t k = 0; k < c->count; k++) {
 			bool is_self = c->member[k].id == h->opt.id;
@@ -342,8 +287,8 @@ keep_log(struct host *h, const struct wal_group *wg, uint64_t index,
 		    "earlier data is missing from the directory 'snap', and "
 		    "there is no other voter to send it",
 		    (unsigned long long)wg->first);
-	h->keeps_log = true;
-	h->kept_last = wg->damaged ? 0 : wg->last;
+	h->log.keeps_log = true;
+	h->log.kept_last = wg->damaged ? 0 : wg->last;
 	return 0;
 }
 
@@ -354,7 +299,7 @@ snapshot_boot_match(struct host *h, const struct config_at *config,
 {
 	const struct wal_group *wg = NULL, *list;
 	size_t n = wal_groups(h->wal, &list);
-	uint64_t index = h->applied_at_boot, term = 0;
+	uint64_t index = h->state.applied_at_boot, term = 0;
 	int error = 0;
 
 	for (size_t i = 0; i < n; i++)
@@ -378,15 +323,15 @@ snapshot_boot_match(struct host *h, const struct config_at *config,
 		boot->damaged = true;
 	}
 	start_without_log(h, config, index);
-	if (!h->keeps_log)
-		error = write_reset(h, index, h->log_last_term);
+	if (!h->log.keeps_log)
+		error = write_reset(h, index, h->log.last_term);
 	if (error < 0)
 		return errtext(
 		    et, error, "cannot write the log: %s", strerror(-error));
 	*reset = true;
 	boot->first = index + 1;
-	boot->prev_term = h->log_last_term;
-	if (!h->keeps_log)
+	boot->prev_term = h->log.last_term;
+	if (!h->log.keeps_log)
 		host_log(h, HOST_INFO, "event=log_reset group=%u first=%llu",
 		    h->group_id, (unsigned long long)boot->first);
 	return 0;

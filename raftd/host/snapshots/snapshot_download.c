@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftwal/file/crc32c.h"
 
@@ -52,27 +54,18 @@ snapshot_download_options(struct mp_span params, bool *newest)
 	       mp_opt_bool(&opts, "newest", newest) == 0;
 }
 
-bool
-snapshot_download_uses(const struct host *h, const struct snap_held *held)
-{
-	return held->read_ns != 0 &&
-	       h->now.mono_ns - held->read_ns < SNAP_READ_KEEP_NS;
-}
-
 void
 snapshot_download_put_hash(struct host *h, struct mp_buf *b)
 {
-	put_id(b, "hash", h->snap->held[0].sum.id);
+	put_id(b, "hash", h->records.held[0].sum.id);
 }
 
 static struct snap_held *
 find_snapshot(struct host *h, const uint8_t *id)
 {
-	struct snapshots *s = h->snap;
-
-	for (unsigned i = 0; i < s->count; i++)
-		if (memcmp(s->held[i].sum.id, id, SNAP_ID_LEN) == 0)
-			return &s->held[i];
+	for (unsigned i = 0; i < h->records.count; i++)
+		if (memcmp(h->records.held[i].sum.id, id, SNAP_ID_LEN) == 0)
+			return &h->records.held[i];
 	return NULL;
 }
 
@@ -119,15 +112,14 @@ snapshot_download_request(struct host *h, struct request *r)
 			: "the offset is after the end of the snapshot");
 		return;
 	}
-	/* Only the client sees a wrong checksum.  The snapshots of a stream
-	 * group are small; check others only if a client begins again. */
-	if (offset == 0 && (retains(h) || held->read_ns != 0))
+	/* Only the client sees a wrong checksum. */
+	if (offset == 0 && retain_wants_check(h, held))
 		snapshot_check_all(h);
 	held->read_ns = h->now.mono_ns;
 	left = held->sum.file_len - offset;
 	limit = limit < CHUNK_LEN_MAX ? limit : CHUNK_LEN_MAX;
 	limit = left < limit ? left : limit;
-	j = h->jobs_out < CLIENT_JOBS_MAX
+	j = h->log.jobs_out < CLIENT_JOBS_MAX
 		? host_new_read(h, JOB_SNAP_READ, (size_t)limit)
 		: NULL;
 	if (j == NULL) {
@@ -147,7 +139,7 @@ snapshot_download_request(struct host *h, struct request *r)
 void
 snapshot_download_done(struct host *h, struct job *j)
 {
-	struct request *r = request_by_id(&h->pool, j->request);
+	struct request *r = request_by_id(&h->requests.pool, j->request);
 	struct mp_buf *b;
 
 	/* The client may have disconnected. */

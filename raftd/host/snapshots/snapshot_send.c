@@ -21,8 +21,8 @@
 #include <string.h>
 
 #include "raftctl/lib/base/hex.h"
-#include "raftd/host/records/replica_report.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/snapshots/snapshots.h"
 
 #define WINDOW (4u * CHUNK_LEN_MAX)
@@ -44,14 +44,15 @@ find_send(struct host *h, uint64_t peer)
 	return NULL;
 }
 
-bool
-snapshot_send_uses(const struct host *h, uint64_t index)
+struct transfers
+snapshot_transfers(const struct host *h)
 {
+	struct transfers t = {0};
+
 	for (unsigned i = 0; i < SNAP_SENDS_MAX; i++)
-		if (h->snap->send[i].peer != 0 &&
-		    h->snap->send[i].held.file.index == index)
-			return true;
-	return false;
+		if (h->snap->send[i].peer != 0)
+			t.index[t.count++] = h->snap->send[i].held.file.index;
+	return t;
 }
 
 void
@@ -93,43 +94,18 @@ has_majority(const struct host *h, unsigned half)
 	return voters == 0 || able > voters / 2;
 }
 
-/*
- * Return the snapshot of a stream group for a peer, or NULL if the peer must
- * wait until the leader has repaired its base.
- *
- * That repair needs a majority.  Without one, send a later snapshot to a peer
- * that will report the missing records.  The leader must have these records,
- * because the snapshot replaces the peer's log, which may contain some of them.
- */
-static const struct snap_held *
-choose_stream_snapshot(const struct host *h, uint64_t peer)
-{
-	const struct snap_held *base = retain_find_base(h);
-	const struct peer *p = host_find_peer(h, peer);
-
-	if (base != NULL)
-		return base;
-	if (p == NULL || !p->reads_reports ||
-	    replica_lack_of(h, h->opt.id).records ||
-	    (has_majority(h, RAFT_VOTER_NEW) &&
-		has_majority(h, RAFT_VOTER_OLD)))
-		return NULL;
-	return retain_find_oldest(h);
-}
-
 void
 snapshot_send_start(struct host *h, uint64_t peer)
 {
-	struct snapshots *s = h->snap;
 	struct snap_send *w = find_send(h, peer);
-	const struct snap_held *held = s->count > 0 ? &s->held[0] : NULL;
+	const struct snap_held *held;
 
 	if (w != NULL)
 		return;
-	if (retains(h) && (held = choose_stream_snapshot(h, peer)) == NULL)
-		return;
-	if (held == NULL || held->is_former) {
-		s->requested = true; /* there is no snapshot to send yet */
+	held = retain_choose_snapshot(h, peer,
+	    has_majority(h, RAFT_VOTER_NEW) && has_majority(h, RAFT_VOTER_OLD));
+	if (held == NULL) {
+		h->snap->requested |= retain_needs_new_snapshot(h);
 		return;
 	}
 	/* If SNAP_SENDS_MAX transfers are running, this peer must wait. */
@@ -209,7 +185,7 @@ read_piece(struct host *h, struct snap_send *w)
 
 	if (h->opt.snapshot_rate != 0 && len > h->opt.snapshot_rate)
 		len = (size_t)h->opt.snapshot_rate;
-	if (h->jobs_out >= JOB_JOBS_MAX || !rate_allows(h, len))
+	if (h->log.jobs_out >= JOB_JOBS_MAX || !rate_allows(h, len))
 		return;
 	j = host_new_read(h, JOB_SNAP_READ, len);
 	if (j == NULL)
@@ -254,15 +230,12 @@ handle_piece(struct host *h, struct job *j)
 static void
 change_snapshot(struct host *h, struct snap_send *w, const uint8_t *id)
 {
-	struct snapshots *s = h->snap;
+	const struct snap_held *held = retain_find_resumable(h, id);
 
 	if (w->is_known)
 		return; /* a late answer to an earlier transfer */
-	for (unsigned i = 0; i < s->count && !retains(h); i++)
-		if (memcmp(s->held[i].sum.id, id, SNAP_ID_LEN) == 0 &&
-		    !s->held[i].is_former &&
-		    s->held[i].file.index + 1 >= h->st.first)
-			w->held = s->held[i];
+	if (held != NULL)
+		w->held = *held;
 	w->heard_ns = h->now.mono_ns;
 	w->offered_ns = 0;
 }

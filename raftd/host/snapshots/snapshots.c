@@ -9,13 +9,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/replicate/replicate.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshot_timing.h"
 
 #define RETRY_FIRST_NS UINT64_C(5000000000)
 #define RETRY_DOUBLINGS_MAX 6
 #define ROOM_MIN (64u << 20) /* space to free if no snapshot exists yet */
-#define LARGE_LOG 16	     /* in multiples of the size between snapshots */
 #define RUNNING_POLL_NS UINT64_C(50000000)
 /*
  * Longest pause between the deletion of one segment and the next.  The pause
@@ -45,8 +47,8 @@ fill_meta(struct host *h, const struct config_at *c, struct snap_meta *m)
 	    .term = raft_term_at(h->raft, h->applied),
 	    .rev = h->ops->rev(h->fsm),
 	    .level = h->ops->rules(h->fsm).level,
-	    .stamp = h->applied_stamp,
-	    .created_ms = h->applied_stamp + h->clock_offset,
+	    .stamp = h->state.applied_stamp,
+	    .created_ms = h->state.applied_stamp + h->clock.offset,
 	    .config = config->data,
 	    .config_len = (uint32_t)config->len,
 	    .config_index = c->index};
@@ -142,7 +144,7 @@ remove_file(struct host *h, const char *path)
 static void
 archive_or_remove(struct host *h, const char *path)
 {
-	if (!h->archives || !submit_drop(h, JOB_ARCHIVE, path))
+	if (!h->log.archives || !submit_drop(h, JOB_ARCHIVE, path))
 		remove_file(h, path);
 }
 
@@ -170,80 +172,83 @@ snapshot_drop_done(struct host *h, const struct job *j)
 		log_drop_error(h, path, j->error);
 	} else if (j->last > 0) {
 		(void)submit_drop(h, JOB_SNAP_DROP, path);
-	} else if (h->pressure.is_short) {
+	} else if (h->log.space.is_short) {
 		h->snap->retry_ns = 0; /* space was freed, so retry now */
 	}
 }
 
 void
+snapshot_quarantine(struct host *h, const struct snap_file *f)
+{
+	const struct disk_ops *ops = h->disk->ops;
+	char to[SNAP_PATH_LEN + 16];
+	int error = disk_mkdir(h->disk, "quarantine");
+
+	(void)snprintf(to, sizeof(to), "quarantine/%s", f->path + 5);
+	if (error == 0)
+		error = ops->rename(h->disk->ctx, f->path, to);
+	if (error == 0)
+		error = ops->sync_dir(h->disk->ctx, "quarantine");
+	if (error == 0)
+		error = ops->sync_dir(h->disk->ctx, "snap");
+	host_log(h, error < 0 ? HOST_ERROR : HOST_WARN,
+	    "event=quarantine file=%s result=\"%s\"", f->path,
+	    error < 0 ? strerror(-error) : "moved");
+}
+
+void
 snapshot_add(struct host *h, const struct snap_held *held)
 {
+	struct records_state *kept = &h->records;
 	struct snapshots *s = h->snap;
 	unsigned at = 0;
 
-	while (at < s->count && s->held[at].file.index > held->file.index)
+	while (at < kept->count && kept->held[at].file.index > held->file.index)
 		at++;
-	if (at < s->count && s->held[at].file.index == held->file.index) {
-		s->held[at] = *held;
+	if (at < kept->count && kept->held[at].file.index == held->file.index) {
+		kept->held[at] = *held;
 		return;
 	}
-	if (s->count == SNAP_HELD_MAX) {
-		archive_or_remove(h, s->held[s->count - 1].file.path);
-		s->count--;
-		at = at > s->count ? s->count : at;
+	if (kept->count == SNAP_HELD_MAX) {
+		archive_or_remove(h, kept->held[kept->count - 1].file.path);
+		kept->count--;
+		at = at > kept->count ? kept->count : at;
 	}
 	if (at == 0)
 		s->used = h->ops->used(h->fsm);
-	memmove(s->held + at + 1, s->held + at,
-	    (s->count - at) * sizeof(s->held[0]));
-	s->held[at] = *held;
-	s->count++;
+	memmove(kept->held + at + 1, kept->held + at,
+	    (kept->count - at) * sizeof(kept->held[0]));
+	kept->held[at] = *held;
+	kept->count++;
 }
 
-/*
- * Delete all but the two newest snapshots, except those that a peer or a client
- * is reading.
- */
+static void
+forget_snapshot(struct host *h, unsigned i)
+{
+	struct snap_held *held = h->records.held;
+
+	h->records.count--;
+	memmove(held + i, held + i + 1, (h->records.count - i) * sizeof(*held));
+}
+
+static void
+drop_snapshot(struct host *h, unsigned i)
+{
+	archive_or_remove(h, h->records.held[i].file.path);
+	forget_snapshot(h, i);
+}
+
 static void
 drop_old_files(struct host *h)
 {
-	struct snapshots *s = h->snap;
-	unsigned kept = 0, i;
+	const struct transfers t = snapshot_transfers(h);
+	unsigned i = 0;
 
-	while (retains(h) && !retain_needs_all(h, &i)) {
-		archive_or_remove(h, s->held[i].file.path);
-		s->count--;
-		memmove(s->held + i, s->held + i + 1,
-		    (s->count - i) * sizeof(s->held[0]));
-	}
-	if (retains(h))
-		return;
-	for (i = 0; i < s->count; i++) {
-		if (i < SNAP_KEEP ||
-		    snapshot_send_uses(h, s->held[i].file.index) ||
-		    snapshot_download_uses(h, &s->held[i]))
-			s->held[kept++] = s->held[i];
-		else
-			archive_or_remove(h, s->held[i].file.path);
-	}
-	s->count = kept;
+	while (retain_find_unneeded(h, &t, &i))
+		drop_snapshot(h, i);
 }
 
 /* ---- disk space -------------------------------------------------------- */
-
-void
-host_set_space(struct host *h, uint64_t free_bytes, uint64_t log_bytes)
-{
-	struct snapshots *s = h->snap;
-
-	/* The log always has the current segment and the next one. */
-	if (s->log_bytes == 0)
-		s->log_least = 2 * wal_segment_size(h->wal);
-	s->free_bytes = free_bytes;
-	s->log_bytes = log_bytes;
-	if (log_bytes < s->log_least)
-		s->log_least = log_bytes;
-}
 
 /*
  * Estimate the size of the next snapshot: a little more than the newest one,
@@ -257,22 +262,23 @@ estimate_next_size(const struct host *h)
 	const struct snapshots *s = h->snap;
 	uint64_t last = 0, before = 0, used = h->ops->used(h->fsm), more;
 
-	if (s->count > 0) {
-		last = s->held[0].sum.file_len;
+	if (h->records.count > 0) {
+		last = h->records.held[0].sum.file_len;
 		before = s->used;
 	}
 	more = used > before ? used - before : 0;
-	return last + last / 32 + (more < s->log_bytes ? more : s->log_bytes);
+	return last + last / 32 +
+	       (more < h->log.space.log_bytes ? more : h->log.space.log_bytes);
 }
 
 /* Return true if there may soon be no space for the next snapshot. */
 static bool
 is_space_low(const struct host *h)
 {
-	const struct snapshots *s = h->snap;
+	const uint64_t freed = retain_freed_by_snapshot(h);
 
-	return h->opt.snapshot_bytes != 0 && !retains(h) && s->log_bytes != 0 &&
-	       s->free_bytes < estimate_next_size(h) + s->log_bytes;
+	return h->opt.snapshot_bytes != 0 && freed != 0 &&
+	       h->log.space.free_bytes < estimate_next_size(h) + freed;
 }
 
 /*
@@ -283,10 +289,10 @@ is_space_low(const struct host *h)
 static bool
 is_urgent(const struct host *h)
 {
-	const struct snapshots *s = h->snap;
-
-	return is_space_low(h) && s->free_bytes >= estimate_next_size(h) &&
-	       s->log_bytes >= s->log_least + 2 * wal_segment_size(h->wal);
+	return is_space_low(h) &&
+	       h->log.space.free_bytes >= estimate_next_size(h) &&
+	       h->log.space.log_bytes >=
+		   h->log.space.log_least + 2 * wal_segment_size(h->wal);
 }
 
 /*
@@ -296,47 +302,38 @@ is_urgent(const struct host *h)
 static uint64_t
 get_log_limit(const struct host *h)
 {
-	const struct snapshots *s = h->snap;
 	uint64_t need = estimate_next_size(h), most;
 
-	if (!is_space_low(h) || s->free_bytes < need)
+	if (!is_space_low(h) || h->log.space.free_bytes < need)
 		return UINT64_MAX;
-	most = s->free_bytes - need;
+	most = h->log.space.free_bytes - need;
 	need = 2 * h->opt.wal_segment_size;
-	return s->log_bytes + (most > need ? most - need : 0);
+	return h->log.space.log_bytes + (most > need ? most - need : 0);
 }
 
 /* ---- cutting the log --------------------------------------------------- */
 
+/* Let the core forget the entries up to an index. */
+static void
+report_saved(struct host *h, uint64_t index)
+{
+	struct raft_event ev = {
+	    .type = RAFT_EV_SNAPSHOT_SAVED, .now = {h->now.mono_ns}};
+
+	ev.u.snapshot.index = index;
+	core_handle_event(h, &ev);
+	core_refresh_status(h);
+}
+
 static void
 cut_log(struct host *h, bool to_newest)
 {
-	struct snapshots *s = h->snap;
-	struct raft_event ev = {
-	    .type = RAFT_EV_SNAPSHOT_SAVED, .now = {h->now.mono_ns}};
-	uint64_t to = 0, before = h->st.first;
+	const struct transfers t = snapshot_transfers(h);
+	const uint64_t before = h->st.first, to = retain_cut(h, to_newest, &t);
 
-	if (s->count > 0 && to_newest)
-		to = s->held[0].file.index;
-	else if (s->count > 1)
-		to = s->held[1].file.index;
-	if (retains(h)) {
-		retain_cut(h, to);
-		return;
-	}
-	for (unsigned i = 0; i < SNAP_SENDS_MAX; i++)
-		if (s->send[i].peer != 0 && s->send[i].held.file.index < to)
-			to = s->send[i].held.file.index;
-	/* Cut only up to the last durable entry.  A follower may apply entries
-	 * before they are on its own disk.  The job that writes these entries
-	 * may be waiting for the space that this cut will free. */
-	if (to > h->st.durable)
-		to = h->st.durable;
 	if (to + 1 <= before)
 		return;
-	ev.u.snapshot.index = to;
-	core_handle_event(h, &ev);
-	core_refresh_status(h);
+	report_saved(h, to);
 	if (h->st.first == before)
 		return;
 	host_log(h, HOST_INFO, "event=log_cut group=%u first=%llu last=%llu",
@@ -353,7 +350,7 @@ cut_log(struct host *h, bool to_newest)
 static uint64_t
 next_compact_ns(const struct host *h)
 {
-	const struct compaction *c = &h->snap->compact;
+	const struct compaction *c = &h->log.compact;
 	uint64_t ns = c->cut_every_ns / 2 / (c->left + 1);
 
 	if (is_space_low(h))
@@ -364,10 +361,10 @@ next_compact_ns(const struct host *h)
 static void
 compact_turn(struct host *h)
 {
-	struct compaction *c = &h->snap->compact;
+	struct compaction *c = &h->log.compact;
 	struct job *j;
 
-	if (!c->wanted || h->stored_seq < c->seq ||
+	if (!c->wanted || h->log.stored_seq < c->seq ||
 	    h->now.mono_ns < next_compact_ns(h))
 		return;
 	j = host_new_job(h, JOB_COMPACT);
@@ -383,7 +380,7 @@ compact_turn(struct host *h)
 static void
 answer_waiting(struct host *h, int error)
 {
-	struct request_queue *q = &h->queue[REQUEST_READY];
+	struct request_queue *q = &h->requests.queue[REQUEST_READY];
 	struct request *r, *tmp;
 
 	TAILQ_FOREACH_SAFE (r, q, link, tmp) {
@@ -399,25 +396,14 @@ answer_waiting(struct host *h, int error)
 	}
 }
 
-/*
- * Delete an old snapshot if there is a gap between its end and the first entry
- * of the log.  The server could not start from such a snapshot.
- */
+/* Delete the old snapshots that can be spared if space is short. */
 static void
 drop_stale(struct host *h)
 {
-	struct snapshots *s = h->snap;
+	const struct transfers t = snapshot_transfers(h);
 
-	while (s->count > 1 && !retains(h)) {
-		const struct snap_held *oldest = &s->held[s->count - 1];
-
-		if (oldest->file.index + 1 >= h->st.first ||
-		    snapshot_send_uses(h, oldest->file.index) ||
-		    snapshot_download_uses(h, oldest))
-			return;
-		archive_or_remove(h, oldest->file.path);
-		s->count--;
-	}
+	while (retain_can_spare_oldest(h, &t))
+		drop_snapshot(h, h->records.count - 1);
 }
 
 void
@@ -426,7 +412,7 @@ snapshot_make_room(struct host *h, uint64_t bytes)
 	struct job *j;
 
 	drop_stale(h);
-	j = h->archives ? host_new_job(h, JOB_ARCHIVE) : NULL;
+	j = h->log.archives ? host_new_job(h, JOB_ARCHIVE) : NULL;
 	if (j == NULL)
 		return;
 	j->path[0] = '\0';
@@ -452,13 +438,14 @@ handle_failure(struct host *h, int error)
 	 * the log has grown again. */
 	s->bytes_at = s->bytes_before;
 	s->disk_at = s->disk_before;
-	s->index_at = s->index_before;
+	h->state.index_at = s->index_before;
 	if (s->failures < RETRY_DOUBLINGS_MAX)
 		s->failures++;
 	wait <<= s->failures - 1;
 	if (job_is_nospace(error))
-		snapshot_make_room(
-		    h, s->count > 0 ? 2 * s->held[0].sum.file_len : ROOM_MIN);
+		snapshot_make_room(h, h->records.count > 0
+					  ? 2 * h->records.held[0].sum.file_len
+					  : ROOM_MIN);
 	s->retry_ns = h->now.mono_ns + wait;
 	host_log(h, HOST_ERROR,
 	    "event=snapshot_failed group=%u index=%llu error=\"%s\" "
@@ -478,6 +465,7 @@ handle_end(struct host *h)
 	int error = s->result;
 
 	s->running = s->done = false;
+	h->log.space.log_most = UINT64_MAX;
 	s->ended_ns = h->now.mono_ns;
 	if (!s->superseded)
 		h->ops->image_end(h->fsm);
@@ -503,10 +491,10 @@ handle_end(struct host *h)
 		return;
 	}
 	s->failures = 0;
-	s->log_least = s->log_bytes;
+	h->log.space.log_least = h->log.space.log_bytes;
 	h->counters.snapshots++;
 	snapshot_add(h, &held);
-	if (s->held[0].file.index == s->index)
+	if (h->records.held[0].file.index == s->index)
 		s->used = s->used_begun;
 	host_log(h, HOST_INFO,
 	    "event=snapshot group=%u index=%llu term=%llu bytes=%llu "
@@ -530,10 +518,9 @@ handle_end(struct host *h)
 static bool
 can_free_log(const struct host *h)
 {
-	const struct snapshots *s = h->snap;
-
-	return h->pressure.is_short && h->opt.snapshot_bytes != 0 &&
-	       (s->count == 0 || s->held[0].file.index < h->pressure.last);
+	return h->log.space.is_short && h->opt.snapshot_bytes != 0 &&
+	       (h->records.count == 0 ||
+		   h->records.held[0].file.index < h->log.space.last);
 }
 
 /*
@@ -546,36 +533,26 @@ static uint64_t
 get_growth(const struct host *h)
 {
 	uint64_t disk = wal_growth(h->wal) - h->snap->disk_at;
-	uint64_t applied = h->applied_bytes - h->snap->bytes_at;
+	uint64_t applied = h->state.applied_bytes - h->snap->bytes_at;
 
 	return disk > applied ? disk : applied;
-}
-
-/*
- * A stream group keeps the log of its last two snapshots.  A pause would let
- * that part dominate a small log.
- */
-static bool
-needs_pause(const struct host *h)
-{
-	return !retains(h) ||
-	       h->snap->log_bytes / LARGE_LOG > h->opt.snapshot_bytes;
 }
 
 static bool
 is_due(const struct host *h)
 {
+	const struct records_state *kept = &h->records;
 	const struct snapshots *s = h->snap;
 	const struct host_options *o = &h->opt;
 	const struct pace pace = {.limit = o->snapshot_bytes,
-	    .last = s->count > 0 ? s->held[0].sum.file_len : 0,
+	    .last = kept->count > 0 ? kept->held[0].sum.file_len : 0,
 	    .server = o->id,
-	    .began_ns = needs_pause(h) ? s->started_ns : s->ended_ns,
+	    .began_ns = retain_allows_pause(h) ? s->started_ns : s->ended_ns,
 	    .ended_ns = s->ended_ns};
 
 	if (h->env.snapshot_start == NULL || s->running || h->stopping ||
 	    h->applied == 0 ||
-	    (s->count > 0 && h->applied <= s->held[0].file.index))
+	    (kept->count > 0 && h->applied <= kept->held[0].file.index))
 		return false;
 	if (s->requested)
 		return true;
@@ -584,7 +561,7 @@ is_due(const struct host *h)
 	return can_free_log(h) || is_urgent(h) ||
 	       snapshot_is_due(&pace, get_growth(h), h->now.mono_ns) ||
 	       (o->snapshot_entries != 0 &&
-		   h->applied - s->index_at >= o->snapshot_entries);
+		   h->applied - h->state.index_at >= o->snapshot_entries);
 }
 
 /* Record the longest time for which a snapshot blocked all requests. */
@@ -603,16 +580,12 @@ start_snapshot(struct host *h)
 {
 	const struct config_at *c = group_config_at(h, h->applied);
 	struct snapshots *s = h->snap;
-	uint64_t before = h->env.clock(h->env.ctx);
+	uint64_t before = h->env.clock(h->env.ctx), log_most;
 	int error;
 
 	if (c == NULL || raft_term_at(h->raft, h->applied) == 0)
 		return; /* try again in a later turn */
-	/*
-	 * Wait until the applied entries are durable.  Otherwise a crash could
-	 * leave a gap between the end of the log and the snapshot.
-	 */
-	if (retains(h) && h->applied > h->st.durable)
+	if (!retain_may_save(h))
 		return;
 	fill_meta(h, c, &s->meta);
 	s->index = s->meta.index;
@@ -620,11 +593,11 @@ start_snapshot(struct host *h)
 	s->started_ns = h->now.mono_ns;
 	s->bytes_before = s->bytes_at;
 	s->disk_before = s->disk_at;
-	s->index_before = s->index_at;
-	s->bytes_at = h->applied_bytes;
+	s->index_before = h->state.index_at;
+	s->bytes_at = h->state.applied_bytes;
 	s->disk_at = wal_growth(h->wal);
-	s->index_at = h->applied;
-	s->log_most = get_log_limit(h);
+	h->state.index_at = h->applied;
+	log_most = get_log_limit(h);
 	s->used_begun = h->ops->used(h->fsm);
 	s->stall_ns = s->written_bytes = 0;
 	s->superseded = false;
@@ -636,6 +609,8 @@ start_snapshot(struct host *h)
 	}
 	measure_stall(h, before);
 	s->running = error == 0;
+	if (s->running)
+		h->log.space.log_most = log_most;
 	if (error < 0) {
 		s->ended_ns = s->started_ns;
 		handle_failure(h, error);
@@ -668,6 +643,22 @@ host_snapshot_done(struct host *h, int error)
 	s->result = error;
 }
 
+/* Do what records/ asks for: take a snapshot, or advance the base. */
+static void
+keep_records(struct host *h)
+{
+	const struct transfers t = snapshot_transfers(h);
+	uint64_t base;
+
+	if (retain_watch_lack(h) && h->now.mono_ns >= h->snap->retry_ns)
+		h->snap->requested = true;
+	base = retain_save_next_base(h, &t);
+	if (base == 0)
+		return;
+	report_saved(h, base);
+	retain_base_moved(h);
+}
+
 void
 snapshot_turn(struct host *h)
 {
@@ -677,9 +668,9 @@ snapshot_turn(struct host *h)
 		return;
 	core_refresh_status(h);
 	/* The previous run may have left old segments to delete. */
-	if (!s->begun && (retains(h) ? h->log_from > 0 : h->st.first > 1))
-		records_put_start(h, RECORD_START);
-	if (!s->begun && s->count > 0)
+	if (!s->begun)
+		retain_repeat_start(h);
+	if (!s->begun && h->records.count > 0)
 		s->used = h->ops->used(h->fsm); /* size of the loaded state */
 	s->begun = true;
 	if (s->done)
@@ -687,15 +678,14 @@ snapshot_turn(struct host *h)
 	/* On a full disk, delete the log entries that the newest snapshot
 	 * contains, even if that snapshot was taken before the disk became
 	 * full. */
-	if (h->pressure.is_short)
+	if (h->log.space.is_short)
 		cut_log(h, true);
 	if (is_space_low(h))
 		drop_stale(h);
 	s->cut_requested |= is_urgent(h);
 	if (is_due(h))
 		start_snapshot(h);
-	if (retains(h))
-		retain_turn(h);
+	keep_records(h);
 	compact_turn(h);
 	snapshot_send_turn(h);
 }
@@ -706,10 +696,10 @@ snapshot_deadline(const struct host *h)
 	const struct snapshots *s = h->snap;
 	uint64_t now = h->now.mono_ns;
 
-	if (s->compact.wanted && next_compact_ns(h) > now)
+	if (h->log.compact.wanted && next_compact_ns(h) > now)
 		return next_compact_ns(h);
-	if (s->done || s->running || s->compact.wanted ||
-	    snapshot_is_sending(h))
+	if (s->done || s->running || h->log.compact.wanted ||
+	    snapshot_transfers(h).count > 0)
 		return now + RUNNING_POLL_NS;
 	return UINT64_MAX;
 }
@@ -734,7 +724,7 @@ snapshot_request(struct host *h, struct request *r)
 	}
 	r->index = UINT64_MAX;
 	request_move(h, r, REQUEST_READY);
-	if (newest && s->count > 0) {
+	if (newest && h->records.count > 0) {
 		r->index = 0;
 		return;
 	}
@@ -744,7 +734,8 @@ snapshot_request(struct host *h, struct request *r)
 		s->cut_requested |= compact;
 		return;
 	}
-	if (s->count > 0 && h->applied <= s->held[0].file.index) {
+	if (h->records.count > 0 &&
+	    h->applied <= h->records.held[0].file.index) {
 		if (compact)
 			cut_log(h, true);
 		r->index = 0;
@@ -757,7 +748,7 @@ snapshot_request(struct host *h, struct request *r)
 void
 snapshot_answer(struct host *h, struct mp_buf *b)
 {
-	const struct snap_held *held = &h->snap->held[0];
+	const struct snap_held *held = &h->records.held[0];
 	struct raft_status st;
 
 	raft_status(h->raft, &st);
@@ -775,13 +766,14 @@ snapshot_answer(struct host *h, struct mp_buf *b)
 void
 snapshot_put_state(struct host *h, struct mp_buf *b)
 {
+	struct records_state *kept = &h->records;
 	const struct snapshots *s = h->snap;
 
 	mp_put_map(b, 8);
-	mp_put_kv_u64(b, "count", s->count);
-	if (s->count > 0) {
-		mp_put_kv_u64(b, "index", s->held[0].file.index);
-		mp_put_kv_u64(b, "bytes", s->held[0].sum.file_len);
+	mp_put_kv_u64(b, "count", kept->count);
+	if (kept->count > 0) {
+		mp_put_kv_u64(b, "index", kept->held[0].file.index);
+		mp_put_kv_u64(b, "bytes", kept->held[0].sum.file_len);
 	} else {
 		mp_put_kv_nil(b, "index");
 		mp_put_kv_nil(b, "bytes");
@@ -798,12 +790,13 @@ snapshot_take_and_cut(struct host *h)
 {
 	struct snapshots *s = h->snap;
 
-	if (s->count > 0 && h->applied <= s->held[0].file.index) {
+	if (h->records.count > 0 &&
+	    h->applied <= h->records.held[0].file.index) {
 		cut_log(h, true);
 		/* cut_log() does nothing if the log already begins after this
 		 * snapshot.  In that case, write the START record again, so
 		 * that old segments are deleted. */
-		if (!s->compact.wanted)
+		if (!h->log.compact.wanted)
 			records_put_start(h, RECORD_START);
 		return;
 	}
@@ -822,27 +815,23 @@ snapshot_check_all(struct host *h)
  * snapshot that contains all entries before the beginning of the log.
  */
 static void
-replace_snapshot(struct snapshots *s, unsigned i)
+replace_snapshot(struct host *h, unsigned i)
 {
-	s->count--;
-	memmove(
-	    s->held + i, s->held + i + 1, (s->count - i) * sizeof(s->held[0]));
-	s->requested = true;
+	forget_snapshot(h, i);
+	h->snap->requested = true;
 }
 
 void
 snapshot_replace_damaged(struct host *h, const char *path)
 {
-	struct snapshots *s = h->snap;
-
-	for (unsigned i = 0; i < s->count; i++) {
-		if (strcmp(s->held[i].file.path, path) != 0)
+	for (unsigned i = 0; i < h->records.count; i++) {
+		if (strcmp(h->records.held[i].file.path, path) != 0)
 			continue;
 		host_log(h, HOST_ERROR,
 		    "event=snapshot_damaged group=%u file=%s", h->group_id,
 		    path);
-		snapshot_quarantine(h, &s->held[i].file);
-		replace_snapshot(s, i);
+		snapshot_quarantine(h, &h->records.held[i].file);
+		replace_snapshot(h, i);
 		return;
 	}
 }
@@ -851,8 +840,8 @@ void
 snapshot_replace_lost(struct host *h, unsigned i)
 {
 	host_log(h, HOST_ERROR, "event=snapshot_lost group=%u file=%s",
-	    h->group_id, h->snap->held[i].file.path);
-	replace_snapshot(h->snap, i);
+	    h->group_id, h->records.held[i].file.path);
+	replace_snapshot(h, i);
 }
 
 /* ---- installing -------------------------------------------------------- */
@@ -866,7 +855,7 @@ fail_pending(struct host *h)
 {
 	struct request *r;
 
-	while ((r = TAILQ_FIRST(&h->queue[REQUEST_PENDING])) != NULL)
+	while ((r = TAILQ_FIRST(&h->requests.queue[REQUEST_PENDING])) != NULL)
 		answer_error(h, r, WIRE_UNKNOWN,
 		    "the request was written to the log at index %llu, but a "
 		    "snapshot from the leader has replaced the log",
@@ -908,20 +897,19 @@ replace_state(struct host *h, struct snap_state *into)
 	h->applied = m->index;
 	assert(h->commit == m->index);
 	recent_reset(&h->recent, m->index + 1);
-	h->log_last = m->index;
-	h->log_last_term = m->term;
-	h->applied_stamp = m->stamp;
-	h->clock_offset = m->created_ms - m->stamp;
+	h->log.last = m->index;
+	h->log.last_term = m->term;
+	h->state.applied_stamp = m->stamp;
+	h->clock.offset = m->created_ms - m->stamp;
 	replicated_set_stamp(h, m->stamp);
-	h->config[0].index = m->config_index;
-	h->config[0].e = into->config;
-	h->config_count = 1;
-	h->snap->bytes_at = h->applied_bytes;
+	h->group.config[0].index = m->config_index;
+	h->group.config[0].e = into->config;
+	h->group.config_count = 1;
+	h->snap->bytes_at = h->state.applied_bytes;
 	h->snap->disk_at = wal_growth(h->wal);
-	h->snap->index_at = h->applied;
+	h->state.index_at = h->applied;
 	core_refresh_status(h);
-	if (retains(h))
-		retain_set_snapshot(h, m);
+	retain_set_snapshot(h, m);
 	records_put_start(h, RECORD_RESET);
 	host_update_links(h);
 	release_state(h, into);
@@ -938,8 +926,7 @@ snapshot_install(struct host *h, struct snap_state *into)
 	ev.u.snapshot.term = into->meta.term;
 	ev.u.snapshot.config_index = into->meta.config_index;
 	ev.u.snapshot.config = into->config.config;
-	if (retains(h))
-		retain_expect_snapshot(h, into->meta.index);
+	retain_expect_snapshot(h, into->meta.index);
 	installed = core_install_snapshot(h, &ev);
 	host_log(h, HOST_INFO,
 	    "event=snapshot_install group=%u index=%llu term=%llu used=%d",
@@ -947,7 +934,6 @@ snapshot_install(struct host *h, struct snap_state *into)
 	    (unsigned long long)into->meta.term, installed);
 	if (installed)
 		replace_state(h, into);
-	if (retains(h))
-		retain_check(h);
+	retain_check(h);
 	return installed;
 }

@@ -9,7 +9,6 @@
  *	snapshot_boot.c		start from a snapshot
  *	snapshot_send.c		send to peers, and receive
  *	snapshot_download.c	send to clients
- *	cut_when_full.c		cut the log when the disk is full
  *
  * Usually, a cut deletes only the entries that the older of the two snapshots
  * contains.  Slow followers then still get their entries from the log, and the
@@ -20,6 +19,7 @@
 #define RAFTD_HOST_SNAPSHOTS_SNAPSHOTS_H
 
 #include "raftd/host/base/base.h"
+#include "raftd/host/records/records.h"
 #include "raftd/host/snapshots/snapshot_chunk.h"
 #include "raftd/host/snapshots/state.h"
 #include "raftwal/snapshot/snapshot.h"
@@ -108,7 +108,7 @@ void snapshot_receive_chunk(struct host *, const struct chunk *, uint64_t peer,
     struct blob *, bool wanted);
 void snapshot_send_ack(struct host *, const struct chunk_ack *, uint64_t peer);
 void snapshot_job_done(struct host *, struct job *);
-bool snapshot_send_uses(const struct host *, uint64_t index);
+struct transfers snapshot_transfers(const struct host *);
 /*
  * Append the key "snapshot" with the progress of the transfer to this peer.
  * The value is nil if there is no transfer.
@@ -119,15 +119,6 @@ void snapshot_send_put(const struct host *, struct mp_buf *, uint64_t peer);
  * The value is nil if there is no transfer.
  */
 void snapshot_receive_put(const struct host *, struct mp_buf *);
-
-/* ---- cut_when_full.c ---------------------------------------------------- */
-
-/*
- * Return a job of kind JOB_RETRY, or NULL if out of memory.  If deleting the
- * oldest entries could free space, the job contains the records that set the
- * log's new first index.
- */
-struct job *cut_when_full(struct host *);
 
 /* ---- snapshot_download.c ------------------------------------------------ */
 
@@ -140,7 +131,5 @@ void snapshot_download_done(struct host *, struct job *);
 bool snapshot_download_options(struct mp_span params, bool *newest);
 /* Append the key "hash" with the hash of the newest snapshot. */
 void snapshot_download_put_hash(struct host *, struct mp_buf *);
-/* Return true if a client has read the snapshot recently. */
-bool snapshot_download_uses(const struct host *, const struct snap_held *);
 
 #endif

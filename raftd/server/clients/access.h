@@ -80,7 +80,7 @@ bool access_reads_all(const struct access_grants *);
 
 /*
  * Callback that visits the keys and locks of a lease, see
- * fsm_ops.visit_client_lease.
+ * fsm_key_ops.visit_client_lease.
  */
 struct access_leases {
 	const void *ctx;

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "raftd/host/host.h"
+#include "raftd/host/records/check_files.h"
 #include "raftwal/file/disk.h"
 #include "raftwal/repair/rebuild_segment.h"
 
@@ -58,26 +59,6 @@ void scrub_check_entries(struct scrub *, uint64_t from, uint64_t to);
 /* Check the snapshots as soon as no other check is running. */
 void scrub_check_snapshots(struct scrub *);
 
-/*
- * Parameters of one check.  Both the scrub thread and the tests use this
- * struct.
- */
-struct scrub_limit {
-	uint64_t rate;	   /* bytes per second; 0: no limit */
-	uint64_t again_ns; /* delay before the second read of damaged data */
-	uint64_t bytes, begun_ns;
-	bool (*stopped)(void *ctx);
-	/* Functions for stream groups.  If they are NULL, archived segments are
-	 * checked but not repaired. */
-	int (*terms)(void *ctx, struct rebuild_options *);
-	repair_fetch fetch;
-	void *ctx;
-	/* If `from` or `segment` is not 0, check only some archived segments
-	 * and their neighbours: those with the entries [from..to], and those
-	 * with the numbers [segment..last_segment]. */
-	uint64_t from, to, segment, last_segment;
-	bool snapshots_only; /* check no segment at all */
-};
 void scrub_check(
     struct disk *, uint32_t group, struct scrub_limit *, struct scrub_result *);
 

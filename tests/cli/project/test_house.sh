@@ -9,7 +9,7 @@ copy=$T/copy
 mkdir "$copy"
 (cd "$top" && cp --parents -t "$copy" .clang-format .clang-tidy \
     .eslintrc.json Makefile tests/lint tests/lint-calls tests/lint-new \
-    tests/common/help tests/layers.txt \
+    tests/lint-host tests/common/help tests/layers.txt \
     raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h raftwal/file/crc32c.h)
 printf '%s\n' raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
     raftwal/file/crc32c.h >"$copy/tests/lint-exempt.txt"
@@ -73,7 +73,9 @@ planted "an include without its directory" 'without its folder' $file \
     "$head#include \"mp.h\"\n"
 planted "a library that the directory may not include" \
     'raftd/host may not include <event2/event.h>' raftd/host/planted.c "$(printf '%s' "$head" | sed 's/raftctl/raftd/')\
-#include <event2/event.h>\n"
+#include <event2/event.h>\n#include \"raftd/fsm/kv/kv.h\"\n"
+ok "lint finds an include of a state machine in the host" \
+    grep -q 'planted.c:.*may not include a state machine' "$T/lint"
 planted "an include of raftctl in the core" \
     'raftd/core may not include raftctl/lib/wire/mp.h' raftd/core/planted.c "$head#include \"raftctl/lib/wire/mp.h\"\n"
 
@@ -126,6 +128,31 @@ ok "lint finds a manual page that is too long" \
 planted "a test that installs from npm during make check" 'needs a line' \
     tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif npm_packages; then :; fi\n'
+
+# ---- the owners in the host -------------------------------------------------
+
+# in_host FILE TEXT: print the findings of lint-host for a file with this text.
+in_host() {
+	mkdir -p "$copy/raftd/${1%/*}"
+	printf '%b\n' "$2" >"$copy/raftd/$1"
+	echo "raftd/$1" | "$copy/tests/lint-host"
+	rm "$copy/raftd/$1"
+}
+for question in 'retains(h)' 'h->ops->log != NULL' 'h->identity.streams'; do
+	like "lint finds $question outside records/" \
+	    "$(in_host host/disk/a.c "$question")" "*kind of the group"
+	is "lint accepts $question in records/" \
+	    "$(in_host host/records/a.c "$question")" ""
+done
+like "lint finds a use of the state of a higher folder" \
+    "$(in_host host/log/a.c 'f(h->log.last, h->snap->running);')" \
+    "*a.c:1: host->snap belongs to a higher folder"
+members=$(seq -f 'int a%.0f;' 39)
+is "lint accepts a struct host of 40 members" \
+    "$(in_host host/base/a.h "struct host {\n$members\nint b;\n};")" ""
+like "lint finds a struct host of 41 members" \
+    "$(in_host host/base/a.h "struct host {\n$members\nint b, c;\n};")" \
+    "*has 41 members*"
 
 # ---- the linters for new files ----------------------------------------------
 
@@ -197,6 +224,9 @@ like "lint finds a subfolder without a place in the order" \
 calls faults/a:b faults/view/b:c faults/c:a
 like "lint finds a cycle that leaves a folder" "$(cat "$T/calls")" \
     "*leaves the folder: faults/a.c faults/view/b.c faults/c.c*"
+calls raftd/host/dispatch/a:b raftd/host/b:none
+like "lint finds a call into the host's top folder" "$(cat "$T/calls")" \
+    "raftd/host/dispatch/a.c: may not call b of raftd/host/b.c*"
 calls raftd/host/a:b raftd/host/b:a
 like "lint finds a cycle in the host" "$(cat "$T/calls")" "*in the host*"
 ring=$(for i in $(seq 9); do echo "faults/f$i:f$((i + 1))"; done)

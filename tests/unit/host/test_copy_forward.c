@@ -270,7 +270,8 @@ START_TEST(test_fast_writers_wait_for_the_copies)
 	start_at(FSM_LEVEL_COPIES);
 	limit_busy(1);
 	for (int i = 0; i < 1000 && megabytes < 60; i++) {
-		for (int n = server.host->pool.open == 0 ? 2 : 0; n > 0; n--) {
+		for (int n = server.host->requests.pool.open == 0 ? 2 : 0;
+		     n > 0; n--) {
 			send_batches(format("t%d", megabytes++), BATCH);
 			send_batches("busy", MB);
 		}
@@ -290,7 +291,7 @@ START_TEST(test_slow_snapshots_do_not_let_a_small_log_grow)
 	s = server.host->snap;
 	for (int i = 0; i < 200; i++) {
 		write_batches("busy", BATCH);
-		if (s->count > 0 && !s->running)
+		if (server.host->records.count > 0 && !s->running)
 			s->started_ns = s->ended_ns - UINT64_C(1000000000);
 		ck_assert_uint_lt(disk_bytes(), 3 * MB);
 	}
@@ -306,7 +307,7 @@ fill_disk(void)
 			; /* as the storage thread does */
 	ck_assert_int_eq(last_status(), WIRE_NOSPACE);
 	pass_seconds(10);
-	ck_assert(server.host->pressure.is_short);
+	ck_assert(server.host->log.space.is_short);
 }
 
 START_TEST(test_full_disk_is_freed_despite_a_quiet_topic)
@@ -333,7 +334,7 @@ START_TEST(test_reserve_lets_a_deletion_free_the_disk)
 	write_batches("quiet", 5 * BATCH);
 	mem->space_left = 8 * MB;
 	reports_space = true;
-	for (int i = 0; i < 100 && !server.host->pressure.is_short; i++) {
+	for (int i = 0; i < 100 && !server.host->log.space.is_short; i++) {
 		send_batches("busy", SEGMENT);
 		pass_seconds(1);
 	}

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "raftd/host/disk/disk_pressure.h"
+#include "raftd/host/log/log.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memdisk.h"
 
@@ -21,8 +22,8 @@ setup(void)
 	mem = mem_new();
 	disk = mem_disk(mem);
 	h = calloc(1, sizeof(*h));
-	STAILQ_INIT(&h->pressure.parked);
-	h->pressure.is_short = true;
+	STAILQ_INIT(&h->log.writes.parked);
+	h->log.space.is_short = true;
 	/* The segments have not grown to this size yet. */
 	h->opt.wal_segment_size = WAL_SEGMENT_SIZE_DEFAULT;
 	ck_assert_int_eq(
@@ -46,24 +47,24 @@ START_TEST(test_last_space_is_reserved_for_new_leaders)
 {
 	unsigned leaders = 0;
 
-	h->pressure.room = 256 * 1024;
+	h->log.space.room = 256 * 1024;
 	ck_assert(host_has_entry_space(h, 3000, false));
 	while (host_has_entry_space(h, 40, false))
-		h->pressure.room -= 4096;
+		h->log.space.room -= 4096;
 	/* Each leader also needs space for a vote and other records. */
 	for (; host_has_entry_space(h, 40, true) && leaders < 5; leaders++)
-		h->pressure.room -= 20480;
+		h->log.space.room -= 20480;
 	ck_assert_uint_eq(leaders, 5);
-	ck_assert_uint_gt(h->pressure.room, 0);
+	ck_assert_uint_gt(h->log.space.room, 0);
 }
 END_TEST
 
 START_TEST(test_full_disk_accepts_one_batch_at_a_time)
 {
-	h->pressure.room = 64 * 1024;
-	h->pressure.writes_out = 1;
+	h->log.space.room = 64 * 1024;
+	h->log.writes.writes_out = 1;
 	ck_assert(!host_has_entry_space(h, 40, true));
-	h->pressure.is_short = false;
+	h->log.space.is_short = false;
 	ck_assert(host_has_entry_space(h, 1 << 20, false));
 }
 END_TEST

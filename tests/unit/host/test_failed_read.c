@@ -49,7 +49,7 @@ fail_read(uint64_t index, bool is_archived, int error, bool is_backup)
 	const struct job j = {.from = index,
 	    .to = index,
 	    .error = error,
-	    .stream_log = is_archived ? server.host->stream_log : NULL};
+	    .stream_log = is_archived ? server.host->records.stream_log : NULL};
 
 	failed_read_report(server.host, &j, is_backup);
 }
@@ -76,14 +76,14 @@ START_TEST(test_backup_of_a_damaged_entry_starts_the_repair)
 	ck_assert(!send_and_wait(&server, &b, &f));
 	mp_buf_release(&b);
 	ck_assert_uint_eq(errors, 1);
-	ck_assert_uint_ne(server.host->repair.segment, 0);
+	ck_assert_uint_ne(server.host->records.damage.segment, 0);
 }
 END_TEST
 
 START_TEST(test_only_a_backup_restarts_the_repair_of_the_archive)
 {
 	fail_read(1, true, -EBADMSG, false);
-	ck_assert(server.host->repair.archive_damaged);
+	ck_assert(server.host->records.damage.archive_damaged);
 	fail_read(1, true, -EBADMSG, false);
 	ck_assert_uint_eq(checks, 1);
 	fail_read(2, true, -ENOENT, true);
@@ -114,7 +114,8 @@ START_TEST(test_backup_of_a_snapshot_starts_its_check)
 
 	server.host->env.check_snapshots = count_snapshot_checks;
 	must(&anyone, "snapshot", "[]");
-	(void)hex_encode(server.host->snap->held[0].sum.id, SNAP_ID_LEN, hash);
+	(void)hex_encode(
+	    server.host->records.held[0].sum.id, SNAP_ID_LEN, hash);
 	(void)snprintf(params, sizeof(params), "[`%s`,0]", hash);
 	must(&anyone, "snapshot.read", params);
 	ck_assert_uint_eq(checks, 1);

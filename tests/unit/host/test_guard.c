@@ -80,7 +80,7 @@ START_TEST(test_proposed_write_keeps_its_guard)
 	restart_at_level((uint32_t)_i);
 	(void)submit(&anyone, "guarded", "['put',['k','v'],{'auth':0}]");
 	(void)host_turn(server.host, time_of(&server));
-	r = TAILQ_FIRST(&server.host->queue[REQUEST_PENDING]);
+	r = TAILQ_FIRST(&server.host->requests.queue[REQUEST_PENDING]);
 	ck_assert_ptr_nonnull(r);
 	ck_assert_uint_eq(r->entry_len + r->guard.len, r->len);
 	ck_assert_int_eq(guard_read(r->guard, &g), 0);
@@ -346,9 +346,9 @@ START_TEST(test_client_with_many_rules_gets_a_small_guard)
 	mp_buf_release(&file);
 	grant_own_lease();
 	must(&limited, "put", "['many/77/k','v',{'lease':1}]");
-	before = server.host->applied_bytes;
+	before = server.host->state.applied_bytes;
 	must(&limited, "lease.renew", "[1]");
-	ck_assert_uint_lt(server.host->applied_bytes - before, 256);
+	ck_assert_uint_lt(server.host->state.applied_bytes - before, 256);
 	ck_assert_int_eq(race("lease.revoke", "[1]", false), WIRE_BUSY);
 	ck_assert_int_eq(ask(&limited, "lease.revoke", "[1]"), WIRE_DENIED);
 }

@@ -14,7 +14,13 @@
 #include "raftd/host/base/message.h"
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/disk/repair_online.h"
+#include "raftd/host/dispatch/dispatch.h"
+#include "raftd/host/group/group.h"
+#include "raftd/host/log/log.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/metrics.h"
+#include "raftd/host/report/report.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/snapshots/snapshot_chunk.h"
 #include "raftd/host/snapshots/snapshots.h"
 #include "raftd/server/storage/scrub.h"
@@ -158,11 +164,11 @@ START_TEST(test_member_stays_known_until_its_removal_commits)
 {
 	const uint64_t leaving = 100;
 	struct host *h = server.host;
-	struct raft_config *c = &h->config[0].e.config;
+	struct raft_config *c = &h->group.config[0].e.config;
 	uint64_t id = leaving;
 
-	ck_assert_uint_eq(h->config_count, 1);
-	h->config[h->config_count++] = h->config[0];
+	ck_assert_uint_eq(h->group.config_count, 1);
+	h->group.config[h->group.config_count++] = h->group.config[0];
 	c->member[c->count++] =
 	    (struct raft_member){.id = leaving, .voter = RAFT_VOTER_NEW};
 	while (h->peer_count < HOST_MEMBERS_MAX)
@@ -171,7 +177,7 @@ START_TEST(test_member_stays_known_until_its_removal_commits)
 	ck_assert_ptr_nonnull(host_peer(h, id));
 	ck_assert_ptr_nonnull(host_peer(h, leaving));
 	c->count--;
-	h->config_count = 1;
+	h->group.config_count = 1;
 	ck_assert_ptr_nonnull(host_add_peer(h, id + 1));
 	ck_assert_ptr_null(host_peer(h, leaving));
 }
@@ -213,14 +219,14 @@ START_TEST(test_catchup_data_of_former_members_is_freed)
 	struct host *h = server.host;
 
 	for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++)
-		h->catchup[i] =
+		h->replicate.catchup[i] =
 		    (struct catchup){.peer = 100 + i, .blob = blob_new(1)};
-	h->catchups = RAFT_MEMBERS_MAX;
+	h->replicate.catchups = RAFT_MEMBERS_MAX;
 	ck_assert_ptr_nonnull(host_check(server.host));
 	turn(&server);
 	ck_assert_ptr_null(host_check(server.host));
 	for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++)
-		ck_assert_ptr_null(h->catchup[i].blob);
+		ck_assert_ptr_null(h->replicate.catchup[i].blob);
 }
 END_TEST
 
@@ -297,7 +303,7 @@ START_TEST(test_received_snapshot_deletes_archived_files)
 	    .data = mp_span(b->data, 100)};
 	struct job *j;
 
-	server.host->archives = true;
+	server.host->log.archives = true;
 	snapshot_receive_chunk(h, &c, 2, b, true);
 	j = STAILQ_FIRST(&server.jobs);
 	ck_assert_ptr_nonnull(j);
@@ -311,7 +317,7 @@ START_TEST(test_received_snapshot_deletes_archived_files)
 	ck_assert_int_eq(j->kind, JOB_ARCHIVE);
 	ck_assert_str_eq(j->path, "");
 	ck_assert_uint_eq(j->from, 5000);
-	server.host->archives = false;
+	server.host->log.archives = false;
 	blob_unref(b);
 }
 END_TEST
@@ -388,13 +394,13 @@ START_TEST(test_log_truncation_overtakes_a_blocked_write)
 	send_put(100000);
 	for (int i = 0; i < 5; i++)
 		turn(&server);
-	ck_assert(!STAILQ_EMPTY(&server.host->pressure.parked));
+	ck_assert(!STAILQ_EMPTY(&server.host->log.writes.parked));
 	ck_assert_uint_eq(server.replies, before);
 	host_snapshot_done(server.host, 0);
 	for (int i = 0; i < 30; i++)
 		turn(&server);
 	ck_assert(!server.fatal);
-	ck_assert(STAILQ_EMPTY(&server.host->pressure.parked));
+	ck_assert(STAILQ_EMPTY(&server.host->log.writes.parked));
 	ck_assert_uint_eq(server.replies, before + 2);
 	/* The next start does not treat the reordered writes as damage. */
 	server_close(&server);
@@ -427,7 +433,7 @@ START_TEST(test_full_disk_truncates_log_at_the_newest_snapshot)
 		turn(&server);
 	ck_assert(!server.fatal);
 	ck_assert_uint_gt(h->st.first, 20);
-	ck_assert(!server.host->pressure.is_short);
+	ck_assert(!server.host->log.space.is_short);
 	ck_assert_uint_eq(server.replies, before + 1);
 }
 END_TEST
@@ -447,7 +453,7 @@ START_TEST(test_full_disk_replaces_small_entries_with_a_snapshot)
 		if (call(&server, "put", "key", "value"))
 			continue;
 		refused++;
-		for (int k = 0; k < 100 && server.host->pressure.is_short; k++)
+		for (int k = 0; k < 100 && server.host->log.space.is_short; k++)
 			turn(&server);
 		ck_assert(call(&server, "put", "key", "value"));
 	}
@@ -587,16 +593,20 @@ END_TEST
 static void
 start_large_snapshot(void)
 {
-	struct snapshots *s = server.host->snap;
-
-	s->running = true;
-	s->log_most = 1;
+	server.host->snap->running = true;
+	server.host->log.space.log_most = 1;
 	host_set_space(server.host, 0, 2);
+}
+
+static void
+end_large_snapshot(void)
+{
+	server.host->snap->running = false;
+	server.host->log.space.log_most = UINT64_MAX;
 }
 
 START_TEST(test_write_waits_while_a_snapshot_needs_the_space)
 {
-	struct snapshots *s = server.host->snap;
 	uint64_t before = server.replies;
 
 	start_large_snapshot();
@@ -604,7 +614,7 @@ START_TEST(test_write_waits_while_a_snapshot_needs_the_space)
 	for (int i = 0; i < 5; i++)
 		(void)turn_without_disk();
 	ck_assert(STAILQ_EMPTY(&server.jobs));
-	s->running = false;
+	end_large_snapshot();
 	for (int i = 0; i < 5; i++)
 		turn(&server);
 	ck_assert_uint_eq(server.replies, before + 1);
@@ -624,12 +634,12 @@ START_TEST(test_unusable_snapshot_is_deleted_for_the_next_one)
 		ck_assert(call(&server, "snapshot", NULL, NULL));
 	}
 	snapshot_make_room(h, 0);
-	ck_assert_uint_eq(h->snap->count, 2);
+	ck_assert_uint_eq(h->records.count, 2);
 	ck_assert(call(&server, "compact", NULL, NULL));
-	ck_assert_uint_eq(h->snap->count, 2);
+	ck_assert_uint_eq(h->records.count, 2);
 	snapshot_make_room(h, 0);
-	ck_assert_uint_eq(h->snap->count, 1);
-	ck_assert_uint_eq(h->snap->held[0].file.index + 1, h->st.first);
+	ck_assert_uint_eq(h->records.count, 1);
+	ck_assert_uint_eq(h->records.held[0].file.index + 1, h->st.first);
 }
 END_TEST
 
@@ -654,7 +664,7 @@ START_TEST(test_space_check_waits_for_a_retried_snapshot)
 {
 	struct snapshots *s = server.host->snap;
 
-	server.host->pressure.is_short = true;
+	server.host->log.space.is_short = true;
 	s->running = true;
 	s->failures = 1;
 	ck_assert(!checks_for_space());
@@ -685,7 +695,7 @@ START_TEST(test_log_truncation_overtakes_an_earlier_one)
 	for (int i = 0; i < 100 && !server.fatal; i++)
 		turn(&server);
 	ck_assert(!server.fatal);
-	ck_assert(STAILQ_EMPTY(&server.host->pressure.parked));
+	ck_assert(STAILQ_EMPTY(&server.host->log.writes.parked));
 	ck_assert_uint_eq(server.replies, before + 1);
 	server_close(&server);
 	ck_assert_int_eq(server_open(&server, mem, NULL), 0);
@@ -1023,7 +1033,7 @@ static void
 send_learner(uint64_t leader, uint64_t term, uint64_t learner)
 {
 	struct raft_msg m = {.type = RAFT_APPEND, .term = term};
-	struct config_entry e = server.host->config[0].e;
+	struct config_entry e = server.host->group.config[0].e;
 	struct raft_member *added = &e.config.member[e.config.count];
 	struct record r = {
 	    .group = 1, .kind = RECORD_CONFIG, .index = 2, .term = term};
@@ -1200,7 +1210,7 @@ START_TEST(test_copy_of_a_running_single_server_is_recognised)
 
 	send_put(1);
 	turn(&server);
-	h.config = server.host->config[0].index;
+	h.config = server.host->group.config[0].index;
 	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "not a member"));
 	ck_assert(becomes_leader(&server));
 	h.config++;
@@ -1222,7 +1232,7 @@ START_TEST(test_old_copy_is_recognised_without_its_uuid)
 	h.known.uuid[0] ^= 1;
 	if (_i == 1)
 		h.known = (struct host_peer_record){0};
-	h.config = server.host->config[0].index + 1;
+	h.config = server.host->group.config[0].index + 1;
 	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "old copy"));
 	restart_old_copy();
 }
@@ -1237,7 +1247,7 @@ START_TEST(test_unrelated_server_does_not_stop_a_single_server)
 {
 	struct host_hello h = hello_of_unknown();
 
-	server.host->config[0].e.removed_floor = 3;
+	server.host->group.config[0].e.removed_floor = 3;
 	h.known.boot += 9;
 	h.config += 100;
 	h.known.uuid[0] ^= 1;
@@ -1246,7 +1256,7 @@ START_TEST(test_unrelated_server_does_not_stop_a_single_server)
 	h.cluster[0] ^= 1;
 	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "another cluster"));
 	h.cluster[0] ^= 1;
-	server.host->config[0].e.removed_floor = 4;
+	server.host->group.config[0].e.removed_floor = 4;
 	ck_assert_str_eq(refuse_unknown(&h), HELLO_REMOVED);
 	ck_assert(becomes_leader(&server));
 }
@@ -1425,9 +1435,9 @@ START_TEST(test_repeated_write_with_a_refused_guard_has_an_unknown_outcome)
 		dispatch_answers_lost(server.host, 2);
 		turn(&server);
 	}
-	ck_assert_uint_eq(server.host->queued[REQUEST_FORWARDED], 1);
+	ck_assert_uint_eq(server.host->requests.queued[REQUEST_FORWARDED], 1);
 	a.nonce = server.host->nonce;
-	a.id = TAILQ_FIRST(&server.host->queue[REQUEST_FORWARDED])->id;
+	a.id = TAILQ_FIRST(&server.host->requests.queue[REQUEST_FORWARDED])->id;
 	answer_put(&b, &a);
 	send_from(2, &b);
 	mp_buf_release(&b);
@@ -1647,7 +1657,7 @@ START_TEST(test_follower_refuses_entries_while_a_snapshot_needs_space)
 	turn(&server);
 	inspect(&server, &st, &digest, &applied);
 	ck_assert_uint_eq(st.last, 1);
-	server.host->snap->running = false;
+	end_large_snapshot();
 	send_learner(2, 1, 4);
 	turn(&server);
 	inspect(&server, &st, &digest, &applied);
@@ -1769,7 +1779,7 @@ START_TEST(test_leader_updates_the_address_of_a_member)
 	}
 	/* An old copy of the directory of server 2 would send a doubt. */
 	gain_followers(5);
-	now = &server.host->config[0];
+	now = &server.host->group.config[0];
 	ck_assert_str_eq(now->e.address[1], "peer:2");
 	gain_followers(0);
 	ck_assert_uint_gt(now->index, 1);
@@ -1796,11 +1806,11 @@ START_TEST(test_leader_notices_a_later_move_of_a_member)
 		host_peer_linked(server.host, id, time_of(&server));
 	}
 	gain_followers(0);
-	ck_assert(server.host->addresses_current);
+	ck_assert(server.host->group.addresses_current);
 	ck_assert_ptr_null(receive_hello_from("moved:2", 3, 30, 7));
 	gain_followers(0);
 	ck_assert_ptr_null(host_check(server.host));
-	now = &server.host->config[0];
+	now = &server.host->group.config[0];
 	ck_assert_str_eq(now->e.address[1], "moved:2");
 }
 END_TEST
@@ -1826,7 +1836,7 @@ send_stored(uint64_t took_ns)
 	struct mp_buf b;
 
 	m.u.append_reply.ok = true;
-	m.u.append_reply.match = m.u.append_reply.last = server.host->log_last;
+	m.u.append_reply.match = m.u.append_reply.last = server.host->log.last;
 	mp_buf_init(&b);
 	message_put_reply(&b, 1, &m, &(struct message_times){took_ns, took_ns});
 	send_from(2, &b);
@@ -1897,7 +1907,7 @@ START_TEST(test_slow_voter_is_not_preferred)
 	uint64_t last;
 
 	lead_three_members();
-	last = server.host->log_last;
+	last = server.host->log.last;
 	host_peer(server.host, 2)->priority = 1;
 	send_stored(_i ? 300 * MS_NS : MS_NS);
 	for (int i = 0; i < 100 && keeps_leading(); i++) {
@@ -1906,7 +1916,7 @@ START_TEST(test_slow_voter_is_not_preferred)
 	}
 	ck_assert(keeps_leading() == _i);
 	/* New entries show when the voter is fast again. */
-	ck_assert((server.host->log_last > last) == _i);
+	ck_assert((server.host->log.last > last) == _i);
 }
 END_TEST
 
@@ -1968,7 +1978,7 @@ START_TEST(test_slowly_read_piece_of_a_snapshot_is_sent)
 	h->env.peer_backlog = no_backlog;
 	progress_snapshot(members_progress(h->raft, 2));
 	wait_without_disks(100);
-	memcpy(a.id, h->snap->held[0].sum.id, sizeof(a.id));
+	memcpy(a.id, h->records.held[0].sum.id, sizeof(a.id));
 	snapshot_send_ack(h, &a, 2);
 	wait_without_disks(600);
 	run_one_job(JOB_SNAP_READ);
@@ -2174,7 +2184,7 @@ START_TEST(test_single_server_updates_its_own_address)
 	ck_assert(becomes_leader(&server));
 	for (int i = 0; i < 5; i++)
 		turn(&server);
-	now = &server.host->config[0];
+	now = &server.host->group.config[0];
 	ck_assert_str_eq(now->e.address[0], "peer:1");
 	server_close(&server);
 	ck_assert_int_eq(
@@ -2182,7 +2192,7 @@ START_TEST(test_single_server_updates_its_own_address)
 	ck_assert(becomes_leader(&server));
 	for (int i = 0; i < 5; i++)
 		turn(&server);
-	now = &server.host->config[0];
+	now = &server.host->group.config[0];
 	ck_assert_str_eq(now->e.address[0], "moved:1");
 }
 END_TEST
@@ -2298,17 +2308,18 @@ START_TEST(test_clock_record_precedes_the_next_write)
 	ck_assert_uint_eq(host_level(server.host), FSM_LEVEL_LAST);
 	(void)call_with_number("lease.grant", 1000000);
 	server.now_ns += UINT64_C(3600) * 1000000000;
-	last = h->log_last;
+	last = h->log.last;
 	send_put(1);
 	(void)turn_without_disk();
-	ck_assert_uint_eq(h->log_last, last + 2);
+	ck_assert_uint_eq(h->log.last, last + 2);
 	for (int i = 0; i < 5; i++)
 		turn(&server);
-	ck_assert_uint_eq(h->log_last, last + 2);
+	ck_assert_uint_eq(h->log.last, last + 2);
 	wall_ms = time_of(&server).wall_ms;
-	ck_assert_uint_le(h->applied_stamp + h->clock_offset, wall_ms);
-	ck_assert_uint_ge(h->applied_stamp + h->clock_offset, wall_ms - 1000);
-	ck_assert_uint_le(h->applied_stamp, wall_ms - 3599000);
+	ck_assert_uint_le(h->state.applied_stamp + h->clock.offset, wall_ms);
+	ck_assert_uint_ge(
+	    h->state.applied_stamp + h->clock.offset, wall_ms - 1000);
+	ck_assert_uint_le(h->state.applied_stamp, wall_ms - 3599000);
 	ck_assert_uint_eq(call_with_number("lease.show", 1).error.len, 1);
 }
 END_TEST
@@ -2323,13 +2334,13 @@ START_TEST(test_slow_commit_gets_only_one_clock_record)
 	for (int i = 0; i < 100 && host_level(h) < FSM_LEVEL_CLOCK; i++)
 		turn(&server);
 	server.now_ns += UINT64_C(3600) * 1000000000;
-	last = h->log_last;
+	last = h->log.last;
 	send_put(1);
 	for (int i = 0; i < 50; i++) {
 		server.now_ns += 100 * MS_NS;
 		(void)turn_without_disk();
 	}
-	ck_assert_uint_eq(h->log_last, last + 2);
+	ck_assert_uint_eq(h->log.last, last + 2);
 }
 END_TEST
 
@@ -2707,17 +2718,17 @@ START_TEST(test_age_of_a_read_includes_the_waiting_time)
 	send_bounded_get();
 	turn(&server);
 	turn(&server);
-	h->fresh_ns = server.host->now.mono_ns;
-	before = h->fresh_ns;
+	h->dispatch.fresh_ns = server.host->now.mono_ns;
+	before = h->dispatch.fresh_ns;
 	send_bounded_get();
 	(void)turn_without_disk();
-	ck_assert_uint_eq(h->fresh_ns, before); /* recent enough */
+	ck_assert_uint_eq(h->dispatch.fresh_ns, before); /* recent enough */
 	send_bounded_get();
 	server.now_ns += UINT64_C(400000000);
 	(void)turn_without_disk();
 	turn(&server);
 	/* The server asked the leader. */
-	ck_assert_uint_gt(h->fresh_ns, before);
+	ck_assert_uint_gt(h->dispatch.fresh_ns, before);
 }
 END_TEST
 
@@ -2742,16 +2753,16 @@ START_TEST(test_replaced_change_is_reported_as_unknown)
 		turn(&server);
 		h = server.host;
 		ck_assert_uint_eq(h->commit, 1);
-		h->config[0].index = 1;
-		r = request_new(&server.host->pool);
+		h->group.config[0].index = 1;
+		r = request_new(&server.host->requests.pool);
 		r->client = 1;
 		r->msgid = 7;
 		r->kind = REQUEST_CHANGE;
 		request_move(h, r, REQUEST_WAITING);
 		request_move(h, r, REQUEST_CHANGING);
-		h->change.request = r;
-		h->change.index = 1;
-		h->change.term = 1 + (uint64_t)replaced;
+		h->group.change.request = r;
+		h->group.change.index = 1;
+		h->group.change.term = 1 + (uint64_t)replaced;
 		before = server.replies;
 		turn(&server);
 		ck_assert_uint_eq(server.replies, before + 1);

@@ -75,7 +75,7 @@ send_request(struct mp_buf *b)
 static void
 flush(void)
 {
-	for (int i = 0; i < TURNS && server.host->pool.open > 0; i++)
+	for (int i = 0; i < TURNS && server.host->requests.pool.open > 0; i++)
 		turn(&server);
 	unsent = 0;
 }

@@ -127,7 +127,7 @@ START_TEST(test_scan_on_a_full_disk_returns_the_right_records)
 	begin_request(&b, "stream.read", "t", 3);
 	mp_put_u64(&b, 0);
 	mp_put_u64(&b, 0);
-	server.host->pressure.is_short = true;
+	server.host->log.space.is_short = true;
 	call_with_slow_disk(&b);
 	why = check_answer();
 	ck_assert_msg(why == NULL, "%s", why);
@@ -259,7 +259,7 @@ START_TEST(test_writes_do_not_slow_down_reads_from_memory)
 	write_live_records();
 	send_live_read();
 	(void)host_turn(server.host, time_of(&server));
-	ck_assert_uint_eq(server.host->pool.open, 0);
+	ck_assert_uint_eq(server.host->requests.pool.open, 0);
 	ck_assert_uint_gt(server.reply.len, 900000);
 }
 END_TEST
@@ -271,15 +271,15 @@ START_TEST(test_new_reads_do_not_starve_an_earlier_one)
 	uint64_t last;
 
 	write_live_records();
-	while (h->pool.open < 16)
+	while (h->requests.pool.open < 16)
 		send_live_read();
-	last = TAILQ_LAST(&h->queue[REQUEST_READY], request_queue)->id;
+	last = TAILQ_LAST(&h->requests.queue[REQUEST_READY], request_queue)->id;
 	for (int i = 0; i < 8; i++) {
 		(void)host_turn(h, time_of(&server));
-		while (h->pool.open < 16)
+		while (h->requests.pool.open < 16)
 			send_live_read();
 	}
-	ck_assert_ptr_null(request_by_id(&h->pool, last));
+	ck_assert_ptr_null(request_by_id(&h->requests.pool, last));
 }
 END_TEST
 

@@ -47,7 +47,7 @@ add_jobs(const char *queue, const char *values)
 static unsigned
 count_parked(void)
 {
-	return server.host->queued[REQUEST_PARKED];
+	return server.host->requests.queued[REQUEST_PARKED];
 }
 
 START_TEST(test_each_job_releases_one_worker_of_its_queue)
@@ -57,11 +57,11 @@ START_TEST(test_each_job_releases_one_worker_of_its_queue)
 	for (int i = 0; i < 10; i++)
 		take(i % 2 == 0 ? "a" : "b", i, "");
 	settle();
-	last = server.host->log_last;
+	last = server.host->log.last;
 	ck_assert_uint_eq(count_parked(), 10);
 	add_jobs("b", "'x','y'");
 	ck_assert_uint_eq(count_parked(), 8);
-	ck_assert_uint_eq(server.host->log_last, last + 1 + 2);
+	ck_assert_uint_eq(server.host->log.last, last + 1 + 2);
 	ck_assert_uint_eq(server.replies, replies + 1 + 2);
 	must(&anyone, "list", "['jobs/b/taken/']");
 	ck_assert(last_reply_has("c1") && last_reply_has("c3"));
@@ -73,18 +73,18 @@ START_TEST(test_workers_that_arrive_together_share_one_job)
 	uint64_t last;
 
 	add_jobs("a", "'x'");
-	last = server.host->log_last;
+	last = server.host->log.last;
 	for (int i = 0; i < 10; i++)
 		take("a", i, "");
 	settle();
-	ck_assert_uint_eq(server.host->log_last, last + 1);
+	ck_assert_uint_eq(server.host->log.last, last + 1);
 	ck_assert_uint_eq(count_parked(), 9);
 }
 END_TEST
 
 START_TEST(test_wait_ends_after_a_second_without_an_entry)
 {
-	const uint64_t last = server.host->log_last, began_ns = server.now_ns;
+	const uint64_t last = server.host->log.last, began_ns = server.now_ns;
 
 	take("a", 1, "");
 	await_replies(replies + 1);
@@ -92,7 +92,7 @@ START_TEST(test_wait_ends_after_a_second_without_an_entry)
 	ck_assert(last_reply_has("job\xc0"));
 	ck_assert_uint_ge(server.now_ns - began_ns, 1000 * MS_NS);
 	ck_assert_uint_le(server.now_ns - began_ns, 1300 * MS_NS);
-	ck_assert_uint_eq(server.host->log_last, last);
+	ck_assert_uint_eq(server.host->log.last, last);
 	ck_assert_uint_eq(
 	    server.host->counters.answered[CLASS_WRITE][WIRE_OK], 0);
 }

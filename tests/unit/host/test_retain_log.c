@@ -4,6 +4,7 @@
  */
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/replicate/replicate.h"
 #include "raftd/host/report/health.h"
 #include "raftd/server/storage/scrub.h"
 #include "tests/common/suite.h"
@@ -66,7 +67,7 @@ start_at(uint32_t first_level)
 	must(&anyone, "stream.delete", "[`scratch`]");
 	pass_seconds(6);
 	ck_assert_uint_gt(server.host->st.first, 1);
-	ck_assert_uint_gt(server.host->snap->count, 4);
+	ck_assert_uint_gt(server.host->records.count, 4);
 }
 
 static const struct snap_held *
@@ -311,8 +312,8 @@ START_TEST(test_check_of_other_entries_keeps_known_damage)
 	archive_deleted_record();
 	damage("first order");
 	old = scrub((struct scrub_limit){0});
-	old = scrub((struct scrub_limit){.from = server.host->log_from,
-	    .to = server.host->log_from,
+	old = scrub((struct scrub_limit){.from = server.host->records.log_from,
+	    .to = server.host->records.log_from,
 	    .segment = old.segment,
 	    .last_segment = old.last_segment});
 	ck_assert_uint_eq(old.left, 1);

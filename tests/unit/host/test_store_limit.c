@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "raftd/host/base/base.h"
+#include "raftd/host/disk/store_limit.h"
 #include "raftd/host/report/health.h"
 #include "raftd/server/os/memory.h"
 #include "tests/common/suite.h"

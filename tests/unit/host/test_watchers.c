@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "raftctl/lib/wire/frame.h"
+#include "raftd/host/requests/requests.h"
 #include "raftd/host/requests/watchers.h"
-#include "raftd/host/snapshots/snapshots.h"
 #include "tests/common/suite.h"
 
 #define CHANGES_MAX 64
@@ -24,7 +24,6 @@ static size_t changes;
 static uint64_t rev_now, oldest;
 
 static struct host host;
-static struct snapshots snapshots;
 static bool stale, checkpoints;	       /* options of new watches */
 static size_t all, backlog, event_len; /* simulated sizes */
 static char sent[SENT_MAX][48];	       /* "1 put a 5+", "at 5" */
@@ -117,16 +116,14 @@ fake_weight(const struct fsm *f)
 	return changes * (WATCH_PASS_WEIGHT + 1);
 }
 
-static const struct fsm_ops ops = {
-    .watch_args = fake_args,
-    .since = fake_since,
-    .event = fake_event,
+static const struct fsm_history_ops history_ops = {
+    .since = fake_since, .event = fake_event, .floor = fake_floor};
+static const struct fsm_watch_ops watch_ops = {.args = fake_args,
     .put_event = fake_put_event,
-    .rev = fake_rev,
-    .floor = fake_floor,
     .resume = fake_resume,
-    .weight = fake_weight,
-};
+    .weight = fake_weight};
+static const struct fsm_ops ops = {
+    .rev = fake_rev, .history = &history_ops, .watch = &watch_ops};
 
 /* ---- the connections --------------------------------------------------- */
 
@@ -196,8 +193,7 @@ static void
 setup(void)
 {
 	memset(&host, 0, sizeof(host));
-	host.snap = &snapshots;
-	snapshots.index_at = 0;
+	host.state.index_at = 0;
 	stale = checkpoints = false;
 	changes = 0;
 	rev_now = oldest = 0;
@@ -206,23 +202,23 @@ setup(void)
 	host.env.client_send = fake_send;
 	host.env.client_backlog = fake_backlog;
 	host.opt.election_ns = 1000000000;
-	mp_buf_init(&host.reply);
+	mp_buf_init(&host.requests.reply);
 	mp_buf_init(&host.wire);
-	ck_assert_int_eq(request_pool_init(&host.pool, 16), 0);
+	ck_assert_int_eq(request_pool_init(&host.requests.pool, 16), 0);
 	host.ops = &ops;
 	host.group_id = 1;
 	for (int i = 0; i < REQUEST_STATE_COUNT; i++)
-		TAILQ_INIT(&host.queue[i]);
-	host.watchers = watchers_new();
-	ck_assert_ptr_nonnull(host.watchers);
+		TAILQ_INIT(&host.requests.queue[i]);
+	host.requests.watchers = watchers_new();
+	ck_assert_ptr_nonnull(host.requests.watchers);
 }
 
 static void
 teardown(void)
 {
-	watchers_free(host.watchers);
-	request_pool_release(&host.pool);
-	mp_buf_release(&host.reply);
+	watchers_free(host.requests.watchers);
+	request_pool_release(&host.requests.pool);
+	mp_buf_release(&host.requests.reply);
 	mp_buf_release(&host.wire);
 }
 
@@ -240,7 +236,7 @@ static void
 watch_as(uint64_t client, const char *key, bool prefix, uint64_t since,
     uint64_t progress)
 {
-	struct request *r = request_new(&host.pool);
+	struct request *r = request_new(&host.requests.pool);
 	struct mp_buf b;
 
 	mp_buf_init(&b);
@@ -266,7 +262,7 @@ static uint64_t
 turn(uint64_t ms)
 {
 	host.now.mono_ns += ms * 1000000;
-	host.leader_seen_ns = host.now.mono_ns;
+	host.requests.leader_seen_ns = host.now.mono_ns;
 	return watchers_turn(&host);
 }
 
@@ -288,7 +284,7 @@ assert_events(const char *const *want)
 static void
 request_progress(uint64_t id)
 {
-	struct request *r = request_new(&host.pool);
+	struct request *r = request_new(&host.requests.pool);
 	struct mp_buf b;
 
 	mp_buf_init(&b);
@@ -615,7 +611,7 @@ START_TEST(test_snapshot_causes_a_checkpoint)
 	watch("a", false, 2, 0);
 	turn(1);
 	sents = 0;
-	snapshots.index_at = 9;
+	host.state.index_at = 9;
 	turn(1);
 	EXPECT("1 checkpoint 2");
 	turn(1);
@@ -627,7 +623,7 @@ START_TEST(test_snapshot_causes_a_checkpoint)
 	EXPECT("2 put a 1", "2 sync 2", "2 checkpoint 2", "3 sync 2");
 	/* A slow client gets the checkpoint after it has read its events. */
 	backlog = WATCH_UNREAD_MAX + 1;
-	snapshots.index_at = 10;
+	host.state.index_at = 10;
 	turn(1);
 	EXPECT_NOTHING();
 	backlog = 0;

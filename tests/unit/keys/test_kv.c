@@ -905,9 +905,9 @@ is_counted(uint64_t rev, uint64_t *count)
 	struct range all = {.bounded = false};
 	bool known;
 
-	kv_ops.allow(h.f, 0);
+	kv_ops.keys->allow(h.f, 0);
 	known = progress_count_keys(h.f, &all, rev, count);
-	kv_ops.allow(h.f, UINT64_MAX);
+	kv_ops.keys->allow(h.f, UINT64_MAX);
 	return known;
 }
 
@@ -976,10 +976,10 @@ list_in_turns(uint64_t looks)
 		put("a-change", turns % 2 == 0 ? "x" : "y");
 		mp_buf_release(&h.params);
 		h.params = params;
-		kv_ops.allow(h.f, looks);
+		kv_ops.keys->allow(h.f, looks);
 		ck_assert_uint_lt(++turns, 100);
 	} while (kvhelp_query(&h, "list") == WIRE_NOT_APPLIED);
-	kv_ops.allow(h.f, UINT64_MAX);
+	kv_ops.keys->allow(h.f, UINT64_MAX);
 	return turns;
 }
 
@@ -1237,7 +1237,7 @@ END_TEST
 
 START_TEST(test_prefetch_accepts_truncated_commands)
 {
-	struct mp_span payloads[KV_PREFETCH_MAX];
+	struct mp_span payloads[FSM_PREFETCH_MAX];
 	struct fsm_digest before;
 	struct mp_buf b;
 	char key[16];
@@ -1250,10 +1250,10 @@ START_TEST(test_prefetch_accepts_truncated_commands)
 	mp_buf_init(&b);
 	mp_put_str(&b, "put");
 	mp_put_raw(&b, h.params.data, h.params.len);
-	ck_assert_uint_lt(b.len, KV_PREFETCH_MAX);
-	for (size_t i = 0; i < KV_PREFETCH_MAX; i++)
+	ck_assert_uint_lt(b.len, FSM_PREFETCH_MAX);
+	for (size_t i = 0; i < FSM_PREFETCH_MAX; i++)
 		payloads[i] = mp_span(b.data, i < b.len ? i : b.len);
-	kv_prefetch(h.f, payloads, KV_PREFETCH_MAX);
+	kv_ops.keys->prefetch(h.f, payloads, FSM_PREFETCH_MAX);
 	ck_assert(same_digest(kv_ops.digest(h.f), before));
 	mp_buf_release(&b);
 }
@@ -1515,8 +1515,8 @@ watch(const char *key, bool prefix, uint64_t since, uint64_t limit,
 	mp_put_kv_bool(&h.params, "prev", true);
 	mp_buf_reset(&h.reply);
 	*at = UINT64_MAX;
-	return kv_ops.watch(h.f, mp_span(h.params.data, h.params.len), at, now,
-	    &h.reply, &h.err);
+	return kv_ops.history->poll(h.f, mp_span(h.params.data, h.params.len),
+	    at, now, &h.reply, &h.err);
 }
 
 /*
@@ -1617,21 +1617,22 @@ START_TEST(test_watch_skips_other_changes_in_several_turns)
 
 	put_many('k', 2000);
 	put("wanted", "x");
-	kv_ops.allow(h.f, 1500);
+	kv_ops.keys->allow(h.f, 1500);
 	ck_assert_int_eq(
 	    watch("wanted", false, 0, 9, &at, false), WIRE_NOT_APPLIED);
 	ck_assert_uint_eq(at, 1500);
-	kv_ops.allow(h.f, 1500);
-	ck_assert_int_eq(kv_ops.watch(h.f, mp_span(h.params.data, h.params.len),
-			     &at, false, &h.reply, &h.err),
+	kv_ops.keys->allow(h.f, 1500);
+	ck_assert_int_eq(
+	    kv_ops.history->poll(h.f, mp_span(h.params.data, h.params.len), &at,
+		false, &h.reply, &h.err),
 	    WIRE_OK);
 	assert_events(2001, "+wanted=x@2001 ");
 	/* After a timeout, the answer contains the revision that the scan
 	 * reached. */
-	kv_ops.allow(h.f, 1500);
+	kv_ops.keys->allow(h.f, 1500);
 	ck_assert_int_eq(watch("wanted", false, 0, 9, &at, true), WIRE_OK);
 	assert_events(1500, "");
-	kv_ops.allow(h.f, UINT64_MAX);
+	kv_ops.keys->allow(h.f, UINT64_MAX);
 }
 END_TEST
 

@@ -374,7 +374,7 @@ START_TEST(test_event_reports_a_compacted_previous_record)
 	ck_assert_int_eq(apply("history.compact", "[2]"), WIRE_OK);
 	for (size_t i = 1; i < 3; i++) {
 		mp_buf_reset(&h.reply);
-		kv_ops.put_event(h.f, i, true, &h.reply);
+		kv_ops.watch->put_event(h.f, i, true, &h.reply);
 		ck_assert_int_eq(
 		    strstr(kvtext_of(&h.reply), "'prev_compacted'") != NULL,
 		    i == 1);

@@ -534,22 +534,22 @@ START_TEST(test_watch_can_start_at_the_compacted_revision)
 
 	fill();
 	apply_ok("history.compact", "[5]");
-	ck_assert(kv_ops.resume(h.f, &want, &rev));
+	ck_assert(kv_ops.watch->resume(h.f, &want, &rev));
 	ck_assert_uint_eq(rev, 4);
 	want.since = 3;
-	ck_assert(!kv_ops.resume(h.f, &want, &rev));
+	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 	ck_assert_uint_eq(rev, 4);
 	/* b was changed at revision 3, a at 6, and c was deleted. */
 	want.prefix = false;
 	want.key = mp_span("b", 1);
-	ck_assert(kv_ops.resume(h.f, &want, &rev));
+	ck_assert(kv_ops.watch->resume(h.f, &want, &rev));
 	want.since = 2;
-	ck_assert(!kv_ops.resume(h.f, &want, &rev));
+	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 	want.since = 3;
 	want.key = mp_span("a", 1);
-	ck_assert(!kv_ops.resume(h.f, &want, &rev));
+	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 	want.key = mp_span("c", 1);
-	ck_assert(!kv_ops.resume(h.f, &want, &rev));
+	ck_assert(!kv_ops.watch->resume(h.f, &want, &rev));
 }
 END_TEST
 
@@ -603,7 +603,7 @@ START_TEST(test_history_is_kept_for_the_configured_time)
 	struct kv_stat s;
 	uint64_t rev;
 
-	kv_ops.keep(h.f, 64u << 20, 60000);
+	kv_ops.watch->keep(h.f, 64u << 20, 60000);
 	for (int i = 0; i < 50; i++)
 		put_values(1000, 1000);
 	/* 50 MB of history, all of it recent. */
@@ -639,9 +639,9 @@ START_TEST(test_lower_history_limit_takes_effect_in_steps)
 {
 	struct kv_stat s;
 
-	kv_ops.keep(h.f, 64u << 20, 60000);
+	kv_ops.watch->keep(h.f, 64u << 20, 60000);
 	put_values(40000, 0);
-	kv_ops.keep(h.f, 32u << 20, 60000);
+	kv_ops.watch->keep(h.f, 32u << 20, 60000);
 	put_values(1, 0);
 	kv_stat(h.f, &s);
 	ck_assert_uint_gt(s.history_bytes, 38u << 20);
@@ -649,7 +649,7 @@ START_TEST(test_lower_history_limit_takes_effect_in_steps)
 	kv_stat(h.f, &s);
 	ck_assert_uint_lt(s.history_bytes, (32u << 20) + 4096);
 	/* A higher limit takes effect immediately. */
-	kv_ops.keep(h.f, 64u << 20, 60000);
+	kv_ops.watch->keep(h.f, 64u << 20, 60000);
 	put_values(10000, 0);
 	kv_stat(h.f, &s);
 	ck_assert_uint_gt(s.history_bytes, 40u << 20);

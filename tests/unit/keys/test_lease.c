@@ -325,8 +325,9 @@ START_TEST(test_watch_returns_expired_keys)
 	mp_put_map(&h.params, 1);
 	mp_put_kv_u64(&h.params, "since", 0);
 	mp_buf_reset(&h.reply);
-	ck_assert_int_eq(kv_ops.watch(h.f, mp_span(h.params.data, h.params.len),
-			     &since, false, &h.reply, &h.err),
+	ck_assert_int_eq(
+	    kv_ops.history->poll(h.f, mp_span(h.params.data, h.params.len),
+		&since, false, &h.reply, &h.err),
 	    WIRE_OK);
 	m = answer();
 	ck_assert_int_eq(mp_get(&m, "events", &events), 0);
@@ -638,7 +639,7 @@ wait_for(const char *name, uint64_t lease, uint64_t order, bool now)
 	mp_put_map(&h.params, 2);
 	mp_put_kv_u64(&h.params, "lease", lease);
 	mp_put_kv_u64(&h.params, "order", order);
-	return kv_ops.wait(
+	return kv_ops.waits->answer(
 	    h.f, mp_span(h.params.data, h.params.len), now, &h.reply, &h.err);
 }
 
@@ -656,9 +657,9 @@ START_TEST(test_wait_ends_when_the_lock_is_held_or_lost)
 	ck_assert_int_eq(wait_for("m", 77, order + 1, false), WIRE_ABSENT);
 	ck_assert_int_eq(wait_for("m", 77, order + 1, true), WIRE_OK);
 	ck_assert(answer_bool("waiting"));
-	waits = kv_ops.waits(h.f);
+	waits = kv_ops.waits->changes(h.f);
 	pass_time(100);
-	ck_assert_uint_ne(kv_ops.waits(h.f), waits);
+	ck_assert_uint_ne(kv_ops.waits->changes(h.f), waits);
 	ck_assert_int_eq(wait_for("m", b, order, false), WIRE_OK);
 	ck_assert(answer_bool("held"));
 	ck_assert_int_eq(call_with_number("lease.revoke", b), WIRE_OK);
@@ -680,7 +681,7 @@ follow_lock(const struct fsm *f, const char *name, uint64_t since, bool now)
 	mp_put_str(&h.params, name);
 	mp_put_map(&h.params, 1);
 	mp_put_kv_u64(&h.params, "since", since);
-	return kv_ops.wait(
+	return kv_ops.waits->answer(
 	    f, mp_span(h.params.data, h.params.len), now, &h.reply, &h.err);
 }
 

@@ -461,7 +461,7 @@ START_TEST(test_a_restored_state_waits_for_its_start)
 		    start_at(UINT64_C(1797750000000) + (uint64_t)i), WIRE_OK);
 		ck_assert(!kv_ops.rules(h.f).unstarted);
 		rev[i] = kv_ops.rev(h.f);
-		ck_assert_uint_eq(kv_ops.floor(h.f), rev[i]);
+		ck_assert_uint_eq(kv_ops.history->floor(h.f), rev[i]);
 		/* A second start has no effect.  Expired keys are deleted after
 		 * the start. */
 		ck_assert_int_eq(start_at(UINT64_C(1797760000000)), WIRE_OK);
@@ -519,7 +519,7 @@ START_TEST(test_recovery_issues_no_number_twice)
 		ck_assert_uint_ge(h.f->locks.changes, lock + 1000000000);
 		ck_assert_uint_ge(h.f->locks.last_order, order + 1000000000);
 		/* The store refuses a watch after a lost revision. */
-		ck_assert_uint_eq(kv_ops.floor(h.f), kv_ops.rev(h.f));
+		ck_assert_uint_eq(kv_ops.history->floor(h.f), kv_ops.rev(h.f));
 		ck_assert_uint_eq(h.f->history.changes.count, 0);
 		ck_assert_uint_eq(h.f->keys, 2);
 		ck_assert(kvstore_check(h.f));

@@ -180,7 +180,7 @@ count_events(const char *params)
 
 	mp_buf_reset(&h.reply);
 	ck_assert_int_eq(
-	    kv_ops.watch(h.f, c.params, &since, true, &h.reply, &h.err),
+	    kv_ops.history->poll(h.f, c.params, &since, true, &h.reply, &h.err),
 	    WIRE_OK);
 	cur = mp_cur(h.reply.data, h.reply.len);
 	ck_assert_int_eq(mp_read_mapping(&cur, &m), 0);

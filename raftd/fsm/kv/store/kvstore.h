@@ -127,7 +127,7 @@
 struct kv_history {
 	struct ring changes; /* the versions that these changes created */
 	uint64_t bytes;	     /* memory that only the history needs */
-	/* total weight of all changes so far, see fsm_ops.weight */
+	/* total weight of all changes so far, see fsm_watch_ops.weight */
 	uint64_t weight;
 	uint64_t bytes_max, ms_max; /* see kvstore_set_history() */
 	/* bytes_max is lowered in steps until it reaches this value */

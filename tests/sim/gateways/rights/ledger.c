@@ -238,7 +238,7 @@ ledger_apply(struct ledger *l, struct fsm_command *c, struct mp_span payload,
 
 	mp_buf_release(&reply);
 	m.rev = kv_ops.rev(l->store);
-	m.users_rev = kv_ops.auth_rev(l->store);
+	m.users_rev = kv_ops.guards->auth_rev(l->store);
 	if (m.users_rev != before->users_rev)
 		read_users(l, &m.users);
 	read_items(l, &m, false);
@@ -275,6 +275,6 @@ stop_visit(void *ctx, struct mp_span name)
 bool
 ledger_has_lease(const struct ledger *l, uint64_t lease)
 {
-	return kv_ops.visit_client_lease(l->store, lease, stop_visit, NULL) >=
-	       0;
+	return kv_ops.keys->visit_client_lease(
+		   l->store, lease, stop_visit, NULL) >= 0;
 }

@@ -1,0 +1,41 @@
+/*
+ * state.h - the reaction to a full, slow or damaged disk.
+ */
+#ifndef RAFTD_HOST_DISK_STATE_H
+#define RAFTD_HOST_DISK_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* State of disk_pressure.c. */
+struct disk_pressure {
+	uint64_t write_ns; /* duration of the last finished write */
+	bool retrying;	   /* a job is checking for free space */
+	bool is_stalled;
+	bool is_low;	    /* the disk is nearly full, see health.c */
+	uint64_t check_ns;  /* time of the next check for space */
+	uint64_t report_ns; /* time of the next report to the peers */
+	/* earliest time of the next transfer of leadership */
+	uint64_t handover_ns;
+};
+
+/* State of repair_online.c. */
+struct online_repair {
+	bool rolled;
+	/* the new snapshot must contain the entries up to this index */
+	uint64_t snapshot_min;
+	uint64_t next_ns;
+	/* number of scrubs, and of the problems that they found */
+	uint64_t scrubs, problems;
+};
+
+struct disk_state {
+	struct disk_pressure pressure;
+	struct online_repair repair;
+	/* first index of the log when cut_when_full() last copied a START
+	 * record */
+	uint64_t copied_cut;
+	bool store_warned; /* store_limit.c has logged its warning */
+};
+
+#endif

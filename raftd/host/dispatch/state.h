@@ -1,0 +1,26 @@
+/*
+ * state.h - the progress of batches, forwarded requests and reads.
+ */
+#ifndef RAFTD_HOST_DISPATCH_STATE_H
+#define RAFTD_HOST_DISPATCH_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftd/host/dispatch/gather.h"
+
+struct dispatch_state {
+	/* arrival of the first input since the last turn; 0: no input */
+	uint64_t input_ns;
+	struct gather gather;
+	bool is_gathering; /* the leader waits for more writes, see gather.h */
+	/* ID of the leader at the last check of the forwarded requests */
+	uint64_t last_leader;
+	/* The applied state contains every entry that was committed before the
+	 * time fresh_ns; 0: unknown. */
+	uint64_t fresh_ns;
+	uint64_t polls_rev; /* revision up to which long polls were checked */
+	uint64_t supply_changes; /* at the last check of parked commands */
+};
+
+#endif

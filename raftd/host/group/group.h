@@ -1,0 +1,44 @@
+/*
+ * group.h - the configurations of the group, and the servers to link with.
+ * member_change.h computes the steps of a change of members.
+ */
+#ifndef RAFTD_HOST_GROUP_GROUP_H
+#define RAFTD_HOST_GROUP_GROUP_H
+
+#include "raftd/host/base/base.h"
+
+/* group_config.c */
+/* Return the configuration in force: the newest one in the log. */
+const struct config_entry *group_config(const struct host *);
+/*
+ * Return true if this server can elect itself, according to the newest
+ * configuration in its log.
+ */
+bool group_config_self_is_quorum(const struct host *);
+/*
+ * Return the configuration in force at an index, or NULL if it is no longer
+ * known.
+ */
+const struct config_at *group_config_at(const struct host *, uint64_t index);
+/*
+ * Add the configuration of the entry at `index`.  First remove the
+ * configurations at this index or higher, because their entries were replaced.
+ * Return 0, or -ENOBUFS if too many configurations are uncommitted.
+ */
+int group_config_add(
+    struct host *, uint64_t index, uint64_t stamp, const struct config_entry *);
+/*
+ * Remove the configurations that are older than the newest committed
+ * configuration.  Return true if any were removed.
+ */
+bool group_config_drop_old(struct host *);
+/*
+ * Return the peer with this ID, and create it if necessary.  Return NULL if
+ * there is no room for another peer.
+ */
+struct peer *host_add_peer(struct host *, uint64_t id);
+void host_update_links(struct host *);
+/* Return true if the configuration in host->st contains this server. */
+bool group_has_member(const struct host *, uint64_t peer);
+
+#endif

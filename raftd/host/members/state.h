@@ -1,0 +1,39 @@
+/*
+ * state.h - the feature level, and what is known about lost data.
+ */
+#ifndef RAFTD_HOST_MEMBERS_STATE_H
+#define RAFTD_HOST_MEMBERS_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/*
+ * The entry that this leader has written to raise the feature level, if any.
+ */
+struct level_raise {
+	uint64_t index, term;
+	uint32_t level;
+	/* level in the last "event=level" log message */
+	uint32_t logged;
+};
+
+struct members_state {
+	struct level_raise raise;
+	/* when this server became leader; 0: this server does not lead */
+	uint64_t leads_ns;
+
+	/* data_loss.c */
+	/* A server is "in doubt" if it may have forgotten a vote or lost
+	 * entries that it had acknowledged.  This ID identifies the current
+	 * doubt to the core; 0: not in doubt. */
+	uint64_t doubt;
+	uint64_t doubts; /* doubts since the start */
+	/* The server has lost data, and its log still has entries that it wrote
+	 * as the only voter. */
+	bool wrote_alone;
+	/* index and quorum size of the newest configuration that a peer has
+	 * reported in a hello message */
+	uint64_t hello_config, hello_quorum;
+};
+
+#endif

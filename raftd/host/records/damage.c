@@ -1,0 +1,116 @@
+/*
+ * damage.c - note damaged entries, and start their repair.
+ * raftd/host/disk/repair_online.c continues the repair of the log.
+ */
+#include <errno.h>
+
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
+#include "raftd/host/records/retain_log.h"
+#include "raftwal/archive/archive_view.h"
+
+void
+repair_archived(struct host *h, uint64_t from, uint64_t to)
+{
+	h->records.damage.archive_damaged = true;
+	if (to > h->records.damage.last_unreadable)
+		h->records.damage.last_unreadable = to;
+	if (h->env.check_entries != NULL)
+		h->env.check_entries(h->env.ctx, from, to);
+}
+
+void
+repair_plan(struct host *h)
+{
+	struct archive_view past = {.under = *h->disk, .last = UINT64_MAX};
+	uint64_t first = 0;
+	int error = archive_view_first(
+	    &past, h->group_id, wal_first_segment(h->wal), &first);
+
+	h->records.damage.planned_from =
+	    error < 0 || first == 0 ? h->identity.kept + 1 : first;
+}
+
+void
+repair_log(struct host *h)
+{
+	struct damage *d = &h->records.damage;
+	struct job *j;
+
+	if (d->segment != 0 || d->rolling ||
+	    (j = host_new_job(h, JOB_ROLL)) == NULL)
+		return;
+	d->segment = 1; /* the damaged segment is not known yet */
+	d->from =
+	    d->planned_from != 0 ? d->planned_from - 1 : h->records.log_from;
+	d->rolling = true;
+	host_submit_job(h, j);
+}
+
+void
+repair_failed_read(struct host *h, const struct job *j)
+{
+	if (j->stream_log != NULL)
+		repair_archived(h, j->from, j->from);
+	else if (j->error == -EBADMSG)
+		repair_log(h);
+}
+
+void
+repair_check_cut(struct host *h)
+{
+	if (retains(h))
+		repair_archived(h, h->records.damage.from, h->records.log_from);
+}
+
+bool
+repair_archive_checked(struct host *h, const struct scrub_old *o)
+{
+	uint32_t group = h->group_id;
+
+	if (!retains(h))
+		return false;
+	h->records.damage.archive_damaged = o->left > 0;
+	h->records.damage.last_unreadable = o->last_unreadable;
+	if (o->left + o->mended == 0)
+		return false;
+	host_log(h, HOST_ERROR,
+	    "event=rot file=archive/%s offset=%llu group=%u problem=%s",
+	    o->problem.file, (unsigned long long)o->problem.offset, group,
+	    o->problem.problem);
+	if (o->mended > 0)
+		host_log(h, HOST_INFO, "event=mended group=%u archived=%u",
+		    group, o->mended);
+	if (o->left > 0)
+		host_log(h, HOST_ERROR,
+		    "event=mend_failed group=%u archived=%u segment=%llu "
+		    "error=\"%.200s\"",
+		    group, o->left, (unsigned long long)o->segment, o->why);
+	return true;
+}
+
+bool
+replica_is_damaged(const struct host *h)
+{
+	return h->records.damage.segment != 0 ||
+	       h->records.damage.planned_from != 0 ||
+	       h->records.damage.archive_damaged ||
+	       h->records.retained.is_damaged;
+}
+
+bool
+replica_lacks_old_records(const struct host *h)
+{
+	return h->records.retained.lack.records;
+}
+
+const char *
+replica_describe_damage(const struct host *h)
+{
+	if (!h->records.retained.is_damaged)
+		return "data on the disk is damaged";
+	return h->records.retained.lack.records
+		   ? "data on the disk is damaged: old records are missing"
+		   : "data on the disk is damaged: the oldest snapshot is "
+		     "missing";
+}

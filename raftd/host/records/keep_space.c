@@ -1,0 +1,52 @@
+/*
+ * keep_space.c - how much disk space a replica needs, and what frees space.
+ */
+#include "raftd/host/log/log.h"
+#include "raftd/host/records/records.h"
+#include "raftd/host/records/retain_log.h"
+
+#define RESERVE_SEGMENTS 4 /* for the writes that are in progress */
+#define RESERVE_PART 32	   /* of the log, for copies of old records */
+
+uint64_t
+pressure_reserve(const struct host *h)
+{
+	uint64_t log = h->log.space.log_bytes;
+	uint64_t bytes =
+	    RESERVE_SEGMENTS * h->opt.wal_segment_size + log / RESERVE_PART;
+
+	return !retains(h) ? 0 : bytes < log ? bytes : log;
+}
+
+uint64_t
+retain_freed_by_snapshot(const struct host *h)
+{
+	return retains(h) ? 0 : h->log.space.log_bytes;
+}
+
+uint64_t
+host_spare_archive(const struct host *h, uint64_t archive_bytes)
+{
+	return retains(h) ? 0 : archive_bytes;
+}
+
+void
+retain_correct_room(struct host *h)
+{
+	struct log_space *s = &h->log.space;
+
+	/* The log cannot use the free space of the last estimate. */
+	if (retains(h) && s->room > wal_segment_size(h->wal))
+		s->room = wal_segment_size(h->wal) / 4;
+}
+
+/*
+ * Allow only the commands of a stream group.  Such a group frees space only
+ * when a command deletes records or shortens their retention.
+ */
+bool
+retain_makes_room(const struct host *h, const struct request *r)
+{
+	return retains(h) && !r->grows &&
+	       host_has_entry_space(h, record_size(r->len), false);
+}

@@ -1,0 +1,99 @@
+/*
+ * state.h - the snapshots and old entries that a replica keeps, and their
+ * damage.
+ */
+#ifndef RAFTD_HOST_RECORDS_STATE_H
+#define RAFTD_HOST_RECORDS_STATE_H
+
+#include <assert.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftd/host/base/message.h"
+#include "raftd/host/host.h"
+
+#define SNAP_KEEP 2 /* snapshots to keep */
+/* maximum number of kept snapshots, including those being sent */
+#define SNAP_HELD_MAX 16
+static_assert(SCRUB_SNAPSHOTS_MAX >= SNAP_HELD_MAX,
+    "the scrub must check every snapshot");
+/* snapshots to keep in a stream group, see retain_log.h */
+#define SNAP_RETAINED_MAX 12
+#define SNAP_SENDS_MAX 2 /* peers that get a snapshot at the same time */
+/* Keep a snapshot for this long after a client has read a piece of it. */
+#define SNAP_READ_KEEP_NS UINT64_C(30000000000)
+
+struct snap_held {
+	struct snap_file file;
+	struct snap_sum sum;
+	/* time when a client last read a piece of this snapshot */
+	uint64_t read_ns;
+	/* taken before "raftwal recover" changed the cluster ID, so peers
+	 * reject it */
+	bool is_former;
+};
+
+/* State of damage.c. */
+struct damage {
+	uint64_t segment; /* last segment that may be damaged, or 0 */
+	bool rolling;	  /* a job is starting a new segment */
+	/* the damaged segments contain the entries after this index */
+	uint64_t from;
+	/* If damage was found in the log at startup: index of the first entry
+	 * of the log.  Otherwise 0. */
+	uint64_t planned_from;
+	/* The archive has damaged records that still need to be fetched from
+	 * another member. */
+	bool archive_damaged;
+	uint64_t last_unreadable; /* the damage affects no later entry */
+	bool suspects_archive;	  /* the first turn must request a check */
+};
+
+/* State of retain_log.c: does this replica have all that it must keep? */
+struct retained {
+	struct replica_lack lack;
+	/* The replica lacks data although it has caught up. */
+	bool is_damaged;
+	/* The state needs no entry before this index.  The value is updated
+	 * only if something seems to be missing, and not before next_ns. */
+	uint64_t needs, next_ns;
+};
+
+/* State of fetch_entries.c.  Each scan (SCANS_MAX), the scrub and the copier
+ * can have one fetch. */
+#define FETCHES_MAX 34
+struct fetch {
+	uint32_t number; /* number of the fetch; 0: unused */
+	uint64_t from, to;
+	/* member that was asked, and the deadline for its answer */
+	uint64_t peer, until_ns;
+	host_entries_cb done;
+	void *ctx;
+	uint64_t id;
+};
+
+struct copier; /* copy_forward.h */
+struct scans;  /* log_scans.h */
+
+struct records_state {
+	struct snap_held held[SNAP_HELD_MAX]; /* newest first */
+	unsigned count;			      /* used elements of `held` */
+	struct damage damage;
+	struct fetch fetch[FETCHES_MAX];
+	unsigned fetch_count;	/* used elements of `fetch` */
+	uint32_t fetches_total; /* number of fetches since the start */
+
+	/* Only in stream groups, otherwise NULL: see retain_log.h and
+	 * log_scans.h. */
+	struct stream_log *stream_log;
+	struct scans *scans;
+	struct copier *copier;
+	/* Only in stream groups: wal/ contains the entries after this index. */
+	uint64_t log_from;
+	struct retained retained;
+	/* when retain_log.c last looked for a new base index of the log */
+	uint64_t base_check_ns;
+	uint64_t backup_until_ns; /* see serve_backup.h */
+};
+
+#endif

@@ -1,0 +1,37 @@
+/*
+ * state.h - the open requests, long polls and watches.
+ */
+#ifndef RAFTD_HOST_REQUESTS_STATE_H
+#define RAFTD_HOST_REQUESTS_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "raftd/host/requests/long_polls.h"
+#include "raftd/host/requests/request.h"
+#include "raftd/host/requests/request_times.h"
+
+struct watchers; /* watchers.h */
+
+struct requests_state {
+	struct request_pool pool;
+	struct request_queue queue[REQUEST_STATE_COUNT];
+	unsigned queued[REQUEST_STATE_COUNT];
+	/* see parked_commands.h */
+	struct request_queue released;
+	unsigned released_count;
+	bool has_ended_release; /* since the last check of parked commands */
+	/* bytes of commands that are not in the log yet */
+	size_t request_bytes;
+	/* index of the last proposal that may change REGISTRY_AUTH */
+	uint64_t auth_index;
+	struct mp_buf reply;	 /* result of a request, reused */
+	uint64_t leader_seen_ns; /* last time when a leader was reachable */
+	uint64_t done_ns;	 /* end of the last step of the turn */
+	struct explain explain;
+	uint64_t span_count; /* span IDs that request_trace.c has generated */
+	struct polls *polls;
+	struct watchers *watchers;
+};
+
+#endif
