@@ -18,6 +18,7 @@
 #include "raftd/host/members/group_members.h"
 #include "raftd/host/records/log_scans.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 #include "raftd/host/replicate/replicate.h"
 #include "raftd/host/requests/watchers.h"
 #include "raftd/host/snapshots/snapshots.h"

@@ -568,7 +568,8 @@ handle_chunk(struct host *h, const struct peer_event *in, const struct frame *f)
 
 /*
  * Record that a follower has entries on disk.  `times` is the last part of the
- * message in h->replicate.msg, and says how long the follower needed to write them.
+ * message in h->replicate.msg, and says how long the follower needed to write
+ * them.
  */
 static void
 record_stored(struct host *h, struct mp_span times)

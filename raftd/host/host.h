@@ -489,9 +489,9 @@ const struct fsm_ops *host_machine(const struct host *);
 /* Return the replicated time of the applied state, in ms. */
 uint64_t host_replicated_ms(const struct host *);
 /*
- * Call fsm_key_ops.visit_client_lease on the applied state, and return its result.
- * On a leader that has applied all committed entries, return -ENOENT instead of
- * -EAGAIN, because that leader knows all leases.
+ * Call fsm_key_ops.visit_client_lease on the applied state, and return its
+ * result.  On a leader that has applied all committed entries, return -ENOENT
+ * instead of -EAGAIN, because that leader knows all leases.
  */
 int host_lease_holds(const struct host *, uint64_t lease,
     bool (*visit)(void *ctx, struct mp_span name), void *ctx);

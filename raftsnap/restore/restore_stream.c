@@ -2,8 +2,8 @@
  * restore_stream.c - raftsnap restore: write the replicas of a stream group.
  *
  * Each replica gets the files of a server that has applied the whole log, see
- * raftd/host/records/retain_log.h: the archive, a snapshot at each end of the log,
- * and some snapshots between them.  Retention needs these as future bases.
+ * raftd/host/records/retain_log.h: the archive, a snapshot at each end of the
+ * log, and some snapshots between them.  Retention needs these as future bases.
  */
 #include "raftsnap/restore/restore_stream.h"
 

@@ -5,7 +5,7 @@
 
 #include "raftd/host/disk/disk_pressure.h"
 #include "raftd/host/log/log.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 #include "raftd/host/replicate/replicate.h"
 #include "tests/sim/check_state.h"
 #include "tests/sim/lost_base.h"

@@ -2,8 +2,8 @@
  * wire.h - the constants of the protocol: status codes, errors, limits, and
  * versions.
  *
- * Everything here is documented in raftrpc(5). raftd/host/base/message.h describes
- * the messages between servers.
+ * Everything here is documented in raftrpc(5). raftd/host/base/message.h
+ * describes the messages between servers.
  */
 #ifndef RAFTCTL_LIB_WIRE_WIRE_H
 #define RAFTCTL_LIB_WIRE_WIRE_H

@@ -47,11 +47,11 @@ apply_record(struct host *h, const struct record *r, struct mp_buf *reply,
 }
 
 /*
- * Save the digest of the state in h->state.mark.  The array slot depends only on the
- * applied index, so all servers choose the same slot.  Because some slots are
- * rarely overwritten, two servers have digests for some of the same indexes,
- * even if one server lags.  The smaller the lag, the more recent the digests
- * that can be compared.
+ * Save the digest of the state in h->state.mark.  The array slot depends only
+ * on the applied index, so all servers choose the same slot.  Because some
+ * slots are rarely overwritten, two servers have digests for some of the same
+ * indexes, even if one server lags.  The smaller the lag, the more recent the
+ * digests that can be compared.
  */
 static void
 save_digest(struct host *h)

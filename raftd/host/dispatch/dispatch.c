@@ -345,8 +345,9 @@ dispatch_call(struct host *h, struct request *r, struct mp_span call)
 /* ---- the turn ---------------------------------------------------------- */
 
 /*
- * Return the call as a request GUARD_METHOD, in h->requests.reply.  An earlier release
- * refuses this form.  It would write a call with three values to its log.
+ * Return the call as a request GUARD_METHOD, in h->requests.reply.  An earlier
+ * release refuses this form.  It would write a call with three values to its
+ * log.
  */
 static struct mp_span
 wrap_guarded(struct host *h, struct mp_span call)
@@ -616,10 +617,10 @@ retry_forwarded(struct host *h)
 }
 
 /*
- * Enforce the option `max_stale` of stale reads.  h->dispatch.fresh_ns is the last time
- * at which the applied state was known to be up to date.  If more than
- * `max_stale` has passed since then, make the read linearizable.  Serving a
- * linearizable read updates h->dispatch.fresh_ns.
+ * Enforce the option `max_stale` of stale reads.  h->dispatch.fresh_ns is the
+ * last time at which the applied state was known to be up to date.  If more
+ * than `max_stale` has passed since then, make the read linearizable.  Serving
+ * a linearizable read updates h->dispatch.fresh_ns.
  */
 static void
 check_ages(struct host *h)

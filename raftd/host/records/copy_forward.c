@@ -13,6 +13,7 @@
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 
 #define SLACK_SEGMENTS 4	/* minimum slack, in segments of the log */
 #define SAMPLES_PER_SLACK 16	/* precision of log_sizes.h */

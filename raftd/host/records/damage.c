@@ -6,7 +6,7 @@
 
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/records.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 #include "raftwal/archive/archive_view.h"
 
 void

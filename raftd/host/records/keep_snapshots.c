@@ -7,6 +7,7 @@
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/replica_report.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 
 #define LARGE_LOG 16 /* in multiples of the size between snapshots */
 

@@ -3,7 +3,7 @@
  */
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/records.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 
 #define RESERVE_SEGMENTS 4 /* for the writes that are in progress */
 #define RESERVE_PART 32	   /* of the log, for copies of old records */

@@ -11,7 +11,7 @@
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/recent_index.h"
 #include "raftd/host/records/records.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 #include "raftd/host/records/scan_hints.h"
 #include "raftd/host/requests/requests.h"
 #include "raftwal/archive/index_key.h"

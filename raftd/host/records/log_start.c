@@ -6,7 +6,7 @@
 #include "raftd/host/group/group.h"
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/records.h"
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 #include "raftwal/file/bytes.h"
 
 /* Return the index after which wal/ begins, if the core begins at `first`. */

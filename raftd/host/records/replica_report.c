@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 
 void
 replica_report_to(struct host *h, uint64_t peer)

@@ -10,6 +10,7 @@
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/replica_report.h"
+#include "raftd/host/records/retains.h"
 #include "raftwal/archive/archive_view.h"
 #include "raftwal/archive/stream_log.h"
 #include "raftwal/log/scan.h"

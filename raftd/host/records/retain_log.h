@@ -32,16 +32,6 @@
 /* time between two searches for a base */
 #define RETAIN_CHECK_NS UINT64_C(5000000000)
 
-/*
- * Return true if the group keeps old entries.  Only this folder and the start
- * may ask; other code uses the answers in records.h.
- */
-static inline bool
-retains(const struct host *h)
-{
-	return h->ops->log != NULL;
-}
-
 /* Open the archive for old segments.  Call this before the log is opened. */
 int retain_open(struct host *, struct errtext *);
 /*

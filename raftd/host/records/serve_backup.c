@@ -8,6 +8,7 @@
 #include "raftd/host/log/log.h"
 #include "raftd/host/records/records.h"
 #include "raftd/host/records/retain_log.h"
+#include "raftd/host/records/retains.h"
 #include "raftd/host/requests/requests.h"
 
 /* The log of any other group contains deleted values, and is for admins. */

@@ -12,8 +12,8 @@ void request_move(struct host *, struct request *, enum request_state);
 /*
  * answer_ok(), answer_error() and answer_failed() send an answer, remove the
  * request from its queue and free it.  answer_ok() sends the content of
- * host->requests.reply.  To build that content, call answer_begin(), which clears and
- * returns the buffer.
+ * host->requests.reply.  To build that content, call answer_begin(), which
+ * clears and returns the buffer.
  */
 struct mp_buf *answer_begin(struct host *);
 void answer_ok(struct host *, struct request *);

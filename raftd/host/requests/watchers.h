@@ -51,9 +51,9 @@
 #define WATCH_UNREAD_STOP (768u << 20)
 #define WATCH_SLOW_NS (10 * UINT64_C(1000000000))
 /*
- * If the weight of the unsent changes (fsm_watch_ops.weight) exceeds this limit, send
- * them without waiting for the end of the turn.  The history always keeps
- * changes of twice this weight, so that live watchers miss no change.
+ * If the weight of the unsent changes (fsm_watch_ops.weight) exceeds this
+ * limit, send them without waiting for the end of the turn.  The history always
+ * keeps changes of twice this weight, so that live watchers miss no change.
  */
 #define WATCH_PASS_WEIGHT (FSM_HISTORY_WEIGHT / 2)
 

@@ -7,11 +7,12 @@
  * other servers (raft_lease() in raftd/core/raft.h).
  *
  * A lease has a time to live, and a deadline in replicated time.
- * raftd/host/base/lease_clock.c describes how this time continues after a change of
- * the leader.  When a lease ends, the keys that are attached to it are deleted.
- * The lease also releases its locks and stops waiting for other locks (lock.h).
- * A record with a lease stores the lease ID and a pointer to the attachment
- * (key_version.h).  A record without a lease needs no memory for this.
+ * raftd/host/base/lease_clock.c describes how this time continues after a
+ * change of the leader.  When a lease ends, the keys that are attached to it
+ * are deleted.  The lease also releases its locks and stops waiting for other
+ * locks (lock.h).  A record with a lease stores the lease ID and a pointer to
+ * the attachment (key_version.h).  A record without a lease needs no memory for
+ * this.
  *
  * Before an entry is applied, all expired leases end, in the order of their
  * deadlines.  A lease has expired if its deadline is at or before the time

@@ -36,8 +36,9 @@
  *		(raftkit-recover(5)).  This entry also raises the level.
  *		The start of a restored cluster also increases the order
  *		numbers of lock places.
- *		Leaders write their wall clock to the log (raftd/host/replicate/tick.c),
- *		and the saved state of a stream group contains these times.
+ *		Leaders write their wall clock to the log
+ *		(raftd/host/replicate/tick.c), and the saved state of a stream
+ *		group contains these times.
  *
  *	5	A reader of a stream group can have members, and its positions
  *		do not expire while it has members.  Deleting a topic deletes
