@@ -75,7 +75,7 @@ find_segments(struct disk *disk, const struct scrub_limit *l, uint32_t group,
     struct range *out)
 {
 	struct stream_log *kept = NULL;
-	uint64_t low, high;
+	uint64_t low = 0, high = 0;
 	int error = stream_log_open(disk, group, &kept);
 
 	if (error == 0)
