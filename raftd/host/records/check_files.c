@@ -253,9 +253,11 @@ int
 scrub_records(struct disk *slow, struct disk *disk, uint32_t group,
     const struct scrub_limit *l, struct scrub_old *out)
 {
+	struct disk all = {
+	    .ops = disk->ops, .ctx = disk->ctx, .eio_is_damage = true};
 	struct identity id;
 
 	return identity_read(disk, &id, NULL) == 0 && id.streams
-		   ? check_archive(slow, disk, group, l, out)
+		   ? check_archive(slow, &all, group, l, out)
 		   : 0;
 }

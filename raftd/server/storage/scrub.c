@@ -180,7 +180,7 @@ scrub_check(struct disk *disk, uint32_t group, struct scrub_limit *l,
 		out->error = check_live_log(&slow, l, out);
 	if (out->error == 0)
 		out->error = scrub_records(
-		    out->is_part ? &all : &slow, &all, group, l, &out->old);
+		    out->is_part ? &all : &slow, disk, group, l, &out->old);
 	if (out->error == 0 && !out->is_part)
 		out->error = scrub_snapshots(&slow, group, l, out);
 	out->bytes = l->bytes;
