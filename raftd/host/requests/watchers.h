@@ -33,7 +33,7 @@
 #ifndef RAFTD_HOST_REQUESTS_WATCHERS_H
 #define RAFTD_HOST_REQUESTS_WATCHERS_H
 
-#include "raftd/host/host_internal.h"
+#include "raftd/host/base/base.h"
 
 #define WATCHERS_MAX 65536
 #define WATCHERS_CLIENT_MAX 4096
@@ -51,9 +51,9 @@
 #define WATCH_UNREAD_STOP (768u << 20)
 #define WATCH_SLOW_NS (10 * UINT64_C(1000000000))
 /*
- * If the weight of the unsent changes (fsm_ops.weight) exceeds this limit, send
- * them without waiting for the end of the turn.  The history always keeps
- * changes of twice this weight, so that live watchers miss no change.
+ * If the weight of the unsent changes (fsm_watch_ops.weight) exceeds this
+ * limit, send them without waiting for the end of the turn.  The history always
+ * keeps changes of twice this weight, so that live watchers miss no change.
  */
 #define WATCH_PASS_WEIGHT (FSM_HISTORY_WEIGHT / 2)
 
