@@ -309,12 +309,16 @@ conf_tls(const struct conf *c, struct tls_files *client, struct tls_files *peer)
 
 	*client = *peer = (struct tls_files){.authority = NULL};
 	if (cl->ca[0] != '\0')
-		*client = (struct tls_files){cl->ca, cl->cert, cl->key, NULL};
+		*client = (struct tls_files){.authority = cl->ca,
+		    .certificate = cl->cert,
+		    .key = cl->key};
 	/* On connections between servers, reject certificates from the client
 	 * CA.  Otherwise a client could act as a server. */
 	if (p->ca[0] != '\0')
-		*peer = (struct tls_files){
-		    p->ca, p->cert, p->key, client->authority};
+		*peer = (struct tls_files){.authority = p->ca,
+		    .certificate = p->cert,
+		    .key = p->key,
+		    .strangers = client->authority};
 }
 
 const char *
