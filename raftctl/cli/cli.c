@@ -23,7 +23,6 @@
 #include "raftctl/lib/wire/registry.h"
 
 #define TIMEOUT_MS_DEFAULT 5000
-#define SERVER_WAIT_MS 1000 /* longest wait for one server to respond */
 
 /* Global options.  They can precede or follow the command name. */
 static const struct program_option globals[] = {
@@ -510,17 +509,13 @@ set_error(struct client_answer *a, enum wire_status status, const char *text)
 enum wire_status
 cli_connect(struct cli *cli, struct client_answer *a)
 {
-	const uint32_t left = cli_left_ms(cli), server_wait_ms = left / 3 + 1;
+	const uint32_t left = cli_left_ms(cli);
 	struct client_config config = {.endpoints = cli->endpoints,
 	    .group = cli->group,
 	    .first = cli->first,
 	    .lookup_ms = left,
-	    /* Leave time to try the next server if the first does not
-	     * respond. */
-	    .connect_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
-							  : SERVER_WAIT_MS,
-	    .greet_ms = server_wait_ms < SERVER_WAIT_MS ? server_wait_ms
-							: SERVER_WAIT_MS,
+	    .connect_ms = client_server_wait_ms(left),
+	    .greet_ms = client_server_wait_ms(left),
 	    .explain = cli->explain,
 	    .traceparent = cli->traceparent,
 	    .seeks_leader = true};
@@ -635,23 +630,19 @@ cli_group(const struct cli *cli)
 int
 cli_check_request_id(struct cli *cli, const char *id)
 {
-	if (id[0] == '\0' || strlen(id) > CLI_REQUEST_ID_MAX)
+	if (id[0] == '\0' || strlen(id) > CLIENT_REQUEST_ID_MAX)
 		return cli_usage(cli, "--request-id must be 1 to %d bytes long",
-		    CLI_REQUEST_ID_MAX);
+		    CLIENT_REQUEST_ID_MAX);
 	return -1;
 }
 
 void
 cli_put_write_options(struct mp_buf *b, uint32_t count, const char *request_id)
 {
-	char session[CLI_REQUEST_ID_MAX + 4];
-
-	mp_put_map(b, count + (request_id == NULL ? 0 : 2));
-	if (request_id == NULL)
-		return;
-	(void)snprintf(session, sizeof(session), "id:%s", request_id);
-	mp_put_kv_str(b, "session", session);
-	mp_put_kv_u64(b, "seq", 1);
+	mp_put_map(
+	    b, count + (request_id == NULL ? 0 : CLIENT_REQUEST_ID_PAIRS));
+	if (request_id != NULL)
+		client_put_request_id(b, request_id);
 }
 
 int

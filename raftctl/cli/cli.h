@@ -186,7 +186,6 @@ void cli_put_write_options(
 enum wire_status cli_write(struct cli *, const char *method,
     const struct mp_buf *params, const char *request_id,
     struct client_answer *);
-#define CLI_REQUEST_ID_MAX 60 /* bytes */
 /* Return a negative number if the ID is valid, else the exit status. */
 int cli_check_request_id(struct cli *, const char *);
 

@@ -20,6 +20,7 @@
 #define LOOKUP_MS_DEFAULT 2000
 #define CONNECT_MS_DEFAULT 1000
 #define STALL_MS_DEFAULT 1000
+#define SERVER_WAIT_MS 1000 /* longest wait for one server to respond */
 #define STALL_DOUBLINGS_MAX 6
 #define BACKOFF_MIN_NS (5 * MS)
 /* longest pause before a retry; much shorter than an election */
@@ -890,6 +891,13 @@ client_group(const char *given)
 }
 
 uint32_t
+client_server_wait_ms(uint32_t timeout_ms)
+{
+	return timeout_ms / 3 < SERVER_WAIT_MS ? timeout_ms / 3 + 1
+					       : SERVER_WAIT_MS;
+}
+
+uint32_t
 client_set_group(const struct client_set *set)
 {
 	return set->group_id;
@@ -915,8 +923,8 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		    found != NULL ? found : config->endpoints, &set->endpoints,
 		    &set->endpoint_count, et);
 	free(found);
-	if (r == 0 && tls_from_environment(set->endpoints, set->endpoint_count,
-			  &set->tls, et) < 0)
+	if (r == 0 && tls_from_settings(config->settings, set->endpoints,
+			  set->endpoint_count, &set->tls, et) < 0)
 		r = -ENOKEY;
 	group = client_group(config->group);
 	if (r == 0 && group != NULL && (set->group = strdup(group)) == NULL)
@@ -932,6 +940,7 @@ client_set_new(struct event_base *base, const struct client_config *config,
 		return r;
 	}
 	set->base = base;
+	set->settings = config->settings;
 	set->group_id = 1;
 	set->explain = config->explain;
 	if (config->traceparent != NULL)

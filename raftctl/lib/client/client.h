@@ -52,6 +52,7 @@
 
 struct client;
 struct client_set;
+struct settings;
 
 struct client_config {
 	/* list such as "host:port,/path"; see endpoint.h and discover.h */
@@ -81,9 +82,16 @@ struct client_config {
 	/* Move to the leader after several session writes in a row.  A
 	 * client does not move after a `watch`, or if `explain` is set. */
 	bool seeks_leader;
-	/* TCP connections use TLS if the environment configures it; see
-	 * tls_environment.h */
+	/* TCP connections use TLS if these settings configure it.  They must
+	 * outlive the set.  NULL: the settings of the process. */
+	const struct settings *settings;
 };
+
+/*
+ * Return a value for connect_ms and greet_ms that leaves a call with this time
+ * limit enough time to try the next server.
+ */
+uint32_t client_server_wait_ms(uint32_t timeout_ms);
 
 enum client_flags {
 	/* the call changes nothing, so the client can safely repeat it */
@@ -163,6 +171,14 @@ void client_free(struct client *);
  */
 int client_call(struct client *, const char *method, struct mp_span params,
     unsigned flags, uint32_t timeout_ms, client_cb *, void *ctx);
+
+/*
+ * Append the options that make the servers apply only the first write with this
+ * ID.  Send such a write with CLIENT_IDEMPOTENT.
+ */
+#define CLIENT_REQUEST_ID_MAX 60 /* bytes */
+#define CLIENT_REQUEST_ID_PAIRS 2
+void client_put_request_id(struct mp_buf *, const char *id);
 
 /*
  * Set the trace of the calls that begin from now on; NULL: none.  The client
@@ -250,6 +266,17 @@ const struct client_times *client_sync_times(const struct client_sync *);
 int client_sync_next(
     struct client_sync *, uint64_t wait_ms, struct client_notice *);
 void client_sync_reset_lost(struct client_sync *);
+/*
+ * Process what has happened since the last call, without waiting.  A write then
+ * avoids a connection that has closed, which would make its outcome uncertain.
+ */
+void client_sync_catch_up(struct client_sync *);
+/* End all pending calls as if their deadlines had passed. */
+void client_sync_expire(struct client_sync *);
+/* Discard the queued notifications. */
+void client_sync_discard(struct client_sync *);
+/* Set connect_ms and greet_ms for calls with this time limit. */
+void client_sync_fit(struct client_sync *, uint32_t timeout_ms);
 void client_sync_leave(struct client_sync *);
 
 #endif

@@ -166,7 +166,8 @@ conn_fail(struct conn *c, enum wire_status status, const char *why)
 		why = refusal;
 		/* the server has not read the requests */
 		c->written_total = 0;
-		tls_environment_renew(c->client->set->tls);
+		tls_settings_renew(
+		    c->client->set->settings, c->client->set->tls);
 	}
 	/* If the server has sent an error, report that error, because it is
 	 * more precise than the argument `why`. */
@@ -313,8 +314,9 @@ connect_done(struct conn *c)
 	/* Limit the time that calls wait for the `hello` response. */
 	client_set_deadline(
 	    set, &c->connect_limit, c->received_ns + set->greet_ns);
-	event_add(&c->on_read, NULL);
 	queue_first_hello(c);
+	if (c->out.failed || event_add(&c->on_read, NULL) < 0)
+		connect_failed(c, ENOMEM);
 	client_schedule(c->client);
 }
 

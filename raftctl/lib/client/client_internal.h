@@ -179,6 +179,7 @@ struct client_set {
 	struct event_base *base;
 	struct endpoint *endpoints;
 	unsigned endpoint_count;
+	const struct settings *settings; /* from client_config */
 	struct tls *tls; /* for connections over TCP; NULL: no TLS */
 	char *group;	 /* NULL: the first group, which always exists */
 	char *who;	 /* clients act on behalf of this user; or NULL */

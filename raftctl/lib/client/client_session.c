@@ -140,6 +140,16 @@ put_session_options(struct mp_buf *b, const struct call *call)
 	mp_put_kv_u64(b, "since", call->since);
 }
 
+void
+client_put_request_id(struct mp_buf *b, const char *id)
+{
+	char session[CLIENT_REQUEST_ID_MAX + 4];
+
+	(void)snprintf(session, sizeof(session), "id:%s", id);
+	mp_put_kv_str(b, "session", session);
+	mp_put_kv_u64(b, "seq", 1);
+}
+
 /* Move from a call's method to its options, which are its last parameter. */
 static void
 find_options(struct mp_cur *c)

@@ -9,6 +9,7 @@
 #include <sys/queue.h>
 
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/client/client_internal.h"
 
 struct queued {
@@ -48,8 +49,8 @@ struct waiter {
 	bool done;
 };
 
-static void
-free_notices(struct client_sync *s)
+void
+client_sync_discard(struct client_sync *s)
 {
 	struct queued *k;
 
@@ -117,9 +118,11 @@ client_sync_open(const struct client_config *config, struct client_sync **out,
 		return -ENOMEM;
 	STAILQ_INIT(&s->queued);
 	s->explain = config->explain;
-	s->base = event_base_new();
-	if (s->base == NULL)
+	s->base = event_loop_new();
+	if (s->base == NULL) {
+		r = errtext(et, -errno, "cannot create an event loop: %m");
 		goto fail;
+	}
 	r = client_set_new(s->base, config, &s->set, et);
 	if (r < 0)
 		goto fail;
@@ -141,7 +144,7 @@ client_sync_close(struct client_sync *s)
 	if (s == NULL)
 		return;
 	client_free(s->client);
-	free_notices(s);
+	client_sync_discard(s);
 	mp_buf_release(&s->spent);
 	client_set_free(s->set);
 	if (s->base != NULL)
@@ -168,12 +171,37 @@ client_sync_client(struct client_sync *s)
 }
 
 void
+client_sync_fit(struct client_sync *s, uint32_t timeout_ms)
+{
+	s->set->connect_ns = s->set->greet_ns =
+	    client_server_wait_ms(timeout_ms) * UINT64_C(1000000);
+}
+
+void
+client_sync_catch_up(struct client_sync *s)
+{
+	(void)event_base_loop(s->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
+}
+
+void
+client_sync_expire(struct client_sync *s)
+{
+	client_expire_calls(s->client);
+}
+
+/* Run one turn of the event loop.  If the loop fails, end all calls. */
+static void
+run_turn(struct client_sync *s)
+{
+	if (event_base_loop(s->base, EVLOOP_ONCE) != 0)
+		client_expire_calls(s->client);
+}
+
+void
 client_sync_finish(struct client_sync *s)
 {
 	while (client_pending(s->client) > 0)
-		if (event_base_loop(s->base, EVLOOP_ONCE) != 0 &&
-		    client_pending(s->client) > 0)
-			abort(); /* cannot happen: each call has a timer */
+		run_turn(s);
 }
 
 static void
@@ -269,9 +297,7 @@ client_sync_call(struct client_sync *s, const char *method,
 		return a->status;
 	}
 	while (!w.done)
-		if (event_base_loop(s->base, EVLOOP_ONCE) != 0 && !w.done)
-			/* cannot happen: the call's timer is still pending */
-			abort();
+		run_turn(s);
 	if (w.explained_as != 0)
 		wait_for_explanation(s, w.explained_as);
 	return a->status;

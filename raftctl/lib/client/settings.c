@@ -21,23 +21,20 @@ typedef int check_fn(const char *value, struct errtext *);
 static check_fn check_endpoints, check_group, check_output, check_time,
     check_path;
 
-static struct setting {
+static const struct setting {
 	const char *name, *variable;
 	check_fn *check;
-	char *value;   /* value from a file; NULL: no file sets it */
-	unsigned file; /* number of the file that sets the value */
-} settings[] = {
-    {"endpoints", "RAFT_ENDPOINTS", check_endpoints, NULL, 0},
-    {"group", "RAFT_GROUP", check_group, NULL, 0},
-    {"output", "RAFT_OUTPUT", check_output, NULL, 0},
-    {"timeout", "RAFT_TIMEOUT", check_time, NULL, 0},
-    {"tls-ca", "RAFT_TLS_CA", check_path, NULL, 0},
-    {"tls-cert", "RAFT_TLS_CERT", check_path, NULL, 0},
-    {"tls-key", "RAFT_TLS_KEY", check_path, NULL, 0},
+} known[SETTINGS_COUNT] = {
+    {"endpoints", "RAFT_ENDPOINTS", check_endpoints},
+    {"group", "RAFT_GROUP", check_group},
+    {"output", "RAFT_OUTPUT", check_output},
+    {"timeout", "RAFT_TIMEOUT", check_time},
+    {"tls-ca", "RAFT_TLS_CA", check_path},
+    {"tls-cert", "RAFT_TLS_CERT", check_path},
+    {"tls-key", "RAFT_TLS_KEY", check_path},
 };
-#define SETTINGS (sizeof(settings) / sizeof(settings[0]))
 
-static unsigned files; /* number of files read */
+static struct settings of_process; /* from the files of settings_read() */
 
 /* ---- values ------------------------------------------------------------ */
 
@@ -119,14 +116,26 @@ copy_value(const struct setting *s, const char *file, const char *value)
 		   : path;
 }
 
+/* Replace a value, and take ownership of `copy`, which is NULL after ENOMEM. */
+static int
+store_value(struct settings *to, const struct setting *s, char *copy,
+    struct errtext *et)
+{
+	if (copy == NULL)
+		return errtext(et, -ENOMEM, "out of memory");
+	free(to->value[s - known]);
+	to->value[s - known] = copy;
+	return 0;
+}
+
 /* ---- lines ------------------------------------------------------------- */
 
-static struct setting *
+static const struct setting *
 find_setting(const char *name)
 {
-	for (size_t i = 0; i < SETTINGS; i++)
-		if (strcmp(settings[i].name, name) == 0)
-			return &settings[i];
+	for (size_t i = 0; i < SETTINGS_COUNT; i++)
+		if (strcmp(known[i].name, name) == 0)
+			return &known[i];
 	return NULL;
 }
 
@@ -147,11 +156,13 @@ trim_line(char *text)
 	return text;
 }
 
+/* Store the setting of one line.  is_set marks the settings of this file. */
 static int
-read_line(const char *file, char *line, struct errtext *et)
+read_line(struct settings *to, bool is_set[SETTINGS_COUNT], const char *file,
+    char *line, struct errtext *et)
 {
 	char *name = trim_line(line), *equals = strchr(name, '='), *value;
-	struct setting *s;
+	const struct setting *s;
 	int error;
 
 	if (name[0] == '\0')
@@ -168,31 +179,29 @@ read_line(const char *file, char *line, struct errtext *et)
 		    "unknown setting '%.64s': use endpoints, group, output, "
 		    "timeout, tls-ca, tls-cert or tls-key",
 		    name);
-	if (s->value != NULL && s->file == files)
+	if (is_set[s - known])
 		return errtext(et, -EINVAL, "'%s' is set twice", name);
 	if (value[0] == '\0')
 		return errtext(et, -EINVAL, "'%s' has no value", name);
 	error = s->check(value, et);
 	if (error < 0)
 		return error;
-	free(s->value);
-	s->value = copy_value(s, file, value);
-	s->file = files;
-	return s->value != NULL ? 0 : errtext(et, -ENOMEM, "out of memory");
+	is_set[s - known] = true;
+	return store_value(to, s, copy_value(s, file, value), et);
 }
 
-int
-settings_text(
-    const char *name, const char *text, size_t len, struct errtext *et)
+static int
+read_text(struct settings *to, const char *name, const char *text, size_t len,
+    struct errtext *et)
 {
+	bool is_set[SETTINGS_COUNT] = {false};
 	char *copy = strndup(text, len), *rest = copy, *line;
 	struct errtext why = {""};
 	int error = copy != NULL ? 0 : -ENOMEM;
 
-	files++;
 	for (unsigned n = 1; error == 0 && (line = strsep(&rest, "\n")) != NULL;
 	     n++) {
-		error = read_line(name, line, &why);
+		error = read_line(to, is_set, name, line, &why);
 		if (error < 0)
 			(void)errtext(et, 0, "'%.80s': line %u: %.150s", name,
 			    n, why.text);
@@ -208,7 +217,8 @@ settings_text(
  * the user named the file explicitly.
  */
 static int
-read_settings_file(const char *path, bool is_named, struct errtext *et)
+read_settings_file(
+    struct settings *to, const char *path, bool is_named, struct errtext *et)
 {
 	struct errtext why = {""};
 	char *text;
@@ -220,13 +230,13 @@ read_settings_file(const char *path, bool is_named, struct errtext *et)
 		return 0;
 	if (error < 0)
 		return errtext(et, error, "%s", why.text);
-	error = settings_text(path, text, len, et);
+	error = read_text(to, path, text, len, et);
 	free(text);
 	return error;
 }
 
 static int
-read_user_file(struct errtext *et)
+read_user_file(struct settings *to, struct errtext *et)
 {
 	const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
 	char path[4096];
@@ -239,31 +249,118 @@ read_user_file(struct errtext *et)
 		    path, sizeof(path), "%s/.config/" SETTINGS_USER, home);
 	else
 		return 0;
-	return (size_t)len < sizeof(path) ? read_settings_file(path, false, et)
-					  : 0;
+	return (size_t)len < sizeof(path)
+		   ? read_settings_file(to, path, false, et)
+		   : 0;
 }
 
-int
-settings_read(struct errtext *et)
+static int
+read_files(struct settings *to, struct errtext *et)
 {
 	const char *only = getenv(SETTINGS_VARIABLE);
 	int error;
 
-	settings_reset();
 	if (only != NULL)
-		return only[0] != '\0' ? read_settings_file(only, true, et) : 0;
-	error = read_settings_file(SETTINGS_SYSTEM, false, et);
-	return error == 0 ? read_user_file(et) : error;
+		return only[0] != '\0' ? read_settings_file(to, only, true, et)
+				       : 0;
+	error = read_settings_file(to, SETTINGS_SYSTEM, false, et);
+	return error == 0 ? read_user_file(to, et) : error;
+}
+
+/* ---- separate settings ------------------------------------------------- */
+
+int
+settings_set(struct settings *to, const char *name, const char *value,
+    struct errtext *et)
+{
+	const struct setting *s = find_setting(name);
+	int error;
+
+	if (s == NULL || s->check == check_output)
+		return errtext(et, -EINVAL,
+		    "unknown setting '%.64s': use endpoints, group, timeout, "
+		    "tls-ca, tls-cert or tls-key",
+		    name);
+	if (value == NULL || value[0] == '\0') {
+		free(to->value[s - known]);
+		to->value[s - known] = NULL;
+		return 0;
+	}
+	error = s->check(value, et);
+	return error < 0 ? error : store_value(to, s, strdup(value), et);
+}
+
+int
+settings_load(struct settings *to, struct errtext *et)
+{
+	int error = read_files(to, et);
+
+	for (size_t i = 0; i < SETTINGS_COUNT && error == 0; i++) {
+		const char *value = getenv(known[i].variable);
+		struct errtext why = {""};
+
+		if (value == NULL || known[i].check == check_output)
+			continue;
+		error = settings_set(to, known[i].name, value, &why);
+		if (error < 0)
+			(void)errtext(
+			    et, 0, "%s: %.200s", known[i].variable, why.text);
+	}
+	return error;
+}
+
+int
+settings_copy(struct settings *to, const struct settings *from)
+{
+	int error = 0;
+
+	*to = (struct settings){0};
+	for (size_t i = 0; i < SETTINGS_COUNT && error == 0; i++)
+		if (from->value[i] != NULL)
+			error = store_value(
+			    to, &known[i], strdup(from->value[i]), NULL);
+	if (error < 0)
+		settings_release(to);
+	return error;
+}
+
+void
+settings_release(struct settings *s)
+{
+	for (size_t i = 0; i < SETTINGS_COUNT; i++)
+		free(s->value[i]);
+	*s = (struct settings){0};
+}
+
+const char *
+settings_value(const struct settings *s, const char *variable)
+{
+	for (size_t i = 0; i < SETTINGS_COUNT; i++)
+		if (strcmp(known[i].variable, variable) == 0)
+			return s->value[i];
+	return NULL;
+}
+
+/* ---- the settings of the process --------------------------------------- */
+
+int
+settings_read(struct errtext *et)
+{
+	settings_reset();
+	return read_files(&of_process, et);
+}
+
+int
+settings_text(
+    const char *name, const char *text, size_t len, struct errtext *et)
+{
+	return read_text(&of_process, name, text, len, et);
 }
 
 void
 settings_reset(void)
 {
-	for (size_t i = 0; i < SETTINGS; i++) {
-		free(settings[i].value);
-		settings[i].value = NULL;
-	}
-	files = 0;
+	settings_release(&of_process);
 }
 
 const char *
@@ -271,8 +368,5 @@ settings_get(const char *variable)
 {
 	const char *value = getenv(variable);
 
-	for (size_t i = 0; i < SETTINGS && value == NULL; i++)
-		if (strcmp(settings[i].variable, variable) == 0)
-			value = settings[i].value;
-	return value;
+	return value != NULL ? value : settings_value(&of_process, variable);
 }

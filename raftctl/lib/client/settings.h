@@ -45,4 +45,30 @@ void settings_reset(void);
  */
 const char *settings_get(const char *variable);
 
+/* ---- separate settings, for libraftkit --------------------------------- */
+
+#define SETTINGS_COUNT 7
+
+/* Settings that are independent of those above.  Zero means none. */
+struct settings {
+	char *value[SETTINGS_COUNT];
+};
+
+/*
+ * Check and store the setting with this name, such as "tls-ca".  NULL or ""
+ * removes it.  Return 0, -EINVAL or -ENOMEM.
+ */
+int settings_set(
+    struct settings *, const char *name, const char *value, struct errtext *);
+/*
+ * Store the values of the files, and then those of the environment.  Return 0
+ * or -errno.  After an error, some values may have been stored.
+ */
+int settings_load(struct settings *, struct errtext *);
+/* Initialize `to` as a copy.  Return 0, or -ENOMEM and leave `to` empty. */
+int settings_copy(struct settings *to, const struct settings *from);
+void settings_release(struct settings *);
+/* Return the setting that belongs to a variable such as RAFT_GROUP, or NULL. */
+const char *settings_value(const struct settings *, const char *variable);
+
 #endif

@@ -7,8 +7,6 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "raftctl/lib/client/settings.h"
-
 static bool
 has_tcp(const struct endpoint *e, unsigned count)
 {
@@ -23,7 +21,8 @@ has_tcp(const struct endpoint *e, unsigned count)
  * unset variables, and store the name of the first unset one in *first.
  */
 static unsigned
-find_tls_files(struct tls_files *files, const char **first)
+find_tls_files(
+    const struct settings *s, struct tls_files *files, const char **first)
 {
 	static const char *const name[] = {
 	    "RAFT_TLS_CA", "RAFT_TLS_CERT", "RAFT_TLS_KEY"};
@@ -31,23 +30,27 @@ find_tls_files(struct tls_files *files, const char **first)
 	unsigned missing = 0;
 
 	for (unsigned i = 3; i-- > 0;) {
-		value[i] = settings_get(name[i]);
+		value[i] = s != NULL ? settings_value(s, name[i])
+				     : settings_get(name[i]);
 		if (value[i] == NULL || value[i][0] == '\0') {
 			missing++;
 			*first = name[i];
 		}
 	}
-	*files = (struct tls_files){value[0], value[1], value[2], NULL};
+	*files = (struct tls_files){.authority = value[0],
+	    .certificate = value[1],
+	    .key = value[2],
+	    .never_prompts = s != NULL};
 	return missing;
 }
 
 int
-tls_from_environment(const struct endpoint *endpoints, unsigned count,
-    struct tls **out, struct errtext *et)
+tls_from_settings(const struct settings *s, const struct endpoint *endpoints,
+    unsigned count, struct tls **out, struct errtext *et)
 {
 	struct tls_files files;
 	const char *first = "";
-	unsigned missing = find_tls_files(&files, &first);
+	unsigned missing = find_tls_files(s, &files, &first);
 
 	*out = NULL;
 	if (missing == 3 || !has_tcp(endpoints, count))
@@ -61,12 +64,25 @@ tls_from_environment(const struct endpoint *endpoints, unsigned count,
 }
 
 void
-tls_environment_renew(struct tls *tls)
+tls_settings_renew(const struct settings *s, struct tls *tls)
 {
 	struct tls_files files;
 	struct errtext et;
 	const char *first;
 
-	if (find_tls_files(&files, &first) == 0)
+	if (find_tls_files(s, &files, &first) == 0)
 		(void)tls_renew(tls, &files, &et);
+}
+
+int
+tls_from_environment(const struct endpoint *endpoints, unsigned count,
+    struct tls **out, struct errtext *et)
+{
+	return tls_from_settings(NULL, endpoints, count, out, et);
+}
+
+void
+tls_environment_renew(struct tls *tls)
+{
+	tls_settings_renew(NULL, tls);
 }

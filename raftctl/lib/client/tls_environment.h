@@ -6,6 +6,7 @@
 
 #include "raftctl/lib/base/errtext.h"
 #include "raftctl/lib/client/endpoint.h"
+#include "raftctl/lib/client/settings.h"
 #include "raftctl/lib/tls/tls.h"
 
 /*
@@ -23,5 +24,13 @@ int tls_from_environment(const struct endpoint *, unsigned count,
  * old ones.
  */
 void tls_environment_renew(struct tls *);
+
+/*
+ * Do the same with separate settings, and never ask for the passphrase of a
+ * key.  NULL selects the settings of the process, like the functions above.
+ */
+int tls_from_settings(const struct settings *, const struct endpoint *,
+    unsigned count, struct tls **out, struct errtext *);
+void tls_settings_renew(const struct settings *, struct tls *);
 
 #endif

@@ -23,6 +23,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/base/thread.h"
 #include "raftctl/lib/tls/authority.h"
 #include "raftctl/lib/tls/certificate.h"
@@ -90,10 +91,22 @@ struct tls {
 /* ---- certificates and settings ------------------------------------------- */
 
 static int
+no_passphrase_cb(char *text, int size, int is_writing, void *ctx)
+{
+	(void)text;
+	(void)size;
+	(void)is_writing;
+	(void)ctx;
+	return -1;
+}
+
+static int
 read_files(SSL_CTX *ctx, const struct tls_files *f, struct errtext *et)
 {
 	int r;
 
+	if (f->never_prompts)
+		SSL_CTX_set_default_passwd_cb(ctx, no_passphrase_cb);
 	ERR_clear_error();
 	r = authority_use(ctx, f, et);
 	if (r < 0)
@@ -722,7 +735,7 @@ start_thread(struct tls *t)
 	if (t->is_started)
 		return 0;
 	t->efd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-	t->base = t->efd < 0 ? NULL : event_base_new();
+	t->base = t->efd < 0 ? NULL : event_loop_new();
 	r = t->base == NULL ? -ENOMEM
 			    : thread_start(&t->thread, thread_main, t);
 	t->is_started = r == 0;

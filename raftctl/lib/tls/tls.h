@@ -49,6 +49,8 @@ struct tls;
 struct tls_files {
 	const char *authority, *certificate, *key;
 	const char *strangers; /* authorities that are refused; can be NULL */
+	/* refuse an encrypted key instead of asking for its passphrase */
+	bool never_prompts;
 };
 
 /*
