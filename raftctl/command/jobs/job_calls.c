@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "raftctl/command/jobs/slot_steps.h"
-#include "raftctl/command/process/lease_times.h"
+#include "raftctl/lib/client/lease_times.h"
 
 static void
 put_claim(struct job_slot *s, const char *option, unsigned ahead)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "raftctl/command/jobs/slot_steps.h"
-#include "raftctl/command/process/lease_times.h"
+#include "raftctl/lib/client/lease_times.h"
 
 #define MS_NS UINT64_C(1000000)
 #define RENEW_RETRY_MS 50 /* pause after a failed renewal */

@@ -14,6 +14,7 @@
 #include "raftctl/command/process/lease_client.h"
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/program/child.h"
 
 #define EXIT_OS 71
@@ -307,7 +308,7 @@ env_set_timer(struct job_slot *slot, uint64_t ms)
 	if (ms == UINT64_MAX)
 		(void)event_del(&get_owner(slot)->timer);
 	else
-		run_set_timer(&get_owner(slot)->timer, ms);
+		(void)event_loop_set_timer(&get_owner(slot)->timer, ms);
 }
 
 /* ---- reports ------------------------------------------------------------- */

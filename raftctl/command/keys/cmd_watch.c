@@ -48,10 +48,10 @@ parse_watch_option(struct cli *cli, int option, struct watch *w)
 		w->prefix = true;
 		break;
 	case SINCE:
-		if (units_u64(optarg, &w->since) < 0)
+		if (units_u64(optarg, &w->stream.since) < 0)
 			return cli_usage(cli,
 			    "--since must be a revision, not '%s'", optarg);
-		w->has_since = true;
+		w->stream.has_since = true;
 		break;
 	case CURSOR:
 		w->cursor = optarg;

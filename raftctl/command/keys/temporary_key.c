@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raftctl/command/process/lease_times.h"
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/client/lease_times.h"
 #include "raftctl/lib/program/child.h"
 
 #define MS_NS UINT64_C(1000000)

@@ -67,7 +67,7 @@ watch_batch_wait_ms(const struct watch *w)
 	uint64_t quiet, limit;
 
 	/* Never split the changes of one revision. */
-	if (w->batch.last == NULL || w->handled != 0)
+	if (w->batch.last == NULL || w->stream.handled != 0)
 		return UINT64_MAX;
 	if (w->batch.lines.len >= BATCH_BYTES_MAX)
 		return 0;

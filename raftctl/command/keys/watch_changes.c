@@ -15,11 +15,6 @@
 #include "raftctl/command/process/defer_signals.h"
 #include "raftctl/lib/base/units.h"
 
-/* interval at which the server must send heartbeats */
-#define PROGRESS_MS 500
-/* switch to another server if this one is silent for this long */
-#define SILENCE_MS 2000
-
 uint64_t
 elapsed_ms(const struct timespec *then)
 {
@@ -124,10 +119,10 @@ parse_position(struct watch *w, const char *text, const char *from)
 		    "'%s' is empty: delete it to start without a saved "
 		    "position",
 		    from);
-	if (units_u64(text, &w->since) < 0)
+	if (units_u64(text, &w->stream.since) < 0)
 		return cli_fail(w->cli, WIRE_DATA,
 		    "'%s' does not contain a revision", from);
-	w->has_since = true;
+	w->stream.has_since = true;
 	return -1;
 }
 
@@ -135,7 +130,7 @@ parse_position(struct watch *w, const char *text, const char *from)
 static int
 print_position(const struct watch *w, char *text, size_t size)
 {
-	unsigned long long since = w->since, dealt = w->handled;
+	unsigned long long since = w->stream.since, dealt = w->stream.handled;
 
 	if (w->is_topic)
 		return snprintf(text, size, "%s", w->last_id);
@@ -162,7 +157,8 @@ read_position_file(struct watch *w)
 	if (fgets(next, sizeof(next), f) != NULL)
 		next[strcspn(next, "\r\n")] = '\0';
 	fclose(f);
-	if (!w->is_topic && next[0] != '\0' && units_u64(next, &w->handled) < 0)
+	if (!w->is_topic && next[0] != '\0' &&
+	    units_u64(next, &w->stream.handled) < 0)
 		return cli_fail(w->cli, WIRE_DATA,
 		    "the second line of '%s' must be a number (the count of "
 		    "handled changes)",
@@ -267,7 +263,7 @@ write_position_key(struct watch *w)
 static int
 read_position(struct watch *w)
 {
-	if (w->has_since)
+	if (w->stream.has_since)
 		return -1;
 	return w->position_key != NULL ? read_position_key(w)
 	       : w->cursor != NULL     ? read_position_file(w)
@@ -283,7 +279,7 @@ write_position(struct watch *w)
 	 * Otherwise, each write would trigger another write, because it creates
 	 * a new revision.  Other watches have no position while they report the
 	 * existing keys. */
-	if (w->is_topic ? !w->is_unsaved : !w->has_since)
+	if (w->is_topic ? !w->is_unsaved : !w->stream.has_since)
 		return -1;
 	if (w->batch.last != NULL)
 		return -1;
@@ -360,7 +356,7 @@ report_event(struct watch *w, const char *type)
 	if (w->handler != NULL)
 		return -1;
 	j = json_pack("{s:s, s:I, s:I, s:n, s:n, s:n, s:i, s:i, s:n}", "type",
-	    type, "rev", (json_int_t)w->since, "group",
+	    type, "rev", (json_int_t)w->stream.since, "group",
 	    (json_int_t)cli_group(w->cli), "key", "value", "prev", "create_rev",
 	    0, "version", 0, "lease");
 	status = w->handle_change(w, j);
@@ -370,42 +366,34 @@ report_event(struct watch *w, const char *type)
 
 /* ---- subscription ----------------------------------------------------- */
 
-/* Start a watch at the current position.  Store its ID in w->id. */
+/* Start a watch at the current position. */
 static enum wire_status
 subscribe(struct watch *w, struct client_answer *a)
 {
 	struct mp_buf b;
-	struct mp_cur c;
 	enum wire_status status;
 
 	cli_restart_timeout(w->cli);
 	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, w->key, strlen(w->key));
-	mp_put_map(&b, 2u + (w->prefix ? 1 : 0) + (w->has_since ? 1 : 0));
-	mp_put_kv_u64(&b, "progress", PROGRESS_MS);
-	mp_put_kv_bool(&b, "prev", true);
-	if (w->prefix)
-		mp_put_kv_bool(&b, "prefix", true);
-	if (w->has_since)
-		mp_put_kv_u64(&b, "since", w->since);
+	watch_stream_put_params(
+	    &w->stream, &b, mp_span(w->key, strlen(w->key)), w->prefix, true);
 	status = cli_try_call(w->cli, "watch", &b, CLIENT_READ, UINT32_MAX, a);
 	mp_buf_release(&b);
 	if (status != WIRE_OK)
 		return status;
-	client_sync_reset_lost(w->cli->sync);
-	c = mp_cur(a->result.data, a->result.len);
-	if (mp_read_u64(&c, &w->id) < 0) {
-		a->error.status = WIRE_PROTOCOL_ERROR;
-		(void)snprintf(a->error.message, sizeof(a->error.message),
-		    "malformed response to 'watch'");
-		return WIRE_PROTOCOL_ERROR;
-	}
-	w->subscribed = w->begun = true;
+	if (!watch_stream_begin(&w->stream, w->cli->sync,
+		mp_span(a->result.data, a->result.len), &a->error))
+		return a->error.status;
+	w->begun = true;
 	w->outage_reported = false;
-	w->received = 0;
-	(void)clock_gettime(CLOCK_MONOTONIC, &w->received_at);
 	return WIRE_OK;
+}
+
+/* Store a position that has advanced.  A topic's position is an ID instead. */
+static int
+store_revision(struct watch *w)
+{
+	return w->is_topic ? -1 : write_position(w);
 }
 
 /*
@@ -415,120 +403,54 @@ subscribe(struct watch *w, struct client_answer *a)
 static int
 advance_position(struct watch *w, uint64_t rev)
 {
-	if (w->has_since && rev <= w->since)
-		return -1;
-	w->since = rev;
-	w->handled = w->received = 0;
-	w->has_since = true;
-	return w->is_topic ? -1 : write_position(w);
+	return watch_stream_advance(&w->stream, rev) ? store_revision(w) : -1;
 }
 
-/*
- * Handle a change.  `more` means that other changes of the same revision
- * follow.
- */
 static int
-handle_change(struct watch *w, struct mp_span raw, uint64_t rev, bool more)
+handle_change(struct watch *w, const struct watch_news *n)
 {
 	int status = -1, written = -1;
 
-	/* All changes of earlier revisions were handled. */
-	if (rev > 0 && (status = advance_position(w, rev - 1)) >= 0)
-		return status;
 	/* In a topic, handle_event() skips entries that were handled before. */
-	if (++w->received > w->handled || w->is_topic) {
-		w->raw = raw;
-		status = handle_event(w, cli_outcome_json(w->cli, raw));
+	if (!n->is_repeated || w->is_topic) {
+		w->raw = n->raw;
+		status = handle_event(w, cli_outcome_json(w->cli, n->raw));
 		if (!is_handled(status))
 			return status;
-		w->handled = w->received;
 	}
-	if (!more)
-		written = advance_position(w, rev);
-	if (w->is_topic ? !more && written < 0
-			: more && (w->handler != NULL || status == 0))
+	if (watch_stream_pass(&w->stream, n))
+		written = store_revision(w);
+	if (w->is_topic ? !n->more && written < 0
+			: n->more && (w->handler != NULL || status == 0))
 		written = write_position(w);
 	return written >= 0 ? written : status;
 }
 
-/* Handle a heartbeat.  The server has sent all changes up to revision `rev`. */
+static int handle_compaction(struct watch *, const struct wire_error *);
+
 static int
-handle_heartbeat(struct watch *w, const char *type, uint64_t rev)
+handle_news(struct watch *w, const struct watch_news *n)
 {
-	int status = advance_position(w, rev);
+	const int status = n->has_advanced ? store_revision(w) : -1;
 
 	if (status >= 0)
 		return status;
-	if (strcmp(type, "sync") == 0 && !w->synced) {
+	if (n->type == WATCH_CHANGE)
+		return handle_change(w, n);
+	if (n->type == WATCH_FAILED)
+		return n->error.status == WIRE_COMPACTED
+			   ? handle_compaction(w, &n->error)
+			   : cli_error(w->cli, &n->error);
+	if (n->type == WATCH_SYNC && !w->synced) {
 		w->synced = true;
 		return report_event(w, "sync");
 	}
-	if (strcmp(type, "progress") == 0 && w->progress_ms != 0 &&
+	if (n->type == WATCH_PROGRESS && w->progress_ms != 0 &&
 	    elapsed_ms(&w->progress_at) >= w->progress_ms) {
 		(void)clock_gettime(CLOCK_MONOTONIC, &w->progress_at);
 		return report_event(w, "progress");
 	}
 	return -1;
-}
-
-static int handle_compaction(struct watch *, const struct wire_error *);
-
-/*
- * Handle the end of the watch.  `type` is the reason: "end" or "compacted".
- * After a compaction, `rev` is the oldest available revision.
- */
-static int
-handle_end(struct watch *w, const char *type, uint64_t rev)
-{
-	struct wire_error e = {.status = WIRE_COMPACTED};
-
-	w->subscribed = false;
-	if (strcmp(type, "end") == 0) {
-		/* The changes after this revision still exist.  Try another
-		 * server, because this one may have lost its leader. */
-		client_sync_leave(w->cli->sync);
-		return -1;
-	}
-	(void)snprintf(e.message, sizeof(e.message),
-	    "revision %llu is no longer kept; the oldest available revision is "
-	    "%llu",
-	    (unsigned long long)w->since, (unsigned long long)rev);
-	return handle_compaction(w, &e);
-}
-
-/* Handle a notification, which contains [id, event, more]. */
-static int
-handle_notice(struct watch *w, const struct client_notice *n)
-{
-	struct mp_cur c = mp_cur(n->params.data, n->params.len), e;
-	struct mp_span raw, type;
-	uint32_t count;
-	uint64_t id, rev;
-	struct mp_map m;
-	bool more = false;
-	char name[16];
-
-	if (!mp_span_eq(
-		mp_span(n->method.data, n->method.len), "watch.event") ||
-	    mp_read_array(&c, &count) < 0 || count < 2 ||
-	    mp_read_u64(&c, &id) < 0 || mp_read_raw(&c, &raw) < 0 ||
-	    (count > 2 && mp_read_bool(&c, &more) < 0))
-		return -1; /* ignore unknown notifications */
-	if (!w->subscribed || id != w->id)
-		return -1;
-	e = mp_cur_span(raw);
-	if (mp_read_mapping(&e, &m) < 0 || mp_get_u64(&m, "rev", &rev) < 0 ||
-	    mp_get_bytes(&m, "type", &type, sizeof(name) - 1) < 0)
-		return cli_fail(w->cli, WIRE_PROTOCOL_ERROR,
-		    "the server sent an invalid event");
-	(void)clock_gettime(CLOCK_MONOTONIC, &w->received_at);
-	(void)snprintf(
-	    name, sizeof(name), "%.*s", (int)type.len, (const char *)type.p);
-	if (strcmp(name, "sync") == 0 || strcmp(name, "progress") == 0)
-		return handle_heartbeat(w, name, rev);
-	if (strcmp(name, "end") == 0 || strcmp(name, "compacted") == 0)
-		return handle_end(w, name, rev);
-	return handle_change(w, raw, rev, more);
 }
 
 /* ---- existing keys ---------------------------------------------------- */
@@ -694,46 +616,33 @@ notice_wait_ms(const struct watch *w)
 {
 	uint64_t spent = elapsed_ms(&w->event_at), ms = watch_batch_wait_ms(w);
 
-	if (ms > PROGRESS_MS)
-		ms = PROGRESS_MS;
+	if (ms > WATCH_PROGRESS_MS)
+		ms = WATCH_PROGRESS_MS;
 	if (w->stall_ms == 0 || w->stall_ms > spent + ms)
 		return ms;
 	return w->stall_ms > spent ? w->stall_ms - spent : 0;
-}
-
-/* Switch to another server, because the current one has become silent. */
-static void
-leave_server(struct watch *w)
-{
-	w->subscribed = false;
-	client_sync_leave(w->cli->sync);
 }
 
 static int
 wait_for_notice(struct watch *w)
 {
 	uint64_t wait_ms = w->handle_idle != NULL ? 0 : notice_wait_ms(w);
-	struct client_notice n;
-	int got = client_sync_next(w->cli->sync, wait_ms, &n), status = -1;
+	struct watch_news n;
+	int status;
 
-	if (got == 0 && w->handle_idle != NULL) {
+	watch_stream_next(&w->stream, w->cli->sync, wait_ms, &n);
+	if (n.type == WATCH_QUIET && w->handle_idle != NULL) {
 		wait_ms = notice_wait_ms(w);
 		status = w->handle_idle(w, &wait_ms);
 		if (status >= 0)
 			return status;
-		got = client_sync_next(w->cli->sync, wait_ms, &n);
+		watch_stream_next(&w->stream, w->cli->sync, wait_ms, &n);
 	}
-	if (got == 1) {
-		status = handle_notice(w, &n);
-		mp_buf_release(&n.method);
-		mp_buf_release(&n.params);
-		return status;
-	}
-	if (got < 0)
-		w->subscribed = false;
-	else if (elapsed_ms(&w->received_at) > SILENCE_MS)
-		leave_server(w);
-	return -1;
+	if (n.type == WATCH_QUIET)
+		watch_stream_check_silence(&w->stream, w->cli->sync);
+	status = handle_news(w, &n);
+	watch_news_release(&n);
+	return status;
 }
 
 /* Run the handler for the collected events, and store the position. */
@@ -758,7 +667,7 @@ watch_for_changes(struct watch *w)
 	while (status < 0 && pending_signal(w) == 0) {
 		if (w->handler == NULL && !output_is_read())
 			return 0;
-		if (w->subscribed) {
+		if (w->stream.subscribed) {
 			status = wait_for_notice(w);
 		} else if (w->is_unsaved) {
 			/* The server was lost within a revision. */
@@ -798,7 +707,7 @@ watch_run(struct watch *w)
 	w->progress_at = w->event_at;
 	w->stores_position = w->cursor != NULL || w->position_key != NULL;
 	status = read_position(w);
-	if (status < 0 && w->initial && (w->is_topic || !w->has_since))
+	if (status < 0 && w->initial && (w->is_topic || !w->stream.has_since))
 		status = report_all_keys(w);
 	if (status < 0)
 		status = w->only_existing ? 0 : watch_for_changes(w);

@@ -3,12 +3,11 @@
  * even after switching to another server.  The commands `watch` and `tail` use
  * this module.
  *
- * The position of a watch has two parts: the last completely handled revision,
- * and the number of changes already handled in the next revision.  The position
- * may be stored in a file or under a key.  The position moves past a change
- * only after the change was printed, or after the handler for the change has
- * exited with status 0.  From then until the position is stored, signals that
- * end the process are deferred (defer_signals.h).
+ * The position of a watch (watch_stream.h) may be stored in a file or under a
+ * key.  The position moves past a change only after the change was printed, or
+ * after the handler for the change has exited with status 0.  From then until
+ * the position is stored, signals that end the process are deferred
+ * (defer_signals.h).
  *
  * The first line of a position file contains the revision.  The second line
  * contains the number of changes and is omitted if that number is 0.  Earlier
@@ -21,6 +20,7 @@
 #include <time.h>
 
 #include "raftctl/cli/cli.h"
+#include "raftctl/lib/client/watch_stream.h"
 
 /* "RRRRRRRRRRRRRRRR-NNNN", see `append` in raftrpc(5) */
 #define ENTRY_ID_LEN 21
@@ -52,8 +52,7 @@ struct watch {
 	 * entries, and the position is the ID of an entry. */
 	bool is_topic;
 	const char *from; /* start key if no position is stored, or NULL */
-	bool has_since;	  /* `since` is set */
-	uint64_t since;
+	struct watch_stream stream; /* the command may set its `since` */
 	/* changes still to report, or UINT64_MAX for no limit */
 	uint64_t left;
 	uint64_t stall_ms, progress_ms;
@@ -85,21 +84,14 @@ struct watch {
 	bool synced;	      /* "sync" was reported */
 	/* changes were handled since the position was stored */
 	bool is_unsaved;
-	/* Both fields count changes of revision `since` + 1: the changes that
-	 * were handled, and the changes that the current server has sent.  A
-	 * server always begins with the first change of the revision. */
-	uint64_t handled, received;
 	/* signal that ends this process, or 0 */
 	int end_signal;
 	bool had_terminal; /* only the handler has received that signal */
 	char last_id[ENTRY_ID_LEN + 1]; /* last handled entry, or "" */
-	bool subscribed;		/* a server sends the changes */
 	bool begun;	      /* a server has accepted the watch before */
 	bool outage_reported; /* no server responds, and this was reported */
-	uint64_t id;	      /* ID that the server assigned to the watch */
-	/* times of the last message, the last reported progress and the last
-	 * change */
-	struct timespec received_at, progress_at, event_at;
+	/* times of the last reported progress and of the last change */
+	struct timespec progress_at, event_at;
 };
 
 /* Return the milliseconds elapsed since the given CLOCK_MONOTONIC time. */

@@ -11,9 +11,11 @@
 #include <unistd.h>
 
 #include "raftctl/command/process/lease_client.h"
-#include "raftctl/command/process/lease_times.h"
 #include "raftctl/command/process/run_command.h"
 #include "raftctl/lib/base/clock.h"
+#include "raftctl/lib/base/event_loop.h"
+#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/lock_holder.h"
 #include "raftctl/lib/program/child.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -34,22 +36,9 @@
  * has probably expired
  */
 #define LOST_MS 300
-#define RETRY_MS 50 /* pause after a failed renewal */
-/*
- * Limit for the renewals before the command starts.  On a link that is too slow
- * for the time to live, every renewal is late.
- */
-#define EARLY_RENEWALS_MAX 3
+#define RETRY_MS 50 /* pause after a failed attempt to create a client */
 #define EXIT_LOST 125
 #define EXIT_OS 71
-
-enum hold_lock_state {
-	REQUESTING, /* the lock was requested, but no response has arrived */
-	WAITING,    /* in the queue of the lock */
-	CONFIRMING, /* granted, but the lease must be renewed first */
-	HOLDING,
-	RELEASING, /* revoking the lease */
-};
 
 struct held_lock {
 	struct cli *cli;
@@ -57,35 +46,17 @@ struct held_lock {
 	struct event_base *base;
 	struct client_set *set;
 	struct client *client;
-	enum hold_lock_state state;
-	uint64_t lease, token, order;
-	/* time at which the request that created the lease was sent */
-	uint64_t requested_ns;
-	/* time at which the pending renewal was sent, or 0 */
-	uint64_t sent_ns;
-	uint64_t sent_lease; /* lease of that renewal */
-	/* time at which a server last reported that the lease was created or
-	 * the lock was granted */
-	uint64_t granted_ns;
-	unsigned early_renewals;
-	/* time at which the last successful renewal was sent */
-	uint64_t renewed_ns;
+	struct lock_holder lock;
 	uint64_t started_ns;
-	struct event renew_timer, limit_timer, expiry_timer, return_timer;
+	struct event limit_timer, expiry_timer, return_timer;
 	struct runner runner;
 	struct run run;
 	bool is_lost;
 	/* the command has ended, but has left processes running */
 	bool has_exited;
-	bool release_pending; /* revoke the lease as soon as its ID is known */
 	int status;
 	int end_signal; /* signal that ended the command or the wait, or 0 */
 };
-
-static void request_lock(struct held_lock *);
-static void wait_in_queue(struct held_lock *);
-static void renew_lease(struct held_lock *);
-static void confirm_lock(struct held_lock *, const struct client_reply *);
 
 /* ---- giving back the lock --------------------------------------------- */
 
@@ -101,23 +72,12 @@ abandon_release(struct held_lock *h, const char *cause)
 	(void)event_base_loopbreak(h->base);
 }
 
-static void
-revoked_cb(const struct client_reply *reply, void *ctx)
-{
-	struct held_lock *h = ctx;
-
-	if (reply->status == WIRE_OK || reply->status == WIRE_ABSENT)
-		(void)event_base_loopbreak(h->base);
-	else
-		abandon_release(h, reply->error->message);
-}
-
 static uint32_t
 release_timeout_ms(const struct held_lock *h)
 {
 	if (h->is_lost)
 		return LOST_MS;
-	return h->state == HOLDING && h->cli->timeout_ms > RELEASE_MS
+	return h->lock.state == LOCK_HOLDING && h->cli->timeout_ms > RELEASE_MS
 		   ? (uint32_t)h->cli->timeout_ms
 		   : RELEASE_MS;
 }
@@ -129,34 +89,13 @@ release_timeout_ms(const struct held_lock *h)
 static void
 release_lock(struct held_lock *h, int status)
 {
-	const uint32_t timeout_ms = release_timeout_ms(h);
-	struct mp_buf b;
-
-	if (h->state == RELEASING)
+	if (h->lock.state == LOCK_RELEASING)
 		return;
 	h->status = status;
-	(void)event_del(&h->renew_timer);
 	(void)event_del(&h->limit_timer);
 	(void)event_del(&h->expiry_timer);
 	(void)event_del(&h->return_timer);
-	if (h->state == REQUESTING) {
-		/* Wait for the response, which contains the ID of the lease. */
-		h->release_pending = true;
-		run_set_timer(&h->expiry_timer, RELEASE_MS);
-		return;
-	}
-	h->state = RELEASING;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_u64(&b, h->lease);
-	mp_put_map(&b, 0);
-	if (h->lease == 0)
-		(void)event_base_loopbreak(h->base);
-	else if (b.failed ||
-		 client_call(h->client, "lease.revoke", mp_span(b.data, b.len),
-		     CLIENT_IDEMPOTENT, timeout_ms, revoked_cb, h) < 0)
-		abandon_release(h, "out of memory");
-	mp_buf_release(&b);
+	lock_holder_release(&h->lock, release_timeout_ms(h));
 }
 
 static void
@@ -176,14 +115,13 @@ static void
 handle_loss(struct held_lock *h)
 {
 	report_loss(h);
-	(void)event_del(&h->renew_timer);
 	if (h->run.is_running)
 		guard_set_times(&h->run.guard, 0, 0);
 	else
 		release_lock(h, EXIT_LOST);
 }
 
-/* ---- renewals --------------------------------------------------------- */
+/* ---- deadlines -------------------------------------------------------- */
 
 /*
  * Return the time at which the guard process kills the command and its
@@ -192,7 +130,7 @@ handle_loss(struct held_lock *h)
 static uint64_t
 kill_time_ns(const struct held_lock *h)
 {
-	return lease_kill_ns(h->renewed_ns, h->options->ttl_ms);
+	return lease_kill_ns(h->lock.renewed_ns, h->options->ttl_ms);
 }
 
 static uint64_t
@@ -201,113 +139,25 @@ term_time_ns(const struct held_lock *h)
 	return kill_time_ns(h) - h->options->grace_ms * MS_NS;
 }
 
-/* Return the time until the next renewal, or 0 if it is due. */
-static uint64_t
-renewal_ms(const struct held_lock *h)
-{
-	return lease_renewal_ms(h->renewed_ns, h->options->ttl_ms, boot_ns());
-}
-
-/* Return true if no server has confirmed the lease for its time to live. */
-static bool
-has_lease_lapsed(const struct held_lock *h)
-{
-	const uint64_t seen_ns =
-	    h->granted_ns > h->renewed_ns ? h->granted_ns : h->renewed_ns;
-
-	return boot_ns() >= lease_kill_ns(seen_ns, h->options->ttl_ms);
-}
-
 static void
 update_deadlines(struct held_lock *h)
 {
 	uint64_t now = boot_ns(), end = kill_time_ns(h);
 
-	if (h->state != HOLDING)
-		return;
 	if (h->run.is_running)
 		guard_set_times(&h->run.guard, term_time_ns(h), end);
 	else
-		run_set_timer(
+		(void)event_loop_set_timer(
 		    &h->expiry_timer, end > now ? (end - now) / MS_NS : 0);
 }
 
-static void
-renewed_cb(const struct client_reply *reply, void *ctx)
-{
-	struct held_lock *h = ctx;
-	uint64_t sent = h->sent_ns;
-
-	h->sent_ns = 0;
-	if (h->state == REQUESTING || h->state == RELEASING)
-		return;
-	if (h->sent_lease != h->lease) { /* see request_again() */
-		renew_lease(h);
-		return;
-	}
-	/* Accept a late renewal even if the command is already being
-	 * terminated.  The command may need more time to exit, and the renewal
-	 * keeps other clients from getting the lock. */
-	if (reply->status == WIRE_OK) {
-		h->renewed_ns = sent;
-		update_deadlines(h);
-		run_set_timer(&h->renew_timer, renewal_ms(h));
-	} else if (reply->status != WIRE_ABSENT) {
-		run_set_timer(&h->renew_timer, RETRY_MS);
-	} else if (h->state == HOLDING) {
-		handle_loss(h);
-	} /* while waiting, waited_cb() detects that the lease has expired */
-	if (h->state == CONFIRMING)
-		confirm_lock(h, reply);
-}
-
-static void
-renew_lease(struct held_lock *h)
-{
-	struct mp_buf b;
-
-	if (h->sent_ns != 0)
-		return;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_u64(&b, h->lease);
-	mp_put_map(&b, 0);
-	h->sent_ns = boot_ns();
-	h->sent_lease = h->lease;
-	if (b.failed ||
-	    client_call(h->client, "lease.renew", mp_span(b.data, b.len),
-		CLIENT_IDEMPOTENT, (uint32_t)(h->options->ttl_ms / 2 + 1),
-		renewed_cb, h) < 0) {
-		h->sent_ns = 0;
-		run_set_timer(&h->renew_timer, RETRY_MS);
-	}
-	mp_buf_release(&b);
-}
-
-static void
-renew_cb(evutil_socket_t fd, short what, void *ctx)
-{
-	(void)fd;
-	(void)what;
-	renew_lease(ctx);
-}
-
-/*
- * Handle the timeout of h->expiry_timer.  In the state HOLDING, the timeout
- * means that the lock is lost; this happens only if no command was given.  In
- * other states, it means that release_lock() got no response in time.
- */
+/* Handle the expiry of a lock that is held without a command. */
 static void
 expiry_cb(evutil_socket_t fd, short what, void *ctx)
 {
-	struct held_lock *h = ctx;
-
 	(void)fd;
 	(void)what;
-	if (h->state == HOLDING)
-		handle_loss(h);
-	else
-		abandon_release(h, "no server has responded");
+	handle_loss(ctx);
 }
 
 /* ---- holding the lock ------------------------------------------------- */
@@ -344,7 +194,7 @@ command_cb(enum guard_event event, void *ctx)
 		report_loss(h);
 	if (event == GUARD_COMMAND_EXITED) {
 		if (!h->has_exited)
-			run_set_timer(&h->return_timer, RETURN_MS);
+			(void)event_loop_set_timer(&h->return_timer, RETURN_MS);
 		h->has_exited = true;
 		set_exit_status(h);
 	} else if (event == GUARD_TERMINATING) {
@@ -361,9 +211,9 @@ set_lock_environment(const struct held_lock *h)
 	char text[24];
 
 	(void)setenv("RAFT_LOCK_NAME", h->options->name, 1);
-	(void)snprintf(text, sizeof(text), "%" PRIu64, h->token);
+	(void)snprintf(text, sizeof(text), "%" PRIu64, h->lock.token);
 	(void)setenv("RAFT_LOCK_TOKEN", text, 1);
-	(void)snprintf(text, sizeof(text), "%" PRIu64, h->lease);
+	(void)snprintf(text, sizeof(text), "%" PRIu64, h->lock.lease);
 	(void)setenv("RAFT_LOCK_LEASE", text, 1);
 }
 
@@ -400,14 +250,13 @@ use_lock(struct held_lock *h)
 	    .mode = h->options->no_leftovers ? GUARD_COMMAND : GUARD_ALL};
 	int r;
 
-	h->state = HOLDING;
 	(void)event_del(&h->limit_timer);
 	if (boot_ns() >= term_time_ns(h)) {
 		handle_loss(h);
 		return;
 	}
 	if (h->options->command == NULL) {
-		print_token(h->cli, h->options, h->token);
+		print_token(h->cli, h->options, h->lock.token);
 		update_deadlines(h);
 		/* If the token could not be printed, no process can use the
 		 * lock, so release it. */
@@ -422,122 +271,6 @@ use_lock(struct held_lock *h)
 	run_start(&h->run, &job);
 }
 
-/*
- * Use a lock that was granted.  If a renewal is overdue, wait for it first.
- * Otherwise, the command would have little or no time until SIGTERM.
- */
-static void
-accept_lock(struct held_lock *h)
-{
-	h->granted_ns = boot_ns();
-	if (renewal_ms(h) > 0 || h->early_renewals == EARLY_RENEWALS_MAX) {
-		use_lock(h);
-		return;
-	}
-	h->early_renewals++;
-	h->state = CONFIRMING;
-	renew_lease(h);
-}
-
-static int
-fail_bad_response(struct held_lock *h)
-{
-	return cli_fail(h->cli, WIRE_PROTOCOL_ERROR,
-	    "the response does not contain the state of the lock");
-}
-
-/* ---- waiting ---------------------------------------------------------- */
-
-/*
- * Request the lock again, because the lease expired before this client could
- * use the lock.
- */
-static void
-request_again(struct held_lock *h)
-{
-	fprintf(stderr,
-	    "raftctl: the lease expired during the wait for lock '%s'; "
-	    "rejoining the queue\n",
-	    h->options->name);
-	(void)event_del(&h->renew_timer);
-	request_lock(h);
-}
-
-/*
- * Return true if a server has refused the request permanently.  After other
- * errors, such as a lost connection, a retry may succeed before the lease
- * expires.
- */
-static bool
-is_refused(const struct client_reply *reply)
-{
-	return reply->status != WIRE_OK && reply->endpoint != NULL &&
-	       !wire_status_info(reply->status)->retry;
-}
-
-/* Continue after a renewal in the state CONFIRMING. */
-static void
-confirm_lock(struct held_lock *h, const struct client_reply *reply)
-{
-	if (reply->status == WIRE_OK)
-		accept_lock(h);
-	else if (reply->status == WIRE_ABSENT || has_lease_lapsed(h))
-		request_again(h);
-	else if (reply->status == WIRE_DENIED)
-		release_lock(h, cli_error(h->cli, reply->error));
-}
-
-static void
-waited_cb(const struct client_reply *reply, void *ctx)
-{
-	struct held_lock *h = ctx;
-	struct mp_cur c = mp_cur_span(reply->result);
-	bool held = false, waiting = true;
-	struct mp_map m;
-
-	if (h->state != WAITING)
-		return;
-	if (is_refused(reply))
-		release_lock(h, cli_error(h->cli, reply->error));
-	else if (reply->status == WIRE_OK &&
-		 (mp_read_mapping(&c, &m) < 0 ||
-		     mp_get_bool(&m, "held", &held) < 0 ||
-		     mp_get_bool(&m, "waiting", &waiting) < 0 ||
-		     mp_get_u64(&m, "token", &h->token) < 0))
-		release_lock(h, fail_bad_response(h));
-	else if (held)
-		accept_lock(h);
-	else if (!waiting || has_lease_lapsed(h))
-		request_again(h);
-	else
-		wait_in_queue(h);
-}
-
-static void
-wait_in_queue(struct held_lock *h)
-{
-	uint32_t stall = lease_stall_ms(h->options->ttl_ms);
-	struct mp_buf b;
-
-	h->state = WAITING;
-	mp_buf_init(&b);
-	mp_put_array(&b, 2);
-	mp_put_bin(&b, h->options->name, strlen(h->options->name));
-	mp_put_map(&b, 3);
-	mp_put_kv_u64(&b, "lease", h->lease);
-	mp_put_kv_u64(&b, "order", h->order);
-	/* Keep `wait` below the stall timeout, so that the server responds
-	 * before the client gives up on it. */
-	mp_put_kv_u64(&b, "wait", stall * 7 / 10);
-	if (b.failed ||
-	    client_call(h->client, "lock.wait", mp_span(b.data, b.len),
-		CLIENT_READ, stall * 5, waited_cb, h) < 0) {
-		fprintf(stderr, "raftctl: out of memory\n");
-		release_lock(h, EXIT_OS);
-	}
-	mp_buf_release(&b);
-}
-
 /* ---- requesting the lock ---------------------------------------------- */
 
 /* Start the timer for --wait.  `ms` counts from h->started_ns, not from now. */
@@ -546,99 +279,83 @@ start_limit_timer(struct held_lock *h, uint64_t ms)
 {
 	uint64_t spent = (boot_ns() - h->started_ns) / MS_NS;
 
-	run_set_timer(&h->limit_timer, ms > spent ? ms - spent : 0);
+	(void)event_loop_set_timer(
+	    &h->limit_timer, ms > spent ? ms - spent : 0);
 }
 
 static void
-requested_cb(const struct client_reply *reply, void *ctx)
+handle_taken_lock(struct held_lock *h)
+{
+	if (h->cli->format == OUTPUT_JSON)
+		(void)cli_fail(h->cli, WIRE_CONDITION,
+		    "lock '%s' is held by another client", h->options->name);
+	release_lock(
+	    h, h->options->busy_status < 0 ? 1 : h->options->busy_status);
+}
+
+static void
+lock_cb(enum lock_event event, const struct wire_error *e, void *ctx)
 {
 	struct held_lock *h = ctx;
-	struct mp_cur c = mp_cur_span(reply->result);
-	bool held, waiting;
-	struct mp_map m;
 
-	h->lease = 0;
-	if (reply->status == WIRE_OK &&
-	    (mp_read_mapping(&c, &m) < 0 ||
-		mp_get_bool(&m, "held", &held) < 0 ||
-		mp_get_bool(&m, "waiting", &waiting) < 0 ||
-		mp_get_u64(&m, "lease", &h->lease) < 0 ||
-		mp_get_u64(&m, "token", &h->token) < 0 ||
-		mp_get_u64(&m, "order", &h->order) < 0)) {
-		h->status = fail_bad_response(h);
-		(void)event_base_loopbreak(h->base);
-		return;
-	}
-	h->state = WAITING;
-	if (h->release_pending) {
-		release_lock(h, h->status);
-	} else if (reply->status != WIRE_OK) {
-		release_lock(h, cli_error(h->cli, reply->error));
-	} else if (!held && !waiting) {
-		if (h->cli->format == OUTPUT_JSON)
-			(void)cli_fail(h->cli, WIRE_CONDITION,
-			    "lock '%s' is held by another client",
-			    h->options->name);
-		release_lock(h,
-		    h->options->busy_status < 0 ? 1 : h->options->busy_status);
-	} else {
-		h->renewed_ns = h->requested_ns;
-		h->granted_ns = boot_ns();
-		run_set_timer(&h->renew_timer, renewal_ms(h));
-		if (held) {
-			accept_lock(h);
-			return;
-		}
+	switch (event) {
+	case LOCK_QUEUED:
 		if (h->options->has_wait)
 			start_limit_timer(h, h->options->wait_ms);
-		wait_in_queue(h);
+		break;
+	case LOCK_REJOINING:
+		fprintf(stderr,
+		    "raftctl: the lease expired during the wait for lock '%s'; "
+		    "rejoining the queue\n",
+		    h->options->name);
+		break;
+	case LOCK_GRANTED:
+		use_lock(h);
+		break;
+	case LOCK_RENEWED:
+		update_deadlines(h);
+		break;
+	case LOCK_TAKEN:
+		handle_taken_lock(h);
+		break;
+	case LOCK_FAILED:
+		release_lock(h, cli_error(h->cli, e));
+		break;
+	case LOCK_NO_MEMORY:
+		fprintf(stderr, "raftctl: out of memory\n");
+		release_lock(h, EXIT_OS);
+		break;
+	case LOCK_LOST:
+		handle_loss(h);
+		break;
+	case LOCK_RELEASED:
+		(void)event_base_loopbreak(h->base);
+		break;
+	case LOCK_ABANDONED:
+		abandon_release(h, e->message);
+		break;
 	}
 }
 
 static void
-put_lock_params(struct held_lock *h, struct mp_buf *b)
+request_lock(struct held_lock *h)
 {
 	const struct lock_options *o = h->options;
-	char host[256] = "";
 	const char *holder = o->holder;
 
 	if (holder == NULL)
 		holder = getenv("USER");
 	if (holder == NULL)
 		holder = getenv("LOGNAME");
-	(void)gethostname(host, sizeof(host) - 1);
-	mp_put_array(b, 2);
-	mp_put_bin(b, o->name, strlen(o->name));
-	mp_put_map(b, 7);
-	mp_put_kv_u64(b, "ttl", o->ttl_ms);
-	mp_put_kv_bool(b, "shared", o->slots == 0);
-	if (o->slots == 0)
-		mp_put_kv_nil(b, "slots");
-	else
-		mp_put_kv_u64(b, "slots", o->slots);
-	mp_put_kv_bool(b, "queue", !o->nonblock);
-	mp_put_kv_str(b, "holder", holder == NULL ? "" : holder);
-	mp_put_kv_str(b, "host", host);
-	mp_put_kv_u64(b, "pid", (uint64_t)getpid());
-}
-
-static void
-request_lock(struct held_lock *h)
-{
-	struct mp_buf b;
-
-	h->state = REQUESTING;
-	mp_buf_init(&b);
-	put_lock_params(h, &b);
-	h->requested_ns = boot_ns();
-	if (b.failed || client_call(h->client, "lock", mp_span(b.data, b.len),
-			    CLIENT_SESSION, (uint32_t)h->cli->timeout_ms,
-			    requested_cb, h) < 0) {
-		fprintf(stderr, "raftctl: out of memory\n");
-		h->status = EXIT_OS;
-		(void)event_base_loopbreak(h->base);
-	}
-	mp_buf_release(&b);
+	h->lock.name = o->name;
+	h->lock.holder = holder == NULL ? "" : holder;
+	h->lock.ttl_ms = o->ttl_ms;
+	h->lock.slots = o->slots;
+	h->lock.nonblock = o->nonblock;
+	h->lock.timeout_ms = (uint32_t)h->cli->timeout_ms;
+	h->lock.cb = lock_cb;
+	h->lock.ctx = h;
+	lock_holder_request(&h->lock);
 }
 
 /* ---- signals and limits ----------------------------------------------- */
@@ -650,13 +367,13 @@ signal_cb(int sig, void *ctx)
 
 	if (h->run.is_running)
 		guard_signal(&h->run.guard, sig);
-	else if (h->state == HOLDING)
+	else if (h->lock.state == LOCK_HOLDING)
 		release_lock(h, 0);
-	else if (h->state != RELEASING) {
+	else if (h->lock.state != LOCK_RELEASING) {
 		h->end_signal = sig;
 		release_lock(h, 128 + sig);
-	} else if (!evtimer_pending(&h->expiry_timer, NULL))
-		run_set_timer(&h->expiry_timer, RELEASE_MS);
+	} else
+		lock_holder_limit_release(&h->lock, RELEASE_MS);
 }
 
 static void
@@ -667,9 +384,9 @@ limit_cb(evutil_socket_t fd, short what, void *ctx)
 
 	(void)fd;
 	(void)what;
-	if (h->state == HOLDING || h->state == RELEASING)
+	if (h->lock.state == LOCK_HOLDING || h->lock.state == LOCK_RELEASING)
 		return;
-	if (h->state != WAITING) {
+	if (h->lock.state != LOCK_WAITING) {
 		release_lock(h,
 		    cli_fail(h->cli, WIRE_TIMEOUT,
 			"timeout: no server reported whether lock '%s' is free",
@@ -720,7 +437,7 @@ open_events(struct held_lock *h)
 
 	if (status >= 0)
 		return status;
-	(void)evtimer_assign(&h->renew_timer, h->base, renew_cb, h);
+	lock_holder_attach(&h->lock, h->base, h->client);
 	(void)evtimer_assign(&h->limit_timer, h->base, limit_cb, h);
 	(void)evtimer_assign(&h->expiry_timer, h->base, expiry_cb, h);
 	(void)evtimer_assign(&h->return_timer, h->base, return_cb, h);
@@ -734,7 +451,7 @@ static void
 close_events(struct held_lock *h)
 {
 	runner_close(&h->runner);
-	(void)event_del(&h->renew_timer);
+	lock_holder_detach(&h->lock);
 	(void)event_del(&h->limit_timer);
 	(void)event_del(&h->expiry_timer);
 	(void)event_del(&h->return_timer);
@@ -752,8 +469,7 @@ hold_until_exit(struct held_lock *h)
 			return;
 		cli_sleep(RETRY_MS);
 	}
-	h->sent_ns = 0;
-	renew_lease(h);
+	lock_holder_resume(&h->lock);
 	(void)event_base_dispatch(h->base);
 	close_events(h);
 }

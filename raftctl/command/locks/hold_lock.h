@@ -1,10 +1,8 @@
 /*
  * hold_lock.h - take and keep a lock, for the `lock` and `elect` commands.
  *
- * The lock belongs to a lease, which is renewed three times per time to live
- * (TTL).  If the renewals fail, the lease expires, and another client can get
- * the lock.  The earliest possible expiry is one TTL after the last successful
- * renewal was sent.
+ * lock_holder.h gets and renews the lock.  Its earliest possible expiry is one
+ * time to live after the last successful renewal was sent.
  *
  * The guard (guard_process.h) kills the command and all its descendants shortly
  * before the earliest possible expiry, see lease_times.h.

@@ -8,9 +8,8 @@
 #include <string.h>
 
 #include "raftctl/lib/base/units.h"
-
-#define TTL_MS_MIN 100
-#define TTL_MS_MAX (24 * 3600 * 1000u)
+#include "raftctl/lib/client/lease_times.h"
+#include "raftctl/lib/client/lock_holder.h"
 
 const struct lock_options lock_defaults = {
     .ttl_ms = 10000, .busy_status = -1, .slots = 1};
@@ -78,10 +77,10 @@ lock_parse_option(struct cli *cli, const char *name, struct lock_options *o)
 int
 lock_check_options(struct cli *cli, struct lock_options *o)
 {
-	if (o->ttl_ms < TTL_MS_MIN || o->ttl_ms > TTL_MS_MAX)
+	if (o->ttl_ms < LOCK_TTL_MS_MIN || o->ttl_ms > LOCK_TTL_MS_MAX)
 		return cli_usage(cli, "--ttl must be between 100ms and 24h");
 	if (!o->has_grace)
-		o->grace_ms = o->ttl_ms / 4;
+		o->grace_ms = lease_grace_ms(o->ttl_ms);
 	/* Limit --grace, because SIGTERM must not be sent before the first
 	 * renewal, which is due after a third of --ttl. */
 	if (o->grace_ms > o->ttl_ms / 2)

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "raftctl/lib/base/event_loop.h"
 #include "raftctl/lib/program/child.h"
 
 #define EXIT_OS 71
@@ -378,16 +379,7 @@ single_timer_cb(evutil_socket_t fd, short what, void *ctx)
 	(void)fd;
 	(void)what;
 	(void)event_base_update_cache_time(s->run->runner->base);
-	run_set_timer(&s->timer, ms);
-}
-
-void
-run_set_timer(struct event *timer, uint64_t ms)
-{
-	const struct timeval tv = {
-	    (time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
-
-	(void)event_add(timer, &tv);
+	(void)event_loop_set_timer(&s->timer, ms);
 }
 
 int
@@ -406,7 +398,7 @@ run_to_end(struct run *r, const struct guard_job *job,
 		single_signal_cb, &s) < 0) {
 		(void)evtimer_assign(&s.timer, base, single_timer_cb, &s);
 		if (tick != NULL)
-			run_set_timer(&s.timer, 0);
+			(void)event_loop_set_timer(&s.timer, 0);
 		run_attach(r, &runner, single_event_cb, &s);
 		run_start(r, job);
 		(void)event_base_dispatch(base);

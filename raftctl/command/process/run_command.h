@@ -79,9 +79,6 @@ void run_start(struct run *, const struct guard_job *);
  */
 int run_interruption(const struct run *);
 
-/* Start a timer of libevent. */
-void run_set_timer(struct event *, uint64_t ms);
-
 /*
  * Run one command with a runner of its own, pass all signals on to it, and wait
  * for its end.  If `tick` is not NULL, call it at the start, and then after the

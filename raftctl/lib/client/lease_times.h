@@ -5,8 +5,8 @@
  * A lease can expire one time to live after its last successful renewal was
  * sent.  `renewed_ns` is that time of sending, as boot_ns().
  */
-#ifndef RAFTCTL_COMMAND_PROCESS_LEASE_TIMES_H
-#define RAFTCTL_COMMAND_PROCESS_LEASE_TIMES_H
+#ifndef RAFTCTL_LIB_CLIENT_LEASE_TIMES_H
+#define RAFTCTL_LIB_CLIENT_LEASE_TIMES_H
 
 #include <stdint.h>
 
@@ -20,6 +20,13 @@ static inline uint64_t
 lease_kill_ns(uint64_t renewed_ns, uint64_t ttl_ms)
 {
 	return renewed_ns + (ttl_ms - ttl_ms / 20) * 1000000;
+}
+
+/* Return the default time between the order to stop and lease_kill_ns(). */
+static inline uint64_t
+lease_grace_ms(uint64_t ttl_ms)
+{
+	return ttl_ms / 4;
 }
 
 /* Return the time until the next renewal: there are three per time to live. */
