@@ -9,7 +9,7 @@
 #
 #	make [CC=clang] [SAN=address,undefined] [V=1] [TARGET]
 #
-#	all		the programs (the default)
+#	all		the programs and libraftkit (the default)
 #	deps		install the packages of Debian or Ubuntu for the build
 #	deps-check deps-long deps-lint deps-clang
 #			install the packages for the tests, the linters or clang;
@@ -20,8 +20,8 @@
 #	lint		check the rules for files, code and text
 #	format		format the C files with clang-format
 #	demo		show how a cluster survives the loss of its leader
-#	install uninstall	[DESTDIR= PREFIX=/usr/local]
-#	deb		build a package for Debian in .build/deb
+#	install uninstall	[DESTDIR= PREFIX=/usr/local LIBDIR=lib]
+#	deb		build the packages for Debian in .build/deb
 #	unit script crash cli interop cluster	run one layer of the tests
 #	fuzz TIME=60	run each fuzzer for 60 seconds
 #	sim HOURS=1	simulate whole servers for one hour of simulated time
@@ -33,6 +33,8 @@
 
 CC = gcc
 PREFIX = /usr/local
+# The folder of libraftkit, below PREFIX.
+LIBDIR = lib
 DESTDIR =
 FUZZ =
 # The build for the fuzzers can run all other tests, too.
@@ -194,7 +196,13 @@ WORDS = lib/raftkit/words
 HELPERS = $(SHIM) $(DISK) $(VIEW) $(TLS) $(UNPACK) $(GATEWAY) $(KAFKA) \
 	$(OPERATOR) $(OBJECTS) $(WORDS)
 
-all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) \
+# The client library, see libraftkit(3).  Its interface only grows, so the
+# number in SONAME stays.
+SONAME = libraftkit.so.1
+LIBRARY = $(SONAME).$(subst $() ,.,$(wordlist 2,3,$(subst ., ,$(VERSION))))
+PUBLIC = raftctl/lib/public
+
+all: $(PROGS_BUILT) $(HELPERS:%=$(B)/%) $(B)/lib/$(LIBRARY) \
 	$(if $(filter gcc,$(VARIANT)),$(PROGRAMS:%=bin/%))
 
 $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
@@ -203,14 +211,26 @@ $(B)/$(SHIM): faults/shim/clock.c $(B)/flags
 	$(Q)$(CC) -D_GNU_SOURCE -std=c11 $(WARN) -O2 $(CFLAGS) -fPIC -shared \
 		-o $@ $< $(LDFLAGS)
 
-$(call obj_of,$(TLS_SOURCES)): private CFLAGS_ALL += -fPIC
-$(B)/$(TLS): $(call obj_of,$(TLS_SOURCES)) raftctl/lib/base/thread.c \
-    $(wildcard raftctl/lib/base/*.h) $(B)/flags
+# Programs and shared libraries use the same objects of these layers.  The
+# second flag keeps their calls as fast as in a program.
+SHARED = $(addprefix raftctl/lib/,base wire tls client)
+PIC = -fPIC -fno-semantic-interposition
+$(foreach d,$(SHARED) $(PUBLIC),$(B)/$(d)/%.o): private CFLAGS_ALL += $(PIC)
+
+LIBS_tls = -levent_openssl -levent_core -lssl -lcrypto
+$(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
-	$(Q)$(CC) $(CPPFLAGS_ALL) $(filter-out -MMD -MP,$(CFLAGS_ALL)) -fPIC \
-		-shared -o $@ $(filter %.c %.o,$^) $(LDFLAGS_ALL) \
-		-levent_openssl -levent_core -lssl -lcrypto
+	$(LINK) -shared $(LIBS_tls)
+
+# The library stays loaded after dlclose(3), because a thread that resolves a
+# name can outlive its client.  Sanitizers leave symbols undefined.
+$(B)/lib/$(LIBRARY): $(call obj_of,$(call src_of,$(PUBLIC)) $(TLS_SOURCES)) \
+    $(foreach d,$(SHARED),$(call lib_of,$(d))) $(PUBLIC)/raftkit.map
+	$(call say,link $@)
+	$(LINK) -shared -Wl,-soname,$(SONAME),-z,nodelete$(if $(SAN),,$(,)-z$(,)defs) \
+		-Wl,--version-script=$(PUBLIC)/raftkit.map \
+		-Wl,--defsym=module_load=linked_tls $(LIBS_tls) $(MSGPACK) -lcares
 
 $(B)/$(UNPACK): raftctl/lib/unpack/unpack.c raftctl/lib/wire/mp.c $(B)/flags \
     $(wildcard raftctl/lib/base/*.h raftctl/lib/wire/*.h raftctl/lib/unpack/*.h)
@@ -297,7 +317,8 @@ $(call exe_of,$(2)): $(call obj_of,$(2) $(filter-out $(call prog_of,$(1)),$(call
 endef
 $(foreach d,tests/unit $(TEST_DIRS),$(foreach s,$(call prog_of,$(d)),$(eval $(call test_rule,$(d),$(s),$(LIBS_BUILT)))))
 # Instrumented code compiles slowly, so omit the layers that no fuzzer calls.
-UNFUZZED = faults faults/% loadgen loadgen/load raftd/operator raftwal/tool
+UNFUZZED = faults faults/% loadgen loadgen/load raftd/operator raftwal/tool \
+	$(PUBLIC)
 LIBS_FUZZED := $(foreach d,$(filter-out $(UNFUZZED),$(LIBDIRS)),$(call lib_of,$(d)))
 $(foreach s,$(call prog_of,tests/fuzz),$(eval $(call test_rule,tests/fuzz,$(s),$(LIBS_FUZZED) -fsanitize=fuzzer)))
 
@@ -319,7 +340,7 @@ $(B)/%.o: %.c $(B)/flags
 # tests/mutants/run adds, because this flag does not change the generated code.
 $(B)/flags: FORCE
 	@mkdir -p $(@D)
-	@$(call update,$(filter-out -w,$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL)))
+	@$(call update,$(filter-out -w,$(CC) $(CPPFLAGS_ALL) $(CFLAGS_ALL) $(PIC)))
 FORCE:
 
 tests: $(TESTS_BUILT)
@@ -464,6 +485,10 @@ SYSUSERS = lib/sysusers.d/raftkit.conf
 MONITORING = $(wildcard raftd/monitoring/*)
 KUBERNETES = $(wildcard raftd/kubernetes/*)
 
+# Tell the dynamic linker about libraftkit after a real installation.
+LDCONFIG = $(if $(DESTDIR),,[ "$$(id -u)" != 0 ] || PATH="$$PATH:/sbin" ldconfig)
+LIB_ROOT = $(DESTDIR)$(PREFIX)/$(LIBDIR)
+
 install: all
 	install -d "$(DESTDIR)$(PREFIX)/bin"
 	install -m 755 $(PROGS_BUILT) bin/raftlab "$(DESTDIR)$(PREFIX)/bin"
@@ -493,6 +518,15 @@ install: all
 		install -d "$(DESTDIR)$(PREFIX)/share/$${2%/*}" && \
 		install -m 644 raftctl/$$1 "$(DESTDIR)$(PREFIX)/share/$$2" || \
 		exit 1; done
+	install -d "$(DESTDIR)$(PREFIX)/include" "$(LIB_ROOT)/pkgconfig"
+	install -m 644 $(PUBLIC)/raftkit.h "$(DESTDIR)$(PREFIX)/include"
+	install -m 644 $(B)/lib/$(LIBRARY) "$(LIB_ROOT)"
+	ln -sf $(LIBRARY) "$(LIB_ROOT)/$(SONAME)"
+	ln -sf $(SONAME) "$(LIB_ROOT)/libraftkit.so"
+	sed 's|@PREFIX@|$(PREFIX)|; s|@LIBDIR@|$(LIBDIR)|; s|@VERSION@|$(VERSION)|' \
+		$(PUBLIC)/raftkit.pc | \
+		install -m 644 /dev/stdin "$(LIB_ROOT)/pkgconfig/raftkit.pc"
+	$(LDCONFIG)
 
 uninstall:
 	@for p in $(PROGRAMS) raftlab; do \
@@ -504,6 +538,10 @@ uninstall:
 		rm -f "$(DESTDIR)$(PREFIX)/share/man/man$${p##*.}/$$p"; done
 	@for c in $(COMPLETIONS); do \
 		rm -f "$(DESTDIR)$(PREFIX)/share/$${c#*=}"; done
+	@for f in $(LIBRARY) $(SONAME) libraftkit.so pkgconfig/raftkit.pc; do \
+		rm -f "$(LIB_ROOT)/$$f"; done
+	rm -f "$(DESTDIR)$(PREFIX)/include/raftkit.h"
+	$(LDCONFIG)
 
 deb:
 	@.debian/build $(VERSION) $(COMMIT)

@@ -1,0 +1,134 @@
+#!/bin/sh
+# test_library.sh: programs outside the checkout build against an installed
+# libraftkit, and work with a cluster that uses TLS and loses its leader.
+. "$(dirname "$0")/../../common/lib.sh"
+. "$top/tests/common/certificates.sh"
+small_segments
+
+here=$top/tests/cli/library
+cd "$T" || exit 71
+
+# ---- the installation -------------------------------------------------------
+
+# Use the finished build as it is, whatever its compiler and flags.
+make_files() { # TARGET
+	MAKEFLAGS= make -s -C "$top" -o all "$1" B="$build" DESTDIR="$T/root" \
+	    PREFIX=/opt/raftkit
+}
+ok "make install succeeds" make_files install || end
+prefix=$T/root/opt/raftkit
+# The library must need no other file of raftkit.
+rm -r "${prefix:?}/bin" "$prefix/lib/raftkit"
+export PKG_CONFIG_SYSROOT_DIR="$T/root" PKG_CONFIG_LIBDIR="$prefix/lib/pkgconfig"
+export LD_LIBRARY_PATH="$prefix/lib"
+ok "the page is installed" test -s "$prefix/share/man/man3/libraftkit.3"
+like "pkg-config knows the version" "$(raftctl --version)" \
+    "raftctl $(pkg-config --modversion raftkit)*"
+like "the library has a versioned name" \
+    "$(readelf -d "$prefix/lib/libraftkit.so")" '*soname: ?libraftkit.so.1?*'
+
+nm -D --defined-only "$prefix/lib/libraftkit.so" | cut -d ' ' -f 3 | sort >exported
+ok "the library exports exactly the listed symbols" diff "$here/symbols" exported
+functions=$(sed -n 's/@.*//p' exported | sort)
+is "the header declares exactly these functions" \
+    "$(cc -E -P "$prefix/include/raftkit.h" | grep -o 'raftkit_[a-z_]*(' |
+    tr -d '(' | sort)" "$functions"
+is "the page has a synopsis for exactly these functions" \
+    "$(sed -n '/^\.Sh DESCRIPTION/q; s/^\.Fn \([a-z_]*\).*/\1/p' \
+    "$top/man/libraftkit.3" | sort)" "$functions"
+is "the library uses nothing that prints, exits or handles signals" \
+    "$(nm -D -u "$prefix/lib/libraftkit.so" | sed 's/.* //; s/@.*//' | grep -xE \
+    'std(out|err)|(__)?v?printf(_chk)?|puts|perror|v?(err|warn)x?|syslog|_?exit|abort|sigaction|signal|readlink')" ""
+
+strict='-pedantic -Wall -Wextra -Werror'
+is "the header includes only standard headers" \
+    "$(sed -n 's/^#include //p' "$prefix/include/raftkit.h" | xargs)" \
+    "<stddef.h> <stdint.h>"
+
+# A library with sanitizers needs a program with the same ones.
+read -r cc _ <"$build/flags"
+sanitize=$(tr ' ' '\n' <"$build/flags" | grep '^-f\(no-\)*sanitize' | grep -v fuzzer)
+# shellcheck disable=SC2046,SC2086 # words
+compile() { # COMPILER ARGUMENT...
+	"$@" $strict $sanitize $(pkg-config --cflags --libs raftkit)
+}
+"$here/example" >example.c
+ok "the example builds as C99" compile "$cc" -std=c99 -o example example.c || end
+case $cc in *clang*) cxx=clang++ ;; *) cxx=g++ ;; esac
+ok "the example builds as C++" compile $cxx -x c++ -o example++ example.c
+ok "the test program builds" compile "$cc" -std=c11 -D_GNU_SOURCE -I"$top" \
+    ${sanitize:+-DSANITIZED} -pthread -o calls "$here/calls.c" || end
+
+# ---- a cluster with TLS -----------------------------------------------------
+
+# The certificate must name the addresses that the lab has chosen.
+export RAFT_TIMEOUT=60s
+lab -n 3 --tcp
+raftlab kill 1 2 3
+{
+	authority ca
+	certificate ca server \
+	    "$(echo "$RAFT_ENDPOINTS" | sed 's/\([0-9.]*\):[0-9]*/IP:\1/g')"
+	certificate ca me DNS:me
+	openssl pkey -in me.key -aes128 -passout pass:secret -out encrypted.key
+} 2>openssl.log || cat openssl.log
+export RAFT_TLS_CA="$T/ca.pem" RAFT_TLS_CERT="$T/me.pem" RAFT_TLS_KEY="$T/me.key"
+printf '%s\n' --client-tls-ca "$T/ca.pem" --client-tls-cert "$T/server.pem" \
+    --client-tls-key "$T/server.key" >"$RAFT_LAB/args"
+ok "the servers start with TLS" raftlab start 1 2 3 || end
+
+# Succeed if the scenario of calls.c passes, and nothing is printed.
+passes() { # SCENARIO
+	./calls "$1" >said 2>&1 && [ ! -s said ] && return
+	cat said
+	return 1
+}
+ok "get, put, delete and list handle any bytes" passes keys
+ok "transactions run one of their two lists" passes transactions
+ok "a write with a request ID is applied once" passes request_ids
+ok "a watch reports revisions, deletions and a compaction" passes watches
+ok "a lock renews itself, excludes others and fences writes" passes locks
+ok "threads use their own clients at the same time" passes threads
+ok "signals, descriptors and a fork leave the process intact" passes process
+ok "the time limit covers a TLS handshake" passes handshake
+echo secret | RAFT_TLS_KEY=encrypted.key setsid -w ./example >said 2>&1
+like "an encrypted key is refused without a prompt" "$(cat said)" \
+    "example: 'encrypted.key': *"
+
+# ---- the example loses its leader -------------------------------------------
+
+# The program's connections all begin at the first address.
+old=$(leader)
+mkfifo input
+RAFT_ENDPOINTS=$(client_of "$old"),$RAFT_ENDPOINTS ./example <input >lines 2>errors &
+example=$!
+child $example
+exec 3>input
+echo one >&3
+ok "the example stores a line and sees its change" wait_for 60 grep -q one lines
+must_fail "the example holds its lock" 1 raftctl lock -n example -- true
+raftlab kill "$old"
+printf 'two\nthree\n' >&3
+exec 3>&-
+wait $example
+is "the example survives the death of the leader" "$? $(cat errors)" "0 "
+is "the watch has reported each line once" "$(sed 's/.*: //' lines | xargs)" \
+    "one two three"
+is "each line was written once" "$(raftctl -j get example/line | jq .version)" 3
+ok "the example has released its lock" raftctl lock -n example -- true
+
+# ---- no memory --------------------------------------------------------------
+
+name="each failed allocation gives a truthful status"
+if [ -n "$sanitize" ]; then
+	skip "$name" "a sanitizer replaces malloc"
+else
+	raftlab down
+	unset RAFT_LAB RAFT_TLS_CA RAFT_TLS_CERT RAFT_TLS_KEY
+	lab -n 1
+	ok "$name" ./calls memory
+fi
+
+ok "make uninstall succeeds" make_files uninstall
+is "make uninstall leaves no file" "$(find root ! -type d)" ""
+end
