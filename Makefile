@@ -107,7 +107,8 @@ LINT_DEPS = $(DEPS) check git clang-format clang-tidy shellcheck pyflakes3 mando
 # `make check` also tests the linters.
 CHECK_DEPS = $(LINT_DEPS) libsubunit-dev openssl xxd zstd iptables procps \
 	strace e2fsprogs xfsprogs util-linux systemd zsh fish neovim kcat \
-	python3-msgpack python3-pynvim python3-kafka python3-confluent-kafka
+	python3-msgpack python3-pynvim python3-kafka python3-confluent-kafka \
+	g++ pkgconf
 LONG_DEPS = $(CHECK_DEPS) debootstrap systemd-container
 
 # LAYERS has a word "LAYER=USED" for each layer in tests/layers.txt and each
