@@ -15,17 +15,35 @@ printf '%s\n' raftctl/lib/base/errtext.h raftctl/lib/wire/mp.h \
     raftwal/file/crc32c.h >"$copy/tests/lint-exempt.txt"
 (cd "$copy" && git init -q . && git add -A) >/dev/null 2>&1
 
-# planted NAME PATTERN FILE TEXT: append TEXT to FILE and expect lint to report
-# it.
+# planted NAME PATTERN FILE TEXT: append TEXT to FILE; the next run of lint must
+# report it.  "planted." becomes a new name each time, so that faults share a
+# run.
+plants=0
 planted() {
-	mkdir -p "$copy/$(dirname "$3")"
-	[ ! -f "$copy/$3" ] || cp -p "$copy/$3" "$T/saved"
-	printf '%b' "$4" >>"$copy/$3"
-	RAFTKIT_BUILD=${5-none} "$copy/tests/lint" >"$T/lint" 2>&1
-	like "lint finds $1" "$? $(grep -c -- "$2" "$T/lint")" "1 [1-9]" ||
-	    show "$T/lint"
-	rm -f "$copy/$3"
-	[ ! -f "$T/saved" ] || mv "$T/saved" "$copy/$3"
+	plants=$((plants + 1))
+	own="s/planted\./planted$plants./g"
+	path=$(echo "$3" | sed "$own")
+	mkdir -p "$copy/$(dirname "$path")"
+	printf '%b' "$4" | sed "$own" >>"$copy/$path"
+	pattern=$(printf %s "$2" | sed "$own")
+	case $3:$2 in
+	*planted.*:*planted.*) ;;
+	*planted.*:*) pattern="^$path:.*$pattern" ;;
+	esac
+	printf '%s\t%s\t%s\n' "$1" "$path" "$pattern" >>"$T/plants"
+}
+# Run lint, check that it reports each planted fault, and remove the faults.
+find_planted() { # [BUILD]
+	RAFTKIT_BUILD=${1-none} "$copy/tests/lint" >"$T/lint" 2>&1
+	status=$?
+	while IFS='	' read -r name path pattern; do
+		like "lint finds $name" \
+		    "$status $(grep -c -- "$pattern" "$T/lint")" "1 [1-9]" ||
+		    show "$T/lint"
+		git -C "$copy" checkout -q -- "$path" 2>/dev/null ||
+		    rm -f "$copy/$path"
+	done <"$T/plants"
+	rm "$T/plants"
 }
 ok "lint accepts files without a fault" \
     env RAFTKIT_BUILD=none "$copy/tests/lint"
@@ -50,18 +68,6 @@ planted "a comment on a macro that begins with a pronoun" \
 planted "a comment in a test that begins with a pronoun" \
     "planted.c:5: comment begins with 'It'" tests/unit/planted.c \
     "$head\n/* It is set. */\nint f(char *p);\n"
-# long_help NAME PATTERN TEXT: expect lint to refuse a program with this help.
-long_help() {
-	mkdir -p "$T/build/bin"
-	printf '#!/bin/sh\necho "%b"\n' "$3" >"$T/build/bin/planted"
-	chmod +x "$T/build/bin/planted"
-	RAFTKIT_BUILD=$T/build "$copy/tests/lint" >"$T/lint" 2>&1
-	like "lint finds $1" "$? $(grep -c -- "$2" "$T/lint")" "1 [1-9]"
-}
-long_help "option help of more than 80 columns" 'more than 80 columns' \
-    "  --size N  $(printf '%069d' 0)"
-long_help "option help of two lines" 'second line' \
-    '  --size N  size of\n            a block'
 planted "a comment that names a missing file" 'no such file as raftd/gone.c' \
     $file "$head/* See raftd/gone.c. */\n"
 planted "a banned function" banned $file \
@@ -74,10 +80,24 @@ planted "an include without its directory" 'without its folder' $file \
 planted "a library that the directory may not include" \
     'raftd/host may not include <event2/event.h>' raftd/host/planted.c "$(printf '%s' "$head" | sed 's/raftctl/raftd/')\
 #include <event2/event.h>\n#include \"raftd/fsm/kv/kv.h\"\n"
-ok "lint finds an include of a state machine in the host" \
-    grep -q 'planted.c:.*may not include a state machine' "$T/lint"
 planted "an include of raftctl in the core" \
     'raftd/core may not include raftctl/lib/wire/mp.h' raftd/core/planted.c "$head#include \"raftctl/lib/wire/mp.h\"\n"
+find_planted
+ok "lint finds an include of a state machine in the host" \
+    grep -q 'host/planted.*may not include a state machine' "$T/lint"
+
+# long_help NAME PATTERN TEXT: expect lint to refuse a program with this help.
+long_help() {
+	mkdir -p "$T/build/bin"
+	printf '#!/bin/sh\necho "%b"\n' "$3" >"$T/build/bin/planted"
+	chmod +x "$T/build/bin/planted"
+	RAFTKIT_BUILD=$T/build "$copy/tests/lint" >"$T/lint" 2>&1
+	like "lint finds $1" "$? $(grep -c -- "$2" "$T/lint")" "1 [1-9]"
+}
+long_help "option help of more than 80 columns" 'more than 80 columns' \
+    "  --size N  $(printf '%069d' 0)"
+long_help "option help of two lines" 'second line' \
+    '  --size N  size of\n            a block'
 
 # Test every pair of directories that layers.txt forbids in one run.  A file in
 # each directory includes a header of every other one.
@@ -111,7 +131,6 @@ planted "a header that does not compile alone" 'compile alone' \
     raftctl/planted.h '/*\n * planted.h - a fault.\n */\nsize_t x;\n'
 (cd "$copy/faults" && seq 40 | xargs touch)
 planted "a folder with 41 files" 'faults: more than 40 files' faults/41 ''
-(cd "$copy/faults" && seq 40 | xargs rm)
 planted "a new entry in the top directory" 'top level' planted/x 'x\n'
 planted "a shell script with a syntax error" 'planted.sh' tests/cli/planted.sh \
     '#!/bin/sh\n# planted.sh: a fault.\nif\n'
@@ -122,8 +141,6 @@ planted "a manual page with an unknown macro" 'planted.1' man/planted.1 \
     '.Dd November 20, 2026\n.Dt PLANTED 1\n.Os\n.Sh NAME\n.Xx\n'
 planted "a manual page that names a commit" 'planted.7:2: names the commit' \
     man/planted.7 "Since\n.Li 12ab34c ,\n$(seq 5000)\n"
-ok "lint finds a manual page that is too long" \
-    grep -q 'planted.7: 5004 words, limit 5000' "$T/lint"
 
 planted "a test that installs from npm during make check" 'needs a line' \
     tests/cli/planted.sh \
@@ -171,6 +188,10 @@ want='planted.js:1: not checked'
 planted "a fault in a new JavaScript file" "$want" tests/planted.js 'f();\n'
 planted "an exempt file that does not exist" 'no such file as gone.c' \
     tests/lint-exempt.txt 'gone.c\n'
+find_planted
+ok "lint finds a manual page that is too long" \
+    grep -q 'planted[0-9]*.7: 5004 words, limit 5000' "$T/lint"
+(cd "$copy/faults" && seq 40 | xargs rm)
 printf '%b' "$null" >"$copy/$file"
 echo $file >>"$copy/tests/lint-exempt.txt"
 ok "lint does not analyze an exempt file" \
@@ -239,8 +260,8 @@ like "lint finds a cycle of eleven files" "$(cat "$T/calls")" "*has 11 files*"
 calls raftsnap/a:none loadgen/a:none
 : >"$copy/loadgen/a.c"
 planted "a function that is defined twice" \
-    'raftsnap/a.c: a is also defined in loadgen/a.c' raftsnap/a.c '' \
-    "$T/objects"
+    'raftsnap/a.c: a is also defined in loadgen/a.c' raftsnap/a.c ''
+find_planted "$T/objects"
 rm "$copy/loadgen/a.c"
 
 # An object of the core that reads the clock.
@@ -249,13 +270,12 @@ printf 'int time(int *);\nint f(void);\nint f(void) { return time(0); }\n' \
     >"$T/impure.c"
 gcc -c -o "$T/impure.o" "$T/impure.c" -fno-builtin
 ar rcs "$copy/.build/plain/lib/raftd-core.a" "$T/impure.o"
-planted "a call of time() in the core" 'not pure, it needs time' tests/none '' \
-    .build/plain
-rm "$copy/.build/plain/lib/raftd-core.a"
 ar rcs "$copy/.build/plain/lib/raftd-fsm.a" "$T/impure.o"
+planted "a call of time() in the core" \
+    'raftd-core.*not pure, it needs time' tests/none ''
 planted "a call of time() in the state machines" \
-    'not pure, it needs time' tests/none '' \
-    .build/plain
+    'raftd-fsm.*not pure, it needs time' tests/none ''
+find_planted .build/plain
 
 # ---- make install -----------------------------------------------------------
 
