@@ -219,7 +219,8 @@ PIC = -fPIC -fno-semantic-interposition
 $(foreach d,$(SHARED) $(PUBLIC),$(B)/$(d)/%.o): private CFLAGS_ALL += $(PIC)
 
 LIBS_tls = -levent_openssl -levent_core -lssl -lcrypto
-$(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c)
+$(B)/$(TLS): $(call obj_of,$(TLS_SOURCES) raftctl/lib/base/thread.c \
+    raftctl/lib/base/event_loop.c)
 	@mkdir -p $(@D)
 	$(call say,link $@)
 	$(LINK) -shared $(LIBS_tls)

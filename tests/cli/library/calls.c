@@ -14,8 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -327,6 +329,39 @@ check_without_descriptors(struct raftkit *rk)
 	OK(raftkit_load_settings(rk));
 }
 
+static int rival_fds; /* descriptors to take while libevent creates a loop */
+
+/* Act like another thread that opens files at the worst moment. */
+int
+epoll_create1(int flags)
+{
+	for (; rival_fds > 0; rival_fds--)
+		(void)dup(STDERR_FILENO);
+	return (int)syscall(SYS_epoll_create1, flags);
+}
+
+/* Free one descriptor after the other, until the library creates a loop. */
+static void
+rival(struct raftkit *rk)
+{
+	struct rlimit limit;
+	int fd = -1;
+
+	CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+	limit.rlim_cur = 1024;
+	CHECK(setrlimit(RLIMIT_NOFILE, &limit) == 0);
+	while (fd < 1023)
+		CHECK((fd = dup(STDERR_FILENO)) >= 0);
+	OK(raftkit_set(rk, "timeout", "20ms"));
+	for (rival_fds = 32; rival_fds > 0 && fd > 900; fd--) {
+		(void)close(fd);
+		(void)is_stored(rk, "n", "1");
+	}
+	CHECK(rival_fds == 0);
+	for (fd = 800; fd < 900; fd++) /* sanitizers need some at the exit */
+		(void)close(fd);
+}
+
 static void
 check_child(
     struct raftkit *rk, struct raftkit_watch *w, struct raftkit_lock *lock)
@@ -516,6 +551,7 @@ main(int argc, char **argv)
 	    {"locks", locks},
 	    {"threads", threads},
 	    {"process", process},
+	    {"rival", rival},
 	    {"handshake", handshake},
 #ifndef SANITIZED
 	    {"memory", memory},

@@ -90,6 +90,7 @@ ok "a watch reports revisions, deletions and a compaction" passes watches
 ok "a lock renews itself, excludes others and fences writes" passes locks
 ok "threads use their own clients at the same time" passes threads
 ok "signals, descriptors and a fork leave the process intact" passes process
+ok "a rival for the last descriptors causes no exit" passes rival
 ok "the time limit covers a TLS handshake" passes handshake
 echo secret | RAFT_TLS_KEY=encrypted.key setsid -w ./example >said 2>&1
 like "an encrypted key is refused without a prompt" "$(cat said)" \
