@@ -903,6 +903,12 @@ client_set_group(const struct client_set *set)
 	return set->group_id;
 }
 
+void
+client_set_server_wait(struct client_set *set, uint32_t ms)
+{
+	set->connect_ns = set->stall_ns = set->greet_ns = ms * MS;
+}
+
 int
 client_set_new(struct event_base *base, const struct client_config *config,
     struct client_set **out, struct errtext *et)

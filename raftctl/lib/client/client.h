@@ -143,6 +143,8 @@ int client_set_new(struct event_base *, const struct client_config *,
 void client_set_free(struct client_set *); /* free its clients first */
 /* Return the number of the group if a server has reported it, else 1. */
 uint32_t client_set_group(const struct client_set *);
+/* Change connect_ms, stall_ms and greet_ms to this time. */
+void client_set_server_wait(struct client_set *, uint32_t ms);
 
 /*
  * Return the group to use: the argument `given`, or the value of RAFT_GROUP if
@@ -275,8 +277,10 @@ void client_sync_catch_up(struct client_sync *);
 void client_sync_expire(struct client_sync *);
 /* Discard the queued notifications. */
 void client_sync_discard(struct client_sync *);
-/* Set connect_ms and greet_ms for calls with this time limit. */
+/* Leave a silent server early enough for calls with this time limit. */
 void client_sync_fit(struct client_sync *, uint32_t timeout_ms);
 void client_sync_leave(struct client_sync *);
+/* Return true if a message is incomplete, and has grown within the last ms. */
+bool client_sync_is_receiving(const struct client_sync *, uint32_t ms);
 
 #endif

@@ -173,8 +173,7 @@ client_sync_client(struct client_sync *s)
 void
 client_sync_fit(struct client_sync *s, uint32_t timeout_ms)
 {
-	s->set->connect_ns = s->set->greet_ns =
-	    client_server_wait_ms(timeout_ms) * UINT64_C(1000000);
+	client_set_server_wait(s->set, client_server_wait_ms(timeout_ms));
 }
 
 void

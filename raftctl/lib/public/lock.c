@@ -128,6 +128,21 @@ run_loop(struct raftkit_lock *l)
 	return l->status;
 }
 
+/*
+ * Leave a silent server early enough for the lease.  While a request must also
+ * end within the time limit of the handle, leave it early enough for that.
+ */
+static void
+set_server_wait(struct raftkit_lock *l, bool has_time_limit)
+{
+	const uint32_t lease_ms = lease_stall_ms(l->holder.ttl_ms);
+	const uint32_t call_ms =
+	    client_server_wait_ms(handle_timeout_ms(&l->rk));
+
+	client_set_server_wait(
+	    l->set, has_time_limit && call_ms < lease_ms ? call_ms : lease_ms);
+}
+
 static void
 lock_cb(enum lock_event event, const struct wire_error *e, void *ctx)
 {
@@ -136,12 +151,15 @@ lock_cb(enum lock_event event, const struct wire_error *e, void *ctx)
 
 	switch (event) {
 	case LOCK_QUEUED:
+		set_server_wait(l, false);
 		(void)event_loop_set_timer(&l->limit_timer,
 		    l->wait_end_ms > now_ms ? l->wait_end_ms - now_ms : 0);
 		break;
 	case LOCK_REJOINING:
+		set_server_wait(l, true);
 		break;
 	case LOCK_GRANTED:
+		set_server_wait(l, false);
 		(void)set_loss_time(l, loss_time_ns(&l->holder));
 		finish(l, RAFTKIT_OK);
 		break;
@@ -216,7 +234,6 @@ open_client(struct raftkit_lock *l)
 	if (l->loss_fd < 0 || (l->base = event_loop_new()) == NULL)
 		return status_set(
 		    RAFTKIT_FAILED, "cannot create an event loop: %m");
-	config.connect_ms = config.stall_ms = lease_stall_ms(l->holder.ttl_ms);
 	error = client_set_new(l->base, &config, &l->set, &et);
 	if (error < 0)
 		return status_of_errno(error, &et);
@@ -254,6 +271,7 @@ revoke_lease(struct raftkit_lock *l)
 	const uint32_t timeout_ms = handle_timeout_ms(&l->rk);
 
 	(void)event_del(&l->on_loss);
+	set_server_wait(l, true);
 	/* A pending request and the revocation share the time. */
 	lock_holder_release(&l->holder, l->holder.state == LOCK_REQUESTING
 					    ? timeout_ms / 2 + 1
@@ -286,6 +304,7 @@ acquire(struct raftkit_lock *l, uint64_t end_ms, uint32_t wait_ms)
 	    end_ms > now_ms ? (uint32_t)(end_ms - now_ms) : 1;
 	(void)event_loop_set_timer(
 	    &l->limit_timer, (uint64_t)l->holder.timeout_ms + wait_ms);
+	set_server_wait(l, true);
 	lock_holder_request(&l->holder);
 	status = run_loop(l);
 	(void)event_del(&l->limit_timer);

@@ -31,6 +31,7 @@ static struct mock {
 	pthread_t thread;
 	respond_fn *_Atomic respond;
 	atomic_uint requests; /* other than `hello` */
+	unsigned connections;
 	atomic_bool is_surprised;
 	struct mp_buf first_params;
 } mock;
@@ -86,6 +87,7 @@ mock_thread(void *arg)
 		struct frame f;
 		size_t room;
 
+		mock.connections++;
 		frame_reader_init(&reader, 65536);
 		while (stays) {
 			uint8_t *p = frame_room(&reader, &room);
@@ -244,6 +246,33 @@ START_TEST(test_unanswered_write_is_unknown)
 	ck_assert_int_eq(raftkit_set(rk, "timeout", "100ms"), RAFTKIT_OK);
 	/* After a stall, the time may be over before the write is sent. */
 	for (int i = 0; put() != RAFTKIT_UNKNOWN; i++)
+		ck_assert_int_lt(i, 20);
+}
+END_TEST
+
+static bool
+respond_on_later_connections(const struct frame *f, struct mp_buf *b)
+{
+	return mock.connections == 1 || respond_ok(f, b);
+}
+
+/* Add an address before that of the mock, and set a limit below a second. */
+static void
+use_first(const char *address)
+{
+	char list[256];
+
+	(void)snprintf(
+	    list, sizeof(list), "%s,%s", address, mock.address.sun_path);
+	ck_assert_int_eq(raftkit_set(rk, "endpoints", list), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_set(rk, "timeout", "300ms"), RAFTKIT_OK);
+}
+
+START_TEST(test_short_write_leaves_a_stalled_server)
+{
+	use_first(mock.address.sun_path);
+	mock.respond = respond_on_later_connections;
+	for (int i = 0; put() != RAFTKIT_OK; i++)
 		ck_assert_int_lt(i, 20);
 }
 END_TEST
@@ -506,6 +535,21 @@ acquire(uint32_t ttl_ms)
 	return lock;
 }
 
+START_TEST(test_short_acquire_leaves_a_stalled_server)
+{
+	struct sockaddr_un a = {.sun_family = AF_UNIX};
+	const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	(void)snprintf(a.sun_path, sizeof(a.sun_path), "%s/stalled", mock.dir);
+	ck_assert_int_eq(bind(fd, (struct sockaddr *)&a, sizeof(a)), 0);
+	ck_assert_int_eq(listen(fd, 64), 0);
+	use_first(a.sun_path);
+	(void)raftkit_lock_release(acquire(LONG_MS));
+	(void)unlink(a.sun_path);
+	(void)close(fd);
+}
+END_TEST
+
 START_TEST(test_loss_is_reported_before_the_expiry)
 {
 	struct raftkit_lock *lock = acquire(1000);
@@ -564,6 +608,7 @@ main(void)
 	tcase_add_test(tc, test_write_is_retried_under_one_id);
 	tcase_add_test(tc, test_call_of_kind_once_is_not_retried);
 	tcase_add_test(tc, test_unanswered_write_is_unknown);
+	tcase_add_test(tc, test_short_write_leaves_a_stalled_server);
 	tcase_add_test(tc, test_unsent_write_is_not_applied);
 	tcase_add_test(tc, test_only_a_refusal_means_not_applied);
 	tcase_add_test(tc, test_closed_connection_causes_no_sigpipe);
@@ -572,6 +617,8 @@ main(void)
 	    sizeof(bad_calls) / sizeof(bad_calls[0]));
 	tcase_add_test(tc, test_list_has_one_revision);
 	tcase_add_loop_test(tc, test_watch_neither_skips_nor_repeats, 0, 2);
+	tcase_add_test(tc, test_watch_waits_for_the_rest_of_a_change);
+	tcase_add_test(tc, test_short_acquire_leaves_a_stalled_server);
 	tcase_add_test(tc, test_loss_is_reported_before_the_expiry);
 	tcase_add_test(tc, test_revocation_is_reported_at_the_next_renewal);
 	tcase_add_test(tc, test_release_reports_a_revoked_lease);
