@@ -342,3 +342,12 @@ client_sync_leave(struct client_sync *s)
 {
 	client_leave(s->client);
 }
+
+bool
+client_sync_is_receiving(const struct client_sync *s, uint32_t ms)
+{
+	const struct conn *c = &s->client->conns[s->client->current];
+
+	return c->reader.end > c->reader.start &&
+	       mono_ns() - c->received_ns <= ms * UINT64_C(1000000);
+}

@@ -146,7 +146,9 @@ watch_stream_next(struct watch_stream *s, struct client_sync *sync,
 void
 watch_stream_check_silence(struct watch_stream *s, struct client_sync *sync)
 {
-	if (s->subscribed && mono_ms() - s->received_ms > SILENCE_MS)
+	/* Heartbeats wait behind a change, and a long one can take its time. */
+	if (s->subscribed && mono_ms() - s->received_ms > SILENCE_MS &&
+	    !client_sync_is_receiving(sync, SILENCE_MS))
 		watch_stream_leave(s, sync);
 }
 

@@ -492,6 +492,41 @@ START_TEST(test_watch_neither_skips_nor_repeats)
 }
 END_TEST
 
+/* Send a change so slowly that it takes longer than a server may be silent. */
+static bool
+respond_slowly(const struct frame *f, struct mp_buf *b)
+{
+	const bool is_hopeless = mock.requests > 3;
+
+	frame_put_ok(b, f->msgid);
+	mp_put_u64(b, 1);
+	(void)send(mock.fd, b->data, b->len, MSG_NOSIGNAL);
+	mp_buf_reset(b);
+	put_event(b, "put", 5, "a", false);
+	for (size_t i = 0; i < b->len; i++) {
+		(void)poll(NULL, 0, is_hopeless ? 0 : (int)(2800 / b->len));
+		(void)send(mock.fd, b->data + i, 1, MSG_NOSIGNAL);
+	}
+	mp_buf_reset(b);
+	mock.is_surprised = is_hopeless;
+	return true;
+}
+
+START_TEST(test_watch_waits_for_the_rest_of_a_change)
+{
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	mock.respond = respond_slowly;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, 4, &w), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_watch_next(w, LONG_MS, &r), RAFTKIT_OK);
+	ck_assert_uint_eq(raftkit_result_rev(r), 5);
+	raftkit_result_free(r);
+	raftkit_watch_close(w);
+}
+END_TEST
+
 /* ---- locks ------------------------------------------------------------ */
 
 static bool
