@@ -31,6 +31,7 @@ static struct mock {
 	pthread_t thread;
 	respond_fn *_Atomic respond;
 	atomic_uint requests; /* other than `hello` */
+	unsigned connections;
 	atomic_bool is_surprised;
 	struct mp_buf first_params;
 } mock;
@@ -86,6 +87,7 @@ mock_thread(void *arg)
 		struct frame f;
 		size_t room;
 
+		mock.connections++;
 		frame_reader_init(&reader, 65536);
 		while (stays) {
 			uint8_t *p = frame_room(&reader, &room);
@@ -244,6 +246,33 @@ START_TEST(test_unanswered_write_is_unknown)
 	ck_assert_int_eq(raftkit_set(rk, "timeout", "100ms"), RAFTKIT_OK);
 	/* After a stall, the time may be over before the write is sent. */
 	for (int i = 0; put() != RAFTKIT_UNKNOWN; i++)
+		ck_assert_int_lt(i, 20);
+}
+END_TEST
+
+static bool
+respond_on_later_connections(const struct frame *f, struct mp_buf *b)
+{
+	return mock.connections == 1 || respond_ok(f, b);
+}
+
+/* Add an address before that of the mock, and set a limit below a second. */
+static void
+use_first(const char *address)
+{
+	char list[256];
+
+	(void)snprintf(
+	    list, sizeof(list), "%s,%s", address, mock.address.sun_path);
+	ck_assert_int_eq(raftkit_set(rk, "endpoints", list), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_set(rk, "timeout", "300ms"), RAFTKIT_OK);
+}
+
+START_TEST(test_short_write_leaves_a_stalled_server)
+{
+	use_first(mock.address.sun_path);
+	mock.respond = respond_on_later_connections;
+	for (int i = 0; put() != RAFTKIT_OK; i++)
 		ck_assert_int_lt(i, 20);
 }
 END_TEST
@@ -463,6 +492,41 @@ START_TEST(test_watch_neither_skips_nor_repeats)
 }
 END_TEST
 
+/* Send a change so slowly that it takes longer than a server may be silent. */
+static bool
+respond_slowly(const struct frame *f, struct mp_buf *b)
+{
+	const bool is_hopeless = mock.requests > 3;
+
+	frame_put_ok(b, f->msgid);
+	mp_put_u64(b, 1);
+	(void)send(mock.fd, b->data, b->len, MSG_NOSIGNAL);
+	mp_buf_reset(b);
+	put_event(b, "put", 5, "a", false);
+	for (size_t i = 0; i < b->len; i++) {
+		(void)poll(NULL, 0, is_hopeless ? 0 : (int)(2800 / b->len));
+		(void)send(mock.fd, b->data + i, 1, MSG_NOSIGNAL);
+	}
+	mp_buf_reset(b);
+	mock.is_surprised = is_hopeless;
+	return true;
+}
+
+START_TEST(test_watch_waits_for_the_rest_of_a_change)
+{
+	struct raftkit_result *r;
+	struct raftkit_watch *w;
+
+	mock.respond = respond_slowly;
+	ck_assert_int_eq(
+	    raftkit_watch_open(rk, BYTES("a"), 0, 4, &w), RAFTKIT_OK);
+	ck_assert_int_eq(raftkit_watch_next(w, LONG_MS, &r), RAFTKIT_OK);
+	ck_assert_uint_eq(raftkit_result_rev(r), 5);
+	raftkit_result_free(r);
+	raftkit_watch_close(w);
+}
+END_TEST
+
 /* ---- locks ------------------------------------------------------------ */
 
 static bool
@@ -505,6 +569,21 @@ acquire(uint32_t ttl_ms)
 	ck_assert_uint_eq(raftkit_lock_token(lock), 42);
 	return lock;
 }
+
+START_TEST(test_short_acquire_leaves_a_stalled_server)
+{
+	struct sockaddr_un a = {.sun_family = AF_UNIX};
+	const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	(void)snprintf(a.sun_path, sizeof(a.sun_path), "%s/stalled", mock.dir);
+	ck_assert_int_eq(bind(fd, (struct sockaddr *)&a, sizeof(a)), 0);
+	ck_assert_int_eq(listen(fd, 64), 0);
+	use_first(a.sun_path);
+	(void)raftkit_lock_release(acquire(LONG_MS));
+	(void)unlink(a.sun_path);
+	(void)close(fd);
+}
+END_TEST
 
 START_TEST(test_loss_is_reported_before_the_expiry)
 {
@@ -564,6 +643,7 @@ main(void)
 	tcase_add_test(tc, test_write_is_retried_under_one_id);
 	tcase_add_test(tc, test_call_of_kind_once_is_not_retried);
 	tcase_add_test(tc, test_unanswered_write_is_unknown);
+	tcase_add_test(tc, test_short_write_leaves_a_stalled_server);
 	tcase_add_test(tc, test_unsent_write_is_not_applied);
 	tcase_add_test(tc, test_only_a_refusal_means_not_applied);
 	tcase_add_test(tc, test_closed_connection_causes_no_sigpipe);
@@ -572,6 +652,8 @@ main(void)
 	    sizeof(bad_calls) / sizeof(bad_calls[0]));
 	tcase_add_test(tc, test_list_has_one_revision);
 	tcase_add_loop_test(tc, test_watch_neither_skips_nor_repeats, 0, 2);
+	tcase_add_test(tc, test_watch_waits_for_the_rest_of_a_change);
+	tcase_add_test(tc, test_short_acquire_leaves_a_stalled_server);
 	tcase_add_test(tc, test_loss_is_reported_before_the_expiry);
 	tcase_add_test(tc, test_revocation_is_reported_at_the_next_renewal);
 	tcase_add_test(tc, test_release_reports_a_revoked_lease);
