@@ -46,7 +46,7 @@ struct fsm_digest {
 	uint64_t hi, lo;
 };
 
-/* Rules for applying entries.  The rules are part of the state, see level.h. */
+/* Rules for applying entries.  They are part of the state (feature_level.h). */
 struct fsm_rules {
 	uint32_t level;
 	uint32_t value_max; /* longest value that an append may produce */
@@ -428,20 +428,6 @@ enum fsm_method_kind {
  */
 #define FSM_RULES "rules"
 #define FSM_NO_START UINT64_MAX /* the entry has no clock */
-#define FSM_LEVEL_FIRST 1	/* level of a server that reports no level */
-#define FSM_LEVEL_CLOCK 4	/* leaders write the wall clock to the log */
-/*
- * first level at which a recovery increases revisions and IDs (level.h)
- */
-#define FSM_LEVEL_RECOVERED 4
-#define FSM_LEVEL_ETCD 5   /* additions for clients of etcd, see level.h */
-#define FSM_LEVEL_KAFKA 5  /* additions for clients of Kafka, see level.h */
-#define FSM_LEVEL_BOUNDS 7 /* bounds on appends and on the work of an entry */
-#define FSM_LEVEL_FENCES 8 /* rights and fences are checked by apply() */
-#define FSM_LEVEL_COPIES 9 /* stream groups copy old records forward */
-/* topics have an identity, and a job waits until it is due */
-#define FSM_LEVEL_IDENTITY 11
-#define FSM_LEVEL_LAST 11 /* highest level that this program knows */
 /* larger integers are not exact in all JSON parsers */
 #define FSM_NUMBER_MAX (UINT64_C(1) << 53)
 #define FSM_HISTORY_WEIGHT (8u * 1024 * 1024)

@@ -27,7 +27,7 @@
  * the same entry on every server.
  *
  * Error texts are written for humans, and can differ between releases.  At
- * feature level 2 or higher (level.h), the digest and the size limits ignore
+ * feature level 2 or higher, the digest and the size limits ignore
  * this text (SESSION_WITHOUT_TEXT).  The digest and the size are always
  * computed both with and without the text, so that the level can rise at any
  * entry.

@@ -285,7 +285,7 @@ put_features(struct request *r)
 {
 	const uint64_t level = r->kafka->cluster.level;
 	const bool lists_supported = r->version >= FEATURE_ZERO_SINCE;
-	const bool is_finalized = level >= CLUSTER_LEVEL_FENCES;
+	const bool is_finalized = level >= FSM_LEVEL_FENCES;
 
 	kt_put_varint(&r->out, lists_supported + (is_finalized ? 2u : 0u));
 	if (lists_supported)

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "raftctl/lib/wire/feature_level.h"
 #include "raftctl/lib/wire/mp.h"
 
 #include "raftwal/archive/archive_view.h"
@@ -356,7 +357,7 @@ put_number(struct mp_buf *b, struct record r, uint64_t number)
  * Append the command `rules`, which makes the state machine advance its
  * counters for revisions, stream offsets, lease IDs and lock tokens.  This is
  * necessary because clients may remember numbers from lost entries, and no
- * number may be used twice.  See feature level 4 in raftd/fsm/kv/store/level.h.
+ * number may be used twice.  See level 4 in feature_level.h.
  */
 static int
 put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
@@ -367,7 +368,7 @@ put_rules(struct mp_buf *b, struct record r, uint64_t now_ms)
 	mp_buf_init(&command);
 	mp_put_str(&command, "rules");
 	mp_put_array(&command, 4);
-	mp_put_u64(&command, RECOVER_LEVEL);
+	mp_put_u64(&command, FSM_LEVEL_CLOCK);
 	mp_put_u64(&command, 0); /* keep value_max */
 	mp_put_u64(&command, now_ms);
 	mp_put_bool(&command, true);

@@ -25,7 +25,6 @@
 #define RECOVER_MEMBERS_MAX 16
 #define RECOVER_REMOVED_MAX 64
 #define RECOVER_PATH_LEN 128
-#define RECOVER_LEVEL 4 /* minimum feature level of the new cluster */
 
 struct recover_member {
 	uint64_t id, priority;

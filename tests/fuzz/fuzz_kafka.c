@@ -181,7 +181,7 @@ start_gateway(void)
 	s->replicas = kafka.cluster.groups = kafka.cluster.brokers = 1;
 	s->group = 2;
 	s->has_replica = true;
-	kafka.cluster.level = s->level = CLUSTER_LEVEL_TRANSACTIONS;
+	kafka.cluster.level = s->level = FSM_LEVEL_TRANSACTIONS;
 	kafka.cluster.broker[0] = (struct broker){
 	    .node = 1, .host = "h", .port = 1, .is_up = true, .is_voter = true};
 	/* Requests about consumer groups wait until the groups are loaded. */
@@ -244,8 +244,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	kafka.rules.wanted = memmem(data, size, "rules", 5) != NULL;
 	kafka.cluster.level = kafka.cluster.streams[0].level =
-	    memmem(data, size, "old", 3) != NULL ? CLUSTER_LEVEL_TRANSACTIONS
-						 : CLUSTER_LEVEL_FENCES;
+	    memmem(data, size, "old", 3) != NULL ? FSM_LEVEL_TRANSACTIONS
+						 : FSM_LEVEL_FENCES;
 	mp_buf_init(&in);
 	mp_buf_init(&out);
 	count = write_requests(&in, data, size);

@@ -30,7 +30,7 @@ begin_request(struct job_slot *s, const char *method, uint32_t pairs)
 static bool
 overrides(const struct job_slot *s)
 {
-	return s->options->overrides && s->level >= JOBS_OVERRIDE_LEVEL;
+	return s->options->overrides && s->level >= FSM_LEVEL_IDENTITY;
 }
 
 /* Append two options, and a third one if overrides() is true. */

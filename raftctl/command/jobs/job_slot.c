@@ -353,7 +353,7 @@ handle_level(struct job_slot *s, struct mp_cur result)
 	/* A server that lags can report an older level. */
 	if (level > s->level)
 		s->level = level;
-	s->protocol = s->level >= JOBS_LEVEL ? &slot_calls : &slot_txns;
+	s->protocol = s->level >= FSM_LEVEL_JOBS ? &slot_calls : &slot_txns;
 	s->protocol->take(s);
 }
 
@@ -361,7 +361,7 @@ void
 slot_take_next(struct job_slot *s, struct mp_cur unused)
 {
 	const uint64_t wanted_level =
-	    s->options->overrides ? JOBS_OVERRIDE_LEVEL : JOBS_LEVEL;
+	    s->options->overrides ? FSM_LEVEL_IDENTITY : FSM_LEVEL_JOBS;
 
 	(void)unused;
 	s->state = SLOT_TAKING;

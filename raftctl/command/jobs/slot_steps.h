@@ -6,7 +6,7 @@
 
 #include "raftctl/command/jobs/job_slot.h"
 
-/* job_calls.c: the servers hand out the jobs, from JOBS_LEVEL on. */
+/* job_calls.c: the servers hand out the jobs, from FSM_LEVEL_JOBS on. */
 extern const struct slot_protocol slot_calls;
 /* job_txns.c: the worker searches and claims a job, at lower levels. */
 extern const struct slot_protocol slot_txns;

@@ -175,14 +175,14 @@ wait_for_level(struct cli *cli)
 			return status;
 		level = json_integer_value(json_object_get(j, "level"));
 		json_decref(j);
-		if (level >= REGISTRY_STREAMS_LEVEL)
+		if (level >= FSM_LEVEL_STREAMS)
 			return -1;
 		if (cli_left_ms(cli) <= 2 * GROUP_POLL_MS)
 			return cli_fail(cli, WIRE_BUSY,
 			    "not all servers support stream groups: the "
 			    "feature level of the cluster is %d, but must be "
 			    "%d",
-			    (int)level, REGISTRY_STREAMS_LEVEL);
+			    (int)level, FSM_LEVEL_STREAMS);
 		cli_sleep(GROUP_POLL_MS);
 	}
 }

@@ -24,8 +24,6 @@
 
 #define JOBS_PREFIX "jobs/"
 #define JOBS_PREFIX_LEN (sizeof(JOBS_PREFIX) - 1)
-#define JOBS_LEVEL 10	       /* feature level of the methods job.* */
-#define JOBS_OVERRIDE_LEVEL 11 /* of their option `override` */
 /* bytes in the name of a queue, the ID of a job, or a claim */
 #define JOB_NAME_MAX 255
 #define JOB_KEY_MAX (2 * JOB_NAME_MAX + 32)

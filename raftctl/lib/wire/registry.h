@@ -50,8 +50,6 @@
 #define REGISTRY_AUTH REGISTRY_OURS "etcd/auth"
 #define REGISTRY_REMOVED "removed"
 #define REGISTRY_STREAMS "streams"
-/* group 1 reaches this feature level only if all servers support streams */
-#define REGISTRY_STREAMS_LEVEL 3
 #define REGISTRY_FIRST 2 /* lowest group number to assign */
 #define REGISTRY_NAME_MAX 32
 #define REGISTRY_MEMBERS_MAX 16

@@ -8,7 +8,7 @@
 bool
 alarm_is_active(const struct fsm *f)
 {
-	return f->alarms > 0 && f->rules.level >= FSM_LEVEL_ETCD;
+	return f->alarms > 0 && f->rules.level >= FSM_LEVEL_GATEWAYS;
 }
 
 enum wire_status

@@ -17,7 +17,6 @@
 
 static_assert(JOB_VALUE_INLINE_MAX + JOB_NAME_MAX + 200 <= SESSION_REPLY_MAX,
     "a session stores the whole result");
-static_assert(JOBS_OVERRIDE_LEVEL == FSM_LEVEL_IDENTITY, "level of the option");
 
 /*
  * A job while a command changes it.  All changes are in one revision.  If
@@ -151,8 +150,9 @@ jobmethods_add(struct fsm *f, const struct kv_args *a, struct mp_span key,
 	struct job_attempts attempts = {.limit = a->attempts, .added = f->time};
 	enum job_part part;
 
-	if (f->rules.level < JOBS_LEVEL || !job_key_read(key, &j.name, &part) ||
-	    part != JOB_PART_OPEN || j.name.id.len != KV_ENTRY_ID_LEN)
+	if (f->rules.level < FSM_LEVEL_JOBS ||
+	    !job_key_read(key, &j.name, &part) || part != JOB_PART_OPEN ||
+	    j.name.id.len != KV_ENTRY_ID_LEN)
 		return 0;
 	if (a->delay > 0) {
 		attempts.due = lease->due;

@@ -116,10 +116,11 @@ is_renewal(
 {
 	const struct lease *l = record_live_lease(cur);
 
-	return f->rules.level >= LEVEL_2 && (a->given & KV_OPT_TTL) != 0 &&
-	       !a->append && l != NULL && l->automatic && l->key_count == 1 &&
-	       TAILQ_EMPTY(&l->places) && l->ttl == a->ttl &&
-	       lease_is_live(f, l) && value_is(cur, a->value);
+	return f->rules.level >= FSM_LEVEL_SECOND &&
+	       (a->given & KV_OPT_TTL) != 0 && !a->append && l != NULL &&
+	       l->automatic && l->key_count == 1 && TAILQ_EMPTY(&l->places) &&
+	       l->ttl == a->ttl && lease_is_live(f, l) &&
+	       value_is(cur, a->value);
 }
 
 enum wire_status

@@ -25,8 +25,9 @@
 
 /*
  * A method.  A server with an older release stops when it finds an unknown
- * method in an entry.  Therefore a new command needs a new level, see level.h.
- * The levels of queries have no effect, because queries are not in the log.
+ * method in an entry.  Therefore a new command needs a new level, see
+ * feature_level.h.  The levels of queries have no effect, because queries are
+ * not in the log.
  */
 struct row {
 	struct fsm_method is;
@@ -169,24 +170,24 @@ static const struct row rows[] = {
 	 "override: boolean, wait: integer, drain: boolean}",
 	 "wait for a job of a queue, and claim it; options claim, ttl, "
 	 "attempts, override, wait, drain"},
-	JOBS_LEVEL, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
+	FSM_LEVEL_JOBS, KV_JOB_TAKE, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_take, .fingerprint = jobmethods_fingerprint},
     {{"job.renew", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {id: bytes, claim: bytes}",
 	 "restart the time of the claim on a job; options id, claim"},
-	JOBS_LEVEL, KV_JOB_RENEW, &kvargs_one_key, touches_queue,
+	FSM_LEVEL_JOBS, KV_JOB_RENEW, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_renew, .fingerprint = jobmethods_fingerprint},
     {{"job.end", FSM_COMMAND, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {id: bytes, claim: bytes, status: integer, delay: integer, "
 	 "next: bytes, ttl: integer, attempts: integer, override: boolean}",
 	 "end an attempt of a job, and take the next job; options id, claim, "
 	 "status, delay, next, ttl, attempts, override"},
-	JOBS_LEVEL, KV_JOB_END, &kvargs_one_key, touches_queue,
+	FSM_LEVEL_JOBS, KV_JOB_END, &kvargs_one_key, touches_queue,
 	.apply = jobmethods_end, .fingerprint = jobmethods_fingerprint},
     {{"job.queues", FSM_QUERY, FSM_RIGHT_TOUCHED, "prefix, {options}",
 	 "bytes, {after: bytes, limit: integer}",
 	 "job queues and their numbers of jobs; options after, limit"},
-	JOBS_LEVEL, KV_JOB_QUEUES, &kvargs_prefix, touches_range,
+	FSM_LEVEL_JOBS, KV_JOB_QUEUES, &kvargs_prefix, touches_range,
 	.query = job_queues_list},
 };
 #define ROWS (sizeof(rows) / sizeof(rows[0]))
@@ -324,7 +325,7 @@ kv_accept(const struct fsm_command *c, struct fsm_traits *t,
 		    a.nil_condition);
 	if (survey_request(m, &a, t, report)) {
 		/* Older releases neither hide this key nor check passwords. */
-		t->level = FSM_LEVEL_ETCD;
+		t->level = FSM_LEVEL_GATEWAYS;
 		t->grows = false;
 	}
 	return WIRE_OK;

@@ -28,8 +28,8 @@ enum option_type {
 /*
  * Options and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown option in an entry.  Therefore a
- * new option needs a new level, see level.h.  The levels of query options have
- * no effect, because queries are not in the log.
+ * new option needs a new level (feature_level.h).  The levels of query options
+ * have no effect, because queries are not in the log.
  */
 static const struct option {
 	uint32_t level;
@@ -104,17 +104,17 @@ static const struct option {
     {1, "pid", KV_LOCK, KV_OPT_NO_BIT, OPT_U64, AT(pid)},
     {1, "order", KV_LOCK_WAIT, KV_OPT_NO_BIT, OPT_U64, AT(order)},
     {1, "changed", KV_LOCK_WAIT, KV_OPT_CHANGED, OPT_U64, AT(changed)},
-    {JOBS_LEVEL, "claim", JOB_COMMANDS, KV_OPT_NO_BIT, OPT_KEY, AT(claim)},
-    {JOBS_LEVEL, "id", KV_JOB_RENEW | KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY,
+    {FSM_LEVEL_JOBS, "claim", JOB_COMMANDS, KV_OPT_NO_BIT, OPT_KEY, AT(claim)},
+    {FSM_LEVEL_JOBS, "id", KV_JOB_RENEW | KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY,
 	AT(id)},
-    {JOBS_LEVEL, "attempts", KV_APPEND | KV_JOB_TAKE | KV_JOB_END,
+    {FSM_LEVEL_JOBS, "attempts", KV_APPEND | KV_JOB_TAKE | KV_JOB_END,
 	KV_OPT_NO_BIT, OPT_U64, AT(attempts)},
-    {JOBS_LEVEL, "delay", KV_APPEND | KV_JOB_END, KV_OPT_NO_BIT, OPT_U64,
+    {FSM_LEVEL_JOBS, "delay", KV_APPEND | KV_JOB_END, KV_OPT_NO_BIT, OPT_U64,
 	AT(delay)},
-    {JOBS_LEVEL, "drain", KV_JOB_TAKE, KV_OPT_NO_BIT, OPT_BOOL, AT(drain)},
-    {JOBS_LEVEL, "status", KV_JOB_END, KV_OPT_NO_BIT, OPT_U64, AT(status)},
-    {JOBS_LEVEL, "next", KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY, AT(next)},
-    {JOBS_OVERRIDE_LEVEL, "override", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
+    {FSM_LEVEL_JOBS, "drain", KV_JOB_TAKE, KV_OPT_NO_BIT, OPT_BOOL, AT(drain)},
+    {FSM_LEVEL_JOBS, "status", KV_JOB_END, KV_OPT_NO_BIT, OPT_U64, AT(status)},
+    {FSM_LEVEL_JOBS, "next", KV_JOB_END, KV_OPT_NO_BIT, OPT_KEY, AT(next)},
+    {FSM_LEVEL_IDENTITY, "override", KV_JOB_TAKE | KV_JOB_END, KV_OPT_NO_BIT,
 	OPT_BOOL, AT(override)},
 #undef AT
 };
@@ -420,7 +420,7 @@ read_leases(struct mp_cur *c, struct kv_args *a, struct wire_error *err)
 		if (mp_read_u64(c, &id) < 0)
 			return kvargs_fail(err, WIRE_USAGE,
 			    "a lease ID must be a non-negative integer");
-	a->level = FSM_LEVEL_ETCD;
+	a->level = FSM_LEVEL_GATEWAYS;
 	return WIRE_OK;
 }
 

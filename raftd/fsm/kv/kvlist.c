@@ -400,7 +400,7 @@ kvlist_range(const struct fsm *f, const struct kv_args *a, size_t *room,
 {
 	/* Sessions store replies, so replies are part of the state.  Therefore
 	 * the format depends on the feature level. */
-	bool has_total = f->rules.level >= LEVEL_2;
+	bool has_total = f->rules.level >= FSM_LEVEL_SECOND;
 	struct range g;
 	struct page p;
 

@@ -38,7 +38,7 @@ static enum wire_status
 check_scan(const struct fsm *f, uint64_t count, struct work *work,
     struct wire_error *err)
 {
-	if (count <= KVLIST_SCAN_MAX || f->rules.level < FSM_LEVEL_ETCD)
+	if (count <= KVLIST_SCAN_MAX || f->rules.level < FSM_LEVEL_GATEWAYS)
 		return kvlist_check_scan(count, err);
 	work->large += count;
 	if (work->large <= TXN_SCAN_MAX)
@@ -418,7 +418,7 @@ check_op(const struct fsm *f, const struct txn_op *o, struct usage *t,
 	/* A put with `append` copies the existing value, so add that value to
 	 * read_bytes. */
 	if (r != NULL && (o->kind == TXN_GET || o->prev ||
-			     (o->append && f->rules.level >= LEVEL_2)))
+			     (o->append && f->rules.level >= FSM_LEVEL_SECOND)))
 		t->read_bytes += record_value_len(r);
 	if (st == WIRE_OK && t->read_bytes > WIRE_VALUE_LEN_MAX)
 		st = kvargs_fail(err, WIRE_TOO_LARGE,
@@ -683,7 +683,7 @@ check_choice(const struct fsm *f, struct mp_cur ops, uint32_t count,
 	if (st == WIRE_OK)
 		st = check_ops(f, ops, count, choice, &t, err);
 	if (st == WIRE_OK && t.objects > REPLY_OBJECTS_MAX &&
-	    f->rules.level >= FSM_LEVEL_ETCD)
+	    f->rules.level >= FSM_LEVEL_GATEWAYS)
 		st = kvargs_fail(err, WIRE_TOO_LARGE,
 		    "the result of the transaction would have too many "
 		    "records: "
@@ -724,7 +724,7 @@ txn_apply(struct fsm *f, struct mp_cur c, struct mp_buf *reply,
 		mp_put_str(reply, "results");
 		mp_put_array(reply, count);
 	}
-	if (f->rules.level >= LEVEL_2)
+	if (f->rules.level >= FSM_LEVEL_SECOND)
 		keep_leases_alive(f, ops, count, &choice);
 	choice.at = 1;
 	if (!apply_ops(f, ops, count, &w))

@@ -23,8 +23,8 @@
 /*
  * Keywords, and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown keyword in an entry.  Therefore
- * a new keyword needs a new level, see level.h.  The operation "range" also
- * accepts options from kvargs.c.
+ * a new keyword needs a new level (feature_level.h).  The operation "range"
+ * also accepts options from kvargs.c.
  */
 static const struct word {
 	uint32_t level;
@@ -678,7 +678,7 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 		return st;
 	st = txn_check_writes(ops, count, NULL, &twice, err);
 	if (st == WIRE_OK && twice)
-		raise_level(&t->needs, LEVEL_2);
+		raise_level(&t->needs, FSM_LEVEL_SECOND);
 	return st;
 }
 
@@ -694,7 +694,7 @@ check_lengths(const struct txn_lists *l, struct txn_check_state *t,
 		t->size.list_len = longest;
 	t->size.ops += l->yes_ops + l->no_ops;
 	if (longest > TXN_OPS_MAX || t->size.ops > TXN_ALL_OPS_MAX)
-		raise_level(&t->needs, FSM_LEVEL_ETCD);
+		raise_level(&t->needs, FSM_LEVEL_GATEWAYS);
 	return txn_check_size(t->size, TXN_LARGE_OPS_MAX, err);
 }
 

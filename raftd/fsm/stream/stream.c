@@ -230,7 +230,7 @@ stream_apply_delete(struct fsm *f, const struct fsm_command *c,
 		f->rev++;
 		stream_topic_free(f, t);
 	}
-	if (f->rules.level >= FSM_LEVEL_KAFKA)
+	if (f->rules.level >= FSM_LEVEL_GATEWAYS)
 		stream_readers_reset(f, a->topic);
 	if (reply != NULL) {
 		put_stream_result(f, reply, 1, true);
@@ -467,7 +467,7 @@ apply_rules(struct fsm *f, struct mp_span params, struct wire_error *err)
 
 	if (st != WIRE_OK)
 		return st;
-	if (start.recovered && rules.level >= FSM_LEVEL_RECOVERED) {
+	if (start.recovered && rules.level >= FSM_LEVEL_CLOCK) {
 		if (f->rules.level < rules.level)
 			f->rules.level = rules.level;
 		stream_recover(f, start.ms);

@@ -28,8 +28,8 @@ enum shape { NUMBER, BYTES };
 /*
  * Options and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown option in an entry.  Therefore a
- * new option needs a new level, see level.h.  The levels of query options have
- * no effect, because queries are not in the log.
+ * new option needs a new level (feature_level.h).  The levels of query options
+ * have no effect, because queries are not in the log.
  */
 static const struct option {
 	uint32_t level;

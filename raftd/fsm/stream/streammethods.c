@@ -79,8 +79,8 @@ has_data(const struct stream_args *a)
 
 /*
  * A server with an older release stops when it finds an unknown method in an
- * entry.  Therefore a new command needs a new level, see level.h.  The levels
- * of queries have no effect, because queries are not in the log.
+ * entry.  Therefore a new command needs a new level (feature_level.h).  The
+ * levels of queries have no effect, because queries are not in the log.
  */
 static const struct stream_row rows[] = {
     {{"append", FSM_COMMAND, FSM_RIGHT_TOUCHED,

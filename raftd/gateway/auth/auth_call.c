@@ -20,8 +20,6 @@
  * behind the gateway's copy, or if a read began before the change.
  */
 #define PAUSE_MS 20
-/* From this feature level on, raftd checks a guard when it applies an entry. */
-#define APPLY_LEVEL 8
 /* Limit for the surveys that a call repeats because a lease got new keys. */
 #define SURVEYS_MAX 16
 /*
@@ -124,8 +122,8 @@ remaining_ms(const struct auth_call *c)
 
 /*
  * Append the guard.  Return false if the keys of the leases must be read first.
- * Below APPLY_LEVEL, raftd may check them only in the state of this server,
- * which is too old for some requests.
+ * Below FSM_LEVEL_FENCES, raftd may check them only in the state of this
+ * server, which is too old for some requests.
  */
 static bool
 put_guard(struct auth_call *c)
@@ -140,7 +138,7 @@ put_guard(struct auth_call *c)
 	if (!c->has_ranges)
 		return true;
 	if (c->survey == NULL && x->auth.needs_latest_lease &&
-	    x->gateway->level < APPLY_LEVEL)
+	    x->gateway->level < FSM_LEVEL_FENCES)
 		return false;
 	mp_put_str(&c->message, "leases");
 	mp_put_array(&c->message, 1);
@@ -274,13 +272,13 @@ auth_is_outdated(const struct client_reply *r)
 
 /*
  * Return true if an earlier attempt of a refused write may yet be applied.
- * Below APPLY_LEVEL, that attempt can be in the log without its guard.
+ * Below FSM_LEVEL_FENCES, that attempt can be in the log without its guard.
  */
 static bool
 is_uncertain(const struct auth_call *c, const struct client_reply *r)
 {
 	return (c->opt.flags & CLIENT_READ) == 0 && r->attempts > 1 &&
-	       c->x->gateway->level < APPLY_LEVEL;
+	       c->x->gateway->level < FSM_LEVEL_FENCES;
 }
 
 static void

@@ -12,7 +12,6 @@
 #include "raftd/gateway_common/reply.h"
 #include "raftd/gateway_common/upstream.h"
 
-#define BATCH_LEVEL 5	      /* feature level that a batch needs */
 #define BATCH_LEASES_MAX 1000 /* raftd's limit, see raftrpc(5) */
 /* With this many open batches, further renewals wait for the next batches. */
 #define BATCHES_MAX 2
@@ -234,7 +233,7 @@ send_waiting_cb(void *arg)
 {
 	struct renewal_queue *q = arg;
 
-	if (gateway_of(q->upstream->process)->level < BATCH_LEVEL)
+	if (gateway_of(q->upstream->process)->level < FSM_LEVEL_GATEWAYS)
 		send_separately(&q->waiting);
 	while (q->batches < BATCHES_MAX && !TAILQ_EMPTY(&q->waiting))
 		send_some(q);

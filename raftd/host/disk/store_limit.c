@@ -20,7 +20,6 @@
 #include "raftd/host/host_internal.h"
 
 #define LOW_PERCENT 80 /* warn operators at this percentage of the limit */
-#define DEFAULT_LEVEL 2
 /* round store_room up to a multiple of this, so that all servers agree */
 #define ROOM_STEP (4u << 20)
 
@@ -104,7 +103,7 @@ store_limit_update(struct host *h)
 	uint64_t usual = get_smallest_limit(h, true), limit, used;
 
 	if (usual == 0 || h->broken ||
-	    h->ops->rules(h->fsm).level < DEFAULT_LEVEL)
+	    h->ops->rules(h->fsm).level < FSM_LEVEL_SECOND)
 		return;
 	limit = get_default_limit(h);
 	used = h->ops->used(h->fsm);

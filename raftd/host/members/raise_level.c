@@ -1,7 +1,7 @@
 /*
  * raise_level.c - raise the feature level of the cluster.
  *
- * The level determines how entries are applied (raftd/fsm/kv/store/level.h).  A
+ * The level determines how entries are applied (feature_level.h).  A
  * server that does not support a level exits when it reads the entry that
  * switches the cluster to that level.  Each server therefore sends two levels
  * in its hello message: the highest one that it supports, and the highest one

@@ -181,7 +181,7 @@ newgroup_create(struct kafka *k, struct mp_span registry)
 	bool has_majority;
 
 	if (c->self == -1 || c->first_leader != c->self ||
-	    c->level < NEWGROUP_LEVEL || !read_registry(registry, &state))
+	    c->level < FSM_LEVEL_STREAMS || !read_registry(registry, &state))
 		return;
 	servers = list_servers(c, list, &has_majority);
 	for (unsigned i = 0; i < NAMES; i++)

@@ -13,8 +13,6 @@
 /* name of the first group; then streams-2, streams-3 and so on */
 #define NEWGROUP_NAME "streams"
 #define NEWGROUP_REPLICAS 3
-/* the groups are created only at this feature level or higher */
-#define NEWGROUP_LEVEL 3
 
 struct kafka;
 

@@ -105,7 +105,7 @@ cluster_topic_id(const struct kafka *k, uint32_t group, uint64_t id)
 {
 	const struct streams *s = cluster_streams(k, group);
 
-	return s != NULL && s->level >= CLUSTER_LEVEL_TOPIC_IDS ? id : 0;
+	return s != NULL && s->level >= FSM_LEVEL_IDENTITY ? id : 0;
 }
 
 bool
@@ -113,8 +113,8 @@ cluster_has_transactions(const struct kafka *k, uint32_t group)
 {
 	const struct streams *s = cluster_streams(k, group);
 
-	return k->cluster.level >= CLUSTER_LEVEL_TRANSACTIONS ||
-	       (s != NULL && s->level >= CLUSTER_LEVEL_TRANSACTIONS);
+	return k->cluster.level >= FSM_LEVEL_TRANSACTIONS ||
+	       (s != NULL && s->level >= FSM_LEVEL_TRANSACTIONS);
 }
 
 const struct streams *
@@ -665,7 +665,7 @@ cluster_poll_servers(struct kafka *k, bool all)
 		(void)own_call_run(&c->servers, k, 1, "members", NULL,
 		    CLIENT_READ, on_servers);
 	/* Poll a low level every time, because it disables features. */
-	if (c->self == -1 || all || c->level < CLUSTER_LEVEL_FENCES)
+	if (c->self == -1 || all || c->level < FSM_LEVEL_FENCES)
 		(void)own_call_run(&c->status, k, 1, "status", NULL,
 		    CLIENT_READ, on_self_status);
 	/* The list begins with the key REGISTRY_LAST, which contains the last

@@ -54,14 +54,6 @@
 #define CLUSTER_STREAMS_MAX 64 /* groups beyond this limit are ignored */
 #define CLUSTER_HOST_MAX 256
 
-/* feature level of stream.members and stream.reset */
-#define CLUSTER_LEVEL_MEMBERS 5
-/* feature level of stream.configure and of compaction */
-#define CLUSTER_LEVEL_SETTINGS 5
-#define CLUSTER_LEVEL_TRANSACTIONS 6
-/* feature level of stream.fence and of Kafka's transaction version 2 */
-#define CLUSTER_LEVEL_FENCES 8
-#define CLUSTER_LEVEL_TOPIC_IDS 11
 #define CLUSTER_NOTE_MAX 256 /* length of a leader's note with its NUL */
 
 struct timer;

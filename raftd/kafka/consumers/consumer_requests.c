@@ -49,11 +49,11 @@ find_coordinator_start(struct request *r)
 	if (type != FIND_GROUP && type != FIND_TRANSACTION) {
 		error = KAFKA_INVALID_REQUEST;
 	} else if (type == FIND_TRANSACTION &&
-		   r->kafka->cluster.level < CLUSTER_LEVEL_TRANSACTIONS) {
+		   r->kafka->cluster.level < FSM_LEVEL_TRANSACTIONS) {
 		/* Send a fatal error, because clients hide the message of an
 		 * error that they retry.  A level that is too low for streams
 		 * shows that the cluster is still starting. */
-		error = r->kafka->cluster.level < REGISTRY_STREAMS_LEVEL
+		error = r->kafka->cluster.level < FSM_LEVEL_STREAMS
 			    ? KAFKA_COORDINATOR_NOT_AVAILABLE
 			    : KAFKA_TRANSACTION_AUTHORIZATION_FAILED;
 		why = "transactions need feature level 6";

@@ -142,8 +142,8 @@ is_call_current(const struct home *h)
 static bool
 may_have_old_members(const struct kafka *k, const struct streams *s)
 {
-	return s->level < CLUSTER_LEVEL_MEMBERS &&
-	       (s->level >= REGISTRY_STREAMS_LEVEL ||
+	return s->level < FSM_LEVEL_GATEWAYS &&
+	       (s->level >= FSM_LEVEL_STREAMS ||
 		   process_wall_ms(&k->process) > s->born_ms + NEW_GROUP_MS);
 }
 
@@ -267,7 +267,7 @@ on_members(struct kafka *k, struct own_call *call, const struct client_reply *r)
 		return;
 	/* The last poll may have seen raftd before it had applied its log. */
 	cluster_raise_level(k, s->group, level);
-	if (!h->is_claimed && s->level >= CLUSTER_LEVEL_FENCES) {
+	if (!h->is_claimed && s->level >= FSM_LEVEL_FENCES) {
 		h->fence = (fence / FENCE_GAP + 2) * FENCE_GAP;
 		claim(k, s, on_claimed);
 		return;
@@ -322,7 +322,7 @@ update_home(struct kafka *k, const struct streams *s)
 	struct home *h = home_of(k, s);
 	const bool leads = !s->is_deleted && s->leader == k->cluster.self;
 
-	if (s->level < CLUSTER_LEVEL_MEMBERS) /* there is nothing to load */
+	if (s->level < FSM_LEVEL_GATEWAYS) /* there is nothing to load */
 		h->term = s->term;
 	if (h->leads && (!leads || h->term != s->term))
 		resign(k, h);
@@ -382,15 +382,15 @@ coordinator_put_options(struct mp_buf *b, const struct kafka *k,
 {
 	const struct streams *s = coordinator_streams(k, group);
 
-	mp_put_map(b, (s->level >= CLUSTER_LEVEL_MEMBERS) + more);
-	if (s->level >= CLUSTER_LEVEL_MEMBERS)
+	mp_put_map(b, (s->level >= FSM_LEVEL_GATEWAYS) + more);
+	if (s->level >= FSM_LEVEL_GATEWAYS)
 		mp_put_kv_u64(b, "term", home_of(k, s)->term);
 }
 
 bool
 coordinator_has_fences(const struct kafka *k, struct mp_span group)
 {
-	return coordinator_streams(k, group)->level >= CLUSTER_LEVEL_FENCES;
+	return coordinator_streams(k, group)->level >= FSM_LEVEL_FENCES;
 }
 
 void
@@ -529,7 +529,7 @@ store_group(struct kafka *k, const struct group *g)
 		coordinator_now_ms(k) < home_of(k, s)->retry_ms) ||
 	    consumer_groups_begin_store(k->groups, id) == NULL)
 		return;
-	if (s->level < CLUSTER_LEVEL_MEMBERS)
+	if (s->level < FSM_LEVEL_GATEWAYS)
 		consumer_groups_end_store(k->groups, id, g->generation,
 		    g->count > 0 ? STORE_FAILED : STORE_DONE);
 	else if (!send_store(k, s, g))

@@ -326,7 +326,7 @@ search_from(struct kafka *k, unsigned at)
 		s = &k->cluster.streams[c->at];
 		if (!s->is_deleted && s->has_replica &&
 		    s->leader == k->cluster.self &&
-		    s->level >= CLUSTER_LEVEL_SETTINGS) {
+		    s->level >= FSM_LEVEL_GATEWAYS) {
 			search_group(k);
 			return;
 		}

@@ -99,7 +99,7 @@ create_partitions(struct request *r, struct part *p, const struct topic *t,
 {
 	const struct streams *s = cluster_streams(r->kafka, p->group);
 	bool has_version = t->layout.settings.cleanup != CLEANUP_DELETE ||
-			   (s != NULL && s->level >= CLUSTER_LEVEL_SETTINGS);
+			   (s != NULL && s->level >= FSM_LEVEL_GATEWAYS);
 	const uint64_t id = cluster_topic_id(r->kafka, p->group, t->id);
 	struct mp_buf b;
 

@@ -23,7 +23,7 @@ has_only_offsets(const struct kafka *k, const struct streams *s,
 	for (unsigned i = 0; i < layout->groups; i++)
 		if (layout->group[i] == s->group)
 			return false;
-	return !s->is_deleted && k->cluster.level >= CLUSTER_LEVEL_MEMBERS;
+	return !s->is_deleted && k->cluster.level >= FSM_LEVEL_GATEWAYS;
 }
 
 void

@@ -41,7 +41,7 @@ static const struct {
 bool
 settings_can_change(const struct kafka *k)
 {
-	return k->cluster.level >= CLUSTER_LEVEL_SETTINGS;
+	return k->cluster.level >= FSM_LEVEL_GATEWAYS;
 }
 
 const char *

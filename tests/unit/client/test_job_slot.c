@@ -88,7 +88,7 @@ setup(void)
 	    .start = note_start,
 	    .report = note_event};
 
-	level = JOBS_LEVEL;
+	level = FSM_LEVEL_JOBS;
 	options = (struct slot_options){
 	    .attempts = 3, .overrides = true, .ttl_ms = 1000};
 	options.queue = mp_span("jobs/q/", strlen("jobs/q/"));
@@ -144,7 +144,7 @@ START_TEST(test_override_is_sent_after_the_level_has_risen)
 	slot_handle_exit(&slot, 1);
 	ck_assert_str_eq(slot.method, "job.end");
 	ck_assert(!sends_override());
-	level = JOBS_OVERRIDE_LEVEL;
+	level = FSM_LEVEL_IDENTITY;
 	slot_found_none(&slot, false, 0);
 	respond(1);
 	ck_assert_str_eq(slot.method, "job.take");

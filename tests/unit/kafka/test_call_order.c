@@ -183,7 +183,7 @@ setup(void)
 	    .has_replica = true,
 	    .leader = 1,
 	    .term = 1,
-	    .level = CLUSTER_LEVEL_FENCES};
+	    .level = FSM_LEVEL_FENCES};
 	ck_assert(
 	    partitions_add(&kafka, S("t"), S("0 0 1=2"), TOPIC_ID, TOPIC_ID));
 	partitions_find(&kafka, S("t"))->is_created[0] = true;
@@ -519,7 +519,7 @@ END_TEST
 static void
 enable_topic_ids(void)
 {
-	kafka.cluster.streams[0].level = CLUSTER_LEVEL_TOPIC_IDS;
+	kafka.cluster.streams[0].level = FSM_LEVEL_IDENTITY;
 }
 
 /* End a `get` with the record of a topic that was changed once. */

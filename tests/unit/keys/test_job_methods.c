@@ -367,7 +367,7 @@ END_TEST
 START_TEST(test_level_10_ignores_the_due_time)
 {
 	teardown();
-	begin_at_level(JOBS_LEVEL);
+	begin_at_level(FSM_LEVEL_JOBS);
 	put_attempts(FIRST, (struct job_attempts){.due = 500000});
 	must("put", "['jobs/q/taken/" FIRST "','']");
 	put_attempts(SECOND, (struct job_attempts){.due = 500000});
@@ -403,7 +403,7 @@ END_TEST
 START_TEST(test_level_10_deletes_only_the_named_keys)
 {
 	teardown();
-	begin_at_level(JOBS_LEVEL);
+	begin_at_level(FSM_LEVEL_JOBS);
 	must(purges[_i][0], "%s", purges[_i][1]);
 	ck_assert_uint_eq(h.f->keys, 2);
 }
@@ -467,7 +467,7 @@ START_TEST(test_lower_level_appends_only_the_job)
 	teardown();
 	kvhelp_init(&h);
 	ck_assert_int_eq(
-	    kvhelp_rules(&h, JOBS_LEVEL - 1, WIRE_VALUE_LEN_MAX), WIRE_OK);
+	    kvhelp_rules(&h, FSM_LEVEL_JOBS - 1, WIRE_VALUE_LEN_MAX), WIRE_OK);
 	must("append", "['jobs/q/open',['one']]");
 	ck_assert_uint_eq(h.f->keys, 1);
 	ck_assert_int_eq(
@@ -589,7 +589,7 @@ pack_random(uint64_t r)
 /* The index is not saved, so a loaded store must derive the same decisions. */
 START_TEST(test_index_follows_all_changes_and_a_restart)
 {
-	const uint32_t level = _i == 0 ? JOBS_LEVEL : FSM_LEVEL_LAST;
+	const uint32_t level = _i == 0 ? FSM_LEVEL_JOBS : FSM_LEVEL_LAST;
 	uint64_t random = 12345 + (uint64_t)_i;
 	struct kvhelp other = {.f = kv_ops.new(1)};
 

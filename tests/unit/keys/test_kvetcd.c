@@ -42,7 +42,7 @@ static void
 setup(void)
 {
 	kvhelp_init(&h);
-	set_level(FSM_LEVEL_ETCD - 1);
+	set_level(FSM_LEVEL_GATEWAYS - 1);
 }
 
 static void
@@ -84,7 +84,7 @@ START_TEST(test_long_lists_need_the_feature_level)
 
 	ck_assert_int_eq(apply_puts(TXN_OPS_MAX, max, ""), WIRE_OK);
 	ck_assert_int_eq(apply_puts(TXN_OPS_MAX + 1, max, ""), WIRE_USAGE);
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply_puts(max + 1, max + 1, ""), WIRE_TOO_LARGE);
 	ck_assert_int_eq(apply_puts(max, max - 1, ""), WIRE_USAGE);
 	ck_assert_uint_eq(h.f->keys, TXN_OPS_MAX);
@@ -96,7 +96,7 @@ END_TEST
 
 START_TEST(test_clients_can_read_every_result)
 {
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply_puts(4300, 4300, ""), WIRE_OK);
 	ck_assert_int_eq(apply_puts(4300, 4300, ",'prev':t"), WIRE_TOO_LARGE);
 	ck_assert_int_eq(apply_puts(4200, 4200, ",'prev':t"), WIRE_OK);
@@ -108,7 +108,7 @@ START_TEST(test_long_txn_cannot_overfill_a_lease)
 {
 	const uint32_t max = LEASE_KEYS_MAX;
 
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply("lease.grant", "[9000,{'lease':7}]"), WIRE_OK);
 	ck_assert_int_eq(apply_puts(max + 1, max + 1, ",'lease':7"), WIRE_BUSY);
 	ck_assert_int_eq(apply_puts(max, max, ",'lease':7"), WIRE_OK);
@@ -145,7 +145,7 @@ START_TEST(test_large_scans_need_the_feature_level)
 
 	fill_topic(KVLIST_SCAN_MAX + 1);
 	ck_assert_int_eq(apply_scans(1), WIRE_TOO_LARGE);
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply_scans(1), WIRE_OK);
 	fitting = TXN_SCAN_MAX / (uint32_t)h.f->keys;
 	for (uint32_t count = fitting; count <= fitting + 1; count++) {
@@ -286,7 +286,7 @@ save_and_load(void)
 START_TEST(test_alarm_survives_a_snapshot)
 {
 	ck_assert_int_eq(apply("alarm.activate", "[171]"), WIRE_USAGE);
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply("alarm.activate", "[171]"), WIRE_OK);
 	ck_assert_int_eq(apply("alarm.activate", "[171]"), WIRE_OK);
 	ck_assert_int_eq(apply("alarm.activate", "[3]"), WIRE_OK);
@@ -328,7 +328,7 @@ START_TEST(test_number_of_alarms_is_limited)
 {
 	char params[16];
 
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	for (unsigned i = 0; i <= ALARMS_MAX; i++) {
 		(void)snprintf(params, sizeof(params), "[%u]", i);
 		ck_assert_int_eq(apply("alarm.activate", params),

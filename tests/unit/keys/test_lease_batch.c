@@ -45,7 +45,7 @@ START_TEST(test_batch_renews_only_its_live_leases)
 {
 	uint64_t due = lease_find(h.f, 2)->due;
 
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	h.stamp += 1500;
 	ck_assert_int_eq(apply("lease.renew", "[[3,1,9,3]]"), WIRE_OK);
 	ck_assert_ptr_nonnull(strstr(kvtext_of(&h.reply), "[3000,0,0,3000]"));
@@ -64,7 +64,7 @@ END_TEST
 
 START_TEST(test_invalid_batch_is_refused)
 {
-	set_level(FSM_LEVEL_ETCD);
+	set_level(FSM_LEVEL_GATEWAYS);
 	ck_assert_int_eq(apply("lease.renew", "[[]]"), WIRE_USAGE);
 	ck_assert_int_eq(apply("lease.renew", "[[1,'a']]"), WIRE_USAGE);
 	ck_assert_int_eq(

@@ -483,7 +483,7 @@ recover_at(uint64_t now_ms)
 {
 	mp_buf_reset(&h.params);
 	mp_put_array(&h.params, 4);
-	mp_put_u64(&h.params, FSM_LEVEL_RECOVERED);
+	mp_put_u64(&h.params, FSM_LEVEL_CLOCK);
 	mp_put_u64(&h.params, 0);
 	mp_put_u64(&h.params, now_ms);
 	mp_put_bool(&h.params, true);

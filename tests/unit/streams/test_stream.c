@@ -787,7 +787,7 @@ static void
 recover(void)
 {
 	mp_put_array(&params, 4);
-	mp_put_u64(&params, FSM_LEVEL_RECOVERED);
+	mp_put_u64(&params, FSM_LEVEL_CLOCK);
 	mp_put_u64(&params, 0);
 	mp_put_u64(&params, stamp + 10);
 	mp_put_bool(&params, true);
@@ -1050,7 +1050,7 @@ START_TEST(test_positions_are_deleted_with_their_topic)
 	commit("me", "bb", 1);
 	commit("you", "b", 1);
 	apply_to_topic("stream.delete", "b"); /* too early: feature level 1 */
-	raise_level(FSM_LEVEL_KAFKA);
+	raise_level(FSM_LEVEL_GATEWAYS);
 	append("b", 1, 1);
 	apply_to_topic("stream.reset", "b"); /* the topic is in this group */
 	ck_assert_uint_eq(f->reader[0]->positions, 3);

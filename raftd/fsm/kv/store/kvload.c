@@ -374,7 +374,7 @@ load_header(
 		return -EBADMSG;
 	if (h->version < 4)
 		return h->level == 0 ? 0 : -EBADMSG;
-	if (h->level < LEVEL_2 || h->value_max == 0 ||
+	if (h->level < FSM_LEVEL_SECOND || h->value_max == 0 ||
 	    h->value_max > WIRE_VALUE_LEN_MAX || h->unstarted > 1)
 		return -EBADMSG;
 	if (h->level > FSM_LEVEL_LAST)

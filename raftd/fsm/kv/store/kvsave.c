@@ -242,7 +242,7 @@ read_records(struct fsm *f, struct mp_buf *b, size_t want)
 static size_t
 put_image_header(uint8_t *p, const struct fsm *f)
 {
-	bool has_rules = f->rules.level >= LEVEL_2;
+	bool has_rules = f->rules.level >= FSM_LEVEL_SECOND;
 
 	memcpy(p,
 	    has_rules		    ? KVFORM_MAGIC_4
@@ -290,7 +290,8 @@ kvsave_begin(struct fsm *f)
 	im->rev = f->rev;
 	tree_init(&im->copies);
 	im->head_len = put_image_header(im->head, f);
-	im->has_leases = kvstore_has_leases(f) || f->rules.level >= LEVEL_2;
+	im->has_leases =
+	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
 	mp_buf_init(&im->rest);
 	put_end(&im->rest, f, im->has_leases);
 	f->image = im;

@@ -55,9 +55,9 @@ state_digest(const struct fsm *f, struct fsm_digest sum, uint64_t keys,
 	    f->rules.value_max | (uint64_t)f->rules.unstarted << 32,
 	    f->compacted};
 
-	return digest_of_u64(n, f->rules.level >= LEVEL_2 ? 14
-				: kvstore_has_leases(f)	  ? 11
-							  : 7);
+	return digest_of_u64(n, f->rules.level >= FSM_LEVEL_SECOND ? 14
+				: kvstore_has_leases(f)		   ? 11
+								   : 7);
 }
 
 struct fsm_digest
@@ -561,7 +561,8 @@ kvstore_add_record(struct fsm *f, struct record *r)
 void
 kvstore_advance(struct fsm *f, uint64_t revs)
 {
-	bool has_leases = kvstore_has_leases(f) || f->rules.level >= LEVEL_2;
+	bool has_leases =
+	    kvstore_has_leases(f) || f->rules.level >= FSM_LEVEL_SECOND;
 
 	assert(f->history.changes.count == 0);
 	assert(revs <= INT64_MAX - f->rev);
@@ -574,7 +575,7 @@ kvstore_advance(struct fsm *f, uint64_t revs)
 		f->locks.changes += revs;
 	/* A client may still be waiting with a place (lock.h) that was lost.  A
 	 * new place must not get the same order number. */
-	if (f->rules.level >= FSM_LEVEL_RECOVERED &&
+	if (f->rules.level >= FSM_LEVEL_CLOCK &&
 	    revs <= INT64_MAX - f->locks.last_order)
 		f->locks.last_order += revs;
 	f->locks.floor = f->locks.changes;

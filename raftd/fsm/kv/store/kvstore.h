@@ -145,7 +145,7 @@ struct progress; /* see long_queries.h */
 
 struct fsm {
 	uint32_t group;
-	struct fsm_rules rules; /* see level.h */
+	struct fsm_rules rules; /* see feature_level.h */
 	uint64_t applied;	/* index of the last applied entry */
 	uint64_t time;		/* largest stamp of all entries, ms */
 	uint64_t rev;		/* revision of the last change */

@@ -382,7 +382,7 @@ leases_check(const struct fsm *f)
 
 	RB_FOREACH (l, lease_id_tree, &t->by_id) {
 		if (!check_lease_keys(l) ||
-		    (f->rules.level < LEVEL_2 && l->id > t->last_id))
+		    (f->rules.level < FSM_LEVEL_SECOND && l->id > t->last_id))
 			return false;
 		ids++;
 	}

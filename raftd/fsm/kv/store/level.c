@@ -9,8 +9,9 @@ void
 level_enter(struct fsm *f, struct fsm_rules rules)
 {
 	f->rules = rules;
-	f->sessions.form =
-	    rules.level < LEVEL_2 ? SESSION_WITH_TEXT : SESSION_WITHOUT_TEXT;
+	f->sessions.form = rules.level < FSM_LEVEL_SECOND
+			       ? SESSION_WITH_TEXT
+			       : SESSION_WITHOUT_TEXT;
 	f->sessions.retries_nospace = rules.level >= FSM_LEVEL_BOUNDS;
 }
 
@@ -40,13 +41,13 @@ level_apply(struct fsm *f, struct mp_span params, struct wire_error *err)
 
 	if (st != WIRE_OK)
 		return st;
-	if (start.recovered && rules.level >= FSM_LEVEL_RECOVERED) {
+	if (start.recovered && rules.level >= FSM_LEVEL_CLOCK) {
 		apply_recovery(f, rules.level, start.ms);
 		return WIRE_OK;
 	}
 	/* Ignore an entry with a lower level.  Such an entry can occur because
 	 * a former leader may have proposed it before the level rose. */
-	if (rules.level < f->rules.level || rules.level < LEVEL_2)
+	if (rules.level < f->rules.level || rules.level < FSM_LEVEL_SECOND)
 		return WIRE_OK;
 	if (f->rules.unstarted && start.ms != FSM_NO_START)
 		restored_start(f, start.ms);

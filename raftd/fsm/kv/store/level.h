@@ -1,100 +1,11 @@
 /*
- * level.h - the feature level, which selects the rules for applying entries.
- *
- * The members of a cluster can run different releases, but must compute the
- * same state from the same log.  Therefore, if a release changes the effect of
- * an entry, the new behavior applies only at a certain feature level or higher.
- *
- * The level is part of the state.  The entry FSM_RULES raises the level.  The
- * leader proposes this entry when all members support the new level
- * (raftd/host/members/raise_level.c).  The level never falls.
- *
- *	1	first release
- *	2	A transaction can delete the last key of a lease and then put
- *		another key into this lease.  The puts of a transaction can have
- *		a time to live.
- *		If a transaction appends to a value, the existing value counts
- *		towards the limit for reads.
- *		Appends respect fsm_rules.value_max.
- *		A session does not store the status BUSY.  The size limit for
- *		lasting sessions (session.h) also applies to new writes in an
- *		existing session.
- *		The digest ignores the text of errors.  A restored state can
- *		wait for the start of its cluster.
- *		If the key already has the same value and time to live, a put
- *		with `if_changed` does nothing but renew the lease.
- *		Clients can compact revisions and choose lease IDs.
- *		Transactions can delete, compare, sort and filter ranges, return
- *		previous records, and contain other transactions.  A put in a
- *		transaction can keep the existing value or lease of its key.
- *
- *	3	The store is the same as at level 2.  All servers support stream
- *		groups (raftctl/lib/wire/registry.h).
- *
- *	4	The first entry of a recovered cluster increases revisions,
- *		stream offsets, and the IDs of leases, locks and producers
- *		(raftkit-recover(5)).  This entry also raises the level.
- *		The start of a restored cluster also increases the order
- *		numbers of lock places.
- *		Leaders write their wall clock to the log (raftd/host/tick.c),
- *		and the saved state of a stream group contains these times.
- *
- *	5	A reader of a stream group can have members, and its positions
- *		do not expire while it has members.  Deleting a topic deletes
- *		the positions in this topic.
- *		Transactions can have more operations (txnargs.h) and scan
- *		larger ranges (txn.h).  A transaction is refused if its result
- *		could be too large for a client.
- *		Clients can activate the alarm NOSPACE (alarm.h).
- *		One entry can renew many leases (lease_batch.h).
- *		The settings of a topic can change, and its partitions can be
- *		compacted (streamclean.c).
- *
- *	6	Stream groups have transactions (streamtxn.h).
- *
- *	7	The size of a compacted piece counts only its data, not its
- *		other parameters (streamclean.c).
- *		The revision jumps ahead to the IDs of imported entries, so that
- *		an append never replaces an entry (entry_ids.h).
- *		The limit on scans applies to the total work of a transaction
- *		(txn.h).
- *		A session does not store the status NOSPACE.
- *
- *	8	An entry can have a guard (raftctl/lib/wire/guard.h), which is
- *		checked when the entry is applied.
- *		The alarm NOSPACE allows a put of REGISTRY_AUTH.
- *		A reader of a stream group has a generation, and its positions
- *		can be deleted.  Of two transactions that commit a position, the
- *		later write wins.  A partition remembers more producers
- *		(stream.h).
- *
- *	9	The leader of a stream group copies old records to the end of
- *		the log (streamcopy.h).
- *
- *	10	The servers hand out jobs (job_methods.h).  An append to a job
- *		queue also stores the time, and can set a delay and the number
- *		of attempts.
- *
- *	11	A job waits until it is due, even without a `taken` key.
- *		Deleting the value of a job deletes its other keys.  A worker
- *		can override the number of attempts (job_methods.h).
- *		A command of a stream group can give the ID of its topic, and
- *		has no effect if this topic was deleted (streamids.h).
- *
- * Each new method, option or transaction keyword needs a new level.  The tables
- * in kv.c, kvargs.c, txnargs.c, streammethods.c and streamargs.c contain the
- * level of each of them.
- *
- * At level 1, the state, its digest and its saved form are identical to those
- * of the first release, bit for bit (tests/unit/keys/test_level.c).
+ * level.h - change the feature level of the store.  The levels are listed in
+ * raftctl/lib/wire/feature_level.h.
  */
 #ifndef RAFTD_FSM_KV_STORE_LEVEL_H
 #define RAFTD_FSM_KV_STORE_LEVEL_H
 
 #include "raftd/fsm/kv/store/kvstore.h"
-
-/* The level at which the rules listed under 2 above take effect. */
-#define LEVEL_2 2
 
 /*
  * Set the rules of a state.  The level in the rules must be one that this

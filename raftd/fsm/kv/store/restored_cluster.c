@@ -26,8 +26,8 @@ restored_mark_unstarted(struct fsm *f)
 {
 	struct fsm_rules rules = f->rules;
 
-	if (rules.level < LEVEL_2)
-		rules.level = LEVEL_2;
+	if (rules.level < FSM_LEVEL_SECOND)
+		rules.level = FSM_LEVEL_SECOND;
 	rules.unstarted = true;
 	level_enter(f, rules);
 }

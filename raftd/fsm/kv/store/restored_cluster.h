@@ -11,7 +11,8 @@
  * cannot contain the same start time.  Therefore each state is marked as
  * unstarted.  The first leader writes the start time to the log, before any
  * command.  All members increase their revision when they apply this entry
- * (level.h).  Until then, all other commands are refused, and no lease ends.
+ * (feature_level.h).  Until then, all other commands are refused, and no lease
+ * ends.
  *
  * After a recovery (raftkit-recover(5)), clients may remember revisions, lease
  * IDs and lock tokens that are missing from the surviving data.  Therefore

@@ -111,7 +111,7 @@ job_check_start(struct job_history *h, unsigned queue, const struct job_slot *s)
 	if (!is_exact(h, queue))
 		return f;
 	/* Level 10 has the methods job.*, but not their option `override`. */
-	if (limit == 0 && s->options->overrides && s->level != JOBS_LEVEL)
+	if (limit == 0 && s->options->overrides && s->level != FSM_LEVEL_JOBS)
 		limit = s->options->attempts;
 	if (job->attempt > job->attempts ||
 	    (limit != 0 && job->attempts != limit))

@@ -172,7 +172,7 @@ run_queue_mover(struct task *t, void *history)
 		task_sleep(t, prng_range(&t->prng, 1, 2 * mean_ms) * SIM_MS);
 		/* Only the servers' own claims outlive their keys. */
 		if (!task_continues(t) || im.history->txn_claims > 0 ||
-		    !world_has_level(t->world, JOBS_LEVEL))
+		    !world_has_level(t->world, FSM_LEVEL_JOBS))
 			continue;
 		im.queue = (unsigned)prng_below(&t->prng, QUEUES);
 		move_queue(&im, prng_below(&t->prng, 2) == 0);

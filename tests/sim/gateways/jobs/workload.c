@@ -23,7 +23,7 @@ put_value(struct task *t, struct mp_buf *b, unsigned number)
 static void
 add_jobs(struct task *t, struct job_history *h, unsigned count)
 {
-	const bool has_options = world_has_level(t->world, JOBS_LEVEL);
+	const bool has_options = world_has_level(t->world, FSM_LEVEL_JOBS);
 	const uint64_t limit = has_options ? ONE_OF(&t->prng, 0, 0, 1, 4) : 0;
 	const uint64_t delay_ms =
 	    has_options ? ONE_OF(&t->prng, 0, 0, 0, 50, 3000, 20000) : 0;
