@@ -54,8 +54,8 @@ read_error(const char *out, int status, struct wire_error *e)
 		    "raftctl exited with status %d: %.150s", status, out);
 	/* older versions of raftctl print no reason */
 	e->reason = reason == NULL
-			? wire_reason_of(e)
-			: wire_reason_by_name(mp_span(reason, strlen(reason)));
+			? wire_reason_of_text(e->status, e->message)
+			: wire_reason_by_id(mp_span(reason, strlen(reason)));
 	json_decref(j);
 }
 

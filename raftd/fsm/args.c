@@ -81,21 +81,42 @@ text_format(struct text *t, const char *fmt, va_list ap)
 	}
 }
 
+static void
+set_error(struct wire_error *err, enum wire_status status,
+    enum wire_reason reason, const char *fmt, va_list ap)
+{
+	struct text t;
+
+	if (err == NULL)
+		return;
+	memset(err, 0, sizeof(*err));
+	err->status = status;
+	err->reason = reason;
+	t.at = err->message;
+	t.left = sizeof(err->message) - 1;
+	text_format(&t, fmt, ap);
+}
+
 enum wire_status
 kvargs_fail(
     struct wire_error *err, enum wire_status status, const char *fmt, ...)
 {
-	struct text t;
 	va_list ap;
 
-	if (err == NULL)
-		return status;
-	memset(err, 0, sizeof(*err));
-	err->status = status;
-	t.at = err->message;
-	t.left = sizeof(err->message) - 1;
 	va_start(ap, fmt);
-	text_format(&t, fmt, ap);
+	set_error(err, status, WIRE_REASON_NONE, fmt, ap);
+	va_end(ap);
+	return status;
+}
+
+enum wire_status
+kvargs_fail_for(struct wire_error *err, enum wire_status status,
+    enum wire_reason reason, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	set_error(err, status, reason, fmt, ap);
 	va_end(ap);
 	return status;
 }

@@ -5,10 +5,8 @@
  * NOTE: never change an error text in raftd/fsm in these two cases:
  *  - Applying a command of feature level 1 can produce the text.  Sessions
  *    store such texts, and at level 1 the digest includes them (session.h).
- *  - A manual page documents the text, or a current or older program searches
- *    for the text or a part of it.  See raftctl/lib/wire/reason.c, and
- *    rpc.c and etcd_kv.c in raftd/gateway.  A new text must not match
- *    the patterns in these files.
+ *  - A manual page documents the text, or raftctl/lib/wire/old_errors.c has a
+ *    pattern for it.
  */
 #ifndef RAFTD_FSM_ARGS_H
 #define RAFTD_FSM_ARGS_H
@@ -32,6 +30,10 @@ struct session_args {
 /* Set *err, unless `err` is NULL, and return the status. */
 enum wire_status kvargs_fail(struct wire_error *err, enum wire_status,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+/* Do the same for an error that has a reason. */
+enum wire_status kvargs_fail_for(struct wire_error *err, enum wire_status,
+    enum wire_reason, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
 enum wire_status kvargs_no_memory(struct wire_error *err);
 
 #endif

@@ -412,6 +412,18 @@ is_temporary(const struct sessions *t, enum wire_status status)
 	       (t->retries_nospace && status == WIRE_NOSPACE);
 }
 
+/* Repeat a stored error.  A session stores only its status and its text. */
+static enum wire_status
+repeat_error(const struct outcome *o, struct wire_error *err)
+{
+	enum wire_status status = kvargs_fail(err, (enum wire_status)o->status,
+	    "%.*s", (int)o->len, (const char *)o->data);
+
+	if (err != NULL)
+		err->reason = wire_reason_of_text(status, err->message);
+	return status;
+}
+
 /* Answer a retry with the stored outcome, and set "duplicate" in the reply. */
 static enum wire_status
 repeat_outcome(
@@ -423,8 +435,7 @@ repeat_outcome(
 	size_t flag = 0, from;
 
 	if (o->status != WIRE_OK)
-		return kvargs_fail(err, (enum wire_status)o->status, "%.*s",
-		    (int)o->len, (const char *)o->data);
+		return repeat_error(o, err);
 	if (reply == NULL)
 		return WIRE_OK;
 	from = reply->len;
@@ -538,7 +549,7 @@ session_begin(struct sessions *t, uint64_t now, const struct session_args *a,
 	}
 	o = outcome_find(s, a->seq);
 	if (o != NULL && o->fingerprint != fingerprint) {
-		*status = kvargs_fail(err, WIRE_USAGE,
+		*status = kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_REUSED,
 		    "number %llu of the session was another request",
 		    (unsigned long long)a->seq);
 		return false;

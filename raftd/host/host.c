@@ -133,21 +133,22 @@ host_peer_gone(struct host *h, uint64_t peer, struct host_time now)
 }
 
 /*
- * Save why the link failed.  A peer refuses this server with HELLO_REMOVED only
- * if the committed configuration no longer contains this server.  In that case
- * the members no longer need this server, so it can stop.
+ * Save why the link failed.  A peer refuses this server as REMOVED only if the
+ * committed configuration no longer contains this server.  In that case the
+ * members no longer need this server, so it can stop.
  */
 void
-host_link_failed(struct host *h, uint64_t peer, const char *cause)
+host_link_failed(struct host *h, uint64_t peer, bool is_refused,
+    enum wire_reason reason, const char *cause)
 {
 	struct peer *p = host_peer(h, peer);
 
 	if (p == NULL)
 		return;
 	(void)snprintf(p->link_error, sizeof(p->link_error), "%s", cause);
-	/* The prefix "refused: " means that the peer refused this server.
-	 * Without the prefix, this server refused the peer. */
-	if (strcmp(cause, "refused: " HELLO_REMOVED) == 0)
+	p->is_refusing = is_refused;
+	p->is_foreign = !is_refused && reason == WIRE_REASON_FOREIGN;
+	if (is_refused && reason == WIRE_REASON_REMOVED)
 		members_set_removed(h, peer);
 }
 

@@ -287,12 +287,11 @@ struct host_hello {
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
 	char ip[48]; /* IP address from which the sender connects, or "" */
 };
-/* Reason for refusing a hello whose field `to` is not this server's ID. */
-#define HELLO_OTHER_ID \
-	"the hello message is addressed to a server with a different ID"
 void host_hello_fill(const struct host *, uint64_t to, struct host_hello *);
 const char *host_hello_check(
     struct host *, const struct host_hello *, struct host_time);
+/* Return the reason that belongs to a result of host_hello_check(). */
+enum wire_reason host_hello_reason(const char *why);
 /*
  * Append the message "removed" to `b` if `why` says that the peer was removed
  * from the cluster.  Call this when the peer has answered this server's hello
@@ -320,8 +319,12 @@ void host_peer_linked(struct host *, uint64_t peer, struct host_time);
  */
 void host_link_up(struct host *, uint64_t peer);
 void host_link_down(struct host *, uint64_t peer);
-/* Report why the link to a peer could not be established. */
-void host_link_failed(struct host *, uint64_t peer, const char *cause);
+/*
+ * Report why the link to a peer could not be established.  If the peer has
+ * refused this server, `is_refused` is true and the reason is the peer's.
+ */
+void host_link_failed(struct host *, uint64_t peer, bool is_refused,
+    enum wire_reason, const char *cause);
 /* Report that the link from a peer to this server has closed. */
 void host_peer_gone(struct host *, uint64_t peer, struct host_time);
 /*

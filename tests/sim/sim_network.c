@@ -268,6 +268,7 @@ on_dial(struct sim *sim, struct link *l)
 	struct host_hello hello = {0};
 	const char *why;
 	char cause[128];
+	bool is_refused;
 
 	l->dial_queued = false;
 	if (!server_is_up(from) || from->stopping || l->from_up ||
@@ -280,7 +281,8 @@ on_dial(struct sim *sim, struct link *l)
 	notify_acceptor(sim, l); /* an earlier connection has ended */
 	host_hello_fill(from->host, to->id, &hello);
 	why = host_hello_check(to->host, &hello, server_time(to));
-	if (why != NULL) {
+	is_refused = why != NULL;
+	if (is_refused) {
 		snprintf(cause, sizeof(cause), "refused: %s", why);
 	} else if (to->fatal == 0) {
 		host_hello_fill(to->host, from->id, &hello);
@@ -302,7 +304,8 @@ on_dial(struct sim *sim, struct link *l)
 		mark(MARK_HELLO_REFUSED);
 		if (from->removed)
 			mark(MARK_REMOVED_ASKS);
-		host_link_failed(from->host, to->id, cause);
+		host_link_failed(from->host, to->id, is_refused,
+		    host_hello_reason(why), cause);
 		schedule_dial(sim, l, sim->conf.election_us * SIM_US / 4);
 		return;
 	}

@@ -72,9 +72,8 @@ status_cb(const struct client_reply *reply, void *ctx)
 		p->status = output_json(reply->result, OUTPUT_AUTO);
 	else
 		p->status_error = *reply->error;
-	p->has_no_replica =
-	    reply->status == WIRE_NO_LEADER &&
-	    strstr(error_reason(reply->error), "is not running") == NULL;
+	p->has_no_replica = reply->status == WIRE_NO_LEADER &&
+			    reply->error->reason != WIRE_REASON_NOT_RUNNING;
 }
 
 static void

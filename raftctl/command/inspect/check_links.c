@@ -55,6 +55,17 @@ is_member(const struct view *v, long long id)
 	return false;
 }
 
+/* Return the reason for a failed link.  Earlier releases send only a text. */
+static enum wire_reason
+get_reason(json_t *link)
+{
+	const char *id = get_text(link, "detail");
+
+	return id[0] != '\0'
+		   ? wire_reason_by_id(mp_span(id, strlen(id)))
+		   : wire_reason_of_text(WIRE_DENIED, get_text(link, "error"));
+}
+
 static void
 check_link(struct view *v, json_t *link)
 {
@@ -69,7 +80,7 @@ check_link(struct view *v, json_t *link)
 	(void)snprintf(what, sizeof(what), "member %lld", id);
 	if (!json_is_true(json_object_get(link, "outgoing"))) {
 		v->is_cut_off = true;
-		v->has_foreign |= strstr(error, "another cluster") != NULL;
+		v->has_foreign |= get_reason(link) == WIRE_REASON_FOREIGN;
 		add_finding(v->findings, what, false,
 		    "server %lld cannot connect to %s%s%s%s: %s%s%s", v->id,
 		    address, ip[0] != '\0' ? " (" : "", ip,

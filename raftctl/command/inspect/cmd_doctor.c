@@ -88,11 +88,9 @@ check_request_times(
 
 /* Return the advice to append to the reason for a failed query, or "". */
 static const char *
-advise_on_query(const char *why)
+advise_on_query(enum wire_reason reason)
 {
-	if (strstr(why, "cannot connect to ") == NULL ||
-	    (strstr(why, ": refused") == NULL &&
-		strstr(why, ": no such file") == NULL))
+	if (reason != WIRE_REASON_NO_LISTENER)
 		return "";
 	return "; raftd does not run there, or listens on another address: "
 	       "read its log on that machine with journalctl -u 'raftd@*'";
@@ -112,7 +110,7 @@ check_server(struct findings *f, const struct member_answer_row *row)
 		(void)snprintf(what, sizeof(what), "server %s", row->endpoint);
 	if (st == NULL) {
 		add_finding(f, what, false, "%s%s", error_reason(&row->error),
-		    advise_on_query(error_reason(&row->error)));
+		    advise_on_query(row->error.reason));
 		return;
 	}
 	add_finding(f, what, true, "%s in term %lld, %lld entries to apply",
@@ -151,14 +149,15 @@ static void
 check_endpoints(struct findings *f, const struct member_answers *s)
 {
 	const char *endpoint;
-	json_t *why;
+	json_t *stray;
 
-	json_object_foreach(s->stray, endpoint, why)
+	json_object_foreach(s->stray, endpoint, stray)
 	    add_finding(f, "endpoint", true,
 		"%s leads to no member (%s)%s; if the address is outdated, "
 		"remove it from " ENDPOINT_SOURCES,
-		endpoint, json_string_value(why),
-		advise_on_query(json_string_value(why)));
+		endpoint, json_string_value(json_object_get(stray, "why")),
+		advise_on_query(
+		    (enum wire_reason)jsontext_integer(stray, "reason")));
 }
 
 static int

@@ -87,6 +87,16 @@ put_json_value(struct mp_buf *b, const json_t *v)
 	}
 }
 
+int
+change_fail_no_member(struct cli *cli, uint64_t id)
+{
+	struct wire_error e;
+
+	(void)wire_fail(&e, WIRE_CONDITION, WIRE_REASON_NO_MEMBER,
+	    "%llu is not a member", (unsigned long long)id);
+	return cli_error(cli, &e);
+}
+
 /*
  * Do not retry if the server being added has refused to join.  If that server
  * does not respond, it may still be starting, so retry as long as enough time
@@ -214,9 +224,7 @@ member_wait(struct cli *cli, uint64_t id, bool voter)
 			catch_up_poll(cli, &progress, &m);
 			member = find_member(&m, id);
 			if (member == NULL)
-				return cli_fail(cli, WIRE_CONDITION,
-				    "%llu is not a member",
-				    (unsigned long long)id);
+				return change_fail_no_member(cli, id);
 			is_reached = voter ? member->voter && !m.joint
 					   : member_has_caught_up(member);
 			if (!is_reached && member->lag != lag &&

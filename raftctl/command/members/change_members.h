@@ -94,5 +94,7 @@ int change_run_one(struct cli *, uint64_t id, const struct change_args *);
  * the response.  Return the exit status.
  */
 int change_print(struct cli *, json_t *answer, bool dry_run);
+/* Report that no member has this ID.  Return the exit status. */
+int change_fail_no_member(struct cli *, uint64_t id);
 
 #endif

@@ -49,8 +49,7 @@ cmd_replace(struct cli *cli, int argc, char **argv)
 	if (read_members(cli, &now, &e) != WIRE_OK)
 		return cli_error(cli, &e);
 	if (find_member(&now, old) == NULL)
-		return cli_fail(cli, WIRE_CONDITION, "%llu is not a member",
-		    (unsigned long long)old);
+		return change_fail_no_member(cli, old);
 	status = change_check_leaving(cli, a.keep, &old, 1);
 	if (status < 0 && a.dry_run && find_member(&now, m.id) == NULL)
 		return plan_replacement(cli, &now, old, &m);

@@ -112,14 +112,16 @@ check_majority(struct cli *cli, const json_t *majority, const char *when)
 {
 	unsigned long long reach = jsontext_u64(majority, "reach");
 	unsigned long long quorum = jsontext_u64(majority, "quorum");
+	struct wire_error e;
 
 	if (reach >= quorum)
 		return -1;
-	return cli_fail(cli, WIRE_CONDITION,
+	(void)wire_fail(&e, WIRE_CONDITION, WIRE_REASON_UNSAFE,
 	    "unsafe: too few voters are reachable; quorum %s %llu of %zu (%llu "
 	    "reachable)",
 	    when, quorum, json_array_size(json_object_get(majority, "voters")),
 	    reach);
+	return cli_error(cli, &e);
 }
 
 int

@@ -391,11 +391,14 @@ row_id(const struct member_answer_row *row)
 }
 
 static void
-add_stray(struct member_answers *s, const char *endpoint, const char *why)
+add_stray(struct member_answers *s, const char *endpoint,
+    enum wire_reason reason, const char *why)
 {
 	if (s->stray == NULL)
 		s->stray = json_object();
-	(void)json_object_set_new(s->stray, endpoint, jsontext_string(why));
+	(void)json_object_set_new(s->stray, endpoint,
+	    json_pack("{s:o, s:i}", "why", jsontext_string(why), "reason",
+		(int)reason));
 }
 
 /* Record an endpoint that does not respond, unless it is a member's. */
@@ -408,8 +411,8 @@ add_silent(struct member_answers *s, unsigned members,
 	for (unsigned i = 0; i < members; i++)
 		if (strcmp(s->rows[i].endpoint, row->endpoint) == 0)
 			return;
-	add_stray(
-	    s, row->endpoint, e->cause[0] != '\0' ? e->cause : e->message);
+	add_stray(s, row->endpoint, e->reason,
+	    e->cause[0] != '\0' ? e->cause : e->message);
 }
 
 static bool
@@ -436,8 +439,8 @@ merge_row(struct member_answers *s, unsigned at)
 		if (row_id(row) == 0 || row_id(other) != row_id(row))
 			continue;
 		if (is_other_cluster(other->status, row->status))
-			add_stray(
-			    s, row->endpoint, "it belongs to another cluster");
+			add_stray(s, row->endpoint, WIRE_REASON_FOREIGN,
+			    "it belongs to another cluster");
 		if (other->status == NULL) {
 			uint64_t id = other->id;
 

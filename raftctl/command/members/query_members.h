@@ -30,8 +30,9 @@ struct member_answers {
 	bool members_known;
 	/* why the list of members is unavailable */
 	struct wire_error members_error;
-	/* The user's endpoints that lead to no member, each with the reason.
-	 * These endpoints have no row.  NULL: there are none. */
+	/* The user's endpoints that lead to no member, each with a text `why`
+	 * and an enum wire_reason `reason`.  These endpoints have no row.
+	 * NULL: there are none. */
 	json_t *stray;
 	/* The `id` and `cluster` of the server at each address, or null.  This
 	 * includes the user's endpoints that have no row. */

@@ -198,14 +198,12 @@ json_t *
 output_error(const struct wire_error *e)
 {
 	const struct wire_status_info *info = wire_status_info(e->status);
-	enum wire_reason reason =
-	    e->reason != WIRE_REASON_NONE ? e->reason : wire_reason_of(e);
 
 	return json_pack("{s:s, s:i, s:b, s:o, s:o, s:s?}", "code", info->name,
 	    "exit", info->exit, "retry", info->retry, "message",
 	    jsontext_string(e->message), "cause",
 	    e->cause[0] == '\0' ? json_null() : jsontext_string(e->cause),
-	    "reason", wire_reason_name(reason));
+	    "reason", wire_reason_name(e->reason));
 }
 
 /* ---- standard output ----------------------------------------------------- */

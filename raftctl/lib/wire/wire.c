@@ -4,6 +4,7 @@
 #include "raftctl/lib/wire/wire.h"
 
 #include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,6 +60,19 @@ wire_status_by_name(struct mp_span name)
 	enum wire_status status = WIRE_BUG;
 
 	(void)status_find(name, &status);
+	return status;
+}
+
+enum wire_status
+wire_fail(struct wire_error *e, enum wire_status status,
+    enum wire_reason reason, const char *fmt, ...)
+{
+	va_list ap;
+
+	*e = (struct wire_error){.status = status, .reason = reason};
+	va_start(ap, fmt);
+	(void)vsnprintf(e->message, sizeof(e->message), fmt, ap);
+	va_end(ap);
 	return status;
 }
 
@@ -126,15 +140,15 @@ void
 wire_put_error(struct mp_buf *b, const struct wire_error *e, bool as_map)
 {
 	const struct wire_status_info *info = wire_status_info(e->status);
-	/* The status METHOD always has the same reason.  Omit the reason, so
-	 * that the error has the same bytes as in earlier releases. */
-	const char *reason = e->status == WIRE_METHOD
-				 ? NULL
-				 : wire_reason_name(wire_reason_of(e));
+	/* Without a detail, the status METHOD means UNKNOWN_WORD.  Omit this
+	 * name, so that the error has the same bytes as in earlier releases. */
+	const char *reason =
+	    e->status == WIRE_METHOD ? NULL : wire_reason_name(e->reason);
+	const char *detail = wire_reason_detail(e->reason);
 	char line[sizeof(e->message) + 32], clean[sizeof(line)];
 
 	if (as_map) {
-		mp_put_map(b, reason == NULL ? 5 : 6);
+		mp_put_map(b, 5u + (reason != NULL) + (detail != NULL));
 		mp_put_kv_str(b, "code", info->name);
 		mp_put_str(b, "message");
 		put_text(b, e->message, sizeof(e->message), false);
@@ -145,6 +159,8 @@ wire_put_error(struct mp_buf *b, const struct wire_error *e, bool as_map)
 		put_text(b, e->cause, sizeof(e->cause), true);
 		if (reason != NULL)
 			mp_put_kv_str(b, "reason", reason);
+		if (detail != NULL)
+			mp_put_kv_str(b, "detail", detail);
 		return;
 	}
 	(void)snprintf(line, sizeof(line), "%s: %.*s", info->name,
@@ -191,21 +207,25 @@ read_map(struct mp_cur c, struct wire_error *e)
 {
 	struct mp_map m;
 	struct mp_span code, message = {NULL, 0}, leader = {NULL, 0},
-			     cause = {NULL, 0}, reason = {NULL, 0};
+			     cause = {NULL, 0}, reason = {NULL, 0},
+			     detail = {NULL, 0};
 
 	if (mp_read_mapping(&c, &m) < 0 ||
 	    mp_get_bytes(&m, "code", &code, SIZE_MAX) < 0 ||
 	    mp_opt_bytes(&m, "message", &message, SIZE_MAX) < 0 ||
 	    mp_opt_bytes(&m, "leader", &leader, SIZE_MAX) < 0 ||
 	    mp_opt_bytes(&m, "cause", &cause, SIZE_MAX) < 0 ||
-	    mp_opt_bytes(&m, "reason", &reason, SIZE_MAX) < 0)
+	    mp_opt_bytes(&m, "reason", &reason, SIZE_MAX) < 0 ||
+	    mp_opt_bytes(&m, "detail", &detail, SIZE_MAX) < 0)
 		return false;
 	if (!status_find(code, &e->status) && message.len == 0)
 		message = code;
 	wire_copy_text(e->message, sizeof(e->message), message.p, message.len);
 	wire_copy_text(e->leader, sizeof(e->leader), leader.p, leader.len);
 	wire_copy_text(e->cause, sizeof(e->cause), cause.p, cause.len);
-	e->reason = wire_reason_by_name(reason);
+	e->reason = wire_reason_by_id(detail);
+	if (e->reason == WIRE_REASON_NONE)
+		e->reason = wire_reason_by_id(reason);
 	return true;
 }
 
@@ -228,6 +248,25 @@ describe_unknown_error(struct mp_span raw, struct wire_error *e)
 		    sizeof(e->message) - used, " %02x", raw.p[i]);
 }
 
+/*
+ * Return the reason of an error that was received.  Earlier releases send no
+ * detail, which alone tells OTHER_KIND from UNKNOWN, and some send no reason.
+ */
+static enum wire_reason
+complete_reason(const struct wire_error *e)
+{
+	enum wire_reason old;
+
+	if (e->reason != WIRE_REASON_NONE && e->reason != WIRE_REASON_UNKNOWN)
+		return e->reason;
+	old = wire_reason_of_text(e->status, e->message);
+	if (e->reason == WIRE_REASON_UNKNOWN)
+		return old == WIRE_REASON_OTHER_KIND ? old : e->reason;
+	if (old == WIRE_REASON_NONE && e->status == WIRE_METHOD)
+		return WIRE_REASON_UNKNOWN;
+	return old;
+}
+
 void
 wire_read_error(struct mp_span raw, struct wire_error *e)
 {
@@ -241,8 +280,7 @@ wire_read_error(struct mp_span raw, struct wire_error *e)
 	/* an error with the code OK is invalid */
 	if (out.status == WIRE_OK)
 		out.status = WIRE_BUG;
-	if (out.reason == WIRE_REASON_NONE)
-		out.reason = wire_reason_of(&out);
+	out.reason = complete_reason(&out);
 	*e = out;
 }
 

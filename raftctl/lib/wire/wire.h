@@ -102,9 +102,8 @@ enum wire_status wire_status_by_name(struct mp_span name);
 
 /*
  * A reason describes an error more precisely than its status, so that programs
- * can handle specific cases.  Errors that servers store or exchange have only a
- * status and a text.  The server that responds to the client derives the reason
- * from the text with wire_reason_of().
+ * can handle specific cases.  The code that creates an error sets its reason.
+ * The text is only for humans: no program may decide by it.
  */
 enum wire_reason {
 	WIRE_REASON_NONE,
@@ -121,6 +120,22 @@ enum wire_reason {
 	WIRE_REASON_VOTES,     /* VOTES: the member is already a voter */
 	WIRE_REASON_UNKNOWN,   /* UNKNOWN_WORD: no such method or option */
 	WIRE_REASON_GUARD,     /* GUARD: the users have changed, see guard.h */
+	/* The others are only for raftkit's own programs. */
+	/* UNKNOWN_WORD, but the other kind of group knows the word */
+	WIRE_REASON_OTHER_KIND,
+	WIRE_REASON_NO_KEYS,	 /* the group has no keys to watch */
+	WIRE_REASON_FUTURE,	 /* the server does not have the revision yet */
+	WIRE_REASON_UNCOMPACTED, /* a compaction at 0, before any other */
+	WIRE_REASON_TWICE,	 /* a transaction writes a key twice */
+	WIRE_REASON_OPERATIONS,	 /* too many in all lists of a transaction */
+	WIRE_REASON_LEVEL,	 /* the request needs a higher feature level */
+	/* the same, if it needs exactly FSM_LEVEL_GATEWAYS */
+	WIRE_REASON_LEVEL_GATEWAYS,
+	WIRE_REASON_NOT_RUNNING, /* the process of the group is not running */
+	WIRE_REASON_REMOVED,	 /* the peer was removed from the cluster */
+	WIRE_REASON_FOREIGN,	 /* the peer belongs to another cluster */
+	WIRE_REASON_OTHER_ID,	 /* the peer has expected another server */
+	WIRE_REASON_NO_LISTENER, /* no process listens on the address */
 	WIRE_REASON_COUNT
 };
 
@@ -128,7 +143,7 @@ enum wire_reason {
  * An error.  wire_put_error() encodes it in the format that the client selected
  * in its `hello` request.  One format is [0, "CODE: text"].  The other is a map
  * with the keys "code", "message", "retry", "leader", "cause" and, if known,
- * "reason".
+ * "reason" and "detail".
  */
 struct wire_error {
 	enum wire_status status;
@@ -137,25 +152,33 @@ struct wire_error {
 	/* The original cause, or "".  It is often the address of a server,
 	 * followed by the error that this server has sent. */
 	char cause[256 + 128];
-	enum wire_reason reason; /* set only by wire_read_error() */
+	enum wire_reason reason;
 };
 
+/* Set all fields of an error, and return its status. */
+enum wire_status wire_fail(struct wire_error *, enum wire_status,
+    enum wire_reason, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
+
 /*
- * Derive the reason from the text of the error.  This also works for errors of
- * earlier releases, which send no reason, because all releases use the same
- * texts.
+ * Derive a reason from a text.  Use this function only for the errors of
+ * earlier releases, and for the outcomes that sessions have stored.
  */
-enum wire_reason wire_reason_of(const struct wire_error *);
+enum wire_reason wire_reason_of_text(enum wire_status, const char *text);
 /*
  * Return true if the error shows that the server runs an earlier release.  Such
  * a server rejects methods, options or transaction keywords that were added
  * later.
  */
 bool wire_is_older(const char *method, const struct wire_error *);
-/* Return a name such as "REUSED", or NULL for NONE. */
+/* Return the name that raftrpc(5) documents, such as "REUSED", or NULL. */
 const char *wire_reason_name(enum wire_reason);
-/* Return NONE for an unknown name. */
-enum wire_reason wire_reason_by_name(struct mp_span name);
+/* Return the name that only raftkit's own programs know, or NULL. */
+const char *wire_reason_detail(enum wire_reason);
+/* Return the word that identifies a reason: its detail, its name, or "". */
+const char *wire_reason_id(enum wire_reason);
+/* Return NONE for an unknown word. */
+enum wire_reason wire_reason_by_id(struct mp_span id);
 
 /*
  * Copy text to a C string of at most cap - 1 bytes.  Write '?' for each control

@@ -11,7 +11,7 @@ check_guard_auth(
 {
 	if (!g->has_auth || guard_auth_holds(g->auth, f->auth_rev, f->rev))
 		return WIRE_OK;
-	return kvargs_fail(err, WIRE_CONDITION,
+	return kvargs_fail_for(err, WIRE_CONDITION, WIRE_REASON_GUARD,
 	    "the users have changed since the request was checked");
 }
 

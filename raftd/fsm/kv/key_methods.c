@@ -319,11 +319,13 @@ keymethods_compact(struct fsm *f, const struct kv_args *a, struct mp_buf *reply,
     struct wire_error *err)
 {
 	if (a->number > f->rev)
-		return kvargs_fail(err, WIRE_USAGE,
+		return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_FUTURE,
 		    "revision %llu does not exist yet, the latest is %llu",
 		    (unsigned long long)a->number, (unsigned long long)f->rev);
 	if (a->number <= f->compacted)
-		return kvargs_fail(err, WIRE_COMPACTED,
+		return kvargs_fail_for(err, WIRE_COMPACTED,
+		    f->compacted == 0 ? WIRE_REASON_UNCOMPACTED
+				      : WIRE_REASON_NONE,
 		    "revision %llu is no longer kept, the oldest is %llu",
 		    (unsigned long long)a->number,
 		    (unsigned long long)f->compacted);
@@ -390,8 +392,9 @@ check_rev(const struct fsm *f, struct kv_args *a, struct wire_error *err)
 	/* For a stale read, this server may not have applied the revision
 	 * yet. */
 	if (a->rev > f->rev)
-		return kvargs_fail(err,
+		return kvargs_fail_for(err,
 		    mp_span_eq(a->read, "stale") ? WIRE_BUSY : WIRE_USAGE,
+		    WIRE_REASON_FUTURE,
 		    "revision %llu does not exist yet, the latest is %llu",
 		    (unsigned long long)a->rev, (unsigned long long)f->rev);
 	return WIRE_OK;

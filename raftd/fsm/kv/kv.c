@@ -222,8 +222,9 @@ find_row(struct mp_span name)
 static enum wire_status
 no_method(struct mp_span name, struct wire_error *err)
 {
-	return kvargs_fail(err, WIRE_METHOD, "no such method: '%.*s'",
-	    (int)(name.len < 64 ? name.len : 64), (const char *)name.p);
+	return kvargs_fail_for(err, WIRE_METHOD, WIRE_REASON_UNKNOWN,
+	    "no such method: '%.*s'", (int)(name.len < 64 ? name.len : 64),
+	    (const char *)name.p);
 }
 
 /* ---- checks ------------------------------------------------------------ */

@@ -301,7 +301,10 @@ read_kv_options(struct mp_cur *c, enum kv_method method, struct kv_args *a,
 			    "the name of an option must be str or bin");
 		o = find_option(method, name);
 		if (o == NULL)
-			return kvargs_fail(err, WIRE_USAGE,
+			return kvargs_fail_for(err, WIRE_USAGE,
+			    mp_span_eq(name, "partition")
+				? WIRE_REASON_OTHER_KIND
+				: WIRE_REASON_UNKNOWN,
 			    "no such option: '%.*s'",
 			    (int)(name.len < 64 ? name.len : 64),
 			    (const char *)name.p);

@@ -108,8 +108,9 @@ is_word(struct mp_span name, unsigned in, uint32_t *needs)
 static enum wire_status
 unknown_word(const char *where, struct mp_span word, struct wire_error *err)
 {
-	return kvargs_fail(err, WIRE_USAGE, "%s has no '%.*s'", where,
-	    (int)(word.len < 64 ? word.len : 64), (const char *)word.p);
+	return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_UNKNOWN,
+	    "%s has no '%.*s'", where, (int)(word.len < 64 ? word.len : 64),
+	    (const char *)word.p);
 }
 
 /* Return true for `prefix`, `from` and `to`, which select a range of keys. */
@@ -523,7 +524,8 @@ struct writes {
 static enum wire_status
 written_twice(struct mp_span key, struct wire_error *err)
 {
-	return kvargs_fail(err, WIRE_USAGE, "a key is written twice: '%.*s'",
+	return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_TWICE,
+	    "a key is written twice: '%.*s'",
 	    (int)(key.len < 64 ? key.len : 64), (const char *)key.p);
 }
 
@@ -648,7 +650,8 @@ txn_check_size(
 		    "the limit is %u",
 		    size.list_len, list_max);
 	if (size.ops > ops_max)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
+		return kvargs_fail_for(err, WIRE_TOO_LARGE,
+		    WIRE_REASON_OPERATIONS,
 		    "the transaction has more than %u operations in total, "
 		    "including those in nested transactions",
 		    ops_max);

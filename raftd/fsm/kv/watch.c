@@ -219,7 +219,7 @@ watch_query(const struct fsm *f, struct mp_span params, uint64_t *since,
 	 * conclude from an empty reply that it has seen all changes up to
 	 * `from`. */
 	if (from > f->rev)
-		return kvargs_fail(err, WIRE_BUSY,
+		return kvargs_fail_for(err, WIRE_BUSY, WIRE_REASON_FUTURE,
 		    "revision %llu has not reached this server, its latest is "
 		    "%llu",
 		    (unsigned long long)from, (unsigned long long)f->rev);

@@ -84,7 +84,8 @@ fail_call(struct auth_call *c, enum wire_status status, const char *message)
 	struct wire_error e = {.status = status};
 
 	(void)snprintf(e.message, sizeof(e.message), "%s", message);
-	if (status == WIRE_CONDITION)
+	/* Both arise here only after raftd has refused the guard. */
+	if (status == WIRE_CONDITION || status == WIRE_UNKNOWN)
 		e.reason = WIRE_REASON_GUARD;
 	end_call(c, &(struct client_reply){.status = status, .error = &e});
 }

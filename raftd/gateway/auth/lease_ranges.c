@@ -128,7 +128,9 @@ on_lease(const struct client_reply *r, void *ctx)
 	bool is_void = s->table_rev != s->x->gateway->auth.table_rev;
 
 	if (r->status != WIRE_OK && r->status != WIRE_ABSENT)
-		end_survey(s, r->status, r->error->message);
+		s->cb(&(struct client_reply){.status = r->status,
+			  .error = r->error},
+		    s->ctx);
 	else if (!is_void && r->status == WIRE_OK && !select_ranges(s, r))
 		end_survey(s, WIRE_DENIED,
 		    "the request is not allowed to use some keys of a lease");

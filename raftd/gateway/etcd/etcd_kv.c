@@ -123,10 +123,7 @@ etcd_begin_write(struct exchange *x, struct pb request)
 void
 etcd_fail(struct exchange *x, const struct wire_error *e)
 {
-	static const char level[] = "the request needs feature level 5,";
-
-	if (e->status == WIRE_BUSY &&
-	    strncmp(e->message, level, sizeof(level) - 1) == 0)
+	if (e->status == WIRE_BUSY && e->reason == WIRE_REASON_LEVEL_GATEWAYS)
 		rpc_end(x, GRPC_FAILED_PRECONDITION, e->message);
 	else
 		rpc_fail(x, e);
@@ -244,13 +241,9 @@ etcd_delete(struct exchange *x, struct pb m)
 static bool
 is_first_compaction(const struct exchange *x, const struct client_reply *r)
 {
-	static const char end[] = " the oldest is 0";
-	const char *text = r->error->message;
-	size_t len = strlen(text);
-
-	return r->status == WIRE_COMPACTED && len >= sizeof(end) &&
-	       pb_u64(rpc_of(x)->request, COMPACT_REVISION) == 0 &&
-	       strcmp(text + len - strlen(end), end) == 0;
+	return r->status == WIRE_COMPACTED &&
+	       r->error->reason == WIRE_REASON_UNCOMPACTED &&
+	       pb_u64(rpc_of(x)->request, COMPACT_REVISION) == 0;
 }
 
 static void

@@ -344,23 +344,16 @@ rpc_put_record(struct mp_buf *b, uint32_t number, struct mp_span record)
 /* ---- errors -------------------------------------------------------------- */
 
 static bool
-has_prefix(const char *text, const char *with)
-{
-	return strncmp(text, with, strlen(with)) == 0;
-}
-
-static bool
 is_future(const struct wire_error *e, const char **message)
 {
-	if (!has_prefix(e->message, "revision "))
+	if (e->reason != WIRE_REASON_FUTURE)
 		return false;
 	*message = "etcdserver: mvcc: required revision is a future revision";
 	return true;
 }
 
 /*
- * Convert a raftd error to a gRPC code and a message.  Some raftd errors can be
- * recognized only by their text.
+ * Convert a raftd error to a gRPC code and a message.
  *
  * NOTE: clients compare *message with etcd's messages, so the wording must
  * match exactly.
@@ -377,14 +370,14 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 	case WIRE_USAGE:
 		if (is_future(e, message))
 			return GRPC_OUT_OF_RANGE;
-		if (has_prefix(e->message, "a key is written twice"))
+		if (e->reason == WIRE_REASON_TWICE)
 			*message = "etcdserver: duplicate key given in txn "
 				   "request";
 		return GRPC_INVALID_ARGUMENT;
 	case WIRE_DATA:
 		return GRPC_INVALID_ARGUMENT;
 	case WIRE_TOO_LARGE:
-		*message = strstr(e->message, " operations ") != NULL
+		*message = e->reason == WIRE_REASON_OPERATIONS
 			       ? "etcdserver: too many operations in txn "
 				 "request"
 			       : "etcdserver: request is too large";
@@ -398,7 +391,8 @@ rpc_convert_error(const struct wire_error *e, const char **message)
 	case WIRE_BUSY:
 		if (is_future(e, message))
 			return GRPC_OUT_OF_RANGE;
-		if (!has_prefix(e->message, "the request needs feature level"))
+		if (e->reason != WIRE_REASON_LEVEL &&
+		    e->reason != WIRE_REASON_LEVEL_GATEWAYS)
 			*message = "etcdserver: too many requests";
 		return GRPC_RESOURCE_EXHAUSTED;
 	case WIRE_NOSPACE:

@@ -30,19 +30,6 @@
  */
 #define HASH_MARK_EVERY 64u
 #define HASH_MARKS 40
-/*
- * Error text for refusing the hello message of a removed server.  The text must
- * not change, because servers of other releases recognize the error by its
- * text.
- */
-#define HELLO_REMOVED "removed from the cluster"
-/*
- * Error text for refusing a server with a different cluster ID.  The cluster ID
- * depends on everything that this text lists.
- */
-#define HELLO_FOREIGN                                                         \
-	"another cluster: created or restored with different members, name, " \
-	"snapshot, --start or --advance"
 
 /*
  * Another server.  The log contains `id` and `known` (RECORD_PEER), so they
@@ -66,6 +53,9 @@ struct peer {
 	char name[HOST_TITLE_MAX];   /* name of the server, or "" */
 	char address[HOST_ADDR_MAX]; /* address in the peer's last hello */
 	char link_error[200];	     /* last error of the link to the peer */
+	/* If link_error is set: the peer has refused this server, or this
+	 * server has found that the peer belongs to another cluster. */
+	bool is_refusing, is_foreign;
 	uint64_t priority;
 	/* limit of the peer's store, or 0; see store_limit.c */
 	uint64_t store_max;

@@ -170,9 +170,10 @@ struct answer {
 	uint32_t group;
 	uint64_t nonce, id; /* copied from the forwarded request */
 	enum wire_status status;
-	struct mp_span text;   /* the reason, if not WIRE_OK */
-	struct mp_span result; /* encoded value, if WIRE_OK */
-	struct mp_span spent;  /* encoded value of time_report.h, or empty */
+	struct mp_span text; /* the message, if not WIRE_OK */
+	/* encoded value if WIRE_OK, else the text of wire_reason_id() */
+	struct mp_span result;
+	struct mp_span spent; /* encoded value of time_report.h, or empty */
 };
 void answer_put(struct mp_buf *, const struct answer *);
 int answer_read(const struct frame *, struct answer *);

@@ -288,13 +288,16 @@ refuse_method(struct host *h, struct request *r)
 {
 	const int len = (int)(r->method.len < 64 ? r->method.len : 64);
 	const char *name = (const char *)r->method.p;
+	struct wire_error err;
 
 	if (h->ops->keys != NULL)
-		answer_error(h, r, WIRE_METHOD, "no method '%.*s'", len, name);
+		(void)wire_fail(&err, WIRE_METHOD, WIRE_REASON_UNKNOWN,
+		    "no method '%.*s'", len, name);
 	else
-		answer_error(h, r, WIRE_METHOD,
+		(void)wire_fail(&err, WIRE_METHOD, WIRE_REASON_OTHER_KIND,
 		    "no method '%.*s': this is %s, without keys", len, name,
 		    h->ops->noun);
+	answer_failed(h, r, &err);
 }
 
 void
@@ -735,11 +738,14 @@ handle_answer(struct host *h, struct request *r, const struct answer *a)
 	    (int)(a->text.len < sizeof(err.message) ? a->text.len
 						    : sizeof(err.message) - 1),
 	    (const char *)a->text.p);
+	err.reason = wire_reason_by_id(a->result);
+	/* A leader of an earlier release sends no reason. */
+	if (err.reason == WIRE_REASON_NONE)
+		err.reason = wire_reason_of_text(err.status, err.message);
 	/* Below this level, the leader checks a guard before it has applied all
 	 * entries, which may include the earlier attempt. */
 	if (r->maybe_applied && host_level(h) < FSM_LEVEL_FENCES &&
-	    (err.status == WIRE_DENIED ||
-		wire_reason_of(&err) == WIRE_REASON_GUARD))
+	    (err.status == WIRE_DENIED || err.reason == WIRE_REASON_GUARD))
 		err.status = WIRE_UNKNOWN;
 	answer_failed(h, r, &err);
 }

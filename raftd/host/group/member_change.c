@@ -5,22 +5,7 @@
 #include "raftd/host/group/member_change.h"
 
 #include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
-
-__attribute__((format(printf, 3, 4))) static enum wire_status
-refuse_change(
-    struct wire_error *err, enum wire_status status, const char *fmt, ...)
-{
-	va_list ap;
-
-	err->status = status;
-	va_start(ap, fmt);
-	(void)vsnprintf(err->message, sizeof(err->message), fmt, ap);
-	va_end(ap);
-	return status;
-}
 
 #define ULL(n) ((unsigned long long)(n))
 
@@ -139,17 +124,17 @@ target_add(
 	int at;
 
 	if (config_was_removed(e, c->id))
-		return refuse_change(err, WIRE_CONDITION,
+		return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "ID %llu belonged to a removed member: use a new ID",
 		    ULL(c->id));
 	for (uint32_t i = 0; i < e->config.count; i++)
 		if (strcmp(e->address[i], c->address) == 0)
-			return refuse_change(err, WIRE_CONDITION,
+			return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 			    "address %s already belongs to member %llu",
 			    c->address, ULL(e->config.member[i].id));
 	at = insert_member(e, c->id);
 	if (at < 0)
-		return refuse_change(err, WIRE_CONDITION,
+		return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "the cluster already has %d members, the maximum",
 		    RAFT_MEMBERS_MAX);
 	memcpy(e->address[at], c->address, HOST_ADDR_MAX);
@@ -175,8 +160,9 @@ target_set(
 
 	for (uint32_t n = 0; n < c->id_count; n++)
 		if (config_find_member(e, c->ids[n]) < 0)
-			return refuse_change(err, WIRE_CONDITION,
-			    "%llu is not a member", ULL(c->ids[n]));
+			return wire_fail(err, WIRE_CONDITION,
+			    WIRE_REASON_NO_MEMBER, "%llu is not a member",
+			    ULL(c->ids[n]));
 	while (i < e->config.count) {
 		uint64_t id = e->config.member[i].id;
 		bool votes = is_listed(c->ids, c->id_count, id);
@@ -211,14 +197,14 @@ target_member(struct config_entry *e, const struct change *c, int at,
 	switch (c->op) {
 	case CHANGE_PROMOTE:
 		if (votes)
-			return refuse_change(err, WIRE_CONDITION,
+			return wire_fail(err, WIRE_CONDITION, WIRE_REASON_VOTES,
 			    "member %llu votes already", ULL(c->id));
 		e->config.member[at].voter = RAFT_VOTER_NEW;
 		e->info[at].promote = false;
 		break;
 	case CHANGE_DEMOTE:
 		if (!votes && !e->info[at].promote)
-			return refuse_change(err, WIRE_CONDITION,
+			return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 			    "member %llu is a learner already", ULL(c->id));
 		e->config.member[at].voter = 0;
 		e->info[at].promote = false;
@@ -226,7 +212,7 @@ target_member(struct config_entry *e, const struct change *c, int at,
 	case CHANGE_REPLACE:
 		with = config_find_member(e, c->with);
 		if (!votes || with < 0 || e->config.member[with].voter != 0)
-			return refuse_change(err, WIRE_CONDITION,
+			return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 			    "member %llu must be a voter, and its replacement, "
 			    "member %llu, must be a learner",
 			    ULL(c->id), ULL(c->with));
@@ -255,17 +241,17 @@ change_target(const struct config_entry *now, const struct change *c,
 	if (c->op == CHANGE_SET)
 		status = target_set(target, c, err);
 	else if (c->op == CHANGE_ADD && at >= 0)
-		status = refuse_change(err, WIRE_CONDITION,
+		status = wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "server %llu is already a member", ULL(c->id));
 	else if (c->op == CHANGE_ADD)
 		status = target_add(target, c, err);
 	else if (at < 0)
-		status = refuse_change(
-		    err, WIRE_CONDITION, "%llu is not a member", ULL(c->id));
+		status = wire_fail(err, WIRE_CONDITION, WIRE_REASON_NO_MEMBER,
+		    "%llu is not a member", ULL(c->id));
 	else
 		status = target_member(target, c, at, err);
 	if (status == WIRE_OK && !has_voters(target))
-		status = refuse_change(err, WIRE_CONDITION,
+		status = wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "the cluster would have no voters left");
 	return status;
 }
@@ -509,7 +495,7 @@ change_read(struct mp_span params, struct change *c, struct wire_error *err)
 	struct change v = {.op = CHANGE_ADD};
 
 	if (read_change(params, &v) < 0)
-		return refuse_change(err, WIRE_USAGE,
+		return wire_fail(err, WIRE_USAGE, WIRE_REASON_NONE,
 		    "invalid parameters of member.change, see raftrpc(5)");
 	*c = v;
 	return WIRE_OK;

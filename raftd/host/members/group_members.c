@@ -79,11 +79,8 @@ propose_step(
 {
 	const char *why = core_propose_config(h, e);
 
-	if (why != NULL) {
-		err->status = WIRE_BUSY;
-		(void)snprintf(err->message, sizeof(err->message), "%s", why);
-		return err->status;
-	}
+	if (why != NULL)
+		return wire_fail(err, WIRE_BUSY, WIRE_REASON_NONE, "%s", why);
 	quorums_log(h, e, e->config.joint ? "enter" : "change");
 	h->group.change.index = h->log.last;
 	h->group.change.term = h->log.last_term;
@@ -109,12 +106,10 @@ begin_change(struct host *h, const struct change *c, struct wire_error *err)
 		    "joint configuration\"",
 		    h->group_id);
 	} else if (change_enter(now, &target, &step) < 0) {
-		err->status = WIRE_CONDITION;
-		(void)snprintf(err->message, sizeof(err->message),
+		return wire_fail(err, WIRE_CONDITION, WIRE_REASON_NONE,
 		    "the joint configuration would have more than %d "
 		    "members: change fewer members at once",
 		    RAFT_MEMBERS_MAX);
-		return err->status;
 	}
 	return propose_step(h, &step, err);
 }
@@ -169,14 +164,15 @@ static void
 wait_for_link(struct host *h, struct request *r)
 {
 	struct peer *p = host_peer(h, h->group.change.change.id);
-	bool refused = p != NULL && strncmp(p->link_error, "refused: ", 9) == 0;
+	const bool has_failed = p != NULL && p->link_error[0] != '\0';
+	const bool is_turned = has_failed && p->is_refusing;
+	const bool refused = is_turned || (has_failed && p->is_foreign);
+	struct wire_error err;
 
 	if (p != NULL && p->link_up) {
 		enter_change(h, r);
 		return;
 	}
-	if (p != NULL && strcmp(p->link_error, HELLO_FOREIGN) == 0)
-		refused = true;
 	if (!refused && h->now.mono_ns < h->group.change.until_ns)
 		return;
 	/* Let the first attempt finish: it needs up to three round trips, and
@@ -185,12 +181,14 @@ wait_for_link(struct host *h, struct request *r)
 	    h->now.mono_ns < r->arrived_ns + h->opt.request_timeout_ns / 2)
 		return;
 	stop_linking(h);
-	answer_error(h, r, refused ? WIRE_CONDITION : WIRE_UNREACHABLE,
+	(void)wire_fail(&err, refused ? WIRE_CONDITION : WIRE_UNREACHABLE,
+	    is_turned ? WIRE_REASON_TURNED : WIRE_REASON_NOT_ADDED,
 	    "server %llu at %s cannot be added: %s",
 	    ULL(h->group.change.change.id), h->group.change.change.address,
-	    p == NULL		       ? "too many servers"
-	    : p->link_error[0] != '\0' ? p->link_error
-				       : "no answer");
+	    p == NULL	 ? "too many servers"
+	    : has_failed ? p->link_error
+			 : "no answer");
+	answer_failed(h, r, &err);
 }
 
 /*

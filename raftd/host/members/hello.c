@@ -18,6 +18,14 @@
 
 static const char not_member[] =
     "the server that sent the hello message is not a member of the cluster";
+/* NOTE: earlier releases compare the next two texts, see old_errors.c. */
+static const char removed[] = "removed from the cluster";
+/* The cluster ID depends on everything that this text lists. */
+static const char foreign[] =
+    "another cluster: created or restored with different members, name, "
+    "snapshot, --start or --advance";
+static const char other_id[] =
+    "the hello message is addressed to a server with a different ID";
 static const char old_copy[] =
     "the server that received the hello message is restarting, because its "
     "data directory is an old copy";
@@ -135,7 +143,7 @@ check_cluster(const struct host *h, const struct host_hello *hello)
 			       "cluster";
 		return memcmp(hello->cluster, h->identity.cluster,
 			   IDENTITY_ID_LEN) != 0
-			   ? HELLO_FOREIGN
+			   ? foreign
 			   : NULL;
 	}
 	if (hello_is_unbound(hello->cluster))
@@ -182,7 +190,7 @@ check_member(const struct host *h, const struct host_hello *hello,
 	/* Use only the committed configuration, because a removal that is not
 	 * committed may be rolled back. */
 	if (config_was_removed(&h->group.config[0].e, hello->id))
-		return HELLO_REMOVED;
+		return removed;
 	return may_be_member(h, hello, p) ? NULL : not_member;
 }
 
@@ -202,7 +210,7 @@ check_hello(const struct host *h, const struct host_hello *hello,
 	if (why != NULL)
 		return why;
 	if (hello->to != h->opt.id)
-		return HELLO_OTHER_ID;
+		return other_id;
 	if (hello->id == h->opt.id)
 		return "both servers have the same ID: one of them is a clone";
 	why = check_member(h, hello, p, now);
@@ -276,10 +284,20 @@ host_hello_check(
 	return NULL;
 }
 
+enum wire_reason
+host_hello_reason(const char *why)
+{
+	if (why == removed)
+		return WIRE_REASON_REMOVED;
+	if (why == foreign)
+		return WIRE_REASON_FOREIGN;
+	return why == other_id ? WIRE_REASON_OTHER_ID : WIRE_REASON_NONE;
+}
+
 void
 host_hello_put_removed(const struct host *h, const char *why, struct mp_buf *b)
 {
-	if (strcmp(why, HELLO_REMOVED) == 0)
+	if (why == removed)
 		removed_put(b, h->group_id);
 }
 

@@ -38,11 +38,9 @@ quorums_check_mode(
 
 	if (option == NULL)
 		return WIRE_OK;
-	err->status = WIRE_CONDITION;
-	(void)snprintf(err->message, sizeof(err->message),
+	return wire_fail(err, WIRE_CONDITION, WIRE_REASON_UNSAFE,
 	    "unsafe: to allow this change, start the leader with --unsafe-%s",
 	    option);
-	return err->status;
 }
 
 /* ---- quorums ----------------------------------------------------------- */
@@ -169,12 +167,10 @@ check_records(
 	}
 	if (lacking == RAFT_NONE || complete >= after->quorum)
 		return WIRE_OK;
-	err->status = WIRE_CONDITION;
-	(void)snprintf(err->message, sizeof(err->message),
+	return wire_fail(err, WIRE_CONDITION, WIRE_REASON_UNSAFE,
 	    "unsafe: member %llu lacks records, so only %u of the %u remaining "
 	    "voters would have all of them",
 	    ULL(lacking), complete, after->count);
-	return err->status;
 }
 
 /*
@@ -202,30 +198,28 @@ quorums_check(struct host *h, const struct change *c,
 		if (at >= 0 && now->config.member[at].voter == 0 &&
 		    !quorums_early_vote(h, c) &&
 		    !members_caught_up(h, after.id[i])) {
-			err->status = members_is_reachable(h, after.id[i])
-					  ? WIRE_CONDITION
-					  : unreachable_status(h);
-			(void)snprintf(err->message, sizeof(err->message),
+			return wire_fail(err,
+			    members_is_reachable(h, after.id[i])
+				? WIRE_CONDITION
+				: unreachable_status(h),
+			    WIRE_REASON_BEHIND,
 			    "unsafe: member %llu has not caught up: it is "
 			    "%llu entries behind%s",
 			    ULL(after.id[i]), ULL(members_lag(h, after.id[i])),
 			    describe_obstacle(h, after.id[i]));
-			return err->status;
 		}
 	}
 	if (before.reach >= before.quorum && after.reach >= after.quorum)
 		return WIRE_OK;
 	print_ids(old, sizeof(old), &before);
 	print_ids(new, sizeof(new), &after);
-	err->status = unreachable_status(h);
-	(void)snprintf(err->message, sizeof(err->message),
+	return wire_fail(err, unreachable_status(h), WIRE_REASON_UNSAFE,
 	    "unsafe: too few voters are reachable to change the voters from "
 	    "%.40s to %.40s; quorum before %u of %u (%u reachable), during %u "
 	    "of %u and %u of %u, after %u of %u (%u reachable)",
 	    old, new, before.quorum, before.count, before.reach, before.quorum,
 	    before.count, after.quorum, after.count, after.quorum, after.count,
 	    after.reach);
-	return err->status;
 }
 
 void

@@ -188,10 +188,11 @@ level_check_command(
 
 	if (needs <= now)
 		return WIRE_OK;
-	(void)snprintf(err->message, sizeof(err->message),
+	return wire_fail(err, WIRE_BUSY,
+	    needs == FSM_LEVEL_GATEWAYS ? WIRE_REASON_LEVEL_GATEWAYS
+					: WIRE_REASON_LEVEL,
 	    "the request needs feature level %u, but the cluster has level %u: "
 	    "a member does not support a higher level, or --level-max limits "
 	    "the level",
 	    needs, now);
-	return WIRE_BUSY;
 }

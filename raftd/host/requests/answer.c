@@ -127,16 +127,14 @@ end_request(struct host *h, struct request *r)
 
 static void
 send_to_peer(struct host *h, const struct request *r, enum wire_status status,
-    const char *text, const struct mp_buf *result,
-    const struct request_times *spent)
+    const char *text, struct mp_span result, const struct request_times *spent)
 {
 	struct answer a = {.group = h->group_id,
 	    .nonce = r->peer_nonce,
 	    .id = r->msgid,
 	    .status = status,
 	    .text = mp_span(text, strlen(text)),
-	    .result = result != NULL ? mp_span(result->data, result->len)
-				     : mp_span("", 0)};
+	    .result = result};
 	struct mp_buf encoded;
 
 	if (spent != NULL && spent->is_slow)
@@ -217,7 +215,8 @@ answer_ok(struct host *h, struct request *r)
 	if (h->requests.reply.failed)
 		host_fail(h, 71, "out of memory");
 	else if (r->client == 0)
-		send_to_peer(h, r, WIRE_OK, "", &h->requests.reply,
+		send_to_peer(h, r, WIRE_OK, "",
+		    mp_span(h->requests.reply.data, h->requests.reply.len),
 		    explain_answer(h, r, kind, &spent));
 	else if (!r->is_notify) {
 		h->counters.answered[kind][WIRE_OK]++;
@@ -244,7 +243,9 @@ answer_send_error(
 	if (request_is_traced(r))
 		trace_end(h, r, e.status);
 	if (r->client == 0) {
-		send_to_peer(h, r, e.status, e.message, NULL,
+		const char *id = wire_reason_id(e.reason);
+
+		send_to_peer(h, r, e.status, e.message, mp_span(id, strlen(id)),
 		    explain_answer(h, r, kind, &spent));
 		return;
 	}

@@ -509,7 +509,9 @@ watchers_request(struct host *h, struct request *r)
 		return;
 	}
 	if (h->ops->watch == NULL) {
-		answer_error(h, r, WIRE_METHOD, "%s has no keys", h->ops->noun);
+		(void)wire_fail(&err, WIRE_METHOD, WIRE_REASON_NO_KEYS,
+		    "%s has no keys", h->ops->noun);
+		answer_failed(h, r, &err);
 		return;
 	}
 	if (h->ops->watch->args(r->params, &want, &err) != WIRE_OK) {

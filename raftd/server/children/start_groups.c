@@ -617,6 +617,7 @@ pass_client(void *ctx, const char *group, const char *who, int fd,
 			return 0;
 		(void)set_refusal(why, WIRE_NO_LEADER, group,
 		    "is not running on this server: see the server's log");
+		why->reason = WIRE_REASON_NOT_RUNNING;
 		return -ECONNREFUSED;
 	}
 	if (send_client(p, who, fd, data, len) == 0)

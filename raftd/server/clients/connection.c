@@ -157,21 +157,28 @@ conn_send_answer(struct conn *c, struct mp_buf *b)
 }
 
 void
+conn_send_failure(struct conn *c, uint64_t msgid, const struct wire_error *e)
+{
+	struct mp_buf b;
+
+	mp_buf_init(&b);
+	frame_put_error(&b, msgid);
+	conn_put_error(c, &b, e);
+	mp_put_nil(&b);
+	conn_send_answer(c, &b);
+}
+
+void
 conn_send_error(struct conn *c, uint64_t msgid, enum wire_status status,
     const char *fmt, ...)
 {
 	struct wire_error e = {.status = status};
-	struct mp_buf b;
 	va_list ap;
 
 	va_start(ap, fmt);
 	(void)vsnprintf(e.message, sizeof(e.message), fmt, ap);
 	va_end(ap);
-	mp_buf_init(&b);
-	frame_put_error(&b, msgid);
-	conn_put_error(c, &b, &e);
-	mp_put_nil(&b);
-	conn_send_answer(c, &b);
+	conn_send_failure(c, msgid, &e);
 }
 
 void

@@ -155,6 +155,8 @@ void conn_put_error(
 void conn_send_answer(struct conn *, struct mp_buf *);
 void conn_send_error(struct conn *, uint64_t msgid, enum wire_status,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
+void conn_send_failure(
+    struct conn *, uint64_t msgid, const struct wire_error *);
 
 static inline uint32_t
 conn_slot_of(uint64_t id)

@@ -195,7 +195,7 @@ is_allowed(
 	}
 	conn_log_denial(c, f->method, &d.why);
 	if (f->type == FRAME_REQUEST)
-		conn_send_error(c, f->msgid, st, "%s", d.why.message);
+		conn_send_failure(c, f->msgid, &d.why);
 	return false;
 }
 
@@ -218,7 +218,7 @@ conn_may_continue(uint64_t client, struct mp_span method, struct mp_span params,
 static void
 refuse_group(struct conn *c, const struct wire_error *why)
 {
-	conn_send_error(c, c->hello_msgid, why->status, "%s", why->message);
+	conn_send_failure(c, c->hello_msgid, why);
 	conn_stop_reading(c);
 }
 

@@ -14,7 +14,7 @@ start_name_setting(
 {
 	const struct errtext cause = *et;
 
-	if (error != -EADDRNOTAVAIL)
+	if (error != -EADDRNOTAVAIL && error != -EHOSTUNREACH)
 		return error;
 	if (conf_is_set(c, setting))
 		return errtext(et, error,
@@ -51,11 +51,11 @@ const char *
 start_advise_listen(
     int error, const struct errtext *et, char advice[START_ADVICE_MAX])
 {
+	if (error == -EHOSTUNREACH)
+		return "correct the host name, or add it to DNS or /etc/hosts";
 	if (error != -EADDRNOTAVAIL)
 		return advise_service(error, et->text, "RUNTIME_DIRECTORY",
 		    "Unix sockets", advice);
-	if (strstr(et->text, "cannot resolve") != NULL)
-		return "correct the host name, or add it to DNS or /etc/hosts";
 	return "this machine does not have that address: correct the setting, "
 	       "or the host name in /etc/hosts or DNS; a copied configuration "
 	       "or a cloned machine needs its own 'id', its own addresses and "

@@ -296,7 +296,7 @@ listen_tcp(
 	(void)snprintf(port, sizeof(port), "%u", a->port);
 	ret = getaddrinfo(a->host, port, &hints, &list);
 	if (ret != 0)
-		return errtext(et, -EADDRNOTAVAIL, "cannot resolve '%s': %s",
+		return errtext(et, -EHOSTUNREACH, "cannot resolve '%s': %s",
 		    a->host, gai_strerror(ret));
 	ret = -EADDRNOTAVAIL;
 	for (ai = list; ai != NULL; ai = ai->ai_next) {

@@ -72,7 +72,8 @@ struct net_listener {
  * the resolver.  If the file of a Unix socket exists but no server listens
  * there, replace the file.  If the address is in use, wait for a while, see
  * raftctl/lib/base/wait_for_kernel.h.  Return 0, -EADDRINUSE if the address is
- * still in use after this wait, or another -errno.
+ * still in use after this wait, -EHOSTUNREACH if the host name has no address,
+ * or another -errno.
  */
 int net_listen(
     const struct net_addr *, struct net_listener *, struct errtext *);

@@ -91,13 +91,14 @@ get_advice(const struct link_report *r, const struct link_failure *f)
 void
 link_report_failure(struct link_report *r, bool is_second,
     const struct net_addr *addr, const struct net_sock *resolved,
-    const char *cause)
+    enum wire_reason reason, const char *cause)
 {
 	struct link_failure *f = &r->failure[is_second];
 	char quoted[LINK_CAUSE_MAX + 32], advice[ADVICE_FIELD_MAX];
 
 	memcpy(f->address, addr->text, sizeof(f->address));
 	copy_printable(f->cause, sizeof(f->cause), cause);
+	f->reason = reason;
 	net_sock_ip(resolved, f->ip);
 	f->is_loopback =
 	    net_sock_is_loopback(resolved) && !net_addr_is_local(addr);
@@ -123,8 +124,9 @@ link_report_put(const struct link_report *r, bool is_second,
 {
 	const struct link_failure *f = &r->failure[is_second];
 	bool has_failed = !r->is_up && strcmp(f->address, addr->text) == 0;
+	const char *detail = has_failed ? wire_reason_detail(f->reason) : NULL;
 
-	mp_put_map(b, 8);
+	mp_put_map(b, 8u + (detail != NULL));
 	mp_put_kv_u64(b, "id", r->id);
 	mp_put_kv_str(b, "address", addr->text);
 	put_text(b, "ip", has_failed ? f->ip : NULL);
@@ -136,6 +138,8 @@ link_report_put(const struct link_report *r, bool is_second,
 	    : has_failed ? f->cause
 			 : "not connected yet");
 	put_text(b, "advice", has_failed ? get_advice(r, f) : NULL);
+	if (detail != NULL)
+		mp_put_kv_str(b, "detail", detail);
 }
 
 /* ---- connections to this server ---------------------------------------- */

@@ -29,6 +29,7 @@ struct link_failure {
 	char address[HOST_ADDR_MAX];
 	char ip[INET6_ADDRSTRLEN]; /* address of a host name, or "" */
 	char cause[LINK_CAUSE_MAX];
+	enum wire_reason reason;
 	bool is_loopback; /* `ip` is a loopback address, but should not be */
 };
 
@@ -49,7 +50,7 @@ void link_report_inbound(struct link_report *, bool has_inbound);
  * is the result of the name lookup; its length is 0 if there was none.
  */
 void link_report_failure(struct link_report *, bool is_second,
-    const struct net_addr *, const struct net_sock *resolved,
+    const struct net_addr *, const struct net_sock *resolved, enum wire_reason,
     const char *cause);
 /* Append the state of the link to the member's first or second address. */
 void link_report_put(const struct link_report *, bool is_second,

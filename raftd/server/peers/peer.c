@@ -256,7 +256,8 @@ find_link(struct peers *ps, uint64_t id)
 }
 
 static void
-link_fail(struct link *p, const char *cause)
+link_fail_for(
+    struct link *p, bool is_refused, enum wire_reason reason, const char *cause)
 {
 	struct peers *ps = p->peers;
 	bool was_up = p->state == LINK_UP;
@@ -266,9 +267,9 @@ link_fail(struct link *p, const char *cause)
 	if (was_up && t - p->up_ns >= ps->opt.election_ns)
 		p->backoff_ns = 0;
 	link_report_failure(&p->report, p->is_second, &p->addr,
-	    &p->named[p->is_second].dialled, cause);
+	    &p->named[p->is_second].dialled, reason, cause);
 	if (!was_up)
-		host_link_failed(ps->host, p->id, cause);
+		host_link_failed(ps->host, p->id, is_refused, reason, cause);
 	chan_close(&p->chan);
 	p->state = LINK_DOWN;
 	p->redial_ns = t + p->backoff_ns;
@@ -278,6 +279,12 @@ link_fail(struct link *p, const char *cause)
 		p->backoff_ns = ps->opt.election_ns / 4;
 	if (was_up)
 		host_link_down(ps->host, p->id);
+}
+
+static void
+link_fail(struct link *p, const char *cause)
+{
+	link_fail_for(p, false, WIRE_REASON_NONE, cause);
 }
 
 static void
@@ -583,7 +590,7 @@ link_check_answer(struct link *p, const struct frame *f)
 		wire_read_error(f->error, &e);
 		(void)snprintf(cause, sizeof(cause), "refused: %s", e.message);
 		p->backoff_ns = p->peers->opt.election_ns / 4;
-		link_fail(p, cause);
+		link_fail_for(p, true, e.reason, cause);
 		return;
 	}
 	if (host_hello_read(f->result, &h) < 0) {
@@ -596,7 +603,7 @@ link_check_answer(struct link *p, const struct frame *f)
 	if (why != NULL) {
 		link_send_refusal(p, why);
 		p->backoff_ns = p->peers->opt.election_ns / 4;
-		link_fail(p, why);
+		link_fail_for(p, false, host_hello_reason(why), why);
 		return;
 	}
 	link_set_up(p);
@@ -718,16 +725,18 @@ report_refusal(
 
 static void
 inbound_refuse(struct inbound *in, const struct host_hello *hello,
-    uint64_t msgid, enum wire_status status, const char *why)
+    uint64_t msgid, enum wire_status status, enum wire_reason reason,
+    const char *why)
 {
-	struct wire_error e = {.status = status};
+	struct wire_error e;
 	struct mp_buf b;
 
 	report_refusal(in, hello, why);
-	(void)snprintf(e.message, sizeof(e.message), "%s", why);
+	(void)wire_fail(&e, status, reason, "%s", why);
 	mp_buf_init(&b);
 	frame_put_error(&b, msgid);
-	wire_put_error(&b, &e, false);
+	/* Only a map has room for a reason.  All releases read both forms. */
+	wire_put_error(&b, &e, reason != WIRE_REASON_NONE);
 	mp_put_nil(&b);
 	chan_queue(&in->chan, &b);
 	in->closing = true;
@@ -816,6 +825,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 	struct mp_span map;
 	struct host_hello h;
 	const char *why;
+	enum wire_reason reason;
 	char other[LINK_CAUSE_MAX];
 	uint32_t count;
 
@@ -825,6 +835,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 		/* Use message ID 0, as for malformed input, because clients
 		 * show errors with this ID to the user. */
 		inbound_refuse(in, NULL, 0, WIRE_PROTOCOL_ERROR,
+		    WIRE_REASON_NONE,
 		    "this address is for other servers: clients must use an "
 		    "address set with raftd --client");
 		return -1;
@@ -834,7 +845,8 @@ inbound_hello(struct inbound *in, const struct frame *f)
 		return -1;
 	}
 	why = host_hello_check(in->peers->host, &h, now());
-	if (why != NULL && strcmp(why, HELLO_OTHER_ID) == 0) {
+	reason = host_hello_reason(why);
+	if (reason == WIRE_REASON_OTHER_ID) {
 		(void)snprintf(other, sizeof(other),
 		    LINK_OTHER_ID "%llu, not to server %llu",
 		    (unsigned long long)in->peers->opt.id,
@@ -842,7 +854,7 @@ inbound_hello(struct inbound *in, const struct frame *f)
 		why = other;
 	}
 	if (why != NULL) {
-		inbound_refuse(in, &h, f->msgid, WIRE_DENIED, why);
+		inbound_refuse(in, &h, f->msgid, WIRE_DENIED, reason, why);
 		return -1;
 	}
 	inbound_accept(in, f->msgid, &h);
@@ -872,6 +884,7 @@ inbound_read_frames(struct inbound *in)
 		return 0;
 	if (in->id == 0)
 		inbound_refuse(in, NULL, 0, WIRE_PROTOCOL_ERROR,
+		    WIRE_REASON_NONE,
 		    link_identify_protocol(in->chan.start, true));
 	else
 		inbound_end(in, "malformed message");

@@ -202,10 +202,7 @@ START_TEST(test_unknown_errors_become_bug_and_keep_their_text)
 }
 END_TEST
 
-/*
- * Servers of all releases send these texts.  Newer servers also send the
- * reason, and may then use other texts.
- */
+/* Earlier releases send these texts without a reason. */
 START_TEST(test_reason_is_derived_from_the_message)
 {
 	static const struct {
@@ -243,6 +240,37 @@ START_TEST(test_reason_is_derived_from_the_message)
 }
 END_TEST
 
+START_TEST(test_each_reason_arrives_with_any_text)
+{
+	const enum wire_reason reason = (enum wire_reason)_i;
+	const char *id = wire_reason_id(reason);
+	struct wire_error e;
+
+	(void)wire_fail(&e, WIRE_USAGE, reason, "unsafe: other words");
+	ck_assert_int_eq(write_and_read(&e, true).reason, reason);
+	ck_assert_int_eq(wire_reason_by_id(mp_span(id, strlen(id))), reason);
+}
+END_TEST
+
+/* Earlier releases send UNKNOWN_WORD for these errors, too. */
+START_TEST(test_other_kind_of_group_is_no_sign_of_an_older_server)
+{
+	struct wire_error e;
+
+	(void)wire_fail(
+	    &e, WIRE_USAGE, WIRE_REASON_UNKNOWN, "no such option: 'partition'");
+	e = write_and_read(&e, true);
+	ck_assert(!wire_is_older("put", &e));
+	(void)wire_fail(&e, WIRE_METHOD, WIRE_REASON_UNKNOWN,
+	    "no method 'put': this is a stream group, without keys");
+	e = write_and_read(&e, true);
+	ck_assert(!wire_is_older("put", &e));
+	(void)wire_fail(&e, WIRE_METHOD, WIRE_REASON_UNKNOWN, "other words");
+	e = write_and_read(&e, true);
+	ck_assert(wire_is_older("put", &e));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -259,6 +287,10 @@ main(void)
 	tcase_add_test(t, test_long_text_is_truncated_between_characters);
 	tcase_add_test(t, test_unknown_errors_become_bug_and_keep_their_text);
 	tcase_add_test(t, test_reason_is_derived_from_the_message);
+	tcase_add_loop_test(
+	    t, test_each_reason_arrives_with_any_text, 1, WIRE_REASON_COUNT);
+	tcase_add_test(
+	    t, test_other_kind_of_group_is_no_sign_of_an_older_server);
 	suite_add_tcase(s, t);
 	return run_suite(s);
 }

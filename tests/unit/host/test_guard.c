@@ -36,6 +36,7 @@ assert_users_changed(enum wire_status st)
 {
 	ck_assert_int_eq(st, WIRE_CONDITION);
 	ck_assert_int_eq(refusal.reason, WIRE_REASON_GUARD);
+	ck_assert(last_reply_has("GUARD"));
 }
 
 /* ---- the table of users ------------------------------------------------ */

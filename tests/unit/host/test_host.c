@@ -1257,7 +1257,8 @@ START_TEST(test_unrelated_server_does_not_stop_a_single_server)
 	ck_assert_ptr_nonnull(strstr(refuse_unknown(&h), "another cluster"));
 	h.cluster[0] ^= 1;
 	server.host->group.config[0].e.removed_floor = 4;
-	ck_assert_str_eq(refuse_unknown(&h), HELLO_REMOVED);
+	ck_assert_int_eq(
+	    host_hello_reason(refuse_unknown(&h)), WIRE_REASON_REMOVED);
 	ck_assert(becomes_leader(&server));
 }
 END_TEST
@@ -1368,7 +1369,7 @@ START_TEST(test_a_removed_server_neither_votes_nor_campaigns)
 	start_with_three_members();
 	receive_hello(NULL);
 	turn(&server);
-	host_link_failed(server.host, 2, "refused: " HELLO_REMOVED);
+	host_link_failed(server.host, 2, true, WIRE_REASON_REMOVED, "refused");
 	send_vote_request(5, 9);
 	turn(&server);
 	inspect(&server, &st, &digest, &applied);
@@ -1388,7 +1389,7 @@ START_TEST(test_a_removed_server_keeps_its_links_for_a_while)
 	receive_hello(NULL);
 	host_peer_linked(server.host, 2, time_of(&server));
 	turn(&server);
-	host_link_failed(server.host, 2, "refused: " HELLO_REMOVED);
+	host_link_failed(server.host, 2, true, WIRE_REASON_REMOVED, "refused");
 	host_peer_gone(server.host, 2, time_of(&server));
 	turn(&server);
 	ck_assert(is_dialled(3));
@@ -1470,7 +1471,7 @@ START_TEST(test_a_removed_server_waits_for_late_forwards)
 	receive_hello(NULL);
 	turn(&server);
 	send_forward();
-	host_link_failed(server.host, 2, "refused: " HELLO_REMOVED);
+	host_link_failed(server.host, 2, true, WIRE_REASON_REMOVED, "refused");
 	host_stop(server.host);
 	turn(&server);
 	ck_assert(!host_drained(server.host));

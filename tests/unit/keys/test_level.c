@@ -293,6 +293,7 @@ assert_older(const char *where, const char *word)
 
 	(void)snprintf(
 	    e.message, sizeof(e.message), "%s has no '%s'", where, word);
+	e.reason = wire_reason_of_text(e.status, e.message);
 	ck_assert_msg(wire_is_older("txn", &e), "%s", e.message);
 }
 

@@ -79,6 +79,13 @@ host_hello_check(
 	return h->refusal;
 }
 
+enum wire_reason
+host_hello_reason(const char *why)
+{
+	(void)why;
+	return WIRE_REASON_NONE;
+}
+
 void
 host_hello_put_removed(const struct host *h, const char *why, struct mp_buf *b)
 {
@@ -138,9 +145,12 @@ host_link_down(struct host *h, uint64_t peer)
 }
 
 void
-host_link_failed(struct host *h, uint64_t peer, const char *cause)
+host_link_failed(struct host *h, uint64_t peer, bool is_refused,
+    enum wire_reason reason, const char *cause)
 {
 	(void)peer;
+	(void)is_refused;
+	(void)reason;
 	(void)cause;
 	h->failed++;
 }

@@ -1,0 +1,128 @@
+/*
+ * old_errors.c - recognize errors that have a text but no reason: those of
+ * earlier releases, and those that sessions have stored.
+ *
+ * NOTE: earlier releases search for the same texts in the errors of this one.
+ * While they are supported, keep these texts, and let no new text match.
+ */
+#include <fnmatch.h>
+#include <string.h>
+
+#include "raftctl/lib/wire/wire.h"
+
+#define ANY WIRE_OK
+
+/*
+ * The first row that matches is used.  In a message, the fixed part of a
+ * pattern precedes any user-supplied part, such as a key.
+ */
+static const struct {
+	enum wire_reason reason;
+	enum wire_status status;
+	const char *pattern; /* for fnmatch(3) */
+} texts[] = {
+    {WIRE_REASON_OTHER_KIND, ANY, "no such option: 'partition'"},
+    {WIRE_REASON_OTHER_KIND, ANY, "no method '*: this is a stream group*"},
+    {WIRE_REASON_UNKNOWN, ANY, "no such option: '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "no such method: '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "no method '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "a comparison has no '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "an operation has no '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "a transaction has no '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "put has no '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "del has no '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "get has no '*"},
+    {WIRE_REASON_UNKNOWN, ANY, "range has no '*"},
+    {WIRE_REASON_REUSED, ANY,
+	"number [0-9]* of the session was another request*"},
+    {WIRE_REASON_BEHIND, ANY, "unsafe: member [0-9]* has not caught up*"},
+    {WIRE_REASON_UNSAFE, ANY, "unsafe: *"},
+    {WIRE_REASON_TURNED, ANY, "server [0-9]* cannot be added: refused: *"},
+    {WIRE_REASON_NOT_ADDED, ANY, "server [0-9]* cannot be added: *"},
+    {WIRE_REASON_NO_MEMBER, ANY, "[0-9]* is not a member*"},
+    {WIRE_REASON_VOTES, ANY, "member [0-9]* votes already*"},
+    {WIRE_REASON_GUARD, ANY, "the users have changed*"},
+    {WIRE_REASON_NO_KEYS, WIRE_METHOD, "a stream group has no keys"},
+    {WIRE_REASON_FUTURE, WIRE_USAGE, "revision *"},
+    {WIRE_REASON_FUTURE, WIRE_BUSY, "revision *"},
+    {WIRE_REASON_UNCOMPACTED, WIRE_COMPACTED, "* the oldest is 0"},
+    {WIRE_REASON_TWICE, WIRE_USAGE, "a key is written twice*"},
+    {WIRE_REASON_OPERATIONS, WIRE_TOO_LARGE, "* operations *"},
+    {WIRE_REASON_LEVEL_GATEWAYS, WIRE_BUSY,
+	"the request needs feature level 5,*"},
+    {WIRE_REASON_LEVEL, WIRE_BUSY, "the request needs feature level*"},
+    {WIRE_REASON_NOT_RUNNING, WIRE_NO_LEADER, "group '*' is not running*"},
+    {WIRE_REASON_REMOVED, WIRE_DENIED, "removed from the cluster"},
+    {WIRE_REASON_FOREIGN, WIRE_DENIED, "another cluster*"},
+    /* the error of a link in the response to `status` */
+    {WIRE_REASON_FOREIGN, WIRE_DENIED, "refused: another cluster*"},
+};
+
+enum wire_reason
+wire_reason_of_text(enum wire_status status, const char *text)
+{
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		if ((texts[i].status == ANY || texts[i].status == status) &&
+		    fnmatch(texts[i].pattern, text, 0) == 0)
+			return texts[i].reason;
+	return WIRE_REASON_NONE;
+}
+
+/*
+ * Errors that the first release returns for transaction keywords that were
+ * added later.  Later releases accept these keywords.
+ */
+static const char *const later[] = {"a comparison has no 'lease'",
+    "a comparison has no 'prefix'", "a comparison has no 'from'",
+    "a comparison has no 'to'", "a transaction has no 'txn'",
+    "put has no 'ttl'", "put has no 'keep_value'", "put has no 'keep_lease'",
+    "put has no 'prev'", "del has no 'prev'", "del has no 'prefix'",
+    "del has no 'from'", "del has no 'to'", "range has no 'reverse'",
+    "range has no 'sort'", "range has no 'min_mod_rev'",
+    "range has no 'max_mod_rev'", "range has no 'min_create_rev'",
+    "range has no 'max_create_rev'", "range has no 'keys_only'",
+    "range has no 'count'"};
+
+static bool
+begins_with_any(const char *text, const char *const *list, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (strncmp(text, list[i], strlen(list[i])) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Return true if this error message rejects a transaction keyword that was
+ * added after the first release.
+ */
+static bool
+is_later_word(const char *message)
+{
+	static const char first[] = "an operation", has_no[] = " has no ";
+	const char *word = strstr(message, has_no);
+
+	/* The first release writes "an operation" instead of the name of the
+	 * operation.  In that case, compare only the keyword with the entries
+	 * of later[]. */
+	if (word == NULL || strncmp(message, first, strlen(first)) != 0)
+		return begins_with_any(
+		    message, later, sizeof(later) / sizeof(later[0]));
+	for (size_t i = 0; i < sizeof(later) / sizeof(later[0]); i++)
+		if (strcmp(word, strstr(later[i], has_no)) == 0)
+			return true;
+	return false;
+}
+
+bool
+wire_is_older(const char *method, const struct wire_error *e)
+{
+	if ((e->status != WIRE_USAGE && e->status != WIRE_METHOD) ||
+	    e->reason != WIRE_REASON_UNKNOWN)
+		return false;
+	if (strcmp(method, "txn") == 0)
+		return is_later_word(e->message);
+	/* In the current release, too, a key-value group rejects the stream
+	 * methods. */
+	return strncmp(method, "stream.", strlen("stream.")) != 0;
+}
