@@ -114,6 +114,7 @@ client_set_error(
 	va_list ap;
 
 	cl->last.status = status;
+	cl->last.reason = WIRE_REASON_NONE;
 	cl->last.message[0] = '\0';
 	cl->last.leader[0] = '\0';
 	va_start(ap, fmt);
@@ -247,6 +248,7 @@ call_give_up(struct call *call)
 	 * informative than a later connection failure. */
 	if (status != WIRE_OK && status != e.status) {
 		e.status = status;
+		e.reason = WIRE_REASON_NONE;
 		e.message[0] = '\0';
 		e.leader[0] = '\0';
 	}
@@ -383,6 +385,7 @@ call_handle_response(struct call *call, const struct frame *f)
 	call_unlink(call);
 	if (f->error.len == 1 && f->error.p[0] == 0xc0) {
 		cl->last.status = WIRE_OK;
+		cl->last.reason = WIRE_REASON_NONE;
 		cl->last.message[0] = cl->last.cause[0] = '\0';
 		reply.endpoint = c->endpoint->text;
 		if (call->seq != 0)
@@ -683,6 +686,7 @@ client_refused(struct client *cl, struct conn *c, const struct wire_error *e)
 
 	client_set_error(
 	    cl, e->status, "%s: %s", c->endpoint->text, e->message);
+	cl->last.reason = e->reason;
 	if (wire_status_info(e->status)->retry)
 		/* the server will disconnect, and the client will try the next
 		 * server */

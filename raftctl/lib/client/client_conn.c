@@ -202,6 +202,8 @@ connect_failed(struct conn *c, int err)
 	client_set_error(c->client, WIRE_UNREACHABLE,
 	    "cannot connect to %s: %s", c->endpoint->text,
 	    socket_error_text(err, buf, sizeof(buf)));
+	if (err == ECONNREFUSED || err == ENOENT)
+		c->client->last.reason = WIRE_REASON_NO_LISTENER;
 	c->client->denied = err == EACCES ? c->client->denied + 1 : 0;
 	conn_close(c);
 	c->addr++;

@@ -114,7 +114,10 @@ peer_close(struct peer *p)
 static void
 put_fail(struct mp_buf *b, uint64_t msgid, enum wire_status status)
 {
-	struct wire_error e = {.status = status, .message = "simulated error"};
+	struct wire_error e = {.status = status,
+	    .message = "simulated error",
+	    .reason = status == WIRE_NO_LEADER ? WIRE_REASON_NOT_RUNNING
+					       : WIRE_REASON_NONE};
 
 	frame_put_error(b, msgid);
 	wire_put_error(b, &e, true);
@@ -1144,6 +1147,23 @@ START_TEST(test_client_skips_server_without_the_group)
 }
 END_TEST
 
+START_TEST(test_reason_belongs_to_the_last_failure)
+{
+	for (int i = 0; i < SERVERS; i++)
+		servers[i].no_group = WIRE_NO_LEADER;
+	use_group("orders");
+	ck_assert_int_eq(call(0, 2000).error.reason, WIRE_REASON_NOT_RUNNING);
+	for (int i = 0; i < SERVERS; i++) {
+		servers[i].no_group = WIRE_OK;
+		servers[i].mode = DEAF;
+	}
+	ck_assert_int_eq(call(0, 2000).error.reason, WIRE_REASON_NONE);
+	for (int i = 0; i < SERVERS; i++)
+		server_down(&servers[i]);
+	ck_assert_int_eq(call(0, 2000).error.reason, WIRE_REASON_NO_LISTENER);
+}
+END_TEST
+
 START_TEST(test_unknown_group_ends_all_calls)
 {
 	struct outcome o = {0};
@@ -1476,6 +1496,7 @@ main(void)
 	tcase_add_test(t, test_refused_hello_does_not_stop_calls);
 	tcase_add_test(t, test_group_call_is_not_sent_to_server_without_groups);
 	tcase_add_test(t, test_client_skips_server_without_the_group);
+	tcase_add_test(t, test_reason_belongs_to_the_last_failure);
 	tcase_add_test(t, test_unknown_group_ends_all_calls);
 	tcase_add_test(t, test_lost_write_to_a_missing_group_is_unknown);
 	tcase_add_test(t, test_freed_client_runs_no_callbacks);
