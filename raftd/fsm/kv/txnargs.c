@@ -23,8 +23,8 @@
 /*
  * Keywords, and the feature level that each of them needs.  A server with an
  * older release stops when it finds an unknown keyword in an entry.  Therefore
- * a new keyword needs a new level, see level.h.  The operation "range" also
- * accepts options from kvargs.c.
+ * a new keyword needs a new level (feature_level.h).  The operation "range"
+ * also accepts options from kvargs.c.
  */
 static const struct word {
 	uint32_t level;
@@ -108,8 +108,9 @@ is_word(struct mp_span name, unsigned in, uint32_t *needs)
 static enum wire_status
 unknown_word(const char *where, struct mp_span word, struct wire_error *err)
 {
-	return kvargs_fail(err, WIRE_USAGE, "%s has no '%.*s'", where,
-	    (int)(word.len < 64 ? word.len : 64), (const char *)word.p);
+	return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_UNKNOWN,
+	    "%s has no '%.*s'", where, (int)(word.len < 64 ? word.len : 64),
+	    (const char *)word.p);
 }
 
 /* Return true for `prefix`, `from` and `to`, which select a range of keys. */
@@ -523,7 +524,8 @@ struct writes {
 static enum wire_status
 written_twice(struct mp_span key, struct wire_error *err)
 {
-	return kvargs_fail(err, WIRE_USAGE, "a key is written twice: '%.*s'",
+	return kvargs_fail_for(err, WIRE_USAGE, WIRE_REASON_TWICE,
+	    "a key is written twice: '%.*s'",
 	    (int)(key.len < 64 ? key.len : 64), (const char *)key.p);
 }
 
@@ -648,7 +650,8 @@ txn_check_size(
 		    "the limit is %u",
 		    size.list_len, list_max);
 	if (size.ops > ops_max)
-		return kvargs_fail(err, WIRE_TOO_LARGE,
+		return kvargs_fail_for(err, WIRE_TOO_LARGE,
+		    WIRE_REASON_OPERATIONS,
 		    "the transaction has more than %u operations in total, "
 		    "including those in nested transactions",
 		    ops_max);
@@ -678,7 +681,7 @@ check_list(struct mp_cur ops, uint32_t count, struct txn_check_state *t,
 		return st;
 	st = txn_check_writes(ops, count, NULL, &twice, err);
 	if (st == WIRE_OK && twice)
-		raise_level(&t->needs, LEVEL_2);
+		raise_level(&t->needs, FSM_LEVEL_SECOND);
 	return st;
 }
 
@@ -694,7 +697,7 @@ check_lengths(const struct txn_lists *l, struct txn_check_state *t,
 		t->size.list_len = longest;
 	t->size.ops += l->yes_ops + l->no_ops;
 	if (longest > TXN_OPS_MAX || t->size.ops > TXN_ALL_OPS_MAX)
-		raise_level(&t->needs, FSM_LEVEL_ETCD);
+		raise_level(&t->needs, FSM_LEVEL_GATEWAYS);
 	return txn_check_size(t->size, TXN_LARGE_OPS_MAX, err);
 }
 

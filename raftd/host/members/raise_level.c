@@ -1,7 +1,7 @@
 /*
  * raise_level.c - raise the feature level of the cluster.
  *
- * The level determines how entries are applied (raftd/fsm/kv/store/level.h).  A
+ * The level determines how entries are applied (feature_level.h).  A
  * server that does not support a level exits when it reads the entry that
  * switches the cluster to that level.  Each server therefore sends two levels
  * in its hello message: the highest one that it supports, and the highest one
@@ -188,10 +188,11 @@ level_check_command(
 
 	if (needs <= now)
 		return WIRE_OK;
-	(void)snprintf(err->message, sizeof(err->message),
+	return wire_fail(err, WIRE_BUSY,
+	    needs == FSM_LEVEL_GATEWAYS ? WIRE_REASON_LEVEL_GATEWAYS
+					: WIRE_REASON_LEVEL,
 	    "the request needs feature level %u, but the cluster has level %u: "
 	    "a member does not support a higher level, or --level-max limits "
 	    "the level",
 	    needs, now);
-	return WIRE_BUSY;
 }

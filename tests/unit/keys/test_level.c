@@ -293,6 +293,7 @@ assert_older(const char *where, const char *word)
 
 	(void)snprintf(
 	    e.message, sizeof(e.message), "%s has no '%s'", where, word);
+	e.reason = wire_reason_of_text(e.status, e.message);
 	ck_assert_msg(wire_is_older("txn", &e), "%s", e.message);
 }
 
@@ -483,7 +484,7 @@ recover_at(uint64_t now_ms)
 {
 	mp_buf_reset(&h.params);
 	mp_put_array(&h.params, 4);
-	mp_put_u64(&h.params, FSM_LEVEL_RECOVERED);
+	mp_put_u64(&h.params, FSM_LEVEL_CLOCK);
 	mp_put_u64(&h.params, 0);
 	mp_put_u64(&h.params, now_ms);
 	mp_put_bool(&h.params, true);
