@@ -343,6 +343,8 @@ END_TEST
 
 START_TEST(test_repeated_session_request_is_stored_once)
 {
+	struct found found[4];
+
 	for (int i = 0; i < 3; i++) {
 		mp_put_array(&params, 3);
 		mp_put_str(&params, "t");
@@ -355,9 +357,12 @@ START_TEST(test_repeated_session_request_is_stored_once)
 		ck_assert_uint_eq(reply_number("offset"), 0);
 		ck_assert_int_eq(reply_bool("duplicate"), i > 0);
 	}
-	append("t", 1, 1);
+	/* Append two records, to tell this entry from a retry in a read. */
+	append("t", 2, 1);
 	ck_assert_uint_eq(reply_number("offset"), 1);
-	check_read("t", 0, 0, 2);
+	ck_assert_uint_eq(scan("stream.read", "t", 0, 0, found, 4), 2);
+	ck_assert_uint_eq(found[1].count, 2);
+	check_read("t", 0, 0, 3);
 }
 END_TEST
 
