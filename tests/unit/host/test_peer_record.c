@@ -4,7 +4,7 @@
  */
 #include <check.h>
 
-#include "raftd/host/message.h"
+#include "raftd/host/base/message.h"
 #include "tests/common/suite.h"
 #include "tests/crash/memserver.h"
 
