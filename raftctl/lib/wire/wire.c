@@ -136,14 +136,23 @@ put_text(struct mp_buf *b, const char *text, size_t cap, bool or_nil)
 		mp_put_str(b, clean);
 }
 
+/*
+ * Return true for an error METHOD with the text of earlier releases.  It keeps
+ * their bytes, which have no reason, and the receiver derives the reason.
+ */
+static bool
+is_reason_implied(const struct wire_error *e)
+{
+	return e->status == WIRE_METHOD &&
+	       wire_reason_of_text(e->status, e->message) == e->reason;
+}
+
 void
 wire_put_error(struct mp_buf *b, const struct wire_error *e, bool as_map)
 {
 	const struct wire_status_info *info = wire_status_info(e->status);
-	/* Without a detail, the status METHOD means UNKNOWN_WORD.  Omit this
-	 * name, so that the error has the same bytes as in earlier releases. */
 	const char *reason =
-	    e->status == WIRE_METHOD ? NULL : wire_reason_name(e->reason);
+	    is_reason_implied(e) ? NULL : wire_reason_name(e->reason);
 	const char *detail = wire_reason_detail(e->reason);
 	char line[sizeof(e->message) + 32], clean[sizeof(line)];
 
@@ -262,8 +271,6 @@ complete_reason(const struct wire_error *e)
 	old = wire_reason_of_text(e->status, e->message);
 	if (e->reason == WIRE_REASON_UNKNOWN)
 		return old == WIRE_REASON_OTHER_KIND ? old : e->reason;
-	if (old == WIRE_REASON_NONE && e->status == WIRE_METHOD)
-		return WIRE_REASON_UNKNOWN;
 	return old;
 }
 

@@ -19,6 +19,7 @@ member_faults.c read_error
 old_errors.c is_later_word
 session.c repeat_error
 wire.c complete_reason
+wire.c is_reason_implied
 # advice for humans, mostly for texts of libc and OpenSSL
 conf_check.c conf_check_name_user
 link_advice.c link_advice
