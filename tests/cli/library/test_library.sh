@@ -12,8 +12,8 @@ cd "$T" || exit 71
 
 # Use the finished build as it is, whatever its compiler and flags.
 make_files() { # TARGET
-	MAKEFLAGS= make -s -C "$top" -o all "$1" B="$build" DESTDIR="$T/root" \
-	    PREFIX=/opt/raftkit
+	MAKEFLAGS= make -s -C "$top" -o all "$1" B="${build#"$top/"}" \
+	    DESTDIR="$T/root" PREFIX=/opt/raftkit
 }
 ok "make install succeeds" make_files install || end
 prefix=$T/root/opt/raftkit
