@@ -73,7 +73,8 @@ WARN = -Wall -Wextra -Wshadow -Wpointer-arith -Wcast-qual -Wstrict-prototypes \
 	-Wmissing-prototypes -Wvla -Wwrite-strings -Wformat=2 -Werror \
 	-Wno-unused-result
 # Sanitizers find the same errors with -O1, and the build takes half the time.
-OPT = $(if $(SAN),-O1,-O2) -g -fno-omit-frame-pointer -fstack-protector-strong
+# Stack traces need only -g1, which is faster; CFLAGS=-g adds the variables.
+OPT = $(if $(SAN),-O1,-O2) -g1 -fno-omit-frame-pointer -fstack-protector-strong
 # By default, gcc copies structures of a few hundred bytes with `rep movs`.
 # At that size, the instruction's startup takes longer than the copy itself.
 STRATEGY = $(if $(SAN),,-mmemcpy-strategy=vector_loop:512:noalign$(,)libcall:-1:noalign \
