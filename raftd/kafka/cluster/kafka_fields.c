@@ -21,6 +21,13 @@ field_text(struct request *r)
 	return s;
 }
 
+struct mp_span
+field_bytes(struct request *r)
+{
+	return request_is_compact(r) ? kt_compact(&r->reader)
+				     : kt_bytes(&r->reader);
+}
+
 int32_t
 field_count(struct request *r, size_t element_len_min)
 {
@@ -66,6 +73,15 @@ void
 field_put_str(const struct request *r, struct mp_buf *b, const char *text)
 {
 	field_put_text(r, b, mp_span(text, text == NULL ? 0 : strlen(text)));
+}
+
+void
+field_put_bytes(const struct request *r, struct mp_buf *b, struct mp_span s)
+{
+	if (request_is_compact(r))
+		kt_put_compact(b, s);
+	else
+		kt_put_bytes(b, s);
 }
 
 void

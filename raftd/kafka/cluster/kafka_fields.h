@@ -16,6 +16,7 @@
 struct request;
 
 struct mp_span field_text(struct request *);
+struct mp_span field_bytes(struct request *);
 /*
  * Read the length of a list, or -1 for null.  element_len_min applies to the
  * old encoding.
@@ -34,6 +35,7 @@ bool field_end_request(struct request *);
 /* Write a string.  A NULL pointer is written as null. */
 void field_put_text(const struct request *, struct mp_buf *, struct mp_span);
 void field_put_str(const struct request *, struct mp_buf *, const char *);
+void field_put_bytes(const struct request *, struct mp_buf *, struct mp_span);
 void field_put_count(const struct request *, struct mp_buf *, uint32_t);
 /* Write a list of `count` elements that are already encoded. */
 void field_put_list(const struct request *, struct mp_buf *, uint32_t count,

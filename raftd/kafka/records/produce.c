@@ -240,8 +240,7 @@ append_batch(struct request *r, struct part *p, size_t *work)
 static void
 read_produce_partition(struct request *r, struct part *p)
 {
-	p->data = request_is_compact(r) ? kt_compact(&r->reader)
-					: kt_bytes(&r->reader);
+	p->data = field_bytes(r);
 }
 
 /*
