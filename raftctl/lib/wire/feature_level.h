@@ -109,6 +109,7 @@
 #define FSM_LEVEL_JOBS 10
 #define FSM_LEVEL_IDENTITY 11
 #define FSM_LEVEL_MARKS 12
-#define FSM_LEVEL_LAST 12 /* highest level that this program knows */
+#define FSM_LEVEL_TIMERS 13
+#define FSM_LEVEL_LAST 13 /* highest level that this program knows */
 
 #endif

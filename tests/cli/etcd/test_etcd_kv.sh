@@ -59,7 +59,7 @@ done
 at=$(gateway_of "$(follower)")
 is "the first put gets revision 2" \
     "$(etcd kv/put '{key: "YQ=="}' .header.revision)" 2
-ok "the cluster reaches feature level 12" wait_for 30 has_level 12
+ok "the cluster reaches feature level 13" wait_for 30 has_level 13
 
 # ---- limits -----------------------------------------------------------------
 
